@@ -8,12 +8,14 @@ import (
 	"net/http"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/await"
+	"multipaxos/internal/memnet"
 )
 
 // visit opens a connection, and waits for the answer to a request on it unless the path is empty.
@@ -51,17 +53,35 @@ func ended(t *testing.T, c net.Conn) {
 // TestACrowdOfIdleClients checks that idle connections, with or without an earlier request, make
 // room for new ones.
 func TestACrowdOfIdleClients(t *testing.T) {
-	set(t, &courtesy, time.Millisecond)
-	d := open(t, Options{MaxConnections: 4}, newFake())
-	works := visit(t, d, "/healthz")
-	for i := range 20 {
-		idle := visit(t, d, []string{"/healthz", ""}[i%2])
-		defer ended(t, idle)
-		again(t, works, "/accounts/alice")
-	}
-	for range 4 {
-		visit(t, d, "/healthz")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		l, err := network.Listen("127.0.0.1:0")
+		require.NoError(t, err)
+		open(t, Options{MaxConnections: 4, Listener: l}, newFake())
+		// The server marks a connection idle only after the client has its response, so each step
+		// waits until the server has settled.
+		visit := func(path string) net.Conn {
+			c, err := network.Dialer("127.0.0.1")(t.Context(), "tcp", l.Addr().String())
+			require.NoError(t, err)
+			if path != "" {
+				again(t, c, path)
+			}
+			time.Sleep(courtesy)
+			synctest.Wait()
+			return c
+		}
+		works := visit("/healthz")
+		var idle []net.Conn
+		for i := range 20 {
+			idle = append(idle, visit([]string{"/healthz", ""}[i%2]))
+			again(t, works, "/accounts/alice")
+			synctest.Wait()
+		}
+		for _, c := range idle[:len(idle)-3] {
+			require.NoError(t, c.SetReadDeadline(time.Now().Add(time.Millisecond)))
+			ended(t, c)
+		}
+	})
 }
 
 // slow is a member that sends its state when the test allows it.

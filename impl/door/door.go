@@ -46,6 +46,8 @@ type Options struct {
 	// open files: the other half is for the member's disk and peers.
 	MaxConnections int
 	Log            *slog.Logger // nil means slog.Default()
+	// Listener, if set, is used instead of Address. Close closes it.
+	Listener net.Listener
 }
 
 // Door serves a member's clients.
@@ -57,6 +59,9 @@ type Door struct {
 
 // Open starts to serve.
 func Open(o Options, m Member) (*Door, error) {
+	if o.Listener != nil {
+		o.Address = o.Listener.Addr().String()
+	}
 	if err := transport.CheckAddress(o.Address, o.TLS != nil, o.Open); err != nil {
 		return nil, fmt.Errorf("door: %w", err)
 	}
@@ -67,9 +72,12 @@ func Open(o Options, m Member) (*Door, error) {
 	if o.MaxConnections < 0 {
 		return nil, fmt.Errorf("door: want at least 0 connections, found %d", o.MaxConnections)
 	}
-	listener, err := transport.Listen(o.Address, log)
-	if err != nil {
-		return nil, fmt.Errorf("door: %w", err)
+	listener := o.Listener
+	if listener == nil {
+		var err error
+		if listener, err = transport.Listen(o.Address, log); err != nil {
+			return nil, fmt.Errorf("door: %w", err)
+		}
 	}
 	if o.TLS != nil {
 		config, err := certificates(o)
