@@ -66,6 +66,19 @@ func StateIn(text io.ReaderAt, w paxos.Welcome, size uint64, sum uint32) *State 
 // Has says whether a question is about this state.
 func (s *State) Has(w Want) bool { return w.Name == s.Offer.Name() && w.Offset < w.Size }
 
+// Piece returns the chunk that w requests. It reports false if w is for another snapshot or the
+// chunk cannot be read. [State.AppendPiece] does the same without a copy.
+func (s *State) Piece(w Want) (p Piece, ok bool) {
+	if !s.Has(w) {
+		return Piece{}, false
+	}
+	text := s.AppendPiece(nil, w)
+	if text == nil {
+		return Piece{}, false
+	}
+	return Piece{w, string(text)}, true
+}
+
 // AppendPiece appends the text that a question asks for, if Has is true for it. It returns nil if
 // the text cannot be read. Any goroutine may call it.
 func (s *State) AppendPiece(b []byte, w Want) []byte {

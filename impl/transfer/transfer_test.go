@@ -245,3 +245,16 @@ func TestRefused(t *testing.T) {
 	require.Zero(t, from)
 	require.Equal(t, &Receiver{}, r, "nor is anything left when the disk has no room")
 }
+
+func TestStatePiece(t *testing.T) {
+	s := NewState(welcome(7, "a", PieceSize+3))
+	last := Want{s.Offer.Name(), PieceSize}
+	p, ok := s.Piece(last)
+	require.True(t, ok)
+	require.Equal(t, Piece{last, "aaa"}, p)
+
+	_, ok = s.Piece(Want{s.Offer.Name(), PieceSize + 3})
+	require.False(t, ok, "offset past the end")
+	_, ok = s.Piece(Want{Name: Name{Slot: 8, Size: s.Offer.Size, Sum: s.Offer.Sum}})
+	require.False(t, ok, "another snapshot")
+}
