@@ -5,6 +5,7 @@ import (
 	"go/token"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -15,55 +16,67 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mayImport says which packages of ours the packages below each folder may import. Imports
-// point one way: the protocol knows nobody, the implementation knows no checker, and checkers
-// judge data, not runs.
+// mayImport lists the packages of this module that the packages below each directory may depend on.
+// Dependencies point one way: the protocol depends on nothing, the implementation on no checker,
+// and checkers on data formats, not on simulators. Packages below internal/ have no rule of their
+// own: whatever they import counts as an import of their importer.
 var mayImport = []struct{ folder, allowed string }{
-	{"internal/", "internal/"}, // what any package may need, and that knows nothing of consensus
 	{"impl/paxos", ""},
-	{"impl/bank", "internal/"},
-	{"impl/kv", "internal/"},
-	{"impl/play", "impl/paxos impl/play impl/trace internal/"},
+	{"impl/bank", ""},
+	{"impl/kv", ""},
+	{"impl/play", "impl/paxos impl/play impl/trace"},
 	{"impl/wire", "impl/paxos"},
 	{"impl/disk", "impl/paxos impl/wire"},
 	{"impl/trace", "impl/paxos"},
-	{"impl/sim", "impl/paxos impl/trace impl/wire impl/disk internal/"},
+	{"impl/sim", "impl/paxos impl/trace impl/wire impl/disk"},
 	{"impl/workload", "impl/paxos impl/bank impl/kv impl/sim"},
 	{"impl/cmd", "impl/"},
-	{"impl/command", "impl/ internal/"},
+	{"impl/command", "impl/"},
 	{"impl/batch", "impl/paxos"},
 	{"impl/transfer", "impl/paxos"},
-	{"impl/door", "impl/bank impl/kv impl/paxos impl/batch impl/transport impl/member internal/"},
-	{"impl/whole", "impl/paxos impl/sim impl/wire impl/batch impl/disk impl/journal impl/transport impl/member"},           // its simulator
-	{"impl/", "impl/paxos impl/wire impl/batch impl/disk impl/journal impl/transport impl/transfer impl/member internal/"}, // the real cluster
+	{"impl/door", "impl/bank impl/kv impl/paxos impl/batch impl/transport impl/member"},
+	{"impl/whole", "impl/paxos impl/sim impl/wire impl/batch impl/disk impl/journal impl/transport impl/member"}, // its simulator
+	{"impl/", "impl/paxos impl/wire impl/batch impl/disk impl/journal impl/transport impl/transfer impl/member"}, // the real cluster
 	{"checker/cmd", "checker/command"},
-	{"checker/command", "impl/ checker/ fuzz internal/"},
-	{"checker/real", "impl/ checker/ internal/"}, // runs real clusters
-	{"checker/", "impl/paxos impl/bank impl/kv impl/batch impl/wire impl/journal impl/trace checker/ internal/"},
-	{"fuzz", "impl/ checker/ fuzz internal/"},
+	{"checker/command", "impl/ checker/ fuzz"},
+	{"checker/real", "impl/ checker/"}, // runs real clusters
+	{"checker/", "impl/paxos impl/bank impl/kv impl/batch impl/wire impl/journal impl/trace checker/"},
+	{"fuzz", "impl/ checker/ fuzz"},
 }
 
 func TestImportsPointOneWay(t *testing.T) {
-	checked := map[string]int{}
-	walkGo(t, func(path string, imports []string) {
-		if strings.HasSuffix(path, "_test.go") {
-			return
-		}
-		i := slices.IndexFunc(mayImport, func(r struct{ folder, allowed string }) bool {
-			return strings.HasPrefix(path, r.folder)
-		})
-		require.GreaterOrEqual(t, i, 0, "%s: a folder without a rule", path)
-		checked[mayImport[i].folder]++
+	direct := map[string][]string{} // imports within this module, by package
+	walkGo(t, func(file string, imports []string) {
 		for _, name := range imports {
-			ours, ok := strings.CutPrefix(name, "multipaxos/")
-			allowed := !ok || slices.ContainsFunc(strings.Fields(mayImport[i].allowed), func(prefix string) bool {
-				return strings.HasPrefix(ours, prefix)
-			})
-			assert.True(t, allowed, "%s may not import %s", path, name)
+			if ours, ok := strings.CutPrefix(name, "multipaxos/"); ok && !strings.HasSuffix(file, "_test.go") {
+				direct[path.Dir(file)] = append(direct[path.Dir(file)], ours)
+			}
 		}
 	})
-	for _, rule := range mayImport {
-		assert.Positive(t, checked[rule.folder], "no file below %s", rule.folder)
+	require.NotEmpty(t, direct["impl/member"])
+	require.Empty(t, direct["impl/paxos"])
+	for pkg, imports := range direct {
+		if strings.HasPrefix(pkg, "internal/") {
+			continue
+		}
+		i := slices.IndexFunc(mayImport, func(r struct{ folder, allowed string }) bool {
+			return strings.HasPrefix(pkg, r.folder)
+		})
+		require.GreaterOrEqual(t, i, 0, "%s has no import rule", pkg)
+		var check func(imports []string, via string)
+		check = func(imports []string, via string) {
+			for _, name := range slices.Compact(slices.Sorted(slices.Values(imports))) {
+				if strings.HasPrefix(name, "internal/") {
+					check(direct[name], via+" via "+name)
+					continue
+				}
+				allowed := slices.ContainsFunc(strings.Fields(mayImport[i].allowed), func(prefix string) bool {
+					return strings.HasPrefix(name, prefix)
+				})
+				assert.True(t, allowed, "%s may not import %s%s", pkg, name, via)
+			}
+		}
+		check(imports, "")
 	}
 }
 

@@ -20,8 +20,8 @@ import (
 // Switch is the environment variable that selects an edit.
 const Switch = "MERGED_EDIT"
 
-// ErrMore refuses an edit that cannot be merged.
-var ErrMore = errors.New("changes more than what functions do")
+// ErrMore reports an edit that cannot be merged.
+var ErrMore = errors.New("edit is not confined to function bodies")
 
 // Merge returns a Go file that contains all edits, by ID. Each changed function first checks
 // whether an edit is selected, and then calls the edited function. Edits may only change the bodies
@@ -31,7 +31,7 @@ func Merge(file, text string, edited map[string]string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	asks, copies := map[int]string{}, ""
+	dispatch, copies := map[int]string{}, ""
 	for _, id := range slices.Sorted(maps.Keys(edited)) {
 		edit, err := parseSource(file, edited[id])
 		if err == nil && !slices.Equal(original.outline, edit.outline) {
@@ -45,13 +45,17 @@ func Merge(file, text string, edited map[string]string) (string, error) {
 			if edit.of(f) == original.of(was) {
 				continue
 			}
+			if f.Recv != nil && (len(f.Recv.List[0].Names) == 0 || f.Recv.List[0].Names[0].Name == "_") {
+				// The original method could not forward the call to its edited copy.
+				return "", fmt.Errorf("merge: %s with %s: method %s has no receiver name: %w", file, id, f.Name, ErrMore)
+			}
 			name := f.Name.Name + "_" + notInNames.ReplaceAllString(id, "_")
-			asks[int(was.Body.Lbrace)] += fmt.Sprintf(" if mergedEdit == %q { %s };", id, original.call(was, name))
-			copies += "\n" + strings.Replace(edit.of(f), f.Name.Name+"(", name+"(", 1) + "\n"
+			dispatch[int(was.Body.Lbrace)] += fmt.Sprintf(" if mergedEdit == %q { %s };", id, original.call(was, name))
+			copies += "\n" + edit.text[f.Pos()-1:f.Name.Pos()-1] + name + edit.text[f.Name.End()-1:f.End()-1] + "\n"
 		}
 	}
-	for _, at := range slices.Backward(slices.Sorted(maps.Keys(asks))) {
-		text = text[:at] + asks[at] + text[at:]
+	for _, at := range slices.Backward(slices.Sorted(maps.Keys(dispatch))) {
+		text = text[:at] + dispatch[at] + text[at:]
 	}
 	return text + copies, nil
 }
@@ -73,7 +77,7 @@ func init() {
 			return
 		}
 	}
-	panic("%[2]s: want one of %[3]v, found " + mergedEdit)
+	panic("%[2]s names an unknown mutant: \"" + mergedEdit + "\"")
 }
 `, pkg, Switch, ids)
 }
@@ -142,6 +146,11 @@ func (s source) call(f *ast.FuncDecl, name string) string {
 	}
 	if f.Recv != nil {
 		name = f.Recv.List[0].Names[0].Name + "." + name
+	}
+	if n := len(f.Type.Params.List); n > 0 && len(arguments) > 0 {
+		if _, variadic := f.Type.Params.List[n-1].Type.(*ast.Ellipsis); variadic {
+			arguments[len(arguments)-1] += "..."
+		}
 	}
 	call := name + "(" + strings.Join(arguments, ", ") + ")"
 	if f.Type.Results == nil {

@@ -43,8 +43,20 @@ func G_c() {
 		unmerged + "func H() {}\n"} {
 		_, err := Merge("p.go", unmerged, map[string]string{"more": more})
 		require.ErrorIs(t, err, ErrMore)
-		require.EqualError(t, err, "merge: p.go with more: changes more than what functions do")
+		require.EqualError(t, err, "merge: p.go with more: edit is not confined to function bodies")
 	}
 	_, err = Merge("p.go", unmerged, map[string]string{"cut": unmerged[:len(unmerged)-3]})
 	require.ErrorContains(t, err, "merge: p.go with cut: p.go:")
+}
+
+func TestMergeForwardsVariadicArguments(t *testing.T) {
+	merged, err := Merge("p.go", "package p\nfunc F(a ...int) {}\n",
+		map[string]string{"m": "package p\nfunc F(a ...int) { g() }\n"})
+	require.NoError(t, err)
+	require.Contains(t, merged, "F_m(a...)")
+}
+
+func TestMergeRejectsUnnamedReceiver(t *testing.T) {
+	_, err := Merge("p.go", "package p\nfunc (S) F() {}\n", map[string]string{"m": "package p\nfunc (S) F() { g() }\n"})
+	require.ErrorIs(t, err, ErrMore)
 }

@@ -24,12 +24,11 @@ package zoo
 import (
 	"embed"
 	"fmt"
-	"os"
-	"path/filepath"
+	"maps"
 	"slices"
-	"strings"
 
 	"multipaxos/checker/overlay"
+	"multipaxos/internal/mutant"
 )
 
 //go:embed bugs/*.diff
@@ -64,17 +63,13 @@ func Bugs() []Bug {
 
 // Load is Bugs for programs whose user may just have written a diff. The error names its line.
 func Load() ([]Bug, error) {
-	entries, err := bugs.ReadDir("bugs")
+	mutants, err := mutant.Load(bugs, "bugs")
 	if err != nil {
 		return nil, err
 	}
 	var all []Bug
-	for _, e := range entries {
-		text, err := bugs.ReadFile("bugs/" + e.Name())
-		if err != nil {
-			return nil, err
-		}
-		b, err := parse(strings.TrimSuffix(e.Name(), ".diff"), string(text))
+	for _, m := range mutants {
+		b, err := fromMutant(m)
 		if err != nil {
 			return nil, err
 		}
@@ -118,49 +113,41 @@ func Select(ids []string) ([]Bug, error) {
 // Overlay writes the changed copies of the files below moduleRoot, and the JSON that tells go build
 // and go test -overlay of them, into dir. It returns the path of the JSON.
 func (b Bug) Overlay(moduleRoot, dir string) (string, error) {
-	edited, err := b.edited(moduleRoot, map[string]string{})
+	edited, err := b.mutant().Apply(moduleRoot)
 	if err != nil {
 		return "", err
 	}
 	return overlay.Write(moduleRoot, dir, b.ID, edited)
 }
 
-// edited returns the files that the bug changes, as they are with it. It keeps what it reads in
-// texts.
-func (b Bug) edited(moduleRoot string, texts map[string]string) (map[string]string, error) {
-	edited := map[string]string{}
-	for _, h := range b.Hunks {
-		if _, ok := texts[h.File]; !ok {
-			text, err := os.ReadFile(filepath.Join(moduleRoot, filepath.FromSlash(h.File)))
-			if err != nil {
-				return nil, fmt.Errorf("zoo: bugs/%s.diff:%d: %w", b.ID, h.Line, err)
-			}
-			texts[h.File] = string(text)
-		}
-		text, ok := edited[h.File]
-		if !ok {
-			text = texts[h.File]
-		}
-		lines, err := h.apply(b.ID, strings.Split(text, "\n"))
-		if err != nil {
-			return nil, err
-		}
-		edited[h.File] = strings.Join(lines, "\n")
+// fromMutant validates the header of a diff.
+func fromMutant(m mutant.Mutant) (Bug, error) {
+	b := Bug{ID: m.ID}
+	fields := map[string]*string{
+		"title": &b.Title, "breaks": &b.Breaks, "source": &b.Source, "scenario": &b.Scenario, "shows": &b.Shows,
 	}
-	return edited, nil
+	for _, key := range slices.Sorted(maps.Keys(m.Header)) {
+		if fields[key] == nil {
+			return b, fmt.Errorf("%s: unknown header %q", m.Path, key)
+		}
+		*fields[key] = m.Header[key]
+	}
+	if b.Title == "" || b.Breaks == "" || b.Source == "" {
+		return b, fmt.Errorf("%s: the headers title, breaks and source are required", m.Path)
+	}
+	if (b.Scenario == "") != (b.Shows == "") {
+		return b, fmt.Errorf("%s: the headers scenario and shows require each other", m.Path)
+	}
+	for _, h := range m.Hunks {
+		b.Hunks = append(b.Hunks, Hunk(h))
+	}
+	return b, nil
 }
 
-// apply replaces the only place of lines where the hunk's old lines stand.
-func (h Hunk) apply(id string, lines []string) ([]string, error) {
-	var at []int
-	for i := 0; i+len(h.Old) <= len(lines); i++ {
-		if slices.Equal(lines[i:i+len(h.Old)], h.Old) {
-			at = append(at, i)
-		}
+func (b Bug) mutant() mutant.Mutant {
+	m := mutant.Mutant{ID: b.ID, Path: "bugs/" + b.ID + ".diff"}
+	for _, h := range b.Hunks {
+		m.Hunks = append(m.Hunks, mutant.Hunk(h))
 	}
-	if len(at) != 1 {
-		return nil, fmt.Errorf("zoo: bugs/%s.diff:%d: want one place in %s with these lines, found %d:\n%s",
-			id, h.Line, h.File, len(at), strings.Join(h.Old, "\n"))
-	}
-	return slices.Concat(lines[:at[0]], h.New, lines[at[0]+len(h.Old):]), nil
+	return m
 }

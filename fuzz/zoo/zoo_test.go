@@ -9,18 +9,21 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/mutant"
 )
 
 const moduleRoot = "../.."
 
-// TestEveryBugIsCaught plants each bug that has a scenario, and plays it. The script must fail, and
+// TestMutantsFailTheirScenarios plants each bug that has a scenario, and plays it. The script must fail, and
 // for the reason that the bug is known for. docs/bugs.md says who finds the others.
-func TestEveryBugIsCaught(t *testing.T) {
+func TestMutantsFailTheirScenarios(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the protocol with bugs")
 	}
 	test, err := BuildTestTogether(t.Context(), moduleRoot, t.TempDir(), "./impl/paxos")
 	require.NoError(t, err)
+	require.GreaterOrEqual(t, len(test.binary.Merged), 70, "most bugs should share one build")
 	for _, b := range Bugs() {
 		if b.Scenario == "" {
 			continue
@@ -91,24 +94,6 @@ func playScenario(t *testing.T, test *exec.Cmd, scenario string) (output string,
 	return string(out), err == nil
 }
 
-// TestOverlayErrors holds what a plant says when it does not fit the source any more.
-func TestOverlayErrors(t *testing.T) {
-	root := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(root, "a.go"), []byte("x\ny\nx\n"), 0o644))
-	for name, c := range map[string]struct{ file, old, want string }{
-		"nowhere":      {"a.go", "z", "bugs/T.diff:7: want one place in a.go with these lines, found 0:\nz"},
-		"ambiguous":    {"a.go", "x", "bugs/T.diff:7: want one place in a.go with these lines, found 2:\nx"},
-		"missing file": {"b.go", "x", "bugs/T.diff:7: open "},
-	} {
-		t.Run(name, func(t *testing.T) {
-			b, err := parse("T", diff(c.file, "@@\n-"+c.old+"\n"))
-			require.NoError(t, err)
-			_, err = b.Overlay(root, t.TempDir())
-			require.ErrorContains(t, err, c.want)
-		})
-	}
-}
-
 // TestOverlay holds that hunks apply one after the other, and leave the source alone.
 func TestOverlay(t *testing.T) {
 	root, dir := t.TempDir(), t.TempDir()
@@ -129,35 +114,23 @@ func TestOverlay(t *testing.T) {
 	require.Equal(t, "x\ny\nx\n", string(unchanged))
 }
 
-// TestBuildErrors holds that a bug that does not compile is an error, and no bug that was found.
-func TestBuildErrors(t *testing.T) {
-	b, err := parse("T", diff("impl/paxos/types.go", "@@\n-package paxos\n+package\n"))
-	require.NoError(t, err)
-	_, err = b.Build(t.Context(), moduleRoot, t.TempDir(), "./checker/cmd/check")
-	require.ErrorContains(t, err, "bugs/T.diff does not compile, so it proves nothing")
+func TestInvalidHeaders(t *testing.T) {
+	for header, want := range map[string]string{
+		"# color: red\n": `bugs/T.diff: unknown header "color"`,
+		"# title: t\n":   "bugs/T.diff: the headers title, breaks and source are required",
+		"# title: t\n# breaks: b\n# source: s\n# shows: h\n": "bugs/T.diff: the headers scenario and shows require each other",
+	} {
+		_, err := parse("T", header+"--- a.go\n@@\n-x\n")
+		require.EqualError(t, err, want)
+	}
 }
 
-func TestParseErrors(t *testing.T) {
-	for name, c := range map[string]struct{ text, want string }{
-		"empty": {"", "bugs/T.diff: want a whole last line"},
-		"cut":   {"# title: t", "bugs/T.diff: want a whole last line"},
-		"unknown key": {"# color: red\n",
-			`bugs/T.diff:1: want title, breaks, source, scenario and shows, each once and with a value, found "color: red"`},
-		"repeated key": {"# title: t\n# title: t\n", "bugs/T.diff:2: want title"},
-		"no header":    {"--- a.go\n@@\n-x\n", "bugs/T.diff: want title, breaks and source"},
-		"no hunk":      {diff("a.go", ""), "bugs/T.diff: want a hunk, found none"},
-		"no change":    {diff("a.go", "@@\n x\n"), "bugs/T.diff:7: want a hunk that replaces lines"},
-		"only new":     {diff("a.go", "@@\n+x\n"), "bugs/T.diff:7: want a hunk that replaces lines"},
-		"odd line": {diff("a.go", "@@\nx\n"),
-			`bugs/T.diff:8: want a line that starts with a space, - or +, found "x"`},
-		"not of a hunk": {diff("a.go", "-x\n"), "bugs/T.diff:7: want a header, --- file or @@"},
-		"outside":       {diff("../a.go", "@@\n-x\n"), `bugs/T.diff:6: want a file of the module, found "../a.go"`},
-	} {
-		t.Run(name, func(t *testing.T) {
-			_, err := parse("T", c.text)
-			require.ErrorContains(t, err, c.want)
-		})
+func parse(id, text string) (Bug, error) {
+	m, err := mutant.Parse("bugs/"+id+".diff", text)
+	if err != nil {
+		return Bug{}, err
 	}
+	return fromMutant(m)
 }
 
 func TestFind(t *testing.T) {

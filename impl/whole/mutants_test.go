@@ -1,0 +1,45 @@
+package whole
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/mutant"
+)
+
+// quickMutants are the mutants that TestMutants runs without -full.
+var quickMutants = []string{"send-before-sync", "never-syncs", "snapshot-unsynced", "earlier-logs-skipped",
+	"last-record-lost", "in-flight-count-leaks", "live-proposal-discarded", "checkpoint-of-another-slot",
+	"membership-without-checkpoint", "snapshot-without-responses", "proposals-share-client-id", "stale-read"}
+
+// TestMutants checks that the default seeds of TestSeeds detect each mutant of the server code, by
+// one of the properties that its killed-by header names.
+func TestMutants(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the tests with all mutants")
+	}
+	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
+	require.NoError(t, err)
+	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/whole", Test: true}
+	binary, err := target.BuildAll(t.Context(), mutants)
+	require.NoError(t, err)
+	require.Subset(t, binary.Merged, quickMutants)
+	for _, m := range mutants {
+		if !*full && !slices.Contains(quickMutants, m.ID) {
+			continue
+		}
+		t.Run(m.ID, func(t *testing.T) {
+			cmd, err := binary.Command(t.Context(), m.ID, "-test.run", "^TestSeeds$", "-test.timeout", "20m", "-shrink", "0")
+			require.NoError(t, err)
+			output, err := cmd.CombinedOutput()
+			t.Logf("%v of CPU: %.400s", cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), output)
+			require.Error(t, err, "%s survived", m.Path)
+			require.NotEmpty(t, m.Header["killed-by"])
+			require.Regexp(t, "("+strings.ReplaceAll(m.Header["killed-by"], " ", "|")+") is broken", string(output))
+		})
+	}
+}
