@@ -7,8 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -23,6 +21,7 @@ import (
 	"multipaxos/impl/door"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/freeport"
 	"multipaxos/internal/rescue"
 )
 
@@ -75,7 +74,7 @@ func New(ctx context.Context, program, dir string) (c *Cluster, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: want a program cluster, found none that works: %w", program, err)
 	}
-	ports := rescue.Must(freePorts(6))
+	ports := rescue.Must(freeport.Take(6))
 	for i := range 3 {
 		c.doors = append(c.doors, "http://127.0.0.1:"+ports[i])
 		c.add(c.doors[i])
@@ -99,7 +98,7 @@ func (c *Cluster) add(door string) *Node {
 // Add adds a node that will join to the cluster's file. Running nodes do not read the file again.
 func (c *Cluster) Add() (n *Node, section string, err error) {
 	defer rescue.Caught(&err)
-	ports := rescue.Must(freePorts(2))
+	ports := rescue.Must(freeport.Take(2))
 	n = c.add("http://127.0.0.1:" + ports[0])
 	section = fmt.Sprintf("[nodes.%s]\naddress = \"127.0.0.1:%s\"\nhttp = \"127.0.0.1:%s\"\njoins = true\n", n.Name,
 		ports[1], ports[0])
@@ -110,24 +109,6 @@ func (c *Cluster) Add() (n *Node, section string, err error) {
 
 // checkpoint is the number of bytes between checkpoints: a few hundred commands.
 const checkpoint = 20_000
-
-// freePorts finds ports below the range of outgoing connections, so that no client takes the port
-// of a node that is down.
-func freePorts(n int) (ports []string, err error) {
-	for range 1000 {
-		l, err2 := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 10_000+rand.IntN(20_000)))
-		if err2 != nil {
-			err = err2
-			continue
-		}
-		defer l.Close()
-		_, port, _ := net.SplitHostPort(l.Addr().String())
-		if ports = append(ports, port); len(ports) == n {
-			return ports, nil
-		}
-	}
-	return nil, fmt.Errorf("want %d free ports on this machine, found %d: %w", n, len(ports), err)
-}
 
 // Command runs a command of the program in the cluster's folder, and returns its output.
 func (c *Cluster) Command(ctx context.Context, args ...string) (output string, err error) {

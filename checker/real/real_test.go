@@ -3,7 +3,6 @@ package real
 import (
 	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -18,13 +17,10 @@ import (
 	"multipaxos/impl/member"
 )
 
-// newCluster builds the program and founds a cluster.
+// newCluster configures a cluster without starting it.
 func newCluster(t *testing.T) *Cluster {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "cluster")
-	text, err := exec.Command("go", "build", "-o", program, "multipaxos/impl/cmd/cluster").CombinedOutput()
-	require.NoError(t, err, "%s", text)
-	c, err := New(t.Context(), program, filepath.Join(t.TempDir(), "bank"))
+	c, err := New(t.Context(), binary(t, "cluster"), filepath.Join(t.TempDir(), "bank"))
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c

@@ -1,0 +1,255 @@
+package real
+
+import (
+	"archive/tar"
+	"compress/bzip2"
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/pelletier/go-toml/v2"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/door"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/await"
+	"multipaxos/internal/freeport"
+)
+
+// binary returns the path of a link through which the test binary acts as the named program.
+func binary(t *testing.T, name string) string {
+	t.Helper()
+	self, err := os.Executable()
+	require.NoError(t, err)
+	path := filepath.Join(t.TempDir(), name)
+	require.NoError(t, os.Symlink(self, path))
+	return path
+}
+
+// A sample is an unpacked archive of testdata.
+type sample struct {
+	*Cluster
+	t        *testing.T
+	expected struct {
+		Nodes map[string]struct {
+			Slot, Checkpoint paxos.Slot
+			Disk             paxos.DiskID
+		}
+		Accounts map[string]int64
+		Total    int   `json:"accounts_total"`
+		Sum      int64 `json:"accounts_sum"`
+		Queries  map[string]string
+		Judge    []string
+		Retry    struct {
+			Key, Output string
+			Body        map[string]string
+		}
+	}
+}
+
+// TestReleasedData opens the data directories, sessions, backups and recordings of earlier releases.
+func TestReleasedData(t *testing.T) {
+	for _, name := range []string{"02fc80b/small", "02fc80b/large"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := unpack(t, name)
+			s.checkRecordings(name == "02fc80b/small")
+			for node := range s.expected.Nodes {
+				s.start("serve", "--node", node)
+			}
+			accounts := s.accounts()
+			assert.Subset(t, accounts, s.expected.Accounts)
+			if s.expected.Total > 0 {
+				var sum int64
+				for _, balance := range accounts {
+					sum += balance
+				}
+				assert.Equal(t, s.expected.Total, len(accounts))
+				assert.Equal(t, s.expected.Sum, sum)
+			}
+			s.checkStatus()
+			s.run("transfer", "account-1", "account-2", "1")
+		})
+	}
+	for _, name := range []string{"ec2802d/bank", "ec2802d/kv"} {
+		check := func(s *sample) {
+			for query, output := range s.expected.Queries {
+				assert.Equal(s.t, output, s.run("execute", query), query)
+			}
+			if name == "ec2802d/bank" {
+				assert.Equal(s.t, 30002, len(s.accounts()))
+			}
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := unpack(t, name)
+			s.checkRecordings(name == "ec2802d/kv")
+			for _, node := range []string{"N1", "N2", "N3"} {
+				s.start("serve", "--node", node)
+			}
+			check(s)
+			s.checkRetry()
+			check(s) // The retry must not have been executed again.
+		})
+		t.Run(name+"/backup", func(t *testing.T) {
+			t.Parallel()
+			s := unpack(t, name)
+			s.editConfig(`(?m)^cluster = .*`, func(string) string { return "cluster = 'restored'\ndata = 'restored'" })
+			s.start("restore", "--node", "N1", "state.backup")
+			s.start("serve", "--node", "N2", "--join")
+			s.start("serve", "--node", "N3", "--join")
+			check(s)
+		})
+	}
+}
+
+// unpack extracts a sample into a temporary directory and moves its nodes to free ports.
+func unpack(t *testing.T, name string) *sample {
+	file, err := os.Open(filepath.Join("testdata", name+".tar.bz2"))
+	require.NoError(t, err)
+	defer file.Close()
+	root := t.TempDir()
+	for archive := tar.NewReader(bzip2.NewReader(file)); ; {
+		header, err := archive.Next()
+		if err == io.EOF {
+			break
+		}
+		require.NoError(t, err)
+		path := filepath.Join(root, header.Name)
+		if header.Typeflag == tar.TypeDir {
+			require.NoError(t, os.Mkdir(path, 0o700))
+			continue
+		}
+		data, err := io.ReadAll(archive)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, data, 0o600))
+	}
+	s := &sample{t: t, Cluster: &Cluster{Dir: filepath.Join(root, filepath.Base(name)), Program: binary(t, "cluster")}}
+	data, err := os.ReadFile(filepath.Join(s.Dir, "expected.json"))
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(data, &s.expected))
+	require.NotZero(t, len(s.expected.Accounts)+len(s.expected.Queries))
+	ports, err := freeport.Take(8)
+	require.NoError(t, err)
+	s.editConfig(`127\.0\.0\.1:\d+`, func(string) string {
+		address := "127.0.0.1:" + ports[0]
+		ports = ports[1:]
+		return address
+	})
+	return s
+}
+
+func (s *sample) config() string {
+	data, err := os.ReadFile(filepath.Join(s.Dir, "cluster.toml"))
+	require.NoError(s.t, err)
+	return string(data)
+}
+
+func (s *sample) editConfig(pattern string, replace func(string) string) {
+	edited := regexp.MustCompile(pattern).ReplaceAllStringFunc(s.config(), replace)
+	require.NoError(s.t, os.WriteFile(filepath.Join(s.Dir, "cluster.toml"), []byte(edited), 0o600))
+}
+
+// start runs a node until the test ends, and then requires a clean exit.
+func (s *sample) start(command string, args ...string) {
+	node := exec.Command(s.Program, append([]string{command, "--until-eof"}, args...)...)
+	var log strings.Builder
+	node.Dir, node.Stderr = s.Dir, &log
+	_, err := node.StdinPipe()
+	require.NoError(s.t, err)
+	require.NoError(s.t, node.Start())
+	s.t.Cleanup(func() {
+		assert.NoError(s.t, node.Process.Signal(syscall.SIGTERM))
+		if assert.NoError(s.t, node.Wait()); s.t.Failed() {
+			s.t.Logf("log of %v:\n%s", args, &log)
+		}
+	})
+}
+
+// run runs a client command, which waits for the cluster to come up.
+func (s *sample) run(command string, args ...string) string {
+	s.t.Helper()
+	output, err := s.Command(s.t.Context(), append([]string{command, "--timeout", await.Limit.String()}, args...)...)
+	require.NoError(s.t, err)
+	return output
+}
+
+func (s *sample) accounts() map[string]int64 {
+	accounts := map[string]int64{}
+	for line := range strings.Lines(s.run("backup")) { // The TOML decoder is quadratic in a table's size.
+		if strings.Contains(line, "=") && !strings.HasPrefix(line, "#") {
+			require.NoError(s.t, toml.Unmarshal([]byte(line), &accounts))
+		}
+	}
+	return accounts
+}
+
+// checkStatus waits until each node is back at the slot and checkpoint that it had reached.
+func (s *sample) checkStatus() {
+	await.Until(s.t, "the recorded slots", func() bool {
+		var reports []struct {
+			Node   string
+			Status *member.Status
+		}
+		require.NoError(s.t, json.Unmarshal([]byte(s.run("status", "--json")), &reports))
+		reached := 0
+		for _, r := range reports {
+			if want, ok := s.expected.Nodes[r.Node]; ok && r.Status != nil && r.Status.Slot >= want.Slot {
+				require.Equal(s.t, want.Disk, r.Status.Disk)
+				require.GreaterOrEqual(s.t, r.Status.Checkpoint, want.Checkpoint)
+				reached++
+			}
+		}
+		return reached == len(s.expected.Nodes)
+	})
+}
+
+// checkRetry repeats the last request of a stored session, which must return the cached response.
+func (s *sample) checkRetry() {
+	url := "http://" + regexp.MustCompile(`http = "(.*)"`).FindStringSubmatch(s.config())[1]
+	retry := s.expected.Retry
+	var response struct{ Output string }
+	await.Until(s.t, "a response to the retry", func() bool {
+		err := new(door.Client).Ask(s.t.Context(), url, http.MethodPost, "/execute", retry.Key, retry.Body, &response)
+		if refusal, ok := err.(*door.Refusal); ok {
+			require.GreaterOrEqual(s.t, refusal.Code, 500, refusal.Text)
+		}
+		return err == nil
+	})
+	assert.Equal(s.t, retry.Output, response.Output)
+}
+
+// checkRecordings verifies the sample's trace, history and journals.
+func (s *sample) checkRecordings(present bool) {
+	if !present {
+		require.NoDirExists(s.t, filepath.Join(s.Dir, "run"))
+		return
+	}
+	check := func(args ...string) (exitCode int, output string) {
+		command := exec.Command(binary(s.t, "check"), args...)
+		command.Dir = s.Dir
+		text, _ := command.CombinedOutput()
+		return command.ProcessState.ExitCode(), string(text)
+	}
+	code, output := check("trace", "run/trace.ndjson")
+	assert.Zero(s.t, code, output)
+	if len(s.expected.Judge) > 0 {
+		code, output = check("history", "run/history.ndjson")
+		assert.Zero(s.t, code, output)
+	}
+	// Journals hold inputs, which today's roles replay. If the roles have changed, the checker must
+	// say so and must not report a violation.
+	if code, output = check("judge", "run"); code != 0 {
+		assert.Equal(s.t, 2, code, output)
+		assert.Contains(s.t, output, "version")
+	}
+}
