@@ -2,6 +2,7 @@ package play
 
 import (
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -139,4 +140,13 @@ func TestAnyScenario(t *testing.T) {
 	}
 	require.Greater(t, misread, 20)
 	require.Greater(t, whole, 20)
+}
+
+func TestStepLimitIsPerLine(t *testing.T) {
+	scenario := "# Many commands.\n\ncluster 3\nquietly found\n"
+	for seq := 1; seq <= 500; seq++ {
+		scenario += "quietly invoke N2 c1#" + strconv.Itoa(seq) + " \"add x 5\"\nquietly settle\n"
+	}
+	_, problems := Play(scenario + "expect answer c1#500 slot=501 \"x=2500\"\n----\n")
+	assert.Empty(t, problems)
 }

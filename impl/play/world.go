@@ -39,7 +39,7 @@ type Member struct {
 	reached paxos.Slot // of the World when this read began
 }
 
-// maxSteps ends a scenario whose messages never settle.
+// maxSteps limits each line of a scenario, so that one whose messages never settle ends.
 const maxSteps = 5000
 
 func (w *World) print(format string, args ...any) {
