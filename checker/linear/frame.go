@@ -73,15 +73,16 @@ var (
 <style>
 :root { color-scheme: light } body { margin: 0 }
 #story { position: sticky; left: 0; max-width: 100vw; box-sizing: border-box; padding: 8px 14px; border-left: 6px solid; line-height: 1.5; overflow-wrap: anywhere }
-#story h1 { font-size: 16px; margin: 0 } #story p { font-size: 13px; margin: 0 } #story code { user-select: all }
+#story h1 { font-size: 16px; margin: 0 } #story p { font-size: 13px; margin: 0 } #story code { user-select: all } #story .cause { white-space: pre-line }
 #story.bad { background: #fdeeec; border-color: #b3201c } #story.good { background: #e7f5ea; border-color: #12692e } #story.unknown { background: #fff9e0; border-color: #7a5c00 }
-#legend { position: static } #canvas { margin-top: 0 }
+#legend { position: static; padding: 10px 14px 0 } #legend svg { overflow: visible } #canvas { margin-top: 0 }
 details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { white-space: pre-wrap; max-width: 90ch }
 </style>
 `))
 	frameTop = template.Must(template.New("top").Parse(`
 <header id="story" class="{{.Class}}">
 <h1>{{if .Failure}}FAILED {{.Failure}}{{else if eq .Class "good"}}passed{{else if eq .Class "bad"}}FAILED Linearizability{{else}}no verdict{{end}}</h1>
+{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
 <p>{{if .Event}}at event {{.Event}} of the trace. {{end}}The history alone: {{.Report.Verdict}}, {{.Report.Reason}}. {{.Shown}}.
 {{if .Page}}<a href="{{.Page}}">The run, event by event</a>{{end}}</p>
 {{if .Command}}<p>again: <code>{{.Command}}</code></p>{{end}}

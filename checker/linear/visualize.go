@@ -19,6 +19,7 @@ const (
 // Story describes the run above a drawing.
 type Story struct {
 	Failure string        // what the run broke; "": nothing
+	Cause   string        // what led to the failure, one finding per line
 	Event   uint64        // of the trace, that broke it; 0: none
 	At      time.Duration // the time to show; 0: that of the report's violation, or the first
 	Command string        // that does the run again
