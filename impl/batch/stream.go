@@ -23,8 +23,24 @@ type Streamer interface {
 }
 
 // Stream returns a function that writes the present Snapshot of a machine while that goes on, or
-// nil if the machine is neither a Streamer nor a paxos.Forker.
+// nil if the machine is neither a Streamer nor a paxos.Forker. If the machine panics, the function
+// returns that as an error.
 func Stream(m paxos.Machine) (write func(io.Writer) error) {
+	var unprotected func(io.Writer) error
+	err := protect("Stream or Fork", func() error {
+		unprotected = stream(m)
+		return nil
+	})
+	switch {
+	case err != nil:
+		return func(io.Writer) error { return err }
+	case unprotected == nil:
+		return nil
+	}
+	return func(w io.Writer) error { return protect("a snapshot", func() error { return unprotected(w) }) }
+}
+
+func stream(m paxos.Machine) (write func(io.Writer) error) {
 	if s, ok := m.(Streamer); ok {
 		return s.Stream()
 	}
@@ -71,14 +87,14 @@ func Text(write func(io.Writer) error) (string, error) {
 // RestoreFrom restores any machine from a snapshot that comes in pieces.
 func RestoreFrom(m paxos.Machine, snapshot io.Reader) error {
 	if s, ok := m.(Streamer); ok {
-		return s.RestoreFrom(snapshot)
+		return protect("RestoreFrom", func() error { return s.RestoreFrom(snapshot) })
 	}
 	var text strings.Builder
 	text.Grow(sizeOf(snapshot)) // a large one that grows is copied again and again
 	if _, err := io.Copy(&text, snapshot); err != nil {
 		return err
 	}
-	return m.Restore(text.String())
+	return protect("Restore", func() error { return m.Restore(text.String()) })
 }
 
 // sized is a reader with a known limit of its size.
