@@ -283,9 +283,9 @@ func TestMalformedInputIsAnErrorAndChangesNothing(t *testing.T) {
 		Encode([]Command{{1, 3, 0, "c"}}), Encode([]Command{{1, 1 + MaxAhead, 1, "c"}}),
 		"\x01\x01\x01\xff\xff\xff\xff\x0f", "\x01" + strings.Repeat("\xff", 11)} {
 		output := m.Apply(bad)
-		require.Contains(t, output, "error batch: want ", "%q", bad)
+		require.Contains(t, output, "error invalid batch ", "%q", bad)
 		_, err := Answers(output, 1)
-		require.ErrorContains(t, err, "want the answers to 1 commands, found ")
+		require.ErrorContains(t, err, "invalid output for a batch of 1 commands")
 		require.Equal(t, state, m.Snapshot(), "%q", bad)
 	}
 	for i := range state {

@@ -140,6 +140,3 @@ func (m *Machine) Stream() (write func(io.Writer) error) {
 		return inner(w)
 	}
 }
-
-// RestoreFrom implements Streamer.
-func (m *Machine) RestoreFrom(snapshot io.Reader) error { return m.restore(&reader{more: snapshot}) }

@@ -40,7 +40,7 @@ func TestAVersionBeginsWithTheNextSlot(t *testing.T) {
 // TestAProgramThatDoesNotKnowAVersion shows that such a program neither restores states of that
 // version nor executes commands after its begin.
 func TestAProgramThatDoesNotKnowAVersion(t *testing.T) {
-	const refusal = "want a program that knows version 2 of the state machine, found one that knows versions 1 to 1"
+	const refusal = "state machine version 2 is not supported: this binary supports versions 1 to 1"
 	m, old := New(&later{lowest: 1, highest: 2}), &journal{}
 	behind := New(old)
 	for _, m := range []*Machine{m, behind} {

@@ -68,10 +68,10 @@ func TestANewVersionOfTheMachine(t *testing.T) {
 		if err == nil { // the disk has an earlier state, and the log that leads to version 3
 			await.Next(t, "the member to end", m.Done())
 			assert.Contains(t, m.Status().Error,
-				"want a program that knows version 3 of the state machine, found one that knows versions 1 to 2")
+				"state machine version 3 is not supported: this binary supports versions 1 to 2")
 			require.NoError(t, m.Close())
 		} else {
-			assert.ErrorContains(t, err, "want a program that knows version 3")
+			assert.ErrorContains(t, err, "version 3 is not supported")
 		}
 		highest[1] = 3
 		c.start(1)
@@ -100,7 +100,7 @@ func TestAMemberThatCannotFollowStops(t *testing.T) {
 		}
 		await.Next(t, "N3 to end", c.nodes[3].Done())
 		assert.Contains(t, c.nodes[3].Status().Error,
-			"want a program that knows version 2 of the state machine, found one that knows versions 1 to 1")
+			"state machine version 2 is not supported: this binary supports versions 1 to 1")
 		c.kill(3)
 		highest[3] = 2
 		c.start(3)
