@@ -18,16 +18,16 @@ func TestACallWaitsWhileItsSessionIsForgotten(t *testing.T) {
 		m := newCluster(t, 1, nil).start(1)
 		_, err := m.Invoke(await.Answer(t), "anne")
 		require.NoError(t, err)
-		var items []item
+		var inputs []input
 		for range 2 * batch.MaxSessions {
-			items = append(items, item{part: callPart, call: &call{reply: make(chan reply, 1)}})
+			inputs = append(inputs, input{event: commandRequest{&call{done: make(chan response, 1)}}})
 		}
-		wait := make(chan reply, 1)
-		items = append(items, item{part: callPart,
-			call: &call{command: batch.Command{Input: "ben"}, own: true, reply: wait}})
-		require.NoError(t, m.inbox.put(0, items...))
+		wait := make(chan response, 1)
+		inputs = append(inputs, input{event: commandRequest{
+			&call{command: batch.Command{Input: "ben"}, memberSession: true, done: wait}}})
+		require.NoError(t, m.inbox.put(0, inputs...))
 		r := await.Next(t, "an answer", wait)
-		output, err := r.output()
+		output, err := r.result()
 		require.NoError(t, err)
 		require.Equal(t, "1", output, "of the only command of its line")
 	})

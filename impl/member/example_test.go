@@ -32,7 +32,7 @@ func Example() {
 	dir, _ := os.MkdirTemp("", "counter")
 	defer os.RemoveAll(dir)
 	m, err := member.Start(member.Options{
-		Cluster: "counter", Self: 1, Members: map[paxos.Address]string{1: "127.0.0.1:0"}, Dir: dir, Found: true,
+		Cluster: "counter", Self: 1, Members: map[paxos.Address]string{1: "127.0.0.1:0"}, Dir: dir, Bootstrap: true,
 		Machine: func() paxos.Machine { return &counter{} }, Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

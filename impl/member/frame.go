@@ -10,119 +10,132 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// part is the kind of a part of a frame. The part begins with it.
-type part byte
-
-// A frame is its version and then any number of parts: messages of the protocol, as package wire
-// writes them, and other messages between members. Programs of 02fc80b refuse frames of a later
-// version than wire.Messages.
+// A frame is a version number followed by any number of parts. A part is a protocol message as
+// package wire encodes it, or one of these tags followed by the fields of an event.
 const (
-	callPart   part = 0x80 + iota // a client's command, handed to the leader's member
-	answerPart                    // its answer
-	offerPart                     // a large state, which the receiver can fetch
-	wantPart                      // asks for a piece of it
-	piecePart                     // the piece
-	leadPart                      // names the next leader; this and the next ones since version 4
-	pingPart                      // asks how quick the receiver is
-	pongPart                      // the answer
-	votePart                      // says that a proposal is decided for which the receiver has voted
+	tagCommand byte = 0x80 + iota
+	tagResponse
+	tagSnapshotOffer
+	tagChunkRequest
+	tagChunkResponse
+	tagLeadRequest // this tag and the following ones require frame version 4
+	tagPing
+	tagPong
+	tagVoteDecided
 )
 
-// newest is the version of frames that this program understands.
-const newest = wire.Reads
+// currentFrameVersion is the newest frame version that this binary understands. Release 02fc80b
+// rejects any version above wire.Messages.
+const currentFrameVersion = wire.Reads
 
-func appendCall(frame []byte, c *call) []byte {
-	frame = wire.AppendNumber(append(frame, byte(callPart)), c.number)
+func appendCommand(frame []byte, c *call) []byte {
+	frame = wire.AppendNumber(append(frame, tagCommand), c.id)
 	frame = wire.AppendNumber(wire.AppendNumber(frame, c.command.Session), c.command.Seq)
 	return wire.AppendText(wire.AppendNumber(frame, c.command.Low), c.command.Input)
 }
 
-func appendAnswer(frame []byte, number uint64, a batch.Answer) []byte {
-	frame = append(wire.AppendNumber(append(frame, byte(answerPart)), number), byte(a.Status))
+func appendResponse(frame []byte, id uint64, a batch.Answer) []byte {
+	frame = append(wire.AppendNumber(append(frame, tagResponse), id), byte(a.Status))
 	return wire.AppendText(frame, a.Output)
 }
 
-func appendOffer(frame []byte, o *transfer.Offer) []byte {
-	frame = wire.AppendMessage(append(frame, byte(offerPart)), o.Welcome)
+func appendSnapshotOffer(frame []byte, o *transfer.Offer) []byte {
+	frame = wire.AppendMessage(append(frame, tagSnapshotOffer), o.Welcome)
 	return wire.AppendNumber(wire.AppendNumber(frame, o.Size), uint64(o.Sum))
 }
 
-func appendWant(frame []byte, w transfer.Want) []byte {
-	return appendPlace(append(frame, byte(wantPart)), w)
+func appendChunkRequest(frame []byte, w transfer.Want) []byte {
+	return appendChunkID(append(frame, tagChunkRequest), w)
 }
 
-// appendPiece returns nil if the state cannot be read.
-func appendPiece(frame []byte, s *transfer.State, w transfer.Want) []byte {
-	return s.AppendPiece(wire.AppendNumber(appendPlace(append(frame, byte(piecePart)), w), w.Answer()), w)
+// appendChunkResponse returns nil if the snapshot cannot be read.
+func appendChunkResponse(frame []byte, s *transfer.State, w transfer.Want) []byte {
+	return s.AppendPiece(wire.AppendNumber(appendChunkID(append(frame, tagChunkResponse), w), w.Answer()), w)
 }
 
-func appendPlace(frame []byte, w transfer.Want) []byte {
+func appendChunkID(frame []byte, w transfer.Want) []byte {
 	frame = wire.AppendNumber(wire.AppendNumber(frame, uint64(w.Slot)), w.Size)
 	return wire.AppendNumber(wire.AppendNumber(frame, uint64(w.Sum)), w.Offset)
 }
 
-func appendPong(frame []byte, ping uint64, s speed) []byte {
-	frame = wire.AppendNumber(append(frame, byte(pongPart)), ping)
-	return wire.AppendNumber(wire.AppendNumber(frame, uint64(s.disk)), uint64(s.majority))
+func appendLeadRequest(frame []byte, target paxos.Address) []byte {
+	return append(frame, tagLeadRequest, byte(target))
 }
 
-func appendVote(frame []byte, v vote) []byte {
-	frame = wire.AppendNumber(wire.AppendNumber(append(frame, byte(votePart)), uint64(v.slot)), v.ballot.N)
+func appendPing(frame []byte, seq uint64) []byte {
+	return wire.AppendNumber(append(frame, tagPing), seq)
+}
+
+func appendPong(frame []byte, seq uint64, l writeLatency) []byte {
+	frame = wire.AppendNumber(append(frame, tagPong), seq)
+	return wire.AppendNumber(wire.AppendNumber(frame, uint64(l.fsync)), uint64(l.commit))
+}
+
+func appendVoteDecided(frame []byte, v voteID) []byte {
+	frame = wire.AppendNumber(wire.AppendNumber(append(frame, tagVoteDecided), uint64(v.slot)), v.ballot.N)
 	return append(frame, byte(v.ballot.Leader))
 }
 
-func readPlace(r *wire.Reader) transfer.Want {
-	name := transfer.Name{Slot: paxos.Slot(r.Number()), Size: r.Number(), Sum: uint32(r.Number())}
-	return transfer.Want{Name: name, Offset: r.Number()}
-}
-
-// readFrame returns the parts of a frame as inputs of the event loop.
-func readFrame(from paxos.Address, frame []byte) ([]item, error) {
+// decodeFrame returns the parts of a frame as inputs of the event loop.
+func decodeFrame(from paxos.Address, frame []byte) ([]input, error) {
 	r := wire.NewReader(frame)
-	if version := r.Number(); version != wire.Messages && version != newest {
-		return nil, fmt.Errorf("want a frame of version %d or %d, found version %d", wire.Messages, newest, version)
+	if version := r.Number(); version != wire.Messages && version != currentFrameVersion {
+		return nil, fmt.Errorf("unsupported frame version %d (supported: %d and %d)", version, wire.Messages,
+			currentFrameVersion)
 	}
-	var items []item
+	var inputs []input
 	for r.Len() > 0 {
-		i := item{from: from, part: part(frame[len(frame)-r.Len()])}
-		if callPart <= i.part && i.part <= votePart {
-			r.Byte()
-		}
-		switch i.part {
-		case callPart:
-			i.call = &call{from: from, number: r.Number()}
-			i.call.command = batch.Command{Session: r.Number(), Seq: r.Number(), Low: r.Number(), Input: r.Text()}
-			if err := i.call.command.Validate(); err != nil && r.Err() == nil {
-				return nil, err
-			}
-		case answerPart:
-			i.number, i.answer = r.Number(), batch.Answer{Status: batch.Status(r.Byte()), Output: r.Text()}
-		case offerPart:
-			message := r.Message()
-			w, ok := message.(paxos.Welcome)
-			if !ok && r.Err() == nil {
-				return nil, fmt.Errorf("want a Welcome in an offer, found %v", message)
-			}
-			i.state = transfer.Offer{Welcome: w, Size: r.Number(), Sum: uint32(r.Number())}
-		case wantPart:
-			i.state = readPlace(r)
-		case piecePart:
-			i.state = transfer.Piece{Want: readPlace(r), Text: r.Text()}
-		case leadPart:
-			i.number = uint64(r.Byte())
-		case pingPart:
-			i.number = r.Number()
-		case pongPart:
-			i.number, i.speed = r.Number(), speed{time.Duration(r.Number()), time.Duration(r.Number())}
-		case votePart:
-			i.state = vote{paxos.Slot(r.Number()), paxos.Ballot{N: r.Number(), Leader: paxos.Address(r.Byte())}}
-		default:
-			i.message = r.Message()
+		in := input{from: from}
+		var err error
+		if tag := frame[len(frame)-r.Len()]; tagCommand <= tag && tag <= tagVoteDecided {
+			in.event, err = decodeEvent(from, r)
+		} else {
+			in.message = r.Message()
 		}
 		if r.Err() != nil {
 			return nil, r.Err()
 		}
-		items = append(items, i)
+		if err != nil {
+			return nil, err
+		}
+		inputs = append(inputs, in)
 	}
-	return items, nil
+	return inputs, nil
+}
+
+// decodeEvent reads a part that starts with a tag. The caller must check r.Err first.
+func decodeEvent(from paxos.Address, r *wire.Reader) (event, error) {
+	switch r.Byte() {
+	case tagCommand:
+		c := &call{from: from, id: r.Number()}
+		c.command = batch.Command{Session: r.Number(), Seq: r.Number(), Low: r.Number(), Input: r.Text()}
+		return commandRequest{c}, c.command.Validate()
+	case tagResponse:
+		return commandResponse{r.Number(), batch.Answer{Status: batch.Status(r.Byte()), Output: r.Text()}}, nil
+	case tagSnapshotOffer:
+		message := r.Message()
+		w, ok := message.(paxos.Welcome)
+		if !ok {
+			return nil, fmt.Errorf("snapshot offer contains %v instead of a Welcome", message)
+		}
+		return snapshotOffer{transfer.Offer{Welcome: w, Size: r.Number(), Sum: uint32(r.Number())}}, nil
+	case tagChunkRequest:
+		return chunkRequest{decodeChunkID(r)}, nil
+	case tagChunkResponse:
+		return chunkResponse{transfer.Piece{Want: decodeChunkID(r), Text: r.Text()}}, nil
+	case tagLeadRequest:
+		return leadRequest{paxos.Address(r.Byte())}, nil
+	case tagPing:
+		return ping{r.Number()}, nil
+	case tagPong:
+		return pong{r.Number(), writeLatency{time.Duration(r.Number()), time.Duration(r.Number())}}, nil
+	default:
+		slot := paxos.Slot(r.Number())
+		return voteDecided{voteID{slot, paxos.Ballot{N: r.Number(), Leader: paxos.Address(r.Byte())}}}, nil
+	}
+}
+
+func decodeChunkID(r *wire.Reader) transfer.Want {
+	name := transfer.Name{Slot: paxos.Slot(r.Number()), Size: r.Number(), Sum: uint32(r.Number())}
+	return transfer.Want{Name: name, Offset: r.Number()}
 }

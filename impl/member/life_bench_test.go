@@ -54,8 +54,8 @@ func newLife(b testing.TB) *life {
 
 func (l *life) start(all ...paxos.Address) {
 	for _, a := range all {
-		o := Options{Cluster: "life", Self: a, Members: l.addresses, Dir: l.dirs[a], Found: a == 1, Join: a != 1,
-			Machine: newSized, CheckpointBytes: longLog, early: longLog, Log: logger()}
+		o := Options{Cluster: "life", Self: a, Members: l.addresses, Dir: l.dirs[a], Bootstrap: a == 1, Join: a != 1,
+			Machine: newSized, CheckpointBytes: longLog, minCheckpointBytes: longLog, Log: logger()}
 		if a == 1 {
 			o.files = &slowDisk{disk.Dir(o.Dir), &l.slow}
 		}
@@ -65,7 +65,7 @@ func (l *life) start(all ...paxos.Address) {
 				t := o
 				t.Connect = nil
 				c := t.config()
-				return t.connect(c.ID, l.later(receive))
+				return t.openNetwork(c.ID, l.later(receive))
 			}
 		}
 		m, err := Start(o)
@@ -89,7 +89,7 @@ func (l *life) found() {
 	for _, m := range l.members {
 		await.Until(l, "a vote", func() bool { return m.Status().Votes })
 	}
-	require.NoError(l, l.members[1].HandOver(await.Answer(l), 1))
+	require.NoError(l, l.members[1].TransferLeadership(await.Answer(l), 1))
 }
 
 // write has clients at N1 write that many bytes, in commands of one size.

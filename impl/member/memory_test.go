@@ -49,7 +49,7 @@ func BenchmarkMemory(b *testing.B) {
 // holds executes commands, and returns the most MB that the heap then had.
 func holds(t testing.TB, size, commands int) (most float64) {
 	m, err := Start(Options{Cluster: "memory", Self: 1, Members: map[paxos.Address]string{1: "127.0.0.1:0"},
-		Dir: "none", Found: true, Machine: newSized, Log: logger(), files: &sink{}})
+		Dir: "none", Bootstrap: true, Machine: newSized, Log: logger(), files: &sink{}})
 	require.NoError(t, err)
 	var s runtime.MemStats
 	for i := range commands {

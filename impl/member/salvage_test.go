@@ -52,7 +52,7 @@ func TestAMinorityOfDisks(t *testing.T) {
 				a := paxos.Address(i + 1)
 				m := c.nodes[a]
 				c.kill(a)
-				executed[a] = m.node.Replica.Machine.(*batch.Machine).Inner().Snapshot()
+				executed[a] = m.core.node.Replica.Machine.(*batch.Machine).Inner().Snapshot()
 				if len(executed[a]) > len(longest) {
 					longest = executed[a]
 				}

@@ -33,7 +33,7 @@ func TestStatusTellsOfADiskThatHangs(t *testing.T) {
 
 // TestStalled shows when Status.Stalled grows.
 func TestStalled(t *testing.T) {
-	p, began := progress{}, time.Unix(100, 0)
+	p, began := stallTracker{}, time.Unix(100, 0)
 	for second, now := range []struct {
 		clients    int
 		slot, next paxos.Slot
@@ -49,12 +49,12 @@ func TestStalled(t *testing.T) {
 		{0, 4, 9, 6},
 		{0, 9, 9, -1},
 	} {
-		p.look(began.Add(time.Duration(second)*time.Second), now.clients,
+		p.update(began.Add(time.Duration(second)*time.Second), now.clients,
 			&paxos.Replica{Slot: now.slot, NextSlot: now.next})
 		want := time.Time{}
 		if now.stalled >= 0 {
 			want = began.Add(time.Duration(now.stalled) * time.Second)
 		}
-		require.Equal(t, want, p.stalled, "second %d", second)
+		require.Equal(t, want, p.stalledSince(), "second %d", second)
 	}
 }

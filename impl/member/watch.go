@@ -6,15 +6,14 @@ import (
 	"slices"
 )
 
-// Watch yields the member's status at once, and again whenever the leader or the members change,
-// more slots are executed, or the member ends. In the last case, Status.Error says why, and
-// nothing follows. A slow caller misses some statuses in between, and holds up nobody. Watch
-// ends with ctx, too.
+// Watch yields the member's status at once, and again whenever the leader or the membership
+// changes, more slots are applied, or the member stops. The last status has Status.Error set. A slow
+// caller skips intermediate statuses and delays nobody. Watch also ends when ctx is done.
 func (m *Member) Watch(ctx context.Context) iter.Seq[Status] {
 	return func(yield func(Status) bool) {
 		for last, first := (Status{}), true; ctx.Err() == nil; first = false {
 			changed := m.nextStatus()
-			if s := m.Status(); first || news(&last, &s) {
+			if s := m.Status(); first || worthReporting(&last, &s) {
 				if !yield(s) || s.Error != "" {
 					return
 				}
@@ -28,26 +27,25 @@ func (m *Member) Watch(ctx context.Context) iter.Seq[Status] {
 	}
 }
 
-func news(last, s *Status) bool {
+func worthReporting(last, s *Status) bool {
 	return last.Slot != s.Slot || last.Leader != s.Leader || last.Leads != s.Leads ||
 		last.Votes != s.Votes || last.Joined != s.Joined || last.Removed != s.Removed || last.Error != s.Error ||
 		!slices.Equal(last.Members, s.Members)
 }
 
-// nextStatus returns a channel that is closed when there is another status.
+// nextStatus returns a channel that is closed when the next status is published.
 func (m *Member) nextStatus() <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.changed == nil {
-		m.changed = make(chan struct{})
+	if m.statusChanged == nil {
+		m.statusChanged = make(chan struct{})
 	}
-	return m.changed
+	return m.statusChanged
 }
 
-// tellWatchers is called with each new status, under m.mu.
-func (m *Member) tellWatchers() {
-	if m.changed != nil {
-		close(m.changed)
-		m.changed = nil
+func (m *Member) notifyWatchersLocked() {
+	if m.statusChanged != nil {
+		close(m.statusChanged)
+		m.statusChanged = nil
 	}
 }

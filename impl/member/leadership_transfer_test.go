@@ -19,15 +19,15 @@ func TestHandOver(t *testing.T) {
 		require.NoError(t, c.load(8, 5, func() {
 			for i := range 6 {
 				to := paxos.Address(1 + i%3)
-				require.NoError(t, c.nodes[paxos.Address(1+i/2)].HandOver(await.Answer(t), to))
+				require.NoError(t, c.nodes[paxos.Address(1+i/2)].TransferLeadership(await.Answer(t), to))
 				c.await(to, "the lead", func(s Status) bool { return s.Leads })
 			}
-			require.NoError(t, c.nodes[3].HandOver(await.Answer(t), 0), "the quickest of the others")
+			require.NoError(t, c.nodes[3].TransferLeadership(await.Answer(t), 0), "the quickest of the others")
 			c.await(3, "the end of its lead", func(s Status) bool { return !s.Leads })
-			require.NoError(t, c.nodes[3].HandOver(await.Answer(t), 0), "it does not lead")
+			require.NoError(t, c.nodes[3].TransferLeadership(await.Answer(t), 0), "it does not lead")
 			c.kill(3)
 		}))
-		require.EqualError(t, c.nodes[1].HandOver(await.Answer(t), 9),
+		require.EqualError(t, c.nodes[1].TransferLeadership(await.Answer(t), 9),
 			"no such member: want one of [N1 N2 N3], found N9")
 		c.startAll()
 		c.finish()
@@ -39,14 +39,14 @@ func TestWhoCannotBeAskedToLead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		alone := newCluster(t, 1, nil)
 		alone.joined()
-		require.NoError(t, alone.nodes[1].HandOver(await.Answer(t), 1))
-		require.Equal(t, ErrNoSuccessor, alone.nodes[1].HandOver(await.Answer(t), 0))
+		require.NoError(t, alone.nodes[1].TransferLeadership(await.Answer(t), 1))
+		require.Equal(t, ErrNoSuccessor, alone.nodes[1].TransferLeadership(await.Answer(t), 0))
 
 		c := newCluster(t, 3, nil)
 		c.older.Store(1)
 		c.joined()
 		a := c.leader()
-		require.EqualError(t, c.nodes[a].HandOver(await.Answer(t), a%3+1),
+		require.EqualError(t, c.nodes[a].TransferLeadership(await.Answer(t), a%3+1),
 			ErrNoSuccessor.Error()+": "+(a%3+1).String()+" runs an earlier program, or is not connected")
 		require.NoError(t, c.load(8, 5, nil))
 
@@ -54,6 +54,6 @@ func TestWhoCannotBeAskedToLead(t *testing.T) {
 		c.kill(a%3 + 1)
 		ctx, cancel := context.WithTimeout(t.Context(), 1)
 		defer cancel()
-		require.ErrorIs(t, c.nodes[a].HandOver(ctx, a%3+1), context.DeadlineExceeded)
+		require.ErrorIs(t, c.nodes[a].TransferLeadership(ctx, a%3+1), context.DeadlineExceeded)
 	})
 }

@@ -53,7 +53,7 @@ func TestDifferentStatesAreNoticed(t *testing.T) {
 						self := o.Self
 						o.CompareEvery = 50 * time.Millisecond
 						if strings.HasPrefix(name, "made again") {
-							o.large = 1
+							o.largeSnapshotBytes = 1
 						}
 						o.Machine = func() paxos.Machine { return machine(self == odd) }
 					})
@@ -131,25 +131,24 @@ func TestAPanicIsLoggedOnce(t *testing.T) {
 	})
 }
 
-// TestALateChecksumCounts has a member that was behind report its checksum after the
-// others were judged.
-func TestALateChecksumCounts(t *testing.T) {
+// A lagging member reports its checksum after the others have been evaluated.
+func TestLateChecksumIsEvaluated(t *testing.T) {
 	var log shared
-	m := &core{log: slog.New(slog.NewTextHandler(&log, nil))}
-	at := time.Unix(1, 0)
-	m.checks.note(1, summed{7, 5}, at)
-	m.checks.note(3, summed{7, 5}, at)
-	m.judge()
-	assert.Empty(t, m.checks.differ)
-	assert.True(t, m.checks.began.IsZero())
-	m.checks.note(2, summed{7, 6}, at)
-	m.checks.note(2, summed{6, 5}, at) // of an earlier comparison
-	require.Equal(t, at, m.checks.began)
-	m.judge()
-	m.judge()
-	assert.Equal(t, []paxos.Address{2}, m.checks.differ)
+	d := &divergenceDetector{nodeContext: testContext()}
+	d.log = slog.New(slog.NewTextHandler(&log, nil))
+	d.recordChecksum(1, stateChecksum{7, 5})
+	d.recordChecksum(3, stateChecksum{7, 5})
+	d.evaluate()
+	assert.Empty(t, d.divergent)
+	assert.True(t, d.pending.IsZero())
+	d.recordChecksum(2, stateChecksum{7, 6})
+	d.recordChecksum(2, stateChecksum{6, 5}) // of an earlier comparison
+	require.Equal(t, d.now, d.pending)
+	d.evaluate()
+	d.evaluate()
+	assert.Equal(t, []paxos.Address{2}, d.divergent)
 	assert.Equal(t, 1, strings.Count(log.String(), "different states"))
-	m.checks.note(1, summed{9, 5}, at)
-	m.judge()
-	assert.Empty(t, m.checks.differ)
+	d.recordChecksum(1, stateChecksum{9, 5})
+	d.evaluate()
+	assert.Empty(t, d.divergent)
 }

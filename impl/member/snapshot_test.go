@@ -86,14 +86,14 @@ func newPair(t testing.TB, size int, machine func() paxos.Machine) *pair {
 }
 
 func (p *pair) start(a paxos.Address, members map[paxos.Address]string) *Member {
-	o := Options{Cluster: "test", Self: a, Members: members, Founders: []paxos.Address{1}, Dir: filepath.Join(
-		p.t.TempDir(), a.String()), Machine: p.machine, Found: a == 1, Join: a != 1, Log: logger(), CheckpointBytes: 1}
+	o := Options{Cluster: "test", Self: a, Members: members, InitialMembers: []paxos.Address{1}, Dir: filepath.Join(
+		p.t.TempDir(), a.String()), Machine: p.machine, Bootstrap: a == 1, Join: a != 1, Log: logger(), CheckpointBytes: 1}
 	o.Transport.Listener = p.listeners[a-1]
 	config := o.config().ID
 	network := o
 	o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
-		return network.connect(config, func(from paxos.Address, frame []byte) {
-			if part(frame[1]) == piecePart { // it travels alone
+		return network.openNetwork(config, func(from paxos.Address, frame []byte) {
+			if frame[1] == tagChunkResponse { // it travels alone
 				p.pieces.Add(1)
 				p.arrives()
 			}
@@ -157,13 +157,13 @@ func newProxy(t testing.TB, to net.Listener, limit int64) *proxy {
 func TestALargeStateSurvivesBrokenConnections(t *testing.T) {
 	t.Run("blob", func(t *testing.T) {
 		p := survive(t, func() paxos.Machine { return &blob{} })
-		inner := p.first.node.Replica.Machine.(*batch.Machine).Inner()
+		inner := p.first.core.node.Replica.Machine.(*batch.Machine).Inner()
 		require.LessOrEqual(t, inner.(*blob).snapshots, 2, "not one for each time that it asks")
 	})
 	t.Run("forked blob", func(t *testing.T) {
 		p := survive(t, func() paxos.Machine { return &forkedBlob{} })
 		for _, m := range []*Member{p.first, p.second} {
-			require.Less(t, len(m.disk.Durable().State.Machine), 100, "the text is in a file alone")
+			require.Less(t, len(m.core.wal.Durable().State.Machine), 100, "the text is in a file alone")
 		}
 	})
 }
@@ -175,8 +175,8 @@ func survive(t *testing.T, machine func() paxos.Machine) *pair {
 	p.join(proxy.Addr().String())
 	require.GreaterOrEqual(t, proxy.broken.Load(), int64(3))
 	p.close()
-	state := p.first.node.Replica.Machine.(*batch.Machine).Inner().Snapshot()
-	require.True(t, state == p.second.node.Replica.Machine.(*batch.Machine).Inner().Snapshot(), "the states are equal")
+	state := p.first.core.node.Replica.Machine.(*batch.Machine).Inner().Snapshot()
+	require.True(t, state == p.second.core.node.Replica.Machine.(*batch.Machine).Inner().Snapshot(), "the states are equal")
 
 	require.NoError(t, proxy.Close())
 	proxy.wait.Wait()
@@ -187,7 +187,7 @@ func survive(t *testing.T, machine func() paxos.Machine) *pair {
 // TestAllStatesInPieces has members lose messages and power, and get each state in pieces.
 func TestAllStatesInPieces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 3, func(o *Options) { small(o); o.large = 1 })
+		c := newCluster(t, 3, func(o *Options) { small(o); o.largeSnapshotBytes = 1 })
 		c.loss = 10
 		c.joined()
 		require.NoError(t, c.load(8, 10, func() {
@@ -201,46 +201,47 @@ func TestAllStatesInPieces(t *testing.T) {
 	})
 }
 
-// TestWhoAsksForAState has a member ask for a state of slot 12 again, while the other member has
-// the decisions from slot 10 on, and later while it has forgotten them. A checkpoint waits
-// meanwhile. A member that fetches a state does not ask for one.
-func TestWhoAsksForAState(t *testing.T) {
-	m := &Member{}
-	m.disk, m.alarms, m.now = &disk.Log{}, alarms{scale: 1, random: rand.New(rand.NewPCG(1, 2))}, time.Now()
-	m.node = &paxos.Node{Replica: &paxos.Replica{First: 10}}
-	require.False(t, m.offered(2, paxos.Join{}), "it is new")
-	m.given[2] = &gift{slot: 12, state: transfer.NewState(paxos.Welcome{Slot: 12, State: paxos.State{Machine: "x"}})}
-	require.True(t, m.offered(2, paxos.Join{}))
-	require.NotEmpty(t, m.frames[2], "the state is offered again")
-	require.True(t, m.offered(2, paxos.Propose{Slot: 9}))
-	require.True(t, m.offered(2, paxos.Prepare{Slot: 9}))
-	require.True(t, m.offered(2, paxos.Accept{Slot: 9}))
-	require.False(t, m.offered(2, paxos.Accept{Slot: 10}), "the node can answer that")
-	require.False(t, m.offered(2, paxos.Stalled{}))
-	require.False(t, m.offered(3, paxos.Join{}))
-	require.False(t, m.givesState())
+// A peer that has been offered the snapshot of slot 12 asks again, while the sender has the
+// decisions from slot 10 on, and later when it has truncated them.
+func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
+	o, network := newTestOutbox()
+	s := &snapshotSender{nodeContext: o.nodeContext, wal: &disk.Log{}, outbox: o}
+	r := &paxos.Replica{First: 10}
+	require.False(t, s.interceptCatchUp(r, 2, paxos.Join{}), "there is no offer yet")
+	s.offers[2] = &outgoingSnapshot{slot: 12,
+		state: transfer.NewState(paxos.Welcome{Slot: 12, State: paxos.State{Machine: "x"}})}
+	require.True(t, s.interceptCatchUp(r, 2, paxos.Join{}))
+	require.Len(t, network.drain(t, o), 1, "the offer is repeated")
+	require.True(t, s.interceptCatchUp(r, 2, paxos.Propose{Slot: 9}))
+	require.True(t, s.interceptCatchUp(r, 2, paxos.Prepare{Slot: 9}))
+	require.True(t, s.interceptCatchUp(r, 2, paxos.Accept{Slot: 9}))
+	require.False(t, s.interceptCatchUp(r, 2, paxos.Accept{Slot: 10}), "the log has that slot")
+	require.False(t, s.interceptCatchUp(r, 2, paxos.Stalled{}))
+	require.False(t, s.interceptCatchUp(r, 3, paxos.Join{}))
+	require.False(t, s.pinsLog(0))
 
-	m.node.Replica.First = 13
-	require.False(t, m.offered(2, paxos.Join{}), "a later state is better")
-	m.given[2].asked = m.now
-	require.True(t, m.offered(2, paxos.Join{}), "unless this one is on its way")
-	require.True(t, m.givesState())
-	m.fire(paxos.Timer{Kind: paxos.CheckpointTimeout})
-	require.Len(t, m.alarms.pending, 1, "the checkpoint waits")
-	m.now = m.now.Add(holdLog)
-	require.False(t, m.givesState())
-	m.fetch()
-	require.NotNil(t, m.given[2])
-	m.now = m.now.Add(keepOffer)
-	m.fetch()
-	require.Nil(t, m.given[2], "no member fetches it")
+	r.First = 13
+	require.False(t, s.interceptCatchUp(r, 2, paxos.Join{}), "a later snapshot is better")
+	s.offers[2].requestedAt = s.now
+	require.True(t, s.interceptCatchUp(r, 2, paxos.Join{}), "unless this one is being fetched")
+	require.True(t, s.pinsLog(0))
+	s.now = s.now.Add(logRetention)
+	require.False(t, s.pinsLog(0))
+	s.expireOffers()
+	require.NotNil(t, s.offers[2])
+	s.now = s.now.Add(offerTimeout)
+	s.expireOffers()
+	require.Nil(t, s.offers[2])
+}
 
-	require.False(t, m.needless(paxos.Join{}))
-	require.NoError(t, m.coming.Offered(2, transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1}, m.now))
-	require.True(t, m.needless(paxos.Join{}), "a state comes")
-	require.True(t, m.needless(paxos.Propose{Slot: 11}))
-	require.False(t, m.needless(paxos.Propose{Slot: 12}))
-	require.False(t, m.needless(paxos.Accept{Slot: 11}), "others may still have that slot")
+func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
+	r := &snapshotReceiver{nodeContext: testContext()}
+	require.False(t, r.coveredBySnapshot(paxos.Join{}))
+	r.handleOffer(2, transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1})
+	require.True(t, r.coveredBySnapshot(paxos.Join{}))
+	require.True(t, r.coveredBySnapshot(paxos.Propose{Slot: 11}))
+	require.False(t, r.coveredBySnapshot(paxos.Propose{Slot: 12}))
+	require.False(t, r.coveredBySnapshot(paxos.Accept{Slot: 11}), "others may still need that slot")
 }
 
 // TestStatesInFrames reads messages about states, and refuses incomplete ones.
@@ -249,20 +250,24 @@ func TestStatesInFrames(t *testing.T) {
 	want := transfer.Want{Name: s.Offer.Name()}
 	piece := transfer.Piece{Want: want, Text: "a large text"}
 	for _, test := range []struct {
-		said any
-		part []byte
-	}{{s.Offer, appendOffer(nil, &s.Offer)}, {want, appendWant(nil, want)}, {piece, appendPiece(nil, s, want)}} {
+		event event
+		part  []byte
+	}{
+		{snapshotOffer{s.Offer}, appendSnapshotOffer(nil, &s.Offer)},
+		{chunkRequest{want}, appendChunkRequest(nil, want)},
+		{chunkResponse{piece}, appendChunkResponse(nil, s, want)},
+	} {
 		frame := append(wire.AppendNumber(nil, wire.Messages), test.part...)
-		items, err := readFrame(2, frame)
+		items, err := decodeFrame(2, frame)
 		require.NoError(t, err)
-		require.Equal(t, []item{{from: 2, part: part(test.part[0]), state: test.said}}, items)
+		require.Equal(t, []input{{from: 2, event: test.event}}, items)
 		for n := 2; n < len(frame); n++ {
-			_, err := readFrame(2, frame[:n])
-			require.ErrorContains(t, err, "found")
+			_, err := decodeFrame(2, frame[:n])
+			require.Error(t, err)
 		}
 	}
-	_, err := readFrame(2, wire.AppendMessage([]byte{wire.Messages, byte(offerPart)}, paxos.Stalled{}))
-	require.EqualError(t, err, "want a Welcome in an offer, found Stalled")
+	_, err := decodeFrame(2, wire.AppendMessage([]byte{wire.Messages, tagSnapshotOffer}, paxos.Stalled{}))
+	require.EqualError(t, err, "snapshot offer contains Stalled instead of a Welcome")
 }
 
 // BenchmarkState measures how a member joins with a state of 1 GB: the speed of the pieces, the
@@ -294,8 +299,8 @@ func BenchmarkState(b *testing.B) {
 			longest, first := time.Duration(0), <-began
 			for len(ended) == 0 {
 				asked, looked := time.Now(), make(chan bool)
-				nobody := &removal{member: paxos.MaxAddress, done: func(error) { close(looked) }}
-				_ = p.first.inbox.put(0, item{part: departure, removal: nobody})
+				nobody := &removalRequest{member: paxos.MaxAddress, done: func(error) { close(looked) }}
+				_ = p.first.inbox.post(nobody)
 				<-looked
 				longest = max(longest, time.Since(asked))
 				time.Sleep(100 * time.Microsecond)
@@ -313,7 +318,7 @@ func BenchmarkState(b *testing.B) {
 // TestRestore founds a cluster with a state, once.
 func TestRestore(t *testing.T) {
 	o := Options{Cluster: "restored", Self: 1, Members: map[paxos.Address]string{1: "127.0.0.1:0"}, Dir: t.TempDir(),
-		Found: true, Machine: func() paxos.Machine { return kv.New() }, Restore: "nonsense"}
+		Bootstrap: true, Machine: func() paxos.Machine { return kv.New() }, Restore: "nonsense"}
 	_, err := Start(o)
 	require.ErrorContains(t, err, "member: restore: want a state of the machine, found none: ")
 	first := kv.New()

@@ -1,0 +1,174 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// Errors of membership changes.
+var (
+	// ErrRemoved means that this member has been removed from the cluster and serves no requests.
+	ErrRemoved = errors.New("this member was removed from the cluster: ask another one")
+	// ErrNoMember means that the given node is not a member.
+	ErrNoMember = errors.New("no such member")
+	// ErrLastMember is returned by an attempt to remove the only member.
+	ErrLastMember = errors.New("the last member cannot leave")
+	// ErrFewVotes means that a removal was rejected because the remaining members would have no
+	// quorum.
+	ErrFewVotes = errors.New("too few votes would be left")
+)
+
+func notAMember(a paxos.Address, members paxos.Addresses) error {
+	return fmt.Errorf("%w: want one of %v, found %v", ErrNoMember, members, a)
+}
+
+// Remove removes a member from the cluster, this one or another. It returns once the others no
+// longer need that member, so that its process may exit. After an error that does not wrap
+// ErrUnknown, the membership is unchanged.
+func (m *Member) Remove(ctx context.Context, a paxos.Address) error {
+	done := make(chan error, 1)
+	r := &removalRequest{member: a, done: func(err error) { done <- err }}
+	return m.request(ctx, r, removalCanceled{r}, done, ErrUnknown)
+}
+
+// membership tracks the cluster's members as of the last applied slot, and drives removals.
+type membership struct {
+	*nodeContext
+	voters    paxos.Voters    // the Replica's, at the last refresh
+	stable    bool            // no change is waiting to take effect
+	all       paxos.Addresses // current and future members
+	current   []paxos.Address
+	effective paxos.Voters // votes that count now or later
+	removed   bool         // this node is no longer a member
+	voteState string       // the last logged description of this node's vote
+	removals  []*removalRequest
+}
+
+// A removalRequest asks that a member be removed.
+type removalRequest struct {
+	member     paxos.Address
+	proposedAt time.Time
+	done       func(err error)
+}
+
+// currentMembers returns the members in the node's first unapplied slot.
+func currentMembers(node *paxos.Node) paxos.Addresses {
+	if r := node.Replica; r != nil {
+		return r.Voters.Members(r.Slot)
+	}
+	return 0
+}
+
+func (s *membership) isRemoved() bool                   { return s.removed }
+func (s *membership) currentList() []paxos.Address      { return s.current }
+func (s *membership) currentAndFuture() paxos.Addresses { return s.all }
+
+func (s *membership) addRemoval(r *removalRequest) { s.removals = append(s.removals, r) }
+
+func (s *membership) cancelRemoval(r *removalRequest) {
+	s.removals = slices.DeleteFunc(s.removals, func(other *removalRequest) bool { return other == r })
+}
+
+// advanceRemovals proposes each removal until the log has it, and completes the finished ones.
+func (s *membership) advanceRemovals(r *paxos.Replica, propose func(paxos.Address)) {
+	if r == nil {
+		return
+	}
+	s.removals = slices.DeleteFunc(s.removals, func(request *removalRequest) bool {
+		finished, err := s.checkRemoval(r, request.member)
+		switch {
+		case finished:
+			request.done(err)
+		case s.now.Sub(request.proposedAt) > s.scaled(paxos.InvokeRetransmit) &&
+			r.Voters.Members(math.MaxUint64).Has(request.member):
+			request.proposedAt = s.now
+			propose(request.member)
+		}
+		return finished
+	})
+}
+
+// checkRemoval reports whether a removal has finished, and the error if it failed.
+func (s *membership) checkRemoval(r *paxos.Replica, a paxos.Address) (finished bool, err error) {
+	members := r.Voters.MembersFrom(r.Slot)
+	others := slices.DeleteFunc(slices.Clone(r.Voters), func(v paxos.Voter) bool { return v.Address == a })
+	remaining := others.Members(math.MaxUint64)
+	switch {
+	case !members.Has(a) && r.Voters.Turn(a) == 0:
+		return true, notAMember(a, members)
+	case !members.Has(a):
+		return true, nil
+	case s.removed:
+		return true, ErrRemoved
+	case remaining == 0:
+		return true, ErrLastMember
+	case !others.Decide(remaining, math.MaxUint64):
+		return true, fmt.Errorf("%w: want a majority of %v to have one", ErrFewVotes, remaining)
+	}
+	return false, nil
+}
+
+// refresh catches up with the membership changes that the node has applied, and passes new members
+// to the network. It reports whether anything may have changed.
+func (s *membership) refresh(node *paxos.Node, network Network) bool {
+	r := node.Replica
+	if r == nil || s.stable && slices.Equal(s.voters, r.Voters) {
+		return false
+	}
+	s.voters = slices.Clone(r.Voters)
+	s.stable = !slices.ContainsFunc(s.voters, func(v paxos.Voter) bool { return v.From > r.Slot })
+	s.current, s.effective = s.voters.Members(r.Slot).List(), effectiveVoters(s.voters, r.Slot)
+	before := s.all
+	if s.all = s.voters.MembersFrom(r.Slot); s.all != before {
+		s.log.Info("membership changed", "now", fmt.Sprint(s.current),
+			"soon", s.voters.Members(math.MaxUint64).String())
+		if n, ok := network.(interface{ SetMembers(paxos.Addresses) }); ok {
+			n.SetMembers(s.all)
+		}
+	}
+	s.removed = node.Acceptor != nil && !s.all.Has(s.self)
+	if state := s.describeVote(node); s.voteState != state {
+		s.voteState = state
+		s.log.Info(state, "disk", fmt.Sprintf("%x", uint64(node.Disk)))
+	}
+	return true
+}
+
+func (s *membership) describeVote(node *paxos.Node) string {
+	voting := s.voters.DiskOf(s.self)
+	switch {
+	case s.removed:
+		return "removed from the cluster: this process may exit"
+	case node.Acceptor == nil:
+		return "no vote yet: the node requests one once it has caught up"
+	case voting != node.Disk:
+		return fmt.Sprintf("no vote: it was given to disk %x of this node", uint64(voting))
+	}
+	return "the node is a voter"
+}
+
+// fillStatus requires Self, Disk and Slot to be set already.
+func (s *membership) fillStatus(status *Status) {
+	status.Members, status.Voters, status.Removed = s.current, s.effective, s.removed
+	status.Votes = slices.ContainsFunc(s.effective, func(v paxos.Voter) bool {
+		return v.Address == status.Self && v.Disk == status.Disk && v.From <= status.Slot
+	})
+}
+
+// effectiveVoters returns the votes that count in slot or later.
+func effectiveVoters(all paxos.Voters, slot paxos.Slot) (list paxos.Voters) {
+	for i, v := range all {
+		replaced := i+1 < len(all) && all[i+1].Address == v.Address && all[i+1].From <= slot
+		removed := v.Disk == 0 && 0 < v.From && v.From <= slot
+		if !replaced && !removed {
+			list = append(list, v)
+		}
+	}
+	return list
+}

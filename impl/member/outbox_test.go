@@ -1,0 +1,93 @@
+package member
+
+import (
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+)
+
+// testContext returns a context for testing a component of N1 alone.
+func testContext() *nodeContext {
+	return &nodeContext{self: 1, log: slog.New(slog.DiscardHandler), scale: 1, now: time.Unix(1000, 0)}
+}
+
+// recordingNetwork keeps the frames that it is given.
+type recordingNetwork struct{ urgent, bulk [][]byte }
+
+func (n *recordingNetwork) Send(_ paxos.Address, frame []byte, bulk bool) bool {
+	if bulk {
+		n.bulk = append(n.bulk, slices.Clone(frame))
+	} else {
+		n.urgent = append(n.urgent, slices.Clone(frame))
+	}
+	return true
+}
+
+func (n *recordingNetwork) Close() error                  { return nil }
+func (n *recordingNetwork) Understands(paxos.Address) int { return currentFrameVersion }
+
+// drain flushes o, and decodes all that it has sent since the last call.
+func (n *recordingNetwork) drain(t *testing.T, o *outbox) (all []input) {
+	o.flush()
+	for _, frame := range append(n.urgent, n.bulk...) {
+		inputs, err := decodeFrame(1, frame)
+		require.NoError(t, err)
+		all = append(all, inputs...)
+	}
+	*n = recordingNetwork{}
+	return all
+}
+
+func newTestOutbox() (*outbox, *recordingNetwork) {
+	n := &recordingNetwork{}
+	return &outbox{nodeContext: testContext(), network: n}, n
+}
+
+func acceptOfSize(slot paxos.Slot, size int) paxos.Accept {
+	return paxos.Accept{Slot: slot,
+		Proposal: paxos.Proposal{Caller: 1, ClientID: 1, Seq: 1, Input: strings.Repeat("x", size)}}
+}
+
+func TestHeartbeatDoesNotWaitBehindLargeMessages(t *testing.T) {
+	o, network := newTestOutbox()
+	slots := func(frames [][]byte) (slots []paxos.Slot) {
+		require.Len(t, frames, 1)
+		inputs, err := decodeFrame(1, frames[0])
+		require.NoError(t, err)
+		for _, in := range inputs {
+			a, _ := in.message.(paxos.Accept)
+			slots = append(slots, a.Slot)
+		}
+		return slots
+	}
+	for range 2 { // the second round reuses the buffers
+		*network, o.now = recordingNetwork{}, o.now.Add(time.Hour)
+		for _, m := range []paxos.Message{acceptOfSize(1, 2*largeMessage), paxos.Active{},
+			acceptOfSize(2, largeMessage), acceptOfSize(3, 10)} {
+			o.sendMessage(2, m, nil)
+		}
+		o.flush()
+		require.Equal(t, []paxos.Slot{1, 2}, slots(network.bulk))
+		require.Equal(t, []paxos.Slot{0, 3}, slots(network.urgent))
+	}
+}
+
+func TestLargeMessageIsNotRepeatedWhileInFlight(t *testing.T) {
+	o, network := newTestOutbox()
+	send := func() int {
+		o.sendMessage(2, acceptOfSize(1, largeMessage), nil)
+		return len(network.drain(t, o))
+	}
+	require.Equal(t, 1, send())
+	require.Zero(t, send())
+	o.now = o.now.Add(o.transitTime(2 * largeMessage))
+	require.Equal(t, 1, send())
+	o.forgetInFlight(2)
+	require.Equal(t, 1, send())
+}

@@ -1,0 +1,202 @@
+package member
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+)
+
+// router takes commands to the leader, and their results back to the clients. It also maintains
+// the member's own session, which Invoke uses.
+type router struct {
+	*nodeContext
+	outbox    *outbox
+	responses *responseQueue
+
+	calls   callTable
+	leader  paxos.Address // where commands go; 0 if unknown
+	queued  []*call       // to be proposed or forwarded
+	held    []*call       // waiting for the member's session
+	retryAt time.Time     // when to look for overdue commands
+
+	session     uint64 // 0 while the member has none
+	openSession *call  // the command that opens one, while it is pending
+}
+
+func newRouter(ctx *nodeContext, o *outbox, responses *responseQueue, firstID uint64) *router {
+	return &router{nodeContext: ctx, outbox: o, responses: responses, calls: callTable{lowestID: firstID}}
+}
+
+// submit accepts a local command or a forwarded one. A command is never forwarded twice.
+func (r *router) submit(c *call) {
+	switch {
+	case c.from != 0:
+		if r.leader == r.self {
+			r.queued = append(r.queued, c)
+		}
+	case r.calls.isFull():
+		r.responses.add(c, response{err: ErrBusy})
+	default:
+		r.calls.add(c)
+		r.enqueue(c)
+	}
+}
+
+// submitInternal proposes a command of the member itself, unless too many are pending.
+func (r *router) submitInternal(command batch.Command) {
+	if !r.calls.isFull() {
+		r.submit(&call{command: command, internal: true})
+	}
+}
+
+// cancel forgets a command whose client has given up.
+func (r *router) cancel(c *call) { r.calls.remove(c) }
+
+func (r *router) isPending(c *call) bool { return r.calls.contains(c) }
+func (r *router) pendingCalls() int      { return r.calls.pending }
+func (r *router) hasQueued() bool        { return len(r.queued) > 0 }
+
+func (r *router) enqueue(c *call) {
+	if c.memberSession && c.command.Session == 0 && r.session == 0 {
+		r.held = append(r.held, c)
+	} else {
+		r.queued = append(r.queued, c)
+	}
+}
+
+// redirect queues all pending commands again, for the given leader. An earlier leader may already
+// have had some of them applied; sessions filter the duplicates.
+func (r *router) redirect(leader paxos.Address) {
+	r.leader = leader
+	r.outbox.forgetInFlight(leader) // it may have received them before it led
+	clear(r.queued)
+	clear(r.held)
+	r.queued, r.held = r.queued[:0], r.held[:0]
+	for _, c := range r.calls.window {
+		if c != nil {
+			r.enqueue(c)
+		}
+	}
+}
+
+// forwardQueued sends the queued commands to the leader.
+func (r *router) forwardQueued() {
+	for _, c := range r.queued {
+		if c.from == 0 && r.calls.contains(c) {
+			r.assignSequence(c)
+			c.forwardedAt = r.now
+			r.outbox.sendPart(r.leader, func(frame []byte) []byte { return appendCommand(frame, c) })
+		}
+	}
+	clear(r.queued)
+	r.queued = r.queued[:0]
+}
+
+// takeBatch moves queued commands to the empty slice calls, up to maxBatchBytes.
+func (r *router) takeBatch(calls []*call) []*call {
+	size, n := 0, 0
+	for ; n < len(r.queued); n++ {
+		c := r.queued[n]
+		if size += len(c.command.Input) + 16; size > maxBatchBytes && len(calls) > 0 {
+			break
+		}
+		if c.from != 0 || r.calls.contains(c) { // not canceled
+			r.assignSequence(c)
+			calls = append(calls, c)
+		}
+	}
+	r.queued = slices.Delete(r.queued, 0, n)
+	return calls
+}
+
+// requeueOverdue queues the forwarded commands that have had no response in time, and reports
+// whether there were any. A frame may have been lost, or the leader may have restarted.
+func (r *router) requeueOverdue(members int) (found bool) {
+	timeout := r.scaled(paxos.InvokeRetransmit)
+	if r.leader == r.self || r.now.Before(r.retryAt) {
+		return false
+	}
+	r.retryAt = r.now.Add(timeout / 4)
+	// Allow for all that may precede a response: these commands on their way to the leader and from
+	// there to the followers, and as much from each other member.
+	size := 0
+	for _, c := range r.calls.window {
+		if c != nil && !c.forwardedAt.IsZero() && len(c.command.Input) > smallMessage {
+			size += 3 * members * len(c.command.Input)
+		}
+	}
+	timeout += r.outbox.transitTime(size)
+	for _, c := range r.calls.window {
+		if c != nil && !c.forwardedAt.IsZero() && r.now.Sub(c.forwardedAt) > timeout {
+			c.forwardedAt, found = time.Time{}, true
+			r.enqueue(c)
+		}
+	}
+	return found
+}
+
+// assignSequence places a command in the member's session, if it uses that session.
+func (r *router) assignSequence(c *call) {
+	if !c.memberSession {
+		return
+	}
+	if c.command.Session == 0 {
+		c.command.Session, c.command.Seq = r.session, c.id
+	}
+	c.command.Low = r.calls.lowestID
+}
+
+// handleResponse takes the leader's response to a forwarded command.
+func (r *router) handleResponse(e commandResponse) {
+	if c := r.calls.get(e.id); c != nil {
+		r.complete(c, e.answer)
+	}
+}
+
+// complete sends a command's result to its client, or to the follower that forwarded it.
+func (r *router) complete(c *call, a batch.Answer) {
+	switch {
+	case c.from != 0:
+		r.outbox.sendPart(c.from, func(frame []byte) []byte { return appendResponse(frame, c.id, a) })
+	case !r.calls.remove(c): // already completed or canceled
+	case c == r.openSession:
+		r.openSession = nil
+		r.session, _ = strconv.ParseUint(a.Output, 10, 64)
+		r.queued = append(r.queued, r.held...)
+		clear(r.held)
+		r.held = r.held[:0]
+	default:
+		r.responses.add(c, response{answer: a})
+	}
+}
+
+// ensureSession opens a session if the member has none, or if its session has expired. Commands
+// without a sequence number wait for the new session; otherwise each would open one itself.
+func (r *router) ensureSession(expired func(session uint64) bool) {
+	if r.session != 0 && expired(r.session) {
+		r.session = 0
+		queued := r.queued
+		r.queued = r.queued[:0]
+		for _, c := range queued {
+			r.enqueue(c)
+		}
+		clear(queued[len(r.queued):])
+	}
+	if r.session == 0 && r.openSession == nil {
+		r.openSession = &call{internal: true}
+		r.calls.add(r.openSession)
+		r.enqueue(r.openSession)
+	}
+}
+
+// failAll fails all pending commands. They may still be applied.
+func (r *router) failAll(cause error) {
+	for _, c := range slices.Clone(r.calls.window) {
+		if c != nil && r.calls.remove(c) {
+			r.responses.sendNow(c, response{err: outcomeUnknown(cause)})
+		}
+	}
+}
