@@ -4,6 +4,8 @@ import (
 	"context"
 	"iter"
 	"slices"
+
+	"multipaxos/internal/sched"
 )
 
 // Watch yields the member's status at once, and again whenever the leader or the membership
@@ -19,10 +21,7 @@ func (m *Member) Watch(ctx context.Context) iter.Seq[Status] {
 				}
 				last = s
 			}
-			select {
-			case <-changed:
-			case <-ctx.Done():
-			}
+			sched.Receive(ctx, m.sched, changed, nil)
 		}
 	}
 }
