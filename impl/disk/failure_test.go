@@ -1,0 +1,25 @@
+package disk
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+)
+
+// TestLatestReportsOnlySyncedSlots matters because peers reject a node whose Latest has gone back.
+func TestLatestReportsOnlySyncedSlots(t *testing.T) {
+	for name, writes := range map[string][]paxos.Write{"vote": vote(2), "checkpoint": checkpoint(9, "state")} {
+		files := &fragile{files: map[string]*fragileFile{}, left: 1 << 30}
+		log, err := Create(files, node)
+		require.NoError(t, err)
+		log.Append(vote(1))
+		require.NoError(t, log.Sync())
+		log.Append(writes)
+		require.EqualValues(t, 1, log.Latest(), "%s before Sync", name)
+		files.left = 0
+		require.ErrorIs(t, log.Sync(), errDisk)
+		require.EqualValues(t, 1, log.Latest(), "%s after a failed Sync", name)
+	}
+}
