@@ -23,3 +23,15 @@ func TestLatestReportsOnlySyncedSlots(t *testing.T) {
 		require.EqualValues(t, 1, log.Latest(), "%s after a failed Sync", name)
 	}
 }
+
+func TestCloseStoresPendingLargeCheckpoint(t *testing.T) {
+	setLarge(t, 1)
+	files := &Memory{}
+	log, err := Create(files, node)
+	require.NoError(t, err)
+	log.Append(checkpoint(5, "state"))
+	require.NoError(t, log.Close())
+	log, err = Open(files, node)
+	require.NoError(t, err)
+	require.Equal(t, "state", log.Durable().State.Machine)
+}
