@@ -197,7 +197,7 @@ func crashOnce(t *testing.T, disk *fragile, seed int64, random *rand.Rand) bool 
 	}
 	require.NoError(t, err, "seed %d", seed)
 	require.Contains(t, possible, durableBytes(recovered), "seed %d", seed)
-	names := []string{segmentName(recovered.number)}
+	names := []string{headName(recovered.number), segmentName(recovered.number)}
 	if recovered.state != nil {
 		names = append(names, recovered.state.name())
 	}

@@ -84,7 +84,8 @@ func TestLog(t *testing.T) {
 				require.Zero(t, log.Size())
 				names, err := files.List()
 				require.NoError(t, err)
-				require.Subset(t, []string{"lock", segmentName(log.number)}, names, "old segments are removed")
+				require.Subset(t, []string{"lock", headName(log.number), segmentName(log.number)}, names,
+					"old segments are removed")
 			}
 			require.NoError(t, log.Close())
 		})
@@ -183,7 +184,7 @@ func TestLeftovers(t *testing.T) {
 			names, err := files.List()
 			require.NoError(t, err)
 			names = slices.DeleteFunc(names, func(name string) bool { return name == "lock" })
-			require.ElementsMatch(t, []string{"log-2", "log-old", "log-01", "notes"}, names)
+			require.ElementsMatch(t, []string{"head-2", "log-2", "log-old", "log-01", "notes"}, names)
 		})
 	}
 }

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"io/fs"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,4 +35,20 @@ func TestCloseStoresPendingLargeCheckpoint(t *testing.T) {
 	log, err = Open(files, node)
 	require.NoError(t, err)
 	require.Equal(t, "state", log.Durable().State.Machine)
+}
+
+func TestMissingNewestSegment(t *testing.T) {
+	files, _ := newParts(t)
+	withoutNewest := files.with("log-4", nil)
+	withoutAny := withoutNewest.with("log-3", nil).with("log-2", nil).with("log-1", nil)
+	for _, files := range []*Memory{withoutNewest, withoutAny} {
+		_, err := Open(files, node)
+		require.ErrorContains(t, err, "log-4: the newest segment is missing")
+		require.NotErrorIs(t, err, fs.ErrNotExist, "that would let the node bootstrap or join")
+		_, err = Create(files, node)
+		require.ErrorContains(t, err, "log-4: the newest segment is missing")
+		r, err := Inspect(files)
+		require.NoError(t, err)
+		require.ErrorContains(t, r.Damage[0], "log-4: the newest segment is missing")
+	}
 }

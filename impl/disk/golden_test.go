@@ -96,6 +96,7 @@ func compareGolden(t *testing.T, folder string, stored bool) {
 	if *update {
 		require.NoError(t, os.MkdirAll(folder, 0o755))
 	}
+	require.NoError(t, files.Remove(headName(log.number))) // empty, and optional for readers
 	for _, f := range files.files {
 		name := filepath.Join(folder, f.name)
 		if *update {

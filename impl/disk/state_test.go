@@ -35,7 +35,9 @@ func requireFiles(t *testing.T, files Files, want ...string) {
 	t.Helper()
 	names, err := files.List()
 	require.NoError(t, err)
-	require.ElementsMatch(t, want, slices.DeleteFunc(names, func(name string) bool { return name == "lock" }))
+	require.ElementsMatch(t, want, slices.DeleteFunc(names, func(name string) bool {
+		return name == "lock" || strings.HasPrefix(name, headPrefix)
+	}))
 }
 
 // TestStore shows that a large state is written once, and that no segment has it.
