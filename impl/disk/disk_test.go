@@ -112,6 +112,23 @@ func TestRoom(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
+// TestNoZerosAheadOfLargeWrites also has small writes among the large ones, as a real log does.
+func TestNoZerosAheadOfLargeWrites(t *testing.T) {
+	file, err := Dir(t.TempDir()).Create("log-1")
+	require.NoError(t, err)
+	defer file.Close()
+	f := file.(*dirFile)
+	for range 100 {
+		for _, size := range []int{64 << 10, 100} {
+			_, err := f.Write(make([]byte, size))
+			require.NoError(t, err)
+			if f.size > 2*room {
+				require.Equal(t, f.size, f.ready)
+			}
+		}
+	}
+}
+
 // TestRename shows that the directory is synced after a file got another name, and that an error of
 // this sync is returned.
 func TestRename(t *testing.T) {
