@@ -52,3 +52,20 @@ func TestMissingNewestSegment(t *testing.T) {
 		require.ErrorContains(t, r.Damage[0], "log-4: the newest segment is missing")
 	}
 }
+
+func TestDiscard(t *testing.T) {
+	setLarge(t, 1)
+	files := &Memory{}
+	log, err := Create(files, node)
+	require.NoError(t, err)
+	for _, state := range []string{"rejected", "rejected too", "accepted"} {
+		require.NoError(t, log.Store(5, state))
+		if state == "accepted" {
+			log.Append(checkpoint(5, state))
+		}
+		log.Discard(state)
+	}
+	require.NoError(t, log.Sync())
+	require.NoError(t, log.clean())
+	requireFiles(t, files, "log-2", "state-3")
+}

@@ -105,6 +105,34 @@ func (l *Log) date(slot paxos.Slot, machine string) (err error) {
 	return err
 }
 
+// keepError returns why Keep could not write the file of a reference, or nil.
+func (l *Log) keepError(machine string) error {
+	l.states.mutex.Lock()
+	defer l.states.mutex.Unlock()
+	for _, s := range l.states.made {
+		if s.machine == machine {
+			return s.err
+		}
+	}
+	return nil
+}
+
+// Discard releases the file of a snapshot from Keep or Store that no checkpoint will refer to. The
+// next Keep, Store or checkpoint removes it. Discard does nothing if a checkpoint has the snapshot.
+func (l *Log) Discard(machine string) {
+	if machine == l.durable.State.Machine {
+		return
+	}
+	l.states.mutex.Lock()
+	defer l.states.mutex.Unlock()
+	l.states.made = slices.DeleteFunc(l.states.made, func(s *stateFile) bool {
+		if s.machine == machine {
+			l.states.waste = append(l.states.waste, s.name())
+		}
+		return s.machine == machine
+	})
+}
+
 // whileOpen calls work, which may use the directory, unless the log is closed. Close waits for it.
 func (l *Log) whileOpen(work func() error) error {
 	l.states.running.RLock()

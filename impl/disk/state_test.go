@@ -286,6 +286,9 @@ func TestAStateThatIsNotKept(t *testing.T) {
 	require.ErrorIs(t, log.Store(10, keep()), errFull)
 	log.Append(vote(1))
 	require.NoError(t, log.Sync())
-	log.Append(checkpoint(10, keep()))
+	failed := keep()
+	_, err = log.OpenState(failed)
+	require.ErrorIs(t, err, errFull, "and not reported as corruption")
+	log.Append(checkpoint(10, failed))
 	require.ErrorIs(t, log.Sync(), errFull)
 }
