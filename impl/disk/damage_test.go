@@ -103,7 +103,7 @@ func TestFlipped(t *testing.T) {
 		if err != nil {
 			refused++
 			require.ErrorContains(t, err, "memory: log-2: byte ")
-			require.ErrorContains(t, err, "join with a new one")
+			require.ErrorContains(t, err, "join with an empty one")
 			continue
 		}
 		require.Equal(t, len(s.states)-1, state, "bit %d", bit)
@@ -118,19 +118,17 @@ func TestDamagedState(t *testing.T) {
 	whole := s.state
 	refused := func(format string, a ...any) {
 		_, err := s.reopen(t, s.bytes)
-		require.EqualError(t,
-			err, "memory: state-1: want the state machine's state, 12 bytes with checksum e24877e2, found "+
-				fmt.Sprintf(format, a...)+
-				". The disk lost what the node promised: keep the directory for inquiries, and have the node join with a new one")
+		require.ErrorContains(t, err,
+			"memory: state-1: corrupt snapshot: got "+fmt.Sprintf(format, a...)+", want 12 bytes with e24877e2; ")
 	}
 	for size := range whole {
 		s.state = whole[:size]
-		refused("%d bytes with %08x", size, checksum(s.state))
+		refused("%d bytes with checksum %08x", size, checksum(s.state))
 	}
 	for bit := range 8 * len(whole) {
 		s.state = slices.Clone(whole)
 		s.state[bit/8] ^= 1 << (bit % 8)
-		refused("12 bytes with %08x", checksum(s.state))
+		refused("12 bytes with checksum %08x", checksum(s.state))
 	}
 	s.state = append(whole, 0) // unused space
 	state, err := s.reopen(t, s.bytes)
@@ -138,8 +136,7 @@ func TestDamagedState(t *testing.T) {
 	require.Equal(t, len(s.states)-1, state)
 
 	_, err = Open(&Memory{files: []*memoryFile{{name: "log-2", bytes: s.bytes}}}, node)
-	require.ErrorContains(t, err,
-		"memory: state-1: want the state machine's state, 12 bytes, found no file. The disk lost")
+	require.ErrorContains(t, err, "memory: state-1: the snapshot file is missing (12 bytes); synced data is lost")
 	require.NotErrorIs(t, err, fs.ErrNotExist, "this would mean that there is no log")
 }
 
@@ -167,7 +164,7 @@ func TestTorn(t *testing.T) {
 	}
 	clear(s.bytes[s.ends[3]:s.ends[4]])
 	_, err := s.reopen(t, s.bytes)
-	require.ErrorContains(t, err, "want a whole record, as it was synced before the one at byte ")
+	require.ErrorContains(t, err, "corrupt record, synced before the intact one at byte ")
 }
 
 // TestForeign shows that Open refuses records from another place or file.
@@ -176,7 +173,7 @@ func TestForeign(t *testing.T) {
 	end := s.ends[2]
 	b := append(s.bytes[:end:end], s.bytes[s.ends[0]:s.ends[1]]...) // a record of the same file, at another place
 	_, err := s.reopen(t, b)
-	require.ErrorContains(t, err, "want the header of a record")
+	require.ErrorContains(t, err, "invalid record header")
 	first := slices.Clone(other.bytes[:other.ends[0]])
 	c, err := readStart(first[headerSize:])
 	require.NoError(t, err)
@@ -185,7 +182,7 @@ func TestForeign(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, first, s.ends[0])
 	_, err = s.reopen(t, append(first, s.bytes[s.ends[0]:s.ends[1]]...)) // the right place, in another file
-	require.ErrorContains(t, err, "want the header of a record")
+	require.ErrorContains(t, err, "invalid record header")
 }
 
 // TestVersion shows that Open refuses a log of a newer program, and says so.
@@ -198,5 +195,5 @@ func TestVersion(t *testing.T) {
 	newer, err := seal(newer, 0, 0)
 	require.NoError(t, err)
 	_, err = s.reopen(t, newer)
-	require.EqualError(t, err, "memory: log-2: want a log of version 5.4 or older, found 5.5: a newer program wrote it")
+	require.EqualError(t, err, "memory: log-2: log format 5.5 is above 5.4: a newer program wrote it")
 }

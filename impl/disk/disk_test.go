@@ -227,7 +227,7 @@ func TestRefused(t *testing.T) {
 	require.ErrorIs(t, err, fs.ErrNotExist)
 	_, err = Open(Dir(dir), node)
 	require.ErrorIs(t, err, fs.ErrNotExist)
-	require.EqualError(t, err, dir+": want the log of a node, found none: file does not exist")
+	require.EqualError(t, err, dir+": no write-ahead log: file does not exist")
 
 	drawn := node
 	drawn.Disk = 0
@@ -235,15 +235,15 @@ func TestRefused(t *testing.T) {
 	require.NoError(t, err)
 	require.NotZero(t, log.Durable().Disk)
 	_, err = Open(Dir(dir), drawn)
-	require.EqualError(t, err, dir+": want a directory that no node uses, found it in use by process "+
+	require.EqualError(t, err, dir+": data directory is locked by process "+
 		strconv.Itoa(os.Getpid()))
 	require.NoError(t, log.Close())
 
 	_, err = Create(Dir(dir), node)
-	require.EqualError(t, err, dir+": want a directory without a log, found log-1")
+	require.EqualError(t, err, dir+": data directory already contains log-1")
 	drawn.Address = 3
 	_, err = Open(Dir(dir), drawn)
-	require.ErrorContains(t, err, `of N3, cluster "bank", configuration 7, found disk`)
+	require.ErrorContains(t, err, `of N2, cluster "bank", configuration 7, want disk`)
 	drawn.Address = 2
 	log, err = Open(Dir(dir), drawn)
 	require.NoError(t, err)

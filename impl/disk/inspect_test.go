@@ -1,12 +1,14 @@
 package disk
 
 import (
+	"bytes"
 	"io/fs"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/wire"
 )
 
@@ -41,10 +43,10 @@ func TestInspect(t *testing.T) {
 		return b
 	}
 	for want, damaged := range map[string]*Memory{
-		"log-2: byte 0: want the whole state": files(flip(s.bytes, 20), s.state),
-		"log-2: byte ":                        files(flip(s.bytes, s.ends[3]+20), s.state),
-		"state-1: want the state machine's":   files(s.bytes, flip(s.state, 3)),
-		"found no file": func() *Memory {
+		"log-2: byte 0: the first record is corrupt": files(flip(s.bytes, 20), s.state),
+		"log-2: byte ":              files(flip(s.bytes, s.ends[3]+20), s.state),
+		"state-1: corrupt snapshot": files(s.bytes, flip(s.state, 3)),
+		"file is missing": func() *Memory {
 			m := files(s.bytes, s.state)
 			_ = m.Remove("state-1")
 			return m
@@ -54,7 +56,75 @@ func TestInspect(t *testing.T) {
 		require.NoError(t, err)
 		require.NotEmpty(t, r.Damage)
 		require.ErrorContains(t, r.Damage[0], want)
+		require.Contains(t, []string{"", "all accounts"}, r.Durable.State.Machine, "never a corrupt snapshot")
 	}
 	_, err = Inspect(&Memory{})
 	require.ErrorIs(t, err, fs.ErrNotExist)
+}
+
+// TestInspectAgreesWithOpen flips each byte of a log of several segments.
+func TestInspectAgreesWithOpen(t *testing.T) {
+	files, log := newParts(t)
+	require.NoError(t, log.clean())
+	for _, f := range files.files {
+		for at := range f.bytes {
+			changed := slices.Clone(f.bytes)
+			changed[at] ^= 4
+			r, err := Inspect(files.with(f.name, changed))
+			require.NoError(t, err)
+			opened, err := Open(files.with(f.name, changed), node)
+			require.Equal(t, err != nil, len(r.Damage) > 0, "%s, byte %d", f.name, at)
+			if err == nil {
+				requireDurable(t, opened.Durable(), r.Durable)
+				require.Empty(t, r.Unconfirmed)
+			}
+		}
+	}
+}
+
+// TestInspectReadsPastCorruptRecord loses the record that replaced the vote in slot 2.
+func TestInspectReadsPastCorruptRecord(t *testing.T) {
+	files := &Memory{}
+	log, err := Create(files, node)
+	require.NoError(t, err)
+	for _, w := range []struct {
+		slot, decided paxos.Slot
+		input         string
+	}{{1, 1, "first"}, {2, 2, "overruled"}, {2, 2, "lost"}, {3, 3, "later"}} {
+		vote := paxos.Vote{BallotNum: paxos.Ballot{N: 1, Leader: 1}, Proposal: paxos.Proposal{Input: w.input}}
+		log.Append([]paxos.Write{paxos.Voted{Slot: w.slot, Vote: vote, Decided: w.decided}})
+		require.NoError(t, log.Sync())
+	}
+	r, err := Inspect(files.with("log-1", bytes.Replace(must(files.Read("log-1")), []byte("lost"), []byte("LOST"), 1)))
+	require.NoError(t, err)
+	require.Len(t, r.Damage, 1)
+	require.Equal(t, 3, r.Durable.Accepted.Len())
+	require.EqualValues(t, 3, r.Durable.Decided)
+	require.Equal(t, map[paxos.Slot]bool{2: true}, r.Unconfirmed)
+}
+
+// racing is a directory whose node writes a checkpoint between the first List and the first Read.
+type racing struct {
+	*Memory
+	race func()
+}
+
+func (r *racing) Read(name string) ([]byte, error) {
+	if r.race != nil {
+		r.race()
+		r.race = nil
+	}
+	return r.Memory.Read(name)
+}
+
+func TestInspectDuringCheckpoint(t *testing.T) {
+	files, log := newParts(t)
+	r, err := Inspect(&racing{files, func() {
+		log.Append(checkpoint(20, "later"))
+		require.NoError(t, log.Sync())
+		require.NoError(t, log.clean())
+	}})
+	require.NoError(t, err)
+	require.Empty(t, r.Damage)
+	require.Equal(t, "later", r.Durable.State.Machine)
 }

@@ -10,14 +10,14 @@ import (
 )
 
 // part is an earlier segment with votes that the log still needs. Repeating them in the next
-// segment would hold up a checkpoint.
+// segment would delay a checkpoint.
 type part struct {
 	number uint64
 	size   int        // of its records
 	last   paxos.Slot // the highest with a vote
 }
 
-// parts returns the segments whose votes the next one leaves out, and the names of the superfluous
+// parts returns the segments whose votes the next one leaves out, and the names of the obsolete
 // ones. The next segment repeats the votes if they are few.
 func (l *Log) parts() (needed []part, stale []string) {
 	if l.file == nil {
@@ -80,14 +80,21 @@ func (l *Log) readParts() error {
 func (p *part) read(files Files, id Identity) (votes paxos.Slots[paxos.Vote], err error) {
 	bytes, err := files.Read(segmentName(p.number))
 	if errors.Is(err, fs.ErrNotExist) {
-		return votes, damaged(fmt.Errorf("want %d bytes with votes, found no file", p.size))
+		return votes, p.missing()
 	} else if err != nil {
 		return votes, err
 	}
 	found, size, err := recovered(bytes[:min(len(bytes), p.size)], id)
 	if err == nil && size != p.size {
-		err = damaged(
-			fmt.Errorf("byte %d: want a whole record, as the log goes on in another file, found a damaged one", size))
+		err = p.truncated(size)
 	}
 	return found.durable.Accepted, err
+}
+
+func (p *part) missing() error {
+	return damaged(fmt.Errorf("the segment is missing (%d bytes of votes)", p.size))
+}
+
+func (p *part) truncated(at int) error {
+	return damaged(fmt.Errorf("byte %d: the intact records end before byte %d, up to which they were synced", at, p.size))
 }

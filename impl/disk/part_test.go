@@ -65,7 +65,7 @@ func TestVotesStay(t *testing.T) {
 func TestDamagedVotes(t *testing.T) {
 	files, log := newParts(t)
 	_, err := Open(files.with("log-2", nil), node)
-	require.ErrorContains(t, err, "memory: log-2: want 128 bytes with votes, found no file. The disk lost")
+	require.ErrorContains(t, err, "memory: log-2: the segment is missing (128 bytes of votes); synced data is lost")
 	require.NotErrorIs(t, err, fs.ErrNotExist, "this would mean that there is no log")
 
 	whole, err := files.Read("log-2")

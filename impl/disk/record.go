@@ -28,7 +28,7 @@ func bind(header []byte, first uint32, at int) uint32 {
 func seal(record []byte, first uint32, at int) ([]byte, error) {
 	content := record[headerSize:]
 	if uint64(len(content)) > math.MaxUint32 {
-		return nil, fmt.Errorf("want a record of at most 4 GiB, found %d bytes", len(content))
+		return nil, fmt.Errorf("record of %d bytes exceeds the limit of 4 GiB", len(content))
 	}
 	binary.LittleEndian.PutUint32(record, uint32(len(content)))
 	binary.LittleEndian.PutUint32(record[4:], checksum(content))
@@ -73,32 +73,38 @@ func (s *segment) record(at int) (content []byte, next int, ok bool) {
 	return content, aligned(end), checksum(content) == sum
 }
 
-// damage returns the error at a position without a complete record. It is nil if a crash explains
-// it: the last record was not synced, and lacks its end or a sector.
-func (s *segment) damage(at int) error {
-	end, sum, known := s.header(at)
-	next := at + alignment
-	if known {
+// nextIntact returns the offset of the first intact record after the damaged one at an offset.
+func (s *segment) nextIntact(at int) (next int, ok bool) {
+	next = at + alignment
+	if end, _, known := s.header(at); known {
 		next = aligned(end)
 	}
 	for ; next < len(s.bytes); next += alignment {
 		if _, _, ok := s.record(next); ok {
-			return fmt.Errorf(
-				"byte %d: want a whole record, as it was synced before the one at byte %d, found a damaged one",
-				at, next)
+			return next, true
 		}
 	}
+	return 0, false
+}
+
+// damage returns the error for an offset without an intact record. It is nil if a crash explains
+// it: the last record was not synced, and lacks its end or a sector.
+func (s *segment) damage(at int) error {
+	if next, ok := s.nextIntact(at); ok {
+		return fmt.Errorf("byte %d: corrupt record, synced before the intact one at byte %d", at, next)
+	}
+	end, sum, known := s.header(at)
 	switch {
 	case len(s.bytes)-at < headerSize+2 || isZero(s.bytes[at:][:headerSize]) || known && s.torn(at, end):
 		return nil
 	case !known:
-		return fmt.Errorf("byte %d: want the header of a record, found %x", at, s.bytes[at:][:headerSize])
+		return fmt.Errorf("byte %d: invalid record header %x", at, s.bytes[at:][:headerSize])
 	}
-	return fmt.Errorf("byte %d: want a record with checksum %08x, found %08x", at,
-		sum, checksum(s.bytes[at+headerSize:end-1]))
+	return fmt.Errorf("byte %d: corrupt record: got checksum %08x, want %08x", at,
+		checksum(s.bytes[at+headerSize:end-1]), sum)
 }
 
-// torn says whether the file ends within a record, or one of the record's sectors
+// torn reports whether the file ends within a record, or one of the record's sectors
 // was never written.
 func (s *segment) torn(at, end int) bool {
 	for end <= len(s.bytes) && at < end {

@@ -1,19 +1,20 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/wire"
 )
 
-// contents are the contents of a segment.
+// contents is what a segment holds or refers to.
 type contents struct {
 	identity Identity
-	aged     bool // it has the version of the last release
+	aged     bool // it has the format of release 02fc80b
 	durable  paxos.Durable
-	state    *stateFile // has the state machine's state, if it is large
-	earlier  []part     // have votes that the segment lacks
+	state    *stateFile // holds the state machine's snapshot, if that is large
+	earlier  []part     // hold votes that the segment lacks
 }
 
 // appendStart appends the content of a segment's first record.
@@ -45,8 +46,8 @@ func readStart(content []byte) (c contents, err error) {
 	r := wire.NewReader(content)
 	own, format := r.Number(), r.Number()
 	if own > Version || format > wire.Version {
-		return c, fmt.Errorf("want a log of version %d.%d or older, found %d.%d: a newer program wrote it", Version,
-			wire.Version, own, format)
+		return c, fmt.Errorf("log format %d.%d is above %d.%d: a newer program wrote it",
+			own, format, Version, wire.Version)
 	}
 	c.aged = own == before
 	c.identity = Identity{Cluster: r.Text(), Config: paxos.ConfigID(r.Number()), Address: paxos.Address(r.Byte())}
@@ -63,51 +64,62 @@ func readStart(content []byte) (c contents, err error) {
 	return c, r.Err()
 }
 
-// recovered returns the contents of a segment, if its identity is the wanted one, and the
-// size of its records.
+var errFirstRecord = errors.New("byte 0: the first record is corrupt")
+
+// start reads the first record of a segment, and returns the offset of the second.
+func (s *segment) start() (c contents, next int, err error) {
+	content, next, ok := s.record(0)
+	if !ok {
+		return c, 0, damaged(errFirstRecord)
+	}
+	s.first = checksum(content)
+	c, err = readStart(content)
+	return c, next, err
+}
+
+// recovered returns the contents of a segment and the size of its records. The segment must have
+// the given identity.
 func recovered(bytes []byte, want Identity) (c contents, size int, err error) {
 	s := segment{bytes: bytes}
-	content, at, ok := s.record(0)
-	if !ok {
-		return c, 0, damaged(fmt.Errorf("byte 0: want the whole state with which the file began, found a damaged one"))
-	}
-	c, err = readStart(content)
+	c, at, err := s.start()
 	if want.Disk == 0 {
 		want.Disk = c.identity.Disk
 	}
 	if err == nil && c.identity != want {
-		err = fmt.Errorf("want %v, found %v", want, c.identity)
+		err = wrongIdentity(c.identity, want)
 	}
-	s.first = checksum(content)
 	for err == nil {
-		next := 0
-		if content, next, ok = s.record(at); !ok {
+		content, next, ok := s.record(at)
+		if !ok {
 			return c, at, damaged(s.damage(at))
 		}
-		err = apply(&c.durable, content, at)
+		err = eachWrite(content, at, c.durable.Apply)
 		at = next
 	}
 	return c, at, err
 }
 
-func apply(d *paxos.Durable, content []byte, at int) error {
+func wrongIdentity(got, want Identity) error {
+	return fmt.Errorf("the log belongs to another node or cluster: got %v, want %v", got, want)
+}
+
+// eachWrite decodes the writes in the content of the record at an offset.
+func eachWrite(content []byte, at int, apply func(paxos.Write)) error {
 	r := wire.NewReader(content)
 	for r.Len() > 0 {
 		w := r.Write()
 		if r.Err() != nil {
-			return fmt.Errorf("byte %d: want writes, found at %w", at+headerSize, r.Err())
+			return fmt.Errorf("byte %d: invalid write: %w", at+headerSize, r.Err())
 		}
-		d.Apply(w)
+		apply(w)
 	}
 	return nil
 }
 
-// damaged adds advice to an error about damage.
+// damaged adds the remedy to an error about corrupt or missing data.
 func damaged(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf(
-		"%w. The disk lost what the node promised: keep the directory for inquiries, and have the node join with a new one",
-		err)
+	return fmt.Errorf("%w; synced data is lost: move the data directory aside and join with an empty one", err)
 }

@@ -27,7 +27,7 @@ type stateFile struct {
 
 func (s *stateFile) name() string { return stateName(s.number) }
 
-// holds says whether the file has the state of d. Texts at one address are equal at once.
+// holds reports whether the file has the state of d. Texts at one address are equal at once.
 func (s *stateFile) holds(d *paxos.Durable) bool { return s != nil && s.machine == d.State.Machine }
 
 // reference is the format of references: the file's number, and the text's size and checksum.

@@ -259,7 +259,7 @@ func TestKeep(t *testing.T) {
 			require.NoError(t, log.Sync())
 			_ = keep(second) // removes the first
 			_, err = log.OpenState(machine)
-			require.ErrorContains(t, err, "found no file")
+			require.ErrorContains(t, err, "snapshot file is missing")
 			text, err := io.ReadAll(reader)
 			require.NoError(t, errors.Join(err, reader.Close()))
 			require.True(t, first == string(text), "a file may be read after it was removed")
