@@ -15,23 +15,30 @@ import (
 func inspectCommand(usage cli.OnUsageErrorFunc) *cli.Command {
 	return &cli.Command{
 		Name:      "inspect",
-		Usage:     "print the content of a node's disk, and any damage",
-		ArgsUsage: "FOLDER",
-		Description: "FOLDER is a node's folder, like data/N1. The command does not change it, and the node may run.\n" +
-			"The exit code is 1 if the disk is damaged.",
+		Usage:     "print the contents of a node's data directory, and any corruption",
+		ArgsUsage: "DIR",
+		Description: "DIR is a data directory, like data/N1. The command does not change it, and the node may run.\n" +
+			"The exit code is 1 if data is corrupt or missing.",
 		OnUsageError: usage,
 		Action: func(_ context.Context, c *cli.Command) error {
 			if c.Args().Len() != 1 {
-				return fmt.Errorf("inspect: want FOLDER, found %d arguments", c.Args().Len())
+				return fmt.Errorf("inspect: expected one data directory, got %d arguments", c.Args().Len())
 			}
 			found, err := disk.Inspect(disk.Dir(c.Args().First()))
 			if err != nil {
 				return fmt.Errorf("inspect: %w", err)
 			}
-			printDisk(c.Root().Writer, &found)
+			out := c.Root().Writer
+			if found.Identity.Address != 0 {
+				printDisk(out, &found)
+			}
+			for _, err := range found.Damage {
+				fmt.Fprintf(out, "damaged     %v\n", err)
+			}
 			if len(found.Damage) > 0 {
 				return errBroken
 			}
+			fmt.Fprintln(out, "damaged     nothing")
 			return nil
 		},
 	}
@@ -41,11 +48,15 @@ func printDisk(out io.Writer, r *disk.Report) {
 	d := &r.Durable
 	fmt.Fprintf(out, "disk        %s of %v, cluster %q\n", door.Hex(r.Identity.Disk),
 		r.Identity.Address, r.Identity.Cluster)
-	fmt.Fprintf(out, "life        %d: each start of the node begins one, and each checkpoint\n", r.Segment)
+	fmt.Fprintf(out, "segment     %d: each start and each checkpoint begins a new one\n", r.Segment)
 	if d.Slot == 0 {
 		fmt.Fprintln(out, "checkpoint  none: the node was never part of the cluster")
 	} else {
-		fmt.Fprintf(out, "checkpoint  the state after slot %d, %s\n", d.Slot-1, size(len(d.State.Machine)))
+		snapshot := "unreadable"
+		if d.State.Machine != "" {
+			snapshot = size(len(d.State.Machine))
+		}
+		fmt.Fprintf(out, "checkpoint  the state after slot %d, %s\n", d.Slot-1, snapshot)
 		fmt.Fprintf(out, "members     %v in slot %d\n", d.State.Voters.Members(d.Slot).List(), d.Slot)
 		for _, v := range d.State.Voters {
 			switch {
@@ -69,11 +80,5 @@ func printDisk(out io.Writer, r *disk.Report) {
 		fmt.Fprintln(out, "votes       none")
 	} else {
 		fmt.Fprintf(out, "votes       %d, in slots %d to %d. A vote alone decides nothing\n", count, first, last)
-	}
-	for _, err := range r.Damage {
-		fmt.Fprintf(out, "damaged     %v\n", err)
-	}
-	if len(r.Damage) == 0 {
-		fmt.Fprintln(out, "damaged     nothing")
 	}
 }

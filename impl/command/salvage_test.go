@@ -37,8 +37,7 @@ func TestSalvage(t *testing.T) {
 	t.Log(stdout)
 	assert.Contains(t, stdout, "N3 knew the decisions up to slot ")
 	assert.Contains(t, stdout, "certain  the state after slot ")
-	assert.Contains(t, stdout,
-		"lost     decisions of [N1 N2] without these nodes, if there were any\n")
+	assert.Contains(t, stdout, "lost     any later decisions that only [N1 N2] recorded\n")
 
 	next := loneNode(t, "")
 	startRestored(t, next, backup)
@@ -47,9 +46,9 @@ func TestSalvage(t *testing.T) {
 	assert.Equal(t, "bob 105\n", stdout)
 
 	for want, args := range map[string][]string{
-		"salvage: want FOLDER, found none":                  {"salvage"},
-		"salvage: want --perhaps with --to, found it alone": {"salvage", "--perhaps", o.Dir},
-		"want the log of a node, found none":                {"salvage", t.TempDir()},
+		"salvage: no data directory given": {"salvage"},
+		"salvage: --perhaps requires --to": {"salvage", "--perhaps", o.Dir},
+		"no write-ahead log":               {"salvage", t.TempDir()},
 	} {
 		code, _, stderr := cluster(t, args...)
 		assert.Equal(t, 2, code)

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -17,10 +18,10 @@ import (
 	"multipaxos/internal/await"
 )
 
-// TestAMinorityOfDisks destroys a majority of the disks of random clusters while clients use them.
+// TestSalvageFromMinority destroys a majority of the disks of random clusters while clients use them.
 // The salvaged state has all decisions that the remaining disks knew, and contradicts no command
 // that any node had executed.
-func TestAMinorityOfDisks(t *testing.T) {
+func TestSalvageFromMinority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		perhaps := 0
 		for seed := range uint64(12) {
@@ -75,7 +76,8 @@ func TestAMinorityOfDisks(t *testing.T) {
 	})
 }
 
-// disks returns the disks of five nodes that have executed nothing, with later writes of each.
+// disks returns the data directories of five nodes that have executed nothing. Each later write
+// is in a record of its own.
 func disks(t *testing.T, writes map[paxos.Address][]paxos.Write) (all []disk.Files) {
 	t.Helper()
 	state := paxos.State{Machine: batch.New(newTape()).Snapshot()}
@@ -87,8 +89,10 @@ func disks(t *testing.T, writes map[paxos.Address][]paxos.Write) (all []disk.Fil
 		log, err := disk.Create(files, disk.Identity{Cluster: "test", Config: 1, Address: a + 1,
 			Disk: paxos.DiskID(a + 11)})
 		require.NoError(t, err)
-		log.Append(append([]paxos.Write{paxos.Checkpointed{Slot: 1, First: 1, State: state}}, writes[a+1]...))
-		require.NoError(t, log.Sync())
+		for _, w := range append([]paxos.Write{paxos.Checkpointed{Slot: 1, First: 1, State: state}}, writes[a+1]...) {
+			log.Append([]paxos.Write{w})
+			require.NoError(t, log.Sync())
+		}
 		require.NoError(t, log.Close())
 		all = append(all, files)
 	}
@@ -105,10 +109,10 @@ func voted(slot paxos.Slot, ballot uint64, text string, decided paxos.Slot) paxo
 		Proposal: commanded(text)}, Decided: decided}
 }
 
-// TestAVoteAloneIsNoDecision has N1 execute "b" in slot 2, which N3 to N5 accepted in ballot 3
+// TestSalvageDoesNotTrustSingleVote has N1 execute "b" in slot 2, which N3 to N5 accepted in ballot 3
 // before their disks were lost. N1 had voted for the same in ballot 1, so it had nothing to write.
 // The proposal that N2 voted for has a higher ballot, and was never decided.
-func TestAVoteAloneIsNoDecision(t *testing.T) {
+func TestSalvageDoesNotTrustSingleVote(t *testing.T) {
 	all := disks(t, map[paxos.Address][]paxos.Write{
 		1: {voted(1, 1, "a", 1), voted(2, 1, "b", 2)},
 		2: {voted(1, 1, "a", 1), voted(2, 2, "c", 1)},
@@ -131,19 +135,83 @@ func TestAVoteAloneIsNoDecision(t *testing.T) {
 	assert.Empty(t, whole.Perhaps)
 }
 
-func TestDisksThatCannotBeSalvaged(t *testing.T) {
+func TestSalvageErrors(t *testing.T) {
 	_, err := SalvageDisks([]string{t.TempDir()}, newTape)
-	assert.ErrorContains(t, err, "want the log of a node, found none")
+	assert.ErrorContains(t, err, "no write-ahead log")
 	other := &disk.Memory{}
 	log, err := disk.Create(other, disk.Identity{Cluster: "other", Config: 2, Address: 1, Disk: 5})
 	require.NoError(t, err)
 	require.NoError(t, log.Close())
 	_, err = salvage([]disk.Files{other}, newTape)
-	assert.ErrorContains(t, err, "want a disk with a state, found none")
+	assert.ErrorContains(t, err, "no data directory has an intact snapshot")
 	_, err = salvage(append(disks(t, nil), other), newTape)
-	assert.ErrorContains(t, err, `want a disk of cluster "test"`)
+	assert.ErrorContains(t, err, "belong to different clusters")
 	_, err = salvage(disks(t, nil), func() paxos.Machine { return broken{} })
-	assert.ErrorContains(t, err, "want the state of this program's machine")
+	assert.ErrorContains(t, err, "cannot restore the snapshot: another format")
+}
+
+// corrupt flips a bit in the first occurrence of text in a file.
+func corrupt(t *testing.T, files disk.Files, name, text string) {
+	t.Helper()
+	data, err := files.Read(name) // Memory returns the file's own bytes
+	require.NoError(t, err)
+	data[bytes.Index(data, []byte(text))] ^= 1
+}
+
+func TestSalvageCombinesCorruptLogs(t *testing.T) {
+	log := []paxos.Write{voted(1, 1, "aaaa", 1), voted(2, 1, "bbbb", 2), voted(3, 1, "cccc", 3),
+		voted(4, 1, "dddd", 4), voted(5, 1, "eeee", 5), voted(6, 1, "ffff", 6)}
+	all := disks(t, map[paxos.Address][]paxos.Write{1: log, 2: log, 3: log})
+	corrupt(t, all[0], "log-2", "bbbb")
+	corrupt(t, all[1], "log-2", "dddd")
+	corrupt(t, all[2], "log-2", "test") // the cluster's name, in the first record
+	s, err := salvage([]disk.Files{all[2], all[0], all[1]}, newTape)
+	require.NoError(t, err)
+	assert.Equal(t, "aaaabbbbccccddddeeee", s.State)
+	assert.Equal(t, s.State+"ffff", s.Likely)
+}
+
+// TestSalvageDoesNotTrustReplacedVote loses the record in which N1 replaced its vote in slot 1.
+func TestSalvageDoesNotTrustReplacedVote(t *testing.T) {
+	all := disks(t, map[paxos.Address][]paxos.Write{
+		1: {voted(1, 1, "aaaa", 1), voted(1, 2, "bbbb", 1), voted(2, 2, "cccc", 2)}})
+	corrupt(t, all[0], "log-2", "bbbb")
+	s, err := salvage(all[:1], newTape)
+	require.NoError(t, err)
+	assert.Empty(t, s.State)
+	assert.Len(t, s.Perhaps, 2)
+}
+
+func TestSalvageSkipsCorruptSnapshot(t *testing.T) {
+	inner, want := newTape(), strings.Repeat("tape", 1<<18)
+	require.NoError(t, inner.Restore(want))
+	large := paxos.Checkpointed{Slot: 2, First: 2, State: paxos.State{Machine: batch.New(inner).Snapshot(),
+		Voters: paxos.Voters{{Address: 1, Disk: 11}, {Address: 2, Disk: 12}}}}
+	all := disks(t, map[paxos.Address][]paxos.Write{1: {large}, 2: {large}})
+	corrupt(t, all[0], "state-1", "tape")
+	s, err := salvage(all[:2], newTape)
+	require.NoError(t, err)
+	assert.True(t, s.State == want)
+	_, err = salvage(all[:1], newTape)
+	assert.ErrorContains(t, err, "corrupt snapshot")
+}
+
+// TestSalvageStopsAtUnsupportedVersion also covers the upgrade entry that a client of ec2802d could
+// forge, for a version that no binary has.
+func TestSalvageStopsAtUnsupportedVersion(t *testing.T) {
+	upgrade := voted(2, 1, "b", 2).(paxos.Voted)
+	upgrade.Vote.Proposal.Input = batch.Encode([]batch.Command{batch.Upgrade(2)})
+	all := disks(t, map[paxos.Address][]paxos.Write{
+		1: {voted(1, 1, "a", 1), upgrade, voted(3, 1, "c", 3), voted(4, 1, "d", 4)}})
+	s, err := salvage(all[:1], newTape)
+	require.ErrorAs(t, err, new(*batch.ErrVersion))
+	assert.Equal(t, []any{paxos.Slot(3), "a", "a", uint64(1)}, []any{s.Slot, s.State, s.Likely, s.Version})
+}
+
+func TestSalvageRejectsContradictingDecisions(t *testing.T) {
+	all := disks(t, map[paxos.Address][]paxos.Write{1: {voted(1, 1, "a", 2)}, 2: {voted(1, 1, "b", 2)}})
+	_, err := salvage(all[:2], newTape)
+	assert.ErrorContains(t, err, "contradicts another data directory in slot 1")
 }
 
 // broken restores nothing.
