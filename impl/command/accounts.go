@@ -2,10 +2,14 @@ package command
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 
 	"github.com/pelletier/go-toml/v2/unstable"
 )
+
+// otherInteger matches TOML's integers with underscores or in another base.
+var otherInteger = regexp.MustCompile(`^([+-]?[1-9](_?[0-9])*|0[xob][0-9a-fA-F](_?[0-9a-fA-F])*)$`)
 
 // takeAccounts reads the lines of the table [accounts], and replaces them with blanks. The decoder
 // compares each key with all earlier ones, which takes minutes for 100,000 accounts. It still gets
@@ -25,6 +29,9 @@ func takeAccounts(text []byte) (map[string]int64, error) {
 		case unstable.KeyValue:
 			name, rest := first(e)
 			balance, err := strconv.ParseInt(string(e.Value().Data), 10, 64)
+			if err != nil && otherInteger.Match(e.Value().Data) {
+				balance, err = strconv.ParseInt(string(e.Value().Data), 0, 64)
+			}
 			if !inside || rest || e.Value().Kind != unstable.Integer || err != nil {
 				continue
 			}

@@ -60,7 +60,7 @@ func TestRestore(t *testing.T) {
 	whole, printed := filepath.Join(dir, "bank.backup"), filepath.Join(dir, "accounts.toml")
 	ask(old, "", "backup", "--to", whole)
 	_, text, _ := cluster(t, "backup", "--config", old)
-	require.Equal(t, "[accounts]\nalice = 99\n'b.c' = 8\n", text)
+	require.Equal(t, withChecksum("[accounts]\nalice = 99\n'b.c' = 8\n"), text)
 	require.NoError(t, os.WriteFile(printed, []byte(text), 0o600))
 
 	for _, backup := range []string{whole, printed} {
@@ -71,18 +71,18 @@ func TestRestore(t *testing.T) {
 		stop()
 		code, _, stderr := cluster(t, "restore", "--config", next, "--node", "N1", backup)
 		assert.Equal(t, 2, code)
-		assert.Contains(t, stderr, "restore: want a node without a disk, found ")
+		assert.Contains(t, stderr, "already belongs to a cluster")
 		startNode(t, next, "N1", false)
-		ask(next, "[accounts]\nalice = 100\n'b.c' = 8\n", "backup")
+		ask(next, withChecksum("[accounts]\nalice = 100\n'b.c' = 8\n"), "backup")
 	}
 
 	packed, err := os.ReadFile(whole)
 	require.NoError(t, err)
 	bad := filepath.Join(dir, "bad")
 	for want, text := range map[string]string{
-		"unexpected EOF":                 string(packed[:len(packed)-5]),
-		"invalid checksum":               string(packed[:len(packed)-7]) + "1234567",
-		"want a backup, found none: 1: ": "nonsense",
+		"unexpected EOF":    string(packed[:len(packed)-5]),
+		"invalid checksum":  string(packed[:len(packed)-7]) + "1234567",
+		"not a backup: 1: ": "nonsense",
 	} {
 		require.NoError(t, os.WriteFile(bad, []byte(text), 0o600))
 		code, _, stderr := cluster(t, "restore", "--config", loneNode(t, ""), "--node", "N1", bad)
@@ -131,7 +131,7 @@ func TestInspect(t *testing.T) {
 	require.NoError(t, os.WriteFile(logs[len(logs)-1], text, 0o600))
 	code, stdout, _ = cluster(t, "inspect", dir)
 	assert.Equal(t, 1, code)
-	assert.Contains(t, stdout, "\ndamaged     log-")
+	assert.Contains(t, stdout, "damaged     log-")
 	code, _, stderr = cluster(t, "inspect", t.TempDir())
 	assert.Equal(t, 2, code)
 	assert.True(t, strings.HasPrefix(stderr, "cluster: inspect: "), stderr)
