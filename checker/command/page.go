@@ -17,6 +17,7 @@ import (
 	"multipaxos/checker/page"
 	"multipaxos/fuzz/filed"
 	"multipaxos/impl/cmd/flags"
+	"multipaxos/internal/glob"
 )
 
 func pageCommand() *cli.Command {
@@ -60,7 +61,7 @@ func runsAt(path string) ([]string, error) {
 	if file := filepath.Join(path, "trace.ndjson"); isFile(file) {
 		return []string{file}, nil
 	}
-	runs, err := filepath.Glob(filepath.Join(path, "*.txtar"))
+	runs, err := glob.In(path, "*.txtar")
 	if err == nil && len(runs) == 0 {
 		err = fmt.Errorf("%s: want a trace.ndjson or filed runs (.txtar), found none", path)
 	}

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/glob"
 )
 
 // PaxosPackage is the package of the role code.
@@ -32,7 +34,7 @@ func Scenarios(ctx context.Context, root string) ([]Scenario, error) {
 	if err := run(ctx, root, nil, "go", append(build, "./impl/paxos")...); err != nil {
 		return nil, err
 	}
-	scripts, err := filepath.Glob(filepath.Join(root, "impl/paxos/testdata/*.txt"))
+	scripts, err := glob.In(root, "impl/paxos/testdata/*.txt")
 	if err != nil || len(scripts) == 0 {
 		return nil, fmt.Errorf("coverage: want scenarios in impl/paxos/testdata, found none")
 	}

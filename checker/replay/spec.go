@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/glob"
 )
 
 // This file prepares models that generate behaviours: temporary copies of the specification,
@@ -52,7 +53,7 @@ func (p *prepared) remove() { _ = os.RemoveAll(p.dir) }
 
 // copyModules copies the modules of the specification.
 func (p *prepared) copyModules(specDir string) error {
-	files, err := filepath.Glob(filepath.Join(specDir, "*.tla"))
+	files, err := glob.In(specDir, "*.tla")
 	for _, file := range files {
 		text, wrong := os.ReadFile(file)
 		err = cmp.Or(err, wrong, os.WriteFile(filepath.Join(p.dir, filepath.Base(file)), text, 0o600))

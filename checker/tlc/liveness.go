@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/glob"
 )
 
 // livenessProperty returns a property of a configuration that needs TLC's search for liveness,
@@ -27,7 +29,7 @@ func livenessProperty(module, config string) string {
 // definitions are the definitions in all modules of a folder, by the names of their operators.
 func definitions(folder string) map[string][]Token {
 	defined := map[string][]Token{}
-	files, _ := filepath.Glob(filepath.Join(folder, "*.tla"))
+	files, _ := glob.In(folder, "*.tla")
 	for _, file := range files {
 		text, _ := os.ReadFile(file) // TLC reports files that it cannot read
 		tokens, name := Tokens(string(text)), ""

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"multipaxos/checker/host"
+	"multipaxos/internal/glob"
 )
 
 // ResultsVariable names a directory. Where it is set, [Run] keeps there what TLC wrote on its way
@@ -70,7 +71,7 @@ func (m Model) key(t Toolbox, dir string) (string, error) {
 	_, _ = fmt.Fprintf(sum, "%q\n", strings.NewReplacer(places...).Replace(strings.Join(args, "\x00")))
 	files := []string{m.Config}
 	for _, folder := range folders {
-		modules, err := filepath.Glob(filepath.Join(folder, "*.tla"))
+		modules, err := glob.In(folder, "*.tla")
 		if err != nil {
 			return "", err
 		}
@@ -163,8 +164,10 @@ func add(to *zip.Writer, name string, text io.Reader) error {
 	return err
 }
 
+// removeOld removes expired results. The directory may also hold files of the user, so only names
+// that are cache keys qualify.
 func (k *kept) removeOld() {
-	files, _ := filepath.Glob(filepath.Join(filepath.Dir(k.path), "*.zip"))
+	files, _ := glob.In(filepath.Dir(k.path), strings.Repeat("[0-9a-f]", 2*sha256.Size)+".zip")
 	for _, file := range files {
 		if info, err := os.Stat(file); err == nil && time.Since(info.ModTime()) > keptFor {
 			_ = os.Remove(file)

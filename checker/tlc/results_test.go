@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -136,4 +137,28 @@ func TestCheckSpecAgain(t *testing.T) {
 	require.Contains(t, first.String(), "12 branches, 10 listed")
 	require.Equal(t, first.String()+
 		"results of earlier runs with the same specification: 1; with TLC_RESULTS= all run again\n", again.String())
+}
+
+func TestCacheKeyInDirectoryWithBrackets(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "paxos [old]")
+	require.NoError(t, os.CopyFS(dir, os.DirFS(specs)))
+	m := Model{Module: filepath.Join(dir, "Counter.tla"), Config: filepath.Join(dir, "Counter.cfg")}
+	before, err := m.key(Toolbox{}, dir)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(m.Module, []byte("changed"), 0o644))
+	after, err := m.key(Toolbox{}, dir)
+	require.NoError(t, err)
+	require.NotEqual(t, before, after)
+}
+
+func TestCacheExpiresOnlyItsOwnFiles(t *testing.T) {
+	dir := t.TempDir()
+	result, foreign := filepath.Join(dir, strings.Repeat("0f", 32)+".zip"), filepath.Join(dir, "photos.zip")
+	for _, path := range []string{result, foreign} {
+		require.NoError(t, os.WriteFile(path, nil, 0o644))
+		require.NoError(t, os.Chtimes(path, time.Unix(1, 0), time.Unix(1, 0)))
+	}
+	(&kept{path: result}).removeOld()
+	require.NoFileExists(t, result)
+	require.FileExists(t, foreign)
 }

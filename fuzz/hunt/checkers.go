@@ -19,6 +19,7 @@ import (
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/glob"
 )
 
 // The checkers of a soak. All but the Validator look at the same runs; it has them for itself.
@@ -130,7 +131,7 @@ func found(model string, out explore.Outcome) string {
 
 // replayWalks replays walks that TLC recorded with the correct protocol.
 func replayWalks(ctx context.Context, o Options, f *findings) error {
-	files, err := filepath.Glob(filepath.Join(o.Walks, "*.ndjson"))
+	files, err := glob.In(o.Walks, "*.ndjson")
 	if err == nil && len(files) == 0 {
 		err = fmt.Errorf("replay: want schedules %s, found none", filepath.Join(o.Walks, "*.ndjson"))
 	}

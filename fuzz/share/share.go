@@ -20,6 +20,7 @@ import (
 	"multipaxos/checker/explore"
 	"multipaxos/checker/model"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/glob"
 )
 
 // Options are those of Measure.
@@ -118,7 +119,7 @@ func (s Share) row() string {
 
 // Names lists the models of a directory.
 func Names(dir string) (names []string, err error) {
-	files, err := filepath.Glob(filepath.Join(dir, "*.cfg"))
+	files, err := glob.In(dir, "*.cfg")
 	if err != nil || len(files) == 0 {
 		return nil, fmt.Errorf("share: want models in %s, found none", dir)
 	}

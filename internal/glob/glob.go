@@ -1,0 +1,19 @@
+// Package glob matches file names below a directory whose own name is not a pattern.
+package glob
+
+import (
+	"cmp"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// In returns the sorted paths below dir that match a slash-separated pattern. Unlike
+// [filepath.Glob] on a joined path, it treats brackets and other metacharacters in dir literally.
+func In(dir, pattern string) ([]string, error) {
+	names, err := fs.Glob(os.DirFS(cmp.Or(dir, ".")), pattern)
+	for i, name := range names {
+		names[i] = filepath.Join(dir, filepath.FromSlash(name))
+	}
+	return names, err
+}
