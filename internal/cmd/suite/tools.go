@@ -1,0 +1,40 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+
+	"multipaxos/checker/host"
+	"multipaxos/checker/tlc"
+)
+
+// A tool is a prerequisite of some parts.
+type tool struct {
+	find func(context.Context) error // installs the tool where that is possible
+
+	// If an optional tool is missing, its parts are skipped. In CI, no tool is optional.
+	optional bool
+}
+
+var (
+	java = &tool{find: func(ctx context.Context) error {
+		_, err := tlc.Find(ctx, os.Stderr)
+		return err
+	}}
+
+	z3 = &tool{find: func(ctx context.Context) error {
+		_, err := host.ThisMachine("check", os.Stderr).Command(ctx, "z3", "z3", "z3 4.8.12 or newer")
+		return err
+	}}
+
+	lastRelease = &tool{find: func(ctx context.Context) error {
+		commit := cmp.Or(os.Getenv("BASE"), "ec2802d")
+		if exec.CommandContext(ctx, "git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
+			return fmt.Errorf("release %s is not in this clone: run git fetch --unshallow", commit)
+		}
+		return nil
+	}}
+)
