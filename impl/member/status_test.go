@@ -2,6 +2,7 @@ package member
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -57,4 +58,22 @@ func TestStalled(t *testing.T) {
 		}
 		require.Equal(t, want, p.stalledSince(), "second %d", second)
 	}
+}
+
+func TestFailedFsyncReportsNoNewVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, nil)
+		m := c.start(1)
+		_, err := m.Invoke(await.Answer(t), "anne")
+		require.NoError(t, err)
+		synctest.Wait()
+		require.NoError(t, m.Err())
+		before := m.durableVotes()
+		c.disks[1].set(func() { c.disks[1].full = true })
+		_, err = m.Invoke(await.Answer(t), "anne")
+		require.ErrorIs(t, err, ErrDisk)
+		require.ErrorIs(t, m.Err(), ErrDisk)
+		require.Equal(t, before, m.durableVotes())
+		require.False(t, m.Status().Leads)
+	})
 }
