@@ -20,6 +20,9 @@ type leaderTracker struct {
 // isSelf reports whether this node regards itself as the leader.
 func (t *leaderTracker) isSelf() bool { return t.leader == t.self }
 
+// isPresumed reports whether the node follows a member that it has not heard from.
+func (t *leaderTracker) isPresumed() bool { return t.leader == t.presumed }
+
 // lastHeartbeatFrom returns the leader whose heartbeat this node last accepted.
 func (t *leaderTracker) lastHeartbeatFrom() paxos.Address { return t.heartbeat.Leader }
 
@@ -68,6 +71,9 @@ func (t *leaderTracker) changeLeader(node *paxos.Node) {
 	t.log.Info("leader changed", "leader", leader.String(), "before", t.leader.String(), "reason", reason,
 		"slot", node.Replica.Slot)
 	t.leader, t.campaigning = leader, false
+	if t.presumed != leader {
+		t.presumed = 0
+	}
 }
 
 // leaderBallot returns the highest known ballot in which the leader leads or campaigns.

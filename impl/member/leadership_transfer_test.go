@@ -47,7 +47,7 @@ func TestWhoCannotBeAskedToLead(t *testing.T) {
 		c.joined()
 		a := c.leader()
 		require.EqualError(t, c.nodes[a].TransferLeadership(await.Answer(t), a%3+1),
-			ErrNoSuccessor.Error()+": "+(a%3+1).String()+" runs an earlier program, or is not connected")
+			ErrNoSuccessor.Error()+": "+(a%3+1).String()+" is not connected, or runs an older binary")
 		require.NoError(t, c.load(8, 5, nil))
 
 		c.older.Store(0)

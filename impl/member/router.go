@@ -16,11 +16,13 @@ type router struct {
 	outbox    *outbox
 	responses *responseQueue
 
-	calls   callTable
-	leader  paxos.Address // where commands go; 0 if unknown
-	queued  []*call       // to be proposed or forwarded
-	held    []*call       // waiting for the member's session
-	retryAt time.Time     // when to look for overdue commands
+	calls     callTable
+	leader    paxos.Address // where commands go; 0 if unknown
+	queued    []*call       // to be proposed or forwarded
+	held      []*call       // waiting for the member's session
+	forwarded usage         // commands of followers in queued
+	canceled  int           // cancellations since queued and held were last swept
+	retryAt   time.Time     // when to look for overdue commands
 
 	session     uint64 // 0 while the member has none
 	openSession *call  // the command that opens one, while it is pending
@@ -34,10 +36,11 @@ func newRouter(ctx *nodeContext, o *outbox, responses *responseQueue, firstID ui
 func (r *router) submit(c *call) {
 	switch {
 	case c.from != 0:
-		if r.leader == r.self {
+		if r.leader == r.self && r.forwarded.fits(c) { // otherwise the follower retries
+			r.forwarded.add(c)
 			r.queued = append(r.queued, c)
 		}
-	case r.calls.isFull():
+	case !r.calls.hasRoomFor(c):
 		r.responses.add(c, response{err: ErrBusy})
 	default:
 		r.calls.add(c)
@@ -45,18 +48,32 @@ func (r *router) submit(c *call) {
 	}
 }
 
-// submitInternal proposes a command of the member itself, unless too many are pending.
+// submitInternal proposes a command of the member itself, unless the same one is still pending.
 func (r *router) submitInternal(command batch.Command) {
-	if !r.calls.isFull() {
+	duplicate := func(c *call) bool { return c != nil && c.internal && c.command == command }
+	if !slices.ContainsFunc(r.calls.window, duplicate) {
 		r.submit(&call{command: command, internal: true})
 	}
 }
 
-// cancel forgets a command whose client has given up.
-func (r *router) cancel(c *call) { r.calls.remove(c) }
+// cancel forgets a command whose client has given up. Its input is released at once, and its entry
+// in the queues by a sweep whose cost is amortized over the cancellations.
+func (r *router) cancel(c *call) {
+	if !r.calls.remove(c) {
+		return
+	}
+	c.command.Input = ""
+	if r.canceled++; 2*r.canceled > len(r.queued)+len(r.held) {
+		r.queued, r.held = slices.DeleteFunc(r.queued, r.isObsolete), slices.DeleteFunc(r.held, r.isObsolete)
+		r.canceled = 0
+	}
+}
+
+// isObsolete reports whether a queued command has been canceled or completed.
+func (r *router) isObsolete(c *call) bool { return c.from == 0 && !r.calls.contains(c) }
 
 func (r *router) isPending(c *call) bool { return r.calls.contains(c) }
-func (r *router) pendingCalls() int      { return r.calls.pending }
+func (r *router) pendingCalls() int      { return r.calls.pending.calls }
 func (r *router) hasQueued() bool        { return len(r.queued) > 0 }
 
 func (r *router) enqueue(c *call) {
@@ -74,7 +91,7 @@ func (r *router) redirect(leader paxos.Address) {
 	r.outbox.forgetInFlight(leader) // it may have received them before it led
 	clear(r.queued)
 	clear(r.held)
-	r.queued, r.held = r.queued[:0], r.held[:0]
+	r.queued, r.held, r.forwarded = r.queued[:0], r.held[:0], usage{}
 	for _, c := range r.calls.window {
 		if c != nil {
 			r.enqueue(c)
@@ -92,7 +109,7 @@ func (r *router) forwardQueued() {
 		}
 	}
 	clear(r.queued)
-	r.queued = r.queued[:0]
+	r.queued, r.forwarded = r.queued[:0], usage{}
 }
 
 // takeBatch moves queued commands to the empty slice calls, up to maxBatchBytes.
@@ -103,7 +120,10 @@ func (r *router) takeBatch(calls []*call) []*call {
 		if size += len(c.command.Input) + 16; size > maxBatchBytes && len(calls) > 0 {
 			break
 		}
-		if c.from != 0 || r.calls.contains(c) { // not canceled
+		if c.from != 0 {
+			r.forwarded.remove(c)
+		}
+		if !r.isObsolete(c) {
 			r.assignSequence(c)
 			calls = append(calls, c)
 		}

@@ -1,0 +1,121 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/batch"
+	"multipaxos/internal/await"
+)
+
+// isolated returns a member of a running cluster that has just lost its connections.
+func isolated(t *testing.T, options func(*Options)) (*cluster, *Member) {
+	c := newCluster(t, 3, options)
+	c.joined()
+	_, err := c.nodes[3].Invoke(await.Answer(t), "anne")
+	require.NoError(t, err)
+	c.set(c.cut, 3, true)
+	return c, c.nodes[3]
+}
+
+func TestPendingBytesAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, m := isolated(t, nil)
+		large := strings.Repeat("x", MaxCommand)
+		for _, request := range []func(context.Context, string) (string, error){m.Read, m.Invoke, m.Read} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			var clients sync.WaitGroup
+			var accepted atomic.Int64
+			for range 100 {
+				clients.Go(func() {
+					if _, err := request(ctx, large); !errors.Is(err, ErrBusy) {
+						accepted.Add(1)
+					} else {
+						assert.NotErrorIs(t, err, ErrUnknown)
+					}
+				})
+				synctest.Wait()
+			}
+			clients.Wait()
+			cancel()
+			assert.InDelta(t, maxPendingBytes/MaxCommand, accepted.Load(), 1)
+		}
+	})
+}
+
+func TestCanceledRequestsAreReleased(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, m := isolated(t, nil)
+		for range 500 {
+			for _, request := range []func(context.Context, string) (string, error){m.Read, m.Invoke} {
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Millisecond)
+				_, err := request(ctx, "ben")
+				cancel()
+				require.ErrorIs(t, err, context.DeadlineExceeded)
+			}
+		}
+		synctest.Wait()
+		held := len(m.core.router.queued) + len(m.core.router.held)
+		m.core.reads.forEachGroup(func(r *readers) { held += len(r.queries) })
+		assert.Less(t, held, 5)
+		assert.Zero(t, m.core.reads.pending)
+
+		c.set(c.cut, 3, false)
+		_, err := m.Read(await.Answer(t), "anne")
+		require.NoError(t, err)
+		synctest.Wait()
+		assert.Equal(t, uint64(1), m.Status().Reads, "canceled queries must not run")
+	})
+}
+
+func TestProposalsDoNotAccumulateWithoutQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, m := isolated(t, nil)
+		done := make(chan error)
+		go func() {
+			_, err := m.Invoke(t.Context(), "ben")
+			done <- err
+		}()
+		time.Sleep(5 * time.Minute)
+		s := m.Status()
+		assert.Less(t, int(s.Known-s.Slot), 10)
+		c.set(c.cut, 3, false)
+		healed := time.Now()
+		require.NoError(t, <-done)
+		assert.Less(t, time.Since(healed), 2*time.Second)
+	})
+}
+
+func TestLeaderBoundsForwardedCommands(t *testing.T) {
+	o, _ := newTestOutbox()
+	r := newRouter(o.nodeContext, o, &responseQueue{}, 1)
+	r.redirect(r.self)
+	command := batch.Command{Input: strings.Repeat("x", MaxCommand)}
+	for range 2 {
+		for range 100 {
+			r.submit(&call{from: 2, command: command})
+		}
+		require.Len(t, r.queued, maxPendingBytes/MaxCommand)
+		require.Len(t, r.takeBatch(nil), 1)
+	}
+}
+
+func TestInboxBoundsCallsWhileTheLoopIsBlocked(t *testing.T) {
+	b := inbox{wake: make(chan struct{}, 1)}
+	for range 2 {
+		for range maxCalls {
+			require.NoError(t, b.postCall(&call{}))
+		}
+		require.ErrorIs(t, b.postCall(&call{query: true}), ErrBusy)
+		_, _ = b.takeAll(nil)
+	}
+}
