@@ -92,8 +92,12 @@ func TestAMemberThatCannotFollowStops(t *testing.T) {
 			o.Machine = func() paxos.Machine { return &growing{ledger{lines: map[string]uint64{}}, 0, highest} }
 		})
 		c.joined()
-		_, err := c.nodes[1].Execute(await.Answer(t), batch.Upgrade(2)) // without a question to the members
-		require.ErrorIs(t, err, ErrForgotten, "the answer of programs that know no versions")
+		_, err := c.nodes[1].Invoke(await.Answer(t), "anne") // elects a leader
+		require.NoError(t, err)
+		// A forwarded entry bypasses the poll of the members, as if N3 were rolled back after it.
+		for _, m := range c.nodes {
+			require.NoError(t, m.inbox.post(commandRequest{&call{from: 1 + m.core.self%3, command: batch.Upgrade(2)}}))
+		}
 		for range 20 {
 			_, err := c.nodes[1].Invoke(await.Answer(t), "anne")
 			require.NoError(t, err)
