@@ -47,11 +47,21 @@ func inOrder(lives []life) {
 
 // journals are the journals of a cluster.
 type journals struct {
-	header journal.Header // of any node: but for Node, Life and Contacts, all are alike
+	header journal.Header // of any node: but for Node, Life, Contacts and Initial, all are alike
 	lives  [paxos.MaxAddress + 1][]life
 	files  int
 	bytes  int64
+
+	initial map[startID]string // Header.Initial of each start that was to bootstrap the cluster
 }
+
+// startID identifies the first record of a journal.
+type startID struct {
+	disk paxos.DiskID
+	at   int64
+}
+
+func startOf(r *journal.Record) startID { return startID{r.Durable.Disk, r.At.UnixNano()} }
 
 // nodes returns the founders, and all nodes that have journals or occur in their contacts.
 func (all *journals) nodes() []paxos.Address {
@@ -69,7 +79,7 @@ func (all *journals) nodes() []paxos.Address {
 
 // find looks for journals in a folder and its subfolders.
 func find(dir string) *journals {
-	all := &journals{}
+	all := &journals{initial: map[startID]string{}}
 	first := ""
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || !strings.HasSuffix(path, journal.Suffix) {
@@ -77,10 +87,14 @@ func find(dir string) *journals {
 		}
 		info := rescue.Must(entry.Info())
 		h, start := begins(path)
-		node, number, contacts := h.Node, h.Life, h.Contacts
+		node, number, contacts, initial := h.Node, h.Life, h.Contacts, h.Initial
 		if h.Node, h.Life, h.Contacts = 0, 0, nil; all.files == 0 {
 			all.header, first = h, path
 		}
+		if start.Founds { // only the node that bootstraps knows the initial state
+			all.initial[startOf(&start)] = initial
+		}
+		h.Initial = all.header.Initial
 		if field, want, found := difference(all.header, h); field != "" {
 			return fmt.Errorf("%s: want journals of one cluster, with the %s %v as in %s, found %v", path,
 				field, want, first, found)

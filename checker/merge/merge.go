@@ -120,7 +120,7 @@ func newMerger(all *journals, w io.Writer, o Options) (*merger, error) {
 	m.aheads = make([]*ahead, paxos.MaxAddress+1)
 	for _, a := range m.result.Header.Nodes {
 		lives := all.lives[a]
-		m.nodes[a] = &node{replay: replay{config: &m.config, self: a}, lives: lives}
+		m.nodes[a] = &node{replay: replay{config: &m.config, self: a, initial: all.initial}, lives: lives}
 		m.aheads[a] = &ahead{self: a, lives: lives, coming: map[key]int{}}
 		if len(lives) > 0 && (m.epoch.IsZero() || lives[0].started.Before(m.epoch)) {
 			m.epoch = lives[0].started

@@ -24,8 +24,9 @@ type router struct {
 	canceled  int           // cancellations since queued and held were last swept
 	retryAt   time.Time     // when to look for overdue commands
 
-	session     uint64 // 0 while the member has none
-	openSession *call  // the command that opens one, while it is pending
+	session      uint64 // 0 while the member has none
+	openSession  *call  // the command that opens one, while it is pending
+	sessionTaken bool   // a client has used the session, which session protocol 1 cannot prevent
 }
 
 func newRouter(ctx *nodeContext, o *outbox, responses *responseQueue, firstID uint64) *router {
@@ -74,6 +75,7 @@ func (r *router) isObsolete(c *call) bool { return c.from == 0 && !r.calls.conta
 
 func (r *router) isPending(c *call) bool { return r.calls.contains(c) }
 func (r *router) pendingCalls() int      { return r.calls.pending.calls }
+func (r *router) currentSession() uint64 { return r.session }
 func (r *router) hasQueued() bool        { return len(r.queued) > 0 }
 
 func (r *router) enqueue(c *call) {
@@ -189,6 +191,9 @@ func (r *router) complete(c *call, a batch.Answer) {
 		clear(r.held)
 		r.held = r.held[:0]
 	default:
+		if a.Status == batch.Withdrawn && c.memberSession && c.command.Session == r.session {
+			r.sessionTaken = true
+		}
 		r.responses.add(c, response{answer: a})
 	}
 }
@@ -196,8 +201,8 @@ func (r *router) complete(c *call, a batch.Answer) {
 // ensureSession opens a session if the member has none, or if its session has expired. Commands
 // without a sequence number wait for the new session; otherwise each would open one itself.
 func (r *router) ensureSession(expired func(session uint64) bool) {
-	if r.session != 0 && expired(r.session) {
-		r.session = 0
+	if r.sessionTaken || r.session != 0 && expired(r.session) {
+		r.session, r.sessionTaken = 0, false
 		queued := r.queued
 		r.queued = r.queued[:0]
 		for _, c := range queued {
@@ -206,7 +211,7 @@ func (r *router) ensureSession(expired func(session uint64) bool) {
 		clear(queued[len(r.queued):])
 	}
 	if r.session == 0 && r.openSession == nil {
-		r.openSession = &call{internal: true}
+		r.openSession = &call{command: batch.OpenMemberSession(), internal: true}
 		r.calls.add(r.openSession)
 		r.enqueue(r.openSession)
 	}

@@ -158,7 +158,7 @@ func TestALargeStateSurvivesBrokenConnections(t *testing.T) {
 	t.Run("blob", func(t *testing.T) {
 		p := survive(t, func() paxos.Machine { return &blob{} })
 		inner := p.first.core.node.Replica.Machine.(*batch.Machine).Inner()
-		require.LessOrEqual(t, inner.(*blob).snapshots, 2, "not one for each time that it asks")
+		require.LessOrEqual(t, inner.(*blob).snapshots, 3, "one for the bootstrap, not one for each request")
 	})
 	t.Run("forked blob", func(t *testing.T) {
 		p := survive(t, func() paxos.Machine { return &forkedBlob{} })
@@ -320,7 +320,7 @@ func TestRestore(t *testing.T) {
 	o := Options{Cluster: "restored", Self: 1, Members: map[paxos.Address]string{1: "127.0.0.1:0"}, Dir: t.TempDir(),
 		Bootstrap: true, Machine: func() paxos.Machine { return kv.New() }, Restore: "nonsense"}
 	_, err := Start(o)
-	require.ErrorContains(t, err, "member: restore: want a state of the machine, found none: ")
+	require.ErrorContains(t, err, "member: restore: kv snapshot: ")
 	first := kv.New()
 	first.Apply(kv.Put("x", "1"))
 	o.Restore = first.Snapshot()

@@ -1,0 +1,95 @@
+package member
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/disk"
+	"multipaxos/impl/paxos"
+)
+
+// sessionSeed returns the seed for the cluster's session IDs if this node gets to choose it. The
+// disk ID is random, so a cluster restored from a backup has a new seed.
+func sessionSeed(wal *disk.Log) uint64 {
+	sum := sha256.Sum256(fmt.Appendf(nil, "sessions %d", wal.Durable().Disk))
+	return binary.LittleEndian.Uint64(sum[:])
+}
+
+// sessionUpgrader starts session protocol 2 (package batch) in a cluster that an earlier release
+// bootstrapped, as soon as all members run a binary that has it:
+//
+//	each member  proposes a poll when it starts, and the leader repeats it
+//	each member  acknowledges the polls that follow its own first one in the log
+//	the poller   proposes batch.UpgradeSessions once all members have acknowledged
+//
+// A process that acknowledges a poll was running before the poll was decided, and after. So all
+// members ran the new binary at one moment, and until that moment any of them can be rolled back.
+// Older binaries ignore polls, and stop at the upgrade.
+type sessionUpgrader struct {
+	*nodeContext
+	propose func(batch.Command)
+	seed    uint64
+	process string // distinguishes this process from all others
+
+	polls    int             // proposed by this process
+	poll     string          // the latest of them, until it is complete
+	polledAt time.Time       // when it was proposed
+	polled   paxos.Addresses // the members at that time
+	acks     paxos.Addresses
+
+	inLog bool   // a poll of this process has been applied
+	toAck string // the latest poll that awaits this member's acknowledgement
+}
+
+const (
+	pollEntry    = "sessions-poll "
+	pollInterval = 50 * paxos.LeaderTimeout
+)
+
+func newSessionUpgrader(ctx *nodeContext, wal *disk.Log, propose func(batch.Command)) *sessionUpgrader {
+	return &sessionUpgrader{nodeContext: ctx, propose: propose, seed: sessionSeed(wal),
+		process: fmt.Sprintf("%x.%d/", uint64(wal.Durable().Disk), wal.Segment())}
+}
+
+// handleControlEntry handles a poll or an acknowledgement, and ignores all other entries.
+func (u *sessionUpgrader) handleControlEntry(text string) {
+	if poll, ok := strings.CutPrefix(text, pollEntry); ok {
+		if u.inLog = u.inLog || strings.HasPrefix(poll, u.process); u.inLog {
+			u.toAck = poll
+		}
+		return
+	}
+	for _, a := range u.polled.List() {
+		if text == acknowledgement(a, u.poll) {
+			u.acks = u.acks.With(a)
+		}
+	}
+}
+
+func acknowledgement(from paxos.Address, poll string) string {
+	return fmt.Sprintf("sessions-ack %v %s", from, poll)
+}
+
+// tick advances the upgrade. It is called only while the state machine has session protocol 1.
+func (u *sessionUpgrader) tick(members paxos.Addresses, leading bool) {
+	if u.toAck != "" {
+		u.propose(batch.Mark(acknowledgement(u.self, u.toAck)))
+		u.toAck = ""
+	}
+	// A snapshot may carry a member past a poll, even its own.
+	overdue := (leading || !u.inLog) && u.now.Sub(u.polledAt) > u.scaled(pollInterval)
+	switch {
+	case members != u.polled || overdue:
+		u.polls++
+		u.poll, u.polledAt, u.polled, u.acks = fmt.Sprint(u.process, u.polls), u.now, members, 0
+		u.propose(batch.Mark(pollEntry + u.poll))
+	case u.poll != "" && u.acks == members:
+		u.poll = ""
+		u.log.Info("all members are upgraded: starting session protocol 2, which rules out a rollback")
+		u.propose(batch.UpgradeSessions(u.seed))
+	}
+}
