@@ -40,7 +40,7 @@ var mayImport = []struct{ folder, allowed string }{
 	{"checker/cmd", "checker/command"},
 	{"checker/command", "impl/ checker/ fuzz"},
 	{"checker/real", "impl/ checker/"}, // runs real clusters
-	{"checker/", "impl/paxos impl/bank impl/kv impl/batch impl/wire impl/journal impl/trace checker/"},
+	{"checker/", "impl/paxos impl/bank impl/kv impl/batch impl/wire impl/journal impl/trace checker/ spec/proof"},
 	{"fuzz", "impl/ checker/ fuzz"},
 }
 

@@ -109,8 +109,8 @@ func proofCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "source", Value: proof.DefaultSource, Usage: "another proof"},
 			&cli.StringFlag{Name: "keep", Usage: "keep the SMT-LIB files in this directory"},
-			&flags.Duration{Name: "timeout", Value: time.Minute,
-				Usage: "of each obligation; one that takes longer is not proved", Validator: positive},
+			&flags.Duration{Name: "timeout", Value: proof.DefaultTimeout,
+				Usage: "wall-clock limit for each obligation, besides the resource limit of z3", Validator: positive},
 			&cli.BoolFlag{Name: "show", Usage: "print the counterexamples of what must fail, too"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {

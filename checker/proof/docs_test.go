@@ -13,17 +13,17 @@ import (
 
 const page = "../../docs/proof.md"
 
-// TestDocs holds the tables in docs/proof.md against the proof.
+// TestDocs checks that the tables in docs/proof.md are current.
 func TestDocs(t *testing.T) {
 	s, err := ReadFile(realProof)
 	require.NoError(t, err)
-	for part, rows := range map[string][]string{"actions": actionRows(s), "abstracted": abstractedRows(s),
+	for part, rows := range map[string][]string{"actions": actionRows(s), "goals": goalRows(s),
 		"conjuncts": conjunctRows(s), "variants": variantRows(s)} {
 		require.NoError(t, docs.Check(page, part, strings.Join(rows, "\n")+"\n", *update))
 	}
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
-	require.Contains(t, string(text), fmt.Sprintf("%d obligations", (len(s.Actions)+1)*len(s.Conjuncts)+1))
+	require.Contains(t, string(text), fmt.Sprintf("%d obligations", (len(s.Actions)+1)*len(s.Conjuncts)+len(s.Goals)))
 }
 
 func actionRows(s *Source) []string {
@@ -34,16 +34,16 @@ func actionRows(s *Source) []string {
 	return rows
 }
 
-func abstractedRows(s *Source) []string {
-	rows := []string{"| no action here | why |", "|---|---|"}
-	for _, a := range s.Abstracted {
-		rows = append(rows, fmt.Sprintf("| `%s` | %s |", a.Name, a.Text))
+func goalRows(s *Source) []string {
+	rows := []string{"| theorem | statement |", "|---|---|"}
+	for _, g := range s.Goals {
+		rows = append(rows, fmt.Sprintf("| `%s` | %s |", g.Name, g.Text))
 	}
 	return rows
 }
 
 func conjunctRows(s *Source) []string {
-	rows := []string{"| conjunct | in words | without it |", "|---|---|---|"}
+	rows := []string{"| conjunct | statement | without it |", "|---|---|---|"}
 	for _, c := range s.Conjuncts {
 		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |", c.Name, c.Text, fails(c.Needs)))
 	}
@@ -51,7 +51,7 @@ func conjunctRows(s *Source) []string {
 }
 
 func variantRows(s *Source) []string {
-	rows := []string{"| mistake | what is wrong | then |", "|---|---|---|"}
+	rows := []string{"| variant | bug | counterexample |", "|---|---|---|"}
 	for _, v := range s.Variants {
 		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |", v.Name, v.Text, fails(v.Breaks)))
 	}

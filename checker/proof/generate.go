@@ -63,7 +63,9 @@ func (s *Source) Obligations() []Obligation {
 			list = append(list, s.question(Step, a.Name, c, a))
 		}
 	}
-	list = append(list, s.question(Goal, "", s.Goal, Action{}))
+	for _, g := range s.Goals {
+		list = append(list, s.question(Goal, "", g, Action{}))
+	}
 	list = append(list, s.can(Action{Name: string(Init)}))
 	for _, a := range s.Actions {
 		list = append(list, s.can(a))
@@ -110,13 +112,11 @@ func (s *Source) can(a Action) Obligation {
 
 // failure asks for the counterexample that an obligation must have.
 func (s *Source) failure(k Kind, group string, at Place) Obligation {
-	kind, action, formula := Step, Action{}, s.Goal
-	if at.Action == goalStep {
-		kind = Goal
-	} else {
-		action = s.Actions[slices.IndexFunc(s.Actions, func(a Action) bool { return a.Name == at.Action })]
-		formula = s.Conjuncts[slices.IndexFunc(s.Conjuncts, func(c Formula) bool { return c.Name == at.Conjunct })]
+	kind, action := Goal, Action{}
+	if at.Action != goalStep {
+		kind, action = Step, s.Actions[slices.IndexFunc(s.Actions, func(a Action) bool { return a.Name == at.Action })]
 	}
+	formula, _ := named(slices.Concat(s.Conjuncts, s.Goals), at.Conjunct)
 	return Obligation{Kind: k, Group: group, Name: at.String(), Want: Sat, Text: s.file(kind, action, formula, true)}
 }
 
@@ -129,11 +129,9 @@ func (s *Source) file(k Kind, a Action, f Formula, bounded bool) string {
 		g.comment("the initial state")
 		g.assert(s.Init, nil)
 	} else {
-		g.invariant()
+		g.assume(s.hypotheses(k, a, f, bounded))
 	}
 	if !started && k != Goal {
-		g.comment("and so the goal, as is proved apart")
-		g.assert(s.Goal.Term, nil)
 		g.step(a)
 	}
 	if k != Can {
@@ -269,9 +267,38 @@ func (s *Source) elements(sort string) []string {
 	return list
 }
 
-func (g *generator) invariant() {
+// hypotheses returns what an obligation assumes of the state before the step. Assuming less is
+// sound, and spares z3 work. A counterexample must satisfy the whole invariant.
+func (s *Source) hypotheses(k Kind, a Action, f Formula, bounded bool) []Formula {
+	switch {
+	case k == Goal && (bounded || f.Uses == nil):
+		return s.Conjuncts
+	case k == Goal:
+		return without(s.Conjuncts, func(name string) bool { return !slices.Contains(f.Uses, name) })
+	case !bounded && !f.Term.mentions(s.changedBy(a)):
+		return []Formula{f}
+	}
+	// The conjuncts imply the first goal, which is proved separately.
+	return append(slices.Clone(s.Conjuncts), s.Goal)
+}
+
+// changedBy returns the variables that an action updates, and the definitions that depend on them.
+func (s *Source) changedBy(a Action) map[string]string {
+	changed := map[string]string{}
+	for _, u := range a.Updates {
+		changed[u.State.Name] = prime(u.State.Name)
+	}
+	for _, d := range s.Defines {
+		if d.Term.mentions(changed) {
+			changed[d.Name] = prime(d.Name)
+		}
+	}
+	return changed
+}
+
+func (g *generator) assume(hypotheses []Formula) {
 	g.comment("the state before satisfies the invariant")
-	for _, c := range g.source.Conjuncts {
+	for _, c := range hypotheses {
 		g.comment("%s: %s", c.Name, c.Text)
 		g.assert(c.Term, nil)
 	}
@@ -287,12 +314,9 @@ func (g *generator) step(a Action) {
 	for _, u := range a.Updates {
 		g.update(u)
 	}
-	for _, u := range a.Updates {
-		g.after[u.State.Name] = prime(u.State.Name)
-	}
+	g.after = g.source.changedBy(a)
 	for _, d := range g.source.Defines {
-		if d.Term.mentions(g.after) {
-			g.after[d.Name] = prime(d.Name)
+		if _, changed := g.after[d.Name]; changed {
 			g.define(d, g.after)
 		}
 	}

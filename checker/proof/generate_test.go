@@ -80,7 +80,7 @@ func TestObligationsAreComplete(t *testing.T) {
 	for name, alone := range idle {
 		require.False(t, alone, "%s: want needs, or a variant without it", name)
 	}
-	require.Equal(t, map[Kind]int{Init: conjuncts, Step: actions * conjuncts, Goal: 1, Can: actions + 1,
+	require.Equal(t, map[Kind]int{Init: conjuncts, Step: actions * conjuncts, Goal: len(s.Goals), Can: actions + 1,
 		Drop: conjuncts + needed, Mistake: len(s.Variants)}, count)
 	require.Len(t, paths, len(s.Obligations()))
 }

@@ -147,7 +147,7 @@ func (p *parser) statement() {
 	t, s := p.next(), p.source
 	statements := map[string]func(line int){
 		"sort": p.sort, "scope": p.scopeSize, "define": p.define, "axiom": p.axiom, "init": p.init,
-		"action": p.action, "conjunct": p.conjunct, "goal": p.goal, "variant": p.variant,
+		"action": p.action, "conjunct": p.conjunct, "goal": p.goal, "variant": p.variant, "history": p.history,
 		"constant":   func(int) { s.Constants = append(s.Constants, p.function()) },
 		"state":      func(int) { s.States = append(s.States, p.function()) },
 		"abstracted": func(int) { s.Abstracted = append(s.Abstracted, Symbol{Name: p.declare(), Text: p.text()}) },
@@ -315,10 +315,51 @@ func (p *parser) conjunct(line int) {
 }
 
 func (p *parser) goal(line int) {
-	if p.source.Goal.Name != "" {
-		p.fail(line, "a goal is on line %d already", p.source.Goal.Line)
+	s := p.source
+	g := Formula{Name: p.declare(), Text: p.text(), Line: line}
+	if p.follows("uses") {
+		for ok := true; ok; ok = p.peek().text != "(" {
+			t := p.word()
+			if _, ok := named(s.Conjuncts, t.text); !ok {
+				p.fail(t.line, "want a conjunct, found %v", t)
+			}
+			g.Uses = append(g.Uses, t.text)
+		}
 	}
-	p.source.Goal = Formula{Name: p.declare(), Text: p.text(), Term: p.formula(p.names), Line: line}
+	g.Term = p.formula(p.names)
+	s.Goals = append(s.Goals, g)
+	s.Goal = s.Goals[0]
+}
+
+func (p *parser) history(int) {
+	v := p.function()
+	p.source.States, p.source.History = append(p.source.States, v), append(p.source.History, v.Name)
+}
+
+// checkHistory rejects an action whose guards or ordinary updates depend on a history variable.
+func (p *parser) checkHistory() {
+	history := map[string]string{}
+	for _, name := range p.source.History {
+		history[name] = ""
+	}
+	for _, d := range p.source.Defines {
+		if d.Term.mentions(history) {
+			history[d.Name] = ""
+		}
+	}
+	for _, a := range p.source.Actions {
+		for _, g := range a.Guards {
+			if g.Term.mentions(history) {
+				p.fail(g.Line, "guard %s depends on a history variable", g.Name)
+			}
+		}
+		for _, u := range a.Updates {
+			_, isHistory := history[u.State.Name]
+			if !isHistory && (Term{List: append([]Term{u.Term}, u.Args...)}).mentions(history) {
+				p.fail(u.Line, "the update of %s depends on a history variable", u.State.Name)
+			}
+		}
+	}
 }
 
 func (p *parser) variant(line int) {
@@ -386,6 +427,7 @@ func (p *parser) complete() {
 			p.fail(end, "want a scope of sort %s, found none", sort.Name)
 		}
 	}
+	p.checkHistory()
 	for _, c := range s.Conjuncts {
 		p.known(c.Needs, c.Name)
 	}
@@ -402,8 +444,9 @@ func (p *parser) complete() {
 // known checks that an obligation exists, and is not about the conjunct that is left out.
 func (p *parser) known(at Place, without string) {
 	s := p.source
+	_, isGoal := named(s.Goals, at.Conjunct)
 	switch {
-	case at.Action == goalStep && at.Conjunct == s.Goal.Name:
+	case at.Action == goalStep && isGoal:
 	case !slices.ContainsFunc(s.Actions, func(a Action) bool { return a.Name == at.Action }):
 		p.fail(at.Line, "want an action, or %s %s, found %v", goalStep, s.Goal.Name, at)
 	case at.Conjunct == without:

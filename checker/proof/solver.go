@@ -36,6 +36,10 @@ func findSolver(ctx context.Context, machine host.Machine) (solver, error) {
 	return solver{path: path, version: fields[2]}, nil
 }
 
+// resourceLimit bounds the work of z3 on one obligation. Unlike a timeout, it does not depend on the
+// speed or the load of the machine.
+const resourceLimit = 50_000_000
+
 // outputLimit exceeds the size of any answer.
 const outputLimit = 4 << 20
 
@@ -67,7 +71,8 @@ func (s solver) ask(ctx context.Context, file string, timeout time.Duration) (An
 
 // run returns the output of z3 for a file. The timeout is for each question in it.
 func (s solver) run(ctx context.Context, file string, timeout time.Duration) (string, error) {
-	cmd := exec.CommandContext(ctx, s.path, "-smt2", fmt.Sprintf("-t:%d", timeout.Milliseconds()), file)
+	cmd := exec.CommandContext(ctx, s.path, "-smt2", fmt.Sprintf("-t:%d", timeout.Milliseconds()),
+		fmt.Sprintf("rlimit=%d", resourceLimit), file)
 	out := &limited{}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.WaitDelay = time.Second

@@ -12,13 +12,15 @@ type Source struct {
 	Scopes    map[string]int    // elements of each sort in a counterexample
 	Orders    map[string]string // a relation in whose order they are numbered
 	Constants []Symbol
-	States    []Symbol
+	States    []Symbol // all variables, including the history variables
+	History   []string // the names of the history variables, on which no action depends
 	Defines   []Define
 	Axioms    []Formula
 	Init      Term
 	Actions   []Action
 	Conjuncts []Formula
-	Goal      Formula
+	Goal      Formula   // the first of Goals
+	Goals     []Formula // the properties that the conjuncts imply
 	Variants  []Variant
 
 	Abstracted []Symbol // handlers of the specification that are no actions here, and why
@@ -29,6 +31,7 @@ type Source struct {
 type Formula struct {
 	Name, Text string
 	Needs      Place
+	Uses       []string // for a goal, the conjuncts that imply it; empty means all
 	Term       Term
 	Line       int
 }
@@ -112,6 +115,15 @@ func (v Variant) edit(a *Action) {
 
 func without(list []Formula, out func(name string) bool) []Formula {
 	return slices.DeleteFunc(slices.Clone(list), func(f Formula) bool { return out(f.Name) })
+}
+
+// named returns the formula with the given name, if the list has one.
+func named(list []Formula, name string) (Formula, bool) {
+	i := slices.IndexFunc(list, func(f Formula) bool { return f.Name == name })
+	if i < 0 {
+		return Formula{}, false
+	}
+	return list[i], true
 }
 
 // guards are the guards of all actions.

@@ -31,7 +31,7 @@ func TestReadRealProof(t *testing.T) {
 func TestParseErrors(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{"sort Node", "kind Node",
-			"2: want one of abstracted, action, axiom, conjunct, constant, define, goal, init, scope, sort, state, variant, found kind"},
+			"2: want one of abstracted, action, axiom, conjunct, constant, define, goal, history, init, scope, sort, state, variant, found kind"},
 		{`"a process"`, `a`, "2: want a text in quotes, found a"},
 		{`"a process"`, `"a process`, "2: want a closing quote on the same line"},
 		{"boss ()", "boss Node", "3: want (Sort ...), found Node"},
@@ -75,6 +75,9 @@ func TestParseErrors(t *testing.T) {
 		{"needs Acquire OneHolds", "needs Acquire Nothing", "27: want a conjunct, found Nothing"},
 		{"needs Acquire OneHolds", "need Acquire OneHolds", "27: want needs, found need"},
 		{"goal Exclusion \"", "goal Free \"", "24: want an action, or goal Free, found goal Exclusion"},
+		{"state free", "history free", "14: guard Free depends on a history variable"},
+		{"state holds", "history holds", "17: the update of last depends on a history variable"},
+		{`never have the lock."`, `never have the lock." uses OneHolds Nothing`, "29: want a conjunct, found Nothing"},
 		{"  without guard Acquire Free", "", "33: want without or in, found variant"},
 		{"without guard Acquire Free", "without guard Acquire Fre", "32: want a guard of Acquire, found Fre"},
 		{"without guard Acquire Free", "without guard Acquir Free", "32: want an action, found Acquir"},

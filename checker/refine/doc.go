@@ -9,6 +9,9 @@
 // specification. The event determines the action, so the model has one successor, and a difference
 // is the fault of this event or of the node's last one.
 //
+// The Validator also executes the transition system that z3 proves safe, from the text of
+// spec/proof/MultiPaxos.proof. That detects an unsafe rule which code and specification share.
+//
 // The specification leaves out the contents of the state machine. So a real machine beside each
 // model node executes the same commands, and gives the right outputs and snapshots.
 //

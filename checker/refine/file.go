@@ -13,6 +13,10 @@ type Result struct {
 	Summary   trace.Summary
 	Verdict   *Verdict         // nil: each event is a step of the specification
 	Violation *trace.Violation // of what holds whatever the specification says; nil: none
+
+	// Unproved is the first event that was not checked against the proved core, or 0. The proof does
+	// not cover a run of an earlier release once two disks of a member have used the same ballot.
+	Unproved uint64
 }
 
 // File judges the trace in a file. It checks the format, the facts that hold in any trace, and each
@@ -29,6 +33,7 @@ func File(path string) (Result, error) {
 	}
 	var result Result
 	result.Summary, err = trace.ValidateEach(r, func(e *trace.Event) { result.Verdict = v.Step(e) })
+	result.Unproved = v.core.Skipped()
 	if errors.As(err, &result.Violation) {
 		return result, nil
 	}

@@ -25,6 +25,7 @@ const (
 	Disk       = "disk" // what is durable, after the writes of the step
 	Messages   = "msgs" // what was sent
 	Answers    = "answers"
+	Core       = "core" // the proved system, spec/proof/MultiPaxos.proof, cannot take the step; checked last
 )
 
 // Verdict says why an event is no step of the specification.

@@ -59,7 +59,7 @@ func boundRows(t *testing.T, entries []Entry) []string {
 func ballots(t *testing.T, name string) string {
 	modules, err := filepath.Glob("../../spec/*.tla")
 	require.NoError(t, err)
-	for _, module := range append(modules, "../../spec/proof/Inductive.tla") {
+	for _, module := range modules {
 		text, err := os.ReadFile(module)
 		require.NoError(t, err)
 		for _, m := range ballotList.FindAllStringSubmatch(string(text), -1) {

@@ -68,8 +68,7 @@ func TestPropertiesAreBroken(t *testing.T) {
 		broken = append(broken, e.Property)
 	}
 	for _, e := range entries {
-		// The proof shows of each part of the inductive invariant that it is needed.
-		if e.Expect != ExpectPass || e.Module == "proof/Inductive.tla" {
+		if e.Expect != ExpectPass {
 			continue
 		}
 		for _, name := range checkedBy(e.Cfg) {

@@ -13,7 +13,7 @@
 (assert (forall ((n Node) (m Node)) (=> (and (holds n) (holds m)) (= n m))))
 ; FreeIsFree: While it is free, nobody has it.
 (assert (forall ((n Node)) (=> free (idle n))))
-; and so the goal, as is proved apart
+; Exclusion: Two processes never have the lock.
 (assert (forall ((n Node) (m Node)) (or (= n m) (idle n) (idle m))))
 ; Acquire: Takes the lock.
 ; guard Free

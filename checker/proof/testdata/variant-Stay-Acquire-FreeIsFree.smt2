@@ -21,7 +21,7 @@
 (assert (and (=> (and (holds Node.1) (holds Node.1)) (= Node.1 Node.1)) (=> (and (holds Node.1) (holds Node.2)) (= Node.1 Node.2)) (=> (and (holds Node.2) (holds Node.1)) (= Node.2 Node.1)) (=> (and (holds Node.2) (holds Node.2)) (= Node.2 Node.2))))
 ; FreeIsFree: While it is free, nobody has it.
 (assert (and (=> free (idle Node.1)) (=> free (idle Node.2))))
-; and so the goal, as is proved apart
+; Exclusion: Two processes never have the lock.
 (assert (and (or (= Node.1 Node.1) (idle Node.1) (idle Node.1)) (or (= Node.1 Node.2) (idle Node.1) (idle Node.2)) (or (= Node.2 Node.1) (idle Node.2) (idle Node.1)) (or (= Node.2 Node.2) (idle Node.2) (idle Node.2))))
 ; Acquire: Takes the lock.
 ; guard Free
