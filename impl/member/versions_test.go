@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -50,7 +51,7 @@ func TestANewVersionOfTheMachine(t *testing.T) {
 			invoke()
 			_, err := c.nodes[1].Upgrade(await.Answer(t))
 			require.ErrorIs(t, err, ErrNoUpgrade)
-			require.ErrorContains(t, err, "version 1 has begun, and they know ")
+			require.ErrorContains(t, err, "version 1 is active, and they support ")
 			require.ErrorContains(t, err, "N3 up to 1")
 			restart(a+1, 3)
 		}
@@ -109,5 +110,31 @@ func TestAMemberThatCannotFollowStops(t *testing.T) {
 		highest[3] = 2
 		c.start(3)
 		c.finish()
+	})
+}
+
+// retired has dropped version 1.
+type retired struct{ growing }
+
+func (*retired) Versions() (lowest, highest uint64) { return 2, 2 }
+
+func TestUpgradeForcesCheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		machine := func() paxos.Machine { return &growing{ledger{lines: map[string]uint64{}}, 0, 2} }
+		c := newCluster(t, 3, func(o *Options) { o.Machine = machine })
+		c.joined()
+		time.Sleep(time.Minute) // for the checkpoints of the last change of voters
+		_, err := c.nodes[1].Upgrade(await.Answer(t))
+		require.NoError(t, err)
+		machine = func() paxos.Machine { return &retired{growing{ledger: ledger{lines: map[string]uint64{}}}} }
+		c.kill(1)
+		c.start(1)
+		time.Sleep(time.Second)
+		c.kill(2)
+		c.start(2)
+		c.kill(3)
+		delete(c.disks, 3)
+		c.start(3)
+		c.await(3, "a vote for the new data directory", func(s Status) bool { return s.Votes })
 	})
 }
