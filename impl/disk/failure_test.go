@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"io"
 	"io/fs"
 	"testing"
 
@@ -68,4 +69,17 @@ func TestDiscard(t *testing.T) {
 	require.NoError(t, log.Sync())
 	require.NoError(t, log.clean())
 	requireFiles(t, files, "log-2", "state-3")
+}
+
+func TestCheckpointOfDiscardedSnapshotFails(t *testing.T) {
+	setLarge(t, 100)
+	log, err := Create(&Memory{}, node)
+	require.NoError(t, err)
+	reference := log.Keep(func(w io.Writer) error {
+		_, err := w.Write(make([]byte, large))
+		return err
+	})
+	log.Discard(reference)
+	log.Append(checkpoint(5, reference))
+	require.ErrorContains(t, log.Sync(), "discarded")
 }

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -67,5 +68,24 @@ func TestDataDirectoryKeepsFormatWhileOneMemberIsOld(t *testing.T) {
 		c.await(1, "session protocol 2", func(s Status) bool { return s.SessionProtocol == 2 })
 		c.kill(1)
 		require.False(t, m.core.wal.Aged())
+	})
+}
+
+func TestRejectedSnapshotsDoNotAccumulate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, func(o *Options) {
+			o.Machine = func() paxos.Machine { return &forkingText{strings.Repeat("x", 1<<20)} }
+			if o.Self == 3 {
+				o.Machine = func() paxos.Machine { return broken{} }
+			}
+		})
+		c.start(1)
+		c.start(2)
+		c.await(2, "the state", func(s Status) bool { return s.Joined })
+		c.start(3)
+		time.Sleep(5 * time.Second)
+		names, err := c.disks[3].List()
+		require.NoError(t, err)
+		require.LessOrEqual(t, strings.Count(strings.Join(names, " "), "state-"), 2, names)
 	})
 }
