@@ -170,7 +170,7 @@ func (d *demo) loseDisk() {
 	ctx, cancel := context.WithTimeout(d.ctx, patience)
 	defer cancel()
 	_, refusal := d.Command(ctx, "serve", "--node", n.Name)
-	if refusal == nil || !strings.Contains(refusal.Error(), "want a disk that is part of the cluster") {
+	if refusal == nil || !strings.Contains(refusal.Error(), "data directory is not initialized") {
 		rescue.Fail(fmt.Errorf("want %s refused with an empty disk, found %v", n.Name, refusal))
 	}
 	d.say("%v", refusal)
