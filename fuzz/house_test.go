@@ -35,8 +35,8 @@ var mayImport = []struct{ folder, allowed string }{
 	{"impl/batch", "impl/paxos"},
 	{"impl/transfer", "impl/paxos"},
 	{"impl/door", "impl/bank impl/kv impl/paxos impl/batch impl/transport impl/member"},
-	{"impl/whole", "impl/paxos impl/sim impl/wire impl/batch impl/disk impl/journal impl/transport impl/member"}, // its simulator
-	{"impl/", "impl/paxos impl/wire impl/batch impl/disk impl/journal impl/transport impl/transfer impl/member"}, // the real cluster
+	{"impl/whole", "impl/paxos impl/sim impl/wire impl/batch impl/disk impl/journal impl/transport impl/member impl/transfer impl/workload"}, // its simulator
+	{"impl/", "impl/paxos impl/wire impl/batch impl/disk impl/journal impl/transport impl/transfer impl/member"},                             // the real cluster
 	{"checker/cmd", "checker/command"},
 	{"checker/command", "impl/ checker/ fuzz"},
 	{"checker/real", "impl/ checker/"}, // runs real clusters

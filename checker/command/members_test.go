@@ -11,7 +11,7 @@ import (
 	"multipaxos/impl/whole"
 )
 
-// A run of whole members is judged by its steps, too, and wrong flags are named.
+// The trace of a full-node run is validated, and errors name the wrong flag.
 func TestMembersAreSimulated(t *testing.T) {
 	out := t.TempDir()
 	code, stdout, stderr := check(t, "run", "--members", "--options", `{"commands":20}`, "--out", out)
@@ -29,12 +29,12 @@ func TestMembersAreSimulated(t *testing.T) {
 	} {
 		code, _, stderr = check(t, args...)
 		assert.Equal(t, 2, code, args)
-		assert.Contains(t, stderr, "want", args)
+		assert.Regexp(t, "faults|seeds|nodes", stderr, args)
 	}
 }
 
-// Who allows no silence at all gets a violation, a small one, and the command that shows it again.
-func TestMembersThatFailAreMadeSmall(t *testing.T) {
+// A violation is shrunk, and comes with the command that reproduces it.
+func TestMembersViolationIsShrunk(t *testing.T) {
 	o := whole.Options{Commands: 20, Silence: 1}
 	code, stdout, _ := check(t, "run", "--members", "--options", o.String(), "--out", t.TempDir())
 	assert.Equal(t, 1, code)

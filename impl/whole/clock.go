@@ -2,132 +2,176 @@ package whole
 
 import (
 	"iter"
+	"math"
 	"runtime/debug"
 	"time"
 )
 
-// clock runs events in the order of their virtual times. Processes are coroutines, so only
-// one runs at a time.
+// A clock runs events in the order of their virtual times. Simulated goroutines are coroutines, so
+// only one of them runs at a time.
 type clock struct {
-	now     time.Duration
-	events  []event // a heap
-	count   uint64
-	running *process
-	broken  func(found any, stack string) // a process has panicked
+	now      time.Duration
+	events   []*event // a heap
+	sequence uint64   // counts the events that were ever scheduled
+	running  *process
+	panicked func(reason any, stack string)
 }
+
+// never is the deadline of a wait without one.
+const never = time.Duration(math.MaxInt64)
 
 type event struct {
-	at    time.Duration
-	order uint64 // orders events with the same time
-	do    func()
+	at       time.Duration
+	sequence uint64 // orders events with the same time
+	position int    // in the heap, from 1; 0 if the event is not scheduled
+	do       func()
 }
 
-func (e *event) before(o *event) bool { return e.at < o.at || e.at == o.at && e.order < o.order }
+func (e *event) before(o *event) bool { return e.at < o.at || e.at == o.at && e.sequence < o.sequence }
 
-// at schedules an event for a time, or for now if that time has passed.
-func (c *clock) at(at time.Duration, do func()) {
-	c.count++
-	c.events = append(c.events, event{max(at, c.now), c.count, do})
+// at schedules a function for a time, or for now if that time has passed.
+func (c *clock) at(at time.Duration, do func()) { c.schedule(&event{do: do}, at) }
+
+// schedule adds an event to the heap, or moves it.
+func (c *clock) schedule(e *event, at time.Duration) {
+	c.sequence++
+	e.at, e.sequence = max(at, c.now), c.sequence
+	if e.position == 0 {
+		c.events = append(c.events, e)
+		e.position = len(c.events)
+	}
+	c.sift(e, e.position-1)
+}
+
+// sift stores e in the heap, which has a hole at index i.
+func (c *clock) sift(e *event, i int) {
 	q := c.events
-	for i := len(q) - 1; i > 0; {
-		up := (i - 1) / 2
-		if !q[i].before(&q[up]) {
+	for up := (i - 1) / 2; i > 0 && e.before(q[up]); up = (i - 1) / 2 {
+		q[i], q[up].position = q[up], i+1
+		i = up
+	}
+	for down := 2*i + 1; down < len(q); down = 2*i + 1 {
+		if down+1 < len(q) && q[down+1].before(q[down]) {
+			down++
+		}
+		if !q[down].before(e) {
 			break
 		}
-		q[i], q[up] = q[up], q[i]
-		i = up
+		q[i], q[down].position = q[down], i+1
+		i = down
+	}
+	q[i], e.position = e, i+1
+}
+
+func (c *clock) cancel(e *event) {
+	if e.position == 0 {
+		return
+	}
+	n := len(c.events) - 1
+	last, hole := c.events[n], e.position-1
+	c.events[n], c.events, e.position = nil, c.events[:n], 0
+	if last != e {
+		c.sift(last, hole)
 	}
 }
 
 // step runs the next event.
 func (c *clock) step() {
-	q := c.events
-	next, last := q[0], len(q)-1
-	q[0], q[last] = q[last], event{}
-	q = q[:last]
-	c.events = q
-	for i := 0; ; {
-		down := 2*i + 1
-		if down+1 < last && q[down+1].before(&q[down]) {
-			down++
-		}
-		if down >= last || !q[down].before(&q[i]) {
-			break
-		}
-		q[i], q[down] = q[down], q[i]
-		i = down
-	}
+	next := c.events[0]
+	c.cancel(next)
 	c.now = next.at
 	next.do()
 }
 
-// process simulates a goroutine: a member's event loop, or a task beside it. It can wait anywhere
-// in its code, so package disk runs unchanged, and a Sync takes virtual time.
+// A process is a simulated goroutine. It can be suspended anywhere in its call stack, so the code
+// of a member runs unchanged while an fsync takes virtual time.
 type process struct {
 	clock  *clock
-	next   func() (time.Duration, bool)
+	event  event // resumes it
+	next   func() (struct{}, bool)
 	stop   func()
-	yield  func(time.Duration) bool
-	waits  int  // the number of its waits, which tells events for earlier waits that they are void
+	yield  func(struct{}) bool
 	asleep bool // wake can end its wait
 	dead   bool
-	frozen *frozen // while frozen.deep > 0, it cannot continue
-}
 
-// frozen holds the processes of a paused node.
-type frozen struct {
-	deep  int // how many faults pause the node now
-	later []func()
+	owner *server     // the server whose goroutine it is; nil for clients and operators
+	call  *call       // the call to a member that it is in, or nil
+	ready func() bool // the condition for which it is blocked in a member, or nil
 }
 
 // killed is the panic that unwinds a killed process.
 type killed struct{}
 
-// begin starts a process now.
-func (c *clock) begin(f *frozen, run func()) *process {
-	p := &process{clock: c, frozen: f}
-	p.next, p.stop = iter.Pull(func(yield func(time.Duration) bool) {
+// spawn starts a process, which first runs when the current one is suspended.
+func (c *clock) spawn(owner *server, run func()) *process {
+	p := &process{clock: c, owner: owner}
+	p.event.do = p.resume
+	p.next, p.stop = iter.Pull(func(yield func(struct{}) bool) {
 		p.yield = yield
 		defer func() {
-			if found := recover(); found != nil && !p.dead {
-				c.broken(found, string(debug.Stack()))
+			if reason := recover(); reason != nil && !p.dead {
+				c.panicked(reason, string(debug.Stack()))
 			}
+			p.dead = true
 		}()
 		run()
+		p.poll()
 	})
-	p.resume(0)
+	c.schedule(&p.event, c.now)
 	return p
 }
 
-// resume continues the process after d.
-func (p *process) resume(d time.Duration) {
-	p.waits++
-	waits := p.waits
-	var goOn func()
-	goOn = func() {
-		if p.waits != waits || p.dead {
-			return
-		}
-		if p.frozen.deep > 0 {
-			p.frozen.later = append(p.frozen.later, goOn)
-			return
-		}
-		p.asleep = false
-		p.clock.running = p
-		d, more := p.next()
-		if p.clock.running = nil; more {
-			p.resume(d)
-		}
+func (p *process) resume() {
+	if s := p.owner; s != nil && s.node.paused > 0 {
+		s.node.frozen = append(s.node.frozen, p)
+		return
 	}
-	p.clock.at(p.clock.now+d, goOn)
+	p.asleep = false
+	p.clock.running = p
+	p.next()
+	p.clock.running = nil
+}
+
+// poll wakes the processes that p may have unblocked since it last ran.
+func (p *process) poll() {
+	if p.owner != nil {
+		p.owner.poll(&p.owner.blocked)
+		p.owner.poll(&p.owner.callers)
+	} else if p.call != nil {
+		p.call.server.poll(&p.call.server.blocked)
+	}
+}
+
+// alive unwinds the running process if it was killed. Everything with an effect outside a process
+// calls it first, since a member may recover from the panic or run deferred functions.
+func (c *clock) alive() {
+	if c.running != nil && c.running.dead {
+		panic(killed{})
+	}
+}
+
+// waitUntil suspends the running process until the deadline, or until its event is moved.
+func (c *clock) waitUntil(deadline time.Duration) {
+	c.alive()
+	p := c.running
+	p.poll()
+	if deadline != never {
+		if len(c.events) > 0 && deadline < c.events[0].at { // nothing happens meanwhile
+			c.now, p.asleep = max(c.now, deadline), false
+			c.sequence++
+			return
+		}
+		c.schedule(&p.event, deadline)
+	}
+	if !p.yield(struct{}{}) {
+		panic(killed{})
+	}
 }
 
 // wait suspends the running process for d.
 func (c *clock) wait(d time.Duration) {
-	if p := c.running; d > 0 || p.dead {
-		if p.dead || !p.yield(d) {
-			panic(killed{})
-		}
+	if c.alive(); d > 0 {
+		c.waitUntil(c.now + d)
 	}
 }
 
@@ -137,32 +181,30 @@ func (c *clock) sleep(d time.Duration) {
 	c.wait(max(d, 1))
 }
 
-func (p *process) wake() {
-	if p != nil && p.asleep {
-		p.asleep = false
-		p.resume(0)
+// waitFor suspends the running process until a condition holds, which it checks at intervals.
+func (c *clock) waitFor(condition func() bool) {
+	for d := time.Millisecond; !condition(); d = min(2*d, 100*time.Millisecond) {
+		c.wait(d)
 	}
 }
 
-// kill ends a process, and voids the event that would resume it.
+// wake ends the sleep of a process after d.
+func (p *process) wake(d time.Duration) {
+	if p.asleep && !p.dead {
+		p.asleep = false
+		p.clock.schedule(&p.event, p.clock.now+d)
+	}
+}
+
+// kill ends a process other than the running one.
 func (p *process) kill() {
-	if p == nil || p.dead {
+	if p.dead {
 		return
 	}
 	p.dead = true
-	before := p.clock.running
-	p.clock.running = p // its deferred functions may use the disk
+	p.clock.cancel(&p.event)
+	caller := p.clock.running
+	p.clock.running = p // for its deferred functions
 	p.stop()
-	p.clock.running = before
-}
-
-// thaw ends one pause, and resumes the processes after the last one.
-func (f *frozen) thaw() {
-	if f.deep--; f.deep == 0 {
-		later := f.later
-		f.later = nil
-		for _, goOn := range later {
-			goOn()
-		}
-	}
+	p.clock.running = caller
 }

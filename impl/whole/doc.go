@@ -1,26 +1,18 @@
-// Package whole runs whole members (package member) in a simulator: event loop, sessions, batches,
-// disks, checkpoints and state transfers are the code of a real cluster. Only goroutines, clock,
-// files and network are simulated.
-//
-// So it finds bugs that need more than the roles: messages have sizes, links have limited rates,
-// and a disk takes time, is slow, hangs, fills up, or loses power within any operation.
+// Package whole is the full-node simulator. It runs real members (package member) through their
+// public API: event loop, sessions, batching, write-ahead log, checkpoints and snapshot transfers
+// are the code of a real cluster. Only goroutines, clock, files and network are simulated.
 //
 //	result, err := whole.Run(whole.Random(17))
 //
-// The same [Options] give the same run, byte for byte. [Shrink] makes a failing run smaller. A run
-// checks these properties:
+// Clients write, read and cancel calls. Operators upgrade, back up, restore, salvage, stop nodes,
+// and change the membership and the leader. Both make mistakes. Meanwhile processes crash, links
+// fail, and disks are slow, fill up, lose data, or lose power within any operation: see [Kind].
 //
-//   - Progress: while a majority of nodes has no fault, some waiting client gets an answer within
-//     10 s. In the end all nodes have executed the same slots.
-//   - DiskFirst: a node's promises and votes are on its disk before it sends them.
-//   - Durability: a node recovers everything that it had synced.
-//   - Linearizable: there is one order of execution that agrees with all answers, also those to
-//     clients that only read. Each answer names its command.
-//   - ExactlyOnce: the nodes execute no more commands than clients have called with.
-//   - SameState: nodes that have executed the same slots have the same state.
-//   - Answers: a member answers or refuses each call, also when it ends.
-//   - Memory: the options limit a node's memory, however long its log is.
+// Every command is unique, and the state machine's state identifies the sequence of commands that
+// led to it. So the simulator knows whose response a client got, and what a replica, a backup or a
+// salvage holds. docs/guarantees.md lists the properties that it checks.
 //
-// With [Options.Journal], the nodes record their steps. Package merge turns these journals into a
-// trace, which the validator checks against the specification.
+// The same [Options] give the same run, byte for byte. [Shrink] makes a failing run smaller.
+// [Check] runs an application's own state machine. With Options.Journal, the nodes record their
+// steps, and package merge turns these into a trace for validation against the specification.
 package whole

@@ -1,55 +1,334 @@
 package whole
 
 import (
+	"bufio"
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
+	"strconv"
 	"strings"
+	"time"
 
+	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
 )
 
 // Machine is the name of the state machine of simulated members, for checks of their journals.
 const Machine = "tally"
 
-// tally counts the commands and has a checksum of them. Its snapshot can have any size.
-type tally struct {
-	count uint64
-	sum   uint32 // over all commands
-	size  int    // additional bytes of the snapshot
-}
-
 // NewMachine returns the state machine of simulated members.
-func NewMachine() paxos.Machine { return &tally{} }
+func NewMachine() paxos.Machine { return forker{&tally{version: 1}} }
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+// A tally is a state machine that counts commands and chains their checksums, so its state
+// identifies the whole sequence of executed commands. A command is a unique name, a space, and
+// either padding or a command for the user's state machine, which the tally wraps.
+type tally struct {
+	count   uint64
+	sum     uint32
+	size    int    // bytes of padding in the snapshot
+	version uint64 // that has begun
+	coupons uint64 // counts the commands since version 2; snapshots of version 1 lack it
 
-// Apply executes a command, whose first word is its name. The answer has the number of commands so
-// far, and the name.
-func (t *tally) Apply(input string) string {
-	t.count++
-	name, _, _ := strings.Cut(input, " ")
-	t.sum = crc32.Update(t.sum, castagnoli, fmt.Append(nil, name, len(input)))
-	return fmt.Sprint(t.count, " ", name)
+	// The other fields are zero outside a run.
+	w      *world
+	server *server // nil for an operator's tool
+	binary uint64
+	inner  paxos.Machine // the user's state machine, or nil
+	state  *state
+
+	anyTail bool // Restore skips the snapshot of the user's state machine
 }
 
-// Read implements paxos.Reader. It returns the number of executed commands.
-func (t *tally) Read(string) string { return fmt.Sprint(t.count) }
-
-func (t *tally) Snapshot() string {
-	return fmt.Sprint(t.count, " ", t.sum, " ", t.size, " ") + strings.Repeat(".", t.size)
+// machineFaults are the faults that await a node's state machine.
+type machineFaults struct {
+	diverge      bool          // the next Apply panics, on this node only
+	halt         bool          // the next Apply calls batch.Halt
+	failSnapshot bool          // the next streamed snapshot or Restore fails
+	stalledUntil time.Duration // Apply and Read do not return before then
 }
 
-func (t *tally) Restore(s string) error {
-	next := tally{}
-	if _, err := fmt.Sscan(s, &next.count, &next.sum, &next.size); err != nil || next.Snapshot() != s {
-		return fmt.Errorf("want the snapshot of a tally, found %.40q", s)
+var (
+	castagnoli = crc32.MakeTable(crc32.Castagnoli)
+	errMachine = errors.New("injected failure of the state machine")
+)
+
+// These types give a tally the optional interfaces.
+type (
+	forker    struct{ *tally }
+	streamer  struct{ *tally }
+	versioner struct{ t *tally }
+)
+
+// newMachine returns a state machine with the interfaces that the options or the user's machine
+// call for.
+func (w *world) newMachine(s *server, binary uint64) paxos.Machine {
+	t := &tally{size: w.State, version: 1, w: w, server: s, binary: binary, state: w.root}
+	snapshots, versioned := w.Snapshots, w.Versions > 1
+	if w.Workload != nil {
+		t.inner = w.Workload.NewMachine()
+		_, versioned = t.inner.(batch.Versioned)
+		if _, ok := t.inner.(batch.Streamer); ok {
+			snapshots = Streamed
+		} else if _, ok := t.inner.(paxos.Forker); ok {
+			snapshots = Forked
+		} else {
+			snapshots = Blocking
+		}
 	}
-	*t = next
+	switch {
+	case snapshots == Streamed && versioned:
+		return &struct {
+			streamer
+			versioner
+		}{streamer{t}, versioner{t}}
+	case snapshots == Streamed:
+		return streamer{t}
+	case snapshots == Blocking && versioned:
+		return &struct {
+			*tally
+			versioner
+		}{t, versioner{t}}
+	case snapshots == Blocking:
+		return t
+	case versioned:
+		return &struct {
+			forker
+			versioner
+		}{forker{t}, versioner{t}}
+	}
+	return forker{t}
+}
+
+func (t *tally) unwrap() *tally { return t }
+
+func tallyOf(m paxos.Machine) *tally { return m.(interface{ unwrap() *tally }).unwrap() }
+
+// tally returns the state machine that serves the node's clients, or nil.
+func (n *node) tally() *tally {
+	if n.replica() == nil {
+		return nil
+	}
+	if machine, _ := n.server.probe.Machine(); machine != nil {
+		return tallyOf(machine)
+	}
 	return nil
 }
 
-// Fork implements paxos.Forker.
-func (t *tally) Fork() func() string {
-	copied := *t
-	return copied.Snapshot
+// Names with this prefix make Apply and Read panic, on all nodes.
+const poison = "poison"
+
+// Apply returns the number of commands so far, and the name of this one.
+func (t *tally) Apply(input string) string {
+	name, payload, _ := strings.Cut(input, " ")
+	if t.server != nil && t.server.node.machineFaults != (machineFaults{}) && t.server.node.tally() == t {
+		t.injectFaults(name)
+	}
+	t.advance(name, len(input))
+	if strings.HasPrefix(name, poison) {
+		panic(name)
+	}
+	if t.inner != nil && !t.state.diverged {
+		t.applyInner(name, payload)
+	}
+	return t.output(name)
+}
+
+func (t *tally) advance(name string, size int) {
+	t.count++
+	key := strconv.AppendInt(append(make([]byte, 0, 40), name...), int64(size), 10)
+	if t.version > 1 {
+		t.coupons++
+		key = append(key, byte(t.version))
+	}
+	t.sum = crc32.Update(t.sum, castagnoli, key)
+	if t.w != nil {
+		t.state = t.w.successor(t, name)
+	}
+}
+
+const divergedSuffix = " diverged"
+
+func (t *tally) output(name string) string {
+	if t.state != nil && t.state.diverged {
+		name += divergedSuffix
+	}
+	return strconv.FormatUint(t.count, 10) + " " + name
+}
+
+func (t *tally) injectFaults(name string) {
+	w, n := t.w, t.server.node
+	t.stall()
+	switch {
+	case n.halt:
+		n.halt, t.server.mayStop = false, true
+		w.stats.Did[Halt]++
+		batch.Halt(errMachine)
+	case n.diverge:
+		n.diverge = false
+		w.stats.Did[Diverge]++
+		if c := w.commands[name]; c != nil {
+			c.mayPanic = true
+		}
+		t.advance(skipped, 0)
+		panic(errMachine)
+	}
+}
+
+func (t *tally) stall() {
+	if t.server != nil && t.w.running.owner == t.server {
+		t.w.wait(t.server.node.stalledUntil - t.w.now)
+	}
+}
+
+// Read returns the number of executed commands, and the name of the query.
+func (t *tally) Read(query string) string {
+	name, payload, _ := strings.Cut(query, " ")
+	if t.w == nil {
+		return t.output(name)
+	}
+	t.w.noteQuery(t, name)
+	t.stall()
+	if strings.HasPrefix(name, poison) {
+		panic(name)
+	}
+	if r, ok := t.inner.(paxos.Reader); ok && payload != "" && !t.state.diverged {
+		r.Read(payload)
+		t.checkInner("Read")
+	}
+	return t.output(name)
+}
+
+func (t *tally) header() string {
+	header := fmt.Sprint(t.count, " ", t.sum, " ", t.size, " ")
+	if t.version > 1 {
+		return fmt.Sprint("v2 ", t.coupons, " ", header)
+	}
+	return header
+}
+
+func (t *tally) Snapshot() string {
+	if t.inner != nil {
+		return t.header() + pad(t.size) + t.inner.Snapshot()
+	}
+	return t.header() + pad(t.size)
+}
+
+func pad(size int) string {
+	if size > len(padding) {
+		return strings.Repeat(padding[:1], size)
+	}
+	return padding[:size]
+}
+
+func (f forker) Fork() func() string {
+	header, size, inner := f.header(), f.size, func() string { return "" }
+	if f.inner != nil {
+		if inner = paxos.Fork(f.inner); inner == nil {
+			return nil
+		}
+	}
+	return func() string { return header + pad(size) + inner() }
+}
+
+func (s streamer) Stream() func(io.Writer) error {
+	header, size, inner := s.header(), s.size, func(io.Writer) error { return nil }
+	if s.inner != nil {
+		if inner = batch.Stream(s.inner); inner == nil {
+			return nil
+		}
+	}
+	return func(w io.Writer) error {
+		if _, err := io.WriteString(w, header); err != nil {
+			return err
+		}
+		if err := s.injectSnapshotFault(); err != nil {
+			return err
+		}
+		if _, err := io.WriteString(w, pad(size)); err != nil {
+			return err
+		}
+		return inner(w)
+	}
+}
+
+func (t *tally) injectSnapshotFault() error {
+	if t.server == nil || !t.server.node.failSnapshot {
+		return nil
+	}
+	t.server.node.failSnapshot, t.server.mayStop = false, true
+	t.w.stats.Did[SnapshotError]++
+	t.w.disturbed = t.w.now
+	return errMachine
+}
+
+func (t *tally) Restore(snapshot string) error {
+	return t.restore(strings.NewReader(snapshot), func(rest io.Reader) error {
+		text, _ := io.ReadAll(rest) // from memory
+		return t.inner.Restore(string(text))
+	})
+}
+
+func (s streamer) RestoreFrom(snapshot io.Reader) error {
+	return s.restore(snapshot, func(rest io.Reader) error { return batch.RestoreFrom(s.inner, rest) })
+}
+
+// restore reads the snapshot of any version.
+func (t *tally) restore(snapshot io.Reader, restoreInner func(io.Reader) error) error {
+	if t.server != nil && t.server.node.backup != nil && t.server.node.mayRefuse {
+		// Many state machines accept a truncated snapshot, so the member has to notice the damage.
+		_, err := io.Copy(io.Discard, snapshot)
+		return err
+	}
+	if err := t.injectSnapshotFault(); err != nil {
+		return err
+	}
+	next, r := *t, bufio.NewReader(snapshot)
+	next.coupons = 0
+	if prefix, _ := r.Peek(1); string(prefix) == "v" {
+		if _, err := fmt.Fscanf(r, "v2 %d", &next.coupons); err != nil {
+			return fmt.Errorf("invalid snapshot: %w", err)
+		}
+	}
+	if _, err := fmt.Fscan(r, &next.count, &next.sum, &next.size); err != nil {
+		return fmt.Errorf("invalid snapshot: %w", err)
+	}
+	if space, err := r.ReadByte(); err != nil || space != ' ' {
+		return errors.Join(errors.New("invalid snapshot header"), err)
+	}
+	for rest := next.size; rest > 0; {
+		b, err := r.Peek(min(rest, r.Size()))
+		if err != nil || string(b) != padding[:len(b)] {
+			return errors.Join(errors.New("invalid padding in snapshot"), err)
+		}
+		n, _ := r.Discard(len(b)) // they are buffered
+		rest -= n
+	}
+	if t.inner != nil {
+		if err := restoreInner(r); err != nil {
+			return err
+		}
+	} else if n, err := io.Copy(io.Discard, r); err != nil || n > 0 && !t.anyTail {
+		return errors.Join(errors.New("snapshot does not end after its padding"), err)
+	}
+	if *t = next; t.w != nil {
+		t.state = t.w.restored(t)
+		t.checkInner("Restore")
+	}
+	return nil
+}
+
+func (v versioner) Versions() (lowest, highest uint64) {
+	lowest, highest = 1, v.t.binary
+	if v.t.inner != nil {
+		lowest, highest = batch.VersionsOf(v.t.inner)
+	}
+	return lowest, min(highest, lowest+v.t.binary-1)
+}
+
+func (v versioner) Begin(version uint64) {
+	v.t.version = version
+	if inner, ok := v.t.inner.(batch.Versioned); ok {
+		inner.Begin(version)
+	}
 }

@@ -3,170 +3,368 @@ package whole
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
-	"multipaxos/impl/batch"
+	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
 
-// look checks after each turn of a node that all nodes have the same state after the same slots.
-func (w *world) look(n *node) {
+// The properties that a run checks. docs/guarantees.md defines them.
+const (
+	propertyLinearizable = "Linearizable"
+	propertyExactlyOnce  = "ExactlyOnce"
+	propertyNoEffect     = "NoEffect"
+	propertyStaleness    = "Staleness"
+	propertySessions     = "Sessions"
+	propertyRejects      = "Rejects"
+	propertyResponses    = "Answers"
+	propertyProgress     = "Progress"
+	propertySameState    = "SameState"
+	propertyDiskFirst    = "DiskFirst"
+	propertyDurability   = "Durability"
+	propertyUniqueIDs    = "UniqueIDs"
+	propertyVersions     = "Versions"
+	propertyBackups      = "Backups"
+	propertySalvage      = "Salvage"
+	propertyDivergence   = "Divergence"
+	propertyMembers      = "Members"
+	propertyLeadership   = "Leadership"
+	propertyStatus       = "Status"
+	propertyBounded      = "Bounded"
+	propertyMemory       = "Memory"
+	propertyQuiescence   = "Quiescence"
+	propertyShutdown     = "Shutdown"
+	propertyEnded        = "Ended"
+	propertyPanic        = "Panic"
+	propertyFrames       = "Frames"
+	propertyMachine      = "Machine"
+)
+
+// checkTurn checks a member after an iteration of its event loop.
+func (w *world) checkTurn(s *server) {
+	n := s.node
+	w.checkReportedVotes(n)
 	r := n.replica()
 	if r == nil {
 		return
 	}
-	if l := n.core.Node().Leader; l != nil && l.Leads() && w.led.Less(l.BallotNum) {
-		w.led = l.BallotNum
-		w.stats.Leaders++
+	if l := s.probe.Node().Leader; l != nil && l.Leads() {
+		if n.hasLed = true; w.ballot.Less(l.BallotNum) {
+			w.ballot = l.BallotNum
+			w.stats.Leaders++
+		}
 	}
-	state := *r.Machine.(*batch.Machine).Inner().(*tally)
-	if other, ok := w.states[r.Slot]; !ok {
-		w.states[r.Slot] = state
-	} else if other != state {
-		w.violate("SameState",
-			"%v has executed %d commands in the slots below %d, with the sum %x; another node %d, with %x", n.self,
-			state.count, r.Slot, state.sum, other.count, other.sum)
+	machine, atSlot := s.probe.Machine()
+	if !atSlot {
+		return
+	}
+	t := tallyOf(machine)
+	if t.state.diverged {
+		w.checkDiverged(n)
+		return
+	}
+	if s.checkedSlot == r.Slot {
+		return
+	}
+	s.checkedSlot = r.Slot
+	w.checkMachine(t, propertySameState, n.id.String())
+	if other, ok := w.slots[r.Slot]; !ok {
+		w.slots[r.Slot] = slotState{t.count, t.version}
+	} else if other != (slotState{t.count, t.version}) {
+		w.violate(propertySameState, "below slot %d, %v has executed %d commands and has version %d; another node %d and %d",
+			r.Slot, n.id, t.count, t.version, other.count, other.version)
 	}
 }
 
-// progress records that a client got an answer.
-func (w *world) progress() {
-	w.stats.Silence = max(w.stats.Silence, w.now-w.quiet)
-	w.quiet = w.now
+// A slotState describes the state machine after all slots below some slot.
+type slotState struct{ count, version uint64 }
+
+// checkMessage checks that the sender has synced the promise or vote in a message, and that no
+// other data directory has used its ballot.
+func (w *world) checkMessage(n *node, message paxos.Message) {
+	d, synced := &n.disk.synced, true
+	switch m := message.(type) {
+	case paxos.Promise:
+		synced = !d.BallotNum.Less(m.BallotNum)
+	case paxos.Prepare:
+		synced = !d.Scouted.Less(m.BallotNum)
+		if owner := w.ballots[m.BallotNum]; owner != 0 && owner != n.disk.id && !disabled["ballots"] {
+			w.violate(propertyUniqueIDs, "two data directories of %v have campaigned with ballot %v", n.id, m.BallotNum)
+		}
+		w.ballots[m.BallotNum] = n.disk.id
+	case paxos.Active:
+		n.hasLed = true
+	case paxos.Accepted:
+		v, found := d.Accepted.Get(m.Slot)
+		synced = m.Slot < d.First || found && (!v.BallotNum.Less(m.BallotNum) || isDecision(v))
+	}
+	if !synced {
+		w.violate(propertyDiskFirst, "%v sends %.200v before it has synced that", n.id, message)
+	}
 }
 
-// watch checks progress and memory every 50 ms.
-func (w *world) watch() {
-	w.at(w.now+50*time.Millisecond, w.watch)
-	w.checkMemory()
-	var well paxos.Addresses
+// isDecision reports whether a record of the write-ahead log is a decision. It has no ballot, and
+// supersedes any vote.
+func isDecision(v paxos.Vote) bool { return v.BallotNum == paxos.NullBallot }
+
+// checkReportedVotes checks what a member tells its peers about its write-ahead log. They reject a
+// data directory that later reports less.
+func (w *world) checkReportedVotes(n *node) {
+	d, reported := n.disk, n.server.probe.Votes().Last
+	if reported <= d.reported {
+		return
+	}
+	if synced := max(d.synced.Accepted.Last(), d.synced.First); reported > synced {
+		w.violate(propertyDiskFirst, "%v reports votes up to slot %d, but has synced them only up to slot %d", n.id,
+			reported, synced)
+	}
+	d.reported = reported
+}
+
+// checkRecovered checks that a member has started with everything that it had synced.
+func (w *world) checkRecovered(n *node) {
+	synced, found := n.disk.synced, n.server.probe.Durable()
+	n.disk.synced = found
+	if found.BallotNum.Less(synced.BallotNum) || found.Scouted.Less(synced.Scouted) || found.Slot < synced.Slot {
+		w.violate(propertyDurability,
+			"%v had synced the ballots %v and %v and a checkpoint of slot %d, but recovers %v, %v and slot %d",
+			n.id, synced.BallotNum, synced.Scouted, synced.Slot, found.BallotNum, found.Scouted, found.Slot)
+	}
+	for slot, vote := range synced.Accepted.All() {
+		v, ok := found.Accepted.Get(slot)
+		switch {
+		case slot < found.First:
+		case ok && (isDecision(v) || !v.BallotNum.Less(vote.BallotNum)) && (!isDecision(vote) || v.Proposal == vote.Proposal):
+		case isDecision(vote) && n.disk.oldFormat && slot >= found.Decided: // that format has no decisions
+		default:
+			w.violate(propertyDurability, "%v had synced its vote in slot %d, but does not recover it", n.id, slot)
+			return
+		}
+	}
+	if last := n.server.probe.Votes().Last; last < n.disk.reported {
+		w.violate(propertyDurability, "%v had reported votes up to slot %d, but restarts with slot %d, like an old copy",
+			n.id, n.disk.reported, last)
+	}
+}
+
+// A divergence is the latest Diverge fault.
+type divergence struct {
+	disk    *store        // nil if there was none
+	knownAt time.Duration // when its member learned that it differs, or 0
+	count   uint64        // of the commands that it had executed then
+}
+
+// checkDiverged is called for a node whose state has diverged.
+func (w *world) checkDiverged(n *node) {
+	d := &w.divergence
+	if n.disk == d.disk {
+		if status := n.server.member.Status(); d.knownAt == 0 && slices.Equal(status.Differ, []paxos.Address{n.id}) {
+			w.print("%v knows that its state differs", n.id)
+			d.knownAt, d.count = w.now, n.tally().count
+		}
+		return
+	}
+	// Until a comparison has exposed it, the node may spread its state. No guarantee covers that.
+	if d.knownAt != 0 && n.tally().state.count > d.count {
+		w.checkContained(w.now, "a snapshot that "+n.id.String()+" installed")
+	}
+	w.abandoned = true
+}
+
+// checkContained checks that something which exposes a diverged state was requested before the
+// node knew of the divergence.
+func (w *world) checkContained(requested time.Duration, what string) {
+	if d := w.divergence; d.knownAt != 0 && requested > d.knownAt {
+		w.violate(propertyDivergence, "%s has the state of %v, which has known for %v that it differs", what,
+			d.disk.node.id, w.now-d.knownAt)
+	}
+}
+
+const monitorEvery = 100 * time.Millisecond
+
+// monitor runs the periodic checks.
+func (w *world) monitor() {
+	w.at(w.now+monitorEvery, w.monitor)
+	w.monitored = w.sequence
+	w.checkProgress()
 	for _, n := range w.nodes {
-		w.checkRemoved(n)
-		if n.well() {
-			well = well.With(n.self)
-		}
-	}
-	if well != w.majority || well.Len() <= len(w.nodes)/2+w.away {
-		w.majority, w.quiet = well, w.now
-	}
-	healthy := w.faults == 0 && well.Len() == len(w.nodes)
-	waits := w.longest(well)
-	if waits == nil {
-		w.quiet = w.now
-		if w.left > 0 || !healthy {
-			w.idle = w.now
-		}
-		if w.now-max(w.idle, w.troubled) > 2*w.Silence {
-			w.violate("Progress",
-				"all calls have answers, but the nodes do not reach the same slot, with the last change of members and a recent checkpoint on all disks. %s",
-				w.stuck())
-		}
-		return
-	}
-	w.idle = w.now
-	if w.quiet = max(w.quiet, waits.asked); w.now-w.quiet > w.Silence {
-		w.violate("Progress", "no client got an answer for %v, though %v were well. %s", w.now-w.quiet, well, w.stuck())
-	}
-	if healthy && w.now-max(waits.asked, w.troubled) > 6*w.Silence {
-		w.violate("Progress", "a client has waited for %v, though others get answers. %s", w.now-waits.asked, w.stuck())
-	}
-}
-
-// checkRemoved checks that a removed member tells its clients so.
-func (w *world) checkRemoved(n *node) {
-	if n.core == nil || n.core.Node() == nil || !n.core.Report().Removed {
-		return
-	}
-	for _, c := range w.clients {
-		if c.connected && c.call != nil && c.node == n && w.now-c.called > time.Second {
-			w.violate("Answers",
-				"%v was removed, but its client that called %v ago got neither an answer nor an error", n.self,
-				w.now-c.called)
+		if n.running() && n.replica() != nil {
+			w.checkStatus(n)
+			w.checkMemory(n)
 		}
 	}
 }
 
-// longest returns the client that has waited longest at these nodes, or nil.
-func (w *world) longest(at paxos.Addresses) (longest *client) {
+// checkStatus checks what a member says about itself.
+func (w *world) checkStatus(n *node) {
+	s, status := n.server, n.server.member.Status()
+	w.succeeded["Status"]++
+	if len(status.Differ) > 0 && w.divergence.disk == nil {
+		w.violate(propertyDivergence, "%v reports that %v differ, but all states are equal", n.id, status.Differ)
+	}
+	if d := w.divergence; d.knownAt != 0 && n.disk == d.disk && status.Leads && w.calmSince(w.now-w.Silence/2) &&
+		w.now > d.knownAt+w.Silence/2 {
+		w.violate(propertyDivergence, "%v leads, although it has known for %v that it differs", n.id, w.now-d.knownAt)
+	}
+	if !status.Removed {
+		s.removedAt = 0
+		return
+	}
+	if s.removedAt == 0 {
+		s.removedAt = w.now
+	}
+	if !n.inMaintenance {
+		w.violate(propertyMembers, "%v was removed, although Remove failed with a definite error or was not called", n.id)
+	}
 	for _, c := range w.clients {
-		if c.waits && at.Has(c.node.self) && (longest == nil || c.asked < longest.asked) {
+		if call := c.process.call; call != nil && call.server == s &&
+			w.now > max(call.started, s.removedAt)+time.Second && w.calmSince(w.now-time.Second) {
+			w.violate(propertyResponses, "%v was removed, but lets a client wait for %v", n.id, w.now-call.started)
+		}
+	}
+}
+
+// backlog reports the sizes of a member's queues.
+func (n *node) backlog(report func(name string, value int)) {
+	n.server.probe.Backlog(report)
+	report("proposals of the Replica", n.replica().Proposals.Len())
+}
+
+// checkMemory checks that a member forgets old decisions, and that its queues are in proportion to
+// the number of callers.
+func (w *world) checkMemory(n *node) {
+	r, limit := n.replica(), 2*w.peakCalls+200
+	n.backlog(func(name string, value int) {
+		if value > limit && !strings.HasSuffix(name, "bytes") {
+			w.violate(propertyBounded, "%v holds %d %s, but there were never more than %d calls at a time", n.id, value,
+				name, w.peakCalls)
+		}
+	})
+	if w.now%(5*monitorEvery) != 0 {
+		return
+	}
+	held := 0
+	for _, p := range r.Decisions.All() {
+		held += len(p.Input)
+	}
+	w.stats.Held = max(w.stats.Held, held)
+	checkpoint, proposal := w.CheckpointBytes, max(256<<10, w.Largest)+w.Largest
+	if checkpoint == 0 {
+		checkpoint = member.DefaultCheckpointBytes
+	}
+	if most := 8*max(checkpoint, 1<<20) + 32*proposal; held > most {
+		w.violate(propertyMemory, "%v has %d bytes of decisions in memory, but needs at most %d", n.id, held, most)
+	}
+}
+
+// noteResponse records that a client got a response.
+func (w *world) noteResponse(c *client) {
+	if w.onResponse != nil {
+		w.onResponse(c)
+	}
+	w.stats.Answers++
+	w.stats.Slowest = max(w.stats.Slowest, w.now-c.since)
+	w.stats.Silence = max(w.stats.Silence, w.now-w.silentSince)
+	if w.silentSince = w.now; w.commandsLeft > 0 {
+		w.milestone = w.now
+	}
+}
+
+// calmSince reports whether no fault has affected the cluster since a time.
+func (w *world) calmSince(at time.Duration) bool {
+	return w.activeFaults == w.holds && (w.disturbed == 0 || w.disturbed < at)
+}
+
+// checkProgress checks that a healthy majority serves its clients, and that every run ends.
+func (w *world) checkProgress() {
+	var healthy paxos.Addresses
+	for _, n := range w.nodes {
+		if n.healthy() && n.votes() {
+			healthy = healthy.With(n.id)
+		}
+	}
+	if healthy != w.healthy || 2*healthy.Len() <= len(w.nodes) {
+		w.healthy, w.silentSince = healthy, w.now
+	}
+	var longest *client
+	for _, c := range w.clients {
+		if c.waiting && healthy.Has(c.node.id) && (longest == nil || c.since < longest.since) {
 			longest = c
 		}
 	}
-	return longest
+	if longest == nil {
+		w.silentSince = w.now
+	} else if w.silentSince = max(w.silentSince, longest.since); w.now-w.silentSince > w.Silence {
+		w.violate(propertyProgress, "no client got a response for %v, although %v were healthy. %s",
+			w.now-w.silentSince, healthy, w.describe())
+	} else if since := w.now - 6*w.Silence; longest.since < since && w.faults == 0 && w.calmSince(since) {
+		w.violate(propertyProgress, "a client has waited for %v, although others get responses. %s",
+			w.now-longest.since, w.describe())
+	}
+	if w.activeFaults > 0 || w.now < w.lastFault {
+		w.milestone = w.now
+	} else if w.now-w.milestone > 6*w.Silence+w.Away+10*w.Pause+2*w.Sustain {
+		w.violate(propertyProgress, "%v after the last fault, the cluster has not finished its work, or has not converged "+
+			"on one slot with the membership and a recent checkpoint on all disks. %s", w.now-w.milestone, w.describe())
+	}
 }
 
-// stuck describes the waiting clients, and the nodes.
-func (w *world) stuck() (text string) {
+// describe describes the waiting clients and the nodes.
+func (w *world) describe() string {
+	var b strings.Builder
 	for _, c := range w.clients {
-		if c.waits && len(text) < 400 {
-			text += fmt.Sprintf("A client of %v waits for %v with %d bytes (%v). ", c.node.self,
-				w.now-c.asked, c.size, c.refused)
+		if c.waiting && b.Len() < 300 {
+			fmt.Fprintf(&b, "A client of %v has waited for %v (%v). ", c.node.id, w.now-c.since, c.lastErr)
 		}
 	}
 	for _, n := range w.nodes {
 		if r := n.replica(); r != nil {
-			text += fmt.Sprintf("%v is at slot %d of %d, follows %v, voters %v. ", n.self, r.Slot,
-				r.NextSlot, r.Leader, r.Voters)
+			fmt.Fprintf(&b, "%v is at slot %d of %d, has a checkpoint of slot %d, follows %v, voters %v. ", n.id, r.Slot,
+				r.NextSlot, n.disk.synced.Slot, r.Leader, r.Voters)
+		} else if n.server != nil {
+			fmt.Fprintf(&b, "%v has not joined. ", n.id)
+		} else {
+			fmt.Fprintf(&b, "%v is down. ", n.id)
 		}
 	}
-	return text
+	return b.String()
 }
 
-// checkMemory checks that nodes forget old decisions.
-func (w *world) checkMemory() {
-	for _, n := range w.nodes {
-		held := 0
-		if r := n.replica(); r != nil {
-			for _, p := range r.Decisions.All() {
-				held += len(p.Input)
-			}
-		}
-		w.stats.Held = max(w.stats.Held, held)
-		proposal := max(256<<10, w.Largest) + w.Largest
-		if most := 8*max(w.CheckpointBytes, 1<<20) + 32*proposal; held > most {
-			w.violate("Memory", "%v has %d bytes of decisions in memory, but needs at most %d", n.self, held, most)
-		}
-	}
-}
-
-// owesCheckpoint says whether a node has executed enough since its last checkpoint to need the next
-// one. The checksums of states that members propose after each checkpoint are too small for that.
+// owesCheckpoint reports whether a node has executed enough since its last checkpoint to need the
+// next one. The control entries that members propose by themselves are too small for that.
 func (w *world) owesCheckpoint(n *node) bool {
-	r := n.replica()
-	if r == nil {
-		return true
-	}
-	size, since := 0, r.Decisions.From(n.disk.synced.Slot)
+	size, since := 0, n.replica().Decisions.From(n.disk.synced.Slot)
 	for _, p := range since.All() {
 		size += len(p.Input)
 	}
-	return w.CheckpointBytes > 0 && size >= max(w.CheckpointBytes, 10_000)
+	return w.CheckpointBytes > 0 && w.CheckpointBytes <= 8<<20 && size >= max(w.CheckpointBytes, 10_000)
 }
 
-// finished says whether all calls have answers, and all nodes have executed the same slots.
-func (w *world) finished() bool {
-	if w.left > 0 || w.faults > 0 {
-		return false
-	}
-	for _, c := range w.clients {
-		if c.waits {
-			return false
-		}
-	}
-	if len(w.nodes) > 2 && !w.mayLose() || slices.ContainsFunc(w.nodes, w.owesCheckpoint) {
-		return false // checkpoints and changes of members are still under way
-	}
-	slot := paxos.Slot(0)
+// converged reports whether all nodes have executed the same slots, and owe no checkpoint.
+func (w *world) converged() bool {
+	return w.stable() && !slices.ContainsFunc(w.nodes, func(n *node) bool {
+		return n.replica().Slot != w.nodes[0].replica().Slot || w.owesCheckpoint(n)
+	})
+}
+
+// inFlight describes some work in flight, or returns "" if there is none.
+func (w *world) inFlight() (work string) {
 	for _, n := range w.nodes {
-		r := n.replica()
-		if !n.up || r == nil || slot != 0 && r.Slot != slot {
-			return false
+		if !n.running() || n.replica() == nil {
+			return n.id.String() + " does not run"
 		}
-		slot = r.Slot
+		report := func(name string, value int) {
+			if value != 0 {
+				work = fmt.Sprintf("%v has %d %s", n.id, value, name)
+			}
+		}
+		status := n.server.member.Status()
+		n.backlog(report)
+		report("calls in Status.Waiting", status.Waiting)
+		if w.Watchers {
+			report("slots that Watch has not reported", int(status.Slot-n.server.watched.Slot))
+		}
 	}
-	if count := w.states[slot].count; count > uint64(w.issued) {
-		w.violate("ExactlyOnce", "clients called with %d commands, but the nodes executed %d", w.issued, count)
-	}
-	return true
+	return work
 }

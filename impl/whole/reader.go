@@ -1,85 +1,104 @@
 package whole
 
 import (
-	"math/rand/v2"
+	"context"
+	"errors"
 	"strconv"
 	"time"
 
 	"multipaxos/impl/member"
 )
 
-// reader is a client that reads the number of executed commands at one node, again and again. It
-// must never read less than another client already knows.
-type reader struct {
-	w      *world
-	node   *node
-	random *rand.Rand
-	call   *member.Call
-	asked  time.Duration
-	floor  uint64 // the highest count in any answer before asked
-}
-
-func (w *world) reader(n *node) {
-	r := &reader{w: w, node: n, random: rand.New(rand.NewPCG(w.Seed, uint64(len(w.readers)+1)<<32))}
-	w.readers = append(w.readers, r)
-	w.at(w.now+r.pause(), r.ask)
-}
-
-// pause returns the time until the next query. It is often so short that the last query is still
-// under way in the cluster.
-func (r *reader) pause() time.Duration {
-	if r.random.IntN(2) == 0 {
-		return time.Duration(r.random.Int64N(int64(r.w.Delay)))
-	}
-	return time.Duration(r.random.Int64N(int64(250*time.Millisecond)) + int64(r.w.Pause))
-}
-
-// ask sends a query, and repeats it if the node crashes before it answers.
-func (r *reader) ask() {
-	w, n := r.w, r.node
-	r.call = nil
-	if !n.up {
-		w.at(w.now+100*time.Millisecond, r.ask)
-		return
-	}
-	call, input := member.NewQuery("count", 0)
-	r.call, r.asked, r.floor = call, w.now, w.highest
-	life := n.life
-	n.receive(0, []member.Input{input})
-	var look func()
-	look = func() {
-		switch {
-		case r.call != call:
-		case n.life != life || !n.up:
-			r.ask()
-		case n.replica() != nil && w.now-max(r.asked, w.troubled) > w.Silence && w.faults == 0:
-			w.violate("Progress", "a client of %v has waited for %v for the answer to a query. %s", n.self,
-				w.now-r.asked, w.stuck())
-		default:
-			w.at(w.now+time.Second, look)
-		}
-	}
-	w.at(w.now+time.Second, look)
-}
-
-// read takes the answer to a query.
-func (w *world) read(call *member.Call, output string, err error) {
-	for _, r := range w.readers {
-		if r.call != call {
-			continue
-		}
-		r.call = nil
-		if err == nil {
-			count, wrong := strconv.ParseUint(output, 10, 64)
-			if wrong != nil || count < r.floor {
-				w.violate("Linearizable",
-					"a client reads at %v that %s commands were executed, though a client had the answer to number %d before the query",
-					r.node.self, output, r.floor)
+// addReader starts a client that reads at one node until the workload ends.
+func (w *world) addReader(n *node) {
+	w.goDo(func() {
+		lastSuccess := w.now
+		for !w.drained() {
+			// The next read often starts while the quorum round of another is in flight.
+			if w.random.IntN(2) == 0 {
+				w.wait(1 + w.upTo(w.Delay))
+			} else {
+				w.wait(w.upTo(250*time.Millisecond) + w.Pause + w.Sustain/2)
 			}
-			w.highest = max(w.highest, count)
-			w.stats.Reads++
+			age := time.Duration(0)
+			if w.random.IntN(2) == 0 {
+				age = w.upTo(w.Stale)
+			}
+			timeout, _ := w.timeout()
+			if err := w.read(n, "q", age, timeout); err == nil {
+				lastSuccess = w.now
+			} else if !errors.Is(err, context.DeadlineExceeded) {
+				w.wait(100 * time.Millisecond)
+			} else if since := w.now - w.Silence; timeout == w.Patience && lastSuccess < since && n.healthy() &&
+				w.faults == 0 && w.calmSince(since) {
+				w.violate(propertyProgress, "no read at %v has succeeded for %v. %s", n.id, w.now-lastSuccess, w.describe())
+			}
 		}
-		w.at(w.now+r.pause(), r.ask)
+	})
+}
+
+// read makes one query, and checks that its result is no older than age.
+func (w *world) read(n *node, prefix string, age, timeout time.Duration) error {
+	w.lastQuery++
+	name, q, called := prefix+strconv.Itoa(w.lastQuery), &query{server: n.server}, w.now
+	w.queries[name] = q
+	input, output, method, minCount := name, "", "Read", w.acknowledged()
+	if w.Workload != nil {
+		input += " " + w.Workload.Read
+	}
+	if age > 0 {
+		method, minCount = "ReadWithin", w.acknowledgedBefore(w.now-age)
+	}
+	err := n.call(method, timeout, func(ctx context.Context, m *member.Member) (err error) {
+		if age > 0 {
+			output, err = m.ReadWithin(ctx, input, age)
+		} else {
+			output, err = m.Read(ctx, input)
+		}
+		return err
+	})
+	if errors.Is(err, context.DeadlineExceeded) {
+		q.cancelled, q.turns = w.now, q.server.turns
+		return err
+	}
+	if delete(w.queries, name); err != nil {
+		return err
+	}
+	w.stats.Reads++
+	count, ok := w.parseOutput(n, name, output, called)
+	if !ok {
+		return nil
+	}
+	w.commit(q.saw, propertyLinearizable, "a read")
+	if count < minCount && age > 0 {
+		w.violate(propertyStaleness, "a read at %v sees %d commands, but %d were acknowledged over %v before it", n.id,
+			count, minCount, age)
+	} else if count < minCount {
+		w.violate(propertyLinearizable, "a read at %v sees %d commands, but %d were acknowledged before it", n.id,
+			count, minCount)
+	}
+	w.acknowledge(count)
+	return nil
+}
+
+// watchStatus follows Member.Watch until the member stops.
+func (w *world) watchStatus(s *server) {
+	n := s.node
+	if n.server != s {
 		return
+	}
+	var last member.Status
+	err := n.call("Watch", never, func(ctx context.Context, m *member.Member) error {
+		for status := range m.Watch(ctx) {
+			if last.Error != "" || status.Slot < last.Slot {
+				w.violate(propertyStatus, "Watch at %v yields slot %d after slot %d and error %q", n.id, status.Slot,
+					last.Slot, last.Error)
+			}
+			last, s.watched = status, status
+		}
+		return nil
+	})
+	if err == nil && last.Error == "" {
+		w.violate(propertyStatus, "Watch at %v has ended without the member's error", n.id)
 	}
 }

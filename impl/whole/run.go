@@ -1,8 +1,9 @@
 package whole
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -12,26 +13,33 @@ import (
 	"multipaxos/impl/journal"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
 )
 
-// Result has the figures of a run.
+// Result has the statistics of a run.
 type Result struct {
-	Time                      time.Duration // virtual
-	Turns, Inputs             int           // of the event loops
-	Beside                    int           // tasks that began while another task of their node ran
-	Frames, Bytes, Dropped    int           // on the links
-	Answers, Retried, Refused int
+	Time                      time.Duration // Time is the virtual duration.
+	Turns, Inputs             int           // Turns and Inputs count the iterations and inputs of event loops.
+	Beside                    int           // Beside counts tasks that began while another task of their node ran.
+	Frames, Bytes, Dropped    int           // Frames, Bytes and Dropped describe the traffic between nodes.
+	Answers, Retried, Refused int           // Answers, Retried and Refused count responses, timeouts and errors.
 	Reads                     int
-	Crashes                   int
-	Leaders                   int          // leaders in turn
-	Did                       map[Kind]int // how often each kind of fault had an effect
+	Crashes                   int            // Crashes counts the processes that ended.
+	Leaders                   int            // Leaders counts the ballots in which a node led.
+	Did                       map[Kind]int   // Did says how often each kind of fault had an effect.
+	Calls                     map[string]int // Calls counts the successful calls of each method of member.Member.
 	Slots                     paxos.Slot
-	Slowest, Silence          time.Duration // the longest wait of a client; of all, while a majority was well
-	Held                      int           // most bytes of decided commands in a node's memory
-	Sum                       uint32        // checksum of all frames and their times: equal runs have equal sums
+	Slowest                   time.Duration // Slowest is the longest wait of a client.
+	Silence                   time.Duration // Silence is the longest time in which a healthy majority served nobody.
+	Held                      int           // Held is the most bytes of decided commands in a node's memory.
+	Sum                       uint32        // Sum is a checksum of all frames and their times.
+
+	// Abandoned reports that the run ended early, because a Diverge fault spread to another node
+	// before it could be detected. No guarantee holds after that.
+	Abandoned bool
 }
 
-// Violation is a property that a run has broken.
+// A Violation is a property that a run has broken.
 type Violation struct {
 	Property string
 	Detail   string
@@ -43,69 +51,79 @@ func (v *Violation) Error() string {
 	return fmt.Sprintf("%s is broken after %v: %s", v.Property, v.At, v.Detail)
 }
 
-// Again returns the command that repeats the run, with a log.
+// Again returns the command that repeats the run, with a log. It cannot include Options.Workload.
 func (v *Violation) Again() string {
 	return fmt.Sprintf("go test ./impl/whole -run '^TestOne$' -v -args -options '%v'", v.Options)
 }
 
-// world is a run.
+// A world is the state of a run.
 type world struct {
 	Options
 	clock
-	random   *rand.Rand
-	nodes    []*node
-	clients  []*client
-	readers  []*reader
-	calls    map[*member.Call]*client
-	left     int  // commands that clients have not called with yet
-	issued   int  // commands that clients have called with
-	visitors int  // sessions that clients have asked for
-	visited  bool // Crowd is the only kind of fault, so each client gets just one session
-	disks    paxos.DiskID
-	steady   bool // no jitter, and no readers
-	pad      string
-	journals []*recorded
-	faults   int // present and future faults
-	away     int // nodes that were removed, and have not joined again
+	history
+	random    *rand.Rand
+	chooser   sim.Chooser // for the user's workload
+	logger    *slog.Logger
+	steady    bool       // links have no jitter, and there are no readers
+	processes []*process // of clients and operators
+	journals  []*journalFile
 
-	seen     map[uint64]string // the name of each executed command, by count
-	highest  uint64
-	states   map[paxos.Slot]tally // the state after all slots below each slot
-	quiet    time.Duration        // when the time without an answer began, while a majority is well
-	idle     time.Duration        // since when all calls have answers
-	troubled time.Duration        // when the last fault or life ended
-	majority paxos.Addresses      // the nodes that were well at the last check
+	nodes         []*node
+	lastDisk      paxos.DiskID
+	firstVersion  uint64 // of the state machine
+	newestBinary  uint64
+	mixedReleases bool // see Options.OldFormat
+	maintenance   bool // an exclusive procedure or a bootstrap is in progress
+	divergence    divergence
 
-	led       paxos.Ballot // the ballot of the last leader
-	stats     Result
-	violation *Violation
+	// These fields start afresh when a restored cluster replaces the old one.
+	cluster        int
+	initialMembers int
+	slots          map[paxos.Slot]slotState
+	ballots        map[paxos.Ballot]paxos.DiskID
+	ballot         paxos.Ballot // of the latest leader
+
+	clients          []*client
+	commandsLeft     int
+	lastQuery        int
+	calls, peakCalls int // in flight
+	sessions         int // requests to open one
+	sessionIDs       map[uint64]bool
+	onlyCrowds       bool // there is no fault but Crowd
+	succeeded        map[string]int
+	onResponse       func(*client) // for measurements; may be nil
+
+	faults       int           // that have not ended yet
+	activeFaults int           // that are waiting for their duration to pass
+	holds        int           // those of them that do not affect the cluster meanwhile
+	lastFault    time.Duration // when the last one is scheduled
+	disturbed    time.Duration // when a fault last affected the cluster
+	milestone    time.Duration // when the run last came closer to its end
+	silentSince  time.Duration // since when a healthy majority has served nobody
+	healthy      paxos.Addresses
+	monitored    uint64 // clock.sequence at the last periodic check
+
+	stats               Result
+	violation           *Violation
+	finished, abandoned bool
 }
 
-// epoch is an arbitrary time.
-var epoch = time.Unix(1e9, 0).UTC()
-
-func (w *world) time() time.Time { return epoch.Add(w.now) }
-
-func (w *world) node(a paxos.Address) *node {
-	if a == 0 || int(a) > len(w.nodes) {
-		return nil
-	}
-	return w.nodes[a-1]
-}
-
-// Run runs a cluster until all commands are answered and all nodes have executed them. The error is
-// a *Violation if the run breaks a property; any other error is about the options or the journals.
+// Run runs a cluster until all commands have responses, all faults have ended and the nodes have
+// converged. The error is a *Violation if the run breaks a property; any other error is about the
+// options or the journals.
 func Run(o Options) (Result, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
 		return Result{}, fmt.Errorf("whole: %w", err)
 	}
-	w := newWorld(o)
-	w.begins()
-	for w.violation == nil && len(w.events) > 0 && !w.finished() {
-		w.step()
+	if o.Journal != "" {
+		o = o.traceable()
 	}
-	w.ends()
+	w := newWorld(o)
+	w.begin()
+	w.goDo(w.finish)
+	w.runUntil(never)
+	w.end()
 	if w.violation != nil {
 		return w.stats, w.violation
 	}
@@ -113,63 +131,169 @@ func Run(o Options) (Result, error) {
 }
 
 func newWorld(o Options) *world {
-	w := &world{Options: o, random: rand.New(rand.NewPCG(o.Seed, 1)), calls: map[*member.Call]*client{},
-		left: o.Commands, seen: map[uint64]string{}, states: map[paxos.Slot]tally{}, disks: paxos.DiskID(1000 * o.Seed)}
-	w.broken = func(found any, stack string) { w.violate("Panic", "%v\n%s", found, stack) }
-	w.stats.Did = map[Kind]int{}
+	w := &world{Options: o, history: newHistory(), random: rand.New(rand.NewPCG(o.Seed, 1)), chooser: sim.Seeded(o.Seed),
+		commandsLeft: o.Commands, lastDisk: paxos.DiskID(1000 * o.Seed), firstVersion: 1, newestBinary: 1,
+		sessionIDs: map[uint64]bool{}, succeeded: map[string]int{}}
+	if o.Workload != nil {
+		w.firstVersion, w.Versions = versionsOf(o.Workload)
+	}
+	w.logger = w.newLogger()
+	w.panicked = func(reason any, stack string) { w.violate(propertyPanic, "%v\n%s", reason, stack) }
+	w.stats.Did, w.stats.Calls = map[Kind]int{}, w.succeeded
+	w.onlyCrowds = !slices.ContainsFunc(w.Faults, func(f Fault) bool { return f.Kind != Crowd }) && !o.Echo
 	return w
 }
 
-func (w *world) begins() {
-	for i := range w.Nodes {
-		n := &node{w: w, self: paxos.Address(i + 1)}
-		w.nodes = append(w.nodes, n)
-		w.giveDisk(n)
+// begin bootstraps the cluster, and starts the clients and the faults.
+func (w *world) begin() {
+	for range w.Nodes {
+		w.addNode()
+	}
+	w.newCluster()
+	w.nodes[0].mode, w.mixedReleases, w.maintenance = bootstrapCluster, w.OldFormat, true
+	for _, n := range w.nodes {
+		if w.OldFormat {
+			name, bytes := member.LastRelease(n.options(), n.disk.id)
+			f := &file{store: n.disk, name: name, durable: len(bytes)}
+			f.append(bytes)
+			n.disk.files, n.disk.oldFormat = []*file{f}, true
+		}
 		n.start()
 	}
+	w.goDo(w.finishMaintenance)
 	for i := range w.Clients {
-		w.client(w.nodes[i%w.Nodes], false, w.Pause)
+		w.addClient(w.nodes[i%w.Nodes], false, w.Pause)
 	}
 	for _, n := range w.nodes {
 		for range 3 {
-			w.client(n, true, max(10*w.Pause, time.Second))
+			w.addClient(n, true, max(10*w.Pause, time.Second))
 		}
 		if !w.steady {
-			w.reader(n)
-			w.reader(n)
+			w.addReader(n)
+			w.addReader(n)
 		}
 	}
-	w.faults = len(w.Faults)
-	w.visited = !slices.ContainsFunc(w.Faults, func(f Fault) bool { return f.Kind != Crowd })
 	for _, f := range w.Faults {
-		w.at(f.At, func() { w.await(f, w.stats.Answers+f.Past) })
+		w.scheduleFault(f)
 	}
-	w.watch()
+	w.monitor()
 }
 
-// giveDisk gives a node an empty disk. Its number decides the delays of the node's alarms.
-func (w *world) giveDisk(n *node) {
-	w.disks++
-	n.disk = &store{w: w, n: n, number: w.disks, random: rand.New(rand.NewPCG(w.Seed, uint64(w.disks)))}
-	// checks of journals expect disks that began with this release
-	if w.Journal == "" && (w.Seed%7 == earlier || w.Seed%7 == updated) {
-		name, bytes := member.LastRelease(w.member(n), n.disk.number)
-		n.disk.files, n.disk.aged = []*file{{store: n.disk, name: name, bytes: bytes, durable: len(bytes)}}, true
+func (w *world) addNode() *node {
+	n := &node{w: w, id: paxos.Address(len(w.nodes) + 1), binary: w.newestBinary}
+	n.disk = w.newStore(n)
+	w.nodes = append(w.nodes, n)
+	return n
+}
+
+// newCluster makes the current nodes the initial members of a new cluster.
+func (w *world) newCluster() {
+	w.cluster++
+	w.initialMembers, w.mixedReleases, w.ballot = len(w.nodes), false, paxos.NullBallot
+	w.slots, w.ballots = map[paxos.Slot]slotState{}, map[paxos.Ballot]paxos.DiskID{}
+}
+
+// maxEvents is how many events may be scheduled between two periodic checks.
+const maxEvents = 5_000_000
+
+func (w *world) runUntil(at time.Duration) {
+	for w.now < at && w.violation == nil && !w.finished && !w.abandoned {
+		if w.step(); w.sequence-w.monitored > maxEvents {
+			w.violate(propertyProgress, "livelock: over %d events within %v. %s", maxEvents, monitorEvery, w.describe())
+		}
 	}
 }
 
-// ends stops all processes.
-func (w *world) ends() {
-	w.stats.Time = w.now
+// drained reports whether all commands have responses, and all faults have ended.
+func (w *world) drained() bool {
+	return w.commandsLeft == 0 && w.faults == 0 && !slices.ContainsFunc(w.clients, func(c *client) bool { return c.waiting })
+}
+
+// finish waits until the cluster is at rest, checks it, and shuts it down.
+func (w *world) finish() {
+	w.waitFor(w.drained)
+	for _, n := range w.nodes { // faults that still wait for their moment
+		n.disk.powerAt, n.disk.errorAt, n.disk.raceArmed, n.machineFaults = 0, 0, false, machineFaults{}
+	}
+	w.waitFor(func() bool { return w.calls <= w.watchers() && w.converged() })
+	for _, n := range w.nodes {
+		for w.read(n, "q", 0, w.Patience) != nil {
+			w.wait(monitorEvery)
+		}
+	}
+	for since := w.now; w.inFlight() != ""; w.wait(monitorEvery / 3) {
+		if w.now > max(since, w.disturbed)+2*w.Silence {
+			w.violate(propertyQuiescence, "%v after the last call, %s", w.now-since, w.inFlight())
+		}
+	}
+	w.stats.Slots = w.nodes[0].replica().Slot
+	w.milestone = w.now
+	for _, n := range w.nodes {
+		if s := n.server; s != nil {
+			n.held++
+			s.stopping = true
+			s.poll(&s.blocked)
+		}
+	}
+	crashes := w.stats.Crashes
+	w.waitFor(func() bool { return !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.server != nil }) })
+	w.finished, w.stats.Crashes = true, crashes
+}
+
+// watchers returns how many calls of Watch are in flight in a running cluster.
+func (w *world) watchers() int {
+	if w.Watchers {
+		return len(w.nodes)
+	}
+	return 0
+}
+
+// end kills all processes.
+func (w *world) end() {
+	w.stats.Time, w.stats.Abandoned = w.now, w.abandoned
 	for _, n := range w.nodes {
 		if r := n.replica(); r != nil {
 			w.stats.Slots = max(w.stats.Slots, r.Slot)
 		}
-		n.loop.kill()
-		for _, p := range n.tasks {
-			p.kill()
+		if n.server != nil {
+			n.server.kill()
 		}
 	}
+	for _, p := range w.processes {
+		p.kill()
+	}
+}
+
+// goDo starts a process of a client or an operator.
+func (w *world) goDo(f func()) *process {
+	if len(w.processes) == cap(w.processes) {
+		w.processes = slices.DeleteFunc(w.processes, func(p *process) bool { return p.dead })
+	}
+	p := w.spawn(nil, f)
+	w.processes = append(w.processes, p)
+	return p
+}
+
+func (w *world) node(id paxos.Address) *node {
+	if id == 0 || int(id) > len(w.nodes) {
+		return nil
+	}
+	return w.nodes[id-1]
+}
+
+func (w *world) nodeAfter(n *node) *node { return w.nodes[int(n.id)%len(w.nodes)] }
+func (w *world) randomNode() *node       { return w.nodes[w.random.IntN(len(w.nodes))] }
+
+// upTo returns a random duration from 0 to d.
+func (w *world) upTo(d time.Duration) time.Duration {
+	return time.Duration(w.random.Int64N(int64(d) + 1))
+}
+
+func (w *world) leaderTimeout() time.Duration {
+	return cmp.Or(w.LeaderTimeout, member.DefaultLeaderTimeout)
+}
+func (w *world) compareEvery() time.Duration {
+	return cmp.Or(w.CompareEvery, member.DefaultCompareEvery)
 }
 
 func (w *world) writeJournals() error {
@@ -193,146 +317,10 @@ func (w *world) print(format string, args ...any) {
 	}
 }
 
+// violate records the first violation, which ends the run.
 func (w *world) violate(property, format string, args ...any) {
-	if w.violation == nil {
+	if w.violation == nil && !w.abandoned && (w.running == nil || !w.running.dead) {
 		w.violation = &Violation{property, fmt.Sprintf(format, args...), w.now, w.Options}
 		w.print("%v", w.violation)
 	}
-}
-
-// await begins a fault once clients have had a number of answers.
-func (w *world) await(f Fault, answers int) {
-	if w.stats.Answers >= answers || w.left == 0 {
-		w.happen(f)
-	} else {
-		w.at(w.now+10*time.Millisecond, func() { w.await(f, answers) })
-	}
-}
-
-// happen begins a fault, and schedules its end.
-func (w *world) happen(f Fault) {
-	w.print("%v", f)
-	nodes := w.nodes
-	if f.Node != 0 {
-		nodes = nodes[f.Node-1 : f.Node]
-	}
-	for _, n := range nodes {
-		w.strike(f, n)
-	}
-	w.at(w.now+f.For, func() { w.faults, w.troubled = w.faults-1, w.now })
-}
-
-func (w *world) strike(f Fault, n *node) {
-	until := w.now + f.For
-	during := func(count *int) {
-		*count++
-		w.at(until, func() { *count-- })
-	}
-	if !slices.Contains([]Kind{Lose, Leave, Race, Power}, f.Kind) { // these may have no effect
-		w.stats.Did[f.Kind]++
-	}
-	switch f.Kind {
-	case Kill:
-		n.ends(false)
-		w.at(until, n.start)
-	case Power:
-		if f.Then > 0 {
-			n.disk.cut = n.disk.operations + f.Then
-			return
-		}
-		w.stats.Did[Power]++
-		n.ends(true)
-		w.at(until, n.start)
-	case Lose:
-		if w.mayLose() {
-			w.stats.Did[Lose]++
-			n.ends(true)
-			w.giveDisk(n)
-			n.joins = true
-			w.at(until, n.start)
-		}
-	case Cut:
-		during(&n.cut)
-	case Deaf:
-		during(&n.deaf)
-	case Mute:
-		during(&n.mute)
-	case Pause:
-		n.frozen.deep++
-		w.at(until, n.frozen.thaw)
-	case Slow:
-		n.disk.slow = max(n.disk.slow, until)
-	case Hang:
-		n.disk.hang = max(n.disk.hang, until)
-	case Full:
-		n.disk.filling = true
-		w.at(w.now+3*time.Second, func() { n.disk.fill() })
-		n.disk.full, n.disk.fullFor = max(n.disk.full, w.now), f.For
-	case Tight:
-		n.disk.tight = max(n.disk.tight, until)
-	case Race:
-		n.disk.race = true
-	case Leave:
-		w.leave(n)
-	case Crowd:
-		n.crowd(f.For)
-	}
-}
-
-// leave removes a node from the cluster, as an operator does, with a call to the next node. Then
-// the node joins again with a new disk.
-func (w *world) leave(n *node) {
-	other := w.nodes[int(n.self)%len(w.nodes)]
-	if !w.mayLose() {
-		return
-	}
-	w.away++
-	w.faults++
-	again := func() {
-		w.stats.Did[Leave]++
-		n.ends(true)
-		w.giveDisk(n)
-		n.joins = true
-		n.start()
-		w.away, w.faults = w.away-1, w.faults-1
-	}
-	var ask func()
-	ask = func() {
-		life, over := other.life, false
-		other.receive(0, []member.Input{member.Leave(n.self, func(err error) {
-			over = true
-			if err != nil && !errors.Is(err, member.ErrNoMember) {
-				w.violate("Members", "%v cannot leave, though all vote: %v", n.self, err)
-			}
-			w.at(w.now+2*time.Second, again)
-		})})
-		w.at(w.now+time.Second, func() {
-			if !over && (other.life != life || !other.up) {
-				ask() // the operator's connection has ended
-			}
-		})
-	}
-	ask()
-}
-
-// mayLose says whether an operator may replace a disk according to the manual: all members vote,
-// and the last change of members is on all disks.
-func (w *world) mayLose() bool {
-	if w.away > 0 {
-		return false
-	}
-	for _, n := range w.nodes {
-		r := n.replica()
-		if !n.up || r == nil || n.core.Node().Acceptor == nil || len(w.nodes) < 3 {
-			return false
-		}
-		waits := slices.ContainsFunc(r.Voters, func(v paxos.Voter) bool { return v.From > n.disk.synced.Slot })
-		for _, other := range w.nodes {
-			if waits || r.Voters.DiskOf(other.self) != other.disk.number ||
-				n.disk.synced.State.Voters.DiskOf(other.self) != other.disk.number {
-				return false
-			}
-		}
-	}
-	return true
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Shrink tries smaller options that break the same property as v, in a limited number of runs. It
-// returns the smallest violation.
+// Shrink searches for simpler options that break the same property as v, in at most the given
+// number of runs. It returns the simplest violation that it finds.
 func Shrink(v *Violation, runs int) *Violation {
 	best := v
 	try := func(o Options) bool {
@@ -23,43 +23,47 @@ func Shrink(v *Violation, runs int) *Violation {
 		best = found
 		return true
 	}
-	for again := true; again && runs > 0; {
-		again = false
+	for shrunk := true; shrunk && runs > 0; {
+		shrunk = false
 		for size := len(best.Options.Faults); size > 0; size /= 2 {
 			for at := 0; at+size <= len(best.Options.Faults); {
 				o := best.Options
 				o.Faults = slices.Delete(slices.Clone(o.Faults), at, at+size)
 				if try(o) {
-					again = true
+					shrunk = true
 				} else {
 					at += size
 				}
 			}
 		}
-		for _, simpler := range simplers {
-			for o := best.Options; simpler(&o) && try(o); o = best.Options {
-				again = true
+		for _, simplify := range simplifications {
+			for o := best.Options; simplify(&o) && try(o); o = best.Options {
+				shrunk = true
 			}
 		}
 	}
 	return best
 }
 
-// simplers are functions that each simplify one option, and say whether they changed it.
-var simplers = []func(o *Options) bool{
-	func(o *Options) bool { return lower(&o.Commands, 1) },
-	func(o *Options) bool { return lower(&o.Clients, 1) },
-	func(o *Options) bool { return lower(&o.Largest, 10) },
-	func(o *Options) bool { return lower(&o.State, 0) },
-	func(o *Options) bool { return lower(&o.Away, 0) },
-	func(o *Options) bool { return lower(&o.StateTime, 0) },
-	func(o *Options) bool { return lower(&o.Pause, 0) },
-	func(o *Options) bool {
-		was := o.Late
-		o.Late = false
-		return was
-	},
-	func(o *Options) bool { // three nodes instead of five, if no fault names the others
+// Each simplification simplifies one option, and reports whether it has changed it.
+var simplifications = []func(o *Options) bool{
+	func(o *Options) bool { return reset(&o.State) },
+	func(o *Options) bool { return reset(&o.Echo) },
+	func(o *Options) bool { return reset(&o.Late) },
+	func(o *Options) bool { return reset(&o.OldFormat) },
+	func(o *Options) bool { return reset(&o.Versions) },
+	func(o *Options) bool { return reset(&o.Snapshots) },
+	func(o *Options) bool { return reset(&o.Cancel) },
+	func(o *Options) bool { return reset(&o.Stale) },
+	func(o *Options) bool { return reset(&o.Watchers) },
+	func(o *Options) bool { return reset(&o.Away) },
+	func(o *Options) bool { return reset(&o.StateTime) },
+	func(o *Options) bool { return reset(&o.Sustain) },
+	func(o *Options) bool { return halve(&o.Largest, 10) },
+	func(o *Options) bool { return halve(&o.Commands, 1) },
+	func(o *Options) bool { return halve(&o.Clients, 1) },
+	func(o *Options) bool { return halve(&o.Pause, 0) },
+	func(o *Options) bool { // three nodes, if no fault names the others
 		if o.Nodes < 4 || slices.ContainsFunc(o.Faults, func(f Fault) bool { return f.Node > 3 }) {
 			return false
 		}
@@ -68,9 +72,16 @@ var simplers = []func(o *Options) bool{
 	},
 }
 
-// lower halves the distance to the lowest value.
-func lower[T int | time.Duration](value *T, lowest T) bool {
+func reset[T comparable](value *T) bool {
+	var zero T
+	changed := *value != zero
+	*value = zero
+	return changed
+}
+
+// halve halves the distance of a value from the lowest one.
+func halve[T int | time.Duration](value *T, lowest T) bool {
 	before := *value
-	*value = lowest + (before-lowest)/2
+	*value = min(before, lowest+(before-lowest)/2)
 	return *value != before
 }

@@ -31,26 +31,20 @@ func trips(t *testing.T, delay time.Duration, clients int) (median time.Duration
 	w := newWorld(Options{Clients: clients, Commands: 1 << 30, Delay: delay, SyncTime: 200 * time.Microsecond,
 		LeaderTimeout: max(200*time.Millisecond, 10*delay)}.withDefaults())
 	w.steady = true
-	w.begins()
+	w.begin()
 	for _, c := range w.clients {
 		c.node = w.nodes[0]
 	}
-	w.clients = w.clients[:clients]
-	var took []time.Duration
-	asked := make([]time.Duration, clients)
 	const from, until = 3 * time.Second, 8 * time.Second
-	for w.now < until && w.violation == nil {
-		w.step()
-		for i, c := range w.clients {
-			if !c.waits && asked[i] != c.asked {
-				asked[i] = c.asked
-				if c.asked > from {
-					took = append(took, w.now-c.asked)
-				}
-			}
+	w.runUntil(from)
+	var took []time.Duration
+	w.onResponse = func(c *client) {
+		if !c.invokes && c.since > from {
+			took = append(took, w.now-c.since)
 		}
 	}
-	w.ends()
+	w.runUntil(until)
+	w.end()
 	require.Nil(t, w.violation)
 	slices.Sort(took)
 	return took[len(took)/2], float64(len(took)) / (until - from).Seconds()

@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -15,21 +16,15 @@ func loaded(o Options) *world {
 	o.Commands, o.LeaderTimeout = 1<<30, max(200*time.Millisecond, 10*o.Delay)
 	w := newWorld(o.withDefaults())
 	w.steady = true
-	w.begins()
-	w.until(3 * time.Second)
+	w.begin()
+	w.runUntil(3 * time.Second)
 	return w
-}
-
-func (w *world) until(at time.Duration) {
-	for w.now < at && w.violation == nil {
-		w.step()
-	}
 }
 
 // leader returns the leader.
 func (w *world) leader() *node {
 	for _, n := range w.nodes {
-		if n.core != nil && n.core.Report().Leads {
+		if n.running() && n.server.member.Status().Leads {
 			return n
 		}
 	}
@@ -44,24 +39,28 @@ func TestHandOver(t *testing.T) {
 		for _, readers := range []int{0, 3} {
 			w := loaded(Options{Clients: 60, Pause: 3 * delay, Delay: delay, SyncTime: 100 * time.Microsecond})
 			for i := range readers * len(w.nodes) {
-				w.reader(w.nodes[i%len(w.nodes)])
+				w.addReader(w.nodes[i%len(w.nodes)])
 			}
-			w.until(4 * time.Second)
+			w.runUntil(4 * time.Second)
 			w.stats.Silence = 0
 			for i := range 12 {
 				var told []error
 				to := w.nodes[(i+1)%3]
-				input := member.Lead(to.self, func(err error) { told = append(told, err) })
-				w.nodes[i/3%3].receive(0, []member.Input{input}) // the leader, or another node
-				w.until(w.now + 20*delay + time.Duration(i)*time.Millisecond)
+				via := w.nodes[i/3%3] // the leader, or another node
+				w.goDo(func() {
+					told = append(told, via.call("HandOver", never, func(ctx context.Context, m *member.Member) error {
+						return m.HandOver(ctx, to.id)
+					}))
+				})
+				w.runUntil(w.now + 20*delay + time.Duration(i)*time.Millisecond)
 				require.Nil(t, w.violation)
-				require.Equal(t, to.self, w.leader().self)
+				require.Equal(t, to.id, w.leader().id)
 				require.Equal(t, []error{nil}, told)
 			}
 			t.Logf("%v one way, %d readers a node: the longest time without an answer was %v", delay,
 				readers, w.stats.Silence)
 			require.Less(t, w.stats.Silence, 4*delay*11/10)
-			w.ends()
+			w.end()
 		}
 	}
 }
@@ -69,23 +68,23 @@ func TestHandOver(t *testing.T) {
 // TestASlowLeaderHandsOver slows the leader's disk or links for some time.
 func TestASlowLeaderHandsOver(t *testing.T) {
 	for name, slow := range map[string]func(n *node){
-		"disk":  func(n *node) { n.disk.slow = time.Hour },
-		"links": func(n *node) { n.far = 20 * time.Millisecond },
+		"disk":  func(n *node) { n.disk.slowUntil = time.Hour },
+		"links": func(n *node) { n.extraDelay = 20 * time.Millisecond },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := loaded(Options{Clients: 6, Pause: 10 * time.Millisecond, Delay: 100 * time.Microsecond,
 				SyncTime: time.Millisecond})
 			first := w.leader()
-			w.until(20 * time.Second)
-			require.Equal(t, first.self, w.leader().self, "all are alike")
+			w.runUntil(20 * time.Second)
+			require.Equal(t, first.id, w.leader().id, "all are alike")
 			slow(first)
-			w.until(30 * time.Second)
+			w.runUntil(30 * time.Second)
 			second := w.leader()
-			require.NotEqual(t, first.self, second.self)
-			w.until(60 * time.Second)
-			require.Equal(t, second.self, w.leader().self)
+			require.NotEqual(t, first.id, second.id)
+			w.runUntil(60 * time.Second)
+			require.Equal(t, second.id, w.leader().id)
 			require.Nil(t, w.violation)
-			w.ends()
+			w.end()
 		})
 	}
 }
@@ -99,22 +98,22 @@ func TestLeadersDieAmidLargeCommands(t *testing.T) {
 		o := Options{Seed: seed, Clients: 10, Largest: 300_000, Seldom: 10, Pause: 20 * time.Millisecond,
 			Patience: 400 * time.Millisecond, Commands: 1 << 30, LeaderTimeout: 200 * time.Millisecond}
 		w := newWorld(o.withDefaults())
-		w.begins()
-		w.until(1500 * time.Millisecond)
+		w.begin()
+		w.runUntil(1500 * time.Millisecond)
 		for range 4 {
 			leader, at := w.leader(), w.now
 			require.NotNil(t, leader)
-			leader.ends(false)
-			w.until(at + 200*time.Millisecond)
+			leader.crash(false)
+			w.runUntil(at + 200*time.Millisecond)
 			for w.waitsSince(at+200*time.Millisecond) && w.violation == nil {
 				w.step()
 			}
 			require.Nil(t, w.violation)
 			slowest = max(slowest, w.now-at)
 			w.at(w.now+300*time.Millisecond, leader.start)
-			w.until(w.now + 600*time.Millisecond + time.Duration(w.random.IntN(1e8)))
+			w.runUntil(w.now + 600*time.Millisecond + time.Duration(w.random.IntN(1e8)))
 		}
-		w.ends()
+		w.end()
 	}
 	t.Logf("all clients were answered within %v", slowest)
 	require.Less(t, slowest, 400*time.Millisecond) // the patience of a client
@@ -122,5 +121,5 @@ func TestLeadersDieAmidLargeCommands(t *testing.T) {
 
 // waitsSince says whether a client that may use any node has waited since before a time.
 func (w *world) waitsSince(at time.Duration) bool {
-	return slices.ContainsFunc(w.clients, func(c *client) bool { return c.waits && !c.own && c.asked < at })
+	return slices.ContainsFunc(w.clients, func(c *client) bool { return c.waiting && !c.invokes && c.since < at })
 }

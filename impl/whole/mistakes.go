@@ -1,0 +1,154 @@
+package whole
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+)
+
+// This file has the ordinary mistakes of clients.
+
+// forgeKeys submits commands in sessions that the cluster never gave to a client.
+func (w *world) forgeKeys(n *node, _ Fault) {
+	sessions := []uint64{math.MaxUint64, math.MaxUint64 - 1, math.MaxUint64 - 2, 1 << 63, 1 << 62, 1<<62 + 1, 1 << 32,
+		w.random.Uint64()}
+	if !w.OldFormat { // the previous release numbers sessions from 1
+		sessions = append(sessions, 1, 2, 3)
+	}
+	for range 4 {
+		cmd := w.newCommand("forged", 0, 10)
+		session := sessions[w.random.IntN(len(sessions))]
+		seq := []uint64{1, 2, 3, 1_700_000_000_000, 1<<62 + 2}[w.random.IntN(5)]
+		w.reject(cmd, errors.New("no such session"))
+		w.mustFail(n, "Execute with a made-up session", "Execute", nil, func(ctx context.Context, m *member.Member) error {
+			_, err := m.Execute(ctx, batch.Command{Session: session, Seq: seq, Low: seq, Input: cmd.input})
+			return err
+		})
+	}
+}
+
+// mustFail checks that a call fails. If want is not nil, the error must wrap it, unless the call
+// was interrupted.
+func (w *world) mustFail(n *node, what, method string, want error, f func(context.Context, *member.Member) error) {
+	s := n.server
+	err := n.call(method, w.Patience, f)
+	interrupted := err == errUnreachable || s.dead || isClosed(s.member.Done()) || s.stopping || n.inMaintenance ||
+		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, member.ErrBusy)
+	if err == nil {
+		w.violate(propertyRejects, "%s succeeds at %v", what, n.id)
+	} else if want != nil && !errors.Is(err, want) && !interrupted {
+		w.violate(propertyRejects, "%s at %v: got error %q, want %q", what, n.id, err, want)
+	}
+}
+
+// reuseKey repeats a request after its response, then reuses its key for another command, and
+// repeats the request again after a later one has withdrawn it.
+func (w *world) reuseKey(n *node, _ Fault) {
+	c := &client{w: w, node: n}
+	session, err := w.openSession(n)
+	if err != nil {
+		return
+	}
+	c.session, c.cluster = session, w.cluster
+	attempt := func(cmd *command) error {
+		c.node = w.randomNode()
+		return c.attempt(cmd, w.Patience-1)
+	}
+	first := c.newCommand("c", 10)
+	if attempt(first) != nil || attempt(first) != nil {
+		return
+	}
+	if !w.OldFormat { // the previous release does not store a digest of the request
+		other := w.newCommand("reused", 0, 10)
+		other.session, other.seq, other.uncertain = session, first.seq, true
+		w.reject(other, errors.New("the key belongs to "+first.name))
+		_ = attempt(other) // a response would fail the checks
+	}
+	if attempt(c.newCommand("c", 10)) == nil && attempt(first) == nil {
+		w.violate(propertySessions, "%v responds to %s after a later command of its session", c.node.id, first.name)
+	}
+}
+
+// misuse makes a call with an invalid or extreme argument.
+func (w *world) misuse(n *node, _ Fault) {
+	const stranger = paxos.MaxAddress
+	rejected := func(size int) string {
+		cmd := w.newCommand("invalid", 0, size)
+		w.reject(cmd, errors.New("invalid call"))
+		return cmd.input
+	}
+	switch w.random.IntN(9) {
+	case 0:
+		w.mustFail(n, "a command over MaxCommand", "Invoke", member.ErrTooLarge,
+			func(ctx context.Context, m *member.Member) error {
+				_, err := m.Invoke(ctx, rejected(0)+padding[:member.MaxCommand])
+				return err
+			})
+	case 1:
+		cmd := w.newCommand("c", 0, member.MaxCommand)
+		cmd.input = cmd.input[:min(len(cmd.input), member.MaxCommand)]
+		if err := (&client{w: w, node: n, invokes: true}).attempt(cmd, w.Patience-1); errors.Is(err, member.ErrTooLarge) {
+			w.violate(propertyRejects, "%v rejects a command of MaxCommand bytes: %v", n.id, err)
+		}
+	case 2:
+		w.mustFail(n, "a command whose Low exceeds its Seq", "Execute", nil,
+			func(ctx context.Context, m *member.Member) error {
+				_, err := m.Execute(ctx, batch.Command{Session: w.clients[0].session | 1, Seq: 1, Low: 2, Input: rejected(1)})
+				return err
+			})
+	case 3:
+		w.mustFail(n, "a call with a cancelled context", "Invoke", context.Canceled,
+			func(ctx context.Context, m *member.Member) error {
+				ctx, cancel := context.WithCancel(ctx)
+				cancel()
+				_, err := m.Invoke(ctx, rejected(1))
+				return err
+			})
+	case 4:
+		w.mustFail(n, "removing a node that is no member", "Remove", member.ErrNoMember,
+			func(ctx context.Context, m *member.Member) error { return m.Remove(ctx, stranger) })
+	case 5:
+		w.mustFail(n, "a transfer to a node that is no member", "HandOver", member.ErrNoMember,
+			func(ctx context.Context, m *member.Member) error { return m.HandOver(ctx, stranger) })
+	case 6, 7:
+		cmd := w.newCommand(poison, 0, 10)
+		cmd.mayPanic = true
+		w.mustFail(n, "a command that panics", "Invoke", member.ErrUnknown,
+			func(ctx context.Context, m *member.Member) error {
+				_, err := m.Invoke(ctx, cmd.input)
+				return err
+			})
+	case 8:
+		w.mustFail(n, "a query that panics", "Read", member.ErrPanicked, func(ctx context.Context, m *member.Member) error {
+			_, err := m.Read(ctx, poison)
+			return err
+		})
+	}
+}
+
+// flood makes a thousand calls at a node that are cancelled almost at once. If the node has no
+// quorum, a queue that keeps them outgrows the number of callers.
+func (w *world) flood(n *node, f Fault) {
+	const callers, calls = 10, 100
+	timeout := max(min(f.For, 2*time.Second)/calls, time.Millisecond)
+	for i := range callers {
+		w.goDo(func() {
+			c := &client{w: w, node: n, invokes: true}
+			for range calls {
+				next := w.now + timeout
+				if i%2 == 0 {
+					_ = w.read(n, "q", 0, timeout)
+				} else {
+					_ = c.attempt(c.newCommand("c", 10), timeout)
+				}
+				w.wait(next - w.now)
+			}
+		})
+	}
+	w.hold(timeout * calls)
+}

@@ -1,0 +1,325 @@
+package whole
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+)
+
+// This file has the procedures of an operator, as the manual describes them.
+
+// exclusively wraps a procedure that may change the membership or cost a data directory. The manual
+// allows one at a time: the next starts when all members vote, and each has stored that.
+func exclusively(procedure func(*world, *node, Fault)) func(*world, *node, Fault) {
+	return func(w *world, n *node, f Fault) {
+		w.waitFor(func() bool { return !w.maintenance })
+		w.maintenance = true
+		w.print("operator begins: %v", f)
+		procedure(w, n, f)
+		w.finishMaintenance()
+	}
+}
+
+// finishMaintenance waits until the membership is stable.
+func (w *world) finishMaintenance() {
+	w.waitFor(func() bool {
+		for _, n := range w.nodes {
+			if n.inMaintenance && n.superseded() {
+				n.replaceDisk(joinCluster)
+				n.start()
+			}
+		}
+		return w.stable()
+	})
+	for _, n := range w.nodes {
+		n.inMaintenance, n.backup = false, nil
+	}
+	w.maintenance = false
+}
+
+// superseded reports whether the node knows that its data directory has lost its vote for good.
+func (n *node) superseded() bool {
+	r := n.replica()
+	return r != nil && r.Voters.DiskOf(n.id) != n.disk.id &&
+		slices.ContainsFunc(r.Voters, func(v paxos.Voter) bool { return v.Disk == n.disk.id })
+}
+
+// stable reports whether all nodes vote, and each has a checkpoint that says so.
+func (w *world) stable() bool {
+	for _, n := range w.nodes {
+		r, synced := n.replica(), &n.disk.synced
+		if !n.running() || !n.votes() ||
+			slices.ContainsFunc(r.Voters, func(v paxos.Voter) bool { return v.From > synced.Slot }) {
+			return false
+		}
+		for _, peer := range w.nodes {
+			if r.Voters.DiskOf(peer.id) != peer.disk.id || synced.State.Voters.DiskOf(peer.id) != peer.disk.id {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// canLoseDisk reports whether the other nodes are a majority.
+func (w *world) canLoseDisk() bool { return len(w.nodes) >= 3 }
+
+// loseDisk replaces a data directory. With Misstart, the operator first starts the node without
+// Join, or even with Found, and that must fail.
+func (w *world) loseDisk(n *node, f Fault) {
+	if !w.canLoseDisk() {
+		return
+	}
+	w.stats.Did[f.Kind]++
+	n.inMaintenance = true
+	n.crash(true)
+	switch mistake := w.random.IntN(2); {
+	case f.Kind == Lose:
+	case mistake == 0:
+		n.replaceDisk(neither)
+		if w.tryStart(n, never) {
+			w.violate(propertyRejects, "%v starts on an empty data directory without Found or Join", n.id)
+		}
+	case !w.Late && !w.Echo && int(n.id) <= w.initialMembers:
+		// A delayed Join from the first bootstrap could start a second cluster: see docs/guarantees.md.
+		n.replaceDisk(bootstrapCluster)
+		w.tryStart(n, time.Second)
+	}
+	n.replaceDisk(joinCluster)
+	n.holdDown(f.For)
+	w.hold(f.For)
+}
+
+// tryStart starts a node that may refuse to, and reports whether it runs. It returns when the start
+// has succeeded if patience is never, and otherwise when the member has run for that long.
+func (w *world) tryStart(n *node, patience time.Duration) bool {
+	n.mayRefuse = true
+	n.start()
+	w.waitFor(func() bool {
+		return n.refused && n.server == nil ||
+			n.running() && (patience == never || w.now > n.server.started+patience)
+	})
+	n.mayRefuse = false
+	return !n.refused
+}
+
+// unmount starts a node on an empty directory, as if its volume were not mounted, and later on its
+// own directory again. Either may try to lead.
+func (w *world) unmount(n *node, f Fault) {
+	if !w.canLoseDisk() {
+		return
+	}
+	w.stats.Did[Unmount]++
+	n.inMaintenance = true
+	other := n.disk
+	n.replaceDisk(joinCluster)
+	for range 2 + w.random.IntN(2) {
+		n.start()
+		for until := w.now + 3*time.Second; w.now < until && !n.votes(); {
+			w.wait(50 * time.Millisecond)
+		}
+		if w.random.IntN(4) > 0 {
+			w.transfer(n, n.id, w.upTo(time.Second))
+		}
+		w.hold(w.upTo(f.For))
+		n.crash(w.random.IntN(2) == 0)
+		n.disk, other = other, n.disk
+	}
+	n.replaceDisk(joinCluster)
+	n.start()
+}
+
+// damageDisk flips a bit or removes a file while the node runs. At its next start, the node must
+// either refuse the data directory or recover all that it had synced.
+func (w *world) damageDisk(n *node, f Fault) {
+	if !w.canLoseDisk() {
+		return
+	}
+	n.inMaintenance, n.mayRefuse = true, true
+	if name := n.disk.damage(f.Kind == Unlink); name != "" {
+		w.print("damaged %s of %v", name, n.id)
+		w.stats.Did[f.Kind]++
+	}
+	w.hold(f.For / 2)
+	n.crash(false)
+	n.refused = false
+	if w.tryStart(n, never) {
+		n.disk.damaged = false
+		return
+	}
+	n.replaceDisk(joinCluster)
+	n.start()
+}
+
+// removeMember removes a node, whatever state the others are in. The node then joins again with an
+// empty data directory.
+func (w *world) removeMember(n *node, f Fault) {
+	n.inMaintenance = true
+	for uncertain := false; ; w.wait(w.Patience / 8) {
+		via, called := w.randomNode(), w.now
+		err := via.call("Remove", w.Patience, func(ctx context.Context, m *member.Member) error {
+			return m.Remove(ctx, n.id)
+		})
+		if !uncertain {
+			w.checkRemovalSafe(via, n, called)
+		}
+		if err == nil {
+			break
+		}
+		if errors.Is(err, member.ErrNoMember) {
+			w.violate(propertyMembers, "%v cannot remove %v: %v", via.id, n.id, err)
+		}
+		if uncertain = uncertain || errors.Is(err, member.ErrUnknown); !uncertain && err != errUnreachable {
+			n.inMaintenance = false // checkMembers now checks that it stays
+			return
+		}
+	}
+	w.stats.Did[Leave]++
+	n.mayBeOutdated = true
+	w.hold(f.For)
+	n.replaceDisk(joinCluster)
+	n.start()
+}
+
+// checkRemovalSafe checks that a call of Remove has not started a removal which leaves too few
+// running members for a quorum.
+func (w *world) checkRemovalSafe(via, removed *node, called time.Duration) {
+	r, alive := via.replica(), 0
+	if r == nil || r.Voters.DiskOf(removed.id) != 0 {
+		return
+	}
+	for _, n := range w.nodes {
+		if n != removed && (n.server != nil || n.downAt > called-10*w.leaderTimeout()) {
+			alive++
+		}
+	}
+	if remaining := len(w.nodes) - 1; 2*alive <= remaining {
+		w.violate(propertyMembers, "%v has removed %v, although only %d of the %d other members run", via.id,
+			removed.id, alive, remaining)
+	}
+}
+
+// addMember has a node with a new ID join.
+func (w *world) addMember(*node, Fault) {
+	if len(w.nodes) < maxNodes {
+		w.stats.Did[Grow]++
+		n := w.addNode()
+		n.inMaintenance, n.mayBeOutdated = true, true
+		n.start()
+	}
+}
+
+// transferLeadership asks a random node to make n the leader, or n to pass the leadership on.
+func (w *world) transferLeadership(n *node, f Fault) {
+	if w.random.IntN(4) == 0 {
+		w.transfer(n, 0, f.For)
+	} else {
+		w.transfer(w.randomNode(), n.id, f.For)
+	}
+}
+
+func (w *world) transfer(via *node, to paxos.Address, timeout time.Duration) {
+	method, transfer := "TransferLeadership", (*member.Member).TransferLeadership
+	if w.random.IntN(4) == 0 {
+		method, transfer = "HandOver", (*member.Member).HandOver
+	}
+	err := via.call(method, min(timeout, w.Patience), func(ctx context.Context, m *member.Member) error {
+		return transfer(m, ctx, to)
+	})
+	w.disturbed = w.now
+	if err == nil && to != 0 && !w.node(to).hasLed {
+		w.violate(propertyLeadership, "%s at %v has succeeded, but %v has never led", method, via.id, to)
+	}
+}
+
+// shutDown stops a node as the server does on SIGTERM, or without transferring the leadership.
+func (w *world) shutDown(n *node, f Fault) {
+	if w.random.IntN(2) == 0 {
+		w.transfer(n, 0, 3*w.leaderTimeout())
+	}
+	s := n.server
+	if s == nil {
+		return
+	}
+	n.held++
+	s.stopping = true
+	s.poll(&s.blocked)
+	w.waitFor(func() bool { return s.dead })
+	w.hold(f.For)
+	n.held--
+	n.start()
+}
+
+// upgrade restarts the nodes one by one with a binary that knows the next version of the state
+// machine, and calls Upgrade. The operator may forget a node, and Upgrade must then fail.
+func (w *world) upgrade(forgettable *node, f Fault) {
+	w.newestBinary = min(w.newestBinary+1, uint64(max(w.Versions, 1)))
+	forgets := w.random.IntN(4) == 0
+	for i := 0; i < len(w.nodes); i++ {
+		if n := w.nodes[i]; n.binary < w.newestBinary && !(forgets && n == forgettable) {
+			n.binary = w.newestBinary
+			w.shutDown(n, Fault{For: w.upTo(min(f.For, time.Second) / 4)})
+		}
+	}
+	for range 3 {
+		w.allowedVersions = w.newestBinary
+		var version uint64
+		via := w.randomNode()
+		timeout, _ := w.timeout()
+		err := via.call("Upgrade", timeout, func(ctx context.Context, m *member.Member) (err error) {
+			version, err = m.Upgrade(ctx)
+			return err
+		})
+		if err == nil {
+			w.stats.Did[Upgrade]++
+			w.minVersion = max(w.minVersion, version)
+		}
+		if err == nil || errors.Is(err, member.ErrNoUpgrade) {
+			return
+		}
+		w.wait(w.Patience / 8)
+	}
+}
+
+// rollBack restarts a node with the first binary. If a later version has begun, it must stop.
+func (w *world) rollBack(n *node, _ Fault) {
+	if n.binary > 1 {
+		w.stats.Did[Rollback]++
+		n.binary, n.mayBeOutdated = 1, true
+		w.shutDown(n, Fault{})
+	}
+}
+
+// diverge makes Apply panic on one node, waits for the cluster to notice, and replaces the node's
+// data directory some time later.
+func (w *world) diverge(n *node, f Fault) {
+	if !w.canLoseDisk() || w.CompareEvery < 0 {
+		return
+	}
+	n.inMaintenance, n.diverge, w.divergence = true, true, divergence{disk: n.disk}
+	every, started := w.compareEvery(), w.now
+	for w.divergence.knownAt == 0 {
+		c := &client{w: w, node: w.randomNode(), invokes: true}
+		_ = c.attempt(c.newCommand("c", 10), w.Patience-1) // replicas compare states only after commands
+		w.hold(every / 4)
+		if t := n.tally(); t != nil && !n.diverge && !t.state.diverged {
+			break // it has restarted from an earlier checkpoint
+		}
+		if since := w.now - 3*every - w.Silence; started < since && w.calmSince(since) {
+			w.violate(propertyDivergence, "%v has had a different state for %v without noticing. %s", n.id,
+				w.now-started, w.describe())
+		}
+	}
+	n.diverge = false
+	w.hold(f.For)
+	if w.random.IntN(2) == 0 {
+		n.powerCycle()
+		w.hold(f.For)
+	}
+	n.replaceDisk(joinCluster)
+	n.start()
+}

@@ -1,0 +1,227 @@
+package whole
+
+import (
+	"context"
+	"io"
+	"strings"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/disk"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/backup"
+)
+
+// This file has the procedures for disaster recovery: backup, restore and salvage.
+
+// A recoveryPoint is a backup with the state that it holds.
+type recoveryPoint struct {
+	text    string
+	sealed  bool // it has a header and a checksum
+	state   *state
+	version uint64 // 0: unknown
+}
+
+func (w *world) backUp(n *node, _ Fault) {
+	if w.takeBackup(n, []string{"Snapshot", "Stream", "Backup", "StreamBackup"}[w.random.IntN(4)]) != nil {
+		w.stats.Did[Backup]++
+	}
+}
+
+// takeBackup calls a method that returns the state, and checks the result. It returns nil if the
+// call fails.
+func (w *world) takeBackup(n *node, method string) *recoveryPoint {
+	var text strings.Builder
+	cluster, called, minCount, minVersion := w.cluster, w.now, w.acknowledged(), w.minVersion
+	timeout, _ := w.timeout()
+	later := func(write func(io.Writer) error, err error) error {
+		if err != nil {
+			return err
+		}
+		w.wait(w.upTo(w.StateTime)) // the member goes on meanwhile
+		return write(&text)
+	}
+	err := n.call(method, timeout, func(ctx context.Context, m *member.Member) error {
+		switch method {
+		case "Snapshot":
+			snapshot, err := m.Snapshot(ctx)
+			text.WriteString(snapshot)
+			return err
+		case "Stream":
+			return later(m.Stream(ctx))
+		case "Backup":
+			return m.Backup(ctx, &text)
+		}
+		write, size, err := m.StreamBackup(ctx)
+		if err = later(write, err); err == nil && size != int64(text.Len()) {
+			w.violate(propertyBackups, "StreamBackup at %v announces %d bytes, and writes %d", n.id, size, text.Len())
+		}
+		return err
+	})
+	if err != nil || cluster != w.cluster {
+		return nil
+	}
+	witness := method + " at " + n.id.String()
+	p := w.checkBackup(text.String(), propertyBackups, witness)
+	switch {
+	case p == nil:
+		w.checkContained(called, witness)
+	case p.state.count < minCount:
+		w.violate(propertyBackups, "%s has %d commands, but %d were acknowledged before the call", witness,
+			p.state.count, minCount)
+	case p.sealed && p.version < max(minVersion, p.state.version):
+		w.violate(propertyBackups, "%s has version %d, but version %d had begun", witness, p.version,
+			max(minVersion, p.state.version))
+	default:
+		w.acknowledge(p.state.count)
+	}
+	return p
+}
+
+// checkBackup checks that a backup holds a state of the log. It returns nil if the state has
+// diverged.
+func (w *world) checkBackup(text, property, witness string) *recoveryPoint {
+	p := w.parseBackup(text, property, witness)
+	if p == nil || p.state.diverged {
+		return nil
+	}
+	w.commit(p.state, property, witness)
+	return p
+}
+
+func (w *world) parseBackup(text, property, witness string) *recoveryPoint {
+	m := w.newMachine(nil, w.newestBinary)
+	t := tallyOf(m)
+	t.inner = nil // a bare snapshot does not say under which version to restore the user's machine
+	r, err := backup.NewReader(strings.NewReader(text))
+	if err == nil {
+		t.anyTail = w.Workload != nil
+		err = batch.RestoreFrom(m, r)
+	}
+	if err != nil {
+		w.violate(property, "%s cannot be restored: %v", witness, err)
+		return nil
+	}
+	if !t.state.forged && t.coupons != t.state.coupons {
+		w.violate(property, "%s has lost data of version 2", witness)
+	}
+	return &recoveryPoint{text: text, sealed: !r.Bare, state: t.state, version: r.Version}
+}
+
+// restore takes a backup, and some time later replaces the cluster by one that is restored from it.
+func (w *world) restore(n *node, f Fault) {
+	var p *recoveryPoint
+	for ; p == nil; n = w.nodeAfter(n) {
+		method := "Backup"
+		if w.allowedVersions == 1 && w.Versions <= 1 && w.random.IntN(3) == 0 {
+			method = "Snapshot" // as earlier releases made them
+		}
+		if p = w.takeBackup(n, method); p == nil {
+			w.wait(w.Patience / 8)
+		}
+	}
+	w.hold(w.upTo(f.For))
+	w.stats.Did[Restore]++
+	w.restoreCluster(p)
+}
+
+// restoreCluster destroys the cluster, and bootstraps a new one from a backup. The clients live on.
+// The operator may first try a damaged copy of the backup, and that must fail.
+func (w *world) restoreCluster(p *recoveryPoint) {
+	for _, n := range w.nodes {
+		n.replaceDisk(joinCluster)
+		n.binary, n.echoes = w.newestBinary, nil
+		n.held++
+	}
+	w.rewind(p.state, p.version)
+	w.newCluster()
+	first := w.nodes[0]
+	first.held--
+	if p.sealed && w.random.IntN(2) == 0 {
+		damaged := w.damageBackup(p.text)
+		first.mode, first.backup = bootstrapCluster, &recoveryPoint{text: damaged, sealed: true}
+		if w.tryStart(first, never) {
+			w.violate(propertyBackups, "%v starts from a damaged backup, with %d of %d bytes", first.id, len(damaged),
+				len(p.text))
+		}
+	}
+	first.replaceDisk(bootstrapCluster)
+	first.backup = p
+	first.start()
+	for _, n := range w.nodes[1:] {
+		n.held--
+		n.start()
+	}
+}
+
+// damageBackup empties or truncates a backup, or flips a bit.
+func (w *world) damageBackup(text string) string {
+	at := w.random.IntN(len(text))
+	if w.random.IntN(2) == 0 {
+		at %= 100 // in the header
+	}
+	switch w.random.IntN(3) {
+	case 0:
+		return ""
+	case 1:
+		return text[:at]
+	}
+	b := []byte(text)
+	b[at] ^= 1 << w.random.IntN(8)
+	return string(b)
+}
+
+// salvage salvages copies of some data directories, as a power failure would leave them now. One
+// may be damaged, and the binary may be too old. The cluster goes on, so it would contradict a
+// state that was wrongly called certain.
+func (w *world) salvage(*node, Fault) { w.salvageCopies() }
+
+// rebuild replaces the cluster by one that is restored from a salvaged state.
+func (w *world) rebuild(*node, Fault) {
+	if p := w.salvageCopies(); p != nil {
+		w.stats.Did[Rebuild]++
+		w.restoreCluster(p)
+	}
+}
+
+func (w *world) salvageCopies() *recoveryPoint {
+	var copies []disk.Files
+	all, intact, binary := w.random.IntN(2) == 0, 0, w.newestBinary
+	damaged := w.random.IntN(2 * len(w.nodes))
+	for i, n := range w.nodes {
+		if n.disk.synced.Slot == 0 || !all && w.random.IntN(2) == 0 {
+			continue
+		}
+		c := n.disk.copy()
+		if i == damaged {
+			c.damage(w.random.IntN(4) == 0)
+		}
+		if copies = append(copies, c); !c.damaged {
+			intact++
+		}
+	}
+	if w.random.IntN(4) == 0 {
+		binary = 1
+	}
+	s, err := salvageDisks(copies, func() paxos.Machine { return w.newMachine(nil, binary) })
+	if err != nil {
+		if intact == len(copies) && intact > 0 && binary >= w.allowedVersions && w.divergence.disk == nil {
+			w.violate(propertySalvage, "salvage of %d intact data directories fails: %v", intact, err)
+		}
+		if s != nil { // it ends where a version starts that the binary does not know
+			w.checkBackup(s.State, propertySalvage, "the partial state of a salvage")
+		}
+		return nil
+	}
+	w.stats.Did[Salvage]++
+	p := w.checkBackup(s.State, propertySalvage, "the certain state of a salvage")
+	if p != nil {
+		p.version = s.Version
+	}
+	likely := w.parseBackup(s.Likely, propertySalvage, "the likely state of a salvage")
+	if p != nil && likely != nil && 2*intact > len(w.nodes) && w.stable() && likely.state.count < w.acknowledged() {
+		w.violate(propertySalvage, "salvage of %d intact data directories finds %d commands, but %d were acknowledged",
+			intact, likely.state.count, w.acknowledged())
+	}
+	return p
+}

@@ -1,0 +1,302 @@
+package whole
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"multipaxos/impl/journal"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/simhook"
+)
+
+// A server is an operating system process that runs a member. It implements sched.Simulator.
+type server struct {
+	w       *world
+	node    *node
+	binary  uint64
+	started time.Duration
+
+	member  *member.Member // nil until Start has returned
+	probe   simhook.Probe
+	receive func(from paxos.Address, frame []byte) // nil while the member is not connected
+
+	goroutines    []*process
+	loop          *process   // the event loop, after its first iteration
+	blocked       []*process // goroutines in Block
+	callers       []*process // clients and operators in Block
+	snapshotTasks int        // goroutines that wait before they read a snapshot
+	openFiles     int
+
+	// The event loop pays for processor time when it wakes up, and after each iteration.
+	inputs, inputBytes int
+	debt               time.Duration
+	turns              int
+
+	checkedSlot paxos.Slot    // at which the state machine was last checked
+	removedAt   time.Duration // when the member was first seen to be removed, or 0
+	watched     member.Status // the last that Watch yielded
+	echoes      []echo
+
+	mayStop  bool // a fault has given the member a reason to stop by itself
+	stopping bool // the member has stopped, or is to be closed
+	closing  bool // Close is running, and file operations take no time
+	dead     bool
+}
+
+// epoch is an arbitrary time.
+var epoch = time.Unix(1e9, 0).UTC()
+
+func (s *server) Now() time.Time { return epoch.Add(s.w.now) }
+
+func (s *server) Go(f func()) {
+	s.w.alive()
+	s.goroutines = slices.DeleteFunc(s.goroutines, func(p *process) bool { return p.dead })
+	if len(s.goroutines) > residents {
+		s.w.stats.Beside++
+	}
+	s.goroutines = append(s.goroutines, s.w.spawn(s, f))
+}
+
+// residents is how many goroutines an idle server has: main and the event loop.
+const residents = 2
+
+func (s *server) Block(ready func() bool, deadline time.Time) {
+	w, p, until := s.w, s.w.running, never
+	if !deadline.IsZero() {
+		until = deadline.Sub(epoch)
+	}
+	waiting := &s.blocked
+	if p.owner == nil {
+		waiting = &s.callers
+	}
+	for !s.dead && !ready() {
+		wakeAt := until
+		if c := p.call; c != nil && c.deadline <= w.now {
+			c.deadline = never
+			c.cancel(context.DeadlineExceeded)
+			continue
+		} else if c != nil {
+			wakeAt = min(until, c.deadline)
+		}
+		if until <= w.now {
+			break
+		}
+		p.ready, *waiting = ready, append(*waiting, p)
+		if w.waitUntil(wakeAt); p.ready == nil {
+			break
+		}
+		p.ready, *waiting = nil, slices.DeleteFunc(*waiting, func(q *process) bool { return q == p })
+	}
+	if w.alive(); s.dead {
+		panic(errDisconnected)
+	}
+	if p == s.loop {
+		s.beforeTurn()
+	}
+}
+
+// poll resumes the waiting processes whose conditions hold.
+func (s *server) poll(waiting *[]*process) {
+	kept := (*waiting)[:0]
+	for _, p := range *waiting {
+		if p != s.w.running && p.ready() {
+			p.ready = nil
+			s.w.schedule(&p.event, s.w.now)
+		} else {
+			kept = append(kept, p)
+		}
+	}
+	*waiting = kept
+}
+
+// beforeTurn takes the time that the event loop needs for its inputs.
+func (s *server) beforeTurn() {
+	w := s.w
+	cost := w.TurnTime + time.Duration(s.inputs)*w.InputTime + time.Duration(float64(s.inputBytes)*w.ByteTime)
+	large := s.inputBytes > 50_000
+	w.stats.Inputs += s.inputs
+	s.inputs, s.inputBytes = 0, 0
+	w.wait(cost)
+	if large && s.snapshotTasks > 0 && w.random.IntN(2) == 0 {
+		// The frame may be the last chunk of a snapshot: race it against storing another one.
+		s.wakeTasks()
+		w.wait(w.upTo(50 * time.Millisecond))
+	}
+}
+
+func (s *server) afterTurn() {
+	w := s.w
+	w.alive()
+	s.loop = w.running
+	s.turns++
+	w.stats.Turns++
+	w.checkTurn(s)
+	debt := s.debt
+	s.debt = 0
+	w.wait(debt)
+}
+
+func (s *server) beforeSnapshotTask() {
+	s.snapshotTasks++
+	s.w.sleep(s.w.upTo(s.w.StateTime))
+	if s.node.disk.raceArmed {
+		s.w.sleep(3 * time.Second) // so that the write-ahead log starts a segment meanwhile
+	}
+	s.snapshotTasks--
+}
+
+func (s *server) wakeTasks() {
+	for _, p := range s.goroutines {
+		p.wake(0)
+	}
+}
+
+// run is the server's main function. It starts the member, and closes it when that has stopped or
+// the operator says so.
+func (s *server) run() {
+	w, n, o := s.w, s.node, s.node.options()
+	o.Machine = func() paxos.Machine { return w.newMachine(s, s.binary) }
+	o.Connect = func(receive func(paxos.Address, []byte)) (member.Network, error) {
+		s.receive = receive
+		return endpoint{s}, nil
+	}
+	m, probe, err := startMember(o, &simhook.Env{Simulator: s, Files: n.disk, Disk: n.disk.id, Record: s.record,
+		AfterTurn: s.afterTurn, BeforeSnapshotTask: s.beforeSnapshotTask})
+	if err != nil {
+		s.checkReleased()
+		s.exit(err.Error())
+		return
+	}
+	s.member, s.probe = m, probe
+	w.checkRecovered(n)
+	if w.Watchers {
+		w.goDo(func() { w.watchStatus(s) })
+	}
+	done := m.Done()
+	w.succeeded["Done"]++
+	s.Block(func() bool { return s.stopping || isClosed(done) }, time.Time{})
+	reason := ""
+	if isClosed(done) {
+		if reason = m.Status().Error; reason == "" || m.Err() == nil {
+			w.violate(propertyShutdown, "%v has stopped, but Status has error %q and Err is %v", n.id, reason, m.Err())
+		}
+	}
+	s.close()
+	s.exit(reason)
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// close closes the member, and checks that it leaves nothing behind.
+func (s *server) close() {
+	w, n, m := s.w, s.node, s.member
+	s.stopping = true
+	w.checkReportedVotes(n)
+	// Closing the write-ahead log takes a real mutex, which no suspended goroutine may hold.
+	s.closing = true
+	w.waitFor(func() bool { return n.disk.inFlight == 0 })
+	if err := m.Close(); err != nil && !s.mayStop {
+		w.violate(propertyShutdown, "Close of %v failed without a fault: %v", n.id, err)
+	}
+	w.succeeded["Close"]++
+	w.checkReportedVotes(n)
+	if !isClosed(m.Done()) || m.Err() == nil {
+		w.violate(propertyShutdown, "after Close of %v, Done is open or Err is nil", n.id)
+	}
+	w.succeeded["Err"]++
+	if _, err := m.Invoke(context.Background(), "late"); err == nil || errors.Is(err, member.ErrUnknown) {
+		w.violate(propertyShutdown, "Invoke at %v returned %v after Close", n.id, err)
+	}
+	s.checkReleased()
+	if len(s.callers) > 0 {
+		w.violate(propertyResponses, "%v is closed, but %d calls got neither a result nor an error", n.id,
+			len(s.callers))
+	}
+}
+
+// checkReleased checks that the member has no goroutine, file or connection left.
+func (s *server) checkReleased() {
+	s.w.wait(time.Microsecond) // for goroutines that are returning
+	others := slices.ContainsFunc(s.goroutines, func(p *process) bool { return !p.dead && p != s.w.running })
+	if others || s.openFiles != 0 || s.receive != nil {
+		s.w.violate(propertyShutdown, "%v has stopped with %d open files (goroutines left: %t, connected: %t)",
+			s.node.id, s.openFiles, others, s.receive != nil)
+	}
+}
+
+// exit ends the process. If the member has failed for a reason that a fault explains, the operator
+// removes the cause and restarts it.
+func (s *server) exit(reason string) {
+	w, n := s.w, s.node
+	delay := time.Duration(0)
+	if reason != "" {
+		w.print("%v exits: %s", n.id, reason)
+		delay = max(0, n.disk.fullUntil-w.now) + 100*time.Millisecond
+		switch {
+		case n.mayRefuse:
+			n.refused = true
+		case s.mayStop:
+		case n.mayBeOutdated && s.binary < w.allowedVersions:
+			n.binary = w.newestBinary
+		default:
+			w.violate(propertyEnded, "%v has stopped: %s", n.id, reason)
+		}
+	}
+	w.at(w.now, func() {
+		if n.server == s {
+			n.crash(false)
+			n.holdDown(delay)
+		}
+	})
+}
+
+// kill ends all goroutines, and resets the connections of callers.
+func (s *server) kill() {
+	s.dead = true
+	for _, p := range s.goroutines {
+		p.kill()
+	}
+	for _, p := range s.callers {
+		p.ready = nil
+		s.w.schedule(&p.event, s.w.now)
+	}
+	s.blocked, s.callers = nil, nil
+}
+
+// record starts a journal in memory. Like a file, it survives the end of the process.
+func (s *server) record(h journal.Header) (*journal.Recorder, error) {
+	j := &journalFile{name: fmt.Sprint(s.node.id, "-", s.node.starts), w: s.w}
+	s.w.journals = append(s.w.journals, j)
+	return journal.New(j, h, 0)
+}
+
+type journalFile struct {
+	w     *world
+	name  string
+	bytes []byte
+}
+
+func (j *journalFile) Write(b []byte) (int, error) {
+	j.w.alive()
+	j.bytes = append(j.bytes, b...)
+	return len(b), nil
+}
+
+func (j *journalFile) Truncate(size int64) error {
+	j.w.alive()
+	j.bytes = j.bytes[:size]
+	return nil
+}
+
+func (j *journalFile) Close() error { return nil }

@@ -1,0 +1,50 @@
+// Package simhook lets the full-node simulator (package whole) run members on simulated files and
+// goroutines, without exporting that ability from package member.
+package simhook
+
+import (
+	"multipaxos/impl/disk"
+	"multipaxos/impl/journal"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport"
+	"multipaxos/internal/sched"
+)
+
+// Env replaces the operating system for one member.
+type Env struct {
+	Simulator sched.Simulator
+	Files     disk.Files
+	Disk      paxos.DiskID // the ID that a new data directory gets
+
+	// Record starts a journal.
+	Record func(journal.Header) (*journal.Recorder, error)
+	// AfterTurn runs in the event loop after each iteration.
+	AfterTurn func()
+	// BeforeSnapshotTask runs at the start of each goroutine that reads a whole snapshot.
+	BeforeSnapshotTask func()
+}
+
+// A Probe exposes the internal state of a member to the simulator's properties.
+type Probe interface {
+	// Node returns the protocol state, or nil before the event loop has started.
+	Node() *paxos.Node
+	// Durable returns the state of the write-ahead log, including writes that are not synced yet.
+	Durable() paxos.Durable
+	// Votes returns what the transport reports to peers about the write-ahead log.
+	Votes() transport.Votes
+	// AwaitsSync reports whether responses are waiting for an fsync.
+	AwaitsSync() bool
+	// Machine returns the application's state machine, or nil. atSlot reports whether it has
+	// executed exactly the slots that the Replica has.
+	Machine() (machine paxos.Machine, atSlot bool)
+	// Backlog reports the length of each queue and the value of each counter of work in flight. All
+	// are 0 at rest. Unless its name ends in "bytes", each is in proportion to the number of callers.
+	Backlog(report func(name string, value int))
+}
+
+// Package member sets these when it is initialized. Their types mention its own, so callers assert
+// them.
+var (
+	Start   any // func(member.Options, *Env) (*member.Member, Probe, error)
+	Salvage any // func([]disk.Files, func() paxos.Machine) (*member.Salvaged, error)
+)
