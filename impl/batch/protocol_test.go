@@ -52,6 +52,9 @@ func TestUpgradeSessionsStartsWithNextSlot(t *testing.T) {
 	require.EqualValues(t, 1, m.Upgrades())
 	require.EqualValues(t, 1, m.Version())
 
+	require.Equal(t, "02"+"828080808080808040"+"01"+"07"+"01"+"01"+"01010001"+"0103312061"+"0000"+"61",
+		hex.EncodeToString([]byte(m.Snapshot())), "a released format")
+
 	m = restored(t, m, &journal{})
 	require.Zero(t, m.Upgrades())
 	require.Equal(t, []Answer{{Output: "1 a"}, {Output: "2 b"}, {Status: KeyReused}},
