@@ -9,14 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/await"
 )
 
-// BenchmarkRoundTrip has a frame of 400 bytes travel to another member and back. The baseline is a
-// bare connection.
+// BenchmarkRoundTrip echoes a 400-byte frame. The baseline is a plain TCP connection.
 func BenchmarkRoundTrip(b *testing.B) {
 	frame := make([]byte, 400)
 	b.Run("frames", func(b *testing.B) {
-		all, at := listeners(b, 2)
+		all, at := tcpListeners(b, 2)
 		back := make(chan struct{}, 1)
 		var two *Transport
 		o := Options{Cluster: "test", Self: 1, Members: at, Listener: all[1], Log: slog.New(slog.DiscardHandler)}
@@ -29,7 +29,7 @@ func BenchmarkRoundTrip(b *testing.B) {
 		require.NoError(b, err)
 		defer two.Close()
 		close(ready)
-		eventually(b, func() bool { return one.Status()[0].Connected && two.Status()[0].Connected })
+		await.Until(b, "connections", func() bool { return one.Status()[0].Connected && two.Status()[0].Connected })
 		for b.Loop() {
 			one.Send(2, frame, false)
 			<-back
@@ -47,10 +47,10 @@ func BenchmarkRoundTrip(b *testing.B) {
 		c, err := net.Dial("tcp", l.Addr().String())
 		require.NoError(b, err)
 		defer c.Close()
-		answer := make([]byte, len(frame))
+		echo := make([]byte, len(frame))
 		for b.Loop() {
 			c.Write(frame)
-			io.ReadFull(c, answer)
+			io.ReadFull(c, echo)
 		}
 	})
 }

@@ -2,4 +2,4 @@
 
 package transport
 
-func writeSome(uintptr, []byte) int { return 0 }
+func writeNonblocking(uintptr, []byte) int { return 0 }

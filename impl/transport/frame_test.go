@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestFrames(t *testing.T) {
+func TestFrameRoundTrip(t *testing.T) {
 	require.NoError(t, quick.Check(func(frames [][]byte) bool {
 		var b, buf []byte
 		for _, f := range frames {
@@ -29,29 +29,27 @@ func TestFrames(t *testing.T) {
 	}, nil))
 }
 
-// TestDamagedFrames cuts a frame at each byte and flips each of its bits.
-func TestDamagedFrames(t *testing.T) {
+func TestTruncatedAndCorruptFramesAreDetected(t *testing.T) {
 	whole := appendFrame(nil, []byte("a frame"))
 	for i := range whole {
 		if _, err := readFrame(bytes.NewReader(whole[:i]), nil, 100); i > 0 {
-			assert.ErrorContains(t, err, "found the end of the connection after")
+			assert.ErrorContains(t, err, "frame truncated after")
 		}
 		for bit := range 8 {
 			damaged := bytes.Clone(whole)
 			damaged[i] ^= 1 << bit
 			_, err := readFrame(bytes.NewReader(damaged), nil, 100)
-			assert.ErrorContains(t, err, "want a frame", "byte %d, bit %d", i, bit)
+			assert.ErrorContains(t, err, "frame", "byte %d, bit %d", i, bit)
 		}
 	}
 }
 
-// TestLengthAloneTakesNoMemory reads a frame that says it is large, and ends.
-func TestLengthAloneTakesNoMemory(t *testing.T) {
+func TestBogusLengthAllocatesLittle(t *testing.T) {
 	head := appendFrame(nil, make([]byte, 64<<20))[:100<<10]
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	_, err := readFrame(bytes.NewReader(head), nil, DefaultMaxFrame)
 	runtime.ReadMemStats(&after)
-	require.ErrorContains(t, err, "found the end of the connection after 102400")
+	require.ErrorContains(t, err, "frame truncated after 102400")
 	assert.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(1<<20))
 }

@@ -9,28 +9,27 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file has the addresses of the other members. The options name some. Others may join while
-// this one runs, and send their address in their greeting. For a member that the options name,
-// the options count.
+// This file tracks the addresses of peers. Nodes that join later advertise theirs in the handshake.
+// An address in the options takes precedence.
 
-// maxAddress is the length of the longest host:port: a name in the DNS has at most 253 characters.
-const maxAddress = 253 + len(":65535")
+// maxAddressLength allows for the longest DNS name.
+const maxAddressLength = 253 + len(":65535")
 
-// SetMembers replaces the cluster's members, which at first are the members in the options. The
-// transport dials a member until it answers. It dials any other node only while that is connected
-// to this one: the node may be about to join, or yet to learn that it left.
+// SetMembers replaces the membership, which is initially Options.Members. The transport dials a
+// member until it responds. It dials a non-member only while that node is connected to this one,
+// because the node may be about to join or may not know yet that it was removed.
 func (t *Transport) SetMembers(members paxos.Addresses) {
 	before := paxos.Addresses(t.members.Swap(uint64(members)))
 	for _, a := range members.List() {
 		if p := t.peer(a); p != nil && !before.Has(a) {
-			p.dial()
+			p.triggerDial()
 		}
 	}
 }
 
 func (t *Transport) isMember(a paxos.Address) bool { return paxos.Addresses(t.members.Load()).Has(a) }
 
-// peer returns another member, or nil if it is not known.
+// peer returns nil for an unknown node.
 func (t *Transport) peer(a paxos.Address) *peer {
 	if a > paxos.MaxAddress {
 		return nil
@@ -38,10 +37,10 @@ func (t *Transport) peer(a paxos.Address) *peer {
 	return t.peers[a].Load()
 }
 
-// meet returns the peer that greeted, and begins to dial it if it is new.
-func (t *Transport) meet(h hello) *peer {
+// registerDialer records what a node said in its handshake, and starts dialing it if it is new.
+func (t *Transport) registerDialer(h hello) *peer {
 	if t.peer(h.From) == nil {
-		t.know(h.From, h.At)
+		t.addPeer(h.From, h.At)
 	}
 	p := t.peer(h.From)
 	p.mu.Lock()
@@ -53,8 +52,8 @@ func (t *Transport) meet(h hello) *peer {
 	return p
 }
 
-// Understands returns the Options.Frames of another member, from its last connection to this one.
-// Before that, and for programs that do not send it, it is 0.
+// Understands returns the Options.Frames that a peer sent in its latest handshake. It returns 0
+// before the first handshake and for releases that do not send the value.
 func (t *Transport) Understands(a paxos.Address) int {
 	p := t.peer(a)
 	if p == nil {
@@ -65,7 +64,7 @@ func (t *Transport) Understands(a paxos.Address) int {
 	return p.frames
 }
 
-// Connected says whether frames can be sent to another member.
+// Connected reports whether frames can be sent to a peer.
 func (t *Transport) Connected(to paxos.Address) bool {
 	p := t.peer(to)
 	if p == nil {
@@ -76,50 +75,51 @@ func (t *Transport) Connected(to paxos.Address) bool {
 	return p.status.Connected
 }
 
-// Received returns how many bytes of bulk frames have come from another member, including
-// incomplete frames.
+// Received returns the number of bulk bytes received from a peer, including incomplete frames.
 func (t *Transport) Received(from paxos.Address) uint64 {
 	p := t.peer(from)
 	if p == nil {
 		return 0
 	}
-	return p.received.Load()
+	return p.bulkReceived.Load()
 }
 
-// know begins to dial a member, unless it is known already.
-func (t *Transport) know(a paxos.Address, at string) {
-	p := &peer{t: t, log: t.log.With("peer", a), status: Peer{Address: a, At: Local(at), Since: time.Now()}}
-	for i := range p.lanes {
-		p.lanes[i] = &lane{queue: newQueue(t.options.MaxQueue), peer: p, bulk: i == 1, hint: make(chan struct{}, 1)}
+// addPeer starts dialing a node, unless it is already known.
+func (t *Transport) addPeer(a paxos.Address, address string) {
+	p := &peer{t: t, id: a, log: t.log.With("peer", a), votes: t.savedVotes[a],
+		status: Peer{Address: a, At: Local(address), Since: time.Now()}}
+	for _, bulk := range []bool{false, true} {
+		p.streams[streamIndex(bulk)] = &stream{
+			sendQueue: newSendQueue(t.options.MaxQueue), peer: p, bulk: bulk, dialNow: make(chan struct{}, 1)}
 	}
 	if t.peers[a].CompareAndSwap(nil, p) {
-		for _, l := range p.lanes {
-			t.wait.Go(func() { l.run(t.ctx) })
+		for _, s := range p.streams {
+			t.wg.Go(func() { s.run(t.ctx) })
 		}
 	}
 }
 
-// at returns the address where the others reach this member: the one in the options, with the
-// listener's port in place of port 0.
-func (t *Transport) at() string {
-	at := t.options.Members[t.options.Self]
-	if host, port, _ := net.SplitHostPort(at); port == "0" {
+// advertisedAddress returns this member's configured address, with the listener's port if the
+// configured port is 0.
+func (t *Transport) advertisedAddress() string {
+	address := t.options.Members[t.options.Self]
+	if host, port, _ := net.SplitHostPort(address); port == "0" {
 		_, port, _ = net.SplitHostPort(t.listener.Addr().String())
 		return net.JoinHostPort(host, port)
 	}
-	return at
+	return address
 }
 
-// checkAt refuses an address that the options would not allow either, or that others cannot dial.
-func (t *Transport) checkAt(at string) error {
-	if len(at) > maxAddress {
-		return fmt.Errorf("want host:port of at most %d bytes, found %d", maxAddress, len(at))
+// checkAdvertised rejects an advertised address that would be invalid in the options.
+func (t *Transport) checkAdvertised(address string) error {
+	if len(address) > maxAddressLength {
+		return fmt.Errorf("address of %d bytes exceeds the limit of %d", len(address), maxAddressLength)
 	}
-	if err := CheckAddress(at, t.options.TLS != nil, t.options.Open); err != nil {
+	if err := CheckAddress(address, t.options.TLS != nil, t.options.Open); err != nil {
 		return err
 	}
-	if !dialable(at) || strings.HasSuffix(at, ":0") {
-		return fmt.Errorf("want a host and a port that others can dial, found %q", at)
+	if !dialable(address) || strings.HasSuffix(address, ":0") {
+		return fmt.Errorf("peers cannot dial the wildcard address %q", address)
 	}
 	return nil
 }

@@ -12,9 +12,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// TestExposure looks at options only: no socket is opened. The addresses are those reserved
-// for documentation.
-func TestExposure(t *testing.T) {
+// This test only validates options and opens no socket.
+func TestNonLoopbackAddressRequiresTLSOrOpen(t *testing.T) {
 	for address, local := range map[string]bool{
 		"127.0.0.1:7001": true, "127.8.9.1:0": true, "localhost:7001": true, "[::1]:7001": true,
 		"[::ffff:127.0.0.1]:7001": true,
@@ -31,7 +30,7 @@ func TestExposure(t *testing.T) {
 				} {
 					o.Cluster, o.Self, o.TLS, o.Open = "test", 1, tls, open
 					if err := o.Validate(); len(o.Members) > 1 && (tls != nil || open) && !dialable(address) {
-						assert.ErrorContains(t, err, "N2: want a host that the others can dial", address)
+						assert.ErrorContains(t, err, "N2: peers cannot dial the wildcard address", address)
 					} else if local || tls != nil || open {
 						assert.NoError(t, err, address)
 					} else {
@@ -46,31 +45,31 @@ func TestExposure(t *testing.T) {
 
 func TestValidate(t *testing.T) {
 	for want, change := range map[string]func(o *Options){
-		`cluster: want a name of 1 to 63 of a-z, 0-9 and -, found "Bank"`: func(o *Options) {
+		`cluster: invalid name "Bank"`: func(o *Options) {
 			o.Cluster = "Bank"
 		},
-		"members: want this node, N3, among them, found [N1 N2]": func(o *Options) {
+		"members: this node, N3, is not among [N1 N2]": func(o *Options) {
 			o.Self = 3
 		},
-		"members: want N1 to N63, found N64": func(o *Options) {
+		"members: N64 is not between N1 and N63": func(o *Options) {
 			o.Members[64] = "127.0.0.1:1"
 		},
-		"members: N2: want an address of its own, found 127.0.0.1:7001, which is N1's": func(o *Options) {
+		"members: N2: address 127.0.0.1:7001 is already used by N1": func(o *Options) {
 			o.Members[2] = o.Members[1]
 		},
-		`members: N2: want host:port, found "127.0.0.1"`: func(o *Options) {
+		`members: N2: address "127.0.0.1" is not host:port`: func(o *Options) {
 			o.Members[2] = "127.0.0.1"
 		},
-		`members: N2: want a port from 0 to 65535, found "127.0.0.1:http"`: func(o *Options) {
+		`members: N2: address "127.0.0.1:http" has an invalid port`: func(o *Options) {
 			o.Members[2] = "127.0.0.1:http"
 		},
-		`listen: want a port from 0 to 65535, found "127.0.0.1:65536"`: func(o *Options) {
+		`listen: address "127.0.0.1:65536" has an invalid port`: func(o *Options) {
 			o.Listen = "127.0.0.1:65536"
 		},
-		"silence: want at least 1ms, found 2ns": func(o *Options) {
+		"silence: 2ns is below the minimum of 1ms": func(o *Options) {
 			o.Silence = 2
 		},
-		"limits: want a frame of 0 to 2147483647 bytes and a queue of at least 0, found -1": func(o *Options) {
+		"maximum frame size -1 is not between 0 and 2147483647": func(o *Options) {
 			o.MaxFrame = -1
 		},
 	} {
@@ -82,15 +81,15 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-// TestListenOnAName has a machine's own name lead to loopback, as on Debian, and to the loopback
-// address that others use, too.
-func TestListenOnAName(t *testing.T) {
-	set(t, &lookUp, func(_ context.Context, host string) ([]net.IPAddr, error) {
+// Debian resolves the machine's own name to 127.0.1.1.
+func TestListenOnNameThatResolvesToLoopback(t *testing.T) {
+	defer func() { lookupIP = net.DefaultResolver.LookupIPAddr }()
+	lookupIP = func(_ context.Context, host string) ([]net.IPAddr, error) {
 		if host == "vm" {
 			return []net.IPAddr{{IP: net.IPv4(127, 0, 1, 1)}}, nil
 		}
 		return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
-	})
+	}
 	for address, all := range map[string]bool{"vm:0": true, ":0": true, "localhost:0": false,
 		"LocalHost:0": false, "127.0.0.1:0": false} {
 		var log bytes.Buffer

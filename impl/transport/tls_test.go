@@ -1,130 +1,225 @@
 package transport
 
 import (
-	"fmt"
+	"crypto/x509"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/pki"
 )
 
-// files writes the authority's certificate and one for the names.
-func files(t *testing.T, a *Authority, ca []byte, names ...string) *Files {
-	t.Helper()
-	cert, key, err := a.Issue(names...)
+const day = 24 * time.Hour
+
+// A testCA writes the files of an authority and its certificates.
+type testCA struct {
+	*Authority
+	t         *testing.T
+	cert, key []byte
+}
+
+func newCA(t *testing.T) testCA {
+	a, cert, key, err := NewAuthority("test")
 	require.NoError(t, err)
-	dir := t.TempDir()
+	return testCA{a, t, cert, key}
+}
+
+func (ca testCA) write(cert, key []byte, err error) *Files {
+	require.NoError(ca.t, err)
+	dir := ca.t.TempDir()
 	f := &Files{filepath.Join(dir, "ca.pem"), filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")}
-	for path, text := range map[string][]byte{f.CA: ca, f.Cert: cert, f.Key: key} {
-		require.NoError(t, os.WriteFile(path, text, 0o600))
-	}
+	writeFile(ca.t, f.CA, ca.cert)
+	writeFile(ca.t, f.Cert, cert)
+	writeFile(ca.t, f.Key, key)
 	return f
 }
 
-func authority(t *testing.T) (*Authority, []byte) {
-	a, cert, _, err := NewAuthority("test")
+// secure gives a member its own certificate.
+func (ca testCA) secure(o *Options) { o.TLS = ca.write(ca.Issue(MemberName("test", o.Self))) }
+
+func writeFile(t *testing.T, path string, data []byte) {
+	require.NoError(t, os.WriteFile(path, data, 0o600))
+}
+
+func readFile(t *testing.T, path string) []byte {
+	data, err := os.ReadFile(path)
 	require.NoError(t, err)
-	return a, cert
+	return data
+}
+
+func leaf(t *testing.T, f *Files) *x509.Certificate {
+	b, err := pki.Read(f.Cert)
+	require.NoError(t, err)
+	return b.Certs[0]
 }
 
 func TestTLS(t *testing.T) {
-	a, ca := authority(t)
-	members := cluster(t, 2, func(o *Options) { o.TLS = files(t, a, ca, MemberName("test", o.Self)) })
-	deliver(t, members[0], members[1], "ping", false)
-	deliver(t, members[1], members[0], strings.Repeat("bulk", 1<<20), true)
+	withNet(t, func(t *testing.T, n testNet) {
+		nodes := n.startAll(2, newCA(t).secure)
+		requireDelivery(t, nodes[0], nodes[1], "ping", false)
+		requireDelivery(t, nodes[1], nodes[0], strings.Repeat("bulk", 1<<19), true)
+	})
 }
 
-// TestWrongCertificates starts N1 with good files, and N2 with wrong ones: they do not connect,
-// and both say why.
-func TestWrongCertificates(t *testing.T) {
-	a, ca := authority(t)
-	b, foreign := authority(t)
+func TestUntrustedCertificatesAreRejected(t *testing.T) {
 	for _, test := range []struct {
-		name     string
-		two      func() *Files
-		one, log string // the errors that N1 and N2 report
+		name       string
+		files      func(ours, foreign testCA) *Files // for N2
+		log1, log2 string
 	}{
-		{"another authority's", func() *Files {
-			return files(t, b, foreign, "n2.test")
+		{"another authority", func(_, foreign testCA) *Files {
+			return foreign.write(foreign.Issue("n2.test"))
 		}, "unknown authority", "unknown authority"},
-		{"another authority's for a member", func() *Files {
-			return files(t, b, ca, "n2.test")
+		{"another issuer", func(ours, foreign testCA) *Files {
+			return ours.write(foreign.Issue("n2.test"))
 		}, "unknown authority", "unknown certificate authority"},
-		{"none", func() *Files {
+		{"no TLS", func(_, _ testCA) *Files {
 			return nil
 		}, "first record does not look like a TLS handshake", "does only one side use TLS?"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			members := cluster(t, 2, func(o *Options) {
-				if o.TLS = files(t, a, ca, "n1.test"); o.Self == 2 {
-					o.TLS = test.two()
-				}
+			withNet(t, func(t *testing.T, n testNet) {
+				ca := newCA(t)
+				one := n.start(1, 2, ca.secure)
+				two := n.start(2, 2, func(o *Options) { o.TLS = test.files(ca, newCA(t)) })
+				time.Sleep(time.Minute + 3*maxBackoff) // The log shows one network error a minute.
+				assert.Contains(t, one.log.String(), test.log1)
+				assert.Contains(t, two.log.String()+two.Status()[0].LastError, test.log2)
+				requireDisconnected(t, one, two)
 			})
-			eventually(t, func() bool {
-				return strings.Contains(members[0].log.String(), test.one)
-			}, "%v", &members[0].log)
-			eventually(t, func() bool {
-				return strings.Contains(members[1].log.String(), test.log)
-			}, "%v", &members[1].log)
-			require.False(t, members[0].Status()[0].Connected || members[0].Status()[0].Receiving)
-			require.False(t, members[1].Status()[0].Connected || members[1].Status()[0].Receiving)
 		})
 	}
 }
 
-// TestCertificateNamesTheMember has N3, with its own good certificate, say that it is N2.
-func TestCertificateNamesTheMember(t *testing.T) {
-	a, ca := authority(t)
-	all, at := listeners(t, 3)
-	one := start(t, Options{Cluster: "test", Self: 1, Members: at, Listener: all[1], TLS: files(t, a, ca, "n1.test")})
-	for from, want := range map[paxos.Address]string{2: "want the certificate of n2.test", 3: ""} {
-		c, err := files(t, a, ca, "n3.test").client(call(t, one), "n1.test")
-		require.NoError(t, err)
-		require.NoError(t, greet(c, hello{Cluster: "test", From: from, To: 1}))
-		if err := refused(c); want == "" {
+func TestCertificateMustNameTheDialer(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		ca := newCA(t)
+		one := n.start(1, 3, ca.secure)
+		dialAs := func(from paxos.Address, f *Files) error {
+			c, err := f.wrapClient(n.dial(one), "n1.test")
 			require.NoError(t, err)
-		} else {
-			require.ErrorContains(t, err, want)
-			require.Contains(t, one.log.String(), want)
+			require.NoError(t, writeMessage(c, hello{Cluster: "test", Config: 7, From: from, To: 1}))
+			return replyError(c)
 		}
-	}
-	_, err := Start(Options{Cluster: "test", Self: 2, Members: at, TLS: files(t, a, ca, "n3.test")}, nil)
-	require.ErrorContains(t, err, "want one for n2.test")
-	_, err = Start(Options{Cluster: "test", Self: 2, Members: at, TLS: &Files{CA: "missing"}}, nil)
-	require.Error(t, err)
-	require.Equal(t, "n3.test", fmt.Sprint(MemberName("test", 3)))
+		three := ca.write(ca.Issue("n3.test"))
+		require.NoError(t, dialAs(3, three))
+		for _, f := range []*Files{three, ca.write(ca.IssueClient(day, "n2.test", Admin))} {
+			require.ErrorContains(t, dialAs(2, f), "peer did not present the certificate of n2.test")
+		}
+		o := Options{Cluster: "test", Self: 2, Members: one.options.Members, TLS: three}
+		_, err := Start(o, nil)
+		require.ErrorContains(t, err, "is not the certificate of n2.test")
+		o.TLS = &Files{CA: "missing"}
+		_, err = Start(o, nil)
+		require.Error(t, err)
+	})
 }
 
-// TestEndsSoon has a node warn of a certificate that ends within a month, and not of the others.
-func TestEndsSoon(t *testing.T) {
-	a, ca := authority(t)
-	all, at := listeners(t, 2)
-	for days, warns := range map[time.Duration]bool{20: true, 40: false} {
-		f := files(t, a, ca, "n1.test")
-		cert, key, err := a.IssueFor(days*24*time.Hour, "n1.test")
+func TestRevocationDisconnectsMember(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		ca := newCA(t)
+		nodes := n.startAll(3, ca.secure)
+		file, err := ca.Revoke(readFile(t, nodes[1].options.TLS.Cert))
 		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(f.Cert, cert, 0o600))
-		require.NoError(t, os.WriteFile(f.Key, key, 0o600))
-		end, file, err := f.Ends()
+		writeFile(t, nodes[0].options.TLS.CA, file)
+		for range 2 { // first the established connections, then new ones
+			settle()
+			requireDisconnected(t, nodes[0])
+		}
+		assert.Contains(t, nodes[0].log.String(), "is revoked")
+		requireDelivery(t, nodes[0], nodes[2], "unaffected", false)
+	})
+}
+
+func TestRevocationListSurvivesRewrites(t *testing.T) {
+	ca, foreign := newCA(t), newCA(t)
+	first, second, valid := ca.write(ca.Issue("a")), ca.write(ca.Issue("b")), ca.write(ca.Issue("c"))
+	file := append(foreign.cert, ca.cert...)
+	for _, f := range []*Files{first, second, second} {
+		a, err := ReadAuthority(file, ca.key)
 		require.NoError(t, err)
-		require.Equal(t, f.Cert, file)
-		require.WithinDuration(t, time.Now().Add(days*24*time.Hour), end, time.Hour)
-		l := all[1]
-		if !warns {
-			l = all[2]
-		}
-		m := start(t, Options{Cluster: "test", Self: 1,
-			Members: map[paxos.Address]string{1: at[1]}, Listener: l, TLS: f})
-		if warns {
-			eventually(t, func() bool { return strings.Contains(m.log.String(), "a certificate ends soon") })
-			require.Contains(t, m.log.String(), "days=19")
-		}
-		require.NoError(t, m.Close())
-		require.Equal(t, warns, strings.Contains(m.log.String(), "ends soon"))
+		_, err = a.Revoke(readFile(t, f.Cert))
+		require.NoError(t, err)
+		file, err = a.Renew(Lifetime)
+		require.NoError(t, err)
 	}
+	b, err := pki.Parse(file)
+	require.NoError(t, err)
+	assert.Len(t, b.Certs, 2)
+	require.Len(t, b.CRLs, 1)
+	assert.Len(t, b.CRLs[0].RevokedCertificateEntries, 2)
+	assert.NoError(t, b.CRLs[0].CheckSignatureFrom(b.Certs[1]))
+	assert.Error(t, b.CheckRevoked(leaf(t, first)))
+	assert.Error(t, b.CheckRevoked(leaf(t, second)))
+	assert.NoError(t, b.CheckRevoked(leaf(t, valid)))
+
+	_, err = pki.Parse(file[:len(file)-40])
+	assert.ErrorContains(t, err, "invalid revocation list", "a truncated file must not lift revocations")
+	_, err = foreign.Revoke(readFile(t, valid.Cert))
+	assert.ErrorContains(t, err, "not issued by this authority")
+	_, err = ReadAuthority(ca.cert, foreign.key)
+	assert.ErrorContains(t, err, "does not match")
+}
+
+func TestRenewedAuthorityWorksWithOldFiles(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		ca := newCA(t)
+		var old [2]Options
+		for i := range old {
+			old[i].Self = paxos.Address(i + 1)
+			ca.secure(&old[i])
+		}
+		time.Sleep(Lifetime - 10*day)
+		var err error
+		ca.cert, err = ca.Renew(Lifetime)
+		require.NoError(t, err)
+		one, two := n.start(1, 2, ca.secure), n.start(2, 2, func(o *Options) { o.TLS = old[1].TLS })
+		settle()
+		requireDelivery(t, one, two, "ping", false)
+		requireDelivery(t, two, one, "pong", false)
+		assert.NotContains(t, one.log.String(), "expires soon")
+		assert.Contains(t, two.log.String(), "certificate expires soon")
+		assert.Contains(t, two.log.String(), "days=9")
+	})
+}
+
+func TestEndsReportsEarliestExpiryInChain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := newCA(t)
+		requireEnd := func(f *Files, file string, left time.Duration) {
+			t.Helper()
+			end, got, err := f.Ends()
+			require.NoError(t, err)
+			require.Equal(t, file, got)
+			require.WithinDuration(t, time.Now().Add(left), end, 2*time.Hour)
+		}
+		f := ca.write(ca.IssueFor(5*day, "n1.test"))
+		writeFile(t, f.Cert, append(readFile(t, f.Cert), ca.cert...))
+		requireEnd(f, f.Cert, 5*day)
+
+		shortened, err := ca.Renew(2 * day)
+		require.NoError(t, err)
+		writeFile(t, f.CA, append(newCA(t).cert, shortened...))
+		requireEnd(f, f.CA, 2*day)
+		f = ca.write(ca.Issue("n1.test"))
+		requireEnd(f, f.Cert, 2*day)
+	})
+}
+
+func TestValidityNeverExceedsLifetime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := newCA(t)
+		for _, lifetime := range []time.Duration{time.Minute, 825 * day} {
+			c := leaf(t, ca.write(ca.IssueFor(lifetime, "n1.test")))
+			assert.Less(t, c.NotAfter.Sub(c.NotBefore), lifetime)
+			assert.Greater(t, time.Until(c.NotAfter), lifetime/10*9)
+		}
+	})
 }

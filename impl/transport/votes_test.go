@@ -1,8 +1,8 @@
 package transport
 
 import (
-	"net"
-	"strings"
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"testing"
 
@@ -12,40 +12,60 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// TestAnOldCopyOfADisk has N2 start with fewer votes than it reported before, and then
-// with another disk.
-func TestAnOldCopyOfADisk(t *testing.T) {
-	all, at := listeners(t, 2)
-	one := start(t, Options{Cluster: "test", Self: 1, Members: at, Listener: all[1], Silence: 50e6})
-	restart := func(disk paxos.DiskID, last uint64) (*member, *atomic.Uint64) {
+func reporting(v Votes) func(*Options) {
+	return func(o *Options) { o.Votes = func() Votes { return v } }
+}
+
+const oldCopyError = "data directory 7 of N2 is an old copy: it had voted in slot 150, but now ends at slot 149"
+
+func TestOldCopyIsRejected(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		one := n.start(1, 2)
 		var voted atomic.Uint64
-		voted.Store(last)
-		l, err := net.Listen("tcp", at[2])
-		require.NoError(t, err)
-		return start(t, Options{Cluster: "test", Self: 2, Members: at, Listener: l, Silence: 50e6,
-			Votes: func() Votes { return Votes{disk, paxos.Slot(voted.Load())} }}), &voted
-	}
-	require.NoError(t, all[2].Close())
-	two, voted := restart(7, 100)
-	deliver(t, one, two, "ping", false)
-	voted.Store(150)
-	eventually(t, func() bool { return one.peer(2).told().Last == 150 }, "each sign of life tells it")
-	require.NoError(t, two.Close())
-
-	two, _ = restart(7, 149)
-	const reason = "want disk 7 of N2 with votes up to slot 150 or later, found it with votes up to slot 149: this is an old copy"
-	eventually(t, func() bool {
-		return strings.Contains(two.log.String(), "the peer refused: "+reason)
-	}, "%v", &two.log)
-	assert.Contains(t, one.log.String(), reason)
-	assert.False(t, one.Send(2, []byte("lost"), false))
-	require.NoError(t, two.Close())
-
-	for _, good := range []Votes{{7, 150}, {8, 1}} {
-		two, _ = restart(good.Disk, uint64(good.Last))
-		deliver(t, one, two, "ping", false)
-		deliver(t, two, one, "pong", true)
+		two := n.start(2, 2, func(o *Options) { o.Votes = func() Votes { return Votes{7, paxos.Slot(voted.Load())} } })
+		settle()
+		voted.Store(150)
+		settle()
+		require.EqualValues(t, 150, one.Status()[0].Voted, "heartbeats carry the report")
 		require.NoError(t, two.Close())
-		eventually(t, func() bool { return !one.Send(2, []byte("lost"), false) })
-	}
+
+		two = n.start(2, 2, reporting(Votes{7, 149}))
+		settle()
+		assert.Contains(t, one.log.String(), oldCopyError)
+		assert.Contains(t, two.log.String(), "rejected by peer: "+oldCopyError)
+		requireDisconnected(t, one)
+		require.NoError(t, two.Close())
+
+		for _, valid := range []Votes{{7, 150}, {8, 1}} {
+			two = n.start(2, 2, reporting(valid))
+			settle()
+			requireDelivery(t, one, two, "ping", false)
+			requireDelivery(t, two, one, "pong", true)
+			require.NoError(t, two.Close())
+		}
+	})
+}
+
+func TestOldCopyIsRejectedAfterRestart(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		path := filepath.Join(t.TempDir(), "peers")
+		saving := func(o *Options) { o.VotesFile = path }
+		one, two := n.start(1, 2, saving), n.start(2, 2, reporting(Votes{7, 150}))
+		settle()
+		require.FileExists(t, path, "a crash must not lose the reports")
+		require.NoError(t, one.Close())
+		require.NoError(t, two.Close())
+
+		one, _ = n.start(1, 2, saving), n.start(2, 2, reporting(Votes{7, 149}))
+		settle()
+		assert.Contains(t, one.log.String(), oldCopyError)
+		requireDisconnected(t, one)
+		require.NoError(t, one.Close())
+
+		require.NoError(t, os.WriteFile(path, nil, 0o600)) // as after a power failure
+		one = n.start(1, 2, saving)
+		settle()
+		assert.Contains(t, one.log.String(), "ignoring the saved vote reports")
+		assert.True(t, one.Connected(2))
+	})
 }
