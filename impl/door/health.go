@@ -11,18 +11,20 @@ import (
 
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/version"
 )
 
-func (h *handler) status(*http.Request) (any, error) { return StatusOf(h.member.Status()), nil }
-
-// Status is a member's status in the answer to GET /status. JavaScript and others read numbers
-// as doubles, which are too short for the ids of disks, so Status also has these ids in
-// hexadecimal, as in the log.
+// Status is the response to GET /status.
 type Status struct {
 	member.Status
+	// DiskHex and VotersHex repeat the IDs of data directories in hexadecimal, as they appear in the
+	// log. The numbers are too large for languages that decode JSON numbers as doubles.
 	DiskHex   string  `json:"disk_hex"`
 	VotersHex []voter `json:"voters_hex"`
-	Unready   string  `json:"unready,omitempty"` // see Unready
+	// Unready is the result of the function Unready.
+	Unready string `json:"unready,omitempty"`
+	// BinaryVersion is what the server's binary prints for --version. Earlier releases omit it.
+	BinaryVersion string `json:"binary_version,omitempty"`
 }
 
 type voter struct {
@@ -31,97 +33,104 @@ type voter struct {
 	From    paxos.Slot    `json:"from"`
 }
 
-// StatusOf returns a member's status with the additional fields of Status.
+// StatusOf returns a member's status with the fields of Status that derive from it.
 func StatusOf(s member.Status) Status {
-	all := Status{Status: s, DiskHex: Hex(s.Disk), VotersHex: []voter{}, Unready: Unready(s)}
+	status := Status{Status: s, DiskHex: Hex(s.Disk), VotersHex: []voter{}, Unready: Unready(s)}
 	for _, v := range s.Voters {
-		all.VotersHex = append(all.VotersHex, voter{v.Address, Hex(v.Disk), v.From})
+		status.VotersHex = append(status.VotersHex, voter{v.Address, Hex(v.Disk), v.From})
 	}
-	return all
+	return status
 }
 
-// Hex returns the id of a disk in hexadecimal, as in the log.
+// Hex formats the ID of a data directory as the log does.
 func Hex(disk paxos.DiskID) string { return strconv.FormatUint(uint64(disk), 16) }
 
-// stuck is how long one turn of the node may take before the node needs a restart. To install a
-// state of 10 GB takes minutes.
-const stuck = 5 * time.Minute
+func (h *handler) status(*http.Request) (any, error) {
+	s := StatusOf(h.member.Status())
+	s.BinaryVersion = version.String()
+	return s, nil
+}
 
-// live says whether the node still works. A node that has failed, or hangs, needs a restart.
-func (h *handler) live(*http.Request) (any, error) {
-	s := h.member.Status()
-	if s.Error == "" && s.Turn > stuck {
-		s.Error = fmt.Sprintf("the node has stood still for %v: does its disk hang?", s.Turn.Round(time.Second))
-	}
-	if s.Error != "" {
-		return nil, problem{http.StatusServiceUnavailable, s.Error}
+const (
+	// livenessTimeout is how long the event loop may be blocked before the node needs a restart.
+	// Installing a snapshot of 10 GB takes minutes.
+	livenessTimeout = 5 * time.Minute
+	// readinessTimeouts is the number of leader timeouts without progress after which a node is not
+	// ready. An election takes one or two.
+	readinessTimeouts = 5
+)
+
+func (h *handler) liveness(*http.Request) (any, error) {
+	switch s := h.member.Status(); {
+	case s.Error != "":
+		return nil, errorf(http.StatusServiceUnavailable, "%s", s.Error)
+	case s.Turn > livenessTimeout:
+		return nil, errorf(http.StatusServiceUnavailable, "%s", blockedReason(s))
 	}
 	return map[string]bool{"live": true}, nil
 }
 
-// ready says whether the node can probably execute commands.
-func (h *handler) ready(*http.Request) (any, error) {
+func (h *handler) readiness(*http.Request) (any, error) {
 	if reason := Unready(h.member.Status()); reason != "" {
-		return nil, problem{http.StatusServiceUnavailable, reason}
+		return nil, errorf(http.StatusServiceUnavailable, "%s", reason)
 	}
 	return map[string]bool{"ready": true}, nil
 }
 
-// patient is how many leader timeouts a node may wait without a decision before it counts as
-// unready. A new leader needs one or two.
-const patient = 5
+// Stands reports whether the node's event loop has been blocked for so long that it is not ready.
+func Stands(s member.Status) bool { return s.Turn > readinessTimeouts*s.LeaderTimeout }
 
-// joining says why a node is not part of the cluster yet.
-func joining(s member.Status) string {
-	var silent []string
-	receives := false
-	for _, p := range s.Peers {
-		receives = receives || p.Receiving
-		if !p.Connected {
-			silent = append(silent, fmt.Sprintf("%v at %s: %s", p.Address, p.At, cmp.Or(p.LastError, "no answer yet")))
-		}
-	}
-	switch {
-	case len(s.Peers) > 0 && len(silent) == len(s.Peers):
-		return "it reaches no other node (" + strings.Join(silent, "; ") + ")"
-	case len(s.Peers) > 0 && !receives:
-		return "no other node reaches it: do the others have its address?"
-	}
-	return fmt.Sprintf("a cluster begins when exactly one node was told to found it, and a majority of %v run",
-		s.Members)
+func blockedReason(s member.Status) string {
+	return fmt.Sprintf("the event loop has been blocked for %v; the disk may be hung", s.Turn.Round(time.Millisecond))
 }
 
-// Stands says whether the node's present turn takes so long that the node counts as unready.
-func Stands(s member.Status) bool { return s.Turn > patient*s.LeaderTimeout }
-
-// Unready says why a node probably cannot execute commands. It returns "" if it can.
+// Unready returns the reason why a node probably cannot execute commands, or "" if it is ready.
 func Unready(s member.Status) string {
-	reached := 0
+	reachable := 0
 	if slices.Contains(s.Members, s.Self) {
-		reached++
+		reachable++
 	}
 	for _, p := range s.Peers {
 		if p.Connected && slices.Contains(s.Members, p.Address) {
-			reached++
+			reachable++
 		}
 	}
-	majority := len(s.Members)/2 + 1
-	switch {
+	switch quorum := len(s.Members)/2 + 1; {
 	case s.Error != "":
 		return s.Error
 	case s.Removed:
 		return member.ErrRemoved.Error()
 	case !s.Joined:
-		return "the node is not part of the cluster yet: " + joining(s)
+		return "the node has not joined the cluster yet: " + joiningReason(s)
+	case len(s.Peers) > 0 && reachable < quorum:
+		return fmt.Sprintf("no quorum: the node reaches %d of %d members, including itself, and needs %d",
+			reachable, len(s.Members), quorum)
 	case s.Leader == 0:
 		return "the node knows no leader"
-	case len(s.Peers) > 0 && reached < majority:
-		return fmt.Sprintf("the node reaches %d of %d members, itself included: want %d", reached,
-			len(s.Members), majority)
 	case Stands(s):
-		return fmt.Sprintf("the node has stood still for %v: does its disk hang?", s.Turn.Round(time.Millisecond))
-	case s.Stalled > patient*s.LeaderTimeout:
-		return fmt.Sprintf("something has waited for %v, and nothing was decided", s.Stalled.Round(time.Millisecond))
+		return blockedReason(s)
+	case s.Stalled > readinessTimeouts*s.LeaderTimeout:
+		return fmt.Sprintf("no progress for %v although requests or slots are pending", s.Stalled.Round(time.Millisecond))
 	}
 	return ""
+}
+
+func joiningReason(s member.Status) string {
+	var unreachable []string
+	receiving := false
+	for _, p := range s.Peers {
+		receiving = receiving || p.Receiving
+		if !p.Connected {
+			unreachable = append(unreachable,
+				fmt.Sprintf("%v at %s: %s", p.Address, p.At, cmp.Or(p.LastError, "no response yet")))
+		}
+	}
+	switch {
+	case len(s.Peers) > 0 && len(unreachable) == len(s.Peers):
+		return "it reaches no peer (" + strings.Join(unreachable, "; ") + ")"
+	case len(s.Peers) > 0 && !receiving:
+		return "no peer has connected to it; check its address in their configuration"
+	}
+	return fmt.Sprintf("a new cluster starts once exactly one node bootstraps it and a majority of %v is running",
+		s.Members)
 }

@@ -3,64 +3,79 @@ package door
 import (
 	"encoding/json"
 	"errors"
+	"net/http"
 	"strings"
 	"unicode/utf8"
 )
 
-// JSON can only have Unicode text, and Go's encoder and decoder silently replace invalid bytes.
-// Commands and outputs of a state machine may be any bytes, so both can also travel in base64.
+// Inputs and outputs of a state machine are arbitrary bytes. JSON strings hold only Unicode, and
+// encoding/json silently replaces anything else, so both can also be sent in base64.
 
-// command is the body of POST /execute and POST /read.
-type command struct {
-	Input  exact  `json:"input,omitempty"`
-	Binary []byte `json:"input_base64,omitempty"`
+// withText serves POST /execute and POST /read.
+func withText(run operation) jsonFunc {
+	return func(r *http.Request) (any, error) {
+		var request textRequest
+		if err := decodeBody(r, `{"input": "get-balance alice"}`,
+			map[string]any{"input": &request.Input, "input_base64": &request.Binary}); err != nil {
+			return nil, err
+		}
+		if request.Input != "" && request.Binary != nil {
+			return nil, errorf(http.StatusBadRequest, "input and input_base64 are mutually exclusive")
+		}
+		encoding := r.URL.Query().Get("output")
+		if encoding != "" && encoding != "base64" {
+			return nil, errorf(http.StatusBadRequest, "invalid output=%.80q: the only encoding is base64", encoding)
+		}
+		output, err := run(r, string(request.Input)+string(request.Binary))
+		switch {
+		case encoding == "base64":
+			return map[string][]byte{"output_base64": append([]byte{}, output...)}, err
+		case utf8.ValidString(output):
+			return textResponse{Output: output}, err
+		}
+		return textResponse{output, []byte(output)}, err
+	}
 }
 
-// exact is a text that JSON does not change.
-type exact string
+type textRequest struct {
+	Input  strictString `json:"input,omitempty"`
+	Binary []byte       `json:"input_base64,omitempty"`
+}
 
-func (e *exact) UnmarshalJSON(b []byte) error {
-	if err := json.Unmarshal(b, (*string)(e)); err != nil {
+func newTextRequest(input string) textRequest {
+	if utf8.ValidString(input) {
+		return textRequest{Input: strictString(input)}
+	}
+	return textRequest{Binary: []byte(input)}
+}
+
+type textResponse struct {
+	Output string `json:"output"` // lossy if Binary is set
+	Binary []byte `json:"output_base64,omitempty"`
+}
+
+func (r textResponse) text() string {
+	if r.Binary != nil {
+		return string(r.Binary)
+	}
+	return r.Output
+}
+
+// A strictString fails to decode where encoding/json would replace invalid bytes.
+type strictString string
+
+func (s *strictString) UnmarshalJSON(b []byte) error {
+	if err := json.Unmarshal(b, (*string)(s)); err != nil {
 		return err
 	}
-	const changed = "\ufffd" // the decoder's replacement for an invalid character
-	if n := strings.Count(string(*e), changed); n > 0 &&
-		n > strings.Count(string(b), changed)+strings.Count(strings.ToLower(string(b)), `\ufffd`) {
-		return errors.New("want Unicode text, found other bytes: send them in base64, as input_base64")
+	const replacement = "\ufffd"
+	decoded := strings.Count(string(*s), replacement)
+	if decoded == 0 {
+		return nil
+	}
+	literal := strings.ToLower(strings.ReplaceAll(string(b), `\\`, " ")) // An escaped backslash starts no escape.
+	if decoded > strings.Count(string(b), replacement)+strings.Count(literal, `\ufffd`) {
+		return errors.New("not valid Unicode: send binary data as input_base64")
 	}
 	return nil
-}
-
-func newCommand(input string) command {
-	if utf8.ValidString(input) {
-		return command{Input: exact(input)}
-	}
-	return command{Binary: []byte(input)}
-}
-
-func (c command) text() (string, error) {
-	if c.Input != "" && c.Binary != nil {
-		return "", errors.New("want input or input_base64, found both")
-	}
-	return string(c.Input) + string(c.Binary), nil
-}
-
-// outcome is the answer to a command.
-type outcome struct {
-	Output string `json:"output"`                  // an approximation if there is Binary
-	Binary []byte `json:"output_base64,omitempty"` // only if the output is not valid UTF-8
-}
-
-func newOutcome(text string) outcome {
-	if utf8.ValidString(text) {
-		return outcome{Output: text}
-	}
-	return outcome{text, []byte(text)}
-}
-
-func (o outcome) text() string {
-	if o.Binary != nil {
-		return string(o.Binary)
-	}
-	return o.Output
 }

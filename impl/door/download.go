@@ -1,0 +1,133 @@
+package door
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"net/textproto"
+	"strings"
+	"time"
+)
+
+// downloadIdleTimeout is how long a server may send neither data nor an interim response.
+const downloadIdleTimeout = 15 * time.Second
+
+var errDownloadStalled = errors.New("download stalled: the server stopped sending")
+
+// State is a download of the cluster's state. Read returns an error if the download is incomplete.
+type State struct {
+	// Size is the length of the download in bytes.
+	Size int64
+
+	body       io.ReadCloser
+	ctx        context.Context // of the request
+	cancel     context.CancelCauseFunc
+	watchdog   *time.Timer // runs only while waiting for the server
+	onProgress func()
+}
+
+// Read reads the next part of the state.
+func (s *State) Read(b []byte) (int, error) {
+	s.progress()
+	n, err := s.body.Read(b)
+	s.watchdog.Stop() // A slow consumer is not the server's fault.
+	if err != nil && err != io.EOF && s.ctx.Err() != nil {
+		err = context.Cause(s.ctx)
+	}
+	return n, err
+}
+
+// Close ends the download.
+func (s *State) Close() error {
+	s.watchdog.Stop()
+	s.cancel(nil)
+	return s.body.Close()
+}
+
+func (s *State) progress() {
+	s.watchdog.Reset(downloadIdleTimeout)
+	if s.onProgress != nil {
+		s.onProgress()
+	}
+}
+
+// OpenSnapshot starts to download the state machine's snapshot, which includes every command that
+// was acknowledged before the call. It tries one server after another until one has prepared the
+// snapshot, which may take long. The caller must close the State. ctx applies to the whole download.
+func (c *Client) OpenSnapshot(ctx context.Context) (s *State, err error) {
+	return c.download(ctx, rawType)
+}
+
+// OpenBackup is like OpenSnapshot, but adds the state machine's name and version and a checksum, so
+// that member.Options.RestoreFrom can verify the backup. Servers of earlier releases return the
+// plain snapshot.
+func (c *Client) OpenBackup(ctx context.Context) (s *State, err error) {
+	return c.download(ctx, backupType+", "+rawType)
+}
+
+func (c *Client) download(ctx context.Context, accept string) (s *State, err error) {
+	err = c.retry(ctx, func(server string) (mayHaveEffect bool, err error) {
+		s, err = c.downloadFrom(ctx, server, accept)
+		return false, err
+	})
+	return s, err
+}
+
+func (c *Client) downloadFrom(ctx context.Context, server, accept string) (_ *State, err error) {
+	s := &State{body: http.NoBody, onProgress: c.Heard}
+	s.ctx, s.cancel = context.WithCancelCause(ctx)
+	s.watchdog = time.AfterFunc(downloadIdleTimeout, func() { s.cancel(errDownloadStalled) })
+	defer func() {
+		if err != nil {
+			s.Close()
+		}
+	}()
+	ctx = httptrace.WithClientTrace(s.ctx, &httptrace.ClientTrace{
+		Got1xxResponse: func(int, textproto.MIMEHeader) error {
+			s.progress()
+			return nil
+		}})
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/snapshot", nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Accept", accept)
+	request.Header.Set("Prefer", "processing")
+	response, err := c.httpClient().Do(request)
+	if err != nil {
+		return nil, err
+	}
+	s.Size, s.body = response.ContentLength, response.Body
+	switch contentType := response.Header.Get("Content-Type"); {
+	case response.StatusCode != http.StatusOK:
+		return nil, readError(server, response)
+	case contentType != rawType && contentType != backupType: // Old releases respond only in JSON.
+		var decoded struct{ Snapshot *string }
+		if err := json.NewDecoder(s).Decode(&decoded); err != nil || decoded.Snapshot == nil {
+			return nil, errors.Join(fmt.Errorf("%s/snapshot: the response is not a snapshot", server), err)
+		}
+		s.body.Close()
+		s.Size, s.body = int64(len(*decoded.Snapshot)), io.NopCloser(strings.NewReader(*decoded.Snapshot))
+	}
+	s.watchdog.Stop()
+	return s, nil
+}
+
+// Snapshot returns the state machine's snapshot. Use OpenSnapshot for a large state.
+func (c *Client) Snapshot(ctx context.Context) (string, error) {
+	s, err := c.OpenSnapshot(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer s.Close()
+	var state strings.Builder
+	state.Grow(int(min(max(s.Size, 0), 1<<30)))
+	if _, err := io.Copy(&state, s); err != nil {
+		return "", err
+	}
+	return state.String(), nil
+}

@@ -1,0 +1,49 @@
+// Package version identifies the running binary.
+package version
+
+import (
+	"cmp"
+	"runtime/debug"
+	"strings"
+	"sync"
+)
+
+// override takes precedence over the build information. Builds outside a Git checkout can set it:
+//
+//	go build -ldflags "-X multipaxos/internal/version.override=v1.2.3"
+var override string
+
+// String returns the main module's release tag or, without one, the abbreviated commit that the
+// binary was built from. The suffix "+dirty" marks uncommitted changes. If the build recorded
+// neither, the result is "devel".
+var String = sync.OnceValue(func() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		info = new(debug.BuildInfo)
+	}
+	return cmp.Or(override, fromBuildInfo(info))
+})
+
+func fromBuildInfo(info *debug.BuildInfo) string {
+	settings := map[string]string{}
+	for _, s := range info.Settings {
+		settings[s.Key] = s.Value
+	}
+	commit, module := settings["vcs.revision"], info.Main.Version
+	if module != "" && module != "(devel)" && (commit == "" || !isPseudoVersion(module, commit)) {
+		return module
+	}
+	if commit == "" {
+		return "devel"
+	}
+	commit = commit[:min(len(commit), 7)]
+	if settings["vcs.modified"] == "true" {
+		commit += "+dirty"
+	}
+	return commit
+}
+
+// isPseudoVersion reports whether Go derived the module version from an untagged commit.
+func isPseudoVersion(module, commit string) bool {
+	return strings.Contains(module, "-"+commit[:min(len(commit), 12)])
+}
