@@ -11,10 +11,9 @@ import (
 // otherInteger matches TOML's integers with underscores or in another base.
 var otherInteger = regexp.MustCompile(`^([+-]?[1-9](_?[0-9])*|0[xob][0-9a-fA-F](_?[0-9a-fA-F])*)$`)
 
-// takeAccounts reads the lines of the table [accounts], and replaces them with blanks. The decoder
-// compares each key with all earlier ones, which takes minutes for 100,000 accounts. It still gets
-// the lines that do not have the form name = number.
-func takeAccounts(text []byte) (map[string]int64, error) {
+// extractAccounts parses the "name = integer" lines of the table [accounts] and blanks them out. The
+// TOML decoder compares each key with all earlier ones, which takes minutes for 100,000 accounts.
+func extractAccounts(text []byte) (map[string]int64, error) {
 	accounts := map[string]int64{}
 	var p unstable.Parser
 	p.Reset(text)
@@ -24,10 +23,10 @@ func takeAccounts(text []byte) (map[string]int64, error) {
 		e := p.Expression()
 		switch e.Kind {
 		case unstable.Table, unstable.ArrayTable:
-			name, rest := first(e)
+			name, rest := firstKeyPart(e)
 			inside = e.Kind == unstable.Table && name == "accounts" && !rest
 		case unstable.KeyValue:
-			name, rest := first(e)
+			name, rest := firstKeyPart(e)
 			balance, err := strconv.ParseInt(string(e.Value().Data), 10, 64)
 			if err != nil && otherInteger.Match(e.Value().Data) {
 				balance, err = strconv.ParseInt(string(e.Value().Data), 0, 64)
@@ -35,23 +34,23 @@ func takeAccounts(text []byte) (map[string]int64, error) {
 			if !inside || rest || e.Value().Kind != unstable.Integer || err != nil {
 				continue
 			}
-			if _, again := accounts[name]; again {
-				return nil, fmt.Errorf("accounts: want each name once, found %q again", name)
+			if _, duplicate := accounts[name]; duplicate {
+				return nil, fmt.Errorf("accounts: duplicate name %q", name)
 			}
 			accounts[name] = balance
 			taken = append(taken, e.Raw)
 		}
 	}
-	for _, r := range taken { // not earlier, because the parser needs the text
+	for _, r := range taken { // The parser needed the text until now.
 		for i := range text[r.Offset : r.Offset+r.Length] {
 			text[int(r.Offset)+i] = ' '
 		}
 	}
-	return accounts, nil // the decoder also finds the parser's errors, and describes them better
+	return accounts, nil // The decoder reports any syntax error, with a better message.
 }
 
-// first returns the first part of a key, and whether there are more.
-func first(e *unstable.Node) (name string, rest bool) {
+// firstKeyPart returns the first part of a dotted key, and whether more parts follow.
+func firstKeyPart(e *unstable.Node) (name string, rest bool) {
 	key := e.Key()
 	if key.Next() {
 		name = string(key.Node().Data)

@@ -1,57 +1,27 @@
 package command
 
 import (
-	"context"
-	"fmt"
+	"compress/gzip"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/backup"
 )
 
-// loneNode writes the file of a cluster of one node with some accounts, and makes its keys.
-func loneNode(t *testing.T, accounts string) (path string) {
-	t.Helper()
-	ports := freePorts(t, 2)
-	path = writeConfig(t, fmt.Sprintf(
-		"cluster = \"bank\"\n[nodes.N1]\naddress = \"127.0.0.1:%s\"\nhttp = \"127.0.0.1:%s\"\n[accounts]\n%s",
-		ports[0], ports[1], accounts))
-	code, _, stderr := cluster(t, "keys", "--config", path)
-	require.Equal(t, 0, code, stderr)
-	return path
-}
-
-// startRestored runs 'cluster restore' until the test ends or calls stop.
-func startRestored(t *testing.T, path, backup string) (stop func()) {
-	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() {
-		ended <- program(t.Output()).Run(ctx, []string{"cluster", "restore", "--config", path, "--node", "N1", backup})
-	}()
-	stop = func() {
-		if cancel(); ended != nil {
-			assert.NoError(t, <-ended)
-			ended = nil
-		}
-	}
-	t.Cleanup(stop)
-	return stop
-}
-
-// TestRestore founds clusters with both kinds of backups, and restarts one without.
-func TestRestore(t *testing.T) {
+func TestRestoreFromBackupAndFromPrintedAccounts(t *testing.T) {
+	t.Parallel()
 	ask := func(path, want string, args ...string) {
 		t.Helper()
-		code, stdout,
-			stderr := cluster(t, append([]string{args[0], "--config", path, "--timeout", "60s"}, args[1:]...)...)
-		require.Equal(t, 0, code, stderr)
-		require.Equal(t, want, stdout)
+		require.Equal(t, want, succeed(t, path, args...))
 	}
 	old := loneNode(t, "alice = 100\n'b.c' = 7\n")
 	startNode(t, old, "N1", true)
@@ -91,27 +61,50 @@ func TestRestore(t *testing.T) {
 	}
 }
 
-// TestBackupFails checks that a failed backup leaves no file.
-func TestBackupFails(t *testing.T) {
-	path, dir := loneNode(t, ""), t.TempDir()
-	began := time.Now()
-	code, _, stderr := cluster(t, "backup", "--config", path, "--timeout", "100ms", "--to",
-		filepath.Join(dir, "backup"))
-	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, "backup: no answer in time: ")
-	assert.Less(t, time.Since(began), time.Minute)
-	three := localCluster(t)
-	startNode(t, three, "N1", true) // the others do not run
-	code, _, stderr = cluster(t, "backup", "--config", three, "--timeout", "5s", "--to", filepath.Join(dir, "backup"))
-	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, "backup: no answer in time: ")
-	names, err := os.ReadDir(dir)
+func TestBackupToStandardOutputAndThroughLink(t *testing.T) {
+	t.Parallel()
+	path, dir := loneNode(t, "alice = 100\n"), t.TempDir()
+	startNode(t, path, "N1", true)
+	link, target := filepath.Join(dir, "link"), filepath.Join(dir, "target")
+	require.NoError(t, os.Symlink(target, link))
+	succeed(t, path, "backup", "--to", link)
+	assert.Equal(t, readFile(t, target), succeed(t, path, "backup", "--to", "-"))
+	unpacked, err := gzip.NewReader(strings.NewReader(readFile(t, target)))
 	require.NoError(t, err)
-	assert.Empty(t, names)
+	from, err := backup.NewReader(unpacked)
+	require.NoError(t, err)
+	assert.Equal(t, "bank", from.Machine)
+	state, err := io.ReadAll(from)
+	require.NoError(t, err)
+	assert.Contains(t, string(state), " alice=100")
 }
 
-// TestInspect inspects the disk of a running node, and a damaged disk.
-func TestInspect(t *testing.T) {
+func TestFailedBackupIsNotMistakenForComplete(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/octet-stream")
+		w.Header().Set("Content-Length", "10000")
+		io.WriteString(w, strings.Repeat("x", 9999))
+	}))
+	defer server.Close()
+	path := writeConfig(t, strings.Replace(example, "127.0.0.1:8001", server.Listener.Addr().String(), 1))
+	file := filepath.Join(t.TempDir(), "backup")
+	writeFile(t, file, "yesterday's")
+	assert.Contains(t, fail(t, path, "backup", "--to", file), "unexpected EOF")
+	assert.Equal(t, "yesterday's", readFile(t, file))
+
+	code, stdout, _ := cluster(t, withConfig(path, []string{"backup", "--to", "-"})...)
+	assert.Equal(t, 2, code)
+	unpacked, err := gzip.NewReader(strings.NewReader(stdout))
+	if err == nil {
+		_, err = io.ReadAll(unpacked)
+	}
+	assert.Error(t, err)
+
+	assert.Contains(t, fail(t, loneNode(t, ""), "backup", "--timeout", "10ms", "--to", file), "no response in time")
+}
+
+func TestInspectRunningAndCorruptDataDirectory(t *testing.T) {
+	t.Parallel()
 	path := loneNode(t, "alice = 100\nbob = 1\n")
 	stop := startNode(t, path, "N1", true)
 	code, _, stderr := cluster(t, "transfer", "--config", path, "--timeout", "60s", "alice", "bob", "1")
@@ -120,7 +113,7 @@ func TestInspect(t *testing.T) {
 	code, stdout, stderr := cluster(t, "inspect", dir)
 	require.Equal(t, 0, code, stderr)
 	assert.Regexp(t, regexp.MustCompile(
-		`(?s)^disk        [0-9a-f]+ of N1, cluster "bank"\n.*members     \[N1\] in slot .*\nvotes       \d+, in slots 1 to \d+\..*\ndamaged     nothing\n$`),
+		`(?s)^disk        [0-9a-f]+ of N1, cluster "test"\n.*members     \[N1\] in slot .*\nvotes       \d+, in slots 1 to \d+\..*\ndamaged     nothing\n$`),
 		stdout)
 	stop()
 	logs, err := filepath.Glob(filepath.Join(dir, "log-*"))

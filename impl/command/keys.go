@@ -2,17 +2,16 @@ package command
 
 import (
 	"context"
-	"crypto"
-	"crypto/ed25519"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,49 +20,85 @@ import (
 	"multipaxos/impl/cmd/flags"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/atomicfile"
+	"multipaxos/internal/pki"
 )
 
-func keysCommand(usage cli.OnUsageErrorFunc) *cli.Command {
+const (
+	day     = 24 * time.Hour
+	maxDays = 36500
+
+	// defaultClient names the administrator's certificate that the commands use without --client.
+	defaultClient = "client"
+)
+
+func keysCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "keys",
-		Usage: "make the keys for a cluster's file: the teller's key, and certificates if the file has tls = true",
-		Description: "The command keeps existing files, except certificates that end within 30 days or lack a host\n" +
-			"of the file. --renew replaces all certificates, but not the authority or the teller's key: a\n" +
-			"cluster keeps the teller's key of its founding.\n" +
-			"A node needs teller.pub and, for TLS, ca.pem and its own two files. Keep the rest away from\n" +
-			"the nodes: teller.key signs deposits, ca.key signs certificates of nodes and clients,\n" +
-			"client.pem and client.key are for clients.",
+		Usage: "create, renew or revoke the teller's key and, with tls = true, the certificates",
+		Description: `Existing files are kept, except certificates that expire within 30 days, lack a configured host, are
+revoked, or come from another authority. The teller's key is never replaced.
+A node needs teller.pub, ca.pem and its own two files. Keep the rest away from the nodes: teller.key
+signs deposits, ca.key issues certificates, and client.pem with client.key is an administrator.
+After --revoke or --renew, copy ca.pem to every node. No restart is needed.`,
 		Flags: []cli.Flag{
 			configFlag(),
-			&cli.BoolFlag{Name: "renew", Usage: "replace all certificates of nodes and clients"},
-			&flags.Int{Name: "days", Value: int(transport.Lifetime.Hours() / 24),
-				Usage: "how long new certificates are valid. macOS and iOS accept at most 825"},
+			&cli.StringSliceFlag{Name: "client",
+				Usage: "issue clients/NAME.pem for an application, which cannot administer the cluster"},
+			&cli.StringSliceFlag{Name: "admin", Usage: "issue clients/NAME.pem for an administrator"},
+			&cli.StringSliceFlag{Name: "revoke",
+				Usage: "revoke all certificates of a named client, of a node or of 'client', or those in a PEM file"},
+			&cli.BoolFlag{Name: "renew", Usage: "extend the authority, and replace all other certificates"},
+			&flags.Int{Name: "days", Value: int(transport.Lifetime / day),
+				Usage: "validity of new certificates; macOS and iOS accept at most 825"},
 		},
-		OnUsageError: usage,
-		Action: func(_ context.Context, c *cli.Command) error {
-			if c.Args().Present() {
-				return fmt.Errorf("keys: want flags only, found %q", c.Args().First())
-			}
-			config, err := readConfig(c.String("config"))
-			if err != nil {
-				return err
-			}
-			if c.Int("days") < 1 {
-				return fmt.Errorf("keys: --days: want at least 1, found %d", c.Int("days"))
-			}
-			k := keys{config, c.Root().Writer, c.Bool("renew"), time.Duration(c.Int("days")) * 24 * time.Hour}
-			return k.make()
-		},
+		Action: action(runKeys),
 	}
 }
 
-func (c *config) tellerKey() string    { return filepath.Join(c.Keys, "teller.key") }
-func (c *config) tellerPublic() string { return filepath.Join(c.Keys, "teller.pub") }
+var clientName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
 
-// client returns the files with the certificate and the key of clients.
-func (c *config) client() *transport.Files { return c.certificates("client") }
+func runKeys(_ context.Context, c *cli.Command) error {
+	config, err := readConfig(c.String("config"))
+	if err != nil {
+		return err
+	}
+	if days := c.Int("days"); days < 1 || days > maxDays {
+		return fmt.Errorf("--days: %d is not between 1 and %d", days, maxDays)
+	}
+	clients := map[string]transport.Role{}
+	for flag, role := range map[string]transport.Role{"client": transport.Application, "admin": transport.Admin} {
+		for _, name := range c.StringSlice(flag) {
+			if !clientName.MatchString(name) || name == defaultClient {
+				return fmt.Errorf("--%s: invalid name %q: use up to 63 of a-z, 0-9, ., _ and -, but not %q",
+					flag, name, defaultClient)
+			}
+			if other, ok := clients[name]; ok && other != role {
+				return fmt.Errorf("%q is named by both --client and --admin", name)
+			}
+			clients[name] = role
+		}
+	}
+	if !config.TLS && len(clients)+len(c.StringSlice("revoke")) > 0 {
+		return errors.New("--client, --admin and --revoke require tls = true")
+	}
+	k := &keyWriter{config: config, out: c.Root().Writer, renew: c.Bool("renew"),
+		lifetime: time.Duration(c.Int("days")) * day}
+	if err := os.MkdirAll(k.Keys, 0o700); err != nil {
+		return err
+	}
+	if k.Machine == bankMachine {
+		if err := k.ensureTeller(); err != nil {
+			return err
+		}
+	}
+	if !k.TLS {
+		return nil
+	}
+	return k.ensureCertificates(clients, c.StringSlice("revoke"))
+}
 
-// certificates returns the files with the certificate and the key of a node or a client.
+// certificates returns the files of a node, of defaultClient, or of "ca".
 func (c *config) certificates(name string) *transport.Files {
 	return &transport.Files{
 		CA:   filepath.Join(c.Keys, "ca.pem"),
@@ -72,251 +107,296 @@ func (c *config) certificates(name string) *transport.Files {
 	}
 }
 
-// keys makes the files of 'cluster keys'.
-type keys struct {
-	*config
-	out   io.Writer
-	renew bool
-	valid time.Duration
+// clientCertificates returns the files of a named client.
+func (c *config) clientCertificates(name string) *transport.Files {
+	return c.certificates(filepath.Join("clients", name))
 }
 
-func (k *keys) make() error {
-	if err := os.MkdirAll(k.Keys, 0o700); err != nil {
-		return err
-	}
-	if k.Machine == bankMachine {
-		if err := k.teller(); err != nil {
-			return err
+// replacedCertificates returns the file that collects the predecessors of a certificate. They stay
+// valid until they expire, so a revocation must include them.
+func replacedCertificates(files *transport.Files) string {
+	return filepath.Join(filepath.Dir(files.Cert), "replaced", filepath.Base(files.Cert))
+}
+
+// certificateHosts returns the names under which peers and clients reach a node.
+func (c *config) certificateHosts(a paxos.Address) []string {
+	hosts := []string{transport.MemberName(c.Cluster, a), "localhost", "127.0.0.1", "::1"}
+	for _, address := range []string{c.Nodes[a].Address, c.Nodes[a].HTTP} {
+		if host, _, _ := net.SplitHostPort(address); host != "" && !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
 		}
 	}
-	if !k.TLS {
-		return nil
-	}
-	ca := k.certificates("ca")
-	if exists(ca.Cert) {
-		k.say("kept", ca.Cert, ca.Key)
-	} else if err := k.write(ca.Key, ca.Cert, func() (key, cert []byte, err error) {
-		_, cert, key, err = transport.NewAuthority(k.Cluster)
-		return key, cert, err
-	}); err != nil {
+	return append(hosts, c.Hosts...)
+}
+
+// A keyWriter brings the keys directory up to date.
+type keyWriter struct {
+	*config
+	out       io.Writer
+	renew     bool
+	lifetime  time.Duration
+	authority *transport.Authority // nil if ca.key is not on this machine
+}
+
+func (k *keyWriter) ensureCertificates(clients map[string]transport.Role, revoke []string) error {
+	if err := k.ensureAuthority(); err != nil {
 		return err
 	}
-	if err := k.issue(ca, "client", "client."+k.Cluster); err != nil {
+	for _, name := range revoke {
+		if err := k.revoke(name); err != nil {
+			return fmt.Errorf("--revoke %s: %w", name, err)
+		}
+	}
+	if err := k.ensureForHosts(defaultClient, "client."+k.Cluster); err != nil {
 		return err
 	}
 	for _, a := range k.nodes() {
-		if err := k.issue(ca, a.String(), k.hosts(a)...); err != nil {
+		if err := k.ensureForHosts(a.String(), k.certificateHosts(a)...); err != nil {
+			return err
+		}
+	}
+	if err := k.addExistingClients(clients); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(clients)) {
+		if err := k.ensure(k.clientCertificates(name), nil, func() (cert, key []byte, err error) {
+			return k.authority.IssueClient(k.lifetime, name, clients[name])
+		}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// teller makes the teller's key, unless there may already be a cluster with another one. That
-// cluster would refuse deposits with the new key.
-func (k *keys) teller() error {
-	private, public := k.tellerKey(), k.tellerPublic()
-	switch {
-	case exists(public):
-		k.say("kept", public, private)
+// ensureAuthority creates or loads the authority, and extends it if necessary.
+func (k *keyWriter) ensureAuthority() error {
+	ca := k.certificates("ca")
+	switch hasCert, hasKey := exists(ca.Cert), exists(ca.Key); {
+	case !hasCert && hasKey:
+		return fmt.Errorf("%s is missing: copy it from a node, or remove %s to create a new authority", ca.Cert, ca.Key)
+	case !hasCert:
+		authority, cert, key, err := transport.NewAuthority(k.Cluster)
+		if k.authority = authority; err != nil {
+			return err
+		}
+		return k.writePair(ca.Cert, ca.Key, cert, key, "")
+	case !hasKey:
+		k.report("kept", "", ca.Cert)
 		return nil
-	case exists(private):
-		key, err := readPrivate(private)
+	}
+	cert, certErr := os.ReadFile(ca.Cert)
+	key, keyErr := os.ReadFile(ca.Key)
+	err := errors.Join(certErr, keyErr)
+	if err == nil {
+		k.authority, err = transport.ReadAuthority(cert, key)
+	}
+	if err != nil {
+		return fmt.Errorf("%s, %s: %w", ca.Cert, ca.Key, err)
+	}
+	expiring := time.Until(k.authority.Expiry()) < transport.Soon
+	if !k.renew && !expiring {
+		k.report("kept", "", ca.Cert, ca.Key)
+		return nil
+	}
+	switch cert, err = k.authority.Renew(max(k.lifetime, transport.Lifetime)); {
+	case err == nil:
+		return k.writePublic(ca.Cert, cert, "renewed with the same key")
+	case expiring:
+		return fmt.Errorf("%s expires on %s: %w", ca.Cert, k.authority.Expiry().Format(time.DateOnly), err)
+	}
+	k.report("kept", err.Error(), ca.Cert, ca.Key)
+	return nil
+}
+
+var errNoAuthorityKey = errors.New("ca.key is missing: run this command where it is")
+
+// revoke adds certificates to the revocation list in ca.pem. A named client is deleted. A node or
+// the default client is issued a new certificate afterwards.
+func (k *keyWriter) revoke(name string) error {
+	if k.authority == nil {
+		return errNoAuthorityKey
+	}
+	var paths, obsolete []string
+	var node paxos.Address
+	switch client := k.clientCertificates(name); {
+	case name == defaultClient || node.UnmarshalText([]byte(name)) == nil:
+		paths = []string{k.certificates(name).Cert, replacedCertificates(k.certificates(name))}
+	case clientName.MatchString(name) && exists(client.Cert):
+		paths = []string{client.Cert, replacedCertificates(client)}
+		obsolete = append(paths, client.Key)
+	default:
+		paths = []string{name}
+	}
+	var certs []byte
+	for _, path := range paths {
+		data, err := os.ReadFile(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		certs = append(append(certs, data...), '\n')
+	}
+	if len(certs) == len(paths) {
+		return errors.New("no such client, node or file")
+	}
+	file, err := k.authority.Revoke(certs)
+	if err == nil {
+		err = k.writePublic(k.certificates("ca").Cert, file, "revoked "+name+"; copy this file to every node")
+	}
+	for _, path := range obsolete {
+		if err == nil && exists(path) {
+			err = os.Remove(path)
+		}
+	}
+	return err
+}
+
+// addExistingClients adds the named clients in the keys directory, so that they are renewed too. A
+// client whose certificate was revoked through a file stays revoked.
+func (k *keyWriter) addExistingClients(clients map[string]transport.Role) error {
+	authorities, err := pki.Read(k.certificates("ca").Cert)
+	if err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(filepath.Join(k.Keys, "clients"))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, entry := range entries {
+		name, ok := strings.CutSuffix(entry.Name(), ".pem")
+		if !ok {
+			continue
+		}
+		chain, err := pki.Read(k.clientCertificates(name).Cert)
 		if err != nil {
 			return err
 		}
-		return k.write("", public, func() (_, text []byte, err error) {
-			text, err = publicText(key.Public())
-			return nil, text, err
-		})
-	}
-	for _, a := range k.nodes() {
-		for _, found := range []string{filepath.Join(k.Data, a.String()), k.certificates(a.String()).Cert} {
-			if exists(found) {
-				return fmt.Errorf(
-					"keys: want the teller's key with which the cluster was founded, found none in %s, though there is %s: "+
-						"copy teller.pub and teller.key back. To make another cluster, remove that first",
-					k.Keys, found)
-			}
+		role := transport.Application
+		if pki.IsAdmin(chain.Certs[0]) {
+			role = transport.Admin
+		}
+		switch requested, ok := clients[name]; {
+		case authorities.CheckRevoked(chain.Certs...) != nil:
+		case ok && requested != role:
+			return fmt.Errorf("client %q already exists with the other role: revoke it first", name)
+		default:
+			clients[name] = role
 		}
 	}
-	return k.write(private, public, newTeller)
+	return nil
 }
 
-// issue makes a certificate that the authority signs, unless there is a valid one.
-func (k *keys) issue(ca *transport.Files, name string, hosts ...string) error {
-	files, why := k.certificates(name), ""
-	if exists(files.Cert) && exists(files.Key) {
-		if why = outdated(files.Cert, hosts); k.renew {
-			why = "renewed"
+func (k *keyWriter) ensureForHosts(name string, hosts ...string) error {
+	return k.ensure(k.certificates(name), hosts, func() (cert, key []byte, err error) {
+		return k.authority.IssueFor(k.lifetime, hosts...)
+	})
+}
+
+// ensure issues a certificate unless a usable one exists. The private key may have been moved to its
+// owner, so a missing key file alone is no reason to replace a named client's certificate.
+func (k *keyWriter) ensure(files *transport.Files, hosts []string, issue func() (cert, key []byte, err error)) error {
+	reason := ""
+	if exists(files.Cert) && (hosts == nil || exists(files.Key)) {
+		if reason = replacementReason(files, hosts); k.renew {
+			reason = "renewed"
 		}
-		if why == "" {
-			k.say("kept", files.Cert, files.Key)
+		if reason != "" && k.authority == nil {
+			k.report("kept", "cannot replace it: "+errNoAuthorityKey.Error(), files.Cert, files.Key)
 			return nil
 		}
-		if !exists(ca.Key) {
-			k.say("kept", files.Cert, files.Key, why+": to replace it, run this where ca.key is")
+		if reason == "" {
+			k.report("kept", "", files.Cert, files.Key)
 			return nil
 		}
 	}
-	return k.write(files.Key, files.Cert, func() (key, cert []byte, err error) {
-		authority, err := readAuthority(ca)
-		if err != nil {
-			return nil, nil, err
-		}
-		cert, key, err = authority.IssueFor(k.valid, hosts...)
-		return key, cert, err
-	}, why)
+	if k.authority == nil {
+		return fmt.Errorf("cannot issue %s: %w", files.Cert, errNoAuthorityKey)
+	}
+	cert, key, err := issue()
+	if err != nil {
+		return err
+	}
+	if err := archiveCertificate(files); err != nil {
+		return err
+	}
+	return k.writePair(files.Cert, files.Key, cert, key, reason)
 }
 
-// outdated says why a certificate needs a replacement. It returns "" if it does not.
-func outdated(path string, hosts []string) string {
-	text, err := os.ReadFile(path)
+// archiveCertificate appends an existing certificate to replacedCertificates.
+func archiveCertificate(files *transport.Files) error {
+	current, err := pki.Read(files.Cert)
+	if err != nil {
+		return nil // There is nothing that could be revoked.
+	}
+	path := replacedCertificates(files)
+	earlier, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = os.MkdirAll(filepath.Dir(path), 0o700)
+	}
+	if err != nil {
+		return err
+	}
+	return atomicfile.WriteFile(path, append(earlier, current.PEM()...), 0o644)
+}
+
+// replacementReason says why a certificate must be replaced, or returns "" if it is usable.
+func replacementReason(files *transport.Files, hosts []string) string {
+	chain, err := pki.Read(files.Cert)
 	if err != nil {
 		return err.Error()
 	}
-	block, _ := pem.Decode(text)
-	if block == nil {
-		return "it was no certificate"
-	}
-	c, err := x509.ParseCertificate(block.Bytes)
+	authorities, err := pki.Read(files.CA)
 	if err != nil {
 		return err.Error()
 	}
-	if time.Until(c.NotAfter) < transport.Soon {
-		return "the old one ends on " + c.NotAfter.Format(time.DateOnly)
+	c := chain.Certs[0]
+	switch {
+	case authorities.Issuer(c) == nil && authorities.Issuer(chain.Certs[len(chain.Certs)-1]) == nil:
+		return "the old one is from another authority"
+	case authorities.CheckRevoked(c) != nil:
+		return "the old one is revoked"
+	case time.Until(c.NotAfter) < transport.Soon:
+		return "the old one expires on " + c.NotAfter.Format(time.DateOnly)
 	}
 	for _, host := range hosts {
-		if c.VerifyHostname(host) != nil {
+		if c.VerifyHostname(host) != nil && !slices.Contains(c.DNSNames, host) {
 			return "the old one lacks " + host
 		}
 	}
 	return ""
 }
 
-// say prints whether two files were made or kept.
-func (k *keys) say(what, public, private string, why ...string) {
-	files := public
-	if private != "" {
-		files += ", " + private
+// writePair writes a certificate or public key, and its private key.
+func (k *keyWriter) writePair(public, private string, publicData, privateData []byte, reason string) error {
+	if err := os.MkdirAll(filepath.Dir(private), 0o700); err != nil {
+		return err
 	}
-	if reason := strings.Join(why, ""); reason != "" {
-		files += ": " + reason
+	if err := atomicfile.WriteFile(private, privateData, 0o600); err != nil {
+		return err
 	}
-	fmt.Fprintf(k.out, "%-4s  %s\n", what, files)
+	if err := atomicfile.WriteFile(public, publicData, 0o644); err != nil {
+		return err
+	}
+	k.report("made", reason, public, private)
+	return nil
 }
 
-// write makes a private and a public file. Nodes may read the files at the same time.
-func (k *keys) write(private, public string, create func() (private, public []byte, err error), why ...string) error {
-	secret, open, err := create()
-	if err != nil {
+func (k *keyWriter) writePublic(path string, data []byte, reason string) error {
+	if err := atomicfile.WriteFile(path, data, 0o644); err != nil {
 		return err
 	}
-	if private != "" {
-		if err := replace(private, secret, 0o600); err != nil {
-			return err
-		}
-	}
-	if err := replace(public, open, 0o644); err != nil {
-		return err
-	}
-	k.say("made", public, private, why...)
+	k.report("made", reason, path)
 	return nil
+}
+
+// report prints whether files were made or kept.
+func (k *keyWriter) report(verb, reason string, paths ...string) {
+	if reason != "" {
+		reason = ": " + reason
+	}
+	fmt.Fprintf(k.out, "%s  %s%s\n", verb, strings.Join(paths, ", "), reason)
 }
 
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
-}
-
-// replace writes a file atomically.
-func replace(path string, text []byte, mode os.FileMode) error {
-	file, err := os.CreateTemp(filepath.Dir(path), ".new-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name())
-	_, err = file.Write(text)
-	if err := errors.Join(err, file.Chmod(mode), file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(file.Name(), path)
-}
-
-// hosts returns the names by which nodes and clients reach a node.
-func (c *config) hosts(a paxos.Address) []string {
-	hosts := []string{transport.MemberName(c.Cluster, a), "localhost", "127.0.0.1", "::1"}
-	for _, address := range []string{c.Nodes[a].Address, c.Nodes[a].HTTP} {
-		if host, _, _ := net.SplitHostPort(address); host != "" { // readConfig has checked it
-			hosts = append(hosts, host)
-		}
-	}
-	return hosts
-}
-
-func readAuthority(files *transport.Files) (*transport.Authority, error) {
-	cert, err := os.ReadFile(files.Cert)
-	if err != nil {
-		return nil, err
-	}
-	key, err := os.ReadFile(files.Key)
-	if err != nil {
-		return nil, err
-	}
-	authority, err := transport.ReadAuthority(cert, key)
-	if err != nil {
-		return nil, fmt.Errorf("%s, %s: %w", files.Cert, files.Key, err)
-	}
-	return authority, nil
-}
-
-func newTeller() (private, public []byte, err error) {
-	open, secret, err := ed25519.GenerateKey(rand.Reader)
-	if err != nil {
-		return nil, nil, err
-	}
-	private, err = x509.MarshalPKCS8PrivateKey(secret)
-	if err != nil {
-		return nil, nil, err
-	}
-	public, err = publicText(open)
-	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), public, err
-}
-
-func publicText(key crypto.PublicKey) ([]byte, error) {
-	text, err := x509.MarshalPKIXPublicKey(key)
-	return pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: text}), err
-}
-
-// readPublic reads the key that verifies deposits.
-func readPublic(path string) (ed25519.PublicKey, error) {
-	return readKey[ed25519.PublicKey](path, x509.ParsePKIXPublicKey)
-}
-
-// readPrivate reads the key that signs deposits.
-func readPrivate(path string) (ed25519.PrivateKey, error) {
-	return readKey[ed25519.PrivateKey](path, x509.ParsePKCS8PrivateKey)
-}
-
-func readKey[K any](path string, parse func([]byte) (any, error)) (key K, err error) {
-	text, err := os.ReadFile(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return key, fmt.Errorf("%w: 'cluster keys' makes one", err)
-	}
-	if err != nil {
-		return key, err
-	}
-	block, _ := pem.Decode(text)
-	if block == nil {
-		return key, fmt.Errorf("%s: want a key in PEM, found none", path)
-	}
-	parsed, err := parse(block.Bytes)
-	if err != nil {
-		return key, fmt.Errorf("%s: %w", path, err)
-	}
-	key, ok := parsed.(K)
-	if !ok {
-		return key, fmt.Errorf("%s: want an Ed25519 key, found %T", path, parsed)
-	}
-	return key, nil
 }

@@ -87,7 +87,7 @@ func measureNeeds(b *testing.B, of customers, checkpointBytes int) {
 	defer func() { _ = input.Close(); _ = node.Wait() }()
 	at := ""
 	for lines := bufio.NewScanner(log); at == "" && lines.Scan(); {
-		if found := regexp.MustCompile(`msg=serves .*http=(\S+)`).FindStringSubmatch(lines.Text()); found != nil {
+		if found := regexp.MustCompile(`msg="serving clients" .*http=(\S+)`).FindStringSubmatch(lines.Text()); found != nil {
 			at = "http://" + found[1]
 		}
 	}

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,199 +15,149 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/impl/cmd/flags"
 	"multipaxos/impl/door"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
 
-func statusCommand(usage cli.OnUsageErrorFunc) *cli.Command {
+func statusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
-		Usage: "print the status of a cluster's nodes",
-		Flags: []cli.Flag{
-			configFlag(),
-			&cli.BoolFlag{Name: "json", Usage: "print the nodes' full status in JSON"},
-			&flags.Duration{Name: "timeout", Value: 2 * time.Second, Usage: "how long to wait for the nodes"},
-		},
-		OnUsageError: usage,
-		Action: func(ctx context.Context, c *cli.Command) error {
-			if c.Args().Present() {
-				return fmt.Errorf("status: want flags only, found %q", c.Args().First())
-			}
-			config, err := readConfig(c.String("config"))
-			if err != nil {
-				return err
-			}
-			ctx, cancel := context.WithTimeout(ctx, c.Duration("timeout"))
-			defer cancel()
-			reports, err := config.ask(ctx)
-			if err != nil {
-				return err
-			}
+		Usage: "print the role, progress and version of each node, and any problems",
+		Flags: clientFlags(2*time.Second, &cli.BoolFlag{Name: "json", Usage: "print each node's full status as JSON"}),
+		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
+			reports := fetchReports(ctx, config, client)
 			if c.Bool("json") {
 				encoder := json.NewEncoder(c.Root().Writer)
 				encoder.SetIndent("", "  ")
-				return encoder.Encode(detailed(reports))
+				return encoder.Encode(reports)
 			}
 			return printStatus(c.Root().Writer, reports)
-		},
+		}),
 	}
 }
 
-// report is the status of a node, or the reason why it has none.
+// A report is the status of a node, or the reason why it is unavailable.
 type report struct {
-	Node   paxos.Address  `json:"node"`
-	Status *member.Status `json:"status,omitempty"`
-	Error  string         `json:"error,omitempty"`
+	Node   paxos.Address `json:"node"`
+	Status *door.Status  `json:"status,omitempty"`
+	Error  string        `json:"error,omitempty"`
 }
 
-// detailed returns the reports with all fields of GET /status.
-func detailed(reports []report) (all []any) {
-	for _, r := range reports {
-		if r.Status == nil {
-			all = append(all, r)
-			continue
-		}
-		all = append(all, struct {
-			Node   paxos.Address `json:"node"`
-			Status door.Status   `json:"status"`
-		}{r.Node, door.StatusOf(*r.Status)})
-	}
-	return all
-}
-
-// ask requests the status of all nodes at the same time.
-func (c *config) ask(ctx context.Context) ([]report, error) {
-	client, err := c.doors()
-	if err != nil {
-		return nil, err
-	}
+// fetchReports asks all nodes for their status concurrently.
+func fetchReports(ctx context.Context, c *config, client *door.Client) []report {
 	reports := make([]report, len(c.Nodes))
-	var wait sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, a := range c.nodes() {
-		wait.Go(func() {
+		wg.Go(func() {
 			reports[i].Node = a
-			var status member.Status
-			if err := client.Ask(ctx, client.Doors[i], http.MethodGet, "/status", "", nil, &status); err != nil {
+			var received door.Status
+			if err := client.Ask(ctx, client.Doors[i], http.MethodGet, "/status", "", nil, &received); err != nil {
 				reports[i].Error = err.Error()
 				return
 			}
+			status := door.StatusOf(received.Status) // Earlier releases omit some derived fields.
+			status.BinaryVersion = received.BinaryVersion
 			reports[i].Status = &status
 		})
 	}
-	wait.Wait()
-	return reports, nil
+	wg.Wait()
+	return reports
 }
 
-// newest returns the status of the node that has executed most.
-func newest(reports []report) (s member.Status) {
+// latest returns the status of the node that has applied the most slots.
+func latest(reports []report) (s member.Status) {
 	for _, r := range reports {
 		if r.Status != nil && r.Status.Joined && r.Status.Slot > s.Slot {
-			s = *r.Status
+			s = r.Status.Status
 		}
 	}
 	return s
 }
 
 func printStatus(out io.Writer, reports []report) error {
-	members := newest(reports).Members
-	isNone := func(r report) bool { return len(members) > 0 && !slices.Contains(members, r.Node) }
+	members := latest(reports).Members
+	lines := membershipLines(reports)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "node\tis\tballot\texecuted\tbehind\tcheckpoint\tlog\tpeers\tdisk")
+	fmt.Fprintln(table, "node\tis\tballot\texecuted\tbehind\tcheckpoint\tlog\tpeers\tdisk\tversion")
 	for _, r := range reports {
-		if r.Status == nil {
-			is := "silent"
-			if isNone(r) {
-				is = "no member"
-			}
-			fmt.Fprintf(table, "%v\t%s\t-\t-\t-\t-\t-\t-\t-\n", r.Node, is)
-			continue
-		}
-		s := r.Status
-		fmt.Fprintf(table, "%v\t%s\t%v\t%d\t%d\t%d\t%s\t%s\t%x\n", r.Node, role(s), s.Ballot, max(s.Slot, 1)-1,
-			s.Known-s.Slot, s.Checkpoint, size(s.LogBytes), peers(s), uint64(s.Disk))
-	}
-	if err := table.Flush(); err != nil {
-		return err
-	}
-	if err := printMembers(out, reports); err != nil {
-		return err
-	}
-	for _, r := range reports {
-		var err error
-		if r.Status == nil && !isNone(r) {
-			_, err = fmt.Fprintf(out, "%v is silent: %s\n", r.Node, r.Error)
-		} else if r.Status != nil && !r.Status.Removed && r.Status.Error == "" && door.Unready(*r.Status) != "" {
-			_, err = fmt.Fprintf(out, "%v is not ready: %s\n", r.Node, door.Unready(*r.Status))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// printMembers prints the members and the pending changes, according to the node that
-// has executed most.
-func printMembers(out io.Writer, reports []report) error {
-	s := newest(reports)
-	if len(s.Members) == 0 {
-		return nil
-	}
-	var names, changes []string
-	for _, a := range s.Members {
-		names = append(names, a.String())
-	}
-	for _, v := range s.Voters {
-		switch {
-		case v.Disk == 0 && v.From == 0:
-			changes = append(changes,
-				fmt.Sprintf("%v has never joined: it counts as a member, and has no vote", v.Address))
-		case v.From <= s.Slot:
-		case v.Disk == 0:
-			changes = append(changes, fmt.Sprintf("%v leaves in slot %d", v.Address, v.From))
-		case slices.Contains(s.Members, v.Address):
-			changes = append(changes, fmt.Sprintf("%v votes with disk %x from slot %d on", v.Address,
-				uint64(v.Disk), v.From))
+		switch s := r.Status; {
+		case s == nil && len(members) > 0 && !slices.Contains(members, r.Node):
+			fmt.Fprintf(table, "%v\tno member%s\n", r.Node, strings.Repeat("\t-", 8))
+		case s == nil:
+			fmt.Fprintf(table, "%v\tsilent%s\n", r.Node, strings.Repeat("\t-", 8))
+			lines = append(lines, fmt.Sprintf("%v is silent: %s", r.Node, r.Error))
 		default:
-			changes = append(changes, fmt.Sprintf("%v becomes a member in slot %d", v.Address, v.From))
+			fmt.Fprintf(table, "%v\t%s\t%v\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n", r.Node, role(s), s.Ballot, max(s.Slot, 1)-1,
+				s.Known-s.Slot, s.Checkpoint, size(s.LogBytes), connectedPeers(s), s.DiskHex,
+				cmp.Or(s.BinaryVersion, "unknown"))
+			if !s.Removed && s.Error == "" && s.Unready != "" {
+				lines = append(lines, fmt.Sprintf("%v is not ready: %s", r.Node, s.Unready))
+			}
 		}
 	}
-	if text := differing(reports); text != "" {
-		changes = append(changes, text)
+	err := table.Flush()
+	for i := 0; i < len(lines) && err == nil; i++ {
+		_, err = fmt.Fprintln(out, lines[i])
 	}
-	if late := unstored(reports, s.Voters); len(late) > 0 {
-		changes = append(changes, fmt.Sprintf(
-			"the last change is not yet on the disks of %s: replace no other disk before", strings.Join(late, " ")))
-	}
-	_, err := fmt.Fprintf(out, "members: %s. %d of them must run\n%s", strings.Join(names, " "),
-		len(names)/2+1, lines(changes))
 	return err
 }
 
-// unstored names the nodes that do not have the last change of members on disk.
-func unstored(reports []report, voters paxos.Voters) (names []string) {
-	last := paxos.Slot(0)
-	for _, v := range voters {
-		last = max(last, v.From)
+// membershipLines describes the membership and its pending changes, as the latest node knows them.
+func membershipLines(reports []report) []string {
+	s := latest(reports)
+	if len(s.Members) == 0 {
+		return nil
 	}
-	for _, r := range reports {
-		if s := r.Status; s != nil && s.Joined && !s.Removed && s.Checkpoint < last {
-			names = append(names, r.Node.String())
+	lines := []string{fmt.Sprintf("members: %s. %d of them must run", joinNodes(s.Members, " "), len(s.Members)/2+1)}
+	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	var lastChange paxos.Slot
+	for _, v := range s.Voters {
+		switch lastChange = max(lastChange, v.From); {
+		case v.Disk == 0 && v.From == 0:
+			add("%v has never joined: it counts as a member, and has no vote", v.Address)
+		case v.From <= s.Slot:
+		case v.Disk == 0:
+			add("%v leaves in slot %d", v.Address, v.From)
+		case slices.Contains(s.Members, v.Address):
+			add("%v votes with disk %s from slot %d on", v.Address, door.Hex(v.Disk), v.From)
+		default:
+			add("%v becomes a member in slot %d", v.Address, v.From)
 		}
 	}
-	return names
-}
-
-func lines(of []string) string {
-	if len(of) == 0 {
-		return ""
+	var compared member.Status
+	var unsaved []paxos.Address
+	for _, r := range reports {
+		if r.Status == nil {
+			continue
+		}
+		if r.Status.Compared > compared.Compared {
+			compared = r.Status.Status
+		}
+		if r.Status.Joined && !r.Status.Removed && r.Status.Checkpoint < lastChange {
+			unsaved = append(unsaved, r.Node)
+		}
 	}
-	return strings.Join(of, "\n") + "\n"
+	if len(compared.Differ) > 0 {
+		add("DIFFERENT STATES: after slot %d, no majority shares the state of %s", compared.Compared,
+			joinNodes(compared.Differ, " or "))
+	}
+	if len(unsaved) > 0 {
+		add("the last membership change is not yet in a checkpoint of %s: do not replace another data directory",
+			joinNodes(unsaved, " "))
+	}
+	return lines
 }
 
-func role(s *member.Status) string {
+func joinNodes(nodes []paxos.Address, separator string) string {
+	names := make([]string, len(nodes))
+	for i, a := range nodes {
+		names[i] = a.String()
+	}
+	return strings.Join(names, separator)
+}
+
+func role(s *door.Status) string {
 	switch {
 	case s.Error != "":
 		return "ended: " + s.Error
@@ -219,9 +170,10 @@ func role(s *member.Status) string {
 	case !s.Votes:
 		return fmt.Sprintf("follows %v, no vote yet", s.Leader)
 	}
-	return fmt.Sprintf("follows %v", s.Ballot.Leader)
+	return fmt.Sprintf("follows %v", s.Leader)
 }
 
+// size formats a number of bytes.
 func size(bytes int) string {
 	if bytes < 10_000_000 {
 		return fmt.Sprintf("%d kB", (bytes+999)/1000)
@@ -229,16 +181,12 @@ func size(bytes int) string {
 	return fmt.Sprintf("%d MB", bytes/1_000_000)
 }
 
-// peers lists the members to which the node has a connection.
-func peers(s *member.Status) string {
-	var names []string
+func connectedPeers(s *door.Status) string {
+	var connected []paxos.Address
 	for _, p := range s.Peers {
 		if p.Connected {
-			names = append(names, p.Address.String())
+			connected = append(connected, p.Address)
 		}
 	}
-	if len(names) == 0 {
-		return "none"
-	}
-	return strings.Join(names, " ")
+	return cmp.Or(joinNodes(connected, " "), "none")
 }

@@ -1,0 +1,109 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"multipaxos/impl/door"
+	"multipaxos/impl/paxos"
+)
+
+func leadCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "lead",
+		Usage:     "transfer leadership to a node",
+		ArgsUsage: "NODE",
+		Description: `The node must be running and caught up. A leader also transfers leadership by itself when it is
+shut down, or when it has been much slower than another node for some time.`,
+		Flags: clientFlags(defaultTimeout),
+		Action: clientAction(func(ctx context.Context, c *cli.Command, _ *config, client *door.Client) error {
+			a, err := nodeArgument(c)
+			if err != nil {
+				return err
+			}
+			if err := client.HandOver(ctx, a); err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(c.Root().Writer, "%v leads\n", a)
+			return err
+		}),
+	}
+}
+
+func upgradeCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "upgrade",
+		Usage: "activate a new version of the state machine",
+		Description: `First restart the nodes one by one with the new binary, which still behaves like the old one. This
+command then switches all nodes, at the same slot, to the highest version that all of them support.
+It is for your own state machines: the bank and the store have only one version.`,
+		Flags: clientFlags(defaultTimeout),
+		Action: clientAction(func(ctx context.Context, c *cli.Command, _ *config, client *door.Client) error {
+			version, err := client.Upgrade(ctx)
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(c.Root().Writer, "version %d of the state machine has begun\n", version)
+			return err
+		}),
+	}
+}
+
+func removeCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "remove",
+		Usage:     "remove a node from the cluster, whether or not it is running",
+		ArgsUsage: "NODE",
+		Description: `When the command returns, the other nodes no longer need this one, so stop its process. If it is an
+initial member, keep its section in the configuration. It can rejoin with an empty data directory.`,
+		Flags: clientFlags(30*time.Second, &cli.BoolFlag{Name: "force",
+			Usage: "skip this command's check that a quorum remains; the server still makes its own"}),
+		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
+			a, err := nodeArgument(c)
+			if err != nil {
+				return err
+			}
+			if !c.Bool("force") {
+				// A hung node must not use up the time of the removal itself.
+				ctx, cancel := context.WithTimeout(ctx, c.Duration("timeout")/3)
+				defer cancel()
+				if err := checkQuorumWithout(fetchReports(ctx, config, client), a); err != nil {
+					return err
+				}
+			}
+			if err := client.Remove(ctx, a); err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(c.Root().Writer, "%v has left the cluster: its process may end\n", a)
+			return err
+		}),
+	}
+}
+
+// checkQuorumWithout returns an error if too few of the other members are running and voting. The
+// server checks this too, but servers of earlier releases do not.
+func checkQuorumWithout(reports []report, removed paxos.Address) error {
+	others := slices.DeleteFunc(slices.Clone(latest(reports).Members), func(a paxos.Address) bool { return a == removed })
+	var voting []paxos.Address
+	for _, r := range reports {
+		if s := r.Status; s != nil && s.Votes && s.Error == "" && !door.Stands(s.Status) && slices.Contains(others, r.Node) {
+			voting = append(voting, r.Node)
+		}
+	}
+	if len(others) > 0 && 2*len(voting) <= len(others) {
+		return fmt.Errorf("the cluster would lose its quorum: of the remaining members %v, only %v are running and "+
+			"voting; see 'cluster status'", others, voting)
+	}
+	return nil
+}
+
+func nodeArgument(c *cli.Command) (a paxos.Address, err error) {
+	if err := a.UnmarshalText([]byte(c.Args().First())); err != nil || a == 0 {
+		return 0, fmt.Errorf("invalid node %q: use N1 to N%d", c.Args().First(), paxos.MaxAddress)
+	}
+	return a, nil
+}

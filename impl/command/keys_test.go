@@ -1,0 +1,171 @@
+package command
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/transport"
+	"multipaxos/internal/pki"
+)
+
+func tlsConfig(t *testing.T) (path string, c *config) {
+	path = writeConfig(t, strings.Replace(example, "tls = false", "tls = true", 1))
+	c, err := readConfig(path)
+	require.NoError(t, err)
+	return path, c
+}
+
+// requireMade runs "cluster keys" and checks the number of lines that report new files.
+func requireMade(t *testing.T, path string, lines int, flags ...string) string {
+	t.Helper()
+	stdout := succeed(t, path, append([]string{"keys"}, flags...)...)
+	require.Equal(t, lines, strings.Count(stdout, "made  "), stdout)
+	return stdout
+}
+
+func TestKeysAreCreatedOnce(t *testing.T) {
+	path, c := tlsConfig(t)
+	requireMade(t, path, 7, "--client", "shop")
+	assert.Equal(t, 7, strings.Count(requireMade(t, path, 0), "kept  "))
+	private, err := readPrivate(c.tellerKey())
+	require.NoError(t, err)
+	public, err := readPublic(c.tellerPublic())
+	require.NoError(t, err)
+	assert.True(t, public.Equal(private.Public()))
+	for _, name := range []string{"teller", "client", "ca", "N1", "clients/shop"} {
+		info, err := os.Stat(c.certificates(name).Key)
+		require.NoError(t, err)
+		assert.Equal(t, os.FileMode(0o600), info.Mode())
+	}
+	_, err = readPublic(c.tellerKey())
+	assert.Error(t, err)
+}
+
+func TestUnusableCertificatesAreReplaced(t *testing.T) {
+	path, c := tlsConfig(t)
+	requireMade(t, path, 6, "--days", "31")
+	requireMade(t, path, 0)
+	writeFile(t, path, strings.Replace(readFile(t, path), "127.0.0.1:8003", "n3.example:8003", 1))
+	assert.Contains(t, requireMade(t, path, 1), "N3.key: the old one lacks n3.example\n")
+	writeFile(t, path, "hosts = ['*.example']\n"+readFile(t, path))
+	requireMade(t, path, 3)
+	requireMade(t, path, 5, "--renew", "--days", "20")
+	assert.Contains(t, requireMade(t, path, 4), "the old one expires on 2")
+	requireMade(t, path, 0)
+
+	ca := c.certificates("ca")
+	require.NoError(t, os.Rename(ca.Cert, path+".pem"))
+	assert.Contains(t, fail(t, path, "keys"), "ca.pem is missing: copy it from a node")
+	require.NoError(t, os.Rename(path+".pem", ca.Cert))
+	require.NoError(t, os.Remove(ca.Key))
+	assert.Contains(t, requireMade(t, path, 0, "--renew"), errNoAuthorityKey.Error())
+	assert.Contains(t, fail(t, path, "keys", "--client", "shop"), errNoAuthorityKey.Error())
+	assert.Contains(t, fail(t, path, "keys", "--revoke", "N1"), errNoAuthorityKey.Error())
+	require.NoError(t, os.Remove(ca.Cert))
+	assert.Contains(t, requireMade(t, path, 5), "the old one is from another authority")
+}
+
+func TestExpiringAuthorityIsRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path, c := tlsConfig(t)
+		requireMade(t, path, 7, "--client", "shop")
+		old, err := pki.Read(c.certificates("ca").Cert)
+		require.NoError(t, err)
+		time.Sleep(transport.Lifetime - 10*day)
+		assert.Contains(t, requireMade(t, path, 6), "ca.pem: renewed with the same key")
+		for _, files := range []*transport.Files{c.certificates("N1"), c.clientCertificates("shop")} {
+			end, _, err := files.Ends()
+			require.NoError(t, err)
+			assert.Greater(t, time.Until(end), transport.Lifetime-day)
+			renewed, err := pki.Read(files.Cert)
+			require.NoError(t, err)
+			assert.NotNil(t, old.Issuer(renewed.Certs[0]), "nodes with the old ca.pem must accept it")
+			assert.Equal(t, !strings.Contains(files.Cert, "shop"), pki.IsAdmin(renewed.Certs[0]))
+		}
+	})
+}
+
+func TestTellerKeyIsNeverReplaced(t *testing.T) {
+	path, c := tlsConfig(t)
+	requireMade(t, path, 6)
+	public := readFile(t, c.tellerPublic())
+	require.NoError(t, os.Remove(c.tellerPublic()))
+	requireMade(t, path, 1)
+	assert.Equal(t, public, readFile(t, c.tellerPublic()))
+
+	require.NoError(t, os.Remove(c.tellerPublic()))
+	require.NoError(t, os.Remove(c.tellerKey()))
+	assert.Contains(t, fail(t, path, "keys"), "N1.pem shows that the cluster exists")
+	require.NoError(t, os.RemoveAll(c.Keys))
+	require.NoError(t, os.MkdirAll(filepath.Join(c.Data, "N2"), 0o700))
+	assert.Contains(t, fail(t, path, "keys"), "N2 shows that the cluster exists")
+}
+
+func TestRevokeCoversReplacedCertificates(t *testing.T) {
+	path, c := tlsConfig(t)
+	requireMade(t, path, 8, "--client", "shop", "--admin", "ops")
+	names, issued := []string{"clients/shop", "clients/ops", "N2", "client", "N1"}, map[string][]*pki.Bundle{}
+	for range 2 {
+		requireMade(t, path, 7, "--renew")
+		for _, name := range names {
+			chain, err := pki.Read(c.certificates(name).Cert)
+			require.NoError(t, err)
+			issued[name] = append(issued[name], chain)
+		}
+	}
+	stdout := requireMade(t, path, 6, "--revoke", "shop", "--revoke", "N2", "--revoke", "client",
+		"--revoke", c.clientCertificates("ops").Cert)
+	assert.Contains(t, stdout, "N2.key: the old one is revoked")
+	assert.NoFileExists(t, c.clientCertificates("shop").Key)
+	assert.NotContains(t, requireMade(t, path, 5, "--renew"), "clients/", "a renewal must not revive a client")
+	ca, err := pki.Read(c.certificates("ca").Cert)
+	require.NoError(t, err)
+	for name, chains := range issued {
+		for i, chain := range chains {
+			revoked := name != "N1" && (name != "clients/ops" || i == 1) // A file revokes only what it holds.
+			assert.Equal(t, revoked, ca.CheckRevoked(chain.Certs...) != nil, "certificate %d of %s", i, name)
+		}
+	}
+}
+
+func TestKeysRejectsInvalidFlags(t *testing.T) {
+	path, _ := tlsConfig(t)
+	succeed(t, path, "keys", "--client", "shop")
+	for want, flags := range map[string][]string{
+		"--days: 0 is not between 1 and":     {"--days", "0"},
+		`--client: invalid name "../ca"`:     {"--client", "../ca"},
+		`--admin: invalid name "client"`:     {"--admin", "client"},
+		"named by both":                      {"--client", "a", "--admin", "a"},
+		"already exists with the other role": {"--admin", "shop"},
+		"no such client, node or file":       {"--revoke", "shoop"},
+		"no PEM certificate found":           {"--revoke", path},
+	} {
+		assert.Contains(t, fail(t, path, append([]string{"keys"}, flags...)...), want)
+	}
+	plain := writeConfig(t, example)
+	assert.Contains(t, fail(t, plain, "keys", "--client", "shop"), "require tls = true")
+	assert.Contains(t, fail(t, plain, "status", "--client", "shop"), "requires tls = true")
+}
+
+func TestApplicationCertificateOnRunningCluster(t *testing.T) {
+	t.Parallel()
+	path := configure(t, 1, "tls = true\n"+twoAccounts)
+	startNode(t, path, "N1", true)
+	succeed(t, path, "keys", "--client", "shop", "--admin", "ops")
+	assert.Equal(t, "alice 95\nbob 105\n", succeed(t, path, "transfer", "--client", "shop", "alice", "bob", "5"))
+	for _, args := range [][]string{{"backup"}, {"upgrade"}, {"lead", "N1"}, {"remove", "N1"}} {
+		assert.Contains(t, fail(t, path, append(args, "--client", "shop")...), "requires an administrator's certificate")
+	}
+	assert.Contains(t, succeed(t, path, "backup", "--client", "ops"), "alice = 95")
+
+	succeed(t, path, "keys", "--revoke", filepath.Join(filepath.Dir(path), "keys", "clients", "shop.pem"))
+	awaitStatus(t, path, `"shop" .* is revoked`, "--client", "shop")
+	assert.Equal(t, "alice 95\n", succeed(t, path, "balance", "alice"))
+}

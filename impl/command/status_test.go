@@ -1,0 +1,94 @@
+package command
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/door"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+)
+
+// reportsOf returns reports for N1, N2 and so on. A zero status stands for a node that is down.
+func reportsOf(statuses ...member.Status) (reports []report) {
+	for i, s := range statuses {
+		r := report{Node: paxos.Address(i + 1), Error: "refused"}
+		if s.Joined {
+			status := door.StatusOf(s)
+			r.Status = &status
+		}
+		reports = append(reports, r)
+	}
+	return reports
+}
+
+var threeMembers = []paxos.Address{1, 2, 3}
+
+func TestStatusListsPendingMembershipChanges(t *testing.T) {
+	voters := paxos.Voters{{Address: 1}, {Address: 2, Disk: 5}, {Address: 2, Disk: 6, From: 70}, {Address: 3, Disk: 7},
+		{Address: 3, From: 80}, {Address: 4, Disk: 8, From: 90}}
+	assert.Equal(t, []string{
+		"members: N1 N2 N3. 2 of them must run",
+		"N1 has never joined: it counts as a member, and has no vote",
+		"N2 votes with disk 6 from slot 70 on",
+		"N3 leaves in slot 80",
+		"N4 becomes a member in slot 90",
+		"the last membership change is not yet in a checkpoint of N1 N3: do not replace another data directory",
+	}, membershipLines(reportsOf(
+		member.Status{Joined: true, Slot: 30, Members: threeMembers, Voters: voters},
+		member.Status{},
+		member.Status{Joined: true, Slot: 20, Members: threeMembers[:2]})))
+}
+
+func TestStatusTable(t *testing.T) {
+	leader := member.Status{Self: 1, Joined: true, Votes: true, Leads: true, Slot: 30, Known: 30, Leader: 1, Disk: 0xab,
+		Ballot: paxos.Ballot{N: 2, Leader: 1}, Members: threeMembers, LeaderTimeout: time.Second}
+	hung := leader
+	hung.Self, hung.Leads, hung.Slot, hung.Turn = 2, false, 25, time.Minute
+	reports := reportsOf(leader, hung, member.Status{}, member.Status{})
+	reports[0].Status.BinaryVersion = "v1.2.3"
+	var out strings.Builder
+	require.NoError(t, printStatus(&out, reports))
+	ballot := leader.Ballot.String()
+	var lines []string
+	for line := range strings.Lines(out.String()) {
+		lines = append(lines, normalizeSpace(line))
+	}
+	assert.Equal(t, []string{
+		"node is ballot executed behind checkpoint log peers disk version",
+		"N1 leader " + ballot + " 29 0 0 0 kB none ab v1.2.3",
+		"N2 follows N1 " + ballot + " 24 5 0 0 kB none ab unknown",
+		"N3 silent - - - - - - - -",
+		"N4 no member - - - - - - - -",
+		"members: N1 N2 N3. 2 of them must run",
+		"N2 is not ready: the event loop has been blocked for 1m0s; the disk may be hung",
+		"N3 is silent: refused",
+	}, lines)
+}
+
+func TestStatusReportsLatestDivergence(t *testing.T) {
+	restarted := member.Status{Joined: true, Slot: 90, Members: threeMembers}
+	earlier := member.Status{Joined: true, Slot: 80, Members: threeMembers, Compared: 50, Differ: threeMembers}
+	last := member.Status{Joined: true, Slot: 80, Members: threeMembers, Compared: 70, Differ: []paxos.Address{2}}
+	assert.Contains(t, membershipLines(reportsOf(restarted, earlier, last)),
+		"DIFFERENT STATES: after slot 70, no majority shares the state of N2")
+	last.Differ = nil
+	assert.Len(t, membershipLines(reportsOf(earlier, last)), 1)
+}
+
+func TestCheckQuorumWithout(t *testing.T) {
+	voter := member.Status{Joined: true, Slot: 5, Votes: true, Members: threeMembers}
+	learner, hung := voter, voter
+	learner.Votes, hung.Turn = false, time.Minute
+	assert.NoError(t, checkQuorumWithout(reportsOf(voter, voter, voter), 2))
+	for _, third := range []member.Status{learner, hung, {}} {
+		assert.NoError(t, checkQuorumWithout(reportsOf(voter, voter, third), 3))
+		assert.ErrorContains(t, checkQuorumWithout(reportsOf(voter, voter, third), 2),
+			"of the remaining members [N1 N3], only [N1] are running and voting")
+	}
+	assert.NoError(t, checkQuorumWithout(reportsOf(member.Status{}), 2), "the membership is unknown")
+}

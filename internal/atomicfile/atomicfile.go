@@ -1,0 +1,87 @@
+// Package atomicfile replaces files so that readers, and a restart after a crash, see either the
+// old content or the complete new one.
+package atomicfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// WriteFile is Write for content that is in memory.
+func WriteFile(path string, data []byte, perm fs.FileMode) error {
+	return Write(path, perm, func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	})
+}
+
+// Write replaces the file at path with the output of write, and syncs the file and its directory.
+// If path is a symbolic link, Write replaces the link's target. Pipes, devices and open descriptors
+// such as /dev/stdout cannot be replaced, so Write streams to them.
+func Write(path string, perm fs.FileMode, write func(io.Writer) error) error {
+	target, replaceable, err := resolve(path)
+	if err != nil {
+		return err
+	}
+	if !replaceable {
+		file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+		if err != nil {
+			return err
+		}
+		return errors.Join(write(file), file.Close())
+	}
+	file, err := os.CreateTemp(filepath.Dir(target), "."+filepath.Base(target)+"-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	if err = write(file); err == nil {
+		err = errors.Join(file.Chmod(perm), file.Sync())
+	}
+	if err := errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(file.Name(), target); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(target))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// resolve follows symbolic links, including a last one whose target does not exist yet.
+func resolve(path string) (target string, replaceable bool, err error) {
+	for range 40 {
+		dir, name := filepath.Split(path) // Unlike Dir, Split leaves "link/.." for the system to resolve.
+		if dir, err = filepath.EvalSymlinks(dir + "."); err != nil {
+			return "", false, err
+		}
+		if dir == "/dev/fd" || strings.HasPrefix(dir, "/proc/") {
+			return "", false, nil
+		}
+		path = filepath.Join(dir, name)
+		info, err := os.Lstat(path)
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			return path, true, nil
+		case err != nil:
+			return "", false, err
+		case info.Mode()&fs.ModeSymlink == 0:
+			return path, info.Mode().IsRegular(), nil
+		}
+		if path, err = os.Readlink(path); err != nil {
+			return "", false, err
+		}
+		if !filepath.IsAbs(path) {
+			path = dir + string(filepath.Separator) + path
+		}
+	}
+	return "", false, fmt.Errorf("%s: too many levels of symbolic links", path)
+}

@@ -1,0 +1,71 @@
+//go:build unix
+
+package atomicfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func requireContent(t *testing.T, path, want string) {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Equal(t, want, string(data))
+}
+
+func TestFailedWriteKeepsOldFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, WriteFile("file", []byte("old"), 0o600))
+	failure := errors.New("failure")
+	require.ErrorIs(t, Write("file", 0o600, func(w io.Writer) error {
+		io.WriteString(w, "half")
+		return failure
+	}), failure)
+	requireContent(t, "file", "old")
+	entries, err := os.ReadDir(".")
+	require.NoError(t, err)
+	require.Len(t, entries, 1)
+}
+
+func TestReplacesTargetOfLink(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("volume", 0o700))
+	require.NoError(t, os.Symlink("file", "volume/latest"))
+	require.NoError(t, os.Symlink("volume/latest", "link"))
+	for _, content := range []string{"target was missing", "target existed"} {
+		require.NoError(t, WriteFile("link", []byte(content), 0o600))
+		requireContent(t, "volume/file", content)
+	}
+	require.NoError(t, os.Symlink("loop", "loop"))
+	require.ErrorContains(t, WriteFile("loop", nil, 0o600), "too many levels")
+}
+
+func TestStreamsToPipe(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, syscall.Mkfifo("pipe", 0o600))
+	written := make(chan error)
+	go func() { written <- WriteFile("pipe", []byte("data"), 0o600) }()
+	requireContent(t, "pipe", "data")
+	require.NoError(t, <-written)
+}
+
+// A shell has already opened the file behind "> file", and would not see a replacement.
+func TestStreamsToOpenDescriptor(t *testing.T) {
+	t.Chdir(t.TempDir())
+	file, err := os.Create("file")
+	require.NoError(t, err)
+	defer file.Close()
+	require.NoError(t, os.Symlink(fmt.Sprint("/dev/fd/", file.Fd()), "stdout"))
+	require.NoError(t, WriteFile("stdout", []byte("data"), 0o600))
+	data := make([]byte, 4)
+	_, err = file.ReadAt(data, 0)
+	require.NoError(t, err)
+	require.Equal(t, "data", string(data))
+}
