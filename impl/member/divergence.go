@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"multipaxos/impl/batch"
-	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
 )
 
@@ -26,14 +25,12 @@ const DefaultCompareEvery = 30 * time.Second
 // Control entries (batch.Mark) change no state, and older binaries ignore them.
 type divergenceDetector struct {
 	*nodeContext
-	interval      time.Duration
-	largeSnapshot int // size from which the event loop does not wait for Machine.Snapshot
-	background    taskRunner
-	propose       func(batch.Command)
+	interval   time.Duration
+	background taskRunner
+	propose    func(batch.Command)
 
-	lastRound   time.Time  // start of the last comparison, or of this process
-	lastApplied uint64     // commands applied at that time
-	replayBelow paxos.Slot // if not 0, the state before this slot must be rebuilt and checksummed
+	lastRound   time.Time // start of the last comparison, or of this process
+	lastApplied uint64    // commands applied at that time
 
 	slot      paxos.Slot               // the latest comparison covers the slots below this one
 	checksums map[paxos.Address]uint32 // reported in that comparison
@@ -53,40 +50,7 @@ const compareEntry = "compare"
 func newDivergenceDetector(ctx *nodeContext, o *Options, background taskRunner,
 	propose func(batch.Command)) *divergenceDetector {
 	return &divergenceDetector{nodeContext: ctx, interval: cmp.Or(o.CompareEvery, DefaultCompareEvery),
-		largeSnapshot: o.largeSnapshot(), background: background, propose: propose}
-}
-
-// handleControlEntry handles a control entry of slot r.Slot, whose commands have been applied.
-// checkpointSize is the size of the last checkpoint's snapshot.
-func (d *divergenceDetector) handleControlEntry(text string, r *paxos.Replica, checkpointSize int) {
-	var c stateChecksum
-	var from paxos.Address
-	if text == compareEntry {
-		d.startChecksum(r.Machine, r.Slot+1, checkpointSize)
-	} else if _, err := fmt.Sscanf(text, "state %d N%d %x", &c.slot, &from, &c.sum); err == nil {
-		d.recordChecksum(from, c)
-	}
-}
-
-// startChecksum checksums the current state in the background.
-func (d *divergenceDetector) startChecksum(machine paxos.Machine, slot paxos.Slot, checkpointSize int) {
-	d.lastRound, d.lastApplied = d.now, appliedCommands(machine)
-	if write := batch.Stream(machine); write != nil {
-		d.background(func() input {
-			sum := crc32.New(castagnoli)
-			_ = write(sum) // writing to a hash never fails
-			return input{event: stateChecksum{slot, sum.Sum32()}}
-		})
-	} else if checkpointSize < d.largeSnapshot {
-		snapshot := machine.Snapshot()
-		d.checksumSnapshot(slot, func() string { return snapshot })
-	} else {
-		d.replayBelow = slot
-	}
-}
-
-func (d *divergenceDetector) checksumSnapshot(slot paxos.Slot, snapshot func() string) {
-	d.background(func() input { return input{event: stateChecksum{slot, journal.SumText(snapshot())}} })
+		background: background, propose: propose}
 }
 
 // publishChecksum proposes this member's checksum.
@@ -94,29 +58,36 @@ func (d *divergenceDetector) publishChecksum(c stateChecksum) {
 	d.propose(batch.Mark(fmt.Sprintf("state %d %v %x", c.slot, d.self, c.sum)))
 }
 
-// appliedCommands returns how many client commands a machine has applied.
-func appliedCommands(machine paxos.Machine) uint64 {
-	if b, ok := machine.(*batch.Machine); ok {
-		return b.Executed()
+func (d *divergenceDetector) wantsState(*paxos.Replica) bool { return true }
+
+// handleControlEntry records a reported checksum, and ignores all other entries.
+func (d *divergenceDetector) handleControlEntry(text string) {
+	var c stateChecksum
+	var from paxos.Address
+	if _, err := fmt.Sscanf(text, "state %d N%d %x", &c.slot, &from, &c.sum); err == nil {
+		d.recordChecksum(from, c)
 	}
-	return 0
+}
+
+// startChecksum checksums a state in the background.
+func (d *divergenceDetector) startChecksum(state *capturedState) {
+	d.lastRound = d.now
+	d.background(func() input {
+		sum := crc32.New(castagnoli)
+		_ = state.write(sum)
+		return input{event: stateChecksum{state.slot, sum.Sum32()}}
+	})
 }
 
 // tick starts a comparison if this member leads and one is due, and evaluates the checksums that
 // have arrived. An idle cluster compares nothing.
-func (d *divergenceDetector) tick(node *paxos.Node, leading bool, members int) {
-	if d.replayBelow != 0 {
-		if s := node.SnapshotBelow(d.replayBelow); s != nil {
-			d.checksumSnapshot(d.replayBelow, func() string { return s.State().Machine })
-		}
-		d.replayBelow = 0
-	}
+func (d *divergenceDetector) tick(applied uint64, leading bool, members int) {
 	if d.lastRound.IsZero() {
 		d.lastRound = d.now
 	}
 	if leading && d.interval > 0 && d.now.Sub(d.lastRound) >= d.interval {
-		d.lastRound = d.now
-		if appliedCommands(node.Replica.Machine) != d.lastApplied {
+		if d.lastRound = d.now; applied != d.lastApplied {
+			d.lastApplied = applied
 			d.propose(batch.Mark(compareEntry))
 		}
 	}

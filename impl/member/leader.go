@@ -2,6 +2,7 @@ package member
 
 import (
 	"fmt"
+	"time"
 
 	"multipaxos/impl/paxos"
 )
@@ -12,6 +13,7 @@ type leaderTracker struct {
 	leader      paxos.Address // 0 until the node has joined
 	ballot      paxos.Ballot  // the leader's, if known
 	heartbeat   paxos.Ballot  // of the last heartbeat from the leader
+	heartbeatAt time.Time
 	presumed    paxos.Address // followed after a timeout, but not heard from yet
 	campaigning bool          // this node was asked to lead, and does not yet
 	changes     uint64
@@ -26,10 +28,13 @@ func (t *leaderTracker) isPresumed() bool { return t.leader == t.presumed }
 // lastHeartbeatFrom returns the leader whose heartbeat this node last accepted.
 func (t *leaderTracker) lastHeartbeatFrom() paxos.Address { return t.heartbeat.Leader }
 
+// heardWithin reports whether a leader's heartbeat has arrived within d.
+func (t *leaderTracker) heardWithin(d time.Duration) bool { return t.now.Sub(t.heartbeatAt) < d }
+
 // observeMessage is called after the node has handled a message.
 func (t *leaderTracker) observeMessage(r *paxos.Replica, from paxos.Address, message paxos.Message) {
 	if a, ok := message.(paxos.Active); ok && r != nil && r.Leader == from {
-		t.heartbeat = a.BallotNum
+		t.heartbeat, t.heartbeatAt = a.BallotNum, t.now
 	}
 }
 

@@ -87,7 +87,7 @@ func TestProposalsDoNotAccumulateWithoutQuorum(t *testing.T) {
 		}()
 		time.Sleep(5 * time.Minute)
 		s := m.Status()
-		assert.Less(t, int(s.Known-s.Slot), 10)
+		assert.Less(t, int(s.Known-s.Slot), 2*maxProposals)
 		c.set(c.cut, 3, false)
 		healed := time.Now()
 		require.NoError(t, <-done)

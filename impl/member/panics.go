@@ -1,12 +1,8 @@
 package member
 
 import (
-	"fmt"
 	"log/slog"
-	"runtime/debug"
 	"strings"
-
-	"multipaxos/impl/paxos"
 )
 
 // panicLog counts the state machine's panics, and logs a stack trace once for each reason.
@@ -18,19 +14,19 @@ type panicLog struct {
 
 const maxLoggedPanics = 100
 
-// record must be called from the deferred function that recovered the panic.
-func (p *panicLog) record(slot paxos.Slot, command string, reason any) {
-	text := fmt.Sprintf("%.200v", reason)
-	p.count++
-	if p.logged[text] || len(p.logged) == maxLoggedPanics {
-		return
+func (l *panicLog) record(panics []machinePanic) {
+	for _, p := range panics {
+		l.count++
+		if l.logged[p.reason] || p.stack == "" || len(l.logged) == maxLoggedPanics {
+			continue
+		}
+		if l.logged == nil {
+			l.logged = map[string]bool{}
+		}
+		l.logged[p.reason] = true
+		l.log.Error("the state machine panicked", "reason", p.reason, "command", p.input, "slot", p.slot,
+			"stack", strings.TrimSpace(p.stack))
 	}
-	if p.logged == nil {
-		p.logged = map[string]bool{}
-	}
-	p.logged[text] = true
-	p.log.Error("the state machine panicked", "reason", text, "command", fmt.Sprintf("%.200q", command),
-		"slot", slot, "stack", strings.TrimSpace(string(debug.Stack())))
 }
 
-func (p *panicLog) fillStatus(s *Status) { s.Panics = p.count }
+func (l *panicLog) fillStatus(s *Status) { s.Panics = l.count }

@@ -135,8 +135,9 @@ func (r *router) takeBatch(calls []*call) []*call {
 }
 
 // requeueOverdue queues the forwarded commands that have had no response in time, and reports
-// whether there were any. A frame may have been lost, or the leader may have restarted.
-func (r *router) requeueOverdue(members int) (found bool) {
+// whether there were any. A frame may have been lost, or the leader may have restarted. applyTime is
+// how long a batch takes to apply here, and presumably at the leader.
+func (r *router) requeueOverdue(members int, applyTime time.Duration) (found bool) {
 	timeout := r.scaled(paxos.InvokeRetransmit)
 	if r.leader == r.self || r.now.Before(r.retryAt) {
 		return false
@@ -150,7 +151,7 @@ func (r *router) requeueOverdue(members int) (found bool) {
 			size += 3 * members * len(c.command.Input)
 		}
 	}
-	timeout += r.outbox.transitTime(size)
+	timeout += r.outbox.transitTime(size) + 3*applyTime
 	for _, c := range r.calls.window {
 		if c != nil && !c.forwardedAt.IsZero() && r.now.Sub(c.forwardedAt) > timeout {
 			c.forwardedAt, found = time.Time{}, true

@@ -53,7 +53,7 @@ func TestSalvageFromMinority(t *testing.T) {
 				a := paxos.Address(i + 1)
 				m := c.nodes[a]
 				c.kill(a)
-				executed[a] = m.core.node.Replica.Machine.(*batch.Machine).Inner().Snapshot()
+				executed[a] = m.core.node.Replica.Machine.(*instance).Inner().Snapshot()
 				if len(executed[a]) > len(longest) {
 					longest = executed[a]
 				}

@@ -17,7 +17,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
@@ -157,7 +156,7 @@ func newProxy(t testing.TB, to net.Listener, limit int64) *proxy {
 func TestALargeStateSurvivesBrokenConnections(t *testing.T) {
 	t.Run("blob", func(t *testing.T) {
 		p := survive(t, func() paxos.Machine { return &blob{} })
-		inner := p.first.core.node.Replica.Machine.(*batch.Machine).Inner()
+		inner := p.first.core.node.Replica.Machine.(*instance).Inner()
 		require.LessOrEqual(t, inner.(*blob).snapshots, 3, "one for the bootstrap, not one for each request")
 	})
 	t.Run("forked blob", func(t *testing.T) {
@@ -175,8 +174,8 @@ func survive(t *testing.T, machine func() paxos.Machine) *pair {
 	p.join(proxy.Addr().String())
 	require.GreaterOrEqual(t, proxy.broken.Load(), int64(3))
 	p.close()
-	state := p.first.core.node.Replica.Machine.(*batch.Machine).Inner().Snapshot()
-	require.True(t, state == p.second.core.node.Replica.Machine.(*batch.Machine).Inner().Snapshot(), "the states are equal")
+	state := p.first.core.node.Replica.Machine.(*instance).Inner().Snapshot()
+	require.True(t, state == p.second.core.node.Replica.Machine.(*instance).Inner().Snapshot(), "the states are equal")
 
 	require.NoError(t, proxy.Close())
 	proxy.wait.Wait()

@@ -1,0 +1,295 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/await"
+)
+
+// hookedLedger is a ledger that reports each call first.
+type hookedLedger struct {
+	paxos.Machine
+	hook func(method, input string) error
+}
+
+// withHook gives each member a hookedLedger.
+func withHook(hook func(self paxos.Address, method, input string) error) func(*Options) {
+	return func(o *Options) {
+		self := o.Self
+		o.Machine = func() paxos.Machine {
+			l := &hookedLedger{newLedger(), func(method, input string) error { return hook(self, method, input) }}
+			_ = l.hook("New", "")
+			return l
+		}
+	}
+}
+
+func (l *hookedLedger) Apply(input string) string {
+	if err := l.hook("Apply", input); err != nil {
+		Halt(err)
+	}
+	return l.Machine.Apply(input)
+}
+
+func (l *hookedLedger) Read(query string) string {
+	_ = l.hook("Read", query)
+	return l.Machine.(paxos.Reader).Read(query)
+}
+
+func (l *hookedLedger) Restore(snapshot string) error {
+	return errors.Join(l.hook("Restore", snapshot), l.Machine.Restore(snapshot))
+}
+
+func (l *hookedLedger) Close() error { return l.hook("Close", "") }
+
+func TestSlowStateMachineCausesNoElection(t *testing.T) {
+	for _, test := range []struct {
+		method  string
+		takes   time.Duration
+		clients int
+	}{
+		{"Apply", time.Millisecond, 256}, {"Apply", 300 * time.Millisecond, 1}, {"Apply", 3 * time.Second, 1},
+		{"Read", time.Millisecond, 256}, {"Read", 300 * time.Millisecond, 3}, {"Read", 3 * time.Second, 3},
+	} {
+		t.Run(fmt.Sprint(test.method, test.takes), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 3, withHook(func(_ paxos.Address, method, input string) error {
+					if method == test.method && input == "slow" {
+						time.Sleep(test.takes)
+					}
+					return nil
+				}))
+				c.joined()
+				time.Sleep(time.Second)
+				before := c.nodes[c.leader()].Status()
+				duration := min(time.Minute, 5000*test.takes)
+				ctx, cancel := context.WithTimeout(t.Context(), duration)
+				defer cancel()
+				var clients sync.WaitGroup
+				var responses atomic.Int64
+				possible := float64(duration / test.takes)
+				if test.method == "Read" {
+					possible *= 3 // each member serves its own clients
+				}
+				for i := range test.clients {
+					m := c.nodes[paxos.Address(1+(i+int(before.Self))%3)]
+					request := map[string]func(context.Context, string) (string, error){"Apply": m.Invoke, "Read": m.Read}
+					clients.Go(func() {
+						for ctx.Err() == nil {
+							if _, err := request[test.method](ctx, "slow"); err == nil {
+								responses.Add(1)
+							}
+						}
+					})
+				}
+				clients.Wait()
+				t.Logf("%d of %.0f possible responses", responses.Load(), possible)
+				assert.GreaterOrEqual(t, float64(responses.Load()), 0.9*possible)
+				for _, m := range c.nodes {
+					s := m.Status()
+					assert.Equal(t, before.Ballot, s.Ballot)
+					if test.takes > DefaultLeaderTimeout {
+						assert.NotZero(t, s.SlowCalls)
+					}
+				}
+			})
+		})
+	}
+}
+
+// With N3 down, each decision needs the vote of a member whose state machine is blocked.
+func TestMemberVotesWhileItsStateMachineIsBlocked(t *testing.T) {
+	for _, blocked := range []string{"Apply", "Read", "Restore"} {
+		t.Run(blocked, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var armed atomic.Bool
+				entered, release := make(chan struct{}), make(chan struct{})
+				c := newCluster(t, 3, func(o *Options) {
+					small(o)
+					withHook(func(self paxos.Address, method, _ string) error {
+						if self == 2 && method == blocked && armed.Swap(false) {
+							close(entered)
+							<-release
+						}
+						return nil
+					})(o)
+				})
+				c.joined()
+				m := c.nodes[1]
+				require.NoError(t, m.TransferLeadership(await.Answer(t), 1))
+				invoke := func(times int) {
+					for range times {
+						_, err := m.Invoke(await.Answer(t), "anne "+strings.Repeat("x", 100))
+						require.NoError(t, err)
+						time.Sleep(50 * time.Millisecond)
+					}
+				}
+				if blocked == "Restore" {
+					c.kill(2)
+					invoke(100)
+					c.start(2)
+				}
+				armed.Store(true)
+				go func() { _, _ = c.nodes[2].Read(t.Context(), "anne") }()
+				invoke(1)
+				<-entered
+				c.kill(3)
+				ballot := m.Status().Ballot
+				invoke(40)
+				assert.Equal(t, ballot, m.Status().Ballot)
+				assert.Greater(t, c.nodes[2].Status().Applying, time.Second)
+				close(release)
+				c.start(3)
+				c.finish()
+			})
+		})
+	}
+}
+
+func TestSoleMemberAppliesOnlyDurableCommands(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var applied atomic.Int64
+		c := newCluster(t, 1, withHook(func(_ paxos.Address, method, _ string) error {
+			if method == "Apply" {
+				applied.Add(1)
+			}
+			return nil
+		}))
+		m := c.start(1)
+		_, err := m.Invoke(await.Answer(t), "anne")
+		require.NoError(t, err)
+		c.disks[1].set(func() { c.disks[1].full = true })
+		_, err = m.Invoke(await.Answer(t), "anne")
+		require.ErrorIs(t, err, ErrDisk)
+		require.EqualValues(t, 1, applied.Load())
+	})
+}
+
+func TestHaltStopsOnlyThisMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var failed atomic.Bool
+		c := newCluster(t, 3, withHook(func(self paxos.Address, method, _ string) error {
+			if self == 2 && method == "Apply" && !failed.Swap(true) {
+				return io.ErrShortWrite
+			}
+			return nil
+		}))
+		c.joined()
+		_, err := c.nodes[1].Invoke(await.Answer(t), "anne")
+		require.NoError(t, err)
+		<-c.nodes[2].Done()
+		require.ErrorIs(t, c.nodes[2].Err(), io.ErrShortWrite)
+		c.kill(2)
+		output, err := c.start(2).Read(await.Answer(t), "anne")
+		require.NoError(t, err)
+		require.Equal(t, "1", output)
+		c.finish()
+	})
+}
+
+func TestRestoreErrorReachesTheCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var broken atomic.Bool
+		c := newCluster(t, 3, withHook(func(_ paxos.Address, method, _ string) error {
+			if method == "Restore" && broken.Load() {
+				return io.ErrNoProgress
+			}
+			return nil
+		}))
+		c.joined()
+		c.kill(3)
+		broken.Store(true)
+		_, err := Start(c.optionsOf(3))
+		require.ErrorIs(t, err, io.ErrNoProgress, "its own checkpoint")
+		delete(c.disks, 3)
+		m := c.start(3)
+		<-m.Done()
+		require.ErrorIs(t, m.Err(), io.ErrNoProgress, "a peer's snapshot")
+	})
+}
+
+// An instance may own a resource: at most one is open, except while a snapshot replaces the state.
+func TestEveryInstanceIsClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var open, peak atomic.Int64
+		c := newCluster(t, 3, func(o *Options) {
+			small(o)
+			withHook(func(self paxos.Address, method, _ string) error {
+				if self != 2 {
+					peak.Store(max(peak.Load(), open.Add(map[string]int64{"New": 1, "Close": -1}[method])))
+				}
+				return nil
+			})(o)
+		})
+		c.start(1)
+		require.EqualValues(t, 1, peak.Load())
+		c.joined()
+		c.kill(3)
+		require.NoError(t, c.load(4, 200, func() { time.Sleep(3 * time.Second) }))
+		require.EqualValues(t, 2, peak.Load(), "one each for N1 and N3")
+		c.start(3)
+		c.finish()
+		require.EqualValues(t, 3, peak.Load(), "N3 has installed a snapshot")
+		require.Zero(t, open.Load())
+	})
+}
+
+func TestStartRejectsASharedInstance(t *testing.T) {
+	only := newLedger()
+	c := newCluster(t, 1, func(o *Options) { o.Machine = func() paxos.Machine { return only } })
+	_, err := Start(c.optionsOf(1))
+	require.ErrorIs(t, err, errSharedInstance)
+}
+
+type nearMiss struct{ paxos.Machine }
+
+func (nearMiss) Versions() (int, int)          { return 1, 2 }
+func (nearMiss) Stream() func(io.Writer) error { return nil }
+func (*nearMiss) Close() error                 { return nil }
+
+func TestNearMissesOfOptionalInterfacesAreLogged(t *testing.T) {
+	var text strings.Builder
+	log := slog.New(slog.NewTextHandler(&text, nil))
+	warnOfNearMisses(log, newLedger())
+	require.Empty(t, text.String())
+	warnOfNearMisses(log, nearMiss{})
+	require.Equal(t, 3, strings.Count(text.String(), "\n"))
+	for _, want := range []string{"Versions() (uint64, uint64)", "RestoreFrom(io.Reader) error", "io.Closer"} {
+		require.Contains(t, text.String(), want)
+	}
+}
+
+func TestReadPanicIsLoggedAndCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log shared
+		c := newCluster(t, 1, func(o *Options) {
+			o.Log = slog.New(slog.NewTextHandler(&log, nil))
+			withHook(func(_ paxos.Address, method, _ string) error {
+				if method == "Read" {
+					panic("a bug in Read")
+				}
+				return nil
+			})(o)
+		})
+		m := c.start(1)
+		_, err := m.Read(await.Answer(t), "anne")
+		require.ErrorIs(t, err, ErrPanicked)
+		require.NoError(t, m.Close())
+		require.EqualValues(t, 1, m.Status().Panics)
+		require.Contains(t, log.String(), "(*hookedLedger).Read")
+	})
+}
