@@ -101,9 +101,10 @@ func TestLeaderBoundsForwardedCommands(t *testing.T) {
 	r.redirect(r.self)
 	command := batch.Command{Input: strings.Repeat("x", MaxCommand)}
 	for range 2 {
-		for range 100 {
-			r.submit(&call{from: 2, command: command})
+		for i := range uint64(200) {
+			r.submit(&call{from: 2, id: i / 2, command: command})
 		}
+		require.NotEqual(t, r.queued[0].id, r.queued[1].id, "a retransmission is not queued again")
 		require.Len(t, r.queued, maxPendingBytes/MaxCommand)
 		require.Len(t, r.takeBatch(nil), 1)
 	}

@@ -16,29 +16,38 @@ type router struct {
 	outbox    *outbox
 	responses *responseQueue
 
-	calls     callTable
-	leader    paxos.Address // where commands go; 0 if unknown
-	queued    []*call       // to be proposed or forwarded
-	held      []*call       // waiting for the member's session
-	forwarded usage         // commands of followers in queued
-	canceled  int           // cancellations since queued and held were last swept
-	retryAt   time.Time     // when to look for overdue commands
+	calls        callTable
+	leader       paxos.Address        // where commands go; 0 if unknown
+	queued       []*call              // to be proposed or forwarded
+	held         []*call              // waiting for the member's session
+	forwarded    usage                // commands of followers in queued
+	forwardedIDs map[forwardedID]bool // of those commands, to drop retransmissions
+	canceled     int                  // cancellations since queued and held were last swept
+	retryAt      time.Time            // when to look for overdue commands
 
 	session      uint64 // 0 while the member has none
 	openSession  *call  // the command that opens one, while it is pending
 	sessionTaken bool   // a client has used the session, which session protocol 1 cannot prevent
 }
 
+type forwardedID struct {
+	from paxos.Address
+	id   uint64
+}
+
 func newRouter(ctx *nodeContext, o *outbox, responses *responseQueue, firstID uint64) *router {
-	return &router{nodeContext: ctx, outbox: o, responses: responses, calls: callTable{lowestID: firstID}}
+	return &router{nodeContext: ctx, outbox: o, responses: responses, calls: callTable{lowestID: firstID},
+		forwardedIDs: map[forwardedID]bool{}}
 }
 
 // submit accepts a local command or a forwarded one. A command is never forwarded twice.
 func (r *router) submit(c *call) {
 	switch {
 	case c.from != 0:
-		if r.leader == r.self && r.forwarded.fits(c) { // otherwise the follower retries
+		key := forwardedID{c.from, c.id}
+		if r.leader == r.self && r.forwarded.fits(c) && !r.forwardedIDs[key] { // otherwise the follower retries
 			r.forwarded.add(c)
+			r.forwardedIDs[key] = true
 			r.queued = append(r.queued, c)
 		}
 	case !r.calls.hasRoomFor(c):
@@ -94,6 +103,7 @@ func (r *router) redirect(leader paxos.Address) {
 	clear(r.queued)
 	clear(r.held)
 	r.queued, r.held, r.forwarded = r.queued[:0], r.held[:0], usage{}
+	clear(r.forwardedIDs)
 	for _, c := range r.calls.window {
 		if c != nil {
 			r.enqueue(c)
@@ -112,6 +122,7 @@ func (r *router) forwardQueued() {
 	}
 	clear(r.queued)
 	r.queued, r.forwarded = r.queued[:0], usage{}
+	clear(r.forwardedIDs)
 }
 
 // takeBatch moves queued commands to the empty slice calls, up to maxBatchBytes.
@@ -124,6 +135,7 @@ func (r *router) takeBatch(calls []*call) []*call {
 		}
 		if c.from != 0 {
 			r.forwarded.remove(c)
+			delete(r.forwardedIDs, forwardedID{c.from, c.id})
 		}
 		if !r.isObsolete(c) {
 			r.assignSequence(c)
