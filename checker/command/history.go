@@ -21,18 +21,18 @@ import (
 func historyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "history",
-		Usage:     "judge a history: is it linearizable, or did a client see something wrong?",
+		Usage:     "check whether a history of client operations is linearizable",
 		ArgsUsage: "FILE|DIR",
-		Description: "Reads this project's histories and filed runs, Jepsen's and Knossos' histories (EDN, JSON, lines or logs),\n" +
-			"and the folder of a run or of a whole store of Jepsen. Of a report of etcd's robustness tests it judges the keys\n" +
-			"without leases, as in the traffics EtcdPut, EtcdDelete and Kubernetes. See docs/histories.md.\n" +
-			"Exit codes: 0 linearizable, 1 violation, 2 no verdict: wrong input, or the searches gave up.",
+		Description: "Reads this project's histories and saved runs, Jepsen and Knossos histories (EDN, JSON, lines or logs),\n" +
+			"reports of etcd's robustness tests, and the directory of a run or of a whole Jepsen store. See docs/histories.md.\n" +
+			"Exit codes: 0 linearizable, 1 violation, 2 no verdict: invalid input, an unstated assumption, or the search gave up.",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "model", Usage: histories.ModelNames() + "; without it, the only one that fits"},
-			&cli.StringFlag{Name: "initial", Usage: "the first state: a value like 0, or a map like '{x 0 y 1}'"},
-			&cli.StringFlag{Name: "html", Usage: "draw it into this file"},
+			&cli.StringFlag{Name: "model", Usage: histories.ModelNames() + "; by default, the strictest that has all operations"},
+			&cli.StringFlag{Name: "initial", Usage: "the initial state: a value such as 0, or a map such as '{x 0 y 1}'"},
+			&cli.BoolFlag{Name: "partial", Usage: "pass an etcd report although some keys, such as those with leases, cannot be checked"},
+			&cli.StringFlag{Name: "html", Usage: "write Porcupine's visualization to this file"},
 			&flags.Duration{Name: "timeout", Value: 5 * time.Second,
-				Usage:     "what each search may take on a free processor; it counts steps, so that a busy one changes no verdict",
+				Usage:     "budget of each search, as time on an idle processor; it is counted in steps, so load changes no verdict",
 				Validator: positive},
 		},
 		Action: stoppable(onFile(judgeHistory)),
@@ -49,7 +49,7 @@ func judgeHistory(_ context.Context, c *cli.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	options := histories.Options{Model: c.String("model"), Initial: c.String("initial")}
+	options := histories.Options{Model: c.String("model"), Initial: c.String("initial"), Partial: c.Bool("partial")}
 	if kind == sniff.Histories {
 		if html != "" {
 			return fmt.Errorf("history: want one run with --html, found a folder with several: %s", path)

@@ -268,14 +268,15 @@ type Smallest struct {
 // String lists the operations in the order of their calls, with their lines.
 func (s *Smallest) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "the smallest part that shows it, from the state %s:", s.Initial)
+	fmt.Fprintf(&b, "the smallest part that shows it, from the state %s:", word.Printable(s.Initial))
 	for i := range s.Operations {
 		o := &s.Operations[i]
 		answer, end := "no answer by then", ""
 		if !o.Pending() {
 			answer, end = brief(o.Output), "-"+s.line(o.Return)
 		}
-		fmt.Fprintf(&b, "\n  line %-11s client %-4d %s -> %s", s.line(o.Call)+end, o.Client, short(o.Input), answer)
+		fmt.Fprintf(&b, "\n  line %-11s client %-4d %s -> %s", s.line(o.Call)+end, o.Client,
+			word.Printable(short(o.Input)), word.Printable(answer))
 	}
 	return b.String()
 }

@@ -24,12 +24,17 @@ type frontier struct {
 	work       configurations
 	effort     *effort              // that is left
 	progress   func(operations int) // called with the number read since the last call; may be nil
+	liveness   *keyLiveness         // may be nil
+	counter    *risingCounter       // may be nil
 }
 
 const progressEvery = 1 << 12
 
-// maxConfigurations bounds the memory of a frontier.
-const maxConfigurations = 1 << 18
+// These limits bound the memory of a frontier.
+const (
+	maxConfigurations = 1 << 18
+	maxStateBytes     = 256 << 20
+)
 
 // set holds places of open operations.
 type set [4]uint64
@@ -107,7 +112,8 @@ func (c *configurations) add(x configuration, pending set) {
 func newFrontier(machine string, initial state, operations []Operation, left *effort) *frontier {
 	t := traitsOf(machine)
 	f := &frontier{machine: newAutomaton(initial), operations: operations, inputs: make([]int32, len(operations)),
-		places: make([]uint8, len(operations)), effort: left}
+		places: make([]uint8, len(operations)), effort: left, liveness: newKeyLiveness(initial, operations),
+		counter: newRisingCounter(initial, operations)}
 	for i := range f.free {
 		f.free[i] = ^uint64(0)
 	}
@@ -201,10 +207,11 @@ func (f *frontier) answer(o int32) bool {
 		related = f.related(o)
 	}
 	for i := 0; i < len(f.work.items); i++ {
-		if i+len(f.next.items) > maxConfigurations || !f.effort.spend(1+len(related)) {
+		c := f.work.items[i]
+		cost := 1 + len(related)*(1+tableSize(f.machine.states[c.state])/8)
+		if i+len(f.next.items) > maxConfigurations || f.machine.bytes > maxStateBytes || !f.effort.spend(cost) {
 			return false
 		}
-		c := f.work.items[i]
 		for _, p := range related {
 			if after, ok := f.effect(c, p); ok {
 				f.sort(after, place)
@@ -216,10 +223,22 @@ func (f *frontier) answer(o int32) bool {
 		return true
 	}
 	f.now, f.next = f.next, f.now
-	f.open = slices.DeleteFunc(f.open, func(p int32) bool { return p == o })
-	f.free.put(place)
+	f.retire(o)
+	f.retirePending()
 	f.machine.forget(f.now.items)
 	return true
+}
+
+// retire closes an operation that has taken effect in every configuration.
+func (f *frontier) retire(o int32) {
+	f.open = slices.DeleteFunc(f.open, func(p int32) bool { return p == o })
+	f.free.put(f.places[o])
+	if f.liveness == nil {
+		return
+	}
+	if dead := f.liveness.retire(&f.operations[o]); len(dead) > 0 {
+		f.resetKeys(dead)
+	}
 }
 
 // sort adds a configuration to next if the operation at a place took effect, and else to work.
@@ -241,7 +260,7 @@ func (f *frontier) effect(c configuration, p int32) (configuration, bool) {
 	}
 	state, output := f.machine.step(c.state, f.inputs[p])
 	if o.Pending() {
-		if state == c.state || f.firstAlike(c, p) != p {
+		if state == c.state || f.firstAlike(c, p) != p || f.counter != nil && !f.readCouldSee(c, state) {
 			return c, false
 		}
 	} else if output != o.Output {
@@ -300,6 +319,8 @@ type automaton struct {
 	states []state
 	known  map[uint64][]int32 // hash -> states
 	steps  map[transition]result
+	bytes  int // estimated size of states
+	kept   int // bytes after the last call of forget
 }
 
 type transition struct{ state, input int32 }
@@ -324,6 +345,7 @@ func (a *automaton) number(s state) int32 {
 	}
 	i := int32(len(a.states))
 	a.states, a.known[h] = append(a.states, s), append(a.known[h], i)
+	a.bytes += footprint(s)
 	return i
 }
 
@@ -344,17 +366,22 @@ func (a *automaton) step(from, input int32) (to int32, output string) {
 	return r.state, r.output
 }
 
-// manySteps is the size of the cache.
-const manySteps = 1 << 16
+// The cache is full when it has grown by this many steps or bytes.
+const (
+	manySteps = 1 << 16
+	manyBytes = 16 << 20
+)
 
 // forget empties a full cache, except for the states that are still needed.
 func (a *automaton) forget(needed []configuration) {
-	if len(a.steps) < manySteps || len(needed) > manySteps/4 {
+	if len(a.steps) < manySteps && a.bytes < 2*a.kept+manyBytes || len(needed) > manySteps/4 {
 		return
 	}
 	states := a.states
 	a.states, a.known, a.steps = nil, map[uint64][]int32{}, map[transition]result{}
+	a.bytes = 0
 	for i := range needed {
 		needed[i].state = a.number(states[needed[i].state])
 	}
+	a.kept = a.bytes
 }

@@ -87,6 +87,7 @@ var machines = map[string]traits{
 	"set":             storeTraits(oneValue),
 	"queue":           storeTraits(oneValue),
 	"unordered-queue": storeTraits(byElement),
+	"bag":             storeTraits(inBag),
 	"mutex": {restore: func(s string, _ *bank.Verifier) (state, error) { return restoreStore(lock, s) },
 		readOnly: func(string) bool { return false }, knows: lock.knows},
 	"accounts":       accountsTraits(false),
@@ -101,7 +102,7 @@ func accountsTraits(debts bool) traits {
 func storeTraits(l layout) traits {
 	t := traits{restore: func(s string, _ *bank.Verifier) (state, error) { return restoreStore(l, s) },
 		readOnly: l.readOnly, knows: l.knows, traces: l.traces, tell: l.tell, tied: l == inTransactions}
-	if l != oneValue {
+	if l.keyed() {
 		t.keys = l.keys
 	}
 	return t

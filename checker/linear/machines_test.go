@@ -30,16 +30,17 @@ var samples = map[string]sample{
 	"register":     {"0", []string{"read", "read", "write V", "write U"}},
 	"cas-register": {"0", []string{"read", "write V", "cas V V", "cas V V"}},
 	"store": {"nil", []string{"read K", "write K V", "cas K V V", "append K V",
-		"delete K", "add K N", "get K"}},
+		"delete K", "add K N", "get K", "unset K", "differs K V", "concat K a"}},
 	"transactions": {"nil", []string{"[r K] [r K]", "[w K V] [r K]", "[r K] [w K V] [append K V]", "[w K V]",
 		"[r K]", "[w K V] [w K V]"}},
 	"mutex":           {"free", []string{"acquire", "release"}},
 	"accounts":        {"a=3 b=1", []string{"read", "read", "transfer a b N", "transfer b c N", "transfer c a N"}},
 	"accounts-debts":  {"a=3 b=1", []string{"read", "read", "transfer a b N", "transfer b c N", "transfer c a N"}},
-	"counter":         {"0", []string{"read", "add N", "add -1"}},
+	"counter":         {"0", []string{"read", "add N", "add N", "add -1"}},
 	"set":             {"[]", []string{"read", "read", "insert V", "insert U", "remove V"}},
 	"queue":           {"[]", []string{"dequeue", "dequeue", "enqueue V", "enqueue U"}},
 	"unordered-queue": {"nil", []string{"enqueue V", "dequeue V"}},
+	"bag":             {"[]", []string{"enqueue V", "enqueue U", "dequeue V", "dequeue"}},
 }
 
 // unique has only operations whose answers tell their order.
@@ -53,14 +54,15 @@ var unique = map[string]sample{
 // random returns an operation of a sample.
 func (s sample) random(random *rand.Rand, keys, number int) string {
 	text := s.operations[random.IntN(len(s.operations))]
-	for what, value := range map[string]func() string{
+	values := map[string]func() string{
 		"K": func() string { return fmt.Sprintf("k%d", random.IntN(keys)) },
 		"V": func() string { return strconv.Itoa(random.IntN(3)) },
 		"N": func() string { return strconv.Itoa(1 + random.IntN(3)) },
 		"U": func() string { return strconv.Itoa(1000 + number) },
-	} {
+	}
+	for _, what := range slices.Sorted(maps.Keys(values)) {
 		for strings.Contains(text, what) {
-			text = strings.Replace(text, what, value(), 1)
+			text = strings.Replace(text, what, values[what](), 1)
 		}
 	}
 	return text

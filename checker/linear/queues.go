@@ -1,162 +1,261 @@
 package linear
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"multipaxos/checker/linear/word"
 )
 
-// element is an element of a queue.
+// An element is a value that passes through a queue.
 type element struct {
-	enqueue, dequeue int  // operations; no dequeue is -1
-	in, out          bool // by now
+	enqueue, dequeue int // indices of its operations; dequeue is -1 if no operation names it
+	called, in, out  bool
 }
 
-// queueTeller orders the operations of a queue that is empty at first. Each element must be unique,
-// and no answer may say that the queue was empty.
-type queueTeller struct {
+// A queueScheduler orders the operations on an initially empty queue or bag whose elements are
+// unique. It enqueues as late as possible and dequeues as early as possible. The result is only a
+// candidate: the caller replays the order, or searches the conflict.
+type queueScheduler struct {
+	layout     layout
 	operations []Operation
 	elements   []element
-	of         []int // operation -> its element, or -1
-	waiting    []int // elements whose enqueue was called, and has not taken effect
-	queue      []int // elements
-	open       []int // dequeues without an answer that were called, and took nothing so far
-	taken      []int // the elements that others of them took, and what is in the way when the order ends
-	order      []int
+	elementOf  []int // by operation; -1 for a dequeue that found the queue empty or has no response
+	previous   []int // by operation: the previous step of its drain, or -1
+	accesses   []access
+
+	done    []bool // by operation
+	order   []int
+	waiting []int // elements whose enqueue was called and has not taken effect
+	queue   []int // elements in order of arrival; in a bag, it includes some that have left
+	size    int   // number of elements present
+	ready   []int // called dequeues that have a known result and have not taken effect
+	blocked []int // by operation: the called step of its drain that waits for it, or -1
+	spare   []int // called dequeues without a response that have taken nothing yet
+	taken   []int // elements that other such dequeues took
 }
 
-func tellQueue(l layout, initial state, operations []Operation) told {
-	q := &queueTeller{operations: operations, of: make([]int, len(operations))}
-	byValue := map[string]int{}
+func scheduleQueue(l layout, initial state, operations []Operation) told {
+	n := len(operations)
+	q := &queueScheduler{layout: l, operations: operations, elementOf: slices.Repeat([]int{-1}, n),
+		previous: slices.Repeat([]int{-1}, n), blocked: slices.Repeat([]int{-1}, n), done: make([]bool, n)}
+	byValue, lastStep := map[string]int{}, map[string]int{}
 	for i := range operations {
-		o, a := &operations[i], l.accesses(operations[i].Input)[0]
-		_, twice := byValue[append(a.arguments, "")[0]]
-		switch q.of[i] = -1; {
-		case a.verb == "dequeue" && o.Output != word.Nil:
-		case a.verb == "enqueue" && !twice:
-			q.of[i], byValue[a.arguments[0]] = len(q.elements), len(q.elements)
+		a := l.accesses(operations[i].Input)[0]
+		q.accesses = append(q.accesses, a)
+		switch a.verb {
+		case "enqueue":
+			if _, duplicate := byValue[a.arguments[0]]; duplicate {
+				return told{}
+			}
+			q.elementOf[i], byValue[a.arguments[0]] = len(q.elements), len(q.elements)
 			q.elements = append(q.elements, element{enqueue: i, dequeue: -1})
+		case "dequeue":
+			if last, ok := lastStep[a.drain]; ok && a.drain != "" {
+				q.previous[i] = last
+			}
+			lastStep[a.drain] = i
 		default:
 			return told{}
 		}
 	}
-	for i := range operations {
+	for i, a := range q.accesses {
 		o := &operations[i]
-		if q.of[i] >= 0 || o.Pending() {
+		value := o.Output
+		switch {
+		case a.verb == "enqueue":
+			continue
+		case len(a.arguments) > 0 && o.Output != "fail":
+			value = a.arguments[0]
+		case len(a.arguments) > 0:
+			return told{}
+		case o.Pending() || value == word.Nil:
 			continue
 		}
-		e, known := byValue[o.Output]
+		e, known := byValue[value]
 		if !known {
-			return told{conflict: []Operation{*o}, initial: initial}
+			return told{conflict: q.restrict(nil, i), initial: initial}
 		}
-		if q.of[i] = e; q.elements[e].dequeue >= 0 || o.Return < operations[q.elements[e].enqueue].Call {
-			return told{conflict: q.only(e), initial: initial}
+		if q.elementOf[i] = e; q.elements[e].dequeue >= 0 || o.Return < operations[q.elements[e].enqueue].Call {
+			return told{conflict: q.restrict([]int{e}, -1), initial: initial}
 		}
 		q.elements[e].dequeue = i
 	}
-	if q.inTime() {
+	stuck := q.schedule()
+	if stuck < 0 {
 		return told{order: q.order}
 	}
-	t := told{conflict: q.only(q.taken...), initial: initial}
-	if lost := q.lost(); lost != nil {
-		t.smaller = []told{{conflict: q.only(lost...), initial: initial}}
-	}
-	return t
+	return q.conflict(stuck, initial)
 }
 
-// lost returns an element that left the queue, and earlier elements that did not. There are more of
-// these than unanswered dequeues can have taken.
-func (q *queueTeller) lost() []int {
-	var entered, takers []int64 // when they were answered, and called
-	for i := range q.operations {
-		if e := q.of[i]; e < 0 {
-			takers = append(takers, q.operations[i].Call)
-		} else if q.elements[e].dequeue < 0 {
-			entered = append(entered, q.operations[i].Return)
-		}
-	}
-	slices.Sort(entered)
-	for e, left := range q.elements {
-		if left.dequeue < 0 {
-			continue
-		}
-		before, _ := slices.BinarySearch(entered, q.operations[left.enqueue].Call)
-		able, _ := slices.BinarySearch(takers, q.operations[left.dequeue].Return)
-		if before <= able {
-			continue
-		}
-		lost := []int{e}
-		for other := e - 1; len(lost) < able+2; other-- {
-			if o := q.elements[other]; o.dequeue < 0 &&
-				q.operations[o.enqueue].Return < q.operations[left.enqueue].Call {
-				lost = append(lost, other)
-			}
-		}
-		return lost
-	}
-	return nil
-}
-
-// only returns the operations on some elements, and the unanswered dequeues.
-func (q *queueTeller) only(elements ...int) []Operation {
-	var some []Operation
-	for i := range q.operations {
-		if e := q.of[i]; e >= 0 && slices.Contains(elements, e) || e < 0 && q.operations[i].Pending() {
-			some = append(some, q.operations[i])
-		}
-	}
-	return some
-}
-
-// inTime executes each operation at its answer or earlier, and reports whether that works.
-func (q *queueTeller) inTime() bool {
+// schedule applies each operation no later than its response. It returns the first operation for
+// which that is impossible, or -1.
+func (q *queueScheduler) schedule() (stuck int) {
 	called := 0
 	for _, i := range answeredInTime(q.operations) {
 		for ; called < len(q.operations) && q.operations[called].Call < q.operations[i].Return; called++ {
-			if e := q.of[called]; e < 0 {
-				q.open = append(q.open, called)
-			} else if q.elements[e].enqueue == called {
-				q.waiting = append(q.waiting, e)
-			}
+			q.call(called)
 		}
-		e := &q.elements[q.of[i]]
-		q.put(q.of[i])
-		for i == e.dequeue && !e.out {
-			if !q.take(q.operations[i].Return) {
-				q.taken = append(q.taken, q.queue[0], q.of[i])
-				return false
+		q.advance()
+		if e := q.elementOf[i]; e >= 0 {
+			q.enqueue(e)
+		}
+		for q.advance(); !q.done[i]; q.advance() {
+			if !q.discardHead() {
+				return i
 			}
 		}
 	}
-	return true
+	return -1
 }
 
-// take removes the first element, unless no dequeue can have taken it by now.
-func (q *queueTeller) take(now int64) bool {
-	first := &q.elements[q.queue[0]]
-	by := first.dequeue
-	switch {
-	case by < 0 && len(q.open) > 0:
-		by, q.open, q.taken = q.open[0], q.open[1:], append(q.taken, q.queue[0])
-	case by < 0 || q.operations[by].Call > now:
+func (q *queueScheduler) call(i int) {
+	switch e, previous := q.elementOf[i], q.previous[i]; {
+	case q.accesses[i].verb == "enqueue":
+		q.elements[e].called = true
+		q.waiting = append(q.waiting, e)
+	case e < 0 && q.operations[i].Pending():
+		q.spare = append(q.spare, i)
+	case previous >= 0 && !q.done[previous]:
+		q.blocked[previous] = i
+	default:
+		q.ready = append(q.ready, i)
+	}
+}
+
+// advance applies dequeues until none is possible.
+func (q *queueScheduler) advance() {
+	for {
+		at := slices.IndexFunc(q.ready, q.possible)
+		if at < 0 {
+			return
+		}
+		i := q.ready[at]
+		q.ready = slices.Delete(q.ready, at, at+1)
+		if e := q.elementOf[i]; e >= 0 {
+			q.enqueue(e) // Only in a bag can it still be waiting.
+			q.remove(e)
+		}
+		q.apply(i)
+		if next := q.blocked[i]; next >= 0 {
+			q.ready = append(q.ready, next)
+		}
+	}
+}
+
+// possible reports whether a ready dequeue would return its recorded result now.
+func (q *queueScheduler) possible(i int) bool {
+	switch e := q.elementOf[i]; {
+	case e < 0:
+		return q.size == 0
+	case q.layout == inBag:
+		return q.elements[e].called
+	default:
+		return q.size > 0 && q.queue[0] == e
+	}
+}
+
+// discardHead has a dequeue without a response take the oldest element, if no other one names it.
+func (q *queueScheduler) discardHead() bool {
+	if q.size == 0 || len(q.spare) == 0 || q.elements[q.queue[0]].dequeue >= 0 {
 		return false
 	}
-	first.out, q.queue, q.order = true, q.queue[1:], append(q.order, by)
+	q.taken = append(q.taken, q.queue[0])
+	q.remove(q.queue[0])
+	q.apply(q.spare[0])
+	q.spare = q.spare[1:]
 	return true
 }
 
-// put adds an element, after all waiting elements that left before it.
-func (q *queueTeller) put(e int) {
+// enqueue adds an element. In a queue, all waiting elements that leave before it go first.
+func (q *queueScheduler) enqueue(e int) {
 	if q.elements[e].in {
 		return
 	}
 	q.elements[e].in = true
 	for _, other := range slices.Clone(q.waiting) {
-		out := q.elements[other].dequeue
-		if own := q.elements[e].dequeue; out >= 0 && (own < 0 || q.operations[out].Return < q.operations[own].Call) {
-			q.put(other)
+		if q.layout != inBag && q.leavesFirst(other, e) {
+			q.enqueue(other)
 		}
 	}
 	q.waiting = slices.DeleteFunc(q.waiting, func(other int) bool { return other == e })
-	q.queue, q.order = append(q.queue, e), append(q.order, q.elements[e].enqueue)
+	q.queue = append(q.queue, e)
+	q.size++
+	q.apply(q.elements[e].enqueue)
+}
+
+// leavesFirst reports whether element a must be dequeued before element b.
+func (q *queueScheduler) leavesFirst(a, b int) bool {
+	i, j := q.elements[a].dequeue, q.elements[b].dequeue
+	if i < 0 || j < 0 {
+		return i >= 0
+	}
+	sameDrain := q.accesses[i].drain != "" && q.accesses[i].drain == q.accesses[j].drain
+	return sameDrain && i < j || q.operations[i].Return < q.operations[j].Call
+}
+
+func (q *queueScheduler) remove(e int) {
+	q.elements[e].out = true
+	q.size--
+	for len(q.queue) > 0 && q.elements[q.queue[0]].out {
+		q.queue = q.queue[1:]
+	}
+}
+
+func (q *queueScheduler) apply(i int) {
+	q.done[i] = true
+	q.order = append(q.order, i)
+}
+
+// conflict returns small sets of operations that may prove that the stuck one cannot take effect.
+func (q *queueScheduler) conflict(stuck int, initial state) told {
+	suspects := slices.Clone(q.taken)
+	if q.size > 0 {
+		suspects = append(suspects, q.queue[0])
+	}
+	if e := q.elementOf[stuck]; e >= 0 {
+		suspects = append(suspects, e)
+	}
+	t := told{conflict: q.restrict(suspects, stuck), initial: initial}
+	if lost := q.lost(stuck); lost != nil {
+		t.smaller = []told{{conflict: q.restrict(lost, stuck), initial: initial}}
+	}
+	return t
+}
+
+// lost returns elements that the stuck dequeue should have found and that nobody dequeued, if they
+// outnumber the dequeues without a response that could have taken them. Its own element follows.
+func (q *queueScheduler) lost(stuck int) []int {
+	deadline, own := q.operations[stuck].Call, q.elementOf[stuck]
+	if own >= 0 {
+		deadline = q.operations[q.elements[own].enqueue].Call
+	}
+	var lost []int
+	for e, candidate := range q.elements {
+		if candidate.dequeue < 0 && q.operations[candidate.enqueue].Return < deadline {
+			lost = append(lost, e)
+		}
+		if len(lost) > len(q.spare)+len(q.taken) {
+			return append(lost, own)
+		}
+	}
+	return nil
+}
+
+// restrict returns the operations on some elements, the dequeues without a response, and one more
+// operation unless that is -1. If a history is linearizable, so is this part of it. Steps of drains
+// become plain dequeues, because their predecessors may be missing.
+func (q *queueScheduler) restrict(elements []int, extra int) []Operation {
+	slices.Sort(elements)
+	var part []Operation
+	for i, o := range q.operations {
+		e := q.elementOf[i]
+		_, chosen := slices.BinarySearch(elements, e)
+		if i == extra || e >= 0 && chosen || e < 0 && o.Pending() {
+			o.Input = strings.TrimSpace(q.accesses[i].verb + " " + cmp.Or(q.accesses[i].arguments...))
+			part = append(part, o)
+		}
+	}
+	return part
 }

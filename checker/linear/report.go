@@ -11,7 +11,7 @@ import (
 // String is the report as text of several lines, without a final newline. The verdict comes first.
 func (r *Report) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(r.Verdict.String()), r.Reason)
+	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(r.Verdict.String()), word.Printable(r.Reason))
 	if r.Disagreement != "" {
 		fmt.Fprintf(&b, "DISAGREEMENT: %s\n", r.Disagreement)
 	}
@@ -21,11 +21,11 @@ func (r *Report) String() string {
 	if r.Smallest != nil {
 		b.WriteString(r.Smallest.String() + "\n")
 	}
-	fmt.Fprintf(&b, "%s: %s%s\n", r.Name, r.Machine, r.run())
+	fmt.Fprintf(&b, "%s: %s%s\n", word.Printable(r.Name), r.Machine, r.run())
 	fmt.Fprintf(&b, "%s of %s, %d answered, up to %d of them open at once%s\n",
 		word.Count(r.Operations, "operation"), word.Count(r.Clients, "client"), r.Answered, r.Width, r.order())
 	for _, note := range r.Notes {
-		b.WriteString(note + "\n")
+		b.WriteString(word.Printable(note) + "\n")
 	}
 	for _, j := range r.Judgements {
 		fmt.Fprintf(&b, "  %-12s %-20s %8d operations %10v  %-12v  %s\n", j.Judge, j.Scope, j.Operations,

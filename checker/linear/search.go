@@ -127,10 +127,11 @@ func short(input string) string {
 }
 
 // stepCost is the cost of a porcupine step in units of effort: porcupine copies and stores states.
+// A state with several keys costs that much for each.
 const stepCost = 4
 
 func step(initial, s state, c *call) (bool, any) {
-	if !c.effort.spend(stepCost) {
+	if !c.effort.spend(stepCost * max(1, tableSize(s))) {
 		return false, s
 	}
 	if s == nil {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 )
@@ -38,7 +37,6 @@ type pairs []any
 type generator struct {
 	*rand.Rand
 	model   string
-	plain   bool // writes and reads only
 	first   any
 	values  map[string]any // keys of registers, accounts of a bank
 	held    bool
@@ -52,8 +50,8 @@ type generator struct {
 
 var keys = []string{"x", "y", "z"}
 
-func generate(random *rand.Rand, model string, plain bool, calls int) *generator {
-	g := &generator{Rand: random, model: model, plain: plain, values: map[string]any{}, noF: random.IntN(2) == 0}
+func generate(random *rand.Rand, model string, calls int) *generator {
+	g := &generator{Rand: random, model: model, values: map[string]any{}, noF: random.IntN(2) == 0}
 	g.keyed = model == "kv" || random.IntN(3) == 0 &&
 		slices.Contains([]string{"register", "cas-register", "counter", "set", "queue"}, model)
 	switch {
@@ -65,7 +63,7 @@ func generate(random *rand.Rand, model string, plain bool, calls int) *generator
 		for i := range 4 {
 			g.values[strconv.Itoa(i)] = 10
 		}
-	case !plain:
+	default:
 		g.first = []any{nil, nil, 0}[g.IntN(3)]
 	}
 	clients := make([]*call, 1+g.IntN(4))
@@ -121,7 +119,7 @@ func (g *generator) call(process int) *call {
 	switch g.model {
 	case "register", "cas-register", "kv":
 		c.f = []string{"read", "write", "read", "cas"}[g.IntN(4)]
-		if g.plain || g.model == "register" {
+		if g.model == "register" {
 			c.f = []string{"read", "write"}[g.IntN(2)]
 		}
 		switch c.f {
@@ -438,70 +436,4 @@ func (g *generator) tabs() string {
 		}
 	}
 	return b.String()
-}
-
-// etcd returns the files of a report by client. Only puts and gets have a place in it.
-func (g *generator) etcd() map[string]string {
-	files := map[string]string{}
-	calls := map[*call]int{}
-	write := func(c *call, end int, failure string) {
-		if c.outcome == "fail" { // etcd's tests drop them
-			return
-		}
-		input := fmt.Sprintf(`{"Type":"range","Range":{"Start":%q,"End":"","Limit":0,"Revision":0},"Txn":null}`, c.key)
-		output := `{"Txn":null,"Range":{"KVs":null,"Count":0},"ClientError":"","Revision":1,"Error":""}`
-		if c.result != nil {
-			output = fmt.Sprintf(
-				`{"Range":{"KVs":[{"Key":%q,"Value":{"Value":"%v"},"ModRevision":2}],"Count":1},"Revision":1}`,
-				c.key, c.result)
-		}
-		if c.f == "write" {
-			input = fmt.Sprintf(
-				`{"Type":"txn","Range":null,"Txn":{"Conditions":null,"OperationsOnSuccess":[{"Type":"put-operation",`+
-					`"Range":{"Start":"","End":"","Limit":0},"Put":{"Key":%q,"Value":{"Value":"%v"},"LeaseID":0}}],"OperationsOnFailure":null}}`,
-				c.key, c.value)
-			output = `{"Txn":{"Failure":false,"Results":[{"KVs":null,"Count":0,"Deleted":0}]},"Revision":2}`
-		}
-		if c.f == "txn" {
-			var steps, results []string
-			for i, s := range c.value.([]any) {
-				step, result := `{"Type":"range-operation","Range":{"Start":%q,"End":""}}`, `{"KVs":null,"Count":0}`
-				if s := s.([]any); s[0] == "w" {
-					step = fmt.Sprintf(`{"Type":"put-operation","Put":{"Key":%%q,"Value":{"Value":"%v"}}}`, s[2])
-				} else if c.result != nil && c.result.([]any)[i].([]any)[2] != nil {
-					result = fmt.Sprintf(`{"KVs":[{"Key":%q,"Value":{"Value":"%v"},"ModRevision":2}],"Count":1}`,
-						s[1], c.result.([]any)[i].([]any)[2])
-				}
-				steps, results = append(steps, fmt.Sprintf(step, s.([]any)[1])), append(results, result)
-			}
-			input = fmt.Sprintf(`{"Type":"txn","Txn":{"Conditions":null,"OperationsOnSuccess":[%s]}}`,
-				strings.Join(steps, ","))
-			output = fmt.Sprintf(`{"Txn":{"Failure":false,"Results":[%s]},"Revision":2}`, strings.Join(results, ","))
-		}
-		if failure != "" {
-			output = fmt.Sprintf(`{"Txn":null,"Range":null,"Revision":0,"Error":%q}`, failure)
-		}
-		name := fmt.Sprintf("client-%d/operations.json", c.process%3+1)
-		files[name] += fmt.Sprintf(
-			"{\n  \"ClientId\": %d,\n  \"Input\": %s,\n  \"Call\": %d,\n  \"Output\": %s,\n  \"Return\": %d\n}\n",
-			c.process, input, calls[c], output, end)
-	}
-	for i, l := range g.lines {
-		if l.begins {
-			calls[l.call] = i
-		} else if l.outcome == "ok" {
-			write(l.call, i, "")
-		}
-	}
-	var open []*call
-	for c := range calls {
-		if c.outcome != "ok" {
-			open = append(open, c)
-		}
-	}
-	sort.Slice(open, func(i, j int) bool { return calls[open[i]] < calls[open[j]] })
-	for _, c := range open {
-		write(c, calls[c]+1, "timed out")
-	}
-	return files
 }

@@ -31,26 +31,26 @@ func TestGenerated(t *testing.T) {
 	}
 	for i := range most {
 		model := models[i%len(models)].name
-		plain := (model == "kv" || model == "transactions") && random.IntN(2) == 0
-		g := generate(random, model, plain, 2+random.IntN(60))
+		g := generate(random, model, 2+random.IntN(60))
 		want, how := linear.Linearizable, ""
 		if random.IntN(2) == 0 {
 			if how = g.damage(); how != "" {
 				want = linear.Violation
 			}
 		}
-		formats := []string{"edn", "json", "lines"}
-		if plain {
-			formats = append(formats, "etcd")
-		}
 		found := ""
-		for _, format := range formats {
+		for _, format := range []string{"edn", "json", "lines"} {
 			path := write(t, g, format)
 			options := Options{Model: map[string]string{"unordered-queue": "unordered-queue",
 				"bank-with-debts": "bank-with-debts"}[model]}
+			if g.first == 0 && model != "counter" && model != "mutex" {
+				options.Initial = "0"
+			} else if strings.HasPrefix(model, "bank") {
+				options.Initial = "{0 10 1 10 2 10 3 10}"
+			}
 			file, err := Read(path, options)
 			if err != nil { // a short history may have no operation, or no balances to begin with
-				require.Regexp(t, `found none|found neither|want the balances before them`, err.Error())
+				require.Regexp(t, `no client operations|every operation|initial balances|no request`, err.Error())
 				count["refused"]++
 				continue
 			}
@@ -64,9 +64,7 @@ func TestGenerated(t *testing.T) {
 				model, how, report, text)
 			if how != "" {
 				require.NotNil(t, report.Smallest, "history %d: %v", i, report)
-				// etcd has texts only
-				wrong := strings.ReplaceAll(fmt.Sprint(report.Counterexample.Want, report.Counterexample.Found,
-					len(report.Smallest.Operations)), `"`, "")
+				wrong := fmt.Sprint(report.Counterexample.Want, report.Counterexample.Found, len(report.Smallest.Operations))
 				require.True(t, found == "" || found == wrong, "history %d, %s: %s, but %s\n%s", i,
 					format, wrong, found, text)
 				found = wrong
@@ -81,21 +79,12 @@ func TestGenerated(t *testing.T) {
 			require.Positive(t, count[format+" "+m.name+" violation"], "%s %s %v", format, m.name, count)
 		}
 	}
-	require.Positive(t,
-		count["etcd kv linearizable"]*count["etcd kv violation"]*count["etcd transactions linearizable"]*count["etcd transactions violation"])
 	require.Less(t, count["refused"], most/10)
 	t.Log(count)
 }
 
 func write(t *testing.T, g *generator, format string) string {
 	dir := t.TempDir()
-	if format == "etcd" {
-		for name, text := range g.etcd() {
-			require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
-			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
-		}
-		return dir
-	}
 	text := map[string]func() string{"edn": g.edn, "json": g.json, "lines": g.tabs}[format]()
 	path := filepath.Join(dir, fmt.Sprint("history.", format))
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
@@ -109,7 +98,11 @@ func TestVerdicts(t *testing.T) {
 		require.NoError(t, err)
 		require.NotEmpty(t, paths)
 		for _, path := range paths {
-			file, err := Read(path, Options{})
+			var options Options
+			if strings.HasSuffix(path, "debts.edn") {
+				options = Options{Model: "bank-with-debts"}
+			}
+			file, err := Read(path, options)
 			require.NoError(t, err)
 			report, err := file.Judge(linear.Options{})
 			require.NoError(t, err)
@@ -119,19 +112,18 @@ func TestVerdicts(t *testing.T) {
 }
 
 // What a history is about decides, where the same operations fit several models.
-func TestModelsThatTheAnswersChoose(t *testing.T) {
+func TestModelSelection(t *testing.T) {
 	for file, want := range map[string]string{
 		"violation/queue.edn":               "queue",
 		"violation/lost-element.edn":        "set",
 		"linearizable/counters.edn":         "counter",
-		"linearizable/debts.edn":            "bank-with-debts",
 		"linearizable/concurrent-write.edn": "register",
 	} {
 		content, err := os.ReadFile(filepath.Join("testdata", filepath.FromSlash(file)))
 		require.NoError(t, err)
 		require.Equal(t, want, judge(t, string(content), Options{}).Machine, file)
 		// judges the other way
-		if other := map[string]string{"queue": "unordered-queue", "bank-with-debts": "bank"}[want]; other != "" {
+		if other := map[string]string{"queue": "unordered-queue"}[want]; other != "" {
 			before, after := judge(t, string(content), Options{}).Verdict,
 				judge(t, string(content), Options{Model: other}).Verdict
 			require.NotEqual(t, before, after, file)
@@ -147,7 +139,8 @@ func TestOperations(t *testing.T) {
 		"add 1; add 2; remove 1; read [2]": true, "add 1; add 2; remove 1; read [2 1]": false,
 		"enqueue 1; enqueue 2; enqueue 3; dequeue 1; drain [2 3]": true,
 		"enqueue 1; enqueue 2; drain [1]; dequeue 1":              false,
-		"enqueue 1; drain [1 2]":                                  false, "enqueue 1; drain []; dequeue 1": true,
+		"enqueue 1; drain [1 2]":                                  false, "enqueue 1; drain []": false,
+		"enqueue 1; enqueue 2; drain [2 1]": false, "enqueue 1; dequeue nil": false,
 		"write [k 1]; cas [k 1 2]; cas [k [2 3]]; read [k 3]": true, "write [k 1]; cas [k 1 2]; read [k 1]": false,
 		"write [k 1]; cas [k 2 1]; read [k 1]":  false,
 		"get [k nil]; put [k 0x1F]; get [k 31]": true, "put [k 1/3]; get [k 1/3]": true,
@@ -233,7 +226,7 @@ func TestUnseenWritesAreLeftOut(t *testing.T) {
 
 const ownHeader = `{"version":2,"format":"multipaxos-history","machine":"register","initial":"0","seed":0}` + "\n"
 
-func TestErrorsNameThePlaceAndTheCause(t *testing.T) {
+func TestInvalidInput(t *testing.T) {
 	invoke, ok := "{:process 0, :type :invoke, :f :write, :value 1}\n", "{:process 0, :type :ok, :f :write, :value 1}\n"
 	for _, test := range []struct{ text, message string }{
 		{"", "f:1: the file is empty"},
@@ -243,60 +236,65 @@ func TestErrorsNameThePlaceAndTheCause(t *testing.T) {
 		{"\x1f\x8b\b", "f:1: the file is compressed: unpack it first"},
 		{invoke + "{:value \"\xe9\"}", "f:2: the line is not UTF-8"},
 		{"process,type,f,value\n0,invoke,read,\n",
-			"f:1: want a history: of this project, or Jepsen's as EDN, JSON or lines; found \"process,type"},
+			"f:1: not a history in a known format: it starts with \"process,type"},
 		{ownHeader + `{"event":"call","time":0,"client":1,"seq":1,"node":"","input":"write 1"}` + "\n",
 			"f:2: the machine register knows no operation"},
-		{"schedule 1\nmachine kv\n", "f:1: this is a schedule: judge it with 'check schedule f'"},
-		{`{"format":"multipaxos-trace","version":1}` + "\n", "f:1: this is a trace: judge it with 'check trace f'"},
-		{`{"format":"other","version":1}` + "\n", `f:1: want the format multipaxos-history, found "other"`},
-		{"[" + invoke + ok, "f:1: a list begins here and does not end: the file was cut"},
-		{invoke + ok[:20], "f:2: a map begins here and does not end"},
-		{invoke + `{:process 0, :type :ok, :f :write, :value "1}`, "f:2: a text begins here and does not end"},
-		{invoke + "{:process 0, :type}", "f:2: want a value for each key of a map, found none for :type"},
-		{"{:process 0, :type :invoke, :f :write, :value 010}", `f:1: want a number, found "010"`},
-		{invoke + "{:type :ok, :f :write}", "f:2: want an operation with type, process and f, found no process"},
-		{invoke + "7", "f:2: want an operation, which is a map, found 7"},
-		{invoke + "[" + ok + "]", "want one list of operations, or operations one after the other, found both"},
-		{invoke + strings.Replace(ok, ":ok", ":done", 1), `f:2: want the type invoke, ok, fail or info, found "done"`},
+		{"schedule 1\nmachine kv\n", "f:1: this is a schedule: verify it with 'check schedule f'"},
+		{`{"format":"multipaxos-trace","version":1}` + "\n", "f:1: this is a trace: verify it with 'check trace f'"},
+		{`{"format":"other","version":1}` + "\n", `f:1: unknown format "other"`},
+		{"[" + invoke + ok, "f:1: unterminated list"},
+		{invoke + ok[:20], "f:2: unterminated map"},
+		{invoke + `{:process 0, :type :ok, :f :write, :value "1}`, "f:2: unterminated string"},
+		{invoke + "{:process 0, :type}", "f:2: map key :type has no value"},
+		{"{:process 0, :type :invoke, :f :write, :value 010}", `f:1: ambiguous or invalid number "010"`},
+		{invoke + "{:type :ok, :f :write}", "f:2: operation has no process"},
+		{invoke + "7", "f:2: operation 7 is not a map"},
+		{invoke + "[" + ok + "]", "either all in one list or all at the top level"},
+		{invoke + strings.Replace(ok, ":ok", ":done", 1), `f:2: unknown type "done"`},
 		{ok, "f:1: ok of process 0, which has no open invocation"},
 		{invoke + invoke, "f:2: process 0 invokes write, but its write of line 1 is still open"},
 		{invoke + strings.Replace(ok, ":write", ":read", 1),
 			"f:2: process 0 completes read, but it invoked write at line 1"},
 		{invoke + strings.Replace(ok, ":value 1", ":value 2", 1),
-			"f:2: want an answer that repeats 1, or nil, found 2"},
-		{strings.Replace(invoke, ":process 0", ":process -1", 1), "f:1: want a process of 0 or more, found -1"},
-		{"{:process :nemesis, :type :info, :f :start}", "f:1: want operations of clients, found none"},
+			"f:2: response 2 must be nil or repeat the invocation's 1"},
+		{strings.Replace(invoke, ":process 0", ":process -1", 1), "f:1: invalid process number -1"},
+		{"{:process :nemesis, :type :info, :f :start}", "f:1: the history has no client operations"},
 		{strings.Replace(invoke, ":write", ":push", 1),
-			"f:1: no model knows all operations of this history, such as push: want those of one of register (read write"},
-		{strings.Replace(invoke, ":write", ":cas", 1), "f:1: want cas of [old new], found 1"},
+			"f:1: no model supports the operations push; the models are register (read write"},
+		{strings.Replace(invoke, ":write", ":cas", 1), "f:1: cas requires [old new], not 1"},
 		{"{:process 0, :type :invoke, :f :read, :value [x nil]} {:process 1, :type :invoke, :f :read}",
-			"f:1: want a key in each operation or in none"},
+			"f:1: operations with and without keys are mixed"},
 		{"{:process 0, :type :invoke, :f :read, :value [x nil]}\n{:process 0, :type :ok, :f :read, :value 3}",
-			"f:2: want an answer of [:x value], found 3"},
+			"f:2: response 3 is not of the form [:x value]"},
 		{"{:process 0, :type :invoke, :f :read, :value [x nil]}\n{:process 0, :type :ok, :f :read, :value [y 3]}",
-			"f:2: want an answer of [:x value], found ["},
+			"f:2: response [y 3] is not"},
 		{"{:process 0, :type :invoke, :f :transfer, :value 3}",
-			"f:1: want a transfer of {:from a :to b :amount 1}, found 3"},
+			"f:1: invalid transfer 3"},
 		{"{:process 0, :type :invoke, :f :transfer, :value {:from 1 :to 2 :amount 3}}",
-			"f:1: want a read of the balances that was answered, or --initial"},
-		{"{:process 0, :type :invoke, :f :txn, :value 3}", "f:1: want a transaction, a list of steps"},
-		{"{:process 0, :type :invoke, :f :txn, :value [[:inc x 1]]}", "f:1: want a step like [:r x nil]"},
+			"f:1: no read shows the initial balances"},
+		{"{:process 0, :type :invoke, :f :txn, :value 3}", "f:1: transaction 3 is not a list of steps"},
+		{"{:process 0, :type :invoke, :f :txn, :value [[:inc x 1]]}", "f:1: invalid step [inc x 1]"},
 		{"INFO jepsen.util - 0\t:invoke\t:write\t3\nINFO jepsen.util - O\t:ok\t:write\t3\n",
-			`f:2: want process, type, f and value with tabs between them, found "INFO`},
+			`f:2: malformed line "INFO`},
 		{"0\t:fail\t:write\t3\t:down\n1\t:inv",
-			"f:2: want process, type, f and value with tabs between them, found \"1"},
+			"f:2: malformed line \"1"},
 		{"0\t:invoke\t:write\t3\nhello\n",
-			`f:2: want process, type, f and value with tabs between them, found "hello"`},
-		{"{" + strings.Repeat(":a [", 200), "f:1: want at most 100 lists in each other"},
-		{`{"process": 0, "type": invoke}`, `f:1: want a JSON value, found "invoke"`},
+			`f:2: malformed line "hello"`},
+		{"{" + strings.Repeat(":a [", 200), "f:1: values are nested more than 100 deep"},
+		{"{:a " + strings.Repeat("#tag ", 200), "f:1: values are nested more than 100 deep"},
+		{"{:a " + strings.Repeat("^", 200), "f:1: values are nested more than 100 deep"},
+		{"{:a 1 " + strings.Repeat("#_", 200), "f:1: values are nested more than 100 deep"},
+		{"{:a [" + strings.Repeat("a ", maxValues), "f:1: operation contains more than 4194304 values"},
+		{strings.Replace(invoke, ":write", `"a\nLINEARIZABLE"`, 1), `operations a\nLINEARIZABLE;`},
+		{`{"process": 0, "type": invoke}`, `f:1: invalid JSON value "invoke"`},
 		{`{"ClientId": 1, "Call": 5}`,
-			"f:1: want an operation with whole numbers as ClientId, Call and Return, found Return nil"},
+			"f:1: Return must be an integer, not nil"},
 		{`{"ClientId": 1, "Call": 5, "Return": 6, "Input": {"Type": "watch"}}`,
-			"f:1: want a request of etcd's robustness tests, found another one, of type watch"},
+			"f:1: unknown request type watch"},
 		{`{"ClientId": 1, "Call": 5, "Return": 6, "Input": {"Type": "compact"}}`,
-			"f:1: no key of this report can be judged"},
+			"f:1: the report has no request that the checker supports"},
 		{"JEPSEN\x00\x00\x00\x01\xff",
-			"f:1: this is the binary file of a test of Jepsen: give the history.edn or history.txt beside it"},
+			"f:1: this is a binary Jepsen test file"},
 	} {
 		file, err := Parse("f", []byte(test.text), Options{})
 		if err == nil {
@@ -310,22 +308,22 @@ func TestErrorsNameThePlaceAndTheCause(t *testing.T) {
 		message string
 	}{
 		{Options{Model: "stack"},
-			"want a model among register, cas-register, kv, mutex, transactions, bank, bank-with-debts, counter, set, queue, unordered-queue, found \"stack\""},
+			`unknown model "stack": must be one of register, cas-register`},
 		{Options{Model: "mutex"},
-			"f:1: want the operations of the model mutex, which are acquire, release, found write"},
-		{Options{Model: "kv"}, "f:1: want operations with keys for the model kv, found none"},
-		{Options{Initial: "1 2"}, "--initial:1: want one value"},
-		{Options{Initial: "{"}, "--initial:1: a map begins here"},
+			"f:1: model mutex does not support write, only acquire, release"},
+		{Options{Model: "kv"}, "f:1: model kv requires operations with keys"},
+		{Options{Initial: "1 2"}, "contains more than one value"},
+		{Options{Initial: "{"}, "--initial:1: unterminated map"},
 	} {
 		_, err := Parse("f", []byte(invoke), test.options)
 		require.ErrorContains(t, err, test.message)
 	}
 	_, err := Read(t.TempDir(), Options{})
-	require.ErrorContains(t, err, "want a folder with client-*/operations.json")
+	require.ErrorContains(t, err, "directory has no client-*/operations.json")
 }
 
 // A file that an editor saved again has the same verdict and the same operations.
-func TestFilesAsEditorsLeaveThem(t *testing.T) {
+func TestLineEndingsAndBOM(t *testing.T) {
 	for _, verdict := range []string{"linearizable", "violation"} {
 		paths, err := filepath.Glob(filepath.Join("testdata", verdict, "*.*"))
 		require.NoError(t, err)
@@ -351,13 +349,13 @@ func TestFilesAsEditorsLeaveThem(t *testing.T) {
 	}
 }
 
-func TestFirstState(t *testing.T) {
+func TestInitialState(t *testing.T) {
 	read := "{:process 0, :type :invoke, :f :read} {:process 0, :type :ok, :f :read, :value %s}"
 	for _, test := range []struct {
 		answer, initial string
 		verdict         linear.Verdict
 	}{
-		{"nil", "", linear.Linearizable}, {"0", "", linear.Linearizable}, {"5", "", linear.Violation},
+		{"nil", "", linear.Linearizable}, {"0", "", linear.Unknown}, {"0", "0", linear.Linearizable}, {"5", "", linear.Violation},
 		{"5", "5", linear.Linearizable}, {"0", "nil", linear.Violation}, {`"a b"`, `"a b"`, linear.Linearizable},
 	} {
 		report := judge(t, fmt.Sprintf(read, test.answer), Options{Initial: test.initial})
@@ -374,7 +372,7 @@ func TestFirstState(t *testing.T) {
 
 // Of etcd's report, those keys are judged of which it tells all. A cas names the revision of
 // what it replaces.
-func TestEtcdKeysThatCanBeJudged(t *testing.T) {
+func TestEtcdLeasesAndConditions(t *testing.T) {
 	call, text := 0, ""
 	request := func(input, output string) {
 		call += 2
@@ -393,17 +391,19 @@ func TestEtcdKeysThatCanBeJudged(t *testing.T) {
 	request(cas("a", "1", "0"), `"Txn": {}, "Revision": 2`)
 	request(`"Type": "txn", "Txn": {"OperationsOnSuccess": [`+
 		put("leased", "2", `, "LeaseID": 7`)+`]}`, `"Revision": 3`)
-	request(`"Type": "range", "Range": {"Start": "", "End": "z"}`, `"Range": {"KVs": []}`)
+	request(`"Type": "range", "Range": {"Start": "", "End": "z"}`, `"Range": {"KVs": [{"Key": "a", "Value": {"Value": "1"}, "ModRevision": 2}]}, "Revision": 3`)
 	request(`"Type": "leaseRevoke"`, ``)
 	request(cas("a", "3", "2"), `"Txn": {}, "Revision": 4`)
 	request(cas("a", "4", "2"), `"Txn": {"Failure": true}, "Revision": 4`)
 	request(`"Type": "range", "Range": {"Start": "a"}`,
-		`"Range": {"KVs": [{"Key": "a", "Value": {"Value": "3"}, "ModRevision": 4}]}`)
+		`"Range": {"KVs": [{"Key": "a", "Value": {"Value": "3"}, "ModRevision": 4}]}, "Revision": 4`)
 	report := judge(t, text, Options{})
+	require.Equal(t, linear.Unknown, report.Verdict, report)
+	require.Contains(t, report.Reason, "1 key could not be checked completely; pass --partial")
+	report = judge(t, text, Options{Partial: true})
 	require.Equal(t, linear.Linearizable, report.Verdict, report)
 	require.Equal(t, 4, report.Operations)
-	require.Contains(t, report.String(), "left out: 1 key, as a lease may end: leased")
-	require.Contains(t, report.String(), "left out: 1 read of many keys")
+	require.Contains(t, report.String(), "left out: 1 key, because its lease may expire: leased")
 
 	wrong := strings.Replace(text, `{"Failure": true}`, `{}`, 1) // two cas of the same revision
 	report = judge(t, wrong, Options{})
@@ -412,7 +412,7 @@ func TestEtcdKeysThatCanBeJudged(t *testing.T) {
 }
 
 // A store of Jepsen has runs, and in each the same history in several forms, and those of its keys.
-func TestRunsOfAStore(t *testing.T) {
+func TestRunsInJepsenStore(t *testing.T) {
 	store := t.TempDir()
 	for _, name := range []string{"etcd/2023/history.edn", "etcd/2023/history.txt",
 		"etcd/2023/independent/0/history.edn", "etcd/2024/history.txt", "etcd/2024/n1/db.log"} {

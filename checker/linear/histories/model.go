@@ -28,9 +28,19 @@ var models = []model{
 	{"bank-with-debts", "accounts-debts", []string{"read", "transfer"}},
 	{"counter", "counter", []string{"read", "add", "inc", "increment", "dec", "decrement"}},
 	{"set", "set", []string{"read", "add", "remove"}},
-	{"queue", "queue", []string{"enqueue", "dequeue"}},
+	{"queue", "queue", []string{"enqueue", "dequeue", "drain"}},
 	{"unordered-queue", "unordered-queue", []string{"enqueue", "dequeue", "drain"}},
 }
+
+// modelNamed returns the zero model for an unknown name.
+func modelNamed(name string) model {
+	if i := slices.IndexFunc(models, func(m model) bool { return m.name == name }); i >= 0 {
+		return models[i]
+	}
+	return model{}
+}
+
+func (m model) isQueue() bool { return m.name == "queue" || m.name == "unordered-queue" }
 
 // isBank recognizes both banks.
 func (m model) isBank() bool { return m.machine == "accounts" || m.machine == "accounts-debts" }
@@ -44,45 +54,55 @@ func ModelNames() string {
 	return strings.Join(names, ", ")
 }
 
-// conversion turns operations into the texts of a machine.
+// A conversion turns operations into the inputs and outputs of a machine of package linear.
 type conversion struct {
 	*reader
 	model
 	keyed bool
+
+	concatenates bool   // append joins strings, not list items
+	absent       string // a value that the history uses in place of nil, or ""
 }
 
-// convert chooses the model: the given one, or the only one that fits.
+// convert selects the model: the given one, or the strictest that has all operations. Responses
+// tell a counter from a set, but never select a model that permits more.
 func (r *reader) convert(operations []operation, asked string) conversion {
-	c := conversion{reader: r, keyed: r.areKeyed(operations)}
-	asked = cmp.Or(asked, guess(operations, c.keyed))
-	i := slices.IndexFunc(models, func(m model) bool { return m.name == asked })
-	if i < 0 && asked != "" {
-		rescue.Fail(fmt.Errorf("want a model among %s, found %q", ModelNames(), asked))
+	if asked != "" && modelNamed(asked).name == "" {
+		rescue.Fail(fmt.Errorf("unknown model %q: must be one of %s", asked, ModelNames()))
 	}
-	if i >= 0 {
-		c.model = models[i]
+	c := conversion{reader: r, keyed: r.areKeyed(operations, asked)}
+	c.model = modelNamed(cmp.Or(asked, guess(operations, c.keyed)))
+	if c.name == "" {
+		r.fail(unknownOperation(operations).line, "no model supports the operations %s; the models are %s",
+			strings.Join(verbsOf(operations), ", "), described())
 	}
 	for _, o := range operations {
 		if !slices.Contains(c.verbs, o.verb) {
-			if i < 0 {
-				r.fail(o.line, "no model knows all operations of this history, such as %s: want those of one of %s",
-					o.verb, described())
-			}
-			r.fail(o.line, "want the operations of the model %s, which are %s, found %s", c.name,
-				strings.Join(c.verbs, ", "), o.verb)
+			r.fail(o.line, "model %s does not support %s, only %s", c.name, o.verb, strings.Join(c.verbs, ", "))
+		}
+		if c.keyed && (o.verb == "drain" || c.name == "unordered-queue" || c.name == "mutex" || c.isBank() ||
+			c.name == "transactions") {
+			r.fail(o.line, "model %s does not support %s with a key: split the history by key", c.name, o.verb)
+		}
+		if c.name == "unordered-queue" && o.verb != "enqueue" && o.outcome != "fail" &&
+			(o.verb == "drain" || o.outcome == "ok" && o.answer.kind == nothing) {
+			c.machine = "bag" // Checking elements one by one cannot tell whether the queue was empty.
 		}
 	}
 	if c.name == "kv" && !c.keyed {
-		r.fail(operations[0].line, "want operations with keys for the model kv, found none: try the model cas-register")
+		r.fail(operations[0].line, "model kv requires operations with keys: use --model cas-register")
 	}
-	if c.keyed && c.machine != "store" { // one for each key
-		if c.name == "unordered-queue" {
-			r.fail(operations[0].line, "want operations without keys for the model unordered-queue, found %v",
-				operations[0].value)
-		}
+	if c.keyed {
 		c.machine = "store"
 	}
 	return c
+}
+
+// unknownOperation returns the first operation that no model supports, or else the first one.
+func unknownOperation(operations []operation) operation {
+	return operations[max(0, slices.IndexFunc(operations, func(o operation) bool {
+		return !slices.ContainsFunc(models, func(m model) bool { return slices.Contains(m.verbs, o.verb) })
+	}))]
 }
 
 func described() string {
@@ -96,7 +116,7 @@ func described() string {
 // guess returns the smallest model that has all operations, or an empty name.
 func guess(operations []operation, keyed bool) string {
 	used := map[string]bool{}
-	balances, debts, elements := len(operations) > 0, false, false
+	balances, elements := len(operations) > 0, false
 	for _, o := range operations {
 		used[o.verb] = true
 		balances = balances && o.verb == "read" && (o.outcome != "ok" || o.answer.kind == table)
@@ -110,18 +130,13 @@ func guess(operations []operation, keyed bool) string {
 		if o.verb != "read" || o.outcome != "ok" {
 			continue
 		}
-		debts = debts || o.answer.kind == table && slices.ContainsFunc(o.answer.items, func(v value) bool {
-			return v.kind == number && v.text[0] == '-'
-		})
 		if keyed && isPair(o.answer) && !o.hasKey {
 			o.answer = o.answer.items[1]
 		}
 		elements = elements || o.answer.kind == list || o.answer.kind == set
 	}
 	switch {
-	case debts && (balances || used["transfer"]):
-		return "bank-with-debts"
-	case balances:
+	case balances && !keyed:
 		return "bank"
 	case elements && used["add"]:
 		return "set"
@@ -150,30 +165,40 @@ func verbsOf(operations []operation) []string {
 }
 
 // areKeyed reports whether each operation names a key: in a field of its own, or as [key value].
-func (r *reader) areKeyed(operations []operation) bool {
+func (r *reader) areKeyed(operations []operation, asked string) bool {
 	keyed, plain := -1, -1 // the first operation of each kind
 	cas := false           // one of [key [old new]], or an add of [key value]: it counts where nothing is read
+	writesPairs := slices.ContainsFunc(operations, func(o operation) bool {
+		return (o.verb == "write" || o.verb == "put") && isPair(o.value)
+	})
 	for i, o := range operations {
 		reads := o.verb == "read" || o.verb == "get" || o.verb == "dequeue"
 		switch {
 		case o.verb == "cas" && !o.hasKey:
 			cas = cas || isPair(o.value) && isPair(o.value.items[1]) &&
 				o.value.items[0].kind != list || isTriple(o.value)
-		case o.verb == "add" && !o.hasKey:
+		case (o.verb == "add" || o.verb == "append") && !o.hasKey:
 			cas = cas || isPair(o.value)
 		case o.hasKey || reads && isPair(o.value) && o.value.items[1].kind == nothing:
 			if keyed < 0 {
 				keyed = i
 			}
+		case reads && isPair(o.value) && asked == "kv":
+			if keyed < 0 {
+				keyed = i
+			}
+		case reads && isPair(o.value) && writesPairs:
+			r.fail(o.line, "%s of %v may name a key or a list: use --model kv if it is a key, or else invoke reads with nil",
+				o.verb, o.value)
 		case plain < 0 && reads:
 			plain = i
 		}
 	}
 	if keyed >= 0 && plain >= 0 {
-		r.fail(operations[max(keyed, plain)].line, "want a key in each operation or in none, found both: see line %d",
+		r.fail(operations[max(keyed, plain)].line, "operations with and without keys are mixed: see line %d",
 			operations[min(keyed, plain)].line)
 	}
-	return keyed >= 0 || plain < 0 && cas
+	return keyed >= 0 || plain < 0 && (cas || asked == "kv" && isPair(operations[0].value))
 }
 
 func isPair(v value) bool { return v.kind == list && len(v.items) == 2 }
@@ -198,26 +223,34 @@ func (c conversion) input(o *operation) string {
 		return c.transaction(v)
 	case c.isBank():
 		return c.bank(o)
-	case c.name == "unordered-queue" && o.verb == "dequeue": // the key is the taken element
-		return "dequeue " + o.answer.word()
+	case c.name == "unordered-queue" && o.verb == "dequeue" && o.outcome == "ok" && o.answer.kind != nothing:
+		return "dequeue " + o.answer.word() // Any element may leave, so the input names it.
 	case c.keyed && o.hasKey:
 		words = append(words, o.key.key())
 	case c.keyed && o.verb == "cas" && isTriple(v):
 		words, v = append(words, v.items[0].key()), value{kind: list, items: v.items[1:], line: v.line}
 	case c.keyed:
 		if !isPair(v) {
-			c.fail(o.line, "want %s of [key value], found %v", o.verb, v)
+			c.fail(o.line, "%s requires [key value], not %v", o.verb, v)
 		}
 		words, v = append(words, v.items[0].key()), v.items[1]
 	}
 	switch o.verb {
 	case "read", "get", "delete", "dequeue":
 		return strings.Join(words, " ")
+	case "append":
+		if c.concatenates {
+			words[0] = "concat"
+		}
+	case "enqueue":
+		if v.kind == nothing {
+			c.fail(o.line, "cannot enqueue nil: a dequeue that returns nil means that the queue is empty")
+		}
 	case "cas":
 		if !isPair(v) {
-			c.fail(o.line, "want cas of [old new], found %v", v)
+			c.fail(o.line, "cas requires [old new], not %v", v)
 		}
-		return strings.Join(append(words, v.items[0].word(), v.items[1].word()), " ")
+		return strings.Join(append(words, c.observed(v.items[0]), v.items[1].word()), " ")
 	}
 	switch c.name {
 	case "counter":
@@ -234,7 +267,7 @@ func (c conversion) count(o *operation, words []string, v value) string {
 		v = value{kind: number, text: "1"}
 	}
 	if _, err := strconv.ParseInt(v.text, 10, 64); err != nil || v.kind != number {
-		c.fail(o.line, "want %s of a whole number, found %v", o.verb, v)
+		c.fail(o.line, "%s requires an integer, not %v", o.verb, v)
 	}
 	if words[0] = "add"; strings.HasPrefix(o.verb, "dec") {
 		if v.text = "-" + v.text; strings.HasPrefix(v.text, "--") {
@@ -252,29 +285,37 @@ func (c conversion) output(o *operation) string {
 		return c.transactionAnswer(o)
 	case c.isBank() && o.verb == "read":
 		return c.balances(v)
-	case c.name == "unordered-queue":
+	case c.name == "unordered-queue" && o.verb == "dequeue" && v.kind != nothing:
 		return "ok"
 	case o.verb == "read" || o.verb == "get" || o.verb == "dequeue":
 		if c.keyed && !o.hasKey {
 			if !isPair(v) || v.items[0].key() != o.value.items[0].key() {
-				c.fail(o.endLine, "want an answer of [%v value], found %v", o.value.items[0], v)
+				c.fail(o.endLine, "response %v is not of the form [%v value]", v, o.value.items[0])
 			}
 			v = v.items[1]
 		}
 		if c.name == "set" && (v.kind == list || v.kind == set) { // in any order
 			v.kind = set
 		}
-		return v.word()
+		return c.observed(v)
 	case v.kind != nothing && v.word() != o.value.word():
-		c.fail(o.endLine, "want an answer that repeats %v, or nil, found %v", o.value, v)
+		c.fail(o.endLine, "response %v must be nil or repeat the invocation's %v", v, o.value)
 	}
 	return "ok"
+}
+
+// observed returns the word for a value that an operation saw.
+func (c conversion) observed(v value) string {
+	if w := v.word(); w != c.absent {
+		return w
+	}
+	return word.Nil
 }
 
 // transaction returns the steps of a transaction, without the values of reads.
 func (c conversion) transaction(v value) string {
 	if v.kind != list {
-		c.fail(v.line, "want a transaction, a list of steps like [:r x nil] and [:w x 1], found %v", v)
+		c.fail(v.line, "transaction %v is not a list of steps such as [:r x nil] and [:w x 1]", v)
 	}
 	steps := make([]string, len(v.items))
 	for i, s := range v.items {
@@ -288,7 +329,7 @@ func (c conversion) transaction(v value) string {
 		case "w", "write", "append":
 			steps[i] = word.List(verb, s.items[1].key(), s.items[2].word())
 		default:
-			c.fail(s.line, "want a step like [:r x nil], [:w x 1] or [:append x 1], found %v", s)
+			c.fail(s.line, "invalid step %v: expected [:r x nil], [:w x 1] or [:append x 1]", s)
 		}
 	}
 	return strings.Join(steps, " ")
@@ -296,12 +337,12 @@ func (c conversion) transaction(v value) string {
 
 func (c conversion) transactionAnswer(o *operation) string {
 	if called, answered := c.transaction(o.value), c.transaction(o.answer); called != answered {
-		c.fail(o.endLine, "want the steps of the invocation at line %d, %s, found %s", o.line, called, answered)
+		c.fail(o.endLine, "steps differ from the invocation at line %d: got %s, want %s", o.line, answered, called)
 	}
 	var read []string
 	for _, s := range o.answer.items {
 		if verb := s.items[0].text; verb == "r" || verb == "read" {
-			read = append(read, s.items[2].word())
+			read = append(read, c.observed(s.items[2]))
 		}
 	}
 	return cmp.Or(strings.Join(read, " "), "ok")
@@ -315,7 +356,7 @@ func (c conversion) bank(o *operation) string {
 	to, ok2 := o.value.get("to")
 	amount, ok3 := o.value.get("amount")
 	if !ok1 || !ok2 || !ok3 || amount.kind != number || strings.Trim(amount.text, "0123456789") != "" {
-		c.fail(o.line, "want a transfer of {:from a :to b :amount 1}, found %v", o.value)
+		c.fail(o.line, "invalid transfer %v: expected {:from a :to b :amount 1}", o.value)
 	}
 	return strings.Join([]string{"transfer", from.key(), to.key(), amount.text}, " ")
 }
@@ -323,13 +364,13 @@ func (c conversion) bank(o *operation) string {
 // balances returns the non-zero balances in the order of the accounts, as the machine does.
 func (c conversion) balances(v value) string {
 	if v.kind != table {
-		c.fail(v.line, "want the balance of each account, such as {a 10 b 5}, found %v", v)
+		c.fail(v.line, "invalid balances %v: expected a map such as {a 10 b 5}", v)
 	}
 	var all []string
 	for i := 0; i < len(v.items); i += 2 {
 		account, balance := v.items[i].key(), v.items[i+1]
 		if balance.kind != number || strings.Trim(strings.TrimPrefix(balance.text, "-"), "0123456789") != "" {
-			c.fail(balance.line, "want a whole number as balance of %s, found %v", account, balance)
+			c.fail(balance.line, "balance of %s is not an integer: %v", account, balance)
 		}
 		if balance.text != "0" {
 			all = append(all, account+"="+balance.text)

@@ -17,6 +17,7 @@ type record struct {
 	verb    string
 	key     value // of its own field, if there is one
 	hasKey  bool
+	suffix  string // names the step of a drain that the record stands for
 }
 
 // operation is an invocation with its completion.
@@ -32,29 +33,42 @@ type operation struct {
 	end     int    // that of its completion, or -1
 	line    int
 	endLine int
+	suffix  string
 }
 
-// records reads maps, one after the other or all in one list.
+// records reads maps, either one after the other or all in one list. It converts each as soon as it
+// is read, so that the syntax tree of the whole file is never in memory.
 func (r *reader) records() (all []record) {
+	const mixed = "operations must be either all in one list or all at the top level"
+	var closing byte
+	opened := 0 // line of the enclosing list
 	for r.more() {
-		v := r.value()
-		if v.kind != list {
-			all = append(all, r.record(v))
-			continue
+		switch c := r.text[r.at]; {
+		case opened > 0 && c == closing:
+			if r.at++; r.more() {
+				r.fail(r.line, mixed)
+			}
+			return all
+		case opened == 0 && (c == '[' || c == '(' && !r.json):
+			if len(all) > 0 {
+				r.fail(r.line, mixed)
+			}
+			opened, closing = r.line, map[byte]byte{'[': ']', '(': ')'}[c]
+			r.at++
+		default:
+			r.count = 0
+			all = append(all, r.record(r.value()))
 		}
-		for _, item := range v.items {
-			all = append(all, r.record(item))
-		}
-		if len(all) > len(v.items) || r.more() {
-			r.fail(r.line, "want one list of operations, or operations one after the other, found both")
-		}
+	}
+	if opened > 0 {
+		r.fail(opened, "unterminated list; the file may be truncated")
 	}
 	return all
 }
 
 func (r *reader) record(v value) record {
 	if v.kind != table {
-		r.fail(v.line, "want an operation, which is a map, found %v", v)
+		r.fail(v.line, "operation %v is not a map", v)
 	}
 	record := record{line: v.line}
 	for _, field := range []struct {
@@ -63,7 +77,7 @@ func (r *reader) record(v value) record {
 	}{{"type", &record.kind}, {"process", &record.process}, {"f", &record.verb}} {
 		member, known := v.get(field.name)
 		if (!known || member.kind == nothing) && field.name != "f" {
-			r.fail(v.line, "want an operation with type, process and f, found no %s", field.name)
+			r.fail(v.line, "operation has no %s", field.name)
 		}
 		*field.to = member.text
 		if _, isNumber := numeral(member.text); field.name == "process" && !isNumber {
@@ -94,7 +108,7 @@ func (r *reader) lines() (all []record) {
 		next, rest, inLog, ok := lineRecord(line)
 		if !ok {
 			if damaged.MatchString(line) {
-				r.wantLine(number, line)
+				r.failLine(number, line)
 			}
 			continue
 		}
@@ -106,8 +120,8 @@ func (r *reader) lines() (all []record) {
 	return all
 }
 
-func (r *reader) wantLine(line int, found string) {
-	r.fail(line, "want process, type, f and value with tabs between them, found %.60q", strings.TrimSpace(found))
+func (r *reader) failLine(line int, found string) {
+	r.fail(line, "malformed line %.60q: expected process, type, f and value, separated by tabs", strings.TrimSpace(found))
 }
 
 // finish reads the value of a record. Text on the same line after it is an error's message.
@@ -130,7 +144,7 @@ func (r *reader) finish(c *record, rest string, logged bool) {
 	}
 	for i, line := range strings.Split(after, "\n") {
 		if strings.TrimSpace(line) != "" {
-			r.wantLine(v.line+1+i, line)
+			r.failLine(v.line+1+i, line)
 		}
 	}
 }
@@ -170,52 +184,6 @@ func splitLine(line string) (r record, rest string, ok bool) {
 		verb: strings.TrimPrefix(strings.TrimSuffix(fields[2], word.Nil), ":")}, line, true
 }
 
-// drained replaces each drain by dequeues of its elements, each in a process of its own since their
-// order is unknown. An unanswered drain may have taken anything, and stays.
-func drained(records []record) []record {
-	type drain struct {
-		items []value
-		first uint64 // of the new processes
-	}
-	open, next := map[string]int{}, uint64(1) // process -> its drain
-	for _, c := range records {
-		if process, err := strconv.ParseUint(c.process, 10, 64); err == nil {
-			next = max(next, process+1)
-		}
-	}
-	drains := map[int]drain{} // by the record of the call and of the answer
-	for i, c := range records {
-		call, isOpen := open[c.process]
-		if c.kind == "invoke" && c.verb == "drain" {
-			open[c.process] = i
-		} else if isOpen {
-			if delete(open, c.process); c.kind == "ok" && c.value.kind == list {
-				drains[call], drains[i] = drain{c.value.items, next}, drain{c.value.items, next}
-				next += uint64(len(c.value.items))
-			}
-		}
-	}
-	if len(drains) == 0 {
-		return records
-	}
-	var all []record
-	for i, c := range records {
-		d, isDrain := drains[i]
-		if !isDrain {
-			all = append(all, c)
-		}
-		for n, item := range d.items {
-			one := c
-			one.verb, one.process, one.value = "dequeue", strconv.FormatUint(d.first+uint64(n), 10), value{line: c.line}
-			if c.kind == "ok" {
-				one.value = item
-			}
-			all = append(all, one)
-		}
-	}
-	return all
-}
-
 // pair finds the completion of each invocation. It skips and counts records without a client, such
 // as faults.
 func (r *reader) pair(records []record) (operations []operation, others int) {
@@ -224,20 +192,20 @@ func (r *reader) pair(records []record) (operations []operation, others int) {
 		client, notNumber := strconv.ParseUint(c.process, 10, 64)
 		if notNumber != nil {
 			if !strings.HasPrefix(c.process, ":") {
-				r.fail(c.line, "want a process of 0 or more, found %s", c.process)
+				r.fail(c.line, "invalid process number %s", c.process)
 			}
 			others++
 			continue
 		}
 		if v, is := c.value.unclear(); is {
-			r.fail(v.line, "want a number, found %.60q", v.text)
+			r.fail(v.line, "ambiguous or invalid number %.60q", v.text)
 		}
 		last, isOpen := open[c.process]
 		if c.verb == "" { // Elle needs none: the steps describe the transaction
 			if isOpen {
 				c.verb = operations[last].verb
 			} else if c.verb = "txn"; !isTransaction(c.value) {
-				r.fail(c.line, "want an operation with type, process and f, found no f")
+				r.fail(c.line, "operation has no f")
 			}
 		}
 		switch {
@@ -247,10 +215,10 @@ func (r *reader) pair(records []record) (operations []operation, others int) {
 		case c.kind == "invoke":
 			open[c.process] = len(operations)
 			operations = append(operations, operation{client: client, verb: c.verb, value: c.value, key: c.key,
-				hasKey: c.hasKey, outcome: "info", call: i, end: -1, line: c.line})
+				hasKey: c.hasKey, suffix: c.suffix, outcome: "info", call: i, end: -1, line: c.line})
 			continue
 		case c.kind != "ok" && c.kind != "fail" && c.kind != "info":
-			r.fail(c.line, "want the type invoke, ok, fail or info, found %q", c.kind)
+			r.fail(c.line, "unknown type %q: must be invoke, ok, fail or info", c.kind)
 		case !isOpen:
 			r.fail(c.line, "%s of process %s, which has no open invocation", c.kind, c.process)
 		}

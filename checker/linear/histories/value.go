@@ -28,8 +28,7 @@ const (
 	unclear // a value that readers disagree about, such as 010: an error if an operation needs it
 )
 
-var kindNames = [...]string{"nil", "a boolean", "a number", "a text", "a keyword", "a list", "a map",
-	"a set", "an unclear value"}
+var collectionNames = [...]string{list: "list", table: "map", set: "set"}
 
 // value is one value of EDN or JSON.
 type value struct {
@@ -122,12 +121,13 @@ type reader struct {
 	at    int
 	line  int
 	json  bool // colons separate, and all names are in quotes
-	depth int
+	depth int  // values that enclose the one being read
+	count int  // values read since the current operation began
 }
 
 // fail ends the reading of a file at its first mistake. Exported functions return the error.
 func (r *reader) fail(line int, format string, arguments ...any) {
-	rescue.Fail(fmt.Errorf("%s:%d: %s", r.file, line, fmt.Sprintf(format, arguments...)))
+	rescue.Fail(fmt.Errorf("%s:%d: %s", r.file, line, word.Printable(fmt.Sprintf(format, arguments...))))
 }
 
 // blank skips separators: white space, commas and comments.
@@ -142,6 +142,10 @@ func (r *reader) blank() {
 			comment, _, _ := strings.Cut(r.text[r.at:], "\n")
 			r.at += len(comment)
 			continue
+		case strings.HasPrefix(r.text[r.at:], "#_") && !r.json: // EDN's discard
+			r.at += 2
+			r.value()
+			continue
 		default:
 			return
 		}
@@ -155,12 +159,28 @@ func (r *reader) more() bool {
 	return r.at < len(r.text)
 }
 
-const deepest = 100 // lists in lists
+// Limits of one operation in a file.
+const (
+	maxDepth  = 100     // nested collections, tags, metadata and discards
+	maxValues = 1 << 22 // values, including those in collections
+)
 
 // value reads the next value.
 func (r *reader) value() value {
+	if r.depth++; r.depth > maxDepth {
+		r.fail(r.line, "values are nested more than %d deep", maxDepth)
+	}
+	if r.count++; r.count > maxValues {
+		r.fail(r.line, "operation contains more than %d values", maxValues)
+	}
+	v := r.parseValue()
+	r.depth--
+	return v
+}
+
+func (r *reader) parseValue() value {
 	if !r.more() {
-		r.fail(r.line, "want a value, found the end of the file")
+		r.fail(r.line, "unexpected end of file")
 	}
 	line, rest := r.line, r.text[r.at:]
 	switch c := rest[0]; {
@@ -173,7 +193,7 @@ func (r *reader) value() value {
 	case c == '"':
 		return r.quoted()
 	case c == '}' || c == ']' || c == ')':
-		r.fail(line, "want a value, found %q", c)
+		r.fail(line, "unexpected %q", c)
 	case r.json:
 	case strings.HasPrefix(rest, "#{"):
 		return r.items(set, 2, '}')
@@ -185,10 +205,6 @@ func (r *reader) value() value {
 		return value{kind: name, text: word, line: line}
 	case c == '^': // says more about the value after it
 		r.at++
-		r.value()
-		return r.value()
-	case strings.HasPrefix(rest, "#_"): // what follows does not count
-		r.at += 2
 		r.value()
 		return r.value()
 	case c == '#': // a tag says what kind of value follows
@@ -230,7 +246,7 @@ func (r *reader) object() value {
 			return v
 		}
 	}
-	r.fail(r.line, "an object begins here and does not end: the file was cut")
+	r.fail(r.line, "unterminated object; the file may be truncated")
 	return value{}
 }
 
@@ -248,11 +264,11 @@ func (r *reader) atom(word string, line int) value {
 		if canonical, ok := numeral(word); ok {
 			return value{kind: number, text: canonical, line: line}
 		} else if r.json {
-			r.fail(line, "want a number, found %.60q", word)
+			r.fail(line, "invalid number %.60q", word)
 		}
 		return value{kind: unclear, text: word, line: line}
 	case r.json:
-		r.fail(line, "want a JSON value, found %.60q", word)
+		r.fail(line, "invalid JSON value %.60q", word)
 	}
 	return value{kind: name, text: strings.TrimPrefix(word, ":"), line: line}
 }
@@ -288,19 +304,15 @@ func numeral(text string) (canonical string, ok bool) {
 
 func (r *reader) items(k kind, opening int, closing byte) value {
 	v := value{kind: k, line: r.line}
-	if r.depth++; r.depth > deepest {
-		r.fail(r.line, "want at most %d lists in each other, found more", deepest)
-	}
 	for r.at += opening; r.more() && r.text[r.at] != closing; {
 		v.items = append(v.items, r.value())
 	}
 	if r.at == len(r.text) {
-		r.fail(v.line, "%s begins here and does not end: the file was cut", kindNames[k])
+		r.fail(v.line, "unterminated %s; the file may be truncated", collectionNames[k])
 	}
 	r.at++
-	r.depth--
 	if k == table && len(v.items)%2 != 0 {
-		r.fail(v.line, "want a value for each key of a map, found none for %v", v.items[len(v.items)-1])
+		r.fail(v.line, "map key %v has no value", v.items[len(v.items)-1])
 	}
 	return v
 }
@@ -318,7 +330,7 @@ func (r *reader) quoted() value {
 		}
 	}
 	if r.at >= len(r.text) {
-		r.fail(v.line, "a text begins here and does not end: the file was cut")
+		r.fail(v.line, "unterminated string; the file may be truncated")
 	}
 	v.text = r.text[start:r.at]
 	r.at++
@@ -327,7 +339,7 @@ func (r *reader) quoted() value {
 	}
 	raw := strings.NewReplacer("\n", `\n`, "\r", `\r`, "\t", `\t`).Replace(v.text)
 	if err := json.Unmarshal([]byte(`"`+raw+`"`), &v.text); err != nil && r.json {
-		r.fail(v.line, "text %.60q: %v", v.text, err)
+		r.fail(v.line, "invalid string %.60q: %v", v.text, err)
 	}
 	return v
 }

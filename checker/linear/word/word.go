@@ -8,6 +8,7 @@ package word
 import (
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // Nil is the word for no value.
@@ -28,6 +29,16 @@ func Text(word string) (text string, ok bool) {
 		return text, err == nil
 	}
 	return word, isName(word)
+}
+
+// Printable escapes control characters, so that text from a file cannot forge a line of a report or
+// send commands to a terminal.
+func Printable(text string) string {
+	if !strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) && utf8.ValidString(text) {
+		return text
+	}
+	quoted := strconv.Quote(text)
+	return quoted[1 : len(quoted)-1]
 }
 
 // isName accepts texts that no other word looks like.

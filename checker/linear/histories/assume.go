@@ -1,0 +1,260 @@
+package histories
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"multipaxos/checker/linear"
+	"multipaxos/checker/linear/word"
+)
+
+// An interpretation is a model and an initial state with which a history can be checked.
+type interpretation struct {
+	model   model
+	initial string
+
+	// flags is empty for the interpretation that the options or the model's defaults prescribe. For
+	// any other, it holds the flags that would select it: such an assumption never yields a pass.
+	flags string
+}
+
+// Judge checks the history. If it is linearizable only under an assumption that neither the file
+// nor the options state, such as an initial value of 0, the verdict is Unknown and the report's
+// reason names the flag that states it.
+func (f *File) Judge(options linear.Options) (*linear.Report, error) {
+	if f.interpretations == nil {
+		return linear.Check(f.History, options)
+	}
+	var best *linear.Report
+	var chosen interpretation
+	for _, i := range f.interpretations {
+		h := *f.History
+		h.Machine, h.Initial = i.model.machine, i.initial
+		h.Notes = append(slices.Clip(h.Notes), "initial state "+cmp.Or(i.initial, "(empty)")+" (--initial sets another)")
+		report, err := linear.Check(&h, options)
+		if err != nil {
+			return nil, err
+		}
+		report.Machine = i.model.name
+		if best == nil || explainsMore(report, best) {
+			best, chosen = report, i
+		}
+		if best.Passed() || chosen.flags == "" && best.Verdict == linear.Unknown {
+			break
+		}
+	}
+	f.History.Machine, f.History.Initial = chosen.model.machine, chosen.initial
+	switch {
+	case f.anomaly != "" && best.Verdict != linear.Violation:
+		best.Verdict, best.Reason = linear.Violation, f.anomaly
+	case best.Passed() && chosen.flags != "":
+		best.Verdict = linear.Unknown
+		best.Reason = "the history is linearizable only under an assumption; if it holds, pass " + chosen.flags
+	case best.Passed() && f.incomplete != "":
+		best.Verdict = linear.Unknown
+		best.Reason = "no violation was found, but " + f.incomplete + "; pass --partial to accept that"
+	}
+	return best, nil
+}
+
+// explainsMore prefers a pass, then no verdict, then the later violation.
+func explainsMore(a, b *linear.Report) bool {
+	if a.Verdict != b.Verdict {
+		return a.Verdict == linear.Linearizable || a.Verdict == linear.Unknown && b.Verdict == linear.Violation
+	}
+	return a.Counterexample != nil && b.Counterexample != nil && a.Counterexample.Event > b.Counterexample.Event
+}
+
+// interpretations returns the prescribed interpretation, if there is one, and then the plausible
+// assumptions. They are tried only to tell the user that the verdict depends on them.
+func (c conversion) interpretations(operations []operation, o Options) []interpretation {
+	var all []interpretation
+	switch {
+	case o.Initial != "":
+		all = []interpretation{{model: c.model, initial: c.parseInitial(o.Initial)}}
+	case c.isBank():
+		all = c.bankInterpretations(operations)
+	case c.name == "mutex":
+		all = []interpretation{{model: c.model, initial: "free"}}
+	case c.machine == "unordered-queue":
+		all = []interpretation{{model: c.model, initial: word.Nil}}
+	case c.isQueue():
+		all = []interpretation{{model: c.model, initial: "[]"}}
+	default:
+		all = c.valueInterpretations(operations)
+	}
+	showsDebt := func(o operation) bool { return o.outcome == "ok" && slices.ContainsFunc(o.answer.items, isDebt) }
+	if c.name == "bank" && o.Model == "" && slices.ContainsFunc(operations, showsDebt) {
+		c.model = modelNamed("bank-with-debts")
+		for _, i := range c.interpretations(operations, o) {
+			i.flags = strings.TrimSpace("--model bank-with-debts " + i.flags)
+			all = append(all, i)
+		}
+	}
+	return all
+}
+
+// valueInterpretations returns the model's default for unwritten keys, and the other zero values
+// that the history reads.
+func (c conversion) valueInterpretations(operations []operation) []interpretation {
+	read := map[string]bool{}
+	zeroRead, zeroWritten := map[string]int{}, map[string]int{} // by key: the first such record
+	earliest := func(m map[string]int, key string, record int) {
+		if first, ok := m[key]; !ok || record < first {
+			m[key] = record
+		}
+	}
+	for i := range operations {
+		o := &operations[i]
+		for a := range c.accesses(o) {
+			switch w := c.observed(a.value); {
+			case a.verb != "read" && w == "0":
+				earliest(zeroWritten, a.key, o.call)
+			case a.verb == "read" && o.outcome == "ok" && slices.Contains(zeroValues, w):
+				if read[w] = true; w == "0" {
+					earliest(zeroRead, a.key, o.end)
+				}
+			}
+		}
+	}
+	maps.DeleteFunc(zeroRead, func(key string, record int) bool {
+		written, ok := zeroWritten[key]
+		return ok && written < record
+	})
+	initial, others := word.Nil, zeroValues
+	switch {
+	case c.name == "counter":
+		initial, others = "0", []string{word.Nil}
+	case c.name == "set":
+		initial, others = "[]", []string{word.Nil}
+	case c.name == "transactions" && len(zeroRead) > 0 && !read[word.Nil]:
+		// No key ever reads as nil, and one reads as 0 before anything tries to write that to it.
+		initial = "0"
+	}
+	all := []interpretation{{model: c.model, initial: initial}}
+	for _, w := range others {
+		if read[w] && w != initial {
+			all = append(all, interpretation{model: c.model, initial: w, flags: initialFlag(w)})
+		}
+	}
+	return all
+}
+
+var zeroValues = []string{word.Nil, "0", `""`, "[]"}
+
+func initialFlag(value string) string {
+	if value == "0" || value == word.Nil {
+		return "--initial " + value
+	}
+	return "--initial '" + strings.ReplaceAll(value, "'", `'\''`) + "'"
+}
+
+// chooseSpellings decides what append means, and whether an empty string or list stands for a
+// missing key. That is so only if no operation tries to write one, so it cannot hide an anomaly.
+func (c *conversion) chooseSpellings(operations []operation, initial string) {
+	if c.name != "kv" && c.name != "transactions" {
+		return
+	}
+	appends, onlyStrings, written := false, true, map[string]bool{}
+	for i := range operations {
+		for a := range c.accesses(&operations[i]) {
+			appends = appends || a.verb == "append"
+			onlyStrings = onlyStrings && (a.value.kind == text || a.value.kind == name || a.value.kind == nothing)
+			if a.verb != "read" && a.value.text == "" && len(a.value.items) == 0 {
+				written[a.value.word()] = true
+			}
+		}
+	}
+	c.concatenates = c.name == "kv" && onlyStrings && !strings.Contains(initial, "[")
+	switch {
+	case initial != "":
+	case c.concatenates && !written[`""`]:
+		c.absent = `""`
+	case appends && !c.concatenates && !written["[]"]:
+		c.absent = "[]"
+	}
+}
+
+// An access is a value that an operation reads, writes or appends.
+type access struct {
+	verb  string // "read", "write" or "append"
+	key   string // in a transaction
+	value value
+}
+
+// accesses iterates over the accesses of an operation, including those of a failed one. It skips
+// malformed parts, which the conversion reports.
+func (c conversion) accesses(o *operation) iter.Seq[access] {
+	verbs := func(verb string) string {
+		switch verb {
+		case "r", "read", "get":
+			return "read"
+		case "append":
+			return verb
+		}
+		return "write"
+	}
+	return func(yield func(access) bool) {
+		v := o.value
+		if o.outcome == "ok" && (c.name == "transactions" || verbs(o.verb) == "read") {
+			v = o.answer
+		}
+		if c.name == "transactions" {
+			for _, s := range v.items {
+				if isTriple(s) && !yield(access{verbs(s.items[0].text), s.items[1].key(), s.items[2]}) {
+					return
+				}
+			}
+			return
+		}
+		if c.keyed && !o.hasKey && isPair(v) {
+			v = v.items[1]
+		}
+		if n := len(v.items); o.verb == "cas" && n >= 2 {
+			_ = yield(access{"read", "", v.items[n-2]}) && yield(access{"write", "", v.items[n-1]})
+			return
+		}
+		yield(access{verbs(o.verb), "", v})
+	}
+}
+
+// parseInitial converts the value of --initial: one value, or a map of keys and values.
+func (c conversion) parseInitial(asked string) string {
+	r := &reader{file: "--initial", text: asked, line: 1, json: strings.HasPrefix(strings.TrimSpace(asked), `{"`) &&
+		strings.Contains(asked, ":")}
+	v := r.value()
+	if r.more() {
+		r.fail(1, "%.60q contains more than one value", asked)
+	}
+	switch {
+	case c.isBank():
+		c.reader = r
+		return c.balances(v)
+	case (c.name == "set" || c.machine == "bag") && v.kind == list:
+		v.kind = set
+		return v.word()
+	case c.machine == "unordered-queue" && (v.kind == list || v.kind == set):
+		return elementCounts(v.items)
+	case v.kind != table || c.machine != "store" && c.machine != "transactions":
+		return v.word()
+	}
+	words := []string{cmp.Or(map[string]string{"counter": "0", "set": "[]", "queue": "[]"}[c.name], word.Nil)}
+	for i := 0; i < len(v.items); i += 2 {
+		words = append(words, word.List(v.items[i].key(), v.items[i+1].word()))
+	}
+	return strings.Join(words, " ")
+}
+
+// elementCounts returns the snapshot of the machine "unordered-queue" that holds the given elements.
+func elementCounts(elements []value) string {
+	counts, words := map[string]int{}, []string{word.Nil}
+	for _, e := range elements {
+		counts[e.word()]++ // Of several entries for one element, the last counts.
+		words = append(words, word.List(e.word(), strconv.Itoa(counts[e.word()])))
+	}
+	return strings.Join(words, " ")
+}
