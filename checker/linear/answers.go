@@ -109,6 +109,18 @@ var rounds = []func(o *outcome, machine string, initial state, options Options){
 		f.progress = options.Progress
 		o.verdict, o.bad = f.run(nil)
 	},
+	// Most operations without a response had no effect, or the next read shows it.
+	func(o *outcome, machine string, initial state, _ Options) {
+		if !slices.ContainsFunc(o.operations, func(o Operation) bool { return o.Pending() }) {
+			return
+		}
+		left := effort(quick * (len(o.operations) + 200))
+		f := newFrontier(machine, initial, o.operations, &left)
+		f.optimistic = true
+		if verdict, _ := f.run(nil); verdict == Linearizable {
+			o.verdict = verdict
+		}
+	},
 	// Porcupine searches depth first: it is quick when most orders are right.
 	func(o *outcome, machine string, initial state, options Options) {
 		if len(o.operations) > options.MaxPartition {

@@ -1,6 +1,7 @@
 package linear
 
 import (
+	"math"
 	"math/bits"
 	"slices"
 )
@@ -26,6 +27,10 @@ type frontier struct {
 	progress   func(operations int) // called with the number read since the last call; may be nil
 	liveness   *keyLiveness         // may be nil
 	counter    *risingCounter       // may be nil
+
+	// An optimistic frontier applies operations without a response only when it has to, and then as
+	// few as possible. It can find an order quickly, but its Violation proves nothing.
+	optimistic bool
 }
 
 const progressEvery = 1 << 12
@@ -196,27 +201,17 @@ func (f *frontier) settle(c *configuration, read int32) {
 // answer keeps the configurations in which an operation took effect, and adds those in which it
 // does so now, perhaps after others. It reports false if there are too many.
 func (f *frontier) answer(o int32) bool {
-	place := f.places[o]
-	f.next.reset()
-	f.work.reset()
-	for _, c := range f.now.items {
-		f.sort(c, place)
-	}
 	related := f.open
-	if len(f.work.items) > 0 && f.keys != nil {
+	if f.keys != nil {
 		related = f.related(o)
 	}
-	for i := 0; i < len(f.work.items); i++ {
-		c := f.work.items[i]
-		cost := 1 + len(related)*(1+tableSize(f.machine.states[c.state])/8)
-		if i+len(f.next.items) > maxConfigurations || f.machine.bytes > maxStateBytes || !f.effort.spend(cost) {
+	if f.optimistic {
+		answered := slices.DeleteFunc(slices.Clone(related), func(p int32) bool { return f.operations[p].Pending() })
+		if !f.explore(o, answered, math.MaxInt) || len(f.next.items) == 0 && !f.explore(o, related, 1) {
 			return false
 		}
-		for _, p := range related {
-			if after, ok := f.effect(c, p); ok {
-				f.sort(after, place)
-			}
-		}
+	} else if !f.explore(o, related, math.MaxInt) {
+		return false
 	}
 	if len(f.next.items) == 0 {
 		f.now.reset()
@@ -226,6 +221,30 @@ func (f *frontier) answer(o int32) bool {
 	f.retire(o)
 	f.retirePending()
 	f.machine.forget(f.now.items)
+	return true
+}
+
+// explore fills next with configurations in which o has taken effect, after any of the candidates.
+// It stops early once it has enough, and reports false if it runs out of effort or memory.
+func (f *frontier) explore(o int32, candidates []int32, enough int) bool {
+	place := f.places[o]
+	f.next.reset()
+	f.work.reset()
+	for _, c := range f.now.items {
+		f.sort(c, place)
+	}
+	for i := 0; i < len(f.work.items) && len(f.next.items) < enough; i++ {
+		c := f.work.items[i]
+		cost := 1 + len(candidates)*(1+tableSize(f.machine.states[c.state])/8)
+		if i+len(f.next.items) > maxConfigurations || f.machine.bytes > maxStateBytes || !f.effort.spend(cost) {
+			return false
+		}
+		for _, p := range candidates {
+			if after, ok := f.effect(c, p); ok {
+				f.sort(after, place)
+			}
+		}
+	}
 	return true
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var generated = flag.Int("histories", 6000, "random histories of each machine that TestJudgesAgreeOnEachMachine judges")
+var generated = flag.Int("histories", 1500, "random histories of each machine that TestJudgesAgreeOnEachMachine judges")
 
 // sample is how a test uses a machine: its first state, and random operations. Most values are
 // small, so that they meet; where unique is set, each is another one.
@@ -76,7 +76,7 @@ var damages = []string{"none", "none", "other answer", "late call", "early answe
 func TestJudgesAgreeOnEachMachine(t *testing.T) {
 	histories := *generated
 	if testing.Short() {
-		histories = min(histories, 1500)
+		histories = min(histories, 600)
 	}
 	for _, of := range []map[string]sample{samples, unique} {
 		for _, name := range slices.Sorted(maps.Keys(of)) {

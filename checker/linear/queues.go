@@ -66,7 +66,7 @@ func scheduleQueue(l layout, initial state, operations []Operation) told {
 		switch {
 		case a.verb == "enqueue":
 			continue
-		case len(a.arguments) > 0 && o.Output != "fail":
+		case len(a.arguments) > 0 && (o.Output == "ok" || o.Pending()):
 			value = a.arguments[0]
 		case len(a.arguments) > 0:
 			return told{}

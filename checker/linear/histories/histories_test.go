@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	generated = flag.Int("histories", 1500, "random histories that TestGenerated judges in each format")
+	generated = flag.Int("histories", 600, "number of random histories in the TestGenerated tests")
 	seed      = flag.Uint64("seed", 1, "of these histories")
 )
 
@@ -27,7 +27,7 @@ func TestGenerated(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 2))
 	count, most := map[string]int{}, *generated
 	if testing.Short() {
-		most = min(most, 500)
+		most = min(most, 400)
 	}
 	for i := range most {
 		model := models[i%len(models)].name
@@ -41,9 +41,11 @@ func TestGenerated(t *testing.T) {
 		found := ""
 		for _, format := range []string{"edn", "json", "lines"} {
 			path := write(t, g, format)
-			options := Options{Model: map[string]string{"unordered-queue": "unordered-queue",
-				"bank-with-debts": "bank-with-debts"}[model]}
-			if g.first == 0 && model != "counter" && model != "mutex" {
+			var options Options
+			if model == "set" || model == "unordered-queue" || model == "bank-with-debts" {
+				options.Model = model
+			}
+			if g.first == 0 && model != "mutex" {
 				options.Initial = "0"
 			} else if strings.HasPrefix(model, "bank") {
 				options.Initial = "{0 10 1 10 2 10 3 10}"

@@ -66,6 +66,19 @@ func TestEasyHistoriesNeedLittleSearch(t *testing.T) {
 		s.do(0, "read", "nil", "ok", "119")
 		require.Equal(t, linear.Violation, verdict(&s, Options{}))
 	})
+	t.Run("increments and decrements that timed out", func(t *testing.T) {
+		var s script
+		total := 0
+		for i := range 100 {
+			amount := (1 + i%5) * (1 - i%2*2)
+			s.do(i+1, "add", fmt.Sprint(amount), "info", "nil")
+			if i%3 == 0 {
+				total += amount
+			}
+			s.do(0, "read", "nil", "ok", fmt.Sprint(total))
+		}
+		require.Equal(t, linear.Linearizable, verdict(&s, Options{}))
+	})
 	for _, model := range []string{"queue", "unordered-queue"} {
 		t.Run("long drains of a "+model, func(t *testing.T) {
 			for lost, want := range map[int]linear.Verdict{-1: linear.Linearizable, 999: linear.Violation} {
