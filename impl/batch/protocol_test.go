@@ -59,6 +59,8 @@ func TestUpgradeSessionsStartsWithNextSlot(t *testing.T) {
 	require.Zero(t, m.Upgrades())
 	require.Equal(t, []Answer{{Output: "1 a"}, {Output: "2 b"}, {Status: KeyReused}},
 		execute(t, m, Command{1, 1, 1, "a"}, Command{1, 2, 2, "b"}, Command{1, 2, 2, "c"}), "old sessions stay valid")
+	require.EqualValues(t, uint64(10<<32|0xe3069283), m.sessions.digest(&Command{Session: 1, Input: "123456789"}),
+		"digests are stored; this is the check value of CRC-32C")
 	require.Greater(t, open(t, m, Command{}), uint64(clientBase))
 }
 
