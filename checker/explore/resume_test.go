@@ -84,7 +84,7 @@ func TestBadCheckpoints(t *testing.T) {
 	good, err := os.ReadFile(path)
 	require.NoError(t, err)
 	_, err = Run(context.Background(), io.Discard, o)
-	require.ErrorContains(t, err, "want a new file, or to resume from it",
+	require.ErrorContains(t, err, "already exists: resume from it",
 		"an hour's work must not be lost by a forgotten flag")
 	require.FileExists(t, path)
 	o.Resume = true
@@ -94,13 +94,13 @@ func TestBadCheckpoints(t *testing.T) {
 		require.ErrorContains(t, err, want)
 		require.ErrorContains(t, err, path)
 	}
-	fails("found an end", good[:len(good)-1], o)
-	fails("found an end", nil, o)
-	fails("found more", append(bytes.Clone(good), 1), o)
-	fails("want a", []byte("{}\n"), o)
+	fails("is truncated", good[:len(good)-1], o)
+	fails("is truncated", nil, o)
+	fails("trailing bytes", append(bytes.Clone(good), 1), o)
+	fails("not a checkpoint", []byte("{}\n"), o)
 	edited := bytes.Clone(good)
 	edited[len(edited)-100] ^= 1
-	fails("want the sum", edited, o)
+	fails("checksum", edited, o)
 	for at := 0; at < len(good); at += len(good) / 300 { // also in the head, in whose numbers the code trusts
 		edited := bytes.Clone(good)
 		edited[at] ^= 64
@@ -108,20 +108,20 @@ func TestBadCheckpoints(t *testing.T) {
 	}
 	other := o
 	other.Seed = 3
-	fails("found that of", good, other)
+	fails("belongs to another model", good, other)
 	config, err := model.ReadConfig("../../spec/MC.tla", "testdata/found.cfg")
 	require.NoError(t, err)
 	compared := Options{Equal: config, Checkpoint: path}
 	compared.Model, err = FromSpec("found", config)
 	require.NoError(t, err)
 	_, err = Run(context.Background(), io.Discard, compared)
-	require.ErrorContains(t, err, "want a search without a comparison")
+	require.ErrorContains(t, err, "cannot be combined with a comparison")
 }
 
 // TestNowhereToSave is an error at once, not when the first checkpoint is due.
 func TestNowhereToSave(t *testing.T) {
 	dir := t.TempDir()
-	for path, want := range map[string]string{dir: "want a file",
+	for path, want := range map[string]string{dir: "not a regular file",
 		filepath.Join(dir, "none", "checkpoint"): "no such file"} {
 		out, err := Run(context.Background(), io.Discard, Options{Model: named(t, "clients"), Checkpoint: path})
 		require.ErrorContains(t, err, want)

@@ -7,12 +7,45 @@ import (
 	"multipaxos/checker/table"
 )
 
-// renameExtended returns the number that node n's extended state e has under renaming r, at the
-// renamed node.
+// canonicalize replaces s by the least of its images under the renamings.
+func (w *monotoneWorker) canonicalize(s []uint64) {
+	if w.renamings == 0 {
+		return
+	}
+	copy(w.best, s)
+	for r := range w.renamings {
+		if w.renameState(r, s); slices.Compare(w.image, w.best) < 0 {
+			w.image, w.best = w.best, w.image
+		}
+	}
+	copy(s, w.best)
+}
+
+// renameState stores the image of s under renaming r in w.image.
+func (w *monotoneWorker) renameState(r int, s []uint64) {
+	copy(w.image, s)
+	for n := range w.nodes {
+		w.parts[w.symmetry.RenameNode(r, n)].set(w.image, w.cachedRename(r, n, w.parts[n].get(s)))
+	}
+}
+
+func (w *monotoneWorker) cachedRename(r, n int, e uint32) uint32 {
+	list := &w.renamed[r*w.nodes+n]
+	for len(*list) <= int(e) {
+		*list = append(*list, make([]uint32, len(*list)+1024)...)
+	}
+	if (*list)[e] == 0 {
+		(*list)[e] = w.renameExtended(r, n, e) + 1
+	}
+	return (*list)[e] - 1
+}
+
+// renameExtended returns the image of node n's extended state e under renaming r. It is a state of
+// the renamed node.
 func (m *monotone) renameExtended(r, n int, e uint32) uint32 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	defer m.note(m, m.size(), lookedUp{Kind: lookedUpName, A: uint32(r), B: uint32(n), C: e})
+	defer m.logLookup(m, m.size(), lookup{Kind: lookupRename, A: uint32(r), B: uint32(n), C: e})
 	x := &m.extended[n].list[e]
 	if x.renamed == nil {
 		x.renamed = make([]uint32, m.renamings)
@@ -25,7 +58,7 @@ func (m *monotone) renameExtended(r, n int, e uint32) uint32 {
 	return m.extended[n].list[e].renamed[r] - 1
 }
 
-// renameBase follows the step that first led to the base b under the new names.
+// renameBase repeats the step that first led to the base b under the new names.
 func (m *monotone) renameBase(r, n int, b uint32) uint32 {
 	from := m.memo.nodes[n].bases[b]
 	if from.renamed == nil {
@@ -38,59 +71,58 @@ func (m *monotone) renameBase(r, n int, b uint32) uint32 {
 }
 
 func (m *monotone) renameStep(r, n int, from origin) uint32 {
-	s := m.symmetry
-	to := s.RenameNode(r, n)
+	to := m.symmetry.RenameNode(r, n)
 	if from.base == none {
-		return 0 // where the node starts
+		return 0 // The initial state is the first base of every node.
 	}
 	before := m.renameBase(r, n, from.base)
 	if from.message != none {
-		t := m.receive(to, before, m.renameMessage(r, from.message))
-		if !t.taken {
-			panic(fmt.Sprintf("explore: not a symmetry: %s is taken, and is not under other names", from.action))
-		}
-		return t.to
-	}
-	action := s.RenameChoice(r, from.action)
-	for _, step := range m.choices(to, before) {
-		if t := m.memo.nodes[to].steps[step]; t.action == action {
+		if t := m.receive(to, before, m.renameMessage(r, from.message)); t.taken {
 			return t.to
 		}
+	} else {
+		action := m.symmetry.RenameChoice(r, from.action)
+		for _, step := range m.choices(to, before) {
+			if t := m.memo.nodes[to].steps[step]; t.action == action {
+				return t.to
+			}
+		}
 	}
-	panic(fmt.Sprintf("explore: not a symmetry: there is no choice %s", action))
+	panic(&ModelError{fmt.Errorf("renaming %d is not a symmetry: N%d can take the step %q, but N%d cannot take its image",
+		r, n+1, from.action, to+1)})
 }
 
 func (m *monotone) renameMessage(r int, id uint32) uint32 {
 	return m.message(m.symmetry.RenameMessage(r, &m.messages[id]))
 }
 
-// renameSet returns the set of node to's messages that a set of node n's is under other names.
+// renameSet returns the image of a set of messages that node n has sent, as a set of node to.
 func (m *monotone) renameSet(r, n, to int, sent uint32) uint32 {
 	var list []uint32
-	for _, id := range m.memo.nodes[n].sent.Members[sent] {
+	for _, id := range m.extended[n].sent.Members[sent] {
 		list = append(list, m.renameMessage(r, id))
 	}
 	slices.Sort(list)
-	return m.memo.nodes[to].sent.ID(list)
+	return m.extended[to].sent.ID(list)
 }
 
-// StandsFor counts the states that an exploration without the Symmetry visits. Each visited state
-// stands for all that differ from it in names only. A state must fit a word.
+// StandsFor returns the number of states that an exploration without Symmetry would visit: the sum
+// of the orbits of the visited states. It panics unless the network is the default one and the
+// Outcome is Exact.
 func (v *Visited) StandsFor() (states int) {
-	w, ok := v.search.system.worker().(*monotoneWorker)
+	w, ok := v.search.space.worker().(*monotoneWorker)
 	if !ok || w.width != 1 {
-		panic("space: StandsFor: want messages that are kept, and states of one word")
+		panic("space: StandsFor requires the default network and states of one word")
 	}
 	for i := range table.Shards {
 		for words := range slices.Chunk(v.search.table.Words(i), 2) {
-			states += w.orbit(stateOf(words[0]))
+			states += w.orbitSize(stateOf(words[0]))
 		}
 	}
 	return states
 }
 
-// orbit counts the states that renamings make of one.
-func (w *monotoneWorker) orbit(state uint64) int {
+func (w *monotoneWorker) orbitSize(state uint64) int {
 	images := map[uint64]bool{state: true}
 	for r := range w.renamings {
 		w.renameState(r, []uint64{state})
@@ -101,7 +133,7 @@ func (w *monotoneWorker) orbit(state uint64) int {
 
 // stateOf inverts search.key for a state of one word.
 func stateOf(key uint64) uint64 {
-	undo := func(x uint64, shift uint) uint64 { // x ^ x>>shift, inverted
+	unshift := func(x uint64, shift uint) uint64 { // the inverse of x ^ x>>shift
 		for y := x; ; {
 			next := x ^ y>>shift
 			if next == y {
@@ -110,5 +142,5 @@ func stateOf(key uint64) uint64 {
 			y = next
 		}
 	}
-	return undo(undo(undo(key, 31)*0x319642b2d24d8ec3, 27)*0x96de1b173f119089, 30) - offset
+	return unshift(unshift(unshift(key, 31)*0x319642b2d24d8ec3, 27)*0x96de1b173f119089, 30) - keyOffset
 }

@@ -84,18 +84,26 @@ func TestCrashesAreCounted(t *testing.T) {
 }
 
 // sick has a state that is wrong in itself, whatever other nodes are in.
-type sick struct{ paired }
+type sick struct{ counter }
 
-func (s sick) View(n int, l Local, sent []*Message) (View, error) {
+func (sick) CheckStep(int, Local, Local, bool) error { return nil }
+func (sick) CheckPair(View, View) error              { return nil }
+func (sick) Supports(View, View) uint64              { return 0 }
+func (sick) Sometimes() map[string]bool              { return nil }
+func (sick) Obligations() uint64                     { return 0 }
+func (sick) Name(int) string                         { return "" }
+func (sick) Waiting() bool                           { return false }
+
+func (s sick) View(_ int, l Local, _ []*Message) (View, error) {
 	if l == spoken(2) {
 		return nil, errors.New("planted")
 	}
-	return s.paired.View(n, l, sent)
+	return s, nil
 }
 
 func TestAStateThatIsWrongAlone(t *testing.T) {
 	bothNetworks(t, func(t *testing.T, once bool) {
-		out := explored(t, System{Name: "sick", Protocol: sick{paired{Protocol: counter{most: 5}}}, Once: once},
+		out := explored(t, System{Name: "sick", Protocol: sick{counter{most: 5}}, Once: once},
 			Options{})
 		require.Contains(t, out.Violation, "planted")
 		require.Len(t, out.Path, 2)
@@ -111,7 +119,7 @@ func TestAStepThatDoesNotReturn(t *testing.T) {
 			for !over.Load() {
 			}
 		}}
-		s := System{Name: "hangs", Protocol: p, Once: once, patience: 20 * time.Millisecond}
+		s := System{Name: "hangs", Protocol: p, Once: once, stepTimeout: 20 * time.Millisecond}
 		out := explored(t, s, Options{})
 		require.Contains(t, out.Violation, "Termination: a step has not returned after 0.")
 		require.Len(t, out.Path, 3)
@@ -123,8 +131,8 @@ func TestAStepThatDoesNotReturn(t *testing.T) {
 // the exploration is.
 func TestThinLayers(t *testing.T) {
 	s := System{Name: "thin", Protocol: counter{most: 1000}}
-	search := s.search(Options{}, 1)
-	search.pauses = time.Nanosecond
+	search := s.newSearch(Options{}, 1)
+	search.reportEvery = time.Nanosecond
 	lines := 0
 	search.progress = func() { lines++ }
 	require.NoError(t, search.run(t.Context(), false))

@@ -2,13 +2,13 @@ package space
 
 import "math/rand/v2"
 
-// Visited is an exploration that is over.
+// Visited is a finished exploration with its visited states.
 type Visited struct {
 	Outcome
 	search *search
 }
 
-// Walker takes steps from one state to the next.
+// A Walker moves through the state space one step at a time.
 type Walker struct {
 	search *search
 	worker worker
@@ -17,59 +17,64 @@ type Walker struct {
 	out    successors
 }
 
-// Walker begins where the system starts. It goes where the exploration went, and may go on beyond.
+// Walker returns a Walker at the initial state. It may leave the states that were visited.
 func (v *Visited) Walker() (*Walker, error) { return v.search.walker() }
 
-// Walker is one for a system that nobody explored.
-func (y System) Walker() (*Walker, error) { return y.search(Options{}, 2).walker() }
+// Walker returns a Walker at the initial state of a system that has not been explored.
+func (y System) Walker() (*Walker, error) {
+	if err := y.validate(); err != nil {
+		return nil, err
+	}
+	return y.newSearch(Options{}, 2).walker()
+}
 
 func (s *search) walker() (*Walker, error) {
-	alone := s.system
-	if t, ok := alone.(*twinned); ok {
-		alone = t.monotone // the Twin has seen what was explored
-	}
-	first, err := alone.initial()
-	k := &Walker{search: s, worker: alone.worker(), first: first}
+	space := withoutTwin(s.space)
+	first, err := space.initial()
+	k := &Walker{search: s, worker: space.worker(), first: first}
 	k.Begin()
 	return k, err
 }
 
-// Begin goes back to the start.
+// Begin returns to the initial state.
 func (k *Walker) Begin() { k.state = append(k.state[:0], k.first...) }
 
-// Choices is how many steps that change something lead from here.
+// Choices returns the number of steps from the current state that change something.
 func (k *Walker) Choices() int {
 	k.out.words = k.out.words[:0]
 	k.worker.expand(k.state, &k.out)
 	return len(k.out.words) / len(k.state)
 }
 
-// Take takes one of the Choices.
+// Take takes one of the steps that Choices has just counted.
 func (k *Walker) Take(choice int) {
 	at := choice * len(k.state)
 	k.state = append(k.state[:0], k.out.words[at:at+len(k.state)]...)
 }
 
-// Key tells states apart. visited says whether the exploration met this one.
+// Key identifies the current state, and reports whether the exploration visited it.
 func (k *Walker) Key() (key uint64, visited bool) {
 	key = k.search.key(k.state)
 	return key, k.search.table.Has(key)
 }
 
-// State returns a state in a Twin's form.
+// State returns the current state in the form that a Twin gets.
 func (k *Walker) State() (state []uint32, crashes uint32) {
-	return k.worker.(*monotoneWorker).split(k.state, nil)
+	return k.search.space.common().unpack(k.state, nil)
 }
 
-// Path takes up to so many steps at random, and says which.
+// Path takes up to most random steps, and returns them. It stops after a step that fails.
 func (k *Walker) Path(random *rand.Rand, most int) (path []Taken) {
 	for range most {
-		steps := k.search.system.steps(k.state)
+		steps := k.search.space.steps(k.state)
 		if len(steps) == 0 {
 			break
 		}
 		l := steps[random.IntN(len(steps))]
-		path, k.state = append(path, k.search.system.known().taken(l)), l.next
+		if path = append(path, k.search.space.common().taken(l)); l.step.err != nil {
+			break
+		}
+		k.state = l.next
 	}
 	return path
 }
