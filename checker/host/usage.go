@@ -3,9 +3,6 @@
 package host
 
 import (
-	"errors"
-	"os"
-	"syscall"
 	"time"
 
 	"multipaxos/internal/usage"
@@ -22,9 +19,3 @@ func Peak() int64 { return usage.Self().Peak }
 
 // ChildrenPeak returns the peak memory of the largest finished child process, in MB.
 func ChildrenPeak() int64 { return usage.Children().Peak }
-
-// Lock locks an open folder, and reports whether another process has the lock. On a file system
-// without locks, nobody has it.
-func Lock(dir *os.File) (taken bool) {
-	return errors.Is(syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK)
-}
