@@ -16,15 +16,18 @@ var pageText string
 
 var page = template.Must(template.New("page").Parse(pageText))
 
-// WritePage writes a page that steps through the run in a browser. It needs no network.
+// WritePage writes an HTML page that steps through the run in a browser. It needs no network.
 func (r *Run) WritePage(w io.Writer) error { return page.Execute(w, r) }
 
-// save writes the page into a folder, and returns its path. Without a folder, it makes one.
+// save writes the page to a directory, or to a temporary one if dir is empty, and returns its path.
 func (r *Run) save(dir string) (path string, err error) {
 	if dir == "" {
-		if dir, err = os.MkdirTemp("", "nodes-"); err != nil {
-			return "", err
-		}
+		dir, err = os.MkdirTemp("", "nodes-")
+	} else {
+		err = os.MkdirAll(dir, 0o777)
+	}
+	if err != nil {
+		return "", err
 	}
 	name := strings.Map(func(c rune) rune {
 		if c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' {

@@ -2,189 +2,219 @@ package nodes
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 
 	"multipaxos/internal/stall"
 )
 
-// random is a run in which chance decides the next event. At the start it draws which events are
-// frequent, and which never happen.
-type random struct {
-	*play
-	rand  *rand.Rand
-	way   int        // how a message is chosen
-	links []float64  // how soon messages from one node to another arrive
-	cut   []bool     // the nodes that are cut off from the others
-	left  [][]string // orders of May that were not given yet
-	often []string   // these in this run
-	calls int        // of orders with a *
+// A scheduler drives an execution at random. It first draws which events are frequent in this run
+// and which never happen, because uniform choices rarely produce extreme runs (swarm testing).
+type scheduler struct {
+	*execution
+	rand      *rand.Rand
+	policy    deliveryPolicy
+	linkSpeed []float64 // linkSpeed holds the priority of the link from a to b at (a-1)*Size+b-1.
+	isolated  []bool    // isolated marks the nodes on one side of a partition.
+	blocked   []bool    // blocked is scratch space that marks FIFO links whose head was seen.
 
-	orders, crashes, losses, repeats, cuts float64 // probabilities
+	done        []bool // done marks the actions of May that were taken.
+	often       []int  // often lists actions of Often, repeated according to their weight.
+	always      []int
+	crash       int // crash is the index of the action of Crashes.
+	crashesLeft int
+	lastName    int // lastName is the number that last replaced a *.
+
+	orderRate, crashRate, lossRate, duplicateRate, partitionRate float64
 }
 
+// A deliveryPolicy selects the message that arrives next.
+type deliveryPolicy int
+
 const (
-	anyMessage = iota // all equally likely
-	fastLinks         // the one whose link is fastest; links change at random points
-	firstDrawn        // the message that drew the highest number when it was sent
-	waysToChoose
+	uniform     deliveryPolicy = iota // any message, with equal probability
+	fastestLink                       // the oldest message of the fastest link; speeds change at times
+	byPriority                        // the message that drew the highest priority
+	policyCount
 )
 
-// mostFlying is the number of messages on their way above which the oldest are lost.
-const mostFlying = 1000
+// maxInFlight is the number of messages in flight above which the oldest are lost. FIFO links lose
+// none, so the run ends instead.
+const maxInFlight = 1000
 
-func (p *plan) random(ctx context.Context, seed uint64, steps int) (*play, error) {
-	x, err := p.play()
-	if err != nil {
-		return nil, err
-	}
-	r := &random{play: x, rand: rand.New(rand.NewPCG(seed, 1)), links: make([]float64, p.Size*p.Size),
-		cut: make([]bool, p.Size)}
-	r.draw(steps)
+// runRandomly continues x for up to the given number of steps. It returns x, unless a step hangs: x
+// is then still in use, and the result holds only its turns and the error.
+func (x *execution) runRandomly(ctx context.Context, seed uint64, steps int) *execution {
+	s := &scheduler{execution: x, rand: rand.New(rand.NewPCG(seed, 1)), linkSpeed: make([]float64, x.Size*x.Size),
+		isolated: make([]bool, x.Size), blocked: make([]bool, x.Size*x.Size), done: make([]bool, len(x.actions)),
+		crashesLeft: x.Crashes}
+	s.drawParameters()
 	stalled := stall.Watch{Hurry: ctx.Done()}.Do(&x.begun, func() {
-		for range 4 * steps { // some find nothing to do
-			if x.err != nil || len(x.turns) >= steps {
+		for range 4 * steps { // Some attempts find nothing to do.
+			if x.err != nil || len(x.turns) >= steps || len(x.network) > maxInFlight {
 				break
 			}
-			r.step()
+			s.attempt()
 		}
-		x.end()
 	})
 	if stalled != nil {
 		turns := slices.Clone(x.turns)
 		turns[len(turns)-1].hangs = true
-		return &play{turns: turns, err: stalled}, nil
+		return &execution{turns: turns, err: stalled, coverage: x.newCoverage()}
 	}
-	return x, nil
+	x.coverage.addHistory(x.history)
+	return x
 }
 
-// draw decides how the run goes.
-func (r *random) draw(steps int) {
-	pick := func(list ...float64) float64 { return list[r.rand.IntN(len(list))] }
-	r.way = r.rand.IntN(waysToChoose)
-	r.orders, r.losses, r.repeats, r.cuts = pick(.01, .05, .2), pick(0, 0, .02, .2),
-		pick(0, .02, .1), pick(0, 0, .003, .03)
-	if r.Crashes > 0 {
-		r.crashes = pick(0, .003, .02, .1)
+func (s *scheduler) drawParameters() {
+	pick := func(list ...float64) float64 { return list[s.rand.IntN(len(list))] }
+	s.policy = deliveryPolicy(s.rand.IntN(int(policyCount)))
+	s.orderRate, s.crashRate = pick(.01, .05, .2), pick(0, .003, .02, .1)
+	s.lossRate, s.duplicateRate, s.partitionRate = pick(0, 0, .02, .2), pick(0, .02, .1, .5), pick(0, 0, .003, .03)
+	if s.shadow != nil { // The search merges most where a duplicate seems to change nothing.
+		s.orderRate, s.crashRate, s.lossRate, s.duplicateRate = .2, pick(.02, .1), 0, pick(.2, .5, .9)
 	}
-	if r.Once {
-		r.repeats = 0
+	if !s.duplicates() {
+		s.duplicateRate = 0
 	}
-	for i := range r.links {
-		r.links[i] = r.rand.Float64()
+	if s.FIFO {
+		s.lossRate = 0
 	}
-	for _, list := range r.may {
-		r.left = append(r.left, slices.Clone(list))
+	for i := range s.linkSpeed {
+		s.linkSpeed[i] = s.rand.Float64()
 	}
-	for _, what := range r.Often {
-		for range r.rand.IntN(4) {
-			r.often = append(r.often, what)
+	var allOften []int
+	for i, a := range s.actions {
+		switch {
+		case a.source == fromAlways:
+			s.always = append(s.always, i)
+		case a.source == fromCrashes:
+			s.crash = i
+		case a.source == fromOften && s.shadow == nil:
+			allOften = append(allOften, i)
+			s.often = append(s.often, slices.Repeat([]int{i}, s.rand.IntN(4))...)
 		}
 	}
-	if len(r.often) == 0 {
-		r.often = r.Often
+	if len(s.often) == 0 {
+		s.often = allOften
 	}
 }
 
-// step has something happen.
-func (r *random) step() {
-	chance, id := r.rand.Float64(), 1+r.rand.IntN(r.Size)
-	if r.rand.Float64() < r.cuts {
-		r.cutOff()
+// attempt tries one random event.
+func (s *scheduler) attempt() {
+	id := 1 + s.rand.IntN(s.Size)
+	if s.rand.Float64() < s.partitionRate {
+		s.togglePartition()
 	}
 	switch {
-	case chance < r.crashes:
-		r.take(turn{id: id, input: input{order: Crash}})
-	case chance < r.crashes+r.orders:
-		r.order(id)
-	case len(r.Always) > 0 && r.rand.IntN(2) == 0:
-		r.take(turn{id: id, input: input{order: r.Always[r.rand.IntN(len(r.Always))]}})
+	case s.crashesLeft > 0 && s.rand.Float64() < s.crashRate:
+		if s.give(id, s.crash) {
+			s.crashesLeft--
+		}
+	case s.rand.Float64() < s.orderRate:
+		s.giveAnyOrder(id)
+	case len(s.always) > 0 && s.rand.IntN(2) == 0:
+		s.give(id, s.always[s.rand.IntN(len(s.always))])
 	default:
-		if at := r.choose(); at >= 0 {
-			r.deliver(at)
-		} else if r.rand.IntN(10) == 0 {
-			clear(r.cut) // nothing else can go on
+		if at := s.chooseMessage(); at >= 0 {
+			s.deliver(at)
+		} else if s.rand.IntN(10) == 0 {
+			clear(s.isolated) // The partition may be all that holds the run up.
 		} else {
-			r.order(id)
+			s.giveAnyOrder(id)
 		}
 	}
-	if len(r.network) > mostFlying {
-		r.network = slices.Delete(r.network, 0, len(r.network)-mostFlying)
+	if excess := len(s.network) - maxInFlight; excess > 0 && !s.FIFO {
+		s.network = slices.Delete(s.network, 0, excess)
 	}
 }
 
-// cutOff cuts some nodes off from the others, or ends that.
-func (r *random) cutOff() {
-	if slices.Contains(r.cut, true) {
-		clear(r.cut)
+// togglePartition heals the partition, or creates one.
+func (s *scheduler) togglePartition() {
+	if slices.Contains(s.isolated, true) {
+		clear(s.isolated)
 		return
 	}
-	for i := range r.cut {
-		r.cut[i] = r.rand.IntN(2) == 0
+	for i := range s.isolated {
+		s.isolated[i] = s.rand.IntN(2) == 0
 	}
 }
 
-// order gives a node an order of May that is left, or one of Often.
-func (r *random) order(id int) {
-	left := r.left[id-1]
-	if n := len(left) + len(r.often); n == 0 {
-		return
-	} else if at := r.rand.IntN(n); at < len(left) {
-		if r.take(turn{id: id, input: input{order: left[at]}}) {
-			r.left[id-1] = slices.Delete(left, at, at+1)
+// giveAnyOrder gives a node a pending order of May, or one of Often.
+func (s *scheduler) giveAnyOrder(id int) {
+	candidates := slices.Clone(s.often)
+	for i, a := range s.actions[:len(s.May)] {
+		if a.node == id && s.pending(i, s.done) {
+			candidates = append(candidates, i)
 		}
-	} else {
-		what := r.often[at-len(left)]
-		if strings.Contains(what, "*") {
-			r.calls++
-			what = strings.ReplaceAll(what, "*", fmt.Sprint(r.calls))
-		}
-		r.take(turn{id: id, input: input{order: what}})
+	}
+	if len(candidates) > 0 {
+		i := candidates[s.rand.IntN(len(candidates))]
+		s.done[i] = s.give(id, i)
 	}
 }
 
-// choose returns which message arrives next, or -1.
-func (r *random) choose() int {
-	best, most := -1, -1.0
-	if r.way == fastLinks && r.rand.IntN(20) == 0 {
-		r.links[r.rand.IntN(len(r.links))] = r.rand.Float64()
+// give gives a node the order of an action, and reports whether the node accepted it.
+func (s *scheduler) give(id, action int) bool {
+	a := s.actions[action]
+	order := a.order
+	for fresh := a.source != fromOften || !strings.Contains(order, "*"); !fresh; {
+		s.lastName++
+		order = strings.ReplaceAll(a.order, "*", strconv.Itoa(s.lastName))
+		name, _, _ := parseCall(order)
+		fresh = !s.calls[name] || !strings.Contains(name, strconv.Itoa(s.lastName))
 	}
-	for i, f := range r.network {
-		if f.priority == 0 {
-			f.priority = r.rand.Float64()
-		}
-		if r.cut[f.from-1] != r.cut[f.to-1] {
+	return s.step(turn{node: id, input: input{order: order}, action: action})
+}
+
+// chooseMessage returns the index of the message that arrives next, or -1.
+func (s *scheduler) chooseMessage() int {
+	if s.policy == fastestLink && s.rand.IntN(20) == 0 {
+		s.linkSpeed[s.rand.IntN(len(s.linkSpeed))] = s.rand.Float64()
+	}
+	clear(s.blocked)
+	best, highest := -1, -1.0
+	for i, m := range s.network {
+		link := (m.from-1)*s.Size + m.to - 1
+		if s.blocked[link] || s.isolated[m.from-1] != s.isolated[m.to-1] {
 			continue
 		}
-		priority := f.priority
-		switch r.way {
-		case anyMessage:
-			priority = r.rand.Float64()
-		case fastLinks:
-			priority = r.links[(f.from-1)*r.Size+f.to-1]
+		s.blocked[link] = s.FIFO
+		if m.priority == 0 || s.policy == uniform {
+			m.priority = s.rand.Float64()
 		}
-		if priority > most {
-			best, most = i, priority
+		priority := m.priority
+		if s.policy == fastestLink {
+			priority = s.linkSpeed[link]
+		}
+		if priority > highest {
+			best, highest = i, priority
 		}
 	}
 	return best
 }
 
-// deliver has a message arrive, or not.
-func (r *random) deliver(at int) {
-	f := r.network[at]
-	if r.rand.Float64() < r.losses {
-		r.network = slices.Delete(r.network, at, at+1)
+// deliver loses, delivers or duplicates a message.
+func (s *scheduler) deliver(at int) {
+	m := s.network[at]
+	if s.rand.Float64() < s.lossRate {
+		s.remove(at)
 		return
 	}
-	again := r.rand.Float64() < r.repeats
-	if !again {
-		r.network = slices.Delete(r.network, at, at+1)
+	accepted := s.step(m.turn())
+	if accepted && s.rand.Float64() >= s.duplicateRate {
+		s.remove(at)
+		return
 	}
-	if !r.take(turn{id: f.to, input: input{from: f.from, message: f.body}, text: f.text}) && !again {
-		f.priority = r.rand.Float64() // it waits
-		r.network = append(r.network, f)
+	// The message stays in flight. Let others go first, or it might be chosen forever.
+	m.priority = 0
+	if !accepted {
+		s.linkSpeed[(m.from-1)*s.Size+m.to-1] = s.rand.Float64()
+	}
+	if !s.FIFO {
+		s.remove(at)
+		s.network = append(s.network, m)
 	}
 }

@@ -5,68 +5,112 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
+	"maps"
+	"slices"
 	"time"
 )
 
-// Search says how random runs are tried.
+// Search holds the options of a random search. Runs or MaxTime must be set.
 type Search struct {
-	Seed     uint64        // of the first run: the same seed gives the same run
-	Runs     int           // 0: until MaxTime
-	Steps    int           // of each run; 0: as the model says, or 1000
-	MaxTime  time.Duration // 0: until all Runs are over
-	Progress bool          // write a line every two seconds
+	Seed     uint64        // Seed determines the first run. Each further run adds 1.
+	Runs     int           // Runs is the number of runs; 0 means until MaxTime.
+	Steps    int           // Steps is the length of a run; 0 means Model.Steps, or else 1000.
+	MaxTime  time.Duration // MaxTime limits the search, including shrinking; 0 means no limit.
+	Progress bool          // Progress prints a line every two seconds.
 }
 
-// Search tries random runs, and shrinks the first that breaks a rule. Each run draws its own
-// character: fast messages and nodes, rates of loss and repetition, partitions, crashes. At its
-// end, package linear judges the clients' history. The error is about the model.
+const progressInterval = 2 * time.Second
+
+// Search tries random runs under the same safety rules as Explore, and shrinks the first that
+// fails. Each run draws its own rates of orders, crashes, loss, duplication and partitions.
+//
+// A violation is part of the Outcome. An error means that there is no verdict: the model is invalid
+// or has Eventually, no run took one of its orders or reached a condition of Sometimes, or a
+// failure could not be repeated.
 func (m Model) Search(ctx context.Context, w io.Writer, o Search) (out Outcome, err error) {
 	p, err := m.plan()
-	if err != nil {
+	switch {
+	case err != nil:
 		return out, err
+	case o.Runs < 0 || o.MaxTime < 0 || o.Steps < 0 || o.Runs == 0 && o.MaxTime == 0:
+		return out, fmt.Errorf("model %s: a random search needs a positive number of runs or a time limit, "+
+			"and no negative limits", m.Name)
+	case len(m.Eventually) > 0:
+		return out, fmt.Errorf("model %s: random runs cannot check Eventually: use an exhaustive search", m.Name)
 	}
-	o.Steps = cmp.Or(o.Steps, m.Steps, 1000)
-	if o.Runs < 0 || o.MaxTime < 0 || o.Runs == 0 && o.MaxTime == 0 {
-		return out, fmt.Errorf("model %s: want a number of random runs or a time above 0, found %d and %v",
-			m.Name, o.Runs, o.MaxTime)
+	limited := ctx
+	if o.MaxTime > 0 {
+		var cancel func()
+		limited, cancel = context.WithTimeout(ctx, o.MaxTime)
+		defer cancel()
 	}
 	out.Model = m.Name
-	begin, reported, all := time.Now(), time.Now(), reached{}
-	for seed := o.Seed; ctx.Err() == nil && (o.Runs == 0 || seed < o.Seed+uint64(o.Runs)) &&
-		(o.MaxTime == 0 || time.Since(begin) < o.MaxTime); seed++ {
-		r, err := p.random(ctx, seed, o.Steps)
+	begin, progress, covered := time.Now(), newProgress(w, o.Progress), p.newCoverage()
+	for seed := o.Seed; limited.Err() == nil && (o.Runs == 0 || out.Runs < o.Runs); seed++ {
+		x, err := p.start()
 		if err != nil {
 			return out, err
 		}
+		x = x.runRandomly(ctx, seed, cmp.Or(o.Steps, m.Steps, 1000))
 		out.Runs++
-		all.merge(&r.reached)
-		if o.Progress && time.Since(reported) > 2*time.Second {
-			reported = time.Now()
-			fmt.Fprintf(w, "%6.0fs  %d runs  %d steps\n", time.Since(begin).Seconds(), out.Runs, out.Steps+len(r.turns))
-		}
-		out.Steps += len(r.turns)
-		if r.err == nil {
+		out.Steps += len(x.turns)
+		covered.merge(x.coverage)
+		progress("%d runs  %d steps", out.Runs, out.Steps)
+		if x.err == nil {
 			continue
 		}
-		out.Violation = r.err.Error()
-		fmt.Fprintf(w, "%s: run %d of %d nodes broke a rule after %d steps: %s\nLooking for a shorter one …\n", m.Name,
-			seed, m.Size, len(r.turns), firstLine(out.Violation))
-		small := p.shrink(ctx, r, seed)
-		out.Violation = small.err.Error()
-		if out.Run, err = p.replay(small.turns, out.Violation); err == nil {
-			out.Run.print(w)
-			fmt.Fprintf(w, "     Seed %d finds it again.\n", seed)
+		if !isModelError(x.err) {
+			fmt.Fprintf(w, "%s: the run with seed %d fails after %d steps: %s\nShrinking it …\n", m.Name, seed,
+				len(x.turns), printable(firstLine(x.err.Error())))
+			x = p.shrink(limited, x, seed, progress)
 		}
-		return out, err
+		if isModelError(x.err) {
+			return out, fmt.Errorf("model %s: %w", m.Name, x.err)
+		}
+		out.Seed = seed
+		out.Rules, _ = p.rules(covered)
+		return out, p.reportViolation(w, &out, x.turns, x.err, nil)
 	}
-	fmt.Fprintf(w,
-		"%s: %d random runs of %d nodes with %d steps in all broke no rule, in %.0f s. That is no proof: others may.\n  %v\n",
-		m.Name, out.Runs, m.Size, out.Steps, time.Since(begin).Seconds(), &all)
-	return out, nil
+	if out.Wall = time.Since(begin); ctx.Err() != nil {
+		out.Stopped = "an interrupt"
+		return out, nil
+	}
+	return out, p.reportRandomRuns(w, &out, covered)
 }
 
-func firstLine(text string) string {
-	line, _, _ := strings.Cut(text, "\n")
-	return line
+// reportRandomRuns prints the verdict of random runs that found no violation.
+func (p *plan) reportRandomRuns(w io.Writer, out *Outcome, covered *coverage) error {
+	if err := p.checkTaken(covered, true); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.Sometimes)) {
+		if !covered.met[name] {
+			out.Missing = append(out.Missing, name)
+		}
+	}
+	if len(out.Missing) > 0 {
+		return fmt.Errorf("model %s: no verdict: none of %d random runs reached %s", p.Name, out.Runs,
+			quoteAll(out.Missing))
+	}
+	var vacuous []string
+	out.Rules, vacuous = p.rules(covered)
+	fmt.Fprintf(w, "%s: %d random runs with %d steps broke no rule, in %.0f s. That is no proof: others may.\n",
+		p.Name, out.Runs, out.Steps, out.Wall.Seconds())
+	printList(w, "Steps", p.describeSteps(true))
+	printList(w, "Rules checked", out.Rules)
+	printList(w, "Nothing to check", vacuous)
+	printList(w, "Reached", covered.reached())
+	return nil
+}
+
+// newProgress returns a function that prints a line to w, at most once per progressInterval.
+func newProgress(w io.Writer, enabled bool) func(format string, args ...any) {
+	begin := time.Now()
+	last := begin
+	return func(format string, args ...any) {
+		if enabled && time.Since(last) > progressInterval {
+			last = time.Now()
+			fmt.Fprintf(w, "%6.0fs  %s\n", time.Since(begin).Seconds(), fmt.Sprintf(format, args...))
+		}
+	}
 }

@@ -11,167 +11,192 @@ import (
 	"multipaxos/checker/space"
 )
 
-// Limits of shrinking. They count work, not time, so the result is the same everywhere.
+// The budgets of shrinking count work instead of time, so that the result is reproducible.
 const (
-	shrinkSteps  = 3_000_000 // of nodes
-	shrinkStates = 4_000_000 // that Explore visits, by the square of the number of nodes: each pair costs time
+	shrinkSteps  = 3_000_000
+	shrinkStates = 4_000_000 // This is divided by the number of pairs of nodes, which sets the cost.
+	remoteCost   = 100       // remoteCost is roughly how much slower a step of a subprocess is.
 )
 
-// shrink makes a failing run small. It looks for a shorter run with the same failure, leaves out
-// needless turns, and at last visits every state that the same orders lead to. If that ends, it
-// finds the shortest run.
-func (p *plan) shrink(ctx context.Context, r *play, seed uint64) *play {
-	if strings.HasPrefix(r.err.Error(), "Termination") {
-		return r // each attempt would take half a minute
+// A shrinker looks for a shorter run that violates the same rule.
+type shrinker struct {
+	*plan
+	ctx      context.Context
+	progress func(format string, args ...any)
+	best     *execution
+	rule     string
+	cost     int // cost is what one step takes from the budget.
+	spent    int
+}
+
+// shrink returns a short run that fails like x, or an execution that ended in a model error. It
+// tries shorter random runs, then removes turns, and finally explores the remaining orders
+// exhaustively. If that search finds the violation, the result is the shortest with these orders.
+func (p *plan) shrink(ctx context.Context, x *execution, seed uint64, progress func(string, ...any)) *execution {
+	if len(x.turns) == 0 || x.turns[len(x.turns)-1].hangs {
+		return x // Each attempt to repeat a hang would take half a minute.
 	}
-	s := &shrinker{plan: p, ctx: ctx, best: r, rule: rule(r.err)}
-	s.shorter(seed)
-	s.leaveOut()
-	s.pairs()
-	s.explore()
+	s := &shrinker{plan: p, ctx: ctx, progress: progress, best: x, rule: ruleOf(x.err), cost: 1}
+	if _, ok := x.nodes[0].(*remote); ok {
+		s.cost = remoteCost
+	}
+	s.tryShorterRuns(seed)
+	s.removeChunks()
+	s.removePairs()
+	s.exploreOrders()
 	return s.best
 }
 
-type shrinker struct {
-	*plan
-	ctx   context.Context
-	best  *play
-	rule  string
-	spent int
-}
-
-// rule names the broken rule in an error. For a panic, it is the text without its numbers.
-func rule(err error) string {
+// ruleOf names the rule that err violates. For a panic, that is its text without numbers.
+func ruleOf(err error) string {
 	name, _, _ := strings.Cut(err.Error(), ":")
-	if name == "panic" {
-		return strings.Map(func(r rune) rune {
-			if unicode.IsDigit(r) {
-				return -1
-			}
-			return r
-		}, firstLine(err.Error()))
+	if name != "panic" && name != "assertion" {
+		return name
 	}
-	return name
+	return strings.Map(func(r rune) rune {
+		if unicode.IsDigit(r) {
+			return -1
+		}
+		return r
+	}, firstLine(err.Error()))
 }
 
-func (s *shrinker) over() bool { return s.spent > shrinkSteps || s.ctx.Err() != nil }
+func (s *shrinker) stopped() bool   { return s.ctx.Err() != nil || isModelError(s.best.err) }
+func (s *shrinker) exhausted() bool { return s.spent > shrinkSteps || s.stopped() }
 
-// better takes over a run that breaks the same rule in fewer steps.
-func (s *shrinker) better(x *play) bool {
-	if x == nil || x.err == nil || rule(x.err) != s.rule || len(x.turns) >= len(s.best.turns) {
+// adopt makes x the best run if it violates the same rule in fewer steps.
+func (s *shrinker) adopt(x *execution) bool {
+	s.spent += s.cost * (1 + len(x.turns))
+	s.progress("shrinking: %d steps", len(s.best.turns))
+	if isModelError(x.err) {
+		s.best = &execution{err: x.err}
+		return false
+	}
+	if x.err == nil || ruleOf(x.err) != s.rule || len(x.turns) >= len(s.best.turns) {
 		return false
 	}
 	s.best = x
 	return true
 }
 
-// shorter tries short random runs.
-func (s *shrinker) shorter(seed uint64) {
+// restart returns a new execution. If the setup fails, the execution holds a model error.
+func (s *shrinker) restart() *execution {
+	x, err := s.start()
+	if err != nil {
+		return &execution{err: &space.ModelError{Err: err}}
+	}
+	return x
+}
+
+func (s *shrinker) tryShorterRuns(seed uint64) {
 	for steps := 25; steps < len(s.best.turns)/2; steps *= 2 {
 		for range 300 {
-			if s.spent > shrinkSteps/3 || s.ctx.Err() != nil {
+			if s.spent > shrinkSteps/3 || s.stopped() {
 				return
 			}
 			seed++
-			x, err := s.random(s.ctx, seed, steps)
-			if err != nil {
-				return
+			x := s.restart()
+			if x.err == nil {
+				x = x.runRandomly(s.ctx, seed, steps)
 			}
-			s.spent += len(x.turns)
-			if s.better(x) {
+			if s.adopt(x) {
 				return
 			}
 		}
 	}
 }
 
-// leaveOut leaves out turns, many at a time at first.
-func (s *shrinker) leaveOut() {
-	for part := len(s.best.turns) / 2; part > 0 && !s.over(); {
-		found := false
-		for at := len(s.best.turns) - part; at >= 0 && !s.over(); at -= part {
-			at = min(at, len(s.best.turns)-part)
-			if at < 0 {
+// removeChunks removes ever smaller chunks of turns, as in delta debugging.
+func (s *shrinker) removeChunks() {
+	for size := len(s.best.turns) / 2; size > 0 && !s.exhausted(); {
+		removed := false
+		for at := len(s.best.turns) - size; !s.exhausted(); at -= size {
+			turns := s.best.turns
+			if at = min(at, len(turns)-size); at < 0 {
 				break
 			}
-			found = s.better(s.again(slices.Concat(s.best.turns[:at], s.best.turns[at+part:]))) || found
+			removed = s.adopt(s.repeat(slices.Concat(turns[:at], turns[at+size:]))) || removed
 		}
-		if !found || part > 1 {
-			part = min(part/2, len(s.best.turns))
+		if !removed || size > 1 {
+			size = min(size/2, len(s.best.turns))
 		}
 	}
 }
 
-// pairs leaves out two turns at once: often one order only prepares another.
-func (s *shrinker) pairs() {
-	for i := 0; i < len(s.best.turns) && !s.over(); i++ {
-		for k := i + 1; k < len(s.best.turns) && !s.over(); k++ {
-			all := s.best.turns
-			if s.better(s.again(slices.Concat(all[:i], all[i+1:k], all[k+1:]))) {
-				s.leaveOut()
+// removePairs removes two turns at once, because one order often only prepares another.
+func (s *shrinker) removePairs() {
+	for i := 0; i < len(s.best.turns) && !s.exhausted(); i++ {
+		for k := i + 1; k < len(s.best.turns) && !s.exhausted(); k++ {
+			turns := s.best.turns
+			if s.adopt(s.repeat(slices.Concat(turns[:i], turns[i+1:k], turns[k+1:]))) {
+				s.removeChunks()
 				i, k = 0, 0
 			}
 		}
 	}
 }
 
-// again takes turns again, as far as they are possible. It finds a message by its content, or else
-// by its kind.
-func (s *shrinker) again(turns []turn) *play {
-	x, err := s.play()
-	if err != nil {
-		return nil
-	}
-	arrived := map[message]bool{}
+// repeat takes those of the turns that are still possible. If a message was not sent this time, it
+// delivers another of the same kind on the same link.
+func (s *shrinker) repeat(turns []turn) *execution {
+	x := s.restart()
 	for _, t := range turns {
 		if x.err != nil {
 			break
 		}
-		s.spent++
 		if t.order != "" {
-			x.take(t)
+			x.step(t)
 			continue
 		}
-		at := slices.IndexFunc(x.network, func(f *message) bool {
-			return f.from == t.from && f.to == t.id && f.body == t.message
-		})
-		same := message{from: t.from, to: t.id, body: t.message}
-		if at < 0 && (s.Once || !arrived[same]) {
-			at = slices.IndexFunc(x.network, func(f *message) bool {
-				return f.from == t.from && f.to == t.id && kind(f.text) == kind(t.text)
+		onLink := func(m *packet) bool { return m.from == t.from && m.to == t.node }
+		at := slices.IndexFunc(x.network, func(m *packet) bool { return onLink(m) && m.body == t.message })
+		if at < 0 || !x.deliverable(at) {
+			at = slices.IndexFunc(x.network, func(m *packet) bool {
+				return onLink(m) && !m.delivered && kind(m.text) == kind(t.text)
 			})
-			if at < 0 {
-				continue
-			}
 		}
-		if at >= 0 {
-			f := x.network[at]
-			t.message, t.text, same.body = f.body, f.text, f.body
-			x.network = slices.Delete(x.network, at, at+1)
+		if at < 0 || !x.deliverable(at) || !x.step(x.network[at].turn()) {
+			continue
 		}
-		if arrived[same] = true; !x.take(t) && at >= 0 {
-			x.network = append(x.network, &message{from: t.from, to: t.id, body: t.message, text: t.text})
+		if x.network[at].delivered = true; !s.duplicates() {
+			x.remove(at)
 		}
 	}
-	x.end()
 	return x
 }
 
-// explore looks for the shortest run with the same orders.
-func (s *shrinker) explore() {
-	m := *s.Model
-	m.May, m.Often, m.Steps, m.Crashes = nil, nil, 0, 0
-	for _, t := range s.best.turns {
-		switch {
-		case t.order == Crash:
-			m.Crashes++
-		case t.order != "" && !slices.Contains(m.Always, t.order):
-			m.May = append(m.May, order{t.id, t.order}.String())
-		}
-	}
-	out, err := m.Explore(s.ctx, io.Discard, space.Options{MaxStates: shrinkStates / (m.Size * m.Size)})
-	if err != nil || out.Run == nil {
+// exploreOrders searches exhaustively for the shortest run with the orders of the best one.
+func (s *shrinker) exploreOrders() {
+	if s.stopped() {
 		return
 	}
-	s.better(&play{turns: turnsOf(out.Taken), err: errors.New(out.Violation)})
+	m := *s.Model
+	m.May, m.Often, m.Crashes, m.Sometimes = nil, nil, 0, nil
+	for _, t := range s.best.turns {
+		if t.action == noAction {
+			continue
+		}
+		switch s.actions[t.action].source {
+		case fromCrashes:
+			m.Crashes++
+		case fromMay, fromOften:
+			m.May = append(m.May, action{node: t.node, order: t.order}.String())
+		}
+	}
+	p, err := m.plan()
+	if err != nil {
+		return
+	}
+	limit := space.Options{MaxStates: 1 + shrinkStates/(m.Size*m.Size*s.cost)}
+	limit.Chunk = min(limit.MaxStates, 1<<12) // The limit is checked after each chunk.
+	out, err := p.explore(s.ctx, io.Discard, limit, func(int) int { return 0 })
+	if _, failed := errors.AsType[*childError](err); failed {
+		s.adopt(&execution{err: &space.ModelError{Err: err}})
+	} else if err == nil && out.Run != nil { // Random runs do not need a model that can be explored.
+		turns := p.turnsOf(out.Taken)
+		for i := range turns {
+			turns[i].action = noAction // The index refers to the other plan.
+		}
+		s.adopt(&execution{turns: turns, err: errors.New(out.Violation)})
+	}
 }

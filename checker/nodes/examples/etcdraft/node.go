@@ -10,6 +10,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 	"google.golang.org/protobuf/proto"
 
 	"multipaxos/checker/nodes"
@@ -123,6 +124,10 @@ func (n *node) Do(order string, out *nodes.Out) bool {
 		n.waits[name] = n.raw.Propose([]byte(name)) == nil
 	case verb == "transfer" && leads: // transfer N2
 		n.raw.TransferLeader(uint64(name[1] - '0'))
+	case verb == "report" && leads: // report failure, or report finish
+		if !n.reportSnapshots(name == "finish") {
+			return false
+		}
 	case verb == "forget" || verb == "compact" && n.knows(uint64(1+len(n.applied))):
 		return n.forget(uint64(1 + len(n.applied)))
 	case verb == "change" && leads: // change +N4-N1: N4 gets a vote, and N1 leaves; ~N1 makes it a learner
@@ -140,6 +145,26 @@ func (n *node) Do(order string, out *nodes.Out) bool {
 
 var changes = map[byte]pb.ConfChangeType{'+': pb.ConfChangeAddNode, '-': pb.ConfChangeRemoveNode,
 	'~': pb.ConfChangeAddLearnerNode}
+
+// reportSnapshots tells the leader the fate of the snapshots that it has sent, and reports whether
+// there were any. Until then, it sends nothing more to those followers. The report may be wrong: a
+// snapshot that timed out can still arrive, and one that was sent can still be lost.
+func (n *node) reportSnapshots(finished bool) bool {
+	var pending []uint64
+	n.raw.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
+		if p.State == tracker.StateSnapshot {
+			pending = append(pending, id)
+		}
+	})
+	status := raft.SnapshotFailure
+	if finished {
+		status = raft.SnapshotFinish
+	}
+	for _, id := range pending {
+		n.raw.ReportSnapshot(id, status)
+	}
+	return len(pending) > 0
+}
 
 func (n *node) leads() bool { return n.raw.BasicStatus().RaftState == raft.StateLeader }
 

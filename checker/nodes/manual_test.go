@@ -1,0 +1,102 @@
+package nodes_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/nodes"
+)
+
+// codeBlocks returns the code blocks in a section of docs/your-protocol.md.
+func codeBlocks(t *testing.T, section string) (blocks []string) {
+	page, err := os.ReadFile("../../docs/your-protocol.md")
+	require.NoError(t, err)
+	_, text, _ := strings.Cut(string(page), "\n## "+section+"\n")
+	text, _, _ = strings.Cut(text, "\n## ")
+	for i, part := range strings.Split(text, "```") {
+		if i%2 == 1 {
+			_, code, _ := strings.Cut(part, "\n")
+			blocks = append(blocks, code)
+		}
+	}
+	require.NotEmpty(t, blocks, section)
+	return blocks
+}
+
+// TestLongManualInGo follows the manual in a new module, and compares the output that it shows.
+func TestLongManualInGo(t *testing.T) {
+	root, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	dir := t.TempDir()
+	run := func(args ...string) string {
+		cmd := exec.Command("go", args...)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOWORK=off", "GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=mod")
+		output, _ := cmd.CombinedOutput()
+		return string(output)
+	}
+	write := func(name, text string) {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+	}
+	replace := func(text, old, new string) string {
+		require.Equal(t, 1, strings.Count(text, old), old)
+		return strings.Replace(text, old, new, 1)
+	}
+	first := codeBlocks(t, "A first counterexample")
+	require.Len(t, first, 4, "the commands, the program, and two outputs")
+	for line := range strings.Lines(replace(first[0], "=../multipaxos", "="+root)) {
+		if words := strings.Fields(line); words[0] == "go" {
+			run(words[1:]...)
+		}
+	}
+	sum, err := os.ReadFile(filepath.Join(root, "go.sum")) // go mod tidy would need the network.
+	require.NoError(t, err)
+	write("go.sum", string(sum))
+
+	program := first[1]
+	write("main.go", program)
+	require.Contains(t, run("run", ".", "-pages", dir), first[2])
+
+	program = replace(program, "id: n.id, voted:", "id: n.id, promised: n.promised, voted:")
+	properties := codeBlocks(t, "Your own properties")
+	program = replace(program, "nodes.Main(paxos)", "nodes.Main(paxos, properties)") + properties[0]
+	write("main.go", program)
+	output := run("run", ".")
+	require.Contains(t, output, first[3])
+	require.Contains(t, output, properties[1])
+	require.NotContains(t, output, "exit status")
+
+	write("main_test.go", codeBlocks(t, "In tests")[0])
+	require.Regexp(t, "^ok", run("test", "."))
+
+	write("main.go", replace(program, "Once: true,", "Once: true, Crashes: 1,"))
+	require.Contains(t, run("run", ".", "-pages", dir, "properties"), `progress: "a value is decided"`)
+}
+
+func TestManualShowsPythonExample(t *testing.T) {
+	blocks := codeBlocks(t, "Nodes in any language")
+	for i, name := range []string{"paxos.py", "models.json"} {
+		text, err := os.ReadFile(filepath.Join("examples/python", name))
+		require.NoError(t, err)
+		require.Equal(t, string(text), blocks[i])
+	}
+	require.LessOrEqual(t, strings.Count(blocks[0], "\n"), 60)
+}
+
+func TestLongManualInPython(t *testing.T) {
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("python3 is not installed")
+	}
+	var stdout, stderr strings.Builder
+	dir := t.TempDir()
+	code := nodes.CheckFile(t.Context(), &stdout, &stderr, "check nodes",
+		[]string{"examples/python/models.json", "-pages", dir})
+	require.Zero(t, code, stderr.String())
+	require.Contains(t, stdout.String(), codeBlocks(t, "Nodes in any language")[2])
+	require.Contains(t, stdout.String(), "correct: 31329 states, depth 22; complete")
+	require.FileExists(t, filepath.Join(dir, "mistaken.html"))
+}

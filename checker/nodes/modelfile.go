@@ -1,0 +1,148 @@
+package nodes
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"multipaxos/checker/host"
+)
+
+// CheckFile implements "check nodes". It checks nodes in any language, which run as subprocesses
+// and exchange JSON lines with the checker. args holds a model file, the names of models, and the
+// flags of [Main]. The result is an exit code as for Main; a child that crashes, hangs or breaks the
+// protocol gives 2. All children have ended when CheckFile returns. See docs/your-protocol.md for
+// the file and the protocol.
+func CheckFile(ctx context.Context, stdout, stderr io.Writer, program string, args []string) int {
+	c := &command{stdout: stdout, stderr: stderr, program: program, usage: "[flags] FILE [MODEL ...]\n\n" +
+		"Model-checks nodes in any language. FILE lists the models as JSON; see docs/your-protocol.md."}
+	args, code, ok := c.parse(args, nil)
+	if !ok {
+		return code
+	}
+	if len(args) == 0 {
+		return c.fail("no model file; see '%s --help'", program)
+	}
+	path := args[0]
+	specs, err := readModelFile(path)
+	if err != nil {
+		return c.fail("%v", err)
+	}
+	var models []Model
+	for _, s := range specs {
+		children := &cluster{ctx: ctx, dir: filepath.Dir(path), spec: s}
+		defer children.close()
+		m := children.model()
+		if _, err := m.plan(); err != nil {
+			return c.fail("%s:%d: %v", path, s.line, err)
+		}
+		models = append(models, m)
+	}
+	c.program += " " + host.Quoted(path)
+	return c.checkAll(ctx, models, args[1:])
+}
+
+// A modelSpec is a model in a model file. Most fields are those of Model.
+type modelSpec struct {
+	Name    string   `json:"name"`
+	Size    int      `json:"size"`
+	Command []string `json:"command"` // Command starts one node, in the directory of the file.
+	Timeout float64  `json:"timeout"` // Timeout is the number of seconds in which a node must respond.
+
+	Before  []string `json:"before"`
+	May     []string `json:"may"`
+	Always  []string `json:"always"`
+	Often   []string `json:"often"`
+	Steps   int      `json:"steps"`
+	Crashes int      `json:"crashes"`
+	Once    bool     `json:"once"`
+	FIFO    bool     `json:"fifo"`
+	Raft    bool     `json:"raft"`
+	Finds   string   `json:"finds"`
+
+	// These are names of conditions that the node program evaluates.
+	Invariants []string `json:"invariants"`
+	Sometimes  []string `json:"sometimes"`
+	Eventually []string `json:"eventually"`
+
+	line int
+}
+
+const (
+	maxModelFile   = 1 << 20
+	defaultTimeout = 30 * time.Second
+	maxTimeout     = 24 * time.Hour
+)
+
+func (s *modelSpec) timeout() time.Duration {
+	return cmp.Or(time.Duration(s.Timeout*float64(time.Second)), defaultTimeout)
+}
+
+// readModelFile reads a JSON array of models.
+func readModelFile(path string) (specs []*modelSpec, err error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }()
+	data, err := io.ReadAll(io.LimitReader(file, maxModelFile+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > maxModelFile {
+		return nil, fmt.Errorf("%s: a model file must not exceed %d bytes", path, maxModelFile)
+	}
+	lineAt := func(offset int64) int { return 1 + bytes.Count(data[:offset], []byte("\n")) }
+	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(any))); ok {
+		return nil, fmt.Errorf("%s:%d: %w", path, lineAt(syntax.Offset), syntax)
+	}
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	if token, _ := d.Token(); token != json.Delim('[') || !d.More() {
+		return nil, fmt.Errorf(`%s:1: the file must hold an array of models: [{"name": …}]`, path)
+	}
+	for d.More() {
+		start := len(data) - len(bytes.TrimLeft(data[d.InputOffset():], ", \t\r\n"))
+		s := &modelSpec{line: lineAt(int64(start))}
+		if err = d.Decode(s); err == nil {
+			err = s.validate(specs)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s:%d: %s", path, s.line, describeJSONError(err))
+		}
+		specs = append(specs, s)
+	}
+	return specs, nil
+}
+
+func (s *modelSpec) validate(earlier []*modelSpec) error {
+	switch {
+	case len(s.Command) == 0:
+		return errors.New(`the model has no "command"`)
+	case s.Timeout < 0 || s.Timeout > maxTimeout.Seconds():
+		return fmt.Errorf(`"timeout" must be between 0 and %.0f seconds`, maxTimeout.Seconds())
+	case slices.ContainsFunc(earlier, func(o *modelSpec) bool { return o.Name == s.Name }):
+		return fmt.Errorf("two models have the name %q", s.Name)
+	}
+	return nil
+}
+
+// describeJSONError describes an error without the Go types that package json mentions.
+func describeJSONError(err error) string {
+	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		if e.Field == "" {
+			return fmt.Sprintf("got a JSON %s, want an object", e.Value)
+		}
+		return fmt.Sprintf("%q cannot be a JSON %s", e.Field, e.Value)
+	}
+	return strings.TrimPrefix(err.Error(), "json: ")
+}

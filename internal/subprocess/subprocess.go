@@ -1,0 +1,197 @@
+// Package subprocess exchanges lines with a child process that cannot be trusted to behave: it may
+// exit, hang, or write without end.
+package subprocess
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+)
+
+const (
+	// MaxLine is the length of the longest line that a child may write.
+	MaxLine = 1 << 20
+	// MaxOutput is the number of bytes that a child may write in one exchange.
+	MaxOutput = 16 << 20
+
+	stderrTail = 2 << 10     // stderrTail is how much of the standard error is kept for reports.
+	exitGrace  = time.Second // exitGrace is how long a child that closed its output has to exit.
+)
+
+// ErrTimeout means that the child did not finish an exchange in time.
+var ErrTimeout = errors.New("did not respond")
+
+// A Process is a running child. It is not safe for concurrent use.
+type Process struct {
+	cmd           *exec.Cmd
+	stdin, stdout *os.File
+	reader        *bufio.Reader
+	stderr        tail
+	exited        chan struct{}
+	err           error // err is the failure that ended the process.
+}
+
+// Start starts a command in a directory. On Unix, the child leads a process group, and its whole
+// group ends with it. On Linux, it is also killed if this process is.
+func Start(dir string, command []string) (*Process, error) {
+	childIn, stdin, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer closeAll(childIn)
+	stdout, childOut, err := os.Pipe()
+	if err != nil {
+		closeAll(stdin)
+		return nil, err
+	}
+	defer closeAll(childOut)
+	p := &Process{cmd: exec.Command(command[0], command[1:]...), stdin: stdin, stdout: stdout,
+		reader: bufio.NewReaderSize(stdout, MaxLine), exited: make(chan struct{})}
+	p.cmd.Dir, p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = dir, childIn, childOut, &p.stderr
+	p.cmd.WaitDelay = exitGrace // A grandchild may hold the standard error open.
+	isolate(p.cmd)
+	started := make(chan error)
+	go func() {
+		defer close(p.exited)
+		runtime.LockOSThread() // Linux kills the child when the thread that started it ends.
+		defer runtime.UnlockOSThread()
+		err := p.cmd.Start()
+		if started <- err; err == nil {
+			_ = p.cmd.Wait()
+			kill(p.cmd) // The child may have left processes behind.
+		}
+	}()
+	if err := <-started; err != nil {
+		closeAll(stdin, stdout)
+		return nil, err
+	}
+	return p, nil
+}
+
+func closeAll(files ...*os.File) {
+	for _, f := range files {
+		_ = f.Close()
+	}
+}
+
+// Close kills the child and waits for it. It may be called more than once.
+func (p *Process) Close() {
+	p.interrupt()
+	<-p.exited
+}
+
+// interrupt kills the child, and unblocks a pending read or write.
+func (p *Process) interrupt() {
+	select {
+	case <-p.exited:
+	default:
+		kill(p.cmd)
+	}
+	closeAll(p.stdin, p.stdout)
+}
+
+// Exchange writes input to the child, and passes each line of output that is not blank to handle,
+// until handle reports that it is done. After an error the child is dead, and further calls return
+// the same error. The error is a predicate of the child, such as "exited with status 1", followed
+// by the end of its standard error.
+func (p *Process) Exchange(ctx context.Context, timeout time.Duration, input string,
+	handle func(line []byte) (done bool, err error)) error {
+	if p.err != nil {
+		return p.err
+	}
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	disarm := context.AfterFunc(limited, p.interrupt)
+	written := make(chan struct{})
+	go func() { // The child may answer before it has read everything, and both pipes are finite.
+		defer close(written)
+		_, _ = p.stdin.WriteString(input) // If this fails, reading fails too and explains more.
+	}()
+	err := p.read(handle)
+	if err == nil {
+		<-written
+	}
+	switch inTime := disarm(); {
+	case ctx.Err() != nil:
+		err = errors.New("was interrupted")
+	case !inTime:
+		err = fmt.Errorf("%w within %v", ErrTimeout, timeout)
+	case err == nil:
+		return nil
+	}
+	p.Close()
+	if p.err = err; p.stderr.String() != "" {
+		p.err = fmt.Errorf("%w; its standard error ends with:\n%s", err, p.stderr.String())
+	}
+	return p.err
+}
+
+func (p *Process) read(handle func(line []byte) (bool, error)) error {
+	for total := 0; total <= MaxOutput; {
+		line, err := p.reader.ReadSlice('\n')
+		if errors.Is(err, bufio.ErrBufferFull) {
+			return fmt.Errorf("wrote a line of more than %d bytes", MaxLine)
+		} else if err != nil {
+			return p.explainEOF()
+		}
+		total += len(line)
+		if line = bytes.TrimSpace(line); len(line) == 0 {
+			continue
+		}
+		done, err := handle(line)
+		if err != nil {
+			return err
+		}
+		if done {
+			if rest, _ := p.reader.Peek(p.reader.Buffered()); len(bytes.TrimSpace(rest)) > 0 {
+				return errors.New("kept writing after the end of its response")
+			}
+			return nil
+		}
+	}
+	return fmt.Errorf("wrote more than %d bytes in one response", MaxOutput)
+}
+
+func (p *Process) explainEOF() error {
+	select {
+	case <-p.exited:
+		return fmt.Errorf("ended unexpectedly (%v)", p.cmd.ProcessState)
+	case <-time.After(2 * exitGrace):
+		return errors.New("closed its standard output")
+	}
+}
+
+// A tail keeps the last bytes that were written to it.
+type tail struct {
+	mu   sync.Mutex
+	data []byte
+}
+
+func (t *tail) Write(p []byte) (int, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.data = append(t.data, p...)
+	t.data = t.data[max(0, len(t.data)-stderrTail):]
+	return len(p), nil
+}
+
+// String returns the text without control characters, except for line breaks and tabs.
+func (t *tail) String() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) && r != '\n' && r != '\t' {
+			return -1
+		}
+		return r
+	}, strings.TrimSpace(string(t.data)))
+}
