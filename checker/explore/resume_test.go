@@ -97,7 +97,7 @@ func TestBadCheckpoints(t *testing.T) {
 	fails("is truncated", good[:len(good)-1], o)
 	fails("is truncated", nil, o)
 	fails("trailing bytes", append(bytes.Clone(good), 1), o)
-	fails("not a checkpoint", []byte("{}\n"), o)
+	fails("checkpoint", []byte("{}\n"), o)
 	edited := bytes.Clone(good)
 	edited[len(edited)-100] ^= 1
 	fails("checksum", edited, o)

@@ -24,7 +24,8 @@ import (
 // the file and the protocol.
 func CheckFile(ctx context.Context, stdout, stderr io.Writer, program string, args []string) int {
 	c := &command{stdout: stdout, stderr: stderr, program: program, usage: "[flags] FILE [MODEL ...]\n\n" +
-		"Model-checks nodes in any language. FILE lists the models as JSON; see docs/your-protocol.md."}
+		"Use it to model-check your own protocol, with nodes in any language.\n" +
+		"FILE lists the models as JSON; see docs/your-protocol.md."}
 	args, code, ok := c.parse(args, nil)
 	if !ok {
 		return code

@@ -32,7 +32,8 @@ type cluster struct {
 
 type child struct {
 	*subprocess.Process
-	inputs []string // inputs holds the lines since and including init. It is nil if unknown.
+	inputs  []string  // inputs holds the lines since and including init. It is nil if unknown.
+	initial *response // initial is the response to the first init.
 }
 
 // A childError means that a subprocess crashed, hung or broke the protocol.
@@ -202,7 +203,12 @@ func (n *remote) replayAndSend(missing []string, replay bool, input string) *res
 		batches = append(batches, input+statusLine(n.id))
 	}
 	responses := n.exchange(n.id, strings.Join(batches, ""), len(batches))
-	if r := responses[0]; replay {
+	if r, child := responses[0], n.child(n.id); replay {
+		if len(n.inputs) == 1 && child.initial != nil {
+			n.status, n.state, n.current = child.initial.status, child.initial.state, true
+		} else if len(n.inputs) == 1 {
+			child.initial = r
+		}
 		switch {
 		case len(n.inputs) == 1 && (len(r.sent)+len(r.answers) > 0 || r.refused || r.failure != ""):
 			abort(&childError{n.id, errors.New(`must respond to "init" with nothing but "init_ok"; ` +
@@ -211,7 +217,6 @@ func (n *remote) replayAndSend(missing []string, replay bool, input string) *res
 			abort(&childError{n.id, errors.New(`behaves differently when its inputs are repeated: ` +
 				`"init" must reset everything, and steps must be deterministic`)})
 		}
-		child := n.child(n.id)
 		child.inputs = append(child.inputs, missing...)
 		n.status, n.state, n.current = r.status, r.state, true
 	}
