@@ -139,7 +139,7 @@ func TestMemo(t *testing.T) {
 // walk takes random steps.
 func walk(t *testing.T, p *protocol, seed uint64, most int) []space.Taken {
 	s := Options{Model: p.model}.system(p)
-	s.Protocol = struct{ Protocol }{p} // the invariants know of no nodes outside of the cluster
+	s.Protocol, s.Live = struct{ Protocol }{p}, false // the invariants know of no nodes outside of the cluster
 	k, err := s.Walker()
 	require.NoError(t, err)
 	return k.Path(rand.New(rand.NewPCG(seed, 1)), most)
