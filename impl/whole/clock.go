@@ -14,6 +14,7 @@ type clock struct {
 	events   []*event // a heap
 	sequence uint64   // counts the events that were ever scheduled
 	running  *process
+	idle     []*coroutine
 	panicked func(reason any, stack string)
 }
 
@@ -86,11 +87,11 @@ func (c *clock) step() {
 // A process is a simulated goroutine. It can be suspended anywhere in its call stack, so the code
 // of a member runs unchanged while an fsync takes virtual time.
 type process struct {
+	*coroutine // nil until it first runs
+
 	clock  *clock
 	event  event // resumes it
-	next   func() (struct{}, bool)
-	stop   func()
-	yield  func(struct{}) bool
+	run    func()
 	asleep bool // wake can end its wait
 	dead   bool
 
@@ -104,32 +105,62 @@ type killed struct{}
 
 // spawn starts a process, which first runs when the current one is suspended.
 func (c *clock) spawn(owner *server, run func()) *process {
-	p := &process{clock: c, owner: owner}
+	p := &process{clock: c, owner: owner, run: run}
 	p.event.do = p.resume
-	p.next, p.stop = iter.Pull(func(yield func(struct{}) bool) {
-		p.yield = yield
-		defer func() {
-			if reason := recover(); reason != nil && !p.dead {
-				c.panicked(reason, string(debug.Stack()))
-			}
-			p.dead = true
-		}()
-		run()
-		p.poll()
-	})
 	c.schedule(&p.event, c.now)
 	return p
 }
 
 func (p *process) resume() {
+	c := p.clock
 	if s := p.owner; s != nil && s.node.paused > 0 {
 		s.node.frozen = append(s.node.frozen, p)
 		return
 	}
-	p.asleep = false
-	p.clock.running = p
+	if p.coroutine == nil {
+		p.coroutine = c.idleCoroutine()
+	}
+	p.asleep, c.running = false, p
 	p.next()
-	p.clock.running = nil
+	c.running = nil
+}
+
+// A coroutine runs one process after another: most are short, and growing a new stack is expensive.
+type coroutine struct {
+	next  func() (struct{}, bool)
+	stop  func()
+	yield func(struct{}) bool
+}
+
+func (c *clock) idleCoroutine() *coroutine {
+	if last := len(c.idle) - 1; last >= 0 {
+		co := c.idle[last]
+		c.idle = c.idle[:last]
+		return co
+	}
+	co := &coroutine{}
+	co.next, co.stop = iter.Pull(func(yield func(struct{}) bool) {
+		for co.yield = yield; c.running.runToEnd(); {
+			if c.idle = append(c.idle, co); !yield(struct{}{}) {
+				return
+			}
+		}
+	})
+	return co
+}
+
+// runToEnd runs the process, and reports whether it has returned without being killed.
+func (p *process) runToEnd() (returned bool) {
+	defer func() {
+		if reason := recover(); reason != nil && !p.dead {
+			p.clock.panicked(reason, string(debug.Stack()))
+		}
+		p.dead = true
+	}()
+	p.run()
+	p.clock.alive()
+	p.poll()
+	return true
 }
 
 // poll wakes the processes that p may have unblocked since it last ran.
@@ -203,6 +234,9 @@ func (p *process) kill() {
 	}
 	p.dead = true
 	p.clock.cancel(&p.event)
+	if p.coroutine == nil {
+		return
+	}
 	caller := p.clock.running
 	p.clock.running = p // for its deferred functions
 	p.stop()

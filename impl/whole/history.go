@@ -136,8 +136,8 @@ func (w *world) successor(t *tally, name string) *state {
 }
 
 // restored returns the state of a machine that has just read a snapshot.
-func (w *world) restored(t *tally) *state {
-	if s := w.states[stateKey{t.count, t.sum}]; s != nil && (t.size == w.State || w.State == 0) {
+func (w *world) restored(t *tally, intact bool) *state {
+	if s := w.states[stateKey{t.count, t.sum}]; s != nil && intact && t.size == w.State {
 		return s
 	}
 	return &state{count: t.count, forged: true}

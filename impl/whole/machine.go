@@ -37,6 +37,7 @@ type tally struct {
 	inner  paxos.Machine // the user's state machine, or nil
 	state  *state
 
+	closed  bool
 	anyTail bool // Restore skips the snapshot of the user's state machine
 }
 
@@ -64,6 +65,9 @@ type (
 // call for.
 func (w *world) newMachine(s *server, binary uint64) paxos.Machine {
 	t := &tally{size: w.State, version: 1, w: w, server: s, binary: binary, state: w.root}
+	if s != nil {
+		s.machines++
+	}
 	snapshots, versioned := w.Snapshots, w.Versions > 1
 	if w.Workload != nil {
 		t.inner = w.Workload.NewMachine()
@@ -100,6 +104,24 @@ func (w *world) newMachine(s *server, binary uint64) paxos.Machine {
 	return forker{t}
 }
 
+// Close implements io.Closer.
+func (t *tally) Close() error {
+	t.checkOpen("Close")
+	if t.closed = true; t.server != nil {
+		t.server.machines--
+	}
+	if c, ok := t.inner.(io.Closer); ok {
+		return c.Close()
+	}
+	return nil
+}
+
+func (t *tally) checkOpen(method string) {
+	if t.closed && t.w != nil {
+		t.w.violate(propertyShutdown, "%s is called on a state machine that is closed", method)
+	}
+}
+
 func (t *tally) unwrap() *tally { return t }
 
 func tallyOf(m paxos.Machine) *tally { return m.(interface{ unwrap() *tally }).unwrap() }
@@ -120,6 +142,7 @@ const poison = "poison"
 
 // Apply returns the number of commands so far, and the name of this one.
 func (t *tally) Apply(input string) string {
+	t.checkOpen("Apply")
 	name, payload, _ := strings.Cut(input, " ")
 	if t.server != nil && t.server.node.machineFaults != (machineFaults{}) && t.server.node.tally() == t {
 		t.injectFaults(name)
@@ -183,6 +206,7 @@ func (t *tally) stall() {
 
 // Read returns the number of executed commands, and the name of the query.
 func (t *tally) Read(query string) string {
+	t.checkOpen("Read")
 	name, payload, _ := strings.Cut(query, " ")
 	if t.w == nil {
 		return t.output(name)
@@ -208,6 +232,7 @@ func (t *tally) header() string {
 }
 
 func (t *tally) Snapshot() string {
+	t.checkOpen("Snapshot")
 	if t.inner != nil {
 		return t.header() + pad(t.size) + t.inner.Snapshot()
 	}
@@ -222,6 +247,7 @@ func pad(size int) string {
 }
 
 func (f forker) Fork() func() string {
+	f.checkOpen("Fork")
 	header, size, inner := f.header(), f.size, func() string { return "" }
 	if f.inner != nil {
 		if inner = paxos.Fork(f.inner); inner == nil {
@@ -232,6 +258,7 @@ func (f forker) Fork() func() string {
 }
 
 func (s streamer) Stream() func(io.Writer) error {
+	s.checkOpen("Stream")
 	header, size, inner := s.header(), s.size, func(io.Writer) error { return nil }
 	if s.inner != nil {
 		if inner = batch.Stream(s.inner); inner == nil {
@@ -275,6 +302,7 @@ func (s streamer) RestoreFrom(snapshot io.Reader) error {
 
 // restore reads the snapshot of any version.
 func (t *tally) restore(snapshot io.Reader, restoreInner func(io.Reader) error) error {
+	t.checkOpen("Restore")
 	if t.server != nil && t.server.node.backup != nil && t.server.node.mayRefuse {
 		// Many state machines accept a truncated snapshot, so the member has to notice the damage.
 		_, err := io.Copy(io.Discard, snapshot)
@@ -283,7 +311,7 @@ func (t *tally) restore(snapshot io.Reader, restoreInner func(io.Reader) error) 
 	if err := t.injectSnapshotFault(); err != nil {
 		return err
 	}
-	next, r := *t, bufio.NewReader(snapshot)
+	next, r := *t, bufio.NewReaderSize(snapshot, 16<<10)
 	next.coupons = 0
 	if prefix, _ := r.Peek(1); string(prefix) == "v" {
 		if _, err := fmt.Fscanf(r, "v2 %d", &next.coupons); err != nil {
@@ -296,11 +324,13 @@ func (t *tally) restore(snapshot io.Reader, restoreInner func(io.Reader) error) 
 	if space, err := r.ReadByte(); err != nil || space != ' ' {
 		return errors.Join(errors.New("invalid snapshot header"), err)
 	}
+	intact := true // like most state machines, this one accepts any content
 	for rest := next.size; rest > 0; {
 		b, err := r.Peek(min(rest, r.Size()))
-		if err != nil || string(b) != padding[:len(b)] {
-			return errors.Join(errors.New("invalid padding in snapshot"), err)
+		if err != nil {
+			return fmt.Errorf("truncated snapshot: %w", err)
 		}
+		intact = intact && string(b) == padding[:len(b)]
 		n, _ := r.Discard(len(b)) // they are buffered
 		rest -= n
 	}
@@ -312,7 +342,7 @@ func (t *tally) restore(snapshot io.Reader, restoreInner func(io.Reader) error) 
 		return errors.Join(errors.New("snapshot does not end after its padding"), err)
 	}
 	if *t = next; t.w != nil {
-		t.state = t.w.restored(t)
+		t.state = t.w.restored(t, intact)
 		t.checkInner("Restore")
 	}
 	return nil

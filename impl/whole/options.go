@@ -32,8 +32,8 @@ type Options struct {
 	Pause    time.Duration `json:"pause"`    // Pause separates two commands of a client.
 	Away     time.Duration `json:"away"`     // Away is added to one pause in 50.
 	Patience time.Duration `json:"patience"` // Patience is the timeout of a call.
-	// If Sustain is not 0, clients go on after Commands until the last fault has ended, with small
-	// commands and this mean pause.
+	// If Sustain is not 0, clients go on after Commands until the last fault has ended, with up to
+	// 5 kB each and this mean pause.
 	Sustain  time.Duration `json:"sustain,omitzero"`
 	Cancel   int           `json:"cancel,omitzero"`   // One call in Cancel is cancelled early; with 0, none.
 	Stale    time.Duration `json:"stale,omitzero"`    // Stale is the highest age that a reader accepts.

@@ -80,6 +80,18 @@ func (w *world) checkTurn(s *server) {
 // A slotState describes the state machine after all slots below some slot.
 type slotState struct{ count, version uint64 }
 
+// checkFrame checks the messages in a frame that n sends, and returns their number.
+func (w *world) checkFrame(n *node, frame []byte) int {
+	inputs, err := member.ReadFrame(n.id, frame)
+	if err != nil {
+		w.violate(propertyFrames, "%v sends an invalid frame: %v", n.id, err)
+	}
+	for i := range inputs {
+		w.checkMessage(n, member.MessageOf(&inputs[i]))
+	}
+	return len(inputs)
+}
+
 // checkMessage checks that the sender has synced the promise or vote in a message, and that no
 // other data directory has used its ballot.
 func (w *world) checkMessage(n *node, message paxos.Message) {
@@ -124,8 +136,8 @@ func (w *world) checkReportedVotes(n *node) {
 
 // checkRecovered checks that a member has started with everything that it had synced.
 func (w *world) checkRecovered(n *node) {
-	synced, found := n.disk.synced, n.server.probe.Durable()
-	n.disk.synced = found
+	synced, oldFormat, found := n.disk.synced, n.disk.oldFormat, n.server.probe.Durable()
+	n.disk.synced, n.disk.oldFormat = found, n.server.probe.OldFormat()
 	if found.BallotNum.Less(synced.BallotNum) || found.Scouted.Less(synced.Scouted) || found.Slot < synced.Slot {
 		w.violate(propertyDurability,
 			"%v had synced the ballots %v and %v and a checkpoint of slot %d, but recovers %v, %v and slot %d",
@@ -136,7 +148,7 @@ func (w *world) checkRecovered(n *node) {
 		switch {
 		case slot < found.First:
 		case ok && (isDecision(v) || !v.BallotNum.Less(vote.BallotNum)) && (!isDecision(vote) || v.Proposal == vote.Proposal):
-		case isDecision(vote) && n.disk.oldFormat && slot >= found.Decided: // that format has no decisions
+		case isDecision(vote) && oldFormat && slot >= found.Decided: // that format has no decisions
 		default:
 			w.violate(propertyDurability, "%v had synced its vote in slot %d, but does not recover it", n.id, slot)
 			return
@@ -332,8 +344,12 @@ func (w *world) describe() string {
 }
 
 // owesCheckpoint reports whether a node has executed enough since its last checkpoint to need the
-// next one. The control entries that members propose by themselves are too small for that.
+// next one. The control entries that members propose by themselves are too small for that. After an
+// upgrade it needs one at once, so that a binary without the old version can start.
 func (w *world) owesCheckpoint(n *node) bool {
+	if stored, ok := w.slots[n.disk.synced.Slot]; ok && stored.version < w.slots[n.replica().Slot].version {
+		return true
+	}
 	size, since := 0, n.replica().Decisions.From(n.disk.synced.Slot)
 	for _, p := range since.All() {
 		size += len(p.Input)

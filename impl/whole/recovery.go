@@ -5,7 +5,6 @@ import (
 	"io"
 	"strings"
 
-	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
@@ -90,13 +89,10 @@ func (w *world) checkBackup(text, property, witness string) *recoveryPoint {
 }
 
 func (w *world) parseBackup(text, property, witness string) *recoveryPoint {
-	m := w.newMachine(nil, w.newestBinary)
-	t := tallyOf(m)
-	t.inner = nil // a bare snapshot does not say under which version to restore the user's machine
+	t := &tally{version: 1, w: w, state: w.root, anyTail: w.Workload != nil}
 	r, err := backup.NewReader(strings.NewReader(text))
 	if err == nil {
-		t.anyTail = w.Workload != nil
-		err = batch.RestoreFrom(m, r)
+		err = streamer{t}.RestoreFrom(r)
 	}
 	if err != nil {
 		w.violate(property, "%s cannot be restored: %v", witness, err)
@@ -174,7 +170,12 @@ func (w *world) damageBackup(text string) string {
 // salvage salvages copies of some data directories, as a power failure would leave them now. One
 // may be damaged, and the binary may be too old. The cluster goes on, so it would contradict a
 // state that was wrongly called certain.
-func (w *world) salvage(*node, Fault) { w.salvageCopies() }
+func (w *world) salvage(_ *node, f Fault) {
+	for range 3 {
+		w.salvageCopies()
+		w.hold(f.For / 3)
+	}
+}
 
 // rebuild replaces the cluster by one that is restored from a salvaged state.
 func (w *world) rebuild(*node, Fault) {
@@ -187,7 +188,7 @@ func (w *world) rebuild(*node, Fault) {
 func (w *world) salvageCopies() *recoveryPoint {
 	var copies []disk.Files
 	all, intact, binary := w.random.IntN(2) == 0, 0, w.newestBinary
-	damaged := w.random.IntN(2 * len(w.nodes))
+	damaged := w.random.IntN(len(w.nodes) + 1)
 	for i, n := range w.nodes {
 		if n.disk.synced.Slot == 0 || !all && w.random.IntN(2) == 0 {
 			continue
@@ -205,8 +206,8 @@ func (w *world) salvageCopies() *recoveryPoint {
 	}
 	s, err := salvageDisks(copies, func() paxos.Machine { return w.newMachine(nil, binary) })
 	if err != nil {
-		if intact == len(copies) && intact > 0 && binary >= w.allowedVersions && w.divergence.disk == nil {
-			w.violate(propertySalvage, "salvage of %d intact data directories fails: %v", intact, err)
+		if intact > 0 && binary >= w.allowedVersions && w.divergence.disk == nil {
+			w.violate(propertySalvage, "salvage fails, although %d data directories are intact: %v", intact, err)
 		}
 		if s != nil { // it ends where a version starts that the binary does not know
 			w.checkBackup(s.State, propertySalvage, "the partial state of a salvage")

@@ -20,7 +20,7 @@ import (
 type Result struct {
 	Time                      time.Duration // Time is the virtual duration.
 	Turns, Inputs             int           // Turns and Inputs count the iterations and inputs of event loops.
-	Beside                    int           // Beside counts tasks that began while another task of their node ran.
+	Beside                    int           // Beside counts snapshot tasks that overlapped another at their node.
 	Frames, Bytes, Dropped    int           // Frames, Bytes and Dropped describe the traffic between nodes.
 	Answers, Retried, Refused int           // Answers, Retried and Refused count responses, timeouts and errors.
 	Reads                     int
@@ -156,7 +156,7 @@ func (w *world) begin() {
 			name, bytes := member.LastRelease(n.options(), n.disk.id)
 			f := &file{store: n.disk, name: name, durable: len(bytes)}
 			f.append(bytes)
-			n.disk.files, n.disk.oldFormat = []*file{f}, true
+			n.disk.files = []*file{f}
 		}
 		n.start()
 	}
@@ -261,6 +261,9 @@ func (w *world) end() {
 	}
 	for _, p := range w.processes {
 		p.kill()
+	}
+	for _, co := range w.idle {
+		co.stop()
 	}
 }
 

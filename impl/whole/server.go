@@ -30,11 +30,13 @@ type server struct {
 	callers       []*process // clients and operators in Block
 	snapshotTasks int        // goroutines that wait before they read a snapshot
 	openFiles     int
+	machines      int // instances of the state machine that are not closed
 
 	// The event loop pays for processor time when it wakes up, and after each iteration.
 	inputs, inputBytes int
 	debt               time.Duration
 	turns              int
+	betweenTurns       bool
 
 	checkedSlot paxos.Slot    // at which the state machine was last checked
 	removedAt   time.Duration // when the member was first seen to be removed, or 0
@@ -55,14 +57,8 @@ func (s *server) Now() time.Time { return epoch.Add(s.w.now) }
 func (s *server) Go(f func()) {
 	s.w.alive()
 	s.goroutines = slices.DeleteFunc(s.goroutines, func(p *process) bool { return p.dead })
-	if len(s.goroutines) > residents {
-		s.w.stats.Beside++
-	}
 	s.goroutines = append(s.goroutines, s.w.spawn(s, f))
 }
-
-// residents is how many goroutines an idle server has: main and the event loop.
-const residents = 2
 
 func (s *server) Block(ready func() bool, deadline time.Time) {
 	w, p, until := s.w, s.w.running, never
@@ -94,7 +90,8 @@ func (s *server) Block(ready func() bool, deadline time.Time) {
 	if w.alive(); s.dead {
 		panic(errDisconnected)
 	}
-	if p == s.loop {
+	if p == s.loop && s.betweenTurns {
+		s.betweenTurns = false
 		s.beforeTurn()
 	}
 }
@@ -131,7 +128,7 @@ func (s *server) beforeTurn() {
 func (s *server) afterTurn() {
 	w := s.w
 	w.alive()
-	s.loop = w.running
+	s.loop, s.betweenTurns = w.running, true
 	s.turns++
 	w.stats.Turns++
 	w.checkTurn(s)
@@ -141,7 +138,9 @@ func (s *server) afterTurn() {
 }
 
 func (s *server) beforeSnapshotTask() {
-	s.snapshotTasks++
+	if s.snapshotTasks++; s.snapshotTasks > 1 {
+		s.w.stats.Beside++
+	}
 	s.w.sleep(s.w.upTo(s.w.StateTime))
 	if s.node.disk.raceArmed {
 		s.w.sleep(3 * time.Second) // so that the write-ahead log starts a segment meanwhile
@@ -225,13 +224,14 @@ func (s *server) close() {
 	}
 }
 
-// checkReleased checks that the member has no goroutine, file or connection left.
+// checkReleased checks that the member has no goroutine, file, state machine or connection left.
 func (s *server) checkReleased() {
 	s.w.wait(time.Microsecond) // for goroutines that are returning
 	others := slices.ContainsFunc(s.goroutines, func(p *process) bool { return !p.dead && p != s.w.running })
-	if others || s.openFiles != 0 || s.receive != nil {
-		s.w.violate(propertyShutdown, "%v has stopped with %d open files (goroutines left: %t, connected: %t)",
-			s.node.id, s.openFiles, others, s.receive != nil)
+	if others || s.openFiles != 0 || s.machines != 0 || s.receive != nil {
+		s.w.violate(propertyShutdown,
+			"%v has stopped with %d open files and %d open state machines (goroutines left: %t, connected: %t)",
+			s.node.id, s.openFiles, s.machines, others, s.receive != nil)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/sim"
@@ -27,7 +28,7 @@ func Check(w workload.Workload, seeds int) error {
 	for seed := range uint64(seeds) {
 		_, err := Run(drawFor(&w, sim.Seeded(seed), seed))
 		if v := new(Violation); errors.As(err, &v) {
-			err = Shrink(v, 50)
+			err = Shrink(v, 12)
 		}
 		if err != nil {
 			return fmt.Errorf("seed %d: %w", seed, err)
@@ -38,7 +39,11 @@ func Check(w workload.Workload, seeds int) error {
 
 // versionsOf returns the lowest version of the workload's machine, and how many it has.
 func versionsOf(w *workload.Workload) (first uint64, count int) {
-	lowest, highest := batch.VersionsOf(w.NewMachine())
+	m := w.NewMachine()
+	if c, ok := m.(io.Closer); ok {
+		defer c.Close()
+	}
+	lowest, highest := batch.VersionsOf(m)
 	return lowest, int(highest - lowest + 1)
 }
 
