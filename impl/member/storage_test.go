@@ -2,6 +2,7 @@ package member
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -87,5 +88,40 @@ func TestRejectedSnapshotsDoNotAccumulate(t *testing.T) {
 		names, err := c.disks[3].List()
 		require.NoError(t, err)
 		require.LessOrEqual(t, strings.Count(strings.Join(names, " "), "state-"), 2, names)
+	})
+}
+
+// costly takes 10 ms for each command, and counts them.
+type costly struct {
+	ledger
+	applied *atomic.Int64
+}
+
+func (c *costly) Apply(input string) string {
+	time.Sleep(10 * time.Millisecond)
+	c.applied.Add(1)
+	return c.ledger.Apply(input)
+}
+
+// TestRestartReplaysLittle restarts a node after various numbers of small, expensive commands.
+func TestRestartReplaysLittle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var applied atomic.Int64
+		c := newCluster(t, 1, func(o *Options) {
+			o.Machine = func() paxos.Machine { return &costly{ledger{lines: map[string]uint64{}}, &applied} }
+		})
+		m := c.start(1)
+		for _, commands := range []int{500, 60, 60, 60, 60, 130} {
+			for range commands {
+				_, err := m.Invoke(await.Answer(t), "anne")
+				require.NoError(t, err)
+			}
+			c.kill(1)
+			applied.Store(0)
+			m = c.start(1)
+			_, err := m.Read(await.Answer(t), "anne")
+			require.NoError(t, err)
+			require.LessOrEqual(t, applied.Load(), int64(125), "commands replayed, of 10 ms each")
+		}
 	})
 }
