@@ -39,6 +39,11 @@ func TestSalvage(t *testing.T) {
 	assert.Contains(t, stdout, "certain  the state after slot ")
 	assert.Contains(t, stdout, "lost     any later decisions that only [N1 N2] recorded\n")
 
+	saved, err := os.ReadFile(backup)
+	require.NoError(t, err)
+	_, stdout, _ = cluster(t, "salvage", "--to", "-", "--perhaps", o.Dir)
+	assert.Equal(t, string(saved), stdout)
+
 	next := loneNode(t, "")
 	startRestored(t, next, backup)
 	code, stdout, stderr = cluster(t, "balance", "--config", next, "--timeout", "60s", "bob")
