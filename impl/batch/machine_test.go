@@ -46,7 +46,7 @@ func execute(t *testing.T, m paxos.Machine, commands ...Command) []Answer {
 	return answers
 }
 
-func TestACommandIsExecutedOnceAndAnsweredAsOftenAsItIsAsked(t *testing.T) {
+func TestRetryReturnsCachedResponse(t *testing.T) {
 	inner := &journal{}
 	m := New(inner)
 	require.Equal(t, []Answer{{Output: "1"}, {Output: "2"}}, execute(t, m, Command{}, Command{}))
@@ -62,7 +62,7 @@ func TestACommandIsExecutedOnceAndAnsweredAsOftenAsItIsAsked(t *testing.T) {
 	require.Equal(t, []string{"b", "c", "a", "d", "e"}, inner.inputs)
 }
 
-func TestACommandThatPanicsLeavesTheOthersTheirEffects(t *testing.T) {
+func TestPanicAffectsOnlyItsCommand(t *testing.T) {
 	inner := &journal{}
 	m := New(inner)
 	got := execute(t, m, Command{}, Command{1, 1, 1, "a"}, Command{1, 2, 1, "panic"}, Command{1, 3, 1, "b"})
@@ -71,7 +71,7 @@ func TestACommandThatPanicsLeavesTheOthersTheirEffects(t *testing.T) {
 	require.Len(t, inner.inputs, 3, "nor does it panic again")
 }
 
-func TestTheSessionUsedLongestAgoIsForgottenAndNeverTakenForANewOne(t *testing.T) {
+func TestLeastRecentlyUsedSessionIsEvicted(t *testing.T) {
 	inner := &journal{}
 	m := New(inner)
 	first, second := Command{1, 1, 1, "first"}, Command{2, 1, 1, "second"}
@@ -116,7 +116,7 @@ func (c *clients) batch() []Command {
 	return batch
 }
 
-func TestAReplicaThatIsRestoredAnywhereGoesOnAsTheOthers(t *testing.T) {
+func TestRestoredReplicaMatchesOriginal(t *testing.T) {
 	repeated, withdrawn := 0, 0
 	for seed := range uint64(200) {
 		c := clients{r: rand.New(rand.NewPCG(seed, 1))}
@@ -262,7 +262,7 @@ func TestStream(t *testing.T) {
 	require.Equal(t, New(&journal{}).Snapshot(), m.Snapshot())
 }
 
-func TestBatchesReadBack(t *testing.T) {
+func TestBatchRoundTrip(t *testing.T) {
 	for seed := range uint64(100) {
 		c := clients{r: rand.New(rand.NewPCG(seed, 2))}
 		for range 10 {

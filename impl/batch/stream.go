@@ -12,17 +12,16 @@ import (
 // Streamer is a state machine whose snapshot need not fit into memory.
 type Streamer interface {
 	paxos.Machine
-	// Stream returns a function that writes the Snapshot of the state as it is now. Any goroutine
-	// may call it, again and again, while the machine goes on. Stream itself must be quick: the
-	// node waits for it. It returns nil if the machine cannot do that, for example because it wraps
-	// one that cannot.
+	// Stream returns a function that writes the Snapshot of the current state. Any goroutine may
+	// call that function, any number of times, while the machine applies further commands. Stream
+	// itself must be quick, because the node waits for it. It returns nil if the machine cannot
+	// stream, for example because it wraps one that cannot.
 	Stream() (write func(io.Writer) error)
-	// RestoreFrom is Restore for a snapshot that comes in pieces. After an error the machine is
-	// not used any more.
+	// RestoreFrom is Restore from a reader. After an error the machine is not used again.
 	RestoreFrom(snapshot io.Reader) error
 }
 
-// Stream returns a function that writes the present Snapshot of a machine while that goes on, or
+// Stream returns a function that writes the current Snapshot of a machine while it keeps running, or
 // nil if the machine is neither a Streamer nor a paxos.Forker. If the machine panics, the function
 // returns that as an error.
 func Stream(m paxos.Machine) (write func(io.Writer) error) {
@@ -51,7 +50,7 @@ func stream(m paxos.Machine) (write func(io.Writer) error) {
 	return nil
 }
 
-// WriteText writes a large text in pieces. Many writers would copy all of it first.
+// WriteText writes a large string in chunks. Many writers would copy all of it first.
 func WriteText(w io.Writer, text string) error {
 	out := bufio.NewWriter(struct{ io.Writer }{w})
 	_, _ = out.WriteString(text)
@@ -79,25 +78,25 @@ func Text(write func(io.Writer) error) (string, error) {
 		return "", err
 	}
 	var text strings.Builder
-	text.Grow(size) // a large one that grows is copied again and again
+	text.Grow(size) // growing a large string would copy it repeatedly
 	err = write(&text)
 	return text.String(), err
 }
 
-// RestoreFrom restores any machine from a snapshot that comes in pieces.
+// RestoreFrom restores any machine from a reader.
 func RestoreFrom(m paxos.Machine, snapshot io.Reader) error {
 	if s, ok := m.(Streamer); ok {
 		return protect("RestoreFrom", func() error { return s.RestoreFrom(snapshot) })
 	}
 	var text strings.Builder
-	text.Grow(sizeOf(snapshot)) // a large one that grows is copied again and again
+	text.Grow(sizeOf(snapshot)) // growing a large string would copy it repeatedly
 	if _, err := io.Copy(&text, snapshot); err != nil {
 		return err
 	}
 	return protect("Restore", func() error { return m.Restore(text.String()) })
 }
 
-// sized is a reader with a known limit of its size.
+// sized is a reader with a known upper bound on its size.
 type sized struct {
 	io.Reader
 	size int
@@ -122,11 +121,11 @@ type Keeper interface {
 }
 
 // KeepIn makes Snapshot and Fork return references to snapshots in k, and Restore accept them, if
-// the inner machine can go on while its snapshot is written.
+// the inner machine can stream or fork.
 func (m *Machine) KeepIn(k Keeper) { m.keeper = k }
 
 // Stream implements Streamer, if the inner machine does or is a paxos.Forker; else it returns nil.
-// It encodes the sessions, which takes a millisecond for MaxSessions with an answer each.
+// It encodes the sessions, which takes a millisecond for MaxSessions with one small response each.
 func (m *Machine) Stream() (write func(io.Writer) error) {
 	inner := Stream(m.inner)
 	if inner == nil {

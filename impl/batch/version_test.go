@@ -20,8 +20,8 @@ func (l *later) Apply(input string) string {
 	return l.journal.Apply(strings.Repeat("v", int(l.version)) + input)
 }
 
-// TestAVersionBeginsWithTheNextSlot has a batch ask for a version in its middle.
-func TestAVersionBeginsWithTheNextSlot(t *testing.T) {
+// TestUpgradeStartsWithNextSlot has a batch ask for a version in its middle.
+func TestUpgradeStartsWithNextSlot(t *testing.T) {
 	inner := &later{lowest: 1, highest: 3}
 	m := New(inner)
 	execute(t, m, Command{}, Command{1, 1, 1, "a"}, Upgrade(2), Upgrade(3), Upgrade(1), Command{1, 2, 1, "b"})
@@ -37,9 +37,9 @@ func TestAVersionBeginsWithTheNextSlot(t *testing.T) {
 	require.Equal(t, execute(t, m, Command{1, 5, 1, "e"}), execute(t, replica, Command{1, 5, 1, "e"}))
 }
 
-// TestAProgramThatDoesNotKnowAVersion shows that such a program neither restores states of that
+// TestUnsupportedVersionStopsMachine shows that such a program neither restores states of that
 // version nor executes commands after its begin.
-func TestAProgramThatDoesNotKnowAVersion(t *testing.T) {
+func TestUnsupportedVersionStopsMachine(t *testing.T) {
 	const refusal = "state machine version 2 is not supported: this binary supports versions 1 to 1"
 	m, old := New(&later{lowest: 1, highest: 2}), &journal{}
 	behind := New(old)

@@ -92,9 +92,9 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// TestRoom shows that a file in a directory does not grow with each sync, which
+// TestPreallocation shows that a file in a directory does not grow with each sync, which
 // would make syncs slow.
-func TestRoom(t *testing.T) {
+func TestPreallocation(t *testing.T) {
 	dir := t.TempDir()
 	l, err := Create(Dir(dir), node)
 	require.NoError(t, err)

@@ -133,8 +133,8 @@ func TestOldLargeState(t *testing.T) {
 	}
 }
 
-// TestStoreBesideSyncs has a goroutine store states while another one uses the log, and closes it.
-func TestStoreBesideSyncs(t *testing.T) {
+// TestStoreConcurrentWithSync has a goroutine store states while another one uses the log, and closes it.
+func TestStoreConcurrentWithSync(t *testing.T) {
 	setLarge(t, 10)
 	for name, files := range map[string]Files{"directory": Dir(t.TempDir()), "memory": &Memory{}} {
 		t.Run(name, func(t *testing.T) {
@@ -273,8 +273,8 @@ func TestKeep(t *testing.T) {
 	}
 }
 
-// TestAStateThatIsNotKept shows that the error comes when the file is needed.
-func TestAStateThatIsNotKept(t *testing.T) {
+// TestKeepDefersItsError shows that the error comes when the file is needed.
+func TestKeepDefersItsError(t *testing.T) {
 	log, err := Create(&full{}, node)
 	require.NoError(t, err)
 	keep := func() string {

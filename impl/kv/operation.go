@@ -25,7 +25,7 @@ func CAS(key, old, value string) string { return VerbCAS + " " + key + " " + old
 // Delete builds a removal.
 func Delete(key string) string { return VerbDelete + " " + key }
 
-// Parse reads an operation; the error names what Apply answers after `error `.
+// Parse reads an operation; the error names what Apply returns after `error `.
 func Parse(input string) (Operation, error) {
 	op, slug := parse(input)
 	if slug != "" {

@@ -10,42 +10,42 @@ import (
 )
 
 const (
-	PieceSize = 1_000_000 // bytes of each piece but the last: frames below 1 MiB share their memory
-	Ahead     = 8         // pieces that a receiver asks for at once
-	MaxSize   = 16 << 30  // bytes of the largest state
+	PieceSize = 1_000_000 // bytes of each chunk but the last; frames below 1 MiB reuse their buffers
+	Ahead     = 8         // chunk requests that a receiver has in flight
+	MaxSize   = 16 << 30  // bytes of the largest snapshot
 )
 
-// Name identifies a state: a cluster has one in each slot. The checksum is for state machines that
-// write the same state in two ways.
+// Name identifies a snapshot. A cluster has one state per slot; the checksum is for state machines
+// that can encode a state in more than one way.
 type Name struct {
 	Slot paxos.Slot
 	Size uint64
 	Sum  uint32 // CRC-32C
 }
 
-// Offer is a Welcome, whose text can be fetched.
+// Offer announces a Welcome whose snapshot can be fetched.
 type Offer struct {
 	Welcome paxos.Welcome // its State.Machine is empty
-	Size    uint64        // of the text
-	Sum     uint32        //
+	Size    uint64        // of the snapshot
+	Sum     uint32        // its CRC-32C
 }
 
-// Name returns the name of the state.
+// Name returns the name of the snapshot.
 func (o *Offer) Name() Name { return Name{o.Welcome.Slot, o.Size, o.Sum} }
 
-// Want asks for the piece at Offset.
+// Want requests the chunk at Offset.
 type Want struct {
 	Name
 	Offset uint64
 }
 
-// Piece is the answer.
+// Piece is the response to a Want.
 type Piece struct {
 	Want
 	Text string
 }
 
-// State is a Welcome that others can fetch.
+// State is a Welcome that peers can fetch.
 type State struct {
 	Offer Offer
 	text  io.ReaderAt
@@ -57,13 +57,13 @@ func NewState(w paxos.Welcome) *State {
 	return StateIn(strings.NewReader(text), w, uint64(len(text)), sum(0, text))
 }
 
-// StateIn is NewState for a text whose size and checksum are known.
+// StateIn is NewState for a snapshot whose size and checksum are known.
 func StateIn(text io.ReaderAt, w paxos.Welcome, size uint64, sum uint32) *State {
 	w.State.Machine = ""
 	return &State{Offer{Welcome: w, Size: size, Sum: sum}, text}
 }
 
-// Has says whether a question is about this state.
+// Has reports whether w requests a chunk of this snapshot.
 func (s *State) Has(w Want) bool { return w.Name == s.Offer.Name() && w.Offset < w.Size }
 
 // Piece returns the chunk that w requests. It reports false if w is for another snapshot or the
@@ -79,8 +79,8 @@ func (s *State) Piece(w Want) (p Piece, ok bool) {
 	return Piece{w, string(text)}, true
 }
 
-// AppendPiece appends the text that a question asks for, if Has is true for it. It returns nil if
-// the text cannot be read. Any goroutine may call it.
+// AppendPiece appends the chunk that w requests, for which Has must be true. It returns nil if the
+// chunk cannot be read. Any goroutine may call it.
 func (s *State) AppendPiece(b []byte, w Want) []byte {
 	before, size := len(b), int(w.Answer())
 	b = slices.Grow(b, size)[:before+size]
@@ -90,7 +90,7 @@ func (s *State) AppendPiece(b []byte, w Want) []byte {
 	return b
 }
 
-// Answer returns how many bytes the piece has.
+// Answer returns the size of the requested chunk.
 func (w Want) Answer() uint64 { return min(PieceSize, w.Size-w.Offset) }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

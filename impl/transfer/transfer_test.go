@@ -132,9 +132,9 @@ func (w *world) write(t *testing.T) {
 	}
 }
 
-// TestWhateverHappensOfferedStatesArrive loses, repeats and reorders messages, cuts connections,
+// TestTransferCompletesUnderFaults loses, repeats and reorders messages, cuts connections,
 // and restarts both sides. Once these faults stop, the state arrives.
-func TestWhateverHappensOfferedStatesArrive(t *testing.T) {
+func TestTransferCompletesUnderFaults(t *testing.T) {
 	arrived, resumed := 0, 0
 	for seed := range uint64(40) {
 		w := &world{random: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(0, 0), faulty: true, asked: map[Want]bool{}}
@@ -193,7 +193,7 @@ func TestOneAfterAnother(t *testing.T) {
 	answers(wants[1:])
 	offered(2, other)
 	asks(1)
-	now = now.Add(pause)
+	now = now.Add(retryInterval)
 	answers(asks(1, 1))
 	require.True(t, r.Brings(4, now))
 	require.False(t, r.Brings(5, now))
@@ -219,19 +219,19 @@ func TestOneAfterAnother(t *testing.T) {
 // TestRefused shows a receiver's errors for wrong offers and pieces.
 func TestRefused(t *testing.T) {
 	now, r := time.Unix(0, 0), &Receiver{}
-	require.EqualError(t, r.Offered(1, Offer{}, now), "state of slot 0: want 1 to 17179869184 bytes, found 0")
+	require.EqualError(t, r.Offered(1, Offer{}, now), "snapshot of slot 0 has 0 bytes: the limits are 1 and 17179869184")
 	require.EqualError(t, r.Offered(1, Offer{Size: MaxSize + 1}, now),
-		"state of slot 0: want 1 to 17179869184 bytes, found 17179869185")
+		"snapshot of slot 0 has 17179869185 bytes: the limits are 1 and 17179869184")
 
 	s := NewState(welcome(5, "a", 10))
 	s.Offer.Sum++
 	require.NoError(t, r.Offered(1, s.Offer, now))
 	_, wants := r.Wants(now)
 	err := r.Received(Piece{wants[0], "short"}, now)
-	require.EqualError(t, err, "state of slot 5, byte 0: want a piece of 10 bytes, found 5")
+	require.EqualError(t, err, "snapshot of slot 5, chunk at byte 0: got 5 bytes, want 10")
 	require.NoError(t, r.Received(answer(s, wants[0]), now))
 	_, _, _, err = r.Next()
-	require.EqualError(t, err, "state of slot 5: want CRC-32C e7266431, found e7266430")
+	require.EqualError(t, err, "snapshot of slot 5 is corrupt: got CRC-32C e7266430, want e7266431")
 	require.Equal(t, &Receiver{}, r, "it can begin anew")
 
 	s.Offer.Sum--
