@@ -16,6 +16,9 @@
 // The last steps before a crash may not have reached the disk. The disk with which the node starts
 // next tells how many did. The others did not happen, and none of their messages may have left.
 //
+// Journals also hold the calls of clients and their responses. [Result.History] orders them by the
+// progress of the log, so it needs no synchronized clocks either.
+//
 // # What is a violation
 //
 //   - A step has other effects than the roles give: something besides the inputs decided them.
@@ -31,4 +34,5 @@
 //
 // Memory holds the states of the nodes, the messages in flight, and a hash of the next million
 // messages that each node receives. So Merge knows when a message is sent whether it will be lost.
+// For the history it also holds the log, and all calls and responses.
 package merge

@@ -62,6 +62,8 @@ func TestRealNodes(t *testing.T) {
 				clients.Go(func() {
 					_, err := m.Invoke(ctx, kv.Put(fmt.Sprint("k", i), fmt.Sprint(a)))
 					assert.NoError(t, err)
+					_, err = m.Read(ctx, kv.Get(fmt.Sprint("k", i)))
+					assert.NoError(t, err)
 				})
 			}
 		}
@@ -87,4 +89,5 @@ func TestRealNodes(t *testing.T) {
 	assert.Equal(t, 3, result.Crashes)
 	assert.Empty(t, result.Partial)
 	assert.Greater(t, result.Steps, 100)
+	checkRecordedHistory(t, result, 4*3*5*2)
 }

@@ -2,11 +2,13 @@ package merge
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"time"
 
+	"multipaxos/checker/linear"
 	"multipaxos/checker/refine"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
@@ -36,6 +38,24 @@ type Result struct {
 
 	Partial string     // why the trace ends before the run did; empty: it does not
 	Wrong   *Violation // nil: none
+
+	recorded *recorded
+}
+
+// recorded is what History needs of a merge.
+type recorded struct {
+	clients
+	newMachine func() paxos.Machine
+}
+
+// History returns the calls and responses that the nodes recorded, for package linear. It does not
+// rely on the nodes' clocks. Its slots number the executed commands, not their batches. Queries that
+// accept a stale state are left out. An error says why there is no history.
+func (r Result) History() (*linear.History, error) {
+	if r.recorded == nil || r.Partial != "" || r.Wrong != nil {
+		return nil, errors.New("the journals cover only a part of the run")
+	}
+	return r.recorded.history(r.Header.Machine, r.recorded.newMachine)
 }
 
 func (r Result) String() string {
@@ -72,6 +92,7 @@ func Dir(dir string, w io.Writer, o Options) (result Result, err error) {
 	}
 	defer m.close()
 	m.run()
+	m.result.recorded = &recorded{m.clients, m.config.NewMachine}
 	return m.result, m.trace.Close()
 }
 
@@ -92,6 +113,7 @@ type merger struct {
 	epoch   time.Time
 	now     time.Duration // since the epoch
 	events  int
+	clients clients
 	result  Result
 }
 
@@ -212,6 +234,10 @@ func (m *merger) take(n *node) bool {
 		m.aheads[n.self].number--
 	}
 	m.now = max(m.now, m.time(n, &e))
+	if e.IsCall() {
+		m.clients.record(n.self, &e.Record, m.now)
+		return true
+	}
 	if e.Durable != nil && n.disk.Disk != 0 && e.Durable.Disk != n.disk.Disk {
 		m.trace.Wipe(m.now, n.self)
 	}
@@ -229,6 +255,7 @@ func (m *merger) take(n *node) bool {
 	cause.ID = sent.id
 	m.trace.Step(m.now, n.node, cause, &m.out, m.lastID+1, len(m.out.Messages))
 	m.result.Steps++
+	m.clients.step(n.node, &m.out, m.now)
 	m.send()
 	return true
 }

@@ -15,6 +15,9 @@
 //	                               BeganRead, Removed or Written
 //	before its messages leave:     Flush, then write the disk and sync it, then Synced
 //
+// A journal also holds the calls of the node's clients and their responses (Called, Responded), from
+// which package merge derives a history.
+//
 // Flush comes before the disk is written, so the journal knows every step that the disk may hold.
 // Flush does not sync: after kill -9 the journal is whole, but a power failure may take its end.
 // Refused inputs (Receive returns an error, Fire false) are no steps, and are not recorded.

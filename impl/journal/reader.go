@@ -17,7 +17,7 @@ import (
 // Record is an input of a node, or a mark. Exactly one of the fields from Durable to Ended is set.
 type Record struct {
 	At  time.Time // on the node's clock
-	Sum uint32    // of the step's effects; not with Cancelled, Synced and Ended
+	Sum uint32    // of the step's effects; not with Cancelled, Call, Response, Synced and Ended
 
 	Durable   *paxos.Durable  // the node started from it,
 	Founds    bool            // to found the cluster
@@ -30,8 +30,10 @@ type Record struct {
 	Removed   paxos.Address // an operator wants this member to leave
 	Written   paxos.Slot    // the node got the state after the slots below, for a checkpoint
 	Read      uint64        // a read with this number began
-	Synced    bool          // the disk holds the writes of all steps before
-	Ended     string        // why the recording of this life ended
+	Call      *Call
+	Response  *Response
+	Synced    bool   // the disk holds the writes of all steps before
+	Ended     string // why the recording of this life ended
 }
 
 // Command is a client's command.
@@ -54,6 +56,8 @@ type Reader struct {
 	header Header
 	last   int64
 	err    error
+
+	includeCalls bool
 }
 
 // Open reads the header of a journal.
@@ -135,15 +139,18 @@ func (r *Reader) Close() error { return r.file.Close() }
 // Next returns the next record, or io.EOF. The record and its Message are valid
 // until the next call.
 func (r *Reader) Next() (Record, error) {
-	for len(r.rest) == 0 && r.err == nil {
-		r.err = r.readBlock()
+	for {
+		for len(r.rest) == 0 && r.err == nil {
+			r.err = r.readBlock()
+		}
+		if r.err != nil {
+			return Record{}, r.err
+		}
+		record, err := r.next()
+		if r.err = r.wrong(err); r.err != nil || r.includeCalls || !record.IsCall() {
+			return record, r.err
+		}
 	}
-	if r.err != nil {
-		return Record{}, r.err
-	}
-	record, err := r.next()
-	r.err = r.wrong(err)
-	return record, r.err
 }
 
 // readBlock reads the next block. An incomplete one at the end of the file was never flushed.
@@ -241,12 +248,17 @@ func (record *Record) read(k kind, body []byte) error {
 		record.Written = paxos.Slot(b.Number())
 	case read:
 		record.Read = b.Number()
+	case called:
+		record.Call = &Call{Number: b.Number(), RequestID: b.Number(), Query: b.Byte() != 0, Input: b.Text()}
+	case responded:
+		record.Response = &Response{Number: b.Number(), Session: b.Number(), Seq: b.Number(), Status: b.Byte(),
+			Output: b.Text()}
 	case synced:
 		record.Synced = true
 	case ended:
 		record.Ended = b.Text()
 	default:
-		return fmt.Errorf("want a record of kind %d to %d, found kind %d", started, read, k)
+		return fmt.Errorf("want a record of kind %d to %d, found kind %d", started, responded, k)
 	}
 	if b.Err() == nil && b.Len() > 0 {
 		return fmt.Errorf("want the end of the record, found %d more bytes", b.Len())
