@@ -13,7 +13,7 @@ import (
 
 const page = "../../docs/proof.md"
 
-// TestDocs checks that the tables in docs/proof.md are current.
+// TestDocs checks that Core.tla and the tables in docs/proof.md are current.
 func TestDocs(t *testing.T) {
 	s, err := ReadFile(realProof)
 	require.NoError(t, err)
@@ -21,6 +21,8 @@ func TestDocs(t *testing.T) {
 		"conjuncts": conjunctRows(s), "variants": variantRows(s)} {
 		require.NoError(t, docs.Check(page, part, strings.Join(rows, "\n")+"\n", *update))
 	}
+	s.File = "MultiPaxos.proof"
+	golden(t, "../../spec/proof/Core.tla", s.TLA("Core"))
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	require.Contains(t, string(text), fmt.Sprintf("%d obligations", (len(s.Actions)+1)*len(s.Conjuncts)+len(s.Goals)))

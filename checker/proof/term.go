@@ -180,3 +180,11 @@ func (c checker) apply(s scope, t Term, head string, args []Term) string {
 	}
 	return symbol.Result
 }
+
+// split returns the function symbol of a term and its arguments.
+func (t Term) split() (string, []Term) {
+	if t.List == nil {
+		return t.Symbol, nil
+	}
+	return t.List[0].Symbol, t.List[1:]
+}

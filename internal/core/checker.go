@@ -30,7 +30,7 @@ var embedded = sync.OnceValue(func() *program {
 	if err != nil {
 		panic(err)
 	}
-	return compile(s, "before", "Node", "Ballot", "Client", "Slot")
+	return compile(s, "before", "NodeID", "Ballot", "Client", "Slot")
 })
 
 // A Violation describes a step that the proved system cannot take.

@@ -53,7 +53,7 @@ func (c *Checker) constants() map[string]func(args) int32 {
 // sizes returns the number of elements of the sorts over which actions quantify.
 func (c *Checker) sizes() map[string]func() int32 {
 	return map[string]func() int32{
-		"Node":   func() int32 { return int32(len(c.nodes.list)) },
+		"NodeID": func() int32 { return int32(len(c.nodes.list)) },
 		"Ballot": func() int32 { return int32(len(c.ballots)) },
 		"Client": func() int32 { return int32(len(c.clients.list)) },
 		"Slot":   func() int32 { return c.numSlots },
@@ -99,7 +99,7 @@ func (c *Checker) slot(s paxos.Slot) int32 {
 	return int32(s) - 1
 }
 
-// A disk identifies a Node. ID 0 stands for the first disk of an initial member, which may be
+// A disk identifies a NodeID. ID 0 stands for the first disk of an initial member, which may be
 // admitted later than its seat begins to count.
 type disk struct {
 	member paxos.Address
@@ -213,7 +213,7 @@ func (c *Checker) membership(voters paxos.Voters, last paxos.Slot) int32 {
 // describe formats an element for an error message.
 func (c *Checker) describe(sort string, e int32) string {
 	switch sort {
-	case "Node":
+	case "NodeID":
 		d := c.nodes.list[e]
 		return fmt.Sprintf("%v on disk %x", d.member, uint64(cmp.Or(d.id, c.firstDisks[d.member])))
 	case "Quorum":
