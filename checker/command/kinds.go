@@ -117,7 +117,7 @@ func judgeRun(ctx context.Context, c *cli.Command, dir string) error {
 	path := filepath.Join(dir, "trace.ndjson")
 	return all(
 		func() error { return judgeTrace(path) },
-		func() error { return judgeRealHistory(filepath.Join(dir, "history.ndjson"), c.Duration("timeout")) },
+		func() error { return judgeRealHistory(dir, noHistory("there are no journals"), c.Duration("timeout")) },
 		func() error { return judgeAgain(ctx, c, path, 0) },
 	)
 }
