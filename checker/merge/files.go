@@ -29,20 +29,20 @@ type life struct {
 	contacts []paxos.Address // as in paxos.Config
 }
 
-// inOrder sorts the lives of a node: by disk and number, and disks by the clock.
+// inOrder sorts the lives of a node. Their numbers order the lives on one disk. Only the clock can
+// order those on different disks, which interleave if an earlier disk returns.
 func inOrder(lives []life) {
-	ofOne := func(a, b life) int {
-		return cmp.Or(cmp.Compare(a.number, b.number), a.started.Compare(b.started), cmp.Compare(a.path, b.path))
-	}
-	first := map[paxos.DiskID]life{}
-	for _, l := range lives {
-		if f, ok := first[l.disk]; !ok || ofOne(l, f) < 0 {
-			first[l.disk] = l
+	slices.SortFunc(lives, func(a, b life) int {
+		return cmp.Or(cmp.Compare(a.disk, b.disk), cmp.Compare(a.number, b.number), a.started.Compare(b.started),
+			cmp.Compare(a.path, b.path))
+	})
+	// A life does not precede an earlier one on its disk, even if the clock was set back.
+	for i := 1; i < len(lives); i++ {
+		if previous := lives[i-1]; previous.disk == lives[i].disk && lives[i].started.Before(previous.started) {
+			lives[i].started = previous.started
 		}
 	}
-	slices.SortFunc(lives, func(a, b life) int {
-		return cmp.Or(first[a.disk].started.Compare(first[b.disk].started), cmp.Compare(a.disk, b.disk), ofOne(a, b))
-	})
+	slices.SortStableFunc(lives, func(a, b life) int { return a.started.Compare(b.started) })
 }
 
 // journals are the journals of a cluster.
