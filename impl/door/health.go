@@ -100,6 +100,8 @@ func Unready(s member.Status) string {
 		return s.Error
 	case s.Removed:
 		return member.ErrRemoved.Error()
+	case s.Quarantined:
+		return member.ErrDiffers.Error()
 	case !s.Joined:
 		return "the node has not joined the cluster yet: " + joiningReason(s)
 	case len(s.Peers) > 0 && reachable < quorum:

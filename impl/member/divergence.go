@@ -2,9 +2,8 @@ package member
 
 import (
 	"cmp"
-	"fmt"
+	"errors"
 	"hash/crc32"
-	"maps"
 	"slices"
 	"time"
 
@@ -15,130 +14,251 @@ import (
 // DefaultCompareEvery is the default of Options.CompareEvery.
 const DefaultCompareEvery = 30 * time.Second
 
+// ErrDiffers means that this member is quarantined, because its state differs from that of the
+// other replicas. See Status.Quarantined.
+var ErrDiffers = errors.New("this member's state differs from the other replicas: ask another member")
+
 // divergenceDetector finds replicas whose states differ although they applied the same commands.
 // That happens if their binaries differ, the state machine is not deterministic, or memory fails.
 //
-//	leader       proposes the control entry "compare"
+//	any member   proposes the control entry "compare"
 //	each member  forks its state after that slot, and checksums it in the background
-//	each member  proposes a control entry with the slot and its checksum
+//	each member  proposes a control entry with its checksumReport
+//
+// The leader starts a comparison periodically, unless the cluster is idle. A member also starts one
+// when it has a reason to doubt its own state: after a restart, after installing a snapshot, after a
+// panic in Apply, and while it is quarantined.
 //
 // Control entries (batch.Mark) change no state, and older binaries ignore them.
 type divergenceDetector struct {
 	*nodeContext
-	interval   time.Duration
+	interval   time.Duration // negative if only a quarantine starts comparisons
+	disk       paxos.DiskID
 	background taskRunner
 	propose    func(batch.Command)
 
-	lastRound   time.Time // start of the last comparison, or of this process
-	lastApplied uint64    // commands applied at that time
+	standing      standing
+	unsaved       bool       // standing has changed since takeUnsaved
+	since         paxos.Slot // see checksumReport
+	lastPanic     paxos.Slot // see checksumReport
+	doubtSlot     paxos.Slot // if not 0, the member wants to take part in a comparison from this slot on
+	nextRequest   time.Time  // earliest time to ask for that comparison
+	requestPeriod time.Duration
 
-	slot      paxos.Slot               // the latest comparison covers the slots below this one
-	checksums map[paxos.Address]uint32 // reported in that comparison
-	pending   time.Time                // arrival of the first checksum not yet evaluated, or zero
-	divergent []paxos.Address
-	logged    []paxos.Address // divergent members already logged in this comparison
+	checksumming bool
+	startedAt    time.Time // of the last checksum, or of this process
+	applied      uint64    // commands that the state machine has applied
+	lastApplied  uint64    // at the last checksum
+
+	comparisons []*comparison // the most recent ones, by ascending slot
+	judgedAt    [paxos.MaxAddress + 1]paxos.Slot
+	divergent   paxos.Addresses
+	disputed    paxos.Addresses // disagree, and nobody can tell who is right
 }
 
-// stateChecksum is the checksum of a state after the slots below slot.
+// stateChecksum is the result of checksumming a state.
 type stateChecksum struct {
-	slot paxos.Slot
-	sum  uint32
+	slot   paxos.Slot
+	report checksumReport
+	err    error
 }
 
-const compareEntry = "compare"
+const (
+	compareEntry = "compare"
 
-func newDivergenceDetector(ctx *nodeContext, o *Options, background taskRunner,
+	// maxComparisons is how many comparisons stay open for late reports. A member that is still
+	// checksumming skips a request, so the latest comparison need not be the most complete.
+	maxComparisons = 4
+	// minRequestPeriod limits how often one member asks for a comparison.
+	minRequestPeriod = 5 * paxos.LeaderTimeout
+)
+
+func newDivergenceDetector(ctx *nodeContext, o *Options, disk paxos.DiskID, s standing, background taskRunner,
 	propose func(batch.Command)) *divergenceDetector {
-	return &divergenceDetector{nodeContext: ctx, interval: cmp.Or(o.CompareEvery, DefaultCompareEvery),
-		background: background, propose: propose}
-}
-
-// publishChecksum proposes this member's checksum.
-func (d *divergenceDetector) publishChecksum(c stateChecksum) {
-	d.propose(batch.Mark(fmt.Sprintf("state %d %v %x", c.slot, d.self, c.sum)))
-}
-
-func (d *divergenceDetector) wantsState(*paxos.Replica) bool { return true }
-
-// handleControlEntry records a reported checksum, and ignores all other entries.
-func (d *divergenceDetector) handleControlEntry(text string) {
-	var c stateChecksum
-	var from paxos.Address
-	if _, err := fmt.Sscanf(text, "state %d N%d %x", &c.slot, &from, &c.sum); err == nil {
-		d.recordChecksum(from, c)
+	d := &divergenceDetector{nodeContext: ctx, interval: cmp.Or(o.CompareEvery, DefaultCompareEvery), disk: disk,
+		standing: s, background: background, propose: propose}
+	if d.judgedAt[d.self] = s.slot; s.quarantined {
+		d.divergent = paxos.AddressesOf(d.self)
 	}
+	return d
+}
+
+func (d *divergenceDetector) isQuarantined() bool { return d.standing.quarantined }
+
+// takeUnsaved returns the member's standing if it has changed, and must be made durable.
+func (d *divergenceDetector) takeUnsaved() (s standing, changed bool) {
+	changed, d.unsaved = d.unsaved, false
+	return d.standing, changed
+}
+
+// observeRestart is called when the node has recovered the state below slot from its own log.
+func (d *divergenceDetector) observeRestart(slot paxos.Slot) {
+	d.since = slot
+	d.doubt(slot)
+}
+
+// observeSnapshot is called when the state below slot has been replaced by a peer's snapshot.
+func (d *divergenceDetector) observeSnapshot(from paxos.Address, slot paxos.Slot) {
+	d.since, d.lastPanic, d.applied, d.lastApplied = slot, 0, 0, 0
+	if slot > 1 { // otherwise it is the cluster's initial state, which is right by definition
+		d.standing.source, d.standing.slot, d.judgedAt[d.self], d.unsaved = from, slot, slot, true
+		d.doubt(slot)
+	}
+}
+
+// observePanic is called when Apply has panicked. Perhaps it did so only here.
+func (d *divergenceDetector) observePanic(slot paxos.Slot) {
+	d.lastPanic = slot
+	d.doubt(slot + 1)
+}
+
+func (d *divergenceDetector) observeApplied(commands uint64) { d.applied = commands }
+
+func (d *divergenceDetector) doubt(slot paxos.Slot) {
+	if d.interval > 0 {
+		d.doubtSlot = slot
+	}
+}
+
+// wantsState reports whether the member takes part in a comparison that the next slots may ask for.
+// It computes one checksum at a time, and none while it catches up on old requests.
+func (d *divergenceDetector) wantsState(r *paxos.Replica) bool {
+	return !d.checksumming && (r == nil || r.NextSlot <= r.Slot+paxos.CatchupBatch)
 }
 
 // startChecksum checksums a state in the background.
 func (d *divergenceDetector) startChecksum(state *capturedState) {
-	d.lastRound = d.now
+	d.checksumming, d.startedAt, d.lastApplied = true, d.now, d.applied
+	report := checksumReport{disk: d.disk, source: d.standing.source, since: d.since, lastPanic: d.lastPanic}
 	d.background(func() input {
 		sum := crc32.New(castagnoli)
-		_ = state.write(sum)
-		return input{event: stateChecksum{state.slot, sum.Sum32()}}
+		err := state.write(sum)
+		report.sum = sum.Sum32()
+		return input{event: stateChecksum{state.slot, report, err}}
 	})
 }
 
-// tick starts a comparison if this member leads and one is due, and evaluates the checksums that
-// have arrived. An idle cluster compares nothing.
-func (d *divergenceDetector) tick(applied uint64, leading bool, members int) {
-	if d.lastRound.IsZero() {
-		d.lastRound = d.now
-	}
-	if leading && d.interval > 0 && d.now.Sub(d.lastRound) >= d.interval {
-		if d.lastRound = d.now; applied != d.lastApplied {
-			d.lastApplied = applied
-			d.propose(batch.Mark(compareEntry))
-		}
-	}
-	if !d.pending.IsZero() && (len(d.checksums) >= members || d.now.Sub(d.pending) > d.interval/3) {
-		d.evaluate()
-	}
-}
-
-// recordChecksum records a member's checksum. A lagging member reports late, and is then compared
-// with the others.
-func (d *divergenceDetector) recordChecksum(from paxos.Address, c stateChecksum) {
-	switch {
-	case c.slot < d.slot:
+// publishChecksum proposes this member's report.
+func (d *divergenceDetector) publishChecksum(c stateChecksum) {
+	d.checksumming = false
+	// Checksums that a member asks for take at most a tenth of its time.
+	d.nextRequest = latest(d.nextRequest, d.now.Add(10*d.now.Sub(d.startedAt)))
+	if c.err != nil {
+		d.log.Warn("cannot checksum the state", "slot", c.slot-1, "reason", c.err)
 		return
-	case c.slot > d.slot:
-		d.slot, d.checksums, d.logged = c.slot, map[paxos.Address]uint32{}, nil
 	}
-	d.checksums[from] = c.sum
-	if d.pending.IsZero() {
-		d.pending = d.now
+	d.propose(batch.Mark(formatReport(c.slot, d.self, c.report)))
+}
+
+// handleControlEntry records a report, and ignores all other entries.
+func (d *divergenceDetector) handleControlEntry(text string) {
+	slot, from, report, ok := parseReport(text)
+	if !ok {
+		return
+	}
+	i, found := slices.BinarySearchFunc(d.comparisons, slot, func(c *comparison, slot paxos.Slot) int {
+		return cmp.Compare(c.slot, slot)
+	})
+	if !found {
+		d.comparisons = slices.Insert(d.comparisons, i, &comparison{slot: slot, openedAt: d.now})
+	}
+	d.comparisons[i].add(from, report)
+	if len(d.comparisons) > maxComparisons {
+		d.comparisons = slices.Delete(d.comparisons, 0, 1)
 	}
 }
 
-// evaluate finds the members whose checksum is not the most common one. In a tie these are all
-// members, because nobody knows which state is wrong.
-func (d *divergenceDetector) evaluate() {
-	d.pending = time.Time{}
-	counts := map[uint32]int{}
-	for _, sum := range d.checksums {
-		counts[sum]++
+// requestComparison asks for a comparison if one is due.
+func (d *divergenceDetector) requestComparison(leading bool) {
+	if d.startedAt.IsZero() {
+		d.startedAt = d.now
 	}
-	most := slices.Max(slices.Collect(maps.Values(counts)))
-	var common []uint32
-	for sum, n := range counts {
-		if n == most {
-			common = append(common, sum)
+	switch {
+	case d.checksumming:
+	case leading && d.interval > 0 && d.now.Sub(d.startedAt) >= d.interval && d.applied != d.lastApplied:
+		d.startedAt = d.now
+		d.propose(batch.Mark(compareEntry))
+	case (d.doubtSlot != 0 || d.standing.quarantined) && !d.now.Before(d.nextRequest):
+		d.requestPeriod = min(max(2*d.requestPeriod, d.scaled(minRequestPeriod)), d.longestWait())
+		d.nextRequest = d.now.Add(d.requestPeriod)
+		d.propose(batch.Mark(compareEntry))
+	}
+}
+
+func (d *divergenceDetector) longestWait() time.Duration {
+	if d.interval > 0 {
+		return d.interval
+	}
+	return DefaultCompareEvery
+}
+
+// evaluate draws conclusions from the comparisons that have new reports, or have timed out.
+func (d *divergenceDetector) evaluate(members paxos.Addresses) {
+	before := d.divergent | d.disputed
+	for _, c := range d.comparisons {
+		if v, ok := c.evaluate(members, d.now.Sub(c.openedAt) > d.longestWait()/3); ok {
+			d.applyVerdict(c, v, members)
 		}
 	}
-	d.divergent = nil
-	for _, a := range slices.Sorted(maps.Keys(d.checksums)) {
-		if len(common) > 1 || d.checksums[a] != common[0] {
-			d.divergent = append(d.divergent, a)
-		}
-	}
-	if len(d.divergent) > 0 && !slices.Equal(d.divergent, d.logged) {
-		d.logged = d.divergent
+	d.divergent &= members.With(d.self)
+	d.disputed &= members
+	if now := d.divergent | d.disputed; now != 0 && now != before {
 		d.log.Error("members hold different states: check for different binaries, nondeterminism or bad memory",
-			"slot", d.slot-1, "differ", fmt.Sprint(d.divergent), "compared", len(d.checksums))
+			"slot", d.comparedSlot(), "differ", d.divergent.String(), "undecided", d.disputed.String())
 	}
+}
+
+func (d *divergenceDetector) applyVerdict(c *comparison, v verdict, members paxos.Addresses) {
+	for _, a := range (v.right | v.wrong | v.undecided).List() {
+		if c.slot < d.judgedAt[a] || a == d.self && (c.reportOf(a).disk != d.disk || c.slot < d.standing.slot) {
+			continue // about an earlier state, or an earlier data directory
+		}
+		one := paxos.AddressesOf(a)
+		d.judgedAt[a], d.disputed = c.slot, d.disputed&^one|v.undecided&one
+		if !v.undecided.Has(a) {
+			d.divergent = d.divergent&^one | v.wrong&one
+		}
+		if a == d.self && !v.undecided.Has(a) {
+			d.setStanding(c.slot, v.wrong.Has(a))
+		}
+	}
+	if c.reportOf(d.self).disk == d.disk && c.slot >= d.doubtSlot && 2*(c.reported&members).Len() > members.Len() {
+		if d.doubtSlot = 0; !d.standing.quarantined {
+			d.requestPeriod = 0
+		}
+	}
+}
+
+// setStanding records whether this member's state below slot was found to be wrong.
+func (d *divergenceDetector) setStanding(slot paxos.Slot, wrong bool) {
+	s := &d.standing
+	switch {
+	case wrong && !s.quarantined:
+		d.log.Error("quarantined: this member votes, but serves no requests, does not lead and sends no snapshots; "+
+			"restart it, and if that does not help, have it join with an empty data directory", "slot", slot-1)
+		s.quarantined, s.slot, d.unsaved = true, slot, true
+	case !wrong && (s.quarantined || s.source != 0):
+		if s.quarantined {
+			d.log.Info("quarantine lifted: this member's state matches the other replicas", "slot", slot-1)
+		}
+		*s, d.unsaved = standing{slot: slot}, true
+	}
+	if !wrong && d.lastPanic < slot {
+		d.since, d.lastPanic = max(d.since, slot), 0
+	}
+}
+
+// comparedSlot returns the last slot that the latest comparison covers, or 0.
+func (d *divergenceDetector) comparedSlot() paxos.Slot {
+	if n := len(d.comparisons); n > 0 {
+		return d.comparisons[n-1].slot - 1
+	}
+	return 0
 }
 
 func (d *divergenceDetector) fillStatus(s *Status) {
-	s.Compared, s.Differ = max(d.slot, 1)-1, d.divergent
+	s.Compared, s.Quarantined = d.comparedSlot(), d.standing.quarantined
+	if differ := d.divergent | d.disputed; differ != 0 {
+		s.Differ = differ.List()
+	}
 }

@@ -2,11 +2,13 @@ package member
 
 import (
 	"bytes"
-	"fmt"
+	"errors"
+	"io"
 	"log/slog"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,79 +16,219 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/await"
 )
 
-// newer is the ledger of the next program, which encodes a command in another way.
-type newer struct{ ledger }
+// upperLedger and upperTape belong to a binary that applies commands differently.
+type (
+	upperLedger struct{ paxos.Machine }
+	upperTape   struct{ tape }
+)
 
-func (l *newer) Apply(input string) string { return l.ledger.Apply(strings.ToUpper(input)) }
+func (l *upperLedger) Apply(input string) string { return l.Machine.Apply(strings.ToUpper(input)) }
+func (u *upperTape) Apply(input string) string   { return u.tape.Apply(strings.ToUpper(input)) }
 
-// forked is the tape of a later program.
-type forked struct{ tape }
+func (c *cluster) invoke(a paxos.Address, input string) string {
+	c.t.Helper()
+	output, err := c.nodes[a].Invoke(await.Answer(c.t), input)
+	require.NoError(c.t, err)
+	return output
+}
 
-func (f *forked) Apply(input string) string { return f.tape.Apply(strings.ToUpper(input)) }
-
-// TestDifferentStatesAreNoticed has one member run another program. All members report that member.
-func TestDifferentStatesAreNoticed(t *testing.T) {
-	ledgers := func(other bool) paxos.Machine {
-		if other {
-			return &newer{ledger{lines: map[string]uint64{}}}
-		}
-		return newLedger()
-	}
-	for name, machine := range map[string]func(other bool) paxos.Machine{
-		"snapshot":                            ledgers,
-		"made again from the last checkpoint": ledgers,
-		"fork": func(other bool) paxos.Machine {
-			if other {
-				return &forked{}
-			}
-			return newTape()
-		},
-	} {
-		for _, odd := range []paxos.Address{0, 2} {
-			t.Run(fmt.Sprint(name, " ", odd), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					c := newCluster(t, 3, func(o *Options) {
-						self := o.Self
-						o.CompareEvery = 50 * time.Millisecond
-						if strings.HasPrefix(name, "made again") {
-							o.largeSnapshotBytes = 1
-						}
-						o.Machine = func() paxos.Machine { return machine(self == odd) }
-					})
-					c.joined()
-					invoke := func() {
-						_, err := c.any(0).Invoke(await.Answer(t), "anne")
-						require.NoError(t, err)
-					}
-					for range 20 {
-						invoke()
-					}
-					var want []paxos.Address
-					if odd != 0 {
-						want = append(want, odd)
-					}
-					for a := range c.addrs {
-						c.await(a, fmt.Sprintf("news that %v differ", want), func(s Status) bool {
-							if odd == 0 {
-								require.Empty(t, s.Differ)
-							}
-							invoke() // a late checksum counts only the next time
-							return s.Compared > 0 && slices.Equal(s.Differ, want)
-						})
-					}
-				})
-			})
-		}
+func (c *cluster) awaitDiffer(want ...paxos.Address) {
+	c.t.Helper()
+	for a := range c.nodes {
+		c.await(a, "the divergent members", func(s Status) bool { return s.Compared > 0 && slices.Equal(s.Differ, want) })
 	}
 }
 
-// TestAQuietClusterStaysQuiet lets members compare their states only when they have
-// executed commands.
-func TestAQuietClusterStaysQuiet(t *testing.T) {
+func TestAllMembersReportTheDivergentOne(t *testing.T) {
+	for name, machines := range map[string][2]func() paxos.Machine{
+		"snapshot": {newLedger, func() paxos.Machine { return &upperLedger{newLedger()} }},
+		"fork":     {newTape, func() paxos.Machine { return &upperTape{} }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 3, func(o *Options) {
+					if o.Machine = machines[0]; o.Self == 2 {
+						o.Machine = machines[1]
+					}
+				})
+				c.joined()
+				time.Sleep(5 * time.Second)
+				c.invoke(1, "ANNE")
+				time.Sleep(DefaultCompareEvery)
+				c.awaitDiffer()
+				c.invoke(1, "anne")
+				time.Sleep(DefaultCompareEvery)
+				c.awaitDiffer(2)
+			})
+		})
+	}
+}
+
+// panicsOnce starts a cluster that N2 leads, and in which Apply("flaky") panics once, at N2 only.
+func panicsOnce(t *testing.T, options func(*Options)) *cluster {
+	var failed atomic.Bool
+	c := newCluster(t, 3, func(o *Options) {
+		options(o)
+		withHook(func(self paxos.Address, method, input string) error {
+			if self == 2 && method == "Apply" && input == "flaky" && !failed.Swap(true) {
+				panic("input/output error")
+			}
+			return nil
+		})(o)
+	})
+	c.joined()
+	time.Sleep(5 * time.Second)
+	require.NoError(t, c.nodes[2].TransferLeadership(await.Answer(t), 2))
+	return c
+}
+
+func TestDivergentMemberIsQuarantined(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := panicsOnce(t, small)
+		_, _ = c.nodes[1].Invoke(await.Answer(t), "flaky")
+		start := time.Now()
+		c.awaitDiffer(2)
+		require.Less(t, time.Since(start), time.Second, "a panic starts a comparison")
+		for range 2 {
+			m := c.nodes[2]
+			_, err := m.Invoke(await.Answer(t), "anne")
+			require.ErrorIs(t, err, ErrDiffers)
+			require.NotErrorIs(t, err, ErrUnknown)
+			_, err = m.ReadWithin(await.Answer(t), "flaky", time.Hour)
+			require.ErrorIs(t, err, ErrDiffers)
+			_, err = m.Snapshot(await.Answer(t))
+			require.ErrorIs(t, err, ErrDiffers)
+			for range 50 { // checkpoints pass the comparison
+				c.invoke(1, "anne")
+				time.Sleep(50 * time.Millisecond)
+			}
+			require.NotEqual(t, paxos.Address(2), c.leader())
+			c.kill(2)
+			c.start(2)
+		}
+
+		// Only N2 could give N3 a snapshot. Then N1 needs the vote of N2 to admit the new N3.
+		c.kill(1)
+		c.kill(3)
+		delete(c.disks, 3)
+		c.start(3)
+		time.Sleep(10 * time.Second)
+		require.False(t, c.nodes[3].Status().Joined)
+		c.start(1)
+		c.await(3, "a vote", func(s Status) bool { return s.Votes })
+		require.Equal(t, "2", c.invoke(3, "flaky"))
+
+		c.kill(2)
+		delete(c.disks, 2)
+		c.joined()
+		c.awaitDiffer()
+		c.finish()
+	})
+}
+
+// Without a checkpoint of the wrong state, a restart applies the command again.
+func TestQuarantineIsLiftedWhenTheStateMatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := panicsOnce(t, func(*Options) {})
+		c.kill(3) // there is no majority of equal states, but the panic shows who is wrong
+		_, _ = c.nodes[1].Invoke(await.Answer(t), "flaky")
+		time.Sleep(DefaultCompareEvery / 2)
+		c.awaitDiffer(2)
+		require.True(t, c.nodes[2].Status().Quarantined)
+		c.kill(2)
+		c.start(2)
+		c.awaitDiffer()
+		require.Equal(t, "2", c.invoke(2, "flaky"))
+	})
+}
+
+func TestRestartedMemberIsComparedInAnIdleCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		c.joined()
+		time.Sleep(5 * time.Second)
+		c.invoke(1, "anne")
+		time.Sleep(DefaultCompareEvery + time.Second)
+		c.kill(3)
+		c.options = func(o *Options) { o.Machine = func() paxos.Machine { return &upperLedger{newLedger()} } }
+		c.start(3)
+		c.awaitDiffer(3)
+	})
+}
+
+func TestVerdicts(t *testing.T) {
+	type reports = []checksumReport // of N1, N2, and so on
+	set := paxos.AddressesOf
+	for name, test := range map[string]struct {
+		members int
+		reports reports
+		want    verdict
+	}{
+		"majority":         {3, reports{{sum: 1}, {sum: 2}, {sum: 1}}, verdict{right: set(1, 3), wrong: set(2)}},
+		"too few":          {5, reports{{sum: 1}, {sum: 1}}, verdict{}},
+		"tie":              {3, reports{{sum: 1}, {sum: 2}}, verdict{undecided: set(1, 2)}},
+		"plurality":        {5, reports{{sum: 1}, {sum: 2}, {sum: 2}}, verdict{undecided: set(1, 2, 3)}},
+		"all agree":        {2, reports{{sum: 1}, {sum: 1, source: 1}}, verdict{right: set(1, 2)}},
+		"copy is no vote":  {3, reports{{sum: 1}, {sum: 2}, {sum: 2, source: 2}}, verdict{undecided: set(1, 2, 3)}},
+		"copies of absent": {3, reports{{sum: 1, source: 3}, {sum: 1, source: 3}}, verdict{}},
+		"copy moved on":    {3, reports{{sum: 1}, {sum: 2}, {sum: 2, source: 1}}, verdict{right: set(2, 3), wrong: set(1)}},
+		"panic has spread": {3, reports{{sum: 1, since: 1}, {sum: 2, since: 1, lastPanic: 5}, {sum: 2, source: 2, since: 7}},
+			verdict{wrong: set(2, 3)}},
+		"both panicked": {2, reports{{sum: 1, since: 1, lastPanic: 5}, {sum: 2, since: 1, lastPanic: 5}},
+			verdict{undecided: set(1, 2)}},
+		"no witness": {2, reports{{sum: 1, since: 6}, {sum: 2, since: 1, lastPanic: 5}}, verdict{undecided: set(1, 2)}},
+		"majority outweighs a panic": {3, reports{{sum: 1, since: 1}, {sum: 2, since: 1, lastPanic: 5}, {sum: 2, since: 6}},
+			verdict{right: set(2, 3), wrong: set(1)}},
+	} {
+		var c comparison
+		var members paxos.Addresses
+		for i := range test.members {
+			members = members.With(paxos.Address(i + 1))
+		}
+		for i, r := range test.reports {
+			_, from, parsed, ok := parseReport(formatReport(9, paxos.Address(i+1), r))
+			require.True(t, ok)
+			c.add(from, parsed)
+		}
+		got, _ := c.evaluate(members, true)
+		assert.Equal(t, test.want, got, name)
+	}
+}
+
+func TestChecksumsRunOneAtATimeAndErrorsAreNotReported(t *testing.T) {
+	var tasks []func() input
+	var proposed []batch.Command
+	d := newDivergenceDetector(testContext(), &Options{}, 7, standing{},
+		func(task func() input) { tasks = append(tasks, task) }, func(c batch.Command) { proposed = append(proposed, c) })
+	current := &paxos.Replica{Slot: 5, NextSlot: 6}
+	require.False(t, d.wantsState(&paxos.Replica{Slot: 5, NextSlot: 1000}), "the replica is catching up")
+	for i, err := range []error{errors.New("too many open files"), nil} {
+		require.True(t, d.wantsState(current))
+		d.startChecksum(&capturedState{5, func(io.Writer) error { return err }})
+		require.False(t, d.wantsState(current))
+		d.publishChecksum(tasks[i]().event.(stateChecksum))
+		require.Len(t, proposed, i)
+	}
+}
+
+func TestStandingFile(t *testing.T) {
+	s := standing{source: 2, slot: 70}
+	text := s.encode(0xabc)
+	require.Equal(t, s, decodeStanding(text, 0xabc))
+	require.Zero(t, decodeStanding(text, 0xabd), "left over from another data directory")
+	for i := range text {
+		damaged := []byte(text)
+		damaged[i] ^= 1
+		require.True(t, decodeStanding(string(damaged), 0xabc).quarantined, "%q", damaged)
+	}
+}
+
+func TestIdleClusterComparesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(o *Options) { o.CompareEvery = 10 * time.Millisecond })
 		c.joined()
@@ -113,8 +255,7 @@ func (s *shared) Write(b []byte) (int, error) {
 	return s.Buffer.Write(b)
 }
 
-// TestAPanicIsLoggedOnce has a command make the machine panic several times.
-func TestAPanicIsLoggedOnce(t *testing.T) {
+func TestRepeatedPanicIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log shared
 		c := newCluster(t, 1, func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
@@ -129,26 +270,4 @@ func TestAPanicIsLoggedOnce(t *testing.T) {
 		assert.Equal(t, 1, strings.Count(log.String(), "the state machine panicked"))
 		assert.Contains(t, log.String(), "(*ledger).Apply", "the stack says where")
 	})
-}
-
-// A lagging member reports its checksum after the others have been evaluated.
-func TestLateChecksumIsEvaluated(t *testing.T) {
-	var log shared
-	d := &divergenceDetector{nodeContext: testContext()}
-	d.log = slog.New(slog.NewTextHandler(&log, nil))
-	d.recordChecksum(1, stateChecksum{7, 5})
-	d.recordChecksum(3, stateChecksum{7, 5})
-	d.evaluate()
-	assert.Empty(t, d.divergent)
-	assert.True(t, d.pending.IsZero())
-	d.recordChecksum(2, stateChecksum{7, 6})
-	d.recordChecksum(2, stateChecksum{6, 5}) // of an earlier comparison
-	require.Equal(t, d.now, d.pending)
-	d.evaluate()
-	d.evaluate()
-	assert.Equal(t, []paxos.Address{2}, d.divergent)
-	assert.Equal(t, 1, strings.Count(log.String(), "different states"))
-	d.recordChecksum(1, stateChecksum{9, 5})
-	d.evaluate()
-	assert.Empty(t, d.divergent)
 }

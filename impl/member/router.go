@@ -232,6 +232,7 @@ func (r *router) ensureSession(expired func(session uint64) bool) {
 
 // failAll fails all pending commands. They may still be applied.
 func (r *router) failAll(cause error) {
+	r.openSession = nil
 	for _, c := range slices.Clone(r.calls.window) {
 		if c != nil && r.calls.remove(c) {
 			r.responses.sendNow(c, response{err: outcomeUnknown(cause)})

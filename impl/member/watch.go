@@ -8,9 +8,10 @@ import (
 	"multipaxos/internal/sched"
 )
 
-// Watch yields the member's status at once, and again whenever the leader or the membership
-// changes, more slots are applied, or the member stops. The last status has Status.Error set. A slow
-// caller skips intermediate statuses and delays nobody. Watch also ends when ctx is done.
+// Watch yields the member's status at once, and again whenever the leader, the ballot, the
+// membership or the quarantine changes, more slots are applied, or the member stops. The last status
+// has Status.Error set. A slow caller skips intermediate statuses and delays nobody. Watch also ends
+// when ctx is done.
 func (m *Member) Watch(ctx context.Context) iter.Seq[Status] {
 	return func(yield func(Status) bool) {
 		for last, first := (Status{}), true; ctx.Err() == nil; first = false {
@@ -29,7 +30,7 @@ func (m *Member) Watch(ctx context.Context) iter.Seq[Status] {
 func worthReporting(last, s *Status) bool {
 	return last.Slot != s.Slot || last.Leader != s.Leader || last.Leads != s.Leads ||
 		last.Votes != s.Votes || last.Joined != s.Joined || last.Removed != s.Removed || last.Error != s.Error ||
-		!slices.Equal(last.Members, s.Members)
+		last.Ballot != s.Ballot || last.Quarantined != s.Quarantined || !slices.Equal(last.Members, s.Members)
 }
 
 // nextStatus returns a channel that is closed when the next status is published.

@@ -1,0 +1,133 @@
+package member
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// A checksumReport is what a member tells the others about its state in one comparison. Older
+// binaries report only the checksum.
+type checksumReport struct {
+	sum  uint32
+	disk paxos.DiskID
+	// source is the member from whose snapshot the state descends, until a comparison has confirmed
+	// the state. A copy is no independent evidence that the source is right.
+	source paxos.Address
+	// The member has applied all slots from since on itself, and Apply last panicked in lastPanic.
+	// Zero means unknown and never, respectively.
+	since, lastPanic paxos.Slot
+}
+
+const reportFormat = "state %d N%d %x disk %x source %d since %d panic %d"
+
+func formatReport(slot paxos.Slot, from paxos.Address, r checksumReport) string {
+	return fmt.Sprintf(reportFormat, uint64(slot), uint8(from), r.sum, uint64(r.disk), uint8(r.source),
+		uint64(r.since), uint64(r.lastPanic))
+}
+
+func parseReport(text string) (slot paxos.Slot, from paxos.Address, r checksumReport, ok bool) {
+	if !strings.HasPrefix(text, "state ") {
+		return 0, 0, r, false
+	}
+	n, _ := fmt.Sscanf(text, reportFormat, &slot, &from, &r.sum, &r.disk, &r.source, &r.since, &r.lastPanic)
+	return slot, from, r, n >= 3 && slot > 0 && from > 0 && max(from, r.source) <= paxos.MaxAddress
+}
+
+// A comparison collects the reports about the state after the slots below slot.
+type comparison struct {
+	slot     paxos.Slot
+	openedAt time.Time
+	reported paxos.Addresses
+	reports  map[paxos.Address]checksumReport
+
+	changed bool // there are reports that evaluate has not seen
+	closed  bool // evaluate no longer waits for missing reports
+}
+
+// A verdict divides the members that have reported. It may leave some out, if they agree but are too
+// few.
+type verdict struct{ right, wrong, undecided paxos.Addresses }
+
+func (c *comparison) add(from paxos.Address, r checksumReport) {
+	if c.reports == nil {
+		c.reports = map[paxos.Address]checksumReport{}
+	}
+	c.reports[from], c.reported, c.changed = r, c.reported.With(from), true
+}
+
+func (c *comparison) reportOf(a paxos.Address) checksumReport { return c.reports[a] }
+
+// evaluate returns the verdict, unless nothing has changed since the last call.
+//
+// A state is right if all members have it, or if a majority has computed it independently. Then all
+// others are wrong. Without such a majority, a state is wrong only if Apply panicked on the way to
+// it, in a slot where a member with another state did not. Any other disagreement is undecided, because blaming the correct
+// replica would make the operator destroy the last good copy.
+func (c *comparison) evaluate(members paxos.Addresses, timedOut bool) (v verdict, ok bool) {
+	reported := c.reported & members
+	if !c.closed && (timedOut || reported == members) {
+		c.closed, c.changed = true, true
+	}
+	if !c.changed {
+		return v, false
+	}
+	c.changed = false
+	for _, a := range reported.List() {
+		group := c.agreeWith(a, reported)
+		if group == members || 2*c.countIndependent(group, reported) > members.Len() {
+			return verdict{right: group, wrong: reported &^ group}, true
+		}
+	}
+	if !c.closed {
+		return v, true
+	}
+	for _, a := range reported.List() {
+		// If a member of the same group did not panic either, the panic is not the cause.
+		if group := c.agreeWith(a, reported); c.panickedAlone(a, reported&^group) && !c.panickedAlone(a, group) {
+			v.wrong |= group
+		}
+	}
+	rest := reported &^ v.wrong
+	for _, a := range rest.List() {
+		if c.agreeWith(a, rest) != rest {
+			v.undecided = rest
+		}
+	}
+	return v, true
+}
+
+// agreeWith returns the members among candidates that have the same checksum as a.
+func (c *comparison) agreeWith(a paxos.Address, candidates paxos.Addresses) (group paxos.Addresses) {
+	for _, b := range candidates.List() {
+		if c.reports[b].sum == c.reports[a].sum {
+			group = group.With(b)
+		}
+	}
+	return group
+}
+
+// countIndependent counts the members of group that cannot owe their state to another of the group,
+// or to a member that has not reported.
+func (c *comparison) countIndependent(group, reported paxos.Addresses) (n int) {
+	for _, a := range group.List() {
+		if source := c.reports[a].source; source == 0 || (reported &^ group).Has(source) {
+			n++
+		}
+	}
+	return n
+}
+
+// panickedAlone reports whether one of others has applied, without a panic, the slot in which Apply
+// last panicked at a.
+func (c *comparison) panickedAlone(a paxos.Address, others paxos.Addresses) bool {
+	slot := c.reports[a].lastPanic
+	for _, b := range others.List() {
+		if r := c.reports[b]; r.since != 0 && r.since <= slot && r.lastPanic < slot {
+			return true
+		}
+	}
+	return false
+}
