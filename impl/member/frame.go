@@ -22,6 +22,7 @@ const (
 	tagPing
 	tagPong
 	tagVoteDecided
+	tagProbeResponse // sent only in response to a probe, which older binaries never send
 )
 
 // currentFrameVersion is the newest frame version that this binary understands. Release 02fc80b
@@ -71,6 +72,23 @@ func appendPong(frame []byte, seq uint64, l writeLatency) []byte {
 	return wire.AppendNumber(wire.AppendNumber(frame, uint64(l.fsync)), uint64(l.commit))
 }
 
+func appendProbeResponse(frame []byte, seq uint64, c condition) []byte {
+	frame = wire.AppendNumber(wire.AppendNumber(append(frame, tagProbeResponse), seq), uint64(c.disk))
+	var flags byte
+	if c.canLead {
+		flags |= canLeadFlag
+	}
+	if c.quarantined {
+		flags |= quarantinedFlag
+	}
+	return append(wire.AppendNumber(frame, c.promised.N), byte(c.promised.Leader), flags)
+}
+
+const (
+	canLeadFlag = 1 << iota
+	quarantinedFlag
+)
+
 func appendVoteDecided(frame []byte, v voteID) []byte {
 	frame = wire.AppendNumber(wire.AppendNumber(append(frame, tagVoteDecided), uint64(v.slot)), v.ballot.N)
 	return append(frame, byte(v.ballot.Leader))
@@ -87,7 +105,7 @@ func decodeFrame(from paxos.Address, frame []byte) ([]input, error) {
 	for r.Len() > 0 {
 		in := input{from: from}
 		var err error
-		if tag := frame[len(frame)-r.Len()]; tagCommand <= tag && tag <= tagVoteDecided {
+		if tag := frame[len(frame)-r.Len()]; tagCommand <= tag && tag <= tagProbeResponse {
 			in.event, err = decodeEvent(from, r)
 		} else {
 			in.message = r.Message()
@@ -126,9 +144,23 @@ func decodeEvent(from paxos.Address, r *wire.Reader) (event, error) {
 	case tagLeadRequest:
 		return leadRequest{paxos.Address(r.Byte())}, nil
 	case tagPing:
-		return ping{r.Number()}, nil
+		seq := r.Number()
+		if seq&probeFlag != 0 {
+			return probeRequest{seq}, nil
+		}
+		return ping{seq}, nil
 	case tagPong:
-		return pong{r.Number(), writeLatency{time.Duration(r.Number()), time.Duration(r.Number())}}, nil
+		p := pong{r.Number(), writeLatency{time.Duration(r.Number()), time.Duration(r.Number())}}
+		if p.seq&probeFlag != 0 {
+			return probeResponse{seq: p.seq}, nil
+		}
+		return p, nil
+	case tagProbeResponse:
+		seq, c := r.Number(), &condition{disk: paxos.DiskID(r.Number())}
+		c.promised = paxos.Ballot{N: r.Number(), Leader: paxos.Address(r.Byte())}
+		flags := r.Byte()
+		c.canLead, c.quarantined = flags&canLeadFlag != 0, flags&quarantinedFlag != 0
+		return probeResponse{seq, c}, nil
 	default:
 		slot := paxos.Slot(r.Number())
 		return voteDecided{voteID{slot, paxos.Ballot{N: r.Number(), Leader: paxos.Address(r.Byte())}}}, nil

@@ -7,34 +7,69 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// leaderTracker follows the node's view of who leads, and tells when commands must be sent again.
+// leaderTracker follows who leads. The node's own belief decides where commands go, but it is often a
+// guess: without heartbeats the node tries one member after another, and an isolated leader never
+// steps down. What the member reports therefore rests on recent evidence.
 type leaderTracker struct {
 	*nodeContext
-	leader      paxos.Address // 0 until the node has joined
-	ballot      paxos.Ballot  // the leader's, if known
-	heartbeat   paxos.Ballot  // of the last heartbeat from the leader
+	peers *peerMonitor
+
+	leader   paxos.Address // whom the node follows; 0 until it has joined
+	ballot   paxos.Ballot  // that member's, if known
+	presumed paxos.Address // followed after a timeout, but not heard from yet
+
+	heartbeat   paxos.Ballot // of the last heartbeat that the node accepted, perhaps its own
 	heartbeatAt time.Time
-	presumed    paxos.Address // followed after a timeout, but not heard from yet
-	campaigning bool          // this node was asked to lead, and does not yet
-	changes     uint64
+	joinedAt    time.Time // when this process first had a Replica
+	lag         lagTracker
+
+	elected    paxos.Ballot // the last ballot with which this node won an election
+	leadsUntil time.Time    // when its evidence of a majority expires; zero if it does not lead
+
+	confirmed      paxos.Address // the last member known to lead
+	confirmedUntil time.Time
+	changes        uint64
+	lossLogged     bool
 }
 
-// isSelf reports whether this node regards itself as the leader.
+// isSelf reports whether the node follows itself.
 func (t *leaderTracker) isSelf() bool { return t.leader == t.self }
 
 // isPresumed reports whether the node follows a member that it has not heard from.
 func (t *leaderTracker) isPresumed() bool { return t.leader == t.presumed }
 
-// lastHeartbeatFrom returns the leader whose heartbeat this node last accepted.
-func (t *leaderTracker) lastHeartbeatFrom() paxos.Address { return t.heartbeat.Leader }
+// leads reports whether this node leads, and has recently heard from a majority.
+func (t *leaderTracker) leads() bool { return t.now.Before(t.leadsUntil) }
+
+// confirmedLeader returns the member that has recently shown that it leads, or 0.
+func (t *leaderTracker) confirmedLeader() paxos.Address {
+	if t.now.Before(t.confirmedUntil) {
+		return t.confirmed
+	}
+	return 0
+}
 
 // heardWithin reports whether a leader's heartbeat has arrived within d.
 func (t *leaderTracker) heardWithin(d time.Duration) bool { return t.now.Sub(t.heartbeatAt) < d }
 
+// isCaughtUp reports whether the replica keeps up with the leader. If there has been no leader for a
+// while, nobody is known to be ahead.
+func (t *leaderTracker) isCaughtUp() bool {
+	return t.lag.isSmall(t.now, t.scaled(paxos.LeaderTimeout)) ||
+		!t.joinedAt.IsZero() && t.now.Sub(latest(t.heartbeatAt, t.joinedAt)) > t.scaled(contactTimeout)
+}
+
 // observeMessage is called after the node has handled a message.
-func (t *leaderTracker) observeMessage(r *paxos.Replica, from paxos.Address, message paxos.Message) {
-	if a, ok := message.(paxos.Active); ok && r != nil && r.Leader == from {
-		t.heartbeat, t.heartbeatAt = a.BallotNum, t.now
+func (t *leaderTracker) observeMessage(node *paxos.Node, from paxos.Address, message paxos.Message) {
+	a, ok := message.(paxos.Active)
+	if !ok || node.Replica == nil || node.Replica.Leader != from ||
+		node.Acceptor != nil && a.BallotNum.Less(node.Acceptor.BallotNum) {
+		return
+	}
+	t.heartbeat, t.heartbeatAt = a.BallotNum, t.now
+	t.lag.observeHeartbeat(t.now, a.Slot)
+	if from != t.self {
+		t.confirm(a.BallotNum, t.now.Add(t.scaled(contactTimeout)))
 	}
 }
 
@@ -45,14 +80,14 @@ func (t *leaderTracker) observeTimeout(r *paxos.Replica) {
 	}
 }
 
-// observeCampaign is called when this node is asked to lead.
-func (t *leaderTracker) observeCampaign() { t.campaigning = true }
-
-// update catches up with the node, and reports whether pending commands must be sent again.
+// update catches up with whom the node follows, and reports whether pending commands must be sent
+// again.
 func (t *leaderTracker) update(node *paxos.Node) (resend bool) {
 	ballot := t.leaderBallot(node)
 	if leader := node.Replica.Leader; leader != t.leader {
-		t.changeLeader(node)
+		if t.leader = leader; t.presumed != leader {
+			t.presumed = 0
+		}
 		resend = true
 	} else if leader == t.presumed && ballot != t.ballot {
 		t.presumed = 0
@@ -60,25 +95,6 @@ func (t *leaderTracker) update(node *paxos.Node) (resend bool) {
 	}
 	t.ballot = ballot
 	return resend
-}
-
-func (t *leaderTracker) changeLeader(node *paxos.Node) {
-	leader, reason := node.Replica.Leader, "startup"
-	if t.leader != 0 {
-		t.changes++
-		reason = fmt.Sprintf("%v timed out", t.leader)
-	}
-	if leader == t.self && t.campaigning {
-		reason = "leadership transfer"
-	} else if a := node.Acceptor; a != nil && a.BallotNum.Leader == leader {
-		reason = fmt.Sprintf("highest ballot %v", a.BallotNum)
-	}
-	t.log.Info("leader changed", "leader", leader.String(), "before", t.leader.String(), "reason", reason,
-		"slot", node.Replica.Slot)
-	t.leader, t.campaigning = leader, false
-	if t.presumed != leader {
-		t.presumed = 0
-	}
 }
 
 // leaderBallot returns the highest known ballot in which the leader leads or campaigns.
@@ -93,7 +109,78 @@ func (t *leaderTracker) leaderBallot(node *paxos.Node) (b paxos.Ballot) {
 	return b
 }
 
-func (t *leaderTracker) fillStatus(s *Status) { s.LeaderChanges = t.changes }
+// checkQuorum updates the evidence at the end of a turn. mayLead is false if this member must not
+// report that it leads.
+func (t *leaderTracker) checkQuorum(node *paxos.Node, mayLead bool) {
+	if node.Replica == nil {
+		return
+	}
+	if t.joinedAt.IsZero() {
+		t.joinedAt = t.now
+	}
+	t.lag.observeApplied(t.now, node.Replica.Slot)
+	if mayLead && isLeading(node) && node.Acceptor.BallotNum == node.Leader.BallotNum {
+		contact := t.peers.lastQuorum(node)
+		if t.elected != node.Leader.BallotNum {
+			t.elected, contact = node.Leader.BallotNum, t.now // a majority has just promised
+		}
+		t.leadsUntil = latest(t.leadsUntil, contact.Add(t.scaled(contactTimeout)))
+		if t.leads() {
+			t.confirm(t.elected, t.leadsUntil)
+		}
+	} else {
+		t.leadsUntil = time.Time{}
+	}
+	if t.confirmed != 0 && t.confirmedLeader() == 0 && !t.lossLogged {
+		t.lossLogged = true
+		t.log.Warn("no leader", "before", t.confirmed.String(), "reason", t.describeLoss())
+	}
+}
 
-// isLeading reports whether the node has won an election and has not been preempted.
+func (t *leaderTracker) describeLoss() string {
+	if t.confirmed == t.self {
+		return "no contact with a majority"
+	}
+	return fmt.Sprintf("no heartbeat from %v", t.confirmed)
+}
+
+func (t *leaderTracker) confirm(b paxos.Ballot, until time.Time) {
+	if b.Leader != t.confirmed || t.lossLogged {
+		t.log.Info("leader changed", "leader", b.Leader.String(), "before", t.confirmed.String(), "ballot", b.String())
+	}
+	if b.Leader != t.confirmed && t.confirmed != 0 {
+		t.changes++
+	}
+	t.confirmed, t.confirmedUntil, t.lossLogged = b.Leader, until, false
+}
+
+func (t *leaderTracker) fillStatus(s *Status) {
+	s.Leader, s.LeaderChanges, s.Leads, s.leadsUntil = t.confirmedLeader(), t.changes, t.leads(), t.leadsUntil
+}
+
+// isLeading reports whether the node has won an election and does not know of a later one.
 func isLeading(node *paxos.Node) bool { return node.Leader != nil && node.Leader.Leads() }
+
+// lagTracker measures how long the replica takes to reach the slot that a heartbeat announces.
+type lagTracker struct {
+	goal     paxos.Slot // 0 once it is reached
+	goalAt   time.Time
+	measured bool
+	last     time.Duration
+}
+
+func (l *lagTracker) observeHeartbeat(now time.Time, slot paxos.Slot) {
+	if l.goal == 0 {
+		l.goal, l.goalAt = slot, now
+	}
+}
+
+func (l *lagTracker) observeApplied(now time.Time, slot paxos.Slot) {
+	if l.goal != 0 && slot >= l.goal {
+		l.goal, l.measured, l.last = 0, true, now.Sub(l.goalAt)
+	}
+}
+
+func (l *lagTracker) isSmall(now time.Time, limit time.Duration) bool {
+	return l.measured && l.last < limit && (l.goal == 0 || now.Sub(l.goalAt) < limit)
+}

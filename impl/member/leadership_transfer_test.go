@@ -4,7 +4,9 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
@@ -55,5 +57,43 @@ func TestWhoCannotBeAskedToLead(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 1)
 		defer cancel()
 		require.ErrorIs(t, c.nodes[a].TransferLeadership(ctx, a%3+1), context.DeadlineExceeded)
+	})
+}
+
+func TestTransferSkipsAPeerThatHasJustStopped(t *testing.T) {
+	for _, stopped := range []paxos.Address{2, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			c := ledBy(t, 1, nil)
+			c.kill(stopped)
+			start := time.Now()
+			require.NoError(t, c.nodes[1].TransferLeadership(await.Answer(t), 0))
+			require.Less(t, time.Since(start), DefaultLeaderTimeout)
+			require.Equal(t, 5-stopped, c.leader())
+			c.kill(1)
+			require.ErrorIs(t, c.nodes[5-stopped].TransferLeadership(await.Answer(t), 0), ErrNoSuccessor)
+		})
+	}
+}
+
+func TestTransferWaitsForALaggingTarget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		release := make(chan struct{})
+		c := ledBy(t, 1, withHook(func(self paxos.Address, method, _ string) error {
+			if self == 3 && method == "Apply" {
+				<-release
+			}
+			return nil
+		}))
+		c.invoke(1, "anne")
+		time.Sleep(time.Second)
+		ballot := c.nodes[1].Status().Ballot
+		for _, m := range c.nodes {
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+			assert.ErrorContains(t, m.TransferLeadership(ctx, 3), "N3 is catching up")
+			cancel()
+		}
+		assert.Equal(t, ballot, c.nodes[3].Status().Ballot, "N3 has not campaigned")
+		close(release)
+		require.NoError(t, c.nodes[1].TransferLeadership(await.Answer(t), 3))
 	})
 }

@@ -128,7 +128,7 @@ func (s *membership) refresh(node *paxos.Node, network Network) bool {
 	if s.all = s.voters.MembersFrom(r.Slot); s.all != before {
 		s.log.Info("membership changed", "now", fmt.Sprint(s.current),
 			"soon", s.voters.Members(math.MaxUint64).String())
-		if n, ok := network.(interface{ SetMembers(paxos.Addresses) }); ok {
+		if n, ok := network.(MembershipListener); ok {
 			n.SetMembers(s.all)
 		}
 	}

@@ -1,0 +1,82 @@
+package member
+
+import (
+	"log/slog"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport"
+)
+
+// Network carries frames between members. It may lose, duplicate, delay and reorder them, but must
+// not corrupt them.
+//
+// A Network should also implement [VersionedNetwork], [Links], [MembershipListener] and
+// [PeerReporter], as transport.Transport does. A wrapper must forward them; Start logs those that
+// are missing.
+type Network interface {
+	// Send sends or drops a frame without blocking. The caller may reuse the frame when Send returns.
+	// Bulk frames are large, and should not delay the others.
+	Send(to paxos.Address, frame []byte, bulk bool) bool
+	// Close shuts the network down. It does not call receive afterwards.
+	Close() error
+}
+
+// FrameVersion is the newest frame version that this binary understands.
+const FrameVersion int = currentFrameVersion
+
+// VersionedNetwork is an optional interface of a [Network]. Without it, members use the oldest frame
+// version: reads go through the log, leadership cannot be transferred, and a member cannot tell
+// whether its peers are alive, which Status.Leads and Member.Remove depend on.
+type VersionedNetwork interface {
+	// Understands returns the FrameVersion of a peer's binary, or 0 while the peer is not connected.
+	// If all members run the same binary, it may always return FrameVersion.
+	Understands(peer paxos.Address) int
+}
+
+// Links is an optional interface of a [Network]. It lets a member tell a slow link from a failed
+// leader.
+type Links interface {
+	// Connected reports whether frames can be sent to a member.
+	Connected(to paxos.Address) bool
+	// Received returns the number of bytes of bulk frames received from a member, including
+	// incomplete frames.
+	Received(from paxos.Address) uint64
+}
+
+// MembershipListener is an optional interface of a [Network] that follows membership changes.
+type MembershipListener interface {
+	// SetMembers is called with the current and future members whenever they change. It must not block.
+	SetMembers(members paxos.Addresses)
+}
+
+// PeerReporter is an optional interface of a [Network]. It supplies Status.Peers.
+type PeerReporter interface {
+	// Status describes the connection to each peer. It may be called from any goroutine.
+	Status() []transport.Peer
+}
+
+var _ interface {
+	Network
+	VersionedNetwork
+	Links
+	MembershipListener
+	PeerReporter
+} = (*transport.Transport)(nil)
+
+func warnOfMissingInterfaces(log *slog.Logger, n Network) {
+	check := func(implemented bool, name, consequence string) {
+		if !implemented {
+			log.Warn("the network lacks an optional interface", "interface", name, "consequence", consequence)
+		}
+	}
+	check(implements[VersionedNetwork](n), "member.VersionedNetwork",
+		"no leadership transfer, no quorum reads, and no check whether peers are alive")
+	check(implements[Links](n), "member.Links", "a large command on a slow link may cause an election")
+	check(implements[MembershipListener](n), "member.MembershipListener", "it is not told of membership changes")
+	check(implements[PeerReporter](n), "member.PeerReporter", "Status.Peers is empty")
+}
+
+func implements[I any](v any) bool {
+	_, ok := v.(I)
+	return ok
+}

@@ -1,0 +1,173 @@
+package member
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// peerMonitor finds out which members are alive, and in what condition. The protocol does not tell:
+// heartbeats are not acknowledged, and an idle leader hears from nobody.
+//
+// The leader probes its peers all the time, other members only while a request depends on it. A probe
+// is a ping with probeFlag set. This binary answers it with a probeResponse; release ec2802d answers
+// with a pong, which shows only that it is alive. Peers that do not support pings are assumed alive
+// while they are connected.
+type peerMonitor struct {
+	*nodeContext
+	outbox *outbox
+
+	// A probe's sequence number encodes when it was sent, as firstID plus the time since epoch. A
+	// response therefore dates itself, however late it arrives.
+	firstID uint64
+	epoch   time.Time
+
+	probedAt   time.Time
+	wanted     bool // a request depends on the next probe
+	peers      [paxos.MaxAddress + 1]peerHealth
+	unanswered []receivedProbe
+
+	quorumAt time.Time // see lastQuorum
+	stale    bool      // quorumAt must be computed again
+}
+
+type peerHealth struct {
+	aliveAt  time.Time // when the latest probe that the peer has answered was sent
+	detailed bool      // condition is known
+	condition
+}
+
+// condition is what a member reports about itself.
+type condition struct {
+	disk        paxos.DiskID
+	promised    paxos.Ballot
+	canLead     bool // it votes, has caught up and is not quarantined
+	quarantined bool
+}
+
+type receivedProbe struct {
+	from paxos.Address
+	seq  uint64
+}
+
+const (
+	probeFlag     = 1 << 63
+	probeInterval = paxos.LeaderTimeout / 2
+	// contactTimeout is how long a response or a heartbeat counts as a sign of life.
+	contactTimeout = 5 * paxos.LeaderTimeout / 2
+)
+
+// probeNow makes the next tick send a probe, and returns the time from which responses are fresh.
+func (p *peerMonitor) probeNow() time.Time {
+	p.wanted, p.probedAt = true, time.Time{}
+	return p.now
+}
+
+// keepProbing makes the next tick send a probe if one is due, even if this node does not lead.
+func (p *peerMonitor) keepProbing() { p.wanted = true }
+
+// tick sends a probe if one is due, and answers the probes of this turn.
+func (p *peerMonitor) tick(members paxos.Addresses, leading bool, local func() condition) {
+	if p.epoch.IsZero() {
+		p.epoch = p.now
+	}
+	if (leading || p.wanted) && p.now.Sub(p.probedAt) >= p.scaled(probeInterval) {
+		p.probedAt, p.stale = p.now, true
+		seq := probeFlag | (p.firstID + uint64(p.now.Sub(p.epoch)))
+		for _, a := range members.List() {
+			if a != p.self && !p.outbox.sendIfSupported(a, func(frame []byte) []byte { return appendPing(frame, seq) }) &&
+				p.outbox.mayRunOlderBinary(a) {
+				p.peers[a] = peerHealth{aliveAt: p.now}
+			}
+		}
+	}
+	p.wanted = false
+	for _, probe := range p.unanswered {
+		p.outbox.sendPart(probe.from, func(frame []byte) []byte { return appendProbeResponse(frame, probe.seq, local()) })
+	}
+	p.unanswered = p.unanswered[:0]
+}
+
+func (p *peerMonitor) handleProbe(from paxos.Address, seq uint64) {
+	p.unanswered = append(p.unanswered, receivedProbe{from, seq})
+}
+
+// handleResponse records the response to a probe. c is nil if the peer only sent a pong.
+func (p *peerMonitor) handleResponse(from paxos.Address, seq uint64, c *condition) {
+	elapsed := seq&^probeFlag - p.firstID
+	if p.epoch.IsZero() || elapsed > uint64(p.now.Sub(p.epoch)) {
+		return // for another process
+	}
+	if sentAt := p.epoch.Add(time.Duration(elapsed)); !sentAt.Before(p.peers[from].aliveAt) {
+		p.peers[from], p.stale = peerHealth{aliveAt: sentAt, detailed: c != nil}, true
+		if c != nil {
+			p.peers[from].condition = *c
+		}
+	}
+}
+
+// recent returns the time from which a sign of life is recent.
+func (p *peerMonitor) recent() time.Time { return p.now.Add(-p.scaled(contactTimeout)) }
+
+// aliveSince returns the peers that have answered a probe sent at or after t, and that either meet
+// the requirement or did not report their condition.
+func (p *peerMonitor) aliveSince(t time.Time, requirement func(paxos.Address, condition) bool) (set paxos.Addresses) {
+	for i := range p.peers {
+		a, peer := paxos.Address(i), &p.peers[i]
+		if !peer.aliveAt.IsZero() && !peer.aliveAt.Before(t) && (!peer.detailed || requirement(a, peer.condition)) {
+			set = set.With(a)
+		}
+	}
+	return set
+}
+
+// votersSince returns the members that are alive, as in aliveSince, and run on the data directory
+// that has their vote. That includes this node.
+func (p *peerMonitor) votersSince(t time.Time, node *paxos.Node) paxos.Addresses {
+	voters := node.Replica.Voters
+	set := p.aliveSince(t, func(a paxos.Address, c condition) bool { return c.disk == voters.DiskOf(a) })
+	if node.Disk == voters.DiskOf(p.self) {
+		set = set.With(p.self)
+	}
+	return set
+}
+
+// successorsSince returns the peers that are alive, as in aliveSince, and can lead.
+func (p *peerMonitor) successorsSince(t time.Time) (set paxos.Addresses) {
+	for _, a := range p.aliveSince(t, func(_ paxos.Address, c condition) bool { return c.canLead }).List() {
+		if p.outbox.supportsCurrentVersion(a) {
+			set = set.With(a)
+		}
+	}
+	return set
+}
+
+// conditionOf returns the condition that a peer has recently reported, if any.
+func (p *peerMonitor) conditionOf(a paxos.Address) (c condition, ok bool) {
+	peer := &p.peers[a]
+	return peer.condition, peer.detailed && !peer.aliveAt.Before(p.recent())
+}
+
+// lastQuorum returns the latest time at which a majority was alive and had promised no ballot above
+// that of the node's Leader.
+func (p *peerMonitor) lastQuorum(node *paxos.Node) time.Time {
+	if !p.stale {
+		return p.quorumAt
+	}
+	p.stale = false
+	r := node.Replica
+	times := []time.Time{p.now}
+	for _, a := range currentMembers(node).List() {
+		times = append(times, p.peers[a].aliveAt)
+	}
+	slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })
+	for _, t := range times {
+		loyal := p.aliveSince(t, func(_ paxos.Address, c condition) bool { return !node.Leader.BallotNum.Less(c.promised) })
+		if r.Voters.Decide(loyal.With(p.self)&p.votersSince(t, node), r.Slot) {
+			p.quorumAt = latest(p.quorumAt, t)
+			break
+		}
+	}
+	return p.quorumAt
+}

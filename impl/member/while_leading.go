@@ -1,0 +1,68 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/sched"
+)
+
+// ErrLeadershipLost is the cause with which WhileLeading cancels its task's context when the member
+// stops leading.
+var ErrLeadershipLost = errors.New("this member is no longer the leader")
+
+// WhileLeading runs task each time this member becomes the leader, and cancels the task's context
+// when Status.Leads becomes false or the ballot changes. A leader that loses contact with its majority
+// notices within three leader timeouts. WhileLeading waits for the task to return before it starts
+// another, and does not restart a task that returns while the member still leads.
+//
+// The tasks of an old and a new leader can overlap. The ballot is a fencing token: a later leader has
+// a higher one (paxos.Ballot.Less). A resource that the task writes to should reject any token lower
+// than the highest that it has seen.
+//
+// WhileLeading returns when ctx is done or the member has stopped, with the reason.
+func (m *Member) WhileLeading(ctx context.Context, task func(ctx context.Context, token paxos.Ballot)) error {
+	for ctx.Err() == nil {
+		changed := m.nextStatus()
+		if term, leads := m.currentTerm(); leads {
+			m.runDuringTerm(ctx, term, task)
+		} else if err := m.Err(); err != nil {
+			return err
+		} else {
+			sched.Receive(ctx, m.sched, changed, nil)
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// A term is a period in which this member leads with one ballot.
+type term struct {
+	ballot  paxos.Ballot
+	expires time.Time // unless the event loop hears from a majority again
+}
+
+func (m *Member) currentTerm() (t term, leads bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := &m.status
+	return term{s.Ballot, s.leadsUntil}, s.Leads && m.sched.Now().Before(s.leadsUntil)
+}
+
+func (m *Member) runDuringTerm(ctx context.Context, first term, task func(context.Context, paxos.Ballot)) {
+	taskCtx, cancel := context.WithCancelCause(ctx)
+	var running sched.Group
+	running.Go(m.sched, func() { task(taskCtx, first.ballot) })
+	var timer sched.Timer
+	for ctx.Err() == nil {
+		changed := m.nextStatus()
+		t, leads := m.currentTerm()
+		if !leads || t.ballot != first.ballot {
+			break
+		}
+		timer.Sleep(m.sched, changed, t.expires) // also ends if the event loop hangs
+	}
+	cancel(ErrLeadershipLost)
+	running.Wait(m.sched)
+}

@@ -1,0 +1,104 @@
+package member
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/await"
+)
+
+// ledBy returns a running cluster of three with the given leader.
+func ledBy(t *testing.T, leader paxos.Address, options func(*Options)) *cluster {
+	c := newCluster(t, 3, options)
+	c.joined()
+	require.NoError(t, c.nodes[leader].TransferLeadership(await.Answer(t), leader))
+	time.Sleep(2 * time.Second)
+	return c
+}
+
+func TestLeaderTaskIsCanceledWithinThreeTimeouts(t *testing.T) {
+	for name, fault := range map[string]func(c *cluster){
+		"isolated":  func(c *cluster) { c.set(c.cut, 1, true) },
+		"deaf":      func(c *cluster) { c.set(c.deaf, 1, true) },
+		"transfer":  func(c *cluster) { go c.nodes[2].TransferLeadership(context.Background(), 2) },
+		"shut down": func(c *cluster) { c.kill(1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := ledBy(t, 1, nil)
+				old := c.nodes[1]
+				tokens, canceled := make(chan paxos.Ballot, 9), make(chan error, 9)
+				for _, m := range c.nodes {
+					go m.WhileLeading(t.Context(), func(ctx context.Context, token paxos.Ballot) {
+						tokens <- token
+						<-ctx.Done()
+						canceled <- context.Cause(ctx)
+					})
+				}
+				first := <-tokens
+				time.Sleep(10*time.Second + 33*time.Millisecond)
+				require.Empty(t, canceled)
+				start := time.Now()
+				fault(c)
+				require.ErrorIs(t, <-canceled, ErrLeadershipLost)
+				assert.Less(t, time.Since(start), 3*DefaultLeaderTimeout)
+				assert.False(t, old.Status().Leads)
+				c.invoke(2, "anne")
+				assert.True(t, first.Less(<-tokens), "the successor has a higher token")
+			})
+		})
+	}
+}
+
+func TestWhileLeadingReturnsWhenTheMemberStops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newCluster(t, 1, nil).start(1)
+		time.AfterFunc(time.Minute, func() { m.Close() })
+		runs := 0
+		require.ErrorIs(t, m.WhileLeading(t.Context(), func(context.Context, paxos.Ballot) { runs++ }), ErrClosed)
+		require.Equal(t, 1, runs, "a task that returns is not restarted in the same term")
+	})
+}
+
+func TestIsolatedMemberReportsNoLeader(t *testing.T) {
+	for _, isolated := range []paxos.Address{1, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			c := ledBy(t, 1, nil)
+			m := c.nodes[isolated]
+			before := m.Status().LeaderChanges
+			c.set(c.cut, isolated, true)
+			time.Sleep(10 * time.Second)
+			s := m.Status()
+			assert.Zero(t, s.Leader)
+			assert.Equal(t, before, s.LeaderChanges)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			assert.ErrorIs(t, m.TransferLeadership(ctx, isolated), ErrNotYet)
+		})
+	}
+}
+
+// In a partial partition, a deposed leader may still reach a member that follows its successor.
+func TestPeerWithAHigherPromiseIsNoSupport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 1, nil)
+		node := c.nodes[1]
+		require.NoError(t, node.Close())
+		n, p := node.core.node, node.core.peers
+		respond := func(promised paxos.Ballot) time.Time {
+			p.now = p.now.Add(time.Second)
+			p.handleResponse(2, probeFlag|(p.firstID+uint64(p.now.Sub(p.epoch))),
+				&condition{disk: n.Replica.Voters.DiskOf(2), promised: promised})
+			return p.lastQuorum(n)
+		}
+		supported := respond(n.Leader.BallotNum)
+		require.Equal(t, p.now, supported)
+		require.Equal(t, supported, respond(paxos.Ballot{N: n.Leader.BallotNum.N + 1, Leader: 3}))
+	})
+}
