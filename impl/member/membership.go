@@ -1,12 +1,10 @@
 package member
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"multipaxos/impl/paxos"
 )
@@ -19,8 +17,8 @@ var (
 	ErrNoMember = errors.New("no such member")
 	// ErrLastMember is returned by an attempt to remove the only member.
 	ErrLastMember = errors.New("the last member cannot leave")
-	// ErrFewVotes means that a removal was rejected because the remaining members would have no
-	// quorum.
+	// ErrFewVotes means that a removal was rejected because no majority of the remaining members
+	// is running and has a vote, so the cluster would stop.
 	ErrFewVotes = errors.New("too few votes would be left")
 )
 
@@ -28,16 +26,7 @@ func notAMember(a paxos.Address, members paxos.Addresses) error {
 	return fmt.Errorf("%w: want one of %v, found %v", ErrNoMember, members, a)
 }
 
-// Remove removes a member from the cluster, this one or another. It returns once the others no
-// longer need that member, so that its process may exit. After an error that does not wrap
-// ErrUnknown, the membership is unchanged.
-func (m *Member) Remove(ctx context.Context, a paxos.Address) error {
-	done := make(chan error, 1)
-	r := &removalRequest{member: a, done: func(err error) { done <- err }}
-	return m.request(ctx, r, removalCanceled{r}, done, ErrUnknown)
-}
-
-// membership tracks the cluster's members as of the last applied slot, and drives removals.
+// membership tracks the cluster's members as of the last applied slot.
 type membership struct {
 	*nodeContext
 	voters    paxos.Voters    // the Replica's, at the last refresh
@@ -47,14 +36,6 @@ type membership struct {
 	effective paxos.Voters // votes that count now or later
 	removed   bool         // this node is no longer a member
 	voteState string       // the last logged description of this node's vote
-	removals  []*removalRequest
-}
-
-// A removalRequest asks that a member be removed.
-type removalRequest struct {
-	member     paxos.Address
-	proposedAt time.Time
-	done       func(err error)
 }
 
 // currentMembers returns the members in the node's first unapplied slot.
@@ -68,51 +49,6 @@ func currentMembers(node *paxos.Node) paxos.Addresses {
 func (s *membership) isRemoved() bool                   { return s.removed }
 func (s *membership) currentList() []paxos.Address      { return s.current }
 func (s *membership) currentAndFuture() paxos.Addresses { return s.all }
-
-func (s *membership) addRemoval(r *removalRequest) { s.removals = append(s.removals, r) }
-
-func (s *membership) cancelRemoval(r *removalRequest) {
-	s.removals = slices.DeleteFunc(s.removals, func(other *removalRequest) bool { return other == r })
-}
-
-// advanceRemovals proposes each removal until the log has it, and completes the finished ones.
-func (s *membership) advanceRemovals(r *paxos.Replica, propose func(paxos.Address)) {
-	if r == nil {
-		return
-	}
-	s.removals = slices.DeleteFunc(s.removals, func(request *removalRequest) bool {
-		finished, err := s.checkRemoval(r, request.member)
-		switch {
-		case finished:
-			request.done(err)
-		case s.now.Sub(request.proposedAt) > s.scaled(paxos.InvokeRetransmit) &&
-			r.Voters.Members(math.MaxUint64).Has(request.member):
-			request.proposedAt = s.now
-			propose(request.member)
-		}
-		return finished
-	})
-}
-
-// checkRemoval reports whether a removal has finished, and the error if it failed.
-func (s *membership) checkRemoval(r *paxos.Replica, a paxos.Address) (finished bool, err error) {
-	members := r.Voters.MembersFrom(r.Slot)
-	others := slices.DeleteFunc(slices.Clone(r.Voters), func(v paxos.Voter) bool { return v.Address == a })
-	remaining := others.Members(math.MaxUint64)
-	switch {
-	case !members.Has(a) && r.Voters.Turn(a) == 0:
-		return true, notAMember(a, members)
-	case !members.Has(a):
-		return true, nil
-	case s.removed:
-		return true, ErrRemoved
-	case remaining == 0:
-		return true, ErrLastMember
-	case !others.Decide(remaining, math.MaxUint64):
-		return true, fmt.Errorf("%w: want a majority of %v to have one", ErrFewVotes, remaining)
-	}
-	return false, nil
-}
 
 // refresh catches up with the membership changes that the node has applied, and passes new members
 // to the network. It reports whether anything may have changed.

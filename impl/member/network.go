@@ -64,16 +64,20 @@ var _ interface {
 } = (*transport.Transport)(nil)
 
 func warnOfMissingInterfaces(log *slog.Logger, n Network) {
+	var missing []any
 	check := func(implemented bool, name, consequence string) {
 		if !implemented {
-			log.Warn("the network lacks an optional interface", "interface", name, "consequence", consequence)
+			missing = append(missing, name, consequence)
 		}
 	}
-	check(implements[VersionedNetwork](n), "member.VersionedNetwork",
+	check(implements[VersionedNetwork](n), "VersionedNetwork",
 		"no leadership transfer, no quorum reads, and no check whether peers are alive")
-	check(implements[Links](n), "member.Links", "a large command on a slow link may cause an election")
-	check(implements[MembershipListener](n), "member.MembershipListener", "it is not told of membership changes")
-	check(implements[PeerReporter](n), "member.PeerReporter", "Status.Peers is empty")
+	check(implements[Links](n), "Links", "a large command on a slow link may cause an election")
+	check(implements[MembershipListener](n), "MembershipListener", "it is not told of membership changes")
+	check(implements[PeerReporter](n), "PeerReporter", "Status.Peers is empty")
+	if missing != nil {
+		log.Warn("the network lacks optional interfaces", missing...)
+	}
 }
 
 func implements[I any](v any) bool {
