@@ -69,13 +69,14 @@ func TestAllMembersReportTheDivergentOne(t *testing.T) {
 	}
 }
 
-// panicsOnce starts a cluster that N2 leads, and in which Apply("flaky") panics once, at N2 only.
-func panicsOnce(t *testing.T, options func(*Options)) *cluster {
-	var failed atomic.Bool
-	c := newCluster(t, 3, func(o *Options) {
+// flakyCluster starts a cluster that N2 leads, and in which Apply("flaky") panics at N2 only, until
+// it is repaired.
+func flakyCluster(t *testing.T, options func(*Options)) (c *cluster, repair func()) {
+	var repaired atomic.Bool
+	c = newCluster(t, 3, func(o *Options) {
 		options(o)
 		withHook(func(self paxos.Address, method, input string) error {
-			if self == 2 && method == "Apply" && input == "flaky" && !failed.Swap(true) {
+			if self == 2 && method == "Apply" && input == "flaky" && !repaired.Load() {
 				panic("input/output error")
 			}
 			return nil
@@ -84,12 +85,12 @@ func panicsOnce(t *testing.T, options func(*Options)) *cluster {
 	c.joined()
 	time.Sleep(5 * time.Second)
 	require.NoError(t, c.nodes[2].TransferLeadership(await.Answer(t), 2))
-	return c
+	return c, func() { repaired.Store(true) }
 }
 
 func TestDivergentMemberIsQuarantined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := panicsOnce(t, small)
+		c, _ := flakyCluster(t, small)
 		_, _ = c.nodes[1].Invoke(await.Answer(t), "flaky")
 		start := time.Now()
 		c.awaitDiffer(2)
@@ -103,12 +104,15 @@ func TestDivergentMemberIsQuarantined(t *testing.T) {
 			require.ErrorIs(t, err, ErrDiffers)
 			_, err = m.Snapshot(await.Answer(t))
 			require.ErrorIs(t, err, ErrDiffers)
-			for range 50 { // checkpoints pass the comparison
+			for range 50 {
 				c.invoke(1, "anne")
 				time.Sleep(50 * time.Millisecond)
 			}
 			require.NotEqual(t, paxos.Address(2), c.leader())
 			c.kill(2)
+			saved, err := c.disks[2].Read(standingFile)
+			require.NoError(t, err)
+			require.True(t, decodeStanding(string(saved), m.Status().Disk).quarantined)
 			c.start(2)
 		}
 
@@ -134,12 +138,13 @@ func TestDivergentMemberIsQuarantined(t *testing.T) {
 // Without a checkpoint of the wrong state, a restart applies the command again.
 func TestQuarantineIsLiftedWhenTheStateMatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := panicsOnce(t, func(*Options) {})
+		c, repair := flakyCluster(t, func(*Options) {})
 		c.kill(3) // there is no majority of equal states, but the panic shows who is wrong
 		_, _ = c.nodes[1].Invoke(await.Answer(t), "flaky")
 		time.Sleep(DefaultCompareEvery / 2)
 		c.awaitDiffer(2)
 		require.True(t, c.nodes[2].Status().Quarantined)
+		repair()
 		c.kill(2)
 		c.start(2)
 		c.awaitDiffer()
