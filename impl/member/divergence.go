@@ -26,8 +26,8 @@ var ErrDiffers = errors.New("this member's state differs from the other replicas
 //	each member  proposes a control entry with its checksumReport
 //
 // The leader starts a comparison periodically, unless the cluster is idle. A member also starts one
-// when it has a reason to doubt its own state: after a restart, after installing a snapshot, after a
-// panic in Apply, and while it is quarantined.
+// when it has a reason to doubt its own state: after a restart or a panic in Apply, until a snapshot
+// that it has installed is confirmed, and while it is quarantined.
 //
 // Control entries (batch.Mark) change no state, and older binaries ignore them.
 type divergenceDetector struct {
@@ -222,7 +222,8 @@ func (d *divergenceDetector) applyVerdict(c *comparison, v verdict, members paxo
 			d.setStanding(c.slot, v.wrong.Has(a))
 		}
 	}
-	if c.reportOf(d.self).disk == d.disk && c.slot >= d.doubtSlot && 2*(c.reported&members).Len() > members.Len() {
+	tookPart := c.reportOf(d.self).disk == d.disk && c.slot >= d.doubtSlot
+	if tookPart && 2*(c.reported&members).Len() > members.Len() && d.standing.source == 0 {
 		if d.doubtSlot = 0; !d.standing.quarantined {
 			d.requestPeriod = 0
 		}
