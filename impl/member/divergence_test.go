@@ -90,7 +90,7 @@ func flakyCluster(t *testing.T, options func(*Options)) (c *cluster, repair func
 
 func TestDivergentMemberIsQuarantined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := flakyCluster(t, small)
+		c, repair := flakyCluster(t, small)
 		_, _ = c.nodes[1].Invoke(await.Answer(t), "flaky")
 		start := time.Now()
 		c.awaitDiffer(2)
@@ -127,6 +127,7 @@ func TestDivergentMemberIsQuarantined(t *testing.T) {
 		c.await(3, "a vote", func(s Status) bool { return s.Votes })
 		require.Equal(t, "2", c.invoke(3, "flaky"))
 
+		repair()
 		c.kill(2)
 		delete(c.disks, 2)
 		c.joined()
