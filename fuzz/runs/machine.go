@@ -6,12 +6,40 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// Register makes a state machine of your own known by a name, with the operations of its clients:
-// to scenarios and schedules, so to soaks and searches; and to all judges of traces, journals and
-// histories. create returns a new workload for each run. The last machine of a name counts.
+// Register makes a state machine and its client operations available under a name: to scenarios and
+// schedules, and so to soaks and searches, and to the checkers of traces, journals and histories.
+// create must return a new workload for each run. Registering a name again replaces the machine.
 func Register(machine string, create func() workload.Workload) {
-	newMachine := create().NewMachine
-	linear.Define(machine, func() linear.Machine { return newMachine() })
-	refine.Register(machine, newMachine)
+	w := create()
+	linear.Define(machine, func() linear.Machine { return modelOf(w) })
+	refine.Register(machine, w.NewMachine)
 	workload.Register(machine, create)
+}
+
+type keyer interface{ Key(input string) string }
+
+// modelOf returns a machine for the linearizability checker. The checker asks the machine which
+// operations are reads, so a machine that cannot tell gets the workload's ReadOnly.
+func modelOf(w workload.Workload) linear.Machine {
+	m := w.NewMachine()
+	if _, ok := m.(interface{ ReadOnly(string) bool }); ok || w.ReadOnly == nil {
+		return m
+	}
+	model := readOnlyModel{m, w.ReadOnly}
+	if k, ok := m.(keyer); ok {
+		return keyedModel{model, k}
+	}
+	return model
+}
+
+type readOnlyModel struct {
+	linear.Machine
+	readOnly func(input string) bool
+}
+
+func (m readOnlyModel) ReadOnly(input string) bool { return m.readOnly(input) }
+
+type keyedModel struct {
+	readOnlyModel
+	keyer
 }

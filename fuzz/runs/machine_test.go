@@ -81,3 +81,21 @@ func TestRegisteredMachineIsJudged(t *testing.T) {
 	require.NoError(t, err)
 	require.NotNil(t, found.Failure)
 }
+
+// readableTickets serves reads, but leaves it to the workload to say which operations those are.
+type readableTickets struct{ tickets }
+
+func (t *readableTickets) Read(query string) string { return t.Apply(query) }
+
+func TestWorkloadReadOnlyReachesChecker(t *testing.T) {
+	runs.Register("readable tickets", func() workload.Workload {
+		w := ticketsOf(nil)()
+		w.NewMachine = func() paxos.Machine { return new(readableTickets) }
+		w.ReadOnly = func(input string) bool { return input == "taken" }
+		return w
+	})
+	o, err := runs.Scenario{Machine: "readable tickets", Nodes: 3, Clients: 2, Operations: 20, Reads: true}.Run(nil, nil)
+	require.NoError(t, err)
+	require.Empty(t, o.Failure())
+	require.Positive(t, o.Stats.Reads)
+}
