@@ -8,7 +8,7 @@ import (
 // Table lists the bugs, in Markdown, for a page in docs.
 func Table() string {
 	var b strings.Builder
-	b.WriteString("| bug | breaks | what is planted | source | scenario |\n|---|---|---|---|---|\n")
+	b.WriteString("| bug | breaks | mutation | source | scenario |\n|---|---|---|---|---|\n")
 	for _, bug := range Bugs() {
 		scenario := "–"
 		if bug.Scenario != "" {
