@@ -1,67 +1,64 @@
 package fuzz
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/shrink"
+	"multipaxos/internal/triage"
 )
 
-// reportBudget is for shrinking: about a second, as a fuzzer reports each input that it makes
-// smaller.
-const reportBudget = 1_000_000
+// quickBudget limits each stage of Report. Go's fuzzer kills a target after 10 seconds, and
+// instrumented code is several times slower than usual.
+const quickBudget = 400_000
 
-// Report fails a test because of an outcome. It makes the schedule small, files it in
-// histories/out, and names the command that repeats it.
+// Report fails a test because the schedule s had the outcome o. It shrinks the schedule, searches
+// briefly for a non-linearizable history, and saves the result in histories/out. The failure message
+// names the trace page, the Porcupine page, and the command that reproduces the run.
 func Report(t interface {
 	Helper()
 	Fatalf(format string, args ...any)
 }, o *runs.Outcome, s runs.Schedule) {
 	t.Helper()
+	t.Fatalf("%s", investigate(s, o, quickBudget, quickBudget))
+}
+
+// investigate returns the report on a failing schedule. See triage.Failure for the budgets.
+func investigate(s runs.Schedule, o *runs.Outcome, shrinkBudget, harmBudget int) string {
+	unsaved := func(err error) string { return fmt.Sprintf("%s\nnot saved: %v\n%v", o.Failure(), err, s) }
 	root, err := moduleRoot()
 	if err != nil {
-		t.Fatalf("%s\nnot filed: %v\n%v", o.Failure(), err, s)
-		return
+		return unsaved(err)
 	}
-	path, err := fileSchedule(s, o, filepath.Join(root, "histories", "out"))
+	ctx := context.Background()
+	failure := triage.Schedule(ctx, s, o, "found by a fuzzer")
+	failure.ShrinkBudget, failure.HarmBudget = shrinkBudget, harmBudget
+	file, err := failure.Investigate(ctx)
 	if err != nil {
-		t.Fatalf("%s\nnot filed: %v\n%v", o.Failure(), err, s)
-		return
+		return unsaved(err)
 	}
-	t.Fatalf("%s\nreproduce it with\n  go run ./checker/cmd/check replay %s", o.Failure(),
-		filepath.ToSlash(filepath.Join("histories", "out", filepath.Base(path))))
+	path, err := file.SaveFound(filepath.Join(root, "histories", "out"))
+	if err != nil {
+		return unsaved(err)
+	}
+	return triage.Report(file, path, "go run ./checker/cmd/check")
 }
 
-// fileSchedule makes a schedule that fails small, and files it below dir.
-func fileSchedule(s runs.Schedule, o *runs.Outcome, dir string) (path string, err error) {
-	small, err := shrink.Failure(o, shrink.Options{Budget: reportBudget},
-		func(options shrink.Options) (shrink.Result, error) {
-			return shrink.Schedule(s, options)
-		})
-	if err != nil {
-		return "", err
-	}
-	f, err := small.File("", small.Title(o, "found by a fuzzer"))
-	if err != nil {
-		return "", err
-	}
-	return f.SaveFound(dir)
-}
-
-// moduleRoot is the directory of go.mod, from here upwards.
+// moduleRoot returns the nearest directory with a go.mod, from the working directory upwards.
 func moduleRoot() (string, error) {
 	dir, err := os.Getwd()
 	for err == nil {
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
 			return dir, nil
 		}
-		up := filepath.Dir(dir)
-		if up == dir {
-			return "", errors.New("want a go.mod in a directory above, found none")
+		parent := filepath.Dir(dir)
+		if parent == dir {
+			return "", errors.New("no go.mod in the working directory or above")
 		}
-		dir = up
+		dir = parent
 	}
 	return "", err
 }

@@ -1,6 +1,7 @@
 package fuzz
 
 import (
+	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -12,9 +13,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/host"
+	"multipaxos/checker/linear"
+	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/zoo"
+	"multipaxos/impl/paxos"
 )
 
 // failed is what Report fails in place of a test.
@@ -53,28 +59,63 @@ func TestReportFilesBelowHistoriesOut(t *testing.T) {
 	checkSchedule(t, runs.AllActs.Schedule(testkit.RandomBytes(1, 400)))
 	require.Equal(t, before, tree(t, root))
 
-	small, err := shrink.FromFounding(runs.Schedule{Roles: testkit.Plants["pliant"]},
-		shrink.Options{Property: "PromisesNeverFall"})
+	small, err := shrink.FromFounding(runs.Schedule{Roles: testkit.Plants["forgetful"]},
+		shrink.Options{Property: runs.Refinement})
 	require.NoError(t, err)
 	s := *small.Repro.Schedule
-	s.Roles = testkit.Plants["pliant"]
-	o, err := s.Run(nil)
-	require.NoError(t, err)
 	var first, second failed
-	Report(&first, o, s)
-	Report(&second, o, s)
-	assert.Equal(t, first, second, "the same file")
-	assert.True(t, strings.HasPrefix(first.text, o.Failure()+
-		"\nreproduce it with\n  go run ./checker/cmd/check replay histories/out/refinement-promisesneverfall-"),
-		first.text)
+	Report(&first, small.Outcome, s)
+	Report(&second, small.Outcome, s)
+	assert.Equal(t, first, second, "the report is deterministic")
+	assert.Regexp(t, `(?s)^FAILED Refinement: .*\nthen Linearizability: client \d got the response`, first.text)
 	files, err := filepath.Glob(filepath.Join(root, "histories", "out", "*"))
 	require.NoError(t, err)
-	assert.Len(t, files, 4, "%v", files)
+	require.Len(t, files, 4, "%v", files)
+	assert.Contains(t, first.text, "\nPorcupine page: "+files[0]+"\n")
+	assert.Contains(t, first.text, "\ntrace page:     "+files[1]+"\n")
+	assert.Contains(t, first.text, "\n  go run ./checker/cmd/check replay "+host.Quoted(files[2])+"\n")
 	assert.Equal(t, before, slices.DeleteFunc(tree(t, root), func(path string) bool {
 		return strings.HasPrefix(path, "/histories")
 	}))
 
-	s.Roles = testkit.Plants["none"]
-	Report(&first, o, s)
-	assert.Contains(t, first.text, "not filed: shrink: want a run that fails")
+	s.Roles = paxos.Constructors{}
+	Report(&first, small.Outcome, s)
+	assert.Contains(t, first.text, "not saved: shrink: "+shrink.ErrPasses.Error())
+}
+
+func TestExplicitFlagsOverrideFuzzDefaults(t *testing.T) {
+	flags := flag.NewFlagSet("test", flag.ContinueOnError)
+	minimize, run := flags.String("test.fuzzminimizetime", "60s", ""), flags.String("test.run", "", "")
+	require.NoError(t, flags.Parse([]string{"-test.fuzzminimizetime=60s"}))
+	require.NoError(t, setDefaults(flags, fuzzDefaults))
+	assert.Equal(t, "60s", *minimize, "explicit, although equal to Go's default")
+	assert.Equal(t, "^$", *run)
+	for name := range fuzzDefaults {
+		assert.NotNil(t, flag.Lookup(name), "package testing has no flag %s", name)
+	}
+}
+
+// With a bug in the protocol, many seeds of the fuzz targets fail. The test binary prints one report
+// and saves one run, whose short history is not linearizable.
+func TestMutantsGiveOneReport(t *testing.T) {
+	binary, err := zoo.BuildTestTogether(t.Context(), "..", t.TempDir(), "./fuzz")
+	require.NoError(t, err)
+	root := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))
+	require.NoError(t, os.CopyFS(filepath.Join(root, "testdata"), os.DirFS("testdata")))
+	cmd, err := binary.Command(t.Context(), "promise-skips-slot", "-test.run", "^Fuzz(Schedule|Restart)$")
+	require.NoError(t, err)
+	cmd.Dir = root
+	output, err := cmd.CombinedOutput()
+	require.Error(t, err)
+	assert.Greater(t, strings.Count(string(output), "    --- FAIL: "), 1, "%s", output)
+	assert.Equal(t, 1, strings.Count(string(output), "Porcupine page: "), "%s", output)
+
+	saved, _, err := filed.ReadGallery(filepath.Join(root, "histories", "out"))
+	require.NoError(t, err)
+	require.Len(t, saved, 1)
+	history, err := linear.Read(strings.NewReader(saved[0].History), "history")
+	require.NoError(t, err)
+	assert.LessOrEqual(t, len(history.Operations()), 8)
+	assert.Equal(t, linear.Violation, linear.Porcupine(history, linear.Options{KeepPending: true}))
 }

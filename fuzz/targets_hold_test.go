@@ -66,7 +66,7 @@ func TestHostileSchedulesStayWithinBounds(t *testing.T) {
 func TestTalliesAreSummed(t *testing.T) {
 	before, dir := ran, t.TempDir()
 	defer func() { ran = before }()
-	for _, name := range []string{"1", "2"} {
+	for _, name := range []string{"1.tally", "2.tally"} {
 		ran = tally{}
 		checkBatch(t, scheduleOf("FuzzFive", testkit.RandomBytes(1, 100)))
 		require.NoError(t, ran.write(filepath.Join(dir, name)))
@@ -77,6 +77,6 @@ func TestTalliesAreSummed(t *testing.T) {
 	var total tally
 	require.NoError(t, total.read(dir))
 	require.Equal(t, tally{2 * ran.Schedules, 2 * 5 * ran.Schedules, 2 * ran.Acts, 2 * ran.Steps}, total)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "3"), []byte("cut"), 0o644))
-	require.ErrorContains(t, total.read(dir), filepath.Join(dir, "3"))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "3.tally"), []byte("cut"), 0o644))
+	require.ErrorContains(t, total.read(dir), filepath.Join(dir, "3.tally"))
 }

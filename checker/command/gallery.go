@@ -2,12 +2,10 @@ package command
 
 import (
 	"context"
-	"path/filepath"
 	"time"
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/host"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/hunt"
 	"multipaxos/fuzz/zoo"
@@ -19,15 +17,16 @@ const galleryDir = "histories"
 func galleryCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "gallery",
-		Usage:     "plant known bugs, look for a run that shows each, make it small and file it in histories",
+		Usage:     "regenerate the counterexamples in histories, or add one for a mutant",
 		ArgsUsage: "[BUG…]",
-		Description: "Takes the schedule in fuzz/testdata/scripts, if there is one, or searches (see 'check search'), and files the\n" +
-			"shortest run that it finds. A bug without a run gets no file. Then writes histories/README.md.",
+		Description: "Without arguments, takes all mutants that have a run in histories. A saved run that still shows the same\n" +
+			"failures is only rewritten; delete it to get another. Otherwise the command searches, starting from the\n" +
+			"schedule in fuzz/testdata/scripts if there is one. Finally it writes histories/README.md.",
 		Flags: []cli.Flag{
 			&flags.Duration{Name: "limit", Value: 30 * time.Second,
-				Usage: "CPU time of each of the searches for a bug", Validator: positive},
-			&cli.BoolFlag{Name: "readme", Usage: "write histories/README.md only"},
-			&cli.StringFlag{Name: "here", Hidden: true, Usage: "the bug that this program was built with"},
+				Usage: "CPU time of each search for a first failure", Validator: positive},
+			&cli.BoolFlag{Name: "readme", Usage: "only write histories/README.md"},
+			&cli.StringFlag{Name: "here", Hidden: true, Usage: "the mutant that this program was built with"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if id := c.String("here"); id != "" {
@@ -38,7 +37,7 @@ func galleryCommand() *cli.Command {
 				return hunt.FileBug(ctx, stdout, galleryDir, bug, c.Duration("limit"))
 			}
 			if !c.Bool("readme") {
-				bugs, err := zoo.Select(c.Args().Slice())
+				bugs, err := galleryBugs(c.Args().Slice())
 				if err != nil {
 					return err
 				}
@@ -46,11 +45,23 @@ func galleryCommand() *cli.Command {
 					return err
 				}
 			}
-			text, err := filed.Readme(galleryDir)
-			if err != nil {
-				return err
-			}
-			return host.WriteText(filepath.Join(galleryDir, "README.md"), text)
+			return filed.WriteIndex(galleryDir)
 		},
 	}
+}
+
+// galleryBugs returns the named mutants, or else those of the gallery, or else all.
+func galleryBugs(ids []string) ([]zoo.Bug, error) {
+	if len(ids) == 0 {
+		files, _, err := filed.ReadGallery(galleryDir)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range files {
+			if f.Bug != "" {
+				ids = append(ids, f.Bug)
+			}
+		}
+	}
+	return zoo.Select(ids)
 }

@@ -85,13 +85,14 @@ func TestReadmeScenario(t *testing.T) {
 	require.Contains(t, played, "answer c1#1")
 }
 
-// TestPlayBug plays the first bug that the README shows.
-func TestPlayBug(t *testing.T) {
+// TestMutantsPlay plays the first bug that the README shows.
+func TestMutantsPlay(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles the program with all bugs")
 	}
 	t.Chdir("../..")
 	code, stdout, stderr := check(t, "play", "--bug", "S1")
+	require.Contains(t, stderr, "\nPorcupine page: histories/out/S1.history.html\n")
 	require.Equal(t, 1, code, stderr)
 	require.Contains(t, stdout, "look for: slot 2 is decided twice\n")
 	require.Contains(t, stderr, "settle: slot 2 is decided twice")

@@ -80,30 +80,26 @@ func TestReplayRefusesBadFiles(t *testing.T) {
 	assert.Contains(t, stderr, "want a file")
 }
 
-// A failure is kept, not replaced: where a run takes a wrong step and then breaks a property, what
-// is filed breaks that property, too. Its name, and all that is printed, begin with the wrong step.
-func TestWhatIsFiledIsWhatFailed(t *testing.T) {
+// The report of a seed begins with the wrong step, goes on to the harm, and names both pages.
+func TestSeedReportLeadsFromWrongStepToHarm(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for seed := range uint64(200) {
-		o, err := runs.Scenario{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(),
-			Seed: seed, Roles: testkit.Plants["pliant"]}.Run(nil, nil)
-		require.NoError(t, err)
-		if o.Violation == nil || o.Refinement == nil {
-			continue
-		}
-		stderr := capture(t, &os.Stderr, func() { require.ErrorIs(t, fileFailure(t.Context(), o, ""), errViolated) })
-		found, err := filepath.Glob(filepath.Join(outDir, "*.txtar"))
-		require.NoError(t, err)
-		require.Len(t, found, 1)
-		f, err := filed.Read(found[0])
-		require.NoError(t, err)
-		require.Equal(t, []string{runs.Refinement, o.Property()}, f.Properties())
-		require.Contains(t, found[0], "refinement-"+strings.ToLower(o.Property())+"-")
-		require.Regexp(t, `^first wrong step: Receive\w+, then `+o.Property()+" broken, found by seed ", f.Title)
-		require.Contains(t, stderr, " FAILED: Refinement: ")
-		require.Contains(t, stderr, "\nfiled: Refinement: ")
-		require.Contains(t, stderr, "reproduce it with\n  go run ./checker/cmd/check replay "+found[0]+"\n")
-		return
+	o, err := runs.Scenario{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: 1,
+		Roles: testkit.Plants["forgetful"]}.Run(nil, nil)
+	require.NoError(t, err)
+	stderr := capture(t, &os.Stderr, func() { require.ErrorIs(t, reportSeed(t.Context(), o, ""), errViolated) })
+	found, err := filepath.Glob(filepath.Join(outDir, "*.txtar"))
+	require.NoError(t, err)
+	require.Len(t, found, 1)
+	f, err := filed.Read(found[0])
+	require.NoError(t, err)
+	assert.Equal(t, runs.Refinement, f.Property())
+	assert.Contains(t, f.Properties(), runs.Linearizability)
+	assert.Regexp(t, `^first wrong step: Receive\w+, then Linearizability broken, found by seed 1`, f.Title)
+	assert.Contains(t, stderr, "seed 1 FAILED: Refinement: ")
+	assert.Contains(t, stderr, "reproduce it with\n  go run ./checker/cmd/check replay "+found[0]+"\n")
+	trace, history := filed.Pages(found[0])
+	for _, page := range []string{trace, history} {
+		assert.FileExists(t, page)
+		assert.Contains(t, stderr, " "+page+"\n")
 	}
-	require.Fail(t, "no seed found it")
 }

@@ -75,7 +75,7 @@ func TestPlantedElsewhere(t *testing.T) {
 	for _, command := range []string{"gallery", "zoo --hunt search", "methods", "shortest"} {
 		code, _, stderr := check(t, append(strings.Fields(command), "S3")...)
 		assert.Equal(t, 2, code, command)
-		assert.Contains(t, stderr, "want to build in the project's folder, found no go.mod", command)
+		assert.Contains(t, stderr, "run this in the project's root directory", command)
 	}
 }
 

@@ -23,8 +23,12 @@ func wrongAnswer(report *Report, first, last int64) []porcupine.Annotation {
 	if bad == nil || bad.Event < first || bad.Event > last {
 		return nil
 	}
+	description := "rule " + string(bad.Rule)
+	if bad.Rule == RuleOrder {
+		description = "not linearizable"
+	}
 	return []porcupine.Annotation{{Tag: rowWrong, Start: bad.Event, BackgroundColor: "#ef9a9a",
-		Description: "rule " + string(bad.Rule), Details: html.EscapeString(bad.String())}}
+		Description: description, Details: html.EscapeString(bad.String())}}
 }
 
 // annotations draws the notes and decisions between two positions. Bars that reach beyond are cut.

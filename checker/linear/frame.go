@@ -83,9 +83,9 @@ details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { 
 <header id="story" class="{{.Class}}">
 <h1>{{if .Failure}}FAILED {{.Failure}}{{else if eq .Class "good"}}passed{{else if eq .Class "bad"}}FAILED Linearizability{{else}}no verdict{{end}}</h1>
 {{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
-<p>{{if .Event}}at event {{.Event}} of the trace. {{end}}The history alone: {{.Report.Verdict}}, {{.Report.Reason}}. {{.Shown}}.
+<p>{{if .Event}}The failure is event {{.Event}} of the trace. {{end}}The history alone: {{.Report.Verdict}}, {{.Report.Reason}}. {{.Shown}}.
 {{if .Page}}<a href="{{.Page}}">The run, event by event</a>{{end}}</p>
-{{if .Command}}<p>again: <code>{{.Command}}</code></p>{{end}}
+{{if .Command}}<p>Reproduce it with <code>{{.Command}}</code></p>{{end}}
 </header>`))
 	frameEnd = template.Must(template.New("end").Parse(`<script>
 // Rows have the clients' names, and no numbers that only order them. A text begins where its box does, so that wide ones are read.

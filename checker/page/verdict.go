@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
+	"multipaxos/internal/abbrev"
 )
 
 // The format of a Verdict in a file.
@@ -93,18 +95,22 @@ func (v Verdict) IsOf(trace string) bool {
 	return err == nil && info.Size() == v.Bytes
 }
 
-// Story returns the verdict for the drawing of the history. That shows the last finding, since
-// clients see the consequences of a wrong step.
+// Story returns the banner of the Porcupine page, which links to the given trace page. Its headline
+// is the last finding, because clients see only the consequences of a wrong step.
 func (v Verdict) Story(page string) linear.Story {
 	s := linear.Story{Command: v.Command, Page: filepath.Base(page)}
+	var causes []string
 	for i, f := range v.Findings {
-		if i == 0 {
-			s.Event = f.Event
-		} else {
-			s.Failure += "; then "
-		}
-		s.Failure += f.Property + ": " + f.Text
 		s.At = max(s.At, f.Time)
+		switch {
+		case i == len(v.Findings)-1:
+			s.Failure, s.Event = f.Property+": "+f.Text, f.Event
+		case f.Property == Refinement:
+			causes = append(causes, fmt.Sprintf("First wrong step, event %d: %s", f.Event, f.Text))
+		default:
+			causes = append(causes, fmt.Sprintf("%s violated, event %d: %s", f.Property, f.Event, f.Text))
+		}
 	}
+	s.Failure, s.Cause = abbrev.Tokens(s.Failure), abbrev.Tokens(strings.Join(causes, "\n"))
 	return s
 }

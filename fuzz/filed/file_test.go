@@ -1,15 +1,19 @@
 package filed
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/linear"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/testkit"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/sim"
 )
@@ -72,9 +76,84 @@ func TestGalleryPassesWithoutItsBugs(t *testing.T) {
 		o, err := f.Repro.Run(nil)
 		require.NoError(t, err, names[i])
 		assert.Empty(t, o.Failure(), names[i])
-		assert.FileExists(t, filepath.Join(gallery, names[i]+".html"))
+		for _, page := range f.galleryPages(names[i]) {
+			assert.FileExists(t, filepath.Join(gallery, page))
+		}
 		assert.Equal(t, f.Bug != "", f.Failure != "", "%s: with a bug it fails, and without it passes", names[i])
 	}
+}
+
+// The gallery shows harm: most runs are not linearizable, whatever their slots say. Each other run
+// violates an invariant, stalls, or says why its bug can do neither.
+func TestGalleryShowsHarm(t *testing.T) {
+	files, names, err := ReadGallery(gallery)
+	require.NoError(t, err)
+	var anomalies []string
+	for i, f := range files {
+		h, err := linear.Read(strings.NewReader(f.History), names[i])
+		require.NoError(t, err)
+		anomaly := linear.Porcupine(h, linear.Options{KeepPending: true}) == linear.Violation
+		assert.Equal(t, anomaly, f.Harm != "", names[i])
+		if anomaly {
+			anomalies = append(anomalies, names[i])
+			assert.LessOrEqual(t, len(h.Operations()), 8, names[i])
+		} else if slices.Equal(f.Properties(), []string{runs.Refinement}) {
+			assert.Regexp(t, `^The (bug|read) `, f.Note, "%s shows only a wrong step; see harmless in fuzz/hunt", names[i])
+		}
+	}
+	assert.GreaterOrEqual(t, len(anomalies), 15)
+	assert.Contains(t, anomalies, showcase)
+}
+
+// Generating the trace page of a gallery run leaves its Porcupine page, which is under version
+// control, as it is.
+func TestDrawKeepsStandalonePage(t *testing.T) {
+	dir := t.TempDir()
+	f, err := New("a lost deposit", "", "", runs.Repro{Schedule: lostDeposit()})
+	require.NoError(t, err)
+	require.Equal(t, "Linearizability: client 2 got the response ok 100, want ok 110", f.Harm)
+	path, err := f.SaveToGallery(dir, "lost")
+	require.NoError(t, err)
+	trace, history := Pages(path)
+	require.NoFileExists(t, trace)
+	before, err := os.ReadFile(history)
+	require.NoError(t, err)
+	assert.NotContains(t, string(before), "lost.html")
+	require.NoError(t, f.Draw(trace, path))
+	assert.FileExists(t, trace)
+	after, err := os.ReadFile(history)
+	require.NoError(t, err)
+	assert.True(t, bytes.Equal(before, after))
+}
+
+// lostDeposit returns a run in which a node that writes no votes acknowledges a deposit and restarts.
+func lostDeposit() *runs.Schedule {
+	return &runs.Schedule{Machine: "bank", Nodes: 1, Clients: 1, Operations: 1, KeepGoing: true,
+		Calls: [][]runs.Call{{runs.CallDeposit}}, Roles: testkit.Plants["forgetful"],
+		Acts: append(make([]sim.Act, 12), sim.Act{Kind: sim.Kill})}
+}
+
+// A later release may word its verdicts differently. The run is reproduced all the same.
+func TestReplayIgnoresWording(t *testing.T) {
+	f, err := New("a lost deposit", "", "", runs.Repro{Schedule: lostDeposit()})
+	require.NoError(t, err)
+	f.Failure, f.Verdicts, f.Ladder = f.Failure+" in other words", "other words\n", "another diagram\n"
+	r, err := f.Replay()
+	require.NoError(t, err)
+	assert.Empty(t, r.Differences)
+	f.History = strings.Replace(f.History, "ok 100", "ok 110", 1)
+	r, err = f.Replay()
+	require.NoError(t, err)
+	assert.Len(t, r.Differences, 1)
+}
+
+// Appending each line to its section would allocate 80 GB here.
+func TestParseArchiveIsLinear(t *testing.T) {
+	lines := strings.Repeat(strings.Repeat("x", 15)+"\n", 100_000)
+	text := lines + "-- a --\n" + lines + "-- b --\n"
+	var sections []section
+	assert.Less(t, testing.AllocsPerRun(1, func() { sections = parseArchive(text) }), 10.0)
+	assert.True(t, slices.Equal([]section{{"a", lines, 100_002}, {"b", "", 200_003}}, sections))
 }
 
 // replayEnv names the files that TestReplayHere replays.
@@ -82,7 +161,7 @@ const replayEnv = "FUZZ_REPLAY"
 
 // With its bug planted, each run is what its file says, byte for byte. So is one that was
 // filed in version 1.
-func TestGalleryIsReproduced(t *testing.T) {
+func TestMutantsReproduceGallery(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds this test with bugs")
 	}
@@ -96,7 +175,7 @@ func TestGalleryIsReproduced(t *testing.T) {
 	test, err := zoo.BuildTestTogether(t.Context(), "../..", t.TempDir(), "./fuzz/filed")
 	require.NoError(t, err)
 	for id, paths := range byBug {
-		t.Run(orDash(id), func(t *testing.T) {
+		t.Run(id, func(t *testing.T) {
 			again, err := test.Command(t.Context(), id, "-test.run", "^TestReplayHere$", "-test.v")
 			require.NoError(t, err)
 			again.Env = append(again.Env, replayEnv+"="+strings.Join(paths, " "))
@@ -107,7 +186,7 @@ func TestGalleryIsReproduced(t *testing.T) {
 	}
 }
 
-// TestReplayHere is what TestGalleryIsReproduced runs with a bug planted.
+// TestReplayHere is what TestMutantsReproduceGallery runs with a bug planted.
 func TestReplayHere(t *testing.T) {
 	paths := strings.Fields(os.Getenv(replayEnv))
 	if len(paths) == 0 {
@@ -118,7 +197,9 @@ func TestReplayHere(t *testing.T) {
 		require.NoError(t, err)
 		r, err := f.Replay()
 		require.NoError(t, err)
-		assert.Empty(t, r.Differences, path)
+		assert.Empty(t, r.Differences, "%s is stale; run: go run ./checker/cmd/check dev gallery", path)
+		assert.False(t, r.RolesChanged() && filepath.Dir(path) == gallery,
+			"%s has an old trace version; run: go run ./checker/cmd/check dev gallery", path)
 		t.Logf("%s: %s, compared byte for byte", path, r.Again.Failure)
 	}
 }
@@ -128,20 +209,21 @@ func TestGalleryReadmeIsCurrent(t *testing.T) {
 	require.NoError(t, err)
 	found, err := os.ReadFile(filepath.Join(gallery, "README.md"))
 	require.NoError(t, err)
-	assert.Equal(t, want, string(found), "run: go run ./checker/cmd/check gallery --readme")
+	assert.Equal(t, want, string(found), "run: go run ./checker/cmd/check dev gallery --readme")
 }
 
-// The gallery is small enough to be carried about.
 func TestGalleryIsSmall(t *testing.T) {
-	paths, err := filepath.Glob(filepath.Join(gallery, "*.*"))
+	files, names, err := ReadGallery(gallery)
 	require.NoError(t, err)
 	total := int64(0)
-	for _, path := range paths {
-		info, err := os.Stat(path)
-		require.NoError(t, err)
-		total += info.Size()
+	for i, f := range files {
+		for _, name := range append(f.galleryPages(names[i]), names[i]+".txtar") {
+			info, err := os.Stat(filepath.Join(gallery, name))
+			require.NoError(t, err)
+			total += info.Size()
+		}
 	}
-	assert.Less(t, total, int64(5<<20))
+	assert.Less(t, total, int64(3<<20))
 }
 
 // A run that was filed before the protocol changed is done again, and says so.

@@ -30,19 +30,21 @@ func formatArchive(comment string, sections []section) string {
 
 // parseArchive reads the output of formatArchive. Unlike txtar.Parse it returns the line of each
 // text.
-func parseArchive(text string) (comment string, sections []section) {
-	at := &comment
-	for i, line := range strings.SplitAfter(text, "\n") {
+func parseArchive(text string) (sections []section) {
+	number, offset, begin := 0, 0, 0
+	for line := range strings.Lines(text) {
+		number++
+		offset += len(line)
 		name, isMarker := strings.CutPrefix(line, "-- ")
 		name, ends := strings.CutSuffix(strings.TrimRight(name, " \t\n"), " --")
-		if isMarker && ends && name != "" {
-			sections = append(sections, section{name: name, line: i + 2})
-			at = &sections[len(sections)-1].text
-			continue
+		switch {
+		case isMarker && ends && name != "":
+			sections, begin = append(sections, section{name: name, line: number + 1}), offset
+		case len(sections) > 0:
+			sections[len(sections)-1].text = text[begin:offset]
 		}
-		*at += line
 	}
-	return comment, sections
+	return sections
 }
 
 // Read reads a File. Errors name the file and the line.
@@ -63,9 +65,7 @@ func Parse(name, text string) (*File, error) {
 	if err := host.CheckText(name, text, "filed run"); err != nil {
 		return nil, err
 	}
-	p := &fileParser{name: name}
-	_, p.sections = parseArchive(text)
-	return p.parse()
+	return (&fileParser{name: name, sections: parseArchive(text)}).parse()
 }
 
 func clip(text string) string {

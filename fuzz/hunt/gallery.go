@@ -7,96 +7,163 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
+	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/progress"
+	"multipaxos/internal/triage"
 )
 
-// FileBugs has the program, built with each bug, run 'gallery --here BUG', which calls FileBug.
-func FileBugs(ctx context.Context, bugs []zoo.Bug, limit time.Duration) error {
-	return eachPlanted(ctx, bugs, 1, func(bug zoo.Bug, program string) error {
-		run := exec.CommandContext(ctx, program, "gallery", "--here", bug.ID, "--limit", limit.String())
-		run.Stdout, run.Stderr = os.Stdout, os.Stderr
-		return run.Run()
-	})
+// harmless says why a mutant cannot violate an invariant or stall a simulated cluster. Its saved run
+// shows only the wrong step.
+var harmless = map[string]string{
+	"L2": "The bug only delays an election: when a majority has timed out, a node campaigns without a Propose.",
+	"L8": "The bug only delays the new node: the next heartbeat tells it that it is behind, and it asks for the " +
+		"Decision.",
+	"orphan": "The bug only wastes messages: the leftover Commanders never stop, but they follow the protocol and " +
+		"cannot change a decision.",
+	"read-hangs": "The read hangs only while some node is unreachable. Once all respond, a majority has no vote in " +
+		"the slot, or the leader has adopted one and decides it.",
 }
 
-// finder returns a small failure of the protocol of this program, or the zero value.
-type finder func(ctx context.Context, limit time.Duration) (shrink.Result, error)
-
-// FileBug looks for the bug that this program was built with, and files the smallest failure in
-// dir: one that breaks a property, or else the first wrong step.
-func FileBug(ctx context.Context, w io.Writer, dir string, bug zoo.Bug, limit time.Duration) error {
-	var best shrink.Result
-	for _, find := range []finder{written(bug.ID), searchedBy("pos", false), searchedBy("guided", false),
-		searchedBy("pct", false), searchedBy("pos", true)} {
-		small, err := find(ctx, limit)
-		if err != nil {
-			return err
-		}
-		if small.Outcome != nil && (best.Outcome == nil || weight(small) < weight(best)) {
-			best = small
-		}
-		if best.Outcome != nil && weight(best) < stuck {
-			break
-		}
+// FileBugs runs 'check gallery --here BUG', which calls FileBug, in a build with each of the bugs.
+func FileBugs(ctx context.Context, bugs []zoo.Bug, limit time.Duration) (err error) {
+	if err := inModuleRoot(); err != nil {
+		return err
 	}
-	if best.Outcome == nil {
-		fmt.Fprintf(w, "%s: nothing found\n", bug.ID)
-		return nil
-	}
-	file, err := best.File(bug.ID, bug.Title)
+	dir, err := os.MkdirTemp("", "planted")
 	if err != nil {
 		return err
 	}
-	path, err := file.Save(dir, bug.ID)
-	fmt.Fprintf(w, "%s: %v\n  %s\n", path, best, file.Failure)
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	var program *zoo.Together
+	err = progress.During("building the program with all mutants", func() (err error) {
+		program, err = zoo.BuildTogether(ctx, ".", dir, command)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, bug := range bugs {
+		cmd, failed := program.Command(ctx, bug.ID, "gallery", "--here", bug.ID, "--limit", limit.String())
+		if failed == nil {
+			cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+			failed = cmd.Run()
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if failed != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", bug.ID, failed))
+		}
+	}
 	return err
 }
 
-// stuck is added to the weight of a run in which something never happens: a run that breaks is more
-// instructive.
-const stuck = 1 << 20
-
-// weight is how much there is to read.
-func weight(s shrink.Result) int {
-	if s.Outcome.Property() == "Liveness" {
-		return stuck + s.Weight
+// FileBug saves in dir a run that shows the bug that this program was built with. It keeps the
+// schedule of an existing run that still shows the same failures. limit bounds the CPU time of each
+// search for a first failure.
+func FileBug(ctx context.Context, w io.Writer, dir string, bug zoo.Bug, limit time.Duration) error {
+	file, stale, err := replaySaved(filepath.Join(dir, bug.ID+".txtar"))
+	if err != nil {
+		return err
 	}
-	return s.Weight
+	if file == nil {
+		if file, err = findRun(ctx, bug, stale, limit); err != nil {
+			return err
+		}
+	}
+	if file == nil {
+		fmt.Fprintf(w, "%s: nothing found\n", bug.ID)
+		return nil
+	}
+	file.Title = bug.Title
+	if reason, ok := harmless[bug.ID]; ok && len(file.Properties()) == 1 && file.Property() == runs.Refinement {
+		file.Note = reason
+	}
+	path, err := file.SaveToGallery(dir, bug.ID)
+	fmt.Fprintf(w, "%s: %s, %d steps\n", path, strings.Join(file.Properties(), ", "), file.Steps)
+	return err
 }
 
-// written shrinks the schedule that somebody wrote for the bug, if there is one.
-func written(id string) finder {
-	return func(context.Context, time.Duration) (shrink.Result, error) {
-		path := filepath.Join("fuzz", "testdata", "scripts", id+".txt")
-		text, err := os.ReadFile(path)
-		if errors.Is(err, fs.ErrNotExist) {
-			return shrink.Result{}, nil
-		} else if err != nil {
-			return shrink.Result{}, err
+// replaySaved replays the run at path. It returns the new recording if that has the saved result.
+// Otherwise it returns the schedule, if there is one, as a start for a search.
+func replaySaved(path string) (current *filed.File, stale *runs.Schedule, err error) {
+	f, err := filed.Read(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil, nil
+	} else if err != nil {
+		return nil, nil, err
+	}
+	r, err := f.Replay()
+	if err != nil {
+		return nil, nil, err
+	}
+	if investigated := f.Harm != "" || f.Note != ""; investigated && r.Reproduced() {
+		return r.Again, nil, nil
+	}
+	return nil, f.Repro.Schedule, nil
+}
+
+// findRun investigates the first failure that it gets: from the bug's script, the stale schedule, or
+// a random search. It returns nil if none of them fails.
+func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.Duration) (*filed.File, error) {
+	script, err := readScript(bug.ID)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range []*runs.Schedule{script, stale} {
+		if s == nil {
+			continue
 		}
-		s, err := shrink.DirectedSchedule(path, string(text))
+		if o, err := s.Run(nil); err != nil {
+			return nil, err
+		} else if o.Failure() != "" {
+			return investigate(ctx, bug, *s, o)
+		} else if s == script {
+			return nil, fmt.Errorf("%s no longer shows the bug; update or delete it", scriptPath(bug.ID))
+		}
+	}
+	for _, method := range []string{"pos", "guided", "pct"} {
+		r, err := search.Search(ctx, search.Options{Method: method, Seed: 1, Limit: limit, Refined: true})
 		if err != nil {
-			return shrink.Result{}, err
+			return nil, err
 		}
-		return shrink.Schedule(s, shrink.Options{})
+		if r.Failure != nil {
+			return investigate(ctx, bug, r.Schedule, r.Failure)
+		}
 	}
+	return nil, nil
 }
 
-// searchedBy shrinks the failure that a random search finds.
-func searchedBy(method string, refined bool) finder {
-	return func(ctx context.Context, limit time.Duration) (shrink.Result, error) {
-		r, err := search.Search(ctx, search.Options{Method: method, Seed: 1, Limit: limit, Refined: refined})
-		if err != nil || r.Failure == nil {
-			return shrink.Result{}, err
-		}
-		r.Failure.Again = fmt.Sprintf("go run ./checker/cmd/check search --method %s --seed 1 --refine=%v",
-			method, refined)
-		return search.Shrink(ctx, r.Schedule, r.Failure, shrink.Options{})
+func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outcome) (*filed.File, error) {
+	o.Again = "go run ./checker/cmd/check dev gallery " + bug.ID
+	// The search for harm starts from the run as it is: a script may lead far beyond the wrong step.
+	failure := triage.Failure{Outcome: o, Bug: bug.ID, ShrinkBudget: shrink.Budget / 16, Start: &s,
+		Shrink: func(options shrink.Options) (shrink.Result, error) { return shrink.Schedule(s, options) }}
+	if strings.HasPrefix(bug.Breaks, "liveness") || harmless[bug.ID] != "" {
+		failure.HarmBudget = search.HarmBudget / 4
 	}
+	return failure.Investigate(ctx)
+}
+
+func scriptPath(id string) string { return filepath.Join("fuzz", "testdata", "scripts", id+".txt") }
+
+// readScript returns the handwritten schedule for a bug, or nil if there is none.
+func readScript(id string) (*runs.Schedule, error) {
+	path := scriptPath(id)
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	s, err := shrink.DirectedSchedule(path, string(text))
+	return &s, err
 }

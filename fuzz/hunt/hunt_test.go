@@ -82,9 +82,9 @@ func hunts(t *testing.T, program *zoo.Together, id, name string, limit time.Dura
 	return found
 }
 
-// TestProbeBites plants what only probe can find: nodes of a simulation are configured alike, and
-// no machine panics.
-func TestProbeBites(t *testing.T) {
+// Only the probe finds these mutants: simulated nodes share one configuration, and no state machine
+// panics.
+func TestMutantsFoundByProbe(t *testing.T) {
 	program := build(t)
 	for id, want := range map[string]string{
 		"L16": "Refused", "L18": "NoPanic", "L19": "Refused", "S6": "Refused", "ballot-overflow": "Refused",
@@ -103,9 +103,9 @@ var canaries = []string{"C", "D", "L5", "L10", "S2", "S3", "S5", "accept-strict"
 // canaryRuns is some times as many schedules as the search takes to find all of them.
 const canaryRuns = 2000
 
-// TestCanary fails when the search takes much longer than it did to find the easiest bugs. It
+// TestMutantsAreFoundQuickly fails when the search takes much longer than it did to find the easiest bugs. It
 // counts schedules, not seconds, which depend on the machine.
-func TestCanary(t *testing.T) {
+func TestMutantsAreFoundQuickly(t *testing.T) {
 	program, total := build(t), 0
 	for _, id := range canaries {
 		cmd, err := program.Command(t.Context(), id, "search", "--method", "guided", "--refine=false", "--limit",
@@ -154,7 +154,7 @@ func bugRows(t *testing.T, kills Table) string {
 	for i, line := range strings.Split(strings.TrimSpace(zoo.Table()), "\n") {
 		switch i {
 		case 0:
-			b.WriteString(line + " found by | smallest run |\n")
+			b.WriteString(line + " found by | counterexample |\n")
 		case 1:
 			b.WriteString(line + "---|---|\n")
 		default:

@@ -18,10 +18,17 @@ import (
 // command is the program that these measurements build with bugs, and run.
 const command = "./checker/cmd/check"
 
+func inModuleRoot() error {
+	if _, err := os.Stat("go.mod"); err != nil {
+		return fmt.Errorf("mutants are built from source; run this in the project's root directory: %w", err)
+	}
+	return nil
+}
+
 // withPlanted builds the program with the bug, and removes it when do returns.
 func withPlanted(ctx context.Context, bug zoo.Bug, do func(program string) error) (err error) {
-	if _, err := os.Stat("go.mod"); err != nil {
-		return fmt.Errorf("want to build in the project's folder, found no go.mod: %w", err)
+	if err := inModuleRoot(); err != nil {
+		return err
 	}
 	dir, err := os.MkdirTemp("", "planted")
 	if err != nil {

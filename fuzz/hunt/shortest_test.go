@@ -13,8 +13,8 @@ import (
 	"multipaxos/fuzz/zoo"
 )
 
-// TestPlanted runs this program with bugs. It is built once, with all of them.
-func TestPlanted(t *testing.T) {
+// The program is built once, with all mutants.
+func TestMutantsMeasured(t *testing.T) {
 	program := build(t)
 
 	// Shrinking a random failure ends at most one move above the shortest run.

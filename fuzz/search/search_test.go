@@ -236,7 +236,7 @@ func TestStatesAreASet(t *testing.T) {
 }
 
 // Whatever is changed in a schedule, it stays one.
-func TestMutantsAreSchedules(t *testing.T) {
+func TestMutatedSchedulesAreValid(t *testing.T) {
 	g := newGuided(rand.New(rand.NewPCG(1, 0)))
 	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}
 	g.corpus = []entry{{s, 1}}

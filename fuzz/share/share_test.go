@@ -41,7 +41,7 @@ func TestMeasure(t *testing.T) {
 }
 
 // Nodes of the runs that do what those of the explorer do not reach states that it has not visited.
-func TestPlanted(t *testing.T) {
+func TestMutantsLeaveTheModel(t *testing.T) {
 	for _, p := range []struct {
 		bug, model, shows string
 		plant             func(c *paxos.Constructors)

@@ -18,6 +18,7 @@ import (
 //
 //	cluster kv 3 nodes 3 clients 4 operations 0 checkpoint 0 window    the first line; where nodes
 //	                              read their states, " reads 5 seed" follows, which decides who reads
+//	calls deposit read            the operations of the next client; see [runs.Schedule.Calls]
 //	deliver Accept N1->N2         the earliest message of that type on that way; also drop, duplicate
 //	fire N3 ReplicaFollowNext     the earliest alarm that is this action, see package trace
 //	turn 0                        client 0, at home at N1, calls, or asks again
@@ -37,8 +38,10 @@ func DirectedSchedule(name, text string) (runs.Schedule, error) {
 		var err error
 		if s.Nodes == 0 {
 			err = readCluster(&s, line)
-		} else {
-			script, err = appendDirection(script, strings.Fields(line))
+		} else if words := strings.Fields(line); len(words) > 0 && words[0] == "calls" {
+			s.Calls = append(s.Calls, callsOf(words[1:]))
+		} else if len(words) > 0 {
+			script, err = appendDirection(script, words)
 		}
 		if err != nil {
 			return s, fmt.Errorf("%s:%d: %w, found %q", name, i+1, err, line)
@@ -52,6 +55,13 @@ func DirectedSchedule(name, text string) (runs.Schedule, error) {
 		return s, err
 	}
 	return scheduler.schedule(s), nil
+}
+
+func callsOf(words []string) (calls []runs.Call) {
+	for _, word := range words {
+		calls = append(calls, runs.Call(word))
+	}
+	return calls
 }
 
 func readCluster(s *runs.Schedule, line string) error {

@@ -1,0 +1,77 @@
+package runs
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"multipaxos/checker/linear"
+	"multipaxos/impl/sim"
+	"multipaxos/impl/trace"
+)
+
+// Linearizability is the property that a sequential order of the operations explains all responses.
+const Linearizability = "Linearizability"
+
+// anomalyDetector ends a run at the first response that makes its history non-linearizable.
+//
+// It judges as a client would, by calls and responses alone. The checks of ordinary runs are
+// stricter: they also fail a linearizable history that contradicts the decided slots.
+type anomalyDetector struct {
+	history *linear.Recorder
+	trace   *trace.Recorder // nil if the run is not traced
+	options linear.Options
+	found   *sim.Violation
+}
+
+// check examines the history after a response. A nil detector does nothing.
+func (d *anomalyDetector) check() {
+	if d == nil || d.found != nil {
+		return
+	}
+	h := d.history.History()
+	// The certificate takes linear time, and clears almost all histories.
+	if verdict, _ := linear.Certificate(h, d.options); verdict == linear.Linearizable {
+		return
+	}
+	options := d.options
+	options.KeepPending = true
+	if linear.Porcupine(h, options) != linear.Violation {
+		return
+	}
+	last := h.Events[len(h.Events)-1]
+	d.found = &sim.Violation{Property: Linearizability,
+		Detail: fmt.Sprintf("client %d got the response %s", last.Client, last.Output)}
+	if d.trace != nil {
+		d.found.Event = d.trace.Seq()
+	}
+}
+
+func (d *anomalyDetector) done() bool { return d.found != nil }
+
+// explainAnomaly checks the history as clients saw it, and completes the description of o.Anomaly.
+func (o *Outcome) explainAnomaly(options linear.Options) (err error) {
+	if o.Report, err = linear.Check(withoutSlots(o.History), options); err != nil {
+		return err
+	}
+	if bad := o.Report.Counterexample; bad != nil {
+		want, _, _ := strings.Cut(bad.Want, ", from the state") // a whole snapshot would bury the message
+		o.Anomaly.Detail += ", want " + want
+	}
+	return nil
+}
+
+// withoutSlots returns a copy of h that says nothing about slots. Decisions become notes, so that
+// all events keep their positions.
+func withoutSlots(h *linear.History) *linear.History {
+	view := *h
+	view.Events = slices.Clone(h.Events)
+	for i := range view.Events {
+		e := &view.Events[i]
+		if e.Kind == linear.Decided {
+			*e = linear.Event{Kind: linear.Note, Time: e.Time, Note: "decided"}
+		}
+		e.Slot, e.Before = 0, 0
+	}
+	return &view
+}

@@ -1,0 +1,27 @@
+package shrink
+
+import (
+	"bytes"
+
+	"multipaxos/fuzz/runs"
+)
+
+// Prefix returns a schedule for the given cluster that repeats the run r up to and including an
+// event of its trace. The cluster may have other clients and operations than r: events are matched
+// by content, and those that cannot happen are skipped.
+func Prefix(r runs.Repro, event uint64, cluster runs.Schedule) (runs.Schedule, error) {
+	var recorded bytes.Buffer
+	o, _, err := record(r, &recorded)
+	if err != nil {
+		return cluster, err
+	}
+	script, err := scriptOf(&recorded, o.History, o.Clients, event, o.Scenario.Reads)
+	if err != nil {
+		return cluster, err
+	}
+	scheduler, unchecked := &scripted{script: script}, cluster
+	unchecked.Unjudged, unchecked.Unrefined = true, true
+	// Each event takes an act and at most a few steps. The rest of the run is not needed.
+	_, err = unchecked.RunWithin(cluster.Nodes+4*len(script), scheduler, nil)
+	return scheduler.schedule(cluster), err
+}
