@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -27,6 +28,18 @@ var (
 
 	z3 = &tool{find: func(ctx context.Context) error {
 		_, err := host.ThisMachine("check", os.Stderr).Command(ctx, "z3", "z3", "z3 4.8.12 or newer")
+		return err
+	}}
+
+	python = &tool{optional: true, find: func(ctx context.Context) error {
+		if exec.CommandContext(ctx, "python3", "-c", "import ensurepip").Run() != nil {
+			return errors.New("python3 with its venv module not found")
+		}
+		return nil
+	}}
+
+	cargo = &tool{optional: true, find: func(context.Context) error {
+		_, err := exec.LookPath("cargo")
 		return err
 	}}
 
