@@ -1,11 +1,14 @@
 package nodes
 
 import (
+	"io"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/space"
 )
 
 // greedy is a node that leads from its third order on.
@@ -97,4 +100,18 @@ func TestCommandResumesCheckpoint(t *testing.T) {
 			require.Contains(t, errs, want)
 		}
 	}
+}
+
+// A search that a limit stops has no cross-check, so repeating steps must find this by itself.
+func TestRecheckFindsHiddenState(t *testing.T) {
+	m := greedyModel("hidden")
+	m.Size, m.Always, m.Ignore = 1, []string{"tick"}, []string{"orders"}
+	m.New = func(int) Node { return &greedy{orders: 1} }
+	p, err := m.plan()
+	require.NoError(t, err)
+	x := &execution{inputs: make([]*inputLog, 1), history: p.newHistory(), coverage: p.newCoverage()}
+	search, err := p.newProtocol(x) // This skips the setup, which would tick forever.
+	require.NoError(t, err)
+	_, err = search.system().Explore(t.Context(), io.Discard, space.Options{})
+	require.ErrorContains(t, err, "the ignored field orders differs")
 }

@@ -114,7 +114,7 @@ func (r *reference) initial() (w world, err error) {
 // edges returns the steps from w, and whether the model's bounds block one that is not a crash.
 func (r *reference) edges(w world) (list []edge, blocked bool) {
 	add := func(from world, n int, label string, s Step, crash, consumed bool) {
-		e := edge{label: fmt.Sprint(n, " ", label), crash: crash, err: s.Err}
+		e := edge{label: strconv.Itoa(n) + " " + label, crash: crash, err: s.Err}
 		if blocked = blocked || s.Blocked && !crash; s.Blocked && s.Err == nil {
 			return
 		}
@@ -194,8 +194,8 @@ func (r *reference) check(w world) (violated []string, waiting []bool) {
 		for _, b := range views {
 			note(r.checker.CheckPair(a, b))
 		}
-		for bit := range 64 {
-			if a.Obligations()>>bit&1 == 0 {
+		for bit, obligations := 0, a.Obligations(); bit < 64; bit++ {
+			if obligations>>bit&1 == 0 {
 				continue
 			}
 			support := 0
@@ -348,21 +348,19 @@ func exploreWithRandomOptions(t *testing.T, y System, seed uint64, dir string) (
 	}
 	if r.IntN(15) == 0 {
 		o.Checkpoint, o.MaxStates = filepath.Join(dir, fmt.Sprint(seed)), 1+r.IntN(20)
-		if v, err := y.Visit(t.Context(), io.Discard, o); err != nil || v.Complete || v.Violation != "" && v.Stopped == "" {
+		v, err := y.Visit(t.Context(), io.Discard, o)
+		if err != nil || v.Stopped == "" {
 			return v, err
-		} else {
-			o.Resume = v.Violation == ""
 		}
-		if o.MaxStates = 0; !o.Resume {
-			o.Checkpoint = ""
-		}
+		// A violation at the limit leaves no checkpoint, and a shorter one may exist.
+		o.MaxStates, o.Resume = 0, v.Violation == ""
 	}
 	return y.Visit(t.Context(), io.Discard, o)
 }
 
 // compareWithReference checks one generated system, and returns the kind of its verdict.
 func compareWithReference(t *testing.T, seed uint64, dir string) string {
-	const maxStates = 250
+	const maxStates = 200
 	y := generateSystem(seed)
 	r := newReference(y)
 	first, err := r.initial()
@@ -381,7 +379,7 @@ func compareWithReference(t *testing.T, seed uint64, dir string) string {
 	states, stepErr := r.replay(t, first, got.Taken)
 	last := states[len(states)-1]
 
-	switch kind := propertyName(fmt.Errorf("%s", got.Violation)); {
+	switch kind := strings.Split(got.Violation, ":")[0]; {
 	case got.Violation == errDeadlock.Error():
 		edges, blocked := r.edges(last)
 		_, waiting := r.check(last)

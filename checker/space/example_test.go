@@ -9,45 +9,45 @@ import (
 	"multipaxos/checker/space"
 )
 
-// door is a protocol of two nodes of which one at a time may be in a room. A node asks the other
-// before it enters. The mistake: a node that is asked while it asks says yes.
-type door struct{}
+// mutex is mutual exclusion for two nodes: a node asks the other before it enters. The mistake is
+// that a node agrees even while it is asking itself.
+type mutex struct{}
 
-type place string // outside, asking or inside
+type phase string // outside, asking or inside
 
-func (p place) Key() string { return string(p) }
+func (p phase) Key() string { return string(p) }
 
-func (door) Nodes() int           { return 2 }
-func (door) Start(int) space.Step { return space.Step{Local: place("outside")} }
+func (mutex) Nodes() int           { return 2 }
+func (mutex) Start(int) space.Step { return space.Step{Local: phase("outside")} }
 
-func (door) Choices(n int, l space.Local) []space.Choice {
-	if l != place("outside") {
+func (mutex) Choices(n int, l space.Local) []space.Choice {
+	if l != phase("outside") {
 		return nil
 	}
 	ask := space.Message{From: n, To: 1 - n, Key: "ask", Action: "is asked", Body: "may I?"}
-	return []space.Choice{{Action: "asks", Step: space.Step{Local: place("asking"), Sent: []space.Message{ask}}}}
+	return []space.Choice{{Action: "asks", Step: space.Step{Local: phase("asking"), Sent: []space.Message{ask}}}}
 }
 
-func (door) Receive(l space.Local, m *space.Message) (space.Step, bool) {
+func (mutex) Receive(l space.Local, m *space.Message) (space.Step, bool) {
 	switch {
-	case m.Key == "yes" && l == place("asking"):
-		return space.Step{Local: place("inside")}, true
-	case m.Key == "ask" && l != place("inside"):
+	case m.Key == "yes" && l == phase("asking"):
+		return space.Step{Local: phase("inside")}, true
+	case m.Key == "ask" && l != phase("inside"):
 		yes := space.Message{From: m.To, To: m.From, Key: "yes", Action: "enters", Body: "yes"}
 		return space.Step{Local: l, Sent: []space.Message{yes}}, true
 	}
 	return space.Step{}, false
 }
 
-func alone(a, b space.Local) error {
-	if a == place("inside") && b == place("inside") {
+func exclusive(a, b space.Local) error {
+	if a == phase("inside") && b == phase("inside") {
 		return errors.New("both are inside")
 	}
 	return nil
 }
 
 func ExampleSystem() {
-	s := space.System{Name: "door", Protocol: door{}, Pair: alone}
+	s := space.System{Name: "mutex", Protocol: mutex{}, Pair: exclusive}
 	out, err := s.Explore(context.Background(), io.Discard, space.Options{})
 	if err != nil {
 		panic(err)

@@ -3,11 +3,12 @@ package space
 import (
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
+
+	"multipaxos/checker/table"
 )
 
 // generated is a small random protocol. Its steps and properties are hashes of their arguments, so
@@ -32,16 +33,20 @@ type value struct {
 	polished           bool // polished is set by the private step, and invisible to properties.
 }
 
-func (v value) Key() string { return fmt.Sprint(v.number, v.fuel, v.polished) }
+func (v value) Key() string {
+	return strconv.Itoa(v.number) + strconv.FormatBool(v.polished) + strconv.Itoa(v.fuel)
+}
 
 // draw returns a number below n that depends only on the seed and the arguments.
 func (g *generated) draw(n int, what string, args ...int) int {
-	h := fnv.New64a()
-	h.Write([]byte(what))
-	for _, a := range args {
-		h.Write([]byte{byte(a)})
+	h := table.Mix(g.seed)
+	for i := range len(what) {
+		h = h*131 + uint64(what[i])
 	}
-	return int(rand.NewPCG(g.seed, h.Sum64()).Uint64() % uint64(n))
+	for _, a := range args {
+		h = table.Mix(h) + uint64(a)
+	}
+	return int(table.Mix(h) % uint64(n))
 }
 
 func (g *generated) fails(what string, args ...int) error {

@@ -10,8 +10,8 @@ import (
 
 // register is the single-decree Paxos of Stateright's examples/paxos.rs with its clients
 // (actor/register.rs), rule by rule: three servers, and clients that put a value at one server and
-// then get at the next. It was written from that source, so that the search can be held against a
-// graph that nobody here made. Servers and clients know themselves by their index, servers first.
+// then get at the next. It was written from that source, so that the search can be compared with
+// an independent state graph. Nodes are identified by their index, servers first.
 type register struct{ clients int }
 
 const servers = 3
@@ -200,14 +200,14 @@ func (r *register) Record(history string, events []Event) (string, error) {
 	return strings.Join(lines, "\n"), nil
 }
 
-// TestStateright holds the search against the counts that Stateright publishes.
+// TestStateright compares the search with the counts that Stateright publishes.
 func TestStateright(t *testing.T) {
 	for clients, want := range []int{0, 265, 16_668, 1_194_428} {
 		if clients == 0 || clients == 3 && testing.Short() {
 			continue
 		}
 		for _, workers := range []int{1, 2} {
-			out := explored(t, System{Name: "register", Protocol: &register{clients}, Once: true},
+			out := mustExplore(t, System{Name: "register", Protocol: &register{clients}, Once: true},
 				Options{Workers: workers})
 			require.Equal(t, want, out.States)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,18 +13,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// counter is a node that counts up to a number, and does what a test plants at the end.
+// counter is a node that counts up to a number, and then calls end.
 type counter struct {
 	most int
 	end  func()
 }
 
 func (counter) Nodes() int                           { return 1 }
-func (counter) Start(int) Step                       { return Step{Local: spoken(0)} }
+func (counter) Start(int) Step                       { return Step{Local: number(0)} }
 func (counter) Receive(Local, *Message) (Step, bool) { return Step{}, false }
 
 func (c counter) Choices(_ int, l Local) []Choice {
-	n := l.(spoken)
+	n := l.(number)
 	if int(n) < c.most {
 		return []Choice{{Action: "counts", Step: Step{Local: n + 1}}}
 	}
@@ -33,41 +34,41 @@ func (c counter) Choices(_ int, l Local) []Choice {
 	return nil
 }
 
-// A panic is a finding, with the steps that lead there and the line that it is in.
+// A panic is a violation, reported with its counterexample and its source line.
 func TestPanics(t *testing.T) {
 	bothNetworks(t, func(t *testing.T, once bool) {
-		p := counter{2, func() { panic("planted") }}
-		out := explored(t, System{Name: "panics", Protocol: p, Once: once}, Options{})
-		require.Contains(t, out.Violation, "panic: planted\n  in space.TestPanics")
+		p := counter{2, func() { panic("injected") }}
+		out := mustExplore(t, System{Name: "panics", Protocol: p, Once: once}, Options{})
+		require.Contains(t, out.Violation, "panic: injected\n  in space.TestPanics")
 		require.Contains(t, out.Violation, "(space/system_test.go:")
 		require.Equal(t, []string{"N1 counts", "N1 counts", "N1 takes a step of its own"}, out.Path)
 	})
 }
 
-// twins are two counters that are compared.
-type twins struct{ counter }
+// twoCounters is a pair of independent counters.
+type twoCounters struct{ counter }
 
-func (twins) Nodes() int { return 2 }
+func (twoCounters) Nodes() int { return 2 }
 
-func TestAnInvariantThatPanics(t *testing.T) {
+func TestPanicInInvariant(t *testing.T) {
 	bothNetworks(t, func(t *testing.T, once bool) {
-		s := System{Name: "pair", Protocol: twins{counter{most: 1}}, Once: once}
+		s := System{Name: "pair", Protocol: twoCounters{counter{most: 1}}, Once: once}
 		s.Pair = func(a, b Local) error {
-			if a == b && a == spoken(1) {
-				panic("planted")
+			if a == b && a == number(1) {
+				panic("injected")
 			}
 			return nil
 		}
-		out := explored(t, s, Options{})
-		require.Contains(t, out.Violation, "panic: planted")
+		out := mustExplore(t, s, Options{})
+		require.Contains(t, out.Violation, "panic: injected")
 		require.Len(t, out.Path, 2)
 	})
 }
 
-// mortal is a counter whose steps are crashes.
-type mortal struct{ counter }
+// crashing is a counter whose steps are crashes.
+type crashing struct{ counter }
 
-func (m mortal) Choices(n int, l Local) []Choice {
+func (m crashing) Choices(n int, l Local) []Choice {
 	choices := m.counter.Choices(n, l)
 	for i := range choices {
 		choices[i].Crash = true
@@ -77,41 +78,40 @@ func (m mortal) Choices(n int, l Local) []Choice {
 
 func TestCrashesAreCounted(t *testing.T) {
 	bothNetworks(t, func(t *testing.T, once bool) {
-		out := explored(t, System{Name: "mortal", Protocol: mortal{counter{most: 5}}, Once: once, Crashes: 2},
+		out := mustExplore(t, System{Name: "crashing", Protocol: crashing{counter{most: 5}}, Once: once, Crashes: 2},
 			Options{})
 		require.Equal(t, 3, out.States)
 	})
 }
 
-// sick has a state that is wrong in itself, whatever other nodes are in.
-type sick struct{ counter }
+// badView is a Checker whose View rejects one state.
+type badView struct{ counter }
 
-func (sick) CheckStep(int, Local, Local, bool) error { return nil }
-func (sick) CheckPair(View, View) error              { return nil }
-func (sick) Supports(View, View) uint64              { return 0 }
-func (sick) Sometimes() map[string]bool              { return nil }
-func (sick) Obligations() uint64                     { return 0 }
-func (sick) Name(int) string                         { return "" }
-func (sick) Waiting() bool                           { return false }
+func (badView) CheckStep(int, Local, Local, bool) error { return nil }
+func (badView) CheckPair(View, View) error              { return nil }
+func (badView) Supports(View, View) uint64              { return 0 }
+func (badView) Sometimes() map[string]bool              { return nil }
+func (badView) Obligations() uint64                     { return 0 }
+func (badView) Name(int) string                         { return "" }
+func (badView) Waiting() bool                           { return false }
 
-func (s sick) View(_ int, l Local, _ []*Message) (View, error) {
-	if l == spoken(2) {
-		return nil, errors.New("planted")
+func (s badView) View(_ int, l Local, _ []*Message) (View, error) {
+	if l == number(2) {
+		return nil, errors.New("injected")
 	}
 	return s, nil
 }
 
-func TestAStateThatIsWrongAlone(t *testing.T) {
+func TestViewErrorIsViolation(t *testing.T) {
 	bothNetworks(t, func(t *testing.T, once bool) {
-		out := explored(t, System{Name: "sick", Protocol: sick{counter{most: 5}}, Once: once},
+		out := mustExplore(t, System{Name: "badView", Protocol: badView{counter{most: 5}}, Once: once},
 			Options{})
-		require.Contains(t, out.Violation, "planted")
+		require.Contains(t, out.Violation, "injected")
 		require.Len(t, out.Path, 2)
 	})
 }
 
-// A step that does not return is a finding.
-func TestAStepThatDoesNotReturn(t *testing.T) {
+func TestHangingStepIsViolation(t *testing.T) {
 	bothNetworks(t, func(t *testing.T, once bool) {
 		over := new(atomic.Bool)
 		t.Cleanup(func() { over.Store(true) })
@@ -120,16 +120,15 @@ func TestAStepThatDoesNotReturn(t *testing.T) {
 			}
 		}}
 		s := System{Name: "hangs", Protocol: p, Once: once, stepTimeout: 20 * time.Millisecond}
-		out := explored(t, s, Options{})
+		out := mustExplore(t, s, Options{})
 		require.Contains(t, out.Violation, "Termination: a step has not returned after 0.")
 		require.Len(t, out.Path, 3)
 		require.True(t, out.Taken[2].Hangs())
 	})
 }
 
-// Where each depth takes no time, there is progress all the same, and it is saved where
-// the exploration is.
-func TestThinLayers(t *testing.T) {
+// Progress is reported even if every depth takes less time than the ticker.
+func TestProgressWithTinyFrontiers(t *testing.T) {
 	s := System{Name: "thin", Protocol: counter{most: 1000}}
 	search := s.newSearch(Options{}, 1)
 	search.reportEvery = time.Nanosecond
@@ -158,4 +157,71 @@ func TestLimits(t *testing.T) {
 	out, err := s.Explore(ctx, io.Discard, Options{})
 	require.NoError(t, err)
 	require.Equal(t, "an interrupt", out.Stopped)
+}
+
+func TestInvalidOptions(t *testing.T) {
+	conditions := map[string]func([]Local) bool{"c": func([]Local) bool { return true }}
+	alone := func(int, string) bool { return false }
+	for want, y := range map[string]System{
+		"Live requires a Protocol that is a Checker":     {Live: true},
+		"cannot be combined with Once or FIFO":           {Once: true, Alone: alone},
+		"Twin cannot be combined with Once or FIFO":      {FIFO: true, Twin: func(*Numbers) Twin { return nil }},
+		"cannot be combined with Eventually":             {Symmetry: &generated{}, Eventually: conditions},
+		"cannot be combined with Invariant or Sometimes": {Alone: alone, Sometimes: conditions},
+		"Pair requires at least two nodes":               {Pair: func(_, _ Local) error { return nil }},
+		"negative number of Crashes":                     {Crashes: -1},
+		"Unless cannot be combined with Once": {Once: true,
+			Protocol: oneChoice{choice: Choice{Step: Step{Local: number(0)}, Unless: func(*Message) bool { return false }}}},
+		"has no Local": {Protocol: oneChoice{}},
+		"nodes are numbered 0 to 0": {
+			Protocol: oneChoice{choice: Choice{Step: Step{Local: number(0), Sent: []Message{{To: 1}}}}}},
+	} {
+		if y.Protocol == nil {
+			y.Protocol = counter{most: 1}
+		}
+		out, err := y.Explore(t.Context(), io.Discard, Options{})
+		require.ErrorContains(t, err, want)
+		require.False(t, out.Complete)
+		require.Empty(t, out.Violation)
+	}
+}
+
+// oneChoice is a node that always has the same choice.
+type oneChoice struct {
+	counter
+	choice Choice
+}
+
+func (c oneChoice) Choices(int, Local) []Choice { return []Choice{c.choice} }
+
+// The changed step leads to a known state, so the numbering of states alone would not reveal it.
+func TestCheckpointOfChangedProtocolIsRejected(t *testing.T) {
+	bothNetworks(t, func(t *testing.T, once bool) {
+		o := Options{Checkpoint: filepath.Join(t.TempDir(), "checkpoint"), MaxStates: 5}
+		require.False(t, mustExplore(t, System{Protocol: counter{most: 100}, Once: once}, o).Complete)
+		o.Resume, o.MaxStates = true, 0
+		for _, changed := range []Protocol{counter{most: 2}, resetting{counter{most: 100}}} {
+			_, err := System{Protocol: changed, Once: once}.Explore(t.Context(), io.Discard, o)
+			require.ErrorIs(t, err, errProtocolChanged)
+		}
+	})
+}
+
+// resetting is a counter that can go back from 1 to 0.
+type resetting struct{ counter }
+
+func (r resetting) Choices(n int, l Local) []Choice {
+	if l == number(1) {
+		return append(r.counter.Choices(n, l), Choice{Action: "resets", Step: Step{Local: number(0)}})
+	}
+	return r.counter.Choices(n, l)
+}
+
+// A checkpoint written after the violating state was expanded would resume as complete.
+func TestViolationAtLimitIsNotSaved(t *testing.T) {
+	o := Options{Checkpoint: filepath.Join(t.TempDir(), "checkpoint"), MaxStates: 2}
+	out := mustExplore(t, System{Protocol: badView{counter{most: 5}}}, o)
+	require.Equal(t, "injected", out.Violation)
+	require.NotEmpty(t, out.Stopped)
+	require.NoFileExists(t, o.Checkpoint)
 }

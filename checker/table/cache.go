@@ -1,19 +1,17 @@
-// Package table stores the states that a search has visited, in little memory. States, sets and
-// cached results are all numbers.
 package table
 
-// Cache maps keys other than 0 to numbers, for one worker. Its user empties it when it grows too
-// large.
+// A Cache is an open-addressing hash table from nonzero keys to numbers. It evicts nothing: its
+// owner calls Reset when it grows too large.
 type Cache struct {
 	keys   []uint64
 	values []uint32
 	used   int
 }
 
-// NewCache returns an empty one.
-func NewCache() *Cache { return &Cache{keys: make([]uint64, 1<<12), values: make([]uint32, 1<<12)} }
+// NewCache returns an empty Cache.
+func NewCache() *Cache { return &Cache{keys: make([]uint64, 1<<8), values: make([]uint32, 1<<8)} }
 
-// find returns the index of a key, or of its free place.
+// find returns the index of a key, or of the free slot for it.
 func (c *Cache) find(key uint64) (at int, ok bool) {
 	last := len(c.keys) - 1
 	for at = int(Mix(key)) & last; ; at = (at + 1) & last {
@@ -26,13 +24,13 @@ func (c *Cache) find(key uint64) (at int, ok bool) {
 	}
 }
 
-// Get returns the number of a key, if there is one.
+// Get returns the value of a key, and reports whether the key is present.
 func (c *Cache) Get(key uint64) (uint32, bool) {
 	at, ok := c.find(key)
 	return c.values[at], ok
 }
 
-// Put sets the number of a key.
+// Put sets the value of a key.
 func (c *Cache) Put(key uint64, value uint32) {
 	if 3*c.used > 2*len(c.keys) {
 		old := *c
@@ -56,15 +54,15 @@ func (c *Cache) Reset() {
 	c.used = 0
 }
 
-// Mix is a bijection of 64-bit words that spreads every bit (Stafford's variant 13, as in
-// SplitMix64).
+// Mix is a bijective hash of 64-bit words: Stafford's variant 13, as in SplitMix64.
 func Mix(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
 }
 
-// PairKey is the key of states e and f of the nodes n and i. It is never 0.
+// PairKey returns a nonzero key for node n in state e with node i in state f. Keys are distinct for
+// nodes below 63 and states below 2^26.
 func PairKey(n int, e uint32, i int, f uint32) uint64 {
 	return uint64(n+1)<<58 | uint64(i)<<52 | uint64(e)<<26 | uint64(f)
 }

@@ -5,33 +5,34 @@ import (
 	"slices"
 )
 
-// Sets numbers sorted lists, which represent sets or multisets. 0 is the empty one.
+// Sets interns lists of numbers. The empty list has the number 0. Union, Sum and Without treat
+// lists as sets or multisets, and need them sorted.
 type Sets struct {
-	Members [][]uint32 // by the number of the list
+	Members [][]uint32 // Members holds each list at its number.
 	ids     map[string]uint32
 	unions  map[uint64]uint32
 	key     []byte
 }
 
-// NewSets returns a Sets with the empty list.
+// NewSets returns a Sets that holds only the empty list.
 func NewSets() *Sets {
 	s := &Sets{ids: map[string]uint32{}, unions: map[uint64]uint32{}}
 	s.ID(nil)
 	return s
 }
 
-// ID returns the number of a sorted list, and adds it if it is new.
+// ID returns the number of a list, and adds the list if it is new.
 func (s *Sets) ID(list []uint32) uint32 {
 	if id, ok := s.Find(list); ok {
 		return id
 	}
 	id := uint32(len(s.Members))
 	s.Members = append(s.Members, slices.Clone(list))
-	s.ids[string(s.key)] = id
+	s.ids[string(s.key)] = id // Find has left the encoding in key.
 	return id
 }
 
-// Find returns the number of a sorted list, if it has one. It leaves its encoding in key.
+// Find returns the number of a list, and reports whether it has one.
 func (s *Sets) Find(list []uint32) (id uint32, ok bool) {
 	s.key = s.key[:0]
 	for _, m := range list {
@@ -52,7 +53,7 @@ func (s *Sets) Union(a, b uint32) uint32 {
 // Sum returns the sum of the multisets a and b.
 func (s *Sets) Sum(a, b uint32) uint32 { return s.merge(a, b, false) }
 
-// merge caches its results, so a Sets must not have both sets and multisets.
+// merge caches its results, so one Sets must not be used for both Union and Sum.
 func (s *Sets) merge(a, b uint32, sets bool) uint32 {
 	switch {
 	case b == 0:
@@ -74,7 +75,7 @@ func (s *Sets) merge(a, b uint32, sets bool) uint32 {
 	return u
 }
 
-// Without returns the multiset a less one m.
+// Without returns the multiset a with one copy of m removed. a must contain m.
 func (s *Sets) Without(a, m uint32) uint32 {
 	list := s.Members[a]
 	i, _ := slices.BinarySearch(list, m)

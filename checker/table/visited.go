@@ -5,13 +5,14 @@ import (
 	"sync"
 )
 
-// Visited is the set of visited states. A state takes 16 bytes: its key, and the key of the state
-// before it. Each shard grows separately, and is half to four fifths full.
+// Visited is a sharded hash set of states. A slot has 16 bytes: the key of a state, which must be
+// nonzero and well mixed, and the key of its parent. A shard that has grown is between half and four
+// fifths full. Add, Insert and Size may be called concurrently.
 type Visited struct{ shards [Shards]shard }
 
 const (
 	shardBits = 7
-	// Shards is the number of parts, each with a lock.
+	// Shards is the number of shards. Each has its own lock.
 	Shards = 1 << shardBits
 )
 
@@ -19,13 +20,14 @@ type shard struct {
 	mu    sync.Mutex
 	slots []slot
 	used  int
-	_     [64]byte // shards of different workers lie in different cache lines
+	sink  uint64   // sink keeps the prefetching loads of insert from being optimized away.
+	_     [64]byte // The padding prevents false sharing.
 }
 
-// slot is one visited state. Its key is never 0.
+// A slot holds one visited state. The key 0 marks a free slot.
 type slot struct{ key, parent uint64 }
 
-// NewVisited returns the empty set.
+// NewVisited returns an empty set.
 func NewVisited() *Visited {
 	t := &Visited{}
 	for i := range t.shards {
@@ -34,8 +36,8 @@ func NewVisited() *Visited {
 	return t
 }
 
-// ShardOf returns the shard of a key: its highest bits. The next bits give the place within the
-// shard, so that a shard is nearly sorted, and grows in one pass.
+// ShardOf returns the shard of a key: its highest bits. The next bits give the slot, so a shard is
+// nearly sorted and can be grown in one sequential pass.
 func ShardOf(key uint64) int { return int(key >> (64 - shardBits)) }
 
 func home(key uint64, n int) int {
@@ -43,13 +45,13 @@ func home(key uint64, n int) int {
 	return int(high)
 }
 
-// Add adds a state, and says whether it is new.
+// Add adds a state, and reports whether it is new.
 func (t *Visited) Add(key, parent uint64) bool {
 	return len(t.Insert(ShardOf(key), []uint64{key}, []uint64{parent}, nil)) > 0
 }
 
-// Insert adds keys of one shard with their parents, and appends the indices of the new ones to
-// fresh.
+// Insert adds keys that all belong to one shard, with their parents. It appends the indexes of the
+// new keys to fresh, and returns the result.
 func (t *Visited) Insert(shard int, keys, parents []uint64, fresh []int32) []int32 {
 	s := &t.shards[shard]
 	s.mu.Lock()
@@ -66,13 +68,11 @@ func (s *shard) insert(keys, parents []uint64, fresh []int32) []int32 {
 	for start := 0; start < len(keys); start += batch {
 		n := min(batch, len(keys)-start)
 		var touched uint64
-		for i := range n { // these loads do not wait for each other
+		for i := range n { // These loads are independent, so their cache misses overlap.
 			at[i] = home(keys[start+i], len(s.slots))
 			touched |= s.slots[at[i]].key
 		}
-		if touched == 1 {
-			continue // never: no key is 1, but the loads must not be optimised away
-		}
+		s.sink = touched
 		for i := range n {
 			if s.put(at[i], keys[start+i], parents[start+i]) {
 				fresh = append(fresh, int32(start+i))
@@ -82,7 +82,7 @@ func (s *shard) insert(keys, parents []uint64, fresh []int32) []int32 {
 	return fresh
 }
 
-// put adds a key, and says whether it is new.
+// put adds a key, and reports whether it is new.
 func (s *shard) put(at int, key, parent uint64) bool {
 	for {
 		switch s.slots[at].key {
@@ -113,7 +113,7 @@ func (s *shard) grow() {
 // Parent returns the key of the state from which a state was first reached.
 func (t *Visited) Parent(key uint64) uint64 { return t.find(key).parent }
 
-// Has says whether a state was visited.
+// Has reports whether a state was visited.
 func (t *Visited) Has(key uint64) bool { return t.find(key).key == key }
 
 // find returns the slot of a state, or a free one if it was not visited.
@@ -126,7 +126,7 @@ func (t *Visited) find(key uint64) slot {
 	}
 }
 
-// Size returns the number of states, and the bytes that they take. Workers may be adding others.
+// Size returns the number of states and the size of the table in bytes.
 func (t *Visited) Size() (states, bytes int) {
 	for i := range t.shards {
 		s := &t.shards[i]
