@@ -1,0 +1,435 @@
+package door
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport"
+	"multipaxos/internal/memnet"
+	"multipaxos/internal/mutant"
+)
+
+var (
+	seeds     = flag.Uint64("seeds", 4, "number of runs of TestRandomFaults")
+	firstSeed = flag.Uint64("first-seed", 0, "seed of the first run of TestRandomFaults")
+)
+
+// TestRandomFaults runs real members, transports, servers and clients on an in-memory network and a
+// virtual clock, under random faults. It checks the guarantees in docs/http.md.
+//
+// A seed fixes the configuration and all random choices of the test, but not the order in which the
+// Go runtime schedules goroutines. Reproducing a failure may therefore take a few attempts.
+func TestRandomFaults(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		if !t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { runRandomFaults(t, seed) })
+		}) {
+			t.Fatalf("to reproduce: go test ./impl/door -run TestRandomFaults -count 20 -args -first-seed %d -seeds 1", seed)
+		}
+	}
+}
+
+// TestMutants checks that the random workload alone detects each mutant in testdata.
+func TestMutants(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the tests with all mutants")
+	}
+	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
+	require.NoError(t, err)
+	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/door", Test: true}
+	binary, err := target.BuildAll(t.Context(), mutants)
+	require.NoError(t, err)
+	for _, m := range mutants {
+		t.Run(m.ID, func(t *testing.T) {
+			cmd, err := binary.Command(t.Context(), m.ID, "-test.run=TestRandomFaults", "-seeds=100")
+			require.NoError(t, err)
+			output, err := cmd.CombinedOutput()
+			require.Error(t, err, "%s survived", m.Path)
+			failure := regexp.MustCompile(`--- FAIL: TestRandomFaults/\d+(?s:.*?)Error:.*(\n.*){2}`).Find(output)
+			require.NotNil(t, failure, "%.2000s", output)
+			t.Logf("%s", failure)
+		})
+	}
+}
+
+func runRandomFaults(t *testing.T, seed uint64) {
+	c := startFaultCluster(t, seed)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	repeat := func(pause time.Duration, random *rand.Rand, action func()) {
+		wg.Go(func() {
+			for ctx.Err() == nil {
+				action()
+				time.Sleep(time.Duration(random.Int64N(int64(pause))))
+			}
+		})
+	}
+	for i := range 4 {
+		client := c.newClient(i+1, i == 0 && c.ca != nil)
+		repeat(200*time.Millisecond, client.random, client.runRandomOperation)
+	}
+	// The other clients spend a partition waiting, but it takes frequent reads to catch a stale one.
+	reader := c.newClient(7, false)
+	repeat(100*time.Millisecond, reader.random, func() {
+		ctx, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+		defer cancel()
+		_ = reader.read(ctx)
+	})
+	network, operator := c.newRandom(100), c.newClient(5, false)
+	repeat(2*time.Second, network, func() { c.injectNetworkFault(network) })
+	for ctx.Err() == nil && !t.Failed() {
+		c.injectNodeFault(operator)
+		time.Sleep(time.Duration(operator.random.IntN(2000)) * time.Millisecond)
+	}
+	wg.Wait()
+	c.SetLatency(time.Millisecond)
+	c.verifyRecovery(c.newClient(6, false))
+}
+
+// A faultCluster is a cluster under test. Only the test's main goroutine starts and stops nodes.
+type faultCluster struct {
+	*memnet.Network
+	t        *testing.T
+	seed     uint64
+	oracle   *oracle
+	ca       *testCA // nil without TLS
+	options  member.Options
+	nodes    []*faultNode
+	members  []*faultNode // the nodes that have not been removed
+	log      syncBuffer
+	sessions sync.Map
+}
+
+type faultNode struct {
+	id     paxos.Address
+	dir    string
+	tls    *transport.Files
+	member *member.Member // nil while the node is down
+	server *Server
+}
+
+func (n *faultNode) host() string { return fmt.Sprint("127.0.0.", int(n.id)) }
+func clientHost(id int) string    { return fmt.Sprint("127.0.1.", id) }
+
+func (c *faultCluster) newRandom(stream int) *rand.Rand {
+	return rand.New(rand.NewPCG(c.seed, uint64(stream)))
+}
+
+func startFaultCluster(t *testing.T, seed uint64) *faultCluster {
+	c := &faultCluster{Network: memnet.New(), t: t, seed: seed, oracle: newOracle(t)}
+	random, dir := c.newRandom(0), t.TempDir()
+	c.options = member.Options{
+		Cluster: "test", Members: map[paxos.Address]string{}, MachineName: "ledger",
+		Machine:         func() paxos.Machine { return &ledger{version: 1} },
+		CheckpointBytes: []int{0, 300_000}[random.IntN(2)], Window: []paxos.Slot{0, 4}[random.IntN(2)],
+		CompareEvery: 3 * time.Second,
+	}
+	if seed%3 == 1 {
+		c.ca = new(newCA(t))
+	}
+	for i := range []int{3, 3, 4, 3, 5, 2, 3, 1}[seed%8] {
+		n := &faultNode{id: paxos.Address(i + 1), dir: filepath.Join(dir, fmt.Sprint(i+1))}
+		if c.ca != nil {
+			n.tls = c.ca.write(c.ca.Issue(transport.MemberName("test", n.id), n.host()))
+		}
+		c.nodes, c.options.Members[n.id] = append(c.nodes, n), n.host()+":7000"
+	}
+	c.members = slices.Clone(c.nodes)
+	c.SetLatency(time.Millisecond)
+	t.Cleanup(func() {
+		for _, n := range c.nodes {
+			c.crash(n)
+		}
+		time.Sleep(time.Minute) // Let blocked dials time out.
+		if assert.Zero(t, c.OpenConns(), "leaked connections"); t.Failed() {
+			t.Log("\n", c.log.String())
+		}
+	})
+	for _, n := range c.nodes {
+		c.start(n, func(o *member.Options) { o.Bootstrap, o.Join = n.id == 1, n.id != 1 })
+	}
+	c.awaitStable()
+	return c
+}
+
+func (c *faultCluster) logf(format string, args ...any) {
+	fmt.Fprintf(&c.log, "%s TEST %s\n", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+}
+
+func (c *faultCluster) start(n *faultNode, changes ...func(*member.Options)) {
+	peers, err := c.Listen(n.host() + ":7000")
+	require.NoError(c.t, err)
+	o := c.options
+	o.Self, o.Dir, o.Log = n.id, n.dir, slog.New(slog.NewTextHandler(&c.log, nil))
+	o.Transport = transport.Options{Listener: peers, Dial: c.Dialer(n.host()), TLS: n.tls}
+	for _, change := range changes {
+		change(&o)
+	}
+	n.member, err = member.Start(o)
+	require.NoError(c.t, err)
+	if o.Cluster == c.options.Cluster {
+		clients, err := c.Listen(n.host() + ":8000")
+		require.NoError(c.t, err)
+		n.server, err = Open(Options{Listener: clients, TLS: n.tls, Log: o.Log}, n.member)
+		require.NoError(c.t, err)
+	}
+}
+
+// stop shuts a node down, and gives its requests the grace period to finish.
+func (c *faultCluster) stop(n *faultNode, grace time.Duration) {
+	if n.member == nil {
+		return
+	}
+	assert.NoError(c.t, n.member.Err(), "%v stopped by itself", n.id)
+	if n.server != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), grace)
+		defer cancel()
+		_ = n.server.Close(ctx) // It fails if it had to abort requests.
+	}
+	assert.NoError(c.t, n.member.Close())
+	n.member, n.server = nil, nil
+}
+
+// crash stops a node and loses its data in flight. Package whole tests the loss of unsynced writes.
+func (c *faultCluster) crash(n *faultNode) {
+	c.Reset(n.host())
+	c.stop(n, 0)
+	c.Reset(n.host())
+}
+
+func (c *faultCluster) newClient(id int, restricted bool) *testClient {
+	httpTransport, scheme := c.HTTPTransport(clientHost(id)), "http://"
+	if c.ca != nil {
+		role := transport.Admin
+		if restricted {
+			role = transport.Application
+		}
+		var err error
+		httpTransport.TLSClientConfig, err = c.ca.write(c.ca.IssueClient(time.Hour*24, fmt.Sprint(id), role)).Client("")
+		require.NoError(c.t, err)
+		httpTransport.TLSHandshakeTimeout, scheme = 10*time.Second, "https://"
+	}
+	c.t.Cleanup(httpTransport.CloseIdleConnections)
+	client := &Client{HTTP: &http.Client{Transport: httpTransport}, current: id}
+	for _, n := range c.nodes {
+		client.Doors = append(client.Doors, scheme+n.host()+":8000")
+	}
+	return &testClient{Client: client, faultCluster: c, random: c.newRandom(id), restricted: restricted}
+}
+
+// await polls a condition for up to five minutes of virtual time.
+func (c *faultCluster) await(what string, condition func() bool) {
+	for start := time.Now(); !condition(); time.Sleep(100 * time.Millisecond) {
+		require.Less(c.t, time.Since(start), 5*time.Minute, "timed out waiting for %s", what)
+	}
+}
+
+// awaitStable waits until the manual allows the next membership change.
+func (c *faultCluster) awaitStable() {
+	c.await("a stable membership", func() bool {
+		return !slices.ContainsFunc(c.members, func(n *faultNode) bool {
+			s := n.member.Status()
+			return !s.Votes || len(s.Voters) != len(c.members) || slices.ContainsFunc(s.Voters, func(v paxos.Voter) bool {
+				return s.Checkpoint < v.From || v.Disk != c.nodes[v.Address-1].member.Status().Disk
+			})
+		})
+	})
+}
+
+func (c *faultCluster) injectNetworkFault(random *rand.Rand) {
+	hosts := []string{clientHost(1), clientHost(2)}
+	for _, n := range c.nodes {
+		hosts = append(hosts, n.host())
+	}
+	victim, kind := hosts[random.IntN(len(hosts))], random.IntN(7)
+	c.logf("network fault %d at %s", kind, victim)
+	switch kind {
+	case 0:
+		c.Reset(victim)
+	case 1:
+		c.Forget(victim)
+	case 2:
+		c.SetLatency(time.Duration(random.IntN(30_000)) * time.Microsecond)
+	default: // Cut the victim off from the nodes, in one direction or both, or only drop its responses.
+		for _, n := range c.nodes {
+			if kind != 3 {
+				c.Block(n.host(), victim)
+			}
+			if kind != 4 {
+				c.Block(victim, n.host())
+			}
+		}
+		for id := 1; kind == 6 && id <= 5; id++ {
+			c.Block(victim, clientHost(id))
+		}
+		time.Sleep([]time.Duration{50 * time.Millisecond, time.Second, 3 * time.Second, 12 * time.Second}[random.IntN(4)])
+		c.Heal()
+		c.logf("network healed")
+	}
+}
+
+func (c *faultCluster) injectNodeFault(operator *testClient) {
+	random := operator.random
+	n, downtime := c.members[random.IntN(len(c.members))], time.Duration(random.IntN(1500))*time.Millisecond
+	switch kind := random.IntN(8); {
+	case kind == 0:
+		c.logf("crash of all nodes")
+		for _, n := range c.members {
+			c.crash(n)
+		}
+		time.Sleep(downtime)
+		for _, n := range c.members {
+			c.start(n)
+		}
+	case kind == 1:
+		c.logf("graceful restart of %v", n.id)
+		c.stop(n, time.Second)
+		c.start(n)
+	case kind == 2 && len(c.members) >= 3:
+		c.awaitStable()
+		c.logf("%v loses its data", n.id)
+		c.crash(n)
+		require.NoError(c.t, os.RemoveAll(n.dir))
+		c.start(n, func(o *member.Options) { o.Join = true })
+		c.awaitStable()
+	case kind == 3 && len(c.members) >= 3:
+		c.remove(operator, n)
+	case kind == 4 && len(c.members) > 1 && len(c.members) == len(c.nodes):
+		// A removed node that is still running could help the copy catch up, which hides it.
+		c.startOldCopy(operator, n)
+	case kind == 5 && c.ca == nil:
+		c.logf("a node of another cluster takes the address of %v", n.id)
+		c.crash(n)
+		c.start(n, func(o *member.Options) { o.Cluster, o.Dir, o.Join = "other", c.t.TempDir(), true })
+		time.Sleep(downtime)
+		assert.False(c.t, n.member.Status().Joined, "a node of another cluster was admitted")
+		c.crash(n)
+		c.start(n)
+	default:
+		c.logf("crash of %v", n.id)
+		c.crash(n)
+		time.Sleep(downtime)
+		c.start(n)
+	}
+}
+
+// remove removes a member, which keeps running so that clients still reach it.
+func (c *faultCluster) remove(operator *testClient, n *faultNode) {
+	c.awaitStable()
+	c.logf("removal of %v", n.id)
+	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Minute)
+	defer cancel()
+	err := operator.Remove(ctx, n.id)
+	if errors.Is(err, member.ErrUnknown) {
+		c.await("the removal", func() bool { err = operator.Remove(ctx, n.id); return err == nil })
+	}
+	if err == nil {
+		c.members = slices.DeleteFunc(c.members, func(other *faultNode) bool { return other == n })
+	}
+	c.logf("removal of %v returned %v", n.id, err)
+	c.awaitStable() // This times out if the result was wrong.
+}
+
+// startOldCopy runs a node on an outdated copy of its data directory, after all peers have restarted.
+func (c *faultCluster) startOldCopy(operator *testClient, n *faultNode) {
+	c.awaitStable()
+	stopped := n.member
+	c.crash(n)
+	old := c.t.TempDir()
+	require.NoError(c.t, os.CopyFS(old, os.DirFS(n.dir)))
+	c.start(n)
+	copied := max(stopped.Status().Voted, n.member.Status().Voted)
+	peerView := func(other *faultNode) transport.Peer {
+		peers := other.member.Status().Peers
+		return peers[slices.IndexFunc(peers, func(p transport.Peer) bool { return p.Address == n.id })]
+	}
+	others := slices.DeleteFunc(slices.Clone(c.members), func(other *faultNode) bool { return other == n })
+	c.await("reports of later votes", func() bool {
+		_ = operator.executeOnce(c.t.Context())
+		return !slices.ContainsFunc(others, func(other *faultNode) bool { return peerView(other).Voted <= copied+1 })
+	})
+	c.logf("%v runs on an old copy", n.id)
+	c.crash(n)
+	for _, other := range others {
+		c.crash(other)
+		c.start(other)
+	}
+	c.start(n, func(o *member.Options) { o.Dir = old })
+	for range 15 {
+		time.Sleep(100 * time.Millisecond)
+		for _, other := range others {
+			assert.False(c.t, peerView(other).Connected, "%v accepted an old copy of %v", other.id, n.id)
+		}
+	}
+	c.crash(n)
+	c.start(n)
+}
+
+// A routeRecorder notes the routes that a client requests.
+type routeRecorder struct {
+	http.RoundTripper
+	mux    *http.ServeMux
+	routes map[string]bool
+}
+
+func (r *routeRecorder) RoundTrip(request *http.Request) (*http.Response, error) {
+	_, pattern := r.mux.Handler(request)
+	r.routes[pattern] = true
+	return r.RoundTripper.RoundTrip(request)
+}
+
+// verifyRecovery checks that every operation works once the faults have ended, that the replicas
+// agree, and that nothing has leaked.
+func (c *faultCluster) verifyRecovery(client *testClient) {
+	c.logf("faults have ended")
+	c.awaitStable()
+	recorder := &routeRecorder{RoundTripper: client.HTTP.Transport, mux: newHandler(Options{}, newBank()).ServeMux}
+	client.HTTP.Transport = recorder
+	for _, op := range workload {
+		recorder.routes = map[string]bool{}
+		c.await(op.route, func() bool {
+			ctx, cancel := context.WithTimeout(c.t.Context(), 30*time.Second)
+			defer cancel()
+			return op.run(client, ctx) == nil
+		})
+		assert.True(c.t, recorder.routes[op.route], "the operation for %s requested only %v", op.route, recorder.routes)
+	}
+	time.Sleep(requestTimeout) // Abandoned requests end, and the replicas compare their states.
+	var final string
+	for i, n := range c.members {
+		state, err := n.member.Snapshot(c.t.Context())
+		require.NoError(c.t, err)
+		if i == 0 {
+			final = state
+		}
+		s := n.member.Status()
+		assert.Equal(c.t, final, state, "replicas differ")
+		assert.Empty(c.t, Unready(s))
+		assert.Empty(c.t, s.Differ)
+		assert.Zero(c.t, s.Waiting)
+		assert.Zero(c.t, n.server.server.Handler.(*handler).bodyBytes.Load())
+	}
+	c.oracle.verify(strings.Fields(final))
+	c.t.Logf("%d commands, %d executed", len(c.oracle.commands), len(strings.Fields(final)))
+}

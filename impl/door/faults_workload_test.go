@@ -1,0 +1,303 @@
+package door
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"multipaxos/impl/bank"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/backup"
+)
+
+// workload has the operations of the random clients, with the route that each one tests.
+var workload = []struct {
+	route  string
+	weight int
+	run    func(*testClient, context.Context) error
+}{
+	{"POST /execute", 12, (*testClient).executeWithRetries},
+	{"POST /execute", 4, (*testClient).executeOnce},
+	{"POST /execute", 1, (*testClient).executeWithForgedKey},
+	{"POST /sessions", 1, (*testClient).openSession},
+	{"POST /transfers", 4, (*testClient).transferAndReplay},
+	{"POST /deposits", 1, (*testClient).deposit},
+	{"POST /read", 6, (*testClient).read},
+	{"GET /accounts/{account}", 2, (*testClient).balance},
+	{"GET /snapshot", 2, (*testClient).snapshot},
+	{"PUT /leader/{member}", 1, (*testClient).transferLeadership},
+	{"POST /upgrade", 1, (*testClient).upgrade},
+	{"DELETE /members/{member}", 1, (*testClient).removeStranger}, // The operator removes real members.
+	{"GET /status", 1, (*testClient).status},
+	{"GET /healthz", 1, probe("/healthz")},
+	{"GET /healthz/live", 1, probe("/healthz/live")},
+}
+
+// exemptRoutes gives the reason for each route that the workload lacks.
+var exemptRoutes = map[string]string{
+	"GET /metrics": "it only renders Member.Status, and reads the real /proc",
+}
+
+// The fault test also verifies that each operation sends a request to the route that it names.
+func TestWorkloadCoversEveryRoute(t *testing.T) {
+	covered := map[string]bool{}
+	for _, op := range workload {
+		covered[op.route] = true
+	}
+	routes := newHandler(Options{}, newBank()).routes()
+	for _, r := range routes {
+		assert.NotEqual(t, covered[r.pattern], exemptRoutes[r.pattern] != "",
+			"%s must be either in the workload or exempt with a reason", r.pattern)
+	}
+	assert.Len(t, routes, len(covered)+len(exemptRoutes))
+}
+
+// A testClient runs one operation at a time. Operations return an error if the cluster did not
+// respond as a healthy one would, which is a failure only after the faults have ended.
+type testClient struct {
+	*Client
+	*faultCluster
+	random     *rand.Rand
+	restricted bool // it has an application's certificate
+
+	// A second session, for requests that the Client has no method for.
+	ownSession, ownSeq uint64
+}
+
+func (c *testClient) runRandomOperation() {
+	total := 0
+	for _, op := range workload {
+		total += op.weight
+	}
+	timeouts := []time.Duration{time.Millisecond, 30 * time.Millisecond, 2 * time.Second, 15 * time.Second}
+	ctx, cancel := context.WithTimeout(context.Background(), timeouts[c.random.IntN(len(timeouts))])
+	defer cancel()
+	for i, n := 0, c.random.IntN(total); n >= 0; i++ {
+		if n -= workload[i].weight; n < 0 {
+			_ = workload[i].run(c, ctx)
+		}
+	}
+}
+
+func (c *testClient) anyServer() string { return c.Doors[c.random.IntN(len(c.Doors))] }
+
+// once sends a request without retries, and marks an unknown outcome as the Client does.
+func (c *testClient) once(ctx context.Context, r request, response any) error {
+	mayHaveEffect, err := c.attempt(ctx, c.anyServer(), 2*requestTimeout, r, response)
+	if _, refused := err.(*Refusal); err != nil && !refused && mayHaveEffect {
+		return errors.Join(member.ErrUnknown, err)
+	}
+	return err
+}
+
+// parseEcho returns the count in the output of "echo NAME", which must be the caller's own.
+func (c *testClient) parseEcho(output, name string, err error) int {
+	if err != nil {
+		return 0
+	}
+	count, echoed, _ := strings.Cut(strings.TrimPrefix(output, "ok "), " ")
+	assert.Equal(c.t, name, echoed, "a client got another client's response")
+	n, err := strconv.Atoi(count)
+	assert.NoError(c.t, err)
+	return n
+}
+
+func (c *testClient) executeWithRetries(ctx context.Context) error {
+	if c.random.IntN(20) == 0 {
+		cmd := c.oracle.newCommand(poison)
+		_, err := c.Execute(ctx, "echo "+cmd.name)
+		if assert.Error(c.t, err) {
+			c.oracle.recordResult(cmd, 0, err)
+		}
+	}
+	cmd, padding := c.oracle.newCommand("c"), []int{0, 0, 0, 100, 100, smallBodySize, 100_000}[c.random.IntN(7)]
+	output, err := c.Execute(ctx, "echo "+cmd.name+" "+strings.Repeat("\xff", padding))
+	c.oracle.recordResult(cmd, c.parseEcho(output, cmd.name, err), err)
+	return err
+}
+
+func (c *testClient) executeUnderKey(ctx context.Context, key string) error {
+	cmd := c.oracle.newCommand("c")
+	var response textResponse
+	err := c.once(ctx, request{method: "POST", path: "/execute", key: key, body: newTextRequest("echo " + cmd.name)},
+		&response)
+	c.oracle.recordResult(cmd, c.parseEcho(response.Output, cmd.name, err), err)
+	return err
+}
+
+func (c *testClient) executeOnce(ctx context.Context) error { return c.executeUnderKey(ctx, "") }
+
+// executeWithForgedKey uses the numbers of control entries, of members, and of other clusters.
+func (c *testClient) executeWithForgedKey(ctx context.Context) error {
+	sessions := []uint64{1, 2, 3, 1 << 62, 1<<64 - 1, 1<<64 - 2, c.random.Uint64()}
+	err := c.executeUnderKey(ctx, fmt.Sprintf("%d/2", sessions[c.random.IntN(len(sessions))]))
+	return c.expectRefusal(err, http.StatusBadRequest, http.StatusGone)
+}
+
+// expectRefusal fails the test if a request succeeded, and returns nil for the given status codes.
+func (c *testClient) expectRefusal(err error, codes ...int) error {
+	assert.Error(c.t, err, "the server accepted a request that deserves one of %v", codes)
+	refusal, _ := err.(*Refusal)
+	for _, code := range codes {
+		if refusal != nil && refusal.Code == code {
+			return nil
+		}
+	}
+	return err
+}
+
+func (c *testClient) openSession(ctx context.Context) error {
+	var opened struct{ Session uint64 }
+	if err := c.call(ctx, request{method: "POST", path: "/sessions"}, &opened); err != nil {
+		return err
+	}
+	_, duplicate := c.sessions.LoadOrStore(opened.Session, true)
+	assert.False(c.t, duplicate, "session %d was opened twice", opened.Session)
+	assert.Less(c.t, opened.Session, uint64(1<<53))
+	c.ownSession, c.ownSeq = opened.Session, 0
+	return nil
+}
+
+// transferAndReplay repeats a successful request at any server, then reuses its key for another.
+func (c *testClient) transferAndReplay(ctx context.Context) error {
+	if c.ownSession == 0 {
+		if err := c.openSession(ctx); err != nil {
+			return err
+		}
+	}
+	c.ownSeq++
+	cmd := c.oracle.newCommand("c")
+	r := request{method: "POST", path: "/transfers", key: fmt.Sprintf("%d/%d", c.ownSession, c.ownSeq),
+		body: map[string]any{"from": cmd.name, "to": "bob", "amount": 1}}
+	var first, replayed map[string]int
+	err := c.call(ctx, r, &first)
+	if c.oracle.recordResult(cmd, first["from_balance"], err); err != nil {
+		return err
+	}
+	if err := c.once(ctx, r, &replayed); err != nil {
+		return err
+	}
+	assert.Equal(c.t, first, replayed, "a retry got a different response")
+	return c.expectRefusal(c.executeUnderKey(ctx, r.key), http.StatusConflict)
+}
+
+func (c *testClient) deposit(ctx context.Context) error {
+	cmd := c.oracle.newCommand("c")
+	var response struct{ Balance int }
+	err := c.once(ctx, request{method: "POST", path: "/deposits", body: map[string]any{
+		"account": cmd.name, "amount": 1, "signature": strings.Fields(bank.Deposit(teller, cmd.name, 1))[3]}}, &response)
+	c.oracle.recordResult(cmd, response.Balance, err)
+	return err
+}
+
+func (c *testClient) staleness() time.Duration {
+	return []time.Duration{0, 0, 50 * time.Millisecond, 2 * time.Second}[c.random.IntN(4)]
+}
+
+func (c *testClient) read(ctx context.Context) error {
+	stale, name := c.staleness(), fmt.Sprint("q", c.random.Uint32())
+	floor := c.oracle.acknowledged(stale)
+	c.current = c.random.IntN(len(c.Doors))
+	output, err := c.ReadWithin(ctx, "echo "+name, stale)
+	if assert.NotErrorIs(c.t, err, member.ErrUnknown); err == nil {
+		c.oracle.recordRead(c.parseEcho(output, name, nil), floor, stale == 0)
+	}
+	return err
+}
+
+func (c *testClient) balance(ctx context.Context) error {
+	stale := c.staleness()
+	floor := c.oracle.acknowledged(stale)
+	var response struct{ Balance int }
+	err := c.once(ctx, request{method: "GET", path: "/accounts/alice?stale=" + stale.String()}, &response)
+	if err == nil {
+		c.oracle.recordRead(response.Balance, floor, stale == 0)
+	}
+	return err
+}
+
+func (c *testClient) snapshot(ctx context.Context) (err error) {
+	floor := c.oracle.acknowledged(0)
+	var response struct{ Snapshot string }
+	switch c.current = c.random.IntN(len(c.Doors)); c.random.IntN(3) {
+	case 0:
+		err = c.once(ctx, request{method: "GET", path: "/snapshot"}, &response)
+	case 1:
+		response.Snapshot, err = c.Snapshot(ctx)
+	default:
+		response.Snapshot, err = c.downloadBackup(ctx)
+	}
+	if c.restricted {
+		return c.expectRefusal(err, http.StatusForbidden)
+	}
+	if err == nil {
+		c.oracle.recordSnapshot(response.Snapshot, floor)
+	}
+	return err
+}
+
+func (c *testClient) downloadBackup(ctx context.Context) (string, error) {
+	download, err := c.OpenBackup(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer download.Close()
+	from, err := backup.NewReader(download)
+	if err != nil {
+		return "", err
+	}
+	assert.Equal(c.t, "ledger", from.Machine)
+	state, err := io.ReadAll(from)
+	return string(state), err
+}
+
+func (c *testClient) transferLeadership(ctx context.Context) error {
+	err := c.HandOver(ctx, paxos.Address(1+c.random.IntN(len(c.Doors))))
+	if c.restricted {
+		return c.expectRefusal(err, http.StatusForbidden)
+	}
+	return err
+}
+
+func (c *testClient) upgrade(ctx context.Context) error {
+	version, err := c.Upgrade(ctx)
+	switch {
+	case c.restricted:
+		return c.expectRefusal(err, http.StatusForbidden)
+	case err != nil:
+		return c.expectRefusal(err, http.StatusConflict) // Another client has upgraded.
+	}
+	assert.EqualValues(c.t, 2, version)
+	c.oracle.recordUpgrade(version)
+	return nil
+}
+
+func (c *testClient) removeStranger(ctx context.Context) error {
+	return c.expectRefusal(c.Remove(ctx, paxos.MaxAddress), http.StatusNotFound, http.StatusForbidden)
+}
+
+func (c *testClient) status(ctx context.Context) error {
+	i := c.random.IntN(len(c.Doors))
+	var s Status
+	err := c.Ask(ctx, c.Doors[i], "GET", "/status", "", nil, &s)
+	if err == nil {
+		assert.Equal(c.t, paxos.Address(i+1), s.Self)
+	}
+	return err
+}
+
+func probe(path string) func(*testClient, context.Context) error {
+	return func(c *testClient, ctx context.Context) error {
+		return c.once(ctx, request{method: "GET", path: path}, new(any))
+	}
+}
