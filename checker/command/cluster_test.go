@@ -26,5 +26,5 @@ func TestCluster(t *testing.T) {
 	t.Setenv("PATH", filepath.Join(dir, "none"))
 	code, _, stderr = check(t, "cluster")
 	assert.Equal(t, 2, code)
-	assert.Regexp(t, `^check: want the program cluster [^\n]*\n$`, stderr)
+	assert.Regexp(t, `^check: the cluster binary is neither [^\n]*\n$`, stderr)
 }

@@ -1,5 +1,6 @@
-// Package real tests clusters of real processes on this machine: do they survive kills under load?
-// It records the clients' history, and 'check judge' judges the folder.
+// Package real is an implementation detail of "check cluster". It runs clusters of real processes on
+// this machine under load, kills and upgrades their nodes, and records the clients' history and the
+// nodes' journals for the checkers.
 package real
 
 import (
@@ -22,32 +23,40 @@ import (
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/freeport"
-	"multipaxos/internal/rescue"
 )
 
-// Cluster is a bank on three or more nodes. Each is a process of 'cluster serve'. One folder has
-// their disks, keys, logs and journals.
+const (
+	// checkpointBytes causes a checkpoint every few hundred commands.
+	checkpointBytes = 20_000
+	// waitTimeout limits each wait for the cluster. It allows for a busy machine.
+	waitTimeout = time.Minute
+)
+
+// A Cluster is a bank on three or more nodes, each a process of "cluster serve".
 type Cluster struct {
-	Dir     string
-	Program string  // that nodes run, unless they were upgraded
-	Nodes   []*Node // the members, in the order of their names
+	// Dir holds the configuration, keys, data directories, logs and journals.
+	Dir string
+	// Program is the binary that nodes run unless they are upgraded.
+	Program string
+	// Nodes lists the members, sorted by name.
+	Nodes []*Node
 
 	names []string // of all nodes that were ever members
-	doors []string
+	urls  []string // of the initial members
 	http  *http.Client
 }
 
-// Node is a node of the cluster. Its process may be down.
+// A Node is a member of a Cluster. Its process may be down.
 type Node struct {
 	Name    string
 	cluster *Cluster
-	program string
-	door    string
-	process *exec.Cmd     // nil: it does not run
-	ended   chan struct{} // closed when the process has ended
+	binary  string
+	url     string
+	process *exec.Cmd     // nil while the node is down
+	exited  chan struct{} // closed when the process has exited
 }
 
-// Program finds the program cluster, beside this one or on the PATH.
+// Program returns the path of the cluster binary, which must be next to this one or on the PATH.
 func Program() (string, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -58,82 +67,106 @@ func Program() (string, error) {
 	}
 	path, err := exec.LookPath("cluster")
 	if err != nil {
-		return "", fmt.Errorf(
-			"want the program cluster beside this one or on the PATH, found none: 'make build' makes both: %w", err)
+		return "", errors.New("the cluster binary is neither next to this one nor on the PATH: run 'make build'")
 	}
 	return filepath.Abs(path)
 }
 
-// New writes the configuration and the keys of a cluster into a new folder.
+// New writes the configuration and the keys of a three-node cluster into a new directory.
 func New(ctx context.Context, program, dir string) (c *Cluster, err error) {
-	defer rescue.Caught(&err)
-	rescue.Check(os.MkdirAll(filepath.Dir(dir), 0o755))
-	rescue.Check(os.Mkdir(dir, 0o755))
+	if err := cmp.Or(os.MkdirAll(filepath.Dir(dir), 0o755), os.Mkdir(dir, 0o755)); err != nil {
+		return nil, err
+	}
 	c = &Cluster{Dir: dir, Program: program, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}}}
-	file, err := c.Command(ctx, "example")
+	config, err := c.Command(ctx, "example")
 	if err != nil {
-		return nil, fmt.Errorf("%s: want a program cluster, found none that works: %w", program, err)
+		return nil, fmt.Errorf("%s is not a working cluster binary: %w", program, err)
 	}
-	ports := rescue.Must(freeport.Take(6))
+	ports, err := freeport.Take(6)
+	if err != nil {
+		return nil, err
+	}
 	for i := range 3 {
-		c.doors = append(c.doors, "http://127.0.0.1:"+ports[i])
-		c.add(c.doors[i])
-		file = strings.Replace(file, fmt.Sprintf(":800%d", i+1), ":"+ports[i], 1)
-		file = strings.Replace(file, fmt.Sprintf(":700%d", i+1), ":"+ports[i+3], 1)
+		c.urls = append(c.urls, c.newNode(ports[i]).url)
+		config = strings.Replace(config, fmt.Sprintf(":800%d", i+1), ":"+ports[i], 1)
+		config = strings.Replace(config, fmt.Sprintf(":700%d", i+1), ":"+ports[i+3], 1)
 	}
-	file = strings.Replace(file, "\n[nodes",
-		fmt.Sprintf("\n# Small, so that there are many of them in a short run.\ncheckpoint_bytes = %d\n\n[nodes",
-			checkpoint), 1)
-	rescue.Check(os.WriteFile(filepath.Join(dir, "cluster.toml"), []byte(file), 0o644))
+	config = strings.Replace(config, "\n[nodes",
+		fmt.Sprintf("\n# Small, so that a short run has many checkpoints.\ncheckpoint_bytes = %d\n\n[nodes",
+			checkpointBytes), 1)
+	if err := os.WriteFile(c.configPath(), []byte(config), 0o644); err != nil {
+		return nil, err
+	}
 	_, err = c.Command(ctx, "keys")
 	return c, err
 }
 
-func (c *Cluster) add(door string) *Node {
-	n := &Node{Name: fmt.Sprintf("N%d", len(c.names)+1), cluster: c, program: c.Program, door: door}
+func (c *Cluster) configPath() string { return filepath.Join(c.Dir, "cluster.toml") }
+
+func (c *Cluster) newNode(httpPort string) *Node {
+	n := &Node{Name: fmt.Sprintf("N%d", len(c.names)+1), cluster: c, binary: c.Program, url: "http://127.0.0.1:" + httpPort}
 	c.Nodes, c.names = append(c.Nodes, n), append(c.names, n.Name)
 	return n
 }
 
-// Add adds a node that will join to the cluster's file. Running nodes do not read the file again.
+// Add appends the section of a joining node to the configuration. Running nodes do not reread it.
 func (c *Cluster) Add() (n *Node, section string, err error) {
-	defer rescue.Caught(&err)
-	ports := rescue.Must(freeport.Take(2))
-	n = c.add("http://127.0.0.1:" + ports[0])
+	ports, err := freeport.Take(2)
+	if err != nil {
+		return nil, "", err
+	}
+	file, err := os.OpenFile(c.configPath(), os.O_APPEND|os.O_WRONLY, 0)
+	if err != nil {
+		return nil, "", err
+	}
+	n = c.newNode(ports[0])
 	section = fmt.Sprintf("[nodes.%s]\naddress = \"127.0.0.1:%s\"\nhttp = \"127.0.0.1:%s\"\njoins = true\n", n.Name,
 		ports[1], ports[0])
-	file := rescue.Must(os.OpenFile(filepath.Join(c.Dir, "cluster.toml"), os.O_APPEND|os.O_WRONLY, 0))
 	_, err = file.WriteString("\n" + section)
 	return n, section, errors.Join(err, file.Close())
 }
 
-// checkpoint is the number of bytes between checkpoints: a few hundred commands.
-const checkpoint = 20_000
-
-// Command runs a command of the program in the cluster's folder, and returns its output.
+// Command runs Program in the cluster's directory and returns its standard output.
 func (c *Cluster) Command(ctx context.Context, args ...string) (output string, err error) {
 	command := exec.CommandContext(ctx, c.Program, args...)
 	command.Dir = c.Dir
-	text, err := command.Output()
-	if failed := (*exec.ExitError)(nil); errors.As(err, &failed) {
-		err = fmt.Errorf("exit code %d: %s", failed.ExitCode(), strings.TrimSpace(string(failed.Stderr)))
+	stdout, err := command.Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = fmt.Errorf("exit code %d: %s", exit.ExitCode(), strings.TrimSpace(string(exit.Stderr)))
 	}
-	return string(text), err
+	return string(stdout), err
 }
 
-// Start starts the node's process, which ends with its standard input, and so with this program.
-func (n *Node) Start(flags ...string) error {
-	log, err := os.OpenFile(filepath.Join(n.cluster.Dir, n.Name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+// bootstrap starts all nodes for the first time and waits until they vote.
+func (c *Cluster) bootstrap(ctx context.Context) error {
+	for i, n := range c.Nodes {
+		flag := "--join"
+		if i == 0 {
+			flag = "--found" // Earlier releases lack the spelling --bootstrap.
+		}
+		if err := n.Start(flag); err != nil {
+			return err
+		}
+	}
+	return c.await(ctx, "all nodes to vote", func(all []*member.Status) bool { return stable(all) && converged(all) })
+}
+
+// Start starts the node's process. It exits when its standard input is closed, so it cannot outlive
+// this process.
+func (n *Node) Start(flags ...string) error { return n.run("serve", flags...) }
+
+func (n *Node) run(command string, flags ...string) error {
+	log, err := os.OpenFile(n.logPath(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
 	journals := "journals"
-	if n.program != n.cluster.Program {
+	if n.binary != n.cluster.Program {
 		journals = filepath.Join(journals, mixed.Later)
 	}
-	args := []string{"serve", "--node", n.Name, "--trace", journals, "--until-eof"}
-	process := exec.Command(n.program, append(args, flags...)...)
+	args := []string{command, "--node", n.Name, "--trace", journals, "--until-eof"}
+	process := exec.Command(n.binary, append(args, flags...)...)
 	process.Dir, process.Stderr = n.cluster.Dir, log
 	if _, err := process.StdinPipe(); err != nil {
 		return err
@@ -141,123 +174,129 @@ func (n *Node) Start(flags ...string) error {
 	if err := process.Start(); err != nil {
 		return err
 	}
-	ended := make(chan struct{})
+	exited := make(chan struct{})
 	go func() {
-		_ = process.Wait() // its exit code is in ProcessState
-		close(ended)
+		_ = process.Wait() // checkRunning reports an unexpected exit.
+		close(exited)
 	}()
-	n.process, n.ended = process, ended
+	n.process, n.exited = process, exited
 	return nil
 }
 
-// Stop sends a signal to the node's process and waits for its end.
+func (n *Node) logPath() string { return filepath.Join(n.cluster.Dir, n.Name+".log") }
+
+// Stop sends a signal to the node's process and waits for it to exit. After 20 s it kills it.
 func (n *Node) Stop(signal os.Signal) {
 	if n.process == nil {
 		return
 	}
-	_ = n.process.Process.Signal(signal) // it has ended already, if that fails
+	_ = n.process.Process.Signal(signal) // This fails only if the process has already exited.
 	select {
-	case <-n.ended:
-	case <-time.After(20 * time.Second): // a node that takes so long does not notice
+	case <-n.exited:
+	case <-time.After(20 * time.Second):
 		_ = n.process.Process.Kill()
-		<-n.ended
+		<-n.exited
 	}
 	n.process = nil
 }
 
-// Stop ends all nodes at the same time.
+// Stop stops all nodes concurrently.
 func (c *Cluster) Stop(signal os.Signal) {
-	var wait sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, n := range c.Nodes {
-		wait.Go(func() { n.Stop(signal) })
+		wg.Go(func() { n.Stop(signal) })
 	}
-	wait.Wait()
+	wg.Wait()
 	c.http.CloseIdleConnections()
 }
 
-// Close kills the nodes that still run.
+// Close kills the nodes that are still running.
 func (c *Cluster) Close() { c.Stop(syscall.SIGKILL) }
 
-// crashed returns an error if the process has ended by itself.
-func (n *Node) crashed() error {
+// checkRunning returns an error with the last log line if the process has exited by itself.
+func (n *Node) checkRunning() error {
 	if n.process == nil {
 		return nil
 	}
 	select {
-	case <-n.ended:
+	case <-n.exited:
 	default:
 		return nil
 	}
-	last, err := n.lastLog("")
-	return cmp.Or(err, fmt.Errorf("want %s to run, found that it has ended: %s", n.Name, last))
+	log, err := os.ReadFile(n.logPath())
+	text := strings.TrimSpace(string(log))
+	return errors.Join(fmt.Errorf("%s exited unexpectedly: %s", n.Name, text[strings.LastIndex(text, "\n")+1:]), err)
 }
 
-// lastLog returns the last line of the node's log that has the text.
-func (n *Node) lastLog(text string) (string, error) {
-	log, err := os.ReadFile(filepath.Join(n.cluster.Dir, n.Name+".log"))
-	if err != nil {
-		return "", err
-	}
-	lines := strings.Split(strings.TrimSpace(string(log)), "\n")
-	for _, line := range slices.Backward(lines) {
-		if strings.Contains(line, text) {
-			return line, nil
-		}
-	}
-	return "", fmt.Errorf("want %q in the log of %s, found it nowhere", text, n.Name)
-}
-
-// status returns the status of each node, or nil if the node does not answer.
-func (c *Cluster) status(ctx context.Context) ([]*member.Status, error) {
+// statuses returns the status of each node, or nil for a node that does not respond.
+func (c *Cluster) statuses(ctx context.Context) ([]*member.Status, error) {
 	client := door.Client{HTTP: c.http}
 	all := make([]*member.Status, len(c.Nodes))
 	for i, n := range c.Nodes {
-		if err := n.crashed(); err != nil {
+		if err := n.checkRunning(); err != nil {
 			return nil, err
 		}
 		s := new(member.Status)
-		if n.process != nil && client.Ask(ctx, n.door, http.MethodGet, "/status", "", nil, s) == nil {
+		if n.process != nil && client.Ask(ctx, n.url, http.MethodGet, "/status", "", nil, s) == nil {
 			all[i] = s
 		}
 	}
 	return all, ctx.Err()
 }
 
-// await waits until the nodes have a status.
-func (c *Cluster) await(ctx context.Context, what string, are func([]*member.Status) bool) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// await polls the nodes until their statuses satisfy a condition.
+func (c *Cluster) await(ctx context.Context, what string, condition func([]*member.Status) bool) error {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	for {
-		all, err := c.status(ctx)
+		all, err := c.statuses(ctx)
 		switch {
 		case errors.Is(err, context.DeadlineExceeded):
-			return fmt.Errorf("want %s within %v, found otherwise", what, patience)
+			return fmt.Errorf("timed out waiting for %s", what)
 		case err != nil:
 			return err
-		case are(all):
+		case condition(all):
 			return nil
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
 }
 
-// patience is the time limit of each wait, for a busy machine.
-const patience = time.Minute
+// awaitEach waits until every node responds with a status that satisfies a condition.
+func (c *Cluster) awaitEach(ctx context.Context, what string, condition func(*member.Status) bool) error {
+	return c.await(ctx, what, func(all []*member.Status) bool {
+		return !slices.ContainsFunc(all, func(s *member.Status) bool { return s == nil || !condition(s) })
+	})
+}
 
-// level reports whether all nodes have executed the same slots, under a leader.
-func level(all []*member.Status) bool {
-	leads := false
+// awaitCaughtUp waits until a node has applied the slots that another node had applied at first.
+func (c *Cluster) awaitCaughtUp(ctx context.Context, n *Node) error {
+	var target paxos.Slot
+	self := slices.Index(c.Nodes, n)
+	return c.await(ctx, n.Name+" to catch up", func(all []*member.Status) bool {
+		for i, s := range all {
+			if s != nil && target == 0 && i != self {
+				target = s.Slot
+			}
+		}
+		return target > 0 && all[self] != nil && all[self].Joined && all[self].Slot >= target
+	})
+}
+
+// converged reports whether there is a leader and all nodes have applied the same slots.
+func converged(all []*member.Status) bool {
+	hasLeader := false
 	for _, s := range all {
 		if s == nil || !s.Joined || s.Slot != all[0].Slot || s.Slot < s.Known {
 			return false
 		}
-		leads = leads || s.Leads
+		hasLeader = hasLeader || s.Leads
 	}
-	return leads
+	return hasLeader
 }
 
-// vote reports whether exactly these nodes vote, and all disks know that.
-func vote(all []*member.Status) bool {
+// stable reports whether exactly these nodes vote, and each has that membership in a checkpoint.
+func stable(all []*member.Status) bool {
 	for _, s := range all {
 		if s == nil || !s.Votes || len(s.Members) != len(all) || len(s.Voters) != len(all) {
 			return false
@@ -269,7 +308,7 @@ func vote(all []*member.Status) bool {
 	return true
 }
 
-// leader finds the node that leads.
+// leader waits for a leader. If several nodes claim to lead, the highest ballot counts.
 func (c *Cluster) leader(ctx context.Context) (leader *Node, err error) {
 	err = c.await(ctx, "a leader", func(all []*member.Status) bool {
 		highest := paxos.NullBallot
@@ -281,4 +320,16 @@ func (c *Cluster) leader(ctx context.Context) (leader *Node, err error) {
 		return leader != nil
 	})
 	return leader, err
+}
+
+// finish stops the clients, waits for the nodes to converge, and shuts them down.
+func (c *Cluster) finish(ctx context.Context, l *load) error {
+	if err := l.stopAndVerify(ctx); err != nil {
+		return err
+	}
+	if err := c.await(ctx, "the nodes to converge", converged); err != nil {
+		return err
+	}
+	c.Stop(syscall.SIGTERM)
+	return nil
 }

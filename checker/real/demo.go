@@ -12,243 +12,234 @@ import (
 	"time"
 
 	"multipaxos/checker/linear"
-	"multipaxos/impl/member"
-	"multipaxos/internal/rescue"
 )
 
-// demo describes its steps for a person. Its methods end it at the first error.
-type demo struct {
+// A script is a sequence of steps that is narrated as it runs.
+type script struct {
 	*Cluster
-	ctx   context.Context
-	out   io.Writer
-	steps int
-	load  *load
+	ctx     context.Context
+	out     io.Writer
+	clients int
+	steps   int
+	load    *load
 }
 
-// Demo has clients use the cluster while nodes are killed, join, leave and lose a disk, and
-// explains each step. It ends the nodes.
+// Demo runs the cluster under load while nodes are killed, join, leave and lose their data, and
+// explains each step. The nodes are stopped afterwards.
 func (c *Cluster) Demo(ctx context.Context, out io.Writer, clients int) error {
-	d := &demo{Cluster: c, ctx: ctx, out: out}
-	return d.play(func() {
-		d.found()
-		d.use(clients)
-		d.killLeader()
-		d.grow()
-		d.remove()
-		d.loseDisk()
-		d.killOneMore()
-		d.end()
-	})
+	s := &script{Cluster: c, ctx: ctx, out: out, clients: clients}
+	return s.run(s.startNodes, s.startClients, s.failOver, s.addTwoNodes, s.removeFirstNode, s.replaceDataDirectory,
+		s.failOverWithBareQuorum, s.shutDown)
 }
 
-// play runs the steps, and then ends the clients and the nodes.
-func (d *demo) play(steps func()) (err error) {
-	defer d.Close()
-	defer func() {
-		if d.load != nil {
-			err = errors.Join(err, d.load.close())
+// run runs the steps until one fails, and then stops the clients and the nodes.
+func (s *script) run(steps ...func() error) error {
+	defer s.Close()
+	err := inOrder(steps...)
+	if s.load != nil {
+		err = errors.Join(err, s.load.close())
+	}
+	return err
+}
+
+func inOrder(steps ...func() error) error {
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
 		}
-	}()
-	defer rescue.Caught(&err)
-	steps()
+	}
 	return nil
 }
 
-// step announces the next step, with the command by which a person does the same.
-func (d *demo) step(text string, commands ...string) {
-	d.steps++
-	fmt.Fprintf(d.out, "\n%d. %s\n", d.steps, text)
+// announce prints a step with the commands that do the same by hand.
+func (s *script) announce(text string, commands ...string) {
+	s.steps++
+	fmt.Fprintf(s.out, "\n%d. %s\n", s.steps, text)
 	for _, command := range commands {
-		fmt.Fprintf(d.out, "   $ %s\n", command)
+		fmt.Fprintf(s.out, "   $ %s\n", command)
 	}
 }
 
-func (d *demo) say(format string, args ...any) {
+func (s *script) printf(format string, args ...any) {
 	text := strings.TrimSpace(fmt.Sprintf(format, args...))
-	fmt.Fprintf(d.out, "   %s\n", strings.ReplaceAll(text, "\n", "\n   "))
+	fmt.Fprintf(s.out, "   %s\n", strings.ReplaceAll(text, "\n", "\n   "))
 }
 
-// run runs a command, and shows it with its output.
-func (d *demo) run(args ...string) {
-	d.say("$ cluster %s", strings.Join(args, " "))
-	output, err := d.Command(d.ctx, args...)
-	if err != nil {
-		rescue.Fail(fmt.Errorf("cluster %s: %w", strings.Join(args, " "), err))
+// command returns a step that runs a command and prints it with its output.
+func (s *script) command(args ...string) func() error {
+	return func() error {
+		s.printf("$ cluster %s", strings.Join(args, " "))
+		output, err := s.Command(s.ctx, args...)
+		if err != nil {
+			return fmt.Errorf("cluster %s: %w", strings.Join(args, " "), err)
+		}
+		s.printf("%s", output)
+		return nil
 	}
-	d.say("%s", output)
 }
 
-func (d *demo) found() {
-	d.step("Three nodes start. Each is a process with a disk of its own. N1 founds the cluster, the others join it.",
+func (s *script) startNodes() error {
+	s.announce("Three nodes start, each a process with its own data directory. N1 bootstraps the cluster.",
 		"cluster serve --node N1 --found", "cluster serve --node N2 --join", "cluster serve --node N3 --join")
-	for i, n := range d.Nodes {
-		rescue.Check(n.Start([]string{"--found", "--join", "--join"}[i]))
+	if err := s.bootstrap(s.ctx); err != nil {
+		return err
 	}
-	rescue.Check(d.await(d.ctx, "three nodes with a vote", func(all []*member.Status) bool {
-		return vote(all) && level(all)
-	}))
-	d.run("status")
+	return s.command("status")()
 }
 
-func (d *demo) use(clients int) {
-	d.step("The bank works. Only the teller's key signs deposits.")
-	d.run("deposit", "carol", "7")
-	d.run("transfer", "alice", "bob", "5")
-	d.step(fmt.Sprintf("%d clients come. They deposit, transfer and read from now on, whatever happens.", clients))
-	d.load = rescue.Must(d.newLoad(d.ctx, clients))
-	d.goOn()
+func (s *script) startClients() (err error) {
+	s.announce("The bank works. Deposits are signed with the teller's key.")
+	if err := inOrder(s.command("deposit", "carol", "7"), s.command("transfer", "alice", "bob", "5")); err != nil {
+		return err
+	}
+	s.announce(fmt.Sprintf("%d clients deposit, transfer and read from now on.", s.clients))
+	if s.load, err = s.startLoad(s.ctx, s.clients); err != nil {
+		return err
+	}
+	return s.showProgress()
 }
 
-// goOn shows that the clients get answers.
-func (d *demo) goOn() {
+// showProgress waits for responses to the clients, and prints how long they took.
+func (s *script) showProgress() error {
 	start := time.Now()
-	rescue.Check(d.load.await(d.ctx, 1))
+	if err := s.load.awaitResponses(s.ctx, 1); err != nil {
+		return err
+	}
 	first := time.Since(start)
-	rescue.Check(d.load.await(d.ctx, 200))
-	d.say("The next answer came after %d ms, and 200 more in %.1f s.", first.Milliseconds(),
+	if err := s.load.awaitResponses(s.ctx, 200); err != nil {
+		return err
+	}
+	s.printf("The next response came after %d ms, and 200 more within %.1f s.", first.Milliseconds(),
 		time.Since(start).Seconds())
+	return nil
 }
 
-// killLeading kills the leader, and waits until the others answer. why follows its name.
-func (d *demo) killLeading(why string) *Node {
-	leader := rescue.Must(d.leader(d.ctx))
-	d.step(leader.Name+" "+why, fmt.Sprintf("kill -9 %d", leader.process.Process.Pid))
-	d.load.note(leader, linear.NoteCrash, "killed")
-	leader.Stop(syscall.SIGKILL)
-	d.goOn()
-	return leader
+// stop sends a signal to a node, and notes that in the history.
+func (s *script) stop(n *Node, signal syscall.Signal) {
+	s.load.note(n, linear.NoteCrash, signal.String())
+	n.Stop(signal)
 }
 
-func (d *demo) killLeader() {
-	leader := d.killLeading("leads, so it is killed without a warning. Another node takes over.")
-	d.run("status")
-	d.step(leader.Name+" starts again on its disk, and learns what it missed.", "cluster serve --node "+leader.Name)
-	start := time.Now()
-	d.restart(leader)
-	d.say("It had caught up after %.1f s.", time.Since(start).Seconds())
-	d.goOn()
-}
-
-// restart starts a node on its disk, and waits until it has caught up.
-func (d *demo) restart(n *Node) {
-	rescue.Check(n.Start())
-	d.load.note(n, linear.NoteRestart, "started on its disk")
-	rescue.Check(d.caughtUp(n))
-}
-
-// caughtUp waits until a node has executed the slots that the others had at first.
-func (d *demo) caughtUp(n *Node) error {
-	target := uint64(0)
-	return d.await(d.ctx, n.Name+" as far as the others", func(all []*member.Status) bool {
-		for i, s := range all {
-			if s != nil && target == 0 && d.Nodes[i] != n {
-				target = uint64(s.Slot)
-			}
-		}
-		for i, s := range all {
-			if s != nil && target > 0 && d.Nodes[i] == n {
-				return s.Joined && uint64(s.Slot) >= target
-			}
-		}
-		return false
-	})
-}
-
-// loseDisk replaces the disk of a follower.
-func (d *demo) loseDisk() {
-	n := d.Nodes[0]
-	if n == rescue.Must(d.leader(d.ctx)) {
-		n = d.Nodes[1]
+// start starts a node and waits until it has caught up.
+func (s *script) start(n *Node, note string, flags ...string) error {
+	if err := n.Start(flags...); err != nil {
+		return err
 	}
-	disk := filepath.Join("data", n.Name)
-	d.step(fmt.Sprintf("%s stops and loses its disk. The new one is empty, so the node is refused.", n.Name),
-		fmt.Sprintf("kill %d", n.process.Process.Pid), fmt.Sprintf("mv %s %s.lost", disk, disk))
-	d.load.note(n, linear.NoteCrash, "stopped")
-	n.Stop(syscall.SIGTERM)
-	rescue.Check(os.Rename(filepath.Join(d.Dir, disk), filepath.Join(d.Dir, disk+".lost")))
-	d.say("$ cluster serve --node %s", n.Name)
-	ctx, cancel := context.WithTimeout(d.ctx, patience)
-	defer cancel()
-	_, refusal := d.Command(ctx, "serve", "--node", n.Name)
-	if refusal == nil || !strings.Contains(refusal.Error(), "data directory is not initialized") {
-		rescue.Fail(fmt.Errorf("want %s refused with an empty disk, found %v", n.Name, refusal))
+	s.load.note(n, linear.NoteRestart, note)
+	return s.awaitCaughtUp(s.ctx, n)
+}
+
+// killAndRestartLeader shows that the others go on without the leader.
+func (s *script) killAndRestartLeader(explanation string) error {
+	leader, err := s.leader(s.ctx)
+	if err != nil {
+		return err
 	}
-	d.say("%v", refusal)
-
-	d.step(n.Name+
-		" joins once more. It votes again once it knows what the others know, in later slots only: its new disk has promised nothing.",
-		"cluster serve --node "+n.Name+" --join")
-	rescue.Check(n.Start("--join"))
-	d.load.note(n, linear.NoteRestart, "joined with another disk")
-	d.settled()
-}
-
-// settled waits until all members vote, and shows that.
-func (d *demo) settled() {
+	s.announce(fmt.Sprintf("The leader, %s, is killed. %s", leader.Name, explanation),
+		fmt.Sprintf("kill -9 %d", leader.process.Process.Pid))
+	s.stop(leader, syscall.SIGKILL)
+	if err := inOrder(s.showProgress, s.command("status")); err != nil {
+		return err
+	}
+	s.announce(leader.Name+" restarts from its data directory and catches up.", "cluster serve --node "+leader.Name)
 	start := time.Now()
-	rescue.Check(d.await(d.ctx, "all members with a vote", vote))
-	d.say("All members have a vote after %.1f s.", time.Since(start).Seconds())
-	d.run("status")
-	d.goOn()
+	if err := s.start(leader, "restarted"); err != nil {
+		return err
+	}
+	s.printf("It caught up within %.1f s.", time.Since(start).Seconds())
+	return nil
 }
 
-// grow has two nodes join.
-func (d *demo) grow() {
+func (s *script) failOver() error { return s.killAndRestartLeader("Another node takes over.") }
+
+// failOverWithBareQuorum shows that the replaced data directory votes.
+func (s *script) failOverWithBareQuorum() error {
+	return s.killAndRestartLeader("The other three continue, which takes all of their votes.")
+}
+
+// showStable waits until all members vote, and prints the status.
+func (s *script) showStable() error {
+	start := time.Now()
+	if err := s.await(s.ctx, "all members to vote", stable); err != nil {
+		return err
+	}
+	s.printf("All members vote after %.1f s.", time.Since(start).Seconds())
+	return inOrder(s.command("status"), s.showProgress)
+}
+
+func (s *script) addTwoNodes() error {
 	var sections, commands []string
 	for range 2 {
-		n, section, err := d.Add()
-		rescue.Check(err)
+		n, section, err := s.Add()
+		if err != nil {
+			return err
+		}
 		sections, commands = append(sections, section), append(commands, "cluster serve --node "+n.Name+" --join")
 	}
-	d.step("Two nodes join the running cluster. Their file has two more sections; the others may keep theirs.",
-		commands...)
-	d.say("%s", strings.Join(sections, "\n"))
-	for _, n := range d.Nodes[3:] {
-		rescue.Check(n.Start("--join"))
-		d.load.note(n, linear.NoteRestart, "joined")
+	s.announce("Two nodes join the running cluster. Only their configuration needs the two new sections.", commands...)
+	s.printf("%s", strings.Join(sections, "\n"))
+	for _, n := range s.Nodes[3:] {
+		if err := s.start(n, "joined", "--join"); err != nil {
+			return err
+		}
 	}
-	d.settled()
+	return s.showStable()
 }
 
-// remove removes a founder.
-func (d *demo) remove() {
-	n := d.Nodes[0]
-	d.step(n.Name + ", which founded the cluster, leaves it.")
-	d.run("remove", n.Name)
-	d.say("$ kill %d", n.process.Process.Pid)
-	d.load.note(n, linear.NoteCrash, "left")
-	n.Stop(syscall.SIGTERM)
-	d.Nodes = d.Nodes[1:]
-	d.settled()
+func (s *script) removeFirstNode() error {
+	n := s.Nodes[0]
+	s.announce(n.Name + ", which bootstrapped the cluster, is removed.")
+	if err := s.command("remove", n.Name)(); err != nil {
+		return err
+	}
+	s.printf("$ kill %d", n.process.Process.Pid)
+	s.stop(n, syscall.SIGTERM)
+	s.Nodes = s.Nodes[1:]
+	return s.showStable()
 }
 
-// killOneMore shows that the new disk votes: without it, the others are no majority.
-func (d *demo) killOneMore() {
-	leader := d.killLeading("leads now, and is killed. The three others go on: each of their votes is needed.")
-	d.say("$ cluster serve --node %s", leader.Name)
-	d.restart(leader)
+func (s *script) replaceDataDirectory() error {
+	leader, err := s.leader(s.ctx)
+	if err != nil {
+		return err
+	}
+	n := s.Nodes[0]
+	if n == leader {
+		n = s.Nodes[1]
+	}
+	dir := filepath.Join("data", n.Name)
+	s.announce(n.Name+" stops and loses its data directory. It refuses to start with an empty one.",
+		fmt.Sprintf("kill %d", n.process.Process.Pid), fmt.Sprintf("mv %s %s.lost", dir, dir),
+		"cluster serve --node "+n.Name)
+	s.stop(n, syscall.SIGTERM)
+	if err := os.Rename(filepath.Join(s.Dir, dir), filepath.Join(s.Dir, dir+".lost")); err != nil {
+		return err
+	}
+	_, refusal := s.Command(s.ctx, "serve", "--node", n.Name, "--until-eof")
+	if refusal == nil || !strings.Contains(refusal.Error(), "data directory is not initialized") {
+		return errors.Join(fmt.Errorf("%s did not reject its empty data directory", n.Name), refusal)
+	}
+	s.printf("%v", refusal)
+
+	s.announce(n.Name+" joins again. It has lost its promises, so it votes only in slots after it has caught up.",
+		"cluster serve --node "+n.Name+" --join")
+	if err := s.start(n, "joined with an empty data directory", "--join"); err != nil {
+		return err
+	}
+	return s.showStable()
 }
 
-func (d *demo) end() {
+func (s *script) shutDown() error {
 	var commands []string
-	for _, n := range d.Nodes {
+	for _, n := range s.Nodes {
 		commands = append(commands, "cluster serve --node "+n.Name)
 	}
-	d.step("The clients leave, and the nodes stop. Their disks remain, so each of these starts a node again:",
+	s.announce("The clients and the nodes stop. The data directories remain, so these commands restart the nodes:",
 		commands...)
-	rescue.Check(d.finish(d.ctx, d.load))
-	d.say("%d operations were answered. The bank holds what it held before and the %d that were deposited.",
-		d.load.answers, d.load.deposited)
-}
-
-// finish ends the clients, waits until all nodes are level, and ends them.
-func (c *Cluster) finish(ctx context.Context, l *load) error {
-	if err := l.end(ctx); err != nil {
+	if err := s.finish(s.ctx, s.load); err != nil {
 		return err
 	}
-	if err := c.await(ctx, "all nodes equally far", level); err != nil {
-		return err
-	}
-	c.Stop(syscall.SIGTERM)
+	s.printf("%d operations completed. The bank holds its initial total plus the %d that were deposited.",
+		s.load.responses, s.load.deposited)
 	return nil
 }

@@ -10,43 +10,38 @@ import (
 	"multipaxos/checker/linear"
 )
 
-// Kills kills one, two or all nodes at a time, at random moments. After each time, clients must get
-// answers. It ends the nodes.
-func (c *Cluster) Kills(ctx context.Context, clients, kills int, progress func(done int)) (answers int, err error) {
+// Kills runs the cluster under load and kills one, two or all nodes at random moments, until the
+// given number of processes has been killed. Clients must keep getting responses, whose number
+// Kills returns. The nodes are stopped afterwards.
+func (c *Cluster) Kills(ctx context.Context, clients, kills int, progress func(done int)) (responses int, err error) {
 	defer c.Close()
-	for i, n := range c.Nodes {
-		if err := n.Start([]string{"--found", "--join", "--join"}[i]); err != nil {
-			return 0, err
-		}
-	}
-	if err := c.await(ctx, "three nodes with a vote", vote); err != nil {
+	if err := c.bootstrap(ctx); err != nil {
 		return 0, err
 	}
-	l, err := c.newLoad(ctx, clients)
+	l, err := c.startLoad(ctx, clients)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, l.close()) }()
 	for done := 0; done < kills; progress(done) {
-		number := min([]int{1, 1, 1, 1, 2, 2, 3}[rand.IntN(7)], kills-done)
-		if err := c.killSome(l, number); err != nil {
-			return l.answered(), err
+		count := min([]int{1, 1, 1, 1, 2, 2, 3}[rand.IntN(7)], kills-done)
+		if err := c.killAndRestart(l, count); err != nil {
+			return l.responseCount(), err
 		}
-		done += number
+		done += count
 		if rand.IntN(4) == 0 {
-			continue // once more before they have caught up
+			continue // Kill again before the nodes have caught up.
 		}
-		if err := l.await(ctx, 1+rand.IntN(100)); err != nil {
-			return l.answered(), err
+		if err := l.awaitResponses(ctx, 1+rand.IntN(100)); err != nil {
+			return l.responseCount(), err
 		}
 	}
 	err = c.finish(ctx, l)
-	return l.answered(), err
+	return l.responseCount(), err
 }
 
-// killSome kills nodes, and starts them again after a while.
-func (c *Cluster) killSome(l *load, number int) error {
-	victims := rand.Perm(len(c.Nodes))[:number]
+func (c *Cluster) killAndRestart(l *load, count int) error {
+	victims := rand.Perm(len(c.Nodes))[:count]
 	for _, i := range victims {
 		l.note(c.Nodes[i], linear.NoteCrash, "killed")
 		c.Nodes[i].Stop(syscall.SIGKILL)
@@ -57,7 +52,7 @@ func (c *Cluster) killSome(l *load, number int) error {
 		if err := c.Nodes[i].Start(); err != nil {
 			return err
 		}
-		l.note(c.Nodes[i], linear.NoteRestart, "started on its disk")
+		l.note(c.Nodes[i], linear.NoteRestart, "restarted")
 	}
 	return nil
 }

@@ -20,65 +20,73 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/impl/bank"
 	"multipaxos/impl/door"
-	"multipaxos/internal/rescue"
 )
 
-// load is a number of clients with a history. Each has one operation at a time, and tries node
-// after node until one answers.
+// A load is a set of clients and their history. Each client has one operation in flight.
 type load struct {
-	cluster *Cluster
-	teller  ed25519.PrivateKey
-	before  bank.Bank // when the clients came
-	cancel  context.CancelFunc
-	clients sync.WaitGroup
-	ending  chan struct{} // closed when the clients should end
-	large   atomic.Int64  // commands that the first client is still to send with many bytes
+	cluster  *Cluster
+	teller   ed25519.PrivateKey
+	initial  bank.Bank // the state before the first operation
+	cancel   context.CancelFunc
+	clients  sync.WaitGroup
+	stopping chan struct{}
+	large    atomic.Int64 // how many large commands the first client is still to send
 
-	mu        sync.Mutex
-	start     time.Time
-	history   *linear.Recorder
-	answers   int
-	last      time.Duration // when the last answer came
-	silence   time.Duration // the longest between two answers since quiet was called
-	deposited int64
-	failed    error
+	mu           sync.Mutex
+	start        time.Time
+	history      *linear.Recorder
+	responses    int
+	lastResponse time.Duration
+	longestStall time.Duration // the longest gap between responses since takeLongestStall
+	deposited    int64
+	err          error
 }
 
 const (
-	breath   = 20 * time.Millisecond // between an answer and the client's next operation
-	accounts = 10                    // that the clients use
-	reader   = 1_000_000             // the client that reads in the end
+	thinkTime   = 20 * time.Millisecond // between a response and the client's next operation
+	accounts    = 10
+	finalReader = 1_000_000 // the ID of the client that reads all accounts at the end
 )
 
-// idle are the unused accounts of foundLarge. The history leaves them out, since its judge keeps
-// thousands of states.
-var idle = regexp.MustCompile(` 0\d{63}=1`)
+// paddingAccounts matches the accounts that only enlarge the state. The history omits them, because
+// the linearizability checker keeps thousands of states.
+var paddingAccounts = regexp.MustCompile(` 0\d{63}=1`)
 
-func (c *Cluster) newLoad(ctx context.Context, clients int) (l *load, err error) {
-	defer rescue.Caught(&err)
-	l = &load{cluster: c, ending: make(chan struct{}), start: time.Now()}
-	l.teller = rescue.Must(readKey(filepath.Join(c.Dir, "keys", "teller.key")))
-	asked := door.Client{Doors: c.doors, HTTP: c.http}
-	initial := rescue.Must(asked.Snapshot(ctx))
-	rescue.Check(l.before.Restore(initial))
-	header := linear.Header{Machine: "bank", Initial: idle.ReplaceAllString(initial, "")}
-	l.history = linear.NewRecorder(header)
+func (c *Cluster) startLoad(ctx context.Context, clients int) (l *load, err error) {
+	l = &load{cluster: c, stopping: make(chan struct{}), start: time.Now()}
+	if l.teller, err = readKey(filepath.Join(c.Dir, "keys", "teller.key")); err != nil {
+		return nil, err
+	}
+	initial, err := c.snapshot(ctx)
+	if err == nil {
+		err = l.initial.Restore(initial)
+	}
+	if err != nil {
+		return nil, err
+	}
+	l.history = linear.NewRecorder(linear.Header{Machine: "bank", Initial: paddingAccounts.ReplaceAllString(initial, "")})
 	ctx, l.cancel = context.WithCancel(ctx)
 	for id := range clients {
-		l.clients.Go(func() { l.client(ctx, id) })
+		l.clients.Go(func() { l.runClient(ctx, id) })
 	}
 	return l, nil
 }
 
-// readKey reads the key that 'cluster keys' made.
+func (c *Cluster) snapshot(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
+	return (&door.Client{Doors: c.urls, HTTP: c.http}).Snapshot(ctx)
+}
+
+// readKey reads the teller's private key.
 func readKey(path string) (ed25519.PrivateKey, error) {
-	text, err := os.ReadFile(path)
+	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	block, _ := pem.Decode(text)
+	block, _ := pem.Decode(data)
 	if block == nil {
-		return nil, fmt.Errorf("%s: want a key in PEM, found none", path)
+		return nil, fmt.Errorf("%s: no PEM key found", path)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -86,36 +94,35 @@ func readKey(path string) (ed25519.PrivateKey, error) {
 	}
 	private, ok := key.(ed25519.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("%s: want an Ed25519 key, found %T", path, key)
+		return nil, fmt.Errorf("%s: the key is a %T, not an Ed25519 key", path, key)
 	}
 	return private, nil
 }
 
-// client uses the cluster until the load ends. Each client prefers another node.
-func (l *load) client(ctx context.Context, id int) {
-	doors := slices.Concat(l.cluster.doors[id%3:], l.cluster.doors[:id%3])
-	c := &door.Client{Doors: doors, HTTP: l.cluster.http}
+// runClient runs operations until the load stops. Clients start at different nodes.
+func (l *load) runClient(ctx context.Context, id int) {
+	c := &door.Client{Doors: slices.Concat(l.cluster.urls[id%3:], l.cluster.urls[:id%3]), HTTP: l.cluster.http}
 	for seq := uint64(1); ; seq++ {
-		if err := l.execute(ctx, c, uint64(id+1), seq, l.operation(id)); err != nil {
+		if err := l.execute(ctx, c, uint64(id+1), seq, l.nextOperation(id)); err != nil {
 			l.mu.Lock()
-			l.failed = fmt.Errorf("client %d: %w", id+1, err)
+			l.err = fmt.Errorf("client %d: %w", id+1, err)
 			l.mu.Unlock()
 			return
 		}
 		select {
-		case <-l.ending:
+		case <-l.stopping:
 			return
-		case <-time.After(breath):
+		case <-time.After(thinkTime):
 		}
 	}
 }
 
 func account(client int) string { return fmt.Sprintf("account-%d", client%accounts+1) }
 
-// operation returns mostly transfers, and some deposits. A large command is unknown to the bank.
-func (l *load) operation(id int) string {
+// nextOperation returns mostly transfers. A large command is one that the bank rejects.
+func (l *load) nextOperation(id int) string {
 	if id == 0 && l.large.Add(-1) >= 0 {
-		return strings.Repeat("x", large)
+		return strings.Repeat("x", largeCommand)
 	}
 	switch rand.IntN(4) {
 	case 0:
@@ -126,8 +133,10 @@ func (l *load) operation(id int) string {
 	return bank.Transfer(account(id), account(id+1+rand.IntN(accounts-1)), int64(1+rand.IntN(50)))
 }
 
-// execute executes an operation, and records it.
+// execute runs an operation and records it in the history.
 func (l *load) execute(ctx context.Context, c *door.Client, client, seq uint64, input string) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*waitTimeout)
+	defer cancel()
 	l.record(func(at time.Duration) { l.history.Call(at, client, seq, "", input) })
 	output, err := c.Execute(ctx, input)
 	l.record(func(at time.Duration) {
@@ -136,8 +145,8 @@ func (l *load) execute(ctx context.Context, c *door.Client, client, seq uint64, 
 			return
 		}
 		l.history.Return(at, client, seq, "", output, 0)
-		l.answers++
-		l.silence, l.last = max(l.silence, at-l.last), at
+		l.responses++
+		l.longestStall, l.lastResponse = max(l.longestStall, at-l.lastResponse), at
 		if op, _ := bank.Parse(input); op.Verb == bank.VerbDeposit && strings.HasPrefix(output, "ok ") {
 			l.deposited += op.Amount
 		}
@@ -151,72 +160,67 @@ func (l *load) record(event func(at time.Duration)) {
 	event(time.Since(l.start))
 }
 
-func (l *load) note(n *Node, word, text string) {
-	l.record(func(at time.Duration) { l.history.Note(at, n.Name, word, text) })
+func (l *load) note(n *Node, kind, text string) {
+	l.record(func(at time.Duration) { l.history.Note(at, n.Name, kind, text) })
 }
 
-// quiet returns the longest time without an answer since its last call.
-func (l *load) quiet() (silence time.Duration) {
+// takeLongestStall returns the longest time without any response since its last call.
+func (l *load) takeLongestStall() (stall time.Duration) {
+	l.record(func(at time.Duration) { stall, l.longestStall, l.lastResponse = l.longestStall, 0, at })
+	return stall
+}
+
+func (l *load) responseCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	silence, l.silence, l.last = l.silence, 0, time.Since(l.start)
-	return silence
+	return l.responses
 }
 
-func (l *load) answered() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.answers
-}
-
-// await waits for more answers.
-func (l *load) await(ctx context.Context, more int) error {
-	end := time.Now().Add(patience)
-	for want := l.answered() + more; l.answered() < want; time.Sleep(5 * time.Millisecond) {
+// awaitResponses waits for n more responses.
+func (l *load) awaitResponses(ctx context.Context, n int) error {
+	deadline := time.Now().Add(waitTimeout)
+	for before := l.responseCount(); l.responseCount() < before+n; time.Sleep(5 * time.Millisecond) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if time.Now().After(end) {
-			return fmt.Errorf("want %d more answers for clients within %v, found %d", more, patience,
-				more-(want-l.answered()))
+		if time.Now().After(deadline) {
+			return fmt.Errorf("clients got only %d of %d responses within %v", l.responseCount()-before, n, waitTimeout)
 		}
 	}
 	return nil
 }
 
-// end ends the clients, and reads all accounts, so that the history shows the effect of each
-// operation.
-func (l *load) end(ctx context.Context) error {
-	close(l.ending)
+// stopAndVerify stops the clients and reads all accounts, so that the history shows the effect of
+// every operation. It then checks that no money was created or lost.
+func (l *load) stopAndVerify(ctx context.Context) error {
+	close(l.stopping)
 	l.clients.Wait()
-	c := &door.Client{Doors: l.cluster.doors, HTTP: l.cluster.http}
+	c := &door.Client{Doors: l.cluster.urls, HTTP: l.cluster.http}
 	for i := range accounts {
-		if err := l.execute(ctx, c, reader, uint64(i+1), bank.GetBalance(account(i))); err != nil {
-			return errors.Join(l.failed, err)
+		if err := l.execute(ctx, c, finalReader, uint64(i+1), bank.GetBalance(account(i))); err != nil {
+			return errors.Join(l.err, err)
 		}
 	}
-	return errors.Join(l.failed, l.count(ctx, c))
+	return errors.Join(l.err, l.checkTotal(ctx))
 }
 
-// count compares the bank's money with the deposits.
-func (l *load) count(ctx context.Context, c *door.Client) error {
-	snapshot, err := c.Snapshot(ctx)
+func (l *load) checkTotal(ctx context.Context) error {
+	snapshot, err := l.cluster.snapshot(ctx)
 	if err != nil {
 		return err
 	}
-	var after bank.Bank
-	if err := after.Restore(snapshot); err != nil {
+	var final bank.Bank
+	if err := final.Restore(snapshot); err != nil {
 		return err
 	}
-	had, _ := l.before.Total()
-	if has, _ := after.Total(); has != had+l.deposited {
-		return fmt.Errorf("want a bank that holds %d, as it held %d and got %d, found %d",
-			had+l.deposited, had, l.deposited, has)
+	before, _ := l.initial.Total()
+	if after, _ := final.Total(); after != before+l.deposited {
+		return fmt.Errorf("total balance: got %d, want %d + %d in deposits", after, before, l.deposited)
 	}
 	return nil
 }
 
-// close cancels the clients, and writes the history.
+// close cancels the clients and writes the history.
 func (l *load) close() error {
 	l.cancel()
 	l.clients.Wait()

@@ -14,7 +14,6 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/checker/merge"
 	"multipaxos/checker/refine"
-	"multipaxos/impl/member"
 )
 
 // newCluster configures a cluster without starting it.
@@ -26,32 +25,28 @@ func newCluster(t *testing.T) *Cluster {
 	return c
 }
 
-// TestLostAnswersAreFound puts the disks of all nodes back to an old copy: the clients' operations
-// since then are lost.
-func TestLostAnswersAreFound(t *testing.T) {
+// Rolling back the data directories of all nodes loses acknowledged writes. Each checker must notice.
+func TestCheckersDetectLostWrites(t *testing.T) {
 	c, ctx := newCluster(t), t.Context()
-	for i, n := range c.Nodes {
-		require.NoError(t, n.Start([]string{"--found", "--join", "--join"}[i]))
-	}
-	require.NoError(t, c.await(ctx, "votes", vote))
+	require.NoError(t, c.bootstrap(ctx))
 	c.Close()
-	disks, old := filepath.Join(c.Dir, "data"), filepath.Join(c.Dir, "old")
-	require.NoError(t, os.CopyFS(old, os.DirFS(disks)))
+	data, old := filepath.Join(c.Dir, "data"), filepath.Join(c.Dir, "old")
+	require.NoError(t, os.CopyFS(old, os.DirFS(data)))
 	restart := func() {
 		for _, n := range c.Nodes {
 			require.NoError(t, n.Start())
 		}
 	}
 	restart()
-	l, err := c.newLoad(ctx, 3)
+	l, err := c.startLoad(ctx, 3)
 	require.NoError(t, err)
-	require.NoError(t, l.await(ctx, 50))
+	require.NoError(t, l.awaitResponses(ctx, 50))
 	c.Close()
-	require.NoError(t, os.RemoveAll(disks))
-	require.NoError(t, os.Rename(old, disks))
+	require.NoError(t, os.RemoveAll(data))
+	require.NoError(t, os.Rename(old, data))
 	restart()
 	err = c.finish(ctx, l)
-	assert.ErrorContains(t, err, "want a bank that holds ")
+	assert.ErrorContains(t, err, "total balance: got ")
 	t.Log(err)
 	require.NoError(t, l.close())
 	c.Close()
@@ -68,22 +63,19 @@ func TestLostAnswersAreFound(t *testing.T) {
 	defer trace.Close()
 	_, err = merge.Dir(c.Dir, trace, merge.Options{})
 	require.NoError(t, err)
-	judged, err := refine.File(path)
+	verdict, err := refine.File(path)
 	require.NoError(t, err)
-	assert.NotNil(t, judged.Violation, "a node started from another disk than its steps had written")
+	assert.NotNil(t, verdict.Violation, "a node restarted with less than it had synced")
 }
 
-// TestNobodyWaitsInVain has a node end by itself, and a wish that never comes true.
-func TestNobodyWaitsInVain(t *testing.T) {
+func TestAwaitFailsOnCrashAndOnTimeout(t *testing.T) {
 	c := newCluster(t)
-	require.NoError(t, c.Nodes[0].Start()) // neither founds nor joins
-	err := c.await(t.Context(), "a leader", level)
-	assert.ErrorContains(t, err, "want N1 to run, found that it has ended: cluster: member: data/N1: want a disk")
+	require.NoError(t, c.Nodes[0].Start()) // without --bootstrap or --join
+	err := c.await(t.Context(), "a leader", converged)
+	assert.Regexp(t, "^N1 exited unexpectedly: cluster: .*data directory is not initialized", err)
 
-	require.NoError(t, c.Nodes[1].Start("--join"))
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-	defer cancel()
 	c.Nodes[0].Stop(syscall.SIGTERM)
-	err = c.await(ctx, "a leader", func([]*member.Status) bool { return false })
-	assert.ErrorContains(t, err, "want a leader within")
+	ctx, cancel := context.WithDeadline(t.Context(), time.Now())
+	defer cancel()
+	assert.EqualError(t, c.await(ctx, "a leader", converged), "timed out waiting for a leader")
 }

@@ -2,7 +2,9 @@ package real
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,256 +15,299 @@ import (
 	"syscall"
 	"time"
 
-	"multipaxos/checker/linear"
 	"multipaxos/impl/door"
 	"multipaxos/impl/member"
 	"multipaxos/impl/transfer"
-	"multipaxos/internal/rescue"
 )
 
 const (
-	// allowance is added to the longest silence after a kill among alike nodes. Clients may wait so
-	// long while nodes run different programs.
-	allowance = 500 * time.Millisecond
-	// strikes is the number of silences in a row that fail the upgrade. One may be due to other
-	// work of the machine.
-	strikes = 3
-	// large is the size of some commands. Nodes send and repeat these by other rules, and give a
-	// leader more time for them.
-	large = 300_000
+	// stallAllowance is how much longer clients may stall in a mixed-version cluster than after the
+	// slowest failover among identical binaries.
+	stallAllowance = 500 * time.Millisecond
+	// maxConsecutiveStalls excessive stalls fail the test. Fewer may be caused by a busy machine.
+	maxConsecutiveStalls = 3
+	// largeCommand is a size at which nodes use the bulk connection and longer timeouts.
+	largeCommand = 300_000
 )
 
-// upgrade measures how long clients wait while nodes take another program.
+// An upgrade is the script of a rolling upgrade.
 type upgrade struct {
-	demo
-	newProgram string
-	alike      time.Duration  // the longest silence after a leader was killed while all nodes ran one program
-	mixed      time.Duration  // the same while they did not
-	met        map[string]int // how often one program took over the lead of the other's node
-	late       map[string]int // how often in a row something brought a silence that was too long
+	script
+	newBinary    string
+	uniformStall time.Duration   // the longest failover while all nodes ran the same binary
+	mixedStall   time.Duration   // the longest failover while they did not
+	takeovers    map[string]bool // the versions that have won an election with a voter of the other one
+	excessive    map[string]int  // consecutive excessive stalls, by cause
 }
 
-// Upgrade replaces the program of each node while clients use the cluster, and explains each step.
-// It kills leaders in between, so that each program takes over from the other. In the end a node
-// goes back to the old program. It ends the nodes.
+// Upgrade replaces Program with another binary on one node after another, under load, and explains
+// each step. Every node is upgraded, rolled back and upgraded again. Leaders are killed between the
+// steps, so that each version takes over from the other. Finally Upgrade restores the state with the
+// old binary, which is the only way back once all nodes have run the new one together. The nodes are
+// stopped afterwards.
 func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, clients int) error {
-	u := &upgrade{demo: demo{Cluster: c, ctx: ctx, out: out}, newProgram: program, met: map[string]int{},
-		late: map[string]int{}}
-	return u.play(func() {
-		u.foundLarge()
-		u.use(clients)
-		u.killEach()
-		for i := range c.Nodes {
-			if u.update(); i == 0 {
-				u.forthAndBack()
-			}
-			u.killEach()
-		}
-		u.back()
-		u.end()
-		u.say("After a leader was killed, no client got an answer for %.2f s at most while all nodes ran one program, "+
-			"and for %.2f s while they did not.",
-			u.alike.Seconds(), u.mixed.Seconds())
-	})
-}
-
-// foundLarge founds the cluster with so many accounts that their state travels in pieces. It then
-// removes them from the file, which would slow down each start.
-func (u *upgrade) foundLarge() {
-	path := filepath.Join(u.Dir, "cluster.toml")
-	small := rescue.Must(os.ReadFile(path))
-	all := bytes.NewBuffer(bytes.Clone(small))
-	for i := range transfer.PieceSize / 64 {
-		fmt.Fprintf(all, "%064d = 1\n", i)
+	u := &upgrade{script: script{Cluster: c, ctx: ctx, out: out, clients: clients}, newBinary: program,
+		takeovers: map[string]bool{}, excessive: map[string]int{}}
+	var a, b, last *Node
+	chooseOrder := func() (err error) {
+		a, err = u.leader(ctx)
+		others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n == a })
+		b, last = others[0], others[1]
+		return err
 	}
-	rescue.Check(os.WriteFile(path, all.Bytes(), 0o644))
-	u.found()
-	rescue.Check(os.WriteFile(path, small, 0o644))
+	if err := u.run(u.startNodesWithLargeState, u.startClients, u.killEachLeader, chooseOrder,
+		func() error { return u.switchBinaries(a, a, a) }, u.killEachLeader,
+		func() error { return u.switchBinaries(b, a, b, b, a) }, u.killEachLeader,
+		// One node stays old while the last one is rolled back, because that needs a mixed cluster.
+		func() error { return u.switchBinaries(a, last, last, last, a) }, u.awaitNewFormats, u.killEachLeader,
+		u.restoreWithOldBinary, u.shutDown, u.startOldBinaryOnNewData,
+	); err != nil {
+		return err
+	}
+	u.printf("The longest failover took %.2f s among identical binaries, and %.2f s in the mixed cluster.",
+		u.uniformStall.Seconds(), u.mixedStall.Seconds())
+	return nil
 }
 
-func (u *upgrade) isNew(n *Node) bool { return n.program == u.newProgram }
+// startNodesWithLargeState bootstraps with so many accounts that a snapshot is sent in chunks. It
+// then removes them from the configuration, where they would slow down every start.
+func (u *upgrade) startNodesWithLargeState() error {
+	small, err := os.ReadFile(u.configPath())
+	if err != nil {
+		return err
+	}
+	large := bytes.Clone(small)
+	for i := range transfer.PieceSize / 64 {
+		large = fmt.Appendf(large, "%064d = 1\n", i)
+	}
+	return inOrder(func() error { return os.WriteFile(u.configPath(), large, 0o644) }, u.startNodes,
+		func() error { return os.WriteFile(u.configPath(), small, 0o644) })
+}
 
-func (u *upgrade) age(n *Node) string {
+func (u *upgrade) isNew(n *Node) bool { return n.binary == u.newBinary }
+
+func (u *upgrade) version(n *Node) string {
 	if u.isNew(n) {
 		return "new"
 	}
 	return "old"
 }
 
-func (u *upgrade) named(n *Node) string { return fmt.Sprintf("%s (%s)", n.Name, u.age(n)) }
+func (u *upgrade) describe(n *Node) string { return fmt.Sprintf("%s (%s)", n.Name, u.version(n)) }
 
-// tooLong reports whether a silence was too long, and fails after several in a row.
-func (u *upgrade) tooLong(after string, silence time.Duration) bool {
-	if silence <= u.alike+allowance {
-		u.late[after] = 0
-		return false
+// checkStall reports whether a stall was excessive, and returns an error if that keeps happening.
+func (u *upgrade) checkStall(cause string, stall time.Duration) (excessive bool, err error) {
+	limit := u.uniformStall + stallAllowance
+	if stall <= limit {
+		u.excessive[cause] = 0
+		return false, nil
 	}
-	if u.late[after]++; u.late[after] == strikes {
-		rescue.Fail(fmt.Errorf("want an answer within %v after %s, as among alike nodes and %v more, "+
-			"found none for %v, %d times in a row",
-			u.alike+allowance, after, allowance, silence, strikes))
+	if u.excessive[cause]++; u.excessive[cause] >= maxConsecutiveStalls {
+		err = fmt.Errorf("clients stalled for more than %v after %s, %d times in a row; the last stall took %v",
+			limit, cause, maxConsecutiveStalls, stall)
 	}
-	return true
+	return true, err
 }
 
-// update replaces the program of a node: the leader's, if that is the old one.
-func (u *upgrade) update() {
-	n, leads := rescue.Must(u.leader(u.ctx)), ", which leads,"
-	if u.isNew(n) {
-		n, leads = u.Nodes[slices.IndexFunc(u.Nodes, func(n *Node) bool { return !u.isNew(n) })], ""
+// switchBinaries restarts each node in turn with the binary that it is not running.
+func (u *upgrade) switchBinaries(nodes ...*Node) error {
+	for _, n := range nodes {
+		verb, binary := "upgraded", u.newBinary
+		if u.isNew(n) {
+			verb, binary = "rolled back", u.Program
+		}
+		u.announce(fmt.Sprintf("%s is %s, and keeps its data directory.", n.Name, verb),
+			fmt.Sprintf("kill %d", n.process.Process.Pid), binary+" serve --node "+n.Name)
+		u.load.takeLongestStall()
+		u.stop(n, syscall.SIGTERM)
+		n.binary = binary
+		if err := u.restart(n); err != nil {
+			return err
+		}
+		stall := u.load.takeLongestStall()
+		u.printf("It has caught up. Clients stalled for at most %.2f s.", stall.Seconds())
+		if _, err := u.checkStall("a restart", stall); err != nil {
+			return err
+		}
+		// Each binary must write enough to leave both a checkpoint and a log for the other one.
+		if err := inOrder(u.readAtEachNode, func() error { return u.load.awaitResponses(u.ctx, 300) }); err != nil {
+			return err
+		}
 	}
-	u.step(n.Name+leads+" takes the new program, with its disk.", u.commands(n)...)
-	u.load.quiet()
-	u.stop(n, u.newProgram)
-	u.again(n)
-	silence := u.load.quiet()
-	u.readEach()
-	u.say("It has caught up. No client got an answer for %.2f s at most.", silence.Seconds())
-	u.tooLong("an update", silence)
+	return nil
 }
 
-// stop ends a node, and sets its next program.
-func (u *upgrade) stop(n *Node, program string) {
-	u.load.note(n, linear.NoteCrash, "stopped")
-	n.Stop(syscall.SIGTERM)
-	n.program = program
-}
-
-// readEach reads at each node the balance of alice, which no client changes.
-func (u *upgrade) readEach() {
+// readAtEachNode reads the balance of alice, which the clients do not change.
+func (u *upgrade) readAtEachNode() error {
 	client := door.Client{HTTP: u.http}
 	for _, n := range u.Nodes {
-		var answer struct{ Balance int64 }
-		err := client.Ask(u.ctx, n.door, http.MethodGet, "/accounts/alice", "", nil, &answer)
-		if err == nil && answer.Balance != 95 {
-			err = fmt.Errorf("want 95, found %d", answer.Balance)
+		var response struct{ Balance int64 }
+		err := client.Ask(u.ctx, n.url, http.MethodGet, "/accounts/alice", "", nil, &response)
+		if err == nil && response.Balance != 95 {
+			err = fmt.Errorf("got %d, want 95", response.Balance)
 		}
 		if err != nil {
-			rescue.Fail(fmt.Errorf("the balance of alice at %s: %w", u.named(n), err))
+			return fmt.Errorf("balance of alice at %s: %w", u.describe(n), err)
 		}
 	}
+	return nil
 }
 
-// commands returns the shell commands that restart a node.
-func (u *upgrade) commands(n *Node) []string {
-	return []string{fmt.Sprintf("kill %d", n.process.Process.Pid), "cluster serve --node " + n.Name}
-}
-
-// again starts a node on its disk, and waits until all nodes vote.
-func (u *upgrade) again(n *Node, flags ...string) {
-	rescue.Check(n.Start(flags...))
-	u.load.note(n, linear.NoteRestart, "started as "+u.named(n))
-	rescue.Check(u.caughtUp(n))
-	rescue.Check(u.await(u.ctx, "votes of all nodes", func(all []*member.Status) bool {
-		return !slices.ContainsFunc(all, func(s *member.Status) bool { return s == nil || !s.Votes })
-	}))
-}
-
-// killEach kills leaders until each node has led, and each program has taken over from the other.
-func (u *upgrade) killEach() {
-	var programs []string
-	mixed, killed := false, map[*Node]bool{}
-	for _, n := range u.Nodes {
-		programs = append(programs, u.named(n))
-		mixed = mixed || u.isNew(n) != u.isNew(u.Nodes[0])
-	}
-	u.step("Each leader is killed, until all have led: " + strings.Join(programs, ", ") + ".")
-	for tries := 0; len(killed) < len(u.Nodes) || mixed && len(u.met) < 2; tries++ {
-		if tries == 5*len(u.Nodes) {
-			rescue.Fail(fmt.Errorf("want each of %s to lead, found that %d did after %d kills",
-				strings.Join(programs, ", "), len(killed), tries))
-		}
-		if leader, late := u.kill(mixed); !late {
-			killed[leader] = true
-		}
-	}
-	u.killAmidLarge()
-}
-
-// killAmidLarge kills the leader during large commands, until clients wait no longer than usual.
-func (u *upgrade) killAmidLarge() {
-	for late := true; late; {
-		u.load.large.Store(5)
-		time.Sleep(breath) // the first of them are under way
-		leader, next, silence := u.takeLead()
-		u.say("%s was killed amid commands of %d kB, %s took over: no answer for %.2f s.", u.named(leader), large/1000,
-			u.named(next), silence.Seconds())
-		late = u.tooLong("a leader was killed amid large commands", silence)
-		u.again(leader)
-	}
-}
-
-// takeLead kills the leader, and returns the next one and the time without an answer.
-func (u *upgrade) takeLead() (leader, next *Node, silence time.Duration) {
-	leader = rescue.Must(u.leader(u.ctx))
-	u.load.quiet()
-	u.load.note(leader, linear.NoteCrash, "killed")
-	leader.Stop(syscall.SIGKILL)
-	if err := u.load.await(u.ctx, 50); err != nil {
-		rescue.Fail(fmt.Errorf("%s was killed: %w", u.named(leader), err))
-	}
-	silence = u.load.quiet()
-	return leader, rescue.Must(u.leader(u.ctx)), silence
-}
-
-// kill kills the leader, judges the time without an answer, and starts the node again.
-func (u *upgrade) kill(mixed bool) (leader *Node, late bool) {
-	leader, next, silence := u.takeLead()
-	u.say("%s was killed, %s took over: no answer for %.2f s.", u.named(leader), u.named(next), silence.Seconds())
-	if !mixed {
-		u.alike = max(u.alike, silence)
-		u.again(leader)
-		return leader, false
-	}
-	after := "a node of the same program took over"
-	other := u.Nodes[slices.IndexFunc(u.Nodes, func(n *Node) bool { return n != leader && n != next })]
-	if u.isNew(other) != u.isNew(next) {
-		after = fmt.Sprintf("the %s program took over the lead of the %s one", u.age(next), u.age(other))
-		u.met[after]++
-	}
-	if late = u.tooLong(after, silence); !late {
-		u.mixed = max(u.mixed, silence)
-	}
-	u.again(leader)
-	return leader, late
-}
-
-// forthAndBack returns a node to the old program and back, before all nodes run the new one. Its
-// disk still has the old format.
-func (u *upgrade) forthAndBack() {
-	n := u.Nodes[slices.IndexFunc(u.Nodes, u.isNew)]
-	rescue.Check(u.goBack(n))
-	u.say("It reads its disk, as some nodes have not had the new program yet. Now it takes that again.")
-	u.stop(n, u.newProgram)
-	u.again(n)
-}
-
-// goBack restarts a node with the old program, on its disk.
-func (u *upgrade) goBack(n *Node) error {
-	u.step(n.Name+" goes back to the old program.", u.commands(n)...)
-	u.stop(n, u.Program)
-	if err := n.Start(); err != nil {
+// restart starts a node and waits until all nodes vote.
+func (u *upgrade) restart(n *Node) error {
+	if err := u.start(n, "started as "+u.describe(n)); err != nil {
 		return err
 	}
-	return u.caughtUp(n)
+	return u.awaitEach(u.ctx, "all nodes to vote", func(s *member.Status) bool { return s.Votes })
 }
 
-// back returns a node to the old program. If that cannot read the disk, the node joins with a new
-// one.
-func (u *upgrade) back() {
+// killEachLeader kills leaders until each node has led and each version has taken over from the other.
+func (u *upgrade) killEachLeader() error {
+	var versions []string
+	mixed, hasLed := false, map[*Node]bool{}
+	for _, n := range u.Nodes {
+		versions = append(versions, u.describe(n))
+		mixed = mixed || u.isNew(n) != u.isNew(u.Nodes[0])
+	}
+	u.announce("The leader is killed until all of " + strings.Join(versions, ", ") + " have led.")
+	for kills := 0; len(hasLed) < len(u.Nodes) || mixed && len(u.takeovers) < 2; kills++ {
+		if kills == 10*len(u.Nodes) {
+			return fmt.Errorf("only %d of %s have led after %d kills", len(hasLed), strings.Join(versions, ", "), kills)
+		}
+		leader, excessive, err := u.measureFailover(mixed)
+		if err != nil {
+			return err
+		}
+		if !excessive {
+			hasLed[leader] = true
+		}
+	}
+	return u.failOverDuringLargeCommands()
+}
+
+// killLeader returns the killed leader, its successor, and how long the clients stalled.
+func (u *upgrade) killLeader() (leader, successor *Node, stall time.Duration, err error) {
+	if leader, err = u.leader(u.ctx); err != nil {
+		return nil, nil, 0, err
+	}
+	u.load.takeLongestStall()
+	u.stop(leader, syscall.SIGKILL)
+	if err := u.load.awaitResponses(u.ctx, 50); err != nil {
+		return nil, nil, 0, fmt.Errorf("after %s was killed: %w", u.describe(leader), err)
+	}
+	stall = u.load.takeLongestStall()
+	if successor, err = u.leader(u.ctx); err == nil {
+		u.printf("%s was killed, and %s took over after %.2f s.", u.describe(leader), u.describe(successor), stall.Seconds())
+	}
+	return leader, successor, stall, err
+}
+
+// measureFailover kills the leader, checks the stall, and restarts the node.
+func (u *upgrade) measureFailover(mixed bool) (leader *Node, excessive bool, err error) {
+	leader, successor, stall, err := u.killLeader()
+	if err != nil {
+		return nil, false, err
+	}
+	if !mixed {
+		u.uniformStall = max(u.uniformStall, stall)
+		return leader, false, u.restart(leader)
+	}
+	cause := "an election among identical binaries"
+	voter := u.Nodes[slices.IndexFunc(u.Nodes, func(n *Node) bool { return n != leader && n != successor })]
+	if u.isNew(voter) != u.isNew(successor) {
+		cause = fmt.Sprintf("the %s binary was elected by the %s one", u.version(successor), u.version(voter))
+		u.takeovers[u.version(successor)] = true
+	}
+	if excessive, err = u.checkStall(cause, stall); err != nil {
+		return nil, false, err
+	}
+	if !excessive {
+		u.mixedStall = max(u.mixedStall, stall)
+	}
+	return leader, excessive, u.restart(leader)
+}
+
+// failOverDuringLargeCommands repeats the failover until it is as fast as usual.
+func (u *upgrade) failOverDuringLargeCommands() error {
+	for excessive := true; excessive; {
+		u.printf("Commands of %d kB are in flight.", largeCommand/1000)
+		u.load.large.Store(5)
+		time.Sleep(thinkTime)
+		leader, _, stall, err := u.killLeader()
+		if err == nil {
+			excessive, err = u.checkStall("a failover during large commands", stall)
+		}
+		if err == nil {
+			err = u.restart(leader)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitNewFormats waits for the switch that a cluster makes once all of its nodes run the new binary.
+func (u *upgrade) awaitNewFormats() error {
+	u.announce("All nodes run the new binary, so they switch to the new session protocol.")
+	return u.awaitEach(u.ctx, "session protocol 2", func(s *member.Status) bool { return s.SessionProtocol >= 2 })
+}
+
+// restoreWithOldBinary bootstraps a second cluster from a snapshot, and compares their states.
+func (u *upgrade) restoreWithOldBinary() error {
+	u.announce("The old binary restores a snapshot of the upgraded cluster into a new cluster.")
+	snapshot, err := u.snapshot(u.ctx)
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp("", "restored")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	restored, err := New(u.ctx, u.Program, filepath.Join(dir, "bank"))
+	if err != nil {
+		return err
+	}
+	defer restored.Close()
+	var backup bytes.Buffer
+	compressor := gzip.NewWriter(&backup)
+	_, err = io.WriteString(compressor, snapshot)
+	if err := errors.Join(err, compressor.Close(),
+		os.WriteFile(filepath.Join(restored.Dir, "backup"), backup.Bytes(), 0o600),
+		restored.Nodes[0].run("restore", "backup"), restored.Nodes[1].Start("--join")); err != nil {
+		return err
+	}
+	if err := restored.await(u.ctx, "the restored cluster", func(all []*member.Status) bool {
+		return converged(all[:2])
+	}); err != nil {
+		return err
+	}
+	got, err := restored.snapshot(u.ctx)
+	if err != nil {
+		return err
+	}
+	// A snapshot begins with "bank", its format, and the teller's key, which the restore replaces.
+	if !slices.Equal(strings.Fields(got)[3:], strings.Fields(snapshot)[3:]) {
+		return errors.New("the restored cluster has different balances")
+	}
+	u.printf("All %d balances are equal.", len(strings.Fields(got)[3:]))
+	return nil
+}
+
+// startOldBinaryOnNewData checks that a rollback that comes too late does no harm.
+func (u *upgrade) startOldBinaryOnNewData() error {
 	n := u.Nodes[0]
-	refusal := u.goBack(n)
+	u.announce("It is too late to roll "+n.Name+" back in place.", u.Program+" serve --node "+n.Name)
+	_, refusal := u.Command(u.ctx, "serve", "--node", n.Name, "--until-eof")
 	if refusal == nil {
-		u.say("It reads the disk that the new program wrote.")
-		return
+		return errors.New("the old binary accepted a data directory with the new session protocol")
 	}
-	if !strings.Contains(refusal.Error(), "a newer program wrote it") {
-		rescue.Fail(refusal)
+	u.printf("%v", refusal)
+	upgraded := Cluster{Dir: u.Dir, Program: u.newBinary}
+	if _, err := upgraded.Command(u.ctx, "serve", "--node", n.Name, "--until-eof"); err != nil {
+		return fmt.Errorf("the old binary has damaged the data directory: %w", err)
 	}
-	u.say("%v", refusal)
-	disk := filepath.Join("data", n.Name)
-	u.step("So it joins with an empty disk.", fmt.Sprintf("mv %s %s.new", disk, disk),
-		"cluster serve --node "+n.Name+" --join")
-	rescue.Check(os.Rename(filepath.Join(u.Dir, disk), filepath.Join(u.Dir, disk+".new")))
-	u.again(n, "--join")
+	u.printf("The new binary still opens the data directory.")
+	return nil
 }
