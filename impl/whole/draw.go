@@ -49,7 +49,7 @@ func Draw(c sim.Chooser, seed uint64) Options {
 }
 
 // disabled has the faults and checks that expose known defects, until these are fixed.
-var disabled = map[Kind]bool{Diverge: true, "ballots": true}
+var disabled = map[Kind]bool{"ballots": true}
 
 // environment draws everything but the faults.
 func (d dice) environment(seed uint64) Options {
@@ -157,6 +157,9 @@ func (d dice) outage(o *Options) {
 	lasts := oneOf(d, 15*time.Second, 15*time.Second, 40*time.Second, 70*time.Second, 6*time.Minute)
 	o.Clients, o.Commands, o.Sustain, o.Watchers = min(o.Clients, 4), min(o.Commands, 200), lasts/10, false
 	o.State, o.Largest, o.CompareEvery = min(o.State, 1000), min(o.Largest, 5000), 0
+	if lasts > time.Minute && !d.oneIn(4) { // with fewer heartbeats, the run is cheaper
+		o.LeaderTimeout, o.Patience, o.Silence = time.Second, 15*time.Second, 50*time.Second
+	}
 	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), 3)
 	kinds := append(d.kinds(o, func(b behavior) bool { return b.traits&anyLength != 0 }), Cut, Cut)
 	for range 1 + d.Choose(2) {

@@ -138,7 +138,7 @@ var behaviors = []behavior{
 	{Transfer, 3, 0, (*world).transferLeadership},
 	{Leave, 2, mayNotOccur, exclusively((*world).removeMember)},
 	{Grow, 1, mayNotOccur | untraceable, exclusively((*world).addMember)},
-	{Convert, 0, untraceable, func(w *world, _ *node, _ Fault) { w.mixedReleases = false }},
+	{Convert, 0, untraceable, func(w *world, _ *node, _ Fault) { w.convertedAt = min(w.convertedAt, w.now) }},
 	{Upgrade, 2, mayNotOccur | untraceable, (*world).upgrade},
 	{Rollback, 1, mayNotOccur | untraceable, (*world).rollBack},
 	{Backup, 2, mayNotOccur, (*world).backUp},

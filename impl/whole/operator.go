@@ -147,12 +147,10 @@ func (w *world) damageDisk(n *node, f Fault) {
 	w.hold(f.For / 2)
 	n.crash(false)
 	n.refused = false
-	if w.tryStart(n, never) {
-		n.disk.damaged = false
-		return
+	if !w.tryStart(n, never) {
+		n.replaceDisk(joinCluster)
+		n.start()
 	}
-	n.replaceDisk(joinCluster)
-	n.start()
 }
 
 // removeMember removes a node, whatever state the others are in. The node then joins again with an

@@ -37,7 +37,7 @@ type Options struct {
 	Sustain  time.Duration `json:"sustain,omitzero"`
 	Cancel   int           `json:"cancel,omitzero"`   // One call in Cancel is cancelled early; with 0, none.
 	Stale    time.Duration `json:"stale,omitzero"`    // Stale is the highest age that a reader accepts.
-	Watchers bool          `json:"watchers,omitzero"` // Watchers makes a client follow Watch at each node.
+	Watchers bool          `json:"watchers,omitzero"` // Watchers calls Watch and WhileLeading at each node.
 
 	Rate  float64       `json:"rate"`          // Rate is a link's bandwidth, in bytes a second.
 	Delay time.Duration `json:"delay"`         // Delay is a link's latency.

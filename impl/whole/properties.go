@@ -107,6 +107,10 @@ func (w *world) checkMessage(n *node, message paxos.Message) {
 		w.ballots[m.BallotNum] = n.disk.id
 	case paxos.Active:
 		n.hasLed = true
+	case paxos.Welcome:
+		if n.knowsItDiffers() {
+			w.checkContained(w.now, "a snapshot that is sent")
+		}
 	case paxos.Accepted:
 		v, found := d.Accepted.Get(m.Slot)
 		synced = m.Slot < d.First || found && (!v.BallotNum.Less(m.BallotNum) || isDecision(v))
@@ -171,7 +175,7 @@ type divergence struct {
 func (w *world) checkDiverged(n *node) {
 	d := &w.divergence
 	if n.disk == d.disk {
-		if status := n.server.member.Status(); d.knownAt == 0 && slices.Equal(status.Differ, []paxos.Address{n.id}) {
+		if d.knownAt == 0 && n.server.member.Status().Quarantined {
 			w.print("%v knows that its state differs", n.id)
 			d.knownAt, d.count = w.now, n.tally().count
 		}
@@ -182,6 +186,12 @@ func (w *world) checkDiverged(n *node) {
 		w.checkContained(w.now, "a snapshot that "+n.id.String()+" installed")
 	}
 	w.abandoned = true
+}
+
+// knowsItDiffers reports whether the node has been quarantined, and still has a diverged state.
+func (n *node) knowsItDiffers() bool {
+	d, t := &n.w.divergence, n.tally()
+	return d.knownAt != 0 && d.disk == n.disk && t != nil && t.state.diverged
 }
 
 // checkContained checks that something which exposes a diverged state was requested before the
@@ -212,12 +222,15 @@ func (w *world) monitor() {
 func (w *world) checkStatus(n *node) {
 	s, status := n.server, n.server.member.Status()
 	w.succeeded["Status"]++
+	w.checkLeadership(s, &status)
+	if status.Quarantined && n.disk != w.divergence.disk && !n.disk.damaged {
+		w.violate(propertyDivergence, "%v is quarantined, but its state is right", n.id)
+	}
 	if len(status.Differ) > 0 && w.divergence.disk == nil {
 		w.violate(propertyDivergence, "%v reports that %v differ, but all states are equal", n.id, status.Differ)
 	}
-	if d := w.divergence; d.knownAt != 0 && n.disk == d.disk && status.Leads && w.calmSince(w.now-w.Silence/2) &&
-		w.now > d.knownAt+w.Silence/2 {
-		w.violate(propertyDivergence, "%v leads, although it has known for %v that it differs", n.id, w.now-d.knownAt)
+	if status.Leads && n.knowsItDiffers() {
+		w.checkContained(w.now, "the leader")
 	}
 	if !status.Removed {
 		s.removedAt = 0
@@ -380,6 +393,9 @@ func (w *world) inFlight() (work string) {
 		report("calls in Status.Waiting", status.Waiting)
 		if w.Watchers {
 			report("slots that Watch has not reported", int(status.Slot-n.server.watched.Slot))
+			if status.Leads != (n.server.leaderTask != nil) {
+				work = fmt.Sprintf("the task of WhileLeading at %v does not match Leads=%t", n.id, status.Leads)
+			}
 		}
 	}
 	return work

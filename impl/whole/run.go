@@ -68,13 +68,13 @@ type world struct {
 	processes []*process // of clients and operators
 	journals  []*journalFile
 
-	nodes         []*node
-	lastDisk      paxos.DiskID
-	firstVersion  uint64 // of the state machine
-	newestBinary  uint64
-	mixedReleases bool // see Options.OldFormat
-	maintenance   bool // an exclusive procedure or a bootstrap is in progress
-	divergence    divergence
+	nodes        []*node
+	lastDisk     paxos.DiskID
+	firstVersion uint64 // of the state machine
+	newestBinary uint64
+	convertedAt  time.Duration // see Options.OldFormat
+	maintenance  bool          // an exclusive procedure or a bootstrap is in progress
+	divergence   divergence
 
 	// These fields start afresh when a restored cluster replaces the old one.
 	cluster        int
@@ -150,7 +150,10 @@ func (w *world) begin() {
 		w.addNode()
 	}
 	w.newCluster()
-	w.nodes[0].mode, w.mixedReleases, w.maintenance = bootstrapCluster, w.OldFormat, true
+	w.nodes[0].mode, w.maintenance = bootstrapCluster, true
+	if w.OldFormat {
+		w.convertedAt = never
+	}
 	for _, n := range w.nodes {
 		if w.OldFormat {
 			name, bytes := member.LastRelease(n.options(), n.disk.id)
@@ -189,7 +192,7 @@ func (w *world) addNode() *node {
 // newCluster makes the current nodes the initial members of a new cluster.
 func (w *world) newCluster() {
 	w.cluster++
-	w.initialMembers, w.mixedReleases, w.ballot = len(w.nodes), false, paxos.NullBallot
+	w.initialMembers, w.convertedAt, w.ballot = len(w.nodes), 0, paxos.NullBallot
 	w.slots, w.ballots = map[paxos.Slot]slotState{}, map[paxos.Ballot]paxos.DiskID{}
 }
 
@@ -240,10 +243,10 @@ func (w *world) finish() {
 	w.finished, w.stats.Crashes = true, crashes
 }
 
-// watchers returns how many calls of Watch are in flight in a running cluster.
+// watchers returns how many calls of Watch and WhileLeading are in flight in a running cluster.
 func (w *world) watchers() int {
 	if w.Watchers {
-		return len(w.nodes)
+		return 2 * len(w.nodes)
 	}
 	return 0
 }

@@ -38,9 +38,12 @@ type server struct {
 	turns              int
 	betweenTurns       bool
 
-	checkedSlot paxos.Slot    // at which the state machine was last checked
-	removedAt   time.Duration // when the member was first seen to be removed, or 0
-	watched     member.Status // the last that Watch yielded
+	checkedSlot paxos.Slot                          // at which the state machine was last checked
+	removedAt   time.Duration                       // when the member was first seen to be removed, or 0
+	watched     member.Status                       // the last that Watch yielded
+	leaderTask  context.Context                     // of the running task of WhileLeading, or nil
+	senders     paxos.Addresses                     // of the frames that wait for the event loop
+	heardAt     [paxos.MaxAddress + 1]time.Duration // when the event loop last got a frame from each peer
 	echoes      []echo
 
 	mayStop  bool // a fault has given the member a reason to stop by itself
@@ -123,6 +126,12 @@ func (s *server) beforeTurn() {
 		s.wakeTasks()
 		w.wait(w.upTo(50 * time.Millisecond))
 	}
+	for _, n := range w.nodes {
+		if s.senders.Has(n.id) {
+			s.heardAt[n.id] = w.now
+		}
+	}
+	s.senders = 0
 }
 
 func (s *server) afterTurn() {
@@ -174,6 +183,7 @@ func (s *server) run() {
 	w.checkRecovered(n)
 	if w.Watchers {
 		w.goDo(func() { w.watchStatus(s) })
+		w.goDo(func() { w.runLeaderTasks(s) })
 	}
 	done := m.Done()
 	w.succeeded["Done"]++
