@@ -135,3 +135,16 @@ func TestSilentLeaderIsReplacedAmidLargeCommands(t *testing.T) {
 	require.Nil(t, w.violation)
 	require.True(t, slices.ContainsFunc(w.nodes, func(n *node) bool { return n != first && n.server.member.Status().Leads }))
 }
+
+// TestLargeCommandIsResentAfterRestart restarts the only follower while large commands travel to
+// it. The leader must not hold back their retransmission as duplicates for long.
+func TestLargeCommandIsResentAfterRestart(t *testing.T) {
+	w := loaded(Options{Nodes: 2, Clients: 2, Largest: maxPayload, Seldom: 1, Rate: 12.5e6, Silence: 2 * time.Second})
+	defer w.end()
+	follower := w.nodeAfter(w.leader())
+	for range 3 {
+		follower.powerCycle()
+		w.runUntil(w.now + 2500*time.Millisecond)
+		require.Nil(t, w.violation)
+	}
+}
