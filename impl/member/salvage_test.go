@@ -196,6 +196,24 @@ func TestSalvageSkipsCorruptSnapshot(t *testing.T) {
 	assert.ErrorContains(t, err, "corrupt snapshot")
 }
 
+func TestSalvageSkipsSnapshotOfQuarantinedMember(t *testing.T) {
+	inner := newTape()
+	require.NoError(t, inner.Restore("diverged"))
+	wrong := paxos.Checkpointed{Slot: 2, First: 1, State: paxos.State{Machine: batch.New(inner).Snapshot(),
+		Voters: paxos.Voters{{Address: 1, Disk: 11}, {Address: 2, Disk: 12}}}}
+	all := disks(t, map[paxos.Address][]paxos.Write{
+		1: {voted(1, 1, "a", 1), wrong, voted(2, 1, "b", 3)}, 2: {voted(1, 1, "a", 2)}})
+	f, err := all[0].Create(standingFile)
+	require.NoError(t, err)
+	_, err = f.Write([]byte(standing{quarantined: true}.encode(11)))
+	require.NoError(t, err)
+	s, err := salvage(all[:2], newTape)
+	require.NoError(t, err)
+	assert.Equal(t, "ab", s.State)
+	_, err = salvage(all[:1], newTape)
+	assert.ErrorContains(t, err, "quarantined")
+}
+
 // TestSalvageStopsAtUnsupportedVersion also covers the upgrade entry that a client of ec2802d could
 // forge, for a version that no binary has.
 func TestSalvageStopsAtUnsupportedVersion(t *testing.T) {

@@ -44,8 +44,17 @@ func openSession(t *testing.T, m *Member) uint64 {
 
 func TestKeyBelongsToOneClusterAndOneInput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old := newCluster(t, 1, nil).start(1)
-		foreign := batch.Command{Session: openSession(t, old), Seq: 1, Low: 1, Input: "anne"}
+		// Each of these clusters issues the IDs that any other would, if IDs depended only on the log.
+		seen := map[uint64]bool{}
+		foreign := batch.Command{Seq: 1, Low: 1, Input: "anne"}
+		for _, backup := range []string{"", "", "anne 5\n", "anne 5\n"} {
+			m := newCluster(t, 1, func(o *Options) { o.Restore = backup }).start(1)
+			for range 5 {
+				foreign.Session = openSession(t, m)
+				require.False(t, seen[foreign.Session])
+				seen[foreign.Session] = true
+			}
+		}
 
 		c := newCluster(t, 3, nil)
 		c.joined()

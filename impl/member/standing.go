@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
 )
 
@@ -40,11 +41,15 @@ func decodeStanding(text string, disk paxos.DiskID) (s standing) {
 }
 
 func (s *storage) loadStanding() (standing, error) {
-	if names, err := s.files.List(); err != nil || !slices.Contains(names, standingFile) {
+	return readStanding(s.files, s.wal.Durable().Disk)
+}
+
+func readStanding(files disk.Files, id paxos.DiskID) (standing, error) {
+	if names, err := files.List(); err != nil || !slices.Contains(names, standingFile) {
 		return standing{}, err
 	}
-	text, err := s.files.Read(standingFile)
-	return decodeStanding(string(text), s.wal.Durable().Disk), err
+	text, err := files.Read(standingFile)
+	return decodeStanding(string(text), id), err
 }
 
 // saveStanding replaces the file atomically and durably.
