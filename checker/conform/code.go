@@ -35,6 +35,11 @@ type Code interface {
 	Describe(n int, t Step) string
 }
 
+// shelver is Code whose nodes keep their earlier disks.
+type shelver interface {
+	Shelved(n int, local uint32) []paxos.Durable
+}
+
 // States is Code with extended states, from which a search builds its global states.
 type States interface {
 	Code

@@ -70,6 +70,9 @@ func (s *Nodes) node(n int, local uint32) (*model.Node, error) {
 	p.Volatile = s.Volatile
 	code, disk := s.Code.Node(n, local)
 	x := p.Node(code, disk, s.follow)
+	if c, ok := s.Code.(shelver); ok {
+		x.Shelved = p.Shelved(code.Self, c.Shelved(n, local))
+	}
 	if p.Wrong == nil {
 		s.known[n][local] = &x
 	}

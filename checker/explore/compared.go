@@ -21,6 +21,10 @@ func (c numberedCode) Node(n int, local uint32) (*paxos.Node, *paxos.Durable) {
 	return l.node, &l.disk
 }
 
+func (c numberedCode) Shelved(n int, local uint32) []paxos.Durable {
+	return c.Local(n, local).(*member).shelved
+}
+
 func (c numberedCode) Message(id uint32) (from, to int, body any) {
 	m := c.Numbers.Message(id)
 	return m.From, m.To, m.Body

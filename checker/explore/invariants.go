@@ -34,6 +34,7 @@ type view struct {
 	proposed []proposed
 	answers  []paxos.Answer
 	acceptor *paxos.Acceptor
+	shelved  []paxos.Durable
 	leader   *paxos.Leader
 	slot     paxos.Slot
 	executed string
@@ -76,21 +77,28 @@ func (v *view) Waiting() bool { return v.waiting }
 func (p *protocol) Supports(x, y View) (bits uint64) {
 	a, b := x.(*view), y.(*view)
 	for i, d := range a.decided {
-		vote, ok := b.acceptor.Accepted.Get(d.slot)
-		if d.slot < b.acceptor.First || ok && vote.Proposal == d.proposal {
+		if voted(d, b.acceptor.First, &b.acceptor.Accepted) ||
+			slices.ContainsFunc(b.shelved, func(s paxos.Durable) bool { return voted(d, s.First, &s.Accepted) }) {
 			bits |= 1 << i
 		}
 	}
-	if a.leader.Active && !b.acceptor.BallotNum.Less(a.leader.BallotNum) {
+	if a.leader.Active && (!b.acceptor.BallotNum.Less(a.leader.BallotNum) ||
+		slices.ContainsFunc(b.shelved, func(s paxos.Durable) bool { return !s.BallotNum.Less(a.leader.BallotNum) })) {
 		bits |= 1 << promisedBit
 	}
 	return bits
 }
 
+// voted reports whether a disk has a vote for a decision, or has forgotten its slot.
+func voted(d decided, first paxos.Slot, votes *paxos.Slots[paxos.Vote]) bool {
+	vote, ok := votes.Get(d.slot)
+	return d.slot < first || ok && vote.Proposal == d.proposal
+}
+
 // View computes a member's view, and checks the invariants of one member alone.
 func (p *protocol) View(n int, local Local, sent []*Message) (View, error) {
 	l := local.(*member)
-	v := &view{acceptor: l.node.Acceptor, leader: l.node.Leader, slot: l.node.Replica.Slot}
+	v := &view{acceptor: l.node.Acceptor, shelved: l.shelved, leader: l.node.Leader, slot: l.node.Replica.Slot}
 	v.executed = l.node.Replica.Machine.Snapshot()
 	var failed error
 	keep := func(err error) {
@@ -275,6 +283,9 @@ func ballotOnDisk(l *member, _ *view) error {
 // CheckStep holds the invariants of steps.
 func (p *protocol) CheckStep(n int, x, y Local, crash bool) error {
 	before, after := x.(*member), y.(*member)
+	if before.disk.Disk != after.disk.Disk {
+		return nil // they are about one disk
+	}
 	p.noticeStep(before, after, crash)
 	if after.node.Acceptor.BallotNum.Less(before.node.Acceptor.BallotNum) {
 		return fmt.Errorf("PromisesNeverFall: %v, then %v", before.node.Acceptor.BallotNum,

@@ -49,14 +49,15 @@ func (p *protocol) newReplay(r *trace.Recorder, steps []space.Taken) *replay {
 	}
 	for n := range p.Nodes() {
 		x.members = append(x.members, nil)
-		x.start(n, p.Start(n).Local.(*member).disk)
+		first := p.Start(n).Local.(*member)
+		x.start(n, first.disk, first.shelved)
 	}
 	return x
 }
 
-func (x *replay) start(n int, disk paxos.Durable) {
+func (x *replay) start(n int, disk paxos.Durable, shelved []paxos.Durable) {
 	var out paxos.Out
-	x.members[n] = &member{disk: disk}
+	x.members[n] = &member{disk: disk.Clone(), shelved: shelved}
 	x.members[n].node = paxos.NewNode(&x.protocol.config, paxos.Address(n+1), disk, x.protocol.founds(n, &disk), &out)
 	if n == 0 && x.now == 0 {
 		for _, m := range x.protocol.proposed() {
@@ -74,12 +75,12 @@ func (x *replay) step(l space.Taken) (ok bool) {
 	switch {
 	case l.Crash:
 		x.recorder.Crash(x.now, member.node.Self, "")
-		disk := member.disk
-		if l.Action == "WipeRestart" {
+		restarts := x.protocol.restarts(member)
+		disk := restarts[slices.IndexFunc(restarts, func(r restart) bool { return r.action == l.Action })].disk
+		if disk.Disk != member.disk.Disk {
 			x.recorder.Wipe(x.now, member.node.Self)
-			disk, _ = x.protocol.wiped(&disk)
 		}
-		x.start(l.Node, disk)
+		x.start(l.Node, disk, x.protocol.shelve(member, disk.Disk))
 	case l.Message != nil:
 		x.receive(member, l.Message, &out)
 	default:
@@ -113,6 +114,11 @@ func (x *replay) choose(l *member, action string, out *paxos.Out) {
 			l.node.Invoke(c.Client, c.Seq, c.String(), out)
 			command := trace.Command{Client: c.Client, Seq: c.Seq, Input: c.String()}
 			x.finish(l, trace.Cause{Action: "RequesterSendInvoke", Command: &command}, out)
+			return
+		}
+		if action == "Cancel "+c.String() {
+			l.node.Cancel(c.Client, c.Seq)
+			x.finish(l, trace.Cause{Action: trace.Cancel, Command: &trace.Command{Client: c.Client, Seq: c.Seq}}, out)
 			return
 		}
 	}

@@ -22,7 +22,7 @@ type names struct {
 // that follow leaders.
 func newRenaming(m Model) *renaming {
 	r := &renaming{}
-	if m.Follow || m.Heartbeats || m.joins() || m.takes("FireReplicaWriteCheckpoint") {
+	if m.Follow || m.Heartbeats || m.joins() || m.DisksReturn || m.takes("FireReplicaWriteCheckpoint") {
 		return r
 	}
 	for _, nodes := range permutations(passive(m)) {

@@ -20,7 +20,7 @@ Some rules back each other up: nothing breaks when only one of the two is left o
 
 const absent = `
 S6, L11, L16, L18 and L19 have no model, because the specification has no state for them. They are planted in the Go code only: ` + "`fuzz/zoo/bugs`" + `.
-No small model breaks without ` + "`LeaderMay`" + `: unless many members change at once, a majority has promised a ballot above those that a lost disk led with.
+` + "`LeaderMay`" + ` and ` + "`LeaderFenced`" + ` have none either: since each disk has its own ballots, they matter for safety only with ballots of earlier releases.
 `
 
 // how says in a sentence or two what happens in the ladder.
@@ -56,6 +56,7 @@ var how = map[string]string{
 	"AtOnce":     "N1 works on three slots at once, and decides slot 3 before it executes the changes. For N2 they count there.",
 	"NextOnly":   "N1 decided slot 5 alone. N2 votes alone in slot 3, asks itself, and has N1 accept another command for slot 5 in a higher ballot.",
 	"GoesOn":     "N2 leads from before N1 came, and so never asked N1 what it accepted. N1 decided slot 3 alone, and accepts another command from N2.",
-	"AnyDisk":    "N3 voted for N2's command, which is decided, and lost its disk. It votes again with the next one, which knows nothing of it. N1 does not know of that disk, and counts it.",
+	"AnyDisk":    "N3 voted for N2's command, which is decided, and lost its disk. It votes again with the next one, and after a crash no longer knows the decision. N1 does not know of that disk, and counts it.",
+	"Returns":    "The second disk of N3 asks for the votes from slot 2 on. The first disk returns, uses the same ballot, and counts the late Promise, which omits the vote in slot 1.",
 	"NobodyLeft": "Slot 1 has the only member leave, and nobody can decide slot 2.",
 }

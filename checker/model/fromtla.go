@@ -49,12 +49,17 @@ func (c *Config) ParseState(text string) (s State, err error) {
 
 // nodeVariables are the variables that have a value for each node.
 var nodeVariables = []string{"acceptor", "replica", "leader", "scout", "commanders", "requester",
-	"bootstrap", "seed", "disk"}
+	"bootstrap", "seed", "disk", "shelved"}
 
-// ParseNode reads a node: the values of its variables, by name.
+// ParseNode reads a node: the values of its variables, by name. shelved is optional.
 func (c *Config) ParseNode(a Address, variables map[string]tlc.Value) (x *Node, err error) {
 	defer catch(&err)
-	return c.node(a, func(name string) value { return variables[name] }), nil
+	return c.node(a, func(name string) value {
+		if _, ok := variables[name]; !ok && name == "shelved" {
+			return value{Kind: tlc.Sequence}
+		}
+		return variables[name]
+	}), nil
 }
 
 // ParseMessage reads a message.

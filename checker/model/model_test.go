@@ -191,15 +191,15 @@ func TestNoImportOfImpl(t *testing.T) {
 var notFunctions = map[string]string{
 	"vars": "State", "Nobody": "Nobody", "NullBallot": "NullBallot", "NoopProposal": "NoopProposal",
 	"Max": "max", "Min": "min", "Lowest": "the first of a sorted slice", "Highest": "the last of a sorted slice",
-	"Once": "a call", "Touched": "all nodes", "Empty": "nil", "MayCrash": "a parameter", "Kept": "worker.step",
+	"Once": "a call", "Empty": "nil", "MayCrash": "a parameter", "Kept": "worker.step",
 	"Node": "Node", "SendAll": "Node.Send",
 	"Step": "worker.step", "ReplicaState": "Replica.MachineState", "Next": "Actions", "Spec": "Search",
-	"FormattedAcceptor": "FormattedAcceptor", "CatchupBatch": "CatchupBatch", "LongestAnswer": "CatchupBatch",
-	"MaxSessions": "MaxSessions", "SessionsUsed": "used",
-	"Become": "worker.step", "Restart": "Action.Crash", "Members": "Replica.Running", "Outside": "Config.initSent",
+	"FormattedAcceptor": "FormattedAcceptor", "BatchChoices": "page", "OneCommand": "Config.Commands",
+	"BallotStride": "BallotStride", "LongestAnswer": "CatchupBatch",
+	"SessionsUsed": "used",
+	"Become":       "worker.step", "Restart": "Action.Crash", "Members": "Replica.Running", "Outside": "Config.initSent",
 	"Voters": "Acceptor.Running", "Leaders": "Leader.Running",
-	"Ballot": "isBallot", "DiskID": "isDisk", "VoterChange": "isVoterChange", "Alpha": "Alpha",
-	"FirstMembers": "Config.FirstMembers", "Removable": "Config.Removable", "Reads": "Config.Reads",
+	"Ballot": "isBallot", "DiskID": "isDisk", "VoterChange": "isVoterChange",
 	"NoDisk": "NoDisk", "Slot": "slot > 0", "Command": "isCommand", "Proposal": "isProposal", "Vote": "isVote",
 }
 
@@ -207,6 +207,7 @@ var notFunctions = map[string]string{
 func TestNames(t *testing.T) {
 	definitions := map[string]string{}
 	require.NoError(t, tlc.ReadDefinitions(spec+"/MultiPaxos.tla", definitions))
+	require.NoError(t, tlc.ReadDefinitions(spec+"/Reduction.tla", definitions))
 	require.Greater(t, len(definitions), 100)
 	var code []byte
 	files, err := filepath.Glob("*.go")

@@ -103,9 +103,11 @@ func TestMutantsOfSpec(t *testing.T) {
 func compareEdited(t *testing.T, text, model string) string {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "MultiPaxos.tla"), []byte(text), 0o644))
-	module, err := os.ReadFile(spec + "/MC.tla")
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "MC.tla"), module, 0o644))
+	for _, name := range []string{"MC.tla", "Reduction.tla"} {
+		module, err := os.ReadFile(filepath.Join(spec, name))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), module, 0o644))
+	}
 	cfg, err := os.ReadFile("testdata/" + model + ".cfg")
 	require.NoError(t, err)
 	constants, _, _ := bytes.Cut(cfg, []byte("INVARIANTS")) // an edit may break them, and TLC would stop there

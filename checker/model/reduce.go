@@ -13,9 +13,9 @@ import (
 // Accept with a Welcome.
 func (c *Config) MayWelcome() bool { return c.Founder != Nobody || c.MaxDisks > 1 }
 
-// LowestBallot is the lowest ballot that node x may have from now on.
+// LowestBallot is a lower bound for the ballots of node x on its present disk.
 func (c *Config) LowestBallot(x *Node, mayCrash bool) Ballot {
-	restarted := c.StartedLeader(x.Self, &x.Disk).BallotNum
+	restarted := Ballot{x.Disk.Scouted.N + 1, x.Self}
 	if !x.Leader.Running || mayCrash && Less(restarted, x.Leader.BallotNum) {
 		return restarted
 	}
@@ -72,7 +72,7 @@ func (c *Config) Counts(x *Node, m *Message, mayCrash bool, open func(prepare *M
 	case Accepted:
 		return c.AcceptedCounts(x, m)
 	case Preempted:
-		return Less(c.LowestBallot(x, mayCrash), m.BallotNum)
+		return c.DisksReturn && mayCrash || Less(c.LowestBallot(x, mayCrash), m.BallotNum)
 	case Decision:
 		return c.DecisionCounts(x, m, mayCrash)
 	case Told:

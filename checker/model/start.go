@@ -19,7 +19,7 @@ func (c *Config) StartedReplica(d *Disk, a *Acceptor) Replica {
 
 // StartedLeader is a Leader as it starts: its ballot is above all that its node ever scouted with.
 func (c *Config) StartedLeader(n Address, d *Disk) Leader {
-	return Leader{Running: true, BallotNum: Ballot{d.Scouted.N + 1, n}}
+	return Leader{Running: true, BallotNum: c.NextBallot(d.State.Votes, n, d.Disk, d.Scouted.N)}
 }
 
 // NodePlay starts the roles of a member, and executes the decisions on disk since the checkpoint.
@@ -53,10 +53,15 @@ func (c *Config) NodeWelcomed(x *Node, m *Message) {
 	}
 }
 
+// BootstrapAsk sends a Join to peer.
+func (c *Config) BootstrapAsk(x *Node, peer Address) {
+	x.Bootstrap.Peer = peer
+	x.Send(Message{Type: Join, To: peer, Disk: x.Disk.Disk})
+}
+
 // BootstrapSendJoin asks the next peer.
 func (c *Config) BootstrapSendJoin(x *Node) {
-	x.Bootstrap.Peer = NextPeer(NodesOf(c.Nodes), x.Self, x.Bootstrap.Peer)
-	x.Send(Message{Type: Join, To: x.Bootstrap.Peer, Disk: x.Disk.Disk})
+	c.BootstrapAsk(x, NextPeer(NodesOf(c.Nodes), x.Self, x.Bootstrap.Peer))
 }
 
 // BootstrapHandleDecision keeps a decision that overtook the Welcome.

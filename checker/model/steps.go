@@ -6,7 +6,7 @@ import "slices"
 type Move struct {
 	Action  string
 	Message *Message // received; nil for other actions
-	Command Command  // of Invoke and FireRequesterSendInvoke
+	Command Command  // of Invoke, Cancel and FireRequesterSendInvoke
 	Slot    int      // of FireCommanderSendAccept
 	Member  Address  // of Remove
 	Number  int      // of Read
@@ -35,6 +35,7 @@ var Actions = []Action{
 	{Name: "ReceiveAsk", Moves: (*Config).ReceiveAsk},
 	{Name: "ReceiveTold", Moves: (*Config).ReceiveTold},
 	{Name: "Invoke", Moves: (*Config).Invoke},
+	{Name: "Cancel", Moves: (*Config).Cancel},
 	{Name: "Read", Moves: (*Config).Read},
 	{Name: "FireReplicaSendAsk", Moves: (*Config).FireReplicaSendAsk},
 	{Name: "FireRequesterSendInvoke", Moves: (*Config).FireRequesterSendInvoke},
@@ -49,6 +50,7 @@ var Actions = []Action{
 	{Name: "Remove", Moves: (*Config).Remove},
 	{Name: "CrashRestart", Moves: (*Config).CrashRestart, Crash: true},
 	{Name: "WipeRestart", Moves: (*Config).WipeRestart, Crash: true},
+	{Name: "ReturnRestart", Moves: (*Config).ReturnRestart, Crash: true},
 }
 
 // after is the node of a cell as a step leaves it.
@@ -90,6 +92,15 @@ func (c *Config) Invoke(at *Cell, yield func(Move)) {
 		if !c.Waits || mayCall(at.Node, command) {
 			yield(Move{Command: command, After: after(at, func(x *Node) { c.NodeInvoke(x, command) })})
 		}
+	}
+}
+
+// Cancel is a client that stops waiting. Its command may still be executed.
+func (c *Config) Cancel(at *Cell, yield func(Move)) {
+	for i, command := range at.Node.Requester {
+		yield(Move{Command: command, After: after(at, func(x *Node) {
+			x.Requester = slices.Delete(slices.Clone(x.Requester), i, i+1)
+		})})
 	}
 }
 
@@ -137,7 +148,9 @@ func (c *Config) FireLeaderSendActive(at *Cell, yield func(Move)) {
 // FireReplicaFollowNext is the timer of a Replica that hears nothing of the leader.
 func (c *Config) FireReplicaFollowNext(at *Cell, yield func(Move)) {
 	if c.Follow && at.Node.Replica.Running {
-		yield(Move{After: after(at, c.ReplicaFollowNext)})
+		for _, x := range c.FollowChoices(after(at, c.ReplicaFollowNext)) {
+			yield(Move{After: x})
+		}
 	}
 }
 
@@ -169,7 +182,9 @@ func (c *Config) FireReplicaWriteCheckpoint(at *Cell, yield func(Move)) {
 // FireBootstrapSendJoin is the timer of a Bootstrap.
 func (c *Config) FireBootstrapSendJoin(at *Cell, yield func(Move)) {
 	if at.Node.Bootstrap.Running {
-		yield(Move{After: after(at, c.BootstrapSendJoin)})
+		for _, x := range c.JoinChoices(after(at, c.BootstrapSendJoin)) {
+			yield(Move{After: x})
+		}
 	}
 }
 
@@ -183,18 +198,37 @@ func (c *Config) Remove(at *Cell, yield func(Move)) {
 	}
 }
 
-// CrashRestart loses all that is not durable. The Founder founds a cluster only on its first disk.
-func (c *Config) CrashRestart(at *Cell, yield func(Move)) {
-	x := at.Node
-	yield(Move{After: c.StartedNode(x.Self, x.Disk, x.Acceptor, x.Self == c.Founder && x.Disk.Disk == x.Self)})
+// JoinChoices returns the alternatives to x, which has just sent a Join or has no Bootstrap. With
+// AnyPeer it may have asked any other node.
+func (c *Config) JoinChoices(x Node) []Node {
+	choices := []Node{x}
+	if !c.AnyPeer || !x.Bootstrap.Running {
+		return choices
+	}
+	for _, peer := range c.Nodes {
+		if y := x; peer != x.Self && peer != x.Bootstrap.Peer {
+			y.Out = nil
+			c.BootstrapAsk(&y, peer)
+			choices = append(choices, y)
+		}
+	}
+	return choices
 }
 
-// WipeRestart loses all that the node has: it starts on another disk.
-func (c *Config) WipeRestart(at *Cell, yield func(Move)) {
-	x := at.Node
-	if fresh := x.Disk.Disk + len(c.Nodes); fresh <= c.MaxDisks*len(c.Nodes) {
-		yield(Move{After: c.StartedNode(x.Self, FormattedDisk(fresh), Acceptor{}, false)})
+// FollowChoices returns the alternatives to x, which has just turned to another node. With AnyPeer
+// it may follow any other node, or itself if it knows no other member.
+func (c *Config) FollowChoices(x Node) (choices []Node) {
+	if !c.AnyPeer {
+		return []Node{x}
 	}
+	alone := c.Peers(&x)&^Nodes(0).With(x.Self) == 0
+	for _, a := range c.Nodes {
+		if y := x; a != x.Self || alone {
+			c.ReplicaFollow(&y, a)
+			choices = append(choices, y)
+		}
+	}
+	return choices
 }
 
 // InitWith returns the nodes as they first start, each with the messages for it: from sent, and
@@ -282,6 +316,6 @@ func (c *Config) DecidedInit() []*Cell {
 
 // Bounded says whether a node is within the model's bounds.
 func (c *Config) Bounded(x *Node) bool {
-	return x.Disk.Scouted.N <= c.MaxBallot[x.Self-1] && x.Replica.NextSlot <= c.MaxSlot+1 &&
+	return Round(x.Disk.Scouted) <= c.MaxBallot[x.Self-1] && x.Replica.NextSlot <= c.MaxSlot+1 &&
 		x.Leader.Proposals.Last() <= c.MaxSlot
 }

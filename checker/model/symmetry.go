@@ -60,6 +60,10 @@ func (to rename) node(x Node) Node {
 	x.Requester = each(x.Requester, to.command)
 	slices.SortFunc(x.Requester, CompareCommands)
 	x.Disk.State = to.state(x.Disk.State)
+	x.Shelved = values(x.Shelved, func(s ShelvedDisk) ShelvedDisk {
+		s.Disk.State, s.Acceptor.Accepted = to.state(s.Disk.State), values(s.Acceptor.Accepted, to.vote)
+		return s
+	})
 	return x
 }
 

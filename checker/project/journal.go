@@ -81,8 +81,7 @@ func (p *Strict) state(s paxos.State) model.MachineState {
 // Node converts a node and its disk.
 func (p *Strict) Node(n *paxos.Node, disk *paxos.Durable, follow bool) model.Node {
 	x := model.Node{Self: model.Address(n.Self)}
-	x.Disk = model.Disk{Disk: int(disk.Disk), Scouted: Ballot(disk.Scouted), Slot: int(disk.Slot),
-		State: p.state(disk.State)}
+	x.Disk = p.disk(disk)
 	if n.Acceptor != nil && !p.Volatile {
 		err := DurableAgrees(n, disk)
 		p.Want(err == nil, "%v", err)
@@ -92,6 +91,24 @@ func (p *Strict) Node(n *paxos.Node, disk *paxos.Durable, follow bool) model.Nod
 	}
 	slices.SortFunc(x.Requester, model.CompareCommands)
 	return x
+}
+
+func (p *Strict) disk(d *paxos.Durable) model.Disk {
+	return model.Disk{Disk: int(d.Disk), Scouted: Ballot(d.Scouted), Slot: int(d.Slot), State: p.state(d.State)}
+}
+
+// Shelved converts the disks that node n does not run on at present.
+func (p *Strict) Shelved(n paxos.Address, disks []paxos.Durable) (shelved model.Table[model.ShelvedDisk]) {
+	for i := range disks {
+		d := &disks[i]
+		s := model.ShelvedDisk{Disk: p.disk(d)}
+		if model.IsVoter(model.Address(n), &s.Disk) {
+			s.Acceptor = model.Acceptor{Running: true, BallotNum: Ballot(d.BallotNum),
+				Accepted: Table(&d.Accepted, p.Vote), First: int(d.First), Decided: int(d.Decided)}
+		}
+		shelved = shelved.Put(s.Disk.Disk, s)
+	}
+	return shelved
 }
 
 // role converts a running role.

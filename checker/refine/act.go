@@ -52,12 +52,15 @@ func (v *Validator) act(n *node, e *trace.Event) *Verdict {
 		n.calls = nil
 		return nil
 	case trace.Wipe:
+		if v.config.DisksReturn && !n.Wiped {
+			n.shelved[n.disk.Disk] = n.disk
+		}
 		n.disk = disk{}
 		return nil
 	}
 	before := n.model
 	failed := v.take(n, e)
-	v.ask(&n.model, e)
+	v.choosePeer(&n.model, e)
 	idle := untouched(&before, &n.model) // then there is nothing to execute, and what held before holds
 	if failed == nil && !idle {
 		failed = v.execute(n, &before, e)
@@ -211,7 +214,7 @@ func (v *Validator) fireReplica(n *node, e *trace.Event) *Verdict {
 		// The Replica turns to another node, or it only notes that the leader is silent.
 		if now := e.State.Replica; now != nil && (int(now.Leader) != r.Leader || int(now.NextSlot) != r.NextSlot) {
 			v.config.ReplicaFollowNext(&n.model)
-			v.turn(&n.model, now.Leader)
+			v.chooseLeader(&n.model, now.Leader)
 		}
 	case "ReplicaCampaign":
 		if !n.model.Leader.Running {
@@ -219,6 +222,9 @@ func (v *Validator) fireReplica(n *node, e *trace.Event) *Verdict {
 		}
 		// The node tries to lead, or it finds that another one does.
 		if now := e.State.Replica; len(e.Writes) > 0 || now != nil && int(now.Leader) != r.Leader {
+			if v.config.LeaderLeads(&n.model) || !v.config.LeaderMay(&n.model) {
+				return fails(Guard, "role", "a Leader that may lead and does not", "another")
+			}
 			v.config.ReplicaCampaign(&n.model)
 		}
 	case "ReplicaSendAsk":
@@ -238,62 +244,61 @@ func (v *Validator) fireReplica(n *node, e *trace.Event) *Verdict {
 	return nil
 }
 
-// ask sets the peer that a Bootstrap asks next. It depends on the contacts of the node, so the
-// event names it.
-func (v *Validator) ask(x *model.Node, e *trace.Event) {
-	if !x.Bootstrap.Running || e.State.Bootstrap == nil || e.Durable == nil && e.Action != "BootstrapSendJoin" {
+// choosePeer selects, of the peers that the specification lets a Bootstrap ask, the one that the
+// event names.
+func (v *Validator) choosePeer(x *model.Node, e *trace.Event) {
+	if e.State.Bootstrap == nil || e.Durable == nil && e.Action != "BootstrapSendJoin" {
 		return
 	}
-	if peer := e.State.Bootstrap.Peer; peer != e.Node && slices.Contains(v.header.Nodes, peer) {
-		x.Bootstrap.Peer = int(peer)
-		for i := range x.Out {
-			x.Out[i].To = int(peer) // the Join
+	for _, y := range v.config.JoinChoices(*x) {
+		if y.Bootstrap.Peer == int(e.State.Bootstrap.Peer) {
+			*x = y
 		}
 	}
 }
 
-// turn sets the leader that a Replica follows next, for the same reason. A node follows itself only
-// if it knows no other.
-func (v *Validator) turn(x *model.Node, to paxos.Address) {
-	alone := v.config.Peers(x)&^model.NodesOf([]int{x.Self}) == 0
-	if slices.Contains(v.header.Nodes, to) && (int(to) != x.Self || alone) {
-		x.Replica.Leader = int(to)
+// chooseLeader selects, of the nodes that the specification lets a Replica follow next, the one
+// that the event names.
+func (v *Validator) chooseLeader(x *model.Node, leader paxos.Address) {
+	for _, y := range v.config.FollowChoices(*x) {
+		if y.Replica.Leader == int(leader) {
+			*x = y
+		}
 	}
 }
 
-// start takes a Start as FirstStart, CrashRestart or WipeRestart.
+// start takes a Start as FirstStart, CrashRestart, WipeRestart or ReturnRestart.
 func (v *Validator) start(n *node, e *trace.Event) *Verdict {
-	found := e.Durable
-	fresh := !n.Started || n.Wiped
-	switch {
-	case !n.Started:
-		v.startsBy = "FirstStart"
-	case n.Wiped:
-		v.startsBy = "WipeRestart"
-	default:
-		v.startsBy = "CrashRestart"
-	}
-	if fresh {
-		if owner, used := v.disks[found.Disk]; used || found.Disk == 0 {
-			return fails(Disk, "disk", "one that was just formatted",
-				fmt.Sprintf("disk %x of %v", uint64(found.Disk), owner))
+	id := e.Durable.Disk
+	d, a := n.model.Disk, n.model.Acceptor
+	v.startsBy = "CrashRestart"
+	if earlier, ok := n.shelved[id]; ok && n.Wiped {
+		n.disk = earlier
+		if s, ok := n.model.Shelved.Get(int(id)); ok { // otherwise the node ran on no other disk since
+			d, a, v.startsBy = s.Disk, s.Acceptor, "ReturnRestart"
 		}
-		v.disks[found.Disk] = e.Node
-		n.disk = disk{Durable: paxos.Durable{Disk: found.Disk}}
+	} else if !n.Started || n.Wiped {
+		if v.startsBy = "WipeRestart"; !n.Started {
+			v.startsBy = "FirstStart"
+		}
+		if owner, used := v.disks[id]; used || id == 0 {
+			return fails(Disk, "disk", "one that was just formatted", fmt.Sprintf("disk %x of %v", uint64(id), owner))
+		}
+		v.disks[id] = e.Node
+		n.disk, n.machine = disk{Durable: paxos.Durable{Disk: id}}, nil
+		d, a = model.FormattedDisk(int(id)), model.Acceptor{}
 	}
 	if !n.Started {
-		n.firstDisk = found.Disk
+		n.firstDisk = id
 		if v.founder == 0 && e.IsFounders() {
 			v.founder = e.Node
 		}
 	}
-	d, a := n.model.Disk, n.model.Acceptor
-	if fresh {
-		d, a = model.FormattedDisk(int(found.Disk)), model.Acceptor{}
-		n.machine = nil
+	started := v.config.StartedNode(n.model.Self, d, a, v.founder == e.Node && id == n.firstDisk)
+	if n.Started && v.config.DisksReturn {
+		started.Shelved = model.Shelve(&n.model, d.Disk)
 	}
-	founds := v.founder == e.Node && found.Disk == n.firstDisk
-	n.model = v.config.StartedNode(n.model.Self, d, a, founds)
+	n.model = started
 	return nil
 }
 

@@ -18,15 +18,14 @@
 // # Where traces and the specification differ
 //
 //   - A node's first Start is its initial state. A crash and the next Start are one step:
-//     CrashRestart, or WipeRestart if the disk was lost.
+//     CrashRestart, WipeRestart or ReturnRestart, depending on the disk.
 //   - A step whose writes were lost in a crash did not happen, and is in no trace.
 //   - [Stutters] lists the events that are no step. A test checks that they change nothing.
-//   - The trace decides whether a Replica turns to another node when its timer fires. The
-//     specification allows both.
-//   - A client may cancel a command. In the specification, the command keeps its Requester, and its
-//     answer goes to nobody.
+//   - Where the specification has a choice, the event selects one of its alternatives: whether a
+//     Replica turns to another node when its timer fires and to which, and whom a node asks to join.
+//   - A Cancel is taken as no step: the command keeps its Requester, and its response is dropped.
 //   - Stalled messages are not in the specification. They only influence when a node tries to lead.
-//   - Nodes in traces of versions 1 and 2 chose their leader by other rules.
+//   - Traces of earlier versions are checked against the rules of their version.
 //
 // # Cost
 //

@@ -27,6 +27,7 @@ type Model struct {
 	Window          uint64   `json:"window"`
 	MaxCrashes      uint64   `json:"max_crashes"`
 	MaxDisks        uint64   `json:"max_disks"`
+	DisksReturn     bool     `json:"disks_return,omitempty"`
 	Founder         uint64   `json:"founder"` // or 0
 	Reduced         bool     `json:"reduced"`
 	Voters          []uint64 `json:"voters,omitempty"`  // of a cluster that nobody founds; none: all nodes
@@ -68,7 +69,7 @@ func readModel(specDir, path string) (*model.Config, Model, error) {
 		Candidates: converted[uint64](c.Candidates), Follow: c.Follow, Heartbeats: c.Heartbeats,
 		CheckpointEvery: uint64(c.CheckpointEvery),
 		Window:          uint64(c.Window), MaxCrashes: uint64(c.MaxCrashes), MaxDisks: uint64(c.MaxDisks),
-		Founder: uint64(c.Founder), Reduced: c.Reduced,
+		Founder: uint64(c.Founder), Reduced: c.Reduced, DisksReturn: c.DisksReturn,
 		FirstMembers: converted[uint64](c.FirstMembers), Alpha: uint64(c.Alpha),
 		Removable:   converted[uint64](c.Removable),
 		MaxSessions: uint64(c.MaxSessions), Reads: converted[uint64](c.Reads),
@@ -131,7 +132,7 @@ func (m *Model) config() *model.Config {
 		Candidates: converted[int](m.Candidates), Follow: m.Follow, Heartbeats: m.Heartbeats,
 		CheckpointEvery: int(m.CheckpointEvery),
 		Window:          int(m.Window), MaxCrashes: int(m.MaxCrashes), MaxDisks: int(m.MaxDisks),
-		Founder: int(m.Founder), Reduced: m.Reduced,
+		Founder: int(m.Founder), Reduced: m.Reduced, DisksReturn: m.DisksReturn,
 		FirstMembers: converted[int](m.FirstMembers), Alpha: int(m.Alpha), Removable: converted[int](m.Removable),
 		MaxSessions: int(m.MaxSessions), Reads: converted[int](m.Reads),
 	}

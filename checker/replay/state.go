@@ -20,9 +20,10 @@ type State struct {
 
 // nodeVars are the variables of the spec that are functions of a node.
 var nodeVars = [...]string{"acceptor", "replica", "leader", "scout", "commanders", "requester",
-	"bootstrap", "seed", "disk"}
+	"bootstrap", "seed", "disk", "shelved"}
 
-// nodeTexts are their canonical texts at one node.
+// nodeTexts are their canonical texts at one node. An empty shelved has no text, as in schedules
+// from before disks could return.
 type nodeTexts [len(nodeVars)]string
 
 // history are variables that only record the course of the others.
@@ -32,7 +33,7 @@ var history = []string{"action", "step", "lost", "reached", "began"}
 // history variables.
 func ParseState(vars []tlc.Variable, nodes int) (State, error) {
 	s := State{Nodes: make([]nodeTexts, nodes)}
-	missing := append([]string{"msgs", "answers", "crashes"}, nodeVars[:]...)
+	missing := append([]string{"msgs", "answers", "crashes"}, nodeVars[:len(nodeVars)-1]...) // all but shelved
 	for _, v := range vars {
 		value, err := tlc.ParseValue(v.Value)
 		if err == nil {
@@ -67,7 +68,9 @@ func (s *State) set(name string, v tlc.Value) (err error) {
 			return fmt.Errorf("want a value for each of %d nodes, found %s", len(s.Nodes), v)
 		default:
 			for n, item := range v.Items {
-				s.Nodes[n][i] = withoutRead(item).Canonical()
+				if name != "shelved" || len(item.Items) > 0 {
+					s.Nodes[n][i] = withoutRead(item).Canonical()
+				}
 			}
 		}
 	}
@@ -170,6 +173,9 @@ func (c *cluster) node(at place) (*item[model.Node], error) {
 	}
 	variables := map[string]tlc.Value{}
 	for i, name := range nodeVars {
+		if name == "shelved" && at.texts[i] == "" {
+			continue
+		}
 		v, err := tlc.ParseValue(at.texts[i])
 		if err != nil {
 			return nil, err

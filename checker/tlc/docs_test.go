@@ -1,6 +1,7 @@
 package tlc
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -47,7 +48,7 @@ func boundRows(t *testing.T, entries []Entry) []string {
 		size := func(set string) int { return strings.Count(constants[set], ",") + 1 }
 		seqs, err := strconv.Atoi(constants["MaxSeq"])
 		require.NoError(t, err)
-		kept := map[string]string{"TRUE": "useful", "FALSE": "all"}[constants["Reduced"]]
+		kept := cmp.Or(map[string]string{"": "all", "KeepDelayed": "some prompt"}[constants["Kept"]], "useful")
 		rows = append(rows, fmt.Sprintf("| `%s` | %d | %d | %s | %s | %s | %s | %s |", e.Name, size("Nodes"),
 			size("Clients")*seqs, ballots(t, constants["MaxBallot"]), constants["MaxSlot"], constants["MaxCrashes"],
 			constants["MaxDisks"], kept))
@@ -86,6 +87,9 @@ func modelRows(entries []Entry) []string {
 // expected holds the columns of what is pinned. A violation pins no counts, only the
 // length of its trace.
 func expected(e Entry) string {
+	if e.Unverified {
+		return "**unverified** | |"
+	}
 	if e.Expect == ExpectViolates {
 		return fmt.Sprintf("`%s` violated | | %d", e.Property, e.Trace)
 	}

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,10 +41,14 @@ func TestModelsCheckAllInvariants(t *testing.T) {
 	require.NoError(t, err)
 	all := invariants(t, "MCInvariants.tla")
 	for _, e := range entries {
-		if e.Module != "MC.tla" || e.Expect != ExpectPass {
+		pair := strings.HasPrefix(e.Name, "pair-")
+		if e.Module != "MC.tla" && e.Module != "MultiPaxos.tla" && !pair || e.Expect != ExpectPass {
 			continue
 		}
 		want := all
+		if pair {
+			want = append(slices.Clone(all), "Refinement")
+		}
 		if e.Name == "welcome" { // it begins with decisions for which nobody voted
 			want = slices.DeleteFunc(slices.Clone(all), func(name string) bool { return name == "DecidedChosen" })
 		}

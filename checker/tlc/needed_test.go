@@ -18,8 +18,8 @@ func TestEachConjunctIsNeeded(t *testing.T) {
 	}
 	t.Setenv(ResultsVariable, results) // of the specification this test is, and not of this package
 	for _, j := range []judged{
-		{"MultiPaxos.tla", "(* What holds in every state", "(* What happens in some state, negated", "MCInvariants"},
-		{"Log.tla", "(* What follows from that", "\n====", "MCLogInvariants"},
+		{"MultiPaxos.tla", "(* What holds in every state", "(* Theorems.", "MCInvariants"},
+		{"Log.tla", "(* What follows from that", "\nTHEOREM", "MCLogInvariants"},
 	} {
 		t.Run(j.module, j.test)
 	}

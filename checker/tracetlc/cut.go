@@ -43,6 +43,22 @@ type place struct {
 	state trace.State // of a node that is down, as it was before it crashed
 	disk  paxos.Durable
 	began paxos.Slot // what reached was when its last read began
+
+	shelved []shelvedDisk // its other disks
+}
+
+// shelvedDisk is a disk that its node does not run on at present.
+type shelvedDisk struct {
+	paxos.Durable
+	acceptor *paxos.Acceptor
+}
+
+// returnable returns the other disks on which a node may start.
+func (s *source) returnable(p *place) []shelvedDisk {
+	if s.header.Before(7) {
+		return nil
+	}
+	return p.shelved
 }
 
 // cut reads a trace to its end. size returns the length of the segment that begins with an event.
@@ -108,8 +124,9 @@ func (s *source) take(e *trace.Event) string {
 		}
 	}
 	text := s.writer.event(e, before, s.fly(e))
-	if e.Action == trace.Wipe && !p.Wiped {
-		s.writer.lost[e.Node]++
+	if e.Action == trace.Start && p.Started && e.Durable.Disk != p.disk.Disk {
+		p.shelved = slices.DeleteFunc(append(p.shelved, shelvedDisk{p.disk, p.state.Acceptor}),
+			func(d shelvedDisk) bool { return d.Disk == e.Durable.Disk })
 	}
 	if e.Read != 0 {
 		p.began = s.reached
@@ -182,13 +199,37 @@ func (s *source) begin() *segment {
 	r.add("up", s.those(func(p *place) bool { return p.Up }))
 	r.add("torn", s.those(func(p *place) bool { return p.Torn }))
 	r.add("wiped", s.those(func(p *place) bool { return p.Wiped }))
-	r.add("firsts", s.each(func(a paxos.Address) string { return s.writer.slot(s.nodes[a].disk.First) }))
+	r.add("shelved", s.each(s.shelved))
+	r.add("firsts", s.firsts())
 	r.add("reached", s.writer.slot(s.reached))
 	r.add("reads", s.each(func(a paxos.Address) string {
 		return "LastRead(" + s.writer.number(s.writer.begun[a]) + ", " + s.writer.slot(s.nodes[a].began) + ")"
 	}))
 	g.start = r.String()
 	return g
+}
+
+// shelved writes the other disks of a node.
+func (s *source) shelved(a paxos.Address) string {
+	w := s.writer
+	w.node = a
+	return table(texts(s.returnable(s.nodes[a]), func(d shelvedDisk) string {
+		return w.disk(d.Disk) + " :> " + record{"disk |-> " + s.disk(&d.Durable),
+			role("acceptor", d.acceptor, w.acceptor)}.String()
+	}))
+}
+
+// firsts writes the lowest slot that each disk has not forgotten.
+func (s *source) firsts() string {
+	var entries []string
+	for _, a := range s.header.Nodes {
+		if p := s.nodes[a]; p.Started {
+			for _, d := range append([]shelvedDisk{{Durable: p.disk}}, p.shelved...) {
+				entries = append(entries, s.writer.disk(d.Disk)+" :> "+s.writer.slot(d.First))
+			}
+		}
+	}
+	return table(entries)
 }
 
 // each writes a sequence with a value for each node.
@@ -213,6 +254,9 @@ func (s *source) common() int {
 	}
 	for _, p := range s.nodes {
 		see(p.disk.Slot)
+		for _, d := range s.returnable(p) {
+			see(d.Slot)
+		}
 		if p.state.Replica != nil {
 			see(p.state.Replica.Slot)
 		}
@@ -252,9 +296,14 @@ func (s *source) node(a paxos.Address) string {
 		"requester |-> " + w.requests(p.state.Requesters),
 		role("bootstrap", p.state.Bootstrap, w.bootstrap), role("seed", p.state.Seed, w.seed),
 	}
-	r.add("disk", fmt.Sprintf("[disk |-> %s, scouted |-> %s, slot |-> %s, state |-> %s]",
-		w.disk(p.disk.Disk), w.ballot(p.disk.Scouted), w.slot(p.disk.Slot), w.state(p.disk.Slot, p.disk.State)))
+	r.add("disk", s.disk(&p.disk))
 	return r.String()
+}
+
+func (s *source) disk(d *paxos.Durable) string {
+	w := s.writer
+	return fmt.Sprintf("[disk |-> %s, scouted |-> %s, slot |-> %s, state |-> %s]",
+		w.disk(d.Disk), w.ballot(d.Scouted), w.slot(d.Slot), w.state(d.Slot, d.State))
 }
 
 func role[R any](name string, state *R, fields func(before, after *R) record) string {

@@ -22,6 +22,7 @@ import (
 
 	"multipaxos/checker/refine/corrupt"
 	"multipaxos/checker/tlc"
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/workload"
@@ -31,13 +32,13 @@ import (
 var here = Options{Dir: "../../spec", Segment: 60}
 
 // recorded returns a run under all faults, as its trace tells it. With five nodes
-// the members change.
+// the members change, and with four, earlier disks return.
 func recorded(t testing.TB, nodes int, seed uint64, operations int) (trace.Header, []trace.Event) {
 	w, err := workload.New(workload.Machines[seed%2])
 	require.NoError(t, err)
 	o := sim.Options{Nodes: nodes, Clients: 3, Operations: operations, Faults: sim.AllFaults(),
 		NewMachine: w.NewMachine, Next: w.Next, CheckpointEvery: 4, Window: 2}
-	o.Faults.Members = nodes == 5
+	o.Faults.Members, o.Faults.Return = nodes == 5, nodes == 4
 	if seed%2 == 1 {
 		o.Reads = w.ReadOnly
 	}
@@ -191,6 +192,45 @@ func TestStrict(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, verdicts[0].Passed(), "%v", verdicts[0])
 	require.Equal(t, 40, verdicts[0].Events)
+}
+
+// TestStrictChoicesAndDisks checks against Next itself the events in which a node makes a choice or
+// changes its disk.
+func TestStrictChoicesAndDisks(t *testing.T) {
+	needsTLC(t)
+	h, events := recorded(t, 4, 4, 400)
+	last, seen := map[paxos.Address]*trace.Event{}, map[paxos.DiskID]bool{}
+	var sources []Source
+	check := func(what string, e *trace.Event) {
+		if !slices.ContainsFunc(sources, func(s Source) bool { return s.Name == what }) {
+			s := Events(what, h, events)
+			s.From, s.To = e.Seq, e.Seq+3
+			sources = append(sources, s)
+		}
+	}
+	for i := range events {
+		if e := &events[i]; e.Action == trace.Start {
+			if before := last[e.Node]; before != nil && before.Durable.Disk != e.Durable.Disk {
+				check(map[bool]string{false: "new disk", true: "earlier disk"}[seen[e.Durable.Disk]], e)
+			}
+			last[e.Node], seen[e.Durable.Disk] = e, true
+		}
+	}
+	// N2 knows only N1, and so skips N3.
+	join := events[slices.IndexFunc(events, func(e trace.Event) bool { return e.Node == 2 })]
+	join.State.Bootstrap, join.Sent = &paxos.Bootstrap{Peer: 1}, slices.Clone(join.Sent)
+	join.Sent[0].To = 1
+	skips := Events("other peer", h, append(slices.Clone(events[:join.Seq-1]), join,
+		trace.Event{Seq: join.Seq + 1, Action: trace.End, InFlight: []uint64{join.Sent[0].ID}}))
+	require.Len(t, sources, 2)
+
+	o := here
+	o.Config, o.Segment = "../../spec/TraceStrict.cfg", 4
+	verdicts, err := Judge(t.Context(), append(sources, skips), o)
+	require.NoError(t, err)
+	for _, v := range verdicts {
+		require.True(t, v.Passed(), "%v", v)
+	}
 }
 
 // TestEarlierTraces has TLC judge traces of older versions by the rules of their time.

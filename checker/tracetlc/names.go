@@ -15,27 +15,27 @@ import (
 // rank, and the k-th disk of node n to n plus k-1 times the number of nodes, as in the
 // specification.
 type names struct {
-	nodes   []paxos.Address
-	clients map[paxos.ClientID]uint64
-	disks   map[paxos.DiskID]uint64
-	lost    map[paxos.Address]uint64 // how many disks of each node are gone
-	inputs  map[trace.Request]string // of each command, as it was first asked for
-	strange uint64                   // disks that no node started on
-	forged  uint64                   // commands with another input than they had
-	maxSeq  uint64
-	lives   map[life]uint64           // the number before the first of a life
-	last    map[paxos.ClientID]uint64 // the highest number
-	err     error                     // the first number that TLC cannot count to
-	reads   map[reading]uint64        // the how-manieth read of its node it is
-	begun   map[paxos.Address]uint64  // how many reads each node began
-	ordered bool                      // clients keep their numbers, as the order counts in which they are forgotten
+	nodes     []paxos.Address
+	clients   map[paxos.ClientID]uint64
+	disks     map[paxos.DiskID]uint64
+	formatted map[paxos.Address]uint64 // how many disks each node has started on
+	inputs    map[trace.Request]string // of each command, as it was first asked for
+	strange   uint64                   // disks that no node started on
+	forged    uint64                   // commands with another input than they had
+	maxSeq    uint64
+	lives     map[life]uint64           // the number before the first of a life
+	last      map[paxos.ClientID]uint64 // the highest number
+	err       error                     // the first number that TLC cannot count to
+	reads     map[reading]uint64        // the how-manieth read of its node it is
+	begun     map[paxos.Address]uint64  // how many reads each node began
+	ordered   bool                      // clients keep their numbers, as the order counts in which they are forgotten
 }
 
 func newNames(nodes []paxos.Address) *names {
 	return &names{
 		nodes: nodes, clients: map[paxos.ClientID]uint64{}, disks: map[paxos.DiskID]uint64{},
-		lost:   map[paxos.Address]uint64{},
-		inputs: map[trace.Request]string{{}: ""}, lives: map[life]uint64{}, last: map[paxos.ClientID]uint64{},
+		formatted: map[paxos.Address]uint64{},
+		inputs:    map[trace.Request]string{{}: ""}, lives: map[life]uint64{}, last: map[paxos.ClientID]uint64{},
 		reads: map[reading]uint64{}, begun: map[paxos.Address]uint64{},
 	}
 }
@@ -124,7 +124,8 @@ func (t *names) client(c paxos.ClientID) string {
 func (t *names) format(a paxos.Address, d paxos.DiskID) {
 	if t.disks[d] == 0 {
 		i, _ := slices.BinarySearch(t.nodes, a)
-		t.disks[d] = uint64(i+1) + t.lost[a]*uint64(len(t.nodes))
+		t.disks[d] = uint64(i+1) + t.formatted[a]*uint64(len(t.nodes))
+		t.formatted[a]++
 	}
 }
 

@@ -55,6 +55,7 @@ var lasting = []sim.Faults{
 // tenth seed has one, two or four nodes. Of twenty seeds, some are about something else:
 //
 //	4  members leave and join; in one of these clients read the nodes' states, too
+//	2  nodes restart on their earlier disks, as they do in one of the four above
 //	1  clients read the nodes' states
 //	1  the cluster remembers a few clients only
 //	1  disks are lost before there is a cluster
@@ -74,10 +75,13 @@ func SoakScenario(seed uint64) Scenario {
 	case 5:
 		s.Reads, s.Swarm = true, false
 		s.Faults.Members = true
+	case 1, 6:
+		s.Faults.Return, s.Swarm = true, false
 	case 15:
 		s.Reads = true
 	case 9, 14:
 		s.Faults.Members, s.Swarm = true, false
+		s.Faults.Return = seed%20 == 14
 	case 3:
 		s.Faults, s.Swarm = lasting[seed/20%uint64(len(lasting))], false
 	case 13:
@@ -190,6 +194,7 @@ func (r *SoakResult) add(o *Outcome) bool {
 	t.Crashes += s.Crashes
 	t.TornSteps += s.TornSteps
 	t.Wiped += s.Wiped
+	t.Returned += s.Returned
 	t.Removed += s.Removed
 	t.Partitions += s.Partitions
 	t.Welcomes += s.Welcomes

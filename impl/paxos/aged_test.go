@@ -32,7 +32,17 @@ func TestAgeDoesNotMatter(t *testing.T) {
 	}
 }
 
-var numbers = regexp.MustCompile(`\d{5,}`)
+var (
+	numbers = regexp.MustCompile(`\d{5,}`)
+	ballots = regexp.MustCompile(`\(\d{5,},`)
+)
+
+// firstBallot returns the ballot number with which a cluster of the given age starts: just below
+// the age, but with room for the elections of the test.
+func firstBallot(age uint64) uint64 {
+	const stride = paxos.BallotStride
+	return max(1, min(age, uint64(paxos.MaxSlot)-10*stride)/stride*stride)
+}
 
 // live returns what happens in a cluster of three of the given age, with the age
 // taken off all numbers.
@@ -57,7 +67,12 @@ func live(t *testing.T, age uint64) []string {
 		w.do("fire %v CheckpointTimeout", m.Address)
 		w.do("status %v Replica", m.Address)
 	}
-	return strings.Split(numbers.ReplaceAllStringFunc(w.Output(), func(text string) string {
+	output := ballots.ReplaceAllStringFunc(w.Output(), func(text string) string {
+		n, err := strconv.ParseUint(text[1:len(text)-1], 10, 64)
+		require.NoError(t, err)
+		return fmt.Sprintf("(%d,", 1+(n-firstBallot(age))/paxos.BallotStride)
+	})
+	return strings.Split(numbers.ReplaceAllStringFunc(output, func(text string) string {
 		n, err := strconv.ParseUint(text, 10, 64)
 		require.NoError(t, err)
 		return fmt.Sprint(n - age)
@@ -81,8 +96,8 @@ func grow(t *testing.T, age uint64) *aged {
 		state.Voters.Put(m.Address, m.Disk.Disk)
 	}
 	for _, m := range w.Members {
-		m.Disk.BallotNum, m.Disk.Scouted = paxos.Ballot{N: 1 + age, Leader: 1},
-			paxos.Ballot{N: 1 + age, Leader: m.Address}
+		m.Disk.BallotNum, m.Disk.Scouted = paxos.Ballot{N: firstBallot(age), Leader: 1},
+			paxos.Ballot{N: firstBallot(age), Leader: m.Address}
 		m.Disk.Slot, m.Disk.First, m.Disk.State = paxos.Slot(3+age), paxos.Slot(2+age), state
 		w.start(m)
 	}

@@ -51,6 +51,7 @@ func Verbs() []Verb {
 		{"inject", "inject N3->N2 Prepare bal=(7,N3) slot=1", "deliver a message that no node has sent",
 			2, more, (*World).doInject},
 		{"wipe", "wipe N3", "end a node, and format its disk", 1, 1, (*World).doWipe},
+		{"swap", "swap N3", "end a node if it is up, and give it its previous disk", 1, 1, (*World).doSwap},
 		{"remove", "remove N1 N3", "an operator tells N1 to remove N3 from the cluster", 2, 2, (*World).doRemove},
 		{"abandon", "abandon N2 c1#1", "the client stops waiting", 2, 2, (*World).doAbandon},
 		{"quietly", "quietly settle", "run a command without printing the effects", 1, more, (*World).doQuietly},

@@ -34,9 +34,10 @@ type Member struct {
 	Node    *paxos.Node
 	Alarms  []paxos.Timer
 
-	lives   int        // how often wipe or cluster formatted the disk
-	query   string     // of its last read
-	reached paxos.Slot // of the World when this read began
+	previous paxos.Durable // the disk before the last wipe or swap
+	lives    int           // how often wipe or cluster formatted the disk
+	query    string        // of its last read
+	reached  paxos.Slot    // of the World when this read began
 }
 
 // maxSteps limits each line of a scenario, so that one whose messages never settle ends.

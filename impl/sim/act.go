@@ -39,6 +39,7 @@ const (
 	Skew      // later alarms of the Which-th node take 0.8 (How = 0) to 1.2 (How = 255) times as long
 	Retry     // the Which-th waiting client asks the How-th node
 	Abandon   // the Which-th waiting client gives up and continues in a new session
+	Return    // the Which-th node that has other disks crashes, and restarts on the How-th, if the cluster survives that
 
 	Kinds // the number of kinds
 )
@@ -46,6 +47,7 @@ const (
 var actNames = [Kinds]string{
 	"step", "deliver", "fire", "turn", "torn", "cut",
 	"drop", "duplicate", "delay", "partition", "mend", "kill", "wipe", "restart", "skew", "retry", "abandon",
+	"return",
 }
 
 func (k ActKind) String() string {
@@ -60,7 +62,7 @@ func (k ActKind) fields() int {
 	switch k {
 	case Mend:
 		return 0
-	case Cut, Duplicate, Partition, Kill, Wipe, Skew, Retry:
+	case Cut, Duplicate, Partition, Kill, Wipe, Skew, Retry, Return:
 		return 2
 	}
 	return 1

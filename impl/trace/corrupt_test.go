@@ -111,9 +111,9 @@ var corruptions = []struct {
 	{"binary event", edit(5, `{"seq"`, "\x00{\"seq\""), "bad:5: want at byte 1 `{`, found"},
 	{"byte order mark", whole(func(s string) string { return "\ufeff" + s }), "bad:1: want a header, found"},
 	{"other format", edit(1, Format, "other"),
-		`bad:1: want format "multipaxos-trace", version 1 to 6, found format "other", version 6`},
-	{"other version", edit(1, `"version":6`, `"version":7`),
-		`bad:1: want format "multipaxos-trace", version 1 to 6, found format "multipaxos-trace", version 7`},
+		`bad:1: want format "multipaxos-trace", version 1 to 7, found format "other", version 7`},
+	{"other version", edit(1, `"version":7`, `"version":8`),
+		`bad:1: want format "multipaxos-trace", version 1 to 7, found format "multipaxos-trace", version 8`},
 	{"unknown field of the header", edit(1, `"quorum"`, `"x":1,"quorum"`),
 		"bad:1: want at byte 66 `,\"quorum\":`, found"},
 	{"names of the run in disorder", edit(1, `"0.05"}`, `"0.05","a":""}`),
@@ -335,9 +335,12 @@ var corruptions = []struct {
 	{"start on a disk of another node", alter(36, func(e *Event) {
 		e.Durable.Disk = 2
 	}), "bad:36: Start of N3: want a newly formatted disk, found disk 2, which N2 had"},
-	{"start on the disk that was lost", alter(36, func(e *Event) {
+	{"an earlier disk returns empty", alter(36, func(e *Event) {
 		e.Durable.Disk = 3
-	}), "bad:36: Start of N3: want a newly formatted disk, found disk 3, which N3 had"},
+	}), "bad:36: Start of N3: want the disk that its writes made"},
+	{"start on the disk of another node", alter(36, func(e *Event) {
+		e.Durable.Disk = 2
+	}), "bad:36: Start of N3: want a newly formatted disk, found disk 2, which N2 had"},
 	{"start on more than a new disk", alter(36, func(e *Event) {
 		e.Durable.BallotNum.N = 1
 	}), "bad:36: Start of N3: want the disk that its writes made, found [acceptor.ballot_num"},

@@ -65,7 +65,7 @@ var names = map[reflect.Type]string{
 // notes explain fields beyond their names and types.
 var notes = map[string]string{
 	"Header.format":        "`" + Format + "`",
-	"Header.version":       fmt.Sprint(Version, "; 1 to 5 are read, too"),
+	"Header.version":       fmt.Sprintf("%d; 1 to %d are read, too", Version, Version-1),
 	"Header.nodes":         "all that take part, ascending",
 	"Header.founders":      "since version 4: the members that found the cluster, ascending, if not all nodes do",
 	"Header.quorum":        "Acceptors in a majority of the founding members",

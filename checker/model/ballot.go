@@ -1,0 +1,63 @@
+package model
+
+// BallotStride separates the ballot numbers of a member's disks: see BallotOwner.
+const BallotStride = 10_000
+
+// Incarnation returns the number of disks that had the vote of member n before disk d.
+func Incarnation(votes Votes, n Address, d int) (k int) {
+	for _, v := range VotesOf(votes, n) {
+		if v.Disk == d {
+			break
+		}
+		if v.Disk != 0 {
+			k++
+		}
+	}
+	return k
+}
+
+// BallotOwner returns the incarnation that owns a ballot number.
+func BallotOwner(number int) int {
+	if number < BallotStride {
+		return 0
+	}
+	return number % BallotStride
+}
+
+// NextBallot returns the lowest ballot of disk d of member n with a number above after.
+func (c *Config) NextBallot(votes Votes, n Address, d, after int) Ballot {
+	k := Incarnation(votes, n, d)
+	own := max(after/BallotStride, 1)*BallotStride + k
+	switch {
+	case c.Version6, k == 0 && after+1 < BallotStride:
+		return Ballot{after + 1, n}
+	case own > after:
+		return Ballot{own, n}
+	}
+	return Ballot{own + BallotStride, n}
+}
+
+// LeaderNextBallot returns the Leader's next ballot with a number above after.
+func (c *Config) LeaderNextBallot(x *Node, after int) Ballot {
+	return c.NextBallot(x.Replica.Votes, x.Self, x.Disk.Disk, after)
+}
+
+// LeaderFenced reports whether the node's disk never leads again: the log has given its member's
+// vote to a later disk, or no ballot numbers are left for it.
+func (c *Config) LeaderFenced(x *Node) bool {
+	votes, d := x.Replica.Votes, x.Disk.Disk
+	return !c.Version6 && (LatestDisk(votes, x.Self) != d || Incarnation(votes, x.Self, d) >= BallotStride)
+}
+
+// OwnsBallot reports whether the Leader's ballot number belongs to the node's disk.
+func (c *Config) OwnsBallot(x *Node) bool {
+	return c.Version6 || BallotOwner(x.Leader.BallotNum.N) == Incarnation(x.Replica.Votes, x.Self, x.Disk.Disk)
+}
+
+// Round is what Config.MaxBallot bounds. Each incarnation has one ballot number per round.
+func Round(b Ballot) int {
+	if b.N < BallotStride {
+		return b.N
+	}
+	return b.N / BallotStride
+}

@@ -1,0 +1,143 @@
+package tlc
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Inputs returns a digest of everything that determines the result of a model whose files are
+// relative to dir: its configuration, the declarations of the modules that it reads, and the
+// definitions that these and the configuration name, directly or indirectly. Comments, theorems and
+// unused definitions do not count, so adding a model leaves the other pins valid.
+func (e Entry) Inputs(dir string) (string, error) {
+	config, err := readAtMost(filepath.Join(dir, e.Cfg), maxConfig)
+	if err != nil {
+		return "", err
+	}
+	module := filepath.Join(dir, e.Module)
+	in := inputs{dirs: []string{filepath.Dir(module)}, read: map[string]bool{}, definitions: map[string][]unit{}}
+	if e.Library != "" {
+		in.dirs = append(in.dirs, filepath.Join(dir, e.Library))
+	}
+	if err := in.readModule(module); err != nil {
+		return "", err
+	}
+	used := append(in.declarations, Tokens(string(config)))
+	for i := 0; i < len(used); i++ {
+		for _, t := range used[i] {
+			used = append(used, in.definitions[t.Text]...)
+			delete(in.definitions, t.Text)
+		}
+	}
+	texts := map[string]bool{}
+	for _, u := range used {
+		texts[u.String()] = true
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%t %q", e.Deadlock, slices.Sorted(maps.Keys(texts))))
+	return fmt.Sprintf("%x", sum[:8]), nil
+}
+
+// A unit is a part of a module that begins at the left margin: a definition or a declaration.
+type unit []Token
+
+// String returns the tokens without the layout, except what aligns lists of conjuncts and
+// disjuncts.
+func (u unit) String() string {
+	var b strings.Builder
+	for i, t := range u {
+		if t.Text == `/\` || t.Text == `\/` || i > 0 && t.Line != u[i-1].Line {
+			fmt.Fprintf(&b, "%d:", t.Column)
+		}
+		b.WriteString(t.Text + " ")
+	}
+	return b.String()
+}
+
+// units splits a module.
+func units(tokens []Token) (list []unit) {
+	for _, t := range tokens {
+		if t.Column == 1 && isLetter(rune(t.Text[0])) || len(list) == 0 {
+			list = append(list, nil)
+		}
+		list[len(list)-1] = append(list[len(list)-1], t)
+	}
+	return list
+}
+
+// inputs collects the units of a module and of those that it extends or instantiates.
+type inputs struct {
+	dirs         []string
+	read         map[string]bool
+	declarations []unit
+	definitions  map[string][]unit // by name; several modules may use one name
+}
+
+func (in *inputs) readModule(path string) error {
+	if in.read[path] {
+		return nil
+	}
+	in.read[path] = true
+	text, err := readAtMost(path, maxConfig)
+	if err != nil {
+		return err
+	}
+	for _, u := range units(Tokens(string(text))) {
+		switch {
+		case u[0].Text == "THEOREM":
+			continue
+		case Defines(u):
+			in.definitions[u[0].Text] = append(in.definitions[u[0].Text], u)
+		default:
+			in.declarations = append(in.declarations, u)
+		}
+		for i, t := range u[1:] {
+			if u[0].Text == "EXTENDS" || u[i].Text == "INSTANCE" {
+				if err := in.readNamed(t.Text); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// readNamed reads a module by its name. One without a file is a standard module.
+func (in *inputs) readNamed(name string) error {
+	for _, dir := range in.dirs {
+		path := filepath.Join(dir, name+".tla")
+		if _, err := os.Stat(path); err == nil {
+			return in.readModule(path)
+		}
+	}
+	return nil
+}
+
+// Stale returns the names of the models whose pinned results are for other inputs than the present
+// ones. Models that are marked Unverified are not among them.
+func Stale(dir string, entries []Entry) (names []string, err error) {
+	for _, e := range entries {
+		digest, err := e.Inputs(dir)
+		if err != nil {
+			return nil, err
+		}
+		if digest != e.Digest && !e.Unverified {
+			names = append(names, e.Name)
+		}
+	}
+	return names, nil
+}
+
+// unverified returns the names of the models that are marked Unverified and were not run.
+func unverified(entries, run []Entry) (names []string) {
+	for _, e := range entries {
+		if e.Unverified && !slices.ContainsFunc(run, func(r Entry) bool { return r.Name == e.Name }) {
+			names = append(names, e.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,58 @@
+package tlc
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestPinsAreCurrent fails as soon as a pin of any tier is older than the specification.
+func TestPinsAreCurrent(t *testing.T) {
+	entries, err := ReadModels(filepath.Join(protocolSpec, ModelsFile))
+	require.NoError(t, err)
+	stale, err := Stale(protocolSpec, entries)
+	require.NoError(t, err)
+	require.Empty(t, stale, "TLC has not run these models since their inputs changed:\n"+
+		"go run ./checker/cmd/check spec --repin %s", strings.Join(stale, " "))
+	if names := unverified(entries, nil); len(names) > 0 {
+		t.Logf("unverified models: %s", strings.Join(names, " "))
+	}
+}
+
+func TestInputsDigest(t *testing.T) {
+	files := map[string]string{
+		"M.cfg":    "\\* a model\nINIT Init\nNEXT Next\nCONSTANT N = 2\n",
+		"M.tla":    "---- MODULE M ----\nEXTENDS Base, TLC\nU == INSTANCE User\nNext == Up /\\ U!Good\nOther == 5\n====\n",
+		"User.tla": "---- MODULE User ----\nGood == TRUE\n====\n",
+		"Base.tla": "---- MODULE Base ----\nVARIABLE x\nASSUME 1 < 7\nInc == 1 (* one *)\nInit == x = 0\n" +
+			"Up == \\/ x' = x + Inc\n      \\/ x' = 9\nTHEOREM 8 = 8\n====\n",
+	}
+	digest := func(old, changed string) string {
+		dir := t.TempDir()
+		for name, text := range files {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.Replace(text, old, changed, 1)), 0o644))
+		}
+		d, err := Entry{Module: "M.tla", Cfg: "M.cfg"}.Inputs(dir)
+		require.NoError(t, err)
+		return d
+	}
+	pinned := digest("", "")
+	for old, changed := range map[string]string{"a model": "text", "one": "1", "Other == 5": "Other == 6", "8 = 8": "TRUE"} {
+		require.Equal(t, pinned, digest(old, changed), old)
+	}
+	for old, changed := range map[string]string{"N = 2": "N = 3", "Inc == 1": "Inc == 2", "TRUE": "FALSE", "1 < 7": "1 > 7",
+		"VARIABLE x": "VARIABLE x, y", "\n      \\/": "\n    \\/"} {
+		require.NotEqual(t, pinned, digest(old, changed), old)
+	}
+}
+
+func TestRepinRecordsOnlyModelsThatRanAsExpected(t *testing.T) {
+	entries := []Entry{{Name: "ran", Unverified: true}, {Name: "failed", Digest: "old"}, {Name: "idle", Unverified: true}}
+	Repin(entries, []Check{{Entry: entries[0], digest: "new"},
+		{Entry: entries[1], digest: "new", Failures: []string{"expected pass"}}}, Reached{})
+	require.Equal(t, []Entry{{Name: "ran", Digest: "new"}, {Name: "failed", Digest: "old"},
+		{Name: "idle", Unverified: true}}, entries)
+}
