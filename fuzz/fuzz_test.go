@@ -46,7 +46,7 @@ func (c *cluster) start(a paxos.Address) {
 	c.effects(a)
 }
 
-// effects carries out a step, and holds what must never be: a promise or a ballot that falls.
+// effects carries out a step, and checks that no promise or ballot decreases.
 func (c *cluster) effects(a paxos.Address) {
 	for _, w := range c.out.Writes {
 		before := c.disks[a]
@@ -71,8 +71,8 @@ func (c *cluster) effects(a paxos.Address) {
 	}
 }
 
-// act does one thing that a choice of the fuzzer means, and says whether it was a message
-// that nobody sent.
+// act performs one action chosen by the fuzzer, and reports whether a node accepted a forged
+// message.
 func (c *cluster) act(b *runs.Bytes, m messages) (forged bool) {
 	a := paxos.Address(1 + b.Choose(3))
 	node := c.nodes[a]
@@ -105,9 +105,9 @@ func (c *cluster) act(b *runs.Bytes, m messages) (forged bool) {
 	return forged
 }
 
-// run acts until the input ends, or until a node ends because forged messages broke
-// agreement, which it must notice and no other way to panic excuses. It returns how many
-// forged messages were let in.
+// run acts until the input ends, or until a node panics because forged messages have broken
+// agreement. Any other panic is a failure. It returns the number of forged messages that were
+// accepted.
 func (c *cluster) run(input []byte) (forged int) {
 	defer func() {
 		if p := recover(); p != nil && !strings.Contains(fmt.Sprint(p), "broken invariant") {
@@ -126,16 +126,15 @@ func (c *cluster) run(input []byte) (forged int) {
 	return forged
 }
 
-// FuzzRoles delivers arbitrary messages, among real ones, alarms, calls and restarts, to
-// nodes in whatever state that leads to: nothing panics, what is durable never falls, and
-// memory and disk agree.
+// FuzzRoles delivers arbitrary messages among real ones, timers, calls and restarts. Nothing may
+// panic, durable promises must not decrease, and memory and disk must agree.
 func FuzzRoles(f *testing.F) {
 	f.Fuzz(func(t *testing.T, input []byte) {
 		newCluster(t).run(input)
 	})
 }
 
-// Forged messages are sometimes let in: else FuzzRoles would test nothing but the door.
+// Some forged messages must pass validation, or FuzzRoles would test nothing else.
 func TestForgedMessagesReachTheRoles(t *testing.T) {
 	let := 0
 	for seed := range uint64(200) {

@@ -30,7 +30,7 @@ func (f *failed) Helper() {}
 
 func (f *failed) Fatalf(format string, args ...any) { f.text = fmt.Sprintf(format, args...) }
 
-// tree lists all that is below a folder, with the times when files changed.
+// tree lists all that is below a directory, with the times when files changed.
 func tree(t *testing.T, root string) (list []string) {
 	require.NoError(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		require.NoError(t, err)
@@ -44,9 +44,9 @@ func tree(t *testing.T, root string) (list []string) {
 	return list
 }
 
-// Failures are filed below histories/out. Nothing is written elsewhere: not beside the tests, among
+// Failures are saved below histories/out. Nothing is written elsewhere: not beside the tests, among
 // temporary files, or at home. A run that passes writes nothing.
-func TestReportFilesBelowHistoriesOut(t *testing.T) {
+func TestReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	root := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))
 	for _, dir := range []string{"fuzz", "tmp", "home"} {

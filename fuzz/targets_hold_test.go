@@ -19,7 +19,7 @@ import (
 // without the other tests.
 
 // Of what a run leaves behind, all is read to its end.
-func TestReadersReadWhatRunsLeave(t *testing.T) {
+func TestTraceOfARunIsReadable(t *testing.T) {
 	var file bytes.Buffer
 	_, err := runs.JoinActs.Schedule(testkit.RandomBytes(1, 100)).Run(&file)
 	require.NoError(t, err)
@@ -27,8 +27,8 @@ func TestReadersReadWhatRunsLeave(t *testing.T) {
 	require.False(t, readTrace(file.Bytes()[:file.Len()-1]))
 }
 
-// Always: the judges agree. Sometimes: a history is wrong, and sometimes it is right.
-func TestSmallHistoriesAreRightAndWrong(t *testing.T) {
+// Always: the checkers agree. Sometimes: a history is wrong, and sometimes it is right.
+func TestSmallHistoriesHaveBothVerdicts(t *testing.T) {
 	verdicts := map[linear.Verdict]int{}
 	for seed := range uint64(400) {
 		h, _ := smallHistory(runs.NewBytes(testkit.RandomBytes(seed, 80)))

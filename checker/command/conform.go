@@ -13,12 +13,12 @@ import (
 func modelCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "model",
-		Usage:     "compare the specification in Go with TLC, state for state and edge for edge",
+		Usage:     "check that the Go model of the specification has the same state graph as TLC finds",
 		ArgsUsage: "[MODEL…]",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "tier", Value: tlc.Quick, Usage: "quick or full"},
-			&cli.StringFlag{Name: "dir", Value: "spec", Usage: "where the models are"},
-			&cli.BoolFlag{Name: "bench", Usage: "compare the speed instead"},
+			&cli.StringFlag{Name: "dir", Value: "spec", Usage: "directory of the models"},
+			&cli.BoolFlag{Name: "bench", Usage: "compare their speed instead"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			o := model.Options{Dir: c.String("dir"), Tier: c.String("tier"), Names: c.Args().Slice()}

@@ -16,17 +16,17 @@ import (
 func coverageCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "coverage",
-		Usage: "count how often simulation, fuzzing, exploration and TLC's behaviours reach each branch of the role code",
-		Description: "Builds and runs programs that count; needs the go command, in the directory of go.mod. Exit code 1 when\n" +
-			"nothing reaches a branch that is not in checker/coverage/unreachable.txt, or no run takes an action.",
+		Usage: "measure the branch coverage of the protocol by simulation, fuzzing, exploration and TLC's behaviours",
+		Description: "Builds and runs instrumented programs, so it needs the go command and the root directory. Exits with 1 if\n" +
+			"nothing reaches a branch that is not listed in checker/coverage/unreachable.txt, or no run takes an action.",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "short", Usage: "less than a minute of CPU"},
+			&cli.BoolFlag{Name: "short", Usage: "use less than a minute of CPU"},
 			&cli.StringFlag{Name: "out",
 				Usage: "write the table to this file, such as .bin/coverage.md, and print only the verdict"},
 			&cli.BoolFlag{Name: "map",
 				Usage: "print each handler's scenarios and its steps in the specification instead"},
 			&flags.Int{Name: "walks",
-				Usage:     "only replay this many random walks of TLC; the command runs itself so, with counters",
+				Usage:     "only replay this many random walks of TLC; used by the instrumented build",
 				Validator: within(1, math.MaxInt)},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
@@ -55,9 +55,9 @@ func printMap(ctx context.Context) error {
 }
 
 func countBranches(ctx context.Context, short bool, out string) error {
-	if out != "" { // before a minute of counting is lost
+	if out != "" { // fail before the measurement, not after it
 		if _, err := os.Stat(filepath.Dir(out)); err != nil {
-			return fmt.Errorf("coverage: want a directory for %s: %w", out, err)
+			return fmt.Errorf("coverage: cannot write %s: %w", out, err)
 		}
 	}
 	counted, err := coverage.Collect(ctx, coverage.Options{Root: ".", Short: short, Progress: os.Stderr})

@@ -35,14 +35,14 @@ func historyCommand() *cli.Command {
 				Usage:     "budget of each search, as time on an idle processor; it is counted in steps, so load changes no verdict",
 				Validator: positive},
 		},
-		Action: stoppable(onFile(judgeHistory)),
+		Action: stoppable(onFile(verifyHistory)),
 	}
 }
 
-func judgeHistory(_ context.Context, c *cli.Command, path string) error {
+func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 	html := c.String("html")
 	if sameFile(html, path) {
-		return fmt.Errorf("history: want a drawing in another file than the history, found --html %s", html)
+		return fmt.Errorf("history: --html %s would overwrite the history", html)
 	}
 	kind, err := ofKind(path, sniff.History, sniff.OtherHistory, sniff.HistoryFolder, sniff.Histories, sniff.Run,
 		sniff.Journals, sniff.FiledRun, sniff.UnknownFolder)
@@ -52,15 +52,15 @@ func judgeHistory(_ context.Context, c *cli.Command, path string) error {
 	options := histories.Options{Model: c.String("model"), Initial: c.String("initial"), Partial: c.Bool("partial")}
 	if kind == sniff.Histories {
 		if html != "" {
-			return fmt.Errorf("history: want one run with --html, found a folder with several: %s", path)
+			return fmt.Errorf("history: --html takes one run, but %s has several", path)
 		}
-		return judgeRuns(path, options, c.Duration("timeout"))
+		return verifyRuns(path, options, c.Duration("timeout"))
 	}
 	file, err := histories.Read(path, options)
 	if err != nil {
 		return err
 	}
-	report, err := judgeWithBar(file, c.Duration("timeout"))
+	report, err := verifyWithProgress(file, c.Duration("timeout"))
 	if err != nil {
 		return err
 	}
@@ -83,8 +83,8 @@ func judgeHistory(_ context.Context, c *cli.Command, path string) error {
 	return errViolated
 }
 
-// judgeRuns judges each run of a store, and prints a line for each.
-func judgeRuns(store string, options histories.Options, timeout time.Duration) error {
+// verifyRuns verifies each run of a store, and prints a line for each.
+func verifyRuns(store string, options histories.Options, timeout time.Duration) error {
 	runs, err := histories.Runs(store)
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func judgeRuns(store string, options histories.Options, timeout time.Duration) e
 			fmt.Fprintf(stdout, "%-12s  %v\n", "NO VERDICT", err)
 			continue
 		}
-		report, err := judgeWithBar(file, timeout)
+		report, err := verifyWithProgress(file, timeout)
 		if err != nil {
 			return err
 		}
@@ -108,7 +108,7 @@ func judgeRuns(store string, options histories.Options, timeout time.Duration) e
 		verdicts[linear.Linearizable], verdicts[linear.Violation], verdicts[linear.Unknown])
 	switch {
 	case verdicts[linear.Violation] > 0:
-		fmt.Fprintf(stdout, "to see why: %s history DIR, with the folder of one run\n", program())
+		fmt.Fprintf(stdout, "to see why: %s history DIR, with the directory of one run\n", program())
 		return errViolated
 	case verdicts[linear.Unknown] > 0:
 		return fmt.Errorf("%s: %d of %d runs have no verdict", store, verdicts[linear.Unknown], len(runs))
@@ -116,8 +116,8 @@ func judgeRuns(store string, options histories.Options, timeout time.Duration) e
 	return nil
 }
 
-// judgeWithBar shows how many operations the searches have read.
-func judgeWithBar(file *histories.File, timeout time.Duration) (*linear.Report, error) {
+// verifyWithProgress shows how many operations the searches have read.
+func verifyWithProgress(file *histories.File, timeout time.Duration) (*linear.Report, error) {
 	bar := progress.New("operations", 0)
 	defer bar.End()
 	var mutex sync.Mutex

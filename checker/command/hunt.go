@@ -15,18 +15,18 @@ import (
 func huntCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "hunt",
-		Usage:     "have some checkers look for a bug in the role code that this program was built with",
+		Usage:     "run a group of checkers on the protocol that this program was built with",
 		ArgsUsage: "HUNT",
-		Description: "HUNT is soak, refine, search, explore, replay, probe, repeat or life. Prints the first finding of each checker, as JSON, a line\n" +
-			"each, or nothing. 'check zoo' has copies of this program hunt that were built with planted bugs.",
+		Description: "HUNT is soak, refine, search, explore, replay, probe, repeat or life. Prints the first finding of each checker, as a line\n" +
+			"of JSON. 'check dev zoo' runs this command in builds with mutants.",
 		Flags: []cli.Flag{
 			&flags.Duration{Name: "limit", Value: 20 * time.Second,
 				Usage: "CPU time after which to give up", Validator: positive},
-			&cli.StringFlag{Name: "walks", Usage: "directory with the schedules that replay plays"},
+			&cli.StringFlag{Name: "walks", Usage: "directory of TLC behaviours for the hunt replay"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if c.Args().Len() != 1 {
-				return fmt.Errorf("hunt: want one hunt, found %d arguments", c.Args().Len())
+				return fmt.Errorf("hunt: expected one hunt, got %d arguments", c.Args().Len())
 			}
 			h, err := hunt.Find(c.Args().First())
 			if err != nil {

@@ -21,12 +21,12 @@ import (
 func ladderCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "ladder",
-		Usage:     "draw a part of a trace as text: who sent what to whom",
+		Usage:     "draw part of a trace as a text sequence diagram",
 		ArgsUsage: "FILE",
 		Flags: []cli.Flag{
-			&flags.Duration{Name: "from", Usage: "virtual time, like 1.5s"},
+			&flags.Duration{Name: "from", Usage: "start, in virtual time, such as 1.5s"},
 			&flags.Duration{Name: "to", Value: drawn, DefaultText: "2s after --from",
-				Usage: "virtual time; 0: to the end"},
+				Usage: "end, in virtual time; 0 means the end of the trace"},
 		},
 		Action: stoppable(onFile(func(_ context.Context, c *cli.Command, path string) error {
 			from, to := c.Duration("from"), c.Duration("to")
@@ -35,13 +35,13 @@ func ladderCommand() *cli.Command {
 			}
 			if from < 0 || to < 0 || to > 0 && to < from {
 				return fmt.Errorf(
-					"ladder: want times from 0 on, --to not before --from, found --from %v --to %v", from, to)
+					"ladder: --from %v --to %v is not a time range", from, to)
 			}
 			return withTrace(path, func(r *trace.Reader) error {
 				out := &counted{Writer: stdout}
 				err := trace.Ladder(out, r, trace.Options{From: from, To: to})
 				if err == nil && out.bytes == 0 {
-					return fmt.Errorf("%s: want a time at which something happens, found nothing from %v on",
+					return fmt.Errorf("%s: no events in the time range that starts at %v",
 						path, from)
 				}
 				return err
@@ -50,7 +50,7 @@ func ladderCommand() *cli.Command {
 	}
 }
 
-// drawn is the length of the drawn part.
+// drawn is the default length of the time range.
 const drawn = 2 * time.Second
 
 // counted counts the bytes that are written.
@@ -64,14 +64,14 @@ func (c *counted) Write(b []byte) (int, error) {
 	return c.Writer.Write(b)
 }
 
-// withTrace reads the trace in a file, in the folder of a run, or in a filed run.
+// withTrace reads the trace in a file, in the directory of a run, or in a saved run.
 func withTrace(path string, use func(*trace.Reader) error) error {
 	kind, err := ofKind(path, sniff.Trace, sniff.Run, sniff.FiledRun)
 	switch {
 	case err != nil:
 		return err
 	case kind == sniff.FiledRun:
-		return withFiledTrace(path, use)
+		return withSavedTrace(path, use)
 	case kind == sniff.Run:
 		path = filepath.Join(path, "trace.ndjson")
 	}
@@ -83,7 +83,7 @@ func withTrace(path string, use func(*trace.Reader) error) error {
 	return use(reader)
 }
 
-func withFiledTrace(path string, use func(*trace.Reader) error) error {
+func withSavedTrace(path string, use func(*trace.Reader) error) error {
 	f, err := filed.Read(path)
 	if err != nil {
 		return err
@@ -104,14 +104,14 @@ func proofCommand() *cli.Command {
 		Name:      "proof",
 		Usage:     "prove the protocol's core for any number of nodes, slots, ballots and values, with z3",
 		ArgsUsage: "[OBLIGATION…]",
-		Description: "The source is spec/proof/MultiPaxos.proof; weakened variants of it must fail. z3 is installed where that is possible.\n" +
-			"Without names, everything.",
+		Description: "The source is spec/proof/MultiPaxos.proof; its weakened variants must fail. A missing z3 is installed if possible.\n" +
+			"Without arguments, checks all obligations.",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "source", Value: proof.DefaultSource, Usage: "another proof"},
+			&cli.StringFlag{Name: "source", Value: proof.DefaultSource, Usage: "proof file"},
 			&cli.StringFlag{Name: "keep", Usage: "keep the SMT-LIB files in this directory"},
 			&flags.Duration{Name: "timeout", Value: proof.DefaultTimeout,
 				Usage: "wall-clock limit for each obligation, besides the resource limit of z3", Validator: positive},
-			&cli.BoolFlag{Name: "show", Usage: "print the counterexamples of what must fail, too"},
+			&cli.BoolFlag{Name: "show", Usage: "also print the counterexamples to the variants that must fail"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			outcome := proof.Check(ctx, stdout, proof.Options{

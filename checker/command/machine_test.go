@@ -23,7 +23,7 @@ func (t *tickets) Restore(snapshot string) (err error) {
 }
 
 // After one call of Register, all commands know a user's machine.
-func TestMachineOfAUser(t *testing.T) {
+func TestRegisteredMachine(t *testing.T) {
 	runs.Register("tickets", func() workload.Workload {
 		return workload.Workload{NewMachine: func() paxos.Machine {
 			return new(tickets)
@@ -32,7 +32,7 @@ func TestMachineOfAUser(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, args := range [][]string{
 		{"run", "--machine", "tickets", "--ops", "30"}, {"soak", "--machine", "tickets", "--seeds", "5"},
-		{"search", "--machine", "tickets", "--runs", "5", "--limit", "0"}, {"judge", outDir + "/run/trace.ndjson"},
+		{"search", "--machine", "tickets", "--runs", "5", "--limit", "0"}, {"verify", outDir + "/run/trace.ndjson"},
 		{"judge", outDir + "/run/history.ndjson"},
 	} {
 		code, stdout, stderr := check(t, args...)

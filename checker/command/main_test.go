@@ -26,7 +26,7 @@ func check(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	return code, stdout, stderr
 }
 
-// TestReportsAreWritten makes standard output refuse all writes, like a full disk. A command must
+// TestReportsAreWritten makes standard output reject all writes, like a full disk. A command must
 // not succeed then, because its report is lost.
 func TestReportsAreWritten(t *testing.T) {
 	closed, err := os.Open(os.DevNull) // for reading
@@ -68,8 +68,8 @@ func record(t *testing.T) string {
 	return dir
 }
 
-// TestFilesAreJudgedAndDamagedOnesAreNot judges the files of a run, which must pass. After damage,
-// the judges must refuse or condemn each file.
+// TestFilesAreJudgedAndDamagedOnesAreNot verifies the files of a run, which must pass. After damage,
+// the checkers must reject or condemn each file.
 func TestFilesAreJudgedAndDamagedOnesAreNot(t *testing.T) {
 	dir := record(t)
 	trace, history := filepath.Join(dir, "trace.ndjson"), filepath.Join(dir, "history.ndjson")
@@ -134,7 +134,7 @@ func unwrite(t *testing.T, trace string) string {
 
 func TestBadFlagsAreOneLine(t *testing.T) {
 	for line, want := range map[string]string{
-		"bogus":                     `want a command, or a file or folder that exists, found "bogus"`,
+		"bogus":                     `"bogus" is neither a command nor a file`,
 		"run --bogus":               "flag provided but not defined: -bogus",
 		"run --nodes 0":             "nodes: want 1 to 63, found 0",
 		"run --nodes many":          `invalid value "many"`,
@@ -143,57 +143,57 @@ func TestBadFlagsAreOneLine(t *testing.T) {
 		"run --faults loss=2":       "faults: loss: want a probability from 0 to 1, found 2",
 		"run --faults losses=1":     `found "losses=1"`,
 		"run --machine stack":       `machine: want one of [bank kv], found "stack"`,
-		"run extra":                 `want flags only, found "extra"`,
+		"run extra":                 `unexpected argument "extra"`,
 		"demo --seed -1":            `invalid value "-1"`,
-		"soak --seeds 0":            "want at least 1, found 0",
-		"soak --tlc -1":             "want at least 0, found -1",
-		"history --timeout 0s FILE": "want a time above 0, found 0s",
-		"proof --timeout -1s":       "want a time above 0, found -1s",
-		"soak --seeds 2 --first 18446744073709551615": "want a first seed of at most 18446744073709551613, found 18446744073709551615",
-		"run --checkpoint 9223372036854775807":        "want 0 to 1073741824, found 9223372036854775807 and 0",
+		"soak --seeds 0":            "must be at least 1",
+		"soak --tlc -1":             "must be at least 0",
+		"history --timeout 0s FILE": "must be positive",
+		"proof --timeout -1s":       "must be positive",
+		"soak --seeds 2 --first 18446744073709551615": "--first must be at most 18446744073709551613, not 18446744073709551615",
+		"run --checkpoint 9223372036854775807":        "must be between 0 and 1073741824",
 		"run --clients 100000000":                     "clients: want 1 to 100000, found 100000000",
-		"trace":                                       "want one file, found 0 arguments",
+		"trace":                                       "expected one file, got 0 arguments",
 		"trace no-such-file":                          "no-such-file: no such file or directory",
-		"replay --out d a b":                          "want one file with --out, whose files have fixed names, found 2",
+		"replay --out d a b":                          "--out takes one file, got 2",
 		"replay no-such-file":                         "no-such-file: no such file or directory",
-		"replay main_test.go":                         "main_test.go is a file of an unknown kind: want a trace, history, schedule, scenario or filed run",
+		"replay main_test.go":                         "main_test.go is a file of an unknown kind: expected a trace, history",
 		"history no-such-file":                        "no-such-file: no such file or directory",
-		"history one two":                             "want one file, found 2 arguments",
+		"history one two":                             "expected one file, got 2 arguments",
 		"play no-such-file":                           "no-such-file: no such file or directory",
-		"play --bug B0":                               `found "B0"`,
-		"play --bug S99 f":                            `found "S99"`,
-		"zoo bogus":                                   `found "bogus"`,
-		"zoo --workers 0":                             "want at least one worker, found 0",
-		"zoo --limit -1s S1":                          "want a time above 0, found -1s",
-		"gallery --limit 0s S1":                       "want a time above 0, found 0s",
-		"hunt --limit 0s search":                      "want a time above 0, found 0s",
-		"methods --limit -1s":                         "want a time above 0, found -1s",
-		"shortest --limit 0s L7":                      "want a time above 0, found 0s",
-		"zoo --hunt bogus":                            `hunt: want one of [soak`,
+		"play --bug B0":                               `unknown bug "B0"`,
+		"play --bug S99 f":                            `unknown bug "S99"`,
+		"zoo bogus":                                   `unknown bug "bogus"`,
+		"zoo --workers 0":                             "workers must be at least 1",
+		"zoo --limit -1s S1":                          "must be positive",
+		"gallery --limit 0s S1":                       "must be positive",
+		"hunt --limit 0s search":                      "must be positive",
+		"methods --limit -1s":                         "must be positive",
+		"shortest --limit 0s L7":                      "must be positive",
+		"zoo --hunt bogus":                            `unknown hunt "bogus"; use one of [soak`,
 		"zoo --write main_test.go":                    "main_test.go: want a part between",
-		"shortest --runs -1":                          "want at least 0 runs and 1 state, found -1 and 100000",
-		"hunt":                                        "want one hunt, found 0 arguments",
-		"hunt replay --walks no-such-dir":             "found none",
+		"shortest --runs -1":                          "runs must be at least 0",
+		"hunt":                                        "expected one hunt, got 0 arguments",
+		"hunt replay --walks no-such-dir":             "no schedules match",
 		"run --out main_test.go/run --ops 10":         "main_test.go",
-		"soak --workers 99999999":                     "want at most 1024, found 99999999",
-		"explore --workers 99999999 x":                "want at most 1024, found 99999999",
-		"explore --workers 0 single":                  "want at least 1, found 0",
-		"explore --limit -1 single":                   "want at least 0, found -1",
-		"explore --frontier -1 single":                "want at least 0, found -1",
-		"explore --share --steps 0 single":            "want at least 1, found 0",
+		"soak --workers 99999999":                     "must be at most 1024",
+		"explore --workers 99999999 x":                "must be at most 1024",
+		"explore --workers 0 single":                  "must be at least 1",
+		"explore --limit -1 single":                   "must be at least 0",
+		"explore --frontier -1 single":                "must be at least 0",
+		"explore --share --steps 0 single":            "must be at least 1",
 		"explore --corpus single":                     "--corpus has no effect without --equal and --share",
 		"explore --dir spec single":                   "--dir has no effect without",
 		"explore --equal --symmetry found":            "--symmetry has no effect with --equal",
 		"explore --equal --checkpoint f x":            "--checkpoint has no effect with --equal",
 		"explore --share --workers 2 single":          "--workers has no effect with --share",
-		"trace --tlc --workers 0 f":                   "want at least 1, found 0",
-		"coverage --walks -1":                         "want at least 1, found -1",
-		"share --runs 0":                              "want at least 1, found 0",
-		"ladder --from 3s --to 1s f":                  "want times from 0 on, --to not before --from, found --from 3s --to 1s",
-		"ladder --to -1s f":                           "want times from 0 on, --to not before --from, found --from 0s --to -1s",
-		"history --html main_test.go main_test.go":    "want a drawing in another file than the history, found --html main_test.go",
+		"trace --tlc --workers 0 f":                   "must be at least 1",
+		"coverage --walks -1":                         "must be at least 1",
+		"share --runs 0":                              "must be at least 1",
+		"ladder --from 3s --to 1s f":                  "--from 3s --to 1s is not a time range",
+		"ladder --to -1s f":                           "--from 0s --to -1s is not a time range",
+		"history --html main_test.go main_test.go":    "--html main_test.go would overwrite the history",
 		"spec --distributed 65 votes":                 "expected at least 1 worker, at most 64, and not with --repin, found 65",
-		"coverage --out no-such-dir/x":                "want a directory for no-such-dir/x: stat no-such-dir: no such file",
+		"coverage --out no-such-dir/x":                "cannot write no-such-dir/x: stat no-such-dir: no such file",
 	} {
 		code, _, stderr := check(t, strings.Fields(line)...)
 		assert.Equal(t, 2, code, line)

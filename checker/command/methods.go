@@ -15,16 +15,16 @@ import (
 func methodsCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "methods",
-		Usage:     "compare the methods of 'search' on planted bugs",
+		Usage:     "compare the methods of 'search' on mutants",
 		ArgsUsage: "[BUG…]",
-		Description: "Builds this program with each bug, has it search several times with each method, and prints a table in\n" +
+		Description: "Builds this program with each mutant, searches several times with each method, and prints a table in\n" +
 			"Markdown: the median of the CPU seconds until the bug was found, and how many searches found it if not all did.",
 		Flags: []cli.Flag{
 			&flags.Int{Name: "runs", Value: 10, Usage: "searches for each bug and method, with seeds 1, 2, …"},
 			&flags.Duration{Name: "limit", Value: time.Minute, Usage: "CPU time of each search", Validator: positive},
 			&cli.StringSliceFlag{Name: "method", Value: search.Methods, Usage: "method to compare, may be repeated"},
-			&cli.BoolFlag{Name: "refine", Usage: "hold each step against the specification, too"},
-			&flags.Int{Name: "workers", Value: 2, Usage: "searches at a time"},
+			&cli.BoolFlag{Name: "refine", Usage: "also validate each step against the specification"},
+			&flags.Int{Name: "workers", Value: 2, Usage: "number of concurrent searches"},
 			writeFlag(),
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
@@ -41,5 +41,5 @@ func methodsCommand() *cli.Command {
 
 func writeFlag() cli.Flag {
 	return &cli.StringFlag{Name: "write",
-		Usage: "update the rows of these bugs in this document, one by one: fuzz/zoo/measured.md"}
+		Usage: "update the rows of these mutants in this document, such as fuzz/zoo/measured.md"}
 }

@@ -23,13 +23,14 @@ import (
 func pageCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "page",
-		Usage:     "write a page that shows a run event by event in a browser, from the first wrong step on",
+		Usage:     "write the trace page of a run, which shows it event by event in a browser",
 		ArgsUsage: "TRACE|RUN|DIR",
-		Description: "TRACE is a trace, of a simulated or a real cluster; a history.ndjson beside it is shown with it. RUN is a filed run, which\n" +
-			"is done again. Of a DIR it is the trace.ndjson, or else each filed run. The page is written beside what it shows.",
+		Description: "TRACE is the trace of a simulated or real cluster; a history.ndjson beside it is shown, too. RUN is a saved\n" +
+			"run, which is replayed and also gets a Porcupine page. DIR stands for its trace.ndjson, or else for all its saved\n" +
+			"runs. Pages are written beside their input.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "o", Usage: "write the page to this `FILE`"},
-			&flags.Uint64{Name: "event", Usage: "show the part of a very long trace that is around this event"},
+			&flags.Uint64{Name: "event", Usage: "for a very long trace, show the part around this event"},
 		},
 		Action: stoppable(onFile(func(ctx context.Context, c *cli.Command, path string) error {
 			runs, err := runsAt(path)
@@ -37,7 +38,7 @@ func pageCommand() *cli.Command {
 				return err
 			}
 			if out := c.String("o"); out != "" && len(runs) > 1 {
-				return fmt.Errorf("page: want one run with -o, found %d in %s", len(runs), path)
+				return fmt.Errorf("page: -o requires one run, but %s has %d", path, len(runs))
 			}
 			for _, run := range runs {
 				if err := writePage(ctx, c, run); err != nil {
@@ -49,7 +50,7 @@ func pageCommand() *cli.Command {
 	}
 }
 
-// runsAt returns the path, or the runs in it if it is a folder.
+// runsAt returns the path, or the runs in it if it is a directory.
 func runsAt(path string) ([]string, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -63,7 +64,7 @@ func runsAt(path string) ([]string, error) {
 	}
 	runs, err := glob.In(path, "*.txtar")
 	if err == nil && len(runs) == 0 {
-		err = fmt.Errorf("%s: want a trace.ndjson or filed runs (.txtar), found none", path)
+		err = fmt.Errorf("%s has neither a trace.ndjson nor saved runs (.txtar)", path)
 	}
 	return runs, err
 }
@@ -81,13 +82,13 @@ func writePage(ctx context.Context, c *cli.Command, run string) error {
 	}
 	out = cmp.Or(c.String("o"), filepath.Join(dir, out))
 	if sameFile(out, run) {
-		return fmt.Errorf("page: want another file than the run, found -o %s", out)
+		return fmt.Errorf("page: -o %s would overwrite the input", out)
 	}
-	is, err := isFiled(run)
+	is, err := isSavedRun(run)
 	switch {
 	case err != nil:
 	case is:
-		err = drawFiled(ctx, run, out)
+		err = drawSavedRun(ctx, run, out)
 	default:
 		err = tracePage(run, out, c.Uint64("event"))
 	}
@@ -97,8 +98,8 @@ func writePage(ctx context.Context, c *cli.Command, run string) error {
 	return err
 }
 
-// isFiled recognizes a filed run. A trace begins with a brace.
-func isFiled(path string) (bool, error) {
+// isSavedRun recognizes a saved run. A trace begins with a brace.
+func isSavedRun(path string) (bool, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return false, err
@@ -109,7 +110,7 @@ func isFiled(path string) (bool, error) {
 	return err == nil && begin[0] != '{', nil
 }
 
-// tracePage uses the verdict beside the trace, if it is about this trace, and else judges the
+// tracePage uses the verdict beside the trace, if it is about this trace, and else verifies the
 // trace.
 func tracePage(path, out string, event uint64) error {
 	beside := func(name string) string {
@@ -135,8 +136,8 @@ func tracePage(path, out string, event uint64) error {
 	return page.Write(out, run)
 }
 
-// drawFiled writes the page of a filed run.
-func drawFiled(ctx context.Context, path, out string) error {
+// drawSavedRun writes the page of a saved run.
+func drawSavedRun(ctx context.Context, path, out string) error {
 	f, err := filed.Read(path)
 	if err != nil {
 		return err
@@ -154,7 +155,7 @@ func drawFiled(ctx context.Context, path, out string) error {
 	}
 	text, err := cmd.CombinedOutput()
 	if exit := new(exec.ExitError); errors.As(err, &exit) && exit.ExitCode() == 1 {
-		return nil // the run differs from the filed one: the page shows the new one
+		return nil // the run differs from the saved one: the page shows the new one
 	} else if err != nil {
 		return fmt.Errorf("%s: %w: %s", path, err, bytes.TrimSpace(text))
 	}

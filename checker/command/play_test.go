@@ -14,7 +14,7 @@ import (
 
 const lesson = "../../impl/paxos/testdata/command.txt"
 
-// TestPlay plays a scenario by each of its ways, and prints it as it is filed.
+// TestPlay plays a scenario by each of its ways, and prints it as it is saved.
 func TestPlay(t *testing.T) {
 	want, err := os.ReadFile(lesson)
 	require.NoError(t, err)
@@ -56,7 +56,7 @@ func TestPlayProblems(t *testing.T) {
 	}
 }
 
-// TestLessons holds that the scenarios to begin with are there, and that the README has them
+// TestLessons checks that the scenarios to begin with are there, and that the README has them
 // in the same order.
 func TestLessons(t *testing.T) {
 	code, stdout, _ := check(t, "play")

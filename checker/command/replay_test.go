@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// filedRun returns a filed run that passes, and its path.
+// filedRun returns a saved run that passes, and its path.
 func filedRun(t *testing.T) (f *filed.File, path string) {
 	f, err := filed.New("two operations", "", "",
 		runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2}})
@@ -40,7 +40,7 @@ func TestReplayComparesWithTheFile(t *testing.T) {
 }
 
 // A file that says that the run fails is not reproduced by one that passes.
-func TestReplayTellsWhatDiffers(t *testing.T) {
+func TestReplayReportsDifferences(t *testing.T) {
 	f, path := filedRun(t)
 	f.Failure = "Agreement: two values"
 	require.NoError(t, os.WriteFile(path, []byte(f.String()), 0o644))
@@ -61,7 +61,7 @@ func TestReplayTellsWhatDiffers(t *testing.T) {
 	assert.Equal(t, 0, code)
 }
 
-func TestReplayRefusesBadFiles(t *testing.T) {
+func TestReplayRejectsInvalidFiles(t *testing.T) {
 	f, path := filedRun(t)
 	for name, text := range map[string]string{
 		"empty":        "",
@@ -77,7 +77,7 @@ func TestReplayRefusesBadFiles(t *testing.T) {
 	}
 	code, _, stderr := check(t, "replay")
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, "want a file")
+	assert.Contains(t, stderr, "no file given")
 }
 
 // The report of a seed begins with the wrong step, goes on to the harm, and names both pages.

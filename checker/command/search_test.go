@@ -23,21 +23,21 @@ func TestSearch(t *testing.T) {
 	assert.Contains(t, stdout, `"found":"","runs":3,`)
 	code, _, stderr := check(t, "search", "--method", "luck")
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, `method: want one of [uniform pct pos guided], found "luck"`)
+	assert.Contains(t, stderr, `unknown method "luck"; use one of [uniform pct pos guided]`)
 	for flag, value := range map[string]string{"--limit": "-5s", "--runs": "-1"} {
 		code, _, stderr = check(t, "search", flag, value)
 		assert.Equal(t, 2, code)
-		assert.Contains(t, stderr, "limit and runs: want at least 0, found")
+		assert.Contains(t, stderr, "limit and runs must not be negative")
 	}
 	for _, command := range []string{"methods", "shortest"} {
 		code, stdout, stderr = check(t, command, "--method", "luck", "S1")
 		assert.Equal(t, 2, code)
 		assert.Empty(t, stdout)
-		assert.Equal(t, "check: method: want one of [uniform pct pos guided], found \"luck\"\n", stderr, command)
+		assert.Equal(t, "check: unknown method \"luck\"; use one of [uniform pct pos guided]\n", stderr, command)
 	}
 	code, _, stderr = check(t, "methods", "--runs", "0", "S1")
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, "want at least 1 run")
+	assert.Contains(t, stderr, "runs and workers must be at least 1")
 }
 
 func TestSchedule(t *testing.T) {
@@ -51,11 +51,11 @@ func TestSchedule(t *testing.T) {
 	t.Chdir(filepath.Dir(path))
 	code, _, stderr := check(t, "schedule", "--shrink", path)
 	assert.Equal(t, 0, code, stderr)
-	assert.NoDirExists(t, outDir, "what passes is not filed")
+	assert.NoDirExists(t, outDir, "what passes is not saved")
 	require.NoError(t, os.WriteFile(path, []byte(s.String()+"x"), 0o644))
 	code, _, stderr = check(t, "schedule", path)
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, "want nothing after the end")
+	assert.Contains(t, stderr, "unexpected \"x\" after the end")
 }
 
 // What was interrupted found nothing, and does not say so.
@@ -69,8 +69,8 @@ func TestInterruptedSearch(t *testing.T) {
 	assert.Contains(t, stderr, "search: interrupted after 0 schedules")
 }
 
-// Bugs are planted in the source, so the folder must be that of the project.
-func TestPlantedElsewhere(t *testing.T) {
+// Bugs are planted in the source, so the directory must be that of the project.
+func TestMutationNeedsModuleRoot(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, command := range []string{"gallery", "zoo --hunt search", "methods", "shortest"} {
 		code, _, stderr := check(t, append(strings.Fields(command), "S3")...)
@@ -79,8 +79,8 @@ func TestPlantedElsewhere(t *testing.T) {
 	}
 }
 
-// A device has no end: the schedule is refused when it is longer than any can be.
-func TestScheduleHasAnEnd(t *testing.T) {
+// A device has no end: the schedule is rejected when it is longer than any can be.
+func TestScheduleSizeLimit(t *testing.T) {
 	code, _, stderr := check(t, "schedule", "/dev/zero")
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, "/dev/zero:1: want at most 16777216 bytes, found more")

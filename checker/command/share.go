@@ -18,24 +18,24 @@ import (
 func shareCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "share",
-		Usage:     "measure how much of what can be reached in small models the simulator's runs and the fuzz corpus hit",
+		Usage:     "measure what fraction of the states of small models the simulator and the fuzz corpus reach",
 		ArgsUsage: "[MODEL…]",
-		Description: "MODEL is one of fuzz/testdata/share; none: all. Each is visited whole, and compared with the specification. Then the\n" +
-			"simulator runs on the model's cluster: at random, by random schedules, by the inputs of fuzz/testdata/fuzz, and by\n" +
-			"mutations of these. The part of a run counts that stays within the model's bounds. A state there that the visit\n" +
-			"missed fails the command.",
+		Description: "MODEL is one of fuzz/testdata/share; the default is all. Each is explored completely and compared with the\n" +
+			"specification. The simulator then runs the model's cluster with random faults, random schedules, the fuzz corpus,\n" +
+			"and mutations of the corpus. A run counts as long as it stays within the model's bounds. The command fails if a run\n" +
+			"reaches a state that the explorer missed.",
 		Flags: []cli.Flag{
-			&flags.Int{Name: "runs", Value: 1000, Usage: "of each kind that is drawn",
+			&flags.Int{Name: "runs", Value: 1000, Usage: "number of runs of each random kind",
 				Validator: within(1, 1_000_000_000)},
 			&flags.Uint64{Name: "seed", Value: 1},
-			&flags.Int{Name: "workers", Value: runtime.NumCPU(), Usage: "goroutines that visit",
-				Validator: within(1, mostWorkers)},
+			&flags.Int{Name: "workers", Value: runtime.NumCPU(), Usage: "number of goroutines that explore",
+				Validator: within(1, maxWorkers)},
 		},
-		Action: sharing,
+		Action: runShare,
 	}
 }
 
-func sharing(ctx context.Context, c *cli.Command) (err error) {
+func runShare(ctx context.Context, c *cli.Command) (err error) {
 	data := filepath.Join("fuzz", "testdata")
 	o := share.Options{Spec: "spec", Models: filepath.Join(data, "share"), Corpus: filepath.Join(data, "fuzz"),
 		Names: c.Args().Slice(), Runs: c.Int("runs"), Seed: c.Uint64("seed"), Workers: c.Int("workers")}

@@ -13,8 +13,8 @@ func TestShare(t *testing.T) {
 	assert.Contains(t, stdout, "| alone | 1415 | random schedules | 10 | ")
 	code, _, stderr = check(t, "share", "--runs", "0")
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, "want at least 1, found 0")
+	assert.Contains(t, stderr, "must be at least 1")
 	code, _, stderr = check(t, "share", "nowhere")
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, `want one of [alone alonecrash pair paircrash], found "nowhere"`)
+	assert.Contains(t, stderr, `unknown model "nowhere"; use one of [alone alonecrash pair paircrash]`)
 }

@@ -15,22 +15,22 @@ import (
 func shortestCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "shortest",
-		Usage:     "compare what shrinking leaves of random failures with the shortest ones, which breadth-first search finds",
+		Usage:     "compare shrunk random failures with the shortest ones that breadth-first search finds",
 		ArgsUsage: "[BUG…]",
-		Description: "Builds this program with each bug. Breadth-first search of all that the role code can do in small models, from the\n" +
-			"founding of the cluster on, finds the shortest way to a step that the specification does not have. Random searches find\n" +
-			"another, and shrinking makes it small. Both are counted in moves: steps that change a node, or send something new.",
+		Description: "Builds this program with each mutant. Breadth-first search of small models finds the shortest path from\n" +
+			"bootstrap to a wrong step. Random searches find other paths, which are shrunk. Both are measured in moves: steps\n" +
+			"that change a node or send a new message.",
 		Flags: []cli.Flag{
-			&flags.Int{Name: "runs", Value: 2, Usage: "random failures that are made small"},
+			&flags.Int{Name: "runs", Value: 2, Usage: "number of random failures to shrink"},
 			&flags.Int{Name: "states", Value: 100_000,
-				Usage: "of each model, after which breadth-first search gives up"},
+				Usage: "limit of breadth-first search in each model"},
 			&flags.Duration{Name: "limit", Value: 10 * time.Second,
 				Usage: "CPU time of each random search", Validator: positive},
 			&cli.BoolFlag{Name: "refine", Value: true,
-				Usage: "look for steps that the specification does not have; false: for other failures, without breadth-first search"},
-			&cli.StringFlag{Name: "method", Value: "pos", Usage: "of the random searches"},
+				Usage: "look for wrong steps; if false, look for other failures, without breadth-first search"},
+			&cli.StringFlag{Name: "method", Value: "pos", Usage: "method of the random searches"},
 			writeFlag(),
-			&cli.StringFlag{Name: "here", Hidden: true, Usage: "the bug that this program was built with"},
+			&cli.StringFlag{Name: "here", Hidden: true, Usage: "the mutant that this program was built with"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			o := hunt.Shortest{Runs: c.Int("runs"), States: c.Int("states"), Limit: c.Duration("limit"),

@@ -10,23 +10,23 @@ import (
 	"multipaxos/internal/progress"
 )
 
-// planted is this program with known bugs. It is built on first use, and removed when the command
+// planted is this program with all mutants. It is built on first use, and removed when the command
 // ends.
-var planted withBugs
+var planted mutantBuild
 
-type withBugs struct {
+type mutantBuild struct {
 	dir     string
 	program *zoo.Together
 }
 
-func (p *withBugs) remove() error {
+func (p *mutantBuild) remove() error {
 	dir := p.dir
-	*p = withBugs{}
+	*p = mutantBuild{}
 	return os.RemoveAll(dir)
 }
 
-// command returns a command that runs the program with a bug.
-func (p *withBugs) command(ctx context.Context, bug string, args ...string) (*exec.Cmd, error) {
+// command returns a command that runs the program with one mutant.
+func (p *mutantBuild) command(ctx context.Context, bug string, args ...string) (*exec.Cmd, error) {
 	if _, err := zoo.Find(bug); err != nil {
 		return nil, err
 	}
@@ -36,15 +36,15 @@ func (p *withBugs) command(ctx context.Context, bug string, args ...string) (*ex
 	return p.program.Command(ctx, bug, args...)
 }
 
-func (p *withBugs) build(ctx context.Context) (err error) {
+func (p *mutantBuild) build(ctx context.Context) (err error) {
 	if p.program != nil {
 		return nil
 	}
 	if !isFile("go.mod") {
-		return errors.New("want to build in the project's folder, found no go.mod")
+		return errors.New("mutants are built from source; run this in the project's root directory")
 	}
 	if p.dir, err = os.MkdirTemp("", "planted"); err == nil {
-		err = progress.During("building the program with the known bugs", func() (err error) {
+		err = progress.During("building the program with all mutants", func() (err error) {
 			p.program, err = zoo.BuildTogether(ctx, ".", p.dir, "./checker/cmd/check")
 			return err
 		})

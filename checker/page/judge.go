@@ -13,10 +13,10 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// AllWell is the title of a run that every judge passed.
+// AllWell is the title of a run that passed every check.
 const AllWell = "each step is one that the specification allows, and one order explains every answer"
 
-// Judge judges the trace in a file, and a history unless its path is "".
+// Judge checks the trace in a file, and the history unless its path is "".
 func Judge(path, history string) (Verdict, error) {
 	result, err := refine.File(path)
 	if err != nil {
@@ -45,7 +45,7 @@ func Judge(path, history string) (Verdict, error) {
 	return v.With(report, func() (*trace.Reader, error) { return trace.Open(path) })
 }
 
-// WrongStep returns the finding for an event that is no step of the specification.
+// WrongStep returns the finding for a step that the specification forbids.
 func WrongStep(v *refine.Verdict) Finding {
 	f := Finding{Property: Refinement, Event: v.Seq, Time: v.Time, Text: v.Event, Field: v.Field, Expected: v.Expected,
 		Found: v.Found, Code: v.Methods}
@@ -56,7 +56,7 @@ func WrongStep(v *refine.Verdict) Finding {
 }
 
 // With adds the verdict on the history, if there is one. open opens the trace, to find the event of
-// a wrong answer.
+// a wrong response.
 func (v Verdict) With(report *linear.Report, open func() (*trace.Reader, error)) (Verdict, error) {
 	if report != nil && report.Verdict == linear.Violation {
 		f, err := wrongAnswer(report, open)
@@ -93,7 +93,7 @@ func (v *Verdict) finish() {
 	}
 }
 
-// contradiction is the property of traces that say nothing impossible.
+// contradiction is the property that a trace is consistent with itself.
 const contradiction = "Trace"
 
 // headline describes the first finding in a line, and lists the other broken properties.

@@ -1,4 +1,4 @@
-// Package page writes the inspection page of a run: one HTML file that shows, event by event, what
+// Package page writes the trace page of a run: one HTML file that shows, event by event, what
 // the nodes did, what state they were in, and which step was the first wrong one. It needs a
 // browser and nothing else: the page holds the trace, and its policy forbids requests.
 //
@@ -24,13 +24,13 @@ import (
 
 // Run is the content of a page.
 type Run struct {
-	Trace   string  // the file
-	History string  // the file; "": none
-	Verdict Verdict // of the judges
-	Links   []Link  // to files beside the page
-	Event   uint64  // the event to show if the trace is too long for a page; 0: the first finding
+	Trace   string  // path of the trace
+	History string  // path of the history; optional
+	Verdict Verdict // the checkers' findings
+	Links   []Link  // links to files beside the page
+	Event   uint64  // the event to show if the trace is too long for a page; 0 means the first finding
 
-	limit int // events on the page; 0: mostEvents
+	limit int // most events on the page; 0 means mostEvents
 }
 
 // Link leads to a file beside the page.
@@ -63,7 +63,7 @@ type content struct {
 	Style   template.CSS
 	Verdict any
 	Start   *start
-	Trace   template.HTML // compressed, in letters that need no escaping
+	Trace   template.HTML // compressed, in base64, which needs no escaping
 	History template.HTML
 	Scripts []template.JS
 }

@@ -26,7 +26,7 @@ type Outcome string
 const (
 	Passed  Outcome = "passed"
 	Failed  Outcome = "failed"
-	Unknown Outcome = "unknown" // a judge gave up
+	Unknown Outcome = "unknown" // a checker gave up
 )
 
 // Verdict is the verdict of a run, for programs to read.
@@ -35,19 +35,19 @@ type Verdict struct {
 	Version  int       `json:"version"`
 	Outcome  Outcome   `json:"outcome"`
 	Title    string    `json:"title"`
-	Command  string    `json:"command,omitempty"`     // that does the run again
-	Bytes    int64     `json:"trace_bytes,omitempty"` // the size of the trace that was judged
+	Command  string    `json:"command,omitempty"`     // reproduces the run
+	Bytes    int64     `json:"trace_bytes,omitempty"` // size of the checked trace
 	Findings []Finding `json:"findings"`              // the first wrong step, then others by event
 }
 
 // Finding is a property that an event breaks.
 type Finding struct {
 	Property string        `json:"property"`
-	Event    uint64        `json:"event,omitempty"` // of the trace; none: no event that was recorded breaks it
-	Time     time.Duration `json:"time,omitempty"`  // of that event, in nanoseconds since the start of the run
+	Event    uint64        `json:"event,omitempty"` // number in the trace; 0 if no single event is to blame
+	Time     time.Duration `json:"time,omitempty"`  // nanoseconds from the start of the run to the event
 	Node     string        `json:"node,omitempty"`  // where it happened
 	Text     string        `json:"text"`
-	Field    string        `json:"field,omitempty"` // that is wrong; with it, the next two
+	Field    string        `json:"field,omitempty"` // the wrong field, whose values follow
 	Expected string        `json:"expected,omitempty"`
 	Found    string        `json:"found,omitempty"`
 	Code     []string      `json:"code,omitempty"` // the methods that took the step
@@ -64,7 +64,7 @@ func (v Verdict) Write(path, trace string) error {
 	}
 	v.Format, v.Version, v.Bytes = VerdictFormat, VerdictVersion, info.Size()
 	if v.Findings == nil {
-		v.Findings = []Finding{} // a list, for who reads it
+		v.Findings = []Finding{} // encode an empty list, not null
 	}
 	text, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
@@ -80,11 +80,11 @@ func ReadVerdict(path string) (v Verdict, err error) {
 		return v, err
 	}
 	if err := json.Unmarshal(text, &v); err != nil {
-		return v, fmt.Errorf("%s: want a verdict in JSON: %w", path, err)
+		return v, fmt.Errorf("%s: invalid verdict: %w", path, err)
 	}
 	if v.Format != VerdictFormat || v.Version != VerdictVersion {
-		return v, fmt.Errorf("%s: want format %q, version %d, found format %q, version %d", path, VerdictFormat,
-			VerdictVersion, v.Format, v.Version)
+		return v, fmt.Errorf("%s: got format %q, version %d, want format %q, version %d", path, v.Format, v.Version,
+			VerdictFormat, VerdictVersion)
 	}
 	return v, nil
 }

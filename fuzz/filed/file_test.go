@@ -20,7 +20,7 @@ import (
 
 // Two failures of one seed, on a bank and on a store, have two files; the same one
 // found again has one.
-func TestWhatIsFoundHasItsOwnName(t *testing.T) {
+func TestSaveFoundNamesAreUnique(t *testing.T) {
 	dir := t.TempDir()
 	names := map[string]bool{}
 	for _, machine := range []string{"bank", "kv", "kv"} {
@@ -34,8 +34,8 @@ func TestWhatIsFoundHasItsOwnName(t *testing.T) {
 	require.Len(t, names, 2)
 }
 
-// A run of choices is filed, too; here one that passes.
-func TestChoicesAreFiled(t *testing.T) {
+// A run of choices is saved, too; here one that passes.
+func TestSaveChoices(t *testing.T) {
 	faults, err := sim.ParseFaults("loss=0.05,crash")
 	require.NoError(t, err)
 	repro := runs.Repro{Scenario: runs.Scenario{Machine: "bank", Nodes: 3, Clients: 2, Operations: 4, Faults: faults},
@@ -51,8 +51,8 @@ func TestChoicesAreFiled(t *testing.T) {
 	assert.Empty(t, r.Differences)
 }
 
-// Long runs are filed with the beginning of their trace, and the beginning and end of their ladder.
-func TestLongRunsAreCut(t *testing.T) {
+// Long runs are saved with the beginning of their trace, and the beginning and end of their ladder.
+func TestTruncateLongRuns(t *testing.T) {
 	f, err := New("no faults", "",
 		"", runs.Repro{Scenario: runs.Scenario{Machine: "kv", Nodes: 5, Clients: 5, Operations: 200}})
 	require.NoError(t, err)
@@ -67,7 +67,7 @@ func TestLongRunsAreCut(t *testing.T) {
 
 const gallery = "../../histories"
 
-// Every file of the gallery is read strictly; the protocol as it is passes under each schedule.
+// Every file of the gallery is read strictly; the unmodified protocol passes under each schedule.
 func TestGalleryPassesWithoutItsBugs(t *testing.T) {
 	files, names, err := ReadGallery(gallery)
 	require.NoError(t, err)
@@ -226,8 +226,8 @@ func TestGalleryIsSmall(t *testing.T) {
 	assert.Less(t, total, int64(3<<20))
 }
 
-// A run that was filed before the protocol changed is done again, and says so.
-func TestFiledBeforeTheProtocolChanged(t *testing.T) {
+// A run that was saved before the protocol changed is done again, and says so.
+func TestReplayOldTraceVersion(t *testing.T) {
 	released, err := Read("testdata/S3.v1.txtar")
 	require.NoError(t, err)
 	assert.Equal(t, 1, released.TraceVersion)

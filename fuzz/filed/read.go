@@ -15,7 +15,7 @@ import (
 // section is a file of an archive.
 type section struct {
 	name, text string
-	line       int // of its first line, in the archive
+	line       int // where the text begins in the archive
 }
 
 // formatArchive writes the format of golang.org/x/tools/txtar. Each text ends with a newline.
@@ -28,8 +28,8 @@ func formatArchive(comment string, sections []section) string {
 	return b.String()
 }
 
-// parseArchive reads the output of formatArchive. Unlike txtar.Parse it returns the line of each
-// text.
+// parseArchive reads the output of formatArchive. Unlike txtar.Parse, it records the line of each
+// section.
 func parseArchive(text string) (sections []section) {
 	number, offset, begin := 0, 0, 0
 	for line := range strings.Lines(text) {
@@ -60,9 +60,9 @@ func Read(path string) (*File, error) {
 // and people may add notes above the first section, and comments to the schedule.
 func Parse(name, text string) (*File, error) {
 	if text = host.Plain(text); strings.HasSuffix(text, "}") {
-		text += "\n" // the last line is an event: it ends so
+		text += "\n" // the last event is complete
 	}
-	if err := host.CheckText(name, text, "filed run"); err != nil {
+	if err := host.CheckText(name, text, "saved run"); err != nil {
 		return nil, err
 	}
 	return (&fileParser{name: name, sections: parseArchive(text)}).parse()
@@ -75,9 +75,9 @@ func clip(text string) string {
 	return strings.ToValidUTF8(text[:120], "") + "…"
 }
 
-// difference returns the first line, from 1, in which two texts differ, or 0. Spaces at its end do
-// not count.
-func difference(want, found string) (line int, wanted, other string) {
+// firstDifference returns the first line, counted from 1, in which two texts differ, or 0. It
+// ignores trailing spaces.
+func firstDifference(want, found string) (line int, wanted, other string) {
 	if want == found {
 		return 0, "", ""
 	}
@@ -99,7 +99,7 @@ type fileParser struct {
 	next     int
 }
 
-// section returns the next one, which must have one of the names.
+// section returns the next section, which must have one of the names.
 func (p *fileParser) section(names ...string) (section, error) {
 	line, found := 0, "the end of the file"
 	if p.next < len(p.sections) {
@@ -116,7 +116,7 @@ func (p *fileParser) section(names ...string) (section, error) {
 	} else {
 		line = 1
 	}
-	return section{}, fmt.Errorf("%s:%d: want the section %s, found %s", p.name, line,
+	return section{}, fmt.Errorf("%s:%d: expected section %s, got %s", p.name, line,
 		strings.Join(names, " or "), found)
 }
 
@@ -152,7 +152,7 @@ func (p *fileParser) parse() (*File, error) {
 	}
 	if p.next < len(p.sections) {
 		s := p.sections[p.next]
-		return nil, fmt.Errorf("%s:%d: want the end of the file, found the section %s", p.name, s.line-1, s.name)
+		return nil, fmt.Errorf("%s:%d: unexpected section %s", p.name, s.line-1, s.name)
 	}
 	return f, nil
 }
@@ -167,24 +167,25 @@ func (m *Meta) read(name string, s section) error {
 	}
 	switch {
 	case m.Format != Format:
-		return fmt.Errorf("%s:%d: want format %q, found %q", name, s.line, Format, m.Format)
+		return fmt.Errorf("%s:%d: unknown format %q; a saved run has %q", name, s.line, m.Format, Format)
 	case m.Version < 1 || m.Version > Version:
-		return fmt.Errorf("%s:%d: want version 1 to %d, found %d", name, s.line, Version, m.Version)
+		return fmt.Errorf("%s:%d: unsupported version %d; this program reads 1 to %d", name, s.line, m.Version, Version)
 	case m.TraceVersion < 1 || m.TraceVersion > trace.Version || m.HistoryVersion != linear.Version:
-		return fmt.Errorf("%s:%d: want versions 1 to %d and %d of trace and history, found %d and %d", name, s.line,
-			trace.Version, linear.Version, m.TraceVersion, m.HistoryVersion)
+		return fmt.Errorf("%s:%d: unsupported trace version %d or history version %d; this program reads 1 to %d, and %d",
+			name, s.line, m.TraceVersion, m.HistoryVersion, trace.Version, linear.Version)
 	}
-	return m.once(name, s)
+	return m.checkCanonical(name, s)
 }
 
-// once refuses keys that come twice or have another case: package json reads them, and forgets one.
-func (m *Meta) once(name string, s section) error {
+// checkCanonical rejects keys that are repeated or differ in case, which encoding/json would accept
+// silently.
+func (m *Meta) checkCanonical(name string, s section) error {
 	var written bytes.Buffer
 	if err := json.Indent(&written, []byte(strings.TrimSpace(s.text)), "", "  "); err != nil {
 		return fmt.Errorf("%s:%d: meta.json: %w", name, s.line, err)
 	}
-	if line, want, found := difference(m.text(), written.String()); line > 0 {
-		return fmt.Errorf("%s:%d: want %q, found %q", name, s.line+line-1, clip(want), clip(found))
+	if line, want, found := firstDifference(m.text(), written.String()); line > 0 {
+		return fmt.Errorf("%s:%d: got %q, want %q", name, s.line+line-1, clip(found), clip(want))
 	}
 	return nil
 }

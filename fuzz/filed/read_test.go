@@ -56,7 +56,7 @@ func TestFilesAreReplayed(t *testing.T) {
 }
 
 // Each damage is an error that names the file and the line.
-func TestBadFilesAreRefused(t *testing.T) {
+func TestParseRejectsInvalidFiles(t *testing.T) {
 	good := smallFile(t).String()
 	line := func(text string) string { // the number of the line that begins so
 		at := strings.Index(good, "\n"+text)
@@ -69,30 +69,29 @@ func TestBadFilesAreRefused(t *testing.T) {
 		return strings.Replace(good, old, new, 1)
 	}
 	for name, c := range map[string]struct{ text, want string }{
-		"empty":       {"", "f:1: want a filed run, found an empty file"},
-		"no sections": {"hello\n", "f:1: want the section meta.json, found the end of the file"},
+		"empty":       {"", "f:1: want a saved run, found an empty file"},
+		"no sections": {"hello\n", "f:1: expected section meta.json, got the end of the file"},
 		"cut":         {good[:len(good)-7], "want a whole last line, found a cut one"},
 		"cut in the middle": {good[:strings.Index(good, "-- ladder.txt --")],
-			"want the section ladder.txt, found the end of the file"},
+			"expected section ladder.txt, got the end of the file"},
 		"binary": {replace("-- ladder.txt --\n", "-- ladder.txt --\n\xff\n"), "want UTF-8"},
 		"too long": {good + strings.Repeat("x", host.MaxText) + "\n",
 			"f:1: want at most 16777216 bytes, found more"},
 		"other format": {replace(`"multipaxos-run"`, `"multipaxos-walk"`),
-			line(`{`) + ` want format "multipaxos-run", found "multipaxos-walk"`},
+			line(`{`) + ` unknown format "multipaxos-walk"`},
 		"other version": {replace(`"version": 2,`+"\n  \"title", `"version": 3,`+"\n  \"title"),
-			line(`{`) + " want version 1 to 2, found 3"},
-		"other trace": {replace(`"trace_version": 6`, `"trace_version": 7`),
-			"want versions 1 to 6 and 1 of trace and history, found 7 and 1"},
+			line(`{`) + " unsupported version 3"},
+		"other trace":   {replace(`"trace_version": `, `"trace_version": 99`), "unsupported trace version 99"},
 		"unknown field": {replace(`  "steps"`, `  "stops"`), `meta.json: json: unknown field "stops"`},
 		"key twice":     {replace(`  "steps"`, `  "version": 1,`+"\n"+`  "steps"`), "want"},
 		"unknown section": {replace("-- ladder.txt --", "-- letter.txt --"),
-			line("-- ladder.txt") + " want the section ladder.txt, found letter.txt"},
-		"one section more": {good + "-- more --\n", "want the end of the file, found the section more"},
+			line("-- ladder.txt") + " expected section ladder.txt, got letter.txt"},
+		"one section more": {good + "-- more --\n", "unexpected section more"},
 		"unknown schedule": {replace("\nschedule 1\n", "\nschedule 9\n"),
-			line("schedule 1") + ` want "schedule 1", found "schedule 9"`},
+			line("schedule 1") + ` expected "schedule 1", got "schedule 9"`},
 		"unknown act": {replace("\nend\n", "\n4000 jump 1\nend\n"), line("end") + " act: want one of"},
 		"number of nodes": {replace("\nmachine kv\nnodes ", "\nmachine kv\nnodes x"),
-			line("nodes") + " want nodes, a number"},
+			line("nodes") + " nodes must be a non-negative number"},
 		"UTF-16": {"\xff\xfe" + good, "f:1: want UTF-8, found UTF-16"},
 	} {
 		_, err := filed.Parse("f", c.text)
@@ -106,7 +105,7 @@ func TestBadFilesAreRefused(t *testing.T) {
 }
 
 // Editors, Git and people change files in ways that mean nothing.
-func TestEditedFilesAreTheSame(t *testing.T) {
+func TestParseToleratesEditors(t *testing.T) {
 	f, err := filed.New("two operations", "", "",
 		runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 2, Clients: 1, Operations: 2, Acts: nil}})
 	require.NoError(t, err)

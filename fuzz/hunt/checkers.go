@@ -22,7 +22,7 @@ import (
 	"multipaxos/internal/glob"
 )
 
-// The checkers of a soak. All but the Validator look at the same runs; it has them for itself.
+// The checkers of a soak. Validator has runs of its own; the others share theirs.
 const (
 	Invariants = "invariants"
 	Liveness   = "liveness"
@@ -39,15 +39,16 @@ func checkerOf(property string) string {
 	return Invariants
 }
 
-// soaked is a run of 'check soak'. When the hunt is over, a step that does not return ends soon.
+// soaked returns a scenario of 'check soak'. Once the hunt is over, it soon abandons a step that
+// does not return.
 func soaked(ctx context.Context, seed uint64) runs.Scenario {
 	s := runs.SoakScenario(seed)
 	s.Watch.Hurry = ctx.Done()
 	return s
 }
 
-// soak runs the seeds of 'check soak'. A run ends at the first property that it breaks, so the run
-// shows no later one; the history until then is judged in any case.
+// soak runs the seeds of 'check soak'. A run ends at its first violation, so it hides later ones.
+// The history up to there is checked in any case.
 func soak(ctx context.Context, _ Options, f *findings) error {
 	for seed := uint64(1); !f.done(ctx); seed++ {
 		scenario := soaked(ctx, seed)
@@ -82,7 +83,7 @@ func validate(ctx context.Context, _ Options, f *findings) error {
 	return nil
 }
 
-// shrinkBudget is the simulated steps that shrinking takes at most: a few seconds.
+// shrinkBudget limits shrinking to a few seconds.
 const shrinkBudget = shrink.Budget / 10
 
 // searchGuided runs 'check search --method guided --refine=false', and shrinks the failure. It
@@ -95,7 +96,7 @@ func searchGuided(ctx context.Context, o Options, f *findings) error {
 	f.add("search", r.Failure.Failure())
 	small, err := shrink.Schedule(r.Schedule, shrink.Options{Budget: shrinkBudget})
 	if errors.Is(err, shrink.ErrPasses) {
-		return nil // the bug is that runs are not determined
+		return nil // the mutant makes runs non-deterministic
 	}
 	f.list[0].Acts = small.Repro.Size()
 	return err
@@ -133,7 +134,7 @@ func found(model string, out explore.Outcome) string {
 func replayWalks(ctx context.Context, o Options, f *findings) error {
 	files, err := glob.In(o.Walks, "*.ndjson")
 	if err == nil && len(files) == 0 {
-		err = fmt.Errorf("replay: want schedules %s, found none", filepath.Join(o.Walks, "*.ndjson"))
+		err = fmt.Errorf("replay: no schedules match %s", filepath.Join(o.Walks, "*.ndjson"))
 	}
 	if err != nil {
 		return err
@@ -186,8 +187,8 @@ func repeat(ctx context.Context, _ Options, f *findings) error {
 	return nil
 }
 
-// longLife runs one cluster whose nodes live through many commands. A hunt that is over lets it end
-// early.
+// longLife runs one cluster through many commands without a restart. It ends early when the hunt is
+// over.
 func longLife(ctx context.Context, _ Options, f *findings) error {
 	s, scheduler := runs.LongLife(runs.LongLifeCommands, paxos.Constructors{})
 	s.Unjudged, s.Unrefined, s.Watch.Hurry = true, true, ctx.Done()

@@ -1,6 +1,6 @@
-// Package hunt measures which checkers find which planted bugs, and how soon. A [Hunt] has checkers
-// look, one after the other, for a bug in the role code that this program was built with. [Kills],
-// [Methods] and [Shortest] build the program with each bug of package zoo, and make the tables of
+// Package hunt does mutation testing: it measures which checkers find which mutants, and how soon.
+// A [Hunt] runs checkers on the protocol that this program was built with. [Kills], [Methods] and
+// [Shortest] build the program with each mutant of package zoo, and produce the tables of
 // fuzz/zoo/measured.md.
 package hunt
 
@@ -19,9 +19,9 @@ import (
 // Finding is a bug that a checker found.
 type Finding struct {
 	Checker string  `json:"checker"`
-	Found   string  `json:"found"`         // the property and more, in a line
-	Seconds float64 `json:"cpu_seconds"`   // of this process, from the start of the hunt
-	Acts    int     `json:"acts,omitzero"` // of the schedule that shows it, after shrinking; only of "search"
+	Found   string  `json:"found"`         // one line, starting with the property
+	Seconds float64 `json:"cpu_seconds"`   // CPU time since the start of the hunt
+	Acts    int     `json:"acts,omitzero"` // size of the shrunk schedule; set only by "search"
 }
 
 // Options say how to hunt.
@@ -58,11 +58,11 @@ func Find(name string) (Hunt, error) {
 		}
 		names = append(names, h.Name)
 	}
-	return Hunt{}, fmt.Errorf("hunt: want one of %v, found %q", names, name)
+	return Hunt{}, fmt.Errorf("unknown hunt %q; use one of %v", name, names)
 }
 
-// Run hunts until every checker of the hunt has found something, there is nothing left to look at,
-// or the limit is reached. The error is about the hunt, not about the protocol.
+// Run hunts until every checker has found something, the search is exhausted, or the limit is
+// reached. A bug in the protocol is a finding, not an error.
 func (h Hunt) Run(ctx context.Context, o Options) ([]Finding, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -76,7 +76,7 @@ func (h Hunt) Run(ctx context.Context, o Options) ([]Finding, error) {
 	return f.list, err
 }
 
-// noticesHangs is the checker that finds a step which does not return.
+// noticesHangs returns the checker that gets the credit for a step that does not return.
 func (h Hunt) noticesHangs() string {
 	if slices.Contains(h.Checkers, Liveness) {
 		return Liveness
@@ -108,7 +108,7 @@ func (f *findings) watch(ctx context.Context, stop func()) {
 
 func (f *findings) over() bool { return host.CPU()-f.start > f.limit }
 
-// done says whether the hunt is over.
+// done reports whether the hunt is over.
 func (f *findings) done(ctx context.Context) bool {
 	return len(f.list) == len(f.wanted) || ctx.Err() != nil || f.over()
 }

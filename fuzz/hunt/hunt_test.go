@@ -29,10 +29,10 @@ const (
 	moduleRoot = "../.."
 	document   = moduleRoot + "/docs/bugs.md"
 	measured   = moduleRoot + "/fuzz/zoo/measured.md"
-	walks      = moduleRoot + "/checker/replay/testdata/flaws" // which the protocol as it is refuses where it must
+	walks      = moduleRoot + "/checker/replay/testdata/flaws" // which the unmodified protocol rejects where it must
 )
 
-// TestNothingIsFound holds that no checker finds anything in the protocol as it is.
+// TestNothingIsFound checks that no checker finds anything in the unmodified protocol.
 func TestNothingIsFound(t *testing.T) {
 	for _, h := range Hunts {
 		t.Run(h.Name, func(t *testing.T) {
@@ -124,7 +124,7 @@ func TestMutantsAreFoundQuickly(t *testing.T) {
 	require.Less(t, total, canaryRuns, "schedules, all together")
 }
 
-// TestDocs holds that a checker finds each bug, and that docs/bugs.md lists them all.
+// TestDocs checks that a checker finds each bug, and that docs/bugs.md lists them all.
 func TestDocs(t *testing.T) {
 	text, err := os.ReadFile(measured)
 	require.NoError(t, err)
@@ -142,7 +142,7 @@ func TestDocs(t *testing.T) {
 	require.NoError(t, docs.Check(document, "bugs", bugRows(t, table), *update))
 }
 
-// bugRows is the list of bugs, with the checkers that find each, and its smallest filed run.
+// bugRows is the list of bugs, with the checkers that find each, and its smallest saved run.
 func bugRows(t *testing.T, kills Table) string {
 	files, names, err := filed.ReadGallery(moduleRoot + "/histories")
 	require.NoError(t, err)
@@ -166,7 +166,7 @@ func bugRows(t *testing.T, kills Table) string {
 	return b.String()
 }
 
-// TestTable holds that a table that is written and read is the same, and that a part of
+// TestTable checks that a table that is written and read is the same, and that a part of
 // it can be renewed.
 func TestTable(t *testing.T) {
 	table := Table{}
@@ -195,5 +195,5 @@ func TestFind(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, slices.Contains(h.Checkers, Invariants))
 	_, err = Find("bogus")
-	require.ErrorContains(t, err, `found "bogus"`)
+	require.ErrorContains(t, err, `unknown hunt "bogus"`)
 }

@@ -23,9 +23,9 @@ import (
 type Kills struct {
 	Hunts    []string
 	Limit    time.Duration // CPU time of each hunt
-	Workers  int           // bugs at a time
-	Document string        // whose part named Part is renewed after every bug; "": none
-	Walks    string        // directory of schedules for the hunt "replay"; "": TLC walks first, which takes a minute
+	Workers  int           // number of mutants measured concurrently
+	Document string        // if set, its section Part is updated after each mutant
+	Walks    string        // directory of schedules for the hunt "replay"; if empty, TLC generates them
 	Missed   bool          // only bugs that the document says no checker found
 	Empty    bool          // run only the hunts whose cell in the document is empty
 
@@ -36,7 +36,7 @@ type Kills struct {
 // Measure returns the table of the bugs, in Markdown.
 func (k *Kills) Measure(ctx context.Context, bugs []zoo.Bug) (text string, err error) {
 	if k.Workers < 1 {
-		return "", fmt.Errorf("zoo: want at least one worker, found %d", k.Workers)
+		return "", fmt.Errorf("zoo: workers must be at least 1, not %d", k.Workers)
 	}
 	for _, name := range k.Hunts {
 		if _, err := Find(name); name != Tests && err != nil {
@@ -59,7 +59,7 @@ func (k *Kills) Measure(ctx context.Context, bugs []zoo.Bug) (text string, err e
 		}
 	}
 	open := slices.DeleteFunc(slices.Clone(bugs), func(b zoo.Bug) bool { return len(k.wanted(b.ID)) == 0 })
-	err = eachPlanted(ctx, open, k.Workers, func(bug zoo.Bug, program string) error {
+	err = eachMutant(ctx, open, k.Workers, func(bug zoo.Bug, program string) error {
 		return k.measure(ctx, bug, program)
 	})
 	if err != nil {
@@ -75,7 +75,7 @@ func idsOf(bugs []zoo.Bug) (ids []string) {
 	return ids
 }
 
-// write renews the document. The first time it takes over earlier measurements.
+// write updates the document. The first call loads the earlier measurements from it.
 func (k *Kills) write() error {
 	if k.Document == "" {
 		if k.table == nil {
@@ -92,7 +92,7 @@ func (k *Kills) write() error {
 	})
 }
 
-// wanted returns the hunts that are to look for the bug.
+// wanted returns the hunts to run for a mutant.
 func (k *Kills) wanted(bug string) (hunts []string) {
 	for _, name := range k.Hunts {
 		if !k.Empty || !k.table.Measured(bug, name) {
@@ -102,7 +102,7 @@ func (k *Kills) wanted(bug string) (hunts []string) {
 	return hunts
 }
 
-// measure has the program, built with a bug, look for it, and renews the document.
+// measure runs the hunts in a program that was built with the mutant, and updates the document.
 func (k *Kills) measure(ctx context.Context, bug zoo.Bug, program string) error {
 	k.mutex.Lock()
 	hunts := k.wanted(bug.ID)
@@ -121,10 +121,11 @@ func (k *Kills) measure(ctx context.Context, bug zoo.Bug, program string) error 
 	return k.write()
 }
 
-// hunt has the program look, or the tests of the protocol, which are built with the bug for that.
+// hunt runs one hunt in the program. For Tests, it builds and runs the tests of the protocol
+// instead.
 func (k *Kills) hunt(ctx context.Context, bug zoo.Bug, program, name string) ([]Finding, error) {
 	if name != Tests {
-		return runPlanted[Finding](ctx, program, "hunt", name, "--limit", k.Limit.String(), "--walks", k.Walks)
+		return runForJSON[Finding](ctx, program, "hunt", name, "--limit", k.Limit.String(), "--walks", k.Walks)
 	}
 	test, err := bug.BuildTest(ctx, ".", filepath.Dir(program), "./impl/paxos")
 	if err != nil {
@@ -135,7 +136,7 @@ func (k *Kills) hunt(ctx context.Context, bug zoo.Bug, program, name string) ([]
 
 var failed = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
 
-// runTests runs the tests of impl/paxos, built with a bug, and says which failed.
+// runTests runs the tests of impl/paxos, built with a mutant, and returns a finding if any fails.
 func runTests(ctx context.Context, test string) []Finding {
 	cmd := exec.CommandContext(ctx, test, "-test.v", "-test.timeout", "1m") // a test that hangs fails
 	cmd.Dir = "impl/paxos"
@@ -151,7 +152,7 @@ func runTests(ctx context.Context, test string) []Finding {
 	return []Finding{{Checker: Tests, Found: text, Seconds: (u.UserTime() + u.SystemTime()).Seconds()}}
 }
 
-// recordWalks has TLC walk, for the hunt "replay".
+// recordWalks has TLC generate random behaviours for the hunt "replay".
 func recordWalks(ctx context.Context, dir string) error {
 	for _, w := range []struct {
 		model tlc.Entry

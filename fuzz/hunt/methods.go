@@ -19,17 +19,17 @@ import (
 type Methods struct {
 	Methods  []string
 	Runs     int           // searches for each bug and method, with seeds 1, 2, …
-	Workers  int           // searches at a time
+	Workers  int           // number of concurrent searches
 	Limit    time.Duration // CPU time of each search
-	Refine   bool          // hold each step against the specification, too
-	Document string        // whose part named "methods" is renewed after every bug; "": none
+	Refine   bool          // also validate each step against the specification
+	Document string        // if set, its section "methods" is updated after each mutant
 }
 
 // Measure prints a table in Markdown: the median of the CPU seconds, and the number of successful
 // searches if some failed.
 func (m Methods) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) error {
 	if m.Runs < 1 || m.Workers < 1 {
-		return fmt.Errorf("methods: want at least 1 run and 1 worker, found %d and %d", m.Runs, m.Workers)
+		return fmt.Errorf("methods: runs and workers must be at least 1, not %d and %d", m.Runs, m.Workers)
 	}
 	for _, name := range m.Methods {
 		if err := search.KnownMethod(name); err != nil {
@@ -39,7 +39,7 @@ func (m Methods) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) error
 	t := page{w, m.Document, "methods", fmt.Sprintf("| bug | %s |\n|---|%s\n", strings.Join(m.Methods, " | "),
 		strings.Repeat("---|", len(m.Methods)))}
 	fmt.Fprint(w, t.head)
-	return eachPlanted(ctx, bugs, 1, func(bug zoo.Bug, program string) error {
+	return eachMutant(ctx, bugs, 1, func(bug zoo.Bug, program string) error {
 		results, err := m.search(ctx, program)
 		if err != nil {
 			return err
@@ -52,7 +52,7 @@ func (m Methods) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) error
 	})
 }
 
-// search has the program search with all methods, and all seeds for each.
+// search runs the program once for each method and seed.
 func (m Methods) search(ctx context.Context, program string) ([]search.Report, error) {
 	results := make([]search.Report, len(m.Methods)*m.Runs)
 	problems := make([]error, len(results))
@@ -66,11 +66,11 @@ func (m Methods) search(ctx context.Context, program string) ([]search.Report, e
 		})
 	}
 	group.Wait()
-	return results, cmp.Or(problems...) // the others say the same
+	return results, cmp.Or(problems...) // one error is enough
 }
 
 func (m Methods) runSearch(ctx context.Context, program, method string, seed int) (search.Report, error) {
-	return onePlanted[search.Report](ctx, program, "search", "--json", "--method", method, "--seed", strconv.Itoa(seed),
+	return runForOne[search.Report](ctx, program, "search", "--json", "--method", method, "--seed", strconv.Itoa(seed),
 		"--limit", m.Limit.String(), fmt.Sprintf("--refine=%v", m.Refine))
 }
 

@@ -25,11 +25,11 @@ func TestMedian(t *testing.T) {
 	assert.Equal(t, "> 1s (1)", median(append(found(1), search.Report{}, search.Report{}), time.Second))
 }
 
-// TestErrorEndsMeasurement measures two bugs outside of the project's folder, where
+// TestErrorEndsMeasurement measures two bugs outside of the project's directory, where
 // none can be built.
 func TestErrorEndsMeasurement(t *testing.T) {
 	bugs := zoo.Bugs()[:2]
-	err := eachPlanted(t.Context(), bugs, 1, nil)
+	err := eachMutant(t.Context(), bugs, 1, nil)
 	require.ErrorContains(t, err, bugs[0].ID+": ")
 	require.NotContains(t, err.Error(), bugs[1].ID+": ")
 }

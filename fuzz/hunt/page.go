@@ -9,11 +9,11 @@ import (
 	"multipaxos/checker/docs"
 )
 
-// page prints a table with a row for each bug, and keeps it up to date in a part of a file.
+// page prints a table with a row for each mutant, and keeps a section of a document up to date.
 type page struct {
 	w    io.Writer
-	path string // "": no file
-	part string // its name (package docs)
+	path string // the document; empty for none
+	part string // name of the section; see package docs
 	head string
 }
 

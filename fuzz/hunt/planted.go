@@ -15,7 +15,7 @@ import (
 	"multipaxos/internal/progress"
 )
 
-// command is the program that these measurements build with bugs, and run.
+// command is the program that the measurements build with mutants.
 const command = "./checker/cmd/check"
 
 func inModuleRoot() error {
@@ -25,8 +25,8 @@ func inModuleRoot() error {
 	return nil
 }
 
-// withPlanted builds the program with the bug, and removes it when do returns.
-func withPlanted(ctx context.Context, bug zoo.Bug, do func(program string) error) (err error) {
+// withMutant builds the program with the mutant, calls do, and removes the program.
+func withMutant(ctx context.Context, bug zoo.Bug, do func(program string) error) (err error) {
 	if err := inModuleRoot(); err != nil {
 		return err
 	}
@@ -49,9 +49,9 @@ func withPlanted(ctx context.Context, bug zoo.Bug, do func(program string) error
 	return err
 }
 
-// eachPlanted calls do with the program built with each bug, several at a time, and shows its
-// progress. After an error it begins with no other bug.
-func eachPlanted(ctx context.Context, bugs []zoo.Bug, workers int, do func(bug zoo.Bug, program string) error) error {
+// eachMutant calls do concurrently with a build for each mutant, and shows progress. After an error
+// it starts no more builds.
+func eachMutant(ctx context.Context, bugs []zoo.Bug, workers int, do func(bug zoo.Bug, program string) error) error {
 	bar := progress.New("bugs", len(bugs))
 	defer bar.End()
 	var (
@@ -71,7 +71,7 @@ func eachPlanted(ctx context.Context, bugs []zoo.Bug, workers int, do func(bug z
 		}
 		group.Go(func() {
 			defer func() { <-slots }()
-			err := withPlanted(ctx, bug, func(program string) error { return do(bug, program) })
+			err := withMutant(ctx, bug, func(program string) error { return do(bug, program) })
 			mutex.Lock()
 			defer mutex.Unlock()
 			if err != nil {
@@ -85,21 +85,21 @@ func eachPlanted(ctx context.Context, bugs []zoo.Bug, workers int, do func(bug z
 	return cmp.Or(problem, ctx.Err())
 }
 
-// onePlanted is runPlanted of a program that prints one result.
-func onePlanted[T any](ctx context.Context, program string, args ...string) (result T, err error) {
-	list, err := runPlanted[T](ctx, program, args...)
+// runForOne is like runForJSON, for a program that prints one result.
+func runForOne[T any](ctx context.Context, program string, args ...string) (result T, err error) {
+	list, err := runForJSON[T](ctx, program, args...)
 	if err != nil {
 		return result, err
 	}
 	if len(list) != 1 {
-		return result, fmt.Errorf("want one result of the planted program, found %v", list)
+		return result, fmt.Errorf("the mutated program printed %d results instead of one: %v", len(list), list)
 	}
 	return list[0], nil
 }
 
-// runPlanted runs a program that was built with a bug, which may find it, and reads what it prints
-// as JSON.
-func runPlanted[T any](ctx context.Context, program string, args ...string) (list []T, err error) {
+// runForJSON runs a program that was built with a mutant, and decodes the JSON values that it
+// prints. Exit code 1 means that it found the bug.
+func runForJSON[T any](ctx context.Context, program string, args ...string) (list []T, err error) {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // otherwise idle work of the garbage collector counts as CPU time
 	output, err := cmd.Output()
@@ -107,12 +107,12 @@ func runPlanted[T any](ctx context.Context, program string, args ...string) (lis
 		if exit != nil {
 			output = exit.Stderr
 		}
-		return nil, fmt.Errorf("the planted program: %w: %s", err, bytes.TrimSpace(output))
+		return nil, fmt.Errorf("the mutated program: %w: %s", err, bytes.TrimSpace(output))
 	}
 	for decoder := json.NewDecoder(bytes.NewReader(output)); decoder.More(); {
 		var x T
 		if err := decoder.Decode(&x); err != nil {
-			return nil, fmt.Errorf("want JSON of the planted program, found %q: %w", output, err)
+			return nil, fmt.Errorf("the mutated program printed invalid JSON %q: %w", output, err)
 		}
 		list = append(list, x)
 	}

@@ -17,7 +17,7 @@ import (
 const probes = 200
 
 // probe runs clusters with commands that make the state machine panic, and with messages that nodes
-// must refuse. A simulated cluster, whose nodes are configured alike, has neither.
+// must reject. Ordinary simulated runs have neither.
 func probe(ctx context.Context, _ Options, f *findings) error {
 	for seed := uint64(1); seed <= probes && !f.done(ctx); seed++ {
 		p := &prober{r: rand.New(rand.NewPCG(seed, 0)), left: 200}
@@ -56,8 +56,8 @@ func (m *fragile) Restore(snapshot string) (err error) {
 	return err
 }
 
-// prober is a Scheduler that draws acts, and before each hands a copy of a node a message that it
-// must refuse.
+// prober is a Scheduler that draws random acts. Before each, it gives a copy of a node a message
+// that the node must reject.
 type prober struct {
 	r     *rand.Rand
 	left  int
@@ -72,20 +72,20 @@ func (p *prober) Next(v sim.View) (sim.Act, bool) {
 	members := v.Members()
 	to, from := members[p.r.IntN(len(members))], members[p.r.IntN(len(members))]
 	if n := v.Node(to); n != nil {
-		p.hand(n.Clone(), p.spoiled(from, to))
+		p.expectRejected(n.Clone(), p.invalidMessage(from, to))
 	}
 	return sim.Act{Kind: runs.AllActs[p.r.IntN(len(runs.AllActs))], Which: uint8(p.r.Uint32()),
 		How: uint8(p.r.Uint32())}, true
 }
 
-func (p *prober) hand(n *paxos.Node, e paxos.Envelope) {
+func (p *prober) expectRejected(n *paxos.Node, e paxos.Envelope) {
 	if err := n.Receive(e, &paxos.Out{}); err == nil {
 		p.found = fmt.Sprintf("Refused: %v took %v, of configuration %d", n.Self, e, e.Config)
 	}
 }
 
-// spoiled returns a message with one mistake.
-func (p *prober) spoiled(from, to paxos.Address) paxos.Envelope {
+// invalidMessage returns a message with one defect.
+func (p *prober) invalidMessage(from, to paxos.Address) paxos.Envelope {
 	const stranger = paxos.Address(paxos.MaxAddress + 1) // no node has this address
 	b := func(n uint64, leader paxos.Address) paxos.Ballot { return paxos.Ballot{N: n, Leader: leader} }
 	command := paxos.Proposal{Caller: from, ClientID: 1, Seq: 1, Input: "count"}

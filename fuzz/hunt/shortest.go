@@ -20,8 +20,8 @@ import (
 
 // Compared is the result of Shortest for one bug.
 type Compared struct {
-	Model  string   `json:"model"`  // in which breadth-first search found it; "": in none
-	Action string   `json:"action"` // that is wrong
+	Model  string   `json:"model"`  // where breadth-first search found the bug, if anywhere
+	Action string   `json:"action"` // the wrong step
 	Moves  int      `json:"moves"`
 	Shrunk []Shrunk `json:"shrunk"`
 }
@@ -37,19 +37,19 @@ type Shrunk struct {
 // Shortest compares shrunk random failures with the shortest ones, which breadth-first search
 // finds.
 type Shortest struct {
-	Runs     int           // random failures that are made small
-	States   int           // of each model, after which breadth-first search gives up
+	Runs     int           // number of random failures to shrink
+	States   int           // limit of breadth-first search in each model
 	Limit    time.Duration // CPU time of each random search
-	Refine   bool          // look for steps that the specification lacks; false: for other failures, at random
-	Method   string        // of the random searches
-	Document string        // whose part named "shortest" is renewed after every bug; "": none
+	Refine   bool          // look for wrong steps; if false, for other failures, and only at random
+	Method   string        // method of the random searches
+	Document string        // if set, its section "shortest" is updated after each mutant
 }
 
 // Measure prints a table in Markdown. The program, built with each bug, runs 'shortest --here BUG',
 // which calls Here.
 func (o Shortest) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) error {
 	if o.Runs < 0 || o.States < 1 {
-		return fmt.Errorf("shortest: want at least 0 runs and 1 state, found %d and %d", o.Runs, o.States)
+		return fmt.Errorf("shortest: runs must be at least 0 and states at least 1, not %d and %d", o.Runs, o.States)
 	}
 	if err := search.KnownMethod(o.Method); err != nil {
 		return err
@@ -57,8 +57,8 @@ func (o Shortest) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) erro
 	t := page{w, o.Document, "shortest",
 		"| bug | shortest | shrunk | acts | the random failures, in steps | CPU s to find, to shrink |\n|---|---|---|---|---|---|\n"}
 	fmt.Fprint(w, t.head)
-	return eachPlanted(ctx, bugs, 1, func(bug zoo.Bug, program string) error {
-		result, err := onePlanted[Compared](ctx, program, "shortest", "--here", bug.ID, "--runs",
+	return eachMutant(ctx, bugs, 1, func(bug zoo.Bug, program string) error {
+		result, err := runForOne[Compared](ctx, program, "shortest", "--here", bug.ID, "--runs",
 			fmt.Sprint(o.Runs), "--states", fmt.Sprint(o.States), "--limit", o.Limit.String(), "--method", o.Method,
 			fmt.Sprintf("--refine=%v", o.Refine))
 		if err != nil {
@@ -88,7 +88,7 @@ func (r Compared) row(bug string) string {
 	return row + " |"
 }
 
-// Here compares on the role code of this program.
+// Here does the comparison on the protocol of this program.
 func (o Shortest) Here(ctx context.Context) (r Compared, err error) {
 	if o.Refine {
 		if r, err = breadthFirst(ctx, o.States); err != nil {
@@ -107,8 +107,7 @@ func (o Shortest) Here(ctx context.Context) (r Compared, err error) {
 	return r, nil
 }
 
-// breadthFirst returns the shortest way to a step that the specification does not have, of all
-// models.
+// breadthFirst returns the shortest path to a wrong step in any of the models.
 func breadthFirst(ctx context.Context, states int) (best Compared, err error) {
 	bounds := shrink.Bounds()
 	for _, name := range []string{"one", "clients", "two"} {

@@ -48,7 +48,7 @@ func ReadTable(text string) Table {
 	return t
 }
 
-// Enter notes the findings of all checkers of the given hunts.
+// Enter records the findings of all checkers of the given hunts.
 func (t Table) Enter(bug string, hunts []string, found []Finding) {
 	if t[bug] == nil {
 		t[bug] = map[string]string{}
@@ -74,7 +74,7 @@ func checkersOf(name string) []string {
 	return []string{name}
 }
 
-// Measured says whether the table has a cell of each checker of the hunt.
+// Measured reports whether the table has a cell of each checker of the hunt.
 func (t Table) Measured(bug, hunt string) bool {
 	return !slices.ContainsFunc(checkersOf(hunt), func(c string) bool { return t[bug][c] == "" })
 }
@@ -93,8 +93,7 @@ func (t Table) Markdown(bugs []string) string {
 	return b.String()
 }
 
-// Summary says in a line how many of the bugs a checker found, in what time, and which took
-// longest.
+// Summary returns one line: how many of the mutants were found, and which took longest.
 func (t Table) Summary(bugs []string) string {
 	found, slowest, longest := 0, "", 0.0
 	for _, bug := range bugs {
@@ -116,7 +115,7 @@ func (t Table) Summary(bugs []string) string {
 		found, len(bugs), slowest, longest)
 }
 
-// Killed says which checkers found the bug. The tests do not count: they were written by hand.
+// Killed returns the checkers that found the mutant. The handwritten tests do not count.
 func (t Table) Killed(bug string) (by []string) {
 	for _, c := range columns()[1:] {
 		if cell := t[bug][c]; cell != "" && cell != Nothing {

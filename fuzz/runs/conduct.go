@@ -7,34 +7,33 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// The properties of a whole run. They hold in small clusters only, because many members are
-// admitted one after another. They do not hold for schedules, which may leave messages that arrive
-// late.
+// Timing properties of a complete run. They are checked only for small clusters, because members
+// are admitted one at a time, and not for schedules, which may delay messages arbitrarily.
 const (
-	Recovery    = "Recovery"    // all is well soon after the faults ended
-	OneElection = "OneElection" // without faults, nobody deserts the first leader
-	Fairness    = "Fairness"    // without faults, or with a node that is deaf or mute, no client starves
+	Recovery    = "Recovery"    // the cluster recovers soon after the faults end
+	OneElection = "OneElection" // without faults, the first leader stays leader
+	Fairness    = "Fairness"    // without faults, or with one one-way partition, no client starves
 )
 
 const (
 	smallNodes, smallClients = 7, 10
 
-	// recoveryBound is twice the time of the slowest of 1,500 seeds, as check soak prints it.
+	// recoveryBound is twice the slowest recovery in 1,500 seeds of 'check soak'.
 	recoveryBound = 6 * time.Second
-	joiningBound  = 8 * time.Second // where members leave and join
+	joiningBound  = 8 * time.Second // replaces recoveryBound if members leave and join
 
 	// fairnessBound is five times the longest wait in 300 runs without faults.
 	fairnessBound = time.Second
 
-	// How long nobody may be answered while a client waits at a node with links to a majority. It
-	// is twice the maximum of 9,000 seeds, and of 1,000 with one class of lasting faults and no
-	// others.
+	// These bound the time without any response while a client waits at a node that reaches a
+	// majority. progressBound is twice the maximum in 9,000 seeds. lastingBound is twice the
+	// maximum in 1,000 seeds with a single class of lasting faults.
 	progressBound = 15 * time.Second
 	lastingBound  = 5 * time.Second
 )
 
-// maxSilence returns the bound during the faults, or 0. None holds if a fifth of the messages is
-// lost: each round of votes is then repeated several times.
+// maxSilence returns the bound on the time without a response during faults, or 0 for none. There
+// is none under heavy loss, where each round of votes needs several retransmissions.
 func (s Scenario) maxSilence(f sim.Faults) time.Duration {
 	if s.Nodes > smallNodes || s.Clients > smallClients || f.Loss > 0.05 || f.Straggle > 0.2 {
 		return 0
@@ -54,15 +53,15 @@ func (s Scenario) maxRecovery() time.Duration {
 	return recoveryBound
 }
 
-// conduct returns the broken property of the whole run, or nil. It breaks at the last event.
-func (o *Outcome) conduct(scheduled bool, last uint64) *sim.Violation {
+// checkTiming returns the violated timing property, or nil. It blames the last event.
+func (o *Outcome) checkTiming(scheduled bool, last uint64) *sim.Violation {
 	broken := func(property, format string, args ...any) *sim.Violation {
 		return &sim.Violation{Property: property, Detail: fmt.Sprintf(format, args...), Event: last}
 	}
 	switch {
 	case scheduled || o.Nodes > smallNodes || o.Clients > smallClients:
 	case o.Healing > o.maxRecovery():
-		return broken(Recovery, "all was well %.1f s after the faults ended, want at most %v",
+		return broken(Recovery, "recovery took %.1f s after the faults ended, want at most %v",
 			o.Healing.Seconds(), o.maxRecovery())
 	case o.Faults == sim.Faults{Deaf: true}, o.Faults == sim.Faults{Mute: true}:
 		if o.Waited > lastingBound {

@@ -13,7 +13,7 @@ import (
 
 // Each alarm that comes too late, or twice, breaks a property of the whole run. Without such a bug
 // the same seeds pass.
-func TestRunsWithBadAlarmsFail(t *testing.T) {
+func TestBadTimersFailTheRun(t *testing.T) {
 	seldom := func(kind paxos.TimerKind, times float64) func(*paxos.Out, int) {
 		return func(out *paxos.Out, since int) {
 			for i := range out.Alarms[since:] {
@@ -74,9 +74,9 @@ func (b badReplica) Fire(out *paxos.Out, kind paxos.TimerKind) {
 }
 
 // A large cluster, or one with many clients, may take longer.
-func TestConductIsThatOfSmallClusters(t *testing.T) {
+func TestTimingIsCheckedInSmallClustersOnly(t *testing.T) {
 	for nodes, want := range map[int]bool{smallNodes: true, smallNodes + 1: false} {
 		o := Outcome{Scenario: Scenario{Nodes: nodes}, Result: sim.Result{Stats: sim.Stats{Healing: recoveryBound + 1}}}
-		assert.Equal(t, want, o.conduct(false, 9) != nil)
+		assert.Equal(t, want, o.checkTiming(false, 9) != nil)
 	}
 }

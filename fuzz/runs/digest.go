@@ -5,8 +5,8 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// Digest is a hash of numbers in their order: FNV-1a by words, with a shift so that high bits
-// matter. It is not cryptographic. The zero Digest is that of no numbers.
+// Digest is a non-cryptographic hash of a sequence of numbers: FNV-1a on words, with a shift so
+// that high bits matter. The zero Digest is the hash of the empty sequence.
 type Digest uint64
 
 const (
@@ -22,7 +22,7 @@ func (d *Digest) Add(numbers ...uint64) {
 	}
 }
 
-// AddFlags mixes truth values into the digest.
+// AddFlags mixes booleans into the digest.
 func (d *Digest) AddFlags(flags ...bool) {
 	for _, is := range flags {
 		if is {
@@ -33,7 +33,7 @@ func (d *Digest) AddFlags(flags ...bool) {
 	}
 }
 
-// AddBytes mixes a text into the digest.
+// AddBytes mixes bytes into the digest.
 func (d *Digest) AddBytes(text []byte) {
 	d.Add(uint64(len(text)))
 	for _, b := range text {

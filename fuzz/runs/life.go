@@ -5,24 +5,24 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// LongLife returns a run in which three nodes execute so many commands before they crash one after
-// the other. Counters must last that long, and the disks must be of use to the next life. The run
-// has no budget of steps.
+// LongLife returns a run in which three nodes execute the given number of commands and then crash
+// one after another. It finds counters that overflow, and state that cannot be recovered after a
+// long uptime. The run needs an unlimited step budget.
 func LongLife(commands int, roles paxos.Constructors) (Schedule, sim.Scheduler) {
 	return Schedule{Machine: "kv", Nodes: 3, Clients: MaxClients, Operations: commands + lastCommands, Roles: roles},
 		&longLife{slots: commands}
 }
 
-// LongLifeCommands are enough for more roles in one life than 16 bits can count.
+// LongLifeCommands is enough commands to overflow a 16-bit counter of roles.
 const LongLifeCommands = 50_000
 
 const (
-	lastCommands = 1000 // that clients call while nodes crash
-	betweenKills = 4000 // acts, some seconds
+	lastCommands = 1000 // commands that clients send while the nodes crash
+	betweenKills = 4000 // acts between crashes; a few seconds of virtual time
 )
 
-// longLife is a Scheduler without faults until so many slots are decided. Then it crashes each
-// node.
+// longLife is a Scheduler that injects no faults until enough slots are decided, and then crashes
+// each node.
 type longLife struct {
 	slots  int
 	acts   int

@@ -18,7 +18,7 @@ import (
 // tickets is a state machine that hands out numbers.
 type tickets struct {
 	taken int
-	leaks *int // a planted bug: state that is not the machine's
+	leaks *int // a mutant: state that is not the machine's
 }
 
 func (t *tickets) Apply(input string) string {
@@ -70,7 +70,7 @@ func ExampleRegister() {
 }
 
 // A machine whose answers depend on something else than its state and its input is found.
-func TestRegisteredMachineIsJudged(t *testing.T) {
+func TestRegisteredMachineIsChecked(t *testing.T) {
 	runs.Register("leaking tickets", ticketsOf(new(int)))
 	result, err := soak("leaking tickets")
 	require.NoError(t, err)

@@ -8,9 +8,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// Moves counts the steps that change a node's state or the set of sent messages, as checker/explore
-// counts the length of a path. Repeated messages and the first start of a node do not count. A
-// crash and the start after it are one step. It counts up to the step that broke the property.
+// Moves returns the length of the run as checker/explore measures paths: the number of steps, up to
+// the failure, that change a node's state or the set of sent messages. Retransmissions and the
+// first start of a node do not count. A crash and the following restart are one step.
 func (r Repro) Moves() (moves int, err error) {
 	var recorded bytes.Buffer
 	o, err := r.Run(&recorded)
@@ -41,13 +41,13 @@ func (r Repro) Moves() (moves int, err error) {
 	}
 }
 
-// mover remembers the run so far.
+// mover tracks the node states and messages of a run so far.
 type mover struct {
 	states map[paxos.Address]Digest
 	sent   map[Digest]bool
 }
 
-// moves says whether the event changes something.
+// moves reports whether the event changes something.
 func (m *mover) moves(e *trace.Event) bool {
 	switch e.Action {
 	case trace.Lose, trace.Duplicate, trace.Fault, trace.End, trace.Wipe:

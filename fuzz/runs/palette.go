@@ -7,28 +7,28 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// Palette has the acts that bytes can mean. An act that is in it twice has twice as many bytes. The
-// first is Step, so zeros are a run without faults.
+// Palette maps fuzzer bytes to kinds of acts. A kind that is listed twice is twice as likely. The
+// first must be Step, so that zero bytes give a run without faults.
 //
-// A schedule begins with a header of 7 bytes: nodes, machine, clients, operations, checkpoint and
-// window (4 bits each), and the seed. Each act has 3 bytes: kind, which, how. Values are taken
-// modulo their range, so every byte is valid. Missing bytes of the header are zeros, and a cut act
-// is left out.
+// An encoded schedule begins with a header of 7 bytes: nodes, machine, clients, operations,
+// checkpoint and window (4 bits each), and the seed. Each act takes 3 bytes: kind, which, how.
+// Values are taken modulo their range, so any input is valid. A short header is padded with zeros,
+// and an incomplete last act is ignored.
 type Palette []sim.ActKind
 
 const (
 	HeaderBytes = 7
 	ActBytes    = 3
 
-	readsBit = 0x80 // of the machine's byte: see Schedule.Reads
+	readsBit = 0x80 // sets Schedule.Reads; part of the machine byte
 
-	fuzzedOperations = 64 // at most: a fuzzer does better with more runs than with longer ones
+	fuzzedOperations = 64 // upper limit: many short runs find more than a few long ones
 )
 
-// clusterSizes are the meanings of the first byte.
+// clusterSizes is indexed by the first byte.
 var clusterSizes = []int{3, 5, 4, 7, 2, 1, 6}
 
-// AllActs can mean everything, and most often that a pending thing happens.
+// AllActs has every kind of act, weighted towards triggering a pending event.
 var AllActs = Palette{
 	sim.Step, sim.Deliver, sim.Fire, sim.Turn, sim.Torn, sim.Cut, sim.Drop, sim.Duplicate, sim.Delay, sim.Partition,
 	sim.Mend, sim.Kill, sim.Wipe, sim.Restart, sim.Skew, sim.Retry, sim.Abandon,
@@ -37,13 +37,13 @@ var AllActs = Palette{
 	sim.Mend, sim.Restart, sim.Retry, sim.Turn,
 }
 
-// DiskActs are the acts that show the content of disks.
+// DiskActs has the acts that exercise durability.
 var DiskActs = Palette{
 	sim.Step, sim.Kill, sim.Torn, sim.Cut, sim.Wipe, sim.Restart, sim.Fire, sim.Drop, sim.Retry,
 	sim.Step, sim.Step, sim.Step, sim.Deliver, sim.Deliver, sim.Restart, sim.Fire,
 }
 
-// JoinActs are the acts that matter while nodes found a cluster, join it, and lose their disks.
+// JoinActs has the acts that matter during bootstrap, joins and disk loss.
 var JoinActs = Palette{
 	sim.Step, sim.Deliver, sim.Drop, sim.Delay, sim.Duplicate, sim.Wipe, sim.Kill, sim.Restart, sim.Fire, sim.Torn,
 	sim.Partition, sim.Mend, sim.Step, sim.Step, sim.Deliver, sim.Fire,
@@ -96,5 +96,5 @@ func (p Palette) Bytes(s Schedule) []byte {
 	return b
 }
 
-// Bytes returns bytes that mean the schedule, in the palette AllActs.
+// Bytes encodes the schedule with the palette AllActs.
 func (s Schedule) Bytes() []byte { return AllActs.Bytes(s) }

@@ -10,21 +10,21 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// ReplayCommand is the command in traces and histories of filed runs. It names no file, so files
-// can be renamed.
+// ReplayCommand is the command recorded in the trace and history of a saved run. It has no file
+// name, so that the file can be renamed.
 const ReplayCommand = ReplayPrefix + "FILE"
 
-// ReplayPrefix is the command that does a filed run again, without the file's name.
+// ReplayPrefix is the command that replays a saved run, without its argument.
 const ReplayPrefix = "go run ./checker/cmd/check replay "
 
 // Repro determines a run: by a schedule, or by a scenario and the simulator's choices.
 type Repro struct {
 	Schedule *Schedule
-	Scenario Scenario // without a Schedule; its Seed and Swarm are not used
-	Choices  []int    // the zeros after its end are left out
+	Scenario Scenario // used if Schedule is nil; Seed and Swarm are ignored
+	Choices  []int    // trailing zeros are omitted
 }
 
-// Run runs it, and writes the trace to traceTo unless that is nil.
+// Run reproduces the run, and writes the trace to traceTo unless that is nil.
 func (r Repro) Run(traceTo io.Writer) (*Outcome, error) {
 	if r.Schedule != nil {
 		return r.Schedule.Run(traceTo)
@@ -39,7 +39,7 @@ func (r Repro) Run(traceTo io.Writer) (*Outcome, error) {
 	return o, err
 }
 
-// Size counts the choices or acts that are not zero: a reader must know them beside the scenario.
+// Size returns the number of non-zero choices or acts, which is how much there is to read.
 func (r Repro) Size() (n int) {
 	if r.Schedule != nil {
 		return r.Schedule.Size()
@@ -68,7 +68,7 @@ const choicesVersion = "choices 2"
 //	17 9999
 //	end
 //
-// where a line is the number of a choice of the simulator and what it chose; all others are zero.
+// Each line after the faults has the position and value of a choice. All other choices are zero.
 func (r Repro) Text() (string, error) {
 	if r.Schedule != nil {
 		return Explain(*r.Schedule)
@@ -121,7 +121,7 @@ func (p *scheduleParser) repro() (r Repro, err error) {
 	return r, p.err
 }
 
-// maxChoices is more than any run asks for, and keeps a hostile file from filling the memory.
+// maxChoices exceeds what any run needs, and keeps a malformed file from exhausting memory.
 const maxChoices = 1 << 20
 
 // choices reads the choices of a scenario.
@@ -144,9 +144,9 @@ func (p *scheduleParser) choices(r *Repro) {
 			return
 		}
 		at, value, _ := strings.Cut(text, " ")
-		i, c := p.number("the number of a choice, or end", at), p.number("a choice", value)
+		i, c := p.number("the position of a choice", at), p.number("a choice", value)
 		if p.err == nil && (i < len(r.Choices) || i >= maxChoices || c == 0) {
-			p.fail("want a number from %d to %d and a choice that is not 0, found %q",
+			p.fail("expected a position from %d to %d and a non-zero choice, got %q",
 				len(r.Choices), maxChoices-1, text)
 		} else if p.err == nil {
 			r.Choices = append(append(r.Choices, make([]int, i-len(r.Choices))...), c)

@@ -96,7 +96,7 @@ func TestASoakFindsAForgetfulAcceptor(t *testing.T) {
 }
 
 // Whatever a run breaks, all that tells of it begins with the first wrong step.
-func TestTheFirstWrongStepLeads(t *testing.T) {
+func TestFailureStartsWithWrongStep(t *testing.T) {
 	for seed := range uint64(200) {
 		s := Scenario{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: seed,
 			Roles: testkit.Plants["pliant"]}
@@ -137,9 +137,9 @@ func TestSavedRunsAreDeterministic(t *testing.T) {
 	assert.Equal(t, sum(), sum())
 }
 
-// A run takes the place of the one before when it is done, and not when it is refused; and shares
-// its folder with no other.
-func TestSavedRunsAreWhole(t *testing.T) {
+// A run takes the place of the one before when it is done, and not when it is rejected; and shares
+// its directory with no other.
+func TestSavedRunsAreComplete(t *testing.T) {
 	dir, s := t.TempDir(), Scenario{Machine: "kv", Nodes: 1, Clients: 1, Operations: 2}
 	_, files, err := RunAndSave(s, dir, nil)
 	require.NoError(t, err)
@@ -165,12 +165,12 @@ func TestSavedRunsAreWhole(t *testing.T) {
 	assert.NoFileExists(t, left)
 }
 
-func TestBadScenariosAreRefused(t *testing.T) {
+func TestRunRejectsInvalidScenarios(t *testing.T) {
 	for want, s := range map[string]Scenario{
 		`machine: want one of [bank kv], found "stack"`: {Machine: "stack", Nodes: 3, Clients: 1, Operations: 1},
 		"nodes: want 1 to 63, found 0":                  {Machine: "kv", Clients: 1, Operations: 1},
 		"clients: want 1 to 100000, found 100001":       {Machine: "kv", Nodes: 3, Clients: 100001, Operations: 1},
-		"checkpoint and window: want 0 to 1073741824, found 9223372036854775807 and 0": {
+		"checkpoint and window must be between 0 and 1073741824, not 9223372036854775807 and 0": {
 			Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Checkpoint: math.MaxInt64},
 		"faults: loss: want a probability from 0 to 1, found 2": {Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
 			Faults: sim.Faults{Loss: 2}},

@@ -37,7 +37,7 @@ func TestNoBytesAreARunWithoutFaults(t *testing.T) {
 }
 
 // Any bytes are a schedule; its bytes and its text mean the same schedule again.
-func TestSchedulesAreReadAsTheyAreWritten(t *testing.T) {
+func TestScheduleRoundTrip(t *testing.T) {
 	for seed := range uint64(300) {
 		for _, palette := range []Palette{AllActs, DiskActs, JoinActs} {
 			s := palette.Schedule(testkit.RandomBytes(seed, int(seed)))
@@ -135,7 +135,7 @@ func TestWorkersRunTheSameSchedules(t *testing.T) {
 }
 
 // The requests of a client do not depend on the other clients.
-func TestClientsAskForTheSame(t *testing.T) {
+func TestOperationsDoNotDependOnSchedule(t *testing.T) {
 	asked := func(acts ...sim.Act) map[uint64][]string {
 		s := Schedule{Machine: "kv", Nodes: 3, Clients: 3, Operations: 12, Seed: 5, Acts: acts}
 		list := map[uint64][]string{}
@@ -154,26 +154,26 @@ func TestClientsAskForTheSame(t *testing.T) {
 	}
 }
 
-func TestBadSchedulesAreRefused(t *testing.T) {
+func TestParseRejectsInvalidSchedules(t *testing.T) {
 	good := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 4, Acts: []sim.Act{{}, {Kind: sim.Kill}}}.String()
 	_, err := ParseSchedule("f", good)
 	require.NoError(t, err)
 	for want, edit := range map[string][2]string{
-		`f:1: want "schedule 1", found "schedule 2"`:                     {"schedule 1", "schedule 2"},
-		`f: machine: want one of [bank kv], found "vk"`:                  {"kv", "vk"},
-		`f:3: want nodes, found "clients 1"`:                             {"nodes 3\n", ""},
-		`f:3: want nodes, a number, found "3x"`:                          {"nodes 3", "nodes 3x"},
-		`f: nodes: want 1 to 7, found 8`:                                 {"nodes 3", "nodes 8"},
-		`f:8: want a seed from 0 to 65535, found 65536`:                  {"seed 0", "seed 65536"},
-		`f:9: want the number of an act, or end, a number, found "kill"`: {"2 kill", "kill"},
-		`f:9: act: want one of `:                                         {"kill", "die"},
-		`f:9: want an act that is not the usual one, found "step 0"`:     {"kill 0 0", "step 0"},
-		`f:9: want a number from 1 to 8192, found 8193`:                  {"2 kill", "8193 kill"},
-		`f:10: want a number from 3 to 8192, found 2`:                    {"2 kill 0 0\n", "2 kill 0 0\n2 kill 0 0\n"},
-		`f:9: want another line, found the end of the file`:              {"end\n", ""},
-		`f:11: want nothing after the end, found "end"`:                  {"end\n", "end\nend\n"},
-		`f:10: want the number of an act, or end, a number, found "en"`:  {"end\n", "en"},
-		`f:1: want UTF-8, found UTF-16: save the file as UTF-8`:          {"schedule 1", "\xff\xfeschedule 1"},
+		`f:1: expected "schedule 1", got "schedule 2"`:                          {"schedule 1", "schedule 2"},
+		`f: machine: want one of [bank kv], found "vk"`:                         {"kv", "vk"},
+		`f:3: expected nodes, got "clients 1"`:                                  {"nodes 3\n", ""},
+		`f:3: nodes must be a non-negative number, not "3x"`:                    {"nodes 3", "nodes 3x"},
+		`f: nodes must be between 1 and 7, not 8`:                               {"nodes 3", "nodes 8"},
+		`f:8: seed 65536 exceeds 65535`:                                         {"seed 0", "seed 65536"},
+		`f:9: the position of an act must be a non-negative number, not "kill"`: {"2 kill", "kill"},
+		`f:9: act: want one of `:                                                {"kill", "die"},
+		`f:9: "step 0" is the default act; leave the line out`:                  {"kill 0 0", "step 0"},
+		`f:9: position must be between 1 and 8192, not 8193`:                    {"2 kill", "8193 kill"},
+		`f:10: position must be between 3 and 8192, not 2`:                      {"2 kill 0 0\n", "2 kill 0 0\n2 kill 0 0\n"},
+		`f:9: unexpected end of file`:                                           {"end\n", ""},
+		`f:11: unexpected "end" after the end`:                                  {"end\n", "end\nend\n"},
+		`f:10: the position of an act must be a non-negative number, not "en"`:  {"end\n", "en"},
+		`f:1: want UTF-8, found UTF-16: save the file as UTF-8`:                 {"schedule 1", "\xff\xfeschedule 1"},
 	} {
 		_, err := ParseSchedule("f", strings.Replace(good, edit[0], edit[1], 1))
 		require.ErrorContains(t, err, want)
@@ -181,7 +181,7 @@ func TestBadSchedulesAreRefused(t *testing.T) {
 	_, err = ParseSchedule("f", "")
 	require.EqualError(t, err, "f:1: want a schedule, found an empty file")
 	_, err = Schedule{}.Run(nil)
-	require.EqualError(t, err, "nodes: want 1 to 7, found 0")
+	require.EqualError(t, err, "nodes must be between 1 and 7, not 0")
 }
 
 func benchmarkSchedules(b *testing.B, operations, acts int, checks func(*Schedule)) {
@@ -197,7 +197,7 @@ func benchmarkSchedules(b *testing.B, operations, acts int, checks func(*Schedul
 	b.ReportMetric(float64(b.N)/(host.CPU()-start).Seconds(), "schedules/cpu-s")
 }
 
-// The cost of each check: the invariants alone, the judges of the history, the validator of
+// The cost of each check: the invariants alone, the checkers of the history, the validator of
 // each step, and all.
 func BenchmarkSchedule(b *testing.B) {
 	for _, size := range []struct{ operations, acts int }{{5, 60}, {30, 200}} {
@@ -259,7 +259,7 @@ func TestBudgetsAreReported(t *testing.T) {
 }
 
 // Schedules are what people edit.
-func TestEditedSchedulesAreTheSame(t *testing.T) {
+func TestParseScheduleToleratesEditors(t *testing.T) {
 	want := Schedule{Machine: "kv", Nodes: 3, Clients: 2, Operations: 4,
 		Acts: []sim.Act{{}, {Kind: sim.Kill}}}.Canonical()
 	good := want.String()

@@ -11,8 +11,8 @@ import (
 
 // Stalled is the error of a run in which a step does not return.
 type Stalled struct {
-	Run     string // which it is
-	Command string // runs it again
+	Run     string // names the run
+	Command string // reproduces it
 	Cause   *stall.Error
 }
 
@@ -22,7 +22,7 @@ func (s *Stalled) Error() string {
 
 func (s *Stalled) Unwrap() error { return s.Cause }
 
-// stalled says of which run the error is, if a step of it does not return.
+// stalled wraps err in a *Stalled if it reports a step that does not return.
 func (s Scenario) stalled(err error) error {
 	if cause := (*stall.Error)(nil); errors.As(err, &cause) {
 		return &Stalled{Run: fmt.Sprintf("seed %d", s.Seed), Command: s.Command(), Cause: cause}
@@ -30,8 +30,8 @@ func (s Scenario) stalled(err error) error {
 	return err
 }
 
-// fileSchedule files the schedule that leads to the step. A Scheduler with a method Acts tells its
-// decisions.
+// fileSchedule saves the schedule that leads to the step. It gets the acts from the Scheduler if
+// that has a method Acts.
 func (s *Stalled) fileSchedule(of Schedule, by sim.Scheduler) error {
 	if decided, ok := by.(interface{ Acts() []sim.Act }); ok {
 		of.Acts = decided.Acts()

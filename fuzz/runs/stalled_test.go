@@ -40,8 +40,8 @@ func TestASoakNamesTheSeedThatHangs(t *testing.T) {
 	assert.Equal(t, stalled.Cause.Step, again.Cause.Step)
 }
 
-// What is not determined by a seed is filed. The file leads to the same step.
-func TestAScheduleThatHangsIsFiled(t *testing.T) {
+// What is not determined by a seed is saved. The file leads to the same step.
+func TestHangingScheduleIsSaved(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	s := Schedule{Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Seed: 3, Roles: testkit.Endless(t, 5),
 		Watch: impatient, Acts: []sim.Act{{Kind: sim.Drop}, {}, {Kind: sim.Kill, Which: 1}}}
@@ -55,7 +55,7 @@ func TestAScheduleThatHangsIsFiled(t *testing.T) {
 	assert.Positive(t, step)
 }
 
-// requireFiled holds that the error names a file which hangs with the roles of s, in the same step.
+// requireFiled checks that the error names a file which hangs with the roles of s, in the same step.
 // It returns the step.
 func requireFiled(t *testing.T, err error, s Schedule) uint64 {
 	var stalled, again *Stalled

@@ -11,13 +11,13 @@ import (
 	"multipaxos/checker/linear"
 )
 
-// Waits counts answers by the node that was asked first, and by the milliseconds that the client
-// waited.
+// Waits is a latency histogram: it counts responses by the node that was called first, and by
+// milliseconds.
 type Waits map[string]map[int]int
 
-// add counts the answers of a history.
+// add counts the responses of a history.
 func (w Waits) add(h *linear.History) {
-	for called, answered := range answers(h) {
+	for called, answered := range completedCalls(h) {
 		if w[called.Node] == nil {
 			w[called.Node] = map[int]int{}
 		}
@@ -25,8 +25,8 @@ func (w Waits) add(h *linear.History) {
 	}
 }
 
-// answers are the calls that were answered, each with its answer, in the order of the answers.
-func answers(h *linear.History) iter.Seq2[*linear.Event, *linear.Event] {
+// completedCalls yields each call that has a response, with that response, in response order.
+func completedCalls(h *linear.History) iter.Seq2[*linear.Event, *linear.Event] {
 	type call struct{ client, seq uint64 }
 	return func(yield func(_, _ *linear.Event) bool) {
 		calls := map[call]*linear.Event{}
@@ -43,11 +43,11 @@ func answers(h *linear.History) iter.Seq2[*linear.Event, *linear.Event] {
 	}
 }
 
-// longestWait returns the longest wait of a call after the first answer. Before that, there was no
-// cluster.
+// longestWait returns the highest latency of a call made after the first response. Earlier calls
+// wait for bootstrap.
 func longestWait(h *linear.History) (longest time.Duration) {
 	var first *linear.Event
-	for called, answered := range answers(h) {
+	for called, answered := range completedCalls(h) {
 		if first == nil {
 			first = answered
 		}
@@ -58,18 +58,18 @@ func longestWait(h *linear.History) (longest time.Duration) {
 	return longest
 }
 
-// String writes the median, the wait that 99 of 100 do not exceed, and the longest, for each node.
+// String returns the median, 99th percentile and maximum latency of each node.
 func (w Waits) String() string {
 	var parts []string
 	for _, node := range slices.Sorted(maps.Keys(w)) {
-		parts = append(parts, fmt.Sprintf("%s %.2f %.2f %.2f", node, w.within(node, 50),
-			w.within(node, 99), w.within(node, 100)))
+		parts = append(parts, fmt.Sprintf("%s %.2f %.2f %.2f", node, w.percentile(node, 50),
+			w.percentile(node, 99), w.percentile(node, 100)))
 	}
 	return strings.Join(parts, ", ")
 }
 
-// within is the time, in seconds, within which so many percent of the node's calls were answered.
-func (w Waits) within(node string, percent int) float64 {
+// percentile returns the given percentile of a node's latencies, in seconds.
+func (w Waits) percentile(node string, percent int) float64 {
 	all, answered := 0, 0
 	for _, n := range w[node] {
 		all += n

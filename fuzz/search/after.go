@@ -12,26 +12,26 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// Before an invariant breaks, the code has taken a step that the specification forbids. Random
-// search finds such steps sooner, even on small clusters. Many random runs go on from there, and
-// some break the invariant. (This is splitting, from the simulation of rare events: Kahn and
+// Before an invariant fails, the code has taken a step that the specification forbids. Random search
+// finds such steps sooner, even on small clusters. Of many random continuations from there, some
+// violate the invariant. (This is splitting, from the simulation of rare events: Kahn and
 // Harris, Estimation of Particle Transmission by Random Sampling, 1951.)
 
 const (
-	branches  = 150  // runs that go on from a wrong step
-	ends      = 2000 // other ends that are tried for a small run
-	shortTail = 25   // acts of them, or up to sixteen times as many
-	longHead  = 250  // acts after which a wrong step comes too late to be a start
+	branches  = 150  // continuations of a wrong step
+	ends      = 2000 // alternative endings tried for a small run
+	shortTail = 25   // acts of a continuation, multiplied by up to sixteen
+	longHead  = 250  // a wrong step after this many acts is too late to branch from
 )
 
-// wrongs finds schedules of small clusters that break a property, by way of a wrong step.
+// wrongs finds schedules of small clusters that violate a property, by continuing from wrong steps.
 type wrongs struct {
 	of       runs.Schedule
 	property string
 	random   *rand.Rand
 	turn     int
 	spent    int
-	best     shrink.Result // the smallest
+	best     shrink.Result // the smallest run so far
 }
 
 // afterWrong returns a search for the violation after a wrong step, or nil if s has no wrong step.
@@ -47,8 +47,8 @@ func afterWrong(s runs.Schedule, property string) (*wrongs, error) {
 	return w, nil
 }
 
-// small shrinks one schedule after another a little, until one has few acts, and shrinks that one
-// fully. It takes schedules from a direct search first, then from searches after a wrong step. If
+// small shrinks one schedule after another briefly, until one has few acts, and shrinks that one
+// fully. The schedules come first from a direct search, then from continuations of wrong steps. If
 // there are none, it shrinks the original.
 func (w *wrongs) small(ctx context.Context, o shrink.Options) (shrink.Result, error) {
 	direct, spent, err := onSmaller(ctx, w.of, smaller, w.property, o.Budget/4)
@@ -78,7 +78,7 @@ func (w *wrongs) small(ctx context.Context, o shrink.Options) (shrink.Result, er
 	return w.best, err
 }
 
-// shrink makes a schedule small within a budget. If another end is shorter, it goes on with that.
+// shrink shrinks a schedule within a budget, and repeats with another ending if that is shorter.
 func (w *wrongs) shrink(s runs.Schedule, o shrink.Options, budget int) error {
 	all := o.Budget
 	o.Budget = max(1, budget)
@@ -101,10 +101,10 @@ func (w *wrongs) shrink(s runs.Schedule, o shrink.Options, budget int) error {
 	return w.shrink(again, o, budget)
 }
 
-// next returns a schedule that breaks the property, if one is found before so much is spent.
+// next returns a schedule that violates the property, if it finds one within the budget.
 func (w *wrongs) next(ctx context.Context, budget int) (s runs.Schedule, found bool, err error) {
 	for ctx.Err() == nil && w.spent < budget && !found {
-		small := smaller[1+w.turn%(len(smaller)-1)] // not one node, which rarely breaks what more than one must keep
+		small := smaller[1+w.turn%(len(smaller)-1)] // a single node rarely violates agreement
 		w.turn++
 		r, err := Search(ctx, Options{Method: "pos", Seed: w.random.Uint64(), Runs: portion, Refined: true,
 			Small: small, Roles: w.of.Roles, Properties: []string{runs.Refinement}})
@@ -119,7 +119,7 @@ func (w *wrongs) next(ctx context.Context, budget int) (s runs.Schedule, found b
 	return s, found, ctx.Err()
 }
 
-// branch goes on from the step at which a schedule goes wrong.
+// branch continues a schedule from its wrong step in many ways.
 func (w *wrongs) branch(s runs.Schedule) (runs.Schedule, bool, error) {
 	acts, err := w.untilWrong(s)
 	for range branches {
@@ -136,7 +136,7 @@ func (w *wrongs) branch(s runs.Schedule) (runs.Schedule, bool, error) {
 	return s, false, err
 }
 
-// shorter looks for another end of a small schedule that breaks the property in fewer steps.
+// shorter looks for another ending of a small schedule that violates the property in fewer steps.
 func (w *wrongs) shorter(s runs.Schedule, steps int) (best runs.Schedule, found bool, err error) {
 	acts, err := w.untilWrong(s)
 	for range ends {
@@ -164,7 +164,7 @@ func (w *wrongs) untilWrong(s runs.Schedule) ([]sim.Act, error) {
 	return slices.Clip(s.Acts[:n]), failed
 }
 
-// goesWrong says whether a run with only the first acts of s takes a wrong step.
+// goesWrong reports whether a run with only the first acts of s takes a wrong step.
 func (w *wrongs) goesWrong(s runs.Schedule, acts int) (bool, error) {
 	o, err := w.run(s, &continued{s.Acts[:acts], idle{}}, true)
 	return err == nil && o.Refinement != nil, err
@@ -179,7 +179,7 @@ func (w *wrongs) run(s runs.Schedule, scheduler sim.Scheduler, refined bool) (*r
 	return o, err
 }
 
-// idle is the Scheduler that decides nothing.
+// idle is the Scheduler without acts.
 type idle struct{}
 
 func (idle) Next(sim.View) (sim.Act, bool) { return sim.Act{}, false }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Runs that go on from a wrong step break what the specification keeps; of the protocol as it is
+// Runs that go on from a wrong step break what the specification keeps; of the unmodified protocol
 // there is none to go on from.
 func TestAfterWrong(t *testing.T) {
 	const property = "PromisesNeverFall"

@@ -8,10 +8,10 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// guided keeps schedules that reached new abstract states, and derives others from them: it changes
-// a few acts, and a sampler draws the rest. Three quarters of the runs are new, so it is never much
-// worse than the samplers. The first runs are those of the method uniform, because some failures
-// show in any run.
+// guided keeps the schedules that reached new abstract states, and derives others from them: it
+// mutates a few acts, and a sampler draws the rest. Three quarters of the runs are fresh samples,
+// so it is never much worse than the samplers. The first runs use the method uniform, because some
+// failures show in any run.
 type guided struct {
 	runs   int
 	r      *rand.Rand
@@ -88,7 +88,7 @@ func (c *continued) Next(v sim.View) (sim.Act, bool) {
 	return c.after.Next(v)
 }
 
-// watched counts the new states on the way.
+// watched is a Scheduler that counts the new states of its run.
 type watched struct {
 	sim.Scheduler
 	g *guided
@@ -112,7 +112,7 @@ func (g *guided) mutate(acts []sim.Act) []sim.Act {
 	return acts
 }
 
-// change changes one thing of a list, near its end as often as anywhere.
+// change applies one random mutation to the list.
 func (g *guided) change(acts []sim.Act) []sim.Act {
 	if len(acts) == 0 {
 		return []sim.Act{act(g.r, faults[g.r.IntN(len(faults))])}

@@ -12,7 +12,7 @@ import (
 // sampler makes a Scheduler for one run of at most n acts.
 type sampler func(r *rand.Rand, n int) sim.Scheduler
 
-// sampling makes runs that do not depend on each other.
+// sampling is a method whose runs are independent of each other.
 type sampling struct {
 	r       *rand.Rand
 	sampler sampler
@@ -59,7 +59,7 @@ func (w *weighted) draw() sim.Act {
 	return sim.Act{}
 }
 
-// newUniform draws acts with the probabilities that random bytes give them.
+// newUniform draws acts with the same distribution as random fuzzer input.
 func newUniform(r *rand.Rand, n int) sim.Scheduler {
 	w := &weighted{r: r, left: n, sum: float64(len(runs.AllActs))}
 	for _, k := range runs.AllActs {
@@ -92,13 +92,13 @@ func newFaulty(r *rand.Rand, n int) *weighted {
 // it, and draw new priorities.
 type pos struct {
 	*weighted
-	patience float64 // an alarm's priority is a random number to this power
-	priority map[uint64]float64
+	timerExponent float64 // a timer's priority is a random number to this power
+	priority      map[uint64]float64
 }
 
 func newPOS(r *rand.Rand, n int) sim.Scheduler {
 	return &pos{
-		weighted: newFaulty(r, n), patience: float64(int(1) << r.IntN(7)),
+		weighted: newFaulty(r, n), timerExponent: float64(int(1) << r.IntN(7)),
 		priority: map[uint64]float64{},
 	}
 }
@@ -135,7 +135,7 @@ func (p *pos) draw(kind sim.PendingKind) float64 {
 	if kind == sim.Message {
 		return x
 	}
-	for i := 1.0; i < p.patience; i *= 2 {
+	for i := 1.0; i < p.timerExponent; i *= 2 {
 		x *= x
 	}
 	return x
@@ -149,8 +149,8 @@ func (p *pos) redraw(v sim.View, node paxos.Address) {
 	}
 }
 
-// chain names the events that happen in the order of time: messages of a link, alarms or
-// clients of a node.
+// chain identifies events that stay in time order: the messages of a link, or the timers or clients
+// of a node.
 type chain struct {
 	kind     sim.PendingKind
 	from, to paxos.Address
@@ -158,11 +158,12 @@ type chain struct {
 
 func chainOf(p sim.Pending) chain { return chain{p.Kind, p.Envelope.From, p.Node} }
 
-// pct executes the earliest event of the chain with the highest priority. That chain gets the
-// lowest priority at random points, and after each event of alarms or clients, which never end.
+// pct executes the earliest event of the chain with the highest priority. That chain drops to the
+// lowest priority at random points, and after each timer or client event, because those chains
+// never end.
 type pct struct {
 	*weighted
-	change   map[int]bool // at how many acts before the end
+	change   map[int]bool // priority change points, as acts before the end
 	priority map[chain]float64
 	lowest   float64
 }

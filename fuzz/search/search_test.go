@@ -56,7 +56,7 @@ func planted() paxos.Constructors {
 	return roles
 }
 
-// Every method finds a planted bug, and the schedule that it returns fails in the same way, when it
+// Every method finds a mutant, and the schedule that it returns fails in the same way, when it
 // is run, and when it was written and read.
 func TestSearchFindsAForgetfulAcceptor(t *testing.T) {
 	for _, method := range Methods {
@@ -72,7 +72,7 @@ func TestSearchFindsAForgetfulAcceptor(t *testing.T) {
 	}
 }
 
-// A failure of a large cluster is made small on a small one. Another flaw than the one that was
+// A failure of a large cluster is shrunk on a small one. Another flaw than the one that was
 // found is not taken for it.
 func TestShrink(t *testing.T) {
 	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: planted(), Small: runs.Schedule{Nodes: 5}})
@@ -116,7 +116,7 @@ func pliantRoles() paxos.Constructors {
 
 // A promise that falls breaks an invariant, too. It is a wrong step all the same: nearly all runs
 // that have one are such.
-func TestSearchTakesAWrongStepForOne(t *testing.T) {
+func TestSearchReportsWrongStep(t *testing.T) {
 	for _, property := range []string{runs.Refinement, "PromisesNeverFall"} {
 		r := mustSearch(t, Options{Method: "pos", Seed: 9, Runs: 500, Roles: pliantRoles(), Refined: true,
 			Properties: []string{property}})

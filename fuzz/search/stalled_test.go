@@ -14,7 +14,7 @@ import (
 )
 
 // Each method files the schedule whose step does not return, with all acts until then.
-func TestASearchFilesWhatHangs(t *testing.T) {
+func TestSearchSavesHangingSchedule(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	for _, method := range Methods {
 		t.Run(method, func(t *testing.T) {

@@ -152,7 +152,7 @@ const statesBits = 22 // 32 MB
 
 func newStates() *states { return &states{table: make([]uint64, 1<<statesBits)} }
 
-// add says whether the state is new.
+// add reports whether the state is new.
 func (s *states) add(hash uint64) bool {
 	place := &s.table[hash>>(64-statesBits)]
 	if *place == hash {

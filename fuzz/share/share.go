@@ -3,7 +3,7 @@
 // walks of the explorer are there for comparison.
 //
 // Models and runs have the same cluster, which is founded by Join and Welcome, with heartbeats,
-// alarms, calls and crashes. The clients of a run call the model's commands. Each state of the run
+// timers, calls and crashes. The clients of a run call the model's commands. Each state of the run
 // that lies within the model's bounds is looked up among the states that the explorer has visited.
 // If it is not there, that is an error: the explorer misses states, or its nodes behave
 // differently.
@@ -86,7 +86,7 @@ func readModel(o Options, name string) (*model.Config, error) {
 		return nil, err
 	}
 	if !slices.Contains(names, name) {
-		return nil, fmt.Errorf("share: want one of %v, found %q", names, name)
+		return nil, fmt.Errorf("unknown model %q; use one of %v", name, names)
 	}
 	return model.ReadConfig(filepath.Join(o.Spec, "MC.tla"), filepath.Join(o.Models, name+".cfg"))
 }
@@ -121,7 +121,7 @@ func (s Share) row() string {
 func Names(dir string) (names []string, err error) {
 	files, err := glob.In(dir, "*.cfg")
 	if err != nil || len(files) == 0 {
-		return nil, fmt.Errorf("share: want models in %s, found none", dir)
+		return nil, fmt.Errorf("share: no models in %s", dir)
 	}
 	for _, f := range files {
 		names = append(names, strings.TrimSuffix(filepath.Base(f), ".cfg"))

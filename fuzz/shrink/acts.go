@@ -5,7 +5,7 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// minimizeActs lowers the acts of a schedule. Acts that are zero need not be written.
+// minimizeActs simplifies the acts of a schedule. Zero acts are omitted from its text.
 func (m *minimizer) minimizeActs() {
 	if m.Repro.Schedule == nil {
 		return

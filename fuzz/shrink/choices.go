@@ -9,16 +9,15 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// choice is an answer of a sim.Chooser, and the range that was asked for.
+// choice is a value returned by a sim.Chooser, and the range that was requested.
 type choice struct{ of, value int }
 
-// lookAhead is how many choices an aligned chooser passes over to find one of the range that it is
-// asked for.
+// lookAhead is how many choices an aligned chooser skips at most to find one of the requested
+// range.
 const lookAhead = 8
 
-// aligned is a sim.Chooser that replays the choices of one run in another that differs a little: it
-// passes over those that this run does not ask for. Where it finds none it chooses zero, the
-// mildest.
+// aligned is a sim.Chooser that replays the choices of one run in a slightly different run. It
+// skips choices whose range does not match, and returns zero, the mildest choice, if it finds none.
 type aligned struct {
 	list []choice
 	next int
@@ -46,7 +45,7 @@ func (r *recording) Choose(n int) int {
 	return c.value
 }
 
-// trimmed is the list without the zeros at its end, which need not be recorded.
+// trimmed returns the list without trailing zeros, which need not be recorded.
 func trimmed(list []choice) []choice {
 	end := len(list)
 	for end > 0 && list[end-1].value == 0 {
@@ -55,11 +54,10 @@ func trimmed(list []choice) []choice {
 	return slices.Clone(list[:end])
 }
 
-// certain is the range of the choices that decide whether something rare happens: only their
-// highest values matter.
+// certain is the range of the choices that decide a rare event. Only their highest values matter.
 const certain = 10000
 
-// simpler returns the milder choices in place of c.
+// simpler returns milder replacements for c.
 func (c choice) simpler() (list []choice) {
 	values := Int(c.value)
 	if c.of == certain && len(values) > 1 {
@@ -71,7 +69,7 @@ func (c choice) simpler() (list []choice) {
 	return list
 }
 
-// choiceMinimizer makes a list of choices small.
+// choiceMinimizer shrinks a list of choices.
 type choiceMinimizer struct {
 	*minimizer
 	scenario runs.Scenario
@@ -84,8 +82,8 @@ func (m *choiceMinimizer) adoptRun(o *runs.Outcome, list []choice) {
 	m.Repro, m.size = m.sized(o, list)
 }
 
-// sized returns the numbers by which runs are compared: the scenario first, then the part that a
-// reader must know, then the rest.
+// sized returns the Repro of a run and its sort key: the size of the scenario, then the number of
+// non-zero choices, then the rest.
 func (m *choiceMinimizer) sized(o *runs.Outcome, list []choice) (runs.Repro, []int) {
 	r, sum := runs.Repro{Scenario: o.Scenario}, 0
 	for _, c := range list {
@@ -103,7 +101,7 @@ func classes(f sim.Faults) int {
 	return 1 + strings.Count(f.String(), ",")
 }
 
-// minimize ends when nothing helps, or when half of the remaining budget is spent.
+// minimize shrinks until nothing helps, or half of the remaining budget is spent.
 func (m *choiceMinimizer) minimize() {
 	budget := m.Budget
 	m.Budget -= (m.Budget - m.Spent) / 2
@@ -117,7 +115,7 @@ func (m *choiceMinimizer) minimize() {
 	}
 }
 
-// try runs a candidate, and adopts it if it fails in the same property and is smaller.
+// try runs a candidate, and adopts it if it violates the same property and is smaller.
 func (m *choiceMinimizer) try(s runs.Scenario, c sim.Chooser) bool {
 	if !m.more() {
 		return false
@@ -139,9 +137,9 @@ func (m *choiceMinimizer) try(s runs.Scenario, c sim.Chooser) bool {
 	return true
 }
 
-// leap draws small runs at random. A bug that many runs show, some small run shows, and to find
-// that is faster than to take a long one apart. It spends no more than a tenth of the budget.
-func (m *choiceMinimizer) leap() {
+// sampleSmallRuns tries small random runs. A bug that shows in many runs also shows in a small one,
+// which is quicker to find than to shrink a long one. It spends at most a tenth of the budget.
+func (m *choiceMinimizer) sampleSmallRuns() {
 	s := m.scenario
 	for draws := uint64(30); draws <= 30_000; draws *= 10 {
 		for ops := 1; ops <= s.Operations/2; ops += (ops + 1) / 2 {
@@ -158,7 +156,7 @@ func (m *choiceMinimizer) leap() {
 	}
 }
 
-// simplify tries simpler scenarios with the same choices, and says whether one helped.
+// simplify tries simpler scenarios with the same choices, and reports whether one helped.
 func (m *choiceMinimizer) simplify() (helped bool) {
 	for slices.ContainsFunc(simplerScenarios(m.scenario), func(s runs.Scenario) bool {
 		return m.try(s, &aligned{list: m.list})
@@ -168,7 +166,7 @@ func (m *choiceMinimizer) simplify() (helped bool) {
 	return helped
 }
 
-// simplerScenarios returns scenarios with less of one thing.
+// simplerScenarios returns copies of s with one number lowered or one class of faults removed.
 func simplerScenarios(s runs.Scenario) []runs.Scenario {
 	list := lower(s, func(s *runs.Scenario) *int {
 		return &s.Nodes

@@ -12,22 +12,22 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// DirectedSchedule reads a schedule that was written by hand, runs it, and returns its acts on the
-// protocol of this program. It is for failures that no search finds. Errors name the line. A line
-// is one of
+// DirectedSchedule parses a handwritten script, runs it on the protocol of this program, and returns
+// the resulting schedule. It is for failures that a search rarely finds. Errors name the line. Each
+// line is one of
 //
-//	cluster kv 3 nodes 3 clients 4 operations 0 checkpoint 0 window    the first line; where nodes
-//	                              read their states, " reads 5 seed" follows, which decides who reads
+//	cluster kv 3 nodes 3 clients 4 operations 0 checkpoint 0 window    the first line; append
+//	                              " reads 5 seed" for quorum reads and the seed of the operations
 //	calls deposit read            the operations of the next client; see [runs.Schedule.Calls]
-//	deliver Accept N1->N2         the earliest message of that type on that way; also drop, duplicate
-//	fire N3 ReplicaFollowNext     the earliest alarm that is this action, see package trace
-//	turn 0                        client 0, at home at N1, calls, or asks again
+//	deliver Accept N1->N2         the earliest message of that type on that link; also drop, duplicate
+//	fire N3 ReplicaFollowNext     the earliest timer of this action; see package trace
+//	turn 0                        client 0, connected to N1, calls or retries
 //	kill N1   wipe N1   restart N1
 //	cut 1 deliver Accept N1->N2   as deliver, and the node crashes after its writes and the first message
-//	run 5                         the earliest things happen, five of them
+//	run 5                         the five earliest events happen
 //	# a comment
 //
-// and what is not possible is passed over. When the list ends, faults end.
+// Impossible events are skipped. Faults end with the script.
 func DirectedSchedule(name, text string) (runs.Schedule, error) {
 	var s runs.Schedule
 	var script []event
@@ -44,7 +44,7 @@ func DirectedSchedule(name, text string) (runs.Schedule, error) {
 			script, err = appendDirection(script, words)
 		}
 		if err != nil {
-			return s, fmt.Errorf("%s:%d: %w, found %q", name, i+1, err, line)
+			return s, fmt.Errorf("%s:%d: %w, got %q", name, i+1, err, line)
 		}
 	}
 	if err := s.Validate(); err != nil {
@@ -68,13 +68,13 @@ func readCluster(s *runs.Schedule, line string) error {
 	line, reads, found := strings.Cut(line, " reads ")
 	if s.Reads = found; found {
 		if _, err := fmt.Sscanf(reads+"\n", "%d seed\n", &s.Seed); err != nil {
-			return fmt.Errorf("want reads n seed")
+			return fmt.Errorf("expected reads n seed")
 		}
 	}
 	_, err := fmt.Sscanf(line+"\n", "cluster %s %d nodes %d clients %d operations %d checkpoint %d window\n",
 		&s.Machine, &s.Nodes, &s.Clients, &s.Operations, &s.Checkpoint, &s.Window)
 	if err != nil || s.Nodes == 0 {
-		return fmt.Errorf("want cluster MACHINE n nodes n clients n operations n checkpoint n window")
+		return fmt.Errorf("expected cluster MACHINE n nodes n clients n operations n checkpoint n window")
 	}
 	return nil
 }
@@ -90,7 +90,7 @@ func appendDirection(script []event, words []string) ([]event, error) {
 	if ev.cut && len(words) > 2 {
 		left, err := strconv.ParseUint(words[1], 10, 8)
 		if err != nil {
-			return nil, fmt.Errorf("want cut and a number of messages")
+			return nil, fmt.Errorf("expected cut and a number of messages")
 		}
 		ev.left, words = int(left), words[2:]
 	}
@@ -109,7 +109,7 @@ func appendDirection(script []event, words []string) ([]event, error) {
 	case ok && (kind == sim.Turn || kind == sim.Step) && len(words) == 2:
 		n, err := strconv.ParseUint(words[1], 10, 10)
 		if err != nil {
-			return nil, fmt.Errorf("want a number")
+			return nil, fmt.Errorf("expected a number")
 		}
 		ev.client = int(n)
 		for range int(n) - 1 {
@@ -121,12 +121,12 @@ func appendDirection(script []event, words []string) ([]event, error) {
 		strings.HasPrefix(words[1], "N"):
 		ev.node = address(words[1][1:])
 	default:
-		return nil, fmt.Errorf("want deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, and what")
+		return nil, fmt.Errorf("expected deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, with its arguments")
 	}
 	return append(script, ev), nil
 }
 
-// address reads a node's number; 0, which is nobody, stands for all else.
+// address parses a node ID. It returns 0, which is no node, for invalid input.
 func address(digits string) paxos.Address {
 	n, _ := strconv.ParseUint(digits, 10, 6)
 	return paxos.Address(n)

@@ -25,16 +25,16 @@ func TestDirectedSchedules(t *testing.T) {
 	assert.Greater(t, acts, 50)
 	head := "cluster kv 3 nodes 3 clients 3 operations 0 checkpoint 0 window\n"
 	for text, want := range map[string]string{
-		"":                                "f: nodes: want 1 to 7, found 0",
-		"deliver Accept N1->N2\n":         "f:1: want cluster MACHINE",
-		"cluster kv 9 nodes\n":            "f:1: want cluster MACHINE",
-		"cluster kv 9 nodes reads x seed": "f:1: want reads n seed",
+		"":                                "f: nodes must be between 1 and 7, not 0",
+		"deliver Accept N1->N2\n":         "f:1: expected cluster MACHINE",
+		"cluster kv 9 nodes\n":            "f:1: expected cluster MACHINE",
+		"cluster kv 9 nodes reads x seed": "f:1: expected reads n seed",
 		head +
-			"# fine\njump N1\n": `f:3: want deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, and what, found "jump N1"`,
-		head + "deliver Acceptor N1->N2":   "f:2: want deliver",
-		head + "deliver Accept N1->N9":     "f:2: want deliver",
-		head + "cut x deliver Join N1->N2": "f:2: want cut and a number",
-		head + "turn x":                    "f:2: want a number",
+			"# fine\njump N1\n": `f:3: expected deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, with its arguments, got "jump N1"`,
+		head + "deliver Acceptor N1->N2":   "f:2: expected deliver",
+		head + "deliver Accept N1->N9":     "f:2: expected deliver",
+		head + "cut x deliver Join N1->N2": "f:2: expected cut and a number",
+		head + "turn x":                    "f:2: expected a number",
 	} {
 		_, err := DirectedSchedule("f", text)
 		require.Error(t, err, text)

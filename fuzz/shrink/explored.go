@@ -14,13 +14,13 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// Package explore gets deeper than breadth-first search by whole runs, because it executes each
-// step of a node once. It knows only one property: the specification allows each step. Its network
-// keeps all messages, and a node crashes at most once, so some of its paths are no runs.
+// Package explore gets deeper than a breadth-first search over whole runs, because it executes each
+// step of a node once. It checks only refinement. Its network never loses a message, so the simulator
+// cannot follow all of its paths.
 
-// Bounds are the models that shrinking and 'check dev shortest' explore: one node with one client
-// or two, and two nodes, with every kind of event and one crash. A client waits for its answer
-// before it calls again, as in a run.
+// Bounds returns the models that shrinking and 'check dev shortest' explore: one node with one or
+// two clients, and two nodes. They allow every kind of event and one crash. As in a simulated run,
+// a client waits for its response before it calls again.
 func Bounds() map[string]*model.Config {
 	bounds := map[string]*model.Config{
 		"one": {Nodes: []model.Address{1}, Clients: []string{"c1"}, MaxSeq: 2,
@@ -52,9 +52,9 @@ const (
 	stateCost      = 20
 )
 
-// exploreAll explores all, and keeps the shortest path. It says whether that is known to be the
-// shortest: an exploration that was given up, or a path that no run can take, could hide a shorter
-// one.
+// exploreAll explores all models and keeps the shortest path. It reports whether that path is known
+// to be the shortest: an incomplete exploration, or a path that no run can follow, could hide a
+// shorter one.
 func (m *minimizer) exploreAll(of runs.Schedule) bool {
 	if !explore.Knows(of.Roles) {
 		return false
@@ -81,8 +81,8 @@ func (m *minimizer) exploreAll(of runs.Schedule) bool {
 	return gone <= open
 }
 
-// explored explores a cluster within bounds, and has a run take the shortest path to a wrong step,
-// if one can.
+// explored explores one model, and tries to follow the shortest path to a wrong step in the
+// simulator.
 func (m *minimizer) explored(cluster runs.Schedule, bounds *model.Config) explore.Outcome {
 	small, err := explore.FromSpec("founding", bounds)
 	if err != nil {
@@ -93,11 +93,11 @@ func (m *minimizer) explored(cluster runs.Schedule, bounds *model.Config) explor
 		MaxStates: min(exploredStates, 1+(m.Budget-m.Spent)/(4*stateCost)), Roles: cluster.Roles, Trace: &path})
 	m.Spent += stateCost * out.States
 	if err != nil || out.Violation == "" {
-		return out // that the initial states differ, runs show
+		return out // differing initial states show in any run
 	}
 	script, err := scriptOf(&path, &linear.History{}, cluster.Clients, math.MaxUint64, false)
 	if err != nil {
-		return out // a step panics, which no trace tells
+		return out // a step panics, and no trace records that
 	}
 	s := &scriptMinimizer{minimizer: m, cluster: cluster, by: byActs}
 	b := &breadth{scriptMinimizer: s, cluster: cluster, seen: map[runs.Digest]bool{}, runs: 1000}

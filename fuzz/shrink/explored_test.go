@@ -54,7 +54,7 @@ func TestExplored(t *testing.T) {
 	assert.Equal(t, m.Spent, again.Spent)
 }
 
-// Nothing is found of the protocol as it is. A client calls a second time, but fewer do than where
+// Nothing is found of the unmodified protocol. A client calls a second time, but fewer do than where
 // clients do not wait.
 func TestExploredFindsNothing(t *testing.T) {
 	seconds := func(waits bool) int {

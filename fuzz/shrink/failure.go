@@ -6,9 +6,9 @@ import (
 	"multipaxos/fuzz/runs"
 )
 
-// Failure calls smaller to make a failure small. If a step was wrong, a run up to the first wrong
-// step is enough. It often ends before the property breaks that broke in the original run. A small
-// run that also breaks that property is better, if it is readable.
+// Failure shrinks a failure with the function smaller. It first shrinks the run to its first wrong
+// step, which often loses the violation that followed. It then tries to keep that violation too,
+// and prefers that result if it is short enough to read.
 func Failure(found *runs.Outcome, o Options, smaller func(Options) (Result, error)) (Result, error) {
 	o.Budget, o.Property = cmp.Or(o.Budget, Budget), found.Cause()
 	small, err := smaller(o)
@@ -29,8 +29,8 @@ func Failure(found *runs.Outcome, o Options, smaller func(Options) (Result, erro
 	return whole, nil
 }
 
-// Title describes a shrunk failure in a line, and how it was found. It begins with the first wrong
-// step.
+// Title describes in one line the shrunk failure, starting with the first wrong step, and how it
+// was found.
 func (s Result) Title(of *runs.Outcome, found string) string {
 	o := s.Outcome
 	if o.Refinement == nil {

@@ -5,14 +5,13 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// Many failures show within ten steps of the founding of a cluster. Breadth-first search from there
-// on finds the shortest of them, whatever the random run did. Shrinking the run itself can get
-// stuck in a local minimum.
+// Many failures show within ten steps of bootstrap. Breadth-first search from there finds the
+// shortest one, whereas shrinking the original run can get stuck in a local minimum.
 
-// foundings are the clusters on which FromFounding searches, the smallest first, and how many runs
-// it takes: together a second, in which it gets ten steps far on one node with one client, and six
-// or seven on the others. With a checkpoint after each slot, and a window of one, every feature
-// shows in the fewest steps, and the fewest events can happen at a time.
+// foundings lists the clusters that FromFounding searches, smallest first, with their numbers of
+// runs. Together they take about a second, and reach ten steps with one node and client, and six or
+// seven otherwise. With a checkpoint after each slot and a window of one, every feature shows in
+// the fewest steps.
 var foundings = []founding{
 	{runs.Schedule{Nodes: 1, Clients: 1, Operations: 2, Checkpoint: 1, Window: 1}, 8_000},
 	{runs.Schedule{Nodes: 2, Clients: 1, Operations: 1, Checkpoint: 1, Window: 1}, 3_000},
@@ -24,7 +23,7 @@ type founding struct {
 	runs    int
 }
 
-// with returns the cluster with the roles of s, and with clients that read as its do.
+// with returns the cluster with the roles and the read mode of s.
 func (f *founding) with(s runs.Schedule) runs.Schedule {
 	cluster := f.cluster
 	cluster.Machine, cluster.Reads, cluster.Roles, cluster.Unrefined = workload.Machines[1],
@@ -32,21 +31,21 @@ func (f *founding) with(s runs.Schedule) runs.Schedule {
 	return cluster
 }
 
-// FromFounding looks for the shortest run that breaks o.Property. It searches breadth first from
-// the founding of a small cluster, with the roles of s and at most one crash. Its Outcome is nil if
-// so few steps do not break the property, or if only the end of a run can. It takes a third of the
-// budget at most.
+// FromFounding looks for the shortest run that violates o.Property. It searches breadth first from
+// the bootstrap of a small cluster, with the roles of s and at most one crash. The Outcome is nil
+// if it finds none, or if the property can fail only at the end of a run. It spends at most a third
+// of the budget.
 func FromFounding(s runs.Schedule, o Options) (Result, error) {
 	m := newMinimizer(nil, o)
-	if !m.founding(s) {
+	if !m.searchFromBootstrap(s) {
 		return m.Result, nil
 	}
-	return m.judged()
+	return m.finalResult()
 }
 
-// founding adopts the shortest run that it finds.
-func (m *minimizer) founding(of runs.Schedule) bool {
-	if !m.atOnce() {
+// searchFromBootstrap adopts the shortest run that it finds.
+func (m *minimizer) searchFromBootstrap(of runs.Schedule) bool {
+	if !m.failsAtStep() {
 		return false
 	}
 	budget, before, outcome, size := m.Budget, m.Repro, m.Outcome, m.size
@@ -71,7 +70,7 @@ func (m *minimizer) founding(of runs.Schedule) bool {
 	return true
 }
 
-// fromFounding searches until a run is found, and no shorter one is possible on other clusters.
+// fromFounding searches one cluster, until it finds a run or cannot beat the best so far.
 func (m *minimizer) fromFounding(cluster runs.Schedule, limit int) {
 	s := &scriptMinimizer{minimizer: m, cluster: cluster, by: byActs}
 	b := &breadth{scriptMinimizer: s, cluster: cluster, seen: map[runs.Digest]bool{}, runs: limit}

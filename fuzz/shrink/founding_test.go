@@ -29,7 +29,7 @@ func TestFromFounding(t *testing.T) {
 	}
 }
 
-// Nothing is found on the protocol as it is, nor of what only the end of a run shows.
+// Nothing is found on the unmodified protocol, nor of what only the end of a run shows.
 func TestFromFoundingFindsNothing(t *testing.T) {
 	small, err := FromFounding(runs.Schedule{}, Options{Property: runs.Refinement, Budget: 100_000})
 	require.NoError(t, err)

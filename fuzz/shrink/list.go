@@ -2,13 +2,13 @@ package shrink
 
 import "slices"
 
-// Try runs a candidate. It says whether to keep it: it fails in the same way, and is smaller than
-// all that were kept before. The caller chooses the order, which must have no endless descent. Try
-// returns the list to go on with: the candidate, or a list that its run produced.
+// Try runs a candidate and reports whether to keep it: it fails in the same way, and is smaller
+// than all that were kept before. The caller defines the order, which must be well founded. Try
+// returns the list to continue with: the candidate, or a list that its run produced.
 type Try[T any] func(candidate []T) (kept []T, ok bool)
 
 // List shortens a list that fails, such as the choices or the records of a schedule. A function
-// says whether a list fails.
+// reports whether a list fails.
 //
 // It is delta debugging (Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input,
 // 2002) with the passes of property testing's shrinkers (MacIver and Donaldson, Test-Case Reduction
@@ -37,7 +37,7 @@ type search[T any] struct {
 	simpler func(T) []T
 	try     Try[T]
 	more    func() bool
-	changed bool // by a pass of this round
+	changed bool // a pass of this round has changed the list
 }
 
 // keep tries a candidate and goes on with it if it is kept.
@@ -60,8 +60,8 @@ func (s *search[T]) cut() {
 	}
 }
 
-// chunks has each part of the list changed, from the end to the beginning, by halves and then by
-// less. Where that helped it tries larger parts again: in a long list they are cheaper by far.
+// chunks applies change to each chunk of the list, from the end, with decreasing chunk sizes. After
+// a success it tries larger chunks again, which are far cheaper on a long list.
 func (s *search[T]) chunks(change func(from, to int) []T) {
 	for size := (len(s.list) + 1) / 2; size > 0; {
 		helped := false
@@ -109,8 +109,8 @@ func (s *search[T]) lowerOne(i int) bool {
 	return false
 }
 
-// Int returns the lower values of a number of at least 0: by halves, and so by a binary search
-// where List lowers it.
+// Int returns values below the non-negative n, approaching it by halves, so that List lowers a
+// number by binary search.
 func Int(n int) (lower []int) {
 	for step := n; step > 0; step /= 2 {
 		lower = append(lower, n-step)

@@ -41,7 +41,7 @@ func long() []int {
 	return list
 }
 
-// hasInOrder says whether the list has elements of at least these, in this order.
+// hasInOrder reports whether the list has elements of at least these, in this order.
 func hasInOrder(want ...int) func([]int) bool {
 	return func(list []int) bool {
 		next := 0

@@ -1,4 +1,4 @@
-// Package testkit has test data for several packages below fuzz: roles with bugs, and random bytes.
+// Package testkit has test helpers for the packages below fuzz: faulty roles, and random input.
 package testkit
 
 import (
@@ -20,7 +20,7 @@ func planted(wrap func(*paxos.Acceptor) paxos.Role) paxos.Constructors {
 	return roles
 }
 
-// forgetful is an Acceptor that answers before it has written, and so does not write at all.
+// forgetful is an Acceptor that never writes to disk.
 type forgetful struct{ *paxos.Acceptor }
 
 func (f forgetful) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {

@@ -91,7 +91,7 @@ func Find(id string) (Bug, error) {
 		}
 		ids = append(ids, b.ID)
 	}
-	return Bug{}, fmt.Errorf("zoo: want one of %v, found %q", ids, id)
+	return Bug{}, fmt.Errorf("unknown bug %q; use one of %v", id, ids)
 }
 
 // Select returns the bugs with the given IDs, or all if there are none.

@@ -52,7 +52,7 @@ func TestNoBugPassesEveryScenario(t *testing.T) {
 	require.GreaterOrEqual(t, played, 27, "a flaw of the published algorithm has lost its scenario")
 }
 
-// TestBugs holds that the zoo is as large as it says, and that no two animals are the same.
+// TestBugs checks that the zoo is as large as it says, and that no two animals are the same.
 func TestBugs(t *testing.T) {
 	all, seen := Bugs(), map[string]string{}
 	require.GreaterOrEqual(t, len(all), 48)
@@ -94,7 +94,7 @@ func playScenario(t *testing.T, test *exec.Cmd, scenario string) (output string,
 	return string(out), err == nil
 }
 
-// TestOverlay holds that hunks apply one after the other, and leave the source alone.
+// TestOverlay checks that hunks apply one after the other, and leave the source alone.
 func TestOverlay(t *testing.T) {
 	root, dir := t.TempDir(), t.TempDir()
 	source := filepath.Join(root, "a.go")
@@ -138,7 +138,7 @@ func TestFind(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "safety", b.Breaks)
 	_, err = Find("S99")
-	require.ErrorContains(t, err, `found "S99"`)
+	require.ErrorContains(t, err, `unknown bug "S99"`)
 }
 
 // diff is a diff of one file with a whole header.
