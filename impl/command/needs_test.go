@@ -25,7 +25,7 @@ import (
 	"multipaxos/impl/door"
 )
 
-// BenchmarkNeeds measures the time, memory and disk space of a node that restores a bank, answers
+// BenchmarkNeeds measures the time, memory and disk space of a node that restores a bank, serves
 // clients, writes checkpoints and sends a backup.
 func BenchmarkNeeds(b *testing.B) {
 	for _, accounts := range []int{1_000, 100_000, 1_000_000, 10_000_000} {
@@ -44,17 +44,17 @@ func BenchmarkGigabyte(b *testing.B) {
 	}
 }
 
-// customers are the names of accounts.
+// customers generates account names.
 type customers struct {
 	number int
-	prefix string // of their names
+	prefix string
 }
 
 func (c customers) name(i int) string { return fmt.Sprintf("%s%08d", c.prefix, i) }
 
-func build(b *testing.B) (program string) {
+func buildBinary(b *testing.B) (program string) {
 	if _, err := os.Stat("/proc/self/status"); err != nil {
-		b.Skip("needs Linux, which tells how much memory a process had at most")
+		b.Skip("needs Linux for the peak memory of a process")
 	}
 	program = filepath.Join(b.TempDir(), "cluster")
 	text, err := exec.Command("go", "build", "-o", program, "multipaxos/impl/cmd/cluster").CombinedOutput()
@@ -63,7 +63,7 @@ func build(b *testing.B) (program string) {
 }
 
 func measureNeeds(b *testing.B, of customers, checkpointBytes int) {
-	program := build(b)
+	program := buildBinary(b)
 	const clients, each = 64, 200
 	dir := b.TempDir()
 	path, backup := filepath.Join(dir, "cluster.toml"), filepath.Join(dir, "backup")
@@ -112,8 +112,8 @@ func measureNeeds(b *testing.B, of customers, checkpointBytes int) {
 		})
 	}
 	wait.Wait()
-	idle, most := settled(b, node.Process.Pid), memory(b, node.Process.Pid, "VmHWM")
-	// this resets VmHWM
+	idle, most := idleMemory(b, node.Process.Pid), memory(b, node.Process.Pid, "VmHWM")
+	// Reset VmHWM.
 	require.NoError(b, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", node.Process.Pid), []byte("5"), 0o600))
 	began = time.Now()
 	require.NoError(b, os.WriteFile(path, []byte(strings.Replace(string(must(os.ReadFile(path))),
@@ -133,7 +133,7 @@ func measureNeeds(b *testing.B, of customers, checkpointBytes int) {
 	b.ReportMetric(idle, "idle-MB")
 	b.ReportMetric(restoring-idle, "more-to-restore-MB")
 	b.ReportMetric(saving-idle, "more-to-back-up-MB")
-	b.ReportMetric(used(b, filepath.Join(dir, "data"))/1e6, "disk-MB")
+	b.ReportMetric(diskUsage(b, filepath.Join(dir, "data"))/1e6, "disk-MB")
 	files, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", node.Process.Pid))
 	require.NoError(b, err)
 	b.ReportMetric(float64(len(files)-clients), "files")
@@ -163,8 +163,8 @@ func writeAccounts(b *testing.B, path string, of customers) (size int) {
 	return size
 }
 
-// settled waits until a process has returned its unused memory, and returns what is left, in MB.
-func settled(b *testing.B, pid int) (has float64) {
+// idleMemory waits until the resident memory of a process is steady, and returns it in MB.
+func idleMemory(b *testing.B, pid int) (has float64) {
 	for steady := 0; steady < 15; time.Sleep(time.Second) {
 		now := memory(b, pid, "VmRSS")
 		if steady++; math.Abs(now-has) > 10 {
@@ -174,19 +174,19 @@ func settled(b *testing.B, pid int) (has float64) {
 	return has
 }
 
-// memory returns the present memory of a process (VmRSS), or its maximum (VmHWM), in MB.
+// memory returns the current (VmRSS) or peak (VmHWM) resident memory of a process, in MB.
 func memory(b *testing.B, pid int, which string) float64 {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	require.NoError(b, err)
 	found := regexp.MustCompile(which + `:\s*(\d+) kB`).FindSubmatch(text)
-	require.NotNil(b, found, "the kernel does not tell")
+	require.NotNil(b, found, "the kernel does not report "+which)
 	kB, err := strconv.ParseFloat(string(found[1]), 64)
 	require.NoError(b, err)
 	return kB / 1000
 }
 
-// used returns the size of the files in a folder.
-func used(b *testing.B, dir string) (bytes float64) {
+// diskUsage returns the total size of the files below a directory.
+func diskUsage(b *testing.B, dir string) (bytes float64) {
 	require.NoError(b, filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			if info, err := d.Info(); err == nil {

@@ -139,8 +139,12 @@ func membershipLines(reports []report) []string {
 		}
 	}
 	if len(compared.Differ) > 0 {
-		add("DIFFERENT STATES: after slot %d, no majority shares the state of %s", compared.Compared,
-			joinNodes(compared.Differ, " or "))
+		others := "from that of the others"
+		if len(compared.Differ) > 1 {
+			others = "from each other, or from that of the others"
+		}
+		add("DIFFERENT STATES: after slot %d, the state of %s differs %s", compared.Compared,
+			joinNodes(compared.Differ, " and "), others)
 	}
 	if len(unsaved) > 0 {
 		add("the last membership change is not yet in a checkpoint of %s: do not replace another data directory",
@@ -163,10 +167,14 @@ func role(s *door.Status) string {
 		return "ended: " + s.Error
 	case s.Removed:
 		return "removed"
+	case s.Quarantined:
+		return "quarantined"
 	case !s.Joined:
 		return "joining"
 	case s.Leads:
 		return "leader"
+	case s.Leader == 0 && s.Votes:
+		return "knows no leader"
 	case !s.Votes:
 		return fmt.Sprintf("follows %v, no vote yet", s.Leader)
 	}

@@ -75,7 +75,7 @@ func TestStatusReportsLatestDivergence(t *testing.T) {
 	earlier := member.Status{Joined: true, Slot: 80, Members: threeMembers, Compared: 50, Differ: threeMembers}
 	last := member.Status{Joined: true, Slot: 80, Members: threeMembers, Compared: 70, Differ: []paxos.Address{2}}
 	assert.Contains(t, membershipLines(reportsOf(restarted, earlier, last)),
-		"DIFFERENT STATES: after slot 70, no majority shares the state of N2")
+		"DIFFERENT STATES: after slot 70, the state of N2 differs from that of the others")
 	last.Differ = nil
 	assert.Len(t, membershipLines(reportsOf(earlier, last)), 1)
 }

@@ -3,6 +3,7 @@ package door
 import (
 	"crypto/tls"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -103,6 +104,15 @@ func TestAccessControlOfEveryRoute(t *testing.T) {
 		} {
 			assert.Regexp(t, line, e.log.String())
 		}
+	})
+}
+
+func TestBlockedLogStallsNoRequest(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		unread, log := io.Pipe()
+		defer unread.Close()
+		url := e.serveFunc(Handler(newBank(), slog.New(slog.NewTextHandler(log, nil))).ServeHTTP)
+		e.do(url, "PUT /leader/N1").expect(t, 200, "")
 	})
 }
 

@@ -39,7 +39,11 @@ var (
 // A seed fixes the configuration and all random choices of the test, but not the order in which the
 // Go runtime schedules goroutines. Reproducing a failure may therefore take a few attempts.
 func TestRandomFaults(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	count := *seeds
+	if testing.Short() {
+		count = min(count, 2)
+	}
+	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runRandomFaults(t, seed) })
 		}) {
@@ -428,7 +432,7 @@ func (c *faultCluster) verifyRecovery(client *testClient) {
 		assert.Empty(c.t, Unready(s))
 		assert.Empty(c.t, s.Differ)
 		assert.Zero(c.t, s.Waiting)
-		assert.Zero(c.t, n.server.server.Handler.(*handler).bodyBytes.Load())
+		assert.Zero(c.t, n.server.handler.bodyBytes.Load())
 	}
 	c.oracle.verify(strings.Fields(final))
 	c.t.Logf("%d commands, %d executed", len(c.oracle.commands), len(strings.Fields(final)))

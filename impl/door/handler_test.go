@@ -271,6 +271,8 @@ func TestHealthChecks(t *testing.T) {
 		},
 		"no progress for 6s":      func(s *member.Status) { s.Stalled = 6 * time.Second },
 		"blocked for 6s":          func(s *member.Status) { s.Stalled, s.Turn = 6*time.Second, 6*time.Second },
+		member.ErrDiffers.Error(): func(s *member.Status) { s.Quarantined = true },
+		"no progress for 6m0s":    func(s *member.Status) { s.Stalled, s.Applying = 6*time.Minute, 6*time.Minute },
 		"blocked for 6m0s":        func(s *member.Status) { s.Turn = 6 * time.Minute },
 		member.ErrRemoved.Error(): func(s *member.Status) { s.Removed = true },
 	} {
@@ -279,7 +281,7 @@ func TestHealthChecks(t *testing.T) {
 			change(&m.status)
 			url := e.serve(m)
 			e.do(url, "GET /healthz").expect(t, 503, want)
-			assert.Equal(t, m.status.Error == "" && m.status.Turn < livenessTimeout,
+			assert.Equal(t, m.status.Error == "" && max(m.status.Turn, m.status.Applying) < livenessTimeout,
 				e.do(url, "GET /healthz/live").code == 200, want)
 		})
 	}

@@ -52,8 +52,8 @@ func (h *handler) status(*http.Request) (any, error) {
 }
 
 const (
-	// livenessTimeout is how long the event loop may be blocked before the node needs a restart.
-	// Installing a snapshot of 10 GB takes minutes.
+	// livenessTimeout is how long the event loop or the state machine may be blocked before the node
+	// needs a restart. Installing a snapshot of 10 GB takes minutes.
 	livenessTimeout = 5 * time.Minute
 	// readinessTimeouts is the number of leader timeouts without progress after which a node is not
 	// ready. An election takes one or two.
@@ -66,6 +66,9 @@ func (h *handler) liveness(*http.Request) (any, error) {
 		return nil, errorf(http.StatusServiceUnavailable, "%s", s.Error)
 	case s.Turn > livenessTimeout:
 		return nil, errorf(http.StatusServiceUnavailable, "%s", blockedReason(s))
+	case s.Applying > livenessTimeout:
+		return nil, errorf(http.StatusServiceUnavailable, "the state machine has been blocked for %v",
+			s.Applying.Round(time.Second))
 	}
 	return map[string]bool{"live": true}, nil
 }

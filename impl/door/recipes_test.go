@@ -11,11 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRecipes runs the tests in docs/library.md. The page's code blocks of package recipes are
-// files of one package.
+// TestRecipes compiles and runs the code blocks of package recipes in docs/library.md.
 func TestRecipes(t *testing.T) {
 	if testing.Short() {
-		t.Skip("compiles a package: once is enough, without the race detector")
+		t.Skip("compiles a package")
 	}
 	page, err := os.ReadFile("../../docs/library.md")
 	require.NoError(t, err)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"multipaxos/internal/asynclog"
 	"multipaxos/internal/pki"
 )
 
@@ -17,7 +18,8 @@ type handler struct {
 	*http.ServeMux
 	options     Options
 	member      Member
-	log         *slog.Logger
+	log         *slog.Logger // writes through logs, so that a blocked destination stalls no request
+	logs        asynclog.Queue
 	revocations pki.Revocations
 	crossOrigin http.CrossOriginProtection
 	bodyBytes   atomic.Int64 // reserved by requests in flight
@@ -61,7 +63,8 @@ func (h *handler) routes() []route {
 func Handler(m Member, log *slog.Logger) http.Handler { return newHandler(Options{Log: log}, m) }
 
 func newHandler(o Options, m Member) *handler {
-	h := &handler{ServeMux: http.NewServeMux(), options: o, member: m, log: cmp.Or(o.Log, slog.Default())}
+	h := &handler{ServeMux: http.NewServeMux(), options: o, member: m}
+	h.log = h.logs.Wrap(cmp.Or(o.Log, slog.Default()))
 	if o.TLS != nil {
 		h.revocations.Path = o.TLS.CA
 	}

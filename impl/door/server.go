@@ -86,6 +86,7 @@ type Options struct {
 // A Server serves the HTTP API of one member.
 type Server struct {
 	server   http.Server
+	handler  *handler
 	listener net.Listener
 	done     chan struct{}
 }
@@ -101,22 +102,22 @@ func Open(o Options, m Member) (*Server, error) {
 		return nil, fmt.Errorf("door: %w", err)
 	}
 	conns := newConnLimiter(cmp.Or(o.MaxConnections, room.ForClients()))
-	s := &Server{listener: listener, done: make(chan struct{})}
+	s := &Server{handler: newHandler(o, m), listener: listener, done: make(chan struct{})}
 	s.server = http.Server{
-		Handler:           newHandler(o, m),
+		Handler:           s.handler,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       requestTimeout,
 		WriteTimeout:      3 * requestTimeout,
 		IdleTimeout:       2 * time.Hour, // longer than a proxy's, so that it never reuses a closed connection
 		MaxHeaderBytes:    16 << 10,
 		ConnState:         conns.track,
-		ErrorLog:          slog.NewLogLogger(o.Log.Handler(), slog.LevelWarn),
+		ErrorLog:          slog.NewLogLogger(s.handler.log.Handler(), slog.LevelWarn),
 	}
 	s.server.RegisterOnShutdown(conns.shutdown)
 	go func() {
 		defer close(s.done)
 		if err := s.server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			o.Log.Error("HTTP server stopped", "error", err)
+			s.handler.log.Error("HTTP server stopped", "error", err)
 		}
 	}()
 	return s, nil
@@ -173,5 +174,6 @@ func (s *Server) Close(ctx context.Context) error {
 		err = errors.Join(err, s.server.Close())
 	}
 	<-s.done
+	s.handler.logs.Flush()
 	return err
 }

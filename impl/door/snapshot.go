@@ -70,8 +70,8 @@ func (h *handler) snapshot(w http.ResponseWriter, r *http.Request) {
 			return
 		case <-ticker.C:
 		}
-		// A blocked event loop may be busy with this very snapshot, so it counts as progress.
-		if s := h.member.Status(); Stands(s) || Unready(s) == "" {
+		// A blocked event loop or state machine may be busy with this very snapshot.
+		if s := h.member.Status(); Stands(s) || s.Applying > s.LeaderTimeout || Unready(s) == "" {
 			if unready = 0; acceptsInterim(r) {
 				conn.WriteHeader(http.StatusProcessing)
 			}

@@ -33,6 +33,7 @@ func (s *slowMember) Snapshot(ctx context.Context) (string, error) {
 func TestClientWaitsForSlowSnapshot(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		m := &slowMember{fakeMember: newFake(&echo{"state"}), delay: 10 * time.Minute}
+		m.status.Applying, m.status.Stalled = time.Minute, time.Minute // It is not ready, but it is busy.
 		c, progress := e.client(e.serve(m)), atomic.Int32{}
 		c.Heard = func() { progress.Add(1) }
 		s, err := c.OpenSnapshot(t.Context())
