@@ -96,5 +96,5 @@ func (p *part) missing() error {
 }
 
 func (p *part) truncated(at int) error {
-	return damaged(fmt.Errorf("byte %d: the intact records end before byte %d, up to which they were synced", at, p.size))
+	return damaged(fmt.Errorf("byte %d: the intact records end, although %d bytes were synced", at, p.size))
 }

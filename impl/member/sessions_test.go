@@ -44,7 +44,7 @@ func openSession(t *testing.T, m *Member) uint64 {
 
 func TestKeyBelongsToOneClusterAndOneInput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		// Each of these clusters issues the IDs that any other would, if IDs depended only on the log.
+		// These clusters would issue the same IDs if IDs depended only on the log.
 		seen := map[uint64]bool{}
 		foreign := batch.Command{Seq: 1, Low: 1, Input: "anne"}
 		for _, backup := range []string{"", "", "anne 5\n", "anne 5\n"} {

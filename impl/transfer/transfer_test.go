@@ -219,7 +219,8 @@ func TestOneAfterAnother(t *testing.T) {
 // TestRefused shows a receiver's errors for wrong offers and pieces.
 func TestRefused(t *testing.T) {
 	now, r := time.Unix(0, 0), &Receiver{}
-	require.EqualError(t, r.Offered(1, Offer{}, now), "snapshot of slot 0 has 0 bytes: the limits are 1 and 17179869184")
+	require.EqualError(t, r.Offered(1, Offer{}, now),
+		"snapshot of slot 0 has 0 bytes: the limits are 1 and 17179869184")
 	require.EqualError(t, r.Offered(1, Offer{Size: MaxSize + 1}, now),
 		"snapshot of slot 0 has 17179869185 bytes: the limits are 1 and 17179869184")
 
