@@ -303,7 +303,7 @@ func (s streamer) RestoreFrom(snapshot io.Reader) error {
 // restore reads the snapshot of any version.
 func (t *tally) restore(snapshot io.Reader, restoreInner func(io.Reader) error) error {
 	t.checkOpen("Restore")
-	if t.server != nil && t.server.node.backup != nil && t.server.node.mayRefuse {
+	if t.server != nil && t.server.node.backup != nil && t.server.node.backup.state == nil {
 		// Many state machines accept a truncated snapshot, so the member has to notice the damage.
 		_, err := io.Copy(io.Discard, snapshot)
 		return err

@@ -82,7 +82,7 @@ func (w *world) misuse(n *node, _ Fault) {
 		w.reject(cmd, errors.New("invalid call"))
 		return cmd.input
 	}
-	switch w.random.IntN(9) {
+	switch w.random.IntN(10) {
 	case 0:
 		w.mustFail(n, "a command over MaxCommand", "Invoke", member.ErrTooLarge,
 			func(ctx context.Context, m *member.Member) error {
@@ -128,8 +128,35 @@ func (w *world) misuse(n *node, _ Fault) {
 			_, err := m.Read(ctx, poison)
 			return err
 		})
+	case 9:
+		w.overload(n)
 	}
 }
+
+// overload submits more bytes of commands or queries at once than a member holds, and cancels them.
+func (w *world) overload(n *node) {
+	if w.Workload != nil {
+		return // its inputs have no padding
+	}
+	const calls, size = 36, member.MaxCommand - 100
+	reads := w.random.IntN(4) > 0 // cheaper
+	for range calls {
+		w.goDo(func() {
+			if reads {
+				_ = n.call("Read", w.TurnTime*50, func(ctx context.Context, m *member.Member) error {
+					_, err := m.Read(ctx, largeQuery[:size])
+					return err
+				})
+				return
+			}
+			c := &client{w: w, node: n, invokes: true}
+			_ = c.attempt(c.newCommand("c", size), w.TurnTime*50)
+		})
+	}
+	w.hold(time.Second)
+}
+
+var largeQuery = "large " + padding
 
 // flood makes a thousand calls at a node that are cancelled almost at once. If the node has no
 // quorum, a queue that keeps them outgrows the number of callers.

@@ -16,8 +16,11 @@ var quickMutants = []string{"send-before-sync", "never-syncs", "snapshot-unsynce
 	"last-record-lost", "in-flight-count-leaks", "live-proposal-discarded", "checkpoint-of-another-slot",
 	"membership-without-checkpoint", "snapshot-without-responses", "proposals-share-client-id", "stale-read"}
 
-// TestMutants checks that the default seeds of TestSeeds detect each mutant of the server code, by
-// one of the properties that its killed-by header names.
+// mutantSeeds take about two minutes of CPU if none of them fails.
+const mutantSeeds = "800"
+
+// TestMutants checks that the default random workload detects each mutant of the server code, by one
+// of the properties that its killed-by header names.
 func TestMutants(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles the tests with all mutants")
@@ -33,7 +36,8 @@ func TestMutants(t *testing.T) {
 			continue
 		}
 		t.Run(m.ID, func(t *testing.T) {
-			cmd, err := binary.Command(t.Context(), m.ID, "-test.run", "^TestSeeds$", "-test.timeout", "20m", "-shrink", "0")
+			cmd, err := binary.Command(t.Context(), m.ID, "-test.run", "^TestSeeds$", "-test.timeout", "20m",
+				"-seeds", mutantSeeds, "-shrink", "0")
 			require.NoError(t, err)
 			output, err := cmd.CombinedOutput()
 			t.Logf("%v of CPU: %.400s", cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), output)

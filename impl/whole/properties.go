@@ -226,7 +226,7 @@ func (w *world) checkStatus(n *node) {
 	if status.Quarantined && n.disk != w.divergence.disk && !n.disk.damaged {
 		w.violate(propertyDivergence, "%v is quarantined, but its state is right", n.id)
 	}
-	if len(status.Differ) > 0 && w.divergence.disk == nil {
+	if len(status.Differ) > 0 && w.divergence.disk == nil && !n.disk.damaged {
 		w.violate(propertyDivergence, "%v reports that %v differ, but all states are equal", n.id, status.Differ)
 	}
 	if status.Leads && n.knowsItDiffers() {

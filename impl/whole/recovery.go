@@ -17,7 +17,7 @@ import (
 type recoveryPoint struct {
 	text    string
 	sealed  bool // it has a header and a checksum
-	state   *state
+	state   *state // nil if the text is damaged
 	version uint64 // 0: unknown
 }
 
@@ -109,8 +109,9 @@ func (w *world) restore(n *node, f Fault) {
 	var p *recoveryPoint
 	for ; p == nil; n = w.nodeAfter(n) {
 		method := "Backup"
-		if w.allowedVersions == 1 && w.Versions <= 1 && w.random.IntN(3) == 0 {
-			method = "Snapshot" // as earlier releases made them
+		// Earlier releases made bare snapshots. Those of versions 2 and 3 look alike.
+		if w.Versions <= 2 && w.Workload == nil && w.random.IntN(3) == 0 {
+			method = "Snapshot"
 		}
 		if p = w.takeBackup(n, method); p == nil {
 			w.wait(w.Patience / 8)
@@ -122,7 +123,8 @@ func (w *world) restore(n *node, f Fault) {
 }
 
 // restoreCluster destroys the cluster, and bootstraps a new one from a backup. The clients live on.
-// The operator may first try a damaged copy of the backup, and that must fail.
+// The operator may first try a damaged copy of the backup, or forget it after an interruption, and
+// that must fail.
 func (w *world) restoreCluster(p *recoveryPoint) {
 	for _, n := range w.nodes {
 		n.replaceDisk(joinCluster)
@@ -143,6 +145,13 @@ func (w *world) restoreCluster(p *recoveryPoint) {
 	}
 	first.replaceDisk(bootstrapCluster)
 	first.backup = p
+	if len(w.nodes) > 1 && w.random.IntN(4) == 0 && w.tryStart(first, never) {
+		first.crash(true)
+		if first.backup = nil; w.tryStart(first, never) {
+			w.violate(propertyBackups, "%v bootstraps without the backup that it had begun to restore", first.id)
+		}
+	}
+	first.backup, first.refused = p, false
 	first.start()
 	for _, n := range w.nodes[1:] {
 		n.held--
