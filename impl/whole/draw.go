@@ -44,12 +44,8 @@ func Draw(c sim.Chooser, seed uint64) Options {
 	oneOf(d, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.outage, d.outage,
 		d.lifeCycle, d.lifeCycle, d.conversion, d.fullDisks, d.leaderChanges, d.laggard, d.laggard,
 		oneOf(d, d.overload, d.crowds))(&o)
-	o.Faults = slices.DeleteFunc(o.Faults, func(f Fault) bool { return disabled[f.Kind] })
 	return o
 }
-
-// disabled has the faults and checks that expose known defects, until these are fixed.
-var disabled = map[Kind]bool{"ballots": true}
 
 // environment draws everything but the faults.
 func (d dice) environment(seed uint64) Options {
@@ -273,6 +269,5 @@ func drawFor(w *workload.Workload, c sim.Chooser, seed uint64) Options {
 	for i, kind := range append(steps, Backup, Restore, Power) {
 		o.Faults = append(o.Faults, Fault{At: time.Duration(i+1) * time.Second, Kind: kind, Node: d.node(&o), For: 200 * ms})
 	}
-	o.Faults = slices.DeleteFunc(o.Faults, func(f Fault) bool { return disabled[f.Kind] })
 	return o
 }

@@ -101,7 +101,7 @@ func (w *world) checkMessage(n *node, message paxos.Message) {
 		synced = !d.BallotNum.Less(m.BallotNum)
 	case paxos.Prepare:
 		synced = !d.Scouted.Less(m.BallotNum)
-		if owner := w.ballots[m.BallotNum]; owner != 0 && owner != n.disk.id && !disabled["ballots"] {
+		if owner := w.ballots[m.BallotNum]; owner != 0 && owner != n.disk.id {
 			w.violate(propertyUniqueIDs, "two data directories of %v have campaigned with ballot %v", n.id, m.BallotNum)
 		}
 		w.ballots[m.BallotNum] = n.disk.id
