@@ -166,6 +166,7 @@ func (d dice) outage(o *Options) {
 // lifeCycle upgrades, backs up, salvages and restores a cluster, in any order.
 func (d dice) lifeCycle(o *Options) {
 	o.Versions, o.Sustain, o.Commands = max(o.Versions, oneOf(d, 2, 0)), 500*ms, min(o.Commands, 200)
+	o.State, o.Largest = oneOf(d, o.State, 1<<20), min(o.Largest, 5000) // a snapshot with a file of its own
 	at := time.Duration(0)
 	for range 6 {
 		at += d.tenths(15)

@@ -1,8 +1,10 @@
 package whole
 
 import (
+	"cmp"
 	"context"
 	"io"
+	"slices"
 	"strings"
 
 	"multipaxos/impl/disk"
@@ -16,7 +18,7 @@ import (
 // A recoveryPoint is a backup with the state that it holds.
 type recoveryPoint struct {
 	text    string
-	sealed  bool // it has a header and a checksum
+	sealed  bool   // it has a header and a checksum
 	state   *state // nil if the text is damaged
 	version uint64 // 0: unknown
 }
@@ -194,22 +196,34 @@ func (w *world) rebuild(*node, Fault) {
 	}
 }
 
-func (w *world) salvageCopies() *recoveryPoint {
-	var copies []disk.Files
-	all, intact, binary := w.random.IntN(2) == 0, 0, w.newestBinary
-	damaged := w.random.IntN(len(w.nodes) + 1)
-	for i, n := range w.nodes {
-		if n.disk.synced.Slot == 0 || !all && w.random.IntN(2) == 0 {
-			continue
+// copyDisks copies all data directories or some. It often damages one, preferably the one with the
+// latest checkpoint, on which a salvage relies most.
+func (w *world) copyDisks() (copies []disk.Files, intact int) {
+	all := w.random.IntN(2) == 0
+	var stores []*store
+	for _, n := range w.nodes {
+		if n.disk.synced.Slot != 0 && (all || w.random.IntN(2) == 0) {
+			stores = append(stores, n.disk.copy())
 		}
-		c := n.disk.copy()
-		if i == damaged {
-			c.damage(w.random.IntN(4) == 0)
+	}
+	if choice := w.random.IntN(4); choice > 0 && len(stores) > 0 {
+		victim := slices.MaxFunc(stores, func(a, b *store) int { return cmp.Compare(a.synced.Slot, b.synced.Slot) })
+		if choice == 1 {
+			victim = stores[w.random.IntN(len(stores))]
 		}
-		if copies = append(copies, c); !c.damaged {
+		victim.damage(w.random.IntN(4) == 0)
+	}
+	for _, s := range stores {
+		if copies = append(copies, s); !s.damaged {
 			intact++
 		}
 	}
+	return copies, intact
+}
+
+func (w *world) salvageCopies() *recoveryPoint {
+	copies, intact := w.copyDisks()
+	binary := w.newestBinary
 	if w.random.IntN(4) == 0 {
 		binary = 1
 	}
