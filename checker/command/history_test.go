@@ -38,7 +38,7 @@ func TestHistoryOfAStore(t *testing.T) {
 	write("other/1/history.edn", "{:process 0, :type :invoke, :f :dance}")
 	code, stdout, stderr := check(t, store)
 	assert.Equal(t, 2, code, stderr)
-	assert.Contains(t, stdout, "no model knows all operations of this history, such as dance")
+	assert.Contains(t, stdout, "no model supports the operations dance")
 
 	code, _, stderr = check(t, "history", binary)
 	assert.Equal(t, 2, code)

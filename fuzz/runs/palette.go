@@ -28,7 +28,8 @@ const (
 // clusterSizes is indexed by the first byte.
 var clusterSizes = []int{3, 5, 4, 7, 2, 1, 6}
 
-// AllActs has every kind of act, weighted towards triggering a pending event.
+// AllActs has every kind of act but Return, weighted towards triggering a pending event. Changing it
+// would change the meaning of existing fuzz inputs.
 var AllActs = Palette{
 	sim.Step, sim.Deliver, sim.Fire, sim.Turn, sim.Torn, sim.Cut, sim.Drop, sim.Duplicate, sim.Delay, sim.Partition,
 	sim.Mend, sim.Kill, sim.Wipe, sim.Restart, sim.Skew, sim.Retry, sim.Abandon,
@@ -40,13 +41,13 @@ var AllActs = Palette{
 // DiskActs has the acts that exercise durability.
 var DiskActs = Palette{
 	sim.Step, sim.Kill, sim.Torn, sim.Cut, sim.Wipe, sim.Restart, sim.Fire, sim.Drop, sim.Retry,
-	sim.Step, sim.Step, sim.Step, sim.Deliver, sim.Deliver, sim.Restart, sim.Fire,
+	sim.Step, sim.Step, sim.Step, sim.Deliver, sim.Deliver, sim.Restart, sim.Return,
 }
 
 // JoinActs has the acts that matter during bootstrap, joins and disk loss.
 var JoinActs = Palette{
 	sim.Step, sim.Deliver, sim.Drop, sim.Delay, sim.Duplicate, sim.Wipe, sim.Kill, sim.Restart, sim.Fire, sim.Torn,
-	sim.Partition, sim.Mend, sim.Step, sim.Step, sim.Deliver, sim.Fire,
+	sim.Partition, sim.Mend, sim.Step, sim.Step, sim.Deliver, sim.Return,
 }
 
 // Palettes are the palettes of the fuzz targets that run schedules, by name.

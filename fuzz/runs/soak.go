@@ -32,7 +32,7 @@ func (r SoakResult) Summary(took time.Duration) string {
 		r.recovered(50), r.recovered(99), t.Healing.Seconds(), took.Seconds())
 }
 
-// recovered is the time, in seconds, within which so many percent of the runs recovered.
+// recovered returns the given percentile of the recovery times, in seconds.
 func (r SoakResult) recovered(percent int) float64 {
 	if len(r.healing) == 0 {
 		return 0
@@ -40,27 +40,27 @@ func (r SoakResult) recovered(percent int) float64 {
 	return slices.Sorted(slices.Values(r.healing))[(len(r.healing)*percent-1)/100].Seconds()
 }
 
-// windows are the numbers of slots between checkpoints, and of slots that are kept. With small
-// ones, nodes forget slots and are welcomed all the time. With the default of 64, a run has few
+// windows has the checkpoint intervals and log retentions of a soak, in slots. With small values,
+// nodes trim their logs and need snapshots all the time. With the default of 64, a run has few
 // checkpoints.
 var windows = [4]int{0, 1, 4, 15}
 
-// lasting are the faults that last, alone and mixed.
+// lasting has the classes of lasting faults, alone and combined.
 var lasting = []sim.Faults{
 	{Deaf: true}, {Mute: true}, {OneWayLong: true}, {Flap: true}, {Far: true},
 	{Deaf: true, Mute: true, Flap: true, Far: true}}
 
 // SoakScenario returns the scenario of a seed: bank or store, three or five nodes, and four windows
 // and ways to checkpoint. All faults are on, or, for three seeds of four, a swarm of them. Every
-// tenth seed has one, two or four nodes. Of twenty seeds, some are about something else:
+// tenth seed has one, two or four nodes. Of twenty seeds, these are special:
 //
-//	4  members leave and join; in one of these clients read the nodes' states, too
+//	4  members leave and join; in one of these clients also use quorum reads
 //	2  nodes restart on their earlier disks, as they do in one of the four above
-//	1  clients read the nodes' states
-//	1  the cluster remembers a few clients only
-//	1  disks are lost before there is a cluster
-//	1  only faults that last
-//	1  these beside all others
+//	1  clients use quorum reads
+//	1  the cluster keeps only a few sessions
+//	1  disks are lost before bootstrap
+//	1  only lasting faults
+//	1  lasting faults and all others
 //	1  no faults
 func SoakScenario(seed uint64) Scenario {
 	s := Scenario{
@@ -107,24 +107,24 @@ func SoakScenario(seed uint64) Scenario {
 type SoakResult struct {
 	Runs     int
 	Total    sim.Stats
-	Failure  *Outcome       // of the lowest seed that failed; nil when all passed
+	Failure  *Outcome       // the failure with the lowest seed, or nil
 	Failures map[string]int // how many seeds broke each property
 
-	healing []time.Duration // of each run
-	waits   Waits           // of all runs
+	healing []time.Duration // recovery time of each run
+	waits   Waits           // latencies of all runs
 }
 
 // SoakOptions selects the runs of a soak.
 type SoakOptions struct {
 	Scenario    func(seed uint64) Scenario
-	First, Last uint64 // seeds
-	Workers     int    // runs at a time
-	KeepGoing   bool   // after a failure
+	First, Last uint64 // range of seeds, inclusive
+	Workers     int    // number of concurrent runs
+	KeepGoing   bool   // continue after a failure
 	Progress    func(SoakResult)
 }
 
-// soakGC is the GOGC of a soak, whose runs keep little and throw much away. It saves a third of the
-// time for some 100 MB.
+// soakGC is the GOGC of a soak, whose runs allocate much and keep little. It saves a third of the
+// time for about 100 MB.
 const soakGC = 800
 
 // Soak runs the scenarios of the seeds until one fails or ctx ends. If a step does not return, the
@@ -168,12 +168,12 @@ func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 	}
 	group.Wait()
 	if errors.As(problem, new(*Stalled)) && total.Failure != nil {
-		problem = nil // a run that ended tells more
+		problem = nil // a completed run is more informative
 	}
 	return total, problem
 }
 
-// add counts a run and says whether it failed.
+// add counts a run and reports whether it failed.
 func (r *SoakResult) add(o *Outcome) bool {
 	r.Runs++
 	t, s := &r.Total, o.Stats
