@@ -15,8 +15,8 @@ import (
 //	transfer 6 1 5   ok, or fail    from account 6 to account 1, unless the balance is too small
 //	read             0=95 1=5       every account that holds something
 type accounts struct {
-	balances table[int64] // none of 0
-	debts    bool         // a balance may be too small
+	balances table[int64] // without zero balances
+	debts    bool         // balances may be negative
 }
 
 func (s *accounts) Apply(input string) (output string) {
@@ -69,7 +69,7 @@ func restoreAccounts(snapshot string, debts bool) (state, error) {
 		at := strings.LastIndexByte(w, '=')
 		amount, err := strconv.ParseInt(w[at+1:], 10, 64)
 		if at < 1 || err != nil {
-			return nil, fmt.Errorf("initial %.60q: want <account>=<balance> …, found %.60q", snapshot, w)
+			return nil, fmt.Errorf("invalid initial state %.60q: %.60q is not ACCOUNT=BALANCE", snapshot, w)
 		}
 		s.balances.put(w[:at], amount, amount == 0)
 	}

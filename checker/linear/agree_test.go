@@ -176,7 +176,7 @@ func (c tally) judge(t *testing.T, h *History, kind string) {
 		c[fmt.Sprintf("certificate %v, search %v", certificate, search)]++
 		c[fmt.Sprintf("%s: search %v", kind, search)]++
 	}
-	c.judgeAnswers(t, h, kind)
+	c.checkResponses(t, h, kind)
 	c[fmt.Sprintf("%s: certificate %v", kind, certificate)]++
 	if bad != nil {
 		c["rule "+string(bad.Rule)]++
@@ -188,14 +188,14 @@ func (c tally) judge(t *testing.T, h *History, kind string) {
 }
 
 // judgeAnswers forgets the slots: the search in time must say what trying all orders says.
-func (c tally) judgeAnswers(t *testing.T, h *History, kind string) {
+func (c tally) checkResponses(t *testing.T, h *History, kind string) {
 	answers := *h
 	answers.Events = slices.DeleteFunc(slices.Clone(h.Events), func(e Event) bool { return e.Kind == Decided })
 	forgetSlots(&answers)
 	p := parse(&answers)
 	operations, _ := relevant(h.Machine, p.operations)
 	verdict := Linearizable
-	for _, o := range judgeParts(h.Machine, p.initial(verifier), partsOf(h.Machine, operations),
+	for _, o := range checkPartitions(h.Machine, p.initial(verifier), partsOf(h.Machine, operations),
 		Options{Timeout: time.Minute}) {
 		if o.judge == "by value" {
 			c["told"]++
@@ -251,7 +251,7 @@ func dump(h *History) string {
 	return text
 }
 
-func TestJudgesAgree(t *testing.T) {
+func TestCheckersAgree(t *testing.T) {
 	histories := 25_000
 	if testing.Short() {
 		histories = 5_000
@@ -275,8 +275,8 @@ func TestJudgesAgree(t *testing.T) {
 	}
 }
 
-// TestJudgesAgreeOnReads moves reads that no slot decided to other states.
-func TestJudgesAgreeOnReads(t *testing.T) {
+// TestCheckersAgreeOnReads moves reads that no slot decided to other states.
+func TestCheckersAgreeOnReads(t *testing.T) {
 	count := tally{}
 	random := rand.New(rand.NewPCG(6, 1))
 	moves := []int{0, 0, -2, -1, 1, 2}

@@ -43,7 +43,7 @@ func stale(h *History) *History {
 	}
 }
 
-func TestCheckChoosesJudgesBySize(t *testing.T) {
+func TestCheckSelectsCheckersBySize(t *testing.T) {
 	random := rand.New(rand.NewPCG(9, 9))
 	for _, test := range []struct {
 		machine              string
@@ -103,7 +103,7 @@ run.ndjson: kv, 0 nodes, seed 7
  brute force whole history 2 operations TIME violation tried every order`, text)
 }
 
-func TestWrongSlotsOfRightAnswersAreTold(t *testing.T) {
+func TestValidResponsesInWrongSlots(t *testing.T) {
 	h := script(t, "kv 1", `
 call 1 1 put a 1
 call 2 1 get a
@@ -114,7 +114,7 @@ return 2 1 1 ok 1`)
 	require.Equal(t, "the answers are linearizable, but not in the order of the slots that were decided", report.Reason)
 }
 
-func TestNothingAnsweredIsNoPass(t *testing.T) {
+func TestNoResponsesIsUnknown(t *testing.T) {
 	report := check(t, script(t, "kv 1", "call 1 1 get a\nnoop 1"), Options{})
 	require.Equal(t, Unknown, report.Verdict)
 	require.False(t, report.Passed())
@@ -131,7 +131,7 @@ func TestTimeoutIsUnknown(t *testing.T) {
 }
 
 // A judge that errs is found out: here each contradicts another.
-func TestJudgesThatDisagreeFail(t *testing.T) {
+func TestDisagreementIsViolation(t *testing.T) {
 	for _, test := range []struct{ certificate, whole, brute Verdict }{
 		{Linearizable, Violation, Unknown},
 		{Linearizable, Unknown, Violation},

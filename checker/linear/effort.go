@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// effort is the number of steps that a search may still take. Steps replace the clock, so that a
-// busy machine finds the same verdict.
+// effort is the number of steps that a search may still take. Counting steps instead of time makes
+// the verdict independent of the machine's load.
 type effort int
 
 // stepsPerSecond is the approximate speed of an idle processor.
@@ -20,13 +20,13 @@ func effortOf(allowed time.Duration) *effort {
 	return &e
 }
 
-// spend takes steps. It reports false when too few are left.
+// spend consumes steps, and reports whether enough were left.
 func (e *effort) spend(steps int) bool {
 	*e -= effort(steps)
 	return *e >= 0
 }
 
-// inParallel calls work n times on all processors.
+// inParallel calls work for each index below n, on all processors.
 func inParallel(n int, work func(i int)) {
 	var next atomic.Int64
 	var all sync.WaitGroup

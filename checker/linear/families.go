@@ -6,24 +6,24 @@ import (
 	"slices"
 )
 
-// family is a write and the reads of its value. No other write can come between them (Gibbons and
-// Korach, Testing shared memories, 1997).
+// A family is a write and the reads of its value. No other write can be linearized between them
+// (Gibbons and Korach, Testing shared memories, 1997).
 type family struct {
-	write       int   // -1: the value was there at first
-	members     []int // the write and the reads, in the order of their calls
-	first, last int   // the member that was answered first, and the one that was called last; or -1
-	end, begin  int64 // when that was
+	write       int   // -1 for the initial value
+	members     []int // the write and the reads, in order of invocation
+	first, last int   // the member that returned first and the one invoked last, or -1
+	end, begin  int64 // the times of these two events
 }
 
-// tellFamilies orders whole families. It needs operations that only read or write, and a different
-// value for each write.
-func tellFamilies(t *traits, initial state, operations []Operation) told {
+// orderFamilies orders a register's operations family by family. It requires plain reads and
+// writes, and a unique value for each write.
+func orderFamilies(t *traits, initial state, operations []Operation) inference {
 	families, impossible := t.families(initial, operations)
 	if impossible != nil {
-		return told{conflict: impossible, initial: initial}
+		return inference{conflict: impossible, initial: initial}
 	}
 	if families == nil {
-		return told{}
+		return inference{}
 	}
 	if a, b := overlap(families); a != nil {
 		var some []int
@@ -37,7 +37,7 @@ func tellFamilies(t *traits, initial state, operations []Operation) told {
 				conflict = append(conflict, operations[i])
 			}
 		}
-		return told{conflict: conflict, initial: initial}
+		return inference{conflict: conflict, initial: initial}
 	}
 	slices.SortFunc(families, func(a, b *family) int { return cmp.Compare(min(a.begin, a.end), min(b.begin, b.end)) })
 	order := make([]int, 0, len(operations))
@@ -51,15 +51,16 @@ func tellFamilies(t *traits, initial state, operations []Operation) told {
 			}
 		}
 	}
-	return told{order: order}
+	return inference{order: order}
 }
 
-// families groups operations by value. A read of a value that was not written yet is impossible.
+// families groups operations by value. If a read returns a value that has not been written yet, it
+// returns that conflict instead.
 func (t *traits) families(initial state, operations []Operation) (all []*family, impossible []Operation) {
 	byValue := map[string]*family{}
 	for i := range operations {
 		o := &operations[i]
-		if t.readOnly(o.Input) { // any read tells what the first value is
+		if t.readOnly(o.Input) { // Applying any read yields the initial value.
 			if seen := t.traces(o.Input, initial.Apply(o.Input), true); len(seen) == 1 {
 				byValue[seen[0].value] = &family{write: -1, first: -1, last: -1, end: -1, begin: -1}
 			}
@@ -109,7 +110,7 @@ func overlap(families []*family) (a, b *family) {
 	ends, begins := slices.Clone(families), slices.Clone(families)
 	slices.SortFunc(ends, func(a, b *family) int { return cmp.Compare(a.end, b.end) })
 	slices.SortFunc(begins, func(a, b *family) int { return cmp.Compare(a.begin, b.begin) })
-	var latest, next *family // of those that must come before b, by begin
+	var latest, next *family // the two latest to begin among those that must precede b
 	for _, b := range begins {
 		for ; len(ends) > 0 && ends[0].end < b.begin; ends = ends[1:] {
 			if a := ends[0]; latest == nil || a.begin > latest.begin {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// parseWritten reads a line in exactly the layout of Write, ten times faster than parseEvent. It
-// reports false for any other line, which parseEvent then judges.
+// parseWritten parses a line in exactly the layout of Write, ten times faster than parseEvent. It
+// reports false for any other line, which is then left to parseEvent.
 func parseWritten(line string) (e Event, ok bool) {
 	s := scanner{rest: line, ok: true}
 	s.literal(`{"event":"`)
@@ -36,7 +36,7 @@ func parseWritten(line string) (e Event, ok bool) {
 	return e, s.ok && s.rest == "" && (e.Slot == 0 || e.Before == 0)
 }
 
-// scanner reads a line piece by piece. ok becomes false at the first unexpected byte, and stays so.
+// A scanner consumes a line token by token. After an unexpected byte, ok stays false.
 type scanner struct {
 	rest string
 	ok   bool
@@ -47,7 +47,7 @@ func (s *scanner) literal(want string) {
 	s.rest, s.ok = rest, s.ok && found
 }
 
-// until reads a text without escapes, and the byte that ends it.
+// until consumes a string without escapes, and its terminator.
 func (s *scanner) until(end byte) string {
 	for i := range len(s.rest) {
 		switch c := s.rest[i]; {

@@ -18,12 +18,12 @@ import (
 	"multipaxos/internal/rescue"
 )
 
-// Format and a version stand in the header of each history file.
+// The header of a history file names Format and one of these versions.
 const (
 	Format              = "multipaxos-history"
-	Version             = 1 // each answer names its slot
-	VersionWithoutSlots = 2 // answers may leave the slot out: clients of a real cluster do not know it
-	VersionWithReads    = 3 // each answer names its slot, or that of a read the slot before which it was given
+	Version             = 1 // Each response names its slot.
+	VersionWithoutSlots = 2 // Responses may omit the slot, which real clients do not know.
+	VersionWithReads    = 3 // Like Version, with reads that bypass the log.
 )
 
 // Limits of a file, which bound the memory of Read.
@@ -32,7 +32,7 @@ const (
 	MaxEvents = 10_000_000 // events of a history
 )
 
-// field is a member of a line's JSON object. Lines have their fields in this order.
+// A field is a member of a line's JSON object. Fields are written in this order.
 type field uint8
 
 const (
@@ -56,7 +56,7 @@ var fieldNames = [fieldCount]string{"event", "time", "client", "seq", "slot", "b
 // fieldsOf lists the fields of each kind of event, besides event and time.
 var fieldsOf = [...][]field{
 	Call:    {fieldClient, fieldSeq, fieldNode, fieldInput},
-	Return:  {fieldClient, fieldSeq, fieldSlot, fieldBefore, fieldNode, fieldOutput}, // it has one of the slots
+	Return:  {fieldClient, fieldSeq, fieldSlot, fieldBefore, fieldNode, fieldOutput}, // only one of slot and before
 	Retry:   {fieldClient, fieldSeq, fieldNode},
 	Abandon: {fieldClient, fieldSeq},
 	Decided: {fieldClient, fieldSeq, fieldSlot, fieldInput},
@@ -74,8 +74,8 @@ type header struct {
 	Run     map[string]string `json:"run,omitempty"`
 }
 
-// Write writes a history as NDJSON, with times in nanoseconds. It refuses a history that Read would
-// change.
+// Write writes a history as NDJSON, with times in nanoseconds. It rejects a history that would not
+// survive a round trip through Read.
 func Write(w io.Writer, h *History) error {
 	buffered := bufio.NewWriterSize(w, 1<<16)
 	version := Version
@@ -93,7 +93,7 @@ func Write(w io.Writer, h *History) error {
 		return fmt.Errorf("writing the header of a history: %w", err)
 	}
 	if len(h.Events) > MaxEvents {
-		return fmt.Errorf("writing a history: %d events, want at most %d", len(h.Events), MaxEvents)
+		return fmt.Errorf("writing a history: %d events exceed the limit of %d", len(h.Events), MaxEvents)
 	}
 	for i := range h.Events {
 		if line, err = appendEvent(line[:0], &h.Events[i]); err == nil {
@@ -106,14 +106,14 @@ func Write(w io.Writer, h *History) error {
 	return buffered.Flush()
 }
 
-// WriteFile writes a history to a file, whole or not at all.
+// WriteFile writes a history to a file atomically.
 func WriteFile(path string, h *History) error {
 	return host.WriteFile(path, func(w io.Writer) error { return Write(w, h) })
 }
 
 func writeLine(w *bufio.Writer, line []byte) error {
 	if len(line) > MaxLine {
-		return fmt.Errorf("line of %d bytes, want at most %d", len(line), MaxLine)
+		return fmt.Errorf("line of %d bytes exceeds the limit of %d", len(line), MaxLine)
 	}
 	if _, err := w.Write(line); err != nil {
 		return err
@@ -145,7 +145,7 @@ func appendEvent(line []byte, e *Event) ([]byte, error) {
 	return append(line, '}'), nil
 }
 
-// appendText quotes text. Printable ASCII, which is nearly all of it, needs no escapes.
+// appendText appends a JSON string, with a fast path for printable ASCII.
 func appendText(line []byte, text string) []byte {
 	for i := range len(text) {
 		if c := text[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
@@ -156,13 +156,13 @@ func appendText(line []byte, text string) []byte {
 	return append(append(append(line, '"'), text...), '"')
 }
 
-// optional reports whether a line may lack the field: an answer names one slot at most.
+// optional reports whether a line may omit the field. A response names at most one slot.
 func (f field) optional(k Kind) bool { return k == Return && (f == fieldSlot || f == fieldBefore) }
 
-// withoutSlot recognizes an answer that names no slot.
+// withoutSlot reports whether an event is a response that names no slot.
 func withoutSlot(e Event) bool { return e.Kind == Return && e.Slot == 0 && e.Before == 0 }
 
-// isRead recognizes an answer to a read that has no slot of its own.
+// isRead reports whether an event is the response to a read that bypassed the log.
 func isRead(e Event) bool { return e.Before != 0 }
 
 func (e *Event) number(f field) *uint64 {
@@ -205,22 +205,22 @@ func ReadFile(path string) (*History, error) {
 	return Read(file, path)
 }
 
-// Read reads a history strictly: each line is an object with exactly the fields of its kind. Errors
-// start with `name:line: `. Validate checks whether the events make sense.
+// Read parses a history strictly: each line is an object with exactly the fields of its kind.
+// Errors start with `name:line: `. Use Validate to check the order of the events.
 func Read(r io.Reader, name string) (*History, error) {
 	h := &History{Name: name}
 	lines := bufio.NewReaderSize(r, MaxLine+1)
 	if start, _ := lines.Peek(len(byteOrderMark)); string(start) == byteOrderMark {
 		_, _ = lines.Discard(len(byteOrderMark))
 	}
-	version, blank := 0, 0 // blank is the number of the first of the last lines, which are blank
+	version, blank := 0, 0 // blank is the first line of the current run of blank lines
 	for number := 1; ; number++ {
 		line, err := readLine(lines)
 		switch {
 		case err == io.EOF && version > 0:
 			return h, nil
 		case err == io.EOF:
-			err = errors.New("empty file: want a header line")
+			err = errors.New("empty file: the header line is missing")
 		case err != nil:
 		case number > 1 && len(bytes.TrimSpace(line)) == 0:
 			blank = cmp.Or(blank, number)
@@ -240,7 +240,7 @@ func Read(r io.Reader, name string) (*History, error) {
 	}
 }
 
-// byteOrderMark begins the files of some editors.
+// byteOrderMark is what some editors put at the start of a file.
 const byteOrderMark = "\xef\xbb\xbf"
 
 // readLine returns the next line without its newline, valid until the next call, or io.EOF.
@@ -265,7 +265,7 @@ func (h *History) readEvent(line []byte, version int) error {
 	if len(h.Events) == MaxEvents {
 		return fmt.Errorf("more than %d events", MaxEvents)
 	}
-	e, written := parseWritten(string(line)) // one string: the event's fields are parts of it
+	e, written := parseWritten(string(line)) // The event's fields share this one allocation.
 	if !written {
 		var err error
 		if e, err = parseEvent(line); err != nil {
@@ -313,7 +313,7 @@ func (h *History) readHeader(line []byte) (version int, err error) {
 	return head.Version, nil
 }
 
-// fail ends the reading of a line at its first mistake.
+// fail aborts the parsing of a line.
 func fail(format string, args ...any) { rescue.Fail(fmt.Errorf(format, args...)) }
 
 // object reads a JSON object strictly. encoding/json alone accepts duplicate keys, keys in another
@@ -339,7 +339,7 @@ func (o object) next() json.Token {
 	return token
 }
 
-// read calls member after each key: it reads the value.
+// read calls member after each key. It must consume the value.
 func (o object) read(member func(key string)) {
 	if token := o.next(); token != json.Delim('{') {
 		fail("want an object, found %.60q", fmt.Sprint(token))
@@ -409,7 +409,7 @@ func parseEvent(line []byte) (e Event, err error) {
 		if seen[fieldSlot] && seen[fieldBefore] {
 			fail("return names its slot, and one before which it was given")
 		}
-		seen[fieldSlot], seen[fieldBefore] = true, true // they may be left out
+		seen[fieldSlot], seen[fieldBefore] = true, true // Both are optional.
 	}
 	checkFields(e.Kind, seen)
 	return e, nil

@@ -19,7 +19,7 @@ import (
 
 const goodHeader = `{"format":"multipaxos-history","version":1,"machine":"kv","initial":"kv 1","nodes":["N1"],"seed":7,"run":{"commit":"abc"}}`
 
-func TestReadGivesBackWhatWasWritten(t *testing.T) {
+func TestWriteReadRoundTrip(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for i := range 200 {
 		h := generate(random, []string{"bank", "kv"}[i%2], 30, 3, 3, true)
@@ -77,7 +77,7 @@ func TestFastParserAgreesWithTheStrictOne(t *testing.T) {
 	require.Positive(t, changed)
 }
 
-func TestWriteRefusesWhatReadWouldNotGiveBack(t *testing.T) {
+func TestWriteRejectsLossyHistory(t *testing.T) {
 	for _, e := range []Event{
 		{Kind: Note, Note: "x", Text: "\xff"},
 		{Kind: Note, Note: "x", Text: strings.Repeat("x", MaxLine)},
@@ -93,7 +93,7 @@ func TestWriteRefusesWhatReadWouldNotGiveBack(t *testing.T) {
 	require.Empty(t, left, "a failed write leaves nothing behind")
 }
 
-func TestReadRefusesBadInput(t *testing.T) {
+func TestReadRejectsInvalidInput(t *testing.T) {
 	call := `{"event":"call","time":1,"client":1,"seq":1,"node":"N1","input":"get a"}`
 	answer := `{"event":"return","time":1,"client":1,"seq":1,"node":"N1","output":"ok 1"}`
 	for _, test := range []struct {
@@ -176,7 +176,7 @@ func TestReadRefusesBadInput(t *testing.T) {
 }
 
 // Editors add a byte-order mark, carriage returns and blank last lines.
-func TestReadTakesFilesAsEditorsLeaveThem(t *testing.T) {
+func TestReadAcceptsCRLFAndBOM(t *testing.T) {
 	var file bytes.Buffer
 	require.NoError(t, Write(&file, generate(rand.New(rand.NewPCG(1, 1)), "kv", 10, 3, 2, true)))
 	want, err := Read(strings.NewReader(file.String()), "f")

@@ -6,24 +6,24 @@ import (
 	"slices"
 )
 
-// frontier searches for an order while it reads a history from its beginning. At each moment it
-// knows every configuration that explains all answers so far: a state, and which of the open
-// operations have taken effect. An operation takes effect just in time: when it is answered, or
-// when another answer needs it. (Lowe, Testing for linearizability, 2017.) So the search needs
-// little memory for a long history, and names the first answer that no order explains.
+// A frontier searches for a linearization in one pass over a history. After each event it holds
+// every configuration that explains the responses so far: a state, and the set of open operations
+// that have taken effect. An operation takes effect just in time, when it returns or when another
+// response requires it (Lowe, Testing for linearizability, 2017). The search therefore needs little
+// memory for a long history, and stops at the first response that no order explains.
 type frontier struct {
 	machine    *automaton
 	operations []Operation
-	inputs     []int32    // operation -> number of its input
-	keys       [][]string // input -> keys; nil when each part of the history has one key
-	places     []uint8    // operation -> its place in set, while it is open
-	free       set        // places
-	pending    set        // places of operations that are never answered
-	open       []int32    // operations
+	inputs     []int32    // by operation: the index of its input in the automaton
+	keys       [][]string // by input; nil unless an operation can use several keys
+	places     []uint8    // by operation: its bit in a set, while it is open
+	free       set        // unused bits
+	pending    set        // bits of the open operations that never return
+	open       []int32    // operations that were invoked and are not retired
 	now        configurations
 	next       configurations
 	work       configurations
-	effort     *effort              // that is left
+	effort     *effort              // remaining budget
 	progress   func(operations int) // called with the number read since the last call; may be nil
 	liveness   *keyLiveness         // may be nil
 	counter    *risingCounter       // may be nil
@@ -41,7 +41,7 @@ const (
 	maxStateBytes     = 256 << 20
 )
 
-// set holds places of open operations.
+// A set is a bit set of open operations.
 type set [4]uint64
 
 func (s set) has(i uint8) bool { return s[i/64]>>(i%64)&1 == 1 }
@@ -57,7 +57,7 @@ func (s set) minus(other set) set {
 
 func (s set) within(other set) bool { return s.minus(other) == set{} }
 
-// take removes a place and returns it, if there is one.
+// take removes and returns the lowest bit, if there is one.
 func (s *set) take() (place uint8, ok bool) {
 	for i, w := range s {
 		if w != 0 {
@@ -70,15 +70,15 @@ func (s *set) take() (place uint8, ok bool) {
 }
 
 type configuration struct {
-	state int32 // number in the automaton
+	state int32 // index in the automaton
 	done  set   // open operations that have taken effect
 }
 
-// configurations is a set without redundant members: of two that differ only in unanswered
-// operations that took effect, it keeps the one with fewer.
+// configurations is a set without dominated members: of two that differ only in which pending
+// operations took effect, the one with a subset of them suffices.
 type configurations struct {
 	items []configuration
-	index map[configuration][]set // without the pending ones -> their pending ones. Nil while there are few items
+	index map[configuration][]set // groups items that differ only in pending bits; nil while there are few
 }
 
 const few = 8
@@ -113,7 +113,7 @@ func (c *configurations) add(x configuration, pending set) {
 	c.items = append(c.items, x)
 }
 
-// newFrontier starts a search of operations in the order of their calls.
+// newFrontier starts a search. The operations must be in order of invocation.
 func newFrontier(machine string, initial state, operations []Operation, left *effort) *frontier {
 	t := traitsOf(machine)
 	f := &frontier{machine: newAutomaton(initial), operations: operations, inputs: make([]int32, len(operations)),
@@ -141,9 +141,9 @@ func newFrontier(machine string, initial state, operations []Operation, left *ef
 	return f
 }
 
-// run reads the history up to the first operation whose answer no order explains, and returns its
-// index, or -1 at the end. Unknown means that it gave up. An observer sees the frontier after each
-// event, and may end the search.
+// run returns the verdict and, for a violation, the index of the first operation whose response no
+// order explains. Unknown means that a limit was reached. If observe is not nil, it is called after
+// each event and may stop the search.
 func (f *frontier) run(observe func(position int64) (more bool)) (Verdict, int) {
 	called := int32(0)
 	for i, answered := range answeredInTime(f.operations) {
@@ -190,16 +190,17 @@ func (f *frontier) call(o int32) bool {
 	return true
 }
 
-// settle executes a read if its answer is right. A read changes nothing, so earlier is as good as
-// later.
+// settle linearizes a read if the state gives its response. A read changes nothing, so doing that
+// early loses no order.
 func (f *frontier) settle(c *configuration, read int32) {
 	if _, output := f.machine.step(c.state, f.inputs[read]); output == f.operations[read].Output {
 		c.done.put(f.places[read])
 	}
 }
 
-// answer keeps the configurations in which an operation took effect, and adds those in which it
-// does so now, perhaps after others. It reports false if there are too many.
+// answer advances past the response of o. It keeps the configurations in which o has taken effect,
+// and adds those in which it does so now, perhaps after others. It reports false if a limit is
+// reached.
 func (f *frontier) answer(o int32) bool {
 	related := f.open
 	if f.keys != nil {
@@ -260,7 +261,8 @@ func (f *frontier) retire(o int32) {
 	}
 }
 
-// sort adds a configuration to next if the operation at a place took effect, and else to work.
+// sort adds a configuration to next if the operation with the given bit has taken effect, and
+// otherwise to work.
 func (f *frontier) sort(c configuration, place uint8) {
 	if c.done.has(place) {
 		c.done.drop(place)
@@ -270,8 +272,8 @@ func (f *frontier) sort(c configuration, place uint8) {
 	}
 }
 
-// effect executes an open operation. Equal operations that are never answered are executed in the
-// order of their calls.
+// effect linearizes an open operation. Pending operations with equal inputs are interchangeable, so
+// they are tried only in order of invocation.
 func (f *frontier) effect(c configuration, p int32) (configuration, bool) {
 	place, o := f.places[p], &f.operations[p]
 	if c.done.has(place) {
@@ -306,8 +308,8 @@ func (f *frontier) firstAlike(c configuration, p int32) int32 {
 	return p
 }
 
-// related returns the open operations that can influence an answer: they share a key with its
-// operation, directly or through others.
+// related returns the open operations that can influence the response of o: those that share a key
+// with it, directly or transitively.
 func (f *frontier) related(o int32) []int32 {
 	keys := map[string]bool{}
 	for _, key := range f.keys[f.inputs[o]] {
@@ -331,12 +333,12 @@ func (f *frontier) related(o int32) []int32 {
 	return related
 }
 
-// automaton numbers the states of a machine, and caches its steps.
+// An automaton interns the states of a machine, and caches its transitions.
 type automaton struct {
 	inputs []string
-	reads  []bool // input -> it changes nothing
+	reads  []bool // by input: whether it is read-only
 	states []state
-	known  map[uint64][]int32 // hash -> states
+	known  map[uint64][]int32 // states by hash
 	steps  map[transition]result
 	bytes  int // estimated size of states
 	kept   int // bytes after the last call of forget

@@ -41,9 +41,9 @@ func TestConfigurations(t *testing.T) {
 	require.Greater(t, largest, 2*few)
 }
 
-// TestAnAnswerNeedsWhatItsKeysLeadTo has money reach an account by way of another. The first
+// TestRelatedKeysAreTransitive has money reach an account by way of another. The first
 // transfer shares no account with the read.
-func TestAnAnswerNeedsWhatItsKeysLeadTo(t *testing.T) {
+func TestRelatedKeysAreTransitive(t *testing.T) {
 	initial, err := newState("bank", initialSnapshot("bank", 3), verifier)
 	require.NoError(t, err)
 	operations := []Operation{
@@ -61,8 +61,8 @@ func TestAnAnswerNeedsWhatItsKeysLeadTo(t *testing.T) {
 	require.Equal(t, "ok 30", operations[2].Output)
 }
 
-// TestStatesAreForgotten holds that a search does not remember each state of a long history.
-func TestStatesAreForgotten(t *testing.T) {
+// TestStateCacheIsBounded holds that a search does not remember each state of a long history.
+func TestStateCacheIsBounded(t *testing.T) {
 	h := generate(rand.New(rand.NewPCG(1, 2)), "bank", 50, 2, 3, false)
 	f := newFrontier("bank", h.initial(verifier), parse(h).operations, effortOf(time.Minute))
 	for i := range int32(manySteps) {

@@ -1,15 +1,19 @@
-// Package linear checks histories for linearizability: is there one order of all operations that
-// explains every answer and never contradicts real time? A history has the calls of clients, their
-// answers, and the slots in which the cluster decided them.
+// Package linear checks histories for linearizability: whether one order of all operations explains
+// every response and respects real time. A history holds the calls of clients, their responses and,
+// optionally, the slots in which the cluster decided them.
 //
-// Three judges answer independently, and must agree:
+// Record a history with a [Recorder] or load one with [ReadFile], pass it to [Check], and write
+// Porcupine's visualization with [Visualize]. [Define] adds a model of your own.
 //
-//	Certificate   replays the decided slots: the order is given, so its check is linear in the history's length
-//	Porcupine     searches for an order and knows nothing of slots: exponential at worst, so it may end Unknown
-//	BruteForce    tries all orders of a tiny history: the twin of the other two
+// Check runs the independent checkers that fit the history's size, and they must agree:
 //
-// Check runs those that fit a history and reports. The package judges data only; it imports the
-// state machines (package bank, package kv), never the protocol.
+//   - [Certificate] replays the decided slots. The order is given, so it takes linear time.
+//   - [Porcupine] searches for an order and ignores slots. It is exponential at worst, and may give up.
+//   - [BruteForce] tries all orders of a tiny history.
+//
+// A history without slots is partitioned by key, and first given to faster methods: inference from
+// unique values, and a just-in-time search. The package imports the state machines (packages bank
+// and kv), but not the protocol.
 package linear
 
 import (
@@ -25,12 +29,12 @@ type Kind uint8
 
 // The kinds of events.
 const (
-	Call    Kind = iota + 1 // a client calls an operation
-	Return                  // a client gets the answer
-	Retry                   // a client sends its open call again, perhaps to another node
-	Abandon                 // a client gives its open call up: whether it takes effect is unknown
-	Decided                 // the cluster decided a slot
-	Note                    // something worth showing beside the operations: a crash, a partition, a new leader
+	Call    Kind = iota + 1 // A client invokes an operation.
+	Return                  // A client receives the response.
+	Retry                   // A client resends its open call, perhaps to another node.
+	Abandon                 // A client stops waiting; the call may still take effect.
+	Decided                 // The cluster decided a slot.
+	Note                    // An annotation, such as a crash, a partition or a new leader.
 )
 
 var kindNames = [...]string{Call: "call", Return: "return", Retry: "retry", Abandon: "abandon",
@@ -47,20 +51,20 @@ func (k Kind) String() string {
 // Event is one line of a history. Fields that its kind does not use are zero.
 type Event struct {
 	Kind   Kind
-	Time   time.Duration // since the start of the run, for display only
-	Client uint64        // session, at least 1; all but Note. 0 in Decided is a no-op
-	Seq    uint64        // number of the call in its session, at least 1 and rising; as Client
-	Slot   uint64        // of the execution, from 1 on; 0: unknown
-	Before uint64        // Return of a read that no slot decided: the state before this slot gave the answer; else 0
-	Node   string        // Call, Return, Retry: the client's node; Note: the node concerned, or empty
-	Input  string        // Call, Decided: the operation; empty for a no-op
-	Output string        // Return: the answer
-	Note   string        // Note: crash, restart, partition, heal, leader, or any other word
-	Text   string        // Note: what to show
+	Time   time.Duration // Time is measured from the start of the run, and only displayed.
+	Client uint64        // Client is the session, from 1. In Decided, 0 marks a no-op.
+	Seq    uint64        // Seq numbers the calls of a session in increasing order, from 1.
+	Slot   uint64        // Slot is where the operation was executed, or 0 if that is unknown.
+	Before uint64        // Before is set if a read bypassed the log; it saw the state before this slot.
+	Node   string        // Node is the client's node, or the node that a Note concerns.
+	Input  string        // Input is the operation of a Call or Decided; it is empty for a no-op.
+	Output string        // Output is the response of a Return.
+	Note   string        // Note is the kind of a Note: crash, restart, partition, heal, leader or any word.
+	Text   string        // Text is what a Note displays.
 }
 
-// The notes that a drawing shows as bars: from crash to restart, from partition to heal, from
-// leader to leader. All other notes are points.
+// The visualization shows these notes as intervals: from crash to restart, from partition to heal,
+// and from leader to leader. All other notes are points.
 const (
 	NoteCrash     = "crash"
 	NoteRestart   = "restart"
@@ -71,29 +75,29 @@ const (
 
 // Header describes a run.
 type Header struct {
-	Machine string            // "bank" or "kv"
-	Initial string            // snapshot of the machine before the first decided slot
-	Nodes   []string          // addresses; when given, events may name no others
-	Seed    uint64            // of the run
-	Run     map[string]string // whatever else tells runs apart: commit, configuration, replay command
+	Machine string            // Machine names the model, such as "bank" or "kv".
+	Initial string            // Initial is the machine's snapshot before the first operation.
+	Nodes   []string          // Nodes, if not empty, lists the only nodes that events may name.
+	Seed    uint64            // Seed is the seed of a simulated run.
+	Run     map[string]string // Run holds other metadata: commit, configuration, replay command.
 }
 
 // History is a header and events in real-time order.
 type History struct {
 	Header
-	Name   string // where it came from, for messages: a file name
+	Name   string // Name identifies the history in messages; it is usually a file name.
 	Events []Event
-	Lines  []Line   // where each event came from. Nil: the header is line 1, and each event has a line
-	Notes  []string // how the file was read, if that needs saying: reports repeat them
+	Lines  []Line   // Lines locates each event. If nil, event i is on line i+2.
+	Notes  []string // Notes describe how the file was read. Reports repeat them.
 }
 
 // Line is a line of a file.
 type Line struct {
-	File   string // empty: the history's name
+	File   string // File defaults to the history's name.
 	Number int
 }
 
-// Where names the line of event i in the history's file, and the first line for -1.
+// Where returns the file and line of event i, or of the header if i is -1.
 func (h *History) Where(i int) string {
 	line := Line{Number: i + 2}
 	if i >= 0 && i < len(h.Lines) {
@@ -110,11 +114,11 @@ func (h *History) Where(i int) string {
 type Recorder struct {
 	mutex   sync.Mutex
 	header  Header
-	full    [][]Event // of chunkLength each: a long run copies no events while it grows
+	full    [][]Event // chunks of chunkLength events, so that growing copies none
 	current []Event
-	decided map[uint64]int // slot -> index of the event that first told of it
-	clients uint64         // highest number of a client so far
-	start   time.Time      // of the first Client
+	decided map[uint64]int // by slot: the index of the first event that reported it
+	clients uint64         // highest client number so far
+	start   time.Time      // when the first Client was created
 }
 
 const chunkLength = 1 << 13
@@ -135,23 +139,23 @@ func (r *Recorder) Call(at time.Duration, client, seq uint64, node, input string
 	r.add(Event{Kind: Call, Time: at, Client: client, Seq: seq, Node: node, Input: input})
 }
 
-// Return records an answer, and the slot that executed the operation first. Slot 0 is unknown.
-// Either all answers of a history name their slots or none does.
+// Return records a response, and the slot that first executed the operation, or 0 if that is
+// unknown. Either all responses of a history name their slots or none does.
 func (r *Recorder) Return(at time.Duration, client, seq uint64, node, output string, slot uint64) {
 	r.add(Event{Kind: Return, Time: at, Client: client, Seq: seq, Node: node, Output: output, Slot: slot})
 }
 
-// Read records an answer without a slot of its own. The state before the slot gave it.
+// Read records the response to a read that bypassed the log and saw the state before a slot.
 func (r *Recorder) Read(at time.Duration, client, seq uint64, node, output string, before uint64) {
 	r.add(Event{Kind: Return, Time: at, Client: client, Seq: seq, Node: node, Output: output, Before: before})
 }
 
-// Retry records that a client sends its open call again.
+// Retry records that a client resends its open call.
 func (r *Recorder) Retry(at time.Duration, client, seq uint64, node string) {
 	r.add(Event{Kind: Retry, Time: at, Client: client, Seq: seq, Node: node})
 }
 
-// Abandon records that a client gives its open call up.
+// Abandon records that a client stops waiting for its open call.
 func (r *Recorder) Abandon(at time.Duration, client, seq uint64) {
 	r.add(Event{Kind: Abandon, Time: at, Client: client, Seq: seq})
 }
@@ -219,14 +223,14 @@ func (r *Recorder) append(e Event) {
 	r.current = append(r.current, e)
 }
 
-// Client records the calls of one client, one after the other, with its number and the time.
+// A Client records the sequential calls of one client, numbering and timestamping them.
 type Client struct {
 	recorder *Recorder
 	node     string
 	id, seq  uint64
 }
 
-// Client starts the record of another client. The node, which may be empty, is where it calls.
+// Client returns a new Client. The node, which may be empty, is the one that it calls.
 func (r *Recorder) Client(node string) *Client {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -243,7 +247,7 @@ func (c *Client) Call(input string) {
 	c.recorder.Call(time.Since(c.recorder.start), c.id, c.seq, c.node, input)
 }
 
-// Return records the answer to the last call.
+// Return records the response to the last call.
 func (c *Client) Return(output string) {
 	c.recorder.Return(time.Since(c.recorder.start), c.id, c.seq, c.node, output, 0)
 }

@@ -21,7 +21,7 @@ import (
 //	ReadOnly(input string) bool   the operation never changes the state
 //	Key(input string) string      operations with different keys have nothing to do with each other
 type Machine interface {
-	// Apply executes an operation and returns the answer, both deterministically.
+	// Apply executes an operation deterministically, and returns its response.
 	Apply(input string) (output string)
 	// Snapshot returns the state: equal states have equal snapshots.
 	Snapshot() string
@@ -29,8 +29,8 @@ type Machine interface {
 	Restore(snapshot string) error
 }
 
-// Define registers a machine under the name that histories use. Each test of a program may do so
-// again. It panics if a machine of another type has the name.
+// Define registers a machine under the name that histories use. Registering the same type again is
+// allowed; it panics if the name belongs to another type.
 func Define(name string, machine func() Machine) {
 	defined.Lock()
 	defer defined.Unlock()
@@ -58,26 +58,27 @@ func Define(name string, machine func() Machine) {
 
 var defined sync.RWMutex // guards machines
 
-// traits are the properties of a machine that judges use.
+// traits describe a machine to the checkers.
 type traits struct {
-	kind     reflect.Type // of a machine that was defined
+	kind     reflect.Type // set for a machine of Define
 	restore  func(snapshot string, verifier *bank.Verifier) (state, error)
 	readOnly func(input string) bool
-	// keys returns the parts of the state that an operation uses. Nil: the state has one part.
+	// keys returns the parts of the state that an operation uses. It is nil if the state is one
+	// part.
 	keys func(input string) []string
-	// tied reports that some operations use several keys, so that no key can be judged alone.
+	// tied is set if some operations use several keys, so that no key can be checked on its own.
 	tied bool
-	// knows recognizes valid operations. Nil: the machine answers invalid ones, too.
+	// knows reports whether an operation is valid. It is nil if the machine responds to any input.
 	knows func(input string) bool
-	// traces returns the values that an operation reads and writes. Nil: unknown.
+	// traces returns the values that an operation reads and writes. It may be nil.
 	traces func(input, output string, answered bool) []trace
-	// tell finds an order without a search, if the answers determine it. Nil: they never do.
-	tell func(t *traits, initial state, operations []Operation) told
+	// infer proposes an order without a search, if the responses determine one. It may be nil.
+	infer func(t *traits, initial state, operations []Operation) inference
 }
 
 var machines = map[string]traits{
 	"bank": {restore: restoreBank, readOnly: bank.ReadOnly, keys: bankKeys, tied: true},
-	"kv":   {restore: restoreKV, readOnly: kv.ReadOnly, keys: kvKeys, traces: kvTraces, tell: tellFamilies},
+	"kv":   {restore: restoreKV, readOnly: kv.ReadOnly, keys: kvKeys, traces: kvTraces, infer: orderFamilies},
 
 	"register":        storeTraits(oneValue),
 	"cas-register":    storeTraits(oneValue),
@@ -101,7 +102,7 @@ func accountsTraits(debts bool) traits {
 
 func storeTraits(l layout) traits {
 	t := traits{restore: func(s string, _ *bank.Verifier) (state, error) { return restoreStore(l, s) },
-		readOnly: l.readOnly, knows: l.knows, traces: l.traces, tell: l.tell, tied: l == inTransactions}
+		readOnly: l.readOnly, knows: l.knows, traces: l.traces, infer: l.infer, tied: l == inTransactions}
 	if l.keyed() {
 		t.keys = l.keys
 	}
@@ -121,7 +122,7 @@ func newState(machine, snapshot string, verifier *bank.Verifier) (state, error) 
 	}
 	defined.RLock()
 	defer defined.RUnlock()
-	return nil, fmt.Errorf("unknown machine %.60q: want one of %s", machine,
+	return nil, fmt.Errorf("unknown machine %.60q: must be one of %s", machine,
 		strings.Join(slices.Sorted(maps.Keys(machines)), ", "))
 }
 
@@ -190,7 +191,7 @@ func kvTraces(input, output string, answered bool) []trace {
 	return all
 }
 
-// definedState is a machine of Define. It is copied through snapshots.
+// definedState wraps a machine of Define, and copies it through snapshots.
 type definedState struct {
 	Machine
 	machine func() Machine
@@ -205,7 +206,7 @@ func (s *definedState) clone() state {
 }
 
 func (s *definedState) equal(other state) bool { return s.Snapshot() == other.Snapshot() }
-func (s *definedState) only(string) state      { return s.clone() } // keys are judged at the same time
+func (s *definedState) only(string) state      { return s.clone() } // Keys are checked concurrently.
 
 func (s *definedState) hash() uint64 {
 	h := fnv.New64a()

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var generated = flag.Int("histories", 1500, "random histories of each machine that TestJudgesAgreeOnEachMachine judges")
+var generated = flag.Int("histories", 1500, "random histories of each machine that TestCheckersAgreeOnEachMachine judges")
 
 // sample is how a test uses a machine: its first state, and random operations. Most values are
 // small, so that they meet; where unique is set, each is another one.
@@ -68,12 +68,12 @@ func (s sample) random(random *rand.Rand, keys, number int) string {
 	return text
 }
 
-// damages of histories without slots, of those of TestJudgesAgree.
+// damages of histories without slots, of those of TestCheckersAgree.
 var damages = []string{"none", "none", "other answer", "late call", "early answer", "lost answer"}
 
 // All judges say the same of random histories of each machine, with up to four keys. Brute force
 // knows nothing of keys.
-func TestJudgesAgreeOnEachMachine(t *testing.T) {
+func TestCheckersAgreeOnEachMachine(t *testing.T) {
 	histories := *generated
 	if testing.Short() {
 		histories = min(histories, 600)
@@ -93,7 +93,7 @@ func TestJudgesAgreeOnEachMachine(t *testing.T) {
 					if !m.apply(random, h) || Validate(h) != nil {
 						continue
 					}
-					count.judgeAnswers(t, h, m.name)
+					count.checkResponses(t, h, m.name)
 					count[m.name]++
 				}
 				for _, key := range []string{"in time linearizable", "in time violation", "none", "other answer",
@@ -149,7 +149,7 @@ func many(random *rand.Rand, rounds, clients int) *Recorder {
 
 // Where each write leaves another value, a stale read shows at once, with the
 // operations that prove it.
-func TestAStaleReadShowsWithoutASearch(t *testing.T) {
+func TestStaleReadIsInferred(t *testing.T) {
 	r := many(rand.New(rand.NewPCG(1, 1)), 300, 20)
 	report := check(t, r.History(), Options{Timeout: 1})
 	require.True(t, report.Passed(), "%v", report)

@@ -10,20 +10,21 @@ import (
 // Infinity is the Return of a pending operation.
 const Infinity = math.MaxInt64
 
-// Operation is a call with its answer, if there is one.
+// An Operation is a call with its response, if there is one.
 type Operation struct {
 	Client uint64
 	Seq    uint64
-	Node   string // where it was called
+	Node   string // Node is where it was invoked.
 	Input  string
-	Call   int64  // index of the call event: positions are unique, and their order is real time
-	Output string // empty when pending
-	Slot   uint64 // in which it was executed; 0 when pending, or when the answers name no slots
-	Before uint64 // of a read that no slot decided: the state before this slot gave the answer
-	Return int64  // index of the return event, or Infinity when pending
+	Call   int64  // Call is the index of the call event. Indices are in real-time order.
+	Output string // Output is empty if the operation is pending.
+	Slot   uint64 // Slot is where it was executed, or 0 if it is pending or that is unknown.
+	Before uint64 // Before is set if a read bypassed the log; it saw the state before this slot.
+	Return int64  // Return is the index of the return event, or Infinity if it is pending.
 }
 
-// Pending reports that the operation was not answered. It may take effect after its call, or never.
+// Pending reports whether the operation has no response. It may then take effect at any time after
+// its call, or never.
 func (o *Operation) Pending() bool { return o.Return == Infinity }
 
 // String shows an operation as `client 3 seq 7 "transfer a b 5" -> "ok 1 9" (slot 12)`.
@@ -40,7 +41,7 @@ func (o *Operation) String() string {
 	return fmt.Sprintf("client %d seq %d %q -> %s", o.Client, o.Seq, o.Input, answer)
 }
 
-// Operations pairs the calls and answers of a valid history, in the order of the calls.
+// Operations pairs the calls and responses of a valid history, in order of invocation.
 func (h *History) Operations() []Operation {
 	calls := 0
 	for i := range h.Events {
@@ -64,7 +65,7 @@ func (h *History) Operations() []Operation {
 	return operations
 }
 
-// session is a client as Validate knows it: the latest call, and its result.
+// session is what Validate tracks of a client: its latest call, and that call's state.
 type session struct {
 	seq   uint64
 	state string // "open", "answered" or "abandoned"
@@ -87,7 +88,7 @@ func Validate(h *History) error {
 		err := h.validate(i, clients)
 		if e := &h.Events[i]; err == nil && e.Kind == Return && withoutSlot(*e) != withoutSlot(h.Events[answer]) {
 			err = fmt.Errorf(
-				"return of client %d seq %d names slot %d, the one at %s names %d: want a slot in each return or in none",
+				"return of client %d seq %d names slot %d, the one at %s names %d: either all returns name a slot or none does",
 				e.Client, e.Seq, e.Slot, h.Where(answer), h.Events[answer].Slot)
 		}
 		if e := &h.Events[i]; err == nil && e.Kind == Call && knows != nil && !knows(e.Input) {
@@ -129,7 +130,7 @@ func (h *History) validateCall(i int, clients map[uint64]*session) error {
 	s := clients[e.Client]
 	switch {
 	case e.Client == 0 && h.Lines == nil || e.Seq == 0: // other systems count clients from 0
-		return fmt.Errorf("call of client %d seq %d: want both at least 1", e.Client, e.Seq)
+		return fmt.Errorf("call of client %d seq %d: both must be at least 1", e.Client, e.Seq)
 	case s == nil:
 		s = &session{}
 		clients[e.Client] = s
@@ -137,7 +138,8 @@ func (h *History) validateCall(i int, clients map[uint64]*session) error {
 		return fmt.Errorf("call of client %d seq %d overlaps its seq %d, open since %s", e.Client, e.Seq,
 			s.seq, h.Where(s.where))
 	case e.Seq <= s.seq:
-		return fmt.Errorf("call of client %d seq %d after its seq %d: want rising numbers", e.Client, e.Seq, s.seq)
+		return fmt.Errorf("call of client %d seq %d after its seq %d: sequence numbers must increase",
+			e.Client, e.Seq, s.seq)
 	}
 	*s = session{e.Seq, "open", i}
 	return nil
@@ -170,7 +172,7 @@ func validateDecided(e *Event) error {
 	}
 	if (e.Client == 0) != (e.Seq == 0) || e.Client == 0 && e.Input != "" {
 		return fmt.Errorf(
-			"slot %d decided as client %d seq %d %q: want client and seq of at least 1, or a no-op with neither, and no input",
+			"slot %d decided as client %d seq %d %q: a command needs a client and seq of at least 1, and a no-op has no client, seq or input",
 			e.Slot, e.Client, e.Seq, e.Input)
 	}
 	return nil
@@ -180,7 +182,7 @@ func validateDecided(e *Event) error {
 type slot struct {
 	number uint64
 	command
-	event int64 // index of the first event that tells of it
+	event int64 // index of the first event that reports it
 }
 
 // decidedLog returns the decided slots in order, with conflicting decisions side by side.
@@ -237,10 +239,10 @@ func sortBySlot[T any](items []T, number func(*T) uint64) []T {
 // sessions finds the operations of a history by client and seq.
 type sessions map[uint64]*calls
 
-// calls are the operations of a client by seq, as indices, and the last one executed.
+// calls holds the indices of a client's operations, in order of Seq.
 type calls struct {
 	operations []int32
-	executed   uint64 // seq
+	executed   uint64 // Seq of the last one executed
 	slot       uint64
 }
 
@@ -279,16 +281,15 @@ func (c *calls) find(operations []Operation, seq uint64) *Operation {
 	return &operations[c.operations[i]]
 }
 
-// parsed is a history with the data that all judges need. For a short history, computing them is
-// most of the work.
+// parsed caches what all checkers need. For a short history, computing it is most of the work.
 type parsed struct {
 	*History
-	slots      bool // the answers name their slots, or the log does it for them
+	slots      bool // the responses or the log name the slots
 	operations []Operation
 	log        []slot // decided
 }
 
-// parse reads a history that Validate accepted. The judges change nothing in the result.
+// parse prepares a history that Validate accepted. The checkers do not modify the result.
 func parse(h *History) *parsed {
 	operations, log := h.Operations(), h.decidedLog()
 	slots := len(log) > 0 || !slices.ContainsFunc(h.Events, withoutSlot)
@@ -298,7 +299,7 @@ func parse(h *History) *parsed {
 	return &parsed{h, slots, operations, log}
 }
 
-// nameSlots adds to each answer the slot in which the log executes its command.
+// nameSlots sets the Slot of each completed operation from the log.
 func nameSlots(operations []Operation, log []slot) {
 	sessions := newSessions(operations)
 	for _, s := range execution(log) {
@@ -308,16 +309,16 @@ func nameSlots(operations []Operation, log []slot) {
 	}
 }
 
-// sought returns the operations that a search must order.
-func (p *parsed) sought(options Options) []Operation {
+// operationsToOrder returns the operations that a search must linearize.
+func (p *parsed) operationsToOrder(options Options) []Operation {
 	if options.KeepPending {
 		return p.operations
 	}
 	return resolve(p.log, p.operations)
 }
 
-// executed returns the slots that a correct cluster executes, from the log or else from the
-// answers.
+// executed returns the slots that a correct cluster executes, taken from the log or, without one,
+// from the responses.
 func (p *parsed) executed() []slot {
 	if len(p.log) == 0 {
 		return execution(answeredLog(p.operations))
@@ -325,12 +326,12 @@ func (p *parsed) executed() []slot {
 	return execution(p.log)
 }
 
-// answeredLog replaces a missing log by the slots of the answers.
+// answeredLog reconstructs a missing log from the slots of the responses.
 func answeredLog(operations []Operation) []slot {
 	var log []slot
 	for i := range operations {
 		if o := &operations[i]; !o.Pending() && o.Before == 0 {
-			number := cmp.Or(o.Slot, uint64(o.Return)+1) // without slots, the order of the answers
+			number := cmp.Or(o.Slot, uint64(o.Return)+1) // without slots, the order of the responses
 			log = append(log, slot{number, command{o.Client, o.Seq, o.Input}, o.Call})
 		}
 	}

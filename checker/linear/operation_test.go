@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestValidateRefuses(t *testing.T) {
+func TestValidateRejectsEvents(t *testing.T) {
 	for _, test := range []struct{ name, text, message string }{
 		{"no call", "noop 1", "history:2: empty history"},
 		{"return without call", "return 1 1 1 ok", "history:2: return of client 1 seq 1, which has no call before it"},
@@ -29,10 +29,10 @@ func TestValidateRefuses(t *testing.T) {
 			"history:4: call of client 1 seq 1 after its seq 2"},
 		{"seq repeats", "call 1 2 get a\nabandon 1 2\ncall 1 2 get a",
 			"history:4: call of client 1 seq 2 after its seq 2"},
-		{"client 0", "call 0 1 get a", "history:2: call of client 0 seq 1: want both at least 1"},
+		{"client 0", "call 0 1 get a", "history:2: call of client 0 seq 1: both must be at least 1"},
 		{"seq 0", "call 1 0 get a", "history:2: call of client 1 seq 0"},
 		{"some answers without a slot", "call 1 1 get a\nreturn 1 1 1 ok\ncall 1 2 get a\nreturn 1 2 0 ok",
-			"history:5: return of client 1 seq 2 names slot 0, the one at history:3 names 1: want a slot in each return or in none"},
+			"history:5: return of client 1 seq 2 names slot 0, the one at history:3 names 1: either all returns name a slot or none does"},
 		{"decision of slot 0", "noop 0", "history:2: slot 0 decided"},
 		{"no-op with input", "decided 1 0 0 get a", `history:2: slot 1 decided as client 0 seq 0 "get a"`},
 		{"decision without seq", "decided 1 1 0 get a", "history:2: slot 1 decided as client 1 seq 0"},
@@ -46,7 +46,7 @@ func TestValidateRefuses(t *testing.T) {
 	}
 }
 
-func TestValidateRefusesHeaders(t *testing.T) {
+func TestValidateRejectsHeaders(t *testing.T) {
 	good := script(t, "kv 1", "call 1 1 get a")
 	require.NoError(t, Validate(good))
 	for _, test := range []struct {
@@ -136,7 +136,7 @@ func TestRecorderKeepsOrderAcrossChunks(t *testing.T) {
 }
 
 // Width agrees with counting at each event.
-func TestWidthAgreesWithItsTwin(t *testing.T) {
+func TestWidthMatchesNaiveCount(t *testing.T) {
 	random := rand.New(rand.NewPCG(2, 2))
 	for range 200 {
 		operations := generate(random, "kv", 20, 1+random.IntN(6), 2, true).Operations()

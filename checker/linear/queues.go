@@ -36,7 +36,7 @@ type queueScheduler struct {
 	taken   []int // elements that other such dequeues took
 }
 
-func scheduleQueue(l layout, initial state, operations []Operation) told {
+func scheduleQueue(l layout, initial state, operations []Operation) inference {
 	n := len(operations)
 	q := &queueScheduler{layout: l, operations: operations, elementOf: slices.Repeat([]int{-1}, n),
 		previous: slices.Repeat([]int{-1}, n), blocked: slices.Repeat([]int{-1}, n), done: make([]bool, n)}
@@ -47,7 +47,7 @@ func scheduleQueue(l layout, initial state, operations []Operation) told {
 		switch a.verb {
 		case "enqueue":
 			if _, duplicate := byValue[a.arguments[0]]; duplicate {
-				return told{}
+				return inference{}
 			}
 			q.elementOf[i], byValue[a.arguments[0]] = len(q.elements), len(q.elements)
 			q.elements = append(q.elements, element{enqueue: i, dequeue: -1})
@@ -57,7 +57,7 @@ func scheduleQueue(l layout, initial state, operations []Operation) told {
 			}
 			lastStep[a.drain] = i
 		default:
-			return told{}
+			return inference{}
 		}
 	}
 	for i, a := range q.accesses {
@@ -69,22 +69,22 @@ func scheduleQueue(l layout, initial state, operations []Operation) told {
 		case len(a.arguments) > 0 && (o.Output == "ok" || o.Pending()):
 			value = a.arguments[0]
 		case len(a.arguments) > 0:
-			return told{}
+			return inference{}
 		case o.Pending() || value == word.Nil:
 			continue
 		}
 		e, known := byValue[value]
 		if !known {
-			return told{conflict: q.restrict(nil, i), initial: initial}
+			return inference{conflict: q.restrict(nil, i), initial: initial}
 		}
 		if q.elementOf[i] = e; q.elements[e].dequeue >= 0 || o.Return < operations[q.elements[e].enqueue].Call {
-			return told{conflict: q.restrict([]int{e}, -1), initial: initial}
+			return inference{conflict: q.restrict([]int{e}, -1), initial: initial}
 		}
 		q.elements[e].dequeue = i
 	}
 	stuck := q.schedule()
 	if stuck < 0 {
-		return told{order: q.order}
+		return inference{order: q.order}
 	}
 	return q.conflict(stuck, initial)
 }
@@ -209,7 +209,7 @@ func (q *queueScheduler) apply(i int) {
 }
 
 // conflict returns small sets of operations that may prove that the stuck one cannot take effect.
-func (q *queueScheduler) conflict(stuck int, initial state) told {
+func (q *queueScheduler) conflict(stuck int, initial state) inference {
 	suspects := slices.Clone(q.taken)
 	if q.size > 0 {
 		suspects = append(suspects, q.queue[0])
@@ -217,9 +217,9 @@ func (q *queueScheduler) conflict(stuck int, initial state) told {
 	if e := q.elementOf[stuck]; e >= 0 {
 		suspects = append(suspects, e)
 	}
-	t := told{conflict: q.restrict(suspects, stuck), initial: initial}
+	t := inference{conflict: q.restrict(suspects, stuck), initial: initial}
 	if lost := q.lost(stuck); lost != nil {
-		t.smaller = []told{{conflict: q.restrict(lost, stuck), initial: initial}}
+		t.smaller = []inference{{conflict: q.restrict(lost, stuck), initial: initial}}
 	}
 	return t
 }

@@ -8,7 +8,7 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
-// String is the report as text of several lines, without a final newline. The verdict comes first.
+// String formats the report in several lines, starting with the verdict, without a final newline.
 func (r *Report) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(r.Verdict.String()), word.Printable(r.Reason))

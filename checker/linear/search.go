@@ -12,12 +12,12 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// call is an operation as porcupine's input.
+// A call is an operation as Porcupine's input.
 type call struct {
 	*Operation
 	key      string
 	readOnly bool
-	effort   *effort // that is left to the search of its part
+	effort   *effort // remaining budget of its partition
 }
 
 // Porcupine searches for an order of all operations, without looking at slots. The history must be
@@ -27,10 +27,10 @@ func Porcupine(h *History, options Options) Verdict {
 }
 
 func (p *parsed) porcupine(options Options) Verdict {
-	return search(p.Machine, p.initial(options.Verifier), p.sought(options), options.timeout())
+	return search(p.Machine, p.initial(options.Verifier), p.operationsToOrder(options), options.timeout())
 }
 
-// search has porcupine search each part. One part without an order is a violation.
+// search runs Porcupine on each partition. A violation in any of them is a violation.
 func search(machine string, initial state, operations []Operation, allowed time.Duration) Verdict {
 	parts := partition(porcupineOperations(machine, operations))
 	verdicts := make([]Verdict, len(parts))
@@ -52,8 +52,8 @@ func search(machine string, initial state, operations []Operation, allowed time.
 	return Linearizable
 }
 
-// searchPart stops porcupine by refusing all further steps: porcupine then backtracks to the start,
-// and finds no order.
+// searchPart runs Porcupine on one partition. When the budget is spent, the model rejects every
+// step, so Porcupine backtracks to the start and returns.
 func searchPart(initial state, operations []porcupine.Operation, allowed time.Duration) Verdict {
 	left := limit(operations, allowed)
 	switch m := model(initial); {
@@ -65,7 +65,7 @@ func searchPart(initial state, operations []porcupine.Operation, allowed time.Du
 	return Violation
 }
 
-// limit gives the operations of a part a common effort.
+// limit gives the operations of a partition a shared budget.
 func limit(operations []porcupine.Operation, allowed time.Duration) *effort {
 	left := effortOf(allowed)
 	for i := range operations {
@@ -76,7 +76,7 @@ func limit(operations []porcupine.Operation, allowed time.Duration) *effort {
 
 // porcupineOperations leaves out pending reads, which fit any order.
 func porcupineOperations(machine string, operations []Operation) []porcupine.Operation {
-	rows := map[uint64]int{} // client -> row of the drawing, from 0
+	rows := map[uint64]int{} // by client: its row in the visualization
 	var converted []porcupine.Operation
 	for i := range operations {
 		o := &operations[i]
@@ -109,17 +109,17 @@ func model(initial state) porcupine.Model {
 		DescribeOperation: func(input, _ any) string {
 			o := input.(*call)
 			if o.Pending() {
-				return short(o.Input) + " -> ?"
+				return abbreviateInput(o.Input) + " -> ?"
 			}
-			return short(o.Input) + " -> " + o.Output
+			return abbreviateInput(o.Input) + " -> " + o.Output
 		},
 		DescribeState:             func(s any) string { return html.EscapeString(s.(state).Snapshot()) },
 		DescribeOperationMetadata: func(o any) string { return html.EscapeString(o.(*Operation).String()) },
 	}
 }
 
-// short shortens a long last word, such as a signature.
-func short(input string) string {
+// abbreviateInput truncates a long last word, such as a signature.
+func abbreviateInput(input string) string {
 	if i := strings.LastIndexByte(input, ' '); i >= 0 && len(input)-i > 40 {
 		return input[:i+9] + "…"
 	}
@@ -175,7 +175,7 @@ func BruteForce(h *History, options Options) Verdict {
 }
 
 func (p *parsed) bruteForce(options Options) Verdict {
-	operations := p.sought(options)
+	operations := p.operationsToOrder(options)
 	if len(operations) > MaxBruteForce {
 		return Unknown
 	}
@@ -219,7 +219,7 @@ func someOrder(s state, operations []Operation, reads, placed []bool) bool {
 	return done
 }
 
-// mustWait reports that another operation returned before o was called, and has no place yet.
+// mustWait reports whether an operation that returned before o was invoked is not yet linearized.
 func mustWait(o *Operation, operations []Operation, placed []bool) bool {
 	for i := range operations {
 		if !placed[i] && operations[i].Return < o.Call {
@@ -238,8 +238,7 @@ type window struct {
 
 func (w window) String() string { return fmt.Sprintf("slots %d-%d", w.first, w.last) }
 
-// window returns the window of some slots after a state. It has the operations that they execute,
-// and the given one.
+// window returns the operations that some slots execute, and the given one if it is not nil.
 func (p *parsed) window(initial state, slots []slot, sessions sessions, must *Operation) window {
 	w := window{initial: initial}
 	for _, s := range slots {
@@ -271,7 +270,7 @@ func (p *parsed) replay(options Options, size int, choose func(i int) bool, visi
 	}
 }
 
-// around returns the window of up to before+after slots around a slot, and always with the given
+// around returns the window of up to before+after slots around a slot. It always includes the given
 // operation.
 func (p *parsed) around(options Options, number uint64, before, after int, must *Operation) window {
 	log, machine := p.executed(), p.initial(options.Verifier)

@@ -7,13 +7,13 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
-// tellSet orders the operations of a set that only grows, if each element is added once. Larger
-// reads come later. An element is added between the last read without it and the first read with
+// orderSet orders the operations of a grow-only set to which each element is added once. Reads are
+// ordered by size, and each element is added between the last read without it and the first with
 // it.
-func tellSet(l layout, initial state, operations []Operation) told {
+func orderSet(l layout, initial state, operations []Operation) inference {
 	var reads []int
-	before := initial.(*store).value(l.accesses(operations[0].Input)[0].key).items // what the read before saw
-	// element -> the operation that adds it; -1: there at first
+	before := initial.(*store).value(l.accesses(operations[0].Input)[0].key).items // the result of the previous read
+	// added maps an element to the operation that adds it, or to -1 if it is there initially.
 	added := map[string]int{}
 	for _, element := range before {
 		added[element] = -1
@@ -27,26 +27,27 @@ func tellSet(l layout, initial state, operations []Operation) told {
 			reads, answers[i] = append(reads, i), items
 		case a.verb == "insert":
 			if _, twice := added[a.arguments[0]]; twice {
-				return told{}
+				return inference{}
 			}
 			added[a.arguments[0]] = i
 		default:
-			return told{}
+			return inference{}
 		}
 	}
 	slices.SortStableFunc(reads, func(i, j int) int { return cmp.Compare(len(answers[i]), len(answers[j])) })
-	conflict := func(elements []string, some ...int) told {
+	conflict := func(elements []string, some ...int) inference {
 		t := onlyElements(l, initial, operations, added, elements, some)
 		for _, e := range elements {
 			t.smaller = append(t.smaller, onlyElements(l, initial, operations, added, []string{e}, some))
 		}
 		return t
 	}
-	// where an operation belongs: reads of the same elements, or what adds those of the next
+	// Equal reads share an even group. The insertions that they are the first to see form the odd
+	// group before it.
 	of, group := make([]int, len(operations)), 2
 	for n, i := range reads {
 		saw := answers[i]
-		if lost := missing(saw, before); lost != nil { // each of two reads has something that the other lacks
+		if lost := missing(saw, before); lost != nil { // Each of two reads has an element that the other lacks.
 			return conflict(append(lost, missing(before, saw)...), i, reads[max(0, n-1)])
 		}
 		if len(saw) > len(before) {
@@ -67,15 +68,15 @@ func tellSet(l layout, initial state, operations []Operation) told {
 	for i := range operations {
 		order[i] = i
 		if of[i] == 0 {
-			of[i] = group + 1 // nobody saw it
+			of[i] = group + 1 // No read saw it.
 		}
 	}
 	slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(of[i], of[j]) })
-	latest := -1 // of those before in the order, the one that was called last
+	latest := -1 // the operation invoked last among those earlier in the order
 	for _, i := range order {
 		if latest >= 0 && operations[i].Return < operations[latest].Call {
 			some := []int{i, latest}
-			for _, read := range reads { // one between them
+			for _, read := range reads { // Add a read that separates them.
 				if of[read] >= of[latest] && of[read] <= of[i] {
 					some = append(some, read)
 					break
@@ -96,7 +97,7 @@ func tellSet(l layout, initial state, operations []Operation) told {
 			latest = i
 		}
 	}
-	return told{order: order}
+	return inference{order: order}
 }
 
 // missing returns the first element that is only in the second sorted list, if any.
@@ -111,7 +112,7 @@ func missing(without, with []string) []string {
 
 // onlyElements returns some reads, restricted to a few elements, and the operations that add these.
 func onlyElements(l layout, initial state, operations []Operation, added map[string]int,
-	elements []string, some []int) told {
+	elements []string, some []int) inference {
 	of := func(items []string) string {
 		return word.List(slices.DeleteFunc(slices.Clone(items), func(item string) bool {
 			return !slices.Contains(elements, item)
@@ -123,7 +124,7 @@ func onlyElements(l layout, initial state, operations []Operation, added map[str
 		}
 	}
 	slices.Sort(some)
-	t := told{initial: &store{layout: l, read: map[string][]access{}}}
+	t := inference{initial: &store{layout: l, read: map[string][]access{}}}
 	t.initial.(*store).first = contentOf(of(initial.(*store).value(l.accesses(operations[0].Input)[0].key).items))
 	for _, i := range slices.Compact(some) {
 		o := operations[i]

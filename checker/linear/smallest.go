@@ -7,40 +7,40 @@ import (
 	"time"
 )
 
-// Limits of the search for the smallest part.
+// Limits of the search for a minimal subhistory.
 const (
-	context      = 200 // operations to begin with, before the wrong answer
-	enough       = 6   // operations that are read at a glance
-	mostAttempts = 1000
-	explainTime  = 5 * time.Second // to make a part smaller
-	searchTime   = time.Second / 4 // of each search of it
+	contextSize  = 200 // operations before the invalid response at which it starts
+	smallEnough  = 6   // size at which a subhistory is easy to read
+	maxAttempts  = 1000
+	explainTime  = 5 * time.Second // budget of the whole minimization
+	searchTime   = time.Second / 4 // budget of each search within it
 	conflictTime = time.Second / 10
 )
 
-// start is a moment at which only one configuration is possible.
+// A start is a point of the history at which only one configuration is possible.
 type start struct {
-	position   int64 // event
+	position   int64 // index of the event
 	state      state
-	operations []Operation // open, and without effect so far
+	operations []Operation // open operations that have not taken effect
 }
 
-// explanation is the first answer that no order explains.
+// An explanation describes the first response that no order explains.
 type explanation struct {
 	bad      Operation
-	outputs  []string // that it could have been
-	states   []string // that are possible at that moment
+	outputs  []string // the outputs that would have been valid
+	states   []string // the states that are possible at that point
 	smallest *Smallest
 }
 
-// explain finds the first wrong answer. The search may have ended at another one, since it knew
-// later answers.
+// explain finds the first invalid response. The search may have stopped at another one, because it
+// took later responses into account.
 func explain(machine string, initial state, operations []Operation, bad int) explanation {
 	left := effortOf(explainTime)
-	if e, known := explainTold(machine, initial, operations, left); known {
+	if e, known := explainInferred(machine, initial, operations, left); known {
 		return e
 	}
 	answered := answeredInTime(operations)
-	from, first := 0, len(operations) // of the answers; of the operations open then
+	from, first := 0, len(operations) // the first candidate response, and the first operation open at it
 	if bad >= 0 {
 		from = slices.Index(answered, bad)
 		first = slices.IndexFunc(operations, func(o Operation) bool {
@@ -48,8 +48,8 @@ func explain(machine string, initial state, operations []Operation, bad int) exp
 		})
 	}
 	far := start{-1, initial, nil}
-	if bad >= 0 && first > context {
-		far = lastStart(machine, initial, operations, operations[first-context].Call, effortOf(searchTime))
+	if bad >= 0 && first > contextSize {
+		far = lastStart(machine, initial, operations, operations[first-contextSize].Call, effortOf(searchTime))
 	}
 	before := func(i int) []Operation { return far.after(until(operations, operations[answered[i]].Return)) }
 	at := from + firstOf(len(answered)-from, func(i int) bool {
@@ -61,14 +61,14 @@ func explain(machine string, initial state, operations []Operation, bad int) exp
 	}
 	e := explanation{bad: operations[answered[at]]}
 	sought, _ := relevant(machine, before(at))
-	for _, all := range [][]Operation{sought, before(at)} { // at last with the writes that nobody saw
+	for _, all := range [][]Operation{sought, before(at)} { // The second pass includes the unseen writes.
 		f := newFrontier(machine, far.state, all, effortOf(searchTime))
 		if verdict, wrong := f.run(nil); verdict == Violation && all[wrong].Return == e.bad.Return {
-			e.outputs, e.states = f.possible(wrong)
+			e.outputs, e.states = f.alternatives(wrong)
 		}
 	}
 	e.smallest = shrink(machine, sought, far.state, e.bad.Return, left)
-	if bad >= 0 && len(e.smallest.Operations) > enough {
+	if bad >= 0 && len(e.smallest.Operations) > smallEnough {
 		near := lastStart(machine, initial, operations, operations[first].Call, effortOf(searchTime))
 		if all := near.after(until(operations, e.bad.Return)); impossible(machine, near.state,
 			all, effortOf(searchTime)) {
@@ -81,8 +81,8 @@ func explain(machine string, initial state, operations []Operation, bad int) exp
 	return e
 }
 
-// firstOf returns the first of n answers at which something is impossible, or n. It assumes that
-// this stays so, and tries short prefixes first, since these are faster to judge.
+// firstOf returns the lowest index below n for which a monotonic predicate holds, or n. It tries
+// low indices first, because short prefixes are faster to check.
 func firstOf(n int, impossible func(i int) bool) int {
 	from, to := 0, 1
 	for ; to < n && !impossible(to-1); to *= 2 {
@@ -92,7 +92,7 @@ func firstOf(n int, impossible func(i int) bool) int {
 	return from + sort.Search(to-from, func(i int) bool { return impossible(from + i) })
 }
 
-// impossible reports that no order explains the operations, as far as the effort allows.
+// impossible reports whether the operations can be shown to be non-linearizable within a budget.
 func impossible(machine string, initial state, operations []Operation, left *effort) bool {
 	half := *left / 2
 	verdict, _ := newFrontier(machine, initial, operations, &half).run(nil)
@@ -115,7 +115,7 @@ func lastStart(machine string, initial state, operations []Operation, before int
 	return last
 }
 
-// until returns the history up to an event. Calls that are answered later are pending.
+// until returns the prefix of a history up to an event. Calls that return later become pending.
 func until(operations []Operation, end int64) []Operation {
 	var before []Operation
 	for _, o := range operations {
@@ -142,7 +142,7 @@ func (f *frontier) start(position int64) start {
 	return s
 }
 
-// after returns the operations that had no effect by the start.
+// after returns the operations that had not taken effect at the start.
 func (s start) after(operations []Operation) []Operation {
 	all := slices.Clone(s.operations)
 	for _, o := range operations {
@@ -153,8 +153,8 @@ func (s start) after(operations []Operation) []Operation {
 	return all
 }
 
-// shrink removes operations while no order explains the others. It removes only reads and unseen
-// writes: an order of all operations would still be valid without these, so the rest proves the
+// shrink removes operations while the rest stays non-linearizable. It removes only reads and unseen
+// writes: a linearization of all operations would remain valid without them, so the rest proves the
 // violation.
 func shrink(machine string, operations []Operation, initial state, end int64, left *effort) *Smallest {
 	operations, _ = relevant(machine, operations)
@@ -162,9 +162,9 @@ func shrink(machine string, operations []Operation, initial state, end int64, le
 	attempts := 0
 	for again := true; again; {
 		again = false
-		needless := spare(machine, operations, end)
+		needless := removable(machine, operations, end)
 		for size := len(needless); size > 0; size /= 2 {
-			for from := 0; from < len(needless) && attempts < mostAttempts && *left > 0; {
+			for from := 0; from < len(needless) && attempts < maxAttempts && *left > 0; {
 				attempts++
 				chunk := needless[from:min(from+size, len(needless))]
 				rest := without(operations, chunk)
@@ -177,20 +177,20 @@ func shrink(machine string, operations []Operation, initial state, end int64, le
 			}
 		}
 	}
-	return &Smallest{Initial: shown(initial), Operations: operations, initial: initial}
+	return &Smallest{Initial: formatState(initial), Operations: operations, initial: initial}
 }
 
-// soonImpossible is impossible with a small part of the effort.
+// soonImpossible is like impossible, with a small share of the budget.
 func soonImpossible(machine string, initial state, operations []Operation, left *effort) bool {
-	share := min(*left, effort(quick*(len(operations)+200)))
+	share := min(*left, effort(quickEffort*(len(operations)+200)))
 	*left -= share
 	verdict, _ := newFrontier(machine, initial, operations, &share).run(nil)
 	*left += max(0, share)
 	return verdict == Violation
 }
 
-// core tries the wrong answer with one other operation, and the writes of the values that they
-// read. If no order explains these few, it returns them.
+// core tries the invalid response together with one other operation and the writes of the values
+// that they read. It returns the first such set that is not linearizable.
 func core(machine string, operations []Operation, initial state, end int64, available *effort) []Operation {
 	t := traitsOf(machine)
 	wrong := slices.IndexFunc(operations, func(o Operation) bool { return o.Return == end })
@@ -202,7 +202,7 @@ func core(machine string, operations []Operation, initial state, end int64, avai
 		o := &operations[i]
 		traces[i] = t.traces(o.Input, o.Output, !o.Pending())
 		for _, l := range traces[i] {
-			if l.how > left { // values depend on each other
+			if l.how > left { // The value depends on earlier ones.
 				return operations
 			}
 			if l.how == left {
@@ -210,7 +210,7 @@ func core(machine string, operations []Operation, initial state, end int64, avai
 			}
 		}
 	}
-	for i := len(operations) - 1; i >= max(0, len(operations)-context); i-- {
+	for i := len(operations) - 1; i >= max(0, len(operations)-contextSize); i-- {
 		in, next := map[int]bool{}, []int{wrong, i}
 		for len(next) > 0 && len(in) < len(operations)/2 {
 			j := next[0]
@@ -244,8 +244,8 @@ func renumber(indices []int, from, to int) []int {
 	return rest
 }
 
-// spare lists operations that may be left out.
-func spare(machine string, operations []Operation, end int64) []int {
+// removable lists the operations that shrink may remove.
+func removable(machine string, operations []Operation, end int64) []int {
 	t := traitsOf(machine)
 	var all []int
 	for i := range operations {

@@ -7,14 +7,14 @@ import (
 	"multipaxos/impl/kv"
 )
 
-// Verdict is a judge's verdict. Only Linearizable is a pass.
+// Verdict is the result of a check. Only Linearizable is a pass.
 type Verdict uint8
 
 // The verdicts. The zero Verdict is Unknown.
 const (
-	Unknown      Verdict = iota // the judge ran out of time, or what it knows decides neither way
-	Linearizable                // one order of all operations explains every answer and respects real time
-	Violation                   // no such order exists, or the decided slots do not give it
+	Unknown      Verdict = iota // The checker ran out of budget, or lacks the information to decide.
+	Linearizable                // An order of all operations explains every response and respects real time.
+	Violation                   // No such order exists, or the decided slots are not one.
 )
 
 // String returns the verdict as a word.
@@ -35,7 +35,7 @@ type state interface {
 	clone() state
 	equal(other state) bool
 	hash() uint64
-	only(key string) state // the part of the state that operations on key see; it may be shared with the whole
+	only(key string) state // the part that operations on key see; it may share memory with the whole
 }
 
 type bankState struct{ *bank.Bank }

@@ -9,7 +9,7 @@ import (
 
 // The judges can only be as right as the machines: this is what they answer, one
 // operation after the other.
-func TestMachinesAnswer(t *testing.T) {
+func TestMachineResponses(t *testing.T) {
 	for machine, test := range map[string]struct{ initial, run string }{
 		"counter": {"0", "read 0, add 5 ok, add -2 ok, read 3, add 9223372036854775807 fail, read 3"},
 		"set": {"[]",
@@ -45,24 +45,24 @@ func TestMachinesAnswer(t *testing.T) {
 
 // What the answers are said to tell is never believed: a liar leads to a search, not
 // to a wrong verdict.
-func TestATellerThatLiesChangesNoVerdict(t *testing.T) {
+func TestWrongInferenceChangesNoVerdict(t *testing.T) {
 	defer func(old traits) { machines["register"] = old }(machines["register"])
 	right := script(t, "register",
 		"call 1 1 write 1\nreturn 1 1 0 ok\ncall 2 1 write 2\nreturn 2 1 0 ok\ncall 1 2 read\nreturn 1 2 0 2")
 	wrong := script(t, "register",
 		"call 1 1 write 1\nreturn 1 1 0 ok\ncall 2 1 write 2\nreturn 2 1 0 ok\ncall 1 2 read\nreturn 1 2 0 1")
 	right.Initial, wrong.Initial = "nil", "nil"
-	for _, tell := range []func(operations []Operation) told{
-		func([]Operation) told { return told{order: []int{0, 1, 2}} },
-		func([]Operation) told { return told{order: []int{1, 0, 2}} }, // explains the answers against real time
-		func([]Operation) told { return told{order: []int{0, 2}} },
-		func([]Operation) told { return told{order: []int{0, 2, 2}} },
-		func(operations []Operation) told {
-			return told{conflict: operations[:2], initial: right.initial(nil)}
+	for _, infer := range []func(operations []Operation) inference{
+		func([]Operation) inference { return inference{order: []int{0, 1, 2}} },
+		func([]Operation) inference { return inference{order: []int{1, 0, 2}} }, // explains the answers against real time
+		func([]Operation) inference { return inference{order: []int{0, 2}} },
+		func([]Operation) inference { return inference{order: []int{0, 2, 2}} },
+		func(operations []Operation) inference {
+			return inference{conflict: operations[:2], initial: right.initial(nil)}
 		},
 	} {
 		liar := machines["register"]
-		liar.tell = func(_ *traits, _ state, operations []Operation) told { return tell(operations) }
+		liar.infer = func(_ *traits, _ state, operations []Operation) inference { return infer(operations) }
 		machines["register"] = liar
 		require.Equal(t, Linearizable, check(t, right, Options{}).Verdict)
 		require.Equal(t, Violation, check(t, wrong, Options{}).Verdict)

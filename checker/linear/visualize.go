@@ -49,9 +49,9 @@ func Draw(h *History, report *Report, story Story, path string) error {
 
 // search has porcupine order the window's operations, and returns the clients by row.
 func (h *History) search(w window, end int64) (porcupine.LinearizationInfo, []uint64) {
-	shown := make([]Operation, len(w.operations))
-	copy(shown, w.operations)
-	operations := porcupineOperations(h.Machine, shown)
+	formatState := make([]Operation, len(w.operations))
+	copy(formatState, w.operations)
+	operations := porcupineOperations(h.Machine, formatState)
 	var clients []uint64
 	for i := range operations {
 		operations[i].Return = min(operations[i].Return, end) // a pending operation ends with the drawing

@@ -88,7 +88,7 @@ func TestVisualizeShowsTheBeginningOfAGoodHistory(t *testing.T) {
 
 // Whatever clients saw, the drawing of a run that broke something says so, and shows the
 // operations before that.
-func TestDrawingsTellWhatTheRunBroke(t *testing.T) {
+func TestVisualizeNamesViolatedProperty(t *testing.T) {
 	h := generate(rand.New(rand.NewPCG(3, 3)), "bank", 1000, 5, 6, true)
 	end := h.Events[len(h.Events)-1].Time
 	path := filepath.Join(t.TempDir(), "history.html")
@@ -141,12 +141,12 @@ note N1 weather rain`)
 	draw(t, script(t, "kv 1", "call 1 1 get a\nabandon 1 1"))
 }
 
-func TestDrawingsCutSignatures(t *testing.T) {
-	require.Regexp(t, `^deposit a 1 [\w-]{8}…$`, short(bank.Deposit(teller, "a", 1)))
-	require.Equal(t, "transfer a b 1", short("transfer a b 1"))
+func TestVisualizeTruncatesSignatures(t *testing.T) {
+	require.Regexp(t, `^deposit a 1 [\w-]{8}…$`, abbreviateInput(bank.Deposit(teller, "a", 1)))
+	require.Equal(t, "transfer a b 1", abbreviateInput("transfer a b 1"))
 }
 
-func TestVisualizeTellsWhenItCannotWrite(t *testing.T) {
+func TestVisualizeReportsWriteError(t *testing.T) {
 	h := script(t, "kv 1", "call 1 1 put a 1")
 	require.Error(t, Visualize(h, check(t, h, Options{}), filepath.Join(t.TempDir(), "no", "such", "folder.html")))
 }

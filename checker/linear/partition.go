@@ -16,16 +16,16 @@ type trace struct {
 type how uint8
 
 const (
-	saw     how = iota // the operation fits only where the key has this value
-	left               // the key has this value after it
-	added              // the value of the key has this one in it after it
-	changed            // the value of the key depends on the one before
+	saw     how = iota // the operation requires the key to have this value
+	left               // the key has this value afterwards
+	added              // the key's value contains this one afterwards
+	changed            // the key's new value depends on the old one
 )
 
-// leftOut counts unanswered operations that a search can ignore.
+// leftOut counts the pending operations that a search can ignore.
 type leftOut struct {
-	Reads  int // their answer is unknown, and they change nothing
-	Writes int // nobody saw what they wrote: without them the same order explains the same answers
+	Reads  int // They change nothing, and their response is unknown.
+	Writes int // No operation saw their value, so any order remains valid without them.
 }
 
 // relevant returns the operations that a search needs.
@@ -86,14 +86,14 @@ func (t *traits) unseen(operations []Operation, choose func(*Operation) bool) []
 		}
 	}
 	for _, traces := range all {
-		for _, s := range traces { // what can be added to what depends on their kinds
+		for _, s := range traces { // Whether an append succeeds depends on the type of the value.
 			if _, isText := word.Text(s.value); s.how == left && growing[s.key] && !isText {
 				mixed[s.key] = true
 			}
 		}
 	}
 	for s := range values {
-		if growing[s.key] { // a value may be part of what was seen
+		if growing[s.key] { // A written value may be part of one that was read.
 			texts[s.key] = append(texts[s.key], s.value)
 		}
 	}
@@ -122,19 +122,19 @@ func (t *traits) unseen(operations []Operation, choose func(*Operation) bool) []
 	return unseen
 }
 
-// part has the operations of keys that are independent of all others.
+// A part holds the operations on a set of keys that is independent of all others.
 type part struct {
 	key        string // the first key, or empty if the machine has none
 	operations []Operation
 }
 
-// partsOf divides operations by key. An operation on several keys joins their parts.
+// partsOf partitions operations by key. An operation on several keys merges their partitions.
 func partsOf(machine string, operations []Operation) []part {
 	t := traitsOf(machine)
-	if t.keys == nil || machine == "bank" { // any balance may be asked for by a transfer that comes later
+	if t.keys == nil || machine == "bank" { // A later transfer may depend on any balance.
 		return []part{{operations: operations}}
 	}
-	above := map[string]string{} // key -> another key of the same part, or itself
+	above := map[string]string{} // a union-find forest of keys
 	var root func(key string) string
 	root = func(key string) string {
 		next, known := above[key]

@@ -10,22 +10,22 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
-// outcome is the result for one part of a history.
+// An outcome is the result for one partition of a history.
 type outcome struct {
 	part
 	verdict Verdict
 	judge   string
-	bad     int // the operation at which the search ended without an order, or -1
+	bad     int // the operation at which the search found no linearization, or -1
 }
 
-// judgeAnswers judges a history without slots, key by key.
-func (r *Report) judgeAnswers(p *parsed, options Options) {
+// checkResponses checks a history without slots, one partition at a time.
+func (r *Report) checkResponses(p *parsed, options Options) {
 	start := time.Now()
 	operations, out := relevant(p.Machine, p.operations)
 	r.Notes = append(r.Notes, word.LeftOut(out.Reads, "unanswered read", ": nobody knows the answer")...)
 	r.Notes = append(r.Notes, word.LeftOut(out.Writes, "unanswered write", ": nobody saw the value")...)
 	initial := p.initial(options.Verifier)
-	outcomes := judgeParts(p.Machine, initial, partsOf(p.Machine, operations), options)
+	outcomes := checkPartitions(p.Machine, initial, partsOf(p.Machine, operations), options)
 	scope := "whole history"
 	if t := traitsOf(p.Machine); t.keys != nil && p.Machine != "bank" {
 		if r.Keys = len(outcomes); r.Keys > 1 {
@@ -33,7 +33,7 @@ func (r *Report) judgeAnswers(p *parsed, options Options) {
 		}
 	}
 	verdicts, judges := map[Verdict]int{}, map[string]bool{}
-	var first *outcome // whose violation shows first
+	var first *outcome // the partition with the earliest violation
 	for i := range outcomes {
 		o := &outcomes[i]
 		verdicts[o.verdict]++
@@ -48,7 +48,7 @@ func (r *Report) judgeAnswers(p *parsed, options Options) {
 	case verdicts[Unknown] == 0:
 		r.Verdict = Linearizable
 	}
-	r.add(judgeNames(judges), scope, len(operations), start, r.Verdict, orders[r.Verdict])
+	r.add(checkerName(judges), scope, len(operations), start, r.Verdict, searchComments[r.Verdict])
 	brute := r.bruteForce(p, options)
 	if first != nil {
 		r.explain(p, initial, first, options)
@@ -56,7 +56,7 @@ func (r *Report) judgeAnswers(p *parsed, options Options) {
 	r.conclude(outcomes, brute)
 }
 
-func judgeNames(judges map[string]bool) string {
+func checkerName(judges map[string]bool) string {
 	for _, name := range []string{"porcupine", "just in time"} {
 		if judges[name] {
 			return name
@@ -65,7 +65,7 @@ func judgeNames(judges map[string]bool) string {
 	return "by value"
 }
 
-// end returns when the violation shows, or Infinity if no answer is known to be wrong.
+// end returns the event at which the violation becomes visible, or Infinity if that is unknown.
 func (o *outcome) end() int64 {
 	if o.bad < 0 {
 		return Infinity
@@ -73,9 +73,9 @@ func (o *outcome) end() int64 {
 	return o.operations[o.bad].Return
 }
 
-// judgeParts judges the parts in parallel, in rounds. It finishes the round of a violation, so that
-// the verdict does not depend on timing.
-func judgeParts(machine string, initial state, parts []part, options Options) []outcome {
+// checkPartitions applies increasingly expensive methods to all partitions in parallel. It
+// completes the round in which a violation is found, so that the report does not depend on timing.
+func checkPartitions(machine string, initial state, parts []part, options Options) []outcome {
 	outcomes, undecided := make([]outcome, len(parts)), make([]int, len(parts))
 	for i := range parts {
 		outcomes[i], undecided[i] = outcome{parts[i], Unknown, "just in time", -1}, i
@@ -93,18 +93,18 @@ func judgeParts(machine string, initial state, parts []part, options Options) []
 	return outcomes
 }
 
-// quick is the effort of a short search for each operation. It suffices where few orders are
-// possible.
-const quick = 200
+// quickEffort is the budget per operation of the linear-time searches. It suffices where few orders
+// are possible.
+const quickEffort = 200
 
 var rounds = []func(o *outcome, machine string, initial state, options Options){
-	// The answers tell the order, or few orders are possible.
+	// The responses determine the order, or few orders are possible.
 	func(o *outcome, machine string, initial state, options Options) {
-		if o.verdict, _ = judgeTold(machine, initial, o.operations); o.verdict != Unknown {
+		if o.verdict, _ = checkInferred(machine, initial, o.operations); o.verdict != Unknown {
 			o.judge = "by value"
 			return
 		}
-		left := effort(quick * (len(o.operations) + 200))
+		left := effort(quickEffort * (len(o.operations) + 200))
 		f := newFrontier(machine, initial, o.operations, &left)
 		f.progress = options.Progress
 		o.verdict, o.bad = f.run(nil)
@@ -114,14 +114,14 @@ var rounds = []func(o *outcome, machine string, initial state, options Options){
 		if !slices.ContainsFunc(o.operations, func(o Operation) bool { return o.Pending() }) {
 			return
 		}
-		left := effort(quick * (len(o.operations) + 200))
+		left := effort(quickEffort * (len(o.operations) + 200))
 		f := newFrontier(machine, initial, o.operations, &left)
 		f.optimistic = true
 		if verdict, _ := f.run(nil); verdict == Linearizable {
 			o.verdict = verdict
 		}
 	},
-	// Porcupine searches depth first: it is quick when most orders are right.
+	// Porcupine searches depth first, which is fast when most orders are valid.
 	func(o *outcome, machine string, initial state, options Options) {
 		if len(o.operations) > options.MaxPartition {
 			return
@@ -135,28 +135,28 @@ var rounds = []func(o *outcome, machine string, initial state, options Options){
 	},
 }
 
-// possible returns the right outputs of an operation whose output is wrong, and the states in which
-// it could happen.
-func (f *frontier) possible(bad int) (outputs, states []string) {
+// alternatives returns the outputs that the failing operation could have had, and the states in
+// which it could have taken effect.
+func (f *frontier) alternatives(bad int) (outputs, states []string) {
 	for _, c := range f.work.items {
 		_, output := f.machine.step(c.state, f.inputs[bad])
 		outputs = append(outputs, output)
-		states = append(states, shown(f.machine.states[c.state]))
+		states = append(states, formatState(f.machine.states[c.state]))
 	}
 	slices.Sort(outputs)
 	slices.Sort(states)
 	return slices.Compact(outputs), slices.Compact(states)
 }
 
-// shown describes the state of one part: the value, if the part is a key.
-func shown(s state) string {
+// formatState describes the state of a partition. For a single key, that is its value.
+func formatState(s state) string {
 	if s, ok := s.(*store); ok && s.layout == byKey && len(s.written) == 1 {
 		return s.written[0].value.String()
 	}
 	return cmp.Or(s.Snapshot(), "(empty)")
 }
 
-// explain names the first wrong answer, and finds the smallest part of the history that proves it.
+// explain identifies the first invalid response, and a minimal subhistory that proves it invalid.
 func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) {
 	e := explain(p.Machine, initial.only(o.key), o.operations, o.bad)
 	want := cmp.Or(oneOf(e.outputs), "another answer")
@@ -172,23 +172,23 @@ func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) 
 	r.Smallest.history = p.History
 	start := time.Now()
 	v := search(p.Machine, r.Smallest.initial, r.Smallest.Operations, options.Timeout)
-	r.add("porcupine", "smallest part", len(r.Smallest.Operations), start, v, orders[v])
+	r.add("porcupine", "smallest part", len(r.Smallest.Operations), start, v, searchComments[v])
 	if v == Linearizable {
 		r.Disagreement = "the search in time finds no order where porcupine finds one"
 	}
 }
 
-const mostShown = 5
+const maxListed = 5
 
-// brief shows the beginning of a long list.
-func brief(answer string) string {
+// abbreviateList truncates a long list for display.
+func abbreviateList(answer string) string {
 	if items, isList := word.Items(answer); isList && len(answer) > 80 {
-		return fmt.Sprintf("[%s … %d in all]", strings.Join(items[:min(len(items), mostShown)], " "), len(items))
+		return fmt.Sprintf("[%s … %d in all]", strings.Join(items[:min(len(items), maxListed)], " "), len(items))
 	}
 	return answer
 }
 
-// difference shows how a long list differs from another one.
+// difference describes how a long list differs from another one.
 func difference(want, found string) string {
 	wanted, isList := word.Items(want)
 	items, both := word.Items(found)
@@ -207,10 +207,10 @@ func difference(want, found string) string {
 	less := slices.DeleteFunc(items, func(item string) bool { return needs[item] })
 	text := "the same"
 	if len(more) > 0 {
-		text += " with " + brief(word.List(more...))
+		text += " with " + abbreviateList(word.List(more...))
 	}
 	if len(less) > 0 {
-		text += " without " + brief(word.List(less...))
+		text += " without " + abbreviateList(word.List(less...))
 	}
 	if len(more)+len(less) == 0 {
 		text += " in another order, or each once"
@@ -218,15 +218,15 @@ func difference(want, found string) string {
 	return text
 }
 
-// oneOf joins alternatives, and shows only the first of many.
+// oneOf joins alternatives for display, truncating a long series.
 func oneOf(texts []string) string {
-	if len(texts) > mostShown {
-		return fmt.Sprintf("%s or one of %d others", strings.Join(texts[:mostShown], ", "), len(texts)-mostShown)
+	if len(texts) > maxListed {
+		return fmt.Sprintf("%s or one of %d others", strings.Join(texts[:maxListed], ", "), len(texts)-maxListed)
 	}
 	return strings.Join(texts, " or ")
 }
 
-// conclude gives the reason for the verdict.
+// conclude sets the reason for the verdict.
 func (r *Report) conclude(outcomes []outcome, brute Verdict) {
 	if brute != Unknown && r.Verdict != Unknown && brute != r.Verdict {
 		r.Disagreement = fmt.Sprintf("the search says %v, brute force says %v", r.Verdict, brute)
@@ -242,7 +242,7 @@ func (r *Report) conclude(outcomes []outcome, brute Verdict) {
 	r.finish()
 }
 
-// whyUnknown names the hardest part without a verdict, and a remedy.
+// whyUnknown describes the largest partition without a verdict, and suggests remedies.
 func whyUnknown(outcomes []outcome) string {
 	var hardest *outcome
 	unknown, pending := 0, 0
@@ -268,10 +268,10 @@ func whyUnknown(outcomes []outcome) string {
 		Width(hardest.operations), pending)
 }
 
-// Smallest is a part of a history that no order explains. Each of its operations is needed for
-// that.
+// Smallest is a subhistory that is not linearizable, and from which the checker could remove no
+// further operation within its budget.
 type Smallest struct {
-	Initial    string // state before it
+	Initial    string // Initial is the state before the subhistory.
 	Operations []Operation
 	initial    state
 	history    *History
@@ -285,10 +285,10 @@ func (s *Smallest) String() string {
 		o := &s.Operations[i]
 		answer, end := "no answer by then", ""
 		if !o.Pending() {
-			answer, end = brief(o.Output), "-"+s.line(o.Return)
+			answer, end = abbreviateList(o.Output), "-"+s.line(o.Return)
 		}
 		fmt.Fprintf(&b, "\n  line %-11s client %-4d %s -> %s", s.line(o.Call)+end, o.Client,
-			word.Printable(short(o.Input)), word.Printable(answer))
+			word.Printable(abbreviateInput(o.Input)), word.Printable(answer))
 	}
 	return b.String()
 }

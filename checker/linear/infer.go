@@ -1,0 +1,137 @@
+package linear
+
+import (
+	"cmp"
+	"slices"
+)
+
+// An inference is what the responses imply without a search. If each write has a unique value, a
+// read identifies its write, which mostly determines the order.
+type inference struct {
+	order    []int       // a candidate linearization of all completed operations, and some pending ones
+	conflict []Operation // or a subhistory that is probably not linearizable
+	initial  state       // the state before the conflict
+	smaller  []inference // smaller conflicts to try first
+}
+
+// checkInferred verifies an inference: it replays the order, or searches the small conflict. A
+// wrong inference can therefore only yield Unknown.
+func checkInferred(machine string, initial state, operations []Operation) (Verdict, inference) {
+	t := traitsOf(machine)
+	if t.infer == nil || len(operations) == 0 {
+		return Unknown, inference{}
+	}
+	inferred := t.infer(&t, initial, operations)
+	switch {
+	case inferred.conflict != nil:
+		for _, t := range append(inferred.smaller, inferred) {
+			if verdict, _ := newFrontier(machine, t.initial, t.conflict,
+				effortOf(conflictTime)).run(nil); verdict == Violation {
+				return Violation, t
+			}
+		}
+	case inferred.order != nil && explains(initial, operations, inferred.order):
+		return Linearizable, inferred
+	}
+	return Unknown, inferred
+}
+
+// explains reports whether an order gives every response and respects real time.
+func explains(initial state, operations []Operation, order []int) bool {
+	machine, called, placed := initial.clone(), int64(-1), make([]bool, len(operations))
+	for _, i := range order {
+		o := &operations[i]
+		output := machine.Apply(o.Input)
+		if placed[i] || !o.Pending() && (output != o.Output || o.Return < called) {
+			return false
+		}
+		called, placed[i] = max(called, o.Call), true
+	}
+	for i := range operations {
+		if !placed[i] && !operations[i].Pending() {
+			return false
+		}
+	}
+	return true
+}
+
+// explainInferred finds the first response that contradicts others, if inference shows a violation.
+func explainInferred(machine string, initial state, operations []Operation, left *effort) (e explanation, known bool) {
+	if verdict, _ := checkInferred(machine, initial, operations); verdict != Violation {
+		return e, false
+	}
+	answered := answeredInTime(operations)
+	cut := func(i int) []Operation {
+		before, _ := relevant(machine, until(operations, operations[answered[i]].Return))
+		return before
+	}
+	first := firstOf(len(answered), func(i int) bool {
+		verdict, _ := checkInferred(machine, initial, cut(i))
+		return verdict == Violation
+	})
+	if first == len(answered) {
+		return e, false
+	}
+	e.bad = operations[answered[first]]
+	before := cut(first)
+	_, inferred := checkInferred(machine, initial, before)
+	e.smallest = shrink(machine, inferred.conflict, inferred.initial, e.bad.Return, left)
+	e.outputs = validOutputs(machine, initial, until(operations, e.bad.Return), e.bad)
+	return e, true
+}
+
+// answeredInTime lists the completed operations in order of response.
+func answeredInTime(operations []Operation) []int {
+	var answered []int
+	for i := range operations {
+		if !operations[i].Pending() {
+			answered = append(answered, i)
+		}
+	}
+	slices.SortFunc(answered, func(i, j int) int { return cmp.Compare(operations[i].Return, operations[j].Return) })
+	return answered
+}
+
+// validOutputs returns outputs that would make the last operation valid. It tries the state after
+// each of the latest writes, and after all operations.
+func validOutputs(machine string, initial state, operations []Operation, last Operation) []string {
+	operations = slices.Clone(operations)
+	at := slices.IndexFunc(operations, func(o Operation) bool { return o.Return == last.Return })
+	others := slices.Delete(slices.Clone(operations), at, at+1)
+	newest := -1 // the last to be invoked among those that returned before the call
+	for i := range others {
+		if o := &others[i]; o.Return < last.Call && (newest < 0 || o.Call > others[newest].Call) {
+			newest = i
+		}
+	}
+	possible := map[string]bool{initial.clone().Apply(last.Input): newest < 0}
+	for i := range others {
+		switch o := &others[i]; {
+		case newest >= 0 && i != newest && o.Return < others[newest].Call: // The newest one overwrote it.
+		case o.Input == last.Input:
+			possible[o.Output] = true
+		default:
+			s := initial.clone()
+			s.Apply(o.Input)
+			possible[s.Apply(last.Input)] = true
+		}
+	}
+	if _, inferred := checkInferred(machine, initial, others); inferred.order != nil {
+		s := initial.clone()
+		for _, i := range inferred.order {
+			s.Apply(others[i].Input)
+		}
+		possible[s.Apply(last.Input)] = true
+	}
+	var outputs []string
+	for output, ok := range possible {
+		operations[at].Output = output
+		if ok {
+			if verdict, _ := checkInferred(machine, initial, operations); verdict == Linearizable {
+				outputs = append(outputs, output)
+			}
+		}
+	}
+	slices.Sort(outputs)
+	return outputs
+}
