@@ -13,19 +13,19 @@ import (
 
 // Block is a basic block of the role code.
 type Block struct {
-	File               string // without its directory
-	Line, Column       int    // where it begins
+	File               string // File is the base name.
+	Line, Column       int    // Line and Column are where the block starts.
 	EndLine, EndColumn int
 	Statements         int
 }
 
-// Profile says how often each block was executed.
+// Profile holds the execution count of each block.
 type Profile map[Block]int64
 
 var profileLine = regexp.MustCompile(`^(\S+\.go):(\d+)\.(\d+),(\d+)\.(\d+) (\d+) (\d+)$`)
 
-// ReadProfile reads the text form of Go's coverage, of the files of one package alone. Two programs
-// can have executed the same block, which then occurs twice.
+// ReadProfile reads one package's blocks from a Go coverage profile in text form. A block occurs
+// once for each program that executed it.
 func ReadProfile(r io.Reader, name, pkg string) (Profile, error) {
 	p := Profile{}
 	lines := bufio.NewScanner(r)

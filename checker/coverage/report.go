@@ -14,8 +14,7 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// files are the files of impl/paxos whose branches count. The others hold values: messages, tables,
-// copies.
+// files are the files of impl/paxos whose branches are measured. The others define data structures.
 var files = []string{"acceptor.go", "replica.go", "leader.go", "scout.go", "commander.go", "bootstrap.go", "seed.go",
 	"requester.go", "node.go", "voters.go", "config.go", "refuse.go"}
 
@@ -23,35 +22,36 @@ var files = []string{"acceptor.go", "replica.go", "leader.go", "scout.go", "comm
 type Branch struct {
 	Block
 	Function string
-	Code     string // its first line
+	Code     string // Code is the block's first line.
 	Counts   []int64
-	Why      string // no source can reach it; empty: one must
+	Why      string // Why, if set, explains why no source can reach it.
 }
 
-// Reached says whether a source other than the tests reached the branch.
+// Reached reports whether a source other than the unit tests reached the branch.
 func (b *Branch) Reached() bool {
 	return slices.ContainsFunc(b.Counts[:len(b.Counts)-1], func(n int64) bool { return n > 0 })
 }
 
-// Action is a step of the specification, and how often each source took it: as often as its most
-// frequent handler ran.
+// An Action is a step of the specification, with how often each source took it. The count is that
+// of its most frequent handler.
 type Action struct {
 	Name   string
 	Counts []int64
-	Models []string // in which TLC takes it
+	Models []string // Models are the TLC models that take it.
 }
 
-// Report is the table.
+// A Report is the coverage table.
 type Report struct {
 	Actions  []Action
 	Branches []Branch
-	Failures []string // one line each
+	Failures []string // Failures has one line for each gap.
 }
 
 //go:embed unreachable.txt
 var unreachableText string
 
-// unreachable reads the list of branches that no source can reach: function, code, why.
+// unreachable reads the list of branches that no source can reach. Each line has a function, the
+// code and a reason.
 func unreachable(text string) (map[[2]string]string, error) {
 	list := map[[2]string]string{}
 	for i, line := range strings.Split(text, "\n") {
@@ -184,7 +184,7 @@ func (r *Report) actions(root string, functions []Function, counted map[string]P
 	return nil
 }
 
-// isEntry says whether a function is where an action enters the role code.
+// isEntry reports whether an action enters the role code through a function.
 func isEntry(action string, f *Function) bool {
 	kind, receives := strings.CutPrefix(action, "Receive")
 	switch {
@@ -207,8 +207,8 @@ func entered(f *Function, p Profile) int64 {
 	return p[blocks[0]]
 }
 
-// modelDirs are the folders with a models.json. TLC must take the actions of the first in check
-// spec, and those of the second in a test of package model.
+// modelDirs are the directories with a models.json. check spec runs the models of the first, and a
+// test of package model those of the second.
 var modelDirs = []string{"spec", "checker/model/testdata"}
 
 // modelsOf adds the models that cover an action to the action's entry.
@@ -238,7 +238,7 @@ func modelsOf(dir string, taken map[string][]string) error {
 	return nil
 }
 
-// brief writes a count in few characters.
+// brief formats a count compactly.
 func brief(n int64) string {
 	switch {
 	case n >= 10_000_000:

@@ -13,21 +13,21 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// Sources are the checks whose branches are counted, in the order of the table's columns. The tests
-// of the role code count for nothing: they show which branches only a test reaches.
+// Sources are the checks whose coverage is measured, in the order of the table's columns. Unit
+// tests do not count as coverage; their column shows which branches nothing else reaches.
 var Sources = []string{"soak", "fuzz", "explorer", "replay", "tests"}
 
-// Options are those of Collect.
+// Options configure Collect.
 type Options struct {
-	Root     string // the directory of go.mod
-	Short    bool   // under a minute of CPU
+	Root     string // Root is the module root.
+	Short    bool   // Short limits the work to about a minute of CPU.
 	Progress io.Writer
 }
 
 // amount is how much of each source runs.
 type amount struct {
 	seeds, walks int
-	models       []string // of package explore
+	models       []string // names of models in package explore
 }
 
 var (
@@ -36,7 +36,7 @@ var (
 		"lead", "forget", "history"}}
 )
 
-// Collect runs each source with counters, and returns the counts.
+// Collect runs each source with coverage instrumentation, and returns the counts.
 func Collect(ctx context.Context, o Options) (map[string]Profile, error) {
 	dir, err := os.MkdirTemp("", "coverage-")
 	if err != nil {
@@ -64,7 +64,7 @@ func Collect(ctx context.Context, o Options) (map[string]Profile, error) {
 	return all, nil
 }
 
-// collector runs programs with counters, and keeps the counts in a directory.
+// A collector runs instrumented programs, and keeps their counters in a directory.
 type collector struct {
 	Options
 	dir string
@@ -88,7 +88,7 @@ func (c *collector) test(ctx context.Context, file string, args ...string) error
 		append(append([]string{"test", "-vet=off", "-count=1", "-coverprofile=" + file}, counting...), args...)...)
 }
 
-// tested returns the counts of the tests.
+// tested returns the coverage of the unit tests.
 func (c *collector) tested(ctx context.Context, name string,
 	source func(context.Context, string) error) (Profile, error) {
 	c.say(name)
@@ -101,14 +101,14 @@ func (c *collector) tested(ctx context.Context, name string,
 
 func (c *collector) binary() string { return filepath.Join(c.dir, "check") }
 
-// build compiles the program with counters.
+// build compiles the instrumented program.
 func (c *collector) build(ctx context.Context) error {
 	c.say("building check with counters")
 	return run(ctx, c.Root, nil, "go", "build", "-cover", "-covermode=count",
 		"-coverpkg="+PaxosPackage+",multipaxos/checker/cmd/check", "-o", c.binary(), "./checker/cmd/check")
 }
 
-// commands are the arguments of the program with counters, by source.
+// commands returns the instrumented program's arguments for each source.
 func (c *collector) commands() map[string][][]string {
 	explorer := [][]string{{"explore", "--equal", "--dir", "checker/explore/testdata", "all"},
 		{"explore", "--equal", "--reduced", "learn"}}
@@ -122,7 +122,7 @@ func (c *collector) commands() map[string][][]string {
 	}
 }
 
-// counted returns the counts of some commands of the program.
+// counted returns the coverage of some commands of the program.
 func (c *collector) counted(ctx context.Context, name string, commands [][]string) (Profile, error) {
 	c.say(name)
 	counters, file := filepath.Join(c.dir, name), filepath.Join(c.dir, name+".txt")
@@ -140,7 +140,7 @@ func (c *collector) counted(ctx context.Context, name string, commands [][]strin
 	return readProfileFile(file, PaxosPackage)
 }
 
-// Walk has the role code replay random walks of TLC through the models that have every action.
+// Walk replays random TLC behaviors against the role code, for the models that have every action.
 func Walk(ctx context.Context, specDir string, walks int) error {
 	for _, e := range []tlc.Entry{replay.Everything, replay.Pair} {
 		_, err := replay.Simulate(ctx, specDir, e, tlc.Simulation{Traces: walks, Depth: 200, Seed: 1}, nil)

@@ -75,7 +75,8 @@ func (p Profile) blocks(f *Function) (count int) {
 	return count
 }
 
-// exercise says which scenarios execute f: how many, and the three that execute most of it.
+// exercise describes the scenarios that execute f: their number, and the three that cover most of
+// it.
 func exercise(f *Function, scenarios []Scenario) string {
 	var used []Scenario
 	for _, s := range scenarios {
@@ -130,7 +131,7 @@ func SpecMap(root string, scenarios []Scenario) (string, error) {
 	return b.String() + "\nNot in the specification:\n\n| method | why |\n|---|---|\n" + absent.String(), nil
 }
 
-// mirrors says whether package model has a function for an operator.
+// mirrors reports whether package model has a function for an operator.
 func mirrors(name string, mirrored []Function) bool {
 	return slices.ContainsFunc(mirrored, func(f Function) bool { return f.Name == "Config."+name })
 }

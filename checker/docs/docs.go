@@ -1,6 +1,6 @@
-// Package docs keeps lists in documents up to date with the code. A list stands between two
-// comments, <!-- NAME --> and <!-- end of NAME -->. A test beside the code fails when its list is
-// stale, and writes it with -update; "make docs" does that for all of them.
+// Package docs keeps generated sections of Markdown files current. A section lies between the
+// comments <!-- NAME --> and <!-- end of NAME -->. A test next to the code fails when its section
+// is stale, and rewrites it with -update; "make docs" does that for all of them.
 package docs
 
 import (
@@ -24,7 +24,7 @@ func Section(document, name string) (string, error) {
 	return text, nil
 }
 
-// Replace returns the document with another text between the comments.
+// Replace returns the document with the section replaced by text.
 func Replace(document, name, text string) (string, error) {
 	old, err := Section(document, name)
 	if err != nil {
@@ -33,7 +33,7 @@ func Replace(document, name, text string) (string, error) {
 	return strings.Replace(document, begin(name)+old, begin(name)+text, 1), nil
 }
 
-// Update changes the text between the comments in a file.
+// Update replaces a section in a file.
 func Update(path, name string, change func(old string) string) error {
 	document, err := os.ReadFile(path)
 	if err != nil {
@@ -50,8 +50,8 @@ func Update(path, name string, change func(old string) string) error {
 	return host.WriteText(path, changed)
 }
 
-// Check returns an error if a file has another text between the comments. With update, it replaces
-// the text.
+// Check returns an error if a file's section differs from text. With update, it rewrites the
+// section instead.
 func Check(path, name, text string, update bool) error {
 	document, err := os.ReadFile(path)
 	if err != nil {

@@ -4,5 +4,5 @@ package host
 
 import "os/exec"
 
-// EndWithUs does nothing here: the process goes on when this one is killed.
+// EndWithUs does nothing on this system: the child outlives a killed parent.
 func EndWithUs(*exec.Cmd) {}

@@ -16,21 +16,22 @@ type MissingToolError struct{ Tool, Hint string }
 
 func (e *MissingToolError) Error() string { return fmt.Sprintf("%s: %s", e.Tool, e.Hint) }
 
-// Machine is a place to look for programs. Tests replace it.
+// A Machine is the host on which programs are looked up. Tests substitute their own.
 type Machine struct {
-	For       string    // the program that asks; begins each line of Log
-	Log       io.Writer // gets a line for each installed package
-	OSRelease string    // path of os-release(5)
+	For       string    // For names the calling program; it prefixes each line of Log.
+	Log       io.Writer // Log receives a line for each package that is installed.
+	OSRelease string    // OSRelease is the path of os-release(5).
 	UID       int
 }
 
-// ThisMachine is the machine this runs on.
+// ThisMachine returns the real host.
 func ThisMachine(who string, log io.Writer) Machine {
 	return Machine{For: who, Log: log, OSRelease: "/etc/os-release", UID: os.Getuid()}
 }
 
-// Command returns the path of a program. As root on Debian and its descendants, it installs a
-// missing package. The error is a *[MissingToolError] with the name what, or that of ctx.
+// Command returns the path of a program. As root on Debian and its derivatives, it installs the
+// package if the program is missing. The error is a *[MissingToolError] that mentions what, or that
+// of ctx.
 func (m Machine) Command(ctx context.Context, name, debianPackage, what string) (string, error) {
 	if path, err := exec.LookPath(name); err == nil {
 		return path, nil
@@ -79,7 +80,7 @@ func (m Machine) aptInstall(ctx context.Context, pkg string) error {
 	wait := "DPkg::Lock::Timeout=120" // a fresh machine may be installing its updates
 	updated := aptGet(ctx, "update", "-q", "-o", wait)
 	if err := aptGet(ctx, "install", "-q", "-y", "--no-install-recommends", "-o", wait, pkg); err != nil {
-		return cmp.Or(updated, err) // one source that is down fails the update, and may not matter
+		return cmp.Or(updated, err) // One unreachable source fails the update, but may not matter.
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 // MaxText is the largest size of a text file, in bytes.
 const MaxText = 16 << 20
 
-// ReadText reads a file up to one byte above MaxText, since a device has no end.
+// ReadText reads at most MaxText+1 bytes of a file, because a device may never end.
 func ReadText(path string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -37,7 +37,8 @@ func Plain(text string) string {
 	return text
 }
 
-// CheckText refuses a file that is not text, too long, or cut. what is the expected kind.
+// CheckText rejects a file that is binary, too long or truncated. The argument what names the
+// expected kind.
 func CheckText(name, text, what string) error {
 	switch {
 	case text == "":

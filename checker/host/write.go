@@ -8,14 +8,14 @@ import (
 	"os"
 )
 
-// WriteFile writes a file whole or not at all: it writes a unique .partial file beside it, and
-// renames that. It writes directly to a device or a link.
+// WriteFile writes a file atomically, by renaming a unique .partial file next to it. It writes
+// directly to a device or a symbolic link.
 func WriteFile(path string, write func(io.Writer) error) error {
 	info, err := os.Lstat(path)
 	if err == nil && !info.Mode().IsRegular() {
 		return writeTo(path, write)
 	}
-	// two containers may have a process of one number
+	// The process ID is not unique across containers.
 	partial := fmt.Sprintf("%s.%d-%d.partial", path, os.Getpid(), rand.Uint64())
 	written := writeTo(partial, write)
 	if err == nil {
@@ -30,7 +30,7 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	return err
 }
 
-// WriteText is WriteFile of a text.
+// WriteText is like WriteFile for a string.
 func WriteText(path, text string) error {
 	return WriteFile(path, func(w io.Writer) error {
 		_, err := io.WriteString(w, text)

@@ -16,10 +16,10 @@ import (
 
 // Mutant is one change of a module.
 type Mutant struct {
-	Module   string // "MultiPaxos.tla"
-	Operator string // that is changed
-	Rule     string // of rules.go
-	Line     int    // of the change, from 1
+	Module   string // Module is a file name, such as "MultiPaxos.tla".
+	Operator string // Operator is the operator that is changed.
+	Rule     string // Rule names the mutation rule.
+	Line     int    // Line is the line of the change, from 1.
 
 	from, to int // the replaced bytes
 	by       string
@@ -28,13 +28,13 @@ type Mutant struct {
 // Apply returns the changed module.
 func (m Mutant) Apply(text string) string { return text[:m.from] + m.by + text[m.to:] }
 
-// Before is the changed line as it was, or the replaced text if that is longer than a line.
+// Before returns the original line, or the replaced text if that spans several lines.
 func (m Mutant) Before(text string) string { return m.show(text, text[m.from:m.to]) }
 
-// After is the same text, changed.
+// After returns the same text with the change.
 func (m Mutant) After(text string) string { return m.show(text, m.by) }
 
-// These limit the text in a table, in runes: of a line, and of its part before the change.
+// Limits, in runes, of a line in the table and of its context before the change.
 const (
 	shown       = 90
 	shownBefore = 40
@@ -59,12 +59,12 @@ func (m Mutant) show(text, changed string) string {
 	return string(runes)
 }
 
-// progress is the heading of the liveness properties in MCLive.tla. The rest of that module is no
+// progress is the heading of the liveness properties in MCLive.tla. The rest of that module is not
 // part of the protocol.
 const progress = "(* What happens in the end"
 
-// plain are operators that are never mutated: declarations, initial states, lists of steps. Any
-// change of these is noticed at once.
+// plain lists the operators that are never mutated: declarations, initial states and lists of
+// steps. Any change to them would be detected trivially.
 var plain = regexp.MustCompile(`^(vars|Init\w*|Next|Spec|Receive\w+|First\w+)$`)
 
 // All lists every change that the rules can make, in the order of the module.

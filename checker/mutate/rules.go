@@ -7,14 +7,14 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// rules are the ways to change a module at a token.
+// rules are the mutation operators. Each looks at one token.
 var rules = []func(f *finder, i int){
 	swapSymbol, swapEquality, swapMembership, dropUnion, addOne, negateIf, dropUpdate,
 	dropConjunct, dropEffect, dropSend,
 	swapArguments,
 }
 
-// finder looks for changes in the tokens of a module.
+// A finder collects the possible mutants of a module.
 type finder struct {
 	module   string
 	text     string
@@ -23,7 +23,7 @@ type finder struct {
 	found    []Mutant
 }
 
-// is says whether token i is one of texts.
+// is reports whether token i is one of texts.
 func (f *finder) is(i int, texts ...string) bool {
 	return i >= 0 && i < len(f.tokens) && slices.Contains(texts, f.tokens[i].Text)
 }
@@ -39,7 +39,7 @@ func (f *finder) nesting(i int) int {
 	return 0
 }
 
-// closing is the token that closes the bracket i, the number of tokens when there is none.
+// closing returns the token that closes bracket i, or the number of tokens if there is none.
 func (f *finder) closing(i int) int {
 	for depth := 0; i < len(f.tokens); i++ {
 		if depth += f.nesting(i); depth == 0 {
@@ -81,12 +81,12 @@ func swapSymbol(f *finder, i int) {
 	}
 }
 
-// isBullet says whether a token is the first of its line.
+// isBullet reports whether a token is the first of its line.
 func (f *finder) isBullet(i int) bool {
 	return i == 0 || f.tokens[i-1].Line != f.tokens[i].Line || f.is(i-1, `/\`, `\/`, "==", "IN")
 }
 
-// swapEquality leaves alone the = of an update and of a next value.
+// swapEquality negates a comparison. It skips the = of an EXCEPT and of a primed variable.
 func swapEquality(f *finder, i int) {
 	switch {
 	case f.is(i, "#"):
@@ -96,7 +96,7 @@ func swapEquality(f *finder, i int) {
 	}
 }
 
-// isUpdate says whether = follows a path that begins with !.
+// isUpdate reports whether = follows a path that begins with !.
 func (f *finder) isUpdate(i int) bool {
 	depth := 0
 	for i--; i > 0; i-- {
@@ -115,7 +115,7 @@ func (f *finder) isUpdate(i int) bool {
 	return false
 }
 
-// swapMembership leaves alone the \in of a binder.
+// swapMembership negates a membership test. It skips the \in of a binder.
 func swapMembership(f *finder, i int) {
 	switch {
 	case f.is(i, `\notin`):
@@ -176,7 +176,7 @@ func negateIf(f *finder, i int) {
 	}
 }
 
-// dropUpdate drops an update of an EXCEPT, all of it when there is no other.
+// dropUpdate removes one update of an EXCEPT, or the whole EXCEPT if it is the only one.
 func dropUpdate(f *finder, i int) {
 	if !f.is(i, "[") {
 		return
@@ -228,7 +228,7 @@ func (f *finder) item(i int) int {
 	return len(f.tokens) - 1
 }
 
-// dropConjunct drops a condition of a list.
+// dropConjunct removes one item of a bulleted list.
 func dropConjunct(f *finder, i int) {
 	neutral := map[string]string{`/\`: "TRUE", `\/`: "FALSE"}[f.tokens[i].Text]
 	if neutral == "" || !f.isBullet(i) || f.isEffect(i+1) {
@@ -241,7 +241,7 @@ func (f *finder) isEffect(i int) bool {
 	return f.is(i, "UNCHANGED", "Step", "Restart") || f.is(i+1, "'") && f.is(i+2, "=")
 }
 
-// dropEffect leaves a variable as it is.
+// dropEffect leaves a variable unchanged.
 func dropEffect(f *finder, i int) {
 	if f.is(i, `/\`) && f.isBullet(i) && f.is(i+2, "'") && f.isEffect(i+1) {
 		f.replace("drop effect", i+1, f.item(i), "UNCHANGED "+f.tokens[i+1].Text)
@@ -258,7 +258,7 @@ func dropSend(f *finder, i int) {
 	}
 }
 
-// comma is the first comma of a bracket that is in no other.
+// comma returns the first top-level comma within a bracket.
 func (f *finder) comma(open int) int {
 	depth := 0
 	for j, end := open, f.closing(open); j < end; j++ {

@@ -1,5 +1,5 @@
-// Package overlay builds one program with many alternative edits of its source; an environment
-// variable selects one. A test with an edit then takes a fraction of the time of a build.
+// Package overlay builds one program with many alternative edits of its source, of which an
+// environment variable selects one. Testing an edit then costs a fraction of a build.
 package overlay
 
 import (
@@ -62,8 +62,8 @@ func Merge(file, text string, edited map[string]string) (string, error) {
 
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9]`)
 
-// SwitchFile returns a Go file that each package with merged files needs. An unknown ID ends the
-// program, or else it would look like a bug that nobody finds.
+// SwitchFile returns the Go file that each package with merged files needs. An unknown ID makes the
+// program panic, because it would otherwise look like a surviving mutant.
 func SwitchFile(pkg string, ids []string) string {
 	return fmt.Sprintf(`package %s
 
@@ -138,7 +138,7 @@ func (s source) call(f *ast.FuncDecl, name string) string {
 	for _, p := range f.Type.Params.List {
 		for _, n := range p.Names {
 			if n.Name == "_" {
-				arguments = append(arguments, "*new("+s.of(p.Type)+")") // nobody reads it
+				arguments = append(arguments, "*new("+s.of(p.Type)+")") // The parameter is unused.
 			} else {
 				arguments = append(arguments, n.Name)
 			}

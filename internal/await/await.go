@@ -1,5 +1,5 @@
-// Package await lets tests wait for a limited time. If that is over, a test fails and says
-// what it waited for.
+// Package await lets tests wait for a condition. If a generous limit expires, the test fails and
+// says what it was waiting for.
 package await
 
 import (
@@ -12,14 +12,14 @@ import (
 // Limit is how long a test waits for one event, even on a busy machine.
 const Limit = 2 * time.Minute
 
-// patience is Limit. Tests of this package change it.
+// patience is Limit, except in this package's tests.
 var patience = Limit
 
 func over(what string) string {
 	return fmt.Sprintf("want %s within %v, found otherwise", what, patience)
 }
 
-// Until waits until is returns true.
+// Until waits until a condition holds.
 func Until(t testing.TB, what string, is func() bool) {
 	t.Helper()
 	for end := time.Now().Add(patience); !is(); time.Sleep(time.Millisecond) {
@@ -50,7 +50,7 @@ func Give[T any](t testing.TB, what string, to chan<- T, value T) {
 	}
 }
 
-// Answer returns a context for a call that must return within the limit.
+// Answer returns a context that expires at the limit.
 func Answer(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeoutCause(t.Context(), patience, fmt.Errorf("%s", over("an answer")))
 	t.Cleanup(cancel)

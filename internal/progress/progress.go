@@ -16,14 +16,14 @@ import (
 type Bar struct {
 	name   string
 	total  int
-	drawn  *progressbar.ProgressBar // nil where there is no terminal
+	drawn  *progressbar.ProgressBar // nil without a terminal
 	last   time.Time
 	atLast int
 }
 
-var pause = 5 * time.Second // between lines; tests wait less
+var pause = 5 * time.Second // between lines; shorter in tests
 
-// New begins a bar. A total of 0 means that it is not known.
+// New starts a bar. A total of 0 means that it is unknown.
 func New(name string, total int) *Bar {
 	b := &Bar{name: name, total: total, last: time.Now()}
 	if term.IsTerminal(int(os.Stderr.Fd())) && os.Getenv("CI") == "" {
@@ -34,7 +34,7 @@ func New(name string, total int) *Bar {
 	return b
 }
 
-// Set notes how much is done by now.
+// Set records how much is done.
 func (b *Bar) Set(done int) {
 	switch {
 	case b.drawn != nil:
@@ -59,7 +59,8 @@ func (b *Bar) End() {
 	}
 }
 
-// During runs do, and reports now and then that it still runs. It is for work of unknown length.
+// During runs do, and periodically reports that it is still running. It is for work of unknown
+// length.
 func During(what string, do func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- do() }()

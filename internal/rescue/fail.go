@@ -7,20 +7,20 @@ type failure struct{ error }
 // first error, such as a parser: the functions in between need not pass errors on.
 func Fail(err error) { panic(failure{err}) }
 
-// Check fails unless the error is nil.
+// Check calls Fail unless the error is nil.
 func Check(err error) {
 	if err != nil {
 		Fail(err)
 	}
 }
 
-// Must returns a result, and fails if there is an error instead.
+// Must returns a result, or calls Fail if there is an error.
 func Must[T any](result T, err error) T {
 	Check(err)
 	return result
 }
 
-// Caught must be deferred. It sets err to the error of Fail. Other panics go on.
+// Caught must be deferred. It sets err to the error of Fail, and lets other panics continue.
 func Caught(err *error) {
 	switch found := recover().(type) {
 	case nil:

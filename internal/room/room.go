@@ -1,14 +1,14 @@
-// Package room divides up the number of files that this process may have open. Each connection
-// takes one, and a node must end if it cannot open a file on its disk.
+// Package room budgets the process's file descriptors. Each connection uses one, and a node must
+// stop if it cannot open a file in its data directory.
 package room
 
 import "math"
 
-// ForClients is how many connections clients may have: half of the files.
+// ForClients returns the limit of client connections: half of the descriptors.
 func ForClients() int { return files() / 2 }
 
-// ForStrangers is how many connections may be in a handshake: an eighth of the files. The rest is
-// for the disk and for other members.
+// ForStrangers returns the limit of unauthenticated connections: an eighth of the descriptors. The
+// rest is for files and for other members.
 func ForStrangers() int { return max(files()/8, 1) }
 
 const unlimited = math.MaxInt32

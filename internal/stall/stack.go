@@ -10,7 +10,7 @@ import (
 
 const module = "multipaxos/"
 
-// self is the number of the calling goroutine, as stacks have it.
+// self returns the ID of the calling goroutine, as stack traces print it.
 func self() string {
 	text := make([]byte, 64)
 	return string(bytes.Fields(text[:runtime.Stack(text, false)])[1]) // goroutine 17 [running]:

@@ -1,5 +1,5 @@
-// Package stall notices a step that does not return. Go cannot end a goroutine from outside, so the
-// step goes on, but its caller gets an error that says where it is.
+// Package stall detects a step that does not return. Go cannot stop a goroutine from outside, so
+// the step keeps running, but its caller gets an error that says where it is.
 package stall
 
 import (
@@ -15,20 +15,20 @@ import (
 const (
 	patience = 30 * time.Second // a step takes microseconds
 	hurried  = 100              // divides patience once Hurry is closed
-	tooMuch  = 2 << 10          // MB by which memory may grow in a step: endless loops may fill it first
+	tooMuch  = 2 << 10          // MB of growth allowed in a step; an endless loop may exhaust memory first
 )
 
-// Watch says how long a step may take. The zero value is right for all but tests.
+// A Watch limits how long a step may take. Only tests need other than the zero value.
 type Watch struct {
-	Patience time.Duration   // processor time; 0: 30 s
-	Hurry    <-chan struct{} // once it is closed, a hundredth of Patience is enough; nil: never
+	Patience time.Duration   // Patience is the limit in CPU time. Default 30 s.
+	Hurry    <-chan struct{} // Hurry, once closed, cuts the limit to a hundredth. It may be nil.
 }
 
-// Error says that a step does not return.
+// Error reports a step that does not return.
 type Error struct {
-	Step  uint64        // its number; 0: the work is one step
-	Took  time.Duration // processor time so far
-	Stack []string      // where it is: functions of this module with file and line, the innermost first
+	Step  uint64        // Step is its number, or 0 if the work is a single step.
+	Took  time.Duration // Took is the CPU time so far.
+	Stack []string      // Stack lists this module's functions with file and line, innermost first.
 }
 
 func (e *Error) Error() string {
@@ -43,8 +43,7 @@ func (e *Error) Error() string {
 	return text
 }
 
-// active counts the calls of Do that run. If they are more than the processors, each
-// step takes longer.
+// active counts the running calls of Do. If they outnumber the processors, each step takes longer.
 var active atomic.Int64
 
 // Do runs the work in another goroutine, and waits until it is done. The work adds one to steps
@@ -66,7 +65,7 @@ func (w Watch) Do(steps *atomic.Uint64, work func()) error {
 		select {
 		case <-done:
 			if !returned {
-				runtime.Goexit() // as the work did: a test that failed
+				runtime.Goexit() // The work did the same, as a failed test does.
 			}
 			return nil
 		case <-hurry:
@@ -82,10 +81,10 @@ func (w Watch) Do(steps *atomic.Uint64, work func()) error {
 	}
 }
 
-// pause is the time between two looks.
+// pause returns the time between two samples.
 func pause(limit time.Duration) time.Duration { return min(time.Second, limit/10) }
 
-// still is the progress of one step, from look to look.
+// still tracks one step from sample to sample.
 type still struct {
 	step  uint64
 	took  time.Duration
@@ -94,8 +93,8 @@ type still struct {
 	usage usage.Usage
 }
 
-// look counts only time in which this process had a processor: it may be stopped,
-// or wait for a disk.
+// look takes a sample. It counts only CPU time, because the process may be suspended or waiting for
+// I/O.
 func (s *still) look(step uint64) {
 	now, used := time.Now(), usage.Self()
 	if s.at.IsZero() || step != s.step {

@@ -1,4 +1,4 @@
-// Package flags has command-line flags for numbers and times in common notations.
+// Package flags provides command-line flags for numbers and durations in common notations.
 package flags
 
 import (
@@ -21,7 +21,7 @@ type (
 
 type number[T int | uint64] struct{ to *T }
 
-// Create implements an interface of package cli, like the other exported methods.
+// Create, like the other exported methods, implements an interface of package cli.
 func (number[T]) Create(value T, to *T, _ cli.NoConfig) cli.Value {
 	*to = value
 	return number[T]{to}
