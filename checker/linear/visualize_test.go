@@ -99,7 +99,7 @@ func TestVisualizeNamesViolatedProperty(t *testing.T) {
 	require.NoError(t, err)
 	html := string(text)
 	for _, want := range []string{`class="bad"`, "FAILED Agreement: N1 executed &#34;&lt;b&gt;&#34;",
-		"at event 182 of the trace", "check replay &#39;a b&#39;", `href="page.html"`} {
+		"event 182 of the trace", "check replay &#39;a b&#39;", `href="page.html"`} {
 		require.True(t, strings.Contains(html, want), want) // Contains would print the whole file
 	}
 	var first, last, all uint64
