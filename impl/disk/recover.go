@@ -100,6 +100,10 @@ func recovered(bytes []byte, want Identity) (c contents, size int, err error) {
 }
 
 func wrongIdentity(got, want Identity) error {
+	if got.Cluster == want.Cluster && got.Address == want.Address && got.Config != want.Config {
+		return fmt.Errorf("the log belongs to another node or cluster: got %v, want %v; if you added a member, "+
+			"list the members of the bootstrap in Options.InitialMembers (or Founders)", got, want)
+	}
 	return fmt.Errorf("the log belongs to another node or cluster: got %v, want %v", got, want)
 }
 

@@ -13,8 +13,7 @@ import (
 	"multipaxos/internal/await"
 )
 
-// TestHandOver has members lead in turn while clients call. A leader then hands over and ends.
-func TestHandOver(t *testing.T) {
+func TestLeadershipTransferUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, nil)
 		c.joined()
@@ -30,14 +29,13 @@ func TestHandOver(t *testing.T) {
 			c.kill(3)
 		}))
 		require.EqualError(t, c.nodes[1].TransferLeadership(await.Answer(t), 9),
-			"no such member: want one of [N1 N2 N3], found N9")
+			"no such member: N9 is not one of [N1 N2 N3]")
 		c.startAll()
 		c.finish()
 	})
 }
 
-// TestWhoCannotBeAskedToLead shows the errors of a cluster that is too small, too old or too slow.
-func TestWhoCannotBeAskedToLead(t *testing.T) {
+func TestLeadershipTransferErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		alone := newCluster(t, 1, nil)
 		alone.joined()

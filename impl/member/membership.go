@@ -16,14 +16,14 @@ var (
 	// ErrNoMember means that the given node is not a member.
 	ErrNoMember = errors.New("no such member")
 	// ErrLastMember is returned by an attempt to remove the only member.
-	ErrLastMember = errors.New("the last member cannot leave")
+	ErrLastMember = errors.New("cannot remove the last member")
 	// ErrFewVotes means that a removal was rejected because no majority of the remaining members
 	// is running and has a vote, so the cluster would stop.
-	ErrFewVotes = errors.New("too few votes would be left")
+	ErrFewVotes = errors.New("the remaining members would have no quorum")
 )
 
 func notAMember(a paxos.Address, members paxos.Addresses) error {
-	return fmt.Errorf("%w: want one of %v, found %v", ErrNoMember, members, a)
+	return fmt.Errorf("%w: %v is not one of %v", ErrNoMember, a, members)
 }
 
 // membership tracks the cluster's members as of the last applied slot.

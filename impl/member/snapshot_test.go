@@ -48,7 +48,7 @@ func (b *blob) Apply(input string) string {
 func (b *blob) Snapshot() string              { b.snapshots++; return b.text }
 func (b *blob) Restore(snapshot string) error { b.text = snapshot; return nil }
 
-// forkedBlob is a blob that forks, so that the member holds no text of it.
+// forkedBlob is a blob that forks, so that the member keeps its snapshot in a file.
 type forkedBlob struct{ blob }
 
 func (b *forkedBlob) Fork() func() string {
@@ -63,8 +63,8 @@ type pair struct {
 	first     *Member
 	second    *Member
 	listeners [2]net.Listener
-	pieces    atomic.Int64 // pieces that arrived
-	arrives   func()       // called before a piece arrives
+	chunks    atomic.Int64 // chunks received
+	arrives   func()       // called before a chunk arrives
 }
 
 func newPair(t testing.TB, size int, machine func() paxos.Machine) *pair {
@@ -94,7 +94,7 @@ func (p *pair) start(a paxos.Address, members map[paxos.Address]string) *Member 
 	o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
 		return network.openNetwork(config, func(from paxos.Address, frame []byte) {
 			if frame[1] == tagChunkResponse { // it travels alone
-				p.pieces.Add(1)
+				p.chunks.Add(1)
 				p.arrives()
 			}
 			receive(from, frame)
@@ -152,9 +152,9 @@ func newProxy(t testing.TB, to net.Listener, limit int64) *proxy {
 	return p
 }
 
-// TestALargeStateSurvivesBrokenConnections has a member join with a state of 20 MB, while each
-// connection to it breaks after 6 MB. Package transfer tests that no piece is fetched twice.
-func TestALargeStateSurvivesBrokenConnections(t *testing.T) {
+// The snapshot has 20 MB, and each connection breaks after 6 MB. Package transfer tests that no
+// chunk is fetched twice.
+func TestSnapshotTransferResumesAfterBrokenConnections(t *testing.T) {
 	t.Run("blob", func(t *testing.T) {
 		p := survive(t, func() paxos.Machine { return &blob{} })
 		inner := p.first.core.node.Replica.Machine.(*instance).Inner()
@@ -184,8 +184,8 @@ func survive(t *testing.T, machine func() paxos.Machine) *pair {
 	return p
 }
 
-// TestAllStatesInPieces has members lose messages and power, and get each state in pieces.
-func TestAllStatesInPieces(t *testing.T) {
+// All snapshots are sent in chunks, while members lose messages and power.
+func TestChunkedSnapshotsUnderFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(o *Options) { small(o); o.largeSnapshotBytes = 1 })
 		c.loss = 10
@@ -244,8 +244,8 @@ func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
 	require.False(t, r.coveredBySnapshot(paxos.Accept{Slot: 11}), "others may still need that slot")
 }
 
-// TestStatesInFrames reads messages about states, and refuses incomplete ones.
-func TestStatesInFrames(t *testing.T) {
+// Truncated frames must be rejected.
+func TestDecodeSnapshotFrames(t *testing.T) {
 	s := transfer.NewState(paxos.Welcome{Slot: 5, State: paxos.State{Machine: "a large text"}})
 	want := transfer.Want{Name: s.Offer.Name()}
 	piece := transfer.Piece{Want: want, Text: "a large text"}
@@ -270,7 +270,7 @@ func TestStatesInFrames(t *testing.T) {
 	require.EqualError(t, err, "snapshot offer contains Stalled instead of a Welcome")
 }
 
-// BenchmarkState measures how a member joins with a state of 1 GB: the speed of the pieces, the
+// BenchmarkState measures how a member joins with a state of 1 GB: the speed of the chunks, the
 // longest turn of the sender's event loop, and the memory that both members gain.
 func BenchmarkState(b *testing.B) {
 	// a little more, as the state has sessions too
@@ -285,7 +285,7 @@ func BenchmarkState(b *testing.B) {
 		runtime.GC()
 		before, live, began, ended := memory(), make(chan float64, 1), make(chan time.Time, 1), make(chan time.Time, 1)
 		p.arrives = func() {
-			switch p.pieces.Load() {
+			switch p.chunks.Load() {
 			case 1:
 				began <- time.Now()
 			case whole:
@@ -315,8 +315,7 @@ func BenchmarkState(b *testing.B) {
 	}
 }
 
-// TestRestore founds a cluster with a state, once.
-func TestRestore(t *testing.T) {
+func TestRestoreAppliesOnlyAtBootstrap(t *testing.T) {
 	o := Options{Cluster: "restored", Self: 1, Members: map[paxos.Address]string{1: "127.0.0.1:0"}, Dir: t.TempDir(),
 		Bootstrap: true, Machine: func() paxos.Machine { return kv.New() }, Restore: "nonsense"}
 	_, err := Start(o)

@@ -11,8 +11,7 @@ import (
 	"multipaxos/internal/await"
 )
 
-// TestStatusTellsOfADiskThatHangs holds that the status shows an event loop that stands still.
-func TestStatusTellsOfADiskThatHangs(t *testing.T) {
+func TestStatusReportsAHungDisk(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	m := c.start(1)
 	_, err := m.Invoke(await.Answer(t), "anne")
@@ -32,8 +31,7 @@ func TestStatusTellsOfADiskThatHangs(t *testing.T) {
 	c.await(1, "an idle loop", func(s Status) bool { return s.Turn == 0 && s.Stalled == 0 })
 }
 
-// TestStalled shows when Status.Stalled grows.
-func TestStalled(t *testing.T) {
+func TestStallTracker(t *testing.T) {
 	p, began := stallTracker{}, time.Unix(100, 0)
 	for second, now := range []struct {
 		clients    int

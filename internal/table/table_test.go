@@ -91,5 +91,5 @@ func TestReadFields(t *testing.T) {
 	refuse := func(string) error { return wrong }
 	require.ErrorIs(t, ReadFields(strings.NewReader(strings.Repeat("a ", 1<<17)), refuse, nil), wrong)
 	require.ErrorContains(t, ReadFields(strings.NewReader(strings.Repeat("a", 1<<17)), nil, nil),
-		"want fields of at most 65536 bytes, found ")
+		"field exceeds 65536 bytes")
 }

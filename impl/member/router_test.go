@@ -11,9 +11,8 @@ import (
 	"multipaxos/internal/await"
 )
 
-// TestACallWaitsWhileItsSessionIsForgotten has a client call while others open so many sessions
-// that the cluster forgets the member's own. The command is executed in the next session.
-func TestACallWaitsWhileItsSessionIsForgotten(t *testing.T) {
+// Other clients open so many sessions that the cluster evicts the member's own.
+func TestCommandWaitsForANewSessionAfterEviction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newCluster(t, 1, nil).start(1)
 		_, err := m.Invoke(await.Answer(t), "anne")
@@ -33,9 +32,8 @@ func TestACallWaitsWhileItsSessionIsForgotten(t *testing.T) {
 	})
 }
 
-// TestEveryCallEndsWhenTheDiskFails has a client without a deadline wait for an answer that is
-// ready, but depends on a vote which the disk does not take.
-func TestEveryCallEndsWhenTheDiskFails(t *testing.T) {
+// The client has no deadline, so only the member can end its wait.
+func TestFailedFsyncFailsPendingCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, nil)
 		m := c.start(1)
