@@ -87,10 +87,13 @@ func TestSlowStateMachineCausesNoElection(t *testing.T) {
 				}
 				for i := range test.clients {
 					m := c.nodes[paxos.Address(1+(i+int(before.Self))%3)]
-					request := map[string]func(context.Context, string) (string, error){"Apply": m.Invoke, "Read": m.Read}
+					request := m.Invoke
+					if test.method == "Read" {
+						request = m.Read
+					}
 					clients.Go(func() {
 						for ctx.Err() == nil {
-							if _, err := request[test.method](ctx, "slow"); err == nil {
+							if _, err := request(ctx, "slow"); err == nil {
 								responses.Add(1)
 							}
 						}

@@ -64,8 +64,8 @@ func (c *comparison) reportOf(a paxos.Address) checksumReport { return c.reports
 //
 // A state is right if all members have it, or if a majority has computed it independently. Then all
 // others are wrong. Without such a majority, a state is wrong only if Apply panicked on the way to
-// it, in a slot where a member with another state did not. Any other disagreement is undecided, because blaming the correct
-// replica would make the operator destroy the last good copy.
+// it, in a slot where a member with another state did not. Any other disagreement is undecided,
+// because blaming the correct replica would make the operator destroy the last good copy.
 func (c *comparison) evaluate(members paxos.Addresses, timedOut bool) (v verdict, ok bool) {
 	reported := c.reported & members
 	if !c.closed && (timedOut || reported == members) {

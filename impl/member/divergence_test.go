@@ -40,7 +40,9 @@ func (c *cluster) invoke(a paxos.Address, input string) string {
 func (c *cluster) awaitDiffer(want ...paxos.Address) {
 	c.t.Helper()
 	for a := range c.nodes {
-		c.await(a, "the divergent members", func(s Status) bool { return s.Compared > 0 && slices.Equal(s.Differ, want) })
+		c.await(a, "the divergent members", func(s Status) bool {
+			return s.Compared > 0 && slices.Equal(s.Differ, want)
+		})
 	}
 }
 
@@ -182,14 +184,15 @@ func TestVerdicts(t *testing.T) {
 		"all agree":        {2, reports{{sum: 1}, {sum: 1, source: 1}}, verdict{right: set(1, 2)}},
 		"copy is no vote":  {3, reports{{sum: 1}, {sum: 2}, {sum: 2, source: 2}}, verdict{undecided: set(1, 2, 3)}},
 		"copies of absent": {3, reports{{sum: 1, source: 3}, {sum: 1, source: 3}}, verdict{}},
-		"copy moved on":    {3, reports{{sum: 1}, {sum: 2}, {sum: 2, source: 1}}, verdict{right: set(2, 3), wrong: set(1)}},
-		"panic has spread": {3, reports{{sum: 1, since: 1}, {sum: 2, since: 1, lastPanic: 5}, {sum: 2, source: 2, since: 7}},
-			verdict{wrong: set(2, 3)}},
+		"copy moved on": {3, reports{{sum: 1}, {sum: 2}, {sum: 2, source: 1}},
+			verdict{right: set(2, 3), wrong: set(1)}},
+		"panic has spread": {3, reports{{sum: 1, since: 1}, {sum: 2, since: 1, lastPanic: 5},
+			{sum: 2, source: 2, since: 7}}, verdict{wrong: set(2, 3)}},
 		"both panicked": {2, reports{{sum: 1, since: 1, lastPanic: 5}, {sum: 2, since: 1, lastPanic: 5}},
 			verdict{undecided: set(1, 2)}},
 		"no witness": {2, reports{{sum: 1, since: 6}, {sum: 2, since: 1, lastPanic: 5}}, verdict{undecided: set(1, 2)}},
-		"majority outweighs a panic": {3, reports{{sum: 1, since: 1}, {sum: 2, since: 1, lastPanic: 5}, {sum: 2, since: 6}},
-			verdict{right: set(2, 3), wrong: set(1)}},
+		"majority outweighs a panic": {3, reports{{sum: 1, since: 1}, {sum: 2, since: 1, lastPanic: 5},
+			{sum: 2, since: 6}}, verdict{right: set(2, 3), wrong: set(1)}},
 	} {
 		var c comparison
 		var members paxos.Addresses
@@ -210,7 +213,8 @@ func TestChecksumsRunOneAtATimeAndErrorsAreNotReported(t *testing.T) {
 	var tasks []func() input
 	var proposed []batch.Command
 	d := newDivergenceDetector(testContext(), &Options{}, 7, standing{},
-		func(task func() input) { tasks = append(tasks, task) }, func(c batch.Command) { proposed = append(proposed, c) })
+		func(task func() input) { tasks = append(tasks, task) },
+		func(c batch.Command) { proposed = append(proposed, c) })
 	current := &paxos.Replica{Slot: 5, NextSlot: 6}
 	require.False(t, d.wantsState(&paxos.Replica{Slot: 5, NextSlot: 1000}), "the replica is catching up")
 	for i, err := range []error{errors.New("too many open files"), nil} {

@@ -117,6 +117,7 @@ func TestInboxBoundsCallsWhileTheLoopIsBlocked(t *testing.T) {
 			require.NoError(t, b.postCall(&call{}))
 		}
 		require.ErrorIs(t, b.postCall(&call{query: true}), ErrBusy)
+		require.ErrorIs(t, b.postRequest(&backupRequest{}), ErrBusy)
 		_, _ = b.takeAll(nil)
 	}
 }

@@ -75,16 +75,18 @@ func (p *peerMonitor) tick(members paxos.Addresses, leading bool, local func() c
 	if (leading || p.wanted) && p.now.Sub(p.probedAt) >= p.scaled(probeInterval) {
 		p.probedAt, p.stale = p.now, true
 		seq := probeFlag | (p.firstID + uint64(p.now.Sub(p.epoch)))
+		encode := func(frame []byte) []byte { return appendPing(frame, seq) }
 		for _, a := range members.List() {
-			if a != p.self && !p.outbox.sendIfSupported(a, func(frame []byte) []byte { return appendPing(frame, seq) }) &&
-				p.outbox.mayRunOlderBinary(a) {
+			if a != p.self && !p.outbox.sendIfSupported(a, encode) && p.outbox.mayRunOlderBinary(a) {
 				p.peers[a] = peerHealth{aliveAt: p.now}
 			}
 		}
 	}
 	p.wanted = false
 	for _, probe := range p.unanswered {
-		p.outbox.sendPart(probe.from, func(frame []byte) []byte { return appendProbeResponse(frame, probe.seq, local()) })
+		p.outbox.sendPart(probe.from, func(frame []byte) []byte {
+			return appendProbeResponse(frame, probe.seq, local())
+		})
 	}
 	p.unanswered = p.unanswered[:0]
 }
@@ -162,8 +164,9 @@ func (p *peerMonitor) lastQuorum(node *paxos.Node) time.Time {
 		times = append(times, p.peers[a].aliveAt)
 	}
 	slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })
+	follows := func(_ paxos.Address, c condition) bool { return !node.Leader.BallotNum.Less(c.promised) }
 	for _, t := range times {
-		loyal := p.aliveSince(t, func(_ paxos.Address, c condition) bool { return !node.Leader.BallotNum.Less(c.promised) })
+		loyal := p.aliveSince(t, follows)
 		if r.Voters.Decide(loyal.With(p.self)&p.votersSince(t, node), r.Slot) {
 			p.quorumAt = latest(p.quorumAt, t)
 			break

@@ -86,7 +86,8 @@ func newPair(t testing.TB, size int, machine func() paxos.Machine) *pair {
 
 func (p *pair) start(a paxos.Address, members map[paxos.Address]string) *Member {
 	o := Options{Cluster: "test", Self: a, Members: members, InitialMembers: []paxos.Address{1}, Dir: filepath.Join(
-		p.t.TempDir(), a.String()), Machine: p.machine, Bootstrap: a == 1, Join: a != 1, Log: logger(), CheckpointBytes: 1}
+		p.t.TempDir(), a.String()), Machine: p.machine, Bootstrap: a == 1, Join: a != 1, Log: logger(),
+		CheckpointBytes: 1}
 	o.Transport.Listener = p.listeners[a-1]
 	o.CompareEvery = -1 // a comparison would take snapshots of its own
 	config := o.config().ID
