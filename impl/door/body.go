@@ -15,8 +15,9 @@ import (
 const (
 	// maxBodySize fits the largest command even if JSON escapes every byte as \u00XX.
 	maxBodySize = 6*member.MaxCommand + 4<<10
-	// bodyBudget bounds the total size of the bodies of all requests in flight.
-	bodyBudget = 32 << 20
+	// bodyBudget bounds the total size of the bodies of all requests in flight. A pending command
+	// costs the process several times its size.
+	bodyBudget = 24 << 20
 	// Bodies up to smallBodySize are exempt from the budget, so that large commands cannot starve
 	// small ones. They cost less than their connection's buffers, and connections are limited.
 	smallBodySize = 4 << 10

@@ -34,7 +34,7 @@ func newMetrics(h *handler) *metrics {
 		}, func() float64 { return 1 }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "multipaxos_request_body_bytes",
-			Help: "Total size of the request bodies above 4 KiB that are in flight. The limit is 32 MiB.",
+			Help: "Total size of the request bodies above 4 KiB that are in flight. The limit is 24 MiB.",
 		}, func() float64 { return float64(h.bodyBytes.Load()) }))
 	if files := h.options.TLS; files != nil {
 		m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{

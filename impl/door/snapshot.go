@@ -1,6 +1,7 @@
 package door
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"io"
@@ -138,6 +139,7 @@ func wrapInJSON(write func(io.Writer) error) func(io.Writer) error {
 type jsonEscaper struct {
 	w       io.Writer
 	pending []byte
+	encoded bytes.Buffer
 	err     error
 }
 
@@ -162,11 +164,17 @@ func (e *jsonEscaper) flush(n int) {
 		e.err = errNotUnicode
 	}
 	if e.err == nil {
-		quoted, _ := json.Marshal(string(e.pending[:n])) // A string always encodes.
-		_, e.err = e.w.Write(quoted[1 : len(quoted)-1])
+		e.encoded.Reset()
+		_ = json.NewEncoder(&e.encoded).Encode(rawText(e.pending[:n])) // Text always encodes.
+		_, e.err = e.w.Write(e.encoded.Bytes()[len(`"`) : e.encoded.Len()-len("\"\n")])
 	}
 	e.pending = append(e.pending[:0], e.pending[n:]...)
 }
+
+// rawText encodes as a JSON string without the copy that a conversion to string would allocate.
+type rawText []byte
+
+func (t rawText) MarshalText() ([]byte, error) { return t, nil }
 
 // A deadlineWriter extends the write deadline for each chunk.
 type deadlineWriter struct {
