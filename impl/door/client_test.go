@@ -62,10 +62,13 @@ func TestClientErrorsSayWhetherTheRequestMayHaveExecuted(t *testing.T) {
 		require.NoError(t, err)
 		for url, want := range map[string]bool{deadURL: false, lossy: true} {
 			c.Doors = []string{url}
-			_, err = c.Execute(within(time.Second), "a")
+			_, err = c.Execute(within(time.Second+retryDelay/2), "a") // The deadline falls between attempts.
 			assert.ErrorContains(t, err, "no response in time")
 			assert.Equal(t, want, errors.Is(err, member.ErrUnknown), err)
 		}
+
+		_, err = c.Execute(within(0), "a")
+		assert.NotErrorIs(t, err, member.ErrUnknown, "nothing was sent")
 
 		// The first attempt upgrades, so the second is refused.
 		_, err = e.client(lossy, good).Upgrade(t.Context())
