@@ -36,14 +36,23 @@ func inOrder(lives []life) {
 		return cmp.Or(cmp.Compare(a.disk, b.disk), cmp.Compare(a.number, b.number), a.started.Compare(b.started),
 			cmp.Compare(a.path, b.path))
 	})
-	// A life does not precede an earlier one on its disk, even if the clock was set back.
-	for i := 1; i < len(lives); i++ {
-		if previous := lives[i-1]; previous.disk == lives[i].disk && lives[i].started.Before(previous.started) {
-			lives[i].started = previous.started
+	// If the clock was set back while a disk was in use, its lives stay together.
+	for rest := lives; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && rest[n].disk == rest[0].disk {
+			n++
 		}
+		if !slices.IsSortedFunc(rest[:n], byClock) {
+			for i := range n {
+				rest[i].started = rest[0].started
+			}
+		}
+		rest = rest[n:]
 	}
-	slices.SortStableFunc(lives, func(a, b life) int { return a.started.Compare(b.started) })
+	slices.SortStableFunc(lives, byClock)
 }
+
+func byClock(a, b life) int { return a.started.Compare(b.started) }
 
 // journals are the journals of a cluster.
 type journals struct {
