@@ -256,7 +256,7 @@ func (c *Checker) execute(n int32, r *paxos.Replica, received paxos.Message) {
 func (c *Checker) lead(self *member, e *trace.Event, received paxos.Message) {
 	n, l, scout := self.node, e.State.Leader, e.State.Scout
 	if scout != nil && c.vars.scouting.get(args{n}) == 0 {
-		c.scout(n, scout.BallotNum, e.Seq)
+		c.scout(n, scout.BallotNum, e.State.Replica.Voters, e.Seq)
 		self.promised = 0
 	}
 	adopted := l.Active && c.vars.active.get(args{n}) == 0
@@ -282,11 +282,14 @@ func (c *Checker) lead(self *member, e *trace.Event, received paxos.Message) {
 	}
 }
 
-func (c *Checker) scout(n int32, ballotNum paxos.Ballot, event uint64) {
+// scout takes LeaderScout. A ballot belongs to the first node that uses it and may do so.
+func (c *Checker) scout(n int32, ballotNum paxos.Ballot, voters paxos.Voters, event uint64) {
 	b := c.ballot(ballotNum)
 	switch owner := &c.ballots[b].owner; {
 	case *owner == noOwner:
-		*owner = n
+		if c.shareBallots || c.isNumberedFor(n, ballotNum, voters) {
+			*owner = n
+		}
 	case *owner != n && c.shareBallots && c.nodes.list[*owner].member == c.nodes.list[n].member:
 		c.skipFrom = event
 	}

@@ -188,9 +188,9 @@ func TestSharedBallot(t *testing.T) {
 		voters := paxos.Voters{{Address: 1, Disk: 1}, {Address: 1, Disk: 2, From: 5}}
 		c.states = []state{{voters: c.membership(voters, 5)}}
 		b := paxos.Ballot{N: 1, Leader: 1}
-		c.scout(c.node(1, 1), b, 1)
+		c.scout(c.node(1, 1), b, voters, 1)
 		require.False(t, c.stopped())
-		c.scout(c.node(1, 2), b, 2)
+		c.scout(c.node(1, 2), b, voters, 2)
 		if allowed {
 			require.Nil(t, c.violation)
 			require.EqualValues(t, 2, c.Skipped())

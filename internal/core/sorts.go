@@ -25,7 +25,6 @@ func (c *Checker) constants() map[string]func(args) int32 {
 			return truth(2*votes > len(config))
 		},
 		"config": func(a args) int32 { return c.memberships[a[0]].at(a[1]) },
-		// A ballot belongs to the first node that uses it, however ballots are numbered.
 		"owns": func(a args) int32 {
 			return truth(c.ballots[a[2]].owner == a[1] && slices.Contains(c.memberships[a[0]].admitted, a[1]))
 		},
@@ -147,6 +146,21 @@ func (c *Checker) ballot(b paxos.Ballot) int32 {
 		c.sorted[i], c.ballots[number].rank = number, int32(i)
 	}
 	return number
+}
+
+// ballotStride is that of impl/paxos/ballot.go.
+const ballotStride = 10_000
+
+// isNumberedFor reports whether the numbering of ballots reserves b for node n. It detects a
+// wrong ballot at its first use, and not only if another disk happens to use it too.
+func (c *Checker) isNumberedFor(n int32, b paxos.Ballot, voters paxos.Voters) bool {
+	other := func(v paxos.Voter) bool { return v.Address != b.Leader || v.Disk == 0 }
+	disks := slices.DeleteFunc(slices.Clone(voters), other)
+	k := uint64(0)
+	if b.N >= ballotStride {
+		k = b.N % ballotStride
+	}
+	return k < uint64(len(disks)) && c.node(b.Leader, disks[k].Disk) == n
 }
 
 // A command holds the Client and the SeqNo of a Value.
