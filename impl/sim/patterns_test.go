@@ -95,8 +95,7 @@ func (p pattern) run(t testing.TB, seed uint64) served {
 	return s
 }
 
-// BenchmarkPatterns prints the longest time without an answer for each pattern: a table for
-// docs/checking.md.
+// BenchmarkPatterns prints the longest time without an answer for each pattern.
 func BenchmarkPatterns(b *testing.B) {
 	const runs = 10
 	fmt.Fprint(os.Stderr, "\n| nodes | pattern | silence | answers |\n|---|---|---|---|\n")
