@@ -77,8 +77,11 @@ func (p *plan) checkTaken(c *coverage, random bool) error {
 	if len(list) == 0 {
 		return nil
 	}
-	return fmt.Errorf("model %s: no verdict: no run took %s; check the spelling, or remove it", p.Name,
-		strings.Join(slices.Compact(list), ", "))
+	remedy := "check the spelling, or remove it"
+	if random {
+		remedy = "check the spelling, or try more runs"
+	}
+	return fmt.Errorf("model %s: no verdict: no run took %s; %s", p.Name, strings.Join(slices.Compact(list), ", "), remedy)
 }
 
 // rules returns the rules that had something to check, and the built-in ones that did not.
