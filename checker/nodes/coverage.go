@@ -37,7 +37,7 @@ func (c *coverage) addStep(id int, s *Status, answers []answer) {
 	}
 }
 
-// addHistory notes which kinds of calls have been answered. Only the history can tell them apart.
+// addHistory notes which kinds of calls have been answered in a run.
 func (c *coverage) addHistory(h *history) {
 	c.reads, c.writes = c.reads || h.answeredRead, c.writes || h.answeredWrite
 }
@@ -81,7 +81,8 @@ func (p *plan) checkTaken(c *coverage, random bool) error {
 	if random {
 		remedy = "check the spelling, or try more runs"
 	}
-	return fmt.Errorf("model %s: no verdict: no run took %s; %s", p.Name, strings.Join(slices.Compact(list), ", "), remedy)
+	return fmt.Errorf("model %s: no verdict: no run took %s; %s", p.Name, strings.Join(slices.Compact(list), ", "),
+		remedy)
 }
 
 // rules returns the rules that had something to check, and the built-in ones that did not.

@@ -191,7 +191,8 @@ func (x *execution) deliverOldest() bool {
 // deliverable reports whether the network allows the message at an index to arrive next.
 func (x *execution) deliverable(at int) bool {
 	m := x.network[at]
-	return !x.FIFO || !slices.ContainsFunc(x.network[:at], func(o *packet) bool { return o.from == m.from && o.to == m.to })
+	sameLink := func(o *packet) bool { return o.from == m.from && o.to == m.to }
+	return !x.FIFO || !slices.ContainsFunc(x.network[:at], sameLink)
 }
 
 func (x *execution) remove(at int) { x.network = slices.Delete(x.network, at, at+1) }

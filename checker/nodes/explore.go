@@ -54,8 +54,9 @@ func (p *plan) explore(ctx context.Context, w io.Writer, o space.Options, budget
 	e := &exploration{}
 	if r, ok := x.nodes[0].(*remote); ok {
 		if e.remote = true; r.state == "" && p.duplicates() {
-			return Outcome{}, fmt.Errorf(`model %s: N1 reports no "state", so duplicated messages would make the search `+
-				`endless: report one, or set "once" or "fifo"`, p.Name)
+			return Outcome{}, fmt.Errorf(
+				`model %s: N1 reports no "state", so duplicated messages would make the search `+
+					`endless: report one, or set "once" or "fifo"`, p.Name)
 		}
 	}
 	if e.protocol, err = p.newProtocol(x); err == nil {
@@ -130,7 +131,8 @@ func (e *exploration) report(w io.Writer) error {
 		fmt.Fprintln(w, "  Complete: no run of this model breaks a rule.")
 	default:
 		e.printSummary(w, "not complete: "+e.Stopped+" ended it")
-		fmt.Fprintf(w, "  Not complete: no run of up to %d steps breaks a safety rule. Longer ones were not all tried.\n",
+		fmt.Fprintf(w,
+			"  Not complete: no run of up to %d steps breaks a safety rule. Longer ones were not all tried.\n",
 			max(0, e.Depth-1))
 		e.Rules = slices.DeleteFunc(e.Rules, func(rule string) bool {
 			return strings.HasPrefix(rule, "sometimes ") || strings.HasPrefix(rule, "eventually ")
@@ -176,7 +178,8 @@ func (e *exploration) unseen() (list []string) {
 		list = append(list, "the ignored fields "+strings.Join(slices.Sorted(maps.Keys(d.skipped)), ", "))
 	}
 	if len(d.funcs) > 0 {
-		list = append(list, "variables captured by the func fields "+strings.Join(slices.Sorted(maps.Keys(d.funcs)), ", "))
+		names := slices.Sorted(maps.Keys(d.funcs))
+		list = append(list, "variables captured by the func fields "+strings.Join(names, ", "))
 	}
 	return append(list, "global variables")
 }
@@ -228,7 +231,7 @@ func (p *plan) turnsOf(path []space.Taken) (turns []turn) {
 			t.input, t.text = input{from: s.Message.From + 1, message: s.Message.Key}, s.Message.Body.(string)
 		}
 		for i, a := range p.actions {
-			// The same order may be in May, Always and Crashes. The resulting state tells which it was.
+			// The same order may be in May, Always and Crashes. The next state tells which.
 			after, _ := s.Local.(*state)
 			isMay := a.node == t.node && !done[i] && (after == nil || s.Err != nil || after.done[i])
 			if a.order == t.order && (isMay || a.source == fromAlways || a.source == fromCrashes) {

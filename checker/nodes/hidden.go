@@ -13,8 +13,8 @@ import (
 
 // Explore merges nodes whose visible fields are equal. That is unsound if a node has hidden state:
 // an ignored field that matters, a global or captured variable, randomness. This file has two
-// heuristics that look for it. The search repeats steps after a second list of inputs (recheck), and
-// a complete search is followed by random runs that merge nothing (crossCheck).
+// heuristics that look for it. The search repeats steps after a second list of inputs (recheck),
+// and a complete search is followed by random runs that merge nothing (crossCheck).
 
 // alwaysRecheck is the number of steps that are all rechecked. After that, one in four is.
 const alwaysRecheck = 500
@@ -105,10 +105,13 @@ func (p *protocol) hiddenState(id int, symptom string, a, b *inputLog, in *input
 		compared, _ := p.digest.differences(m, n)
 		switch {
 		case len(ignored) > 0 && len(compared) > 0:
-			hint = fmt.Sprintf("the ignored field %s differs before, and %s afterwards: remove the former from Ignore, "+
-				"or add the latter if no step depends on it", strings.Join(ignored, ", "), strings.Join(compared, ", "))
+			hint = fmt.Sprintf(
+				"the ignored field %s differs before, and %s afterwards: remove the former from Ignore, "+
+					"or add the latter if no step depends on it",
+				strings.Join(ignored, ", "), strings.Join(compared, ", "))
 		case len(ignored) > 0:
-			hint = fmt.Sprintf("the ignored field %s differs: remove it from Ignore if a step depends on it, or else %s",
+			hint = fmt.Sprintf(
+				"the ignored field %s differs: remove it from Ignore if a step depends on it, or else %s",
 				strings.Join(ignored, ", "), hint)
 		case len(compared) > 0:
 			hint = fmt.Sprintf("the field %s ends up different: add it to Ignore if no step depends on it, or else %s",

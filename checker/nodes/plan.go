@@ -13,7 +13,7 @@ type plan struct {
 	*Model
 	before   []action
 	actions  []action        // actions holds the orders of May, Always, Crashes and Often, in this order.
-	calls    map[string]bool // calls holds the names of the client calls in Before and May.
+	calls    map[string]bool // calls maps the name of each call in Before and May to whether it reads.
 	hasReads bool
 }
 
@@ -92,7 +92,8 @@ func (p *plan) parse() error {
 	for _, a := range p.actions { // Linearizability needs to tell the calls apart.
 		repeats := a.source == fromAlways || a.source == fromOften && !strings.Contains(a.order, "*")
 		if _, _, isCall := parseCall(a.order); isCall && repeats && p.hasReads {
-			return fmt.Errorf(`%q in %s: each call needs a name of its own: use May, or "write *" and "read *" in Often`,
+			return fmt.Errorf(
+				`%q in %s: each call needs a name of its own: use May, or "write *" and "read *" in Often`,
 				a.order, a.source)
 		}
 	}
@@ -120,10 +121,10 @@ func (p *plan) parseAction(from source, text string) (action, error) {
 	name, read, isCall := parseCall(a.order)
 	p.hasReads = p.hasReads || read
 	if isCall && needsNode {
-		if p.calls[name] {
+		if _, used := p.calls[name]; used {
 			return a, errors.New("another read or write has the same name")
 		}
-		p.calls[name] = true
+		p.calls[name] = read
 	}
 	return a, nil
 }

@@ -164,7 +164,8 @@ func (s *scheduler) give(id, action int) bool {
 		s.lastName++
 		order = strings.ReplaceAll(a.order, "*", strconv.Itoa(s.lastName))
 		name, _, _ := parseCall(order)
-		fresh = !s.calls[name] || !strings.Contains(name, strconv.Itoa(s.lastName))
+		_, used := s.calls[name]
+		fresh = !used || !strings.Contains(name, strconv.Itoa(s.lastName))
 	}
 	return s.step(turn{node: id, input: input{order: order}, action: action})
 }

@@ -81,7 +81,8 @@ func (t trace) after(m move, setup bool) trace {
 	if m.crash {
 		t.crashes++
 	}
-	t.events = append(slices.Clip(t.events), event{m.node, m.order, t.g.status(m.node, e.to.number), e.answers, e.panics})
+	t.events = append(slices.Clip(t.events), event{m.node, m.order, t.g.status(m.node, e.to.number), e.answers,
+		e.panics})
 	if !setup {
 		t.length++
 		t.goal = t.goal || t.holds(t.model.Eventually)
@@ -231,7 +232,8 @@ func (t trace) violations() (rules []string) {
 		note("lost write", a.index == 0)
 		for _, b := range claims {
 			if a.committed && b.committed {
-				note("state machine safety", a.index == b.index && (a.Data != b.Data || t.model.Raft && a.Term != b.Term))
+				note("state machine safety", a.index == b.index && (a.Data != b.Data || t.model.Raft &&
+					a.Term != b.Term))
 			} else {
 				note("lost write", a.index == b.index && a.Data != b.Data)
 			}
@@ -247,9 +249,10 @@ func (t trace) violations() (rules []string) {
 			}))
 			for _, write := range operations {
 				for _, c := range claims {
+					passed := func(r reply) bool { return r.at < write.called && r.index >= c.index }
+					earlierCopy := func(d claim) bool { return d.Data == c.Data && d.index < c.index }
 					note("linearizability", !write.read && c.Data == write.name && c.index <= seen.index &&
-						(slices.ContainsFunc(responses, func(r reply) bool { return r.at < write.called && r.index >= c.index }) ||
-							slices.ContainsFunc(claims, func(d claim) bool { return d.Data == c.Data && d.index < c.index })))
+						(slices.ContainsFunc(responses, passed) || slices.ContainsFunc(claims, earlierCopy)))
 				}
 			}
 		}

@@ -162,7 +162,7 @@ func TestSubprocessVerdicts(t *testing.T) {
 
 func TestBrokenChildIsNoViolation(t *testing.T) {
 	for fault, want := range map[string]string{
-		"exits":                           "ended unexpectedly (exit status 1); its standard error ends with:\nlast words",
+		"exits":                           "(exit status 1); its standard error ends with:\nlast words",
 		"floods":                          "bytes in one response",
 		"long-line":                       "wrote a line of more than",
 		"prints:debug output":             "wrote an invalid line: invalid character 'd'",

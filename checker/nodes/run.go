@@ -44,7 +44,8 @@ func (p *plan) reportViolation(w io.Writer, out *Outcome, turns []turn, found er
 		return fmt.Errorf("model %s: %w", p.Name, err)
 	}
 	out.Run, out.Violation = r, r.Violation
-	fmt.Fprintf(w, "VIOLATION of model %s after %d steps: %s\n", r.Model, len(r.Steps), printable(firstLine(r.Violation)))
+	fmt.Fprintf(w, "VIOLATION of model %s after %d steps: %s\n", r.Model, len(r.Steps),
+		printable(firstLine(r.Violation)))
 	if len(r.Before) > 0 {
 		fmt.Fprintf(w, "Setup before the first step: %s.\n", strings.Join(r.Before, "; "))
 	}

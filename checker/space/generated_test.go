@@ -199,7 +199,10 @@ func (c invariants) Supports(x, y View) (bits uint64) {
 func (invariants) Sometimes() map[string]bool { return nil }
 
 func (v generatedView) Obligations() uint64 {
-	return [8]uint64{1, 1 << 63, 1 | 1<<63}[v.g.draw(8, "obliged", v.g.role(v.node), v.number)] * uint64(min(1, v.number))
+	if v.number == 0 {
+		return 0
+	}
+	return [8]uint64{1, 1 << 63, 1 | 1<<63}[v.g.draw(8, "obliged", v.g.role(v.node), v.number)]
 }
 func (v generatedView) Name(int) string { return "majority" }
 func (v generatedView) Waiting() bool {

@@ -88,7 +88,8 @@ func (m *monotone) renameStep(r, n int, from origin) uint32 {
 			}
 		}
 	}
-	panic(&ModelError{fmt.Errorf("renaming %d is not a symmetry: N%d can take the step %q, but N%d cannot take its image",
+	panic(&ModelError{fmt.Errorf(
+		"renaming %d is not a symmetry: N%d can take the step %q, but N%d cannot take its image",
 		r, n+1, from.action, to+1)})
 }
 

@@ -171,7 +171,8 @@ func TestInvalidOptions(t *testing.T) {
 		"Pair requires at least two nodes":               {Pair: func(_, _ Local) error { return nil }},
 		"negative number of Crashes":                     {Crashes: -1},
 		"Unless cannot be combined with Once": {Once: true,
-			Protocol: oneChoice{choice: Choice{Step: Step{Local: number(0)}, Unless: func(*Message) bool { return false }}}},
+			Protocol: oneChoice{choice: Choice{Step: Step{Local: number(0)},
+				Unless: func(*Message) bool { return false }}}},
 		"has no Local": {Protocol: oneChoice{}},
 		"nodes are numbered 0 to 0": {
 			Protocol: oneChoice{choice: Choice{Step: Step{Local: number(0), Sent: []Message{{To: 1}}}}}},

@@ -6,8 +6,8 @@ import (
 )
 
 // Visited is a sharded hash set of states. A slot has 16 bytes: the key of a state, which must be
-// nonzero and well mixed, and the key of its parent. A shard that has grown is between half and four
-// fifths full. Add, Insert and Size may be called concurrently.
+// nonzero and well mixed, and the key of its parent. A shard that has grown is between half and
+// four fifths full. Add, Insert and Size may be called concurrently.
 type Visited struct{ shards [Shards]shard }
 
 const (
