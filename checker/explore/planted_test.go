@@ -85,7 +85,7 @@ var planted = []struct{ bug, model, shows, differs string }{
 	{"L1", "adopt", "VIOLATION after 16 steps: stuck", "ReceivePromise at N"},
 	{"answer-by-seq", "history", "VIOLATION after 12 steps: ReceiveDecision: linearizability: no order", ""},
 	{"read-again", "read", "linearizability: read@N", ""},
-	{"Returns", "returns", "Agreement: slot 1 decided", ""},
+	{"Returns", "returns", "VIOLATION after 9 steps: DecidedChosen: slot 1 decided", ""},
 	{"L10", "clients", "VIOLATION after 18 steps: stuck", "Invoke at N"},
 	{"L6", "fill", "NEVER HAPPENED: a gap is filled with a no-op", ""},
 	{"L9", "fill", "NEVER HAPPENED: a gap is filled with a no-op", ""},
