@@ -192,10 +192,10 @@ func isEntry(action string, f *Function) bool {
 		return f.Action && strings.HasSuffix(f.Name, ".Handle"+kind)
 	case strings.HasPrefix(action, "Fire"):
 		return f.Operator() == strings.TrimPrefix(action, "Fire")
-	case action == "Invoke" || action == "Remove":
+	case action == "Invoke" || action == "Cancel" || action == "Remove":
 		return f.Name == "Node."+action
 	}
-	return f.Name == "NewNode" // CrashRestart, WipeRestart
+	return f.Name == "NewNode" // a restart
 }
 
 // entered is how often a function was called.

@@ -23,23 +23,20 @@ type Abstraction struct {
 var Abstractions = []Abstraction{
 	{"Messages within a node (Invoke, Invoked, Adopted, Decided, Accepting) are calls inside the step.",
 		"Node.Receive, Fire and Invoke end when their queue is empty; states are compared after that"},
-	{"Time: any timer may fire whenever its role exists, and any message may be delivered at any later time, repeatedly " +
-		"or never. So loss, duplication, reordering and every choice of timeouts are included.",
-		"an alarm fires when the spec says so, but only one that the code has set; messages stay forever"},
-	{"Stalled messages and the fields of Replica.watch: they only decide when FollowNext and Campaign have something to " +
-		"do. Here both may fire at any time.",
+	{"Time. A timer may fire whenever its role exists. A message may arrive at any later time, repeatedly, or never.",
+		"a timer fires when the specification says so, but only one that the code has set; messages stay forever"},
+	{"Stalled messages and Replica.watch only determine when FollowNext and Campaign act. Here both may fire at any time.",
 		"FollowTimeout is fired until the Replica turns; before Campaign, all members say that they are stalled"},
-	{"With Follow = FALSE the Leader that a Replica believes in: a Propose is then sent to every node of Candidates, and " +
-		"each of them tries to lead, so it includes any belief.",
+	{"The believed leader, unless Follow. A Propose then goes to all Candidates, and each tries to lead.",
 		"a Propose counts as sent to all Candidates; each Replica believes in its own node; Replica.Leader is not compared"},
-	{"With Heartbeats = FALSE Active messages: Active only changes the believed leader and NextSlot, and refuses lower " +
-		"ballots.", "Active is not counted as sent"},
-	{"Proposal.Input, Session.Output: nothing is decided on them. Client and sequence number name a command, the machine " +
-		"is the sequence of the commands that it executed, and an output depends on nothing else.",
+	{"Active messages, unless Heartbeats. They only change the believed leader and NextSlot, and depose lower ballots.",
+		"Active is not counted as sent"},
+	{"Proposal.Input and Session.Output affect no decision. A command is its client and sequence number, and the state " +
+		"machine is the sequence of executed commands.",
 		"inputs and outputs name their command; one that names another is a difference; the machine records its inputs"},
-	{"Session.ClientID is the key of its session here.", "a session under another key is a difference"},
-	{"A disk's id: the first of node n is n, and further ones are fresh.", "disks are formatted with the spec's ids"},
-	{"Node.refuse: no role here sends a message that is refused.", "a refused message is a mismatch"},
-	{"A crash and the restart after it are one step: a node that is down for longer is one that no message reaches.",
-		"CrashRestart drops the Node and starts one from what the writes left on its disk, WipeRestart from another disk"},
+	{"Session.ClientID is the key of its session.", "a session under another key is a difference"},
+	{"The first disk of node n has ID n. Later disks have fresh IDs.", "disks are formatted with these IDs"},
+	{"Node.refuse rejects no message that a role here sends.", "a rejected message is a mismatch"},
+	{"A crash and the restart after it are one step. A node that is down for longer is one that receives no message.",
+		"a restart drops the Node, and starts one from what the writes left on a disk"},
 }
