@@ -41,17 +41,19 @@ func (d dice) around(threshold, margin int) int { return threshold - margin + d.
 func Draw(c sim.Chooser, seed uint64) Options {
 	d := dice{c}
 	o := d.environment(seed)
-	oneOf(d, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.swarm, d.outage, d.outage,
-		d.lifeCycle, d.lifeCycle, d.conversion, d.fullDisks, d.leaderChanges, d.laggard, d.laggard,
-		oneOf(d, d.overload, d.crowds))(&o)
+	scenarios := append(slices.Repeat([]func(*Options){d.swarm}, 10), d.outage, d.outage, d.lifeCycle, d.lifeCycle,
+		d.conversion, d.fullDisks, d.leaderChanges, d.laggard, d.laggard, oneOf(d, d.overload, d.crowds))
+	oneOf(d, scenarios...)(&o)
 	return o
 }
 
 // environment draws everything but the faults.
 func (d dice) environment(seed uint64) Options {
 	o := Options{
-		Seed: seed, Nodes: oneOf(d, 3, 3, 3, 3, 5, 4, 2, 1), Clients: 1 + d.Choose(12), Commands: 100 * (1 + d.Choose(8)),
-		Pause: oneOf(d, 10*ms, ms, 0, 50*ms), Away: oneOf(d, 0, 0, time.Second, 5*time.Second), Patience: 3 * time.Second,
+		Seed: seed, Nodes: oneOf(d, 3, 3, 3, 3, 5, 4, 2, 1),
+
+		Clients: 1 + d.Choose(12), Commands: 100 * (1 + d.Choose(8)), Pause: oneOf(d, 10*ms, ms, 0, 50*ms),
+		Away: oneOf(d, 0, 0, time.Second, 5*time.Second), Patience: 3 * time.Second,
 		Sustain: oneOf(d, 0, time.Second, time.Second), Cancel: oneOf(d, 0, 50, 5), Watchers: d.oneIn(4),
 		Stale: oneOf(d, 0, 5*ms, 2*time.Second),
 
@@ -170,7 +172,8 @@ func (d dice) lifeCycle(o *Options) {
 	at := time.Duration(0)
 	for range 6 {
 		at += d.tenths(15)
-		d.add(o, oneOf(d, Upgrade, Upgrade, Restore, Restore, Salvage, Salvage, Salvage, Rebuild, Rollback, Lose, Flip), at)
+		kind := oneOf(d, Upgrade, Upgrade, Restore, Restore, Salvage, Salvage, Salvage, Rebuild, Rollback, Lose, Flip)
+		d.add(o, kind, at)
 	}
 	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), 3)
 }
@@ -242,7 +245,8 @@ func (d dice) laggard(o *Options) {
 	}
 	for i := range time.Duration(4) {
 		at, away := 400*ms+d.tenths(5)+i*2*time.Second, 500*ms+d.tenths(8)
-		o.Faults = append(o.Faults, Fault{At: at, Kind: Race, Node: node}, Fault{At: at, Kind: Cut, Node: node, For: away})
+		o.Faults = append(o.Faults, Fault{At: at, Kind: Race, Node: node},
+			Fault{At: at, Kind: Cut, Node: node, For: away})
 		if slow && i%2 == 0 {
 			other := paxos.Address(1 + (int(node)+d.Choose(o.Nodes-1))%o.Nodes)
 			o.Faults = append(o.Faults, Fault{At: at + away + d.tenths(5), Kind: Kill, Node: other, For: 100 * ms})
@@ -262,13 +266,15 @@ func drawFor(w *workload.Workload, c sim.Chooser, seed uint64) Options {
 	o.Workload, o.Nodes, o.Commands, o.Sustain, o.OldFormat = w, max(o.Nodes, 3), min(o.Commands, 200), 500*ms, false
 	o.CheckpointBytes, o.Away = oneOf(d, 1000, 1, 100_000), 0
 	_, o.Versions = versionsOf(w)
-	d.addFaults(&o, d.kinds(&o, func(b behavior) bool { return b.kind != Diverge && b.kind != Crowd }), oneOf(d, 0, 3, 6))
+	kinds := d.kinds(&o, func(b behavior) bool { return b.kind != Diverge && b.kind != Crowd })
+	d.addFaults(&o, kinds, oneOf(d, 0, 3, 6))
 	steps := []Kind{Stop, Lose, Salvage}
 	for range o.Versions - 1 {
 		steps = append(steps, Upgrade, Upgrade, Power)
 	}
 	for i, kind := range append(steps, Backup, Restore, Power) {
-		o.Faults = append(o.Faults, Fault{At: time.Duration(i+1) * time.Second, Kind: kind, Node: d.node(&o), For: 200 * ms})
+		o.Faults = append(o.Faults,
+			Fault{At: time.Duration(i+1) * time.Second, Kind: kind, Node: d.node(&o), For: 200 * ms})
 	}
 	return o
 }

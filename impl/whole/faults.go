@@ -42,7 +42,7 @@ type Kind string
 const (
 	Kill          Kind = "kill"           // the process is killed
 	Power         Kind = "power"          // the host loses power, and its disk the data that were not synced
-	Race          Kind = "race"           // the power fails when the log starts a segment while a snapshot is being stored
+	Race          Kind = "race"           // the power fails while a segment and a snapshot are written
 	Pause         Kind = "pause"          // the process is suspended
 	Cut           Kind = "cut"            // the node's links lose all frames
 	Deaf          Kind = "deaf"           // the links to the node lose all frames
@@ -145,7 +145,7 @@ var behaviors = []behavior{
 	{Restore, 1, mayNotOccur | untraceable, exclusively((*world).restore)},
 	{Salvage, 3, mayNotOccur, (*world).salvage},
 	{Rebuild, 1, mayNotOccur | untraceable, exclusively((*world).rebuild)},
-	{Unmount, 1, mayNotOccur | untraceable, exclusively((*world).unmount)},
+	{Unmount, 2, mayNotOccur | untraceable, exclusively((*world).unmount)},
 	{Misstart, 1, mayNotOccur | untraceable, exclusively((*world).loseDisk)},
 
 	{Crowd, 1, 0, (*world).crowd},

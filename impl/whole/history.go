@@ -100,8 +100,8 @@ func (w *world) acknowledge(count uint64) {
 	}
 }
 
-// newCommand returns a command with a new name. Its input has size bytes after the name, or is drawn
-// from the user's workload.
+// newCommand returns a command with a new name. Its input has size bytes after the name, or is
+// drawn from the user's workload.
 func (w *world) newCommand(prefix string, client, size int) *command {
 	c := &command{name: prefix + strconv.Itoa(len(w.commands)), cluster: w.cluster, minCount: w.acknowledged() + 1,
 		minVersion: w.minVersion}

@@ -22,14 +22,16 @@ func (w *world) runLeaderTasks(s *server) {
 			w.violate(propertyLeadership, "WhileLeading at %v starts a task before the last one has returned", n.id)
 		}
 		if token.Leader != n.id || w.ballot.Less(token) {
-			w.violate(propertyLeadership, "a task at %v gets the fencing token %v, with which it has not led", n.id, token)
+			w.violate(propertyLeadership, "%v has not led with its task's fencing token %v", n.id, token)
 		}
 		w.succeeded["WhileLeading"]++
 		s.leaderTask = ctx
 		s.Block(func() bool { return ctx.Err() != nil }, time.Time{})
 		s.leaderTask = nil
 	}
-	err := n.call("WhileLeading", never, func(ctx context.Context, m *member.Member) error { return m.WhileLeading(ctx, task) })
+	err := n.call("WhileLeading", never, func(ctx context.Context, m *member.Member) error {
+		return m.WhileLeading(ctx, task)
+	})
 	if err == nil {
 		w.violate(propertyLeadership, "WhileLeading at %v returns without a reason", n.id)
 	}

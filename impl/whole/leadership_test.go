@@ -127,13 +127,16 @@ func (w *world) waitsSince(at time.Duration) bool {
 // TestSilentLeaderIsReplacedAmidLargeCommands suspends the leader. Its connections stay open, and
 // the followers keep sending it large commands, which must not pass for a slow link.
 func TestSilentLeaderIsReplacedAmidLargeCommands(t *testing.T) {
-	w := loaded(Options{Clients: 6, Largest: 100_000, Seldom: 1, Pause: 100 * time.Millisecond, Silence: 2 * time.Second})
+	w := loaded(Options{Clients: 6, Largest: 100_000, Seldom: 1, Pause: 100 * time.Millisecond,
+		Silence: 2 * time.Second})
 	defer w.end()
 	first := w.leader()
 	first.paused++
 	w.runUntil(w.now + 3*time.Second)
 	require.Nil(t, w.violation)
-	require.True(t, slices.ContainsFunc(w.nodes, func(n *node) bool { return n != first && n.server.member.Status().Leads }))
+	require.True(t, slices.ContainsFunc(w.nodes, func(n *node) bool {
+		return n != first && n.server.member.Status().Leads
+	}))
 }
 
 // TestLargeCommandIsResentAfterRestart restarts the only follower while large commands travel to

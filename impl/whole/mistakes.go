@@ -25,7 +25,7 @@ func (w *world) forgeKeys(n *node, _ Fault) {
 		session := sessions[w.random.IntN(len(sessions))]
 		seq := []uint64{1, 2, 3, 1_700_000_000_000, 1<<62 + 2}[w.random.IntN(5)]
 		w.reject(cmd, errors.New("no such session"))
-		w.mustFail(n, "Execute with a made-up session", "Execute", nil, func(ctx context.Context, m *member.Member) error {
+		w.mustFail(n, "a made-up session", "Execute", nil, func(ctx context.Context, m *member.Member) error {
 			_, err := m.Execute(ctx, batch.Command{Session: session, Seq: seq, Low: seq, Input: cmd.input})
 			return err
 		})
@@ -92,13 +92,14 @@ func (w *world) misuse(n *node, _ Fault) {
 	case 1:
 		cmd := w.newCommand("c", 0, member.MaxCommand)
 		cmd.input = cmd.input[:min(len(cmd.input), member.MaxCommand)]
-		if err := (&client{w: w, node: n, invokes: true}).attempt(cmd, w.Patience-1); errors.Is(err, member.ErrTooLarge) {
+		c := &client{w: w, node: n, invokes: true}
+		if err := c.attempt(cmd, w.Patience-1); errors.Is(err, member.ErrTooLarge) {
 			w.violate(propertyRejects, "%v rejects a command of MaxCommand bytes: %v", n.id, err)
 		}
 	case 2:
 		w.mustFail(n, "a command whose Low exceeds its Seq", "Execute", nil,
 			func(ctx context.Context, m *member.Member) error {
-				_, err := m.Execute(ctx, batch.Command{Session: w.clients[0].session | 1, Seq: 1, Low: 2, Input: rejected(1)})
+				_, err := m.Execute(ctx, batch.Command{Session: 1, Seq: 1, Low: 2, Input: rejected(1)})
 				return err
 			})
 	case 3:
@@ -124,10 +125,11 @@ func (w *world) misuse(n *node, _ Fault) {
 				return err
 			})
 	case 8:
-		w.mustFail(n, "a query that panics", "Read", member.ErrPanicked, func(ctx context.Context, m *member.Member) error {
-			_, err := m.Read(ctx, poison)
-			return err
-		})
+		w.mustFail(n, "a query that panics", "Read", member.ErrPanicked,
+			func(ctx context.Context, m *member.Member) error {
+				_, err := m.Read(ctx, poison)
+				return err
+			})
 	case 9:
 		w.overload(n)
 	}

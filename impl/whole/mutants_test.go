@@ -19,8 +19,8 @@ var quickMutants = []string{"send-before-sync", "never-syncs", "snapshot-unsynce
 // mutantSeeds take about two minutes of CPU if none of them fails.
 const mutantSeeds = "800"
 
-// TestMutants checks that the default random workload detects each mutant of the server code, by one
-// of the properties that its killed-by header names.
+// TestMutants checks that the default random workload detects each mutant of the server code, by
+// one of the properties that its killed-by header names.
 func TestMutants(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles the tests with all mutants")

@@ -69,7 +69,7 @@ func (w *world) stable() bool {
 func (w *world) canLoseDisk() bool { return len(w.nodes) >= 3 }
 
 // loseDisk replaces a data directory. With Misstart, the operator first starts the node without
-// Join, or even with Found, and that must fail.
+// Join, or even with Bootstrap, and that must fail.
 func (w *world) loseDisk(n *node, f Fault) {
 	if !w.canLoseDisk() {
 		return
@@ -82,10 +82,11 @@ func (w *world) loseDisk(n *node, f Fault) {
 	case mistake == 0:
 		n.replaceDisk(neither)
 		if w.tryStart(n, never) {
-			w.violate(propertyRejects, "%v starts on an empty data directory without Found or Join", n.id)
+			w.violate(propertyRejects, "%v starts on an empty data directory without Bootstrap or Join", n.id)
 		}
 	case !w.Late && !w.Echo && int(n.id) <= w.initialMembers:
-		// A delayed Join from the first bootstrap could start a second cluster: see docs/guarantees.md.
+		// A delayed Join from the first bootstrap could start a second cluster: see
+		// docs/guarantees.md.
 		n.replaceDisk(bootstrapCluster)
 		w.tryStart(n, time.Second)
 	}
@@ -117,13 +118,21 @@ func (w *world) unmount(n *node, f Fault) {
 	n.inMaintenance = true
 	other := n.disk
 	n.replaceDisk(joinCluster)
-	for range 2 + w.random.IntN(2) {
+	for round := range 2 + w.random.IntN(2) {
+		if round > 0 && w.random.IntN(4) > 0 { // it hears nobody, and does not learn of its successor
+			w.faults++
+			w.goDo(func() {
+				w.count(&n.deaf, 8*w.leaderTimeout())
+				w.faults--
+			})
+		}
 		n.start()
 		for until := w.now + 3*time.Second; w.now < until && !n.votes(); {
 			w.wait(50 * time.Millisecond)
 		}
-		if w.random.IntN(4) > 0 {
-			w.transfer(n, n.id, w.upTo(time.Second))
+		w.hold(3 * w.leaderTimeout())
+		if w.random.IntN(8) > 0 {
+			w.transfer(n, n.id, 5*w.leaderTimeout())
 		}
 		w.hold(w.upTo(f.For))
 		n.crash(w.random.IntN(2) == 0)

@@ -58,7 +58,8 @@ type Options struct {
 	Snapshots SnapshotMode  `json:"snapshots,omitzero"` // Snapshots selects the state machine's interfaces.
 	Versions  int           `json:"versions,omitzero"`  // Versions above 1 make it a batch.Versioned.
 
-	// Workload replaces the built-in state machine, and Largest, Snapshots and Versions. See [Check].
+	// Workload replaces the built-in state machine, and Largest, Snapshots and Versions. See
+	// [Check].
 	Workload *workload.Workload `json:"-"`
 
 	// OldFormat starts the cluster on data directories of the previous release. N1 and N2 appear to
@@ -76,8 +77,9 @@ type Options struct {
 	// Silence is the longest time without a response that Progress allows a healthy majority.
 	Silence time.Duration `json:"silence"`
 
-	// Journal is a directory for the nodes' journals, which package merge turns into a trace. Unless
-	// the options are [Options.Traceable], setting it omits the features that a trace cannot express.
+	// Journal is a directory for the nodes' journals, which package merge turns into a trace.
+	// Unless the options are [Options.Traceable], setting it omits the features that a trace cannot
+	// express.
 	Journal string    `json:"-"`
 	Log     io.Writer `json:"-"` // Log receives the faults and the members' logs, unless it is nil.
 }
@@ -101,7 +103,8 @@ const (
 // one version of the built-in state machine on undamaged data directories of the current format.
 // Journals cannot be merged if the network duplicates frames.
 func (o Options) Traceable() bool {
-	return !o.OldFormat && !o.Echo && o.Versions <= 1 && o.Workload == nil && !slices.ContainsFunc(o.Faults, isUntraceable)
+	return !o.OldFormat && !o.Echo && o.Versions <= 1 && o.Workload == nil &&
+		!slices.ContainsFunc(o.Faults, isUntraceable)
 }
 
 func isUntraceable(f Fault) bool {

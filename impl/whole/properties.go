@@ -72,7 +72,8 @@ func (w *world) checkTurn(s *server) {
 	if other, ok := w.slots[r.Slot]; !ok {
 		w.slots[r.Slot] = slotState{t.count, t.version}
 	} else if other != (slotState{t.count, t.version}) {
-		w.violate(propertySameState, "below slot %d, %v has executed %d commands and has version %d; another node %d and %d",
+		w.violate(propertySameState,
+			"below slot %d, %v has executed %d commands and has version %d; another node %d and %d",
 			r.Slot, n.id, t.count, t.version, other.count, other.version)
 	}
 }
@@ -151,7 +152,8 @@ func (w *world) checkRecovered(n *node) {
 		v, ok := found.Accepted.Get(slot)
 		switch {
 		case slot < found.First:
-		case ok && (isDecision(v) || !v.BallotNum.Less(vote.BallotNum)) && (!isDecision(vote) || v.Proposal == vote.Proposal):
+		case ok && isDecision(vote) && v.Proposal == vote.Proposal:
+		case ok && !isDecision(vote) && (isDecision(v) || !v.BallotNum.Less(vote.BallotNum)):
 		case isDecision(vote) && oldFormat && slot >= found.Decided: // that format has no decisions
 		default:
 			w.violate(propertyDurability, "%v had synced its vote in slot %d, but does not recover it", n.id, slot)
@@ -159,7 +161,7 @@ func (w *world) checkRecovered(n *node) {
 		}
 	}
 	if last := n.server.probe.Votes().Last; last < n.disk.reported {
-		w.violate(propertyDurability, "%v had reported votes up to slot %d, but restarts with slot %d, like an old copy",
+		w.violate(propertyDurability, "%v had reported votes up to slot %d, but restarts with slot %d",
 			n.id, n.disk.reported, last)
 	}
 }
@@ -240,7 +242,7 @@ func (w *world) checkStatus(n *node) {
 		s.removedAt = w.now
 	}
 	if !n.inMaintenance {
-		w.violate(propertyMembers, "%v was removed, although Remove failed with a definite error or was not called", n.id)
+		w.violate(propertyMembers, "%v was removed, but Remove failed definitely or was not called", n.id)
 	}
 	for _, c := range w.clients {
 		if call := c.process.call; call != nil && call.server == s &&
@@ -330,8 +332,9 @@ func (w *world) checkProgress() {
 	if w.activeFaults > 0 || w.now < w.lastFault {
 		w.milestone = w.now
 	} else if w.now-w.milestone > 6*w.Silence+w.Away+10*w.Pause+2*w.Sustain {
-		w.violate(propertyProgress, "%v after the last fault, the cluster has not finished its work, or has not converged "+
-			"on one slot with the membership and a recent checkpoint on all disks. %s", w.now-w.milestone, w.describe())
+		w.violate(propertyProgress, "%v after the last fault, the cluster has not finished its work, or has not "+
+			"converged on one slot with the membership and a recent checkpoint on all disks. %s",
+			w.now-w.milestone, w.describe())
 	}
 }
 
@@ -345,8 +348,8 @@ func (w *world) describe() string {
 	}
 	for _, n := range w.nodes {
 		if r := n.replica(); r != nil {
-			fmt.Fprintf(&b, "%v is at slot %d of %d, has a checkpoint of slot %d, follows %v, voters %v. ", n.id, r.Slot,
-				r.NextSlot, n.disk.synced.Slot, r.Leader, r.Voters)
+			fmt.Fprintf(&b, "%v is at slot %d of %d, has a checkpoint of slot %d, follows %v, voters %v. ",
+				n.id, r.Slot, r.NextSlot, n.disk.synced.Slot, r.Leader, r.Voters)
 		} else if n.server != nil {
 			fmt.Fprintf(&b, "%v has not joined. ", n.id)
 		} else {

@@ -31,7 +31,8 @@ func (w *world) addReader(n *node) {
 				w.wait(100 * time.Millisecond)
 			} else if since := w.now - w.Silence; timeout == w.Patience && lastSuccess < since && n.healthy() &&
 				w.faults == 0 && w.calmSince(since) {
-				w.violate(propertyProgress, "no read at %v has succeeded for %v. %s", n.id, w.now-lastSuccess, w.describe())
+				w.violate(propertyProgress, "no read at %v has succeeded for %v. %s", n.id, w.now-lastSuccess,
+					w.describe())
 			}
 		}
 	})

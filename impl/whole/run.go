@@ -131,9 +131,9 @@ func Run(o Options) (Result, error) {
 }
 
 func newWorld(o Options) *world {
-	w := &world{Options: o, history: newHistory(), random: rand.New(rand.NewPCG(o.Seed, 1)), chooser: sim.Seeded(o.Seed),
-		commandsLeft: o.Commands, lastDisk: paxos.DiskID(1000 * o.Seed), firstVersion: 1, newestBinary: 1,
-		sessionIDs: map[uint64]bool{}, succeeded: map[string]int{}}
+	w := &world{Options: o, history: newHistory(), random: rand.New(rand.NewPCG(o.Seed, 1)),
+		chooser: sim.Seeded(o.Seed), commandsLeft: o.Commands, lastDisk: paxos.DiskID(1000 * o.Seed),
+		firstVersion: 1, newestBinary: 1, sessionIDs: map[uint64]bool{}, succeeded: map[string]int{}}
 	if o.Workload != nil {
 		w.firstVersion, w.Versions = versionsOf(o.Workload)
 	}
@@ -209,7 +209,8 @@ func (w *world) runUntil(at time.Duration) {
 
 // drained reports whether all commands have responses, and all faults have ended.
 func (w *world) drained() bool {
-	return w.commandsLeft == 0 && w.faults == 0 && !slices.ContainsFunc(w.clients, func(c *client) bool { return c.waiting })
+	return w.commandsLeft == 0 && w.faults == 0 &&
+		!slices.ContainsFunc(w.clients, func(c *client) bool { return c.waiting })
 }
 
 // finish waits until the cluster is at rest, checks it, and shuts it down.

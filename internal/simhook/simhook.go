@@ -40,7 +40,8 @@ type Probe interface {
 	// executed exactly the slots that the Replica has.
 	Machine() (machine paxos.Machine, atSlot bool)
 	// Backlog reports the length of each queue and the value of each counter of work in flight. All
-	// are 0 at rest. Unless its name ends in "bytes", each is in proportion to the number of callers.
+	// are 0 at rest. Unless its name ends in "bytes", each is in proportion to the number of
+	// callers.
 	Backlog(report func(name string, value int))
 }
 
