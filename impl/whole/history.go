@@ -69,6 +69,7 @@ type history struct {
 	lastSeq  map[uint64]uint64 // the highest executed sequence number, by session
 	acks     []ack             // ascending
 
+	largestInput    int
 	minVersion      uint64 // the highest that Upgrade has returned, or a backup has brought
 	allowedVersions uint64 // how many versions an operator may have begun
 }
@@ -110,7 +111,7 @@ func (w *world) newCommand(prefix string, client, size int) *command {
 	} else {
 		c.input = c.name + " " + padding[:size]
 	}
-	w.commands[c.name] = c
+	w.commands[c.name], w.largestInput = c, max(w.largestInput, len(c.input))
 	return c
 }
 

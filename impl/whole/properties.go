@@ -268,7 +268,7 @@ func (w *world) checkMemory(n *node) {
 				name, w.peakCalls)
 		}
 	})
-	if w.now%(5*monitorEvery) != 0 {
+	if w.now%(5*monitorEvery) != 0 || n.disk == w.divergence.disk { // a quarantine postpones checkpoints
 		return
 	}
 	held := 0
@@ -276,7 +276,7 @@ func (w *world) checkMemory(n *node) {
 		held += len(p.Input)
 	}
 	w.stats.Held = max(w.stats.Held, held)
-	checkpoint, proposal := w.CheckpointBytes, max(256<<10, w.Largest)+w.Largest
+	checkpoint, proposal := w.CheckpointBytes, max(256<<10, w.largestInput)+w.largestInput
 	if checkpoint == 0 {
 		checkpoint = member.DefaultCheckpointBytes
 	}
