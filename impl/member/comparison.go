@@ -2,6 +2,7 @@ package member
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,20 +20,23 @@ type checksumReport struct {
 	// The member has applied all slots from since on itself, and Apply last panicked in lastPanic.
 	// Zero means unknown and never, respectively.
 	since, lastPanic paxos.Slot
+	// convicted says that an earlier comparison found this very instance of the state machine wrong.
+	convicted bool
 }
 
-const reportFormat = "state %d N%d %x disk %x source %d since %d panic %d"
+const reportFormat = "state %d N%d %x disk %x source %d since %d panic %d convicted %t"
 
 func formatReport(slot paxos.Slot, from paxos.Address, r checksumReport) string {
 	return fmt.Sprintf(reportFormat, uint64(slot), uint8(from), r.sum, uint64(r.disk), uint8(r.source),
-		uint64(r.since), uint64(r.lastPanic))
+		uint64(r.since), uint64(r.lastPanic), r.convicted)
 }
 
 func parseReport(text string) (slot paxos.Slot, from paxos.Address, r checksumReport, ok bool) {
 	if !strings.HasPrefix(text, "state ") {
 		return 0, 0, r, false
 	}
-	n, _ := fmt.Sscanf(text, reportFormat, &slot, &from, &r.sum, &r.disk, &r.source, &r.since, &r.lastPanic)
+	n, _ := fmt.Sscanf(text, reportFormat, &slot, &from, &r.sum, &r.disk, &r.source, &r.since, &r.lastPanic,
+		&r.convicted)
 	return slot, from, r, n >= 3 && slot > 0 && from > 0 && max(from, r.source) <= paxos.MaxAddress
 }
 
@@ -64,8 +68,9 @@ func (c *comparison) reportOf(a paxos.Address) checksumReport { return c.reports
 //
 // A state is right if all members have it, or if a majority has computed it independently. Then all
 // others are wrong. Without such a majority, a state is wrong only if Apply panicked on the way to
-// it, in a slot where a member with another state did not. Any other disagreement is undecided,
-// because blaming the correct replica would make the operator destroy the last good copy.
+// it, in a slot where a member with another state did not, or if it was found wrong before. Any
+// other disagreement is undecided, because blaming the correct replica would make the operator
+// destroy the last good copy.
 func (c *comparison) evaluate(members paxos.Addresses, timedOut bool) (v verdict, ok bool) {
 	reported := c.reported & members
 	if !c.closed && (timedOut || reported == members) {
@@ -90,6 +95,11 @@ func (c *comparison) evaluate(members paxos.Addresses, timedOut bool) (v verdict
 			v.wrong |= group
 		}
 	}
+	for _, a := range reported.List() {
+		if group := c.agreeWith(a, reported); group != reported && c.allConvicted(group) {
+			v.wrong |= group
+		}
+	}
 	rest := reported &^ v.wrong
 	for _, a := range rest.List() {
 		if c.agreeWith(a, rest) != rest {
@@ -107,6 +117,10 @@ func (c *comparison) agreeWith(a paxos.Address, candidates paxos.Addresses) (gro
 		}
 	}
 	return group
+}
+
+func (c *comparison) allConvicted(group paxos.Addresses) bool {
+	return !slices.ContainsFunc(group.List(), func(a paxos.Address) bool { return !c.reports[a].convicted })
 }
 
 // countIndependent counts the members of group that cannot owe their state to another of the group,

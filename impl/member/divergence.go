@@ -41,6 +41,8 @@ type divergenceDetector struct {
 	unsaved       bool       // standing has changed since takeUnsaved
 	since         paxos.Slot // see checksumReport
 	lastPanic     paxos.Slot // see checksumReport
+	instanceFrom  paxos.Slot // where the current instance of the state machine was restored or recovered to
+	convicted     bool       // see checksumReport
 	doubtSlot     paxos.Slot // if not 0, the member wants to take part in a comparison from this slot on
 	nextRequest   time.Time  // earliest time to ask for that comparison
 	requestPeriod time.Duration
@@ -77,6 +79,7 @@ func newDivergenceDetector(ctx *nodeContext, o *Options, disk paxos.DiskID, s st
 	propose func(batch.Command)) *divergenceDetector {
 	d := &divergenceDetector{nodeContext: ctx, interval: cmp.Or(o.CompareEvery, DefaultCompareEvery), disk: disk,
 		standing: s, background: background, propose: propose}
+	d.since = 1 // the node that bootstraps the cluster applies all slots itself
 	if d.judgedAt[d.self] = s.slot; s.quarantined {
 		d.divergent = paxos.AddressesOf(d.self)
 	}
@@ -93,13 +96,14 @@ func (d *divergenceDetector) takeUnsaved() (s standing, changed bool) {
 
 // observeRestart is called when the node has recovered the state below slot from its own log.
 func (d *divergenceDetector) observeRestart(slot paxos.Slot) {
-	d.since = slot
+	d.since, d.instanceFrom = slot, slot
 	d.doubt(slot)
 }
 
 // observeSnapshot is called when the state below slot has been replaced by a peer's snapshot.
 func (d *divergenceDetector) observeSnapshot(from paxos.Address, slot paxos.Slot) {
 	d.since, d.lastPanic, d.applied, d.lastApplied = slot, 0, 0, 0
+	d.instanceFrom, d.convicted = slot, false
 	if slot > 1 { // otherwise it is the cluster's initial state, which is right by definition
 		d.standing.source, d.standing.slot, d.judgedAt[d.self], d.unsaved = from, slot, slot, true
 		d.doubt(slot)
@@ -129,7 +133,8 @@ func (d *divergenceDetector) wantsState(r *paxos.Replica) bool {
 // startChecksum checksums a state in the background.
 func (d *divergenceDetector) startChecksum(state *capturedState) {
 	d.checksumming, d.startedAt, d.lastApplied = true, d.now, d.applied
-	report := checksumReport{disk: d.disk, source: d.standing.source, since: d.since, lastPanic: d.lastPanic}
+	report := checksumReport{disk: d.disk, source: d.standing.source, since: d.since, lastPanic: d.lastPanic,
+		convicted: d.convicted}
 	d.background(func() input {
 		sum := crc32.New(castagnoli)
 		err := state.write(sum)
@@ -233,6 +238,7 @@ func (d *divergenceDetector) applyVerdict(c *comparison, v verdict, members paxo
 // setStanding records whether this member's state below slot was found to be wrong.
 func (d *divergenceDetector) setStanding(slot paxos.Slot, wrong bool) {
 	s := &d.standing
+	d.convicted = wrong && slot > d.instanceFrom
 	switch {
 	case wrong && !s.quarantined:
 		d.log.Error("quarantined: this member votes, but serves no requests, does not lead and sends no snapshots; "+

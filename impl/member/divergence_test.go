@@ -188,6 +188,8 @@ func TestVerdicts(t *testing.T) {
 			verdict{right: set(2, 3), wrong: set(1)}},
 		"panic has spread": {3, reports{{sum: 1, since: 1}, {sum: 2, since: 1, lastPanic: 5},
 			{sum: 2, source: 2, since: 7}}, verdict{wrong: set(2, 3)}},
+		"convicted earlier": {3, reports{{sum: 1, convicted: true}, {sum: 2}, {sum: 2, source: 2}},
+			verdict{wrong: set(1)}},
 		"both panicked": {2, reports{{sum: 1, since: 1, lastPanic: 5}, {sum: 2, since: 1, lastPanic: 5}},
 			verdict{undecided: set(1, 2)}},
 		"no witness": {2, reports{{sum: 1, since: 6}, {sum: 2, since: 1, lastPanic: 5}}, verdict{undecided: set(1, 2)}},
@@ -224,6 +226,23 @@ func TestChecksumsRunOneAtATimeAndErrorsAreNotReported(t *testing.T) {
 		d.publishChecksum(tasks[i]().event.(stateChecksum))
 		require.Len(t, proposed, i)
 	}
+}
+
+// No comparison has confirmed any state yet, and N3 is down.
+func TestBootstrappingMemberIsAWitnessOfAPanic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3, withHook(func(self paxos.Address, method, _ string) error {
+			if self == 2 && method == "Apply" {
+				panic("input/output error")
+			}
+			return nil
+		}))
+		c.start(1)
+		c.start(2)
+		_, _ = c.nodes[1].Invoke(await.Answer(t), "anne")
+		time.Sleep(DefaultCompareEvery / 2)
+		c.awaitDiffer(2)
+	})
 }
 
 func TestStandingFile(t *testing.T) {
