@@ -140,7 +140,7 @@ func (x *execution) setUp() error {
 			return nil
 		}
 		if !x.apply(a.node, input{order: a.order}) {
-			return fmt.Errorf("N%d refuses the order %q", a.node, a.order)
+			return fmt.Errorf("node N%d refuses the order %q", a.node, a.order)
 		}
 		if err := x.settle(); err != nil {
 			return err

@@ -119,7 +119,8 @@ func (p *protocol) hiddenState(id int, symptom string, a, b *inputLog, in *input
 		}
 		return nil
 	})
-	return &space.ModelError{Err: fmt.Errorf("N%d is nondeterministic or has hidden state: %s; %s", id, symptom, hint)}
+	err := fmt.Errorf("node N%d is nondeterministic or has hidden state: %s; %s", id, symptom, hint)
+	return &space.ModelError{Err: err}
 }
 
 // A shadow follows an execution through the states of the exhaustive search.
