@@ -89,7 +89,7 @@ func TestUntrustedCertificatesAreRejected(t *testing.T) {
 				ca := newCA(t)
 				one := n.start(1, 2, ca.secure)
 				two := n.start(2, 2, func(o *Options) { o.TLS = test.files(ca, newCA(t)) })
-				time.Sleep(time.Minute + 3*maxBackoff) // The log shows one network error a minute.
+				settle()
 				assert.Contains(t, one.log.String(), test.log1)
 				assert.Contains(t, two.log.String()+two.Status()[0].LastError, test.log2)
 				requireDisconnected(t, one, two)
