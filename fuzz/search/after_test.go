@@ -11,7 +11,7 @@ import (
 
 // Runs that go on from a wrong step break what the specification keeps; of the unmodified protocol
 // there is none to go on from.
-func TestAfterWrong(t *testing.T) {
+func TestLongAfterWrong(t *testing.T) {
 	const property = "PromisesNeverFall"
 	r := mustSearch(t, Options{Method: "pos", Seed: 1, Runs: 5000, Roles: pliantRoles(),
 		Properties: []string{property}})

@@ -71,7 +71,7 @@ func newUniform(r *rand.Rand, n int) sim.Scheduler {
 // faults are the acts that methods add when they order pending events by themselves.
 var faults = []sim.ActKind{
 	sim.Drop, sim.Duplicate, sim.Delay, sim.Partition, sim.Mend, sim.Kill, sim.Torn, sim.Cut, sim.Wipe, sim.Restart,
-	sim.Retry, sim.Abandon, sim.Skew, sim.Fire, sim.Turn, sim.Return,
+	sim.Retry, sim.Abandon, sim.Skew, sim.Fire, sim.Turn,
 }
 
 // newFaulty lets the earliest event happen, except for a random share of faults of some kinds. Runs

@@ -74,7 +74,7 @@ func TestSearchFindsAForgetfulAcceptor(t *testing.T) {
 
 // A failure of a large cluster is shrunk on a small one. Another flaw than the one that was
 // found is not taken for it.
-func TestShrink(t *testing.T) {
+func TestLongShrinkOnSmallerClusters(t *testing.T) {
 	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: planted(), Small: runs.Schedule{Nodes: 5}})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, 5, r.Failure.Nodes)
@@ -128,7 +128,7 @@ func TestSearchReportsWrongStep(t *testing.T) {
 
 // Whatever random failure it begins with, shrinking ends within a move of the shortest way to a
 // promise that falls, of six moves (check shortest promise-falls).
-func TestShrinkToTheShortest(t *testing.T) {
+func TestLongShrinkToTheShortest(t *testing.T) {
 	for seed := uint64(1); seed <= 3; seed++ {
 		r := mustSearch(t, Options{Method: "pos", Seed: seed, Runs: 5000, Roles: pliantRoles(), Refined: true,
 			Small: runs.Schedule{Nodes: 3}})
@@ -188,7 +188,7 @@ func TestSearchEnds(t *testing.T) {
 	require.NoError(t, err)
 	assert.Zero(t, r.Runs)
 	_, err = Search(context.Background(), Options{Method: "luck"})
-	assert.ErrorContains(t, err, `found "luck"`)
+	assert.ErrorContains(t, err, `unknown method "luck"`)
 }
 
 // states of one run, in order.
