@@ -32,7 +32,7 @@ func newFounding() (*minimizer, runs.Schedule) {
 }
 
 // Exploration goes deeper than breadth-first search by runs, and a run can take its path.
-func TestExplored(t *testing.T) {
+func TestLongExplored(t *testing.T) {
 	m, s := newFounding()
 	for _, f := range foundings {
 		m.fromFounding(f.with(s), f.runs)
