@@ -89,7 +89,8 @@ func TestCheckFindsBugsOfTheStateMachine(t *testing.T) {
 	for _, bug := range []string{"Restore loses coupons", "Stream writes version 1", "Stream does not copy"} {
 		v := new(whole.Violation)
 		require.ErrorAs(t, whole.Check(wallets(bug), 10), &v, bug)
-		require.Equal(t, "Machine", v.Property, "%s: %v", bug, v)
+		// The members' own comparison of their streams may notice the bug first.
+		require.Contains(t, []string{"Machine", "Divergence"}, v.Property, "%s: %v", bug, v)
 		_, err := whole.Run(v.Options)
 		require.EqualError(t, err, v.Error(), "the options repeat the failure")
 	}
