@@ -274,7 +274,8 @@ func (s *Source) hypotheses(k Kind, a Action, f Formula, bounded bool) []Formula
 	case k == Goal && (bounded || f.Uses == nil):
 		return s.Conjuncts
 	case k == Goal:
-		return without(s.Conjuncts, func(name string) bool { return !slices.Contains(f.Uses, name) })
+		unused := func(name string) bool { return !slices.Contains(f.Uses, name) }
+		return without(slices.Concat(s.Conjuncts, s.Goals), unused)
 	case !bounded && !f.Term.mentions(s.changedBy(a)):
 		return []Formula{f}
 	}

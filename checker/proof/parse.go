@@ -320,7 +320,7 @@ func (p *parser) goal(line int) {
 	if p.follows("uses") {
 		for ok := true; ok; ok = p.peek().text != "(" {
 			t := p.word()
-			if _, ok := named(s.Conjuncts, t.text); !ok {
+			if _, ok := named(slices.Concat(s.Conjuncts, s.Goals), t.text); !ok {
 				p.fail(t.line, "want a conjunct, found %v", t)
 			}
 			g.Uses = append(g.Uses, t.text)

@@ -31,7 +31,7 @@ type Source struct {
 type Formula struct {
 	Name, Text string
 	Needs      Place
-	Uses       []string // for a goal, the conjuncts that imply it; empty means all
+	Uses       []string // for a goal, the conjuncts and earlier goals that imply it; empty means all conjuncts
 	Term       Term
 	Line       int
 }
