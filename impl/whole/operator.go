@@ -3,6 +3,7 @@ package whole
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -196,7 +197,7 @@ func (w *world) removeMember(n *node, f Fault) {
 // running members for a quorum.
 func (w *world) checkRemovalSafe(via, removed *node, called time.Duration) {
 	r, alive := via.replica(), 0
-	if r == nil || r.Voters.DiskOf(removed.id) != 0 {
+	if r == nil || r.Voters.Members(math.MaxUint64).Has(removed.id) {
 		return
 	}
 	for _, n := range w.nodes {
