@@ -5,7 +5,7 @@ import (
 	"sort"
 )
 
-// byClient lists values by client. Each client's oldest value comes first.
+// byClient is a multimap from clients to values. Each client's values are in insertion order.
 type byClient[T comparable] []ofClient[T]
 
 type ofClient[T comparable] struct {
@@ -13,12 +13,12 @@ type ofClient[T comparable] struct {
 	value  T
 }
 
-// search returns where a client's values begin, or would.
+// search returns the index at which a client's values begin, or would be inserted.
 func (l byClient[T]) search(client ClientID) int {
 	return sort.Search(len(l), func(i int) bool { return l[i].client >= client })
 }
 
-// of returns a client's values. They are good until the next change.
+// of returns a client's values. The slice is valid until the next change.
 func (l byClient[T]) of(client ClientID) byClient[T] {
 	l = l[l.search(client):]
 	for i := range l {
@@ -29,7 +29,7 @@ func (l byClient[T]) of(client ClientID) byClient[T] {
 	return l
 }
 
-// add adds value to what there is of a client.
+// add appends a value to those of a client.
 func (l *byClient[T]) add(client ClientID, value T) {
 	i := sort.Search(len(*l), func(i int) bool { return (*l)[i].client > client })
 	*l = slices.Insert(*l, i, ofClient[T]{client, value})

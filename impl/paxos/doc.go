@@ -1,58 +1,54 @@
-// Package paxos is Multi-Paxos as eight roles that take messages and append effects.
+// Package paxos implements Multi-Paxos as eight roles that handle messages and append effects.
 //
-// A [Node] has an address and a set of roles. A message is handed to every role of the node that
-// has a handler for it. A handler is pure: it reads the role's state and the message, changes the
-// state of its own node, and appends its effects to an [Out]: durable writes, messages, timers,
-// answers to clients. It uses no goroutine, lock, clock, random source, I/O or map order, so the
-// same code runs in the simulator, the explorer, the fuzzer and a real cluster.
+// A [Node] has an ID and a set of roles. A message is delivered to every role of the node that has
+// a handler for it. A handler is deterministic: it changes only the state of its own node, and
+// appends its effects to an [Out]: durable writes, messages, timers and responses to clients. It
+// uses no goroutine, lock, clock, random source, I/O or map order, so the same code runs in the
+// simulator, the explorer, the fuzzer and a real cluster.
 //
 // One step is one call of [Node.Receive], [Node.Fire], [Node.Invoke], [Node.Read], [Node.Remove] or
-// [Node.WriteState]. Messages that only roles of the same node exchange (Invoke, Invoked, Adopted,
-// Accepting, Decided) are handled to the end inside the step. All others travel, even to the node
-// itself.
+// [Node.WriteState]. Messages between the roles of one node (Invoke, Invoked, Adopted, Accepting,
+// Decided) are handled within the step. All others go through the network, even to the node itself.
 //
-// # What a driver does
+// To replicate a service, use package member, which drives a node on a real disk and network.
 //
-// A driver runs a node: it has the node take its steps, one after another, and carries out what the
-// [Out] of each asks for.
+// # Driving a node
 //
-//  1. Append Writes to the node's log, all those of a step or none, and wait until
-//     the disk has them.
-//  2. Only then let Messages and Answers leave. The order of messages does not matter, and any may
-//     be lost or repeated.
-//  3. Call [Node.Fire] for each of Alarms when its time has come. An alarm may come early.
-//     None is ever cancelled: Fire returns false, and nothing happened, when the role that
-//     set it has stopped.
+// A driver steps the node, one call at a time, and carries out the [Out] of each step:
 //
-// A large state takes long to write. So a driver may do that beside the node: when a
-// CheckpointTimeout goes off, it asks for a [Node.Snapshot], has another goroutine write the State,
-// and then calls [Node.WriteState] in place of Fire.
+//  1. Append the Writes to the write-ahead log, atomically, and sync it.
+//  2. Only then send the Messages and Answers. Messages may be reordered, lost or duplicated.
+//  3. Call [Node.Fire] for each of the Alarms when it expires, or earlier. Timers are never
+//     canceled: Fire returns false and does nothing if the role that set one has stopped.
 //
-// One sync may serve a batch of steps. Then messages and answers wait for the writes of all earlier
-// steps too, even where their own step wrote nothing: an Accepted that repeats another stands for
-// the first one's vote. The messages of the steps before the batch's first write may leave at once,
-// as an Accept most often does. Messages of a node to itself may be handled within the batch,
-// before the sync, as long as nothing that follows from it leaves.
+// A driver may write a large state in the background. When a CheckpointTimeout expires, it takes a
+// [Node.Snapshot], writes its State on another goroutine, and then calls [Node.WriteState] instead
+// of Fire.
 //
-// A node may try to lead at any time. A driver that wants its node to, since the leader is about to
-// end, fires an ElectionTimeout of the Replica that nobody has set.
+// One fsync may cover a batch of steps. Messages and responses must then wait for the writes of all
+// earlier steps too, even if their own step wrote nothing: a repeated Accepted stands for the vote
+// of the first. Messages of the steps before the batch's first write, such as most Accepts, may be
+// sent at once. A node's messages to itself may be handled before the sync, as long as nothing that
+// results from them is sent.
 //
-// A message that [Node.Receive] refuses is dropped; nothing happened. When a node panics, an
-// invariant is broken: end it, and do not go on from its state. After a crash, [NewNode] goes on
-// from what the log holds.
+// A node may try to lead at any time. To make it do so, for example in a leadership transfer, the
+// driver fires an ElectionTimeout of the Replica that was never set.
 //
-// An operator says who founds a cluster, and when: seed is true for one node, until that node has
-// its first Checkpointed. An empty disk says nothing of the kind, since it may have taken the place
-// of one that was lost. A node that founds again makes a second cluster, which knows nothing of
-// what the first one answered.
+// If [Node.Receive] rejects a message, nothing has happened, and the driver drops it. A panic means
+// that an invariant is violated: the driver must stop using the node. After a crash, [NewNode]
+// recovers from the log.
 //
-// A client waits for the [Answer] with its session and sequence number. [Node.Cancel] ends that
-// wait and nothing else: the proposal stays with the Replica, and the command may still be
-// executed. A client has one command at a time. Once a later one was executed, the earlier ones are
-// never answered, and their Requesters ask again and again until they are cancelled.
+// The operator decides which node bootstraps a cluster: seed is true for that one node, until it
+// has written its first Checkpointed. An empty disk does not justify it, because it may have
+// replaced a lost one. A node that bootstraps again creates a second cluster, which knows nothing
+// of what the first one acknowledged.
 //
-// The [Config] is shared by all steps and is not changed between them. The nodes of a
-// cluster have the same.
+// A client waits for the [Answer] with its session and sequence number. [Node.Cancel] ends only
+// that wait: the Replica keeps the proposal, and the command may still be executed. A client has one
+// command in flight at a time. Once a later one is executed, earlier ones get no response, and
+// their Requesters retry until they are canceled.
+//
+// The [Config] must not change between steps, and must be the same on all nodes.
 //
 // # How the roles work together
 //
@@ -67,7 +63,7 @@
 //	    │             │                  │◀──Decided───│──Decision(slot, proposal)─────▶│
 //	    │◀──Invoked───│◀───────────────────────────────────────────────── execute in slot order
 //
-// and N1 came to lead like this:
+// N1 became the leader like this:
 //
 //	Leader N1   Scout N1         Acceptors N1 N2 N3
 //	    │──start───▶│──Prepare────────▶│ write, then

@@ -2,8 +2,7 @@ package paxos
 
 import "time"
 
-// Timer is an alarm that one role of one node set. It dies with the role, and with the
-// node's incarnation.
+// A Timer belongs to one role of one node. It is void once the role stops or the node restarts.
 type Timer struct {
 	Role RoleID
 	Kind TimerKind
@@ -12,7 +11,7 @@ type Timer struct {
 // TimerKind tells a role's timers apart.
 type TimerKind uint8
 
-// The kinds of timers. Started is not set by anybody: a role gets it once, when it starts.
+// The kinds of timers. Nobody sets Started: a role gets it once, when it starts.
 const (
 	Started TimerKind = iota
 	Retransmit
@@ -29,22 +28,22 @@ func (k TimerKind) String() string {
 		"ElectionTimeout", "AskTimeout"}[k]
 }
 
-// Alarm asks for Timer to be fired once, after the given time on the node's clock.
+// An Alarm asks the driver to fire Timer once, after the given time on the node's clock.
 type Alarm struct {
 	Timer Timer
 	After time.Duration
 }
 
-// Answer is the result of a client's command, for the application.
+// An Answer is the response to a client's command, for the application.
 type Answer struct {
 	ClientID ClientID
 	Seq      uint64
-	Slot     Slot // of the execution; 0: the session is forgotten, and the outcome with it
+	Slot     Slot // Slot executed the command. It is 0 if the session has expired and the outcome is unknown.
 	Output   string
 }
 
-// Out collects the effects of one step, in order. The package's comment says what whoever runs the
-// node does with them.
+// Out collects the effects of one step, in order. The package comment says what a driver does with
+// them.
 type Out struct {
 	Writes   []Write
 	Messages []Envelope
@@ -53,12 +52,12 @@ type Out struct {
 
 	self    Address
 	config  ConfigID
-	role    RoleID    // the role whose handler runs: its alarms are its own
-	local   []Message // messages within the node that wait to be handled in this step
+	role    RoleID    // the running role, which owns the timers that are set
+	local   []Message // messages within the node that this step has yet to handle
 	written int       // writes of earlier steps
 }
 
-// Reset empties the Out for the next step and keeps its memory.
+// Reset empties the Out for the next step, and keeps its memory.
 func (o *Out) Reset() {
 	clear(o.Writes)
 	clear(o.Messages)
@@ -70,13 +69,14 @@ func (o *Out) Send(to Address, m Message) {
 	o.Messages = append(o.Messages, Envelope{Config: o.config, From: o.self, To: to, Message: m})
 }
 
-// Local hands m to the roles of this node, within this step.
+// Local delivers m to the roles of this node, within this step.
 func (o *Out) Local(m Message) { o.local = append(o.local, m) }
 
-// Write makes w durable before any message of this step leaves.
+// Write makes w durable before any message of this step is sent.
 func (o *Out) Write(w Write) { o.Writes = append(o.Writes, w) }
 
-// After has the running role's Fire called with kind after d, unless the role stops before.
+// After sets a timer: the running role's Fire is called with kind after d, unless the role has
+// stopped.
 func (o *Out) After(d time.Duration, kind TimerKind) {
 	o.Alarms = append(o.Alarms, Alarm{Timer{o.role, kind}, d})
 }
