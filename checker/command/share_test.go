@@ -10,7 +10,7 @@ func TestShare(t *testing.T) {
 	t.Chdir("../..")
 	code, stdout, stderr := check(t, "share", "--runs", "10", "alone")
 	assert.Equal(t, 0, code, stderr)
-	assert.Contains(t, stdout, "| alone | 1415 | random schedules | 10 | ")
+	assert.Contains(t, stdout, "| alone | 3839 | random schedules | 10 | ")
 	code, _, stderr = check(t, "share", "--runs", "0")
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, "must be at least 1")
