@@ -56,30 +56,30 @@ func TestPlayProblems(t *testing.T) {
 	}
 }
 
-// TestLessons checks that the scenarios to begin with are there, and that the README has them
+// TestLessons checks that the scenarios to begin with exist, and that the guided tour lists them
 // in the same order.
 func TestLessons(t *testing.T) {
 	code, stdout, _ := check(t, "play")
 	require.Equal(t, 0, code)
-	readme, err := os.ReadFile("../../README.md")
+	page, err := os.ReadFile("../../docs/learning.md")
 	require.NoError(t, err)
-	rest := string(readme)
+	rest := string(page)
 	for _, l := range lessons {
 		require.FileExists(t, "../../"+scenarios+l.file)
 		require.Contains(t, stdout, " play "+scenarios+l.file+" ")
-		_, after, found := strings.Cut(rest, "("+scenarios+l.file+")")
-		require.True(t, found, "README.md: want a link to %s after those before it", l.file)
+		_, after, found := strings.Cut(rest, "(../"+scenarios+l.file+")")
+		require.True(t, found, "docs/learning.md does not link to %s in this order", l.file)
 		rest = after
 	}
 }
 
-// TestReadmeScenario plays the scenario that the README has for readers to begin their own with.
-func TestReadmeScenario(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
+// TestTourScenario plays the scenario that the guided tour offers as a template.
+func TestTourScenario(t *testing.T) {
+	page, err := os.ReadFile("../../docs/learning.md")
 	require.NoError(t, err)
-	_, rest, _ := strings.Cut(string(readme), "   ```\n   # ")
+	_, rest, _ := strings.Cut(string(page), "   ```\n   # ")
 	scenario, _, found := strings.Cut(rest, "   ```\n")
-	require.True(t, found, "README.md: want a scenario")
+	require.True(t, found, "docs/learning.md has no scenario")
 	played, problems := play.Play("# " + strings.ReplaceAll(scenario, "\n   ", "\n"))
 	require.Empty(t, problems)
 	require.Contains(t, played, "answer c1#1")
