@@ -2358,13 +2358,13 @@ var _ = func(x hunt.Hunt) func(ctx context.Context, o hunt.Options) ([]hunt.Find
 var _ []hunt.Hunt = hunt.Hunts
 var _ = hunt.Invariants
 var _ hunt.Kills
-var _ = func(x hunt.Kills) []string { return x.Hunts }
-var _ = func(x hunt.Kills) time.Duration { return x.Limit }
-var _ = func(x hunt.Kills) int { return x.Workers }
-var _ = func(x hunt.Kills) string { return x.Document }
-var _ = func(x hunt.Kills) string { return x.Walks }
-var _ = func(x hunt.Kills) bool { return x.Missed }
-var _ = func(x hunt.Kills) bool { return x.Empty }
+var _ = func(x *hunt.Kills) []string { return x.Hunts }
+var _ = func(x *hunt.Kills) time.Duration { return x.Limit }
+var _ = func(x *hunt.Kills) int { return x.Workers }
+var _ = func(x *hunt.Kills) string { return x.Document }
+var _ = func(x *hunt.Kills) string { return x.Walks }
+var _ = func(x *hunt.Kills) bool { return x.Missed }
+var _ = func(x *hunt.Kills) bool { return x.Empty }
 var _ = func(x *hunt.Kills) func(ctx context.Context, bugs []zoo.Bug) (text string, err error) {
 	return x.Measure
 }

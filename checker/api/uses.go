@@ -92,9 +92,13 @@ func (w *writer) useType(at string, t types.Type) {
 	}
 	w.printf("var _ %s", at)
 	var fields, values, pointers []types.Object
+	holder := at
 	if s, ok := t.Underlying().(*types.Struct); ok {
 		for f := range s.Fields() {
 			fields = append(fields, f)
+			if strings.HasPrefix(f.Type().String(), "sync.") {
+				holder = "*" + at // vet rejects passing a lock by value.
+			}
 		}
 	}
 	if i, ok := t.Underlying().(*types.Interface); ok {
@@ -113,7 +117,7 @@ func (w *writer) useType(at string, t types.Type) {
 			values = append(values, f)
 		}
 	}
-	w.useMembers(at, fields)
+	w.useMembers(holder, fields)
 	w.useMembers(at, values)
 	w.useMembers("*"+at, pointers)
 }
