@@ -66,6 +66,7 @@ const initialState = `/\ msgs = { [ type |-> "Propose", from |-> 1, to |-> 1, sl
 /\ disk = << [ disk |-> 1, scouted |-> [n |-> 0, leader |-> 0], slot |-> 1, state |-> [sessions |-> <<>>, machine |-> <<>>, voters |-> <<<<[disk |-> 1, from |-> 0]>>>>] ] >>
 /\ bootstrap = <<None>>
 /\ seed = <<None>>
+/\ shelved = <<<<>>>>
 /\ crashes = 0
 /\ requester = <<{}>>
 /\ answers = {}

@@ -180,7 +180,7 @@ func TestNoImportOfImpl(t *testing.T) {
 		for _, i := range parsed.Imports {
 			path := strings.Trim(i.Path.Value, `"`)
 			if strings.HasPrefix(path, "multipaxos/") {
-				require.Contains(t, []string{"multipaxos/checker/overlay", "multipaxos/checker/tlc",
+				require.Contains(t, []string{"multipaxos/internal/mutant", "multipaxos/checker/tlc",
 					"multipaxos/checker/host", "multipaxos/checker/table"}, path, file)
 			}
 		}
