@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// A wrong step leads, also where another judge names an earlier event, or none.
+// The wrong step is listed first, even if another checker names an earlier event, or none.
 func TestTheFirstWrongStepLeads(t *testing.T) {
 	v := Verdict{Findings: []Finding{
 		{Property: "Liveness", Text: "client 1 waits"}, {Property: "Agreement", Event: 20},
@@ -14,8 +14,8 @@ func TestTheFirstWrongStepLeads(t *testing.T) {
 	v.finish()
 	assert.Equal(t, "event 31 is the first wrong step; then Agreement is broken; then Liveness is broken", v.Title)
 	story := v.Story("page.html")
-	assert.Equal(t, "Refinement: N1 receives Accept; then Agreement: ; then Liveness: client 1 waits", story.Failure)
-	assert.Equal(t, uint64(31), story.Event)
+	assert.Equal(t, "Liveness: client 1 waits", story.Failure)
+	assert.Equal(t, "First wrong step, event 31: N1 receives Accept\nAgreement violated, event 20: ", story.Cause)
 
 	v = Verdict{Title: AllWell}
 	v.finish()
