@@ -60,8 +60,10 @@ func (w *world) reuseKey(n *node, _ Fault) {
 		return c.attempt(cmd, w.Patience-1)
 	}
 	first := c.newCommand("c", 10)
-	if attempt(first) != nil || attempt(first) != nil {
-		return
+	for range 2 { // The retry must get the same response.
+		if attempt(first) != nil {
+			return
+		}
 	}
 	if !w.OldFormat { // the previous release does not store a digest of the request
 		other := w.newCommand("reused", 0, 10)
