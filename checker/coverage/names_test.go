@@ -91,8 +91,8 @@ func TestReaches(t *testing.T) {
 	}
 }
 
-// TestSpecMap knows some methods: where they are used, and which scenarios play them.
-func TestSpecMap(t *testing.T) {
+// TestLongSpecMap knows some methods: where they are used, and which scenarios play them.
+func TestLongSpecMap(t *testing.T) {
 	if testing.Short() {
 		t.Skip("plays all scenarios")
 	}

@@ -32,9 +32,9 @@ func counted(t *testing.T) map[string]Profile {
 	return all
 }
 
-// TestReport makes the table of made-up counts: what is listed as unreachable is in the code, and
+// TestLongReport makes the table of made-up counts: what is listed as unreachable is in the code, and
 // each branch that nothing reaches, or that is listed and reached, is a failure.
-func TestReport(t *testing.T) {
+func TestLongReport(t *testing.T) {
 	if testing.Short() {
 		t.Skip("plays all scenarios")
 	}

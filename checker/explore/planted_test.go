@@ -91,8 +91,8 @@ var planted = []struct{ bug, model, shows, differs string }{
 	{"L9", "fill", "NEVER HAPPENED: a gap is filled with a no-op", ""},
 }
 
-// TestPlantedBugsAreFound explores the roles with each bug planted.
-func TestPlantedBugsAreFound(t *testing.T) {
+// TestMutantsAreFound explores the roles with each bug planted.
+func TestMutantsAreFound(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds this test with bugs")
 	}

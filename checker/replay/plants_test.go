@@ -48,8 +48,8 @@ var noticed = map[string]string{
 	"L7": "FireReplicaFollowNext", "O": "ReceivePropose", "S2": "ReceivePrepare", "S3": "CrashRestart", "S5": "Invoke",
 }
 
-// TestPlants records walks with the role code as it is, and replays them with planted bugs.
-func TestPlants(t *testing.T) {
+// TestMutantsDivergeFromWalks records walks with the role code as it is, and replays them with planted bugs.
+func TestMutantsDivergeFromWalks(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the protocol with bugs")
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEachConjunctIsNeeded takes each conjunct out of the invariants and step properties, one at a
+// TestMutantsOfInvariants takes each conjunct out of the invariants and step properties, one at a
 // time: some step of the model that breaks them must then break something else than before.
-func TestEachConjunctIsNeeded(t *testing.T) {
+func TestMutantsOfInvariants(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs TLC")
 	}

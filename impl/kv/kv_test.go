@@ -63,7 +63,7 @@ func TestMalformedOperationsAreErrorsAndChangeNothing(t *testing.T) {
 	require.Equal(t, "kv 1 a=1", s.Snapshot())
 }
 
-func TestLongestOperationIsNotOversize(t *testing.T) {
+func TestLargestOperationIsNotOversize(t *testing.T) {
 	value := strings.Repeat("~", MaxValue)
 	input := CAS(strings.Repeat("k", MaxKey), value, value)
 	require.Len(t, input, MaxOperation)
