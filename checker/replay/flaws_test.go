@@ -48,10 +48,10 @@ func TestCounterexamplesAreCurrent(t *testing.T) {
 	}
 }
 
-// TestCounterexamples plays each counterexample against the role code with the same rule
+// TestMutantsReachCounterexamples plays each counterexample against the role code with the same rule
 // taken out, which must end in the same violation, and against the role code as it is, whose
 // rule must stop it.
-func TestCounterexamples(t *testing.T) {
+func TestMutantsReachCounterexamples(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the protocol with flaws")
 	}

@@ -49,10 +49,11 @@ func (w *world) violates(c *cluster, property string, before *world) string {
 // Flaws.tla.
 var optional = []string{"FireReplicaAskMissing", "FireReplicaFollowNext", "FireReplicaCampaign"}
 
-// quiet says whether no message and no alarm of the code changes anything any more.
+// quiet reports whether no message and no timer changes anything any more. Clients are not part of
+// the system, so their actions do not count.
 func (w *world) quiet(c *cluster) bool {
 	for _, a := range model.Actions {
-		if a.Crash || a.Name == "Invoke" || a.Name == "FireReplicaWriteCheckpoint" ||
+		if a.Crash || a.Name == "Invoke" || a.Name == "Cancel" || a.Name == "FireReplicaWriteCheckpoint" ||
 			slices.Contains(optional, a.Name) && !slices.Contains(c.Steps, a.Name) {
 			continue
 		}
