@@ -36,6 +36,8 @@ func definitions(folder string) map[string][]Token {
 		for i, t := range tokens {
 			if Defines(tokens[i:]) {
 				name = t.Text
+			} else if t.Text == "THEOREM" || t.Text == "ASSUME" {
+				name = "" // A statement is not part of the definition before it.
 			}
 			defined[name] = append(defined[name], t)
 		}
