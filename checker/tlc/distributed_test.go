@@ -23,13 +23,13 @@ import (
 func TestDistributed(t *testing.T) {
 	t.Parallel()
 	e := Entry{Name: "alone", Module: "MCLogAlone.tla", Cfg: "models/MCLogAlone.cfg", Expect: ExpectPass, HeapMB: 256,
-		Distinct: 2041}
+		Distinct: 2369}
 	var told int
 	checks, err := CheckDistributed(t.Context(), "../../spec", []Entry{e}, 1, Reporter{Done: func(Check) { told++ }})
 	require.NoError(t, err)
 	require.Len(t, checks, 1)
 	require.Equal(t, 1, told)
-	require.Equal(t, []string{"distinct: pinned 2041, found 2040"}, checks[0].Failures)
+	require.Equal(t, []string{"distinct: pinned 2369, found 2368"}, checks[0].Failures)
 }
 
 // The server listens on the loopback interface only. The worker starts when the test has seen
