@@ -3,6 +3,7 @@ package runs
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -43,7 +44,11 @@ func TestScheduleRoundTrip(t *testing.T) {
 			s := palette.Schedule(testkit.RandomBytes(seed, int(seed)))
 			require.NoError(t, s.Validate())
 			require.Equal(t, s, palette.Schedule(palette.Bytes(s)))
-			require.Equal(t, s, AllActs.Schedule(s.Bytes()))
+			if slices.ContainsFunc(s.Acts, func(a sim.Act) bool { return a.Kind == sim.Return }) {
+				require.Nil(t, s.Bytes(), "AllActs cannot encode Return")
+			} else {
+				require.Equal(t, s, AllActs.Schedule(s.Bytes()))
+			}
 			again, err := ParseSchedule("text", s.String())
 			require.NoError(t, err)
 			require.Equal(t, s, again)
