@@ -6,7 +6,7 @@ import "slices"
 type Move struct {
 	Action  string
 	Message *Message // received; nil for other actions
-	Command Command  // of Invoke, Cancel and FireRequesterSendInvoke
+	Command Command  // set for Invoke, Cancel and FireRequesterSendInvoke
 	Slot    int      // of FireCommanderSendAccept
 	Member  Address  // of Remove
 	Number  int      // of Read

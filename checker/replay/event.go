@@ -16,7 +16,7 @@ type Event struct {
 	Action  string `json:"action"`
 	Node    uint64 `json:"node"`
 	Message string `json:"message,omitempty"` // the received one: the spec's value, canonical
-	Client  uint64 `json:"client,omitempty"`  // of Invoke, Cancel and FireRequesterSendInvoke
+	Client  uint64 `json:"client,omitempty"`  // set for Invoke, Cancel and FireRequesterSendInvoke
 	Seq     uint64 `json:"seq,omitempty"`     // also the number of a Read
 	Slot    uint64 `json:"slot,omitempty"`    // of the Commander; of a checkpoint that is older than the state
 	Member  uint64 `json:"member,omitempty"`  // of Remove: the member that is to leave

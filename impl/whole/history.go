@@ -56,7 +56,7 @@ type query struct {
 
 	server    *server
 	cancelled time.Duration // when its caller gave up, or 0
-	turns     int           // of the server by then
+	turns     int           // the server's event-loop iterations by then
 }
 
 // A history is the oracle for what clients observe.
