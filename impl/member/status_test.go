@@ -1,10 +1,13 @@
 package member
 
 import (
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
@@ -73,5 +76,25 @@ func TestFailedFsyncReportsNoNewVote(t *testing.T) {
 		require.ErrorIs(t, m.Err(), ErrDisk)
 		require.Equal(t, before, m.durableVotes())
 		require.False(t, m.Status().Leads)
+	})
+}
+
+func TestStatusCoversDeliveredResponses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newCluster(t, 1, nil).start(1)
+		var responses atomic.Uint64
+		var clients sync.WaitGroup
+		for range 8 {
+			clients.Go(func() {
+				for range 100 {
+					_, err := m.Invoke(t.Context(), "panic")
+					delivered := responses.Add(1)
+					if !assert.ErrorIs(t, err, ErrPanicked) || !assert.GreaterOrEqual(t, m.Status().Panics, delivered) {
+						return
+					}
+				}
+			})
+		}
+		clients.Wait()
 	})
 }
