@@ -52,9 +52,20 @@ func stream(m paxos.Machine) (write func(io.Writer) error) {
 
 // WriteText writes a large string in chunks. Many writers would copy all of it first.
 func WriteText(w io.Writer, text string) error {
-	out := bufio.NewWriter(struct{ io.Writer }{w})
-	_, _ = out.WriteString(text)
-	return out.Flush()
+	const chunk = 32 << 10
+	s, ok := w.(io.StringWriter)
+	if !ok {
+		out := bufio.NewWriterSize(w, min(len(text), chunk))
+		_, _ = out.WriteString(text) // Flush returns the error
+		return out.Flush()
+	}
+	for ; len(text) > chunk; text = text[chunk:] {
+		if _, err := s.WriteString(text[:chunk]); err != nil {
+			return err
+		}
+	}
+	_, err := s.WriteString(text)
+	return err
 }
 
 // Size returns the size of the text that write writes.
@@ -69,6 +80,11 @@ type counter int
 func (n *counter) Write(b []byte) (int, error) {
 	*n += counter(len(b))
 	return len(b), nil
+}
+
+func (n *counter) WriteString(s string) (int, error) {
+	*n += counter(len(s))
+	return len(s), nil
 }
 
 // Text returns the text that write writes.

@@ -88,6 +88,7 @@ func (l *Log) Store(slot paxos.Slot, machine string) error {
 // storeText writes a text to a file.
 func (l *Log) storeText(machine string) {
 	w := l.NewState()
+	defer w.releaseBuffer()
 	_, err := io.WriteString(w, machine)
 	w.finish(err, machine)
 }

@@ -10,13 +10,14 @@ import (
 )
 
 // padding fills large commands and snapshots.
-var padding = strings.Repeat(".", 2*member.MaxCommand)
+var padding = strings.Repeat(".", 3*member.MaxCommand)
 
 // contents are the bytes of a simulated file. Runs of padding take no memory, since allocating and
 // copying it would be most of the cost of a run. Stored bytes are never overwritten.
 type contents struct {
 	extents []extent
 	size    int
+	spare   []byte // is unused memory; the data of the last extent end where it begins
 }
 
 // An extent is a part of a file that ends at offset end.
@@ -39,12 +40,15 @@ func (c *contents) append(b []byte) {
 			continue
 		}
 		n = min(block, len(b))
-		if last := len(c.extents) - 1; last < 0 || cap(c.extents[last].data)-len(c.extents[last].data) < n {
-			c.extents = append(c.extents, extent{data: make([]byte, 0, 4*block)})
+		if len(c.spare) < n {
+			c.spare = make([]byte, max(n, min(c.size, 16*block)))
+			c.extents = append(c.extents, extent{data: c.spare[:0]})
+		} else if c.extents[len(c.extents)-1].data == nil {
+			c.extents = append(c.extents, extent{data: c.spare[:0]})
 		}
 		last := &c.extents[len(c.extents)-1]
 		c.size += n
-		last.end, last.data, b = c.size, append(last.data, b[:n]...), b[n:]
+		last.end, last.data, c.spare, b = c.size, append(last.data, b[:n]...), c.spare[n:], b[n:]
 	}
 }
 
@@ -88,7 +92,7 @@ func (c *contents) prefix(size int) contents {
 		last.data = slices.Clip(last.data[:len(last.data)-(last.end-size)])
 	}
 	last.end = size
-	return contents{extents, size}
+	return contents{extents: extents, size: size}
 }
 
 // rewrite replaces the bytes from an offset on by what edit makes of them.

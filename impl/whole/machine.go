@@ -234,9 +234,26 @@ func (t *tally) header() string {
 func (t *tally) Snapshot() string {
 	t.checkOpen("Snapshot")
 	if t.inner != nil {
-		return t.header() + pad(t.size) + t.inner.Snapshot()
+		return t.padded(t.header(), t.size) + t.inner.Snapshot()
 	}
-	return t.header() + pad(t.size)
+	return t.padded(t.header(), t.size)
+}
+
+// padded returns a header with padding. Replicas often take snapshots of the same state, and
+// copying a large one is expensive, so a run keeps the latest few.
+func (t *tally) padded(header string, size int) string {
+	if t.w == nil {
+		return header + pad(size)
+	}
+	recent := &t.w.recentSnapshots
+	for _, s := range recent {
+		if len(s) == len(header)+size && strings.HasPrefix(s, header) {
+			return s
+		}
+	}
+	copy(recent[1:], recent[:])
+	recent[0] = header + pad(size)
+	return recent[0]
 }
 
 func pad(size int) string {
@@ -254,7 +271,7 @@ func (f forker) Fork() func() string {
 			return nil
 		}
 	}
-	return func() string { return header + pad(size) + inner() }
+	return func() string { return f.padded(header, size) + inner() }
 }
 
 func (s streamer) Stream() func(io.Writer) error {
@@ -272,7 +289,7 @@ func (s streamer) Stream() func(io.Writer) error {
 		if err := s.injectSnapshotFault(); err != nil {
 			return err
 		}
-		if _, err := io.WriteString(w, pad(size)); err != nil {
+		if err := batch.WriteText(w, pad(size)); err != nil {
 			return err
 		}
 		return inner(w)

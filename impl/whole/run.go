@@ -68,6 +68,8 @@ type world struct {
 	processes []*process // of clients and operators
 	journals  []*journalFile
 
+	recentSnapshots [4]string // see tally.padded
+
 	nodes        []*node
 	lastDisk     paxos.DiskID
 	firstVersion uint64 // of the state machine

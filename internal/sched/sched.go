@@ -47,7 +47,7 @@ func (s Scheduler) Go(f func()) {
 // closed first. Either channel may be nil.
 func Receive[T any](ctx context.Context, s Scheduler, c <-chan T, stop <-chan struct{}) (v T, ok bool) {
 	if s.Simulator != nil {
-		return poll(ctx, s.Simulator, c, stop, time.Time{})
+		return poll(ctx, s.Simulator, c, stop)
 	}
 	done := ctx.Done()
 	if done == nil && stop == nil { // faster than a select
@@ -63,8 +63,7 @@ func Receive[T any](ctx context.Context, s Scheduler, c <-chan T, stop <-chan st
 }
 
 // poll is a select that prefers c, since the runtime would choose among ready cases at random.
-func poll[T any](ctx context.Context, s Simulator, c <-chan T, stop <-chan struct{},
-	deadline time.Time) (v T, ok bool) {
+func poll[T any](ctx context.Context, s Simulator, c <-chan T, stop <-chan struct{}) (v T, ok bool) {
 	done := ctx.Done()
 	s.Block(func() bool {
 		select {
@@ -72,13 +71,14 @@ func poll[T any](ctx context.Context, s Simulator, c <-chan T, stop <-chan struc
 			ok = true
 			return true
 		default:
-			return closed(stop) || closed(done)
+			return received(stop) || received(done)
 		}
-	}, deadline)
+	}, time.Time{})
 	return v, ok
 }
 
-func closed(c <-chan struct{}) bool {
+// received reports whether c has a value, which it takes, or is closed.
+func received(c <-chan struct{}) bool {
 	select {
 	case <-c:
 		return true
@@ -88,14 +88,28 @@ func closed(c <-chan struct{}) bool {
 }
 
 // A Timer lets one goroutine sleep repeatedly. The zero value is ready for use.
-type Timer struct{ timer *time.Timer }
+type Timer struct {
+	timer *time.Timer
+
+	// A simulated Sleep keeps its condition here, so that it allocates nothing.
+	wake  <-chan struct{}
+	woken bool
+	ready func() bool
+}
 
 // Sleep waits for a value from wake, or until the deadline. It reports whether wake ended the wait.
 // If the deadline has passed, it yields to other goroutines.
 func (t *Timer) Sleep(s Scheduler, wake <-chan struct{}, deadline time.Time) (woken bool) {
 	if s.Simulator != nil {
-		_, woken = poll(context.Background(), s.Simulator, wake, nil, deadline)
-		return woken
+		if t.ready == nil {
+			t.ready = func() bool {
+				t.woken = received(t.wake)
+				return t.woken
+			}
+		}
+		t.wake, t.woken = wake, false
+		s.Simulator.Block(t.ready, deadline)
+		return t.woken
 	}
 	d := time.Until(deadline)
 	if d <= 0 {
