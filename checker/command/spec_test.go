@@ -61,7 +61,7 @@ var withoutVerdict = []struct {
 	{name: "no TLC", cfg: goodCfg, want: "java: not found", prepare: func(t *testing.T) {
 		t.Setenv("PATH", t.TempDir())
 	}},
-	{name: "no jar", cfg: goodCfg, want: "none.jar: TLA2TOOLS_JAR names no file", prepare: func(t *testing.T) {
+	{name: "no jar", cfg: goodCfg, want: "none.jar: TLA2TOOLS_JAR is not the path of a file", prepare: func(t *testing.T) {
 		t.Setenv(tlc.JarVariable, filepath.Join(t.TempDir(), "none.jar"))
 	}},
 	{name: "wrong jar", cfg: goodCfg, want: "Big.tla: TLC was cut off: exit status 1 Error",

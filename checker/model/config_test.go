@@ -121,7 +121,7 @@ func TestReadDotIsStrict(t *testing.T) {
 		{"strict digraph DiskGraph {\nnode [shape=box,style=rounded]\n" + newer +
 			"1 -> 1 [label=\"Invoke(1)\",color=\"black\"];\n}", ""},
 		{"strict digraph DiskGraph {\n" + state, ":3: EOF"},
-		{"strict digraph DiskGraph {\n" + state[:100], ":2: the line is cut off"},
+		{"strict digraph DiskGraph {\n" + state[:100], ":2: truncated line"},
 		{"", ":1: EOF"},
 		{"hello\n}", `:1: expected a state or an edge, found "hello"`},
 		{"1 -> 2 [label=\"Fly\"];\n}", ":1: TLC took a step of Fly, which the model does not"},

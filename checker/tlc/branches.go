@@ -1,12 +1,12 @@
 package tlc
 
-// Branch is an arm of an IF or CASE, or the new state of a node in a step.
+// A Branch is an arm of an IF or CASE, or the new state of a node in a step.
 type Branch struct {
-	Name  string // "ReplicaExecute: CASE p = NoopProposal", "Kept: IF Reduced", "Kept: IF Reduced ELSE", "Invoke: Step"
-	Token Token  // with which it begins
+	Name  string // Name is like "Kept: IF Reduced ELSE", "ReplicaExecute: CASE p = NoopProposal" or "Invoke: Step".
+	Token Token  // Token is the first token of the branch.
 }
 
-// Branches lists the branches of a module, in its order.
+// Branches lists the branches of a module in source order.
 func Branches(text string) []Branch {
 	f := branchFinder{text: text, tokens: Tokens(text)}
 	for i := range f.tokens {
@@ -15,7 +15,7 @@ func Branches(text string) []Branch {
 	return f.found
 }
 
-// branchFinder keeps the brackets, IFs and CASEs that are open.
+// A branchFinder tracks the open brackets, IFs and CASEs.
 type branchFinder struct {
 	text     string
 	tokens   []Token
@@ -26,7 +26,7 @@ type branchFinder struct {
 
 type opened struct {
 	token     string
-	condition int // the token at which the condition begins, of an IF or CASE
+	condition int // condition is the index of the first token of an IF's or CASE's condition.
 	guard     string
 }
 
@@ -47,7 +47,7 @@ func (f *branchFinder) token(i int) {
 	case ")", "]", "}", ">>":
 		f.pop("(", "[", "{", "<<")
 	case "THEN":
-		f.top().guard = f.between(i)
+		f.top().guard = f.conditionBefore(i)
 		f.add(f.operator+": IF "+f.top().guard, i+1)
 	case "ELSE":
 		f.popTo("IF")
@@ -61,13 +61,13 @@ func (f *branchFinder) token(i int) {
 		f.step(i)
 	case "->":
 		if f.top().token == "CASE" {
-			f.add(f.operator+": CASE "+f.between(i), i+1)
+			f.add(f.operator+": CASE "+f.conditionBefore(i), i+1)
 		}
 	}
 }
 
-// step finds the second argument of Step and Restart, which is evaluated when the guards of an
-// action let it through.
+// step records the second argument of Step and Restart, which is evaluated only if the action's
+// guards hold.
 func (f *branchFinder) step(i int) {
 	if i < 3 || f.tokens[i-2].Text != "(" || f.tokens[i-3].Column == 1 {
 		return
@@ -77,7 +77,7 @@ func (f *branchFinder) step(i int) {
 	}
 }
 
-// pop closes the innermost of the given constructs, and all that are open in it.
+// pop closes the innermost of the given constructs, and everything inside it.
 func (f *branchFinder) pop(tokens ...string) {
 	f.popTo(tokens...)
 	f.open = f.open[:max(0, len(f.open)-1)]
@@ -94,8 +94,8 @@ func (f *branchFinder) popTo(tokens ...string) {
 	}
 }
 
-// between is the condition of the open construct, on one line. It ends before token i.
-func (f *branchFinder) between(i int) string {
+// conditionBefore returns the open construct's condition, which ends before token i, on one line.
+func (f *branchFinder) conditionBefore(i int) string {
 	from := f.top().condition
 	if from >= i {
 		return ""

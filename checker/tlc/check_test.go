@@ -18,8 +18,8 @@ func cpuBlanked(s string) string {
 	return regexp.MustCompile(`\d+\.\d CPU s`).ReplaceAllString(s, "0.0 CPU s")
 }
 
-// inOrder sorts the models of a table, which are told of as they end. What is told of one is on
-// lines that follow its own.
+// inOrder sorts the rows of a table, which are printed as models finish. Indented lines stay with
+// their row.
 func inOrder(s string) string {
 	models := regexp.MustCompile(`\n([^ ])`).ReplaceAllString(s, "\x00$1")
 	list := strings.Split(strings.TrimSuffix(models, "\n"), "\x00")
@@ -65,7 +65,7 @@ func TestCheckSpecFails(t *testing.T) {
 	require.Zero(t, entries[1].Distinct)
 }
 
-func TestSelect(t *testing.T) {
+func TestSelectTier(t *testing.T) {
 	entries := []Entry{{Name: "a", Tier: Quick}, {Name: "b", Tier: Flaws}, {Name: "c", Tier: Full}}
 	for tier, want := range map[string][]string{Quick: {"a"}, Flaws: {"b"}, Full: {"a", "b", "c"}} {
 		selected, err := Select(entries, tier, nil)
@@ -74,7 +74,7 @@ func TestSelect(t *testing.T) {
 	}
 }
 
-// A model with liveness takes long for its few states.
+// A liveness model is slow despite its few states.
 func TestSmallestFirst(t *testing.T) {
 	live, usual, fresh := Entry{Seconds: 30, Generated: 9}, Entry{Seconds: 2, Generated: 900}, Entry{Trace: 4}
 	require.Equal(t, []int{2, 1, 0}, smallestFirst([]Entry{live, usual, fresh}))
@@ -87,10 +87,10 @@ func TestCheckSpecBadInput(t *testing.T) {
 	}{
 		{Options{Dir: specs, Names: []string{"nope"}},
 			`no model "nope"; there are: counter, never-three, deadlock, stays-away, refinement`},
-		{Options{Dir: specs, Tier: "slow"}, `expected one of ["quick" "flaws" "full"], found "slow"`},
+		{Options{Dir: specs, Tier: "slow"}, `unknown tier "slow": valid tiers are quick, flaws, full`},
 		{Options{Dir: t.TempDir()}, "models.json: cannot read: no such file or directory"},
 		{Options{Dir: specs, Names: []string{"deadlock"}, Distributed: 2},
-			"TLC's distributed mode is for models that pass and have no liveness, found only deadlock"},
+			"cannot check deadlock: TLC's distributed mode supports neither"},
 	} {
 		outcome, err := CheckSpec(t.Context(), io.Discard, c.o)
 		require.Equal(t, BadInput, outcome)
@@ -98,7 +98,7 @@ func TestCheckSpecBadInput(t *testing.T) {
 	}
 }
 
-func TestCompare(t *testing.T) {
+func TestCompareWithPin(t *testing.T) {
 	pass := Entry{Expect: ExpectPass, Distinct: 1, Generated: 1, Depth: 9}
 	violates := Entry{Expect: ExpectViolates, Property: "P", Trace: 1, Cfg: "P.cfg"}
 	fired := []ActionCoverage{{Action: "A", Generated: 1}}
@@ -146,7 +146,7 @@ func TestRepinNeverAcceptsAFailure(t *testing.T) {
 	require.EqualValues(t, 1, entries[0].Distinct)
 }
 
-// What TLC warns of may make its verdict worthless: symmetry with liveness, for one.
+// A warning can invalidate TLC's verdict, for example one about symmetry with liveness.
 func TestWarningsAreShown(t *testing.T) {
 	var b strings.Builder
 	newTable(&b, nil, Options{}).done(Check{Result: Result{Warnings: []string{"Declaring symmetry is dangerous."}}})

@@ -13,7 +13,7 @@ type conjunct struct {
 	name string // "TypeOK: crashes \in 0 .. MaxCrashes"
 	line int
 	from Token
-	to   Token // included
+	to   Token // to is inclusive.
 }
 
 // conjunctsOf lists the operands of each /\ in the part of a module between two
@@ -46,18 +46,18 @@ type conjunctFinder struct {
 	found  []conjunct
 }
 
-// weaker are the operators that bind less than /\, and what else ends an operand of it.
+// weaker lists the operators that bind less tightly than /\, and other tokens that end its
+// operands.
 var weaker = []string{`\/`, "=>", "<=>", "~>", "THEN", "ELSE", "IN", ",", ":", "->", "[]", "==", `/\`}
 
-// begins says whether token i is the /\ or \/ of a list: the first token of its line, or of a list
-// that begins in the line.
+// begins reports whether token i is the bullet of a list item, as opposed to an infix /\ or \/.
 func (c *conjunctFinder) begins(i int) bool {
 	return i == 0 || c.tokens[i-1].Line != c.tokens[i].Line ||
 		slices.Contains(append(weaker, "(", "["), c.tokens[i-1].Text)
 }
 
-// add takes the tokens from first to last, both included, for a conjunct. A list is
-// none: its items are.
+// add records the tokens from first to last, inclusive, as a conjunct. It skips a nested list,
+// whose items are recorded separately.
 func (c *conjunctFinder) add(operator string, first, last int) {
 	if first > last || c.tokens[first].Text == `/\` {
 		return
@@ -67,7 +67,7 @@ func (c *conjunctFinder) add(operator string, first, last int) {
 	c.found = append(c.found, conjunct{name: name, line: from.Line, from: from, to: to})
 }
 
-// start is where the operand begins that ends before the /\ i.
+// start returns the first token of the left operand of the /\ at i.
 func (c *conjunctFinder) start(i int) int {
 	depth := 0
 	for j := i - 1; j >= 0; j-- {
@@ -85,8 +85,8 @@ func (c *conjunctFinder) start(i int) int {
 	return 0
 }
 
-// end is the last token of the operand that begins at i. The item of a list is a whole, unless it
-// is a chain of /\ itself.
+// end returns the last token of the operand that begins at i. A list item is one operand, unless it
+// is itself a chain of /\.
 func (c *conjunctFinder) end(i int, item bool) int {
 	margin := c.tokens[i-1].Column
 	depth, chained := 0, 0
@@ -109,7 +109,7 @@ func (c *conjunctFinder) end(i int, item bool) int {
 				return j - 1
 			}
 			chained = cmp.Or(chained, j)
-		case item && (t.Text == `/\` || t.Text == `\/`) && c.begins(j): // a list within: the whole is one operand
+		case item && (t.Text == `/\` || t.Text == `\/`) && c.begins(j): // An item with a nested list is one operand.
 			chained, greedy = 0, true
 		case !slices.Contains(weaker, t.Text):
 		case item:
@@ -121,8 +121,8 @@ func (c *conjunctFinder) end(i int, item bool) int {
 	return len(c.tokens) - 1
 }
 
-// without writes the module with each conjunct c as (Without(17) \/ (c)), numbered from 1. Each
-// stays in its column, as lists are aligned by columns.
+// without rewrites each conjunct c as (Without(17) \/ (c)), numbering them from 1. Conjuncts keep
+// their columns, because lists are aligned by column.
 func without(text string, all []conjunct) string {
 	inserted := map[int]string{}
 	for i, c := range all {

@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// InputError is a mistake in a file the user wrote: a module, a configuration, models.json.
+// An InputError is a mistake in a module, a configuration or models.json.
 type InputError struct {
 	File   string
-	Line   int // 0 when unknown
-	Column int // 0 when unknown
+	Line   int // Line is 0 if unknown.
+	Column int // Column is 0 if unknown.
 	Msg    string
-	Parse  bool // SANY does not take the module for one
+	Parse  bool // Parse is set if SANY, TLC's parser, rejected the module.
 }
 
 func (e *InputError) Error() string {
@@ -30,9 +30,9 @@ func (e *InputError) Error() string {
 
 // sanyLog is the output of SANY, TLC's parser, outside message frames.
 type sanyLog struct {
-	files map[string]string // module name → path
-	last  string            // module parsed last
-	lines []string          // everything from the first sign of an error on
+	files map[string]string // files maps module names to paths.
+	last  string            // last is the module that was parsed last.
+	lines []string          // lines holds the output from the first error on.
 }
 
 var sanyErrors = regexp.MustCompile(
@@ -73,7 +73,7 @@ func lastPosition(text string) string {
 	return last
 }
 
-// stackTop returns the line of the innermost expression, where TLC could not compute a fingerprint.
+// stackTop returns the line for the innermost expression whose fingerprint TLC could not compute.
 func stackTop(text string) string {
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "0) ") {
@@ -83,7 +83,7 @@ func stackTop(text string) string {
 	return ""
 }
 
-// inputError turns TLC's many lines about a wrong input into one.
+// inputError condenses TLC's multi-line report about bad input to one line.
 func (p *parser) inputError() error {
 	text := oneLine(p.problem.text)
 	switch {
@@ -104,12 +104,12 @@ func (p *parser) inputError() error {
 		return &InputError{File: p.cfg, Msg: text}
 	}
 	line, column, module := position(p.problem.location)
-	return &InputError{File: p.path(module), Line: line, Column: column, Msg: ends(text)}
+	return &InputError{File: p.path(module), Line: line, Column: column, Msg: elideMiddle(text)}
 }
 
-// ends leaves out the middle of a long text: TLC may print a whole function between its action and
-// the error.
-func ends(text string) string {
+// elideMiddle shortens a long message: TLC may print a whole function between the action and the
+// error.
+func elideMiddle(text string) string {
 	const most = 300
 	if len(text) <= 2*most {
 		return text
@@ -117,8 +117,8 @@ func ends(text string) string {
 	return strings.ToValidUTF8(text[:most]+" … "+text[len(text)-most:], "")
 }
 
-// path returns the file of a module, the model's own when the name is not known. A file beside the
-// model's module is named as that one is, not by the absolute path that SANY prints.
+// path returns the file of a module, or the model's own file if the module is unknown. For a file
+// in the model's directory it keeps the user's spelling, not SANY's absolute path.
 func (p *parser) path(module string) string {
 	beside := filepath.Join(filepath.Dir(p.module), module+".tla")
 	if _, err := os.Stat(beside); err == nil {
@@ -136,12 +136,12 @@ func (p *parser) sanyError() error {
 	for i, line := range p.sany.lines {
 		l, c, module := position(line)
 		switch {
-		// semantic: the position, a blank line, the message
+		// A semantic error is a position, a blank line and the message.
 		case l > 0 && module != "" && strings.HasPrefix(strings.ToLower(line), "line "):
 			e.File, e.Line, e.Column = p.path(module), l, c
 			e.Msg = firstNonEmpty(p.sany.lines[i+1:])
 			return e
-		case l > 0: // syntax: message and position on one line
+		case l > 0: // A syntax error has the message and the position on one line.
 			e.Line, e.Column, e.Msg = l, c, line
 			return e
 		case strings.Contains(line, "Cannot find source file"):

@@ -2,9 +2,8 @@ package tlc
 
 import "fmt"
 
-// changes renders the variables of a state that differ from those of the state before it: of a
-// function or a record the fields that changed, of a set the members that came and went. Without a
-// state before, all of them.
+// changes describes how vars differ from the previous state: the changed fields of a function or
+// record, and the added and removed elements of a set. If old is empty, it lists all variables.
 func changes(old, vars []Variable) []string {
 	var lines []string
 	before := map[string]string{}
@@ -32,7 +31,7 @@ func diff(path string, a, b Value) []string {
 	case a.String() == b.String():
 		return nil
 	case a.Kind == Set && b.Kind == Set:
-		return append(members(path+" gains ", b, a), members(path+" loses ", a, b)...)
+		return append(setDifference(path+" gains ", b, a), setDifference(path+" loses ", a, b)...)
 	case a.Kind == b.Kind && (a.Kind == Record || a.Kind == Function):
 		return diffFields(path, a, b)
 	case a.Kind == Sequence && b.Kind == Sequence && len(a.Items) == len(b.Items):
@@ -46,8 +45,8 @@ func diff(path string, a, b Value) []string {
 	}
 }
 
-// members lists the items of a that b lacks.
-func members(prefix string, a, b Value) []string {
+// setDifference returns a line for each item of a that is not in b.
+func setDifference(prefix string, a, b Value) []string {
 	has := map[string]bool{}
 	for _, item := range b.Items {
 		has[item.String()] = true

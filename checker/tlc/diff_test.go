@@ -28,7 +28,7 @@ func TestParseValue(t *testing.T) {
 	}
 }
 
-func TestChanges(t *testing.T) {
+func TestStateChanges(t *testing.T) {
 	for _, c := range []struct {
 		name, old, now string
 		want           []string
@@ -52,7 +52,7 @@ func TestChanges(t *testing.T) {
 	require.Equal(t, []string{"x = 1"}, changes(nil, []Variable{{"x", "1"}}))
 }
 
-func TestCanonical(t *testing.T) {
+func TestCanonicalValues(t *testing.T) {
 	for text, want := range map[string]string{
 		`{3, 10, 1, 3}`:              `{1, 3, 10}`,
 		`1..3`:                       `{1, 2, 3}`,

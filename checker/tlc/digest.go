@@ -117,8 +117,8 @@ func (in *inputs) readNamed(name string) error {
 	return nil
 }
 
-// Stale returns the names of the models whose pinned results are for other inputs than the present
-// ones. Models that are marked Unverified are not among them.
+// Stale returns the names of the models whose inputs have changed since they were pinned. It skips
+// models that are marked Unverified.
 func Stale(dir string, entries []Entry) (names []string, err error) {
 	for _, e := range entries {
 		digest, err := e.Inputs(dir)

@@ -18,9 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A model of Log, which any machine checks in a second, is checked by two processes and compared
-// with what is pinned.
-func TestDistributed(t *testing.T) {
+// A server and a worker check a small model, whose pin is deliberately off by one.
+func TestDistributedComparesStateCount(t *testing.T) {
 	t.Parallel()
 	e := Entry{Name: "alone", Module: "MCLogAlone.tla", Cfg: "models/MCLogAlone.cfg", Expect: ExpectPass, HeapMB: 256,
 		Distinct: 2369}
@@ -32,15 +31,14 @@ func TestDistributed(t *testing.T) {
 	require.Equal(t, []string{"distinct: pinned 2369, found 2368"}, checks[0].Failures)
 }
 
-// The server listens on the loopback interface only. The worker starts when the test has seen
-// that, and not before.
-func TestDistributedListens(t *testing.T) {
+// The server listens only on the loopback interface. The worker waits until the test has seen that.
+func TestDistributedServerListensOnLoopback(t *testing.T) {
 	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("reads /proc")
 	}
 	m := spec("Counter", "Counter")
-	r, err := m.prepared(t.Context(), func(ctx context.Context, toolbox Toolbox, dir string) (Result, error) {
+	r, err := m.withWorkDir(t.Context(), func(ctx context.Context, toolbox Toolbox, dir string) (Result, error) {
 		port, err := freePort()
 		require.NoError(t, err)
 		pid := filepath.Join(dir, "pid")
@@ -58,10 +56,10 @@ func TestDistributedListens(t *testing.T) {
 					return strings.HasSuffix(a, fmt.Sprintf(":%04X", port))
 				}) {
 					time.Sleep(20 * time.Millisecond)
-					at = listens(pid)
+					at = listenAddresses(pid)
 				}
 				for _, address := range at {
-					assert.Regexp(t, "0100007F:", address, "127.0.0.1, and for IPv6 with other digits before it")
+					assert.Regexp(t, "0100007F:", address, "not 127.0.0.1 or its IPv6 mapping")
 				}
 				_, _ = io.WriteString(sees, "go\n")
 				_ = sees.Close()
@@ -77,9 +75,9 @@ func shell(ctx context.Context, script string, args ...string) *exec.Cmd {
 	return exec.CommandContext(ctx, "sh", append([]string{"-c", script}, args...)...)
 }
 
-// listens lists where the process whose number is in a file listens: addresses and ports in
-// hexadecimal, as Linux writes them.
-func listens(file string) (at []string) {
+// listenAddresses returns the listening sockets of the process whose ID is in file, in the
+// hexadecimal format of /proc.
+func listenAddresses(file string) (at []string) {
 	pid, _ := os.ReadFile(file)
 	process := filepath.Join("/proc", strings.TrimSpace(string(pid)))
 	open, _ := filepath.Glob(process + "/fd/*")
@@ -102,14 +100,14 @@ func listens(file string) (at []string) {
 func TestDistributedErrors(t *testing.T) {
 	t.Parallel()
 	_, err := RunDistributed(t.Context(), spec("Counter", "Spec"), 0)
-	require.EqualError(t, err, "workers: expected at least 1, found 0")
+	require.EqualError(t, err, "distributed mode needs at least 1 worker, not 0")
 	var input *InputError
 	_, err = RunDistributed(t.Context(), spec("Nope", "Spec"), 1)
 	require.ErrorAs(t, err, &input)
 	live, err := Entry{Module: "MCLive.tla", Cfg: "models/MCLiveL7.cfg"}.model("../../spec", 1)
 	require.NoError(t, err)
 	_, err = RunDistributed(t.Context(), live, 1)
-	require.ErrorContains(t, err, "MCLiveL7.cfg: expected INIT and NEXT, found SPECIFICATION")
+	require.ErrorContains(t, err, "MCLiveL7.cfg: use INIT and NEXT instead of SPECIFICATION")
 }
 
 // A server whose workers have all failed would wait forever.
@@ -134,12 +132,12 @@ func TestDistributedWorkersFail(t *testing.T) {
 	}
 }
 
-// Package tlc has no Java compiler: classes are compiled with -update, and this tells when one is
-// older than its source.
+// The Java classes are checked in. This test fails if one is older than its source; -update
+// recompiles them.
 func TestClassesAreCompiled(t *testing.T) {
-	for folder, name := range map[string]string{"loopback": "Loopback",
+	for directory, name := range map[string]string{"loopback": "Loopback",
 		"counting": "CostModelCreator", "levels": "FastTool"} {
-		source, err := os.ReadFile(filepath.Join(folder, name+".java"))
+		source, err := os.ReadFile(filepath.Join(directory, name+".java"))
 		require.NoError(t, err)
 		if *update {
 			toolbox, err := Find(t.Context(), os.Stderr)
@@ -147,17 +145,17 @@ func TestClassesAreCompiled(t *testing.T) {
 			compiled := t.TempDir()
 			out, err := exec.Command("java", "-m", "jdk.compiler/com.sun.tools.javac.Main", "-g:none", "-source",
 				"11", "-target", "11", "-cp", toolbox.Jar, "-d", compiled,
-				filepath.Join(folder, name+".java")).CombinedOutput()
+				filepath.Join(directory, name+".java")).CombinedOutput()
 			require.NoError(t, err, "%s", out)
 			classes, err := filepath.Glob(filepath.Join(compiled, "*", "*", "*", name+".class"))
 			require.NoError(t, err)
 			class, err := os.ReadFile(append(classes, filepath.Join(compiled, name+".class"))[0])
 			require.NoError(t, err)
-			require.NoError(t, os.WriteFile(filepath.Join(folder, name+".class"), class, 0o644))
+			require.NoError(t, os.WriteFile(filepath.Join(directory, name+".class"), class, 0o644))
 		}
-		class, err := os.ReadFile(filepath.Join(folder, name+".class"))
+		class, err := os.ReadFile(filepath.Join(directory, name+".class"))
 		require.NoError(t, err)
-		golden(t, filepath.Join(folder, "sums"),
+		golden(t, filepath.Join(directory, "sums"),
 			fmt.Sprintf("%x %s.java\n%x %s.class\n", sha256.Sum256(source), name, sha256.Sum256(class), name))
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"multipaxos/checker/docs"
 )
 
-// TestDocs holds the tables in docs/spec.md against models.json and the configurations.
+// The tables in docs/spec.md must match models.json and the configurations.
 func TestDocs(t *testing.T) {
 	entries, err := ReadModels("../../spec/models.json")
 	require.NoError(t, err)
@@ -31,7 +31,7 @@ var (
 	ballotList = regexp.MustCompile(`(?m)^(\w+) == <<([0-9, ]+)>>`)
 )
 
-// boundRows are the bounds of the models that pass.
+// boundRows returns the table of the bounds of the models that pass.
 func boundRows(t *testing.T, entries []Entry) []string {
 	rows := []string{"| model | nodes | commands | ballots | slots | crashes | disks | messages |",
 		"|---|--:|--:|---|--:|--:|--:|---|"}
@@ -56,7 +56,7 @@ func boundRows(t *testing.T, entries []Entry) []string {
 	return rows
 }
 
-// ballots says how many ballots each node has: "2 + 1".
+// ballots returns the number of ballots of each node, as in "2 + 1".
 func ballots(t *testing.T, name string) string {
 	modules, err := filepath.Glob("../../spec/*.tla")
 	require.NoError(t, err)
@@ -84,8 +84,7 @@ func modelRows(entries []Entry) []string {
 	return rows
 }
 
-// expected holds the columns of what is pinned. A violation pins no counts, only the
-// length of its trace.
+// expected returns the columns for the pinned result. A violation pins only its trace length.
 func expected(e Entry) string {
 	if e.Unverified {
 		return "**unverified** | |"

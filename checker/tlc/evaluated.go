@@ -8,19 +8,19 @@ import (
 	"strings"
 )
 
-// place is where an expression begins.
-type place struct {
+// A sourcePos is the position at which an expression begins.
+type sourcePos struct {
 	module       string
 	line, column int
 }
 
-// tellEvaluated has the run say where the expressions begin that it evaluates, and returns the set
-// that it fills. The set stays empty where another TLC runs than the pinned one.
-func (m *Model) tellEvaluated() map[place]bool {
-	evaluated := map[place]bool{}
+// recordEvaluated makes the run report each expression that it evaluates, and returns the set that
+// will hold their positions. The set stays empty unless the pinned TLC version is used.
+func (m *Model) recordEvaluated() map[sourcePos]bool {
+	evaluated := map[sourcePos]bool{}
 	m.Defines = append(m.Defines, "evaluated=true")
 	m.Output = func(line string) {
-		var p place
+		var p sourcePos
 		if _, err := fmt.Sscanf(line, "evaluated %s %d %d", &p.module, &p.line, &p.column); err == nil {
 			evaluated[p] = true
 		}
@@ -28,9 +28,9 @@ func (m *Model) tellEvaluated() map[place]bool {
 	return evaluated
 }
 
-// reachedInChecks counts the branches that the models took while they were checked. If that
-// leaves a failure, [Reach] has to look: it is slower, and also sees an arm that is only @,
-// which has no place.
+// reachedInChecks computes branch coverage from the runs in checks. If enough is false, the caller
+// must use [Reach], which is slower but also sees an arm that consists only of @ and thus has no
+// position.
 func reachedInChecks(dir, tier string, checks []Check) (found Reached, enough bool, err error) {
 	listed, err := listedFor(dir, tier)
 	if err != nil {
@@ -45,11 +45,11 @@ func reachedInChecks(dir, tier string, checks []Check) (found Reached, enough bo
 	for _, module := range reachModules {
 		text, err := os.ReadFile(filepath.Join(dir, module))
 		if err != nil {
-			continue // another specification may lack it
+			continue // A user's specification may lack this module.
 		}
 		for _, b := range Branches(string(text)) {
 			r.names = append(r.names, b.Name)
-			at := place{strings.TrimSuffix(module, ".tla"), b.Token.Line, b.Token.Column}
+			at := sourcePos{strings.TrimSuffix(module, ".tla"), b.Token.Line, b.Token.Column}
 			if i := slices.IndexFunc(order, func(i int) bool { return checks[i].evaluated[at] }); i >= 0 {
 				r.take(b.Name, entries[order[i]].Name)
 			}

@@ -10,21 +10,21 @@ import (
 	"strings"
 )
 
-// maxState bounds a line of a dumped graph: a state.
+// maxState limits the length of a line in a dumped graph. Each state is one line.
 const maxState = 16 << 20
 
 var unescape = strings.NewReplacer(`\n`, "\n", `\"`, `"`, `\\`, `\`)
 
-// GraphReader gets a graph that TLC dumped (-dump dot,actionlabels). States have
-// TLC's fingerprints.
+// A GraphReader parses a state graph written by TLC's -dump dot,actionlabels. States are identified
+// by their fingerprints.
 type GraphReader struct {
-	State func(fingerprint int64, text string, initial bool) error // once for each
-	Edge  func(from, to int64, action string) error                // once for each way to take the action
+	State func(fingerprint int64, text string, initial bool) error // State is called once per state.
+	Edge  func(from, to int64, action string) error                // Edge is called once per transition.
 
 	seen map[int64]bool
 }
 
-// Read reads a file. What it cannot read is an *[InputError] with the line.
+// Read parses the file at path. It reports malformed input as an *[InputError].
 func (r GraphReader) Read(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
@@ -58,9 +58,9 @@ func readLine(in *bufio.Reader) (string, error) {
 		case err == nil:
 			return strings.TrimSuffix(b.String(), "\n"), nil
 		case errors.Is(err, io.EOF) && b.String() == "}":
-			return "}", nil // TLC ends the file without a line feed
+			return "}", nil // TLC writes no final newline.
 		case errors.Is(err, io.EOF) && b.Len() > 0:
-			return "", errors.New("the line is cut off")
+			return "", errors.New("truncated line")
 		case !errors.Is(err, bufio.ErrBufferFull):
 			return "", err
 		case b.Len() > maxState:
@@ -94,12 +94,12 @@ func (r *GraphReader) line(line string) error {
 }
 
 func (r *GraphReader) state(fingerprint int64, label string) error {
-	at := strings.Index(label, `",tooltip="`) // a newer TLC writes each state twice
+	at := strings.Index(label, `",tooltip="`) // Newer versions of TLC repeat the state as a tooltip.
 	if at < 0 {
 		at = strings.LastIndexByte(label, '"')
 	}
 	if at < 0 {
-		return errors.New("expected the end of a state")
+		return errors.New("unterminated state label")
 	}
 	if r.seen[fingerprint] {
 		return nil

@@ -13,15 +13,14 @@ import (
 
 const protocolSpec = "../../spec"
 
-// held finds the invariants in the tables of MCInvariants.tla and MCLogInvariants.tla,
-// with their names.
-var held = regexp.MustCompile(`([A-Z]\w+) \|-> ([A-Z]\w+)(!1!1)?[,\]]`)
+// invariantEntry matches an entry of the tables in MCInvariants.tla and MCLogInvariants.tla.
+var invariantEntry = regexp.MustCompile(`([A-Z]\w+) \|-> ([A-Z]\w+)(!1!1)?[,\]]`)
 
-// invariants are the names in these tables.
+// invariants returns the names in a module's table of invariants.
 func invariants(t *testing.T, module string) (names []string) {
 	text, err := os.ReadFile(filepath.Join(protocolSpec, module))
 	require.NoError(t, err)
-	for _, m := range held.FindAllSubmatch(text, -1) {
+	for _, m := range invariantEntry.FindAllSubmatch(text, -1) {
 		if string(m[1]) == string(m[2]) {
 			names = append(names, string(m[1]))
 		}
@@ -34,8 +33,7 @@ func checkedBy(config string) []string {
 	return configWords(filepath.Join(protocolSpec, config), "INVARIANT", "INVARIANTS", "PROPERTY", "PROPERTIES")
 }
 
-// TestModelsCheckAllInvariants holds that no model of the protocol leaves out an invariant, and
-// neither does the judge of traces.
+// Every model of the protocol, and trace validation, must check every invariant.
 func TestModelsCheckAllInvariants(t *testing.T) {
 	entries, err := ReadModels(filepath.Join(protocolSpec, ModelsFile))
 	require.NoError(t, err)
@@ -49,23 +47,23 @@ func TestModelsCheckAllInvariants(t *testing.T) {
 		if pair {
 			want = append(slices.Clone(all), "Refinement")
 		}
-		if e.Name == "welcome" { // it begins with decisions for which nobody voted
+		if e.Name == "welcome" { // This model starts with decisions that have no votes.
 			want = slices.DeleteFunc(slices.Clone(all), func(name string) bool { return name == "DecidedChosen" })
 		}
 		require.ElementsMatch(t, want, checkedBy(e.Cfg), e.Name)
 	}
 	require.ElementsMatch(t, append(slices.Clone(all), "StepsAreNamed"), checkedBy("TraceStrict.cfg"))
-	judge, err := os.ReadFile(filepath.Join(protocolSpec, "Trace.tla"))
+	validator, err := os.ReadFile(filepath.Join(protocolSpec, "Trace.tla"))
 	require.NoError(t, err)
 	for _, name := range all {
-		require.True(t, regexp.MustCompile(`->\s+"`+name+`"`).Match(judge),
+		require.True(t, regexp.MustCompile(`->\s+"`+name+`"`).Match(validator),
 			"Trace.tla reports no violation of %s", name)
 	}
 }
 
-// TestPropertiesAreBroken holds that a model breaks each property that others check: one that is
-// always true would pass all of those.
-func TestPropertiesAreBroken(t *testing.T) {
+// Each property that a model checks must be violated by some other model. Otherwise it could be
+// vacuous.
+func TestEveryPropertyIsViolatedBySomeModel(t *testing.T) {
 	entries, err := ReadModels(filepath.Join(protocolSpec, ModelsFile))
 	require.NoError(t, err)
 	broken := append(invariants(t, "MCInvariants.tla"), invariants(t, "MCLogInvariants.tla")...)

@@ -9,14 +9,14 @@ import (
 // Token is a word, number, string or symbol of a TLA+ module.
 type Token struct {
 	Text         string
-	Offset       int // in bytes
-	Line, Column int // from 1, as TLC counts them
+	Offset       int // Offset is in bytes.
+	Line, Column int // Line and Column start at 1, as in TLC.
 }
 
-// End is the offset behind t.
+// End returns the offset just after t.
 func (t Token) End() int { return t.Offset + len(t.Text) }
 
-// symbols are the tokens of several characters, longest first where one begins another.
+// symbols lists the multi-character tokens. A token precedes its prefixes.
 var symbols = []string{"|->", "<=>", "[]", "<<", ">>", `/\`, `\/`, "==", "=>", "<=", ">=",
 	"->", "<-", "..", ":>", "@@", "/="}
 
@@ -28,8 +28,8 @@ func Tokens(text string) []Token {
 	return l.tokens
 }
 
-// Defines says whether tokens begin with the definition of an operator: at the left margin a name,
-// perhaps parameters, and then ==. Definitions further right belong to a LET.
+// Defines reports whether tokens begin with a top-level operator definition: a name at the left
+// margin, optional parameters, and ==. Indented definitions belong to a LET.
 func Defines(tokens []Token) bool {
 	for i, t := range tokens {
 		switch {
@@ -72,7 +72,7 @@ func (l *lexer) next() bool {
 	return true
 }
 
-// skip passes over n bytes, which may hold line ends.
+// skip advances by n bytes, counting newlines.
 func (l *lexer) skip(n int) {
 	for i := l.at; i < l.at+n; i++ {
 		if l.text[i] == '\n' {

@@ -9,9 +9,9 @@ import (
 	"multipaxos/internal/glob"
 )
 
-// livenessProperty returns a property of a configuration that needs TLC's search for liveness,
-// which its distributed mode leaves out in silence. It recognizes the property by the operators in
-// its definition, and in the definitions that this one uses. Empty: there is none.
+// livenessProperty returns the first liveness property of a configuration, or "". TLC's distributed
+// mode would silently ignore it. Liveness is recognized by the temporal operators in the property's
+// definition and in the definitions that it uses.
 func livenessProperty(module, config string) string {
 	properties := configProperties(config)
 	if len(properties) == 0 {
@@ -19,19 +19,19 @@ func livenessProperty(module, config string) string {
 	}
 	defined := definitions(filepath.Dir(module))
 	for _, property := range properties {
-		if uses(defined, property, map[string]bool{}) {
+		if usesLiveness(defined, property, map[string]bool{}) {
 			return property
 		}
 	}
 	return ""
 }
 
-// definitions are the definitions in all modules of a folder, by the names of their operators.
-func definitions(folder string) map[string][]Token {
+// definitions returns the tokens of each operator defined in a directory's modules.
+func definitions(directory string) map[string][]Token {
 	defined := map[string][]Token{}
-	files, _ := glob.In(folder, "*.tla")
+	files, _ := glob.In(directory, "*.tla")
 	for _, file := range files {
-		text, _ := os.ReadFile(file) // TLC reports files that it cannot read
+		text, _ := os.ReadFile(file) // TLC reports unreadable files.
 		tokens, name := Tokens(string(text)), ""
 		for i, t := range tokens {
 			if Defines(tokens[i:]) {
@@ -45,20 +45,21 @@ func definitions(folder string) map[string][]Token {
 	return defined
 }
 
-// uses says whether a definition is temporal, or one that it uses.
-func uses(defined map[string][]Token, name string, seen map[string]bool) bool {
+// usesLiveness reports whether the named definition, or one that it uses, expresses liveness.
+func usesLiveness(defined map[string][]Token, name string, seen map[string]bool) bool {
 	if seen[name] {
 		return false
 	}
 	seen[name] = true
 	tokens := defined[name]
-	return slices.ContainsFunc(tokens, func(t Token) bool { return uses(defined, t.Text, seen) }) || temporal(tokens)
+	return slices.ContainsFunc(tokens, func(t Token) bool { return usesLiveness(defined, t.Text, seen) }) ||
+		hasLivenessOperator(tokens)
 }
 
-// temporal finds fairness, <> and ~>, which are two tokens each, and a [] that is no conjunct of
-// the whole.
-func temporal(tokens []Token) bool {
-	before, inCase := Token{}, false // before is the last token that is no opening bracket
+// hasLivenessOperator looks for fairness, <> and ~> (two tokens each), and a [] that is not a
+// top-level conjunct.
+func hasLivenessOperator(tokens []Token) bool {
+	before, inCase := Token{}, false // before is the last token other than "(".
 	for i, t := range tokens {
 		switch {
 		case strings.HasPrefix(t.Text, "WF_") || strings.HasPrefix(t.Text, "SF_"),

@@ -30,11 +30,11 @@ Nested == [](x = 1 => [](x # 0))
 		_, err := RunDistributed(t.Context(), Model{Module: module, Config: config,
 			Toolbox: &Toolbox{Java: "false"}}, 1)
 		require.ErrorContains(t, err, map[bool]string{true: "TLC was cut off",
-			false: "expected no liveness"}[found == ""])
+			false: "is a liveness property"}[found == ""])
 	}
 	entries, err := ReadModels("../../spec/models.json")
 	require.NoError(t, err)
-	for _, e := range entries { // those of the protocol with INIT and NEXT have no liveness
+	for _, e := range entries { // The protocol's models with INIT and NEXT have no liveness property.
 		require.Equal(t, e.Expect == ExpectPass && !hasFairness("../../spec/"+e.Cfg),
 			Distributable("../../spec", e), e.Name)
 	}

@@ -10,14 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMutantsOfInvariants takes each conjunct out of the invariants and step properties, one at a
-// time: some step of the model that breaks them must then break something else than before.
+// TestMutantsOfInvariants removes each conjunct of the invariants and action properties in turn.
+// Each removal must change what some step of the violating model breaks.
 func TestMutantsOfInvariants(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs TLC")
 	}
-	t.Setenv(ResultsVariable, results) // of the specification this test is, and not of this package
-	for _, j := range []judged{
+	t.Setenv(ResultsVariable, results) // This test checks the specification, so cached results are fine.
+	for _, j := range []invariantModule{
 		{"MultiPaxos.tla", "(* What holds in every state", "(* Theorems.", "MCInvariants"},
 		{"Log.tla", "(* What follows from that", "\nTHEOREM", "MCLogInvariants"},
 	} {
@@ -25,10 +25,11 @@ func TestMutantsOfInvariants(t *testing.T) {
 	}
 }
 
-// judged is a module whose invariants stand between two texts, and the model that breaks them.
-type judged struct{ module, from, to, breaker string }
+// An invariantModule is a module whose invariants lie between two markers, with the model that
+// violates them.
+type invariantModule struct{ module, from, to, breaker string }
 
-func (j judged) test(t *testing.T) {
+func (j invariantModule) test(t *testing.T) {
 	spec, err := os.ReadFile(filepath.Join(protocolSpec, j.module))
 	require.NoError(t, err)
 	all := conjunctsOf(string(spec), j.from, j.to)
@@ -46,7 +47,7 @@ func (j judged) test(t *testing.T) {
 			}
 		})
 		again = err != nil
-		if again { // without the last one TLC cannot evaluate the invariant: that is noticed, too
+		if again { // TLC cannot evaluate the invariant without the last conjunct, so that one is needed.
 			require.NotZero(t, last, "%v", err)
 			require.False(t, noticed[last], "%v", err)
 			noticed[last] = true
@@ -54,14 +55,14 @@ func (j judged) test(t *testing.T) {
 	}
 	for i, c := range all {
 		if !noticed[i+1] {
-			t.Errorf("%s:%d: nothing in %s.tla notices when this is taken out: add a change that breaks it\n\t%s",
+			t.Errorf("%s:%d: removing this conjunct has no effect on %s.tla: add a step that violates it\n\t%s",
 				j.module, c.line, j.breaker, c.name)
 		}
 	}
 }
 
-// notice evaluates at each step what it broke, without each conjunct in turn, or all, if
-// it broke nothing.
+// notice re-evaluates, at each step and without each conjunct in turn, the invariants that the step
+// broke, or all of them if it broke none.
 const notice = `
 StillHolds(name) == CASE %s
 Notice(i) ==
@@ -72,15 +73,15 @@ Notice(i) ==
 Noticed == (\A i \in {%s} : Notice(i)) /\ TLCSet(0, 0)
 ====`
 
-// without runs the breaking model, with the conjuncts not noticed yet taken out in turn.
-func (j judged) without(t *testing.T, spec string, all []conjunct, noticed []bool, output func(string)) error {
+// without runs the violating model, removing in turn each conjunct that is not known to be needed.
+func (j invariantModule) without(t *testing.T, spec string, all []conjunct, noticed []bool, output func(string)) error {
 	dir := t.TempDir()
 	breaker, err := os.ReadFile(filepath.Join(protocolSpec, j.breaker+".tla"))
 	require.NoError(t, err)
 	config, err := os.ReadFile(filepath.Join(protocolSpec, "models", j.breaker+".cfg"))
 	require.NoError(t, err)
 	var arms, names, open []string
-	for _, m := range held.FindAllStringSubmatch(string(breaker), -1) {
+	for _, m := range invariantEntry.FindAllStringSubmatch(string(breaker), -1) {
 		if m[1] == m[2] {
 			prime := map[bool]string{true: "'"}[m[3] == ""]
 			arms = append(arms, fmt.Sprintf("name = %q -> %s%s%s", m[1], m[2], m[3], prime))

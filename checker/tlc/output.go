@@ -59,20 +59,18 @@ const (
 	startPrefix = frame + "STARTMSG "
 	endPrefix   = frame + "ENDMSG "
 
-	// maxLine bounds one line of TLC output: a state with thousands of messages fits, a runaway
-	// does not.
+	// maxLine limits one line of TLC's output. A state with thousands of messages fits.
 	maxLine = 16 << 20
 )
 
-// message is one framed message of TLC's -tool output. code 0 is text outside any frame, which SANY
-// writes.
+// A message is one frame of TLC's -tool output. Code 0 marks unframed text, which SANY writes.
 type message struct {
 	code, severity int
 	text           string
 }
 
-// readMessages calls handle for every message and every unframed line of r, in order of their ends:
-// TLC nests a message in another when an exception carries one.
+// readMessages calls handle for each message and each unframed line of r. Messages can nest, as
+// when an exception carries one; the inner message is handled first.
 func readMessages(r io.Reader, handle func(message)) error {
 	scanner := bufio.NewScanner(r)
 	scanner.Buffer(make([]byte, 0, 64<<10), maxLine)
@@ -88,12 +86,12 @@ func readMessages(r io.Reader, handle func(message)) error {
 			open = append(open, m)
 		case strings.HasPrefix(line, endPrefix):
 			if len(open) == 0 {
-				return fmt.Errorf("TLC output: %q ends no message", line)
+				return fmt.Errorf("TLC output: %q has no matching STARTMSG", line)
 			}
 			last := len(open) - 1
 			handle(open[last])
 			if last > 0 {
-				open[last-1].text += open[last].text // the error during the action that the outer message names
+				open[last-1].text += open[last].text // The inner message is the cause of the outer one.
 			}
 			open = open[:last]
 		case len(open) > 0:
@@ -112,7 +110,7 @@ func readMessages(r io.Reader, handle func(message)) error {
 func parseStart(s string) (message, error) {
 	var m message
 	if _, err := fmt.Sscanf(s, "%d:%d "+frame, &m.code, &m.severity); err != nil {
-		return m, fmt.Errorf("TLC output: message header: expected code:severity, found %q", s)
+		return m, fmt.Errorf("TLC output: malformed message header %q", s)
 	}
 	return m, nil
 }
@@ -122,13 +120,13 @@ type parser struct {
 	result   Result
 	progress func(Progress)
 	output   func(string)
-	cfg      string // path, for error locations
-	module   string // path, for error locations
+	cfg      string // cfg and module are paths, for error messages.
+	module   string
 
-	finished bool // TLC said that it ended, well or not
-	noError  bool // TLC said that the search is complete
+	finished bool // finished is set once TLC reports its end, successful or not.
+	noError  bool // noError is set once TLC reports a complete search.
 	hasStats bool
-	problem  problem // the first error that is no verdict
+	problem  problem // problem is the first error that is not a verdict.
 	sany     sanyLog
 }
 
@@ -136,7 +134,7 @@ type parser struct {
 type problem struct {
 	code     int
 	text     string
-	location string // innermost expression, "line 5, column 14 ... in M"
+	location string // location is the innermost expression: "line 5, column 14 ... in M".
 }
 
 func (p *parser) handle(m message) {
@@ -157,7 +155,7 @@ func (p *parser) handle(m message) {
 	case codeDepth:
 		p.result.Depth = int(firstNumber(m.text))
 	case codeCoverageStart:
-		p.result.Coverage = nil // each report holds all counts so far
+		p.result.Coverage = nil // Each report is cumulative.
 	case codeActionCoverage:
 		p.addCoverage(m.text)
 	case codeTraceFollows, codeCounterExample:
@@ -192,30 +190,30 @@ func (p *parser) handleVerdict(m message) {
 }
 
 func (p *parser) violated(v Verdict, property string) {
-	if p.result.Verdict == NoVerdict { // the first one found is the one the trace shows
+	if p.result.Verdict == NoVerdict { // The trace belongs to the first violation.
 		p.result.Verdict, p.result.Property = v, property
 	}
 }
 
-// isDoubt says that a warning takes back a pass. Symmetry and constraints hide violations of
-// liveness; with a subscript that lacks a variable, the specification has behaviours that TLC does
-// not look at.
-func isDoubt(code int) bool {
+// invalidatesPass reports whether a warning means that TLC may miss violations. Symmetry and
+// constraints hide liveness violations, and a subscript that omits a variable allows behaviors that
+// TLC does not explore.
+func invalidatesPass(code int) bool {
 	return code == codeLivenessSymmetry || code == codeLivenessConstraints || code == codeSubscriptUnknown ||
 		code == codeSubscriptIncomplete
 }
 
 func isConfig(code int) bool { return code >= codeConfigMissing && code <= codeConfigSyntax }
 
-// handleProblem keeps the first error, but replaces the generic 1000 by the message that it wraps:
-// nested messages end, and so arrive, before the one around them. Nested ones have severity 0.
+// handleProblem records the first error. A nested message, which has severity 0, arrives before the
+// generic exception that wraps it, and thus takes precedence.
 func (p *parser) handleProblem(m message) {
 	nested := isConfig(m.code)
 	switch {
-	case m.code == codeCollector: // it wants the collector that is best for several workers
+	case m.code == codeCollector: // TLC recommends the parallel collector, which only helps several workers.
 	case m.severity == severityWarning:
 		p.result.Warnings = append(p.result.Warnings, oneLine(m.text))
-		p.result.Doubtful = p.result.Doubtful || isDoubt(m.code)
+		p.result.Doubtful = p.result.Doubtful || invalidatesPass(m.code)
 	case m.severity == severityError || m.severity == severityTLCBug || nested:
 		if p.problem.code == 0 {
 			p.problem.code, p.problem.text = m.code, m.text
@@ -254,7 +252,7 @@ func (p *parser) addState(m message) {
 	}
 }
 
-// addInitialState reads the state that TLC puts into the text of a violation by an initial state.
+// addInitialState parses the state that TLC embeds in the message if an initial state is at fault.
 func (p *parser) addInitialState(text string) {
 	_, body, _ := strings.Cut(text, "\n")
 	p.result.Trace = []State{{Number: 1, Action: initialAction, Vars: parseVars(body)}}
@@ -262,15 +260,15 @@ func (p *parser) addInitialState(text string) {
 
 const initialAction = "Init"
 
-// withoutArguments is the name of an action: a newer TLC writes ReceivePropose(1).
+// withoutArguments returns the name of an action. Newer versions of TLC print ReceivePropose(1).
 func withoutArguments(action string) string {
 	name, _, _ := strings.Cut(action, "(")
 	return name
 }
 
-// splitAction splits "Step line 1, col 1 to line 1, col 9 of module M" into name and location. A
-// disjunct that is no operator of its own, as `\E m \in msgs : Handle(m)`, goes under the name of
-// the operator around it, its own place in brackets: "(5 8 5 30)".
+// splitAction splits "Step line 1, col 1 to line 1, col 9 of module M" into name and location. An
+// unnamed disjunct, such as `\E m \in msgs : Handle(m)`, has the name of the enclosing operator,
+// followed by its own position: "(5 8 5 30)".
 func splitAction(s string) (name, location string) {
 	if s == "Initial predicate" {
 		return initialAction, ""
@@ -291,7 +289,7 @@ func splitAction(s string) (name, location string) {
 // no "/\".
 func parseVars(body string) []Variable {
 	var vars []Variable
-	var value []string // the lines of the last variable's
+	var value []string // value holds the lines of the last variable.
 	end := func() {
 		if len(vars) > 0 {
 			vars[len(vars)-1].Value = strings.TrimSpace(strings.Join(value, " "))
@@ -339,7 +337,7 @@ func (p *parser) addCounts(m message) {
 func (p *parser) addCoverage(text string) {
 	m := coverRegexp.FindStringSubmatch(text)
 	if m == nil {
-		return // a property listed without counts
+		return // Properties are listed without counts.
 	}
 	name, location := splitAction(m[1])
 	found := ActionCoverage{Action: name, Location: location, Distinct: number(m[2]), Generated: number(m[3])}
@@ -356,7 +354,7 @@ func (p *parser) addCoverage(text string) {
 // number reads "2,034"; the caller's regular expression has checked the digits.
 func number(s string) int64 {
 	n, _ := strconv.ParseInt(strings.ReplaceAll(s, ",", ""), 10, 64)
-	return max(n, 0) // simulation prints -1 for numbers that it does not count
+	return max(n, 0) // A simulation prints -1 for what it does not count.
 }
 
 func firstNumber(s string) int64 { return number(numberRegexp.FindString(s)) }

@@ -78,9 +78,8 @@ func golden(t *testing.T, path, got string) {
 	require.Equal(t, string(want), got)
 }
 
-// TestEveryCutIsNoPass cuts the output of a passing run after each line: none of
-// the pieces may pass.
-func TestEveryCutIsNoPass(t *testing.T) {
+// No proper prefix of a passing run's output may pass.
+func TestTruncatedOutputNeverPasses(t *testing.T) {
 	text, err := os.ReadFile("testdata/output/good.txt")
 	require.NoError(t, err)
 	lines := strings.SplitAfter(string(text), "\n")
@@ -134,7 +133,7 @@ func TestConfigProperties(t *testing.T) {
 	require.Empty(t, configProperties(path+"x"))
 }
 
-// SANY puts a conflict of operators on the line of its position.
+// SANY reports a precedence conflict on the same line as its position.
 func TestConflictOfOperators(t *testing.T) {
 	p := parser{module: "M.tla", problem: problem{code: codeParseFailed}}
 	p.sany.lines = []string{`Precedence conflict between ops \land in block line 5, col 16 to line 5, col 17 of module M and \lor.`,
@@ -142,7 +141,7 @@ func TestConflictOfOperators(t *testing.T) {
 	require.ErrorContains(t, p.inputError(), "M.tla:5:16: Precedence conflict")
 }
 
-func TestInputErrorPlaces(t *testing.T) {
+func TestInputErrorFormat(t *testing.T) {
 	var err error = &InputError{File: "a.tla", Line: 3, Column: 4, Msg: "m"}
 	require.EqualError(t, err, "a.tla:3:4: m")
 	require.False(t, errors.Is(err, os.ErrNotExist))

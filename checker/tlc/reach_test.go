@@ -55,7 +55,7 @@ func TestBranches(t *testing.T) {
 	}, names)
 }
 
-// reachDir has a specification of which most branches are never taken.
+// reachDir writes a specification in which most branches are never taken.
 func reachDir(t *testing.T, unreached string) (string, []Entry) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -78,7 +78,8 @@ Sort: CASE a = 1 /\ (CASE TRUE -> TRUE) - unused
 Sort: CASE OTHER - unused
 `
 
-func TestReach(t *testing.T) {
+func TestReachReportsMissedBranches(t *testing.T) {
+	t.Setenv(ResultsVariable, t.TempDir()) // Most runs below have the same inputs.
 	dir, entries := reachDir(t, allUnreached+"Gone: IF x - unused\nGrow: Step - never so\n")
 	flaw := entries[0]
 	flaw.Name, flaw.Tier, flaw.Generated = "flaw", Flaws, 1
@@ -106,7 +107,7 @@ func TestReach(t *testing.T) {
 	require.Contains(t, out.String(), "12 branches, 10 listed in ")
 	full, err := Reach(t.Context(), dir, Full, entries)
 	require.NoError(t, err)
-	require.Equal(t, "no model takes Never: Step", full.Failures[0], "the full tier should")
+	require.Equal(t, "no model takes Never: Step", full.Failures[0], "the full tier must take the branches below [full]")
 	require.NoError(t, os.Remove(filepath.Join(dir, UnreachedFile)))
 	out.Reset()
 	outcome, err = CheckSpec(t.Context(), &out, Options{Dir: dir})
@@ -115,8 +116,8 @@ func TestReach(t *testing.T) {
 	require.Contains(t, out.String(), "  no model takes Never: Step\n")
 }
 
-// What the models evaluate while they are checked is what the copy finds, and the copy is asked
-// where that is not all.
+// Coverage recorded during the checks must match that of the instrumented copy. If a branch is
+// missing, the copy must be consulted.
 func TestReachedInChecks(t *testing.T) {
 	dir, entries := reachDir(t, allUnreached+"Small: IF a < 5 ELSE - x stays small\nNever: Step - so is this\n")
 	checks, err := CheckModels(t.Context(), dir, entries, 1, Reporter{})
@@ -134,8 +135,8 @@ func TestReachedInChecks(t *testing.T) {
 	}
 }
 
-// The models that were useful the last time come first, and when all is taken those that
-// still run are ended.
+// Models that added coverage last time run first, and running models are cancelled once all
+// branches are taken.
 func TestReachEndsWhenAllIsTaken(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -159,7 +160,7 @@ func TestReachEndsWhenAllIsTaken(t *testing.T) {
 func TestReadUnreachedIsStrict(t *testing.T) {
 	path := filepath.Join(t.TempDir(), UnreachedFile)
 	for text, want := range map[string]string{
-		"A: IF x\n":           `:1: expected a branch, " - " and a reason, found "A: IF x"`,
+		"A: IF x\n":           `:1: malformed line "A: IF x": the format is "BRANCH - reason"`,
 		"\n# c\nA - b\nA - c": ":4: duplicate branch \"A\"",
 	} {
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
@@ -168,7 +169,7 @@ func TestReadUnreachedIsStrict(t *testing.T) {
 	}
 }
 
-// Each branch of the list is one of the specification. Whether it is taken is for a run to say.
+// Each listed branch must exist in the specification.
 func TestUnreachedBranchesExist(t *testing.T) {
 	names := map[string]bool{}
 	for _, module := range reachModules {

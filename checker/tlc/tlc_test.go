@@ -19,7 +19,7 @@ const specs = "testdata/specs"
 func spec(module, cfg string) Model {
 	return Model{
 		Module: filepath.Join(specs, module+".tla"), Config: filepath.Join(specs, cfg+".cfg"),
-		Workers: 1, HeapMB: 256,
+		Workers: 1, HeapMB: 256, Short: true,
 	}
 }
 
@@ -52,7 +52,7 @@ func TestRunCutOff(t *testing.T) {
 		want  string
 	}{
 		{endless, "context deadline exceeded after "},
-		{huge, "48 MiB"}, // out of memory, or whatever else Java throws shortly before
+		{huge, "48 MiB"}, // Java may throw other errors shortly before it runs out of memory.
 	} {
 		t.Run(filepath.Base(c.model.Config), func(t *testing.T) {
 			t.Parallel()
@@ -79,26 +79,29 @@ func TestRunWritesGraph(t *testing.T) {
 	require.Contains(t, string(graph), `[label="Wrap"`)
 }
 
-// With a jar of another name, TLC counts with its own class.
-func TestCountsAsTLCDoes(t *testing.T) {
+// The replacement classes must count actions as TLC's own do.
+func TestActionCountsMatchStockTLC(t *testing.T) { compareActionCounts(t, spec("Counter", "Counter")) }
+
+func TestLongActionCountsMatchStockTLC(t *testing.T) {
+	compareActionCounts(t, Model{Module: "../../spec/MCLogAlone.tla", Config: "../../spec/models/MCLogAlone.cfg",
+		Workers: 1, HeapMB: 256, Short: true})
+}
+
+func compareActionCounts(t *testing.T, m Model) {
 	toolbox, err := Find(t.Context(), os.Stderr)
 	require.NoError(t, err)
-	other := Toolbox{Java: toolbox.Java, Jar: filepath.Join(t.TempDir(), "other.jar")}
-	require.NoError(t, os.Symlink(toolbox.Jar, other.Jar))
-	m := spec("Counter", "Counter")
+	// The classes are replaced only in a jar with the pinned name.
+	stock := Toolbox{Java: toolbox.Java, Jar: filepath.Join(t.TempDir(), "stock.jar")}
+	require.NoError(t, os.Symlink(toolbox.Jar, stock.Jar))
 	m.Coverage = true
-	for range 2 {
-		var results []Result
-		for _, used := range []*Toolbox{&toolbox, &other} {
-			m.Toolbox = used
-			r, err := Run(t.Context(), m)
-			require.NoError(t, err)
-			results = append(results, r)
-		}
-		require.NotEmpty(t, results[0].Coverage)
-		require.Equal(t, results[1].Coverage, results[0].Coverage)
-		m.Module, m.Config = "../../spec/MCLogAlone.tla", "../../spec/models/MCLogAlone.cfg"
+	var coverage [][]ActionCoverage
+	for _, m.Toolbox = range []*Toolbox{&stock, &toolbox} {
+		r, err := Run(t.Context(), m)
+		require.NoError(t, err)
+		coverage = append(coverage, r.Coverage)
 	}
+	require.NotEmpty(t, coverage[0])
+	require.Equal(t, coverage[0], coverage[1])
 }
 
 func TestRunSimulates(t *testing.T) {
@@ -138,7 +141,7 @@ func TestRunCancelled(t *testing.T) {
 	require.ErrorAs(t, err, &cut)
 }
 
-func TestArgs(t *testing.T) {
+func TestJavaArguments(t *testing.T) {
 	toolbox := Toolbox{Java: "java", Jar: "tlc.jar"}
 	m := Model{Module: "dir/M.tla", Config: "/dir/M.cfg", Workers: 2, HeapMB: 64, Deadlock: true, Coverage: true,
 		DumpFile: "/dir/states", Simulate: &Simulation{Traces: 1, Depth: 2, Seed: 3},
@@ -156,33 +159,33 @@ func TestArgs(t *testing.T) {
 	args, err = m.args(t.Context(), toolbox, "scratch")
 	require.NoError(t, err)
 	require.Contains(t, strings.Join(args, " "), " -workers 1 ",
-		"TLC may miss what several workers find of a temporal property")
+		"with several workers, TLC may miss liveness violations")
 
 	m.DotFile = "graph.dot"
 	_, err = m.args(t.Context(), toolbox, "scratch")
-	require.ErrorContains(t, err, "one dump a run")
+	require.ErrorContains(t, err, "mutually exclusive")
 }
 
 func TestJavaReadsUTF8(t *testing.T) {
 	for _, c := range []struct{ of, want string }{
 		{"", "LC_ALL=C.UTF-8"}, {"LANG=C", "LANG=C LC_ALL=C.UTF-8"}, {"LANG=de_DE.utf8", "LANG=de_DE.utf8"},
-		{"LANG=en_US.UTF-8 LC_ALL=POSIX", "LANG=en_US.UTF-8 LC_ALL=POSIX LC_ALL=C.UTF-8"}, // the last one counts
+		{"LANG=en_US.UTF-8 LC_ALL=POSIX", "LANG=en_US.UTF-8 LC_ALL=POSIX LC_ALL=C.UTF-8"}, // The last assignment wins.
 	} {
 		require.Equal(t, c.want, strings.Join(environment(strings.Fields(c.of)), " "))
 	}
 }
 
 func TestLibraryWithColon(t *testing.T) {
-	folder := filepath.Join(t.TempDir(), "a"+string(os.PathListSeparator)+"b")
-	require.NoError(t, os.Mkdir(folder, 0o755))
+	directory := filepath.Join(t.TempDir(), "a"+string(os.PathListSeparator)+"b")
+	require.NoError(t, os.Mkdir(directory, 0o755))
 	dir := t.TempDir()
-	got, is := strings.CutPrefix(oneFolder("TLA-Library="+folder, dir), "TLA-Library="+dir)
+	got, is := strings.CutPrefix(linkLibrary("TLA-Library="+directory, dir), "TLA-Library="+dir)
 	require.True(t, is, "TLC reads %s", got)
 	found, err := filepath.EvalSymlinks(dir + got)
 	require.NoError(t, err)
-	want, err := filepath.EvalSymlinks(folder)
+	want, err := filepath.EvalSymlinks(directory)
 	require.NoError(t, err)
 	require.Equal(t, want, found)
 	several := "TLA-Library=" + t.TempDir() + string(os.PathListSeparator) + t.TempDir()
-	require.Equal(t, several, oneFolder(several, dir))
+	require.Equal(t, several, linkLibrary(several, dir))
 }

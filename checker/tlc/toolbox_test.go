@@ -55,7 +55,7 @@ func TestFindErrors(t *testing.T) {
 		{"no Java, apt-get fails", debianRelease, 0, map[string]string{"apt-get": "echo no network; exit 100"},
 			"java: not found, and apt-get install default-jre-headless failed: apt-get update: exit status 100 no network"},
 		{"old Java", otherRelease, 0, map[string]string{"java": `echo 'java version "1.8.0_392"' >&2`},
-			"expected Java 11 or newer, found 8"},
+			"Java 8 is too old: version 11 or newer is required"},
 		{"Java fails", otherRelease, 0, map[string]string{"java": "echo broken >&2; exit 1"},
 			"-version: exit status 1: broken"},
 		{"Java fails with options", otherRelease,
@@ -79,7 +79,7 @@ func TestFindErrors(t *testing.T) {
 }
 
 func TestFindFetchesOnce(t *testing.T) {
-	t.Setenv("LC_ALL", "POSIX") // with which Maven, being Java, would not find a folder with other letters than ASCII
+	t.Setenv("LC_ALL", "POSIX") // In this locale, Maven would reject a directory name that is not ASCII.
 	h, log := fakeMachine(t, otherRelease, 0,
 		map[string]string{"java": java17, "mvn": `[ "$LC_ALL" = C.UTF-8 ] || exit 1; ` + mavenWorks})
 	first, err := h.find(t.Context())
@@ -112,5 +112,5 @@ func TestJarVariable(t *testing.T) {
 	h, _ := fakeMachine(t, otherRelease, 0, map[string]string{"java": java17})
 	t.Setenv(JarVariable, filepath.Join(t.TempDir(), "none.jar"))
 	_, err := h.find(t.Context())
-	require.ErrorContains(t, err, "none.jar: TLA2TOOLS_JAR names no file")
+	require.ErrorContains(t, err, "none.jar: TLA2TOOLS_JAR is not the path of a file")
 }

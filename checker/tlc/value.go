@@ -11,15 +11,15 @@ import (
 // Value is a TLA+ value as TLC prints it.
 type Value struct {
 	Kind  Kind
-	Atom  string  // of an Atom: a number, a string in quotes, TRUE, FALSE, a model value, or an interval "1..3"
-	Keys  []Value // of a Record or Function, parallel to Items
-	Items []Value // members of a Set, elements of a Sequence, or field values
+	Atom  string  // Atom is a number, a quoted string, TRUE, FALSE, a model value or an interval "1..3".
+	Keys  []Value // Keys are the keys of a Record or Function, parallel to Items.
+	Items []Value // Items are the elements of a Set or Sequence, or the values for Keys.
 }
 
 // Kind is the type of a value.
 type Kind int
 
-// The kinds. A Sequence is a function on 1..n too, and TLC prints it so.
+// The kinds of values. TLC prints a function on 1..n as a Sequence.
 const (
 	Atom Kind = iota
 	Set
@@ -69,12 +69,12 @@ func ParseValue(text string) (Value, error) {
 func ParseVariables(text string) (map[string]Value, error) {
 	p, variables := valueParser{text: text}, map[string]Value{}
 	for p.space(); p.at < len(text) && !p.failed; p.space() {
-		p.want(`/\`)
+		p.expect(`/\`)
 		name := p.word().Atom
 		if _, twice := variables[name]; twice {
-			return nil, fmt.Errorf("TLA+ state: variable %s twice", name)
+			return nil, fmt.Errorf("TLA+ state: duplicate variable %s", name)
 		}
-		p.want("=")
+		p.expect("=")
 		variables[name] = p.value()
 	}
 	return variables, p.end()
@@ -87,7 +87,7 @@ type valueParser struct {
 	failed bool
 }
 
-// end returns what is wrong with the text.
+// end returns an error unless the whole text was parsed.
 func (p *valueParser) end() error {
 	if !p.failed && p.at == len(p.text) {
 		return nil
@@ -111,8 +111,8 @@ func (p *valueParser) accept(token string) bool {
 	return ok
 }
 
-// want reads token, which must come next.
-func (p *valueParser) want(token string) { p.failed = !p.accept(token) }
+// expect reads token, which must come next.
+func (p *valueParser) expect(token string) { p.failed = !p.accept(token) }
 
 func (p *valueParser) value() Value {
 	switch {
@@ -135,12 +135,12 @@ func (p *valueParser) value() Value {
 func (p *valueParser) list(v Value, arrow, separator, end string) Value {
 	for !p.failed && !p.accept(end) {
 		if len(v.Items) > 0 {
-			p.want(separator)
+			p.expect(separator)
 		}
 		item := p.value()
 		if arrow != "" {
 			v.Keys = append(v.Keys, item)
-			p.want(arrow)
+			p.expect(arrow)
 			item = p.value()
 		}
 		v.Items = append(v.Items, item)
@@ -182,8 +182,8 @@ var punctuation = func() (is [256]bool) {
 	return is
 }()
 
-// Canonical returns a text that is the same for equal values, however TLC wrote them: members and
-// fields in order, and a function on 1..n as the sequence that it is.
+// Canonical returns a text that is the same for equal values, however TLC printed them. It sorts
+// elements and fields, and writes a function on 1..n as a sequence.
 func (v Value) Canonical() string {
 	if v.Kind == Atom {
 		return v.interval()
@@ -232,7 +232,7 @@ func (v Value) pairs(parts []string, arrow string) []string {
 	return list
 }
 
-// interval writes the set "1..3" out.
+// interval expands an atom such as "1..3" to a set.
 func (v Value) interval() string {
 	from, to, ok := strings.Cut(v.Atom, "..")
 	first, errFirst := strconv.Atoi(from)
@@ -247,7 +247,7 @@ func (v Value) interval() string {
 	return "{" + strings.Join(members, ", ") + "}"
 }
 
-// compareTexts orders numbers from 0 by size, and any other texts in some order.
+// compareTexts is a total order that sorts natural numbers by value.
 func compareTexts(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b)) }
 
 // ParseState reads the "/\ x = 1" lines of a state; a value may go on over several lines, and a

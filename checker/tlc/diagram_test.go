@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// ladderResult is a Prepare from N1 that N2 promises; extra are the values of step, none in a
-// specification without it.
+// ladderResult returns a trace in which N2 promises a Prepare from N1. extra holds the values of
+// the variable step, if any.
 func ladderResult(extra ...string) Result {
 	prepare := `[type |-> "Prepare", from |-> 1, to |-> 2, ballotNum |-> [n |-> 1, leader |-> 1], slot |-> 1]`
 	promise := `[type |-> "Promise", from |-> 2, to |-> 1, ballotNum |-> [n |-> 1, leader |-> 1], acceptedProposals |-> ` +
@@ -30,7 +30,7 @@ func ladderResult(extra ...string) Result {
 	return r
 }
 
-func TestLadder(t *testing.T) {
+func TestSequenceDiagram(t *testing.T) {
 	const drawn = `      N1    N2
   1    ├────▶●   ReceivePrepare (1,N1) slot=1   Acceptor.HandlePrepare, Replica.HandlePrepare
        │     │     acceptor.ballotNum=(1,N1)
@@ -48,8 +48,8 @@ func TestLadder(t *testing.T) {
 	require.Equal(t, drawn+"  2    │x────┤   Lose Decision slot=1 no-op\n                 ✗ P\n", text)
 }
 
-// TestLadderNeedsNodes: of another specification the changes of the variables are printed.
-func TestLadderNeedsNodes(t *testing.T) {
+// For another specification, the changes of the variables are printed instead.
+func TestSequenceDiagramRequiresNodes(t *testing.T) {
 	r := Result{Trace: []State{{Number: 1, Action: "Init", Vars: []Variable{{"x", "1"}}}}}
 	_, ok := Ladder(r)
 	require.False(t, ok)
@@ -62,8 +62,8 @@ func TestLadderNeedsNodes(t *testing.T) {
 	require.False(t, ok)
 }
 
-// TestReceivers compares the methods of a ladder with what the specification hands a message to.
-func TestReceivers(t *testing.T) {
+// The handlers named in a diagram must be those to which the specification dispatches a message.
+func TestDiagramHandlersMatchSpec(t *testing.T) {
 	spec, err := os.ReadFile("../../spec/MultiPaxos.tla")
 	require.NoError(t, err)
 	_, voter, found := strings.Cut(string(spec), "\nVoterReceive(x, m) ==\n")
