@@ -40,5 +40,5 @@ func TestRegisteredMachine(t *testing.T) {
 	}
 	code, _, stderr := check(t, "soak", "--machine", "cards")
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, `machine: want one of [bank kv], found "cards"`)
+	assert.Contains(t, stderr, `unknown state machine "cards"`)
 }

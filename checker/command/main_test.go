@@ -142,7 +142,7 @@ func TestBadFlagsAreOneLine(t *testing.T) {
 		"run --ops -1":              "operations: want at least 1, found -1",
 		"run --faults loss=2":       "faults: loss: want a probability from 0 to 1, found 2",
 		"run --faults losses=1":     `found "losses=1"`,
-		"run --machine stack":       `machine: want one of [bank kv], found "stack"`,
+		"run --machine stack":       `unknown state machine "stack"`,
 		"run extra":                 `unexpected argument "extra"`,
 		"demo --seed -1":            `invalid value "-1"`,
 		"soak --seeds 0":            "must be at least 1",

@@ -78,7 +78,7 @@ var planted = []struct{ bug, model, shows, differs string }{
 	{"S2", "single", "VIOLATION after 2 steps: DurableAgrees", ""},
 	{"S3", "reborn", "VIOLATION after 3 steps: ReceivePropose: BallotsNeverFall", ""},
 	{"S5", "clients", "VIOLATION after 18 steps: ExactlyOnce", ""},
-	{"B", "adopt", "VIOLATION after 9 steps: ReceiveAccepted: N1: want a ballot of N1", "ReceiveAccept at N"},
+	{"B", "adopt", "VIOLATION after 9 steps: ReceiveAccepted: N1: ballot does not belong to N1", "ReceiveAccept at N"},
 	{"C", "ballots", "VIOLATION after 8 steps: ReceivePropose: BallotsNeverFall",
 		"(FireReplicaCampaign|ReceivePreempted) at N"},
 	{"D", "votes", "VIOLATION after 15 steps: DecidedChosen", "ReceivePreempted at N"},

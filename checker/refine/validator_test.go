@@ -371,7 +371,7 @@ func TestFile(t *testing.T) {
 		}
 	}
 	_, err := File(writeFile(t, []byte("no trace\n")))
-	assert.ErrorContains(t, err, ":1: want a header")
+	assert.ErrorContains(t, err, ":1: not a trace header")
 	h.Machine = "stack"
 	b.Reset()
 	require.NoError(t, trace.NewRecorder(&b, h).Close())

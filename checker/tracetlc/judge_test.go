@@ -332,7 +332,7 @@ func TestNoVerdict(t *testing.T) {
 	source, err := File("../../impl/trace/testdata/tiny.ndjson")
 	require.NoError(t, err)
 	_, err = File("judge_test.go")
-	require.ErrorContains(t, err, "judge_test.go:1: want a header")
+	require.ErrorContains(t, err, "judge_test.go:1: not a trace header")
 
 	minority := source
 	minority.Header.Quorum = 1

@@ -165,7 +165,7 @@ func TestParseRejectsInvalidSchedules(t *testing.T) {
 	require.NoError(t, err)
 	for want, edit := range map[string][2]string{
 		`f:1: expected "schedule 1", got "schedule 2"`:                          {"schedule 1", "schedule 2"},
-		`f: machine: want one of [bank kv], found "vk"`:                         {"kv", "vk"},
+		`f: unknown state machine "vk"`:                                         {"kv", "vk"},
 		`f:3: expected nodes, got "clients 1"`:                                  {"nodes 3\n", ""},
 		`f:3: nodes must be a non-negative number, not "3x"`:                    {"nodes 3", "nodes 3x"},
 		`f: nodes must be between 1 and 7, not 8`:                               {"nodes 3", "nodes 8"},

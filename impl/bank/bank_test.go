@@ -56,7 +56,7 @@ func TestMalformedOperationsAreErrorsAndChangeNothing(t *testing.T) {
 	deposit := Deposit(key, "a", 1)
 	b := newBank(WithAccount("a", 9), WithAccount("b", 9))
 	before := b.Snapshot()
-	for _, test := range []struct{ input, slug string }{
+	for _, test := range []struct{ input, reason string }{
 		{"", "empty"},
 		{strings.Repeat("x", MaxOperation+1), "oversize"},
 		{"get-balance a\n", "unprintable-character"},
@@ -86,12 +86,12 @@ func TestMalformedOperationsAreErrorsAndChangeNothing(t *testing.T) {
 		{deposit + " x", "wrong-field-count"},
 		{deposit + "A", "bad-signature"},
 		{deposit[:len(deposit)-1], "bad-signature"},
-		{deposit[:len(deposit)-1] + "B", "bad-signature"}, // spare bits set: a second text of one signature
+		{deposit[:len(deposit)-1] + "B", "bad-signature"}, // spare bits set: a non-canonical encoding
 		{deposit[:len(deposit)-1] + "+", "bad-signature"}, // the other base64 alphabet
 	} {
-		require.Equal(t, "error "+test.slug, b.Apply(test.input), "%q", test.input)
+		require.Equal(t, "error "+test.reason, b.Apply(test.input), "%q", test.input)
 		_, err := Parse(test.input)
-		require.ErrorContains(t, err, test.slug)
+		require.ErrorContains(t, err, test.reason)
 		require.True(t, ReadOnly(test.input))
 	}
 	require.Equal(t, before, b.Snapshot())
@@ -111,20 +111,20 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	for range 200 {
 		b := newBank(WithVerifier(NewVerifier(4)))
 		for range random.IntN(12) {
-			*b.open(fmt.Sprintf("a%d", random.IntN(20))) = random.Int64()
+			*b.openAccount(fmt.Sprintf("a%d", random.IntN(20))) = random.Int64()
 		}
 		var restored Bank
 		require.NoError(t, restored.Restore(b.Snapshot()))
 		require.Equal(t, b.Snapshot(), restored.Snapshot())
 		require.True(t, b.Equal(&restored))
 		require.Equal(t, b.Hash(), restored.Hash())
-		*restored.open("a0") = *b.open("a0") ^ 1
+		*restored.openAccount("a0") = *b.openAccount("a0") ^ 1
 		require.False(t, b.Equal(&restored))
 		require.NotEqual(t, b.Snapshot(), restored.Snapshot())
 	}
 }
 
-func TestRestoreRefusesBadSnapshots(t *testing.T) {
+func TestRestoreRejectsBadSnapshots(t *testing.T) {
 	head := newBank().Snapshot()
 	b := newBank(WithAccount("a", 9))
 	before := b.Snapshot()
@@ -168,7 +168,7 @@ func TestFork(t *testing.T) {
 func TestStream(t *testing.T) {
 	b := newBank()
 	for i := range 10_000 {
-		*b.open(fmt.Sprintf("account-%05d", i)) = int64(i)
+		*b.openAccount(fmt.Sprintf("account-%05d", i)) = int64(i)
 	}
 	want, write := b.Snapshot(), b.Stream()
 	require.Equal(t, "ok 0 3", b.Apply("transfer account-00001 account-00002 1"))
@@ -185,7 +185,7 @@ func TestStream(t *testing.T) {
 	require.True(t, before == b.Snapshot(), "on an error the bank is unchanged")
 }
 
-func TestBankWithoutTellerRefusesDeposits(t *testing.T) {
+func TestBankWithoutTellerRejectsDeposits(t *testing.T) {
 	var b Bank
 	require.Equal(t, "refused wrong-signature", b.Apply(Deposit(key, "a", 1)))
 	require.Panics(t, func() { New(nil) })
@@ -209,11 +209,12 @@ func TestVerifierIsSharedAndBounded(t *testing.T) {
 	deposit := Deposit(key, "a", 1)
 	require.Equal(t, "ok 1", newBank(WithVerifier(v)).Apply(deposit))
 	stranger := New(TellerKey(9).Public().(ed25519.PublicKey), WithVerifier(v))
-	require.Equal(t, "refused wrong-signature", stranger.Apply(deposit), "the memo must tell tellers apart")
+	require.Equal(t, "refused wrong-signature", stranger.Apply(deposit), "the cache must distinguish tellers")
 }
 
-// twin is a slow and simple implementation of the bank, with patterns, a map and big integers.
-type twin map[string]*big.Int
+// refBank is a slow and simple reference implementation, with regular expressions, a map and big
+// integers.
+type refBank map[string]*big.Int
 
 var (
 	depositPattern  = regexp.MustCompile(`^deposit ([\w.-]{1,64}) (0|-?[1-9]\d*) ([\w-]{86})$`)
@@ -221,7 +222,7 @@ var (
 	readPattern     = regexp.MustCompile(`^get-balance ([\w.-]{1,64})$`)
 )
 
-func (w twin) apply(input string) string {
+func (w refBank) apply(input string) string {
 	if m := depositPattern.FindStringSubmatch(input); m != nil {
 		amount, _ := new(big.Int).SetString(m[2], 10)
 		signature, err := base64.RawURLEncoding.DecodeString(m[3])
@@ -248,7 +249,7 @@ func (w twin) apply(input string) string {
 	return "error"
 }
 
-func (w twin) add(account string, amount *big.Int) string {
+func (w refBank) add(account string, amount *big.Int) string {
 	old := w[account]
 	if old == nil {
 		old = new(big.Int)
@@ -261,7 +262,7 @@ func (w twin) add(account string, amount *big.Int) string {
 	return "ok " + sum.String()
 }
 
-func (w twin) transfer(source, destination string, amount *big.Int) string {
+func (w refBank) transfer(source, destination string, amount *big.Int) string {
 	from, to := w[source], w[destination]
 	switch {
 	case !amount.IsInt64():
@@ -285,7 +286,7 @@ func (w twin) transfer(source, destination string, amount *big.Int) string {
 	return "ok " + w[source].String() + " " + w[destination].String()
 }
 
-func (w twin) snapshot() string {
+func (w refBank) snapshot() string {
 	text := newBank().Snapshot()
 	for _, name := range slices.Sorted(maps.Keys(w)) {
 		text += " " + name + "=" + w[name].String()
@@ -320,11 +321,11 @@ func mutate(random *rand.Rand, input string) string {
 	}
 }
 
-func TestBankAgreesWithItsTwin(t *testing.T) {
+func TestBankMatchesReference(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	seen := map[string]int{}
 	for range 300 {
-		b, w := newBank(WithVerifier(NewVerifier(64))), twin{}
+		b, w := newBank(WithVerifier(NewVerifier(64))), refBank{}
 		for range 100 {
 			input := randomOperation(random)
 			if random.IntN(8) == 0 {
@@ -345,7 +346,7 @@ func TestBankAgreesWithItsTwin(t *testing.T) {
 		"refused self-transfer", "refused unknown-account", "refused insufficient-balance", "error bad-amount",
 		"error bad-account", "error bad-signature", "error unknown-verb", "error wrong-field-count",
 		"error unprintable-character"} {
-		require.Positive(t, seen[answer], "no operation answered %q", answer)
+		require.Positive(t, seen[answer], "no operation returned %q", answer)
 	}
 }
 
@@ -359,10 +360,10 @@ func FuzzApply(f *testing.F) {
 		output := b.Apply(input)
 		ok := strings.HasPrefix(output, "ok ")
 		if !ok && b.Snapshot() != before {
-			t.Fatalf("%q answered %q and changed %s to %s", input, output, before, b.Snapshot())
+			t.Fatalf("%q returned %q and changed %s to %s", input, output, before, b.Snapshot())
 		}
 		if op, err := Parse(input); err == nil && op.String() != input {
-			t.Fatalf("%q parsed and printed is %q", input, op)
+			t.Fatalf("%q changes to %q when parsed and printed", input, op)
 		}
 	})
 }
@@ -392,7 +393,7 @@ func BenchmarkApply(b *testing.B) {
 func BenchmarkClone(b *testing.B) {
 	bank := newBank()
 	for i := range 10 {
-		*bank.open(fmt.Sprintf("account%d", i)) = 100
+		*bank.openAccount(fmt.Sprintf("account%d", i)) = 100
 	}
 	b.ReportAllocs()
 	for b.Loop() {

@@ -34,7 +34,7 @@ func TestApply(t *testing.T) {
 func TestMalformedOperationsAreErrorsAndChangeNothing(t *testing.T) {
 	s := New()
 	s.Apply("put a 1")
-	for _, test := range []struct{ input, slug string }{
+	for _, test := range []struct{ input, reason string }{
 		{"", "empty"},
 		{strings.Repeat("x", MaxOperation+1), "oversize"},
 		{"get a\t", "unprintable-character"},
@@ -55,9 +55,9 @@ func TestMalformedOperationsAreErrorsAndChangeNothing(t *testing.T) {
 		{"cas a 2 ", "bad-value"},
 		{"put a " + strings.Repeat("a", MaxValue+1), "bad-value"},
 	} {
-		require.Equal(t, "error "+test.slug, s.Apply(test.input), "%q", test.input)
+		require.Equal(t, "error "+test.reason, s.Apply(test.input), "%q", test.input)
 		_, err := Parse(test.input)
-		require.ErrorContains(t, err, test.slug)
+		require.ErrorContains(t, err, test.reason)
 		require.True(t, ReadOnly(test.input))
 	}
 	require.Equal(t, "kv 1 a=1", s.Snapshot())
@@ -79,7 +79,7 @@ func TestParseInvertsString(t *testing.T) {
 	}
 }
 
-func TestRestoreRefusesBadSnapshots(t *testing.T) {
+func TestRestoreRejectsBadSnapshots(t *testing.T) {
 	s := New()
 	s.Apply("put a 1")
 	for _, snapshot := range []string{"", "kv", "kv 2", "bank 1", "kv 1 ", "kv 1 a", "kv 1 a=", "kv 1 =1",
@@ -92,7 +92,7 @@ func TestRestoreRefusesBadSnapshots(t *testing.T) {
 	require.Equal(t, "ok b=c", s.Apply("get a"))
 }
 
-func TestCloneAndOnly(t *testing.T) {
+func TestCloneAndOnlyAreIndependent(t *testing.T) {
 	s := New()
 	s.Apply("put a 1")
 	s.Apply("put b 2")
@@ -135,13 +135,13 @@ func TestStream(t *testing.T) {
 	require.True(t, want == s.Snapshot())
 }
 
-// twin is a simple implementation of the store, with patterns and a map.
-type twin map[string]string
+// refStore is a simple reference implementation, with a regular expression and a map.
+type refStore map[string]string
 
 var pattern = regexp.MustCompile(`^(?:(put) ([\w.-]{1,64}) ([!-~]{1,256})|(get|delete) ([\w.-]{1,64})|` +
 	`(cas) ([\w.-]{1,64}) ([!-~]{1,256}) ([!-~]{1,256}))$`)
 
-func (w twin) apply(input string) string {
+func (w refStore) apply(input string) string {
 	m := pattern.FindStringSubmatch(input)
 	if m == nil {
 		return "error"
@@ -165,7 +165,7 @@ func (w twin) apply(input string) string {
 	return "ok " + value
 }
 
-func (w twin) snapshot() string {
+func (w refStore) snapshot() string {
 	text := "kv 1"
 	for _, key := range slices.Sorted(maps.Keys(w)) {
 		text += " " + key + "=" + w[key]
@@ -184,11 +184,11 @@ func randomOperation(random *rand.Rand) string {
 	return input
 }
 
-func TestStoreAgreesWithItsTwin(t *testing.T) {
+func TestStoreMatchesReference(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	seen := map[string]int{}
 	for range 300 {
-		s, w := New(), twin{}
+		s, w := New(), refStore{}
 		for range 100 {
 			input := randomOperation(random)
 			want, found := w.apply(input), s.Apply(input)
@@ -203,7 +203,7 @@ func TestStoreAgreesWithItsTwin(t *testing.T) {
 		}
 	}
 	for _, answer := range []string{"ok", "refused", "error"} {
-		require.Positive(t, seen[answer], "no operation answered %q", answer)
+		require.Positive(t, seen[answer], "no operation returned %q", answer)
 	}
 }
 
@@ -223,11 +223,11 @@ func FuzzApply(f *testing.F) {
 		f.Add(input)
 	}
 	f.Fuzz(func(t *testing.T, input string) {
-		s, w := New(), twin{"a": "1"}
+		s, w := New(), refStore{"a": "1"}
 		s.Apply("put a 1")
 		output, want := s.Apply(input), w.apply(input)
 		if s.Snapshot() != w.snapshot() || output != want && want != "error" {
-			t.Fatalf("%q answered %q and left %s, want %q and %s", input, output, s.Snapshot(), want, w.snapshot())
+			t.Fatalf("%q returned %q and left %s, want %q and %s", input, output, s.Snapshot(), want, w.snapshot())
 		}
 	})
 }

@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// Operation is a parsed operation. Strings are parts of the parsed text.
+// Operation is a parsed operation. Its strings are substrings of the input.
 type Operation struct {
 	Verb  string
 	Key   string
-	Old   string // of cas, else empty
-	Value string // the new value of put and cas, else empty
+	Old   string // Old is the value that a cas expects.
+	Value string // Value is the new value of a put or cas.
 }
 
 // Put builds a write.
@@ -25,19 +25,19 @@ func CAS(key, old, value string) string { return VerbCAS + " " + key + " " + old
 // Delete builds a removal.
 func Delete(key string) string { return VerbDelete + " " + key }
 
-// Parse reads an operation; the error names what Apply returns after `error `.
+// Parse parses an operation. An error includes the reason that Apply returns after `error `.
 func Parse(input string) (Operation, error) {
-	op, slug := parse(input)
-	if slug != "" {
-		return Operation{}, fmt.Errorf("kv operation %.80q: %s", input, slug)
+	op, reason := parse(input)
+	if reason != "" {
+		return Operation{}, fmt.Errorf("kv operation %.80q: %s", input, reason)
 	}
 	return op, nil
 }
 
 // ReadOnly reports whether an operation can never change a store: it is a read, or malformed.
 func ReadOnly(input string) bool {
-	op, slug := parse(input)
-	return slug != "" || op.Verb == VerbGet
+	op, reason := parse(input)
+	return reason != "" || op.Verb == VerbGet
 }
 
 // String returns the text that Parse reads.
@@ -52,8 +52,8 @@ func (op Operation) String() string {
 	}
 }
 
-// parse returns the operation, or a slug for the error in it. It does not allocate.
-func parse(input string) (op Operation, slug string) {
+// parse returns the operation, or the reason why it is malformed. It does not allocate.
+func parse(input string) (op Operation, reason string) {
 	if input == "" {
 		return op, "empty"
 	}
@@ -65,9 +65,9 @@ func parse(input string) (op Operation, slug string) {
 			return op, "unprintable-character"
 		}
 	}
-	op, slug = split(input)
-	if slug != "" {
-		return Operation{}, slug
+	op, reason = splitFields(input)
+	if reason != "" {
+		return Operation{}, reason
 	}
 	if !validKey(op.Key) {
 		return Operation{}, "bad-key"
@@ -79,7 +79,7 @@ func parse(input string) (op Operation, slug string) {
 	return op, ""
 }
 
-func split(input string) (op Operation, slug string) {
+func splitFields(input string) (op Operation, reason string) {
 	want := 0
 	verb, rest, _ := strings.Cut(input, " ")
 	switch verb {

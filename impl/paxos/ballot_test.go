@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// replacedTwice has three disks of N1, and a time in which it was no member.
+// replacedTwice is a membership history in which N1 has three disks, and is removed in between.
 var replacedTwice = Voters{{1, 11, 0}, {1, 12, 10}, {1, 0, 20}, {1, 13, 30}, {2, 21, 0}}
 
 func TestDisksOfAMemberShareNoBallot(t *testing.T) {
@@ -32,8 +32,8 @@ func (emptyMachine) Apply(string) string  { return "" }
 func (emptyMachine) Snapshot() string     { return "" }
 func (emptyMachine) Restore(string) error { return nil }
 
-// scouts reports whether N1 tries to lead when it starts on a disk with these voters.
-func scouts(voters Voters, disk DiskID, slot Slot) bool {
+// campaigns reports whether N1 tries to lead when it starts on a disk with these voters.
+func campaigns(voters Voters, disk DiskID, slot Slot) bool {
 	config := &Config{ID: 1, Members: []Address{1, 2}, NewMachine: func() Machine { return emptyMachine{} }}
 	var out Out
 	n := NewNode(config, 1, Durable{Disk: disk, Slot: slot, First: slot, State: State{Voters: voters}}, false, &out)
@@ -44,8 +44,8 @@ func scouts(voters Voters, disk DiskID, slot Slot) bool {
 // A superseded disk still votes until the change takes effect. If it led then, it could send an
 // Accept for a slot of its successor, in a ballot that an earlier release has used there.
 func TestSupersededDiskDoesNotLead(t *testing.T) {
-	require.True(t, scouts(Voters{{1, 11, 0}, {2, 21, 0}}, 11, 5))
-	require.False(t, scouts(Voters{{1, 11, 0}, {1, 12, 10}, {2, 21, 0}}, 11, 5))
+	require.True(t, campaigns(Voters{{1, 11, 0}, {2, 21, 0}}, 11, 5))
+	require.False(t, campaigns(Voters{{1, 11, 0}, {1, 12, 10}, {2, 21, 0}}, 11, 5))
 }
 
 func TestDiskWithoutBallotNumbersDoesNotLead(t *testing.T) {
@@ -53,6 +53,6 @@ func TestDiskWithoutBallotNumbersDoesNotLead(t *testing.T) {
 	for k := range Slot(ballotStride + 1) {
 		voters = append(voters, Voter{1, DiskID(k + 1), k})
 	}
-	require.True(t, scouts(voters[:ballotStride], ballotStride, ballotStride))
-	require.False(t, scouts(voters, ballotStride+1, ballotStride))
+	require.True(t, campaigns(voters[:ballotStride], ballotStride, ballotStride))
+	require.False(t, campaigns(voters, ballotStride+1, ballotStride))
 }

@@ -6,9 +6,9 @@ import (
 )
 
 // byClient is a multimap from clients to values. Each client's values are in insertion order.
-type byClient[T comparable] []ofClient[T]
+type byClient[T comparable] []clientValue[T]
 
-type ofClient[T comparable] struct {
+type clientValue[T comparable] struct {
 	client ClientID
 	value  T
 }
@@ -32,7 +32,7 @@ func (l byClient[T]) of(client ClientID) byClient[T] {
 // add appends a value to those of a client.
 func (l *byClient[T]) add(client ClientID, value T) {
 	i := sort.Search(len(*l), func(i int) bool { return (*l)[i].client > client })
-	*l = slices.Insert(*l, i, ofClient[T]{client, value})
+	*l = slices.Insert(*l, i, clientValue[T]{client, value})
 }
 
 // remove removes one of a client's values.

@@ -10,8 +10,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// restart has all nodes of a cluster start again that voted on so many slots since their
-// checkpoint, and one of them execute a command, which comes after all of these.
+// restart restarts a cluster whose nodes have votes in the given number of slots since their
+// checkpoint, and executes one more command.
 func restart(t testing.TB, slots paxos.Slot) {
 	config := &paxos.Config{ID: 1, Members: []paxos.Address{1, 2, 3}, NewMachine: func() paxos.Machine {
 		return new(sum)
@@ -34,9 +34,9 @@ func restart(t testing.TB, slots paxos.Slot) {
 	require.Equal(t, strconv.Itoa(int(slots)), c.call(1, 2, 1, "0"))
 }
 
-// TestRestartIsLinear counts the memory that the restart of a cluster takes for each slot since the
-// checkpoint: as much where they are ten times as many.
-func TestRestartIsLinear(t *testing.T) {
+// TestRestartAllocatesLinearly checks that the bytes allocated per recovered slot do not grow with
+// the number of slots.
+func TestRestartAllocatesLinearly(t *testing.T) {
 	taken := func(slots paxos.Slot) float64 {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -45,31 +45,31 @@ func TestRestartIsLinear(t *testing.T) {
 		return float64(after.TotalAlloc-before.TotalAlloc) / float64(slots)
 	}
 	few, many := taken(1_000), taken(10_000)
-	t.Logf("%.0f bytes a slot where there are 1,000, %.0f where there are 10,000", few, many)
+	t.Logf("%.0f bytes per slot with 1,000 slots, %.0f with 10,000", few, many)
 	require.Less(t, many, 2*few)
 }
 
-// BenchmarkRestart measures how long a cluster of three takes to answer again.
+// BenchmarkRestart measures the time from the restart of three nodes to the first response.
 func BenchmarkRestart(b *testing.B) {
 	for b.Loop() {
 		restart(b, 20_000)
 	}
 }
 
-// counting counts the messages that a role gets.
-type counting struct {
+// countingRole counts the messages delivered to a role.
+type countingRole struct {
 	paxos.Role
 	got *int
 }
 
-func (c counting) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
+func (c countingRole) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
 	*c.got++
 	c.Role.Deliver(out, from, m)
 }
 
-// TestNobodyElseIsAsked counts who gets a message when 4,000 Commanders and Requesters wait: the
-// one that waits for it.
-func TestNobodyElseIsAsked(t *testing.T) {
+// With 4,000 Commanders and 4,000 Requesters, a message is delivered only to the one that waits for
+// it.
+func TestMessageReachesOnlyItsWorker(t *testing.T) {
 	const waiting = 4_000
 	got := 0
 	config := &paxos.Config{ID: 1, Members: []paxos.Address{1, 2, 3}, NewMachine: func() paxos.Machine {
@@ -77,10 +77,10 @@ func TestNobodyElseIsAsked(t *testing.T) {
 	},
 		Roles: paxos.DefaultRoles()}
 	config.Roles.Commander = func(n *paxos.Node, b paxos.Ballot, s paxos.Slot, p paxos.Proposal) paxos.Role {
-		return counting{paxos.NewCommander(n, b, s, p), &got}
+		return countingRole{paxos.NewCommander(n, b, s, p), &got}
 	}
 	config.Roles.Requester = func(n *paxos.Node, c paxos.ClientID, seq uint64, input string) paxos.Role {
-		return counting{paxos.NewRequester(n, c, seq, input), &got}
+		return countingRole{paxos.NewRequester(n, c, seq, input), &got}
 	}
 	d := paxos.Durable{Disk: 1, Slot: 1, State: paxos.State{Machine: "0",
 		Voters: paxos.Voters{{Address: 1, Disk: 1}, {Address: 2, Disk: 2}, {Address: 3, Disk: 3}}}}

@@ -44,8 +44,8 @@
 // of what the first one acknowledged.
 //
 // A client waits for the [Answer] with its session and sequence number. [Node.Cancel] ends only
-// that wait: the Replica keeps the proposal, and the command may still be executed. A client has one
-// command in flight at a time. Once a later one is executed, earlier ones get no response, and
+// that wait: the Replica keeps the proposal, and the command may still be executed. A client has
+// one command in flight at a time. Once a later one is executed, earlier ones get no response, and
 // their Requesters retry until they are canceled.
 //
 // The [Config] must not change between steps, and must be the same on all nodes.

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSessionsAndVotersAreMapsInOrder has both do what a map does, and stay in order.
-func TestSessionsAndVotersAreMapsInOrder(t *testing.T) {
+// TestSessionsAndVotersAreSortedMaps compares both types with a Go map, and checks their order.
+func TestSessionsAndVotersAreSortedMaps(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	var s State
 	sessions, voters := map[ClientID]Session{}, map[Address]DiskID{}

@@ -8,7 +8,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// sum is a state machine: it adds up its inputs.
+// sum is a state machine that adds up its inputs.
 type sum int
 
 func (s *sum) Apply(input string) string {
@@ -25,95 +25,97 @@ func (s *sum) Restore(snapshot string) error {
 	return err
 }
 
-// cluster runs three nodes in memory. An element's index is the address of its node.
+// cluster runs three nodes in memory. Its arrays are indexed by node ID.
 type cluster struct {
 	nodes    [4]*paxos.Node
 	disks    [4]paxos.Durable
 	messages []paxos.Envelope
-	alarms   []alarm
+	timers   []pendingTimer
 	now      time.Duration
-	answer   string
+	response string
 }
 
-type alarm struct {
+type pendingTimer struct {
 	at    time.Duration
 	node  paxos.Address
 	timer paxos.Timer
 }
 
-// step has a node take a step, and carries out what it asks for.
+// step runs one step of a node, and carries out its effects.
 func (c *cluster) step(a paxos.Address, take func(out *paxos.Out)) {
 	var out paxos.Out
 	take(&out)
 	for _, w := range out.Writes {
-		c.disks[a].Apply(w) // a real driver appends them to a log and waits for the disk, and only then goes on
+		c.disks[a].Apply(w) // a real driver appends to a log, and syncs it before it continues
 	}
 	c.messages = append(c.messages, out.Messages...)
 	for _, answer := range out.Answers {
-		c.answer = answer.Output
+		c.response = answer.Output
 	}
 	for _, set := range out.Alarms {
-		c.alarms = append(c.alarms, alarm{c.now + set.After, a, set.Timer})
+		c.timers = append(c.timers, pendingTimer{c.now + set.After, a, set.Timer})
 	}
 }
 
-// next delivers a message or, when none is on its way, fires the alarm that is due first.
+// next delivers a message or, if none is in flight, fires the earliest timer.
 func (c *cluster) next() {
 	if len(c.messages) > 0 {
 		m := c.messages[0]
 		c.messages = c.messages[1:]
 		c.step(m.To, func(out *paxos.Out) {
 			if err := c.nodes[m.To].Receive(m, out); err != nil {
-				fmt.Println("refused:", err)
+				fmt.Println("rejected:", err)
 			}
 		})
 		return
 	}
 	first := 0
-	for i := range c.alarms {
-		if c.alarms[i].at < c.alarms[first].at {
+	for i := range c.timers {
+		if c.timers[i].at < c.timers[first].at {
 			first = i
 		}
 	}
-	due := c.alarms[first]
-	c.alarms = append(c.alarms[:first], c.alarms[first+1:]...)
+	due := c.timers[first]
+	c.timers = append(c.timers[:first], c.timers[first+1:]...)
 	c.now = due.at
 	c.step(due.node, func(out *paxos.Out) { c.nodes[due.node].Fire(due.timer, out) })
 }
 
-// call has a command of a client executed.
+// call submits a command, and runs the cluster until there is a response.
 func (c *cluster) call(a paxos.Address, client paxos.ClientID, seq uint64, input string) string {
-	c.answer = ""
+	c.response = ""
 	c.step(a, func(out *paxos.Out) { c.nodes[a].Invoke(client, seq, input, out) })
-	for c.answer == "" {
+	for c.response == "" {
 		c.next()
 	}
-	return c.answer
+	return c.response
 }
 
-// Three nodes found a cluster and execute two commands. Then all of them crash, and go on
-// from their disks.
+// Three nodes bootstrap a cluster and execute two commands. Then all of them crash, and recover
+// from their durable state.
 func Example() {
 	config := &paxos.Config{ID: 1, Members: []paxos.Address{1, 2, 3}, NewMachine: func() paxos.Machine {
 		return new(sum)
 	}}
 	var c cluster
-	start := func(found bool) {
+	start := func(bootstrap bool) {
 		for _, a := range config.Members {
-			c.step(a, func(out *paxos.Out) { c.nodes[a] = paxos.NewNode(config, a, c.disks[a], found && a == 1, out) })
+			c.step(a, func(out *paxos.Out) {
+				c.nodes[a] = paxos.NewNode(config, a, c.disks[a], bootstrap && a == 1, out)
+			})
 		}
 	}
 	for _, a := range config.Members {
-		c.disks[a].Disk = paxos.DiskID(a) // formats it; a real one is drawn at random
+		c.disks[a].Disk = paxos.DiskID(a) // a real disk gets a random ID when it is formatted
 	}
-	start(true) // an operator says so, once
+	start(true) // only the first start bootstraps
 	for c.nodes[2].Replica == nil || c.nodes[3].Replica == nil {
 		c.next() // until all have joined
 	}
 	fmt.Println(c.call(2, 7, 1, "40"))
 	fmt.Println(c.call(3, 7, 2, "2"))
 
-	c.messages, c.alarms = nil, nil
+	c.messages, c.timers = nil, nil
 	start(false)
 	fmt.Println(c.call(1, 7, 3, "0"))
 	// Output:

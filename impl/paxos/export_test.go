@@ -1,9 +1,9 @@
 package paxos
 
-// MaxSlot is the last slot of a log.
+// MaxSlot is the highest valid slot.
 const MaxSlot = maxSlot
 
-// Age has a node number its next roles as if it had started so many more.
+// Age advances the node's role IDs as if it had started that many more roles.
 func (n *Node) Age(roles uint64) { n.lastID += RoleID(roles) }
 
 const BallotStride = ballotStride

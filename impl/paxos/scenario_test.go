@@ -13,10 +13,10 @@ import (
 	"multipaxos/impl/play"
 )
 
-var update = flag.Bool("update", false, "rewrite the golden files; commit only changes that you understand and want")
+var update = flag.Bool("update", false, "rewrite the golden files; review the diff before committing it")
 
-// TestScenario plays the scenarios of testdata: package play says how to read them. After go test
-// -update, commit a change only if you understand what caused it and it is desired.
+// TestScenario plays the scenarios in testdata, whose format package play describes. With -update
+// it rewrites their expected output.
 func TestScenario(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	require.NoError(t, err)
@@ -33,7 +33,7 @@ func TestScenario(t *testing.T) {
 			for _, p := range problems {
 				t.Errorf("%s: %v", file, p)
 			}
-			assert.Equal(t, string(want), got, "the effects are not those of %s", file)
+			assert.Equal(t, string(want), got, "output differs from %s", file)
 		})
 	}
 }

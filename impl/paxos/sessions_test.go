@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Always: no command is executed twice, however many clients come and go, and the table stays
-// small. Sometimes a client is refused, and sometimes one that was used lately goes on.
+// With clients coming and going, no command is executed twice and the table stays small. The run
+// must include both expired clients and clients with several commands.
 func TestSessionsAreBounded(t *testing.T) {
 	const limit = 20
 	random := rand.New(rand.NewPCG(1, 1))
@@ -25,7 +25,7 @@ func TestSessionsAreBounded(t *testing.T) {
 		}
 		seq := s.Of(ClientID(client)).Seq + 1
 		if random.IntN(3) == 0 {
-			seq = max(1, seq-1) // it asks again
+			seq = max(1, seq-1) // a retry
 		}
 		if s.Executed(ClientID(client), seq) {
 			if s.Forgot(ClientID(client)) {
@@ -48,10 +48,10 @@ func TestSessionsAreBounded(t *testing.T) {
 	assert.Greater(t, old, 1000)
 }
 
-// A client stays forgotten when others are forgotten after it: else its last command would run once
-// more. While the limit is the same, one of those others is always a newer client, so that the mark
-// rises in any case. Here a later program remembers fewer.
-func TestForgottenClientsStayForgotten(t *testing.T) {
+// An expired client stays expired when others expire after it; otherwise its last command could be
+// executed again. With a constant limit the highest expired ID rises anyway, so this test lowers
+// the limit.
+func TestExpiredSessionsStayExpired(t *testing.T) {
 	var s Sessions
 	for i, client := range []ClientID{9, 1, 2, 3, 4, 5, 6} {
 		s.Put(Session{ClientID: client, Seq: 1, Slot: Slot(i + 1)})
@@ -63,8 +63,8 @@ func TestForgottenClientsStayForgotten(t *testing.T) {
 	assert.True(t, s.Executed(9, 1))
 }
 
-// A cluster tells a client whose session is forgotten, and the answer names no slot.
-func TestForgottenClientIsTold(t *testing.T) {
+// A client whose session has expired gets a response with slot 0.
+func TestExpiredSessionGetsSlotZero(t *testing.T) {
 	c := config(1)
 	c.Sessions = 1
 	var out Out

@@ -8,26 +8,26 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// notes is a machine whose state is all its inputs.
-type notes struct{ text string }
+// concatMachine is a machine whose state is the concatenation of its inputs.
+type concatMachine struct{ text string }
 
-func (n *notes) Apply(input string) string     { n.text += input; return "" }
-func (n *notes) Snapshot() string              { return n.text }
-func (n *notes) Restore(snapshot string) error { n.text = snapshot; return nil }
+func (n *concatMachine) Apply(input string) string     { n.text += input; return "" }
+func (n *concatMachine) Snapshot() string              { return n.text }
+func (n *concatMachine) Restore(snapshot string) error { n.text = snapshot; return nil }
 
-type forker struct{ notes }
+type forker struct{ concatMachine }
 
 func (f *forker) Fork() func() string {
 	text := f.text
 	return func() string { return text }
 }
 
-// TestSnapshot has a node go on while its state is written: always, the checkpoint is the state of
-// the snapshot's slot.
-func TestSnapshot(t *testing.T) {
+// A node keeps executing while its state is written, and the checkpoint still has the state of the
+// snapshot's slot.
+func TestBackgroundCheckpointHasSnapshotState(t *testing.T) {
 	for name, machine := range map[string]func() Machine{
-		"small":  func() Machine { return &notes{} },
-		"large":  func() Machine { return &notes{strings.Repeat("-", largeState)} },
+		"small":  func() Machine { return &concatMachine{} },
+		"large":  func() Machine { return &concatMachine{strings.Repeat("-", largeState)} },
 		"forker": func() Machine { return &forker{} },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -58,16 +58,16 @@ func TestSnapshot(t *testing.T) {
 				require.Equal(t, []Write{Checkpointed{Slot: s.Slot, First: s.Slot - 1, State: state}}, out.Writes)
 				require.Equal(t, []Alarm{{Timer{n.Replica.ID(), CheckpointTimeout}, CatchupInterval}}, out.Alarms)
 				out.Reset()
-				n.WriteState(s.Slot, state, &out) // the node has this checkpoint
+				n.WriteState(s.Slot, state, &out) // the node already has this checkpoint
 				require.Empty(t, out.Writes)
 			}
 		})
 	}
 }
 
-// TestLateCheckpoint holds that what was executed while a state was written counts for the next
-// checkpoint: the log would outgrow CheckpointBytes else.
-func TestLateCheckpoint(t *testing.T) {
+// Input executed while a checkpoint is written counts toward the next one. Otherwise the log would
+// outgrow CheckpointBytes.
+func TestInputDuringCheckpointCountsTowardNext(t *testing.T) {
 	c := config(3)
 	c.CheckpointEvery, c.CheckpointBytes = 1, 8
 	n := voter(c, 1, Durable{})

@@ -8,8 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestBallotOrder holds that ballots are totally ordered, by number first, and that
-// NullBallot is below all.
+// Ballots are totally ordered, by number first, and NullBallot is below all others.
 func TestBallotOrder(t *testing.T) {
 	ascending := []Ballot{NullBallot, {1, 1}, {1, 2}, {1, 63}, {2, 1}, {2, 2}, {1 << 60, 1}}
 	for i, a := range ascending {
@@ -19,25 +18,25 @@ func TestBallotOrder(t *testing.T) {
 	}
 }
 
-// TestAddressesAgreeWithList plays random insertions on a set and on its naive twin, a list.
+// TestAddressesAgreeWithList applies random insertions to a set and to a list.
 func TestAddressesAgreeWithList(t *testing.T) {
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		var set Addresses
-		var twin []Address
+		var model []Address
 		for range rng.IntN(80) {
 			a := Address(1 + rng.IntN(int(MaxAddress)))
 			set = set.With(a)
-			if !slices.Contains(twin, a) {
-				twin = append(twin, a)
+			if !slices.Contains(model, a) {
+				model = append(model, a)
 			}
 		}
-		slices.Sort(twin)
-		require.Equal(t, twin, set.List())
-		require.Equal(t, len(twin), set.Len())
-		require.Equal(t, set, AddressesOf(twin...))
+		slices.Sort(model)
+		require.Equal(t, model, set.List())
+		require.Equal(t, len(model), set.Len())
+		require.Equal(t, set, AddressesOf(model...))
 		for a := Address(1); a <= MaxAddress; a++ {
-			require.Equal(t, slices.Contains(twin, a), set.Has(a))
+			require.Equal(t, slices.Contains(model, a), set.Has(a))
 		}
 	}
 }
@@ -52,11 +51,11 @@ func TestAddressText(t *testing.T) {
 	}
 	for _, text := range []string{"N", "N0", "N64", "N01", "N+1", "n1", "1", "N1 ", "N256", "nobody"} {
 		var a Address
-		require.ErrorContains(t, a.UnmarshalText([]byte(text)), "want N1 to N63", text)
+		require.ErrorContains(t, a.UnmarshalText([]byte(text)), "must be N1 to N63", text)
 	}
 }
 
-// TestStrings holds the one-line forms that scripts and ladders do not show.
+// TestStrings covers the String methods whose output no scenario or sequence diagram shows.
 func TestStrings(t *testing.T) {
 	require.Equal(t, "nobody", Address(0).String())
 	require.Equal(t, "(-)", NullBallot.String())

@@ -8,12 +8,13 @@ import (
 	"unicode/utf8"
 )
 
-// strayByte begins the escape of a byte that is not valid UTF-8: \udc80 to \udcff. No valid text
-// contains these characters, so the escape is unambiguous. Python's surrogateescape reads it.
-const strayByte = `\udc`
+// invalidByteEscape begins the escape of a byte that is not valid UTF-8: \udc80 to \udcff. No valid
+// string contains these code points, so the escape is unambiguous. Python's surrogateescape reads
+// it.
+const invalidByteEscape = `\udc`
 
-// appendBytes writes any bytes as JSON text: valid UTF-8 as usual, and every other
-// byte as an escape.
+// appendBytes appends arbitrary bytes as a JSON string: valid UTF-8 as usual, and every other byte
+// as an escape.
 func appendBytes(line []byte, s string) []byte {
 	line = append(line, '"')
 	for len(s) > 0 {
@@ -30,7 +31,7 @@ func appendBytes(line []byte, s string) []byte {
 			line = append(line, text[1:len(text)-1]...)
 		}
 		if n < len(s) {
-			line = fmt.Appendf(line, strayByte+"%02x", s[n])
+			line = fmt.Appendf(line, invalidByteEscape+"%02x", s[n])
 			n++
 		}
 		s = s[n:]
@@ -38,12 +39,12 @@ func appendBytes(line []byte, s string) []byte {
 	return append(line, '"')
 }
 
-// readBytes reads a text of appendBytes, and says whether appendBytes would have written the same.
-func readBytes(found []byte) (string, bool) {
+// readBytes decodes a string written by appendBytes, and reports whether its encoding is canonical.
+func readBytes(encoded []byte) (string, bool) {
 	var s []byte
-	for rest := found[1 : len(found)-1]; len(rest) > 0; {
+	for rest := encoded[1 : len(encoded)-1]; len(rest) > 0; {
 		n := 0
-		for n < len(rest) && !bytes.HasPrefix(rest[n:], []byte(strayByte)) {
+		for n < len(rest) && !bytes.HasPrefix(rest[n:], []byte(invalidByteEscape)) {
 			if rest[n] == '\\' {
 				n++
 			}
@@ -57,14 +58,14 @@ func readBytes(found []byte) (string, bool) {
 		if len(rest) == 0 {
 			break
 		}
-		if len(rest) < len(strayByte)+2 {
+		if len(rest) < len(invalidByteEscape)+2 {
 			return "", false
 		}
-		b, err := strconv.ParseUint(string(rest[len(strayByte):len(strayByte)+2]), 16, 8)
+		b, err := strconv.ParseUint(string(rest[len(invalidByteEscape):len(invalidByteEscape)+2]), 16, 8)
 		if err != nil {
 			return "", false
 		}
-		s, rest = append(s, byte(b)), rest[len(strayByte)+2:]
+		s, rest = append(s, byte(b)), rest[len(invalidByteEscape)+2:]
 	}
-	return string(s), bytes.Equal(appendBytes(nil, string(s)), found)
+	return string(s), bytes.Equal(appendBytes(nil, string(s)), encoded)
 }

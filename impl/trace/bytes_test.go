@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAnyBytesAreATextOfVersion2(t *testing.T) {
+func TestArbitraryBytesRoundTrip(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	texts := []string{"", "é", "\xc3", "\xa9", "\xc3\xa9", "\xed\xb2\x80", `\udc80`, "\\\xff\"<\x00\n\u2028", "\ufffd"}
 	for range 2000 {
@@ -42,7 +42,7 @@ func TestAnyBytesAreATextOfVersion2(t *testing.T) {
 	}
 }
 
-func TestBytesHaveOneSpelling(t *testing.T) {
+func TestByteEscapesAreCanonical(t *testing.T) {
 	for text, right := range map[string]bool{
 		`"\udc80"`: true, `"\udcff é"`: true, `"\\udc80"`: true,
 		`"\udc7f"`: false, `"\uDC80"`: false, `"\udcFF"`: false, `"\udc8"`: false, `"\udc"`: false,
@@ -51,9 +51,9 @@ func TestBytesHaveOneSpelling(t *testing.T) {
 	} {
 		for version := range Version + 1 {
 			c := codec{header: Header{Version: version}}
-			c.read([]byte(text))
+			c.startDecoding([]byte(text))
 			c.readText()
-			assert.Equal(t, right && (version != 1 || text == `"\\udc80"`), c.end() == nil,
+			assert.Equal(t, right && (version != 1 || text == `"\\udc80"`), c.finishDecoding() == nil,
 				"version %d: %s", version, text)
 		}
 	}

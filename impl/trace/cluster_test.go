@@ -15,18 +15,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// journal is a state machine that remembers its inputs.
-type journal struct{ text string }
+// appendMachine is a state machine that remembers its inputs.
+type appendMachine struct{ text string }
 
-func (j *journal) Apply(input string) string {
+func (j *appendMachine) Apply(input string) string {
 	j.text += input + ";"
 	return fmt.Sprint("done ", input)
 }
-func (j *journal) Snapshot() string       { return j.text }
-func (j *journal) Restore(s string) error { j.text = s; return nil }
+func (j *appendMachine) Snapshot() string       { return j.text }
+func (j *appendMachine) Restore(s string) error { j.text = s; return nil }
 
-// cluster runs nodes under a seeded schedule, and records a trace: a simulator for the
-// tests of this package.
+// cluster is a small simulator for this package's tests. It runs nodes under a seeded schedule, and
+// records a trace.
 type cluster struct {
 	cfg    paxos.Config
 	rec    *Recorder
@@ -42,16 +42,16 @@ type cluster struct {
 	faults bool
 	cut    []Link
 
-	after func(n *paxos.Node)                    // called after each step
-	alarm func(n *paxos.Node, timer paxos.Timer) // called for each alarm set
+	after   func(n *paxos.Node)                    // called after each step
+	onTimer func(n *paxos.Node, timer paxos.Timer) // called for each timer that is set
 }
 
-// delivery is a pending message or alarm.
+// delivery is a pending message or timer.
 type delivery struct {
 	at      time.Duration
 	id      uint64
 	message paxos.Envelope
-	node    *paxos.Node // of an alarm
+	node    *paxos.Node // the node that set the timer; nil for a message
 	timer   paxos.Timer
 }
 
@@ -64,7 +64,7 @@ func testHeader(n int) Header {
 	return h
 }
 
-// newCluster returns a cluster of n nodes. If n is 5, three found it, and two join.
+// newCluster returns a cluster of n nodes. If n is 5, three bootstrap it and two join.
 func newCluster(w io.Writer, n int, seed uint64) *cluster {
 	h := testHeader(n)
 	if n == 5 {
@@ -72,7 +72,7 @@ func newCluster(w io.Writer, n int, seed uint64) *cluster {
 	}
 	c := &cluster{
 		cfg: paxos.Config{ID: h.Config, Members: h.Founding(), CheckpointEvery: h.CheckpointEvery, Window: h.Window,
-			Alpha: h.Alpha, NewMachine: func() paxos.Machine { return &journal{} }},
+			Alpha: h.Alpha, NewMachine: func() paxos.Machine { return &appendMachine{} }},
 		rec:   NewRecorder(w, h),
 		rand:  rand.New(rand.NewPCG(seed, 1)),
 		nodes: map[paxos.Address]*paxos.Node{},
@@ -107,8 +107,8 @@ func (c *cluster) finish(node *paxos.Node, cause Cause, left int) {
 		}
 	}
 	for _, a := range c.out.Alarms {
-		if c.alarm != nil {
-			c.alarm(node, a.Timer)
+		if c.onTimer != nil {
+			c.onTimer(node, a.Timer)
 		}
 		c.queue = append(c.queue, delivery{at: c.now + a.After, node: node, timer: a.Timer})
 	}
@@ -213,7 +213,7 @@ func (c *cluster) remove(a, member paxos.Address) {
 	}
 }
 
-// read begins a read at the node a, unless one is under way.
+// read starts a read at node a, unless one is in flight.
 func (c *cluster) read(a paxos.Address) {
 	c.reads++
 	if c.nodes[a].Read(c.reads, &c.out) {
@@ -223,8 +223,8 @@ func (c *cluster) read(a paxos.Address) {
 
 func (c *cluster) all() []paxos.Address { return c.rec.Header().Nodes }
 
-// left says whether a knows that it was removed.
-func (c *cluster) left(a paxos.Address) bool {
+// knowsItWasRemoved reports whether node a has executed its own removal.
+func (c *cluster) knowsItWasRemoved(a paxos.Address) bool {
 	r := c.nodes[a].Replica
 	return r != nil && r.Voters.Turn(a) > 0 && !r.Voters.MembersFrom(r.Slot).Has(a)
 }
@@ -292,7 +292,7 @@ func (c *cluster) restart(wipe bool) {
 		return
 	}
 	a := up[c.rand.IntN(len(up))]
-	if i := slices.IndexFunc(up, c.left); i >= 0 {
+	if i := slices.IndexFunc(up, c.knowsItWasRemoved); i >= 0 {
 		a, wipe = up[i], true
 	}
 	c.crash(a, "")

@@ -12,28 +12,28 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// codec writes and reads lines. One function for each type codes its values, which means that
-// it either writes or reads: it appends a value to the line, or it reads the value and fails at
-// the first byte that writing would not have appended. So every value has one spelling. An
-// unknown, missing, misplaced or repeated field is an error at its position, and writing and
-// reading cannot diverge.
+// A codec encodes and decodes lines. Each type has one function that "codes" its values, in both
+// directions: it appends a value to the line, or it reads the value and fails at the first byte
+// that encoding would not have produced. So every value has exactly one encoding. An unknown,
+// missing, misplaced or repeated field is an error at its position, and the encoder and decoder
+// cannot diverge.
 type codec struct {
 	header   Header
 	states   [paxos.MaxAddress + 1]State // the nodes' states after the last line
 	line     []byte                      // the line written so far, or the whole line to read
 	at       int                         // index of the next byte to read
 	reading  bool
-	err      error           // the first error; it ends reading
-	scratch  State           // a buffer for changes of a state, with all roles
-	to       []paxos.Address // with message: a buffer for a message and its receivers
-	message  Message
-	proposed paxos.Proposal              // a buffer of proposal
+	err      error                       // the first error; it ends reading
+	scratch  State                       // buffer for decoded state changes; it has every role
+	to       []paxos.Address             // buffer for the receivers of message
+	message  Message                     // buffer for a sent message
+	proposed paxos.Proposal              // buffer for the proposal method
 	decided  paxos.Slots[paxos.Proposal] // proposals that a Replica learned in the last event
-	recent   [512]spelt                  // cache of short texts
+	recent   [512]cachedText             // cache of short strings
 }
 
-// read begins to read a line, which does not end in a newline.
-func (c *codec) read(line []byte) {
+// startDecoding begins to decode a line, given without its newline.
+func (c *codec) startDecoding(line []byte) {
 	if c.scratch.Acceptor == nil {
 		c.scratch = State{Acceptor: new(paxos.Acceptor), Replica: new(paxos.Replica), Leader: new(paxos.Leader),
 			Scout: new(paxos.Scout), Bootstrap: new(paxos.Bootstrap), Seed: new(paxos.Seed)}
@@ -41,28 +41,28 @@ func (c *codec) read(line []byte) {
 	c.line, c.at, c.reading, c.err = line, 0, true, nil
 }
 
-// end checks that the whole line was read.
-func (c *codec) end() error {
+// finishDecoding checks that the whole line was read.
+func (c *codec) finishDecoding() error {
 	if c.at < len(c.line) {
 		c.fail("the end of the line")
 	}
 	return c.err
 }
 
-// written returns the line that code writes, with its newline. The line is valid
-// until the next call.
-func (c *codec) written(code func()) ([]byte, error) {
+// encodeLine returns the line that code writes, with its newline. The line is valid until the next
+// call.
+func (c *codec) encodeLine(code func()) ([]byte, error) {
 	c.line, c.reading, c.err = c.line[:0], false, nil
 	code()
 	c.line = append(c.line, '\n')
 	if c.err == nil && len(c.line) > MaxLine {
-		c.err = fmt.Errorf("want a line of up to %d bytes, found %d", MaxLine, len(c.line))
+		c.err = fmt.Errorf("line of %d bytes exceeds the limit of %d", len(c.line), MaxLine)
 	}
 	return c.line, c.err
 }
 
-// stop records the first error, and ends reading.
-func (c *codec) stop(err error) {
+// setError records the first error, and ends decoding.
+func (c *codec) setError(err error) {
 	if c.err == nil {
 		c.err = err
 	}
@@ -71,15 +71,15 @@ func (c *codec) stop(err error) {
 	}
 }
 
-// fail reports that the next bytes are not what the format wants.
-func (c *codec) fail(want string) { c.failAt(c.at, want) }
+// fail reports a syntax error at the current position.
+func (c *codec) fail(expected string) { c.failAt(c.at, expected) }
 
-func (c *codec) failAt(at int, want string) {
-	c.stop(fmt.Errorf("want at byte %d %s, found %s", at+1, want, excerpt(c.line, at)))
+func (c *codec) failAt(at int, expected string) {
+	c.setError(fmt.Errorf("byte %d: expected %s near %s", at+1, expected, excerpt(c.line, at)))
 }
 
-// next reads s, and returns false if the next bytes are not s.
-func (c *codec) next(s string) bool {
+// consume skips s, and reports whether the input continued with it.
+func (c *codec) consume(s string) bool {
 	if end := c.at + len(s); end <= len(c.line) && string(c.line[c.at:end]) == s {
 		c.at = end
 		return true
@@ -87,8 +87,8 @@ func (c *codec) next(s string) bool {
 	return false
 }
 
-// mark codes one byte.
-func (c *codec) mark(b byte) {
+// delim codes one fixed byte.
+func (c *codec) delim(b byte) {
 	switch {
 	case !c.reading:
 		c.line = append(c.line, b)
@@ -99,11 +99,11 @@ func (c *codec) mark(b byte) {
 	}
 }
 
-func (c *codec) open()  { c.mark('{') }
-func (c *codec) close() { c.mark('}') }
+func (c *codec) open()  { c.delim('{') }
+func (c *codec) close() { c.delim('}') }
 
-// opened says whether the next value is the first in its object or list.
-func (c *codec) opened() bool {
+// atFirst reports whether the next value is the first in its object or list.
+func (c *codec) atFirst() bool {
 	at := len(c.line)
 	if c.reading {
 		at = c.at
@@ -111,29 +111,29 @@ func (c *codec) opened() bool {
 	return at > 0 && (c.line[at-1] == '{' || c.line[at-1] == '[')
 }
 
-// field codes the name of a field, after a comma unless it is the first. When writing, the line
-// gets the field if is or must. When reading, field says whether the line has it, and fails if must
-// and it does not.
-func (c *codec) field(name string, is, must bool) bool {
+// field codes the name of a field, after a comma unless it is the first, and reports whether the
+// field is present. Encoding writes it if present or required is set. Decoding fails if a required
+// field is missing.
+func (c *codec) field(name string, present, required bool) bool {
 	switch {
 	case c.reading:
-		is = c.nextField(name)
-		if !is && must {
+		present = c.nextField(name)
+		if !present && required {
 			c.failField(name)
 		}
-	case is || must:
-		is = true
-		if !c.opened() {
+	case present || required:
+		present = true
+		if !c.atFirst() {
 			c.line = append(c.line, ',')
 		}
 		c.line = append(c.line, '"')
 		c.line = append(c.line, name...)
 		c.line = append(c.line, `":`...)
 	}
-	return is
+	return present
 }
 
-// isNext says whether a field with this name comes next.
+// isNext reports whether a field with this name comes next.
 func (c *codec) isNext(name string) bool {
 	at := c.at
 	defer func() { c.at = at }()
@@ -143,7 +143,7 @@ func (c *codec) isNext(name string) bool {
 // nextField reads the name of a field, and returns false if another one comes next.
 func (c *codec) nextField(name string) bool {
 	at, n := c.at, len(name)
-	if !c.opened() {
+	if !c.atFirst() {
 		if at >= len(c.line) || c.line[at] != ',' {
 			return false
 		}
@@ -160,7 +160,7 @@ func (c *codec) nextField(name string) bool {
 
 func (c *codec) failField(name string) {
 	want := `"` + name + `":`
-	if !c.opened() {
+	if !c.atFirst() {
 		want = "," + want
 	}
 	c.fail("`" + want + "`")
@@ -169,19 +169,20 @@ func (c *codec) failField(name string) {
 // key codes the name of a required field.
 func (c *codec) key(name string) { c.field(name, true, true) }
 
-// begin opens an object, which finish closes. An object without fields is left out unless must.
-func (c *codec) begin(name string, must bool) (start int, is bool) {
+// beginObject opens an object, which finishObject closes. An empty object is omitted unless it is
+// required.
+func (c *codec) beginObject(name string, required bool) (start int, present bool) {
 	start = len(c.line)
-	if !c.field(name, true, must) {
+	if !c.field(name, true, required) {
 		return start, false
 	}
 	c.open()
 	return start, true
 }
 
-func (c *codec) finish(start int, must bool) {
+func (c *codec) finishObject(start int, required bool) {
 	switch {
-	case must || !c.opened():
+	case required || !c.atFirst():
 		c.close()
 	case c.reading:
 		c.fail("a field")
@@ -190,21 +191,21 @@ func (c *codec) finish(start int, must bool) {
 	}
 }
 
-// more says whether a list or object that ends with closing has another element. When writing, that
-// is the value of is.
-func (c *codec) more(closing byte, is bool) bool {
+// more reports whether a list or object that ends with closing has another element. When encoding,
+// the caller passes that as present.
+func (c *codec) more(closing byte, present bool) bool {
 	if c.reading {
-		is = c.err == nil && (c.at == len(c.line) || c.line[c.at] != closing)
+		present = c.err == nil && (c.at == len(c.line) || c.line[c.at] != closing)
 	}
-	if is && !c.opened() {
-		c.mark(',')
+	if present && !c.atFirst() {
+		c.delim(',')
 	}
-	return is && c.err == nil
+	return present && c.err == nil
 }
 
 // list codes a list.
 func list[E any](c *codec, l *[]E, element func(*codec, *E)) {
-	c.mark('[')
+	c.delim('[')
 	for i := 0; c.more(']', i < len(*l)); i++ {
 		if c.reading {
 			var next E
@@ -212,25 +213,25 @@ func list[E any](c *codec, l *[]E, element func(*codec, *E)) {
 		}
 		element(c, &(*l)[i])
 	}
-	c.mark(']')
+	c.delim(']')
 }
 
-// optional codes a field that is left out when it is zero.
+// optional codes a field that is omitted when it is zero.
 func optional[T comparable](c *codec, name string, v *T, code func(*codec, *T)) {
 	var zero T
 	if c.field(name, *v != zero, false) {
 		at := c.at
 		code(c, v)
-		c.wantAt(at, *v != zero, "a value other than zero, or no field")
+		c.expectAt(at, *v != zero, "a nonzero value (zero fields are omitted)")
 	}
 }
 
-// optionalList codes a field that is left out when the list is empty.
+// optionalList codes a field that is omitted when the list is empty.
 func optionalList[E any](c *codec, name string, l *[]E, element func(*codec, *E)) {
 	if c.field(name, len(*l) > 0, false) {
 		at := c.at
 		list(c, l, element)
-		c.wantAt(at, len(*l) > 0, "an element")
+		c.expectAt(at, len(*l) > 0, "a non-empty list")
 	}
 }
 
@@ -248,21 +249,21 @@ func nullList[E any, L ~[]E](c *codec, name string, l *L, element func(*codec, *
 	*l = plain
 }
 
-// null codes null. It writes null if is, or says whether the line has null next.
-func (c *codec) null(is bool) bool {
+// null reports whether the value is null. When encoding, it writes null if isNull is set.
+func (c *codec) null(isNull bool) bool {
 	if c.reading {
-		return c.next("null")
+		return c.consume("null")
 	}
-	if is {
+	if isNull {
 		c.line = append(c.line, "null"...)
 	}
-	return is
+	return isNull
 }
 
-// wantAt fails at a byte that was read unless right.
-func (c *codec) wantAt(at int, right bool, want string) {
-	if c.reading && !right {
-		c.failAt(at, want)
+// expectAt fails at an earlier position unless ok is set. It does nothing when encoding.
+func (c *codec) expectAt(at int, ok bool, expected string) {
+	if c.reading && !ok {
+		c.failAt(at, expected)
 	}
 }
 
@@ -300,7 +301,7 @@ func (c *codec) digits() (n uint64) {
 		n = n*10 + digit
 	}
 	if c.at == at || c.line[at] == '0' && c.at > at+1 {
-		c.failAt(at, "an integer from 0 on")
+		c.failAt(at, "a non-negative integer")
 	}
 	return n
 }
@@ -315,34 +316,34 @@ func (c *codec) boolean(v *bool) {
 	switch {
 	case !c.reading:
 		c.line = strconv.AppendBool(c.line, *v)
-	case c.next("true"):
+	case c.consume("true"):
 		*v = true
-	case c.next("false"):
+	case c.consume("false"):
 		*v = false
 	default:
 		c.fail("true or false")
 	}
 }
 
-// address codes an address: "N1", or "" for none.
+// address codes a node ID: "N1", or "" for none.
 func (c *codec) address(a *paxos.Address) {
 	at := c.at
-	c.mark('"')
+	c.delim('"')
 	n := uint64(*a)
-	if c.reading && c.next(`"`) {
+	if c.reading && c.consume(`"`) {
 		*a = 0
 		return
 	}
 	if n > 0 || c.reading {
-		c.mark('N')
+		c.delim('N')
 		integer(c, &n)
 	}
-	c.mark('"')
-	c.wantAt(at, 0 < n && n <= uint64(paxos.MaxAddress), fmtAddress)
+	c.delim('"')
+	c.expectAt(at, 0 < n && n <= uint64(paxos.MaxAddress), expectedAddress)
 	*a = paxos.Address(n)
 }
 
-var fmtAddress = fmt.Sprintf("an address from \"N1\" to \"N%d\"", paxos.MaxAddress)
+var expectedAddress = fmt.Sprintf("a node ID from \"N1\" to \"N%d\"", paxos.MaxAddress)
 
 // addresses codes a set as an ascending list.
 func (c *codec) addresses(set *paxos.Addresses) {
@@ -350,18 +351,18 @@ func (c *codec) addresses(set *paxos.Addresses) {
 	if c.reading {
 		*set = 0
 	}
-	c.mark('[')
+	c.delim('[')
 	for c.more(']', left != 0) {
 		at, a := c.at, paxos.Address(bits.TrailingZeros64(uint64(left)))
 		c.address(&a)
-		c.wantAt(at, *set>>a == 0, "an address above the last")
+		c.expectAt(at, *set>>a == 0, "node IDs in ascending order")
 		*set = set.With(a)
 		left &= left - 1
 	}
-	c.mark(']')
+	c.delim(']')
 }
 
-// plain are the bytes that need no escape in a text.
+// plain is the set of bytes that need no escape in a string.
 var plain = func() (is [256]bool) {
 	for b := byte(' '); b < utf8.RuneSelf; b++ {
 		is[b] = !bytes.ContainsRune([]byte(`"\<>&`), rune(b))
@@ -369,7 +370,7 @@ var plain = func() (is [256]bool) {
 	return is
 }()
 
-// text codes a text, with the escapes of encoding/json.
+// text codes a string, with the escapes of encoding/json.
 func (c *codec) text(s *string) {
 	if c.reading {
 		*s = c.readText()
@@ -389,7 +390,7 @@ func (c *codec) text(s *string) {
 	case !c.header.Before(2):
 		c.line = appendBytes(c.line, *s)
 	default:
-		c.stop(fmt.Errorf("want text in UTF-8, found %q", (*s)[max(0, i-20):min(len(*s), i+20)]))
+		c.setError(fmt.Errorf("string is not valid UTF-8 near %q", (*s)[max(0, i-20):min(len(*s), i+20)]))
 	}
 }
 
@@ -397,17 +398,17 @@ func (c *codec) text(s *string) {
 func quoted(s string) []byte {
 	data, err := json.Marshal(s)
 	if err != nil {
-		panic(fmt.Sprintf("trace: want the text %q as JSON, found %v", s, err))
+		panic(fmt.Sprintf("trace: cannot encode %q as JSON: %v", s, err))
 	}
 	return data
 }
 
-// spelt is a text, and its spelling between the quotes.
-type spelt struct{ text, as string }
+// A cachedText is a string and its encoding, without the quotes.
+type cachedText struct{ text, encoded string }
 
 func (c *codec) readText() string {
 	at := c.at
-	c.mark('"')
+	c.delim('"')
 	for c.at < len(c.line) && plain[c.line[c.at]] {
 		c.at++
 	}
@@ -418,70 +419,70 @@ func (c *codec) readText() string {
 		}
 	}
 	c.at = min(c.at, len(c.line))
-	c.mark('"')
+	c.delim('"')
 	if c.err != nil {
 		return ""
 	}
-	found := c.line[at+1 : c.at-1]
-	known := c.known(found)
+	encoded := c.line[at+1 : c.at-1]
+	cached := c.cacheEntry(encoded)
 	switch {
-	case known != nil && known.as == string(found):
-		return known.text
-	case isPlain && known == nil:
-		return string(found)
+	case cached != nil && cached.encoded == string(encoded):
+		return cached.text
+	case isPlain && cached == nil:
+		return string(encoded)
 	case isPlain:
-		text := string(found)
-		*known = spelt{text, text}
+		text := string(encoded)
+		*cached = cachedText{text, text}
 		return text
 	}
 	text := c.unquote(at)
-	if known != nil && c.err == nil {
-		*known = spelt{text, string(found)}
+	if cached != nil && c.err == nil {
+		*cached = cachedText{text, string(encoded)}
 	}
 	return text
 }
 
-// known returns the place of a short text in the cache, which may hold another text, or nil for a
-// long one. Most texts occur again and again.
-func (c *codec) known(as []byte) *spelt {
-	n := len(as)
+// cacheEntry returns the cache entry for a short string, which may hold another one, or nil for a
+// long string. Most strings occur many times.
+func (c *codec) cacheEntry(encoded []byte) *cachedText {
+	n := len(encoded)
 	if n == 0 || n > 64 {
 		return nil
 	}
 	hash := uint(n)
-	for _, b := range [...]byte{as[0], as[n/2], as[n*3/4], as[n-1]} {
+	for _, b := range [...]byte{encoded[0], encoded[n/2], encoded[n*3/4], encoded[n-1]} {
 		hash = hash*31 + uint(b)
 	}
 	return &c.recent[hash%uint(len(c.recent))]
 }
 
-// unquote returns the text with its opening quote at index at, and checks that it has the spelling
-// of encoding/json.
+// unquote decodes the string whose opening quote is at index at, and checks that it is escaped as
+// encoding/json would.
 func (c *codec) unquote(at int) (s string) {
 	found := c.line[at:c.at]
-	if !c.header.Before(2) && bytes.Contains(found, []byte(strayByte)) {
+	if !c.header.Before(2) && bytes.Contains(found, []byte(invalidByteEscape)) {
 		s, ok := readBytes(found)
-		c.wantAt(at, ok, "a text and bytes in their only spelling")
+		c.expectAt(at, ok, "a canonically escaped string")
 		return s
 	}
 	if err := json.Unmarshal(found, &s); err != nil {
-		c.failAt(at, fmt.Sprintf("a text (%v)", err))
+		c.failAt(at, fmt.Sprintf("a JSON string (%v)", err))
 	} else if want := quoted(s); !bytes.Equal(found, want) {
-		c.failAt(at, "a text as "+excerpt(want, 0))
+		c.failAt(at, "the canonical string "+excerpt(want, 0))
 	}
 	return s
 }
 
-// textField codes a required field with a text.
+// textField codes a required string field.
 func (c *codec) textField(name string, s *string) {
 	c.key(name)
 	c.text(s)
 }
 
-// slots codes a table by slot.
+// slots codes a table indexed by slot.
 func slots[T any](c *codec, table *paxos.Slots[T], value func(*codec, *T)) {
 	var v T
-	c.mark('[')
+	c.delim('[')
 	for i := 0; c.more(']', i < table.Len()); i++ {
 		at, slot, last := c.at, paxos.Slot(0), table.Last()
 		if !c.reading {
@@ -493,9 +494,9 @@ func slots[T any](c *codec, table *paxos.Slots[T], value func(*codec, *T)) {
 		c.key("value")
 		value(c, &v)
 		c.close()
-		if c.wantAt(at, slot > last, "a higher slot"); c.reading && c.err == nil {
+		if c.expectAt(at, slot > last, "slots in ascending order"); c.reading && c.err == nil {
 			table.Put(slot, v)
 		}
 	}
-	c.mark(']')
+	c.delim(']')
 }

@@ -16,25 +16,25 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// accepts says whether a codec accepts a line after a node's state before, and returns
-// the state after it.
+// accepts reports whether a codec accepts a line, given the node's previous state, and returns the
+// new state.
 func accepts(h Header, before State, line []byte) (after State, ok bool) {
 	c := codec{header: h}
 	for i := range c.states {
 		c.states[i] = before
 	}
 	var e Event
-	c.read(line)
+	c.startDecoding(line)
 	if c.event(&e); c.err == nil {
-		c.change(&e)
+		c.stateChange(&e)
 	}
-	return e.State, c.end() == nil
+	return e.State, c.finishDecoding() == nil
 }
 
-// agree reads a line with a codec and with its twin, and says whether they accept it. They must
-// agree on that, and on the state after it.
+// agree decodes a line with the codec and with the reference, and reports whether they accept it.
+// They must agree on that, and on the new state.
 func agree(t *testing.T, h Header, before State, line []byte) bool {
-	want, accepted := (&twin{header: h}).accepts(before, line)
+	want, accepted := (&refCodec{header: h}).accepts(before, line)
 	got, ok := accepts(h, before, line)
 	require.Equal(t, accepted, ok, "%s", line)
 	if accepted && strings.Contains(string(line), `"state":`) {
@@ -43,9 +43,9 @@ func agree(t *testing.T, h Header, before State, line []byte) bool {
 	return accepted
 }
 
-// TestCodecAndTwin checks that the twin reads each line of runs under all faults and writes the
-// same bytes. Then both read each line with one byte changed.
-func TestCodecAndTwin(t *testing.T) {
+// The reference must decode each line of runs with all faults, and encode it to the same bytes.
+// Then both decode each line with one byte changed.
+func TestCodecMatchesReferenceOnRuns(t *testing.T) {
 	accepted, refused := 0, 0
 	for seed := range uint64(4) {
 		n := 1 + 2*int(seed%3)
@@ -76,37 +76,39 @@ func (s State) clone() (copied State) {
 	return copied
 }
 
-// TestAnyEventIsSpeltAsItsTwin writes events of every type with every kind of text.
-func TestAnyEventIsSpeltAsItsTwin(t *testing.T) {
+// Both encoders must produce the same bytes for random events of every type, with all kinds of
+// strings.
+func TestEncoderMatchesReference(t *testing.T) {
 	g := generator{rand.New(rand.NewPCG(1, 1))}
 	seen := map[string]bool{}
+	typeNames := regexp.MustCompile(`"(type|kind|action)":"\w+"`)
 	for range 5000 {
 		before, e := g.state(), g.event()
-		want, err := (&twin{header: testHeader(3)}).encode(before, &e)
+		want, err := (&refCodec{header: testHeader(3)}).encode(before, &e)
 		require.NoError(t, err)
 		c := codec{header: testHeader(3)}
 		c.states[e.Node] = before.clone()
 		line, err := c.encode(&e)
 		require.NoError(t, err)
 		require.Equal(t, string(want), string(line))
-		require.Empty(t, Diff(e.State, c.states[e.Node]), "what was written is what is known")
+		require.Empty(t, Diff(e.State, c.states[e.Node]), "the encoder's state differs from the event's")
 		require.True(t, agree(t, testHeader(3), before, line[:len(line)-1]), "%s", line)
-		for _, name := range regexp.MustCompile(`"(type|kind|action)":"\w+"`).FindAllString(string(line), -1) {
+		for _, name := range typeNames.FindAllString(string(line), -1) {
 			seen[name] = true
 		}
 	}
-	require.Len(t, seen, len(twinMessages)+len(twinWrites)+len(timerKinds)+1, "%v", seen)
+	require.Len(t, seen, len(refMessages)+len(refWrites)+len(timerKinds)+1, "%v", seen)
 }
 
-// TestCodecAndTwinRefuseAlike reads with both: correct changes of a state, changes of another
-// state, and damaged ones.
-func TestCodecAndTwinRefuseAlike(t *testing.T) {
+// Both decoders must accept the same inputs: correct state changes, changes to another state, and
+// corrupt ones.
+func TestDecoderMatchesReference(t *testing.T) {
 	g := generator{rand.New(rand.NewPCG(2, 1))}
 	counts := map[string]int{}
 	for range 4000 {
 		before, other := g.state(), g.state()
 		e := Event{Seq: 1, Node: 1, Action: Cancel, Command: &Command{}, State: g.near(before)}
-		line, err := (&twin{header: testHeader(3)}).encode(before, &e)
+		line, err := (&refCodec{header: testHeader(3)}).encode(before, &e)
 		require.NoError(t, err)
 		line = line[:len(line)-1]
 		for name, changed := range map[string][]byte{"as written": line, "digit": g.digit(line),
@@ -122,8 +124,8 @@ func TestCodecAndTwinRefuseAlike(t *testing.T) {
 	require.Zero(t, counts["as written false"])
 }
 
-// TestPlantedSpellings checks that a codec refuses other spellings of the same JSON.
-func TestPlantedSpellings(t *testing.T) {
+// The codec rejects other encodings of the same JSON value.
+func TestRejectsNonCanonicalJSON(t *testing.T) {
 	const line = `{"seq":1,"time":20,"node":"N1","action":"Cancel","command":{"client_id":1,"seq":18446744073709551615,"input":"a\u003cé\n"}}`
 	require.True(t, agree(t, testHeader(3), State{}, []byte(line)))
 	for _, edit := range [][2]string{{`\u003c`, "<"}, {`\u003c`, `\u003C`}, {"é", `\u00e9`},
@@ -139,9 +141,8 @@ func TestPlantedSpellings(t *testing.T) {
 	}
 }
 
-// TestPlantedContents checks that a codec refuses values that a Recorder writes
-// shorter, or leaves out.
-func TestPlantedContents(t *testing.T) {
+// The codec rejects values that a Recorder would write in a shorter form, or omit.
+func TestRejectsNonMinimalEvents(t *testing.T) {
 	const active, promise = `"type":"Active","fields":{"ballot_num":{"n":1,"leader":"N1"},"slot":1}}`,
 		`"type":"Promise","fields":{"ballot_num":{"n":1,"leader":"N1"},"accepted_proposals":[],"disk":1}}`
 	before := State{Seed: &paxos.Seed{Disks: paxos.Voters{{Address: 1, Disk: 1}}}}
@@ -175,8 +176,8 @@ func TestPlantedContents(t *testing.T) {
 	}
 }
 
-// TestEventsMayBeKept checks that an event does not change when the Reader reads the next ones.
-func TestEventsMayBeKept(t *testing.T) {
+// An event does not change when the Reader reads later ones.
+func TestReaderDoesNotModifyEarlierEvents(t *testing.T) {
 	r, err := Read(strings.NewReader(recordedRun(t, 3, 4, 4000, true)), "run")
 	require.NoError(t, err)
 	var kept []State
@@ -274,7 +275,7 @@ func (g generator) requesters() (list []Requester) {
 	return list
 }
 
-func role1[R any](g generator, r R) *R {
+func maybeRole[R any](g generator, r R) *R {
 	if g.chance(3) {
 		return nil
 	}
@@ -283,17 +284,17 @@ func role1[R any](g generator, r R) *R {
 
 func (g generator) state() State {
 	return State{
-		Acceptor: role1(g, paxos.Acceptor{BallotNum: g.ballot(), Accepted: table(g, g.vote),
+		Acceptor: maybeRole(g, paxos.Acceptor{BallotNum: g.ballot(), Accepted: table(g, g.vote),
 			First: g.slot(), Decided: g.slot()}),
-		Replica: role1(g, paxos.Replica{Slot: g.slot(), NextSlot: g.slot(), Proposals: table(g, g.proposal),
+		Replica: maybeRole(g, paxos.Replica{Slot: g.slot(), NextSlot: g.slot(), Proposals: table(g, g.proposal),
 			Decisions: table(g, g.proposal), First: g.slot(), Sessions: g.sessions(), Voters: g.voters(),
 			Leader: g.node(), Reading: g.small(), Told: g.told()}),
-		Leader: role1(g, paxos.Leader{BallotNum: g.ballot(), Active: g.chance(2), Proposals: table(g, g.proposal)}),
-		Scout: role1(g, paxos.Scout{BallotNum: g.ballot(), Promised: g.set(),
+		Leader: maybeRole(g, paxos.Leader{BallotNum: g.ballot(), Active: g.chance(2), Proposals: table(g, g.proposal)}),
+		Scout: maybeRole(g, paxos.Scout{BallotNum: g.ballot(), Promised: g.set(),
 			AcceptedProposals: table(g, g.vote)}),
 		Commanders: table(g, g.commander),
-		Bootstrap:  role1(g, paxos.Bootstrap{Peer: g.node(), Decisions: table(g, g.proposal)}),
-		Seed:       role1(g, paxos.Seed{Disks: g.disks()}),
+		Bootstrap:  maybeRole(g, paxos.Bootstrap{Peer: g.node(), Decisions: table(g, g.proposal)}),
+		Seed:       maybeRole(g, paxos.Seed{Disks: g.disks()}),
 		Requesters: g.requesters(),
 	}
 }
@@ -401,17 +402,19 @@ func (g generator) event() Event {
 	return e
 }
 
+var digitPattern = regexp.MustCompile(`\d`)
+
 // digit changes one digit, of the state if there is one.
 func (g generator) digit(line []byte) []byte {
 	line = slices.Clone(line)
 	first := max(0, bytes.Index(line, []byte(`"state"`)))
-	if digits := regexp.MustCompile(`\d`).FindAllIndex(line[first:], -1); len(digits) > 0 {
+	if digits := digitPattern.FindAllIndex(line[first:], -1); len(digits) > 0 {
 		line[first+digits[g.IntN(len(digits))][0]] = byte('0' + g.IntN(7))
 	}
 	return line
 }
 
-// pieces are the values of fields and elements that hold no others.
+// pieces matches the fields and elements that contain no others.
 var pieces = regexp.MustCompile(
 	`("\w+":)?(\{[^{}]*\}|\[[^][]*\]|\d+|"\w*"),?|,?("\w+":)?(\{[^{}]*\}|\[[^][]*\]|\d+|"\w*")`)
 

@@ -6,10 +6,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Cuts tracks the links that faults cut, and checks that no message crosses one. Traces have cuts
-// since version 2. A nil Cuts checks nothing.
+// Cuts tracks the links that partitions have cut, and checks that no message crosses one. Traces
+// record cuts since version 2. A nil Cuts checks nothing.
 type Cuts struct {
-	deaf [paxos.MaxAddress + 1]paxos.Addresses // by receiver: the senders whose links to it are cut
+	blocked [paxos.MaxAddress + 1]paxos.Addresses // for each receiver, the senders that cannot reach it
 }
 
 // Step processes the next event. The error names a message that crossed a cut link.
@@ -19,12 +19,12 @@ func (c *Cuts) Step(e *Event) error {
 	case e.Change.Cut != nil:
 		*c = Cuts{}
 		for _, l := range *e.Change.Cut {
-			c.deaf[l.To] = c.deaf[l.To].With(l.From)
+			c.blocked[l.To] = c.blocked[l.To].With(l.From)
 		}
-	case e.Message != nil && e.Message.From != e.Node && c.deaf[e.Node].Has(e.Message.From):
-		return fmt.Errorf("want no message to cross a link that is cut, found %d: %v", e.Message.ID, e.Message.Envelope)
-	case e.Action == Lose && e.Text == CutOff && e.about.From != 0 && !c.deaf[e.about.To].Has(e.about.From):
-		return fmt.Errorf("want no message lost to a partition where the link is whole, found %d: %v", e.ID, e.about)
+	case e.Message != nil && e.Message.From != e.Node && c.blocked[e.Node].Has(e.Message.From):
+		return fmt.Errorf("message %d crossed a cut link: %v", e.Message.ID, e.Message.Envelope)
+	case e.Action == Lose && e.Text == CutOff && e.original.From != 0 && !c.blocked[e.original.To].Has(e.original.From):
+		return fmt.Errorf("message %d was lost to a partition, but its link is not cut: %v", e.ID, e.original)
 	}
 	return nil
 }

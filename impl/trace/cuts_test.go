@@ -10,7 +10,7 @@ import (
 
 // A message may not cross a cut link, but may go the other way, and may cross the link
 // once it is restored.
-func TestCuts(t *testing.T) {
+func TestNoMessageCrossesCutLink(t *testing.T) {
 	var c Cuts
 	cut := func(links ...Link) error { return c.Step(&Event{Action: Fault, Change: Change{Cut: &links}}) }
 	send := func(from, to paxos.Address) error {
@@ -18,12 +18,12 @@ func TestCuts(t *testing.T) {
 		return c.Step(&Event{Node: to, Action: "ReceiveJoin", Message: &Message{ID: 7, Envelope: e}})
 	}
 	lose := func(from, to paxos.Address, why string) error {
-		return c.Step(&Event{Action: Lose, ID: 7, Text: why, about: paxos.Envelope{From: from, To: to}})
+		return c.Step(&Event{Action: Lose, ID: 7, Text: why, original: paxos.Envelope{From: from, To: to}})
 	}
 	require.NoError(t, send(1, 2))
-	require.ErrorContains(t, lose(1, 2, CutOff), "want no message lost to a partition where the link is whole, found 7")
+	require.ErrorContains(t, lose(1, 2, CutOff), "message 7 was lost to a partition, but its link is not cut")
 	require.NoError(t, cut(Link{1, 2}))
-	require.ErrorContains(t, send(1, 2), "want no message to cross a link that is cut, found 7: N1->N2 Join")
+	require.ErrorContains(t, send(1, 2), "message 7 crossed a cut link: N1->N2 Join")
 	require.NoError(t, send(2, 1))
 	require.NoError(t, send(1, 3))
 	require.NoError(t, lose(1, 2, CutOff))

@@ -7,44 +7,43 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A line has only the changes of a node's state. Unchanged fields are absent; a role that started
-// has all of its fields. Each function below codes a difference, and when reading rejects one
-// that it would not have written. Both writing and reading turn the old state was into the new
-// one. States share unchanged tables, and even the memory of tables that grew, so a state must
-// never be modified.
+// A line has only the changes to a node's state. Unchanged fields are absent; a role that has just
+// started has all of its fields. Each function below codes a difference, and rejects one that it
+// would not have written. Both encoding and decoding update prev to next. States share unchanged
+// tables, and even the memory of tables that grew, so a state must never be modified.
 
-// state codes the changes of a node's state. The field is left out if there are none.
-func (c *codec) state(was, is *State) {
-	start, there := c.begin("state", false)
-	if !there {
+// state codes the changes to a node's state. The field is omitted if there are none.
+func (c *codec) state(prev, next *State) {
+	start, present := c.beginObject("state", false)
+	if !present {
 		return
 	}
-	at, stopped := c.at, c.stopped(was, is)
-	role(c, "acceptor", &was.Acceptor, is.Acceptor, (*codec).acceptor)
-	role(c, "replica", &was.Replica, is.Replica, (*codec).replica)
-	role(c, "leader", &was.Leader, is.Leader, (*codec).leader)
-	role(c, "scout", &was.Scout, is.Scout, (*codec).scout)
-	c.commanders(&was.Commanders, is.Commanders)
-	role(c, "bootstrap", &was.Bootstrap, is.Bootstrap, (*codec).bootstrap)
-	role(c, "seed", &was.Seed, is.Seed, (*codec).seed)
-	changeList(c, "requesters", false, &was.Requesters, is.Requesters, Requester.Request, Request.Compare,
+	at, stopped := c.at, c.stoppedRoles(prev, next)
+	role(c, "acceptor", &prev.Acceptor, next.Acceptor, (*codec).acceptor)
+	role(c, "replica", &prev.Replica, next.Replica, (*codec).replica)
+	role(c, "leader", &prev.Leader, next.Leader, (*codec).leader)
+	role(c, "scout", &prev.Scout, next.Scout, (*codec).scout)
+	c.commanders(&prev.Commanders, next.Commanders)
+	role(c, "bootstrap", &prev.Bootstrap, next.Bootstrap, (*codec).bootstrap)
+	role(c, "seed", &prev.Seed, next.Seed, (*codec).seed)
+	changeList(c, "requesters", false, &prev.Requesters, next.Requesters, Requester.Request, Request.Compare,
 		(*codec).requester, (*codec).request)
-	for i, plays := range was.plays() {
-		c.wantAt(at, !plays || !stopped[i], "no state of a role that stopped")
+	for i, running := range prev.running() {
+		c.expectAt(at, !running || !stopped[i], "no state for a stopped role")
 	}
-	c.finish(start, false)
+	c.finishObject(start, false)
 }
 
-// roleNames are in the order of plays.
+// roleNames are in the order of State.running.
 var roleNames = [...]string{"acceptor", "replica", "leader", "scout", "bootstrap", "seed"}
 
-// plays says which of the roles in roleNames a node has.
-func (s *State) plays() [len(roleNames)]bool {
+// running reports which of the roles in roleNames a node has.
+func (s *State) running() [len(roleNames)]bool {
 	return [...]bool{s.Acceptor != nil, s.Replica != nil, s.Leader != nil, s.Scout != nil,
 		s.Bootstrap != nil, s.Seed != nil}
 }
 
-func (s *State) stop(role string) {
+func (s *State) stopRole(role string) {
 	switch role {
 	case "acceptor":
 		s.Acceptor = nil
@@ -61,12 +60,12 @@ func (s *State) stop(role string) {
 	}
 }
 
-// stopped codes the list of roles that stopped.
-func (c *codec) stopped(was, is *State) (stopped [len(roleNames)]bool) {
+// stoppedRoles codes the list of roles that stopped.
+func (c *codec) stoppedRoles(prev, next *State) (stopped [len(roleNames)]bool) {
 	var list []string
-	played, plays := was.plays(), is.plays()
+	ran, running := prev.running(), next.running()
 	for i, role := range roleNames {
-		if !c.reading && played[i] && !plays[i] {
+		if !c.reading && ran[i] && !running[i] {
 			list = append(list, role)
 		}
 	}
@@ -74,99 +73,100 @@ func (c *codec) stopped(was, is *State) (stopped [len(roleNames)]bool) {
 	optionalList(c, "stopped", &list, (*codec).text)
 	for _, role := range list {
 		i := slices.Index(roleNames[:], role)
-		if c.wantAt(at, i > last && played[i], "roles that were played, in order"); i > last {
+		if c.expectAt(at, i > last && ran[i], "previously running roles, in order"); i > last {
 			stopped[i], last = true, i
-			was.stop(role)
+			prev.stopRole(role)
 		}
 	}
 	return stopped
 }
 
 // role codes the changes of a role, unless the node does not have it.
-func role[R any](c *codec, name string, was **R, is *R, fields func(c *codec, was, is *R, all bool)) {
-	if is == nil {
+func role[R any](c *codec, name string, prev **R, next *R, fields func(c *codec, prev, next *R, all bool)) {
+	if next == nil {
 		return
 	}
-	start, there := c.begin(name, false)
-	if !there {
+	start, present := c.beginObject(name, false)
+	if !present {
 		return
 	}
-	before := *was
+	before := *prev
 	if before == nil || c.reading {
-		*was = new(R)
+		*prev = new(R)
 	}
 	if before != nil {
-		**was = *before
+		**prev = *before
 	}
-	fields(c, *was, is, before == nil)
-	c.finish(start, false)
+	fields(c, *prev, next, before == nil)
+	c.finishObject(start, false)
 }
 
-func (c *codec) acceptor(was, is *paxos.Acceptor, all bool) {
-	changed(c, "ballot_num", all, &was.BallotNum, &is.BallotNum, (*codec).ballot)
-	changeSlots(c, "accepted", all, &was.Accepted, is.Accepted, (*codec).vote)
-	changed(c, "first", all, &was.First, &is.First, integer)
+func (c *codec) acceptor(prev, next *paxos.Acceptor, all bool) {
+	changed(c, "ballot_num", all, &prev.BallotNum, &next.BallotNum, (*codec).ballot)
+	changeSlots(c, "accepted", all, &prev.Accepted, next.Accepted, (*codec).vote)
+	changed(c, "first", all, &prev.First, &next.First, integer)
 	if !c.header.Before(6) {
-		changed(c, "decided", all, &was.Decided, &is.Decided, integer)
+		changed(c, "decided", all, &prev.Decided, &next.Decided, integer)
 	}
 }
 
-func (c *codec) replica(was, is *paxos.Replica, all bool) {
-	changed(c, "slot", all, &was.Slot, &is.Slot, integer)
-	changed(c, "next_slot", all, &was.NextSlot, &is.NextSlot, integer)
-	changeSlots(c, "proposals", all, &was.Proposals, is.Proposals, (*codec).proposal)
-	c.decided = changeSlots(c, "decisions", all, &was.Decisions, is.Decisions, (*codec).proposal)
-	changed(c, "first", all, &was.First, &is.First, integer)
-	changeList(c, "sessions", all, &was.Sessions, is.Sessions, clientOf, cmp.Compare, (*codec).session, integer)
-	voters := c.unseated(was.Voters)
-	changeList(c, "voters", all, &voters, c.unseated(is.Voters), voterKeyOf, voterKey.compare,
+func (c *codec) replica(prev, next *paxos.Replica, all bool) {
+	changed(c, "slot", all, &prev.Slot, &next.Slot, integer)
+	changed(c, "next_slot", all, &prev.NextSlot, &next.NextSlot, integer)
+	changeSlots(c, "proposals", all, &prev.Proposals, next.Proposals, (*codec).proposal)
+	c.decided = changeSlots(c, "decisions", all, &prev.Decisions, next.Decisions, (*codec).proposal)
+	changed(c, "first", all, &prev.First, &next.First, integer)
+	changeList(c, "sessions", all, &prev.Sessions, next.Sessions, clientOf, cmp.Compare, (*codec).session, integer)
+	voters := c.dropPendingMembers(prev.Voters)
+	changeList(c, "voters", all, &voters, c.dropPendingMembers(next.Voters), voterKeyOf, voterKey.compare,
 		(*codec).voter, (*codec).voterKey)
-	was.Voters = c.seated(voters)
-	changed(c, "leader", all, &was.Leader, &is.Leader, (*codec).address)
+	prev.Voters = c.addPendingMembers(voters)
+	changed(c, "leader", all, &prev.Leader, &next.Leader, (*codec).address)
 	if !c.header.Before(6) { // a new Replica has no read, so these fields are absent
-		changed(c, "reading", false, &was.Reading, &is.Reading, integer)
-		changeList(c, "told", false, &was.Told, is.Told, tellerOf, cmp.Compare, (*codec).toldBy, (*codec).address)
+		changed(c, "reading", false, &prev.Reading, &next.Reading, integer)
+		changeList(c, "told", false, &prev.Told, next.Told, senderOf, cmp.Compare,
+			(*codec).readResponse, (*codec).address)
 	}
 }
 
-func (c *codec) leader(was, is *paxos.Leader, all bool) {
-	changed(c, "ballot_num", all, &was.BallotNum, &is.BallotNum, (*codec).ballot)
-	changed(c, "active", all, &was.Active, &is.Active, (*codec).boolean)
-	changeSlots(c, "proposals", all, &was.Proposals, is.Proposals, (*codec).proposal)
+func (c *codec) leader(prev, next *paxos.Leader, all bool) {
+	changed(c, "ballot_num", all, &prev.BallotNum, &next.BallotNum, (*codec).ballot)
+	changed(c, "active", all, &prev.Active, &next.Active, (*codec).boolean)
+	changeSlots(c, "proposals", all, &prev.Proposals, next.Proposals, (*codec).proposal)
 }
 
-func (c *codec) scout(was, is *paxos.Scout, all bool) {
-	changed(c, "ballot_num", all, &was.BallotNum, &is.BallotNum, (*codec).ballot)
-	changed(c, "promised", all, &was.Promised, &is.Promised, (*codec).addresses)
-	changeSlots(c, "accepted_proposals", all, &was.AcceptedProposals, is.AcceptedProposals, (*codec).vote)
+func (c *codec) scout(prev, next *paxos.Scout, all bool) {
+	changed(c, "ballot_num", all, &prev.BallotNum, &next.BallotNum, (*codec).ballot)
+	changed(c, "promised", all, &prev.Promised, &next.Promised, (*codec).addresses)
+	changeSlots(c, "accepted_proposals", all, &prev.AcceptedProposals, next.AcceptedProposals, (*codec).vote)
 }
 
-func (c *codec) bootstrap(was, is *paxos.Bootstrap, all bool) {
-	changed(c, "peer", all, &was.Peer, &is.Peer, (*codec).address)
-	changeSlots(c, "decisions", all, &was.Decisions, is.Decisions, (*codec).proposal)
+func (c *codec) bootstrap(prev, next *paxos.Bootstrap, all bool) {
+	changed(c, "peer", all, &prev.Peer, &next.Peer, (*codec).address)
+	changeSlots(c, "decisions", all, &prev.Decisions, next.Decisions, (*codec).proposal)
 }
 
-func (c *codec) seed(was, is *paxos.Seed, all bool) {
-	changeList(c, "disks", all, &was.Disks, is.Disks, addressOf, cmp.Compare, (*codec).voter, (*codec).address)
+func (c *codec) seed(prev, next *paxos.Seed, all bool) {
+	changeList(c, "disks", all, &prev.Disks, next.Disks, addressOf, cmp.Compare, (*codec).voter, (*codec).address)
 }
 
-// commanders codes Commanders as values. A Commander changes in place, so was has copies, and a new
-// copy after each change.
-func (c *codec) commanders(was *paxos.Slots[*paxos.Commander], is paxos.Slots[*paxos.Commander]) {
-	if c.reading && !c.isNext("commanders") || !c.reading && was.Len()+is.Len() == 0 {
+// commanders codes Commanders by value. A Commander changes in place, so prev holds copies, and
+// gets a new copy after each change.
+func (c *codec) commanders(prev *paxos.Slots[*paxos.Commander], next paxos.Slots[*paxos.Commander]) {
+	if c.reading && !c.isNext("commanders") || !c.reading && prev.Len()+next.Len() == 0 {
 		return
 	}
-	before := commandersOf(*was)
+	before := commandersOf(*prev)
 	after := before
-	changeSlots(c, "commanders", false, &after, commandersOf(is), (*codec).commander)
+	changeSlots(c, "commanders", false, &after, commandersOf(next), (*codec).commander)
 	for slot := range before.All() {
 		if !after.Has(slot) {
-			was.Take(slot)
+			prev.Take(slot)
 		}
 	}
 	for slot, m := range after.All() {
 		if old, had := before.Get(slot); !had || old != m {
-			was.Put(slot, &paxos.Commander{BallotNum: m.BallotNum, Slot: m.Slot,
+			prev.Put(slot, &paxos.Commander{BallotNum: m.BallotNum, Slot: m.Slot,
 				Proposal: m.Proposal, Accepted: m.Accepted})
 		}
 	}
@@ -184,61 +184,61 @@ func (c *codec) commander(m *commanderState) {
 
 func (c *codec) requester(q *Requester) { c.command((*Command)(q)) }
 
-// changed codes a field if it has changed, or if all.
-func changed[T comparable](c *codec, name string, all bool, was, is *T, code func(*codec, *T)) {
-	if c.field(name, *was != *is, all) {
+// changed codes a field if it has changed, or if all is set.
+func changed[T comparable](c *codec, name string, all bool, prev, next *T, code func(*codec, *T)) {
+	if c.field(name, *prev != *next, all) {
 		at := c.at
-		code(c, is)
-		c.wantAt(at, all || *was != *is, "another value than before")
-		*was = *is
+		code(c, next)
+		c.expectAt(at, all || *prev != *next, "a changed value")
+		*prev = *next
 	}
 }
 
 // changeSlots codes the changes of a table by slot: the ranges of removed slots, with both ends
 // included, and the slots with new values, which it returns.
-func changeSlots[T comparable](c *codec, name string, all bool, was *paxos.Slots[T], is paxos.Slots[T],
+func changeSlots[T comparable](c *codec, name string, all bool, prev *paxos.Slots[T], next paxos.Slots[T],
 	value func(*codec, *T)) (put paxos.Slots[T]) {
-	start, there := c.begin(name, all)
-	if !there {
+	start, present := c.beginObject(name, all)
+	if !present {
 		return put
 	}
 	var drop [][2]paxos.Slot
 	if !c.reading {
-		drop, put = diffSlots(*was, is)
+		drop, put = diffSlots(*prev, next)
 	}
 	at := c.at
-	optionalList(c, "drop", &drop, (*codec).span)
+	optionalList(c, "drop", &drop, (*codec).slotRange)
 	if c.field("put", put.Len() > 0, false) {
 		slots(c, &put, value)
-		c.wantAt(at, put.Len() > 0, "a slot")
+		c.expectAt(at, put.Len() > 0, "a non-empty table")
 	}
 	if c.reading {
 		minimal := false
-		is, minimal = applySlots(*was, drop, put)
-		c.wantAt(at, minimal, "only slots that lost or got a value, in as few ranges as can be")
+		next, minimal = applySlots(*prev, drop, put)
+		c.expectAt(at, minimal, "only changed slots, in minimal ranges")
 	}
-	*was = is
-	c.finish(start, all)
+	*prev = next
+	c.finishObject(start, all)
 	return put
 }
 
-// span codes a range of slots.
-func (c *codec) span(ends *[2]paxos.Slot) {
-	c.mark('[')
+// slotRange codes a range of slots.
+func (c *codec) slotRange(ends *[2]paxos.Slot) {
+	c.delim('[')
 	integer(c, &ends[0])
-	c.mark(',')
+	c.delim(',')
 	integer(c, &ends[1])
-	c.mark(']')
+	c.delim(']')
 }
 
-// diffSlots finds the changes between two tables, with one look-up for each entry that
-// they do not share.
-func diffSlots[T comparable](was, is paxos.Slots[T]) (drop [][2]paxos.Slot, put paxos.Slots[T]) {
-	shared := is.Shared(&was)
+// diffSlots finds the changes between two tables, with one lookup for each entry that they do not
+// share.
+func diffSlots[T comparable](prev, next paxos.Slots[T]) (drop [][2]paxos.Slot, put paxos.Slots[T]) {
+	shared := next.Shared(&prev)
 	kept := shared
-	for i := shared; i < is.Len(); i++ {
-		slot, value := is.At(i)
-		old, ok := was.Get(slot)
+	for i := shared; i < next.Len(); i++ {
+		slot, value := next.At(i)
+		old, ok := prev.Get(slot)
 		if ok {
 			kept++
 		}
@@ -246,18 +246,18 @@ func diffSlots[T comparable](was, is paxos.Slots[T]) (drop [][2]paxos.Slot, put 
 			put.Put(slot, *value)
 		}
 	}
-	if kept < was.Len() {
-		drop = dropped(was, is)
+	if kept < prev.Len() {
+		drop = droppedRanges(prev, next)
 	}
 	return drop, put
 }
 
-// dropped returns the ranges of slots that was has and is does not.
-func dropped[T any](was, is paxos.Slots[T]) (ranges [][2]paxos.Slot) {
+// droppedRanges returns the ranges of slots that are in prev but not in next.
+func droppedRanges[T any](prev, next paxos.Slots[T]) (ranges [][2]paxos.Slot) {
 	open := false
-	for slot := range was.All() {
+	for slot := range prev.All() {
 		switch {
-		case is.Has(slot):
+		case next.Has(slot):
 			open = false
 		case open:
 			ranges[len(ranges)-1][1] = slot
@@ -268,25 +268,25 @@ func dropped[T any](was, is paxos.Slots[T]) (ranges [][2]paxos.Slot) {
 	return ranges
 }
 
-// applySlots applies drop and put to the table was. It says whether diffSlots would return the
-// same drop and put.
-func applySlots[T comparable](was paxos.Slots[T], drop [][2]paxos.Slot,
-	put paxos.Slots[T]) (is paxos.Slots[T], minimal bool) {
-	is, minimal = was, true
+// applySlots applies drop and put to prev. It reports whether diffSlots would return the same drop
+// and put.
+func applySlots[T comparable](prev paxos.Slots[T], drop [][2]paxos.Slot,
+	put paxos.Slots[T]) (next paxos.Slots[T], minimal bool) {
+	next, minimal = prev, true
 	if len(drop) > 0 {
-		is = without(was, drop)
+		next = withoutRanges(prev, drop)
 	}
 	for slot, value := range put.All() {
-		if old, had := was.Get(slot); had && old == value {
+		if old, had := prev.Get(slot); had && old == value {
 			minimal = false
 		}
-		is.Put(slot, value)
+		next.Put(slot, value)
 	}
-	return is, minimal && (len(drop) == 0 || slices.Equal(drop, dropped(was, is)))
+	return next, minimal && (len(drop) == 0 || slices.Equal(drop, droppedRanges(prev, next)))
 }
 
-// without returns the table without the slots in the ranges, which must ascend.
-func without[T any](table paxos.Slots[T], ranges [][2]paxos.Slot) (kept paxos.Slots[T]) {
+// withoutRanges returns the table without the slots in the ranges, which must ascend.
+func withoutRanges[T any](table paxos.Slots[T], ranges [][2]paxos.Slot) (kept paxos.Slots[T]) {
 	for i := range table.Len() {
 		slot, value := table.At(i)
 		for len(ranges) > 0 && ranges[0][1] < slot {
@@ -301,71 +301,71 @@ func without[T any](table paxos.Slots[T], ranges [][2]paxos.Slot) (kept paxos.Sl
 
 // changeList codes the changes of a list that is ordered by keys: the keys of removed entries, and
 // the new or changed entries.
-func changeList[K, E comparable, L ~[]E](c *codec, name string, all bool, was *L, is L, key func(E) K,
+func changeList[K, E comparable, L ~[]E](c *codec, name string, all bool, prev *L, next L, key func(E) K,
 	compare func(a, b K) int, entry func(*codec, *E), keyOf func(*codec, *K)) {
-	start, there := c.begin(name, all)
-	if !there {
+	start, present := c.beginObject(name, all)
+	if !present {
 		return
 	}
 	var drop []K
 	var put []E
 	if !c.reading {
-		drop, put = diffList(*was, is, key, compare)
+		drop, put = diffList(*prev, next, key, compare)
 	}
 	at := c.at
 	optionalList(c, "drop", &drop, keyOf)
 	optionalList(c, "put", &put, entry)
 	if len(drop)+len(put) > 0 {
-		next, minimal := applyList(*was, drop, put, key, compare)
-		c.wantAt(at, minimal, "only entries that are gone, new or not as before, in order")
-		*was = next
+		updated, minimal := applyList(*prev, drop, put, key, compare)
+		c.expectAt(at, minimal, "only removed, added or changed entries, in order")
+		*prev = updated
 	}
-	c.finish(start, all)
+	c.finishObject(start, all)
 }
 
 // diffList finds the changes between two lists, in one pass.
-func diffList[K, E comparable, L ~[]E](was, is L, key func(E) K, compare func(a, b K) int) (drop []K, put []E) {
-	for _, e := range is {
-		for len(was) > 0 && compare(key(was[0]), key(e)) < 0 {
-			drop, was = append(drop, key(was[0])), was[1:]
+func diffList[K, E comparable, L ~[]E](prev, next L, key func(E) K, compare func(a, b K) int) (drop []K, put []E) {
+	for _, e := range next {
+		for len(prev) > 0 && compare(key(prev[0]), key(e)) < 0 {
+			drop, prev = append(drop, key(prev[0])), prev[1:]
 		}
-		old := len(was) > 0 && key(was[0]) == key(e)
-		if !old || was[0] != e {
+		old := len(prev) > 0 && key(prev[0]) == key(e)
+		if !old || prev[0] != e {
 			put = append(put, e)
 		}
 		if old {
-			was = was[1:]
+			prev = prev[1:]
 		}
 	}
-	for _, e := range was {
+	for _, e := range prev {
 		drop = append(drop, key(e))
 	}
 	return drop, put
 }
 
-// applyList applies drop and put to the list was. It says whether diffList would return the
-// same drop and put.
-func applyList[K, E comparable, L ~[]E](was L, drop []K, put []E, key func(E) K,
-	compare func(a, b K) int) (is L, minimal bool) {
-	is = make(L, 0, len(was)+len(put))
+// applyList applies drop and put to prev. It reports whether diffList would return the same drop
+// and put.
+func applyList[K, E comparable, L ~[]E](prev L, drop []K, put []E, key func(E) K,
+	compare func(a, b K) int) (next L, minimal bool) {
+	next = make(L, 0, len(prev)+len(put))
 	minimal = slices.IsSortedFunc(put, func(a, b E) int { return cmp.Or(compare(key(a), key(b)), -1) })
-	for _, e := range was {
+	for _, e := range prev {
 		k := key(e)
 		for len(put) > 0 && compare(key(put[0]), k) < 0 {
-			is, put = append(is, put[0]), put[1:]
+			next, put = append(next, put[0]), put[1:]
 		}
 		replaced, gone := len(put) > 0 && key(put[0]) == k, len(drop) > 0 && drop[0] == k
 		switch {
 		case replaced:
 			minimal = minimal && put[0] != e
-			is, put = append(is, put[0]), put[1:]
+			next, put = append(next, put[0]), put[1:]
 		case gone:
 			drop = drop[1:]
 		default:
-			is = append(is, e)
+			next = append(next, e)
 		}
 	}
-	return append(is, put...), minimal && len(drop) == 0
+	return append(next, put...), minimal && len(drop) == 0
 }
 
 // Compare orders requests by client, and then by seq.
@@ -375,4 +375,4 @@ func (q Request) Compare(o Request) int {
 
 func clientOf(s paxos.Session) paxos.ClientID { return s.ClientID }
 func addressOf(v paxos.Voter) paxos.Address   { return v.Address }
-func tellerOf(t paxos.Open) paxos.Address     { return t.From }
+func senderOf(t paxos.Open) paxos.Address     { return t.From }

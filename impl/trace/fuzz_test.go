@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FuzzRead checks that no text makes the Reader, Validate or the Ladder panic, and that they accept
-// only one spelling.
+// FuzzRead checks that no input makes the Reader, Validate or Ladder panic, and that they accept
+// only the canonical encoding.
 func FuzzRead(f *testing.F) {
 	text := recordedRun(f, 3, 1, 60, true)
 	lines := strings.SplitAfter(text, "\n")

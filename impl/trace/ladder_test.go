@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "rewrite the golden files: only if you understand the change")
+var update = flag.Bool("update", false, "rewrite the golden files; review the diff before committing it")
 
 // golden compares found with a file of testdata.
 func golden(t *testing.T, name, found string) {
@@ -30,9 +30,9 @@ func golden(t *testing.T, name, found string) {
 	require.Equal(t, string(want), found)
 }
 
-// tiny returns the trace of the golden files: three nodes found a cluster and execute one command.
-// Then a message is duplicated, a copy is lost, N3 crashes and restarts with a new disk, and N1
-// crashes in the middle of a step and restarts.
+// tiny returns the trace of the golden files: three nodes bootstrap a cluster and execute one
+// command. Then a message is duplicated, a copy is lost, N3 crashes and restarts with a new disk,
+// and N1 crashes in the middle of a step and restarts.
 func tiny(t testing.TB) string {
 	var b bytes.Buffer
 	c := newCluster(&b, 3, 4)
@@ -86,14 +86,14 @@ func ladderOf(t *testing.T, text string, o Options) string {
 	return b.String()
 }
 
-func TestGoldenLadder(t *testing.T) {
+func TestGoldenSequenceDiagram(t *testing.T) {
 	text := tiny(t)
 	golden(t, "tiny.ladder", ladderOf(t, text, Options{}))
 	golden(t, "tiny.brief.ladder", ladderOf(t, text, Options{Brief: true}))
 }
 
-// TestLadderParts draws parts of a run, and checks the width.
-func TestLadderParts(t *testing.T) {
+// TestSequenceDiagramFilters draws parts of a run, and checks the width.
+func TestSequenceDiagramFilters(t *testing.T) {
 	text := recordedRun(t, 7, 1, 3000, true)
 	for _, line := range strings.Split(ladderOf(t, text, Options{}), "\n") {
 		require.LessOrEqual(t, utf8.RuneCountInString(line), 120, line)
@@ -105,6 +105,6 @@ func TestLadderParts(t *testing.T) {
 	require.NotContains(t, part, "N1->N4")
 	require.Empty(t, ladderOf(t, text, Options{From: time.Hour}))
 	for n := range 63 {
-		require.NotPanics(t, func() { newLadder(&bytes.Buffer{}, testHeader(n+1), Options{}).title() })
+		require.NotPanics(t, func() { newLadder(&bytes.Buffer{}, testHeader(n+1), Options{}).writeTitle() })
 	}
 }

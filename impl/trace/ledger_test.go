@@ -8,19 +8,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestLedgerCounts compares the Ledger with a map that counts copies, for many random messages.
-// Some stay in flight for long, some never leave, and some ids are skipped.
-func TestLedgerCounts(t *testing.T) {
+// TestLedgerAgreesWithMap compares the Ledger with a map that counts copies, for many random
+// messages. Some stay in flight for long, some never leave, and some IDs are skipped.
+func TestLedgerAgreesWithMap(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var l Ledger[int]
 	want := map[uint64]int{}
 	last := uint64(0)
 	olds, missing := 0, 0
 	for i := range 60_000 {
-		last += 1 + uint64(random.IntN(50)/49*random.IntN(3*crowded))
+		last += 1 + uint64(random.IntN(50)/49*random.IntN(3*maxRecent))
 		left := random.IntN(20) > 0
 		require.NoError(t, l.Send(last, int(last), left))
-		require.ErrorContains(t, l.Send(last, 0, true), "want a message id above")
+		require.ErrorContains(t, l.Send(last, 0, true), "message IDs must increase")
 		if left {
 			want[last] = 1
 		}
@@ -54,7 +54,7 @@ func TestLedgerCounts(t *testing.T) {
 	require.Positive(t, olds)
 	require.Positive(t, missing)
 	_, err := l.Take(last + 1)
-	require.ErrorContains(t, err, "want a message that was sent")
+	require.ErrorContains(t, err, "was never sent")
 	_, err = l.Take(0)
-	require.ErrorContains(t, err, "want a message that was sent")
+	require.ErrorContains(t, err, "was never sent")
 }

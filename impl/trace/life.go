@@ -1,11 +1,11 @@
 package trace
 
-// Life is the condition of a node after the events so far.
+// Life is the lifecycle state of a node after the events so far.
 type Life struct {
-	Started bool // at least once
-	Up      bool
-	Wiped   bool // it lost its disk since it last ran
-	Torn    bool // its last step lost messages, so its next event must be a Crash
+	Started bool // Started is set once the node has started for the first time.
+	Up      bool // Up is set while the node is running.
+	Wiped   bool // Wiped is set if the node has lost its disk since it last ran.
+	Torn    bool // Torn is set if the last step left messages unsent, so a Crash must follow.
 }
 
 // Follow applies an event of the node.

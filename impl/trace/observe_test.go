@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestObserverSeesWhatIsRead compares the events of an observer, without a file, with those that
-// the Reader returns for the same run.
-func TestObserverSeesWhatIsRead(t *testing.T) {
+// An observer gets the same events as the Reader returns for the run, with or without a file.
+func TestObserverMatchesReader(t *testing.T) {
 	text := recordedRun(t, 3, 5, 3000, true)
+	lines := strings.SplitAfter(text, "\n")
 	want := readAll(t, text)
 	for _, written := range []bool{false, true} {
 		var b bytes.Buffer
@@ -31,7 +31,7 @@ func TestObserverSeesWhatIsRead(t *testing.T) {
 			got.State = w.State
 			line, err := codec.encode(&got)
 			require.NoError(t, err)
-			require.Equal(t, strings.SplitAfter(text, "\n")[seen], string(line))
+			require.Equal(t, lines[seen], string(line))
 		})
 		c.run(t, 3000)
 		require.Equal(t, len(want), seen)

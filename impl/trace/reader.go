@@ -14,30 +14,30 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Reader reads a trace, one event at a time, and refuses a trace that no run can produce. Its
-// memory is bounded by MaxLine, the nodes' states and the messages in flight.
+// A Reader reads a trace, one event at a time, and rejects one that no run can produce. Its memory
+// is bounded by MaxLine, the nodes' states and the messages in flight.
 type Reader struct {
 	name     string
 	r        *bufio.Reader
 	file     io.Closer
 	codec    codec
 	event    Event
-	number   int // of the last line read
+	line     int // line of the last line read
 	seq      uint64
 	time     time.Duration
 	messages Ledger[paxos.Envelope]
-	nodes    map[paxos.Address]*life
+	nodes    map[paxos.Address]*nodeState
 	ended    bool
 	err      error // the first error; Next repeats it
 }
 
-// life is a Life with the fields that only a Reader needs.
-type life struct {
+// nodeState is a Life with the fields that only a Reader needs.
+type nodeState struct {
 	Life
 	disk paxos.DiskID
 }
 
-// Open reads the header of the trace in a file. Close closes it.
+// Open opens a trace file and reads its header. The caller must call Close.
 func Open(path string) (*Reader, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -52,12 +52,12 @@ func Open(path string) (*Reader, error) {
 	return r, nil
 }
 
-// Read reads the header of a trace. Errors begin with the name.
+// Read reads the header of a trace. Errors are prefixed with name.
 func Read(r io.Reader, name string) (*Reader, error) {
-	t := &Reader{name: name, r: bufio.NewReaderSize(r, 1<<16), nodes: map[paxos.Address]*life{}}
+	t := &Reader{name: name, r: bufio.NewReaderSize(r, 1<<16), nodes: map[paxos.Address]*nodeState{}}
 	data, err := t.readLine()
 	if err == io.EOF {
-		return nil, t.wrong(1, "a header", "an empty trace")
+		return nil, t.Errorf("trace is empty")
 	}
 	if err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func Read(r io.Reader, name string) (*Reader, error) {
 		return nil, err
 	}
 	for _, a := range t.codec.header.Nodes {
-		t.nodes[a] = &life{}
+		t.nodes[a] = &nodeState{}
 	}
 	return t, nil
 }
@@ -83,24 +83,20 @@ func (r *Reader) Close() error {
 func (r *Reader) Header() Header { return r.codec.header }
 
 // Line returns the number of the last line read, from 1.
-func (r *Reader) Line() int { return r.number }
+func (r *Reader) Line() int { return r.line }
 
 // Errorf returns an error at the last line read.
 func (r *Reader) Errorf(format string, args ...any) error {
-	return fmt.Errorf("%s:%d: %w", r.name, r.number, fmt.Errorf(format, args...))
-}
-
-func (r *Reader) wrong(number int, want, found string) error {
-	return fmt.Errorf("%s:%d: want %s, found %s", r.name, number, want, found)
+	return fmt.Errorf("%s:%d: %w", r.name, r.line, fmt.Errorf(format, args...))
 }
 
 func (r *Reader) readHeader(data []byte) error {
 	if !bytes.HasPrefix(data, []byte(`{"format":`)) {
-		return r.wrong(1, "a header", excerpt(data, 0))
+		return r.Errorf("not a trace header: %s", excerpt(data, 0))
 	}
-	r.codec.read(data)
+	r.codec.startDecoding(data)
 	r.codec.headerLine()
-	if err := r.codec.end(); err != nil {
+	if err := r.codec.finishDecoding(); err != nil {
 		return r.Errorf("%w", err)
 	}
 	if err := r.codec.header.validate(); err != nil {
@@ -112,32 +108,32 @@ func (r *Reader) readHeader(data []byte) error {
 // validate returns an error for an invalid header.
 func (h *Header) validate() error {
 	if len(h.Nodes) == 0 {
-		return errors.New("want at least one node, found none")
+		return errors.New("header lists no nodes")
 	}
 	for i, a := range h.Nodes {
 		if a == 0 || a > paxos.MaxAddress || i > 0 && a <= h.Nodes[i-1] {
-			return fmt.Errorf("want ascending nodes from N1 to N%d, found %v", paxos.MaxAddress, h.Nodes)
+			return fmt.Errorf("nodes must be ascending IDs from N1 to N%d: %v", paxos.MaxAddress, h.Nodes)
 		}
 	}
 	for i, a := range h.Founders {
 		if !slices.Contains(h.Nodes, a) || i > 0 && a <= h.Founders[i-1] {
-			return fmt.Errorf("want ascending founders of %v, found %v", h.Nodes, h.Founders)
+			return fmt.Errorf("initial members %v are not an ascending subset of the nodes %v", h.Founders, h.Nodes)
 		}
 	}
-	if founding := len(h.Founding()); h.Quorum < 1 || h.Quorum > founding {
-		return fmt.Errorf("want a quorum from 1 to %d, found %d", founding, h.Quorum)
+	if initial := len(h.Founding()); h.Quorum < 1 || h.Quorum > initial {
+		return fmt.Errorf("quorum %d is not between 1 and %d", h.Quorum, initial)
 	}
 	return nil
 }
 
 // readLine returns the next line without its newline, or io.EOF when there is none.
 func (r *Reader) readLine() ([]byte, error) {
-	r.number++
+	r.line++
 	var long []byte
 	for {
 		part, err := r.r.ReadSlice('\n')
 		if len(long)+len(part) > MaxLine {
-			return nil, r.wrong(r.number, fmt.Sprintf("a line of up to %d bytes", MaxLine), "a longer one")
+			return nil, r.Errorf("line exceeds the limit of %d bytes", MaxLine)
 		}
 		switch {
 		case err == bufio.ErrBufferFull:
@@ -146,9 +142,9 @@ func (r *Reader) readLine() ([]byte, error) {
 		case err == io.EOF && len(long)+len(part) == 0:
 			return nil, io.EOF
 		case err == io.EOF:
-			return nil, r.wrong(r.number, "a newline at the end of the line", "the end of the trace: it was cut")
+			return nil, r.Errorf("trace is truncated: the last line has no newline")
 		case err != nil:
-			return nil, fmt.Errorf("%s:%d: %w", r.name, r.number, err)
+			return nil, fmt.Errorf("%s:%d: %w", r.name, r.line, err)
 		case long != nil:
 			part = append(long, part...)
 		}
@@ -175,36 +171,36 @@ func (r *Reader) next() (*Event, error) {
 	case err == io.EOF && r.ended:
 		return nil, io.EOF
 	case err == io.EOF:
-		return nil, r.wrong(r.number, "an End event", "the end of the trace: it was cut")
+		return nil, r.Errorf("trace is truncated: there is no End event")
 	case err != nil:
 		return nil, err
 	case r.ended:
-		return nil, r.wrong(r.number, "the end of the trace after End", excerpt(data, 0))
+		return nil, r.Errorf("data after the End event: %s", excerpt(data, 0))
 	}
-	r.codec.read(data)
+	r.codec.startDecoding(data)
 	e := &r.event
 	*e = Event{}
-	if err := r.read(e); err != nil {
+	if err := r.decodeEvent(e); err != nil {
 		return nil, r.Errorf("%w", err)
 	}
 	return e, nil
 }
 
-// read reads an event. It checks that the event can come next before it reads the changes of
-// the node's state.
-func (r *Reader) read(e *Event) error {
+// decodeEvent decodes an event. It checks that the event can come next before it decodes the
+// changes to the node's state.
+func (r *Reader) decodeEvent(e *Event) error {
 	c := &r.codec
 	if c.event(e); c.err != nil {
 		return c.err
 	}
-	if err := r.follow(e); err != nil {
+	if err := r.checkEvent(e); err != nil {
 		return err
 	}
-	c.change(e)
-	if err := c.end(); err != nil {
+	c.stateChange(e)
+	if err := c.finishDecoding(); err != nil {
 		return err
 	}
-	return r.followMessages(e)
+	return r.checkMessages(e)
 }
 
 // excerpt quotes the part of a line around i.
@@ -216,13 +212,13 @@ func excerpt(data []byte, i int) string {
 	return strconv.Quote(part)
 }
 
-// follow checks that e can come next. followMessages checks its messages.
-func (r *Reader) follow(e *Event) error {
+// checkEvent checks that e can come next. checkMessages checks its messages.
+func (r *Reader) checkEvent(e *Event) error {
 	switch {
 	case e.Seq != r.seq+1:
-		return fmt.Errorf("want seq %d, found %d", r.seq+1, e.Seq)
+		return fmt.Errorf("event is out of sequence: got seq %d, want %d", e.Seq, r.seq+1)
 	case e.Time < r.time:
-		return fmt.Errorf("want a time from %d ns on, found %d", int64(r.time), int64(e.Time))
+		return fmt.Errorf("time goes backwards from %d ns to %d ns", int64(r.time), int64(e.Time))
 	}
 	r.seq, r.time = e.Seq, e.Time
 	if err := checkCause(e); err != nil {
@@ -231,14 +227,14 @@ func (r *Reader) follow(e *Event) error {
 	if err := r.codec.header.checkChange(e); err != nil {
 		return err
 	}
-	return r.followNode(e)
+	return r.checkNode(e)
 }
 
 // checkCause checks that e has a known action, with the right cause.
 func checkCause(e *Event) error {
 	want, known := causes[e.Action]
 	if !known {
-		return fmt.Errorf("want a known action, found %q", e.Action)
+		return fmt.Errorf("unknown action %q", e.Action)
 	}
 	var found cause
 	for _, c := range []struct {
@@ -251,29 +247,30 @@ func checkCause(e *Event) error {
 		}
 	}
 	if found&^want != 0 || found&(found-1) != 0 || want != 0 && found == 0 {
-		return fmt.Errorf("want %v of %s, found %v", want, e.Action, found)
+		return fmt.Errorf("%s requires %v, but has %v", e.Action, want, found)
 	}
 	if e.Message != nil && e.Action != ReceiveAction(e.Message.Message) {
-		return fmt.Errorf("want action %s, found %s", ReceiveAction(e.Message.Message), e.Action)
+		return fmt.Errorf("action does not match the message: got %s, want %s",
+			e.Action, ReceiveAction(e.Message.Message))
 	}
-	if err := checkAlarm(e); err != nil {
+	if err := checkTimer(e); err != nil {
 		return err
 	}
 	return checkFields(e)
 }
 
-// checkAlarm checks that e's alarm can cause its action.
-func checkAlarm(e *Event) error {
+// checkTimer checks that e's timer can cause its action.
+func checkTimer(e *Event) error {
 	t := e.Timer
 	switch {
 	case t == nil:
 		return nil
-	case !slices.Contains(alarms[e.Action], t.Kind):
-		return fmt.Errorf("want an alarm of %v for %s, found %v", alarms[e.Action], e.Action, t.Kind)
+	case !slices.Contains(timerKindsOf[e.Action], t.Kind):
+		return fmt.Errorf("timer %v cannot cause %s, only %v can", t.Kind, e.Action, timerKindsOf[e.Action])
 	case t.Slot != 0 && e.Action != "CommanderSendAccept" && e.Action != "ReplicaWriteCheckpoint":
-		return fmt.Errorf("want no slot in the alarm of %s, found %d", e.Action, t.Slot)
+		return fmt.Errorf("timer of %s must not have a slot, but has %d", e.Action, t.Slot)
 	case t.Request != Request{} && e.Action != "RequesterSendInvoke":
-		return fmt.Errorf("want no request in the alarm of %s, found %v", e.Action, t.Request)
+		return fmt.Errorf("timer of %s must not have a request, but has %v", e.Action, t.Request)
 	}
 	return nil
 }
@@ -285,15 +282,17 @@ func checkFields(e *Event) error {
 	text := e.Action == Lose || e.Action == Crash || e.Action == Fault
 	switch {
 	case !step && (len(e.Writes)+len(e.Sent)+len(e.Answers) > 0 || e.Left != 0):
-		return fmt.Errorf("want no effects of %s, found some", e.Action)
+		return fmt.Errorf("%s is not a step, and cannot have effects", e.Action)
 	case (e.ID != 0) != message:
-		return fmt.Errorf("want the id of a message with Lose and Duplicate only, found %d with %s", e.ID, e.Action)
+		return fmt.Errorf("%s has message ID %d: Lose and Duplicate require one, and no other event has one",
+			e.Action, e.ID)
 	case e.Text != "" && !text || e.Text == "" && e.Action == Lose:
-		return fmt.Errorf("want a text with Lose, Crash and Fault only, found %q with %s", e.Text, e.Action)
+		return fmt.Errorf("%s has text %q: Lose requires one, and only Crash and Fault may also have one",
+			e.Action, e.Text)
 	case e.Node == 0 && (step || e.Action == Crash || e.Action == Wipe):
-		return fmt.Errorf("want a node with %s, found none", e.Action)
+		return fmt.Errorf("%s requires a node", e.Action)
 	case e.Node != 0 && (message || e.Action == End):
-		return fmt.Errorf("want no node with %s, found %v", e.Action, e.Node)
+		return fmt.Errorf("%s must not have a node, but has %v", e.Action, e.Node)
 	}
 	return nil
 }
@@ -302,14 +301,14 @@ func checkFields(e *Event) error {
 func (h *Header) checkChange(e *Event) error {
 	switch {
 	case !h.Before(2) && e.Action == Lose && !slices.Contains(Reasons, e.Text):
-		return fmt.Errorf("want a reason of %q, found %q", Reasons, e.Text)
+		return fmt.Errorf("unknown reason %q: must be one of %q", e.Text, Reasons)
 	case e.Change == Change{}:
 		return nil
 	case e.Action != Fault:
-		return fmt.Errorf("want no change of the network with %s, found one", e.Action)
+		return fmt.Errorf("%s cannot change the network or a clock; only Fault can", e.Action)
 	case (e.Node == 0) != (e.Change.Cut != nil) || e.Change.Cut != nil &&
 		e.Change.SlowUntil+time.Duration(e.Change.Rate) > 0:
-		return fmt.Errorf("want cut links of the network, or a slow node or a rate of its clock, found %+v with %v",
+		return fmt.Errorf("a Fault either cuts links, or names a node and changes its speed: got %+v at %v",
 			e.Change, e.Node)
 	case e.Change.Cut == nil:
 		return nil
@@ -318,7 +317,7 @@ func (h *Header) checkChange(e *Event) error {
 	for i, l := range links {
 		if l.From == l.To || !slices.Contains(h.Nodes, l.From) || !slices.Contains(h.Nodes, l.To) ||
 			i > 0 && !links[i-1].less(l) {
-			return fmt.Errorf("want links between %v, ascending, found %v", h.Nodes, links)
+			return fmt.Errorf("cut links must connect two of %v and be sorted: %v", h.Nodes, links)
 		}
 	}
 	return nil
@@ -328,30 +327,30 @@ func (l Link) less(other Link) bool {
 	return l.From < other.From || l.From == other.From && l.To < other.To
 }
 
-// followNode checks that e fits the life of its node.
-func (r *Reader) followNode(e *Event) error {
+// checkNode checks that e is possible in the lifecycle state of its node.
+func (r *Reader) checkNode(e *Event) error {
 	if e.Node == 0 {
 		return nil
 	}
 	n, ok := r.nodes[e.Node]
 	if !ok {
-		return fmt.Errorf("want a node of %v, found %v", r.codec.header.Nodes, e.Node)
+		return fmt.Errorf("node %v is not one of %v", e.Node, r.codec.header.Nodes)
 	}
 	switch {
 	case e.Action == Fault:
 		return nil
 	case e.Action == Start:
 		if n.Up {
-			return fmt.Errorf("want a Start of a node that is down, found %v, which is up", e.Node)
+			return fmt.Errorf("%v starts while it is already running", e.Node)
 		}
 	case !n.Started:
-		return fmt.Errorf("want a Start of %v first, found %s", e.Node, e.Action)
+		return fmt.Errorf("%v has no Start before this %s", e.Node, e.Action)
 	case e.Action == Wipe && n.Up:
-		return fmt.Errorf("want a Wipe of a node that is down, found %v, which is up", e.Node)
+		return fmt.Errorf("%v is wiped while it is running", e.Node)
 	case e.Action != Wipe && !n.Up:
-		return fmt.Errorf("want a Start of %v, which is down, found %s", e.Node, e.Action)
+		return fmt.Errorf("%v is down, and must start before %s", e.Node, e.Action)
 	case n.Torn && e.Action != Crash:
-		return fmt.Errorf("want a Crash of %v, whose last step lost messages, found %s", e.Node, e.Action)
+		return fmt.Errorf("%v left messages unsent, and must crash before %s", e.Node, e.Action)
 	}
 	n.Follow(e)
 	if e.Durable != nil {
@@ -360,28 +359,28 @@ func (r *Reader) followNode(e *Event) error {
 	return nil
 }
 
-func (r *Reader) followMessages(e *Event) (err error) {
+func (r *Reader) checkMessages(e *Event) (err error) {
 	if e.Action == End {
-		return r.end(e)
+		return r.checkEnd(e)
 	}
-	if e.about, err = r.messages.Fate(e); err != nil {
+	if e.original, err = r.messages.Fate(e); err != nil {
 		return err
 	}
 	if e.Message != nil {
-		disk, _ := diskOf(e.about.Message)
+		disk, _ := diskOf(e.original.Message)
 		r.addDisk(&e.Message.Envelope, disk)
 		if e.Message.To != e.Node {
-			return fmt.Errorf("want a delivery to %v, found one to %v", e.Node, e.Message.To)
+			return fmt.Errorf("%v receives a message addressed to %v", e.Node, e.Message.To)
 		}
 	}
 	if e.Left < 0 || e.Left > len(e.Sent) {
-		return fmt.Errorf("want that 0 to %d of the messages sent left, found %d", len(e.Sent), e.Left)
+		return fmt.Errorf("left is %d, but the step sent %d messages", e.Left, len(e.Sent))
 	}
 	for i := range e.Sent {
 		m := &e.Sent[i]
 		r.addDisk(&m.Envelope, r.nodes[e.Node].disk)
 		if r.nodes[m.To] == nil {
-			return fmt.Errorf("want messages to %v, found %v", r.codec.header.Nodes, m.Envelope)
+			return fmt.Errorf("message to a node that is not one of %v: %v", r.codec.header.Nodes, m.Envelope)
 		}
 		if err := r.messages.Send(m.ID, m.Envelope, i < e.Left); err != nil {
 			return err
@@ -416,14 +415,14 @@ func diskOf(m paxos.Message) (disk paxos.DiskID, votes bool) {
 	return 0, false
 }
 
-func (r *Reader) end(e *Event) error {
+func (r *Reader) checkEnd(e *Event) error {
 	r.ended = true
 	if want := r.messages.InFlight(); !slices.Equal(want, e.InFlight) {
-		return fmt.Errorf("want in flight %v, found %v", want, e.InFlight)
+		return fmt.Errorf("messages in flight at the end: got %v, want %v", e.InFlight, want)
 	}
 	for _, a := range r.codec.header.Nodes {
 		if r.nodes[a].Torn {
-			return fmt.Errorf("want a Crash of %v, whose last step lost messages, found %s", a, e.Action)
+			return fmt.Errorf("%v left messages unsent, and must crash before %s", a, e.Action)
 		}
 	}
 	return nil

@@ -66,55 +66,55 @@ var names = map[reflect.Type]string{
 var notes = map[string]string{
 	"Header.format":        "`" + Format + "`",
 	"Header.version":       fmt.Sprintf("%d; 1 to %d are read, too", Version, Version-1),
-	"Header.nodes":         "all that take part, ascending",
-	"Header.founders":      "since version 4: the members that found the cluster, ascending, if not all nodes do",
-	"Header.quorum":        "Acceptors in a majority of the founding members",
-	"Header.alpha":         "since version 4: how many slots after its decision a change of the members counts, if not 64",
+	"Header.nodes":         "all nodes that take part, ascending",
+	"Header.founders":      "since version 4: the initial members, ascending, unless all nodes are",
+	"Header.quorum":        "the size of a majority of the initial members",
+	"Header.alpha":         "since version 4: the delay of a membership change in slots, if not 64",
 	"Header.machine":       "the state machine's name",
-	"Header.config":        "the id of the cluster's configuration",
-	"Header.sessions":      "since version 3: at least so many clients' sessions are remembered, if not 10,000",
-	"Header.run":           "free: flags, faults",
+	"Header.config":        "the ID of the cluster's configuration",
+	"Header.sessions":      "since version 3: the minimum number of client sessions that are retained, if not 10,000",
+	"Header.run":           "free text: flags, faults",
 	"Event.seq":            "from 1, without gaps: the event is in line seq+1",
-	"Event.time":           "virtual, in ns since the start of the run; never falls",
-	"Event.node":           "where it happened",
-	"Event.action":         "one of those below",
-	"Event.id":             "the message of `Lose` and `Duplicate`",
-	"Event.text":           "of `Crash`: what the disk kept; of `Fault`: what happened",
-	"Event.reason":         "of `Lose`: " + strings.Join(Reasons, ", "),
-	"Event.cut":            "of `Fault`: the links, from and to, that are cut from now on, and no others",
-	"Event.slow_until":     "of `Fault`: until this time, in ns, messages to the node take longer",
-	"Event.rate":           "of `Fault`: how long the node's alarms take from now on, in thousandths of their time",
-	"Event.message":        "cause: it was delivered",
-	"Event.timer":          "cause: it fired",
-	"Event.command":        "cause: a client invoked or cancelled it",
-	"Event.durable":        "cause: the node started from it",
-	"Event.member":         "cause: an operator removes it from the cluster",
+	"Event.time":           "virtual time in ns since the start of the run; never decreases",
+	"Event.node":           "the node at which it happened",
+	"Event.action":         "one of the actions below",
+	"Event.id":             "the message of a `Lose` or `Duplicate`",
+	"Event.text":           "in a `Crash`, how much of the step is durable; in a `Fault`, what happened",
+	"Event.reason":         "why a `Lose` happened: " + strings.Join(Reasons, ", "),
+	"Event.cut":            "in a `Fault`, all links (from, to) that are cut from now on",
+	"Event.slow_until":     "in a `Fault`, the time in ns until which messages to the node are delayed",
+	"Event.rate":           "in a `Fault`, the factor for the node's timeouts from now on, in thousandths",
+	"Event.message":        "cause: this message was delivered",
+	"Event.timer":          "cause: this timer fired",
+	"Event.command":        "cause: a client invoked or canceled this command",
+	"Event.durable":        "cause: the node started from this durable state",
+	"Event.member":         "cause: an operator removes this member",
 	"Event.read":           "cause: a read with this number begins",
-	"Event.left":           "how many messages left, when not all did",
-	"Event.answers":        "to clients",
-	"Event.state":          "what changed",
-	"Event.in_flight":      "at the `End`, always: ids, ascending, once per copy",
-	"Message.config":       "when it is not the header's",
-	"Message.fields":       "of the message's type, below",
-	"Sent.id":              "of the message to the first of `to`; the others' follow without gaps",
+	"Event.left":           "the number of messages that left the node, unless all did",
+	"Event.answers":        "the responses to clients",
+	"Event.state":          "the changes to the node's state",
+	"Event.in_flight":      "required in the `End`: message IDs, ascending, once per copy",
+	"Message.config":       "only if it differs from the header's",
+	"Message.fields":       "see the types of messages below",
+	"Sent.id":              "the ID of the message to the first of `to`; the others are consecutive",
 	"Sent.to":              "one message to each",
-	"Sent.config":          "when it is not the header's",
-	"Sent.fields":          "of the message's type, below",
-	"Write.fields":         "of the write's type, below",
-	"Timer.role":           "tells the roles of one life of a node apart",
-	"Timer.slot":           "of a Commander; since version 5 also of a checkpoint written while the node continued",
-	"Timer.request":        "when a Requester's",
+	"Sent.config":          "only if it differs from the header's",
+	"Sent.fields":          "see the types of messages below",
+	"Write.fields":         "see the types of writes below",
+	"Timer.role":           "identifies the role until the node restarts",
+	"Timer.slot":           "a Commander's slot; since version 5 also that of a background checkpoint",
+	"Timer.request":        "a Requester's command",
 	"State.stopped":        "roles that stopped",
 	"Durable.disk":         "drawn when the disk is formatted",
 	"Ballot.leader":        "empty in the null ballot",
 	"Proposal.caller":      "absent in a no-op, like all other fields",
-	"Proposal.disk":        "in a change of the members: to which disk the caller's vote goes; absent: the caller leaves",
+	"Proposal.disk":        "in a membership change, the disk that gets the caller's vote; absent in a removal",
 	"Open.slot":            "the Acceptor had accepted nothing in this slot or above",
-	"Answer.client_id":     "0: this answers the read `seq`, not a command",
-	"Replica.reading":      "the number of the read that is under way, or 0",
-	"Voter.disk":           "0 without `from`: the member has not asked for its vote; 0 with `from`: it has left",
+	"Answer.client_id":     "0 if this is the response to the read `seq`",
+	"Replica.reading":      "the number of the read in flight, or 0",
+	"Voter.disk":           "0 without `from`: the member has not asked for its vote; 0 with `from`: it was removed",
 	"Voter.from":           "the first slot in which the disk votes, if not 0",
-	"Session.slot":         "where the command was executed",
+	"Session.slot":         "the slot that executed the command",
 	"MachineState.machine": "a snapshot",
 }
 
@@ -141,7 +141,7 @@ func (s *schema) name(t reflect.Type) string {
 	case reflect.Struct:
 		return s.table(t)
 	}
-	panic(fmt.Sprintf("schema: want a type with a name, found %v", t))
+	panic(fmt.Sprintf("schema: type %v has no name", t))
 }
 
 // table returns the name of a paxos table, or of its changes.
@@ -158,7 +158,7 @@ func (s *schema) table(t reflect.Type) string {
 	case strings.HasPrefix(name, "listDelta["):
 		return "{drop: [" + s.name(t.Field(0).Type.Elem()) + "], put: [" + s.name(t.Field(1).Type.Elem()) + "]}"
 	}
-	panic(fmt.Sprintf("schema: want a table, found %v", t))
+	panic(fmt.Sprintf("schema: type %v is not a table", t))
 }
 
 // fields writes a table of a struct's fields, and of all types that it uses.
@@ -210,8 +210,8 @@ func generateSchema(t *testing.T) string {
 	s := &schema{seen: map[reflect.Type]bool{}, left: maps.Clone(notes)}
 	s.fields("Header", reflect.TypeFor[Header]())
 	s.fields("Event", reflect.TypeFor[line]())
-	types(s, "messages", twinMessages)
-	types(s, "writes", twinWrites)
+	types(s, "messages", refMessages)
+	types(s, "writes", refWrites)
 	fmt.Fprintf(&s.out, "\n### Kinds of timers\n\n%s\n", strings.Trim(fmt.Sprint(timerKinds), "[]"))
 	s.out.WriteString("\n### Actions\n\n| action | cause |\n|---|---|\n")
 	for _, action := range slices.Sorted(maps.Keys(causes)) {

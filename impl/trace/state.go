@@ -41,21 +41,21 @@ type (
 // Of returns the state of a node. It shares the node's roles, so it is valid until the
 // node's next step.
 func Of(node *paxos.Node) (s State) {
-	new(lens).view(node, &s)
+	new(stateView).view(node, &s)
 	return s
 }
 
-// lens has the memory for the parts of a State that do not belong to the node.
-type lens struct {
+// A stateView holds the buffers for the parts of a State that do not belong to the node.
+type stateView struct {
 	requesters []Requester
-	others     others
+	others     roleCache
 }
 
-// others are the roles without a field in Node, except Scout and Commanders.
-type others struct {
+// roleCache holds the roles that are not reachable through a field of Node or Leader.
+type roleCache struct {
 	node       *paxos.Node
-	number     int          // how many roles the node had when find last searched
-	last       paxos.RoleID // the last of them; while both are the same, so are the roles
+	count      int          // count of roles at the last refresh
+	last       paxos.RoleID // ID of the last role; if this and count are unchanged, so are the roles
 	bootstrap  *paxos.Bootstrap
 	seed       *paxos.Seed
 	requesters []*paxos.Requester // by client, then by seq
@@ -63,12 +63,12 @@ type others struct {
 
 // view writes the state of a node to s, which must be zero. The state is valid until the node's
 // next step or the next view.
-func (v *lens) view(n *paxos.Node, s *State) {
+func (v *stateView) view(n *paxos.Node, s *State) {
 	s.Acceptor, s.Replica, s.Leader = n.Acceptor, n.Replica, n.Leader
 	if n.Leader != nil {
 		s.Scout, s.Commanders = n.Leader.Scout, n.Leader.Commanders
 	}
-	v.others.find(n)
+	v.others.refresh(n)
 	s.Bootstrap, s.Seed = v.others.bootstrap, v.others.seed
 	v.requesters = v.requesters[:0]
 	for _, q := range v.others.requesters {
@@ -77,17 +77,17 @@ func (v *lens) view(n *paxos.Node, s *State) {
 	s.Requesters = v.requesters
 }
 
-// find searches for the roles again if any role has started or stopped.
-func (o *others) find(n *paxos.Node) {
+// refresh searches for the roles again if any has started or stopped.
+func (o *roleCache) refresh(n *paxos.Node) {
 	roles := n.Roles()
-	number, last := len(roles), paxos.RoleID(0)
-	if number > 0 {
-		last = roles[number-1].ID()
+	count, last := len(roles), paxos.RoleID(0)
+	if count > 0 {
+		last = roles[count-1].ID()
 	}
-	if n == o.node && number == o.number && last == o.last {
+	if n == o.node && count == o.count && last == o.last {
 		return
 	}
-	*o = others{node: n, number: number, last: last, requesters: o.requesters[:0]}
+	*o = roleCache{node: n, count: count, last: last, requesters: o.requesters[:0]}
 	for _, role := range roles {
 		switch r := unwrap(role).(type) {
 		case *paxos.Requester:
@@ -105,13 +105,13 @@ func (o *others) find(n *paxos.Node) {
 
 // unwrap returns r if it is a role of package paxos, or the role that a test embedded in r, or nil.
 func unwrap(r any) any {
-	if known(r) {
+	if isPaxosRole(r) {
 		return r
 	}
-	return embedded(reflect.ValueOf(r))
+	return embeddedRole(reflect.ValueOf(r))
 }
 
-func known(r any) bool {
+func isPaxosRole(r any) bool {
 	switch r.(type) {
 	case *paxos.Acceptor, *paxos.Replica, *paxos.Leader, *paxos.Scout, *paxos.Commander, *paxos.Bootstrap, *paxos.Seed,
 		*paxos.Requester:
@@ -120,9 +120,9 @@ func known(r any) bool {
 	return false
 }
 
-// embedded returns the first role embedded in v, at any depth.
-func embedded(v reflect.Value) any {
-	if v.IsValid() && v.CanInterface() && known(v.Interface()) {
+// embeddedRole returns the first role embedded in v, at any depth.
+func embeddedRole(v reflect.Value) any {
+	if v.IsValid() && v.CanInterface() && isPaxosRole(v.Interface()) {
 		return v.Interface()
 	}
 	for v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
@@ -133,7 +133,7 @@ func embedded(v reflect.Value) any {
 	}
 	for i := range v.NumField() {
 		if v.Type().Field(i).Anonymous {
-			if role := embedded(v.Field(i)); role != nil {
+			if role := embeddedRole(v.Field(i)); role != nil {
 				return role
 			}
 		}
@@ -141,7 +141,7 @@ func embedded(v reflect.Value) any {
 	return nil
 }
 
-// Equal says whether two states are the same.
+// Equal reports whether two states are the same.
 func Equal(a, b State) bool { return len(Diff(a, b)) == 0 }
 
 // Difference is a field, or an entry of a table, that differs between two states. An
@@ -182,7 +182,7 @@ func Diff(want, found State) []Difference {
 	return list
 }
 
-// field is one value of a State. Diff turns only different values into text, since a long run has
+// field is one value of a State. Diff formats only the values that differ, because a long run has
 // many values and few differences.
 type field struct {
 	name  string
@@ -245,12 +245,12 @@ func (s State) fields() (l fields) {
 	return l
 }
 
-// AcceptorOn returns the Acceptor on a disk, for comparisons.
+// AcceptorOn returns an Acceptor with the durable state d, for comparisons.
 func AcceptorOn(d *paxos.Durable) *paxos.Acceptor {
 	return &paxos.Acceptor{BallotNum: d.BallotNum, Accepted: d.Accepted, First: d.First, Decided: d.Decided}
 }
 
-// SameAcceptor says whether two Acceptors have the same state.
+// SameAcceptor reports whether two Acceptors have the same state.
 func SameAcceptor(a, b *paxos.Acceptor) bool {
 	return a.BallotNum == b.BallotNum && a.First == b.First && a.Decided == b.Decided &&
 		paxos.SameSlots(&a.Accepted, &b.Accepted)
@@ -303,7 +303,7 @@ func (q Request) String() string { return fmt.Sprintf("c%d#%d", q.Client, q.Seq)
 // MarshalJSON writes the whole state, as in the first event of a node.
 func (s *State) MarshalJSON() ([]byte, error) {
 	c := &codec{header: Header{Version: Version}}
-	line, err := c.written(func() {
+	line, err := c.encodeLine(func() {
 		c.open()
 		c.state(new(State), s)
 		c.close()
@@ -313,7 +313,7 @@ func (s *State) MarshalJSON() ([]byte, error) {
 	}
 	field, whole := bytes.CutPrefix(bytes.TrimSpace(line), []byte(`{"state":`))
 	if !whole {
-		return []byte("{}"), nil // it has no roles
+		return []byte("{}"), nil // the state has no roles
 	}
 	return bytes.Clone(field[:len(field)-1]), nil
 }

@@ -37,12 +37,12 @@ func TestRunsAreValid(t *testing.T) {
 			for action, count := range s.Actions {
 				total[action] += count
 			}
-			require.Equal(t, s.Sent+s.Duplicated, s.Delivered+s.Lost+s.InFlight, "every copy has one fate")
+			require.Equal(t, s.Sent+s.Duplicated, s.Delivered+s.Lost+s.InFlight, "a copy is unaccounted for")
 			sum.Unsent, sum.Lost, sum.Answered = sum.Unsent+s.Unsent, sum.Lost+s.Lost, sum.Answered+s.Answered
 		}
 	}
 	require.Equal(t, slices.Sorted(maps.Keys(causes)), slices.Sorted(maps.Keys(total)), "every action happened")
-	require.Len(t, votes, 4, "a member did not ask yet, asked, left, and joined later: %v", votes)
+	require.Len(t, votes, 4, "the runs lack a pending, initial, removed or added voter: %v", votes)
 	require.Positive(t, sum.Unsent)
 	require.Positive(t, sum.Lost)
 	require.Positive(t, sum.Answered)
@@ -150,8 +150,7 @@ func cpu() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// The Reader accepts traces that programs of older versions wrote, and adds the fields
-// that they leave out.
+// The Reader accepts traces of older versions, and adds the fields that they lack.
 func TestOldVersionsAreRead(t *testing.T) {
 	for version, events := range map[string]int{"v1": 37, "v2": 40, "v3": 40, "v4": 40, "v5": 40} {
 		text, err := os.ReadFile("testdata/tiny." + version + ".ndjson")

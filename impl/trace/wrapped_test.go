@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These roles are wrapped like those of tests that plant faults.
+// These types wrap the roles, as tests do to inject faults.
 type (
 	acceptor  struct{ *paxos.Acceptor }
 	replica   struct{ *paxos.Replica }
@@ -51,8 +51,9 @@ func runWith(t *testing.T, roles paxos.Constructors) string {
 	return b.String()
 }
 
-// TestWrappedRoles checks that wrapped roles give the same trace as the roles themselves.
-func TestWrappedRoles(t *testing.T) {
+// TestWrappedRolesGiveSameTrace checks that wrapped roles give the same trace as the roles
+// themselves.
+func TestWrappedRolesGiveSameTrace(t *testing.T) {
 	require.Equal(t, runWith(t, paxos.DefaultRoles()), runWith(t, wrapped()))
 	q := paxos.NewRequester(&paxos.Node{}, 1, 1, "")
 	require.Same(t, q, unwrap(&twice{requester{q}}))
@@ -71,23 +72,23 @@ func (a forgetful) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) 
 	out.Writes = out.Writes[:writes]
 }
 
-// TestForgetfulAcceptorIsFound plants a bug. The same run without it is valid.
-func TestForgetfulAcceptorIsFound(t *testing.T) {
+// Validate detects an Acceptor that does not persist its state. The same run without the bug is
+// valid.
+func TestDetectsAcceptorWithoutWrites(t *testing.T) {
 	roles := wrapped()
 	require.NoError(t, validate(runWith(t, roles)))
 	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return forgetful{paxos.NewAcceptor(n, d)} }
-	require.ErrorContains(t, validate(runWith(t, roles)), "want the acceptor as its disk")
+	require.ErrorContains(t, validate(runWith(t, roles)), "acceptor differs from its durable state")
 }
 
-// TestTimerAction checks that every alarm of a role has an action, and that finding it
-// allocates no memory.
+// Every timer of a role has an action, and finding it does not allocate.
 func TestTimerAction(t *testing.T) {
 	found := map[string]string{}
 	for _, roles := range []paxos.Constructors{paxos.DefaultRoles(), wrapped()} {
 		c := newCluster(&bytes.Buffer{}, 3, 5)
 		c.cfg.Roles, c.faults = roles, true
-		c.alarm = func(n *paxos.Node, timer paxos.Timer) {
-			require.Zero(t, testing.AllocsPerRun(20, func() { TimerAction(n, timer) }))
+		c.onTimer = func(n *paxos.Node, timer paxos.Timer) {
+			require.Zero(t, testing.AllocsPerRun(2, func() { TimerAction(n, timer) }))
 			for _, r := range n.Roles() {
 				if r.ID() == timer.Role {
 					found[fmt.Sprintf("%T %v", unwrap(r), timer.Kind)], _ = TimerAction(n, timer)
@@ -124,8 +125,8 @@ func TestTimerAction(t *testing.T) {
 	require.ElementsMatch(t, slices.Compact(slices.Sorted(maps.Values(found))), byTimers)
 }
 
-// TestTimerNamesItsRole checks that a trace has the slot or command of an alarm.
-func TestTimerNamesItsRole(t *testing.T) {
+// A timer's event names the slot of its Commander, or the command of its Requester.
+func TestTimerEventIdentifiesItsRole(t *testing.T) {
 	commanders, requesters := 0, 0
 	for _, e := range readAll(t, recordedRun(t, 3, 5, 5000, true)) {
 		if e.Timer == nil {

@@ -15,7 +15,7 @@ import (
 )
 
 var update = flag.Bool("update", false,
-	"write the golden file of today's version: only if nothing of that version was stored yet")
+	"write the golden file of the current version; only before that version is released")
 
 var (
 	command   = paxos.Proposal{Caller: 3, ClientID: 1<<40 + 7, Seq: 300, Input: "deposit 5 to änne"}
@@ -29,14 +29,13 @@ var (
 	}
 )
 
-// changed is a state in which a founding member has not asked for its vote, one has another disk,
-// one has left, and one came.
+// changed is a state with membership changes: one initial member has not asked for its vote, one
+// has a new disk, one was removed, and one was added.
 var changed = paxos.State{Voters: paxos.Voters{
 	{Address: 1}, {Address: 2, Disk: 5}, {Address: 2, Disk: 6, From: 300}, {Address: 3, Disk: 7},
 	{Address: 3, From: 364}, {Address: 9, Disk: 1<<64 - 1, From: 1 << 62}}}
 
-// samples are values that golden files have. A sample stays as it is, since older
-// files have it too.
+// samples are the values in the golden files. Never change one, because older files contain it too.
 var samples = []struct {
 	name  string
 	value any
@@ -50,7 +49,7 @@ var samples = []struct {
 	{"accepted", paxos.Accepted{Slot: 7, BallotNum: ballot}},
 	{"preempted", paxos.Preempted{Slot: 7, PreemptedBy: ballot}},
 	{"decision", paxos.Decision{Slot: 7, Proposal: admission}},
-	{"active", paxos.Active{Slot: 7}}, // before version 2, which has another below
+	{"active", paxos.Active{Slot: 7}}, // as before version 2; see "active with a ballot"
 	{"join", paxos.Join{Disk: 1<<64 - 1}},
 	{"welcome", paxos.Welcome{State: state, Slot: 7, Decisions: decisions()}},
 	{"promised", paxos.Promised{BallotNum: ballot}},
@@ -92,16 +91,16 @@ func decisions() (t paxos.Slots[paxos.Proposal]) {
 	return t
 }
 
-// TestGolden shows that the bytes of every version are read as the values that they were written
-// from, and that today's version still writes the same bytes.
+// TestGolden checks that the bytes of every version decode to their samples, and that the current
+// version still encodes the same bytes.
 func TestGolden(t *testing.T) {
-	today := filepath.Join("testdata", fmt.Sprintf("v%d.txt", Version))
+	currentFile := filepath.Join("testdata", fmt.Sprintf("v%d.txt", Version))
 	var text strings.Builder
 	for _, s := range samples {
 		fmt.Fprintf(&text, "%s: %x\n", s.name, appendAny(nil, s.value))
 	}
 	if *update {
-		require.NoError(t, os.WriteFile(today, []byte(text.String()), 0o644))
+		require.NoError(t, os.WriteFile(currentFile, []byte(text.String()), 0o644))
 	}
 	files, err := filepath.Glob("testdata/v*.txt")
 	require.NoError(t, err)
@@ -112,7 +111,7 @@ func TestGolden(t *testing.T) {
 		for line := range strings.Lines(string(golden)) {
 			readGolden(t, name, strings.TrimSuffix(line, "\n"))
 		}
-		if name == today {
+		if name == currentFile {
 			require.Equal(t, string(golden), text.String())
 		}
 	}

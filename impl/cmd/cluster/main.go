@@ -1,5 +1,5 @@
 // Command cluster runs a replicated bank, or another state machine, in real processes or on a
-// virtual clock. Package command is what it does.
+// virtual clock. It is implemented in package multipaxos/impl/command.
 package main
 
 import "multipaxos/impl/command"

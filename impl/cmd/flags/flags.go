@@ -1,4 +1,5 @@
-// Package flags provides command-line flags for numbers and durations in common notations.
+// Package flags provides command-line flags for numbers and durations in common notations. It is an
+// implementation detail.
 package flags
 
 import (
@@ -49,14 +50,14 @@ func (n number[T]) Set(text string) (err error) {
 	case errors.Is(err, strconv.ErrRange):
 		return errors.New("the number is too large")
 	case err != nil && strings.HasPrefix(text, "-"):
-		return errors.New("want a number from 0 on")
+		return errors.New("must be a non-negative integer")
 	case err != nil:
-		return errors.New("want a whole number, in digits only")
+		return errors.New("must be an integer")
 	}
 	return nil
 }
 
-// decimal removes leading zeros, which package strconv would take for a prefix of base 8.
+// decimal removes leading zeros, which package strconv would read as an octal prefix.
 func decimal(text string) string {
 	sign, digits := "", strings.TrimSpace(text)
 	if strings.HasPrefix(digits, "-") || strings.HasPrefix(digits, "+") {
@@ -90,7 +91,7 @@ func (d duration) Set(text string) (err error) {
 		return nil
 	}
 	if _, number := strconv.ParseFloat(text, 64); number == nil {
-		return fmt.Errorf("want a unit, as in %ss or %[1]sm", text)
+		return fmt.Errorf("missing unit, as in %ss or %[1]sm", text)
 	}
-	return errors.New("want a time like 1.5s, 500ms or 2m")
+	return errors.New("must be a duration such as 1.5s, 500ms or 2m")
 }

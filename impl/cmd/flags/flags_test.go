@@ -39,13 +39,13 @@ func TestNumbersAreDecimal(t *testing.T) {
 	assert.Equal(t, []any{-10, uint64(1), 90 * time.Second}, []any{n, seed, limit})
 }
 
-func TestErrorsSayWhatToType(t *testing.T) {
+func TestErrorsDescribeValidInput(t *testing.T) {
 	for want, args := range map[string][]string{
-		`invalid value "1,000" for flag -n: want a whole number, in digits only`: {"--n", "1,000"},
-		`invalid value "-1" for flag -seed: want a number from 0 on`:             {"--seed", "-1"},
-		`the number is too large`:            {"--seed", "18446744073709551616"},
-		`want a unit, as in 1.5s or 1.5m`:    {"--limit", "1.5"},
-		`want a time like 1.5s, 500ms or 2m`: {"--limit", "soon"},
+		`invalid value "1,000" for flag -n: must be an integer`:             {"--n", "1,000"},
+		`invalid value "-1" for flag -seed: must be a non-negative integer`: {"--seed", "-1"},
+		`the number is too large`:                                           {"--seed", "18446744073709551616"},
+		`missing unit, as in 1.5s or 1.5m`:                                  {"--limit", "1.5"},
+		`must be a duration such as 1.5s, 500ms or 2m`:                      {"--limit", "soon"},
 	} {
 		_, _, _, err := read(t, args...)
 		assert.ErrorContains(t, err, want)

@@ -98,12 +98,12 @@ func (k *timerKind) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("timer: want one of %v, found %q", timerKinds, text)
+	return fmt.Errorf("unknown timer kind %q", text)
 }
 
-// twinMessages and twinWrites make a value of each type from its fields.
+// refMessages and refWrites decode a value of each type from its fields.
 var (
-	twinMessages = map[string]func([]byte) (paxos.Message, error){
+	refMessages = map[string]func([]byte) (paxos.Message, error){
 		"Propose":   as[paxos.Propose, paxos.Message],
 		"Prepare":   as[paxos.Prepare, paxos.Message],
 		"Promise":   as[paxos.Promise, paxos.Message],
@@ -118,7 +118,7 @@ var (
 		"Ask":       as[paxos.Ask, paxos.Message],
 		"Told":      as[paxos.Told, paxos.Message],
 	}
-	twinWrites = map[string]func([]byte) (paxos.Write, error){
+	refWrites = map[string]func([]byte) (paxos.Write, error){
 		"Promised":     as[paxos.Promised, paxos.Write],
 		"Voted":        as[paxos.Voted, paxos.Write],
 		"Scouted":      as[paxos.Scouted, paxos.Write],
@@ -138,7 +138,7 @@ func decode[I any](types map[string]func([]byte) (I, error), name string, fields
 	read, ok := types[name]
 	if !ok {
 		var none I
-		return none, fmt.Errorf("want a type of %v, found %q", reflect.TypeFor[I](), name)
+		return none, fmt.Errorf("unknown %v type %q", reflect.TypeFor[I](), name)
 	}
 	return read(fields)
 }
@@ -147,15 +147,15 @@ func decode[I any](types map[string]func([]byte) (I, error), name string, fields
 func encode[I any](types map[string]func([]byte) (I, error), value I) (string, json.RawMessage, error) {
 	name := typeName(value)
 	if _, ok := types[name]; !ok {
-		return "", nil, fmt.Errorf("want a type of %v, found %T", reflect.TypeFor[I](), value)
+		return "", nil, fmt.Errorf("cannot encode as a %v: %T", reflect.TypeFor[I](), value)
 	}
 	fields, err := json.Marshal(value)
 	return name, fields, err
 }
 
-// twin does the work of a codec with encoding/json and types with tags. It is a second description
-// of the format, and tests compare the codec with it.
-type twin struct {
+// refCodec is a reference implementation of codec, built on encoding/json and struct tags. It is an
+// independent description of the format, with which tests compare the codec.
+type refCodec struct {
 	header Header
 	line   line
 	sent   []sentJSON
@@ -163,17 +163,17 @@ type twin struct {
 	buf    bytes.Buffer
 }
 
-// encode returns the line of e with its newline, after a node's state before.
-func (c *twin) encode(before State, e *Event) ([]byte, error) {
+// encode returns the line of e with its newline, given the node's previous state.
+func (c *refCodec) encode(before State, e *Event) ([]byte, error) {
 	var d *delta
 	if e.IsStep() {
 		d = diff(before, e.State)
 	}
-	return c.spell(e, d)
+	return c.encodeDelta(e, d)
 }
 
-// spell returns the line of e with its changes and a newline.
-func (c *twin) spell(e *Event, d *delta) ([]byte, error) {
+// encodeDelta returns the line of e with the state changes d and a newline.
+func (c *refCodec) encodeDelta(e *Event, d *delta) ([]byte, error) {
 	c.line = line{Seq: e.Seq, Time: int64(e.Time), Node: e.Node, Action: e.Action, ID: e.ID, Text: e.Text,
 		Command: e.Command, Member: e.Member, Read: e.Read, State: d}
 	c.putChange(e)
@@ -190,9 +190,9 @@ func (c *twin) spell(e *Event, d *delta) ([]byte, error) {
 	return c.marshal(&c.line)
 }
 
-// accepts says whether a line is a correctly spelt event after a node's state before, and returns
-// the state after it.
-func (c *twin) accepts(before State, data []byte) (after State, ok bool) {
+// accepts reports whether a line is the canonical encoding of an event, given the node's previous
+// state, and returns the new state.
+func (c *refCodec) accepts(before State, data []byte) (after State, ok bool) {
 	e, d, err := c.decode(data)
 	if err != nil || e.Time < 0 || e.Left < 0 {
 		return before, false
@@ -203,17 +203,17 @@ func (c *twin) accepts(before State, data []byte) (after State, ok bool) {
 }
 
 // marshal returns value as a line.
-func (c *twin) marshal(value any) ([]byte, error) {
+func (c *refCodec) marshal(value any) ([]byte, error) {
 	c.buf.Reset()
 	if err := json.NewEncoder(&c.buf).Encode(value); err != nil {
 		return nil, err
 	}
 	data := c.buf.Bytes()
 	if i := replaced(data); i >= 0 {
-		return nil, fmt.Errorf("want text in UTF-8, found %q", data[max(0, i-20):min(len(data), i+20)])
+		return nil, fmt.Errorf("string is not valid UTF-8 near %q", data[max(0, i-20):min(len(data), i+20)])
 	}
 	if len(data) > MaxLine {
-		return nil, fmt.Errorf("want a line of up to %d bytes, found %d", MaxLine, len(data))
+		return nil, fmt.Errorf("line of %d bytes exceeds the limit of %d", len(data), MaxLine)
 	}
 	return data, nil
 }
@@ -237,9 +237,9 @@ func replaced(data []byte) int {
 	}
 }
 
-func (c *twin) putCause(e *Event) error {
+func (c *refCodec) putCause(e *Event) error {
 	if m := e.Message; m != nil {
-		name, fields, err := encode(twinMessages, m.Message)
+		name, fields, err := encode(refMessages, m.Message)
 		if err != nil {
 			return err
 		}
@@ -257,22 +257,22 @@ func (c *twin) putCause(e *Event) error {
 	return nil
 }
 
-func (c *twin) putEffects(e *Event) error {
+func (c *refCodec) putEffects(e *Event) error {
 	c.sent, c.writes = c.sent[:0], c.writes[:0]
 	for _, w := range e.Writes {
-		name, fields, err := encode(twinWrites, w)
+		name, fields, err := encode(refWrites, w)
 		if err != nil {
 			return err
 		}
 		c.writes = append(c.writes, taggedJSON{name, fields})
 	}
 	for i, m := range e.Sent {
-		if i > 0 && together(e.Sent[i-1], m) {
+		if i > 0 && sameBroadcast(e.Sent[i-1], m) {
 			last := &c.sent[len(c.sent)-1]
 			last.To = append(last.To, m.To)
 			continue
 		}
-		name, fields, err := encode(twinMessages, m.Message)
+		name, fields, err := encode(refMessages, m.Message)
 		if err != nil {
 			return err
 		}
@@ -289,7 +289,7 @@ func (c *twin) putEffects(e *Event) error {
 }
 
 // config returns id, or nil if it is the header's.
-func (c *twin) config(id paxos.ConfigID) *paxos.ConfigID {
+func (c *refCodec) config(id paxos.ConfigID) *paxos.ConfigID {
 	if id == c.header.Config {
 		return nil
 	}
@@ -298,7 +298,7 @@ func (c *twin) config(id paxos.ConfigID) *paxos.ConfigID {
 
 // decode returns the event of a line without its newline, and the event's changes. The
 // event has no State.
-func (c *twin) decode(data []byte) (*Event, *delta, error) {
+func (c *refCodec) decode(data []byte) (*Event, *delta, error) {
 	var l line
 	if err := json.Unmarshal(data, &l); err != nil {
 		return nil, nil, err
@@ -319,7 +319,7 @@ func (c *twin) decode(data []byte) (*Event, *delta, error) {
 }
 
 // putChange adds the fields of a Lose or Fault, since version 2.
-func (c *twin) putChange(e *Event) {
+func (c *refCodec) putChange(e *Event) {
 	if e.Action == Lose {
 		c.line.Text, c.line.Reason = "", e.Text
 	}
@@ -347,9 +347,9 @@ func getChange(e *Event, l *line) {
 	}
 }
 
-func (c *twin) getCause(e *Event, l *line) error {
+func (c *refCodec) getCause(e *Event, l *line) error {
 	if m := l.Message; m != nil {
-		message, err := decode(twinMessages, m.Type, m.Fields)
+		message, err := decode(refMessages, m.Type, m.Fields)
 		if err != nil {
 			return err
 		}
@@ -369,16 +369,16 @@ func (c *twin) getCause(e *Event, l *line) error {
 	return nil
 }
 
-func (c *twin) getEffects(e *Event, l *line) error {
+func (c *refCodec) getEffects(e *Event, l *line) error {
 	for _, w := range l.Writes {
-		write, err := decode(twinWrites, w.Type, w.Fields)
+		write, err := decode(refWrites, w.Type, w.Fields)
 		if err != nil {
 			return err
 		}
 		e.Writes = append(e.Writes, write)
 	}
 	for _, s := range l.Sent {
-		message, err := decode(twinMessages, s.Type, s.Fields)
+		message, err := decode(refMessages, s.Type, s.Fields)
 		if err != nil {
 			return err
 		}
@@ -397,7 +397,7 @@ func (c *twin) getEffects(e *Event, l *line) error {
 	return nil
 }
 
-func (c *twin) configOf(id *paxos.ConfigID) paxos.ConfigID {
+func (c *refCodec) configOf(id *paxos.ConfigID) paxos.ConfigID {
 	if id == nil {
 		return c.header.Config
 	}
@@ -504,7 +504,7 @@ func diff(from, to State) *delta {
 		Commanders: diffCommanders(from.Commanders, to.Commanders),
 		Bootstrap:  diffBootstrap(from.Bootstrap, to.Bootstrap),
 		Seed:       diffSeed(from.Seed, to.Seed),
-		Requesters: twinDiffList(false, from.Requesters, to.Requesters, Requester.Request, Request.Compare),
+		Requesters: refDiffList(false, from.Requesters, to.Requesters, Requester.Request, Request.Compare),
 	}
 	stopped := func(role string, was, is bool) {
 		if was && !is {
@@ -530,7 +530,7 @@ func (s State) apply(d *delta) State {
 		return s
 	}
 	for _, role := range d.Stopped {
-		s.stop(role)
+		s.stopRole(role)
 	}
 	s.Acceptor = applyRole(s.Acceptor, d.Acceptor)
 	s.Replica = applyRole(s.Replica, d.Replica)
@@ -539,7 +539,7 @@ func (s State) apply(d *delta) State {
 	s.Commanders = applyCommanders(s.Commanders, d.Commanders)
 	s.Bootstrap = applyRole(s.Bootstrap, d.Bootstrap)
 	s.Seed = applyRole(s.Seed, d.Seed)
-	s.Requesters = twinApplyList(s.Requesters, d.Requesters, Requester.Request, Request.Compare)
+	s.Requesters = refApplyList(s.Requesters, d.Requesters, Requester.Request, Request.Compare)
 	return s
 }
 
@@ -554,17 +554,17 @@ func applyRole[R, D any, P roleDelta[R, D]](role *R, d P) *R {
 	if d == nil {
 		return role
 	}
-	var twinChanged R
+	var changed R
 	if role != nil {
-		twinChanged = *role
+		changed = *role
 	}
-	d.apply(&twinChanged)
-	return &twinChanged
+	d.apply(&changed)
+	return &changed
 }
 
 func (d *acceptorDelta) apply(a *paxos.Acceptor) {
 	set(&a.BallotNum, d.BallotNum)
-	a.Accepted = twinApplySlots(a.Accepted, d.Accepted)
+	a.Accepted = refApplySlots(a.Accepted, d.Accepted)
 	set(&a.First, d.First)
 	set(&a.Decided, d.Decided)
 }
@@ -572,40 +572,40 @@ func (d *acceptorDelta) apply(a *paxos.Acceptor) {
 func (d *replicaDelta) apply(r *paxos.Replica) {
 	set(&r.Slot, d.Slot)
 	set(&r.NextSlot, d.NextSlot)
-	r.Proposals = twinApplySlots(r.Proposals, d.Proposals)
-	r.Decisions = twinApplySlots(r.Decisions, d.Decisions)
+	r.Proposals = refApplySlots(r.Proposals, d.Proposals)
+	r.Decisions = refApplySlots(r.Decisions, d.Decisions)
 	set(&r.First, d.First)
-	r.Sessions = twinApplyList(r.Sessions, d.Sessions, clientOf, cmp.Compare)
-	r.Voters = twinApplyList(r.Voters, d.Voters, voterKeyOf, voterKey.compare)
+	r.Sessions = refApplyList(r.Sessions, d.Sessions, clientOf, cmp.Compare)
+	r.Voters = refApplyList(r.Voters, d.Voters, voterKeyOf, voterKey.compare)
 	set(&r.Leader, d.Leader)
 	set(&r.Reading, d.Reading)
-	r.Told = twinApplyList(r.Told, d.Told, tellerOf, cmp.Compare)
+	r.Told = refApplyList(r.Told, d.Told, senderOf, cmp.Compare)
 }
 
 func (d *leaderDelta) apply(l *paxos.Leader) {
 	set(&l.BallotNum, d.BallotNum)
 	set(&l.Active, d.Active)
-	l.Proposals = twinApplySlots(l.Proposals, d.Proposals)
+	l.Proposals = refApplySlots(l.Proposals, d.Proposals)
 }
 
 func (d *scoutDelta) apply(s *paxos.Scout) {
 	set(&s.BallotNum, d.BallotNum)
 	set(&s.Promised, (*paxos.Addresses)(d.Promised))
-	s.AcceptedProposals = twinApplySlots(s.AcceptedProposals, d.AcceptedProposals)
+	s.AcceptedProposals = refApplySlots(s.AcceptedProposals, d.AcceptedProposals)
 }
 
 func (d *bootstrapDelta) apply(b *paxos.Bootstrap) {
 	set(&b.Peer, d.Peer)
-	b.Decisions = twinApplySlots(b.Decisions, d.Decisions)
+	b.Decisions = refApplySlots(b.Decisions, d.Decisions)
 }
 
 func (d *seedDelta) apply(s *paxos.Seed) {
-	s.Disks = twinApplyList(s.Disks, d.Disks, addressOf, cmp.Compare)
+	s.Disks = refApplyList(s.Disks, d.Disks, addressOf, cmp.Compare)
 }
 
-// begin returns the old role for the comparison, and whether the role just started, which means
-// that all its fields are written.
-func begin[R any](from *R) (R, bool) {
+// previous returns the role to compare with, and whether the role has just started, in which case
+// all its fields are written.
+func previous[R any](from *R) (R, bool) {
 	if from == nil {
 		var zero R
 		return zero, true
@@ -626,12 +626,12 @@ func diffAcceptor(from, to *paxos.Acceptor) *acceptorDelta {
 	if to == nil {
 		return nil
 	}
-	a, all := begin(from)
+	a, all := previous(from)
 	return unlessEmpty(acceptorDelta{
-		BallotNum: twinChanged(all, a.BallotNum, to.BallotNum),
-		Accepted:  twinDiffSlots(all, a.Accepted, to.Accepted),
-		First:     twinChanged(all, a.First, to.First),
-		Decided:   twinChanged(all, a.Decided, to.Decided),
+		BallotNum: refChanged(all, a.BallotNum, to.BallotNum),
+		Accepted:  refDiffSlots(all, a.Accepted, to.Accepted),
+		First:     refChanged(all, a.First, to.First),
+		Decided:   refChanged(all, a.Decided, to.Decided),
 	})
 }
 
@@ -639,18 +639,18 @@ func diffReplica(from, to *paxos.Replica) *replicaDelta {
 	if to == nil {
 		return nil
 	}
-	r, all := begin(from)
+	r, all := previous(from)
 	return unlessEmpty(replicaDelta{
-		Slot:      twinChanged(all, r.Slot, to.Slot),
-		NextSlot:  twinChanged(all, r.NextSlot, to.NextSlot),
-		Proposals: twinDiffSlots(all, r.Proposals, to.Proposals),
-		Decisions: twinDiffSlots(all, r.Decisions, to.Decisions),
-		First:     twinChanged(all, r.First, to.First),
-		Sessions:  twinDiffList(all, r.Sessions, to.Sessions, clientOf, cmp.Compare),
-		Voters:    twinDiffList(all, r.Voters, to.Voters, voterKeyOf, voterKey.compare),
-		Leader:    twinChanged(all, r.Leader, to.Leader),
-		Reading:   twinChanged(false, r.Reading, to.Reading),
-		Told:      twinDiffList(false, r.Told, to.Told, tellerOf, cmp.Compare),
+		Slot:      refChanged(all, r.Slot, to.Slot),
+		NextSlot:  refChanged(all, r.NextSlot, to.NextSlot),
+		Proposals: refDiffSlots(all, r.Proposals, to.Proposals),
+		Decisions: refDiffSlots(all, r.Decisions, to.Decisions),
+		First:     refChanged(all, r.First, to.First),
+		Sessions:  refDiffList(all, r.Sessions, to.Sessions, clientOf, cmp.Compare),
+		Voters:    refDiffList(all, r.Voters, to.Voters, voterKeyOf, voterKey.compare),
+		Leader:    refChanged(all, r.Leader, to.Leader),
+		Reading:   refChanged(false, r.Reading, to.Reading),
+		Told:      refDiffList(false, r.Told, to.Told, senderOf, cmp.Compare),
 	})
 }
 
@@ -658,11 +658,11 @@ func diffLeader(from, to *paxos.Leader) *leaderDelta {
 	if to == nil {
 		return nil
 	}
-	l, all := begin(from)
+	l, all := previous(from)
 	return unlessEmpty(leaderDelta{
-		BallotNum: twinChanged(all, l.BallotNum, to.BallotNum),
-		Active:    twinChanged(all, l.Active, to.Active),
-		Proposals: twinDiffSlots(all, l.Proposals, to.Proposals),
+		BallotNum: refChanged(all, l.BallotNum, to.BallotNum),
+		Active:    refChanged(all, l.Active, to.Active),
+		Proposals: refDiffSlots(all, l.Proposals, to.Proposals),
 	})
 }
 
@@ -670,11 +670,11 @@ func diffScout(from, to *paxos.Scout) *scoutDelta {
 	if to == nil {
 		return nil
 	}
-	s, all := begin(from)
+	s, all := previous(from)
 	return unlessEmpty(scoutDelta{
-		BallotNum:         twinChanged(all, s.BallotNum, to.BallotNum),
-		Promised:          (*addresses)(twinChanged(all, s.Promised, to.Promised)),
-		AcceptedProposals: twinDiffSlots(all, s.AcceptedProposals, to.AcceptedProposals),
+		BallotNum:         refChanged(all, s.BallotNum, to.BallotNum),
+		Promised:          (*addresses)(refChanged(all, s.Promised, to.Promised)),
+		AcceptedProposals: refDiffSlots(all, s.AcceptedProposals, to.AcceptedProposals),
 	})
 }
 
@@ -682,10 +682,10 @@ func diffBootstrap(from, to *paxos.Bootstrap) *bootstrapDelta {
 	if to == nil {
 		return nil
 	}
-	b, all := begin(from)
+	b, all := previous(from)
 	return unlessEmpty(bootstrapDelta{
-		Peer:      twinChanged(all, b.Peer, to.Peer),
-		Decisions: twinDiffSlots(all, b.Decisions, to.Decisions),
+		Peer:      refChanged(all, b.Peer, to.Peer),
+		Decisions: refDiffSlots(all, b.Decisions, to.Decisions),
 	})
 }
 
@@ -693,12 +693,12 @@ func diffSeed(from, to *paxos.Seed) *seedDelta {
 	if to == nil {
 		return nil
 	}
-	s, all := begin(from)
-	return unlessEmpty(seedDelta{Disks: twinDiffList(all, s.Disks, to.Disks, addressOf, cmp.Compare)})
+	s, all := previous(from)
+	return unlessEmpty(seedDelta{Disks: refDiffList(all, s.Disks, to.Disks, addressOf, cmp.Compare)})
 }
 
 func diffCommanders(from, to paxos.Slots[*paxos.Commander]) *slotsDelta[commanderJSON] {
-	d := twinDiffSlots(false, commandersOf(from), commandersOf(to))
+	d := refDiffSlots(false, commandersOf(from), commandersOf(to))
 	if d == nil {
 		return nil
 	}
@@ -717,7 +717,7 @@ func applyCommanders(table paxos.Slots[*paxos.Commander], d *slotsDelta[commande
 	for slot, c := range d.Put.All() {
 		in.Put.Put(slot, commanderState{c.BallotNum, c.Slot, c.Proposal, paxos.Addresses(c.Accepted)})
 	}
-	values, applied := twinApplySlots(commandersOf(table), in), paxos.Slots[*paxos.Commander]{}
+	values, applied := refApplySlots(commandersOf(table), in), paxos.Slots[*paxos.Commander]{}
 	for slot, c := range values.All() {
 		applied.Put(slot, &paxos.Commander{BallotNum: c.BallotNum, Slot: c.Slot,
 			Proposal: c.Proposal, Accepted: c.Accepted})
@@ -725,8 +725,8 @@ func applyCommanders(table paxos.Slots[*paxos.Commander], d *slotsDelta[commande
 	return applied
 }
 
-// twinChanged returns to, or nil if the line leaves it out.
-func twinChanged[T comparable](all bool, from, to T) *T {
+// refChanged returns to, or nil if the line leaves it out.
+func refChanged[T comparable](all bool, from, to T) *T {
 	if !all && from == to {
 		return nil
 	}
@@ -740,9 +740,9 @@ func set[T any](field, to *T) {
 	}
 }
 
-// twinDiffSlots finds the changes with one look-up per entry: two tables of a node in successive
+// refDiffSlots finds the changes with one look-up per entry: two tables of a node in successive
 // states are nearly the same, and its look-ups take constant time.
-func twinDiffSlots[T comparable](all bool, from, to paxos.Slots[T]) *slotsDelta[T] {
+func refDiffSlots[T comparable](all bool, from, to paxos.Slots[T]) *slotsDelta[T] {
 	var d slotsDelta[T]
 	kept := 0
 	for slot, value := range to.All() {
@@ -755,7 +755,7 @@ func twinDiffSlots[T comparable](all bool, from, to paxos.Slots[T]) *slotsDelta[
 		}
 	}
 	if kept < from.Len() {
-		d.Drop = twinDropped(from, to)
+		d.Drop = refDropped(from, to)
 	}
 	if !all && d.Drop == nil && d.Put.Len() == 0 {
 		return nil
@@ -763,8 +763,8 @@ func twinDiffSlots[T comparable](all bool, from, to paxos.Slots[T]) *slotsDelta[
 	return &d
 }
 
-// twinDropped returns the ranges of from's slots that to does not have.
-func twinDropped[T any](from, to paxos.Slots[T]) (ranges [][2]paxos.Slot) {
+// refDropped returns the ranges of from's slots that to does not have.
+func refDropped[T any](from, to paxos.Slots[T]) (ranges [][2]paxos.Slot) {
 	open := false
 	for slot := range from.All() {
 		switch {
@@ -779,7 +779,7 @@ func twinDropped[T any](from, to paxos.Slots[T]) (ranges [][2]paxos.Slot) {
 	return ranges
 }
 
-func twinApplySlots[T any](table paxos.Slots[T], d *slotsDelta[T]) paxos.Slots[T] {
+func refApplySlots[T any](table paxos.Slots[T], d *slotsDelta[T]) paxos.Slots[T] {
 	if d == nil {
 		return table
 	}
@@ -811,8 +811,8 @@ func within[T any](table paxos.Slots[T], ranges [][2]paxos.Slot) (slots []paxos.
 	return slots
 }
 
-// twinDiffList finds the changes between two lists, in one pass.
-func twinDiffList[K, E comparable, L ~[]E](all bool, from, to L, key func(E) K,
+// refDiffList finds the changes between two lists, in one pass.
+func refDiffList[K, E comparable, L ~[]E](all bool, from, to L, key func(E) K,
 	compare func(a, b K) int) *listDelta[K, E] {
 	var d listDelta[K, E]
 	for _, e := range to {
@@ -836,7 +836,7 @@ func twinDiffList[K, E comparable, L ~[]E](all bool, from, to L, key func(E) K,
 	return &d
 }
 
-func twinApplyList[K, E comparable, L ~[]E](list L, d *listDelta[K, E], key func(E) K, compare func(a, b K) int) L {
+func refApplyList[K, E comparable, L ~[]E](list L, d *listDelta[K, E], key func(E) K, compare func(a, b K) int) L {
 	if d == nil {
 		return list
 	}

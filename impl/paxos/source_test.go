@@ -16,10 +16,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// maxLines is the length of the longest function that fits a screen.
+// maxLines is the maximum length of a function.
 const maxLines = 40
 
-// allowedImports are those that cannot make the protocol depend on anything but its input.
+// allowedImports cannot make the protocol depend on anything but its input.
 var allowedImports = []string{"bytes", "cmp", "encoding/json", "fmt", "iter", "maps", "math/bits", "slices", "sort",
 	"strconv", "strings", "time"}
 
@@ -30,24 +30,24 @@ var banned = []string{
 	"maps.All", "maps.Keys", "maps.Values",
 }
 
-// sortedRanges are the only functions that may range over a map: each sorts what it collects.
+// sortedRanges are the only functions that may range over a map, because they sort the result.
 var sortedRanges = []string{"Replica.state"}
 
 // notInSpec are the handlers that only decide when a timer has something to do. In the
 // specification any timer may fire at any time.
 var notInSpec = []string{"Replica.HandleStalled"}
 
-// TestTidy holds the protocol's own rules: handlers are pure, functions fit a screen, and each
-// action names the action of the specification that it is.
-func TestTidy(t *testing.T) {
+// TestSourceRules enforces this package's rules: handlers are pure, functions are short, and each
+// action names its counterpart in the specification.
+func TestSourceRules(t *testing.T) {
 	files := parseFiles(t, func(name string) bool { return !strings.HasSuffix(name, "_test.go") })
-	require.Equal(t, []string(nil), faults(files))
+	require.Equal(t, []string(nil), violations(files))
 	tests := parseFiles(t, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
 	require.Equal(t, []string(nil), longFunctions(tests))
 }
 
-// TestTidyFindsFaults is the other half: the same check on a file with every fault.
-func TestTidyFindsFaults(t *testing.T) {
+// TestSourceRulesDetectViolations runs the same check on a file that breaks every rule.
+func TestSourceRulesDetectViolations(t *testing.T) {
 	const source = `package paxos
 import ("math/rand"; "os"; "time")
 type Scribe struct { pages map[string]int }
@@ -82,10 +82,10 @@ func (n *Node) Receive(out *Out) {}
 		`scribe.go:8:2: range over a map in Scribe.HandlePage`,
 		`scribe.go:10:2: range over a map in Scribe.HandlePage`,
 		`scribe.go:12:2: range over a map in Scribe.HandlePage`,
-		`scribe.go:5:1: want the doc comment of an action to say "Spec: ScribeHandlePage."`,
-		`scribe.go:15:1: want the doc comment of an action to say "Spec: ScribeSend."`,
-		`scribe.go:21:1: function long has 41 lines, want at most 40`,
-	}, faults(parsed{files, []*ast.File{file}}))
+		`scribe.go:5:1: doc comment of an action must contain "Spec: ScribeHandlePage."`,
+		`scribe.go:15:1: doc comment of an action must contain "Spec: ScribeSend."`,
+		`scribe.go:21:1: function long has 41 lines; the limit is 40`,
+	}, violations(parsed{files, []*ast.File{file}}))
 }
 
 // parsed is a part of the package's source.
@@ -109,7 +109,7 @@ func parseFiles(t *testing.T, keep func(name string) bool) parsed {
 	return p
 }
 
-func faults(p parsed) []string {
+func violations(p parsed) []string {
 	found := badImports(p)
 	known := typesOf(p)
 	for _, f := range functions(p) {
@@ -118,7 +118,7 @@ func faults(p parsed) []string {
 	for _, f := range functions(p) {
 		want := "Spec: " + strings.Replace(functionName(f), ".", "", 1) + "."
 		if isAction(f) && !strings.Contains(f.Doc.Text(), want) {
-			found = append(found, p.at(f)+`want the doc comment of an action to say "`+want+`"`)
+			found = append(found, p.at(f)+`doc comment of an action must contain "`+want+`"`)
 		}
 	}
 	return append(found, longFunctions(p)...)
@@ -158,19 +158,19 @@ func impurities(p parsed, f *ast.FuncDecl, known map[ast.Expr]types.TypeAndValue
 	return found
 }
 
-// typesOf resolves the types of the package's own expressions. What it imports is left unknown: no
-// map comes from there.
+// typesOf resolves the types of the package's own expressions. Imports stay unresolved, because no
+// map comes from them.
 func typesOf(p parsed) map[ast.Expr]types.TypeAndValue {
 	info := types.Info{Types: map[ast.Expr]types.TypeAndValue{}}
-	config := types.Config{Importer: nothing{}, Error: func(error) {}}
+	config := types.Config{Importer: nullImporter{}, Error: func(error) {}}
 	_, _ = config.Check("paxos", p.set, p.files, &info) // errors are about imports
 	return info.Types
 }
 
-// nothing imports nothing.
-type nothing struct{}
+// nullImporter fails every import.
+type nullImporter struct{}
 
-func (nothing) Import(path string) (*types.Package, error) {
+func (nullImporter) Import(path string) (*types.Package, error) {
 	return nil, fmt.Errorf("import %q: not needed", path)
 }
 
@@ -198,7 +198,7 @@ func longFunctions(p parsed) (found []string) {
 		lines := p.set.Position(f.End()).Line - p.set.Position(f.Pos()).Line + 1
 		if lines > maxLines {
 			found = append(found, p.at(f)+"function "+functionName(f)+" has "+strconv.Itoa(lines)+
-				" lines, want at most "+strconv.Itoa(maxLines))
+				" lines; the limit is "+strconv.Itoa(maxLines))
 		}
 	}
 	return found
@@ -215,8 +215,8 @@ func functions(p parsed) (all []*ast.FuncDecl) {
 	return all
 }
 
-// isAction says whether f is an exported method of a role whose last parameter is an *Out, and is
-// in the specification. A Node is no role: it runs them.
+// isAction reports whether f is an action of the specification: an exported method of a role whose
+// last parameter is an *Out. A Node is not a role.
 func isAction(f *ast.FuncDecl) bool {
 	params := f.Type.Params.List
 	if f.Recv == nil || len(params) == 0 || !f.Name.IsExported() || strings.HasPrefix(functionName(f), "Node.") ||

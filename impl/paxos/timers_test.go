@@ -10,9 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// alarms has how long each role waits for each of its alarms: at first, the second time, and so on.
-// The last wait repeats forever.
-var alarms = map[string]string{
+// wantTimeouts lists the successive timeouts of each timer. The last one repeats forever.
+var wantTimeouts = map[string]string{
 	"Bootstrap Retransmit":      "700ms",
 	"Commander Retransmit":      "125ms 187.5ms 281.25ms 421.875ms 632.8125ms 949.21875ms 1s",
 	"Leader Heartbeat":          "500ms",
@@ -25,10 +24,10 @@ var alarms = map[string]string{
 	"Scout Retransmit":          "1s",
 }
 
-// TestAlarms compares the table with what the roles ask for in a cluster whose network fails for a
-// while. A role never asks for an alarm that it waits for already.
-func TestAlarms(t *testing.T) {
-	w := newClockwork(t)
+// TestTimeouts compares wantTimeouts with the timers that the roles set during a partition. A role
+// must never set a timer that is already pending.
+func TestTimeouts(t *testing.T) {
+	w := newTimedCluster(t)
 	c := config(3)
 	start := func(a Address) {
 		w.step(a, func(out *Out) { w.nodes[a] = NewNode(c, a, Durable{Disk: DiskID(a)}, a == 1, out) })
@@ -40,7 +39,7 @@ func TestAlarms(t *testing.T) {
 	start(2)
 	invoke(1, 1)
 	w.run(5 * time.Second)
-	w.cut = true // N1 leads without followers, N2 tries to, and N3 asks in vain to be welcomed
+	w.cut = true // N1 leads without followers, N2 campaigns, and N3 cannot join
 	start(3)
 	invoke(1, 2)
 	invoke(2, 1)
@@ -49,13 +48,13 @@ func TestAlarms(t *testing.T) {
 	w.run(10 * time.Second)
 
 	longest := map[string][]time.Duration{}
-	for of, waits := range w.waits {
-		if len(waits) > len(longest[of.name]) {
-			longest[of.name] = waits
+	for key, waits := range w.waits {
+		if len(waits) > len(longest[key.name]) {
+			longest[key.name] = waits
 		}
 	}
-	for of, waits := range w.waits {
-		require.Equal(t, longest[of.name][:len(waits)], waits, "%s, of another role", of.name)
+	for key, waits := range w.waits {
+		require.Equal(t, longest[key.name][:len(waits)], waits, "%s differs between instances of the role", key.name)
 	}
 	found := map[string]string{}
 	for name, waits := range longest {
@@ -64,47 +63,47 @@ func TestAlarms(t *testing.T) {
 		}
 		found[name] = strings.Trim(fmt.Sprint(waits), "[]")
 	}
-	require.Equal(t, alarms, found)
+	require.Equal(t, wantTimeouts, found)
 }
 
-// alarmOf tells alarms apart: a role of a node has one of each kind.
-type alarmOf struct {
+// timerKey identifies a timer: a role has at most one of each kind.
+type timerKey struct {
 	node  Address
 	timer Timer
-	name  string // of the role, and the kind
+	name  string // the role's type and the timer's kind
 }
 
-// clockwork is a cluster on a clock, with a network that takes 10 ms or is cut.
-type clockwork struct {
+// timedCluster is a cluster on a virtual clock, whose network takes 10 ms or is partitioned.
+type timedCluster struct {
 	t       *testing.T
 	now     time.Duration
-	pending []due // by time
+	pending []scheduled // sorted by time
 	nodes   map[Address]*Node
-	cut     bool // between different nodes
-	waiting map[alarmOf]bool
-	waits   map[alarmOf][]time.Duration
+	cut     bool // drop all messages between different nodes
+	waiting map[timerKey]bool
+	waits   map[timerKey][]time.Duration
 }
 
-func newClockwork(t *testing.T) *clockwork {
-	return &clockwork{t: t, nodes: map[Address]*Node{}, waiting: map[alarmOf]bool{},
-		waits: map[alarmOf][]time.Duration{}}
+func newTimedCluster(t *testing.T) *timedCluster {
+	return &timedCluster{t: t, nodes: map[Address]*Node{}, waiting: map[timerKey]bool{},
+		waits: map[timerKey][]time.Duration{}}
 }
 
-type due struct {
+type scheduled struct {
 	at time.Duration
 	do func()
 }
 
-func (w *clockwork) after(d time.Duration, do func()) {
+func (w *timedCluster) after(d time.Duration, do func()) {
 	at := w.now + d
-	i := slices.IndexFunc(w.pending, func(p due) bool { return p.at > at })
+	i := slices.IndexFunc(w.pending, func(p scheduled) bool { return p.at > at })
 	if i < 0 {
 		i = len(w.pending)
 	}
-	w.pending = slices.Insert(w.pending, i, due{at, do})
+	w.pending = slices.Insert(w.pending, i, scheduled{at, do})
 }
 
-func (w *clockwork) run(d time.Duration) {
+func (w *timedCluster) run(d time.Duration) {
 	for end := w.now + d; len(w.pending) > 0 && w.pending[0].at <= end; {
 		next := w.pending[0]
 		w.pending, w.now = w.pending[1:], next.at
@@ -112,8 +111,8 @@ func (w *clockwork) run(d time.Duration) {
 	}
 }
 
-// step has a node take a step, and carries out its effects.
-func (w *clockwork) step(a Address, take func(out *Out)) {
+// step runs one step of a node, and carries out its effects.
+func (w *timedCluster) step(a Address, take func(out *Out)) {
 	var out Out
 	take(&out)
 	for _, e := range out.Messages {
@@ -127,22 +126,22 @@ func (w *clockwork) step(a Address, take func(out *Out)) {
 	}
 	for _, alarm := range out.Alarms {
 		role := w.nodes[a].role(alarm.Timer.Role)
-		require.NotNil(w.t, role, "%v: an alarm is set for a role that has stopped: %v", a, alarm)
+		require.NotNil(w.t, role, "%v: timer set for a stopped role: %v", a, alarm)
 		name := strings.TrimPrefix(fmt.Sprintf("%T", role), "*paxos.")
-		of := alarmOf{a, alarm.Timer, name + " " + alarm.Timer.Kind.String()}
-		require.False(w.t, w.waiting[of], "%v: %s is asked for twice", a, of.name)
-		w.waiting[of], w.waits[of] = true, append(w.waits[of], alarm.After)
+		key := timerKey{a, alarm.Timer, name + " " + alarm.Timer.Kind.String()}
+		require.False(w.t, w.waiting[key], "%v: %s is already pending", a, key.name)
+		w.waiting[key], w.waits[key] = true, append(w.waits[key], alarm.After)
 		w.after(alarm.After, func() {
-			delete(w.waiting, of)
+			delete(w.waiting, key)
 			w.step(a, func(out *Out) { w.nodes[a].Fire(alarm.Timer, out) })
 		})
 	}
 }
 
-// A leader decides one slot after the other where Alpha allows no more, and does not wait for an
-// alarm between them.
-func TestSlotsFollowEachOther(t *testing.T) {
-	w := newClockwork(t)
+// When Alpha limits the slots in flight, the leader starts the next slot as soon as one is
+// executed, without waiting for a timer.
+func TestLeaderStartsNextSlotWithoutTimer(t *testing.T) {
+	w := newTimedCluster(t)
 	c := config(1)
 	c.Alpha = 1
 	w.step(1, func(out *Out) { w.nodes[1] = NewNode(c, 1, Durable{Disk: 1}, true, out) })
@@ -151,15 +150,15 @@ func TestSlotsFollowEachOther(t *testing.T) {
 	for client := range ClientID(30) {
 		w.step(1, func(out *Out) { w.nodes[1].Invoke(client+1, 1, "add x 1", out) })
 	}
-	w.run(30 * 50 * time.Millisecond) // five messages for each
+	w.run(30 * 50 * time.Millisecond) // five messages per command
 	require.Equal(t, before+30, w.nodes[1].Replica.Slot)
 }
 
-// A node that joins far behind asks for what it misses as soon as any other node does.
-func TestNewNodeAsksSoon(t *testing.T) {
-	w := newClockwork(t)
+// A node that joins far behind requests the missing decisions without waiting for CatchupTimeout.
+func TestJoiningNodeCatchesUpPromptly(t *testing.T) {
+	w := newTimedCluster(t)
 	c := config(3)
-	c.CheckpointBytes = 1 << 20 // none
+	c.CheckpointBytes = 1 << 20 // no checkpoints
 	for a := Address(1); a <= 2; a++ {
 		w.step(a, func(out *Out) { w.nodes[a] = NewNode(c, a, Durable{Disk: DiskID(a)}, a == 1, out) })
 	}

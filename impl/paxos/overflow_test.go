@@ -14,18 +14,18 @@ import (
 	"multipaxos/impl/play"
 )
 
-// TestAgeDoesNotMatter has a cluster do the same in its youth and after a long life: when its
-// slots, ballots, sequence numbers and roles are about to need 17, 32, 33 and 54 bits, and when
-// they come near their limit. Only the numbers may differ.
-func TestAgeDoesNotMatter(t *testing.T) {
-	young := live(t, 0)
+// TestLargeCountersDoNotChangeBehavior runs one scenario in a new cluster, and in clusters whose
+// slots, ballots, sequence numbers and role IDs are about to need 17, 32, 33 and 54 bits, or to
+// reach their limit. Only the numbers may differ.
+func TestLargeCountersDoNotChangeBehavior(t *testing.T) {
+	young := runAged(t, 0)
 	seen := []string{"Prepare", "Preempted", "(3,N2)", "Accepted", "Decision", "Welcome", "Checkpointed", "answer"}
 	require.Empty(t, slices.DeleteFunc(seen, func(kind string) bool {
 		return slices.ContainsFunc(young, func(line string) bool { return strings.Contains(line, kind) })
-	}), "never happened")
+	}), "the scenario never produced these")
 	for _, limit := range []uint64{1 << 16, 1 << 31, 1 << 32, 1 << 53, uint64(paxos.MaxSlot) - 60} {
 		t.Run(strconv.FormatUint(limit, 10), func(t *testing.T) {
-			for i, line := range live(t, limit-4) {
+			for i, line := range runAged(t, limit-4) {
 				require.Equal(t, young[i], line, "line %d", i+1)
 			}
 		})
@@ -44,22 +44,22 @@ func firstBallot(age uint64) uint64 {
 	return max(1, min(age, uint64(paxos.MaxSlot)-10*stride)/stride*stride)
 }
 
-// live returns what happens in a cluster of three of the given age, with the age
-// taken off all numbers.
-func live(t *testing.T, age uint64) []string {
-	w := grow(t, age)
+// runAged returns the output of a scenario in a three-node cluster whose counters start at age,
+// with age subtracted from all numbers.
+func runAged(t *testing.T, age uint64) []string {
+	w := newAgedCluster(t, age)
 	w.call("N1", 9)
 	w.do("crash N1")
-	w.lead("N2")
+	w.campaign("N2")
 	w.call("N2", 9)
-	w.lead("N3")
+	w.campaign("N3")
 	w.call("N2", 9)
-	w.lead("N2")
+	w.campaign("N2")
 	w.do("settle")
 	w.do("fire N2 CheckpointTimeout")
 	w.do("drop *->N1")
 	w.start(w.Members[0])
-	w.call("N1", 1) // it tries to lead, at a ballot that is too low
+	w.call("N1", 1) // N1 campaigns with a ballot that is too low
 	w.call("N2", 9)
 	w.do("fire N1 CatchupTimeout")
 	w.do("settle")
@@ -79,16 +79,16 @@ func live(t *testing.T, age uint64) []string {
 	}), "\n")
 }
 
-// aged is a cluster that has lived.
-type aged struct {
+// agedCluster is a cluster whose counters start at age.
+type agedCluster struct {
 	play.World
 	t        *testing.T
 	age, seq uint64
 }
 
-// grow starts three nodes that have on disk what a life of the given age leaves there.
-func grow(t *testing.T, age uint64) *aged {
-	w := &aged{t: t, age: age, seq: 1 + age}
+// newAgedCluster starts three nodes whose durable counters are already at age.
+func newAgedCluster(t *testing.T, age uint64) *agedCluster {
+	w := &agedCluster{t: t, age: age, seq: 1 + age}
 	w.do("cluster 3 checkpoint=4 window=2")
 	session := paxos.Session{ClientID: 1, Seq: 1 + age, Slot: paxos.Slot(2 + age), Output: "x=0"}
 	state := paxos.State{Sessions: paxos.Sessions{session}}
@@ -104,17 +104,17 @@ func grow(t *testing.T, age uint64) *aged {
 	return w
 }
 
-func (w *aged) do(format string, args ...any) {
+func (w *agedCluster) do(format string, args ...any) {
 	require.NoError(w.t, w.Command(fmt.Sprintf(format, args...)))
 }
 
-func (w *aged) start(m *play.Member) {
+func (w *agedCluster) start(m *play.Member) {
 	w.do("start %v", m.Address)
 	m.Node.Age(w.age)
 }
 
-// call has a client call until it is answered: its Requester ends then.
-func (w *aged) call(at string, times int) {
+// call runs commands one at a time, each until its Requester has stopped.
+func (w *agedCluster) call(at string, times int) {
 	for range times {
 		w.seq++
 		w.do(`invoke %s c1#%d "add x 1"`, at, w.seq)
@@ -125,8 +125,8 @@ func (w *aged) call(at string, times int) {
 	}
 }
 
-// lead has N2 and N3 say that they are stalled, so that a node tries to lead.
-func (w *aged) lead(name string) {
+// campaign makes a node try to lead, by injecting Stalled from N2 and N3.
+func (w *agedCluster) campaign(name string) {
 	w.do("inject N2->%s Stalled", name)
 	w.do("inject N3->%s Stalled", name)
 	w.do("fire %s ElectionTimeout", name)
