@@ -77,11 +77,23 @@ func (b *requestBody) reserve(size int64) bool {
 
 func (b *requestBody) release() { b.inFlight.Add(-b.reserved) }
 
+// A fillingReader fills the whole buffer in each Read. A json.Decoder scans pending white space
+// again after each Read, which takes quadratic time if the reads are short.
+type fillingReader struct{ io.Reader }
+
+func (r fillingReader) Read(p []byte) (int, error) {
+	n, err := io.ReadFull(r.Reader, p)
+	if err == io.ErrUnexpectedEOF {
+		err = io.EOF // requestBody.err tells a truncated body from a complete one
+	}
+	return n, err
+}
+
 // decodeBody decodes the request's JSON object into fields, which maps names to pointers. example
 // is a valid body for the error message.
 func decodeBody(r *http.Request, example string, fields map[string]any) error {
 	body := r.Body.(*requestBody)
-	err := decodeObject(json.NewDecoder(body), fields)
+	err := decodeObject(json.NewDecoder(fillingReader{body}), fields)
 	if _, ok := errors.AsType[*http.MaxBytesError](body.err); ok {
 		return errorf(http.StatusRequestEntityTooLarge, "request body is too large: the limit is %d bytes", maxBodySize)
 	}

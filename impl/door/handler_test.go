@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -285,4 +287,15 @@ func TestHealthChecks(t *testing.T) {
 				e.do(url, "GET /healthz/live").code == 200, want)
 		})
 	}
+}
+
+func TestFillingReaderJoinsShortReads(t *testing.T) {
+	r := fillingReader{iotest.OneByteReader(strings.NewReader("abcde"))}
+	p := make([]byte, 3)
+	n, err := r.Read(p)
+	require.NoError(t, err)
+	assert.Equal(t, "abc", string(p[:n]))
+	n, err = r.Read(p)
+	assert.Equal(t, io.EOF, err)
+	assert.Equal(t, "de", string(p[:n]))
 }
