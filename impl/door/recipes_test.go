@@ -30,7 +30,7 @@ func TestRecipes(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte(more), 0o600))
 	output, err := exec.Command("go", append(args, path)...).CombinedOutput()
 	require.NoError(t, err, "%s", output)
-	for _, name := range []string{"TestLocks", "TestBackup", "TestAClockIsFound", "TestTheSecondVersion"} {
+	for _, name := range []string{"TestLocks", "TestBackup", "TestClockIsDetected", "TestSecondVersion"} {
 		require.Contains(t, string(output), "--- PASS: "+name+" ")
 	}
 }
@@ -38,6 +38,7 @@ func TestRecipes(t *testing.T) {
 const more = `package recipes
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -45,40 +46,35 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/impl/whole"
+	"multipaxos/impl/workload"
 )
 
 type clocked struct{ *locks }
 
-func (c clocked) Apply(input string) string { return c.locks.Apply("door anne 5 " + fmt.Sprint(time.Now().UnixNano())) }
+func (c clocked) Apply(input string) string { return c.locks.Apply("printer anne 5 " + fmt.Sprint(time.Now().UnixNano())) }
 
-func TestAClockIsFound(t *testing.T) {
-	for seed := range uint64(5) {
-		run, err := sim.Run(sim.Options{
-			Nodes: 3, Clients: 3, Operations: 100,
-			NewMachine: func() paxos.Machine { return clocked{newLocks()} },
-			Next:       func(sim.Chooser, int) string { return "door" },
-		}, sim.Seeded(seed))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if run.Violation != nil {
-			return
-		}
+func TestClockIsDetected(t *testing.T) {
+	err := whole.Check(workload.Workload{
+		NewMachine: func() paxos.Machine { return clocked{newLocks()} },
+		Next:       func(sim.Chooser, int) string { return "printer" },
+	}, 5)
+	if _, ok := errors.AsType[*whole.Violation](err); !ok {
+		t.Fatalf("got %v, want a violation", err)
 	}
-	t.Fatal("no seed found it")
 }
 
-func TestTheSecondVersion(t *testing.T) {
+func TestSecondVersion(t *testing.T) {
 	first, next := newLocks(), &second{locks: *newLocks()}
 	next.Begin(1)
-	for _, input := range []string{"door anne 5 10", "free door", "door bob 5 11", "nonsense"} {
+	for _, input := range []string{"printer anne 5 10", "free printer", "printer bob 5 11", "nonsense"} {
 		if a, b := first.Apply(input), next.Apply(input); a != b {
 			t.Fatalf("%q: the first version says %q, the second %q", input, a, b)
 		}
 	}
 	next.Begin(2)
-	next.Apply("free door")
-	if output := next.Apply("door bob 5 11"); output != "bob until 16" {
+	next.Apply("free printer")
+	if output := next.Apply("printer bob 5 11"); output != "bob until 16" {
 		t.Fatal(output)
 	}
 	var _ batch.Versioned = next
