@@ -92,8 +92,8 @@ func TestLeastRecentlyUsedSessionIsEvicted(t *testing.T) {
 	require.Equal(t, execute(t, m, Command{}), execute(t, replica, Command{}))
 }
 
-// clients make the commands of some sessions as a network would deliver them: late,
-// repeated, out of order.
+// clients generates the commands of some sessions as a network would deliver them: late, duplicated
+// and reordered.
 type clients struct {
 	r    *rand.Rand
 	sent []Command

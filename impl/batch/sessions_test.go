@@ -12,9 +12,9 @@ import (
 	"multipaxos/internal/usage"
 )
 
-// Sessions are forgotten: 60,000 clients that came and went cost no more than the clients that a
-// cluster may remember.
-func TestClientsThatLeftCostNothing(t *testing.T) {
+// Sessions are evicted, so 60,000 short-lived clients cost no more memory than the session limit
+// allows.
+func TestAbandonedSessionsCostNothing(t *testing.T) {
 	const again = "run it again: go test ./impl/batch -run ClientsThatLeft"
 	s := newService(t)
 	s.serve(t, 2*paxos.DefaultSessions)
@@ -25,10 +25,9 @@ func TestClientsThatLeftCostNothing(t *testing.T) {
 	require.Less(t, laterMemory, memory*5/4, "bytes of memory; %s", again)
 }
 
-// A command takes as long after a million clients that came and went as after the clients that a
-// cluster may remember.
+// A command takes as long after a million short-lived clients as it does at the session limit.
 func BenchmarkClientsThatLeft(b *testing.B) {
-	const most = 2*paxos.DefaultSessions - 100 // soon the cluster forgets half of them, as it does after the million
+	const most = 2*paxos.DefaultSessions - 100 // just before half of the sessions are evicted
 	for _, clients := range []int{1000, most, 1_000_000} {
 		b.Run(fmt.Sprint(clients), func(b *testing.B) {
 			s := newService(b)
@@ -49,7 +48,7 @@ func BenchmarkClientsThatLeft(b *testing.B) {
 type service struct {
 	node       *paxos.Node
 	out        paxos.Out
-	alarm      paxos.Timer // at which the node writes a checkpoint
+	alarm      paxos.Timer // the checkpoint timer
 	checkpoint paxos.State // the last one
 	client     paxos.ClientID
 }
@@ -64,14 +63,14 @@ func newService(t testing.TB) *service {
 	return s
 }
 
-// serve has clients come and go. Each opens a session, and has one command executed.
+// serve runs short-lived clients. Each opens a session and executes one command.
 func (s *service) serve(t testing.TB, clients int) {
 	for range clients {
 		s.execute(t, s.open(t), 1)
 	}
 }
 
-// open has a new client of the cluster open a session.
+// open opens a session for a new client.
 func (s *service) open(t testing.TB) uint64 {
 	s.client++
 	s.node.Invoke(s.client, 1, Encode([]Command{{}}), &s.out)
@@ -120,7 +119,7 @@ func (s *service) settle(t testing.TB) (answer string) {
 	}
 }
 
-// cost is the memory that is in use, and the size of the last checkpoint.
+// cost returns the live heap and the size of the last checkpoint.
 func (s *service) cost() (memory, checkpoint int) {
 	runtime.GC()
 	var m runtime.MemStats

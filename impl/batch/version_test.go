@@ -20,7 +20,7 @@ func (l *later) Apply(input string) string {
 	return l.journal.Apply(strings.Repeat("v", int(l.version)) + input)
 }
 
-// TestUpgradeStartsWithNextSlot has a batch ask for a version in its middle.
+// TestUpgradeStartsWithNextSlot puts an upgrade entry in the middle of a batch.
 func TestUpgradeStartsWithNextSlot(t *testing.T) {
 	inner := &later{lowest: 1, highest: 3}
 	m := New(inner)
@@ -37,8 +37,8 @@ func TestUpgradeStartsWithNextSlot(t *testing.T) {
 	require.Equal(t, execute(t, m, Command{1, 5, 1, "e"}), execute(t, replica, Command{1, 5, 1, "e"}))
 }
 
-// TestUnsupportedVersionStopsMachine shows that such a program neither restores states of that
-// version nor executes commands after its begin.
+// A binary that does not support a version neither restores its snapshots nor executes commands
+// after its activation.
 func TestUnsupportedVersionStopsMachine(t *testing.T) {
 	const refusal = "state machine version 2 is not supported: this binary supports versions 1 to 1"
 	m, old := New(&later{lowest: 1, highest: 2}), &journal{}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSalvage loses two disks of three, and founds a new cluster with the third.
+// TestSalvage loses two data directories of three, and bootstraps a new cluster from the third.
 func TestSalvage(t *testing.T) {
 	path := localCluster(t)
 	var stops []func()

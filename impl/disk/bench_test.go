@@ -14,9 +14,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// BenchmarkSync compares the log with the least that a log can do: append as many bytes to a file,
-// or write them over zeros, and sync. The three take turns, as other programs disturb disks. It
-// reports the median time of each.
+// BenchmarkSync compares the log with two floors: appending as many bytes to a file, and
+// overwriting preallocated space, each with an fsync. The three alternate, because other processes
+// disturb the disk. It reports the median of each.
 func BenchmarkSync(b *testing.B) {
 	for _, batch := range []int{1, 64} {
 		b.Run(fmt.Sprintf("batch=%d", batch), func(b *testing.B) {
@@ -86,8 +86,8 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkLargeState measures what a state of 1 GB costs: to store it while votes are synced, to
-// begin a segment with it, and to open it.
+// BenchmarkLargeState measures a snapshot of 1 GB: storing it while votes are synced, starting a
+// segment that refers to it, and opening it.
 func BenchmarkLargeState(b *testing.B) {
 	state := strings.Repeat("account ", 1<<30/8)
 	dir := Dir(b.TempDir())

@@ -85,8 +85,8 @@ func (f *fragileFile) Sync() error {
 }
 func (f *fragileFile) Close() error { return nil }
 
-// crash returns a healthy disk as after a power cut: each unsynced change of a name, and each
-// unsynced sector, is there or not.
+// crash returns a healthy disk as after a power loss: each unsynced directory change and each
+// unsynced sector is kept or lost at random.
 func (f *fragile) crash(random *rand.Rand) *fragile {
 	after := &fragile{files: map[string]*fragileFile{}, left: 1 << 30}
 	for _, name := range slices.Sorted(maps.Keys(mergedNames(f.durable, f.files))) {
@@ -125,9 +125,9 @@ func (f *fragileFile) leave(random *rand.Rand) []byte {
 	return left
 }
 
-// TestCrash has the disk fail at each operation in turn, and cuts the power. The recovered log then
-// has all synced steps, and no part of a step.
-func TestCrash(t *testing.T) {
+// TestPowerLossAtEveryOperation fails the disk at each operation in turn, and then cuts the power.
+// The recovered log must have every synced step, and no partial one.
+func TestPowerLossAtEveryOperation(t *testing.T) {
 	setLarge(t, 1)
 	for seed := range int64(60) {
 		for operation := 0; ; operation++ {
@@ -140,7 +140,7 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-// crashOnce writes until the disk fails or the steps end, and says whether it failed.
+// crashOnce writes until the disk fails or the steps run out, and reports whether it failed.
 func crashOnce(t *testing.T, disk *fragile, seed int64, random *rand.Rand) bool {
 	var possible [][]byte // states since the last one that was synced
 	texts := map[string]string{}
@@ -205,8 +205,8 @@ func crashOnce(t *testing.T, disk *fragile, seed int64, random *rand.Rand) bool 
 	return true
 }
 
-// storeSome stores most of the states that the writes have. Some get a reference,
-// whose text is noted.
+// storeSome stores most of the snapshots in the writes ahead of time. It replaces some by a
+// reference, and records their contents.
 func storeSome(l *Log, writes []paxos.Write, texts map[string]string, random *rand.Rand) error {
 	for i, w := range writes {
 		c, ok := w.(paxos.Checkpointed)
@@ -217,7 +217,7 @@ func storeSome(l *Log, writes []paxos.Write, texts map[string]string, random *ra
 			c.State.Machine = l.Keep(func(w io.Writer) error { _, err := io.WriteString(w, text); return err })
 			texts[c.State.Machine], writes[i] = text, c
 			if random.IntN(2) == 0 {
-				continue // as for the first state: the checkpoint comes at once
+				continue // as at bootstrap, the checkpoint follows at once
 			}
 		}
 		if err := l.Store(c.Slot, c.State.Machine); err != nil {

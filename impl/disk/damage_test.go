@@ -14,8 +14,7 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// store is a segment with the file that it refers to, and the state of the disk after
-// each of its records.
+// A store is a segment, its snapshot file, and the durable state after each of its records.
 type store struct {
 	bytes  []byte
 	state  []byte
@@ -61,7 +60,7 @@ func newStore(t *testing.T) store {
 	return s
 }
 
-// reopen returns which of the states a log recovers from these bytes, or -1 if none, and the error.
+// reopen opens a log with these bytes, and returns the index of the recovered state, or -1.
 func (s *store) reopen(t *testing.T, b []byte) (int, error) {
 	files := &Memory{files: []*memoryFile{{name: "log-2", bytes: b}, {name: "state-1", bytes: s.state}}}
 	log, err := Open(files, node)
@@ -74,9 +73,8 @@ func (s *store) reopen(t *testing.T, b []byte) (int, error) {
 	return slices.IndexFunc(s.states, func(s []byte) bool { return bytes.Equal(s, state) }), nil
 }
 
-// TestTruncated shows that a log that ends within a record gives the state before or
-// after that record.
-func TestTruncated(t *testing.T) {
+// A log that ends within a record recovers the state before or after that record.
+func TestTruncatedLogRecoversWholeRecords(t *testing.T) {
 	s := newStore(t)
 	for size := range s.bytes {
 		state, err := s.reopen(t, s.bytes[:size])
@@ -92,8 +90,8 @@ func TestTruncated(t *testing.T) {
 	}
 }
 
-// TestFlipped shows that Open detects each flipped bit that matters.
-func TestFlipped(t *testing.T) {
+// Open must detect every flipped bit that changes the recovered state.
+func TestFlippedBitsAreDetected(t *testing.T) {
 	s := newStore(t)
 	refused := 0
 	for bit := range 8 * len(s.bytes) {
@@ -112,8 +110,8 @@ func TestFlipped(t *testing.T) {
 	require.Greater(t, refused, 8*(len(s.bytes)-unused))
 }
 
-// TestDamagedState shows that Open detects each missing or changed byte of a state.
-func TestDamagedState(t *testing.T) {
+// Open must detect every missing or changed byte of a snapshot file.
+func TestCorruptSnapshotIsDetected(t *testing.T) {
 	s := newStore(t)
 	whole := s.state
 	refused := func(format string, a ...any) {
@@ -140,9 +138,8 @@ func TestDamagedState(t *testing.T) {
 	require.NotErrorIs(t, err, fs.ErrNotExist, "this would mean that there is no log")
 }
 
-// TestTorn shows that Open drops a record that lacks sectors if it is the last one, and
-// refuses it otherwise.
-func TestTorn(t *testing.T) {
+// Open drops the last record if it lacks sectors, and rejects any earlier one that does.
+func TestOnlyLastRecordMayBeTorn(t *testing.T) {
 	s := newStore(t)
 	last := len(s.ends) - 1
 	begin, end := s.ends[last-1], s.ends[last]
@@ -167,8 +164,8 @@ func TestTorn(t *testing.T) {
 	require.ErrorContains(t, err, "corrupt record, synced before the intact one at byte ")
 }
 
-// TestForeign shows that Open refuses records from another place or file.
-func TestForeign(t *testing.T) {
+// Open rejects a valid record that comes from another offset or file.
+func TestMisplacedRecordsAreRejected(t *testing.T) {
 	s, other := newStore(t), newStore(t)
 	end := s.ends[2]
 	b := append(s.bytes[:end:end], s.bytes[s.ends[0]:s.ends[1]]...) // a record of the same file, at another place
@@ -185,8 +182,7 @@ func TestForeign(t *testing.T) {
 	require.ErrorContains(t, err, "invalid record header")
 }
 
-// TestVersion shows that Open refuses a log of a newer program, and says so.
-func TestVersion(t *testing.T) {
+func TestNewerFormatIsRejected(t *testing.T) {
 	s := newStore(t)
 	content, _, ok := (&segment{bytes: s.bytes}).record(0)
 	require.True(t, ok)

@@ -19,7 +19,7 @@ import (
 
 var node = Identity{Cluster: "bank", Config: 7, Address: 2, Disk: 5}
 
-// steps makes the writes of steps, as a node might.
+// steps generates the writes that a node's steps might make.
 func steps(seed int64) func() []paxos.Write {
 	slot, first, ballot := paxos.Slot(1), paxos.Slot(1), paxos.Ballot{N: 1, Leader: 1}
 	f := gofuzz.NewWithSeed(seed).Funcs(func(w *paxos.Write, c gofuzz.Continue) {
@@ -57,8 +57,7 @@ func requireDurable(t *testing.T, want, found paxos.Durable, explanation ...any)
 	require.Equal(t, wire.AppendDurable(nil, &want), wire.AppendDurable(nil, &found), explanation...)
 }
 
-// TestLog shows that a log recovers all synced writes, in a directory and in memory.
-func TestLog(t *testing.T) {
+func TestSyncedWritesAreRecovered(t *testing.T) {
 	for name, files := range map[string]Files{"directory": Dir(filepath.Join(t.TempDir(), "new", "disk")),
 		"memory": &Memory{}} {
 		t.Run(name, func(t *testing.T) {
@@ -92,8 +91,7 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// TestPreallocation shows that a file in a directory does not grow with each sync, which
-// would make syncs slow.
+// TestPreallocation checks that a segment does not grow with each fsync, which would be slow.
 func TestPreallocation(t *testing.T) {
 	dir := t.TempDir()
 	l, err := Create(Dir(dir), node)
@@ -112,7 +110,7 @@ func TestPreallocation(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestNoZerosAheadOfLargeWrites also has small writes among the large ones, as a real log does.
+// TestNoZerosAheadOfLargeWrites mixes small writes among the large ones, as a real log does.
 func TestNoZerosAheadOfLargeWrites(t *testing.T) {
 	file, err := Dir(t.TempDir()).Create("log-1")
 	require.NoError(t, err)
@@ -129,9 +127,8 @@ func TestNoZerosAheadOfLargeWrites(t *testing.T) {
 	}
 }
 
-// TestRename shows that the directory is synced after a file got another name, and that an error of
-// this sync is returned.
-func TestRename(t *testing.T) {
+// The directory must be synced after a rename, and an error of that fsync must be returned.
+func TestRenameSyncsDirectory(t *testing.T) {
 	dir := Dir(t.TempDir())
 	f, err := dir.Create("log-1.new")
 	require.NoError(t, err)
@@ -147,9 +144,8 @@ func TestRename(t *testing.T) {
 	require.Equal(t, []string{"log-1"}, synced)
 }
 
-// TestMake shows that the names of all new folders are durable before a log is there, also when the
-// last one ends in a slash.
-func TestMake(t *testing.T) {
+// Every new directory must be durable before the log is created, also if the path ends in a slash.
+func TestNewDirectoriesAreSynced(t *testing.T) {
 	dir := t.TempDir()
 	var synced []string
 	t.Cleanup(func() { fsync = (*os.File).Sync })
@@ -168,9 +164,8 @@ func TestMake(t *testing.T) {
 	require.Equal(t, []string{"."}, synced)
 }
 
-// TestLockEnds shows that a log can be opened again at once, although a program that this process
-// starts has a copy of the lock's file.
-func TestLockEnds(t *testing.T) {
+// A log can be reopened at once, even if a child process has inherited the lock's file descriptor.
+func TestLockIsReleasedDespiteInheritedDescriptor(t *testing.T) {
 	dir := Dir(t.TempDir())
 	lock, err := dir.Lock()
 	require.NoError(t, err)
@@ -183,8 +178,8 @@ func TestLockEnds(t *testing.T) {
 	require.NoError(t, lock.Close())
 }
 
-// TestLeftovers shows that a start removes segments that crashes left behind, and nothing else.
-func TestLeftovers(t *testing.T) {
+// Open removes the segments that a crash left behind, and no other files.
+func TestOpenRemovesLeftoverSegments(t *testing.T) {
 	for name, files := range map[string]Files{"directory": Dir(t.TempDir()), "memory": &Memory{}} {
 		t.Run(name, func(t *testing.T) {
 			log, err := Create(files, node)
@@ -206,8 +201,7 @@ func TestLeftovers(t *testing.T) {
 	}
 }
 
-// TestSize shows that the log grows with each write, and that a checkpoint shrinks it.
-func TestSize(t *testing.T) {
+func TestCheckpointResetsLogSize(t *testing.T) {
 	log, err := Create(&Memory{}, node)
 	require.NoError(t, err)
 	vote := paxos.Voted{Slot: 1, Vote: paxos.Vote{Proposal: paxos.Proposal{Input: strings.Repeat("x", 1000)}}}
@@ -220,8 +214,7 @@ func TestSize(t *testing.T) {
 	require.Zero(t, log.Size())
 }
 
-// TestRefused shows the errors for directories that cannot be used.
-func TestRefused(t *testing.T) {
+func TestUnusableDirectoryErrors(t *testing.T) {
 	dir := t.TempDir()
 	_, err := Open(Dir(filepath.Join(dir, "missing")), node)
 	require.ErrorIs(t, err, fs.ErrNotExist)

@@ -54,7 +54,7 @@ func TestMissingNewestSegment(t *testing.T) {
 	}
 }
 
-func TestDiscard(t *testing.T) {
+func TestDiscardRemovesRejectedSnapshots(t *testing.T) {
 	setLarge(t, 1)
 	files := &Memory{}
 	log, err := Create(files, node)

@@ -16,15 +16,15 @@ import (
 var update = flag.Bool("update", false,
 	"write the golden files of today's version: only if no disk of that version exists yet")
 
-// goldenSteps are the writes in the golden files of a version. They stay as they are: later
-// versions add others, in files of their own.
+// goldenSteps returns the writes in the golden files of a format version. They never change: a
+// later version adds its own files.
 func goldenSteps(version int) [][]paxos.Write {
 	ballot := paxos.Ballot{N: 3, Leader: 2}
 	state := paxos.State{
 		Machine: "änne 5", Sessions: paxos.Sessions{{ClientID: 8, Seq: 2, Slot: 3, Output: "ok"}},
 		Voters: paxos.Voters{{Address: 2, Disk: 5}},
 	}
-	if version >= 3 { // members may get another disk, come and go
+	if version >= 3 { // members can be added and removed, and replace their disks
 		state.Voters = append(state.Voters, paxos.Voter{Address: 2, Disk: 6, From: 300}, paxos.Voter{Address: 3},
 			paxos.Voter{Address: 3, From: 9})
 	}
@@ -41,13 +41,13 @@ func goldenSteps(version int) [][]paxos.Write {
 	return steps
 }
 
-// TestGolden shows that the disks of every version can be opened, and that today's version still
-// writes the same bytes.
+// TestGolden opens a data directory of every format version, and checks that the current version
+// still writes the same bytes.
 func TestGolden(t *testing.T) {
 	for _, golden := range []struct {
 		folder  string
 		version int
-		stored  bool // the state has a file
+		stored  bool // the snapshot has its own file
 	}{{"v1", 1, false}, {"v2", 2, false}, {"v3", 3, false}, {"v4", 4, false}, {"v4-state", 4, true}, {"v5", 5, false},
 		{"v5-state", 5, true}} {
 		t.Run(golden.folder, func(t *testing.T) {
@@ -108,17 +108,17 @@ func compareGolden(t *testing.T, folder string, stored bool) {
 	}
 }
 
-// TestLastRelease extends a log of the last release. That release can read the log until Renew: the
-// log keeps the votes, and leaves out data that the release does not know.
-func TestLastRelease(t *testing.T) {
-	t.Run("few votes", testLastRelease)
+// TestOldFormatIsKeptUntilRenew appends to a log of release 02fc80b. Until Renew, that release must
+// be able to read it, so the log omits the data that the release does not know.
+func TestOldFormatIsKeptUntilRenew(t *testing.T) {
+	t.Run("few votes", testOldFormatIsKeptUntilRenew)
 	t.Run("votes that stay in their segments", func(t *testing.T) {
 		setLarge(t, 1)
-		testLastRelease(t)
+		testOldFormatIsKeptUntilRenew(t)
 	})
 }
 
-func testLastRelease(t *testing.T) {
+func testOldFormatIsKeptUntilRenew(t *testing.T) {
 	files := &Memory{}
 	bytes, err := os.ReadFile("testdata/v4/log-2")
 	require.NoError(t, err)

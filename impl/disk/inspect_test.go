@@ -12,8 +12,8 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// TestInspect reads a log with a state file as Open does, then damages each file in turn. Inspect
-// never changes a file.
+// TestInspect reads a log with a snapshot file as Open does, then damages each file in turn.
+// Inspect never changes a file.
 func TestInspect(t *testing.T) {
 	s := newStore(t)
 	files := func(log, state []byte) *Memory {

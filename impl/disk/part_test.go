@@ -10,7 +10,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// newParts returns a log whose last segment, log-4, leaves votes to log-2 and log-3.
+// newParts returns a log whose last segment, log-4, refers to votes in log-2 and log-3.
 func newParts(t *testing.T) (*Memory, *Log) {
 	setLarge(t, 1)
 	files := &Memory{}
@@ -28,8 +28,7 @@ func newParts(t *testing.T) (*Memory, *Log) {
 	return files, log
 }
 
-// with returns a copy of a directory. One file has other bytes there, or is
-// missing if bytes is nil.
+// with returns a copy of a directory in which one file is replaced, or removed if bytes is nil.
 func (m *Memory) with(name string, bytes []byte) *Memory {
 	c := &Memory{}
 	for _, f := range m.files {
@@ -42,9 +41,9 @@ func (m *Memory) with(name string, bytes []byte) *Memory {
 	return c
 }
 
-// TestVotesStay shows that a checkpoint repeats no votes, that a start gets all of them back, and
-// that a segment is removed when its votes are no longer needed.
-func TestVotesStay(t *testing.T) {
+// A checkpoint does not rewrite votes. Open must still recover them all, and a segment is removed
+// once its votes are obsolete.
+func TestCheckpointKeepsVotesInOldSegments(t *testing.T) {
 	files, log := newParts(t)
 	require.NoError(t, log.clean())
 	requireFiles(t, files, "log-2", "log-3", "log-4", "state-1")
@@ -61,8 +60,8 @@ func TestVotesStay(t *testing.T) {
 	requireFiles(t, files, "log-4", "log-5", "state-1")
 }
 
-// TestDamagedVotes shows that Open detects missing or changed votes in earlier segments.
-func TestDamagedVotes(t *testing.T) {
+// Open must detect missing or changed votes in earlier segments.
+func TestCorruptOldSegmentIsDetected(t *testing.T) {
 	files, log := newParts(t)
 	_, err := Open(files.with("log-2", nil), node)
 	require.ErrorContains(t, err, "memory: log-2: the segment is missing (128 bytes of votes); synced data is lost")

@@ -15,7 +15,7 @@ import (
 	"multipaxos/internal/await"
 )
 
-// setLarge makes smaller states get a file.
+// setLarge lowers the size from which a snapshot gets its own file.
 func setLarge(t testing.TB, bytes int) {
 	old := large
 	large = bytes
@@ -40,8 +40,7 @@ func requireFiles(t *testing.T, files Files, want ...string) {
 	}))
 }
 
-// TestStore shows that a large state is written once, and that no segment has it.
-func TestStore(t *testing.T) {
+func TestLargeSnapshotIsWrittenOnce(t *testing.T) {
 	for name, files := range map[string]Files{"directory": Dir(t.TempDir()), "memory": &Memory{}} {
 		t.Run(name, func(t *testing.T) {
 			log, err := Create(files, node)
@@ -78,8 +77,7 @@ func TestStore(t *testing.T) {
 	}
 }
 
-// TestStoredForAnother shows that a segment refers to a file only if that has the same state.
-func TestStoredForAnother(t *testing.T) {
+func TestSnapshotFileIsReusedOnlyForSameState(t *testing.T) {
 	setLarge(t, 1)
 	files := &Memory{}
 	log, err := Create(files, node)
@@ -103,24 +101,23 @@ func TestStoredForAnother(t *testing.T) {
 	sync(10, "Ten", "state-3")
 	require.NoError(t, log.Store(20, "twenty"))
 	sync(20, "other", "state-5")
-	sync(20, "twenty", "state-6") // its file was superfluous
+	sync(20, "twenty", "state-6") // the stored file was not needed
 	require.NoError(t, log.Store(30, "thirty"))
 	require.NoError(t, log.Store(40, "forty"))
 	sync(40, "forty", "state-8")
 	require.NoError(t, log.Store(50, "fifty"))
 	requireFiles(t, files, segmentName(log.number), "state-8", "state-9")
-	sync(60, "sixty", "state-10") // another node's state came first
+	sync(60, "sixty", "state-10") // a peer's snapshot arrived first
 }
 
-// TestOldLargeState shows that a large state within a segment gets a file at the next start, and is
-// not written again.
-func TestOldLargeState(t *testing.T) {
+// Open moves a large snapshot out of a segment, and does not write it again later.
+func TestInlineSnapshotMovesToOwnFile(t *testing.T) {
 	files := &Memory{}
 	log, err := Create(files, node)
 	require.NoError(t, err)
 	state := strings.Repeat("x", large)
 	log.Append(checkpoint(10, state))
-	large++ // as in the time when no state had a file
+	large++ // as in formats without snapshot files
 	require.NoError(t, log.Sync())
 	large--
 	require.Greater(t, log.start, large)
@@ -133,7 +130,7 @@ func TestOldLargeState(t *testing.T) {
 	}
 }
 
-// TestStoreConcurrentWithSync has a goroutine store states while another one uses the log, and closes it.
+// TestStoreConcurrentWithSync stores snapshots while another goroutine uses and closes the log.
 func TestStoreConcurrentWithSync(t *testing.T) {
 	setLarge(t, 10)
 	for name, files := range map[string]Files{"directory": Dir(t.TempDir()), "memory": &Memory{}} {
@@ -179,7 +176,7 @@ func TestStoreConcurrentWithSync(t *testing.T) {
 	}
 }
 
-// full is a directory without room for states.
+// full is a directory without space for snapshots.
 type full struct{ Memory }
 
 var errFull = errors.New("no space left on device")
@@ -196,9 +193,8 @@ type fullFile struct{ File }
 
 func (fullFile) Write(b []byte) (int, error) { return 0, errFull }
 
-// TestFull shows that the log goes on when there is no room for a state, and that it removes the
-// incomplete file.
-func TestFull(t *testing.T) {
+// The log stays usable if a snapshot finds no space, and the incomplete file is removed.
+func TestLogSurvivesFullDiskDuringSnapshot(t *testing.T) {
 	files := &full{}
 	log, err := Create(files, node)
 	require.NoError(t, err)
@@ -208,9 +204,9 @@ func TestFull(t *testing.T) {
 	require.NoError(t, log.Sync())
 }
 
-// TestKeep shows that a reference stands for a large text, also after a start, and for as long as
-// a reader is open.
-func TestKeep(t *testing.T) {
+// A reference from Keep stands for a large snapshot, also after a restart, and for as long as a
+// reader is open.
+func TestSnapshotReferenceSurvivesRestart(t *testing.T) {
 	for name, files := range map[string]Files{"directory": Dir(t.TempDir()), "memory": &Memory{}} {
 		t.Run(name, func(t *testing.T) {
 			log, err := Create(files, node)
@@ -273,7 +269,7 @@ func TestKeep(t *testing.T) {
 	}
 }
 
-// TestKeepDefersItsError shows that the error comes when the file is needed.
+// TestKeepDefersItsError checks that the error is returned when the file is needed.
 func TestKeepDefersItsError(t *testing.T) {
 	log, err := Create(&full{}, node)
 	require.NoError(t, err)

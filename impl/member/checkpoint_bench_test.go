@@ -13,8 +13,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// BenchmarkCheckpoint has a member on a real disk take one command after another while it writes a
-// checkpoint of a large state, and reports how long they waited.
+// BenchmarkCheckpoint reports the latency of sequential commands while a member writes a checkpoint
+// of a large state to a real disk.
 func BenchmarkCheckpoint(b *testing.B) {
 	for _, megabytes := range []int{100, 1000} {
 		b.Run(fmt.Sprintf("MB=%d", megabytes), func(b *testing.B) { benchmarkCheckpoint(b, megabytes<<20) })
@@ -36,7 +36,7 @@ func benchmarkCheckpoint(b *testing.B, size int) {
 			times = append(times, time.Since(began))
 		}
 	}
-	untilCheckpoint() // the checkpoint of the founding
+	untilCheckpoint() // the checkpoint after bootstrap
 	untilCheckpoint()
 	times = nil
 	for b.Loop() {

@@ -29,10 +29,10 @@ func (t *tape) Snapshot() string              { return t.text }
 func (t *tape) Restore(snapshot string) error { t.text = snapshot; return nil }
 func (t *tape) Fork() func() string           { return (&tape{t.text}).Snapshot }
 
-// heldDisk has goroutines that store a state wait for the test.
+// heldDisk blocks each write of a snapshot until the test releases it.
 type heldDisk struct {
 	disk.Memory
-	states chan error // the test sends the result for each; a closed channel holds up nobody
+	states chan error // the result of each write; closing it releases all writes
 }
 
 func (d *heldDisk) Create(name string) (disk.File, error) {
@@ -53,10 +53,9 @@ func invokeMany(t *testing.T, m *Member) {
 	}
 }
 
-// TestCommandsGoOnWhileAStateIsStored shows that a member answers while a checkpoint waits for its
-// state, and when the state cannot be stored. A machine that does not fork makes its state from the
-// last checkpoint.
-func TestCommandsGoOnWhileAStateIsStored(t *testing.T) {
+// A member responds while a snapshot is being stored, and when it cannot be stored. Without Fork,
+// the snapshot is rebuilt from the last checkpoint.
+func TestCommandsProceedDuringCheckpoint(t *testing.T) {
 	for name, machine := range map[string]func() paxos.Machine{
 		"forks":          newTape,
 		"executes again": func() paxos.Machine { return struct{ paxos.Machine }{newTape()} },
@@ -92,8 +91,8 @@ func TestCommandsGoOnWhileAStateIsStored(t *testing.T) {
 	}
 }
 
-// TestCloseWhileAStateIsStored shows that Close waits for the goroutine that stores a state.
-func TestCloseWhileAStateIsStored(t *testing.T) {
+// Close must wait for the goroutine that stores a snapshot.
+func TestCloseDuringCheckpoint(t *testing.T) {
 	before := runtime.NumGoroutine()
 	held := &heldDisk{states: make(chan error)}
 	c := newCluster(t, 1, func(o *Options) {

@@ -169,7 +169,7 @@ func TestRestartedMemberIsComparedInAnIdleCluster(t *testing.T) {
 	})
 }
 
-func TestVerdicts(t *testing.T) {
+func TestChecksumComparisonVerdicts(t *testing.T) {
 	type reports = []checksumReport // of N1, N2, and so on
 	set := paxos.AddressesOf
 	for name, test := range map[string]struct {
@@ -265,7 +265,7 @@ func TestIdleClusterComparesNothing(t *testing.T) {
 		require.NoError(t, err)
 		m := c.nodes[c.leader()]
 		await.Until(t, "states compared", func() bool { return m.Status().Compared > 0 && m.Status().Waiting == 0 })
-		time.Sleep(100 * time.Millisecond) // for the other members' marks
+		time.Sleep(100 * time.Millisecond) // for the other members' checksums
 		slot := m.Status().Slot
 		time.Sleep(200 * time.Millisecond)
 		assert.Equal(t, slot, m.Status().Slot)

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestLibraryPage builds the program in docs/library.md and runs it twice. The second run finds
+// TestProgramInLibraryManual builds the program in docs/library.md and runs it twice. The second run finds
 // what the first one left on disk.
-func TestLibraryPage(t *testing.T) {
+func TestProgramInLibraryManual(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a program: once is enough, without the race detector")
 	}

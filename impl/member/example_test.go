@@ -12,7 +12,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// counter is a state machine of one's own: it adds numbers.
+// counter is a state machine that adds numbers.
 type counter struct{ sum int }
 
 func (c *counter) Apply(input string) string {
@@ -26,8 +26,8 @@ func (c *counter) Apply(input string) string {
 func (c *counter) Snapshot() string              { return strconv.Itoa(c.sum) }
 func (c *counter) Restore(snapshot string) error { _, err := fmt.Sscan(snapshot, &c.sum); return err }
 
-// A cluster of one. For more, name all in Members, and start each in a process of its own: one with
-// Found, the others with Join.
+// This example starts a cluster of one. For a larger one, list all nodes in Members and start each
+// in its own process: one with Bootstrap, the others with Join.
 func Example() {
 	dir, _ := os.MkdirTemp("", "counter")
 	defer os.RemoveAll(dir)

@@ -27,16 +27,16 @@ import (
 //
 //	go test ./impl/member -run '^$' -bench Life -benchtime 1x
 
-const longLog = 1 << 30 // bytes of commands until a checkpoint, which never comes here
+const longLog = 1 << 30 // a checkpoint threshold that is never reached
 
-// life is a cluster whose members come and go.
+// life is a cluster whose members can be stopped and restarted.
 type life struct {
 	testing.TB
 	addresses map[paxos.Address]string
 	dirs      map[paxos.Address]string
 	members   map[paxos.Address]*Member
-	slow      atomic.Int64  // added to each sync of N1
-	delay     time.Duration // of each frame between members
+	slow      atomic.Int64  // extra latency of each fsync at N1
+	delay     time.Duration // one-way latency between members
 }
 
 func newLife(b testing.TB) *life {
@@ -83,7 +83,7 @@ func (l *life) stop(all ...paxos.Address) {
 	}
 }
 
-// found starts a cluster that N1 leads.
+// found bootstraps a cluster that N1 leads.
 func (l *life) found() {
 	l.start(1, 2, 3)
 	for _, m := range l.members {
@@ -108,8 +108,8 @@ func (l *life) write(bytes, size int) {
 	done.Wait()
 }
 
-// ask has a client of a member write small commands until meanwhile returns. It returns the answers
-// in a second, and the longest wait for one.
+// ask sends small commands to a member until meanwhile returns. It returns the throughput and the
+// maximum latency.
 func (l *life) ask(at paxos.Address, meanwhile func()) (rate float64, longest time.Duration) {
 	m, over, done := l.members[at], atomic.Bool{}, make(chan struct{})
 	began, count := time.Now(), 0
@@ -129,14 +129,14 @@ func (l *life) ask(at paxos.Address, meanwhile func()) (rate float64, longest ti
 	return float64(count) / time.Since(began).Seconds(), longest
 }
 
-// late is a frame that travels.
+// late is a frame in flight.
 type late struct {
 	at    time.Time
 	from  paxos.Address
 	frame []byte
 }
 
-// later has frames arrive in their order, after the delay.
+// later delivers frames in order, after the delay.
 func (l *life) later(receive func(paxos.Address, []byte)) func(paxos.Address, []byte) {
 	frames, over := make(chan late, 1<<16), l.Context().Done()
 	go func() {
@@ -179,8 +179,8 @@ func (f *slowFile) Sync() error {
 	return f.File.Sync()
 }
 
-// BenchmarkLifeRestart restarts all members with a long log, and reports the time until the
-// first answer of each.
+// BenchmarkLifeRestart restarts all members with a long log, and reports the time until each first
+// responds.
 func BenchmarkLifeRestart(b *testing.B) {
 	for _, c := range []struct {
 		name        string
@@ -212,7 +212,8 @@ func cpu(t testing.TB) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// watchHeap returns a function that says how many MB the heap had at most since then, with garbage.
+// watchHeap returns a function that reports the peak heap size since the call, in MB, including
+// garbage.
 func watchHeap() func() float64 {
 	over, most := make(chan struct{}), make(chan float64)
 	go func() {
@@ -231,9 +232,8 @@ func watchHeap() func() float64 {
 	return func() float64 { close(over); return <-most }
 }
 
-// BenchmarkLifeReturn has a member come back that has missed 100 MB. It reports how fast the member
-// learns them, also for each second of processor time of all members, and the longest wait of a
-// client of the others.
+// BenchmarkLifeReturn restarts a member that has missed 100 MB. It reports the catch-up rate, per
+// second and per CPU second of all members, and the maximum latency at the other members.
 func BenchmarkLifeReturn(b *testing.B) {
 	const missed = 100 << 20
 	for b.Loop() {
@@ -258,8 +258,8 @@ func BenchmarkLifeReturn(b *testing.B) {
 	}
 }
 
-// BenchmarkLifeSlowDisk has each sync of the leader take 50 ms more. It reports how fast a client
-// gets answers before, and when another member leads or 15 s are over.
+// BenchmarkLifeSlowDisk adds 50 ms to each fsync of the leader. It reports a client's throughput
+// before that, and once another member leads or 15 s have passed.
 func BenchmarkLifeSlowDisk(b *testing.B) {
 	for b.Loop() {
 		l := newLife(b)
@@ -280,8 +280,8 @@ func BenchmarkLifeSlowDisk(b *testing.B) {
 	}
 }
 
-// BenchmarkLifeLeaderDies kills the leader, with and without a large command under way, and reports
-// how long a client of another member waits at most.
+// BenchmarkLifeLeaderDies kills the leader, with and without a large command in flight, and reports
+// the maximum latency at another member.
 func BenchmarkLifeLeaderDies(b *testing.B) {
 	for name, size := range map[string]int{"alone": 1, "1MB": MaxCommand} {
 		b.Run(name, func(b *testing.B) {
@@ -301,9 +301,9 @@ func BenchmarkLifeLeaderDies(b *testing.B) {
 	}
 }
 
-// BenchmarkLifeFar has members 10 ms apart, and reports how long clients at the leader wait, in
-// round trips. On a busy machine, the delays themselves are longer than they should be: bare is the
-// round trip of frames alone, beside the same load.
+// BenchmarkLifeFar reports the latency at the leader, in round trips, for members 10 ms apart. A
+// busy machine lengthens the delays themselves, so it also reports the round trip of bare frames
+// under the same load.
 func BenchmarkLifeFar(b *testing.B) {
 	for _, clients := range []int{16, 64} {
 		b.Run(strconv.Itoa(clients), func(b *testing.B) {
@@ -322,7 +322,7 @@ func BenchmarkLifeFar(b *testing.B) {
 	}
 }
 
-// answers returns, in order, how long clients at N1 waited for their answers.
+// answers returns the sorted latencies of clients at N1.
 func (l *life) answers(clients int, during time.Duration) []time.Duration {
 	took := make([][]time.Duration, clients)
 	var done sync.WaitGroup
@@ -340,8 +340,8 @@ func (l *life) answers(clients int, during time.Duration) []time.Duration {
 	return slices.Sorted(slices.Values(slices.Concat(took...)))
 }
 
-// bare measures the round trip of frames without a member. The function that it returns ends that,
-// and returns the median.
+// bare starts measuring the round trip of frames without a member. The returned function stops
+// that, and returns the median.
 func (l *life) bare() func() time.Duration {
 	back := make(chan struct{})
 	home := l.later(func(paxos.Address, []byte) { back <- struct{}{} })

@@ -26,7 +26,7 @@ func (s *sink) Create(name string) (disk.File, error) {
 	return nothing{}, err
 }
 
-// sized counts commands. They are in no state.
+// sized counts commands, and does not store them.
 type sized struct{ paxos.Machine }
 
 func (sized) Apply(string) string  { return "" }
@@ -34,8 +34,7 @@ func (sized) Snapshot() string     { return "" }
 func (sized) Restore(string) error { return nil }
 func newSized() paxos.Machine      { return sized{} }
 
-// BenchmarkMemory reports the most memory that a member holds after commands of one
-// size, without garbage.
+// BenchmarkMemory reports a member's peak live heap for each command size.
 func BenchmarkMemory(b *testing.B) {
 	for _, size := range []int{100, 10_000, 300_000, 1_000_000} {
 		b.Run(fmt.Sprintf("bytes=%d", size), func(b *testing.B) {
@@ -46,7 +45,7 @@ func BenchmarkMemory(b *testing.B) {
 	}
 }
 
-// holds executes commands, and returns the most MB that the heap then had.
+// holds executes commands, and returns the peak live heap in MB.
 func holds(t testing.TB, size, commands int) (most float64) {
 	m, err := Start(Options{Cluster: "memory", Self: 1, Members: map[paxos.Address]string{1: "127.0.0.1:0"},
 		Dir: "none", Bootstrap: true, Machine: newSized, Log: logger(), files: &sink{}})

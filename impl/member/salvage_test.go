@@ -232,7 +232,7 @@ func TestSalvageRejectsContradictingDecisions(t *testing.T) {
 	assert.ErrorContains(t, err, "contradicts another data directory in slot 1")
 }
 
-// broken restores nothing.
+// broken fails to restore any snapshot.
 type broken struct{}
 
 func (broken) Restore(string) error { return fmt.Errorf("another format") }

@@ -25,8 +25,7 @@ import (
 	"multipaxos/internal/await"
 )
 
-// blob is a state machine with a state of random bytes. The last command with a number
-// sets their number.
+// blob is a state machine whose state is random bytes. A numeric command sets their count.
 type blob struct {
 	text      string
 	snapshots int

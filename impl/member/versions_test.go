@@ -26,9 +26,9 @@ func (g *growing) Apply(input string) string {
 	return g.ledger.Apply(strings.Repeat("v", int(g.version)) + input)
 }
 
-// TestANewVersionOfTheMachine gives members a new program one after another, and then begins its
-// version of the machine while clients use the cluster.
-func TestANewVersionOfTheMachine(t *testing.T) {
+// TestStateMachineUpgrade restarts the members one by one with a new binary, and then activates its
+// version under load.
+func TestStateMachineUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		highest := map[paxos.Address]uint64{1: 1, 2: 1, 3: 1}
 		c := newCluster(t, 3, func(o *Options) {
@@ -83,8 +83,9 @@ func TestANewVersionOfTheMachine(t *testing.T) {
 	})
 }
 
-// TestAMemberThatCannotFollowStops begins a version that one member's program does not know.
-func TestAMemberThatCannotFollowStops(t *testing.T) {
+// TestMemberStopsAtUnsupportedVersion activates a version that one member's binary does not
+// support.
+func TestMemberStopsAtUnsupportedVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		highest := map[paxos.Address]uint64{1: 2, 2: 2, 3: 1}
 		c := newCluster(t, 3, func(o *Options) {

@@ -85,7 +85,7 @@ func TestIsolatedMemberReportsNoLeader(t *testing.T) {
 }
 
 // In a partial partition, a deposed leader may still reach a member that follows its successor.
-func TestPeerWithAHigherPromiseIsNoSupport(t *testing.T) {
+func TestPeerWithHigherPromiseDoesNotCountForQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := ledBy(t, 1, nil)
 		node := c.nodes[1]

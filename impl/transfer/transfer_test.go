@@ -11,14 +11,14 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// welcome is a state whose text repeats the letter.
+// welcome returns a Welcome whose snapshot repeats the letter.
 func welcome(slot paxos.Slot, letter string, size int) paxos.Welcome {
 	return paxos.Welcome{Slot: slot, State: paxos.State{Machine: strings.Repeat(letter, size)}}
 }
 
 func answer(s *State, w Want) Piece { return Piece{w, string(s.AppendPiece(nil, w))} }
 
-// world is a receiver and its senders. Time passes from step to step.
+// A world simulates a receiver and its senders in discrete steps.
 type world struct {
 	random   *rand.Rand
 	now      time.Time
@@ -27,16 +27,16 @@ type world struct {
 	offered  [3]map[Name]paxos.Welcome
 	network  []sent
 	faulty   bool
-	cutUntil time.Time     // nothing arrives
-	asked    map[Want]bool // pieces of the present state; true: the piece has arrived
-	file     string        // of the receiver
-	writes   bool          // a piece is being written
-	arrived  int           // states
-	resumed  int           // transfers that went on with another sender
+	cutUntil time.Time     // no message arrives before this time
+	asked    map[Want]bool // requested chunks of the current snapshot, and whether each has arrived
+	file     string        // the receiver's partial snapshot
+	writes   bool          // a chunk is being written
+	arrived  int           // completed transfers
+	resumed  int           // transfers that continued with another sender
 }
 
 type sent struct {
-	peer    int // the sender, on one end
+	peer    int // the sender that sends or receives the message
 	message any
 }
 
@@ -44,7 +44,7 @@ func (w *world) send(peer int, message any) {
 	if w.now.Before(w.cutUntil) || w.faulty && w.random.IntN(10) == 0 {
 		return
 	}
-	for range 1 + w.random.IntN(12)/11 { // some come twice
+	for range 1 + w.random.IntN(12)/11 { // some messages are duplicated
 		w.network = append(w.network, sent{peer, message})
 	}
 }
@@ -62,9 +62,9 @@ func (w *world) step(t *testing.T) {
 			w.network, w.cutUntil = nil, w.now.Add(time.Duration(w.random.IntN(12))*time.Second)
 		}
 	}
-	if peer := w.random.IntN(3); !w.receiver.Brings(0, w.now) { // the node asks for a state
+	if peer := w.random.IntN(3); !w.receiver.Brings(0, w.now) { // the node requests a snapshot
 		if w.senders[peer] == nil {
-			// The first two have the same state in slot 5, and the third writes it in another way.
+			// The first two have the same state at slot 5, and the third encodes it differently.
 			all := []paxos.Welcome{welcome(5, "aab"[peer:peer+1], 4*PieceSize+9), welcome(6, "c", 2*PieceSize)}
 			made := all[w.random.IntN(5)/4]
 			w.senders[peer] = NewState(made)
@@ -111,7 +111,7 @@ func (w *world) receive(t *testing.T, m sent) {
 	}
 }
 
-// write writes the next piece to the file, with a delay.
+// write writes the next chunk to the file, with a delay.
 func (w *world) write(t *testing.T) {
 	if w.writes && w.random.IntN(2) == 0 {
 		w.writes = false
@@ -132,8 +132,8 @@ func (w *world) write(t *testing.T) {
 	}
 }
 
-// TestTransferCompletesUnderFaults loses, repeats and reorders messages, cuts connections,
-// and restarts both sides. Once these faults stop, the state arrives.
+// TestTransferCompletesUnderFaults loses, repeats and reorders messages, cuts connections, and
+// restarts both sides. Once these faults stop, the snapshot must arrive.
 func TestTransferCompletesUnderFaults(t *testing.T) {
 	arrived, resumed := 0, 0
 	for seed := range uint64(40) {
@@ -157,9 +157,9 @@ func TestTransferCompletesUnderFaults(t *testing.T) {
 	require.Positive(t, resumed)
 }
 
-// TestOneAfterAnother has a piece lost, and then the sender. Other offers wait
-// until no piece comes.
-func TestOneAfterAnother(t *testing.T) {
+// TestReceiverSwitchesSenderAfterTimeout loses a chunk, and then the sender. Other offers are
+// ignored until chunks stop arriving.
+func TestReceiverSwitchesSenderAfterTimeout(t *testing.T) {
 	state, other := NewState(welcome(5, "a", 20*PieceSize)), NewState(welcome(6, "b", 1))
 	r, now := &Receiver{}, time.Unix(0, 0)
 	offered := func(from paxos.Address, s *State) { require.NoError(t, r.Offered(from, s.Offer, now)) }
@@ -216,8 +216,7 @@ func TestOneAfterAnother(t *testing.T) {
 	asks(0)
 }
 
-// TestRefused shows a receiver's errors for wrong offers and pieces.
-func TestRefused(t *testing.T) {
+func TestInvalidOffersAndChunksAreRejected(t *testing.T) {
 	now, r := time.Unix(0, 0), &Receiver{}
 	require.EqualError(t, r.Offered(1, Offer{}, now),
 		"snapshot of slot 0 has 0 bytes: the limits are 1 and 17179869184")

@@ -12,47 +12,47 @@ import (
 // Limit is how long a test waits for one event, even on a busy machine.
 const Limit = 2 * time.Minute
 
-// patience is Limit, except in this package's tests.
-var patience = Limit
+// timeout is Limit, except in this package's tests.
+var timeout = Limit
 
-func over(what string) string {
-	return fmt.Sprintf("want %s within %v, found otherwise", what, patience)
+func timedOut(what string) string {
+	return fmt.Sprintf("timed out after %v waiting for %s", timeout, what)
 }
 
 // Until waits until a condition holds.
-func Until(t testing.TB, what string, is func() bool) {
+func Until(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); !is(); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(timeout); !condition(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatal(over(what))
+			t.Fatal(timedOut(what))
 		}
 	}
 }
 
-// Next waits for the next value of a channel. A closed channel gives zero.
+// Next waits for the next value of a channel. A closed channel yields the zero value.
 func Next[T any](t testing.TB, what string, from <-chan T) (value T) {
 	t.Helper()
 	select {
 	case value = <-from:
-	case <-time.After(patience):
-		t.Fatal(over(what))
+	case <-time.After(timeout):
+		t.Fatal(timedOut(what))
 	}
 	return value
 }
 
-// Give sends a value to a channel, and waits until it is taken.
+// Give sends a value to a channel, and waits until it is received.
 func Give[T any](t testing.TB, what string, to chan<- T, value T) {
 	t.Helper()
 	select {
 	case to <- value:
-	case <-time.After(patience):
-		t.Fatal(over("somebody to take " + what))
+	case <-time.After(timeout):
+		t.Fatal(timedOut("a receiver of " + what))
 	}
 }
 
 // Answer returns a context that expires at the limit.
 func Answer(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeoutCause(t.Context(), patience, fmt.Errorf("%s", over("an answer")))
+	ctx, cancel := context.WithTimeoutCause(t.Context(), timeout, fmt.Errorf("%s", timedOut("a response")))
 	t.Cleanup(cancel)
 	return ctx
 }

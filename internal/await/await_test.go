@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// failed is a test that notes why it ended.
+// failed records the message of Fatal.
 type failed struct {
 	*testing.T
 	why string
@@ -21,8 +21,8 @@ func (f *failed) Fatal(args ...any) {
 	runtime.Goexit()
 }
 
-// TestEachWaitEnds waits for events that happen, and for events that never do.
-func TestEachWaitEnds(t *testing.T) {
+// TestEveryWaitTimesOut waits for events that happen, and for events that never do.
+func TestEveryWaitTimesOut(t *testing.T) {
 	closed := make(chan int)
 	close(closed)
 	taken := make(chan int, 1)
@@ -32,19 +32,19 @@ func TestEachWaitEnds(t *testing.T) {
 	require.Zero(t, Next(t, "the end", closed))
 	require.NoError(t, Answer(t).Err())
 
-	patience = 10 * time.Millisecond
-	defer func() { patience = Limit }()
+	timeout = 10 * time.Millisecond
+	defer func() { timeout = Limit }()
 	for want, wait := range map[string]func(t testing.TB){
-		"want a leader within 10ms, found otherwise": func(t testing.TB) {
+		"timed out after 10ms waiting for a leader": func(t testing.TB) {
 			Until(t, "a leader", func() bool { return false })
 		},
-		"want an error within 10ms, found otherwise": func(t testing.TB) {
+		"timed out after 10ms waiting for an error": func(t testing.TB) {
 			Next(t, "an error", make(chan error))
 		},
-		"want somebody to take 7 within 10ms, found otherwise": func(t testing.TB) {
+		"timed out after 10ms waiting for a receiver of 7": func(t testing.TB) {
 			Give(t, "7", make(chan int), 7)
 		},
-		"want an answer within 10ms, found otherwise, says Done": func(t testing.TB) {
+		"timed out after 10ms waiting for a response, says Done": func(t testing.TB) {
 			ctx := Answer(t)
 			<-ctx.Done()
 			t.Fatal(context.Cause(ctx), ", says Done")

@@ -11,9 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Long work reports that it goes on, and short work reports nothing. The long work here ends when
-// it has read its own report.
-func TestDuring(t *testing.T) {
+// Only long work reports progress. The long work here ends when it has read its own report.
+func TestDuringReportsProgress(t *testing.T) {
 	defer func(old time.Duration, stderr *os.File) { pause, os.Stderr = old, stderr }(pause, os.Stderr)
 	pause = time.Millisecond
 	reader, writer, err := os.Pipe()

@@ -22,7 +22,7 @@ func loop(t *testing.T) func() {
 	}
 }
 
-func TestAnEndlessStepIsAnError(t *testing.T) {
+func TestEndlessStepIsReported(t *testing.T) {
 	var steps atomic.Uint64
 	endless := loop(t)
 	err := Watch{Patience: short}.Do(&steps, func() {
@@ -38,8 +38,8 @@ func TestAnEndlessStepIsAnError(t *testing.T) {
 	assert.Contains(t, err.Error(), "Termination: step 7 has not returned after 0.")
 }
 
-// Work may take as long as it likes while its steps return.
-func TestWorkThatGoesOnIsLeftAlone(t *testing.T) {
+// Work may take any time as long as each of its steps returns.
+func TestProgressingWorkIsNotReported(t *testing.T) {
 	var steps atomic.Uint64
 	done := false
 	require.NoError(t, Watch{Patience: short}.Do(&steps, func() {
@@ -51,15 +51,14 @@ func TestWorkThatGoesOnIsLeftAlone(t *testing.T) {
 	assert.True(t, done)
 }
 
-// A process that waits for a disk, or is stopped, uses no processor.
-func TestSleepIsNoStall(t *testing.T) {
+// A process that waits for a disk, or is suspended, uses no CPU time.
+func TestSleepIsNotReported(t *testing.T) {
 	var steps atomic.Uint64
 	require.NoError(t, Watch{Patience: short}.Do(&steps, func() { time.Sleep(4 * short) }))
 }
 
-// After an interrupt, the error for a step that does not return comes at once, and not after
-// the whole patience.
-func TestHurry(t *testing.T) {
+// After an interrupt, a step that does not return is reported without waiting for the full timeout.
+func TestHurryShortensTimeout(t *testing.T) {
 	var steps atomic.Uint64
 	hurry := make(chan struct{})
 	close(hurry)
@@ -69,7 +68,7 @@ func TestHurry(t *testing.T) {
 	assert.Less(t, stalled.Took, 100*short)
 }
 
-func TestGoexitIsPassedOn(t *testing.T) {
+func TestGoexitPropagates(t *testing.T) {
 	ended := make(chan bool)
 	go func() {
 		after := false

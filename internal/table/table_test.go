@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTableIsASortedMap compares a table with a map, and forks and clones with the
-// table at their time.
+// TestTableIsASortedMap compares a table with a map, and each fork or clone with the table as it
+// was when the copy was made.
 func TestTableIsASortedMap(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	var table, before Table[int]
@@ -59,7 +59,7 @@ func TestTableIsASortedMap(t *testing.T) {
 	requireRows(map[string]int{}, &table)
 }
 
-// TestEqual compares tables whose rows came in different ways.
+// TestEqual compares tables that were built in different ways.
 func TestEqual(t *testing.T) {
 	var a, b Table[int]
 	var rows []Row[int]
@@ -75,7 +75,7 @@ func TestEqual(t *testing.T) {
 	require.False(t, Equal(&a, &b))
 }
 
-// TestReadFields reads texts in pieces, and detects a text that ends too early.
+// TestReadFields reads input one byte at a time, and checks that truncation is reported.
 func TestReadFields(t *testing.T) {
 	for _, size := range []int{0, 1, 1000, 20_000, 100_000} {
 		text := strings.Repeat("field ", size) + "end"
