@@ -89,7 +89,7 @@ func TestParseRejectsInvalidFiles(t *testing.T) {
 		"one section more": {good + "-- more --\n", "unexpected section more"},
 		"unknown schedule": {replace("\nschedule 1\n", "\nschedule 9\n"),
 			line("schedule 1") + ` expected "schedule 1", got "schedule 9"`},
-		"unknown act": {replace("\nend\n", "\n4000 jump 1\nend\n"), line("end") + " act: want one of"},
+		"unknown act": {replace("\nend\n", "\n4000 jump 1\nend\n"), line("end") + " unknown act"},
 		"number of nodes": {replace("\nmachine kv\nnodes ", "\nmachine kv\nnodes x"),
 			line("nodes") + " nodes must be a non-negative number"},
 		"UTF-16": {"\xff\xfe" + good, "f:1: want UTF-8, found UTF-16"},

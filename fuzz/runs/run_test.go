@@ -147,7 +147,7 @@ func TestSavedRunsAreComplete(t *testing.T) {
 	require.NoError(t, err)
 
 	_, _, err = RunAndSave(Scenario{Machine: "kv"}, dir, nil)
-	require.EqualError(t, err, "nodes: want 1 to 63, found 0")
+	require.EqualError(t, err, "nodes must be between 1 and 63, not 0")
 	after, err := os.ReadFile(files.Trace)
 	require.NoError(t, err)
 	assert.Equal(t, string(before), string(after))
@@ -167,12 +167,12 @@ func TestSavedRunsAreComplete(t *testing.T) {
 
 func TestRunRejectsInvalidScenarios(t *testing.T) {
 	for want, s := range map[string]Scenario{
-		`unknown state machine "stack"`:           {Machine: "stack", Nodes: 3, Clients: 1, Operations: 1},
-		"nodes: want 1 to 63, found 0":            {Machine: "kv", Clients: 1, Operations: 1},
-		"clients: want 1 to 100000, found 100001": {Machine: "kv", Nodes: 3, Clients: 100001, Operations: 1},
+		`unknown state machine "stack"`:                    {Machine: "stack", Nodes: 3, Clients: 1, Operations: 1},
+		"nodes must be between 1 and 63, not 0":            {Machine: "kv", Clients: 1, Operations: 1},
+		"clients must be between 1 and 100000, not 100001": {Machine: "kv", Nodes: 3, Clients: 100001, Operations: 1},
 		"checkpoint and window must be between 0 and 1073741824, not 9223372036854775807 and 0": {
 			Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Checkpoint: math.MaxInt64},
-		"faults: loss: want a probability from 0 to 1, found 2": {Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
+		"faults: loss must be a probability from 0 to 1, not 2": {Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
 			Faults: sim.Faults{Loss: 2}},
 	} {
 		_, err := s.Run(nil, nil)

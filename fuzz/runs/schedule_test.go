@@ -171,7 +171,7 @@ func TestParseRejectsInvalidSchedules(t *testing.T) {
 		`f: nodes must be between 1 and 7, not 8`:                               {"nodes 3", "nodes 8"},
 		`f:8: seed 65536 exceeds 65535`:                                         {"seed 0", "seed 65536"},
 		`f:9: the position of an act must be a non-negative number, not "kill"`: {"2 kill", "kill"},
-		`f:9: act: want one of `:                                                {"kill", "die"},
+		`f:9: unknown act `:                                                     {"kill", "die"},
 		`f:9: "step 0" is the default act; leave the line out`:                  {"kill 0 0", "step 0"},
 		`f:9: position must be between 1 and 8192, not 8193`:                    {"2 kill", "8193 kill"},
 		`f:10: position must be between 3 and 8192, not 2`:                      {"2 kill 0 0\n", "2 kill 0 0\n2 kill 0 0\n"},

@@ -324,8 +324,9 @@ func mutate(random *rand.Rand, input string) string {
 func TestBankMatchesReference(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	seen := map[string]int{}
+	verifier := NewVerifier(64)
 	for range 300 {
-		b, w := newBank(WithVerifier(NewVerifier(64))), refBank{}
+		b, w := newBank(WithVerifier(verifier)), refBank{}
 		for range 100 {
 			input := randomOperation(random)
 			if random.IntN(8) == 0 {

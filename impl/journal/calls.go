@@ -8,24 +8,24 @@ import (
 
 // Call is a client's command or query, as the node received it.
 type Call struct {
-	Number    uint64 // counts the calls in a journal, from 1
-	RequestID uint64 // under which the node forwards a command; 0 for a query
+	Number    uint64 // Number counts the calls in a journal, from 1.
+	RequestID uint64 // RequestID is the ID under which the node forwards a command; 0 for a query.
 	Query     bool
 	Input     string
 }
 
 // Response is the result that the node returned for a call. A call that failed has none.
 type Response struct {
-	Number       uint64 // of the call
-	Session, Seq uint64 // the key of a command, as in package batch
-	Status       uint8  // a batch.Status
+	Number       uint64 // Number is that of the Call.
+	Session, Seq uint64 // Session and Seq identify a command, as in package batch.
+	Status       uint8  // Status is a batch.Status.
 	Output       string
 }
 
 // Called records a call, and returns the number that it assigns to it. That is 0 if nothing is
 // recorded.
 func (r *Recorder) Called(at time.Time, c Call) (number uint64) {
-	if !r.next(called, at) {
+	if !r.beginRecord(called, at) {
 		return 0
 	}
 	query := byte(0)
@@ -35,24 +35,24 @@ func (r *Recorder) Called(at time.Time, c Call) (number uint64) {
 	r.calls++
 	r.block = wire.AppendNumber(wire.AppendNumber(r.block, r.calls), c.RequestID)
 	r.block = wire.AppendText(append(r.block, query), c.Input)
-	r.finish()
+	r.finishRecord()
 	return r.calls
 }
 
-// Responded records a response as it leaves. It is written with the next Flush, so a crash may
-// leave a call without its response, but never records a response that was not given.
+// Responded records a response as it is sent. It is written with the next Flush, so a crash may
+// leave a call without its response, but never records a response that was not sent.
 func (r *Recorder) Responded(at time.Time, response Response) {
-	if response.Number != 0 && r.next(responded, at) {
+	if response.Number != 0 && r.beginRecord(responded, at) {
 		for _, n := range [...]uint64{response.Number, response.Session, response.Seq} {
 			r.block = wire.AppendNumber(r.block, n)
 		}
 		r.block = wire.AppendText(append(r.block, response.Status), response.Output)
-		r.finish()
+		r.finishRecord()
 	}
 }
 
 // IncludeCalls makes Next also return the records of calls and responses, which it skips otherwise.
 func (r *Reader) IncludeCalls() { r.includeCalls = true }
 
-// IsCall reports whether the record is a call or a response, and so no input of the roles.
+// IsCall reports whether the record is a call or a response, rather than an input of the roles.
 func (record *Record) IsCall() bool { return record.Call != nil || record.Response != nil }

@@ -26,7 +26,7 @@ var (
 
 func at(ms int) time.Time { return time.Unix(100, 0).Add(time.Duration(ms) * time.Millisecond) }
 
-// record makes a journal of one record of each kind, and returns its path.
+// record writes a journal with one record of each kind, and returns its path.
 func record(t testing.TB, limit int64) string {
 	dir := t.TempDir()
 	r, err := Create(dir, header, limit)
@@ -80,7 +80,7 @@ func readAll(t testing.TB, path string) (records []Record, err error) {
 	}
 }
 
-func TestARecorderWritesWhatAReaderReads(t *testing.T) {
+func TestRoundTrip(t *testing.T) {
 	records, err := readAll(t, record(t, 0))
 	require.NoError(t, err)
 	require.Len(t, records, 9)
@@ -101,12 +101,12 @@ func TestARecorderWritesWhatAReaderReads(t *testing.T) {
 	assert.Equal(t, paxos.Slot(4), records[7].Written)
 	assert.Equal(t, uint64(1<<40), records[8].Read)
 	assert.NotEqual(t, records[0].Sum, records[3].Sum,
-		"a step that sends has another checksum than one that does nothing")
+		"a step that sends must have a different checksum from one that does nothing")
 }
 
-// TestOldJournal shows that a journal of version 2 opens, and that its states get the members that
-// had not asked for their vote.
-func TestOldJournal(t *testing.T) {
+// A journal of version 2 opens, and its states get the initial members that had not asked for their
+// vote.
+func TestReadsVersion2(t *testing.T) {
 	r, err := Open("testdata/v2.journal")
 	require.NoError(t, err)
 	defer r.Close()
@@ -129,8 +129,8 @@ func TestOldJournal(t *testing.T) {
 	assert.Equal(t, io.EOF, err)
 }
 
-// TestSum holds that each part of a step's effects changes its checksum.
-func TestSum(t *testing.T) {
+// Each part of a step's effects changes its checksum.
+func TestSumCoversAllEffects(t *testing.T) {
 	effects := func() *paxos.Out {
 		return &paxos.Out{
 			Writes: []paxos.Write{paxos.Promised{BallotNum: paxos.Ballot{N: 1, Leader: 2}}},
@@ -142,34 +142,33 @@ func TestSum(t *testing.T) {
 	sums := map[uint32]string{}
 	for part, change := range map[string]func(out *paxos.Out){
 		"nothing": func(out *paxos.Out) {},
-		"a write": func(out *paxos.Out) {
+		"write": func(out *paxos.Out) {
 			out.Writes[0] = paxos.Promised{BallotNum: paxos.Ballot{N: 2, Leader: 2}}
 		},
-		"no write":        func(out *paxos.Out) { out.Writes = nil },
-		"a message":       func(out *paxos.Out) { out.Messages[0].Message = paxos.Decision{Slot: 4} },
-		"its receiver":    func(out *paxos.Out) { out.Messages[0].To = 2 },
-		"the next one's":  func(out *paxos.Out) { out.Messages[1].To = 2 },
-		"one message":     func(out *paxos.Out) { out.Messages = out.Messages[:1] },
-		"a client":        func(out *paxos.Out) { out.Answers[0].ClientID++ },
-		"its command":     func(out *paxos.Out) { out.Answers[0].Seq++ },
-		"the slot":        func(out *paxos.Out) { out.Answers[0].Slot++ },
-		"what it is told": func(out *paxos.Out) { out.Answers[0].Output = "no" },
-		"no answer":       func(out *paxos.Out) { out.Answers = nil },
+		"write count":     func(out *paxos.Out) { out.Writes = nil },
+		"message":         func(out *paxos.Out) { out.Messages[0].Message = paxos.Decision{Slot: 4} },
+		"first receiver":  func(out *paxos.Out) { out.Messages[0].To = 2 },
+		"second receiver": func(out *paxos.Out) { out.Messages[1].To = 2 },
+		"message count":   func(out *paxos.Out) { out.Messages = out.Messages[:1] },
+		"client":          func(out *paxos.Out) { out.Answers[0].ClientID++ },
+		"sequence number": func(out *paxos.Out) { out.Answers[0].Seq++ },
+		"slot":            func(out *paxos.Out) { out.Answers[0].Slot++ },
+		"output":          func(out *paxos.Out) { out.Answers[0].Output = "no" },
+		"response count":  func(out *paxos.Out) { out.Answers = nil },
 	} {
 		out := effects()
 		change(out)
 		sum := new(Summer).Sum(out)
-		assert.Empty(t, sums[sum], "the same checksum as with another %s", part)
+		assert.Empty(t, sums[sum], "changing the %s gives a checksum that is not unique", part)
 		sums[sum] = part
 	}
 }
 
-// TestSumWritten shows that the checksum of a step that writes a checkpoint depends on
-// all of the state.
-func TestSumWritten(t *testing.T) {
+// The checksum of a step that writes a checkpoint depends on all of the state.
+func TestSumWrittenCoversState(t *testing.T) {
 	sum := func(s paxos.State) uint32 {
 		out := paxos.Out{Writes: []paxos.Write{paxos.Checkpointed{Slot: 3, First: 1, State: s}}}
-		defer func() { assert.Equal(t, s, out.Writes[0].(paxos.Checkpointed).State, "the step stays as it is") }()
+		defer func() { assert.Equal(t, s, out.Writes[0].(paxos.Checkpointed).State, "SumWritten modified the step") }()
 		return new(Summer).SumWritten(&out, SumText(s.Machine))
 	}
 	large := strings.Repeat("account ", 1000)
@@ -180,7 +179,7 @@ func TestSumWritten(t *testing.T) {
 	}
 }
 
-func TestAJournalThatIsCutHasItsFirstBlocks(t *testing.T) {
+func TestTruncatedJournalYieldsCompleteBlocks(t *testing.T) {
 	path := record(t, 0)
 	whole, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -190,7 +189,7 @@ func TestAJournalThatIsCutHasItsFirstBlocks(t *testing.T) {
 		records, err := readAll(t, path)
 		if err != nil {
 			assert.ErrorContains(t, err, path, "byte %d", n)
-			assert.Len(t, seen, 0, "byte %d: it had a header before", n)
+			assert.Len(t, seen, 0, "byte %d: a shorter prefix was readable", n)
 			continue
 		}
 		seen[len(records)] = true
@@ -198,7 +197,7 @@ func TestAJournalThatIsCutHasItsFirstBlocks(t *testing.T) {
 	assert.Equal(t, map[int]bool{0: true, 1: true}, seen, "the last block has all but the first record")
 }
 
-func TestAFlippedBitIsNoRecord(t *testing.T) {
+func TestFlippedBitIsDetected(t *testing.T) {
 	path := record(t, 0)
 	whole, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -213,7 +212,7 @@ func TestAFlippedBitIsNoRecord(t *testing.T) {
 			_, err = r.Next()
 			found++
 		}
-		// A length that is too great looks like a file that a crash cut off.
+		// A length that is too large looks like a file that a crash truncated.
 		assert.True(t, err != io.EOF || found <= len(want), "byte %d", i)
 		if err != io.EOF {
 			assert.Contains(t, err.Error(), path, "byte %d", i)
@@ -222,7 +221,7 @@ func TestAFlippedBitIsNoRecord(t *testing.T) {
 	}
 }
 
-func TestARecordingEndsAtItsLimitAndSaysSo(t *testing.T) {
+func TestRecordingStopsAtLimit(t *testing.T) {
 	dir := t.TempDir()
 	r, err := Create(dir, header, 2000)
 	require.NoError(t, err)
@@ -243,7 +242,7 @@ func TestARecordingEndsAtItsLimitAndSaysSo(t *testing.T) {
 	assert.Less(t, info.Size(), int64(2100))
 }
 
-func TestAJournalThatCannotBeWrittenEndsTheRecordingOnly(t *testing.T) {
+func TestWriteErrorStopsRecording(t *testing.T) {
 	r, err := Create(t.TempDir(), header, 0)
 	require.NoError(t, err)
 	require.NoError(t, r.file.Close())
@@ -253,7 +252,7 @@ func TestAJournalThatCannotBeWrittenEndsTheRecordingOnly(t *testing.T) {
 	assert.Error(t, r.Flush())
 }
 
-func TestNoRecorderRecordsNothing(t *testing.T) {
+func TestNilRecorderIsNoOp(t *testing.T) {
 	var r *Recorder
 	r.Started(at(0), &paxos.Durable{}, true, &paxos.Out{})
 	r.Invoked(at(1), 9, 1, "put x 1", &paxos.Out{})
@@ -261,8 +260,8 @@ func TestNoRecorderRecordsNothing(t *testing.T) {
 	assert.NoError(t, errors.Join(r.Flush(), r.Close()))
 }
 
-// BenchmarkStep records steps as a leader of three has them: a command, and an
-// Accept to each member.
+// BenchmarkStep records a typical step of a leader of three: a command, and an Accept to each
+// member.
 func BenchmarkStep(b *testing.B) {
 	for _, size := range []int{100, 7000} {
 		b.Run(map[int]string{100: "bytes=100", 7000: "bytes=7000"}[size], func(b *testing.B) {

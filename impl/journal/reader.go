@@ -14,26 +14,27 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// Record is an input of a node, or a mark. Exactly one of the fields from Durable to Ended is set.
+// A Record is an input of a node, a client's call or response, or a marker. The comments say which
+// fields each kind of record sets.
 type Record struct {
-	At  time.Time // on the node's clock
-	Sum uint32    // of the step's effects; not with Cancelled, Call, Response, Synced and Ended
+	At  time.Time // At is the time on the node's clock.
+	Sum uint32    // Sum is the checksum of a step's effects; 0 in Cancelled and in non-steps.
 
-	Durable   *paxos.Durable  // the node started from it,
-	Founds    bool            // to found the cluster
-	Contacts  []paxos.Address // it knew these others, as in paxos.Config
-	Message   []byte          // the node received it, as package wire writes it,
-	From      paxos.Address   // from this member
-	Timer     *paxos.Timer    // it went off
-	Invoked   *Command
-	Cancelled *Command      // without its input
-	Removed   paxos.Address // an operator wants this member to leave
-	Written   paxos.Slot    // the node got the state after the slots below, for a checkpoint
-	Read      uint64        // a read with this number began
-	Call      *Call
-	Response  *Response
-	Synced    bool   // the disk holds the writes of all steps before
-	Ended     string // why the recording of this life ended
+	Durable   *paxos.Durable  // Durable is the state from which the node started.
+	Founds    bool            // Founds, with Durable, is set if the node was told to bootstrap.
+	Contacts  []paxos.Address // Contacts, with Durable, is the node's paxos.Config.Contacts.
+	Message   []byte          // Message is a received message, in the encoding of package wire.
+	From      paxos.Address   // From is the sender of Message.
+	Timer     *paxos.Timer    // Timer is a timer that fired.
+	Invoked   *Command        // Invoked is a command that was submitted.
+	Cancelled *Command        // Cancelled is a command that was canceled, without its input.
+	Removed   paxos.Address   // Removed is a member whose removal was requested.
+	Written   paxos.Slot      // Written is the slot of a checkpoint written in the background.
+	Read      uint64          // Read is the number of a read that began.
+	Call      *Call           // Call is a client's call.
+	Response  *Response       // Response is the response to a call.
+	Synced    bool            // Synced marks that the writes of all earlier steps are durable.
+	Ended     string          // Ended is the reason why recording stopped.
 }
 
 // Command is a client's command.
@@ -48,9 +49,9 @@ type Reader struct {
 	name   string
 	file   *os.File
 	r      *bufio.Reader
-	at     int64 // where the block in memory begins
-	end    int64 // and where it ends
-	size   int64 // of the file
+	at     int64 // offset of the current block
+	end    int64 // offset of the next block
+	size   int64 // size of the file
 	rest   []byte
 	block  []byte
 	header Header
@@ -67,13 +68,13 @@ func Open(path string) (*Reader, error) {
 		return nil, err
 	}
 	r := &Reader{name: path, file: file, r: bufio.NewReaderSize(file, 1<<16), end: int64(len(magic))}
-	if err := r.open(); err != nil {
+	if err := r.readPreamble(); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return r, nil
 }
 
-func (r *Reader) open() error {
+func (r *Reader) readPreamble() error {
 	info, err := r.file.Stat()
 	if err != nil {
 		return err
@@ -84,24 +85,24 @@ func (r *Reader) open() error {
 		if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
 			return fmt.Errorf("%s: %w", r.name, err)
 		}
-		return fmt.Errorf("%s: want a journal, which begins with %q, found %q", r.name, magic, first[:n])
+		return fmt.Errorf("%s: not a journal: it starts with %q instead of %q", r.name, first[:n], magic)
 	}
 	if err := r.readBlock(); err == io.EOF {
-		return fmt.Errorf("%s: want a header, found the end of the file", r.name)
+		return fmt.Errorf("%s: journal is truncated: it has no header", r.name)
 	} else if err != nil {
 		return err
 	}
 	b := wire.NewReader(r.rest)
 	if r.header.Version = b.Number(); r.header.Version > wire.Version {
-		return r.wrong(fmt.Errorf("want values of version %d or older, found version %d: a newer program wrote them",
-			wire.Version, r.header.Version))
+		return r.blockError(fmt.Errorf("written by a newer release: wire version is %d, but this one reads up to %d",
+			r.header.Version, wire.Version))
 	}
 	readHeader(b, &r.header)
 	r.rest = nil
 	if b.Err() == nil && b.Len() > 0 {
-		return r.wrong(fmt.Errorf("want the end of the header, found %d more bytes", b.Len()))
+		return r.blockError(fmt.Errorf("%d trailing bytes in the header", b.Len()))
 	}
-	return r.wrong(b.Err())
+	return r.blockError(b.Err())
 }
 
 func readHeader(b *wire.Reader, h *Header) {
@@ -112,10 +113,10 @@ func readHeader(b *wire.Reader, h *Header) {
 	if h.Version >= 3 {
 		h.Alpha = paxos.Slot(b.Number())
 	}
-	if b.Len() > 0 { // earlier programs did not number lives
+	if b.Len() > 0 { // earlier releases have no boot count
 		h.Life = b.Number()
 	}
-	if b.Len() > 0 { // earlier programs had no contacts
+	if b.Len() > 0 { // earlier releases have no contacts
 		h.Contacts = readAddresses(b)
 	}
 }
@@ -146,8 +147,8 @@ func (r *Reader) Next() (Record, error) {
 		if r.err != nil {
 			return Record{}, r.err
 		}
-		record, err := r.next()
-		if r.err = r.wrong(err); r.err != nil || r.includeCalls || !record.IsCall() {
+		record, err := r.decodeRecord()
+		if r.err = r.blockError(err); r.err != nil || r.includeCalls || !record.IsCall() {
 			return record, r.err
 		}
 	}
@@ -161,7 +162,7 @@ func (r *Reader) readBlock() error {
 		return io.EOF
 	}
 	if _, err := io.ReadFull(r.r, head[:]); err != nil {
-		return r.wrong(err)
+		return r.blockError(err)
 	}
 	n := int64(binary.LittleEndian.Uint32(head[:]))
 	if r.end = r.at + blockHead + n; r.end > r.size {
@@ -172,47 +173,46 @@ func (r *Reader) readBlock() error {
 	}
 	r.rest = r.block[:n]
 	if _, err := io.ReadFull(r.r, r.rest); err != nil {
-		return r.wrong(err)
+		return r.blockError(err)
 	}
 	want, found := binary.LittleEndian.Uint32(head[4:]), crc32.Checksum(r.rest, castagnoli)
 	if found != want {
-		return r.wrong(fmt.Errorf("want a block of %d bytes with the checksum %08x, found %08x: the file was changed",
-			n, want, found))
+		return r.blockError(fmt.Errorf("checksum mismatch in %d bytes: got %08x, want %08x", n, found, want))
 	}
 	return nil
 }
 
-// wrong says in which block of the file an error is.
-func (r *Reader) wrong(err error) error {
+// blockError adds the file name and the current block's offset to an error.
+func (r *Reader) blockError(err error) error {
 	if err == nil {
 		return nil
 	}
 	return fmt.Errorf("%s: block at byte %d: %w", r.name, r.at, err)
 }
 
-// next reads the next record of the block.
-func (r *Reader) next() (record Record, err error) {
+// decodeRecord reads the next record of the block.
+func (r *Reader) decodeRecord() (record Record, err error) {
 	k := kind(r.rest[0])
 	step, n := binary.Varint(r.rest[1:])
 	if n <= 0 || len(r.rest) < 1+n+4 {
-		return record, errors.New("want a record with a time and a length, found the end of the block")
+		return record, errors.New("truncated record header")
 	}
 	body := r.rest[1+n+4:]
 	size := binary.LittleEndian.Uint32(r.rest[1+n:])
 	if uint64(size) > uint64(len(body)) {
-		return record, fmt.Errorf("want a record of %d bytes, found %d", size, len(body))
+		return record, fmt.Errorf("record of %d bytes exceeds the remaining %d", size, len(body))
 	}
 	body, r.rest = body[:size], body[size:]
 	r.last += step
 	record.At = time.Unix(0, r.last)
 	if started <= k && k <= invoked || k == removed || k == written || k == read {
 		if len(body) < 4 {
-			return record, errors.New("want a record with a checksum, found none")
+			return record, errors.New("record is too short for its checksum")
 		}
 		record.Sum = binary.LittleEndian.Uint32(body[len(body)-4:])
 		body = body[:len(body)-4]
 	}
-	err = record.read(k, body)
+	err = record.decodeBody(k, body)
 	if d := record.Durable; d != nil {
 		record.Contacts = r.header.Contacts
 		if d.Slot != 0 {
@@ -222,10 +222,10 @@ func (r *Reader) next() (record Record, err error) {
 	return record, err
 }
 
-func (record *Record) read(k kind, body []byte) error {
+func (record *Record) decodeBody(k kind, body []byte) error {
 	if k == received {
 		if len(body) < 2 {
-			return errors.New("want a message and its sender, found none")
+			return errors.New("record is too short for a sender and a message")
 		}
 		record.From, record.Message = paxos.Address(body[0]), body[1:]
 		return nil
@@ -258,10 +258,10 @@ func (record *Record) read(k kind, body []byte) error {
 	case ended:
 		record.Ended = b.Text()
 	default:
-		return fmt.Errorf("want a record of kind %d to %d, found kind %d", started, responded, k)
+		return fmt.Errorf("unknown record kind %d", k)
 	}
 	if b.Err() == nil && b.Len() > 0 {
-		return fmt.Errorf("want the end of the record, found %d more bytes", b.Len())
+		return fmt.Errorf("%d trailing bytes in the record", b.Len())
 	}
 	return b.Err()
 }

@@ -15,8 +15,9 @@ import (
 	"multipaxos/internal/stall"
 )
 
-// TestExamples plays the examples of all verbs, in the order in which help lists them.
-func TestExamples(t *testing.T) {
+// TestVerbExamplesFormAScenario plays the examples of all verbs, in the order in which help lists
+// them.
+func TestVerbExamplesFormAScenario(t *testing.T) {
 	scenario := "# The examples.\n\n"
 	for _, v := range Verbs() {
 		scenario += v.Example + "\n----\n\n"
@@ -28,44 +29,44 @@ func TestExamples(t *testing.T) {
 	require.Equal(t, played, again)
 }
 
-// TestProblems checks the errors of lines with syntax errors, and of failed expectations.
-func TestProblems(t *testing.T) {
+// TestErrorMessages checks the errors of lines with syntax errors, and of failed expectations.
+func TestErrorMessages(t *testing.T) {
 	for _, c := range []struct {
 		misread        bool
 		commands, want string
 	}{
-		{true, "deliverr all", "line 3: deliverr all: want one of cluster, found, invoke, "},
-		{true, "found", `line 3: found: want a cluster first, such as "cluster 3", found none`},
-		{true, "cluster 64", `want a number of members from 1 to 63, found "64"`},
-		{true, "cluster 3\ncluster 3", "line 4: cluster 3: want one cluster, found another"},
-		{true, "cluster 3 size=2", `want one of [checkpoint window alpha founders], found "size=2"`},
-		{true, "cluster 3 checkpoint=x", "want a number, found checkpoint=x"},
-		{true, "cluster 3\nstart N4", `want one of [N1 N2 N3], found "N4"`},
-		{true, "cluster 3\nstart N1 sed", `want seed or nothing after N1, found "sed"`},
-		{true, "cluster 3\ncrash", "want words as in crash N3, found 0 after crash"},
-		{true, "cluster 3\ncrash N1 N2", "want words as in crash N3, found 2 after crash"},
-		{true, "cluster 3\nquietly found\ninvoke N1 c0#1 \"get x\"", `such as c1#1, found "c0#1"`},
+		{true, "deliverr all", "line 3: deliverr all: unknown command \"deliverr\": must be one of cluster, found, "},
+		{true, "found", `line 3: found: no cluster is defined: start with "cluster 3"`},
+		{true, "cluster 64", `invalid cluster size "64": must be 1 to 63`},
+		{true, "cluster 3\ncluster 3", "line 4: cluster 3: the cluster is already defined"},
+		{true, "cluster 3 size=2", `unknown key in "size=2": must be one of [checkpoint window alpha founders]`},
+		{true, "cluster 3 checkpoint=x", "checkpoint=x is not a number"},
+		{true, "cluster 3\nstart N4", `unknown node "N4": must be one of [N1 N2 N3]`},
+		{true, "cluster 3\nstart N1 sed", `unexpected "sed" after N1`},
+		{true, "cluster 3\ncrash", "wrong number of arguments (0) for crash; for example: crash N3"},
+		{true, "cluster 3\ncrash N1 N2", "wrong number of arguments (2) for crash; for example: crash N3"},
+		{true, "cluster 3\nquietly found\ninvoke N1 c0#1 \"get x\"", `invalid request "c0#1"`},
 		{true, "cluster 3\nquietly found\ninvoke N1 c1#1 get x",
-			`want a command in quotes, such as "add x 5", found get x`},
-		{true, "cluster 3\nquietly found\ninject N1 Prepare", `want a way such as N1->N2, found "N1"`},
-		{true, "cluster 3\nquietly found\ninject N1->N2 Prepared", "want one of Accept, Accepted, Active, "},
+			`invalid command get x: put it in quotes, such as "add x 5"`},
+		{true, "cluster 3\nquietly found\ninject N1 Prepare", `invalid link "N1"`},
+		{true, "cluster 3\nquietly found\ninject N1->N2 Prepared", "must be one of Accept, Accepted, Active, "},
 		{true, "cluster 3\nquietly found\ninject N1->N2 Prepare bal=7",
-			"want a ballot such as bal=(2,N1), found bal=7"},
+			"bal=7 is not a ballot such as (2,N1)"},
 		{true, "cluster 3\nquietly found\ninject N1->N2 Propose slot=2 c1",
-			`want a proposal such as c1#1@N2 "add x 5", found c1`},
-		{true, "x times settle", `want a number of times from 1 on, found "x"`},
-		{false, "cluster 3\ncrash N1", "want N1 up, found it down"},
-		{false, "cluster 3\nstart N1\nstart N1", "want N1 down, found it up"},
-		{false, "cluster 3\ndeliver all", "want such a message, found nothing in flight"},
+			`invalid proposal c1: write it like c1#1@N2 "add x 5"`},
+		{true, "x times settle", `invalid count "x": must be a positive integer`},
+		{false, "cluster 3\ncrash N1", "N1 is down"},
+		{false, "cluster 3\nstart N1\nstart N1", "N1 is already running"},
+		{false, "cluster 3\ndeliver all", "no message matches; none is in flight"},
 		{false, "cluster 3\nquietly found\ncrash N2\ncrash N3\ncampaign N1",
-			"want 2 members that are up and do not lead, found []"},
-		{false, "cluster 1\nquietly found\nfire N1 Scout", "want such an alarm, found "},
-		{false, "cluster 1\nquietly found\nstatus N1 Scout", "want such a role, found Acceptor, Replica, Leader"},
-		{false, "cluster 1\nquietly found\nexpect N1 Leader active=true", "want it, found Leader active=false "},
-		{false, "cluster 1\nquietly found\nexpect N1 no Leader", "want none, found N1 Leader active=false "},
-		{false, "cluster 1\nquietly found\nexpect answer c1#1", "want this answer, found []"},
-		{false, "cluster 3\nstart N2", "want every message delivered, dropped or left, found in flight:\n  N2->"},
-		{false, "cluster 1\n9999 times 9999 times settle", "no end after 5000 steps"},
+			"a campaign needs 2 running followers, but there are only []"},
+		{false, "cluster 1\nquietly found\nfire N1 Scout", "no timer matches; pending are "},
+		{false, "cluster 1\nquietly found\nstatus N1 Scout", "no such role; the node has Acceptor, Replica, Leader"},
+		{false, "cluster 1\nquietly found\nexpect N1 Leader active=true", "the node has Leader active=false "},
+		{false, "cluster 1\nquietly found\nexpect N1 no Leader", "unexpected role: N1 Leader active=false "},
+		{false, "cluster 1\nquietly found\nexpect answer c1#1", "no such response; the responses are []"},
+		{false, "cluster 3\nstart N2", "still in flight; deliver, drop or leave them:\n  N2->"},
+		{false, "cluster 1\n9999 times 9999 times settle", "exceeds the limit of 5000 steps"},
 	} {
 		_, problems := Play("# Wrong.\n\n" + c.commands + "\n----\n")
 		require.NotEmpty(t, problems, c.commands)
@@ -75,17 +76,17 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-// TestMisreadEndsThePlay checks that Play returns the effects before a syntax error, and plays
-// nothing after it.
-func TestMisreadEndsThePlay(t *testing.T) {
+// Play returns the effects before a syntax error, and runs nothing after it.
+func TestSyntaxErrorStopsScenario(t *testing.T) {
 	played, problems := Play("# Wrong.\n\ncluster 1\nstart N1 seed\ncrush N1\nstart N1\n----\n")
 	require.Len(t, problems, 1)
 	require.True(t, strings.HasPrefix(played,
 		"# Wrong.\n\ncluster 1\nstart N1 seed\ncrush N1\n----\nN1 starts\n  write "), played)
 	for scenario, want := range map[string]string{
-		"cluster 1\n----\n":            `line 1: want prose that says what the scenario is about, such as "# A leader crashes.", found "cluster 1"`,
-		"# A.\n\ncluster 1\n":          "line 3: want ---- after the commands, found the end",
-		"# A.\n\ncluster 1\n\nfound\n": "line 4: want ---- after the commands, found an empty line",
+		"cluster 1\n----\n": `line 1: a scenario must start with a comment, such as "# A leader crashes.", ` +
+			`not with "cluster 1"`,
+		"# A.\n\ncluster 1\n":          "line 3: missing ---- after the last commands",
+		"# A.\n\ncluster 1\n\nfound\n": "line 4: missing ---- between the commands and the empty line",
 	} {
 		_, problems := Play(scenario)
 		require.Len(t, problems, 1)
@@ -94,9 +95,8 @@ func TestMisreadEndsThePlay(t *testing.T) {
 	}
 }
 
-// TestAStepThatDoesNotReturn checks that such a step ends its node, and that the error has the
-// position in the code.
-func TestAStepThatDoesNotReturn(t *testing.T) {
+// A step that does not return stops its node, and the error names the position in the code.
+func TestHungStepIsReported(t *testing.T) {
 	var over atomic.Bool
 	defer over.Store(true)
 	w, m := World{watch: stall.Watch{Patience: 10 * time.Millisecond}}, &Member{Address: 2}
@@ -105,12 +105,12 @@ func TestAStepThatDoesNotReturn(t *testing.T) {
 		}
 	})
 	require.ErrorContains(t, err, "N2: Termination: a step has not returned after ")
-	require.ErrorContains(t, err, "in play.TestAStepThatDoesNotReturn")
+	require.ErrorContains(t, err, "in play.TestHungStepIsReported")
 }
 
-// TestAnyScenario plays random lines with words from the examples. None may crash the program, and
-// a valid scenario gives the same effects again.
-func TestAnyScenario(t *testing.T) {
+// TestRandomScenarios runs random lines with words from the examples. None may panic, and a valid
+// scenario gives the same output again.
+func TestRandomScenarios(t *testing.T) {
 	var words []string
 	for _, v := range Verbs() {
 		words = append(words, strings.Fields(v.Example)...)

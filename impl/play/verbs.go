@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// Verb is a command of scenarios.
+// A Verb is a command of the scenario language.
 type Verb struct {
 	Name    string
-	Example string // the examples of all verbs, in order, are a scenario
-	Does    string
+	Example string // Example is a valid line. The examples of all verbs, in order, form a scenario.
+	Does    string // Does is the help text.
 
-	least, most int // number of words after the name
-	run         func(w *World, words []string) error
+	minArgs, maxArgs int // number of words after the name
+	run              func(w *World, words []string) error
 }
 
 // Verbs lists the commands of scenarios.
@@ -22,36 +22,37 @@ func Verbs() []Verb {
 	const more = math.MaxInt
 	return []Verb{
 		{"cluster", "cluster 3",
-			"three formatted disks, all nodes down; checkpoint=2 window=1 set when logs are cut, alpha=2 when members change, founders=2 how many found it",
+			"define a cluster, with all nodes down; options: checkpoint=2 window=1 (log compaction), " +
+				"alpha=2 (delay of membership changes), founders=2 (initial members)",
 			1, 5, (*World).doCluster},
-		{"found", "found", "start the cluster without a fault: N1 leads, all vote", 0, 0, (*World).doFound},
-		{"invoke", `invoke N2 c1#1 "add x 5"`, `call as client 1, for the first time: "add x 5" or "get x"`,
+		{"found", "found", "bootstrap the cluster without faults: N1 leads, all vote", 0, 0, (*World).doFound},
+		{"invoke", `invoke N2 c1#1 "add x 5"`, `submit command 1 of client 1: "add x 5" or "get x"`,
 			3, more, (*World).doInvoke},
-		{"read", `read N2 "get x"`, "read the state of N2, once it includes all slots executed before",
+		{"read", `read N2 "get x"`, "start a linearizable read at N2",
 			2, more, (*World).doRead},
 		{"deliver", "deliver Propose N2->N1", "deliver the messages in flight that have all these words",
 			1, more, (*World).doDeliver},
-		{"drop", "drop Accept *->N3", "lose these messages; * is any node", 1, more, (*World).doDrop},
+		{"drop", "drop Accept *->N3", "drop these messages; * is any node", 1, more, (*World).doDrop},
 		{"duplicate", "duplicate slot=2 N1->N2", "add a copy of these messages", 1, more, (*World).doDuplicate},
 		{"settle", "settle N1 N2", "deliver among these nodes, or all, until nothing is in flight",
 			0, more, (*World).doSettle},
-		{"expect", `expect answer c1#1 slot=2 "x=5"`, "fail unless the client has this answer", 2,
+		{"expect", `expect answer c1#1 slot=2 "x=5"`, "fail unless the client got this response", 2,
 			more, (*World).doExpect},
 		{"expect", `expect N1 Replica machine="x=5"`, "fail unless the state of a role has these words", 2,
 			more, (*World).doExpect},
-		{"expect", "expect N1 no Commander", "fail if there is such a role or alarm", 2, more, (*World).doExpect},
+		{"expect", "expect N1 no Commander", "fail if there is such a role or timer", 2, more, (*World).doExpect},
 		{"expect", "expect no Accept", "fail if such a message is in flight", 2, more, (*World).doExpect},
 		{"status", "status N1 Leader", "print the state of one role of a node, or of all", 1, more, (*World).doStatus},
-		{"crash", "crash N3", "end a node; its disk stays", 1, 1, (*World).doCrash},
-		{"start", "start N3", `start it again; "start N1 seed" founds a cluster`, 1, 2, (*World).doStart},
-		{"fire", "fire N3 Replica CatchupTimeout", "fire the alarms that have these words",
+		{"crash", "crash N3", "crash a node; its disk survives", 1, 1, (*World).doCrash},
+		{"start", "start N3", `start a node; "start N1 seed" bootstraps a cluster`, 1, 2, (*World).doStart},
+		{"fire", "fire N3 Replica CatchupTimeout", "fire the timers that have these words",
 			1, more, (*World).doFire},
-		{"campaign", "campaign N2", "a majority tells N2 that it is stalled, so that N2 tries to lead", 1,
+		{"campaign", "campaign N2", "a majority reports Stalled to N2, so that N2 tries to lead", 1,
 			1, (*World).doCampaign},
 		{"inject", "inject N3->N2 Prepare bal=(7,N3) slot=1", "deliver a message that no node has sent",
 			2, more, (*World).doInject},
-		{"wipe", "wipe N3", "end a node, and format its disk", 1, 1, (*World).doWipe},
-		{"swap", "swap N3", "end a node if it is up, and give it its previous disk", 1, 1, (*World).doSwap},
+		{"wipe", "wipe N3", "crash a node, and replace its disk with an empty one", 1, 1, (*World).doWipe},
+		{"swap", "swap N3", "crash a node if it is up, and restore its previous disk", 1, 1, (*World).doSwap},
 		{"remove", "remove N1 N3", "an operator tells N1 to remove N3 from the cluster", 2, 2, (*World).doRemove},
 		{"abandon", "abandon N2 c1#1", "the client stops waiting", 2, 2, (*World).doAbandon},
 		{"quietly", "quietly settle", "run a command without printing the effects", 1, more, (*World).doQuietly},
@@ -77,23 +78,23 @@ func (w *World) Command(line string) error {
 			if len(known) == 0 || known[len(known)-1] != v.Name {
 				known = append(known, v.Name)
 			}
-		case n < v.least || n > v.most:
-			return fmt.Errorf("want words as in %s, found %d after %s", v.Example, n, v.Name)
+		case n < v.minArgs || n > v.maxArgs:
+			return fmt.Errorf("wrong number of arguments (%d) for %s; for example: %s", n, v.Name, v.Example)
 		default:
 			return v.run(w, words[1:])
 		}
 	}
-	return fmt.Errorf("want one of %s, found %q", strings.Join(known, ", "), short(words[0]))
+	return fmt.Errorf("unknown command %q: must be one of %s", truncate(words[0]), strings.Join(known, ", "))
 }
 
 // repeat runs a line several times, but stops at the first error.
 func (w *World) repeat(times, line string) error {
 	n, err := strconv.Atoi(times)
 	if err != nil || n < 1 {
-		return fmt.Errorf("want a number of times from 1 on, found %q", times)
+		return fmt.Errorf("invalid count %q: must be a positive integer", times)
 	}
 	for ; err == nil && n > 0; n-- {
-		if err = w.count(); err == nil {
+		if err = w.countStep(); err == nil {
 			err = w.Command(line)
 		}
 	}

@@ -11,19 +11,19 @@ import (
 	"multipaxos/internal/stall"
 )
 
-// World is the cluster of a scenario: nodes, their disks, their alarms and the messages in flight.
+// World is the cluster of a scenario: nodes, their disks and timers, and the messages in flight.
 type World struct {
-	Members []*Member        // by address, from N1 on
-	Flight  []paxos.Envelope // in the order in which they were sent
+	Members []*Member        // Members are in the order of their IDs, from N1.
+	Flight  []paxos.Envelope // Flight holds the messages in flight, in the order in which they were sent.
 
 	config  paxos.Config
 	chosen  paxos.Slots[paxos.Proposal]
-	answers []string         // "c1#1 slot=2 "x=1""
-	printed *strings.Builder // output of the present block; nil between blocks
+	answers []string         // responses so far, such as `c1#1 slot=2 "x=1"`
+	printed *strings.Builder // output of the current block; nil between blocks
 	quiet   bool
 	steps   int
 	reads   uint64      // the number of the last read
-	reached paxos.Slot  // some node has executed all slots below
+	reached paxos.Slot  // some node has executed all slots below this one
 	watch   stall.Watch // how long a step may take
 }
 
@@ -35,12 +35,12 @@ type Member struct {
 	Alarms  []paxos.Timer
 
 	previous paxos.Durable // the disk before the last wipe or swap
-	lives    int           // how often wipe or cluster formatted the disk
-	query    string        // of its last read
-	reached  paxos.Slot    // of the World when this read began
+	disks    int           // number of disks that the member has had
+	query    string        // the query of its last read
+	reached  paxos.Slot    // World.reached when that read began
 }
 
-// maxSteps limits each line of a scenario, so that one whose messages never settle ends.
+// maxSteps limits each line of a scenario, in case its messages never settle.
 const maxSteps = 5000
 
 func (w *World) print(format string, args ...any) {
@@ -58,9 +58,9 @@ func (w *World) Output() string {
 	return w.printed.String()
 }
 
-// cluster sets up n nodes with formatted disks. The first founders nodes found the cluster, or all
-// nodes if founders is 0.
-func (w *World) cluster(n, founders int) error {
+// createCluster sets up n nodes with empty disks. The first founders nodes are the initial members,
+// or all nodes if founders is 0.
+func (w *World) createCluster(n, founders int) error {
 	for a := paxos.Address(1); a <= paxos.Address(n); a++ {
 		w.config.Contacts = append(w.config.Contacts, a)
 		m := &Member{Address: a}
@@ -71,11 +71,11 @@ func (w *World) cluster(n, founders int) error {
 	return w.config.Validate()
 }
 
-// format gives m an empty disk. Its ID has the address and the number of the disk: 21 is the
-// first disk of N2.
+// format gives m an empty disk. Its ID, in hexadecimal, is the node ID and the number of the disk:
+// 21 is the first disk of N2.
 func (m *Member) format() {
-	m.lives++
-	m.Disk = paxos.Durable{Disk: paxos.DiskID(16*int(m.Address) + m.lives)}
+	m.disks++
+	m.Disk = paxos.Durable{Disk: paxos.DiskID(16*int(m.Address) + m.disks)}
 }
 
 func (w *World) member(name string) (*Member, error) {
@@ -85,35 +85,35 @@ func (w *World) member(name string) (*Member, error) {
 		}
 	}
 	if len(w.Members) == 0 {
-		return nil, fmt.Errorf("want a cluster first, such as %q, found none", "cluster 3")
+		return nil, fmt.Errorf("no cluster is defined: start with %q", "cluster 3")
 	}
-	return nil, fmt.Errorf("want one of %v, found %q", w.config.Contacts, name)
+	return nil, fmt.Errorf("unknown node %q: must be one of %v", name, w.config.Contacts)
 }
 
-// up returns a running member.
-func (w *World) up(name string) (*Member, error) {
+// runningMember returns a running member.
+func (w *World) runningMember(name string) (*Member, error) {
 	m, err := w.member(name)
 	if err == nil && m.Node == nil {
-		err = failf("want %v up, found it down", m.Address)
+		err = failf("%v is down", m.Address)
 	}
 	return m, err
 }
 
-// count counts a step.
-func (w *World) count() error {
+// countStep enforces maxSteps.
+func (w *World) countStep() error {
 	if w.steps++; w.steps > maxSteps {
-		return failf("no end after %d steps", maxSteps)
+		return failf("the line exceeds the limit of %d steps", maxSteps)
 	}
 	return nil
 }
 
-// Step runs one step of m and carries out its effects: writes, then messages, alarms and answers.
+// Step runs one step of m and carries out its effects: writes, timers, responses and messages.
 func (w *World) Step(m *Member, run func(out *paxos.Out)) (err error) {
-	if err := w.count(); err != nil {
+	if err := w.countStep(); err != nil {
 		return err
 	}
 	var out paxos.Out
-	if err := w.perform(m, run, &out); err != nil {
+	if err := w.runGuarded(m, run, &out); err != nil {
 		return err
 	}
 	for _, write := range out.Writes {
@@ -142,8 +142,8 @@ func (w *World) Step(m *Member, run func(out *paxos.Out)) (err error) {
 	return w.send(out.Messages)
 }
 
-// perform runs a step. A step that panics or does not return ends the node.
-func (w *World) perform(m *Member, run func(out *paxos.Out), out *paxos.Out) error {
+// runGuarded runs a step. A step that panics or does not return crashes the node.
+func (w *World) runGuarded(m *Member, run func(out *paxos.Out), out *paxos.Out) error {
 	var panicked any
 	err := w.watch.Do(new(atomic.Uint64), func() {
 		defer func() { panicked = recover() }()
@@ -182,19 +182,19 @@ func (w *World) send(messages []paxos.Envelope) error {
 
 func (w *World) start(m *Member, seed bool) error {
 	if m.Node != nil {
-		return failf("want %v down, found it up", m.Address)
+		return failf("%v is already running", m.Address)
 	}
 	w.print("%v starts", m.Address)
 	return w.Step(m, func(out *paxos.Out) { m.Node = paxos.NewNode(&w.config, m.Address, m.Disk, seed, out) })
 }
 
-// founders returns the members that found the cluster.
-func (w *World) founders() []*Member { return w.Members[:len(w.config.Members)] }
+// initialMembers returns the members that bootstrap the cluster.
+func (w *World) initialMembers() []*Member { return w.Members[:len(w.config.Members)] }
 
-// found starts a cluster without faults, with N1 as its seed. It runs the cluster until all members
-// vote, and writes the checkpoints that are due.
-func (w *World) found() error {
-	for _, m := range w.founders() {
+// bootstrap starts a cluster without faults, with N1 as its seed. It runs the cluster until all
+// members vote, and writes the checkpoints that are due.
+func (w *World) bootstrap() error {
+	for _, m := range w.initialMembers() {
 		if err := w.start(m, m.Address == 1); err != nil {
 			return err
 		}
@@ -203,7 +203,7 @@ func (w *World) found() error {
 		if err := w.settle(w.config.Members); err != nil {
 			return err
 		}
-		joining := slices.IndexFunc(w.founders(), func(m *Member) bool {
+		joining := slices.IndexFunc(w.initialMembers(), func(m *Member) bool {
 			return m.Address != 1 && m.Node.Replica == nil
 		})
 		if joining < 0 {
@@ -213,7 +213,7 @@ func (w *World) found() error {
 			return err
 		}
 	}
-	for _, m := range w.founders() {
+	for _, m := range w.initialMembers() {
 		if err := w.fire(m, []string{"CheckpointTimeout"}); err != nil {
 			return err
 		}
@@ -223,7 +223,7 @@ func (w *World) found() error {
 
 // receive delivers e, which is no longer in flight.
 func (w *World) receive(e paxos.Envelope) error {
-	m, err := w.up(e.To.String())
+	m, err := w.runningMember(e.To.String())
 	if err != nil {
 		return err
 	}
@@ -252,9 +252,9 @@ func (w *World) settle(among []paxos.Address) error {
 	}
 }
 
-// take removes and returns the messages in flight that have all words. It is an error if there are
-// none.
-func (w *World) take(words []string) (taken []paxos.Envelope, err error) {
+// takeMessages removes and returns the messages in flight that have all words. It is an error if
+// there are none.
+func (w *World) takeMessages(words []string) (taken []paxos.Envelope, err error) {
 	w.Flight = slices.DeleteFunc(w.Flight, func(e paxos.Envelope) bool {
 		if !matches(e, words) {
 			return false
@@ -270,9 +270,9 @@ func (w *World) take(words []string) (taken []paxos.Envelope, err error) {
 
 func (w *World) noSuchMessage() error {
 	if len(w.Flight) == 0 {
-		return failf("want such a message, found nothing in flight")
+		return failf("no message matches; none is in flight")
 	}
-	return failf("want such a message, found in flight:\n%s", w.inFlight())
+	return failf("no message matches; in flight are:\n%s", w.inFlight())
 }
 
 func (w *World) inFlight() string {
@@ -283,14 +283,14 @@ func (w *World) inFlight() string {
 	return strings.Join(lines, "\n")
 }
 
-// fire fires the pending alarms of m that have all words.
+// fire fires the pending timers of m that have all words.
 func (w *World) fire(m *Member, words []string) error {
-	due := m.due(words)
+	due := m.matchingTimers(words)
 	if len(due) == 0 {
-		return failf("want such an alarm, found %s", m.waiting())
+		return failf("no timer matches; pending are %s", m.describeTimers())
 	}
 	for _, timer := range due {
-		role, ok := m.role(timer.Role)
+		role, ok := m.roleName(timer.Role)
 		if !ok {
 			continue // its role has stopped since
 		}
@@ -304,29 +304,29 @@ func (w *World) fire(m *Member, words []string) error {
 	return nil
 }
 
-// due returns the pending alarms of m that have all words, in the role's description or as the
+// matchingTimers returns the pending timers of m that have all words, in the role's name or as the
 // kind.
-func (m *Member) due(words []string) (due []paxos.Timer) {
+func (m *Member) matchingTimers(words []string) (due []paxos.Timer) {
 	for _, timer := range m.Alarms {
-		if role, ok := m.role(timer.Role); ok && hasAll(role+" "+timer.Kind.String(), words) {
+		if role, ok := m.roleName(timer.Role); ok && hasAll(role+" "+timer.Kind.String(), words) {
 			due = append(due, timer)
 		}
 	}
 	return due
 }
 
-// waiting lists the pending alarms of m.
-func (m *Member) waiting() string {
+// describeTimers lists the pending timers of m.
+func (m *Member) describeTimers() string {
 	var all []string
-	for _, timer := range m.due(nil) {
-		role, _ := m.role(timer.Role)
+	for _, timer := range m.matchingTimers(nil) {
+		role, _ := m.roleName(timer.Role)
 		all = append(all, fmt.Sprintf("%s %v", role, timer.Kind))
 	}
 	return strings.Join(all, ", ")
 }
 
-// role returns the name of one of m's roles.
-func (m *Member) role(id paxos.RoleID) (string, bool) {
+// roleName returns the name of one of m's roles.
+func (m *Member) roleName(id paxos.RoleID) (string, bool) {
 	for _, r := range m.Node.Roles() {
 		if r.ID() == id {
 			return roleName(r), true

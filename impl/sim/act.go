@@ -6,40 +6,41 @@ import (
 	"strings"
 )
 
-// Act is a choice of a [Scheduler]. Which and How count modulo the number of candidates, so every
-// Act is valid, and most keep their meaning after a small change to earlier acts. An impossible
-// Act, such as the loss of a message when none is in flight, counts as the zero Act.
+// An Act is one scheduling choice of a [Scheduler]. Which and How are taken modulo the number of
+// candidates, so every Act is valid, and most keep their meaning after a small change to earlier
+// ones. An impossible Act, such as dropping a message when none is in flight, counts as the zero
+// Act.
 type Act struct {
 	Kind  ActKind
 	Which uint8
 	How   uint8
 }
 
-// ActKind says what an Act does. Ranks number the pending events by due time, from 0.
+// ActKind says what an Act does. The rank of a pending event is its position by due time, from 0.
 type ActKind uint8
 
-// The kinds of acts. The first six trigger a pending event, and the clock moves to its due time
+// The kinds of acts. The first six trigger a pending event, and advance the clock to its due time
 // unless that has passed.
 const (
-	Step    ActKind = iota // the pending event of rank Which happens; the zero Act triggers the earliest
-	Deliver                // the message of rank Which arrives
-	Fire                   // the alarm of rank Which goes off
-	Turn                   // the client whose turn has rank Which calls, or repeats its open call at the same node
-	Torn                   // as Step, but the node crashes before it writes or sends
-	Cut                    // as Step, but the node crashes after its writes and after How of its messages
+	Step    ActKind = iota // trigger the pending event of rank Which; the zero Act triggers the earliest
+	Deliver                // deliver the message of rank Which
+	Fire                   // fire the timer of rank Which
+	Turn                   // the client of rank Which makes a call, or retries at the same node
+	Torn                   // like Step, but the node crashes before it writes or sends
+	Cut                    // like Step, but the node crashes after its writes and How of its messages
 
-	Drop      // the message of rank Which is lost. Drop, Duplicate and Delay skip messages from a node to itself
-	Duplicate // the message of rank Which will arrive once more, How hundredths of a second later
-	Delay     // the message of rank Which becomes due after all other pending events
-	Partition // cut off the nodes in the bit set Which from the others; How: both ways, outgoing, incoming
-	Mend      // all links are restored
-	Kill      // the Which-th running node crashes, and restarts after 200 + 50*How ms
-	Wipe      // as Kill, and the node loses its disk, if a majority of the voters keep theirs
-	Restart   // the Which-th stopped node starts
-	Skew      // later alarms of the Which-th node take 0.8 (How = 0) to 1.2 (How = 255) times as long
-	Retry     // the Which-th waiting client asks the How-th node
+	Drop      // drop the message of rank Which; like Duplicate and Delay, it skips messages to self
+	Duplicate // deliver the message of rank Which once more, How hundredths of a second later
+	Delay     // delay the message of rank Which until after all other pending events
+	Partition // isolate the nodes in the bit set Which; How selects both directions, outbound or inbound
+	Mend      // heal all partitions
+	Kill      // crash the Which-th running node, and restart it after 200 + 50*How ms
+	Wipe      // like Kill, and the node loses its disk, if a majority of the voters keep theirs
+	Restart   // restart the Which-th stopped node
+	Skew      // scale the Which-th node's timeouts by 0.8 (How = 0) to 1.2 (How = 255)
+	Retry     // the Which-th waiting client retries at the How-th node
 	Abandon   // the Which-th waiting client gives up and continues in a new session
-	Return    // the Which-th node that has other disks crashes, and restarts on the How-th, if the cluster survives that
+	Return    // restart the Which-th node that has other disks on its How-th, if the cluster survives that
 
 	Kinds // the number of kinds
 )
@@ -57,8 +58,8 @@ func (k ActKind) String() string {
 	return actNames[k]
 }
 
-// fields returns how many of the fields Which and How the kind uses.
-func (k ActKind) fields() int {
+// numArgs returns how many of the fields Which and How the kind uses.
+func (k ActKind) numArgs() int {
 	switch k {
 	case Mend:
 		return 0
@@ -68,12 +69,12 @@ func (k ActKind) fields() int {
 	return 1
 }
 
-// Happens says whether the kind triggers a pending event.
+// Happens reports whether the kind triggers a pending event.
 func (k ActKind) Happens() bool { return k <= Cut }
 
 // Canonical returns the act with its unused fields set to zero.
 func (a Act) Canonical() Act {
-	switch a.Kind.fields() {
+	switch a.Kind.numArgs() {
 	case 0:
 		return Act{Kind: a.Kind}
 	case 1:
@@ -85,7 +86,7 @@ func (a Act) Canonical() Act {
 // String returns the name of the act and the fields that its kind uses, in the form
 // that ParseAct reads.
 func (a Act) String() string {
-	switch a.Kind.fields() {
+	switch a.Kind.numArgs() {
 	case 0:
 		return a.Kind.String()
 	case 1:
@@ -100,15 +101,15 @@ func ParseAct(text string) (a Act, err error) {
 	for a.Kind = 0; a.Kind < Kinds && actNames[a.Kind] != words[0]; a.Kind++ {
 	}
 	if a.Kind == Kinds {
-		return a, fmt.Errorf("act: want one of %v, found %q", actNames, words[0])
+		return a, fmt.Errorf("unknown act %q: must be one of %v", words[0], actNames)
 	}
-	if len(words)-1 != a.Kind.fields() {
-		return a, fmt.Errorf("act: want %v with %d numbers, found %q", a.Kind, a.Kind.fields(), text)
+	if len(words)-1 != a.Kind.numArgs() {
+		return a, fmt.Errorf("act %q: wrong number of arguments: %v takes %d", text, a.Kind, a.Kind.numArgs())
 	}
-	for i, field := range []*uint8{&a.Which, &a.How}[:a.Kind.fields()] {
+	for i, field := range []*uint8{&a.Which, &a.How}[:a.Kind.numArgs()] {
 		n, err := strconv.ParseUint(words[1+i], 10, 8)
 		if err != nil || strconv.FormatUint(n, 10) != words[1+i] {
-			return a, fmt.Errorf("act: want a number from 0 to 255, found %q in %q", words[1+i], text)
+			return a, fmt.Errorf("act %q: %q is not a number from 0 to 255", text, words[1+i])
 		}
 		*field = uint8(n)
 	}

@@ -2,11 +2,12 @@ package sim
 
 import "math/rand/v2"
 
-// Chooser makes every random choice of a run: faults, delays, operations. Choose returns a number
-// in [0,n). Zero is always the mildest choice: no fault, the shortest delay, the first candidate.
+// A Chooser makes every random choice of a run: faults, delays and operations. Choose returns a
+// number in [0,n). Zero is always the mildest choice: no fault, the shortest delay, the first
+// candidate.
 //
-// A seeded generator drives simulation, bytes drive a fuzzer, an odometer drives exhaustive search,
-// and a recorded list drives replay. So a list of choices reproduces a run.
+// Simulation uses a seeded generator, fuzzing the fuzzer's bytes, exhaustive search an enumeration,
+// and replay a recorded list. A list of choices therefore reproduces a run.
 type Chooser interface {
 	Choose(n int) int
 }

@@ -9,9 +9,8 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// silence is the effect of a network fault: no message of the nodes in from
-// reaches the nodes in to.
-type silence struct{ from, to paxos.Addresses }
+// A linkCut blocks all messages from the nodes in from to the nodes in to.
+type linkCut struct{ from, to paxos.Addresses }
 
 // injectPartition cuts all links between two groups of nodes.
 func (w *world) injectPartition() {
@@ -25,19 +24,20 @@ func (w *world) injectPartition() {
 		}
 	}
 	others := w.others(group)
-	w.partitioned(fmt.Sprintf("%v are cut off from the others", group), silence{group, others}, silence{others, group})
+	w.partitionBriefly(fmt.Sprintf("%v are cut off from the others", group),
+		linkCut{group, others}, linkCut{others, group})
 }
 
 // injectOneWay cuts one direction of one link, or all links from one node.
 func (w *world) injectOneWay() {
-	from, to := w.pick(), w.pick()
+	from, to := w.pickNode(), w.pickNode()
 	sender := paxos.AddressesOf(from.address)
 	if w.choose(2) == 0 {
-		w.partitioned(fmt.Sprintf("%v does not hear %v", to.address, from.address),
-			silence{sender, paxos.AddressesOf(to.address)})
+		w.partitionBriefly(fmt.Sprintf("%v does not hear %v", to.address, from.address),
+			linkCut{sender, paxos.AddressesOf(to.address)})
 		return
 	}
-	w.partitioned(fmt.Sprintf("nobody hears %v", from.address), silence{sender, w.others(sender)})
+	w.partitionBriefly(fmt.Sprintf("nobody hears %v", from.address), linkCut{sender, w.others(sender)})
 }
 
 // others returns the members outside group.
@@ -45,28 +45,29 @@ func (w *world) others(group paxos.Addresses) paxos.Addresses {
 	return paxos.AddressesOf(w.members()...) &^ group
 }
 
-// partitioned cuts links for a limited time.
-func (w *world) partitioned(text string, cuts ...silence) {
+// partitionBriefly cuts links, and schedules their healing.
+func (w *world) partitionBriefly(text string, cuts ...linkCut) {
 	w.cutLinks(text, cuts...)
-	*w.queue.push(w.now + 500*time.Millisecond + time.Duration(w.choose(100))*50*time.Millisecond) = event{kind: mend}
+	duration := 500*time.Millisecond + time.Duration(w.choose(100))*50*time.Millisecond
+	*w.queue.push(w.now + duration) = event{kind: healEvent}
 }
 
-// cutLinks cuts links until all are restored.
-func (w *world) cutLinks(text string, cuts ...silence) {
+// cutLinks cuts links until the next heal.
+func (w *world) cutLinks(text string, cuts ...linkCut) {
 	for _, c := range cuts {
 		for _, to := range c.to.List() {
-			w.parted[to] |= c.from
+			w.partitioned[to] |= c.from
 		}
 	}
-	w.connect(NotePartition, text)
-	w.checkSilence(text, cuts)
+	w.updateLinks(NotePartition, text)
+	w.checkCuts(text, cuts)
 }
 
-// checkSilence checks that the fault did cut all its links. Readers of the trace check that no
-// message crosses a cut link.
-func (w *world) checkSilence(text string, cuts []silence) {
+// checkCuts checks that the fault did cut all its links. Readers of the trace check that no message
+// crosses a cut link.
+func (w *world) checkCuts(text string, cuts []linkCut) {
 	cut := map[trace.Link]bool{}
-	for _, l := range w.links() {
+	for _, l := range w.listCutLinks() {
 		cut[l] = true
 	}
 	for _, c := range cuts {
@@ -80,19 +81,19 @@ func (w *world) checkSilence(text string, cuts []silence) {
 	}
 }
 
-// mend restores all links except those that a lasting fault cuts.
-func (w *world) mend() {
-	clear(w.parted)
-	w.connect(NoteMend, "all links are restored")
+// healPartitions restores all links except those that a long fault cuts.
+func (w *world) healPartitions() {
+	clear(w.partitioned)
+	w.updateLinks(NoteMend, "all links are restored")
 }
 
-// connect cuts exactly the links that partitions and lasting faults cut now. It records any change
-// with its reason. With kind "", the Observer does not hear of the change.
-func (w *world) connect(kind, text string) {
-	cut := slices.Clone(w.parted)
-	for i := range w.lasting {
-		if l := &w.lasting[i]; l.cuts {
-			sever(cut, l.Cut)
+// updateLinks cuts exactly the links that partitions and long faults cut now, and records any
+// change with its reason. If kind is "", the Observer is not notified.
+func (w *world) updateLinks(kind, text string) {
+	cut := slices.Clone(w.partitioned)
+	for i := range w.longFaults {
+		if l := &w.longFaults[i]; l.cuts {
+			addCuts(cut, l.Cut)
 		}
 	}
 	for _, a := range w.members() {
@@ -101,9 +102,9 @@ func (w *world) connect(kind, text string) {
 	if slices.Equal(cut, w.cut) {
 		return
 	}
-	w.noteWhole(cut)
+	w.noteRestoredLinks(cut)
 	w.cut = cut
-	links := w.links()
+	links := w.listCutLinks()
 	if kind == NoteMend && len(links) > 0 {
 		kind, text = "", text+", but some stay cut"
 	}
@@ -118,8 +119,8 @@ func (w *world) connect(kind, text string) {
 	}
 }
 
-// links lists the links that are cut.
-func (w *world) links() []trace.Link {
+// listCutLinks lists the links that are cut.
+func (w *world) listCutLinks() []trace.Link {
 	links := []trace.Link{}
 	for _, from := range w.members() {
 		for _, to := range w.members() {

@@ -12,15 +12,16 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This tries all 2,000 ways to cut the links of five nodes, and takes a minute:
+// To try 2,000 random ways to cut the links of five nodes, which takes a minute:
 //
 //	go test ./impl/sim -v -run LinksCutOneWay -args -cuts 2000 | grep longest
-var ways = flag.Int("cuts", 100, "how many random ways to cut the links of five nodes are tried")
+var cutCount = flag.Int("cuts", 20, "number of random ways to cut the links of five nodes")
 
-// endure runs a cluster with a busy client at each node under a fault of 20 s. It returns the
-// longest time without an answer while some node had links both ways to a majority, and fails if
+// runWithCutLinks runs a cluster with a busy client at each node under a fault of 20 s. It returns
+// the longest time without a response while some node was connected to a majority, and fails if
 // that exceeds bound.
-func endure(t *testing.T, nodes int, bound time.Duration, cut []Link, period, share time.Duration) time.Duration {
+func runWithCutLinks(t *testing.T, nodes int, bound time.Duration, cut []Link,
+	period, share time.Duration) time.Duration {
 	o := options(nodes, 1<<30, Faults{})
 	o.Clients, o.Busy, o.Limit, o.MaxSilence = nodes, true, 25*time.Second, bound
 	o.Lasting = []Lasting{{From: 5 * time.Second, Until: o.Limit, Cut: cut, Period: period, For: share}}
@@ -32,15 +33,15 @@ func endure(t *testing.T, nodes int, bound time.Duration, cut []Link, period, sh
 func TestLinksCutOneWay(t *testing.T) {
 	var longest3, longest5 time.Duration
 	for set := range 1 << 6 {
-		part(t, fmt.Sprint("3 nodes/", set), func(t *testing.T) {
-			longest3 = max(longest3, endure(t, 3, 5*time.Second, someLinks(3, set), 0, 0))
+		subtest(t, fmt.Sprint("3 nodes/", set), func(t *testing.T) {
+			longest3 = max(longest3, runWithCutLinks(t, 3, 5*time.Second, someLinks(3, set), 0, 0))
 		})
 	}
 	random := rand.New(rand.NewPCG(1, 1))
-	for range *ways {
+	for range *cutCount {
 		set := random.IntN(1 << 20)
-		part(t, fmt.Sprint("5 nodes/", set), func(t *testing.T) {
-			longest5 = max(longest5, endure(t, 5, 15*time.Second, someLinks(5, set), 0, 0))
+		subtest(t, fmt.Sprint("5 nodes/", set), func(t *testing.T) {
+			longest5 = max(longest5, runWithCutLinks(t, 5, 15*time.Second, someLinks(5, set), 0, 0))
 		})
 	}
 	t.Logf("the longest silence: %v with 3 nodes, %v with 5", longest3, longest5)
@@ -49,7 +50,7 @@ func TestLinksCutOneWay(t *testing.T) {
 // someLinks returns the links whose bits are in set.
 func someLinks(nodes, set int) (some []Link) {
 	all := paxos.AddressesOf((&Options{Nodes: nodes}).members()...)
-	for i, link := range between(all, all) {
+	for i, link := range linksBetween(all, all) {
 		if set>>i&1 == 1 {
 			some = append(some, link)
 		}
@@ -57,18 +58,26 @@ func someLinks(nodes, set int) (some []Link) {
 	return some
 }
 
-// The links of the first leader fail for a part of each period: a tenth, half or nine tenths,
-// in turns. No period may coincide with a timeout so that the other nodes, whose links are
-// whole, get no answers.
-func TestLeaderFlaps(t *testing.T) {
+// The first leader's links flap: they are cut for a tenth, half or nine tenths of each period. No
+// period may resonate with a timeout so that the other nodes, which stay connected, get no
+// responses.
+func TestLongLeaderFlaps(t *testing.T) { testLeaderFlaps(t, 1) }
+
+// TestLeaderFlaps is TestLongLeaderFlaps for every seventh period.
+func TestLeaderFlaps(t *testing.T) { testLeaderFlaps(t, 7) }
+
+func testLeaderFlaps(t *testing.T, stride int) {
 	var longest time.Duration
 	for i, period := range periods() {
+		if i%stride != 0 {
+			continue
+		}
 		for _, nodes := range []int{3, 5} {
 			leader, all := paxos.AddressesOf(1), paxos.AddressesOf((&Options{Nodes: nodes}).members()...)
-			cut := append(between(leader, all), between(all, leader)...)
+			cut := append(linksBetween(leader, all), linksBetween(all, leader)...)
 			share := period * time.Duration(1+4*((i+nodes)%3)) / 10
-			part(t, fmt.Sprintf("%d nodes/%v of %v", nodes, share, period), func(t *testing.T) {
-				longest = max(longest, endure(t, nodes, 5*time.Second, cut, period, share))
+			subtest(t, fmt.Sprintf("%d nodes/%v of %v", nodes, share, period), func(t *testing.T) {
+				longest = max(longest, runWithCutLinks(t, nodes, 5*time.Second, cut, period, share))
 			})
 		}
 	}

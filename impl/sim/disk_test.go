@@ -11,9 +11,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// TestLateWritesLeaveTheSameBytes gives one disk the writes of each step at once. Its twin gets
-// them late: when a crash tears a step, or when the test reads the disk.
-func TestLateWritesLeaveTheSameBytes(t *testing.T) {
+// One disk appends each step's writes at once, and another lazily: when a crash tears a step, or
+// when the test reads it. Both must end up with the same bytes.
+func TestLazyAppendWritesSameBytes(t *testing.T) {
 	shortened, torn := 0, 0
 	for seed := range uint64(30) {
 		w := newWorld(options(1, 1, Faults{}), zero{})
@@ -21,7 +21,7 @@ func TestLateWritesLeaveTheSameBytes(t *testing.T) {
 		for _, n := range []*node{atOnce, late} {
 			w.disks = 0 // both have disk 1
 			w.format(n)
-			w.mount(n)
+			w.recoverDisk(n)
 		}
 		writer := writer{random: rand.New(rand.NewPCG(seed, 0))}
 		for range 100 {
@@ -35,7 +35,7 @@ func TestLateWritesLeaveTheSameBytes(t *testing.T) {
 				w.write(atOnce, writes)
 				atOnce.durable()
 				w.write(late, writes)
-				if len(late.store.steps) == 1 && len(late.store.late) > len(writes) {
+				if len(late.store.steps) == 1 && len(late.store.pending) > len(writes) {
 					shortened++
 				}
 				if writer.random.IntN(20) > 0 {
@@ -44,8 +44,8 @@ func TestLateWritesLeaveTheSameBytes(t *testing.T) {
 				late.durable()
 			}
 			require.Equal(t, segment(t, atOnce), segment(t, late), "seed %d", seed)
-			w.mount(atOnce)
-			w.mount(late)
+			w.recoverDisk(atOnce)
+			w.recoverDisk(late)
 		}
 		require.Nil(t, w.violation)
 	}
@@ -63,7 +63,7 @@ func segment(t *testing.T, n *node) string {
 	return string(b)
 }
 
-// writer writes as a node does: ballots rise, and slots are forgotten from below.
+// writer generates writes like a node's: ballots increase, and old slots are discarded.
 type writer struct {
 	random *rand.Rand
 	ballot uint64

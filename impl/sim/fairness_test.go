@@ -11,19 +11,19 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Without faults, each client's median wait is at most four times that of the best-placed client.
-// All clients call again at once, so a client that is refused in favour of others would wait long.
+// Without faults, each client's median latency is at most four times that of the best-placed
+// client. Clients have no think time, so one that kept losing its slot to others would wait long.
 func TestNoClientStarves(t *testing.T) {
 	const clients = 30
 	for _, nodes := range []int{3, 5} {
-		part(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
-			w := &waits{called: make([]time.Duration, clients+1), took: make([][]time.Duration, clients+1)}
+		subtest(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			w := &latencies{called: make([]time.Duration, clients+1), took: make([][]time.Duration, clients+1)}
 			o := options(nodes, 3000, Faults{})
 			o.Clients, o.Busy, o.Observer = clients, true, w
 			mustRun(t, o, Seeded(1))
 			var medians []time.Duration
 			for client, took := range w.took[1:] {
-				require.NotEmpty(t, took, "answers of client %d", client+1)
+				require.NotEmpty(t, took, "client %d got no response", client+1)
 				slices.Sort(took)
 				medians = append(medians, took[len(took)/2])
 			}
@@ -32,21 +32,20 @@ func TestNoClientStarves(t *testing.T) {
 	}
 }
 
-// waits records how long each client waited for each answer. It ignores the last clients,
-// which call only once.
-type waits struct {
-	unwatched
+// latencies records each client's latencies. It ignores the probing clients at the end of the run.
+type latencies struct {
+	nopObserver
 	called []time.Duration
 	took   [][]time.Duration
 }
 
-func (w *waits) Call(at time.Duration, _ paxos.Address, c paxos.ClientID, _ uint64, _ string) {
+func (w *latencies) Call(at time.Duration, _ paxos.Address, c paxos.ClientID, _ uint64, _ string) {
 	if int(c) < len(w.called) {
 		w.called[c] = at
 	}
 }
 
-func (w *waits) Return(at time.Duration, _ paxos.Address, a paxos.Answer) {
+func (w *latencies) Return(at time.Duration, _ paxos.Address, a paxos.Answer) {
 	if c := a.ClientID; int(c) < len(w.called) {
 		w.took[c] = append(w.took[c], at-w.called[c])
 	}

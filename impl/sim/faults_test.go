@@ -19,11 +19,10 @@ func observed(t *testing.T, f Faults, seed uint64, see func(e *trace.Event)) Sta
 	return mustRun(t, o, Seeded(seed))
 }
 
-// Always: a message arrives within 50 ms, or within 300 ms more if its receiver is slow. Sometimes:
-// a receiver is slow.
-func TestSlowNodesAreSlow(t *testing.T) {
+// A message arrives within 50 ms, or within 300 ms more if its receiver is slow, which must happen.
+func TestSlowFaultDelaysMessages(t *testing.T) {
 	const most = minDelay + jitter
-	var slow [6]time.Duration // until when, by node
+	var slow [6]time.Duration // for each node, until when it is slow
 	sent, late := map[uint64]time.Duration{}, 0
 	observed(t, Faults{Slow: true}, 2, func(e *trace.Event) {
 		slow[e.Node] = max(slow[e.Node], e.Change.SlowUntil)
@@ -36,15 +35,15 @@ func TestSlowNodesAreSlow(t *testing.T) {
 		if took := e.Time - sent[e.Message.ID]; took > most {
 			require.Less(t, sent[e.Message.ID], slow[e.Node], "%v receives message %d after %v, and is not slow",
 				e.Node, e.Message.ID, took)
-			require.LessOrEqual(t, took, most+slowness, "%v receives message %d", e.Node, e.Message.ID)
+			require.LessOrEqual(t, took, most+maxSlowDelay, "%v receives message %d", e.Node, e.Message.ID)
 			late++
 		}
 	})
 	assert.Greater(t, late, 100)
 }
 
-// Always: the next alarm goes off when the node's clock says so. Sometimes: that is early, or late.
-func TestClocksAreWrong(t *testing.T) {
+// Timers fire according to their node's clock rate, and the run has both fast and slow clocks.
+func TestClockSkewScalesTimers(t *testing.T) {
 	rate := [6]time.Duration{0, 1000, 1000, 1000, 1000, 1000} // in thousandths
 	var due [6]time.Duration
 	early, late := 0, 0
@@ -69,9 +68,9 @@ func TestClocksAreWrong(t *testing.T) {
 	assert.Positive(t, late)
 }
 
-// Always: no message crosses a cut link, and each partition in Stats.Partitions cuts more links
-// than before. Sometimes: a partition loses messages.
-func TestPartitionsCut(t *testing.T) {
+// No message crosses a cut link, each partition in Stats.Partitions cuts more links than before,
+// and partitions do lose messages.
+func TestPartitionsDropMessages(t *testing.T) {
 	var cuts trace.Cuts
 	links, partitions, lost := 0, 0, 0
 	s := observed(t, Faults{Partition: true, OneWay: true}, 1, func(e *trace.Event) {
@@ -93,19 +92,19 @@ func TestPartitionsCut(t *testing.T) {
 	assert.Equal(t, s.Cut, lost)
 }
 
-// A partition that leaves a link between its groups fails the run. A node that is cut off from
-// itself is no partition.
-func TestPartitionsAreWhole(t *testing.T) {
+// A partition that leaves a link between its groups fails the run. Cutting a node off from itself
+// does not count as a partition.
+func TestIncompletePartitionIsViolation(t *testing.T) {
 	w := newWorld(options(4, 1, Faults{}), zero{})
-	w.partitioned("N1 does not hear N1", silence{paxos.AddressesOf(1), paxos.AddressesOf(1)})
+	w.partitionBriefly("N1 does not hear N1", linkCut{paxos.AddressesOf(1), paxos.AddressesOf(1)})
 	assert.Zero(t, w.stats.Partitions)
 	some, others := paxos.AddressesOf(1, 2), paxos.AddressesOf(3, 4)
-	both := []silence{{some, others}, {others, some}}
+	both := []linkCut{{some, others}, {others, some}}
 	w.cutLinks("a partition", both...)
 	assert.Equal(t, 1, w.stats.Partitions)
-	assert.Len(t, w.links(), 8)
+	assert.Len(t, w.listCutLinks(), 8)
 	require.Nil(t, w.violation)
 	w.cut[3] = paxos.AddressesOf(1)
-	w.checkSilence("a partition", both)
+	w.checkCuts("a partition", both)
 	require.EqualError(t, w.violation, "Partition: a partition, but N3 hears N2")
 }

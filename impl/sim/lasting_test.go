@@ -11,9 +11,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// Always: runs with lasting faults end well, and no message crosses a cut link. Sometimes: links
-// are cut, and another node becomes leader.
-func TestFaultsThatLast(t *testing.T) {
+// Runs with long faults pass, and no message crosses a cut link. Each class that cuts links must
+// lose messages and cause a change of leader.
+func TestLastingFaults(t *testing.T) {
 	for _, c := range []struct {
 		faults          string
 		cuts, elections bool
@@ -35,9 +35,9 @@ func TestFaultsThatLast(t *testing.T) {
 	}
 }
 
-// A link that is cut for a part of each period loses messages in that part only. A node that a
-// fault takes down restarts in the end.
-func TestFaultsThatAreNoChance(t *testing.T) {
+// A link that is cut for a part of each period loses messages only in that part. A node that a
+// fault takes down restarts afterwards.
+func TestScheduledFaultsFollowTheirTimes(t *testing.T) {
 	o := options(3, 1<<30, Faults{})
 	o.Limit = 20 * time.Second
 	o.Lasting = []Lasting{
@@ -68,12 +68,13 @@ func TestFaultsThatAreNoChance(t *testing.T) {
 	assert.Positive(t, crossed)
 }
 
-func TestBadLastingFaultsAreRefused(t *testing.T) {
+func TestInvalidLastingFaultsAreRejected(t *testing.T) {
 	for want, l := range map[string]Lasting{
-		"lasting fault: want an end after its beginning, found 2s to 1s": {From: 2 * time.Second, Until: time.Second},
-		"lasting fault: want links cut for a part of each 1s, found 1s": {Until: 1,
+		"lasting fault: From (2s) must be non-negative and before Until (1s)": {From: 2 * time.Second,
+			Until: time.Second},
+		"lasting fault: For (1s) must be positive and shorter than Period (1s)": {Until: 1,
 			Period: time.Second, For: time.Second},
-		"lasting fault: want messages that take longer, found -1s": {Until: 1, By: -time.Second},
+		"lasting fault: By (-1s) must not be negative": {Until: 1, By: -time.Second},
 	} {
 		o := options(3, 1, Faults{})
 		o.Lasting = []Lasting{l}
@@ -81,8 +82,8 @@ func TestBadLastingFaultsAreRefused(t *testing.T) {
 	}
 }
 
-// TestPhases checks when a periodic fault cuts its links, up to its end.
-func TestPhases(t *testing.T) {
+// TestPeriodicFaultPhases checks when a periodic fault cuts its links, up to its end.
+func TestPeriodicFaultPhases(t *testing.T) {
 	l := Lasting{From: 10, Until: 100, Period: 30, For: 10}
 	for now, want := range map[time.Duration]struct {
 		cut   bool

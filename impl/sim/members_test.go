@@ -14,28 +14,28 @@ import (
 
 // Each member gets a new disk in turn.
 func TestAllDisksAreReplaced(t *testing.T) {
-	for i := range 10 {
+	for i := range 4 * *scale {
 		seed, nodes := uint64(i/2+1), 3+i%2*2
-		part(t, fmt.Sprintf("%d nodes/seed %d", nodes, seed), func(t *testing.T) {
-			r := rebuild(t, nodes, Faults{}, seed)
+		subtest(t, fmt.Sprintf("%d nodes/seed %d", nodes, seed), func(t *testing.T) {
+			r := newReconfigured(t, nodes, Faults{}, seed)
 			for _, n := range r.nodes[1:] {
 				r.waitUntil("the others can do without it", func() bool { return r.dispensable(n) })
 				r.wipe(n)
 				r.waitUntil("the new disk votes", func() bool { return n.up && n.votes() })
 			}
-			r.survive(r.nodes[1], r.nodes[2])
+			r.failInTurn(r.nodes[1], r.nodes[2])
 		})
 	}
 }
 
 // Two nodes join three others. Then two of the three leave.
-func TestAClusterGrowsAndShrinks(t *testing.T) {
-	for seed := uint64(1); seed <= 5; seed++ {
-		part(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
-			r := rebuild(t, 5, Faults{Members: true}, seed)
-			r.waitUntil("three found the cluster", func() bool { return r.count() == 3 })
+func TestClusterGrowsAndShrinks(t *testing.T) {
+	for seed := uint64(1); seed <= uint64(3**scale); seed++ {
+		subtest(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
+			r := newReconfigured(t, 5, Faults{Members: true}, seed)
+			r.waitUntil("three nodes bootstrap the cluster", func() bool { return r.count() == 3 })
 			r.waitUntil("two join", func() bool { return r.count() == 5 })
-			r.moving = true // former members join again in the end
+			r.reconfigured = true // former members join again in the end
 			for _, n := range r.nodes[1:3] {
 				r.waitUntil("the others can do without it", func() bool { return r.dispensable(n) })
 				r.remove(n, r.nodes[5])
@@ -46,24 +46,24 @@ func TestAClusterGrowsAndShrinks(t *testing.T) {
 				r.stop(n)
 			}
 			require.Equal(t, 3, r.count())
-			r.survive(r.nodes[3], r.nodes[4])
+			r.failInTurn(r.nodes[3], r.nodes[4])
 		})
 	}
 }
 
-// rebuilt is a cluster whose members a test changes, while each node has a client.
-type rebuilt struct {
+// reconfigured is a cluster whose membership a test changes, while each node has a client.
+type reconfigured struct {
 	*world
-	unwatched
+	nopObserver
 	t        *testing.T
-	answered []string // commands whose answers clients have
+	answered []string // commands that got a response
 }
 
-func (r *rebuilt) Return(_ time.Duration, _ paxos.Address, a paxos.Answer) {
+func (r *reconfigured) Return(_ time.Duration, _ paxos.Address, a paxos.Answer) {
 	r.answered = append(r.answered, a.Output)
 }
 
-// list is a state machine that remembers all its inputs, and answers with the input.
+// list is a state machine that remembers all its inputs, and echoes each.
 type list struct{ text []byte }
 
 func (l *list) Apply(input string) string {
@@ -78,10 +78,10 @@ func (l *list) Restore(s string) error {
 	return nil
 }
 
-// rebuild begins a run in which only the test disturbs the cluster. With the fault Members, the
-// last two nodes are not founders.
-func rebuild(t *testing.T, nodes int, f Faults, seed uint64) *rebuilt {
-	r, commands := &rebuilt{t: t}, 0
+// newReconfigured begins a run in which only the test injects faults. With the fault Members, the
+// last two nodes are not initial members.
+func newReconfigured(t *testing.T, nodes int, f Faults, seed uint64) *reconfigured {
+	r, commands := &reconfigured{t: t}, 0
 	o := options(nodes, 1<<30, f)
 	o.Clients, o.Busy, o.MaxSilence, o.Observer = nodes, true, 5*time.Second, r
 	o.NewMachine = func() paxos.Machine { return &list{} }
@@ -95,51 +95,51 @@ func rebuild(t *testing.T, nodes int, f Faults, seed uint64) *rebuilt {
 	return r
 }
 
-// stop ends a node until the test, or the end of the faults, starts it again.
-func (r *rebuilt) stop(n *node) {
+// stop crashes a node until the test, or the end of the faults, restarts it.
+func (r *reconfigured) stop(n *node) {
 	r.downtime = time.Hour
 	r.crash(n, "for long")
 }
 
 // waitUntil runs the cluster until a condition holds, for a minute at most.
-func (r *rebuilt) waitUntil(what string, holds func() bool) {
+func (r *reconfigured) waitUntil(what string, holds func() bool) {
 	r.t.Helper()
-	for end := r.now + time.Minute; !holds(); r.turn() {
+	for end := r.now + time.Minute; !holds(); r.iterate() {
 		require.Nil(r.t, r.violation)
-		require.Less(r.t, r.now, end, "want within a minute: %s", what)
+		require.Less(r.t, r.now, end, "timed out waiting until %s", what)
 	}
 }
 
 // count returns the number of members that vote now and in coming slots.
-func (r *rebuilt) count() int {
+func (r *reconfigured) count() int {
 	voters, slot := r.voters()
 	return voters.MembersFrom(slot).Len()
 }
 
-// dispensable says whether all members run, and the cluster can lose n.
-func (r *rebuilt) dispensable(n *node) bool {
+// dispensable reports whether all members run, and the cluster can lose n.
+func (r *reconfigured) dispensable(n *node) bool {
 	voters, slot := r.voters()
 	for _, a := range voters.MembersFrom(slot).List() {
 		if !r.nodes[a].up {
 			return false
 		}
 	}
-	return r.spare(n)
+	return r.canLoseDisk(n)
 }
 
-// survive stops nodes, one after the other, and ends the run. It checks that clients get answers
-// meanwhile, and that every node has each answered command.
-func (r *rebuilt) survive(failing ...*node) {
+// failInTurn stops nodes one after the other, and ends the run. It checks that clients get
+// responses meanwhile, and that every acknowledged command was executed exactly once.
+func (r *reconfigured) failInTurn(failing ...*node) {
 	r.t.Helper()
 	for _, n := range failing {
 		r.waitUntil("the others can do without it", func() bool { return r.dispensable(n) })
 		r.stop(n)
 		enough := len(r.answered) + 100
-		r.waitUntil("100 answers", func() bool { return len(r.answered) >= enough })
+		r.waitUntil("100 more responses arrive", func() bool { return len(r.answered) >= enough })
 		r.startNode(n)
 	}
 	r.heal()
-	r.waitUntil("all is well", r.finished)
+	r.waitUntil("the run is finished", r.finished)
 	r.compareStates()
 	require.Nil(r.t, r.violation)
 	executed := map[string]int{}

@@ -13,7 +13,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// pattern is a fault of a minute, from 5 s on. N1 leads when it begins.
+// A pattern is a set of faults that last for a minute, from 5 s on. N1 leads when it begins.
 type pattern struct {
 	nodes  int
 	name   string
@@ -39,11 +39,13 @@ func patterns() (list []pattern) {
 	for _, n := range []int{3, 5} {
 		all := set((&Options{Nodes: n}).members()...)
 		without := func(a ...paxos.Address) paxos.Addresses { return all &^ set(a...) }
-		alone := func(a ...paxos.Address) []Link { return append(between(set(a...), all), between(all, set(a...))...) }
+		alone := func(a ...paxos.Address) []Link {
+			return append(linksBetween(set(a...), all), linksBetween(all, set(a...))...)
+		}
 		add(n, "no fault")
 		add(n, "leader crash", Lasting{Down: []paxos.Address{1}})
-		add(n, "leader hears nobody", Lasting{Cut: between(without(1), set(1))})
-		add(n, "one follower hears nobody", Lasting{Cut: between(without(2), set(2))})
+		add(n, "leader hears nobody", Lasting{Cut: linksBetween(without(1), set(1))})
+		add(n, "one follower hears nobody", Lasting{Cut: linksBetween(without(2), set(2))})
 		for _, period := range []time.Duration{350, 500, 700, 1000, 1400, 2000} {
 			period *= time.Millisecond
 			add(n, fmt.Sprintf("leader cut 60 ms of each %.2f s", period.Seconds()),
@@ -52,29 +54,30 @@ func patterns() (list []pattern) {
 		if n == 5 {
 			add(n, "leader and another cut half of each second",
 				Lasting{Cut: alone(1, 2), Period: time.Second, For: time.Second / 2})
-			add(n, "quorum loss: all links gone but those of node 2", Lasting{Cut: between(without(2), without(2))})
+			add(n, "quorum loss: all links gone but those of node 2",
+				Lasting{Cut: linksBetween(without(2), without(2))})
 			add(n, "the same, leader cut off altogether, node 2 0.3 s behind",
-				Lasting{Cut: append(between(without(2), without(2)), alone(1)...)},
+				Lasting{Cut: append(linksBetween(without(2), without(2)), alone(1)...)},
 				Lasting{Cut: alone(2), From: patternStart - 300*time.Millisecond, Until: patternStart})
 		}
 		var far []Link
 		for a := paxos.Address(1); int(a) <= n; a++ {
-			far = append(far, between(set(a), without(a-1, a, a+1))...)
+			far = append(far, linksBetween(set(a), without(a-1, a, a+1))...)
 		}
 		add(n, "chain, 1 leads", Lasting{Cut: far})
 	}
 	return list
 }
 
-// served records the longest time without an answer, and how many answers came at each node, while
-// a pattern lasts.
-type served struct {
-	unwatched
+// availability records the longest time without a response, and the number of responses at each
+// node, while a pattern lasts.
+type availability struct {
+	nopObserver
 	last, silence time.Duration
 	answers       []int
 }
 
-func (s *served) Return(at time.Duration, n paxos.Address, _ paxos.Answer) {
+func (s *availability) Return(at time.Duration, n paxos.Address, _ paxos.Answer) {
 	if at < patternStart {
 		return
 	}
@@ -86,8 +89,8 @@ func (s *served) Return(at time.Duration, n paxos.Address, _ paxos.Answer) {
 }
 
 // run runs the pattern with a busy client at each node.
-func (p pattern) run(t testing.TB, seed uint64) served {
-	s := served{last: patternStart, answers: make([]int, p.nodes)}
+func (p pattern) run(t testing.TB, seed uint64) availability {
+	s := availability{last: patternStart, answers: make([]int, p.nodes)}
 	o := options(p.nodes, 1<<30, Faults{})
 	o.Clients, o.Busy, o.Limit, o.Lasting, o.Observer = p.nodes, true, patternEnd, p.faults, &s
 	mustRun(t, o, Seeded(seed))
@@ -95,24 +98,24 @@ func (p pattern) run(t testing.TB, seed uint64) served {
 	return s
 }
 
-// BenchmarkPatterns prints the longest time without an answer for each pattern.
+// BenchmarkPatterns prints the longest time without a response for each pattern.
 func BenchmarkPatterns(b *testing.B) {
 	const runs = 10
 	fmt.Fprint(os.Stderr, "\n| nodes | pattern | silence | answers |\n|---|---|---|---|\n")
 	for _, p := range patterns() {
-		var list []served
+		var list []availability
 		for seed := range uint64(runs) {
 			list = append(list, p.run(b, seed+1))
 		}
-		slices.SortFunc(list, func(x, y served) int { return int(x.silence - y.silence) })
+		slices.SortFunc(list, func(x, y availability) int { return int(x.silence - y.silence) })
 		median := list[runs/2]
 		fmt.Fprintf(os.Stderr, "| %d | %s | %.2f (%.2f) | %s |\n", p.nodes, p.name, median.silence.Seconds(),
 			list[runs-1].silence.Seconds(), strings.Trim(fmt.Sprint(median.answers), "[]"))
 	}
 }
 
-// In each pattern, some client gets an answer again within 2.5 s.
-func TestPatterns(t *testing.T) {
+// In each pattern, some client gets a response again within 2.5 s.
+func TestAvailabilityUnderFaultPatterns(t *testing.T) {
 	for _, p := range patterns() {
 		require.LessOrEqual(t, p.run(t, 1).silence, 2500*time.Millisecond, "%d nodes, %s", p.nodes, p.name)
 	}

@@ -14,14 +14,14 @@ import (
 )
 
 var (
-	update = flag.Bool("update", false, "pin the traces that are meant to differ")
+	update = flag.Bool("update", false, "update the pinned traces")
 	keep   = flag.String("keep", "", "write the traces that are compared with pinned ones to this directory")
 )
 
-// pinned compares a trace with an earlier one, which another machine or build mode may have
-// written. Of the earlier trace, testdata has a hash, and a short hash of each line to find the
-// first difference.
-func pinned(t *testing.T, name, text string) {
+// checkPinned compares a trace with an earlier one, which another machine or build mode may have
+// written. testdata has the hash of that trace, and a short hash of each line to locate the first
+// difference.
+func checkPinned(t *testing.T, name, text string) {
 	if *keep != "" {
 		require.NoError(t, os.MkdirAll(*keep, 0o755))
 		require.NoError(t, os.WriteFile(filepath.Join(*keep, name+".ndjson"), []byte(text), 0o644))
@@ -39,11 +39,11 @@ func pinned(t *testing.T, name, text string) {
 	}
 	was, err := os.ReadFile(path + ".lines")
 	require.NoError(t, err)
-	assert.Fail(t, "A run changed", `The trace of seed 1 (5 nodes, 60 operations, all faults) is pinned, so that no run changes unnoticed.
-%s
-See the whole difference: run this here, and in the last commit that passes, and compare the files:
+	assert.Fail(t, "the pinned trace of seed 1 (5 nodes, 60 operations, all faults) has changed", `%s
+To see the full difference, run this here and in the last commit that passes, and compare the files:
   go test ./impl/sim -run Deterministic -args -keep "$PWD/traces"
-If all of it is meant: go test ./impl/sim -run Deterministic -args -update`, firstChange(string(was), string(want), text))
+If the change is intended: go test ./impl/sim -run Deterministic -args -update`,
+		firstChange(string(was), string(want), text))
 }
 
 // hashes returns a hash of three digits for each line of a text, with 40 hashes in a row.
@@ -63,24 +63,24 @@ func hashes(text string) string {
 func firstChange(was, pinned, text string) string {
 	old, found := strings.CutPrefix(was, pinned)
 	if !found {
-		return "The hashes of its lines are of another trace, so nobody can tell where it changed."
+		return "The line hashes belong to another trace, so the first difference is unknown."
 	}
 	old = strings.ReplaceAll(old, "\n", "")
 	is := strings.ReplaceAll(hashes(text), "\n", "")
 	for i, line := range strings.Split(text, "\n") {
 		if at := 3 * i; at+3 > len(old) || old[at:at+3] != is[at:at+3] {
-			return fmt.Sprintf("Line %d is the first that is not as it was. Now it is\n  %.1000s", i+1, line)
+			return fmt.Sprintf("Line %d is the first that differs. It is now\n  %.1000s", i+1, line)
 		}
 	}
-	return "It ends earlier than it did."
+	return "The trace ends earlier than the pinned one."
 }
 
-func TestTheFirstChangeIsShown(t *testing.T) {
+func TestFirstChangeLocatesDifference(t *testing.T) {
 	was := "hash\n" + hashes("a\nb\nc\n")
-	assert.Equal(t, "Line 2 is the first that is not as it was. Now it is\n  x",
+	assert.Equal(t, "Line 2 is the first that differs. It is now\n  x",
 		firstChange(was, "hash\n", "a\nx\nc\n"))
-	assert.Equal(t, "Line 4 is the first that is not as it was. Now it is\n  d",
+	assert.Equal(t, "Line 4 is the first that differs. It is now\n  d",
 		firstChange(was, "hash\n", "a\nb\nc\nd\n"))
 	assert.Contains(t, firstChange(was, "hash\n", "a\nb\n"), "Line 3 ")
-	assert.Contains(t, firstChange(was, "other\n", "a\n"), "nobody can tell")
+	assert.Contains(t, firstChange(was, "other\n", "a\n"), "first difference is unknown")
 }

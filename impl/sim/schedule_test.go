@@ -49,12 +49,12 @@ func randomActs(c Chooser, n int) (list []Act) {
 	return list
 }
 
-// Always: runs under any schedule end well. Sometimes: each kind of act is possible
-// and has its effect.
-func TestRandomSchedulesEndWell(t *testing.T) {
+// Runs under random schedules pass, and each kind of act is possible and has its effect in some
+// run.
+func TestRandomSchedulesPass(t *testing.T) {
 	var total Stats
 	var targeted [Kinds]int
-	for seed := uint64(1); seed <= 300; seed++ {
+	for seed := uint64(1); seed <= uint64(100**scale); seed++ {
 		o, s := scheduledOptions(3+2*int(seed%3), 20, randomActs(Seeded(seed), 600))
 		add(&total, mustRun(t, o, Seeded(seed)))
 		for kind, n := range s.targeted {
@@ -74,7 +74,7 @@ func TestRandomSchedulesEndWell(t *testing.T) {
 }
 
 // An empty schedule is a run without faults; a schedule of zero acts is the same run.
-func TestAnEmptyScheduleHasNoFaults(t *testing.T) {
+func TestEmptyScheduleHasNoFaults(t *testing.T) {
 	o, _ := scheduledOptions(3, 20, nil)
 	empty, s := traced(t, o, Seeded(1))
 	assert.Zero(t, s.Lost+s.Cut+s.Missed+s.Duplicated+s.Crashes+s.TornSteps+s.Wiped+s.Partitions+
@@ -86,14 +86,10 @@ func TestAnEmptyScheduleHasNoFaults(t *testing.T) {
 	assert.Equal(t, empty, zeros)
 }
 
-// The same schedule gives the same run, byte for byte, with a valid trace. Dead events have no
-// rank, so a Scheduler that looks at the pending events changes nothing.
+// The same schedule gives the same run, byte for byte, with a valid trace. Obsolete events have no
+// rank, so a Scheduler that inspects the pending events changes nothing.
 func TestSchedulesAreDeterministic(t *testing.T) {
-	seeds := uint64(40)
-	if testing.Short() {
-		seeds = 10 // twice, and with the race detector: see Makefile
-	}
-	for seed := uint64(1); seed <= seeds; seed++ {
+	for seed := uint64(1); seed <= uint64(10**scale); seed++ {
 		acts := randomActs(Seeded(seed), 200)
 		o, _ := scheduledOptions(3, 10, acts)
 		first, _ := traced(t, o, Seeded(seed))
@@ -103,12 +99,12 @@ func TestSchedulesAreDeterministic(t *testing.T) {
 	}
 }
 
-// blindly follows a script without looking at the pending events.
-type blindly struct{ *script }
+// blindScript follows a script without inspecting the pending events.
+type blindScript struct{ *script }
 
-func blind(s *script) Scheduler { return blindly{s} }
+func blind(s *script) Scheduler { return blindScript{s} }
 
-func (b blindly) Next(View) (Act, bool) {
+func (b blindScript) Next(View) (Act, bool) {
 	if b.next == len(b.acts) {
 		return Act{}, false
 	}
@@ -127,7 +123,7 @@ func (w *watcher) Next(v View) (Act, bool) {
 	w.steps++
 	for i := range v.Len() {
 		p := v.Pending(i)
-		require.True(w.t, i == 0 || v.Pending(i-1).Due <= p.Due, "by time")
+		require.True(w.t, i == 0 || v.Pending(i-1).Due <= p.Due, "pending events are not sorted by due time")
 		require.NotEmpty(w.t, p.String())
 		w.seen[p.ID] = true
 	}
@@ -137,7 +133,7 @@ func (w *watcher) Next(v View) (Act, bool) {
 	return Act{}, w.steps < 200 && !v.Idle()
 }
 
-func TestASchedulerSeesWhatIsPending(t *testing.T) {
+func TestViewListsPendingEvents(t *testing.T) {
 	o, _ := scheduledOptions(3, 20, nil)
 	w := &watcher{t: t, seen: map[uint64]bool{}}
 	o.Scheduler = w
@@ -151,7 +147,7 @@ type endless struct{ a Act }
 
 func (e endless) Next(View) (Act, bool) { return e.a, true }
 
-func TestAnEndlessScheduleEndsInItsBudget(t *testing.T) {
+func TestEndlessScheduleExceedsMaxSteps(t *testing.T) {
 	for _, a := range []Act{{}, {Kind: Mend}, {Kind: Delay}, {Kind: Kill}, {Kind: Fire, Which: 3}} {
 		o, _ := scheduledOptions(3, 20, nil)
 		o.Scheduler, o.MaxSteps = endless{a}, 5000
@@ -162,20 +158,20 @@ func TestAnEndlessScheduleEndsInItsBudget(t *testing.T) {
 	}
 }
 
-func TestActsAreParsedAsTheyAreWritten(t *testing.T) {
+func TestParseAct(t *testing.T) {
 	for _, a := range randomActs(Seeded(1), 1000) {
 		got, err := ParseAct(a.String())
 		require.NoError(t, err)
 		require.Equal(t, a.Canonical(), got)
 	}
 	for text, want := range map[string]string{
-		"":           `act: want one of [step deliver`,
-		"stop 1":     `found "stop"`,
-		"step":       `act: want step with 1 numbers, found "step"`,
-		"mend 1":     `act: want mend with 0 numbers, found "mend 1"`,
-		"deliver 01": `act: want a number from 0 to 255, found "01"`,
-		"kill 1 256": `found "256" in "kill 1 256"`,
-		"step  1":    `act: want step with 1 numbers`,
+		"":           `unknown act "": must be one of [step deliver`,
+		"stop 1":     `unknown act "stop"`,
+		"step":       `act "step": wrong number of arguments: step takes 1`,
+		"mend 1":     `act "mend 1": wrong number of arguments: mend takes 0`,
+		"deliver 01": `act "deliver 01": "01" is not a number from 0 to 255`,
+		"kill 1 256": `act "kill 1 256": "256" is not a number`,
+		"step  1":    `wrong number of arguments: step takes 1`,
 	} {
 		_, err := ParseAct(text)
 		require.ErrorContains(t, err, want, text)
@@ -183,8 +179,8 @@ func TestActsAreParsedAsTheyAreWritten(t *testing.T) {
 	assert.Equal(t, "ActKind(99)", ActKind(99).String())
 }
 
-// A sorted queue returns the event of any rank, as sorting does.
-func TestTheSortedQueueSorts(t *testing.T) {
+// A sorted queue returns the event of any rank, in the order of a stable sort by time.
+func TestSortedQueueTakesAnyRank(t *testing.T) {
 	c := Seeded(2)
 	for range 200 {
 		q := queue{sorted: true}
@@ -204,9 +200,9 @@ func TestTheSortedQueueSorts(t *testing.T) {
 	}
 }
 
-func TestASchedulerAllowsNoRandomFaults(t *testing.T) {
+func TestSchedulerExcludesRandomFaults(t *testing.T) {
 	o, _ := scheduledOptions(3, 20, nil)
 	o.Faults.Crash = true
 	_, err := Run(o, Seeded(1))
-	assert.EqualError(t, err, "faults: want none beside a scheduler, found crash")
+	assert.EqualError(t, err, "random faults (crash) cannot be combined with a scheduler")
 }

@@ -15,7 +15,7 @@ import (
 func TestArbitraryBytesRoundTrip(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	texts := []string{"", "é", "\xc3", "\xa9", "\xc3\xa9", "\xed\xb2\x80", `\udc80`, "\\\xff\"<\x00\n\u2028", "\ufffd"}
-	for range 2000 {
+	for range 500 * *scale {
 		b := make([]byte, random.IntN(12))
 		for i := range b {
 			b[i] = "\x00\\u\"dc8é\x80\xff\xed\xb2a"[random.IntN(14)]

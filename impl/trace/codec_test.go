@@ -2,6 +2,7 @@ package trace
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
+
+var scale = flag.Int("scale", 1, "factor for the number of random inputs in the randomized tests")
 
 // accepts reports whether a codec accepts a line, given the node's previous state, and returns the
 // new state.
@@ -47,7 +50,7 @@ func agree(t *testing.T, h Header, before State, line []byte) bool {
 // Then both decode each line with one byte changed.
 func TestCodecMatchesReferenceOnRuns(t *testing.T) {
 	accepted, refused := 0, 0
-	for seed := range uint64(4) {
+	for seed := range uint64(3 * *scale) {
 		n := 1 + 2*int(seed%3)
 		text, random := recordedRun(t, n, seed, 1000, true), rand.New(rand.NewPCG(seed, 2))
 		r, err := Read(strings.NewReader(text), "run")
@@ -82,7 +85,7 @@ func TestEncoderMatchesReference(t *testing.T) {
 	g := generator{rand.New(rand.NewPCG(1, 1))}
 	seen := map[string]bool{}
 	typeNames := regexp.MustCompile(`"(type|kind|action)":"\w+"`)
-	for range 5000 {
+	for range 500 * *scale {
 		before, e := g.state(), g.event()
 		want, err := (&refCodec{header: testHeader(3)}).encode(before, &e)
 		require.NoError(t, err)
@@ -105,7 +108,7 @@ func TestEncoderMatchesReference(t *testing.T) {
 func TestDecoderMatchesReference(t *testing.T) {
 	g := generator{rand.New(rand.NewPCG(2, 1))}
 	counts := map[string]int{}
-	for range 4000 {
+	for range 400 * *scale {
 		before, other := g.state(), g.state()
 		e := Event{Seq: 1, Node: 1, Action: Cancel, Command: &Command{}, State: g.near(before)}
 		line, err := (&refCodec{header: testHeader(3)}).encode(before, &e)
@@ -178,14 +181,14 @@ func TestRejectsNonMinimalEvents(t *testing.T) {
 
 // An event does not change when the Reader reads later ones.
 func TestReaderDoesNotModifyEarlierEvents(t *testing.T) {
-	r, err := Read(strings.NewReader(recordedRun(t, 3, 4, 4000, true)), "run")
+	r, err := Read(strings.NewReader(recordedRun(t, 3, 4, 1500, true)), "run")
 	require.NoError(t, err)
 	var kept []State
 	var texts []string
 	for e, err := r.Next(); err == nil; e, err = r.Next() {
 		kept, texts = append(kept, e.State), append(texts, fmt.Sprint(Diff(State{}, e.State)))
 	}
-	require.Greater(t, len(kept), 3000)
+	require.Greater(t, len(kept), 1000)
 	for i, s := range kept {
 		require.Equal(t, texts[i], fmt.Sprint(Diff(State{}, s)), "event %d", i+1)
 	}

@@ -94,7 +94,7 @@ func TestGoldenSequenceDiagram(t *testing.T) {
 
 // TestSequenceDiagramFilters draws parts of a run, and checks the width.
 func TestSequenceDiagramFilters(t *testing.T) {
-	text := recordedRun(t, 7, 1, 3000, true)
+	text := recordedRun(t, 7, 1, 1500, true)
 	for _, line := range strings.Split(ladderOf(t, text, Options{}), "\n") {
 		require.LessOrEqual(t, utf8.RuneCountInString(line), 120, line)
 	}

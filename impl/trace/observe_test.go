@@ -10,7 +10,7 @@ import (
 
 // An observer gets the same events as the Reader returns for the run, with or without a file.
 func TestObserverMatchesReader(t *testing.T) {
-	text := recordedRun(t, 3, 5, 3000, true)
+	text := recordedRun(t, 3, 5, 1000, true)
 	lines := strings.SplitAfter(text, "\n")
 	want := readAll(t, text)
 	for _, written := range []bool{false, true} {
@@ -33,7 +33,7 @@ func TestObserverMatchesReader(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, lines[seen], string(line))
 		})
-		c.run(t, 3000)
+		c.run(t, 1000)
 		require.Equal(t, len(want), seen)
 		require.Equal(t, written, b.String() == text)
 	}

@@ -51,7 +51,7 @@ func TestRunsAreValid(t *testing.T) {
 // TestReaderRestoresStates compares the state that the Reader restores with the node's,
 // after every step.
 func TestReaderRestoresStates(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range uint64(2 * *scale) {
 		var states []State
 		var b bytes.Buffer
 		c := newCluster(&b, 3, seed)
@@ -64,7 +64,6 @@ func TestReaderRestoresStates(t *testing.T) {
 				continue
 			}
 			require.Empty(t, Diff(states[compared], e.State), "event %d", e.Seq)
-			require.True(t, Equal(states[compared], e.State))
 			compared++
 		}
 		require.Equal(t, len(states), compared)

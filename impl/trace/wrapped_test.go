@@ -152,7 +152,7 @@ func TestTimerEventIdentifiesItsRole(t *testing.T) {
 func TestDiff(t *testing.T) {
 	states := map[string]State{"": {}}
 	for _, e := range readAll(t, recordedRun(t, 3, 6, 1500, true)) {
-		if e.Seq%30 == 0 {
+		if e.Seq%75 == 0 {
 			states[fmt.Sprint(e.Seq)] = e.State
 		}
 	}

@@ -1,4 +1,5 @@
-// Package registers is a state machine that is small enough to follow by eye.
+// Package registers is the state machine of scenarios, small enough to follow by eye. It is an
+// implementation detail.
 package registers
 
 import (
@@ -8,8 +9,8 @@ import (
 	"strings"
 )
 
-// Registers are named numbers: "add x 2" adds and answers the value, "get x" answers it, "boom"
-// panics.
+// Registers are named integers. "add x 2" adds to one and returns its value, "get x" returns the
+// value, and "boom" panics.
 type Registers map[string]int
 
 // Apply executes a command.
@@ -21,19 +22,19 @@ func (r Registers) Apply(input string) string {
 	case len(words) == 3 && words[0] == "add":
 		n, err := strconv.Atoi(words[2])
 		if err != nil {
-			return "error want a number"
+			return "error not a number"
 		}
 		r[words[1]] += n
 	case len(words) != 2 || words[0] != "get":
-		return "error want add, get or boom"
+		return "error unknown command: use add, get or boom"
 	}
 	return fmt.Sprintf("%s=%d", words[1], r[words[1]])
 }
 
-// Read answers "get x".
+// Read executes "get x".
 func (r Registers) Read(query string) string {
 	if strings.HasPrefix(query, "add ") {
-		return "error want get"
+		return "error only get is read-only"
 	}
 	return r.Apply(query)
 }
@@ -58,7 +59,7 @@ func (r Registers) Restore(snapshot string) error {
 		name, value, _ := strings.Cut(part, "=")
 		n, err := strconv.Atoi(value)
 		if err != nil {
-			return fmt.Errorf("want name=number, found %q", part)
+			return fmt.Errorf("%q is not name=number", part)
 		}
 		r[name] = n
 	}

@@ -6,9 +6,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// Always: a cluster works even if members lost their disks before it was founded. Sometimes: they
-// lose no disk, one, or several.
-func TestFoundingsEndWell(t *testing.T) {
+// A cluster works even if members lose their disks during bootstrap. The seeds cover zero to three
+// lost disks.
+func TestBootstrapSurvivesLostDisks(t *testing.T) {
 	lost := map[int]int{}
 	for seed := uint64(1); seed <= 60; seed++ {
 		f := Faults{Founding: true}

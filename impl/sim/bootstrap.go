@@ -1,0 +1,71 @@
+package sim
+
+import (
+	"multipaxos/impl/paxos"
+)
+
+// bootstrapPhase is the phase before the cluster exists, with the fault Founding. The first members
+// to start are too few for a majority. They lose disks that the Seed has counted, and join again
+// with new ones. The other members start once the Seed knows the new disks, because no protocol
+// could save a cluster whose first voters have lost their disks.
+type bootstrapPhase struct {
+	losses int                                // number of disks that will still be lost
+	early  []*node                            // the first members to start, other than the Seed's node
+	joined [paxos.MaxAddress + 1]paxos.DiskID // the disk in each member's last Join to the Seed
+}
+
+// beginBootstrap starts the Seed's node and the early members.
+func (w *world) beginBootstrap() {
+	w.bootstrap = &bootstrapPhase{losses: w.choose(4), early: w.nodes[2:max(2, w.config.Quorum())]}
+	w.startNode(w.nodes[1])
+	for _, n := range w.bootstrap.early {
+		w.startNode(n)
+	}
+}
+
+// advanceBootstrap wipes a member's disk, or starts the other members once no more will be lost.
+func (w *world) advanceBootstrap() {
+	f := w.bootstrap
+	if !w.seedKnowsAllDisks() {
+		return
+	}
+	if f.losses > 0 && len(f.early) > 0 {
+		f.losses--
+		w.wipe(f.early[w.choose(len(f.early))])
+		return
+	}
+	w.bootstrap = nil
+	for _, n := range w.nodes[1:] {
+		if !n.up && n.boots == 0 {
+			w.startNode(n)
+		}
+	}
+}
+
+// seedKnowsAllDisks reports whether the Seed knows the disks of all early members, and no Join with
+// an older disk is in flight.
+func (w *world) seedKnowsAllDisks() bool {
+	for _, n := range w.bootstrap.early {
+		if !n.up || w.bootstrap.joined[n.address] != n.disk.Disk {
+			return false
+		}
+	}
+	for i := range w.queue.events {
+		e := &w.queue.events[i]
+		if m, ok := e.envelope.Message.(paxos.Join); ok && e.kind == messageEvent &&
+			m.Disk != w.nodes[e.envelope.From].disk.Disk {
+			return false
+		}
+	}
+	return true
+}
+
+// observeJoin records the disk in a Join to the Seed.
+func (f *bootstrapPhase) observeJoin(e *paxos.Envelope) {
+	if f == nil || e.To != 1 {
+		return
+	}
+	if m, ok := e.Message.(paxos.Join); ok {
+		f.joined[e.From] = m.Disk
+	}
+}
