@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCluster kills nodes of a real cluster, and has all judges judge.
+// TestCluster kills nodes of a real cluster, and runs all checkers on what it recorded.
 func TestCluster(t *testing.T) {
 	dir := t.TempDir()
 	text, err := exec.Command("go", "build", "-o", dir, "multipaxos/impl/cmd/cluster").CombinedOutput()

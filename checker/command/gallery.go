@@ -19,7 +19,7 @@ func galleryCommand() *cli.Command {
 		Name:      "gallery",
 		Usage:     "regenerate the counterexamples in histories, or add one for a mutant",
 		ArgsUsage: "[BUG…]",
-		Description: "Without arguments, takes all mutants that have a run in histories. A saved run that still shows the same\n" +
+		Description: "Without arguments, processes all mutants that have a run in histories. A saved run that still shows the same\n" +
 			"failures is only rewritten; delete it to get another. Otherwise the command searches, starting from the\n" +
 			"schedule in fuzz/testdata/scripts if there is one. Finally it writes histories/README.md.",
 		Flags: []cli.Flag{

@@ -35,7 +35,7 @@ func historyCommand() *cli.Command {
 				Usage:     "budget of each search, as time on an idle processor; it is counted in steps, so load changes no verdict",
 				Validator: positive},
 		},
-		Action: stoppable(onFile(verifyHistory)),
+		Action: interruptible(onFile(verifyHistory)),
 	}
 }
 
@@ -44,7 +44,7 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 	if sameFile(html, path) {
 		return fmt.Errorf("history: --html %s would overwrite the history", html)
 	}
-	kind, err := ofKind(path, sniff.History, sniff.OtherHistory, sniff.HistoryFolder, sniff.Histories, sniff.Run,
+	kind, err := requireKind(path, sniff.History, sniff.OtherHistory, sniff.HistoryFolder, sniff.Histories, sniff.Run,
 		sniff.Journals, sniff.FiledRun, sniff.UnknownFolder)
 	if err != nil {
 		return err
@@ -77,8 +77,8 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 	case report.Verdict == linear.Unknown:
 		return fmt.Errorf("%s: no verdict", path)
 	case html == "":
-		fmt.Fprintf(stdout, "to see it drawn: %s history --html history.html%s %s\n", program(),
-			repeated(c), host.Quoted(path))
+		fmt.Fprintf(stdout, "to visualize it: %s history --html history.html%s %s\n", program(),
+			inputFlags(c), host.Quoted(path))
 	}
 	return errViolated
 }
@@ -130,8 +130,8 @@ func verifyWithProgress(file *histories.File, timeout time.Duration) (*linear.Re
 	}})
 }
 
-// repeated returns the flags that tell how to read the file.
-func repeated(c *cli.Command) string {
+// inputFlags returns the flags that select the model and the initial state, as they were given.
+func inputFlags(c *cli.Command) string {
 	flags := ""
 	for _, name := range []string{"model", "initial"} {
 		if value := c.String(name); value != "" {

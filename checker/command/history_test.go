@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A whole store of Jepsen is judged run by run, also through 'check DIR'; one violation
-// is enough to fail.
-func TestHistoryOfAStore(t *testing.T) {
+// The runs of a Jepsen store are checked one by one, also through 'check DIR'. One violation fails
+// the command.
+func TestHistoryChecksEachRunOfJepsenStore(t *testing.T) {
 	store := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(store, filepath.FromSlash(name))

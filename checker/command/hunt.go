@@ -22,7 +22,7 @@ func huntCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&flags.Duration{Name: "limit", Value: 20 * time.Second,
 				Usage: "CPU time after which to give up", Validator: positive},
-			&cli.StringFlag{Name: "walks", Usage: "directory of TLC behaviours for the hunt replay"},
+			&cli.StringFlag{Name: "walks", Usage: "directory of TLC behaviours for the hunt 'replay'"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if c.Args().Len() != 1 {

@@ -19,7 +19,7 @@ import (
 
 // withVerb lets 'check FILE' stand for 'check verify FILE'.
 func withVerb(args []string) []string {
-	if len(args) < 2 || strings.HasPrefix(args[1], "-") || command().Command(args[1]) != nil {
+	if len(args) < 2 || strings.HasPrefix(args[1], "-") || rootCommand().Command(args[1]) != nil {
 		return args
 	}
 	if _, err := os.Stat(args[1]); err != nil {
@@ -28,7 +28,7 @@ func withVerb(args []string) []string {
 	return slices.Insert(slices.Clone(args), 1, "verify")
 }
 
-// advice says what to do with the kinds of files that no command takes.
+// advice says what to do with each kind of file that no command accepts.
 var advice = map[sniff.Kind]string{
 	sniff.ChangedTrace:  "use the original file, or remove the marks",
 	sniff.Journal:       "give 'check verify' the directory with the journals of all nodes",
@@ -43,9 +43,9 @@ var advice = map[sniff.Kind]string{
 	sniff.Empty:         "expected a trace, history, schedule, scenario or saved run",
 }
 
-// ofKind returns the kind of a file. For a known kind that is not wanted, the error names the right
-// command. For an unknown kind, the caller's reader gives the better error.
-func ofKind(path string, want ...sniff.Kind) (sniff.Kind, error) {
+// requireKind returns the kind of a file. If the kind is known but not one of want, the error names
+// the right command. An unknown kind is no error here, because the caller's reader can say more.
+func requireKind(path string, want ...sniff.Kind) (sniff.Kind, error) {
 	kind, err := sniff.Path(path)
 	if err != nil || slices.Contains(want, kind) || kind == sniff.Unknown || kind == sniff.Empty {
 		return kind, err
@@ -88,7 +88,7 @@ func verifierOf(kind sniff.Kind) verifier {
 	switch kind {
 	case sniff.Trace:
 		return verifier{"trace", func(ctx context.Context, c *cli.Command, path string) error {
-			return all(func() error { return verifyTrace(path) }, func() error { return verifyWithTLC(ctx, c, path, 0) })
+			return runChecks(func() error { return verifyTrace(path) }, func() error { return verifyWithTLC(ctx, c, path, 0) })
 		}, tlc}
 	case sniff.Run:
 		return verifier{"verify", verifyRun, append(tlc, "timeout")}
@@ -96,7 +96,7 @@ func verifierOf(kind sniff.Kind) verifier {
 		return verifier{"verify", verifyCluster, append(tlc, "timeout")}
 	case sniff.History, sniff.OtherHistory, sniff.HistoryFolder, sniff.Histories:
 		return verifier{"history", func(ctx context.Context, c *cli.Command, path string) error {
-			return until(ctx, c.Name, func() error { return verifyHistory(ctx, c, path) })
+			return untilCanceled(ctx, c.Name, func() error { return verifyHistory(ctx, c, path) })
 		}, []string{"timeout", "model", "initial", "html"}}
 	case sniff.Schedule, sniff.FiledRun, sniff.Behaviour:
 		return verifier{"replay", replayFile, nil}
@@ -108,14 +108,14 @@ func verifierOf(kind sniff.Kind) verifier {
 
 // verifyCluster merges the journals in a directory, and verifies the run.
 func verifyCluster(ctx context.Context, c *cli.Command, dir string) error {
-	_, err := judgeReal(ctx, c, dir, 0)
+	_, err := verifyRealCluster(ctx, c, dir, 0)
 	return err
 }
 
 // verifyRun verifies the trace in a directory, and the history beside it.
 func verifyRun(ctx context.Context, c *cli.Command, dir string) error {
 	path := filepath.Join(dir, "trace.ndjson")
-	return all(
+	return runChecks(
 		func() error { return verifyTrace(path) },
 		func() error {
 			return verifyClientHistory(dir, noHistory("there are no journals"), c.Duration("timeout"))
@@ -124,8 +124,8 @@ func verifyRun(ctx context.Context, c *cli.Command, dir string) error {
 	)
 }
 
-// all runs the checks in order. It continues after a violation, and stops at any other error.
-func all(checks ...func() error) (failed error) {
+// runChecks runs the checks in order. It continues after a violation, and stops at any other error.
+func runChecks(checks ...func() error) (failed error) {
 	for _, check := range checks {
 		if err := check(); err != nil && !errors.Is(err, errViolated) {
 			return cmp.Or(failed, err)
@@ -136,7 +136,7 @@ func all(checks ...func() error) (failed error) {
 	return failed
 }
 
-// fromSource runs this program without building it first.
+// fromSource is the command line that runs this program without building it first.
 const fromSource = "go run ./checker/cmd/check"
 
 // program returns how the user called this program. A binary that was built by go run, a test or a

@@ -12,27 +12,27 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// tickets is a user's state machine, which hands out numbers.
-type tickets struct{ taken int }
+// dispenser is a user's state machine, which hands out numbers.
+type dispenser struct{ taken int }
 
-func (t *tickets) Apply(string) string { t.taken++; return t.Snapshot() }
-func (t *tickets) Snapshot() string    { return strconv.Itoa(t.taken) }
-func (t *tickets) Restore(snapshot string) (err error) {
+func (t *dispenser) Apply(string) string { t.taken++; return t.Snapshot() }
+func (t *dispenser) Snapshot() string    { return strconv.Itoa(t.taken) }
+func (t *dispenser) Restore(snapshot string) (err error) {
 	t.taken, err = strconv.Atoi(snapshot)
 	return err
 }
 
-// After one call of Register, all commands know a user's machine.
+// After one call of Register, all commands accept a user's state machine.
 func TestRegisteredMachine(t *testing.T) {
-	runs.Register("tickets", func() workload.Workload {
+	runs.Register("dispenser", func() workload.Workload {
 		return workload.Workload{NewMachine: func() paxos.Machine {
-			return new(tickets)
+			return new(dispenser)
 		}, Next: func(sim.Chooser, int) string { return "take" }, Read: "take"}
 	})
 	t.Chdir(t.TempDir())
 	for _, args := range [][]string{
-		{"run", "--machine", "tickets", "--ops", "30"}, {"soak", "--machine", "tickets", "--seeds", "5"},
-		{"search", "--machine", "tickets", "--runs", "5", "--limit", "0"}, {"verify", outDir + "/run/trace.ndjson"},
+		{"run", "--machine", "dispenser", "--ops", "30"}, {"soak", "--machine", "dispenser", "--seeds", "5"},
+		{"search", "--machine", "dispenser", "--runs", "5", "--limit", "0"}, {"verify", outDir + "/run/trace.ndjson"},
 		{"judge", outDir + "/run/history.ndjson"},
 	} {
 		code, stdout, stderr := check(t, args...)

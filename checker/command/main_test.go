@@ -21,14 +21,14 @@ func check(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	code = -1
 	stderr = capture(t, &os.Stderr, func() {
-		stdout = capture(t, &os.Stdout, func() { code = run(context.Background(), append([]string{"check"}, args...)) })
+		stdout = capture(t, &os.Stdout, func() { code = Run(context.Background(), append([]string{"check"}, args...)) })
 	})
 	return code, stdout, stderr
 }
 
-// TestReportsAreWritten makes standard output reject all writes, like a full disk. A command must
-// not succeed then, because its report is lost.
-func TestReportsAreWritten(t *testing.T) {
+// TestFailsIfOutputCannotBeWritten makes standard output reject all writes, like a full disk. A
+// command must not succeed then, because its report is lost.
+func TestFailsIfOutputCannotBeWritten(t *testing.T) {
 	closed, err := os.Open(os.DevNull) // for reading
 	require.NoError(t, err)
 	defer closed.Close()
@@ -37,7 +37,7 @@ func TestReportsAreWritten(t *testing.T) {
 	for _, args := range [][]string{{"run", "--ops", "10", "--out", t.TempDir()},
 		{"search", "--runs", "1"}, {"ladder", "--help"}} {
 		stderr := capture(t, &os.Stderr, func() {
-			assert.Equal(t, 2, run(t.Context(), append([]string{"check"}, args...)), args)
+			assert.Equal(t, 2, Run(t.Context(), append([]string{"check"}, args...)), args)
 		})
 		assert.Contains(t, stderr, "check: write ", args)
 	}
@@ -59,8 +59,8 @@ func capture(t *testing.T, file **os.File, f func()) string {
 	return <-output
 }
 
-// record runs a small cluster and returns the directory with its files.
-func record(t *testing.T) string {
+// recordRun runs a small cluster and returns the directory with its files.
+func recordRun(t *testing.T) string {
 	dir := filepath.Join(t.TempDir(), "run")
 	code, stdout, stderr := check(t, "run", "--nodes", "3", "--clients", "3", "--ops", "60", "--out", dir)
 	require.Equal(t, 0, code, stderr)
@@ -68,10 +68,9 @@ func record(t *testing.T) string {
 	return dir
 }
 
-// TestFilesAreJudgedAndDamagedOnesAreNot verifies the files of a run, which must pass. After damage,
-// the checkers must reject or condemn each file.
-func TestFilesAreJudgedAndDamagedOnesAreNot(t *testing.T) {
-	dir := record(t)
+// The files of a run pass. After corruption, each is rejected as invalid or as a violation.
+func TestCorruptFilesAreRejected(t *testing.T) {
+	dir := recordRun(t)
 	trace, history := filepath.Join(dir, "trace.ndjson"), filepath.Join(dir, "history.ndjson")
 	for _, args := range [][]string{{"trace", trace}, {"history", history}, {"ladder", trace}} {
 		code, stdout, stderr := check(t, args...)
@@ -97,22 +96,22 @@ func TestFilesAreJudgedAndDamagedOnesAreNot(t *testing.T) {
 		"an empty history":            {"history", "", 2},
 		"a cut history":               {"history", string(events[:len(events)-9]), 2},
 		"a history with a wrong word": {"history", strings.Replace(string(events), `"return"`, `"returns"`, 1), 2},
-		"a promise not written":       {"trace", unwrite(t, string(content)), 1},
-		"a wrong answer":              {"history", changeAnswer(t, string(events)), 1},
+		"a promise not written":       {"trace", dropPromiseWrite(t, string(content)), 1},
+		"a wrong answer":              {"history", corruptResponse(t, string(events)), 1},
 	} {
 		path := filepath.Join(t.TempDir(), "file")
 		require.NoError(t, os.WriteFile(path, []byte(c.content), 0o644))
 		code, stdout, stderr := check(t, c.verb, path)
 		assert.Equal(t, c.code, code, "%s: %s%s", name, stdout, stderr)
 		if c.code == 2 {
-			assert.Equal(t, 1, strings.Count(stderr, "\n"), "%s: want one line, found %q", name, stderr)
+			assert.Equal(t, 1, strings.Count(stderr, "\n"), "%s: the error is not one line: %q", name, stderr)
 			assert.Contains(t, stderr, path, name)
 		}
 	}
 }
 
-// changeAnswer makes a cluster answer that somebody is richer than they are.
-func changeAnswer(t *testing.T, history string) string {
+// corruptResponse raises the balance in the first response of a history.
+func corruptResponse(t *testing.T, history string) string {
 	lines := strings.Split(history, "\n")
 	for i, line := range lines {
 		var e struct{ Output string }
@@ -121,18 +120,18 @@ func changeAnswer(t *testing.T, history string) string {
 			return strings.Join(lines, "\n")
 		}
 	}
-	require.Fail(t, "no answer to change")
+	require.Fail(t, "the history has no response")
 	return ""
 }
 
-// unwrite removes the write of the first promise, which was told all the same.
-func unwrite(t *testing.T, trace string) string {
+// dropPromiseWrite removes the disk write of the first promise, but keeps the message.
+func dropPromiseWrite(t *testing.T, trace string) string {
 	at := regexp.MustCompile(`"writes":\[\{"type":"Promised"[^\]]*\],`).FindStringIndex(trace)
 	require.NotNil(t, at)
 	return trace[:at[0]] + trace[at[1]:]
 }
 
-func TestBadFlagsAreOneLine(t *testing.T) {
+func TestInvalidFlagsPrintOneLine(t *testing.T) {
 	for line, want := range map[string]string{
 		"bogus":                     `"bogus" is neither a command nor a file`,
 		"run --bogus":               "flag provided but not defined: -bogus",
@@ -192,46 +191,46 @@ func TestBadFlagsAreOneLine(t *testing.T) {
 		"ladder --from 3s --to 1s f":                  "--from 3s --to 1s is not a time range",
 		"ladder --to -1s f":                           "--from 0s --to -1s is not a time range",
 		"history --html main_test.go main_test.go":    "--html main_test.go would overwrite the history",
-		"spec --distributed 65 votes":                 "expected at least 1 worker, at most 64, and not with --repin, found 65",
+		"spec --distributed 65 votes":                 "--distributed must be between 1 and 64, not 65",
 		"coverage --out no-such-dir/x":                "cannot write no-such-dir/x: stat no-such-dir: no such file",
 	} {
 		code, _, stderr := check(t, strings.Fields(line)...)
 		assert.Equal(t, 2, code, line)
 		assert.Contains(t, stderr, want, line)
-		assert.Equal(t, 1, strings.Count(stderr, "\n"), "%s: want one line, found %q", line, stderr)
+		assert.Equal(t, 1, strings.Count(stderr, "\n"), "%s: the error is not one line: %q", line, stderr)
 	}
 }
 
-// A signal ends also what does not look at its context, like a run of an hour.
-func TestStoppable(t *testing.T) {
+// A signal also ends an action that ignores its context.
+func TestInterruptEndsAction(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
-	hour := stoppable(func(context.Context, *cli.Command) error { <-t.Context().Done(); return nil })
+	hour := interruptible(func(context.Context, *cli.Command) error { <-t.Context().Done(); return nil })
 	require.EqualError(t, hour(ctx, &cli.Command{Name: "run"}), "run: interrupted")
-	second := stoppable(func(context.Context, *cli.Command) error { return errViolated })
+	second := interruptible(func(context.Context, *cli.Command) error { return errViolated })
 	require.Equal(t, errViolated, second(t.Context(), &cli.Command{}))
 }
 
-func TestHelpTeaches(t *testing.T) {
+func TestEveryCommandHasHelp(t *testing.T) {
 	code, stdout, _ := check(t, "--help")
 	assert.Equal(t, 0, code)
 	assert.Contains(t, stdout, "check demo         Start here")
-	for _, c := range command().Commands {
+	for _, c := range rootCommand().Commands {
 		code, stdout, _ := check(t, c.Name, "--help")
 		assert.Equal(t, 0, code, c.Name)
 		assert.Contains(t, stdout, c.Usage)
 	}
 }
 
-// An exploration that did not get to its end found nothing wrong, and does not pass.
-func TestAnExplorationThatIsStoppedHasNoVerdict(t *testing.T) {
+// An incomplete exploration does not pass, although it found no violation.
+func TestIncompleteExplorationHasNoVerdict(t *testing.T) {
 	code, stdout, stderr := check(t, "explore", "--limit", "100", "single")
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stdout, "not complete")
-	assert.Contains(t, stderr, "model single: no verdict: it was stopped with")
+	assert.Contains(t, stderr, "model single: no verdict: stopped after")
 }
 
-func TestSoakCounts(t *testing.T) {
+func TestSoakCountPrintsJSON(t *testing.T) {
 	code, stdout, stderr := check(t, "soak", "--seeds", "4", "--count")
 	assert.Equal(t, 0, code, stderr)
 	assert.JSONEq(t, `{"runs":4,"failures":{},"first":0,"detail":""}`, stdout)

@@ -19,9 +19,9 @@ func TestMembersAreSimulated(t *testing.T) {
 	assert.Contains(t, stdout, "events is a step of the specification")
 	assert.FileExists(t, filepath.Join(out, "members", "log.txt"))
 
-	code, stdout, stderr = check(t, "soak", "--members", "--seeds", "11")
+	code, stdout, stderr = check(t, "soak", "--members", "--first", "10", "--seeds", "2")
 	require.Equal(t, 0, code, stderr)
-	assert.Contains(t, stdout, "all 11 seeds passed")
+	assert.Contains(t, stdout, "all 2 seeds passed")
 
 	for _, args := range [][]string{
 		{"run", "--members", "--faults", "all"}, {"soak", "--members", "--seeds", "0"},

@@ -23,11 +23,11 @@ func (o *output) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Fd is for packages that draw on a terminal.
+// Fd lets callers detect whether the output is a terminal.
 func (o *output) Fd() uintptr { return os.Stdout.Fd() }
 
-// failed returns the first error, once.
-func (o *output) failed() error {
+// takeError returns the first write error, and clears it.
+func (o *output) takeError() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	err := o.err

@@ -32,7 +32,7 @@ func pageCommand() *cli.Command {
 			&cli.StringFlag{Name: "o", Usage: "write the page to this `FILE`"},
 			&flags.Uint64{Name: "event", Usage: "for a very long trace, show the part around this event"},
 		},
-		Action: stoppable(onFile(func(ctx context.Context, c *cli.Command, path string) error {
+		Action: interruptible(onFile(func(ctx context.Context, c *cli.Command, path string) error {
 			runs, err := runsAt(path)
 			if err != nil {
 				return err
@@ -90,7 +90,7 @@ func writePage(ctx context.Context, c *cli.Command, run string) error {
 	case is:
 		err = drawSavedRun(ctx, run, out)
 	default:
-		err = tracePage(run, out, c.Uint64("event"))
+		err = writeTracePage(run, out, c.Uint64("event"))
 	}
 	if err == nil {
 		fmt.Fprintf(stdout, "open %s in a browser\n", out)
@@ -110,9 +110,9 @@ func isSavedRun(path string) (bool, error) {
 	return err == nil && begin[0] != '{', nil
 }
 
-// tracePage uses the verdict beside the trace, if it is about this trace, and else verifies the
-// trace.
-func tracePage(path, out string, event uint64) error {
+// writeTracePage writes the page of a trace. It reuses the verdict beside the trace if that belongs
+// to it, and otherwise verifies the trace.
+func writeTracePage(path, out string, event uint64) error {
 	beside := func(name string) string {
 		if file := filepath.Join(filepath.Dir(path), name); isFile(file) {
 			return file
@@ -138,24 +138,32 @@ func tracePage(path, out string, event uint64) error {
 
 // drawSavedRun writes the page of a saved run.
 func drawSavedRun(ctx context.Context, path, out string) error {
+	const notReproduced = "%s was not reproduced; the page shows the run as it is now\n"
 	f, err := filed.Read(path)
 	if err != nil {
 		return err
+	}
+	if err := outdatedError(f, path); err != nil {
+		return err // the page would show another run
 	}
 	if f.Bug == "" {
 		r, err := f.Replay()
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
+		if len(r.Differences) > 0 {
+			fmt.Fprintf(stdout, notReproduced, path)
+		}
 		return r.Again.Draw(out, path)
 	}
-	cmd, err := planted.command(ctx, f.Bug, "replay", "--here", "--page", out, path)
+	cmd, err := mutantProgram.command(ctx, f.Bug, "replay", "--here", "--page", out, path)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	text, err := cmd.CombinedOutput()
 	if exit := new(exec.ExitError); errors.As(err, &exit) && exit.ExitCode() == 1 {
-		return nil // the run differs from the saved one: the page shows the new one
+		fmt.Fprintf(stdout, notReproduced, path)
+		return nil
 	} else if err != nil {
 		return fmt.Errorf("%s: %w: %s", path, err, bytes.TrimSpace(text))
 	}

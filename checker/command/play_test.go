@@ -14,7 +14,7 @@ import (
 
 const lesson = "../../impl/paxos/testdata/command.txt"
 
-// TestPlay plays a scenario by each of its ways, and prints it as it is saved.
+// A scenario plays from a file, from standard input and without the verb, and prints its own text.
 func TestPlay(t *testing.T) {
 	want, err := os.ReadFile(lesson)
 	require.NoError(t, err)
@@ -31,8 +31,8 @@ func TestPlay(t *testing.T) {
 	}
 }
 
-// TestPlayProblems holds the exit codes and the one line of a scenario that does not go as it says.
-func TestPlayProblems(t *testing.T) {
+// A failed expectation exits with 1 and an invalid line with 2, each with one line of output.
+func TestPlayExitCodes(t *testing.T) {
 	for name, c := range map[string]struct {
 		command string
 		code    int
@@ -56,25 +56,25 @@ func TestPlayProblems(t *testing.T) {
 	}
 }
 
-// TestLessons checks that the scenarios to begin with exist, and that the guided tour lists them
-// in the same order.
-func TestLessons(t *testing.T) {
+// TestIntroductoryScenariosMatchDocs checks that the scenarios to begin with exist, and that the
+// guided tour lists them in the same order.
+func TestIntroductoryScenariosMatchDocs(t *testing.T) {
 	code, stdout, _ := check(t, "play")
 	require.Equal(t, 0, code)
 	page, err := os.ReadFile("../../docs/learning.md")
 	require.NoError(t, err)
 	rest := string(page)
 	for _, l := range lessons {
-		require.FileExists(t, "../../"+scenarios+l.file)
-		require.Contains(t, stdout, " play "+scenarios+l.file+" ")
-		_, after, found := strings.Cut(rest, "(../"+scenarios+l.file+")")
+		require.FileExists(t, "../../"+scenarioDir+l.file)
+		require.Contains(t, stdout, " play "+scenarioDir+l.file+" ")
+		_, after, found := strings.Cut(rest, "(../"+scenarioDir+l.file+")")
 		require.True(t, found, "docs/learning.md does not link to %s in this order", l.file)
 		rest = after
 	}
 }
 
-// TestTourScenario plays the scenario that the guided tour offers as a template.
-func TestTourScenario(t *testing.T) {
+// TestScenarioTemplateInDocsPlays plays the scenario that the guided tour offers as a template.
+func TestScenarioTemplateInDocsPlays(t *testing.T) {
 	page, err := os.ReadFile("../../docs/learning.md")
 	require.NoError(t, err)
 	_, rest, _ := strings.Cut(string(page), "   ```\n   # ")

@@ -1,7 +1,9 @@
 package command
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// filedRun returns a saved run that passes, and its path.
-func filedRun(t *testing.T) (f *filed.File, path string) {
+// savedRun returns a saved run that passes, and its path.
+func savedRun(t *testing.T) (f *filed.File, path string) {
 	f, err := filed.New("two operations", "", "",
 		runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2}})
 	require.NoError(t, err)
@@ -26,7 +28,7 @@ func filedRun(t *testing.T) (f *filed.File, path string) {
 }
 
 func TestReplayComparesWithTheFile(t *testing.T) {
-	_, path := filedRun(t)
+	_, path := savedRun(t)
 	code, stdout, stderr := check(t, "replay", path)
 	assert.Equal(t, 0, code, stderr)
 	assert.Contains(t, stdout, "reproduced: the run is what the file says, byte for byte")
@@ -39,18 +41,18 @@ func TestReplayComparesWithTheFile(t *testing.T) {
 	assert.Equal(t, 0, code, stderr)
 }
 
-// A file that says that the run fails is not reproduced by one that passes.
+// A file that records a failure is not reproduced by a run that passes.
 func TestReplayReportsDifferences(t *testing.T) {
-	f, path := filedRun(t)
+	f, path := savedRun(t)
 	f.Failure = "Agreement: two values"
 	require.NoError(t, os.WriteFile(path, []byte(f.String()), 0o644))
 	code, stdout, _ := check(t, "replay", path)
 	assert.Equal(t, 1, code)
 	assert.Contains(t, stdout, "NOT reproduced\n  meta.json:")
 	code, _, _ = check(t, "replay", "--update", path)
-	assert.Equal(t, 1, code, "another property is no update")
+	assert.Equal(t, 1, code, "--update must not change the violated property")
 
-	f, path = filedRun(t)
+	f, path = savedRun(t)
 	f.Steps++
 	require.NoError(t, os.WriteFile(path, []byte(f.String()), 0o644))
 	code, _, _ = check(t, "replay", path)
@@ -61,8 +63,64 @@ func TestReplayReportsDifferences(t *testing.T) {
 	assert.Equal(t, 0, code)
 }
 
+// A run from before a change of the protocol is neither a pass nor a violation, in any command that
+// would run it again. The commands that only read the file still work.
+func TestOutdatedSavedRunHasNoVerdict(t *testing.T) {
+	const message = "cannot replay: the protocol has changed since this run was saved (trace version 1, now "
+	f, path := savedRun(t)
+	f.TraceVersion = 1
+	require.NoError(t, os.WriteFile(path, []byte(f.String()), 0o644))
+	const released = "../../fuzz/filed/testdata/S3.v1.txtar" // names a mutant
+	out := filepath.Join(t.TempDir(), "out")
+	for _, file := range []string{path, released} {
+		for _, args := range [][]string{
+			{}, {"verify"}, {"replay"}, {"replay", "--here"}, {"replay", "--out", out}, {"replay", "--page", out},
+			{"page", "-o", out}, {"dev", "schedule"},
+		} {
+			code, _, stderr := check(t, append(args, file)...)
+			assert.Equal(t, 2, code, args)
+			assert.Contains(t, stderr, file+": "+message, args)
+			assert.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
+			_, err := os.Stat(out)
+			assert.ErrorIs(t, err, os.ErrNotExist, args)
+		}
+	}
+	for _, verb := range []string{"history", "ladder"} {
+		code, _, stderr := check(t, verb, path)
+		assert.Zero(t, code, stderr)
+	}
+
+	code, _, stderr := check(t, "replay", "--update", path)
+	require.Zero(t, code, stderr)
+	code, _, stderr = check(t, "replay", path)
+	assert.Zero(t, code, stderr)
+
+	f.Failure = "Agreement: two values"
+	require.NoError(t, os.WriteFile(path, []byte(f.String()), 0o644))
+	code, _, stderr = check(t, "replay", "--update", path)
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stderr, "no longer violates the same properties")
+}
+
+// A violation by today's protocol is reported, however old the schedule is.
+func TestOutdatedSavedRunThatStillFails(t *testing.T) {
+	f, path := savedRun(t)
+	f.TraceVersion, f.Repro.Schedule.Roles = 1, testkit.Plants["forgetful"]
+	stdout := capture(t, &os.Stdout, func() { assert.ErrorIs(t, checkOutdated(f, path), errViolated) })
+	assert.Contains(t, stdout, "its schedule now FAILS: Refinement: ")
+}
+
+func TestDelegateAdoptsExitCode(t *testing.T) {
+	for code := range 3 {
+		stderr := capture(t, &os.Stderr, func() {
+			assert.Equal(t, code, exitCode(delegate(t.Context(), exec.Command("sh", "-c", fmt.Sprint("exit ", code)))))
+		})
+		assert.Empty(t, stderr)
+	}
+}
+
 func TestReplayRejectsInvalidFiles(t *testing.T) {
-	f, path := filedRun(t)
+	f, path := savedRun(t)
 	for name, text := range map[string]string{
 		"empty":        "",
 		"cut":          f.String()[:len(f.String())-3],
@@ -73,7 +131,7 @@ func TestReplayRejectsInvalidFiles(t *testing.T) {
 		code, _, stderr := check(t, "replay", path)
 		assert.Equal(t, 2, code, name)
 		assert.Contains(t, stderr, path, name)
-		assert.Equal(t, 1, strings.Count(stderr, "\n"), "%s: want one line, found %q", name, stderr)
+		assert.Equal(t, 1, strings.Count(stderr, "\n"), "%s: the error is not one line: %q", name, stderr)
 	}
 	code, _, stderr := check(t, "replay")
 	assert.Equal(t, 2, code)
@@ -81,7 +139,7 @@ func TestReplayRejectsInvalidFiles(t *testing.T) {
 }
 
 // The report of a seed begins with the wrong step, goes on to the harm, and names both pages.
-func TestSeedReportLeadsFromWrongStepToHarm(t *testing.T) {
+func TestSeedReportShowsCauseAndEffect(t *testing.T) {
 	t.Chdir(t.TempDir())
 	o, err := runs.Scenario{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: 1,
 		Roles: testkit.Plants["forgetful"]}.Run(nil, nil)

@@ -14,7 +14,7 @@ import (
 	"multipaxos/impl/sim"
 )
 
-func TestSearch(t *testing.T) {
+func TestSearchCommand(t *testing.T) {
 	code, stdout, _ := check(t, "search", "--runs", "3", "--limit", "0")
 	assert.Equal(t, 0, code)
 	assert.Equal(t, "nothing\n", stdout)
@@ -40,7 +40,7 @@ func TestSearch(t *testing.T) {
 	assert.Contains(t, stderr, "runs and workers must be at least 1")
 }
 
-func TestSchedule(t *testing.T) {
+func TestScheduleCommand(t *testing.T) {
 	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 4, Acts: []sim.Act{{}, {Kind: sim.Drop}}}
 	path := filepath.Join(t.TempDir(), "s.txt")
 	require.NoError(t, os.WriteFile(path, []byte(s.String()), 0o644))
@@ -51,25 +51,25 @@ func TestSchedule(t *testing.T) {
 	t.Chdir(filepath.Dir(path))
 	code, _, stderr := check(t, "schedule", "--shrink", path)
 	assert.Equal(t, 0, code, stderr)
-	assert.NoDirExists(t, outDir, "what passes is not saved")
+	assert.NoDirExists(t, outDir, "a run that passes is not saved")
 	require.NoError(t, os.WriteFile(path, []byte(s.String()+"x"), 0o644))
 	code, _, stderr = check(t, "schedule", path)
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, "unexpected \"x\" after the end")
 }
 
-// What was interrupted found nothing, and does not say so.
+// An interrupted search must not print "nothing".
 func TestInterruptedSearch(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	stderr := capture(t, &os.Stderr, func() {
-		stdout := capture(t, &os.Stdout, func() { assert.Equal(t, 2, run(ctx, []string{"check", "search"})) })
+		stdout := capture(t, &os.Stdout, func() { assert.Equal(t, 2, Run(ctx, []string{"check", "search"})) })
 		assert.Empty(t, stdout)
 	})
 	assert.Contains(t, stderr, "search: interrupted after 0 schedules")
 }
 
-// Bugs are planted in the source, so the directory must be that of the project.
+// Mutants are built from source, so the working directory must be the module root.
 func TestMutationNeedsModuleRoot(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, command := range []string{"gallery", "zoo --hunt search", "methods", "shortest"} {
@@ -79,7 +79,7 @@ func TestMutationNeedsModuleRoot(t *testing.T) {
 	}
 }
 
-// A device has no end: the schedule is rejected when it is longer than any can be.
+// An endless input is rejected once it exceeds the size limit.
 func TestScheduleSizeLimit(t *testing.T) {
 	code, _, stderr := check(t, "schedule", "/dev/zero")
 	assert.Equal(t, 2, code)

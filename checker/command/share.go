@@ -20,16 +20,17 @@ func shareCommand() *cli.Command {
 		Name:      "share",
 		Usage:     "measure what fraction of the states of small models the simulator and the fuzz corpus reach",
 		ArgsUsage: "[MODEL…]",
-		Description: "MODEL is one of fuzz/testdata/share; the default is all. Each is explored completely and compared with the\n" +
+		Description: "MODEL names a file in fuzz/testdata/share; the default is all. Each is explored completely and compared with the\n" +
 			"specification. The simulator then runs the model's cluster with random faults, random schedules, the fuzz corpus,\n" +
 			"and mutations of the corpus. A run counts as long as it stays within the model's bounds. The command fails if a run\n" +
 			"reaches a state that the explorer missed.",
 		Flags: []cli.Flag{
 			&flags.Int{Name: "runs", Value: 1000, Usage: "number of runs of each random kind",
-				Validator: within(1, 1_000_000_000)},
-			&flags.Uint64{Name: "seed", Value: 1},
-			&flags.Int{Name: "workers", Value: runtime.NumCPU(), Usage: "number of goroutines that explore",
-				Validator: within(1, maxWorkers)},
+				Validator: inRange(1, 1_000_000_000)},
+			&flags.Uint64{Name: "seed", Value: 1, Usage: "seed of all random choices"},
+			&flags.Int{Name: "workers", Value: runtime.NumCPU(), DefaultText: "one per core",
+				Usage:     "number of goroutines that explore",
+				Validator: inRange(1, maxWorkers)},
 		},
 		Action: runShare,
 	}

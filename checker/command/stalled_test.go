@@ -10,9 +10,8 @@ import (
 	"multipaxos/internal/stall"
 )
 
-// A step that does not return is a violation, and the command that leads there again stands
-// alone on its line.
-func TestAStepThatHangsIsAViolation(t *testing.T) {
+// A step that does not return is a violation. The command that reproduces it has a line of its own.
+func TestHangingStepIsViolation(t *testing.T) {
 	err := &runs.Stalled{Run: "seed 3", Command: runs.SoakScenario(3).Command(),
 		Cause: &stall.Error{Step: 7, Stack: []string{"paxos.F (f.go:1)"}}}
 	text := capture(t, &os.Stderr, func() { assert.Equal(t, 1, exitCode(err)) })

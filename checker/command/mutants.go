@@ -10,9 +10,9 @@ import (
 	"multipaxos/internal/progress"
 )
 
-// planted is this program with all mutants. It is built on first use, and removed when the command
-// ends.
-var planted mutantBuild
+// mutantProgram is this program, built with all mutants. It is built on first use, and removed when
+// the command ends.
+var mutantProgram mutantBuild
 
 type mutantBuild struct {
 	dir     string

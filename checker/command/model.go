@@ -13,20 +13,20 @@ import (
 func modelCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "model",
-		Usage:     "check that the Go model of the specification has the same state graph as TLC finds",
+		Usage:     "check that the Go model of the specification has the state graph that TLC finds",
 		ArgsUsage: "[MODEL…]",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "tier", Value: tlc.Quick, Usage: "quick or full"},
-			&cli.StringFlag{Name: "dir", Value: "spec", Usage: "directory of the models"},
+			&cli.StringFlag{Name: "dir", Value: "spec", Usage: "directory of models.json"},
 			&cli.BoolFlag{Name: "bench", Usage: "compare their speed instead"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			o := model.Options{Dir: c.String("dir"), Tier: c.String("tier"), Names: c.Args().Slice()}
 			if c.Bool("bench") {
-				return ended("model", int(model.Bench(ctx, stdout, o)))
+				return outcomeError("model", int(model.Bench(ctx, stdout, o)))
 			}
 			return progress.During("comparing models", func() error {
-				return ended("model", int(model.Equal(ctx, stdout, o)))
+				return outcomeError("model", int(model.Equal(ctx, stdout, o)))
 			})
 		},
 	}

@@ -27,7 +27,7 @@ func coverageCommand() *cli.Command {
 				Usage: "print each handler's scenarios and its steps in the specification instead"},
 			&flags.Int{Name: "walks",
 				Usage:     "only replay this many random walks of TLC; used by the instrumented build",
-				Validator: within(1, math.MaxInt)},
+				Validator: inRange(1, math.MaxInt)},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if c.Bool("map") {
