@@ -8,9 +8,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// messages makes arbitrary messages, with addresses, slots, ballots and commands that are near
-// those in use. gofuzz fills the structures, from a seed: its own byte source uses eight bytes for
-// each draw, and never ends.
+// messages generates arbitrary messages whose node IDs, slots, ballots and commands are close to
+// those in use. gofuzz draws from a seeded source, because its byte source takes eight bytes for
+// each draw.
 type messages struct {
 	fuzzer *gofuzz.Fuzzer
 }
@@ -30,17 +30,17 @@ func newMessages(seed []byte) messages {
 					Seq: uint64(1 + c.Intn(3)), Input: "get x"}
 			}
 		},
-		func(t *paxos.Slots[paxos.Vote], c gofuzz.Continue) { fill(t, c) },
-		func(t *paxos.Slots[paxos.Proposal], c gofuzz.Continue) { fill(t, c) },
+		func(t *paxos.Slots[paxos.Vote], c gofuzz.Continue) { fillSlots(t, c) },
+		func(t *paxos.Slots[paxos.Proposal], c gofuzz.Continue) { fillSlots(t, c) },
 		func(m *paxos.Told, c gofuzz.Continue) {
 			*m = paxos.Told{Number: uint64(c.Intn(4)), Slot: paxos.Slot(c.Intn(8)), Disk: paxos.DiskID(c.Intn(8))}
 		},
 		func(s *paxos.State, c gofuzz.Continue) { *s = paxos.State{Machine: c.RandString()} },
-		func(m *paxos.Message, c gofuzz.Continue) { *m = arbitrary(c) },
+		func(m *paxos.Message, c gofuzz.Continue) { *m = arbitraryMessage(c) },
 	)}
 }
 
-// envelope returns a message of any type, from anybody, to a node.
+// envelope returns a message of any type, from any sender, to the given node.
 func (m messages) envelope(to paxos.Address) paxos.Envelope {
 	var e paxos.Envelope
 	m.fuzzer.Fuzz(&e)
@@ -48,7 +48,7 @@ func (m messages) envelope(to paxos.Address) paxos.Envelope {
 	return e
 }
 
-func fill[T any](t *paxos.Slots[T], c gofuzz.Continue) {
+func fillSlots[T any](t *paxos.Slots[T], c gofuzz.Continue) {
 	for range c.Intn(3) {
 		var value T
 		c.Fuzz(&value)
@@ -56,19 +56,19 @@ func fill[T any](t *paxos.Slots[T], c gofuzz.Continue) {
 	}
 }
 
-// arbitrary fills a message of one of the types.
-func arbitrary(c gofuzz.Continue) paxos.Message {
+// arbitraryMessage returns a message of a random type with random fields.
+func arbitraryMessage(c gofuzz.Continue) paxos.Message {
 	makers := []func() paxos.Message{
-		filled[paxos.Propose](c), filled[paxos.Prepare](c), filled[paxos.Promise](c), filled[paxos.Accept](c),
-		filled[paxos.Accepted](c), filled[paxos.Preempted](c), filled[paxos.Decision](c), filled[paxos.Active](c),
-		filled[paxos.Join](c), filled[paxos.Welcome](c), filled[paxos.Invoke](c), filled[paxos.Invoked](c),
-		filled[paxos.Adopted](c), filled[paxos.Decided](c), filled[paxos.Accepting](c), filled[paxos.Stalled](c),
-		filled[paxos.Ask](c), filled[paxos.Told](c),
+		messageMaker[paxos.Propose](c), messageMaker[paxos.Prepare](c), messageMaker[paxos.Promise](c), messageMaker[paxos.Accept](c),
+		messageMaker[paxos.Accepted](c), messageMaker[paxos.Preempted](c), messageMaker[paxos.Decision](c), messageMaker[paxos.Active](c),
+		messageMaker[paxos.Join](c), messageMaker[paxos.Welcome](c), messageMaker[paxos.Invoke](c), messageMaker[paxos.Invoked](c),
+		messageMaker[paxos.Adopted](c), messageMaker[paxos.Decided](c), messageMaker[paxos.Accepting](c), messageMaker[paxos.Stalled](c),
+		messageMaker[paxos.Ask](c), messageMaker[paxos.Told](c),
 	}
 	return makers[c.Intn(len(makers))]()
 }
 
-func filled[M paxos.Message](c gofuzz.Continue) func() paxos.Message {
+func messageMaker[M paxos.Message](c gofuzz.Continue) func() paxos.Message {
 	return func() paxos.Message {
 		var m M
 		c.Fuzz(&m)

@@ -16,8 +16,8 @@ import (
 const quickBudget = 400_000
 
 // Report fails a test because the schedule s had the outcome o. It shrinks the schedule, searches
-// briefly for a non-linearizable history, and saves the result in histories/out. The failure message
-// names the trace page, the Porcupine page, and the command that reproduces the run.
+// briefly for a non-linearizable history, and saves the result in histories/out. The failure
+// message names the trace page, the Porcupine page, and the command that reproduces the run.
 func Report(t interface {
 	Helper()
 	Fatalf(format string, args ...any)

@@ -23,15 +23,15 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// failed is what Report fails in place of a test.
-type failed struct{ text string }
+// fakeT records the failure message of Report.
+type fakeT struct{ text string }
 
-func (f *failed) Helper() {}
+func (f *fakeT) Helper() {}
 
-func (f *failed) Fatalf(format string, args ...any) { f.text = fmt.Sprintf(format, args...) }
+func (f *fakeT) Fatalf(format string, args ...any) { f.text = fmt.Sprintf(format, args...) }
 
-// tree lists all that is below a directory, with the times when files changed.
-func tree(t *testing.T, root string) (list []string) {
+// listTree lists everything below a directory, with the modification times of files.
+func listTree(t *testing.T, root string) (list []string) {
 	require.NoError(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		require.NoError(t, err)
 		info, err := entry.Info()
@@ -55,15 +55,15 @@ func TestReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	t.Chdir(filepath.Join(root, "fuzz"))
 	t.Setenv("TMPDIR", filepath.Join(root, "tmp"))
 	t.Setenv("HOME", filepath.Join(root, "home"))
-	before := tree(t, root)
+	before := listTree(t, root)
 	checkSchedule(t, runs.AllActs.Schedule(testkit.RandomBytes(1, 400)))
-	require.Equal(t, before, tree(t, root))
+	require.Equal(t, before, listTree(t, root))
 
 	small, err := shrink.FromFounding(runs.Schedule{Roles: testkit.Plants["forgetful"]},
 		shrink.Options{Property: runs.Refinement})
 	require.NoError(t, err)
 	s := *small.Repro.Schedule
-	var first, second failed
+	var first, second fakeT
 	Report(&first, small.Outcome, s)
 	Report(&second, small.Outcome, s)
 	assert.Equal(t, first, second, "the report is deterministic")
@@ -74,7 +74,7 @@ func TestReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	assert.Contains(t, first.text, "\nPorcupine page: "+files[0]+"\n")
 	assert.Contains(t, first.text, "\ntrace page:     "+files[1]+"\n")
 	assert.Contains(t, first.text, "\n  go run ./checker/cmd/check replay "+host.Quoted(files[2])+"\n")
-	assert.Equal(t, before, slices.DeleteFunc(tree(t, root), func(path string) bool {
+	assert.Equal(t, before, slices.DeleteFunc(listTree(t, root), func(path string) bool {
 		return strings.HasPrefix(path, "/histories")
 	}))
 
@@ -95,8 +95,8 @@ func TestExplicitFlagsOverrideFuzzDefaults(t *testing.T) {
 	}
 }
 
-// With a bug in the protocol, many seeds of the fuzz targets fail. The test binary prints one report
-// and saves one run, whose short history is not linearizable.
+// With a bug in the protocol, many seeds of the fuzz targets fail. The test binary prints one
+// report and saves one run, whose short history is not linearizable.
 func TestMutantsGiveOneReport(t *testing.T) {
 	binary, err := zoo.BuildTestTogether(t.Context(), "..", t.TempDir(), "./fuzz")
 	require.NoError(t, err)

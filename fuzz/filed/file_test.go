@@ -18,8 +18,7 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// Two failures of one seed, on a bank and on a store, have two files; the same one
-// found again has one.
+// Different failures get different file names, and the same failure gets the same name.
 func TestSaveFoundNamesAreUnique(t *testing.T) {
 	dir := t.TempDir()
 	names := map[string]bool{}
@@ -34,7 +33,7 @@ func TestSaveFoundNamesAreUnique(t *testing.T) {
 	require.Len(t, names, 2)
 }
 
-// A run of choices is saved, too; here one that passes.
+// A run that is given by choices, not by a schedule, can be saved and replayed too.
 func TestSaveChoices(t *testing.T) {
 	faults, err := sim.ParseFaults("loss=0.05,crash")
 	require.NoError(t, err)
@@ -51,7 +50,7 @@ func TestSaveChoices(t *testing.T) {
 	assert.Empty(t, r.Differences)
 }
 
-// Long runs are saved with the beginning of their trace, and the beginning and end of their ladder.
+// A long run is saved with the beginning of its trace, and both ends of its sequence diagram.
 func TestTruncateLongRuns(t *testing.T) {
 	f, err := New("no faults", "",
 		"", runs.Repro{Scenario: runs.Scenario{Machine: "kv", Nodes: 5, Clients: 5, Operations: 200}})
@@ -67,7 +66,7 @@ func TestTruncateLongRuns(t *testing.T) {
 
 const gallery = "../../histories"
 
-// Every file of the gallery is read strictly; the unmodified protocol passes under each schedule.
+// Every run of the gallery can be read, and passes on the unmodified protocol.
 func TestGalleryPassesWithoutItsBugs(t *testing.T) {
 	files, names, err := ReadGallery(gallery)
 	require.NoError(t, err)
@@ -85,7 +84,7 @@ func TestGalleryPassesWithoutItsBugs(t *testing.T) {
 
 // The gallery shows harm: most runs are not linearizable, whatever their slots say. Each other run
 // violates an invariant, stalls, or says why its bug can do neither.
-func TestGalleryShowsHarm(t *testing.T) {
+func TestGalleryHasNonLinearizableHistories(t *testing.T) {
 	files, names, err := ReadGallery(gallery)
 	require.NoError(t, err)
 	var anomalies []string
@@ -126,7 +125,8 @@ func TestDrawKeepsStandalonePage(t *testing.T) {
 	assert.True(t, bytes.Equal(before, after))
 }
 
-// lostDeposit returns a run in which a node that writes no votes acknowledges a deposit and restarts.
+// lostDeposit returns a run in which a node that writes no votes acknowledges a deposit and
+// restarts.
 func lostDeposit() *runs.Schedule {
 	return &runs.Schedule{Machine: "bank", Nodes: 1, Clients: 1, Operations: 1, KeepGoing: true,
 		Calls: [][]runs.Call{{runs.CallDeposit}}, Roles: testkit.Plants["forgetful"],
@@ -148,7 +148,7 @@ func TestReplayIgnoresWording(t *testing.T) {
 }
 
 // Appending each line to its section would allocate 80 GB here.
-func TestParseArchiveIsLinear(t *testing.T) {
+func TestParseArchiveAllocatesLittle(t *testing.T) {
 	lines := strings.Repeat(strings.Repeat("x", 15)+"\n", 100_000)
 	text := lines + "-- a --\n" + lines + "-- b --\n"
 	var sections []section
@@ -159,8 +159,8 @@ func TestParseArchiveIsLinear(t *testing.T) {
 // replayEnv names the files that TestReplayHere replays.
 const replayEnv = "FUZZ_REPLAY"
 
-// With its bug planted, each run is what its file says, byte for byte. So is one that was
-// filed in version 1.
+// With its mutant, each run of the gallery is reproduced byte for byte. A file of version 1 can
+// still be run.
 func TestMutantsReproduceGallery(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds this test with bugs")
@@ -186,7 +186,7 @@ func TestMutantsReproduceGallery(t *testing.T) {
 	}
 }
 
-// TestReplayHere is what TestMutantsReproduceGallery runs with a bug planted.
+// TestReplayHere is the child process of TestMutantsReproduceGallery.
 func TestReplayHere(t *testing.T) {
 	paths := strings.Fields(os.Getenv(replayEnv))
 	if len(paths) == 0 {
@@ -226,7 +226,7 @@ func TestGalleryIsSmall(t *testing.T) {
 	assert.Less(t, total, int64(3<<20))
 }
 
-// A run that was saved before the protocol changed is done again, and says so.
+// Replaying a run from before a change of the protocol reports that change instead of differences.
 func TestReplayOldTraceVersion(t *testing.T) {
 	released, err := Read("testdata/S3.v1.txtar")
 	require.NoError(t, err)
@@ -235,5 +235,5 @@ func TestReplayOldTraceVersion(t *testing.T) {
 	require.NoError(t, err)
 	assert.True(t, r.RolesChanged())
 	assert.Empty(t, r.Differences)
-	assert.Empty(t, r.Again.Failure, "without the planted bug")
+	assert.Empty(t, r.Again.Failure, "the run passes without its mutant")
 }

@@ -68,7 +68,7 @@ func Parse(name, text string) (*File, error) {
 	return (&fileParser{name: name, sections: parseArchive(text)}).parse()
 }
 
-func clip(text string) string {
+func truncate(text string) string {
 	if len(text) <= 120 {
 		return text
 	}
@@ -185,7 +185,7 @@ func (m *Meta) checkCanonical(name string, s section) error {
 		return fmt.Errorf("%s:%d: meta.json: %w", name, s.line, err)
 	}
 	if line, want, found := firstDifference(m.text(), written.String()); line > 0 {
-		return fmt.Errorf("%s:%d: got %q, want %q", name, s.line+line-1, clip(found), clip(want))
+		return fmt.Errorf("%s:%d: got %q, want %q", name, s.line+line-1, truncate(found), truncate(want))
 	}
 	return nil
 }

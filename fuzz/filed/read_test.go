@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -16,10 +17,14 @@ import (
 	"multipaxos/fuzz/testkit"
 )
 
-// smallFile returns a small failure of a planted Acceptor, as a file.
-func smallFile(t *testing.T) *filed.File {
-	small, err := shrink.FromFounding(runs.Schedule{Roles: testkit.Plants["pliant"]},
+var smallFailure = sync.OnceValues(func() (shrink.Result, error) {
+	return shrink.FromFounding(runs.Schedule{Roles: testkit.Plants["pliant"]},
 		shrink.Options{Property: "PromisesNeverFall"})
+})
+
+// smallFile returns the saved run of a short failure of a faulty Acceptor.
+func smallFile(t *testing.T) *filed.File {
+	small, err := smallFailure()
 	require.NoError(t, err)
 	small.First = small.Outcome
 	f, err := small.File("", "an Acceptor promises less than it has promised")
@@ -27,8 +32,8 @@ func smallFile(t *testing.T) *filed.File {
 	return f
 }
 
-// What is written is read again, and does the same again; on the real roles it does not fail.
-func TestFilesAreReplayed(t *testing.T) {
+// A saved run is read back unchanged. It is reproduced with its mutant, and passes without.
+func TestSavedRunRoundTrip(t *testing.T) {
 	f := smallFile(t)
 	path, err := f.Save(t.TempDir(), "pliant")
 	require.NoError(t, err)
@@ -37,28 +42,28 @@ func TestFilesAreReplayed(t *testing.T) {
 	read, err := filed.Read(path)
 	require.NoError(t, err)
 	assert.Equal(t, f.String(), read.String())
-	assert.Equal(t, []string{"Refinement", "PromisesNeverFall"}, read.Properties(), "the first wrong step leads")
+	assert.Equal(t, []string{"Refinement", "PromisesNeverFall"}, read.Properties(), "the wrong step comes first")
 	assert.Contains(t, f.String(), "\nRefinement: event 11, ReceiveAccept: ")
 	assert.Contains(t, f.Verdicts, "FAILED Refinement: event 11, ReceiveAccept: ")
 	assert.Contains(t, f.Verdicts, "\nthen PromisesNeverFall: ")
 
 	real, err := read.Replay()
 	require.NoError(t, err)
-	assert.False(t, real.Reproduced(), "without the planted role")
+	assert.False(t, real.Reproduced(), "the run passes without the mutant")
 	assert.NotEmpty(t, real.Differences)
 	assert.Empty(t, real.Again.Failure)
 
 	read.Repro.Schedule.Roles = testkit.Plants["pliant"]
-	planted, err := read.Replay()
+	mutated, err := read.Replay()
 	require.NoError(t, err)
-	assert.True(t, planted.Reproduced())
-	assert.Empty(t, planted.Differences)
+	assert.True(t, mutated.Reproduced())
+	assert.Empty(t, mutated.Differences)
 }
 
-// Each damage is an error that names the file and the line.
+// Each corruption gives an error of one line that names the file and the line.
 func TestParseRejectsInvalidFiles(t *testing.T) {
 	good := smallFile(t).String()
-	line := func(text string) string { // the number of the line that begins so
+	line := func(text string) string { // returns "f:N:" for the line that begins with text
 		at := strings.Index(good, "\n"+text)
 		require.GreaterOrEqual(t, at, 0, text)
 		return strings.TrimSpace(strings.Join([]string{"f:",
@@ -104,7 +109,7 @@ func TestParseRejectsInvalidFiles(t *testing.T) {
 	assert.ErrorContains(t, err, "none.txtar")
 }
 
-// Editors, Git and people change files in ways that mean nothing.
+// Changes that editors, Git and people make to white space and comments do not affect a replay.
 func TestParseToleratesEditors(t *testing.T) {
 	f, err := filed.New("two operations", "", "",
 		runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 2, Clients: 1, Operations: 2, Acts: nil}})

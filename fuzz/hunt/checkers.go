@@ -22,7 +22,7 @@ import (
 	"multipaxos/internal/glob"
 )
 
-// The checkers of a soak. Validator has runs of its own; the others share theirs.
+// The checkers of a soak. Validator does its own runs; the others share theirs.
 const (
 	Invariants = "invariants"
 	Liveness   = "liveness"
@@ -39,9 +39,9 @@ func checkerOf(property string) string {
 	return Invariants
 }
 
-// soaked returns a scenario of 'check soak'. Once the hunt is over, it soon abandons a step that
-// does not return.
-func soaked(ctx context.Context, seed uint64) runs.Scenario {
+// soakScenario returns a scenario of 'check soak'. Once the hunt is over, it soon abandons a step
+// that does not return.
+func soakScenario(ctx context.Context, seed uint64) runs.Scenario {
 	s := runs.SoakScenario(seed)
 	s.Watch.Hurry = ctx.Done()
 	return s
@@ -51,7 +51,7 @@ func soaked(ctx context.Context, seed uint64) runs.Scenario {
 // The history up to there is checked in any case.
 func soak(ctx context.Context, _ Options, f *findings) error {
 	for seed := uint64(1); !f.done(ctx); seed++ {
-		scenario := soaked(ctx, seed)
+		scenario := soakScenario(ctx, seed)
 		scenario.Unrefined = true
 		o, err := scenario.Run(nil, nil)
 		if err != nil {
@@ -67,10 +67,10 @@ func soak(ctx context.Context, _ Options, f *findings) error {
 	return nil
 }
 
-// validate compares the steps of the same seeds with the specification, and checks nothing else.
+// validate runs the same seeds with trace validation, and without the linearizability check.
 func validate(ctx context.Context, _ Options, f *findings) error {
 	for seed := uint64(1); !f.done(ctx); seed++ {
-		scenario := soaked(ctx, seed)
+		scenario := soakScenario(ctx, seed)
 		scenario.Unjudged = true
 		o, err := scenario.Run(nil, nil)
 		if err != nil {
@@ -107,20 +107,20 @@ func exploreModels(ctx context.Context, _ Options, f *findings) error {
 	for states := 30_000; !f.done(ctx) && states < 1<<30; states *= 10 {
 		for _, m := range explore.Models {
 			if f.done(ctx) || m.States > 0 && m.States < states/10 {
-				continue // found, or complete already
+				continue // the hunt is over, or the model is already exhausted
 			}
 			out, err := explore.Run(ctx, io.Discard,
 				explore.Options{Model: m, MaxStates: states, Symmetry: true, Reduction: true})
 			if err != nil && ctx.Err() == nil {
 				return fmt.Errorf("model %s: %w", m.Name, err)
 			}
-			f.add("explorer", found(m.Name, out))
+			f.add("explorer", explorerFinding(m.Name, out))
 		}
 	}
 	return nil
 }
 
-func found(model string, out explore.Outcome) string {
+func explorerFinding(model string, out explore.Outcome) string {
 	switch {
 	case out.Violation != "":
 		return fmt.Sprintf("%s (model %s, %d steps)", out.Violation, model, len(out.Path))
@@ -166,13 +166,13 @@ func firstDifference(text string) string {
 	return why
 }
 
-// repeats is how many runs repeat does twice.
+// repeats is the number of seeds that checkDeterminism runs twice.
 const repeats = 2
 
-// repeat runs seeds twice: both times the trace must be the same, byte for byte.
-func repeat(ctx context.Context, _ Options, f *findings) error {
+// checkDeterminism runs seeds twice, and compares the traces byte for byte.
+func checkDeterminism(ctx context.Context, _ Options, f *findings) error {
 	for seed := uint64(1); seed <= repeats && !f.done(ctx); seed++ {
-		scenario := soaked(ctx, seed)
+		scenario := soakScenario(ctx, seed)
 		scenario.Unjudged, scenario.Unrefined = true, true
 		var first, second bytes.Buffer
 		for _, trace := range []*bytes.Buffer{&first, &second} {
@@ -181,7 +181,7 @@ func repeat(ctx context.Context, _ Options, f *findings) error {
 			}
 		}
 		if !bytes.Equal(first.Bytes(), second.Bytes()) {
-			f.add("repeat", fmt.Sprintf("Determinism: seed %d is not the same run twice", seed))
+			f.add("repeat", fmt.Sprintf("Determinism: seed %d gives different traces in two runs", seed))
 		}
 	}
 	return nil
@@ -192,7 +192,7 @@ func repeat(ctx context.Context, _ Options, f *findings) error {
 func longLife(ctx context.Context, _ Options, f *findings) error {
 	s, scheduler := runs.LongLife(runs.LongLifeCommands, paxos.Constructors{})
 	s.Unjudged, s.Unrefined, s.Watch.Hurry = true, true, ctx.Done()
-	o, err := s.RunWithin(math.MaxInt, limited{scheduler, ctx}, nil)
+	o, err := s.RunWithin(math.MaxInt, cancelable{scheduler, ctx}, nil)
 	if err != nil {
 		return err
 	}
@@ -200,13 +200,13 @@ func longLife(ctx context.Context, _ Options, f *findings) error {
 	return nil
 }
 
-// limited is a Scheduler that has nothing left to choose when ctx ends.
-type limited struct {
+// cancelable is a Scheduler that has no more acts once ctx ends.
+type cancelable struct {
 	sim.Scheduler
 	ctx context.Context
 }
 
-func (l limited) Next(v sim.View) (sim.Act, bool) {
+func (l cancelable) Next(v sim.View) (sim.Act, bool) {
 	if l.ctx.Err() != nil {
 		return sim.Act{}, false
 	}

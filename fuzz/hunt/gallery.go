@@ -20,8 +20,8 @@ import (
 	"multipaxos/internal/triage"
 )
 
-// harmless says why a mutant cannot violate an invariant or stall a simulated cluster. Its saved run
-// shows only the wrong step.
+// harmless says why a mutant cannot violate an invariant or stall a simulated cluster. Its saved
+// run shows only the wrong step.
 var harmless = map[string]string{
 	"L2": "The bug only delays an election: when a majority has timed out, a node campaigns without a Propose.",
 	"L8": "The bug only delays the new node: the next heartbeat tells it that it is behind, and it asks for the " +
@@ -44,7 +44,7 @@ func FileBugs(ctx context.Context, bugs []zoo.Bug, limit time.Duration) (err err
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	var program *zoo.Together
 	err = progress.During("building the program with all mutants", func() (err error) {
-		program, err = zoo.BuildTogether(ctx, ".", dir, command)
+		program, err = zoo.BuildTogether(ctx, ".", dir, checkPackage)
 		return err
 	})
 	if err != nil {
@@ -111,8 +111,8 @@ func replaySaved(path string) (current *filed.File, stale *runs.Schedule, err er
 	return nil, f.Repro.Schedule, nil
 }
 
-// findRun investigates the first failure that it gets: from the bug's script, the stale schedule, or
-// a random search. It returns nil if none of them fails.
+// findRun investigates the first failure that it gets: from the bug's script, the stale schedule,
+// or a random search. It returns nil if none of them fails.
 func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.Duration) (*filed.File, error) {
 	script, err := readScript(bug.ID)
 	if err != nil {
@@ -144,7 +144,8 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 
 func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outcome) (*filed.File, error) {
 	o.Again = "go run ./checker/cmd/check dev gallery " + bug.ID
-	// The search for harm starts from the run as it is: a script may lead far beyond the wrong step.
+	// The search for harm starts from the run as it is: a script may lead far beyond the wrong
+	// step.
 	failure := triage.Failure{Outcome: o, Bug: bug.ID, ShrinkBudget: shrink.Budget / 16, Start: &s,
 		Shrink: func(options shrink.Options) (shrink.Result, error) { return shrink.Schedule(s, options) }}
 	if strings.HasPrefix(bug.Breaks, "liveness") || harmless[bug.ID] != "" {

@@ -1,4 +1,6 @@
 // Package hunt does mutation testing: it measures which checkers find which mutants, and how soon.
+// It is an implementation detail.
+//
 // A [Hunt] runs checkers on the protocol that this program was built with. [Kills], [Methods] and
 // [Shortest] build the program with each mutant of package zoo, and produce the tables of
 // fuzz/zoo/measured.md.
@@ -24,7 +26,7 @@ type Finding struct {
 	Acts    int     `json:"acts,omitzero"` // size of the shrunk schedule; set only by "search"
 }
 
-// Options say how to hunt.
+// Options configures a hunt.
 type Options struct {
 	Limit time.Duration // CPU time of this process after which a hunt gives up
 	Walks string        // a directory with schedules for the hunt "replay"
@@ -37,7 +39,7 @@ type Hunt struct {
 	run      func(ctx context.Context, o Options, f *findings) error
 }
 
-// Hunts are all hunts. Each is deterministic unless the CPU limit stops it.
+// Hunts lists all hunts. Each is deterministic unless the CPU limit stops it.
 var Hunts = []Hunt{
 	{"soak", []string{Invariants, Liveness, Histories}, soak},
 	{"refine", []string{Validator}, validate},
@@ -45,7 +47,7 @@ var Hunts = []Hunt{
 	{"explore", []string{"explorer"}, exploreModels},
 	{"replay", []string{"replay"}, replayWalks},
 	{"probe", []string{"probe"}, probe},
-	{"repeat", []string{"repeat"}, repeat},
+	{"repeat", []string{"repeat"}, checkDeterminism},
 	{"life", []string{"long life"}, longLife},
 }
 
@@ -70,14 +72,14 @@ func (h Hunt) Run(ctx context.Context, o Options) ([]Finding, error) {
 	go f.watch(ctx, stop)
 	err := h.run(ctx, o, f)
 	if stalled := (*stall.Error)(nil); errors.As(err, &stalled) {
-		f.add(h.noticesHangs(), stalled.Error())
+		f.add(h.hangChecker(), stalled.Error())
 		err = nil
 	}
 	return f.list, err
 }
 
-// noticesHangs returns the checker that gets the credit for a step that does not return.
-func (h Hunt) noticesHangs() string {
+// hangChecker returns the checker that gets the credit for a step that does not return.
+func (h Hunt) hangChecker() string {
 	if slices.Contains(h.Checkers, Liveness) {
 		return Liveness
 	}
@@ -96,7 +98,7 @@ type findings struct {
 func (f *findings) watch(ctx context.Context, stop func()) {
 	ticker := time.NewTicker(50 * time.Millisecond)
 	defer ticker.Stop()
-	for !f.over() {
+	for !f.overLimit() {
 		select {
 		case <-ctx.Done():
 			return
@@ -106,18 +108,18 @@ func (f *findings) watch(ctx context.Context, stop func()) {
 	stop()
 }
 
-func (f *findings) over() bool { return host.CPU()-f.start > f.limit }
+func (f *findings) overLimit() bool { return host.CPU()-f.start > f.limit }
 
 // done reports whether the hunt is over.
 func (f *findings) done(ctx context.Context) bool {
-	return len(f.list) == len(f.wanted) || ctx.Err() != nil || f.over()
+	return len(f.list) == len(f.wanted) || ctx.Err() != nil || f.overLimit()
 }
 
 func (f *findings) has(checker string) bool {
 	return slices.ContainsFunc(f.list, func(x Finding) bool { return x.Checker == checker })
 }
 
-// add notes the first finding of a checker.
+// add records a finding, unless it is empty or the checker already has one.
 func (f *findings) add(checker, found string) {
 	if found != "" && !f.has(checker) {
 		found, _, _ = strings.Cut(found, "\n")

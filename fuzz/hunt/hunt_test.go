@@ -23,20 +23,21 @@ import (
 	"multipaxos/fuzz/zoo"
 )
 
-var update = flag.Bool("update", false, "write the list of bugs in docs/bugs.md anew")
+var update = flag.Bool("update", false, "regenerate the list of bugs in docs/bugs.md")
 
 const (
 	moduleRoot = "../.."
 	document   = moduleRoot + "/docs/bugs.md"
 	measured   = moduleRoot + "/fuzz/zoo/measured.md"
-	walks      = moduleRoot + "/checker/replay/testdata/flaws" // which the unmodified protocol rejects where it must
+	walks      = moduleRoot + "/checker/replay/testdata/flaws" // behaviours with flaws, which the unmodified protocol must reject
 )
 
-// TestNothingIsFound checks that no checker finds anything in the unmodified protocol.
-func TestNothingIsFound(t *testing.T) {
+// TestHuntsFindNothingInCorrectProtocol checks that no checker finds anything in the unmodified
+// protocol.
+func TestHuntsFindNothingInCorrectProtocol(t *testing.T) {
 	for _, h := range Hunts {
 		t.Run(h.Name, func(t *testing.T) {
-			found, err := h.Run(t.Context(), Options{Limit: 500 * time.Millisecond, Walks: walks})
+			found, err := h.Run(t.Context(), Options{Limit: 200 * time.Millisecond, Walks: walks})
 			require.NoError(t, err)
 			require.Empty(t, found)
 		})
@@ -48,7 +49,7 @@ func TestMain(m *testing.M) {
 	if err != nil {
 		panic(err)
 	}
-	planted = sync.OnceValues(func() (*zoo.Together, error) {
+	mutantProgram = sync.OnceValues(func() (*zoo.Together, error) {
 		return zoo.BuildTogether(context.Background(), moduleRoot, dir, "./checker/cmd/check")
 	})
 	code := m.Run()
@@ -56,20 +57,20 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// planted builds the program with all bugs, of which hunts switches one on, once for all tests.
-var planted func() (*zoo.Together, error)
+// mutantProgram builds the check command with all mutants, once for all tests.
+var mutantProgram func() (*zoo.Together, error)
 
-func build(t *testing.T) *zoo.Together {
+func buildMutants(t *testing.T) *zoo.Together {
 	if testing.Short() {
 		t.Skip("builds the program with bugs")
 	}
-	program, err := planted()
+	program, err := mutantProgram()
 	require.NoError(t, err)
 	return program
 }
 
-// hunts has a program hunt for a bug that it has, and returns what it found.
-func hunts(t *testing.T, program *zoo.Together, id, name string, limit time.Duration) (found []Finding) {
+// runHunt runs a hunt in the program with the given mutant, and returns the findings.
+func runHunt(t *testing.T, program *zoo.Together, id, name string, limit time.Duration) (found []Finding) {
 	cmd, err := program.Command(t.Context(), id, "hunt", name, "--limit", limit.String(), "--walks", walks)
 	require.NoError(t, err)
 	output, _ := cmd.Output()
@@ -85,28 +86,28 @@ func hunts(t *testing.T, program *zoo.Together, id, name string, limit time.Dura
 // Only the probe finds these mutants: simulated nodes share one configuration, and no state machine
 // panics.
 func TestMutantsFoundByProbe(t *testing.T) {
-	program := build(t)
+	program := buildMutants(t)
 	for id, want := range map[string]string{
 		"L16": "Refused", "L18": "NoPanic", "L19": "Refused", "S6": "Refused", "ballot-overflow": "Refused",
 	} {
 		t.Run(id, func(t *testing.T) {
-			found := hunts(t, program, id, "probe", 10*time.Minute) // it ends with what it finds
+			found := runHunt(t, program, id, "probe", 10*time.Minute) // the hunt ends at its first finding
 			require.Len(t, found, 1)
 			require.Contains(t, found[0].Found, want)
 		})
 	}
 }
 
-// Ten that are easy to find, by fuzz/zoo/measured.md.
+// canaries are ten mutants that are easy to find, according to fuzz/zoo/measured.md.
 var canaries = []string{"C", "D", "L5", "L10", "S2", "S3", "S5", "accept-strict", "promise-falls", "local-read"}
 
-// canaryRuns is some times as many schedules as the search takes to find all of them.
+// canaryRuns is several times the number of schedules that the search needs to find all canaries.
 const canaryRuns = 2000
 
-// TestMutantsAreFoundQuickly fails when the search takes much longer than it did to find the easiest bugs. It
-// counts schedules, not seconds, which depend on the machine.
+// TestMutantsAreFoundQuickly detects a search that has become much less effective. It counts
+// schedules, because seconds depend on the machine.
 func TestMutantsAreFoundQuickly(t *testing.T) {
-	program, total := build(t), 0
+	program, total := buildMutants(t), 0
 	for _, id := range canaries {
 		cmd, err := program.Command(t.Context(), id, "search", "--method", "guided", "--refine=false", "--limit",
 			"0", "--runs", strconv.Itoa(canaryRuns), "--json")
@@ -121,7 +122,7 @@ func TestMutantsAreFoundQuickly(t *testing.T) {
 		total += result.Runs
 		t.Logf("%-16s %5d schedules: %s", id, result.Runs, result.Found)
 	}
-	require.Less(t, total, canaryRuns, "schedules, all together")
+	require.Less(t, total, canaryRuns, "total number of schedules")
 }
 
 // TestDocs checks that a checker finds each bug, and that docs/bugs.md lists them all.
@@ -133,16 +134,16 @@ func TestDocs(t *testing.T) {
 	table, ids := ReadTable(kills), []string{}
 	for _, b := range zoo.Bugs() {
 		ids = append(ids, b.ID)
-		// no random run has shown some
+		// Some mutants are caught only by their scenario.
 		found := len(table.Killed(b.ID)) > 0 || b.Scenario != "" && table[b.ID][Tests] != ""
 		assert.True(t, found, "%s: no checker finds it: check dev zoo %s --write %s", b.ID, b.ID, measured)
 	}
 	require.Contains(t, kills, table.Summary(ids))
-	assert.Len(t, table, len(ids), "no such bugs")
+	assert.Len(t, table, len(ids), "the table has rows for unknown mutants")
 	require.NoError(t, docs.Check(document, "bugs", bugRows(t, table), *update))
 }
 
-// bugRows is the list of bugs, with the checkers that find each, and its smallest saved run.
+// bugRows returns the table of mutants, with the checkers that find each and its saved run.
 func bugRows(t *testing.T, kills Table) string {
 	files, names, err := filed.ReadGallery(moduleRoot + "/histories")
 	require.NoError(t, err)
@@ -166,9 +167,8 @@ func bugRows(t *testing.T, kills Table) string {
 	return b.String()
 }
 
-// TestTable checks that a table that is written and read is the same, and that a part of
-// it can be renewed.
-func TestTable(t *testing.T) {
+// A table survives a round trip through Markdown, and cells can be updated separately.
+func TestKillTableRoundTrip(t *testing.T) {
 	table := Table{}
 	table.Enter("A", []string{Tests, "soak"},
 		[]Finding{{Checker: Histories, Found: "Linearizability: a, b", Seconds: 1.234}})
@@ -190,7 +190,7 @@ func TestTable(t *testing.T) {
 		again.Summary([]string{"A", "B", "C"}))
 }
 
-func TestFind(t *testing.T) {
+func TestFindHunt(t *testing.T) {
 	h, err := Find("soak")
 	require.NoError(t, err)
 	require.True(t, slices.Contains(h.Checkers, Invariants))

@@ -43,7 +43,7 @@ func (k *Kills) Measure(ctx context.Context, bugs []zoo.Bug) (text string, err e
 			return "", err
 		}
 	}
-	if err := k.write(); err != nil {
+	if err := k.updateDocument(); err != nil {
 		return "", err
 	}
 	if k.Missed {
@@ -58,7 +58,7 @@ func (k *Kills) Measure(ctx context.Context, bugs []zoo.Bug) (text string, err e
 			return "", err
 		}
 	}
-	open := slices.DeleteFunc(slices.Clone(bugs), func(b zoo.Bug) bool { return len(k.wanted(b.ID)) == 0 })
+	open := slices.DeleteFunc(slices.Clone(bugs), func(b zoo.Bug) bool { return len(k.pendingHunts(b.ID)) == 0 })
 	err = eachMutant(ctx, open, k.Workers, func(bug zoo.Bug, program string) error {
 		return k.measure(ctx, bug, program)
 	})
@@ -75,8 +75,9 @@ func idsOf(bugs []zoo.Bug) (ids []string) {
 	return ids
 }
 
-// write updates the document. The first call loads the earlier measurements from it.
-func (k *Kills) write() error {
+// updateDocument writes the table to the document. The first call loads the earlier measurements
+// from it.
+func (k *Kills) updateDocument() error {
 	if k.Document == "" {
 		if k.table == nil {
 			k.table = Table{}
@@ -92,8 +93,8 @@ func (k *Kills) write() error {
 	})
 }
 
-// wanted returns the hunts to run for a mutant.
-func (k *Kills) wanted(bug string) (hunts []string) {
+// pendingHunts returns the hunts to run for a mutant.
+func (k *Kills) pendingHunts(bug string) (hunts []string) {
 	for _, name := range k.Hunts {
 		if !k.Empty || !k.table.Measured(bug, name) {
 			hunts = append(hunts, name)
@@ -105,7 +106,7 @@ func (k *Kills) wanted(bug string) (hunts []string) {
 // measure runs the hunts in a program that was built with the mutant, and updates the document.
 func (k *Kills) measure(ctx context.Context, bug zoo.Bug, program string) error {
 	k.mutex.Lock()
-	hunts := k.wanted(bug.ID)
+	hunts := k.pendingHunts(bug.ID)
 	k.mutex.Unlock()
 	var found []Finding
 	for _, name := range hunts {
@@ -118,7 +119,7 @@ func (k *Kills) measure(ctx context.Context, bug zoo.Bug, program string) error 
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	k.table.Enter(bug.ID, hunts, found)
-	return k.write()
+	return k.updateDocument()
 }
 
 // hunt runs one hunt in the program. For Tests, it builds and runs the tests of the protocol

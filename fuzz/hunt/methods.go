@@ -36,7 +36,7 @@ func (m Methods) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) error
 			return err
 		}
 	}
-	t := page{w, m.Document, "methods", fmt.Sprintf("| bug | %s |\n|---|%s\n", strings.Join(m.Methods, " | "),
+	t := tableWriter{w, m.Document, "methods", fmt.Sprintf("| bug | %s |\n|---|%s\n", strings.Join(m.Methods, " | "),
 		strings.Repeat("---|", len(m.Methods)))}
 	fmt.Fprint(w, t.head)
 	return eachMutant(ctx, bugs, 1, func(bug zoo.Bug, program string) error {
@@ -74,7 +74,8 @@ func (m Methods) runSearch(ctx context.Context, program, method string, seed int
 		"--limit", m.Limit.String(), fmt.Sprintf("--refine=%v", m.Refine))
 }
 
-// median returns a cell of that table. A search that found nothing counts as longer than the limit.
+// median returns the table cell for the searches. One that found nothing counts as longer than the
+// limit.
 func median(results []search.Report, limit time.Duration) string {
 	results = slices.Clone(results)
 	slices.SortFunc(results, func(a, b search.Report) int {

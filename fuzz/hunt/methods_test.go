@@ -11,7 +11,7 @@ import (
 	"multipaxos/fuzz/zoo"
 )
 
-// A search that found nothing counts as forever.
+// A search that found nothing counts as infinitely long.
 func TestMedian(t *testing.T) {
 	found := func(seconds ...float64) (list []search.Report) {
 		for _, s := range seconds {
@@ -25,8 +25,7 @@ func TestMedian(t *testing.T) {
 	assert.Equal(t, "> 1s (1)", median(append(found(1), search.Report{}, search.Report{}), time.Second))
 }
 
-// TestErrorEndsMeasurement measures two bugs outside of the project's directory, where
-// none can be built.
+// Outside the module root no mutant can be built. The first error ends the measurement.
 func TestErrorEndsMeasurement(t *testing.T) {
 	bugs := zoo.Bugs()[:2]
 	err := eachMutant(t.Context(), bugs, 1, nil)

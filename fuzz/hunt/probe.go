@@ -13,7 +13,7 @@ import (
 	"multipaxos/internal/stall"
 )
 
-// probes is how many clusters probe runs.
+// probes is the number of clusters that probe runs.
 const probes = 200
 
 // probe runs clusters with commands that make the state machine panic, and with messages that nodes
@@ -24,7 +24,7 @@ func probe(ctx context.Context, _ Options, f *findings) error {
 		result, err := sim.Run(sim.Options{
 			Nodes: 3, Clients: 2, Operations: 10, Scheduler: p, MaxSteps: 100_000,
 			Watch:      stall.Watch{Hurry: ctx.Done()},
-			NewMachine: func() paxos.Machine { return new(fragile) },
+			NewMachine: func() paxos.Machine { return new(panickyCounter) },
 			Next:       func(c sim.Chooser, _ int) string { return []string{"count", "panic"}[c.Choose(2)] },
 		}, sim.Seeded(seed))
 		if err != nil {
@@ -38,10 +38,10 @@ func probe(ctx context.Context, _ Options, f *findings) error {
 	return nil
 }
 
-// fragile counts, and panics when it is asked to.
-type fragile struct{ count int }
+// panickyCounter is a state machine that counts, and panics on request.
+type panickyCounter struct{ count int }
 
-func (m *fragile) Apply(input string) string {
+func (m *panickyCounter) Apply(input string) string {
 	if input == "panic" {
 		panic("the state machine was asked to panic")
 	}
@@ -49,9 +49,9 @@ func (m *fragile) Apply(input string) string {
 	return m.Snapshot()
 }
 
-func (m *fragile) Snapshot() string { return strconv.Itoa(m.count) }
+func (m *panickyCounter) Snapshot() string { return strconv.Itoa(m.count) }
 
-func (m *fragile) Restore(snapshot string) (err error) {
+func (m *panickyCounter) Restore(snapshot string) (err error) {
 	m.count, err = strconv.Atoi(snapshot)
 	return err
 }
@@ -80,7 +80,7 @@ func (p *prober) Next(v sim.View) (sim.Act, bool) {
 
 func (p *prober) expectRejected(n *paxos.Node, e paxos.Envelope) {
 	if err := n.Receive(e, &paxos.Out{}); err == nil {
-		p.found = fmt.Sprintf("Refused: %v took %v, of configuration %d", n.Self, e, e.Config)
+		p.found = fmt.Sprintf("Refused: %v accepted the invalid message %v of configuration %d", n.Self, e, e.Config)
 	}
 }
 
@@ -88,15 +88,15 @@ func (p *prober) expectRejected(n *paxos.Node, e paxos.Envelope) {
 func (p *prober) invalidMessage(from, to paxos.Address) paxos.Envelope {
 	const stranger = paxos.Address(paxos.MaxAddress + 1) // no node has this address
 	b := func(n uint64, leader paxos.Address) paxos.Ballot { return paxos.Ballot{N: n, Leader: leader} }
-	command := paxos.Proposal{Caller: from, ClientID: 1, Seq: 1, Input: "count"}
-	theirs := command
+	checkPackage := paxos.Proposal{Caller: from, ClientID: 1, Seq: 1, Input: "count"}
+	theirs := checkPackage
 	theirs.Caller = stranger
 	e := paxos.Envelope{Config: 1, From: from, To: to,
-		Message: paxos.Accept{Slot: 1, BallotNum: b(9, from), Proposal: command}}
+		Message: paxos.Accept{Slot: 1, BallotNum: b(9, from), Proposal: checkPackage}}
 	switch bad := []paxos.Message{
-		paxos.Accept{BallotNum: b(9, from), Proposal: command},
-		paxos.Accept{Slot: 1, BallotNum: b(math.MaxUint64, from), Proposal: command},
-		paxos.Accept{Slot: 1, BallotNum: b(9, stranger), Proposal: command},
+		paxos.Accept{BallotNum: b(9, from), Proposal: checkPackage},
+		paxos.Accept{Slot: 1, BallotNum: b(math.MaxUint64, from), Proposal: checkPackage},
+		paxos.Accept{Slot: 1, BallotNum: b(9, stranger), Proposal: checkPackage},
 		paxos.Accept{Slot: 1, BallotNum: b(9, from), Proposal: theirs},
 		paxos.Prepare{BallotNum: b(9, from)},
 		paxos.Prepare{BallotNum: b(0, from), Slot: 1},
@@ -104,8 +104,8 @@ func (p *prober) invalidMessage(from, to paxos.Address) paxos.Envelope {
 		paxos.Accepted{BallotNum: b(1, to)},
 		paxos.Preempted{PreemptedBy: b(math.MaxUint64, from)},
 		paxos.Preempted{PreemptedBy: b(1, stranger)},
-		paxos.Propose{Proposal: command},
-		paxos.Propose{Slot: math.MaxUint64, Proposal: command},
+		paxos.Propose{Proposal: checkPackage},
+		paxos.Propose{Slot: math.MaxUint64, Proposal: checkPackage},
 		paxos.Decision{Slot: 1, Proposal: theirs},
 		paxos.Active{BallotNum: b(1, from)},
 		paxos.Active{BallotNum: b(1, stranger), Slot: 1},

@@ -19,7 +19,7 @@ import (
 )
 
 // Compared is the result of Shortest for one bug.
-type Compared struct {
+type Compared struct { // the model in which breadth-first search found the bug, if any
 	Model  string   `json:"model"`  // where breadth-first search found the bug, if anywhere
 	Action string   `json:"action"` // the wrong step
 	Moves  int      `json:"moves"`
@@ -54,7 +54,7 @@ func (o Shortest) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) erro
 	if err := search.KnownMethod(o.Method); err != nil {
 		return err
 	}
-	t := page{w, o.Document, "shortest",
+	t := tableWriter{w, o.Document, "shortest",
 		"| bug | shortest | shrunk | acts | the random failures, in steps | CPU s to find, to shrink |\n|---|---|---|---|---|---|\n"}
 	fmt.Fprint(w, t.head)
 	return eachMutant(ctx, bugs, 1, func(bug zoo.Bug, program string) error {
@@ -68,7 +68,7 @@ func (o Shortest) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) erro
 	})
 }
 
-// row writes each cell, with the results of all random failures in it.
+// row returns the table row of a mutant. Each cell lists the results of all random failures.
 func (r Compared) row(bug string) string {
 	shortest := "–"
 	if r.Model != "" {
@@ -88,7 +88,7 @@ func (r Compared) row(bug string) string {
 	return row + " |"
 }
 
-// Here does the comparison on the protocol of this program.
+// Here does the comparison on the protocol that this program was built with.
 func (o Shortest) Here(ctx context.Context) (r Compared, err error) {
 	if o.Refine {
 		if r, err = breadthFirst(ctx, o.States); err != nil {

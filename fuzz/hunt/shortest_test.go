@@ -14,12 +14,12 @@ import (
 )
 
 // The program is built once, with all mutants.
-func TestMutantsMeasured(t *testing.T) {
-	program := build(t)
+func TestMutantsShrinkToShortest(t *testing.T) {
+	program := buildMutants(t)
 
 	// Shrinking a random failure ends at most one move above the shortest run.
 	t.Run("shortest", func(t *testing.T) {
-		c := comparedWith(t, program, "L5")
+		c := compareShortest(t, program, "L5")
 		require.Equal(t, "ReceiveDecision", c.Action)
 		require.Len(t, c.Shrunk, 1)
 		require.LessOrEqual(t, c.Shrunk[0].Moves, c.Moves+1)
@@ -28,13 +28,13 @@ func TestMutantsMeasured(t *testing.T) {
 	// The bug makes half of the nodes, rounded down, a quorum. Two nodes show it
 	// before the first step.
 	t.Run("broken quorum", func(t *testing.T) {
-		c := comparedWith(t, program, "quorum-half", "--states", "1000")
+		c := compareShortest(t, program, "quorum-half", "--states", "1000")
 		require.Len(t, c.Shrunk, 1)
 		require.Equal(t, "Init", c.Shrunk[0].Failure)
 		require.Equal(t, 2, c.Shrunk[0].Nodes)
 		require.Zero(t, c.Shrunk[0].Moves)
 	})
-	// The program fails, and names the step that shows its bug.
+	// 'check dev share' fails with a mutant, and names the step that leaves the reachable states.
 	t.Run("share", func(t *testing.T) {
 		cmd, err := program.Command(t.Context(), "S3", "share", "--runs", "10", "alonecrash")
 		require.NoError(t, err)
@@ -45,8 +45,8 @@ func TestMutantsMeasured(t *testing.T) {
 	})
 }
 
-// comparedWith compares one random failure of the program with the bug.
-func comparedWith(t *testing.T, program *zoo.Together, id string, more ...string) Compared {
+// compareShortest runs 'check dev shortest' with the mutant, for one random failure.
+func compareShortest(t *testing.T, program *zoo.Together, id string, more ...string) Compared {
 	cmd, err := program.Command(t.Context(), id, append([]string{"shortest", "--here", id, "--runs", "1"}, more...)...)
 	require.NoError(t, err)
 	output, err := cmd.Output()
@@ -65,12 +65,12 @@ func TestShortestRow(t *testing.T) {
 	assert.Equal(t, "| B | – | – | – | – | – |", Compared{}.row("B"))
 }
 
-// A row takes the place of the bug's old one, and rows stay in order.
+// A new row replaces the mutant's old one, and rows stay sorted.
 func TestDocumentRows(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "page.md")
 	begin, end := "<!-- x -->\n", "<!-- end of x -->\n"
 	require.NoError(t, os.WriteFile(path, []byte("a\n"+begin+end+"z\n"), 0o644))
-	d := page{io.Discard, path, "x", "| bug | n |\n|---|---|\n"}
+	d := tableWriter{io.Discard, path, "x", "| bug | n |\n|---|---|\n"}
 	for _, row := range []string{"| C | 1 |", "| B | 2 |", "| C | 3 |"} {
 		require.NoError(t, d.add(row[2:3], row))
 	}

@@ -11,7 +11,7 @@ import (
 // Table is a kill table: the time that each checker needed for each bug.
 type Table map[string]map[string]string // cells by bug and column
 
-// columns are the cells of a row, after the bug.
+// columns returns the names of the columns that follow the mutant's ID.
 func columns() []string {
 	list := []string{Tests}
 	for _, h := range Hunts {
@@ -26,7 +26,7 @@ const Tests = "tests"
 // Nothing is the cell of a checker that found nothing within its limit.
 const Nothing = "–"
 
-// ReadTable reads the table that Markdown writes. Columns that are not known any more are dropped.
+// ReadTable parses the output of [Table.Markdown].
 func ReadTable(text string) Table {
 	t := Table{}
 	var header []string
@@ -74,12 +74,12 @@ func checkersOf(name string) []string {
 	return []string{name}
 }
 
-// Measured reports whether the table has a cell of each checker of the hunt.
+// Measured reports whether the mutant's row has a cell for each checker of the hunt.
 func (t Table) Measured(bug, hunt string) bool {
 	return !slices.ContainsFunc(checkersOf(hunt), func(c string) bool { return t[bug][c] == "" })
 }
 
-// Markdown writes the rows of the given bugs.
+// Markdown returns the table with the rows of the given mutants.
 func (t Table) Markdown(bugs []string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "| bug | %s |\n|---|%s\n", strings.Join(columns(), " | "), strings.Repeat("---|", len(columns())))

@@ -15,7 +15,7 @@ const Linearizability = "Linearizability"
 
 // anomalyDetector ends a run at the first response that makes its history non-linearizable.
 //
-// It judges as a client would, by calls and responses alone. The checks of ordinary runs are
+// It checks as a client would, by calls and responses alone. The checks of ordinary runs are
 // stricter: they also fail a linearizable history that contradicts the decided slots.
 type anomalyDetector struct {
 	history *linear.Recorder

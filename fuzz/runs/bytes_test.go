@@ -8,15 +8,15 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestBytesEndInZeros(t *testing.T) {
+func TestBytesChoosesZeroAfterInputEnds(t *testing.T) {
 	c := NewBytes([]byte{255, 128, 255, 255, 0})
 	assert.Equal(t, []int{1, 50, 9999, 0, 0},
 		[]int{c.Choose(2), c.Choose(100), c.Choose(10000), c.Choose(256), c.Choose(3)})
 	assert.Zero(t, c.Left())
 }
 
-// Go's fuzzer takes corpus files as editors leave them, and so do we.
-func TestReadInputOfEditors(t *testing.T) {
+// Like Go's fuzzer, ReadInput accepts CRLF and a missing final newline.
+func TestReadInputToleratesLineEndings(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "input")
 	for _, text := range []string{"go test fuzz v1\n[]byte(\"a\\n\")\n", "go test fuzz v1\r\n[]byte(\"a\\n\")\r\n",
 		"go test fuzz v1\n[]byte(\"a\\n\")"} {

@@ -18,7 +18,8 @@ func TestScriptedCalls(t *testing.T) {
 	for _, op := range o.History.Operations() {
 		outputs = append(outputs, op.Output)
 	}
-	// The client reads when its script is over, and so does the client that every run adds at its end.
+	// The client reads when its script is over, and so does the client that every run adds at its
+	// end.
 	assert.Equal(t, []string{"ok 110", "ok 110", "ok 10 200", "ok 10", "ok 10"}, outputs)
 
 	text := s.String()

@@ -8,7 +8,8 @@ import (
 
 // Register makes a state machine and its client operations available under a name: to scenarios and
 // schedules, and so to soaks and searches, and to the checkers of traces, journals and histories.
-// create must return a new workload for each run. Registering a name again replaces the machine.
+// create must return a new workload for each run. Registering a name again replaces its workload;
+// Register panics if the state machine is then of another type.
 func Register(machine string, create func() workload.Workload) {
 	w := create()
 	linear.Define(machine, func() linear.Machine { return modelOf(w) })

@@ -18,7 +18,7 @@ import (
 // tickets is a state machine that hands out numbers.
 type tickets struct {
 	taken int
-	leaks *int // a mutant: state that is not the machine's
+	leaks *int // if set, a bug: a counter that all replicas share
 }
 
 func (t *tickets) Apply(input string) string {
@@ -49,8 +49,8 @@ func ticketsOf(leaks *int) func() workload.Workload {
 	}
 }
 
-// soak runs ten clusters under all faults, with a machine.
-func soak(machine string) (runs.SoakResult, error) {
+// soakMachine runs ten clusters with the given state machine under faults.
+func soakMachine(machine string) (runs.SoakResult, error) {
 	return runs.Soak(context.Background(), runs.SoakOptions{First: 1, Last: 10, Workers: 1,
 		Scenario: func(seed uint64) runs.Scenario {
 			s := runs.SoakScenario(seed)
@@ -61,7 +61,7 @@ func soak(machine string) (runs.SoakResult, error) {
 
 func ExampleRegister() {
 	runs.Register("tickets", ticketsOf(nil))
-	result, err := soak("tickets")
+	result, err := soakMachine("tickets")
 	if err != nil {
 		panic(err)
 	}
@@ -69,10 +69,11 @@ func ExampleRegister() {
 	// Output: 10 runs: map[]
 }
 
-// A machine whose answers depend on something else than its state and its input is found.
+// A state machine whose responses depend on more than its state and input fails both soak and
+// search.
 func TestRegisteredMachineIsChecked(t *testing.T) {
 	runs.Register("leaking tickets", ticketsOf(new(int)))
-	result, err := soak("leaking tickets")
+	result, err := soakMachine("leaking tickets")
 	require.NoError(t, err)
 	require.NotNil(t, result.Failure)
 	t.Log(result.Failure.Failure())

@@ -24,7 +24,7 @@ func (r Repro) Moves() (moves int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	m := &mover{states: map[paxos.Address]Digest{}, sent: map[Digest]bool{}}
+	m := &changeTracker{states: map[paxos.Address]Digest{}, sent: map[Digest]bool{}}
 	for {
 		e, err := reader.Next()
 		if err == io.EOF {
@@ -32,7 +32,7 @@ func (r Repro) Moves() (moves int, err error) {
 		} else if err != nil {
 			return 0, err
 		}
-		if m.moves(&e) {
+		if m.changes(&e) {
 			moves++
 		}
 		if o.Refinement != nil && e.Seq == o.Refinement.Seq {
@@ -41,14 +41,14 @@ func (r Repro) Moves() (moves int, err error) {
 	}
 }
 
-// mover tracks the node states and messages of a run so far.
-type mover struct {
+// changeTracker tracks the node states and messages of a run so far.
+type changeTracker struct {
 	states map[paxos.Address]Digest
 	sent   map[Digest]bool
 }
 
-// moves reports whether the event changes something.
-func (m *mover) moves(e *trace.Event) bool {
+// changes reports whether the event changes a node's state or sends a new message.
+func (m *changeTracker) changes(e *trace.Event) bool {
 	switch e.Action {
 	case trace.Lose, trace.Duplicate, trace.Fault, trace.End, trace.Wipe:
 		return false
@@ -60,7 +60,7 @@ func (m *mover) moves(e *trace.Event) bool {
 		m.sent[key] = true
 	}
 	var state Digest
-	text, _ := e.State.MarshalJSON() // which only fails for states that no trace has
+	text, _ := e.State.MarshalJSON() // fails only for states that no trace has
 	state.AddBytes(text)
 	changed = changed || m.states[e.Node] != state
 	m.states[e.Node] = state

@@ -9,15 +9,15 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// Without faults nearly all steps are moves; heartbeats that say what the one before said are none.
-func TestMoves(t *testing.T) {
+// Without faults, most steps change something. A repeated heartbeat does not.
+func TestMovesCountsStateChanges(t *testing.T) {
 	s := Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
 	o, err := s.Run(nil)
 	require.NoError(t, err)
 	moves, err := Repro{Schedule: &s}.Moves()
 	require.NoError(t, err)
 	assert.Greater(t, moves, o.Steps/2)
-	assert.Less(t, moves, o.Steps, "the first start is none")
+	assert.Less(t, moves, o.Steps, "the first start of a node does not count")
 
 	s.Acts = []sim.Act{{Kind: sim.Kill}}
 	crashed, err := s.Run(nil)
@@ -25,5 +25,5 @@ func TestMoves(t *testing.T) {
 	require.Equal(t, 1, crashed.Crashes)
 	again, err := Repro{Schedule: &s}.Moves()
 	require.NoError(t, err)
-	assert.Greater(t, again, moves, "a crash is one")
+	assert.Greater(t, again, moves, "a crash counts")
 }

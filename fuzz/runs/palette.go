@@ -7,8 +7,8 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// Palette maps fuzzer bytes to kinds of acts. A kind that is listed twice is twice as likely. The
-// first must be Step, so that zero bytes give a run without faults.
+// Palette maps fuzzer bytes to kinds of acts (scheduling choices). A kind that is listed twice is
+// twice as likely. The first must be Step, so that zero bytes give a run without faults.
 //
 // An encoded schedule begins with a header of 7 bytes: nodes, machine, clients, operations,
 // checkpoint and window (4 bits each), and the seed. Each act takes 3 bytes: kind, which, how.
@@ -28,8 +28,8 @@ const (
 // clusterSizes is indexed by the first byte.
 var clusterSizes = []int{3, 5, 4, 7, 2, 1, 6}
 
-// AllActs has every kind of act but Return, weighted towards triggering a pending event. Changing it
-// would change the meaning of existing fuzz inputs.
+// AllActs has every kind of act but Return, weighted towards triggering a pending event. Changing
+// it would change the meaning of existing fuzz inputs.
 var AllActs = Palette{
 	sim.Step, sim.Deliver, sim.Fire, sim.Turn, sim.Torn, sim.Cut, sim.Drop, sim.Duplicate, sim.Delay, sim.Partition,
 	sim.Mend, sim.Kill, sim.Wipe, sim.Restart, sim.Skew, sim.Retry, sim.Abandon,

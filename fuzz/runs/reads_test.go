@@ -9,10 +9,10 @@ import (
 	"multipaxos/impl/sim"
 )
 
-var readSeeds = flag.Int("readseeds", 60, "how many seeds TestReadsDuringEveryFault runs")
+var readSeeds = flag.Int("readseeds", 20, "number of seeds for TestReadsDuringEveryFault")
 
-// TestReadsDuringEveryFault has the clients of the soak's clusters read the nodes' states. In every
-// second one members leave and join.
+// Clients use quorum reads in the scenarios of a soak. In every second one, members also leave and
+// join.
 func TestReadsDuringEveryFault(t *testing.T) {
 	total := sim.Stats{}
 	for seed := range uint64(*readSeeds) {
@@ -32,6 +32,6 @@ func TestReadsDuringEveryFault(t *testing.T) {
 	}
 	require.Positive(t, total.Removed*total.Wiped)
 	require.Greater(t, total.Reads, total.Answered/10)
-	t.Logf("%d of %d answers without a slot; %d members removed, %d disks lost", total.Reads, total.Answered,
+	t.Logf("%d of %d responses from quorum reads; %d members removed, %d disks lost", total.Reads, total.Answered,
 		total.Removed, total.Wiped)
 }

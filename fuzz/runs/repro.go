@@ -34,7 +34,7 @@ func (r Repro) Run(traceTo io.Writer) (*Outcome, error) {
 	o, err := s.RunWith(&sim.Recorded{Choices: r.Choices}, traceTo, nil)
 	if stalled := (*Stalled)(nil); errors.As(err, &stalled) {
 		text, _ := r.Text() // which only fails for schedules
-		err = stalled.file("a run by choices", text)
+		err = stalled.save("a run by choices", text)
 	}
 	return o, err
 }
@@ -54,7 +54,7 @@ func (r Repro) Size() (n int) {
 
 const choicesVersion = "choices 2"
 
-// Text writes a schedule with its comments, or
+// Text returns the text form: a schedule with its comments, or
 //
 //	choices 2
 //	machine kv
@@ -100,20 +100,20 @@ func ReadRepro(path string) (Repro, error) {
 	if err != nil {
 		return Repro{}, err
 	}
-	return p.repro()
+	return p.parseRepro()
 }
 
 // ParseRepro reads the output of Text, from a part of a file that begins at the given line.
 func ParseRepro(name, text string, line int) (Repro, error) {
 	above := make([]string, line-1) // so that lines have their numbers in the file
-	return (&scheduleParser{name: name, lines: append(above, linesOf(text)...), line: line - 1}).repro()
+	return (&scheduleParser{name: name, lines: append(above, linesOf(text)...), line: line - 1}).parseRepro()
 }
 
-func (p *scheduleParser) repro() (r Repro, err error) {
+func (p *scheduleParser) parseRepro() (r Repro, err error) {
 	start := p.line
-	version := p.more()
+	version := p.scanLine()
 	if p.line = start; version == choicesVersion {
-		p.choices(&r)
+		p.parseChoices(&r)
 	} else {
 		p.parse()
 		r.Schedule = &p.s
@@ -124,27 +124,27 @@ func (p *scheduleParser) repro() (r Repro, err error) {
 // maxChoices exceeds what any run needs, and keeps a malformed file from exhausting memory.
 const maxChoices = 1 << 20
 
-// choices reads the choices of a scenario.
-func (p *scheduleParser) choices(r *Repro) {
-	p.next()
+// parseChoices reads the choices of a scenario.
+func (p *scheduleParser) parseChoices(r *Repro) {
+	p.nextLine()
 	s := &r.Scenario
-	s.Machine = p.value("machine")
-	s.Nodes, s.Clients = p.number("nodes", p.value("nodes")), p.number("clients", p.value("clients"))
-	s.Operations = p.number("operations", p.value("operations"))
-	s.Checkpoint, s.Window = p.number("checkpoint", p.value("checkpoint")), p.number("window", p.value("window"))
-	s.Reads = p.has("reads")
-	faults, err := sim.ParseFaults(p.value("faults"))
+	s.Machine = p.parseValue("machine")
+	s.Nodes, s.Clients = p.parseNumber("nodes", p.parseValue("nodes")), p.parseNumber("clients", p.parseValue("clients"))
+	s.Operations = p.parseNumber("operations", p.parseValue("operations"))
+	s.Checkpoint, s.Window = p.parseNumber("checkpoint", p.parseValue("checkpoint")), p.parseNumber("window", p.parseValue("window"))
+	s.Reads = p.accept("reads")
+	faults, err := sim.ParseFaults(p.parseValue("faults"))
 	if err != nil {
 		p.fail("%v", err)
 	}
 	s.Faults = faults
 	for p.err == nil {
-		text := p.next()
+		text := p.nextLine()
 		if text == "end" {
 			return
 		}
 		at, value, _ := strings.Cut(text, " ")
-		i, c := p.number("the position of a choice", at), p.number("a choice", value)
+		i, c := p.parseNumber("the position of a choice", at), p.parseNumber("a choice", value)
 		if p.err == nil && (i < len(r.Choices) || i >= maxChoices || c == 0) {
 			p.fail("expected a position from %d to %d and a non-zero choice, got %q",
 				len(r.Choices), maxChoices-1, text)

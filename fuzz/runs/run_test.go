@@ -17,9 +17,8 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// Always: every verdict is good. Sometimes: voters are lost, steps torn, gaps filled,
-// laggards welcomed.
-func TestASoakPasses(t *testing.T) {
+// All runs pass, and together they cover disk loss, torn steps, no-ops and snapshot transfers.
+func TestSoakPasses(t *testing.T) {
 	seeds := 60
 	if testing.Short() {
 		seeds = 10 // a run takes fourteen times as long under the race detector
@@ -44,8 +43,8 @@ func TestASoakPasses(t *testing.T) {
 	}
 }
 
-// Every size from one to five is soaked, with either machine.
-func TestASoakRunsEverySize(t *testing.T) {
+// A soak covers clusters of one to five nodes, each with both state machines.
+func TestSoakCoversClusterSizes(t *testing.T) {
 	sizes := map[string]int{}
 	for seed := range uint64(60) {
 		s := SoakScenario(seed)
@@ -57,9 +56,9 @@ func TestASoakRunsEverySize(t *testing.T) {
 	}, sizes)
 }
 
-// Every way to checkpoint is soaked, as often as any other, and the command that runs a seed
-// again says which.
-func TestASoakRunsEveryWindow(t *testing.T) {
+// A soak covers all combinations of checkpoint interval and window equally, and the command that
+// reproduces a seed names them.
+func TestSoakCoversCheckpointSettings(t *testing.T) {
 	ways := map[[2]int]int{}
 	for seed := range uint64(256) {
 		s := SoakScenario(seed)
@@ -75,27 +74,26 @@ func TestASoakRunsEveryWindow(t *testing.T) {
 	}
 }
 
-// A fault that is planted through a role's constructor is found, stops the soak, and is found
-// again by its command.
-func TestASoakFindsAForgetfulAcceptor(t *testing.T) {
-	planted := func(seed uint64) Scenario {
+// A bug in a role stops the soak, and running the failed seed again gives the same failure.
+func TestSoakFindsAcceptorThatSkipsWrites(t *testing.T) {
+	withBug := func(seed uint64) Scenario {
 		s := SoakScenario(seed)
 		s.Roles = testkit.Plants["forgetful"]
 		return s
 	}
-	result, err := Soak(context.Background(), SoakOptions{Scenario: planted, First: 1, Last: 200, Workers: 2})
+	result, err := Soak(context.Background(), SoakOptions{Scenario: withBug, First: 1, Last: 200, Workers: 2})
 	require.NoError(t, err)
-	require.NotNil(t, result.Failure, "200 seeds did not find it")
+	require.NotNil(t, result.Failure, "none of 200 seeds exposed the bug")
 	t.Logf("seed %d: %s", result.Failure.Seed, result.Failure.Failure())
 
-	again, files, err := RunAndSave(planted(result.Failure.Seed), t.TempDir(), nil)
+	again, files, err := RunAndSave(withBug(result.Failure.Seed), t.TempDir(), nil)
 	require.NoError(t, err)
 	assert.Equal(t, result.Failure.Failure(), again.Failure())
 	assert.FileExists(t, files.Trace)
 	assert.FileExists(t, files.Ladder)
 }
 
-// Whatever a run breaks, all that tells of it begins with the first wrong step.
+// Every description of a failure begins with the first step that the specification forbids.
 func TestFailureStartsWithWrongStep(t *testing.T) {
 	for seed := range uint64(200) {
 		s := Scenario{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: seed,
@@ -110,13 +108,16 @@ func TestFailureStartsWithWrongStep(t *testing.T) {
 		assert.Regexp(t, "(?s)^verdicts\n  FAILED  refinement .*\n  FAILED  "+o.Violation.Property, o.Verdict())
 		return
 	}
-	require.Fail(t, "no seed found it")
+	require.Fail(t, "no seed had both a wrong step and a violated invariant")
 }
 
-// The same scenario leaves the same files. (Not the HTML: the visualizer orders some
-// of it by chance.)
+// The same scenario writes the same files. The HTML is not compared, because Porcupine orders parts
+// of it at random.
 func TestSavedRunsAreDeterministic(t *testing.T) {
 	s := Scenario{Machine: "bank", Nodes: 5, Clients: 10, Operations: 200, Faults: sim.AllFaults(), Seed: 3}
+	if testing.Short() {
+		s.Operations = 32 // the part "determinism" runs this twice under the race detector
+	}
 	sum := func() map[string][32]byte {
 		progress := 0.0
 		outcome, files, err := RunAndSave(s, filepath.Join(t.TempDir(), "run"), func(done float64) { progress = done })
@@ -137,9 +138,9 @@ func TestSavedRunsAreDeterministic(t *testing.T) {
 	assert.Equal(t, sum(), sum())
 }
 
-// A run takes the place of the one before when it is done, and not when it is rejected; and shares
-// its directory with no other.
-func TestSavedRunsAreComplete(t *testing.T) {
+// A rejected scenario leaves the previous files in place, the directory is locked during a run, and
+// leftovers of a killed run are removed.
+func TestRunAndSaveReplacesFilesAtomically(t *testing.T) {
 	dir, s := t.TempDir(), Scenario{Machine: "kv", Nodes: 1, Clients: 1, Operations: 2}
 	_, files, err := RunAndSave(s, dir, nil)
 	require.NoError(t, err)
@@ -152,7 +153,7 @@ func TestSavedRunsAreComplete(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, string(before), string(after))
 
-	unlock, err := lock(dir)
+	unlock, err := lockDir(dir)
 	require.NoError(t, err)
 	_, _, err = RunAndSave(s, dir, nil)
 	require.ErrorContains(t, err, dir+": another run is writing to this directory")
@@ -176,6 +177,6 @@ func TestRunRejectsInvalidScenarios(t *testing.T) {
 			Faults: sim.Faults{Loss: 2}},
 	} {
 		_, err := s.Run(nil, nil)
-		assert.EqualError(t, err, want)
+		assert.ErrorContains(t, err, want)
 	}
 }

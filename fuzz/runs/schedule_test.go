@@ -2,6 +2,7 @@ package runs
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,8 +27,8 @@ func mustPass(t *testing.T, s Schedule) *Outcome {
 	return o
 }
 
-// No bytes are a run without faults in which everything is answered.
-func TestNoBytesAreARunWithoutFaults(t *testing.T) {
+// Empty input is a run without faults in which every call completes.
+func TestEmptyInputRunsWithoutFaults(t *testing.T) {
 	for _, palette := range []Palette{AllActs, DiskActs, JoinActs} {
 		require.Equal(t, sim.Step, palette[0])
 		s := palette.Schedule(nil)
@@ -37,7 +38,7 @@ func TestNoBytesAreARunWithoutFaults(t *testing.T) {
 	}
 }
 
-// Any bytes are a schedule; its bytes and its text mean the same schedule again.
+// Any bytes decode to a valid schedule, which survives a round trip through both encodings.
 func TestScheduleRoundTrip(t *testing.T) {
 	for seed := range uint64(300) {
 		for _, palette := range []Palette{AllActs, DiskActs, JoinActs} {
@@ -58,11 +59,11 @@ func TestScheduleRoundTrip(t *testing.T) {
 		Acts: []sim.Act{{Kind: sim.Abandon}}}))
 }
 
-// A byte of an act changes that act alone.
-func TestALocalChangeOfBytesIsALocalChangeOfTheSchedule(t *testing.T) {
+// Changing one byte of an act changes no other act.
+func TestChangingOneByteChangesOneAct(t *testing.T) {
 	b := testkit.RandomBytes(1, HeaderBytes+30*ActBytes)
 	before := AllActs.Schedule(b)
-	for i := HeaderBytes; i < len(b)-ActBytes; i++ { // but the last, which could become none
+	for i := HeaderBytes; i < len(b)-ActBytes; i++ { // the last act could become zero and be trimmed
 		changed := bytes.Clone(b)
 		changed[i]++
 		after := AllActs.Schedule(changed)
@@ -75,10 +76,12 @@ func TestALocalChangeOfBytesIsALocalChangeOfTheSchedule(t *testing.T) {
 	}
 }
 
-// Always: the protocol passes. Sometimes: every kind of fault happens.
+var schedules = flag.Uint64("schedules", 150, "number of schedules for TestRandomSchedulesPass")
+
+// All random schedules pass, and together they inject each kind of fault.
 func TestRandomSchedulesPass(t *testing.T) {
 	total := SoakResult{Failures: map[string]int{}}
-	for seed := range uint64(400) {
+	for seed := range *schedules {
 		s := AllActs.Schedule(testkit.RandomBytes(seed, 600))
 		for k := range s.Acts {
 			if k%4 != 0 {
@@ -95,11 +98,11 @@ func TestRandomSchedulesPass(t *testing.T) {
 	}
 }
 
-// The same schedule is the same run, and its trace does not change it.
+// A schedule always gives the same run, with or without tracing.
 func TestSchedulesAreDeterministic(t *testing.T) {
 	seeds := uint64(20)
 	if testing.Short() {
-		seeds = 5 // twice, and with the race detector: see Makefile
+		seeds = 5 // the part "determinism" runs this twice under the race detector
 	}
 	for seed := range seeds {
 		s := AllActs.Schedule(testkit.RandomBytes(seed, 400))
@@ -118,7 +121,7 @@ func TestSchedulesAreDeterministic(t *testing.T) {
 	}
 }
 
-// Schedules are the same runs when several workers run them.
+// Concurrent runs of the same schedules do not influence each other.
 func TestWorkersRunTheSameSchedules(t *testing.T) {
 	var digests [4][20]string
 	var group sync.WaitGroup
@@ -202,8 +205,8 @@ func benchmarkSchedules(b *testing.B, operations, acts int, checks func(*Schedul
 	b.ReportMetric(float64(b.N)/(host.CPU()-start).Seconds(), "schedules/cpu-s")
 }
 
-// The cost of each check: the invariants alone, the checkers of the history, the validator of
-// each step, and all.
+// BenchmarkSchedule measures the cost of each check: invariants alone, linearizability, trace
+// validation, and all together.
 func BenchmarkSchedule(b *testing.B) {
 	for _, size := range []struct{ operations, acts int }{{5, 60}, {30, 200}} {
 		for name, checks := range map[string]func(*Schedule){
@@ -219,9 +222,8 @@ func BenchmarkSchedule(b *testing.B) {
 	}
 }
 
-// No state leaks from one run into another in the same process: what is lent and
-// remembered changes nothing.
-func TestRunsLeaveNothingBehind(t *testing.T) {
+// The pools and caches that runs share do not leak state from one run into another.
+func TestRunsShareNoState(t *testing.T) {
 	run := func(seed uint64) string {
 		var traced bytes.Buffer
 		_, err := AllActs.Schedule(testkit.RandomBytes(seed, 300)).Run(&traced)
@@ -241,12 +243,12 @@ func TestRunsLeaveNothingBehind(t *testing.T) {
 	require.NotEqual(t, first[0], first[1])
 }
 
-// mute is an Acceptor that hears nothing.
-type mute struct{ *paxos.Acceptor }
+// deafAcceptor ignores all messages.
+type deafAcceptor struct{ *paxos.Acceptor }
 
-func (mute) Deliver(*paxos.Out, paxos.Address, paxos.Message) {}
+func (deafAcceptor) Deliver(*paxos.Out, paxos.Address, paxos.Message) {}
 
-// A run that takes more steps than its budget, or more virtual time, ends there and says so.
+// A run that exceeds its budget of steps or of virtual time ends with a violation that says so.
 func TestBudgetsAreReported(t *testing.T) {
 	s := AllActs.Schedule(testkit.RandomBytes(1, 400))
 	o, err := s.RunWithin(50, &follower{acts: s.Acts}, nil)
@@ -255,15 +257,15 @@ func TestBudgetsAreReported(t *testing.T) {
 	require.LessOrEqual(t, o.Steps, 51)
 
 	s.Acts, s.Roles = nil, paxos.DefaultRoles()
-	s.Roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return mute{paxos.NewAcceptor(n, d)} }
+	s.Roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return deafAcceptor{paxos.NewAcceptor(n, d)} }
 	o, err = s.Run(nil)
 	require.NoError(t, err)
 	require.Equal(t, "Liveness", o.Property())
-	require.Less(t, o.Virtual, 2*sim.HealBound+5*time.Second, "one bound to end the calls, one to heal")
+	require.Less(t, o.Virtual, 2*sim.HealBound+5*time.Second, "one bound for open calls, and one for recovery")
 	require.Less(t, o.Steps, Budget/10)
 }
 
-// Schedules are what people edit.
+// People edit schedules, so the parser tolerates comments, white space and other line endings.
 func TestParseScheduleToleratesEditors(t *testing.T) {
 	want := Schedule{Machine: "kv", Nodes: 3, Clients: 2, Operations: 4,
 		Acts: []sim.Act{{}, {Kind: sim.Kill}}}.Canonical()

@@ -19,21 +19,24 @@ import (
 func (r SoakResult) Summary(took time.Duration) string {
 	t := r.Total
 	return fmt.Sprintf(
-		"%s runs, %s steps, %s operations called and %s answered (%s without a slot), %s slots (%s no-ops), %s elections,\n"+
-			"%s messages, %s crashes (%s undid a step), %s disks lost, %s members removed, %s partitions, %s welcomes,\n"+
-			"%s faults that lasted, during which another node came to lead %s times;\n"+
-			"clients waited (median, 99 of 100, longest, in s): %v;\n"+
-			"nobody was answered for at most %.1f s while a client waited at a node with links to a majority;\n"+
-			"all was well %.1f s after the faults ended in half of the runs, %.1f s in 99 of 100, %.1f s in all (virtual time);\n%.0f s of wall time\n",
+		"%s runs, %s steps, %s operations called and %s answered (%s quorum reads), "+
+			"%s slots (%s no-ops), %s elections,\n"+
+			"%s messages, %s crashes (%s within a step), %s disks lost, %s members removed, "+
+			"%s partitions, %s snapshots transferred,\n"+
+			"%s long faults, during which the leader changed %s times;\n"+
+			"latency (p50, p99, maximum, in s): %v;\n"+
+			"unavailable for at most %.1f s while a client's node could reach a majority;\n"+
+			"recovery after the faults ended: p50 %.1f s, p99 %.1f s, maximum %.1f s (virtual time);\n"+
+			"%.0f s of wall time\n",
 		Thousands(r.Runs), Thousands(t.Steps), Thousands(t.Calls), Thousands(t.Answered),
 		Thousands(t.Reads), Thousands(t.Slots), Thousands(t.Noops), Thousands(t.Elections), Thousands(t.Sent),
 		Thousands(t.Crashes), Thousands(t.TornSteps), Thousands(t.Wiped), Thousands(t.Removed), Thousands(t.Partitions),
 		Thousands(t.Welcomes), Thousands(t.Lasting), Thousands(t.Replaced), r.waits, t.Silence.Seconds(),
-		r.recovered(50), r.recovered(99), t.Healing.Seconds(), took.Seconds())
+		r.recoveryPercentile(50), r.recoveryPercentile(99), t.Healing.Seconds(), took.Seconds())
 }
 
-// recovered returns the given percentile of the recovery times, in seconds.
-func (r SoakResult) recovered(percent int) float64 {
+// recoveryPercentile returns the given percentile of the recovery times, in seconds.
+func (r SoakResult) recoveryPercentile(percent int) float64 {
 	if len(r.healing) == 0 {
 		return 0
 	}
@@ -50,9 +53,10 @@ var lasting = []sim.Faults{
 	{Deaf: true}, {Mute: true}, {OneWayLong: true}, {Flap: true}, {Far: true},
 	{Deaf: true, Mute: true, Flap: true, Far: true}}
 
-// SoakScenario returns the scenario of a seed: bank or store, three or five nodes, and four windows
-// and ways to checkpoint. All faults are on, or, for three seeds of four, a swarm of them. Every
-// tenth seed has one, two or four nodes. Of twenty seeds, these are special:
+// SoakScenario returns the scenario of a seed: the bank or the key-value store, three or five
+// nodes, and one of sixteen combinations of checkpoint interval and log retention. One seed in four
+// has all faults, the others a random subset. Every tenth seed has one, two or four nodes. Of every
+// twenty seeds, these are special:
 //
 //	4  members leave and join; in one of these clients also use quorum reads
 //	2  nodes restart on their earlier disks, as they do in one of the four above
@@ -210,7 +214,7 @@ func (r *SoakResult) add(o *Outcome) bool {
 	if o.Failure() == "" {
 		return false
 	}
-	o.Watch.Hurry = nil // the soak is over when somebody runs the scenario again
+	o.Watch.Hurry = nil // the scenario may be run again after the soak's context has ended
 	property, _, _ := strings.Cut(o.Failure(), ":")
 	r.Failures[property]++
 	if r.Failure == nil || o.Seed < r.Failure.Seed {

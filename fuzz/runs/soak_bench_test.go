@@ -15,15 +15,15 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// soakWay is what is done with the steps of a soak's run.
-type soakWay struct {
+// A soakMode selects how the steps of a run are traced and validated.
+type soakMode struct {
 	name      string
-	recorded  bool // each is made an event, for nobody
-	written   bool // the events are written
-	unrefined bool // they are not held against the specification
+	recorded  bool // events are created and discarded
+	written   bool // events are also encoded
+	unrefined bool // events are not validated against the specification
 }
 
-var soakWays = []soakWay{
+var soakModes = []soakMode{
 	{name: "bare", unrefined: true},
 	{name: "recorded", unrefined: true, recorded: true},
 	{name: "written", unrefined: true, written: true},
@@ -31,21 +31,21 @@ var soakWays = []soakWay{
 	{name: "written and judged", written: true},
 }
 
-// BenchmarkSoak does soak's runs in each way in turn, and says what validation costs: the CPU time
-// with it by that without it.
+// BenchmarkSoak runs the scenarios of a soak in each mode, and reports the cost of tracing and
+// validation as ratios of CPU time.
 func BenchmarkSoak(b *testing.B) {
 	defer debug.SetGCPercent(debug.SetGCPercent(soakGC))
-	took := map[string]time.Duration{} // by way, and by way and machine
+	took := map[string]time.Duration{} // by mode, and by mode and machine
 	steps := 0
 	for i := range b.N {
-		for _, way := range soakWays {
+		for _, mode := range soakModes {
 			s := SoakScenario(uint64(i + 1))
 			start := host.CPU()
-			o := way.run(b, s)
+			o := mode.run(b, s)
 			spent := host.CPU() - start
-			took[way.name] += spent
-			took[way.name+s.Machine] += spent
-			if way.name == "judged" {
+			took[mode.name] += spent
+			took[mode.name+s.Machine] += spent
+			if mode.name == "judged" {
 				steps += o.Stats.Steps
 			}
 		}
@@ -62,21 +62,21 @@ func BenchmarkSoak(b *testing.B) {
 	b.ReportMetric(float64(steps)/took["judged"].Seconds(), "steps/cpu-s")
 }
 
-// run is Run with the way's options.
-func (way soakWay) run(b *testing.B, s Scenario) *Outcome {
+// run is like Scenario.Run, in the given mode.
+func (mode soakMode) run(b *testing.B, s Scenario) *Outcome {
 	chooser := sim.Seeded(s.Seed)
 	if s.Swarm {
 		s.Faults = sim.Swarm(chooser)
 	}
-	s.Unrefined = way.unrefined
+	s.Unrefined = mode.unrefined
 	w, err := workload.New(s.Machine)
 	require.NoError(b, err)
 	options := sim.Options{Faults: s.Faults, Next: w.Next, Nodes: s.Nodes}
-	if way.recorded {
+	if mode.recorded {
 		options.Trace = trace.NewRecorder(nil, options.Header(s.Seed, s.Machine, nil))
 	}
 	var traceTo io.Writer
-	if way.written {
+	if mode.written {
 		traceTo = io.Discard
 	}
 	o, err := s.run(w, options, chooser, linear.Options{}, traceTo, nil)

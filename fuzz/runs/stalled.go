@@ -22,25 +22,25 @@ func (s *Stalled) Error() string {
 
 func (s *Stalled) Unwrap() error { return s.Cause }
 
-// stalled wraps err in a *Stalled if it reports a step that does not return.
-func (s Scenario) stalled(err error) error {
+// wrapStall wraps err in a *Stalled if it reports a step that does not return.
+func (s Scenario) wrapStall(err error) error {
 	if cause := (*stall.Error)(nil); errors.As(err, &cause) {
 		return &Stalled{Run: fmt.Sprintf("seed %d", s.Seed), Command: s.Command(), Cause: cause}
 	}
 	return err
 }
 
-// fileSchedule saves the schedule that leads to the step. It gets the acts from the Scheduler if
+// saveSchedule saves the schedule that leads to the step. It gets the acts from the Scheduler if
 // that has a method Acts.
-func (s *Stalled) fileSchedule(of Schedule, by sim.Scheduler) error {
+func (s *Stalled) saveSchedule(of Schedule, by sim.Scheduler) error {
 	if decided, ok := by.(interface{ Acts() []sim.Act }); ok {
 		of.Acts = decided.Acts()
 	}
-	return s.file("a schedule", of.String())
+	return s.save("a schedule", of.String())
 }
 
-// file writes a file for "check replay".
-func (s *Stalled) file(run, text string) error {
+// save writes a temporary file for 'check replay', and makes s name it.
+func (s *Stalled) save(run, text string) error {
 	f, err := os.CreateTemp("", "endless-*.txt")
 	if err != nil {
 		return errors.Join(s, err)

@@ -14,19 +14,20 @@ import (
 	"multipaxos/internal/stall"
 )
 
-var impatient = stall.Watch{Patience: 50 * time.Millisecond}
+var shortWatch = stall.Watch{Patience: 50 * time.Millisecond}
 
-// A step that does not return ends the soak, which says where that was, and how to get there again.
-func TestASoakNamesTheSeedThatHangs(t *testing.T) {
+// A step that does not return ends the soak with an error that has its stack and a command to
+// reproduce it.
+func TestSoakReportsHangingSeed(t *testing.T) {
 	roles := testkit.Endless(t, 20)
-	planted := func(seed uint64) Scenario {
+	withBug := func(seed uint64) Scenario {
 		s := SoakScenario(seed)
 		if seed == 3 {
-			s.Roles, s.Watch = roles, impatient
+			s.Roles, s.Watch = roles, shortWatch
 		}
 		return s
 	}
-	_, err := Soak(context.Background(), SoakOptions{Scenario: planted, First: 1, Last: 1 << 40, Workers: 1})
+	_, err := Soak(context.Background(), SoakOptions{Scenario: withBug, First: 1, Last: 1 << 40, Workers: 1})
 	var stalled *Stalled
 	require.ErrorAs(t, err, &stalled)
 	assert.Equal(t, "seed 3", stalled.Run)
@@ -34,30 +35,30 @@ func TestASoakNamesTheSeedThatHangs(t *testing.T) {
 	require.NotEmpty(t, stalled.Cause.Stack)
 	assert.Contains(t, stalled.Cause.Stack[0], "testkit.endless.Deliver")
 
-	_, err = planted(3).Run(nil, nil)
+	_, err = withBug(3).Run(nil, nil)
 	var again *Stalled
 	require.ErrorAs(t, err, &again)
 	assert.Equal(t, stalled.Cause.Step, again.Cause.Step)
 }
 
-// What is not determined by a seed is saved. The file leads to the same step.
+// A hanging run that no seed determines is saved to a file, which hangs in the same step.
 func TestHangingScheduleIsSaved(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	s := Schedule{Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Seed: 3, Roles: testkit.Endless(t, 5),
-		Watch: impatient, Acts: []sim.Act{{Kind: sim.Drop}, {}, {Kind: sim.Kill, Which: 1}}}
+		Watch: shortWatch, Acts: []sim.Act{{Kind: sim.Drop}, {}, {Kind: sim.Kill, Which: 1}}}
 	_, err := s.Run(nil)
-	step := requireFiled(t, err, s)
+	step := requireSavedHang(t, err, s)
 
 	choices := Repro{Scenario: Scenario{Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Roles: s.Roles,
-		Watch: impatient}, Choices: []int{0, 7}}
+		Watch: shortWatch}, Choices: []int{0, 7}}
 	_, err = choices.Run(nil)
-	requireFiled(t, err, s)
+	requireSavedHang(t, err, s)
 	assert.Positive(t, step)
 }
 
-// requireFiled checks that the error names a file which hangs with the roles of s, in the same step.
-// It returns the step.
-func requireFiled(t *testing.T, err error, s Schedule) uint64 {
+// requireSavedHang checks that the error names a file that hangs in the same step with the roles of
+// s. It returns that step.
+func requireSavedHang(t *testing.T, err error, s Schedule) uint64 {
 	var stalled, again *Stalled
 	require.ErrorAs(t, err, &stalled)
 	file, ok := strings.CutPrefix(stalled.Command, ReplayPrefix)

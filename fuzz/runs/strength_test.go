@@ -16,11 +16,11 @@ import (
 
 var updateStrength = flag.Bool("update", false, "write testdata/strength.golden")
 
-// strengths are the classes of faults, each with what shows that it did something.
-var strengths = []struct {
+// faultClasses lists the classes of faults, each with a count that is positive if it had an effect.
+var faultClasses = []struct {
 	name   string
 	faults sim.Faults
-	did    func(runs, none sim.Stats) int
+	effect func(runs, none sim.Stats) int
 }{
 	{"none", sim.Faults{}, func(s, _ sim.Stats) int { return s.Answered }},
 	{"loss", sim.Faults{Loss: 0.05}, func(s, _ sim.Stats) int { return s.Lost }},
@@ -39,7 +39,7 @@ var strengths = []struct {
 	{"far", sim.Faults{Far: true}, func(s, _ sim.Stats) int { return s.Lasting }},
 }
 
-// strengthSeeds is how many runs each class has: 300 in all.
+// strengthSeeds is the number of runs for each class.
 const strengthSeeds = 20
 
 func strengthScenario(faults sim.Faults, seed uint64) Scenario {
@@ -47,14 +47,14 @@ func strengthScenario(faults sim.Faults, seed uint64) Scenario {
 		Unjudged: true, Unrefined: true}
 }
 
-// TestStrengthOfFaults pins how runs with each class of faults go. A fault that became weak finds
-// nothing, and no run would fail.
-func TestStrengthOfFaults(t *testing.T) {
+// TestLongFaultStrength pins the statistics of runs under each class of faults. Without it, a fault
+// could lose its effect unnoticed, because all runs would still pass.
+func TestLongFaultStrength(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(
 		"fault      |answers elections messages   lost doubled crashes undone wiped removed lasting welcomes silence  time\n")
 	var none sim.Stats
-	for i, f := range strengths {
+	for i, f := range faultClasses {
 		runs := SoakResult{Failures: map[string]int{}}
 		for seed := range uint64(strengthSeeds) {
 			o, err := strengthScenario(f.faults, seed).Run(nil, nil)
@@ -66,7 +66,7 @@ func TestStrengthOfFaults(t *testing.T) {
 		if i == 0 {
 			none = total
 		}
-		assert.Positive(t, f.did(total, none), f.name)
+		assert.Positive(t, f.effect(total, none), f.name)
 		fmt.Fprintf(&b, "%-11s|%7d %9d %8d %6d %7d %7d %6d %5d %7d %7d %8d %6.1fs %4.0fs\n", f.name, total.Answered,
 			total.Elections, total.Sent, total.Lost+total.Cut+total.Missed, total.Duplicated, total.Crashes,
 			total.TornSteps, total.Wiped, total.Removed, total.Lasting, total.Welcomes, total.Silence.Seconds(),
@@ -79,15 +79,14 @@ func TestStrengthOfFaults(t *testing.T) {
 	want, err := os.ReadFile(golden)
 	require.NoError(t, err)
 	require.Equal(t, string(want), b.String(),
-		"if the protocol has changed, look at the difference and write it with -update")
+		"if the protocol has changed, review the difference and run with -update")
 }
 
-// TestStallsAreNoticed has no node vote from some slot on. Progress notices that under
-// each class of faults.
-func TestStallsAreNoticed(t *testing.T) {
+// If no node votes from some slot on, the Progress check fails under every class of faults.
+func TestProgressCheckDetectsStalls(t *testing.T) {
 	roles := paxos.DefaultRoles()
-	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return tired{paxos.NewAcceptor(n, d)} }
-	for _, f := range strengths {
+	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return stallingAcceptor{paxos.NewAcceptor(n, d)} }
+	for _, f := range faultClasses {
 		s := strengthScenario(f.faults, 1)
 		s.Roles = roles
 		o, err := s.Run(nil, nil)
@@ -96,9 +95,9 @@ func TestStallsAreNoticed(t *testing.T) {
 	}
 }
 
-type tired struct{ *paxos.Acceptor }
+type stallingAcceptor struct{ *paxos.Acceptor }
 
-func (a tired) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
+func (a stallingAcceptor) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
 	if accept, ok := m.(paxos.Accept); !ok || accept.Slot < 60 {
 		a.Acceptor.Deliver(out, from, m)
 	}

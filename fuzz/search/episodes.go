@@ -109,7 +109,7 @@ func (e *episodes) begin(v sim.View) {
 		victim, all := members[e.r.IntN(len(members))], e.oneIn(4)
 		for _, a := range members {
 			if all || a == victim {
-				e.intents = append(e.intents, crash(a, !all && e.oneIn(4)), restart(a))
+				e.intents = append(e.intents, crashIntent(a, !all && e.oneIn(4)), restartIntent(a))
 			}
 		}
 	}
@@ -118,7 +118,7 @@ func (e *episodes) begin(v sim.View) {
 		e.intents = append(e.intents, func(v sim.View) (sim.Act, bool) { return retry, len(v.Waiting()) > 0 })
 	}
 	for range calls {
-		e.intents = append(e.intents, e.call)
+		e.intents = append(e.intents, e.startCall)
 	}
 }
 
@@ -138,9 +138,9 @@ func (e *episodes) drawGroup(v sim.View) (group paxos.Addresses) {
 	return group
 }
 
-// crash returns the intent to crash a node. With wipe, the node also loses its disk if it can be
-// spared.
-func crash(node paxos.Address, wipe bool) func(sim.View) (sim.Act, bool) {
+// crashIntent returns the intent to crash a node. With wipe, the node also loses its disk if the
+// cluster survives that.
+func crashIntent(node paxos.Address, wipe bool) func(sim.View) (sim.Act, bool) {
 	return func(v sim.View) (sim.Act, bool) {
 		a := sim.Act{Kind: sim.Kill}
 		if wipe && v.Spared(node) {
@@ -155,7 +155,7 @@ func crash(node paxos.Address, wipe bool) func(sim.View) (sim.Act, bool) {
 	}
 }
 
-func restart(node paxos.Address) func(sim.View) (sim.Act, bool) {
+func restartIntent(node paxos.Address) func(sim.View) (sim.Act, bool) {
 	return func(v sim.View) (sim.Act, bool) {
 		for i := range v.Len() {
 			if p := v.Pending(i); p.Kind == sim.Restarting && p.Node == node {
@@ -166,8 +166,8 @@ func restart(node paxos.Address) func(sim.View) (sim.Act, bool) {
 	}
 }
 
-// call has an idle client of the group call, and makes the episode wait for the response.
-func (e *episodes) call(v sim.View) (a sim.Act, ok bool) {
+// startCall makes an idle client of the group call, and the episode wait for the response.
+func (e *episodes) startCall(v sim.View) (a sim.Act, ok bool) {
 	waiting, seen := v.Waiting(), 0
 	for i := range v.Len() {
 		p := v.Pending(i)

@@ -16,13 +16,14 @@ type guided struct {
 	runs   int
 	r      *rand.Rand
 	corpus []entry
-	queue  []entry // each with how often it is still to be changed
-	seen   *states
+	queue  []entry // entries whose energy counts their remaining mutations
+	seen   *stateSet
 	states projection
 	fresh  int // states that this run was the first to reach
 }
 
-// entry is a schedule and the number of states that it was the first to reach.
+// An entry is a schedule of the corpus. Its energy is the number of states that it was the first to
+// reach.
 type entry struct {
 	schedule runs.Schedule
 	energy   int
@@ -34,12 +35,12 @@ const (
 	plainRuns  = 16
 )
 
-func newGuided(r *rand.Rand) *guided { return &guided{r: r, seen: newStates()} }
+func newGuided(r *rand.Rand) *guided { return &guided{r: r, seen: newStateSet()} }
 
 func (g *guided) begin() (runs.Schedule, sim.Scheduler) {
 	g.fresh = 0
 	if g.runs++; g.runs <= plainRuns {
-		return cluster(g.r), g.watch(newUniform(g.r, length(g.r)))
+		return randomCluster(g.r), g.watch(newUniform(g.r, randomLength(g.r)))
 	}
 	samplers := []sampler{newPOS, newPOS, newPOS, newPCT}
 	sample := samplers[g.r.IntN(len(samplers))]
@@ -47,14 +48,14 @@ func (g *guided) begin() (runs.Schedule, sim.Scheduler) {
 		g.queue = append(g.queue, entry{g.corpus[g.r.IntN(len(g.corpus))].schedule, 1})
 	}
 	if len(g.queue) == 0 || g.r.IntN(4) > 0 {
-		return cluster(g.r), g.watch(sample(g.r, length(g.r)))
+		return randomCluster(g.r), g.watch(sample(g.r, randomLength(g.r)))
 	}
 	last := &g.queue[len(g.queue)-1]
 	parent := last.schedule
 	if last.energy--; last.energy <= 0 {
 		g.queue = g.queue[:len(g.queue)-1]
 	}
-	return parent, g.watch(&continued{g.mutate(parent.Acts), sample(g.r, length(g.r))})
+	return parent, g.watch(&continued{g.mutate(parent.Acts), sample(g.r, randomLength(g.r))})
 }
 
 func (g *guided) end(s runs.Schedule) {
@@ -73,7 +74,7 @@ func (g *guided) end(s runs.Schedule) {
 	}
 }
 
-// continued follows a list, and then another Scheduler.
+// continued is a Scheduler that follows a list of acts, and then delegates to another.
 type continued struct {
 	acts  []sim.Act
 	after sim.Scheduler
@@ -103,36 +104,36 @@ func (w watched) Next(v sim.View) (sim.Act, bool) {
 	return w.Scheduler.Next(v)
 }
 
-// mutate returns a changed copy: one to four changes.
+// mutate returns a copy of acts with one to four mutations.
 func (g *guided) mutate(acts []sim.Act) []sim.Act {
 	acts = slices.Clone(acts)
 	for range 1 + g.r.IntN(4) {
-		acts = g.change(acts)
+		acts = g.mutateOnce(acts)
 	}
 	return acts
 }
 
-// change applies one random mutation to the list.
-func (g *guided) change(acts []sim.Act) []sim.Act {
+// mutateOnce applies one random mutation to the list.
+func (g *guided) mutateOnce(acts []sim.Act) []sim.Act {
 	if len(acts) == 0 {
-		return []sim.Act{act(g.r, faults[g.r.IntN(len(faults))])}
+		return []sim.Act{randomAct(g.r, faults[g.r.IntN(len(faults))])}
 	}
 	k := g.r.IntN(len(acts))
 	switch g.r.IntN(7) {
-	case 0: // another act
-		acts[k] = act(g.r, runs.AllActs[g.r.IntN(len(runs.AllActs))])
-	case 1: // one more fault
-		acts = slices.Insert(acts, k, act(g.r, faults[g.r.IntN(len(faults))]))
-	case 2: // one act less
+	case 0: // replace an act
+		acts[k] = randomAct(g.r, runs.AllActs[g.r.IntN(len(runs.AllActs))])
+	case 1: // insert a fault
+		acts = slices.Insert(acts, k, randomAct(g.r, faults[g.r.IntN(len(faults))]))
+	case 2: // delete an act
 		acts = slices.Delete(acts, k, k+1)
-	case 3: // another order
+	case 3: // swap two acts
 		j := min(len(acts)-1, k+1+g.r.IntN(4))
 		acts[k], acts[j] = acts[j], acts[k]
-	case 4: // the same, but nearby
+	case 4: // select a neighboring event
 		acts[k].Which += uint8(1 + 2*g.r.IntN(2) - 2)
-	case 5: // only a beginning
+	case 5: // truncate
 		acts = acts[:k]
-	case 6: // the beginning of this, the end of another
+	case 6: // splice with another schedule of the corpus
 		other := g.corpus[g.r.IntN(len(g.corpus))].schedule.Acts
 		acts = append(acts[:k:k], other[min(k, len(other)):]...)
 	}

@@ -29,13 +29,13 @@ const (
 // linearizable. from is a run that shows the bug, usually as a step that the specification forbids.
 //
 // The search runs small bank clusters whose clients all use one account, and does not stop at
-// broken invariants. It spends most runs on continuations: of from and of new runs after their first
-// wrong step, and of runs that violate an invariant from just before the violation. A machine other
-// than the built-in ones keeps its own operations.
+// broken invariants. It spends most runs on continuations: of from and of new runs after their
+// first wrong step, and of runs that violate an invariant from just before the violation. A machine
+// other than the built-in ones keeps its own operations.
 //
-// If the search succeeds, Result.Failure has an Anomaly. Otherwise Result.Failure is the shortest run
-// that violated an invariant or stalled, or nil. The result depends only on from and o.Budget, whose
-// default is HarmBudget.
+// If the search succeeds, Result.Failure has an Anomaly. Otherwise Result.Failure is the shortest
+// run that violated an invariant or stalled, or nil. The result depends only on from and o.Budget,
+// whose default is HarmBudget.
 func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // see runs.Soak
 	origin, err := from.Run(nil)
@@ -54,11 +54,11 @@ func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error
 	for round := 0; h.more(); round++ {
 		switch round % 8 {
 		case 0:
-			h.branch(from, origin, h.extend(origin))
+			h.branch(from, origin, h.extendedCluster(origin))
 		case 4:
 			h.resume(from, origin)
 		default:
-			h.restart()
+			h.runFresh()
 		}
 	}
 	return h.result, cmp.Or(h.err, ctx.Err())
@@ -84,11 +84,11 @@ func (h *harmSearch) resume(r runs.Repro, o *runs.Outcome) {
 		return
 	}
 	// Nearly every act is one event of the trace, and each node begins with one.
-	h.continueFrom(r, o, uint64(o.Nodes+len(r.Schedule.Acts)), h.extend(o))
+	h.continueFrom(r, o, uint64(o.Nodes+len(r.Schedule.Acts)), h.extendedCluster(o))
 }
 
-// restart runs a new cluster from the start, and branches from its failure if it has one.
-func (h *harmSearch) restart() {
+// runFresh runs a new cluster from the start, and branches from its failure if it has one.
+func (h *harmSearch) runFresh() {
 	s := h.cluster([]int{3, 3, 3, 3, 3, 2, 1, min(h.origin.Nodes, 5)}[h.r.IntN(8)])
 	s.Checkpoint, s.Window = []int{0, 1, 1, 2}[h.r.IntN(4)], []int{0, 1, 1, 2}[h.r.IntN(4)]
 	s.Unrefined = false
@@ -119,8 +119,9 @@ func (h *harmSearch) cluster(nodes int) runs.Schedule {
 	return s
 }
 
-// drawCalls returns the script of a client. A deposit returns the new balance, so it also probes the
-// state. Reads matter only where they bypass the log; shrinking puts them in wherever they suffice.
+// drawCalls returns the script of a client. A deposit returns the new balance, so it also probes
+// the state. Reads matter only where they bypass the log; shrinking puts them in wherever they
+// suffice.
 func (h *harmSearch) drawCalls(reads bool) []runs.Call {
 	calls := slices.Repeat([]runs.Call{runs.CallDeposit}, harmOperations/2)
 	for i := range calls {
@@ -131,8 +132,9 @@ func (h *harmSearch) drawCalls(reads bool) []runs.Call {
 	return calls
 }
 
-// extend returns a cluster on which the run of o can be repeated, with operations to spare.
-func (h *harmSearch) extend(o *runs.Outcome) runs.Schedule {
+// extendedCluster returns a cluster on which the run of o can be repeated, with operations to
+// spare.
+func (h *harmSearch) extendedCluster(o *runs.Outcome) runs.Schedule {
 	s := h.cluster(o.Nodes)
 	s.Checkpoint, s.Window, s.Clients = o.Checkpoint, o.Window, max(s.Clients, o.Clients)
 	s.Operations += o.Scenario.Operations
@@ -158,8 +160,9 @@ func (h *harmSearch) extend(o *runs.Outcome) runs.Schedule {
 	return s
 }
 
-// branch continues the run r, whose outcome is o, in many ways on the given cluster. It branches off
-// shortly before the first violated invariant if there is one, or else after the first wrong step.
+// branch continues the run r, whose outcome is o, in many ways on the given cluster. It branches
+// off shortly before the first violated invariant if there is one, or else after the first wrong
+// step.
 func (h *harmSearch) branch(r runs.Repro, o *runs.Outcome, cluster runs.Schedule) {
 	switch {
 	case breaksInvariant(o):
@@ -206,7 +209,7 @@ func (h *harmSearch) run(s runs.Schedule, scheduler sim.Scheduler) (*runs.Outcom
 		return nil, s
 	}
 	s.Acts = recorder.acts
-	s = ended(s).Canonical()
+	s = keepTrailingZeros(s).Canonical()
 	h.spent += shrink.Cost(1, o.Steps+len(s.Acts), !s.Unrefined)
 	h.result.Runs++
 	h.result.Steps += o.Steps

@@ -19,13 +19,13 @@ type sampling struct {
 }
 
 func (s *sampling) begin() (runs.Schedule, sim.Scheduler) {
-	return cluster(s.r), s.sampler(s.r, length(s.r))
+	return randomCluster(s.r), s.sampler(s.r, randomLength(s.r))
 }
 
 func (s *sampling) end(runs.Schedule) {}
 
-// act draws the fields of an act of that kind.
-func act(r *rand.Rand, k sim.ActKind) sim.Act {
+// randomAct returns an act of the given kind with random fields.
+func randomAct(r *rand.Rand, k sim.ActKind) sim.Act {
 	return sim.Act{Kind: k, Which: uint8(r.Uint32()), How: uint8(r.Uint32())}.Canonical()
 }
 
@@ -53,7 +53,7 @@ func (w *weighted) draw() sim.Act {
 	x := w.r.Float64() * w.sum
 	for k, weight := range w.weights {
 		if x -= weight; x < 0 {
-			return act(w.r, sim.ActKind(k))
+			return randomAct(w.r, sim.ActKind(k))
 		}
 	}
 	return sim.Act{}
@@ -68,7 +68,7 @@ func newUniform(r *rand.Rand, n int) sim.Scheduler {
 	return w
 }
 
-// faults are the acts that methods add when they order pending events by themselves.
+// faults are the acts that the methods pos, pct and guided inject. See also withReturns.
 var faults = []sim.ActKind{
 	sim.Drop, sim.Duplicate, sim.Delay, sim.Partition, sim.Mend, sim.Kill, sim.Torn, sim.Cut, sim.Wipe, sim.Restart,
 	sim.Retry, sim.Abandon, sim.Skew, sim.Fire, sim.Turn,
@@ -86,6 +86,25 @@ func newFaulty(r *rand.Rand, n int) *weighted {
 		}
 	}
 	return w
+}
+
+// withReturns is a Scheduler that turns half of another's disk losses, after the first, into the
+// return of an earlier disk. A disk can only return after a loss, so drawing the two independently
+// would waste most returns.
+type withReturns struct {
+	sim.Scheduler
+	wiped bool
+}
+
+func (w *withReturns) Next(v sim.View) (sim.Act, bool) {
+	a, ok := w.Scheduler.Next(v)
+	if a.Kind == sim.Wipe {
+		if w.wiped && a.How%2 == 1 {
+			a = sim.Act{Kind: sim.Return, Which: a.Which, How: a.How / 2}
+		}
+		w.wiped = true
+	}
+	return a, ok
 }
 
 // pos executes the pending event of the highest random priority. Events at the same node race with
@@ -108,7 +127,7 @@ func (p *pos) Next(v sim.View) (sim.Act, bool) {
 	if !ok || a != (sim.Act{}) {
 		return a, ok
 	}
-	which, first := highest(v, func(pending sim.Pending) float64 {
+	which, first := highestPriority(v, func(pending sim.Pending) float64 {
 		if _, known := p.priority[pending.ID]; !known {
 			p.priority[pending.ID] = p.draw(pending.Kind)
 		}
@@ -118,8 +137,8 @@ func (p *pos) Next(v sim.View) (sim.Act, bool) {
 	return sim.Act{Kind: sim.Step, Which: uint8(which)}, true
 }
 
-// highest returns the pending event of the highest priority, and its place.
-func highest(v sim.View, priority func(sim.Pending) float64) (which int, first sim.Pending) {
+// highestPriority returns the pending event of the highest priority, and its rank.
+func highestPriority(v sim.View, priority func(sim.Pending) float64) (which int, first sim.Pending) {
 	best := math.Inf(-1)
 	for i := range min(v.Len(), 256) {
 		pending := v.Pending(i)
@@ -183,7 +202,7 @@ func (p *pct) Next(v sim.View) (sim.Act, bool) {
 	if !ok || a != (sim.Act{}) {
 		return a, ok
 	}
-	which, first := highest(v, func(pending sim.Pending) float64 {
+	which, first := highestPriority(v, func(pending sim.Pending) float64 {
 		c := chainOf(pending)
 		if _, known := p.priority[c]; !known {
 			p.priority[c] = p.r.Float64()

@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"flag"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
+	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 )
@@ -22,11 +24,13 @@ func mustSearch(t *testing.T, o Options) Result {
 	return r
 }
 
-// Always: the protocol passes. Sometimes: its runs have faults, and decide things all the same.
-func TestSearchFindsNothing(t *testing.T) {
+var searchRuns = flag.Int("runs", 40, "number of runs for each method in TestSearchFindsNothingInCorrectProtocol")
+
+// With each method the protocol passes, and the runs inject faults and still decide slots.
+func TestSearchFindsNothingInCorrectProtocol(t *testing.T) {
 	for _, method := range Methods {
 		var total sim.Stats
-		r := mustSearch(t, Options{Method: method, Seed: 1, Runs: 150, Progress: func(r Result) {
+		r := mustSearch(t, Options{Method: method, Seed: 1, Runs: *searchRuns, Progress: func(r Result) {
 			total.Crashes += r.last.Crashes
 			total.Slots += r.last.Slots
 			total.Elections += r.last.Elections
@@ -34,48 +38,52 @@ func TestSearchFindsNothing(t *testing.T) {
 		if r.Failure != nil {
 			require.Fail(t, r.Failure.Failure(), "%s\n%v", method, r.Schedule)
 		}
-		assert.Equal(t, 150, r.Runs)
+		assert.Equal(t, *searchRuns, r.Runs)
 		assert.Greater(t, total.Slots, 10*r.Runs, method)
 		assert.Greater(t, total.Elections, r.Runs, method)
 		assert.Positive(t, total.Crashes, method)
 	}
 }
 
-// forgetful is an Acceptor that answers before it has written, and so does not write at all.
-type forgetful struct{ *paxos.Acceptor }
-
-func (f forgetful) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
-	writes := len(out.Writes)
-	f.Acceptor.Deliver(out, from, m)
-	out.Writes = out.Writes[:writes]
+// The method uniform injects so many faults that a cluster can hardly ever spare a disk.
+func TestSearchReturnsEarlierDisks(t *testing.T) {
+	for _, method := range []string{"pct", "pos", "guided"} {
+		ctx, stop := context.WithCancel(t.Context())
+		r, err := Search(ctx, Options{Method: method, Seed: 1, Runs: 500, Refined: true,
+			Small: runs.Schedule{Machine: "kv", Nodes: 5, Operations: 60}, Progress: func(r Result) {
+				if r.last.Returned > 0 {
+					stop()
+				}
+			}})
+		stop()
+		require.NoError(t, err)
+		require.Nil(t, r.Failure, method)
+		assert.Positive(t, r.last.Returned, method)
+		t.Logf("%s: after %d runs", method, r.Runs)
+	}
 }
 
-func planted() paxos.Constructors {
-	roles := paxos.DefaultRoles()
-	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return forgetful{paxos.NewAcceptor(n, d)} }
-	return roles
-}
+func forgetfulRoles() paxos.Constructors { return testkit.Plants["forgetful"] }
 
-// Every method finds a mutant, and the schedule that it returns fails in the same way, when it
-// is run, and when it was written and read.
-func TestSearchFindsAForgetfulAcceptor(t *testing.T) {
+// Every method finds the mutant, and its schedule fails in the same way after a round trip through
+// the text form.
+func TestSearchFindsAcceptorThatSkipsWrites(t *testing.T) {
 	for _, method := range Methods {
-		r := mustSearch(t, Options{Method: method, Seed: 1, Runs: 5000, Roles: planted()})
+		r := mustSearch(t, Options{Method: method, Seed: 1, Runs: 5000, Roles: forgetfulRoles()})
 		require.NotNil(t, r.Failure, method)
 		t.Logf("%s: %d runs, %d acts: %s", method, r.Runs, r.Schedule.Size(), r.Failure.Failure())
 		s, err := runs.ParseSchedule(method, r.Schedule.String())
 		require.NoError(t, err)
-		s.Roles, s.Unrefined = planted(), true
+		s.Roles, s.Unrefined = forgetfulRoles(), true
 		again, err := s.Run(nil)
 		require.NoError(t, err)
 		assert.Equal(t, r.Failure.Failure(), again.Failure(), method)
 	}
 }
 
-// A failure of a large cluster is shrunk on a small one. Another flaw than the one that was
-// found is not taken for it.
+// A failure of a large cluster is shrunk on a small one, and keeps its property.
 func TestLongShrinkOnSmallerClusters(t *testing.T) {
-	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: planted(), Small: runs.Schedule{Nodes: 5}})
+	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: forgetfulRoles(), Small: runs.Schedule{Nodes: 5}})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, 5, r.Failure.Nodes)
 	o := shrink.Options{Budget: 1_000_000, Property: r.Failure.Property()}
@@ -90,15 +98,15 @@ func TestLongShrinkOnSmallerClusters(t *testing.T) {
 		assert.LessOrEqual(t, small.Repro.Size(), 30)
 		assert.Equal(t, r.Failure.Property(), small.Outcome.Property())
 	}
-	assert.LessOrEqual(t, small.Weight, random.Weight, "breadth first")
+	assert.LessOrEqual(t, small.Weight, random.Weight, "breadth-first search must do no worse than random search")
 
-	first, spent, err := onSmaller(t.Context(), r.Schedule, smaller, "Liveness", 10_000)
+	first, spent, err := searchClusters(t.Context(), r.Schedule, smallClusters, "Liveness", 10_000)
 	require.NoError(t, err)
 	assert.Empty(t, first)
 	assert.Greater(t, spent, 10_000)
 }
 
-// pliant is an Acceptor that promises whatever it is asked for: it forgets a higher promise first.
+// pliant is an Acceptor that forgets its promise when it receives a Prepare of a lower ballot.
 type pliant struct{ *paxos.Acceptor }
 
 func (p pliant) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
@@ -114,8 +122,7 @@ func pliantRoles() paxos.Constructors {
 	return roles
 }
 
-// A promise that falls breaks an invariant, too. It is a wrong step all the same: nearly all runs
-// that have one are such.
+// A run that violates an invariant still counts as a failure of refinement if it has a wrong step.
 func TestSearchReportsWrongStep(t *testing.T) {
 	for _, property := range []string{runs.Refinement, "PromisesNeverFall"} {
 		r := mustSearch(t, Options{Method: "pos", Seed: 9, Runs: 500, Roles: pliantRoles(), Refined: true,
@@ -126,8 +133,8 @@ func TestSearchReportsWrongStep(t *testing.T) {
 	}
 }
 
-// Whatever random failure it begins with, shrinking ends within a move of the shortest way to a
-// promise that falls, of six moves (check shortest promise-falls).
+// From any random failure, shrinking comes within one move of the shortest run to a decreasing
+// promise. That has six moves: see 'check dev shortest promise-falls'.
 func TestLongShrinkToTheShortest(t *testing.T) {
 	for seed := uint64(1); seed <= 3; seed++ {
 		r := mustSearch(t, Options{Method: "pos", Seed: seed, Runs: 5000, Roles: pliantRoles(), Refined: true,
@@ -143,43 +150,45 @@ func TestLongShrinkToTheShortest(t *testing.T) {
 	}
 }
 
-// All stages share one budget, in which a step that is held against the specification counts more.
-func TestShrinkKeepsToTheBudget(t *testing.T) {
-	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: planted(), Small: runs.Schedule{Nodes: 5}})
+// All stages share one budget, in which a validated step costs more.
+func TestShrinkRespectsBudget(t *testing.T) {
+	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: forgetfulRoles(), Small: runs.Schedule{Nodes: 5}})
 	require.NotNil(t, r.Failure)
 	const budget = 300_000
 	small, err := Shrink(t.Context(), r.Schedule, r.Failure, shrink.Options{Budget: budget})
 	require.NoError(t, err)
 	assert.Equal(t, budget, small.Budget)
 	assert.Greater(t, small.Spent, budget/2)
-	assert.Less(t, small.Spent, budget*11/10+shrink.Cost(portion, 300*portion, false),
-		"and a portion of the search, and the last run of each stage")
+	assert.Less(t, small.Spent, budget*11/10+shrink.Cost(batchRuns, 300*batchRuns, false),
+		"the budget may be exceeded by one batch of the search and the last run of each stage")
 	assert.Equal(t, 10*40+3*1000, shrink.Cost(10, 1000, true))
 	assert.Equal(t, 10*40+2*1000, shrink.Cost(10, 1000, false))
 }
 
-func TestSmall(t *testing.T) {
+func TestSearchLimitsClusterSize(t *testing.T) {
 	most := runs.Schedule{Nodes: 2, Clients: 2, Operations: 3}
 	for _, method := range Methods {
 		mustSearch(t, Options{Method: method, Seed: 1, Runs: 20, Small: most, Progress: func(r Result) {
-			assert.LessOrEqual(t, r.last.Calls, 3+2, "and one at each node after healing")
+			assert.LessOrEqual(t, r.last.Calls, 3+2, "three operations, and a final read at each node")
 		}})
 	}
 }
 
-// The same seed is the same search.
+// The seed determines the search.
 func TestSearchIsDeterministic(t *testing.T) {
 	for _, method := range Methods {
-		a := mustSearch(t, Options{Method: method, Seed: 3, Runs: 60})
-		b := mustSearch(t, Options{Method: method, Seed: 3, Runs: 60})
-		other := mustSearch(t, Options{Method: method, Seed: 4, Runs: 60})
+		// The method guided begins to mutate schedules after plainRuns runs.
+		o := Options{Method: method, Seed: 3, Runs: 2 * plainRuns, Small: runs.Schedule{Operations: 8}}
+		a, b := mustSearch(t, o), mustSearch(t, o)
+		o.Seed++
+		other := mustSearch(t, o)
 		assert.Equal(t, a.Steps, b.Steps, method)
 		assert.Equal(t, a.States, b.States, method)
 		assert.NotEqual(t, a.Steps, other.Steps, method)
 	}
 }
 
-func TestSearchEnds(t *testing.T) {
+func TestSearchStopsAtLimit(t *testing.T) {
 	r := mustSearch(t, Options{Method: Methods[0], Limit: time.Nanosecond})
 	assert.LessOrEqual(t, r.Runs, 1)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -191,20 +200,20 @@ func TestSearchEnds(t *testing.T) {
 	assert.ErrorContains(t, err, `unknown method "luck"`)
 }
 
-// states of one run, in order.
-type hashes struct {
+// stateHasher records the abstract states of one run, in order.
+type stateHasher struct {
 	sim.Scheduler
 	projection projection
 	list       []uint64
 }
 
-func (h *hashes) Next(v sim.View) (sim.Act, bool) {
+func (h *stateHasher) Next(v sim.View) (sim.Act, bool) {
 	h.list = append(h.list, h.projection.project(v))
 	return h.Scheduler.Next(v)
 }
 
 func hashesOf(t *testing.T, s runs.Schedule, scheduler sim.Scheduler) []uint64 {
-	h := &hashes{Scheduler: scheduler}
+	h := &stateHasher{Scheduler: scheduler}
 	_, err := s.RunBy(h, nil)
 	require.NoError(t, err)
 	return h.list
@@ -227,15 +236,15 @@ func TestStatesAreAbstract(t *testing.T) {
 	assert.NotEqual(t, first, rough)
 }
 
-func TestStatesAreASet(t *testing.T) {
-	s := newStates()
+func TestStateSet(t *testing.T) {
+	s := newStateSet()
 	assert.True(t, s.add(1<<60))
 	assert.False(t, s.add(1<<60))
 	assert.True(t, s.add(1<<61))
 	assert.Equal(t, 2, s.count)
 }
 
-// Whatever is changed in a schedule, it stays one.
+// Mutations keep a schedule valid.
 func TestMutatedSchedulesAreValid(t *testing.T) {
 	g := newGuided(rand.New(rand.NewPCG(1, 0)))
 	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}

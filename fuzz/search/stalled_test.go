@@ -13,7 +13,7 @@ import (
 	"multipaxos/internal/stall"
 )
 
-// Each method files the schedule whose step does not return, with all acts until then.
+// Each method saves the schedule up to a step that does not return.
 func TestSearchSavesHangingSchedule(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	for _, method := range Methods {

@@ -15,17 +15,17 @@ import (
 // projection hashes a state.
 type projection struct {
 	runs.Digest
-	ballots []paxos.Ballot // all that the state holds, in order
+	ballots []paxos.Ballot // all ballots of the state, sorted
 	values  []paxos.Proposal
 	base    paxos.Slot
 }
 
 func (p *projection) ballot(b paxos.Ballot) {
-	i, _ := slices.BinarySearchFunc(p.ballots, b, compare)
+	i, _ := slices.BinarySearchFunc(p.ballots, b, compareBallots)
 	p.Add(uint64(i), uint64(b.Leader))
 }
 
-func compare(a, b paxos.Ballot) int {
+func compareBallots(a, b paxos.Ballot) int {
 	switch {
 	case a.Less(b):
 		return -1
@@ -48,10 +48,10 @@ func (p *projection) value(v paxos.Proposal) {
 	p.AddFlags(v == paxos.NoopProposal)
 }
 
-// project returns the hash of the abstract state. The projection is used again for its memory.
+// project returns the hash of the abstract state. It reuses the projection's buffers.
 func (p *projection) project(v sim.View) uint64 {
 	*p = projection{ballots: p.ballots[:0], values: p.values[:0]}
-	p.survey(v)
+	p.collectBallots(v)
 	for _, a := range v.Members() {
 		n := v.Node(a)
 		p.AddFlags(n != nil, v.Disk(a).Slot != 0)
@@ -71,8 +71,8 @@ func (p *projection) project(v sim.View) uint64 {
 	return uint64(p.Digest)
 }
 
-// survey collects the ballots, and the lowest slot that is not executed everywhere.
-func (p *projection) survey(v sim.View) {
+// collectBallots collects the ballots, and the lowest slot that is not executed everywhere.
+func (p *projection) collectBallots(v sim.View) {
 	p.base = 0
 	for _, a := range v.Members() {
 		n := v.Node(a)
@@ -92,7 +92,7 @@ func (p *projection) survey(v sim.View) {
 			p.base = n.Replica.Slot
 		}
 	}
-	slices.SortFunc(p.ballots, compare)
+	slices.SortFunc(p.ballots, compareBallots)
 	p.ballots = slices.Compact(p.ballots)
 }
 
@@ -142,18 +142,18 @@ func (p *projection) leader(l *paxos.Leader) {
 	}
 }
 
-// states is the set of seen abstract states. It has a fixed size, and forgets some when it is full.
-type states struct {
+// stateSet is the set of visited abstract states. It has a fixed size, and evicts on a collision.
+type stateSet struct {
 	table []uint64
 	count int
 }
 
 const statesBits = 22 // 32 MB
 
-func newStates() *states { return &states{table: make([]uint64, 1<<statesBits)} }
+func newStateSet() *stateSet { return &stateSet{table: make([]uint64, 1<<statesBits)} }
 
 // add reports whether the state is new.
-func (s *states) add(hash uint64) bool {
+func (s *stateSet) add(hash uint64) bool {
 	place := &s.table[hash>>(64-statesBits)]
 	if *place == hash {
 		return false

@@ -10,7 +10,7 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// meter runs the simulator on a model's cluster, and notes the states.
+// A meter runs the simulator on a model's cluster, and records the states that it visits.
 type meter struct {
 	reachable *explore.Reachable
 	roles     paxos.Constructors
@@ -18,7 +18,8 @@ type meter struct {
 	steps     int
 }
 
-// options describe a run of the model's cluster, whose clients call the model's commands.
+// options returns the options for a run of the model's cluster, whose clients call the model's
+// commands.
 func (m *meter) options() sim.Options {
 	of := m.reachable.Model
 	calls := map[int]uint64{}
@@ -34,8 +35,8 @@ func (m *meter) options() sim.Options {
 	return o
 }
 
-// simulate has the clock and random faults decide. There is a call more than the model has: the
-// faults end with the last.
+// simulate does one run with random faults. It makes one more call than the model has, because
+// faults end with the last call.
 func (m *meter) simulate(seed uint64) error {
 	o, chooser := m.options(), sim.Seeded(seed)
 	o.Faults = sim.Swarm(chooser)
@@ -47,23 +48,23 @@ func (m *meter) simulate(seed uint64) error {
 	return m.run(o, chooser)
 }
 
-// schedule has acts decide.
+// schedule does one run that follows the acts.
 func (m *meter) schedule(acts []sim.Act) error {
 	o := m.options()
 	o.Scheduler = runs.Follow(acts)
 	return m.run(o, &sim.Recorded{})
 }
 
-// see counts a step and the state after it.
-func (m *meter) see(state uint64) {
+// recordState counts a step and records the state after it.
+func (m *meter) recordState(state uint64) {
 	m.hit[state] = true
 	m.steps++
 }
 
-// run looks up each state of a run.
+// run runs the simulator, and looks up each state among the reachable ones.
 func (m *meter) run(o sim.Options, chooser sim.Chooser) error {
 	visit, nodes := m.reachable.Follow(), map[paxos.Address]*paxos.Node{}
-	o.Roles = watched(m.roles, nodes)
+	o.Roles = trackNodes(m.roles, nodes)
 	o.Trace = trace.NewRecorder(nil, o.Header(0, "journal", nil))
 	var wrong error
 	o.Trace.Observe(func(e *trace.Event) {
@@ -71,7 +72,7 @@ func (m *meter) run(o sim.Options, chooser sim.Chooser) error {
 			var state uint64
 			state, wrong = visit.Step(e, nodes[e.Node])
 			if state != 0 {
-				m.see(state)
+				m.recordState(state)
 			}
 		}
 	})
@@ -87,8 +88,9 @@ func (m *meter) run(o sim.Options, chooser sim.Chooser) error {
 	return nil
 }
 
-// watched notes each node that starts: it makes one of these roles first.
-func watched(roles paxos.Constructors, nodes map[paxos.Address]*paxos.Node) paxos.Constructors {
+// trackNodes wraps the roles so that each node that starts is stored in nodes. A node creates one
+// of the wrapped roles first.
+func trackNodes(roles paxos.Constructors, nodes map[paxos.Address]*paxos.Node) paxos.Constructors {
 	if roles.Acceptor == nil {
 		roles = paxos.DefaultRoles()
 	}

@@ -1,12 +1,11 @@
-// Package share measures what share of a small model's reachable states the simulator visits: with
-// random simulation, random schedules, the corpus of the fuzz targets, and mutations of it. Random
-// walks of the explorer are there for comparison.
+// Package share measures what fraction of a small model's reachable states the simulator visits:
+// with random simulation, random schedules, the corpus of the fuzz targets, and mutations of that
+// corpus. Random walks of the explorer serve as a baseline. It is an implementation detail.
 //
-// Models and runs have the same cluster, which is founded by Join and Welcome, with heartbeats,
-// timers, calls and crashes. The clients of a run call the model's commands. Each state of the run
-// that lies within the model's bounds is looked up among the states that the explorer has visited.
-// If it is not there, that is an error: the explorer misses states, or its nodes behave
-// differently.
+// Models and runs use the same cluster, from bootstrap on, with heartbeats, timers, calls and
+// crashes. The clients of a run call the model's commands. Each state of the run within the model's
+// bounds is looked up among the states that the explorer has visited. A missing state is an error:
+// the explorer is incomplete, or its nodes behave differently.
 package share
 
 import (
@@ -23,29 +22,30 @@ import (
 	"multipaxos/internal/glob"
 )
 
-// Options are those of Measure.
+// Options configures Measure.
 type Options struct {
-	Spec    string   // where MC.tla is
-	Models  string   // where the models are, name.cfg
-	Corpus  string   // where the inputs of the fuzz targets are, target/name
-	Names   []string // of models
-	Runs    int      // of each kind that is drawn
+	Spec    string   // directory of MC.tla
+	Models  string   // directory of the models, each a file NAME.cfg
+	Corpus  string   // directory of the fuzz corpus, with a subdirectory for each target
+	Names   []string // models to measure
+	Runs    int      // number of runs of each random strategy
 	Seed    uint64
-	Workers int                // of the explorer
-	Roles   paxos.Constructors // of the runs; the zero value: those of package paxos
+	Workers int                // number of goroutines that explore
+	Roles   paxos.Constructors // roles of the simulated runs; the zero value means the default roles
 }
 
 // Share says how many of a model's states the runs of one kind reach.
 type Share struct {
 	Model  string
-	States int // that can be reached
+	States int // number of reachable states
 	Kind   string
 	Runs   int
-	Steps  int   // that count
-	Points []int // distinct states that were hit after 10, 100, 1,000, … runs, and after all
+	Steps  int   // number of steps within the model's bounds
+	Points []int // distinct states visited after 10, 100, 1,000, … runs, and after all
 }
 
-// Measure visits each model whole, then runs the simulator, and writes a table.
+// Measure explores each model completely, runs the simulator with each strategy, and writes a table
+// in Markdown.
 func Measure(ctx context.Context, w io.Writer, o Options) (all []Share, err error) {
 	corpus, err := readCorpus(o.Corpus)
 	if err != nil {
@@ -61,13 +61,13 @@ func Measure(ctx context.Context, w io.Writer, o Options) (all []Share, err erro
 	for n := 10; n < 10*o.Runs; n *= 10 {
 		columns, rule = columns+fmt.Sprintf(" %d |", min(n, o.Runs)), rule+"---:|"
 	}
-	fmt.Fprintf(w, "| model | can be reached | runs | number | steps |%s\n%s\n", columns, rule)
+	fmt.Fprintf(w, "| model | reachable states | strategy | runs | steps |%s\n%s\n", columns, rule)
 	for i, name := range o.Names {
 		r, err := explore.Reach(ctx, name, configs[i], o.Workers)
 		if err != nil {
 			return all, err
 		}
-		for _, k := range kinds(r, corpus, o) {
+		for _, k := range strategies(r, corpus, o) {
 			s, err := measure(ctx, r, k, o.Roles)
 			if err != nil {
 				return all, err
@@ -79,7 +79,7 @@ func Measure(ctx context.Context, w io.Writer, o Options) (all []Share, err erro
 	return all, nil
 }
 
-// readModel reads one of the models, or says which there are.
+// readModel reads a model. The error for an unknown name lists the models.
 func readModel(o Options, name string) (*model.Config, error) {
 	names, err := Names(o.Models)
 	if err != nil {
@@ -91,8 +91,8 @@ func readModel(o Options, name string) (*model.Config, error) {
 	return model.ReadConfig(filepath.Join(o.Spec, "MC.tla"), filepath.Join(o.Models, name+".cfg"))
 }
 
-// measure runs all runs of a kind.
-func measure(ctx context.Context, r *explore.Reachable, k kind, roles paxos.Constructors) (Share, error) {
+// measure does all runs of a strategy.
+func measure(ctx context.Context, r *explore.Reachable, k strategy, roles paxos.Constructors) (Share, error) {
 	s := Share{Model: r.Model.Name, States: r.States, Kind: k.name, Runs: k.runs}
 	m := meter{reachable: r, roles: roles, hit: map[uint64]bool{}}
 	for n, point := 1, 10; n <= k.runs && ctx.Err() == nil; n++ {

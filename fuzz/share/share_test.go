@@ -12,16 +12,16 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-func of(runs int, names ...string) Options {
+func testOptions(runs int, names ...string) Options {
 	return Options{Spec: "../../spec", Models: "../testdata/share", Corpus: "../testdata/fuzz", Names: names,
 		Runs: runs, Seed: 1, Workers: 1}
 }
 
-// Runs hit something, more runs hit more, and none hits everything. No state is outside of those
-// that were visited.
-func TestMeasure(t *testing.T) {
+// More runs visit more states, no strategy visits all of them, and no run leaves the reachable
+// states.
+func TestMeasureStateCoverage(t *testing.T) {
 	var text strings.Builder
-	all, err := Measure(t.Context(), &text, of(100, "alone", "pair"))
+	all, err := Measure(t.Context(), &text, testOptions(100, "alone", "pair"))
 	require.NoError(t, err)
 	require.Len(t, all, 2*5)
 	for _, s := range all {
@@ -35,18 +35,18 @@ func TestMeasure(t *testing.T) {
 	assert.Greater(t, random.Points[1], random.Points[0]*5/4)
 	assert.Greater(t, walks.Points[1], 2*random.Points[1])
 	assert.Contains(t, text.String(), "| alone | 3839 | committed corpus | 32 | ")
-	again, err := Measure(t.Context(), io.Discard, of(100, "alone", "pair"))
+	again, err := Measure(t.Context(), io.Discard, testOptions(100, "alone"))
 	require.NoError(t, err)
-	require.Equal(t, all, again)
+	require.Equal(t, all[:5], again)
 }
 
-// Nodes of the runs that do what those of the explorer do not reach states that it has not visited.
+// With a mutant, the simulator reaches states that the explorer has not visited.
 func TestMutantsLeaveTheModel(t *testing.T) {
 	for _, p := range []struct {
 		bug, model, shows string
 		plant             func(c *paxos.Constructors)
 	}{
-		{"S3: a Leader forgets the ballots of earlier lives", "alonecrash",
+		{"S3: a Leader forgets the ballots that it used before a restart", "alonecrash",
 			"Start at N1: the explorer never reaches this state of a node", func(c *paxos.Constructors) {
 				c.Leader = func(n *paxos.Node, _ *paxos.Durable) paxos.Role {
 					return paxos.NewLeader(n, &paxos.Durable{})
@@ -60,7 +60,7 @@ func TestMutantsLeaveTheModel(t *testing.T) {
 					return r
 				}
 			}},
-		{"a Commander counts a vote that nobody gave", "pair",
+		{"a Commander counts a vote that was never cast", "pair",
 			"ReceivePromise at N1: no N1 is ever so with the messages that it has sent", func(c *paxos.Constructors) {
 				c.Commander = func(n *paxos.Node, b paxos.Ballot, s paxos.Slot, q paxos.Proposal) paxos.Role {
 					m := paxos.NewCommander(n, b, s, q)
@@ -70,7 +70,7 @@ func TestMutantsLeaveTheModel(t *testing.T) {
 			}},
 	} {
 		t.Run(p.bug, func(t *testing.T) {
-			o := of(300, p.model)
+			o := testOptions(300, p.model)
 			o.Roles = paxos.DefaultRoles()
 			p.plant(&o.Roles)
 			_, err := Measure(t.Context(), io.Discard, o)

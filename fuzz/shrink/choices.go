@@ -16,14 +16,15 @@ type choice struct{ of, value int }
 // range.
 const lookAhead = 8
 
-// aligned is a sim.Chooser that replays the choices of one run in a slightly different run. It
-// skips choices whose range does not match, and returns zero, the mildest choice, if it finds none.
-type aligned struct {
+// alignedChooser is a sim.Chooser that replays the choices of one run in a slightly different run.
+// It skips choices whose range does not match, and returns zero, the mildest choice, if it finds
+// none.
+type alignedChooser struct {
 	list []choice
 	next int
 }
 
-func (a *aligned) Choose(n int) int {
+func (a *alignedChooser) Choose(n int) int {
 	ahead := a.list[min(a.next, len(a.list)):min(a.next+lookAhead, len(a.list))]
 	i := slices.IndexFunc(ahead, func(c choice) bool { return c.of == n })
 	if i < 0 {
@@ -33,7 +34,7 @@ func (a *aligned) Choose(n int) int {
 	return ahead[i].value
 }
 
-// recording is a sim.Recording that also keeps the ranges.
+// recording is like sim.Recording, but also keeps the range of each choice.
 type recording struct {
 	chooser sim.Chooser
 	used    []choice
@@ -45,8 +46,8 @@ func (r *recording) Choose(n int) int {
 	return c.value
 }
 
-// trimmed returns the list without trailing zeros, which need not be recorded.
-func trimmed(list []choice) []choice {
+// trimZeros returns the list without trailing zeros, which need not be recorded.
+func trimZeros(list []choice) []choice {
 	end := len(list)
 	for end > 0 && list[end-1].value == 0 {
 		end--
@@ -54,13 +55,14 @@ func trimmed(list []choice) []choice {
 	return slices.Clone(list[:end])
 }
 
-// certain is the range of the choices that decide a rare event. Only their highest values matter.
-const certain = 10000
+// rareEventRange is the range of the choices that decide a rare event. Only their highest values
+// have an effect.
+const rareEventRange = 10000
 
 // simpler returns milder replacements for c.
 func (c choice) simpler() (list []choice) {
 	values := Int(c.value)
-	if c.of == certain && len(values) > 1 {
+	if c.of == rareEventRange && len(values) > 1 {
 		values = values[:1]
 	}
 	for _, v := range values {
@@ -76,25 +78,25 @@ type choiceMinimizer struct {
 	list     []choice // the choices of the smallest run
 }
 
-// adoptRun takes a run as the smallest.
+// adoptRun makes a run the smallest one so far.
 func (m *choiceMinimizer) adoptRun(o *runs.Outcome, list []choice) {
 	m.scenario, m.list, m.Outcome = o.Scenario, list, o
-	m.Repro, m.size = m.sized(o, list)
+	m.Repro, m.size = m.reproAndSize(o, list)
 }
 
-// sized returns the Repro of a run and its sort key: the size of the scenario, then the number of
-// non-zero choices, then the rest.
-func (m *choiceMinimizer) sized(o *runs.Outcome, list []choice) (runs.Repro, []int) {
+// reproAndSize returns the Repro of a run and its sort key: the size of the scenario, then the
+// number of non-zero choices, then the rest.
+func (m *choiceMinimizer) reproAndSize(o *runs.Outcome, list []choice) (runs.Repro, []int) {
 	r, sum := runs.Repro{Scenario: o.Scenario}, 0
 	for _, c := range list {
 		r.Choices = append(r.Choices, c.value)
 		sum += c.value
 	}
-	return r, []int{o.Nodes, o.Scenario.Operations, o.Clients, classes(o.Scenario.Faults), r.Size(),
+	return r, []int{o.Nodes, o.Scenario.Operations, o.Clients, countFaultClasses(o.Scenario.Faults), r.Size(),
 		m.steps(o), len(list), sum}
 }
 
-func classes(f sim.Faults) int {
+func countFaultClasses(f sim.Faults) int {
 	if f == (sim.Faults{}) {
 		return 0
 	}
@@ -108,7 +110,7 @@ func (m *choiceMinimizer) minimize() {
 	defer func() { m.Budget = budget }()
 	for again := true; again; {
 		List(m.list, choice.simpler, func(list []choice) ([]choice, bool) {
-			ok := m.try(m.scenario, &aligned{list: list})
+			ok := m.try(m.scenario, &alignedChooser{list: list})
 			return m.list, ok
 		}, m.more)
 		again = m.simplify()
@@ -122,14 +124,14 @@ func (m *choiceMinimizer) try(s runs.Scenario, c sim.Chooser) bool {
 	}
 	r := &recording{chooser: c}
 	unrefined := s.Unrefined
-	s.Unjudged, s.Unrefined = m.unjudged(), m.unrefined(unrefined)
+	s.Unjudged, s.Unrefined = m.skipsHistory(), m.skipsValidation(unrefined)
 	o, err := s.RunWith(r, nil, nil)
 	if err != nil {
-		return false // a scenario that cannot be run
+		return false // the scenario is invalid
 	}
 	o.Scenario.Unjudged, o.Scenario.Unrefined = false, unrefined
-	list := trimmed(r.used)
-	repro, size := m.sized(o, list)
+	list := trimZeros(r.used)
+	repro, size := m.reproAndSize(o, list)
 	if !m.offer(o, repro, size) {
 		return false
 	}
@@ -159,7 +161,7 @@ func (m *choiceMinimizer) sampleSmallRuns() {
 // simplify tries simpler scenarios with the same choices, and reports whether one helped.
 func (m *choiceMinimizer) simplify() (helped bool) {
 	for slices.ContainsFunc(simplerScenarios(m.scenario), func(s runs.Scenario) bool {
-		return m.try(s, &aligned{list: m.list})
+		return m.try(s, &alignedChooser{list: m.list})
 	}) {
 		helped = true
 	}
@@ -168,7 +170,7 @@ func (m *choiceMinimizer) simplify() (helped bool) {
 
 // simplerScenarios returns copies of s with one number lowered or one class of faults removed.
 func simplerScenarios(s runs.Scenario) []runs.Scenario {
-	list := lower(s, func(s *runs.Scenario) *int {
+	list := withLowerValues(s, func(s *runs.Scenario) *int {
 		return &s.Nodes
 	}, func(s *runs.Scenario) *int { return &s.Operations },
 		func(s *runs.Scenario) *int { return &s.Clients })
@@ -184,8 +186,8 @@ func simplerScenarios(s runs.Scenario) []runs.Scenario {
 	return list
 }
 
-// lower returns copies of s in which one of these numbers is lower.
-func lower[T any](s T, numbers ...func(*T) *int) (list []T) {
+// withLowerValues returns copies of s, in each of which one of the given numbers is lower.
+func withLowerValues[T any](s T, numbers ...func(*T) *int) (list []T) {
 	for _, number := range numbers {
 		for _, n := range Int(*number(&s)) {
 			t := s

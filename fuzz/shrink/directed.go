@@ -12,9 +12,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// DirectedSchedule parses a handwritten script, runs it on the protocol of this program, and returns
-// the resulting schedule. It is for failures that a search rarely finds. Errors name the line. Each
-// line is one of
+// DirectedSchedule parses a handwritten script, runs it on the protocol of this program, and
+// returns the resulting schedule. It is for failures that a search rarely finds. Errors name the
+// line. Each line is one of
 //
 //	cluster kv 3 nodes 3 clients 4 operations 0 checkpoint 0 window    the first line; append
 //	                              " reads 5 seed" for quorum reads and the seed of the operations
@@ -41,7 +41,7 @@ func DirectedSchedule(name, text string) (runs.Schedule, error) {
 		} else if words := strings.Fields(line); len(words) > 0 && words[0] == "calls" {
 			s.Calls = append(s.Calls, callsOf(words[1:]))
 		} else if len(words) > 0 {
-			script, err = appendDirection(script, words)
+			script, err = appendLine(script, words)
 		}
 		if err != nil {
 			return s, fmt.Errorf("%s:%d: %w, got %q", name, i+1, err, line)
@@ -82,10 +82,10 @@ func readCluster(s *runs.Schedule, line string) error {
 // messageTypes are the types of messages between nodes, by name.
 var messageTypes = trace.Messages()
 
-var way = regexp.MustCompile(`^N([1-7])->N([1-7])$`)
+var linkPattern = regexp.MustCompile(`^N([1-7])->N([1-7])$`)
 
-// appendDirection adds the acts of a line.
-func appendDirection(script []event, words []string) ([]event, error) {
+// appendLine appends the events of one line of a handwritten script.
+func appendLine(script []event, words []string) ([]event, error) {
 	ev := event{cut: words[0] == "cut"}
 	if ev.cut && len(words) > 2 {
 		left, err := strconv.ParseUint(words[1], 10, 8)
@@ -101,11 +101,11 @@ func appendDirection(script []event, words []string) ([]event, error) {
 	kind, ok := kinds[words[0]]
 	ev.kind = kind
 	switch {
-	case ok && ev.ofMessage() && len(words) == 3 && messageTypes[words[1]] != nil && way.MatchString(words[2]):
-		ends := way.FindStringSubmatch(words[2])
-		ev.envelope = paxos.Envelope{From: address(ends[1]), To: address(ends[2]), Message: messageTypes[words[1]]}
+	case ok && ev.isMessage() && len(words) == 3 && messageTypes[words[1]] != nil && linkPattern.MatchString(words[2]):
+		ends := linkPattern.FindStringSubmatch(words[2])
+		ev.envelope = paxos.Envelope{From: parseAddress(ends[1]), To: parseAddress(ends[2]), Message: messageTypes[words[1]]}
 	case ok && kind == sim.Fire && len(words) == 3 && strings.HasPrefix(words[1], "N"):
-		ev.node, ev.action = address(words[1][1:]), words[2]
+		ev.node, ev.action = parseAddress(words[1][1:]), words[2]
 	case ok && (kind == sim.Turn || kind == sim.Step) && len(words) == 2:
 		n, err := strconv.ParseUint(words[1], 10, 10)
 		if err != nil {
@@ -119,15 +119,15 @@ func appendDirection(script []event, words []string) ([]event, error) {
 		}
 	case ok && (kind == sim.Kill || kind == sim.Wipe || kind == sim.Restart) && len(words) == 2 &&
 		strings.HasPrefix(words[1], "N"):
-		ev.node = address(words[1][1:])
+		ev.node = parseAddress(words[1][1:])
 	default:
 		return nil, fmt.Errorf("expected deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, with its arguments")
 	}
 	return append(script, ev), nil
 }
 
-// address parses a node ID. It returns 0, which is no node, for invalid input.
-func address(digits string) paxos.Address {
+// parseAddress parses a node ID. It returns 0, which is no node, for invalid input.
+func parseAddress(digits string) paxos.Address {
 	n, _ := strconv.ParseUint(digits, 10, 6)
 	return paxos.Address(n)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Schedules written by hand are read strictly. That they show their bugs is held by the gallery
-// that they are in.
+// The handwritten scripts parse, and invalid lines are rejected. The gallery's tests check that the
+// scripts expose their bugs.
 func TestDirectedSchedules(t *testing.T) {
 	paths, err := filepath.Glob("../testdata/scripts/*.txt")
 	require.NoError(t, err)

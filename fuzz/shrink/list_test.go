@@ -18,8 +18,8 @@ func smaller(a, b []int) bool {
 	return len(a) < len(b) || len(a) == len(b) && sum(a) < sum(b)
 }
 
-// shrinkOf shrinks a list for as long as it fails, and counts the tries.
-func shrinkOf(list []int, fails func([]int) bool) (result []int, tries int) {
+// shrinkInts shrinks a list while it still fails, and counts the candidates.
+func shrinkInts(list []int, fails func([]int) bool) (result []int, tries int) {
 	best := list
 	result = List(list, Int, func(c []int) ([]int, bool) {
 		tries++
@@ -32,8 +32,8 @@ func shrinkOf(list []int, fails func([]int) bool) (result []int, tries int) {
 	return result, tries
 }
 
-// long is a list of 1,000 numbers in which 700 comes before 30 comes before 900.
-func long() []int {
+// shuffledInts returns a permutation of the numbers below 1,000.
+func shuffledInts() []int {
 	list := make([]int, 1000)
 	for i := range list {
 		list[i] = i * 7919 % 1000
@@ -41,7 +41,8 @@ func long() []int {
 	return list
 }
 
-// hasInOrder reports whether the list has elements of at least these, in this order.
+// hasInOrder returns a predicate: the list has a subsequence whose elements are at least those of
+// want.
 func hasInOrder(want ...int) func([]int) bool {
 	return func(list []int) bool {
 		next := 0
@@ -66,23 +67,23 @@ func TestListFindsTheMinimum(t *testing.T) {
 		"a length":       {func(list []int) bool { return len(list) >= 17 }, make([]int, 17)},
 		"a place":        {func(list []int) bool { return len(list) > 5 && list[5] > 3 }, []int{0, 0, 0, 0, 0, 4}},
 	} {
-		got, tries := shrinkOf(long(), c.fails)
+		got, tries := shrinkInts(shuffledInts(), c.fails)
 		assert.Equal(t, c.want, got, name)
 		assert.Less(t, tries, 6000, name)
 	}
 }
 
-// Nothing is kept that does not fail, and a list that cannot shrink stays.
-func TestListKeepsWhatCannotShrink(t *testing.T) {
-	list := long()
-	got, _ := shrinkOf(list, func(c []int) bool { return slices.Equal(c, list) })
-	assert.Equal(t, long(), got)
-	empty, tries := shrinkOf(nil, func([]int) bool { return true })
+// A list of which no reduction fails is returned unchanged.
+func TestListKeepsMinimalInput(t *testing.T) {
+	list := shuffledInts()
+	got, _ := shrinkInts(list, func(c []int) bool { return slices.Equal(c, list) })
+	assert.Equal(t, shuffledInts(), got)
+	empty, tries := shrinkInts(nil, func([]int) bool { return true })
 	assert.Empty(t, empty)
 	assert.Zero(t, tries)
 }
 
-// The result is 1-minimal whatever fails: a checksum is as far from monotone as can be.
+// The result is 1-minimal even if the predicate is not monotone, like this checksum.
 func TestListIsOneMinimal(t *testing.T) {
 	fails := func(list []int) bool {
 		sum := 1
@@ -91,11 +92,11 @@ func TestListIsOneMinimal(t *testing.T) {
 		}
 		return sum%5 == 2
 	}
-	start := append(long(), 0)
+	start := append(shuffledInts(), 0)
 	for !fails(start) {
 		start[1000]++
 	}
-	got, _ := shrinkOf(start, fails)
+	got, _ := shrinkInts(start, fails)
 	for i, n := range got {
 		assert.False(t, fails(slices.Concat(got[:i], got[i+1:])), "without element %d", i)
 		for _, lower := range Int(n) {
@@ -107,11 +108,10 @@ func TestListIsOneMinimal(t *testing.T) {
 	assert.Less(t, len(got), 100)
 }
 
-// A list that a run makes longer is still kept, and the search ends all the same when there
-// is no budget left.
+// The search ends with its budget, even if each candidate yields a longer list.
 func TestListEndsWithItsBudget(t *testing.T) {
 	budget := 50
-	got := List(long(), Int, func(c []int) ([]int, bool) {
+	got := List(shuffledInts(), Int, func(c []int) ([]int, bool) {
 		budget--
 		return append(c, 1), true
 	}, func() bool { return budget > 0 })

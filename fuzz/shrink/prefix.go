@@ -11,7 +11,7 @@ import (
 // by content, and those that cannot happen are skipped.
 func Prefix(r runs.Repro, event uint64, cluster runs.Schedule) (runs.Schedule, error) {
 	var recorded bytes.Buffer
-	o, _, err := record(r, &recorded)
+	o, _, err := recordRun(r, &recorded)
 	if err != nil {
 		return cluster, err
 	}

@@ -20,7 +20,7 @@ func stateOf(v sim.View) (d runs.Digest) {
 				r.Reading = 1 // whichever read it is
 				s.Replica = &r
 			}
-			text, _ := s.MarshalJSON() // which only fails for states that no node has
+			text, _ := s.MarshalJSON() // fails only for states that no node has
 			d.AddBytes(text)
 		}
 	}

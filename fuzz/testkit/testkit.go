@@ -1,4 +1,5 @@
-// Package testkit has test helpers for the packages below fuzz: faulty roles, and random input.
+// Package testkit has test helpers for the packages below fuzz: faulty roles, and random input. It
+// is an implementation detail.
 package testkit
 
 import (
@@ -10,11 +11,11 @@ import (
 
 // Plants are roles with a bug in the Acceptor, by name.
 var Plants = map[string]paxos.Constructors{
-	"forgetful": planted(func(a *paxos.Acceptor) paxos.Role { return forgetful{a} }),
-	"pliant":    planted(func(a *paxos.Acceptor) paxos.Role { return pliant{a} }),
+	"forgetful": withAcceptor(func(a *paxos.Acceptor) paxos.Role { return forgetful{a} }),
+	"pliant":    withAcceptor(func(a *paxos.Acceptor) paxos.Role { return pliant{a} }),
 }
 
-func planted(wrap func(*paxos.Acceptor) paxos.Role) paxos.Constructors {
+func withAcceptor(wrap func(*paxos.Acceptor) paxos.Role) paxos.Constructors {
 	roles := paxos.DefaultRoles()
 	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return wrap(paxos.NewAcceptor(n, d)) }
 	return roles
@@ -48,12 +49,11 @@ func (p pliant) lower(b paxos.Ballot) {
 	}
 }
 
-// Endless returns roles whose Acceptor does not return from an Accept for a slot until the test
-// ends.
+// Endless returns roles whose Acceptor, on an Accept for the given slot, spins until the test ends.
 func Endless(t interface{ Cleanup(func()) }, slot paxos.Slot) paxos.Constructors {
 	over := new(atomic.Bool)
 	t.Cleanup(func() { over.Store(true) })
-	return planted(func(a *paxos.Acceptor) paxos.Role { return endless{a, slot, over} })
+	return withAcceptor(func(a *paxos.Acceptor) paxos.Role { return endless{a, slot, over} })
 }
 
 type endless struct {

@@ -15,13 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMutantsCompile checks the types of the protocol with each bug alone: else a bug
-// would prove nothing.
+// TestMutantsCompile type-checks the protocol with each mutant. One that does not compile would
+// test nothing.
 func TestMutantsCompile(t *testing.T) {
 	const pkg = "impl/paxos"
 	goroot, err := exec.Command("go", "env", "GOROOT").Output()
 	require.NoError(t, err)
-	// A test that was built with -trimpath does not know it.
+	// A test binary that was built with -trimpath does not know GOROOT.
 	gobuild.Default.GOROOT = strings.TrimSpace(string(goroot))
 	paths, err := filepath.Glob(filepath.Join(moduleRoot, pkg, "*.go"))
 	require.NoError(t, err)
@@ -36,7 +36,7 @@ func TestMutantsCompile(t *testing.T) {
 			if strings.HasSuffix(name, "_test.go") {
 				continue
 			}
-			var source any // none: the file's own
+			var source any // nil makes the parser read the file
 			if text, ok := edited[name]; ok {
 				source = text
 				delete(edited, name)

@@ -1,5 +1,5 @@
-// Package zoo plants known bugs in the protocol, to test the checkers. A Bug is a readable diff of
-// the source, which go build -overlay applies to copies.
+// Package zoo injects known bugs into the protocol, to test the checkers. A [Bug] is a mutant: a
+// diff that go build -overlay applies to copies of the source. It is an implementation detail.
 //
 // A diff has a header and hunks, in files bugs/<ID>.diff:
 //
@@ -14,11 +14,11 @@
 //	-	l.Proposals = Slots[Proposal]{}
 //	+	// forgotten
 //
-// A bug that no script was written for has neither scenario nor shows.
+// The headers scenario and shows are optional, and require each other.
 //
-// It has no line numbers: the lines of a hunk that start with a space or a minus must stand
-// together in exactly one place of the file. So an edit elsewhere does not invalidate a plant, and
-// one nearby is an error, not a surprise.
+// A diff has no line numbers. The lines of a hunk that start with a space or a minus must match
+// exactly one place in the file. An edit elsewhere therefore leaves the mutant valid, and an edit
+// nearby causes an error.
 package zoo
 
 import (
@@ -34,25 +34,25 @@ import (
 //go:embed bugs/*.diff
 var bugs embed.FS
 
-// Bug is a flaw that can be planted.
+// A Bug is a mutant of the protocol.
 type Bug struct {
-	ID       string // the flaw's name in docs, "S1"; a variant adds a word, "S2-wiped"
+	ID       string // the name in the docs, such as "S1"; a variant adds a word, as in "S2-wiped"
 	Title    string
 	Breaks   string // "safety", "liveness", ...
 	Source   string // where the flaw is described
-	Scenario string // of impl/paxos/testdata that shows the rule against it; empty: none
-	Shows    string // the script's report when the bug is planted
+	Scenario string // the scenario in impl/paxos/testdata that fails with the bug; may be empty
+	Shows    string // text that the scenario's failure contains
 	Hunks    []Hunk
 }
 
 // Hunk is one change of one file.
 type Hunk struct {
 	File     string // slash-separated, relative to the module
-	Line     int    // of the hunk's @@ in the diff
+	Line     int    // line of the hunk's @@ in the diff
 	Old, New []string
 }
 
-// Bugs returns all bugs, by ID. It panics where Load returns an error: tests check the diffs.
+// Bugs returns all bugs, sorted by ID. It panics if a diff is invalid, which tests rule out.
 func Bugs() []Bug {
 	all, err := Load()
 	if err != nil {
@@ -61,7 +61,7 @@ func Bugs() []Bug {
 	return all
 }
 
-// Load is Bugs for programs whose user may just have written a diff. The error names its line.
+// Load is like Bugs, but returns an error that names the line of an invalid diff.
 func Load() ([]Bug, error) {
 	mutants, err := mutant.Load(bugs, "bugs")
 	if err != nil {
@@ -110,8 +110,8 @@ func Select(ids []string) ([]Bug, error) {
 	return list, nil
 }
 
-// Overlay writes the changed copies of the files below moduleRoot, and the JSON that tells go build
-// and go test -overlay of them, into dir. It returns the path of the JSON.
+// Overlay writes the mutated copies of the files below moduleRoot to dir, with the JSON file for
+// the -overlay flag of the go command. It returns the path of that file.
 func (b Bug) Overlay(moduleRoot, dir string) (string, error) {
 	edited, err := b.mutant().Apply(moduleRoot)
 	if err != nil {

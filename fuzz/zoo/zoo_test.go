@@ -15,8 +15,8 @@ import (
 
 const moduleRoot = "../.."
 
-// TestMutantsFailTheirScenarios plants each bug that has a scenario, and plays it. The script must fail, and
-// for the reason that the bug is known for. docs/bugs.md says who finds the others.
+// Each mutant that has a scenario must fail it, with the message that its header names.
+// docs/bugs.md lists the checkers that find the other mutants.
 func TestMutantsFailTheirScenarios(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the protocol with bugs")
@@ -24,6 +24,19 @@ func TestMutantsFailTheirScenarios(t *testing.T) {
 	test, err := BuildTestTogether(t.Context(), moduleRoot, t.TempDir(), "./impl/paxos")
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(test.binary.Merged), 70, "most bugs should share one build")
+	t.Run("unmodified", func(t *testing.T) {
+		played := 0
+		for _, b := range Bugs() {
+			if b.Scenario != "" {
+				cmd, err := test.binary.Command(t.Context(), mutant.None)
+				require.NoError(t, err)
+				output, passed := playScenario(t, cmd, b.Scenario)
+				require.True(t, passed, output)
+				played++
+			}
+		}
+		require.GreaterOrEqual(t, played, 27, "a flaw of the published algorithm has lost its scenario")
+	})
 	for _, b := range Bugs() {
 		if b.Scenario == "" {
 			continue
@@ -33,27 +46,14 @@ func TestMutantsFailTheirScenarios(t *testing.T) {
 			require.NoError(t, err)
 			output, passed := playScenario(t, cmd, b.Scenario)
 			require.False(t, passed, "%s breaks %s, but the scenario %s passes", b.ID, b.Breaks, b.Scenario)
-			require.True(t, strings.Contains(output, b.Shows), "want it to show %q, found\n%s", b.Shows, output)
+			require.Contains(t, output, b.Shows)
 			t.Logf("caught: %s", b.Shows)
 		})
 	}
 }
 
-// TestNoBugPassesEveryScenario is the other half: without a plant, the same scripts pass.
-func TestNoBugPassesEveryScenario(t *testing.T) {
-	test, played := build(t), 0
-	for _, b := range Bugs() {
-		if b.Scenario != "" {
-			output, passed := playScenario(t, exec.Command(test), b.Scenario)
-			require.True(t, passed, output)
-			played++
-		}
-	}
-	require.GreaterOrEqual(t, played, 27, "a flaw of the published algorithm has lost its scenario")
-}
-
-// TestBugs checks that the zoo is as large as it says, and that no two animals are the same.
-func TestBugs(t *testing.T) {
+// No two mutants have the same change or the same title.
+func TestBugsAreDistinct(t *testing.T) {
 	all, seen := Bugs(), map[string]string{}
 	require.GreaterOrEqual(t, len(all), 48)
 	for _, b := range all {
@@ -67,17 +67,7 @@ func TestBugs(t *testing.T) {
 	}
 }
 
-// build compiles the tests of impl/paxos as they are.
-func build(t *testing.T) string {
-	test := filepath.Join(t.TempDir(), "paxos.test")
-	cmd := exec.Command("go", "test", "-c", "-ldflags=-s -w", "-o", test, "./impl/paxos")
-	cmd.Dir = moduleRoot
-	output, err := cmd.CombinedOutput()
-	require.NoError(t, err, string(output))
-	return test
-}
-
-// playScenario runs one scenario script of impl/paxos with a compiled test.
+// playScenario plays one scenario of impl/paxos in a compiled test binary.
 func playScenario(t *testing.T, test *exec.Cmd, scenario string) (output string, passed bool) {
 	_, err := os.Stat(filepath.Join(moduleRoot, "impl/paxos/testdata", scenario+".txt"))
 	require.NoError(t, err)
@@ -88,13 +78,12 @@ func playScenario(t *testing.T, test *exec.Cmd, scenario string) (output string,
 	if err != nil {
 		verdict = "FAIL"
 	}
-	// The verdict must be about this very script: a test that crashed, or that ran
-	// nothing, says nothing.
+	// Require a verdict on this very scenario: a binary that crashed or ran no test proves nothing.
 	require.Contains(t, string(out), fmt.Sprintf("--- %s: TestScenario/%s ", verdict, scenario))
 	return string(out), err == nil
 }
 
-// TestOverlay checks that hunks apply one after the other, and leave the source alone.
+// Hunks apply in order, and the source file stays unchanged.
 func TestOverlay(t *testing.T) {
 	root, dir := t.TempDir(), t.TempDir()
 	source := filepath.Join(root, "a.go")
@@ -133,7 +122,7 @@ func parse(id, text string) (Bug, error) {
 	return fromMutant(m)
 }
 
-func TestFind(t *testing.T) {
+func TestFindBug(t *testing.T) {
 	b, err := Find("S1")
 	require.NoError(t, err)
 	require.Equal(t, "safety", b.Breaks)
@@ -141,7 +130,7 @@ func TestFind(t *testing.T) {
 	require.ErrorContains(t, err, `unknown bug "S99"`)
 }
 
-// diff is a diff of one file with a whole header.
+// diff returns a diff of one file with a complete header.
 func diff(file, hunks string) string {
 	header := strings.Join([]string{"# title: t", "# breaks: b", "# source: s", "# scenario: c", "# shows: h"}, "\n")
 	return header + "\n--- " + file + "\n" + hunks

@@ -45,8 +45,8 @@ func Schedule(ctx context.Context, s runs.Schedule, o *runs.Outcome, origin stri
 }
 
 // Investigate returns the most instructive short run that it finds: one with a non-linearizable
-// history, or else one that violates an invariant or stalls, or else the first wrong step. The result
-// depends only on the failure and the budgets.
+// history, or else one that violates an invariant or stalls, or else the first wrong step. The
+// result depends only on the failure and the budgets.
 func (f Failure) Investigate(ctx context.Context) (*filed.File, error) {
 	budget := cmp.Or(f.ShrinkBudget, shrink.Budget)
 	small, err := withProgress("shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
@@ -66,7 +66,8 @@ func (f Failure) Investigate(ctx context.Context) (*filed.File, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	// A broken invariant or a stall says more than a wrong step, but not more than another of its kind.
+	// An invariant violation or a stall is more informative than a wrong step alone. If the shrunk
+	// run already has one, only a non-linearizable history replaces it.
 	if worse := harm.Failure; worse != nil && (worse.Anomaly != nil || small.Outcome.Property() == runs.Refinement) {
 		small, err = withProgress("shrinking", budget/2, func(o shrink.Options) (shrink.Result, error) {
 			o.Property = worse.Property()

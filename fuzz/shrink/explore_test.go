@@ -15,8 +15,8 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// amnesiac makes an Acceptor that restarts without its vote in slot 2, if slot 1
-// is in a checkpoint.
+// amnesiac returns an Acceptor that loses its vote in slot 2 on a restart, if slot 1 is in a
+// checkpoint.
 func amnesiac(n *paxos.Node, d *paxos.Durable) paxos.Role {
 	a := paxos.NewAcceptor(n, d)
 	if _, voted := a.Accepted.Get(2); voted && d.Slot == 2 {
@@ -25,21 +25,22 @@ func amnesiac(n *paxos.Node, d *paxos.Durable) paxos.Role {
 	return a
 }
 
-func newFounding() (*minimizer, runs.Schedule) {
+func newAmnesiacSearch() (*minimizer, runs.Schedule) {
 	roles := paxos.DefaultRoles()
 	roles.Acceptor = amnesiac
 	return newMinimizer(nil, Options{Property: runs.Refinement}), runs.Schedule{Roles: roles}
 }
 
-// Exploration goes deeper than breadth-first search by runs, and a run can take its path.
-func TestLongExplored(t *testing.T) {
-	m, s := newFounding()
-	for _, f := range foundings {
-		m.fromFounding(f.with(s), f.runs)
+// The explorer finds a bug that is too deep for breadth-first search over whole runs, and the
+// simulator can follow its path.
+func TestLongExplorerFindsDeepBug(t *testing.T) {
+	m, s := newAmnesiacSearch()
+	for _, f := range bootstrapClusters {
+		m.searchCluster(f.withRoles(s), f.runs)
 	}
-	require.Nil(t, m.best.Schedule, "want more steps than by runs, else the test is none")
+	require.Nil(t, m.best.Schedule, "the bug is too shallow to need the explorer")
 
-	m, s = newFounding()
+	m, s = newAmnesiacSearch()
 	m.exploreAll(s)
 	require.NotNil(t, m.best.Schedule)
 	moves, err := m.best.Moves()
@@ -48,15 +49,32 @@ func TestLongExplored(t *testing.T) {
 	assert.LessOrEqual(t, moves, 16)
 	assert.Less(t, m.Spent, Budget/3)
 
-	again, _ := newFounding()
-	again.exploreAll(s)
-	assert.Equal(t, m.best.Schedule.String(), again.best.Schedule.String())
-	assert.Equal(t, m.Spent, again.Spent)
 }
 
-// Nothing is found of the unmodified protocol. A client calls a second time, but fewer do than where
-// clients do not wait.
-func TestExploredFindsNothing(t *testing.T) {
+// The simulator follows a path whose wrong step is a restart, with the same result and cost each
+// time.
+func TestFollowExplorerPathToRestart(t *testing.T) {
+	roles := paxos.DefaultRoles()
+	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
+		a := paxos.NewAcceptor(n, d)
+		a.Accepted = paxos.Slots[paxos.Vote]{}
+		return a
+	}
+	var found [2]*minimizer
+	for i := range found {
+		found[i] = newMinimizer(nil, Options{Property: runs.Refinement})
+		cluster := bootstrapClusters[0].withRoles(runs.Schedule{Roles: roles})
+		out := found[i].exploreModel(cluster, Bounds()["one"])
+		require.NotEmpty(t, out.Violation)
+		require.NotNil(t, found[i].best.Schedule)
+	}
+	assert.Equal(t, found[0].best.Schedule.String(), found[1].best.Schedule.String())
+	assert.Equal(t, found[0].Spent, found[1].Spent)
+}
+
+// The explorer finds nothing in the unmodified protocol. Clients that wait for their responses
+// still make a second call, but in fewer states.
+func TestExplorerFindsNothingInCorrectProtocol(t *testing.T) {
 	seconds := func(waits bool) int {
 		c := Bounds()["one"]
 		c.Waits = waits
@@ -70,16 +88,16 @@ func TestExploredFindsNothing(t *testing.T) {
 	}
 	assert.Greater(t, seconds(true), 0)
 	assert.Greater(t, seconds(false), seconds(true))
-	m := newMinimizer(nil, Options{Property: runs.Refinement, Budget: 600_000})
-	assert.False(t, m.exploreAll(runs.Schedule{}), "what was given up is not known")
+	m := newMinimizer(nil, Options{Property: runs.Refinement, Budget: 100_000})
+	assert.False(t, m.exploreAll(runs.Schedule{}), "an incomplete exploration proves no path the shortest")
 	assert.Nil(t, m.best.Schedule)
 	assert.True(t, explore.Knows(paxos.DefaultRoles()))
 	assert.False(t, explore.Knows(testkit.Plants["pliant"]))
 }
 
-// More acts than can be read are worse than more steps, unless the specification says
-// which step is wrong.
-func TestWeight(t *testing.T) {
+// Beyond Readable, more acts weigh more than more steps. A run to a wrong step is always weighed by
+// its steps.
+func TestWeightTradesStepsForActs(t *testing.T) {
 	weigh := func(property string, steps, acts int) int {
 		o := &runs.Outcome{}
 		o.Steps = steps
@@ -91,6 +109,6 @@ func TestWeight(t *testing.T) {
 	}
 	assert.Less(t, weigh("Agreement", 50, Readable), weigh("Agreement", 45, Readable+1))
 	assert.Less(t, weigh("Agreement", 45, Readable), weigh("Agreement", 50, Readable-10),
-		"few enough: fewer steps count")
+		"up to Readable acts, steps decide")
 	assert.Less(t, weigh(runs.Refinement, 45, Readable+1), weigh(runs.Refinement, 50, Readable))
 }

@@ -18,7 +18,7 @@ const LongLifeCommands = 50_000
 
 const (
 	lastCommands = 1000 // commands that clients send while the nodes crash
-	betweenKills = 4000 // acts between crashes; a few seconds of virtual time
+	betweenKills = 4000 // scheduling choices between crashes; a few seconds of virtual time
 )
 
 // longLife is a Scheduler that injects no faults until enough slots are decided, and then crashes

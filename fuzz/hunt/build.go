@@ -15,8 +15,8 @@ import (
 	"multipaxos/internal/progress"
 )
 
-// command is the program that the measurements build with mutants.
-const command = "./checker/cmd/check"
+// checkPackage is the program that the measurements build with mutants.
+const checkPackage = "./checker/cmd/check"
 
 func inModuleRoot() error {
 	if _, err := os.Stat("go.mod"); err != nil {
@@ -37,7 +37,7 @@ func withMutant(ctx context.Context, bug zoo.Bug, do func(program string) error)
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	var program string
 	err = progress.During("building the program with the bug "+bug.ID, func() (err error) {
-		program, err = bug.Build(ctx, ".", dir, command)
+		program, err = bug.Build(ctx, ".", dir, checkPackage)
 		return err
 	})
 	if err == nil {

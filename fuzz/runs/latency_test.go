@@ -11,7 +11,7 @@ import (
 	"multipaxos/checker/linear"
 )
 
-func TestWaitsAreThoseOfTheNodeAskedFirst(t *testing.T) {
+func TestLatencyIsAttributedToFirstNodeCalled(t *testing.T) {
 	r := linear.NewRecorder(linear.Header{})
 	for i := range uint64(100) {
 		at := time.Duration(i) * time.Second
@@ -28,13 +28,13 @@ func TestWaitsAreThoseOfTheNodeAskedFirst(t *testing.T) {
 	assert.Equal(t, "N1 0.50 0.99 1.00, N2 2.00 2.00 2.00", w.String())
 }
 
-// Sometimes a fault that lasts has another node come to lead, and the summary says so.
-func TestASoakHasFaultsThatLast(t *testing.T) {
+// Long faults sometimes cause a leader change, and the summary reports the latencies.
+func TestSoakInjectsLongFaults(t *testing.T) {
 	scenario := func(seed uint64) Scenario { return SoakScenario(20*seed + 3) }
 	result, err := Soak(context.Background(), SoakOptions{Scenario: scenario, First: 1, Last: 6, Workers: 2})
 	require.NoError(t, err)
 	require.Nil(t, result.Failure)
 	assert.Positive(t, result.Total.Replaced)
 	assert.Positive(t, result.Total.Silence)
-	assert.Regexp(t, `clients waited .*: N1 0\.\d\d \d`, result.Summary(0))
+	assert.Regexp(t, `latency .*: N1 0\.\d\d \d`, result.Summary(0))
 }

@@ -9,16 +9,17 @@ import (
 	"multipaxos/checker/docs"
 )
 
-// page prints a table with a row for each mutant, and keeps a section of a document up to date.
-type page struct {
+// A tableWriter prints a table with a row for each mutant, and keeps a section of a document up to
+// date.
+type tableWriter struct {
 	w    io.Writer
 	path string // the document; empty for none
 	part string // name of the section; see package docs
 	head string
 }
 
-// add prints a row, and puts it into the document in place of the bug's old one.
-func (d page) add(bug, row string) error {
+// add prints a row, and replaces the mutant's row in the document.
+func (d tableWriter) add(bug, row string) error {
 	fmt.Fprintln(d.w, row)
 	if d.path == "" {
 		return nil

@@ -15,8 +15,8 @@ import (
 )
 
 // Package explore gets deeper than a breadth-first search over whole runs, because it executes each
-// step of a node once. It checks only refinement. Its network never loses a message, so the simulator
-// cannot follow all of its paths.
+// step of a node once. It checks only refinement. Its network never loses a message, so the
+// simulator cannot follow all of its paths.
 
 // Bounds returns the models that shrinking and 'check dev shortest' explore: one node with one or
 // two clients, and two nodes. They allow every kind of event and one crash. As in a simulated run,
@@ -46,7 +46,8 @@ func Bounds() map[string]*model.Config {
 	return bounds
 }
 
-// The exploration of a cluster ends after this many states. Each takes stateCost from the budget.
+// The exploration of a cluster ends after exploredStates states. Each state is charged as
+// stateCost.
 const (
 	exploredStates = 20_000
 	stateCost      = 20
@@ -60,30 +61,30 @@ func (m *minimizer) exploreAll(of runs.Schedule) bool {
 		return false
 	}
 	bounds := Bounds()
-	gone, open := math.MaxInt, math.MaxInt
+	followed, open := math.MaxInt, math.MaxInt
 	for _, name := range []string{"one", "clients", "two"} {
 		if !m.more() {
 			return false
 		}
 		c, before := bounds[name], m.bestSize
-		f := founding{cluster: runs.Schedule{Nodes: len(c.Nodes), Clients: len(c.Clients), Operations: len(c.Commands),
+		f := bootstrapCluster{cluster: runs.Schedule{Nodes: len(c.Nodes), Clients: len(c.Clients), Operations: len(c.Commands),
 			Checkpoint: c.CheckpointEvery, Window: c.Window}}
-		out := m.explored(f.with(of), c)
+		out := m.exploreModel(f.withRoles(of), c)
 		switch {
 		case out.Violation != "" && !slices.Equal(before, m.bestSize):
-			gone = len(out.Path)
+			followed = len(out.Path)
 		case out.Violation != "":
 			open = min(open, len(out.Path))
 		case !out.Complete:
 			open = min(open, out.Depth)
 		}
 	}
-	return gone <= open
+	return followed <= open
 }
 
-// explored explores one model, and tries to follow the shortest path to a wrong step in the
+// exploreModel explores one model, and tries to follow the shortest path to a wrong step in the
 // simulator.
-func (m *minimizer) explored(cluster runs.Schedule, bounds *model.Config) explore.Outcome {
+func (m *minimizer) exploreModel(cluster runs.Schedule, bounds *model.Config) explore.Outcome {
 	small, err := explore.FromSpec("founding", bounds)
 	if err != nil {
 		panic(err)
@@ -93,24 +94,27 @@ func (m *minimizer) explored(cluster runs.Schedule, bounds *model.Config) explor
 		MaxStates: min(exploredStates, 1+(m.Budget-m.Spent)/(4*stateCost)), Roles: cluster.Roles, Trace: &path})
 	m.Spent += stateCost * out.States
 	if err != nil || out.Violation == "" {
-		return out // differing initial states show in any run
+		return out // a wrong initial state shows in any run
 	}
 	script, err := scriptOf(&path, &linear.History{}, cluster.Clients, math.MaxUint64, false)
 	if err != nil {
 		return out // a step panics, and no trace records that
 	}
 	s := &scriptMinimizer{minimizer: m, cluster: cluster, by: byActs}
-	b := &breadth{scriptMinimizer: s, cluster: cluster, seen: map[runs.Digest]bool{}, runs: 1000}
-	before := walk{script: repeatable(script)}
-	if _, found := b.explore(&before); !found {
-		b.deeper([]walk{before}) // the path ends before the step that is wrong
+	b := &breadthSearch{scriptMinimizer: s, cluster: cluster, seen: map[runs.Digest]bool{}, runs: 1000}
+	before := walk{script: withDuplicates(script)}
+	// The path ends before the wrong step. If that is a restart, the simulator needs two more
+	// events.
+	_, found := b.explore(&before)
+	for level, i := []walk{before}, 0; i < 2 && !found; i++ {
+		level, found = b.nextLevel(level)
 	}
 	return out
 }
 
-// repeatable returns the script with each message between nodes duplicated before it arrives, so
-// that it may arrive once more.
-func repeatable(script []event) (longer []event) {
+// withDuplicates returns the script with each message between nodes duplicated before it arrives.
+// The explorer's network can deliver a message any number of times.
+func withDuplicates(script []event) (longer []event) {
 	for _, ev := range script {
 		if ev.kind == sim.Deliver && ev.envelope.From != ev.envelope.To {
 			twice := ev

@@ -12,10 +12,15 @@ import (
 )
 
 var commands = flag.Int("life", LongLifeCommands,
-	"how many commands the nodes of TestALongLife live through; make soak-long has more")
+	"number of commands in TestLongUptime; make soak-long sets more")
 
-func TestALongLife(t *testing.T) {
-	s, scheduler := LongLife(*commands, paxos.Constructors{})
+func TestCrashesAfterUptime(t *testing.T) { testUptime(t, 500) }
+
+func TestLongUptime(t *testing.T) { testUptime(t, *commands) }
+
+// testUptime crashes each node after the given number of commands. All must recover.
+func testUptime(t *testing.T, commands int) {
+	s, scheduler := LongLife(commands, paxos.Constructors{})
 	o, err := s.RunWithin(math.MaxInt, scheduler, nil)
 	require.NoError(t, err)
 	require.Empty(t, o.Failure())

@@ -11,10 +11,9 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// Each alarm that comes too late, or twice, breaks a property of the whole run. Without such a bug
-// the same seeds pass.
+// A timer that fires too early, too late or twice violates a timing property of the run.
 func TestBadTimersFailTheRun(t *testing.T) {
-	seldom := func(kind paxos.TimerKind, times float64) func(*paxos.Out, int) {
+	scaled := func(kind paxos.TimerKind, times float64) func(*paxos.Out, int) {
 		return func(out *paxos.Out, since int) {
 			for i := range out.Alarms[since:] {
 				if a := &out.Alarms[since+i]; a.Timer.Kind == kind {
@@ -26,18 +25,18 @@ func TestBadTimersFailTheRun(t *testing.T) {
 	twice := func(out *paxos.Out, since int) { out.Alarms = append(out.Alarms, out.Alarms[since:]...) }
 	for _, c := range []struct {
 		property string
-		spoil    func(out *paxos.Out, since int)
+		corrupt  func(out *paxos.Out, since int)
 	}{
-		{OneElection, seldom(paxos.FollowTimeout, 0.2)},
-		{sim.Progress, seldom(paxos.FollowTimeout, 30)},
+		{OneElection, scaled(paxos.FollowTimeout, 0.2)},
+		{sim.Progress, scaled(paxos.FollowTimeout, 30)},
 		{"OneAlarmOfAKind", twice},
 	} {
 		roles := paxos.DefaultRoles()
 		roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
-			return badLeader{paxos.NewLeader(n, d), c.spoil}
+			return badLeader{paxos.NewLeader(n, d), c.corrupt}
 		}
 		roles.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
-			return badReplica{paxos.NewReplica(n, d), c.spoil}
+			return badReplica{paxos.NewReplica(n, d), c.corrupt}
 		}
 		found := map[string]bool{}
 		for seed := uint64(1); seed <= 30 && !found[c.property]; seed++ {
@@ -53,24 +52,24 @@ func TestBadTimersFailTheRun(t *testing.T) {
 
 type badLeader struct {
 	*paxos.Leader
-	spoil func(out *paxos.Out, since int)
+	corrupt func(out *paxos.Out, since int)
 }
 
 func (b badLeader) Fire(out *paxos.Out, kind paxos.TimerKind) {
 	since := len(out.Alarms)
 	b.Leader.Fire(out, kind)
-	b.spoil(out, since)
+	b.corrupt(out, since)
 }
 
 type badReplica struct {
 	*paxos.Replica
-	spoil func(out *paxos.Out, since int)
+	corrupt func(out *paxos.Out, since int)
 }
 
 func (b badReplica) Fire(out *paxos.Out, kind paxos.TimerKind) {
 	since := len(out.Alarms)
 	b.Replica.Fire(out, kind)
-	b.spoil(out, since)
+	b.corrupt(out, since)
 }
 
 // A large cluster, or one with many clients, may take longer.

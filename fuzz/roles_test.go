@@ -16,14 +16,14 @@ import (
 
 // cluster is a few nodes and the messages between them, for FuzzRoles.
 type cluster struct {
-	t      *testing.T
-	config paxos.Config
-	nodes  []*paxos.Node
-	disks  []paxos.Durable
-	alarms [][]paxos.Timer
-	flight []paxos.Envelope
-	reads  uint64
-	out    paxos.Out
+	t        *testing.T
+	config   paxos.Config
+	nodes    []*paxos.Node
+	disks    []paxos.Durable
+	timers   [][]paxos.Timer
+	inFlight []paxos.Envelope
+	reads    uint64
+	out      paxos.Out
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -31,7 +31,7 @@ func newCluster(t *testing.T) *cluster {
 		ID: 1, Members: []paxos.Address{1, 2, 3}, CheckpointEvery: 2, Window: 1,
 		NewMachine: func() paxos.Machine { return kv.New() },
 	}}
-	c.nodes, c.disks, c.alarms = make([]*paxos.Node, 4), make([]paxos.Durable, 4), make([][]paxos.Timer, 4)
+	c.nodes, c.disks, c.timers = make([]*paxos.Node, 4), make([]paxos.Durable, 4), make([][]paxos.Timer, 4)
 	for _, a := range c.config.Members {
 		c.disks[a].Disk = paxos.DiskID(a)
 		c.start(a)
@@ -41,13 +41,13 @@ func newCluster(t *testing.T) *cluster {
 
 func (c *cluster) start(a paxos.Address) {
 	c.out.Reset()
-	c.alarms[a] = nil
+	c.timers[a] = nil
 	c.nodes[a] = paxos.NewNode(&c.config, a, c.disks[a], a == 1, &c.out)
-	c.effects(a)
+	c.applyEffects(a)
 }
 
-// effects carries out a step, and checks that no promise or ballot decreases.
-func (c *cluster) effects(a paxos.Address) {
+// applyEffects applies the output of a step, and checks that no promise or ballot decreases.
+func (c *cluster) applyEffects(a paxos.Address) {
 	for _, w := range c.out.Writes {
 		before := c.disks[a]
 		c.disks[a].Apply(w)
@@ -58,16 +58,16 @@ func (c *cluster) effects(a paxos.Address) {
 		require.GreaterOrEqual(c.t, c.disks[a].Slot, before.Slot)
 	}
 	if acceptor := c.nodes[a].Acceptor; acceptor != nil {
-		require.Equal(c.t, c.disks[a].BallotNum, acceptor.BallotNum, "%v: on disk, and in memory", a)
-		require.Equal(c.t, c.disks[a].Accepted.String(), acceptor.Accepted.String(), "%v: on disk, and in memory", a)
+		require.Equal(c.t, c.disks[a].BallotNum, acceptor.BallotNum, "%v: the promise differs between disk and memory", a)
+		require.Equal(c.t, c.disks[a].Accepted.String(), acceptor.Accepted.String(), "%v: the votes differ between disk and memory", a)
 	}
 	for _, e := range c.out.Messages {
 		if int(e.To) < len(c.nodes) { // a forged state may name other members
-			c.flight = append(c.flight, e)
+			c.inFlight = append(c.inFlight, e)
 		}
 	}
 	for _, alarm := range c.out.Alarms {
-		c.alarms[a] = append(c.alarms[a], alarm.Timer)
+		c.timers[a] = append(c.timers[a], alarm.Timer)
 	}
 }
 
@@ -78,16 +78,16 @@ func (c *cluster) act(b *runs.Bytes, m messages) (forged bool) {
 	node := c.nodes[a]
 	c.out.Reset()
 	switch kind := b.Choose(16); {
-	case kind < 8 && len(c.flight) > 0:
-		i := b.Choose(len(c.flight))
-		e := c.flight[i]
-		c.flight = append(c.flight[:i], c.flight[i+1:]...)
+	case kind < 8 && len(c.inFlight) > 0:
+		i := b.Choose(len(c.inFlight))
+		e := c.inFlight[i]
+		c.inFlight = append(c.inFlight[:i], c.inFlight[i+1:]...)
 		a = e.To
 		_ = c.nodes[a].Receive(e, &c.out)
-	case kind < 10 && len(c.alarms[a]) > 0:
-		i := b.Choose(len(c.alarms[a]))
-		t := c.alarms[a][i]
-		c.alarms[a] = append(c.alarms[a][:i], c.alarms[a][i+1:]...)
+	case kind < 10 && len(c.timers[a]) > 0:
+		i := b.Choose(len(c.timers[a]))
+		t := c.timers[a][i]
+		c.timers[a] = append(c.timers[a][:i], c.timers[a][i+1:]...)
 		node.Fire(t, &c.out)
 	case kind < 11:
 		c.reads++
@@ -101,7 +101,7 @@ func (c *cluster) act(b *runs.Bytes, m messages) (forged bool) {
 		e := m.envelope(a)
 		forged = node.Receive(e, &c.out) == nil
 	}
-	c.effects(a)
+	c.applyEffects(a)
 	return forged
 }
 
@@ -119,8 +119,8 @@ func (c *cluster) run(input []byte) (forged int) {
 		if c.act(b, m) {
 			forged++
 		}
-		if len(c.flight) > 200 {
-			c.flight = c.flight[:100] // the network loses the rest
+		if len(c.inFlight) > 200 {
+			c.inFlight = c.inFlight[:100] // the network loses the rest
 		}
 	}
 	return forged
@@ -136,14 +136,14 @@ func FuzzRoles(f *testing.F) {
 
 // Some forged messages must pass validation, or FuzzRoles would test nothing else.
 func TestForgedMessagesReachTheRoles(t *testing.T) {
-	let := 0
+	accepted := 0
 	for seed := range uint64(200) {
 		input := make([]byte, 600)
 		draw := sim.Seeded(seed)
 		for i := range input {
 			input[i] = byte(draw.Choose(256))
 		}
-		let += newCluster(t).run(input)
+		accepted += newCluster(t).run(input)
 	}
-	assert.Greater(t, let, 200)
+	assert.Greater(t, accepted, 200)
 }

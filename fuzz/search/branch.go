@@ -12,9 +12,9 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// Before an invariant fails, the code has taken a step that the specification forbids. Random search
-// finds such steps sooner, even on small clusters. Of many random continuations from there, some
-// violate the invariant. (This is splitting, from the simulation of rare events: Kahn and
+// Before an invariant fails, the code has taken a step that the specification forbids. Random
+// search finds such steps sooner, even on small clusters. Of many random continuations from there,
+// some violate the invariant. (This is splitting, from the simulation of rare events: Kahn and
 // Harris, Estimation of Particle Transmission by Random Sampling, 1951.)
 
 const (
@@ -24,8 +24,9 @@ const (
 	longHead  = 250  // a wrong step after this many acts is too late to branch from
 )
 
-// wrongs finds schedules of small clusters that violate a property, by continuing from wrong steps.
-type wrongs struct {
+// A brancher finds schedules of small clusters that violate a property, by branching from wrong
+// steps.
+type brancher struct {
 	of       runs.Schedule
 	property string
 	random   *rand.Rand
@@ -34,12 +35,12 @@ type wrongs struct {
 	best     shrink.Result // the smallest run so far
 }
 
-// afterWrong returns a search for the violation after a wrong step, or nil if s has no wrong step.
-func afterWrong(s runs.Schedule, property string) (*wrongs, error) {
+// newBrancher returns a search for the violation after a wrong step, or nil if s has no wrong step.
+func newBrancher(s runs.Schedule, property string) (*brancher, error) {
 	if property == runs.Refinement {
 		return nil, nil
 	}
-	w := &wrongs{of: s, property: property, random: rand.New(rand.NewPCG(uint64(s.Seed), 0))}
+	w := &brancher{of: s, property: property, random: rand.New(rand.NewPCG(uint64(s.Seed), 0))}
 	isWrong, err := w.goesWrong(s, len(s.Acts))
 	if err != nil || !isWrong {
 		return nil, err
@@ -47,18 +48,18 @@ func afterWrong(s runs.Schedule, property string) (*wrongs, error) {
 	return w, nil
 }
 
-// small shrinks one schedule after another briefly, until one has few acts, and shrinks that one
-// fully. The schedules come first from a direct search, then from continuations of wrong steps. If
-// there are none, it shrinks the original.
-func (w *wrongs) small(ctx context.Context, o shrink.Options) (shrink.Result, error) {
-	direct, spent, err := onSmaller(ctx, w.of, smaller, w.property, o.Budget/4)
+// shrinkBest shrinks one schedule after another briefly, until one has few acts, and shrinks that
+// one fully. The schedules come first from a direct search, then from continuations of wrong steps.
+// If there are none, it shrinks the original.
+func (w *brancher) shrinkBest(ctx context.Context, o shrink.Options) (shrink.Result, error) {
+	direct, spent, err := searchClusters(ctx, w.of, smallClusters, w.property, o.Budget/4)
 	w.spent += spent
 	for found := true; err == nil && found && (w.best.Outcome == nil || w.best.Repro.Size() > shrink.Readable); {
 		var start runs.Schedule
 		if found = len(direct) > 0; found {
 			start, direct = direct[0], direct[1:]
 		} else {
-			start, found, err = w.next(ctx, o.Budget*3/4)
+			start, found, err = w.nextViolation(ctx, o.Budget*3/4)
 		}
 		if found && err == nil {
 			err = w.shrink(start, o, o.Budget/8)
@@ -79,7 +80,7 @@ func (w *wrongs) small(ctx context.Context, o shrink.Options) (shrink.Result, er
 }
 
 // shrink shrinks a schedule within a budget, and repeats with another ending if that is shorter.
-func (w *wrongs) shrink(s runs.Schedule, o shrink.Options, budget int) error {
+func (w *brancher) shrink(s runs.Schedule, o shrink.Options, budget int) error {
 	all := o.Budget
 	o.Budget = max(1, budget)
 	small, err := shrink.Schedule(s, o)
@@ -93,7 +94,7 @@ func (w *wrongs) shrink(s runs.Schedule, o shrink.Options, budget int) error {
 	if small.Repro.Schedule == nil || small.Outcome.Steps > longHead || w.spent > all*3/4 {
 		return nil
 	}
-	again, found, err := w.shorter(*small.Repro.Schedule, small.Outcome.Steps)
+	again, found, err := w.shorterEnding(*small.Repro.Schedule, small.Outcome.Steps)
 	if err != nil || !found {
 		return err
 	}
@@ -101,12 +102,12 @@ func (w *wrongs) shrink(s runs.Schedule, o shrink.Options, budget int) error {
 	return w.shrink(again, o, budget)
 }
 
-// next returns a schedule that violates the property, if it finds one within the budget.
-func (w *wrongs) next(ctx context.Context, budget int) (s runs.Schedule, found bool, err error) {
+// nextViolation returns a schedule that violates the property, if it finds one within the budget.
+func (w *brancher) nextViolation(ctx context.Context, budget int) (s runs.Schedule, found bool, err error) {
 	for ctx.Err() == nil && w.spent < budget && !found {
-		small := smaller[1+w.turn%(len(smaller)-1)] // a single node rarely violates agreement
+		small := smallClusters[1+w.turn%(len(smallClusters)-1)] // a single node rarely violates agreement
 		w.turn++
-		r, err := Search(ctx, Options{Method: "pos", Seed: w.random.Uint64(), Runs: portion, Refined: true,
+		r, err := Search(ctx, Options{Method: "pos", Seed: w.random.Uint64(), Runs: batchRuns, Refined: true,
 			Small: small, Roles: w.of.Roles, Properties: []string{runs.Refinement}})
 		if w.spent += shrink.Cost(r.Runs, r.Steps, true); err != nil {
 			return s, false, err
@@ -120,7 +121,7 @@ func (w *wrongs) next(ctx context.Context, budget int) (s runs.Schedule, found b
 }
 
 // branch continues a schedule from its wrong step in many ways.
-func (w *wrongs) branch(s runs.Schedule) (runs.Schedule, bool, error) {
+func (w *brancher) branch(s runs.Schedule) (runs.Schedule, bool, error) {
 	acts, err := w.untilWrong(s)
 	for range branches {
 		if err != nil || len(acts) > longHead {
@@ -130,14 +131,15 @@ func (w *wrongs) branch(s runs.Schedule) (runs.Schedule, bool, error) {
 		var o *runs.Outcome
 		if o, err = w.run(s, run, false); err == nil && o.Breaks(w.property) {
 			s.Acts, s.Unrefined = run.acts, true
-			return ended(s).Canonical(), true, nil
+			return keepTrailingZeros(s).Canonical(), true, nil
 		}
 	}
 	return s, false, err
 }
 
-// shorter looks for another ending of a small schedule that violates the property in fewer steps.
-func (w *wrongs) shorter(s runs.Schedule, steps int) (best runs.Schedule, found bool, err error) {
+// shorterEnding looks for another ending of a small schedule that violates the property in fewer
+// steps.
+func (w *brancher) shorterEnding(s runs.Schedule, steps int) (best runs.Schedule, found bool, err error) {
 	acts, err := w.untilWrong(s)
 	for range ends {
 		if err != nil {
@@ -150,11 +152,11 @@ func (w *wrongs) shorter(s runs.Schedule, steps int) (best runs.Schedule, found 
 			best.Acts, best.Unrefined = run.acts, true
 		}
 	}
-	return ended(best).Canonical(), found, err
+	return keepTrailingZeros(best).Canonical(), found, err
 }
 
 // untilWrong returns the acts up to the wrong step.
-func (w *wrongs) untilWrong(s runs.Schedule) ([]sim.Act, error) {
+func (w *brancher) untilWrong(s runs.Schedule) ([]sim.Act, error) {
 	var failed error
 	n := sort.Search(len(s.Acts), func(acts int) bool {
 		isWrong, err := w.goesWrong(s, acts)
@@ -165,12 +167,12 @@ func (w *wrongs) untilWrong(s runs.Schedule) ([]sim.Act, error) {
 }
 
 // goesWrong reports whether a run with only the first acts of s takes a wrong step.
-func (w *wrongs) goesWrong(s runs.Schedule, acts int) (bool, error) {
+func (w *brancher) goesWrong(s runs.Schedule, acts int) (bool, error) {
 	o, err := w.run(s, &continued{s.Acts[:acts], idle{}}, true)
 	return err == nil && o.Refinement != nil, err
 }
 
-func (w *wrongs) run(s runs.Schedule, scheduler sim.Scheduler, refined bool) (*runs.Outcome, error) {
+func (w *brancher) run(s runs.Schedule, scheduler sim.Scheduler, refined bool) (*runs.Outcome, error) {
 	s.Roles, s.Unjudged, s.Unrefined = w.of.Roles, w.property != "Linearizability", !refined
 	o, err := s.RunBy(scheduler, nil)
 	if err == nil {
@@ -179,7 +181,7 @@ func (w *wrongs) run(s runs.Schedule, scheduler sim.Scheduler, refined bool) (*r
 	return o, err
 }
 
-// idle is the Scheduler without acts.
+// idle is a Scheduler that has no acts.
 type idle struct{}
 
 func (idle) Next(sim.View) (sim.Act, bool) { return sim.Act{}, false }

@@ -12,14 +12,15 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// kind is a way to decide the events of a run.
-type kind struct {
+// A strategy is one way to decide the events of a run.
+type strategy struct {
 	name string
 	runs int
-	run  func(m *meter, n int) error // the n-th, from 0
+	run  func(m *meter, n int) error // does the n-th run, counted from 0
 }
 
-// input is the input of a fuzz target. Its description of the cluster is not used here.
+// input is a corpus entry of a fuzz target. Its header is ignored, because the model determines the
+// cluster.
 type input struct {
 	palette runs.Palette
 	bytes   []byte
@@ -45,11 +46,11 @@ func readCorpus(dir string) (list []input, err error) {
 	return list, nil
 }
 
-// kinds are the ways that are measured.
-func kinds(r *explore.Reachable, corpus []input, o Options) []kind {
+// strategies returns the strategies that are measured.
+func strategies(r *explore.Reachable, corpus []input, o Options) []strategy {
 	random, mutated := rand.New(rand.NewPCG(o.Seed, 1)), rand.New(rand.NewPCG(o.Seed, 2))
 	pool, walks := slices.Clone(corpus), rand.New(rand.NewPCG(o.Seed, 3))
-	return []kind{
+	return []strategy{
 		{"random simulation", o.Runs, func(m *meter, n int) error {
 			return m.simulate(o.Seed + uint64(n))
 		}},
@@ -68,15 +69,15 @@ func kinds(r *explore.Reachable, corpus []input, o Options) []kind {
 			return err
 		}},
 		{"explorer's walks", o.Runs, func(m *meter, _ int) error {
-			return r.Walk(walkSteps, walks, m.see)
+			return r.Walk(walkSteps, walks, m.recordState)
 		}},
 	}
 }
 
-// walkSteps is about as many steps of a run as count.
+// walkSteps is about the number of steps for which a simulated run stays within a model's bounds.
 const walkSteps = 50
 
-// mutate returns an input with up to eight bytes changed, and room for as many acts more.
+// mutate returns a copy of a random input with up to eight bytes changed and as many acts appended.
 func mutate(r *rand.Rand, pool []input) input {
 	in := pool[r.IntN(len(pool))]
 	in.bytes = slices.Clone(in.bytes)
@@ -87,7 +88,8 @@ func mutate(r *rand.Rand, pool []input) input {
 	return in
 }
 
-// randomActs draws acts that a model has, as often as bytes mean them.
+// randomActs draws acts with the distribution of random fuzzer input, leaving out those that the
+// models do not allow.
 func randomActs(r *rand.Rand, crashes int) (acts []sim.Act) {
 	for range 10 << r.IntN(6) {
 		a := sim.Act{Kind: runs.AllActs[r.IntN(len(runs.AllActs))], Which: uint8(r.Uint32()), How: uint8(r.Uint32())}

@@ -10,12 +10,11 @@ import (
 	"multipaxos/impl/sim"
 )
 
-var leftSeeds = flag.Int("leftseeds", 1, "how many seeds TestAllKnownMembersLeft runs, from 376 on")
+var leftSeeds = flag.Int("leftseeds", 1, "number of seeds for TestRejoinAfterAllKnownMembersLeft, starting at 376")
 
-// TestAllKnownMembersLeft has members leave and join while nodes lose their disks. With seed
-// 376, a node is welcomed by one that knows only members who have left. Both must find those
-// that joined since.
-func TestAllKnownMembersLeft(t *testing.T) {
+// Members leave and join while nodes lose their disks. With seed 376, a node gets its snapshot from
+// one that knows only removed members. Both must discover the current ones.
+func TestRejoinAfterAllKnownMembersLeft(t *testing.T) {
 	scenario := func(seed uint64) Scenario {
 		s := Scenario{Machine: "bank", Nodes: 3, Clients: 6, Operations: 200, Faults: sim.AllFaults(), Checkpoint: 15,
 			Reads: true, Seed: seed}
