@@ -2,83 +2,137 @@ package cluster
 
 import (
 	"encoding/binary"
-	"errors"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// Load describes the clients of one measurement.
+// Load describes one measurement.
 type Load struct {
 	Op      string
 	Clients int
-	Size    int
-	For     time.Duration
+	Size    int           // bytes of a command
+	For     time.Duration // minimum length
+	Limit   time.Duration // how long it may go on until the log is compacted
 }
 
-// Times are the times of the answers in one measurement.
-type Times struct {
-	Answers     int
-	Median, P99 time.Duration
-	Errors      int64
-}
-
-// The phases of a run of clients.
 const (
-	warming = iota
-	measuring
-	over
+	minSize, maxSize = 8, 1 << 20 // a command starts with its number
+	maxClients       = 10_000
 )
 
-// run makes all clients send one request after another, and measures after a quarter of the time.
-// It calls during at the beginning and at the end of the measurement.
-func (l Load) run(clients []Client, during func()) (Times, error) {
-	var phase atomic.Int32
-	var failed atomic.Int64
-	var first atomic.Pointer[error]
-	times := make([][]time.Duration, len(clients))
-	var all sync.WaitGroup
-	for i, c := range clients {
-		all.Go(func() {
-			for n := uint64(0); phase.Load() != over; n++ {
-				begin := time.Now()
-				if err := l.ask(c, uint64(i)<<40|n); err != nil {
-					failed.Add(1)
-					first.CompareAndSwap(nil, &err)
-					time.Sleep(time.Millisecond)
-				} else if phase.Load() == measuring {
-					times[i] = append(times[i], time.Since(begin))
-				}
-			}
-		})
-	}
-	time.Sleep(l.For / 4)
-	during()
-	phase.Store(measuring)
-	time.Sleep(l.For)
-	phase.Store(over)
-	during()
-	all.Wait()
-	sorted := slices.Concat(times...)
-	if len(sorted) == 0 {
-		err := errors.New("want an answer, found none in time")
-		if e := first.Load(); e != nil {
-			err = *e
-		}
-		return Times{}, err
-	}
-	slices.Sort(sorted)
-	n := len(sorted)
-	return Times{Answers: n, Median: sorted[n/2], P99: sorted[n*99/100], Errors: failed.Load()}, nil
+// Times summarizes the latencies of a measurement.
+type Times struct {
+	Answers     int // successful operations
+	Median, P99 time.Duration
+	Errors      int64
+	FirstError  string
 }
 
-// ask sends a unique command, or a read.
-func (l Load) ask(c Client, number uint64) error {
-	if l.Op == "read" {
-		return c.Read()
+// A generator runs the clients of a Load.
+type generator struct {
+	clients   []clientState
+	running   sync.WaitGroup
+	recording atomic.Bool
+	stopped   atomic.Bool
+
+	errors     atomic.Int64
+	firstError atomic.Pointer[error]
+}
+
+type clientState struct {
+	completed atomic.Int64 // including the warm-up
+	latencies []time.Duration
+	_         [32]byte // fills the cache line
+}
+
+// startGenerator starts the clients. Their latencies count once recording is set.
+func startGenerator(l Load, clients []Client) *generator {
+	g := &generator{clients: make([]clientState, len(clients))}
+	for i, c := range clients {
+		request := c.Read
+		if l.Op == "write" {
+			request = newWriter(c, i, l.Size)
+		}
+		g.running.Go(func() { g.runClient(&g.clients[i], request) })
 	}
-	command := make([]byte, max(l.Size, 8)) // not reused, because a system may keep it
-	binary.BigEndian.PutUint64(command, number)
-	return c.Write(command)
+	return g
+}
+
+// newWriter returns a function that writes the client's next command: a unique number, followed by
+// random bytes, which no system or disk can compress.
+func newWriter(c Client, client, size int) func() error {
+	var seed [32]byte
+	binary.BigEndian.PutUint64(seed[:], rand.Uint64())
+	command := make([]byte, size)
+	_, _ = rand.NewChaCha8(seed).Read(command) // never fails
+	number := uint64(client) << 40
+	return func() error {
+		number++
+		binary.BigEndian.PutUint64(command, number)
+		return c.Write(command)
+	}
+}
+
+func (g *generator) runClient(c *clientState, request func() error) {
+	for !g.stopped.Load() {
+		start := time.Now()
+		if err := request(); err != nil {
+			g.recordError(err)
+			time.Sleep(10 * time.Millisecond)
+			continue
+		}
+		c.completed.Add(1)
+		if g.recording.Load() {
+			c.latencies = append(c.latencies, time.Since(start))
+		}
+	}
+}
+
+func (g *generator) recordError(err error) {
+	g.errors.Add(1)
+	g.firstError.CompareAndSwap(nil, &err)
+}
+
+// completed returns the number of successful operations so far.
+func (g *generator) completed() (n int64) {
+	for i := range g.clients {
+		n += g.clients[i].completed.Load()
+	}
+	return n
+}
+
+// stop waits for the operations in flight, whose latencies do not count.
+func (g *generator) stop() Times {
+	g.recording.Store(false)
+	g.stopped.Store(true)
+	g.running.Wait()
+	var all []time.Duration
+	for i := range g.clients {
+		all = append(all, g.clients[i].latencies...)
+	}
+	t := Times{Answers: len(all), Errors: g.errors.Load()}
+	if err := g.firstError.Load(); err != nil {
+		t.FirstError = (*err).Error()
+	}
+	if slices.Sort(all); len(all) > 0 {
+		t.Median, t.P99 = all[len(all)/2], all[len(all)*99/100]
+	}
+	return t
+}
+
+// Retry calls try, and again with exponential backoff while busy reports that the system has
+// rejected the request because of overload. It gives up after about ten seconds.
+func Retry(try func() error, busy func(error) bool) error {
+	const maxAttempts, maxBackoff = 100, 100 * time.Millisecond
+	backoff := time.Millisecond
+	for attempt := 1; ; attempt++ {
+		if err := try(); err == nil || !busy(err) || attempt == maxAttempts {
+			return err
+		}
+		time.Sleep(backoff/2 + rand.N(backoff))
+		backoff = min(2*backoff, maxBackoff)
+	}
 }

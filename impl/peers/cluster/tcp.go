@@ -6,75 +6,80 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 )
 
-// The protocol of clients over TCP: the length of a command and the command, or length 0 for a
-// read. The answer is one byte, 0 when all is well.
+// This file is the client protocol for systems without one. A request is the length of a command
+// and the command, or length 0 for a read. The response is one of these bytes.
+const (
+	statusOK byte = iota
+	statusFailed
+)
 
-// listen serves clients until the process ends.
-func listen(l net.Listener, n Node) {
+// acceptClients serves clients until the process exits.
+func acceptClients(l net.Listener, n Node) {
 	for {
 		c, err := l.Accept()
 		if err != nil {
 			return
 		}
-		go answer(c, n)
+		go serveClient(c, n)
 	}
 }
 
-func answer(c net.Conn, n Node) {
+func serveClient(c net.Conn, n Node) {
 	defer c.Close()
 	in := bufio.NewReader(c)
-	var size [4]byte
+	var header [4]byte
+	var command []byte
 	for {
-		if _, err := io.ReadFull(in, size[:]); err != nil {
+		_, err := io.ReadFull(in, header[:])
+		size := int(binary.BigEndian.Uint32(header[:]))
+		if err != nil || size > maxSize {
 			return
 		}
-		command := make([]byte, binary.BigEndian.Uint32(size[:]))
+		command = slices.Grow(command[:0], size)[:size]
 		if _, err := io.ReadFull(in, command); err != nil {
 			return
 		}
-		var err error
-		if len(command) == 0 {
+		if size == 0 {
 			err = n.Read()
 		} else {
 			err = n.Write(command)
 		}
-		said := [1]byte{}
-		if err != nil {
-			said[0] = 1
+		if header[0] = statusOK; err != nil {
+			header[0] = statusFailed
 		}
-		if _, err := c.Write(said[:]); err != nil {
+		if _, err := c.Write(header[:1]); err != nil {
 			return
 		}
 	}
 }
 
-// connection is a client over TCP.
-type connection struct {
-	net.Conn
+// A tcpClient has a connection of its own.
+type tcpClient struct {
+	conn   net.Conn
 	buffer []byte
 }
 
-func dial(server string) (Client, error) {
+func dialNode(server string) (Client, error) {
 	c, err := net.Dial("tcp", server)
-	return &connection{Conn: c}, err
+	return &tcpClient{conn: c}, err
 }
 
-func (c *connection) Read() error { return c.Write(nil) }
+func (c *tcpClient) Close() error { return c.conn.Close() }
+func (c *tcpClient) Read() error  { return c.Write(nil) }
 
-func (c *connection) Write(command []byte) error {
-	c.buffer = binary.BigEndian.AppendUint32(c.buffer[:0], uint32(len(command)))
-	c.buffer = append(c.buffer, command...)
-	if _, err := c.Conn.Write(c.buffer); err != nil {
+func (c *tcpClient) Write(command []byte) error {
+	c.buffer = append(binary.BigEndian.AppendUint32(c.buffer[:0], uint32(len(command))), command...)
+	if _, err := c.conn.Write(c.buffer); err != nil {
 		return err
 	}
-	var said [1]byte
-	if _, err := io.ReadFull(c.Conn, said[:]); err != nil {
+	if _, err := io.ReadFull(c.conn, c.buffer[:1]); err != nil {
 		return err
 	}
-	if said[0] != 0 {
-		return errors.New("want an answer, found an error of the node")
+	if c.buffer[0] != statusOK {
+		return errors.New("the request failed at the node")
 	}
 	return nil
 }

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"multipaxos/impl/peers/cluster"
+)
+
+// A workload is what the clients do, regardless of their number.
+type workload struct {
+	op   string
+	size int
+	over string
+}
+
+func (w workload) String() string {
+	text := "reads"
+	if w.op == "write" && w.size%1000 == 0 {
+		text = fmt.Sprintf("%d kB writes", w.size/1000)
+	} else if w.op == "write" {
+		text = fmt.Sprintf("%d B writes", w.size)
+	}
+	if w.over == "tcp" {
+		text += " over TCP"
+	}
+	return text
+}
+
+// A cellKey identifies the measurements that are rounds of one another.
+type cellKey struct {
+	workload
+	clients int
+	system  string // with its version
+}
+
+// A cell holds the medians of all rounds. Compacted is set if it is in every round, and Errors is
+// the total.
+type cell struct {
+	cluster.Row
+	rounds           int
+	minRate, maxRate float64
+}
+
+// summary holds the cells, and the values of each dimension in the order of their first appearance.
+type summary struct {
+	cells     map[cellKey]cell
+	workloads []workload
+	clients   []int
+	systems   []string
+}
+
+func summarize(rows []cluster.Row) summary {
+	s := summary{cells: map[cellKey]cell{}}
+	rounds := map[cellKey][]cluster.Row{}
+	for _, r := range rows {
+		key := cellKey{workload{r.Op, r.Size, r.Over}, r.Clients, systemLabel(r)}
+		rounds[key] = append(rounds[key], r)
+		s.workloads = appendIfNew(s.workloads, key.workload)
+		s.clients = appendIfNew(s.clients, key.clients)
+		s.systems = appendIfNew(s.systems, key.system)
+	}
+	for key, rows := range rounds {
+		s.cells[key] = newCell(rows)
+	}
+	return s
+}
+
+// systemLabel returns a system's name and version, without the time and hash of a pseudo-version.
+func systemLabel(r cluster.Row) string {
+	version := r.Version
+	if parts := strings.Split(version, "-"); len(parts) == 3 && len(parts[1]) == len("20060102150405") {
+		version = parts[0] + "-" + parts[1][:len("20060102")]
+	}
+	return strings.TrimSpace(r.System + " " + version)
+}
+
+func newCell(rounds []cluster.Row) cell {
+	c := cell{Row: rounds[0], rounds: len(rounds), minRate: math.Inf(1)}
+	c.Errors = 0
+	for _, r := range rounds {
+		c.Errors, c.Compacted = c.Errors+r.Errors, c.Compacted && r.Compacted
+		c.minRate, c.maxRate = min(c.minRate, r.Rate), max(c.maxRate, r.Rate)
+	}
+	c.Rate = median(rounds, func(r cluster.Row) float64 { return r.Rate })
+	c.Median = median(rounds, func(r cluster.Row) float64 { return r.Median })
+	c.P99 = median(rounds, func(r cluster.Row) float64 { return r.P99 })
+	c.CPU = median(rounds, func(r cluster.Row) float64 { return r.CPU })
+	c.Disk = median(rounds, func(r cluster.Row) float64 { return r.Disk })
+	c.Memory = median(rounds, func(r cluster.Row) float64 { return r.Memory })
+	return c
+}
+
+func median(rows []cluster.Row, value func(cluster.Row) float64) float64 {
+	var values []float64
+	for _, r := range rows {
+		values = append(values, value(r))
+	}
+	slices.Sort(values)
+	return (values[len(values)/2] + values[(len(values)-1)/2]) / 2
+}
+
+func describeRounds(s summary) string {
+	fewest, most := math.MaxInt, 0
+	for _, c := range s.cells {
+		fewest, most = min(fewest, c.rounds), max(most, c.rounds)
+	}
+	switch {
+	case most == 1:
+		return "one round"
+	case fewest == most:
+		return fmt.Sprintf("medians of %d rounds", most)
+	}
+	return fmt.Sprintf("medians of %d to %d rounds", fewest, most)
+}
+
+func appendIfNew[T comparable](list []T, v T) []T {
+	if slices.Contains(list, v) {
+		return list
+	}
+	return append(list, v)
+}
+
+// formatNumber returns a positive number with three significant digits and thousands separators.
+func formatNumber(v float64) string {
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'e', 2, 64), 64)
+	text := strconv.FormatFloat(rounded, 'f', -1, 64)
+	if rounded >= 1000 {
+		for i := len(text) - 3; i > 0; i -= 3 {
+			text = text[:i] + "," + text[i:]
+		}
+	}
+	return text
+}
