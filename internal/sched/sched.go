@@ -88,8 +88,13 @@ func received(c <-chan struct{}) bool {
 }
 
 // A Timer lets one goroutine sleep repeatedly. The zero value is ready for use.
+//
+// A time.Timer that is reset, or whose channel is waited for, may wake an idle thread of the runtime.
+// A Timer therefore has a channel of its own, and is reset only for an earlier deadline.
 type Timer struct {
 	timer *time.Timer
+	fired chan struct{}
+	due   time.Time // when timer fires; zero if it is not set
 
 	// A simulated Sleep keeps its condition here, so that it allocates nothing.
 	wake  <-chan struct{}
@@ -114,18 +119,35 @@ func (t *Timer) Sleep(s Scheduler, wake <-chan struct{}, deadline time.Time) (wo
 	d := time.Until(deadline)
 	if d <= 0 {
 		runtime.Gosched()
+		return received(wake)
 	}
-	if t.timer == nil {
-		t.timer = time.NewTimer(d)
-	} else {
+	for ; d > 0; d = time.Until(deadline) {
+		if t.due.IsZero() || deadline.Before(t.due) {
+			t.due = deadline
+			t.reset(d)
+		}
+		select {
+		case <-wake:
+			return true
+		case <-t.fired:
+			t.due = time.Time{}
+		}
+	}
+	return false
+}
+
+func (t *Timer) reset(d time.Duration) {
+	if t.timer != nil {
 		t.timer.Reset(d)
+		return
 	}
-	select {
-	case <-wake:
-		return true
-	case <-t.timer.C:
-		return false
-	}
+	fired := make(chan struct{}, 1)
+	t.fired, t.timer = fired, time.AfterFunc(d, func() {
+		select {
+		case fired <- struct{}{}:
+		default:
+		}
+	})
 }
 
 // A Group is a sync.WaitGroup for the goroutines of a Scheduler. The zero value is ready for use.
