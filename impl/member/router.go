@@ -125,14 +125,20 @@ func (r *router) forwardQueued() {
 	clear(r.forwardedIDs)
 }
 
-// takeBatch moves queued commands to the empty slice calls, up to maxBatchBytes.
+// nextBatch returns how many of the queued commands form the next batch, and whether they fill it.
+func (r *router) nextBatch() (n int, full bool) {
+	const minOverhead = 2 // bytes of a command in a batch, besides its input
+	size := 0
+	for ; n < len(r.queued) && size < fullBatchBytes; n++ {
+		size += minOverhead + len(r.queued[n].command.Input)
+	}
+	return n, size >= fullBatchBytes
+}
+
+// takeBatch moves the commands of the next batch to the empty slice calls.
 func (r *router) takeBatch(calls []*call) []*call {
-	size, n := 0, 0
-	for ; n < len(r.queued); n++ {
-		c := r.queued[n]
-		if size += len(c.command.Input) + 16; size > maxBatchBytes && len(calls) > 0 {
-			break
-		}
+	n, _ := r.nextBatch()
+	for _, c := range r.queued[:n] {
 		if c.from != 0 {
 			r.forwarded.remove(c)
 			delete(r.forwardedIDs, forwardedID{c.from, c.id})
@@ -142,7 +148,12 @@ func (r *router) takeBatch(calls []*call) []*call {
 			calls = append(calls, c)
 		}
 	}
-	r.queued = slices.Delete(r.queued, 0, n)
+	if n < len(r.queued)-n { // cheaper than moving a long queue for each batch
+		clear(r.queued[:n])
+		r.queued = r.queued[n:]
+	} else {
+		r.queued = slices.Delete(r.queued, 0, n)
+	}
 	return calls
 }
 
