@@ -27,6 +27,7 @@ func TestOnlyFullBatchesArePipelined(t *testing.T) {
 			leader := c.nodes[c.leader()]
 			_, err := leader.Invoke(t.Context(), "open the session")
 			require.NoError(t, err)
+			time.Sleep(2 * time.Second) // until the members have stopped proposing commands of their own
 			before := leader.Status()
 			c.set(c.cut, before.Self, true)
 			var clients sync.WaitGroup
