@@ -148,13 +148,17 @@ func (r *router) takeBatch(calls []*call) []*call {
 			calls = append(calls, c)
 		}
 	}
-	if n < len(r.queued)-n { // cheaper than moving a long queue for each batch
-		clear(r.queued[:n])
-		r.queued = r.queued[n:]
-	} else {
-		r.queued = slices.Delete(r.queued, 0, n)
-	}
+	r.queued = dropFirst(r.queued, n)
 	return calls
+}
+
+// dropFirst removes the first n calls, in time proportional to n.
+func dropFirst(calls []*call, n int) []*call {
+	if n < len(calls)-n {
+		clear(calls[:n])
+		return calls[n:]
+	}
+	return slices.Delete(calls, 0, n) // keeps the capacity
 }
 
 // requeueOverdue queues the forwarded commands that have had no response in time, and reports
