@@ -83,8 +83,8 @@ func TestMutationNeedsModuleRoot(t *testing.T) {
 func TestScheduleSizeLimit(t *testing.T) {
 	code, _, stderr := check(t, "schedule", "/dev/zero")
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, "/dev/zero:1: want at most 16777216 bytes, found more")
+	assert.Contains(t, stderr, "/dev/zero:1: file is larger than 16777216 bytes")
 	code, _, stderr = check(t, "schedule", os.DevNull)
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, os.DevNull+":1: want a schedule, found an empty file")
+	assert.Contains(t, stderr, os.DevNull+":1: schedule is empty")
 }

@@ -11,12 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The test starts itself as a parent, which starts itself as a child. Both write to one pipe, which
-// ends when both have.
-func TestEndWithUs(t *testing.T) {
+// The test runs itself as a parent, which runs itself as a child. Both write to one pipe, which
+// reaches EOF when both have exited.
+func TestChildDiesWithParent(t *testing.T) {
 	const role = "MULTIPAXOS_TEST_ROLE"
 	self := func(of string) *exec.Cmd {
-		c := exec.Command(os.Args[0], "-test.run", "^TestEndWithUs$")
+		c := exec.Command(os.Args[0], "-test.run", "^TestChildDiesWithParent$")
 		c.Env = append(os.Environ(), role+"="+of)
 		return c
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// MissingToolError says which program is missing and how to get it.
+// A MissingToolError names a missing program and says how to install it.
 type MissingToolError struct{ Tool, Hint string }
 
 func (e *MissingToolError) Error() string { return fmt.Sprintf("%s: %s", e.Tool, e.Hint) }
@@ -29,15 +29,15 @@ func ThisMachine(who string, log io.Writer) Machine {
 	return Machine{For: who, Log: log, OSRelease: "/etc/os-release", UID: os.Getuid()}
 }
 
-// Command returns the path of a program. As root on Debian and its derivatives, it installs the
-// package if the program is missing. The error is a *[MissingToolError] that mentions what, or that
-// of ctx.
+// Command returns the path of a program. As root on Debian and its derivatives, it installs
+// debianPackage if the program is missing. The error is a *[MissingToolError] that describes the
+// program as what.
 func (m Machine) Command(ctx context.Context, name, debianPackage, what string) (string, error) {
 	if path, err := exec.LookPath(name); err == nil {
 		return path, nil
 	}
 	missing := &MissingToolError{Tool: name, Hint: "not found: install " + what + " and put it on PATH"}
-	if !m.debian() {
+	if !m.isDebian() {
 		return "", missing
 	}
 	if m.UID != 0 {
@@ -55,8 +55,8 @@ func (m Machine) Command(ctx context.Context, name, debianPackage, what string) 
 	return path, nil
 }
 
-// debian reports whether the machine is a Debian or one of its descendants.
-func (m Machine) debian() bool {
+// isDebian reports whether the machine runs Debian or a derivative.
+func (m Machine) isDebian() bool {
 	text, err := os.ReadFile(m.OSRelease)
 	if err != nil {
 		return false
@@ -77,7 +77,7 @@ func (m Machine) debian() bool {
 
 func (m Machine) aptInstall(ctx context.Context, pkg string) error {
 	_, _ = fmt.Fprintf(m.Log, "%s: installing %s with apt-get\n", m.For, pkg)
-	wait := "DPkg::Lock::Timeout=120" // a fresh machine may be installing its updates
+	wait := "DPkg::Lock::Timeout=120" // A fresh machine may be installing its updates.
 	updated := aptGet(ctx, "update", "-q", "-o", wait)
 	if err := aptGet(ctx, "install", "-q", "-y", "--no-install-recommends", "-o", wait, pkg); err != nil {
 		return cmp.Or(updated, err) // One unreachable source fails the update, but may not matter.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// machine is one whose PATH holds one program, an apt-get that is the given shell script.
+// machine returns a Machine whose PATH holds only an apt-get, which runs the given shell script.
 func machine(t *testing.T, release string, uid int, aptGet string) (Machine, *bytes.Buffer) {
 	dir := t.TempDir()
 	t.Setenv("PATH", dir)
@@ -33,7 +33,7 @@ func TestCommandInstallsOnce(t *testing.T) {
 	require.Equal(t, "test: installing tool-package with apt-get\n", log.String())
 }
 
-// A source that is down fails the update; what is needed may be there all the same.
+// An unreachable source fails the update, but the package may still be available.
 func TestCommandInstallsWithoutUpdate(t *testing.T) {
 	h, _ := machine(t, "ID=debian\n", 0, `[ "$1" = update ] && exit 100; `+installs)
 	_, err := h.Command(t.Context(), "tool", "tool-package", "the tool")

@@ -28,7 +28,7 @@ func ReadText(path string) (string, error) {
 // Plain removes what editors add: a byte-order mark, carriage returns, and blank lines at the end.
 func Plain(text string) string {
 	text = strings.ReplaceAll(strings.TrimPrefix(text, "\ufeff"), "\r\n", "\n")
-	if !strings.Contains(text, "\n") { // some old editors end lines with a carriage return alone
+	if !strings.Contains(text, "\n") { // Some old editors end lines with a carriage return alone.
 		text = strings.ReplaceAll(text, "\r", "\n")
 	}
 	if whole := strings.TrimRight(text, " \t\r\n"); whole != "" && strings.Contains(text[len(whole):], "\n") {
@@ -37,20 +37,20 @@ func Plain(text string) string {
 	return text
 }
 
-// CheckText rejects a file that is binary, too long or truncated. The argument what names the
-// expected kind.
+// CheckText rejects a file that is empty, too large, not UTF-8 or truncated. what names the kind of
+// file, for the error message.
 func CheckText(name, text, what string) error {
 	switch {
 	case text == "":
-		return fmt.Errorf("%s:1: want a %s, found an empty file", name, what)
+		return fmt.Errorf("%s:1: %s is empty", name, what)
 	case len(text) > MaxText:
-		return fmt.Errorf("%s:1: want at most %d bytes, found more", name, MaxText)
+		return fmt.Errorf("%s:1: file is larger than %d bytes", name, MaxText)
 	case strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff"):
-		return fmt.Errorf("%s:1: want UTF-8, found UTF-16: save the file as UTF-8", name)
+		return fmt.Errorf("%s:1: file is encoded as UTF-16: save it as UTF-8", name)
 	case !utf8.ValidString(text):
-		return fmt.Errorf("%s:%d: want UTF-8, found something else", name, firstInvalid(text))
+		return fmt.Errorf("%s:%d: invalid UTF-8", name, firstInvalid(text))
 	case !strings.HasSuffix(text, "\n"):
-		return fmt.Errorf("%s:%d: want a whole last line, found a cut one", name, 1+strings.Count(text, "\n"))
+		return fmt.Errorf("%s:%d: file is truncated: the last line has no newline", name, 1+strings.Count(text, "\n"))
 	}
 	return nil
 }

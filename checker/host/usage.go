@@ -1,5 +1,5 @@
-// Package host finds the programs of this machine, measures processor time and memory, and writes
-// files whole or not at all.
+// Package host finds installed programs, measures CPU time and memory, and reads and writes text
+// files. It is an implementation detail.
 package host
 
 import (

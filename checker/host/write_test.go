@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What a name stands for is not replaced: a link like /dev/stdout goes on to be one, and what it
-// leads to is written.
+// WriteFile follows a symbolic link, keeps the file's permissions, and leaves the old content if
+// writing fails.
 func TestWriteFileKeepsLinks(t *testing.T) {
 	dir := t.TempDir()
 	file, link := filepath.Join(dir, "file"), filepath.Join(dir, "link")
@@ -25,13 +25,13 @@ func TestWriteFileKeepsLinks(t *testing.T) {
 	require.NoError(t, WriteText(file, "hello"))
 	info, err := os.Stat(file)
 	require.NoError(t, err)
-	require.Equal(t, os.FileMode(0o600), info.Mode().Perm(), "who may read it stays")
+	require.Equal(t, os.FileMode(0o600), info.Mode().Perm(), "permissions must be preserved")
 
 	broken := errors.New("broken")
 	require.ErrorIs(t, WriteFile(file, func(io.Writer) error { return broken }), broken)
 	text, err = os.ReadFile(file)
 	require.NoError(t, err)
-	require.Equal(t, "hello", string(text), "the old text stays")
+	require.Equal(t, "hello", string(text), "a failed write must leave the old content")
 	entries, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Len(t, entries, 2)

@@ -47,7 +47,7 @@ func goalRows(s *Source) []string {
 func conjunctRows(s *Source) []string {
 	rows := []string{"| conjunct | statement | without it |", "|---|---|---|"}
 	for _, c := range s.Conjuncts {
-		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |", c.Name, c.Text, fails(c.Needs)))
+		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |", c.Name, c.Text, failureText(c.Needs)))
 	}
 	return rows
 }
@@ -55,12 +55,12 @@ func conjunctRows(s *Source) []string {
 func variantRows(s *Source) []string {
 	rows := []string{"| variant | bug | counterexample |", "|---|---|---|"}
 	for _, v := range s.Variants {
-		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |", v.Name, v.Text, fails(v.Breaks)))
+		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |", v.Name, v.Text, failureText(v.Breaks)))
 	}
 	return rows
 }
 
-func fails(p Place) string {
+func failureText(p Place) string {
 	if p.Action == goalStep {
 		return fmt.Sprintf("`%s` does not follow", p.Conjunct)
 	}

@@ -8,17 +8,18 @@ import (
 	"strings"
 )
 
-// Kind is the purpose of an obligation.
+// A Kind is the purpose of an obligation.
 type Kind string
 
-// The kinds. The first three prove; the others show that the proof is not empty.
+// The kinds of obligations. The first three make up the proof; the others show that it is not
+// vacuous.
 const (
-	Init    Kind = "init"    // the initial state satisfies a conjunct
-	Step    Kind = "step"    // an action preserves a conjunct
-	Goal    Kind = "goal"    // the conjuncts imply the goal
-	Can     Kind = "can"     // an action can happen
-	Drop    Kind = "drop"    // without a conjunct, an axiom or a guard an obligation fails
-	Mistake Kind = "variant" // with a mistake in the protocol an obligation fails
+	Init    Kind = "init"    // The initial state satisfies a conjunct.
+	Step    Kind = "step"    // An action preserves a conjunct.
+	Goal    Kind = "goal"    // The conjuncts imply a goal.
+	Can     Kind = "can"     // An action is enabled in some state.
+	Drop    Kind = "drop"    // Without a conjunct, an axiom or a guard, an obligation fails.
+	Mistake Kind = "variant" // With a bug in the protocol, an obligation fails.
 )
 
 // Answer is a solver's answer to an obligation.
@@ -26,22 +27,22 @@ type Answer string
 
 // The answers. Any other output of z3 is an error.
 const (
-	Unsat   Answer = "unsat" // there is no counterexample
-	Sat     Answer = "sat"   // there is one
+	Unsat   Answer = "unsat" // There is no counterexample.
+	Sat     Answer = "sat"   // There is a counterexample.
 	Unknown Answer = "unknown"
 	Timeout Answer = "timeout"
 )
 
-// Obligation is a question to a solver.
+// An Obligation is one query to the solver.
 type Obligation struct {
 	Kind  Kind
-	Group string // the action; of a Drop the part that is left out, of a Mistake the variant
-	Name  string // the conjunct or goal in question; of a Drop and a Mistake the action and the conjunct
+	Group string // Group is the action; for a Drop, the omitted formula; for a Mistake, the variant.
+	Name  string // Name is the conjunct or goal; for a Drop or Mistake, the action and the conjunct.
 	Want  Answer
-	Text  string // SMT-LIB
+	Text  string // Text is the query in SMT-LIB.
 
-	// Repeat asks the same question in a bounded scope, where the answer comes with a
-	// counterexample. Only obligations that must be proved have one.
+	// Repeat returns the same query in a bounded scope, where a sat answer comes with a
+	// counterexample. It is set only if Want is Unsat.
 	Repeat func() string
 }
 
@@ -49,42 +50,42 @@ func (o Obligation) String() string {
 	return strings.Join(strings.Fields(fmt.Sprintf("%s %s %s", o.Kind, o.Group, o.Name)), " ")
 }
 
-// Path is the name of a file for the obligation.
+// Path returns a file name for the obligation.
 func (o Obligation) Path() string { return strings.ReplaceAll(o.String(), " ", "-") + ".smt2" }
 
-// Obligations lists all questions to the solver, in the order of the source.
+// Obligations lists all queries in source order.
 func (s *Source) Obligations() []Obligation {
 	var list []Obligation
 	for _, c := range s.Conjuncts {
-		list = append(list, s.question(Init, "", c, Action{}))
+		list = append(list, s.proofQuery(Init, "", c, Action{}))
 	}
 	for _, a := range s.Actions {
 		for _, c := range s.Conjuncts {
-			list = append(list, s.question(Step, a.Name, c, a))
+			list = append(list, s.proofQuery(Step, a.Name, c, a))
 		}
 	}
 	for _, g := range s.Goals {
-		list = append(list, s.question(Goal, "", g, Action{}))
+		list = append(list, s.proofQuery(Goal, "", g, Action{}))
 	}
-	list = append(list, s.can(Action{Name: string(Init)}))
+	list = append(list, s.enabledQuery(Action{Name: string(Init)}))
 	for _, a := range s.Actions {
-		list = append(list, s.can(a))
+		list = append(list, s.enabledQuery(a))
 	}
 	for _, c := range s.Conjuncts {
-		list = append(list, Variant{Conjuncts: []string{c.Name}}.apply(s).failure(Drop, c.Name, c.Needs))
+		list = append(list, Variant{Conjuncts: []string{c.Name}}.apply(s).counterexampleQuery(Drop, c.Name, c.Needs))
 	}
-	list = append(list, s.idle()...)
+	list = append(list, s.necessityChecks()...)
 	for _, v := range s.Variants {
-		list = append(list, v.apply(s).failure(Mistake, v.Name, v.Breaks))
+		list = append(list, v.apply(s).counterexampleQuery(Mistake, v.Name, v.Breaks))
 	}
 	return list
 }
 
-// idle leaves out each axiom and guard that names an obligation which needs it.
-func (s *Source) idle() (list []Obligation) {
+// necessityChecks omits, in turn, each axiom and guard that names an obligation that needs it.
+func (s *Source) necessityChecks() (list []Obligation) {
 	drop := func(name string, f Formula, v Variant) {
 		if f.Needs != (Place{}) {
-			list = append(list, v.apply(s).failure(Drop, name, f.Needs))
+			list = append(list, v.apply(s).counterexampleQuery(Drop, name, f.Needs))
 		}
 	}
 	for _, f := range s.Axioms {
@@ -98,30 +99,30 @@ func (s *Source) idle() (list []Obligation) {
 	return list
 }
 
-// question asks for a counterexample. There must be none.
-func (s *Source) question(k Kind, group string, f Formula, a Action) Obligation {
+// proofQuery asks for a counterexample to f, of which there must be none.
+func (s *Source) proofQuery(k Kind, group string, f Formula, a Action) Obligation {
 	return Obligation{Kind: k, Group: group, Name: f.Name, Want: Unsat,
-		Text: s.file(k, a, f, false), Repeat: func() string { return s.file(k, a, f, true) }}
+		Text: s.smtFile(k, a, f, false), Repeat: func() string { return s.smtFile(k, a, f, true) }}
 }
 
-// can asks for a state in which the action can happen. An action that never happens would satisfy
-// any property.
-func (s *Source) can(a Action) Obligation {
-	return Obligation{Kind: Can, Group: a.Name, Want: Sat, Text: s.file(Can, a, Formula{}, true)}
+// enabledQuery asks for a state in which a is enabled. An action that is never enabled would
+// preserve any property.
+func (s *Source) enabledQuery(a Action) Obligation {
+	return Obligation{Kind: Can, Group: a.Name, Want: Sat, Text: s.smtFile(Can, a, Formula{}, true)}
 }
 
-// failure asks for the counterexample that an obligation must have.
-func (s *Source) failure(k Kind, group string, at Place) Obligation {
+// counterexampleQuery asks for the counterexample that the obligation at must have.
+func (s *Source) counterexampleQuery(k Kind, group string, at Place) Obligation {
 	kind, action := Goal, Action{}
 	if at.Action != goalStep {
 		kind, action = Step, s.Actions[slices.IndexFunc(s.Actions, func(a Action) bool { return a.Name == at.Action })]
 	}
 	formula, _ := named(slices.Concat(s.Conjuncts, s.Goals), at.Conjunct)
-	return Obligation{Kind: k, Group: group, Name: at.String(), Want: Sat, Text: s.file(kind, action, formula, true)}
+	return Obligation{Kind: k, Group: group, Name: at.String(), Want: Sat, Text: s.smtFile(kind, action, formula, true)}
 }
 
-// file writes an SMT-LIB file. A bounded one also asks for the values of the counterexample.
-func (s *Source) file(k Kind, a Action, f Formula, bounded bool) string {
+// smtFile returns a query in SMT-LIB. A bounded query also asks for the counterexample's values.
+func (s *Source) smtFile(k Kind, a Action, f Formula, bounded bool) string {
 	g := &generator{source: s, bounded: bounded, after: map[string]string{}}
 	g.declare(a)
 	started := k == Init || k == Can && a.Name == string(Init)
@@ -140,7 +141,7 @@ func (s *Source) file(k Kind, a Action, f Formula, bounded bool) string {
 	}
 	g.line("(check-sat)")
 	if bounded {
-		g.line("(get-value (%s))", strings.Join(s.questions(a, g.after), " "))
+		g.line("(get-value (%s))", strings.Join(s.modelTerms(a, g.after), " "))
 	}
 	return g.b.String()
 }
@@ -149,10 +150,10 @@ type generator struct {
 	source  *Source
 	bounded bool
 	b       strings.Builder
-	after   map[string]string // names, after the step, of the state that it changes
+	after   map[string]string // after maps each name that the step changes to its primed name.
 }
 
-// term writes a term with some names replaced, and without quantifiers in a bounded scope.
+// term formats t with names replaced. In a bounded scope, it expands the quantifiers.
 func (g *generator) term(t Term, names map[string]string) string {
 	if g.bounded {
 		t = g.source.ground(t, map[string]string{})
@@ -200,7 +201,7 @@ func variables(list []Symbol) string {
 	return strings.Join(parts, " ")
 }
 
-// bound names the elements of each sort, and excludes others. Two names may mean the same element.
+// bound restricts each sort to a list of named elements, which need not be distinct.
 func (g *generator) bound(a Action) {
 	g.comment("a bounded scope: whatever is found in it is a counterexample without bounds too")
 	s := g.source
@@ -305,7 +306,7 @@ func (g *generator) assume(hypotheses []Formula) {
 	}
 }
 
-// step writes the guards and the changes of an action. A changed name gets a prime, as in TLA+.
+// step writes the guards and updates of an action. An updated name gets a prime, as in TLA+.
 func (g *generator) step(a Action) {
 	g.comment("%s: %s", a.Name, a.Text)
 	for _, guard := range a.Guards {
@@ -325,7 +326,7 @@ func (g *generator) step(a Action) {
 
 func prime(name string) string { return "|" + name + "'|" }
 
-// update defines the next state: the new value where the arguments match, and else the old one.
+// update defines a variable's next value: the new one where the arguments match, else the old one.
 func (g *generator) update(u Update) {
 	var params, names, matches []string
 	for i, arg := range u.Args {

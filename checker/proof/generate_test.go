@@ -29,8 +29,8 @@ func obligation(t *testing.T, s *Source, name string) Obligation {
 	return list[i]
 }
 
-// One obligation to prove, and a mistake in a bounded scope.
-func TestGenerated(t *testing.T) {
+// The golden files cover an unbounded proof obligation and a bounded query for a variant.
+func TestGeneratedQueries(t *testing.T) {
 	s, err := ReadFile(lockProof)
 	require.NoError(t, err)
 	for _, name := range []string{"step Acquire OneHolds", "variant Stay Acquire FreeIsFree"} {
@@ -39,8 +39,8 @@ func TestGenerated(t *testing.T) {
 	}
 }
 
-// Every action meets every conjunct, and every conjunct, axiom, guard, action and mistake
-// is shown to matter.
+// There is an obligation for every pair of action and conjunct, and every conjunct, axiom, guard,
+// action and variant is shown to matter.
 func TestObligationsAreComplete(t *testing.T) {
 	s, err := ReadFile(realProof)
 	require.NoError(t, err)
@@ -54,7 +54,7 @@ func TestObligationsAreComplete(t *testing.T) {
 		require.Equal(t, wantSat, strings.Contains(o.Text, "get-value"), o)
 	}
 	actions, conjuncts := len(s.Actions), len(s.Conjuncts)
-	idle := map[string]bool{} // axioms and guards, until something is seen to need them
+	idle := map[string]bool{} // idle marks the axioms and guards that nothing is known to need.
 	for _, f := range s.Axioms {
 		idle[f.Name] = f.Needs == Place{}
 	}
@@ -78,15 +78,15 @@ func TestObligationsAreComplete(t *testing.T) {
 		}
 	}
 	for name, alone := range idle {
-		require.False(t, alone, "%s: want needs, or a variant without it", name)
+		require.False(t, alone, "%s is not shown to be necessary: add a needs clause, or a variant without it", name)
 	}
 	require.Equal(t, map[Kind]int{Init: conjuncts, Step: actions * conjuncts, Goal: len(s.Goals), Can: actions + 1,
 		Drop: conjuncts + needed, Mistake: len(s.Variants)}, count)
 	require.Len(t, paths, len(s.Obligations()))
 }
 
-// An edit of a variant stays in the variant.
-func TestVariantLeavesSource(t *testing.T) {
+// Applying a variant must not modify the source.
+func TestVariantDoesNotModifySource(t *testing.T) {
 	s, err := ReadFile(realProof)
 	require.NoError(t, err)
 	before := texts(s)

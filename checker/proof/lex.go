@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// token is a parenthesis, a word, or a text in quotes.
+// A token is a parenthesis, a word or a quoted string.
 type token struct {
 	text   string
 	quoted bool
 	line   int
 }
 
-// isEnd recognizes the empty token that ends a text.
+// isEnd reports whether t is the empty token that ends the input.
 func (t token) isEnd() bool { return t.text == "" && !t.quoted }
 
 func (t token) String() string {
@@ -33,7 +33,7 @@ var (
 	name = regexp.MustCompile(`^\??[A-Za-z][A-Za-z0-9]*$`)
 )
 
-// lex cuts text into tokens, and ends them with an empty one.
+// lex splits text into tokens, and appends an empty one.
 func (c checker) lex(text string) (list []token) {
 	line := 1
 	for {
@@ -45,7 +45,7 @@ func (c checker) lex(text string) (list []token) {
 		}
 		found := tokens.FindString(text)
 		if found == "" {
-			c.fail(line, "want a closing quote on the same line")
+			c.fail(line, "unterminated string")
 		}
 		t := token{text: found, line: line}
 		if found[0] == '"' {

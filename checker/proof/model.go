@@ -8,9 +8,9 @@ import (
 	"multipaxos/internal/rescue"
 )
 
-// questions returns the terms whose values describe a counterexample in a bounded scope: elements,
-// parameters and functions, before the step and after it.
-func (s *Source) questions(a Action, after map[string]string) []string {
+// modelTerms returns the terms whose values describe a counterexample in a bounded scope: elements,
+// parameters, and functions before and after the step.
+func (s *Source) modelTerms(a Action, after map[string]string) []string {
 	var list []string
 	for _, sort := range s.Sorts {
 		list = append(list, s.elements(sort.Name)...)
@@ -28,7 +28,7 @@ func (s *Source) questions(a Action, after map[string]string) []string {
 	return list
 }
 
-// applications returns the terms of a function for all elements.
+// applications returns f applied to every tuple of elements.
 func (s *Source) applications(name string, f Symbol) []string {
 	if len(f.Args) == 0 {
 		return []string{name}
@@ -49,14 +49,15 @@ func (s *Source) applications(name string, f Symbol) []string {
 	return list
 }
 
-// counterexample formats the solver's values: a line for each function, without the values false
-// and none. An element has the first of its names.
+// counterexample formats the solver's model, one function per line. It omits the values false and
+// none, and shows each element under its first name.
 func (s *Source) counterexample(answer string) (string, error) {
 	values, err := readValues(answer)
 	if err != nil {
 		return "", err
 	}
-	names := map[string]string{"true": "true", "false": "false"} // the solver's names and our own -> ours, one each
+	// names maps the solver's names and ours to one canonical name per element.
+	names := map[string]string{"true": "true", "false": "false"}
 	rows := rows{null: "false", entries: map[string][]string{}}
 	for _, v := range values {
 		if v.args == nil && strings.Contains(v.head, ".") {
@@ -85,7 +86,7 @@ func readValues(answer string) (list []value, err error) {
 	p := &parser{checker: c, tokens: c.lex(answer), loose: true}
 	for _, pair := range p.term().List {
 		if len(pair.List) != 2 || pair.List[0].List != nil && len(pair.List[0].List) == 0 {
-			p.fail(pair.Line, "want (term value), found %s", pair)
+			p.fail(pair.Line, "malformed value %s: the form is (term value)", pair)
 		}
 		v := value{head: pair.List[0].Symbol, value: pair.List[1].String()}
 		for i, part := range pair.List[0].List {
@@ -104,7 +105,7 @@ func readValues(answer string) (list []value, err error) {
 type rows struct {
 	order   []string
 	entries map[string][]string
-	null    string // the value of none
+	null    string // null is the value of the constant none.
 }
 
 func (r *rows) add(v value, names map[string]string) {

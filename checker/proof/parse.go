@@ -12,10 +12,10 @@ import (
 	"multipaxos/internal/rescue"
 )
 
-// maxSource bounds the memory for an endless file. The proof has a fortieth of it.
+// maxSource limits the size of a source, so that an endless file cannot exhaust memory.
 const maxSource = 1 << 20
 
-// ReadFile reads a proof. Its errors name file and line, what was expected and what was found.
+// ReadFile reads and parses a proof. Syntax errors include the file and line.
 func ReadFile(path string) (*Source, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -27,12 +27,12 @@ func ReadFile(path string) (*Source, error) {
 		return nil, err
 	}
 	if len(text) > maxSource {
-		return nil, fmt.Errorf("%s:1: want a proof of at most %d bytes, found more", path, maxSource)
+		return nil, fmt.Errorf("%s:1: file is larger than %d bytes", path, maxSource)
 	}
 	return Parse(path, string(text))
 }
 
-// Parse reads a proof from text; file is for errors.
+// Parse parses a proof. file is used in error messages.
 func Parse(file, text string) (s *Source, err error) {
 	defer rescue.Caught(&err)
 	c := checker{file: file, sorts: map[string]bool{Bool: true}}
@@ -46,18 +46,18 @@ func Parse(file, text string) (s *Source, err error) {
 	for !p.peek().isEnd() {
 		p.statement()
 	}
-	p.complete()
+	p.validate()
 	return p.source, nil
 }
 
-// parser reads statement after statement. Its methods end at the first mistake: see fail.
+// A parser reads a source statement by statement. It stops at the first error; see fail.
 type parser struct {
 	checker
 	tokens []token
 	source *Source
 	names  scope
-	taken  map[string]int // line on which a name was declared
-	loose  bool           // any symbol is a name, as in a solver's answer
+	taken  map[string]int // taken maps each name to the line of its declaration.
+	loose  bool           // loose accepts any symbol as a name, for the solver's output.
 }
 
 func (p *parser) peek() token { return p.tokens[0] }
@@ -70,8 +70,8 @@ func (p *parser) next() token {
 	return t
 }
 
-// follows takes the word if it comes next.
-func (p *parser) follows(word string) bool {
+// accept consumes the next token if it is word.
+func (p *parser) accept(word string) bool {
 	if p.peek().quoted || p.peek().text != word {
 		return false
 	}
@@ -80,19 +80,19 @@ func (p *parser) follows(word string) bool {
 }
 
 func (p *parser) expect(word string) {
-	if t := p.peek(); !p.follows(word) {
-		p.fail(t.line, "want %s, found %v", word, t)
+	if t := p.peek(); !p.accept(word) {
+		p.fail(t.line, "expected %s before %v", word, t)
 	}
 }
 
-// reserved words of SMT-LIB that look like names.
+// reserved lists the keywords of SMT-LIB that look like names.
 var reserved = []string{"and", "or", "not", "ite", "distinct", "forall", "exists", "true", "false", "let",
 	"match", "par", "xor", Bool}
 
 func (p *parser) word() token {
 	t := p.next()
 	if t.quoted || !name.MatchString(t.text) || t.text[0] == '?' || slices.Contains(reserved, t.text) {
-		p.fail(t.line, "want a name, found %v", t)
+		p.fail(t.line, "%v is not a valid name", t)
 	}
 	return t
 }
@@ -101,7 +101,7 @@ func (p *parser) word() token {
 func (p *parser) declare() string {
 	t := p.word()
 	if line, ok := p.taken[t.text]; ok {
-		p.fail(t.line, "%s was declared on line %d", t.text, line)
+		p.fail(t.line, "%s was already declared on line %d", t.text, line)
 	}
 	p.taken[t.text] = t.line
 	return t.text
@@ -110,7 +110,7 @@ func (p *parser) declare() string {
 func (p *parser) text() string {
 	t := p.next()
 	if !t.quoted || t.text == "" {
-		p.fail(t.line, "want a text in quotes, found %v", t)
+		p.fail(t.line, "missing quoted description before %v", t)
 	}
 	return t.text
 }
@@ -119,27 +119,27 @@ func (p *parser) term() Term {
 	t := p.next()
 	switch {
 	case t.quoted || t.text == "" || t.text == ")":
-		p.fail(t.line, "want a term, found %v", t)
+		p.fail(t.line, "missing term before %v", t)
 	case t.text != "(":
 		if !p.loose && !name.MatchString(t.text) && t.text != "=" && t.text != "=>" {
-			p.fail(t.line, "want a name, found %v", t)
+			p.fail(t.line, "%v is not a valid name", t)
 		}
 		return Term{Symbol: t.text, Line: t.line}
 	}
 	list := Term{List: []Term{}, Line: t.line}
-	for !p.follows(")") {
+	for !p.accept(")") {
 		if p.peek().isEnd() {
-			p.fail(t.line, "want a closing parenthesis, found %v", p.peek())
+			p.fail(t.line, "missing closing parenthesis before %v", p.peek())
 		}
 		list.List = append(list.List, p.term())
 	}
 	return list
 }
 
-// formula reads a term that is true or false.
+// formula reads a Boolean term.
 func (p *parser) formula(s scope) Term {
 	t := p.term()
-	p.want(s, t, Bool)
+	p.checkSort(s, t, Bool)
 	return t
 }
 
@@ -155,7 +155,7 @@ func (p *parser) statement() {
 	read, ok := statements[t.text]
 	if !ok || t.quoted {
 		words := slices.Sorted(maps.Keys(statements))
-		p.fail(t.line, "want one of %s, found %v", strings.Join(words, ", "), t)
+		p.fail(t.line, "unknown statement %[2]v: valid statements are %[1]s", strings.Join(words, ", "), t)
 	}
 	read(t.line)
 }
@@ -169,19 +169,19 @@ func (p *parser) sort(int) {
 func (p *parser) scopeSize(int) {
 	sort, size := p.next(), p.next()
 	if !p.sorts[sort.text] || sort.text == Bool || p.source.Scopes[sort.text] != 0 {
-		p.fail(sort.line, "want a sort without a scope, found %v", sort)
+		p.fail(sort.line, "%v is not a declared sort, or already has a scope", sort)
 	}
 	n, err := strconv.Atoi(size.text)
 	if err != nil || n < 1 || n > 9 {
-		p.fail(size.line, "want a number from 1 to 9, found %v", size)
+		p.fail(size.line, "scope must be a number from 1 to 9, not %v", size)
 	}
 	p.source.Scopes[sort.text] = n
-	if !p.follows("by") {
+	if !p.accept("by") {
 		return
 	}
 	order := p.next()
 	if s := p.names[order.text]; !slices.Equal(s.Args, []string{sort.text, sort.text}) || s.Result != Bool {
-		p.fail(order.line, "want a relation on %s, found %v", sort.text, order)
+		p.fail(order.line, "%[2]v is not a binary relation on %[1]s", sort.text, order)
 	}
 	p.source.Orders[sort.text] = order.text
 }
@@ -195,14 +195,14 @@ func (p *parser) function() Symbol {
 	return s
 }
 
-// params reads (name Sort) ... up to something that is no parenthesis.
+// params reads a sequence of (name Sort).
 func (p *parser) params() []Symbol {
 	var list []Symbol
 	for p.peek().text == "(" && !p.peek().quoted {
 		t := p.term()
 		v := p.variable(t)
 		if _, ok := p.names[v.Name]; ok || slices.ContainsFunc(list, func(o Symbol) bool { return o.Name == v.Name }) {
-			p.fail(t.Line, "%s is declared already", v.Name)
+			p.fail(t.Line, "%s is already declared", v.Name)
 		}
 		list = append(list, v)
 	}
@@ -213,12 +213,12 @@ func (p *parser) define(line int) {
 	d := Define{Symbol: Symbol{Name: p.declare()}, Params: p.params()}
 	for _, v := range d.Params {
 		if v.Args != nil {
-			p.fail(line, "want parameters that are no functions, found %s", v.Name)
+			p.fail(line, "parameter %s of a definition must not be a function", v.Name)
 		}
 		d.Args = append(d.Args, v.Result)
 	}
 	d.Result, d.Text, d.Term = p.sortName(p.term()), p.text(), p.term()
-	p.want(p.names.with(d.Params), d.Term, d.Result)
+	p.checkSort(p.names.with(d.Params), d.Term, d.Result)
 	p.names[d.Name] = d.Symbol
 	p.source.Defines = append(p.source.Defines, d)
 }
@@ -234,7 +234,7 @@ func (p *parser) axiom(line int) {
 
 func (p *parser) init(line int) {
 	if p.source.Init.Line != 0 {
-		p.fail(line, "init is on line %d already", p.source.Init.Line)
+		p.fail(line, "init is already defined on line %d", p.source.Init.Line)
 	}
 	p.source.Init = p.formula(p.names)
 }
@@ -243,16 +243,16 @@ func (p *parser) action(line int) {
 	a := Action{Name: p.declare(), Params: p.params(), Text: p.text(), Line: line}
 	for {
 		switch t := p.peek(); {
-		case p.follows("guard"):
+		case p.accept("guard"):
 			p.guard(&a, t.line)
-		case p.follows("set"):
+		case p.accept("set"):
 			u := p.update(a, t.line)
 			if slices.ContainsFunc(a.Updates, func(o Update) bool { return o.State.Name == u.State.Name }) {
-				p.fail(t.line, "action %s sets %s already", a.Name, u.State.Name)
+				p.fail(t.line, "action %s sets %s twice", a.Name, u.State.Name)
 			}
 			a.Updates = append(a.Updates, u)
 		case len(a.Updates) == 0:
-			p.fail(t.line, "want a set of action %s, found %v", a.Name, t)
+			p.fail(t.line, "action %s needs at least one set statement before %v", a.Name, t)
 		default:
 			p.source.Actions = append(p.source.Actions, a)
 			return
@@ -263,10 +263,10 @@ func (p *parser) action(line int) {
 func (p *parser) guard(a *Action, line int) {
 	t := p.word()
 	if slices.ContainsFunc(a.Guards, func(g Formula) bool { return g.Name == t.text }) {
-		p.fail(t.line, "action %s has a guard %s already", a.Name, t.text)
+		p.fail(t.line, "action %s has two guards named %s", a.Name, t.text)
 	}
 	g := Formula{Name: t.text, Line: line}
-	if p.follows("needs") {
+	if p.accept("needs") {
 		conjunct := p.word()
 		g.Needs = Place{a.Name, conjunct.text, conjunct.line}
 	}
@@ -281,11 +281,11 @@ func (p *parser) update(a Action, line int) Update {
 		i = slices.IndexFunc(p.source.States, func(s Symbol) bool { return s.Name == left.List[0].Symbol })
 	}
 	if i < 0 {
-		p.fail(left.Line, "want (state argument ...), found %s", left)
+		p.fail(left.Line, "cannot set %s: the target must be (variable argument ...)", left)
 	}
 	u := Update{State: p.source.States[i], Args: left.List[1:], Line: line}
 	if len(u.Args) != len(u.State.Args) {
-		p.fail(left.Line, "want %d arguments of %s, found %d", len(u.State.Args), u.State.Name, len(u.Args))
+		p.fail(left.Line, "%[2]s takes %[1]d arguments, not %[3]d", len(u.State.Args), u.State.Name, len(u.Args))
 	}
 	inner := p.names.with(a.Params)
 	for i, arg := range u.Args {
@@ -294,10 +294,10 @@ func (p *parser) update(a Action, line int) Update {
 		}
 	}
 	if len(u.Args) > 0 {
-		p.want(inner, left, u.State.Result)
+		p.checkSort(inner, left, u.State.Result)
 	}
 	u.Term = p.term()
-	p.want(inner, u.Term, u.State.Result)
+	p.checkSort(inner, u.Term, u.State.Result)
 	return u
 }
 
@@ -317,11 +317,11 @@ func (p *parser) conjunct(line int) {
 func (p *parser) goal(line int) {
 	s := p.source
 	g := Formula{Name: p.declare(), Text: p.text(), Line: line}
-	if p.follows("uses") {
+	if p.accept("uses") {
 		for ok := true; ok; ok = p.peek().text != "(" {
 			t := p.word()
 			if _, ok := named(slices.Concat(s.Conjuncts, s.Goals), t.text); !ok {
-				p.fail(t.line, "want a conjunct, found %v", t)
+				p.fail(t.line, "%v is not an earlier conjunct or goal", t)
 			}
 			g.Uses = append(g.Uses, t.text)
 		}
@@ -366,15 +366,15 @@ func (p *parser) variant(line int) {
 	v := Variant{Name: p.declare(), Text: p.text(), Breaks: p.place("breaks"), Line: line}
 	for {
 		switch t := p.peek(); {
-		case p.follows("without"):
+		case p.accept("without"):
 			p.without(&v)
-		case p.follows("in"):
+		case p.accept("in"):
 			a := p.findAction(p.word())
 			at := p.peek()
 			p.expect("set")
 			v.Updates = append(v.Updates, ActionUpdate{a.Name, p.update(a, at.line)})
 		case len(v.Axioms)+len(v.Guards)+len(v.Updates) == 0:
-			p.fail(t.line, "want without or in, found %v", t)
+			p.fail(t.line, "a variant needs at least one without or in clause before %v", t)
 		default:
 			p.source.Variants = append(p.source.Variants, v)
 			return
@@ -387,71 +387,71 @@ func (p *parser) without(v *Variant) {
 	switch kind.text {
 	case "axiom":
 		if !slices.ContainsFunc(p.source.Axioms, func(f Formula) bool { return f.Name == first.text }) {
-			p.fail(first.line, "want an axiom, found %v", first)
+			p.fail(first.line, "unknown axiom %v", first)
 		}
 		v.Axioms = append(v.Axioms, first.text)
 	case "guard":
 		guard, a := p.word(), p.findAction(first)
 		if !slices.ContainsFunc(a.Guards, func(f Formula) bool { return f.Name == guard.text }) {
-			p.fail(guard.line, "want a guard of %s, found %v", a.Name, guard)
+			p.fail(guard.line, "action %s has no guard %v", a.Name, guard)
 		}
 		v.Guards = append(v.Guards, [2]string{a.Name, guard.text})
 	default:
-		p.fail(kind.line, "want axiom or guard, found %v", kind)
+		p.fail(kind.line, "without must be followed by axiom or guard, not %v", kind)
 	}
 }
 
 func (p *parser) findAction(t token) Action {
 	i := slices.IndexFunc(p.source.Actions, func(a Action) bool { return a.Name == t.text })
 	if i < 0 {
-		p.fail(t.line, "want an action, found %v", t)
+		p.fail(t.line, "unknown action %v", t)
 	}
 	return p.source.Actions[i]
 }
 
-// complete makes checks that need the whole source.
-func (p *parser) complete() {
+// validate makes the checks that need the whole source.
+func (p *parser) validate() {
 	s, end := p.source, p.peek().line
 	switch {
 	case s.Init.Line == 0:
-		p.fail(end, "want an init, found none")
+		p.fail(end, "missing init statement")
 	case len(s.Actions) == 0:
-		p.fail(end, "want an action, found none")
+		p.fail(end, "the proof has no action")
 	case len(s.Conjuncts) == 0:
-		p.fail(end, "want a conjunct, found none")
+		p.fail(end, "the proof has no conjunct")
 	case s.Goal.Name == "":
-		p.fail(end, "want a goal, found none")
+		p.fail(end, "the proof has no goal")
 	}
 	for _, sort := range s.Sorts {
 		if s.Scopes[sort.Name] == 0 {
-			p.fail(end, "want a scope of sort %s, found none", sort.Name)
+			p.fail(end, "missing scope for sort %s", sort.Name)
 		}
 	}
 	p.checkHistory()
 	for _, c := range s.Conjuncts {
-		p.known(c.Needs, c.Name)
+		p.checkPlace(c.Needs, c.Name)
 	}
 	for _, v := range s.Variants {
-		p.known(v.Breaks, "")
+		p.checkPlace(v.Breaks, "")
 	}
 	for _, f := range slices.Concat(s.Axioms, s.guards()) {
 		if f.Needs != (Place{}) {
-			p.known(f.Needs, "")
+			p.checkPlace(f.Needs, "")
 		}
 	}
 }
 
-// known checks that an obligation exists, and is not about the conjunct that is left out.
-func (p *parser) known(at Place, without string) {
+// checkPlace checks that an obligation exists, and is not about the omitted conjunct.
+func (p *parser) checkPlace(at Place, without string) {
 	s := p.source
 	_, isGoal := named(s.Goals, at.Conjunct)
 	switch {
 	case at.Action == goalStep && isGoal:
 	case !slices.ContainsFunc(s.Actions, func(a Action) bool { return a.Name == at.Action }):
-		p.fail(at.Line, "want an action, or %s %s, found %v", goalStep, s.Goal.Name, at)
+		p.fail(at.Line, "unknown obligation %v: name an action and a conjunct, or %s %s", at, goalStep, s.Goal.Name)
 	case at.Conjunct == without:
-		p.fail(at.Line, "want another conjunct, found %s", without)
+		p.fail(at.Line, "conjunct %s cannot need itself", without)
 	case !slices.ContainsFunc(s.Conjuncts, func(c Formula) bool { return c.Name == at.Conjunct }):
-		p.fail(at.Line, "want a conjunct, found %s", at.Conjunct)
+		p.fail(at.Line, "unknown conjunct %s", at.Conjunct)
 	}
 }

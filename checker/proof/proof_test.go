@@ -16,7 +16,7 @@ import (
 	"multipaxos/checker/host"
 )
 
-// The proof itself, by a real z3. Everything else in this file is about how it may fail.
+// TestProof runs the real proof with z3. The other tests cover the ways in which a proof can fail.
 func TestProof(t *testing.T) {
 	var out bytes.Buffer
 	require.Equal(t, OK, Check(t.Context(), &out, Options{Source: realProof}), "%s", &out)
@@ -26,7 +26,7 @@ func TestProof(t *testing.T) {
 
 var times = regexp.MustCompile(` +\d+\.\d s`)
 
-// The whole output for a small source, but for the times.
+// The report for a small source must match the golden file, except for the times.
 func TestReport(t *testing.T) {
 	var out bytes.Buffer
 	require.Equal(t, OK, Check(t.Context(), &out, Options{Source: lockProof, Workers: 2}), "%s", &out)
@@ -34,18 +34,18 @@ func TestReport(t *testing.T) {
 	golden(t, filepath.Join("testdata", "lock.golden"), regexp.MustCompile(`z3 [0-9.]+`).ReplaceAllString(text, "z3 X"))
 }
 
-// A claim that does not hold is refuted, and shown.
-func TestRefuted(t *testing.T) {
+// A false claim is refuted with a counterexample.
+func TestFalseClaimIsRefuted(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
-		{"guard Free free", "guard Free true", "FAIL step Acquire OneHolds: want unsat, found sat\n    boss"},
-		{"(= (holds n) (= n boss))", "(holds n)", "FAIL init OneHolds: want unsat, found sat"},
+		{"guard Free free", "guard Free true", "FAIL step Acquire OneHolds: got sat, want unsat\n    boss"},
+		{"(= (holds n) (= n boss))", "(holds n)", "FAIL init OneHolds: got sat, want unsat"},
 		{"goal Exclusion \"Two processes never have the lock.\" (forall ((n Node) (m Node)) (or (= n m) (idle n) (idle m)))",
-			"goal Exclusion \"x\" (not free)", "FAIL goal Exclusion: want unsat, found sat"},
-		{"(forall ((n Node)) (not (above n n)))", "(not (= boss boss))", "FAIL can Acquire: want sat, found unsat"},
+			"goal Exclusion \"x\" (not free)", "FAIL goal Exclusion: got sat, want unsat"},
+		{"(forall ((n Node)) (not (above n n)))", "(not (= boss boss))", "FAIL can Acquire: got unsat, want sat"},
 		{"without guard Acquire Free", "in Acquire set (free) false",
-			"FAIL variant Barge Acquire OneHolds: want sat, found unsat"},
+			"FAIL variant Barge Acquire OneHolds: got unsat, want sat"},
 		{"needs Acquire OneHolds", "needs Release OneHolds",
-			"FAIL drop FreeIsFree Release OneHolds: want sat, found unsat"},
+			"FAIL drop FreeIsFree Release OneHolds: got unsat, want sat"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			require.Contains(t, lock(t), c.old)
@@ -58,7 +58,7 @@ func TestRefuted(t *testing.T) {
 	}
 }
 
-// fakeZ3 puts a shell script in z3's place.
+// fakeZ3 replaces z3 by a shell script.
 func fakeZ3(t *testing.T, script string) {
 	dir := t.TempDir()
 	text := "#!/bin/sh\nif [ \"$1\" = --version ]; then echo 'Z3 version 9.9.9 - 64 bit'; exit; fi\n" + script + "\n"
@@ -66,27 +66,27 @@ func fakeZ3(t *testing.T, script string) {
 	t.Setenv("PATH", dir)
 }
 
-// A solver that is no help is never a pass, whatever way it takes to be none.
-func TestFakeSolver(t *testing.T) {
+// A solver that gives up, crashes or prints garbage never yields a pass.
+func TestFaultySolverNeverPasses(t *testing.T) {
 	for _, c := range []struct {
 		name, script, want string
 		outcome            Outcome
 	}{
-		{"unknown", "echo unknown", "FAIL step Acquire OneHolds: want unsat, found unknown", BadInput},
-		{"timeout", "echo timeout", "FAIL step Acquire OneHolds: want unsat, found timeout", BadInput},
-		{"hangs", "exec /bin/sleep 100", "FAIL step Acquire OneHolds: want unsat, found timeout", BadInput},
-		{"sat", "echo sat", "FAIL step Acquire OneHolds: want unsat, found sat", Violation},
-		{"always unsat", "echo unsat", "FAIL drop FreeIsFree Acquire OneHolds: want sat, found unsat", Violation},
-		{"silent", "", `want unsat, sat, unknown or timeout, found "" (<nil>)`, BadInput},
-		{"garbage", "echo unsatisfiable", `found "unsatisfiable" (<nil>)`, BadInput},
+		{"unknown", "echo unknown", "FAIL step Acquire OneHolds: got unknown, want unsat", BadInput},
+		{"timeout", "echo timeout", "FAIL step Acquire OneHolds: got timeout, want unsat", BadInput},
+		{"hangs", "exec /bin/sleep 100", "FAIL step Acquire OneHolds: got timeout, want unsat", BadInput},
+		{"sat", "echo sat", "FAIL step Acquire OneHolds: got sat, want unsat", Violation},
+		{"always unsat", "echo unsat", "FAIL drop FreeIsFree Acquire OneHolds: got unsat, want sat", Violation},
+		{"silent", "", `z3: unexpected output ""`, BadInput},
+		{"garbage", "echo unsatisfiable", `unexpected output "unsatisfiable"`, BadInput},
 		{"crash", "kill -SEGV $$", "(signal: segmentation fault", BadInput},
-		{"crash after unsat", "echo unsat; kill -SEGV $$", "want unsat and nothing else, found", BadInput},
-		{"unsat with exit code", "echo unsat; exit 1", "want unsat and nothing else, found", BadInput},
-		{"unsat and sat", "echo unsat; echo sat", `want unsat and nothing else, found "unsat sat"`, BadInput},
-		{"error, then unsat", `echo '(error "line 1")'; echo unsat`, `found "(error \"line 1\") unsat"`, BadInput},
-		{"sat with error", `echo sat; echo '(error "line 1")'`, `found "sat (error \"line 1\")"`, BadInput},
+		{"crash after unsat", "echo unsat; kill -SEGV $$", `unexpected output "unsat" (signal`, BadInput},
+		{"unsat with exit code", "echo unsat; exit 1", `unexpected output "unsat" (exit status 1)`, BadInput},
+		{"unsat and sat", "echo unsat; echo sat", `unexpected output "unsat sat"`, BadInput},
+		{"error, then unsat", `echo '(error "line 1")'; echo unsat`, `unexpected output "(error \"line 1\") unsat"`, BadInput},
+		{"sat with error", `echo sat; echo '(error "line 1")'`, `unexpected output "sat (error \"line 1\")"`, BadInput},
 		{"no end", "echo sat; while :; do echo xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx; done",
-			"found", BadInput},
+			"unexpected output", BadInput},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			fakeZ3(t, c.script)
@@ -103,7 +103,7 @@ func TestFakeSolver(t *testing.T) {
 
 func TestNoSolver(t *testing.T) {
 	for _, c := range []struct{ name, script, want string }{
-		{"other program", "echo hello", `--version: want Z3 version ..., found "hello"`},
+		{"other program", "echo hello", `--version: unexpected output "hello"`},
 		{"broken", "echo Z3 version 4.8; exit 3", "exit status 3"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -130,7 +130,7 @@ func TestBadInput(t *testing.T) {
 	fakeZ3(t, "echo unsat")
 	for want, o := range map[string]Options{
 		"error: open none.proof":     {Source: "none.proof"},
-		"want an action, a conjunct": {Source: lockProof, Only: []string{"Acquire", "Nothing"}},
+		`"Nothing" is not an action`: {Source: lockProof, Only: []string{"Acquire", "Nothing"}},
 		"not a directory":            {Source: lockProof, Keep: filepath.Join(lockProof, "below")},
 	} {
 		var out bytes.Buffer
@@ -139,7 +139,7 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
-func TestCancelled(t *testing.T) {
+func TestCheckStopsWhenCancelled(t *testing.T) {
 	begun := filepath.Join(t.TempDir(), "begun")
 	fakeZ3(t, "echo >'"+begun+"'; exec /bin/sleep 100")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -159,8 +159,8 @@ func fileExists(path string) bool {
 	return err == nil
 }
 
-// The files are kept when asked for, one for each obligation, and answer the same by themselves.
-func TestKeep(t *testing.T) {
+// With Keep, each obligation gets its own file and its own z3 process.
+func TestKeepLeavesQueryFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "smt")
 	var out bytes.Buffer
 	require.Equal(t, OK, Check(t.Context(), &out, Options{Source: lockProof, Keep: dir, Show: true}), "%s", &out)
@@ -172,8 +172,8 @@ func TestKeep(t *testing.T) {
 	require.Contains(t, out.String(), "holds'")
 }
 
-// A counterexample names elements, and leaves out what is empty or as it was.
-func TestCounterexample(t *testing.T) {
+// A counterexample names its elements, and omits empty and unchanged values.
+func TestCounterexampleFormat(t *testing.T) {
 	s, err := ReadFile(lockProof)
 	require.NoError(t, err)
 	text, err := s.counterexample(`((Node.1 Node!val!1) (Node.2 Node!val!1) (boss Node!val!1)

@@ -20,9 +20,9 @@ const specDir = "../../spec"
 // A refinementModel is a configuration of spec/proof/Refinement.tla.
 type refinementModel struct {
 	name      string
-	constants string // those that differ from defaultConstants
-	takes     string // an action of the core that must occur
-	walks     int    // 0: exhaustive
+	constants string // constants overrides defaultConstants.
+	takes     string // takes is an action of the core that must occur.
+	walks     int    // walks is the number of random walks; 0 means exhaustive search.
 }
 
 const defaultConstants = `ProtocolInit<-ProposedInit ProtocolNext<-Next Nodes={1,2} Commands<-MCCommands Clients={1}

@@ -17,15 +17,15 @@ type report struct {
 	options  Options
 	terminal bool
 	started  time.Time
-	total    int // obligations of the run
+	total    int // total is the number of obligations.
 	answered int
-	proof    tally // obligations that prove something
-	checks   tally // obligations that show that the proof is not empty
-	row      tally // of the group being printed
+	proof    tally // proof counts the obligations that must be unsat.
+	checks   tally // checks counts those that show that the proof is not vacuous.
+	row      tally // row counts the current group.
 	rowName  string
 	kind     Kind
 	refuted  int
-	open     int // without an answer
+	open     int // open counts obligations without an answer.
 }
 
 // tally counts obligations.
@@ -69,7 +69,7 @@ func (r *report) done(d result) {
 	} else {
 		r.row.add(d)
 	}
-	r.problem(d)
+	r.printFailure(d)
 	if r.terminal {
 		r.printf("%d of %d", r.answered, r.total)
 	}
@@ -128,25 +128,25 @@ func (d result) verdict() string {
 	return "FAIL " + string(d.answer)
 }
 
-// problem prints the problem of a result, and the counterexample.
-func (r *report) problem(d result) {
+// printFailure prints what went wrong, if anything, and the counterexample.
+func (r *report) printFailure(d result) {
 	switch {
 	case d.err != nil:
 		r.open++
 		r.printf("  FAIL %v: %v\n", d.Obligation, d.err)
 	case d.refuted():
 		r.refuted++
-		r.printf("  FAIL %v: want %s, found %s\n", d.Obligation, d.Want, d.answer)
+		r.printf("  FAIL %v: got %s, want %s\n", d.Obligation, d.answer, d.Want)
 	case !d.passed():
 		r.open++
-		r.printf("  FAIL %v: want %s, found %s, after %.1f s\n", d.Obligation, d.Want, d.answer, d.took.Seconds())
+		r.printf("  FAIL %v: got %s, want %s, after %.1f s\n", d.Obligation, d.answer, d.Want, d.took.Seconds())
 	}
 	if d.err == nil && d.values != "" && (r.options.Show || d.Want == Unsat) {
-		r.show(d)
+		r.printCounterexample(d)
 	}
 }
 
-func (r *report) show(d result) {
+func (r *report) printCounterexample(d result) {
 	text, err := r.source.counterexample(d.values)
 	if err != nil {
 		text = err.Error()

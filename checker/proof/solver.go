@@ -3,6 +3,7 @@ package proof
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os/exec"
@@ -18,7 +19,7 @@ type solver struct {
 	version string
 }
 
-// findSolver returns z3, and installs it where it can. The error is a *[host.MissingToolError].
+// findSolver locates z3, installing it if possible. The error is a *[host.MissingToolError].
 func findSolver(ctx context.Context, machine host.Machine) (solver, error) {
 	path, err := machine.Command(ctx, "z3", "z3", "z3 4.8.12 or newer")
 	if err != nil {
@@ -30,7 +31,7 @@ func findSolver(ctx context.Context, machine host.Machine) (solver, error) {
 	}
 	fields := strings.Fields(string(out))
 	if err != nil || len(fields) < 3 || fields[0] != "Z3" || fields[1] != "version" {
-		hint := fmt.Sprintf("--version: want Z3 version ..., found %q (%v)", host.LastLine(out), err)
+		hint := "--version: " + unexpectedOutput(host.LastLine(out), err)
 		return solver{}, &host.MissingToolError{Tool: path, Hint: hint}
 	}
 	return solver{path: path, version: fields[2]}, nil
@@ -58,7 +59,7 @@ func (s solver) ask(ctx context.Context, file string, timeout time.Duration) (An
 	first, rest, _ := strings.Cut(out, "\n")
 	switch answer := Answer(strings.TrimSpace(first)); answer {
 	case Unsat:
-		return plain(answer, rest, err)
+		return acceptUnsat(answer, rest, err)
 	case Sat:
 		if err == nil && !strings.HasPrefix(rest, "(error") {
 			return Sat, rest, nil
@@ -66,29 +67,38 @@ func (s solver) ask(ctx context.Context, file string, timeout time.Duration) (An
 	case Unknown, Timeout:
 		return answer, "", nil
 	}
-	return "", "", fmt.Errorf("z3: want unsat, sat, unknown or timeout, found %q (%v)", shorten(out), err)
+	return "", "", errors.New("z3: " + unexpectedOutput(out, err))
 }
 
-// run returns the output of z3 for a file. The timeout is for each question in it.
+// run returns z3's output for a file. The timeout applies to each query in it.
 func (s solver) run(ctx context.Context, file string, timeout time.Duration) (string, error) {
 	cmd := exec.CommandContext(ctx, s.path, "-smt2", fmt.Sprintf("-t:%d", timeout.Milliseconds()),
 		fmt.Sprintf("rlimit=%d", resourceLimit), file)
-	out := &limited{}
+	out := &limitedBuffer{}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.WaitDelay = time.Second
 	err := cmd.Run()
 	return out.String(), err
 }
 
-// plain accepts an unsat with no other output than the complaint about missing values.
-func plain(answer Answer, rest string, err error) (Answer, string, error) {
+// acceptUnsat accepts an unsat that is followed by nothing, or only by z3's complaint that there is
+// no model to print.
+func acceptUnsat(answer Answer, rest string, err error) (Answer, string, error) {
 	complaint := strings.TrimSpace(rest)
 	noValues := strings.Contains(complaint, "model is not available") && !strings.Contains(complaint, "\n")
 	if complaint == "" && err == nil || noValues {
 		return answer, "", nil
 	}
-	return "", "", fmt.Errorf("z3: want unsat and nothing else, found %q (%v)",
-		shorten(string(answer)+" "+complaint), err)
+	return "", "", errors.New("z3: " + unexpectedOutput(string(answer)+" "+complaint, err))
+}
+
+// unexpectedOutput describes what z3 printed and, if it failed, how it exited.
+func unexpectedOutput(out string, err error) string {
+	text := fmt.Sprintf("unexpected output %q", shorten(out))
+	if err != nil {
+		text += fmt.Sprintf(" (%v)", err)
+	}
+	return text
 }
 
 func shorten(s string) string {
@@ -99,10 +109,10 @@ func shorten(s string) string {
 	return s
 }
 
-// limited keeps the first outputLimit bytes that are written to it.
-type limited struct{ bytes.Buffer }
+// A limitedBuffer fails once it would exceed outputLimit bytes.
+type limitedBuffer struct{ bytes.Buffer }
 
-func (l *limited) Write(b []byte) (int, error) {
+func (l *limitedBuffer) Write(b []byte) (int, error) {
 	if l.Len()+len(b) > outputLimit {
 		return 0, io.ErrShortWrite
 	}

@@ -5,45 +5,45 @@ import (
 	"slices"
 )
 
-// Source is a proof: a protocol, its invariant, and mistakes that must break the proof.
+// A Source is a parsed proof: a protocol, its invariant, and buggy variants that must break it.
 type Source struct {
 	File      string
 	Sorts     []Symbol
-	Scopes    map[string]int    // elements of each sort in a counterexample
-	Orders    map[string]string // a relation in whose order they are numbered
+	Scopes    map[string]int    // Scopes is the number of elements of each sort in a counterexample.
+	Orders    map[string]string // Orders names, per sort, the relation by which elements are numbered.
 	Constants []Symbol
-	States    []Symbol // all variables, including the history variables
-	History   []string // the names of the history variables, on which no action depends
+	States    []Symbol // States lists all variables, including the history variables.
+	History   []string // History names the history variables, on which no action depends.
 	Defines   []Define
 	Axioms    []Formula
 	Init      Term
 	Actions   []Action
 	Conjuncts []Formula
-	Goal      Formula   // the first of Goals
-	Goals     []Formula // the properties that the conjuncts imply
+	Goal      Formula   // Goal is the first of Goals.
+	Goals     []Formula // Goals are the properties that the conjuncts imply.
 	Variants  []Variant
 
-	Abstracted []Symbol // handlers of the specification that are no actions here, and why
+	Abstracted []Symbol // Abstracted lists the specification's handlers that have no action here, and why.
 }
 
-// Formula is a closed term, and an obligation that fails without it. An axiom or a guard may lack
-// the latter.
+// A Formula is a closed term. Needs names an obligation that fails without it, and is optional for
+// an axiom or a guard.
 type Formula struct {
 	Name, Text string
 	Needs      Place
-	Uses       []string // for a goal, the conjuncts and earlier goals that imply it; empty means all conjuncts
+	Uses       []string // Uses lists the conjuncts and earlier goals that imply a goal. Empty means all conjuncts.
 	Term       Term
 	Line       int
 }
 
-// Define is an abbreviation.
+// A Define is a named abbreviation for a term.
 type Define struct {
 	Symbol
 	Params []Symbol
 	Term   Term
 }
 
-// Action is a step: it may happen when all guards hold.
+// An Action is a transition. It is enabled when all its guards hold.
 type Action struct {
 	Name, Text string
 	Params     []Symbol
@@ -52,16 +52,16 @@ type Action struct {
 	Line       int
 }
 
-// Update sets a state for the given arguments.
+// An Update assigns to a state variable at the given arguments.
 type Update struct {
 	State Symbol
-	Args  []Term // a ?variable is any element
+	Args  []Term // Args may contain ?variables, which match any element.
 	Term  Term
 	Line  int
 }
 
-// Place names an obligation: an action preserves a conjunct, or, for the action "goal", the goal
-// follows.
+// A Place names an obligation: that Action preserves Conjunct or, if Action is "goal", that the
+// goal named by Conjunct follows.
 type Place struct {
 	Action, Conjunct string
 	Line             int
@@ -69,16 +69,16 @@ type Place struct {
 
 func (p Place) String() string { return p.Action + " " + p.Conjunct }
 
-// goalStep is the action of the obligation that the invariant implies the goal.
+// goalStep is the Action of a Place that refers to a goal.
 const goalStep = "goal"
 
-// Variant is the protocol with a mistake in it, and the obligation that then fails.
+// A Variant is the protocol with a bug. Breaks names the obligation that must then fail.
 type Variant struct {
 	Name, Text string
 	Breaks     Place
-	Conjuncts  []string    // left out
-	Axioms     []string    // left out
-	Guards     [][2]string // left out: action and guard
+	Conjuncts  []string    // Conjuncts are omitted from the invariant.
+	Axioms     []string    // Axioms are omitted.
+	Guards     [][2]string // Guards are omitted; each is an action and a guard.
 	Updates    []ActionUpdate
 	Line       int
 }
@@ -89,7 +89,7 @@ type ActionUpdate struct {
 	Update Update
 }
 
-// apply returns the proof with the mistake in it.
+// apply returns a copy of s with the variant's bug.
 func (v Variant) apply(s *Source) *Source {
 	changed := *s
 	changed.Axioms = without(s.Axioms, func(name string) bool { return slices.Contains(v.Axioms, name) })
@@ -126,7 +126,7 @@ func named(list []Formula, name string) (Formula, bool) {
 	return list[i], true
 }
 
-// guards are the guards of all actions.
+// guards returns the guards of all actions.
 func (s *Source) guards() (list []Formula) {
 	for _, a := range s.Actions {
 		list = append(list, a.Guards...)

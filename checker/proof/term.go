@@ -12,14 +12,14 @@ import (
 
 // Term is an SMT-LIB term: a symbol, or a list of terms.
 type Term struct {
-	Symbol string // empty for a list
+	Symbol string // Symbol is empty for a list.
 	List   []Term
 	Line   int
 }
 
 func (t Term) String() string { return t.rename(nil) }
 
-// rename writes the term with some symbols replaced.
+// rename formats t with some symbols replaced.
 func (t Term) rename(names map[string]string) string {
 	if t.List == nil {
 		return cmp.Or(names[t.Symbol], t.Symbol)
@@ -31,7 +31,7 @@ func (t Term) rename(names map[string]string) string {
 	return "(" + strings.Join(parts, " ") + ")"
 }
 
-// mentions says whether a symbol of the set occurs in the term.
+// mentions reports whether t contains a key of names.
 func (t Term) mentions(names map[string]string) bool {
 	if t.List == nil {
 		_, ok := names[t.Symbol]
@@ -43,12 +43,12 @@ func (t Term) mentions(names map[string]string) bool {
 // Bool is the sort of truth values, which needs no declaration.
 const Bool = "Bool"
 
-// Symbol is a name with a sort, or a function to one.
+// A Symbol is a declared constant, variable or function.
 type Symbol struct {
 	Name   string
-	Args   []string // sorts; none for a constant
-	Result string   // sort
-	Text   string   // its meaning
+	Args   []string // Args are the sorts of the arguments, if any.
+	Result string   // Result is the sort of the value.
+	Text   string   // Text is the description.
 }
 
 // scope maps names to their declarations.
@@ -62,22 +62,21 @@ func (s scope) with(vars []Symbol) scope {
 	return inner
 }
 
-// checker checks the sorts of terms, so that errors name a line of the source and not of a
-// generated file.
+// A checker type-checks terms, so that errors refer to the source and not to a generated file.
 type checker struct {
 	file  string
 	sorts map[string]bool
 }
 
-// fail ends the reading of a text at its first mistake. Exported functions return the error.
+// fail aborts parsing. The exported function that started it returns the error.
 func (c checker) fail(line int, format string, args ...any) {
 	rescue.Fail(fmt.Errorf("%s:%d: %s", c.file, line, fmt.Sprintf(format, args...)))
 }
 
-// want checks that t is a term of the sort.
-func (c checker) want(s scope, t Term, sort string) {
+// checkSort fails unless t has the given sort.
+func (c checker) checkSort(s scope, t Term, sort string) {
 	if found := c.sortOf(s, t); found != sort {
-		c.fail(t.Line, "want a term of sort %s, found %s of sort %s", sort, t, found)
+		c.fail(t.Line, "%s has sort %s, want %s", t, found, sort)
 	}
 }
 
@@ -89,31 +88,31 @@ func (c checker) sortOf(s scope, t Term) string {
 		return c.apply(s, t, t.Symbol, nil)
 	}
 	if len(t.List) < 2 || t.List[0].List != nil {
-		c.fail(t.Line, "want (name argument ...), found %s", t)
+		c.fail(t.Line, "malformed application %s: the form is (name argument ...)", t)
 	}
 	head, args := t.List[0].Symbol, t.List[1:]
 	switch head {
 	case "and", "or", "=>", "not":
 		if len(args) < 2 && head != "not" || len(args) != 1 && head == "not" {
-			c.fail(t.Line, "want 1 argument of not, at least 2 of and, or and =>, found %d in %s", len(args), t)
+			c.fail(t.Line, "wrong number of arguments in %s: not takes 1; and, or and => take at least 2", t)
 		}
 		for _, arg := range args {
-			c.want(s, arg, Bool)
+			c.checkSort(s, arg, Bool)
 		}
 		return Bool
 	case "=", "distinct":
 		if len(args) != 2 {
-			c.fail(t.Line, "want 2 arguments, found %d in %s", len(args), t)
+			c.fail(t.Line, "%s takes 2 arguments, not %d, in %s", head, len(args), t)
 		}
-		c.want(s, args[1], c.sortOf(s, args[0]))
+		c.checkSort(s, args[1], c.sortOf(s, args[0]))
 		return Bool
 	case "ite":
 		if len(args) != 3 {
-			c.fail(t.Line, "want 3 arguments of ite, found %d in %s", len(args), t)
+			c.fail(t.Line, "ite takes 3 arguments, not %d, in %s", len(args), t)
 		}
-		c.want(s, args[0], Bool)
+		c.checkSort(s, args[0], Bool)
 		sort := c.sortOf(s, args[1])
-		c.want(s, args[2], sort)
+		c.checkSort(s, args[2], sort)
 		return sort
 	case "forall", "exists":
 		c.quantifier(s, t, args)
@@ -124,23 +123,23 @@ func (c checker) sortOf(s scope, t Term) string {
 
 func (c checker) quantifier(s scope, t Term, args []Term) {
 	if len(args) != 2 || len(args[0].List) == 0 {
-		c.fail(t.Line, "want ((variable Sort) ...) and a term, found %s", t)
+		c.fail(t.Line, "malformed quantifier %s: it takes ((variable Sort) ...) and a term", t)
 	}
 	var vars []Symbol
 	for _, v := range args[0].List {
 		symbol := c.variable(v)
 		if _, ok := s[symbol.Name]; ok {
-			c.fail(v.Line, "%s is declared already", symbol.Name)
+			c.fail(v.Line, "%s is already declared", symbol.Name)
 		}
 		vars = append(vars, symbol)
 	}
-	c.want(s.with(vars), args[1], Bool)
+	c.checkSort(s.with(vars), args[1], Bool)
 }
 
 // variable reads (name Sort), or (name (Sort ...) Sort) for a function.
 func (c checker) variable(t Term) Symbol {
 	if len(t.List) < 2 || len(t.List) > 3 || t.List[0].List != nil {
-		c.fail(t.Line, "want (name Sort) or (name (Sort ...) Sort), found %s", t)
+		c.fail(t.Line, "malformed variable %s: the form is (name Sort) or (name (Sort ...) Sort)", t)
 	}
 	v := Symbol{Name: t.List[0].Symbol}
 	if len(t.List) == 3 {
@@ -152,7 +151,7 @@ func (c checker) variable(t Term) Symbol {
 
 func (c checker) sortNames(t Term) (names []string) {
 	if t.List == nil {
-		c.fail(t.Line, "want (Sort ...), found %s", t)
+		c.fail(t.Line, "%s is not a list of sorts", t)
 	}
 	for _, arg := range t.List {
 		names = append(names, c.sortName(arg))
@@ -162,7 +161,7 @@ func (c checker) sortNames(t Term) (names []string) {
 
 func (c checker) sortName(t Term) string {
 	if !c.sorts[t.Symbol] {
-		c.fail(t.Line, "want a sort, found %s", t)
+		c.fail(t.Line, "unknown sort %s", t)
 	}
 	return t.Symbol
 }
@@ -170,13 +169,13 @@ func (c checker) sortName(t Term) string {
 func (c checker) apply(s scope, t Term, head string, args []Term) string {
 	symbol, ok := s[head]
 	if !ok {
-		c.fail(t.Line, "want a name that was declared, found %s", head)
+		c.fail(t.Line, "undeclared name %s", head)
 	}
 	if len(args) != len(symbol.Args) {
-		c.fail(t.Line, "want %d arguments of %s, found %d in %s", len(symbol.Args), head, len(args), t)
+		c.fail(t.Line, "%s takes %d arguments, not %d, in %s", head, len(symbol.Args), len(args), t)
 	}
 	for i, arg := range args {
-		c.want(s, arg, symbol.Args[i])
+		c.checkSort(s, arg, symbol.Args[i])
 	}
 	return symbol.Result
 }

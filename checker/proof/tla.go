@@ -49,7 +49,7 @@ const tlaWidth = 110
 type tlaWriter struct {
 	strings.Builder
 	source *Source
-	sets   map[string]bool // the variables that are sets
+	sets   map[string]bool // sets marks the variables that are translated to sets.
 }
 
 func (w *tlaWriter) line(format string, args ...any) { fmt.Fprintf(w, format+"\n", args...) }
@@ -73,7 +73,7 @@ func (w *tlaWriter) definition(comment, head, body string) {
 	}
 }
 
-// hang puts a prefix before a block of lines, and indents the other lines as far.
+// hang prefixes the first line of block, and indents the others to match.
 func hang(prefix, block string) string {
 	return prefix + strings.ReplaceAll(block, "\n", "\n"+strings.Repeat(" ", len(prefix)))
 }
@@ -391,7 +391,7 @@ func (w *tlaWriter) flat(t Term) string {
 		}
 		return "~" + w.operand(args[0], 3)
 	case "=>":
-		if len(args) > 2 { // it associates to the right
+		if len(args) > 2 { // Implication associates to the right.
 			args = []Term{args[0], {List: append([]Term{{Symbol: head}}, args[1:]...)}}
 		}
 		fallthrough

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTLA(t *testing.T) {
+func TestTranslationToTLA(t *testing.T) {
 	s, err := ReadFile(lockProof)
 	require.NoError(t, err)
 	golden(t, filepath.Join("testdata", "Lock.tla"), s.TLA("Lock"))

@@ -74,14 +74,14 @@ func TestParseRejectsInvalidFiles(t *testing.T) {
 		return strings.Replace(good, old, new, 1)
 	}
 	for name, c := range map[string]struct{ text, want string }{
-		"empty":       {"", "f:1: want a saved run, found an empty file"},
+		"empty":       {"", "f:1: saved run is empty"},
 		"no sections": {"hello\n", "f:1: expected section meta.json, got the end of the file"},
-		"cut":         {good[:len(good)-7], "want a whole last line, found a cut one"},
+		"cut":         {good[:len(good)-7], "file is truncated: the last line has no newline"},
 		"cut in the middle": {good[:strings.Index(good, "-- ladder.txt --")],
 			"expected section ladder.txt, got the end of the file"},
-		"binary": {replace("-- ladder.txt --\n", "-- ladder.txt --\n\xff\n"), "want UTF-8"},
+		"binary": {replace("-- ladder.txt --\n", "-- ladder.txt --\n\xff\n"), "invalid UTF-8"},
 		"too long": {good + strings.Repeat("x", host.MaxText) + "\n",
-			"f:1: want at most 16777216 bytes, found more"},
+			"f:1: file is larger than 16777216 bytes"},
 		"other format": {replace(`"multipaxos-run"`, `"multipaxos-walk"`),
 			line(`{`) + ` unknown format "multipaxos-walk"`},
 		"other version": {replace(`"version": 2,`+"\n  \"title", `"version": 3,`+"\n  \"title"),
@@ -97,7 +97,7 @@ func TestParseRejectsInvalidFiles(t *testing.T) {
 		"unknown act": {replace("\nend\n", "\n4000 jump 1\nend\n"), line("end") + " unknown act"},
 		"number of nodes": {replace("\nmachine kv\nnodes ", "\nmachine kv\nnodes x"),
 			line("nodes") + " nodes must be a non-negative number"},
-		"UTF-16": {"\xff\xfe" + good, "f:1: want UTF-8, found UTF-16"},
+		"UTF-16": {"\xff\xfe" + good, "f:1: file is encoded as UTF-16"},
 	} {
 		_, err := filed.Parse("f", c.text)
 		require.Error(t, err, name)

@@ -181,13 +181,13 @@ func TestParseRejectsInvalidSchedules(t *testing.T) {
 		`f:9: unexpected end of file`:                                           {"end\n", ""},
 		`f:11: unexpected "end" after the end`:                                  {"end\n", "end\nend\n"},
 		`f:10: the position of an act must be a non-negative number, not "en"`:  {"end\n", "en"},
-		`f:1: want UTF-8, found UTF-16: save the file as UTF-8`:                 {"schedule 1", "\xff\xfeschedule 1"},
+		`f:1: file is encoded as UTF-16: save it as UTF-8`:                      {"schedule 1", "\xff\xfeschedule 1"},
 	} {
 		_, err := ParseSchedule("f", strings.Replace(good, edit[0], edit[1], 1))
 		require.ErrorContains(t, err, want)
 	}
 	_, err = ParseSchedule("f", "")
-	require.EqualError(t, err, "f:1: want a schedule, found an empty file")
+	require.EqualError(t, err, "f:1: schedule is empty")
 	_, err = Schedule{}.Run(nil)
 	require.EqualError(t, err, "nodes must be between 1 and 7, not 0")
 }

@@ -1,5 +1,5 @@
 // Package atomicfile replaces files so that readers, and a restart after a crash, see either the
-// old content or the complete new one.
+// old content or the complete new one. It is an implementation detail.
 package atomicfile
 
 import (
@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,6 +25,19 @@ func WriteFile(path string, data []byte, perm fs.FileMode) error {
 // If path is a symbolic link, Write replaces the link's target. Pipes, devices and open descriptors
 // such as /dev/stdout cannot be replaced, so Write streams to them.
 func Write(path string, perm fs.FileMode, write func(io.Writer) error) error {
+	return replace(path, perm, true, write)
+}
+
+// Replace is like Write, but sets permissions as [os.WriteFile] does: an existing file keeps its
+// own, and a new one gets perm less the umask.
+func Replace(path string, perm fs.FileMode, write func(io.Writer) error) error {
+	if info, err := os.Stat(path); err == nil {
+		return Write(path, info.Mode().Perm(), write)
+	}
+	return replace(path, perm, false, write)
+}
+
+func replace(path string, perm fs.FileMode, ignoreUmask bool, write func(io.Writer) error) error {
 	target, replaceable, err := resolve(path)
 	if err != nil {
 		return err
@@ -35,18 +49,23 @@ func Write(path string, perm fs.FileMode, write func(io.Writer) error) error {
 		}
 		return errors.Join(write(file), file.Close())
 	}
-	file, err := os.CreateTemp(filepath.Dir(target), "."+filepath.Base(target)+"-*")
+	// A crash leaves this file behind. The process ID would not be unique across containers.
+	partial := fmt.Sprintf("%s.%d.partial", target, rand.Uint64())
+	file, err := os.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(file.Name())
-	if err = write(file); err == nil {
-		err = errors.Join(file.Chmod(perm), file.Sync())
+	defer os.Remove(partial)
+	if err = write(file); err == nil && ignoreUmask {
+		err = file.Chmod(perm)
+	}
+	if err == nil {
+		err = file.Sync()
 	}
 	if err := errors.Join(err, file.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(file.Name(), target); err != nil {
+	if err := os.Rename(partial, target); err != nil {
 		return err
 	}
 	dir, err := os.Open(filepath.Dir(target))

@@ -69,3 +69,21 @@ func TestStreamsToOpenDescriptor(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "data", string(data))
 }
+
+func TestPermissions(t *testing.T) {
+	t.Chdir(t.TempDir())
+	defer syscall.Umask(syscall.Umask(0o077))
+	empty := func(io.Writer) error { return nil }
+	requirePerm := func(want os.FileMode, why string) {
+		t.Helper()
+		info, err := os.Stat("file")
+		require.NoError(t, err)
+		require.Equal(t, want, info.Mode().Perm(), why)
+	}
+	require.NoError(t, Replace("file", 0o644, empty))
+	requirePerm(0o600, "Replace applies the umask to a new file")
+	require.NoError(t, Write("file", 0o640, empty))
+	requirePerm(0o640, "Write sets the exact permissions")
+	require.NoError(t, Replace("file", 0o644, empty))
+	requirePerm(0o640, "Replace keeps the permissions of an existing file")
+}

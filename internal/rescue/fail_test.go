@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An error of Fail comes back from any depth, and other panics stay panics.
-func TestFail(t *testing.T) {
+// Fail returns its error from any depth, and other panics propagate.
+func TestCaughtReturnsErrorOfFail(t *testing.T) {
 	wrong := errors.New("wrong")
 	depth := func(fail error) (result int, err error) {
 		defer Caught(&err)

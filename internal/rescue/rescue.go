@@ -1,5 +1,5 @@
-// Package rescue turns panics into errors: panics of tested code, with their place, and panics of
-// Fail, which carry an error past many callers.
+// Package rescue turns panics into errors: those of code under test, with a short stack trace, and
+// those of [Fail], with which a parser aborts. It is an implementation detail.
 package rescue
 
 import (
@@ -9,19 +9,19 @@ import (
 	"strings"
 )
 
-// Do calls code that may panic. The error has the functions that led to the panic, without the
-// callers of Do and hidden packages.
+// Do calls a function and returns its panic, if any, as an error with a stack trace. The trace
+// omits the callers of Do, and functions whose names contain one of the hidden strings.
 func Do(call func() error, hidden ...string) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("panic: %v%s", p, where(hidden))
+			err = fmt.Errorf("panic: %v%s", p, stackTrace(hidden))
 		}
 	}()
 	return call()
 }
 
-// where lists the functions between the panic and Do, the innermost first.
-func where(hidden []string) (text string) {
+// stackTrace lists the functions between the panic and Do, innermost first.
+func stackTrace(hidden []string) (text string) {
 	list := make([]uintptr, 64)
 	frames := runtime.CallersFrames(list[:runtime.Callers(3, list)])
 	for shown := 0; shown < 5; {
