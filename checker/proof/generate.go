@@ -237,7 +237,7 @@ func (s *Source) ground(t Term, values map[string]string) Term {
 		connective := map[string]string{"forall": "and", "exists": "or"}[head]
 		return Term{List: append([]Term{{Symbol: connective}}, s.instances(t.List[1].List, t.List[2], values)...)}
 	}
-	g := Term{}
+	g := Term{List: make([]Term, 0, len(t.List))}
 	for _, part := range t.List {
 		g.List = append(g.List, s.ground(part, values))
 	}

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -46,7 +47,8 @@ func TestObligationsAreComplete(t *testing.T) {
 	require.NoError(t, err)
 	count := map[Kind]int{}
 	paths := map[string]bool{}
-	for _, o := range s.Obligations() {
+	obligations := s.Obligations()
+	for _, o := range obligations {
 		count[o.Kind]++
 		paths[o.Path()] = true
 		wantSat := o.Kind == Can || o.Kind == Drop || o.Kind == Mistake
@@ -82,23 +84,17 @@ func TestObligationsAreComplete(t *testing.T) {
 	}
 	require.Equal(t, map[Kind]int{Init: conjuncts, Step: actions * conjuncts, Goal: len(s.Goals), Can: actions + 1,
 		Drop: conjuncts + needed, Mistake: len(s.Variants)}, count)
-	require.Len(t, paths, len(s.Obligations()))
+	require.Len(t, paths, len(obligations))
 }
 
 // Applying a variant must not modify the source.
 func TestVariantDoesNotModifySource(t *testing.T) {
 	s, err := ReadFile(realProof)
 	require.NoError(t, err)
-	before := texts(s)
+	before, err := ReadFile(realProof)
+	require.NoError(t, err)
 	for _, v := range s.Variants {
 		require.NotEqual(t, s, v.apply(s), v.Name)
 	}
-	require.Equal(t, before, texts(s))
-}
-
-func texts(s *Source) (list []string) {
-	for _, o := range s.Obligations() {
-		list = append(list, o.Text)
-	}
-	return list
+	require.True(t, reflect.DeepEqual(before, s), "a variant modified the source")
 }

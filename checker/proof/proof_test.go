@@ -16,12 +16,21 @@ import (
 	"multipaxos/checker/host"
 )
 
-// TestProof runs the real proof with z3. The other tests cover the ways in which a proof can fail.
-func TestProof(t *testing.T) {
+// TestProof runs the real proof with z3, and shows that each action is enabled in some state.
+func TestProof(t *testing.T) { checkRealProof(t, Init, Step, Goal, Can) }
+
+// Omitting any conjunct, axiom or guard, or injecting any listed bug, must give a counterexample.
+func TestMutantsOfProof(t *testing.T) { checkRealProof(t, Drop, Mistake) }
+
+func checkRealProof(t *testing.T, kinds ...Kind) {
+	o := Options{Source: realProof}
+	for _, kind := range kinds {
+		o.Only = append(o.Only, string(kind))
+	}
 	var out bytes.Buffer
-	require.Equal(t, OK, Check(t.Context(), &out, Options{Source: realProof}), "%s", &out)
+	require.Equal(t, OK, Check(t.Context(), &out, o), "%s", &out)
 	require.NotContains(t, out.String(), "FAIL")
-	require.Regexp(t, `\n(\d+) of (\d+) obligations proved, (\d+) of (\d+) counterexamples found`, out.String())
+	require.Regexp(t, `\n\d+ of \d+ obligations proved, [1-9]\d* of \d+ counterexamples found`, out.String())
 }
 
 var times = regexp.MustCompile(` +\d+\.\d s`)
@@ -86,7 +95,7 @@ func TestFaultySolverNeverPasses(t *testing.T) {
 		{"error, then unsat", `echo '(error "line 1")'; echo unsat`, `unexpected output "(error \"line 1\") unsat"`, BadInput},
 		{"sat with error", `echo sat; echo '(error "line 1")'`, `unexpected output "sat (error \"line 1\")"`, BadInput},
 		{"no end", "echo sat; while :; do echo xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx; done",
-			"unexpected output", BadInput},
+			"FAIL step Acquire OneHolds", BadInput},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			fakeZ3(t, c.script)

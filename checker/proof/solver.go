@@ -37,9 +37,10 @@ func findSolver(ctx context.Context, machine host.Machine) (solver, error) {
 	return solver{path: path, version: fields[2]}, nil
 }
 
-// resourceLimit bounds the work of z3 on one obligation. Unlike a timeout, it does not depend on the
-// speed or the load of the machine.
-const resourceLimit = 50_000_000
+// resourceLimit bounds the work of z3 on one obligation. Unlike a timeout, it does not depend on
+// the speed or the load of the machine. It is about ten times what the hardest obligation needs
+// with z3 4.8.12, as "z3 -st" reports it (rlimit-count), which leaves room for other versions.
+const resourceLimit = 30_000_000
 
 // outputLimit exceeds the size of any answer.
 const outputLimit = 4 << 20

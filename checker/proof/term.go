@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"multipaxos/internal/rescue"
 )
@@ -20,15 +19,20 @@ type Term struct {
 func (t Term) String() string { return t.rename(nil) }
 
 // rename formats t with some symbols replaced.
-func (t Term) rename(names map[string]string) string {
+func (t Term) rename(names map[string]string) string { return string(t.appendRenamed(nil, names)) }
+
+func (t Term) appendRenamed(b []byte, names map[string]string) []byte {
 	if t.List == nil {
-		return cmp.Or(names[t.Symbol], t.Symbol)
+		return append(b, cmp.Or(names[t.Symbol], t.Symbol)...)
 	}
-	parts := make([]string, 0, len(t.List))
-	for _, part := range t.List {
-		parts = append(parts, part.rename(names))
+	b = append(b, '(')
+	for i, part := range t.List {
+		if i > 0 {
+			b = append(b, ' ')
+		}
+		b = part.appendRenamed(b, names)
 	}
-	return "(" + strings.Join(parts, " ") + ")"
+	return append(b, ')')
 }
 
 // mentions reports whether t contains a key of names.
