@@ -10,10 +10,10 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
-// accounts is the bank as Jepsen tests it. Its answers say less than those of package bank:
+// accounts models the bank that Jepsen tests. Its responses say less than those of package bank:
 //
 //	transfer 6 1 5   ok, or fail    from account 6 to account 1, unless the balance is too small
-//	read             0=95 1=5       every account that holds something
+//	read             0=95 1=5       every account with a nonzero balance
 type accounts struct {
 	balances table[int64] // without zero balances
 	debts    bool         // balances may be negative

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mutation damages a copy of a history; it reports false when the history has nothing to damage.
+// A mutation corrupts a history. apply reports false if the history has nothing to corrupt.
 type mutation struct {
 	name  string
 	apply func(random *rand.Rand, h *History) bool
@@ -18,7 +18,7 @@ type mutation struct {
 
 var mutations = []mutation{
 	{"none", func(*rand.Rand, *History) bool { return true }},
-	{"other answer", func(random *rand.Rand, h *History) bool { // of another operation
+	{"other answer", func(random *rand.Rand, h *History) bool { // It takes another operation's output.
 		a, b := pick(random, h, Return), pick(random, h, Return)
 		if a < 0 || h.Events[a].Output == h.Events[b].Output {
 			return false
@@ -50,7 +50,7 @@ var mutations = []mutation{
 		h.Events[i].Slot += uint64(random.IntN(3)) + 1
 		return true
 	}},
-	{"swapped decisions", func(random *rand.Rand, h *History) bool { // in the log and in the answers: another order
+	{"swapped decisions", func(random *rand.Rand, h *History) bool { // Both the log and the responses change.
 		a, b := pick(random, h, Decided), pick(random, h, Decided)
 		if a < 0 || a == b {
 			return false
@@ -81,7 +81,7 @@ var mutations = []mutation{
 		h.Events[i] = Event{Kind: Abandon, Time: e.Time, Client: e.Client, Seq: e.Seq}
 		return true
 	}},
-	{"second decision", func(random *rand.Rand, h *History) bool { // in the slot of another
+	{"second decision", func(random *rand.Rand, h *History) bool { // It conflicts with another decision.
 		a, b := pick(random, h, Decided), pick(random, h, Decided)
 		if a < 0 || h.Events[a].Client == h.Events[b].Client && h.Events[a].Seq == h.Events[b].Seq {
 			return false
@@ -107,14 +107,14 @@ var mutations = []mutation{
 		h.Events[i].Client += 100
 		return true
 	}},
-	{"late call", func(random *rand.Rand, h *History) bool { // moved to just before its answer
+	{"late call", func(random *rand.Rand, h *History) bool { // The call moves to just before its response.
 		i := pick(random, h, Return)
 		if i < 0 {
 			return false
 		}
 		return move(h, h.callOf(i), i-1)
 	}},
-	{"early answer", func(random *rand.Rand, h *History) bool { // moved to just after its call
+	{"early answer", func(random *rand.Rand, h *History) bool { // The response moves to just after its call.
 		i := pick(random, h, Return)
 		if i < 0 {
 			return false
@@ -158,10 +158,10 @@ func move(h *History, from, to int) bool {
 	return from != to
 }
 
-// tally counts what the judges said, so that a test in which nothing happens fails.
+// A tally counts the checkers' verdicts, so that a vacuous test fails.
 type tally map[string]int
 
-func (c tally) judge(t *testing.T, h *History, kind string) {
+func (c tally) compareCheckers(t *testing.T, h *History, kind string) {
 	options := Options{Verifier: verifier}
 	certificate, bad := Certificate(h, options)
 	for _, options.KeepPending = range []bool{true, false} {
@@ -187,7 +187,7 @@ func (c tally) judge(t *testing.T, h *History, kind string) {
 	}
 }
 
-// judgeAnswers forgets the slots: the search in time must say what trying all orders says.
+// checkResponses removes the slots, and compares the searches for such histories with brute force.
 func (c tally) checkResponses(t *testing.T, h *History, kind string) {
 	answers := *h
 	answers.Events = slices.DeleteFunc(slices.Clone(h.Events), func(e Event) bool { return e.Kind == Decided })
@@ -207,7 +207,7 @@ func (c tally) checkResponses(t *testing.T, h *History, kind string) {
 			require.NotNil(t, e.smallest, "%s: %s", kind, dump(&answers))
 			require.Equal(t, Violation, search(h.Machine, e.smallest.initial, e.smallest.Operations, time.Minute),
 				"%s: %s", kind, dump(&answers))
-			if e.smallest.initial == initial { // else it begins later
+			if e.smallest.initial == initial { // Otherwise it starts from a later state.
 				requireWriters(t, h.Machine, until(o.operations, e.bad.Return), e.smallest.Operations)
 			}
 			before, _ := relevant(h.Machine, until(o.operations, e.bad.Return-1))
@@ -219,8 +219,8 @@ func (c tally) checkResponses(t *testing.T, h *History, kind string) {
 	c["in time "+verdict.String()]++
 }
 
-// requireWriters checks that a smallest part proves something: whatever left a value that it
-// saw is in it, too.
+// requireWriters checks that a minimal subhistory is a proof: it must contain every write whose
+// value it reads.
 func requireWriters(t *testing.T, machine string, all, smallest []Operation) {
 	tr := traitsOf(machine)
 	if tr.traces == nil {
@@ -252,10 +252,7 @@ func dump(h *History) string {
 }
 
 func TestCheckersAgree(t *testing.T) {
-	histories := 25_000
-	if testing.Short() {
-		histories = 5_000
-	}
+	histories := max(5000, 2**generated)
 	for _, machine := range []string{"bank", "kv"} {
 		t.Run(machine, func(t *testing.T) {
 			t.Parallel()
@@ -268,14 +265,14 @@ func TestCheckersAgree(t *testing.T) {
 					count[m.name+": not applicable"]++
 					continue
 				}
-				count.judge(t, h, m.name)
+				count.compareCheckers(t, h, m.name)
 			}
-			count.check(t)
+			count.requireAllCases(t)
 		})
 	}
 }
 
-// TestCheckersAgreeOnReads moves reads that no slot decided to other states.
+// Reads that bypass the log are moved to earlier and later states.
 func TestCheckersAgreeOnReads(t *testing.T) {
 	count := tally{}
 	random := rand.New(rand.NewPCG(6, 1))
@@ -301,7 +298,7 @@ func TestCheckersAgreeOnReads(t *testing.T) {
 			}
 		}
 		require.NoError(t, Validate(h))
-		count.judge(t, h, kind)
+		count.compareCheckers(t, h, kind)
 	}
 	for _, key := range []string{
 		"none: certificate linearizable", "moved by -2: certificate violation", "moved by 1: certificate violation",
@@ -311,8 +308,8 @@ func TestCheckersAgreeOnReads(t *testing.T) {
 	}
 }
 
-// check requires each mutation, each rule and both verdicts of each judge to have occurred.
-func (c tally) check(t *testing.T) {
+// requireAllCases fails unless each mutation, each rule and both verdicts of each checker occurred.
+func (c tally) requireAllCases(t *testing.T) {
 	for _, m := range mutations {
 		require.Positive(t, c[m.name+": certificate linearizable"]+c[m.name+": certificate violation"], m.name)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// The rows of annotations. The drawing sorts them by text, so each starts with a number.
+// The rows of annotations. Porcupine sorts rows by name, so each starts with a number.
 const (
 	rowWrong     = "0 wrong answer"
 	rowLeader    = "1 leader"
@@ -17,8 +17,8 @@ const (
 	rowNote      = "5 "
 )
 
-// wrongAnswer marks the answer that no order explains.
-func wrongAnswer(report *Report, first, last int64) []porcupine.Annotation {
+// violationMarker marks the response that no order explains.
+func violationMarker(report *Report, first, last int64) []porcupine.Annotation {
 	bad := report.Counterexample
 	if bad == nil || bad.Event < first || bad.Event > last {
 		return nil
@@ -31,11 +31,11 @@ func wrongAnswer(report *Report, first, last int64) []porcupine.Annotation {
 		Description: description, Details: html.EscapeString(bad.String())}}
 }
 
-// annotations draws the notes and decisions between two positions. Bars that reach beyond are cut.
+// annotations returns the notes and decisions between two positions, clipped to that range.
 func (h *History) annotations(first, last int64) []porcupine.Annotation {
 	var all []porcupine.Annotation
-	open := map[string]porcupine.Annotation{} // row -> bar that has begun
-	var rows []string                         // of open, in the order of their beginnings
+	open := map[string]porcupine.Annotation{} // the unfinished bar of each row
+	var rows []string                         // the keys of open, in the order in which the bars began
 	finish := func(row string, end int64) {
 		if bar, begun := open[row]; begun {
 			bar.End = end

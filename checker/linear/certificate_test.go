@@ -8,8 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each rule is broken by the smallest history that breaks it, and the counterexample
-// names the culprit.
+// Each rule has a minimal history that breaks it, and the counterexample must name the culprit.
 func TestCertificateRules(t *testing.T) {
 	for _, test := range []struct {
 		name, text  string

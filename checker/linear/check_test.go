@@ -23,8 +23,8 @@ func check(t *testing.T, h *History, options Options) *Report {
 	return report
 }
 
-// judges lists who judged what, as "judge/scope: verdict".
-func judges(r *Report) []string {
+// checkerVerdicts lists a report's verdicts as "checker/scope: verdict".
+func checkerVerdicts(r *Report) []string {
 	var all []string
 	for _, j := range r.Judgements {
 		all = append(all, j.Judge+"/"+j.Scope+": "+j.Verdict.String())
@@ -32,8 +32,8 @@ func judges(r *Report) []string {
 	return all
 }
 
-// stale makes a read in the middle of a history answer something that never was.
-func stale(h *History) *History {
+// corruptRead makes a read in the middle of a history return a value that was never written.
+func corruptRead(h *History) *History {
 	for i := len(h.Events) / 2; ; i++ {
 		if e := &h.Events[i]; e.Kind == Return && strings.HasPrefix(e.Output, "ok ") &&
 			!strings.Contains(e.Output[3:], " ") {
@@ -67,9 +67,9 @@ func TestCheckSelectsCheckersBySize(t *testing.T) {
 			}
 			require.Equal(t, regexp.MustCompile(`windows of \d+`).ReplaceAllString(strings.Join(want, "\n"),
 				"windows of N"), regexp.MustCompile(`windows of \d+`).ReplaceAllString(
-				strings.Join(judges(report), "\n"), "windows of N"))
+				strings.Join(checkerVerdicts(report), "\n"), "windows of N"))
 
-			report = check(t, stale(h), Options{})
+			report = check(t, corruptRead(h), Options{})
 			require.Equal(t, Violation, report.Verdict, "%v", report)
 			require.False(t, report.Passed())
 			require.Equal(t, RuleOutput, report.Counterexample.Rule)
@@ -79,7 +79,7 @@ func TestCheckSelectsCheckersBySize(t *testing.T) {
 	}
 }
 
-func TestReportReads(t *testing.T) {
+func TestReportFormat(t *testing.T) {
 	h := script(t, "kv 1", `
 call 1 1 put a 1
 decided 1 1 1 put a 1
@@ -120,17 +120,17 @@ func TestNoResponsesIsUnknown(t *testing.T) {
 	require.False(t, report.Passed())
 }
 
-// A search that gives up is Unknown: thirty clients with unanswered transfers are too much for it.
+// A search that gives up is Unknown. Thirty clients with pending transfers exhaust its budget.
 func TestTimeoutIsUnknown(t *testing.T) {
 	h := generate(rand.New(rand.NewPCG(4, 4)), "bank", 600, 30, 10, true)
-	verdict := Porcupine(stale(h), Options{Timeout: 50 * time.Millisecond, KeepPending: true, Verifier: verifier})
+	verdict := Porcupine(corruptRead(h), Options{Timeout: 50 * time.Millisecond, KeepPending: true, Verifier: verifier})
 	require.Equal(t, Unknown, verdict)
 	h.Events = slices.DeleteFunc(h.Events, func(e Event) bool { return e.Kind == Decided })
 	report := check(t, h, Options{Timeout: 50 * time.Millisecond, MaxWidth: 1000})
 	require.NotEqual(t, Linearizable, report.Verdict, "%v", report)
 }
 
-// A judge that errs is found out: here each contradicts another.
+// A contradiction between any two checkers must fail the check.
 func TestDisagreementIsViolation(t *testing.T) {
 	for _, test := range []struct{ certificate, whole, brute Verdict }{
 		{Linearizable, Violation, Unknown},
@@ -142,7 +142,7 @@ func TestDisagreementIsViolation(t *testing.T) {
 		r.decide(test.certificate, test.whole, test.brute)
 		require.NotEmpty(t, r.Disagreement, test)
 		require.False(t, r.Passed())
-		require.Contains(t, r.Reason, "judges disagree")
+		require.Contains(t, r.Reason, "checkers disagree")
 		require.Contains(t, r.String(), "DISAGREEMENT")
 	}
 	r := &Report{Answered: 1, Judgements: []Judgement{{Judge: "porcupine", Verdict: Linearizable}}}
@@ -150,7 +150,7 @@ func TestDisagreementIsViolation(t *testing.T) {
 	require.True(t, r.Passed())
 }
 
-// Every window of a right history is linearizable from its replayed state, and the windows hold
+// Every window of a correct history is linearizable from its replayed state, and the windows cover
 // every executed call.
 func TestWindowsCoverTheHistory(t *testing.T) {
 	for _, machine := range []string{"bank", "kv"} {
@@ -166,8 +166,7 @@ func TestWindowsCoverTheHistory(t *testing.T) {
 	}
 }
 
-// The window around any slot starts from the right state, and holds the operation
-// that is asked for.
+// The window around any slot starts from the replayed state, and contains the requested operation.
 func TestAroundStartsFromTheReplayedState(t *testing.T) {
 	for _, machine := range []string{"bank", "kv"} {
 		h := generate(rand.New(rand.NewPCG(8, 8)), machine, 500, 4, 4, true)
@@ -191,7 +190,7 @@ func BenchmarkCertificate(b *testing.B) {
 		for _, machine := range []string{"bank", "kv"} {
 			b.Run(fmt.Sprintf("%s/%d", machine, calls), func(b *testing.B) {
 				h := benchmarkHistory(machine, calls)
-				Certificate(h, Options{Verifier: verifier}) // verify the deposits
+				Certificate(h, Options{Verifier: verifier}) // This fills the signature cache.
 				b.ReportAllocs()
 				for b.Loop() {
 					if verdict, bad := Certificate(h, Options{Verifier: verifier}); verdict != Linearizable {
@@ -203,8 +202,8 @@ func BenchmarkCertificate(b *testing.B) {
 	}
 }
 
-// BenchmarkAnswers judges histories without slots.
-func BenchmarkAnswers(b *testing.B) {
+// BenchmarkResponses checks histories without slots.
+func BenchmarkResponses(b *testing.B) {
 	for _, size := range []struct {
 		machine        string
 		calls, clients int

@@ -8,7 +8,7 @@ import (
 	"multipaxos/impl/kv"
 )
 
-// A cluster answers a read from an old state: a write was acknowledged before the read was called.
+// A cluster serves a stale read: a write was acknowledged before the read was invoked.
 func ExampleCertificate() {
 	r := linear.NewRecorder(linear.Header{Machine: "kv", Initial: kv.New().Snapshot(), Nodes: []string{"N1", "N2"}})
 	r.Call(1*time.Millisecond, 1, 1, "N1", kv.Put("x", "new"))
@@ -33,7 +33,7 @@ func ExampleCertificate() {
 	//   found      "refused unknown-key x"
 }
 
-// tickets is a model: a counter that gives out rising numbers.
+// tickets models a counter that hands out increasing numbers.
 type tickets int
 
 func (t *tickets) Apply(string) string { *t++; return fmt.Sprint(int(*t)) }
@@ -44,8 +44,7 @@ func (t *tickets) Restore(snapshot string) error {
 	return err
 }
 
-// Two clients of a system of one's own got the same ticket. No slots are needed: the
-// answers are judged.
+// Two clients of a custom system got the same ticket. The history needs no slots.
 func ExampleDefine() {
 	linear.Define("tickets", func() linear.Machine { return new(tickets) })
 
@@ -53,7 +52,7 @@ func ExampleDefine() {
 	for range 2 {
 		client := r.Client("")
 		client.Call("take")
-		client.Return("1") // what the system answered
+		client.Return("1") // the system's actual response
 	}
 
 	report, err := linear.Check(r.History(), linear.Options{})

@@ -28,8 +28,8 @@ const (
 
 // Limits of a file, which bound the memory of Read.
 const (
-	MaxLine   = 1 << 20    // bytes of a line, without its newline
-	MaxEvents = 10_000_000 // events of a history
+	MaxLine   = 1 << 20 // MaxLine is in bytes, without the newline.
+	MaxEvents = 10_000_000
 )
 
 // A field is a member of a line's JSON object. Fields are written in this order.
@@ -248,13 +248,13 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 	line, err := r.ReadSlice('\n')
 	switch {
 	case err == bufio.ErrBufferFull:
-		return nil, fmt.Errorf("line of more than %d bytes", MaxLine)
+		return nil, fmt.Errorf("line is longer than %d bytes", MaxLine)
 	case err == io.EOF && len(line) > 0:
-		return nil, fmt.Errorf("cut last line: no newline after %.60q", line)
+		return nil, fmt.Errorf("file is truncated: no newline after %.60q", line)
 	case err != nil:
 		return nil, err
 	case bytes.HasPrefix(line, []byte("\xff\xfe")) || bytes.HasPrefix(line, []byte("\xfe\xff")):
-		return nil, errors.New("line is not UTF-8 but UTF-16: save the file as UTF-8")
+		return nil, errors.New("file is encoded as UTF-16: save it as UTF-8")
 	case !utf8.Valid(line):
 		return nil, errors.New("line is not UTF-8")
 	}
@@ -273,10 +273,10 @@ func (h *History) readEvent(line []byte, version int) error {
 		}
 	}
 	if version != VersionWithoutSlots && withoutSlot(e) {
-		return errors.New(`missing field "slot" of return, which only version 2 may leave out`)
+		return errors.New(`return has no "slot" field, which is optional only in version 2`)
 	}
 	if version != VersionWithReads && isRead(e) {
-		return errors.New(`field "before" of return, which only version 3 has`)
+		return errors.New(`return has a "before" field, which requires version 3`)
 	}
 	h.Events = append(h.Events, e)
 	return nil
@@ -306,8 +306,8 @@ func (h *History) readHeader(line []byte) (version int, err error) {
 	}
 	o.end()
 	if head.Format != Format || head.Version < Version || head.Version > VersionWithReads {
-		fail("want format %q version %d to %d, found %.60q version %d", Format, Version, VersionWithReads,
-			head.Format, head.Version)
+		fail("unsupported format %.60q version %d: this program reads %q versions %d to %d", head.Format,
+			head.Version, Format, Version, VersionWithReads)
 	}
 	h.Header = Header{head.Machine, head.Initial, head.Nodes, head.Seed, head.Run}
 	return head.Version, nil
@@ -328,7 +328,7 @@ func newObject(line []byte) object {
 
 func (o object) check(err error) {
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
-		err = errors.New("want an object, found the end of the line")
+		err = errors.New("incomplete JSON object")
 	}
 	rescue.Check(err)
 }
@@ -339,13 +339,13 @@ func (o object) next() json.Token {
 	return token
 }
 
-// read calls member after each key. It must consume the value.
+// read parses an object. It calls member after each key, which must consume the value.
 func (o object) read(member func(key string)) {
 	if token := o.next(); token != json.Delim('{') {
-		fail("want an object, found %.60q", fmt.Sprint(token))
+		fail("%.60q is not a JSON object", fmt.Sprint(token))
 	}
 	for o.More() {
-		member(o.next().(string)) // encoding/json lets only strings be keys
+		member(o.next().(string)) // An object key is always a string.
 	}
 	o.next()
 }
@@ -360,7 +360,7 @@ func (o object) texts() map[string]string {
 		token := o.next()
 		text, ok := token.(string)
 		if !ok {
-			fail("want a string, found %v", token)
+			fail("field %.60q must be a string, not %v", key, token)
 		}
 		texts[key] = text
 	})
@@ -371,7 +371,7 @@ func (o object) value(key string, to any) {
 	var raw json.RawMessage
 	o.check(o.Decode(&raw))
 	if string(raw) == "null" {
-		fail("field %q: null is no value", key)
+		fail("field %q must not be null", key)
 	}
 	if err := json.Unmarshal(raw, to); err != nil {
 		fail("field %q: %w", key, err)
@@ -380,7 +380,7 @@ func (o object) value(key string, to any) {
 
 func (o object) end() {
 	if token, err := o.Token(); err != io.EOF {
-		fail("want the end of the line, found %.60q", fmt.Sprint(token))
+		fail("unexpected %.60q after the JSON object", fmt.Sprint(token))
 	}
 }
 
@@ -398,7 +398,7 @@ func parseEvent(line []byte) (e Event, err error) {
 		}
 		seen[f] = true
 		if token := o.next(); !e.set(field(f), token) {
-			fail("field %q: want %s, found %.60q", key, field(f).wants(), fmt.Sprint(token))
+			fail("field %q must be %s, not %.60q", key, field(f).typeName(), fmt.Sprint(token))
 		}
 	})
 	o.end()
@@ -407,7 +407,7 @@ func parseEvent(line []byte) (e Event, err error) {
 			fail("return names slot 0: slots start at 1")
 		}
 		if seen[fieldSlot] && seen[fieldBefore] {
-			fail("return names its slot, and one before which it was given")
+			fail("return has both \"slot\" and \"before\"")
 		}
 		seen[fieldSlot], seen[fieldBefore] = true, true // Both are optional.
 	}
@@ -438,14 +438,14 @@ func (e *Event) set(f field, token json.Token) bool {
 	return err == nil
 }
 
-func (f field) wants() string {
+func (f field) typeName() string {
 	switch f {
 	case fieldEvent:
 		return "call, return, retry, abandon, decided or note"
 	case fieldTime:
-		return "an integer of nanoseconds"
+		return "an integer number of nanoseconds"
 	case fieldClient, fieldSeq, fieldSlot, fieldBefore:
-		return "an integer of at least 0"
+		return "a non-negative integer"
 	}
 	return "a string"
 }
@@ -465,6 +465,6 @@ func checkFields(kind Kind, seen [fieldCount]bool) {
 		seen[f] = false
 	}
 	if f := slices.Index(seen[:], true); f >= 0 {
-		fail("field %q does not belong to %v", fieldNames[f], kind)
+		fail("field %q is not allowed in %v", fieldNames[f], kind)
 	}
 }

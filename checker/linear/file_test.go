@@ -37,8 +37,8 @@ func TestWriteReadRoundTrip(t *testing.T) {
 	}
 }
 
-// Both parsers agree on every line that the fast one accepts, and it accepts nearly all
-// that Write wrote.
+// The fast parser accepts what Write wrote, and agrees with the strict parser on every line that it
+// accepts.
 func TestFastParserAgreesWithTheStrictOne(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	accepted, refused, changed := 0, 0, 0
@@ -100,37 +100,37 @@ func TestReadRejectsInvalidInput(t *testing.T) {
 		name, file, message string
 	}{
 		{"empty file", "", "f:1: empty file"},
-		{"no newline after the header", goodHeader, "f:1: cut last line"},
-		{"cut last line", goodHeader + "\n" + call + "\n" + call[:20], "f:3: cut last line"},
-		{"cut in an object", goodHeader + "\n" + call[:20] + "\n", "f:2: want an object, found the end of the line"},
+		{"no newline after the header", goodHeader, "f:1: file is truncated"},
+		{"cut last line", goodHeader + "\n" + call + "\n" + call[:20], "f:3: file is truncated"},
+		{"cut in an object", goodHeader + "\n" + call[:20] + "\n", "f:2: incomplete JSON object"},
 		{"binary", "\x7fELF\x02\x01\x00\xff\n", "f:1: line is not UTF-8"},
-		{"binary later", goodHeader + "\n\xfe\xff\n", "f:2: line is not UTF-8"},
+		{"binary later", goodHeader + "\n\xfe\xfd\n", "f:2: line is not UTF-8"},
 		{"no header", call + "\n", `f:1: header: unknown or duplicate field "event"`},
 		{"other format", strings.Replace(goodHeader, "multipaxos-history", "multipaxos-trace", 1) + "\n",
-			`found "multipaxos-trace" version 1`},
+			`unsupported format "multipaxos-trace" version 1`},
 		{"other version", strings.Replace(goodHeader, `"version":1`, `"version":4`, 1) + "\n",
-			"found \"multipaxos-history\" version 4"},
+			"unsupported format \"multipaxos-history\" version 4"},
 		{"return without a slot", goodHeader + "\n" + call + "\n" + answer + "\n",
-			`f:3: missing field "slot" of return, which only version 2`},
+			`f:3: return has no "slot" field`},
 		{"return of slot 0", goodHeader + "\n" + call + "\n" +
 			strings.Replace(answer, `"seq":1`, `"seq":1,"slot":0`, 1) + "\n", `f:3: return names slot 0`},
-		{"UTF-16", "\xff\xfe{\x00\"\x00\n\x00", "f:1: line is not UTF-8 but UTF-16"},
-		{"header twice a key", strings.Replace(goodHeader, `"seed":7`, `"seed":7,"seed":8`, 1) + "\n",
+		{"UTF-16", "\xff\xfe{\x00\"\x00\n\x00", "f:1: file is encoded as UTF-16"},
+		{"duplicate key in header", strings.Replace(goodHeader, `"seed":7`, `"seed":7,"seed":8`, 1) + "\n",
 			`duplicate field "seed"`},
-		{"header run twice a key", strings.Replace(goodHeader, `"commit":"abc"`, `"commit":"abc","commit":"d"`, 1) +
+		{"duplicate key in run", strings.Replace(goodHeader, `"commit":"abc"`, `"commit":"abc","commit":"d"`, 1) +
 			"\n", `duplicate field "commit"`},
 		{"header run not a string", strings.Replace(goodHeader, `"commit":"abc"`, `"commit":1`, 1) + "\n",
-			"want a string, found 1"},
+			`field "commit" must be a string, not 1`},
 		{"header unknown field", strings.Replace(goodHeader, `"seed":7`, `"seed":7,"color":8`, 1) + "\n",
 			`field "color"`},
 		{"header other case", strings.Replace(goodHeader, `"seed"`, `"Seed"`, 1) + "\n", `field "Seed"`},
 		{"header without a field", strings.Replace(goodHeader, `"seed":7,`, ``, 1) + "\n", `missing field "seed"`},
-		{"header null", strings.Replace(goodHeader, `"seed":7`, `"seed":null`, 1) + "\n", "null is no value"},
-		{"header and more", goodHeader + "{}\n", "want the end of the line"},
-		{"header is a list", "[]\n", "want an object"},
+		{"header null", strings.Replace(goodHeader, `"seed":7`, `"seed":null`, 1) + "\n", "must not be null"},
+		{"header and more", goodHeader + "{}\n", "after the JSON object"},
+		{"header is a list", "[]\n", "is not a JSON object"},
 		{"blank line", goodHeader + "\n\r\n\n" + call + "\n", "f:2: blank line: only the last lines may be blank"},
-		{"blank first line", "\n" + goodHeader + "\n", "f:1: header: want an object"},
-		{"two objects", goodHeader + "\n" + call + call + "\n", "f:2: want the end of the line"},
+		{"blank first line", "\n" + goodHeader + "\n", "f:1: header: incomplete JSON object"},
+		{"two objects", goodHeader + "\n" + call + call + "\n", `f:2: unexpected "{" after the JSON object`},
 		{"second header", goodHeader + "\n" + goodHeader + "\n", `f:2: unknown field "format"`},
 		{"duplicate key", goodHeader + "\n" + strings.Replace(call, `"seq":1`, `"seq":1,"seq":1`, 1) + "\n",
 			`f:2: duplicate field "seq"`},
@@ -143,25 +143,25 @@ func TestReadRejectsInvalidInput(t *testing.T) {
 		{"no time", goodHeader + "\n" + strings.Replace(call, `"time":1,`, ``, 1) + "\n",
 			`f:2: missing field "event" or "time"`},
 		{"field of another kind", goodHeader + "\n" + strings.Replace(call, `"seq":1`, `"seq":1,"slot":1`, 1) + "\n",
-			`f:2: field "slot" does not belong to call`},
+			`f:2: field "slot" is not allowed in call`},
 		{"unknown event", goodHeader + "\n" + strings.Replace(call, `"call"`, `"cell"`, 1) + "\n",
-			`want call, return, retry, abandon, decided or note, found "cell"`},
+			`must be call, return, retry, abandon, decided or note, not "cell"`},
 		{"NaN", goodHeader + "\n" + strings.Replace(call, `"time":1`, `"time":NaN`, 1) + "\n",
 			"f:2: invalid character 'N'"},
 		{"fraction", goodHeader + "\n" + strings.Replace(call, `"time":1`, `"time":1.5`, 1) + "\n",
-			`want an integer of nanoseconds, found "1.5"`},
+			`must be an integer number of nanoseconds, not "1.5"`},
 		{"negative", goodHeader + "\n" + strings.Replace(call, `"seq":1`, `"seq":-1`, 1) + "\n",
-			`field "seq": want an integer of at least 0, found "-1"`},
+			`field "seq" must be a non-negative integer, not "-1"`},
 		{"too large", goodHeader + "\n" + strings.Replace(call, `"seq":1`, `"seq":18446744073709551616`, 1) + "\n",
-			`field "seq": want an integer`},
+			`field "seq" must be a non-negative integer`},
 		{"number as string", goodHeader + "\n" + strings.Replace(call, `"seq":1`, `"seq":"1"`, 1) + "\n",
-			`field "seq": want an integer`},
+			`field "seq" must be a non-negative integer`},
 		{"string as number", goodHeader + "\n" + strings.Replace(call, `"N1"`, `1`, 1) + "\n",
-			`field "node": want a string, found "1"`},
-		{"null", goodHeader + "\n" + strings.Replace(call, `"N1"`, `null`, 1) + "\n", `field "node": want a string`},
-		{"nested", goodHeader + "\n" + strings.Replace(call, `"N1"`, `{}`, 1) + "\n", `field "node": want a string`},
+			`field "node" must be a string, not "1"`},
+		{"null", goodHeader + "\n" + strings.Replace(call, `"N1"`, `null`, 1) + "\n", `field "node" must be a string`},
+		{"nested", goodHeader + "\n" + strings.Replace(call, `"N1"`, `{}`, 1) + "\n", `field "node" must be a string`},
 		{"long line", goodHeader + "\n" + strings.Repeat("x", MaxLine+1) + "\n",
-			fmt.Sprintf("f:2: line of more than %d bytes", MaxLine)},
+			fmt.Sprintf("f:2: line is longer than %d bytes", MaxLine)},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			_, err := Read(strings.NewReader(test.file), "f")
@@ -189,7 +189,7 @@ func TestReadAcceptsCRLFAndBOM(t *testing.T) {
 	}
 }
 
-// Reads that no slot decided say before which slot they were answered: that is another version.
+// A read that bypasses the log names the slot before which it ran. That needs format version 3.
 func TestHistoriesWithReads(t *testing.T) {
 	g := newGenerator(rand.New(rand.NewPCG(1, 1)), Header{Machine: "kv", Initial: "kv 1"}, 3, 2, true)
 	for g.reads = true; g.step(100); {
@@ -212,7 +212,7 @@ func TestHistoriesWithReads(t *testing.T) {
 	}
 }
 
-// Clients of a real cluster know no slots. Such a history is another version of the format.
+// Clients of a real cluster do not know slots. Such a history needs format version 2.
 func TestHistoriesWithoutSlots(t *testing.T) {
 	for _, machine := range []string{"bank", "kv"} {
 		h := generate(rand.New(rand.NewPCG(1, 1)), machine, 100, 3, 3, true)
@@ -225,12 +225,12 @@ func TestHistoriesWithoutSlots(t *testing.T) {
 		require.Equal(t, h, read)
 
 		report := check(t, h, Options{})
-		require.Contains(t, judges(report), "certificate/whole history: linearizable", "the log knows the slots")
+		require.Contains(t, checkerVerdicts(report), "certificate/whole history: linearizable", "the log knows the slots")
 		h.Events = slices.DeleteFunc(h.Events, func(e Event) bool { return e.Kind == Decided })
 		report = check(t, h, Options{})
 		require.True(t, report.Passed(), report)
 		require.NotContains(t, report.String(), "certificate")
-		report = check(t, stale(h), Options{})
+		report = check(t, corruptRead(h), Options{})
 		require.Equal(t, Violation, report.Verdict, report)
 	}
 	h := script(t, "kv 1", "call 1 1 get a\nnoop 1\nreturn 1 1 0 refused unknown-key a")
@@ -247,13 +247,13 @@ func forgetSlots(h *History) {
 	}
 }
 
-// endless gives x forever.
+// endless is a reader that never ends.
 type endless struct{ read int }
 
 func (e *endless) Read(p []byte) (int, error) {
 	e.read += len(p)
 	if e.read > 100<<20 {
-		return 0, errors.New("read on and on")
+		return 0, errors.New("the reader was not stopped after 100 MiB")
 	}
 	for i := range p {
 		p[i] = 'x'
@@ -267,7 +267,7 @@ func TestReadOfAnEndlessLineIsBounded(t *testing.T) {
 	source := &endless{}
 	_, err := Read(source, "f")
 	runtime.ReadMemStats(&after)
-	require.ErrorContains(t, err, "f:1: line of more than")
+	require.ErrorContains(t, err, "f:1: line is longer than")
 	require.Less(t, source.read, 4*MaxLine)
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(8*MaxLine))
 }

@@ -1,13 +1,14 @@
 package linear
 
 import (
+	"errors"
 	"fmt"
 	"html/template"
 	"io"
 	"strings"
 )
 
-// banner is the text above porcupine's drawing.
+// A banner is the text above Porcupine's visualization.
 type banner struct {
 	Story
 	Report  *Report
@@ -15,7 +16,8 @@ type banner struct {
 	Clients []uint64 // by row
 }
 
-// Class is the colour. A failure of the run counts even if its clients saw nothing wrong.
+// Class returns the banner's CSS class. A failed run is "bad" even if its clients saw nothing
+// wrong.
 func (b banner) Class() string {
 	switch {
 	case b.Failure != "" || b.Report.Verdict == Violation:
@@ -26,9 +28,9 @@ func (b banner) Class() string {
 	return "unknown"
 }
 
-// Names are the clients' names.
+// Names returns the clients' names.
 func (b banner) Names() []string {
-	names := []string{} // never null, for the script
+	names := []string{} // The script needs an array, not null.
 	for _, client := range b.Clients {
 		names = append(names, fmt.Sprintf("c%d", client))
 	}
@@ -43,13 +45,13 @@ func (b banner) Shown() string {
 	return fmt.Sprintf("%v of %d are drawn", b.Window, b.Report.Slots)
 }
 
-// frame adds to porcupine's page a banner, the clients' names, and porcupine's licence.
+// frame adds a banner, the clients' names and Porcupine's licence to Porcupine's page.
 func frame(w io.Writer, drawing string, b banner) error {
 	head, rest, found := strings.Cut(drawing, "</head>")
 	open, body, opened := strings.Cut(rest, "<body>")
 	body, end, closed := strings.Cut(body, "</body>")
 	if !found || !opened || !closed {
-		return fmt.Errorf("porcupine: want a page with a head and a body, found another")
+		return errors.New("cannot add the banner: Porcupine's page has no head or no body")
 	}
 	for _, part := range []struct {
 		text string

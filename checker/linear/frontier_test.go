@@ -11,12 +11,12 @@ import (
 	"multipaxos/impl/bank"
 )
 
-// TestConfigurations holds that a set has one as good for each configuration that was added, and
-// none that another makes needless.
-func TestConfigurations(t *testing.T) {
+// The set must dominate every configuration that was added, and no member may be dominated by an
+// earlier one.
+func TestConfigurationSetDropsDominated(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	pending := set{0b1100}
-	needless := func(x configuration, others []configuration) bool {
+	dominated := func(x configuration, others []configuration) bool {
 		return slices.ContainsFunc(others, func(y configuration) bool {
 			return y.state == x.state && y.done.minus(pending) == x.done.minus(pending) && y.done.within(x.done)
 		})
@@ -31,18 +31,18 @@ func TestConfigurations(t *testing.T) {
 			added = append(added, x)
 		}
 		for _, x := range added {
-			require.True(t, needless(x, c.items), "%v is lost: found %v", x, c.items)
+			require.True(t, dominated(x, c.items), "%v is not dominated by any of %v", x, c.items)
 		}
 		for i, x := range c.items {
-			require.False(t, needless(x, c.items[:i]), "%v is needless: found %v", x, c.items)
+			require.False(t, dominated(x, c.items[:i]), "%v is dominated by an earlier member of %v", x, c.items)
 		}
 		largest = max(largest, len(c.items))
 	}
 	require.Greater(t, largest, 2*few)
 }
 
-// TestRelatedKeysAreTransitive has money reach an account by way of another. The first
-// transfer shares no account with the read.
+// Money reaches an account through another one, so the first transfer shares no account with the
+// read.
 func TestRelatedKeysAreTransitive(t *testing.T) {
 	initial, err := newState("bank", initialSnapshot("bank", 3), verifier)
 	require.NoError(t, err)
@@ -61,7 +61,7 @@ func TestRelatedKeysAreTransitive(t *testing.T) {
 	require.Equal(t, "ok 30", operations[2].Output)
 }
 
-// TestStateCacheIsBounded holds that a search does not remember each state of a long history.
+// A search must not retain every state of a long history.
 func TestStateCacheIsBounded(t *testing.T) {
 	h := generate(rand.New(rand.NewPCG(1, 2)), "bank", 50, 2, 3, false)
 	f := newFrontier("bank", h.initial(verifier), parse(h).operations, effortOf(time.Minute))

@@ -15,7 +15,7 @@ import (
 	"multipaxos/impl/kv"
 )
 
-// teller signs the deposits of the tests; all tests share what was verified.
+// teller signs the tests' deposits. All tests share one cache of verified signatures.
 var (
 	teller   = bank.TellerKey(1)
 	verifier = bank.NewVerifier(1 << 12)
@@ -65,21 +65,20 @@ func script(t *testing.T, initial, text string) *History {
 	return r.History()
 }
 
-// generator plays a correct cluster: calls, decisions, late duplicates, no-ops, answers,
-// clients that give up.
+// A generator simulates a correct cluster, with late duplicates, no-ops and abandoned calls.
 type generator struct {
 	random   *rand.Rand
 	recorder *Recorder
 	machine  state
 	clients  []client
 	last     map[uint64]uint64 // client -> last seq executed
-	late     []Operation       // given up undecided
+	late     []Operation       // abandoned calls that may still be decided
 	keys     int
 	slot     uint64
 	calls    int
 	faults   bool
-	reads    bool    // some answers need no slot
-	sample   *sample // of operations; nil: those of bank and kv
+	reads    bool    // some reads bypass the log
+	sample   *sample // the source of operations; nil for bank and kv
 }
 
 type client struct {

@@ -106,11 +106,11 @@ func (h *History) Where(i int) string {
 	return fmt.Sprintf("%s:%d", cmp.Or(line.File, h.Name, "history"), line.Number)
 }
 
-// Recorder collects the history of a live run in memory. Several goroutines may use it at the same
-// time: the order in which they record is real time, so they record a call before they send it, and
-// an answer after it came. It checks nothing; Validate does.
+// A Recorder collects the history of a live run in memory. It is safe for concurrent use. The order
+// of its events is taken as real time, so record a call before sending it, and a response after
+// receiving it. It does not check the events; [Validate] does.
 //
-// A client that counts its own calls uses Call and Return of the Recorder; any other is a Client.
+// Use [Recorder.Client], or Call and Return directly if the client numbers its own calls.
 type Recorder struct {
 	mutex   sync.Mutex
 	header  Header

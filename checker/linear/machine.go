@@ -13,13 +13,13 @@ import (
 	"multipaxos/impl/kv"
 )
 
-// Machine is a model: it answers operations one after the other, as a correct system would. A state
-// machine that a cluster replicates is its own model.
+// A Machine is a sequential model: it executes operations one at a time, as a correct system would.
+// A replicated state machine is its own model.
 //
-// A machine may have more methods. They make searches faster:
+// These optional methods make searches faster:
 //
 //	ReadOnly(input string) bool   the operation never changes the state
-//	Key(input string) string      operations with different keys have nothing to do with each other
+//	Key(input string) string      operations with different keys are independent
 type Machine interface {
 	// Apply executes an operation deterministically, and returns its response.
 	Apply(input string) (output string)
@@ -36,7 +36,7 @@ func Define(name string, machine func() Machine) {
 	defer defined.Unlock()
 	kind := reflect.TypeOf(machine())
 	if t, taken := machines[name]; taken && t.kind != kind {
-		panic(fmt.Sprintf("linear: the machine %q is defined already", name))
+		panic(fmt.Sprintf("linear: machine %q is already defined", name))
 	}
 	_, hasKeys := machine().(interface{ Key(string) string })
 	t := traits{
@@ -200,7 +200,7 @@ type definedState struct {
 func (s *definedState) clone() state {
 	c := &definedState{s.machine(), s.machine}
 	if err := c.Restore(s.Snapshot()); err != nil {
-		panic(fmt.Sprintf("linear: a machine does not restore its own snapshot: %v", err))
+		panic(fmt.Sprintf("linear: machine cannot restore its own snapshot: %v", err))
 	}
 	return c
 }

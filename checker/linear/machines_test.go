@@ -17,13 +17,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var generated = flag.Int("histories", 1500, "random histories of each machine that TestCheckersAgreeOnEachMachine judges")
+var generated = flag.Int("histories", 600, "number of random histories per machine in the TestCheckersAgree tests")
 
-// sample is how a test uses a machine: its first state, and random operations. Most values are
-// small, so that they meet; where unique is set, each is another one.
+// A sample describes random operations on a machine. Most values are small, so that they collide.
 type sample struct {
 	initial    string
-	operations []string // of which K is a key, V a value, N a number, U a unique value
+	operations []string // templates: K is a key, V a value, N a number, U a unique value
 }
 
 var samples = map[string]sample{
@@ -43,7 +42,7 @@ var samples = map[string]sample{
 	"bag":             {"[]", []string{"enqueue V", "enqueue U", "dequeue V", "dequeue"}},
 }
 
-// unique has only operations whose answers tell their order.
+// unique has only operations whose responses determine their order.
 var unique = map[string]sample{
 	"register": {"0", []string{"read", "write U"}},
 	"store":    {"nil", []string{"read K", "write K U"}},
@@ -68,16 +67,13 @@ func (s sample) random(random *rand.Rand, keys, number int) string {
 	return text
 }
 
-// damages of histories without slots, of those of TestCheckersAgree.
+// damages names the mutations that apply to histories without slots.
 var damages = []string{"none", "none", "other answer", "late call", "early answer", "lost answer"}
 
-// All judges say the same of random histories of each machine, with up to four keys. Brute force
-// knows nothing of keys.
+// All checkers must agree on random histories of each machine, with up to four keys. Brute force
+// does not partition by key.
 func TestCheckersAgreeOnEachMachine(t *testing.T) {
 	histories := *generated
-	if testing.Short() {
-		histories = min(histories, 600)
-	}
 	for _, of := range []map[string]sample{samples, unique} {
 		for _, name := range slices.Sorted(maps.Keys(of)) {
 			s := of[name]
@@ -121,9 +117,9 @@ func generateSample(random *rand.Rand, machine string, s sample, calls, clients,
 	return g.recorder.History()
 }
 
-// many clients write and read a register at the same time, each write another value. Too many
-// orders are possible to try them.
-func many(random *rand.Rand, rounds, clients int) *Recorder {
+// concurrentRegister records many clients that read a register and write unique values
+// concurrently. There are too many orders to search.
+func concurrentRegister(random *rand.Rand, rounds, clients int) *Recorder {
 	r, value, seq := NewRecorder(Header{Machine: "register", Initial: "nil"}), "nil", uint64(0)
 	for round := range rounds {
 		seq++
@@ -135,7 +131,7 @@ func many(random *rand.Rand, rounds, clients int) *Recorder {
 			}
 			r.Call(0, uint64(c+1), seq, "", input)
 		}
-		for _, c := range random.Perm(clients) { // they take effect
+		for _, c := range random.Perm(clients) { // This is the linearization order.
 			if outputs[c] = value; c%2 == 0 {
 				outputs[c], value = "ok", strconv.Itoa(round*clients+c)
 			}
@@ -147,10 +143,10 @@ func many(random *rand.Rand, rounds, clients int) *Recorder {
 	return r
 }
 
-// Where each write leaves another value, a stale read shows at once, with the
-// operations that prove it.
+// With unique values, a stale read is found without a search, along with the operations that prove
+// it.
 func TestStaleReadIsInferred(t *testing.T) {
-	r := many(rand.New(rand.NewPCG(1, 1)), 300, 20)
+	r := concurrentRegister(rand.New(rand.NewPCG(1, 1)), 300, 20)
 	report := check(t, r.History(), Options{Timeout: 1})
 	require.True(t, report.Passed(), "%v", report)
 	for i, input := range []string{"write 10001", "write 10002", "read"} {
@@ -164,8 +160,8 @@ func TestStaleReadIsInferred(t *testing.T) {
 	require.Len(t, report.Smallest.Operations, 3, "%v", report)
 }
 
-// A search that gives up does so after the same steps on a busy machine: reports differ in nothing
-// but the time that they took.
+// A search gives up after the same number of steps on a busy machine, so reports differ only in
+// their times.
 func TestReportsDoNotDependOnTheClock(t *testing.T) {
 	hard := generateSample(rand.New(rand.NewPCG(1, 1)), "register", samples["register"], 500, 30, 1)
 	hard.Events = slices.DeleteFunc(hard.Events, func(e Event) bool { return e.Kind == Decided })

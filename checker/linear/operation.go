@@ -72,12 +72,11 @@ type session struct {
 	where int
 }
 
-// Validate checks that a history is one that clients can have seen: each answer has an open call, a
-// session has one open call at a time, its numbers rise. The first fault is the error, which starts
-// with `name:line: `.
+// Validate checks that a history is well-formed: each response has an open call, a session has one
+// open call at a time, and its sequence numbers increase. The error starts with `name:line: `.
 //
-// A slot that was decided twice with different commands is no fault of the history but of the
-// cluster: Certificate reports it.
+// A slot with two different decisions is well-formed. It is a bug of the cluster, which
+// [Certificate] reports.
 func Validate(h *History) error {
 	if _, err := newState(h.Machine, h.Initial, nil); err != nil {
 		return fmt.Errorf("%s: %w", h.Where(-1), err)
@@ -92,7 +91,7 @@ func Validate(h *History) error {
 				e.Client, e.Seq, e.Slot, h.Where(answer), h.Events[answer].Slot)
 		}
 		if e := &h.Events[i]; err == nil && e.Kind == Call && knows != nil && !knows(e.Input) {
-			err = fmt.Errorf("the machine %s knows no operation %.60q", h.Machine, e.Input)
+			err = fmt.Errorf("machine %s does not support the operation %.60q", h.Machine, e.Input)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", h.Where(i), err)
@@ -129,7 +128,7 @@ func (h *History) validateCall(i int, clients map[uint64]*session) error {
 	e := &h.Events[i]
 	s := clients[e.Client]
 	switch {
-	case e.Client == 0 && h.Lines == nil || e.Seq == 0: // other systems count clients from 0
+	case e.Client == 0 && h.Lines == nil || e.Seq == 0: // Other systems number clients from 0.
 		return fmt.Errorf("call of client %d seq %d: both must be at least 1", e.Client, e.Seq)
 	case s == nil:
 		s = &session{}
@@ -154,10 +153,10 @@ func (h *History) validateAfterCall(i int, s *session) error {
 		return fmt.Errorf("%v of client %d seq %d, which was %s at %s", e.Kind, e.Client,
 			e.Seq, s.state, h.Where(s.where))
 	case e.Kind == Return && e.Slot != 0 && e.Before != 0:
-		return fmt.Errorf("return of client %d seq %d names its slot %d, and slot %d before which it was given",
+		return fmt.Errorf("return of client %d seq %d has both slot %d and before %d",
 			e.Client, e.Seq, e.Slot, e.Before)
 	case e.Kind == Return && e.Before != 0 && !readOnly(h.Machine, h.Events[s.where].Input):
-		return fmt.Errorf("%q was answered without a slot of its own, but it is no read", h.Events[s.where].Input)
+		return fmt.Errorf("%q bypassed the log, but is not read-only", h.Events[s.where].Input)
 	case e.Kind == Return:
 		s.state, s.where = "answered", i
 	case e.Kind == Abandon:

@@ -67,7 +67,7 @@ func TestValidateRejectsHeaders(t *testing.T) {
 	}
 }
 
-func TestOperations(t *testing.T) {
+func TestOperationsPairCallsWithReturns(t *testing.T) {
 	h := script(t, "kv 1", `
 call 1 1 put a 1
 noop 1

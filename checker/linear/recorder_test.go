@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Clients in goroutines of their own share a recorder, and nobody else need count their calls.
+// Concurrent clients share a recorder, which numbers their calls.
 func TestRecorderOfConcurrentClients(t *testing.T) {
 	r := NewRecorder(Header{Machine: "counter", Initial: "0"})
 	var all sync.WaitGroup

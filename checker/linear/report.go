@@ -47,7 +47,7 @@ func (r *Report) order() string {
 	case r.Slots > 0:
 		return fmt.Sprintf("; %s", word.Count(r.Slots, "decided slot"))
 	case r.Keys > 1:
-		return fmt.Sprintf("; %s, each judged alone", word.Count(r.Keys, "key"))
+		return fmt.Sprintf("; %s, each checked separately", word.Count(r.Keys, "key"))
 	}
 	return ""
 }

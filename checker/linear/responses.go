@@ -174,7 +174,7 @@ func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) 
 	v := search(p.Machine, r.Smallest.initial, r.Smallest.Operations, options.Timeout)
 	r.add("porcupine", "smallest part", len(r.Smallest.Operations), start, v, searchComments[v])
 	if v == Linearizable {
-		r.Disagreement = "the search in time finds no order where porcupine finds one"
+		r.Disagreement = "the just-in-time search finds no order where porcupine finds one"
 	}
 }
 

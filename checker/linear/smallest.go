@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sort"
 	"time"
+
+	"multipaxos/internal/ddmin"
 )
 
 // Limits of the search for a minimal subhistory.
@@ -158,24 +160,24 @@ func (s start) after(operations []Operation) []Operation {
 // violation.
 func shrink(machine string, operations []Operation, initial state, end int64, left *effort) *Smallest {
 	operations, _ = relevant(machine, operations)
-	operations = core(machine, operations, initial, end, left)
+	operations = smallConflict(machine, operations, initial, end, left)
 	attempts := 0
-	for again := true; again; {
-		again = false
-		needless := removable(machine, operations, end)
-		for size := len(needless); size > 0; size /= 2 {
-			for from := 0; from < len(needless) && attempts < maxAttempts && *left > 0; {
-				attempts++
-				chunk := needless[from:min(from+size, len(needless))]
-				rest := without(operations, chunk)
-				if !soonImpossible(machine, initial, rest, left) {
-					from += size
-					continue
-				}
-				operations, again = rest, true
-				needless = renumber(needless, from, from+len(chunk))
+	more := func() bool { return attempts < maxAttempts && *left > 0 }
+	for before := len(operations) + 1; len(operations) < before; {
+		before = len(operations)
+		all, optional := operations, removable(machine, operations, end)
+		ddmin.Reduce(optional, more, func(kept []int) ([]int, bool) {
+			attempts++
+			rest := without(all, slices.DeleteFunc(slices.Clone(optional), func(i int) bool {
+				_, keep := slices.BinarySearch(kept, i)
+				return keep
+			}))
+			if !soonImpossible(machine, initial, rest, left) {
+				return nil, false
 			}
-		}
+			operations = rest
+			return kept, true
+		})
 	}
 	return &Smallest{Initial: formatState(initial), Operations: operations, initial: initial}
 }
@@ -189,9 +191,9 @@ func soonImpossible(machine string, initial state, operations []Operation, left 
 	return verdict == Violation
 }
 
-// core tries the invalid response together with one other operation and the writes of the values
+// smallConflict tries the invalid response together with one other operation and the writes of the values
 // that they read. It returns the first such set that is not linearizable.
-func core(machine string, operations []Operation, initial state, end int64, available *effort) []Operation {
+func smallConflict(machine string, operations []Operation, initial state, end int64, available *effort) []Operation {
 	t := traitsOf(machine)
 	wrong := slices.IndexFunc(operations, func(o Operation) bool { return o.Return == end })
 	if t.traces == nil || wrong < 0 {
@@ -233,15 +235,6 @@ func core(machine string, operations []Operation, initial state, end int64, avai
 		}
 	}
 	return operations
-}
-
-// renumber removes a chunk from a sorted list of indices. Later indices decrease.
-func renumber(indices []int, from, to int) []int {
-	rest := slices.Clone(indices[:from])
-	for _, i := range indices[to:] {
-		rest = append(rest, i-(to-from))
-	}
-	return rest
 }
 
 // removable lists the operations that shrink may remove.

@@ -7,8 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The judges can only be as right as the machines: this is what they answer, one
-// operation after the other.
+// The checkers are only as correct as the models, so this test pins each model's responses.
 func TestMachineResponses(t *testing.T) {
 	for machine, test := range map[string]struct{ initial, run string }{
 		"counter": {"0", "read 0, add 5 ok, add -2 ok, read 3, add 9223372036854775807 fail, read 3"},
@@ -31,7 +30,7 @@ func TestMachineResponses(t *testing.T) {
 		require.NoError(t, err)
 		for _, step := range strings.Split(test.run, ", ") {
 			found := false
-			for i := range step { // an operation that the machine knows, and its answer
+			for i := range step { // Split the step into a valid operation and its response.
 				if input, want := step[:i], strings.TrimPrefix(step[i:], " "); !found && step[i] == ' ' &&
 					machines[machine].knows(input) && (machine != "transactions" || !strings.HasPrefix(want, "[")) {
 					found = true
@@ -43,8 +42,7 @@ func TestMachineResponses(t *testing.T) {
 	}
 }
 
-// What the answers are said to tell is never believed: a liar leads to a search, not
-// to a wrong verdict.
+// An inference is always verified, so a wrong one leads to a search and never to a wrong verdict.
 func TestWrongInferenceChangesNoVerdict(t *testing.T) {
 	defer func(old traits) { machines["register"] = old }(machines["register"])
 	right := script(t, "register",
@@ -54,7 +52,7 @@ func TestWrongInferenceChangesNoVerdict(t *testing.T) {
 	right.Initial, wrong.Initial = "nil", "nil"
 	for _, infer := range []func(operations []Operation) inference{
 		func([]Operation) inference { return inference{order: []int{0, 1, 2}} },
-		func([]Operation) inference { return inference{order: []int{1, 0, 2}} }, // explains the answers against real time
+		func([]Operation) inference { return inference{order: []int{1, 0, 2}} }, // This order violates real time.
 		func([]Operation) inference { return inference{order: []int{0, 2}} },
 		func([]Operation) inference { return inference{order: []int{0, 2, 2}} },
 		func(operations []Operation) inference {

@@ -3,6 +3,7 @@ package linear
 import (
 	"bytes"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -10,33 +11,33 @@ import (
 	"multipaxos/checker/host"
 )
 
-// drawn is the number of executed slots in a drawing: a few screens.
+// drawn is the number of executed slots in a visualization, which fills a few screens.
 const (
 	drawn        = 24
 	drawnTimeout = 2 * time.Second
 )
 
-// Story describes the run above a drawing.
+// A Story describes the run in the banner above a visualization.
 type Story struct {
-	Failure string        // what the run broke; "": nothing
-	Cause   string        // what led to the failure, one finding per line
-	Event   uint64        // of the trace, that broke it; 0: none
-	At      time.Duration // the time to show; 0: that of the report's violation, or the first
-	Command string        // that does the run again
-	Page    string        // the inspection page, beside the drawing
+	Failure string        // Failure is the violated property, if any.
+	Cause   string        // Cause lists what led to the failure, one finding per line.
+	Event   uint64        // Event is the failure's number in the trace, or 0.
+	At      time.Duration // At is the time to show; 0 means the violation, or else the start.
+	Command string        // Command reproduces the run.
+	Page    string        // Page is the trace page, in the same directory.
 }
 
 // Visualize is Draw without a Story.
 func Visualize(h *History, report *Report, path string) error { return Draw(h, report, Story{}, path) }
 
-// Draw writes an HTML file with the operations around the violation, or the first ones, and
-// porcupine's order of them. Rows below the clients show leaders, crashes, partitions, decided
-// slots and notes. The file needs no network.
+// Draw writes Porcupine's visualization of the operations around the violation, or else of the
+// first ones, as a self-contained HTML file. Rows below the clients show leaders, crashes,
+// partitions, decided slots and notes.
 func Draw(h *History, report *Report, story Story, path string) error {
 	w := h.windowToDraw(report, story.At)
 	first, last := w.bounds()
 	info, clients := h.search(w, last)
-	info.AddAnnotations(wrongAnswer(report, first, last))
+	info.AddAnnotations(violationMarker(report, first, last))
 	info.AddAnnotations(h.annotations(first, last))
 	var drawing bytes.Buffer
 	if err := porcupine.Visualize(model(w.initial), info, &drawing); err != nil {
@@ -47,14 +48,12 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	})
 }
 
-// search has porcupine order the window's operations, and returns the clients by row.
+// search runs Porcupine on the window's operations, and also returns the client of each row.
 func (h *History) search(w window, end int64) (porcupine.LinearizationInfo, []uint64) {
-	formatState := make([]Operation, len(w.operations))
-	copy(formatState, w.operations)
-	operations := porcupineOperations(h.Machine, formatState)
+	operations := porcupineOperations(h.Machine, slices.Clone(w.operations))
 	var clients []uint64
 	for i := range operations {
-		operations[i].Return = min(operations[i].Return, end) // a pending operation ends with the drawing
+		operations[i].Return = min(operations[i].Return, end) // A pending operation ends at the right edge.
 		if operations[i].ClientId == len(clients) {
 			clients = append(clients, operations[i].Metadata.(*Operation).Client)
 		}
@@ -83,7 +82,7 @@ func (h *History) windowToDraw(report *Report, at time.Duration) window {
 	if at == 0 {
 		w = p.around(Options{}, 0, 0, drawn, nil)
 	}
-	if len(w.operations) == 0 { // nothing was executed: show what was called
+	if len(w.operations) == 0 { // Nothing was executed, so show the calls.
 		w.operations = p.operations[:min(len(p.operations), drawn)]
 	}
 	return w

@@ -16,8 +16,8 @@ import (
 	"multipaxos/impl/bank"
 )
 
-// data takes the drawing's data out of its HTML.
-func data(t *testing.T, html string) (drawing struct {
+// drawingData extracts Porcupine's JSON data from its page.
+func drawingData(t *testing.T, html string) (drawing struct {
 	Partitions []struct {
 		History []struct{ Description, Metadata string }
 	}
@@ -47,10 +47,10 @@ func draw(t *testing.T, h *History) string {
 
 func TestVisualizeShowsTheCounterexample(t *testing.T) {
 	for _, machine := range []string{"bank", "kv"} {
-		h := stale(generate(rand.New(rand.NewPCG(3, 3)), machine, 5000, 5, 6, true))
+		h := corruptRead(generate(rand.New(rand.NewPCG(3, 3)), machine, 5000, 5, 6, true))
 		html := draw(t, h)
 		require.True(t, strings.Contains(html, "<h1>FAILED Linearizability</h1>"))
-		drawing := data(t, html)
+		drawing := drawingData(t, html)
 		operations, tags := 0, map[string]int{}
 		var bad []string
 		for _, p := range drawing.Partitions {
@@ -77,7 +77,7 @@ func TestVisualizeShowsTheCounterexample(t *testing.T) {
 func TestVisualizeShowsTheBeginningOfAGoodHistory(t *testing.T) {
 	h := generate(rand.New(rand.NewPCG(3, 3)), "bank", 1000, 5, 6, true)
 	html := draw(t, h)
-	drawing := data(t, html)
+	drawing := drawingData(t, html)
 	require.Len(t, drawing.Partitions, 1)
 	require.Greater(t, len(drawing.Partitions[0].History), drawn/2)
 	for _, want := range []string{"<h1>passed</h1>", "The history alone: linearizable", `"c1"`,
@@ -86,8 +86,8 @@ func TestVisualizeShowsTheBeginningOfAGoodHistory(t *testing.T) {
 	}
 }
 
-// Whatever clients saw, the drawing of a run that broke something says so, and shows the
-// operations before that.
+// The page of a failed run names the violated property and shows the operations before it, even if
+// the clients saw nothing wrong.
 func TestVisualizeNamesViolatedProperty(t *testing.T) {
 	h := generate(rand.New(rand.NewPCG(3, 3)), "bank", 1000, 5, 6, true)
 	end := h.Events[len(h.Events)-1].Time
@@ -121,7 +121,7 @@ call 2 1 delete a
 note N2 restart
 note N1 weather rain`)
 	html := draw(t, h)
-	drawing := data(t, html)
+	drawing := drawingData(t, html)
 	require.True(t, strings.Contains(html, `\u0026lt;img`)) // Contains would print the whole file
 	for _, o := range drawing.Partitions[0].History {
 		require.NotContains(t, o.Metadata, "<img")

@@ -225,10 +225,10 @@ func (o object) generate(random *rand.Rand) *generator {
 		case c == nil && left > 0:
 			left--
 			clients[i] = o.invoke(random, len(g.lines), draw)
-			g.lines = append(g.lines, happening{clients[i], true})
+			g.lines = append(g.lines, historyLine{clients[i], true})
 		case c == nil:
 		case c.outcome != "":
-			g.lines, clients[i] = append(g.lines, happening{c, false}), nil
+			g.lines, clients[i] = append(g.lines, historyLine{c, false}), nil
 		case random.Float64() < lost/2:
 			c.outcome = "info"
 		default:
@@ -261,7 +261,7 @@ func (o object) generate(random *rand.Rand) *generator {
 }
 
 // linearizable tries every order of atomic steps that respects real time.
-func (o object) linearizable(lines []happening) bool {
+func (o object) linearizable(lines []historyLine) bool {
 	const done = -1
 	var calls []*call
 	begin, end := map[*call]int{}, map[*call]int{}

@@ -9,29 +9,29 @@ import (
 	"strings"
 )
 
-// A generator plays clients of a correct object: each operation takes effect at one moment between
-// its call and its answer. So the verdict is known. Then it may add or change something that no
-// correct object can answer.
+// A generator simulates clients of a correct object: each operation takes effect at one point
+// between its call and its response, so the history is linearizable. It can then inject a response
+// that no correct object gives.
 
-// call is an operation as its client knows it.
+// A call is an operation as its client sees it.
 type call struct {
 	process int
 	f       string
-	key     string // empty where the model has no keys
-	value   any    // as it is written at the invocation, without the key
-	result  any    // of an ok
-	outcome string // ok, fail or info; empty: it stays open
-	effect  int    // position of its effect among all; 0: none
+	key     string // empty if the model has no keys
+	value   any    // the invocation's value, without the key
+	result  any    // the response's value, if the outcome is ok
+	outcome string // ok, fail or info; empty if the call never completes
+	effect  int    // its position in the linearization, or 0 if it has no effect
 	flat    bool   // a cas with a key is written [key old new]
 }
 
-// happening is a line of a history: an invocation or a completion.
-type happening struct {
+// A historyLine is an invocation or a completion.
+type historyLine struct {
 	*call
 	begins bool
 }
 
-// pairs is a map whose order is written as it stands.
+// pairs is a map that is written in the given order.
 type pairs []any
 
 type generator struct {
@@ -40,9 +40,9 @@ type generator struct {
 	first   any
 	values  map[string]any // keys of registers, accounts of a bank
 	held    bool
-	lines   []happening
+	lines   []historyLine
 	effects int
-	late    []*call // given up by their clients; they may still take effect
+	late    []*call // abandoned calls that may still take effect
 	unique  int
 	keyed   bool
 	noF     bool // transactions have no f
@@ -81,29 +81,29 @@ func generate(random *rand.Rand, model string, calls int) *generator {
 			made++
 			process := c.process
 			if c.outcome == "info" {
-				process += len(clients) // a process ends with an unknown answer
+				process += len(clients) // Jepsen retires a process after an unknown outcome.
 			}
 			clients[i] = g.call(process)
-			g.lines = append(g.lines, happening{clients[i], true})
+			g.lines = append(g.lines, historyLine{clients[i], true})
 		case g.IntN(20) == 0:
 			c.outcome = "info"
 			if c.effect == 0 {
 				g.late = append(g.late, c)
 			}
 			if g.IntN(2) == 0 {
-				g.lines = append(g.lines, happening{c, false})
+				g.lines = append(g.lines, historyLine{c, false})
 			}
 		case c.effect == 0 && g.IntN(30) == 0:
 			c.outcome = "fail"
-			g.lines = append(g.lines, happening{c, false})
+			g.lines = append(g.lines, historyLine{c, false})
 		case c.effect == 0:
 			if !g.apply(c) && g.IntN(2) == 0 {
 				c.outcome = "fail"
-				g.lines = append(g.lines, happening{c, false})
+				g.lines = append(g.lines, historyLine{c, false})
 			}
 		default:
 			c.outcome = "ok"
-			g.lines = append(g.lines, happening{c, false})
+			g.lines = append(g.lines, historyLine{c, false})
 		}
 	}
 	return g
@@ -168,7 +168,7 @@ func (g *generator) get(key string) any {
 	return g.first
 }
 
-// apply has an operation take effect. It reports false when that is impossible now.
+// apply makes an operation take effect. It reports false if its precondition does not hold.
 func (g *generator) apply(c *call) bool {
 	c.result = c.value
 	switch c.f {
@@ -240,20 +240,19 @@ func (g *generator) balances() pairs {
 	return all
 }
 
-// then adds an operation that is called and answered after all others.
+// then appends an operation that is invoked after all others have returned.
 func (g *generator) then(f, key string, value, result any) {
 	g.unique++
 	c := &call{process: 1000 + g.unique, f: f, key: key, value: value, result: result, outcome: "ok"}
-	g.lines = append(g.lines, happening{c, true}, happening{c, false})
+	g.lines = append(g.lines, historyLine{c, true}, historyLine{c, false})
 }
 
-// damage makes a history that no correct object can have. It returns how, or an empty text
-// if it found no way.
-func (g *generator) damage() string {
+// injectViolation makes the history non-linearizable. It describes how, or returns "" if it cannot.
+func (g *generator) injectViolation() string {
 	const never = 777
 	switch g.model {
 	case "mutex":
-		free := 1 // times that the lock may become free
+		free := 1 // the number of times that the lock may become free
 		for _, l := range g.lines {
 			if l.begins && l.f == "release" && l.outcome != "ok" && l.outcome != "fail" {
 				free++
@@ -273,11 +272,11 @@ func (g *generator) damage() string {
 		if len(reads) < 2 {
 			return ""
 		}
-		read := reads[1+g.IntN(len(reads)-1)] // the first may tell how the bank began
+		read := reads[1+g.IntN(len(reads)-1)] // The first read may define the initial balances.
 		balances := slices.Clone(read.result.(pairs))
 		balances[1] = balances[1].(int) + 1
 		read.result = balances
-		return "money from nowhere"
+		return "money created"
 	case "transactions":
 		g.then("txn", "", []any{[]any{"w", "x", never}, []any{"w", "y", never}},
 			[]any{[]any{"w", "x", never}, []any{"w", "y", never}})
@@ -324,10 +323,10 @@ func (g *generator) damage() string {
 	return "stale read"
 }
 
-// The formats.
+// The output formats.
 
 // record returns the fields of a line, as Jepsen has them.
-func (l happening) record() (kind string, value any) {
+func (l historyLine) record() (kind string, value any) {
 	kind, value = "invoke", l.value
 	if !l.begins {
 		kind = l.outcome

@@ -18,12 +18,12 @@ import (
 
 var (
 	generated = flag.Int("histories", 600, "number of random histories in the TestGenerated tests")
-	seed      = flag.Uint64("seed", 1, "of these histories")
+	seed      = flag.Uint64("seed", 1, "seed of the random histories")
 )
 
-// Random histories of each model get the verdict that their generator knows, and the same
+// Random histories of each model must get the verdict that their generator knows, and the same
 // explanation in each format.
-func TestGenerated(t *testing.T) {
+func TestGeneratedHistoriesInEachFormat(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 2))
 	count, most := map[string]int{}, *generated
 	if testing.Short() {
@@ -34,13 +34,13 @@ func TestGenerated(t *testing.T) {
 		g := generate(random, model, 2+random.IntN(60))
 		want, how := linear.Linearizable, ""
 		if random.IntN(2) == 0 {
-			if how = g.damage(); how != "" {
+			if how = g.injectViolation(); how != "" {
 				want = linear.Violation
 			}
 		}
 		found := ""
 		for _, format := range []string{"edn", "json", "lines"} {
-			path := write(t, g, format)
+			text := map[string]func() string{"edn": g.edn, "json": g.json, "lines": g.tabs}[format]()
 			var options Options
 			if model == "set" || model == "unordered-queue" || model == "bank-with-debts" {
 				options.Model = model
@@ -50,8 +50,8 @@ func TestGenerated(t *testing.T) {
 			} else if strings.HasPrefix(model, "bank") {
 				options.Initial = "{0 10 1 10 2 10 3 10}"
 			}
-			file, err := Read(path, options)
-			if err != nil { // a short history may have no operation, or no balances to begin with
+			file, err := Parse("history."+format, []byte(text), options)
+			if err != nil { // A short history may have no operation, or no initial balances.
 				require.Regexp(t, `no client operations|every operation|initial balances|no request`, err.Error())
 				count["refused"]++
 				continue
@@ -61,7 +61,6 @@ func TestGenerated(t *testing.T) {
 			if report.Answered == 0 {
 				continue
 			}
-			text, _ := os.ReadFile(path)
 			require.Equal(t, want, report.Verdict, "history %d, %s, %s, %s:\n%v\n%s", i, format,
 				model, how, report, text)
 			if how != "" {
@@ -85,16 +84,8 @@ func TestGenerated(t *testing.T) {
 	t.Log(count)
 }
 
-func write(t *testing.T, g *generator, format string) string {
-	dir := t.TempDir()
-	text := map[string]func() string{"edn": g.edn, "json": g.json, "lines": g.tabs}[format]()
-	path := filepath.Join(dir, fmt.Sprint("history.", format))
-	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
-	return path
-}
-
-// The folders say what the verdict on each of their histories is.
-func TestVerdicts(t *testing.T) {
+// The directories of testdata are named after the verdict of their histories.
+func TestSampleHistories(t *testing.T) {
 	for _, verdict := range []linear.Verdict{linear.Linearizable, linear.Violation} {
 		paths, err := filepath.Glob(filepath.Join("testdata", verdict.String(), "*"))
 		require.NoError(t, err)
@@ -113,7 +104,7 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// What a history is about decides, where the same operations fit several models.
+// If the operations fit several models, their values decide.
 func TestModelSelection(t *testing.T) {
 	for file, want := range map[string]string{
 		"violation/queue.edn":               "queue",
@@ -123,18 +114,18 @@ func TestModelSelection(t *testing.T) {
 	} {
 		content, err := os.ReadFile(filepath.Join("testdata", filepath.FromSlash(file)))
 		require.NoError(t, err)
-		require.Equal(t, want, judge(t, string(content), Options{}).Machine, file)
-		// judges the other way
+		require.Equal(t, want, checkText(t, string(content), Options{}).Machine, file)
+		// The other model gives the opposite verdict.
 		if other := map[string]string{"queue": "unordered-queue"}[want]; other != "" {
-			before, after := judge(t, string(content), Options{}).Verdict,
-				judge(t, string(content), Options{Model: other}).Verdict
+			before, after := checkText(t, string(content), Options{}).Verdict,
+				checkText(t, string(content), Options{Model: other}).Verdict
 			require.NotEqual(t, before, after, file)
 		}
 	}
 }
 
-// Operations that few histories have, in the forms that people write.
-func TestOperations(t *testing.T) {
+// This test covers rare operations, and the spellings that other systems use.
+func TestOperationSpellings(t *testing.T) {
 	for run, right := range map[string]bool{
 		"inc nil; inc 4; dec 2; decrement nil; read 2": true, "inc nil; dec nil; read 2": false,
 		"dec -2; dec 1; read 1":            true,
@@ -162,12 +153,12 @@ func TestOperations(t *testing.T) {
 				"{:process 0, :type :invoke, :f :%s, :value %s}\n{:process 0, :type :ok, :f :%[1]s, :value %[3]s}\n",
 				f, invoked, value)
 		}
-		report := judge(t, text, Options{})
+		report := checkText(t, text, Options{})
 		require.Equal(t, right, report.Passed(), "%s: %v", run, report)
 	}
 }
 
-func judge(t *testing.T, text string, o Options) *linear.Report {
+func checkText(t *testing.T, text string, o Options) *linear.Report {
 	t.Helper()
 	file, err := Parse("f", []byte(text), o)
 	require.NoError(t, err, text)
@@ -176,33 +167,32 @@ func judge(t *testing.T, text string, o Options) *linear.Report {
 	return report
 }
 
-// Each rule has a history that is judged wrong without it. A change of the text stands for the
-// judge that lacks the rule.
+// Each interpretation rule has a linearizable history that would be a violation without the rule.
+// Editing the text simulates a checker that lacks it.
 func TestEachRuleIsNeeded(t *testing.T) {
 	for _, test := range []struct{ file, old, new string }{
-		// a failed write counts
+		// A failed write takes effect.
 		{"rule1-failed.edn", ":type :fail", ":type :ok"},
-		// no answer is the answer nil
+		// A read without a response returns nil.
 		{"rule2-unanswered-read.edn", ":type :info, :f :read, :value nil", ":type :ok, :f :read"},
-		// it took effect by then
+		// A timed-out write takes effect before its timeout.
 		{"rule3-late-write.edn", ":type :info, :f :write", ":type :ok, :f :write"},
-		// it never takes effect
+		// A timed-out write never takes effect.
 		{"rule3-late-write.edn", ":type :info, :f :write", ":type :fail, :f :write"},
-		{"rule5-order.edn", "(?s)(.*:time 200}\n)(.*)", "$2$1"}, // sorted by time
-		// answered before the other call
+		{"rule5-order.edn", "(?s)(.*:time 200}\n)(.*)", "$2$1"}, // Records are sorted by timestamp.
+		// Concurrent operations are ordered by invocation.
 		{"concurrent-write.edn", "(?s)(:value 1}\n)(.*?)({:process 0, :type :ok[^\n]*\n)", "$1$3$2"},
 	} {
 		content, err := os.ReadFile(filepath.Join("testdata", "linearizable", test.file))
 		require.NoError(t, err)
-		require.Equal(t, linear.Linearizable, judge(t, string(content), Options{}).Verdict, test.file)
+		require.Equal(t, linear.Linearizable, checkText(t, string(content), Options{}).Verdict, test.file)
 		changed := regexp.MustCompile(test.old).ReplaceAllString(string(content), test.new)
 		require.NotEqual(t, string(content), changed, test.file)
-		require.Equal(t, linear.Violation, judge(t, changed, Options{}).Verdict, "%s: %s", test.file, changed)
+		require.Equal(t, linear.Violation, checkText(t, changed, Options{}).Verdict, "%s: %s", test.file, changed)
 	}
 }
 
-// Rule 4: hundreds of writes without an answer, which nobody saw, are no reason to give up. If
-// someone sees them, they are.
+// Hundreds of pending writes must not make the search give up, unless their values are read.
 func TestUnseenWritesAreLeftOut(t *testing.T) {
 	var unseen, seen strings.Builder
 	for i := range 300 {
@@ -212,7 +202,7 @@ func TestUnseenWritesAreLeftOut(t *testing.T) {
 			1000+i, 1000+(i+1)%300))
 	}
 	read := "{:process 999, :type :invoke, :f :read} {:process 999, :type :ok, :f :read, :value 7}\n"
-	report := judge(t, "{:process 998, :type :invoke, :f :write, :value 7}\n"+unseen.String()+read, Options{})
+	report := checkText(t, "{:process 998, :type :invoke, :f :write, :value 7}\n"+unseen.String()+read, Options{})
 	require.Equal(t, linear.Linearizable, report.Verdict, report)
 	require.Contains(t, report.String(), "left out: 300 unanswered writes: nobody saw the value")
 	file,
@@ -240,7 +230,7 @@ func TestInvalidInput(t *testing.T) {
 		{"process,type,f,value\n0,invoke,read,\n",
 			"f:1: not a history in a known format: it starts with \"process,type"},
 		{ownHeader + `{"event":"call","time":0,"client":1,"seq":1,"node":"","input":"write 1"}` + "\n",
-			"f:2: the machine register knows no operation"},
+			"f:2: machine register does not support the operation"},
 		{"schedule 1\nmachine kv\n", "f:1: this is a schedule: verify it with 'check schedule f'"},
 		{`{"format":"multipaxos-trace","version":1}` + "\n", "f:1: this is a trace: verify it with 'check trace f'"},
 		{`{"format":"other","version":1}` + "\n", `f:1: unknown format "other"`},
@@ -324,7 +314,7 @@ func TestInvalidInput(t *testing.T) {
 	require.ErrorContains(t, err, "directory has no client-*/operations.json")
 }
 
-// A file that an editor saved again has the same verdict and the same operations.
+// Saving a file in an editor must not change its verdict or its operations.
 func TestLineEndingsAndBOM(t *testing.T) {
 	for _, verdict := range []string{"linearizable", "violation"} {
 		paths, err := filepath.Glob(filepath.Join("testdata", verdict, "*.*"))
@@ -332,7 +322,7 @@ func TestLineEndingsAndBOM(t *testing.T) {
 		for _, path := range paths {
 			content, err := os.ReadFile(path)
 			require.NoError(t, err)
-			text, want := string(content), judge(t, string(content), Options{})
+			text, want := string(content), checkText(t, string(content), Options{})
 			for name, changed := range map[string]string{
 				"byte-order mark": "\ufeff" + text, "CRLF": strings.ReplaceAll(text, "\n", "\r\n"),
 				"blank last lines": text + "\n\r\n \n",
@@ -340,10 +330,10 @@ func TestLineEndingsAndBOM(t *testing.T) {
 			} {
 				if name == "no last newline" && strings.HasSuffix(path, ".ndjson") {
 					_, err := Parse("f", []byte(changed), Options{})
-					require.ErrorContains(t, err, "cut last line")
+					require.ErrorContains(t, err, "file is truncated")
 					continue
 				}
-				found := judge(t, changed, Options{})
+				found := checkText(t, changed, Options{})
 				require.Equal(t, []any{want.Verdict, want.Operations, want.Answered},
 					[]any{found.Verdict, found.Operations, found.Answered}, "%s: %s", path, name)
 			}
@@ -360,20 +350,20 @@ func TestInitialState(t *testing.T) {
 		{"nil", "", linear.Linearizable}, {"0", "", linear.Unknown}, {"0", "0", linear.Linearizable}, {"5", "", linear.Violation},
 		{"5", "5", linear.Linearizable}, {"0", "nil", linear.Violation}, {`"a b"`, `"a b"`, linear.Linearizable},
 	} {
-		report := judge(t, fmt.Sprintf(read, test.answer), Options{Initial: test.initial})
+		report := checkText(t, fmt.Sprintf(read, test.answer), Options{Initial: test.initial})
 		require.Equal(t, test.verdict, report.Verdict, "%v %v", test, report)
 	}
 	txn := "{:process 0, :type :invoke, :f :txn, :value [[:r x nil] [:r y nil]]} {:process 0, :type :ok, :f :txn, :value [[:r x 1] [:r y 2]]}"
-	require.Equal(t, linear.Linearizable, judge(t, txn, Options{Initial: "{x 1 y 2}"}).Verdict)
-	require.Equal(t, linear.Linearizable, judge(t, txn, Options{Initial: `{"x": 1, "y": 2}`}).Verdict)
-	require.Equal(t, linear.Violation, judge(t, txn, Options{Initial: "1"}).Verdict)
+	require.Equal(t, linear.Linearizable, checkText(t, txn, Options{Initial: "{x 1 y 2}"}).Verdict)
+	require.Equal(t, linear.Linearizable, checkText(t, txn, Options{Initial: `{"x": 1, "y": 2}`}).Verdict)
+	require.Equal(t, linear.Violation, checkText(t, txn, Options{Initial: "1"}).Verdict)
 	balances := strings.ReplaceAll(fmt.Sprintf(read, "{a 5, b 5}"), ":read}", ":read, :value nil}")
-	require.Equal(t, linear.Linearizable, judge(t, balances, Options{Initial: "{b 5 a 5 c 0}"}).Verdict)
-	require.Equal(t, linear.Violation, judge(t, balances, Options{Initial: "{b 6 a 4}"}).Verdict)
+	require.Equal(t, linear.Linearizable, checkText(t, balances, Options{Initial: "{b 5 a 5 c 0}"}).Verdict)
+	require.Equal(t, linear.Violation, checkText(t, balances, Options{Initial: "{b 6 a 4}"}).Verdict)
 }
 
-// Of etcd's report, those keys are judged of which it tells all. A cas names the revision of
-// what it replaces.
+// In an etcd report, only keys whose writes are all known are checked. A condition names the
+// revision of the value that it replaces.
 func TestEtcdLeasesAndConditions(t *testing.T) {
 	call, text := 0, ""
 	request := func(input, output string) {
@@ -399,21 +389,22 @@ func TestEtcdLeasesAndConditions(t *testing.T) {
 	request(cas("a", "4", "2"), `"Txn": {"Failure": true}, "Revision": 4`)
 	request(`"Type": "range", "Range": {"Start": "a"}`,
 		`"Range": {"KVs": [{"Key": "a", "Value": {"Value": "3"}, "ModRevision": 4}]}, "Revision": 4`)
-	report := judge(t, text, Options{})
+	report := checkText(t, text, Options{})
 	require.Equal(t, linear.Unknown, report.Verdict, report)
 	require.Contains(t, report.Reason, "1 key could not be checked completely; pass --partial")
-	report = judge(t, text, Options{Partial: true})
+	report = checkText(t, text, Options{Partial: true})
 	require.Equal(t, linear.Linearizable, report.Verdict, report)
 	require.Equal(t, 4, report.Operations)
 	require.Contains(t, report.String(), "left out: 1 key, because its lease may expire: leased")
 
-	wrong := strings.Replace(text, `{"Failure": true}`, `{}`, 1) // two cas of the same revision
-	report = judge(t, wrong, Options{})
+	wrong := strings.Replace(text, `{"Failure": true}`, `{}`, 1) // Two transactions replace the same revision.
+	report = checkText(t, wrong, Options{})
 	require.Equal(t, linear.Violation, report.Verdict, report)
 	require.Equal(t, `fail, from the state "3"`, report.Counterexample.Want)
 }
 
-// A store of Jepsen has runs, and in each the same history in several forms, and those of its keys.
+// A Jepsen store has one directory per run. Each holds the history in several formats, and one
+// history per key.
 func TestRunsInJepsenStore(t *testing.T) {
 	store := t.TempDir()
 	for _, name := range []string{"etcd/2023/history.edn", "etcd/2023/history.txt",

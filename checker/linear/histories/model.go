@@ -11,10 +11,10 @@ import (
 	"multipaxos/internal/rescue"
 )
 
-// model is a model under its name for users.
+// A model is a machine of package linear under the name that users know.
 type model struct {
 	name    string
-	machine string // of package linear
+	machine string
 	verbs   []string
 }
 
@@ -71,10 +71,10 @@ func (r *reader) convert(operations []operation, asked string) conversion {
 		rescue.Fail(fmt.Errorf("unknown model %q: must be one of %s", asked, ModelNames()))
 	}
 	c := conversion{reader: r, keyed: r.areKeyed(operations, asked)}
-	c.model = modelNamed(cmp.Or(asked, guess(operations, c.keyed)))
+	c.model = modelNamed(cmp.Or(asked, inferModel(operations, c.keyed)))
 	if c.name == "" {
 		r.fail(unknownOperation(operations).line, "no model supports the operations %s; the models are %s",
-			strings.Join(verbsOf(operations), ", "), described())
+			strings.Join(verbsOf(operations), ", "), describeModels())
 	}
 	for _, o := range operations {
 		if !slices.Contains(c.verbs, o.verb) {
@@ -105,7 +105,7 @@ func unknownOperation(operations []operation) operation {
 	}))]
 }
 
-func described() string {
+func describeModels() string {
 	all := make([]string, len(models))
 	for i, m := range models {
 		all[i] = fmt.Sprintf("%s (%s)", m.name, strings.Join(m.verbs, " "))
@@ -113,8 +113,8 @@ func described() string {
 	return strings.Join(all, ", ")
 }
 
-// guess returns the smallest model that has all operations, or an empty name.
-func guess(operations []operation, keyed bool) string {
+// inferModel returns the smallest model that has all operations, or an empty name.
+func inferModel(operations []operation, keyed bool) string {
 	used := map[string]bool{}
 	balances, elements := len(operations) > 0, false
 	for _, o := range operations {
@@ -167,7 +167,7 @@ func verbsOf(operations []operation) []string {
 // areKeyed reports whether each operation names a key: in a field of its own, or as [key value].
 func (r *reader) areKeyed(operations []operation, asked string) bool {
 	keyed, plain := -1, -1 // the first operation of each kind
-	cas := false           // one of [key [old new]], or an add of [key value]: it counts where nothing is read
+	cas := false           // cas of [key [old new]] or add of [key value]: this decides if there are no reads
 	writesPairs := slices.ContainsFunc(operations, func(o operation) bool {
 		return (o.verb == "write" || o.verb == "put") && isPair(o.value)
 	})
@@ -277,7 +277,7 @@ func (c conversion) count(o *operation, words []string, v value) string {
 	return strings.Join(append(words, v.text), " ")
 }
 
-// output returns the answer as output of the machine.
+// output converts an operation's response to an output of the machine.
 func (c conversion) output(o *operation) string {
 	v := o.answer
 	switch {

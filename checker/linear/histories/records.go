@@ -8,14 +8,14 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
-// record is one line of a history in Jepsen's form: an invocation or its completion.
+// A record is one line of a history in Jepsen's form: an invocation or its completion.
 type record struct {
 	value   value
 	line    int
 	kind    string // invoke, ok, fail or info
 	process string
 	verb    string
-	key     value // of its own field, if there is one
+	key     value // key is set if the record has a separate key field.
 	hasKey  bool
 	suffix  string // names the step of a drain that the record stands for
 }
@@ -24,13 +24,13 @@ type record struct {
 type operation struct {
 	client  uint64
 	verb    string
-	value   value // of the invocation
-	answer  value // of the completion, if it is ok
+	value   value // the invocation's value
+	answer  value // the completion's value, if the outcome is ok
 	key     value
 	hasKey  bool
 	outcome string // ok, fail or info
-	call    int    // its place among the records
-	end     int    // that of its completion, or -1
+	call    int    // the index of the invocation's record
+	end     int    // the index of the completion's record, or -1
 	line    int
 	endLine int
 	suffix  string
@@ -81,7 +81,7 @@ func (r *reader) record(v value) record {
 		}
 		*field.to = member.text
 		if _, isNumber := numeral(member.text); field.name == "process" && !isNumber {
-			record.process = ":" + member.text // no client
+			record.process = ":" + member.text // It is not a client.
 		}
 	}
 	record.value, _ = v.get("value")
@@ -89,7 +89,7 @@ func (r *reader) record(v value) record {
 	return record
 }
 
-// damaged recognizes a broken operation, which must not be skipped.
+// damaged matches a malformed operation, which must not be skipped like other log lines.
 var damaged = regexp.MustCompile(`^[ \t]*(?:[0-9]+|:\w+)(?:\t:|\s*$)|\t:(?:invoke|ok|fail|info)(?:\t|\s*$)`)
 
 // lines reads the text format: process, type, f, value and perhaps an error, separated by tabs.
@@ -135,7 +135,7 @@ func (r *reader) finish(c *record, rest string, logged bool) {
 		v.at = len(first)
 	case c.kind == "invoke" || c.kind == "ok":
 		c.value = v.value()
-	default: // its value is that of the invocation, or says what went wrong
+	default: // The value repeats the invocation's, or describes the error.
 		return
 	}
 	beside, after, _ := strings.Cut(v.text[v.at:], "\n")
@@ -201,7 +201,7 @@ func (r *reader) pair(records []record) (operations []operation, others int) {
 			r.fail(v.line, "ambiguous or invalid number %.60q", v.text)
 		}
 		last, isOpen := open[c.process]
-		if c.verb == "" { // Elle needs none: the steps describe the transaction
+		if c.verb == "" { // Elle omits f, because the steps describe the transaction.
 			if isOpen {
 				c.verb = operations[last].verb
 			} else if c.verb = "txn"; !isTransaction(c.value) {

@@ -110,7 +110,7 @@ func TestUnstatedAssumptionsNameTheirFlag(t *testing.T) {
 	for flag, s := range map[string]*script{
 		"--initial 0": &failedZero, "--model bank-with-debts": &overdraft, "--initial '{a 3 b 1}'": &lateRead,
 	} {
-		report := judge(t, s.String(), Options{})
+		report := checkText(t, s.String(), Options{})
 		require.Equal(t, linear.Unknown, report.Verdict, report)
 		require.True(t, strings.HasSuffix(report.Reason, "pass "+flag), report.Reason)
 	}
@@ -120,7 +120,7 @@ func TestUnstatedAssumptionsNameTheirFlag(t *testing.T) {
 	pairs.do(0, "read", "[1 5]", "ok", "[1 5]")
 	_, err := Parse("f", []byte(pairs.String()), Options{})
 	require.ErrorContains(t, err, "use --model kv")
-	require.True(t, judge(t, pairs.String(), Options{Model: "kv"}).Passed())
+	require.True(t, checkText(t, pairs.String(), Options{Model: "kv"}).Passed())
 }
 
 func TestOversizedFileIsRejectedUnread(t *testing.T) {
@@ -132,7 +132,7 @@ func TestOversizedFileIsRejectedUnread(t *testing.T) {
 }
 
 func TestReportEscapesControlCharacters(t *testing.T) {
-	report := judge(t, `{"format":"multipaxos-history","version":2,"machine":"register","initial":"0","seed":0}
+	report := checkText(t, `{"format":"multipaxos-history","version":2,"machine":"register","initial":"0","seed":0}
 {"event":"call","time":0,"client":1,"seq":1,"node":"","input":"read"}
 {"event":"return","time":1,"client":1,"seq":1,"node":"","output":"\u001b[2J\nLINEARIZABLE"}
 `, Options{})
@@ -142,5 +142,5 @@ func TestReportEscapesControlCharacters(t *testing.T) {
 }
 
 func TestDiscardBeforeClosingBracket(t *testing.T) {
-	require.True(t, judge(t, "{:process 0 :type :invoke :f :read #_ 2} #_ {} {:process 0 :type :ok :f :read}", Options{}).Passed())
+	require.True(t, checkText(t, "{:process 0 :type :invoke :f :read #_ 2} #_ {} {:process 0 :type :ok :f :read}", Options{}).Passed())
 }

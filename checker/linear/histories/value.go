@@ -23,9 +23,9 @@ const (
 	text
 	name // a keyword or a symbol
 	list
-	table // keys and values in turn
+	table // alternating keys and values
 	set
-	unclear // a value that readers disagree about, such as 010: an error if an operation needs it
+	unclear // an ambiguous value, such as 010; it is an error only if an operation uses it
 )
 
 var collectionNames = [...]string{list: "list", table: "map", set: "set"}
@@ -96,7 +96,8 @@ func (v value) word() string {
 	return word.List(words...)
 }
 
-// key is word for a value that names something. JSON keys are always texts, so "0" equals 0.
+// key is like word for a value that is used as a key. JSON keys are always strings, so "0" equals
+// 0.
 func (v value) key() string {
 	if v.kind == text {
 		if canonical, ok := numeral(v.text); ok && canonical == v.text {
@@ -125,13 +126,13 @@ type reader struct {
 	count int  // values read since the current operation began
 }
 
-// fail ends the reading of a file at its first mistake. Exported functions return the error.
+// fail aborts parsing. The exported function that started it returns the error.
 func (r *reader) fail(line int, format string, arguments ...any) {
 	rescue.Fail(fmt.Errorf("%s:%d: %s", r.file, line, word.Printable(fmt.Sprintf(format, arguments...))))
 }
 
-// blank skips separators: white space, commas and comments.
-func (r *reader) blank() {
+// skipSpace skips separators: white space, commas and comments.
+func (r *reader) skipSpace() {
 	for r.at < len(r.text) {
 		switch c := r.text[r.at]; {
 		case c == '\n':
@@ -155,7 +156,7 @@ func (r *reader) blank() {
 
 // more reports whether there is another value.
 func (r *reader) more() bool {
-	r.blank()
+	r.skipSpace()
 	return r.at < len(r.text)
 }
 
@@ -197,17 +198,17 @@ func (r *reader) parseValue() value {
 	case r.json:
 	case strings.HasPrefix(rest, "#{"):
 		return r.items(set, 2, '}')
-	case strings.HasPrefix(rest, "#<"): // how old versions of Clojure show an object
+	case strings.HasPrefix(rest, "#<"): // Old versions of Clojure print objects like this.
 		return r.object()
 	case strings.HasPrefix(rest, "##") || strings.HasPrefix(rest, "#'"): // ##Inf, or the name of a variable
 		word := rest[:2] + atom(rest[1:])[1:]
 		r.at += len(word)
 		return value{kind: name, text: word, line: line}
-	case c == '^': // says more about the value after it
+	case c == '^': // Metadata precedes the value.
 		r.at++
 		r.value()
 		return r.value()
-	case c == '#': // a tag says what kind of value follows
+	case c == '#': // A tag precedes the value.
 		r.at += len(atom(rest))
 		return r.value()
 	}

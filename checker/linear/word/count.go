@@ -2,7 +2,7 @@ package word
 
 import "fmt"
 
-// Count writes a number of things, such as "1 key" or "2 keys".
+// Count formats a number with its noun, such as "1 key" or "2 keys".
 func Count(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing
@@ -10,8 +10,7 @@ func Count(n int, thing string) string {
 	return fmt.Sprintf("%d %ss", n, thing)
 }
 
-// LeftOut returns the note that a judge ignores some operations, if there are any.
-// why follows them.
+// LeftOut returns a note that n operations were ignored, followed by why. It returns nil if n is 0.
 func LeftOut(n int, operation, why string) []string {
 	if n == 0 {
 		return nil

@@ -1,7 +1,7 @@
-// Package word writes values as the words of an operation's text, such as `write x "two words"` or
-// `append x [1 2]`.
+// Package word encodes values as the words of an operation's text, such as `write x "two words"` or
+// `append x [1 2]`. It is an implementation detail.
 //
-// A word is a number, nil, true or false; a text, in quotes unless it looks like a name; or a list
+// A word is a number, nil, true or false; a string, quoted unless it looks like a name; or a list
 // of words in brackets. Equal values have equal words.
 package word
 
@@ -22,7 +22,7 @@ func Quote(text string) string {
 	return strconv.Quote(text)
 }
 
-// Text returns the text that Quote made a word of. It reports false for a word that is no text.
+// Text is the inverse of Quote. It reports false for a word that is not a string.
 func Text(word string) (text string, ok bool) {
 	if strings.HasPrefix(word, `"`) {
 		text, err := strconv.Unquote(word)
@@ -41,7 +41,7 @@ func Printable(text string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
-// isName accepts texts that no other word looks like.
+// isName reports whether text can be written without quotes.
 func isName(text string) bool {
 	if text == "" || text == Nil || text == "true" || text == "false" || !letter(text[0]) {
 		return false
@@ -59,7 +59,7 @@ func letter(c byte) bool { return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' |
 // List returns the word for a list of words.
 func List(words ...string) string { return "[" + strings.Join(words, " ") + "]" }
 
-// Items returns the words of a list. It reports false for a word that is no list.
+// Items returns the words of a list. It reports false for a word that is not a list.
 func Items(word string) (items []string, ok bool) {
 	if !strings.HasPrefix(word, "[") || !strings.HasSuffix(word, "]") {
 		return nil, false

@@ -22,7 +22,7 @@ func TestQuoteAndTextAreInverse(t *testing.T) {
 		_, ok := Text(word)
 		require.False(t, ok, word)
 	}
-	require.Equal(t, `"nil"`, Quote(Nil), "a text is no other value")
+	require.Equal(t, `"nil"`, Quote(Nil), "a string must differ from nil")
 	require.Equal(t, `"3"`, Quote("3"))
 }
 
