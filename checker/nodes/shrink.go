@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"multipaxos/checker/space"
+	"multipaxos/internal/ddmin"
 )
 
 // The budgets of shrinking count work instead of time, so that the result is reproducible.
@@ -106,20 +107,14 @@ func (s *shrinker) tryShorterRuns(seed uint64) {
 	}
 }
 
-// removeChunks removes ever smaller chunks of turns, as in delta debugging.
+// removeChunks removes turns by delta debugging, until no single turn can be removed.
 func (s *shrinker) removeChunks() {
-	for size := len(s.best.turns) / 2; size > 0 && !s.exhausted(); {
-		removed := false
-		for at := len(s.best.turns) - size; !s.exhausted(); at -= size {
-			turns := s.best.turns
-			if at = min(at, len(turns)-size); at < 0 {
-				break
-			}
-			removed = s.adopt(s.repeat(slices.Concat(turns[:at], turns[at+size:]))) || removed
-		}
-		if !removed || size > 1 {
-			size = min(size/2, len(s.best.turns))
-		}
+	for before := len(s.best.turns) + 1; len(s.best.turns) < before; {
+		before = len(s.best.turns)
+		ddmin.ReduceBackward(s.best.turns, func() bool { return !s.exhausted() }, func(turns []turn) ([]turn, bool) {
+			ok := s.adopt(s.repeat(turns))
+			return s.best.turns, ok
+		})
 	}
 }
 

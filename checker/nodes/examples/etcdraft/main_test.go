@@ -7,7 +7,7 @@ import (
 )
 
 func TestModels(t *testing.T) {
-	for _, m := range append(finds, exhausted[:2]...) { // the third takes a minute
+	for _, m := range append(buggy, correct[:2]...) { // The other models take minutes.
 		t.Run(m.Name, func(t *testing.T) { nodes.Test(t, m) })
 	}
 }

@@ -1,4 +1,5 @@
-// Command etcdraft tests go.etcd.io/raft as it is released. README.md has what it finds.
+// Command etcdraft model-checks the released go.etcd.io/raft. README.md lists the bugs that it
+// finds.
 package main
 
 import (
@@ -16,25 +17,24 @@ import (
 	"multipaxos/checker/nodes"
 )
 
-// node is a RawNode with what its user must add: a disk, a state machine, and clients.
+// A node is a RawNode with what an application must add: storage, a state machine and clients.
 type node struct {
 	raft.Config
-	voters  int // of the cluster at the start; other nodes may join
-	raw     *raft.RawNode
-	disk    *raft.MemoryStorage
-	members *pb.ConfState   // as far as the log is applied
-	applied []nodes.Entry   // from index 2
-	slow    bool            // it handles a Ready only on the order "handle"
-	appends []*pb.Message   // with AsyncStorageWrites: what is not on disk yet
-	patient bool            // it asks for votes only when what it had then is on disk
-	waits   map[string]bool // writes that a client waits for; a leader's first entry, which is empty, counts as one
-	reads   int             // requests of other nodes for a read
-	most    int             // of these that it takes; 0: all
+	voters   int // voters is the initial number of voters. Other nodes may join.
+	raw      *raft.RawNode
+	disk     *raft.MemoryStorage
+	members  *pb.ConfState   // members is the configuration as of the applied index.
+	applied  []nodes.Entry   // applied starts at index 2.
+	slow     bool            // slow defers each Ready until the order "handle".
+	appends  []*pb.Message   // appends holds the asynchronous writes that are not durable yet.
+	patient  bool            // patient delays vote requests until the node's state is durable.
+	waits    map[string]bool // waits holds unacknowledged writes, including a leader's empty entry.
+	reads    int             // reads counts the ReadIndex requests from other nodes.
+	maxReads int             // maxReads limits reads; 0 means no limit.
 }
 
-// timeout is the number of ticks after which a node looks for its leader. The library adds up to as
-// many at random, so a first wait of that length nearly never makes a node campaign, and a second
-// one always does.
+// timeout is the election timeout in ticks. The library adds up to as many ticks at random, so one
+// wait of this length almost never starts an election, and a second one always does.
 const timeout = 1000
 
 // start starts a node with the settings of n.
@@ -60,7 +60,7 @@ type quiet struct{ *raft.DefaultLogger }
 func (quiet) Infof(string, ...any)    {}
 func (quiet) Warningf(string, ...any) {}
 
-// restart starts a node on its disk.
+// restart creates the RawNode from its storage.
 func (n *node) restart() {
 	s, err := n.disk.Snapshot()
 	must(err)
@@ -72,7 +72,7 @@ func (n *node) restart() {
 	n.appends, n.waits = nil, map[string]bool{"": true}
 }
 
-// restore gives the state machine a snapshot.
+// restore loads a snapshot into the state machine.
 func (n *node) restore(s *pb.Snapshot) {
 	n.applied, n.members = nil, s.GetMetadata().GetConfState()
 	if len(s.GetData()) > 0 {
@@ -89,13 +89,13 @@ func must(err error) {
 func (n *node) Receive(_ int, message string, out *nodes.Out) bool {
 	m := new(pb.Message)
 	must(proto.Unmarshal([]byte(message), m))
-	if m.GetType() == pb.MsgReadIndex && n.most > 0 {
-		if n.reads++; n.reads > n.most { // a message can arrive for ever, and each time the library's list grows
+	if m.GetType() == pb.MsgReadIndex && n.maxReads > 0 {
+		if n.reads++; n.reads > n.maxReads { // Each duplicate would grow the library's queue forever.
 			return false
 		}
 	}
-	_ = n.raw.Step(m) // an error says that the message was dropped
-	return n.work(out)
+	_ = n.raw.Step(m) // An error means that the message was dropped.
+	return n.drainReady(out)
 }
 
 func (n *node) Do(order string, out *nodes.Out) bool {
@@ -107,7 +107,7 @@ func (n *node) Do(order string, out *nodes.Out) bool {
 	case verb == "handle" && n.raw.HasReady():
 		n.handle(out)
 		return true
-	case verb == "save" && len(n.appends) > 0: // the first of what waits for the disk
+	case verb == "save" && len(n.appends) > 0: // Perform the oldest pending write.
 		m := n.appends[0]
 		n.appends = n.appends[1:]
 		n.write(m.GetEntries(), &pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}, m.GetSnapshot())
@@ -128,9 +128,9 @@ func (n *node) Do(order string, out *nodes.Out) bool {
 		if !n.reportSnapshots(name == "finish") {
 			return false
 		}
-	case verb == "forget" || verb == "compact" && n.knows(uint64(1+len(n.applied))):
-		return n.forget(uint64(1 + len(n.applied)))
-	case verb == "change" && leads: // change +N4-N1: N4 gets a vote, and N1 leaves; ~N1 makes it a learner
+	case verb == "forget" || verb == "compact" && n.commitIsDurable(uint64(1+len(n.applied))):
+		return n.compact(uint64(1 + len(n.applied)))
+	case verb == "change" && leads: // "+N4-N1" adds N4 and removes N1; "~N1" demotes N1.
 		c := &pb.ConfChangeV2{}
 		for ; len(name) > 2; name = name[3:] {
 			c.Changes = append(c.Changes, &pb.ConfChangeSingle{Type: changes[name[0]].Enum(),
@@ -140,7 +140,7 @@ func (n *node) Do(order string, out *nodes.Out) bool {
 	default:
 		return false
 	}
-	return n.work(out)
+	return n.drainReady(out)
 }
 
 var changes = map[byte]pb.ConfChangeType{'+': pb.ConfChangeAddNode, '-': pb.ConfChangeRemoveNode,
@@ -168,15 +168,15 @@ func (n *node) reportSnapshots(finished bool) bool {
 
 func (n *node) leads() bool { return n.raw.BasicStatus().RaftState == raft.StateLeader }
 
-// knows says whether the disk has it that an index is committed.
-func (n *node) knows(index uint64) bool {
+// commitIsDurable reports whether the stored commit index has reached index.
+func (n *node) commitIsDurable(index uint64) bool {
 	state, _, err := n.disk.InitialState()
 	must(err)
 	return state.GetCommit() >= index
 }
 
-// forget takes a snapshot of what is applied, and compacts the log up to there.
-func (n *node) forget(index uint64) bool {
+// compact takes a snapshot at the applied index, and truncates the log up to it.
+func (n *node) compact(index uint64) bool {
 	first, _ := n.disk.FirstIndex()
 	last, _ := n.disk.LastIndex()
 	if index < first || index > last {
@@ -190,14 +190,14 @@ func (n *node) forget(index uint64) bool {
 	return true
 }
 
-func (n *node) work(out *nodes.Out) bool {
+func (n *node) drainReady(out *nodes.Out) bool {
 	for !n.slow && n.raw.HasReady() {
 		n.handle(out)
 	}
 	return true
 }
 
-// handle carries out the library's requests.
+// handle processes one Ready.
 func (n *node) handle(out *nodes.Out) {
 	rd := n.raw.Ready()
 	for _, r := range rd.ReadStates {
@@ -205,7 +205,7 @@ func (n *node) handle(out *nodes.Out) {
 	}
 	if n.AsyncStorageWrites {
 		if n.patient {
-			rd.Messages = voteLater(rd.Messages)
+			rd.Messages = deferVoteRequests(rd.Messages)
 		}
 		n.send(rd.Messages, out)
 		return
@@ -216,8 +216,8 @@ func (n *node) handle(out *nodes.Out) {
 	n.raw.Advance(rd)
 }
 
-// voteLater has the append thread send requests for votes, when it is done.
-func voteLater(list []*pb.Message) []*pb.Message {
+// deferVoteRequests makes the append thread send the vote requests after its write.
+func deferVoteRequests(list []*pb.Message) []*pb.Message {
 	isVote := func(m *pb.Message) bool { return m.GetType() == pb.MsgVote }
 	for _, m := range list {
 		if m.GetTo() == raft.LocalAppendThread {
@@ -233,7 +233,7 @@ func voteLater(list []*pb.Message) []*pb.Message {
 }
 
 func (n *node) write(entries []*pb.Entry, state *pb.HardState, s *pb.Snapshot) {
-	if !raft.IsEmptySnap(s) && n.disk.ApplySnapshot(s) == nil { // else it is old
+	if !raft.IsEmptySnap(s) && n.disk.ApplySnapshot(s) == nil { // An outdated snapshot is rejected.
 		n.restore(s)
 	}
 	must(n.disk.Append(entries))
@@ -242,13 +242,13 @@ func (n *node) write(entries []*pb.Entry, state *pb.HardState, s *pb.Snapshot) {
 	}
 }
 
-// text is made only where somebody reads it.
+// text formats a message lazily.
 type text struct{ *pb.Message }
 
 func (t text) String() string { return raft.DescribeMessage(t.Message, nil) }
 
-// send sends messages. Those to the library's storage threads stay here: one is slow, the other
-// does all at once.
+// send routes messages. Those for the append thread are queued, and those for the apply thread are
+// processed at once.
 func (n *node) send(list []*pb.Message, out *nodes.Out) {
 	for _, m := range list {
 		switch m.GetTo() {
@@ -282,7 +282,7 @@ func (n *node) apply(entries []*pb.Entry, out *nodes.Out) {
 	}
 }
 
-// Status has the entries that the state machine was given. What the disk has may be older.
+// Status reports the applied entries. The durable state may be older.
 func (n *node) Status() nodes.Status {
 	return nodes.Status{Leads: n.leads(), Term: n.raw.BasicStatus().GetTerm(), Commit: uint64(1 + len(n.applied)),
 		First: 2, Log: n.applied}

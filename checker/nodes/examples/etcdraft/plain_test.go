@@ -12,8 +12,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// These tests take the steps of the finds with nothing but the library. They fail
-// once it is mended.
+// These tests reproduce the bugs with nothing but the library. They will fail once it is fixed.
 
 func newDisk(voters ...uint64) *raft.MemoryStorage {
 	disk := raft.NewMemoryStorage()
@@ -30,9 +29,9 @@ func newRaw(id uint64, disk raft.Storage, async bool) *raft.RawNode {
 	return n
 }
 
-// member is a RawNode with AsyncStorageWrites. Messages to other nodes are sent at once, as its
-// documentation allows, and arrive when the test says. Those to the append thread are carried out
-// in order, or lost in a crash before that.
+// A member is a RawNode with AsyncStorageWrites. Messages to other nodes are sent at once, as the
+// documentation allows, and are delivered by the test. The append thread performs its writes in
+// order, and a crash loses those that are pending.
 type member struct {
 	*raft.RawNode
 	disk    *raft.MemoryStorage
@@ -41,8 +40,8 @@ type member struct {
 }
 
 type cluster struct {
-	members map[uint64]*member
-	flying  []*pb.Message
+	members  map[uint64]*member
+	inFlight []*pb.Message
 }
 
 func (c *cluster) ready(id uint64) {
@@ -59,13 +58,13 @@ func (c *cluster) ready(id uint64) {
 					must(n.Step(r))
 				}
 			default:
-				c.flying = append(c.flying, m)
+				c.inFlight = append(c.inFlight, m)
 			}
 		}
 	}
 }
 
-// save has the append thread do all that it was told.
+// save performs all pending writes of a node's append thread.
 func (c *cluster) save(id uint64) {
 	for len(c.members[id].appends) > 0 {
 		c.saveOne(id)
@@ -84,23 +83,23 @@ func (c *cluster) saveOne(id uint64) {
 		if r.GetTo() == id {
 			must(n.Step(r))
 		} else {
-			c.flying = append(c.flying, r)
+			c.inFlight = append(c.inFlight, r)
 		}
 	}
 	c.ready(id)
 }
 
-// deliver delivers the first such message. The others stay.
+// deliver delivers the oldest matching message.
 func (c *cluster) deliver(t *testing.T, kind pb.MessageType, from, to uint64) {
-	for i, m := range c.flying {
+	for i, m := range c.inFlight {
 		if m.GetType() == kind && m.GetFrom() == from && m.GetTo() == to {
-			c.flying = append(c.flying[:i:i], c.flying[i+1:]...)
+			c.inFlight = append(c.inFlight[:i:i], c.inFlight[i+1:]...)
 			must(c.members[to].Step(m))
 			c.ready(to)
 			return
 		}
 	}
-	t.Fatalf("want a %v from %d to %d, found none", kind, from, to)
+	t.Fatalf("no %v from %d to %d is in flight", kind, from, to)
 }
 
 func (c *cluster) campaign(id uint64) {
@@ -108,8 +107,7 @@ func (c *cluster) campaign(id uint64) {
 	c.ready(id)
 }
 
-// TestCommittedEntryIsLost has node 1 commit the entry v, and node 2 commit another
-// one at its index.
+// Node 1 commits the entry v, and node 2 then commits another entry at the same index.
 func TestCommittedEntryIsLost(t *testing.T) {
 	c := &cluster{members: map[uint64]*member{}}
 	for id := uint64(1); id <= 3; id++ {
@@ -118,9 +116,9 @@ func TestCommittedEntryIsLost(t *testing.T) {
 	}
 	c.campaign(1)
 	c.save(1)
-	for len(c.flying) > 0 { // node 1 leads, and all have written its first entry
-		m := c.flying[0]
-		c.flying = c.flying[1:]
+	for len(c.inFlight) > 0 { // Node 1 becomes leader, and all nodes store its first entry.
+		m := c.inFlight[0]
+		c.inFlight = c.inFlight[1:]
 		must(c.members[m.GetTo()].Step(m))
 		for id := range uint64(3) {
 			c.ready(id + 1)
@@ -131,16 +129,16 @@ func TestCommittedEntryIsLost(t *testing.T) {
 	must(c.members[1].Propose([]byte("v")))
 	c.ready(1)
 	c.save(1)
-	c.deliver(t, pb.MsgApp, 1, 2) // node 2 has v in memory
-	c.campaign(2)                 // it asks for votes in term 2, as one that has v
+	c.deliver(t, pb.MsgApp, 1, 2) // Node 2 has v in memory.
+	c.campaign(2)                 // It requests votes in term 2, with v in its log.
 	c.deliver(t, pb.MsgApp, 1, 3)
 	c.deliver(t, pb.MsgVote, 2, 3)
-	c.save(3) // node 3 has v on disk, and has voted for node 2 in term 2
+	c.save(3) // Node 3 has v on disk, and has voted for node 2 in term 2.
 	n := c.members[2]
-	n.RawNode, n.appends = newRaw(2, n.disk, true), nil // node 2 crashes before it has written v, its term or its vote
-	c.campaign(2)                                       // it asks for votes in term 2 again, as one that has not v
+	n.RawNode, n.appends = newRaw(2, n.disk, true), nil // Node 2 crashes before v, its term and its vote are durable.
+	c.campaign(2)                                       // It requests votes in term 2 again, without v.
 	c.deliver(t, pb.MsgVoteResp, 3, 2)
-	c.save(2) // node 2 leads in term 2, with the vote for its first candidacy
+	c.save(2) // Node 2 wins term 2 with the vote for its first candidacy.
 	c.deliver(t, pb.MsgAppResp, 3, 1)
 	c.deliver(t, pb.MsgApp, 2, 3)
 	c.save(3)
@@ -149,36 +147,35 @@ func TestCommittedEntryIsLost(t *testing.T) {
 	v, other := c.members[1].applied[3], c.members[2].applied[3]
 	t.Logf("index 3 was applied as %q at node 1, and as %q at node 2", v, other)
 	if v != "v" || other != "" || c.members[2].BasicStatus().GetCommit() < 3 {
-		t.Error("want v to be lost, found that it is not: the library is mended, and so must be README.md")
+		t.Error("v was not lost: if the library is fixed, update README.md")
 	}
 }
 
-// TestNodeDoesNotStartAgain has a node take a snapshot of what it has applied, and forget the log
-// up to there, before it has written that this is committed. It crashes, and then the library
-// panics at each start.
+// A node snapshots its applied state and compacts the log before its commit index is durable. After
+// a crash, the library panics at every start.
 func TestNodeDoesNotStartAgain(t *testing.T) {
 	disk := newDisk(1)
 	c := &cluster{members: map[uint64]*member{1: {RawNode: newRaw(1, disk, true), disk: disk,
 		applied: map[uint64]string{}}}}
 	c.campaign(1)
 	n := c.members[1]
-	for len(n.applied) == 0 { // the append thread does one thing after the other, and the apply thread is done at once
+	for len(n.applied) == 0 { // The apply thread runs ahead of the append thread.
 		c.saveOne(1)
 	}
 	_, err := disk.CreateSnapshot(2, &pb.ConfState{Voters: []uint64{1}}, nil)
 	must(err)
-	must(disk.Compact(2)) // the append thread still has a message, which says that index 2 is committed
+	must(disk.Compact(2)) // The write of commit index 2 is still pending.
 	defer func() {
 		if found := fmt.Sprint(recover()); found != "1 state.commit 1 is out of range [2, 2]" {
-			t.Errorf("want a panic, found %s: the library is mended, and so must be README.md", found)
+			t.Errorf("NewRawNode did not panic as expected, but gave %s: if the library is fixed, update README.md", found)
 		}
 	}()
 	newRaw(1, disk, true)
 }
 
-// TestStaleReads removes the leader of two nodes from the cluster, or makes it a learner. It then
-// answers a read without asking anybody. No message is lost when it is removed. When it is demoted,
-// those of the new leader do not reach it.
+// The leader of two nodes is removed or demoted to a learner, and then serves a read without
+// contacting a quorum. The removal needs no message loss. After the demotion, the new leader's
+// messages do not reach it.
 func TestStaleReads(t *testing.T) {
 	for _, kind := range []pb.ConfChangeType{pb.ConfChangeRemoveNode, pb.ConfChangeAddLearnerNode} {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -208,7 +205,7 @@ func TestStaleReads(t *testing.T) {
 					reads[string(r.RequestCtx)] = r.Index
 				}
 			}
-			settle := func() { // until nothing is left to do
+			settle := func() { // Process all Readys.
 				for all[1].HasReady() || all[2].HasReady() {
 					for id, n := range all {
 						if n.HasReady() {
@@ -226,34 +223,33 @@ func TestStaleReads(t *testing.T) {
 			must(all[1].Campaign())
 			settle()
 			must(all[1].Propose([]byte("w")))
-			settle() // here the client of w has its answer
+			settle() // The write w is acknowledged here.
 			all[2].ReadIndex([]byte("a"))
 			settle()
 			t.Logf("w was applied at index %d, and then the read a was given the index %d",
 				applied["w at 1"], reads["a"])
 			if reads["a"] == 0 || reads["a"] >= applied["w at 1"] {
-				t.Error("want a stale read, found none: the library is mended, and so must be README.md")
+				t.Error("the read was not stale: if the library is fixed, update README.md")
 			}
 		})
 	}
 }
 
-// TestStaleReadOfANewLeader removes the leader of two nodes. The other one then leads alone, and
-// answers a read before it has applied all of its log. Meanwhile the old leader has answered a
-// write that is in it.
+// The leader of two nodes is removed. The other node becomes the sole voter, and serves a read
+// before it has applied its whole log. That log holds a write that the old leader has acknowledged.
 func TestStaleReadOfANewLeader(t *testing.T) {
 	disks := map[uint64]*raft.MemoryStorage{1: newDisk(1, 2), 2: newDisk(1, 2)}
 	all := map[uint64]*raft.RawNode{1: newRaw(1, disks[1], false), 2: newRaw(2, disks[2], false)}
-	var flying []*pb.Message
+	var inFlight []*pb.Message
 	applied, read := map[string]uint64{}, uint64(0)
-	handle := func(id uint64) { // one Ready
+	handle := func(id uint64) { // Process one Ready.
 		n := all[id]
 		rd := n.Ready()
 		must(disks[id].Append(rd.Entries))
 		if !raft.IsEmptyHardState(rd.HardState) {
 			must(disks[id].SetHardState(rd.HardState))
 		}
-		flying = append(flying, rd.Messages...)
+		inFlight = append(inFlight, rd.Messages...)
 		for _, e := range rd.CommittedEntries {
 			if e.GetType() == pb.EntryConfChange {
 				change := new(pb.ConfChange)
@@ -272,19 +268,19 @@ func TestStaleReadOfANewLeader(t *testing.T) {
 			handle(id)
 		}
 	}
-	arrive := func(to uint64) { // the oldest message
-		for i, m := range flying {
+	arrive := func(to uint64) { // Deliver the oldest message.
+		for i, m := range inFlight {
 			if m.GetTo() == to {
-				flying = append(flying[:i:i], flying[i+1:]...)
+				inFlight = append(inFlight[:i:i], inFlight[i+1:]...)
 				must(all[to].Step(m))
 				return
 			}
 		}
-		t.Fatalf("want a message to node %d, found none", to)
+		t.Fatalf("no message to node %d is in flight", to)
 	}
 	must(all[2].Campaign())
-	for settle(2); len(flying) > 0; settle(2) {
-		arrive(flying[0].GetTo())
+	for settle(2); len(inFlight) > 0; settle(2) {
+		arrive(inFlight[0].GetTo())
 		settle(1)
 	}
 	must(all[2].ProposeConfChange(&pb.ConfChange{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(uint64(2))}))
@@ -292,20 +288,20 @@ func TestStaleReadOfANewLeader(t *testing.T) {
 	must(all[2].Propose([]byte("w")))
 	settle(2)
 	arrive(1)
-	handle(1) // node 1 has the change
+	handle(1) // Node 1 stores the change.
 	arrive(2)
-	settle(2) // so the change is committed, and node 2 is removed. It still leads
+	settle(2) // The change is committed. Node 2 is removed, but still leads.
 	arrive(1)
 	arrive(1)
-	handle(1) // node 1 has w, too, and knows that it has the only vote
+	handle(1) // Node 1 stores w, and learns that it is the only voter.
 	must(all[1].Campaign())
 	handle(1)
 	arrive(2)
-	settle(2) // node 2 commits w, and answers its client
+	settle(2) // Node 2 commits and acknowledges w.
 	all[1].ReadIndex([]byte("a"))
 	handle(1)
 	t.Logf("w was applied at index %d, and then the read a was given the index %d", applied["w at 2"], read)
 	if read == 0 || read >= applied["w at 2"] {
-		t.Error("want a stale read, found none: the library is mended, and so must be README.md")
+		t.Error("the read was not stale: if the library is fixed, update README.md")
 	}
 }
