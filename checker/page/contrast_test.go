@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each colour of text can be read on each background that it stands on, in both themes: 4.5 is what
-// WCAG asks of small text.
-func TestContrast(t *testing.T) {
+// In both themes, each text colour must have a contrast of at least 4.5 with its backgrounds, as
+// WCAG requires for small text.
+func TestTextContrast(t *testing.T) {
 	style := asset("page.css")
 	light, dark, found := strings.Cut(style, "prefers-color-scheme: dark")
 	require.True(t, found)
@@ -42,7 +42,7 @@ func TestContrast(t *testing.T) {
 	}
 }
 
-// contrast is the ratio of WCAG 2.
+// contrast returns the contrast ratio defined by WCAG 2.
 func contrast(t *testing.T, a, b string) float64 {
 	x, y := luminance(t, a), luminance(t, b)
 	return (max(x, y) + 0.05) / (min(x, y) + 0.05)

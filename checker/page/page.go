@@ -1,8 +1,8 @@
-// Package page writes the trace page of a run: one HTML file that shows, event by event, what
-// the nodes did, what state they were in, and which step was the first wrong one. It needs a
-// browser and nothing else: the page holds the trace, and its policy forbids requests.
+// Package page writes the trace page of a run: one HTML file that shows, event by event, what the
+// nodes did, their state, and the first wrong step. It is an implementation detail.
 //
-// The scripts in web read the trace itself, so there is no second format to keep in step with it.
+// The page embeds the trace, and its content security policy forbids requests. The scripts in web
+// parse the trace itself, so there is no second format to maintain.
 package page
 
 import (
@@ -11,7 +11,6 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"html/template"
 	"io"
@@ -19,27 +18,26 @@ import (
 	"strings"
 
 	"multipaxos/checker/host"
-	"multipaxos/internal/rescue"
 )
 
 // Run is the content of a page.
 type Run struct {
-	Trace   string  // path of the trace
-	History string  // path of the history; optional
-	Verdict Verdict // the checkers' findings
-	Links   []Link  // links to files beside the page
-	Event   uint64  // the event to show if the trace is too long for a page; 0 means the first finding
+	Trace   string  // Trace is the path of the trace.
+	History string  // History is the path of the history, if any.
+	Verdict Verdict // Verdict holds the checkers' findings.
+	Links   []Link  // Links refer to files in the page's directory.
+	Event   uint64  // Event is shown if the trace is too long for a page; 0 means the first finding.
 
-	limit int // most events on the page; 0 means mostEvents
+	limit int // limit overrides maxEvents in tests.
 }
 
-// Link leads to a file beside the page.
+// A Link refers to a file in the page's directory.
 type Link struct {
 	File string `json:"file"`
 	Text string `json:"text"`
 }
 
-// Operations links to Porcupine's drawing of the history, which is beside the page.
+// Operations returns a link to Porcupine's visualization of the history.
 func Operations(drawing string) []Link {
 	return []Link{{File: filepath.Base(drawing), Text: "the operations and their order (Porcupine)"}}
 }
@@ -51,9 +49,12 @@ var web embed.FS
 var scripts = []string{"data.js", "words.js", "map.js", "list.js", "state.js", "page.js"}
 
 // Write writes the page of a run.
-func Write(path string, r Run) (err error) {
-	defer rescue.Caught(&err)
-	return host.WriteFile(path, r.build().write)
+func Write(path string, r Run) error {
+	c, err := r.build()
+	if err != nil {
+		return err
+	}
+	return host.WriteFile(path, c.write)
 }
 
 // content has the fields of the template.
@@ -63,33 +64,40 @@ type content struct {
 	Style   template.CSS
 	Verdict any
 	Start   *start
-	Trace   template.HTML // compressed, in base64, which needs no escaping
+	Trace   template.HTML // Trace is gzipped and base64-encoded, so it needs no escaping.
 	History template.HTML
 	Scripts []template.JS
 }
 
-func (r Run) build() *content {
+func (r Run) build() (*content, error) {
 	c := &content{Title: r.Verdict.Title, Style: template.CSS(asset("page.css"))}
 	for _, name := range scripts {
 		c.Scripts = append(c.Scripts, template.JS(asset(name)))
 	}
-	w := r.cut()
+	w, err := r.readWindow()
+	if err != nil {
+		return nil, err
+	}
 	c.Start, c.Trace = w.start, pack(w.lines)
 	c.Verdict = struct {
 		Verdict
-		Events int    `json:"events"` // of the whole trace
+		Events int    `json:"events"` // Events counts the whole trace.
 		Links  []Link `json:"links,omitempty"`
 	}{r.Verdict, w.events, r.Links}
 	if r.History != "" {
-		c.History = pack(w.calls(r.History))
+		calls, err := w.calls(r.History)
+		if err != nil {
+			return nil, err
+		}
+		c.History = pack(calls)
 	}
-	return c
+	return c, nil
 }
 
 func asset(name string) string {
 	text, err := web.ReadFile("web/" + name)
 	if err != nil {
-		panic(err) // it is part of the program
+		panic(err) // The assets are embedded.
 	}
 	return string(text)
 }
@@ -108,12 +116,14 @@ func (c *content) write(w io.Writer) error {
 	return layout.Execute(w, c)
 }
 
-// pack compresses a text.
+// pack compresses text and encodes it in base64.
 func pack(text []byte) template.HTML {
 	var b bytes.Buffer
-	letters := base64.NewEncoder(base64.StdEncoding, &b)
-	w := gzip.NewWriter(letters)
-	_, err := w.Write(text)
-	rescue.Check(errors.Join(err, w.Close(), letters.Close()))
+	encoder := base64.NewEncoder(base64.StdEncoding, &b)
+	w := gzip.NewWriter(encoder)
+	// Writing to a bytes.Buffer cannot fail.
+	_, _ = w.Write(text)
+	_ = w.Close()
+	_ = encoder.Close()
 	return template.HTML(b.String())
 }

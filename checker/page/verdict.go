@@ -26,31 +26,31 @@ type Outcome string
 const (
 	Passed  Outcome = "passed"
 	Failed  Outcome = "failed"
-	Unknown Outcome = "unknown" // a checker gave up
+	Unknown Outcome = "unknown" // A checker gave up.
 )
 
-// Verdict is the verdict of a run, for programs to read.
+// A Verdict is the machine-readable result of checking a run.
 type Verdict struct {
 	Format   string    `json:"format"`
 	Version  int       `json:"version"`
 	Outcome  Outcome   `json:"outcome"`
 	Title    string    `json:"title"`
-	Command  string    `json:"command,omitempty"`     // reproduces the run
-	Bytes    int64     `json:"trace_bytes,omitempty"` // size of the checked trace
-	Findings []Finding `json:"findings"`              // the first wrong step, then others by event
+	Command  string    `json:"command,omitempty"`     // Command reproduces the run.
+	Bytes    int64     `json:"trace_bytes,omitempty"` // Bytes is the size of the checked trace.
+	Findings []Finding `json:"findings"`              // Findings has the first wrong step first.
 }
 
 // Finding is a property that an event breaks.
 type Finding struct {
 	Property string        `json:"property"`
-	Event    uint64        `json:"event,omitempty"` // number in the trace; 0 if no single event is to blame
-	Time     time.Duration `json:"time,omitempty"`  // nanoseconds from the start of the run to the event
-	Node     string        `json:"node,omitempty"`  // where it happened
+	Event    uint64        `json:"event,omitempty"` // Event is its number, or 0 if no single event is to blame.
+	Time     time.Duration `json:"time,omitempty"`  // Time is relative to the start of the run.
+	Node     string        `json:"node,omitempty"`
 	Text     string        `json:"text"`
-	Field    string        `json:"field,omitempty"` // the wrong field, whose values follow
+	Field    string        `json:"field,omitempty"` // Field names the wrong field; its values follow.
 	Expected string        `json:"expected,omitempty"`
 	Found    string        `json:"found,omitempty"`
-	Code     []string      `json:"code,omitempty"` // the methods that took the step
+	Code     []string      `json:"code,omitempty"` // Code names the methods that took the step.
 }
 
 // Refinement is the property that each step is one of the specification.
@@ -64,7 +64,7 @@ func (v Verdict) Write(path, trace string) error {
 	}
 	v.Format, v.Version, v.Bytes = VerdictFormat, VerdictVersion, info.Size()
 	if v.Findings == nil {
-		v.Findings = []Finding{} // encode an empty list, not null
+		v.Findings = []Finding{} // Encode [] instead of null.
 	}
 	text, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
@@ -73,7 +73,7 @@ func (v Verdict) Write(path, trace string) error {
 	return host.WriteText(path, string(text)+"\n")
 }
 
-// ReadVerdict reads the text of Write.
+// ReadVerdict reads a file written by [Verdict.Write].
 func ReadVerdict(path string) (v Verdict, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -89,7 +89,8 @@ func ReadVerdict(path string) (v Verdict, err error) {
 	return v, nil
 }
 
-// IsOf reports whether the verdict can be about the trace: it may be left from another run.
+// IsOf reports whether the verdict matches the trace's size. A verdict may be left over from
+// another run.
 func (v Verdict) IsOf(trace string) bool {
 	info, err := os.Stat(trace)
 	return err == nil && info.Size() == v.Bytes

@@ -14,40 +14,39 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/rescue"
 )
 
-// The limits of a page. A browser needs about four times the memory. Most of the part lies before
-// the shown event.
+// A page holds at most this much of a trace; a browser needs about four times as much memory. Three
+// quarters of it precede the event of interest.
 const (
-	mostEvents = 300_000
-	mostBytes  = 160 << 20
+	maxEvents = 300_000
+	maxBytes  = 160 << 20
 )
 
 // window is the part of a trace that a page shows.
 type window struct {
-	lines      []byte // the header, and the events
-	start      *start // nil: the part begins at the trace's first event
-	events     int    // of the whole trace
-	begin, end int64  // the times of the first and last event
+	lines      []byte // lines holds the header and the events.
+	start      *start // start is nil if the window begins at the first event.
+	events     int    // events counts the whole trace.
+	begin, end int64  // begin and end are the times of the first and last event.
 }
 
 // start is the state of the cluster before the first event of a window.
 type start struct {
-	First    uint64             `json:"first"` // number of that event
+	First    uint64             `json:"first"` // First is the number of that event.
 	Nodes    []node             `json:"nodes"`
 	InFlight []flight           `json:"in_flight"`
-	Cut      [][2]paxos.Address `json:"cut"` // links
+	Cut      [][2]paxos.Address `json:"cut"` // Cut lists the links that are down.
 }
 
-// node has the form of an event that brings the node to its state.
+// A node is encoded as an event that puts the node in its state.
 type node struct {
 	Node   paxos.Address `json:"node"`
-	Action string        `json:"action"` // Start, or Crash of one that is down
+	Action string        `json:"action"` // Action is Start, or Crash if the node is down.
 	State  *trace.State  `json:"state,omitempty"`
 }
 
-// flight is a message that was sent before.
+// A flight is a message that was sent before the window.
 type flight struct {
 	ID   uint64        `json:"id"`
 	From paxos.Address `json:"from"`
@@ -55,31 +54,47 @@ type flight struct {
 	Type string        `json:"type"`
 }
 
-// cut reads the part of the trace that fits on a page.
-func (r *Run) cut() *window {
-	file := rescue.Must(os.Open(r.Trace))
+// readWindow reads the part of the trace that fits on a page.
+func (r *Run) readWindow() (*window, error) {
+	file, err := os.Open(r.Trace)
+	if err != nil {
+		return nil, err
+	}
 	defer func() { _ = file.Close() }()
-	rescue.Must(trace.Read(io.LimitReader(file, trace.MaxLine+1), r.Trace)) // checks the header
-	ends := lineEnds(file)
-	from, to := r.part(ends)
-	header, events := section(file, 0, ends[0]), section(file, ends[from-1], ends[to-1])
+	if _, err := trace.Read(io.LimitReader(file, trace.MaxLine+1), r.Trace); err != nil { // This checks the header.
+		return nil, err
+	}
+	ends, err := lineEnds(file)
+	if err != nil {
+		return nil, err
+	}
+	from, to := r.eventRange(ends)
+	header, err := readRange(file, 0, ends[0])
+	if err != nil {
+		return nil, err
+	}
+	events, err := readRange(file, ends[from-1], ends[to-1])
+	if err != nil {
+		return nil, err
+	}
 	w := &window{lines: append(header, events...), events: len(ends) - 1, begin: timeOf(events), end: lastTime(events)}
 	if from > 1 {
-		w.start = startOf(r.Trace, uint64(from))
+		w.start, err = startOf(r.Trace, uint64(from))
 	}
-	return w
+	return w, err
 }
 
-func section(file *os.File, from, to int64) []byte {
+func readRange(file *os.File, from, to int64) ([]byte, error) {
 	data := make([]byte, to-from, to-from+1)
 	_, err := io.ReadFull(io.NewSectionReader(file, from, to-from), data)
-	rescue.Check(err)
-	return data
+	return data, err
 }
 
 // lineEnds returns the end of each whole line. The header is line 0, and event n is line n.
-func lineEnds(file *os.File) (ends []int64) {
-	rescue.Must(file.Seek(0, io.SeekStart))
+func lineEnds(file *os.File) (ends []int64, err error) {
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return nil, err
+	}
 	buffer, at := make([]byte, 1<<20), int64(0)
 	for {
 		n, err := file.Read(buffer)
@@ -93,16 +108,18 @@ func lineEnds(file *os.File) (ends []int64) {
 		}
 		at += int64(n)
 		if err == io.EOF {
-			return ends
+			return ends, nil
 		}
-		rescue.Check(err)
+		if err != nil {
+			return nil, err
+		}
 	}
 }
 
-// part returns the first event of the page, and the one after the last.
-func (r *Run) part(ends []int64) (from, to int) {
-	most, last := cmp.Or(r.limit, mostEvents), len(ends)-1
-	if last <= most && ends[last] <= mostBytes {
+// eventRange returns the first event of the page, and the one after the last.
+func (r *Run) eventRange(ends []int64) (from, to int) {
+	most, last := cmp.Or(r.limit, maxEvents), len(ends)-1
+	if last <= most && ends[last] <= maxBytes {
 		return 1, last + 1
 	}
 	about := int(r.Event)
@@ -110,20 +127,26 @@ func (r *Run) part(ends []int64) (from, to int) {
 		about = cmp.Or(about, int(f.Event))
 	}
 	about = min(max(about, 1), last)
-	before := ends[about] - mostBytes*3/4
+	before := ends[about] - maxBytes*3/4
 	from = max(1, about-most*3/4, 1+sort.Search(about-1, func(i int) bool { return ends[i] >= before }))
-	after := ends[from-1] + mostBytes
+	after := ends[from-1] + maxBytes
 	to = min(last+1, from+most, sort.Search(last+1, func(i int) bool { return ends[i] > after }))
 	return from, max(to, about+1)
 }
 
-// startOf reads the trace up to an event.
-func startOf(path string, first uint64) *start {
-	r := rescue.Must(trace.Open(path))
+// startOf returns the state of the cluster before an event.
+func startOf(path string, first uint64) (*start, error) {
+	r, err := trace.Open(path)
+	if err != nil {
+		return nil, err
+	}
 	defer func() { _ = r.Close() }()
 	nodes, flying, cut := map[paxos.Address]node{}, trace.Ledger[flight]{}, [][2]paxos.Address{}
 	for {
-		e := rescue.Must(r.Next())
+		e, err := r.Next()
+		if err != nil {
+			return nil, err
+		}
 		if e.Seq == first {
 			var inFlight []flight
 			for _, m := range flying.All() {
@@ -132,8 +155,8 @@ func startOf(path string, first uint64) *start {
 			byAddress := slices.SortedFunc(maps.Values(nodes), func(a, b node) int {
 				return cmp.Compare(a.Node, b.Node)
 			})
-			// copies of a message count once
-			return &start{First: first, Nodes: byAddress, InFlight: slices.Compact(inFlight), Cut: cut}
+			// Duplicates of a message count once.
+			return &start{First: first, Nodes: byAddress, InFlight: slices.Compact(inFlight), Cut: cut}, nil
 		}
 		switch {
 		case e.IsStep():
@@ -146,7 +169,7 @@ func startOf(path string, first uint64) *start {
 				cut = append(cut, [2]paxos.Address{link.From, link.To})
 			}
 		}
-		_, _ = flying.Fate(&e) // the Reader has checked it
+		_, _ = flying.Fate(&e) // The Reader has validated the event.
 		for i, m := range e.Sent {
 			_ = flying.Send(m.ID, flight{m.ID, m.From, m.To,
 				strings.TrimPrefix(trace.ReceiveAction(m.Message), "Receive")}, i < e.Left)
@@ -154,9 +177,12 @@ func startOf(path string, first uint64) *start {
 	}
 }
 
-// calls returns the calls and answers of a history within the window.
-func (w *window) calls(path string) (kept []byte) {
-	file := rescue.Must(os.Open(path))
+// calls returns the lines of a history's calls and responses that fall within the window.
+func (w *window) calls(path string) (kept []byte, err error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
 	defer func() { _ = file.Close() }()
 	lines := bufio.NewScanner(file)
 	lines.Buffer(nil, trace.MaxLine)
@@ -168,8 +194,7 @@ func (w *window) calls(path string) (kept []byte) {
 			kept = append(append(kept, line...), '\n')
 		}
 	}
-	rescue.Check(lines.Err())
-	return kept
+	return kept, lines.Err()
 }
 
 // timeOf returns the time of an event's line.
@@ -178,7 +203,7 @@ func timeOf(line []byte) int64 {
 	if end := bytes.IndexByte(line, '\n'); end >= 0 {
 		line = line[:end]
 	}
-	_ = json.Unmarshal(line, &e) // the page reports wrong lines
+	_ = json.Unmarshal(line, &e) // The page reports malformed lines.
 	return e.Time
 }
 

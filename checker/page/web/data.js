@@ -1,32 +1,33 @@
 'use strict';
 const $ = selector => document.querySelector(selector);
 
-// The run. Each event has an entry in each of the first lists, by its place on the page; its number is place + first.
+// run holds the parsed trace. The first lists have one entry per event, indexed by its position on
+// the page; the event's number is position + first.
 const run = {
   first: 1, nodes: [], row: {}, version: 1,
   lines: [], time: [], node: [], action: [], words: [], effect: [], matters: [],
-  copies: [],  // of messages, each with its fate: {message, end, fate}
-  bands: [],   // by node: what its lane shows for a while: {kind, from, to, ballot}
-  calls: [],   // of clients: {name, input, output, from, to, left}
+  copies: [], // each copy of a message, and how it ended: {message, end, fate}
+  bands: [], // per node, the intervals drawn in its lane: {kind, from, to, ballot}
+  calls: [], // the clients' operations: {name, input, output, from, to, left}
   decided: [], // {at, slot}
   cuts: [],    // {node, from, to, text, slow}
 };
 const EVERY = 2000;     // events between two snapshots of the nodes' states
 const snapshots = [];
-let states = [];        // of the nodes, after the last event read
-let lanes = [];         // what their lanes show then
+let states = []; // the nodes' states after the last event read
+let lanes = []; // what each lane shows at that point
 const messages = new Map();
-const answered = new Map(); // command → the event that answered it first
+const answered = new Map(); // command → the first event that responded to it
 
-// Numbers that JavaScript would round stay the text that they are.
+// Integers that JavaScript would round are kept as strings.
 const exact = (_, value, context) => typeof value === 'number' && !Number.isSafeInteger(value) && context ? context.source : value;
 const parse = line => JSON.parse(line, /\d{16}/.test(line) ? exact : undefined);
 const last = () => run.lines.length - 1;
 const request = r => `c${r.client_id}#${r.seq}`;
 
-// ---- the state of a node, restored from what each event changed
+// ---- node state, rebuilt from each event's changes
 
-// A table's entries have a key: the slot, or a field of the entry.
+// KEYS names the field by which the entries of each table are indexed.
 const KEYS = { accepted: 'slot', proposals: 'slot', decisions: 'slot', accepted_proposals: 'slot', commanders: 'slot',
   sessions: 'client_id', voters: 'address', disks: 'address' };
 
@@ -55,7 +56,8 @@ function changeState(state, e) {
   }
 }
 
-// statesAfter returns the nodes' states after the event at a place; -1: before all.
+// statesAfter returns the nodes' states after the event at a position, or the initial states for
+// -1.
 function statesAfter(place) {
   const snapshot = Math.max(0, Math.floor(place / EVERY)), list = JSON.parse(snapshots[snapshot]);
   for (let i = snapshot * EVERY; i <= place; i++) if (run.node[i] >= 0) changeState(list[run.node[i]], parse(run.lines[i]));
@@ -64,7 +66,7 @@ function statesAfter(place) {
 
 // ---- lanes
 
-// laneOf says what a node's lane shows: ballots, or texts.
+// laneOf returns the ballots and labels that a node's lane shows.
 function laneOf(state) {
   if (state.idle) return {};
   if (state.down) return { down: 'down' };
@@ -91,7 +93,7 @@ function followLane(n, was, is, at) {
 
 // ---- messages
 
-const FATES = { loss: 'lost', partition: 'cut off', crashed: 'the receiver was down', refused: 'refused' };
+const FATES = { loss: 'lost', partition: 'dropped by a partition', crashed: 'the receiver was down', refused: 'rejected' };
 
 function followMessages(e, at) {
   let left = e.left ?? Infinity;
@@ -106,10 +108,11 @@ function followMessages(e, at) {
   if (e.message) end(e.message.id, 'arrived');
   if (e.action === 'Lose') end(e.id, FATES[e.reason || e.text] || e.text || 'lost');
   if (e.action === 'Duplicate') messageOf(e.id).copies++;
-  for (const id of e.in_flight || []) end(id, 'on its way at the end');
+  for (const id of e.in_flight || []) end(id, 'in flight at the end');
 }
 
-// messageOf knows of a message from before the page's first event only what its arrival says.
+// messageOf returns a message by ID. For one sent before the page's first event, only its arrival
+// is known.
 function messageOf(id, arrived) {
   if (!messages.has(id)) messages.set(id, { id, from: arrived ? arrived.from : '', to: arrived ? arrived.to : '', type: arrived ? arrived.type : 'message', sent: -1, copies: 1 });
   return messages.get(id);
@@ -146,7 +149,8 @@ function followSlots(e, at) {
   }
 }
 
-// followFaults draws what the network does to a node: the links that are cut are those of the last Fault that lists them.
+// followFaults tracks each node's network faults. A Fault event that lists cut links replaces the
+// previous list.
 function followFaults(e, at) {
   if (e.slow_until) {
     for (const cut of run.cuts) if (cut.slow && cut.node === run.row[e.node]) cut.until = Math.min(cut.until, e.time);
@@ -159,10 +163,10 @@ function followFaults(e, at) {
   run.nodes.forEach((name, node) => {
     const deaf = run.nodes.filter(from => links.has(`${from}>${name}`)), mute = unheard(name);
     const apart = deaf.filter(other => mute.includes(other)), texts = [];
-    if (apart.length * 2 > others) texts.push(apart.length === others ? 'cut off' : 'cut off from ' + apart.join(' '));
-    else if (mute.length === others) texts.push('heard by nobody');
+    if (apart.length * 2 > others) texts.push(apart.length === others ? 'isolated' : 'partitioned from ' + apart.join(' '));
+    else if (mute.length === others) texts.push('cannot send');
     const missed = deaf.filter(from => !apart.includes(from) && unheard(from).length < others);
-    if (missed.length) texts.push('does not hear ' + missed.join(' '));
+    if (missed.length) texts.push('cannot receive from ' + missed.join(' '));
     if (texts.length) run.cuts.push({ node, from: at, to: -1, text: texts.join(', ') });
   });
 }
@@ -204,14 +208,15 @@ function readEvent(line) {
   run.matters.push(!!(e.state || e.writes || e.answers || ['Crash', 'Start', 'Wipe', 'Fault', 'End'].includes(e.action)));
 }
 
-// firstAt returns the first place at which a list of rising values reaches one.
+// firstAt returns the index of the first of the ascending values that is at least value.
 function firstAt(values, value) {
   let from = 0, to = values.length;
   while (from < to) { const middle = (from + to) >> 1; if (values[middle] < value) from = middle + 1; else to = middle; }
   return from;
 }
 
-// readHistory replaces the calls that nodes saw by those that clients made: they also wait for nodes that are down, and give up.
+// readHistory replaces the calls seen by nodes with those of the clients' history, which also shows
+// waits for crashed nodes and abandoned calls.
 function readHistory(text) {
   const lines = text.split('\n').slice(1).filter(line => line);
   if (!lines.length) return;
@@ -228,11 +233,11 @@ function readHistory(text) {
   run.calls = [...calls.values()];
 }
 
-// unpack returns the text of a data block, which is compressed, piece by piece.
+// unpack returns a stream of the decompressed text of a data block.
 function unpack(id) {
   const block = $(id), packed = atob(block.textContent.trim()), stream = new DecompressionStream('gzip'), writer = stream.writable.getWriter();
   block.remove();
-  writer.write(Uint8Array.from(packed, c => c.charCodeAt(0))).catch(() => {}); // who reads is told
+  writer.write(Uint8Array.from(packed, c => c.charCodeAt(0))).catch(() => {}); // The reader sees any error.
   writer.close().catch(() => {});
   return stream.readable.pipeThrough(new TextDecoderStream());
 }
@@ -254,7 +259,7 @@ async function readRun(progress) {
     lines.forEach(readEvent);
     progress(run.lines.length);
   });
-  if (!run.lines.length) throw new Error('it has no event');
+  if (!run.lines.length) throw new Error('the trace has no events');
   const history = [];
   if ($('#history-data').textContent.trim()) await readAll('#history-data', lines => history.push(...lines));
   readHistory(history.join('\n'));

@@ -1,7 +1,7 @@
 'use strict';
-// The list of events: only the rows that can be seen are in the page.
+// The event list. Only the visible rows are in the DOM.
 const list = $('#list'), ROW = 24;
-let selected = 0, rows = null; // the events that are listed; null: all
+let selected = 0, rows = null; // rows holds the listed events, or null for all
 const search = { hits: [], words: '' };
 
 const rowOf = at => rows ? firstAt(rows, at) : at;
@@ -34,7 +34,7 @@ function drawList(rowsToShow) {
   list.setAttribute('aria-activedescendant', 'event-' + selected);
 }
 
-// laneSigns draws the event between small lanes: a dot where it happened, and an arrow from the sender.
+// laneSigns draws a row's miniature lanes: a dot at the event's node, and an arrow from the sender.
 function laneSigns(at, wide) {
   const centre = n => wide * n + wide / 2, node = run.node[at], ink = n => `var(--${colourOf(n)})`;
   let svg = run.nodes.map((_, n) => `<path d="M${centre(n)} 0v24" stroke="var(--line)"/>`).join('');
@@ -55,7 +55,8 @@ function laneSigns(at, wide) {
   return `<svg width="${wide * run.nodes.length}" aria-hidden="true">${svg}</svg>`;
 }
 
-// fateOf returns the copy whose fate an event is. They are in the order of their fates.
+// fateOf returns the message copy that an event delivers or loses. run.copies is sorted by that
+// event.
 function fateOf(at) {
   let from = 0, to = run.copies.length;
   while (from < to) { const middle = (from + to) >> 1; if (run.copies[middle].end < at) from = middle + 1; else to = middle; }
@@ -68,19 +69,19 @@ function scrollToSelected() {
   if (top < list.scrollTop + ROW || top > list.scrollTop + list.clientHeight - 3 * ROW) list.scrollTop = Math.round((top - list.clientHeight / 2) / ROW) * ROW;
 }
 
-// select shows an event everywhere: in the list, on the map, with its state, and in the page's address.
+// select shows an event in the list, the timeline, the state panel and the URL.
 function select(at, keepList) {
   selected = Math.max(0, Math.min(last(), at));
   if (!keepList) scrollToSelected();
   const number = selected + run.first;
   $('#where').textContent = `event ${count(number)} of ${count(verdict.events || last() + run.first)}, ${seconds(run.time[selected])} s`;
   $('#spoken').textContent = `Event ${number}: ${brief(run.words[selected])}. ${brief(run.effect[selected])}`;
-  document.querySelectorAll('.finding').forEach((button, i) => button.setAttribute('aria-current', told[i].at === selected));
+  document.querySelectorAll('.finding').forEach((button, i) => button.setAttribute('aria-current', allFindings[i].at === selected));
   drawList(); drawState(); reveal();
   history.replaceState(null, '', '#event=' + number);
 }
 
-// step goes to the next listed event in a direction; of the same node, if asked.
+// step selects the next listed event in a direction, optionally of the same node.
 function step(way, sameNode) {
   let row = rowOf(selected);
   if (rows && way < 0 && rows[row] === undefined) row = rows.length;
@@ -95,7 +96,7 @@ function listChanges(only) {
   select(selected);
 }
 
-// find looks for events with all the words.
+// find searches for events that contain all the words.
 function find(text) {
   const words = text.toLowerCase().split(/\s+/).filter(word => word);
   search.hits = [];

@@ -1,5 +1,5 @@
 'use strict';
-// The map: a lane for each node, drawn on a canvas. The list of events says the same in words.
+// The timeline: one lane per node, drawn on a canvas. The event list has the same content as text.
 const canvas = $('canvas'), pen = canvas.getContext('2d');
 const LEFT = 58, RIGHT = 14, TOP = 46; // the margins; the overview and the axis are above TOP
 const view = { axis: 'order', from: 0, to: 1 };
@@ -7,7 +7,8 @@ const size = { width: 0, height: 0, lane: 40, rows: 1, clients: 0, slots: 0 };
 const COLOURS = ['back', 'panel', 'line', 'text', 'dim', 'link', 'chosen', 'bad', 'good', 'cut', 'message', 'n0', 'n1', 'n2', 'n3', 'n4', 'n5', 'n6', 'n7'];
 let colour = {}, stripes = {};
 
-// position is where an event stands on the axis; x is where that is on the canvas, and axisAt the way back.
+// position maps an event to the axis, x maps it to the canvas, and axisAt maps a pixel back to the
+// axis.
 const position = at => view.axis === 'time' ? run.time[at] : at;
 const scale = () => (size.width - LEFT - RIGHT) / (view.to - view.from);
 const x = at => LEFT + (position(at) - view.from) * scale();
@@ -62,7 +63,7 @@ function striped(c, width) {
   })();
 }
 
-// tag writes a text where no other stands, and says whether it did.
+// tag draws a label unless it would overlap another, and returns whether it did.
 let taken = [];
 function tag(text, left, middle, c, room = Infinity) {
   const width = pen.measureText(text).width;
@@ -83,9 +84,9 @@ function clipped(text, left, middle, room) {
   pen.fillText(shown === text ? text : shown + '…', left, middle);
 }
 
-// ---- the parts of the map
+// ---- the parts of the timeline
 
-// draw keeps the picture without the selection, so that a step paints only over it.
+// draw caches the picture without the selection, so that changing the selection is cheap.
 const drawn = { key: '', copy: document.createElement('canvas') };
 function draw() {
   const key = [view.axis, view.from, view.to, search.hits.length, search.hits[0]].join();
@@ -174,7 +175,7 @@ function drawLanes(from, to) {
     promised(band, left, width, middle) { pen.fillStyle = ownerColour(band.ballot); pen.fillRect(left, middle + height / 2 + 2, width, 3); },
     asks(band, left, width, middle) {
       pen.fillStyle = striped(ownerColour(band.ballot), 6); pen.fillRect(left, middle - height / 2, Math.max(1, width), height);
-      labels.push(['asks ' + ballot(band.ballot), left + 2, middle - height / 2 - 7, ownerColour(band.ballot), width + 10]);
+      labels.push(['campaigns ' + ballot(band.ballot), left + 2, middle - height / 2 - 7, ownerColour(band.ballot), width + 10]);
     },
     leads(band, left, width, middle) {
       pen.fillStyle = ownerColour(band.ballot); pen.fillRect(left, middle - height / 2, Math.max(1.5, width), height);
@@ -200,12 +201,13 @@ function drawLanes(from, to) {
   for (const label of labels) tag(...label);
 }
 
-// drawCopy draws a message. If it did not arrive, its line ends on the way, with a sign that says why.
+// drawCopy draws a message. If it did not arrive, its line ends early, with a symbol for the
+// reason.
 function drawCopy({ message, end, fate }, chosen, crowd) {
   const x1 = x(Math.max(0, message.sent)), y1 = y(run.row[message.from]), x2 = x(end), y2 = y(run.row[message.to]), arrived = fate === 'arrived';
   const part = arrived ? 1 : fate === FATES.crashed || fate === FATES.refused ? .92 : .55;
   let tipX = x1 + (x2 - x1) * part, tipY = y1 + (y2 - y1) * part;
-  const unsent = fate.startsWith('never'), flying = fate.startsWith('on its way');
+  const unsent = fate.startsWith('never'), flying = fate.startsWith('in flight');
   if (unsent || flying) { tipX = Math.min(x2, x1 + 26) + (unsent ? 6 : 0); tipY = y1 + (y2 - y1) * .25; }
   const angle = Math.atan2(tipY - y1, tipX - x1), back = (r, turn) => [tipX - r * Math.cos(angle + turn), tipY - r * Math.sin(angle + turn)];
   ink(arrived ? chosen ? colour.link : colour.message : fate === FATES.partition ? colour.cut : unsent || flying ? colour.dim : colour.bad, chosen ? 2.2 : 1);
@@ -224,7 +226,7 @@ function drawCopy({ message, end, fate }, chosen, crowd) {
   pen.font = '11px system-ui';
 }
 
-// drawDensity stands for messages that are too many to draw: columns of events, and of losses below them.
+// drawDensity replaces too many messages by histograms of events and, below them, of losses.
 function drawDensity(from, to, visible) {
   const wide = 2, columns = Math.ceil((size.width - LEFT) / wide) + 1, column = at => Math.floor((x(at) - LEFT) / wide);
   const events = run.nodes.map(() => new Uint32Array(columns)), losses = run.nodes.map(() => new Uint32Array(columns));
@@ -254,7 +256,7 @@ function drawCalls(from, to) {
     const end = callEnd(call);
     if (call.row >= size.rows || end < from || call.from > to) continue;
     const left = Math.max(LEFT - 3, x(call.from)), width = Math.max(1, x(end) - left), top = size.clients + call.row * 12;
-    const outcome = call.to >= 0 ? ' → ' + call.output : call.left >= 0 ? ' — gave up' : ' — no answer';
+    const outcome = call.to >= 0 ? ' → ' + call.output : call.left >= 0 ? ' — abandoned' : ' — no response';
     pen.fillStyle = call.to >= 0 ? colour.chosen : colour.back; pen.fillRect(left, top, width, 10);
     if (width > 3) { ink(call.to >= 0 ? colour.link : colour.bad); pen.strokeRect(left + .5, top + .5, width - 1, 9); }
     pen.fillStyle = colour.text; pen.font = '10px system-ui';
@@ -301,7 +303,7 @@ function show(from, to) {
 }
 const showAll = () => show(-Infinity, Infinity);
 
-// zoom keeps what stands at a place of the axis where it is; without one, the selected event.
+// zoom keeps one position of the axis fixed, by default that of the selected event.
 function zoom(factor, at = position(selected)) {
   const least = view.axis === 'time' ? 2e5 : 4, width = Math.max(least, (view.to - view.from) * factor);
   const part = at >= view.from && at <= view.to ? (at - view.from) / (view.to - view.from) : .5;
@@ -315,7 +317,7 @@ function reveal() {
   else draw();
 }
 
-function turnAxis(axis) {
+function switchAxis(axis) {
   const from = placeAt(view.from), to = placeAt(view.to);
   view.axis = $('#axis').value = axis;
   show(position(from), Math.max(position(to), position(from) + 1));

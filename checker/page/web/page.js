@@ -1,25 +1,26 @@
 'use strict';
-// The page: the verdict on top, the first thing to see, and what keys and the mouse do.
+// The page's entry point: the verdict banner, the initial selection, and keyboard and mouse
+// handling.
 const verdict = JSON.parse($('#verdict-data').textContent);
-let told = [];     // what the judges found
-let findings = []; // those with an event on this page, each with its place
-let named = [];    // ballots that a broken property names
+let allFindings = []; // all findings of the checkers
+let findings = []; // those whose event is on this page, with its position
+let named = []; // the ballots that are involved in a violation
 
 function drawVerdict() {
   const [words, look] = { passed: ['✔ passed:', 'good'], failed: ['✘ FAILED:', 'bad'] }[verdict.outcome] || ['? no verdict:', ''];
   $('#verdict').className = look;
   $('h1').innerHTML = `<b>${words}</b> ${rich(verdict.title)}`;
-  $('#findings').innerHTML = told.map(f => {
-    const i = findings.indexOf(f), where = !f.event ? 'by no single event' : `event ${count(f.event)}${i < 0 ? ', not on this page' : i === 0 ? ' <kbd>v</kbd>' : ''}`;
+  $('#findings').innerHTML = allFindings.map(f => {
+    const i = findings.indexOf(f), where = !f.event ? 'not caused by a single event' : `event ${count(f.event)}${i < 0 ? ', not on this page' : i === 0 ? ' <kbd>v</kbd>' : ''}`;
     return `<button class="finding" ${i < 0 ? 'disabled' : `data-finding="${i}"`}><strong>${escaped(f.label)}</strong>${where}<br>${rich(f.text)}` +
       `${f.field ? `<br>expected <code>${escaped(f.field)} = ${rich(f.expected)}</code>, found <code>${rich(f.found)}</code>` : ''}</button>`;
   }).join('');
   const links = (verdict.links || []).map(l => `<a href="${escaped(l.file)}">${escaped(l.text)}</a>`);
-  const again = verdict.command ? `<span>again: <code>${escaped(verdict.command)}</code></span>` : '';
-  $('#about').innerHTML = `<span>${facts()}</span>${stretches().map(s => `<button class="link" data-event="${s.from}" data-to="${s.to}">${escaped(s.text)}</button>`).join('')}${links.join('')}${again}`;
+  const again = verdict.command ? `<span>reproduce: <code>${escaped(verdict.command)}</code></span>` : '';
+  $('#about').innerHTML = `<span>${summary()}</span>${stretches().map(s => `<button class="link" data-event="${s.from}" data-to="${s.to}">${escaped(s.text)}</button>`).join('')}${links.join('')}${again}`;
 }
 
-function facts() {
+function summary() {
   const bands = kind => run.bands.flat().filter(band => band.kind === kind).length, shown = run.lines.length, all = verdict.events || shown;
   const took = (run.time[last()] - run.time[0]) / 1e9, span = took.toFixed(took < 1 ? 3 : 1);
   const part = shown < all ? ` of ${count(all)}, from ${count(run.first)} on,` : '';
@@ -27,7 +28,7 @@ function facts() {
     some(run.action.filter(a => a === 'Crash').length, 'crash', 'crashes');
 }
 
-// stretches are parts of any run that are worth a look: where nothing was decided, and where a client waited.
+// stretches returns the longest interval without a decision, and the longest wait of a client.
 function stretches() {
   const list = [], longest = (parts, text) => {
     const best = parts.reduce((a, b) => b.time > a.time ? b : a, { time: 5e8 });
@@ -35,17 +36,17 @@ function stretches() {
   };
   const ends = [0, ...run.decided.map(d => d.at), last()];
   if (run.decided.length) longest(ends.slice(1).map((to, i) => ({ from: ends[i], to, time: run.time[to] - run.time[ends[i]], text: '' })), 'longest without a decision');
-  longest(run.calls.map(c => ({ from: c.from, to: callEnd(c), time: run.time[callEnd(c)] - run.time[c.from], text: ` ${c.name}${c.to < 0 ? ', no answer' : ''}` })), 'longest wait of a client,');
+  longest(run.calls.map(c => ({ from: c.from, to: callEnd(c), time: run.time[callEnd(c)] - run.time[c.from], text: ` ${c.name}${c.to < 0 ? ', no response' : ''}` })), 'longest client wait,');
   return list;
 }
 
-// begin opens the page on the address's event, or the first finding.
+// begin opens the page at the event in the URL, or else at the first finding.
 function begin() {
-  const label = f => f.property !== 'Refinement' ? f.property + ' broken' : f.event ? 'First wrong step' : 'Wrong from the start';
-  told = (verdict.findings || []).map(f => ({ ...f, label: label(f), at: f.event ? f.event - run.first : -1 }));
-  findings = told.filter(f => f.at >= 0 && f.at <= last());
+  const label = f => f.property !== 'Refinement' ? f.property + ' violated' : f.event ? 'First wrong step' : 'Wrong from the start';
+  allFindings = (verdict.findings || []).map(f => ({ ...f, label: label(f), at: f.event ? f.event - run.first : -1 }));
+  findings = allFindings.filter(f => f.at >= 0 && f.at <= last());
   for (const f of findings) if (f.property === 'Refinement') f.text = run.words[f.at]; // as in the list
-  named = told.flatMap(f => f.field ? [] : f.text.match(/\(\d+,N\d+\)/g) || []);
+  named = allFindings.flatMap(f => f.field ? [] : f.text.match(/\(\d+,N\d+\)/g) || []);
   readColours(); drawVerdict();
   view.axis = $('#axis').value = findings.length || run.lines.length <= 400 ? 'order' : 'time';
   layOut();
@@ -67,23 +68,23 @@ function toCause() {
   if (copy) select(copy.message.sent);
 }
 
-const KEYS_DO = {
+const SHORTCUTS = {
   ArrowLeft: e => step(-1, e.shiftKey), ArrowRight: e => step(1, e.shiftKey), ArrowUp: e => step(-1, e.shiftKey), ArrowDown: e => step(1, e.shiftKey),
   k: () => step(-1), j: () => step(1), K: () => step(-1, true), J: () => step(1, true), PageUp: () => select(selected - 20), PageDown: () => select(selected + 20),
   Home: () => select(0), End: () => select(last()), v: nextFinding, c: toCause,
   '/': () => $('#query').focus(), n: () => nextHit(1), N: () => nextHit(-1),
   '+': () => zoom(.5), '=': () => zoom(.5), '-': () => zoom(2), 0: showAll,
-  o: () => turnAxis(view.axis === 'time' ? 'order' : 'time'), '?': () => $('#keys').showModal(),
+  o: () => switchAxis(view.axis === 'time' ? 'order' : 'time'), '?': () => $('#keys').showModal(),
 };
 
 addEventListener('keydown', e => {
   const typing = e.target.matches('select, input:not([type=checkbox])'), pressing = e.target.matches('button, a, summary') && e.key === 'Enter';
-  if (e.ctrlKey || e.metaKey || e.altKey || typing || pressing || $('#keys').open || !Object.hasOwn(KEYS_DO, e.key)) return;
+  if (e.ctrlKey || e.metaKey || e.altKey || typing || pressing || $('#keys').open || !Object.hasOwn(SHORTCUTS, e.key)) return;
   e.preventDefault();
-  KEYS_DO[e.key](e);
+  SHORTCUTS[e.key](e);
 });
 
-// Whatever names an event is a way to it.
+// Any element that names an event links to it.
 document.addEventListener('click', e => {
   const to = e.target.closest('[data-event], [data-finding]');
   if (!to) return;
@@ -98,18 +99,18 @@ document.addEventListener('click', e => {
 for (const [id, act] of Object.entries({
   previous: () => step(-1), next: () => step(1), closer: () => zoom(.5), farther: () => zoom(2), whole: showAll, help: () => $('#keys').showModal(),
 })) $('#' + id).addEventListener('click', act);
-$('#axis').addEventListener('change', e => turnAxis(e.target.value));
+$('#axis').addEventListener('change', e => switchAxis(e.target.value));
 $('#changes').addEventListener('change', e => listChanges(e.target.checked));
 list.addEventListener('scroll', () => drawList());
 
-let typed; // the timer that waits for the next letter
-$('#query').addEventListener('input', e => { clearTimeout(typed); typed = setTimeout(() => find(e.target.value), 150); });
+let debounce; // the debounce timer of the search box
+$('#query').addEventListener('input', e => { clearTimeout(debounce); debounce = setTimeout(() => find(e.target.value), 150); });
 $('#query').addEventListener('keydown', e => {
-  if (e.key === 'Enter') { clearTimeout(typed); find(e.target.value); nextHit(e.shiftKey ? -1 : 1); }
+  if (e.key === 'Enter') { clearTimeout(debounce); find(e.target.value); nextHit(e.shiftKey ? -1 : 1); }
   if (e.key === 'Escape') { e.target.value = ''; find(''); list.focus(); }
 });
 
-// ---- the mouse on the map: above the axis it moves the window, below it drags, and a click selects
+// ---- the mouse on the timeline: it moves the window in the overview, and pans or selects below
 
 let drag = null;
 function jump(pointer) {
@@ -147,16 +148,16 @@ canvas.addEventListener('pointerup', e => {
 });
 canvas.addEventListener('pointerleave', () => { $('#tip').style.display = 'none'; });
 
-// ---- size, theme and paper
+// ---- resizing, theme and printing
 
 addEventListener('resize', () => { if (run.lines.length) { layOut(); draw(); drawList(); } });
 matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => { readColours(); draw(); });
-function onPaper(paper) {
+function setPrinting(paper) {
   document.documentElement.classList.toggle('paper', paper);
   readColours(); draw();
 }
-addEventListener('beforeprint', () => { onPaper(true); list.scrollTop = Math.max(0, rowOf(selected) - 25) * ROW; drawList(50); });
-addEventListener('afterprint', () => { onPaper(false); drawList(); });
+addEventListener('beforeprint', () => { setPrinting(true); list.scrollTop = Math.max(0, rowOf(selected) - 25) * ROW; drawList(50); });
+addEventListener('afterprint', () => { setPrinting(false); drawList(); });
 
 readRun(events => { $('h1').textContent = `Reading the run… ${count(events)} events`; }).then(begin).catch(error => {
   $('#verdict').className = 'bad';

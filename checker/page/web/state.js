@@ -1,31 +1,33 @@
 'use strict';
 // The selected event, and the state of the nodes after it: a table of fields and nodes, with changes marked.
 
-// Each row has its name, the field that verdicts name, and its value: a text, or a table of texts.
+// Each row has a label, the field name that verdicts use, and a function that returns a string or a
+// table of strings.
 const each = (table, write) => Object.fromEntries(Object.entries(table || {}).map(([key, value]) => [key, write(value)]));
 const ROWS = [
   ['promised', 'acceptor', s => s.acceptor ? ballot(s.acceptor.ballot_num) : 'does not vote'],
   ['accepted', 'acceptor.accepted', s => each(s.acceptor && s.acceptor.accepted, v => `${ballot(v.ballot_num)} ${proposal(v.proposal, true)}`)],
-  ['asks to lead', 'scout', s => s.scout ? `${ballot(s.scout.ballot_num)}, promised by ${(s.scout.promised || []).join(' ') || 'nobody'}` : 'no'],
+  ['campaigns', 'scout', s => s.scout ? `${ballot(s.scout.ballot_num)}, promised by ${(s.scout.promised || []).join(' ') || 'nobody'}` : 'no'],
   ['leads', 'leader', s => s.leader ? (s.leader.active ? 'yes, ' : 'no, next ') + ballot(s.leader.ballot_num) : 'no'],
   ['proposes', 'leader.proposals', s => each(s.leader && s.leader.proposals, p => proposal(p, true))],
-  ['asks for votes', 'commanders', s => each(s.commanders, c => `${ballot(c.ballot_num)}, accepted by ${c.accepted.join(' ') || 'nobody'}`)],
+  ['awaits votes', 'commanders', s => each(s.commanders, c => `${ballot(c.ballot_num)}, accepted by ${c.accepted.join(' ') || 'nobody'}`)],
   ['follows', 'replica.leader', s => s.replica ? s.replica.leader || 'nobody' : ''],
   ['executes next', 'replica.slot', s => s.replica ? `slot ${s.replica.slot}` : ''],
   ['proposes next', 'replica.next_slot', s => s.replica ? `slot ${s.replica.next_slot}` : ''],
-  ['wants decided', 'replica.proposals', s => each(s.replica && s.replica.proposals, p => proposal(p, true))],
-  ['knows decided', 'replica.decisions', s => each(s.replica && s.replica.decisions, p => proposal(p, true))],
-  ['answered last', 'replica.sessions', s => each(s.replica && s.replica.sessions, a => `#${a.seq} "${a.output}"`)],
+  ['pending', 'replica.proposals', s => each(s.replica && s.replica.proposals, p => proposal(p, true))],
+  ['decided', 'replica.decisions', s => each(s.replica && s.replica.decisions, p => proposal(p, true))],
+  ['last response', 'replica.sessions', s => each(s.replica && s.replica.sessions, a => `#${a.seq} "${a.output}"`)],
   ['voters', 'replica.voters', s => s.replica ? Object.keys(s.replica.voters || {}).join(' ') : ''],
-  ['joins, knows', 'bootstrap', s => each(s.bootstrap && s.bootstrap.decisions, p => proposal(p, true))],
-  ['founds with', 'seed', s => s.seed ? Object.keys(s.seed.disks || {}).join(' ') : ''],
-  ['clients wait', 'requesters', s => each(s.requesters, r => r.input)],
+  ['decided (joining)', 'bootstrap', s => each(s.bootstrap && s.bootstrap.decisions, p => proposal(p, true))],
+  ['bootstraps with', 'seed', s => s.seed ? Object.keys(s.seed.disks || {}).join(' ') : ''],
+  ['open requests', 'requesters', s => each(s.requesters, r => r.input)],
 ];
 
 const unchanged = (a, b) => JSON.stringify(a) === JSON.stringify(b);
 const empty = value => value === '' || typeof value === 'object' && !Object.keys(value).length;
 
-// drawState tells of the selected event: why it is wrong, the state after it, its cause and its effects.
+// drawState describes the selected event: why it is wrong, the state after it, its cause and its
+// effects.
 function drawState() {
   const e = parse(run.lines[selected]), finding = findings.find(f => f.at === selected);
   $('#state').innerHTML = (finding ? reasons(finding) : '') +
@@ -47,14 +49,14 @@ function reasons(f) {
 function consequences() {
   const list = [];
   for (let at = selected + 1; at <= last() && list.length < 3; at++) {
-    if (run.node[at] === run.node[selected] && (/lead|deposed/.test(run.effect[at]) || run.action[at] === 'Crash')) {
+    if (run.node[at] === run.node[selected] && (/lead|deposed|campaigns/.test(run.effect[at]) || run.action[at] === 'Crash')) {
       list.push(`${eventLink(at)} ${rich(run.words[at])}${run.effect[at] ? ` — <b>${rich(run.effect[at])}</b>` : ''}`);
     }
   }
   return list.join('<br>');
 }
 
-// nodesShown are all, or with more than seven those that the event is about.
+// nodesShown returns all nodes or, if there are more than seven, those involved in the event.
 function nodesShown() {
   const all = run.nodes.map((_, n) => n);
   if (all.length <= 7) return all;
@@ -77,10 +79,10 @@ function stateTable(finding) {
       return `<td class="${classes}">${cell(is, was)}${wrong ? `<span class="expected">expected ${escaped(field)} = ${rich(finding.expected)}</span>` : ''}</td>`;
     }).join('') + '</tr>';
   });
-  return `<table><thead><tr><th>after it</th>${head.join('')}</tr></thead><tbody>${body.join('')}</tbody></table>`;
+  return `<table><thead><tr><th>state after</th>${head.join('')}</tr></thead><tbody>${body.join('')}</tbody></table>`;
 }
 
-// cell shows a value and, struck out, the one before it. Of a table, what changed comes first.
+// cell shows a value and, struck out, the previous one. In a table, changed entries come first.
 function cell(is, was) {
   if (typeof is === 'string' && typeof was === 'string') return (is !== was && was ? `<del>${rich(was)}</del>` : '') + rich(is);
   if (typeof is === 'string') is = {};

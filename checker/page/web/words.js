@@ -1,5 +1,5 @@
 'use strict';
-// Events in words.
+// Text descriptions of events.
 const ballot = b => b && b.leader ? `(${b.n},${b.leader})` : 'none';
 const seconds = time => (time / 1e9).toFixed(3);
 const count = number => number.toLocaleString('en');
@@ -21,7 +21,7 @@ function ranges(slots) {
   return parts.join(',');
 }
 
-// fieldsOf describes the fields of a message or write, the shortest way that tells it from others.
+// fieldsOf describes the distinguishing fields of a message or write.
 function fieldsOf(f) {
   const parts = [];
   if (f.slot) parts.push('slot=' + f.slot);
@@ -39,28 +39,28 @@ function sentence(e) {
   const m = e.message || messages.get(e.id), way = m && (m.from ? `${m.from}→${m.to} ${m.type}` : 'a message');
   if (e.message) return `${way} ${fieldsOf(m.fields)}`;
   if (e.timer) return `${e.node} timer: ${e.action}${e.timer.slot ? ' slot=' + e.timer.slot : ''}${e.timer.request ? ' ' + request(e.timer.request) : ''}`;
-  if (e.command) return `${e.node} client ${e.action === 'Cancel' ? 'gives up' : 'asks'}: ${request(e.command)} "${e.command.input}"`;
+  if (e.command) return `${e.node} client ${e.action === 'Cancel' ? 'cancels' : 'calls'}: ${request(e.command)} "${e.command.input}"`;
   switch (e.action) {
     case 'Lose': return `${way} ${FATES[e.reason || e.text] || e.text || 'lost'}`;
-    case 'Duplicate': return `${way} gets one more copy`;
+    case 'Duplicate': return `${way} is duplicated`;
     case 'Start': return `${e.node} starts on disk ${e.durable.disk}, promised ${ballot(e.durable.ballot_num)}, checkpoint at slot ${e.durable.slot}`;
     case 'Crash': return `${e.node} crashes ${e.text || ''}`;
     case 'Wipe': return `${e.node} loses its disk`;
     case 'Fault': return `fault: ${e.text}`;
-    case 'End': return `end, with ${some(e.in_flight.length, 'message')} on the way`;
+    case 'End': return `end, with ${some(e.in_flight.length, 'message')} in flight`;
   }
   return `${e.node || ''} ${e.action}`;
 }
 
-// effects says what the event changed: was and is are what the node's lane shows before and after it.
+// effects lists what an event changed. was and is are the node's lane before and after it.
 function effects(e, was, is, decided) {
   const list = decided.map(d => `decides slot ${d.slot}`), begins = e.action === 'Start';
-  for (const answer of e.answers || []) list.push(`answers ${request(answer)} "${answer.output}"`);
+  for (const answer of e.answers || []) list.push(`responds to ${request(answer)} "${answer.output}"`);
   if (e.action === 'Crash') return list;
   if (is.leads && !same(was.leads, is.leads)) list.push('now leads ' + ballot(is.leads));
   if (was.leads && !is.leads) list.push('is deposed');
-  if (is.asks && !same(was.asks, is.asks)) list.push('asks to lead with ' + ballot(is.asks));
-  if (was.asks && !is.asks && !is.leads) list.push('stops asking');
+  if (is.asks && !same(was.asks, is.asks)) list.push('campaigns with ' + ballot(is.asks));
+  if (was.asks && !is.asks && !is.leads) list.push('stops campaigning');
   if (was.next && is.next && !is.leads && !same(was.next, is.next)) list.push('next ballot ' + ballot(is.next));
   if (!begins && is.promised && is.promised.leader && !same(was.promised, is.promised)) list.push('promises ' + ballot(is.promised));
   if (!begins && is.follows && is.follows !== was.follows) list.push('follows ' + is.follows);
@@ -69,7 +69,7 @@ function effects(e, was, is, decided) {
   return list;
 }
 
-// ---- words in the page: everything that comes from the run is text, never markup
+// ---- HTML: everything that comes from the run is escaped
 
 const escaped = text => String(text).replace(/[&<>"']/g, c => `&#${c.charCodeAt(0)};`);
 const brief = text => String(text).replace(/[\w-]{50,}/g, long => long.slice(0, 6) + '…'); // signatures

@@ -7,7 +7,7 @@ import (
 )
 
 // The wrong step is listed first, even if another checker names an earlier event, or none.
-func TestTheFirstWrongStepLeads(t *testing.T) {
+func TestFirstWrongStepIsListedFirst(t *testing.T) {
 	v := Verdict{Findings: []Finding{
 		{Property: "Liveness", Text: "client 1 waits"}, {Property: "Agreement", Event: 20},
 		{Property: Refinement, Event: 31, Text: "N1 receives Accept"}}}

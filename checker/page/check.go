@@ -16,7 +16,7 @@ import (
 // AllWell is the title of a run that passed every check.
 const AllWell = "each step is one that the specification allows, and one order explains every answer"
 
-// Judge checks the trace in a file, and the history unless its path is "".
+// Judge checks the trace at path and, unless history is "", the history in that file.
 func Judge(path, history string) (Verdict, error) {
 	result, err := refine.File(path)
 	if err != nil {
@@ -59,7 +59,7 @@ func WrongStep(v *refine.Verdict) Finding {
 // a wrong response.
 func (v Verdict) With(report *linear.Report, open func() (*trace.Reader, error)) (Verdict, error) {
 	if report != nil && report.Verdict == linear.Violation {
-		f, err := wrongAnswer(report, open)
+		f, err := linearizabilityFinding(report, open)
 		if err != nil {
 			return v, err
 		}
@@ -75,8 +75,8 @@ func (v Verdict) With(report *linear.Report, open func() (*trace.Reader, error))
 	return v, nil
 }
 
-// finish orders the findings by event, and sums them up. A wrong step comes first, and findings
-// without an event come last.
+// finish sorts the findings by event, and sets the outcome and title. A wrong step comes first, and
+// findings without an event come last.
 func (v *Verdict) finish() {
 	rank := func(f Finding) uint64 {
 		switch {
@@ -114,7 +114,7 @@ func headline(findings []Finding) string {
 	return strings.Join(parts, "; then ")
 }
 
-func wrongAnswer(report *linear.Report, open func() (*trace.Reader, error)) (Finding, error) {
+func linearizabilityFinding(report *linear.Report, open func() (*trace.Reader, error)) (Finding, error) {
 	f, bad := Finding{Property: "Linearizability", Text: report.Reason}, report.Counterexample
 	if bad == nil {
 		return f, nil
@@ -132,7 +132,7 @@ func wrongAnswer(report *linear.Report, open func() (*trace.Reader, error)) (Fin
 	for {
 		e, err := events.Next()
 		if err != nil {
-			return f, nil // the trace has no such answer, or ends before it
+			return f, nil // The trace does not contain the response.
 		}
 		if slices.ContainsFunc(e.Answers, func(a paxos.Answer) bool {
 			return uint64(a.ClientID) == bad.Operation.Client && a.Seq == bad.Operation.Seq
