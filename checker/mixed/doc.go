@@ -1,17 +1,17 @@
-// Package mixed judges a run in which nodes ran different programs: while a cluster takes a new
-// program node by node, or after that.
+// Package mixed checks a run in which nodes ran different binaries, as during and after a rolling
+// upgrade. It is an implementation detail.
 //
-// Package merge has today's roles take the steps of all nodes again. They do not take the steps of
-// an older program. But each program's journal has the messages that its node received, and these
-// are enough to check the properties that every program must keep:
+// Package merge replays every node's steps with the current roles, which cannot reproduce the steps
+// of an older binary. But every journal holds the messages that its node received, and those
+// suffice to check the properties that all versions must keep:
 //
-//   - OneValuePerBallot: a ballot proposes one value for a slot.
+//   - OneValuePerBallot: a ballot proposes one value per slot.
 //   - Agreement: a slot decides one proposal.
 //   - DecidedChosen: a majority of a slot's voters accepted its decision in one ballot, and later
-//     ballots propose nothing else there. So a Scout must learn votes from Acceptors of another
-//     program, too.
+//     ballots propose nothing else there. So a Scout must also learn the votes of Acceptors that
+//     run another version.
 //   - ExecutedPrefixesAgree: each state that a node stored or sent is the result of the decisions
 //     below its slot.
 //
-// The nodes that ran today's program must also have taken the steps of its roles: [merge.Alone].
+// Journals of the current binary are also replayed, each on its own, by [merge.Alone].
 package mixed

@@ -11,17 +11,17 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// evidence collects the messages that nodes received, and the disks that they started from.
+// evidence collects the messages that nodes received, and the durable states they started from.
 type evidence struct {
 	header  journal.Header
 	decided map[paxos.Slot]value
 	ballots map[paxos.Slot][]ballot
-	states  map[paxos.Slot]state
-	ended   string // why a journal ended early; empty: none did
-	own     []vote // of the node whose journal is read, since its disk was synced last
+	states  map[paxos.Slot][]state // states holds the distinct states that were seen below each slot.
+	ended   string                 // ended says why a journal ended early, if one did.
+	own     []vote                 // own holds the current journal's own votes since its last fsync.
 }
 
-// vote is a node's own vote, which it may not have on disk yet.
+// A vote is a node's own vote, which may not be durable yet.
 type vote struct {
 	slot paxos.Slot
 	paxos.Ballot
@@ -30,16 +30,16 @@ type vote struct {
 
 func newEvidence() *evidence {
 	return &evidence{decided: map[paxos.Slot]value{}, ballots: map[paxos.Slot][]ballot{},
-		states: map[paxos.Slot]state{}}
+		states: map[paxos.Slot][]state{}}
 }
 
-// value is a decided or proposed value, and the place where it was found first.
+// A value is a decided or proposed value, and where it was first seen.
 type value struct {
 	paxos.Proposal
 	where string
 }
 
-// state is a node's state below a slot, and the place where it was found first.
+// A state is a node's state below a slot, and where it was first seen.
 type state struct {
 	paxos.State
 	where string
@@ -48,12 +48,12 @@ type state struct {
 // ballot is a ballot's proposal for a slot, and the members that accepted it.
 type ballot struct {
 	paxos.Ballot
-	proposal *value // nil: not found
+	proposal *value // proposal is nil if no message showed it.
 	accepted []paxos.Voter
-	unsure   []paxos.Voter // may have accepted it: the node crashed before its vote was known to be on disk
+	unsure   []paxos.Voter // unsure lists voters that crashed before their vote was known to be durable.
 }
 
-// read takes in a journal.
+// read adds the evidence in a journal.
 func (ev *evidence) read(path string) error {
 	r, err := journal.Open(path)
 	if err != nil {
@@ -64,7 +64,7 @@ func (ev *evidence) read(path string) error {
 	for {
 		record, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			ev.over()
+			ev.endJournal()
 			return nil
 		}
 		if err != nil {
@@ -73,7 +73,7 @@ func (ev *evidence) read(path string) error {
 		where := fmt.Sprintf("%v at %s", ev.header.Node, record.At.UTC().Format("15:04:05.000"))
 		switch {
 		case record.Durable != nil:
-			err = ev.disk(where, record.Durable)
+			err = ev.addDurable(where, record.Durable)
 		case record.Message != nil:
 			message, _, err2 := wire.ReadMessage(record.Message)
 			if err = err2; err == nil {
@@ -90,7 +90,7 @@ func (ev *evidence) read(path string) error {
 	}
 }
 
-// synced takes in that the node's votes are on its disk.
+// synced records that the node's own votes are now durable.
 func (ev *evidence) synced() {
 	for _, v := range ev.own {
 		ev.ballot(v.slot, v.Ballot).accept(v.Voter)
@@ -98,8 +98,8 @@ func (ev *evidence) synced() {
 	ev.own = ev.own[:0]
 }
 
-// over ends a journal. The last votes may not have reached the disk.
-func (ev *evidence) over() {
+// endJournal records that the node's last votes may not have become durable.
+func (ev *evidence) endJournal() {
 	for _, v := range ev.own {
 		b := ev.ballot(v.slot, v.Ballot)
 		b.unsure = append(b.unsure, v.Voter)
@@ -107,9 +107,9 @@ func (ev *evidence) over() {
 	ev.own = ev.own[:0]
 }
 
-// disk takes in the disk that a node started from. Below Decided, it has decisions
-// in place of votes.
-func (ev *evidence) disk(where string, d *paxos.Durable) error {
+// addDurable adds the durable state that a node started from. Below Decided, it holds decisions
+// instead of votes.
+func (ev *evidence) addDurable(where string, d *paxos.Durable) error {
 	if d.Slot != 0 {
 		ev.state(where, d.Slot, &d.State)
 	}
@@ -138,7 +138,7 @@ func (ev *evidence) message(where string, from paxos.Address, message paxos.Mess
 	case paxos.Promise:
 		for slot, vote := range m.AcceptedProposals.All() {
 			if vote.BallotNum == paxos.NullBallot {
-				return violated("%s: want votes in a promise of %v, found one for slot %d without a ballot", where,
+				return violated("%s: the promise of %v has a vote without a ballot in slot %d", where,
 					from, slot)
 			}
 			if err := ev.propose(where, slot, vote.BallotNum, vote.Proposal); err != nil {
@@ -177,7 +177,8 @@ func (ev *evidence) ballot(slot paxos.Slot, n paxos.Ballot) *ballot {
 	return &list[i]
 }
 
-// accepted takes in a vote. Other nodes receive it once it is on disk, the voter itself before.
+// accepted adds a vote. Other nodes receive a vote only once it is durable; the voter itself sees
+// it earlier.
 func (ev *evidence) accepted(slot paxos.Slot, n paxos.Ballot, v paxos.Voter) {
 	if v.Address == ev.header.Node {
 		ev.own = append(ev.own, vote{slot, n, v})
@@ -197,8 +198,8 @@ func (ev *evidence) propose(where string, slot paxos.Slot, n paxos.Ballot, p pax
 	if b.proposal == nil {
 		b.proposal = &value{p, where}
 	} else if b.proposal.Proposal != p {
-		return violated("slot %d: want one proposal in ballot %v, %s, found %s (%s, %s)", slot, n,
-			short(b.proposal.Proposal), short(p), b.proposal.where, where)
+		return violated("slot %d: ballot %v has two proposals, %s and %s (%s, %s)", slot, n,
+			abbreviate(b.proposal.Proposal), abbreviate(p), b.proposal.where, where)
 	}
 	return nil
 }
@@ -207,16 +208,16 @@ func (ev *evidence) decision(where string, slot paxos.Slot, p paxos.Proposal) er
 	if was, ok := ev.decided[slot]; !ok {
 		ev.decided[slot] = value{p, where}
 	} else if was.Proposal != p {
-		return violated("slot %d: want one decision, %s, found %s (%s, %s)", slot, short(was.Proposal), short(p),
+		return violated("slot %d has two decisions, %s and %s (%s, %s)", slot, abbreviate(was.Proposal), abbreviate(p),
 			was.where, where)
 	}
 	return nil
 }
 
 func (ev *evidence) state(where string, slot paxos.Slot, s *paxos.State) {
-	if _, ok := ev.states[slot]; !ok {
-		ev.states[slot] = state{*s, where}
+	if !slices.ContainsFunc(ev.states[slot], func(seen state) bool { return seen.Machine == s.Machine }) {
+		ev.states[slot] = append(ev.states[slot], state{*s, where})
 	}
 }
 
-func short(p paxos.Proposal) string { return fmt.Sprintf("%.100v", p) }
+func abbreviate(p paxos.Proposal) string { return fmt.Sprintf("%.100v", p) }

@@ -13,19 +13,19 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// Result says what was judged.
+// A Result summarizes what was checked.
 type Result struct {
-	Lives int        // of nodes
-	Steps int        // taken once more, of the lives that ran today's program,
-	Again int        // which are so many
-	Slots paxos.Slot // decided, one after another
-	First paxos.Slot // the first of them
-	Part  string     // why some of the run is not judged; empty: all is
+	Lives int        // Lives is the number of journals, one per process start.
+	Steps int        // Steps is the number of replayed steps.
+	Again int        // Again is the number of replayed journals: those of the current binary.
+	Slots paxos.Slot // Slots is the number of consecutive decided slots.
+	First paxos.Slot // First is the first of those slots.
+	Part  string     // Part, if set, says why only a part of the run was checked.
 }
 
 func (r Result) String() string {
-	text := fmt.Sprintf("%d slots, each decided once, by a majority in one ballot; %d lives of nodes, "+
-		"%d of them with this program, whose %d steps are those of its roles",
+	text := fmt.Sprintf("%d slots, each decided once, by a majority in one ballot; %d journals, "+
+		"%d of them from this binary, whose %d steps replay exactly",
 		r.Slots, r.Lives, r.Again, r.Steps)
 	if r.Part != "" {
 		text += "\nThis is only a part of the run: " + r.Part
@@ -33,7 +33,7 @@ func (r Result) String() string {
 	return text
 }
 
-// Violation is a broken property of the protocol, which every program must keep.
+// A Violation is a broken protocol property that every version must keep.
 type Violation struct{ Err error }
 
 func (v *Violation) Error() string { return v.Err.Error() }
@@ -43,20 +43,20 @@ func (v *Violation) Unwrap() error { return v.Err }
 
 func violated(format string, args ...any) error { return &Violation{fmt.Errorf(format, args...)} }
 
-// Later names the folder of journals that the later of two programs wrote. It tells them apart
-// where both write the same version, and their roles differ.
+// Later is the name of the directory for the journals of the newer binary. It distinguishes two
+// binaries that have the same wire version but different roles.
 const Later = "later"
 
 func isLater(path string) bool { return filepath.Base(filepath.Dir(path)) == Later }
 
-// Is says whether different programs wrote the journals in a folder, and those below it.
+// Is reports whether the journals under dir were written by more than one binary.
 func Is(dir string) (several bool, err error) {
 	type program struct {
 		version uint64
 		later   bool
 	}
 	found := map[program]bool{}
-	err = each(dir, func(path string) error {
+	err = walkJournals(dir, func(path string) error {
 		r, err := journal.Open(path)
 		if err != nil {
 			return err
@@ -67,8 +67,8 @@ func Is(dir string) (several bool, err error) {
 	return len(found) > 1, err
 }
 
-// each calls f with each journal.
-func each(dir string, f func(path string) error) error {
+// walkJournals calls f with the path of each journal under dir.
+func walkJournals(dir string, f func(path string) error) error {
 	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, journal.Suffix) {
 			return err
@@ -77,18 +77,17 @@ func each(dir string, f func(path string) error) error {
 	})
 }
 
-// Dir judges the journals in a folder, and those below it. An error that is no *Violation is about
-// the files.
+// Dir checks the journals under dir. Any error other than a *Violation concerns the files.
 func Dir(dir string) (r Result, err error) {
 	ev, named := newEvidence(), false
-	err = each(dir, func(path string) error {
+	err = walkJournals(dir, func(path string) error {
 		named = named || isLater(path)
 		return nil
 	})
 	if err != nil {
 		return r, err
 	}
-	err = each(dir, func(path string) error {
+	err = walkJournals(dir, func(path string) error {
 		if err := ev.read(path); err != nil {
 			return err
 		}
@@ -104,11 +103,11 @@ func Dir(dir string) (r Result, err error) {
 		return err
 	})
 	if err == nil && r.Lives == 0 {
-		err = fmt.Errorf("%s: want journals, files that end in %s, found none", dir, journal.Suffix)
+		err = fmt.Errorf("%s contains no journals (*%s)", dir, journal.Suffix)
 	}
 	if err != nil {
 		return r, err
 	}
 	r.Part = ev.ended
-	return r, ev.judge(&r)
+	return r, ev.check(&r)
 }

@@ -19,8 +19,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// letter is a message with who sent it and who received it.
-type letter struct {
+// A delivery is a message with its sender and receiver.
+type delivery struct {
 	from, to paxos.Address
 	message  paxos.Message
 }
@@ -34,11 +34,11 @@ func command(key string) paxos.Proposal {
 	return paxos.Proposal{Caller: 1, ClientID: 9, Seq: 1, Input: kv.Put(key, "1")}
 }
 
-// letters are those of three nodes that found a cluster and decide one command, in ballot one.
-func letters() []letter {
+// goodRun returns the messages of three nodes that bootstrap and decide one command in ballot one.
+func goodRun() []delivery {
 	voters := paxos.Voters{{Address: 1, Disk: 11}, {Address: 2, Disk: 12}, {Address: 3, Disk: 13}}
 	welcome := paxos.Welcome{Slot: 1, State: paxos.State{Machine: kv.New().Snapshot(), Voters: voters}}
-	return []letter{
+	return []delivery{
 		{1, 1, welcome}, {1, 2, welcome}, {1, 3, welcome},
 		{1, 2, paxos.Accept{Slot: 1, BallotNum: one, Proposal: command("a")}},
 		{1, 3, paxos.Accept{Slot: 1, BallotNum: one, Proposal: command("a")}},
@@ -49,93 +49,92 @@ func letters() []letter {
 	}
 }
 
-// accepted is a promise of N3 that tells of a vote in slot 1.
+// accepted returns a promise from N3 that reports a vote in slot 1.
 func accepted(b paxos.Ballot, key string) paxos.Promise {
 	p := paxos.Promise{BallotNum: two, Disk: 13}
 	p.AcceptedProposals.Put(1, paxos.Vote{BallotNum: b, Proposal: command(key)})
 	return p
 }
 
-func judge(all []letter) (r Result, err error) {
+func check(all []delivery) (r Result, err error) {
 	h := newEvidence()
 	h.header = journal.Header{Config: 1, Members: []paxos.Address{1, 2, 3}, Machine: "kv"}
 	for i, l := range all {
 		h.header.Node = l.to
-		if err := h.message(fmt.Sprint("letter ", i), l.from, l.message); err != nil {
+		if err := h.message(fmt.Sprint("message ", i), l.from, l.message); err != nil {
 			return r, err
 		}
 		h.synced()
 	}
-	return r, h.judge(&r)
+	return r, h.check(&r)
 }
 
-// TestWrongMessages plants what must not happen in a good run.
-func TestWrongMessages(t *testing.T) {
-	r, err := judge(letters())
+// Each case adds one illegal message to a correct run.
+func TestIllegalMessagesAreViolations(t *testing.T) {
+	r, err := check(goodRun())
 	require.NoError(t, err)
 	assert.Equal(t, paxos.Slot(1), r.Slots)
 
 	other := kv.New()
 	other.Apply(kv.Put("a", "2"))
-	for want, add := range map[string][]letter{
-		"slot 1: want one proposal in ballot (1,N1), ": {{1, 3, paxos.Accept{Slot: 1,
+	for want, add := range map[string][]delivery{
+		"slot 1: ballot (1,N1) has two proposals": {{1, 3, paxos.Accept{Slot: 1,
 			BallotNum: one, Proposal: command("b")}}},
-		"slot 1: want one decision, ": {{1, 3, paxos.Decision{Slot: 1,
+		"slot 1 has two decisions": {{1, 3, paxos.Decision{Slot: 1,
 			Proposal: command("b")}}},
-		" alone from ballot (1,N1) on, as a majority accepted in that, found ": {{2, 3, paxos.Accept{Slot: 1,
+		"a majority accepted in ballot (1,N1), but ballot (2,N2) proposes": {{2, 3, paxos.Accept{Slot: 1,
 			BallotNum: two, Proposal: command("b")}}},
-		"slot 2: want a majority of [N1 N2 N3] that accepted ": {{1, 3, paxos.Decision{Slot: 2,
+		"slot 2: no majority of [N1 N2 N3] accepted": {{1, 3, paxos.Decision{Slot: 2,
 			Proposal: command("b")}}},
-		"want votes in a promise of N3, found one for slot 1 without a ballot": {{3, 2, accepted(paxos.NullBallot,
+		"the promise of N3 has a vote without a ballot in slot 1": {{3, 2, accepted(paxos.NullBallot,
 			"a")}},
-		"want the state that executing the slots below 2 gives, found another ": {{1, 3, paxos.Welcome{Slot: 2,
+		"the state below slot 1 differs": {{1, 3, paxos.Welcome{Slot: 1, State: paxos.State{Machine: other.Snapshot()}}}},
+		"the state below slot 2 differs": {{1, 3, paxos.Welcome{Slot: 2,
 			State: paxos.State{Machine: other.Snapshot()}}}},
 	} {
-		_, err := judge(append(letters(), add...))
+		_, err := check(append(goodRun(), add...))
 		assert.ErrorContains(t, err, want)
 		assert.ErrorAs(t, err, new(*Violation), want)
 	}
 }
 
-// TestVotes takes what a good run may have beside its decision, and misses a majority where
-// votes do not count.
-func TestVotes(t *testing.T) {
-	for _, fine := range []letter{
-		{2, 3, paxos.Accept{Slot: 1, BallotNum: two, Proposal: command("a")}}, // once more by the next leader
+// Extra legal messages are accepted, and only valid votes count toward a majority.
+func TestOnlyValidVotesFormMajority(t *testing.T) {
+	for _, fine := range []delivery{
+		{2, 3, paxos.Accept{Slot: 1, BallotNum: two, Proposal: command("a")}}, // The next leader proposes it again.
 		{3, 2, accepted(one, "a")},
-		{2, 3, paxos.Accept{Slot: 2, BallotNum: two, Proposal: command("b")}}, // not decided yet
+		{2, 3, paxos.Accept{Slot: 2, BallotNum: two, Proposal: command("b")}}, // Slot 2 is not decided yet.
 	} {
-		_, err := judge(append(letters(), fine))
+		_, err := check(append(goodRun(), fine))
 		assert.NoError(t, err)
 	}
-	_, err := judge(slices.DeleteFunc(letters(), func(l letter) bool { return l.from == 2 }))
-	assert.ErrorContains(t, err, "slot 1: want a majority", "N3 alone accepted it")
-	for why, change := range map[string]func(l *letter){
-		"half of the members are no majority": func(l *letter) {
+	_, err := check(slices.DeleteFunc(goodRun(), func(l delivery) bool { return l.from == 2 }))
+	assert.ErrorContains(t, err, "slot 1: no majority", "N3 alone accepted it")
+	for why, change := range map[string]func(l *delivery){
+		"half of the members are not a majority": func(l *delivery) {
 			if w, ok := l.message.(paxos.Welcome); ok {
 				w.State.Voters = append(slices.Clone(w.State.Voters), paxos.Voter{Address: 4, Disk: 14})
 				l.message = w
 			}
 		},
-		"another disk of N2 has no vote": func(l *letter) {
+		"another disk of N2 has no vote": func(l *delivery) {
 			if a, ok := l.message.(paxos.Accepted); ok && l.from == 2 {
 				a.Disk = 22
 				l.message = a
 			}
 		},
 	} {
-		all := letters()
+		all := goodRun()
 		for i := range all {
 			change(&all[i])
 		}
-		_, err := judge(all)
-		assert.ErrorContains(t, err, "slot 1: want a majority", why)
+		_, err := check(all)
+		assert.ErrorContains(t, err, "slot 1: no majority", why)
 	}
 }
 
-// TestAVoteThatACrashLost has N1 tell itself of a vote, and crash before that is on disk: another
-// command may be decided.
-func TestAVoteThatACrashLost(t *testing.T) {
+// N1 counts its own vote and crashes before the fsync, so another command may be decided.
+func TestUnsyncedVoteMayBeLost(t *testing.T) {
 	run := func(synced bool) error {
 		h := newEvidence()
 		h.header = journal.Header{Config: 1, Members: []paxos.Address{1, 2, 3}, Machine: "kv", Node: 1}
@@ -145,8 +144,8 @@ func TestAVoteThatACrashLost(t *testing.T) {
 		if synced {
 			h.synced()
 		}
-		h.over()
-		for _, l := range letters() {
+		h.endJournal()
+		for _, l := range goodRun() {
 			switch m := l.message.(type) {
 			case paxos.Accept:
 				m.BallotNum = two
@@ -158,18 +157,17 @@ func TestAVoteThatACrashLost(t *testing.T) {
 			h.header.Node = l.to
 			require.NoError(t, h.message("", l.from, l.message))
 		}
-		return h.judge(&Result{})
+		return h.check(&Result{})
 	}
 	assert.NoError(t, run(false))
-	assert.ErrorContains(t, run(true), "as a majority accepted in that")
+	assert.ErrorContains(t, run(true), "a majority accepted in ballot (1,N1), but")
 }
 
-// TestDir judges what a real node recorded, and a node whose step had other effects than its roles
-// give.
-func TestDir(t *testing.T) {
+// The journals of a real node pass, and are not replayed if they belong to the older binary.
+func TestJournalsOfRealNode(t *testing.T) {
 	dir := t.TempDir()
 	_, err := Dir(dir)
-	assert.ErrorContains(t, err, "want journals")
+	assert.ErrorContains(t, err, "contains no journals")
 	record(t, dir)
 	r, err := Dir(dir)
 	require.NoError(t, err)
@@ -191,11 +189,11 @@ func TestDir(t *testing.T) {
 	assert.True(t, several)
 	r, err = Dir(dir)
 	require.NoError(t, err)
-	assert.Equal(t, 1, r.Again, "the roles of the other program may differ")
+	assert.Equal(t, 1, r.Again, "the older binary's journal must not be replayed")
 }
 
-// record has a node record two lives. It is alone, and so tells nobody of the state with which it
-// founded the cluster, until it starts again.
+// record runs a single node twice, so that it writes two journals. Its initial state appears only
+// in the second, because it has no peer to send it to.
 func record(t *testing.T, dir string) {
 	t.Helper()
 	for range 2 {
@@ -205,7 +203,7 @@ func record(t *testing.T, dir string) {
 			Cluster: "test", Self: 1, Members: map[paxos.Address]string{1: l.Addr().String()}, Found: true,
 			Dir: filepath.Join(dir, "disk"), Journal: dir, Log: slog.New(slog.DiscardHandler),
 			Machine: func() paxos.Machine { return kv.New() }, MachineName: "kv",
-			Connect: func(func(paxos.Address, []byte)) (member.Network, error) { return alone{l}, nil },
+			Connect: func(func(paxos.Address, []byte)) (member.Network, error) { return noPeers{l}, nil },
 		})
 		require.NoError(t, err)
 		for i := range 5 {
@@ -216,8 +214,8 @@ func record(t *testing.T, dir string) {
 	}
 }
 
-// TestAWrongStep has a node's step have other effects than its roles give.
-func TestAWrongStep(t *testing.T) {
+// A recorded step whose effects differ from the replay's is a violation.
+func TestStepThatDoesNotReplay(t *testing.T) {
 	dir := t.TempDir()
 	config := paxos.Config{ID: 1, Members: []paxos.Address{1}, NewMachine: func() paxos.Machine { return kv.New() }}
 	j, err := journal.Create(dir, journal.HeaderOf(&config, "test", 1, "kv"), 0)
@@ -232,7 +230,7 @@ func TestAWrongStep(t *testing.T) {
 	assert.ErrorAs(t, err, new(*Violation))
 }
 
-// alone is the network of a node without others.
-type alone struct{ net.Listener }
+// noPeers is the network of a single node.
+type noPeers struct{ net.Listener }
 
-func (alone) Send(paxos.Address, []byte, bool) bool { return true }
+func (noPeers) Send(paxos.Address, []byte, bool) bool { return true }

@@ -9,21 +9,21 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// judge executes all decisions again, and checks that a majority accepted each.
-func (ev *evidence) judge(r *Result) error {
+// check re-executes all decisions, and verifies that a majority accepted each.
+func (ev *evidence) check(r *Result) error {
 	r.First = math.MaxUint64
 	for slot := range ev.states {
 		r.First = min(r.First, slot)
 	}
 	if len(ev.states) == 0 {
-		return errors.New("want journals of nodes that became part of a cluster, found none")
+		return errors.New("no journal belongs to a node that joined a cluster")
 	}
 	voters, end, err := ev.execute(r.First)
 	if err != nil {
 		return err
 	}
 	for slot := r.First; slot < end; slot++ {
-		if err := ev.chosen(slot, voters); err != nil {
+		if err := ev.checkChosen(slot, voters); err != nil {
 			return err
 		}
 	}
@@ -31,9 +31,9 @@ func (ev *evidence) judge(r *Result) error {
 	return nil
 }
 
-// chosen finds the ballots in which a majority accepted a proposal. The slot decided it, and later
-// ballots propose nothing else.
-func (ev *evidence) chosen(slot paxos.Slot, voters paxos.Voters) error {
+// checkChosen verifies that a majority accepted the slot's decision in some ballot, and that no
+// ballot from then on proposes anything else.
+func (ev *evidence) checkChosen(slot paxos.Slot, voters paxos.Voters) error {
 	decided, members, found := ev.decided[slot], voters.Members(slot), false
 	majority := func(votes []paxos.Voter) bool {
 		var by paxos.Addresses
@@ -52,26 +52,25 @@ func (ev *evidence) chosen(slot paxos.Slot, voters paxos.Voters) error {
 		}
 		for _, later := range ev.ballots[slot][i:] {
 			if p := later.proposal; p != nil && p.Proposal != decided.Proposal {
-				return violated("slot %d: want %s alone from ballot %v on, as a majority accepted in that, "+
-					"found that ballot %v proposes %s (%s)",
-					slot, short(decided.Proposal), b.Ballot, later.Ballot, short(p.Proposal), p.where)
+				return violated("slot %d: %s was decided and a majority accepted in ballot %v, "+
+					"but ballot %v proposes %s (%s)",
+					slot, abbreviate(decided.Proposal), b.Ballot, later.Ballot, abbreviate(p.Proposal), p.where)
 			}
 		}
 	}
 	if !found && ev.ended == "" {
-		return violated("slot %d: want a majority of %v that accepted %s in one ballot, found none (%s)", slot,
-			members, short(decided.Proposal), decided.where)
+		return violated("slot %d: no majority of %v accepted the decision %s in one ballot (%s)", slot,
+			members, abbreviate(decided.Proposal), decided.where)
 	}
 	return nil
 }
 
-// observer is the address of a node that only listens. No cluster of this project's tests has so
-// many members.
+// observer is the ID of a node that only learns decisions. No test cluster is large enough to use
+// it.
 const observer = paxos.MaxAddress
 
-// execute has a node learn all decisions from slot first on, in their order, and compares it with
-// each state that was found. It returns who voted in which slots, and the first slot that nobody
-// knows the decision of.
+// execute feeds all decisions from slot first on to an observer, and compares its state with each
+// recorded one. It returns the voters of each slot, and the first slot without a known decision.
 func (ev *evidence) execute(first paxos.Slot) (voters paxos.Voters, end paxos.Slot, err error) {
 	machine, err := refine.MachineOf(ev.header.Machine)
 	if err != nil {
@@ -79,13 +78,13 @@ func (ev *evidence) execute(first paxos.Slot) (voters paxos.Voters, end paxos.Sl
 	}
 	c := paxos.Config{ID: ev.header.Config, Members: ev.header.Members, Alpha: ev.header.Alpha, Window: 1,
 		NewMachine: machine}
-	began := ev.states[first]
+	began := ev.states[first][0]
 	out := paxos.Out{}
 	n := paxos.NewNode(&c, observer, paxos.Durable{Disk: 1, Slot: first, First: first, State: began.State}, false, &out)
 	for slot := first; ; slot++ {
-		if s, ok := ev.states[slot]; ok {
-			if found, want := s.Machine, n.Replica.Machine.Snapshot(); found != want {
-				return nil, 0, violated("want the state that executing the slots below %d gives, found another one: %s",
+		for _, s := range ev.states[slot] {
+			if s.Machine != n.Replica.Machine.Snapshot() {
+				return nil, 0, violated("the state below slot %d differs from the result of executing the decisions (%s)",
 					slot, s.where)
 			}
 		}
