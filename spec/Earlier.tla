@@ -1,8 +1,8 @@
 ------------------------------- MODULE Earlier -------------------------------
 (***************************************************************************)
-(* The rules by which nodes chose a leader in traces of versions 1 and 2,  *)
-(* in place of the operators of MultiPaxos that their names end with.      *)
-(* checker/tracetlc has TLC put them there when it judges such a trace.    *)
+(* The leader election rules of trace versions 1 and 2. Each operator      *)
+(* EarlierX overrides X of MultiPaxos when checker/tracetlc validates such *)
+(* a trace.                                                                *)
 (***************************************************************************)
 EXTENDS MultiPaxos
 
@@ -14,7 +14,7 @@ EarlierLeaderHandlePropose(x, m) ==
                 ELSE put
     IN  IF ReplicaDecided(x, m.slot) THEN x ELSE LeaderScout(took)
 
-\* Its Replica goes on to follow whom it did.
+\* The Replica keeps following the same node.
 EarlierLeaderHandlePreempted(x, m) ==
     IF Less(x.leader.ballotNum, m.preemptedBy)
     THEN [x EXCEPT !.leader = [ballotNum |-> [n |-> m.preemptedBy.n + 1, leader |-> x.self], active |-> FALSE,
@@ -23,7 +23,8 @@ EarlierLeaderHandlePreempted(x, m) ==
                    !.commanders = Empty]
     ELSE x
 
-\* Active named no ballot. A trace then says this one, as all messages of a type have the same fields.
+\* Active had no ballot. Such a trace is given this one, because all messages of a type have the
+\* same fields.
 EarlierLeaderSendActive(x) ==
     SendAll(x, {[type |-> "Active", from |-> x.self, to |-> a, ballotNum |-> [n |-> 1, leader |-> x.self],
                  slot |-> x.replica.slot] : a \in Nodes})

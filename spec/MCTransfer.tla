@@ -2,12 +2,12 @@
 (* Transfer with two senders *)
 EXTENDS Transfer
 
-\* Both send the same state. Then the second one sends the state of the same slot written in another way.
+\* Both send the same state. The second also sends another encoding of the same slot's state.
 MCWelcomes ==
     {[from |-> 1, slot |-> 1, text |-> <<"a", "b">>],
      [from |-> 2, slot |-> 1, text |-> <<"a", "b">>],
      [from |-> 2, slot |-> 1, text |-> <<"c", "d">>]}
 
 Exact(text) == text
-Same(text) == 0 \* a checksum that notices nothing
+Same(text) == 0 \* a checksum that detects nothing
 =============================================================================

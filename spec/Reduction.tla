@@ -17,7 +17,8 @@ EXTENDS MultiPaxos
 
 MayCrash == crashes' < MaxCrashes
 
-\* Nodes that start without memory begin with a state. They may answer any Prepare and any Accept with Welcome.
+\* Nodes that start with an empty disk begin from a snapshot, so they may respond to any Prepare or
+\* Accept with a Welcome.
 MayWelcome == Founder # Nobody \/ MaxDisks > 1
 
 \* A lower bound for the ballots of node n on its present disk.
@@ -75,18 +76,20 @@ Counts(m, ms) ==
       [] m.type = "Told"      -> ToldCounts(m)
       [] OTHER -> TRUE
 
-\* What the handlers do not read: who refused and what, and who tells of a Decision.
+\* Erases the fields that no handler reads: the sender and slot of a rejection, and the sender of a
+\* Decision.
 Same(m) ==
     CASE m.type = "Preempted" -> [m EXCEPT !.from = m.to, !.slot = 0]
       [] m.type = "Decision"  -> [m EXCEPT !.from = m.to]
       [] OTHER -> m
 
-\* A Prepare or an Accept that does not count can still be refused. One such message from a node to another is as good
-\* as all, and as good as one that counts: a refusal matters only when it names a ballot above the receiver's own, which
-\* is above that of all that it ever sent. The first Prepare of the node stands for them.
+\* A Prepare or Accept that no longer counts can still be rejected. Any one such message between two
+\* nodes is equivalent to all of them, and to one that counts: a rejection matters only if it names
+\* a ballot above the receiver's own, which is at least every ballot that the receiver has sent. The
+\* node's first Prepare represents them.
 Refusable(n, a) == [type |-> "Prepare", from |-> n, to |-> a, ballotNum |-> [n |-> 1, leader |-> n], slot |-> 1]
 
-\* (Half of the steps change nothing, and what counts is then the same as before.)
+\* (Half of all steps change nothing. The same messages count then.)
 Useful(ms) ==
     LET asked(some) == {<<m.from, m.to>> : m \in {m \in some : m.type \in {"Prepare", "Accept"}}}
         with(kept) == kept \cup {Refusable(p[1], p[2]) : p \in asked(ms \ kept) \ asked(kept)}

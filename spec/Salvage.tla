@@ -1,12 +1,13 @@
 ------------------------------- MODULE Salvage -------------------------------
 (***************************************************************************)
-(* What the disks that are left know, after a majority was lost: why       *)
-(* 'cluster salvage' takes decisions that a disk remembers for certain,    *)
-(* and a vote for perhaps.                                                 *)
+(* What the surviving disks know after a majority is lost. This is why     *)
+(* 'cluster salvage' treats a stored decision as certain, and a vote as    *)
+(* only possible.                                                          *)
 (*                                                                         *)
-(* This is Paxos for one slot. A member may vote in a ballot for what is   *)
-(* safe there: a majority has promised the ballot, and none of it voted in *)
-(* a later one than for that. Who learns the decision remembers it.        *)
+(* The module is single-decree Paxos. A member may vote for a value that   *)
+(* is safe at a ballot: a majority has promised the ballot, and the latest *)
+(* earlier vote among them, if any, is for that value. A member that       *)
+(* learns the decision stores it.                                          *)
 (***************************************************************************)
 EXTENDS Integers, FiniteSets
 
@@ -33,7 +34,7 @@ Promise(m, b) ==
     /\ promised' = [promised EXCEPT ![m] = b]
     /\ UNCHANGED <<votes, remembers>>
 
-\* Of the votes before b that a majority tells of, the latest is for v, or there is none.
+\* Among the votes before b that some majority reports, the latest is for v, or there is none.
 Safe(b, v) ==
     \E q \in SUBSET Members :
         /\ Majority(q)
@@ -49,7 +50,7 @@ Vote(m, b, v) ==
     /\ promised' = [promised EXCEPT ![m] = b]
     /\ UNCHANGED remembers
 
-\* What a member may learn. A model puts Voted in its place, and then what a disk remembers is not certain.
+\* The values that a member may learn. One model overrides this with Voted, which violates Certain.
 Known(v) == Chosen(v)
 Voted(v) == \E w \in votes : w[3] = v
 
@@ -64,10 +65,10 @@ SalvageNext ==
         \/ \E b \in Ballots, v \in Values : Vote(m, b, v)
         \/ \E v \in Values : Learn(m, v)
 
-\* Whatever disks are left: what one of them remembers is decided, and nothing else ever is.
+\* A decision stored on any disk is the only value that is ever chosen.
 Certain == \A m \in Members, v \in Values : remembers[m] # None /\ Chosen(v) => remembers[m] = v
 
-\* This is wrong: the last vote on a disk that is left is what others decided, and clients may have the answer.
+\* This is false, as a model shows: the last vote on a surviving disk need not be the chosen value.
 VoteIsDecision ==
     \A w \in votes, v \in Values : Chosen(v) /\ (\A x \in votes : x[1] = w[1] => x[2] <= w[2]) => w[3] = v
 =============================================================================

@@ -1,25 +1,25 @@
 ------------------------------ MODULE Transfer ------------------------------
 (***************************************************************************)
-(* How a large Welcome gets from one member to another in pieces: the      *)
-(* protocol of impl/transfer. To the nodes above, it is a network: a       *)
-(* Welcome that was sent may arrive at any time, repeatedly or never, and  *)
-(* no other one arrives. MultiPaxos asks for no more.                      *)
+(* Chunked transfer of a large Welcome (a snapshot): the protocol of       *)
+(* impl/transfer. To the nodes it looks like the network that MultiPaxos   *)
+(* assumes: a Welcome that was sent may arrive at any time, repeatedly or  *)
+(* never, and no other Welcome arrives.                                    *)
 (*                                                                         *)
-(* A receiver may take a state for stalled at any time, so every choice of *)
-(* timeouts is included. As in MultiPaxos, any message may be delivered at *)
-(* any later time, repeatedly or never.                                    *)
+(* A receiver may time out at any moment, which covers every choice of     *)
+(* timeouts. As in MultiPaxos, any message may be delivered at any later   *)
+(* time, repeatedly or never.                                              *)
 (***************************************************************************)
 EXTENDS Integers, Sequences
 
 CONSTANTS
     Welcomes, \* those that nodes may send: records with from, slot and text, a sequence of pieces
-    Sum(_),   \* the checksum of a text. It must differ where texts of the same slot and size do
+    Sum(_),   \* the checksum of a text. It must differ for different texts of the same slot and size
     None
 
 VARIABLES
     sent,     \* the Welcomes that nodes have sent
     given,    \* per sender: the Welcome that it offers, or None
-    fetched,  \* None, or from (who is asked), name (of the state) and pieces (their numbers -> their texts)
+    fetched,  \* None, or from (the sender), name (of the snapshot) and pieces (number -> text)
     arrived,  \* the Welcomes that the receiver's node got
     msgs      \* every message of this protocol that was ever sent
 
@@ -40,15 +40,15 @@ TransferInit ==
 -----------------------------------------------------------------------------
 (* The sender                                                               *)
 
-\* A node sends a Welcome, in the place of the one before.
+\* A node offers a Welcome, which replaces its previous one.
 Send(w) ==
     /\ sent' = sent \cup {w}
     /\ given' = [given EXCEPT ![w.from] = w]
     /\ msgs' = msgs \cup {[type |-> "Offer", from |-> w.from, name |-> Name(w)]}
     /\ UNCHANGED <<fetched, arrived>>
 
-\* The receiver asks for a piece that is missing, and the sender answers. This is one step, as a question that is lost or late
-\* does the same as an answer that is.
+\* The receiver requests a missing piece, and the sender responds. This is one step, because a lost
+\* or late request has the same effect as a lost or late response.
 HandleWant(s) ==
     /\ fetched # None /\ fetched.from = s
     /\ given[s] # None /\ Name(given[s]) = fetched.name
@@ -63,7 +63,8 @@ RestartSender(s) ==
 -----------------------------------------------------------------------------
 (* The receiver                                                             *)
 
-\* The same state goes on where it was, with the new sender. Another one begins anew.
+\* An offer of the same snapshot resumes the transfer from the new sender. Any other offer restarts
+\* it.
 HandleOffer(m) ==
     /\ m.type = "Offer"
     /\ fetched' = [from |-> m.from, name |-> m.name,

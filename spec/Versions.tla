@@ -1,26 +1,26 @@
 ------------------------------ MODULE Versions ------------------------------
 (***************************************************************************)
-(* How a state machine takes its next version, while nodes take new        *)
-(* programs one after another: the protocol of impl/member/versions.go.    *)
-(* Paxos is a log here, which only grows. A node executes it in order.     *)
+(* Upgrades of the state machine's version while nodes change their        *)
+(* binaries one by one: the protocol of impl/member/versions.go. Paxos is  *)
+(* abstracted to an append-only log, which each node executes in order.    *)
 (*                                                                         *)
-(* One member asks all which versions their programs know. When each has   *)
-(* said that it knows a later one, the log decides that it begins: with    *)
-(* the slot after that. A node whose program does not know it stops there. *)
+(* One member asks all others which versions their binaries support. Once  *)
+(* all support a later one, the log decides that it takes effect from the  *)
+(* next slot. A node whose binary does not support it stops there.         *)
 (***************************************************************************)
 EXTENDS Integers, Sequences
 
 CONSTANTS
     Members,
-    Newest,    \* the highest version that a program knows
+    Newest,    \* the highest version that any binary supports
     Slots,     \* the length at which the log ends
-    Older,     \* whether a node may start with an older program than before
-    Mistake    \* "none", or what a wrong program does: see Mistakes
+    Older,     \* whether a node may restart with an older binary
+    Mistake    \* "none", or an injected bug: see Mistakes
 
 VARIABLES
-    log,      \* what is decided: 0 is a command of a client, and v the wish that version v begins
-    said,     \* what members have answered: <<member, version>>
-    node,     \* per member: the slot to execute next, the version of its machine, what its program knows, and whether it runs
+    log,      \* the decided entries: 0 is a client command, and v > 0 activates version v
+    said,     \* the members' responses: <<member, version>>
+    node,     \* per member: its next slot, its machine's version, its binary's highest version, and whether it runs
     executed  \* <<slot, version>>: some member executed the slot with the machine of that version
 
 vars == <<log, said, node, executed>>
@@ -45,7 +45,8 @@ Say(m) ==
     /\ said' = said \cup {<<m, node[m].knows>>}
     /\ UNCHANGED <<log, node, executed>>
 
-\* A member wants a later version to begin, after all have said that they know it. Some may have another program since then.
+\* A member proposes a later version once all have reported that they support it. Some may have
+\* changed their binary since.
 Upgrade(m, version) ==
     /\ Len(log) < Slots
     /\ node[m].runs
@@ -54,7 +55,7 @@ Upgrade(m, version) ==
     /\ log' = Append(log, version)
     /\ UNCHANGED <<said, node, executed>>
 
-\* The wish has no effect if that version, or a later one, has begun already.
+\* An activation has no effect if that version, or a later one, is already active.
 Execute(m) ==
     LET n == node[m]
         begins == log[n.slot] > n.version
@@ -66,7 +67,8 @@ Execute(m) ==
             ELSE [n EXCEPT !.slot = @ + 1, !.version = IF begins /\ ~stops THEN log[n.slot] ELSE @]]
         /\ UNCHANGED <<log, said>>
 
-\* A node starts with another program, on its disk. One that does not know the version of the state refuses to.
+\* A node restarts with another binary on the same disk. A binary refuses to start on a state whose
+\* version it does not support.
 Start(m, knows) ==
     LET n == node[m]
         version == IF Mistake = "own version" THEN knows ELSE IF Mistake = "starts" /\ knows < n.version THEN knows ELSE n.version
@@ -83,6 +85,6 @@ VersionsSpec == VersionsInit /\ [][VersionsNext]_vars
 \* No slot is executed under two versions.
 OneVersion == \A a, b \in executed : a[1] = b[1] => a[2] = b[2]
 
-\* While no node goes back to an older program, a new version stops none.
+\* Unless a node is rolled back to an older binary, a new version stops no node.
 NobodyStops == ~Older => \A m \in Members : node[m].runs
 =============================================================================

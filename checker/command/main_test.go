@@ -169,7 +169,7 @@ func TestInvalidFlagsPrintOneLine(t *testing.T) {
 		"methods --limit -1s":                         "must be positive",
 		"shortest --limit 0s L7":                      "must be positive",
 		"zoo --hunt bogus":                            `unknown hunt "bogus"; use one of [soak`,
-		"zoo --write main_test.go":                    "main_test.go: want a part between",
+		"zoo --write main_test.go":                    "main_test.go: missing section between",
 		"shortest --runs -1":                          "runs must be at least 0",
 		"hunt":                                        "expected one hunt, got 0 arguments",
 		"hunt replay --walks no-such-dir":             "no schedules match",

@@ -1,7 +1,7 @@
 // Package coverage measures which actions of the specification and which branches of the role code
-// the checks reach. It maps the actions to the handlers, both ways, and counts how often simulated
-// runs, the fuzz corpus, the explorer and TLC's behaviours reach each branch.
+// the checks reach. It is an implementation detail.
 //
-// It reads source files and the counters of Go's own coverage, and imports nothing of impl: a
-// branch is a basic block as the Go compiler counts it.
+// It maps actions to handlers and back, and counts how often simulated runs, the fuzz corpus, the
+// explorer and TLC's behaviors execute each branch. A branch is a basic block as Go's coverage
+// instrumentation counts it.
 package coverage

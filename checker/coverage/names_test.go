@@ -21,25 +21,24 @@ func read(t *testing.T) (*Spec, []Function) {
 	return spec, methods
 }
 
-// The Go method (*Acceptor).HandlePrepare is the operator AcceptorHandlePrepare of the
-// specification: delete the dot. A method is an action exactly when its last parameter is an *Out;
-// an operator is one when it bears a role's name and a handler's verb. The specification lists,
-// with the reason, the methods that it leaves out.
+// The Go method (*Acceptor).HandlePrepare corresponds to the operator AcceptorHandlePrepare. A
+// method is an action if its last parameter is an *Out, and an operator is one if its name matches
+// handler. The specification lists the methods that it omits, with reasons.
 func TestActionsAndHandlersHaveTheSameNames(t *testing.T) {
 	spec, methods := read(t)
-	assert.Empty(t, unequalNames(spec, methods))
+	assert.Empty(t, unmatchedNames(spec, methods))
 	mirrored, err := Functions(filepath.Join(root, "checker/model"))
 	require.NoError(t, err)
 	for _, name := range slices.Concat(spec.Handlers(), stepsOf(mirrored)) {
-		assert.True(t, mirrors(name, mirrored), "%s: want a function of that name in checker/model, found none", name)
-		assert.NotZero(t, spec.Lines[name], "%s: want an operator of that name in MultiPaxos.tla, found none", name)
+		assert.True(t, mirrors(name, mirrored), "checker/model has no function %s", name)
+		assert.NotZero(t, spec.Lines[name], "MultiPaxos.tla has no operator %s", name)
 	}
 	assert.Greater(t, len(spec.Handlers()), 25)
 	assert.Greater(t, len(stepsOf(mirrored)), 15)
 }
 
-// unequalNames says what has no counterpart.
-func unequalNames(spec *Spec, methods []Function) (wrong []string) {
+// unmatchedNames describes the handlers and methods that have no counterpart.
+func unmatchedNames(spec *Spec, methods []Function) (wrong []string) {
 	handlers, actions := spec.Handlers(), []string{}
 	for _, f := range methods {
 		name := f.Operator()
@@ -48,36 +47,35 @@ func unequalNames(spec *Spec, methods []Function) (wrong []string) {
 		}
 		actions = append(actions, name)
 		if defined := slices.Contains(handlers, name); defined == (spec.Unmodelled[name] != "") {
-			wrong = append(wrong, name+": want an operator in MultiPaxos.tla, or a line there that says why not")
+			wrong = append(wrong, name+": MultiPaxos.tla must either define this operator or list it as Unmodelled")
 		}
 	}
 	for _, name := range slices.Concat(handlers, slices.Sorted(maps.Keys(spec.Unmodelled))) {
-		if !slices.Contains(actions, name) && name != "NodeFire" { // takes its *Out last, but is no role's
-			wrong = append(wrong, name+": want a method of impl/paxos")
+		if !slices.Contains(actions, name) && name != "NodeFire" { // NodeFire takes an *Out, but belongs to no role.
+			wrong = append(wrong, name+": impl/paxos has no such method")
 		}
 	}
 	return wrong
 }
 
-// TestNamesThatDiffer takes names away on either side: each is missed.
-func TestNamesThatDiffer(t *testing.T) {
+// Removing any one name from either side must be detected.
+func TestMissingCounterpartIsDetected(t *testing.T) {
 	spec, methods := read(t)
 	for i, f := range methods {
 		if f.Action {
 			fewer := slices.Delete(slices.Clone(methods), i, i+1)
-			assert.Equal(t, []string{f.Operator() + ": want a method of impl/paxos"}, unequalNames(spec, fewer))
+			assert.Equal(t, []string{f.Operator() + ": impl/paxos has no such method"}, unmatchedNames(spec, fewer))
 		}
 	}
 	for _, name := range spec.Handlers() {
 		line := spec.Lines[name]
 		delete(spec.Lines, name)
-		assert.Len(t, unequalNames(spec, methods), 1, name)
+		assert.Len(t, unmatchedNames(spec, methods), 1, name)
 		spec.Lines[name] = line
 	}
 }
 
-// TestReaches knows of some operators in which steps they are used.
-func TestReaches(t *testing.T) {
+func TestStepsThatUseAnOperator(t *testing.T) {
 	spec, _ := read(t)
 	steps := spec.Reaches()
 	assert.Equal(t, []string{"ReceivePrepare"}, steps["AcceptorHandlePrepare"])
@@ -91,7 +89,7 @@ func TestReaches(t *testing.T) {
 	}
 }
 
-// TestLongSpecMap knows some methods: where they are used, and which scenarios play them.
+// The map must list, for some known methods, the steps that use them and their scenarios.
 func TestLongSpecMap(t *testing.T) {
 	if testing.Short() {
 		t.Skip("plays all scenarios")

@@ -36,11 +36,10 @@ func ReadProfile(r io.Reader, name, pkg string) (Profile, error) {
 		}
 		m := profileLine.FindStringSubmatch(text)
 		if n == 1 || m == nil {
-			want := "block"
 			if n == 1 {
-				want = "mode"
+				return nil, fmt.Errorf("%s:1: coverage profile has no mode line", name)
 			}
-			return nil, fmt.Errorf("%s:%d: want a coverage profile's %s, found %q", name, n, want, text)
+			return nil, fmt.Errorf("%s:%d: malformed coverage block %q", name, n, text)
 		}
 		var numbers [6]int
 		for i := range numbers {
@@ -54,7 +53,7 @@ func ReadProfile(r io.Reader, name, pkg string) (Profile, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if len(p) == 0 {
-		return nil, fmt.Errorf("%s: want blocks of %s, found none", name, pkg)
+		return nil, fmt.Errorf("%s: profile has no blocks of %s", name, pkg)
 	}
 	return p, nil
 }

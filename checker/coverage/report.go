@@ -50,9 +50,9 @@ type Report struct {
 //go:embed unreachable.txt
 var unreachableText string
 
-// unreachable reads the list of branches that no source can reach. Each line has a function, the
+// parseUnreachable reads the list of branches that no source can reach. Each line has a function, the
 // code and a reason.
-func unreachable(text string) (map[[2]string]string, error) {
+func parseUnreachable(text string) (map[[2]string]string, error) {
 	list := map[[2]string]string{}
 	for i, line := range strings.Split(text, "\n") {
 		if line == "" || strings.HasPrefix(line, "#") {
@@ -60,7 +60,7 @@ func unreachable(text string) (map[[2]string]string, error) {
 		}
 		fields := strings.Split(line, " | ")
 		if len(fields) != 3 || list[[2]string{fields[0], fields[1]}] != "" || fields[2] == "" {
-			return nil, fmt.Errorf("coverage: unreachable.txt:%d: want a new function | code | reason, found %q",
+			return nil, fmt.Errorf("coverage: unreachable.txt:%d: entry %q is a duplicate, or not \"function | code | reason\"",
 				i+1, line)
 		}
 		list[[2]string{fields[0], fields[1]}] = fields[2]
@@ -74,24 +74,24 @@ func NewReport(root string, counted map[string]Profile) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	listed, err := unreachable(unreachableText)
+	listed, err := parseUnreachable(unreachableText)
 	if err != nil {
 		return nil, err
 	}
 	r := &Report{}
 	for i := range functions {
 		if slices.Contains(files, functions[i].File) {
-			if err := r.add(root, &functions[i], counted, listed); err != nil {
+			if err := r.addBranches(root, &functions[i], counted, listed); err != nil {
 				return nil, err
 			}
 		}
 	}
 	for key := range listed {
 		if !slices.ContainsFunc(r.Branches, func(b Branch) bool { return b.Function == key[0] && b.Code == key[1] }) {
-			r.fail("unreachable.txt: %s | %s: want a branch of the code, found none", key[0], key[1])
+			r.fail("unreachable.txt: %s | %s: the code has no such branch", key[0], key[1])
 		}
 	}
-	if err := r.actions(root, functions, counted); err != nil {
+	if err := r.addActions(root, functions, counted); err != nil {
 		return nil, err
 	}
 	slices.Sort(r.Failures)
@@ -102,8 +102,8 @@ func (r *Report) fail(format string, args ...any) {
 	r.Failures = append(r.Failures, fmt.Sprintf(format, args...))
 }
 
-// add adds the branches of a function.
-func (r *Report) add(root string, f *Function, counted map[string]Profile, listed map[[2]string]string) error {
+// addBranches adds the branches of a function.
+func (r *Report) addBranches(root string, f *Function, counted map[string]Profile, listed map[[2]string]string) error {
 	lines, err := readLines(filepath.Join(root, "impl/paxos", f.File))
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (r *Report) add(root string, f *Function, counted map[string]Profile, liste
 		branch.Why = listed[[2]string{branch.Function, branch.Code}]
 		switch place := fmt.Sprintf("%s:%d %s", b.File, b.Line, branch.Function); {
 		case branch.Reached() && branch.Why != "":
-			r.fail("%s: %s: listed as unreachable, and reached", place, branch.Code)
+			r.fail("%s: %s: reached, but listed as unreachable", place, branch.Code)
 		case !branch.Reached() && branch.Why == "":
 			r.fail("%s: %s: nothing reaches this branch", place, branch.Code)
 		}
@@ -156,8 +156,8 @@ func firstLine(lines []string, b Block) string {
 	return strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(text), "{"))
 }
 
-// actions adds the steps of the specification.
-func (r *Report) actions(root string, functions []Function, counted map[string]Profile) error {
+// addActions adds the steps of the specification.
+func (r *Report) addActions(root string, functions []Function, counted map[string]Profile) error {
 	taken := map[string][]string{}
 	for _, dir := range modelDirs {
 		if err := modelsOf(filepath.Join(root, dir), taken); err != nil {
@@ -169,7 +169,7 @@ func (r *Report) actions(root string, functions []Function, counted map[string]P
 		for i := range functions {
 			if f := &functions[i]; isEntry(a.Name, f) {
 				for k, source := range Sources {
-					action.Counts[k] = max(action.Counts[k], entered(f, counted[source]))
+					action.Counts[k] = max(action.Counts[k], callCount(f, counted[source]))
 				}
 			}
 		}
@@ -177,7 +177,7 @@ func (r *Report) actions(root string, functions []Function, counted map[string]P
 			r.fail("%s: nothing takes this action", a.Name)
 		}
 		if len(action.Models) == 0 {
-			r.fail("%s: want a model in which TLC takes this action, found none", a.Name)
+			r.fail("%s: TLC takes this action in no model", a.Name)
 		}
 		r.Actions = append(r.Actions, action)
 	}
@@ -195,11 +195,11 @@ func isEntry(action string, f *Function) bool {
 	case action == "Invoke" || action == "Cancel" || action == "Remove":
 		return f.Name == "Node."+action
 	}
-	return f.Name == "NewNode" // a restart
+	return f.Name == "NewNode" // The other actions are restarts.
 }
 
-// entered is how often a function was called.
-func entered(f *Function, p Profile) int64 {
+// callCount returns how often a function was called.
+func callCount(f *Function, p Profile) int64 {
 	blocks := blocksOf(f, map[string]Profile{Sources[0]: p})
 	if len(blocks) == 0 {
 		return 0
@@ -238,8 +238,8 @@ func modelsOf(dir string, taken map[string][]string) error {
 	return nil
 }
 
-// brief formats a count compactly.
-func brief(n int64) string {
+// formatCount abbreviates a count, as in 12k.
+func formatCount(n int64) string {
 	switch {
 	case n >= 10_000_000:
 		return fmt.Sprintf("%dM", n/1_000_000)
@@ -288,7 +288,7 @@ func (r *Report) PrintVerdict(w io.Writer) {
 func cells(counts []int64) string {
 	var b strings.Builder
 	for _, n := range counts {
-		fmt.Fprintf(&b, " %s |", brief(n))
+		fmt.Fprintf(&b, " %s |", formatCount(n))
 	}
 	return b.String()
 }
@@ -317,10 +317,10 @@ func (r *Report) Summary() string {
 
 const reportHead = `# What reaches the branches of the role code
 
-Generated by ` + "`%s`" + `. *Soak* is simulated runs with faults, *fuzz* the fuzz targets on their corpus, *explorer* the
+Generated by ` + "`%s`" + `. *Soak* is simulation with faults, *fuzz* the fuzz targets on their corpus, *explorer* the
 exhaustive exploration of small models and the comparison with the specification, *replay* random walks of TLC that the
-role code takes step by step. *Tests* are those of impl/paxos itself: they are shown, and count for nothing. A dot is
-never. A branch is a basic block as the Go compiler counts it; it is named by its line and the code that it begins with.
+role code replays. *Tests* are the unit tests of impl/paxos, which are shown but do not count as coverage. A dot means
+zero. A branch is a basic block as the Go compiler counts it, identified by its line and its first statement.
 
 The command fails when soak, fuzz, explorer and replay together never reach a branch that
 [unreachable.txt](../checker/coverage/unreachable.txt) does not list, when one that it lists was reached, and when none of

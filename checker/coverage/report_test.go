@@ -8,15 +8,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// counted makes profiles in which the sources executed each branch that they can once.
-func counted(t *testing.T) map[string]Profile {
+// fullCoverage returns profiles in which every source executed every reachable branch once.
+func fullCoverage(t *testing.T) map[string]Profile {
 	scenarios, err := Scenarios(t.Context(), root)
 	require.NoError(t, err)
 	once := Profile{}
 	for b := range scenarios[0].Profile {
 		once[b] = 1
 	}
-	listed, err := unreachable(unreachableText)
+	listed, err := parseUnreachable(unreachableText)
 	require.NoError(t, err)
 	report, err := NewReport(root, map[string]Profile{Sources[0]: once})
 	require.NoError(t, err)
@@ -32,13 +32,13 @@ func counted(t *testing.T) map[string]Profile {
 	return all
 }
 
-// TestLongReport makes the table of made-up counts: what is listed as unreachable is in the code, and
-// each branch that nothing reaches, or that is listed and reached, is a failure.
+// With synthetic counts: every entry of unreachable.txt must exist in the code, and a branch is a
+// failure if it is unreached and unlisted, or reached and listed.
 func TestLongReport(t *testing.T) {
 	if testing.Short() {
 		t.Skip("plays all scenarios")
 	}
-	counts := counted(t)
+	counts := fullCoverage(t)
 	report, err := NewReport(root, counts)
 	require.NoError(t, err)
 	require.Empty(t, report.Failures)
@@ -50,35 +50,33 @@ func TestLongReport(t *testing.T) {
 		require.NoError(t, err)
 		want := "nothing reaches this branch"
 		if was == 0 {
-			want = "listed as unreachable, and reached"
+			want = "reached, but listed as unreachable"
 		}
 		assert.Contains(t, strings.Join(now.Failures, "\n"), want)
 		counts[Sources[0]][b.Block] = was
 	}
 }
 
-// TestUnreachable reads bad lists.
-func TestUnreachable(t *testing.T) {
-	listed, err := unreachable(unreachableText)
+func TestMalformedUnreachableList(t *testing.T) {
+	listed, err := parseUnreachable(unreachableText)
 	require.NoError(t, err)
 	require.NotEmpty(t, listed)
 	for _, text := range []string{"f | x", "f | x | ", "f | x | y\nf | x | z"} {
-		_, err := unreachable(text)
+		_, err := parseUnreachable(text)
 		assert.ErrorContains(t, err, "unreachable.txt:", text)
 	}
 }
 
-// TestReadProfile reads profiles, and errors in them with their line.
 func TestReadProfile(t *testing.T) {
 	p, err := ReadProfile(strings.NewReader(
 		"mode: count\na/b.go:1.2,3.4 5 6\na/b.go:1.2,3.4 5 1\nc/d.go:1.2,3.4 5 6\n"), "f", "a")
 	require.NoError(t, err)
 	assert.Equal(t, Profile{Block{"b.go", 1, 2, 3, 4, 5}: 7}, p)
 	for text, want := range map[string]string{
-		"": "found none", "mode: count\n": "found none",
-		"mode: count\na/b.go:1.2,3.4 5\n":   "f:2: want a coverage profile's block",
-		"a/b.go:1.2,3.4 5 6\n":              "f:1: want a coverage profile's mode",
-		"mode: count\nc/d.go:1.2,3.4 5 6\n": "want blocks of a",
+		"": "no blocks of a", "mode: count\n": "no blocks of a",
+		"mode: count\na/b.go:1.2,3.4 5\n":   "f:2: malformed coverage block",
+		"a/b.go:1.2,3.4 5 6\n":              "f:1: coverage profile has no mode line",
+		"mode: count\nc/d.go:1.2,3.4 5 6\n": "no blocks of a",
 	} {
 		_, err := ReadProfile(strings.NewReader(text), "f", "a")
 		assert.ErrorContains(t, err, want, text)

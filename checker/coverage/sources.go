@@ -24,15 +24,15 @@ type Options struct {
 	Progress io.Writer
 }
 
-// amount is how much of each source runs.
-type amount struct {
+// A workload says how much of each source to run.
+type workload struct {
 	seeds, walks int
-	models       []string // names of models in package explore
+	models       []string // models names models of package explore.
 }
 
 var (
-	short = amount{40, 5, []string{"clients", "checkpoint", "single", "once"}}
-	long  = amount{1000, 100, []string{"clients", "checkpoint", "single", "once", "adopt", "fill",
+	short = workload{40, 5, []string{"clients", "checkpoint", "single", "once"}}
+	long  = workload{1000, 100, []string{"clients", "checkpoint", "single", "once", "adopt", "fill",
 		"lead", "forget", "history"}}
 )
 
@@ -43,13 +43,13 @@ func Collect(ctx context.Context, o Options) (map[string]Profile, error) {
 		return nil, fmt.Errorf("coverage: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	c := collector{Options: o, dir: dir, how: long}
+	c := collector{Options: o, dir: dir, size: long}
 	if o.Short {
-		c.how = short
+		c.size = short
 	}
 	all := map[string]Profile{}
 	for name, source := range map[string]func(context.Context, string) error{"fuzz": c.fuzz, "tests": c.tests} {
-		if all[name], err = c.tested(ctx, name, source); err != nil {
+		if all[name], err = c.profileTests(ctx, name, source); err != nil {
 			return nil, err
 		}
 	}
@@ -57,7 +57,7 @@ func Collect(ctx context.Context, o Options) (map[string]Profile, error) {
 		return nil, err
 	}
 	for name, commands := range c.commands() {
-		if all[name], err = c.counted(ctx, name, commands); err != nil {
+		if all[name], err = c.profileCommands(ctx, name, commands); err != nil {
 			return nil, err
 		}
 	}
@@ -67,31 +67,31 @@ func Collect(ctx context.Context, o Options) (map[string]Profile, error) {
 // A collector runs instrumented programs, and keeps their counters in a directory.
 type collector struct {
 	Options
-	dir string
-	how amount
+	dir  string
+	size workload
 }
 
-func (c *collector) say(what string) { fmt.Fprintf(c.Progress, "coverage: %s\n", what) }
+func (c *collector) logStep(what string) { fmt.Fprintf(c.Progress, "coverage: %s\n", what) }
 
-var counting = []string{"-covermode=count", "-coverpkg=" + PaxosPackage}
+var coverFlags = []string{"-covermode=count", "-coverpkg=" + PaxosPackage}
 
 func (c *collector) fuzz(ctx context.Context, file string) error {
 	return c.test(ctx, file, "-run", "^Fuzz", "./fuzz")
 }
 
 func (c *collector) tests(ctx context.Context, file string) error {
-	return c.test(ctx, file, "./impl/paxos")
+	return c.test(ctx, file, "-skip", "^Test(Mutants|Long)", "./impl/paxos")
 }
 
 func (c *collector) test(ctx context.Context, file string, args ...string) error {
 	return run(ctx, c.Root, nil, "go",
-		append(append([]string{"test", "-vet=off", "-count=1", "-coverprofile=" + file}, counting...), args...)...)
+		append(append([]string{"test", "-vet=off", "-count=1", "-coverprofile=" + file}, coverFlags...), args...)...)
 }
 
-// tested returns the coverage of the unit tests.
-func (c *collector) tested(ctx context.Context, name string,
+// profileTests returns the coverage of a go test run.
+func (c *collector) profileTests(ctx context.Context, name string,
 	source func(context.Context, string) error) (Profile, error) {
-	c.say(name)
+	c.logStep(name)
 	file := filepath.Join(c.dir, name+".txt")
 	if err := source(ctx, file); err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func (c *collector) binary() string { return filepath.Join(c.dir, "check") }
 
 // build compiles the instrumented program.
 func (c *collector) build(ctx context.Context) error {
-	c.say("building check with counters")
+	c.logStep("building check with counters")
 	return run(ctx, c.Root, nil, "go", "build", "-cover", "-covermode=count",
 		"-coverpkg="+PaxosPackage+",multipaxos/checker/cmd/check", "-o", c.binary(), "./checker/cmd/check")
 }
@@ -112,19 +112,19 @@ func (c *collector) build(ctx context.Context) error {
 func (c *collector) commands() map[string][][]string {
 	explorer := [][]string{{"explore", "--equal", "--dir", "checker/explore/testdata", "all"},
 		{"explore", "--equal", "--reduced", "learn"}}
-	for _, model := range c.how.models {
+	for _, model := range c.size.models {
 		explorer = append(explorer, []string{"explore", "--workers", "1", model})
 	}
 	return map[string][][]string{
-		"soak":     {{"soak", "--seeds", strconv.Itoa(c.how.seeds)}},
+		"soak":     {{"soak", "--seeds", strconv.Itoa(c.size.seeds)}},
 		"explorer": explorer,
-		"replay":   {{"coverage", "--walks", strconv.Itoa(c.how.walks)}},
+		"replay":   {{"coverage", "--walks", strconv.Itoa(c.size.walks)}},
 	}
 }
 
-// counted returns the coverage of some commands of the program.
-func (c *collector) counted(ctx context.Context, name string, commands [][]string) (Profile, error) {
-	c.say(name)
+// profileCommands returns the combined coverage of some runs of the instrumented program.
+func (c *collector) profileCommands(ctx context.Context, name string, commands [][]string) (Profile, error) {
+	c.logStep(name)
 	counters, file := filepath.Join(c.dir, name), filepath.Join(c.dir, name+".txt")
 	if err := os.Mkdir(counters, 0o700); err != nil {
 		return nil, fmt.Errorf("coverage: %w", err)

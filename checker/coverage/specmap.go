@@ -3,6 +3,7 @@ package coverage
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -30,13 +31,13 @@ func Scenarios(ctx context.Context, root string) ([]Scenario, error) {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	binary := filepath.Join(dir, "paxos.test")
-	build := append([]string{"test", "-c", "-o", binary}, counting...)
+	build := append([]string{"test", "-c", "-o", binary}, coverFlags...)
 	if err := run(ctx, root, nil, "go", append(build, "./impl/paxos")...); err != nil {
 		return nil, err
 	}
 	scripts, err := glob.In(root, "impl/paxos/testdata/*.txt")
 	if err != nil || len(scripts) == 0 {
-		return nil, fmt.Errorf("coverage: want scenarios in impl/paxos/testdata, found none")
+		return nil, errors.New("coverage: no scenarios in impl/paxos/testdata")
 	}
 	var list []Scenario
 	for _, script := range scripts {
@@ -75,9 +76,9 @@ func (p Profile) blocks(f *Function) (count int) {
 	return count
 }
 
-// exercise describes the scenarios that execute f: their number, and the three that cover most of
+// describeScenarios describes the scenarios that execute f: their number, and the three that cover most of
 // it.
-func exercise(f *Function, scenarios []Scenario) string {
+func describeScenarios(f *Function, scenarios []Scenario) string {
 	var used []Scenario
 	for _, s := range scenarios {
 		if s.Profile.blocks(f) > 0 {
@@ -125,7 +126,7 @@ func SpecMap(root string, scenarios []Scenario) (string, error) {
 		if why := spec.Unmodelled[name]; why != "" {
 			fmt.Fprintf(&absent, "| %s | %s |\n", f.Name, why)
 		} else if f.Action {
-			fmt.Fprintf(&b, "| %s | %s | %s |\n", f.Name, strings.Join(steps[name], " "), exercise(&f, scenarios))
+			fmt.Fprintf(&b, "| %s | %s | %s |\n", f.Name, strings.Join(steps[name], " "), describeScenarios(&f, scenarios))
 		}
 	}
 	return b.String() + "\nNot in the specification:\n\n| method | why |\n|---|---|\n" + absent.String(), nil

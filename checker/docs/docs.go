@@ -1,6 +1,8 @@
-// Package docs keeps generated sections of Markdown files current. A section lies between the
-// comments <!-- NAME --> and <!-- end of NAME -->. A test next to the code fails when its section
-// is stale, and rewrites it with -update; "make docs" does that for all of them.
+// Package docs keeps generated sections of Markdown files current. It is an implementation detail.
+//
+// A section lies between the comments <!-- NAME --> and <!-- end of NAME -->. A test next to the
+// code fails when its section is stale, and rewrites it with -update; "make docs" does that for
+// all.
 package docs
 
 import (
@@ -19,7 +21,7 @@ func Section(document, name string) (string, error) {
 	_, rest, ok := strings.Cut(document, begin(name))
 	text, _, closed := strings.Cut(rest, end(name))
 	if !ok || !closed {
-		return "", fmt.Errorf("want a part between <!-- %s --> and <!-- end of %s -->, found none", name, name)
+		return "", fmt.Errorf("missing section between <!-- %s --> and <!-- end of %s -->", name, name)
 	}
 	return text, nil
 }
@@ -66,12 +68,12 @@ func Check(path, name, text string, update bool) error {
 	case update:
 		return host.WriteText(path, changed)
 	}
-	line := 1 + strings.Count(string(document)[:differ(string(document), changed)], "\n")
-	return fmt.Errorf("%s:%d: the part %q is stale: run make docs", path, line, name)
+	line := 1 + strings.Count(string(document)[:firstDifference(string(document), changed)], "\n")
+	return fmt.Errorf("%s:%d: section %q is stale: run make docs", path, line, name)
 }
 
-// differ returns the index of the first difference.
-func differ(a, b string) int {
+// firstDifference returns the index of the first difference.
+func firstDifference(a, b string) int {
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] {
 			return i

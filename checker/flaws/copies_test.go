@@ -13,12 +13,12 @@ import (
 
 const copies = "testdata/copies.golden"
 
-// maxChanged is how many lines of a handler a flaw may leave out, and how many it may add.
+// maxChanged limits how many lines a flaw may remove from a handler, and how many it may add.
 const maxChanged = 4
 
-// TestFlawsAreCopies shows what each operator of Flaws.tla changes in the one that it takes the
-// place of: the rest is a copy, line for line. When a handler changes, so does this; then the flaw
-// must be changed alike.
+// Each operator of Flaws.tla is a copy of the one that it overrides, with a small change. The
+// golden file records these differences, so a change to a handler fails this test until the flaw is
+// updated too.
 func TestFlawsAreCopies(t *testing.T) {
 	list, err := Read(root)
 	require.NoError(t, err)
@@ -31,9 +31,9 @@ func TestFlawsAreCopies(t *testing.T) {
 				continue
 			}
 			seen[o] = true
-			gone, added := changes(spec[o.Operator], flawed[o.By])
+			gone, added := diffLines(spec[o.Operator], flawed[o.By])
 			fmt.Fprintf(&all, "%s <- %s\n%s%s\n", o.Operator, o.By, prefixed("-", gone), prefixed("+", added))
-			if len(gone) < len(spec[o.Operator]) { // or it is written anew: a body of a line or two
+			if len(gone) < len(spec[o.Operator]) { // Otherwise the short body is replaced entirely.
 				require.LessOrEqual(t, max(len(gone), len(added)), maxChanged, o.By)
 			} else {
 				require.LessOrEqual(t, len(added), maxChanged, o.By)
@@ -46,11 +46,10 @@ func TestFlawsAreCopies(t *testing.T) {
 	want, err := os.ReadFile(copies)
 	require.NoError(t, err)
 	require.Equal(t, string(want), all.String(),
-		"change the flaw as its handler was changed, and then: go test ./checker/flaws -run Copies -update")
+		"make the handler's change in Flaws.tla too, then run: go test ./checker/flaws -run Copies -update")
 }
 
-// operators returns the body of each operator of a module, line by line, without comments and
-// the space around.
+// operators returns the trimmed lines of each operator's body, without comments.
 func operators(t *testing.T, module string) map[string][]string {
 	text, err := os.ReadFile(filepath.Join(root, "spec", module))
 	require.NoError(t, err)
@@ -75,9 +74,8 @@ func operators(t *testing.T, module string) map[string][]string {
 	return bodies
 }
 
-// changes returns the lines of old that are not in new and those of new that are not in old, by
-// their longest common subsequence.
-func changes(old, new []string) (gone, added []string) {
+// diffLines returns the removed and the added lines, based on a longest common subsequence.
+func diffLines(old, new []string) (gone, added []string) {
 	longest := make([][]int, len(old)+1)
 	for i := range longest {
 		longest[i] = make([]int, len(new)+1)
@@ -114,11 +112,10 @@ func prefixed(sign string, lines []string) string {
 	return text
 }
 
-// TestChanges shows that a line that was changed, left out or added is told.
-func TestChanges(t *testing.T) {
-	gone, added := changes([]string{"a", "b", "c"}, []string{"a", "x", "c", "d"})
+func TestDiffLines(t *testing.T) {
+	gone, added := diffLines([]string{"a", "b", "c"}, []string{"a", "x", "c", "d"})
 	require.Equal(t, []string{"b"}, gone)
 	require.Equal(t, []string{"x", "d"}, added)
-	gone, added = changes([]string{"a"}, []string{"a"})
+	gone, added = diffLines([]string{"a"}, []string{"a"})
 	require.Empty(t, append(gone, added...))
 }

@@ -1,7 +1,8 @@
-// Package flaws shows why the protocol needs each of its rules. Its tests write
-// spec/flaws/README.md, which has the shortest run that fails without the rule.
+// Package flaws documents why the protocol needs each of its rules. Its tests generate
+// spec/flaws/README.md, which shows the shortest counterexample without each rule. It is an
+// implementation detail.
 //
-// Only the sentences in how are written by hand. The models come from models.json, the changed
-// operators from their configurations, the rules from the comments of Flaws.tla, and the runs from
-// testdata.
+// Only the explanations in text_test.go are written by hand. The models come from models.json, the
+// overridden operators from their configurations, the rules from the comments of Flaws.tla, and the
+// counterexamples from testdata.
 package flaws

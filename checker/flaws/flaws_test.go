@@ -16,9 +16,9 @@ import (
 )
 
 var (
-	update  = flag.Bool("update", false, "write spec/flaws/README.md anew")
-	ladders = flag.Bool("ladders", false, "have TLC find the counterexamples anew, and write them to testdata")
-	only    = flag.String("only", Prefix, "with -ladders: the models whose names contain this")
+	update  = flag.Bool("update", false, "regenerate spec/flaws/README.md")
+	ladders = flag.Bool("ladders", false, "run TLC to regenerate the counterexamples in testdata")
+	only    = flag.String("only", Prefix, "with -ladders, only the models whose names contain this string")
 )
 
 const (
@@ -26,11 +26,11 @@ const (
 	document = root + "/spec/flaws/README.md"
 )
 
-// TestDocs needs no TLC: `check spec --tier flaws` shows that the counterexamples are
-// still those of TLC.
+// TestDocs does not run TLC. `check spec --tier flaws` verifies the counterexamples' properties and
+// lengths.
 func TestDocs(t *testing.T) {
 	if *ladders {
-		writeLadders(t)
+		writeDiagrams(t)
 	}
 	list, err := Read(root)
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func TestDocs(t *testing.T) {
 	require.Equal(t, text, string(found), "spec/flaws/README.md is stale: run make docs")
 }
 
-func writeLadders(t *testing.T) {
+func writeDiagrams(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(root, "spec", tlc.ModelsFile))
 	require.NoError(t, err)
 	var selected []tlc.Entry
@@ -68,24 +68,23 @@ func writeLadders(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestLaddersArePinned compares each ladder with the result that models.json pins.
-func TestLaddersArePinned(t *testing.T) {
+// Each saved counterexample must have the length and property that models.json pins.
+func TestCounterexamplesMatchPins(t *testing.T) {
 	list, err := Read(root)
 	require.NoError(t, err)
 	for _, f := range list {
-		require.Contains(t, f.Ladder, fmt.Sprintf("\n%3d ", f.Entry.Trace-1), f.ID)
-		require.NotContains(t, f.Ladder, fmt.Sprintf("\n%3d ", f.Entry.Trace), f.ID)
-		require.True(t, strings.HasSuffix(f.Ladder, "✗ "+f.Entry.Property+"\n"), f.ID)
-		require.NotEmpty(t, how[f.ID], f.ID)
-		for line := range strings.Lines(f.Ladder) {
+		require.Contains(t, f.Diagram, fmt.Sprintf("\n%3d ", f.Entry.Trace-1), f.ID)
+		require.NotContains(t, f.Diagram, fmt.Sprintf("\n%3d ", f.Entry.Trace), f.ID)
+		require.True(t, strings.HasSuffix(f.Diagram, "✗ "+f.Entry.Property+"\n"), f.ID)
+		require.NotEmpty(t, explanations[f.ID], f.ID)
+		for line := range strings.Lines(f.Diagram) {
 			require.LessOrEqual(t, len([]rune(line)), 155, "%s: %s", f.ID, line)
 		}
 	}
-	require.Len(t, how, len(list))
+	require.Len(t, explanations, len(list))
 }
 
-// TestOperators shows that what a cfg replaces is an operator of the spec.
-func TestOperators(t *testing.T) {
+func TestOverriddenOperatorsExist(t *testing.T) {
 	list, err := Read(root)
 	require.NoError(t, err)
 	spec, err := os.ReadFile(filepath.Join(root, "spec/MultiPaxos.tla"))
@@ -98,9 +97,7 @@ func TestOperators(t *testing.T) {
 	}
 }
 
-// TestReadFindsMistakes shows that a rule without a comment and a flaw without a
-// control are errors.
-func TestReadFindsMistakes(t *testing.T) {
+func TestParseRuleAndConfig(t *testing.T) {
 	require.Equal(t, "A rule.", ruleOf("\\* S1: A rule.\nOp(x) ==\n", "Op"))
 	require.Empty(t, ruleOf("\\* a comment\nOp(x) ==\n", "Op"))
 	require.Empty(t, ruleOf("\\* S1: A rule.\nOther(x) ==\n", "Op"))

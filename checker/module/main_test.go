@@ -28,10 +28,9 @@ func main() {
 }
 `
 
-// TestPublish publishes a copy in a folder that has what a module proxy has. Another module gets it
-// from there with a plain go get, and runs. Nothing is asked of the network: all else is in the
-// module cache, which is such a folder, too.
-func TestPublish(t *testing.T) {
+// TestLongPublishedCopyInstalls writes a copy to a file-based module proxy. Another module fetches it with go get,
+// and runs. Dependencies come from the module cache, so the network is not used.
+func TestLongPublishedCopyInstalls(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles for some seconds")
 	}
@@ -61,7 +60,7 @@ func TestPublish(t *testing.T) {
 	require.Contains(t, run("go", "run", ".", "-pages", dir), "N1 and N2 both lead")
 }
 
-// publish writes the files of a version. Modules in folders of this one are no part of it.
+// publish writes one version to the proxy. Nested modules are left out.
 func publish(t *testing.T, dir, to, prefix string) {
 	mod, err := os.ReadFile(filepath.Join(dir, "go.mod"))
 	require.NoError(t, err)
@@ -94,7 +93,7 @@ func publish(t *testing.T, dir, to, prefix string) {
 	require.NoError(t, errors.Join(w.Close(), file.Close()))
 }
 
-func TestRenames(t *testing.T) {
+func TestRenameModulePath(t *testing.T) {
 	for old, renamed := range map[string]string{
 		"module multipaxos\n":                    "module example.org/m\n",
 		"\tmultipaxos v0.0.0\n":                  "\texample.org/m v0.0.0\n",
@@ -111,14 +110,14 @@ func TestRenames(t *testing.T) {
 	require.Equal(t, "package a\n\nimport (\n\t\"example.org/m/impl/bank\"\n\t\"fmt\"\n)\n", string(source))
 }
 
-// TestWrongArguments are errors, and nothing is written.
-func TestWrongArguments(t *testing.T) {
+// Invalid arguments are an error, and nothing is written.
+func TestInvalidArguments(t *testing.T) {
 	full := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(full, "mine"), nil, 0o644))
 	for want, args := range map[string][2]string{
-		"want a new folder, found one with 1 files": {"example.org/m", full},
-		`want a module path with a host`:            {"multipaxos", filepath.Join(full, "new")},
-		`found "../m"`:                              {"../m", filepath.Join(full, "new")},
+		"is not empty":               {"example.org/m", full},
+		`it must start with a host`:  {"multipaxos", filepath.Join(full, "new")},
+		`invalid module path "../m"`: {"../m", filepath.Join(full, "new")},
 	} {
 		require.ErrorContains(t, Copy("../..", args[0], args[1]), want)
 	}

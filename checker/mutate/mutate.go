@@ -1,9 +1,8 @@
-// Package mutate tests the models of the specification by mutation: it changes one operator at a
-// time, and a model must notice.
+// Package mutate runs mutation tests on the specification: it changes one operator at a time, and
+// some model must detect the change. It is an implementation detail.
 //
-// [All] lists the changes that the rules of rules.go make to the protocol, its invariants and its
-// properties. [Run] takes some of them at random and runs the models of a tier with each, the most
-// promising first, until a result differs from its pinned one.
+// [All] lists the mutants of the protocol, its invariants and its properties. [Run] samples them at
+// random and, for each, runs the models of a tier until a result differs from its pin.
 package mutate
 
 import (
@@ -21,7 +20,7 @@ type Mutant struct {
 	Rule     string // Rule names the mutation rule.
 	Line     int    // Line is the line of the change, from 1.
 
-	from, to int // the replaced bytes
+	from, to int // The bytes from..to are replaced with by.
 	by       string
 }
 
@@ -29,48 +28,48 @@ type Mutant struct {
 func (m Mutant) Apply(text string) string { return text[:m.from] + m.by + text[m.to:] }
 
 // Before returns the original line, or the replaced text if that spans several lines.
-func (m Mutant) Before(text string) string { return m.show(text, text[m.from:m.to]) }
+func (m Mutant) Before(text string) string { return m.excerpt(text, text[m.from:m.to]) }
 
 // After returns the same text with the change.
-func (m Mutant) After(text string) string { return m.show(text, m.by) }
+func (m Mutant) After(text string) string { return m.excerpt(text, m.by) }
 
 // Limits, in runes, of a line in the table and of its context before the change.
 const (
-	shown       = 90
-	shownBefore = 40
+	maxExcerpt = 90
+	maxContext = 40
 )
 
-func (m Mutant) show(text, changed string) string {
+func (m Mutant) excerpt(text, changed string) string {
 	left, right := "", ""
 	if !strings.Contains(text[m.from:m.to], "\n") {
 		left = strings.TrimLeft(text[strings.LastIndexByte(text[:m.from], '\n')+1:m.from], " ")
 		right, _, _ = strings.Cut(text[m.to:], "\n")
 	}
-	if runes := []rune(left); len(runes) > shownBefore {
-		left = "…" + string(runes[len(runes)-shownBefore+1:])
+	if runes := []rune(left); len(runes) > maxContext {
+		left = "…" + string(runes[len(runes)-maxContext+1:])
 	}
 	runes := []rune(strings.Join(strings.Fields(left+changed+right), " "))
 	switch {
 	case len(runes) == 0:
 		return "(nothing)"
-	case len(runes) > shown:
-		return string(runes[:shown-1]) + "…"
+	case len(runes) > maxExcerpt:
+		return string(runes[:maxExcerpt-1]) + "…"
 	}
 	return string(runes)
 }
 
-// progress is the heading of the liveness properties in MCLive.tla. The rest of that module is not
-// part of the protocol.
-const progress = "(* What happens in the end"
+// livenessHeading starts the liveness properties in MCLive.tla. The text before it only defines
+// models.
+const livenessHeading = "(* What happens in the end"
 
-// plain lists the operators that are never mutated: declarations, initial states and lists of
+// exempt matches the operators that are never mutated: declarations, initial states and lists of
 // steps. Any change to them would be detected trivially.
-var plain = regexp.MustCompile(`^(vars|Init\w*|Next|Spec|Receive\w+|First\w+)$`)
+var exempt = regexp.MustCompile(`^(vars|Init\w*|Next|Spec|Receive\w+|First\w+)$`)
 
 // All lists every change that the rules can make, in the order of the module.
 func All(module, text string) []Mutant {
 	f := finder{module: module, text: text, tokens: tlc.Tokens(text)}
-	first := strings.Index(text, progress)
+	first := strings.Index(text, livenessHeading)
 	for i, t := range f.tokens {
 		if t.Offset < first {
 			continue
@@ -78,7 +77,7 @@ func All(module, text string) []Mutant {
 		if tlc.Defines(f.tokens[i:]) {
 			f.operator = t.Text
 		}
-		if f.operator == "" || plain.MatchString(f.operator) {
+		if f.operator == "" || exempt.MatchString(f.operator) {
 			continue
 		}
 		for _, rule := range rules {

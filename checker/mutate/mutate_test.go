@@ -23,7 +23,7 @@ ReceiveX(n) == n > 1
 Inv == a > 1
 `
 
-func TestAll(t *testing.T) {
+func TestAllListsEachKindOfMutant(t *testing.T) {
 	var lines []string
 	for _, m := range All("M.tla", sample) {
 		require.Contains(t, []string{"Op", "Tell", "Inv"}, m.Operator)
@@ -60,7 +60,7 @@ func TestShuffledIsDeterministic(t *testing.T) {
 	require.ElementsMatch(t, all, shuffled(all, 7))
 }
 
-// tiny has a change that makes no difference: what it counts is never -5.
+// tiny has an equivalent mutant, because the counter never reaches -5.
 const tiny = `---- MODULE MultiPaxos ----
 EXTENDS Integers
 VARIABLE x
@@ -71,7 +71,7 @@ Next == Grow
 ====
 `
 
-func TestRun(t *testing.T) {
+func TestLongRunReportsSurvivingMutant(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs TLC")
 	}

@@ -49,7 +49,7 @@ func (f *finder) closing(i int) int {
 	return i
 }
 
-// replace adds the mutant in which the tokens from to to, both included, are replaced.
+// replace adds the mutant that replaces the tokens from..to, inclusive.
 func (f *finder) replace(rule string, from, to int, by string) {
 	if to >= len(f.tokens) {
 		return
@@ -59,7 +59,7 @@ func (f *finder) replace(rule string, from, to int, by string) {
 		from: first.Offset, to: f.tokens[to].End(), by: by})
 }
 
-// source is the text of tokens from to to, both included.
+// source returns the text of the tokens from..to, inclusive.
 func (f *finder) source(from, to int) string { return f.text[f.tokens[from].Offset:f.tokens[to].End()] }
 
 // swaps are the symbols and names that are exchanged one for one.
@@ -125,9 +125,9 @@ func swapMembership(f *finder, i int) {
 	}
 }
 
-// primary is the last token of the operand that begins at i: a name with fields and arguments, or a
-// bracket.
-func (f *finder) primary(i int) int {
+// operandEnd returns the last token of the operand that begins at i: a name with its fields and
+// arguments, or a bracketed expression.
+func (f *finder) operandEnd(i int) int {
 	for f.is(i, "DOMAIN", "UNION", "SUBSET") {
 		i++
 	}
@@ -148,7 +148,7 @@ func (f *finder) primary(i int) int {
 
 func dropUnion(f *finder, i int) {
 	if f.is(i, `\cup`, `\`) && i+1 < len(f.tokens) {
-		f.replace("drop operand", i, f.primary(i+1), "")
+		f.replace("drop operand", i, f.operandEnd(i+1), "")
 	}
 }
 
@@ -194,7 +194,7 @@ func dropUpdate(f *finder, i int) {
 			if k+1 < len(starts) {
 				f.replace("drop update", start, starts[k+1]-1, "")
 			} else {
-				f.replace("drop update", start-1, end-1, "") // with the comma before it
+				f.replace("drop update", start-1, end-1, "") // Remove the preceding comma too.
 			}
 		}
 	}
@@ -214,9 +214,9 @@ func (f *finder) updates(open, end int) (except int, starts []int) {
 	return except, starts
 }
 
-// item is the last token of the list item whose bullet is token i. The item ends before a later
-// line that is not indented further, or at the bracket that closes around it.
-func (f *finder) item(i int) int {
+// itemEnd returns the last token of the list item whose bullet is token i. The item ends before a
+// line that is not indented further, or at an enclosing bracket.
+func (f *finder) itemEnd(i int) int {
 	depth := 0
 	for j := i + 1; j < len(f.tokens); j++ {
 		depth += f.nesting(j)
@@ -234,7 +234,7 @@ func dropConjunct(f *finder, i int) {
 	if neutral == "" || !f.isBullet(i) || f.isEffect(i+1) {
 		return
 	}
-	f.replace("drop condition", i+1, f.item(i), neutral)
+	f.replace("drop condition", i+1, f.itemEnd(i), neutral)
 }
 
 func (f *finder) isEffect(i int) bool {
@@ -244,7 +244,7 @@ func (f *finder) isEffect(i int) bool {
 // dropEffect leaves a variable unchanged.
 func dropEffect(f *finder, i int) {
 	if f.is(i, `/\`) && f.isBullet(i) && f.is(i+2, "'") && f.isEffect(i+1) {
-		f.replace("drop effect", i+1, f.item(i), "UNCHANGED "+f.tokens[i+1].Text)
+		f.replace("drop effect", i+1, f.itemEnd(i), "UNCHANGED "+f.tokens[i+1].Text)
 	}
 }
 
@@ -253,13 +253,13 @@ func dropSend(f *finder, i int) {
 	if !f.is(i, "Send", "SendAll") || !f.is(i+1, "(") || f.tokens[i].Column == 1 {
 		return
 	}
-	if comma := f.comma(i + 1); comma > 0 {
+	if comma := f.firstComma(i + 1); comma > 0 {
 		f.replace("drop message", i, f.closing(i+1), f.source(i+2, comma-1))
 	}
 }
 
-// comma returns the first top-level comma within a bracket.
-func (f *finder) comma(open int) int {
+// firstComma returns the first top-level comma within a bracket.
+func (f *finder) firstComma(open int) int {
 	depth := 0
 	for j, end := open, f.closing(open); j < end; j++ {
 		if depth += f.nesting(j); depth == 1 && f.is(j, ",") {
@@ -274,7 +274,7 @@ func swapArguments(f *finder, i int) {
 	if !f.is(i, "Less") || !f.is(i+1, "(") || f.tokens[i].Column == 1 {
 		return
 	}
-	comma, end := f.comma(i+1), f.closing(i+1)
+	comma, end := f.firstComma(i+1), f.closing(i+1)
 	if comma > 0 && end < len(f.tokens) {
 		first, second := f.source(i+2, comma-1), f.source(comma+1, end-1)
 		f.replace("swap arguments", i+2, end-1, strings.Join([]string{second, first}, ", "))

@@ -1,5 +1,6 @@
-// Package overlay builds one program with many alternative edits of its source, of which an
-// environment variable selects one. Testing an edit then costs a fraction of a build.
+// Package overlay builds one binary with many alternative edits of its source, of which an
+// environment variable selects one. Testing an edit then costs a fraction of a build. It is an
+// implementation detail.
 package overlay
 
 import (
@@ -110,7 +111,7 @@ func Write(moduleRoot, dir, name string, files map[string]string) (string, error
 type source struct {
 	text      string
 	functions []*ast.FuncDecl
-	outline   []string // the declarations, without comments and the bodies of functions
+	outline   []string // outline holds the declarations, without comments and function bodies.
 }
 
 func parseSource(file, text string) (source, error) {

@@ -45,7 +45,7 @@ func TestContent(t *testing.T) {
 	}
 }
 
-// The project's own files, and each kind of folder.
+// TestPath identifies files of this repository, and each kind of directory.
 func TestPath(t *testing.T) {
 	root := filepath.Join("..", "..")
 	for path, want := range map[string]Kind{
@@ -81,7 +81,7 @@ func TestPath(t *testing.T) {
 	require.NoError(t, r.Close())
 	found, err = Path(dir)
 	require.NoError(t, err)
-	assert.Equal(t, Journals, found, "with the trace that was made of them")
+	assert.Equal(t, Journals, found, "journals take precedence over the trace merged from them")
 	journals, err := filepath.Glob(filepath.Join(dir, "n1", "*"))
 	require.NoError(t, err)
 	found, err = Path(journals[0])

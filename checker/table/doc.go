@@ -1,5 +1,5 @@
 // Package table provides the compact data structures of explicit-state model checking. It is an
-// implementation detail of this module's checkers.
+// implementation detail.
 //
 // A search interns the parts of its states as small numbers, so that a state is a few words:
 // [Sets] interns lists of any length, such as sets of messages, and [Codes] lists of one length.

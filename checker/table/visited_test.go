@@ -7,8 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestWorkersShareVisited has two workers add the same states while they are counted, as the line
-// of progress does.
+// Two workers add the same states while a third goroutine counts them, as progress reporting does.
 func TestWorkersShareVisited(t *testing.T) {
 	const states = 100_000
 	visited := NewVisited()

@@ -115,6 +115,9 @@ func commentEnd(s string) int {
 }
 
 func tokenLength(s string) int {
+	if n := wordLength(s); n > 0 {
+		return n
+	}
 	if i := slices.IndexFunc(symbols, func(symbol string) bool { return strings.HasPrefix(s, symbol) }); i >= 0 {
 		return len(symbols[i])
 	}
@@ -126,8 +129,6 @@ func tokenLength(s string) int {
 		return len(s)
 	case s[0] == '\\' && len(s) > 1 && isLetter(rune(s[1])):
 		return 1 + wordLength(s[1:])
-	case wordLength(s) > 0:
-		return wordLength(s)
 	}
 	_, n := utf8.DecodeRuneInString(s)
 	return n

@@ -78,5 +78,5 @@ func TestDocumentRows(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, "a\n"+begin+"| bug | n |\n|---|---|\n| B | 2 |\n| C | 3 |\n"+end+"z\n", string(text))
 	d.part = "y"
-	assert.ErrorContains(t, d.add("B", "| B |"), "page.md: want a part between <!-- y -->")
+	assert.ErrorContains(t, d.add("B", "| B |"), "page.md: missing section between <!-- y -->")
 }
