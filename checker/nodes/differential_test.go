@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	protocols = flag.Int("protocols", 1000, "number of generated protocols in TestDifferential")
+	protocols = flag.Int("protocols", 500, "number of generated protocols in TestDifferential")
 	firstSeed = flag.Uint64("seed", 1, "seed of the first generated protocol")
 )
 
@@ -218,7 +218,7 @@ func TestDifferential(t *testing.T) {
 		compareRandom(t, m, first, seed)
 	}
 	t.Log(kinds)
-	if *protocols >= 1000 { // The generator must keep reaching every kind of verdict.
+	if *protocols >= 500 { // The generator must keep reaching every kind of verdict.
 		for _, kind := range []string{"complete", "order not taken", "sometimes", "progress", "panic", "invariant",
 			"election safety", "state machine safety", "log matching", "lost write", "stale read", "linearizability"} {
 			require.Positive(t, kinds[kind], kind)

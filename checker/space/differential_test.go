@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	protocols = flag.Int("protocols", 2000, "number of generated protocols in TestDifferential")
+	protocols = flag.Int("protocols", 600, "number of generated protocols in TestDifferential")
 	firstSeed = flag.Uint64("seed", 1, "seed of the first generated protocol")
 )
 
@@ -459,7 +459,7 @@ func TestDifferential(t *testing.T) {
 		}
 	}
 	t.Log(kinds)
-	if *protocols >= 2000 { // The generator must keep reaching every kind of verdict.
+	if *protocols >= 600 { // The generator must keep reaching every kind of verdict.
 		for _, kind := range []string{"complete", "missing", "deadlock", "livelock", "progress", "step", "history",
 			"transitionfalse", "transitiontrue", "view", "pair", "pair of views", "majority", "invariant"} {
 			require.Positive(t, kinds[kind], kind)

@@ -202,14 +202,17 @@ func (r *register) Record(history string, events []Event) (string, error) {
 
 // TestStateright compares the search with the counts that Stateright publishes.
 func TestStateright(t *testing.T) {
-	for clients, want := range []int{0, 265, 16_668, 1_194_428} {
-		if clients == 0 || clients == 3 && testing.Short() {
-			continue
-		}
-		for _, workers := range []int{1, 2} {
-			out := mustExplore(t, System{Name: "register", Protocol: &register{clients}, Once: true},
-				Options{Workers: workers})
-			require.Equal(t, want, out.States)
-		}
+	requireRegisterStates(t, 1, 265)
+	requireRegisterStates(t, 2, 16_668)
+}
+
+func TestLongStateright(t *testing.T) { requireRegisterStates(t, 3, 1_194_428) }
+
+func requireRegisterStates(t *testing.T, clients, states int) {
+	t.Helper()
+	for _, workers := range []int{1, 2} {
+		out := mustExplore(t, System{Name: "register", Protocol: &register{clients}, Once: true},
+			Options{Workers: workers})
+		require.Equal(t, states, out.States)
 	}
 }

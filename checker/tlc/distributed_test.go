@@ -19,7 +19,7 @@ import (
 )
 
 // A server and a worker check a small model, whose pin is deliberately off by one.
-func TestDistributedComparesStateCount(t *testing.T) {
+func TestLongDistributedComparesStateCount(t *testing.T) {
 	t.Parallel()
 	e := Entry{Name: "alone", Module: "MCLogAlone.tla", Cfg: "models/MCLogAlone.cfg", Expect: ExpectPass, HeapMB: 256,
 		Distinct: 2369}
