@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/xml"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -85,4 +86,25 @@ func TestInvalidOptions(t *testing.T) {
 		_, err := parseOptions(strings.Fields(args))
 		require.ErrorContains(t, err, problem, args)
 	}
+}
+
+func TestMeasuresRealClusters(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds and runs two systems")
+	}
+	dir := t.TempDir()
+	o, err := parseOptions(append([]string{"-dir", dir},
+		strings.Fields("-rounds 1 -for 100ms -sizes 512000 -clients 2 -over leader,tcp bare multipaxos")...))
+	require.NoError(t, err)
+	var r results
+	require.NoError(t, measureAll(t.Context(), o, &r))
+	require.Len(t, r.rows, 8)
+	for _, row := range r.rows {
+		require.Positive(t, row.Rate, "%+v", row)
+		require.Zero(t, row.Errors, "%+v", row)
+		require.Equal(t, row.Op == "write", row.Compacted, "%+v", row)
+	}
+	left, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.Empty(t, left)
 }
