@@ -168,7 +168,8 @@ func TestRunAndSaveReplacesFilesAtomically(t *testing.T) {
 
 func TestRunRejectsInvalidScenarios(t *testing.T) {
 	for want, s := range map[string]Scenario{
-		`unknown state machine "stack"`:                    {Machine: "stack", Nodes: 3, Clients: 1, Operations: 1},
+		`unknown state machine "stack": the built-in ones are bank and kv`: {Machine: "stack", Nodes: 3, Clients: 1,
+			Operations: 1},
 		"nodes must be between 1 and 63, not 0":            {Machine: "kv", Clients: 1, Operations: 1},
 		"clients must be between 1 and 100000, not 100001": {Machine: "kv", Nodes: 3, Clients: 100001, Operations: 1},
 		"checkpoint and window must be between 0 and 1073741824, not 9223372036854775807 and 0": {
