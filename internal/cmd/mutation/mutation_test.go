@@ -1,0 +1,107 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/mutant"
+)
+
+func TestOperators(t *testing.T) {
+	mutations, err := mutateFile(subject{dir: "p"}, "p/p.go", `package p
+
+func f(n int) {
+	x, err := g()
+	if err != nil {
+		s.log.Warn("failed", "large", n > 9)
+		panic(err)
+	}
+	switch {
+	case x <= n:
+		n++
+	}
+}
+
+func (s *server) recoverFailure() { s.err = recover() }
+`)
+	require.NoError(t, err)
+	var changed []string
+	for _, m := range mutations {
+		_, added, _ := strings.Cut(m.diff(), "\n+")
+		changed = append(changed, strings.TrimSpace(strings.Split(added, "\n")[0]))
+	}
+	require.Equal(t, []string{"if false && err != nil {", "case !(x <= n):", "case x < n:", "if false { n++ }"},
+		changed)
+	require.Equal(t, 9, mutations[2].anchor.Line, "coverage attributes a case's condition to its switch")
+}
+
+func TestSampleOfTheServerCode(t *testing.T) {
+	const root = "../../.."
+	all, err := generate(root, subjects)
+	require.NoError(t, err)
+	drawn := sample(all, 1, 100)
+	require.Equal(t, drawn[:10], sample(all, 1, 10))
+	require.NotEqual(t, drawn[:10], sample(all, 2, 10))
+	for _, m := range drawn {
+		want, err := m.Apply(root)
+		require.NoError(t, err)
+		printed, err := mutant.Parse(m.ID, m.diff())
+		require.NoError(t, err)
+		got, err := printed.Apply(root)
+		require.NoError(t, err)
+		require.Equal(t, want, got, m.diff())
+	}
+}
+
+// TestMutantsOfASmallModule has mutants that fail a test, hang, survive, and are not reached.
+func TestMutantsOfASmallModule(t *testing.T) {
+	defer func(d time.Duration) { minTimeout = d }(minTimeout)
+	minTimeout = time.Second
+	root := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(root, "p"), 0o755))
+	for name, text := range map[string]string{
+		"go.mod": "module m\n\ngo 1.26\n",
+		"p/p.go": `package p
+
+var calls int
+
+func Abs(n int) int {
+	for n < 0 {
+		n = -n
+	}
+	return n
+}
+
+func Unused() { calls++ }
+`,
+		"p/p_test.go": `package p
+
+import "testing"
+
+func TestAbs(t *testing.T) {
+	if Abs(-1) != 1 {
+		t.Fail()
+	}
+}
+`} {
+		require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o644))
+	}
+	c := config{root: root, cache: t.TempDir(), subjects: []subject{{"p", []string{"p"}}}, size: 10, seeds: 1}
+	var first, resumed strings.Builder
+	require.NoError(t, run(t.Context(), c, &first))
+	require.NoError(t, run(t.Context(), c, &resumed))
+	for _, want := range []string{"killed by p TestAbs\n", "killed by p TestAbs (timeout)\n", "+\tfor n <= 0 {\n",
+		"SURVIVED the 1 tests", "SURVIVED the 0 tests", "2 of 4 mutants were killed (50%)"} {
+		require.Contains(t, first.String(), want)
+		require.Contains(t, resumed.String(), want)
+	}
+	require.NotRegexp(t, "measuring|compiling", resumed.String())
+
+	c.only = "p-0"
+	require.ErrorContains(t, run(t.Context(), c, &first), `no mutant has the ID "p-0"`)
+}
