@@ -288,3 +288,31 @@ func TestKeepDefersItsError(t *testing.T) {
 	log.Append(checkpoint(10, failed))
 	require.ErrorIs(t, log.Sync(), errFull)
 }
+
+func TestOpenStateDetectsLaterDamage(t *testing.T) {
+	setLarge(t, 10)
+	for name, damage := range map[string]func(string) string{
+		"flipped bit": func(s string) string { return "y" + s[1:] },
+		"truncation":  func(s string) string { return s[:len(s)-1] },
+	} {
+		files := new(Memory)
+		l, err := Create(files, Identity{Cluster: "c", Address: 1})
+		require.NoError(t, err)
+		text := strings.Repeat("x", 100)
+		reference := l.Keep(func(w io.Writer) error {
+			_, err := io.WriteString(w, text)
+			return err
+		})
+		f, err := files.Create(stateName(1))
+		require.NoError(t, err)
+		_, err = io.WriteString(f, damage(text))
+		require.NoError(t, err)
+
+		r, err := l.OpenState(reference)
+		require.NoError(t, err)
+		_, err = io.ReadFull(r, make([]byte, len(text))) // as a reader that never asks for io.EOF
+		require.ErrorContains(t, err, "corrupt snapshot", name)
+		_, err = io.ReadAll(r)
+		require.ErrorContains(t, err, "corrupt snapshot", name)
+	}
+}
