@@ -137,7 +137,9 @@ func simulatedCalls(t *testing.T, seed uint64) *recorded {
 	o := whole.Random(seed) // every tenth is small and traceable
 	o.Journal = filepath.Join(t.TempDir(), "journals")
 	o.Commands, o.Sustain = min(o.Commands, 60), 0
-	o.Faults = slices.DeleteFunc(o.Faults, func(f whole.Fault) bool { return f.Kind == whole.Flood })
+	o.Faults = slices.DeleteFunc(o.Faults, func(f whole.Fault) bool {
+		return f.Kind == whole.Flood || f.Kind == whole.Restore // see TestLongOperationsRefineService
+	})
 	_, err := whole.Run(o)
 	require.NoError(t, err)
 	result, err := Dir(o.Journal, io.Discard, Options{})

@@ -1,6 +1,7 @@
 // Package whole is the full-node simulator. It runs real members (package member) through their
 // public API: event loop, sessions, batching, write-ahead log, checkpoints and snapshot transfers
-// are the code of a real cluster. Only goroutines, clock, files and network are simulated.
+// are the code of a real cluster. Only goroutines, clock, files and network are simulated. Apart
+// from [Check], which tests an application's own state machine, it is an implementation detail.
 //
 //	result, err := whole.Run(whole.Random(17))
 //
@@ -13,6 +14,6 @@
 // salvage holds. docs/guarantees.md lists the properties that it checks.
 //
 // The same [Options] give the same run, byte for byte. [Shrink] makes a failing run smaller.
-// [Check] runs an application's own state machine. With Options.Journal, the nodes record their
-// steps, and package merge turns these into a trace for validation against the specification.
+// With Options.Journal, the nodes record their steps, and package merge turns these into a trace for
+// validation against the specification.
 package whole

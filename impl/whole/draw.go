@@ -41,9 +41,13 @@ func (d dice) around(threshold, margin int) int { return threshold - margin + d.
 func Draw(c sim.Chooser, seed uint64) Options {
 	d := dice{c}
 	o := d.environment(seed)
-	scenarios := append(slices.Repeat([]func(*Options){d.swarm}, 10), d.outage, d.outage, d.lifeCycle, d.lifeCycle,
-		d.conversion, d.fullDisks, d.leaderChanges, d.laggard, d.laggard, oneOf(d, d.overload, d.crowds))
+	// The expensive scenarios are rare.
+	scenarios := append(slices.Repeat([]func(*Options){d.swarm}, 13), d.outage, d.outage, d.lifeCycle, d.lifeCycle,
+		d.lifeCycle, d.membership, d.membership, d.fullDisks, d.laggard, d.laggard,
+		oneOf(d, d.longLogs, d.damagedTransfer), oneOf(d, d.leaderChanges, d.conversion),
+		oneOf(d, d.overload, d.crowds, d.hoarding))
 	oneOf(d, scenarios...)(&o)
+	o.Minimal = o.Versions <= 1 && d.oneIn(8)
 	return o
 }
 
@@ -67,13 +71,13 @@ func (d dice) environment(seed uint64) Options {
 		CompareEvery: oneOf(d, 0, time.Second, 3*time.Second),
 	}
 	// Messages are framed, deduplicated and batched differently from these sizes on.
-	o.Largest = oneOf(d, 100, 10, 100, d.around(1<<10, 60), d.around(4<<10, 60), d.around(32<<10, 60),
-		d.around(256<<10, 60), maxPayload)
+	o.Largest = oneOf(d, 100, 10, 100, 100, d.around(1<<10, 60), d.around(4<<10, 60), d.around(32<<10, 60),
+		oneOf(d, d.around(256<<10, 60), maxPayload))
 	if o.Largest > 2000 {
 		o.Commands, o.Rate, o.Seldom = max(50, o.Commands*2000/o.Largest), 125e6, oneOf(d, 0, 10)
 	}
 	// Large snapshots travel in chunks, and have files of their own.
-	o.State = oneOf(d, 0, 1000, 0, 1000, 1000, d.around(transfer.PieceSize, 300), d.around(1<<20, 300), 2_100_000)
+	o.State = oneOf(d, 0, 1000, 0, 1000, oneOf(d, d.around(transfer.PieceSize, 300), d.around(1<<20, 300), 2_100_000))
 	if o.State > 1000 && o.CheckpointBytes == 1 {
 		o.CheckpointBytes = 10_000
 	}
@@ -84,9 +88,9 @@ func (d dice) environment(seed uint64) Options {
 func (d dice) kinds(o *Options, keep func(behavior) bool) (kinds []Kind) {
 	share := oneOf(d, 2, 4, 8)
 	for _, b := range behaviors {
-		useless := (b.kind == Upgrade || b.kind == Rollback) && o.Versions <= 1 && !d.oneIn(4) ||
-			b.kind == Crowd && !d.oneIn(4)
-		if keep(b) && !useless && d.oneIn(share) {
+		rare := (b.kind == Upgrade || b.kind == Rollback || b.kind == Retire) && o.Versions <= 1 && !d.oneIn(4) ||
+			(b.kind == Crowd || b.kind == Hoard) && !d.oneIn(16)
+		if keep(b) && !rare && d.oneIn(share) {
 			kinds = append(kinds, slices.Repeat([]Kind{b.kind}, b.weight)...)
 		}
 	}
@@ -124,6 +128,8 @@ func (d dice) add(o *Options, kind Kind, at time.Duration) {
 	case Leave: // while another node is down
 		o.Faults[len(o.Faults)-1].At += 2500 * ms
 		o.Faults = append(o.Faults, Fault{At: at, Kind: Kill, Node: d.node(o), For: 7 * time.Second})
+	case Upgrade: // and soon drop the old version
+		o.Faults = append(o.Faults, Fault{At: at + f.For + d.tenths(20), Kind: Retire, Node: d.node(o), For: 100 * ms})
 	case Flood:
 		o.Faults = append(o.Faults, Fault{At: at, Kind: Cut, Node: f.Node, For: f.For + 2*time.Second})
 	case IOError, SnapshotError: // during recovery
@@ -172,7 +178,8 @@ func (d dice) lifeCycle(o *Options) {
 	at := time.Duration(0)
 	for range 6 {
 		at += d.tenths(15)
-		kind := oneOf(d, Upgrade, Upgrade, Restore, Restore, Salvage, Salvage, Salvage, Rebuild, Rollback, Lose, Flip)
+		kind := oneOf(d, Upgrade, Upgrade, Restore, Restore, Salvage, Salvage, Salvage, Rebuild, Rollback, Lose, Flip,
+			Unmount)
 		d.add(o, kind, at)
 	}
 	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), 3)
@@ -190,6 +197,49 @@ func (d dice) conversion(o *Options) {
 	at := time.Second + d.tenths(30)
 	o.Faults = append(o.Faults, Fault{At: at, Kind: Convert, Node: 1},
 		Fault{At: at + d.tenths(10), Kind: oneOf(d, Kill, Power, Stop), For: 100 * ms})
+}
+
+// longLogs damages data directories whose checkpoints refer to earlier segments.
+func (d dice) longLogs(o *Options) {
+	o.Nodes, o.CheckpointBytes, o.Window, o.State = 3, 1_500_000, 1000, min(o.State, 1000)
+	o.Commands, o.Largest, o.Seldom, o.Rate, o.Away, o.Pause = 120, 40_000, 1, 125e6, 0, time.Duration(o.Clients)*20*ms
+	for range 8 {
+		d.add(o, oneOf(d, Inspect, Inspect, Salvage, Flip, Truncate, Unlink), time.Second+d.tenths(20))
+	}
+}
+
+// damagedTransfer damages a snapshot file at either end of its transfer.
+func (d dice) damagedTransfer(o *Options) {
+	o.Nodes, o.Clients, o.Commands, o.Largest, o.Pause, o.Away, o.Sustain = 3, 1, 200, 100, 0, 0, time.Second
+	o.State, o.StateTime, o.CheckpointBytes, o.Window, o.Rate = 1_100_000, 20*ms, 1, 1, 125e6
+	node := d.node(o)
+	// The transfers of the bootstrap postpone checkpoints, and so any maintenance, for ten seconds.
+	o.Faults = append(o.Faults, Fault{At: 11 * time.Second, Kind: Cut, Node: node, For: 2 * time.Second},
+		Fault{At: 12950 * ms, Kind: oneOf(d, Flip, Flip, Truncate), Node: oneOf(d, node, d.node(o)), For: time.Second})
+}
+
+// membership removes and adds members, often while another one is down or the leader changes.
+func (d dice) membership(o *Options) {
+	o.Nodes, o.Clients, o.Commands, o.Sustain = oneOf(d, 3, 3, 4, 2, 5), min(o.Clients, 4), 100, time.Second
+	o.State, o.Largest = min(o.State, 1000), min(o.Largest, 5000)
+	for i := range time.Duration(2) {
+		at, kind, node := 2*time.Second+i*7*time.Second, oneOf(d, Leave, Leave, Leave, Grow), d.node(o)
+		other := Fault{At: at, Kind: oneOf(d, Kill, Kill, Cut, Transfer, Leave), Node: d.node(o), For: 4 * time.Second}
+		if other.Kind == Transfer {
+			other.Node = node
+		}
+		o.Faults = append(o.Faults, other,
+			Fault{At: at + oneOf(d, 2500*ms, 2500*ms, d.tenths(3)), Kind: kind, Node: node, For: d.tenths(5)})
+	}
+	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
+}
+
+// hoarding evicts responses, and restarts a node meanwhile.
+func (d dice) hoarding(o *Options) {
+	o.Nodes, o.Commands, o.Largest, o.State, o.Rate, o.OldFormat = min(o.Nodes, 3), 100, 100, 0, 125e6, false
+	o.CheckpointBytes = oneOf(d, 0, 1000)
+	o.Faults = append(o.Faults, Fault{At: time.Second, Kind: Hoard, Node: d.node(o)})
+	d.add(o, oneOf(d, Kill, Power, Transfer), time.Second+d.tenths(10))
 }
 
 // overload has more waiting commands than fit in one proposal, and more new ones than a node may
@@ -266,7 +316,7 @@ func drawFor(w *workload.Workload, c sim.Chooser, seed uint64) Options {
 	o.Workload, o.Nodes, o.Commands, o.Sustain, o.OldFormat = w, max(o.Nodes, 3), min(o.Commands, 200), 500*ms, false
 	o.CheckpointBytes, o.Away = oneOf(d, 1000, 1, 100_000), 0
 	_, o.Versions = versionsOf(w)
-	kinds := d.kinds(&o, func(b behavior) bool { return b.kind != Diverge && b.kind != Crowd })
+	kinds := d.kinds(&o, func(b behavior) bool { return b.kind != Diverge && b.kind != Crowd && b.kind != Hoard })
 	d.addFaults(&o, kinds, oneOf(d, 0, 3, 6))
 	steps := []Kind{Stop, Lose, Salvage}
 	for range o.Versions - 1 {

@@ -57,6 +57,7 @@ const (
 	Lose          Kind = "lose"           // the data directory is lost, and the node joins with an empty one
 	Flip          Kind = "flip"           // a bit of a file flips
 	Unlink        Kind = "unlink"         // a file disappears
+	Truncate      Kind = "truncate"       // a file other than the newest segment loses its end
 	Diverge       Kind = "diverge"        // Apply panics once, on this node only
 	Halt          Kind = "halt"           // Apply halts the member
 	Stall         Kind = "stall"          // Apply and Read do not return
@@ -78,11 +79,16 @@ const (
 	Rebuild  Kind = "rebuild"  // a cluster that is restored from a salvage replaces this one
 	Unmount  Kind = "unmount"  // the node starts on an empty directory, and later on its own again
 	Misstart Kind = "misstart" // like Lose, but the node is first started without Join
+
+	Retire       Kind = "retire"       // the node restarts with a binary that has dropped the old versions
+	Misconfigure Kind = "misconfigure" // the node is first restarted with invalid options, or another's
+	Inspect      Kind = "inspect"      // a copy of the data directory, often damaged, is inspected and opened
 )
 
 // Loads and mistakes of clients.
 const (
 	Crowd    Kind = "crowd"     // over 10,000 sessions are opened, so that the cluster forgets older ones
+	Hoard    Kind = "hoard"     // clients leave so many large responses unacknowledged that some are evicted
 	Flood    Kind = "flood"     // a thousand calls are cancelled
 	ForgeKey Kind = "forge-key" // commands name sessions that no client was given
 	ReuseKey Kind = "reuse-key" // a session and sequence number are used again, also for another command
@@ -129,6 +135,7 @@ var behaviors = []behavior{
 	{Lose, 3, mayNotOccur, exclusively((*world).loseDisk)},
 	{Flip, 2, mayNotOccur | untraceable, exclusively((*world).damageDisk)},
 	{Unlink, 1, mayNotOccur | untraceable, exclusively((*world).damageDisk)},
+	{Truncate, 1, mayNotOccur | untraceable, exclusively((*world).damageDisk)},
 	{Diverge, 1, mayNotOccur | untraceable, exclusively((*world).diverge)},
 	{Halt, 1, mayNotOccur | untraceable, func(_ *world, n *node, _ Fault) { n.halt = true }},
 	{Stall, 1, untraceable, func(w *world, n *node, f Fault) { w.extend(&n.stalledUntil, f.For) }},
@@ -139,16 +146,20 @@ var behaviors = []behavior{
 	{Leave, 2, mayNotOccur, exclusively((*world).removeMember)},
 	{Grow, 1, mayNotOccur | untraceable, exclusively((*world).addMember)},
 	{Convert, 0, untraceable, func(w *world, _ *node, _ Fault) { w.convertedAt = min(w.convertedAt, w.now) }},
-	{Upgrade, 2, mayNotOccur | untraceable, (*world).upgrade},
+	{Upgrade, 2, mayNotOccur, (*world).upgrade},
 	{Rollback, 1, mayNotOccur | untraceable, (*world).rollBack},
 	{Backup, 2, mayNotOccur, (*world).backUp},
-	{Restore, 1, mayNotOccur | untraceable, exclusively((*world).restore)},
+	{Restore, 1, mayNotOccur, exclusively((*world).restore)},
 	{Salvage, 3, mayNotOccur, (*world).salvage},
 	{Rebuild, 1, mayNotOccur | untraceable, exclusively((*world).rebuild)},
-	{Unmount, 2, mayNotOccur | untraceable, exclusively((*world).unmount)},
+	{Unmount, 2, mayNotOccur, exclusively((*world).unmount)},
 	{Misstart, 1, mayNotOccur | untraceable, exclusively((*world).loseDisk)},
+	{Retire, 1, mayNotOccur | untraceable, (*world).retireVersions},
+	{Misconfigure, 1, mayNotOccur | untraceable, exclusively((*world).misconfigure)},
+	{Inspect, 2, mayNotOccur, (*world).inspectCopies},
 
 	{Crowd, 1, 0, (*world).crowd},
+	{Hoard, 1, mayNotOccur | untraceable, (*world).hoardResponses},
 	{Flood, 1, 0, (*world).flood},
 	{ForgeKey, 1, 0, (*world).forgeKeys},
 	{ReuseKey, 1, 0, (*world).reuseKey},

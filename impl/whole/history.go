@@ -147,7 +147,7 @@ func (w *world) restored(t *tally, intact bool) *state {
 // checkMachine checks the state of a machine that the witness exposes.
 func (w *world) checkMachine(t *tally, property, witness string) {
 	if t.coupons != t.state.coupons {
-		w.violate(property, "%s has lost data of version 2: after %d commands it has %d coupons, want %d", witness,
+		w.violate(property, "%s has lost data of version 2: after %d commands it has %d of %d coupons", witness,
 			t.count, t.coupons, t.state.coupons)
 	}
 	w.commit(t.state, property, witness)
@@ -221,6 +221,9 @@ func (h *history) rewind(s *state, version uint64) {
 // parseOutput parses the output of a command or a query, and checks that it belongs to the caller.
 // It returns false if the output has no place in the log.
 func (w *world) parseOutput(n *node, name, output string, called time.Duration) (count uint64, ok bool) {
+	if strings.HasPrefix(name, verbose) {
+		output = strings.TrimPrefix(output, padding[:verboseOutput])
+	}
 	output, diverged := strings.CutSuffix(output, divergedSuffix)
 	number, got, _ := strings.Cut(output, " ")
 	count, err := strconv.ParseUint(number, 10, 64)

@@ -9,15 +9,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRoundTrips checks that a client beside the leader waits for one round trip, whatever the
-// number of clients, and that the cluster answers as many calls as that allows.
-func TestRoundTrips(t *testing.T) {
+// TestCommandTakesOneRoundTrip checks that a client of the leader waits for one round trip, whatever
+// the number of clients, and that the throughput is as high as that allows.
+func TestCommandTakesOneRoundTrip(t *testing.T) {
 	for _, delay := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond} {
 		for _, clients := range []int{1, 16, 64} {
 			t.Run(fmt.Sprintf("%v one way, %d clients", delay, clients), func(t *testing.T) {
-				median, rate := trips(t, delay, clients)
+				median, rate := measureLatency(t, delay, clients)
 				ideal := float64(clients) / (2 * delay).Seconds()
-				t.Logf("median %v, %.2f round trips; %.0f answers/s, %.2f of the ideal", median,
+				t.Logf("median %v, %.2f round trips; %.0f responses/s, %.2f of the ideal", median,
 					float64(median)/float64(2*delay), rate, rate/ideal)
 				require.Less(t, float64(median)/float64(2*delay), 1.1)
 				require.Greater(t, rate/ideal, 0.95)
@@ -26,8 +26,8 @@ func TestRoundTrips(t *testing.T) {
 	}
 }
 
-// trips returns the median wait of clients beside the leader, and the answers a second.
-func trips(t *testing.T, delay time.Duration, clients int) (median time.Duration, rate float64) {
+// measureLatency returns the median latency of the leader's clients, and the responses per second.
+func measureLatency(t *testing.T, delay time.Duration, clients int) (median time.Duration, rate float64) {
 	w := newWorld(Options{Clients: clients, Commands: 1 << 30, Delay: delay, SyncTime: 200 * time.Microsecond,
 		LeaderTimeout: max(200*time.Millisecond, 10*delay)}.withDefaults())
 	w.steady = true

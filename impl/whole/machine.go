@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 	"strconv"
 	"strings"
 	"time"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
 
@@ -18,7 +20,13 @@ import (
 const Machine = "tally"
 
 // NewMachine returns the state machine of simulated members.
-func NewMachine() paxos.Machine { return forker{&tally{version: 1}} }
+func NewMachine() paxos.Machine {
+	t := &tally{version: 1, binary: math.MaxUint32}
+	return &struct {
+		forker
+		versioner
+	}{forker{t}, versioner{t}}
+}
 
 // A tally is a state machine that counts commands and chains their checksums, so its state
 // identifies the whole sequence of executed commands. A command is a unique name, a space, and
@@ -32,8 +40,9 @@ type tally struct {
 
 	// The other fields are zero outside a run.
 	w      *world
-	server *server // nil for an operator's tool
-	binary uint64
+	server *server       // nil for an operator's tool
+	binary uint64        // is how many versions the binary has ever had
+	oldest uint64        // is the lowest that it still supports, or 0
 	inner  paxos.Machine // the user's state machine, or nil
 	state  *state
 
@@ -45,7 +54,7 @@ type tally struct {
 type machineFaults struct {
 	diverge      bool          // the next Apply panics, on this node only
 	halt         bool          // the next Apply calls batch.Halt
-	failSnapshot bool          // the next streamed snapshot or Restore fails
+	failSnapshot bool          // the next streamed snapshot, Restore or Begin fails
 	stalledUntil time.Duration // Apply and Read do not return before then
 }
 
@@ -61,11 +70,20 @@ type (
 	versioner struct{ t *tally }
 )
 
+// minimal hides all optional interfaces of a tally.
+type minimal struct{ paxos.Machine }
+
+func (m minimal) unwrap() *tally { return m.Machine.(*tally) }
+
 // newMachine returns a state machine with the interfaces that the options or the user's machine
 // call for.
 func (w *world) newMachine(s *server, binary uint64) paxos.Machine {
 	t := &tally{size: w.State, version: 1, w: w, server: s, binary: binary, state: w.root}
+	if w.Minimal {
+		return minimal{t}
+	}
 	if s != nil {
+		t.oldest = s.oldest
 		s.machines++
 	}
 	snapshots, versioned := w.Snapshots, w.Versions > 1
@@ -137,8 +155,14 @@ func (n *node) tally() *tally {
 	return nil
 }
 
-// Names with this prefix make Apply and Read panic, on all nodes.
-const poison = "poison"
+// A name with one of these prefixes has a special effect, on all nodes.
+const (
+	poison  = "poison"  // Apply and Read panic
+	mimic   = "mimic"   // Apply returns the text that stands for a panic
+	verbose = "verbose" // verboseOutput bytes of padding precede the output
+
+	verboseOutput = 1 << 20
+)
 
 // Apply returns the number of commands so far, and the name of this one.
 func (t *tally) Apply(input string) string {
@@ -153,6 +177,12 @@ func (t *tally) Apply(input string) string {
 	}
 	if t.inner != nil && !t.state.diverged {
 		t.applyInner(name, payload)
+	}
+	switch {
+	case strings.HasPrefix(name, mimic):
+		return paxos.MachineFailed
+	case strings.HasPrefix(name, verbose):
+		return padding[:verboseOutput] + t.output(name)
 	}
 	return t.output(name)
 }
@@ -186,7 +216,7 @@ func (t *tally) injectFaults(name string) {
 	case n.halt:
 		n.halt, t.server.mayStop = false, true
 		w.stats.Did[Halt]++
-		batch.Halt(errMachine)
+		member.Halt(errMachine)
 	case n.diverge:
 		n.diverge = false
 		w.stats.Did[Diverge]++
@@ -276,6 +306,7 @@ func (f forker) Fork() func() string {
 
 func (s streamer) Stream() func(io.Writer) error {
 	s.checkOpen("Stream")
+	s.injectPanic()
 	header, size, inner := s.header(), s.size, func(io.Writer) error { return nil }
 	if s.inner != nil {
 		if inner = batch.Stream(s.inner); inner == nil {
@@ -303,7 +334,20 @@ func (t *tally) injectSnapshotFault() error {
 	t.server.node.failSnapshot, t.server.mayStop = false, true
 	t.w.stats.Did[SnapshotError]++
 	t.w.disturbed = t.w.now
+	switch t.w.random.IntN(4) {
+	case 0:
+		panic(errMachine)
+	case 1:
+		member.Halt(errMachine)
+	}
 	return errMachine
+}
+
+// injectPanic lets some SnapshotError faults strike a method that cannot return an error.
+func (t *tally) injectPanic() {
+	if t.server != nil && t.server.node.failSnapshot && t.w.random.IntN(3) == 0 {
+		panic(t.injectSnapshotFault())
+	}
 }
 
 func (t *tally) Restore(snapshot string) error {
@@ -370,10 +414,11 @@ func (v versioner) Versions() (lowest, highest uint64) {
 	if v.t.inner != nil {
 		lowest, highest = batch.VersionsOf(v.t.inner)
 	}
-	return lowest, min(highest, lowest+v.t.binary-1)
+	return max(lowest, v.t.oldest), min(highest, lowest+v.t.binary-1)
 }
 
 func (v versioner) Begin(version uint64) {
+	v.t.injectPanic()
 	v.t.version = version
 	if inner, ok := v.t.inner.(batch.Versioned); ok {
 		inner.Begin(version)

@@ -42,7 +42,7 @@ func (w *world) mustFail(n *node, what, method string, want error, f func(contex
 	if err == nil {
 		w.violate(propertyRejects, "%s succeeds at %v", what, n.id)
 	} else if want != nil && !errors.Is(err, want) && !interrupted {
-		w.violate(propertyRejects, "%s at %v: got error %q, want %q", what, n.id, err, want)
+		w.violate(propertyRejects, "%s at %v fails with %q, which does not wrap %q", what, n.id, err, want)
 	}
 }
 
@@ -84,7 +84,7 @@ func (w *world) misuse(n *node, _ Fault) {
 		w.reject(cmd, errors.New("invalid call"))
 		return cmd.input
 	}
-	switch w.random.IntN(10) {
+	switch w.random.IntN(11) {
 	case 0:
 		w.mustFail(n, "a command over MaxCommand", "Invoke", member.ErrTooLarge,
 			func(ctx context.Context, m *member.Member) error {
@@ -127,14 +127,82 @@ func (w *world) misuse(n *node, _ Fault) {
 				return err
 			})
 	case 8:
-		w.mustFail(n, "a query that panics", "Read", member.ErrPanicked,
+		want := member.ErrPanicked
+		if w.Minimal {
+			want = member.ErrNoReader
+		}
+		w.mustFail(n, "a query that panics", "Read", want,
 			func(ctx context.Context, m *member.Member) error {
 				_, err := m.Read(ctx, poison)
 				return err
 			})
 	case 9:
 		w.overload(n)
+	case 10:
+		w.mimicPanic(n)
 	}
+}
+
+// mimicPanic submits a command whose output is the text that stands for a panic. The previous
+// release cannot tell the two apart.
+func (w *world) mimicPanic(n *node) {
+	cmd := w.newCommand(mimic, 0, 10)
+	cmd.uncertain = true
+	_ = n.call("Invoke", w.Patience, func(ctx context.Context, m *member.Member) error {
+		output, err := m.Invoke(ctx, cmd.input)
+		if err == nil && output != paxos.MachineFailed ||
+			errors.Is(err, member.ErrPanicked) && !w.OldFormat && !cmd.mayPanic {
+			w.violate(propertyResponses, "%v responds %.40q (error: %v) to a command whose output is %q", n.id, output,
+				err, paxos.MachineFailed)
+		}
+		return err
+	})
+}
+
+// hoardResponses has clients leave more bytes of responses unacknowledged than the cluster caches.
+// Their retries must get the first response or ErrForgotten, and execute nothing. Then they go on
+// in the same sessions.
+func (w *world) hoardResponses(n *node, _ Fault) {
+	if w.OldFormat || w.Workload != nil {
+		return // the previous release has no limit
+	}
+	var clients []*client
+	var commands []*command
+	for range batch.MaxResponseBytes/verboseOutput + 1 {
+		session, err := w.openSession(n)
+		if err != nil {
+			break
+		}
+		c := &client{w: w, node: n, session: session, cluster: w.cluster}
+		clients, commands = append(clients, c), append(commands, c.newCommand(verbose, 10))
+	}
+	executed := 0
+	w.inParallel(len(clients), func(i int) {
+		if clients[i].attempt(commands[i], w.Patience-1) == nil {
+			executed++
+		}
+	})
+	cached := 0
+	w.inParallel(len(clients), func(i int) {
+		if err := clients[i].attempt(commands[i], w.Patience-1); err == nil {
+			cached++
+		} else if errors.Is(err, member.ErrForgotten) {
+			w.stats.Did[Hoard]++
+		}
+	})
+	if executed == len(clients) && cached*verboseOutput > batch.MaxResponseBytes {
+		w.violate(propertyBounded, "%v has cached %d responses of %d bytes", n.id, cached, verboseOutput)
+	}
+	w.inParallel(len(clients), func(i int) {
+		c := clients[i]
+		for cmd := c.newCommand("c", 10); ; {
+			err := c.attempt(cmd, w.Patience-1)
+			if err == nil || errors.Is(err, member.ErrForgotten) || errors.Is(err, member.ErrPanicked) {
+				return
+			}
+			c.backOff(err)
+		}
+	})
 }
 
 // overload submits more bytes of commands or queries at once than a member holds, and cancels them.

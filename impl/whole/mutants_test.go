@@ -20,7 +20,8 @@ var quickMutants = []string{"send-before-sync", "never-syncs", "snapshot-unsynce
 const mutantSeeds = "800"
 
 // TestMutants checks that the default random workload detects each mutant of the server code, by
-// one of the properties that its killed-by header names.
+// one of the properties that its killed-by header names. Seeds that violate another property are
+// passed over, so it does not matter which seed a change of the server makes the first to fail.
 func TestMutants(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles the tests with all mutants")
@@ -37,7 +38,7 @@ func TestMutants(t *testing.T) {
 		}
 		t.Run(m.ID, func(t *testing.T) {
 			cmd, err := binary.Command(t.Context(), m.ID, "-test.run", "^TestSeeds$", "-test.timeout", "20m",
-				"-seeds", mutantSeeds, "-shrink", "0")
+				"-seeds", mutantSeeds, "-shrink", "0", "-only", m.Header["killed-by"])
 			require.NoError(t, err)
 			output, err := cmd.CombinedOutput()
 			t.Logf("%v of CPU: %.400s", cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), output)

@@ -143,20 +143,22 @@ func (w *world) unmount(n *node, f Fault) {
 	n.start()
 }
 
-// damageDisk flips a bit or removes a file while the node runs. At its next start, the node must
+// damageDisk damages a file while the node runs. At its next start, the node must
 // either refuse the data directory or recover all that it had synced.
 func (w *world) damageDisk(n *node, f Fault) {
 	if !w.canLoseDisk() {
 		return
 	}
 	n.inMaintenance, n.mayRefuse = true, true
-	if name := n.disk.damage(f.Kind == Unlink); name != "" {
+	if w.State >= 1<<20 && w.random.IntN(3) > 0 { // just before the file is sent or restored
+		n.disk.damageOnOpen = f.Kind
+	} else if name := n.disk.damage(f.Kind); name != "" {
 		w.print("damaged %s of %v", name, n.id)
 		w.stats.Did[f.Kind]++
 	}
 	w.hold(f.For / 2)
 	n.crash(false)
-	n.refused = false
+	n.refused, n.disk.damageOnOpen = false, ""
 	if !w.tryStart(n, never) {
 		n.replaceDisk(joinCluster)
 		n.start()
@@ -169,7 +171,8 @@ func (w *world) removeMember(n *node, f Fault) {
 	n.inMaintenance = true
 	for uncertain := false; ; w.wait(w.Patience / 8) {
 		via, called := w.randomNode(), w.now
-		err := via.call("Remove", w.Patience, func(ctx context.Context, m *member.Member) error {
+		timeout, _ := w.timeout()
+		err := via.call("Remove", timeout, func(ctx context.Context, m *member.Member) error {
 			return m.Remove(ctx, n.id)
 		})
 		if !uncertain {
@@ -297,9 +300,61 @@ func (w *world) upgrade(forgettable *node, f Fault) {
 func (w *world) rollBack(n *node, _ Fault) {
 	if n.binary > 1 {
 		w.stats.Did[Rollback]++
-		n.binary, n.mayBeOutdated = 1, true
+		n.binary, n.oldest, n.mayBeOutdated = 1, 0, true
 		w.shutDown(n, Fault{})
 	}
+}
+
+// retireVersions restarts a node with a binary that supports no version below the current one. That
+// must work if the node has a checkpoint from after the upgrade. A power failure may come first.
+func (w *world) retireVersions(n *node, f Fault) {
+	if w.Workload != nil || w.minVersion < 2 || n.binary < w.minVersion {
+		return
+	}
+	w.stats.Did[Retire]++
+	if n.oldest = w.minVersion; w.random.IntN(2) == 0 {
+		w.takeDown(n, true, f.For)
+	} else {
+		w.shutDown(n, f)
+	}
+}
+
+// misconfigure restarts a node with wrong options. It must refuse to start, and leave the data
+// directory intact for the next start.
+func (w *world) misconfigure(n *node, _ Fault) {
+	w.stats.Did[Misconfigure]++
+	mistake := wrongOptions[w.random.IntN(len(wrongOptions))]
+	n.crash(false)
+	if n.mistake = mistake.apply; w.tryStart(n, never) {
+		w.violate(propertyRejects, "%v starts with %s", n.id, mistake.name)
+	}
+	n.mistake, n.refused = nil, false
+	n.start()
+}
+
+var wrongOptions = []struct {
+	name  string
+	apply func(*member.Options)
+}{
+	{"the name of another cluster", func(o *member.Options) { o.Cluster = "another" }},
+	{"the ID of another node", func(o *member.Options) {
+		o.Self = paxos.MaxAddress
+		o.Members[o.Self] = "another"
+	}},
+	{"a new member among the initial ones", func(o *member.Options) {
+		o.InitialMembers, o.Founders, o.Members[paxos.MaxAddress] = nil, nil, "new"
+	}},
+	{"contradictory initial members", func(o *member.Options) {
+		o.InitialMembers, o.Founders = []paxos.Address{1}, []paxos.Address{2}
+	}},
+	{"an ID that is not among the members", func(o *member.Options) { delete(o.Members, o.Self) }},
+	{"both Bootstrap and Join", func(o *member.Options) { o.Bootstrap, o.Join = true, true }},
+	{"a leader timeout of 200 ns", func(o *member.Options) { o.LeaderTimeout = 200 }},
+	{"a port that is in use", func(o *member.Options) {
+		o.Connect = func(func(paxos.Address, []byte)) (member.Network, error) {
+			return nil, errors.New("address already in use")
+		}
+	}},
 }
 
 // diverge makes Apply panic on one node, waits for the cluster to notice, and replaces the node's

@@ -58,8 +58,12 @@ type Options struct {
 	Snapshots SnapshotMode  `json:"snapshots,omitzero"` // Snapshots selects the state machine's interfaces.
 	Versions  int           `json:"versions,omitzero"`  // Versions above 1 make it a batch.Versioned.
 
-	// Workload replaces the built-in state machine, and Largest, Snapshots and Versions. See
-	// [Check].
+	// Minimal gives the state machine no optional interface: it cannot be read, forked, upgraded or
+	// closed.
+	Minimal bool `json:"minimal,omitzero"`
+
+	// Workload replaces the built-in state machine, and Largest, Snapshots, Versions and Minimal.
+	// See [Check].
 	Workload *workload.Workload `json:"-"`
 
 	// OldFormat starts the cluster on data directories of the previous release. N1 and N2 appear to
@@ -79,7 +83,7 @@ type Options struct {
 
 	// Journal is a directory for the nodes' journals, which package merge turns into a trace.
 	// Unless the options are [Options.Traceable], setting it omits the features that a trace cannot
-	// express.
+	// express. After a Restore fault it has the journals of the last cluster.
 	Journal string    `json:"-"`
 	Log     io.Writer `json:"-"` // Log receives the faults and the members' logs, unless it is nil.
 }
@@ -99,12 +103,11 @@ const (
 	maxPayload = member.MaxCommand - 100
 )
 
-// Traceable reports whether the trace validator can check the run. It knows one cluster, which runs
-// one version of the built-in state machine on undamaged data directories of the current format.
+// Traceable reports whether the trace validator can check the run. It knows the built-in state
+// machine on undamaged data directories of the current format.
 // Journals cannot be merged if the network duplicates frames.
 func (o Options) Traceable() bool {
-	return !o.OldFormat && !o.Echo && o.Versions <= 1 && o.Workload == nil &&
-		!slices.ContainsFunc(o.Faults, isUntraceable)
+	return !o.OldFormat && !o.Echo && o.Workload == nil && !slices.ContainsFunc(o.Faults, isUntraceable)
 }
 
 func isUntraceable(f Fault) bool {
@@ -114,7 +117,7 @@ func isUntraceable(f Fault) bool {
 
 // traceable returns the options without the features that are not Traceable.
 func (o Options) traceable() Options {
-	o.OldFormat, o.Echo, o.Versions = false, false, 0
+	o.OldFormat, o.Echo = false, false
 	o.Faults = slices.DeleteFunc(slices.Clone(o.Faults), isUntraceable)
 	return o
 }
@@ -133,11 +136,11 @@ func (o Options) withDefaults() Options {
 func (o *Options) validate() error {
 	switch {
 	case o.Nodes < 1 || o.Nodes > maxNodes:
-		return fmt.Errorf("nodes: got %d, want 1 to %d", o.Nodes, maxNodes)
+		return fmt.Errorf("nodes must be from 1 to %d, not %d", maxNodes, o.Nodes)
 	case o.Clients < 1 || o.Clients > 10_000:
-		return fmt.Errorf("clients: got %d, want 1 to 10000", o.Clients)
+		return fmt.Errorf("clients must be from 1 to 10000, not %d", o.Clients)
 	case o.Largest < 1 || o.Largest > maxPayload:
-		return fmt.Errorf("largest: got %d bytes, want 1 to %d", o.Largest, maxPayload)
+		return fmt.Errorf("largest must be from 1 to %d bytes, not %d", maxPayload, o.Largest)
 	case min(o.Commands, o.Seldom, o.Cancel, o.State, o.Versions) < 0:
 		return errors.New("commands, seldom, cancel, state and versions must not be negative")
 	case o.Cancel == 1:
@@ -149,6 +152,8 @@ func (o *Options) validate() error {
 		return errors.New("durations must not be negative")
 	case o.Snapshots != Forked && o.Snapshots != Streamed && o.Snapshots != Blocking:
 		return fmt.Errorf("snapshots: unknown mode %q; use %q, %q or none", o.Snapshots, Streamed, Blocking)
+	case o.Minimal && (o.Versions > 1 || o.Workload != nil):
+		return errors.New("minimal cannot be combined with versions or a workload")
 	case o.Workload != nil && (o.Workload.NewMachine == nil || o.Workload.Next == nil || o.Journal != ""):
 		return errors.New("a workload needs NewMachine and Next, and cannot have a journal")
 	}

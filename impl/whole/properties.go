@@ -141,12 +141,18 @@ func (w *world) checkReportedVotes(n *node) {
 
 // checkRecovered checks that a member has started with everything that it had synced.
 func (w *world) checkRecovered(n *node) {
-	synced, oldFormat, found := n.disk.synced, n.disk.oldFormat, n.server.probe.Durable()
-	n.disk.synced, n.disk.oldFormat = found, n.server.probe.OldFormat()
+	probe := n.server.probe
+	w.checkDurable(n.id.String(), n.disk, probe.Durable(), probe.Votes().Last)
+	n.disk.synced, n.disk.oldFormat = probe.Durable(), probe.OldFormat()
+}
+
+// checkDurable checks what was recovered from a data directory, and the last slot with a vote.
+func (w *world) checkDurable(who string, from *store, found paxos.Durable, last paxos.Slot) {
+	synced := from.synced
 	if found.BallotNum.Less(synced.BallotNum) || found.Scouted.Less(synced.Scouted) || found.Slot < synced.Slot {
 		w.violate(propertyDurability,
 			"%v had synced the ballots %v and %v and a checkpoint of slot %d, but recovers %v, %v and slot %d",
-			n.id, synced.BallotNum, synced.Scouted, synced.Slot, found.BallotNum, found.Scouted, found.Slot)
+			who, synced.BallotNum, synced.Scouted, synced.Slot, found.BallotNum, found.Scouted, found.Slot)
 	}
 	for slot, vote := range synced.Accepted.All() {
 		v, ok := found.Accepted.Get(slot)
@@ -154,15 +160,15 @@ func (w *world) checkRecovered(n *node) {
 		case slot < found.First:
 		case ok && isDecision(vote) && v.Proposal == vote.Proposal:
 		case ok && !isDecision(vote) && (isDecision(v) || !v.BallotNum.Less(vote.BallotNum)):
-		case isDecision(vote) && oldFormat && slot >= found.Decided: // that format has no decisions
+		case isDecision(vote) && from.oldFormat && slot >= found.Decided: // that format has no decisions
 		default:
-			w.violate(propertyDurability, "%v had synced its vote in slot %d, but does not recover it", n.id, slot)
+			w.violate(propertyDurability, "%v had synced its vote in slot %d, but does not recover it", who, slot)
 			return
 		}
 	}
-	if last := n.server.probe.Votes().Last; last < n.disk.reported {
+	if last < from.reported {
 		w.violate(propertyDurability, "%v had reported votes up to slot %d, but restarts with slot %d",
-			n.id, n.disk.reported, last)
+			who, from.reported, last)
 	}
 }
 

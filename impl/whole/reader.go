@@ -62,7 +62,9 @@ func (w *world) read(n *node, prefix string, age, timeout time.Duration) error {
 		q.cancelled, q.turns = w.now, q.server.turns
 		return err
 	}
-	if delete(w.queries, name); err != nil {
+	if delete(w.queries, name); w.Minimal && errors.Is(err, member.ErrNoReader) {
+		return nil
+	} else if err != nil {
 		return err
 	}
 	w.stats.Reads++

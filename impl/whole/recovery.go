@@ -3,6 +3,7 @@ package whole
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -125,16 +126,17 @@ func (w *world) restore(n *node, f Fault) {
 }
 
 // restoreCluster destroys the cluster, and bootstraps a new one from a backup. The clients live on.
-// The operator may first try a damaged copy of the backup, or forget it after an interruption, and
-// that must fail.
+// The operator may first try a damaged copy of the backup or a binary that is too old, or forget the
+// backup after an interruption, and that must fail.
 func (w *world) restoreCluster(p *recoveryPoint) {
 	for _, n := range w.nodes {
 		n.replaceDisk(joinCluster)
-		n.binary, n.echoes = w.newestBinary, nil
+		n.binary, n.oldest, n.echoes = w.newestBinary, 0, nil
 		n.held++
 	}
 	w.rewind(p.state, p.version)
 	w.newCluster()
+	w.oldCopies = nil
 	first := w.nodes[0]
 	first.held--
 	if p.sealed && w.random.IntN(2) == 0 {
@@ -144,6 +146,13 @@ func (w *world) restoreCluster(p *recoveryPoint) {
 			w.violate(propertyBackups, "%v starts from a damaged backup, with %d of %d bytes", first.id, len(damaged),
 				len(p.text))
 		}
+	}
+	if p.version > w.firstVersion && w.random.IntN(2) == 0 {
+		first.replaceDisk(bootstrapCluster)
+		if first.backup, first.binary = p, 1; w.tryStart(first, never) {
+			w.violate(propertyBackups, "%v restores version %d with a binary that lacks it", first.id, p.version)
+		}
+		first.binary = w.newestBinary
 	}
 	first.replaceDisk(bootstrapCluster)
 	first.backup = p
@@ -188,6 +197,45 @@ func (w *world) salvage(_ *node, f Fault) {
 	}
 }
 
+// inspectCopies copies a data directory as a power failure would leave it now, often with damage,
+// and examines the copy as a tool does. Inspect must report damage exactly if Open rejects the copy,
+// and otherwise both must find all that was synced.
+func (w *world) inspectCopies(n *node, f Fault) {
+	for range 4 {
+		if n.disk.synced.Slot != 0 {
+			w.stats.Did[Inspect]++
+			w.inspect(n.disk.copy(), "a copy of the data directory of "+n.id.String())
+		}
+		w.hold(f.For / 4)
+	}
+}
+
+func (w *world) inspect(s *store, who string) {
+	if w.random.IntN(4) > 0 {
+		s.damageAtRandom()
+	}
+	files := new(disk.Memory)
+	for _, f := range s.files {
+		copied, _ := files.Create(f.name) // nothing fails in memory
+		_, _ = copied.Write(f.bytes(0))
+	}
+	report, err := disk.Inspect(files)
+	damage, id := errors.Join(err, errors.Join(report.Damage...)), report.Identity
+	id.Disk = 0
+	log, err := disk.Open(files, id)
+	if (err == nil) != (damage == nil) || err != nil && !s.damaged {
+		w.violate(propertyDurability, "%s (damaged: %t): Inspect reports %v, and Open %v", who, s.damaged, damage, err)
+	}
+	if err != nil {
+		return
+	}
+	w.checkDurable(who, s, log.Durable(), log.Latest())
+	w.checkDurable(who+" (inspected)", s, report.Durable, log.Latest())
+	if err := log.Close(); err != nil {
+		w.violate(propertyShutdown, "cannot close %s: %v", who, err)
+	}
+}
+
 // rebuild replaces the cluster by one that is restored from a salvaged state.
 func (w *world) rebuild(*node, Fault) {
 	if p := w.salvageCopies(); p != nil {
@@ -197,7 +245,7 @@ func (w *world) rebuild(*node, Fault) {
 }
 
 // copyDisks copies all data directories or some. It often damages one, preferably the one with the
-// latest checkpoint, on which a salvage relies most.
+// latest checkpoint, on which a salvage relies most. The operator may also find an older copy.
 func (w *world) copyDisks() (copies []disk.Files, intact int) {
 	all := w.random.IntN(2) == 0
 	var stores []*store
@@ -211,12 +259,18 @@ func (w *world) copyDisks() (copies []disk.Files, intact int) {
 		if choice == 1 {
 			victim = stores[w.random.IntN(len(stores))]
 		}
-		victim.damage(w.random.IntN(4) == 0)
+		victim.damageAtRandom()
 	}
 	for _, s := range stores {
 		if copies = append(copies, s); !s.damaged {
 			intact++
 		}
+	}
+	if old := w.oldCopies; len(old) > 0 && w.random.IntN(2) == 0 {
+		copies = append(copies, old[w.random.IntN(len(old))])
+	}
+	if len(w.oldCopies) == 0 || w.random.IntN(4) == 0 {
+		w.oldCopies = stores
 	}
 	return copies, intact
 }

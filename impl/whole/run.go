@@ -77,6 +77,7 @@ type world struct {
 	convertedAt  time.Duration // see Options.OldFormat
 	maintenance  bool          // an exclusive procedure or a bootstrap is in progress
 	divergence   divergence
+	oldCopies    []*store // are copies of data directories that an earlier salvage made
 
 	// These fields start afresh when a restored cluster replaces the old one.
 	cluster        int
@@ -194,6 +195,7 @@ func (w *world) addNode() *node {
 // newCluster makes the current nodes the initial members of a new cluster.
 func (w *world) newCluster() {
 	w.cluster++
+	w.journals = nil
 	w.initialMembers, w.convertedAt, w.ballot = len(w.nodes), 0, paxos.NullBallot
 	w.slots, w.ballots = map[paxos.Slot]slotState{}, map[paxos.Ballot]paxos.DiskID{}
 }
@@ -281,6 +283,18 @@ func (w *world) goDo(f func()) *process {
 	p := w.spawn(nil, f)
 	w.processes = append(w.processes, p)
 	return p
+}
+
+// inParallel calls f for 0 to count-1, each in its own process, and waits for all.
+func (w *world) inParallel(count int, f func(i int)) {
+	running := count
+	for i := range count {
+		w.goDo(func() {
+			f(i)
+			running--
+		})
+	}
+	w.waitFor(func() bool { return running == 0 })
 }
 
 func (w *world) node(id paxos.Address) *node {

@@ -17,7 +17,8 @@ import (
 type server struct {
 	w       *world
 	node    *node
-	binary  uint64
+	binary  uint64 // see node
+	oldest  uint64
 	started time.Duration
 
 	member  *member.Member // nil until Start has returned
@@ -172,6 +173,9 @@ func (s *server) run() {
 		s.receive = receive
 		return endpoint{s}, nil
 	}
+	if n.mistake != nil {
+		n.mistake(&o)
+	}
 	m, probe, err := startMember(o, &simhook.Env{Simulator: s, Files: n.disk, Disk: n.disk.id, Record: s.record,
 		AfterTurn: s.afterTurn, BeforeSnapshotTask: s.beforeSnapshotTask})
 	if err != nil {
@@ -259,6 +263,8 @@ func (s *server) exit(reason string) {
 		case s.mayStop:
 		case n.mayBeOutdated && s.binary < w.allowedVersions:
 			n.binary = w.newestBinary
+		case s.oldest > w.slots[n.disk.synced.Slot].version: // its checkpoint predates the upgrade
+			n.oldest = 0
 		default:
 			w.violate(propertyEnded, "%v has stopped: %s", n.id, reason)
 		}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"multipaxos/internal/ddmin"
 )
 
 // Shrink searches for simpler options that break the same property as v, in at most the given
@@ -25,17 +27,13 @@ func Shrink(v *Violation, runs int) *Violation {
 	}
 	for shrunk := true; shrunk && runs > 0; {
 		shrunk = false
-		for size := len(best.Options.Faults); size > 0; size /= 2 {
-			for at := 0; at+size <= len(best.Options.Faults); {
-				o := best.Options
-				o.Faults = slices.Delete(slices.Clone(o.Faults), at, at+size)
-				if try(o) {
-					shrunk = true
-				} else {
-					at += size
-				}
-			}
-		}
+		ddmin.Reduce(best.Options.Faults, func() bool { return runs > 0 }, func(faults []Fault) ([]Fault, bool) {
+			o := best.Options
+			o.Faults = faults
+			fails := try(o)
+			shrunk = shrunk || fails
+			return faults, fails
+		})
 		for _, simplify := range simplifications {
 			for o := best.Options; simplify(&o) && try(o); o = best.Options {
 				shrunk = true
@@ -53,6 +51,7 @@ var simplifications = []func(o *Options) bool{
 	func(o *Options) bool { return reset(&o.OldFormat) },
 	func(o *Options) bool { return reset(&o.Versions) },
 	func(o *Options) bool { return reset(&o.Snapshots) },
+	func(o *Options) bool { return reset(&o.Minimal) },
 	func(o *Options) bool { return reset(&o.Cancel) },
 	func(o *Options) bool { return reset(&o.Stale) },
 	func(o *Options) bool { return reset(&o.Watchers) },
