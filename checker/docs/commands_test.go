@@ -1,0 +1,71 @@
+package docs
+
+import (
+	"bytes"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	testFunc = regexp.MustCompile(`(?m)^func ((?:Test|Benchmark|Fuzz|Example)\w*)\(`)
+	selector = regexp.MustCompile(`[ \x60]-(?:run|bench|fuzz) (?:'([^']+)'|(\w+))`)
+)
+
+// go test passes if a pattern selects nothing, so a renamed test would silently drop out of a part of
+// make check, or of a command in the manual.
+func TestPatternsSelectTests(t *testing.T) {
+	var names []string
+	for _, path := range files(t, "_test.go") {
+		for _, m := range testFunc.FindAllStringSubmatch(read(t, path), -1) {
+			names = append(names, m[1])
+		}
+	}
+	list := exec.Command("go", "run", "./internal/cmd/suite", "-list")
+	list.Dir = root
+	parts, err := list.Output()
+	require.NoError(t, err)
+	require.True(t, bytes.Contains(parts, []byte(" -run ")), "no patterns in:\n%s", parts)
+
+	texts := map[string]string{
+		"make parts": string(parts),
+		"Makefile":   strings.ReplaceAll(read(t, filepath.Join(root, "Makefile")), "$$", "$"),
+	}
+	for _, path := range files(t, ".md") {
+		texts[path] = strings.ReplaceAll(read(t, path), `\|`, "|")
+	}
+	for place, text := range texts {
+		for _, m := range selector.FindAllStringSubmatch(text, -1) {
+			pattern, _, _ := strings.Cut(m[1]+m[2], "/")
+			if pattern == "^$" || strings.HasPrefix(pattern, "$(") {
+				continue
+			}
+			for _, alternative := range alternatives(pattern) {
+				matches := regexp.MustCompile(alternative).MatchString
+				assert.True(t, slices.ContainsFunc(names, matches), "%s: %s selects no test", place, alternative)
+			}
+		}
+	}
+}
+
+// alternatives expands a pattern such as a|b(c|d) to a, bc and bd. Groups must not be nested.
+func alternatives(pattern string) (all []string) {
+	groups := regexp.MustCompile(`\([^)]*\)`)
+	for _, branch := range regexp.MustCompile(`(\([^)]*\)|[^|])+`).FindAllString(pattern, -1) {
+		group := groups.FindString(branch)
+		if group == "" {
+			all = append(all, branch)
+			continue
+		}
+		for choice := range strings.SplitSeq(group[1:len(group)-1], "|") {
+			all = append(all, alternatives(strings.Replace(branch, group, choice, 1))...)
+		}
+	}
+	return all
+}
