@@ -7,8 +7,8 @@ import tlc2.tool.Action;
 import tlc2.tool.ITool;
 
 /**
- * Takes the place of TLC's class of this name, and counts how often each action fires, not what is evaluated for that. TLC's
- * own first makes a counter for each expression, once for each way to it: in a large specification that takes longer than all else.
+ * Replaces TLC's class of the same name, and counts only how often each action fires. The original allocates a counter for every
+ * path to every expression, which dominates the run time for a large specification.
  */
 public final class CostModelCreator implements CostModel {
     private final ActionWrapper counts;

@@ -5,7 +5,7 @@ import java.net.Socket;
 import java.rmi.server.RMISocketFactory;
 import java.util.Arrays;
 
-/** Runs a program whose RMI is to listen on the loopback interface only, for which Java has no option. */
+/** Runs a program with RMI bound to the loopback interface, for which Java has no option. */
 public class Loopback extends RMISocketFactory {
     public static void main(String[] args) throws Exception {
         setSocketFactory(new Loopback());
