@@ -5,28 +5,35 @@ import (
 
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/rescue"
 )
 
-// Alone replays one journal, whatever the other nodes did, and returns the number of its steps. An
-// error other than a *Violation is about the file.
+// Alone replays one journal without regard to the other nodes, and returns the number of its steps.
+// An error other than a *Violation means that the file cannot be read.
 func Alone(path string, o Options) (steps int, err error) {
-	defer rescue.Caught(&err)
-	h, _ := begins(path)
-	m := rescue.Must(newMerger(&journals{header: h}, io.Discard, o))
-	r := rescue.Must(journal.Open(path))
+	h, _, err := readStart(path)
+	if err != nil {
+		return 0, err
+	}
+	m, err := newMerger(&journals{header: h}, io.Discard, o)
+	if err != nil {
+		return 0, err
+	}
+	r, err := journal.Open(path)
+	if err != nil {
+		return 0, err
+	}
 	defer r.Close()
-	n, out := replay{config: &m.config, self: h.Node}, paxos.Out{}
+	n, out := replayer{config: &m.config, self: h.Node}, paxos.Out{}
 	for {
-		record, more := next(r)
+		record, more, err := readRecord(r)
 		if !more {
-			return steps, nil
+			return steps, err
 		}
 		if record.Synced || record.Ended != "" {
 			continue
 		}
 		if _, err := n.step(&record, &out); err != nil {
-			return steps, &Violation{h.Node, headline(&event{Record: record}), err}
+			return steps, &Violation{h.Node, describeEvent(&event{Record: record}), err}
 		}
 		steps++
 	}

@@ -25,7 +25,7 @@ type clients struct {
 	decided map[paxos.Slot]decision
 	end     paxos.Slot // the first slot that no node has executed
 	calls   []*call
-	pending [paxos.MaxAddress + 1]map[uint64]*call // by number, in the node's current journal
+	pending [paxos.MaxAddress + 1]map[uint64]*call // keyed by number, in the node's current journal
 }
 
 type decision struct {
@@ -47,8 +47,8 @@ type moment struct {
 	at   time.Duration
 }
 
-// step notes the effects of a node's step.
-func (c *clients) step(n *paxos.Node, out *paxos.Out, at time.Duration) {
+// recordStep records the decisions and the progress of a node's step.
+func (c *clients) recordStep(n *paxos.Node, out *paxos.Out, at time.Duration) {
 	if r := n.Replica; r != nil && r.Slot > c.end {
 		if c.end == 0 {
 			c.initial, c.decided = r.Machine.Snapshot(), map[paxos.Slot]decision{}
@@ -64,8 +64,8 @@ func (c *clients) step(n *paxos.Node, out *paxos.Out, at time.Duration) {
 	}
 }
 
-// record notes a call or a response.
-func (c *clients) record(node paxos.Address, r *journal.Record, at time.Duration) {
+// recordCall records a call or a response.
+func (c *clients) recordCall(node paxos.Address, r *journal.Record, at time.Duration) {
 	now := moment{max(c.end, 1), at}
 	if r.Call != nil {
 		if c.pending[node] == nil || r.Call.Number == 1 {
@@ -87,9 +87,9 @@ type entry struct {
 	at   time.Duration
 }
 
-// replay executes the log on a new machine. It calls visit before each slot and after the last, and
-// returns the commands of all batches that took effect.
-func (c *clients) replay(m *batch.Machine, visit func(next paxos.Slot)) (log []entry, err error) {
+// replayLog executes the log on a new machine. It calls visit before each slot and after the last,
+// and returns the commands of all batches that took effect.
+func (c *clients) replayLog(m *batch.Machine, visit func(next paxos.Slot)) (log []entry, err error) {
 	if err := m.Restore(c.initial); err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (c *clients) replay(m *batch.Machine, visit func(next paxos.Slot)) (log []e
 type operation struct {
 	*call            // its first call; nil if the log has a command that nobody called
 	entry  *entry    // its execution, or nil
-	index  uint64    // of the execution among all, from 1; for a query, of the first command that it missed
+	index  uint64    // its position among all executions, from 1; for a query, that of the first command it missed
 	answer *call     // the call whose response is checked, or nil
 	client [2]uint64 // its client and sequence number in the history
 }
@@ -134,7 +134,7 @@ type commandKey struct {
 	input        string
 }
 
-func executed(status batch.Status) bool { return status == batch.Executed || status == batch.Literal }
+func isExecuted(status batch.Status) bool { return status == batch.Executed || status == batch.Literal }
 
 // history returns what the clients saw, with the order of the log as its certificate.
 func (c *clients) history(machine string, newMachine func() paxos.Machine) (*linear.History, error) {
@@ -144,7 +144,7 @@ func (c *clients) history(machine string, newMachine func() paxos.Machine) (*lin
 	}
 	header, version := linear.Header{Machine: strings.TrimPrefix(machine, "batch ")}, uint64(0)
 	reads := newReadMatcher(c.calls)
-	log, err := c.replay(m, func(next paxos.Slot) {
+	log, err := c.replayLog(m, func(next paxos.Slot) {
 		if next == 1 {
 			header.Initial, version = m.Inner().Snapshot(), m.Version()
 		}
@@ -156,7 +156,7 @@ func (c *clients) history(machine string, newMachine func() paxos.Machine) (*lin
 	if m.Version() != version {
 		return nil, errors.New("the state machine changed its version, which a history cannot express")
 	}
-	return &linear.History{Header: header, Events: events(c.operations(log, reads))}, nil
+	return &linear.History{Header: header, Events: historyEvents(c.operations(log, reads))}, nil
 }
 
 // operations matches the calls with the log.
@@ -164,7 +164,7 @@ func (c *clients) operations(log []entry, reads *readMatcher) (all []*operation)
 	byKey := map[commandKey]*operation{}
 	for i := range log {
 		e := &log[i]
-		if k := (commandKey{e.Session, e.Seq, e.Input}); e.Applies() && executed(e.Status) && byKey[k] == nil {
+		if k := (commandKey{e.Session, e.Seq, e.Input}); e.Applies() && isExecuted(e.Status) && byKey[k] == nil {
 			byKey[k] = &operation{entry: e, index: uint64(len(all) + 1)}
 			all = append(all, byKey[k])
 		}
@@ -174,7 +174,7 @@ func (c *clients) operations(log []entry, reads *readMatcher) (all []*operation)
 	for _, call := range c.calls {
 		r := call.response
 		switch {
-		case r == nil || !executed(batch.Status(r.Status)):
+		case r == nil || !isExecuted(batch.Status(r.Status)):
 			unanswered[call.Input] = cmp.Or(unanswered[call.Input], call)
 		case call.Query:
 			slot := cmp.Or(reads.matched[call], call.called.slot)
@@ -201,11 +201,11 @@ func (c *clients) operations(log []entry, reads *readMatcher) (all []*operation)
 	return all
 }
 
-// events lists the calls, decisions and responses of the operations by their positions.
+// historyEvents lists the calls, decisions and responses of the operations by their positions.
 //
 // Journals do not record forwarded commands and their responses, so the merge may put a call after
 // the execution of its command, or a response before it. Such an event moves to the execution.
-func events(operations []*operation) []linear.Event {
+func historyEvents(operations []*operation) []linear.Event {
 	type event struct {
 		moment
 		kind linear.Kind

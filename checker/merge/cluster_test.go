@@ -18,48 +18,48 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// cluster runs nodes in memory as a driver of a real one does: a node takes what has come as one
-// batch, journals it, syncs its disk once, and only then lets messages and answers leave. Nodes are
+// A cluster drives nodes in memory as a real server does: a node handles its pending inputs as one
+// batch, journals them, syncs its disk once, and only then sends messages and responses. Nodes are
 // killed at any point of that.
 type cluster struct {
-	t       testing.TB
-	dir     string
-	random  *rand.Rand
-	inputs  sim.Chooser
-	next    func(sim.Chooser, int) string
-	config  paxos.Config
-	machine string
-	now     time.Duration
-	nodes   []*driven
-	packets []packet
-	clients []*client
-	left    int // commands that the clients will ask for
-	disks   paxos.DiskID
-	history *linear.Recorder
-	kills   int           // that are still to come
-	leaves  paxos.Address // after two seconds
-	asked   bool          // it to leave: until it has, no disk is lost, or too few votes could be left
-	bug     string
-	did     int   // times that the bug did something
-	limit   int64 // of the journals that begin from now on
+	t          testing.TB
+	dir        string
+	random     *rand.Rand
+	inputs     sim.Chooser
+	next       func(sim.Chooser, int) string
+	config     paxos.Config
+	machine    string
+	now        time.Duration
+	nodes      []*testNode
+	packets    []packet
+	clients    []*client
+	remaining  int // the number of commands that the clients have yet to submit
+	disks      paxos.DiskID
+	history    *linear.Recorder
+	kills      int           // the number of kills still to come
+	leaves     paxos.Address // the member to remove after two seconds
+	removing   bool          // a removal is pending; wiping a disk now could leave too few voters
+	bug        string
+	bugEffects int   // how often the bug had an effect
+	limit      int64 // the size limit of new journals
 }
 
-// driven is a node that the cluster drives.
-type driven struct {
-	address paxos.Address
-	node    *paxos.Node // nil: down
-	disk    paxos.Durable
-	before  paxos.Durable // the disk before the last batch that wrote
-	journal *journal.Recorder
-	alarms  []alarm
-	up      time.Duration // when it starts again
-	skew    time.Duration // of its clock. It is put back between two lives with one disk
-	life    uint64        // with this disk
+// A testNode is a node of the cluster.
+type testNode struct {
+	address  paxos.Address
+	node     *paxos.Node // nil while it is down
+	disk     paxos.Durable
+	before   paxos.Durable // the disk before the last batch that wrote
+	journal  *journal.Recorder
+	timers   []pendingTimer
+	up       time.Duration // when it restarts
+	skew     time.Duration // its clock's offset, which is set back at each restart on the same disk
+	lifetime uint64        // the number of starts from this disk
 
-	snapshot *paxos.Snapshot // that the node will get as its checkpoint
+	snapshot *paxos.Snapshot // the pending checkpoint
 }
 
-type alarm struct {
+type pendingTimer struct {
 	at    time.Duration
 	timer paxos.Timer
 }
@@ -74,17 +74,18 @@ type client struct {
 	seq   uint64
 	input string
 	open  bool
-	at    int // the node asked, by index
+	at    int // the index of the node that it calls
 	since time.Duration
 }
 
-// newCluster returns a cluster of three, whose nodes start at once. A fourth one joins them, and
-// one of the four leaves. One that answers too early is alone: else others know what it forgets.
+// newCluster returns a cluster of three nodes. A fourth joins later, and one of the four is
+// removed. With the bug "answers" there is a single node, because others would know what it
+// forgets.
 func newCluster(t testing.TB, seed uint64, commands int, bug string) *cluster {
 	w, err := workload.New(workload.Machines[seed%2])
 	require.NoError(t, err)
 	c := &cluster{t: t, dir: t.TempDir(), random: rand.New(rand.NewPCG(seed, 7)), inputs: sim.Seeded(seed),
-		next: w.Next, machine: w.Machine, left: commands, kills: 6, bug: bug}
+		next: w.Next, machine: w.Machine, remaining: commands, kills: 6, bug: bug}
 	c.leaves = paxos.Address(1 + c.random.IntN(4))
 	members, all := []paxos.Address{1, 2, 3}, []paxos.Address{1, 2, 3, 4}
 	if bug == "answers" {
@@ -94,14 +95,14 @@ func newCluster(t testing.TB, seed uint64, commands int, bug string) *cluster {
 	if bug == "impure" {
 		c.config.Roles = paxos.DefaultRoles()
 		c.config.Roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
-			return &moody{paxos.NewAcceptor(n, d), c}
+			return &flakyAcceptor{paxos.NewAcceptor(n, d), c}
 		}
 	}
 	c.history = linear.NewRecorder(linear.Header{Machine: w.Machine, Initial: w.NewMachine().Snapshot(),
 		Nodes: []string{"N1", "N2", "N3", "N4"}})
 	for _, a := range all {
 		c.disks++
-		n := &driven{address: a, disk: paxos.Durable{Disk: c.disks},
+		n := &testNode{address: a, disk: paxos.Durable{Disk: c.disks},
 			skew: time.Duration(c.random.IntN(4000)-2000) * time.Millisecond}
 		if !slices.Contains(members, a) {
 			n.up = time.Second
@@ -114,22 +115,22 @@ func newCluster(t testing.TB, seed uint64, commands int, bug string) *cluster {
 	return c
 }
 
-// moody is an Acceptor that does not always answer: that depends on something else than its inputs.
-type moody struct {
+// A flakyAcceptor is a nondeterministic Acceptor: it ignores Accepts at random.
+type flakyAcceptor struct {
 	*paxos.Acceptor
 	c *cluster
 }
 
-func (m *moody) Deliver(out *paxos.Out, from paxos.Address, message paxos.Message) {
+func (m *flakyAcceptor) Deliver(out *paxos.Out, from paxos.Address, message paxos.Message) {
 	if _, ok := message.(paxos.Accept); ok && m.c.random.IntN(20) == 0 {
-		m.c.did++
+		m.c.bugEffects++
 		return
 	}
 	m.Acceptor.Deliver(out, from, message)
 }
 
-// run lets the cluster work until all commands are answered, and closes the journals. A bug
-// may end it before.
+// run runs the cluster until all commands have responses, and closes the journals. An injected bug
+// may end it earlier.
 func (c *cluster) run() {
 	defer func() {
 		if found := recover(); found != nil && c.bug == "" {
@@ -140,42 +141,42 @@ func (c *cluster) run() {
 		}
 		require.NoError(c.t, linear.WriteFile(filepath.Join(c.dir, "history.ndjson"), c.history.History()))
 	}()
-	for c.left > 0 || slices.ContainsFunc(c.clients, func(k *client) bool { return k.open }) {
+	for c.remaining > 0 || slices.ContainsFunc(c.clients, func(k *client) bool { return k.open }) {
 		c.now += time.Millisecond
 		if c.now > 5*time.Minute {
-			panic("the cluster does not get on")
+			panic("the cluster made no progress in five simulated minutes")
 		}
 		for _, n := range c.nodes {
 			if n.node == nil && c.now >= n.up {
 				c.start(n)
 			} else if n.node != nil {
-				c.batch(n, c.due(n))
+				c.runBatch(n, c.dueSteps(n))
 			}
 		}
 	}
 }
 
-// step is an input, and what the node does with it.
-type step func(n *driven, at time.Time, out *paxos.Out)
+// A step passes one input to a node, and journals it.
+type step func(n *testNode, at time.Time, out *paxos.Out)
 
-func (c *cluster) start(n *driven) {
+func (c *cluster) start(n *testNode) {
 	var err error
 	h := journal.HeaderOf(&c.config, "test", n.address, c.machine)
-	n.life++
-	h.Life = n.life
+	n.lifetime++
+	h.Life = n.lifetime
 	n.journal, err = journal.Create(filepath.Join(c.dir, n.address.String()), h, c.limit)
 	require.NoError(c.t, err)
-	n.alarms, n.snapshot = nil, nil
-	c.batch(n, []step{func(n *driven, at time.Time, out *paxos.Out) {
+	n.timers, n.snapshot = nil, nil
+	c.runBatch(n, []step{func(n *testNode, at time.Time, out *paxos.Out) {
 		d := n.disk
-		founds := d.Disk == 1 // N1's first: whoever has lost it must not found another cluster
+		founds := d.Disk == 1 // only N1's first disk bootstraps: a wiped node must not create a second cluster
 		n.node = paxos.NewNode(&c.config, n.address, d, founds, out)
 		n.journal.Started(at, &d, founds, out)
 	}})
 }
 
-// due returns what has come for a node: messages, alarms, and clients' commands.
-func (c *cluster) due(n *driven) (steps []step) {
+// dueSteps returns a node's pending inputs: messages, timers and client commands.
+func (c *cluster) dueSteps(n *testNode) (steps []step) {
 	c.packets = slices.DeleteFunc(c.packets, func(p packet) bool {
 		due := p.To == n.address && p.at <= c.now
 		if due {
@@ -183,40 +184,40 @@ func (c *cluster) due(n *driven) (steps []step) {
 		}
 		return due
 	})
-	n.alarms = slices.DeleteFunc(n.alarms, func(a alarm) bool {
+	n.timers = slices.DeleteFunc(n.timers, func(a pendingTimer) bool {
 		if a.at <= c.now {
 			steps = append(steps, c.fire(a.timer))
 		}
 		return a.at <= c.now
 	})
 	for _, k := range c.clients {
-		steps = append(steps, c.turn(k, n)...)
+		steps = append(steps, c.clientSteps(k, n)...)
 	}
 	if c.leaves != 0 && c.now > 2*time.Second && c.now%(100*time.Millisecond) == 0 && n.node.Replica != nil &&
-		(c.asked || c.allVote()) {
+		(c.removing || c.allVote()) {
 		steps = append(steps, c.remove)
 	}
 	return steps
 }
 
-// fire has an alarm go off. When a checkpoint is due, the node goes on for a while before
-// it gets the state.
+// fire fires a timer. A checkpoint is delayed, so that the node executes further slots while its
+// snapshot is taken.
 func (c *cluster) fire(t paxos.Timer) step {
-	return func(n *driven, at time.Time, out *paxos.Out) {
+	return func(n *testNode, at time.Time, out *paxos.Out) {
 		s := n.snapshot
 		switch {
-		case t.Kind != paxos.CheckpointTimeout || s == nil && n.fork() == nil:
+		case t.Kind != paxos.CheckpointTimeout || s == nil && n.takeSnapshot() == nil:
 			if n.node.Fire(t, out) {
 				n.journal.Fired(at, t, out)
 			}
 		case s == nil:
-			n.alarms = append(n.alarms, alarm{c.now + time.Duration(c.random.IntN(200))*time.Millisecond, t})
+			n.timers = append(n.timers, pendingTimer{c.now + time.Duration(c.random.IntN(200))*time.Millisecond, t})
 		default:
 			n.snapshot = nil
 			state := s.State()
 			if now := n.node.Replica.Machine.Snapshot(); c.bug == "newer" && now != state.Machine {
 				state.Machine = now
-				c.did++
+				c.bugEffects++
 			}
 			n.node.WriteState(s.Slot, state, out)
 			n.journal.Written(at, s.Slot, journal.SumText(state.Machine), out)
@@ -224,42 +225,43 @@ func (c *cluster) fire(t paxos.Timer) step {
 	}
 }
 
-func (n *driven) fork() *paxos.Snapshot {
+func (n *testNode) takeSnapshot() *paxos.Snapshot {
 	n.snapshot = n.node.Snapshot()
 	return n.snapshot
 }
 
-// remove tells a node that a member is to leave, until it has.
-func (c *cluster) remove(n *driven, at time.Time, out *paxos.Out) {
+// remove asks a node to remove a member, until that has taken effect.
+func (c *cluster) remove(n *testNode, at time.Time, out *paxos.Out) {
 	if r := n.node.Replica; r.Voters.Turn(c.leaves) > 0 && !r.Voters.MembersFrom(r.Slot).Has(c.leaves) {
-		c.leaves, c.asked = 0, false
+		c.leaves, c.removing = 0, false
 	} else {
-		c.asked = true
+		c.removing = true
 		n.node.Remove(c.leaves, out)
 		n.journal.Removed(at, c.leaves, out)
 	}
 }
 
 func receive(e paxos.Envelope) step {
-	return func(n *driven, at time.Time, out *paxos.Out) {
+	return func(n *testNode, at time.Time, out *paxos.Out) {
 		if n.node.Receive(e, out) == nil {
 			n.journal.Received(at, e.From, e.Message, out)
 		}
 	}
 }
 
-// turn has a client ask a node, ask another one after a while, or do nothing.
-func (c *cluster) turn(k *client, n *driven) (steps []step) {
+// clientSteps has a client submit a command, retry it at another node after a timeout, or do
+// nothing.
+func (c *cluster) clientSteps(k *client, n *testNode) (steps []step) {
 	id := paxos.ClientID(k.id)
 	switch {
 	case c.nodes[k.at] != n:
 		return nil
-	case !k.open && c.left > 0 && c.random.IntN(10) == 0:
-		c.left--
+	case !k.open && c.remaining > 0 && c.random.IntN(10) == 0:
+		c.remaining--
 		k.seq, k.open, k.input = k.seq+1, true, c.next(c.inputs, int(k.id))
 		c.history.Call(c.now, k.id, k.seq, n.address.String(), k.input)
 	case k.open && c.now > k.since+2*time.Second:
-		steps = append(steps, func(n *driven, at time.Time, out *paxos.Out) {
+		steps = append(steps, func(n *testNode, at time.Time, out *paxos.Out) {
 			n.node.Cancel(id, k.seq)
 			n.journal.Cancelled(at, id, k.seq)
 		})
@@ -274,15 +276,15 @@ func (c *cluster) turn(k *client, n *driven) (steps []step) {
 	}
 	k.since = c.now
 	seq, input := k.seq, k.input
-	return append(steps, func(n *driven, at time.Time, out *paxos.Out) {
+	return append(steps, func(n *testNode, at time.Time, out *paxos.Out) {
 		n.node.Invoke(id, seq, input, out)
 		n.journal.Invoked(at, id, seq, input, out)
 	})
 }
 
-// batch takes steps, and those that follow from what the node sends to itself. Then it journals,
-// syncs and sends, or is killed.
-func (c *cluster) batch(n *driven, steps []step) {
+// runBatch executes steps, and those caused by the node's messages to itself. Then the node
+// journals, syncs and sends, or is killed.
+func (c *cluster) runBatch(n *testNode, steps []step) {
 	if len(steps) == 0 {
 		return
 	}
@@ -291,7 +293,7 @@ func (c *cluster) batch(n *driven, steps []step) {
 		out := paxos.Out{}
 		steps[i](n, time.Unix(1000, 0).Add(c.now+n.skew), &out)
 		for _, a := range out.Alarms {
-			n.alarms = append(n.alarms, alarm{c.now + a.After*time.Duration(90+c.random.IntN(20))/100, a.Timer})
+			n.timers = append(n.timers, pendingTimer{c.now + a.After*time.Duration(90+c.random.IntN(20))/100, a.Timer})
 		}
 		toOthers := out.Messages[:0:0]
 		for _, e := range out.Messages {
@@ -311,7 +313,7 @@ func (c *cluster) batch(n *driven, steps []step) {
 	for i := range outs {
 		writes += len(outs[i].Writes)
 	}
-	killed := c.kills > 0 && c.random.IntN(200) < 1+8*writes // most often when that matters
+	killed := c.kills > 0 && c.random.IntN(200) < 1+8*writes // more likely during writes
 	synced := len(outs)
 	if killed {
 		synced = c.random.IntN(len(outs) + 1)
@@ -325,7 +327,7 @@ func (c *cluster) batch(n *driven, steps []step) {
 	}
 }
 
-func (c *cluster) write(n *driven, outs []paxos.Out) {
+func (c *cluster) write(n *testNode, outs []paxos.Out) {
 	before := n.disk
 	for i := range outs {
 		for _, w := range outs[i].Writes {
@@ -335,9 +337,9 @@ func (c *cluster) write(n *driven, outs []paxos.Out) {
 	}
 }
 
-// release lets messages and answers leave. Those of steps before the first write may do so whatever
-// becomes of the disk.
-func (c *cluster) release(n *driven, outs []paxos.Out, killed bool, synced int) {
+// release sends messages and responses. Those of steps before the first write need not wait for the
+// disk.
+func (c *cluster) release(n *testNode, outs []paxos.Out, killed bool, synced int) {
 	for i := range outs {
 		wrote := slices.ContainsFunc(outs[:i+1], func(o paxos.Out) bool { return len(o.Writes) > 0 })
 		waits := killed && wrote && c.bug != "early"
@@ -345,7 +347,7 @@ func (c *cluster) release(n *driven, outs []paxos.Out, killed bool, synced int) 
 			return
 		}
 		if killed && i >= synced {
-			c.did++
+			c.bugEffects++
 		}
 		for _, e := range outs[i].Messages {
 			if !waits {
@@ -366,7 +368,7 @@ func (c *cluster) send(e paxos.Envelope) {
 		c.random.IntN(50) == 0 {
 		m.Proposal.Input += "0"
 		e.Message = m
-		c.did++
+		c.bugEffects++
 	}
 	if m, ok := e.Message.(paxos.Decision); ok && c.bug == "repeats" && m.Slot == 20 {
 		c.packets = append(c.packets, packet{c.now, e})
@@ -375,7 +377,7 @@ func (c *cluster) send(e paxos.Envelope) {
 	slices.SortStableFunc(c.packets, func(a, b packet) int { return cmp.Compare(a.at, b.at) })
 }
 
-func (c *cluster) answer(n *driven, a paxos.Answer) {
+func (c *cluster) answer(n *testNode, a paxos.Answer) {
 	k := c.clients[a.ClientID-1]
 	if k.open && k.seq == a.Seq {
 		c.history.Return(c.now, k.id, k.seq, n.address.String(), a.Output, 0)
@@ -383,7 +385,7 @@ func (c *cluster) answer(n *driven, a paxos.Answer) {
 	}
 }
 
-func (c *cluster) kill(n *driven) {
+func (c *cluster) kill(n *testNode) {
 	c.kills--
 	require.NoError(c.t, n.journal.Flush())
 	n.node, n.up = nil, c.now+time.Duration(c.random.IntN(3000))*time.Millisecond
@@ -396,19 +398,19 @@ func (c *cluster) kill(n *driven) {
 	switch {
 	case c.bug == "forgets" && n.before.Disk != 0:
 		n.disk = n.before
-		c.did++
-	case !c.asked && c.allVote() && n.disk.State.Voters.MembersFrom(n.disk.Slot).Len() > 2 && c.random.IntN(3) == 0:
+		c.bugEffects++
+	case !c.removing && c.allVote() && n.disk.State.Voters.MembersFrom(n.disk.Slot).Len() > 2 && c.random.IntN(3) == 0:
 		c.disks++
 		n.disk = paxos.Durable{Disk: c.disks}
-		n.skew, n.life = 2*time.Second, 0
+		n.skew, n.lifetime = 2*time.Second, 0
 	default:
 		n.skew -= time.Minute
 	}
 	c.history.Note(c.now, n.address.String(), linear.NoteCrash, fmt.Sprint(n.address, " is killed"))
 }
 
-// allVote says whether the disks of all who joined vote, know the last change of the voters, and
-// that it counts. Then one may be lost.
+// allVote reports whether every node's disk is a voter and knows the last membership change, and
+// that change is in force. Only then may a disk be wiped.
 func (c *cluster) allVote() bool {
 	voters := c.nodes[0].disk.State.Voters
 	if len(voters) < 2 {

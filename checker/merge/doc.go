@@ -1,38 +1,36 @@
-// Package merge merges the journals of a real cluster's nodes into one trace: in which order did
-// their steps happen? So a real run is checked like a simulated one.
+// Package merge combines the journals of a real cluster's nodes into one trace, so that a real run
+// can be checked like a simulated one. It is an implementation detail.
 //
-// # How
+// # Method
 //
-// A journal (package impl/journal) has the inputs of a node's roles. Merge gives them to the same
-// roles again, which yields complete steps: writes, messages, answers and the node's state. A
-// checksum in the journal says whether the real node did the same.
+// A journal (package impl/journal) records the inputs of a node's roles. Replaying them yields
+// complete steps: writes, messages, responses and the node's state. A checksum in the journal shows
+// whether the real node had the same effects.
 //
-// The steps of a node keep their order. Between nodes, a message is received after it was sent.
-// Messages have no numbers, so a received message is the first one with this sender, receiver and
-// content that was not received yet. Among the possible next steps, the earliest comes first. The
-// clocks of machines differ: if a node receives a message before it was sent, its clock is put
-// forward.
+// The steps of a node keep their order, and a message is received after it was sent. Messages have
+// no IDs, so a received message is matched with the oldest one in flight that has the same sender,
+// receiver and content. Of the steps that can come next, the earliest is taken. If clock skew has a
+// node receive a message before it was sent, that node's clock is advanced.
 //
-// The last steps before a crash may not have reached the disk. The disk with which the node starts
-// next tells how many did. The others did not happen, and none of their messages may have left.
+// The last steps before a crash may not have reached the disk. The disk contents at the next start
+// show how many did. The others are dropped, and none of their messages may have been sent.
 //
 // Journals also hold the calls of clients and their responses. [Result.History] orders them by the
 // progress of the log, so it needs no synchronized clocks either.
 //
-// # What is a violation
+// # Violations
 //
-//   - A step has other effects than the roles give: something besides the inputs decided them.
-//   - A message was received that nobody sent, that changed, or that left before its step was
-//     durable.
-//   - A node started with another disk than its steps had written.
+//   - A step's recorded effects differ from the replayed ones: the node is not deterministic.
+//   - A received message was never sent, was altered, or was sent before its step was durable.
+//   - A node restarted with disk contents that its steps did not write.
 //   - Two nodes have executed the same slots, and have different states: see [Replicas].
 //
-// The judges of traces find all other violations. If the network repeats a message, the trace ends
-// there, since its sender may have repeated it as well.
+// Trace validation finds all other violations. If the network duplicates a message, the trace ends
+// there, since the journals cannot tell that from a message that was sent twice.
 //
 // # Cost
 //
 // Memory holds the states of the nodes, the messages in flight, and a hash of the next million
-// messages that each node receives. So Merge knows when a message is sent whether it will be lost.
-// For the history it also holds the log, and all calls and responses.
+// messages that each node receives, which tells at send time whether a message will be lost. For
+// the history it also holds the log, and all calls and responses.
 package merge

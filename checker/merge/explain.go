@@ -12,9 +12,9 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// explain finds the reason why no remaining event can come next. Each of them receives a message
-// that was not sent. One such message is wrong; the others were not sent because of it.
-func (m *merger) explain() error {
+// explainStall determines why no remaining event can come next. Each of them receives a message
+// that was not sent. One such message is the violation; the others are its consequences.
+func (m *merger) explainStall() error {
 	var first *node
 	var why error
 	for _, a := range m.result.Header.Nodes {
@@ -29,19 +29,17 @@ func (m *merger) explain() error {
 		sender := m.nodes[e.From]
 		switch {
 		case sender == nil || sender.path == "":
-			return fmt.Errorf("want the journals of all members, found none of %v, from whom %v received messages",
-				e.From, a)
-		case len(sender.next) == 0 && sender.grows():
-			m.result.Partial = fmt.Sprintf("%v is still running, and its journal goes on", e.From)
+			return fmt.Errorf("the journal of %v is missing, but %v received messages from it", e.From, a)
+		case len(sender.next) == 0 && sender.journalIsGrowing():
+			m.result.Partial = fmt.Sprintf("%v is still running, and its journal is growing", e.From)
 			return nil
 		case slices.Contains(m.arrived[:], e.key):
-			repeats := fmt.Sprintf(
-				"the network repeats messages, and %v received one of %v twice: journals tell no more", a, e.From)
+			repeats := fmt.Sprintf("the network duplicates messages: %v received one from %v twice", a, e.From)
 			m.result.Partial = cmp.Or(m.result.Partial, repeats) // a journal that ended early explains it, too
 			continue
 		}
-		evidence := m.evidence(e)
-		if first == nil || why == nil && (evidence != nil || m.time(n, e) < m.time(first, &first.next[0])) {
+		evidence := m.explainUnsent(e)
+		if first == nil || why == nil && (evidence != nil || m.eventTime(n, e) < m.eventTime(first, &first.next[0])) {
 			first, why = n, evidence
 		}
 	}
@@ -50,17 +48,16 @@ func (m *merger) explain() error {
 	}
 	e := &first.next[0]
 	if why == nil {
-		why = fmt.Errorf("want a message that %v sent, found one that it did not send", e.From)
+		why = fmt.Errorf("%v never sent this message", e.From)
 	}
-	m.violate(first.self, e, why)
+	m.reportViolation(first.self, e, why)
 	return nil
 }
 
-// evidence explains a received message that nobody sent, if it can.
-func (m *merger) evidence(e *event) error {
+// explainUnsent returns the likely origin of a received message that was never sent, or nil.
+func (m *merger) explainUnsent(e *event) error {
 	if m.unsent[e.key] {
-		return fmt.Errorf(
-			"want a message that left when its step was durable, found one of a step that the disk of %v lost", e.From)
+		return fmt.Errorf("the message was sent before its step was durable: %v lost that step in a crash", e.From)
 	}
 	received, _, err := wire.ReadMessage(e.Message)
 	if err != nil {
@@ -68,31 +65,31 @@ func (m *merger) evidence(e *event) error {
 	}
 	for _, sent := range m.lost {
 		if sent.From == e.From && reflect.TypeOf(sent.Message) == reflect.TypeOf(received) &&
-			about(sent.Message) == about(received) {
-			return fmt.Errorf("want the message as %v sent it, %s", e.From, excerpt(sent.Message.String()))
+			messageSubject(sent.Message) == messageSubject(received) {
+			return fmt.Errorf("the message was altered in transit: %v sent %s", e.From, excerpt(sent.Message.String()))
 		}
 	}
 	return nil
 }
 
-// about returns the first words of a message: its type and its slot or ballot.
-func about(m paxos.Message) string {
+// messageSubject returns the first words of a message: its type and its slot or ballot.
+func messageSubject(m paxos.Message) string {
 	words := strings.SplitN(m.String(), " ", 3)
 	return strings.Join(words[:min(2, len(words))], " ")
 }
 
-// grows reports whether the last journal is still being written.
-func (n *node) grows() bool {
+// journalIsGrowing reports whether the last journal is still being written.
+func (n *node) journalIsGrowing() bool {
 	info, err := os.Stat(n.path)
 	return err == nil && info.Size() > n.size
 }
 
-func (m *merger) violate(node paxos.Address, e *event, err error) {
-	m.result.Wrong = &Violation{node, headline(e), err}
+func (m *merger) reportViolation(node paxos.Address, e *event, err error) {
+	m.result.Wrong = &Violation{node, describeEvent(e), err}
 }
 
-// headline describes the violation in a line.
-func headline(e *event) string {
+// describeEvent describes an event in one line.
+func describeEvent(e *event) string {
 	switch {
 	case e.Durable != nil:
 		return "Start"
@@ -103,7 +100,7 @@ func headline(e *event) string {
 		}
 		return fmt.Sprintf("%s from %v", excerpt(m.String()), e.From)
 	case e.Timer != nil:
-		return "the alarm " + e.Timer.Kind.String()
+		return "the timer " + e.Timer.Kind.String()
 	case e.Invoked != nil:
 		return fmt.Sprintf("the command c%d#%d %s", e.Invoked.Client, e.Invoked.Seq, excerpt(e.Invoked.Input))
 	case e.Removed != 0:

@@ -1,12 +1,12 @@
 package merge
 
 import (
+	"cmp"
 	"hash/maphash"
 	"time"
 
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/rescue"
 )
 
 // key identifies a message by its sender, receiver and content.
@@ -24,13 +24,13 @@ func keyOf(from, to paxos.Address, message []byte) key {
 	return key(h.Sum64())
 }
 
-// flight is a message on its way.
+// A flight is a message in flight.
 type flight struct {
 	id uint64
 	at time.Duration // when it was sent
 }
 
-// flights are the messages on their way, in the order in which they were sent.
+// flights holds the messages in flight. Equal messages are in the order in which they were sent.
 type flights map[key][]flight
 
 func (f flights) send(k key, m flight) { f[k] = append(f[k], m) }
@@ -46,49 +46,56 @@ func (f flights) receive(k key) flight {
 	return list[0]
 }
 
-// farAhead is the number of messages that an ahead knows. A message that as many others overtake
-// was lost.
-const farAhead = 1 << 20
+// lookaheadLimit is the number of messages that a lookahead holds. A message that is overtaken by
+// as many others counts as lost.
+const lookaheadLimit = 1 << 20
 
-// ahead reads the journals of a node ahead of the merge, to know which messages it will receive.
-type ahead struct {
-	self   paxos.Address
-	lives  []life
-	reader *journal.Reader
-	coming map[key]int // for which no message was sent yet
-	number int         // of messages read that were not received yet
+// An lookahead reads the journals of a node ahead of the merge, to learn which messages it will
+// receive.
+type lookahead struct {
+	self      paxos.Address
+	lifetimes []lifetime
+	reader    *journal.Reader
+	expected  map[key]int // counts the messages that the node will receive, and that are not yet sent
+	pending   int         // the number of messages read ahead and not yet received
 }
 
-// fill reads on when half of the known messages were received.
-func (a *ahead) fill() {
-	if a.number > farAhead/2 {
-		return
+// fill reads further ahead once half of the known messages have been received.
+func (a *lookahead) fill() (err error) {
+	if a.pending > lookaheadLimit/2 {
+		return nil
 	}
-	for a.number < farAhead {
+	for a.pending < lookaheadLimit {
 		if a.reader == nil {
-			if len(a.lives) == 0 {
-				return
+			if len(a.lifetimes) == 0 {
+				return nil
 			}
-			a.reader, a.lives = rescue.Must(journal.Open(a.lives[0].path)), a.lives[1:]
+			if a.reader, err = journal.Open(a.lifetimes[0].path); err != nil {
+				return err
+			}
+			a.lifetimes = a.lifetimes[1:]
 		}
-		r, more := next(a.reader)
+		r, more, err := readRecord(a.reader)
 		if !more {
-			rescue.Check(a.reader.Close())
-			a.reader = nil
+			err, a.reader = cmp.Or(err, a.reader.Close()), nil
 		} else if r.Message != nil {
-			a.coming[keyOf(r.From, a.self, r.Message)]++
-			a.number++
+			a.expected[keyOf(r.From, a.self, r.Message)]++
+			a.pending++
+		}
+		if err != nil {
+			return err
 		}
 	}
+	return nil
 }
 
-// expects reports whether a message that is sent now will be received.
-func (a *ahead) expects(k key) bool {
-	n := a.coming[k]
+// claim reports whether a message that is sent now will be received.
+func (a *lookahead) claim(k key) bool {
+	n := a.expected[k]
 	if n == 1 {
-		delete(a.coming, k)
+		delete(a.expected, k)
 	} else if n > 1 {
-		a.coming[k] = n - 1
+		a.expected[k] = n - 1
 	}
 	return n > 0
 }

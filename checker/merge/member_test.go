@@ -20,7 +20,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// freeAddresses returns addresses on this machine that nobody listens on.
+// freeAddresses returns unused loopback addresses.
 func freeAddresses(t testing.TB, n int) map[paxos.Address]string {
 	addresses := map[paxos.Address]string{}
 	for i := range n {
@@ -32,10 +32,9 @@ func freeAddresses(t testing.TB, n int) map[paxos.Address]string {
 	return addresses
 }
 
-// TestRealNodes runs members over TCP and on real disks, stops and starts each of them, one without
-// its disk, and gives what they were given to the roles once more: these do the same, and each step
-// is one of the specification.
-func TestRealNodes(t *testing.T) {
+// Members run over TCP and on real disks. Each is restarted once, one of them on an empty data
+// directory. The journals must replay to a valid trace and a linearizable history.
+func TestMergeJournalsOfRealMembers(t *testing.T) {
 	dir, addresses := t.TempDir(), freeAddresses(t, 3)
 	start := func(a paxos.Address) *member.Member {
 		m, err := member.Start(member.Options{
@@ -83,8 +82,8 @@ func TestRealNodes(t *testing.T) {
 		require.NoError(t, m.Close())
 	}
 	assert.True(t, compared)
-	result, judged := merged(t, dir)
-	clean(t, result, judged)
+	result, validated := mergeAndValidate(t, dir)
+	requireNoViolation(t, result, validated)
 	assert.Equal(t, "batch kv", result.Header.Machine)
 	assert.Equal(t, 3, result.Crashes)
 	assert.Empty(t, result.Partial)

@@ -14,43 +14,42 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/wire"
-	"multipaxos/internal/rescue"
 )
 
 // Options change how journals are merged.
 type Options struct {
-	// Machine returns the constructor of a state machine by name. Nil: refine.MachineOf.
+	// Machine returns the constructor of a state machine by name. The default is refine.MachineOf.
 	Machine func(name string) (func() paxos.Machine, error)
-	// Progress, unless it is nil, is called now and then with the number of events so far.
+	// Progress, if set, is called periodically with the number of events merged so far.
 	Progress func(events int)
 }
 
 // Result describes the merged run.
 type Result struct {
 	Header  trace.Header
-	Files   int // journals
+	Files   int // the number of journals
 	Crashes int
-	Undone  int // steps that were lost with the disk's last writes
+	Undone  int // the number of steps that a crash lost before they were durable
 	Steps   int
 	Time    time.Duration
 
-	Replicas Replicas // of the members that were running at the end
+	Replicas Replicas // the final states of the members that were running at the end
 
-	Partial string     // why the trace ends before the run did; empty: it does not
-	Wrong   *Violation // nil: none
+	Partial string     // why the trace ends before the run did, or empty
+	Wrong   *Violation // the first violation, or nil
 
 	recorded *recorded
 }
 
-// recorded is what History needs of a merge.
+// recorded holds what History needs from a merge.
 type recorded struct {
 	clients
 	newMachine func() paxos.Machine
 }
 
 // History returns the calls and responses that the nodes recorded, for package linear. It does not
-// rely on the nodes' clocks. Its slots number the executed commands, not their batches. Queries that
-// accept a stale state are left out. An error says why there is no history.
+// rely on the nodes' clocks. Its slots number the executed commands, not their batches. Queries
+// that accept a stale state are left out. An error says why there is no history.
 func (r Result) History() (*linear.History, error) {
 	if r.recorded == nil || r.Partial != "" || r.Wrong != nil {
 		return nil, errors.New("the journals cover only a part of the run")
@@ -73,8 +72,8 @@ func (r Result) String() string {
 // Violation is an event that no order of the steps can explain. The trace ends before it.
 type Violation struct {
 	Node  paxos.Address
-	Event string // in words
-	Err   error  // the expected and the found value
+	Event string // a description of the event
+	Err   error  // what is wrong with it
 }
 
 func (v *Violation) Error() string { return fmt.Sprintf("%v, %s: %v", v.Node, v.Event, v.Err) }
@@ -82,16 +81,21 @@ func (v *Violation) Error() string { return fmt.Sprintf("%v, %s: %v", v.Node, v.
 // Unwrap returns the error.
 func (v *Violation) Unwrap() error { return v.Err }
 
-// Dir merges the journals below a folder, and writes the trace. An error is about the files; a
-// violation is in the Result.
+// Dir merges the journals below a directory, and writes the trace to w. It returns an error if the
+// files cannot be read or are not the journals of one run. A violation is reported in the Result.
 func Dir(dir string, w io.Writer, o Options) (result Result, err error) {
-	defer rescue.Caught(&err)
-	m, err := newMerger(find(dir), w, o)
+	all, err := findJournals(dir)
+	if err != nil {
+		return Result{}, err
+	}
+	m, err := newMerger(all, w, o)
 	if err != nil {
 		return Result{}, fmt.Errorf("%s: %w", dir, err)
 	}
 	defer m.close()
-	m.run()
+	if err := m.run(); err != nil {
+		return Result{}, err
+	}
 	m.result.recorded = &recorded{m.clients, m.config.NewMachine}
 	return m.result, m.trace.Close()
 }
@@ -99,22 +103,22 @@ func Dir(dir string, w io.Writer, o Options) (result Result, err error) {
 // merger orders the events of all nodes.
 type merger struct {
 	Options
-	config  paxos.Config
-	nodes   []*node // by address; nil: none
-	aheads  []*ahead
-	flights flights
-	unsent  map[key]bool        // messages of steps that did not happen
-	lost    [512]paxos.Envelope // the last messages that never arrived, to explain one that nobody sent
-	arrived [1 << 12]key        // the last messages that arrived, to know one that arrives twice
-	trace   *trace.Recorder
-	out     paxos.Out
-	scratch []byte
-	lastID  uint64 // of messages
-	epoch   time.Time
-	now     time.Duration // since the epoch
-	events  int
-	clients clients
-	result  Result
+	config     paxos.Config
+	nodes      []*node // indexed by node ID; nil for unused IDs
+	lookaheads []*lookahead
+	flights    flights
+	unsent     map[key]bool        // the messages of steps that a crash undid
+	lost       [512]paxos.Envelope // the most recent lost messages, to recognize one that arrives altered
+	arrived    [1 << 12]key        // the most recent received messages, to recognize a duplicate
+	trace      *trace.Recorder
+	out        paxos.Out
+	scratch    []byte
+	lastID     uint64 // the ID of the last message sent
+	epoch      time.Time
+	now        time.Duration // the time since epoch
+	events     int
+	clients    clients
+	result     Result
 }
 
 func newMerger(all *journals, w io.Writer, o Options) (*merger, error) {
@@ -139,13 +143,13 @@ func newMerger(all *journals, w io.Writer, o Options) (*merger, error) {
 		m.result.Header.Founders = h.Members
 	}
 	m.nodes = make([]*node, paxos.MaxAddress+1)
-	m.aheads = make([]*ahead, paxos.MaxAddress+1)
+	m.lookaheads = make([]*lookahead, paxos.MaxAddress+1)
 	for _, a := range m.result.Header.Nodes {
-		lives := all.lives[a]
-		m.nodes[a] = &node{replay: replay{config: &m.config, self: a, initial: all.initial}, lives: lives}
-		m.aheads[a] = &ahead{self: a, lives: lives, coming: map[key]int{}}
-		if len(lives) > 0 && (m.epoch.IsZero() || lives[0].started.Before(m.epoch)) {
-			m.epoch = lives[0].started
+		lifetimes := all.lifetimes[a]
+		m.nodes[a] = &node{replayer: replayer{config: &m.config, self: a, initial: all.initial}, lifetimes: lifetimes}
+		m.lookaheads[a] = &lookahead{self: a, lifetimes: lifetimes, expected: map[key]int{}}
+		if len(lifetimes) > 0 && (m.epoch.IsZero() || lifetimes[0].started.Before(m.epoch)) {
+			m.epoch = lifetimes[0].started
 		}
 	}
 	m.trace = trace.NewRecorder(w, m.result.Header)
@@ -159,19 +163,27 @@ func machineOf(h *journal.Header, o Options) (func() paxos.Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := machine().Restore(h.Initial); err != nil {
-		return nil, fmt.Errorf("want the snapshot of a %s, found %w", h.Machine, err)
+	if machine, err = startingFrom(h.Initial, machine); err != nil {
+		return nil, fmt.Errorf("cannot restore the initial snapshot of state machine %q: %w", h.Machine, err)
+	}
+	return machine, nil
+}
+
+// startingFrom returns a constructor of state machines that are restored from a snapshot.
+func startingFrom(snapshot string, newMachine func() paxos.Machine) (func() paxos.Machine, error) {
+	if err := newMachine().Restore(snapshot); err != nil {
+		return nil, err
 	}
 	return func() paxos.Machine {
-		m := machine()
-		_ = m.Restore(h.Initial) // it did above
+		m := newMachine()
+		_ = m.Restore(snapshot) // succeeded above
 		return m
 	}, nil
 }
 
 func (m *merger) close() {
 	for _, a := range m.result.Header.Nodes {
-		for _, r := range []*journal.Reader{m.nodes[a].reader, m.aheads[a].reader} {
+		for _, r := range []*journal.Reader{m.nodes[a].reader, m.lookaheads[a].reader} {
 			if r != nil {
 				_ = r.Close()
 			}
@@ -179,64 +191,73 @@ func (m *merger) close() {
 	}
 }
 
-// run takes events until none can come next.
-func (m *merger) run() {
-	defer m.end()
-	for n := m.choose(); n != nil; n = m.choose() {
-		if !m.take(n) {
-			return
+// run merges events until none can come next, or one is a violation.
+func (m *merger) run() error {
+	defer m.finish()
+	for m.result.Wrong == nil {
+		n, err := m.nextNode()
+		if err != nil {
+			return err
+		}
+		if n == nil {
+			return m.explainStall()
+		}
+		if err := m.mergeEvent(n); err != nil {
+			return err
 		}
 		if m.events++; m.Progress != nil && m.events%(1<<14) == 0 {
 			m.Progress(m.events)
 		}
 	}
-	rescue.Check(m.explain())
+	return nil
 }
 
-// choose returns the node with the earliest event that can come next.
-func (m *merger) choose() (earliest *node) {
+// nextNode returns the node with the earliest event that can come next, or nil.
+func (m *merger) nextNode() (earliest *node, err error) {
 	var at time.Duration
 	for _, a := range m.result.Header.Nodes {
 		n := m.nodes[a]
-		e := n.head()
+		e, err := n.peek()
+		if err != nil {
+			return nil, err
+		}
 		if e == nil || e.Message != nil && len(m.flights[e.key]) == 0 {
 			continue
 		}
-		if t := m.time(n, e); earliest == nil || t < at {
+		if t := m.eventTime(n, e); earliest == nil || t < at {
 			earliest, at = n, t
 		}
 	}
-	return earliest
+	return earliest, nil
 }
 
-// time returns when an event happens.
-func (m *merger) time(n *node, e *event) time.Duration {
+// eventTime returns when an event happens.
+func (m *merger) eventTime(n *node, e *event) time.Duration {
 	if e.end != nil {
 		return m.now
 	}
-	return e.At.Sub(m.epoch) + n.late
+	return e.At.Sub(m.epoch) + n.clockCorrection
 }
 
-// take takes the next event of a node. It returns false for an impossible event, which becomes
-// Result.Wrong.
-func (m *merger) take(n *node) bool {
+// mergeEvent adds the next event of a node to the trace. An impossible event becomes Result.Wrong.
+func (m *merger) mergeEvent(n *node) error {
 	e := n.next[0]
 	n.next = n.next[1:]
 	if e.end != nil {
-		m.endLife(n, e.end)
-		return true
+		m.endLifetime(n, e.end)
+		return nil
 	}
 	var sent flight
 	if e.Message != nil {
 		sent = m.flights.receive(e.key)
 		m.arrived[m.result.Steps%len(m.arrived)] = e.key
-		n.late = max(n.late, sent.at-e.At.Sub(m.epoch))
-		m.aheads[n.self].number--
+		n.clockCorrection = max(n.clockCorrection, sent.at-e.At.Sub(m.epoch))
+		m.lookaheads[n.self].pending--
 	}
-	m.now = max(m.now, m.time(n, &e))
+	m.now = max(m.now, m.eventTime(n, &e))
 	if e.IsCall() {
-		m.clients.record(n.self, &e.Record, m.now)
-		return true
+		m.clients.recordCall(n.self, &e.Record, m.now)
+		return nil
 	}
 	if e.Durable != nil && n.disk.Disk != 0 && e.Durable.Disk != n.disk.Disk {
 		m.trace.Wipe(m.now, n.self)
@@ -246,34 +267,37 @@ func (m *merger) take(n *node) bool {
 		if e.Message != nil {
 			m.flights.send(e.key, sent)
 		}
-		m.violate(n.self, &e, err)
-		return false
+		m.reportViolation(n.self, &e, err)
+		return nil
 	}
 	if cause.Action == "" || cause.Action == "ReplicaWriteCheckpoint" && len(m.out.Writes) == 0 {
-		return true // no step. A trace does not show that a checkpoint waits for more bytes, so its alarm is left out
+		return nil // not a step: a trace omits the timer of a checkpoint that waits for more bytes
 	}
 	cause.ID = sent.id
 	m.trace.Step(m.now, n.node, cause, &m.out, m.lastID+1, len(m.out.Messages))
 	m.result.Steps++
-	m.clients.step(n.node, &m.out, m.now)
-	m.send()
-	return true
+	m.clients.recordStep(n.node, &m.out, m.now)
+	return m.sendMessages()
 }
 
-// send sends the messages of a step. A message that nobody will receive is lost.
-func (m *merger) send() {
+// sendMessages puts the messages of a step in flight. It records as lost those that will not be
+// received.
+func (m *merger) sendMessages() error {
 	for i := range m.out.Messages {
 		m.lastID++
 		e := &m.out.Messages[i]
-		a := m.aheads[e.To]
-		a.fill()
-		if k := m.keyOf(e); a.expects(k) {
+		a := m.lookaheads[e.To]
+		if err := a.fill(); err != nil {
+			return err
+		}
+		if k := m.keyOf(e); a.claim(k) {
 			m.flights.send(k, flight{m.lastID, m.now})
 		} else {
 			m.trace.Lose(m.now, m.lastID, "never arrived")
 			m.lost[m.lastID%uint64(len(m.lost))] = *e
 		}
 	}
+	return nil
 }
 
 func (m *merger) keyOf(e *paxos.Envelope) key {
@@ -281,19 +305,19 @@ func (m *merger) keyOf(e *paxos.Envelope) key {
 	return keyOf(e.From, e.To, m.scratch)
 }
 
-// endLife crashes a node. The messages that its undone steps received are lost.
-func (m *merger) endLife(n *node, e *end) {
-	a := m.aheads[n.self]
+// endLifetime crashes a node. The messages that its undone steps received are lost.
+func (m *merger) endLifetime(n *node, e *lifetimeEnd) {
+	a := m.lookaheads[n.self]
 	for i := range e.lost {
 		r := &e.lost[i]
 		if r.Message == nil {
 			continue
 		}
-		a.number--
+		a.pending--
 		if k := keyOf(r.From, n.self, r.Message); len(m.flights[k]) > 0 {
 			m.trace.Lose(m.now, m.flights.receive(k).id, "crashed")
 		} else {
-			a.expects(k) // its sender comes later
+			a.claim(k) // the step that sends it is not merged yet
 		}
 	}
 	for i := range e.unsent {
@@ -307,8 +331,8 @@ func (m *merger) endLife(n *node, e *end) {
 	}
 }
 
-// end ends the trace.
-func (m *merger) end() {
+// finish completes the trace and the Result.
+func (m *merger) finish() {
 	ids := []uint64{}
 	for _, list := range m.flights {
 		for _, f := range list {
@@ -328,5 +352,5 @@ func (m *merger) end() {
 			m.result.Replicas = append(m.result.Replicas, Replica{a, r.Slot, state})
 		}
 	}
-	m.result.Replicas = m.result.Replicas.members()
+	m.result.Replicas = m.result.Replicas.onlyMembers()
 }

@@ -16,46 +16,46 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// merged merges the journals of a cluster, and has the validator judge the trace.
-func merged(t testing.TB, dir string) (Result, refine.Result) {
+// mergeAndValidate merges the journals of a cluster, and validates the trace.
+func mergeAndValidate(t testing.TB, dir string) (Result, refine.Result) {
 	var text bytes.Buffer
 	result, err := Dir(dir, &text, Options{})
 	require.NoError(t, err)
 	path := filepath.Join(dir, "trace.ndjson")
 	require.NoError(t, os.WriteFile(path, text.Bytes(), 0o644))
-	judged, err := refine.File(path)
+	validated, err := refine.File(path)
 	require.NoError(t, err)
-	return result, judged
+	return result, validated
 }
 
-// clean holds that nothing is wrong with a run, or else says what, the first wrong step first.
-func clean(t *testing.T, merged Result, judged refine.Result, about ...any) {
+// requireNoViolation fails the test if the merge or trace validation found a violation.
+func requireNoViolation(t *testing.T, merged Result, validated refine.Result, about ...any) {
 	t.Helper()
 	switch {
-	case judged.Verdict != nil:
-		require.Fail(t, judged.Verdict.Error(), about...)
+	case validated.Verdict != nil:
+		require.Fail(t, validated.Verdict.Error(), about...)
 	case merged.Wrong != nil:
 		require.Fail(t, merged.Wrong.Error(), about...)
-	case judged.Violation != nil:
-		require.Fail(t, judged.Violation.Error(), about...)
+	case validated.Violation != nil:
+		require.Fail(t, validated.Violation.Error(), about...)
 	}
 }
 
-func TestEveryRunIsOneOfTheSpecification(t *testing.T) {
+func TestMergedRunsPassTraceValidation(t *testing.T) {
 	total := Result{}
 	for seed := range uint64(40) {
 		c := newCluster(t, seed, 60, "")
 		c.run()
-		result, judged := merged(t, c.dir)
+		result, validated := mergeAndValidate(t, c.dir)
 		h, err := linear.ReadFile(filepath.Join(c.dir, "history.ndjson"))
 		require.NoError(t, err)
 		report, err := linear.Check(h, linear.Options{})
 		require.NoError(t, err)
 		assert.NotEqual(t, linear.Violation, report.Verdict, "seed %d", seed)
-		if judged.Verdict != nil {
-			require.NoError(t, judged.Verdict.Write(os.Stdout, filepath.Join(c.dir, "trace.ndjson")))
+		if validated.Verdict != nil {
+			require.NoError(t, validated.Verdict.Write(os.Stdout, filepath.Join(c.dir, "trace.ndjson")))
 		}
-		clean(t, result, judged, "seed %d", seed)
+		requireNoViolation(t, result, validated, "seed %d", seed)
 		assert.Empty(t, result.Partial)
 		total.Crashes += result.Crashes
 		total.Undone += result.Undone
@@ -66,47 +66,46 @@ func TestEveryRunIsOneOfTheSpecification(t *testing.T) {
 	assert.Greater(t, total.Undone, 20)
 }
 
-// TestBugs plants bugs in the driver, the disk, the network and a role. Whoever notices
-// names the reason.
-func TestBugs(t *testing.T) {
+// Each bug in the driver, the disk, the network or a role is reported with its cause, by the merge
+// or by trace validation.
+func TestMutantsOfDriverAreDetected(t *testing.T) {
 	for _, bug := range []struct{ name, says string }{
-		{"early", "found one of a step that the disk of"},
-		{"changed", "want (the message as|a message that)"},
-		{"impure", "something besides its inputs decides"},
+		{"early", "sent before its step was durable"},
+		{"changed", "altered in transit|never sent this message"},
+		{"impure", "is not deterministic"},
 		{"forgets", "CrashRestart"},
-		{"newer", "something besides its inputs decides"},
+		{"newer", "is not deterministic"},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			noticed := 0
 			for seed := range uint64(10) {
 				c := newCluster(t, seed, 60, bug.name)
 				c.run()
-				result, judged := merged(t, c.dir)
+				result, validated := mergeAndValidate(t, c.dir)
 				switch {
 				case result.Wrong != nil:
 					noticed++
 					assert.Regexp(t, bug.says, result.Wrong, "seed %d", seed)
-				case judged.Verdict != nil:
+				case validated.Verdict != nil:
 					noticed++
-					assert.Regexp(t, bug.says, judged.Verdict, "seed %d", seed)
+					assert.Regexp(t, bug.says, validated.Verdict, "seed %d", seed)
 				}
-				if result.Wrong != nil || judged.Verdict != nil {
-					assert.Positive(t, c.did, "seed %d", seed)
+				if result.Wrong != nil || validated.Verdict != nil {
+					assert.Positive(t, c.bugEffects, "seed %d", seed)
 				}
 			}
-			assert.GreaterOrEqual(t, noticed, 5) // a message that is changed may never arrive
+			assert.GreaterOrEqual(t, noticed, 5) // an altered message may be lost
 		})
 	}
 }
 
-// TestReplicasDiffer holds two that are equally far beside each other, and one that is behind.
-func TestReplicasDiffer(t *testing.T) {
+func TestReplicasAtSameSlotMustHaveSameState(t *testing.T) {
 	all := Replicas{{Node: 1, Slot: 9, State: paxos.State{Machine: "a"}},
 		{Node: 2, Slot: 8, State: paxos.State{Machine: "b"}}}
 	require.NoError(t, all.Check())
 	require.False(t, all.Level())
 	all[1].Slot = 9
-	require.ErrorContains(t, all.Check(), "want the same state on N1 and N2")
+	require.ErrorContains(t, all.Check(), "N1 and N2 have different states")
 	all[1].State = all[0].State
 	require.NoError(t, all.Check())
 	require.True(t, all.Level())
@@ -116,20 +115,18 @@ func TestReplicasDiffer(t *testing.T) {
 	require.Error(t, all.Check())
 }
 
-// TestNodesThatLeftMayBeBehind leaves out one that is no member any more, and keeps one that is.
-func TestNodesThatLeftMayBeBehind(t *testing.T) {
+func TestRemovedMembersAreNotCompared(t *testing.T) {
 	before := paxos.Voters{{Address: 1, Disk: 1}, {Address: 2, Disk: 2}, {Address: 3, Disk: 3}}
 	after := paxos.Voters{before[0], {Address: 1, From: 7}, before[1], before[2]}
 	all := Replicas{{Node: 1, Slot: 5, State: paxos.State{Voters: before}},
 		{Node: 2, Slot: 6, State: paxos.State{Voters: after}}, {Node: 3, Slot: 7, State: paxos.State{Voters: after}}}
-	require.Equal(t, all[1:], all.members())
-	require.Equal(t, all[:2], all[:2].members(), "N1 is a member up to slot 6")
-	require.Empty(t, Replicas(nil).members())
+	require.Equal(t, all[1:], all.onlyMembers())
+	require.Equal(t, all[:2], all[:2].onlyMembers(), "N1 is a member up to slot 6")
+	require.Empty(t, Replicas(nil).onlyMembers())
 }
 
-// TestAnswersThatLeaveTooEarly has a node answer before its disk is synced, and be killed. Only its
-// clients can tell.
-func TestAnswersThatLeaveTooEarly(t *testing.T) {
+// A node responds before its fsync, and is killed. Only the client history can show that.
+func TestResponseBeforeFsyncIsNotLinearizable(t *testing.T) {
 	noticed := 0
 	for seed := range uint64(20) {
 		c := newCluster(t, seed, 60, "answers")
@@ -145,26 +142,26 @@ func TestAnswersThatLeaveTooEarly(t *testing.T) {
 	assert.Greater(t, noticed, 5)
 }
 
-func TestARunThatIsRecordedInPartSaysSo(t *testing.T) {
+func TestTruncatedRecordingIsReportedAsPartial(t *testing.T) {
 	c := newCluster(t, 3, 60, "")
 	c.kills, c.limit = 0, 9000
 	c.run()
-	result, judged := merged(t, c.dir)
-	clean(t, result, judged)
+	result, validated := mergeAndValidate(t, c.dir)
+	requireNoViolation(t, result, validated)
 	assert.Contains(t, result.Partial, "ended early: the journal has reached its limit")
 	assert.Contains(t, result.String(), "only a part of the run")
 }
 
-func TestANetworkThatRepeatsMessagesIsNoViolation(t *testing.T) {
+func TestDuplicatedMessageEndsTraceWithoutViolation(t *testing.T) {
 	c := newCluster(t, 3, 60, "repeats")
 	c.kills = 0
 	c.run()
-	result, judged := merged(t, c.dir)
-	clean(t, result, judged)
-	assert.Contains(t, result.Partial, "the network repeats messages")
+	result, validated := mergeAndValidate(t, c.dir)
+	requireNoViolation(t, result, validated)
+	assert.Contains(t, result.Partial, "the network duplicates messages")
 }
 
-func TestJournalsThatAreNoRunAreRefused(t *testing.T) {
+func TestRejectsIncompleteOrMismatchedJournals(t *testing.T) {
 	c := newCluster(t, 3, 60, "")
 	c.run()
 	refused := func(want string) {
@@ -174,20 +171,40 @@ func TestJournalsThatAreNoRunAreRefused(t *testing.T) {
 	other, err := journal.Create(filepath.Join(c.dir, "N3"), journal.HeaderOf(&c.config, "another", 3, c.machine), 0)
 	require.NoError(t, err)
 	require.NoError(t, other.Close())
-	refused("want journals of one cluster, with the Cluster test")
+	refused("journal belongs to another cluster: its Cluster is another, but test in")
 	require.NoError(t, os.RemoveAll(filepath.Join(c.dir, "N3")))
 	c.nodes[2].disk.Slot = 9
 	c.start(c.nodes[2])
 	require.NoError(t, c.nodes[2].journal.Close())
-	refused("want journals from the founding on")
+	refused("recording must be enabled when the cluster is bootstrapped")
 	require.NoError(t, os.RemoveAll(filepath.Join(c.dir, "N3")))
-	refused("want the journals of all members, found none of N3")
+	refused("the journal of N3 is missing")
 	for _, left := range []string{"N1", "N2", "N4"} {
 		require.NoError(t, os.RemoveAll(filepath.Join(c.dir, left)))
 	}
-	refused("want journals, files that end in .journal, found none")
+	refused("directory contains no journals")
 	old, err := os.ReadFile("../../impl/journal/testdata/v2.journal")
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "old.journal"), old, 0o644))
-	refused("found one of version 2: only a program of its time can merge it")
+	refused("journal has version 2, but this program replays")
+}
+
+// The damage is found only after the merge has begun.
+func TestDamagedJournalIsError(t *testing.T) {
+	c := newCluster(t, 3, 60, "")
+	c.kills = 0
+	c.run()
+	files, err := filepath.Glob(filepath.Join(c.dir, "N2", "*"+journal.Suffix))
+	require.NoError(t, err)
+	require.Len(t, files, 1)
+	data, err := os.ReadFile(files[0])
+	require.NoError(t, err)
+	data[len(data)/2] ^= 0xff
+	require.NoError(t, os.WriteFile(files[0], data, 0o644))
+
+	_, err = Dir(c.dir, io.Discard, Options{})
+	require.ErrorContains(t, err, files[0])
+	steps, err := Alone(files[0], Options{})
+	require.ErrorContains(t, err, files[0])
+	require.Positive(t, steps)
 }

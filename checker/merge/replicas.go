@@ -12,16 +12,16 @@ import (
 // Replica is the state of a node at the end of its journals.
 type Replica struct {
 	Node  paxos.Address
-	Slot  paxos.Slot // the lowest that it had not executed
+	Slot  paxos.Slot // the first slot that it had not executed
 	State paxos.State
 }
 
 // Replicas are the members that were running at the end.
 type Replicas []Replica
 
-// members leaves out other nodes, which hear of no decisions. The most advanced node knows the
-// members.
-func (all Replicas) members() Replicas {
+// onlyMembers drops the nodes that are not members, since they receive no decisions. The most
+// advanced node knows the membership.
+func (all Replicas) onlyMembers() Replicas {
 	if len(all) == 0 {
 		return nil
 	}
@@ -30,7 +30,7 @@ func (all Replicas) members() Replicas {
 	return slices.DeleteFunc(slices.Clone(all), func(r Replica) bool { return !members.Has(r.Node) })
 }
 
-// Check finds two nodes with different states after the same slots.
+// Check returns an error if two nodes have different states after the same slots.
 func (all Replicas) Check() error {
 	first := map[paxos.Slot]*Replica{}
 	for i := range all {
@@ -38,7 +38,7 @@ func (all Replicas) Check() error {
 		if f := first[r.Slot]; f == nil {
 			first[r.Slot] = r
 		} else if !sameState(&f.State, &r.State) {
-			return fmt.Errorf("want the same state on %v and %v, as both have executed the slots below %d, found two",
+			return fmt.Errorf("%v and %v have different states after executing the slots below %d",
 				f.Node, r.Node, r.Slot)
 		}
 	}

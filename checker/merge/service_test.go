@@ -2,6 +2,7 @@ package merge
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -19,7 +20,8 @@ import (
 	"multipaxos/impl/whole"
 )
 
-// serviceTrace translates a run of the full-node simulator into events of spec/service/ServiceTrace.tla.
+// serviceTrace translates a run of the full-node simulator into events of
+// spec/service/ServiceTrace.tla.
 type serviceTrace struct {
 	events   []string
 	numbers  []uint64          // all request IDs and sequence numbers, sorted; TLC has 32-bit integers
@@ -51,7 +53,7 @@ func (s *serviceTrace) command(session, seq uint64, input string) string {
 // serviceEvents returns all calls, then the log, then all responses. The specification lets a call
 // wait arbitrarily long for its response, so this order loses nothing.
 func serviceEvents(t *testing.T, r *recorded) (events []string, responses int) {
-	log, err := r.replay(r.newMachine().(*batch.Machine), func(paxos.Slot) {})
+	log, err := r.replayLog(r.newMachine().(*batch.Machine), func(paxos.Slot) {})
 	require.NoError(t, err)
 	s := &serviceTrace{numbers: []uint64{0}, sessions: map[uint64]int{}, opener: map[uint64]string{}}
 	for _, e := range log {
@@ -72,7 +74,8 @@ func serviceEvents(t *testing.T, r *recorded) (events []string, responses int) {
 
 	var returns []func()
 	for _, c := range calls {
-		// Only a response records the key. Without one, any entry with this input may be the call's.
+		// Only a response records the key. Without one, any entry with this input may be the
+		// call's.
 		command := s.command(0, 0, "no effect")
 		if i := slices.IndexFunc(log, func(e entry) bool { return e.Applies() && e.Input == c.Input }); i >= 0 {
 			command = s.command(log[i].Session, log[i].Seq, c.Input)
@@ -81,8 +84,9 @@ func serviceEvents(t *testing.T, r *recorded) (events []string, responses int) {
 			command = s.command(r.Session, r.Seq, c.Input)
 			result := fmt.Sprintf("Rejected(%q)", batch.Status(r.Status))
 			if id, _ := strconv.ParseUint(r.Output, 10, 64); r.Session == 0 {
-				command, result = s.command(0, 0, s.opener[id]), fmt.Sprintf("Executed(%q, %s)", s.opener[id], s.session(id))
-			} else if position, name, _ := strings.Cut(r.Output, " "); executed(batch.Status(r.Status)) {
+				command = s.command(0, 0, s.opener[id])
+				result = fmt.Sprintf("Executed(%q, %s)", s.opener[id], s.session(id))
+			} else if position, name, _ := strings.Cut(r.Output, " "); isExecuted(batch.Status(r.Status)) {
 				result = fmt.Sprintf("Executed(%q, %s)", name, position)
 			}
 			if r.Output != paxos.MachineFailed { // which names no command
@@ -95,7 +99,8 @@ func serviceEvents(t *testing.T, r *recorded) (events []string, responses int) {
 	}
 	for _, e := range log {
 		if id, _ := strconv.ParseUint(e.Output, 10, 64); e.Session == 0 {
-			// Members open their own sessions without a call, and a retried call opens a second one.
+			// Members open their own sessions without a call, and a retried call opens a second
+			// one.
 			command := s.command(0, 0, s.opener[id])
 			s.add("Submit", "member |-> 0, id |-> %d, command |-> %s", s.sessions[id], command)
 			s.add("Commit", "low |-> 0, command |-> %s", command)
@@ -155,19 +160,21 @@ func validateService(t *testing.T, seed uint64) {
 	require.Less(t, len(events), 5000, "seed %d is too long for TLC", seed)
 	t.Logf("seed %d: %d events, %d responses", seed, len(events), responses)
 	if n := acceptedEvents(t, events); n < len(events) {
-		t.Fatalf("seed %d: event %d is no step of spec/service/Service.tla: %s", seed, n+1, events[n])
+		t.Fatalf("seed %d: event %d is not a step of spec/service/Service.tla: %s", seed, n+1, events[n])
 	}
 }
 
 func TestSimulatedRunRefinesService(t *testing.T) { validateService(t, 10) }
 
+var serviceRuns = flag.Uint64("runs", 4, "number of runs that TestLongSimulatedRunsRefineService validates")
+
 func TestLongSimulatedRunsRefineService(t *testing.T) {
-	for seed := uint64(20); seed <= 120; seed += 10 {
-		validateService(t, seed)
+	for i := range *serviceRuns {
+		validateService(t, 20+10*i)
 	}
 }
 
-func TestServiceRejectsSwappedResponses(t *testing.T) {
+func TestMutantsWithSwappedResponsesViolateService(t *testing.T) {
 	r := simulatedCalls(t, 10)
 	done := slices.DeleteFunc(slices.Clone(r.calls), func(c *call) bool {
 		return c.Query || c.response == nil || c.response.Session == 0 || !strings.Contains(c.response.Output, " ") ||

@@ -226,7 +226,7 @@ func TestStepThatDoesNotReplay(t *testing.T) {
 	j.Started(time.Now(), &d, true, &out)
 	require.NoError(t, j.Close())
 	_, err = Dir(dir)
-	assert.ErrorContains(t, err, "want the effects that the roles give")
+	assert.ErrorContains(t, err, "the recorded effects have checksum")
 	assert.ErrorAs(t, err, new(*Violation))
 }
 

@@ -1,10 +1,11 @@
-// Package tracetlc has TLC validate traces: is each event one step of spec/MultiPaxos.tla?
+// Package tracetlc validates traces with TLC: each event must be one step of spec/MultiPaxos.tla.
+// It is an implementation detail.
 //
-// It is slow, and independent of package refine, which compares traces with a model in Go. Here TLC
-// evaluates the specification itself. The packages share the reader of traces and the names of
+// It is slow, but independent of package refine, which compares traces with a model in Go. Here TLC
+// evaluates the specification itself. The packages share only the trace reader and the names of
 // conjuncts. [Compare] applies both, and fails if they disagree.
 //
-// # How
+// # Method
 //
 // A trace is cut into segments. Each segment is written as TLA+: the state of all nodes, disks and
 // messages at its start, and the events with their changes. spec/Trace.tla has TLC take the events
@@ -17,12 +18,12 @@
 // A verdict names the first wrong event, and the first conjunct that fails, in this order: fate,
 // action, acceptor, replica, leader, scout, commanders, requester, bootstrap, seed, disk, msgs,
 // answers, step invariants, invariants. TLC checks invariants at the end of a segment. If one
-// fails, TLC judges the segment again, event by event.
+// fails, the segment is checked again, event by event.
 //
 // # Names
 //
-// TLC's numbers end at 2^31-1, so clients, addresses and disks get small ones. A command is its
-// client and sequence number. If it occurs with another input, it gets a client that no state of
-// the specification has. A machine is the sequence of its commands. The trace's decisions are
-// executed here, to know the right snapshots and outputs.
+// TLC's integers end at 2^31-1, so clients, nodes and disks are renumbered. A command is its client
+// and sequence number. If it occurs with a second input, it gets a client that no state of the
+// specification has. A state machine is the sequence of its commands. This package executes the
+// trace's decisions to obtain the correct snapshots and outputs.
 package tracetlc

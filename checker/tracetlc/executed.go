@@ -8,31 +8,30 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// executed is what executing the decisions of a trace leads to. In the spec a machine is the
-// sequence of the commands that it executed; in a trace it is a snapshot, and a session holds an
-// output. So the decisions are executed here once more: a snapshot or an output is right when it is
-// the one found here.
+// execution is the result of executing a trace's decisions. In the specification a state machine is
+// the sequence of its executed commands, whereas a trace has snapshots and outputs. Those are
+// correct if they equal the ones computed here.
 //
-// The decision of a slot is the first that the trace tells of; a second one breaks Agreement in
-// TLC's judgement. A machine of another name than bank and kv cannot be executed: there the first
-// snapshot and the first output that the trace shows of a slot stand for the right ones.
-type executed struct {
-	machine  paxos.Machine // nil: of another name
-	log      map[paxos.Slot]paxos.Proposal
-	slot     paxos.Slot // the lowest not executed
-	commands []trace.Request
-	count    []int // how many of commands are executed below the slot
-	sessions paxos.Sessions
-	remember int                   // see paxos.Config.Sessions
-	texts    map[paxos.Slot]string // snapshots, with all slots below executed
-	outputs  map[paxos.Slot]string
+// A slot's decision is the first that the trace shows; TLC reports a different one as a violation
+// of Agreement. An unknown state machine cannot be executed. For it, the first snapshot and output
+// that the trace shows for a slot count as correct.
+type execution struct {
+	machine     paxos.Machine // nil if the state machine is unknown
+	log         map[paxos.Slot]paxos.Proposal
+	slot        paxos.Slot // the first slot not yet executed
+	commands    []trace.Request
+	count       []int // count[s] is the number of commands executed below slot s
+	sessions    paxos.Sessions
+	maxSessions int                   // see paxos.Config.Sessions
+	snapshots   map[paxos.Slot]string // the snapshot after all lower slots
+	outputs     map[paxos.Slot]string
 }
 
-func newExecuted(machine string, sessions int) *executed {
-	x := &executed{
+func newExecuted(machine string, sessions int) *execution {
+	x := &execution{
 		log: map[paxos.Slot]paxos.Proposal{}, slot: 1, count: []int{0, 0},
-		remember: cmp.Or(sessions, paxos.DefaultSessions),
-		texts:    map[paxos.Slot]string{0: ""}, outputs: map[paxos.Slot]string{},
+		maxSessions: cmp.Or(sessions, paxos.DefaultSessions),
+		snapshots:   map[paxos.Slot]string{0: ""}, outputs: map[paxos.Slot]string{},
 	}
 	if known, err := refine.MachineOf(machine); err == nil {
 		x.machine = known()
@@ -40,8 +39,8 @@ func newExecuted(machine string, sessions int) *executed {
 	return x
 }
 
-// decide notes a decision, and executes the log as far as it is known.
-func (x *executed) decide(slot paxos.Slot, p paxos.Proposal) {
+// decide records a decision, and executes the log as far as it is known.
+func (x *execution) decide(slot paxos.Slot, p paxos.Proposal) {
 	if _, ok := x.log[slot]; ok || slot == 0 {
 		return
 	}
@@ -51,36 +50,36 @@ func (x *executed) decide(slot paxos.Slot, p paxos.Proposal) {
 		x.slot++
 		x.count = append(x.count, len(x.commands))
 		if x.machine != nil {
-			x.texts[x.slot] = x.machine.Snapshot()
+			x.snapshots[x.slot] = x.machine.Snapshot()
 		}
 	}
 }
 
-func (x *executed) execute(p paxos.Proposal) {
+func (x *execution) execute(p paxos.Proposal) {
 	if p.ClientID == 0 || x.sessions.Executed(p.ClientID, p.Seq) {
 		return
 	}
 	x.sessions.Put(paxos.Session{ClientID: p.ClientID, Seq: p.Seq, Slot: x.slot})
-	x.sessions.Keep(x.remember)
+	x.sessions.Keep(x.maxSessions)
 	x.commands = append(x.commands, trace.Request{Client: p.ClientID, Seq: p.Seq})
 	if x.machine != nil {
 		x.outputs[x.slot] = x.machine.Apply(p.Input)
 	}
 }
 
-// below returns how many commands are executed below a slot, if that is known.
-func (x *executed) below(slot paxos.Slot) (int, bool) {
+// commandsBelow returns how many commands are executed below a slot, if that is known.
+func (x *execution) commandsBelow(slot paxos.Slot) (int, bool) {
 	if slot > x.slot {
 		return 0, false
 	}
 	return x.count[slot], true
 }
 
-// snapshot reports whether text is the machine's snapshot below a slot.
-func (x *executed) snapshot(slot paxos.Slot, text string) bool {
-	right, ok := x.texts[slot]
+// isSnapshot reports whether text is the machine's snapshot below a slot.
+func (x *execution) isSnapshot(slot paxos.Slot, text string) bool {
+	right, ok := x.snapshots[slot]
 	if !ok && (x.machine == nil || slot == 1) {
-		x.texts[slot], right = text, text
+		x.snapshots[slot], right = text, text
 		if x.machine != nil && x.machine.Restore(text) != nil {
 			x.machine = nil
 		}
@@ -88,8 +87,8 @@ func (x *executed) snapshot(slot paxos.Slot, text string) bool {
 	return text == right
 }
 
-// output reports whether text is the output of the command in a slot.
-func (x *executed) output(slot paxos.Slot, text string) bool {
+// isOutput reports whether text is the output of the command in a slot.
+func (x *execution) isOutput(slot paxos.Slot, text string) bool {
 	right, ok := x.outputs[slot]
 	if !ok && x.machine == nil {
 		x.outputs[slot], right = text, text

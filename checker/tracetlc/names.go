@@ -15,57 +15,58 @@ import (
 // rank, and the k-th disk of node n to n plus k-1 times the number of nodes, as in the
 // specification.
 type names struct {
-	nodes     []paxos.Address
-	clients   map[paxos.ClientID]uint64
-	disks     map[paxos.DiskID]uint64
-	formatted map[paxos.Address]uint64 // how many disks each node has started on
-	inputs    map[trace.Request]string // of each command, as it was first asked for
-	strange   uint64                   // disks that no node started on
-	forged    uint64                   // commands with another input than they had
-	maxSeq    uint64
-	lives     map[life]uint64           // the number before the first of a life
-	last      map[paxos.ClientID]uint64 // the highest number
-	err       error                     // the first number that TLC cannot count to
-	reads     map[reading]uint64        // the how-manieth read of its node it is
-	begun     map[paxos.Address]uint64  // how many reads each node began
-	ordered   bool                      // clients keep their numbers, as the order counts in which they are forgotten
+	nodes        []paxos.Address
+	clients      map[paxos.ClientID]uint64
+	disks        map[paxos.DiskID]uint64
+	formatted    map[paxos.Address]uint64 // how many disks each node has started on
+	inputs       map[trace.Request]string // the first input seen for each command
+	unknownDisks uint64                   // the number of disks that no node started on
+	forged       uint64                   // the number of commands seen with a second input
+	maxSeq       uint64
+	lifetimes    map[lifetime]uint64       // the offset of each lifetime's sequence numbers
+	last         map[paxos.ClientID]uint64 // each client's highest renumbered sequence number
+	err          error                     // reports the first number that is too large for TLC
+	reads        map[reading]uint64        // the position of each read among its node's
+	begun        map[paxos.Address]uint64  // how many reads each node began
+	ordered      bool                      // keep client IDs, because session expiry depends on their order
 }
 
 func newNames(nodes []paxos.Address) *names {
 	return &names{
 		nodes: nodes, clients: map[paxos.ClientID]uint64{}, disks: map[paxos.DiskID]uint64{},
 		formatted: map[paxos.Address]uint64{},
-		inputs:    map[trace.Request]string{{}: ""}, lives: map[life]uint64{}, last: map[paxos.ClientID]uint64{},
+		inputs:    map[trace.Request]string{{}: ""}, lifetimes: map[lifetime]uint64{},
+		last:  map[paxos.ClientID]uint64{},
 		reads: map[reading]uint64{}, begun: map[paxos.Address]uint64{},
 	}
 }
 
-// strangers are the numbers of clients, nodes and disks that only a broken trace has.
-const strangers = 1 << 20
+// firstUnknown is the first number for clients, nodes and disks that only an invalid trace has.
+const firstUnknown = 1 << 20
 
 // number writes n. TLC's integers have 32 bits.
 func (t *names) number(n uint64) string {
 	if n >= math.MaxInt32 && t.err == nil {
-		t.err = fmt.Errorf("want numbers below %d, for TLC counts no further, found %d", math.MaxInt32, n)
+		t.err = fmt.Errorf("number %d is too large for TLC's 32-bit integers", n)
 	}
 	return strconv.FormatUint(n, 10)
 }
 
-// life is a client in one life of its node. Real nodes count their lives in the high 32 bits of
-// sequence numbers.
-type life struct {
+// A lifetime is a client during one lifetime of its node's process. Real nodes count their starts
+// in the high 32 bits of sequence numbers.
+type lifetime struct {
 	client paxos.ClientID
 	number uint64
 }
 
-// seq returns a small sequence number. The numbers of a later life follow those of the earlier
+// seq returns a small sequence number. The numbers of a later lifetime follow those of the earlier
 // ones.
 func (t *names) seq(c paxos.ClientID, seq uint64) uint64 {
-	of := life{c, seq >> 32}
-	first, ok := t.lives[of]
+	of := lifetime{c, seq >> 32}
+	first, ok := t.lifetimes[of]
 	if !ok && of.number > 0 {
 		first = t.last[c]
-		t.lives[of] = first
+		t.lifetimes[of] = first
 	}
 	seq = first + seq&math.MaxUint32
 	t.last[c] = max(t.last[c], seq)
@@ -79,8 +80,8 @@ type reading struct {
 	number uint64
 }
 
-// begin notes that node a begins a read. A number that is used again keeps its name.
-func (t *names) begin(a paxos.Address, number uint64) {
+// beginRead records that node a begins a read. A reused number keeps its name.
+func (t *names) beginRead(a paxos.Address, number uint64) {
 	if of := (reading{a, number}); t.reads[of] == 0 {
 		t.begun[a]++
 		t.reads[of] = t.begun[a]
@@ -91,12 +92,12 @@ func (t *names) begin(a paxos.Address, number uint64) {
 func (t *names) read(a paxos.Address, number uint64) string {
 	known := t.reads[reading{a, number}]
 	if known == 0 && number != 0 {
-		known = strangers // no node reads with it
+		known = firstUnknown // no node reads with it
 	}
 	return t.number(known)
 }
 
-// address writes an address. Strangers come after the nodes.
+// address writes a node ID. Unknown nodes are numbered after the known ones.
 func (t *names) address(a paxos.Address) string {
 	if a == 0 {
 		return "0"
@@ -120,8 +121,8 @@ func (t *names) client(c paxos.ClientID) string {
 	return t.number(t.clients[c])
 }
 
-// format names the disk with which node a starts.
-func (t *names) format(a paxos.Address, d paxos.DiskID) {
+// assignDisk assigns a number to the disk on which node a starts.
+func (t *names) assignDisk(a paxos.Address, d paxos.DiskID) {
 	if t.disks[d] == 0 {
 		i, _ := slices.BinarySearch(t.nodes, a)
 		t.disks[d] = uint64(i+1) + t.formatted[a]*uint64(len(t.nodes))
@@ -134,14 +135,14 @@ func (t *names) disk(d paxos.DiskID) string {
 		return "0"
 	}
 	if t.disks[d] == 0 {
-		t.strange++
-		t.disks[d] = strangers + t.strange
+		t.unknownDisks++
+		t.disks[d] = firstUnknown + t.unknownDisks
 	}
 	return strconv.FormatUint(t.disks[d], 10)
 }
 
-// most returns the largest count.
-func most[K comparable](counts map[K]uint64) uint64 {
+// maxCount returns the largest count.
+func maxCount[K comparable](counts map[K]uint64) uint64 {
 	return slices.Max(append(slices.Collect(maps.Values(counts)), 0))
 }
 
@@ -161,7 +162,7 @@ func (t *names) commandParts(c paxos.ClientID, seq uint64, input string) string 
 		t.inputs[q] = input
 	case first != input:
 		t.forged++
-		return strconv.FormatUint(strangers+t.forged, 10) + ", " + t.number(seq)
+		return strconv.FormatUint(firstUnknown+t.forged, 10) + ", " + t.number(seq)
 	}
 	return t.client(c) + ", " + t.number(seq)
 }

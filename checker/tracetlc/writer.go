@@ -13,34 +13,35 @@ import (
 // writer writes the events of one trace, and the states in which segments start.
 type writer struct {
 	*names
-	executed *executed
-	trace    int           // its number in the module
-	node     paxos.Address // whose state is written
-	base     int           // of the segment: the number of commands that every node has executed, which are not written
-	low      paxos.Slot    // of the segment: the log that it shares begins here
+	executed *execution
+	trace    int           // the trace's number in the module
+	node     paxos.Address // the node whose state is being written
+	base     int           // the segment's number of commands that all nodes have executed; these are omitted
+	low      paxos.Slot    // the first slot of the log that the segment refers to
 }
 
 // decisions and votes write tables by slot. They refer to the log where they can: a segment starts
 // with many entries.
 func (w *writer) decisions(entries paxos.Slots[paxos.Proposal]) string {
-	return runs(w, entries, w.proposal, func(slot paxos.Slot, p paxos.Proposal) (string, bool) {
-		return fmt.Sprintf("Slots(Log%d, ", w.trace), w.logged(slot, p)
+	return compressRuns(w, entries, w.proposal, func(slot paxos.Slot, p paxos.Proposal) (string, bool) {
+		return fmt.Sprintf("Slots(Log%d, ", w.trace), w.isLogged(slot, p)
 	})
 }
 
 func (w *writer) votes(entries paxos.Slots[paxos.Vote]) string {
-	return runs(w, entries, w.vote, func(slot paxos.Slot, v paxos.Vote) (string, bool) {
-		return fmt.Sprintf("Votes(Log%d, %s, ", w.trace, w.ballotParts(v.BallotNum)), w.logged(slot, v.Proposal)
+	return compressRuns(w, entries, w.vote, func(slot paxos.Slot, v paxos.Vote) (string, bool) {
+		return fmt.Sprintf("Votes(Log%d, %s, ", w.trace, w.ballotParts(v.BallotNum)), w.isLogged(slot, v.Proposal)
 	})
 }
 
-func (w *writer) logged(slot paxos.Slot, p paxos.Proposal) bool {
+func (w *writer) isLogged(slot paxos.Slot, p paxos.Proposal) bool {
 	decided, ok := w.executed.log[slot]
 	return ok && w.low <= slot && slot < w.executed.slot && decided == p
 }
 
-// runs writes each run of adjacent slots with the same short text as that text and both ends.
-func runs[T any](w *writer, entries paxos.Slots[T], value func(T) string,
+// compressRuns writes each run of adjacent slots with the same short text as that text and both
+// ends.
+func compressRuns[T any](w *writer, entries paxos.Slots[T], value func(T) string,
 	short func(paxos.Slot, T) (string, bool)) string {
 	var parts []string
 	var open string
@@ -76,7 +77,7 @@ func (w *writer) event(e *trace.Event, before trace.State, changed bool) string 
 		quote(e.Action), w.address(e.Node))}
 	w.cause(&r, e)
 	if changed {
-		// equal to none
+		// This value equals no message.
 		r.add("message", "<<"+w.message(e.Message.Envelope)+", "+w.number(uint64(e.Message.Config))+">>")
 	}
 	if len(e.Writes) > 0 {
@@ -106,14 +107,14 @@ func (w *writer) cause(r *record, e *trace.Event) {
 	case e.Command != nil:
 		r.add("command", w.command(e.Command.Client, e.Command.Seq, e.Command.Input))
 	case e.Timer != nil && e.Timer.Slot != 0:
-		r.add("slot", w.number(uint64(min(e.Timer.Slot, math.MaxInt32-1)))) // where it is less, there is no Commander
+		r.add("slot", w.number(uint64(min(e.Timer.Slot, math.MaxInt32-1)))) // no Commander has a slot that high
 	case e.Timer != nil && e.Timer.Request != (trace.Request{}):
 		q := e.Timer.Request
 		r.add("request", w.command(q.Client, q.Seq, w.inputOf(q)))
 	case e.Member != 0:
 		r.add("member", w.address(e.Member))
 	case e.Read != 0:
-		w.begin(e.Node, e.Read)
+		w.beginRead(e.Node, e.Read)
 		r.add("number", w.read(e.Node, e.Read))
 	case e.Durable != nil:
 		r.add("durable", w.durable(e.Durable))
@@ -136,7 +137,7 @@ func (w *writer) copies(ids []uint64) string {
 	return table(pairs)
 }
 
-// sent writes the messages of a step. A crash may have kept some from leaving.
+// sent writes the messages of a step. A crash may have prevented some from being sent.
 func (w *writer) sent(r *record, e *trace.Event) {
 	if len(e.Sent) == 0 && e.Left == 0 {
 		return
@@ -150,14 +151,14 @@ func (w *writer) sent(r *record, e *trace.Event) {
 		r.add("unsent", table(pairs[left:]))
 	}
 	r.add("last", w.number(lastID(e)))
-	if n := batch(e.Sent); n > 0 {
+	if n := catchupLength(e.Sent); n > 0 {
 		r.add("batch", w.number(n))
 	}
 }
 
-// batch returns how many slots an answer covers if its size ended it early. The specification has
-// no sizes.
-func batch(sent []trace.Message) uint64 {
+// catchupLength returns how many slots a catch-up response covers if its size limit ended it early,
+// or 0. The specification has no sizes.
+func catchupLength(sent []trace.Message) uint64 {
 	var first, end paxos.Slot
 	size := 0
 	tell := func(slot paxos.Slot, p paxos.Proposal) {
@@ -185,8 +186,8 @@ func batch(sent []trace.Message) uint64 {
 	return uint64(end - first)
 }
 
-// lastID returns the highest id of the sent messages. It returns 0, which TLC refuses, if the ids
-// do not rise or too many messages left.
+// lastID returns the highest ID of the sent messages. It returns 0, which TLC rejects, if the IDs
+// do not increase or e.Left is out of range.
 func lastID(e *trace.Event) (last uint64) {
 	for _, m := range e.Sent {
 		if m.ID <= last {
@@ -203,24 +204,24 @@ func lastID(e *trace.Event) (last uint64) {
 // changes writes the step's changes of the roles.
 func (w *writer) changes(before, after trace.State) string {
 	var r record
-	change(&r, "acceptor", before.Acceptor, after.Acceptor, w.acceptor)
-	change(&r, "replica", before.Replica, after.Replica, w.replica)
-	change(&r, "leader", before.Leader, after.Leader, w.leader)
-	change(&r, "scout", before.Scout, after.Scout, w.scout)
+	addRoleChange(&r, "acceptor", before.Acceptor, after.Acceptor, w.acceptor)
+	addRoleChange(&r, "replica", before.Replica, after.Replica, w.replica)
+	addRoleChange(&r, "leader", before.Leader, after.Leader, w.leader)
+	addRoleChange(&r, "scout", before.Scout, after.Scout, w.scout)
 	r.addIf("commanders", patch(w.names, before.Commanders, after.Commanders, w.commander))
 	if !slices.Equal(before.Requesters, after.Requesters) {
 		r.add("requester", w.requests(after.Requesters))
 	}
-	change(&r, "bootstrap", before.Bootstrap, after.Bootstrap, w.bootstrap)
-	change(&r, "seed", before.Seed, after.Seed, w.seed)
+	addRoleChange(&r, "bootstrap", before.Bootstrap, after.Bootstrap, w.bootstrap)
+	addRoleChange(&r, "seed", before.Seed, after.Seed, w.seed)
 	if r == nil {
 		return ""
 	}
 	return r.String()
 }
 
-// change adds the changes of a role.
-func change[R any](r *record, name string, before, after *R, fields func(before, after *R) record) {
+// addRoleChange adds the changes of a role.
+func addRoleChange[R any](r *record, name string, before, after *R, fields func(before, after *R) record) {
 	switch {
 	case after == nil && before != nil:
 		r.add(name, "None")
@@ -231,23 +232,23 @@ func change[R any](r *record, name string, before, after *R, fields func(before,
 	}
 }
 
-// old returns a role before the step, or an empty one if it is new.
-func old[R any](role *R) (before *R, isNew bool) {
+// roleBefore returns a role before the step, or an empty one if it is new.
+func roleBefore[R any](role *R) (before *R, isNew bool) {
 	if role == nil {
 		return new(R), true
 	}
 	return role, false
 }
 
-// one adds a field of a new role, or one that changed.
-func (r *record) one(isNew bool, name, before, after string) {
+// addIfChanged adds a field of a new role, or one that changed.
+func (r *record) addIfChanged(isNew bool, name, before, after string) {
 	if isNew || before != after {
 		r.add(name, after)
 	}
 }
 
-// many adds a table: the whole table of a new role, else its changes.
-func many[T comparable](w *writer, r *record, isNew bool, name string, before, after paxos.Slots[T],
+// addTableChange adds a table: the whole table of a new role, else its changes.
+func addTableChange[T comparable](w *writer, r *record, isNew bool, name string, before, after paxos.Slots[T],
 	text func(T) string, whole func(paxos.Slots[T]) string) {
 	if isNew {
 		r.add(name, whole(after))
@@ -259,30 +260,30 @@ func many[T comparable](w *writer, r *record, isNew bool, name string, before, a
 func (w *writer) slot(s paxos.Slot) string { return w.number(uint64(s)) }
 
 func (w *writer) acceptor(before, after *paxos.Acceptor) (r record) {
-	was, isNew := old(before)
-	r.one(isNew, "ballotNum", w.ballot(was.BallotNum), w.ballot(after.BallotNum))
-	r.one(isNew, "first", w.slot(was.First), w.slot(after.First))
-	r.one(isNew, "decided", w.slot(was.Decided), w.slot(after.Decided))
-	many(w, &r, isNew, "accepted", was.Accepted, after.Accepted, w.vote, w.votes)
+	was, isNew := roleBefore(before)
+	r.addIfChanged(isNew, "ballotNum", w.ballot(was.BallotNum), w.ballot(after.BallotNum))
+	r.addIfChanged(isNew, "first", w.slot(was.First), w.slot(after.First))
+	r.addIfChanged(isNew, "decided", w.slot(was.Decided), w.slot(after.Decided))
+	addTableChange(w, &r, isNew, "accepted", was.Accepted, after.Accepted, w.vote, w.votes)
 	return r
 }
 
 func (w *writer) replica(before, after *paxos.Replica) (r record) {
-	was, isNew := old(before)
-	r.one(isNew, "slot", w.slot(was.Slot), w.slot(after.Slot))
-	r.one(isNew, "nextSlot", w.slot(was.NextSlot), w.slot(after.NextSlot))
-	r.one(isNew, "first", w.slot(was.First), w.slot(after.First))
-	r.one(isNew, "leader", w.address(was.Leader), w.address(after.Leader))
-	many(w, &r, isNew, "proposals", was.Proposals, after.Proposals, w.proposal, w.decisions)
-	many(w, &r, isNew, "decisions", was.Decisions, after.Decisions, w.proposal, w.decisions)
-	r.one(isNew, "reading", w.read(w.node, was.Reading), w.read(w.node, after.Reading))
-	r.one(isNew, "told", w.told(was.Told), w.told(after.Told))
-	r.one(isNew, "voters", w.voters(was.Voters), w.voters(after.Voters))
+	was, isNew := roleBefore(before)
+	r.addIfChanged(isNew, "slot", w.slot(was.Slot), w.slot(after.Slot))
+	r.addIfChanged(isNew, "nextSlot", w.slot(was.NextSlot), w.slot(after.NextSlot))
+	r.addIfChanged(isNew, "first", w.slot(was.First), w.slot(after.First))
+	r.addIfChanged(isNew, "leader", w.address(was.Leader), w.address(after.Leader))
+	addTableChange(w, &r, isNew, "proposals", was.Proposals, after.Proposals, w.proposal, w.decisions)
+	addTableChange(w, &r, isNew, "decisions", was.Decisions, after.Decisions, w.proposal, w.decisions)
+	r.addIfChanged(isNew, "reading", w.read(w.node, was.Reading), w.read(w.node, after.Reading))
+	r.addIfChanged(isNew, "told", w.told(was.Told), w.told(after.Told))
+	r.addIfChanged(isNew, "voters", w.voters(was.Voters), w.voters(after.Voters))
 	if isNew {
 		r.add("sessions", table(w.sessions(nil, after.Sessions)))
 	} else if !slices.Equal(was.Sessions, after.Sessions) {
 		r.add("sessions", "[put |-> "+table(w.sessions(was.Sessions, after.Sessions))+
-			", drop |-> "+w.forgotten(was.Sessions, after.Sessions)+"]")
+			", drop |-> "+w.expiredSessions(was.Sessions, after.Sessions)+"]")
 	}
 	return r
 }
@@ -297,7 +298,7 @@ func (w *writer) sessions(before, after paxos.Sessions) (pairs []string) {
 	return pairs
 }
 
-func (w *writer) forgotten(before, after paxos.Sessions) string {
+func (w *writer) expiredSessions(before, after paxos.Sessions) string {
 	var items []string
 	for _, s := range before {
 		if after.Of(s.ClientID) == (paxos.Session{}) {
@@ -308,32 +309,32 @@ func (w *writer) forgotten(before, after paxos.Sessions) string {
 }
 
 func (w *writer) leader(before, after *paxos.Leader) (r record) {
-	was, isNew := old(before)
-	r.one(isNew, "ballotNum", w.ballot(was.BallotNum), w.ballot(after.BallotNum))
-	r.one(isNew, "active", truth(was.Active), truth(after.Active))
-	many(w, &r, isNew, "proposals", was.Proposals, after.Proposals, w.proposal, w.decisions)
+	was, isNew := roleBefore(before)
+	r.addIfChanged(isNew, "ballotNum", w.ballot(was.BallotNum), w.ballot(after.BallotNum))
+	r.addIfChanged(isNew, "active", tlaBool(was.Active), tlaBool(after.Active))
+	addTableChange(w, &r, isNew, "proposals", was.Proposals, after.Proposals, w.proposal, w.decisions)
 	return r
 }
 
-func truth(b bool) string { return strings.ToUpper(fmt.Sprint(b)) }
+func tlaBool(b bool) string { return strings.ToUpper(fmt.Sprint(b)) }
 
 func (w *writer) scout(before, after *paxos.Scout) (r record) {
-	was, isNew := old(before)
-	r.one(isNew, "ballotNum", w.ballot(was.BallotNum), w.ballot(after.BallotNum))
-	r.one(isNew, "promised", w.set(was.Promised), w.set(after.Promised))
-	many(w, &r, isNew, "acceptedProposals", was.AcceptedProposals, after.AcceptedProposals, w.vote, w.votes)
+	was, isNew := roleBefore(before)
+	r.addIfChanged(isNew, "ballotNum", w.ballot(was.BallotNum), w.ballot(after.BallotNum))
+	r.addIfChanged(isNew, "promised", w.set(was.Promised), w.set(after.Promised))
+	addTableChange(w, &r, isNew, "acceptedProposals", was.AcceptedProposals, after.AcceptedProposals, w.vote, w.votes)
 	return r
 }
 
 func (w *writer) bootstrap(before, after *paxos.Bootstrap) (r record) {
-	was, isNew := old(before)
-	r.one(isNew, "peer", w.address(was.Peer), w.address(after.Peer))
-	many(w, &r, isNew, "decisions", was.Decisions, after.Decisions, w.proposal, w.decisions)
+	was, isNew := roleBefore(before)
+	r.addIfChanged(isNew, "peer", w.address(was.Peer), w.address(after.Peer))
+	addTableChange(w, &r, isNew, "decisions", was.Decisions, after.Decisions, w.proposal, w.decisions)
 	return r
 }
 
 func (w *writer) seed(before, after *paxos.Seed) (r record) {
-	was, isNew := old(before)
-	r.one(isNew, "disks", w.asked(was.Disks), w.asked(after.Disks))
+	was, isNew := roleBefore(before)
+	r.addIfChanged(isNew, "disks", w.seedDisks(was.Disks), w.seedDisks(after.Disks))
 	return r
 }

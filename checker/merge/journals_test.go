@@ -10,7 +10,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-func TestOrderOfLives(t *testing.T) {
+func TestJournalsAreSortedByDiskAndClock(t *testing.T) {
 	for name, want := range map[string][]struct {
 		disk            paxos.DiskID
 		number, seconds int
@@ -19,14 +19,14 @@ func TestOrderOfLives(t *testing.T) {
 		"an earlier disk returns": {{2, 1, 10}, {1, 1, 20}, {2, 2, 30}, {1, 2, 40}},
 		"the clock is set back":   {{2, 1, 10}, {2, 2, 40}, {2, 3, 20}, {1, 1, 30}},
 	} {
-		var lives []life
+		var lifetimes []lifetime
 		for i, l := range want {
-			lives = append(lives, life{path: string(rune('a' + i)), disk: l.disk, number: uint64(l.number),
+			lifetimes = append(lifetimes, lifetime{path: string(rune('a' + i)), disk: l.disk, number: uint64(l.number),
 				started: time.Unix(int64(l.seconds), 0)})
 		}
-		slices.Reverse(lives)
-		inOrder(lives)
-		for i, l := range lives {
+		slices.Reverse(lifetimes)
+		sortLifetimes(lifetimes)
+		for i, l := range lifetimes {
 			require.Equal(t, string(rune('a'+i)), l.path, name)
 		}
 	}

@@ -1,0 +1,181 @@
+package merge
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"multipaxos/impl/journal"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/wire"
+)
+
+// A lifetime is one run of a node's process, from its start to its end. It has one journal.
+type lifetime struct {
+	path    string
+	started time.Time    // read from the node's clock, which may have been set back
+	disk    paxos.DiskID // the disk that the node started from
+	number  uint64       // counts the starts from this disk; 0 if unknown
+	slot    paxos.Slot   // the slot of the disk's checkpoint, or 0
+
+	contacts []paxos.Address // see paxos.Config
+}
+
+// sortLifetimes sorts the lifetimes of a node. Their numbers order the lifetimes on one disk. Only
+// the clock can order those on different disks, which interleave if an earlier disk returns.
+func sortLifetimes(lifetimes []lifetime) {
+	slices.SortFunc(lifetimes, func(a, b lifetime) int {
+		return cmp.Or(cmp.Compare(a.disk, b.disk), cmp.Compare(a.number, b.number), a.started.Compare(b.started),
+			cmp.Compare(a.path, b.path))
+	})
+	// If the clock was set back while a disk was in use, its lifetimes stay together.
+	for rest := lifetimes; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && rest[n].disk == rest[0].disk {
+			n++
+		}
+		if !slices.IsSortedFunc(rest[:n], byClock) {
+			for i := range n {
+				rest[i].started = rest[0].started
+			}
+		}
+		rest = rest[n:]
+	}
+	slices.SortStableFunc(lifetimes, byClock)
+}
+
+func byClock(a, b lifetime) int { return a.started.Compare(b.started) }
+
+// journals are the journals of a cluster.
+type journals struct {
+	header    journal.Header // the first header read; all agree except in Node, Life, Contacts and Initial
+	lifetimes [paxos.MaxAddress + 1][]lifetime
+	files     int
+	bytes     int64
+
+	initial map[startID]string // Header.Initial of each start that was to bootstrap the cluster
+}
+
+// startID identifies the first record of a journal.
+type startID struct {
+	disk paxos.DiskID
+	at   int64
+}
+
+func startOf(r *journal.Record) startID { return startID{r.Durable.Disk, r.At.UnixNano()} }
+
+// nodes returns the initial members, and all nodes that have journals or occur in their contacts.
+func (all *journals) nodes() []paxos.Address {
+	nodes := paxos.AddressesOf(all.header.Members...)
+	for a, lifetimes := range all.lifetimes {
+		if len(lifetimes) > 0 {
+			nodes = nodes.With(paxos.Address(a))
+		}
+		for _, l := range lifetimes {
+			nodes |= paxos.AddressesOf(l.contacts...)
+		}
+	}
+	return nodes.List()
+}
+
+// findJournals collects the journals in a directory and its subdirectories.
+func findJournals(dir string) (*journals, error) {
+	all := &journals{initial: map[startID]string{}}
+	first := ""
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() || !strings.HasSuffix(path, journal.Suffix) {
+			return err
+		}
+		info, err := entry.Info()
+		if err != nil {
+			return err
+		}
+		h, start, err := readStart(path)
+		if err != nil {
+			return err
+		}
+		node, number, contacts, initial := h.Node, h.Life, h.Contacts, h.Initial
+		if h.Node, h.Life, h.Contacts = 0, 0, nil; all.files == 0 {
+			all.header, first = h, path
+		}
+		if start.Founds { // only the node that bootstraps knows the initial state
+			all.initial[startOf(&start)] = initial
+		}
+		h.Initial = all.header.Initial
+		if field, want, got := headerDifference(all.header, h); field != "" {
+			return fmt.Errorf("%s: journal belongs to another cluster: its %s is %v, but %v in %s",
+				path, field, got, want, first)
+		}
+		all.files++
+		all.bytes += info.Size()
+		if start.Durable != nil {
+			all.lifetimes[node] = append(all.lifetimes[node],
+				lifetime{path, start.At, start.Durable.Disk, number, start.Durable.Slot, contacts})
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if all.files == 0 {
+		return nil, fmt.Errorf("%s: directory contains no journals (*%s)", dir, journal.Suffix)
+	}
+	for _, lifetimes := range all.lifetimes {
+		sortLifetimes(lifetimes)
+		if len(lifetimes) > 0 && lifetimes[0].slot > 0 {
+			return nil, fmt.Errorf("%s: the node's first journal starts from a checkpoint at slot %d: "+
+				"recording must be enabled when the cluster is bootstrapped", lifetimes[0].path, lifetimes[0].slot)
+		}
+	}
+	return all, nil
+}
+
+// readStart returns the header and the first record of a journal. That record is the node's start,
+// or empty if the node was killed before it was written.
+func readStart(path string) (h journal.Header, first journal.Record, err error) {
+	r, err := journal.Open(path)
+	if err != nil {
+		return h, first, err
+	}
+	defer func() { _ = r.Close() }()
+	h = r.Header()
+	if h.Version < wire.Version {
+		return h, first, fmt.Errorf("%s: journal has version %d, but this program replays version %d: "+
+			"use the release that wrote it", path, h.Version, wire.Version)
+	}
+	if h.Node == 0 || h.Node > paxos.MaxAddress {
+		return h, first, fmt.Errorf("%s: node ID %v is out of range N1 to N%d", path, h.Node, paxos.MaxAddress)
+	}
+	first, more, err := readRecord(r)
+	if more && first.Durable == nil {
+		err = fmt.Errorf("%s: journal does not begin with the node's start", path)
+	}
+	return h, first, err
+}
+
+// readRecord reads the next record. more is false at the end of the journal, and after an error.
+func readRecord(r *journal.Reader) (record journal.Record, more bool, err error) {
+	record, err = r.Next()
+	if errors.Is(err, io.EOF) {
+		return record, false, nil
+	}
+	return record, err == nil, err
+}
+
+// headerDifference names the first field in which two headers differ.
+func headerDifference(a, b journal.Header) (field string, in, other any) {
+	x, y := reflect.ValueOf(a), reflect.ValueOf(b)
+	for i := range x.NumField() {
+		if in, other := x.Field(i).Interface(), y.Field(i).Interface(); !reflect.DeepEqual(in, other) {
+			return x.Type().Field(i).Name, in, other
+		}
+	}
+	return "", nil, nil
+}
