@@ -130,14 +130,14 @@ func TestSpecWritesSchedules(t *testing.T) {
 	out := t.TempDir()
 	code, stdout, stderr := check(t, "spec", "--dir", "../../spec", "--out", out, "sometimes-nobodywelcomed", "flaw-l9")
 	require.Equal(t, 0, code, stdout+stderr)
-	for name, want := range map[string]string{"sometimes-nobodywelcomed": "the code does all",
+	for name, want := range map[string]string{"sometimes-nobodywelcomed": "the code takes all",
 		"flaw-l9": "code and spec differ"} {
 		path := filepath.Join(out, name+".ndjson")
 		require.Contains(t, stdout, "against the code: go run ./checker/cmd/check replay "+path+"\n")
 		var b strings.Builder
 		outcome := replay.File(t.Context(), &b, path)
 		require.Contains(t, b.String(), want)
-		require.Equal(t, want == "the code does all", outcome == replay.Fine)
+		require.Equal(t, want == "the code takes all", outcome == replay.Fine)
 	}
 }
 

@@ -1,5 +1,6 @@
 // Package conform checks that the role code conforms to the specification: in every state of a
-// small model, both have the same steps. Package explore runs the code. See docs/exploring.md.
+// small model, both have the same steps. Package explore runs the code. It is an implementation
+// detail. See docs/exploring.md.
 package conform
 
 import (
@@ -23,7 +24,7 @@ type Code interface {
 	Message(id uint32) (from, to int, body any)
 	// Sent lists a set of messages that node n sent.
 	Sent(n int, set uint32) []uint32
-	// Send returns the number of a message, which perhaps no node has sent.
+	// Send returns the number of a message, even if no node has sent it.
 	Send(e paxos.Envelope) uint32
 	// Start returns how node n starts.
 	Start(n int) Step

@@ -12,9 +12,9 @@ import (
 	"multipaxos/checker/table"
 )
 
-// Comparison compares the role code with the specification in each state that the code reaches. The
-// two start in the same state, and have the same steps in it. So by induction they have the same
-// states and the same labelled edges.
+// Comparison compares the role code with the specification in each state that the code reaches. If
+// the two start in the same state, and have the same steps in each state, then by induction they
+// have the same states and the same labelled edges.
 //
 // An edge changes a node or its sent messages (the image of the node), the answers, or the number
 // of crashes. The edges of a node with all messages of another are computed once: a pair. Each
@@ -23,47 +23,48 @@ type Comparison struct {
 	code     States
 	nodes    int
 	steps    *steps
-	images   []map[sentBy]uint32 // of each node
-	shown    [][]*image          // each node's extended states
+	images   []map[sentBy]uint32 // numbers the images, per node
+	imageOf  [][]*image          // the image of each extended state, per node
 	pairs    map[pairKey]*pair
-	seen     *table.Visited // states of the specification
-	edges    int64          // from these
+	seen     *table.Visited // the specification states compared so far
+	edges    int64          // the number of edges from those
 	counting sync.Mutex
 }
 
-// ErrDiffers says that code and specification differ.
+// ErrDiffers reports that the code and the specification differ.
 var ErrDiffers = errors.New("explore: code and specification differ")
 
 // image is an extended state as the specification sees it.
 type image struct {
 	sentBy
 	number  uint32
-	answers uint32 // given here
+	answers uint32 // the set of answers that this node has given
 }
 
 // sentBy is a node and the set of messages that it has sent.
 type sentBy struct{ node, messages uint32 }
 
-// New compares nothing yet. Every message is kept, even if the model leaves some out.
+// New returns a Comparison for a model. It keeps every message, even if the model has the message
+// reduction.
 func New(code States, c *model.Config) *Comparison {
-	r := &Comparison{code: code, nodes: len(c.Nodes), steps: newSteps(code, whole(c)),
-		shown: make([][]*image, len(c.Nodes)), pairs: map[pairKey]*pair{}, seen: table.NewVisited()}
+	r := &Comparison{code: code, nodes: len(c.Nodes), steps: newSteps(code, unreduced(c)),
+		imageOf: make([][]*image, len(c.Nodes)), pairs: map[pairKey]*pair{}, seen: table.NewVisited()}
 	for range c.Nodes {
 		r.images = append(r.images, map[sentBy]uint32{})
 	}
 	return r
 }
 
-// whole returns the configuration without reductions.
-func whole(c *model.Config) *model.Config {
+// unreduced returns the configuration without reductions.
+func unreduced(c *model.Config) *model.Config {
 	all := *c
 	all.Reduced, all.Symmetry, all.Invariants, all.Properties = false, false, nil, nil
 	return &all
 }
 
-// Search counts the states of the specification that a Comparison visits, in another way.
+// Search counts, with an independent search, the specification states that a Comparison visits.
 func Search(ctx context.Context, c *model.Config, workers int) (states int64, err error) {
-	result, err := model.Search(ctx, whole(c), max(1, workers))
+	result, err := model.Search(ctx, unreduced(c), max(1, workers))
 	return result.Distinct, err
 }
 
@@ -79,21 +80,21 @@ func (r *Comparison) Start() error {
 
 // image returns node n's extended state e as the specification sees it. The caller holds the lock.
 func (r *Comparison) image(n int, e uint32) *image {
-	for len(r.shown[n]) <= int(e) {
-		r.shown[n] = append(r.shown[n], nil)
+	for len(r.imageOf[n]) <= int(e) {
+		r.imageOf[n] = append(r.imageOf[n], nil)
 	}
-	if r.shown[n][e] == nil {
+	if r.imageOf[n][e] == nil {
 		local, set := r.code.Extended(n, e)
 		node, err := r.steps.number(n, local)
-		all, err2 := r.steps.translated(n, set)
+		all, err2 := r.steps.translateSent(n, set)
 		if err = errors.Join(err, err2); err != nil {
-			panic(err) // the step to this state was compared
+			panic(err) // unreachable: the step to this state was already compared
 		}
 		x := &image{sentBy: sentBy{node, all.messages}, answers: all.answers}
 		x.number = r.number(n, x.sentBy)
-		r.shown[n][e] = x
+		r.imageOf[n][e] = x
 	}
-	return r.shown[n][e]
+	return r.imageOf[n][e]
 }
 
 // number returns the number of a node that has sent a set of messages.
@@ -116,15 +117,15 @@ func (r *Comparison) Size() (states, edges int64) {
 // pairKey is a node in an extended state, and another node with the messages that it has sent.
 type pairKey struct{ node, extended, sender, sent uint32 }
 
-// pair has the edges of a node with the messages of another. The error is a difference.
+// A pair holds the edges of a node with the messages of another. err describes a difference.
 type pair struct {
 	edges []edge
 	err   error
 }
 
 type edge struct {
-	action  int    // in the model's Next
-	image   uint32 // of the node after it
+	action  int    // an index into the model's Next
+	image   uint32 // the node's image after the step
 	answers uint32
 	crash   bool
 }
@@ -156,10 +157,10 @@ func (r *Comparison) compare(n int, e uint32, i int, set uint32) *pair {
 		return to != n
 	})
 	if i == n {
-		inbox = append(inbox, none)
+		inbox = append(inbox, noMessage)
 	}
 	for _, id := range inbox {
-		steps, err := r.steps.of(n, local, id)
+		steps, err := r.steps.compareSteps(n, local, id)
 		if err != nil {
 			return &pair{err: err}
 		}
@@ -175,7 +176,7 @@ func (r *Comparison) compare(n int, e uint32, i int, set uint32) *pair {
 	return p
 }
 
-// hasRead says whether a node has read with this number before: its messages say so.
+// hasRead reports whether a node's messages show that it has read with this number before.
 func (r *Comparison) hasRead(x *image, number int) bool {
 	return slices.ContainsFunc(r.steps.sets.Members[x.messages], func(id uint32) bool {
 		return r.steps.asks[id] == number

@@ -11,9 +11,9 @@ import (
 	"multipaxos/checker/model"
 )
 
-// TestStepsAreOfOneMessage holds what the comparison of pairs rests on, along random walks of the
-// specification: a node with many messages can do what it can do with each, and nothing else.
-func TestStepsAreOfOneMessage(t *testing.T) {
+// The comparison of pairs assumes that a node with many messages can take exactly the steps that it
+// can take with each alone. The test checks that along random walks of the specification.
+func TestStepDependsOnOneMessage(t *testing.T) {
 	compared := 0
 	for _, name := range []string{"admit", "wipe", "follow"} {
 		config, err := model.ReadConfig("../../spec/MC.tla", filepath.Join("../explore/testdata", name+".cfg"))
@@ -34,14 +34,14 @@ func TestStepsAreOfOneMessage(t *testing.T) {
 				require.Subset(t, apart, whole)
 				require.Subset(t, whole, apart)
 				compared += len(whole)
-				take(config, cells, at, random)
+				takeRandomStep(config, cells, at, random)
 			}
 		}
 	}
 	require.Greater(t, compared, 10_000)
 }
 
-// movesOf lists the steps of a node with some messages: each its action and what it leads to.
+// movesOf returns the steps of a node with some messages, each encoded as its action and result.
 func movesOf(config *model.Config, at *model.Cell, inbox []*model.Message) (list []string) {
 	for _, a := range model.Actions {
 		a.Moves(config, &model.Cell{Node: at.Node, Inbox: inbox}, func(m model.Move) {
@@ -58,8 +58,8 @@ func movesOf(config *model.Config, at *model.Cell, inbox []*model.Message) (list
 	return list
 }
 
-// take takes a random step of a node.
-func take(config *model.Config, cells []*model.Cell, at *model.Cell, random *rand.Rand) {
+// takeRandomStep takes a random step of a node.
+func takeRandomStep(config *model.Config, cells []*model.Cell, at *model.Cell, random *rand.Rand) {
 	var moves []model.Move
 	for _, a := range model.Actions {
 		a.Moves(config, at, func(m model.Move) { moves = append(moves, m) })

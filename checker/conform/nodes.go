@@ -12,19 +12,19 @@ import (
 // Nodes runs the role code, and translates its states and messages to those of the specification.
 type Nodes struct {
 	Code
-	Volatile bool // the flaw under test: the disk may lack promises and votes
+	Volatile bool // the flaw under test is that promises and votes are not persisted
 
 	follow  bool
-	known   []map[uint32]*model.Node // of each node, by local state
-	effects []*effect                // by the code's number
-	ids     map[string]uint32        // the code's messages, by key of the specification's
+	known   []map[uint32]*model.Node // the translated nodes, by node and local state
+	effects []*effect                // indexed by the code's message number
+	ids     map[string]uint32        // the code's message numbers, by model.Message.Key
 }
 
 // effect is a message between nodes, or an answer to a client.
 type effect struct {
-	message *model.Message // nil: an answer
+	message *model.Message // nil for an answer
 	answer  model.Answer
-	number  uint32 // of the message in a graph, plus 1; 0: not known
+	number  uint32 // the message's number in the graph plus 1, or 0 if unknown
 }
 
 // NewNodes returns the nodes of a model.
@@ -100,7 +100,7 @@ func (s *Nodes) translate(id uint32) (*effect, error) {
 	key := m.Key()
 	if other, known := s.ids[key]; known && other != id {
 		_, _, same := s.Message(other)
-		p.Want(false, "%v, to the specification the same as %v", body, same)
+		p.Want(false, "%v and %v are the same message in the specification", body, same)
 	}
 	s.ids[key] = id
 	return &effect{message: &m}, p.Wrong
@@ -114,17 +114,17 @@ func messageOf(p *project.Strict, from, to int, m paxos.Message) model.Message {
 
 // Deliver has node n receive a message. ok is false if the model has no such step.
 func (s *Nodes) Deliver(n int, local uint32, m *model.Message) (t Step, ok bool) {
-	return s.Receive(n, local, s.sentAs(m))
+	return s.Receive(n, local, s.codeMessage(m))
 }
 
-// sentAs returns the code's message for one of the specification. Nobody sent the first messages of
-// a model, or those that its rule for equal messages made.
-func (s *Nodes) sentAs(m *model.Message) uint32 {
+// codeMessage returns the code's number for a message of the specification. It creates the message
+// if no node sent it: it may be an initial message, or a product of the message reduction.
+func (s *Nodes) codeMessage(m *model.Message) uint32 {
 	key := m.Key()
 	id, known := s.ids[key]
 	if !known {
 		if m.Type == model.Welcome {
-			panic(fmt.Sprintf("conform: want a message that the code sent, found %+v", *m))
+			panic(fmt.Sprintf("conform: cannot create a Welcome that the code never sent: %+v", *m))
 		}
 		made := *m
 		if p := &made.Proposal; p.ClientID != 0 {

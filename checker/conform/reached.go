@@ -7,22 +7,22 @@ import (
 	"multipaxos/checker/table"
 )
 
-// reachedStates numbers the states of a search in the order of its visits. Each has the local
-// states of the nodes' code. There are many states, so it stores them without pointers.
+// reachedStates numbers the states of a search in the order of their visits. Each includes the
+// local states of the code. There are many, so they are stored without pointers.
 type reachedStates struct {
 	graph   *model.Graph
-	states  *table.Codes // of the specification
-	classes *table.Codes // of these, with clients that are interchangeable
+	states  *table.Codes // the specification states
+	classes *table.Codes // the same, up to client symmetry
 	visited *table.Codes // the number of a state, and the local states
 	how     []reachedBy
 }
 
-// reachedBy is how a state was first met.
+// reachedBy records how a state was first reached.
 type reachedBy struct {
 	parent int
 	node   int
 	step   *Step
-	fresh  bool // no state before was the same to the specification
+	fresh  bool // it is the first that maps to its specification state
 }
 
 func newReachedStates(g *model.Graph, nodes int) *reachedStates {
@@ -30,9 +30,9 @@ func newReachedStates(g *model.Graph, nodes int) *reachedStates {
 		visited: table.NewCodes(nodes + 1)}
 }
 
-// meet notes a state of the specification with the local states behind a first place that is free,
-// and returns the state's number.
-func (r *reachedStates) meet(state, locals []uint32, by reachedBy) uint32 {
+// add records a specification state with the code's local states in locals[1:], and returns the
+// state's number. It overwrites locals[0].
+func (r *reachedStates) add(state, locals []uint32, by reachedBy) uint32 {
 	id, fresh := r.states.Add(state)
 	if fresh {
 		r.classes.Add(r.graph.Canonical(state))
@@ -45,7 +45,7 @@ func (r *reachedStates) meet(state, locals []uint32, by reachedBy) uint32 {
 	return id
 }
 
-// at returns a state of the specification, with the local states behind the first place.
+// at returns a specification state, and the code's local states in locals[1:].
 func (r *reachedStates) at(number int) (state, locals []uint32) {
 	locals = r.visited.At(uint32(number))
 	return r.states.At(locals[0]), locals

@@ -9,21 +9,21 @@ import (
 	"multipaxos/checker/model"
 )
 
-// reducedGraph is the graph that TLC exhausts. A Reduced model leaves out messages that can have no
-// more effect, by the specification's own rule. That depends on several nodes, so a state is no
-// longer one number per node, and the search is its own.
+// A reducedGraph is the graph that TLC checks. A Reduced model discards messages that can have no
+// further effect, by the specification's own rule. That rule depends on several nodes, so a state
+// is no longer one number per node, and needs a search of its own.
 //
-// A state is one of the specification's, with the local state of each node's code. The code takes
-// each step, the rule leaves out messages, and code and specification must have the same steps.
+// A state is a specification state with the local state of each node's code. The code takes each
+// step, the rule discards messages, and the code and the specification must have the same steps.
 // They start in the same state, so they have the same states and edges.
 type reducedGraph struct {
 	*steps
 	cells   map[cellOf][]cellStep
-	pairs   int                       // of a local state and a message
-	asSent  map[*model.Message]uint32 // the code's numbers
+	pairs   int                       // the number of pairs of a local state and a message compared
+	asSent  map[*model.Message]uint32 // the code's message numbers
 	reached *reachedStates
 	edges   int64
-	leaving []uint64 // the edges from the state at hand: an action and a state
+	leaving []uint64 // the edges from the current state: an action and a state
 }
 
 // cellOf is the local state of a node's code, and the specification's cell.
@@ -35,19 +35,19 @@ type cellStep struct {
 	of *step
 }
 
-// Graph is how much Reduced visited.
+// Graph holds the size of the graph that Reduced visited.
 type Graph struct {
-	Code     int   // distinct states of the role code
-	States   int   // of the specification that these are
-	Classes  int   // of these, with clients that are interchangeable taken for one
-	Edges    int64 // labelled, distinct, from the states of the specification
-	Pairs    int   // local states of the code, each with each message that was ever sent to the node
-	Depth    int   // the states on the longest shortest path
+	Code     int   // the number of distinct states of the role code
+	States   int   // the number of specification states that they map to
+	Classes  int   // the same, up to client symmetry
+	Edges    int64 // the number of distinct labelled edges from the specification states
+	Pairs    int   // the number of pairs of a local state and a message ever sent to its node
+	Depth    int   // the number of states on the longest shortest path
 	Complete bool  // every state was visited
 }
 
-// Reduced visits every state of the graph that TLC exhausts, or gives up after limit states, if
-// that is not 0. The error says where the two differ.
+// Reduced visits every state of the graph that TLC checks. If limit is not 0, it gives up after
+// that many states. The error describes the first difference.
 func Reduced(ctx context.Context, code Code, c *model.Config, limit int) (g Graph, err error) {
 	r := &reducedGraph{steps: newSteps(code, c), cells: map[cellOf][]cellStep{}, asSent: map[*model.Message]uint32{}}
 	r.reached = newReachedStates(r.graph, len(c.Nodes))
@@ -57,14 +57,14 @@ func Reduced(ctx context.Context, code Code, c *model.Config, limit int) (g Grap
 	return g, err
 }
 
-// explore visits every state, and says at which the two differ. depth is the states on the longest
-// shortest path.
+// explore visits every state, and returns an error at the first difference. depth is the number of
+// states on the longest shortest path.
 func (r *reducedGraph) explore(ctx context.Context, limit int) (depth int, complete bool, err error) {
 	state, locals, err := r.initial()
 	if err != nil {
 		return 0, false, fmt.Errorf("%w: after 0 steps: %w", ErrDiffers, err)
 	}
-	r.reached.meet(state, append([]uint32{0}, locals...), reachedBy{parent: -1})
+	r.reached.add(state, append([]uint32{0}, locals...), reachedBy{parent: -1})
 	for from := 0; from < len(r.reached.how); {
 		depth++
 		for to := len(r.reached.how); from < to; from++ {
@@ -76,7 +76,7 @@ func (r *reducedGraph) explore(ctx context.Context, limit int) (depth int, compl
 			}
 		}
 	}
-	return depth, true, r.leftOut()
+	return depth, true, r.compareDiscarded()
 }
 
 // expand takes each step of a state.
@@ -87,7 +87,7 @@ func (r *reducedGraph) expand(at int) error {
 	for n := range r.config.Nodes {
 		steps, err := r.stepsOf(cellOf{uint32(n), locals[n+1], state[n]})
 		if err != nil {
-			return r.differs(at, err)
+			return r.withPath(at, err)
 		}
 		for i := range steps {
 			s := &steps[i]
@@ -97,7 +97,7 @@ func (r *reducedGraph) expand(at int) error {
 			}
 			copy(after, locals)
 			after[n+1] = s.of.taken.Local
-			id := r.reached.meet(to, after, reachedBy{parent: at, node: n, step: &s.of.taken})
+			id := r.reached.add(to, after, reachedBy{parent: at, node: n, step: &s.of.taken})
 			r.leaving = append(r.leaving, uint64(s.of.action)<<32|uint64(id))
 		}
 	}
@@ -108,10 +108,10 @@ func (r *reducedGraph) expand(at int) error {
 	return nil
 }
 
-// leftOut compares the steps that the rule may have left out: each node, in each of its local
-// states, gets each message that was ever sent to it. TLC shows that messages that contradict the
-// node's decisions never arrive.
-func (r *reducedGraph) leftOut() error {
+// compareDiscarded compares the steps that the reduction may have hidden: each node, in each of its
+// local states, receives each message that was ever sent to it. TLC shows that messages that
+// contradict the node's decisions never arrive.
+func (r *reducedGraph) compareDiscarded() error {
 	messages := uint32(r.Messages())
 	for n := range r.config.Nodes {
 		var inbox []uint32
@@ -126,7 +126,7 @@ func (r *reducedGraph) leftOut() error {
 					continue
 				}
 				r.pairs++
-				if _, err := r.of(n, local, id); err != nil {
+				if _, err := r.compareSteps(n, local, id); err != nil {
 					return fmt.Errorf("%w: with a message that is left out: %w", ErrDiffers, err)
 				}
 			}
@@ -135,7 +135,7 @@ func (r *reducedGraph) leftOut() error {
 	return nil
 }
 
-// contradicts says whether m has another decision for a slot than node x.
+// contradicts reports whether m has another decision for a slot than node x.
 func contradicts(x *model.Node, m *model.Message) bool {
 	told := m.Decisions
 	if m.Type == model.Decision {
@@ -157,13 +157,13 @@ func (r *reducedGraph) stepsOf(at cellOf) (list []cellStep, err error) {
 	for _, m := range r.graph.Cell(at.cell).Inbox {
 		id, known := r.asSent[m]
 		if !known {
-			id = r.sentAs(m)
+			id = r.codeMessage(m)
 			r.asSent[m] = id
 		}
 		inbox = append(inbox, id)
 	}
-	for _, id := range append(inbox, none) {
-		steps, err := r.of(int(at.node), at.local, id)
+	for _, id := range append(inbox, noMessage) {
+		steps, err := r.compareSteps(int(at.node), at.local, id)
 		if err != nil {
 			return nil, err
 		}
@@ -175,8 +175,8 @@ func (r *reducedGraph) stepsOf(at cellOf) (list []cellStep, err error) {
 	return list, nil
 }
 
-// differs adds the path to the state where code and specification differ.
-func (r *reducedGraph) differs(at int, err error) error {
+// withPath adds the path to the state where code and specification differ.
+func (r *reducedGraph) withPath(at int, err error) error {
 	var path []string
 	for i, s := range r.reached.path(at) {
 		path = append(path, fmt.Sprintf("%3d. %s", i+1, r.Describe(s.node, *s.step)))

@@ -14,21 +14,21 @@ import (
 // Run follows a run of a cluster through the states that were compared.
 type Run struct {
 	compared        *Comparison
-	nodes, messages uint32 // the numbers of those that were compared are lower
+	nodes, messages uint32 // the graph's sizes after the comparison; higher numbers were never reached
 	at              []sentBy
-	sent            [][]uint32 // messages of each node, ascending
+	sent            [][]uint32 // each node's sent messages, sorted
 	answers         uint32
 }
 
-// Follow begins at the start of a run.
+// Follow returns a Run at the start of a cluster's run.
 func (r *Comparison) Follow() *Run {
 	v := &Run{compared: r, at: make([]sentBy, r.nodes), sent: make([][]uint32, r.nodes)}
 	v.nodes, v.messages = r.steps.graph.Size()
 	return v
 }
 
-// Step takes an event, with its node and the node's disk after it. An error means that no
-// exploration met this state.
+// Step takes an event, with its node and the node's disk after it. It returns an error if the
+// exploration never reached this state.
 func (v *Run) Step(e *trace.Event, n *paxos.Node, disk *paxos.Durable) error {
 	s, p, at := v.compared.steps, project.NewStrict(), e.Node-1
 	node := p.Node(n, disk, s.config.Follow)
@@ -38,12 +38,12 @@ func (v *Run) Step(e *trace.Event, n *paxos.Node, disk *paxos.Durable) error {
 	}
 	for _, sent := range e.Sent {
 		if _, stalled := sent.Message.(paxos.Stalled); stalled {
-			continue // which the specification leaves out
+			continue // not in the specification
 		}
 		m := messageOf(p, int(sent.From)-1, int(sent.To)-1, sent.Message)
 		id := s.graph.Message(&m)
 		if id >= v.messages {
-			return fmt.Errorf("nobody ever sends %v", sent)
+			return fmt.Errorf("the explorer never sends %v", sent)
 		}
 		if i, found := slices.BinarySearch(v.sent[at], id); !found {
 			v.sent[at] = slices.Insert(v.sent[at], i, id)
@@ -64,13 +64,13 @@ func (v *Run) State(crashes int) (uint64, error) {
 		x.messages, known = r.steps.sets.Find(v.sent[n])
 		number, met := r.images[n][x]
 		if !known || !met {
-			return 0, fmt.Errorf("no N%d is ever so with the messages that it has sent", n+1)
+			return 0, fmt.Errorf("the explorer never reaches this state of N%d with these sent messages", n+1)
 		}
 		numbers = append(numbers, number)
 	}
 	key := specState(numbers, v.answers, uint32(crashes))
 	if !r.seen.Has(key) {
-		return 0, fmt.Errorf("the nodes never are so at the same time, after %d crashes and with these answers",
+		return 0, fmt.Errorf("the explorer never reaches these node states together, with %d crashes and these answers",
 			crashes)
 	}
 	return key, nil

@@ -10,8 +10,8 @@ import (
 	"multipaxos/checker/table"
 )
 
-// none stands for no message.
-const none = ^uint32(0)
+// noMessage is the message number of a step that receives none.
+const noMessage = ^uint32(0)
 
 // steps compares the steps of the role code with the specification's. A node's step depends only on
 // its state and on the message that it receives, in the code as in the specification. So each step
@@ -20,11 +20,11 @@ type steps struct {
 	*Nodes
 	config *model.Config
 	graph  *model.Graph
-	sets   *table.Sets    // of the graph's messages
-	asks   map[uint32]int // the numbers of the reads that messages ask for
+	sets   *table.Sets    // interns sets of the graph's messages
+	asks   map[uint32]int // the read number of each Ask
 	done   map[input][]step
 	locals map[part]uint32 // the graph's numbers of local states
-	sends  map[part]sent   // of the code's sets of messages
+	sends  map[part]sent   // the translation of each of the code's message sets
 }
 
 // input is a local state of a node, and the message that it receives, or none.
@@ -40,8 +40,8 @@ type sent struct{ messages, answers uint32 }
 type step struct {
 	model.Transition
 	sent
-	taken  Step // by the code
-	action int  // in the model's Next
+	taken  Step // the code's step
+	action int  // an index into the model's Next
 	node   uint32
 	crash  bool
 	reads  int // the number of a read that begins, or 0
@@ -81,22 +81,22 @@ func (s *steps) initial() (state, locals []uint32, err error) {
 		locals = append(locals, t.Local)
 	}
 	if changes := s.config.Changes(s.graph.State(state), &code); len(changes) > 0 {
-		err = fmt.Errorf("%s at N1: the initial states, from the specification's to the code's:\n%s", start,
+		err = fmt.Errorf("%s at N1: the initial states differ (specification → code):\n%s", start,
 			strings.Join(changes, "\n"))
 	}
 	return state, locals, err
 }
 
-// of returns the steps of node n in a local state with a message of the code, or without any. The
-// error is the difference from the specification's steps.
-func (s *steps) of(n int, local, message uint32) (list []step, err error) {
+// compareSteps returns the steps of node n in a local state with a message of the code, or without
+// any. The error is the difference from the specification's steps.
+func (s *steps) compareSteps(n int, local, message uint32) (list []step, err error) {
 	at := input{uint32(n), local, message}
 	if list, known := s.done[at]; known {
 		return list, nil
 	}
 	var taken []Step
 	var m *model.Message
-	if message == none {
+	if message == noMessage {
 		taken = s.Choices(n, local)
 	} else {
 		e, err := s.effect(message)
@@ -110,7 +110,7 @@ func (s *steps) of(n int, local, message uint32) (list []step, err error) {
 	}
 	var mine []model.Transition
 	for _, t := range taken {
-		x, err := s.step(n, t)
+		x, err := s.translateStep(n, t)
 		if err != nil {
 			action, _, _ := strings.Cut(t.Action, " ")
 			return nil, fmt.Errorf("%s at N%d: %w", action, n+1, err)
@@ -130,20 +130,20 @@ func (s *steps) of(n int, local, message uint32) (list []step, err error) {
 	return list, nil
 }
 
-// step translates a step of the code.
-func (s *steps) step(n int, t Step) (x step, err error) {
+// translateStep translates a step of the code.
+func (s *steps) translateStep(n int, t Step) (x step, err error) {
 	name, _, _ := strings.Cut(t.Action, " ")
 	x = step{taken: t, action: slices.Index(s.config.Next, name), crash: model.Crashes(name)}
 	if t.Err != nil {
 		return x, fmt.Errorf("the code: %w", t.Err)
 	}
 	if x.action < 0 {
-		return x, errors.New("the code takes it, and the model has no such step")
+		return x, errors.New("the code takes an action that the model does not enable")
 	}
 	if x.node, err = s.number(n, t.Local); err != nil {
 		return x, err
 	}
-	if x.sent, err = s.translated(n, t.Sent); err != nil {
+	if x.sent, err = s.translateSent(n, t.Sent); err != nil {
 		return x, err
 	}
 	if name == "Read" {
@@ -168,8 +168,8 @@ func (s *steps) number(n int, local uint32) (uint32, error) {
 	return id, nil
 }
 
-// translated returns a set of the code's messages of node n as the specification has it.
-func (s *steps) translated(n int, set uint32) (x sent, err error) {
+// translateSent returns a set of the code's messages of node n as the specification has it.
+func (s *steps) translateSent(n int, set uint32) (x sent, err error) {
 	at := part{uint32(n), set}
 	if x, known := s.sends[at]; known {
 		return x, nil
@@ -209,10 +209,10 @@ func (s *steps) difference(x *model.Node, m *model.Message, onlyCode, onlySpec [
 	}{{"the specification", onlySpec}, {"the code", onlyCode}} {
 		for _, t := range side.list {
 			step := s.graph.StepOf(cell, t)
-			fmt.Fprintf(&b, "%s at N%d: only %s says:\n    %s\n", s.graph.Action(step), x.Self, side.name,
+			fmt.Fprintf(&b, "%s at N%d: only %s has this step:\n    %s\n", s.graph.Action(step), x.Self, side.name,
 				strings.Join(s.graph.Changes(cell, step), "\n    "))
 		}
 	}
 	lines := s.config.Show(&model.State{Cells: []*model.Cell{s.graph.Cell(cell)}})
-	return fmt.Errorf("%sin the state, with that message,\n    %s", b.String(), strings.Join(lines, "\n    "))
+	return fmt.Errorf("%sfrom this state and message:\n    %s", b.String(), strings.Join(lines, "\n    "))
 }

@@ -10,19 +10,19 @@ import (
 // Worker compares states for one goroutine.
 type Worker struct {
 	comparison *Comparison
-	index      *table.Cache // pairs
+	index      *table.Cache // indexes into pairs
 	pairs      []*pair
-	shown      [][]*image
-	unions     *table.Cache // of sets of answers
+	imageOf    [][]*image
+	unions     *table.Cache // caches unions of answer sets
 	edges      []edge
-	still      map[int]bool // actions with an edge that leads back to the state
-	numbers    []uint32     // of images
+	selfLoops  map[int]bool // actions with an edge that leads back to the state
+	numbers    []uint32     // scratch space for the numbers of images
 }
 
-// Worker returns a comparer of states for one more goroutine.
+// Worker returns a new Worker.
 func (r *Comparison) Worker() *Worker {
-	return &Worker{comparison: r, index: table.NewCache(), shown: make([][]*image, r.nodes),
-		unions: table.NewCache(), still: map[int]bool{}}
+	return &Worker{comparison: r, index: table.NewCache(), imageOf: make([][]*image, r.nodes),
+		unions: table.NewCache(), selfLoops: map[int]bool{}}
 }
 
 // Visit compares the steps from a state, which has the number of each node's extended state and the
@@ -30,7 +30,7 @@ func (r *Comparison) Worker() *Worker {
 func (w *Worker) Visit(state []uint32, crashes uint32) (err error) {
 	mayCrash := int(crashes) < w.comparison.steps.config.MaxCrashes
 	edges := 0
-	clear(w.still)
+	clear(w.selfLoops)
 	for n, e := range state {
 		w.edges = w.edges[:0]
 		for i, f := range state {
@@ -38,15 +38,15 @@ func (w *Worker) Visit(state []uint32, crashes uint32) (err error) {
 			err = cmp.Or(err, p.err)
 			w.edges = append(w.edges, p.edges...)
 		}
-		edges += w.distinct(n, e, mayCrash)
+		edges += w.countEdges(n, e, mayCrash)
 	}
-	w.count(w.Key(state, crashes), edges+len(w.still))
+	w.count(w.Key(state, crashes), edges+len(w.selfLoops))
 	return err
 }
 
-// distinct counts the edges of node n that change the state. The others are the same edge whichever
-// node takes them.
-func (w *Worker) distinct(n int, e uint32, mayCrash bool) (count int) {
+// countEdges counts the edges of node n that change the state. The others are the same edge
+// whichever node takes them.
+func (w *Worker) countEdges(n int, e uint32, mayCrash bool) (count int) {
 	now := w.image(n, e).number
 	slices.SortFunc(w.edges, compareEdges)
 	for k, edge := range w.edges {
@@ -54,7 +54,7 @@ func (w *Worker) distinct(n int, e uint32, mayCrash bool) (count int) {
 		case k > 0 && edge == w.edges[k-1]:
 		case edge.crash && !mayCrash:
 		case edge.image == now && edge.answers == 0:
-			w.still[edge.action] = true
+			w.selfLoops[edge.action] = true
 		default:
 			count++
 		}
@@ -83,7 +83,7 @@ func (w *Worker) Key(state []uint32, crashes uint32) uint64 {
 	return specState(w.numbers, answers, crashes)
 }
 
-// count counts a state of the specification, and its edges, when it is met for the first time.
+// count adds a specification state and its edges to the totals, unless it was counted before.
 func (w *Worker) count(key uint64, edges int) {
 	r := w.comparison
 	if r.seen.Add(key, 0) {
@@ -93,20 +93,20 @@ func (w *Worker) count(key uint64, edges int) {
 	}
 }
 
-// image returns an image, from memory if it is there.
+// image is Comparison.image with a cache.
 func (w *Worker) image(n int, e uint32) *image {
-	for len(w.shown[n]) <= int(e) {
-		w.shown[n] = append(w.shown[n], make([]*image, len(w.shown[n])+1024)...)
+	for len(w.imageOf[n]) <= int(e) {
+		w.imageOf[n] = append(w.imageOf[n], make([]*image, len(w.imageOf[n])+1024)...)
 	}
-	if w.shown[n][e] == nil {
+	if w.imageOf[n][e] == nil {
 		w.comparison.code.Lock()
 		defer w.comparison.code.Unlock()
-		w.shown[n][e] = w.comparison.image(n, e)
+		w.imageOf[n][e] = w.comparison.image(n, e)
 	}
-	return w.shown[n][e]
+	return w.imageOf[n][e]
 }
 
-// union returns the union of two sets of answers, from memory if it is there.
+// union returns the union of two sets of answers, with a cache.
 func (w *Worker) union(a, b uint32) uint32 {
 	if a == b || b == 0 {
 		return a
@@ -122,7 +122,7 @@ func (w *Worker) union(a, b uint32) uint32 {
 	return u
 }
 
-// pair returns a pair, from memory if it is there.
+// pair is Comparison.pair with a cache.
 func (w *Worker) pair(n int, e uint32, i int, f uint32) *pair {
 	key := table.PairKey(n, e, i, f)
 	at, ok := w.index.Get(key)

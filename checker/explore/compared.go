@@ -6,7 +6,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// numberedCode is the role code for a comparison with the specification.
+// numberedCode adapts the role code for package conform.
 type numberedCode struct {
 	protocol *protocol
 	*space.Numbers
@@ -32,7 +32,7 @@ func (c numberedCode) Message(id uint32) (from, to int, body any) {
 
 func (c numberedCode) Send(e paxos.Envelope) uint32 { return c.Number(c.protocol.message(e)) }
 
-// twin is the specification.
+// A twin presents the comparison with the specification to package space.
 type twin struct{ *conform.Comparison }
 
 func (t twin) Worker() func(state []uint32, crashes uint32) error { return t.Comparison.Worker().Visit }

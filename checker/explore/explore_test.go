@@ -15,14 +15,14 @@ import (
 	"multipaxos/impl/trace"
 )
 
-func explored(t *testing.T, o Options) Outcome {
+func mustRun(t *testing.T, o Options) Outcome {
 	out, err := Run(context.Background(), io.Discard, o)
 	require.NoError(t, err)
 	return out
 }
 
-// wholes explore the models, each once for all tests, with one worker.
-var wholes = func() map[string]func() (Outcome, error) {
+// fullSearches explores each model at most once for all tests, with one worker.
+var fullSearches = func() map[string]func() (Outcome, error) {
 	all := map[string]func() (Outcome, error){}
 	for _, m := range Models {
 		all[m.Name] = sync.OnceValues(func() (Outcome, error) {
@@ -32,78 +32,89 @@ var wholes = func() map[string]func() (Outcome, error) {
 	return all
 }()
 
-func whole(t *testing.T, m Model) Outcome {
-	out, err := wholes[m.Name]()
+func fullSearch(t *testing.T, m Model) Outcome {
+	out, err := fullSearches[m.Name]()
 	require.NoError(t, err)
 	return out
 }
 
-func named(t *testing.T, name string) Model {
+func findModel(t *testing.T, name string) Model {
 	m, err := Find(name)
 	require.NoError(t, err)
 	return m
 }
 
-// TestWorkersAgree explores what clients saw with one worker and with four.
+// The model has a client history, which the workers share.
 func TestWorkersAgree(t *testing.T) {
-	m := named(t, "history")
-	if testing.Short() { // only with four, for the race detector
-		explored(t, Options{Model: m, Workers: 4, chunk: 256, MaxStates: 50_000})
-		return
-	}
-	four := explored(t, Options{Model: m, Workers: 4, chunk: 256})
-	requireOK(t, four)
-	require.Equal(t, numbers(whole(t, m)), numbers(four))
+	m := findModel(t, "read")
+	m.Callers = addresses{2}
+	four := mustRun(t, Options{Model: m, Workers: 4, chunk: 16})
+	require.True(t, four.Complete)
+	require.Empty(t, four.Violation)
+	require.Equal(t, searchCounts(mustRun(t, Options{Model: m})), searchCounts(four))
 }
 
-// TestModels explores the models that take seconds: nothing is violated, and all that must happen
-// does. Neither the workers nor a frontier on disk change what is found.
+// largeModel is the number of states from which a model is left to make check-deep.
+const largeModel = 100_000
+
+// The small models have no violation, and reach their required events. Neither a second worker nor
+// a frontier on disk changes the result.
 func TestModels(t *testing.T) {
 	for _, m := range Models {
-		if m.Slow || testing.Short() && m.States > 10_000 {
+		if m.Slow || m.States >= largeModel || testing.Short() && m.States > 5000 {
 			continue
 		}
 		t.Run(m.Name, func(t *testing.T) {
-			out := whole(t, m)
+			out := mustRun(t, Options{Model: m, Workers: 2, chunk: 16, Frontier: 64, Seed: 7})
 			requireOK(t, out)
 			require.Equal(t, m.States, out.States)
-			require.True(t, out.States < 100_000 || out.TableBytes <= 32*out.States, "%d bytes for %d states",
-				out.TableBytes, out.States)
-			if m.States < 100_000 {
-				again := explored(t, Options{Model: m, Workers: 2, chunk: 16, Frontier: 64, Seed: 7})
-				require.Equal(t, []int{out.States, out.Steps, out.Stutters, out.Depth, out.Terminals},
-					[]int{again.States, again.Steps, again.Stutters, again.Depth, again.Terminals})
+			if !testing.Short() {
+				require.Equal(t, searchCounts(fullSearch(t, m)), searchCounts(out))
 			}
 		})
 	}
 }
 
-// TestReductions explores with and without symmetry and reduction: the verdict is the same, what
-// must happen does, and fewer states are visited.
-func TestReductions(t *testing.T) {
-	for _, name := range []string{"single", "fill"} {
-		m := named(t, name)
-		if testing.Short() && m.States > 10_000 {
+// The large models have no violation, and need at most 32 bytes per state.
+func TestLongModels(t *testing.T) {
+	for _, m := range Models {
+		if m.Slow || m.States < largeModel {
 			continue
 		}
-		all := whole(t, m)
-		for _, o := range []Options{{Symmetry: true}, {Reduction: true}, {Symmetry: true, Reduction: true}} {
-			o.Model = m
-			out := explored(t, o)
+		t.Run(m.Name, func(t *testing.T) {
+			out := fullSearch(t, m)
 			requireOK(t, out)
-			require.LessOrEqual(t, out.States, all.States)
-			require.True(t, !o.Symmetry || out.States < all.States)
-			t.Logf("%s: symmetry %t, reduction %t: %d of %d states", name, o.Symmetry,
-				o.Reduction, out.States, all.States)
-		}
+			require.Equal(t, m.States, out.States)
+			require.LessOrEqual(t, out.TableBytes, 32*out.States)
+		})
 	}
 }
 
-// TestSymmetryCounts explains the number of states with symmetry: each stands for as many as there
-// are names for it, and together these are all.
-func TestSymmetryCounts(t *testing.T) {
-	o := Options{Model: named(t, "single")}
-	all := whole(t, o.Model)
+func TestReductionsKeepVerdict(t *testing.T) {
+	for _, o := range []Options{{Symmetry: true}, {Reduction: true}, {Symmetry: true, Reduction: true}} {
+		o.Model = findModel(t, "single")
+		checkReduction(t, o)
+	}
+}
+
+// The partial-order reduction does not apply to this model, so only symmetry reduces it.
+func TestLongReductionsKeepVerdict(t *testing.T) {
+	checkReduction(t, Options{Model: findModel(t, "fill"), Symmetry: true, Reduction: true})
+}
+
+// checkReduction requires that a reduced search passes, and visits no more states than the full
+// one.
+func checkReduction(t *testing.T, o Options) {
+	out := mustRun(t, o)
+	requireOK(t, out)
+	require.LessOrEqual(t, out.States, o.Model.States)
+	require.True(t, !o.Symmetry || out.States < o.Model.States, "symmetry removed no state")
+}
+
+// Each state under symmetry stands for its whole orbit, and the orbits add up to all states.
+func TestSymmetryOrbitsCoverAllStates(t *testing.T) {
+	o := Options{Model: findModel(t, "single")}
+	all := fullSearch(t, o.Model)
 	o.Symmetry = true
 	require.Equal(t, 3, len(newRenaming(o.Model).list),
 		"two clients and two passive nodes: 4 renamings with the identity")
@@ -112,14 +123,14 @@ func TestSymmetryCounts(t *testing.T) {
 	require.Equal(t, all.States, v.StandsFor())
 }
 
-// TestMemo holds what is remembered of steps against the code: along random paths, nodes that are
-// never copied and never remembered end in the same states.
-func TestMemo(t *testing.T) {
+// The explorer clones nodes and memoizes their steps. Along random paths, fresh nodes that do
+// neither must end in the same states.
+func TestMemoizedStepsMatchFreshNodes(t *testing.T) {
 	steps := 0
 	for _, name := range []string{"crash", "gap", "welcome", "clients", "ballots"} {
-		p := newProtocol(named(t, name), paxos.Constructors{})
+		p := newProtocol(findModel(t, name), paxos.Constructors{})
 		for seed := range uint64(20) {
-			path := walk(t, p, seed, 60)
+			path := randomPath(t, p, seed, 60)
 			x := p.newReplay(trace.NewRecorder(io.Discard, trace.Header{}), path)
 			last := map[int]Local{}
 			for _, l := range path {
@@ -136,19 +147,18 @@ func TestMemo(t *testing.T) {
 	require.Greater(t, steps, 3000)
 }
 
-// walk takes random steps.
-func walk(t *testing.T, p *protocol, seed uint64, most int) []space.Taken {
+// randomPath takes random steps.
+func randomPath(t *testing.T, p *protocol, seed uint64, most int) []space.Taken {
 	s := Options{Model: p.model}.system(p)
-	s.Protocol, s.Live = struct{ Protocol }{p}, false // the invariants know of no nodes outside of the cluster
+	s.Protocol, s.Live = struct{ Protocol }{p}, false // the invariants do not cover joining nodes
 	k, err := s.Walker()
 	require.NoError(t, err)
 	return k.Path(rand.New(rand.NewPCG(seed, 1)), most)
 }
 
-// TestTraceOfAPath reads back the trace of a path, and draws it.
-func TestTraceOfAPath(t *testing.T) {
-	p := newProtocol(named(t, "welcome"), paxos.Constructors{})
-	path := walk(t, p, 3, 40)
+func TestPathTraceCanBeReadAndDrawn(t *testing.T) {
+	p := newProtocol(findModel(t, "welcome"), paxos.Constructors{})
+	path := randomPath(t, p, 3, 40)
 	var text, drawn strings.Builder
 	require.NoError(t, p.writeTrace(&text, path))
 	r, err := trace.Read(strings.NewReader(text.String()), "path")
@@ -158,49 +168,45 @@ func TestTraceOfAPath(t *testing.T) {
 	require.Contains(t, drawn.String(), "▶")
 }
 
-// TestWhatNeverHappensFails gives a model something that cannot happen in it.
-func TestWhatNeverHappensFails(t *testing.T) {
-	m := named(t, "clients")
+func TestUnreachedRequiredEventFails(t *testing.T) {
+	m := findModel(t, "clients")
 	m.Sometimes = append(m.Sometimes, VoteSurvives)
-	out := explored(t, Options{Model: m})
+	out := mustRun(t, Options{Model: m})
 	require.True(t, out.Complete)
 	require.False(t, out.OK())
 	require.Equal(t, []string{VoteSurvives}, out.Missing)
 }
 
-// TestEnds ends explorations before they are complete.
-func TestEnds(t *testing.T) {
-	out := explored(t, Options{Model: named(t, "votes"), MaxStates: 50_000})
+func TestStateLimitAndCancellationStopSearch(t *testing.T) {
+	out := mustRun(t, Options{Model: findModel(t, "votes"), MaxStates: 50_000})
 	require.False(t, out.Complete)
 	require.Greater(t, out.States, 50_000)
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	out, err := Run(ctx, io.Discard, Options{Model: named(t, "votes")})
+	out, err := Run(ctx, io.Discard, Options{Model: findModel(t, "votes")})
 	require.NoError(t, err)
 	require.False(t, out.Complete)
 }
 
-// TestBadModels names what is wrong with a model.
-func TestBadModels(t *testing.T) {
+func TestRejectsInvalidModels(t *testing.T) {
 	for want, change := range map[string]func(m *Model){
-		`found "Recieve"`:     func(m *Model) { m.Steps = []string{"Recieve"} },
-		`found "peace"`:       func(m *Model) { m.Sometimes = []string{"peace"} },
-		"with a highest":      func(m *Model) { m.MaxBallot = nil },
-		"found N9":            func(m *Model) { m.Callers = addresses{9} },
-		"MaxCrashes together": func(m *Model) { m.MaxCrashes = 1 },
+		`unknown action "Recieve"`: func(m *Model) { m.Steps = []string{"Recieve"} },
+		`unknown event "peace"`:    func(m *Model) { m.Sometimes = []string{"peace"} },
+		"a MaxBallot for each":     func(m *Model) { m.MaxBallot = nil },
+		"node N9 is out of range":  func(m *Model) { m.Callers = addresses{9} },
+		"MaxCrashes (1)":           func(m *Model) { m.MaxCrashes = 1 },
 	} {
-		m := named(t, "clients")
+		m := findModel(t, "clients")
 		change(&m)
 		_, err := Run(context.Background(), io.Discard, Options{Model: m})
 		require.ErrorContains(t, err, want)
 	}
 	_, err := Find("nothing")
-	require.ErrorContains(t, err, `found "nothing"`)
+	require.ErrorContains(t, err, `unknown model "nothing"`)
 }
 
-// TestUnlinearizable judges histories that no order explains, and one that an order does.
-func TestUnlinearizable(t *testing.T) {
-	p := newProtocol(named(t, "history"), paxos.Constructors{})
+func TestRecordChecksLinearizability(t *testing.T) {
+	p := newProtocol(findModel(t, "history"), paxos.Constructors{})
 	record := func(events ...Event) (err error) {
 		history := ""
 		for _, e := range events {
@@ -233,16 +239,16 @@ func BenchmarkSearch(b *testing.B) {
 	}
 }
 
-// requireOK holds that a model was explored whole and nothing is wrong, or else says what.
+// requireOK fails the test unless the exploration was complete, found no violation, and saw all
+// required events.
 func requireOK(t *testing.T, out Outcome) {
 	t.Helper()
 	require.Empty(t, out.Violation, "%s", strings.Join(out.Path, "\n"))
-	require.Empty(t, out.Missing, "it never happened")
-	require.True(t, out.Complete, "want every state of model %s, found %d states", out.Model, out.States)
+	require.Empty(t, out.Missing, "required events did not occur")
+	require.True(t, out.Complete, "exploration of model %s stopped after %d states", out.Model, out.States)
 }
 
-// An answer without a call is an error, not a panic.
-func TestAnswersToNobody(t *testing.T) {
+func TestResponseWithoutCallIsError(t *testing.T) {
 	asked, err := (&protocol{}).Record("", []Event{{Name: "read@N1#1"}})
 	require.NoError(t, err)
 	_, err = (&protocol{}).Record(asked, []Event{{Name: "read@N1#3", Answer: stateIs}})

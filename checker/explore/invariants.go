@@ -9,7 +9,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Events that a model may require.
+// Events that Model.Sometimes may require.
 const (
 	ValueDecided      = "a value is decided"
 	LeaderPreempted   = "a leader is preempted"
@@ -27,8 +27,8 @@ const (
 var events = []string{ValueDecided, LeaderPreempted, AdoptedReproposed, GapFilled, DuplicateSkipped, ClientAnswered,
 	PromiseSurvives, VoteSurvives, SlotsForgotten, NodeWelcomed, SlotLost}
 
-// view is a member's state for the invariants. Its lists are short, so searching one is faster than
-// a map.
+// A view holds what the invariants need of a member's state. Its lists are short, so searching one
+// is faster than a map.
 type view struct {
 	decided  []decided
 	proposed []proposed
@@ -38,7 +38,7 @@ type view struct {
 	leader   *paxos.Leader
 	slot     paxos.Slot
 	executed string
-	waiting  bool // a client waits, or a leader has not got its proposals decided
+	waiting  bool // a client is waiting, or a leader has undecided proposals
 }
 
 type decided struct {
@@ -52,7 +52,7 @@ type proposed struct {
 	proposal paxos.Proposal
 }
 
-// promisedBit is the obligation of a leader: a majority has promised its ballot.
+// promisedBit is a leader's obligation: a majority must have promised its ballot.
 const promisedBit = 63
 
 // Obligations has a bit for each decision, and one for an active leader.
@@ -73,7 +73,8 @@ func (v *view) Name(bit int) string {
 
 func (v *view) Waiting() bool { return v.waiting }
 
-// Supports says which of a's decisions b voted for or forgot, and whether it promised a's ballot.
+// Supports returns the obligations of x that y supports: the decisions that y voted for or has
+// discarded, and x's ballot if y promised it.
 func (p *protocol) Supports(x, y View) (bits uint64) {
 	a, b := x.(*view), y.(*view)
 	for i, d := range a.decided {
@@ -120,18 +121,18 @@ func (p *protocol) View(n int, local Local, sent []*Message) (View, error) {
 			v.waiting = true
 		}
 	}
-	v.waiting = v.waiting || v.leader.Active && v.leader.Proposals.Len() > 0 && p.model.takes("ReceiveDecision")
+	v.waiting = v.waiting || v.leader.Active && v.leader.Proposals.Len() > 0 && p.model.enables("ReceiveDecision")
 	for _, m := range sent {
 		keep(v.send(paxos.Address(n+1), m.Body))
 	}
 	for _, check := range []func(*member, *view) error{durableAgrees, exactlyOnce, executedAtOnce, ballotOnDisk} {
 		keep(check(l, v))
 	}
-	p.notice(l, v)
+	p.recordEvents(l, v)
 	return v, failed
 }
 
-// send takes in a message that the member sent.
+// send records a message that the member has sent.
 func (v *view) send(self paxos.Address, body any) error {
 	switch m := body.(type) {
 	case paxos.Decision:
@@ -145,7 +146,7 @@ func (v *view) send(self paxos.Address, body any) error {
 		return v.propose(m.BallotNum, m.Slot, m.Proposal)
 	case paxos.Answer:
 		if m.ClientID == 0 {
-			return nil // to a read: the history judges it
+			return nil // a read's response is checked in the history
 		}
 		for _, a := range v.answers {
 			if err := sameAnswer(a, m); err != nil {
@@ -167,15 +168,15 @@ func ownBallot(self paxos.Address, b paxos.Ballot) error {
 func (v *view) decide(slot paxos.Slot, p paxos.Proposal) error {
 	for _, d := range v.decided {
 		if d.slot == slot {
-			return agree(d, decided{slot, p})
+			return checkAgreement(d, decided{slot, p})
 		}
 	}
 	v.decided = append(v.decided, decided{slot, p})
 	return nil
 }
 
-// agree is Agreement: all members know the same decision of a slot.
-func agree(a, b decided) error {
+// checkAgreement checks Agreement: all members know the same decision for a slot.
+func checkAgreement(a, b decided) error {
 	if a.slot == b.slot && a.proposal != b.proposal {
 		return fmt.Errorf("%s: slot %d decided %v and %v", "Agreement", a.slot, a.proposal, b.proposal)
 	}
@@ -185,15 +186,15 @@ func agree(a, b decided) error {
 func (v *view) propose(b paxos.Ballot, slot paxos.Slot, p paxos.Proposal) error {
 	for _, q := range v.proposed {
 		if q.ballot == b && q.slot == slot {
-			return oneValue(q, proposed{b, slot, p})
+			return checkOneValue(q, proposed{b, slot, p})
 		}
 	}
 	v.proposed = append(v.proposed, proposed{b, slot, p})
 	return nil
 }
 
-// oneValue is OneValuePerBallot: a ballot proposes one value for a slot.
-func oneValue(a, b proposed) error {
+// checkOneValue checks OneValuePerBallot: a ballot proposes one value for a slot.
+func checkOneValue(a, b proposed) error {
 	if a.ballot == b.ballot && a.slot == b.slot && a.proposal != b.proposal {
 		return fmt.Errorf("OneValuePerBallot: %v proposed %v and %v for slot %d", a.ballot,
 			a.proposal, b.proposal, a.slot)
@@ -208,19 +209,19 @@ func sameAnswer(a, b paxos.Answer) error {
 	return nil
 }
 
-// CheckPair holds the invariants of two members.
+// CheckPair checks the invariants that relate two members.
 func (p *protocol) CheckPair(x, y View) error {
 	a, b := x.(*view), y.(*view)
 	for _, d := range a.decided {
 		for _, e := range b.decided {
-			if err := agree(d, e); err != nil {
+			if err := checkAgreement(d, e); err != nil {
 				return err
 			}
 		}
 	}
 	for _, q := range a.proposed {
 		for _, r := range b.proposed {
-			if err := oneValue(q, r); err != nil {
+			if err := checkOneValue(q, r); err != nil {
 				return err
 			}
 		}
@@ -232,7 +233,8 @@ func (p *protocol) CheckPair(x, y View) error {
 	return answersAgree(a, b)
 }
 
-// answersAgree is AnswersAgree: a command has one answer, and its slot decided it.
+// answersAgree checks AnswersAgree: a command has one response, which names the slot that decided
+// it.
 func answersAgree(a, b *view) error {
 	for _, m := range a.answers {
 		for _, o := range b.answers {
@@ -249,10 +251,10 @@ func answersAgree(a, b *view) error {
 	return nil
 }
 
-// durableAgrees: an Acceptor's state is on its disk.
+// durableAgrees checks that an Acceptor's state is on its disk.
 func durableAgrees(l *member, _ *view) error { return project.DurableAgrees(l.node, &l.disk) }
 
-// exactlyOnce: no command is executed twice.
+// exactlyOnce checks that no command is executed twice.
 func exactlyOnce(_ *member, v *view) error {
 	commands := strings.Fields(v.executed)
 	slices.Sort(commands)
@@ -262,7 +264,7 @@ func exactlyOnce(_ *member, v *view) error {
 	return nil
 }
 
-// executedAtOnce: a command is executed in the step that makes this possible.
+// executedAtOnce checks that a command is executed in the step that makes this possible.
 func executedAtOnce(l *member, _ *view) error {
 	if r := l.node.Replica; r.Decisions.Has(r.Slot) {
 		return fmt.Errorf("ExecutedAtOnce: slot %d is decided and not executed", r.Slot)
@@ -270,23 +272,23 @@ func executedAtOnce(l *member, _ *view) error {
 	return nil
 }
 
-// ballotOnDisk: a ballot is used only once it is on disk.
+// ballotOnDisk checks that a ballot is used only once it is on disk.
 func ballotOnDisk(l *member, _ *view) error {
 	r := l.node.Leader
 	if (r.Active || r.Scout != nil) && r.BallotNum != l.disk.Scouted {
-		return fmt.Errorf("OneLeaderPerBallot: %v uses ballot %v, on disk is %v", l.node.Self,
+		return fmt.Errorf("OneLeaderPerBallot: %v uses ballot %v, but its disk has %v", l.node.Self,
 			r.BallotNum, l.disk.Scouted)
 	}
 	return nil
 }
 
-// CheckStep holds the invariants of steps.
+// CheckStep checks the step invariants.
 func (p *protocol) CheckStep(n int, x, y Local, crash bool) error {
 	before, after := x.(*member), y.(*member)
 	if before.disk.Disk != after.disk.Disk {
-		return nil // they are about one disk
+		return nil // they hold only while a node keeps its disk
 	}
-	p.noticeStep(before, after, crash)
+	p.recordStepEvents(before, after, crash)
 	if after.node.Acceptor.BallotNum.Less(before.node.Acceptor.BallotNum) {
 		return fmt.Errorf("PromisesNeverFall: %v, then %v", before.node.Acceptor.BallotNum,
 			after.node.Acceptor.BallotNum)
@@ -302,8 +304,8 @@ func (p *protocol) CheckStep(n int, x, y Local, crash bool) error {
 	return executedOnlyGrows(before, after, crash)
 }
 
-// ballotsNeverFall: no ballot is scouted twice, even over a crash. Within a life the Leader's only
-// rises.
+// ballotsNeverFall checks that no ballot is scouted twice, even across a crash, and that between
+// crashes the Leader's ballot only increases.
 func ballotsNeverFall(before, after *member, crash bool) error {
 	was, is := before.node.Leader, after.node.Leader
 	switch {
@@ -317,7 +319,7 @@ func ballotsNeverFall(before, after *member, crash bool) error {
 	return nil
 }
 
-// executedOnlyGrows: commands stay executed. Only a crash takes a node back, to its last
+// executedOnlyGrows checks that commands stay executed. Only a crash takes a node back, to its last
 // checkpoint.
 func executedOnlyGrows(before, after *member, crash bool) error {
 	was, is := before.disk.State.Machine, after.disk.State.Machine
@@ -331,33 +333,33 @@ func executedOnlyGrows(before, after *member, crash bool) error {
 	return nil
 }
 
-// notice notes the events that a member's state shows.
-func (p *protocol) notice(l *member, v *view) {
+// recordEvents records the events that a member's state shows.
+func (p *protocol) recordEvents(l *member, v *view) {
 	for _, d := range v.decided {
-		p.saw(ValueDecided, d.proposal != paxos.NoopProposal)
-		p.saw(GapFilled, d.proposal == paxos.NoopProposal)
+		p.recordEvent(ValueDecided, d.proposal != paxos.NoopProposal)
+		p.recordEvent(GapFilled, d.proposal == paxos.NoopProposal)
 		s := l.node.Replica.Sessions.Of(d.proposal.ClientID)
-		p.saw(DuplicateSkipped, d.slot < v.slot && s.Seq == d.proposal.Seq && s.Seq != 0 && s.Slot != d.slot)
+		p.recordEvent(DuplicateSkipped, d.slot < v.slot && s.Seq == d.proposal.Seq && s.Seq != 0 && s.Slot != d.slot)
 	}
-	p.saw(SlotsForgotten, v.acceptor.First > 1)
+	p.recordEvent(SlotsForgotten, v.acceptor.First > 1)
 }
 
-// noticeStep notes the events that a step shows.
-func (p *protocol) noticeStep(before, after *member, crash bool) {
+// recordStepEvents records the events that a step shows.
+func (p *protocol) recordStepEvents(before, after *member, crash bool) {
 	was, is := before.node.Leader, after.node.Leader
-	p.saw(PromiseSurvives, crash && after.node.Acceptor.BallotNum != paxos.NullBallot)
-	p.saw(VoteSurvives, crash && after.node.Acceptor.Accepted.Len() > 0)
-	p.saw(LeaderPreempted, !crash && was.BallotNum.Less(is.BallotNum) && before.disk.Scouted == was.BallotNum)
+	p.recordEvent(PromiseSurvives, crash && after.node.Acceptor.BallotNum != paxos.NullBallot)
+	p.recordEvent(VoteSurvives, crash && after.node.Acceptor.Accepted.Len() > 0)
+	p.recordEvent(LeaderPreempted, !crash && was.BallotNum.Less(is.BallotNum) && before.disk.Scouted == was.BallotNum)
 	if !was.Active && is.Active {
 		for slot := range is.Commanders.All() {
-			p.saw(AdoptedReproposed, was.Scout != nil && was.Scout.AcceptedProposals.Has(slot))
+			p.recordEvent(AdoptedReproposed, was.Scout != nil && was.Scout.AcceptedProposals.Has(slot))
 		}
 	}
 	r, s := before.node.Replica, after.node.Replica
-	p.saw(NodeWelcomed, !crash && s.First > r.Slot)
+	p.recordEvent(NodeWelcomed, !crash && s.First > r.Slot)
 	for slot, mine := range r.Proposals.All() {
 		_, again := proposedAt(s, mine)
-		p.saw(SlotLost, !s.Proposals.Has(slot) && again)
+		p.recordEvent(SlotLost, !s.Proposals.Has(slot) && again)
 	}
 }
 
@@ -370,8 +372,8 @@ func proposedAt(r *paxos.Replica, p paxos.Proposal) (paxos.Slot, bool) {
 	return 0, false
 }
 
-func (p *protocol) saw(what string, is bool) {
-	if is && !p.met[what] {
-		p.met[what] = true
+func (p *protocol) recordEvent(what string, is bool) {
+	if is && !p.occurred[what] {
+		p.occurred[what] = true
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// TestBallotInvariants has a node that scouted with one ballot take a step to others.
+// A node that scouted with ballot 2 takes a step to various other states.
 func TestBallotInvariants(t *testing.T) {
 	with := func(n, scouted uint64, leads, scouts bool) *member {
 		b := func(n uint64) paxos.Ballot { return paxos.Ballot{N: n, Leader: 1} }
@@ -28,7 +28,7 @@ func TestBallotInvariants(t *testing.T) {
 		{with(3, 2, false, false), true, true, true},
 		{with(3, 2, false, true), false, true, true},
 		{with(3, 2, true, false), false, true, true},
-		{with(2, 2, false, true), true, false, false}, // the same once more
+		{with(2, 2, false, true), true, false, false}, // the same ballot again
 		{with(1, 1, false, true), true, false, false},
 		{with(1, 2, false, false), true, false, true}, // a crash may undo a ballot before anybody used it
 	} {
@@ -40,13 +40,12 @@ func TestBallotInvariants(t *testing.T) {
 	}
 }
 
-// TestWhoIsPassive holds that nodes which call or lead are not alike, and that they
-// take no step alone.
-func TestWhoIsPassive(t *testing.T) {
+// Callers and candidates are excluded from both the symmetry and the partial-order reduction.
+func TestReductionsApplyOnlyToPassiveNodes(t *testing.T) {
 	m := Model{Nodes: 5, Callers: []paxos.Address{1, 2}, Candidates: []paxos.Address{1, 4},
 		Steps: []string{"ReceiveDecision"}}
-	require.Equal(t, []paxos.Address{3, 5}, passive(m))
-	safe := alone(m)
+	require.Equal(t, []paxos.Address{3, 5}, passiveNodes(m))
+	safe := partialOrder(m)
 	require.NotNil(t, safe)
 	for n, alone := range []bool{false, false, true, false, true} {
 		assert.Equal(t, alone, safe(n, "ReceiveDecision"), "N%d", n+1)

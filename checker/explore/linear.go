@@ -22,7 +22,7 @@ func (p *protocol) Record(history string, events []Event) (string, error) {
 		at := slices.IndexFunc(calls, func(c call) bool { return c.name == e.Name })
 		switch {
 		case e.Answer == "" && at < 0:
-			calls = append(calls, call{name: e.Name, before: complete(calls)})
+			calls = append(calls, call{name: e.Name, before: completedCalls(calls)})
 		case at < 0:
 			return history, fmt.Errorf("linearizability: %s has an answer, but no call", e.Name)
 		case e.Answer != "" && calls[at].answer == "":
@@ -40,7 +40,7 @@ func (p *protocol) Record(history string, events []Event) (string, error) {
 	return text, nil
 }
 
-func complete(calls []call) (names []string) {
+func completedCalls(calls []call) (names []string) {
 	for _, c := range calls {
 		if c.answer != "" {
 			names = append(names, c.name)
@@ -49,8 +49,8 @@ func complete(calls []call) (names []string) {
 	return names
 }
 
-// linearizable says whether the other calls can follow these in order. executed is the journal so
-// far.
+// linearizable reports whether order can be extended to a linearization of the calls. executed is
+// the state machine's state after order.
 func linearizable(calls []call, order []string, executed string) bool {
 	done := true
 	for _, c := range calls {

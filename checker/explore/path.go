@@ -10,19 +10,19 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// identity tells messages apart.
+// An identity distinguishes messages by sender, receiver and content.
 type identity struct {
 	from, to int
 	key      string
 }
 
-// replay executes a path again with nodes of its own, and records it.
+// A replay executes a path again on fresh nodes, and records its trace.
 type replay struct {
 	protocol *protocol
 	recorder *trace.Recorder
 	members  []*member
-	sent     map[identity]uint64 // the id of each message that may be delivered
-	left     map[identity]int    // how often a message will be delivered
+	sent     map[identity]uint64 // the ID of each message that can be delivered
+	left     map[identity]int    // the number of deliveries still to come
 	flights  trace.Ledger[struct{}]
 	now      time.Duration
 }
@@ -58,16 +58,17 @@ func (p *protocol) newReplay(r *trace.Recorder, steps []space.Taken) *replay {
 func (x *replay) start(n int, disk paxos.Durable, shelved []paxos.Durable) {
 	var out paxos.Out
 	x.members[n] = &member{disk: disk.Clone(), shelved: shelved}
-	x.members[n].node = paxos.NewNode(&x.protocol.config, paxos.Address(n+1), disk, x.protocol.founds(n, &disk), &out)
+	bootstraps := x.protocol.bootstraps(n, &disk)
+	x.members[n].node = paxos.NewNode(&x.protocol.config, paxos.Address(n+1), disk, bootstraps, &out)
 	if n == 0 && x.now == 0 {
-		for _, m := range x.protocol.proposed() {
+		for _, m := range x.protocol.initialMessages() {
 			out.Send(paxos.Address(m.To+1), m.Body.(paxos.Message))
 		}
 	}
 	x.finish(x.members[n], trace.Cause{Action: trace.Start, Durable: &disk}, &out)
 }
 
-// step executes one step. It says false when the step panicked.
+// step executes one step. It returns false if the step panicked.
 func (x *replay) step(l space.Taken) (ok bool) {
 	defer func() { ok = recover() == nil }()
 	member := x.members[l.Node]
@@ -84,7 +85,7 @@ func (x *replay) step(l space.Taken) (ok bool) {
 	case l.Message != nil:
 		x.receive(member, l.Message, &out)
 	default:
-		x.choose(member, l.Action, &out)
+		x.takeChoice(member, l.Action, &out)
 	}
 	return true
 }
@@ -107,8 +108,8 @@ func (x *replay) receive(l *member, msg *Message, out *paxos.Out) {
 	x.finish(l, trace.Cause{Action: msg.Action, ID: id, Message: &e}, out)
 }
 
-// choose takes a step without a message.
-func (x *replay) choose(l *member, action string, out *paxos.Out) {
+// takeChoice takes a step without a message.
+func (x *replay) takeChoice(l *member, action string, out *paxos.Out) {
 	for _, c := range x.protocol.model.Commands {
 		if action == "Invoke "+c.String() {
 			l.node.Invoke(c.Client, c.Seq, c.String(), out)
@@ -137,42 +138,42 @@ func (x *replay) choose(l *member, action string, out *paxos.Out) {
 	}
 	if r := l.node.Replica; action == "FireReplicaCampaign" {
 		var stalled paxos.Out
-		if err := x.protocol.stall(l, &stalled); err != nil {
+		if err := x.protocol.deliverStalled(l, &stalled); err != nil {
 			panic(err)
 		}
-		x.ring(l, paxos.Timer{Role: r.ID(), Kind: paxos.ElectionTimeout}, 1, out)
+		x.fireTimer(l, paxos.Timer{Role: r.ID(), Kind: paxos.ElectionTimeout}, 1, out)
 		return
 	}
 	for _, r := range slices.Clone(l.node.Roles()) {
-		for _, a := range x.protocol.names(l, r) {
+		for _, a := range x.protocol.roleTimers(l, r) {
 			if a.action == action {
-				x.ring(l, paxos.Timer{Role: r.ID(), Kind: a.kind}, a.times, out)
+				x.fireTimer(l, paxos.Timer{Role: r.ID(), Kind: a.kind}, a.times, out)
 				return
 			}
 		}
 	}
-	panic("explore: no such choice: " + action)
+	panic("explore: cannot replay unknown action " + action)
 }
 
-func (x *replay) ring(l *member, timer paxos.Timer, times int, out *paxos.Out) {
-	leader, next := l.follows()
+func (x *replay) fireTimer(l *member, timer paxos.Timer, times int, out *paxos.Out) {
+	leader, next := l.leaderAndNextSlot()
 	for range times {
 		action, whose := trace.TimerAction(l.node, timer)
 		l.node.Fire(timer, out)
 		x.finish(l, trace.Cause{Action: action, Timer: &whose}, out)
-		if now, slot := l.follows(); now != leader || slot != next {
+		if now, slot := l.leaderAndNextSlot(); now != leader || slot != next {
 			return
 		}
 	}
 }
 
-// finish writes to disk, records the step, and empties out.
+// finish applies the step's writes, records the step, and resets out.
 func (x *replay) finish(l *member, c trace.Cause, out *paxos.Out) {
 	for _, w := range out.Writes {
 		l.disk.Apply(w)
 	}
-	x.protocol.settle(l, out)
-	out.Messages = x.protocol.rewrite(out.Messages)
+	x.protocol.applyTimers(l, out)
+	out.Messages = x.protocol.modelMessages(out.Messages)
 	x.recorder.Step(x.now, l.node, c, out, x.flights.Last()+1, len(out.Messages))
 	if c.Message != nil {
 		_, _ = x.flights.Take(c.ID)

@@ -15,25 +15,26 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// ErrUnreached says that a run got to a state that the exploration did not find.
-var ErrUnreached = errors.New("explore: a run met what the search missed")
+// ErrUnreached reports that a run reached a state that the exploration did not find.
+var ErrUnreached = errors.New("explore: a run reached a state that the search did not")
 
-// Reachable has every reachable state of a model, as the role code and the specification agree.
+// Reachable holds all reachable states of a model, on which the role code and the specification
+// agree.
 type Reachable struct {
 	Model   Model
-	States  int // of the specification
+	States  int // the number of specification states
 	visited space.Visited
 	compare *conform.Comparison
 }
 
-// Reach visits every state of a model, and compares it with the specification. The error is a
-// difference.
+// Reach visits every state of a model, and compares it with the specification. It returns
+// ErrDiffers for a difference.
 func Reach(ctx context.Context, name string, c *model.Config, workers int) (*Reachable, error) {
 	m, err := FromSpec(name, c)
 	if err != nil {
 		return nil, err
 	}
-	if err := m.lacks(); err != nil {
+	if err := m.checkMatchesRuns(); err != nil {
 		return nil, err
 	}
 	var report strings.Builder
@@ -49,18 +50,15 @@ func Reach(ctx context.Context, name string, c *model.Config, workers int) (*Rea
 	return &Reachable{m, int(states), v, compare}, nil
 }
 
-// lacks returns an error if the model leaves out something that runs need. Only its bounds may be
-// narrow.
-func (m *Model) lacks() error {
+// checkMatchesRuns returns an error if the model omits something that simulated runs do. Only its
+// bounds may restrict them.
+func (m *Model) checkMatchesRuns() error {
 	if !m.Follow || !m.Heartbeats || m.Founder == 0 {
-		return fmt.Errorf(
-			"explore: model %s: want Follow, Heartbeats and a Founder, as runs have them, found %t, %t and %v", m.Name,
-			m.Follow, m.Heartbeats, m.Founder)
+		return fmt.Errorf("explore: model %s needs Follow, Heartbeats and a Founder to match simulated runs", m.Name)
 	}
 	for _, a := range model.Actions {
-		if !a.Crash && !m.takes(a.Name) {
-			return fmt.Errorf("explore: model %s: want all kinds of steps, as runs take them, found none of %s",
-				m.Name, a.Name)
+		if !a.Crash && !m.enables(a.Name) {
+			return fmt.Errorf("explore: model %s needs action %s to match simulated runs", m.Name, a.Name)
 		}
 	}
 	return nil
@@ -68,7 +66,7 @@ func (m *Model) lacks() error {
 
 // NewJournal returns the state machine of all models. Runs must use it, with the names of commands
 // as their inputs, to have the states of a model.
-func NewJournal() paxos.Machine { return &journal{} }
+func NewJournal() paxos.Machine { return &recordingMachine{} }
 
 // Walk takes random steps, and calls see with the key of the state after each. All steps that
 // change something are equally likely.
@@ -96,30 +94,31 @@ type Visit struct {
 	run       *conform.Run
 	nodes     []visitor
 	crashes   int
-	left      bool // the bounds of the model; it never returns
+	left      bool // the run has left the model's bounds for good
 }
 
-// visitor is a node after its last step of the run. A crash and the start after it are one step.
+// A visitor is a node's state in the run. A crash and the following start are one step.
 type visitor struct {
-	started bool // ever
+	started bool // it has started at least once
 	disk    paxos.Durable
 }
 
-// Follow begins at the start of a run.
+// Follow returns a Visit at the start of a run.
 func (r *Reachable) Follow() *Visit {
 	return &Visit{reachable: r, protocol: newProtocol(r.Model, paxos.Constructors{}), run: r.compare.Follow(),
 		nodes: make([]visitor, r.Model.Nodes)}
 }
 
 // Step takes the run's next event, and the event's node after it. It returns the key of the run's
-// state, or 0 if the event is no step, some node has not started, or the run has left the model's
-// bounds. The error is a state within the bounds that the explorer never reached.
+// state, or 0 if the event is not a step, some node has not started, or the run has left the
+// model's bounds. It returns ErrUnreached for a state within the bounds that the explorer never
+// reached.
 func (v *Visit) Step(e *trace.Event, n *paxos.Node) (state uint64, err error) {
-	v.left = v.left || v.leaves(e)
+	v.left = v.left || v.exceedsBounds(e)
 	if v.left || !e.IsStep() {
 		return 0, nil
 	}
-	err = v.take(e, n)
+	err = v.applyEvent(e, n)
 	if err == nil && !v.left && !slices.ContainsFunc(v.nodes, func(x visitor) bool { return !x.started }) {
 		state, err = v.run.State(v.crashes)
 	}
@@ -130,8 +129,8 @@ func (v *Visit) Step(e *trace.Event, n *paxos.Node) (state uint64, err error) {
 	return state, err
 }
 
-// leaves says whether the event itself is beyond the model's bounds.
-func (v *Visit) leaves(e *trace.Event) bool {
+// exceedsBounds reports whether the event itself is beyond the model's bounds.
+func (v *Visit) exceedsBounds(e *trace.Event) bool {
 	m := &v.reachable.Model
 	switch {
 	case e.Action == trace.Cancel || e.Action == trace.Wipe:
@@ -148,8 +147,8 @@ func (v *Visit) leaves(e *trace.Event) bool {
 	return false
 }
 
-// take brings the event's node to its state after the event.
-func (v *Visit) take(e *trace.Event, n *paxos.Node) error {
+// applyEvent brings the event's node to its state after the event.
+func (v *Visit) applyEvent(e *trace.Event, n *paxos.Node) error {
 	x := &v.nodes[e.Node-1]
 	if e.Durable != nil {
 		x.started, x.disk = true, *e.Durable

@@ -11,7 +11,7 @@ import (
 	"multipaxos/impl/trace"
 )
 
-func reached(t *testing.T, name string) *Reachable {
+func mustReach(t *testing.T, name string) *Reachable {
 	c, err := model.ReadConfig("../../spec/MC.tla", "../../fuzz/testdata/share/"+name+".cfg")
 	require.NoError(t, err)
 	r, err := Reach(t.Context(), name, c, 1)
@@ -19,8 +19,8 @@ func reached(t *testing.T, name string) *Reachable {
 	return r
 }
 
-// started is the founder's start, as a run records it.
-func started(v *Visit, disk paxos.DiskID) (*trace.Event, *paxos.Node) {
+// founderStart returns the founder's start, as a run records it.
+func founderStart(v *Visit, disk paxos.DiskID) (*trace.Event, *paxos.Node) {
 	var out paxos.Out
 	d := &paxos.Durable{Disk: disk}
 	n := paxos.NewNode(&v.protocol.config, 1, *d, true, &out)
@@ -31,11 +31,11 @@ func started(v *Visit, disk paxos.DiskID) (*trace.Event, *paxos.Node) {
 	return e, n
 }
 
-// A run is followed within the bounds, and what is neither reached nor outside of them is an error.
-func TestVisit(t *testing.T) {
-	r := reached(t, "alone")
+// Within the model's bounds, a state that the explorer never reached is an error.
+func TestVisitRejectsUnreachedStates(t *testing.T) {
+	r := mustReach(t, "alone")
 	v := r.Follow()
-	e, n := started(v, 1)
+	e, n := founderStart(v, 1)
 	first, err := v.Step(e, n)
 	require.NoError(t, err)
 	require.NotZero(t, first)
@@ -49,28 +49,28 @@ func TestVisit(t *testing.T) {
 	require.Zero(t, state)
 
 	v = r.Follow()
-	e, n = started(v, 7)
+	e, n = founderStart(v, 7)
 	_, err = v.Step(e, n)
 	require.ErrorIs(t, err, ErrUnreached)
 	require.ErrorContains(t, err, "Start at N1: the explorer never reaches this state of a node:\n")
 
 	v = r.Follow()
 	v.crashes = 1 // as if the search had missed states
-	e, n = started(v, 1)
+	e, n = founderStart(v, 1)
 	_, err = v.Step(e, n)
-	require.ErrorContains(t, err, "the nodes never are so at the same time")
+	require.ErrorContains(t, err, "never reaches these node states together")
 }
 
-// A model that lacks what every run has would take the run's states for unreachable ones.
-func TestReachRefuses(t *testing.T) {
+// A model that omits something that runs do would report their states as unreachable.
+func TestReachRejectsIncompleteModels(t *testing.T) {
 	c, err := model.ReadConfig("../../spec/MC.tla", "../../fuzz/testdata/share/pair.cfg")
 	require.NoError(t, err)
 	c.Heartbeats = false
 	_, err = Reach(t.Context(), "pair", c, 1)
-	require.ErrorContains(t, err, "want Follow, Heartbeats and a Founder")
+	require.ErrorContains(t, err, "needs Follow, Heartbeats and a Founder")
 	c.Heartbeats, c.Next = true, slices.DeleteFunc(slices.Clone(c.Next), func(action string) bool {
 		return action == "FireReplicaAskMissing"
 	})
 	_, err = Reach(t.Context(), "pair", c, 1)
-	require.ErrorContains(t, err, "want all kinds of steps, as runs take them, found none of FireReplicaAskMissing")
+	require.ErrorContains(t, err, "needs action FireReplicaAskMissing")
 }

@@ -6,29 +6,29 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// alone returns the partial-order reduction of a model, or nil if it has none. It says whether a
-// step of node n may be taken alone, if the step sends nothing. Such a step must commute with every
-// other step that can come before it, so only other orders of independent steps are left out. They
-// pass through the same local states to the same end. An invariant of this package, once broken,
-// stays broken within a life, so the end of the explored order shows it.
+// partialOrder returns the partial-order reduction of a model, or nil if it has none. The function
+// reports whether a step of node n that sends nothing may be explored as the only successor. Such a
+// step must commute with every step that can precede it, so that only reorderings of independent
+// steps are omitted. Those pass through the same local states to the same end. An invariant of this
+// package, once violated, stays violated until a crash, so the end of the explored order shows it.
 //
 // Such a step is a Decision at a node that is neither a candidate nor a caller, in a model without
-// crashes, questions for missed decisions, checkpoints, and Follow. Nobody proposes to the node, so
-// its Leader is idle, and only its Replica handles Decisions. Accept and Prepare concern its
-// Acceptor, which does not look at the Replica. Two Decisions for different slots commute: both are
-// stored, and execution depends on the stored ones alone.
+// crashes, catch-up requests, checkpoints, and Follow. Nobody proposes to the node, so its Leader
+// is idle, and only its Replica handles Decisions. Accept and Prepare concern its Acceptor, which
+// does not look at the Replica. Two Decisions for different slots commute: both are stored, and
+// execution depends on the stored ones alone.
 //
-// The tests compare verdicts with and without the reduction, on the protocol and on planted bugs.
-func alone(m Model) func(n int, action string) bool {
+// The tests compare verdicts with and without the reduction, on the protocol and on mutants.
+func partialOrder(m Model) func(n int, action string) bool {
 	for _, s := range m.Steps {
 		if s != "ReceiveDecision" && s != "Invoke" && s != "FireScoutSendPrepare" && s != "FireCommanderSendAccept" {
 			return nil
 		}
 	}
-	if m.Follow || m.Heartbeats || m.History || !m.takes("ReceiveDecision") {
+	if m.Follow || m.Heartbeats || m.History || !m.enables("ReceiveDecision") {
 		return nil
 	}
-	idle := passive(m)
+	idle := passiveNodes(m)
 	if !slices.Contains(m.Callers, 1) && !slices.Contains(m.Candidates, 1) {
 		idle = append(idle, 1)
 	}

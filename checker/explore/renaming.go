@@ -8,12 +8,13 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// renaming is the symmetry of a model: clients with the same commands, and nodes that neither lead
-// nor are called. Other nodes are not alike, because ballots are ordered by address.
-type renaming struct{ list []names }
+// A renaming is the symmetry of a model: it permutes clients with the same commands, and nodes that
+// are neither candidates nor callers. Other nodes are not symmetric, because ballots are ordered by
+// node ID.
+type renaming struct{ list []permutation }
 
-// names maps every node and every client to the one whose name it takes.
-type names struct {
+// permutation is one permutation of the nodes and the clients.
+type permutation struct {
 	node   []int
 	client map[paxos.ClientID]paxos.ClientID
 }
@@ -22,12 +23,12 @@ type names struct {
 // that follow leaders.
 func newRenaming(m Model) *renaming {
 	r := &renaming{}
-	if m.Follow || m.Heartbeats || m.joins() || m.DisksReturn || m.takes("FireReplicaWriteCheckpoint") {
+	if m.Follow || m.Heartbeats || m.hasJoins() || m.DisksReturn || m.enables("FireReplicaWriteCheckpoint") {
 		return r
 	}
-	for _, nodes := range permutations(passive(m)) {
-		for _, clients := range permutations(alike(m)) {
-			n := names{client: clients}
+	for _, nodes := range permutations(passiveNodes(m)) {
+		for _, clients := range permutations(symmetricClients(m)) {
+			n := permutation{client: clients}
 			for i := range m.Nodes {
 				if to, ok := nodes[paxos.Address(i+1)]; ok {
 					n.node = append(n.node, int(to)-1)
@@ -38,12 +39,13 @@ func newRenaming(m Model) *renaming {
 			r.list = append(r.list, n)
 		}
 	}
-	r.list = r.list[1:] // the first renames nothing
+	r.list = r.list[1:] // drop the identity
 	return r
 }
 
-// passive returns the nodes that neither lead nor are called. N1 proposes before the start.
-func passive(m Model) (list []paxos.Address) {
+// passiveNodes returns the nodes that are neither candidates nor callers. N1 never is passive, as
+// it sends the initial proposals.
+func passiveNodes(m Model) (list []paxos.Address) {
 	for a := paxos.Address(2); int(a) <= m.Nodes; a++ {
 		if !slices.Contains(m.Callers, a) && !slices.Contains(m.Candidates, a) {
 			list = append(list, a)
@@ -52,8 +54,8 @@ func passive(m Model) (list []paxos.Address) {
 	return list
 }
 
-// alike returns the clients that have as many commands as the first.
-func alike(m Model) (list []paxos.ClientID) {
+// symmetricClients returns the clients that have as many commands as the first.
+func symmetricClients(m Model) (list []paxos.ClientID) {
 	count := map[paxos.ClientID]int{}
 	for _, c := range m.Commands {
 		count[c.Client]++
@@ -88,21 +90,23 @@ func permutations[T comparable](list []T) (all []map[T]T) {
 }
 
 // address returns an address under the new names.
-func (n *names) address(a paxos.Address) paxos.Address {
+func (n *permutation) address(a paxos.Address) paxos.Address {
 	if a == 0 {
 		return 0
 	}
 	return paxos.Address(n.node[a-1] + 1)
 }
 
-// disk returns the disk of a node under the new names: each has its first one.
-func (n *names) disk(d paxos.DiskID) paxos.DiskID { return paxos.DiskID(n.address(paxos.Address(d))) }
+// disk renames a disk. Every node has only its first disk, whose ID is the node's.
+func (n *permutation) disk(d paxos.DiskID) paxos.DiskID {
+	return paxos.DiskID(n.address(paxos.Address(d)))
+}
 
-func (n *names) ballot(b paxos.Ballot) paxos.Ballot {
+func (n *permutation) ballot(b paxos.Ballot) paxos.Ballot {
 	return paxos.Ballot{N: b.N, Leader: n.address(b.Leader)}
 }
 
-func (n *names) proposal(p paxos.Proposal) paxos.Proposal {
+func (n *permutation) proposal(p paxos.Proposal) paxos.Proposal {
 	if p == paxos.NoopProposal {
 		return p
 	}
@@ -115,7 +119,7 @@ func (n *names) proposal(p paxos.Proposal) paxos.Proposal {
 }
 
 // votes returns a table of votes under the new names.
-func (n *names) votes(table paxos.Slots[paxos.Vote]) (votes paxos.Slots[paxos.Vote]) {
+func (n *permutation) votes(table paxos.Slots[paxos.Vote]) (votes paxos.Slots[paxos.Vote]) {
 	for slot, v := range table.All() {
 		votes.Put(slot, paxos.Vote{BallotNum: n.ballot(v.BallotNum), Proposal: n.proposal(v.Proposal)})
 	}
@@ -123,9 +127,9 @@ func (n *names) votes(table paxos.Slots[paxos.Vote]) (votes paxos.Slots[paxos.Vo
 }
 
 // body returns a message under the new names.
-func (n *names) body(m paxos.Message) paxos.Message {
+func (n *permutation) body(m paxos.Message) paxos.Message {
 	if _, ok := m.(paxos.Welcome); ok {
-		panic("explore: want a message that can be renamed, found " + m.String())
+		panic("explore: symmetry cannot rename " + m.String())
 	}
 	m, _ = trace.Alter(m, n.ballot)
 	m, _ = trace.Alter(m, n.proposal)
@@ -134,8 +138,8 @@ func (n *names) body(m paxos.Message) paxos.Message {
 	return m
 }
 
-// text returns a text in which commands are named, under the new names.
-func (n *names) text(s string) string {
+// text renames the commands that a text mentions.
+func (n *permutation) text(s string) string {
 	words := strings.Split(s, " ")
 	for i, w := range words {
 		for from, to := range n.client {

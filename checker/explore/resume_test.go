@@ -14,73 +14,72 @@ import (
 	"multipaxos/checker/model"
 )
 
-// stopAndGoOn explores in pieces of so many states, each from the checkpoint of the one before.
-func stopAndGoOn(t *testing.T, o Options, piece int) (out Outcome, pieces int) {
+// exploreInPieces explores a model in pieces of the given number of states, each resumed from the
+// previous checkpoint.
+func exploreInPieces(t *testing.T, o Options, piece int) (out Outcome, pieces int) {
 	o.Checkpoint = filepath.Join(t.TempDir(), "checkpoint")
 	for !out.Complete {
 		pieces++
 		o.MaxStates += piece
-		out = explored(t, o)
+		out = mustRun(t, o)
 		o.Resume = true
 		require.Less(t, pieces, 1000)
 	}
 	return out, pieces
 }
 
-// numbers are what must not depend on how a search went.
-func numbers(o Outcome) []int {
+// searchCounts returns the results that must not depend on workers, checkpoints or the frontier.
+func searchCounts(o Outcome) []int {
 	return []int{o.States, o.Steps, o.Stutters, o.Depth, o.Widest, o.Terminals, o.Messages}
 }
 
-// TestResume stops explorations again and again. In the end they have found what one in one go
-// finds, with and without reductions, with one worker or two, and with a frontier on disk.
+// A search that is repeatedly stopped and resumed must find what an uninterrupted one does: with
+// and without reductions, with several workers, and with the frontier on disk.
 func TestResume(t *testing.T) {
-	for _, o := range []Options{
-		{Model: named(t, "checkpoint")},
-		{Model: named(t, "clients"), Workers: 2, chunk: 16, Frontier: 64},
-		{Model: named(t, "single"), Symmetry: true, Reduction: true},
-		{Model: named(t, "fill"), Workers: 2, chunk: 256},
-	} {
-		if testing.Short() && o.Model.States > 10_000 {
-			continue
-		}
-		t.Run(o.Model.Name, func(t *testing.T) {
-			piece := o.Model.States / 20
-			if o.Model.States > 100_000 { // reading and writing them takes longer than the search
-				piece = o.Model.States / 6
-			}
-			out, pieces := stopAndGoOn(t, o, max(100, piece))
-			requireOK(t, out)
-			require.Greater(t, pieces, 2)
-			inOneGo := whole(t, o.Model)
-			if o.Symmetry || o.Reduction {
-				inOneGo = explored(t, o)
-			}
-			require.Equal(t, numbers(inOneGo), numbers(out))
-		})
+	if testing.Short() {
+		checkResume(t, Options{Model: findModel(t, "single"), Workers: 2, chunk: 16, Frontier: 64}, 4)
+		return
 	}
+	checkResume(t, Options{Model: findModel(t, "checkpoint")}, 20)
+	checkResume(t, Options{Model: findModel(t, "clients"), Workers: 2, chunk: 16, Frontier: 64}, 20)
+	checkResume(t, Options{Model: findModel(t, "single"), Symmetry: true, Reduction: true}, 20)
 }
 
-// TestPauses saves at each depth, and whenever a moment has passed, and goes on at once.
-func TestPauses(t *testing.T) {
-	o := Options{Model: named(t, "clients"), Checkpoint: filepath.Join(t.TempDir(), "checkpoint"),
+func TestLongResume(t *testing.T) {
+	checkResume(t, Options{Model: findModel(t, "fill"), Workers: 2, chunk: 256}, 3)
+}
+
+func checkResume(t *testing.T, o Options, pieces int) {
+	t.Run(o.Model.Name, func(t *testing.T) {
+		out, runs := exploreInPieces(t, o, o.Model.States/pieces)
+		requireOK(t, out)
+		require.Greater(t, runs, 2)
+		uninterrupted := fullSearch(t, o.Model)
+		if o.Symmetry || o.Reduction {
+			uninterrupted = mustRun(t, o)
+		}
+		require.Equal(t, searchCounts(uninterrupted), searchCounts(out))
+	})
+}
+
+func TestFrequentCheckpointsDoNotChangeResult(t *testing.T) {
+	o := Options{Model: findModel(t, "clients"), Checkpoint: filepath.Join(t.TempDir(), "checkpoint"),
 		Every: time.Millisecond, chunk: 64}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	_, err := Run(ctx, io.Discard, o)
 	require.NoError(t, err)
 	require.FileExists(t, o.Checkpoint)
-	o.Resume = true // from the first state: the search saves all the time
-	out := explored(t, o)
+	o.Resume = true // resume from the initial state, and save every millisecond
+	out := mustRun(t, o)
 	require.Equal(t, o.Model.States, out.States)
 	requireOK(t, out)
 }
 
-// TestBadCheckpoints are errors that say what is wrong.
-func TestBadCheckpoints(t *testing.T) {
+func TestRejectsDamagedCheckpoints(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "checkpoint")
-	o := Options{Model: named(t, "clients"), Checkpoint: path, MaxStates: 2000}
-	require.False(t, explored(t, o).Complete)
+	o := Options{Model: findModel(t, "clients"), Checkpoint: path, MaxStates: 2000}
+	require.False(t, mustRun(t, o).Complete)
 	good, err := os.ReadFile(path)
 	require.NoError(t, err)
 	_, err = Run(context.Background(), io.Discard, o)
@@ -101,7 +100,7 @@ func TestBadCheckpoints(t *testing.T) {
 	edited := bytes.Clone(good)
 	edited[len(edited)-100] ^= 1
 	fails("checksum", edited, o)
-	for at := 0; at < len(good); at += len(good) / 300 { // also in the head, in whose numbers the code trusts
+	for at := 0; at < len(good); at += len(good) / 300 { // includes the header, whose sizes the reader relies on
 		edited := bytes.Clone(good)
 		edited[at] ^= 64
 		fails("", edited, o)
@@ -118,12 +117,12 @@ func TestBadCheckpoints(t *testing.T) {
 	require.ErrorContains(t, err, "cannot be combined with a comparison")
 }
 
-// TestNowhereToSave is an error at once, not when the first checkpoint is due.
-func TestNowhereToSave(t *testing.T) {
+// The error must come at the start, not when the first checkpoint is due.
+func TestUnwritableCheckpointFailsEarly(t *testing.T) {
 	dir := t.TempDir()
 	for path, want := range map[string]string{dir: "not a regular file",
 		filepath.Join(dir, "none", "checkpoint"): "no such file"} {
-		out, err := Run(context.Background(), io.Discard, Options{Model: named(t, "clients"), Checkpoint: path})
+		out, err := Run(context.Background(), io.Discard, Options{Model: findModel(t, "clients"), Checkpoint: path})
 		require.ErrorContains(t, err, want)
 		require.ErrorContains(t, err, path[:len(dir)])
 		require.Zero(t, out.States)

@@ -10,36 +10,35 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Share is how much of a model's state space walks hit.
+// Share measures how much of a model's state space random walks reach.
 type Share struct {
 	Model     string
-	Reachable int   // distinct states
-	Walks     int   // begun
-	Corpus    int   // walks that were kept, because they met a new state
-	Points    []Hit // ascending
+	Reachable int   // the number of distinct states
+	Walks     int   // the number of walks started
+	Corpus    int   // the number of walks kept because they reached a new state
+	Points    []Hit // in ascending order of steps
 }
 
 // Hit is the number of distinct states after a number of steps.
 type Hit struct{ Steps, States int }
 
-// ShareOptions say how to walk.
+// ShareOptions configure ShareOf.
 type ShareOptions struct {
 	Model Model
 	Steps int
 	Seed  uint64
-	// Corpus has walks begin as fuzzers' runs do: with a part of an earlier walk that met a new
-	// state.
+	// Corpus lets walks begin as a fuzzer's runs do: with a prefix of an earlier walk that reached
+	// a new state.
 	Corpus bool
 }
 
 // ShareOf explores a whole model, takes random steps in it, and reports the share of the reachable
-// states that they hit. All steps that change something are equally likely. A walk that can go no
-// further begins anew.
+// states that they hit. All steps that change the state are equally likely. When a walk cannot
+// continue, a new one begins.
 func ShareOf(ctx context.Context, w io.Writer, o ShareOptions) (Share, error) {
 	m := o.Model
 	if m.InFlight || m.History {
-		return Share{}, fmt.Errorf(
-			"explore: model %s: want messages that may be delivered any number of times, and no history", m.Name)
+		return Share{}, fmt.Errorf("explore: model %s: random walks support neither InFlight nor History", m.Name)
 	}
 	v, _, err := Options{Model: m}.visit(ctx, io.Discard, newProtocol(m, paxos.Constructors{}))
 	if err != nil {
@@ -69,22 +68,22 @@ func ShareOf(ctx context.Context, w io.Writer, o ShareOptions) (Share, error) {
 	return k.share, nil
 }
 
-// walker takes the steps.
+// A walker takes random walks, and counts the states that they reach.
 type walker struct {
 	*space.Walker
 	o      ShareOptions
 	hit    map[uint64]bool
-	corpus [][]int // of the walks that were kept, the choices up to the last new state
+	corpus [][]int // each kept walk's choices, up to its last new state
 	random *rand.Rand
 	share  Share
 	steps  int
 	point  int // the number of steps at which states are counted next
 }
 
-// walk goes as far as it can. Each state that it meets must be one that the search has visited.
+// walk takes one walk to its end. Each of its states must be one that the search visited.
 func (k *walker) walk() error {
 	var choices []int
-	start, news := k.start(), 0
+	start, news := k.choosePrefix(), 0
 	k.Begin()
 	for k.share.Walks++; k.steps < k.o.Steps; {
 		count := k.Choices()
@@ -97,7 +96,7 @@ func (k *walker) walk() error {
 		}
 		choices = append(choices, choice)
 		k.Take(choice)
-		isNew, err := k.meet()
+		isNew, err := k.countState()
 		if err != nil {
 			return err
 		}
@@ -111,8 +110,8 @@ func (k *walker) walk() error {
 	return nil
 }
 
-// start returns the first steps of a walk: every second one repeats a random part of a kept walk.
-func (k *walker) start() []int {
+// choosePrefix returns the first steps of a walk: half of the time, a random prefix of a kept walk.
+func (k *walker) choosePrefix() []int {
 	if len(k.corpus) == 0 || k.random.IntN(2) == 0 {
 		return nil
 	}
@@ -120,11 +119,12 @@ func (k *walker) start() []int {
 	return kept[:1+k.random.IntN(len(kept))]
 }
 
-// meet counts a step and says whether its state is new.
-func (k *walker) meet() (bool, error) {
+// countState counts a step and reports whether its state is new.
+func (k *walker) countState() (bool, error) {
 	key, visited := k.Key()
 	if !visited {
-		return false, fmt.Errorf("explore: a walk met a state that the search missed, after %d steps", k.steps)
+		return false, fmt.Errorf("explore: step %d of the random walks reached a state that the search did not",
+			k.steps)
 	}
 	isNew := !k.hit[key]
 	k.hit[key] = true

@@ -9,10 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestShare walks at random: more steps hit more, enough hit nearly all of a small model,
-// and few hit little.
-func TestShare(t *testing.T) {
-	o := ShareOptions{Model: named(t, "single"), Steps: 100_000, Seed: 1}
+// A few steps reach a small share of the states, and many steps reach most.
+func TestShareGrowsWithSteps(t *testing.T) {
+	o := ShareOptions{Model: findModel(t, "single"), Steps: 100_000, Seed: 1}
 	h, err := ShareOf(context.Background(), io.Discard, o)
 	require.NoError(t, err)
 	require.Equal(t, o.Model.States, h.Reachable)
@@ -26,27 +25,26 @@ func TestShare(t *testing.T) {
 	again, err := ShareOf(context.Background(), io.Discard, o)
 	require.NoError(t, err)
 	require.Equal(t, h, again)
-	_, err = ShareOf(context.Background(), io.Discard, ShareOptions{Model: named(t, "history"), Steps: 1})
-	require.ErrorContains(t, err, "no history")
+	_, err = ShareOf(context.Background(), io.Discard, ShareOptions{Model: findModel(t, "history"), Steps: 1})
+	require.ErrorContains(t, err, "neither InFlight nor History")
 }
 
-// TestShareIsInterrupted walks no further, after a thousand walks: what there is to
-// walk would take days.
-func TestShareIsInterrupted(t *testing.T) {
-	ctx := &ending{Context: t.Context()}
+// The context is canceled after a thousand walks. The full number of steps would take days.
+func TestShareStopsOnCancellation(t *testing.T) {
+	ctx := &countdownContext{Context: t.Context()}
 	ctx.looks.Store(1000)
-	_, err := ShareOf(ctx, io.Discard, ShareOptions{Model: named(t, "single"), Steps: 1 << 40, Seed: 1})
+	_, err := ShareOf(ctx, io.Discard, ShareOptions{Model: findModel(t, "single"), Steps: 1 << 40, Seed: 1})
 	require.ErrorIs(t, err, context.Canceled)
 	require.Zero(t, ctx.looks.Load())
 }
 
-// ending is a context that ends when it was looked at so often.
-type ending struct {
+// An countdownContext is a context that is canceled after a number of calls to Err.
+type countdownContext struct {
 	context.Context
 	looks atomic.Int64
 }
 
-func (e *ending) Err() error {
+func (e *countdownContext) Err() error {
 	if e.looks.Load() == 0 {
 		return context.Canceled
 	}
@@ -54,10 +52,8 @@ func (e *ending) Err() error {
 	return nil
 }
 
-// TestShareOfCorpus keeps walks and goes on from them; each new state is met by a
-// walk that is kept.
-func TestShareOfCorpus(t *testing.T) {
-	o := ShareOptions{Model: named(t, "clients"), Steps: 100_000, Seed: 1, Corpus: true}
+func TestShareWithCorpusKeepsWalks(t *testing.T) {
+	o := ShareOptions{Model: findModel(t, "clients"), Steps: 100_000, Seed: 1, Corpus: true}
 	h, err := ShareOf(context.Background(), io.Discard, o)
 	require.NoError(t, err)
 	require.Greater(t, h.Corpus, 100)

@@ -10,7 +10,7 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// Bench runs TLC's search and this one on the selected models, with the same workers and
+// Bench runs TLC's search and this package's on the selected models, with the same workers and
 // properties. It compares their distinct states per CPU second, and their memory.
 func Bench(ctx context.Context, w io.Writer, o Options) tlc.Outcome {
 	entries, err := o.entries()
@@ -34,7 +34,7 @@ func bench(ctx context.Context, w io.Writer, o Options, e tlc.Entry) error {
 	if err != nil {
 		return err
 	}
-	start := host.CPU() // reported, never judged
+	start := host.CPU() // for the report only
 	mine, err := newSearch(c, o.workers()).run(ctx)
 	if err != nil {
 		return err

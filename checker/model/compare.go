@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// difference is the first one between two graphs: Action leads from a common state to different
-// ones. For the action "Init", the initial states differ.
+// A difference is the first point at which two graphs diverge: Action leads from a common state to
+// different ones. For the action "Init", the initial states differ.
 type difference struct {
 	Action  string
-	Path    []TraceStep // to the state that both have
-	TLC, Go []State     // where the action leads only TLC, only Go
+	Path    []TraceStep // the path to the common state
+	TLC, Go []State     // the successors that only TLC has, and that only the Go model has
 }
 
 // edge is an action and the number of the state that it leads to.
@@ -23,24 +23,24 @@ type edge struct {
 
 func compareEdges(a, b edge) int { return cmp.Or(int(a.action)-int(b.action), cmp.Compare(a.to, b.to)) }
 
-// walk visits both graphs at once, breadth first. States have TLC's numbers; states that only Go
-// has get higher ones.
-type walk struct {
-	w       *worker
-	g       *dotGraph
-	numbers map[string]uint32 // of a state's code
-	theirs  [][]edge
-	parents []uint32 // of visited states, plus 1; 0: not visited
-	queue   []uint32
-	edges   int
+// A graphComparison traverses TLC's graph and the model's together, breadth first. States have
+// TLC's numbers; those that only the model has get higher ones.
+type graphComparison struct {
+	w        *worker
+	g        *dotGraph
+	numbers  map[string]uint32 // keyed by a state's code
+	tlcEdges [][]edge          // TLC's edges, by source state
+	parents  []uint32          // each visited state's parent plus 1, or 0 if not visited
+	queue    []uint32
+	edges    int
 }
 
-func newWalk(w *worker, g *dotGraph) (*walk, error) {
-	k := &walk{w: w, g: g, numbers: map[string]uint32{}, theirs: make([][]edge, len(g.codes)),
+func newGraphComparison(w *worker, g *dotGraph) (*graphComparison, error) {
+	k := &graphComparison{w: w, g: g, numbers: map[string]uint32{}, tlcEdges: make([][]edge, len(g.codes)),
 		parents: make([]uint32, len(g.codes))}
 	for i, s := range g.codes {
 		if other, twice := k.numbers[string(key(s))]; twice {
-			return nil, fmt.Errorf("TLC tells states %d and %d of its graph apart, which the model does not", other, i)
+			return nil, fmt.Errorf("states %d and %d of TLC's graph are the same state in the model", other, i)
 		}
 		k.numbers[string(key(s))] = uint32(i)
 	}
@@ -48,20 +48,20 @@ func newWalk(w *worker, g *dotGraph) (*walk, error) {
 		from, known := g.numbers[e.from]
 		to, alsoKnown := g.numbers[e.to]
 		if !known || !alsoKnown {
-			return nil, fmt.Errorf("TLC's graph lacks a state of the edge %d -> %d", e.from, e.to)
+			return nil, fmt.Errorf("edge %d -> %d of TLC's graph refers to an unknown state", e.from, e.to)
 		}
-		k.theirs[from] = append(k.theirs[from], edge{e.action, to})
+		k.tlcEdges[from] = append(k.tlcEdges[from], edge{e.action, to})
 	}
 	g.edges = nil
-	for i := range k.theirs {
-		slices.SortFunc(k.theirs[i], compareEdges)
-		k.theirs[i] = slices.Compact(k.theirs[i])
+	for i := range k.tlcEdges {
+		slices.SortFunc(k.tlcEdges[i], compareEdges)
+		k.tlcEdges[i] = slices.Compact(k.tlcEdges[i])
 	}
 	return k, nil
 }
 
 // number returns the number of s.
-func (k *walk) number(s code) uint32 {
+func (k *graphComparison) number(s code) uint32 {
 	n, ok := k.numbers[string(key(s))]
 	if !ok {
 		n = uint32(len(k.g.codes))
@@ -71,8 +71,8 @@ func (k *walk) number(s code) uint32 {
 	return n
 }
 
-// mine returns the model's steps from s.
-func (k *walk) mine(s code) []edge {
+// modelEdges returns the model's edges from s.
+func (k *graphComparison) modelEdges(s code) []edge {
 	var edges []edge
 	k.w.successors(s, func(_ int, m *move, to code) {
 		if k.w.bounded(to) {
@@ -84,18 +84,19 @@ func (k *walk) mine(s code) []edge {
 }
 
 // run returns the first difference, nil when the graphs are equal.
-func (k *walk) run() *difference {
+func (k *graphComparison) run() *difference {
 	root := k.number(k.w.initial())
 	if !slices.Equal(k.g.initial, []uint32{root}) {
-		return &difference{Action: "Init", TLC: k.states(nil, k.g.initial), Go: k.states(nil, []uint32{root})}
+		return &difference{Action: "Init", TLC: k.decodeStates(nil, k.g.initial),
+			Go: k.decodeStates(nil, []uint32{root})}
 	}
 	k.parents[root] = root + 1
 	k.queue = []uint32{root}
 	for at := 0; at < len(k.queue); at++ {
 		from := k.queue[at]
-		mine, theirs := k.mine(k.g.codes[from]), k.theirs[from]
+		mine, theirs := k.modelEdges(k.g.codes[from]), k.tlcEdges[from]
 		if !slices.Equal(mine, theirs) {
-			return k.differ(from, mine, theirs)
+			return k.describeDifference(from, mine, theirs)
 		}
 		k.edges += len(mine)
 		for _, e := range mine {
@@ -105,20 +106,20 @@ func (k *walk) run() *difference {
 			}
 		}
 	}
-	if len(k.queue) != len(k.theirs) {
-		panic(fmt.Sprintf("walked %d of the %d states that TLC reached", len(k.queue), len(k.theirs)))
+	if len(k.queue) != len(k.tlcEdges) {
+		panic(fmt.Sprintf("walked %d of the %d states that TLC reached", len(k.queue), len(k.tlcEdges)))
 	}
 	return nil
 }
 
-func without(edges, others []edge) []edge {
+func subtractEdges(edges, others []edge) []edge {
 	return slices.DeleteFunc(slices.Clone(edges), func(e edge) bool { return slices.Contains(others, e) })
 }
 
-func (k *walk) differ(from uint32, mine, theirs []edge) *difference {
-	onlyMine, onlyTheirs := without(mine, theirs), without(theirs, mine)
+func (k *graphComparison) describeDifference(from uint32, mine, theirs []edge) *difference {
+	onlyMine, onlyTheirs := subtractEdges(mine, theirs), subtractEdges(theirs, mine)
 	action := slices.MinFunc(slices.Concat(onlyMine, onlyTheirs), compareEdges).action
-	d := &difference{Action: k.w.actions[action].Name, Path: k.path(from)}
+	d := &difference{Action: k.w.actions[action].Name, Path: k.pathTo(from)}
 	targets := func(edges []edge) (to []uint32) {
 		for _, e := range edges {
 			if e.action == action {
@@ -128,12 +129,12 @@ func (k *walk) differ(from uint32, mine, theirs []edge) *difference {
 		return to
 	}
 	at := &d.Path[len(d.Path)-1].State
-	d.TLC, d.Go = k.states(at, targets(onlyTheirs)), k.states(at, targets(onlyMine))
+	d.TLC, d.Go = k.decodeStates(at, targets(onlyTheirs)), k.decodeStates(at, targets(onlyMine))
 	return d
 }
 
-// path leads from the initial state to a visited one.
-func (k *walk) path(to uint32) []TraceStep {
+// pathTo returns the path from the initial state to a visited one.
+func (k *graphComparison) pathTo(to uint32) []TraceStep {
 	numbers := []uint32{to}
 	for k.parents[to] != to+1 {
 		to = k.parents[to] - 1
@@ -150,8 +151,9 @@ func (k *walk) path(to uint32) []TraceStep {
 	return steps
 }
 
-// states decodes states, each with the names of clients that make it most like the state before.
-func (k *walk) states(before *State, numbers []uint32) []State {
+// decodeStates decodes states. Under symmetry it picks the client names that differ least from
+// before.
+func (k *graphComparison) decodeStates(before *State, numbers []uint32) []State {
 	var states []State
 	for _, n := range numbers {
 		nearest := k.w.traceStep("", k.g.codes[n]).State
@@ -188,7 +190,7 @@ func (d *difference) format(c *Config) string {
 
 func formatSide(b *strings.Builder, c *Config, side, action string, before *State, states []State) {
 	if len(states) == 0 {
-		fmt.Fprintf(b, "%s: %s leads nowhere that the other does not go\n", side, action)
+		fmt.Fprintf(b, "%s: %s has no successor that the other side lacks\n", side, action)
 	}
 	for i := range states {
 		fmt.Fprintf(b, "only in %s: %s changes\n", side, action)

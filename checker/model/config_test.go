@@ -13,23 +13,23 @@ func TestReadConfigIsStrict(t *testing.T) {
 	good, err := os.ReadFile("testdata/alone.cfg")
 	require.NoError(t, err)
 	for _, test := range []struct{ old, new, want string }{
-		{"INIT Init", "INIT Other", `:2: the model knows no initial states "Other"`},
-		{"NEXT Next", "NEXT Nowhere", `:3: the model knows no steps "Nowhere"`},
-		{"NEXT Next", "NEXT Next\nNEXT Next", `:4: NEXT twice`},
+		{"INIT Init", "INIT Other", `:2: unsupported initial predicate "Other"`},
+		{"NEXT Next", "NEXT Nowhere", `:3: unsupported next-state action "Nowhere"`},
+		{"NEXT Next", "NEXT Next\nNEXT Next", `:4: duplicate NEXT`},
 		{"INIT Init", "", `INIT is missing`},
 		{"    Window = 0\n", "", `Window is missing`},
-		{"    Window = 0\n", "    Window = 0\n    Window = 0\n", `constant Window twice`},
+		{"    Window = 0\n", "    Window = 0\n    Window = 0\n", `duplicate constant Window`},
 		{"Window = 0", "Window = x", `constant Window: strconv.Atoi`},
-		{"Window = 0", "Width = 1", `constant Width: the model knows no such constant`},
-		{"Window = 0", "Window 0", `expected "name = value" or "name <- definition", found "Window 0"`},
-		{"Nodes = {1}", "Nodes = {1, 3}", `nodes: expected 1, 2, ..., found [1 3]`},
-		{"Nodes = {1}", "Nodes = {1", `constant Nodes: expected {...}`},
-		{"Follow = TRUE", "Follow = yes", `constant Follow: the model knows no truth value "yes"`},
-		{"<- B10", "<- B99", `expected "name = value" or "name <- definition"`},
-		{"TypeOK", "TypeFine", `the model knows no property "TypeFine"`},
+		{"Window = 0", "Width = 1", `constant Width: not a constant of the specification`},
+		{"Window = 0", "Window 0", `"Window 0" is neither "name = value" nor "name <- definition"`},
+		{"Nodes = {1}", "Nodes = {1, 3}", `nodes [1 3] must be numbered from 1 without gaps`},
+		{"Nodes = {1}", "Nodes = {1", `constant Nodes: "{1" is not of the form {...}`},
+		{"Follow = TRUE", "Follow = yes", `constant Follow: unsupported Boolean "yes"`},
+		{"<- B10", "<- B99", `is neither "name = value" nor "name <- definition"`},
+		{"TypeOK", "TypeFine", `unsupported property "TypeFine"`},
 		{"ACTION_CONSTRAINT Bounded", "CONSTRAINT Bounded",
-			`expected a keyword that the model knows, found "CONSTRAINT Bounded"`},
-		{"ACTION_CONSTRAINT Bounded", "ACTION_CONSTRAINT Other", `the model knows no constraint "Other"`},
+			`unsupported setting "CONSTRAINT Bounded"`},
+		{"ACTION_CONSTRAINT Bounded", "ACTION_CONSTRAINT Other", `unsupported constraint "Other"`},
 	} {
 		require.Equal(t, 1, strings.Count(string(good), test.old), test.old)
 		file := filepath.Join(t.TempDir(), "bad.cfg")
@@ -82,17 +82,17 @@ func TestParseStateIsStrict(t *testing.T) {
 	require.Equal(t, Table[Session]{{1, Session{1, 1}}}, s.Cells[0].Node.Replica.Sessions)
 	require.Equal(t, Votes{{1, []Voter{{1, 0}}}}, s.Cells[0].Node.Replica.Votes)
 	for _, test := range []struct{ old, new, want string }{
-		{"/\\ crashes = 0\n", "", "expected the variables"},
-		{"/\\ crashes = 0\n", "/\\ crashes = 0\n/\\ crashes = 0\n", "variable crashes twice"},
-		{"crashes = 0", "crashes = <<>>", "expected a number"},
-		{"active |-> FALSE", "active |-> 1", "expected a truth value"},
-		{"active |-> FALSE", "activ |-> FALSE", "expected a field active"},
+		{"/\\ crashes = 0\n", "", "state has 12 variables"},
+		{"/\\ crashes = 0\n", "/\\ crashes = 0\n/\\ crashes = 0\n", "crashes"},
+		{"crashes = 0", "crashes = <<>>", "<<>> is not a number"},
+		{"active |-> FALSE", "active |-> 1", "1 is not a Boolean"},
+		{"active |-> FALSE", "activ |-> FALSE", "field active is missing"},
 		{"active |-> FALSE ]", "active |-> FALSE", "unexpected"},
-		{`"Propose"`, `"Purpose"`, "expected the type of a message"},
-		{"clientID |-> c1, ", "", "expected a record with [caller clientID seq disk]"},
-		{"scout = <<None>>", "scout = <<Nobody>>", "expected a record"},
-		{"(c1 :> ", "(c9 :> ", "expected a client"},
-		{"requester = <<{}>>", "requester = <<>>", "expected a value for each node"},
+		{`"Propose"`, `"Purpose"`, "unknown message type"},
+		{"clientID |-> c1, ", "", "is not a record with the fields [caller clientID seq disk]"},
+		{"scout = <<None>>", "scout = <<Nobody>>", "Nobody is not a record"},
+		{"(c1 :> ", "(c9 :> ", "unknown client c9"},
+		{"requester = <<{}>>", "requester = <<>>", "requester does not have one value per node"},
 	} {
 		require.Contains(t, initialState, test.old)
 		_, err := c.ParseState(strings.Replace(initialState, test.old, test.new, 1))
@@ -124,7 +124,7 @@ func TestReadDotIsStrict(t *testing.T) {
 		{"strict digraph DiskGraph {\n" + state[:100], ":2: truncated line"},
 		{"", ":1: EOF"},
 		{"hello\n}", `:1: expected a state or an edge, found "hello"`},
-		{"1 -> 2 [label=\"Fly\"];\n}", ":1: TLC took a step of Fly, which the model does not"},
+		{"1 -> 2 [label=\"Fly\"];\n}", ":1: TLC's graph has action Fly, which the model does not enable"},
 		{"1 -> x\n}", ":1: expected a state or an edge"},
 	} {
 		file := filepath.Join(t.TempDir(), "graph.dot")

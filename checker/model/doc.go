@@ -1,6 +1,9 @@
-// Package model is the specification, spec/MultiPaxos.tla, as a state machine in Go: it says which
-// steps a node may take. Checkers compare code and traces with it. It is written from the
-// specification alone, and has the same roles, actions and invariants under the same names.
+// Package model is the specification, spec/MultiPaxos.tla, as a state machine in Go: it defines the
+// steps that a node may take. Checkers compare code and traces with it. It is an implementation
+// detail.
+//
+// It is written from the specification alone, and has the same roles, actions and invariants under
+// the same names.
 //
 // # How to read it
 //
@@ -11,10 +14,10 @@
 //
 // # How it searches
 //
-// [Search] visits every reachable state breadth first. A node's steps depend on its cell alone,
-// and there are far fewer cells than states. So cells get numbers, their steps are computed
-// once, and a state is a list of numbers. States are compared whole, not by fingerprint: no two
-// are ever confused.
+// [Search] visits every reachable state breadth first. A node's steps depend only on its cell, and
+// there are far fewer cells than states. Cells are therefore numbered, their steps are computed
+// once, and a state is a list of numbers. States are compared in full, so unlike TLC's fingerprints
+// they cannot collide.
 //
 // [Equal] compares the search with TLC's, state by state and edge by edge.
 package model

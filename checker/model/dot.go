@@ -9,7 +9,7 @@ import (
 
 // dotGraph is a graph that TLC wrote. States are numbered in the order of the file.
 type dotGraph struct {
-	numbers map[int64]uint32 // by TLC's fingerprint
+	numbers map[int64]uint32 // keyed by TLC's fingerprint
 	codes   []code
 	initial []uint32
 	edges   []dotEdge
@@ -40,7 +40,7 @@ func readDot(path string, w *worker) (*dotGraph, error) {
 		Edge: func(from, to int64, name string) error {
 			at := slices.IndexFunc(w.actions, func(a Action) bool { return a.Name == name })
 			if at < 0 {
-				return fmt.Errorf("TLC took a step of %s, which the model does not", name)
+				return fmt.Errorf("TLC's graph has action %s, which the model does not enable", name)
 			}
 			g.edges = append(g.edges, dotEdge{from, to, uint16(at)})
 			return nil

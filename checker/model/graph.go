@@ -2,12 +2,12 @@ package model
 
 import "slices"
 
-// Graph is the state graph of a model for a search whose steps come from elsewhere: package conform
-// has the role code propose them. A state is a list of numbers: a cell for each node, and one for
-// the rest. Clients keep their names. It is not for concurrent use.
+// Graph is the state graph of a model, for a search that takes its steps from elsewhere: in package
+// conform the role code supplies them. A state is a list of numbers: a cell for each node, and one
+// for the answers and crashes. Clients are not renamed. A Graph is not safe for concurrent use.
 type Graph struct {
 	w      *worker
-	rename *worker // nil: the model has no symmetry
+	rename *worker // nil if the model has no symmetry
 }
 
 // NewGraph returns the graph of c, without its invariants.
@@ -26,8 +26,7 @@ func NewGraph(c *Config) *Graph {
 // Init is the initial state.
 func (g *Graph) Init() []uint32 { return g.w.initial() }
 
-// Canonical returns the representative of s where clients are interchangeable, and s itself
-// elsewhere.
+// Canonical returns the representative of s under the client symmetry, or s if there is none.
 func (g *Graph) Canonical(s []uint32) []uint32 {
 	if g.rename == nil {
 		return s
@@ -35,15 +34,15 @@ func (g *Graph) Canonical(s []uint32) []uint32 {
 	return g.rename.canonical(s)
 }
 
-// Cell is the cell of a number.
+// Cell returns the cell with the given number.
 func (g *Graph) Cell(id uint32) *Cell { return g.w.view(id).cell }
 
-// Crashes says whether the action is a crash. MaxCrashes limits them.
+// Crashes reports whether the action is a crash. MaxCrashes limits them.
 func Crashes(action string) bool {
 	return slices.ContainsFunc(Actions, func(a Action) bool { return a.Name == action && a.Crash })
 }
 
-// CellOf numbers the cell of a node with one message, or without any.
+// CellOf returns the number of the cell with node x and message m, which may be nil.
 func (g *Graph) CellOf(x *Node, m *Message) uint32 {
 	at := &Cell{Node: x}
 	if m != nil {
@@ -52,7 +51,7 @@ func (g *Graph) CellOf(x *Node, m *Message) uint32 {
 	return g.w.intern(at)
 }
 
-// Number numbers a node, Message a message, and Answers a set of answers.
+// Number, Message and Answers intern a node, a message and a set of answers.
 func (g *Graph) Number(x *Node) uint32 {
 	return locked(g.w.in, func() uint32 { return g.w.in.node(x) })
 }
@@ -67,22 +66,22 @@ func (g *Graph) Answers(list []Answer) uint32 {
 // Union returns the number of the union of two sets of answers.
 func (g *Graph) Union(a, b uint32) uint32 { return g.w.union(a, b) }
 
-// Size counts the nodes and messages that have numbers.
+// Size returns how many nodes and messages have been interned.
 func (g *Graph) Size() (nodes, messages uint32) {
 	return uint32(len(g.w.in.nodeAt)), uint32(len(g.w.in.messageAt))
 }
 
-// Step is a step of a cell, in numbers.
+// Step is a step of a cell, in interned form.
 type Step struct{ move }
 
 // Action is the step's name.
 func (g *Graph) Action(s Step) string { return g.w.actions[s.action].Name }
 
-// Transition is a node's step with one message, or without any, in numbers.
+// Transition is a node's step with at most one message, in interned form.
 type Transition struct{ transition }
 
-// Transition returns an action that leads to a node and sends messages, in ascending
-// order, and answers.
+// Transition returns the transition of an action that leads to node, and sends the given messages
+// and answers. messages must be sorted.
 func (g *Graph) Transition(action string, node uint32, messages []uint32, answers uint32) Transition {
 	at := slices.IndexFunc(g.w.actions, func(a Action) bool { return a.Name == action })
 	return Transition{locked(g.w.in, func() transition { return g.w.transition(at, node, messages, answers) })}
@@ -116,26 +115,26 @@ func Without(list, other []Transition) []Transition {
 
 // StepOf returns a transition as a step of a cell.
 func (g *Graph) StepOf(id uint32, t Transition) Step {
-	return Step{g.w.compose(nil, g.Cell(id), []transition{t.transition})[0]}
+	return Step{g.w.appendMoves(nil, g.Cell(id), []transition{t.transition})[0]}
 }
 
 // After returns the state after a step of node n, counted from 0. It is valid until the next call.
 // ok is false if the model allows no more crashes, or if the node has read with this number before.
 func (g *Graph) After(s []uint32, n int, step Step) (to []uint32, ok bool) {
-	if !g.w.may(s, n, &step.move) {
+	if !g.w.isEnabled(s, n, &step.move) {
 		return nil, false
 	}
 	return g.w.step(s, n, &step.move), true
 }
 
-// State is the state that s stands for.
+// State decodes s.
 func (g *Graph) State(s []uint32) *State {
 	var into State
 	g.w.state(s, &into)
 	return &into
 }
 
-// Changes lists what a step changes: the node, what it sends, whom it answers.
+// Changes describes a step's changes of the node, its messages and its answers.
 func (g *Graph) Changes(id uint32, s Step) []string {
 	from, to := g.Cell(id), g.Cell(s.raw)
 	after := &Cell{Node: to.Node, Inbox: slices.Clone(to.Inbox)}

@@ -6,16 +6,16 @@ import (
 	"sync"
 )
 
-// An interner numbers all parts of states, equal ones the same. Workers share it, and ask it only
-// about parts that are new to them.
+// An interner assigns equal numbers to equal parts of states. Workers share it, and consult it only
+// for parts that are new to them.
 type interner struct {
-	mu       sync.RWMutex
-	judged   bool // invariants read the cells
-	nodes    map[string]uint32
-	messages map[string]uint32
-	cells    map[string]uint32
-	sets     map[string]uint32 // of messages to one node
-	answers  map[string]uint32 // sets of answers
+	mu               sync.RWMutex
+	checksInvariants bool // invariants are checked, so cells need their derived fields
+	nodes            map[string]uint32
+	messages         map[string]uint32
+	cells            map[string]uint32
+	sets             map[string]uint32 // sets of messages to one node
+	answers          map[string]uint32 // sets of answers
 
 	nodeAt    []*Node
 	messageAt []*Message
@@ -31,8 +31,9 @@ func newInterner() *interner {
 	return in
 }
 
-// give returns the number of key, a new one for a new key. The caller holds the lock.
-func give[T any](numbers map[string]uint32, at *[]T, key []byte, made func(number uint32) T) uint32 {
+// internKey returns the number of key, and assigns the next one if key is new. The caller holds the
+// lock.
+func internKey[T any](numbers map[string]uint32, at *[]T, key []byte, made func(number uint32) T) uint32 {
 	if n, ok := numbers[string(key)]; ok {
 		return n
 	}
@@ -43,20 +44,20 @@ func give[T any](numbers map[string]uint32, at *[]T, key []byte, made func(numbe
 }
 
 func (in *interner) node(x *Node) uint32 {
-	return give(in.nodes, &in.nodeAt, x.encode(nil), func(uint32) *Node {
+	return internKey(in.nodes, &in.nodeAt, x.encode(nil), func(uint32) *Node {
 		kept := x.clipped()
 		return &kept
 	})
 }
 
 func (in *interner) message(m *Message) uint32 {
-	return give(in.messages, &in.messageAt, m.encode(nil), func(uint32) *Message {
+	return internKey(in.messages, &in.messageAt, m.encode(nil), func(uint32) *Message {
 		kept := m.clipped()
 		return &kept
 	})
 }
 
-// clipped is n between steps, with tables that any worker may go on from.
+// clipped returns n without its output and with clipped tables, which any worker may then extend.
 func (n Node) clipped() Node {
 	n.Acceptor.Accepted = slices.Clip(n.Acceptor.Accepted)
 	n.Replica.Proposals = slices.Clip(n.Replica.Proposals)
@@ -86,16 +87,16 @@ func (s MachineState) clipped() MachineState {
 	return s
 }
 
-// inbox is the numbers of messages as an ascending set.
+// inbox interns messages, and returns their numbers as a sorted set.
 func (in *interner) inbox(messages []Message) []uint32 {
 	var numbers []uint32
 	for i := range messages {
 		numbers = append(numbers, in.message(&messages[i]))
 	}
-	return ascending(numbers)
+	return sortedSet(numbers)
 }
 
-func ascending(numbers []uint32) []uint32 {
+func sortedSet(numbers []uint32) []uint32 {
 	slices.Sort(numbers)
 	return slices.Compact(numbers)
 }
@@ -111,24 +112,25 @@ func key(numbers []uint32) []byte {
 // cell returns the number of a cell. The caller holds the lock, and never changes inbox again.
 func (in *interner) cell(node uint32, inbox []uint32) uint32 {
 	places := key(inbox)
-	return give(in.cells, &in.cellAt, binary.LittleEndian.AppendUint32(places, node), func(id uint32) *Cell {
+	return internKey(in.cells, &in.cellAt, binary.LittleEndian.AppendUint32(places, node), func(id uint32) *Cell {
 		at := &Cell{Node: in.nodeAt[node], id: id, node: node, inbox: inbox}
 		for _, m := range inbox {
 			at.Inbox = append(at.Inbox, in.messageAt[m])
 		}
-		if in.judged {
-			at.fill()
+		if in.checksInvariants {
+			at.deriveFields()
 		}
 		return at
 	})
 }
 
 func (in *interner) set(inbox []uint32) uint32 {
-	return give(in.sets, &in.setAt, key(inbox), func(uint32) []uint32 { return inbox })
+	return internKey(in.sets, &in.setAt, key(inbox), func(uint32) []uint32 { return inbox })
 }
 
 func (in *interner) answerSet(set []Answer) uint32 {
-	return give(in.answers, &in.answersAt, list(nil, set, Answer.encode), func(uint32) []Answer { return set })
+	return internKey(in.answers, &in.answersAt, appendList(nil, set, Answer.encode),
+		func(uint32) []Answer { return set })
 }
 
 // locked runs f with the lock held.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"go/parser"
 	"go/token"
+	"log"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -18,57 +19,69 @@ import (
 
 const spec = "../../spec"
 
-// small are models that TLC exhausts in a few seconds; testdata/models.json lists them.
-var small = []string{"alone", "follow", "campaign", "ask2", "gap2", "reborn", "welcome", "learnreduced", "joins",
-	"found", "moved", "readjoined", "readwaits"}
+// smallest are the models of testdata/models.json that make check compares.
+var smallest = []string{"alone", "learnreduced"}
 
-// graphs runs Equal once on the small models and keeps TLC's graphs.
-var graphs = sync.OnceValues(func() (dir, report string) {
-	dir, err := os.MkdirTemp("", "graphs-")
-	if err != nil {
-		return "", err.Error()
-	}
-	var out bytes.Buffer
-	if Equal(background, &out, Options{Dir: "testdata", Graphs: dir}) != tlc.OK {
-		return "", out.String()
-	}
-	return dir, out.String()
-})
+// graphDir holds the state graphs that TLC has dumped for the tests so far.
+var graphDir string
 
 func TestMain(m *testing.M) {
-	code := m.Run()
-	if len(asked) > 0 {
-		dir, _ := graphs()
-		_ = os.RemoveAll(dir)
+	var err error
+	if graphDir, err = os.MkdirTemp("", "graphs-"); err != nil {
+		log.Fatal(err)
 	}
+	code := m.Run()
+	_ = os.RemoveAll(graphDir)
 	os.Exit(code)
 }
 
-func TestEqual(t *testing.T) {
-	dir := graphsOf(t)
-	_, report := graphs()
-	require.Equal(t, len(small), strings.Count(report, "equal: states and edges"), report)
-	for _, name := range small {
-		require.FileExists(t, filepath.Join(dir, name+".dot"))
+// quickModels returns the quick tier of testdata/models.json. TLC checks each in seconds.
+func quickModels(t *testing.T) []tlc.Entry {
+	entries, err := Options{Dir: "testdata"}.entries()
+	require.NoError(t, err)
+	return entries
+}
+
+// graphFile returns the path of TLC's state graph for a model of testdata/models.json. On first use
+// it runs TLC, and requires that the Go model has the same graph.
+func graphFile(t *testing.T, name string) string {
+	path := filepath.Join(graphDir, name+".dot")
+	if _, err := os.Stat(path); err != nil {
+		var out bytes.Buffer
+		outcome := Equal(t.Context(), &out, Options{Dir: "testdata", Names: []string{name}, Graphs: graphDir})
+		require.Equal(t, tlc.OK, outcome, out.String())
+		require.Contains(t, out.String(), "equal: states and edges")
+	}
+	return path
+}
+
+func TestStateGraphsEqualTLCs(t *testing.T) {
+	for _, name := range smallest {
+		require.FileExists(t, graphFile(t, name))
 	}
 }
 
-// TestEqualAbove compares numbers only.
-func TestEqualAbove(t *testing.T) {
+func TestLongStateGraphsEqualTLCs(t *testing.T) {
+	for _, e := range quickModels(t) {
+		t.Run(e.Name, func(t *testing.T) { require.FileExists(t, graphFile(t, e.Name)) })
+	}
+}
+
+func TestEqualComparesCountsOfLargeModels(t *testing.T) {
 	var out bytes.Buffer
-	outcome := Equal(t.Context(), &out, Options{Dir: "testdata", Names: []string{"alone"}, GraphUpTo: 1})
+	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"cancel"}, GraphUpTo: 1})
 	require.Equal(t, tlc.OK, outcome, out.String())
 	require.Contains(t, out.String(), "equal: counts")
 }
 
-func TestEqualViolation(t *testing.T) {
+func TestEqualComparesCounterexamples(t *testing.T) {
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"sometimes-nobodywelcomed"}})
 	require.Equal(t, tlc.OK, outcome, out.String())
 	require.Contains(t, out.String(), "equal: NobodyWelcomed violated in 4 states")
 }
 
-func TestEqualBadInput(t *testing.T) {
+func TestEqualRejectsUnknownModel(t *testing.T) {
 	var out bytes.Buffer
 	require.Equal(t, tlc.BadInput, Equal(t.Context(), &out, Options{Dir: t.TempDir()}))
 	require.Contains(t, out.String(), "models.json")
@@ -76,9 +89,9 @@ func TestEqualBadInput(t *testing.T) {
 	require.Contains(t, out.String(), `no model "nope"`)
 }
 
-// TestEveryModel reads every configuration of the specification and checks the counts and
-// verdicts that it pins.
-func TestEveryModel(t *testing.T) {
+// Every configuration of the specification can be read, and the small ones have the state counts
+// and verdicts that TLC found.
+func TestSearchMatchesPinnedResults(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
 	pinned := 0
@@ -105,28 +118,29 @@ func TestEveryModel(t *testing.T) {
 	require.Positive(t, pinned)
 }
 
-// TestWorkersAgree searches with one and with several workers, a model that is wide
-// enough for all of them.
+// The model is wide enough to keep all workers busy.
 func TestWorkersAgree(t *testing.T) {
-	c, err := ReadConfig(spec+"/MC.tla", spec+"/models/MCVotes.cfg")
+	c, err := ReadConfig(spec+"/MC.tla", spec+"/models/MCTwoSlots.cfg")
 	require.NoError(t, err)
+	several, err := Search(t.Context(), c, 5)
+	require.NoError(t, err)
+	if testing.Short() {
+		require.Empty(t, several.Violated)
+		return // the race detector has nothing to find in a single worker
+	}
 	one, err := Search(t.Context(), c, 1)
 	require.NoError(t, err)
-	for _, workers := range []int{2, 5} {
-		if testing.Short() && workers == 2 {
-			continue // for the race detector, five are enough
-		}
-		several, err := Search(t.Context(), c, workers)
-		require.NoError(t, err)
-		require.Equal(t, one, several)
-	}
+	require.Equal(t, one, several)
 }
 
-// TestWorkersShareGraph has two workers add states, and read others.
+// Two workers add the same states, and read those that the other added first.
 func TestWorkersShareGraph(t *testing.T) {
 	g := newGraph(1)
 	root, _ := g.add(code{0}, noParent)
-	const states = 1 << 19
+	states := 1 << 19
+	if testing.Short() {
+		states = 1 << 14
+	}
 	var added [2]int
 	var group sync.WaitGroup
 	for i := range added {
@@ -135,7 +149,7 @@ func TestWorkersShareGraph(t *testing.T) {
 				if reference, isNew := g.add(code{n + 1}, root); isNew {
 					added[i]++
 				} else if s, parent := g.get(reference); s[0] != n+1 || parent != root {
-					panic("another state")
+					panic("the reference resolves to another state")
 				}
 			}
 		})
@@ -144,9 +158,8 @@ func TestWorkersShareGraph(t *testing.T) {
 	require.Equal(t, states, added[0]+added[1])
 }
 
-// TestSymmetryHalves shows that without symmetry there are more states, and as many as the
-// classes have members.
-func TestSymmetryHalves(t *testing.T) {
+// With two clients, symmetry reduces the number of states by at most half.
+func TestSymmetryReducesStates(t *testing.T) {
 	c, err := ReadConfig(spec+"/MC.tla", spec+"/models/MCReborn.cfg")
 	require.NoError(t, err)
 	reduced, err := Search(t.Context(), c, 2)
@@ -159,18 +172,16 @@ func TestSymmetryHalves(t *testing.T) {
 	require.Equal(t, reduced.Depth, full.Depth)
 }
 
-// TestCounterexample pins the shortest path to an answered client, as printed.
-func TestCounterexample(t *testing.T) {
+func TestCounterexampleFormat(t *testing.T) {
 	c, err := ReadConfig(spec+"/MC.tla", spec+"/models/MCNobodyWelcomed.cfg")
 	require.NoError(t, err)
 	r, err := Search(t.Context(), c, 2)
 	require.NoError(t, err)
 	require.Equal(t, "NobodyWelcomed", r.Violated)
-	golden(t, "testdata/counterexample.golden", c.FormatTrace(r.Trace))
+	checkGolden(t, "testdata/counterexample.golden", c.FormatTrace(r.Trace))
 }
 
-// TestNoImportOfImpl: the model is written from the specification alone. What it may import knows
-// nothing of the protocol.
+// The model is written from the specification alone, so it must not import the implementation.
 func TestNoImportOfImpl(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
@@ -187,24 +198,24 @@ func TestNoImportOfImpl(t *testing.T) {
 	}
 }
 
-// notFunctions are operators that Go says otherwise.
+// notFunctions maps the operators that are not Go functions to their counterparts.
 var notFunctions = map[string]string{
 	"vars": "State", "Nobody": "Nobody", "NullBallot": "NullBallot", "NoopProposal": "NoopProposal",
 	"Max": "max", "Min": "min", "Lowest": "the first of a sorted slice", "Highest": "the last of a sorted slice",
 	"Once": "a call", "Empty": "nil", "MayCrash": "a parameter", "Kept": "worker.step",
 	"Node": "Node", "SendAll": "Node.Send",
 	"Step": "worker.step", "ReplicaState": "Replica.MachineState", "Next": "Actions", "Spec": "Search",
-	"FormattedAcceptor": "FormattedAcceptor", "BatchChoices": "page", "OneCommand": "Config.Commands",
+	"FormattedAcceptor": "FormattedAcceptor", "BatchChoices": "catchupEnd", "OneCommand": "Config.Commands",
 	"BallotStride": "BallotStride", "LongestAnswer": "CatchupBatch",
 	"SessionsUsed": "used",
-	"Become":       "worker.step", "Restart": "Action.Crash", "Members": "Replica.Running", "Outside": "Config.initSent",
-	"Voters": "Acceptor.Running", "Leaders": "Leader.Running",
+	"Become":       "worker.step", "Restart": "Action.Crash", "Members": "Replica.Running",
+	"Outside": "Config.initSent",
+	"Voters":  "Acceptor.Running", "Leaders": "Leader.Running",
 	"Ballot": "isBallot", "DiskID": "isDisk", "VoterChange": "isVoterChange",
 	"NoDisk": "NoDisk", "Slot": "slot > 0", "Command": "isCommand", "Proposal": "isProposal", "Vote": "isVote",
 }
 
-// TestNames: every operator of MultiPaxos.tla is a function of the same name here.
-func TestNames(t *testing.T) {
+func TestEveryOperatorHasGoFunction(t *testing.T) {
 	definitions := map[string]string{}
 	require.NoError(t, tlc.ReadDefinitions(spec+"/MultiPaxos.tla", definitions))
 	require.NoError(t, tlc.ReadDefinitions(spec+"/Reduction.tla", definitions))
@@ -217,10 +228,12 @@ func TestNames(t *testing.T) {
 			code = append(code, text...)
 		}
 	}
+	functions := map[string]bool{}
+	for _, m := range regexp.MustCompile(`(?m)^func (?:\([^)]*\) )?(\w+)`).FindAllSubmatch(code, -1) {
+		functions[string(m[1])] = true
+	}
 	for name := range definitions {
-		if notFunctions[name] == "" {
-			require.Regexp(t, regexp.MustCompile(`(?m)^func (\([^)]*\) )?`+name+`[(\[]`), string(code))
-		}
+		require.True(t, functions[name] || notFunctions[name] != "", "operator %s has no Go function", name)
 	}
 	for name := range notFunctions {
 		require.Contains(t, definitions, name)

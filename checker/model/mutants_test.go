@@ -20,7 +20,7 @@ const moduleRoot = "../.."
 // TestMutants edits one function of the Go model at a time. The comparison with TLC's state graphs
 // must report a difference in one of the actions that the mutant's killed-by header names.
 func TestMutants(t *testing.T) {
-	graphs := comparisons(t, graphsOf(t))
+	graphs := comparisons(t)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
 	target := mutant.Target{Root: moduleRoot, Dir: t.TempDir(), Package: "./checker/model/testdata/compare"}
@@ -29,7 +29,7 @@ func TestMutants(t *testing.T) {
 	for _, m := range mutants {
 		t.Run(m.ID, func(t *testing.T) {
 			actions := strings.Fields(m.Header["killed-by"])
-			cmd, err := binary.Command(t.Context(), m.ID, arguments(graphs, actions)...)
+			cmd, err := binary.Command(t.Context(), m.ID, compareArguments(graphs, actions)...)
 			require.NoError(t, err)
 			out, err := cmd.CombinedOutput()
 			require.Error(t, err, "%s survived", m.Path)
@@ -40,24 +40,22 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// comparison is a small model, the graph that TLC wrote of it, and the actions that it takes.
+// A comparison is a small model with its TLC state graph and its actions.
 type comparison struct {
 	module, cfg, dot string
 	actions          []string
 }
 
-// comparisons are the small models, those with the smallest graphs first.
-func comparisons(t *testing.T, dir string) (graphs []comparison) {
-	entries, err := tlc.ReadModels("testdata/models.json")
-	require.NoError(t, err)
+// comparisons returns the small models, smallest graph first.
+func comparisons(t *testing.T) (graphs []comparison) {
 	size := func(g comparison) int64 {
 		info, err := os.Stat(g.dot)
 		require.NoError(t, err)
 		return info.Size()
 	}
-	for _, e := range entries {
+	for _, e := range quickModels(t) {
 		g := comparison{filepath.Join("testdata", e.Module), filepath.Join("testdata", e.Cfg),
-			filepath.Join(dir, e.Name+".dot"), nil}
+			graphFile(t, e.Name), nil}
 		c, err := ReadConfig(g.module, g.cfg)
 		require.NoError(t, err)
 		g.actions = c.Next
@@ -67,9 +65,9 @@ func comparisons(t *testing.T, dir string) (graphs []comparison) {
 	return graphs
 }
 
-// arguments are those of the program with the mutants. Graphs with one of the actions come first: a
-// mutant shows in them.
-func arguments(graphs []comparison, actions []string) (list []string) {
+// compareArguments returns the command line for testdata/compare. Graphs that have one of the
+// actions come first, as they are the likeliest to expose the mutant.
+func compareArguments(graphs []comparison, actions []string) (list []string) {
 	for _, shows := range []bool{true, false} {
 		for _, g := range graphs {
 			if slices.ContainsFunc(actions, func(a string) bool { return slices.Contains(g.actions, a) }) == shows {
@@ -108,7 +106,9 @@ func compareEdited(t *testing.T, text, model string) string {
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), module, 0o644))
 	}
-	cfg, err := os.ReadFile("testdata/" + model + ".cfg")
+	entries, err := Options{Dir: "testdata", Names: []string{model}}.entries()
+	require.NoError(t, err)
+	cfg, err := os.ReadFile(filepath.Join("testdata", entries[0].Cfg))
 	require.NoError(t, err)
 	constants, _, _ := bytes.Cut(cfg, []byte("INVARIANTS")) // an edit may break them, and TLC would stop there
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "MC.cfg"), constants, 0o644))
@@ -118,6 +118,6 @@ func compareEdited(t *testing.T, text, model string) string {
 	require.NoError(t, err)
 	report, err := Compare(spec+"/MC.tla", filepath.Join(dir, "MC.cfg"), dot)
 	require.NoError(t, err)
-	require.NotEmpty(t, report, "not noticed")
+	require.NotEmpty(t, report, "the mutant survived")
 	return report
 }

@@ -14,24 +14,23 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// looking is a search of a model of MCReads.tla. Beside a state it knows what the variables
-// there remember: the highest slot that anybody ever executed up to, and what that was when each
-// node's read began.
-type looking struct {
+// A readSearch searches a model of MCReads.tla. With each state it tracks that module's history
+// variables: the highest slot that any node has reached, and its value when each node's read began.
+type readSearch struct {
 	c      *Config
 	w      *worker
 	only   map[string][]Address // the nodes that take an action, if not all do
 	result Result
-	stale  bool // a read did not see all
+	stale  bool // a read missed a completed write
 }
 
-type look struct {
+type readState struct {
 	state   code
 	reached int
 	began   []int
 }
 
-func (l *look) key() string {
+func (l *readState) key() string {
 	return string(key(append(slices.Clone(l.state), uint32(l.reached)))) + string(key(numbersOf(l.began)))
 }
 
@@ -42,9 +41,8 @@ func numbersOf(list []int) (numbers []uint32) {
 	return numbers
 }
 
-// readLooking reads a configuration of MCReads.tla. What that module adds to MC.tla is
-// left to this test.
-func readLooking(t *testing.T, cfg string) (*looking, []*Cell) {
+// newReadSearch reads a configuration of MCReads.tla, and handles what that module adds to MC.tla.
+func newReadSearch(t *testing.T, cfg string) (*readSearch, []*Cell) {
 	var modules string
 	for _, name := range []string{"MC", "MCReads"} {
 		text, err := os.ReadFile(filepath.Join(spec, name+".tla"))
@@ -71,7 +69,7 @@ func readLooking(t *testing.T, cfg string) (*looking, []*Cell) {
 	}
 	c, err := ReadConfig(filepath.Join(dir, "M.tla"), filepath.Join(dir, "M.cfg"))
 	require.NoError(t, err)
-	s := &looking{c: c, w: newWorker(c, newInterner()), only: map[string][]Address{}}
+	s := &readSearch{c: c, w: newWorker(c, newInterner()), only: map[string][]Address{}}
 	if strings.Contains(plain, "NEXT LookReplacedNext") {
 		for _, m := range regexp.MustCompile(`(\w+)\((\d)\)`).FindAllStringSubmatch(
 			modules[strings.Index(modules, "WipeSteps =="):strings.Index(modules, "RECURSIVE Delivered")], -1) {
@@ -132,8 +130,8 @@ func ledInit(c *Config, who Address, arrived, at string) []*Cell {
 }
 
 // run visits every state.
-func (s *looking) run(cells []*Cell) {
-	first := look{state: make(code, len(cells)+1), reached: 1}
+func (s *readSearch) run(cells []*Cell) {
+	first := readState{state: make(code, len(cells)+1), reached: 1}
 	for i, cell := range cells {
 		first.state[i] = s.w.intern(cell)
 		first.reached = max(first.reached, cell.Node.Replica.Slot)
@@ -141,8 +139,8 @@ func (s *looking) run(cells []*Cell) {
 	}
 	seen := map[string]bool{first.key(): true}
 	s.result.Generated = 1
-	for level := []look{first}; len(level) > 0; s.result.Depth++ {
-		var next []look
+	for level := []readState{first}; len(level) > 0; s.result.Depth++ {
+		var next []readState
 		for i := range level {
 			s.w.successors(level[i].state, func(n int, m *move, to code) {
 				if only := s.only[s.w.actions[m.action].Name]; only != nil && !slices.Contains(only, n+1) {
@@ -161,10 +159,10 @@ func (s *looking) run(cells []*Cell) {
 	s.result.Distinct = int64(len(seen))
 }
 
-// after is LookOn, and notes a step that breaks ReadsSeeAll.
-func (s *looking) after(from *look, n int, m *move, to code) look {
+// after implements LookOn, and records a violation of ReadsSeeAll.
+func (s *readSearch) after(from *readState, n int, m *move, to code) readState {
 	was, is := &s.w.view(from.state[n]).cell.Node.Replica, &s.w.view(to[n]).cell.Node.Replica
-	next := look{slices.Clone(to), max(from.reached, is.Slot), slices.Clone(from.began)}
+	next := readState{slices.Clone(to), max(from.reached, is.Slot), slices.Clone(from.began)}
 	if is.Running && (!was.Running || was.Reading != is.Reading) {
 		next.began[n] = from.reached
 	}
@@ -174,9 +172,8 @@ func (s *looking) after(from *look, n int, m *move, to code) look {
 	return next
 }
 
-// TestReadsSeeAll searches the small models of MCReads.tla: reads see all, and there are as many
-// states as TLC finds.
-func TestReadsSeeAll(t *testing.T) {
+// In the small models of MCReads.tla no read is stale, and the state counts equal TLC's.
+func TestReadsAreNeverStale(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
 	searched := 0
@@ -184,7 +181,7 @@ func TestReadsSeeAll(t *testing.T) {
 		if e.Module != "MCReads.tla" || e.Expect != tlc.ExpectPass || e.Distinct > 10_000 {
 			continue
 		}
-		s, cells := readLooking(t, e.Cfg)
+		s, cells := newReadSearch(t, e.Cfg)
 		s.run(cells)
 		require.False(t, s.stale, e.Name)
 		require.Equal(t, Result{Distinct: e.Distinct, Generated: e.Generated, Depth: e.Depth}, s.result, e.Name)

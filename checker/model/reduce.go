@@ -6,11 +6,11 @@ import (
 )
 
 // A Reduced model keeps only messages that can still have an effect. That depends on the receiver
-// as the step leaves it. For a Prepare it also depends on the sender: open says whether the sender
-// still waits for the Promise.
+// as the step leaves it. For a Prepare it also depends on the sender: open reports whether the
+// sender still waits for the Promise.
 
-// MayWelcome says whether nodes start without memory. Others may then answer any Prepare and any
-// Accept with a Welcome.
+// MayWelcome reports whether nodes can start on empty disks. Any Prepare or Accept may then get a
+// Welcome in response.
 func (c *Config) MayWelcome() bool { return c.Founder != Nobody || c.MaxDisks > 1 }
 
 // LowestBallot is a lower bound for the ballots of node x on its present disk.
@@ -22,45 +22,46 @@ func (c *Config) LowestBallot(x *Node, mayCrash bool) Ballot {
 	return x.Leader.BallotNum
 }
 
-// PromiseCounts says whether a Scout waits for this Promise. No later one will: ballots are scouted
-// once.
+// PromiseCounts reports whether a Scout waits for this Promise. No later one will: ballots are
+// scouted once.
 func (c *Config) PromiseCounts(x *Node, m *Message) bool {
 	return x.Scout.Running && x.Scout.BallotNum == m.BallotNum && !x.Scout.Promised.Has(m.From)
 }
 
-// AcceptedCounts says whether a Commander waits for this Accepted.
+// AcceptedCounts reports whether a Commander waits for this Accepted.
 func (c *Config) AcceptedCounts(x *Node, m *Message) bool {
 	commander, ok := x.Commanders.Get(m.Slot)
 	return ok && commander.BallotNum == m.BallotNum && !commander.Accepted.Has(m.From)
 }
 
-// PrepareCounts says whether the Acceptor can still promise, or send another Promise that counts.
+// PrepareCounts reports whether the Acceptor can still promise, or send another Promise that
+// counts.
 func (c *Config) PrepareCounts(x *Node, m *Message, open func(prepare *Message) bool) bool {
 	return !x.Acceptor.Running || Less(x.Acceptor.BallotNum, m.BallotNum) ||
 		x.Acceptor.BallotNum == m.BallotNum && open(m)
 }
 
-// Open says whether a Prepare would get a Promise that counts, and that was not sent yet.
+// Open reports whether a Prepare would get a Promise that counts, and that was not sent yet.
 func (c *Config) Open(s *State, prepare *Message) bool {
 	p, from := promise(s.Cells[prepare.To-1].Node, prepare), s.Cells[prepare.From-1]
 	sent := func(m *Message) bool { return m.Type == Promise && m.Key() == p.Key() }
 	return c.PromiseCounts(from.Node, &p) && !slices.ContainsFunc(from.Inbox, sent)
 }
 
-// AcceptCounts says whether the Acceptor can still accept. Once it has, its Accepted was sent.
+// AcceptCounts reports whether the Acceptor can still accept. Once it has, its Accepted was sent.
 func (c *Config) AcceptCounts(x *Node, m *Message) bool {
 	vote, voted := x.Acceptor.Accepted.Get(m.Slot)
 	return !x.Acceptor.Running || !Less(m.BallotNum, x.Acceptor.BallotNum) && !(voted && vote.BallotNum == m.BallotNum)
 }
 
-// DecisionCounts says whether the node does not know the decision, or may forget it.
+// DecisionCounts reports whether the node does not know the decision, or may forget it.
 func (c *Config) DecisionCounts(x *Node, m *Message, mayCrash bool) bool {
 	p, ok := x.Replica.Decisions.Get(m.Slot)
 	return mayCrash || !x.Replica.Running || !ok || p != m.Proposal || x.Leader.Proposals.Has(m.Slot) ||
 		x.Commanders.Has(m.Slot)
 }
 
-// Counts says whether m can still have an effect at x.
+// Counts reports whether m can still have an effect at x.
 func (c *Config) Counts(x *Node, m *Message, mayCrash bool, open func(prepare *Message) bool) bool {
 	switch m.Type {
 	case Prepare:
@@ -81,7 +82,7 @@ func (c *Config) Counts(x *Node, m *Message, mayCrash bool, open func(prepare *M
 	return true
 }
 
-// Same blanks the fields that handlers do not read, so that more messages are equal.
+// Same clears the fields that no handler reads, so that more messages are equal.
 func (c *Config) Same(m Message) Message {
 	switch m.Type {
 	case Preempted:
@@ -92,7 +93,7 @@ func (c *Config) Same(m Message) Message {
 	return m
 }
 
-// Refusable stands for all messages of node n that node a can still refuse.
+// Refusable stands for all messages from node n that node a can still reject.
 func (c *Config) Refusable(n, a Address) Message {
 	return Message{Type: Prepare, From: n, To: a, BallotNum: Ballot{1, n}, Slot: 1}
 }
@@ -102,7 +103,7 @@ func (c *Config) Useful(x *Node, inbox []*Message, mayCrash bool, open func(prep
 	return distinct(c.useful(x, inbox, mayCrash, open))
 }
 
-// useful is Useful, with some messages twice.
+// useful is Useful, but may return duplicates.
 func (c *Config) useful(x *Node, inbox []*Message, mayCrash bool, open func(prepare *Message) bool) (kept []Message) {
 	var asked, answered []Address
 	for _, m := range inbox {
@@ -125,7 +126,7 @@ func (c *Config) useful(x *Node, inbox []*Message, mayCrash bool, open func(prep
 	return kept
 }
 
-// distinct drops messages that are there twice.
+// distinct sorts messages and removes duplicates.
 func distinct(messages []Message) []Message {
 	slices.SortFunc(messages, func(a, b Message) int { return bytes.Compare(a.encode(nil), b.encode(nil)) })
 	return slices.CompactFunc(messages, func(a, b Message) bool { return bytes.Equal(a.encode(nil), b.encode(nil)) })

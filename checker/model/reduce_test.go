@@ -7,9 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestReducedKeepsRoles compares models with their reduced twins: the nodes, answers and crashes of
-// all states are the same, and there are fewer states.
-func TestReducedKeepsRoles(t *testing.T) {
+// A reduced model has fewer states than the full one, but the same states apart from messages.
+func TestReductionPreservesNodeStates(t *testing.T) {
 	for _, test := range []struct{ full, reduced string }{{"LearnFull", "LearnReduced"}, {"JoinedFull", "Joined"}} {
 		in := newInterner()
 		full, states := rolesOf(t, in, test.full)

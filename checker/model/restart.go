@@ -1,6 +1,6 @@
 package model
 
-// ShelvedDisk is a disk that its node does not run on at present.
+// ShelvedDisk is a disk that its node is not currently using.
 type ShelvedDisk struct {
 	Disk     Disk
 	Acceptor Acceptor

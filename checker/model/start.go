@@ -2,8 +2,8 @@ package model
 
 import "slices"
 
-// IsVoter says whether node n votes with disk d: only if d was given its vote, as another disk
-// lacks its promises.
+// IsVoter reports whether node n is a voter on disk d. Only an admitted disk may vote, as any other
+// lacks the node's promises.
 func IsVoter(n Address, d *Disk) bool { return HadVote(d.State.Votes, n, d.Disk) }
 
 // StartedReplica is a Replica that starts from its disk.
@@ -17,13 +17,13 @@ func (c *Config) StartedReplica(d *Disk, a *Acceptor) Replica {
 	return r
 }
 
-// StartedLeader is a Leader as it starts: its ballot is above all that its node ever scouted with.
+// StartedLeader returns a starting Leader. Its ballot is above all that its node has scouted with.
 func (c *Config) StartedLeader(n Address, d *Disk) Leader {
 	return Leader{Running: true, BallotNum: c.NextBallot(d.State.Votes, n, d.Disk, d.Scouted.N)}
 }
 
-// NodePlay starts the roles of a member, and executes the decisions on disk since the checkpoint.
-// Without a vote, it only learns and serves.
+// NodePlay starts the roles of a member, and executes the decisions on disk since the checkpoint. A
+// node that is not a voter runs only a Replica.
 func (c *Config) NodePlay(x *Node, d *Disk, a *Acceptor) {
 	x.Acceptor, x.Replica, x.Leader = Acceptor{}, c.StartedReplica(d, a), Leader{}
 	if IsVoter(x.Self, d) {
@@ -34,10 +34,10 @@ func (c *Config) NodePlay(x *Node, d *Disk, a *Acceptor) {
 	}
 }
 
-// FormattedAcceptor is that of a node that was welcomed to a new cluster.
+// FormattedAcceptor is an Acceptor that has promised and accepted nothing.
 var FormattedAcceptor = Acceptor{Running: true, First: 1}
 
-// FormattedDisk is a disk, with the id d, that nothing was written to.
+// FormattedDisk returns an empty disk with ID d.
 func FormattedDisk(d int) Disk { return Disk{Disk: d} }
 
 // NodeWelcomed starts a node in the state of m, its first checkpoint. Members of a new cluster
@@ -77,7 +77,7 @@ func (c *Config) BootstrapHandleWelcome(x *Node, m *Message) {
 	c.ReplicaHandleDecisions(x, heard)
 }
 
-// FirstVoters says who votes in a new cluster, of whose members these have asked.
+// FirstVoters returns the voters of a new cluster. disks has the members that have asked to join.
 func (c *Config) FirstVoters(disks Table[int]) (votes Votes) {
 	for _, a := range c.firstMembers() {
 		disk, _ := disks.Get(a)
@@ -86,7 +86,7 @@ func (c *Config) FirstVoters(disks Table[int]) (votes Votes) {
 	return votes
 }
 
-// SeedFound founds the cluster, with those that asked as its first voters.
+// SeedFound bootstraps the cluster, with the nodes that asked to join as its first voters.
 func (c *Config) SeedFound(x *Node) {
 	welcome := Message{Type: Welcome, Slot: 1}
 	welcome.State.SetVotes(c.FirstVoters(x.Seed.Disks))
@@ -99,7 +99,7 @@ func (c *Config) SeedFound(x *Node) {
 	c.NodeWelcomed(x, &welcome)
 }
 
-// SeedFoundWithQuorum founds the cluster once a majority has asked.
+// SeedFoundWithQuorum bootstraps the cluster once a majority has asked to join.
 func (c *Config) SeedFoundWithQuorum(x *Node) {
 	var asked Nodes
 	for _, e := range x.Seed.Disks {
@@ -110,7 +110,7 @@ func (c *Config) SeedFoundWithQuorum(x *Node) {
 	}
 }
 
-// SeedHandleJoin counts a member that asks. With a majority the cluster is founded.
+// SeedHandleJoin counts a member that asks to join. A majority bootstraps the cluster.
 func (c *Config) SeedHandleJoin(x *Node, m *Message) {
 	if slices.Contains(c.firstMembers(), m.From) {
 		x.Seed.Disks = x.Seed.Disks.Put(m.From, m.Disk)
@@ -121,8 +121,8 @@ func (c *Config) SeedHandleJoin(x *Node, m *Message) {
 // StoppedNode is a node that plays no role.
 func StoppedNode(n Address, d Disk) Node { return Node{Self: n, Disk: d} }
 
-// StartedNode starts a node on disk d, with the Acceptor a that is also on disk. It goes on as a
-// member, founds a cluster, or asks to join one.
+// StartedNode starts a node on disk d, with the Acceptor a that is also on disk. The node resumes
+// as a member, bootstraps a cluster, or asks to join one.
 func (c *Config) StartedNode(n Address, d Disk, a Acceptor, founds bool) Node {
 	x := StoppedNode(n, d)
 	switch {
@@ -138,8 +138,8 @@ func (c *Config) StartedNode(n Address, d Disk, a Acceptor, founds bool) Node {
 	return x
 }
 
-// FirstStart starts node n in a cluster that was founded with these voters. A joining node asks to
-// be welcomed.
+// FirstStart starts node n in a cluster that was bootstrapped with these voters. A joining node
+// asks to be welcomed.
 func (c *Config) FirstStart(n Address, voters, joining []Address) Node {
 	disk := FormattedDisk(n)
 	if slices.Contains(joining, n) {

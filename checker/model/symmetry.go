@@ -2,12 +2,12 @@ package model
 
 import "slices"
 
-// rename gives every client i the name of client to[i-1].
+// A rename is a permutation of the clients: client i becomes to[i-1].
 type rename []int
 
 func (to rename) client(id int) int {
 	if id == 0 {
-		return 0 // the no-op's
+		return 0 // the no-op has no client
 	}
 	return to[id-1]
 }
@@ -27,7 +27,7 @@ func (to rename) commander(c Commander) Commander {
 	return c
 }
 
-func each[V any](t []V, f func(V) V) []V {
+func mapSlice[V any](t []V, f func(V) V) []V {
 	next := slices.Clone(t)
 	for i := range next {
 		next[i] = f(next[i])
@@ -35,8 +35,8 @@ func each[V any](t []V, f func(V) V) []V {
 	return next
 }
 
-func values[V any](t Table[V], f func(V) V) Table[V] {
-	return each(t, func(e Entry[V]) Entry[V] { return Entry[V]{e.Slot, f(e.Value)} })
+func mapValues[V any](t Table[V], f func(V) V) Table[V] {
+	return mapSlice(t, func(e Entry[V]) Entry[V] { return Entry[V]{e.Slot, f(e.Value)} })
 }
 
 func (to rename) state(s MachineState) MachineState {
@@ -44,24 +44,24 @@ func (to rename) state(s MachineState) MachineState {
 	for _, e := range s.Sessions {
 		sessions = sessions.Put(to.client(e.Slot), e.Value)
 	}
-	s.Machine, s.Sessions = each(s.Machine, to.command), sessions
+	s.Machine, s.Sessions = mapSlice(s.Machine, to.command), sessions
 	return s
 }
 
 func (to rename) node(x Node) Node {
-	x.Acceptor.Accepted = values(x.Acceptor.Accepted, to.vote)
-	x.Replica.Proposals = values(x.Replica.Proposals, to.proposal)
-	x.Replica.Decisions = values(x.Replica.Decisions, to.proposal)
+	x.Acceptor.Accepted = mapValues(x.Acceptor.Accepted, to.vote)
+	x.Replica.Proposals = mapValues(x.Replica.Proposals, to.proposal)
+	x.Replica.Decisions = mapValues(x.Replica.Decisions, to.proposal)
 	x.Replica.MachineState = to.state(x.Replica.MachineState)
-	x.Leader.Proposals = values(x.Leader.Proposals, to.proposal)
-	x.Scout.AcceptedProposals = values(x.Scout.AcceptedProposals, to.vote)
-	x.Commanders = values(x.Commanders, to.commander)
-	x.Bootstrap.Decisions = values(x.Bootstrap.Decisions, to.proposal)
-	x.Requester = each(x.Requester, to.command)
+	x.Leader.Proposals = mapValues(x.Leader.Proposals, to.proposal)
+	x.Scout.AcceptedProposals = mapValues(x.Scout.AcceptedProposals, to.vote)
+	x.Commanders = mapValues(x.Commanders, to.commander)
+	x.Bootstrap.Decisions = mapValues(x.Bootstrap.Decisions, to.proposal)
+	x.Requester = mapSlice(x.Requester, to.command)
 	slices.SortFunc(x.Requester, CompareCommands)
 	x.Disk.State = to.state(x.Disk.State)
-	x.Shelved = values(x.Shelved, func(s ShelvedDisk) ShelvedDisk {
-		s.Disk.State, s.Acceptor.Accepted = to.state(s.Disk.State), values(s.Acceptor.Accepted, to.vote)
+	x.Shelved = mapValues(x.Shelved, func(s ShelvedDisk) ShelvedDisk {
+		s.Disk.State, s.Acceptor.Accepted = to.state(s.Disk.State), mapValues(s.Acceptor.Accepted, to.vote)
 		return s
 	})
 	return x
@@ -69,13 +69,13 @@ func (to rename) node(x Node) Node {
 
 func (to rename) message(m Message) Message {
 	m.Proposal = to.proposal(m.Proposal)
-	m.AcceptedProposals = values(m.AcceptedProposals, to.vote)
+	m.AcceptedProposals = mapValues(m.AcceptedProposals, to.vote)
 	m.State = to.state(m.State)
-	m.Decisions = values(m.Decisions, to.proposal)
+	m.Decisions = mapValues(m.Decisions, to.proposal)
 	return m
 }
 
-// Symmetry is every renaming of n clients but the identity.
+// Symmetry returns every permutation of n clients except the identity.
 func Symmetry(n int) []rename {
 	all := []rename{{}}
 	for id := 1; id <= n; id++ {

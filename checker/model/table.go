@@ -15,30 +15,30 @@ type Entry[V any] struct {
 
 // Get returns the value of slot and whether there is one.
 func (t Table[V]) Get(slot int) (V, bool) {
-	if at := t.lower(slot); at < len(t) && t[at].Slot == slot {
+	if at := t.lowerBound(slot); at < len(t) && t[at].Slot == slot {
 		return t[at].Value, true
 	}
 	var none V
 	return none, false
 }
 
-// Has says whether slot is in the domain of t.
+// Has reports whether slot is in the domain of t.
 func (t Table[V]) Has(slot int) bool {
-	at := t.lower(slot)
+	at := t.lowerBound(slot)
 	return at < len(t) && t[at].Slot == slot
 }
 
 // Put is t with slot set to value.
 func (t Table[V]) Put(slot int, value V) Table[V] {
-	at, e := t.lower(slot), Entry[V]{slot, value}
-	if at == len(t) && len(t.free()) > 0 {
+	at, e := t.lowerBound(slot), Entry[V]{slot, value}
+	if at == len(t) && len(t.spareCapacity()) > 0 {
 		return append(t, e)
 	}
 	after := t[at:]
 	if len(after) > 0 && after[0].Slot == slot {
 		after = after[1:]
 	}
-	next := t.room(at + 1 + len(after))
+	next := t.allocate(at + 1 + len(after))
 	copy(next, t[:at])
 	next[at] = e
 	copy(next[at+1:], after)
@@ -47,21 +47,21 @@ func (t Table[V]) Put(slot int, value V) Table[V] {
 
 // Take is t without slot.
 func (t Table[V]) Take(slot int) Table[V] {
-	at := t.lower(slot)
+	at := t.lowerBound(slot)
 	switch {
 	case at == len(t) || t[at].Slot != slot:
 		return t
 	case at == 0:
 		return t[1:]
 	}
-	next := t.room(len(t) - 1)
+	next := t.allocate(len(t) - 1)
 	copy(next, t[:at])
 	copy(next[at:], t[at+1:])
 	return next
 }
 
-// free returns the spare capacity behind t, unless another table has used it.
-func (t Table[V]) free() Table[V] {
+// spareCapacity returns the spare capacity behind t, unless another table has used it.
+func (t Table[V]) spareCapacity() Table[V] {
 	free := t[len(t):cap(t)]
 	if len(free) > 0 && free[0].Slot != 0 {
 		return nil
@@ -69,19 +69,19 @@ func (t Table[V]) free() Table[V] {
 	return free
 }
 
-// room is memory for another table, of n entries.
-func (t Table[V]) room(n int) Table[V] {
-	if free := t.free(); len(free) >= n {
+// allocate returns memory for a new table of n entries.
+func (t Table[V]) allocate(n int) Table[V] {
+	if free := t.spareCapacity(); len(free) >= n {
 		return free[:n]
 	}
 	return make(Table[V], n, 2*n+4)
 }
 
 // From is t from slot on.
-func (t Table[V]) From(slot int) Table[V] { return t[t.lower(slot):] }
+func (t Table[V]) From(slot int) Table[V] { return t[t.lowerBound(slot):] }
 
 // Below is t below slot.
-func (t Table[V]) Below(slot int) Table[V] { return t[:t.lower(slot):t.lower(slot)] }
+func (t Table[V]) Below(slot int) Table[V] { return t[:t.lowerBound(slot):t.lowerBound(slot)] }
 
 // Last is the highest slot in t, 0 when t is empty.
 func (t Table[V]) Last() int {
@@ -91,8 +91,8 @@ func (t Table[V]) Last() int {
 	return t[len(t)-1].Slot
 }
 
-// lower is the number of entries below slot.
-func (t Table[V]) lower(slot int) int {
+// lowerBound is the number of entries below slot.
+func (t Table[V]) lowerBound(slot int) int {
 	low, high := 0, len(t)
 	switch {
 	case high == 0 || t[high-1].Slot < slot:
@@ -101,7 +101,7 @@ func (t Table[V]) lower(slot int) int {
 		return 0
 	}
 	if at := uint(slot - t[0].Slot); at < uint(high) && t[at].Slot == slot {
-		return int(at) // the slots up to it are contiguous, as they most often are
+		return int(at) // the common case: no gaps up to this slot
 	}
 	for low < high {
 		if middle := (low + high) / 2; t[middle].Slot < slot {

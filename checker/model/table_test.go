@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTablesNeverChange makes tables of tables: any that was ever made goes on, several times
-// perhaps, in the same memory as the others. In the end each still has what it had.
-func TestTablesNeverChange(t *testing.T) {
+// Tables share memory. Deriving new tables from any earlier one, also repeatedly, must leave every
+// table's contents intact.
+func TestTablesAreImmutable(t *testing.T) {
 	type made struct {
 		table Table[int]
 		twin  map[int]int

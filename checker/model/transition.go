@@ -8,17 +8,17 @@ import (
 // A transition is a node's step with one message, or without any. It does not depend on other
 // messages, so it is computed once for all cells of the node.
 type transition struct {
-	move          // but for raw
-	node uint32   // after it
-	own  []uint32 // messages to itself
+	move          // all fields except raw
+	node uint32   // the node after the step
+	own  []uint32 // the messages that it sends to itself
 }
 
-// noMessage stands for no message.
+// noMessage is the message number of a step that receives none.
 const noMessage = ^uint32(0)
 
 // transitions returns the transitions of a node with a message.
 func (w *worker) transitions(node, message uint32) []transition {
-	return remember(&w.done, [2]uint32{node, message}, func() (list []transition) {
+	return memoize(&w.done, [2]uint32{node, message}, func() (list []transition) {
 		at := locked(w.in, func() *Cell {
 			at := &Cell{Node: w.in.nodeAt[node]}
 			if message != noMessage {
@@ -35,7 +35,7 @@ func (w *worker) transitions(node, message uint32) []transition {
 					return w.transition(i, w.in.node(&m.After), w.in.inbox(m.After.Out),
 						w.in.answerSet(m.After.Answers))
 				})
-				t.broken = w.brokenStep(at.Node, &m.After, a.Crash)
+				t.violated = w.violatedStepInvariant(at.Node, &m.After, a.Crash)
 				list = append(list, t)
 			})
 		}
@@ -66,13 +66,13 @@ func (w *worker) transition(action int, node uint32, messages []uint32, answers 
 	return t
 }
 
-// compose appends the moves that transitions of its node are in a cell.
-func (w *worker) compose(moves []move, at *Cell, transitions []transition) []move {
+// appendMoves appends the moves that result from transitions of a cell's node.
+func (w *worker) appendMoves(moves []move, at *Cell, transitions []transition) []move {
 	return locked(w.in, func() []move {
 		for i := range transitions {
 			t, inbox := &transitions[i], at.inbox
 			if len(t.own) > 0 {
-				inbox = ascending(slices.Concat(inbox, t.own))
+				inbox = sortedSet(slices.Concat(inbox, t.own))
 			}
 			t.move.raw = w.in.cell(t.node, inbox)
 			moves = append(moves, t.move)

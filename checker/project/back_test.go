@@ -9,9 +9,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// TestMessagesThereAndBack writes a message of each kind as the specification has it, and as
-// the code has that.
-func TestMessagesThereAndBack(t *testing.T) {
+func TestMessageRoundTrip(t *testing.T) {
 	ballot := paxos.Ballot{N: 7, Leader: 2}
 	proposal := paxos.Proposal{Caller: 3, ClientID: 4, Seq: 5, Input: "six", Disk: 8}
 	var votes paxos.Slots[paxos.Vote]
@@ -41,8 +39,7 @@ func TestMessagesThereAndBack(t *testing.T) {
 	}
 }
 
-// TestVotesThereAndBack writes who votes as the specification has it, and as the code has that.
-func TestVotesThereAndBack(t *testing.T) {
+func TestVotersRoundTrip(t *testing.T) {
 	voters := paxos.Voters{{Address: 1, Disk: 1}, {Address: 1, Disk: 4, From: 7}, {Address: 2},
 		{Address: 3, Disk: 3, From: 5}, {Address: 3, From: 9}}
 	votes := Votes(voters)
@@ -51,15 +48,14 @@ func TestVotesThereAndBack(t *testing.T) {
 	require.Equal(t, voters, VotesOf(votes))
 }
 
-// TestStrict notices a command whose input is not its name, and a vote that is not on disk.
-func TestStrict(t *testing.T) {
+func TestStrictRejectsWrongInputAndUnsyncedVote(t *testing.T) {
 	p := NewStrict()
 	named := paxos.Proposal{Caller: 1, ClientID: 1, Seq: 2, Input: Input(1, 2)}
 	require.Equal(t, model.Proposal{Caller: 1, ClientID: 1, Seq: 2}, p.Projection.Proposal(named))
 	require.NoError(t, p.Wrong)
 	named.Input = "c1#3"
 	p.Projection.Proposal(named)
-	require.ErrorContains(t, p.Wrong, `found the input "c1#3"`)
+	require.ErrorContains(t, p.Wrong, `unexpected input "c1#3"`)
 
 	n := &paxos.Node{Self: 1, Acceptor: &paxos.Acceptor{First: 1}}
 	require.NoError(t, DurableAgrees(n, &paxos.Durable{First: 1}))

@@ -15,7 +15,7 @@ import (
 // BenchmarkStep measures the Validator alone, on events that were read before, with
 // tables of default size.
 func BenchmarkStep(b *testing.B) {
-	h, events := recordedWith(b, 2, 400, func(o *sim.Options) { o.CheckpointEvery, o.Window = 0, 0 })
+	h, events := recordTraceWith(b, 2, 400, func(o *sim.Options) { o.CheckpointEvery, o.Window = 0, 0 })
 	b.ReportAllocs()
 	start := host.CPU()
 	for b.Loop() {
@@ -31,10 +31,9 @@ func BenchmarkStep(b *testing.B) {
 	b.ReportMetric(float64(len(events)*b.N)/(host.CPU()-start).Seconds(), "events/cpu-s")
 }
 
-// BenchmarkLength measures simulated runs of growing length that are validated while they go on:
-// what an event costs, simulation and recording included, does not grow with the run. It grows with
-// the state of a node, all of which is compared: a client that abandons a call goes on in a new
-// session, and no node ever forgets a session.
+// BenchmarkLength measures simulated runs of growing length that are validated as they run. The
+// cost of an event does not grow with the run, but with the state of a node, all of which is
+// compared: a client that abandons a call continues in a new session.
 func BenchmarkLength(b *testing.B) {
 	for _, l := range []struct {
 		operations int
@@ -43,7 +42,7 @@ func BenchmarkLength(b *testing.B) {
 		b.Run(fmt.Sprintf("operations=%d/abandon=%t", l.operations, l.abandon), func(b *testing.B) {
 			events, sessions, start := 0, 0, host.CPU()
 			for b.Loop() {
-				o, h := simulated(b, 2, l.operations)
+				o, h := simOptions(b, 2, l.operations)
 				o.CheckpointEvery, o.Window, o.Limit, o.Faults.Abandon = 0, 0, 1000*time.Hour, l.abandon
 				h = o.Header(2, h.Machine, nil)
 				o.Trace = trace.NewRecorder(nil, h)

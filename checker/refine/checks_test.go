@@ -19,8 +19,7 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// TestMain lists the checks that no test saw fail: they may be unable to. It needs
-// all tests for that.
+// TestMain fails if some check never rejected anything in the tests, since it may be unable to.
 func TestMain(m *testing.M) {
 	failed, begin := map[string]bool{}, fails
 	fails = func(conjunct, field string, expected, found any) *Verdict {
@@ -29,22 +28,23 @@ func TestMain(m *testing.M) {
 		return begin(conjunct, field, expected, found)
 	}
 	code := m.Run()
-	for _, name := range []string{"run", "skip", "list"} {
-		if code != 0 || testing.Short() || flag.Lookup("test."+name).Value.String() != "" {
-			os.Exit(code)
-		}
+	// The package has no tests that make check skips, so its -skip pattern omits none.
+	value := func(name string) string { return flag.Lookup("test." + name).Value.String() }
+	if code != 0 || testing.Short() || value("run")+value("list") != "" ||
+		value("skip") != "" && value("skip") != "^Test(Mutants|Long)" {
+		os.Exit(code)
 	}
-	all, err := checks()
+	all, err := failsCalls()
 	idle := slices.DeleteFunc(all, func(at string) bool { return failed[at] })
 	if err != nil || len(all) == 0 || len(idle) > 0 {
-		fmt.Println("want each check to fail in a test, found some that never did:", idle, err)
+		fmt.Println("no test made these checks fail:", idle, err)
 		code = 1
 	}
 	os.Exit(code)
 }
 
-// checks lists the lines that begin a verdict.
-func checks() (list []string, err error) {
+// failsCalls returns the positions of all calls to fails.
+func failsCalls() (list []string, err error) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		return nil, err
@@ -70,9 +70,8 @@ func checks() (list []string, err error) {
 	return list, nil
 }
 
-// TestOrderOfSessions has a Replica hold its sessions in another order.
-func TestOrderOfSessions(t *testing.T) {
-	h, events := recorded(t, 7, 40)
+func TestRejectsUnsortedSessions(t *testing.T) {
+	h, events := recordTrace(t, 7, 40)
 	i := slices.IndexFunc(events, func(e trace.Event) bool {
 		return e.State.Replica != nil && len(e.State.Replica.Sessions) > 1
 	})
@@ -80,15 +79,14 @@ func TestOrderOfSessions(t *testing.T) {
 	r.Sessions = slices.Clone(r.Sessions)
 	slices.Reverse(r.Sessions)
 	events[i].State.Replica = &r
-	verdict := judge(t, h, events)
+	verdict := validate(t, h, events)
 	require.NotNil(t, verdict)
 	assert.Equal(t, Replica, verdict.Conjunct)
 	assert.Equal(t, events[i].Seq, verdict.Seq)
 }
 
-// TestExecutedIsDecided has the model execute slots that nobody decided.
-func TestExecutedIsDecided(t *testing.T) {
-	v, n := led(t)
+func TestRejectsExecutionOfUndecidedSlot(t *testing.T) {
+	v, n := validatorWithLeader(t)
 	before := n.model
 	n.model.Replica.Slot += 9
 	failed := v.execute(n, &before, &trace.Event{})

@@ -10,7 +10,7 @@ import (
 
 // A step that the model allows is still rejected if the proved core does not allow it.
 func TestCoreIsChecked(t *testing.T) {
-	h, events := recorded(t, 2, 40)
+	h, events := recordTrace(t, 2, 40)
 	v, err := New(h)
 	require.NoError(t, err)
 	h.Alpha = 1 // the run has several slots in flight

@@ -1,6 +1,7 @@
 package refine
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -15,20 +16,17 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// TestCorruptTracesAreRejected corrupts recorded traces in every way that corrupt knows, each at a
-// random place. What is not equivalent is rejected at the right event, what is equivalent is
-// accepted, and so are the traces as they were.
+var traces = flag.Int("traces", 20, "number of traces that TestCorruptTracesAreRejected corrupts")
+
+// Recorded traces are corrupted in every way that package corrupt knows, each at a random place.
+// The validator must reject a corruption at the right event, unless the result is a possible run.
 func TestCorruptTracesAreRejected(t *testing.T) {
-	traces := 200
-	if testing.Short() {
-		traces = 20
-	}
 	type count struct{ rejected, later, equivalent, impossible int }
 	counts := map[string]*count{}
-	for seed := range uint64(traces) {
-		h, events := recorded(t, seed, 40)
-		require.Nil(t, judge(t, h, events), "seed %d", seed)
-		tells := sync.OnceValue(func() map[string][]*trace.Event { return behaviour(events) })
+	for seed := range uint64(*traces) {
+		h, events := recordTrace(t, seed, 40)
+		require.Nil(t, validate(t, h, events), "seed %d", seed)
+		tells := sync.OnceValue(func() map[string][]*trace.Event { return behaviorOf(events) })
 		for i, c := range corrupt.All {
 			if counts[c.Name] == nil {
 				counts[c.Name] = &count{}
@@ -39,14 +37,14 @@ func TestCorruptTracesAreRejected(t *testing.T) {
 				n.impossible++
 				continue
 			}
-			verdict := judge(t, made.Header, made.Events)
+			verdict := validate(t, made.Header, made.Events)
 			where := fmt.Sprintf("seed %d, %s: %s, at %d to %d", seed, c.Name, made.What, made.At, made.By)
 			switch {
 			case made.Equivalent != "":
 				n.equivalent++
 				assert.Nil(t, verdict, "%s: %s", where, made.Equivalent)
 				if made.Equivalent != corrupt.Forgotten {
-					equalBehaviour(t, tells(), behaviour(made.Events), where+": "+made.Equivalent)
+					assertSameBehavior(t, tells(), behaviorOf(made.Events), where+": "+made.Equivalent)
 				}
 			case assert.NotNil(t, verdict, where):
 				assert.LessOrEqual(t, made.At, verdict.Seq, "%s: %v", where, verdict)
@@ -66,10 +64,9 @@ func TestCorruptTracesAreRejected(t *testing.T) {
 	}
 }
 
-// behaviour is what a trace tells: of each node its steps, in their order, but for those in which
-// nothing happens, and of each message its fates. The order of events that have nothing to do with
-// each other is no part of it.
-func behaviour(events []trace.Event) map[string][]*trace.Event {
+// behaviorOf returns the steps of each node, without those that have no effect, and the events of
+// each message. It omits the order of independent events.
+func behaviorOf(events []trace.Event) map[string][]*trace.Event {
 	tells := map[string][]*trace.Event{}
 	states := map[paxos.Address]trace.State{}
 	for i := range events {
@@ -93,9 +90,9 @@ func behaviour(events []trace.Event) map[string][]*trace.Event {
 	return tells
 }
 
-// equalBehaviour compares two behaviours. Most events share their memory, so they are put in words
-// only where they do not.
-func equalBehaviour(t *testing.T, want, got map[string][]*trace.Event, where string) {
+// assertSameBehavior compares two behaviors. Formatting is slow, so it is done only for events that
+// are not deeply equal.
+func assertSameBehavior(t *testing.T, want, got map[string][]*trace.Event, where string) {
 	assert.Equal(t, len(want), len(got), where)
 	for name, events := range want {
 		if !assert.Equal(t, len(events), len(got[name]), "%s: %s", where, name) {
@@ -105,14 +102,14 @@ func equalBehaviour(t *testing.T, want, got map[string][]*trace.Event, where str
 			a, b := *events[i], *got[name][i]
 			b.Seq, b.Time = a.Seq, a.Time
 			if !reflect.DeepEqual(a, b) {
-				assert.Equal(t, told(&a), told(&b), "%s: %s", where, name)
+				assert.Equal(t, formatStep(&a), formatStep(&b), "%s: %s", where, name)
 			}
 		}
 	}
 }
 
-// told is a step in words: its cause, its effects, and the state after it.
-func told(e *trace.Event) string {
+// formatStep formats a step: its cause, its effects, and the state after it.
+func formatStep(e *trace.Event) string {
 	text := fmt.Sprint(e.Action, e.Text, e.Writes, e.Sent, e.Left, e.Answers, e.InFlight,
 		trace.Diff(trace.State{}, e.State))
 	if e.Message != nil {

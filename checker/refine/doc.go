@@ -1,7 +1,7 @@
-// Package refine validates traces: is each event of a run one step of the specification? It judges
-// a run while it goes on, or a trace in a file.
+// Package refine validates traces: each event of a run must be one step of the specification. It
+// checks a run in progress, or a trace in a file. It is an implementation detail.
 //
-// # How
+// # Method
 //
 // A [Validator] has a node of package model for each node of the run. It executes each event as one
 // action of the model, with the parameters of the event: a message, a timer, a command or a disk.
@@ -12,18 +12,18 @@
 // The Validator also executes the transition system that z3 proves safe, from the text of
 // spec/proof/MultiPaxos.proof. That detects an unsafe rule which code and specification share.
 //
-// The specification leaves out the contents of the state machine. So a real machine beside each
-// model node executes the same commands, and gives the right outputs and snapshots.
+// The specification omits the contents of the state machine. A real state machine for each node
+// therefore executes the same commands, to obtain the correct outputs and snapshots.
 //
 // # Where traces and the specification differ
 //
 //   - A node's first Start is its initial state. A crash and the next Start are one step:
 //     CrashRestart, WipeRestart or ReturnRestart, depending on the disk.
 //   - A step whose writes were lost in a crash did not happen, and is in no trace.
-//   - [Stutters] lists the events that are no step. A test checks that they change nothing.
+//   - [Stutters] lists the events that are not steps. A test checks that they change nothing.
 //   - Where the specification has a choice, the event selects one of its alternatives: whether a
-//     Replica turns to another node when its timer fires and to which, and whom a node asks to join.
-//   - A Cancel is taken as no step: the command keeps its Requester, and its response is dropped.
+//     Replica changes its leader when its timer fires, to which node, and whom a node asks to join.
+//   - A Cancel is a stuttering step: the command keeps its Requester, and its response is dropped.
 //   - Stalled messages are not in the specification. They only influence when a node tries to lead.
 //   - Traces of earlier versions are checked against the rules of their version.
 //

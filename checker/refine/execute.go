@@ -9,8 +9,8 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// execute repeats on the real machine what the model's Replica executed in this step, and takes the
-// snapshot for a checkpoint.
+// execute applies the commands that the model's Replica executed in this step to the real state
+// machine, and takes the snapshot for a checkpoint.
 func (v *Validator) execute(n *node, before *model.Node, e *trace.Event) *Verdict {
 	x := &n.model
 	if !x.Replica.Running || e.Durable == nil && x.Replica.Slot == before.Replica.Slot &&
@@ -18,8 +18,8 @@ func (v *Validator) execute(n *node, before *model.Node, e *trace.Event) *Verdic
 		return nil // nothing was executed or saved
 	}
 	from := before.Replica.Slot
-	if state, slot, jumps := v.jump(n, before, e); jumps {
-		m, failed := v.restored(state.Machine)
+	if state, slot, jumps := v.installedState(n, before, e); jumps {
+		m, failed := v.restoreMachine(state.Machine)
 		if failed != nil {
 			return failed
 		}
@@ -60,7 +60,7 @@ func (v *Validator) execute(n *node, before *model.Node, e *trace.Event) *Verdic
 // saveEarlier takes the snapshot for a checkpoint of an earlier slot: it executes the commands
 // since the last checkpoint again.
 func (v *Validator) saveEarlier(n *node, before *model.Node) *Verdict {
-	m, failed := v.restored(n.disk.saved)
+	m, failed := v.restoreMachine(n.disk.saved)
 	if failed != nil {
 		return failed
 	}
@@ -75,8 +75,8 @@ func (v *Validator) saveEarlier(n *node, before *model.Node) *Verdict {
 	return nil
 }
 
-// told returns the machine's snapshot for a Welcome.
-func (v *Validator) told(n *node) string {
+// welcomeSnapshot returns the snapshot that a Welcome from n must contain.
+func (v *Validator) welcomeSnapshot(n *node) string {
 	if v.config.Version4 {
 		return n.machine.Snapshot()
 	}
@@ -84,7 +84,7 @@ func (v *Validator) told(n *node) string {
 }
 
 // decision returns the decision that the Replica of x executed in a slot. The Replica may have
-// forgotten it in the same step, if it wrote a checkpoint because it got a vote.
+// discarded it in the same step, if it wrote a checkpoint on becoming a voter.
 func (v *Validator) decision(before, x *model.Node, slot int, e *trace.Event) (p model.Proposal, ok bool) {
 	if p, ok = x.Replica.Decisions.Get(slot); ok || e.Message == nil {
 		return p, ok
@@ -98,8 +98,8 @@ func (v *Validator) decision(before, x *model.Node, slot int, e *trace.Event) (p
 	return v.received.Proposal, v.received.Type == model.Decision && v.received.Slot == slot
 }
 
-// jump returns the state that the Replica adopted in this step, if any, and its slot.
-func (v *Validator) jump(n *node, before *model.Node, e *trace.Event) (state paxos.State, slot int, jumps bool) {
+// installedState returns the state that the Replica installed in this step, if any, and its slot.
+func (v *Validator) installedState(n *node, before *model.Node, e *trace.Event) (state paxos.State, slot int, ok bool) {
 	if e.Durable != nil && n.disk.Slot != 0 {
 		return n.disk.State, int(n.disk.Slot), true
 	}
@@ -114,12 +114,12 @@ func (v *Validator) jump(n *node, before *model.Node, e *trace.Event) (state pax
 	if before.Replica.Running {
 		return state, 0, false
 	}
-	return v.founding(&n.model, e), 1, true
+	return v.bootstrapState(&n.model, e), 1, true
 }
 
-// founding returns the state in which a Seed founds the cluster. The specification leaves the
-// machine's first state open, so the first checkpoint defines it.
-func (v *Validator) founding(x *model.Node, e *trace.Event) paxos.State {
+// bootstrapState returns the state with which a Seed bootstraps the cluster. The specification
+// leaves the state machine's initial state open, so the first checkpoint defines it.
+func (v *Validator) bootstrapState(x *model.Node, e *trace.Event) paxos.State {
 	if v.initial == nil {
 		for _, w := range e.Writes {
 			if c, ok := w.(paxos.Checkpointed); ok {
@@ -135,8 +135,8 @@ func (v *Validator) founding(x *model.Node, e *trace.Event) paxos.State {
 	return s
 }
 
-// restored returns a machine in the state of a snapshot.
-func (v *Validator) restored(snapshot string) (paxos.Machine, *Verdict) {
+// restoreMachine returns a machine in the state of a snapshot.
+func (v *Validator) restoreMachine(snapshot string) (paxos.Machine, *Verdict) {
 	m := v.newMachine()
 	if err := m.Restore(snapshot); err != nil {
 		return nil, fails(Disk, "state.machine", "a snapshot", err)

@@ -8,19 +8,21 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// Result is the judgement of a trace.
+// Result is the result of validating a trace.
 type Result struct {
 	Summary   trace.Summary
-	Verdict   *Verdict         // nil: each event is a step of the specification
-	Violation *trace.Violation // of what holds whatever the specification says; nil: none
+	Verdict   *Verdict         // nil if each event is a step of the specification
+	Violation *trace.Violation // a violation of the rules that every trace must obey, or nil
 
-	// Unproved is the first event that was not checked against the proved core, or 0. The proof does
-	// not cover a run of an earlier release once two disks of a member have used the same ballot.
+	// Unproved is the first event that was not checked against the proved core, or 0. The proof
+	// does not cover a run of an earlier release once two disks of a member have used the same
+	// ballot.
 	Unproved uint64
 }
 
-// File judges the trace in a file. It checks the format, the facts that hold in any trace, and each
-// event against the specification. An error is about the file, or an unknown state machine.
+// File validates the trace in a file: its format, the rules that every trace must obey, and each
+// event against the specification. An error means that the file is unreadable, or names an unknown
+// state machine.
 func File(path string) (Result, error) {
 	r, err := trace.Open(path)
 	if err != nil {
@@ -43,8 +45,8 @@ func File(path string) (Result, error) {
 	return result, err
 }
 
-// around is the number of events that a ladder shows before the wrong one.
-const around = 30
+// diagramEvents is the number of events that a sequence diagram shows before the wrong one.
+const diagramEvents = 30
 
 // Write describes the verdict, and draws the run up to the event.
 func (v *Verdict) Write(w io.Writer, path string) error {
@@ -56,5 +58,5 @@ func (v *Verdict) Write(w io.Writer, path string) error {
 		return err
 	}
 	defer func() { _ = r.Close() }()
-	return trace.Ladder(w, r, v.Around(around))
+	return trace.Ladder(w, r, v.Around(diagramEvents))
 }

@@ -14,8 +14,9 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// simulated returns the options of a small run under all faults. In one of five the members change.
-func simulated(t testing.TB, seed uint64, operations int) (sim.Options, trace.Header) {
+// simOptions returns the options of a small run under all faults. In every fifth the membership
+// changes.
+func simOptions(t testing.TB, seed uint64, operations int) (sim.Options, trace.Header) {
 	w, err := workload.New(workload.Machines[seed%2])
 	require.NoError(t, err)
 	o := sim.Options{Nodes: 3 + 2*int(seed%5/4), Clients: 3, Operations: operations, Faults: sim.AllFaults(),
@@ -29,12 +30,12 @@ func simulated(t testing.TB, seed uint64, operations int) (sim.Options, trace.He
 	return o, o.Header(seed, w.Machine, nil)
 }
 
-// recorded returns a run as its trace tells it.
-func recorded(t testing.TB, seed uint64, operations int) (trace.Header, []trace.Event) {
-	return recordedWith(t, seed, operations, func(*sim.Options) {})
+// recordTrace returns the trace of a simulated run.
+func recordTrace(t testing.TB, seed uint64, operations int) (trace.Header, []trace.Event) {
+	return recordTraceWith(t, seed, operations, func(*sim.Options) {})
 }
 
-func recordedWith(t testing.TB, seed uint64, operations int,
+func recordTraceWith(t testing.TB, seed uint64, operations int,
 	change func(o *sim.Options)) (trace.Header, []trace.Event) {
 	text, _ := recordedText(t, seed, operations, change)
 	var events []trace.Event
@@ -48,7 +49,7 @@ func recordedWith(t testing.TB, seed uint64, operations int,
 // recordedText returns the trace of a run, and how many events it has.
 func recordedText(t testing.TB, seed uint64, operations int, change func(o *sim.Options)) (text []byte, events int) {
 	var b bytes.Buffer
-	o, h := simulated(t, seed, operations)
+	o, h := simOptions(t, seed, operations)
 	change(&o)
 	h = o.Header(seed, h.Machine, nil)
 	o.Trace = trace.NewRecorder(&b, h)
@@ -58,7 +59,7 @@ func recordedText(t testing.TB, seed uint64, operations int, change func(o *sim.
 	return b.Bytes(), bytes.Count(b.Bytes(), []byte("\n")) - 1
 }
 
-// eachEvent hands each event of the trace in a file to see.
+// eachEvent calls see with each event of a trace file.
 func eachEvent(path string, see func(trace.Event)) error {
 	r, err := trace.Open(path)
 	if err != nil {
@@ -77,8 +78,8 @@ func eachEvent(path string, see func(trace.Event)) error {
 	}
 }
 
-// judge returns the verdict on a trace.
-func judge(t testing.TB, h trace.Header, events []trace.Event) *Verdict {
+// validate returns the verdict on a trace.
+func validate(t testing.TB, h trace.Header, events []trace.Event) *Verdict {
 	v, err := New(h)
 	require.NoError(t, err)
 	for i := range events {

@@ -9,7 +9,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// method is a method of impl/paxos in a step, and the conjunct that it can break.
+// A method is a method of impl/paxos, and the conjunct that a bug in it would violate.
 type method struct {
 	conjunct string
 	code     any
@@ -54,7 +54,7 @@ var methods = map[string][]method{
 // Methods lists the methods of an action, with file and line.
 func Methods(action string) []string { return codeOf(action, "") }
 
-// codeOf lists the methods of an action, with the one that can break the conjunct first.
+// codeOf lists the methods of an action. The one responsible for the conjunct comes first.
 func codeOf(action, conjunct string) (list []string) {
 	for _, m := range methods[action] {
 		text := describe(m.code)

@@ -7,7 +7,7 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file writes what the model knows as the code would know it: to show a difference.
+// This file converts the model's state to the code's types, to report a difference.
 
 // project returns the model's node as the state in a trace.
 func (v *Validator) project(n *node) (s trace.State) {
@@ -52,7 +52,7 @@ func (v *Validator) envelope(n *node, m *model.Message) paxos.Envelope {
 	e := paxos.Envelope{Config: v.header.Config, From: paxos.Address(m.From), To: paxos.Address(m.To),
 		Message: project.MessageOf(m)}
 	if w, ok := e.Message.(paxos.Welcome); ok {
-		w.State = v.state(v.told(n), m.State)
+		w.State = v.state(v.welcomeSnapshot(n), m.State)
 		e.Message = w
 	}
 	return e
@@ -63,8 +63,8 @@ func (v *Validator) state(machine string, m model.MachineState) paxos.State {
 	return paxos.State{Machine: machine, Sessions: v.sessions(m.Sessions), Voters: project.VotesOf(m.Votes)}
 }
 
-// sessions returns sessions in the order of the code. The model's order differs for clients of 64
-// bits.
+// sessions returns sessions in the code's order, which differs because the model's client IDs are
+// signed.
 func (v *Validator) sessions(t model.Table[model.Session]) (sessions paxos.Sessions) {
 	for _, e := range t {
 		sessions.Put(v.session(e.Slot, e.Value))

@@ -13,8 +13,8 @@ var projection = project.Projection{Proposal: project.Proposal, State: func(s pa
 	return m
 }}
 
-// receive converts a message for the model.
-func receive(m *model.Message, e *paxos.Envelope) {
+// toModelMessage converts a message for the model.
+func toModelMessage(m *model.Message, e *paxos.Envelope) {
 	*m = model.Message{From: int(e.From), To: int(e.To)}
 	projection.Message(m, e.Message)
 }

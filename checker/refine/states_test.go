@@ -12,9 +12,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// others returns values near one: a number that is 1 more, a list or a table without its last
-// entry, and a list that has that twice.
-func others(value reflect.Value) (list []reflect.Value) {
+// variations returns small variations of a value: a number plus 1, a list or table without its last
+// entry, or a list with that entry twice.
+func variations(value reflect.Value) (list []reflect.Value) {
 	changed := reflect.New(value.Type()).Elem()
 	changed.Set(value)
 	switch {
@@ -32,15 +32,13 @@ func others(value reflect.Value) (list []reflect.Value) {
 		}
 		changed.Addr().MethodByName("Take").Call(changed.Addr().MethodByName("Last").Call(nil))
 	case value.Kind() == reflect.Struct:
-		changed.Field(0).Set(others(value.Field(0))[0])
+		changed.Field(0).Set(variations(value.Field(0))[0])
 	default:
 		return nil
 	}
 	return []reflect.Value{changed}
 }
 
-// TestEveryFieldOfAStateIsCompared changes each field of each role after a step, and each list of
-// the state.
 func TestEveryFieldOfAStateIsCompared(t *testing.T) {
 	missing := map[string]bool{}
 	state := reflect.TypeFor[trace.State]()
@@ -55,20 +53,20 @@ func TestEveryFieldOfAStateIsCompared(t *testing.T) {
 			}
 		}
 	}
-	delete(missing, "Leader.Scout") // a trace has them beside the Leader
+	delete(missing, "Leader.Scout") // a trace stores these outside the Leader
 	delete(missing, "Leader.Commanders")
-	for seed := uint64(1); seed < 20 && len(missing) > 0; seed += 2 { // clients read there
-		h, events := recorded(t, seed, 40)
+	for seed := uint64(1); seed < 20 && len(missing) > 0; seed += 2 { // runs with odd seeds have reads
+		h, events := recordTrace(t, seed, 40)
 		for i := range slices.Backward(events) {
 			if events[i].Message == nil {
-				continue // an alarm may have several effects
+				continue // a timer's step may have several valid results
 			}
 			was := events[i].State
-			for name, changed := range changes(was, missing) {
+			for name, changed := range stateVariations(was, missing) {
 				delete(missing, name)
 				for n, s := range changed {
 					events[i].State = s
-					if verdict := judge(t, h, events); assert.NotNil(t, verdict, "%s, change %d, after %s",
+					if verdict := validate(t, h, events); assert.NotNil(t, verdict, "%s, change %d, after %s",
 						name, n, events[i].Action) {
 						assert.Equal(t, events[i].Seq, verdict.Seq, "%s, change %d: %v", name, n, verdict)
 					}
@@ -80,13 +78,13 @@ func TestEveryFieldOfAStateIsCompared(t *testing.T) {
 	require.Empty(t, missing, "no run has a state to change")
 }
 
-// changes returns a state with changes of the fields that are asked for, if it has them.
-func changes(s trace.State, wanted map[string]bool) map[string][]trace.State {
+// stateVariations returns variations of a state, for each of the wanted fields that it has.
+func stateVariations(s trace.State, wanted map[string]bool) map[string][]trace.State {
 	found := map[string][]trace.State{}
 	put := func(name string, field reflect.Value) {
 		was := reflect.ValueOf(field.Interface())
 		if wanted[name] {
-			for _, other := range others(field) {
+			for _, other := range variations(field) {
 				field.Set(other)
 				found[name] = append(found[name], s)
 				field.Set(was)
@@ -108,7 +106,7 @@ func changes(s trace.State, wanted map[string]bool) map[string][]trace.State {
 				role := reflect.New(at.Type().Elem())
 				role.Elem().Set(was.Elem())
 				at.Set(role)
-				for _, other := range others(role.Elem().Field(i)) {
+				for _, other := range variations(role.Elem().Field(i)) {
 					copied := reflect.New(role.Type().Elem())
 					copied.Elem().Set(role.Elem())
 					copied.Elem().Field(i).Set(other)

@@ -18,7 +18,7 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// models returns what the model knows. It never changes a table, so copies of the nodes are enough.
+// models returns the model's nodes. Tables are immutable, so shallow copies suffice.
 func models(v *Validator) (list []model.Node) {
 	for _, a := range v.header.Nodes {
 		list = append(list, v.nodes[a].model)
@@ -26,7 +26,7 @@ func models(v *Validator) (list []model.Node) {
 	return list
 }
 
-// observe has a run held against the specification, and calls see after each event.
+// observe validates a simulated run, and calls see after each event.
 func observe(t testing.TB, seed uint64, v *Validator, o sim.Options, h trace.Header,
 	see func(e *trace.Event, before []model.Node)) {
 	o.Trace = trace.NewRecorder(nil, h)
@@ -40,12 +40,12 @@ func observe(t testing.TB, seed uint64, v *Validator, o sim.Options, h trace.Hea
 	require.NoError(t, o.Trace.Close())
 }
 
-// TestRunsAreAccepted validates runs while they go on. Always: every event is a step, or a stutter
-// that leaves the model alone. Sometimes: every action happens, and every stutter.
+// Every event of a simulated run is a step, or a stutter that leaves the model unchanged. The runs
+// include every action and every stutter.
 func TestRunsAreAccepted(t *testing.T) {
 	events, stutters := map[string]int{}, map[string]int{}
 	for seed := range uint64(60) {
-		o, h := simulated(t, seed, 40)
+		o, h := simOptions(t, seed, 40)
 		v, err := New(h)
 		require.NoError(t, err)
 		observe(t, seed, v, o, h, func(e *trace.Event, before []model.Node) {
@@ -70,10 +70,10 @@ func TestRunsAreAccepted(t *testing.T) {
 	}
 }
 
-// TestUntouchedTables has the tables of decisions and of votes lie about their first slot, which
-// the steps do not touch: the first step with the lie is rejected.
-func TestUntouchedTables(t *testing.T) {
-	h, events := recorded(t, 7, 40)
+// The tables of decisions, sessions and votes are corrupted in an old entry, which no step touches.
+// The first step with the corruption must be rejected.
+func TestRejectsCorruptionOfOldTableEntries(t *testing.T) {
+	h, events := recordTrace(t, 7, 40)
 	for _, told := range []struct {
 		conjunct string
 		lie      func(s *trace.State) bool
@@ -139,9 +139,9 @@ func otherVote(s *trace.State) bool {
 	return true
 }
 
-// TestIdleSteps tells a lie about a step that changes nothing and sends nothing, of which the
-// validator holds no invariants: whatever the code did in it is noticed.
-func TestIdleSteps(t *testing.T) {
+// The validator skips the invariants for a step without effects, but must still detect any effect
+// that the code adds to it.
+func TestRejectsEffectsInIdleStep(t *testing.T) {
 	lies := map[string]func(e *trace.Event){
 		Replica: func(e *trace.Event) { require.True(t, otherSession(&e.State)) },
 		Disk: func(e *trace.Event) {
@@ -150,14 +150,14 @@ func TestIdleSteps(t *testing.T) {
 		Messages: func(e *trace.Event) { e.Sent, e.Left = []trace.Message{sentBy(e)}, 1 },
 		Answers:  func(e *trace.Event) { e.Answers = []paxos.Answer{{ClientID: 1, Seq: 1, Slot: 1}} },
 	}
-	h, events := recorded(t, 7, 60)
+	h, events := recordTrace(t, 7, 60)
 	idle := idleSteps(t, h, events)
 	require.Greater(t, len(idle), 50)
 	for conjunct, lie := range lies {
 		for _, at := range []int{idle[len(idle)/2], idle[len(idle)-1]} {
 			told := slices.Clone(events)
 			lie(&told[at])
-			verdict := judge(t, h, told)
+			verdict := validate(t, h, told)
 			require.NotNil(t, verdict, "%s of event %d", conjunct, at+1)
 			assert.Equal(t, conjunct, verdict.Conjunct)
 			assert.EqualValues(t, at+1, verdict.Seq)
@@ -165,11 +165,9 @@ func TestIdleSteps(t *testing.T) {
 	}
 }
 
-// TestVotesOfOtherDisks has a node count a vote of a disk that, as far as it knows, is not the one
-// with which the sender votes. A run needs a node that is far behind for it, and one trace in
-// hundreds has that. So the node learns here, right before the vote arrives, that the sender votes
-// with another disk.
-func TestVotesOfOtherDisks(t *testing.T) {
+// A node must not count a vote from a disk that it knows to be replaced. Only one run in hundreds
+// has that situation, so the test tells the node of a replacement just before the vote arrives.
+func TestRejectsCountingVoteOfReplacedDisk(t *testing.T) {
 	counts := map[string]func(s *trace.State, m *trace.Message) bool{
 		Scout: func(s *trace.State, m *trace.Message) bool {
 			_, ok := m.Message.(paxos.Promise)
@@ -181,7 +179,7 @@ func TestVotesOfOtherDisks(t *testing.T) {
 			return ok && c.Accepted.Has(m.From)
 		},
 	}
-	h, events := recorded(t, 4, 40)
+	h, events := recordTrace(t, 4, 40)
 	for conjunct, counted := range counts {
 		at := slices.IndexFunc(events, func(e trace.Event) bool {
 			return e.Message != nil && counted(&e.State, e.Message)
@@ -210,27 +208,25 @@ func TestVotesOfOtherDisks(t *testing.T) {
 	}
 }
 
-// TestOnlyATimerTellsStalled has a step that handles a message tell all members that the
-// node is stalled, too.
-func TestOnlyATimerTellsStalled(t *testing.T) {
-	h, events := recorded(t, 7, 40)
+func TestRejectsStalledSentByMessageHandler(t *testing.T) {
+	h, events := recordTrace(t, 7, 40)
 	e := &events[idleSteps(t, h, events)[0]]
 	for i, to := range h.Nodes {
 		stalled := paxos.Envelope{Config: h.Config, From: e.Node, To: to, Message: paxos.Stalled{}}
 		e.Sent = append(e.Sent, trace.Message{ID: 1<<40 + uint64(i), Envelope: stalled})
 	}
 	e.Left = len(e.Sent)
-	verdict := judge(t, h, events)
+	verdict := validate(t, h, events)
 	require.NotNil(t, verdict)
 	assert.Equal(t, Messages, verdict.Conjunct)
 	assert.Equal(t, e.Seq, verdict.Seq)
 }
 
-// TestTwoNodes has nodes that turn to the next leader, which is the same one, as there is no other.
-func TestTwoNodes(t *testing.T) {
+// With two nodes, the next leader to follow is the current one.
+func TestAcceptsTwoNodeClusters(t *testing.T) {
 	for seed := range uint64(4) {
-		h, events := recordedWith(t, seed, 20, func(o *sim.Options) { o.Nodes, o.Clients = 2, 1 })
-		require.Nil(t, judge(t, h, events), "seed %d", seed)
+		h, events := recordTraceWith(t, seed, 20, func(o *sim.Options) { o.Nodes, o.Clients = 2, 1 })
+		require.Nil(t, validate(t, h, events), "seed %d", seed)
 	}
 }
 
@@ -240,8 +236,8 @@ func sentBy(e *trace.Event) trace.Message {
 		Message: paxos.Active{Slot: 1}}}
 }
 
-// idleSteps returns the places of the events after which a node that has executed
-// commands is as it was.
+// idleSteps returns the indexes of the deliveries without any effect, at nodes that have executed
+// commands.
 func idleSteps(t *testing.T, h trace.Header, events []trace.Event) (idle []int) {
 	v, err := New(h)
 	require.NoError(t, err)
@@ -262,16 +258,15 @@ func idleSteps(t *testing.T, h trace.Header, events []trace.Event) (idle []int) 
 	return idle
 }
 
-// TestVerdictNamesAll reads a report.
-func TestVerdictNamesAll(t *testing.T) {
-	h, events := recorded(t, 3, 20)
+func TestReportNamesActionMethodAndField(t *testing.T) {
+	h, events := recordTrace(t, 3, 20)
 	for i := range events {
 		if e := &events[i]; e.Action == "ReceiveAccept" && len(e.Writes) > 0 {
 			e.Writes = nil
 			break
 		}
 	}
-	verdict := judge(t, h, events)
+	verdict := validate(t, h, events)
 	require.NotNil(t, verdict)
 	report := verdict.Report("run.ndjson")
 	for _, want := range []string{"run.ndjson:", "is no step of the specification", "ReceiveAccept", "conjunct  disk",
@@ -281,8 +276,7 @@ func TestVerdictNamesAll(t *testing.T) {
 	assert.Equal(t, verdict.Seq+1, verdict.Line())
 }
 
-// TestCodeIsFound names a method with a line for every conjunct that an action can fail in.
-func TestCodeIsFound(t *testing.T) {
+func TestEveryConjunctHasSourceLocation(t *testing.T) {
 	for action, list := range methods {
 		for _, m := range list {
 			found := codeOf(action, m.conjunct)
@@ -294,10 +288,11 @@ func TestCodeIsFound(t *testing.T) {
 }
 
 func TestBadHeadersAreRefused(t *testing.T) {
-	_, h := simulated(t, 1, 1)
+	_, h := simOptions(t, 1, 1)
 	h.Machine = "stack"
 	_, err := New(h)
-	assert.EqualError(t, err, `refine: want one of the machines bank, batch bank, batch kv, kv, found "stack"`)
+	assert.EqualError(t, err,
+		`refine: unknown state machine "stack": the known ones are bank, batch bank, batch kv, kv`)
 	h.Machine, h.Quorum = "kv", 1
 	v, err := New(h)
 	require.NoError(t, err)
@@ -306,9 +301,8 @@ func TestBadHeadersAreRefused(t *testing.T) {
 	assert.EqualError(t, verdict, "event 0, Init: header: quorum: want 2, found 1")
 }
 
-// TestFirstEventsThatCannotBe holds the guards of a node's life.
-func TestFirstEventsThatCannotBe(t *testing.T) {
-	h, events := recorded(t, 1, 5)
+func TestRejectsDisabledActions(t *testing.T) {
+	h, events := recordTrace(t, 1, 5)
 	start, torn := events[0], events[1]
 	torn.Seq, torn.Left = 1, 0
 	for want, list := range map[string][]trace.Event{
@@ -327,27 +321,29 @@ func TestFirstEventsThatCannotBe(t *testing.T) {
 			Command: &trace.Command{Client: 1}}},
 		"one that asks for c1#1": {start, {Action: "RequesterSendInvoke", Node: 1,
 			Timer: &trace.Timer{Request: trace.Request{Client: 1, Seq: 1}}}},
-		"whose timer fires":        {start, {Action: "ReplicaAskMissing", Node: 1, Timer: &trace.Timer{}}},
-		"one that was just format": {start, {Action: trace.Start, Node: 2, Durable: start.Durable}},
+		"whose timer fires": {start, {Action: "ReplicaAskMissing", Node: 1, Timer: &trace.Timer{}}},
+		"a new, empty disk": {start, {Action: trace.Start, Node: 2, Durable: start.Durable}},
 	} {
 		for i := range list {
 			if list[i].Seq == 0 || i > 0 {
 				list[i].Seq = uint64(i + 1)
 			}
 		}
-		verdict := judge(t, h, list)
+		verdict := validate(t, h, list)
 		if assert.NotNil(t, verdict, want) {
 			assert.Contains(t, verdict.Error(), want)
 		}
 	}
 }
 
-// TestFile judges files: one that is right, one whose run went wrong, and what is no trace.
+// The files are a valid trace, the trace of a mutant, and invalid input.
 func TestFile(t *testing.T) {
 	var b bytes.Buffer
-	o, h := simulated(t, 3, 20)
+	o, h := simOptions(t, 3, 20)
 	o.Roles = paxos.DefaultRoles()
-	o.Roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return forgetful{paxos.NewAcceptor(n, d)} }
+	o.Roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
+		return volatileAcceptor{paxos.NewAcceptor(n, d)}
+	}
 	for _, planted := range []bool{false, true} {
 		b.Reset()
 		run := o
@@ -367,7 +363,7 @@ func TestFile(t *testing.T) {
 			var text strings.Builder
 			require.NoError(t, result.Verdict.Write(&text, path))
 			assert.Contains(t, text.String(), "conjunct  disk")
-			assert.Contains(t, text.String(), "●", "a ladder")
+			assert.Contains(t, text.String(), "●", "the sequence diagram is missing")
 		}
 	}
 	_, err := File(writeFile(t, []byte("no trace\n")))
@@ -376,15 +372,15 @@ func TestFile(t *testing.T) {
 	b.Reset()
 	require.NoError(t, trace.NewRecorder(&b, h).Close())
 	_, err = File(writeFile(t, b.Bytes()))
-	assert.ErrorContains(t, err, `:1: refine: want one of the machines bank, batch bank, batch kv, kv, found "stack"`)
+	assert.ErrorContains(t, err, `:1: refine: unknown state machine "stack"`)
 	_, err = File("no-such-file")
 	assert.ErrorContains(t, err, "no-such-file")
 }
 
-// forgetful is an Acceptor that writes nothing.
-type forgetful struct{ *paxos.Acceptor }
+// volatileAcceptor is an Acceptor that writes nothing.
+type volatileAcceptor struct{ *paxos.Acceptor }
 
-func (a forgetful) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
+func (a volatileAcceptor) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
 	writes := len(out.Writes)
 	a.Acceptor.Deliver(out, from, m)
 	out.Writes = out.Writes[:writes]
@@ -400,8 +396,8 @@ func (j *journal) Apply(input string) string {
 func (j *journal) Snapshot() string       { return j.text }
 func (j *journal) Restore(s string) error { j.text = s; return nil }
 
-// TestTinyTrace validates the trace of another simulator, on another machine.
-func TestTinyTrace(t *testing.T) {
+// The trace comes from another simulator, and has a custom state machine.
+func TestAcceptsTraceOfCustomStateMachine(t *testing.T) {
 	r, err := trace.Open("../../impl/trace/testdata/tiny.ndjson")
 	require.NoError(t, err)
 	defer r.Close()

@@ -9,11 +9,11 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// The conjuncts of a step, in the order in which they are held. After them come the invariants,
-// under their own names.
+// The conjuncts of a step, in the order in which they are checked. The invariants follow, under
+// their own names.
 const (
-	Fate       = "fate"   // a message delivered, lost or doubled that was not in flight; an id used twice; End's list
-	Guard      = "action" // no action of that name is enabled there
+	Fate       = "fate"   // a message was not in flight, its ID was reused, or End lists the wrong ones
+	Guard      = "action" // the action is not enabled
 	Acceptor   = "acceptor"
 	Replica    = "replica"
 	Leader     = "leader"
@@ -22,24 +22,24 @@ const (
 	Requesters = "requester"
 	Bootstrap  = "bootstrap"
 	Seed       = "seed"
-	Disk       = "disk" // what is durable, after the writes of the step
-	Messages   = "msgs" // what was sent
+	Disk       = "disk" // the durable state after the step's writes
+	Messages   = "msgs" // the messages sent
 	Answers    = "answers"
 	Core       = "core" // the proved system, spec/proof/MultiPaxos.proof, cannot take the step; checked last
 )
 
-// Verdict says why an event is no step of the specification.
+// Verdict explains why an event is not a step of the specification.
 type Verdict struct {
-	Seq      uint64        // of the event
-	Node     paxos.Address // where it happened; nobody: in the network
-	Time     time.Duration // of the run, when it happened
+	Seq      uint64        // the event's sequence number
+	Node     paxos.Address // the event's node, or 0 for an event of the network
+	Time     time.Duration // the event's time in the run
 	Event    string        // the event, in one line
-	Action   string        // of the specification
-	Conjunct string        // the first that fails
+	Action   string        // the specification's action
+	Conjunct string        // the first conjunct that fails
 	Field    string        // the field, or the guard
 	Expected string
 	Found    string
-	Methods  []string // of impl/paxos that take the step, with file and line; the most likely culprit first
+	Methods  []string // the methods of impl/paxos that take the step, likeliest culprit first
 }
 
 func (v *Verdict) Error() string {
@@ -50,7 +50,7 @@ func (v *Verdict) Error() string {
 // Line is the line of the event in a trace.
 func (v *Verdict) Line() uint64 { return v.Seq + 1 }
 
-// Report says all of it, over several lines. file is the trace.
+// Report formats the verdict in full, over several lines. file is the name of the trace.
 func (v *Verdict) Report(file string) string {
 	var b strings.Builder
 	line := func(label, text string) { fmt.Fprintf(&b, "  %-9s %s\n", label, text) }
@@ -71,7 +71,7 @@ func (v *Verdict) Report(file string) string {
 	return b.String()
 }
 
-// Around selects the part of a trace around the event, for a ladder.
+// Around selects the events that lead up to the verdict, for a sequence diagram.
 func (v *Verdict) Around(events uint64) trace.Options {
 	return trace.Options{FromSeq: v.Seq - min(v.Seq, events), ToSeq: v.Seq}
 }

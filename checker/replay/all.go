@@ -11,43 +11,43 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// Models for random walks only: nothing in them is bounded or switched off.
+// These models are only for random walks: nothing in them is bounded or disabled.
 var (
-	// Everything has every action and option of MultiPaxos. Cover is empty: each action must be
-	// replayed.
+	// Everything has every action and option of MultiPaxos. Its Cover is empty, so each action must
+	// be replayed.
 	Everything = tlc.Entry{Name: "everything", Module: "MC.tla", Cfg: "../checker/replay/walks/Everything.cfg"}
-	// Pair has two nodes, which get as far as checkpoints, Welcomes, and Prepares for forgotten
-	// slots.
+	// Pair has only two nodes, so that its walks reach checkpoints, Welcomes, and Prepares for
+	// discarded slots.
 	Pair = tlc.Entry{Name: "pair", Module: "MC.tla", Cfg: "../checker/replay/walks/Pair.cfg",
 		Cover: []string{"CrashRestart", "FireReplicaWriteCheckpoint", "ReceiveDecision", "ReceivePropose"}}
-	// changes has two nodes that leave and join, which the others do not.
-	changes = tlc.Entry{Name: "changes", Module: "MC.tla", Cfg: "../checker/replay/walks/Members.cfg",
+	// changes has two nodes that leave and join. The other models have no membership changes.
+	membershipChanges = tlc.Entry{Name: "changes", Module: "MC.tla", Cfg: "../checker/replay/walks/Members.cfg",
 		Cover: []string{"Remove"}}
 )
 
 // maxGraph is the number of states up to which All replays a whole graph.
 const maxGraph = 20_000
 
-// All replays the whole graph of each small quick model of specDir/models.json, and random walks
-// through the other models, Everything and Pair. It writes tables of the replayed steps, an action
-// a row. The errors are those of [Simulate].
+// All replays the whole state graph of each small model in the quick tier of specDir/models.json,
+// and random walks through the other models, Everything and Pair. It writes tables of the replayed
+// steps, with one row per action. The errors are those of [Simulate].
 func All(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation) error {
 	entries, err := tlc.ReadModels(filepath.Join(specDir, "models.json"))
 	if err != nil {
 		return err
 	}
 	var graphs, walked []*Coverage
-	for _, e := range append(entries, Everything, Pair, changes) {
+	for _, e := range append(entries, Everything, Pair, membershipChanges) {
 		ours := e.Module == "MC.tla" && e.Property == ""
 		var c *Coverage
 		switch {
 		case !ours:
-			continue // a violation is replayed by its counterexample; other modules are not MultiPaxos
+			continue // a violation is replayed by its counterexample, and other modules are not MultiPaxos
 		case e.Tier == tlc.Quick && e.Distinct > 0 && e.Distinct <= maxGraph:
 			c, err = Graph(ctx, specDir, e)
 			graphs = append(graphs, c)
 		default:
-			e.Cover = mustCover(e)
+			e.Cover = requiredActions(e)
 			c, err = Simulate(ctx, specDir, e, walks, nil)
 			walked = append(walked, c)
 		}
@@ -63,21 +63,21 @@ func All(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation)
 	return nil
 }
 
-// mustCover returns the actions that random walks through a model must have.
-func mustCover(e tlc.Entry) (actions []string) {
+// requiredActions returns the actions that the random walks through a model must take.
+func requiredActions(e tlc.Entry) (actions []string) {
 	switch e.Name {
-	case Pair.Name, changes.Name:
+	case Pair.Name, membershipChanges.Name:
 		return e.Cover
 	case Everything.Name:
 		for _, a := range model.Actions {
-			if !slices.Contains(changes.Cover, a.Name) {
+			if !slices.Contains(membershipChanges.Cover, a.Name) {
 				actions = append(actions, a.Name)
 			}
 		}
 		return actions
 	}
 	if len(e.Cover) > 0 && !slices.Contains(e.Cover, "ReceivePrepare") {
-		return e.Cover[:1] // nobody tries to lead there
+		return e.Cover[:1] // the model has no elections
 	}
-	return []string{"ReceivePrepare"} // a few walks through a large model need not meet every action
+	return []string{"ReceivePrepare"} // a few walks through a large model need not take every action
 }

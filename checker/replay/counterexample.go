@@ -11,9 +11,9 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// Counterexample has TLC find the error trace of a flaw of Flaws.tla. bug is the bug of fuzz/zoo
-// that takes the same rule out of the code. Without the bug, the code must differ at the step where
-// its rule stops the flaw, or must get out of the state in which the flaw is stuck.
+// Counterexample has TLC find the error trace of a flaw in Flaws.tla. bug names the mutant of
+// fuzz/zoo that removes the same rule from the code. The unmodified code must diverge at the step
+// that the rule forbids, or must make progress in the state in which the flawed model is stuck.
 func Counterexample(ctx context.Context, specDir string, e tlc.Entry, bug string) (Header, *Behaviour, error) {
 	cfg := filepath.Join(specDir, e.Cfg)
 	_, m, err := readModel(specDir, cfg)
@@ -21,13 +21,13 @@ func Counterexample(ctx context.Context, specDir string, e tlc.Entry, bug string
 		return Header{}, nil, err
 	}
 	result, err := tlc.Run(ctx, tlc.Model{Module: filepath.Join(specDir, e.Module), Config: cfg,
-		Workers: 1, HeapMB: max(e.HeapMB, 1024), Deadlock: e.Deadlock})
+		Workers: 1, HeapMB: max(e.HeapMB, 1024), Deadlock: e.Deadlock, Short: true})
 	if err != nil {
 		return Header{}, nil, err
 	}
 	if result.Property != e.Property {
-		return Header{}, nil, fmt.Errorf("%s: want a violation of %s, found %s %s", cfg, e.Property, result.Verdict,
-			result.Property)
+		return Header{}, nil, fmt.Errorf("%s: TLC did not find the violation of %s; its verdict is: %s %s",
+			cfg, e.Property, result.Verdict, result.Property)
 	}
 	b, err := fromTrace(result.Trace, &m)
 	if err != nil {
@@ -35,7 +35,7 @@ func Counterexample(ctx context.Context, specDir string, e tlc.Entry, bug string
 	}
 	b.Name = "model " + e.Name
 	h := Header{Model: m, Property: e.Property, Plant: bug, Steps: len(b.Steps)}
-	violated, err := b.violates(&m, h.Property)
+	violated, err := b.findViolation(&m, h.Property)
 	var refused *Mismatch
 	switch {
 	case errors.As(err, &refused):
@@ -43,12 +43,14 @@ func Counterexample(ctx context.Context, specDir string, e tlc.Entry, bug string
 	case err != nil:
 		return h, b, err
 	case violated != "":
-		return h, b, fmt.Errorf("%s: the code does what the flaw does, and violates %s: %s", cfg, h.Property, violated)
+		return h, b, fmt.Errorf("%s: the unmodified code reproduces the flaw, and violates %s: %s",
+			cfg, h.Property, violated)
 	}
 	return h, b, nil
 }
 
-// fromTrace converts an error trace. A variable named step says more of the event than TLC does.
+// fromTrace converts an error trace. If the model has a variable named step, it describes the event
+// in more detail than TLC's action name.
 func fromTrace(trace []tlc.State, m *Model) (*Behaviour, error) {
 	b := &Behaviour{}
 	for i, s := range trace {
@@ -73,7 +75,7 @@ func fromTrace(trace []tlc.State, m *Model) (*Behaviour, error) {
 	return b, nil
 }
 
-// parseStep reads that variable: "[action |-> "Receive", node |-> 1, message |-> ...]".
+// parseStep parses the variable step: "[action |-> "Receive", node |-> 1, message |-> ...]".
 func parseStep(text string) (Event, error) {
 	v, err := tlc.ParseValue(text)
 	if err != nil {
@@ -90,7 +92,7 @@ func parseStep(text string) (Event, error) {
 		case "message":
 			e.Message = item.Canonical()
 		default:
-			err = fmt.Errorf("step: want action, node and message, found %s", key)
+			err = fmt.Errorf("step: unknown field %s", key)
 		}
 		if err != nil {
 			return e, err
@@ -103,11 +105,11 @@ func parseStep(text string) (Event, error) {
 	return e, nil
 }
 
-// mustParse reads a text that Canonical has written.
+// mustParse parses the output of tlc.Value.Canonical.
 func mustParse(text string) tlc.Value {
 	v, err := tlc.ParseValue(text)
 	if err != nil {
-		panic(fmt.Sprintf("replay: want a canonical value, found %q: %v", text, err))
+		panic(fmt.Sprintf("replay: cannot parse canonical value %q: %v", text, err))
 	}
 	return v
 }

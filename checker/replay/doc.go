@@ -1,22 +1,23 @@
-// Package replay tests that the role code reaches the states of the specification's behaviours. TLC
-// finds the behaviours: random walks ([Simulate]), every edge of a graph ([Graph]), or the error
-// trace of a model whose flaw is planted in the code, too ([Counterexample]). Real nodes take each
-// step, and then the whole states are compared, with all messages.
+// Package replay replays behaviors of the specification against the role code. It is an
+// implementation detail.
+//
+// TLC generates the behaviors: random walks ([Simulate]), every edge of a state graph ([Graph]), or
+// the error trace of a flawed model that has a matching mutant of the code ([Counterexample]). Real
+// nodes take each step, and then the whole states are compared, including all messages.
 //
 // TLC does not say which message a step delivered. The action and the two states leave few
 // candidates. Each is tried, and one must lead to the specification's next state. Otherwise that is
 // a [Mismatch].
 //
-// Walks go where no model is small enough to be exhausted. On small models, "check dev model"
-// compares package model with TLC, and "check explore --equal" compares the code with package
-// model.
+// Random walks reach states that no exhaustively checked model does. On small models, "check dev
+// model" compares package model with TLC, and "check explore --equal" compares the code with
+// package model.
 package replay
 
-// Abstraction is an allowed difference between the states of code and specification: the
-// specification's words for it, and how this package handles it.
+// Abstraction is a permitted difference between the states of the code and the specification.
 type Abstraction struct {
-	Spec string // from the head comment of MultiPaxos.tla
-	Here string
+	Spec string // its description in the head comment of MultiPaxos.tla
+	Here string // how this package handles it
 }
 
 // Abstractions are those that the head comment of MultiPaxos.tla lists, in its order.
@@ -26,14 +27,14 @@ var Abstractions = []Abstraction{
 	{"Time. A timer may fire whenever its role exists. A message may arrive at any later time, repeatedly, or never.",
 		"a timer fires when the specification says so, but only one that the code has set; messages stay forever"},
 	{"Stalled messages and Replica.watch only determine when FollowNext and Campaign act. Here both may fire at any time.",
-		"FollowTimeout is fired until the Replica turns; before Campaign, all members say that they are stalled"},
+		"FollowTimeout is fired until the Replica follows another node; before Campaign, all send Stalled"},
 	{"The believed leader, unless Follow. A Propose then goes to all Candidates, and each tries to lead.",
-		"a Propose counts as sent to all Candidates; each Replica believes in its own node; Replica.Leader is not compared"},
+		"a Propose counts as sent to all Candidates; each Replica follows itself; Replica.Leader is not compared"},
 	{"Active messages, unless Heartbeats. They only change the believed leader and NextSlot, and depose lower ballots.",
 		"Active is not counted as sent"},
 	{"Proposal.Input and Session.Output affect no decision. A command is its client and sequence number, and the state " +
 		"machine is the sequence of executed commands.",
-		"inputs and outputs name their command; one that names another is a difference; the machine records its inputs"},
+		"inputs and outputs must name their own command; the state machine records its inputs"},
 	{"Session.ClientID is the key of its session.", "a session under another key is a difference"},
 	{"The first disk of node n has ID n. Later disks have fresh IDs.", "disks are formatted with these IDs"},
 	{"Node.refuse rejects no message that a role here sends.", "a rejected message is a mismatch"},

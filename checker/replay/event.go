@@ -11,19 +11,19 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Event is what one step of a behaviour does: the spec's action, and what the action leaves open.
+// Event is one step of a behavior: an action of the specification, and its parameters.
 type Event struct {
 	Action  string `json:"action"`
 	Node    uint64 `json:"node"`
-	Message string `json:"message,omitempty"` // the received one: the spec's value, canonical
+	Message string `json:"message,omitempty"` // the received message, as a canonical TLA+ value
 	Client  uint64 `json:"client,omitempty"`  // set for Invoke, Cancel and FireRequesterSendInvoke
-	Seq     uint64 `json:"seq,omitempty"`     // also the number of a Read
-	Slot    uint64 `json:"slot,omitempty"`    // of the Commander; of a checkpoint that is older than the state
-	Member  uint64 `json:"member,omitempty"`  // of Remove: the member that is to leave
+	Seq     uint64 `json:"seq,omitempty"`     // a command's sequence number, or the number of a Read
+	Slot    uint64 `json:"slot,omitempty"`    // the slot of a Commander, or of a checkpoint behind the Replica
+	Member  uint64 `json:"member,omitempty"`  // the member to remove
 }
 
 const (
-	lose    = "Lose" // of Flaws.tla: the network's, not the code's
+	lose    = "Lose" // an action of the network in Flaws.tla
 	receive = "Receive"
 )
 
@@ -31,9 +31,9 @@ func (e Event) String() string {
 	text := fmt.Sprintf("%-26s N%d", e.Action, e.Node)
 	switch {
 	case e.Action == lose:
-		return fmt.Sprintf("%-26s %s", e.Action, pretty(e.Message))
+		return fmt.Sprintf("%-26s %s", e.Action, formatMessageText(e.Message))
 	case e.Message != "":
-		return text + " <- " + pretty(e.Message)
+		return text + " <- " + formatMessageText(e.Message)
 	case e.Client != 0:
 		return text + fmt.Sprintf(" client %d seq %d", e.Client, e.Seq)
 	case e.Seq != 0:
@@ -48,8 +48,8 @@ func (e Event) String() string {
 
 var clientID = regexp.MustCompile(`clientID \|-> ([a-zA-Z]\w*)`)
 
-// pretty writes a message of the specification for people. Another text stays as it is.
-func pretty(text string) string {
+// formatMessageText formats a TLA+ message for humans. It returns any other text unchanged.
+func formatMessageText(text string) string {
 	var c model.Config
 	for _, match := range clientID.FindAllStringSubmatch(text, -1) {
 		c.Clients = append(c.Clients, match[1])
@@ -57,20 +57,20 @@ func pretty(text string) string {
 	for n := range paxos.MaxAddress {
 		c.Nodes = append(c.Nodes, model.Address(n+1))
 	}
-	m, err := parsed(text, c.ParseMessage)
+	m, err := parseAs(text, c.ParseMessage)
 	if err != nil {
 		return text
 	}
-	return shown(&c, &m)
+	return formatMessage(&c, &m)
 }
 
-// known says whether an action can be played.
-func known(action string) bool {
+// isReplayable reports whether an action can be replayed.
+func isReplayable(action string) bool {
 	return action == lose || slices.ContainsFunc(model.Actions, func(a model.Action) bool { return a.Name == action })
 }
 
-// fits says whether e is the event that want, perhaps in part, describes.
-func (e Event) fits(want Event) bool {
+// matches reports whether e matches want, whose zero fields match anything.
+func (e Event) matches(want Event) bool {
 	return e.Action == want.Action && (want.Node == 0 || want.Node == e.Node) &&
 		(want.Message == "" || want.Message == e.Message) && (want.Client == 0 || want.Client == e.Client) &&
 		(want.Seq == 0 || want.Seq == e.Seq) && (want.Slot == 0 || want.Slot == e.Slot) &&

@@ -8,7 +8,7 @@ import (
 	"os"
 )
 
-// Outcome is how a replay ended, as the exit code of a command.
+// Outcome is the result of a replay, and the exit code of the command.
 type Outcome int
 
 // The outcomes.
@@ -20,10 +20,10 @@ const (
 
 // File replays the schedule in a file with the role code, and reports to w.
 //
-// It returns Fine if the code does every step and the property of the header holds at the end. For
-// a counterexample of a flaw, the code must instead first differ where its rule stops the flaw, if
-// the header names that step. It returns BadInput if the roles have changed since the schedule was
-// written. All else is a Violation.
+// It returns Fine if the code takes every step and the header's property holds at the end. If the
+// header names a step that the code must reject, the code must instead first diverge there. It
+// returns BadInput if the file is malformed, or the roles have changed since it was written.
+// Everything else is a Violation.
 func File(ctx context.Context, w io.Writer, path string) Outcome {
 	file, err := os.Open(path)
 	if err != nil {
@@ -36,7 +36,7 @@ func File(ctx context.Context, w io.Writer, path string) Outcome {
 		fmt.Fprintln(w, err)
 		return BadInput
 	}
-	outcome, text := verdict(h, b)
+	outcome, text := replaySchedule(h, b)
 	fmt.Fprintf(w, "%s: %s\n", path, text)
 	if ctx.Err() != nil {
 		return BadInput
@@ -44,33 +44,34 @@ func File(ctx context.Context, w io.Writer, path string) Outcome {
 	return outcome
 }
 
-// verdict plays a behaviour and judges it by its header.
-func verdict(h Header, b *Behaviour) (Outcome, string) {
-	violated, err := b.violates(&h.Model, h.Property)
+// replaySchedule replays a behavior, and compares the result with what its header expects.
+func replaySchedule(h Header, b *Behaviour) (Outcome, string) {
+	violated, err := b.findViolation(&h.Model, h.Property)
 	var m *Mismatch
 	switch {
-	case errors.As(err, &m) && h.Refuses > 0 && m.Step == h.Refuses: // the first state, step 0, is never to be refused
-		return Fine, fmt.Sprintf("the code refuses step %d of %d, as it must\n%v", m.Step, h.Steps, err)
-	case errors.As(err, &m) && h.Model.forgets:
+	case errors.As(err, &m) && h.Refuses > 0 && m.Step == h.Refuses: // Refuses 0 does not mean the initial state
+		return Fine, fmt.Sprintf("the code rejects step %d of %d, as expected\n%v", m.Step, h.Steps, err)
+	case errors.As(err, &m) && h.Model.predatesStoredDecisions:
 		return BadInput, fmt.Sprintf(
-			"want a schedule for these roles, found one for earlier ones, which did step %d otherwise\n%v", m.Step, err)
+			"the schedule was written by an earlier release, whose roles took step %d differently\n%v", m.Step, err)
 	case errors.As(err, &m):
 		return Violation, err.Error()
 	case err != nil:
 		return BadInput, err.Error()
 	case violated != "":
-		return Violation, fmt.Sprintf("the code does all %d steps, and then violates %s: %s",
+		return Violation, fmt.Sprintf("the code takes all %d steps, and then violates %s: %s",
 			h.Steps, h.Property, violated)
 	case h.Plant != "" && h.Refuses == 0:
-		return Fine, fmt.Sprintf("the code does all %d steps, and %s holds, as it must", h.Steps, h.Property)
+		return Fine, fmt.Sprintf("the code takes all %d steps, and %s holds, as expected", h.Steps, h.Property)
 	case h.Refuses > 0:
-		return Violation, fmt.Sprintf("want the code to refuse step %d, found that it does all %d", h.Refuses, h.Steps)
+		return Violation, fmt.Sprintf("the code should reject step %d, but takes all %d steps", h.Refuses, h.Steps)
 	}
-	return Fine, fmt.Sprintf("the code does all %d steps", h.Steps)
+	return Fine, fmt.Sprintf("the code takes all %d steps", h.Steps)
 }
 
-// violates plays a behaviour to its end, and returns how the code then breaks the property.
-func (b *Behaviour) violates(m *Model, property string) (string, error) {
+// findViolation replays a behavior to its end, and describes how the code then violates the
+// property. It returns "" if the property holds.
+func (b *Behaviour) findViolation(m *Model, property string) (string, error) {
 	p, err := newPlayer(m, b.Name, &b.First)
 	if err != nil {
 		return "", err
@@ -82,5 +83,5 @@ func (b *Behaviour) violates(m *Model, property string) (string, error) {
 			return "", err
 		}
 	}
-	return p.world.violates(p.cluster, property, before), nil
+	return p.world.describeViolation(p.cluster, property, before), nil
 }

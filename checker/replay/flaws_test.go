@@ -14,18 +14,16 @@ import (
 
 const flawsDir = "testdata/flaws"
 
-// flaws are the bugs of fuzz/zoo that take out the same rule as the model of Flaws.tla of that
-// name. S1 is not quite the same: the plant stops a Scout that was preempted itself, and drops what
-// waits; its shortest counterexample needs four ballots, which TLC does not exhaust in minutes.
+// flaws are the mutants of fuzz/zoo that remove the same rule as the model of that name in
+// Flaws.tla. S1 is missing: its mutant differs slightly from the flaw, and its shortest
+// counterexample needs four ballots, which takes TLC too long.
 var flaws = []string{"B", "C", "D", "L1", "L10", "L2", "L4", "L5", "L6", "L7", "L8", "L9", "S2", "S3", "S4", "S5"}
 
-// onlyFlaws narrows -update down.
 var onlyFlaws = flag.String("only", "", "with -update: these counterexamples, separated by commas; empty: all")
 
 func flawFile(id string) string { return filepath.Join(flawsDir, id+".ndjson") }
 
-// TestCounterexamplesAreCurrent has TLC find the counterexamples again. With
-// -update it writes them.
+// TLC must find the stored counterexamples again. With -update they are rewritten.
 func TestCounterexamplesAreCurrent(t *testing.T) {
 	if !*full && !*update {
 		t.Skip("TLC takes minutes: -full")
@@ -34,7 +32,7 @@ func TestCounterexamplesAreCurrent(t *testing.T) {
 		if *onlyFlaws != "" && !slices.Contains(strings.Split(*onlyFlaws, ","), id) {
 			continue
 		}
-		h, b, err := Counterexample(t.Context(), specDir, entry(t, "flaw-"+strings.ToLower(id)), id)
+		h, b, err := Counterexample(t.Context(), specDir, modelEntry(t, "flaw-"+strings.ToLower(id)), id)
 		require.NoError(t, err)
 		var text bytes.Buffer
 		require.NoError(t, WriteSchedule(&text, h, b))
@@ -48,12 +46,11 @@ func TestCounterexamplesAreCurrent(t *testing.T) {
 	}
 }
 
-// TestMutantsReachCounterexamples plays each counterexample against the role code with the same rule
-// taken out, which must end in the same violation, and against the role code as it is, whose
-// rule must stop it.
+// Each counterexample is replayed twice. The mutant that lacks the rule must reach the same
+// violation, and the unmodified code must not.
 func TestMutantsReachCounterexamples(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds the protocol with flaws")
+		t.Skip("compiles mutants")
 	}
 	player := buildPlayer(t)
 	for _, id := range flaws {
@@ -62,12 +59,12 @@ func TestMutantsReachCounterexamples(t *testing.T) {
 			require.Equal(t, id, h.Plant)
 			var output bytes.Buffer
 			require.Equal(t, Fine, File(t.Context(), &output, flawFile(id)), output.String())
-			require.Contains(t, output.String(), "as it must")
+			require.Contains(t, output.String(), "as expected")
 
 			text, outcome := play(t, player, id, flawFile(id))
 			require.Equal(t, Violation, outcome, text)
 			require.Contains(t, text, "steps, and then violates "+h.Property)
-			t.Logf("refused at step %d of %d; with the plant: %s", h.Refuses, h.Steps, text)
+			t.Logf("rejected at step %d of %d; the mutant: %s", h.Refuses, h.Steps, text)
 		})
 	}
 }

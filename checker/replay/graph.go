@@ -9,12 +9,12 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// graph is a state graph that TLC wrote. It has an edge for each way to take an action: for each
-// message, say.
+// A graph is a state graph that TLC dumped. It has an edge for each way to take an action, such as
+// one for each message.
 type graph struct {
 	first  int64
 	states map[int64]*State
-	edges  map[int64][]edge // by source, in TLC's order
+	edges  map[int64][]edge // keyed by source state, in TLC's order
 	count  int
 }
 
@@ -42,14 +42,13 @@ func readGraph(path string, nodes int) (*graph, error) {
 		},
 	}.Read(path)
 	if err == nil && firsts != 1 {
-		err = fmt.Errorf("dumped graph: want one initial state, found %d", firsts)
+		err = fmt.Errorf("TLC's state graph has %d initial states instead of one", firsts)
 	}
 	return g, err
 }
 
-// Graph has TLC write the graph of a model, and replays every edge of it. Several edges of one
-// action between the same two states are replayed by as many events. The errors are those of
-// [Simulate].
+// Graph has TLC dump the state graph of a model, and replays every edge. Parallel edges of one
+// action must be replayed by different events. The errors are those of [Simulate].
 func Graph(ctx context.Context, specDir string, e tlc.Entry) (*Coverage, error) {
 	p, err := prepare(specDir, e, false)
 	if err != nil {
@@ -66,17 +65,16 @@ func Graph(ctx context.Context, specDir string, e tlc.Entry) (*Coverage, error) 
 		return nil, err
 	}
 	if len(g.states) != int(result.Distinct) {
-		return nil, fmt.Errorf("dumped graph: want the %d states that TLC found, found %d",
-			result.Distinct, len(g.states))
+		return nil, fmt.Errorf("TLC found %d states, but its state graph has %d", result.Distinct, len(g.states))
 	}
 	c := newCoverage(e.Name, p.actions)
 	if err := g.replay(ctx, &p.model, c); err != nil {
 		return c, err
 	}
-	return c, c.covers(e)
+	return c, c.checkCovers(e)
 }
 
-// replay goes through the graph breadth first.
+// replay replays all edges in breadth-first order.
 func (g *graph) replay(ctx context.Context, m *Model, c *Coverage) error {
 	first, err := newPlayer(m, "graph of "+c.Model, g.states[g.first])
 	if err != nil {
@@ -93,16 +91,16 @@ func (g *graph) replay(ctx context.Context, m *Model, c *Coverage) error {
 			return err
 		}
 		queue = append(queue, found...)
-		reached[from] = nil // its memory
+		reached[from] = nil // free its memory
 	}
 	if c.Total() != g.count {
-		return fmt.Errorf("graph of %s: want all %d edges replayed, found %d", c.Model, g.count, c.Total())
+		return fmt.Errorf("graph of %s: replayed only %d of %d edges", c.Model, c.Total(), g.count)
 	}
 	c.Walks = 1
 	return nil
 }
 
-// replayFrom replays the edges of one state, and returns the states that it reached first.
+// replayFrom replays the edges that leave one state, and returns the newly reached states.
 func (g *graph) replayFrom(from int64, reached map[int64]*player, c *Coverage) (found []int64, err error) {
 	p := reached[from]
 	outcomes := map[string][]outcome{}
@@ -111,7 +109,7 @@ func (g *graph) replayFrom(from int64, reached map[int64]*player, c *Coverage) (
 		if !ok {
 			list = p.world.outcomes(p.cluster, Event{Action: e.action})
 		}
-		after, err := p.parse(g.states[e.to])
+		after, err := p.parseState(g.states[e.to])
 		if err != nil {
 			return nil, err
 		}
@@ -121,11 +119,11 @@ func (g *graph) replayFrom(from int64, reached map[int64]*player, c *Coverage) (
 		}
 		c.count(e.action, e.to != from)
 		if _, ok := reached[e.to]; !ok {
-			ladder := append(p.ladder[:len(p.ladder):len(p.ladder)], list[at].event)
+			ladder := append(p.events[:len(p.events):len(p.events)], list[at].event)
 			reached[e.to] = &player{p.cluster, list[at].world, p.name, ladder}
 			found = append(found, e.to)
 		}
-		outcomes[e.action] = slices.Delete(list, at, at+1) // another edge is another event
+		outcomes[e.action] = slices.Delete(list, at, at+1) // each edge needs its own event
 	}
 	return found, nil
 }

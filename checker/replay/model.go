@@ -2,6 +2,7 @@ package replay
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -14,7 +15,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Model has the constants of a model.
+// Model holds the constants of a TLC model.
 type Model struct {
 	Nodes           []uint64 `json:"nodes"`
 	Clients         []string `json:"clients"` // model values; the first is ClientID 1
@@ -28,30 +29,29 @@ type Model struct {
 	MaxCrashes      uint64   `json:"max_crashes"`
 	MaxDisks        uint64   `json:"max_disks"`
 	DisksReturn     bool     `json:"disks_return,omitempty"`
-	Founder         uint64   `json:"founder"` // or 0
+	Founder         uint64   `json:"founder"` // the node that bootstraps the cluster, or 0
 	Reduced         bool     `json:"reduced"`
-	Voters          []uint64 `json:"voters,omitempty"`  // of a cluster that nobody founds; none: all nodes
-	Joining         []uint64 `json:"joining,omitempty"` // the nodes that are not welcomed yet to such a cluster
+	Voters          []uint64 `json:"voters,omitempty"`  // those of a bootstrapped cluster; default all nodes
+	Joining         []uint64 `json:"joining,omitempty"` // the nodes that have yet to join such a cluster
 
-	// Operators that a model can put others in the place of; none: as MultiPaxos says.
-	FirstMembers []uint64 `json:"first_members,omitempty"` // none: all nodes
+	// The following constants default to their values in MultiPaxos.tla.
+	FirstMembers []uint64 `json:"first_members,omitempty"` // default all nodes
 	Alpha        uint64   `json:"alpha,omitempty"`
 	Removable    []uint64 `json:"removable,omitempty"`
 	MaxSessions  uint64   `json:"max_sessions,omitempty"`
 	Reads        []uint64 `json:"reads,omitempty"` // the numbers with which each node reads
 
-	// Of the models of Flaws.tla only.
+	// Only the models of Flaws.tla have the following constants.
 	Up       []uint64 `json:"up,omitempty"`       // the nodes that take steps
 	Steps    []string `json:"steps,omitempty"`    // types of messages that are delivered, and timers that fire
 	Links    string   `json:"links,omitempty"`    // the operator that lists the working links
-	Kept     string   `json:"kept,omitempty"`     // the operator that says which messages are kept
-	Volatile bool     `json:"volatile,omitempty"` // the flaw is that the disk lacks promises and votes
+	Kept     string   `json:"kept,omitempty"`     // the operator that selects the messages to keep
+	Volatile bool     `json:"volatile,omitempty"` // the flaw is that promises and votes are not persisted
 
-	forgets bool // the schedule is of an earlier format, when no node remembered decisions
+	predatesStoredDecisions bool // the schedule predates decisions on disk
 }
 
-// ReadModel reads the constants of a TLC configuration in a folder beside the specification's
-// modules.
+// ReadModel reads the constants of a TLC configuration in a subdirectory of the specification.
 func ReadModel(path string) (Model, error) {
 	_, m, err := readModel(filepath.Dir(filepath.Dir(path)), path)
 	return m, err
@@ -64,34 +64,34 @@ func readModel(specDir, path string) (*model.Config, Model, error) {
 		return nil, Model{}, err
 	}
 	m := Model{
-		Nodes: converted[uint64](c.Nodes), Clients: c.Clients, MaxSeq: uint64(c.MaxSeq),
-		Callers:    converted[uint64](c.Callers),
-		Candidates: converted[uint64](c.Candidates), Follow: c.Follow, Heartbeats: c.Heartbeats,
+		Nodes: convertAll[uint64](c.Nodes), Clients: c.Clients, MaxSeq: uint64(c.MaxSeq),
+		Callers:    convertAll[uint64](c.Callers),
+		Candidates: convertAll[uint64](c.Candidates), Follow: c.Follow, Heartbeats: c.Heartbeats,
 		CheckpointEvery: uint64(c.CheckpointEvery),
 		Window:          uint64(c.Window), MaxCrashes: uint64(c.MaxCrashes), MaxDisks: uint64(c.MaxDisks),
 		Founder: uint64(c.Founder), Reduced: c.Reduced, DisksReturn: c.DisksReturn,
-		FirstMembers: converted[uint64](c.FirstMembers), Alpha: uint64(c.Alpha),
-		Removable:   converted[uint64](c.Removable),
-		MaxSessions: uint64(c.MaxSessions), Reads: converted[uint64](c.Reads),
+		FirstMembers: convertAll[uint64](c.FirstMembers), Alpha: uint64(c.Alpha),
+		Removable:   convertAll[uint64](c.Removable),
+		MaxSessions: uint64(c.MaxSessions), Reads: convertAll[uint64](c.Reads),
 	}
 	switch c.Start {
 	case "AdmitInit":
 		last := len(m.Nodes) - 1
 		m.Voters, m.Joining = m.Nodes[:last], m.Nodes[last:]
 	case "MembersInit":
-		m.Voters = m.founding()
+		m.Voters = m.initialMembers()
 		m.Joining = slices.DeleteFunc(slices.Clone(m.Nodes), func(n uint64) bool {
 			return slices.Contains(m.Voters, n)
 		})
 	}
-	if err := m.flaw(others); err != nil {
+	if err := m.addFlawConstants(others); err != nil {
 		return nil, Model{}, fmt.Errorf("%s: %w", path, err)
 	}
 	return c, m, m.validate()
 }
 
-// flaw adds the constants of Flaws.tla, and the clients of the first messages.
-func (m *Model) flaw(others map[string]string) (err error) {
+// addFlawConstants adds the constants of Flaws.tla, and the clients that the initial messages name.
+func (m *Model) addFlawConstants(others map[string]string) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(others)) {
 		if others[name] == name && !slices.Contains(m.Clients, name) {
 			m.Clients = append(m.Clients, name)
@@ -125,16 +125,16 @@ func (m *Model) flaw(others map[string]string) (err error) {
 	return err
 }
 
-// config returns the constants as package model has them.
+// config converts the constants to a model.Config.
 func (m *Model) config() *model.Config {
 	c := &model.Config{
-		Nodes: converted[int](m.Nodes), Clients: m.Clients, MaxSeq: int(m.MaxSeq), Callers: converted[int](m.Callers),
-		Candidates: converted[int](m.Candidates), Follow: m.Follow, Heartbeats: m.Heartbeats,
+		Nodes: convertAll[int](m.Nodes), Clients: m.Clients, MaxSeq: int(m.MaxSeq), Callers: convertAll[int](m.Callers),
+		Candidates: convertAll[int](m.Candidates), Follow: m.Follow, Heartbeats: m.Heartbeats,
 		CheckpointEvery: int(m.CheckpointEvery),
 		Window:          int(m.Window), MaxCrashes: int(m.MaxCrashes), MaxDisks: int(m.MaxDisks),
 		Founder: int(m.Founder), Reduced: m.Reduced, DisksReturn: m.DisksReturn,
-		FirstMembers: converted[int](m.FirstMembers), Alpha: int(m.Alpha), Removable: converted[int](m.Removable),
-		MaxSessions: int(m.MaxSessions), Reads: converted[int](m.Reads),
+		FirstMembers: convertAll[int](m.FirstMembers), Alpha: int(m.Alpha), Removable: convertAll[int](m.Removable),
+		MaxSessions: int(m.MaxSessions), Reads: convertAll[int](m.Reads),
 	}
 	for client := range m.Clients {
 		for seq := 1; seq <= c.MaxSeq; seq++ {
@@ -144,9 +144,9 @@ func (m *Model) config() *model.Config {
 	return c
 }
 
-// converted returns a list of numbers of another type.
-func converted[T, V int | uint64](list []V) []T {
-	converted := make([]T, len(list)) // in a schedule, none is [], not null
+// convertAll converts a list of numbers to another type.
+func convertAll[T, V int | uint64](list []V) []T {
+	converted := make([]T, len(list)) // never nil, so that JSON has [] and not null
 	for i, n := range list {
 		converted[i] = T(n)
 	}
@@ -159,39 +159,40 @@ const maxCommands = 100
 func (m Model) validate() error {
 	for i, n := range m.Nodes {
 		if n != uint64(i+1) || paxos.Address(n) > paxos.MaxAddress {
-			return fmt.Errorf("model: want the nodes 1, 2, ... up to %d, found %v", paxos.MaxAddress, m.Nodes)
+			return fmt.Errorf("model: nodes %v must be numbered from 1 without gaps, up to %d",
+				m.Nodes, paxos.MaxAddress)
 		}
 	}
 	for _, list := range [][]uint64{m.Callers, m.Candidates, m.Voters, m.Joining, m.FirstMembers, m.Removable} {
 		for _, n := range list {
 			if !slices.Contains(m.Nodes, n) {
-				return fmt.Errorf("model: want callers, candidates, members and who joins among the nodes %v, found %d",
-					m.Nodes, n)
+				return fmt.Errorf("model: node %d has a role, but is not among the nodes %v", n, m.Nodes)
 			}
 		}
 	}
 	switch {
 	case m.Kept != "" && m.Kept != "KeepUseful" && m.Kept != "KeepOnce" && m.Kept != "KeepDelivered":
-		return fmt.Errorf("model: want Kept as in MultiPaxos, KeepUseful, KeepOnce or KeepDelivered, found %s", m.Kept)
+		return fmt.Errorf("model: unknown Kept %q: use KeepUseful, KeepOnce or KeepDelivered", m.Kept)
 	case !slices.Contains([]string{"", "Everybody", "ThroughN3", "AndToN1"}, m.Links):
-		return fmt.Errorf("model: want Links to be Everybody, ThroughN3 or AndToN1, found %s", m.Links)
-	case m.Founder > uint64(len(m.Nodes)) || m.MaxDisks == 0:
-		return fmt.Errorf("model: want a founder among the nodes, or 0, and at least a disk each, found %d and %d",
-			m.Founder, m.MaxDisks)
+		return fmt.Errorf("model: unknown Links %q: use Everybody, ThroughN3 or AndToN1", m.Links)
+	case m.Founder > uint64(len(m.Nodes)):
+		return fmt.Errorf("model: founder %d is not among the nodes %v", m.Founder, m.Nodes)
+	case m.MaxDisks == 0:
+		return errors.New("model: MaxDisks must be at least 1")
 	case uint64(len(m.Clients)) > maxCommands || m.MaxSeq > maxCommands:
-		return fmt.Errorf("model: want up to %d clients, each with as many commands, found %d and %d", maxCommands,
-			len(m.Clients), m.MaxSeq)
+		return fmt.Errorf("model: %d clients with %d commands each exceed the limit of %d for both",
+			len(m.Clients), m.MaxSeq, maxCommands)
 	case len(m.Nodes) == 0:
-		return fmt.Errorf("model: want at least one node, found none")
+		return errors.New("model: at least one node is required")
 	case m.CheckpointEvery == 0 || m.Window == 0:
-		return fmt.Errorf("model: want CheckpointEvery and Window above 0, found %d and %d",
+		return fmt.Errorf("model: CheckpointEvery (%d) and Window (%d) must be positive",
 			m.CheckpointEvery, m.Window)
 	}
 	return nil
 }
 
-// founding are the members that found the cluster.
-func (m *Model) founding() []uint64 {
+// initialMembers returns the initial members.
+func (m *Model) initialMembers() []uint64 {
 	if len(m.FirstMembers) > 0 {
 		return m.FirstMembers
 	}

@@ -10,8 +10,8 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// Record has TLC walk through a model, and the role code after it, and writes a schedule of each
-// walk into dir. Few walks meet every action, so only ReceivePropose is required.
+// Record replays TLC's random walks through a model, and writes a schedule of each into dir. Few
+// walks take every action, so only ReceivePropose is required.
 func Record(ctx context.Context, dir, specDir string, e tlc.Entry, s tlc.Simulation) (files []string, err error) {
 	e.Cover = []string{"ReceivePropose"}
 	_, err = Simulate(ctx, specDir, e, s, func(h Header, b *Behaviour) error {

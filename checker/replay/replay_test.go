@@ -11,18 +11,17 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// The tests of this package run TLC. Without Java or Maven they fail with the one line that says
-// what to install.
+// These tests run TLC. Without Java or Maven they fail with a line that says what to install.
 
 const specDir = "../../spec"
 
 var (
 	full   = flag.Bool("full", false, "replay all models, and print what was covered")
-	update = flag.Bool("update", false, "write the schedules of counterexamples anew")
+	update = flag.Bool("update", false, "rewrite the stored counterexamples")
 	walks  = flag.Int("walks", 40, "random walks of each model, with -full")
 )
 
-func entry(t *testing.T, name string) tlc.Entry {
+func modelEntry(t *testing.T, name string) tlc.Entry {
 	entries, err := tlc.ReadModels(specDir + "/models.json")
 	require.NoError(t, err)
 	selected, err := tlc.Select(entries, tlc.Full, []string{name})
@@ -30,17 +29,15 @@ func entry(t *testing.T, name string) tlc.Entry {
 	return selected[0]
 }
 
-// TestAll replays each edge of seven graphs, and random walks.
-func TestAll(t *testing.T) {
+func TestReplayAllModels(t *testing.T) {
 	if !*full {
 		t.Skip("takes minutes: -full")
 	}
 	require.NoError(t, All(t.Context(), os.Stdout, specDir, tlc.Simulation{Traces: *walks, Depth: 200, Seed: 1}))
 }
 
-// TestGraph replays every edge of a small graph.
-func TestGraph(t *testing.T) {
-	c, err := Graph(t.Context(), specDir, entry(t, "learnreduced"))
+func TestReplayEveryEdge(t *testing.T) {
+	c, err := Graph(t.Context(), specDir, modelEntry(t, "learnreduced"))
 	require.NoError(t, err)
 	require.Greater(t, c.Total(), 500)
 	require.Greater(t, c.Changes["ReceiveDecision"], 0)
@@ -48,31 +45,29 @@ func TestGraph(t *testing.T) {
 	require.Equal(t, []string{"ReceivePreempted"}, c.NeverReplayed(nil), "there is one ballot only")
 }
 
-// TestGraphOfJoins replays every edge of small graphs in which a cluster is founded,
-// and a disk is lost.
-func TestGraphOfJoins(t *testing.T) {
-	for name, action := range map[string]string{"found": "ReceiveJoin", "wiped": "WipeRestart",
-		"read-joined": "ReceiveTold"} {
-		c, err := Graph(t.Context(), specDir, entry(t, name))
-		require.NoError(t, err)
-		require.Positive(t, c.Changes[action], name)
-		require.Positive(t, c.Changes["ReceiveWelcome"], name)
-	}
+func TestReplayEveryEdgeOfBootstrap(t *testing.T) { replayJoins(t, "found", "ReceiveJoin") }
+
+func TestLongReplayEveryEdgeOfJoins(t *testing.T) {
+	replayJoins(t, "wiped", "WipeRestart")
+	replayJoins(t, "read-joined", "ReceiveTold")
 }
 
-// TestSimulate replays random walks; and it asks for an action that none of them has.
-func TestSimulate(t *testing.T) {
+// replayJoins replays every edge of a model in which a node is welcomed, and takes the given
+// action.
+func replayJoins(t *testing.T, name, action string) {
+	c, err := Graph(t.Context(), specDir, modelEntry(t, name))
+	require.NoError(t, err)
+	require.Positive(t, c.Changes[action], name)
+	require.Positive(t, c.Changes["ReceiveWelcome"], name)
+}
+
+// Random walks are replayed. A required action that no walk takes is an error.
+func TestReplayRandomWalks(t *testing.T) {
 	e := Everything
 	e.Cover = []string{"Invoke", "ReceivePropose", "ReceivePrepare", "ReceivePromise",
-		"FireReplicaFollowNext", "CrashRestart"}
+		"FireReplicaFollowNext", "CrashRestart", "Remove"}
 	c, err := Simulate(t.Context(), specDir, e, tlc.Simulation{Traces: 4, Depth: 60, Seed: 1}, nil)
-	require.NoError(t, err)
+	require.Equal(t, &CoverageError{e.Name, []string{"Remove"}}, err, "the model has no removable member")
 	require.Equal(t, 4, c.Walks)
 	require.Len(t, c.Actions, len(model.Actions))
-
-	e.Cover = append(e.Cover, "ReceiveWelcome")
-	_, err = Simulate(t.Context(), specDir, e, tlc.Simulation{Traces: 1, Depth: 5, Seed: 1}, nil)
-	var never *CoverageError
-	require.ErrorAs(t, err, &never)
-	require.Contains(t, never.Actions, "ReceiveWelcome")
 }

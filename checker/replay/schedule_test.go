@@ -14,7 +14,6 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// TestScheduleRoundTrip holds that a schedule is read as it was written.
 func TestScheduleRoundTrip(t *testing.T) {
 	text, err := os.ReadFile(flawFile("S3"))
 	require.NoError(t, err)
@@ -25,63 +24,62 @@ func TestScheduleRoundTrip(t *testing.T) {
 	require.Equal(t, string(text), again.String())
 }
 
-// TestEarlierSchedules plays schedules from when each member had one disk for good: one in which a
-// cluster is founded and a disk lost, and one in which a node joins. The roles do the same as then.
-func TestEarlierSchedules(t *testing.T) {
+// These schedules predate disk replacement. In one a cluster is bootstrapped and a disk is lost,
+// and in the other a node joins.
+func TestReplaysFirstScheduleFormat(t *testing.T) {
 	for id, voters := range map[string][2]string{"S4": {"3 :> 3)", "3 :> 6)"}, "L8": {"<<1, 2, 3>>", "<<1, 2, 6>>"}} {
 		path := "testdata/earlier/" + id + ".ndjson"
 		var output bytes.Buffer
 		require.Equal(t, Fine, File(t.Context(), &output, path), output.String())
-		require.Contains(t, output.String(), "as it must")
+		require.Contains(t, output.String(), "as expected")
 
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
 		h, b, err := ReadSchedule(path, strings.NewReader(strings.Replace(string(text), voters[0], voters[1], 1)))
 		require.NoError(t, err)
-		outcome, why := verdict(h, b)
+		outcome, why := replaySchedule(h, b)
 		require.Equal(t, BadInput, outcome, "N3 votes with another disk")
-		require.Contains(t, why, "want a schedule for these roles, found one for earlier ones")
+		require.Contains(t, why, "the schedule was written by an earlier release")
 	}
 }
 
-// TestBadSchedules holds that a damaged schedule is an error that names the line, and nothing else.
-func TestBadSchedules(t *testing.T) {
+func TestMalformedScheduleErrorNamesLine(t *testing.T) {
 	good, err := os.ReadFile(flawFile("L9"))
 	require.NoError(t, err)
 	lines := strings.SplitAfter(string(good), "\n")
 	replace := func(old, new string) string { return strings.Replace(string(good), old, new, 1) }
 	for name, c := range map[string]struct{ text, want string }{
-		"empty":     {"", "f:1: want a schedule, found an empty file"},
+		"empty":     {"", "f:1: file is empty"},
 		"binary":    {"\x00\x01\n", "f:1: invalid character"},
 		"no header": {lines[1], `f:1: json: unknown field "step"`},
 		"version": {replace("replay ", "replay 9"),
-			`f:1: format: want "multipaxos replay 3", found "multipaxos replay 9`},
+			`f:1: unsupported format "multipaxos replay 9`},
 		"property": {replace(`"WaitingIsProposed"`, `"Nothing"`),
-			`f:1: property: want one that is known here, found "Nothing"`},
+			`f:1: unknown property "Nothing"`},
 		"model": {replace(`"nodes":[1,2`, `"nodes":[1,4`),
-			"f:1: model: want the nodes 1, 2, ... up to 63, found [1 4"},
+			"f:1: model: nodes [1 4"},
 		"commands": {replace(`"max_seq":1`, `"max_seq":1000000000`),
-			"f:1: model: want up to 100 clients, each with as many commands, found 2 and 1000000000"},
+			"f:1: model: 2 clients with 1000000000 commands each exceed the limit of 100"},
 		"unknown field": {replace(`"step":1`, `"stride":1`), `f:3: json: unknown field "stride"`},
 		"duplicate":     {replace(`"step":1`, `"step":1,"step":1`), `f:3: duplicate key "step"`},
 		"deep":          {replace(`"becomes":{`, `"becomes":{"x":"1","x":"2",`), `f:2: duplicate key "x"`},
 		"action": {replace(`"action":"Invoke"`, `"action":"Sing"`),
-			`f:3: action: want Init first and then an action of the spec, found "Sing"`},
-		"order":    {lines[0] + lines[1] + lines[3], "f:3: step: want 1, found 2"},
-		"too few":  {lines[0] + lines[1] + lines[2], "f:4: want 2 steps, found 1"},
-		"too many": {string(good) + lines[3], "f:5: want the end of the file after 2 steps, found more"},
-		"cut":      {strings.TrimSuffix(string(good), "\n"), "f:4: want a whole last line, found a cut one"},
-		"endless":  {strings.Repeat("x", maxLine+1), "f:1: want lines of at most"},
+			`f:3: unknown action "Sing"`},
+		"order":    {lines[0] + lines[1] + lines[3], "f:3: step number is 2, want 1"},
+		"too few":  {lines[0] + lines[1] + lines[2], "f:4: file ends after 1 of 2 steps"},
+		"too many": {string(good) + lines[3], "f:5: unexpected data after the last of 2 steps"},
+		"cut":      {strings.TrimSuffix(string(good), "\n"), "f:4: last line is truncated"},
+		"endless":  {strings.Repeat("x", maxLine+1), "f:1: line is longer than"},
 		"two on a line": {strings.Replace(string(good), "}\n", "} {}\n", 1),
-			"f:1: want one JSON object a line, found more"},
+			"f:1: unexpected data after the JSON object"},
 		"variable": {replace(`"acceptor[1]"`, `"acceptor[9]"`),
-			`f:2: becomes: want a variable of a node as "replica[1]", found "acceptor[9]"`},
+			`f:2: becomes: invalid key "acceptor[9]"`},
 		"value":         {replace("<<>>", "<<"), "f:2: TLA+ value: unexpected"},
-		"not canonical": {replace("<<>>", "<< >>"), "f:2: want a value in canonical form"},
+		"not canonical": {replace("<<>>", "<< >>"), "f:2: value is not in canonical form"},
 		"gone": {lines[0] + lines[1] + strings.Replace(lines[2], `"becomes"`, `"gone":["{}"],"becomes"`, 1) +
-			lines[3], "f:3: gone: want what was there, found {}"},
+			lines[3], "f:3: gone: the previous state does not contain {}"},
 		"sent twice": {lines[0] + strings.Replace(lines[1], `"sent":[`, sentOf(t, lines[1]), 1) + lines[2] +
-			lines[3], "f:2: sent: want what is new, found again"},
+			lines[3], "f:2: sent: duplicate element"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, _, err := ReadSchedule("f", strings.NewReader(c.text))
@@ -94,17 +92,14 @@ func TestBadSchedules(t *testing.T) {
 	require.Equal(t, BadInput, File(t.Context(), &bytes.Buffer{}, filepath.Join(t.TempDir(), "none")))
 }
 
-// sentOf returns the start of the list of messages that a line says were sent, with
-// its first message.
+// sentOf returns the start of a line's "sent" list, up to the end of its first message.
 func sentOf(t *testing.T, line string) string {
 	match := regexp.MustCompile(`"sent":\["(\\.|[^"\\])*"`).FindString(line)
 	require.NotEmpty(t, match)
 	return match + ","
 }
 
-// TestFileFindsEdits changes what a schedule expects, in one place of each kind, and wants a
-// mismatch that names it.
-func TestFileFindsEdits(t *testing.T) {
+func TestEditedScheduleIsMismatch(t *testing.T) {
 	good, err := os.ReadFile(flawFile("L9"))
 	require.NoError(t, err)
 	lines := strings.SplitAfter(string(good), "\n")
@@ -118,7 +113,7 @@ func TestFileFindsEdits(t *testing.T) {
 			edited := strings.Replace(c.line, c.old, c.new, 1)
 			h, b, err := ReadSchedule("f", strings.NewReader(lines[0]+lines[1]+edited+lines[3]))
 			require.NoError(t, err)
-			outcome, text := verdict(h, b)
+			outcome, text := replaySchedule(h, b)
 			require.Equal(t, Violation, outcome)
 			require.Contains(t, text, c.want)
 			require.Contains(t, text, "Go     (*Node).Invoke (impl/paxos/node.go:")
@@ -126,8 +121,7 @@ func TestFileFindsEdits(t *testing.T) {
 	}
 }
 
-// TestEventsAreReadable writes a message for people, and leaves other texts alone.
-func TestEventsAreReadable(t *testing.T) {
+func TestEventString(t *testing.T) {
 	e := Event{Action: "ReceivePropose", Node: 1, Message: `[to |-> 1, from |-> 2, slot |-> 3, type |-> "Propose", ` +
 		`proposal |-> [seq |-> 1, disk |-> 0, caller |-> 2, clientID |-> c7]]`}
 	require.Equal(t, "ReceivePropose             N1 <- Propose 2→1 slot 3 c7.1@2", e.String())
@@ -135,9 +129,7 @@ func TestEventsAreReadable(t *testing.T) {
 	require.Equal(t, "ReceivePropose             N1 <- <<", e.String())
 }
 
-// TestAbstractions holds that the list is that of the head comment of MultiPaxos.tla: each in its
-// words, and no more.
-func TestAbstractions(t *testing.T) {
+func TestAbstractionsMatchSpecComment(t *testing.T) {
 	text, err := os.ReadFile(specDir + "/MultiPaxos.tla")
 	require.NoError(t, err)
 	head, _, _ := strings.Cut(string(text), "\nEXTENDS")
@@ -146,12 +138,10 @@ func TestAbstractions(t *testing.T) {
 		require.Contains(t, words, a.Spec)
 		require.NotEmpty(t, a.Here)
 	}
-	require.Equal(t, strings.Count(head, "\n(* - "), len(Abstractions)-1, "one is said above the list")
+	require.Equal(t, strings.Count(head, "\n(* - "), len(Abstractions)-1, "one abstraction precedes the list")
 }
 
-// TestActions holds that every action of the spec's Next can be replayed, and that each
-// names its methods.
-func TestActions(t *testing.T) {
+func TestEveryActionHasGoMethods(t *testing.T) {
 	p, err := prepare(specDir, Everything, true)
 	require.NoError(t, err)
 	defer p.remove()
@@ -166,10 +156,10 @@ func TestParseStateErrors(t *testing.T) {
 		vars []tlc.Variable
 		want string
 	}{
-		"unknown": {[]tlc.Variable{{Name: "magic", Value: "1"}}, "variable magic: want a variable of MultiPaxos.tla"},
-		"missing": {[]tlc.Variable{{Name: "crashes", Value: "1"}}, "found no msgs, answers, acceptor"},
+		"unknown": {[]tlc.Variable{{Name: "magic", Value: "1"}}, "variable magic: not a variable of MultiPaxos.tla"},
+		"missing": {[]tlc.Variable{{Name: "crashes", Value: "1"}}, "state lacks the variables msgs, answers, acceptor"},
 		"nodes": {[]tlc.Variable{{Name: "scout", Value: "<<None>>"}},
-			"variable scout: want a value for each of 2 nodes"},
+			"variable scout: <<None>> is not a sequence with a value for each of 2 nodes"},
 		"value": {[]tlc.Variable{{Name: "msgs", Value: "{"}}, "variable msgs: TLA+ value"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,13 +12,13 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// Coverage counts, per action, the steps that the role code has taken after TLC.
+// Coverage counts the replayed steps of each action.
 type Coverage struct {
 	Model   string
-	Actions []string // that the model's Next has
+	Actions []string // the actions of the model's Next
 	Steps   map[string]int
-	Changes map[string]int // of these, those that changed the state
-	Walks   int            // behaviours, or 1 for a graph
+	Changes map[string]int // the steps that changed the state
+	Walks   int            // the number of behaviors, or 1 for a graph
 }
 
 func newCoverage(model string, actions []string) *Coverage {
@@ -40,7 +40,7 @@ func (c *Coverage) Total() (steps int) {
 	return steps
 }
 
-// NeverReplayed lists the actions of must, or of all when must is empty, that no step took.
+// NeverReplayed returns the actions in must that no step took. An empty must means all actions.
 func (c *Coverage) NeverReplayed(must []string) []string {
 	if len(must) == 0 {
 		must = c.Actions
@@ -48,14 +48,14 @@ func (c *Coverage) NeverReplayed(must []string) []string {
 	return slices.DeleteFunc(slices.Clone(must), func(a string) bool { return c.Steps[a] != 0 })
 }
 
-// CoverageError says which actions no step took: what was replayed says nothing about them.
+// CoverageError lists required actions that were never replayed, and so were not tested.
 type CoverageError struct {
 	Model   string
 	Actions []string
 }
 
-// covers returns a *CoverageError if an action that the model requires was never replayed.
-func (c *Coverage) covers(e tlc.Entry) error {
+// checkCovers returns a *CoverageError if an action that the model requires was never replayed.
+func (c *Coverage) checkCovers(e tlc.Entry) error {
 	if never := c.NeverReplayed(e.Cover); len(never) > 0 {
 		return &CoverageError{e.Name, never}
 	}
@@ -66,8 +66,9 @@ func (e *CoverageError) Error() string {
 	return fmt.Sprintf("%s: never replayed: %s", e.Model, strings.Join(e.Actions, ", "))
 }
 
-// PrintCoverage writes a table with an action a row and a model a column. A cell has the steps, and
-// in brackets those that changed the state. A dot means that the model lacks the action.
+// PrintCoverage writes a table with a row per action and a column per model. A cell shows the
+// steps, and in parentheses those that changed the state. A dot means that the model lacks the
+// action.
 func PrintCoverage(w io.Writer, all []*Coverage) {
 	var actions []string
 	fmt.Fprintf(w, "%-28s", "action")
@@ -90,9 +91,9 @@ func PrintCoverage(w io.Writer, all []*Coverage) {
 	}
 }
 
-// Simulate has TLC walk randomly through a model, and replays the walks. The error is a
-// *[Mismatch], one of TLC's, or a *[CoverageError] if no walk had a required action. keep, unless
-// nil, gets each behaviour with its complete events.
+// Simulate has TLC generate random walks through a model, and replays them. The error is a
+// *[Mismatch], an error of TLC, or a *[CoverageError] if no walk took a required action. If keep is
+// not nil, it is called with each behavior, whose events then have all parameters.
 func Simulate(ctx context.Context, specDir string, e tlc.Entry, s tlc.Simulation,
 	keep func(Header, *Behaviour) error) (*Coverage, error) {
 	p, err := prepare(specDir, e, true)
@@ -102,7 +103,7 @@ func Simulate(ctx context.Context, specDir string, e tlc.Entry, s tlc.Simulation
 	defer p.remove()
 	c := newCoverage(e.Name, p.actions)
 	s.File = filepath.Join(p.dir, "walk")
-	p.run.Simulate, p.run.Short = &s, s.Traces*s.Depth <= 1000 // as few as TLC makes in seconds
+	p.run.Simulate, p.run.Short = &s, s.Traces*s.Depth <= 1000 // TLC generates these in seconds
 	if _, err := tlc.Run(ctx, p.run); err != nil {
 		return c, err
 	}
@@ -120,10 +121,10 @@ func Simulate(ctx context.Context, specDir string, e tlc.Entry, s tlc.Simulation
 			return c, err
 		}
 	}
-	return c, c.covers(e)
+	return c, c.checkCovers(e)
 }
 
-// replay plays a behaviour and counts its steps.
+// replay replays a behavior and counts its steps.
 func (c *Coverage) replay(m *Model, b *Behaviour) error {
 	p, err := newPlayer(m, b.Name, &b.First)
 	if err != nil {
@@ -135,7 +136,7 @@ func (c *Coverage) replay(m *Model, b *Behaviour) error {
 		if step.Event, err = p.play(step.Event, &step.State); err != nil {
 			return err
 		}
-		c.count(step.Event.Action, !p.world.is(before))
+		c.count(step.Event.Action, !p.world.equal(before))
 	}
 	return nil
 }
@@ -149,7 +150,7 @@ func readWalk(path string, m *Model) (*Behaviour, error) {
 	b := &Behaviour{}
 	states := strings.Split(strings.TrimRight(string(text), "=\n"), "\nSTATE_")
 	if len(states) < 2 {
-		return nil, fmt.Errorf("%s: want states, found none", path)
+		return nil, fmt.Errorf("%s: TLC's walk contains no states", path)
 	}
 	for i, text := range states[1:] {
 		_, body, _ := strings.Cut(text, "==")
@@ -167,7 +168,7 @@ func readWalk(path string, m *Model) (*Behaviour, error) {
 	return b, nil
 }
 
-// actionOf reads the variable that Walk adds.
+// actionOf returns the variable "action", which module Walk adds.
 func actionOf(vars []tlc.Variable) string {
 	for _, v := range vars {
 		if v.Name == "action" {

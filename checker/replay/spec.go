@@ -12,23 +12,23 @@ import (
 	"multipaxos/internal/glob"
 )
 
-// This file prepares models that generate behaviours: temporary copies of the specification,
+// This file prepares models that generate behaviors: temporary copies of the specification,
 // without checks.
 
-// checks are the keywords of a configuration that generated behaviours do not need. Symmetry would
-// lead to another state's twin.
-var checks = []string{"SYMMETRY", "INVARIANT", "INVARIANTS", "PROPERTY", "PROPERTIES"}
+// droppedKeywords are the configuration keywords that are dropped. Properties are not needed to
+// generate behaviors, and symmetry would rename the clients between two steps.
+var droppedKeywords = []string{"SYMMETRY", "INVARIANT", "INVARIANTS", "PROPERTY", "PROPERTIES"}
 
 // prepared is a temporary copy of a model.
 type prepared struct {
 	dir     string
 	model   Model
-	actions []string // that its Next has, in the spec's order
+	actions []string // the actions of its Next, in the specification's order
 	run     tlc.Model
 }
 
-// prepare copies the modules of a model, and its configuration without the checks. With walk, a
-// variable names the action of each step, as TLC's files of random walks do not.
+// prepare copies the modules of a model, and its configuration without the checks. With walk, it
+// adds a variable that names the action of each step, which TLC's walk files omit.
 func prepare(specDir string, e tlc.Entry, walk bool) (*prepared, error) {
 	path := filepath.Join(specDir, e.Cfg)
 	c, m, err := readModel(specDir, path)
@@ -61,7 +61,7 @@ func (p *prepared) copyModules(specDir string) error {
 	return err
 }
 
-// configure writes the configuration, and with walk a module Walk around the model's own.
+// configure writes the configuration and, with walk, a module Walk that extends the model's.
 func (p *prepared) configure(e tlc.Entry, path, first string, walk bool) error {
 	settings, err := tlc.ReadConfig(path)
 	if err != nil {
@@ -71,7 +71,7 @@ func (p *prepared) configure(e tlc.Entry, path, first string, walk bool) error {
 		Workers: 1, HeapMB: max(e.HeapMB, 1024)}
 	var cfg strings.Builder
 	for _, s := range settings {
-		if begins := s.Keyword == "INIT" || s.Keyword == "NEXT"; !slices.Contains(checks, s.Keyword) &&
+		if begins := s.Keyword == "INIT" || s.Keyword == "NEXT"; !slices.Contains(droppedKeywords, s.Keyword) &&
 			!(walk && begins) {
 			fmt.Fprintln(&cfg, s.Keyword, s.Text)
 		}
@@ -87,7 +87,7 @@ func (p *prepared) configure(e tlc.Entry, path, first string, walk bool) error {
 	return os.WriteFile(p.run.Config, []byte(cfg.String()), 0o600)
 }
 
-// walkModule returns a module with the behaviours of Next, and the action's name beside each state.
+// walkModule returns a module with the behaviors of Next, and the action's name beside each state.
 // Only every eighth step may leave the state as it is. Otherwise most steps would deliver old
 // messages.
 func walkModule(extends, first string, actions []string) string {

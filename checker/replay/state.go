@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,9 +11,9 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// State is a state of MultiPaxos.tla: canonical texts of its values.
+// State is a state of MultiPaxos.tla. Its values are canonical TLA+ text.
 type State struct {
-	Nodes   []nodeTexts // by node
+	Nodes   []nodeTexts // indexed by node
 	Msgs    []string    // ascending
 	Answers []string    // ascending
 	Crashes uint64
@@ -22,12 +23,12 @@ type State struct {
 var nodeVars = [...]string{"acceptor", "replica", "leader", "scout", "commanders", "requester",
 	"bootstrap", "seed", "disk", "shelved"}
 
-// nodeTexts are their canonical texts at one node. An empty shelved has no text, as in schedules
-// from before disks could return.
+// nodeTexts holds the values of nodeVars at one node. An empty shelved is "", as in schedules that
+// predate returning disks.
 type nodeTexts [len(nodeVars)]string
 
-// history are variables that only record the course of the others.
-var history = []string{"action", "step", "lost", "reached", "began"}
+// historyVariables lists the history variables, which no action reads.
+var historyVariables = []string{"action", "step", "lost", "reached", "began"}
 
 // ParseState reads a state that TLC wrote: exactly the variables of MultiPaxos.tla, and perhaps
 // history variables.
@@ -45,7 +46,7 @@ func ParseState(vars []tlc.Variable, nodes int) (State, error) {
 		missing = slices.DeleteFunc(missing, func(name string) bool { return name == v.Name })
 	}
 	if len(missing) > 0 {
-		return s, fmt.Errorf("want the variables of MultiPaxos.tla, found no %s", strings.Join(missing, ", "))
+		return s, fmt.Errorf("state lacks the variables %s", strings.Join(missing, ", "))
 	}
 	return s, nil
 }
@@ -53,19 +54,19 @@ func ParseState(vars []tlc.Variable, nodes int) (State, error) {
 func (s *State) set(name string, v tlc.Value) (err error) {
 	switch name {
 	case "msgs":
-		s.Msgs = canonicals(v)
+		s.Msgs = canonicalMembers(v)
 	case "answers":
-		s.Answers = canonicals(v)
+		s.Answers = canonicalMembers(v)
 	case "crashes":
 		s.Crashes, err = strconv.ParseUint(v.Atom, 10, 32)
 	default:
 		i := slices.Index(nodeVars[:], name)
 		switch {
-		case i < 0 && slices.Contains(history, name):
+		case i < 0 && slices.Contains(historyVariables, name):
 		case i < 0:
-			return fmt.Errorf("want a variable of MultiPaxos.tla")
+			return errors.New("not a variable of MultiPaxos.tla")
 		case v.Kind != tlc.Sequence || len(v.Items) != len(s.Nodes):
-			return fmt.Errorf("want a value for each of %d nodes, found %s", len(s.Nodes), v)
+			return fmt.Errorf("%s is not a sequence with a value for each of %d nodes", v, len(s.Nodes))
 		default:
 			for n, item := range v.Items {
 				if name != "shelved" || len(item.Items) > 0 {
@@ -77,8 +78,8 @@ func (s *State) set(name string, v tlc.Value) (err error) {
 	return err
 }
 
-// withoutRead removes the reading fields of a Replica that does not read, so that older schedules
-// stay valid.
+// withoutRead omits the read fields of a Replica that has no read in progress, so that older
+// schedules stay valid.
 func withoutRead(v tlc.Value) tlc.Value {
 	if at := indexOf(v, "reading"); at < 0 || v.Items[at].Atom != "0" {
 		return v
@@ -92,7 +93,7 @@ func withoutRead(v tlc.Value) tlc.Value {
 	return kept
 }
 
-// indexOf returns where a record or function has a key, or -1.
+// indexOf returns the index of a key in a record or function, or -1.
 func indexOf(v tlc.Value, key string) int {
 	if n, err := strconv.Atoi(key); v.Kind == tlc.Sequence && err == nil && n <= len(v.Items) {
 		return n - 1
@@ -100,7 +101,7 @@ func indexOf(v tlc.Value, key string) int {
 	return slices.IndexFunc(v.Keys, func(k tlc.Value) bool { return k.Atom == key })
 }
 
-// atomOf returns the text that a record or function has for a key, or nothing.
+// atomOf returns the atom that a record or function has for a key, or "".
 func atomOf(v tlc.Value, key string) string {
 	if at := indexOf(v, key); at >= 0 {
 		return v.Items[at].Atom
@@ -115,8 +116,8 @@ func withField(v tlc.Value, name string, value tlc.Value) tlc.Value {
 	return v
 }
 
-// canonicals returns the members of a set.
-func canonicals(v tlc.Value) []string {
+// canonicalMembers returns the members of a set.
+func canonicalMembers(v tlc.Value) []string {
 	list := make([]string, len(v.Items))
 	for i, item := range v.Items {
 		list[i] = item.Canonical()
@@ -125,11 +126,11 @@ func canonicals(v tlc.Value) []string {
 	return list
 }
 
-// parse reads a state.
-func (c *cluster) parse(s *State) (*world, error) {
+// parseState converts a state from TLA+ text.
+func (c *cluster) parseState(s *State) (*world, error) {
 	w := &world{crashes: int(s.Crashes)}
 	for n, texts := range s.Nodes {
-		x, err := c.node(place{n, texts})
+		x, err := c.parseNode(nodeKey{n, texts})
 		if err != nil {
 			return nil, fmt.Errorf("node %d: %w", n+1, err)
 		}
@@ -137,7 +138,7 @@ func (c *cluster) parse(s *State) (*world, error) {
 	}
 	for _, text := range s.Msgs {
 		if c.sent[text] == nil {
-			m, err := parsed(text, c.config.ParseMessage)
+			m, err := parseAs(text, c.config.ParseMessage)
 			if err != nil {
 				return nil, fmt.Errorf("message: %w", err)
 			}
@@ -147,7 +148,7 @@ func (c *cluster) parse(s *State) (*world, error) {
 		w.msgs = append(w.msgs, c.sent[text])
 	}
 	for _, text := range s.Answers {
-		a, err := parsed(text, c.config.ParseAnswer)
+		a, err := parseAs(text, c.config.ParseAnswer)
 		if err != nil {
 			return nil, fmt.Errorf("answer: %w", err)
 		}
@@ -158,7 +159,7 @@ func (c *cluster) parse(s *State) (*world, error) {
 	return w, nil
 }
 
-func parsed[T any](text string, read func(tlc.Value) (T, error)) (x T, err error) {
+func parseAs[T any](text string, read func(tlc.Value) (T, error)) (x T, err error) {
 	v, err := tlc.ParseValue(text)
 	if err != nil {
 		return x, err
@@ -166,8 +167,8 @@ func parsed[T any](text string, read func(tlc.Value) (T, error)) (x T, err error
 	return read(v)
 }
 
-// node reads a node. It adds the fields that schedules leave out.
-func (c *cluster) node(at place) (*item[model.Node], error) {
+// parseNode parses a node, and adds the fields that schedules omit.
+func (c *cluster) parseNode(at nodeKey) (*item[model.Node], error) {
 	if x := c.nodes[at]; x != nil {
 		return x, nil
 	}
@@ -180,7 +181,7 @@ func (c *cluster) node(at place) (*item[model.Node], error) {
 		if err != nil {
 			return nil, err
 		}
-		if name == "acceptor" && c.forgets && v.Kind == tlc.Record {
+		if name == "acceptor" && c.predatesStoredDecisions && v.Kind == tlc.Record {
 			v = withField(v, "decided", number(0))
 		}
 		if name == "replica" && v.Kind == tlc.Record && indexOf(v, "reading") < 0 {
@@ -198,11 +199,12 @@ func (c *cluster) node(at place) (*item[model.Node], error) {
 
 func number(n uint64) tlc.Value { return tlc.Value{Atom: strconv.FormatUint(n, 10)} }
 
-// Difference is a field with another value in the code. An absent value is "none".
+// Difference is a field whose value differs between the specification and the code. An absent value
+// is "none".
 type Difference struct {
-	Node            int    // from 1; 0 for msgs, answers and crashes
-	Field           string // "replica[2].decisions"
-	Expected, Found string // by the spec, in the code
+	Node            int    // counted from 1; 0 for msgs, answers and crashes
+	Field           string // for example "replica[2].decisions"
+	Expected, Found string // the values in the specification and in the code
 }
 
 func (d Difference) String() string {
@@ -223,7 +225,7 @@ func (c *cluster) differences(want, found *world) (list []Difference) {
 		}
 	}
 	list = append(list, memberDifferences("msgs", want.msgs, found.msgs, func(m *model.Message) string {
-		return shown(c.config, m)
+		return formatMessage(c.config, m)
 	})...)
 	list = append(list, memberDifferences("answers", want.answers, found.answers, func(a *model.Answer) string {
 		return fmt.Sprintf("%+v", *a)
@@ -237,17 +239,17 @@ func (c *cluster) differences(want, found *world) (list []Difference) {
 const none = "none"
 
 func memberDifferences[T any](name string, want, found []*item[T], show func(*T) string) (list []Difference) {
-	for _, x := range missing(want, found, compareItems) {
+	for _, x := range difference(want, found, compareItems) {
 		list = append(list, Difference{0, name, show(x.value), none})
 	}
-	for _, x := range missing(found, want, compareItems) {
+	for _, x := range difference(found, want, compareItems) {
 		list = append(list, Difference{0, name, none, show(x.value)})
 	}
 	return list
 }
 
-// shown writes a message for people.
-func shown(c *model.Config, m *model.Message) string {
+// formatMessage formats a message for humans.
+func formatMessage(c *model.Config, m *model.Message) string {
 	return strings.TrimPrefix(c.Changes(&model.State{},
 		&model.State{Cells: []*model.Cell{{Inbox: []*model.Message{m}}}})[0], "+ ")
 }

@@ -7,9 +7,9 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// FromTrace makes a schedule of an error trace that TLC found. Its replay tells whether the code
-// does the same, and violates the same property, if that can be judged here. Every action must be
-// one of MultiPaxos.
+// FromTrace converts an error trace of TLC to a schedule. Replaying it shows whether the code takes
+// the same steps, and violates the same property if this package can check it. Every action must be
+// one of MultiPaxos.tla.
 func FromTrace(specDir string, e tlc.Entry, r tlc.Result) (Header, *Behaviour, error) {
 	_, m, err := readModel(specDir, filepath.Join(specDir, e.Cfg))
 	if err != nil {
@@ -20,13 +20,13 @@ func FromTrace(specDir string, e tlc.Entry, r tlc.Result) (Header, *Behaviour, e
 		return Header{}, nil, err
 	}
 	for i, s := range b.Steps {
-		if !known(s.Event.Action) {
-			return Header{}, nil, fmt.Errorf("step %d: want an action of MultiPaxos, found %s", i+1, s.Event.Action)
+		if !isReplayable(s.Event.Action) {
+			return Header{}, nil, fmt.Errorf("step %d: %s is not an action of MultiPaxos.tla", i+1, s.Event.Action)
 		}
 	}
 	b.Name = "model " + e.Name
 	h := Header{Model: m}
-	if judged(r.Property) {
+	if isCheckable(r.Property) {
 		h.Property = r.Property
 	}
 	return h, b, nil

@@ -13,28 +13,28 @@ var invariants = []string{"Agreement", "OneValuePerBallot", "OneLeaderPerBallot"
 	"ExactlyOnce", "AnswersAgree", "DecidedChosen", "PromisesNeverFall", "BallotsNeverFall", "AdmittedOnce",
 	"VotesWithAdmittedDisk"}
 
-// waits are the properties of Flaws.tla alone. Each returns who waits. Except for the last, that
-// counts only once nothing changes any more.
-var waits = map[string]func(c *cluster, s *model.State) string{
+// progressProperties are the progress properties that only Flaws.tla has. Each describes what is
+// waiting. Except for the last, that is a violation only if the system is quiescent.
+var progressProperties = map[string]func(c *cluster, s *model.State) string{
 	"NoCallStuck": callWaits, "NoNodeStuck": nodeBehind, "NoSlotStuck": slotUndecided, waitingIsProposed: notProposed,
 }
 
 const waitingIsProposed = "WaitingIsProposed"
 
-// judged says whether a property can be judged here.
-func judged(property string) bool {
-	return waits[property] != nil || slices.Contains(invariants, property)
+// isCheckable reports whether this package can check a property.
+func isCheckable(property string) bool {
+	return progressProperties[property] != nil || slices.Contains(invariants, property)
 }
 
-// violates describes how w, or the step to it from the state before, breaks a property.
-func (w *world) violates(c *cluster, property string, before *world) string {
+// describeViolation describes how w, or the step from before to w, violates a property.
+func (w *world) describeViolation(c *cluster, property string, before *world) string {
 	s := w.state()
-	if who := waits[property]; who != nil {
+	if who := progressProperties[property]; who != nil {
 		text := who(c, s)
 		switch {
 		case text == "", property == waitingIsProposed:
 			return text
-		case w.quiet(c):
+		case w.isQuiescent(c):
 			return text + ", and nothing changes any more"
 		}
 		return ""
@@ -45,28 +45,27 @@ func (w *world) violates(c *cluster, property string, before *world) string {
 	return ""
 }
 
-// optional are timers that a model can leave out. They set nothing in motion then: see Quiet of
-// Flaws.tla.
-var optional = []string{"FireReplicaAskMissing", "FireReplicaFollowNext", "FireReplicaCampaign"}
+// optionalTimers are the timers that a model may disable. See Quiet in Flaws.tla.
+var optionalTimers = []string{"FireReplicaAskMissing", "FireReplicaFollowNext", "FireReplicaCampaign"}
 
-// quiet reports whether no message and no timer changes anything any more. Clients are not part of
+// isQuiescent reports whether no message and no timer can change the state. Clients are not part of
 // the system, so their actions do not count.
-func (w *world) quiet(c *cluster) bool {
+func (w *world) isQuiescent(c *cluster) bool {
 	for _, a := range model.Actions {
 		if a.Crash || a.Name == "Invoke" || a.Name == "Cancel" || a.Name == "FireReplicaWriteCheckpoint" ||
-			slices.Contains(optional, a.Name) && !slices.Contains(c.Steps, a.Name) {
+			slices.Contains(optionalTimers, a.Name) && !slices.Contains(c.Steps, a.Name) {
 			continue
 		}
-		if !w.idle(c, Event{Action: a.Name}) {
+		if !w.isIdle(c, Event{Action: a.Name}) {
 			return false
 		}
 	}
 	return true
 }
 
-// idle says whether a step changes nothing, now or by its messages. An impossible step changes
-// nothing.
-func (w *world) idle(c *cluster, e Event) bool {
+// isIdle reports whether a step changes nothing, either directly or through the messages it sends.
+// That includes a step that is not enabled.
+func (w *world) isIdle(c *cluster, e Event) bool {
 	for _, o := range w.outcomes(c, e) {
 		if o.err != nil || !slices.Contains(c.Up, o.event.Node) {
 			continue
@@ -78,7 +77,7 @@ func (w *world) idle(c *cluster, e Event) bool {
 			if _, old := slices.BinarySearchFunc(w.msgs, m, compareItems); old {
 				continue
 			}
-			if !o.world.idle(c, Event{Action: receive + m.value.Type.String(), Message: c.text(m)}) {
+			if !o.world.isIdle(c, Event{Action: receive + m.value.Type.String(), Message: c.text(m)}) {
 				return false
 			}
 		}
@@ -97,7 +96,7 @@ func callWaits(_ *cluster, s *model.State) string {
 
 func nodeBehind(c *cluster, s *model.State) string {
 	last := 0
-	for slot := range decided(s) {
+	for slot := range decidedSlots(s) {
 		last = max(last, slot)
 	}
 	for _, cell := range s.Cells {
@@ -114,7 +113,7 @@ func nodeBehind(c *cluster, s *model.State) string {
 }
 
 func slotUndecided(_ *cluster, s *model.State) string {
-	decided := decided(s)
+	decided := decidedSlots(s)
 	for _, cell := range s.Cells {
 		for _, m := range cell.Inbox {
 			if m.Type == model.Propose && !decided[m.Slot] {
@@ -125,8 +124,8 @@ func slotUndecided(_ *cluster, s *model.State) string {
 	return ""
 }
 
-// decided returns the slots of which a node or a message says what they decided.
-func decided(s *model.State) map[int]bool {
+// decidedSlots returns the slots whose decision is known to a node or in a message.
+func decidedSlots(s *model.State) map[int]bool {
 	slots := map[int]bool{}
 	for _, cell := range s.Cells {
 		for _, e := range cell.Node.Replica.Decisions {

@@ -11,23 +11,23 @@ import (
 	"multipaxos/checker/model"
 )
 
-// cluster holds the data that all states of a behaviour share.
+// cluster holds the data that all states of a behavior share.
 type cluster struct {
 	*Model
 	config *model.Config
 	code   *conform.Nodes
-	texts  map[string]string // TLC's of each message, by key
-	nodes  map[place]*item[model.Node]
-	sent   map[string]*item[model.Message] // by text
+	texts  map[string]string // TLC's text of each message, by key
+	nodes  map[nodeKey]*item[model.Node]
+	sent   map[string]*item[model.Message] // the parsed messages, by text
 }
 
-// place is a node, counted from 0, and the texts of its variables.
-type place struct {
+// A nodeKey is a node's index and the texts of its variables.
+type nodeKey struct {
 	n     int
 	texts nodeTexts
 }
 
-// item is a part of a state, with the key that tells it from others.
+// An item is a part of a state, with its canonical encoding as the key.
 type item[T any] struct {
 	key   string
 	value *T
@@ -39,8 +39,8 @@ func sameItems[T any](a, b []*item[T]) bool {
 	return slices.EqualFunc(a, b, func(a, b *item[T]) bool { return a.key == b.key })
 }
 
-// with returns a sorted list with one more item.
-func with[T any](list []*item[T], x *item[T]) []*item[T] {
+// insertSorted returns a sorted list with one more item.
+func insertSorted[T any](list []*item[T], x *item[T]) []*item[T] {
 	at, found := slices.BinarySearchFunc(list, x, compareItems[T])
 	if found {
 		return list
@@ -48,25 +48,25 @@ func with[T any](list []*item[T], x *item[T]) []*item[T] {
 	return slices.Insert(slices.Clone(list), at, x)
 }
 
-// text names a message in events: as TLC does, or as it never did.
+// text returns TLC's text of a message, or its key if TLC never showed it.
 func (c *cluster) text(m *item[model.Message]) string { return cmp.Or(c.texts[m.key], m.key) }
 
-// world is a state of the specification.
+// A world is a global state, in the specification's terms.
 type world struct {
 	nodes   []*item[model.Node]
-	msgs    []*item[model.Message] // by key
-	answers []*item[model.Answer]  // by key
+	msgs    []*item[model.Message] // sorted by key
+	answers []*item[model.Answer]  // sorted by key
 	crashes int
 
-	locals []uint32 // the role code's nodes, unless the state is TLC's
+	locals []uint32 // the local states of the role code; nil in a state from TLC
 }
 
-func (w *world) is(s *world) bool {
+func (w *world) equal(s *world) bool {
 	return w.crashes == s.crashes && sameItems(w.nodes, s.nodes) && sameItems(w.msgs, s.msgs) &&
 		sameItems(w.answers, s.answers)
 }
 
-// state returns the state as package model has it.
+// state converts w to a model.State.
 func (w *world) state() *model.State {
 	s := &model.State{Crashes: w.crashes}
 	for _, x := range w.nodes {
@@ -83,18 +83,18 @@ func (w *world) state() *model.State {
 }
 
 func newCluster(m *Model) *cluster {
-	return &cluster{Model: m, config: m.config(), texts: map[string]string{}, nodes: map[place]*item[model.Node]{},
+	return &cluster{Model: m, config: m.config(), texts: map[string]string{}, nodes: map[nodeKey]*item[model.Node]{},
 		sent: map[string]*item[model.Message]{}}
 }
 
-// newWorld starts the nodes of a model on formatted disks. Messages of the first state were sent
-// before, except Joins: the code must send these.
+// newWorld starts the nodes of a model on empty disks. The messages of the initial state count as
+// already sent, except for Joins, which the code must send.
 func newWorld(c *cluster, first *world) (*world, error) {
 	joining, admitted := c.Joining, c.Voters == nil
 	if c.Founder != 0 && admitted {
 		joining, admitted = c.Nodes, false
 	}
-	c.code = conform.NewNodes(explore.Nodes(c.config, converted[model.Address](joining), admitted), c.config)
+	c.code = conform.NewNodes(explore.Nodes(c.config, convertAll[model.Address](joining), admitted), c.config)
 	c.code.Volatile = c.Volatile
 	w := &world{nodes: make([]*item[model.Node], len(c.Nodes)), locals: make([]uint32, len(c.Nodes))}
 	for _, m := range first.msgs {
@@ -103,33 +103,33 @@ func newWorld(c *cluster, first *world) (*world, error) {
 		case model.Propose, model.Prepare, model.Decision:
 			w.msgs = append(w.msgs, m)
 		default:
-			return nil, fmt.Errorf("first state: want Propose, Prepare or Decision in msgs, found %s", c.text(m))
+			return nil, fmt.Errorf("initial state has an unsupported message: %s", c.text(m))
 		}
 	}
 	for n := range c.Nodes {
 		t := c.code.Start(n)
-		if err := w.become(c, n, &t); err != nil {
+		if err := w.applyStep(c, n, &t); err != nil {
 			return nil, err
 		}
 	}
 	return w, nil
 }
 
-// become brings node n to its state after a step.
-func (w *world) become(c *cluster, n int, t *conform.Step) error {
+// applyStep applies a step of node n.
+func (w *world) applyStep(c *cluster, n int, t *conform.Step) error {
 	x, err := c.code.After(n, t)
 	if err != nil {
 		return err
 	}
 	for _, m := range x.Out {
-		w.msgs = with(w.msgs, &item[model.Message]{m.Key(), &m})
+		w.msgs = insertSorted(w.msgs, &item[model.Message]{m.Key(), &m})
 	}
 	for _, a := range x.Answers {
-		w.answers = with(w.answers, &item[model.Answer]{a.Key(), &a})
+		w.answers = insertSorted(w.answers, &item[model.Answer]{a.Key(), &a})
 	}
 	x.Out, x.Answers = nil, nil
-	if c.forgets {
-		forget(&x)
+	if c.predatesStoredDecisions {
+		dropStoredDecisions(&x)
 	}
 	w.locals[n], w.nodes[n] = t.Local, &item[model.Node]{x.Key(), &x}
 	return nil
@@ -142,22 +142,22 @@ type outcome struct {
 	err   error
 }
 
-// outcomes tries all ways to take the step that want describes, perhaps in part.
+// outcomes returns the result of every event that matches want.
 func (w *world) outcomes(c *cluster, want Event) (list []outcome) {
 	kind, receives := strings.CutPrefix(want.Action, receive)
 	for at, m := range w.msgs {
 		switch e := (Event{Action: want.Action, Message: c.text(m)}); {
-		case want.Action == lose && e.fits(want):
+		case want.Action == lose && e.matches(want):
 			next := *w
 			next.msgs = slices.Delete(slices.Clone(w.msgs), at, at+1)
 			list = append(list, outcome{e, &next, nil})
 		case receives && m.value.Type.String() == kind:
 			n := m.value.To - 1
-			if e.Node = uint64(n + 1); !e.fits(want) {
+			if e.Node = uint64(n + 1); !e.matches(want) {
 				continue
 			}
 			if t, ok := c.code.Deliver(n, w.locals[n], m.value); ok {
-				list = append(list, w.after(c, e, &t))
+				list = append(list, w.outcomeOf(c, e, &t))
 			}
 		}
 	}
@@ -167,26 +167,26 @@ func (w *world) outcomes(c *cluster, want Event) (list []outcome) {
 		}
 		for _, t := range c.code.Choices(n, w.locals[n]) {
 			action, detail, _ := strings.Cut(t.Action, " ")
-			if e := eventOf(action, n, detail); e.fits(want) {
-				list = append(list, w.after(c, e, &t))
+			if e := eventOf(action, n, detail); e.matches(want) {
+				list = append(list, w.outcomeOf(c, e, &t))
 			}
 		}
 	}
 	return list
 }
 
-// after returns the outcome of a step of the code.
-func (w *world) after(c *cluster, e Event, t *conform.Step) outcome {
+// outcomeOf returns the outcome of a step of the code.
+func (w *world) outcomeOf(c *cluster, e Event, t *conform.Step) outcome {
 	next := *w
 	next.nodes, next.locals = slices.Clone(w.nodes), slices.Clone(w.locals)
 	if model.Crashes(e.Action) {
 		next.crashes++
 	}
-	err := next.become(c, int(e.Node)-1, t)
+	err := next.applyStep(c, int(e.Node)-1, t)
 	return outcome{e, &next, err}
 }
 
-// eventOf reads what package explore says of a step.
+// eventOf parses a step's description from package explore.
 func eventOf(action string, n int, detail string) Event {
 	e := Event{Action: action, Node: uint64(n + 1)}
 	for format, fields := range map[string][]any{"c%d#%d": {&e.Client, &e.Seq}, "%d": {&e.Seq},

@@ -61,7 +61,7 @@ func TestMutantsLeaveTheModel(t *testing.T) {
 				}
 			}},
 		{"a Commander counts a vote that was never cast", "pair",
-			"ReceivePromise at N1: no N1 is ever so with the messages that it has sent", func(c *paxos.Constructors) {
+			"ReceivePromise at N1: the explorer never reaches this state of N1", func(c *paxos.Constructors) {
 				c.Commander = func(n *paxos.Node, b paxos.Ballot, s paxos.Slot, q paxos.Proposal) paxos.Role {
 					m := paxos.NewCommander(n, b, s, q)
 					m.Accepted = m.Accepted.With(2)

@@ -1,5 +1,5 @@
 // Package core checks that a run of the implementation is a behavior of the transition system that
-// z3 proves safe.
+// z3 proves safe. It is an implementation detail.
 //
 // A [Checker] maps each event of a trace to a sequence of actions of spec/proof/MultiPaxos.proof,
 // and evaluates their guards and updates from the text of that file. Every Prepare, Promise,
@@ -22,7 +22,8 @@ import (
 	text "multipaxos/spec/proof"
 )
 
-// lastSharedBallots is the last trace version in which the disks of a member may use the same ballot.
+// lastSharedBallots is the last trace version in which the disks of a member may use the same
+// ballot.
 const lastSharedBallots = 6
 
 var embedded = sync.OnceValue(func() *program {
@@ -67,14 +68,14 @@ type Checker struct {
 	ballots         []ballot
 	sorted          []int32 // the ballots in ascending order
 	values          index[paxos.Proposal]
-	commands        []command // by Value
+	commands        []command // indexed by Value
 	clients         index[paxos.ClientID]
 	seqs            index[uint64]
-	promises        index[uint64] // by message ID
+	promises        index[uint64] // indexed by message ID
 	reads           index[read]
 	states          []state
 	sessions        paxos.Sessions    // those of the last state
-	sessionChanges  [][]sessionChange // by Client
+	sessionChanges  [][]sessionChange // indexed by Client
 
 	firstDisks     [paxos.MaxAddress + 1]paxos.DiskID
 	members        [paxos.MaxAddress + 1]member

@@ -90,7 +90,8 @@ func TestAcceptsEarlierTraceVersions(t *testing.T) {
 	}
 }
 
-// editSent returns an edit of the first message of type M in an event. f reports whether it applies.
+// editSent returns an edit of the first message of type M in an event. f reports whether it
+// applies.
 func editSent[M paxos.Message](f func(*M) bool) func(*trace.Event) bool {
 	return func(e *trace.Event) bool {
 		for i, sent := range e.Sent {

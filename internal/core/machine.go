@@ -11,9 +11,9 @@ import (
 // action must leave 0 in place for elements that have not occurred yet.
 type machine struct {
 	*program
-	tables    []table            // by symbol
-	functions []func(args) int32 // by symbol; nil if the symbol is stored in its table
-	sizes     []func() int32     // by index in program.domains
+	tables    []table            // indexed by symbol
+	functions []func(args) int32 // indexed by symbol; nil if the symbol is stored in its table
+	sizes     []func() int32     // indexed like program.domains
 	vars      []int32
 	memos     []map[args]int32
 	pending   []assignment
@@ -88,7 +88,7 @@ type program struct {
 	domains []string // the sorts over which an action may quantify
 
 	symbols  map[string]int // the indexes of constants and variables
-	arities  []int          // by symbol
+	arities  []int          // indexed by symbol
 	defines  map[string]func(*machine, args) int32
 	actions  map[string]*action
 	numVars  int

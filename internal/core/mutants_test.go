@@ -14,7 +14,7 @@ import (
 	"multipaxos/internal/mutant"
 )
 
-var seeds = flag.Uint64("seeds", 20, "seeds that TestSoak runs")
+var seeds = flag.Uint64("seeds", 20, "number of seeds that TestSoak runs")
 
 // TestSoak validates the first runs of a soak. It fails with the first verdict.
 func TestSoak(t *testing.T) {

@@ -1,9 +1,9 @@
-// Package corrupt makes wrong traces from right ones: does a trace validator notice?
+// Package corrupt corrupts valid traces, to test trace validators. It is an implementation detail.
 //
-// A corruption changes a trace at one random place, and names the event that a judge must refuse.
-// Some changes leave a possible run: two independent events change places, or a timer without an
-// effect fires again. These cases are Equivalent, and a judge must accept them. The package decides
-// that from the trace alone, without a model.
+// A corruption changes a trace at one random place, and names the event that a validator must
+// reject. Some changes leave a possible run: two independent events are swapped, or a timer without
+// an effect fires again. Such cases are Equivalent, and a validator must accept them. The package
+// decides that from the trace alone, without a model.
 package corrupt
 
 import (
@@ -18,15 +18,15 @@ import (
 
 // Case is a corrupted trace.
 type Case struct {
-	Name       string // of the corruption
-	What       string // was done, in words
+	Name       string // the name of the corruption
+	What       string // a description of the change
 	Header     trace.Header
-	Events     []trace.Event // they share memory with those of the trace
-	At, By     uint64        // the first wrong event, and the last at which a judge must reject
-	Equivalent string        // why the trace still tells of a possible run; empty when it does not
+	Events     []trace.Event // may share memory with the original events
+	At, By     uint64        // the first wrong event, and the last at which a validator may reject the trace
+	Equivalent string        // why the trace is still a possible run, or empty
 }
 
-// Why a changed trace tells of a possible run. After the first two it is the same run.
+// The reasons why a changed trace is still a possible run. For the first two it is the same run.
 const (
 	Independent = "the events are at different nodes, and neither caused the other"
 	Nothing     = "nothing happened in the event"
@@ -66,23 +66,23 @@ var errNoPlace = errors.New("no place")
 
 // All lists the corruptions.
 var All = append([]Corruption{
-	{"ballot of a message sent", sent(withBallot)},
-	{"slot of a message sent", sent(withSlot)},
-	{"value of a message sent", sent(withProposal)},
+	{"ballot of a message sent", alterSent(withBallot)},
+	{"slot of a message sent", alterSent(withSlot)},
+	{"value of a message sent", alterSent(withProposal)},
 	{"receiver of a message sent", (*Trace).otherReceiver},
 	{"message not sent", (*Trace).dropSent},
 	{"message added", (*Trace).addSent},
 	{"message sent twice", (*Trace).doubleSent},
 	{"more left than was sent", (*Trace).moreLeft},
 	{"sender of a message delivered", (*Trace).otherSender},
-	{"ballot of a message delivered", delivered(withBallot)},
-	{"slot of a message delivered", delivered(withSlot)},
-	{"value of a message delivered", delivered(withProposal)},
+	{"ballot of a message delivered", alterDelivered(withBallot)},
+	{"slot of a message delivered", alterDelivered(withSlot)},
+	{"value of a message delivered", alterDelivered(withProposal)},
 	{"action of a message delivered", (*Trace).otherAction},
 	{"delivery at another node", (*Trace).otherNode},
 	{"events swapped", (*Trace).swap},
 	{"event dropped", (*Trace).drop},
-	{"event doubled", (*Trace).double},
+	{"event doubled", (*Trace).duplicate},
 	{"write missing", (*Trace).dropWrite},
 	{"write changed", (*Trace).changeWrite},
 	{"slot of an answer", (*Trace).changeAnswer},
@@ -91,17 +91,17 @@ var All = append([]Corruption{
 	{"restart that forgot a vote", restart(forgetVote)},
 	{"restart that forgot a ballot", restart(forgetBallot)},
 	{"restart that forgot its checkpoint", restart(forgetCheckpoint)},
-	{"restart with a strange machine", restart(strangeMachine)},
-	{"delivery before the send", (*Trace).early},
+	{"restart with a strange machine", restart(corruptSnapshot)},
+	{"delivery before the send", (*Trace).deliverEarly},
 	{"field of state", changeState(fields)},
 	{"entry of a table", changeState(tables)},
 	{"role that stopped", (*Trace).stopRole},
-	{"cause for a role that is not there", (*Trace).strangeCause},
-	{"loss of what is not in flight", (*Trace).strangeLoss},
+	{"cause for a role that is not there", (*Trace).causeWithoutRole},
+	{"loss of what is not in flight", (*Trace).loseUnsent},
 	{"message that did not leave", (*Trace).lessLeft},
 	{"in flight at the end", (*Trace).changeEnd},
-	{"disk of a message sent", sent(withDisk)},
-	{"disk of a message delivered", delivered(withDisk)},
+	{"disk of a message sent", alterSent(withDisk)},
+	{"disk of a message delivered", alterDelivered(withDisk)},
 	{"founders in the header", (*Trace).otherFounders},
 }, slices.Concat(Changes, Reads)...)
 
@@ -117,9 +117,9 @@ var Changes = []Corruption{
 // Reads are corruptions of traces with reads.
 var Reads = []Corruption{
 	{"read with an old number", (*Trace).oldRead},
-	{"read while the node reads", (*Trace).strangeRead},
-	{"number of a message sent", sent(withNumber)},
-	{"number of a message delivered", delivered(withNumber)},
+	{"read while the node reads", (*Trace).overlappingRead},
+	{"number of a message sent", alterSent(withNumber)},
+	{"number of a message delivered", alterDelivered(withNumber)},
 	{"answers to a read under way", (*Trace).changeTold},
 }
 
@@ -145,13 +145,13 @@ func (t *Trace) find(ok func(i int) bool) int {
 	return places[t.Random.IntN(len(places))]
 }
 
-// at returns the case that event i is wrong.
-func (t *Trace) at(i int, what string) *Case {
+// wrongAt returns a Case in which event i is the wrong one.
+func (t *Trace) wrongAt(i int, what string) *Case {
 	return &Case{What: what, Events: t.Events, At: t.Events[i].Seq}
 }
 
-// number renumbers the events, and makes their times rise.
-func (t *Trace) number() {
+// renumberEvents renumbers the events, and makes their times monotonic.
+func (t *Trace) renumberEvents() {
 	for i := range t.Events {
 		t.Events[i].Seq = uint64(i + 1)
 		if i > 0 {
@@ -160,13 +160,13 @@ func (t *Trace) number() {
 	}
 }
 
-// names reports whether the event decides the fate of a message.
-func names(e *trace.Event, id uint64) bool {
+// concernsMessage reports whether the event delivers, loses or duplicates a message.
+func concernsMessage(e *trace.Event, id uint64) bool {
 	return e.ID == id && id != 0 || e.Message != nil && e.Message.ID == id
 }
 
-// other returns another address of the header than a. If there is none, it ends the corruption.
-func (t *Trace) other(a paxos.Address) paxos.Address {
+// otherNodeID returns a random node other than a. If there is none, it ends the corruption.
+func (t *Trace) otherNodeID(a paxos.Address) paxos.Address {
 	list := slices.DeleteFunc(slices.Clone(t.Header.Nodes), func(b paxos.Address) bool { return b == a })
 	if len(list) == 0 {
 		panic(errNoPlace)

@@ -8,8 +8,8 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// state returns the state of node a before event i, and whether the node can act then.
-func (t *Trace) state(a paxos.Address, i int) (s trace.State, free bool) {
+// stateBefore returns the state of node a before event i, and whether the node can act then.
+func (t *Trace) stateBefore(a paxos.Address, i int) (s trace.State, free bool) {
 	for i--; i >= 0; i-- {
 		e := &t.Events[i]
 		if e.Node == a && (e.IsStep() || e.Action == trace.Crash) {
@@ -19,10 +19,10 @@ func (t *Trace) state(a paxos.Address, i int) (s trace.State, free bool) {
 	return s, false
 }
 
-// idle reports whether the event is a timer, or a command of an operator, without any effect.
-func (t *Trace) idle(i int) bool {
+// isIdle reports whether the event is a timer, or a command of an operator, without any effect.
+func (t *Trace) isIdle(i int) bool {
 	e := &t.Events[i]
-	before, _ := t.state(e.Node, i)
+	before, _ := t.stateBefore(e.Node, i)
 	return (e.Timer != nil || e.Member != 0) && len(e.Sent)+len(e.Writes)+len(e.Answers) == 0 &&
 		trace.Equal(before, e.State)
 }
@@ -41,8 +41,8 @@ func (t *Trace) swap() *Case {
 func (t *Trace) swapAt(i int) *Case {
 	a, b := &t.Events[i], &t.Events[i+1]
 	what := fmt.Sprintf("events %d, %s, and %d, %s, change places", a.Seq, a.Action, b.Seq, b.Action)
-	causes := slices.ContainsFunc(a.Sent, func(m trace.Message) bool { return names(b, m.ID) })
-	ids := len(a.Sent) > 0 && len(b.Sent) > 0 // ids rise
+	causes := slices.ContainsFunc(a.Sent, func(m trace.Message) bool { return concernsMessage(b, m.ID) })
+	ids := len(a.Sent) > 0 && len(b.Sent) > 0 // message IDs must increase
 	switch {
 	case causes:
 	case ids && a.Node != b.Node:
@@ -57,24 +57,24 @@ func (t *Trace) swapAt(i int) *Case {
 	return t.swapped(i, &Case{What: what, At: a.Seq})
 }
 
-// sameMessage reports whether two events decide the fate of the same message.
+// sameMessage reports whether two events concern the same message.
 func sameMessage(a, b *trace.Event) bool {
-	return a.ID != 0 && names(b, a.ID) || a.Message != nil && names(b, a.Message.ID)
+	return a.ID != 0 && concernsMessage(b, a.ID) || a.Message != nil && concernsMessage(b, a.Message.ID)
 }
 
 func (t *Trace) swapped(i int, made *Case) *Case {
 	t.Events[i], t.Events[i+1] = t.Events[i+1], t.Events[i]
 	t.Events[i].Time, t.Events[i+1].Time = t.Events[i+1].Time, t.Events[i].Time
-	t.number()
+	t.renumberEvents()
 	made.Events = t.Events
 	return made
 }
 
-// disjoint reports whether events i and i+1 of one node change different fields. Then they cannot
-// change places.
+// disjoint reports whether events i and i+1 of one node change different fields, in which case
+// swapping them is detectable.
 func (t *Trace) disjoint(i int) bool {
 	a, b := &t.Events[i], &t.Events[i+1]
-	before, up := t.state(a.Node, i)
+	before, up := t.stateBefore(a.Node, i)
 	if !up || !a.IsStep() || !b.IsStep() || a.Durable != nil || a.Left < len(a.Sent) {
 		return false
 	}
@@ -85,8 +85,8 @@ func (t *Trace) disjoint(i int) bool {
 	return len(first) > 0 && len(second) > 0 && !slices.ContainsFunc(first, both)
 }
 
-// drop removes an event. The next step of the node shows that, or its restart, the receiver of a
-// message, or the End.
+// drop removes an event. That shows at the node's next step or restart, at the receiver of a
+// message, or at the End.
 func (t *Trace) drop() *Case {
 	i := t.pick(func(i int) bool {
 		e := &t.Events[i]
@@ -94,45 +94,45 @@ func (t *Trace) drop() *Case {
 	})
 	dropped := t.Events[i]
 	made := &Case{What: fmt.Sprintf("event %d, %s, left out", dropped.Seq, dropped.Action)}
-	if j := t.noticed(i); j > 0 {
-		made.At = uint64(j) // it moves up by one place
+	if j := t.firstDependent(i); j > 0 {
+		made.At = uint64(j) // its number decreases by one
 		if dropped.Message != nil {
 			made.By = uint64(len(t.Events) - 1)
 		}
-	} else if dropped.Action == trace.Fault || t.idle(i) {
+	} else if dropped.Action == trace.Fault || t.isIdle(i) {
 		made.Equivalent = Nothing
 	} else {
 		made.Equivalent = Forgotten
 	}
 	t.Events = slices.Delete(t.Events, i, i+1)
-	t.number()
+	t.renumberEvents()
 	made.Events = t.Events
 	return made
 }
 
-// silent reports whether event i leaves the node's state unchanged.
-func (t *Trace) silent(i int) bool {
-	before, _ := t.state(t.Events[i].Node, i)
+// keepsState reports whether event i leaves the node's state unchanged.
+func (t *Trace) keepsState(i int) bool {
+	before, _ := t.stateBefore(t.Events[i].Node, i)
 	return trace.Equal(before, t.Events[i].State)
 }
 
-// noticed returns the index of the first event that is impossible without event i, or -1.
-func (t *Trace) noticed(i int) int {
+// firstDependent returns the index of the first event that is impossible without event i, or -1.
+func (t *Trace) firstDependent(i int) int {
 	e := &t.Events[i]
-	if e.Action == trace.Fault || t.idle(i) {
+	if e.Action == trace.Fault || t.isIdle(i) {
 		return -1
 	}
-	changed, written := e.IsStep() && !t.silent(i), len(e.Writes) > 0
+	changed, written := e.IsStep() && !t.keepsState(i), len(e.Writes) > 0
 	for j := i + 1; j < len(t.Events); j++ {
 		next := &t.Events[j]
 		for _, m := range e.Sent {
-			if names(next, m.ID) {
+			if concernsMessage(next, m.ID) {
 				return j
 			}
 		}
 		switch {
 		case next.Action == trace.End && e.Message == nil && e.Left == 0 && e.ID == 0:
-			return -1 // what was lost in a crash
+			return -1 // a crash has erased its effects
 		case next.Action == trace.End || e.Action == trace.Duplicate && t.overdrawn(e.ID, i, j):
 			return j
 		}
@@ -156,8 +156,8 @@ func (t *Trace) noticed(i int) int {
 	return len(t.Events) - 1
 }
 
-// overdrawn reports whether a message has more fates than copies up to event j, if event i had not
-// made a copy.
+// overdrawn reports whether, without the duplication in event i, more copies of a message are
+// consumed up to event j than exist.
 func (t *Trace) overdrawn(id uint64, i, j int) bool {
 	copies := 0
 	for k := range t.Events[:j+1] {
@@ -167,16 +167,16 @@ func (t *Trace) overdrawn(id uint64, i, j int) bool {
 			copies++
 		case e.Action == trace.Duplicate && e.ID == id && k != i:
 			copies++
-		case e.Action != trace.Duplicate && names(e, id):
+		case e.Action != trace.Duplicate && concernsMessage(e, id):
 			copies--
 		}
 	}
 	return copies < 0
 }
 
-// double repeats an event.
-func (t *Trace) double() *Case {
-	doubled := map[uint64]bool{} // messages
+// duplicate repeats an event.
+func (t *Trace) duplicate() *Case {
+	doubled := map[uint64]bool{} // the IDs of duplicated messages
 	for i := range t.Events {
 		if e := &t.Events[i]; e.Action == trace.Duplicate {
 			doubled[e.ID] = true
@@ -184,22 +184,22 @@ func (t *Trace) double() *Case {
 	}
 	i := t.pick(func(i int) bool {
 		e := &t.Events[i]
-		return i < len(t.Events)-1 && (e.Timer == nil || len(e.Sent) > 0 || t.idle(i)) && e.Action != trace.Wipe &&
+		return i < len(t.Events)-1 && (e.Timer == nil || len(e.Sent) > 0 || t.isIdle(i)) && e.Action != trace.Wipe &&
 			(e.Command == nil || len(e.Sent) > 0) && (e.Message == nil || !doubled[e.Message.ID]) && !doubled[e.ID]
 	})
 	e := t.Events[i]
 	made := &Case{What: fmt.Sprintf("event %d, %s, twice", e.Seq, e.Action), At: e.Seq + 1}
-	if e.Action == trace.Fault || t.idle(i) {
+	if e.Action == trace.Fault || t.isIdle(i) {
 		made.At, made.Equivalent = 0, Nothing
 	}
 	t.Events = slices.Insert(t.Events, i, e)
-	t.number()
+	t.renumberEvents()
 	made.Events = t.Events
 	return made
 }
 
-// early delivers a message right before it is sent.
-func (t *Trace) early() *Case {
+// deliverEarly delivers a message right before it is sent.
+func (t *Trace) deliverEarly() *Case {
 	i := t.pick(func(i int) bool { return t.Events[i].Message != nil })
 	e := t.Events[i]
 	from := slices.IndexFunc(t.Events, func(s trace.Event) bool {
@@ -207,13 +207,13 @@ func (t *Trace) early() *Case {
 	})
 	e.Time = t.Events[from].Time
 	t.Events = slices.Insert(slices.Delete(t.Events, i, i+1), from, e)
-	t.number()
-	return t.at(from, fmt.Sprintf("%v delivered before it was sent", e.Message.Envelope))
+	t.renumberEvents()
+	return t.wrongAt(from, fmt.Sprintf("%v delivered before it was sent", e.Message.Envelope))
 }
 
-// strangeCause fires a timer of a role that the node does not play, or removes a member at a node
+// causeWithoutRole fires a timer of a role that is not running, or removes a member at a node
 // without a Replica.
-func (t *Trace) strangeCause() *Case {
+func (t *Trace) causeWithoutRole() *Case {
 	causes := []struct {
 		action string
 		kind   paxos.TimerKind
@@ -232,7 +232,7 @@ func (t *Trace) strangeCause() *Case {
 	for range 200 {
 		i := t.Random.IntN(len(t.Events))
 		a := t.Header.Nodes[t.Random.IntN(len(t.Header.Nodes))]
-		s, free := t.state(a, i)
+		s, free := t.stateBefore(a, i)
 		if !free || cause.plays(s) {
 			continue
 		}
@@ -245,8 +245,8 @@ func (t *Trace) strangeCause() *Case {
 			e.Timer, e.Member = nil, a
 		}
 		t.Events = slices.Insert(t.Events, i, e)
-		t.number()
-		return t.at(i, fmt.Sprintf("%v: %s", a, cause.action))
+		t.renumberEvents()
+		return t.wrongAt(i, fmt.Sprintf("%v: %s", a, cause.action))
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// The corruptions below are about members that change.
+// The corruptions in this file concern membership changes.
 
 // earlyChange changes the voters one slot early.
 func (t *Trace) earlyChange() *Case {
@@ -24,7 +24,7 @@ func (t *Trace) earlyChange() *Case {
 	v := &r.Voters[slices.IndexFunc(r.Voters, later)]
 	v.From--
 	e.State.Replica = &r
-	return t.at(i, fmt.Sprintf("disk %d of %v votes from slot %d on", v.Disk, v.Address, v.From))
+	return t.wrongAt(i, fmt.Sprintf("disk %d of %v votes from slot %d on", v.Disk, v.Address, v.From))
 }
 
 // leadOn keeps a leader active after a change of the voters.
@@ -35,11 +35,11 @@ func (t *Trace) leadOn() *Case {
 		if e.Action != "ReceiveDecision" || e.State.Leader == nil || e.State.Leader.Active {
 			return false
 		}
-		before, _ := t.state(e.Node, i)
+		before, _ := t.stateBefore(e.Node, i)
 		return before.Leader != nil && before.Leader.Active
 	})
 	e := &t.Events[i]
-	led, _ = t.state(e.Node, i)
+	led, _ = t.stateBefore(e.Node, i)
 	slot := e.Message.Message.(paxos.Decision).Slot
 	l := *e.State.Leader
 	l.BallotNum, l.Active = led.Leader.BallotNum, true
@@ -54,14 +54,14 @@ func (t *Trace) leadOn() *Case {
 		return prepare
 	})
 	e.Left = min(e.Left, len(e.Sent))
-	return t.at(i, fmt.Sprintf("%v leads on with %v", e.Node, l.BallotNum))
+	return t.wrongAt(i, fmt.Sprintf("%v leads on with %v", e.Node, l.BallotNum))
 }
 
 // decideWithOldMembers has a leader decide a slot with a majority of the members before the last
 // change.
 func (t *Trace) decideWithOldMembers() *Case {
 	i := t.pick(func(i int) bool {
-		c, voters := t.counted(i)
+		c, voters := t.waitingCommander(i)
 		return c != nil && slices.ContainsFunc(voters, func(v paxos.Voter) bool {
 			if v.From == 0 || v.From > c.Slot {
 				return false
@@ -71,7 +71,7 @@ func (t *Trace) decideWithOldMembers() *Case {
 		})
 	})
 	e := &t.Events[i]
-	c, voters := t.counted(i)
+	c, voters := t.waitingCommander(i)
 	e.State.Commanders = e.State.Commanders.Clone()
 	e.State.Commanders.Take(c.Slot)
 	id := t.lastID(i)
@@ -82,12 +82,13 @@ func (t *Trace) decideWithOldMembers() *Case {
 		e.Sent = append(slices.Clip(e.Sent), trace.Message{ID: id, Envelope: decision})
 	}
 	e.Left = len(e.Sent)
-	return t.at(i, fmt.Sprintf("%v decides slot %d, which %v accepted, of %v", e.Node, c.Slot, c.Accepted,
+	return t.wrongAt(i, fmt.Sprintf("%v decides slot %d, which %v accepted, of %v", e.Node, c.Slot, c.Accepted,
 		voters.Members(c.Slot)))
 }
 
-// counted returns the Commander that counted a vote in event i and still waits, and the voters.
-func (t *Trace) counted(i int) (*paxos.Commander, paxos.Voters) {
+// waitingCommander returns the Commander that counted a vote in event i and still waits, and the
+// voters.
+func (t *Trace) waitingCommander(i int) (*paxos.Commander, paxos.Voters) {
 	e := &t.Events[i]
 	if e.Action != "ReceiveAccepted" || e.State.Replica == nil {
 		return nil, nil
@@ -96,15 +97,16 @@ func (t *Trace) counted(i int) (*paxos.Commander, paxos.Voters) {
 	return c, e.State.Replica.Voters
 }
 
-// otherMember removes another member than the node proposes to remove.
+// otherMember changes the member that a Remove names.
 func (t *Trace) otherMember() *Case {
 	i := t.pick(func(i int) bool { return t.Events[i].Member != 0 && len(t.Events[i].Sent) > 0 })
 	e := &t.Events[i]
-	e.Member = t.other(e.Member)
-	return t.at(i, fmt.Sprintf("%v is to leave", e.Member))
+	e.Member = t.otherNodeID(e.Member)
+	return t.wrongAt(i, fmt.Sprintf("%v is to leave", e.Member))
 }
 
-// otherFounders changes the founders. The first state with a Replica shows that at the latest.
+// otherFounders changes the initial members. The first state with a Replica shows that at the
+// latest.
 func (t *Trace) otherFounders() *Case {
 	founders := slices.Clone(t.Header.Founding())
 	last := len(founders) - 1
@@ -115,7 +117,7 @@ func (t *Trace) otherFounders() *Case {
 		}
 	}
 	founders = slices.Delete(founders, last, last+1)
-	named := t.first(func(s *trace.State) bool { return s.Replica != nil })
+	named := t.firstStepWith(func(s *trace.State) bool { return s.Replica != nil })
 	if len(founders) == 0 || named == 0 {
 		return nil
 	}
@@ -127,7 +129,7 @@ func (t *Trace) otherFounders() *Case {
 // otherAlpha delays changes of the members by a slot. The first state with such a change shows that
 // at the latest.
 func (t *Trace) otherAlpha() *Case {
-	changed := t.first(func(s *trace.State) bool {
+	changed := t.firstStepWith(func(s *trace.State) bool {
 		return s.Replica != nil && slices.ContainsFunc(s.Replica.Voters, func(v paxos.Voter) bool { return v.From > 0 })
 	})
 	if changed == 0 {
@@ -137,8 +139,8 @@ func (t *Trace) otherAlpha() *Case {
 	return &Case{What: fmt.Sprintf("alpha %d", t.Header.Alpha), Events: t.Events, At: 1, By: changed}
 }
 
-// first returns the number of the first event with such a state, or 0.
-func (t *Trace) first(is func(s *trace.State) bool) uint64 {
+// firstStepWith returns the sequence number of the first step whose state satisfies is, or 0.
+func (t *Trace) firstStepWith(is func(s *trace.State) bool) uint64 {
 	for i := range t.Events {
 		if t.Events[i].IsStep() && is(&t.Events[i].State) {
 			return t.Events[i].Seq

@@ -26,7 +26,7 @@ func withSlot(m paxos.Message) paxos.Message {
 	return with(m, func(s paxos.Slot) paxos.Slot { return s + 1 })
 }
 
-func withProposal(m paxos.Message) paxos.Message { return with(m, another) }
+func withProposal(m paxos.Message) paxos.Message { return with(m, otherProposal) }
 
 func withDisk(m paxos.Message) paxos.Message {
 	return with(m, func(d paxos.DiskID) paxos.DiskID { return d + 1 })
@@ -43,8 +43,9 @@ func with[T any](m paxos.Message, change func(T) T) paxos.Message {
 	return nil
 }
 
-// another returns another command: the next one of the session, or one instead of a no-op.
-func another(p paxos.Proposal) paxos.Proposal {
+// otherProposal returns a different proposal: the client's next command, or a command in place of a
+// no-op.
+func otherProposal(p paxos.Proposal) paxos.Proposal {
 	if p.ClientID == 0 {
 		return paxos.Proposal{Caller: max(p.Caller, 1), ClientID: 1, Seq: 1, Input: p.Input}
 	}
@@ -58,8 +59,8 @@ func (t *Trace) replaceSent(i, j int, m trace.Message) {
 	t.Events[i].Sent[j] = m
 }
 
-// sent changes a message where it is sent, and not where it is delivered.
-func sent(change func(paxos.Message) paxos.Message) func(*Trace) *Case {
+// alterSent changes a message where it is sent, and not where it is delivered.
+func alterSent(change func(paxos.Message) paxos.Message) func(*Trace) *Case {
 	return func(t *Trace) *Case {
 		changes := func(m trace.Message) bool { return change(m.Message) != nil }
 		i := t.pick(func(i int) bool { return slices.ContainsFunc(t.Events[i].Sent, changes) })
@@ -72,7 +73,7 @@ func sent(change func(paxos.Message) paxos.Message) func(*Trace) *Case {
 		m.Message = change(m.Message)
 		what := fmt.Sprintf("%v sent as %v", list[j].Envelope, m.Envelope)
 		t.replaceSent(i, j, m)
-		return t.at(i, what)
+		return t.wrongAt(i, what)
 	}
 }
 
@@ -84,11 +85,11 @@ func (t *Trace) pickSent() (i, j int) {
 func (t *Trace) otherReceiver() *Case {
 	i, j := t.pickSent()
 	m := t.Events[i].Sent[j]
-	to := t.other(m.To)
+	to := t.otherNodeID(m.To)
 	what := fmt.Sprintf("%v sent to %v", m.Envelope, to)
 	m.To = to
 	t.replaceSent(i, j, m)
-	return t.at(i, what)
+	return t.wrongAt(i, what)
 }
 
 func (t *Trace) dropSent() *Case {
@@ -99,7 +100,7 @@ func (t *Trace) dropSent() *Case {
 		e.Left--
 	}
 	e.Sent = slices.Delete(slices.Clone(e.Sent), j, j+1)
-	return t.at(i, what)
+	return t.wrongAt(i, what)
 }
 
 // addSent adds a message to a step: a copy of another one, to another receiver.
@@ -112,14 +113,14 @@ func (t *Trace) addSent() *Case {
 	e := &t.Events[i]
 	m := t.Events[said].Sent[0]
 	m.From, m.ID = e.Node, t.lastID(i)+1
-	m.To = t.other(m.To)
+	m.To = t.otherNodeID(m.To)
 	alike := func(o trace.Message) bool { return o.To == m.To && fmt.Sprint(o.Message) == fmt.Sprint(m.Message) }
 	if slices.ContainsFunc(e.Sent, alike) {
 		return nil
 	}
 	e.Sent = append(slices.Clone(e.Sent), m)
 	e.Left++
-	return t.at(i, fmt.Sprintf("%v sent, too", m.Envelope))
+	return t.wrongAt(i, fmt.Sprintf("%v sent, too", m.Envelope))
 }
 
 // doubleSent sends a message twice.
@@ -130,14 +131,14 @@ func (t *Trace) doubleSent() *Case {
 	m.ID = t.lastID(i) + 1
 	e.Sent = append(slices.Clone(e.Sent), m)
 	e.Left++
-	return t.at(i, fmt.Sprintf("%v sent twice", m.Envelope))
+	return t.wrongAt(i, fmt.Sprintf("%v sent twice", m.Envelope))
 }
 
 func (t *Trace) moreLeft() *Case {
 	i := t.pick(func(i int) bool { return t.Events[i].IsStep() })
 	e := &t.Events[i]
 	e.Left = len(e.Sent) + 1
-	return t.at(i, fmt.Sprintf("%d of %d messages left", e.Left, len(e.Sent)))
+	return t.wrongAt(i, fmt.Sprintf("%d of %d messages left", e.Left, len(e.Sent)))
 }
 
 // lastID returns the highest id up to event i.
@@ -150,8 +151,8 @@ func (t *Trace) lastID(i int) uint64 {
 	return 0
 }
 
-// delivered changes a message where it is delivered, and not where it was sent.
-func delivered(change func(paxos.Message) paxos.Message) func(*Trace) *Case {
+// alterDelivered changes a message where it is delivered, and not where it was sent.
+func alterDelivered(change func(paxos.Message) paxos.Message) func(*Trace) *Case {
 	return func(t *Trace) *Case {
 		i := t.pick(func(i int) bool {
 			return t.Events[i].Message != nil && change(t.Events[i].Message.Message) != nil
@@ -160,36 +161,36 @@ func delivered(change func(paxos.Message) paxos.Message) func(*Trace) *Case {
 		m.Message = change(m.Message)
 		what := fmt.Sprintf("%v delivered as %v", t.Events[i].Message.Envelope, m.Envelope)
 		t.Events[i].Message = &m
-		return t.at(i, what)
+		return t.wrongAt(i, what)
 	}
 }
 
 func (t *Trace) otherSender() *Case {
 	i := t.pick(func(i int) bool { return t.Events[i].Message != nil })
 	m := *t.Events[i].Message
-	m.From = t.other(m.From)
+	m.From = t.otherNodeID(m.From)
 	what := fmt.Sprintf("%v delivered as from %v", t.Events[i].Message.Envelope, m.From)
 	t.Events[i].Message = &m
-	return t.at(i, what)
+	return t.wrongAt(i, what)
 }
 
 // otherAction handles a message as a Prepare.
 func (t *Trace) otherAction() *Case {
 	i := t.pick(func(i int) bool { return t.Events[i].Message != nil && t.Events[i].Action != "ReceivePrepare" })
 	t.Events[i].Action = "ReceivePrepare"
-	return t.at(i, fmt.Sprintf("%v is handled as a Prepare", t.Events[i].Message.Envelope))
+	return t.wrongAt(i, fmt.Sprintf("%v is handled as a Prepare", t.Events[i].Message.Envelope))
 }
 
 // otherNode delivers a message to another node.
 func (t *Trace) otherNode() *Case {
 	i := t.pick(func(i int) bool { return t.Events[i].Message != nil })
 	e := &t.Events[i]
-	e.Node = t.other(e.Node)
-	return t.at(i, fmt.Sprintf("%v is delivered to %v", e.Message.Envelope, e.Node))
+	e.Node = t.otherNodeID(e.Node)
+	return t.wrongAt(i, fmt.Sprintf("%v is delivered to %v", e.Message.Envelope, e.Node))
 }
 
-// strangeLoss loses a message that has no copy in flight.
-func (t *Trace) strangeLoss() *Case {
+// loseUnsent loses a message that has no copy in flight.
+func (t *Trace) loseUnsent() *Case {
 	i := t.pick(func(i int) bool { return t.Events[i].Action == trace.Lose })
 	flights := map[uint64]int{}
 	for _, e := range t.Events[:i] {
@@ -209,14 +210,14 @@ func (t *Trace) strangeLoss() *Case {
 		if id := 1 + t.Random.Uint64N(t.lastID(i)+3); flights[id] == 0 {
 			what := fmt.Sprintf("message %d lost in place of %d", id, t.Events[i].ID)
 			t.Events[i].ID = id
-			return t.at(i, what)
+			return t.wrongAt(i, what)
 		}
 	}
 	return nil
 }
 
-// lessLeft keeps the last message of a step from leaving, as a crash would. But the node goes on,
-// or the message is received.
+// lessLeft marks the last message of a step as unsent, as a crash would, although the node
+// continues or the message is received.
 func (t *Trace) lessLeft() *Case {
 	i := t.pick(func(i int) bool { return t.Events[i].Left > 0 })
 	e := &t.Events[i]
@@ -225,10 +226,10 @@ func (t *Trace) lessLeft() *Case {
 	for j := i + 1; j < len(t.Events); j++ {
 		next := &t.Events[j]
 		if next.Node == e.Node && next.Action == trace.Crash {
-			e = &trace.Event{Node: 255} // all is well with the node, but not with the message
+			e = &trace.Event{Node: 255} // the crash explains the node, so only the message remains
 		}
-		if names(next, id) || next.Node == e.Node && next.Action != trace.Fault || next.Action == trace.End {
-			return t.at(j, fmt.Sprintf("message %d did not leave, but event %d says otherwise", id, j+1))
+		if concernsMessage(next, id) || next.Node == e.Node && next.Action != trace.Fault || next.Action == trace.End {
+			return t.wrongAt(j, fmt.Sprintf("message %d did not leave, but event %d says otherwise", id, j+1))
 		}
 	}
 	return nil
@@ -240,9 +241,9 @@ func (t *Trace) changeEnd() *Case {
 	e.InFlight = slices.Clone(e.InFlight)
 	if len(e.InFlight) == 0 || t.Random.IntN(2) == 0 {
 		e.InFlight = append(e.InFlight, t.lastID(i))
-		return t.at(i, "the last message is in flight once more at the end")
+		return t.wrongAt(i, "the last message is in flight once more at the end")
 	}
 	j := t.Random.IntN(len(e.InFlight))
 	e.InFlight = slices.Delete(e.InFlight, j, j+1)
-	return t.at(i, "a message is not in flight at the end")
+	return t.wrongAt(i, "a message is not in flight at the end")
 }

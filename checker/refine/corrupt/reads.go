@@ -8,8 +8,8 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// renumber changes the number of a read that event i begins.
-func (t *Trace) renumber(i int, number uint64) {
+// setReadNumber changes the number of a read that event i begins.
+func (t *Trace) setReadNumber(i int, number uint64) {
 	e := &t.Events[i]
 	e.Read, e.Sent = number, slices.Clone(e.Sent)
 	for j := range e.Sent {
@@ -28,12 +28,12 @@ func (t *Trace) oldRead() *Case {
 	}
 	i := t.pick(func(i int) bool { return t.Events[i].Read != 0 && earlier(i) >= 0 })
 	number := t.Events[earlier(i)].Read
-	t.renumber(i, number)
-	return t.at(i, fmt.Sprintf("%v reads with %d once more", t.Events[i].Node, number))
+	t.setReadNumber(i, number)
+	return t.wrongAt(i, fmt.Sprintf("%v reads with %d once more", t.Events[i].Node, number))
 }
 
-// strangeRead begins a read during another one.
-func (t *Trace) strangeRead() *Case {
+// overlappingRead begins a read during another one.
+func (t *Trace) overlappingRead() *Case {
 	i := t.pick(func(i int) bool {
 		e := &t.Events[i]
 		return e.IsStep() && e.Left == len(e.Sent) && e.State.Replica != nil && e.State.Replica.Reading != 0
@@ -41,9 +41,9 @@ func (t *Trace) strangeRead() *Case {
 	e := trace.Event{Time: t.Events[i].Time, Node: t.Events[i].Node, Action: trace.BeginRead, Read: 1 << 40,
 		State: t.Events[i].State}
 	t.Events = slices.Insert(t.Events, i+1, e)
-	t.number()
-	t.renumber(i+1, e.Read)
-	return t.at(i+1, fmt.Sprintf("%v reads while it reads", e.Node))
+	t.renumberEvents()
+	t.setReadNumber(i+1, e.Read)
+	return t.wrongAt(i+1, fmt.Sprintf("%v reads while it reads", e.Node))
 }
 
 // changeTold removes an Acceptor's answer to a read.
@@ -56,5 +56,5 @@ func (t *Trace) changeTold() *Case {
 	r := *e.State.Replica
 	r.Told = r.Told[1:]
 	e.State.Replica = &r
-	return t.at(i, fmt.Sprintf("%v was told less", e.Node))
+	return t.wrongAt(i, fmt.Sprintf("%v was told less", e.Node))
 }

@@ -29,7 +29,7 @@ func (t *Trace) dropWrite() *Case {
 	e := &t.Events[i]
 	dropped := e.Writes[j]
 	e.Writes = slices.Delete(e.Writes, j, j+1)
-	return t.at(i, fmt.Sprintf("%v not written", dropped))
+	return t.wrongAt(i, fmt.Sprintf("%v not written", dropped))
 }
 
 func (t *Trace) changeWrite() *Case {
@@ -41,7 +41,7 @@ func (t *Trace) changeWrite() *Case {
 		w.BallotNum = higher(w.BallotNum)
 		e.Writes[j] = w
 	case paxos.Voted:
-		w.Vote.Proposal = another(w.Vote.Proposal)
+		w.Vote.Proposal = otherProposal(w.Vote.Proposal)
 		e.Writes[j] = w
 	case paxos.Scouted:
 		w.BallotNum = higher(w.BallotNum)
@@ -57,7 +57,7 @@ func (t *Trace) changeWrite() *Case {
 		}
 		e.Writes[j] = w
 	}
-	return t.at(i, fmt.Sprintf("%v written as %v", before, e.Writes[j]))
+	return t.wrongAt(i, fmt.Sprintf("%v written as %v", before, e.Writes[j]))
 }
 
 func (t *Trace) pickAnswer() (i, j int) {
@@ -69,7 +69,7 @@ func (t *Trace) pickAnswer() (i, j int) {
 func (t *Trace) changeAnswer() *Case {
 	i, j := t.pickAnswer()
 	t.Events[i].Answers[j].Slot++
-	return t.at(i, fmt.Sprintf("answer %+v", t.Events[i].Answers[j]))
+	return t.wrongAt(i, fmt.Sprintf("answer %+v", t.Events[i].Answers[j]))
 }
 
 func (t *Trace) dropAnswer() *Case {
@@ -77,10 +77,10 @@ func (t *Trace) dropAnswer() *Case {
 	e := &t.Events[i]
 	what := fmt.Sprintf("no answer %+v", e.Answers[j])
 	e.Answers = slices.Delete(e.Answers, j, j+1)
-	return t.at(i, what)
+	return t.wrongAt(i, what)
 }
 
-// restart starts a node with a disk that lost something. Its Acceptor may still know it.
+// restart starts a node on a disk that has lost something. Its Acceptor may still have it.
 func restart(forget func(d *paxos.Durable) bool) func(*Trace) *Case {
 	return func(t *Trace) *Case {
 		i := t.pick(func(i int) bool {
@@ -97,8 +97,8 @@ func restart(forget func(d *paxos.Durable) bool) func(*Trace) *Case {
 		if a := e.State.Acceptor; a != nil && t.Random.IntN(2) == 0 {
 			e.State.Acceptor = &paxos.Acceptor{BallotNum: d.BallotNum, Accepted: d.Accepted, First: d.First}
 		}
-		return t.at(i, fmt.Sprintf("%v starts on a disk with promise %v, %d votes, ballot %v, checkpoint %d", e.Node,
-			d.BallotNum, d.Accepted.Len(), d.Scouted, d.Slot))
+		return t.wrongAt(i, fmt.Sprintf("%v starts on a disk with promise %v, %d votes, ballot %v, checkpoint %d",
+			e.Node, d.BallotNum, d.Accepted.Len(), d.Scouted, d.Slot))
 	}
 }
 
@@ -125,7 +125,7 @@ func forgetCheckpoint(d *paxos.Durable) bool {
 	return had
 }
 
-func strangeMachine(d *paxos.Durable) bool {
+func corruptSnapshot(d *paxos.Durable) bool {
 	had := d.Slot > 0
 	d.State.Machine = "\x00"
 	return had
@@ -175,7 +175,7 @@ var tables = []edit{
 		slot := r.Decisions.Last()
 		p, had := r.Decisions.Get(slot)
 		if had {
-			r.Decisions.Put(slot, another(p))
+			r.Decisions.Put(slot, otherProposal(p))
 		}
 		return had
 	})},
@@ -249,13 +249,13 @@ func changeState(edits []edit) func(*Trace) *Case {
 			f := edits[t.Random.IntN(len(edits))]
 			i := t.find(func(i int) bool {
 				e := t.Events[i]
-				// to another leader, or not: both are allowed
+				// A timer's step may or may not change the believed leader.
 				turns := e.Action == "ReplicaFollowNext" || e.Action == "ReplicaCampaign"
 				return e.IsStep() && !(turns && f.name == "replica.leader") && f.change(&e.State)
 			})
 			if i >= 0 {
 				f.change(&t.Events[i].State)
-				return t.at(i, f.name)
+				return t.wrongAt(i, f.name)
 			}
 		}
 		return nil
@@ -274,5 +274,5 @@ func (t *Trace) stopRole() *Case {
 	stop := stops[t.Random.IntN(len(stops))]
 	i := t.pick(func(i int) bool { s := t.Events[i].State; return t.Events[i].IsStep() && stop(&s) })
 	stop(&t.Events[i].State)
-	return t.at(i, fmt.Sprintf("a role of %v is gone", t.Events[i].Node))
+	return t.wrongAt(i, fmt.Sprintf("a role of %v is gone", t.Events[i].Node))
 }

@@ -2,54 +2,55 @@ package model
 
 import "slices"
 
-// A code is a state in numbers: a cell for each node, then answers<<8 | crashes.
+// A code is an encoded state: the number of each node's cell, then answers<<8 | crashes.
 type code = []uint32
 
-// view has a worker's knowledge of a cell. Each field is computed when first needed.
+// A view caches what a worker has computed about a cell. Each field is computed on first use.
 type view struct {
-	cell    *Cell
-	bounded bool
-	broken  int8 // place + 1 of the invariant that the cell breaks, 0: none
+	cell     *Cell
+	bounded  bool
+	violated int8 // the index plus 1 of the invariant that the cell violates, or 0
 
 	moved   bool
 	moves   []move
-	gained  map[uint32]uint32 // cell by the set of messages that it gains
-	kept    map[uint32]uint32 // cell by what Kept depends on
+	gained  map[uint32]uint32 // the resulting cell, by the set of messages added
+	kept    map[uint32]uint32 // the reduced cell, by the other inputs of Kept
 	asks    []ask             // the Prepares of the ballot that the Acceptor promised
-	open    map[uint32]bool   // by promise: it is not in the inbox, and counts
-	renamed []uint32          // cell by renaming
-	asked   []question        // in the inbox
+	open    map[uint32]bool   // by Promise, whether it is not in the inbox and would count
+	renamed []uint32          // the renamed cell, by renaming
+	asked   []readID          // the reads that the inbox's Asks belong to
 }
 
 // ask is a Prepare and the promise that it would get.
 type ask struct{ prepare, promise, from uint32 }
 
-// move is a Move in numbers. raw is the cell it leads to, before Kept.
+// A move is a Move in interned form. raw is the resulting cell, before Kept is applied.
 type move struct {
-	action  uint16
-	broken  int8 // place + 1 of the step invariant that it breaks
-	crash   bool
-	reads   int // the number of a read that begins; 0: none does
-	raw     uint32
-	answers uint32
-	sent    []outgoing
+	action   uint16
+	violated int8 // the index plus 1 of the step invariant that it violates, or 0
+	crash    bool
+	reads    int // the number of the read that it begins, or 0
+	raw      uint32
+	answers  uint32
+	sent     []outgoing
 }
 
 // outgoing is a set of messages for another node.
 type outgoing struct{ to, set uint32 }
 
-// worker computes successors. It keeps what it learns; the numbers it shares with other workers.
+// A worker computes successor states. Its caches are its own; it shares the interner with the other
+// workers.
 type worker struct {
 	c       *Config
 	in      *interner
 	actions []Action
-	local   []invariant // of cells
-	global  []invariant // of states
+	local   []invariant // checked on cells
+	global  []invariant // checked on states
 	steps   []stepInvariant
 	renames []rename
 	views   []*view
-	done    map[[2]uint32][]transition // by node and message
-	unions  map[[2]uint32]uint32       // of answers
+	done    map[[2]uint32][]transition // keyed by node and message
+	unions  map[[2]uint32]uint32       // caches unions of answer sets
 	raw     code
 	next    code
 	other   code
@@ -65,7 +66,7 @@ func newWorker(c *Config, in *interner) *worker {
 	}
 	for _, i := range invariants {
 		if slices.Contains(c.Invariants, i.name) {
-			w.local, w.global, in.judged = append(w.local, i), append(w.global, i), true
+			w.local, w.global, in.checksInvariants = append(w.local, i), append(w.global, i), true
 		}
 	}
 	for _, i := range stepInvariants {
@@ -88,14 +89,14 @@ func (w *worker) initial() code {
 	return slices.Clone(w.canonical(s))
 }
 
-// intern numbers a cell that was made outside.
+// intern returns the number of a cell that was built elsewhere.
 func (w *worker) intern(cell *Cell) uint32 {
 	return locked(w.in, func() uint32 {
 		var inbox []uint32
 		for _, m := range cell.Inbox {
 			inbox = append(inbox, w.in.message(m))
 		}
-		return w.in.cell(w.in.node(cell.Node), ascending(inbox))
+		return w.in.cell(w.in.node(cell.Node), sortedSet(inbox))
 	})
 }
 
@@ -131,13 +132,13 @@ func (w *worker) newView(id uint32) *view {
 	v.bounded = !w.c.IsBounded || w.c.Bounded(v.cell.Node)
 	for i, inv := range w.local {
 		if inv.cell != nil && !inv.cell(w.c, v.cell) {
-			v.broken = int8(i + 1)
+			v.violated = int8(i + 1)
 			break
 		}
 	}
 	for _, m := range v.cell.Inbox {
 		if m.Type == Ask {
-			v.asked = append(v.asked, question{m.From, m.Number})
+			v.asked = append(v.asked, readID{m.From, m.Number})
 		}
 	}
 	if !w.c.Reduced {
@@ -153,8 +154,8 @@ func (w *worker) newView(id uint32) *view {
 	return v
 }
 
-// remember returns the value of a key, which it computes once.
-func remember[K comparable, V any](known *map[K]V, key K, compute func() V) V {
+// memoize returns the cached value of a key, and computes it on first use.
+func memoize[K comparable, V any](known *map[K]V, key K, compute func() V) V {
 	value, ok := (*known)[key]
 	if !ok {
 		if value = compute(); *known == nil {
@@ -173,14 +174,14 @@ func (w *worker) moves(v *view) []move {
 	v.moved = true
 	at := v.cell
 	for _, m := range at.inbox {
-		v.moves = w.compose(v.moves, at, w.transitions(at.node, m))
+		v.moves = w.appendMoves(v.moves, at, w.transitions(at.node, m))
 	}
-	v.moves = w.compose(v.moves, at, w.transitions(at.node, noMessage))
+	v.moves = w.appendMoves(v.moves, at, w.transitions(at.node, noMessage))
 	slices.SortStableFunc(v.moves, func(a, b move) int { return int(a.action) - int(b.action) })
 	return v.moves
 }
 
-func (w *worker) brokenStep(before, after *Node, crash bool) int8 {
+func (w *worker) violatedStepInvariant(before, after *Node, crash bool) int8 {
 	for i, s := range w.steps {
 		if !s.node(w.c, before, after, crash) {
 			return int8(i + 1)
@@ -189,23 +190,23 @@ func (w *worker) brokenStep(before, after *Node, crash bool) int8 {
 	return 0
 }
 
-// gain returns the cell that id becomes with more messages.
-func (w *worker) gain(id, set uint32) uint32 {
+// addMessages returns the cell that results from adding a set of messages to cell id.
+func (w *worker) addMessages(id, set uint32) uint32 {
 	v := w.view(id)
-	return remember(&v.gained, set, func() uint32 {
+	return memoize(&v.gained, set, func() uint32 {
 		return locked(w.in, func() uint32 {
-			return w.in.cell(v.cell.node, ascending(slices.Concat(v.cell.inbox, w.in.setAt[set])))
+			return w.in.cell(v.cell.node, sortedSet(slices.Concat(v.cell.inbox, w.in.setAt[set])))
 		})
 	})
 }
 
-// step applies a move of node n to s. The result is w's and holds until the next call.
+// step applies a move of node n to s. The result is valid until the next call.
 func (w *worker) step(s code, n int, m *move) code {
 	last := len(s) - 1
 	copy(w.raw, s)
 	w.raw[n] = m.raw
 	for _, p := range m.sent {
-		w.raw[p.to] = w.gain(s[p.to], p.set)
+		w.raw[p.to] = w.addMessages(s[p.to], p.set)
 	}
 	if m.answers != 0 {
 		w.raw[last] = w.union(s[last]>>8, m.answers)<<8 | s[last]&255
@@ -218,14 +219,14 @@ func (w *worker) step(s code, n int, m *move) code {
 	}
 	mayCrash := int(w.raw[last]&255) < w.c.MaxCrashes
 	for i := range last {
-		w.next[i] = w.keep(i, mayCrash)
+		w.next[i] = w.reduceCell(i, mayCrash)
 	}
 	w.next[last] = w.raw[last]
 	return w.next
 }
 
 func (w *worker) union(a, b uint32) uint32 {
-	return remember(&w.unions, [2]uint32{a, b}, func() uint32 {
+	return memoize(&w.unions, [2]uint32{a, b}, func() uint32 {
 		return locked(w.in, func() uint32 {
 			set := w.in.answersAt[a]
 			for _, answer := range w.in.answersAt[b] {
@@ -236,9 +237,9 @@ func (w *worker) union(a, b uint32) uint32 {
 	})
 }
 
-// keep returns cell i of raw with only the useful messages. Other cells matter only for open
+// reduceCell returns cell i of raw with only the useful messages. Other cells matter only for open
 // Prepares.
-func (w *worker) keep(i int, mayCrash bool) uint32 {
+func (w *worker) reduceCell(i int, mayCrash bool) uint32 {
 	v := w.view(w.raw[i])
 	given := uint32(0)
 	if mayCrash {
@@ -249,12 +250,12 @@ func (w *worker) keep(i int, mayCrash bool) uint32 {
 			given |= 2 << k
 		}
 	}
-	return remember(&v.kept, given, func() uint32 { return w.useful(v, mayCrash, given) })
+	return memoize(&v.kept, given, func() uint32 { return w.useful(v, mayCrash, given) })
 }
 
 func (w *worker) useful(v *view, mayCrash bool, given uint32) uint32 {
 	if len(v.asks) > 30 {
-		panic("more than 30 Prepares of one ballot at one node")
+		panic("model: more than 30 Prepares of one ballot at one node")
 	}
 	at := v.cell
 	open := func(m *Message) bool {
@@ -263,21 +264,21 @@ func (w *worker) useful(v *view, mayCrash bool, given uint32) uint32 {
 				return given&(2<<k) != 0
 			}
 		}
-		panic("a Prepare of the promised ballot that was not foreseen")
+		panic("model: a Prepare of the promised ballot is missing from view.asks")
 	}
 	kept := w.c.useful(at.Node, at.Inbox, mayCrash, open)
 	return locked(w.in, func() uint32 { return w.in.cell(at.node, w.in.inbox(kept)) })
 }
 
-// isOpen says whether a promise was not sent to v, and counts there.
+// isOpen reports whether a Promise has not been sent to v, and would count there.
 func (w *worker) isOpen(v *view, number uint32) bool {
-	return remember(&v.open, number, func() bool {
+	return memoize(&v.open, number, func() bool {
 		m := locked(w.in, func() *Message { return w.in.messageAt[number] })
 		return !slices.Contains(v.cell.inbox, number) && w.c.PromiseCounts(v.cell.Node, m)
 	})
 }
 
-// canonical is the least code of the states that differ from s in the names of clients only.
+// canonical returns the least code among the states that differ from s only in client names.
 func (w *worker) canonical(s code) code {
 	least := s
 	for r := range w.renames {
@@ -318,15 +319,15 @@ func (w *worker) renameCell(at *Cell) []uint32 {
 }
 
 func (w *worker) renameAnswers(set uint32, r int) uint32 {
-	renamed := each(w.in.lookAnswers(set), w.renames[r].answer)
+	renamed := mapSlice(w.in.lookAnswers(set), w.renames[r].answer)
 	slices.SortFunc(renamed, CompareAnswers)
 	return locked(w.in, func() uint32 { return w.in.answerSet(renamed) })
 }
 
-// broken names the invariant that s breaks, "" when it breaks none.
-func (w *worker) broken(s code, into *State) string {
+// violatedInvariant returns the name of an invariant that s violates, or "".
+func (w *worker) violatedInvariant(s code, into *State) string {
 	for _, id := range s[:len(s)-1] {
-		if b := w.view(id).broken; b != 0 {
+		if b := w.view(id).violated; b != 0 {
 			return w.local[b-1].name
 		}
 	}
@@ -339,7 +340,7 @@ func (w *worker) broken(s code, into *State) string {
 	return ""
 }
 
-// bounded says whether every node of s is within the model's bounds.
+// bounded reports whether every node of s is within the model's bounds.
 func (w *worker) bounded(s code) bool {
 	for _, id := range s[:len(s)-1] {
 		if !w.view(id).bounded {

@@ -13,15 +13,15 @@ import (
 // This file converts nodes of the code to nodes of the specification. Where the specification
 // abstracts, it checks the abstraction: see the head comment of MultiPaxos.tla.
 
-// Input returns the input of a command for a journal.
+// Input returns the input of a command in a model: its own name.
 func Input(client paxos.ClientID, seq uint64) string { return fmt.Sprintf("c%d#%d", client, seq) }
 
-// Strict converts nodes whose machine is a journal: it only remembers the commands that it
-// executed. Strict notes values that contradict the abstractions.
+// Strict converts nodes whose state machine only records its inputs. It reports values that
+// contradict the specification's abstractions.
 type Strict struct {
 	Projection
 	Volatile bool  // the disk may lack what the Acceptor knows
-	Wrong    error // the first
+	Wrong    error // the first contradiction
 }
 
 // NewStrict returns a Strict that has found nothing wrong.
@@ -31,10 +31,10 @@ func NewStrict() *Strict {
 	return p
 }
 
-// Want notes a wrong value unless ok.
+// Want records a contradiction unless ok is true.
 func (p *Strict) Want(ok bool, format string, args ...any) {
 	if !ok && p.Wrong == nil {
-		p.Wrong = fmt.Errorf("want what the specification abstracts, found "+format, args...)
+		p.Wrong = fmt.Errorf("the specification cannot represent this: "+format, args...)
 	}
 }
 
@@ -43,7 +43,7 @@ func (p *Strict) proposal(q paxos.Proposal) model.Proposal {
 	if q.ClientID != 0 {
 		input = Input(q.ClientID, q.Seq)
 	}
-	p.Want(q.Input == input, "the input %q of %v", q.Input, q)
+	p.Want(q.Input == input, "unexpected input %q of %v", q.Input, q)
 	x := Proposal(q)
 	x.Input = ""
 	return x
@@ -54,19 +54,21 @@ func (p *Strict) commander(c *paxos.Commander) model.Commander {
 		Accepted: model.Nodes(c.Accepted)}
 }
 
-// machine converts the state of a journal. The output of a command is the journal up to it.
+// machine converts the state machine's state. The output of a command is the list of inputs up to
+// it.
 func (p *Strict) machine(text string, sessions paxos.Sessions) (s model.MachineState) {
 	outputs, end := map[string]string{}, 0
 	for _, word := range strings.Fields(text) {
 		var c model.Command
 		_, err := fmt.Sscanf(word, "c%d#%d", &c.ClientID, &c.Seq)
-		p.Want(err == nil, "%q in a machine", word)
+		p.Want(err == nil, "unexpected input %q in the state machine", word)
 		s.Machine = append(s.Machine, c)
 		end += len(word) + 1
 		outputs[word] = text[:end]
 	}
 	for _, session := range sessions {
-		p.Want(session.Output == outputs[Input(session.ClientID, session.Seq)], "the output of %+v", session)
+		p.Want(session.Output == outputs[Input(session.ClientID, session.Seq)],
+			"unexpected output in session %+v", session)
 	}
 	s.Sessions = Sessions(sessions)
 	return s
@@ -123,16 +125,16 @@ func (p *Strict) role(n *paxos.Node, r paxos.Role, x *model.Node, follow bool) {
 		x.Leader = model.Leader{Running: true, BallotNum: Ballot(r.BallotNum), Active: r.Active,
 			Proposals: Table(&r.Proposals, p.proposal)}
 	case *paxos.Scout:
-		p.Want(r == n.Leader.Scout, "a Scout that was dismissed")
+		p.Want(r == n.Leader.Scout, "a dismissed Scout is still running")
 		x.Scout = model.Scout{Running: true, BallotNum: Ballot(r.BallotNum), Promised: model.Nodes(r.Promised),
 			AcceptedProposals: Table(&r.AcceptedProposals, p.Vote)}
 	case *paxos.Commander:
 		current, _ := n.Leader.Commanders.Get(r.Slot)
-		p.Want(r == current, "a Commander that was dismissed")
+		p.Want(r == current, "a dismissed Commander is still running")
 		x.Commanders = x.Commanders.Put(int(r.Slot), p.commander(r))
 	case *paxos.Requester:
 		x.Requester = append(x.Requester, model.Command{ClientID: int(r.ClientID), Seq: int(r.Seq)})
-		p.Want(r.Input == Input(r.ClientID, r.Seq), "the input %q of a Requester", r.Input)
+		p.Want(r.Input == Input(r.ClientID, r.Seq), "unexpected input %q of a Requester", r.Input)
 	case *paxos.Bootstrap:
 		x.Bootstrap = model.Bootstrap{Running: true, Peer: model.Address(r.Peer),
 			Decisions: Table(&r.Decisions, p.proposal)}
@@ -161,7 +163,7 @@ func checkpoint(r *paxos.Replica) int {
 // Answer converts an answer to a client.
 func (p *Strict) Answer(a paxos.Answer) model.Answer {
 	p.Want(a.Output == "" && (a.Slot == 0 || a.ClientID == 0) || strings.HasSuffix(" "+a.Output,
-		" "+Input(a.ClientID, a.Seq)+" "), "the output %q of %+v", a.Output, a)
+		" "+Input(a.ClientID, a.Seq)+" "), "unexpected output %q of %+v", a.Output, a)
 	return model.Answer{ClientID: int(a.ClientID), Seq: int(a.Seq), Slot: int(a.Slot)}
 }
 
@@ -170,8 +172,8 @@ func DurableAgrees(n *paxos.Node, disk *paxos.Durable) error {
 	a := n.Acceptor
 	if a.BallotNum != disk.BallotNum || a.First != disk.First || a.Decided != disk.Decided ||
 		a.Accepted.String() != disk.Accepted.String() {
-		return fmt.Errorf("DurableAgrees: the Acceptor of %v has promised %v and accepted %v, on disk are %v and %v",
-			n.Self, a.BallotNum, a.Accepted, disk.BallotNum, disk.Accepted)
+		return fmt.Errorf("DurableAgrees: the Acceptor of %v has promised %v and accepted %v, "+
+			"but its disk has %v and %v", n.Self, a.BallotNum, a.Accepted, disk.BallotNum, disk.Accepted)
 	}
 	return nil
 }

@@ -15,14 +15,14 @@ import (
 
 const moduleRoot = "../.."
 
-// buildPlayer builds the player of schedules with all bugs, of which play switches one on.
+// buildPlayer compiles testdata/player with all mutants, of which play enables one.
 func buildPlayer(t *testing.T) *zoo.Together {
 	player, err := zoo.BuildTogether(t.Context(), moduleRoot, t.TempDir(), "./checker/replay/testdata/player")
 	require.NoError(t, err)
 	return player
 }
 
-// play plays schedules with a bug, and returns what the player says and how it ended.
+// play replays schedules with a mutant, and returns the output and the outcome.
 func play(t *testing.T, player *zoo.Together, id string, files ...string) (string, Outcome) {
 	cmd, err := player.Command(t.Context(), id, files...)
 	require.NoError(t, err)
@@ -35,28 +35,28 @@ func play(t *testing.T, player *zoo.Together, id string, files ...string) (strin
 	return string(output), Fine
 }
 
-// recordWalks has TLC walk through a model, and writes a schedule of each walk.
+// recordWalks writes a schedule for each of TLC's random walks through a model.
 func recordWalks(t *testing.T, dir string, e tlc.Entry, s tlc.Simulation) []string {
 	files, err := Record(t.Context(), dir, specDir, e, s)
 	require.NoError(t, err)
 	return files
 }
 
-// noticed are planted bugs and the action at which a walk first shows each.
-var noticed = map[string]string{
+// firstDivergence maps mutants to the action at which they first diverge from a walk.
+var firstDivergence = map[string]string{
 	"B": "ReceiveAccept", "C": "ReceivePreempted", "D": "ReceivePreempted", "L11": "Init", "L2": "ReceivePreempted",
 	"L7": "FireReplicaFollowNext", "O": "ReceivePropose", "S2": "ReceivePrepare", "S3": "CrashRestart", "S5": "Invoke",
 }
 
-// TestMutantsDivergeFromWalks records walks with the role code as it is, and replays them with planted bugs.
+// Walks that the unmodified code follows must expose each of these mutants.
 func TestMutantsDivergeFromWalks(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds the protocol with bugs")
+		t.Skip("compiles mutants")
 	}
 	files := recordWalks(t, t.TempDir(), Pair, tlc.Simulation{Traces: 3, Depth: 100, Seed: 1})
 	files = append(files, recordWalks(t, t.TempDir(), Everything, tlc.Simulation{Traces: 2, Depth: 50, Seed: 1})...)
 	player := buildPlayer(t)
-	for id, action := range noticed {
+	for id, action := range firstDivergence {
 		t.Run(id, func(t *testing.T) {
 			first := firstMismatch(t, player, id, files)
 			require.Contains(t, first, ": "+action+": code and spec differ")
@@ -65,8 +65,8 @@ func TestMutantsDivergeFromWalks(t *testing.T) {
 	}
 }
 
-// TestAllPlants prints at which action each bug is first noticed.
-func TestAllPlants(t *testing.T) {
+// TestPrintFirstMismatchOfEachMutant prints the action at which each mutant first diverges.
+func TestPrintFirstMismatchOfEachMutant(t *testing.T) {
 	if !*full {
 		t.Skip("takes minutes: -full")
 	}
@@ -78,8 +78,7 @@ func TestAllPlants(t *testing.T) {
 	}
 }
 
-// firstMismatch replays files with a planted bug, and returns the first line that says
-// where it was noticed.
+// firstMismatch replays files with a mutant, and returns the location of the first mismatch.
 func firstMismatch(t *testing.T, player *zoo.Together, id string, files []string) string {
 	output, outcome := play(t, player, id, files...)
 	for line := range strings.Lines(output) {
@@ -90,5 +89,5 @@ func firstMismatch(t *testing.T, player *zoo.Together, id string, files []string
 		}
 	}
 	require.Equal(t, Fine, outcome)
-	return "not noticed"
+	return "not detected"
 }

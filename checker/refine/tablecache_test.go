@@ -39,8 +39,8 @@ func (t *votes) step() {
 	}
 }
 
-// lies are the ways in which an entry of the code's can be wrong.
-var lies = []func(slot *paxos.Slot, v *paxos.Vote){
+// entryCorruptions are the ways to corrupt an entry of the code's table.
+var entryCorruptions = []func(slot *paxos.Slot, v *paxos.Vote){
 	func(slot *paxos.Slot, _ *paxos.Vote) { *slot += 100 },
 	func(_ *paxos.Slot, v *paxos.Vote) { v.BallotNum.N++ },
 	func(_ *paxos.Slot, v *paxos.Vote) { v.BallotNum.Leader++ },
@@ -52,29 +52,28 @@ var lies = []func(slot *paxos.Slot, v *paxos.Vote){
 	func(_ *paxos.Slot, v *paxos.Vote) { v.Proposal.Input = "z" + v.Proposal.Input },
 }
 
-// TestSeenTables has tables change, and the code's lie now and then in any place of any entry.
-// Always: a lie is seen at once, and nothing else is. Sometimes: most of a table is known, all of
-// it, and nothing.
-func TestSeenTables(t *testing.T) {
+// The tables change at random, and the code's is occasionally corrupted. The cached comparison must
+// detect exactly the corruptions, whether it has seen all, part or none of the table before.
+func TestCachedTableComparisonDetectsCorruption(t *testing.T) {
 	tables := votes{random: rand.New(rand.NewPCG(1, 1))}
-	var k seen[model.Vote, paxos.Vote]
-	told, most, all, none := make([]int, len(lies)), 0, 0, 0
+	var k tableCache[model.Vote, paxos.Vote]
+	told, most, all, none := make([]int, len(entryCorruptions)), 0, 0, 0
 	for range 20_000 {
 		tables.step()
 		n := tables.code.Len()
 		if n > 0 && tables.random.IntN(4) == 0 {
-			i, lie := tables.random.IntN(n), tables.random.IntN(len(lies))
+			i, lie := tables.random.IntN(n), tables.random.IntN(len(entryCorruptions))
 			truth := tables.code
 			slot, vote := truth.At(i)
 			wrong := *vote
 			tables.code.Take(slot)
-			lies[lie](&slot, &wrong)
+			entryCorruptions[lie](&slot, &wrong)
 			tables.code.Put(slot, wrong)
 			require.False(t, k.same(tables.model, &tables.code, sameVote), "entry %d of %d, lie %d", i, n, lie)
 			tables.code = truth
 			told[lie]++
 		}
-		switch known := min(shared(tables.model, k.model), tables.code.Shared(&k.code)); {
+		switch known := min(sharedPrefix(tables.model, k.model), tables.code.Shared(&k.code)); {
 		case n > 8 && known == n:
 			all++
 		case n > 8 && known > 0:
@@ -91,11 +90,9 @@ func TestSeenTables(t *testing.T) {
 	assert.Positive(t, most)
 	assert.Positive(t, all)
 	assert.Positive(t, none)
-	t.Logf("lies told %v; known: all %d, a part %d, nothing %d", told, all, most, none)
+	t.Logf("corruptions %v; entries cached: all %d, a part %d, nothing %d", told, all, most, none)
 }
 
-// TestEveryFieldOfAMessageIsCompared changes each field of each message, those of Promise and
-// Welcome that are tables too.
 func TestEveryFieldOfAMessageIsCompared(t *testing.T) {
 	var votes paxos.Slots[paxos.Vote]
 	votes.Put(1, paxos.Vote{})
@@ -124,9 +121,9 @@ func TestEveryFieldOfAMessageIsCompared(t *testing.T) {
 	}
 }
 
-// TestMessagesAreRemembered changes messages on their way, in the memory that they share
-// with their sender.
-func TestMessagesAreRemembered(t *testing.T) {
+// A message in flight may be modified through memory that it shares with its sender. The
+// validator's copy must not change with it.
+func TestSentMessagesAreDeepCopied(t *testing.T) {
 	var votes paxos.Slots[paxos.Vote]
 	votes.Put(1, paxos.Vote{})
 	var decisions paxos.Slots[paxos.Proposal]
@@ -145,7 +142,7 @@ func TestMessagesAreRemembered(t *testing.T) {
 		{welcome, func() { state.Voters[0].Disk++ }},
 	} {
 		e := paxos.Envelope{Message: c.message}
-		sent := apart(e)
+		sent := cloneEnvelope(e)
 		require.True(t, sameEnvelope(sent, e))
 		c.change()
 		require.False(t, sameEnvelope(sent, e), "%v", c.message)

@@ -6,9 +6,8 @@ import (
 	"multipaxos/checker/model"
 )
 
-// keep removes the messages that the specification, or a flaw's model, does not keep after the step
-// e.
-func (w *world) keep(c *cluster, e Event) {
+// discardMessages removes the messages that the model's reduction discards after step e.
+func (w *world) discardMessages(c *cluster, e Event) {
 	if c.Kept == "" && !c.Reduced {
 		return
 	}
@@ -18,7 +17,7 @@ func (w *world) keep(c *cluster, e Event) {
 	for _, cell := range s.Cells {
 		if c.Kept == "" {
 			for _, m := range c.config.Useful(cell.Node, cell.Inbox, mayCrash, open) {
-				w.msgs = with(w.msgs, &item[model.Message]{m.Key(), &m})
+				w.msgs = insertSorted(w.msgs, &item[model.Message]{m.Key(), &m})
 			}
 			continue
 		}
@@ -27,13 +26,13 @@ func (w *world) keep(c *cluster, e Event) {
 			once := c.Kept == "KeepOnce" && (e.Action == "ReceiveDecision" || e.Action == "ReceiveJoin") &&
 				c.texts[key] == e.Message
 			if !once && c.keeps(m, func() bool { return c.config.Counts(cell.Node, m, mayCrash, open) }) {
-				w.msgs = with(w.msgs, &item[model.Message]{key, m})
+				w.msgs = insertSorted(w.msgs, &item[model.Message]{key, m})
 			}
 		}
 	}
 }
 
-// keeps is KeepUseful or KeepDelivered of Flaws.tla.
+// keeps implements KeepUseful and KeepDelivered of Flaws.tla.
 func (m *Model) keeps(sent *model.Message, counts func() bool) bool {
 	asks := sent.Type == model.Prepare || sent.Type == model.Accept
 	switch delivered := m.Kept == "KeepDelivered"; {
@@ -46,7 +45,7 @@ func (m *Model) keeps(sent *model.Message, counts func() bool) bool {
 	}
 }
 
-// delivers says whether a model of Flaws.tla has steps that deliver a message.
+// delivers reports whether a model of Flaws.tla has steps that deliver a message.
 func (m *Model) delivers(sent *model.Message) bool {
 	apart := sent.From+sent.To == 3 && sent.From*sent.To == 2
 	if apart && (m.Links == "ThroughN3" || m.Links == "AndToN1" && sent.From == 1) {
