@@ -9,7 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/tlc"
 )
 
 const flawsDir = "testdata/flaws"
@@ -75,4 +78,19 @@ func readHeader(t *testing.T, path string) Header {
 	h, _, err := ReadSchedule(path, bytes.NewReader(text))
 	require.NoError(t, err)
 	return h
+}
+
+// A counterexample can be saved only if its model's constants can be read.
+func TestReadsEveryFlawConfig(t *testing.T) {
+	entries, err := tlc.ReadModels(filepath.Join(specDir, tlc.ModelsFile))
+	require.NoError(t, err)
+	read := 0
+	for _, e := range entries {
+		if e.Module == "Flaws.tla" {
+			_, err := ReadModel(filepath.Join(specDir, e.Cfg))
+			assert.NoError(t, err, e.Name)
+			read++
+		}
+	}
+	require.GreaterOrEqual(t, read, len(flaws))
 }
