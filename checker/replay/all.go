@@ -13,8 +13,7 @@ import (
 
 // These models are only for random walks: nothing in them is bounded or disabled.
 var (
-	// Everything has every action and option of MultiPaxos. Its Cover is empty, so each action must
-	// be replayed.
+	// Everything enables every action of MultiPaxos, except membership changes and returning disks.
 	Everything = tlc.Entry{Name: "everything", Module: "MC.tla", Cfg: "../checker/replay/walks/Everything.cfg"}
 	// Pair has only two nodes, so that its walks reach checkpoints, Welcomes, and Prepares for
 	// discarded slots.
@@ -30,7 +29,8 @@ const maxGraph = 20_000
 
 // All replays the whole state graph of each small model in the quick tier of specDir/models.json,
 // and random walks through the other models, Everything and Pair. It writes tables of the replayed
-// steps, with one row per action. The errors are those of [Simulate].
+// steps, with one row per action. Every action must be replayed in some model. The errors are those
+// of [Simulate].
 func All(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation) error {
 	entries, err := tlc.ReadModels(filepath.Join(specDir, "models.json"))
 	if err != nil {
@@ -60,21 +60,28 @@ func All(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation)
 	PrintCoverage(w, graphs)
 	fmt.Fprintf(w, "\n%d random walks of up to %d states, seed %d\n", walks.Traces, walks.Depth, walks.Seed)
 	PrintCoverage(w, walked)
+	return checkEveryActionReplayed(slices.Concat(graphs, walked))
+}
+
+// checkEveryActionReplayed returns a *CoverageError if no model replayed some action. Whether the
+// walks through a particular model take a rare action depends on the seed.
+func checkEveryActionReplayed(all []*Coverage) error {
+	var never []string
+	for _, a := range model.Actions {
+		if !slices.ContainsFunc(all, func(c *Coverage) bool { return c.Steps[a.Name] > 0 }) {
+			never = append(never, a.Name)
+		}
+	}
+	if never != nil {
+		return &CoverageError{"all models", never}
+	}
 	return nil
 }
 
 // requiredActions returns the actions that the random walks through a model must take.
-func requiredActions(e tlc.Entry) (actions []string) {
-	switch e.Name {
-	case Pair.Name, membershipChanges.Name:
+func requiredActions(e tlc.Entry) []string {
+	if e.Name == Pair.Name || e.Name == membershipChanges.Name {
 		return e.Cover
-	case Everything.Name:
-		for _, a := range model.Actions {
-			if !slices.Contains(membershipChanges.Cover, a.Name) {
-				actions = append(actions, a.Name)
-			}
-		}
-		return actions
 	}
 	if len(e.Cover) > 0 && !slices.Contains(e.Cover, "ReceivePrepare") {
 		return e.Cover[:1] // the model has no elections

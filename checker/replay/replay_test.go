@@ -71,3 +71,14 @@ func TestReplayRandomWalks(t *testing.T) {
 	require.Equal(t, 4, c.Walks)
 	require.Len(t, c.Actions, len(model.Actions))
 }
+
+func TestEveryActionMustBeReplayedInSomeModel(t *testing.T) {
+	first, second := newCoverage("first", nil), newCoverage("second", nil)
+	for _, a := range model.Actions[1:] {
+		first.count(a.Name, true)
+	}
+	both := []*Coverage{first, second}
+	require.Equal(t, &CoverageError{"all models", []string{model.Actions[0].Name}}, checkEveryActionReplayed(both))
+	second.count(model.Actions[0].Name, false)
+	require.NoError(t, checkEveryActionReplayed(both))
+}
