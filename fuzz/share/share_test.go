@@ -34,7 +34,7 @@ func TestMeasureStateCoverage(t *testing.T) {
 	require.Equal(t, []string{"random schedules", "explorer's walks"}, []string{random.Kind, walks.Kind})
 	assert.Greater(t, random.Points[1], random.Points[0]*5/4)
 	assert.Greater(t, walks.Points[1], 2*random.Points[1])
-	assert.Contains(t, text.String(), "| alone | 3839 | committed corpus | 32 | ")
+	assert.Contains(t, text.String(), "| alone | 3839 | committed corpus | 33 | ")
 	again, err := Measure(t.Context(), io.Discard, testOptions(100, "alone"))
 	require.NoError(t, err)
 	require.Equal(t, all[:5], again)
