@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCluster kills nodes of a real cluster, and runs all checkers on what it recorded.
-func TestCluster(t *testing.T) {
+// TestLongClusterKills kills nodes of a real cluster, and runs all checkers on what it recorded.
+func TestLongClusterKills(t *testing.T) {
 	dir := t.TempDir()
 	text, err := exec.Command("go", "build", "-o", dir, "multipaxos/impl/cmd/cluster").CombinedOutput()
 	require.NoError(t, err, "%s", text)
