@@ -42,10 +42,10 @@ func Draw(c sim.Chooser, seed uint64) Options {
 	d := dice{c}
 	o := d.environment(seed)
 	// The expensive scenarios are rare.
-	scenarios := append(slices.Repeat([]func(*Options){d.swarm}, 13), d.outage, d.outage, d.lifeCycle, d.lifeCycle,
-		d.lifeCycle, d.membership, d.membership, d.fullDisks, d.laggard, d.laggard,
+	scenarios := append(slices.Repeat([]func(*Options){d.swarm}, 12), d.overload, d.outage, d.outage, d.lifeCycle,
+		d.lifeCycle, d.lifeCycle, d.membership, d.membership, d.fullDisks, d.laggard, d.laggard,
 		oneOf(d, d.longLogs, d.damagedTransfer), oneOf(d, d.leaderChanges, d.conversion),
-		oneOf(d, d.overload, d.crowds, d.hoarding))
+		oneOf(d, d.crowds, d.crowds, d.hoarding))
 	oneOf(d, scenarios...)(&o)
 	o.Minimal = o.Versions <= 1 && d.oneIn(8)
 	return o
@@ -248,6 +248,9 @@ func (d dice) overload(o *Options) {
 	o.Clients, o.Commands, o.Largest, o.Seldom, o.Pause, o.Rate = 12, 400, 60_000, 1, 0, 125e6
 	o.Nodes, o.CheckpointBytes, o.Window, o.SyncTime, o.StateTime = 3, 10_000, 1000, 10*ms, 20*ms
 	o.State, o.Cancel = min(o.State, 1000), 0
+	if d.oneIn(2) { // the first leader falls silent, but its connections stay open
+		o.Faults = append(o.Faults, Fault{Past: 50, Kind: Pause, Node: 1, For: 12 * time.Second})
+	}
 }
 
 // crowds opens so many sessions that the cluster forgets those of idle clients, and only those.

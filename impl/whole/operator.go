@@ -172,10 +172,15 @@ func (w *world) removeMember(n *node, f Fault) {
 	for uncertain := false; ; w.wait(w.Patience / 8) {
 		via, called := w.randomNode(), w.now
 		timeout, _ := w.timeout()
+		// An unsafe removal stops the cluster, so the call may return only when the others are back.
+		early := &event{do: func() { w.checkRemovalSafe(via, n, called) }}
+		if !uncertain {
+			w.schedule(early, called+3*w.leaderTimeout())
+		}
 		err := via.call("Remove", timeout, func(ctx context.Context, m *member.Member) error {
 			return m.Remove(ctx, n.id)
 		})
-		if !uncertain {
+		if w.cancel(early); !uncertain {
 			w.checkRemovalSafe(via, n, called)
 		}
 		if err == nil {
@@ -275,6 +280,16 @@ func (w *world) upgrade(forgettable *node, f Fault) {
 			n.binary = w.newestBinary
 			w.shutDown(n, Fault{For: w.upTo(min(f.For, time.Second) / 4)})
 		}
+	}
+	if w.random.IntN(2) == 0 { // between the upgrade and its checkpoints
+		w.faults++
+		w.goDo(func() {
+			for range 3 {
+				w.hold(w.upTo(10*w.Delay + 5*w.SyncTime + w.StateTime/2))
+				w.salvageCopies()
+			}
+			w.faults--
+		})
 	}
 	for range 3 {
 		w.allowedVersions = w.newestBinary

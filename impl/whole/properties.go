@@ -286,7 +286,14 @@ func (w *world) checkMemory(n *node) {
 	if checkpoint == 0 {
 		checkpoint = member.DefaultCheckpointBytes
 	}
-	if most := 8*max(checkpoint, 1<<20) + 32*proposal; held > most {
+	most := 8*max(checkpoint, 1<<20) + 32*proposal
+	// A member that resumes executes its whole inbox at once. If no commands follow, the next
+	// checkpoint waits for them for 25 leader timeouts.
+	resumed := max(n.resumedAt, n.disk.hungUntil, n.stalledUntil)
+	if resumed > 0 && w.now < resumed+35*w.leaderTimeout() {
+		most += 64 << 20
+	}
+	if held > most {
 		w.violate(propertyMemory, "%v has %d bytes of decisions in memory, but needs at most %d", n.id, held, most)
 	}
 }

@@ -197,23 +197,23 @@ func (w *world) salvage(_ *node, f Fault) {
 	}
 }
 
-// inspectCopies copies a data directory as a power failure would leave it now, often with damage,
-// and examines the copy as a tool does. Inspect must report damage exactly if Open rejects the copy,
+// inspectCopies copies a data directory as a power failure would leave it now, with and without
+// damage, and examines the copy. Inspect must report damage exactly if Open rejects the copy,
 // and otherwise both must find all that was synced.
 func (w *world) inspectCopies(n *node, f Fault) {
 	for range 4 {
 		if n.disk.synced.Slot != 0 {
 			w.stats.Did[Inspect]++
-			w.inspect(n.disk.copy(), "a copy of the data directory of "+n.id.String())
+			who, damaged := "a copy of the data directory of "+n.id.String(), n.disk.copy()
+			damaged.damageAtRandom()
+			w.inspect(n.disk.copy(), who)
+			w.inspect(damaged, who)
 		}
 		w.hold(f.For / 4)
 	}
 }
 
 func (w *world) inspect(s *store, who string) {
-	if w.random.IntN(4) > 0 {
-		s.damageAtRandom()
-	}
 	files := new(disk.Memory)
 	for _, f := range s.files {
 		copied, _ := files.Create(f.name) // nothing fails in memory
