@@ -12,7 +12,7 @@ import (
 )
 
 // The trace of a full-node run is validated, and errors name the wrong flag.
-func TestMembersAreSimulated(t *testing.T) {
+func TestFullNodeSimulationCommands(t *testing.T) {
 	out := t.TempDir()
 	code, stdout, stderr := check(t, "run", "--members", "--options", `{"commands":20}`, "--out", out)
 	require.Equal(t, 0, code, stderr)

@@ -15,7 +15,7 @@ import (
 const lesson = "../../impl/paxos/testdata/command.txt"
 
 // A scenario plays from a file, from standard input and without the verb, and prints its own text.
-func TestPlay(t *testing.T) {
+func TestPlayPrintsScenario(t *testing.T) {
 	want, err := os.ReadFile(lesson)
 	require.NoError(t, err)
 	input, err := os.Open(lesson)
@@ -85,8 +85,8 @@ func TestScenarioTemplateInDocsPlays(t *testing.T) {
 	require.Contains(t, played, "answer c1#1")
 }
 
-// TestMutantsPlay plays the first bug that the README shows.
-func TestMutantsPlay(t *testing.T) {
+// TestMutantsPlayShowsBugS1 plays the first bug that the README shows.
+func TestMutantsPlayShowsBugS1(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles the program with all bugs")
 	}

@@ -90,7 +90,7 @@ func TestStepsThatUseAnOperator(t *testing.T) {
 }
 
 // The map must list, for some known methods, the steps that use them and their scenarios.
-func TestLongSpecMap(t *testing.T) {
+func TestLongSpecMapListsHandlersAndScenarios(t *testing.T) {
 	if testing.Short() {
 		t.Skip("plays all scenarios")
 	}

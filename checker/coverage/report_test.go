@@ -34,7 +34,7 @@ func fullCoverage(t *testing.T) map[string]Profile {
 
 // With synthetic counts: every entry of unreachable.txt must exist in the code, and a branch is a
 // failure if it is unreached and unlisted, or reached and listed.
-func TestLongReport(t *testing.T) {
+func TestLongReportFlagsUnreachedBranches(t *testing.T) {
 	if testing.Short() {
 		t.Skip("plays all scenarios")
 	}

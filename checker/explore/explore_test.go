@@ -59,7 +59,7 @@ const largeModel = 100_000
 
 // The small models have no violation, and reach their required events. Neither a second worker nor
 // a frontier on disk changes the result.
-func TestModels(t *testing.T) {
+func TestSmallModelsPass(t *testing.T) {
 	for _, m := range Models {
 		if m.Slow || m.States >= largeModel || testing.Short() && m.States > 5000 {
 			continue
@@ -76,7 +76,7 @@ func TestModels(t *testing.T) {
 }
 
 // The large models have no violation, and need at most 32 bytes per state.
-func TestLongModels(t *testing.T) {
+func TestLongLargeModelsPass(t *testing.T) {
 	for _, m := range Models {
 		if m.Slow || m.States < largeModel {
 			continue

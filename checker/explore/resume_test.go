@@ -35,7 +35,7 @@ func searchCounts(o Outcome) []int {
 
 // A search that is repeatedly stopped and resumed must find what an uninterrupted one does: with
 // and without reductions, with several workers, and with the frontier on disk.
-func TestResume(t *testing.T) {
+func TestResumedSearchFindsSameStates(t *testing.T) {
 	if testing.Short() {
 		checkResume(t, Options{Model: findModel(t, "single"), Workers: 2, chunk: 16, Frontier: 64}, 4)
 		return
@@ -45,7 +45,7 @@ func TestResume(t *testing.T) {
 	checkResume(t, Options{Model: findModel(t, "single"), Symmetry: true, Reduction: true}, 20)
 }
 
-func TestLongResume(t *testing.T) {
+func TestLongResumedSearchFindsSameStates(t *testing.T) {
 	checkResume(t, Options{Model: findModel(t, "fill"), Workers: 2, chunk: 256}, 3)
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	protocols = flag.Int("protocols", 500, "number of generated protocols in TestDifferential")
+	protocols = flag.Int("protocols", 500, "number of generated protocols in TestDifferentialAgainstNaiveSearch")
 	firstSeed = flag.Uint64("seed", 1, "seed of the first generated protocol")
 )
 
@@ -197,8 +197,9 @@ func compareRandom(t *testing.T, m Model, first trace, seed uint64) {
 	}
 }
 
-// TestDifferential compares both searches with a naive one on generated protocols.
-func TestDifferential(t *testing.T) {
+// TestDifferentialAgainstNaiveSearch compares both searches with a naive one on generated
+// protocols.
+func TestDifferentialAgainstNaiveSearch(t *testing.T) {
 	kinds, seed := map[string]int{}, *firstSeed
 	defer func() {
 		if t.Failed() {

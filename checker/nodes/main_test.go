@@ -28,7 +28,7 @@ func runMain(t *testing.T, models []Model, args ...string) (code int, stdout, st
 	return c.main(t.Context(), args, models), out.String(), errs.String()
 }
 
-func TestCommand(t *testing.T) {
+func TestCommandLineExitCodes(t *testing.T) {
 	few := greedyModel("few", "N1 go", "N2 go", "N1 stay")
 	many := greedyModel("many", "N1 a", "N1 b", "N1 c", "N2 a", "N2 b", "N2 c")
 	known, fixed := many, few

@@ -17,8 +17,8 @@ func G() {
 }
 `
 
-// TestMerge merges two edits of one function, and one of another.
-func TestMerge(t *testing.T) {
+// TestMergeCombinesEdits merges two edits of one function, and one of another.
+func TestMergeCombinesEdits(t *testing.T) {
 	edit := func(old, new string) string { return strings.Replace(unmerged, old, new, 1) }
 	merged, err := Merge("p.go", unmerged, map[string]string{
 		"a-1": edit("return a", "return a + 1"), "b": edit("return a", "return a + 2"), "c": edit("\tg()\n", "")})

@@ -36,7 +36,7 @@ func checkRealProof(t *testing.T, kinds ...Kind) {
 var times = regexp.MustCompile(` +\d+\.\d s`)
 
 // The report for a small source must match the golden file, except for the times.
-func TestReport(t *testing.T) {
+func TestReportMatchesGolden(t *testing.T) {
 	var out bytes.Buffer
 	require.Equal(t, OK, Check(t.Context(), &out, Options{Source: lockProof, Workers: 2}), "%s", &out)
 	text := times.ReplaceAllString(out.String(), " _ s")

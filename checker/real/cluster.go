@@ -41,8 +41,8 @@ type Cluster struct {
 	// Nodes lists the members, sorted by name.
 	Nodes []*Node
 
-	names []string // of all nodes that were ever members
-	urls  []string // of the initial members
+	names []string // the names of all nodes that were ever members
+	urls  []string // the URLs of the initial members
 	http  *http.Client
 }
 

@@ -337,7 +337,7 @@ func TestRejectsDisabledActions(t *testing.T) {
 }
 
 // The files are a valid trace, the trace of a mutant, and invalid input.
-func TestFile(t *testing.T) {
+func TestValidateTraceFiles(t *testing.T) {
 	var b bytes.Buffer
 	o, h := simOptions(t, 3, 20)
 	o.Roles = paxos.DefaultRoles()

@@ -15,7 +15,7 @@ import (
 
 const traceLine = `{"format":"multipaxos-trace","version":1,"nodes":["N1"]}` + "\n"
 
-func TestContent(t *testing.T) {
+func TestKindIsDetectedFromContent(t *testing.T) {
 	for want, texts := range map[Kind][]string{
 		Trace:        {traceLine, " \n" + traceLine},
 		ChangedTrace: {"\ufeff" + traceLine, strings.ReplaceAll(traceLine, "\n", "\r\n")},
@@ -45,8 +45,8 @@ func TestContent(t *testing.T) {
 	}
 }
 
-// TestPath identifies files of this repository, and each kind of directory.
-func TestPath(t *testing.T) {
+// TestKindIsDetectedFromPath identifies files of this repository, and each kind of directory.
+func TestKindIsDetectedFromPath(t *testing.T) {
 	root := filepath.Join("..", "..")
 	for path, want := range map[string]Kind{
 		"histories":                     FiledRuns,

@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	protocols = flag.Int("protocols", 600, "number of generated protocols in TestDifferential")
+	protocols = flag.Int("protocols", 600, "number of generated protocols in TestDifferentialAgainstReferenceSearch")
 	firstSeed = flag.Uint64("seed", 1, "seed of the first generated protocol")
 )
 
@@ -442,9 +442,10 @@ func compareWithReference(t *testing.T, seed uint64, dir string) string {
 	return "complete"
 }
 
-// TestDifferential compares the explorer with the reference search on generated protocols: the
-// verdict, the number of states, and that a counterexample is a possible and shortest run.
-func TestDifferential(t *testing.T) {
+// TestDifferentialAgainstReferenceSearch compares the explorer with the reference search on
+// generated protocols: the verdict, the number of states, and that a counterexample is a possible
+// and shortest run.
+func TestDifferentialAgainstReferenceSearch(t *testing.T) {
 	kinds, dir := map[string]int{}, t.TempDir()
 	seed := *firstSeed
 	defer func() {

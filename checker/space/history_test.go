@@ -99,7 +99,7 @@ func TestResumeNarrowStates(t *testing.T) {
 }
 
 // A search that is resumed many times has the same result as an uninterrupted one.
-func TestResume(t *testing.T) {
+func TestResumedSearchFindsSameStates(t *testing.T) {
 	bothNetworks(t, func(t *testing.T, once bool) {
 		out := exploreInPieces(t, System{Name: "letters", Protocol: unchecked{letters{10}}, Once: once},
 			Options{Chunk: 16}, 200)

@@ -200,13 +200,13 @@ func (r *register) Record(history string, events []Event) (string, error) {
 	return strings.Join(lines, "\n"), nil
 }
 
-// TestStateright compares the search with the counts that Stateright publishes.
-func TestStateright(t *testing.T) {
+// TestStateCountsMatchStateright compares the search with the counts that Stateright publishes.
+func TestStateCountsMatchStateright(t *testing.T) {
 	requireRegisterStates(t, 1, 265)
 	requireRegisterStates(t, 2, 16_668)
 }
 
-func TestLongStateright(t *testing.T) { requireRegisterStates(t, 3, 1_194_428) }
+func TestLongStateCountsMatchStateright(t *testing.T) { requireRegisterStates(t, 3, 1_194_428) }
 
 func requireRegisterStates(t *testing.T, clients, states int) {
 	t.Helper()

@@ -35,11 +35,11 @@ func (c counter) Choices(_ int, l Local) []Choice {
 }
 
 // A panic is a violation, reported with its counterexample and its source line.
-func TestPanics(t *testing.T) {
+func TestPanicIsReportedAsViolation(t *testing.T) {
 	bothNetworks(t, func(t *testing.T, once bool) {
 		p := counter{2, func() { panic("injected") }}
 		out := mustExplore(t, System{Name: "panics", Protocol: p, Once: once}, Options{})
-		require.Contains(t, out.Violation, "panic: injected\n  in space.TestPanics")
+		require.Contains(t, out.Violation, "panic: injected\n  in space.TestPanicIsReportedAsViolation")
 		require.Contains(t, out.Violation, "(space/system_test.go:")
 		require.Equal(t, []string{"N1 counts", "N1 counts", "N1 takes a step of its own"}, out.Path)
 	})
@@ -139,7 +139,7 @@ func TestProgressWithTinyFrontiers(t *testing.T) {
 }
 
 // Limits end an exploration, and the report names them.
-func TestLimits(t *testing.T) {
+func TestLimitsEndExploration(t *testing.T) {
 	s := System{Name: "thin", Protocol: counter{most: 1 << 40}}
 	for want, o := range map[string]Options{
 		"the limit of states": {MaxStates: 1000}, "the limit of memory": {MaxMemory: 1},

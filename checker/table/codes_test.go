@@ -7,8 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCodes adds lists, many of them repeatedly, and compares their numbers with a map's.
-func TestCodes(t *testing.T) {
+// TestEqualListsGetEqualCodes adds lists, many of them repeatedly, and compares their numbers with
+// a map's.
+func TestEqualListsGetEqualCodes(t *testing.T) {
 	random, codes, want := rand.New(rand.NewPCG(1, 2)), NewCodes(3), map[[3]uint32]uint32{}
 	again := 0
 	for range 20_000 {

@@ -75,7 +75,7 @@ func TestSelectTier(t *testing.T) {
 }
 
 // A liveness model is slow despite its few states.
-func TestSmallestFirst(t *testing.T) {
+func TestModelsAreOrderedByCost(t *testing.T) {
 	live, usual, fresh := Entry{Seconds: 30, Generated: 9}, Entry{Seconds: 2, Generated: 900}, Entry{Trace: 4}
 	require.Equal(t, []int{2, 1, 0}, smallestFirst([]Entry{live, usual, fresh}))
 }

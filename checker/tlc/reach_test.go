@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTokens(t *testing.T) {
+func TestTokenizeTLA(t *testing.T) {
 	var texts []string
 	var last Token
 	for _, token := range Tokens("Op(x) == (* a (* b *) *) x' >= \"→ \\\" \\cup {1}\\* end\n  /\\ y |-> z\n====\n") {
@@ -42,7 +42,7 @@ Next == Grow \/ Never
 ====
 `
 
-func TestBranches(t *testing.T) {
+func TestBranchesOfSpecAreListed(t *testing.T) {
 	var names []string
 	for _, b := range Branches(branchSpec) {
 		names = append(names, b.Name+" → "+b.Token.Text)
@@ -118,7 +118,7 @@ func TestReachReportsMissedBranches(t *testing.T) {
 
 // Coverage recorded during the checks must match that of the instrumented copy. If a branch is
 // missing, the copy must be consulted.
-func TestReachedInChecks(t *testing.T) {
+func TestBranchCoverageFromModelRuns(t *testing.T) {
 	dir, entries := reachDir(t, allUnreached+"Small: IF a < 5 ELSE - x stays small\nNever: Step - so is this\n")
 	checks, err := CheckModels(t.Context(), dir, entries, 1, Reporter{})
 	require.NoError(t, err)

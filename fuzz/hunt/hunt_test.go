@@ -190,7 +190,7 @@ func TestKillTableRoundTrip(t *testing.T) {
 		again.Summary([]string{"A", "B", "C"}))
 }
 
-func TestFindHunt(t *testing.T) {
+func TestFindSearchByName(t *testing.T) {
 	h, err := Find("soak")
 	require.NoError(t, err)
 	require.True(t, slices.Contains(h.Checkers, Invariants))

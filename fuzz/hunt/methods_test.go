@@ -12,7 +12,7 @@ import (
 )
 
 // A search that found nothing counts as infinitely long.
-func TestMedian(t *testing.T) {
+func TestMedianTreatsMissesAsInfinite(t *testing.T) {
 	found := func(seconds ...float64) (list []search.Report) {
 		for _, s := range seconds {
 			list = append(list, search.Report{Found: "x", Seconds: s})

@@ -57,7 +57,7 @@ func compareShortest(t *testing.T, program *zoo.Together, id string, more ...str
 	return c
 }
 
-func TestShortestRow(t *testing.T) {
+func TestShortestCounterexampleRow(t *testing.T) {
 	r := Compared{Model: "one", Action: "ReceiveAccept", Moves: 3, Shrunk: []Shrunk{
 		{Failure: "ReceiveAccept", Moves: 4, Nodes: 1, Acts: 2, FromSteps: 100, Found: 0.1, Took: 3},
 		{Failure: "ReceiveAccept", Moves: 4, Nodes: 1, Acts: 2, FromSteps: 90, Found: 0.2, Took: 4}}}
@@ -66,7 +66,7 @@ func TestShortestRow(t *testing.T) {
 }
 
 // A new row replaces the mutant's old one, and rows stay sorted.
-func TestDocumentRows(t *testing.T) {
+func TestBugTableRows(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "page.md")
 	begin, end := "<!-- x -->\n", "<!-- end of x -->\n"
 	require.NoError(t, os.WriteFile(path, []byte("a\n"+begin+end+"z\n"), 0o644))

@@ -84,7 +84,7 @@ func playScenario(t *testing.T, test *exec.Cmd, scenario string) (output string,
 }
 
 // Hunks apply in order, and the source file stays unchanged.
-func TestOverlay(t *testing.T) {
+func TestOverlayLeavesSourceUnchanged(t *testing.T) {
 	root, dir := t.TempDir(), t.TempDir()
 	source := filepath.Join(root, "a.go")
 	require.NoError(t, os.WriteFile(source, []byte("x\ny\nx\n"), 0o644))

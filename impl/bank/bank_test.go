@@ -22,7 +22,7 @@ func newBank(options ...Option) *Bank {
 	return New(key.Public().(ed25519.PublicKey), options...)
 }
 
-func TestApply(t *testing.T) {
+func TestApplyResponses(t *testing.T) {
 	other := Deposit(TellerKey(2), "alice", 5)
 	swapped := strings.Replace(Deposit(key, "alice", 5), " 5 ", " 6 ", 1)
 	most := fmt.Sprint(int64(math.MaxInt64))
@@ -148,8 +148,8 @@ func TestCloneIsIndependent(t *testing.T) {
 	require.Equal(t, "ok 1", b.Apply("get-balance a"))
 }
 
-// TestFork checks that later operations do not change a fork.
-func TestFork(t *testing.T) {
+// TestForkIsUnaffectedByLaterCommands checks that later operations do not change a fork.
+func TestForkIsUnaffectedByLaterCommands(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	b := newBank(WithVerifier(NewVerifier(64)))
 	var forks []func() string
@@ -163,9 +163,9 @@ func TestFork(t *testing.T) {
 	}
 }
 
-// TestStream checks that a stream carries a large state unchanged while the bank
-// executes operations.
-func TestStream(t *testing.T) {
+// TestStreamIsUnaffectedByLaterCommands checks that a stream carries a large state unchanged while
+// the bank executes operations.
+func TestStreamIsUnaffectedByLaterCommands(t *testing.T) {
 	b := newBank()
 	for i := range 10_000 {
 		*b.openAccount(fmt.Sprintf("account-%05d", i)) = int64(i)

@@ -161,8 +161,9 @@ func (f *forker) Fork() func() string {
 	return func() string { return (&journal{inputs}).Snapshot() }
 }
 
-// TestFork shows that later commands do not change the sessions and the inner state of a fork.
-func TestFork(t *testing.T) {
+// TestForkIsUnaffectedByLaterCommands shows that later commands do not change the sessions and the
+// inner state of a fork.
+func TestForkIsUnaffectedByLaterCommands(t *testing.T) {
 	c := clients{r: rand.New(rand.NewPCG(1, 1))}
 	m := New(&forker{})
 	execute(t, m, make([]Command, len(c.next))...)
@@ -213,8 +214,8 @@ func (s *shelf) OpenState(machine string) (io.ReadCloser, error) {
 	return io.NopCloser(iotest.OneByteReader(strings.NewReader(s.texts[i]))), nil
 }
 
-// TestStream shows that a snapshot is the same if it is streamed, or kept elsewhere.
-func TestStream(t *testing.T) {
+// TestStreamMatchesSnapshot shows that a snapshot is the same if it is streamed, or kept elsewhere.
+func TestStreamMatchesSnapshot(t *testing.T) {
 	for name, inner := range map[string]func() paxos.Machine{
 		"streamer": func() paxos.Machine { return &streamer{} }, "forker": func() paxos.Machine { return &forker{} },
 	} {

@@ -9,8 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSalvage loses two data directories of three, and bootstraps a new cluster from the third.
-func TestSalvage(t *testing.T) {
+// TestSalvageAfterLosingMajority loses two data directories of three, and bootstraps a new cluster
+// from the third.
+func TestSalvageAfterLosingMajority(t *testing.T) {
 	path := localCluster(t)
 	var stops []func()
 	for i, name := range []string{"N1", "N2", "N3"} {

@@ -80,7 +80,7 @@ func TestStatusReportsLatestDivergence(t *testing.T) {
 	assert.Len(t, membershipLines(reportsOf(earlier, last)), 1)
 }
 
-func TestCheckQuorumWithout(t *testing.T) {
+func TestQuorumCheckBeforeRemoval(t *testing.T) {
 	voter := member.Status{Joined: true, Slot: 5, Votes: true, Members: threeMembers}
 	learner, hung := voter, voter
 	learner.Votes, hung.Turn = false, time.Minute

@@ -91,8 +91,9 @@ func TestSyncedWritesAreRecovered(t *testing.T) {
 	}
 }
 
-// TestPreallocation checks that a segment does not grow with each fsync, which would be slow.
-func TestPreallocation(t *testing.T) {
+// TestSegmentsArePreallocated checks that a segment does not grow with each fsync, which would be
+// slow.
+func TestSegmentsArePreallocated(t *testing.T) {
 	dir := t.TempDir()
 	l, err := Create(Dir(dir), node)
 	require.NoError(t, err)

@@ -12,9 +12,9 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// TestInspect reads a log with a snapshot file as Open does, then damages each file in turn.
-// Inspect never changes a file.
-func TestInspect(t *testing.T) {
+// TestInspectReportsDamage reads a log with a snapshot file as Open does, then damages each file in
+// turn. Inspect never changes a file.
+func TestInspectReportsDamage(t *testing.T) {
 	s := newStore(t)
 	files := func(log, state []byte) *Memory {
 		m := &Memory{}

@@ -13,7 +13,7 @@ import (
 // segment would delay a checkpoint.
 type part struct {
 	number uint64
-	size   int        // of its records
+	size   int        // the total size of its records
 	last   paxos.Slot // the highest with a vote
 }
 

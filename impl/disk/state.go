@@ -21,7 +21,7 @@ type stateFile struct {
 	size    uint64
 	sum     uint32     // CRC-32C
 	machine string     // the State.Machine of its checkpoint: the text, or the reference
-	slot    paxos.Slot // of that checkpoint; 0: not known yet
+	slot    paxos.Slot // the slot of that checkpoint, or 0 if not known yet
 	err     error      // why there is no file
 }
 

@@ -21,7 +21,7 @@ type connLimiter struct {
 	mu      sync.Mutex
 	changed sync.Cond
 	conns   map[net.Conn]*list.Element // the element in idle, or nil during a request
-	idle    list.List                  // of idleConn, oldest first
+	idle    list.List                  // holds idleConn, oldest first
 	closed  bool
 }
 

@@ -24,7 +24,7 @@ type State struct {
 	Size int64
 
 	body       io.ReadCloser
-	ctx        context.Context // of the request
+	ctx        context.Context // the request's context
 	cancel     context.CancelCauseFunc
 	watchdog   *time.Timer // runs only while waiting for the server
 	onProgress func()

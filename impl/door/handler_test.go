@@ -24,7 +24,7 @@ import (
 
 const transferRequest = `POST /transfers {"from": "alice", "to": "bob", "amount": 5}`
 
-func TestRoutes(t *testing.T) {
+func TestResponsesOfEveryRoute(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		m := newBank()
 		m.status.Members = []paxos.Address{1, 2}

@@ -11,8 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRecipes compiles and runs the code blocks of package recipes in docs/library.md.
-func TestRecipes(t *testing.T) {
+// TestRecipesInLibraryManual compiles and runs the code blocks of package recipes in
+// docs/library.md.
+func TestRecipesInLibraryManual(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a package")
 	}

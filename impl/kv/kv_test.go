@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestApply(t *testing.T) {
+func TestApplyResponses(t *testing.T) {
 	s := New()
 	for i, step := range []struct{ input, output string }{
 		{"get a", "refused unknown-key a"},
@@ -104,8 +104,8 @@ func TestCloneAndOnlyAreIndependent(t *testing.T) {
 	require.Equal(t, "kv 1", s.Only("c").Snapshot())
 }
 
-// TestFork checks that later operations do not change a fork.
-func TestFork(t *testing.T) {
+// TestForkIsUnaffectedByLaterCommands checks that later operations do not change a fork.
+func TestForkIsUnaffectedByLaterCommands(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	s := New()
 	var forks []func() string
@@ -119,9 +119,9 @@ func TestFork(t *testing.T) {
 	}
 }
 
-// TestStream checks that a stream carries a large state unchanged while the store
-// executes operations.
-func TestStream(t *testing.T) {
+// TestStreamIsUnaffectedByLaterCommands checks that a stream carries a large state unchanged while
+// the store executes operations.
+func TestStreamIsUnaffectedByLaterCommands(t *testing.T) {
 	s := New()
 	for i := range 10_000 {
 		s.Apply(Put(fmt.Sprintf("key-%05d", i), "some-value"))

@@ -48,7 +48,7 @@ type divergenceDetector struct {
 	requestPeriod time.Duration
 
 	checksumming bool
-	startedAt    time.Time // of the last checksum, or of this process
+	startedAt    time.Time // when the last checksum, or this process, started
 	applied      uint64    // commands that the state machine has applied
 	lastApplied  uint64    // at the last checksum
 

@@ -245,7 +245,7 @@ func TestBootstrappingMemberIsAWitnessOfAPanic(t *testing.T) {
 	})
 }
 
-func TestStandingFile(t *testing.T) {
+func TestQuarantineFileRoundTrip(t *testing.T) {
 	s := standing{source: 2, slot: 70}
 	text := s.encode(0xabc)
 	require.Equal(t, s, decodeStanding(text, 0xabc))

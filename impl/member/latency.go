@@ -10,7 +10,7 @@ import (
 // writeLatency describes how fast a member writes. Zero means unknown.
 type writeLatency struct {
 	fsync  time.Duration
-	commit time.Duration // until a majority has synced one of the member's proposals
+	commit time.Duration // the time until a majority has synced one of the member's proposals
 }
 
 // latencyTracker measures the members' disks and links by periodic pings, so that a much slower

@@ -15,10 +15,10 @@ type leaderTracker struct {
 	peers *peerMonitor
 
 	leader   paxos.Address // whom the node follows; 0 until it has joined
-	ballot   paxos.Ballot  // that member's, if known
+	ballot   paxos.Ballot  // that member's ballot, if known
 	presumed paxos.Address // followed after a timeout, but not heard from yet
 
-	heartbeat   paxos.Ballot // of the last heartbeat that the node accepted, perhaps its own
+	heartbeat   paxos.Ballot // the ballot of the last accepted heartbeat, perhaps this node's
 	heartbeatAt time.Time
 	joinedAt    time.Time // when this process first had a Replica
 	lag         lagTracker

@@ -18,10 +18,10 @@ type router struct {
 
 	calls        callTable
 	leader       paxos.Address        // where commands go; 0 if unknown
-	queued       []*call              // to be proposed or forwarded
+	queued       []*call              // commands to be proposed or forwarded
 	held         []*call              // waiting for the member's session
 	forwarded    usage                // commands of followers in queued
-	forwardedIDs map[forwardedID]bool // of those commands, to drop retransmissions
+	forwardedIDs map[forwardedID]bool // the IDs of those commands, to drop retransmissions
 	canceled     int                  // cancellations since queued and held were last swept
 	retryAt      time.Time            // when to look for overdue commands
 

@@ -18,8 +18,9 @@ type noNetwork struct{}
 func (noNetwork) Send(paxos.Address, []byte, bool) bool { return false }
 func (noNetwork) Close() error                          { return nil }
 
-// TestCore drives a cluster of one through the exported simulator hooks, across a restart.
-func TestCore(t *testing.T) {
+// TestExportedSimulatorHooks drives a cluster of one through the exported simulator hooks, across a
+// restart.
+func TestExportedSimulatorHooks(t *testing.T) {
 	files, now := &disk.Memory{}, time.Unix(1e9, 0)
 	for _, want := range []string{"5", "10"} {
 		var inputs []member.Input

@@ -103,8 +103,8 @@ func (c *costly) Apply(input string) string {
 	return c.ledger.Apply(input)
 }
 
-// TestRestartReplaysLittle restarts a node after various numbers of small, expensive commands.
-func TestRestartReplaysLittle(t *testing.T) {
+// TestReplayAtRestartIsBounded restarts a node after various numbers of small, expensive commands.
+func TestReplayAtRestartIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var applied atomic.Int64
 		c := newCluster(t, 1, func(o *Options) {

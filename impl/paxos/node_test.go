@@ -47,9 +47,9 @@ func receive(t *testing.T, n *Node, from Address, m Message) *Out {
 	return &out
 }
 
-// TestQuorum compares Quorum with a brute-force search for the smallest size at which any two sets
-// of members intersect.
-func TestQuorum(t *testing.T) {
+// TestQuorumIsSmallestIntersectingSize compares Quorum with a brute-force search for the smallest
+// size at which any two sets of members intersect.
+func TestQuorumIsSmallestIntersectingSize(t *testing.T) {
 	for n := 1; n <= 8; n++ {
 		require.Equal(t, smallestIntersectingSize(n), config(n).Quorum(), "cluster of %d", n)
 	}

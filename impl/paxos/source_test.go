@@ -37,9 +37,9 @@ var sortedRanges = []string{"Replica.state"}
 // specification any timer may fire at any time.
 var notInSpec = []string{"Replica.HandleStalled"}
 
-// TestSourceRules enforces this package's rules: handlers are pure, functions are short, and each
-// action names its counterpart in the specification.
-func TestSourceRules(t *testing.T) {
+// TestRolesUseOnlyPureConstructs enforces this package's rules: handlers are pure, functions are
+// short, and each action names its counterpart in the specification.
+func TestRolesUseOnlyPureConstructs(t *testing.T) {
 	files := parseFiles(t, func(name string) bool { return !strings.HasSuffix(name, "_test.go") })
 	require.Equal(t, []string(nil), violations(files))
 	tests := parseFiles(t, func(name string) bool { return strings.HasSuffix(name, "_test.go") })

@@ -24,9 +24,9 @@ var wantTimeouts = map[string]string{
 	"Scout Retransmit":          "1s",
 }
 
-// TestTimeouts compares wantTimeouts with the timers that the roles set during a partition. A role
-// must never set a timer that is already pending.
-func TestTimeouts(t *testing.T) {
+// TestRolesSetExpectedTimers compares wantTimeouts with the timers that the roles set during a
+// partition. A role must never set a timer that is already pending.
+func TestRolesSetExpectedTimers(t *testing.T) {
 	w := newTimedCluster(t)
 	c := config(3)
 	start := func(a Address) {

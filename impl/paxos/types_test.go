@@ -55,8 +55,8 @@ func TestAddressText(t *testing.T) {
 	}
 }
 
-// TestStrings covers the String methods whose output no scenario or sequence diagram shows.
-func TestStrings(t *testing.T) {
+// TestStringMethods covers the String methods whose output no scenario or sequence diagram shows.
+func TestStringMethods(t *testing.T) {
 	require.Equal(t, "nobody", Address(0).String())
 	require.Equal(t, "(-)", NullBallot.String())
 	require.Equal(t, `Invoked c1#2 slot=3 "x"`, Invoked{ClientID: 1, Seq: 2, Slot: 3, Output: "x"}.String())

@@ -427,7 +427,7 @@ func TestRejectsOverlongLine(t *testing.T) {
 	require.Equal(t, err, again, "the error must be sticky")
 }
 
-func TestOpen(t *testing.T) {
+func TestOpenErrors(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run.ndjson")
 	_, err := Open(path)
 	require.ErrorIs(t, err, os.ErrNotExist)

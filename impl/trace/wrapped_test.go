@@ -148,8 +148,8 @@ func TestTimerEventIdentifiesItsRole(t *testing.T) {
 	require.Positive(t, requesters)
 }
 
-// TestDiff checks that Diff returns exactly the fields that differ.
-func TestDiff(t *testing.T) {
+// TestDiffReturnsChangedFields checks that Diff returns exactly the fields that differ.
+func TestDiffReturnsChangedFields(t *testing.T) {
 	states := map[string]State{"": {}}
 	for _, e := range readAll(t, recordedRun(t, 3, 6, 1500, true)) {
 		if e.Seq%75 == 0 {

@@ -26,7 +26,7 @@ type Name struct {
 // Offer announces a Welcome whose snapshot can be fetched.
 type Offer struct {
 	Welcome paxos.Welcome // its State.Machine is empty
-	Size    uint64        // of the snapshot
+	Size    uint64        // Size is the snapshot's length in bytes.
 	Sum     uint32        // its CRC-32C
 }
 

@@ -43,7 +43,7 @@ func TestNonLoopbackAddressRequiresTLSOrOpen(t *testing.T) {
 	}
 }
 
-func TestValidate(t *testing.T) {
+func TestOptionsValidate(t *testing.T) {
 	for want, change := range map[string]func(o *Options){
 		`cluster: invalid name "Bank"`: func(o *Options) {
 			o.Cluster = "Bank"

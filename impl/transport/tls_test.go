@@ -60,7 +60,7 @@ func leaf(t *testing.T, f *Files) *x509.Certificate {
 	return b.Certs[0]
 }
 
-func TestTLS(t *testing.T) {
+func TestFramesAreDeliveredOverTLS(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		nodes := n.startAll(2, newCA(t).secure)
 		requireDelivery(t, nodes[0], nodes[1], "ping", false)

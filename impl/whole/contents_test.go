@@ -9,8 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestContents compares simulated files, and copies that share their memory, with byte slices.
-func TestContents(t *testing.T) {
+// TestSimulatedFilesMatchByteSlices compares simulated files, and copies that share their memory,
+// with byte slices.
+func TestSimulatedFilesMatchByteSlices(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	files, want := make([]contents, 3), make([][]byte, 3)
 	for step := range 2000 {

@@ -13,7 +13,7 @@ import (
 // that a replica, a response, a backup or a salvage exposes lie on one path: history.log.
 type state struct {
 	parent  *state
-	name    string // of the last command
+	name    string // the name of the last command
 	count   uint64
 	version uint64 // under which the last command was executed
 	coupons uint64
@@ -21,7 +21,7 @@ type state struct {
 	diverged bool // it descends from a Diverge fault
 	forged   bool // it descends from a snapshot that no state machine wrote
 
-	inner *innerState // of the user's state machine
+	inner *innerState // the state of the user's state machine
 }
 
 type stateKey struct {

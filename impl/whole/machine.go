@@ -35,7 +35,7 @@ type tally struct {
 	count   uint64
 	sum     uint32
 	size    int    // bytes of padding in the snapshot
-	version uint64 // that has begun
+	version uint64 // the active version
 	coupons uint64 // counts the commands since version 2; snapshots of version 1 lack it
 
 	// The other fields are zero outside a run.

@@ -176,7 +176,7 @@ func (w *world) checkDurable(who string, from *store, found paxos.Durable, last 
 type divergence struct {
 	disk    *store        // nil if there was none
 	knownAt time.Duration // when its member learned that it differs, or 0
-	count   uint64        // of the commands that it had executed then
+	count   uint64        // the number of commands that it had executed then
 }
 
 // checkDiverged is called for a node whose state has diverged.

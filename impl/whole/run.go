@@ -65,14 +65,14 @@ type world struct {
 	chooser   sim.Chooser // for the user's workload
 	logger    *slog.Logger
 	steady    bool       // links have no jitter, and there are no readers
-	processes []*process // of clients and operators
+	processes []*process // the running clients and operators
 	journals  []*journalFile
 
 	recentSnapshots [4]string // see tally.padded
 
 	nodes        []*node
 	lastDisk     paxos.DiskID
-	firstVersion uint64 // of the state machine
+	firstVersion uint64 // the state machine's initial version
 	newestBinary uint64
 	convertedAt  time.Duration // see Options.OldFormat
 	maintenance  bool          // an exclusive procedure or a bootstrap is in progress
@@ -84,7 +84,7 @@ type world struct {
 	initialMembers int
 	slots          map[paxos.Slot]slotState
 	ballots        map[paxos.Ballot]paxos.DiskID
-	ballot         paxos.Ballot // of the latest leader
+	ballot         paxos.Ballot // the latest leader's ballot
 
 	clients          []*client
 	commandsLeft     int
@@ -96,8 +96,8 @@ type world struct {
 	succeeded        map[string]int
 	onResponse       func(*client) // for measurements; may be nil
 
-	faults       int           // that have not ended yet
-	activeFaults int           // that are waiting for their duration to pass
+	faults       int           // faults that have not ended yet
+	activeFaults int           // faults that wait for their duration to pass
 	holds        int           // those of them that do not affect the cluster meanwhile
 	lastFault    time.Duration // when the last one is scheduled
 	disturbed    time.Duration // when a fault last affected the cluster

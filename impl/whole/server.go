@@ -42,8 +42,8 @@ type server struct {
 	checkedSlot paxos.Slot                          // at which the state machine was last checked
 	removedAt   time.Duration                       // when the member was first seen to be removed, or 0
 	watched     member.Status                       // the last that Watch yielded
-	leaderTask  context.Context                     // of the running task of WhileLeading, or nil
-	senders     paxos.Addresses                     // of the frames that wait for the event loop
+	leaderTask  context.Context                     // belongs to the running task of WhileLeading, or is nil
+	senders     paxos.Addresses                     // the senders of the frames that wait for the event loop
 	heardAt     [paxos.MaxAddress + 1]time.Duration // when the event loop last got a frame from each peer
 	echoes      []echo
 

@@ -70,7 +70,7 @@ func TestStreamsToOpenDescriptor(t *testing.T) {
 	require.Equal(t, "data", string(data))
 }
 
-func TestPermissions(t *testing.T) {
+func TestFilePermissions(t *testing.T) {
 	t.Chdir(t.TempDir())
 	defer syscall.Umask(syscall.Umask(0o077))
 	empty := func(io.Writer) error { return nil }

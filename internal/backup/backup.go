@@ -22,8 +22,8 @@ const (
 // Header describes the snapshot in a backup.
 type Header struct {
 	Machine string `json:"machine"` // name of the state machine; empty if unknown
-	Version uint64 `json:"version"` // of the state machine; 0 if unknown
-	Length  int64  `json:"length"`  // of the snapshot, in bytes
+	Version uint64 `json:"version"` // the state machine's version; 0 if unknown
+	Length  int64  `json:"length"`  // the snapshot's length in bytes
 }
 
 func (h Header) line() []byte {

@@ -34,7 +34,7 @@ func TestKeepsExactlyTheNeededElementsInOrder(t *testing.T) {
 	}
 }
 
-func TestDirection(t *testing.T) {
+func TestReduceDirectionDecidesSurvivor(t *testing.T) {
 	nonEmpty := func(candidate []int) ([]int, bool) { return candidate, len(candidate) > 0 }
 	require.Equal(t, []int{4}, Reduce([]int{1, 2, 3, 4}, always, nonEmpty))
 	require.Equal(t, []int{1}, ReduceBackward([]int{1, 2, 3, 4}, always, nonEmpty))

@@ -43,7 +43,7 @@ func TestWriterBlocksUntilDataIsRead(t *testing.T) {
 	})
 }
 
-func TestFaults(t *testing.T) {
+func TestNetworkFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New()
 		client, server := connect(t, n)

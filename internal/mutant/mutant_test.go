@@ -62,7 +62,7 @@ func TestLoadRejectsDirectoryWithoutDiffs(t *testing.T) {
 	require.EqualError(t, err, "mutants contains no .diff files")
 }
 
-func TestApply(t *testing.T) {
+func TestApplyHunks(t *testing.T) {
 	root := writeFiles(t, map[string]string{"a.go": "x\ny\nx\n"})
 	edited, err := mustParse(t, "T", "--- a.go\n@@\n y\n-x\n+z\n@@\n-x\n y\n").Apply(root)
 	require.NoError(t, err)

@@ -19,7 +19,7 @@ import (
 type revisionChecker struct {
 	operations []*etcdOperation          // with a response and a revision, in order of revision
 	versions   map[string][]version      // by key, in order of revision
-	keys       []string                  // of versions, sorted
+	keys       []string                  // the sorted keys of versions
 	uncertain  map[string]bool           // keys that may have changed unseen
 	pending    map[string]map[string]int // by key and value: writes without a known revision
 	prefilled  bool                      // keys may exist before the first write

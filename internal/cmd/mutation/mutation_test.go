@@ -12,7 +12,7 @@ import (
 	"multipaxos/internal/mutant"
 )
 
-func TestOperators(t *testing.T) {
+func TestMutationOperators(t *testing.T) {
 	mutations, err := mutateFile(subject{dir: "p"}, "p/p.go", `package p
 
 func f(n int) {

@@ -19,7 +19,7 @@ type testLog struct {
 	failed, skipped []string // lines for the summary
 	empty           []string // packages in which -run matched nothing
 
-	output map[testID][]string // of running tests
+	output map[testID][]string // the output of running tests
 }
 
 type testID struct{ Package, Test string }

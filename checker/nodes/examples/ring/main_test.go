@@ -6,7 +6,7 @@ import (
 	"multipaxos/checker/nodes"
 )
 
-func TestModels(t *testing.T) {
+func TestModelsHaveExpectedVerdicts(t *testing.T) {
 	for _, m := range models {
 		t.Run(m.Name, func(t *testing.T) { nodes.Test(t, m) })
 	}
