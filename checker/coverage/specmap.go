@@ -141,7 +141,7 @@ func mirrors(name string, mirrored []Function) bool {
 func stepsOf(mirrored []Function) (names []string) {
 	for _, f := range mirrored {
 		name, ok := strings.CutPrefix(f.Name, "Config.")
-		if ok && f.File == "steps.go" && isStep(name) {
+		if ok && f.File == "actions.go" && isStep(name) {
 			names = append(names, name)
 		}
 	}
