@@ -16,7 +16,7 @@ type view struct {
 	gained  map[uint32]uint32 // the resulting cell, by the set of messages added
 	kept    map[uint32]uint32 // the reduced cell, by the other inputs of Kept
 	asks    []ask             // the Prepares of the ballot that the Acceptor promised
-	open    map[uint32]bool   // by Promise, whether it is not in the inbox and would count
+	open    map[uint32]bool   // whether each Promise would count and is not yet in the inbox
 	renamed []uint32          // the renamed cell, by renaming
 	asked   []readID          // the reads that the inbox's Asks belong to
 }

@@ -11,10 +11,10 @@ import (
 const (
 	margin      = 16
 	headerSpace = 76  // above the panels
-	labelWidth  = 190 // of the systems' names
+	labelWidth  = 190 // the width of the systems' names
 	panelWidth  = 220
 	valueWidth  = 70 // right of the longest bar in a panel
-	titleHeight = 28 // of a row's title
+	titleHeight = 28 // the height of a row's title
 	barPitch    = 17
 )
 

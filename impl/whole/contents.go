@@ -17,7 +17,7 @@ var padding = strings.Repeat(".", 3*member.MaxCommand)
 type contents struct {
 	extents []extent
 	size    int
-	spare   []byte // is unused memory; the data of the last extent end where it begins
+	spare   []byte // unused memory; the data of the last extent end where it begins
 }
 
 // An extent is a part of a file that ends at offset end.

@@ -41,8 +41,8 @@ type tally struct {
 	// The other fields are zero outside a run.
 	w      *world
 	server *server       // nil for an operator's tool
-	binary uint64        // is how many versions the binary has ever had
-	oldest uint64        // is the lowest that it still supports, or 0
+	binary uint64        // the highest version that the binary supports
+	oldest uint64        // the lowest version that it still supports, or 0
 	inner  paxos.Machine // the user's state machine, or nil
 	state  *state
 

@@ -77,7 +77,7 @@ type world struct {
 	convertedAt  time.Duration // see Options.OldFormat
 	maintenance  bool          // an exclusive procedure or a bootstrap is in progress
 	divergence   divergence
-	oldCopies    []*store // are copies of data directories that an earlier salvage made
+	oldCopies    []*store // copies of data directories that an earlier salvage made
 
 	// These fields start afresh when a restored cluster replaces the old one.
 	cluster        int

@@ -128,7 +128,7 @@ func (r *runner) testFlags(pkg, test string) []string {
 type outcome struct {
 	passed, timedOut bool
 	took             time.Duration
-	output           []byte // is the beginning of what the test printed
+	output           []byte // the beginning of the test's output
 }
 
 // limited is a shell script that runs its arguments with at most 3 GiB of memory and files of 2 GiB,

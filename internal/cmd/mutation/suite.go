@@ -19,15 +19,15 @@ import (
 // A suite has what is known about the tests of one package. It is saved as JSON.
 type suite struct {
 	path    string
-	Blocks  []block           // are those of the coverage profile
-	Tests   []test            // are sorted by duration
-	Killers map[string]string // has the test that kills each mutant, or "" if none does
+	Blocks  []block           // the blocks of the coverage profile
+	Tests   []test            // sorted by duration
+	Killers map[string]string // the test that kills each mutant, or "" if none does
 }
 
 type test struct {
 	Name    string
 	Took    time.Duration
-	Covered []bool // is indexed like suite.Blocks
+	Covered []bool // indexed like suite.Blocks
 }
 
 // A block is a sequence of statements, from one line and column to another.
