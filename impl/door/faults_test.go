@@ -380,13 +380,17 @@ func (c *faultCluster) startOldCopy(operator *testClient, n *faultNode) {
 		c.start(other)
 	}
 	c.start(n, func(o *member.Options) { o.Dir = old })
-	for range 15 {
-		time.Sleep(100 * time.Millisecond)
-		for _, other := range others {
-			assert.False(c.t, peerView(other).Connected, "%v accepted an old copy of %v", other.id, n.id)
-		}
+	// An admitted copy reuses sequence numbers and soon panics, which would hide the cause. So it is
+	// stopped as soon as a peer admits it.
+	admitter := -1
+	for end := time.Now().Add(1500 * time.Millisecond); admitter < 0 && time.Now().Before(end); {
+		time.Sleep(time.Millisecond)
+		admitter = slices.IndexFunc(others, func(other *faultNode) bool { return peerView(other).Connected })
 	}
 	c.crash(n)
+	if admitter >= 0 {
+		require.Failf(c.t, "old copy admitted", "%v accepted an old copy of %v", others[admitter].id, n.id)
+	}
 	c.start(n)
 }
 
