@@ -292,6 +292,13 @@ func (w *world) salvageCopies() *recoveryPoint {
 		return nil
 	}
 	w.stats.Did[Salvage]++
+	if binary < w.newestBinary {
+		newest, err := salvageDisks(copies, func() paxos.Machine { return w.newMachine(nil, w.newestBinary) })
+		if err == nil && newest.Slot != s.Slot {
+			w.violate(propertySalvage, "salvage with an old binary stops at slot %d without an error, but slot %d is certain",
+				s.Slot, newest.Slot)
+		}
+	}
 	p := w.checkBackup(s.State, propertySalvage, "the certain state of a salvage")
 	if p != nil {
 		p.version = s.Version
