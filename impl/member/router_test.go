@@ -19,13 +19,14 @@ func TestCommandWaitsForANewSessionAfterEviction(t *testing.T) {
 		require.NoError(t, err)
 		var inputs []input
 		for range 2 * batch.MaxSessions {
-			inputs = append(inputs, input{event: commandRequest{&call{done: make(chan response, 1)}}})
+			inputs = append(inputs, input{event: commandRequest{&call{internal: true}}})
 		}
 		wait := make(chan response, 1)
 		inputs = append(inputs, input{event: commandRequest{
 			&call{command: batch.Command{Input: "ben"}, memberSession: true, done: wait}}})
 		require.NoError(t, m.inbox.put(0, inputs...))
 		r := await.Next(t, "an answer", wait)
+		m.wakeups.done()
 		output, err := r.result()
 		require.NoError(t, err)
 		require.Equal(t, "1", output, "of the only command of its line")

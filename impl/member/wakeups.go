@@ -1,0 +1,37 @@
+package member
+
+import (
+	"context"
+	"sync/atomic"
+
+	"multipaxos/internal/sched"
+)
+
+// wakeups counts the clients that have been sent a response, but have not run since.
+//
+// Such clients tend to send their next requests at once. If the event loop went on without them,
+// they would split into groups that take turns, each with its own round trip and fsync. Waiting for
+// them takes only as long as the Go scheduler needs: no application code runs in between.
+type wakeups struct {
+	pending atomic.Int64
+	drained chan struct{} // signaled when pending drops to zero
+}
+
+func (w *wakeups) add() { w.pending.Add(1) }
+
+func (w *wakeups) done() {
+	if w.pending.Add(-1) == 0 {
+		select {
+		case w.drained <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// wait returns when all those clients have run. It does not wait for a single one, which has nobody
+// to share a batch with.
+func (w *wakeups) wait(s sched.Scheduler) {
+	for least := int64(2); w.pending.Load() >= least; least = 1 {
+		sched.Receive(context.Background(), s, w.drained, nil)
+	}
+}
