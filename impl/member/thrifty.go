@@ -1,0 +1,80 @@
+package member
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// thriftyReads sends the Ask of a quorum read to no more peers than the last read needed. The
+// others get it only if the read is not complete after hedgeDelay. To the protocol that is a delayed
+// or lost message.
+//
+// The first read after a write asks all peers: any of them may be busy with an fsync then, and the
+// fastest ones are found anew.
+type thriftyReads struct {
+	*nodeContext
+	outbox *outbox
+
+	id        uint64     // the current or last read
+	slot      paxos.Slot // the first unapplied slot when it started
+	hedgeAt   time.Time
+	preferred paxos.Addresses // the peers that are asked at once; none means all
+	withheld  paxos.Addresses
+	responded paxos.Addresses
+	completed bool
+}
+
+// hedgeDelay is the longest that a failed or slow peer delays a read.
+const hedgeDelay = paxos.LeaderTimeout / 40
+
+// start must be called before the read's messages are sent.
+func (t *thriftyReads) start(id uint64, slot paxos.Slot) {
+	t.preferred = 0
+	if t.completed && slot == t.slot {
+		t.preferred = t.responded
+	}
+	t.id, t.slot, t.hedgeAt = id, slot, t.now.Add(t.scaled(hedgeDelay))
+	t.withheld, t.responded, t.completed = 0, 0, false
+}
+
+// withhold reports whether a message to a peer is an Ask that must wait.
+func (t *thriftyReads) withhold(to paxos.Address, message paxos.Message) bool {
+	if ask, ok := message.(paxos.Ask); !ok || ask.Number != t.id || t.preferred == 0 || t.preferred.Has(to) {
+		return false
+	}
+	t.withheld = t.withheld.With(to)
+	return true
+}
+
+// observeMessage must be called before the node is stepped with the message.
+func (t *thriftyReads) observeMessage(from paxos.Address, message paxos.Message) {
+	if told, ok := message.(paxos.Told); ok && told.Number == t.id && from != t.self && !t.completed {
+		t.responded = t.responded.With(from)
+	}
+}
+
+func (t *thriftyReads) complete(id uint64) {
+	if id == t.id {
+		t.withheld, t.completed = 0, true
+	}
+}
+
+// tick asks the remaining peers if the read is overdue.
+func (t *thriftyReads) tick() {
+	if t.withheld == 0 || t.now.Before(t.hedgeAt) {
+		return
+	}
+	for _, peer := range t.withheld.List() {
+		t.outbox.sendMessage(peer, paxos.Ask{Number: t.id}, nil)
+	}
+	t.preferred, t.withheld = 0, 0
+}
+
+// nextDeadline returns when tick must be called, if that is before next.
+func (t *thriftyReads) nextDeadline(next time.Time) time.Time {
+	if t.withheld == 0 {
+		return next
+	}
+	return earliest(next, t.hedgeAt)
+}
