@@ -125,6 +125,8 @@ func (d dice) add(o *Options, kind Kind, at time.Duration) {
 		return
 	}
 	switch kind {
+	case Lose: // and apply the slots around its admission together
+		o.Faults = append(o.Faults, Fault{At: at + f.For, Kind: Stall, Node: f.Node, For: d.tenths(20)})
 	case Leave: // while another node is down
 		o.Faults[len(o.Faults)-1].At += 2500 * ms
 		o.Faults = append(o.Faults, Fault{At: at, Kind: Kill, Node: d.node(o), For: 7 * time.Second})

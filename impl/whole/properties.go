@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"multipaxos/impl/batch"
+	"multipaxos/impl/disk"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
@@ -55,6 +57,7 @@ func (w *world) checkTurn(s *server) {
 			w.stats.Leaders++
 		}
 	}
+	w.checkCheckpoint(s)
 	machine, atSlot := s.probe.Machine()
 	if !atSlot {
 		return
@@ -75,6 +78,28 @@ func (w *world) checkTurn(s *server) {
 		w.violate(propertySameState,
 			"below slot %d, %v has executed %d commands and has version %d; another node %d and %d",
 			r.Slot, n.id, t.count, t.version, other.count, other.version)
+	}
+}
+
+// checkCheckpoint checks that a new checkpoint has the state of its slot. The next one usually
+// replaces it before a restart could expose it. Large snapshots are left to those restarts.
+func (w *world) checkCheckpoint(s *server) {
+	stored := &s.node.disk.synced
+	if s.checkedCheckpoint == stored.Slot {
+		return
+	}
+	s.checkedCheckpoint = stored.Slot
+	want, known := w.slots[stored.Slot]
+	if _, _, inFile := disk.Kept(stored.State.Machine); !known || inFile || len(stored.State.Machine) > 8<<10 ||
+		w.Workload != nil || w.divergence.disk != nil {
+		return
+	}
+	machine := w.newMachine(nil, w.newestBinary)
+	if err := batch.New(machine).Restore(stored.State.Machine); err != nil {
+		w.violate(propertySameState, "the checkpoint of %v cannot be restored: %v", s.node.id, err)
+	} else if got := tallyOf(machine).count; got != want.count {
+		w.violate(propertySameState, "%v has a checkpoint of slot %d with %d commands, but %d were executed below that slot",
+			s.node.id, stored.Slot, got, want.count)
 	}
 }
 

@@ -91,6 +91,7 @@ type world struct {
 	lastQuery        int
 	calls, peakCalls int // in flight
 	sessions         int // requests to open one
+	crowds           int // Crowd faults that keep the members' sessions idle
 	sessionIDs       map[uint64]bool
 	onlyCrowds       bool // there is no fault but Crowd
 	succeeded        map[string]int
