@@ -82,7 +82,7 @@ func (s *service) execute(t testing.TB, session, seq uint64) {
 	s.node.Invoke(s.client, 1+seq, Encode([]Command{{Session: session, Seq: seq, Low: seq, Input: "x"}}), &s.out)
 	answers, err := Answers(s.settle(t), 1)
 	if err != nil || answers[0].Status != Executed {
-		t.Fatalf("command %d of session %d: want it executed, found %v %v", seq, session, answers, err)
+		t.Fatalf("command %d of session %d was not executed: responses %v, error %v", seq, session, answers, err)
 	}
 	if s.node.Replica.Slot%1024 < 2 {
 		s.node.Fire(s.alarm, &s.out)

@@ -151,7 +151,7 @@ func TestStoreConcurrentWithSync(t *testing.T) {
 			checkpoints := 0
 			began := time.Now()
 			for slot := paxos.Slot(1); checkpoints < 20; slot++ {
-				require.Less(t, time.Since(began), await.Limit, "want 20 stored states, found %d", checkpoints)
+				require.Less(t, time.Since(began), await.Limit, "timed out after %d of 20 checkpoints", checkpoints)
 				log.Append(vote(slot))
 				select {
 				case s := <-done:

@@ -25,7 +25,7 @@ func TestCommandWaitsForANewSessionAfterEviction(t *testing.T) {
 		inputs = append(inputs, input{event: commandRequest{
 			&call{command: batch.Command{Input: "ben"}, memberSession: true, done: wait}}})
 		require.NoError(t, m.inbox.put(0, inputs...))
-		r := await.Next(t, "an answer", wait)
+		r := await.Next(t, "a response", wait)
 		m.wakeups.done()
 		output, err := r.result()
 		require.NoError(t, err)

@@ -66,7 +66,7 @@ func TestSalvageFromMinority(t *testing.T) {
 			s, err := salvage(left, newTape)
 			require.NoError(t, err)
 			assert.True(t, strings.HasPrefix(longest, s.State),
-				"seed %d: want a part of what was executed, found\n%s\n%s", seed, longest, s.State)
+				"seed %d: salvaged state is not a prefix of what was executed:\n%s\n%s", seed, longest, s.State)
 			for _, from := range s.From {
 				assert.GreaterOrEqual(t, s.Slot, from.Known)
 			}

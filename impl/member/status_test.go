@@ -30,7 +30,7 @@ func TestStatusReportsAHungDisk(t *testing.T) {
 			return s.Turn > 20*time.Millisecond && s.Stalled >= 20*time.Millisecond
 		})
 	})
-	require.NoError(t, await.Next(t, "an answer", answered))
+	require.NoError(t, await.Next(t, "a response", answered))
 	c.await(1, "an idle loop", func(s Status) bool { return s.Turn == 0 && s.Stalled == 0 })
 }
 
