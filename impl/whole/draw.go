@@ -14,9 +14,10 @@ import (
 const ms = time.Millisecond
 
 // Random returns the options that a seed names. Those of every tenth seed are small and
-// [Options.Traceable].
+// [Options.Traceable]. Seeds take the scenarios in turn, so any 47 consecutive ones have them all.
 func Random(seed uint64) Options {
-	o := Draw(sim.Seeded(seed), seed)
+	const stride = 18 // spreads the copies of a scenario
+	o := dice{sim.Seeded(seed)}.draw(seed, scenarios[seed*stride%uint64(len(scenarios))])
 	if seed%10 == 0 {
 		o = o.traceable()
 		o.Commands, o.Largest, o.State = min(o.Commands, 100), min(o.Largest, 1000), min(o.State, 1000)
@@ -40,13 +41,23 @@ func (d dice) around(threshold, margin int) int { return threshold - margin + d.
 // at a situation that independent faults seldom produce.
 func Draw(c sim.Chooser, seed uint64) Options {
 	d := dice{c}
+	return d.draw(seed, oneOf(d, scenarios...))
+}
+
+// A scenario adds faults to the options, and adapts the others to them.
+type scenario func(dice, *Options)
+
+func times(n int, s scenario) []scenario { return slices.Repeat([]scenario{s}, n) }
+
+// The expensive scenarios are rare. The length is a prime, so each has its turn in traceable seeds.
+var scenarios = slices.Concat(times(20, dice.swarm), times(5, dice.lifeCycle), times(4, dice.outage),
+	times(4, dice.membership), times(3, dice.laggard), times(2, dice.overload), times(2, dice.fullDisks),
+	times(2, dice.conversion), times(2, dice.fullSessionTable),
+	[]scenario{dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
+
+func (d dice) draw(seed uint64, s scenario) Options {
 	o := d.environment(seed)
-	// The expensive scenarios are rare.
-	scenarios := append(slices.Repeat([]func(*Options){d.swarm}, 12), d.overload, d.outage, d.outage, d.lifeCycle,
-		d.lifeCycle, d.lifeCycle, d.membership, d.membership, d.fullDisks, d.laggard, d.laggard,
-		oneOf(d, d.longLogs, d.damagedTransfer), oneOf(d, d.leaderChanges, d.conversion),
-		oneOf(d, d.crowds, d.crowds, d.hoarding))
-	oneOf(d, scenarios...)(&o)
+	s(d, &o)
 	o.Minimal = o.Versions <= 1 && d.oneIn(8)
 	return o
 }
@@ -188,17 +199,18 @@ func (d dice) lifeCycle(o *Options) {
 }
 
 // conversion converts data directories whose write-ahead logs are large, and have slots that were
-// decided without the node's vote. Then the nodes restart.
+// decided without the node's vote. Then the nodes restart, mostly before their next checkpoint.
 func (d dice) conversion(o *Options) {
 	o.OldFormat, o.Nodes, o.CheckpointBytes, o.Window = true, max(o.Nodes, 3), 0, 1000
 	o.Commands, o.Largest, o.Seldom, o.Rate, o.Away, o.Pause = 150, 30_000, 1, 125e6, 0, time.Duration(o.Clients)*20*ms
 	o.State = min(o.State, 1000)
-	for range 3 {
-		d.add(o, oneOf(d, Deaf, Kill, Cut, Lossy), d.tenths(20))
+	for i := range time.Duration(3) { // each of three nodes misses some votes
+		o.Faults = append(o.Faults, Fault{At: 300*ms + i*700*ms, Kind: oneOf(d, Deaf, Kill, Cut),
+			Node: paxos.Address(3 - i), For: 200*ms + d.tenths(3)})
 	}
-	at := time.Second + d.tenths(30)
+	at := 1500*ms + d.tenths(20)
 	o.Faults = append(o.Faults, Fault{At: at, Kind: Convert, Node: 1},
-		Fault{At: at + d.tenths(10), Kind: oneOf(d, Kill, Power, Stop), For: 100 * ms})
+		Fault{At: at + d.tenths(10)/oneOf[time.Duration](d, 10, 10, 1), Kind: oneOf(d, Kill, Power, Stop), For: 100 * ms})
 }
 
 // longLogs damages data directories whose checkpoints refer to earlier segments.
@@ -235,6 +247,9 @@ func (d dice) membership(o *Options) {
 	}
 	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
 }
+
+// fullSessionTable has too many sessions, or too many bytes of responses in them.
+func (d dice) fullSessionTable(o *Options) { oneOf(d, d.crowds, d.crowds, d.hoarding)(o) }
 
 // hoarding evicts responses, and restarts a node meanwhile.
 func (d dice) hoarding(o *Options) {
