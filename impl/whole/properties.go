@@ -294,6 +294,9 @@ func (n *node) backlog(report func(name string, value int)) {
 func (w *world) checkMemory(n *node) {
 	r, limit := n.replica(), 2*w.peakCalls+200
 	n.backlog(func(name string, value int) {
+		if name == "held decisions" && !w.calmSince(w.now-time.Second) {
+			return // the others go on while the state machine stalls; the member has a fixed limit for these
+		}
 		if value > limit && !strings.HasSuffix(name, "bytes") {
 			w.violate(propertyBounded, "%v holds %d %s, but there were never more than %d calls at a time", n.id, value,
 				name, w.peakCalls)
