@@ -23,7 +23,8 @@ type leaderTracker struct {
 	joinedAt    time.Time // when this process first had a Replica
 	lag         lagTracker
 
-	elected    paxos.Ballot // the last ballot with which this node won an election
+	campaign   paxos.Ballot // the ballot of this node's last election
+	campaignAt time.Time    // when that began; the promises are no older
 	leadsUntil time.Time    // when its evidence of a majority expires; zero if it does not lead
 
 	confirmed      paxos.Address // the last member known to lead
@@ -119,14 +120,14 @@ func (t *leaderTracker) checkQuorum(node *paxos.Node, mayLead bool) {
 		t.joinedAt = t.now
 	}
 	t.lag.observeApplied(t.now, node.Replica.Slot)
+	if l := node.Leader; l != nil && (l.Scout != nil || l.Active) && t.campaign != l.BallotNum {
+		t.campaign, t.campaignAt = l.BallotNum, t.now
+	}
 	if mayLead && isLeading(node) && node.Acceptor.BallotNum == node.Leader.BallotNum {
-		contact := t.peers.lastQuorum(node)
-		if t.elected != node.Leader.BallotNum {
-			t.elected, contact = node.Leader.BallotNum, t.now // a majority has just promised
-		}
+		contact := latest(t.peers.lastQuorum(node), t.campaignAt)
 		t.leadsUntil = latest(t.leadsUntil, contact.Add(t.scaled(contactTimeout)))
 		if t.leads() {
-			t.confirm(t.elected, t.leadsUntil)
+			t.confirm(t.campaign, t.leadsUntil)
 		}
 	} else {
 		t.leadsUntil = time.Time{}
