@@ -152,3 +152,16 @@ func TestLargeCommandIsResentAfterRestart(t *testing.T) {
 		require.Nil(t, w.violation)
 	}
 }
+
+// TestLostLargeCommandIsResent loses frames silently, as a connection does that breaks and is
+// replaced at once. Both nodes have large messages in flight, so neither times out.
+func TestLostLargeCommandIsResent(t *testing.T) {
+	w := startUnderLoad(Options{Nodes: 2, Clients: 6, Largest: maxPayload / 2, Seldom: 1, Silence: 3 * time.Second})
+	defer w.end()
+	follower := w.nodeAfter(w.leader())
+	follower.lossy++
+	w.runUntil(w.now + time.Second)
+	follower.lossy--
+	w.runUntil(w.now + 3500*time.Millisecond)
+	require.Nil(t, w.violation)
+}
