@@ -189,7 +189,9 @@ func (w *world) removeMember(n *node, f Fault) {
 		if errors.Is(err, member.ErrNoMember) {
 			w.violate(propertyMembers, "%v cannot remove %v: %v", via.id, n.id, err)
 		}
-		if uncertain = uncertain || errors.Is(err, member.ErrUnknown); !uncertain && err != errUnreachable {
+		// A sole member is never removed, so its operator need not find out.
+		uncertain = uncertain || errors.Is(err, member.ErrUnknown) && len(w.nodes) > 1
+		if !uncertain && err != errUnreachable {
 			n.inMaintenance = false // checkMembers now checks that it stays
 			return
 		}

@@ -294,8 +294,10 @@ func (n *node) backlog(report func(name string, value int)) {
 func (w *world) checkMemory(n *node) {
 	r, limit := n.replica(), 2*w.peakCalls+200
 	n.backlog(func(name string, value int) {
-		if name == "held decisions" && !w.calmSince(w.now-time.Second) {
-			return // the others go on while the state machine stalls; the member has a fixed limit for these
+		// What peers send can pile up during a fault: decisions while the state machine stalls, or
+		// commands whose clients have given up. The member has fixed limits for these.
+		if (name == "held decisions" || name == "forwarded commands") && !w.calmSince(w.now-time.Second) {
+			return
 		}
 		if value > limit && !strings.HasSuffix(name, "bytes") {
 			w.violate(propertyBounded, "%v holds %d %s, but there were never more than %d calls at a time", n.id, value,
