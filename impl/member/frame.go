@@ -81,7 +81,8 @@ func appendProbeResponse(frame []byte, seq uint64, c condition) []byte {
 	if c.quarantined {
 		flags |= quarantinedFlag
 	}
-	return append(wire.AppendNumber(frame, c.promised.N), byte(c.promised.Leader), flags)
+	frame = append(wire.AppendNumber(frame, c.promised.N), byte(c.promised.Leader), flags)
+	return wire.AppendNumber(frame, uint64(c.recoverable))
 }
 
 const (
@@ -160,6 +161,7 @@ func decodeEvent(from paxos.Address, r *wire.Reader) (event, error) {
 		c.promised = paxos.Ballot{N: r.Number(), Leader: paxos.Address(r.Byte())}
 		flags := r.Byte()
 		c.canLead, c.quarantined = flags&canLeadFlag != 0, flags&quarantinedFlag != 0
+		c.recoverable = paxos.Slot(r.Number())
 		return probeResponse{seq, c}, nil
 	default:
 		slot := paxos.Slot(r.Number())

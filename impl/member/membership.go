@@ -80,7 +80,7 @@ func (s *membership) describeVote(node *paxos.Node) string {
 	voting := s.voters.DiskOf(s.self)
 	switch {
 	case s.removed:
-		return "removed from the cluster: this process may exit"
+		return "removed from the cluster: this process may exit once the request for its removal has succeeded"
 	case node.Acceptor == nil:
 		return "no vote yet: the node requests one once it has caught up"
 	case voting != node.Disk:

@@ -44,6 +44,7 @@ type condition struct {
 	promised    paxos.Ballot
 	canLead     bool // it votes, has caught up and is not quarantined
 	quarantined bool
+	recoverable paxos.Slot // after a restart, it would know all decisions below this slot
 }
 
 type receivedProbe struct {
@@ -122,6 +123,11 @@ func (p *peerMonitor) aliveSince(t time.Time, requirement func(paxos.Address, co
 		}
 	}
 	return set
+}
+
+// olderBinariesSince returns the peers that are alive, as in aliveSince, but report no condition.
+func (p *peerMonitor) olderBinariesSince(t time.Time) paxos.Addresses {
+	return p.aliveSince(t, func(paxos.Address, condition) bool { return false })
 }
 
 // votersSince returns the members that are alive, as in aliveSince, and run on the data directory
