@@ -181,11 +181,13 @@ func (w *world) checkDurable(who string, from *store, found paxos.Durable, last 
 	}
 	for slot, vote := range synced.Accepted.All() {
 		v, ok := found.Accepted.Get(slot)
+		later, renamed := from.renaming.Get(slot)
 		switch {
 		case slot < found.First:
 		case ok && isDecision(vote) && v.Proposal == vote.Proposal:
 		case ok && !isDecision(vote) && (isDecision(v) || !v.BallotNum.Less(vote.BallotNum)):
 		case isDecision(vote) && from.oldFormat && slot >= found.Decided: // that format has no decisions
+		case !ok && from.oldFormat && renamed && isDecision(later): // nor the losing votes that they replace
 		default:
 			w.violate(propertyDurability, "%v had synced its vote in slot %d, but does not recover it", who, slot)
 			return
