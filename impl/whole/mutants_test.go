@@ -38,7 +38,7 @@ func TestMutants(t *testing.T) {
 		}
 		t.Run(m.ID, func(t *testing.T) {
 			cmd, err := binary.Command(t.Context(), m.ID, "-test.run", "^TestSeeds$", "-test.timeout", "20m",
-				"-seeds", mutantSeeds, "-shrink", "0", "-only", m.Header["killed-by"])
+				"-seeds", mutantSeeds, "-only", m.Header["killed-by"])
 			require.NoError(t, err)
 			output, err := cmd.CombinedOutput()
 			t.Logf("%v of CPU: %.400s", cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), output)
