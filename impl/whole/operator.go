@@ -382,6 +382,13 @@ func (w *world) diverge(n *node, f Fault) {
 	}
 	n.inMaintenance, n.diverge, w.divergence = true, true, divergence{disk: n.disk}
 	every, started := w.compareEvery(), w.now
+	starts := func() (others int) {
+		for _, peer := range w.nodes {
+			others += peer.starts
+		}
+		return others - n.starts
+	}
+	startsBefore := starts()
 	for w.divergence.knownAt == 0 {
 		c := &client{w: w, node: w.randomNode(), invokes: true}
 		_ = c.attempt(c.newCommand("c", 10), w.Patience-1) // replicas compare states only after commands
@@ -390,6 +397,9 @@ func (w *world) diverge(n *node, f Fault) {
 			break // it has restarted from an earlier checkpoint
 		}
 		if since := w.now - 3*every - w.Silence; started < since && w.calmSince(since) {
+			// Peers that restart forget which slots they applied without a panic, and may copy each
+			// other's state. The members then report the disagreement, but cannot tell who is wrong.
+			w.abandoned = starts() > startsBefore && n.running() && len(n.server.member.Status().Differ) > 1
 			w.violate(propertyDivergence, "%v has had a different state for %v without noticing. %s", n.id,
 				w.now-started, w.describe())
 		}

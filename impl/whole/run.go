@@ -35,7 +35,8 @@ type Result struct {
 	Sum                       uint32        // Sum is a checksum of all frames and their times.
 
 	// Abandoned reports that the run ended early, because a Diverge fault spread to another node
-	// before it could be detected. No guarantee holds after that.
+	// before it could be detected, or no evidence was left of which node has it. No guarantee holds
+	// after that.
 	Abandoned bool
 }
 
