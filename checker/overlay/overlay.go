@@ -50,7 +50,7 @@ func Merge(file, text string, edited map[string]string) (string, error) {
 				// The original method could not forward the call to its edited copy.
 				return "", fmt.Errorf("merge: %s with %s: method %s has no receiver name: %w", file, id, f.Name, ErrMore)
 			}
-			name := f.Name.Name + "_" + notInNames.ReplaceAllString(id, "_")
+			name := "_" + f.Name.Name + "_" + notInNames.ReplaceAllString(id, "_") // unexported, for tests that reflect
 			dispatch[int(was.Body.Lbrace)] += fmt.Sprintf(" if mergedEdit == %q { %s };", id, original.call(was, name))
 			copies += "\n" + edit.text[f.Pos()-1:f.Name.Pos()-1] + name + edit.text[f.Name.End()-1:f.End()-1] + "\n"
 		}

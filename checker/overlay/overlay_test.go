@@ -26,17 +26,17 @@ func TestMergeCombinesEdits(t *testing.T) {
 	require.Equal(t, `package p
 
 // F has no name for what it does not read.
-func (s *S[T]) F(a int, _ string) int { if mergedEdit == "a-1" { return s.F_a_1(a, *new(string)) }; if mergedEdit == "b" { return s.F_b(a, *new(string)) }; return a }
+func (s *S[T]) F(a int, _ string) int { if mergedEdit == "a-1" { return s._F_a_1(a, *new(string)) }; if mergedEdit == "b" { return s._F_b(a, *new(string)) }; return a }
 
-func G() { if mergedEdit == "c" { G_c(); return };
+func G() { if mergedEdit == "c" { _G_c(); return };
 	g()
 }
 
-func (s *S[T]) F_a_1(a int, _ string) int { return a + 1 }
+func (s *S[T]) _F_a_1(a int, _ string) int { return a + 1 }
 
-func (s *S[T]) F_b(a int, _ string) int { return a + 2 }
+func (s *S[T]) _F_b(a int, _ string) int { return a + 2 }
 
-func G_c() {
+func _G_c() {
 }
 `, merged)
 	for _, more := range []string{edit("F(a int", "F(b int"), edit("package p", "package p\nvar x int"),
