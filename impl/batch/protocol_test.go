@@ -176,3 +176,11 @@ func TestOversizedResponseSurvivesSmallOnes(t *testing.T) {
 	execute(t, m, large, Command{open(t, m, Command{}), 1, 1, "10"})
 	require.Equal(t, Executed, execute(t, m, large)[0].Status)
 }
+
+func TestEvictedSessionFreesItsResponses(t *testing.T) {
+	m := bootstrapped(t, &journal{}, 1)
+	execute(t, m, Command{open(t, m, Command{}), 1, 1, "a"})
+	require.Positive(t, m.sessions.bytes)
+	execute(t, m, make([]Command, MaxSessions)...)
+	require.Zero(t, m.sessions.bytes, "a replica that restores a snapshot must count the same")
+}

@@ -31,3 +31,10 @@ func TestEvidenceOfAnElectionDatesFromItsStart(t *testing.T) {
 	require.True(t, tracker.leads())
 	require.Equal(t, began.Add(contactTimeout), tracker.leadsUntil)
 }
+
+func TestLossOfTheLeaderNamesItsCause(t *testing.T) {
+	tracker := &leaderTracker{nodeContext: testContext(), confirmed: 1}
+	require.Equal(t, "no contact with a majority", tracker.describeLoss())
+	tracker.confirmed = 2
+	require.Equal(t, "no heartbeat from N2", tracker.describeLoss())
+}

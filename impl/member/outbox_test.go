@@ -91,3 +91,15 @@ func TestLargeMessageIsNotRepeatedWhileInFlight(t *testing.T) {
 	o.forgetInFlight(2)
 	require.Equal(t, 1, send())
 }
+
+type disconnectedNetwork struct{ recordingNetwork }
+
+func (*disconnectedNetwork) Send(paxos.Address, []byte, bool) bool { return false }
+
+func TestDroppedFrameIsNotInFlight(t *testing.T) {
+	o := &outbox{nodeContext: testContext(), network: &disconnectedNetwork{}}
+	o.sendMessage(2, acceptOfSize(1, largeMessage), nil)
+	require.True(t, o.hasInFlight(2))
+	o.flush()
+	require.False(t, o.hasInFlight(2))
+}

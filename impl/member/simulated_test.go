@@ -25,6 +25,7 @@ func TestExportedSimulatorHooks(t *testing.T) {
 	for _, want := range []string{"5", "10"} {
 		var inputs []member.Input
 		var outputs []string
+		var errs []error
 		core, err := member.Open(member.Options{
 			Cluster: "core", Self: 1, Members: map[paxos.Address]string{1: "N1"}, Dir: "memory", Bootstrap: true,
 			Machine: func() paxos.Machine { return &counter{} }, Log: slog.New(slog.DiscardHandler),
@@ -32,8 +33,7 @@ func TestExportedSimulatorHooks(t *testing.T) {
 			Files: files, Disk: 7, Network: noNetwork{}, Clock: func() time.Time { return now },
 			Beside: func(task func() member.Input) { inputs = append(inputs, task()) },
 			Answer: func(_ *member.Call, output string, err error) {
-				require.NoError(t, err)
-				outputs = append(outputs, output)
+				outputs, errs = append(outputs, output), append(errs, err)
 			},
 		})
 		require.NoError(t, err)
@@ -48,6 +48,11 @@ func TestExportedSimulatorHooks(t *testing.T) {
 		}
 		require.Equal(t, []string{want}, outputs)
 		require.True(t, core.Report().Leads)
-		core.End(member.ErrClosed, nil)
+
+		// Calls that no turn has handled fail too.
+		_, call = member.NewCall(batch.Command{Input: "5"}, true)
+		_, query := member.NewQuery("", 0)
+		core.End(member.ErrClosed, []member.Input{call, query})
+		require.Equal(t, []error{nil, member.ErrClosed, member.ErrClosed}, errs)
 	}
 }

@@ -98,6 +98,22 @@ func TestUntrustedCertificatesAreRejected(t *testing.T) {
 	}
 }
 
+// The files are read for each connection, so they may be missing while they are being replaced.
+func TestMissingCertificateDelaysConnections(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		ca := newCA(t)
+		one := n.start(1, 2, ca.secure)
+		cert := readFile(t, one.options.TLS.Cert)
+		require.NoError(t, os.Remove(one.options.TLS.Cert))
+		two := n.start(2, 2, ca.secure)
+		settle()
+		requireDisconnected(t, one, two)
+		writeFile(t, one.options.TLS.Cert, cert)
+		settle()
+		requireDelivery(t, one, two, "ping", false)
+	})
+}
+
 func TestCertificateMustNameTheDialer(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		ca := newCA(t)
@@ -164,6 +180,8 @@ func TestRevocationListSurvivesRewrites(t *testing.T) {
 	assert.ErrorContains(t, err, "invalid revocation list", "a truncated file must not lift revocations")
 	_, err = foreign.Revoke(readFile(t, valid.Cert))
 	assert.ErrorContains(t, err, "not issued by this authority")
+	_, err = ca.Revoke(file[:len(file)-40])
+	assert.ErrorContains(t, err, "invalid revocation list")
 	_, err = ReadAuthority(ca.cert, foreign.key)
 	assert.ErrorContains(t, err, "does not match")
 }
