@@ -209,8 +209,9 @@ func (d dice) conversion(o *Options) {
 			Node: paxos.Address(3 - i), For: 200*ms + d.tenths(3)})
 	}
 	at := 1500*ms + d.tenths(20)
+	restart := at + d.tenths(10)/oneOf[time.Duration](d, 10, 10, 1)
 	o.Faults = append(o.Faults, Fault{At: at, Kind: Convert, Node: 1},
-		Fault{At: at + d.tenths(10)/oneOf[time.Duration](d, 10, 10, 1), Kind: oneOf(d, Kill, Power, Stop), For: 100 * ms})
+		Fault{At: restart, Kind: oneOf(d, Kill, Power, Stop), For: 100 * ms})
 }
 
 // longLogs damages data directories whose checkpoints refer to earlier segments.

@@ -98,7 +98,7 @@ func (w *world) checkCheckpoint(s *server) {
 	if err := batch.New(machine).Restore(stored.State.Machine); err != nil {
 		w.violate(propertySameState, "the checkpoint of %v cannot be restored: %v", s.node.id, err)
 	} else if got := tallyOf(machine).count; got != want.count {
-		w.violate(propertySameState, "%v has a checkpoint of slot %d with %d commands, but %d were executed below that slot",
+		w.violate(propertySameState, "%v has a checkpoint of slot %d with %d commands, but %d were executed by then",
 			s.node.id, stored.Slot, got, want.count)
 	}
 }

@@ -295,7 +295,7 @@ func (w *world) salvageCopies() *recoveryPoint {
 	if binary < w.newestBinary {
 		newest, err := salvageDisks(copies, func() paxos.Machine { return w.newMachine(nil, w.newestBinary) })
 		if err == nil && newest.Slot != s.Slot {
-			w.violate(propertySalvage, "salvage with an old binary stops at slot %d without an error, but slot %d is certain",
+			w.violate(propertySalvage, "salvage with an old binary stops silently at slot %d, but slot %d is certain",
 				s.Slot, newest.Slot)
 		}
 	}
