@@ -40,7 +40,7 @@ type server struct {
 	betweenTurns       bool
 
 	checkedSlot       paxos.Slot                          // at which the state machine was last checked
-	checkedCheckpoint paxos.Slot                          // of the last checkpoint that was checked
+	checkedCheckpoint paxos.Slot                          // the slot of the last checkpoint that was checked
 	removedAt         time.Duration                       // when the member was first seen to be removed, or 0
 	watched           member.Status                       // the last that Watch yielded
 	leaderTask        context.Context                     // belongs to the running task of WhileLeading, or is nil
