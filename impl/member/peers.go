@@ -18,11 +18,7 @@ type peerMonitor struct {
 	*nodeContext
 	outbox *outbox
 
-	// A probe's sequence number encodes when it was sent, as firstID plus the time since epoch. A
-	// response therefore dates itself, however late it arrives.
-	firstID uint64
-	epoch   time.Time
-
+	pings      pingClock
 	probedAt   time.Time
 	wanted     bool // a request depends on the next probe
 	peers      [paxos.MaxAddress + 1]peerHealth
@@ -70,12 +66,9 @@ func (p *peerMonitor) keepProbing() { p.wanted = true }
 
 // tick sends a probe if one is due, and answers the probes of this turn.
 func (p *peerMonitor) tick(members paxos.Addresses, leading bool, local func() condition) {
-	if p.epoch.IsZero() {
-		p.epoch = p.now
-	}
 	if (leading || p.wanted) && p.now.Sub(p.probedAt) >= p.scaled(probeInterval) {
 		p.probedAt, p.stale = p.now, true
-		seq := probeFlag | (p.firstID + uint64(p.now.Sub(p.epoch)))
+		seq := probeFlag | p.pings.number(p.now)
 		encode := func(frame []byte) []byte { return appendPing(frame, seq) }
 		for _, a := range members.List() {
 			if a != p.self && !p.outbox.sendIfSupported(a, encode) && p.outbox.mayRunOlderBinary(a) {
@@ -98,11 +91,7 @@ func (p *peerMonitor) handleProbe(from paxos.Address, seq uint64) {
 
 // handleResponse records the response to a probe. c is nil if the peer only sent a pong.
 func (p *peerMonitor) handleResponse(from paxos.Address, seq uint64, c *condition) {
-	elapsed := seq&^probeFlag - p.firstID
-	if p.epoch.IsZero() || elapsed > uint64(p.now.Sub(p.epoch)) {
-		return // for another process
-	}
-	if sentAt := p.epoch.Add(time.Duration(elapsed)); !sentAt.Before(p.peers[from].aliveAt) {
+	if sentAt, ok := p.pings.sentAt(seq&^probeFlag, p.now); ok && !sentAt.Before(p.peers[from].aliveAt) {
 		p.peers[from], p.stale = peerHealth{aliveAt: sentAt, detailed: c != nil}, true
 		if c != nil {
 			p.peers[from].condition = *c
