@@ -36,7 +36,7 @@ type server struct {
 	// The event loop pays for processor time when it wakes up, and after each iteration.
 	inputs, inputBytes int
 	debt               time.Duration
-	turns              int
+	turns, stepsInTurn int
 	betweenTurns       bool
 
 	checkedSlot       paxos.Slot                          // at which the state machine was last checked
@@ -136,11 +136,22 @@ func (s *server) beforeTurn() {
 	s.senders = 0
 }
 
+// maxStepsPerTurn bounds one iteration of the event loop. An endless one never returns to the
+// scheduler, and so would escape maxEvents.
+const maxStepsPerTurn = 1_000_000
+
+func (s *server) afterStep() {
+	if s.stepsInTurn++; s.stepsInTurn > maxStepsPerTurn {
+		s.w.violate(propertyProgress, "livelock: an iteration of the event loop of %v does not end", s.node.id)
+		s.w.waitUntil(never)
+	}
+}
+
 func (s *server) afterTurn() {
 	w := s.w
 	w.alive()
 	s.loop, s.betweenTurns = w.running, true
-	s.turns++
+	s.turns, s.stepsInTurn = s.turns+1, 0
 	w.stats.Turns++
 	w.checkTurn(s)
 	debt := s.debt
@@ -178,7 +189,7 @@ func (s *server) run() {
 		n.mistake(&o)
 	}
 	m, probe, err := startMember(o, &simhook.Env{Simulator: s, Files: n.disk, Disk: n.disk.id, Record: s.record,
-		AfterTurn: s.afterTurn, BeforeSnapshotTask: s.beforeSnapshotTask})
+		AfterStep: s.afterStep, AfterTurn: s.afterTurn, BeforeSnapshotTask: s.beforeSnapshotTask})
 	if err != nil {
 		s.checkReleased()
 		s.exit(err.Error())

@@ -18,6 +18,8 @@ type Env struct {
 
 	// Record starts a journal.
 	Record func(journal.Header) (*journal.Recorder, error)
+	// AfterStep runs after each step of the Paxos node.
+	AfterStep func()
 	// AfterTurn runs in the event loop after each iteration.
 	AfterTurn func()
 	// BeforeSnapshotTask runs at the start of each goroutine that reads a whole snapshot.
