@@ -104,4 +104,6 @@ func TestAbs(t *testing.T) {
 
 	c.only = "p-0"
 	require.ErrorContains(t, run(t.Context(), c, &first), `no mutant has the ID "p-0"`)
+	c.in = "q"
+	require.ErrorContains(t, run(t.Context(), c, &first), `no mutated file has a path that starts with "q"`)
 }
