@@ -100,8 +100,10 @@ func (w *world) receive(t *testing.T, m sent) {
 			w.resumed++
 		}
 	case Want:
-		if s := w.senders[m.peer]; s != nil && s.Has(message) {
-			w.send(m.peer, answer(s, message))
+		if s := w.senders[m.peer]; s != nil {
+			if p, ok := s.Piece(message); ok {
+				w.send(m.peer, p)
+			}
 		}
 	case Piece:
 		require.NoError(t, w.receiver.Received(message, w.now))
