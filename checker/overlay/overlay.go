@@ -137,21 +137,20 @@ func (s source) of(n ast.Node) string { return s.text[n.Pos()-1 : n.End()-1] }
 func (s source) call(f *ast.FuncDecl, name string) string {
 	var arguments []string
 	for _, p := range f.Type.Params.List {
-		for _, n := range p.Names {
-			if n.Name == "_" {
-				arguments = append(arguments, "*new("+s.of(p.Type)+")") // The parameter is unused.
-			} else {
-				arguments = append(arguments, n.Name)
+		_, variadic := p.Type.(*ast.Ellipsis)
+		for i := range max(len(p.Names), 1) {
+			switch unused := p.Names == nil || p.Names[i].Name == "_"; {
+			case unused && !variadic:
+				arguments = append(arguments, "*new("+s.of(p.Type)+")")
+			case !unused && variadic:
+				arguments = append(arguments, p.Names[i].Name+"...")
+			case !unused:
+				arguments = append(arguments, p.Names[i].Name)
 			}
 		}
 	}
 	if f.Recv != nil {
 		name = f.Recv.List[0].Names[0].Name + "." + name
-	}
-	if n := len(f.Type.Params.List); n > 0 && len(arguments) > 0 {
-		if _, variadic := f.Type.Params.List[n-1].Type.(*ast.Ellipsis); variadic {
-			arguments[len(arguments)-1] += "..."
-		}
 	}
 	call := name + "(" + strings.Join(arguments, ", ") + ")"
 	if f.Type.Results == nil {

@@ -49,11 +49,17 @@ func _G_c() {
 	require.ErrorContains(t, err, "merge: p.go with cut: p.go:")
 }
 
-func TestMergeForwardsVariadicArguments(t *testing.T) {
-	merged, err := Merge("p.go", "package p\nfunc F(a ...int) {}\n",
-		map[string]string{"m": "package p\nfunc F(a ...int) { g() }\n"})
-	require.NoError(t, err)
-	require.Contains(t, merged, "F_m(a...)")
+func TestMergeForwardsAllKindsOfParameters(t *testing.T) {
+	for parameters, arguments := range map[string]string{
+		"a ...int":           "a...",
+		"a, _ int, _ ...int": "a, *new(int)",
+		"*int, ...string":    "*new(*int)",
+	} {
+		head := "package p\nfunc F(" + parameters + ") "
+		merged, err := Merge("p.go", head+"{}\n", map[string]string{"m": head + "{ g() }\n"})
+		require.NoError(t, err)
+		require.Contains(t, merged, "{ _F_m("+arguments+");")
+	}
 }
 
 func TestMergeRejectsUnnamedReceiver(t *testing.T) {
