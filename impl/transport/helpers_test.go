@@ -79,13 +79,18 @@ func startNode(t *testing.T, o Options) *node {
 	return m
 }
 
-// start starts member self of a cluster of the given size.
-func (n testNet) start(self, size paxos.Address, changes ...func(*Options)) *node {
-	n.t.Helper()
+// options returns those of member self in a cluster of the given size.
+func (n testNet) options(self, size paxos.Address) Options {
 	o := Options{Cluster: "test", Config: 7, Self: self, Members: map[paxos.Address]string{}, Dial: n.Dialer(host(self))}
 	for a := range size {
 		o.Members[a+1] = address(a + 1)
 	}
+	return o
+}
+
+func (n testNet) start(self, size paxos.Address, changes ...func(*Options)) *node {
+	n.t.Helper()
+	o := n.options(self, size)
 	for _, change := range changes {
 		change(&o)
 	}

@@ -4,8 +4,12 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
+	"math"
 	"net"
+	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -72,6 +76,9 @@ func TestOptionsValidate(t *testing.T) {
 		"maximum frame size -1 is not between 0 and 2147483647": func(o *Options) {
 			o.MaxFrame = -1
 		},
+		"maximum queue size -1 is negative": func(o *Options) {
+			o.MaxQueue = -1
+		},
 	} {
 		o := Options{Cluster: "bank-2", Self: 1,
 			Members: map[paxos.Address]string{1: "127.0.0.1:7001", 2: "127.0.0.1:7002"}}
@@ -102,4 +109,42 @@ func TestListenOnNameThatResolvesToLoopback(t *testing.T) {
 	}
 	_, err := Listen("elsewhere:0", slog.New(slog.DiscardHandler))
 	assert.ErrorContains(t, err, "no such host")
+}
+
+func TestLimitsAreInclusive(t *testing.T) {
+	o := Options{Cluster: "test", Self: 1, Members: map[paxos.Address]string{1: address(1)},
+		Silence: time.Millisecond, MaxFrame: math.MaxInt32}
+	assert.NoError(t, o.Validate())
+	name := strings.Repeat("x", 253)
+	assert.NoError(t, (&Transport{options: Options{Open: true}}).checkAdvertised(name+":65535"))
+
+	q := newSendQueue(2 * (frameHeaderSize + 10))
+	q.connected = true
+	for _, size := range []int{10, 11, 10} {
+		assert.Equal(t, size == 10, q.put(make([]byte, size)))
+	}
+
+	withNet(t, func(t *testing.T, n testNet) {
+		const last = paxos.MaxAddress
+		limits := func(o *Options) {
+			o.Members, o.MaxFrame = map[paxos.Address]string{1: address(1), last: address(last)}, 100
+		}
+		first, second := n.start(1, 0, limits), n.start(last, 0, limits)
+		settle()
+		requireDelivery(t, first, second, strings.Repeat("x", 100), false)
+		assert.False(t, first.Connected(last+1))
+	})
+}
+
+func TestIsLocalTakesHostWithoutPort(t *testing.T) {
+	for host, want := range map[string]bool{"localhost": true, "127.0.0.1": true, "::1": true, "[::1]": true,
+		"": false, "n1.example": false} {
+		assert.Equal(t, want, IsLocal(host), host)
+	}
+}
+
+func TestStartFailsIfAddressIsInUse(t *testing.T) {
+	_, addresses := tcpListeners(t, 1)
+	_, err := Start(Options{Cluster: "test", Self: 1, Members: addresses}, nil)
+	assert.ErrorIs(t, err, syscall.EADDRINUSE)
 }

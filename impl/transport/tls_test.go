@@ -108,6 +108,7 @@ func TestMissingCertificateDelaysConnections(t *testing.T) {
 		two := n.start(2, 2, ca.secure)
 		settle()
 		requireDisconnected(t, one, two)
+		assert.Contains(t, one.log.String(), "cannot start TLS")
 		writeFile(t, one.options.TLS.Cert, cert)
 		settle()
 		requireDelivery(t, one, two, "ping", false)
@@ -239,5 +240,42 @@ func TestValidityNeverExceedsLifetime(t *testing.T) {
 			assert.Less(t, c.NotAfter.Sub(c.NotBefore), lifetime)
 			assert.Greater(t, time.Until(c.NotAfter), lifetime/10*9)
 		}
+	})
+}
+
+func TestErrorsNameTheMissingFile(t *testing.T) {
+	ca := newCA(t)
+	for i := range 3 {
+		f := ca.write(ca.Issue("n1.test"))
+		missing := []string{f.CA, f.Cert, f.Key}[i]
+		require.NoError(t, os.Remove(missing))
+		_, err := f.Client("")
+		assert.ErrorContains(t, err, missing)
+		_, err = f.Server(true)
+		assert.ErrorContains(t, err, missing)
+		_, err = f.wrapClient(nil, "")
+		assert.ErrorContains(t, err, missing)
+		if _, file, err := f.Ends(); missing != f.Key {
+			assert.ErrorIs(t, err, os.ErrNotExist)
+			assert.Equal(t, missing, file)
+		}
+	}
+}
+
+// The revoked member does not hang up by itself.
+func TestRevocationClosesInboundConnection(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		ca := newCA(t)
+		one, files := n.start(1, 2, ca.secure), ca.write(ca.Issue("n2.test"))
+		c, err := files.wrapClient(n.dial(one), "n1.test")
+		require.NoError(t, err)
+		require.NoError(t, writeMessage(c, helloFromN2))
+		require.NoError(t, replyError(c))
+		file, err := ca.Revoke(readFile(t, files.Cert))
+		require.NoError(t, err)
+		writeFile(t, one.options.TLS.CA, file)
+		settle()
+		requireDisconnected(t, one)
+		assert.Regexp(t, "inbound connection closed.*is revoked", one.log.String())
 	})
 }

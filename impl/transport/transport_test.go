@@ -398,14 +398,17 @@ func TestReadTimeoutBackoff(t *testing.T) {
 // A pausedConn fails its first read as if the process had slept through the deadline.
 type pausedConn struct {
 	net.Conn
-	resumed bool
+	resumed, expired bool
 }
 
-func (*pausedConn) SetReadDeadline(time.Time) error { return nil }
+func (c *pausedConn) SetReadDeadline(time.Time) error {
+	c.expired = false
+	return nil
+}
 
 func (c *pausedConn) Read(b []byte) (int, error) {
-	if !c.resumed {
-		c.resumed = true
+	if !c.resumed || c.expired {
+		c.resumed, c.expired = true, true
 		return 0, os.ErrDeadlineExceeded
 	}
 	return copy(b, "alive"), nil

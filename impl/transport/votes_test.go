@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -67,5 +68,44 @@ func TestOldCopyIsRejectedAfterRestart(t *testing.T) {
 		settle()
 		assert.Contains(t, one.log.String(), "ignoring the saved vote reports")
 		assert.True(t, one.Connected(2))
+	})
+}
+
+func TestLatestCopyIsAdmittedAtOnce(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		one := n.start(1, 2)
+		for _, last := range []paxos.Slot{150, 149, 150} {
+			two := n.start(2, 2, reporting(Votes{7, last}))
+			synctest.Wait()
+			require.EqualValues(t, 150, one.Status()[0].Voted, "the handshake carries the report")
+			require.Equal(t, last == 150, one.Status()[0].Receiving)
+			require.Equal(t, last == 150, one.Connected(2))
+			require.NoError(t, two.Close())
+			settle()
+		}
+	})
+}
+
+func TestVotesAreSavedOnlyWhenTheyChange(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		path := filepath.Join(t.TempDir(), "peers")
+		require.NoError(t, os.Mkdir(path+".tmp", 0o700)) // makes the write fail
+		one := n.start(1, 2, func(o *Options) { o.VotesFile = path })
+		n.start(2, 2, reporting(Votes{7, 150}))
+		settle()
+		require.Contains(t, one.log.String(), "cannot save the vote reports")
+		require.NoError(t, os.Remove(path+".tmp"))
+		settle()
+		require.NoError(t, os.Remove(path), "a failed write is repeated")
+		settle()
+		require.NoFileExists(t, path)
+	})
+}
+
+func TestPartlyValidVotesFileIsIgnored(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		path := filepath.Join(t.TempDir(), "peers")
+		writeFile(t, path, []byte(`{"N2": {"disk": "7", "voted": 150}, "N3": 1}`))
+		require.Zero(t, n.start(1, 2, func(o *Options) { o.VotesFile = path }).Status()[0].Voted)
 	})
 }

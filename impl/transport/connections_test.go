@@ -1,0 +1,224 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func countingDials(dials *atomic.Int32) func(*Options) {
+	return func(o *Options) {
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			dials.Add(1)
+			return dial(ctx, network, address)
+		}
+	}
+}
+
+// sendHeartbeats acts as a live listener that reads nothing.
+func sendHeartbeats(t *testing.T, c net.Conn) {
+	for t.Context().Err() == nil && writeMessage(c, reply{}) == nil {
+		select {
+		case <-t.Context().Done():
+		case <-time.After(DefaultSilence / 2):
+		}
+	}
+}
+
+func TestIdleConnectionsAreKept(t *testing.T) {
+	for _, secure := range []bool{false, true} {
+		withNet(t, func(t *testing.T, n testNet) {
+			var dials atomic.Int32
+			changes := []func(*Options){countingDials(&dials)}
+			if secure {
+				changes = append(changes, newCA(t).secure)
+			}
+			nodes := n.startAll(2, changes...)
+			before := dials.Load()
+			time.Sleep(time.Minute)
+			require.Equal(t, before, dials.Load(), "%s", &nodes[0].log)
+
+			logged := nodes[0].log.String()
+			require.NoError(t, nodes[0].Close())
+			require.Equal(t, logged, nodes[0].log.String(), "Close is not a failure")
+		})
+	}
+}
+
+// The dialers neither send a hello nor hang up when they are rejected.
+func TestSilentDialersOnlyDelayHandshakes(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		m := n.start(1, 2)
+		for range 2 * cap(m.handshakes) {
+			n.dial(m)
+		}
+		start := time.Now()
+		n.handshake(m, helloFromN2)
+		require.Equal(t, 2*(handshakeTimeout+lingerTimeout), time.Since(start))
+	})
+}
+
+func TestListenerThatNeverRepliesTimesOut(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		n.listen(address(2))
+		m := n.start(1, 2)
+		settle()
+		require.Equal(t, "i/o timeout", m.Status()[0].LastError)
+	})
+}
+
+func TestConnectsAcrossLinkSlowerThanTheTimeout(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		n.SetLatency(DefaultSilence * 3 / 2)
+		nodes := n.startAll(2)
+		time.Sleep(time.Minute)
+		require.True(t, nodes[0].Send(2, []byte("ping"), false))
+		require.Equal(t, "N1 ping", <-nodes[1].received)
+	})
+}
+
+// A scriptedListener calls accept in place of Accept.
+type scriptedListener struct {
+	net.Listener
+	accept func(net.Listener) (net.Conn, error)
+}
+
+func (l scriptedListener) Accept() (net.Conn, error) { return l.accept(l.Listener) }
+
+func (n testNet) startAccepting(accept func(net.Listener) (net.Conn, error)) *node {
+	o := n.options(1, 2)
+	o.Listener = scriptedListener{n.listen(address(1)), accept}
+	return startNode(n.t, o)
+}
+
+func TestAcceptErrorsAreLoggedAndRetried(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		start := time.Now()
+		m := n.startAccepting(func(l net.Listener) (net.Conn, error) {
+			if time.Since(start) < time.Second {
+				return nil, errors.New("too many open files")
+			}
+			return l.Accept()
+		})
+		n.handshake(m, helloFromN2)
+		require.Contains(t, m.log.String(), `msg="cannot accept connection" error="too many open files"`)
+	})
+}
+
+func TestConnectionAcceptedDuringCloseIsClosed(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		m := n.startAccepting(func(l net.Listener) (net.Conn, error) {
+			defer time.Sleep(time.Second)
+			return l.Accept()
+		})
+		n.dial(m).Close()
+		synctest.Wait()
+		require.NoError(t, m.Close())
+		require.Zero(t, n.OpenConns())
+	})
+}
+
+func TestPeerThatStopsReadingIsDisconnected(t *testing.T) {
+	for _, test := range []struct {
+		heartbeats bool
+		within     time.Duration
+	}{{true, writeTimeout}, {false, DefaultSilence + DefaultSilence/heartbeatsPerTimeout}} {
+		withNet(t, func(t *testing.T, n testNet) {
+			var stuck atomic.Bool
+			frames := make(chan string, 100)
+			n.fakePeer(func(c net.Conn, h hello) {
+				if !h.Bulk && stuck.CompareAndSwap(false, true) {
+					if test.heartbeats {
+						sendHeartbeats(t, c)
+					}
+					return
+				}
+				go sendHeartbeats(t, c)
+				for frame, err := readFrame(c, nil, 100); err == nil; frame, err = readFrame(c, nil, 100) {
+					if len(frame) > 0 {
+						frames <- string(frame)
+					}
+				}
+			})
+			m := n.start(1, 2)
+			synctest.Wait()
+			require.True(t, m.Send(2, make([]byte, 1<<20), false))
+			synctest.Wait()
+			require.True(t, m.Send(2, []byte("stale"), false))
+			time.Sleep(test.within)
+			synctest.Wait()
+			status := m.Status()[0]
+			require.False(t, status.Connected)
+			require.Equal(t, "i/o timeout", status.LastError)
+			require.EqualValues(t, 1, status.Dropped)
+
+			settle()
+			require.True(t, m.Send(2, []byte("fresh"), false))
+			require.Equal(t, "fresh", <-frames)
+		})
+	}
+}
+
+// The dialer stays alive, so only the listener's blocked heartbeats can end the connection.
+func TestDialerThatStopsReadingIsDisconnected(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		m := n.start(1, 2)
+		c := n.handshake(m, helloFromN2)
+		for range time.Hour / (5 * DefaultSilence) {
+			c.Write(appendFrame(nil, nil))
+			time.Sleep(5 * DefaultSilence)
+		}
+		require.False(t, m.Status()[0].Receiving)
+	})
+}
+
+func TestConnectedIgnoresTheBulkStream(t *testing.T) {
+	for _, bulk := range []bool{false, true} {
+		withNet(t, func(t *testing.T, n testNet) {
+			n.fakePeer(func(c net.Conn, h hello) {
+				if h.Bulk == bulk {
+					c.Close()
+				}
+			})
+			m := n.start(1, 2)
+			synctest.Wait()
+			require.Equal(t, bulk, m.Connected(2))
+		})
+	}
+}
+
+func TestNewConnectionClosesThePreviousOne(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		m := n.start(1, 2)
+		first, start := n.handshake(m, helloFromN2), time.Now()
+		n.handshake(m, helloFromN2)
+		_, err := io.Copy(io.Discard, first)
+		require.NoError(t, err)
+		require.Zero(t, time.Since(start))
+	})
+}
+
+// Nothing takes frames from this queue, so put must have written them.
+func TestSmallFramesAreWrittenDirectly(t *testing.T) {
+	_, addresses := tcpListeners(t, 1)
+	c, err := net.Dial("tcp", addresses[1])
+	require.NoError(t, err)
+	defer c.Close()
+	q := newSendQueue(DefaultMaxQueue)
+	q.setConn(c)
+	for _, size := range []int{10, 10, maxDirectWrite + 1, 10} {
+		require.True(t, q.put(make([]byte, size)))
+	}
+	sent, _ := q.counts()
+	assert.EqualValues(t, 2, sent)
+	assert.Len(t, q.take(nil), 2*frameHeaderSize+maxDirectWrite+11)
+}
