@@ -241,7 +241,9 @@ func (t *tally) Read(query string) string {
 	if t.w == nil {
 		return t.output(name)
 	}
-	t.w.noteQuery(t, name)
+	if t.w.noteQuery(t, name); t.server != nil {
+		t.server.reads++
+	}
 	t.stall()
 	if strings.HasPrefix(name, poison) {
 		panic(name)

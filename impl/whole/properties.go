@@ -253,38 +253,6 @@ func (w *world) monitor() {
 	}
 }
 
-// checkStatus checks what a member says about itself.
-func (w *world) checkStatus(n *node) {
-	s, status := n.server, n.server.member.Status()
-	w.succeeded["Status"]++
-	w.checkLeadership(s, &status)
-	if status.Quarantined && n.disk != w.divergence.disk && !n.disk.damaged {
-		w.violate(propertyDivergence, "%v is quarantined, but its state is right", n.id)
-	}
-	if len(status.Differ) > 0 && w.divergence.disk == nil && !n.disk.damaged {
-		w.violate(propertyDivergence, "%v reports that %v differ, but all states are equal", n.id, status.Differ)
-	}
-	if status.Leads && n.knowsItDiffers() {
-		w.checkContained(w.now, "the leader")
-	}
-	if !status.Removed {
-		s.removedAt = 0
-		return
-	}
-	if s.removedAt == 0 {
-		s.removedAt = w.now
-	}
-	if !n.inMaintenance {
-		w.violate(propertyMembers, "%v was removed, but Remove failed definitely or was not called", n.id)
-	}
-	for _, c := range w.clients {
-		if call := c.process.call; call != nil && call.server == s &&
-			w.now > max(call.started, s.removedAt)+time.Second && w.calmSince(w.now-time.Second) {
-			w.violate(propertyResponses, "%v was removed, but lets a client wait for %v", n.id, w.now-call.started)
-		}
-	}
-}
-
 // backlog reports the sizes of a member's queues.
 func (n *node) backlog(report func(name string, value int)) {
 	n.server.probe.Backlog(report)
@@ -439,6 +407,9 @@ func (w *world) inFlight() (work string) {
 		status := n.server.member.Status()
 		n.backlog(report)
 		report("calls in Status.Waiting", status.Waiting)
+		report("slots between Status.Slot and Status.Known", int(status.Known-status.Slot))
+		report("ns in Status.Stalled", int(status.Stalled))
+		report("members in Status.Unversioned", len(status.Unversioned))
 		if w.Watchers {
 			report("slots that Watch has not reported", int(status.Slot-n.server.watched.Slot))
 			if status.Leads != (n.server.leaderTask != nil) {
