@@ -284,6 +284,12 @@ func (s *shared) Write(b []byte) (int, error) {
 	return s.Buffer.Write(b)
 }
 
+func (s *shared) String() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.Buffer.String()
+}
+
 func TestRepeatedPanicIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log shared

@@ -21,7 +21,6 @@ import (
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
-	"multipaxos/impl/wire"
 	"multipaxos/internal/await"
 )
 
@@ -245,31 +244,6 @@ func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
 }
 
 // Truncated frames must be rejected.
-func TestDecodeSnapshotFrames(t *testing.T) {
-	s := transfer.NewState(paxos.Welcome{Slot: 5, State: paxos.State{Machine: "a large text"}})
-	want := transfer.Want{Name: s.Offer.Name()}
-	piece := transfer.Piece{Want: want, Text: "a large text"}
-	for _, test := range []struct {
-		event event
-		part  []byte
-	}{
-		{snapshotOffer{s.Offer}, appendSnapshotOffer(nil, &s.Offer)},
-		{chunkRequest{want}, appendChunkRequest(nil, want)},
-		{chunkResponse{piece}, appendChunkResponse(nil, s, want)},
-	} {
-		frame := append(wire.AppendNumber(nil, wire.Messages), test.part...)
-		items, err := decodeFrame(2, frame)
-		require.NoError(t, err)
-		require.Equal(t, []input{{from: 2, event: test.event}}, items)
-		for n := 2; n < len(frame); n++ {
-			_, err := decodeFrame(2, frame[:n])
-			require.Error(t, err)
-		}
-	}
-	_, err := decodeFrame(2, wire.AppendMessage([]byte{wire.Messages, tagSnapshotOffer}, paxos.Stalled{}))
-	require.EqualError(t, err, "snapshot offer contains Stalled instead of a Welcome")
-}
-
 // BenchmarkState measures how a member joins with a state of 1 GB: the speed of the chunks, the
 // longest turn of the sender's event loop, and the memory that both members gain.
 func BenchmarkState(b *testing.B) {

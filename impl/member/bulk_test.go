@@ -1,0 +1,93 @@
+package member
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+)
+
+// A bulkTest has the monitor of N1, and acts as its network.
+type bulkTest struct {
+	*bulkMonitor
+	*recordingNetwork
+	replica       paxos.Replica
+	down          bool
+	receivedBytes uint64
+}
+
+func (b *bulkTest) Connected(paxos.Address) bool  { return !b.down }
+func (b *bulkTest) Received(paxos.Address) uint64 { return b.receivedBytes }
+func (b *bulkTest) suspended() bool               { return b.inTransit(b, &b.replica) }
+
+func newBulkTest(t *testing.T, leader paxos.Address) *bulkTest {
+	o, network := newTestOutbox()
+	b := &bulkTest{bulkMonitor: &bulkMonitor{nodeContext: o.nodeContext, outbox: o}, recordingNetwork: network}
+	b.replica.Leader, b.receivedBytes, o.network = leader, 1<<20, b
+	require.False(t, b.suspended())
+	return b
+}
+
+func TestArrivingBytesSuspendTheTimeoutUpToALimit(t *testing.T) {
+	b := newBulkTest(t, 2)
+	b.receivedBytes += minBulkProgress - 1
+	require.False(t, b.suspended())
+	for range 2 {
+		checks := 0
+		for b.receivedBytes += minBulkProgress; b.suspended(); b.receivedBytes += minBulkProgress {
+			checks++
+		}
+		require.Equal(t, maxExcusedBytes/minBulkProgress, checks)
+		b.replica.Slot++
+		require.False(t, b.suspended())
+	}
+}
+
+func TestSendingSuspendsTheTimeoutOnlyForALiveLeader(t *testing.T) {
+	b := newBulkTest(t, 2)
+	b.observeMessage(2, paxos.Active{})
+	b.outbox.sendMessage(3, acceptOfSize(1, MaxCommand), nil)
+	require.False(t, b.suspended(), "that is not the leader")
+	b.outbox.sendMessage(2, acceptOfSize(1, MaxCommand), nil)
+	require.True(t, b.suspended())
+	b.down = true
+	require.False(t, b.suspended())
+	b.down, b.now = false, b.now.Add(3*paxos.LeaderTimeout)
+	require.False(t, b.suspended())
+	b.observeMessage(2, paxos.Prepare{})
+	require.True(t, b.suspended())
+}
+
+func TestLargeMessageIsRepeatedOnceItIsKnownToBeLost(t *testing.T) {
+	for name, reveal := range map[string]func(b *bulkTest, seq uint64){
+		"pong":    func(b *bulkTest, seq uint64) { b.handlePong(2, seq) },
+		"Stalled": func(b *bulkTest, _ uint64) { b.observeMessage(2, paxos.Stalled{}) },
+		"failed send": func(b *bulkTest, _ uint64) {
+			b.outbox.network = noConnection{b}
+			b.outbox.sendMessage(2, paxos.Active{}, nil)
+			b.outbox.flush()
+			b.outbox.network = b
+		},
+	} {
+		b := newBulkTest(t, 1)
+		send := func() []input {
+			b.now = b.now.Add(time.Millisecond)
+			b.outbox.sendMessage(2, acceptOfSize(1, MaxCommand), nil)
+			b.pingSuppressed()
+			return b.drain(t, b.outbox)
+		}
+		require.IsType(t, paxos.Accept{}, send()[0].message)
+		require.True(t, b.suspended())
+		seq := send()[0].event.(ping).seq
+		b.handlePong(2, seq-1)
+		require.Empty(t, send(), "neither a copy nor another ping")
+		reveal(b, seq)
+		require.IsType(t, paxos.Accept{}, send()[0].message, name)
+	}
+}
+
+type noConnection struct{ Network }
+
+func (noConnection) Send(paxos.Address, []byte, bool) bool { return false }

@@ -1,0 +1,170 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/disk"
+	"multipaxos/impl/journal"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/await"
+)
+
+func TestPanicInRestoreStopsTheMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2, withHook(func(self paxos.Address, method, _ string) error {
+			if self == 2 && method == "Restore" {
+				panic("a bug in Restore")
+			}
+			return nil
+		}))
+		c.startAll()
+		await.Next(t, "the end of N2", c.nodes[2].Done())
+		require.ErrorContains(t, c.nodes[2].Err(), "a bug in Restore")
+	})
+}
+
+func TestCloseReportsTheStateMachinesError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var started atomic.Bool
+		c := newCluster(t, 1, withHook(func(_ paxos.Address, method, _ string) error {
+			if method == "Close" && started.Load() {
+				return io.ErrShortWrite
+			}
+			return nil
+		}))
+		c.joined()
+		started.Store(true)
+		require.ErrorIs(t, c.nodes[1].Close(), io.ErrShortWrite)
+	})
+}
+
+func TestCloseDuringRestoreClosesBothInstances(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var open atomic.Int64
+		var armed atomic.Bool
+		entered := make(chan struct{})
+		c := ledBy(t, 1, func(o *Options) {
+			small(o)
+			withHook(func(self paxos.Address, method, _ string) error {
+				if self == 2 && method == "Restore" && armed.Swap(false) {
+					close(entered)
+					time.Sleep(time.Minute)
+				} else if self == 2 {
+					open.Add(map[string]int64{"New": 1, "Close": -1}[method])
+				}
+				return nil
+			})(o)
+		})
+		c.set(c.cut, 2, true)
+		for range 100 {
+			c.invoke(1, "anne")
+			time.Sleep(50 * time.Millisecond)
+		}
+		armed.Store(true)
+		c.set(c.cut, 2, false)
+		await.Next(t, "a snapshot", entered)
+		time.Sleep(time.Second)
+		require.EqualValues(t, 2, open.Load())
+		require.NoError(t, c.nodes[2].Close())
+		require.Zero(t, open.Load())
+	})
+}
+
+func TestInstanceDetectsThatTheReplicaIsOutOfStep(t *testing.T) {
+	for name, step := range map[string]func(*instance){
+		"another batch":     func(i *instance) { i.Apply("bob") },
+		"an early snapshot": func(i *instance) { require.Empty(t, i.Snapshot()) },
+	} {
+		i := newInstance(newLedger())
+		(&machineJob{instance: i}).applyBatch(applyStep{input: "anne"})
+		step(i)
+		require.ErrorIs(t, i.err(), errOutOfStep, name)
+	}
+}
+
+func TestPendingRequestReportsWhyTheMemberFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 1, nil)
+		c.disks[1].set(func() { c.disks[1].full = true })
+		err := c.nodes[1].Remove(await.Answer(t), 3)
+		for _, want := range []error{ErrUnknown, ErrClosed, ErrDisk} {
+			require.ErrorIs(t, err, want)
+		}
+	})
+}
+
+// noStandingFiles cannot write the standing file once they are armed.
+type noStandingFiles struct {
+	disk.Files
+	armed *atomic.Bool
+}
+
+func (f noStandingFiles) Create(name string) (disk.File, error) {
+	if f.armed.Load() && name == standingFile+".new" {
+		return nil, io.ErrShortWrite
+	}
+	return f.Files.Create(name)
+}
+
+// Otherwise a restart would lift the quarantine.
+func TestMemberStopsIfItCannotStoreItsQuarantine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var armed atomic.Bool
+		c, _ := flakyCluster(t, func(o *Options) { o.files = noStandingFiles{o.files, &armed} })
+		armed.Store(true)
+		_, _ = c.nodes[1].Invoke(await.Answer(t), "flaky")
+		await.Next(t, "the end of N2", c.nodes[2].Done())
+		require.ErrorIs(t, c.nodes[2].Err(), ErrDisk)
+	})
+}
+
+type journalFile struct {
+	full   bool
+	closes int
+}
+
+func (j *journalFile) Write(b []byte) (int, error) {
+	if j.full {
+		return 0, errors.New("no space left on device")
+	}
+	return len(b), nil
+}
+
+func (j *journalFile) Truncate(int64) error { return nil }
+func (j *journalFile) Close() error         { j.closes++; return nil }
+
+func TestMemberContinuesWithoutItsJournal(t *testing.T) {
+	var log shared
+	o, file, now := newCluster(t, 1, nil).optionsOf(1), &journalFile{}, time.Unix(1e9, 0)
+	o.Journal, o.MachineName, o.Log = "journals", "ledger", slog.New(slog.NewTextHandler(&log, nil))
+	core, err := Open(o, World{Files: &disk.Memory{}, Disk: 7, Network: &recordingNetwork{},
+		Clock:  func() time.Time { return now },
+		Record: func(h journal.Header) (*journal.Recorder, error) { return journal.New(file, h, 0) }})
+	require.NoError(t, err)
+	file.full = true
+	core.Start(now)
+	require.NoError(t, core.Turn(now, nil))
+	require.True(t, core.Report().Unrecorded)
+	require.Equal(t, 1, file.closes)
+	require.Contains(t, log.String(), "nothing more is recorded")
+}
+
+func TestUpgradeNamesTheMembersThatItWaitsFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 1, nil)
+		c.kill(3)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := c.nodes[1].Upgrade(ctx)
+		require.ErrorContains(t, err, "[N3] have not reported their versions")
+	})
+}

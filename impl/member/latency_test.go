@@ -1,0 +1,113 @@
+package member
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+)
+
+func TestWindowedMinForgetsOldSamples(t *testing.T) {
+	var w windowedMin
+	require.Zero(t, w.get())
+	var got []time.Duration
+	for _, sample := range []time.Duration{5, 3, 4, 9, 8, 7, 9, 0} {
+		w.add(sample, 3)
+		got = append(got, w.get())
+	}
+	require.Equal(t, []time.Duration{5, 3, 3, 3, 3, 7, 7, 1}, got)
+}
+
+// A latencyTest has the tracker of N1, in a cluster of three.
+type latencyTest struct {
+	*latencyTracker
+	network *recordingNetwork
+}
+
+var threeMembers = paxos.AddressesOf(1, 2, 3)
+
+func newLatencyTest(fsync time.Duration) latencyTest {
+	o, network := newTestOutbox()
+	l := latencyTest{&latencyTracker{nodeContext: o.nodeContext, outbox: o}, network}
+	l.recordFsync(fsync)
+	return l
+}
+
+// round sends the next pings, and has the given peers respond after a millisecond.
+func (l latencyTest) round(t *testing.T, leading bool, peers map[paxos.Address]writeLatency) (faster paxos.Address) {
+	l.now = l.now.Add(pingInterval)
+	faster = l.tick(threeMembers, leading)
+	l.now = l.now.Add(time.Millisecond)
+	require.Zero(t, l.tick(threeMembers, leading))
+	pings := l.network.drain(t, l.outbox)
+	require.Len(t, pings, 2)
+	for from, latency := range peers {
+		l.handlePong(from, pong{pings[0].event.(ping).seq, latency})
+	}
+	return faster
+}
+
+func TestCommitLatencyIsThatOfTheFastestMajority(t *testing.T) {
+	const ms = time.Millisecond
+	l := newLatencyTest(5 * ms)
+	for _, test := range []struct {
+		peers   map[paxos.Address]writeLatency
+		commit  time.Duration
+		fastest paxos.Address
+	}{
+		{nil, 0, 0},
+		{map[paxos.Address]writeLatency{2: {20 * ms, 30 * ms}, 3: {10 * ms, 20 * ms}}, 11 * ms, 3},
+		{map[paxos.Address]writeLatency{2: {ms, 0}, 3: {ms, 20 * ms}}, 5 * ms, 3},
+		{map[paxos.Address]writeLatency{2: {20 * ms, 30 * ms}, 3: {10 * ms, 0}}, 11 * ms, 2},
+		{map[paxos.Address]writeLatency{3: {30 * ms, 40 * ms}}, 21 * ms, 2}, // one missed ping is excused
+		{map[paxos.Address]writeLatency{3: {30 * ms, 40 * ms}}, 31 * ms, 3},
+	} {
+		l.round(t, false, test.peers)
+		require.Equal(t, writeLatency{5 * ms, test.commit}, l.localLatency(threeMembers), test)
+		require.Equal(t, test.fastest, l.fastestPeer(threeMembers), test)
+	}
+}
+
+func TestOnlyAPersistentlySlowLeaderStepsAside(t *testing.T) {
+	for _, test := range []struct {
+		leading       bool
+		local, remote time.Duration
+		want          []int // the rounds in which it steps aside
+	}{
+		{true, slowLeaderFloor, slowLeaderFloor / slowLeaderFactor, []int{slowLeaderRounds, 2 * slowLeaderRounds}},
+		{false, slowLeaderFloor, slowLeaderFloor / slowLeaderFactor, nil},
+		{true, slowLeaderFloor - 1, 1, nil},
+		{true, slowLeaderFloor, slowLeaderFloor/slowLeaderFactor + 1, nil},
+		{true, slowLeaderFloor, 0, nil},
+	} {
+		l := newLatencyTest(test.local)
+		var got []int
+		for round := range 3 * slowLeaderRounds {
+			if l.round(t, test.leading, map[paxos.Address]writeLatency{3: {1, test.remote}}) == 3 {
+				got = append(got, round)
+			}
+		}
+		require.Equal(t, test.want, got, test)
+	}
+}
+
+func TestLagIsTheTimeToReachAHeartbeatsSlot(t *testing.T) {
+	var l lagTracker
+	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }
+	const limit = 5 * time.Second
+	l.observeHeartbeat(at(0), 10)
+	require.False(t, l.isSmall(at(0), limit), "nothing is measured yet")
+	l.observeHeartbeat(at(4), 20)
+	l.observeApplied(at(5), 10)
+	require.False(t, l.isSmall(at(5), limit))
+	l.observeHeartbeat(at(6), 30)
+	l.observeApplied(at(7), 29)
+	require.False(t, l.isSmall(at(7), limit))
+	l.observeApplied(at(8), 30)
+	require.True(t, l.isSmall(at(100), limit))
+	l.observeHeartbeat(at(100), 40)
+	require.True(t, l.isSmall(at(104), limit))
+	require.False(t, l.isSmall(at(105), limit))
+}
