@@ -65,6 +65,10 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 		return err
 	}
 	fmt.Fprintln(stdout, report)
+	if len(file.History.Events) == 0 { // an etcd report with an anomaly in its revisions
+		fmt.Fprintln(stdout, "the visualizer supports none of these requests")
+		return errViolated
+	}
 	if html != "" {
 		if err := linear.Visualize(file.History, report, html); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -46,4 +47,14 @@ func TestHistoryChecksEachRunOfJepsenStore(t *testing.T) {
 	code, _, stderr = check(t, "history", "--html", filepath.Join(store, "x.html"), store)
 	assert.Equal(t, 2, code)
 	assert.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
+}
+
+func TestHistoryReportsAnomalyThatCannotBeDrawn(t *testing.T) {
+	const read = `{"ClientId": 1, "Call": %d, "Return": %d, "Output": {"Range": {}, "Revision": %d},` +
+		`"Input": {"Type": "range", "Range": {"Start": "a", "End": "z"}}}` + "\n"
+	path := filepath.Join(t.TempDir(), "operations.json")
+	require.NoError(t, os.WriteFile(path, fmt.Appendf(nil, read+read, 1, 2, 2, 3, 4, 1), 0o644))
+	code, stdout, _ := check(t, "history", "--html", path+".html", path)
+	assert.Equal(t, 1, code)
+	assert.Contains(t, stdout, "revision 1 follows revision 2")
 }

@@ -260,3 +260,14 @@ func BenchmarkFile(b *testing.B) {
 		}
 	})
 }
+
+// Inference notices only the second dequeue of 2. But a dequeue without an argument takes the lowest
+// element, so the first one is invalid too.
+func TestFirstInvalidResponseIsFoundWhereInferenceMissesIt(t *testing.T) {
+	var operations []Operation
+	for i, o := range [][2]string{{"enqueue 1", "ok"}, {"enqueue 2", "ok"}, {"dequeue", "2"}, {"dequeue", "2"}} {
+		operations = append(operations, Operation{Input: o[0], Output: o[1], Call: int64(2 * i), Return: int64(2*i + 1)})
+	}
+	initial := parse(&History{Header: Header{Machine: "bag", Initial: "[]"}}).initial(nil)
+	require.Equal(t, operations[2], explain("bag", initial, operations, -1).bad)
+}

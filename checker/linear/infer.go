@@ -72,6 +72,13 @@ func explainInferred(machine string, initial state, operations []Operation, left
 	if first == len(answered) {
 		return e, false
 	}
+	if first > 0 { // Inference may have missed an earlier violation.
+		earlier := cut(first - 1)
+		if verdict, _ := checkInferred(machine, initial, earlier); verdict == Unknown &&
+			soonImpossible(machine, initial, earlier, left) {
+			return e, false
+		}
+	}
 	e.bad = operations[answered[first]]
 	before := cut(first)
 	_, inferred := checkInferred(machine, initial, before)

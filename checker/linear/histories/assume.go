@@ -29,6 +29,9 @@ func (f *File) Judge(options linear.Options) (*linear.Report, error) {
 	if f.interpretations == nil {
 		return linear.Check(f.History, options)
 	}
+	if len(f.History.Events) == 0 { // Only the revisions of an etcd report could be checked.
+		return &linear.Report{Name: f.History.Name, Machine: f.Model, Verdict: linear.Violation, Reason: f.anomaly}, nil
+	}
 	var best *linear.Report
 	var chosen interpretation
 	for _, i := range f.interpretations {

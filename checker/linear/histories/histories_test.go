@@ -437,3 +437,10 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestUnansweredReadsDoNotSelectTheBank(t *testing.T) {
+	file, err := Parse("f", []byte("{:process 0 :type :invoke :f :read}\n{:process 0 :type :info :f :read}"),
+		Options{Initial: "0"})
+	require.NoError(t, err)
+	require.Equal(t, "register", file.Model)
+}

@@ -116,7 +116,7 @@ func describeModels() string {
 // inferModel returns the smallest model that has all operations, or an empty name.
 func inferModel(operations []operation, keyed bool) string {
 	used := map[string]bool{}
-	balances, elements := len(operations) > 0, false
+	balances, elements := slices.ContainsFunc(operations, func(o operation) bool { return o.outcome == "ok" }), false
 	for _, o := range operations {
 		used[o.verb] = true
 		balances = balances && o.verb == "read" && (o.outcome != "ok" || o.answer.kind == table)
