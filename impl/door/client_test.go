@@ -2,13 +2,16 @@ package door
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -47,13 +50,8 @@ func TestClientErrorsSayWhetherTheRequestMayHaveExecuted(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		m := newBank()
 		good, lossy := e.serve(m), e.serveLossy(m)
-		within := func(d time.Duration) context.Context {
-			ctx, cancel := context.WithTimeout(t.Context(), d)
-			t.Cleanup(cancel)
-			return ctx
-		}
 		c := e.client(lossy)
-		_, err := c.Execute(within(time.Second), "a")
+		_, err := c.Execute(e.within(time.Second), "a")
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		assert.NotErrorIs(t, err, member.ErrUnknown, "no session was opened")
 
@@ -62,12 +60,12 @@ func TestClientErrorsSayWhetherTheRequestMayHaveExecuted(t *testing.T) {
 		require.NoError(t, err)
 		for url, want := range map[string]bool{deadURL: false, lossy: true} {
 			c.Doors = []string{url}
-			_, err = c.Execute(within(time.Second+retryDelay/2), "a") // The deadline falls between attempts.
+			_, err = c.Execute(e.within(time.Second+retryDelay/2), "a") // The deadline falls between attempts.
 			assert.ErrorContains(t, err, "no response in time")
 			assert.Equal(t, want, errors.Is(err, member.ErrUnknown), err)
 		}
 
-		_, err = c.Execute(within(0), "a")
+		_, err = c.Execute(e.within(0), "a")
 		assert.NotErrorIs(t, err, member.ErrUnknown, "nothing was sent")
 
 		// The first attempt upgrades, so the second is refused.
@@ -142,5 +140,106 @@ func TestAttemptTimeoutDoublesEachRound(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, "late", output)
 		assert.Equal(t, (1+1+2+2+4+3)*time.Second+5*retryDelay, time.Since(start))
+	})
+}
+
+// respond starts a server that always sends the same response.
+func (e *env) respond(code int, body string) string {
+	return e.serveFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(code)
+		fmt.Fprint(w, body)
+	})
+}
+
+func (e *env) within(d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(e.t.Context(), d)
+	e.t.Cleanup(cancel)
+	return ctx
+}
+
+func TestClientSendsNoCommandWithoutSession(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		m := newBank()
+		m.failNext = member.ErrKeyReused
+		_, err := e.client(e.serve(m)).Execute(t.Context(), "transfer alice bob 5")
+		require.EqualError(t, err, member.ErrKeyReused.Error())
+	})
+}
+
+func TestInvalidResponsesLeaveTheOutcomeUnknown(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		truncated := e.serveFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Length", "100")
+			w.WriteHeader(http.StatusBadRequest)
+			fmt.Fprint(w, `{"error": "a"}`)
+		})
+		for url, want := range map[string]string{
+			e.respond(200, "<html>"):              `invalid response "<html>"`,
+			e.respond(500, `{"error": "failed"}`): "failed",
+			truncated:                             "unexpected EOF",
+		} {
+			err := e.client(url).Remove(e.within(retryDelay/2), 2)
+			assert.ErrorIs(t, err, member.ErrUnknown)
+			assert.Regexp(t, "^no response in time: .*"+want+`.* \(the request may have taken effect\)$`, err)
+		}
+	})
+}
+
+func TestRequestThatCannotBeEncodedHasNoEffect(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		err := e.client("http://no host").Remove(e.within(time.Second), 2)
+		assert.ErrorContains(t, err, "invalid character")
+		assert.NotContains(t, err.Error(), "may have taken effect")
+		_, err = e.client("http://no host").Snapshot(e.within(time.Second))
+		assert.ErrorContains(t, err, "invalid character")
+		err = e.client().Ask(t.Context(), e.respond(200, "{}"), "POST", "/execute", "", func() {}, new(any))
+		assert.ErrorContains(t, err, "unsupported type")
+	})
+}
+
+// If a reused connection breaks, http.Transport repeats a request with an idempotency key.
+func TestRefusalAfterAHiddenRetryLeavesTheOutcomeUnknown(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		var requests atomic.Int32
+		url := e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			io.Copy(io.Discard, r.Body)
+			if requests.Add(1) == 2 {
+				panic(http.ErrAbortHandler)
+			}
+			http.Error(w, `{"error": "denied"}`, http.StatusForbidden)
+		})
+		for _, want := range []bool{false, true} {
+			err := e.client().Ask(t.Context(), url, "POST", "/execute", "1/1", nil, nil)
+			require.EqualError(t, err, "denied")
+			require.Equal(t, want, errors.Is(err, member.ErrUnknown))
+			synctest.Wait()
+		}
+	})
+}
+
+// Otherwise calls with a short deadline would never get past a server that hangs.
+func TestNextCallStartsAtTheNextServer(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		c := e.client("http://"+e.listen().Addr().String(), e.serve(newBank()))
+		_, err := c.Read(e.within(initialAttemptTimeout/2), "get-balance bob")
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		_, err = c.Read(e.within(initialAttemptTimeout/2), "get-balance bob")
+		require.NoError(t, err)
+	})
+}
+
+func TestClientRequestFormat(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		url := e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			text := fmt.Sprintf("%s %s %s%s", r.URL, r.Header.Get("Content-Type"), r.Header.Get("Prefer"), body)
+			json.NewEncoder(w).Encode(map[string]string{"output": text, "snapshot": text})
+		})
+		got, err := e.client(url).Read(t.Context(), "a<b")
+		require.NoError(t, err)
+		assert.Equal(t, `/read?output=base64 application/json {"input":"a<b"}`+"\n", got)
+		got, err = e.client(url).Snapshot(t.Context())
+		require.NoError(t, err)
+		assert.Equal(t, "/snapshot  processing", got)
 	})
 }

@@ -116,3 +116,37 @@ func TestCloseWaitsOnlyForRequests(t *testing.T) {
 		require.NoError(t, <-closed)
 	})
 }
+
+func TestClosedConnectionMakesRoomAtOnce(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		url := e.open(Options{MaxConnections: 1}, newBank()).Addr().String()
+		start, previous := time.Now(), e.dial(url)
+		for range 3 {
+			c := e.dial(url)
+			sendGet(t, c, "/healthz")
+			synctest.Wait()
+			previous.Close()
+			requireOK(t, c)
+			previous = c
+		}
+		require.Zero(t, time.Since(start))
+	})
+}
+
+func TestCloseRejectsWaitingConnectionAndAbortsRequestsAtItsDeadline(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		s := e.open(Options{MaxConnections: 1}, memberWithoutQuorum{newBank()})
+		busy := e.dial(s.Addr().String())
+		sendGet(t, busy, "/snapshot")
+		synctest.Wait()
+		waiting := e.dial(s.Addr().String())
+		synctest.Wait()
+		closed := make(chan error, 1)
+		go func() { closed <- s.Close(e.within(time.Second)) }()
+		require.True(t, isClosed(t, waiting))
+		require.False(t, isClosed(t, busy))
+		require.ErrorIs(t, <-closed, context.DeadlineExceeded)
+		require.True(t, isClosed(t, busy))
+		require.NotContains(t, e.log.String(), "level=ERROR")
+	})
+}

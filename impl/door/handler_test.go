@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -48,6 +50,7 @@ func TestResponsesOfEveryRoute(t *testing.T) {
 			{`POST /read {"input": "get-balance alice"}`, 200, `{"output":"ok 95"}`},
 			{`POST /read {"input": "transfer alice bob 5"}`, 200, `{"output":"error no-query"}`},
 			{`GET /accounts/alice?stale=2s`, 200, `{"balance":95}`},
+			{`GET /accounts/alice?stale=0s`, 200, `{"balance":95}`},
 			{`GET /accounts/alice?stale=2`, 400, `invalid stale=\"2\"`},
 			{`GET /accounts/alice?stale=-2s`, 400, `invalid stale=\"-2s\"`},
 			{`GET /accounts/mallory`, 404, `{"error":"refused unknown-account mallory"}`},
@@ -60,6 +63,8 @@ func TestResponsesOfEveryRoute(t *testing.T) {
 			{transferRequest + `]junk`, 400, `data after the object`},
 			{transferRequest + ` {}`, 400, `data after the object`},
 			{strings.TrimSuffix(transferRequest, "}"), 400, `invalid request body`},
+			{`POST /transfers {"from": "alice" "to": "bob"}`, 400, `invalid character`},
+			{`POST /deposits {"amount": "9"}`, 400, `invalid request body: amount`},
 			{`POST /transfers`, 400, `not a JSON object`},
 			{`POST /execute {"input": "` + strings.Repeat("x", maxBodySize) + `"}`, 413, `too large`},
 			{`DELETE /members/N2`, 200, `{"left":"N2"}`},
@@ -89,6 +94,7 @@ func TestResponsesOfEveryRoute(t *testing.T) {
 			got := e.do(url, test.request)
 			if got.expect(t, test.code, test.body); got.code != 200 {
 				assert.True(t, json.Valid([]byte(got.body)), got.body)
+				assert.Equal(t, jsonType, got.header.Get("Content-Type"), got.body)
 				assert.Equal(t, "no", got.header.Get(executedHeader), got.body)
 				assert.Equal(t, got.code == 405, got.header.Get("Allow") != "", got.body)
 			}
@@ -172,6 +178,9 @@ func TestResponsesSayWhetherTheRequestMayHaveExecuted(t *testing.T) {
 			got.expect(t, code, err.Error())
 			assert.Equal(t, mayHaveEffect, got.header.Get(executedHeader) == "", err)
 			assert.Equal(t, code == 503, got.header.Get("Retry-After") != "", err)
+
+			m.update(func() { m.failNext = err })
+			e.do(url, "POST /sessions").expect(t, code, err.Error())
 
 			m.update(func() { m.failNext = err })
 			refusal := e.client().Ask(t.Context(), url, "POST", "/execute", "", newTextRequest("a"), new(any))
@@ -298,4 +307,35 @@ func TestFillingReaderJoinsShortReads(t *testing.T) {
 	n, err = r.Read(p)
 	assert.Equal(t, io.EOF, err)
 	assert.Equal(t, "de", string(p[:n]))
+}
+
+func TestHealthAtTheLimits(t *testing.T) {
+	s := newBank().status
+	s.Stalled, s.Turn = readinessTimeouts*s.LeaderTimeout, readinessTimeouts*s.LeaderTimeout
+	s.Members, s.Peers = []paxos.Address{1, 2, 3}, []transport.Peer{{Address: 2}, {Address: 3, Connected: true}}
+	assert.Empty(t, Unready(s))
+	s.Joined, s.Peers = false, nil // The network does not report its peers.
+	assert.Contains(t, Unready(s), "exactly one node bootstraps it")
+	withEnv(t, func(t *testing.T, e *env) {
+		m := newBank()
+		m.status.Turn, m.status.Applying = livenessTimeout, livenessTimeout
+		e.do(e.serve(m), "GET /healthz/live").expect(t, 200, "live")
+	})
+}
+
+// Such a request is not invalid, so the client should repeat it.
+func TestInterruptedBodyIsRetryable(t *testing.T) {
+	body := io.MultiReader(strings.NewReader(`{"input": "a"}`), iotest.ErrReader(io.ErrClosedPipe))
+	w := httptest.NewRecorder()
+	Handler(newBank(), discardLog).ServeHTTP(w, httptest.NewRequest("POST", "/execute", body))
+	assert.Equal(t, 503, w.Code)
+	assert.Equal(t, "no", w.Header().Get(executedHeader))
+}
+
+func TestBankRoutesRejectOutputThatIsNotABalance(t *testing.T) {
+	for _, output := range []string{"ok many 5", "ok 5 many", "ok 5", "no 5 5"} {
+		_, err := callBank(nil, func(*http.Request, string) (string, error) { return output, nil },
+			bank.Transfer("alice", "bob", 5), "from", "to")
+		assert.Equal(t, 500, statusCode(err), output)
+	}
 }

@@ -40,7 +40,6 @@ func TestClientWaitsForSlowSnapshot(t *testing.T) {
 		require.NoError(t, err)
 		defer s.Close()
 		assert.Greater(t, progress.Load(), int32(100))
-		time.Sleep(2 * downloadIdleTimeout) // A slow consumer must not trip the watchdog.
 		state, err := io.ReadAll(s)
 		require.NoError(t, err)
 		assert.Equal(t, "state", string(state))
@@ -125,7 +124,9 @@ func TestSnapshotFailsWithoutQuorum(t *testing.T) {
 		m.status.Leader = 0
 		url := e.serve(m)
 		for _, accept := range []string{jsonType, rawType} {
+			start := time.Now()
 			e.do(url, "GET /snapshot", "Accept", accept).expect(t, 503, "the node knows no leader")
+			assert.Equal(t, maxUnreadyTicks*progressInterval, time.Since(start))
 		}
 	})
 }
@@ -151,11 +152,50 @@ func TestIncompleteDownloadIsAnError(t *testing.T) {
 
 func TestDownloadFromServerThatOnlySendsJSON(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
-		respond := func(body string) string {
-			return e.serveFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) })
-		}
-		state, err := e.client(respond(`{"other":"service"}`), respond(`{"snapshot":"bank 1"}`)).Snapshot(t.Context())
+		c := e.client(e.respond(200, `{"other":"service"}`), e.respond(200, `{"snapshot":"bank 1"}`))
+		state, err := c.Snapshot(t.Context())
 		require.NoError(t, err)
 		assert.Equal(t, "bank 1", state)
+	})
+}
+
+func TestSlowConsumerDoesNotTripTheWatchdog(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		s, err := e.client(deadURL, e.serve(newFake(&echo{strings.Repeat("x", 1<<20)}))).OpenSnapshot(t.Context())
+		require.NoError(t, err)
+		defer s.Close()
+		for range 4 {
+			time.Sleep(2 * downloadIdleTimeout)
+			_, err := io.CopyN(io.Discard, s, 1<<18)
+			require.NoError(t, err)
+		}
+	})
+}
+
+func TestAbandonedDownloadsCloseTheirConnections(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		endless := func(body string) string {
+			return e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+				fmt.Fprint(w, body)
+				w.(http.Flusher).Flush()
+				<-r.Context().Done()
+			})
+		}
+		c := e.client(endless(`{"other":"service"}`), endless(`{"snapshot":"state"}`))
+		s, err := c.OpenSnapshot(t.Context())
+		require.NoError(t, err)
+		defer s.Close()
+		time.Sleep(time.Second)
+		require.Zero(t, e.OpenConns())
+	})
+}
+
+func TestServerLogsAnAbortedDownload(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		s, err := e.client(e.serve(newFake(&echo{strings.Repeat("x", 2<<20)}))).OpenSnapshot(t.Context())
+		require.NoError(t, err)
+		require.NoError(t, s.Close())
+		time.Sleep(time.Second)
+		require.Contains(t, e.log.String(), "cannot send snapshot")
 	})
 }
