@@ -87,7 +87,8 @@ func TestSessionIDsBelongToOneCluster(t *testing.T) {
 func TestReservedCommands(t *testing.T) {
 	m := bootstrapped(t, &journal{}, 1)
 	own, client := open(t, m, OpenMemberSession()), open(t, m, Command{})
-	for _, c := range []Command{Mark("x"), Upgrade(2), UpgradeSessions(1), OpenMemberSession(), {Session: own}} {
+	for _, c := range []Command{Mark("x"), Upgrade(2), UpgradeSessions(1), OpenMemberSession(), {Session: own},
+		{Session: memberBase}} {
 		require.True(t, c.Reserved(), "%+v", c)
 	}
 	for _, c := range []Command{{}, {Session: 1}, {Session: client, Input: memberOpen}} {
@@ -167,6 +168,21 @@ func TestResponseCacheIsBounded(t *testing.T) {
 	require.NotZero(t, statuses[Executed])
 	for input, runs := range inner.runs {
 		require.Equal(t, 1, runs, input)
+	}
+}
+
+// Replicas of different binaries must evict at the same command, and release ec2802d never does.
+func TestResponsesAreEvictedOnlyAboveTheLimitAndInProtocol2(t *testing.T) {
+	for protocol, m := range map[int]*Machine{1: New(padder{runs: map[string]int{}}),
+		2: bootstrapped(t, padder{runs: map[string]int{}}, 1)} {
+		session := open(t, m, Command{})
+		quarter := fmt.Sprint(MaxResponseBytes/4 - new(response).cost())
+		for seq := range uint64(4) {
+			execute(t, m, Command{session, 1 + seq, 1, quarter})
+		}
+		require.Equal(t, MaxResponseBytes, m.sessions.bytes)
+		execute(t, m, Command{session, 5, 1, quarter})
+		require.Equal(t, map[int]int{1: 5, 2: 3}[protocol]*MaxResponseBytes/4, m.sessions.bytes)
 	}
 }
 

@@ -58,3 +58,14 @@ func TestUnsupportedVersionStopsMachine(t *testing.T) {
 	assert.Equal(t, byte(1), New(&later{lowest: 1, highest: 2}).Snapshot()[0],
 		"version 1 is written as before there were versions")
 }
+
+func TestControlEntriesTakeEffectOnce(t *testing.T) {
+	m := New(&later{lowest: 1, highest: 2})
+	var marks [][]string
+	m.Watch(Watcher{Marked: func(texts []string) { marks = append(marks, texts) }})
+	execute(t, m, Mark("a"), Upgrade(2), Mark("b"))
+	execute(t, m, Upgrade(2))
+	execute(t, m, Mark("c"))
+	require.Equal(t, [][]string{{"a", "b"}, {"c"}}, marks)
+	require.EqualValues(t, 1, m.Upgrades())
+}

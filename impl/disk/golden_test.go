@@ -158,9 +158,9 @@ func testOldFormatIsKeptUntilRenew(t *testing.T) {
 	open(false, "[5 4]")
 }
 
-func must(bytes []byte, err error) []byte {
+func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)
 	}
-	return bytes
+	return value
 }
