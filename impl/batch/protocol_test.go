@@ -193,6 +193,13 @@ func TestOversizedResponseSurvivesSmallOnes(t *testing.T) {
 	require.Equal(t, Executed, execute(t, m, large)[0].Status)
 }
 
+func TestAcknowledgedResponsesAreFreed(t *testing.T) {
+	m := bootstrapped(t, silent{}, 1)
+	session := open(t, m, Command{})
+	execute(t, m, Command{session, 1, 1, "a"}, Command{session, 2, 1, "b"}, Command{session, 3, 3, "c"})
+	require.Equal(t, new(response).cost(), m.sessions.bytes)
+}
+
 func TestEvictedSessionFreesItsResponses(t *testing.T) {
 	m := bootstrapped(t, &journal{}, 1)
 	execute(t, m, Command{open(t, m, Command{}), 1, 1, "a"})
