@@ -168,3 +168,49 @@ func TestUpgradeNamesTheMembersThatItWaitsFor(t *testing.T) {
 		require.ErrorContains(t, err, "[N3] have not reported their versions")
 	})
 }
+
+// flakyFiles fail exactly one of the operations that change them.
+type flakyFiles struct {
+	disk.Files
+	left *int // operations before that one
+}
+
+func (f flakyFiles) next() error {
+	if *f.left--; *f.left == -1 {
+		return io.ErrShortWrite
+	}
+	return nil
+}
+
+func (f flakyFiles) Remove(name string) error { return errors.Join(f.next(), f.Files.Remove(name)) }
+func (f flakyFiles) Rename(from, to string) error {
+	return errors.Join(f.next(), f.Files.Rename(from, to))
+}
+func (f flakyFiles) Create(name string) (disk.File, error) {
+	if err := f.next(); err != nil {
+		return nil, err
+	}
+	_, err := f.Files.Create(name)
+	return flakyFile{f}, err
+}
+
+type flakyFile struct{ files flakyFiles }
+
+func (f flakyFile) Write(b []byte) (int, error) { return len(b), f.files.next() }
+func (f flakyFile) Sync() error                 { return f.files.next() }
+func (f flakyFile) Close() error                { return f.files.next() }
+
+func TestMarkerFilesAreSyncedAndReportEachFailure(t *testing.T) {
+	for _, test := range []struct {
+		write      func(*storage) error
+		operations int
+	}{
+		{func(s *storage) error { return s.saveStanding(standing{}) }, 6},
+		{func(s *storage) error { return s.guardRestore(true, true) }, 4},
+	} {
+		for failing := range test.operations + 1 {
+			err := test.write(&storage{files: flakyFiles{&disk.Memory{}, new(failing)}, wal: &disk.Log{}})
+			require.Equal(t, failing < test.operations, errors.Is(err, io.ErrShortWrite), "operation %d", failing)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
 )
 
@@ -64,4 +65,70 @@ func TestHeldDecisionIsSent(t *testing.T) {
 			require.Equal(t, slices.Repeat([]paxos.Slot{leader.Status().Slot}, 3), slots, "closed: %v", closed)
 		})
 	}
+}
+
+func startBatchOf(p *proposer, commands int) proposal {
+	return p.startBatch(func(calls []*call) []*call {
+		for range commands {
+			calls = append(calls, &call{})
+		}
+		return calls
+	})
+}
+
+// completeAfter applies a batch, and reports whether the proposer was waiting for it.
+func completeAfter(p *proposer, d time.Duration, b proposal) bool {
+	p.now = p.now.Add(d)
+	answer := paxos.Answer{ClientID: b.client, Seq: b.seq, Output: batch.New(newLedger()).Apply(b.input)}
+	_, _, ok := p.completeBatch(answer, func(*call, batch.Answer) {})
+	return ok
+}
+
+func TestBatchesArePacedByTheRoundTrip(t *testing.T) {
+	idle := testContext().now.Add(time.Hour)
+	for roundTrip, gap := range map[time.Duration]time.Duration{
+		slowRoundTrip - 1: 0, slowRoundTrip: minProposalGap, pipelineDepth * time.Second: time.Second,
+	} {
+		p := newProposer(testContext(), 7, 0)
+		require.True(t, completeAfter(p, roundTrip, startBatchOf(p, 1)))
+		require.True(t, p.canPropose())
+		startBatchOf(p, 1)
+		require.False(t, p.canPropose())
+		if gap == 0 {
+			require.Equal(t, idle, p.nextDeadline(idle), "only a completion ends the wait")
+			continue
+		}
+		for p.inFlight < maxProposals {
+			require.Equal(t, p.now.Add(gap), p.nextDeadline(idle))
+			p.now = p.now.Add(gap)
+			require.True(t, p.canPropose())
+			startBatchOf(p, 1)
+		}
+		require.False(t, p.canProposeFull())
+	}
+}
+
+func TestNextBatchWaitsForTheClientsOfTheLastAndForPauses(t *testing.T) {
+	p := newProposer(testContext(), 7, 0)
+	completeAfter(p, time.Millisecond, startBatchOf(p, 2))
+	start, idle := p.now, p.now.Add(time.Hour)
+	require.Equal(t, start.Add(1), p.nextDeadline(idle))
+	p.pauseDuring(interval{start.Add(2), start.Add(4)}, interval{start.Add(5), start.Add(6)})
+	for _, want := range []bool{true, false, false, true, false, true} {
+		p.now = p.now.Add(1)
+		require.Equal(t, want, p.canPropose())
+		require.Equal(t, want, p.canProposeFull())
+	}
+}
+
+func TestAnswerToAnAbandonedBatchIsIgnored(t *testing.T) {
+	p := newProposer(testContext(), 7, 0)
+	abandoned := startBatchOf(p, 2)
+	p.abandonAll(func(b proposal) { require.Equal(t, proposal{client: abandoned.client, seq: abandoned.seq}, b) })
+	next := startBatchOf(p, 1)
+	require.False(t, completeAfter(p, 0, abandoned))
+	require.True(t, completeAfter(p, 0, next))
+	var s Status
+	p.fillStatus(&s)
+	require.Equal(t, Status{Proposals: 2, Commands: 3}, s)
 }

@@ -2,12 +2,15 @@ package member
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
 	"multipaxos/internal/await"
 )
 
@@ -50,4 +53,140 @@ func TestFailedFsyncFailsPendingCalls(t *testing.T) {
 		require.ErrorIs(t, err, ErrDisk)
 		require.ErrorIs(t, err, ErrUnknown)
 	})
+}
+
+// A routerTest has the router of N1.
+type routerTest struct {
+	*router
+	network   *recordingNetwork
+	delivered []response
+}
+
+func newRouterTest(leader paxos.Address, session uint64) *routerTest {
+	o, network := newTestOutbox()
+	r := &routerTest{network: network}
+	r.router = newRouter(o.nodeContext, o, &responseQueue{deliver: func(_ *call, response response) {
+		r.delivered = append(r.delivered, response)
+	}}, 100)
+	r.session = session
+	r.redirect(leader)
+	return r
+}
+
+func (r *routerTest) invoke(input string) *call {
+	c := &call{command: batch.Command{Input: input}, memberSession: true}
+	r.submit(c)
+	return c
+}
+
+func (r *routerTest) batch() (commands []batch.Command) {
+	for _, c := range r.takeBatch(nil) {
+		commands = append(commands, c.command)
+	}
+	return commands
+}
+
+func (r *routerTest) forward(t *testing.T) (commands []batch.Command) {
+	r.forwardQueued()
+	for _, in := range r.network.drain(t, r.outbox) {
+		commands = append(commands, in.event.(commandRequest).call.command)
+	}
+	return commands
+}
+
+func TestLeaderQueuesEachForwardedCommandOnce(t *testing.T) {
+	r := newRouterTest(1, 5)
+	command := batch.Command{Session: 9, Seq: 1, Low: 1, Input: "a"}
+	receiveTwice := func() {
+		for range 2 {
+			r.submit(&call{from: 2, id: 7, command: command})
+		}
+	}
+	for _, drop := range []func(){func() {}, func() { r.redirect(1) }, func() { require.Empty(t, r.forward(t)) }} {
+		receiveTwice()
+		drop()
+		receiveTwice()
+		require.Equal(t, []batch.Command{command}, r.batch())
+		require.Zero(t, r.forwarded)
+	}
+	r.redirect(3)
+	receiveTwice()
+	require.False(t, r.hasQueued(), "it no longer leads")
+}
+
+func TestCommandsKeepTheirKeyWhenSentAgain(t *testing.T) {
+	r := newRouterTest(2, 5)
+	first, _, canceled := r.invoke("a"), r.invoke("b"), r.invoke("c")
+	r.cancel(canceled)
+	require.Equal(t, []batch.Command{{Session: 5, Seq: 100, Low: 100, Input: "a"},
+		{Session: 5, Seq: 101, Low: 100, Input: "b"}}, r.forward(t))
+	r.handleResponse(commandResponse{id: first.id})
+	r.ensureSession(func(uint64) bool { return true })
+	r.redirect(3)
+	require.Equal(t, []batch.Command{{Session: 5, Seq: 101, Low: 101, Input: "b"}, batch.OpenMemberSession()},
+		r.forward(t), "in a new session, b could be executed twice")
+}
+
+func TestNewCommandsWaitForASessionThatNoClientHasUsed(t *testing.T) {
+	r := newRouterTest(1, 5)
+	withdrawn := r.invoke("a")
+	r.batch()
+	r.complete(withdrawn, batch.Answer{Status: batch.Withdrawn})
+	r.invoke("b")
+	for range 2 {
+		r.ensureSession(func(uint64) bool { return false })
+		r.redirect(1)
+	}
+	require.Equal(t, []batch.Command{batch.OpenMemberSession()}, r.batch())
+	r.complete(r.openSession, batch.Answer{Output: "6"})
+	r.ensureSession(func(uint64) bool { return false })
+	require.Equal(t, []batch.Command{{Session: 6, Seq: 101, Low: 101, Input: "b"}}, r.batch())
+	require.Empty(t, r.held)
+}
+
+func TestForwardingTimeoutAllowsForSizeAndASlowStateMachine(t *testing.T) {
+	for _, test := range []struct {
+		size      int
+		applyTime time.Duration
+		extra     time.Duration
+	}{
+		{smallMessage, 0, 0},
+		{smallMessage, time.Second, 3 * time.Second},
+		{100 << 10, 0, 18 * (paxos.LeaderTimeout / (100 << 10) * (100 << 10))},
+	} {
+		r := newRouterTest(2, 5)
+		r.invoke(strings.Repeat("x", test.size))
+		r.forward(t)
+		r.now = r.now.Add(paxos.InvokeRetransmit + test.extra)
+		require.False(t, r.requeueOverdue(3, test.applyTime), test)
+		r.now = r.now.Add(1)
+		require.False(t, r.requeueOverdue(3, test.applyTime), "it has just looked")
+		for _, want := range []bool{true, false} {
+			r.now = r.now.Add(paxos.InvokeRetransmit / 4)
+			require.Equal(t, want, r.requeueOverdue(3, test.applyTime), test)
+		}
+		require.Len(t, r.batch(), 1)
+	}
+}
+
+func TestPendingControlEntryIsNotProposedAgain(t *testing.T) {
+	r := newRouterTest(1, 5)
+	for _, text := range []string{"a", "b", "a"} {
+		r.submitInternal(batch.Mark(text))
+	}
+	require.Equal(t, []batch.Command{batch.Mark("a"), batch.Mark("b")}, r.batch())
+}
+
+func TestFailedMemberRespondsOnceAndWithoutUnsyncedResults(t *testing.T) {
+	r := newRouterTest(1, 5)
+	completed, busy := r.invoke("a"), &call{}
+	r.invoke("b")
+	r.submitInternal(batch.Mark("c"))
+	r.complete(completed, batch.Answer{Output: "1"})
+	r.responses.add(busy, response{err: ErrBusy})
+	r.responses.failAll(ErrDisk)
+	r.failAll(ErrDisk)
+	r.responses.sendNow(busy, response{err: ErrDisk})
+	failed := response{err: outcomeUnknown(ErrDisk)}
+	require.Equal(t, []response{failed, {err: ErrBusy}, failed}, r.delivered)
 }

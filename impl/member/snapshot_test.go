@@ -243,7 +243,6 @@ func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
 	require.False(t, r.coveredBySnapshot(paxos.Accept{Slot: 11}), "others may still need that slot")
 }
 
-// Truncated frames must be rejected.
 // BenchmarkState measures how a member joins with a state of 1 GB: the speed of the chunks, the
 // longest turn of the sender's event loop, and the memory that both members gain.
 func BenchmarkState(b *testing.B) {

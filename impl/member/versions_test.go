@@ -139,3 +139,34 @@ func TestUpgradeForcesCheckpoint(t *testing.T) {
 		c.await(3, "a vote for the new data directory", func(s Status) bool { return s.Votes })
 	})
 }
+
+func TestUpgradeRepeatsLostEntriesAndWaitsForTheCheckpoint(t *testing.T) {
+	var proposed []batch.Command
+	var activated []uint64
+	u := &upgrader{nodeContext: testContext(), propose: func(c batch.Command) { proposed = append(proposed, c) }}
+	u.handleControlEntry("knows N2 9") // from before the request
+	u.add(&upgradeRequest{done: func(version uint64, _ error) { activated = append(activated, version) }})
+	members := threeMembers.List()
+	requireRepeated := func(want batch.Command) {
+		t.Helper()
+		proposed = nil
+		for range 3 {
+			u.tick(1, true, members)
+			u.now = u.now.Add(2 * paxos.InvokeRetransmit)
+		}
+		require.Equal(t, []batch.Command{want, want}, proposed)
+	}
+	requireRepeated(batch.Mark(versionsEntry))
+	u.handleControlEntry("knows N1 4")
+	u.handleControlEntry("knows N3 5")
+	s := Status{Joined: true, Members: members}
+	u.fillStatus(&s)
+	require.Equal(t, []paxos.Address{2}, s.Unversioned)
+	u.handleControlEntry("knows N2 3")
+	requireRepeated(batch.Upgrade(3))
+	u.tick(3, false, members)
+	require.Empty(t, activated)
+	u.tick(3, true, members)
+	u.tick(3, true, members)
+	require.Equal(t, []uint64{3}, activated)
+}

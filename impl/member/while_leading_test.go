@@ -102,3 +102,15 @@ func TestPeerWithHigherPromiseDoesNotCountForQuorum(t *testing.T) {
 		require.Equal(t, supported, respond(paxos.Ballot{N: n.Leader.BallotNum.N + 1, Leader: 3}))
 	})
 }
+
+func TestWhileLeadingWaitsForItsTask(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := ledBy(t, 1, nil).nodes[1]
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		start := time.Now()
+		err := m.WhileLeading(ctx, func(context.Context, paxos.Ballot) { time.Sleep(time.Minute) })
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Equal(t, time.Minute, time.Since(start))
+	})
+}

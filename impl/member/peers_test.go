@@ -1,0 +1,52 @@
+package member
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+)
+
+func TestPeersAreProbedOnlyByTheLeaderOrOnRequest(t *testing.T) {
+	o, network := newTestOutbox()
+	p := &peerMonitor{nodeContext: o.nodeContext, outbox: o}
+	probes := func(leading bool) int {
+		p.tick(threeMembers, leading, nil)
+		return len(network.drain(t, o))
+	}
+	require.Zero(t, probes(false))
+	require.Equal(t, 2, probes(true))
+	p.keepProbing()
+	require.Zero(t, probes(true), "none is due")
+	p.probeNow()
+	require.Equal(t, 2, probes(false))
+	p.now = p.now.Add(probeInterval)
+	require.Zero(t, probes(false))
+	p.keepProbing()
+	require.Equal(t, 2, probes(false))
+}
+
+func TestResponsesToProbesDateFromWhenTheProbeWasSent(t *testing.T) {
+	o, _ := newTestOutbox()
+	p := &peerMonitor{nodeContext: o.nodeContext, outbox: o, pings: pingClock{first: 1000}}
+	first, start := probeFlag|p.pings.number(p.now), p.now
+	p.now = start.Add(10)
+	second := probeFlag | p.pings.number(p.now)
+	p.handleResponse(2, second, &condition{canLead: true})
+	p.handleResponse(2, first, &condition{})
+	p.handleResponse(3, first, nil)
+	for _, foreign := range []uint64{first - 1, second + 1} {
+		p.handleResponse(4, foreign, nil)
+	}
+	require.Equal(t, paxos.AddressesOf(2, 3), p.successorsSince(start))
+	require.Equal(t, paxos.AddressesOf(2), p.successorsSince(start.Add(1)))
+	require.Equal(t, paxos.AddressesOf(3), p.olderBinariesSince(start))
+
+	p.now = p.now.Add(contactTimeout)
+	_, known := p.conditionOf(2)
+	require.True(t, known)
+	p.now = p.now.Add(1)
+	_, known = p.conditionOf(2)
+	require.False(t, known)
+}
