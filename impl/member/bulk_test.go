@@ -64,12 +64,6 @@ func TestLargeMessageIsRepeatedOnceItIsKnownToBeLost(t *testing.T) {
 	for name, reveal := range map[string]func(b *bulkTest, seq uint64){
 		"pong":    func(b *bulkTest, seq uint64) { b.handlePong(2, seq) },
 		"Stalled": func(b *bulkTest, _ uint64) { b.observeMessage(2, paxos.Stalled{}) },
-		"failed send": func(b *bulkTest, _ uint64) {
-			b.outbox.network = noConnection{b}
-			b.outbox.sendMessage(2, paxos.Active{}, nil)
-			b.outbox.flush()
-			b.outbox.network = b
-		},
 	} {
 		b := newBulkTest(t, 1)
 		send := func() []input {
@@ -87,7 +81,3 @@ func TestLargeMessageIsRepeatedOnceItIsKnownToBeLost(t *testing.T) {
 		require.IsType(t, paxos.Accept{}, send()[0].message, name)
 	}
 }
-
-type noConnection struct{ Network }
-
-func (noConnection) Send(paxos.Address, []byte, bool) bool { return false }

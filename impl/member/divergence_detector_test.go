@@ -77,7 +77,7 @@ func TestInstalledSnapshotIsDoubtedUntilConfirmed(t *testing.T) {
 	d.observeSnapshot(2, 1)
 	require.Empty(t, d.requests(false), "the initial state is right by definition")
 
-	d.observePanic(4)
+	d.lastPanic, d.convicted = 4, true
 	d.observeSnapshot(2, 10)
 	d.requireUnsaved(t, standing{source: 2, slot: 10})
 	require.Equal(t, checksumReport{disk: 7, source: 2, since: 10}, d.report(11, 0))
@@ -146,6 +146,25 @@ func TestVerdictsAboutEarlierStatesAreIgnored(t *testing.T) {
 	d.peersReport(10, 0, 0)
 	d.requireUnsaved(t, standing{slot: 10})
 	require.Equal(t, Status{Compared: 10}, d.status())
+}
+
+// The instance has executed nothing yet, so the fault is not its own.
+func TestRestoredStateIsNotConvicted(t *testing.T) {
+	d := newDetectorTest(0, standing{})
+	d.observeSnapshot(2, 9)
+	d.report(9, 0)
+	d.peersReport(9, 1, 1)
+	require.True(t, d.isQuarantined())
+	require.False(t, d.report(10, 0).convicted)
+}
+
+func TestReportsOfOlderBinariesAreParsedAndInvalidOnesIgnored(t *testing.T) {
+	slot, from, r, ok := parseReport("state 9 N63 ab")
+	require.Equal(t, []any{paxos.Slot(9), paxos.MaxAddress, checksumReport{sum: 0xab}, true}, []any{slot, from, r, ok})
+	for _, text := range []string{"state 9 N2", "state 0 N2 ab", "state 9 N0 ab", "state 9 N64 ab"} {
+		_, _, _, ok := parseReport(text)
+		require.False(t, ok, text)
+	}
 }
 
 func TestDisputeIsReportedAfterAWaitForTheLastMember(t *testing.T) {

@@ -192,6 +192,8 @@ func TestChecksumComparisonVerdicts(t *testing.T) {
 			verdict{wrong: set(1)}},
 		"both panicked": {2, reports{{sum: 1, since: 1, lastPanic: 5}, {sum: 2, since: 1, lastPanic: 5}},
 			verdict{undecided: set(1, 2)}},
+		"witness since that slot": {2, reports{{sum: 1, since: 5}, {sum: 2, since: 1, lastPanic: 5}},
+			verdict{wrong: set(2)}},
 		"no witness": {2, reports{{sum: 1, since: 6}, {sum: 2, since: 1, lastPanic: 5}}, verdict{undecided: set(1, 2)}},
 		"majority outweighs a panic": {3, reports{{sum: 1, since: 1}, {sum: 2, since: 1, lastPanic: 5},
 			{sum: 2, since: 6}}, verdict{right: set(2, 3), wrong: set(1)}},

@@ -56,3 +56,20 @@ func TestInboxLimitCountsOnlyQueuedFrames(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, items, 2, "what this process says is never lost")
 }
+
+func TestInboxDefersOnlyQueriesThatNeedAQuorum(t *testing.T) {
+	b := inbox{wake: make(chan struct{}, 1)}
+	b.setDeferrable(inputKinds{queries: true})
+	require.NoError(t, b.postCall(&call{query: true}))
+	require.Empty(t, b.wake)
+	b.setDeferrable(inputKinds{})
+	require.Len(t, b.wake, 1)
+	<-b.wake
+	require.NoError(t, b.postCall(&call{query: true}))
+	require.Empty(t, b.wake, "the event loop has been woken already")
+
+	_, _ = b.takeAll(nil)
+	b.setDeferrable(inputKinds{queries: true})
+	require.NoError(t, b.postCall(&call{query: true, maxStaleness: 1}))
+	require.Len(t, b.wake, 1)
+}

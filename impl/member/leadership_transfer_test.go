@@ -95,3 +95,143 @@ func TestTransferWaitsForALaggingTarget(t *testing.T) {
 		require.NoError(t, c.nodes[1].TransferLeadership(await.Answer(t), 3))
 	})
 }
+
+// An adminTest has the components of N1 that transfer leadership and remove members.
+type adminTest struct {
+	*leadershipTransfer
+	t         *testing.T
+	node      *paxos.Node
+	network   *recordingNetwork
+	remover   *remover
+	own       condition
+	campaigns int
+	removals  int     // proposals
+	results   []error // of the requests
+}
+
+// newAdminTest returns the test for a cluster with the given leader.
+func newAdminTest(t *testing.T, leader paxos.Address) *adminTest {
+	o, network := newTestOutbox()
+	ctx := o.nodeContext
+	a := &adminTest{t: t, node: testNode(), network: network, own: condition{canLead: true}}
+	peers, local := &peerMonitor{nodeContext: ctx, outbox: o}, func() condition { return a.own }
+	a.leadershipTransfer = &leadershipTransfer{nodeContext: ctx, outbox: o, peers: peers, local: local,
+		latency: &latencyTracker{nodeContext: ctx, outbox: o}, leader: &leaderTracker{nodeContext: ctx, peers: peers},
+		proposer: newProposer(ctx, 1, 0), campaign: func() { a.campaigns++ }}
+	a.remover = &remover{nodeContext: ctx, peers: peers, leader: a.leader, transfer: a.leadershipTransfer, local: local,
+		propose: func(paxos.Address) { a.removals++ }}
+	if leader == 1 {
+		elect(t, a.node)
+	}
+	a.follow(leader)
+	return a
+}
+
+func (a *adminTest) done(err error) { a.results = append(a.results, err) }
+
+func (a *adminTest) follow(leader paxos.Address) {
+	a.node.Replica.Leader = leader
+	a.leader.confirm(paxos.Ballot{Leader: leader}, a.now.Add(time.Hour))
+}
+
+// hear records a response to a probe that was sent now.
+func (a *adminTest) hear(from paxos.Address, c condition) {
+	c.disk = paxos.DiskID(from)
+	a.peers.handleResponse(from, a.peers.pings.number(a.now), &c)
+}
+
+// after runs a turn after d, and returns the targets of the lead requests that it sends.
+func (a *adminTest) after(d time.Duration) (targets []paxos.Address) {
+	a.now = a.now.Add(d)
+	a.remover.tick(a.node, false)
+	a.tick(a.node)
+	for _, in := range a.network.drain(a.t, a.outbox) {
+		if r, ok := in.event.(leadRequest); ok {
+			targets = append(targets, r.target)
+		}
+	}
+	return targets
+}
+
+func TestLeaderDrainsItsProposalsBeforeItAsksTheTarget(t *testing.T) {
+	const rtt = 160 * time.Millisecond
+	a := newAdminTest(t, 1)
+	a.latency.peers[2].roundTrip = rtt
+	a.add(&transferRequest{target: 2, done: a.done})
+	a.hear(2, condition{})
+	require.Empty(t, a.after(0))
+	require.True(t, a.proposer.canPropose(), "the target is catching up")
+	require.Contains(t, *a.requests[0].obstacle.Load(), "catching up")
+
+	a.hear(2, condition{canLead: true})
+	require.Empty(t, a.after(0))
+	require.Equal(t, a.now.Add(rtt), a.nextDeadline(a.now.Add(time.Hour)))
+	var paused, asked []int
+	for i := range 8 {
+		if !a.proposer.canPropose() {
+			paused = append(paused, i)
+		}
+		if len(a.after(rtt/2)) > 0 {
+			asked = append(asked, i+1)
+		}
+	}
+	require.Equal(t, []int{0, 1, 3, 4, 5}, paused, "in half round trips")
+	require.Equal(t, []int{2}, asked)
+	require.Equal(t, []paxos.Address{2}, a.after(paxos.LeaderTimeout))
+	a.follow(2)
+	a.after(0)
+	require.Equal(t, []error{nil}, a.results)
+}
+
+func TestFollowerAsksTheLeaderFirstAndThenTheTarget(t *testing.T) {
+	a := newAdminTest(t, 2)
+	a.add(&transferRequest{target: 1, done: a.done})
+	require.Equal(t, []paxos.Address{1}, a.after(0))
+	a.after(paxos.LeaderTimeout - 1)
+	require.Zero(t, a.campaigns)
+	a.after(1)
+	a.handleLeadRequest(a.node, 2, 1)
+	require.Equal(t, 2, a.campaigns)
+	a.own.canLead = false
+	a.handleLeadRequest(a.node, 2, 1)
+	a.handleLeadRequest(a.node, 2, 3)
+	require.Equal(t, 2, a.campaigns)
+	require.Len(t, a.requests, 1, "only the leader takes requests for others")
+	a.own.quarantined = true
+	a.after(0)
+	require.ErrorIs(t, a.results[0], ErrNoSuccessor)
+}
+
+func TestSuccessorIsTheFastestPeerThatRespondsInTime(t *testing.T) {
+	for wait, want := range map[time.Duration]paxos.Address{probeInterval/2 - 1: 3, probeInterval / 2: 2} {
+		a := newAdminTest(t, 1)
+		a.add(&transferRequest{anyPeer: true, done: a.done})
+		a.after(0)
+		a.latency.handlePong(2, pong{a.latency.pingSeq, writeLatency{commit: 9}})
+		a.latency.handlePong(3, pong{a.latency.pingSeq, writeLatency{commit: 1}})
+		a.hear(2, condition{canLead: true})
+		a.after(wait)
+		a.hear(3, condition{canLead: true})
+		a.after(0)
+		require.Equal(t, want, a.requests[0].target)
+
+		a.after(successorTimeout + 1) // It has not taken over, and nobody responds any more.
+		require.Zero(t, a.requests[0].target)
+		a.after(contactTimeout)
+		require.Empty(t, a.results)
+		a.after(1)
+		require.ErrorIs(t, a.results[0], ErrNoSuccessor)
+	}
+}
+
+func TestUnattendedTransfersAreMergedAndExpire(t *testing.T) {
+	a := newAdminTest(t, 1)
+	for _, target := range []paxos.Address{2, 2, paxos.MaxAddress + 1} {
+		a.handleLeadRequest(a.node, 3, target)
+	}
+	require.Len(t, a.requests, 1)
+	a.after(unattendedTimeout)
+	require.Len(t, a.requests, 1)
+	a.after(1)
+	require.Empty(t, a.requests)
+}

@@ -121,3 +121,26 @@ func TestInboxBoundsCallsWhileTheLoopIsBlocked(t *testing.T) {
 		_, _ = b.takeAll(nil)
 	}
 }
+
+func TestCanceledAdministrativeRequestsAreReleased(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, m := isolated(t, nil)
+		for _, request := range []func(context.Context) error{
+			func(ctx context.Context) error { return m.Remove(ctx, 1) },
+			func(ctx context.Context) error { return m.TransferLeadership(ctx, m.Status().Leader%2+1) },
+			func(ctx context.Context) error { _, err := m.Upgrade(ctx); return err },
+			func(ctx context.Context) error { _, err := m.Snapshot(ctx); return err },
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			require.ErrorIs(t, request(ctx), context.DeadlineExceeded)
+			cancel()
+		}
+		time.Sleep(10 * time.Millisecond)
+		synctest.Wait()
+		probe{m}.Backlog(func(name string, value int) {
+			if strings.HasSuffix(name, "requests") || name == "waiting reads" {
+				assert.Zero(t, value, name)
+			}
+		})
+	})
+}

@@ -103,3 +103,69 @@ func TestDroppedFrameIsNotInFlight(t *testing.T) {
 	o.flush()
 	require.False(t, o.hasInFlight(2))
 }
+
+func TestOldestMessagesAreAssumedToHaveArrived(t *testing.T) {
+	for size, limit := range map[int]paxos.Slot{2 * dedupMessage: maxInFlightMessages, MaxCommand: 3} {
+		o, network := newTestOutbox()
+		for slot := range limit + 1 {
+			o.sendMessage(2, acceptOfSize(1+slot, size), nil)
+		}
+		require.Len(t, network.drain(t, o), int(limit+1))
+		o.now = o.now.Add(o.transitTime(size * 3 / 2)) // The second waits behind the first.
+		for slot, want := range []int{0, 1} {
+			o.sendMessage(2, acceptOfSize(paxos.Slot(2-slot), size), nil)
+			require.Len(t, network.drain(t, o), want)
+		}
+	}
+}
+
+func TestRelayedMessageStaysInFlightForItsOwnTransitTime(t *testing.T) {
+	o, _ := newTestOutbox()
+	for slot := range paxos.Slot(3) {
+		o.sendMessage(2, acceptOfSize(1+slot, MaxCommand), nil)
+	}
+	o.markDrained(2, o.now.Add(1), true)
+	o.now = o.now.Add(o.transitTime(MaxCommand))
+	require.True(t, o.hasInFlight(2))
+	o.now = o.now.Add(time.Second)
+	require.False(t, o.hasInFlight(2))
+}
+
+func TestOutboxReportsWhatIsQueuedUntilItIsFlushed(t *testing.T) {
+	o, network := newTestOutbox()
+	o.sendMessage(2, paxos.Active{}, nil)
+	require.False(t, o.hasBulk() || o.hasDecision())
+	o.sendMessage(2, acceptOfSize(1, largeMessage), nil)
+	o.sendMessage(2, paxos.Decision{Slot: 1}, nil)
+	require.True(t, o.hasBulk() && o.hasDecision())
+	require.Len(t, network.drain(t, o), 3)
+	require.False(t, o.hasBulk() || o.hasDecision())
+}
+
+func TestProposeIsDroppedIfItsSlotIsDecidedOrItsCommandIsInFlight(t *testing.T) {
+	o, network := newTestOutbox()
+	p := acceptOfSize(1, largeMessage).Proposal
+	for slot := range paxos.Slot(3) {
+		o.sendMessage(2, paxos.Propose{Slot: 1 + slot, Proposal: p}, nil)
+	}
+	o.releaseProposes(func(slot paxos.Slot) bool { return slot == 1 })
+	require.Equal(t, []input{{from: 1, message: paxos.Propose{Slot: 2, Proposal: p}}}, network.drain(t, o))
+	require.Empty(t, o.proposes)
+}
+
+// A versionNetwork reports one frame version for all peers.
+type versionNetwork struct {
+	Network
+	version int
+}
+
+func (n versionNetwork) Understands(paxos.Address) int { return n.version }
+
+func TestOnlyReachablePeersMayRunAnOlderBinary(t *testing.T) {
+	for network, want := range map[Network]bool{
+		struct{ Network }{}: true, versionNetwork{version: 0}: false, versionNetwork{version: 3}: true,
+		&bulkTest{}: true, &bulkTest{down: true}: false,
+	} {
+		require.Equal(t, want, (&outbox{network: network}).mayRunOlderBinary(2), "%#v", network)
+	}
+}

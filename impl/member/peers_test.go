@@ -2,6 +2,7 @@ package member
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -49,4 +50,30 @@ func TestResponsesToProbesDateFromWhenTheProbeWasSent(t *testing.T) {
 	p.now = p.now.Add(1)
 	_, known = p.conditionOf(2)
 	require.False(t, known)
+}
+
+func TestLastQuorumIsTheLatestTimeOfAMajority(t *testing.T) {
+	node, p := testNode(), &peerMonitor{nodeContext: testContext()}
+	elect(t, node)
+	start := p.now
+	p.pings.number(start)
+	p.now = start.Add(100)
+	for _, test := range []struct {
+		from     paxos.Address
+		disk     paxos.DiskID
+		at, want time.Duration
+	}{{2, 2, 10, 10}, {3, 3, 20, 20}, {2, 9, 30, 20}, {2, 2, 40, 40}} {
+		p.handleResponse(test.from, uint64(test.at), &condition{disk: test.disk})
+		require.Equal(t, start.Add(test.want), p.lastQuorum(node), test)
+	}
+}
+
+func TestEachProbeIsAnsweredOnce(t *testing.T) {
+	o, network := newTestOutbox()
+	p := &peerMonitor{nodeContext: o.nodeContext, outbox: o}
+	p.handleProbe(2, probeFlag|5)
+	for range 2 {
+		p.tick(threeMembers, false, func() condition { return condition{disk: 7} })
+	}
+	require.Equal(t, []input{{from: 1, event: probeResponse{probeFlag | 5, &condition{disk: 7}}}}, network.drain(t, o))
 }

@@ -124,11 +124,24 @@ func TestNextBatchWaitsForTheClientsOfTheLastAndForPauses(t *testing.T) {
 func TestAnswerToAnAbandonedBatchIsIgnored(t *testing.T) {
 	p := newProposer(testContext(), 7, 0)
 	abandoned := startBatchOf(p, 2)
-	p.abandonAll(func(b proposal) { require.Equal(t, proposal{client: abandoned.client, seq: abandoned.seq}, b) })
+	var canceled []proposal
+	p.abandonAll(func(b proposal) { canceled = append(canceled, b) })
+	require.Equal(t, []proposal{{client: abandoned.client, seq: abandoned.seq}}, canceled)
 	next := startBatchOf(p, 1)
 	require.False(t, completeAfter(p, 0, abandoned))
 	require.True(t, completeAfter(p, 0, next))
 	var s Status
 	p.fillStatus(&s)
 	require.Equal(t, Status{Proposals: 2, Commands: 3}, s)
+}
+
+func TestBacklogIsLimitedInNumberAndSize(t *testing.T) {
+	for size, limit := range map[int]int{1: 4 * maxProposals, maxProposalBytes: 8} {
+		r, p := &paxos.Replica{}, paxos.Proposal{Input: strings.Repeat("x", size)}
+		for slot := range paxos.Slot(limit) {
+			require.False(t, isBacklogged(r))
+			r.Proposals.Put(1+slot, p)
+		}
+		require.True(t, isBacklogged(r))
+	}
 }

@@ -99,6 +99,9 @@ func TestCanceledReadersAreDroppedAtEveryStage(t *testing.T) {
 		q.addBackup(backups[len(backups)-1])
 		advance()
 	}
+	held := 0
+	q.forEachGroup(func(r *readers) { held += len(r.queries) + len(r.backups) })
+	require.Equal(t, 10, held)
 	for i, c := range queries {
 		q.cancel(c)
 		q.cancelBackup(backups[i])

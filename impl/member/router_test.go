@@ -108,6 +108,7 @@ func TestLeaderQueuesEachForwardedCommandOnce(t *testing.T) {
 		receiveTwice()
 		require.Equal(t, []batch.Command{command}, r.batch())
 		require.Zero(t, r.forwarded)
+		require.Empty(t, r.forwardedIDs)
 	}
 	r.redirect(3)
 	receiveTwice()
@@ -135,13 +136,53 @@ func TestNewCommandsWaitForASessionThatNoClientHasUsed(t *testing.T) {
 	r.invoke("b")
 	for range 2 {
 		r.ensureSession(func(uint64) bool { return false })
-		r.redirect(1)
 	}
 	require.Equal(t, []batch.Command{batch.OpenMemberSession()}, r.batch())
 	r.complete(r.openSession, batch.Answer{Output: "6"})
 	r.ensureSession(func(uint64) bool { return false })
 	require.Equal(t, []batch.Command{{Session: 6, Seq: 101, Low: 101, Input: "b"}}, r.batch())
 	require.Empty(t, r.held)
+	require.Nil(t, r.openSession)
+}
+
+func TestCanceledCommandsAreReleasedAndSwept(t *testing.T) {
+	r := newRouterTest(1, 0)
+	var calls []*call
+	for range 8 {
+		calls = append(calls, r.invoke("a"))
+	}
+	var held []int
+	for _, c := range calls {
+		r.cancel(c)
+		require.Empty(t, c.command.Input)
+		held = append(held, len(r.held))
+	}
+	require.Equal(t, []int{8, 8, 8, 8, 3, 3, 1, 0}, held)
+}
+
+func TestPendingCallsAreLimitedInNumberAndSize(t *testing.T) {
+	for size, limit := range map[int]int{1: maxCalls, MaxCommand: maxPendingBytes / MaxCommand} {
+		r, q, input := newRouterTest(1, 5), newReadQueueTest(t), strings.Repeat("x", size)
+		for range limit {
+			r.invoke(input)
+			q.add(input, 0)
+		}
+		r.invoke(input)
+		r.responses.flush()
+		require.Equal(t, []response{{err: ErrBusy}}, r.delivered)
+		require.Equal(t, ErrBusy, q.addQuery(&call{command: batch.Command{Input: input}}))
+		r.submitInternal(batch.Mark("a"))
+		require.Equal(t, min(limit+1, maxCalls), r.pendingCalls(), "large commands do not crowd out the member's own")
+	}
+}
+
+func TestLargeCommandIsSentAgainToANewLeader(t *testing.T) {
+	r := newRouterTest(2, 5)
+	r.invoke(strings.Repeat("x", MaxCommand))
+	for range 2 {
+		require.Len(t, r.forward(t), 1)
+		r.redirect(2)
+	}
 }
 
 func TestForwardingTimeoutAllowsForSizeAndASlowStateMachine(t *testing.T) {

@@ -1,0 +1,137 @@
+package member
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+)
+
+func newTestApplier() *applier {
+	a := &applier{nodeContext: testContext(), live: newInstance(newLedger()), sessionLimit: 1}
+	a.clock = func() time.Time { return a.now }
+	return a
+}
+
+func noReaders() readers { return readers{} }
+
+func decisionOf(slot paxos.Slot, client paxos.ClientID, input string) paxos.Decision {
+	return paxos.Decision{Slot: slot, Proposal: paxos.Proposal{Caller: 2, ClientID: client, Seq: 1, Input: input}}
+}
+
+func TestHeldDecisionsAreBoundedExceptForEssentialOnes(t *testing.T) {
+	for size, limit := range map[int]int{0: maxHeldDecisions, MaxCommand: maxHeldBytes / MaxCommand} {
+		a, r, input := newTestApplier(), &paxos.Replica{Slot: 1}, strings.Repeat("x", size)
+		for slot := range paxos.Slot(limit + 1) {
+			a.holdDecision(r, 2, decisionOf(3+slot, 1, input))
+		}
+		require.Equal(t, limit, a.held.Len())
+		a.holdDecision(r, 2, decisionOf(1, 1, input))
+		a.holdDecision(r, a.self, decisionOf(2, 1, input))
+		require.Equal(t, limit+2, a.held.Len())
+		require.Len(t, a.planJob(r, noReaders).steps, min(limit+2, maxJobDecisions))
+
+		r.Slot = paxos.Slot(limit + 2)
+		a.dropApplied(r)
+		require.Equal(t, []int{1, size}, []int{a.held.Len(), a.heldBytes})
+		require.Panics(t, func() { a.holdDecision(r, 2, decisionOf(r.Slot, 2, input)) }, "another decision")
+	}
+}
+
+func TestJobSkipsWhatTheReplicaWouldAndEndsAtAMembershipChange(t *testing.T) {
+	a, r := newTestApplier(), &paxos.Replica{Slot: 2}
+	r.Sessions.Put(paxos.Session{ClientID: 7, Seq: 1, Slot: 1})
+	// The session of client 9 evicts those of 7 and 8. A client below them counts as forgotten too.
+	for i, client := range []paxos.ClientID{7, 8, 8, 9, 6, 0, 10} {
+		require.True(t, a.intercept(r, 2, decisionOf(paxos.Slot(2+i), client, "anne"), false))
+	}
+	var applies []bool
+	for _, step := range a.planJob(r, noReaders).steps {
+		applies = append(applies, step.applies)
+	}
+	require.Equal(t, []bool{false, true, false, true, false, false}, applies)
+	require.Len(t, r.Sessions, 1)
+}
+
+func TestDecisionOnAnUnsyncedVoteWaitsForTheFsync(t *testing.T) {
+	a, r := newTestApplier(), &paxos.Replica{Slot: 1}
+	a.intercept(r, 1, decisionOf(1, 7, ""), false)
+	for _, slot := range []paxos.Slot{3, 2, 4} {
+		a.intercept(r, 1, decisionOf(slot, 7, ""), true)
+	}
+	require.Len(t, a.planJob(r, noReaders).steps, 1)
+	a.markSynced()
+	require.Len(t, a.planJob(r, noReaders).steps, 4)
+}
+
+func TestReadsAndDecisionsTakeTurns(t *testing.T) {
+	a, r := newTestApplier(), &paxos.Replica{Slot: 1}
+	a.intercept(r, 2, decisionOf(1, 7, ""), false)
+	for _, want := range []string{"Apply", "Read", "Apply"} {
+		require.Equal(t, want, a.planJob(r, func() readers { return readers{queries: []*call{{}}} }).method())
+	}
+}
+
+func TestOnlyTheLatestUsefulSnapshotIsRestored(t *testing.T) {
+	a, r := newTestApplier(), &paxos.Replica{Slot: 5}
+	require.True(t, a.intercept(r, 2, paxos.Welcome{Slot: 5}, false))
+	require.False(t, a.coveredByRestore(paxos.Join{}))
+	a.intercept(r, 2, paxos.Welcome{Slot: 9}, false)
+	a.startJob(a.planJob(r, noReaders))
+	a.intercept(r, 3, paxos.Welcome{Slot: 9}, false)
+	require.Nil(t, a.welcome)
+	require.True(t, a.coveredByRestore(paxos.Join{}) && a.coveredByRestore(paxos.Propose{Slot: 8}))
+	require.False(t, a.coveredByRestore(paxos.Propose{Slot: 9}))
+
+	a.intercept(r, 2, paxos.Welcome{Slot: 12}, false)
+	a.job, r.Slot = nil, 12
+	require.Nil(t, a.planJob(r, noReaders), "the replica has caught up meanwhile")
+}
+
+func TestSlowJobsAreCountedAndLoggedOnceAMinute(t *testing.T) {
+	var log strings.Builder
+	a := newTestApplier()
+	a.log = slog.New(slog.NewTextHandler(&log, nil))
+	for _, took := range []time.Duration{paxos.LeaderTimeout - 1, paxos.LeaderTimeout, time.Second, 2 * time.Second} {
+		a.now = a.now.Add(slowJobWarnings / 2)
+		a.recordDuration(&machineJob{duration: took})
+	}
+	require.EqualValues(t, 3, a.slowJobs)
+	require.Equal(t, 2, strings.Count(log.String(), "the state machine is slow"))
+
+	require.Equal(t, 2*time.Second, a.recentDelay())
+	a.startJob(&machineJob{})
+	a.now = a.now.Add(3 * time.Second)
+	require.Equal(t, 3*time.Second, a.recentDelay())
+	a.job = nil
+	require.Zero(t, a.recentDelay())
+}
+
+// Each call takes a whole time slice. Only the Replica's own decisions must all be applied.
+func TestJobStopsAfterItsTimeSlice(t *testing.T) {
+	now := time.Unix(1000, 0)
+	machine := &hookedLedger{newLedger(), func(string, string) error {
+		now = now.Add(jobTimeSlice)
+		return nil
+	}}
+	j := &machineJob{instance: newInstance(machine), queries: []string{"a", "b"},
+		steps: []applyStep{{applies: true, held: true}, {applies: true}, {applies: true, held: true}}}
+	j.run(func() time.Time { return now })
+	require.Len(t, j.steps, 2)
+	require.Len(t, j.responses, 1)
+	require.Equal(t, 3*jobTimeSlice, j.duration)
+}
+
+func TestCheckpointIsVoidIfOnlyItsReplayPanicked(t *testing.T) {
+	a := newTestApplier()
+	for _, live := range []bool{false, true} {
+		a.livePanicked = live
+		a.replay.Store(&instance{panicked: true})
+		require.Equal(t, !live, a.replayError() != nil)
+		require.NoError(t, a.replayError())
+	}
+}
