@@ -96,9 +96,9 @@ func (r *runner) measure(ctx context.Context, s *suite, pkg, binary string) erro
 	if err != nil || !list.passed {
 		return cmp.Or(err, fmt.Errorf("cannot list the tests of %s:\n%s", pkg, list.output))
 	}
-	// TestMutants compiles its own executable, which lacks our mutants.
+	// TestMutants compiles its own executable, which lacks our mutants. TestLong takes too long.
 	names := slices.DeleteFunc(strings.Split(string(list.output), "\n"), func(line string) bool {
-		return !token.IsIdentifier(line) || strings.HasPrefix(line, "TestMutants")
+		return !token.IsIdentifier(line) || strings.HasPrefix(line, "TestMutants") || strings.HasPrefix(line, "TestLong")
 	})
 	fmt.Fprintf(r.out, "measuring the %d tests of %s\n", len(names), pkg)
 	profile := filepath.Join(r.scratch, "cover.out")
