@@ -2,7 +2,6 @@ package replay
 
 import (
 	"errors"
-	"fmt"
 	"os/exec"
 	"strings"
 	"testing"
@@ -62,19 +61,6 @@ func TestMutantsDivergeFromWalks(t *testing.T) {
 			require.Contains(t, first, ": "+action+": code and spec differ")
 			t.Log(first)
 		})
-	}
-}
-
-// TestPrintFirstMismatchOfEachMutant prints the action at which each mutant first diverges.
-func TestPrintFirstMismatchOfEachMutant(t *testing.T) {
-	if !*full {
-		t.Skip("takes minutes: -full")
-	}
-	files := recordWalks(t, t.TempDir(), Everything, tlc.Simulation{Traces: 30, Depth: 200, Seed: 1})
-	files = append(files, recordWalks(t, t.TempDir(), Pair, tlc.Simulation{Traces: 40, Depth: 250, Seed: 1})...)
-	all, player := zoo.Bugs(), buildPlayer(t)
-	for _, b := range all {
-		fmt.Printf("%-10s %s\n", b.ID, firstMismatch(t, player, b.ID, files))
 	}
 }
 
