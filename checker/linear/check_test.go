@@ -261,8 +261,8 @@ func BenchmarkFile(b *testing.B) {
 	})
 }
 
-// Inference notices only the second dequeue of 2. But a dequeue without an argument takes the lowest
-// element, so the first one is invalid too.
+// Inference notices only the second dequeue of 2. But a dequeue without an argument takes the
+// lowest element, so the first one is invalid too.
 func TestFirstInvalidResponseIsFoundWhereInferenceMissesIt(t *testing.T) {
 	var operations []Operation
 	for i, o := range [][2]string{{"enqueue 1", "ok"}, {"enqueue 2", "ok"}, {"dequeue", "2"}, {"dequeue", "2"}} {

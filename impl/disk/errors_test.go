@@ -84,8 +84,8 @@ func (f *flakyFile) Close() error {
 	return f.dir.next()
 }
 
-// TestEverySingleFailureIsReported fails each file operation in turn. The step that contains it must
-// return the error, and Close must then release everything.
+// TestEverySingleFailureIsReported fails each file operation in turn. The step that contains it
+// must return the error, and Close must then release everything.
 func TestEverySingleFailureIsReported(t *testing.T) {
 	setLarge(t, 100)
 	for failing := 0; ; failing++ {

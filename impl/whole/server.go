@@ -39,16 +39,17 @@ type server struct {
 	turns, stepsInTurn int
 	betweenTurns       bool
 
-	checkedSlot          paxos.Slot                          // at which the state machine was last checked
-	checkedCheckpoint    paxos.Slot                          // the slot of the last checkpoint that was checked
-	removedAt            time.Duration                       // when the member was first seen to be removed, or 0
-	watched              member.Status                       // the last that Watch yielded
-	leader               paxos.Address                       // the last Status.Leader that was checked, other than 0
-	leaderChanges, reads uint64                              // the last Status.LeaderChanges, and the queries that were run
-	leaderTask           context.Context                     // belongs to the running task of WhileLeading, or is nil
-	senders              paxos.Addresses                     // the senders of the frames that wait for the event loop
-	heardAt              [paxos.MaxAddress + 1]time.Duration // when the event loop last got a frame from each peer
-	echoes               []echo
+	checkedSlot       paxos.Slot                          // at which the state machine was last checked
+	checkedCheckpoint paxos.Slot                          // the slot of the last checkpoint that was checked
+	removedAt         time.Duration                       // when the member was first seen to be removed, or 0
+	watched           member.Status                       // the last that Watch yielded
+	leader            paxos.Address                       // the last Status.Leader that was checked, other than 0
+	leaderChanges     uint64                              // the last Status.LeaderChanges that was checked
+	reads             uint64                              // queries that the state machine has run
+	leaderTask        context.Context                     // belongs to the running task of WhileLeading, or is nil
+	senders           paxos.Addresses                     // the senders of the frames that wait for the event loop
+	heardAt           [paxos.MaxAddress + 1]time.Duration // when the event loop last got a frame from each peer
+	echoes            []echo
 
 	mayStop  bool // a fault has given the member a reason to stop by itself
 	stopping bool // the member has stopped, or is to be closed
