@@ -308,3 +308,17 @@ func TestRepeatedPanicIsLoggedOnce(t *testing.T) {
 		assert.Contains(t, log.String(), "(*ledger).Apply", "the stack says where")
 	})
 }
+
+func TestSoleMemberLiftsItsQuarantine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, nil)
+		c.start(1)
+		c.invoke(1, "anne")
+		c.kill(1)
+		_, err := c.disks[1].Memory.Create(standingFile) // An empty file counts as a quarantine.
+		require.NoError(t, err)
+		c.start(1)
+		c.await(1, "the end of the quarantine", func(s Status) bool { return s.Compared > 0 && !s.Quarantined })
+		require.Equal(t, "2", c.invoke(1, "anne"))
+	})
+}

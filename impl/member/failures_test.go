@@ -1,20 +1,26 @@
 package member
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
 	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
 	"multipaxos/internal/await"
 )
 
@@ -213,4 +219,89 @@ func TestMarkerFilesAreSyncedAndReportEachFailure(t *testing.T) {
 			require.Equal(t, failing < test.operations, errors.Is(err, io.ErrShortWrite), "operation %d", failing)
 		}
 	}
+}
+
+// countingFiles count the files that are open for writing.
+type countingFiles struct {
+	disk.Files
+	open *atomic.Int64
+}
+
+func (f countingFiles) Create(name string) (disk.File, error) {
+	file, err := f.Files.Create(name)
+	f.open.Add(1)
+	return countedFile{file, f.open}, err
+}
+
+type countedFile struct {
+	disk.File
+	open *atomic.Int64
+}
+
+func (f countedFile) Close() error {
+	f.open.Add(-1)
+	return f.File.Close()
+}
+
+func TestCloseDuringASnapshotTransferClosesItsFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var open atomic.Int64
+		c := newCluster(t, 2, func(o *Options) {
+			o.Machine = func() paxos.Machine { return &blob{text: strings.Repeat("x", 3*transfer.PieceSize)} }
+			if connect := o.Connect; o.Self == 2 {
+				o.files = countingFiles{o.files, &open}
+				o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
+					return connect(func(from paxos.Address, frame []byte) {
+						inputs, _ := decodeFrame(from, frame)
+						if chunk, ok := inputs[0].event.(chunkResponse); !ok || chunk.piece.Offset <= transfer.PieceSize {
+							receive(from, frame)
+						}
+					})
+				}
+			}
+		})
+		c.startAll()
+		time.Sleep(2 * time.Second)
+		require.EqualValues(t, 2, open.Load(), "the log, and the first two chunks")
+		require.NoError(t, c.nodes[2].Close())
+		require.Zero(t, open.Load())
+	})
+}
+
+// A watchedNetwork shows each frame to a function before it is sent.
+type watchedNetwork struct {
+	*link
+	watch func(frame []byte)
+}
+
+func (n watchedNetwork) Send(to paxos.Address, frame []byte, bulk bool) bool {
+	n.watch(frame)
+	return n.link.Send(to, frame, bulk)
+}
+
+// After a crash, a peer's journal would otherwise have a message that nobody has sent. Large commands
+// leave before the end of the turn.
+func TestJournalIsAheadOfTheNetwork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var checked atomic.Int64
+		dir, command := t.TempDir(), "recognizable "+strings.Repeat("x", largeMessage)
+		c := ledBy(t, 1, func(o *Options) {
+			if connect := o.Connect; o.Self == 1 {
+				o.Journal, o.MachineName = dir, "ledger"
+				o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
+					n, err := connect(receive)
+					return watchedNetwork{n.(*link), func(frame []byte) {
+						if bytes.Contains(frame, []byte(command)) {
+							files, _ := filepath.Glob(filepath.Join(dir, "*"+journal.Suffix))
+							recorded, _ := os.ReadFile(files[0])
+							assert.True(t, bytes.Contains(recorded, []byte("recognizable")))
+							checked.Add(1)
+						}
+					}}, err
+				}
+			}
+		})
+		c.invoke(1, command)
+		require.EqualValues(t, 2, checked.Load())
+	})
 }

@@ -3,6 +3,7 @@ package member
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -238,3 +239,15 @@ type broken struct{}
 func (broken) Restore(string) error { return fmt.Errorf("another format") }
 func (broken) Snapshot() string     { return "" }
 func (broken) Apply(string) string  { return "" }
+
+// The state of a machine that has halted within a batch belongs to no slot.
+func TestSalvageFailsIfTheStateMachineHalts(t *testing.T) {
+	files := disks(t, map[paxos.Address][]paxos.Write{1: {voted(1, 1, "a", 2)}})
+	s, err := salvage(files[:1], func() paxos.Machine {
+		return &hookedLedger{newTape(), func(method, _ string) error {
+			return map[string]error{"Apply": io.ErrShortWrite}[method]
+		}}
+	})
+	require.ErrorIs(t, err, io.ErrShortWrite)
+	require.Nil(t, s)
+}
