@@ -139,7 +139,7 @@ func TestVerdictsAboutEarlierStatesAreIgnored(t *testing.T) {
 	d.requireUnsaved(t, standing{quarantined: true, slot: 9})
 	require.True(t, d.report(10, 0).convicted)
 	d.peersReport(8, 0, 1)
-	d.handleControlEntry(formatReport(11, 1, checksumReport{disk: 6})) // of its previous data directory
+	d.handleControlEntry(formatReport(11, 1, checksumReport{disk: 6})) // Disk 6 is its previous data directory.
 	d.peersReport(11, 0, 0)
 	require.Equal(t, Status{Compared: 10, Quarantined: true, Differ: []paxos.Address{1}}, d.status())
 

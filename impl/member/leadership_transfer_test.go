@@ -105,8 +105,8 @@ type adminTest struct {
 	remover   *remover
 	own       condition
 	campaigns int
-	removals  int     // proposals
-	results   []error // of the requests
+	removals  int     // counts the proposed removals
+	results   []error // holds the result of each finished request
 }
 
 // newAdminTest returns the test for a cluster with the given leader.
