@@ -20,8 +20,8 @@ func TestLongClusterKills(t *testing.T) {
 	code, stdout, stderr := check(t, "cluster", "--kills", "4", "--clients", "3")
 	require.Equal(t, 0, code, stdout+stderr)
 	assert.Regexp(t,
-		`(?s)4 kills, \d+ operations answered.*\nreplicas: 3 hold the same after slot \d+\ntrace: each .*\nhistory: one order `,
-		stdout)
+		`(?s)4 kills, \d+ operations answered.*\nreplicas: 3 have the same state after slot \d+\n`+
+			`trace: each .*\nhistory: one order `, stdout)
 
 	t.Setenv("PATH", filepath.Join(dir, "none"))
 	code, _, stderr = check(t, "cluster")

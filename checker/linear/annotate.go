@@ -9,7 +9,7 @@ import (
 
 // The rows of annotations. Porcupine sorts rows by name, so each starts with a number.
 const (
-	rowWrong     = "0 wrong answer"
+	rowWrong     = "0 wrong response"
 	rowLeader    = "1 leader"
 	rowCrash     = "2 down "
 	rowPartition = "3 partition "

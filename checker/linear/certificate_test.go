@@ -35,14 +35,14 @@ return 2 1 2 refused unknown-key a`, RuleOutput, 2, 7, `"ok 1"`, `"refused unkno
 call 1 1 get a
 return 1 1 2 refused unknown-key a
 call 2 1 get b
-return 2 1 1 refused unknown-key b`, RuleRealTime, 2, 3, "a slot above 2 for a call at history:4, after the answer at history:3", "a smaller slot"},
+return 2 1 1 refused unknown-key b`, RuleRealTime, 2, 3, "a slot above 2 for a call at history:4, after the response at history:3", "a smaller slot"},
 		{"a later call two slots below", `
 call 1 1 get a
 call 2 1 get b
 return 1 1 3 refused unknown-key a
 call 3 1 get c
 return 3 1 1 refused unknown-key c
-return 2 1 2 refused unknown-key b`, RuleRealTime, 3, 4, "a slot above 3 for a call at history:5, after the answer at history:4", "a smaller slot"},
+return 2 1 2 refused unknown-key b`, RuleRealTime, 3, 4, "a slot above 3 for a call at history:5, after the response at history:4", "a smaller slot"},
 		{"two values in a slot", `
 call 1 1 put a 1
 call 2 1 put a 2
@@ -53,7 +53,7 @@ return 2 1 1 ok 2`, RuleAgreement, 1, 6, `client 1 seq 1 "put a 1" only, decided
 call 1 1 get a
 call 2 1 get a
 return 1 1 1 refused unknown-key a
-return 2 1 1 refused unknown-key a`, RuleUniqueSlot, 1, 5, "one answer that names the slot", "two"},
+return 2 1 1 refused unknown-key a`, RuleUniqueSlot, 1, 5, "one response that names the slot", "two"},
 		{"hole", `
 call 1 1 get a
 noop 1
@@ -62,7 +62,7 @@ return 1 1 3 refused unknown-key a`, RuleNoHole, 3, 5, "a decision for slot 2, b
 		{"acknowledged but lost", `
 call 1 1 put a 1
 return 1 1 2 ok 1
-noop 1`, RuleInLog, 2, 3, "a decision for slot 2, which the answer names", "none"},
+noop 1`, RuleInLog, 2, 3, "a decision for slot 2, which the response names", "none"},
 		{"acknowledged but another command decided", `
 call 1 1 put a 1
 call 2 1 put a 2

@@ -91,7 +91,7 @@ return 2 1 2 refused unknown-key a`)
 	text := check(t, h, Options{}).String()
 	text = regexp.MustCompile(`[0-9.]+(µs|ms|s) `).ReplaceAllString(text, "TIME ")
 	text = regexp.MustCompile(` +`).ReplaceAllString(text, " ")
-	require.Equal(t, `VIOLATION: no order of the operations explains every answer
+	require.Equal(t, `VIOLATION: no order of the operations explains every response
 run.ndjson:7: rule "output" is broken in slot 2
  operation client 2 seq 1 "get a" -> "refused unknown-key a" (slot 2)
  expected "ok 1"
@@ -111,7 +111,7 @@ return 1 1 2 ok 1
 return 2 1 1 ok 1`)
 	report := check(t, h, Options{})
 	require.Equal(t, Violation, report.Verdict)
-	require.Equal(t, "the answers are linearizable, but not in the order of the slots that were decided", report.Reason)
+	require.Equal(t, "the responses are linearizable, but not in the order of the slots that were decided", report.Reason)
 }
 
 func TestNoResponsesIsUnknown(t *testing.T) {

@@ -64,7 +64,7 @@ func ExampleDefine() {
 	fmt.Println(report.Smallest)
 	// Output:
 	// violation
-	// history:5: no order explains this answer
+	// history:5: no order explains this response
 	//   client 2    take -> 1
 	//   expected    2, from the state 1
 	// the smallest part that shows it, from the state 0:

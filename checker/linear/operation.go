@@ -32,7 +32,7 @@ func (o *Operation) String() string {
 	answer := fmt.Sprintf("%q", o.Output)
 	switch {
 	case o.Pending():
-		answer = "no answer"
+		answer = "no response"
 	case o.Before != 0:
 		answer += fmt.Sprintf(" (before slot %d)", o.Before)
 	case o.Slot != 0:

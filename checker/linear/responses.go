@@ -22,7 +22,7 @@ type outcome struct {
 func (r *Report) checkResponses(p *parsed, options Options) {
 	start := time.Now()
 	operations, out := relevant(p.Machine, p.operations)
-	r.Notes = append(r.Notes, word.LeftOut(out.Reads, "unanswered read", ": nobody knows the answer")...)
+	r.Notes = append(r.Notes, word.LeftOut(out.Reads, "unanswered read", ": the result is unknown")...)
 	r.Notes = append(r.Notes, word.LeftOut(out.Writes, "unanswered write", ": nobody saw the value")...)
 	initial := p.initial(options.Verifier)
 	outcomes := checkPartitions(p.Machine, initial, partsOf(p.Machine, operations), options)
@@ -159,7 +159,7 @@ func formatState(s state) string {
 // explain identifies the first invalid response, and a minimal subhistory that proves it invalid.
 func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) {
 	e := explain(p.Machine, initial.only(o.key), o.operations, o.bad)
-	want := cmp.Or(oneOf(e.outputs), "another answer")
+	want := cmp.Or(oneOf(e.outputs), "another response")
 	if len(e.states) > 0 && !readOnly(p.Machine, e.bad.Input) {
 		want += ", from the state " + oneOf(e.states)
 	}
@@ -233,9 +233,9 @@ func (r *Report) conclude(outcomes []outcome, brute Verdict) {
 	}
 	switch r.Verdict {
 	case Violation:
-		r.Reason = "no order of the operations explains every answer"
+		r.Reason = "no order of the operations explains every response"
 	case Linearizable:
-		r.Reason = "one order explains every answer and respects real time"
+		r.Reason = "one order explains every response and respects real time"
 	default:
 		r.Reason = whyUnknown(outcomes)
 	}
@@ -264,7 +264,7 @@ func whyUnknown(outcomes []outcome) string {
 		where = fmt.Sprintf(" on %s, the longest of them %s", word.Count(unknown, "key"), hardest.key)
 	}
 	return fmt.Sprintf("the searches gave up%s: up to %d operations are open at once, %d are never answered. "+
-		"More time may help (--timeout), or fewer clients for a key, a shorter run, fewer lost answers", where,
+		"More time may help (--timeout), or fewer clients for a key, a shorter run, fewer lost responses", where,
 		Width(hardest.operations), pending)
 }
 
@@ -283,7 +283,7 @@ func (s *Smallest) String() string {
 	fmt.Fprintf(&b, "the smallest part that shows it, from the state %s:", word.Printable(s.Initial))
 	for i := range s.Operations {
 		o := &s.Operations[i]
-		answer, end := "no answer by then", ""
+		answer, end := "no response by then", ""
 		if !o.Pending() {
 			answer, end = abbreviateList(o.Output), "-"+s.line(o.Return)
 		}

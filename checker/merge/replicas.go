@@ -52,7 +52,7 @@ func (all Replicas) Level() bool {
 
 func (all Replicas) String() string {
 	if len(all) > 0 && all.Level() {
-		return fmt.Sprintf("%d hold the same after slot %d", len(all), all[0].Slot-1)
+		return fmt.Sprintf("%d have the same state after slot %d", len(all), all[0].Slot-1)
 	}
 	var each []string
 	for i := range all {

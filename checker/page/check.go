@@ -14,7 +14,7 @@ import (
 )
 
 // AllWell is the title of a run that passed every check.
-const AllWell = "each step is one that the specification allows, and one order explains every answer"
+const AllWell = "each step is one that the specification allows, and one order explains every response"
 
 // Judge checks the trace at path and, unless history is "", the history in that file.
 func Judge(path, history string) (Verdict, error) {

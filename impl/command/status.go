@@ -83,10 +83,10 @@ func printStatus(out io.Writer, reports []report) error {
 	for _, r := range reports {
 		switch s := r.Status; {
 		case s == nil && len(members) > 0 && !slices.Contains(members, r.Node):
-			fmt.Fprintf(table, "%v\tno member%s\n", r.Node, strings.Repeat("\t-", 8))
+			fmt.Fprintf(table, "%v\tnot a member%s\n", r.Node, strings.Repeat("\t-", 8))
 		case s == nil:
-			fmt.Fprintf(table, "%v\tsilent%s\n", r.Node, strings.Repeat("\t-", 8))
-			lines = append(lines, fmt.Sprintf("%v is silent: %s", r.Node, r.Error))
+			fmt.Fprintf(table, "%v\tunreachable%s\n", r.Node, strings.Repeat("\t-", 8))
+			lines = append(lines, fmt.Sprintf("%v is unreachable: %s", r.Node, r.Error))
 		default:
 			fmt.Fprintf(table, "%v\t%s\t%v\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n", r.Node, role(s), s.Ballot, max(s.Slot, 1)-1,
 				s.Known-s.Slot, s.Checkpoint, size(s.LogBytes), connectedPeers(s), s.DiskHex,

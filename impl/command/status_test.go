@@ -62,11 +62,11 @@ func TestStatusTable(t *testing.T) {
 		"node is ballot executed behind checkpoint log peers disk version",
 		"N1 leader " + ballot + " 29 0 0 0 kB none ab v1.2.3",
 		"N2 follows N1 " + ballot + " 24 5 0 0 kB none ab unknown",
-		"N3 silent - - - - - - - -",
-		"N4 no member - - - - - - - -",
+		"N3 unreachable - - - - - - - -",
+		"N4 not a member - - - - - - - -",
 		"members: N1 N2 N3. 2 of them must run",
 		"N2 is not ready: the event loop has been blocked for 1m0s; the disk may be hung",
-		"N3 is silent: refused",
+		"N3 is unreachable: refused",
 	}, lines)
 }
 

@@ -29,7 +29,7 @@ func Example() {
 	fmt.Println(report.Counterexample)
 	// Output:
 	// register violation
-	// history.edn:6: no order explains this answer
+	// history.edn:6: no order explains this response
 	//   client 1    read -> 1
 	//   expected    2
 }
