@@ -27,9 +27,9 @@ var onlyFlaws = flag.String("only", "", "with -update: these counterexamples, se
 func flawFile(id string) string { return filepath.Join(flawsDir, id+".ndjson") }
 
 // TLC must find the stored counterexamples again. With -update they are rewritten.
-func TestCounterexamplesAreCurrent(t *testing.T) {
+func TestLongCounterexamplesAreCurrent(t *testing.T) {
 	if !*full && !*update {
-		t.Skip("TLC takes minutes: -full")
+		t.Skip("takes minutes: make check-long runs it")
 	}
 	for _, id := range flaws {
 		if *onlyFlaws != "" && !slices.Contains(strings.Split(*onlyFlaws, ","), id) {

@@ -29,9 +29,9 @@ func modelEntry(t *testing.T, name string) tlc.Entry {
 	return selected[0]
 }
 
-func TestReplayAllModels(t *testing.T) {
+func TestLongReplayAllModels(t *testing.T) {
 	if !*full {
-		t.Skip("takes minutes: -full")
+		t.Skip("takes minutes: make check-long runs it")
 	}
 	require.NoError(t, All(t.Context(), os.Stdout, specDir, tlc.Simulation{Traces: *walks, Depth: 200, Seed: 1}))
 }

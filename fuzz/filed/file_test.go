@@ -156,12 +156,16 @@ func TestParseArchiveAllocatesLittle(t *testing.T) {
 	assert.True(t, slices.Equal([]section{{"a", lines, 100_002}, {"b", "", 200_003}}, sections))
 }
 
-// replayEnv names the files that TestReplayHere replays.
+// replayEnv names the files that a child process of TestMutantsReproduceGallery replays.
 const replayEnv = "FUZZ_REPLAY"
 
 // With its mutant, each run of the gallery is reproduced byte for byte. A file of version 1 can
 // still be run.
 func TestMutantsReproduceGallery(t *testing.T) {
+	if paths := strings.Fields(os.Getenv(replayEnv)); len(paths) > 0 {
+		requireExactReplay(t, paths)
+		return
+	}
 	if testing.Short() {
 		t.Skip("builds this test with bugs")
 	}
@@ -176,7 +180,7 @@ func TestMutantsReproduceGallery(t *testing.T) {
 	require.NoError(t, err)
 	for id, paths := range byBug {
 		t.Run(id, func(t *testing.T) {
-			again, err := test.Command(t.Context(), id, "-test.run", "^TestReplayHere$", "-test.v")
+			again, err := test.Command(t.Context(), id, "-test.run", "^TestMutantsReproduceGallery$", "-test.v")
 			require.NoError(t, err)
 			again.Env = append(again.Env, replayEnv+"="+strings.Join(paths, " "))
 			output, err := again.CombinedOutput()
@@ -186,12 +190,7 @@ func TestMutantsReproduceGallery(t *testing.T) {
 	}
 }
 
-// TestReplayHere is the child process of TestMutantsReproduceGallery.
-func TestReplayHere(t *testing.T) {
-	paths := strings.Fields(os.Getenv(replayEnv))
-	if len(paths) == 0 {
-		t.Skip("no files to replay")
-	}
+func requireExactReplay(t *testing.T, paths []string) {
 	for _, path := range paths {
 		f, err := Read(path)
 		require.NoError(t, err)
