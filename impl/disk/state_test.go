@@ -165,7 +165,7 @@ func TestStoreConcurrentWithSync(t *testing.T) {
 			}
 			want := log.Durable()
 			require.NoError(t, log.Close())
-			if err := await.Next(t, "the last state", done).err; err != nil {
+			if err := await.Receive(t, "the last state", done).err; err != nil {
 				require.ErrorIs(t, err, fs.ErrClosed)
 			}
 			log, err = Open(files, node)

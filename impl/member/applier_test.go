@@ -133,10 +133,10 @@ func TestMemberVotesWhileItsStateMachineIsBlocked(t *testing.T) {
 				})
 				c.joined()
 				m := c.nodes[1]
-				require.NoError(t, m.TransferLeadership(await.Answer(t), 1))
+				require.NoError(t, m.TransferLeadership(await.Context(t), 1))
 				invoke := func(times int) {
 					for range times {
-						_, err := m.Invoke(await.Answer(t), "anne "+strings.Repeat("x", 100))
+						_, err := m.Invoke(await.Context(t), "anne "+strings.Repeat("x", 100))
 						require.NoError(t, err)
 						time.Sleep(50 * time.Millisecond)
 					}
@@ -173,10 +173,10 @@ func TestSoleMemberAppliesOnlyDurableCommands(t *testing.T) {
 			return nil
 		}))
 		m := c.start(1)
-		_, err := m.Invoke(await.Answer(t), "anne")
+		_, err := m.Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 		c.disks[1].set(func() { c.disks[1].full = true })
-		_, err = m.Invoke(await.Answer(t), "anne")
+		_, err = m.Invoke(await.Context(t), "anne")
 		require.ErrorIs(t, err, ErrDisk)
 		require.EqualValues(t, 1, applied.Load())
 	})
@@ -192,12 +192,12 @@ func TestHaltStopsOnlyThisMember(t *testing.T) {
 			return nil
 		}))
 		c.joined()
-		_, err := c.nodes[1].Invoke(await.Answer(t), "anne")
+		_, err := c.nodes[1].Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 		<-c.nodes[2].Done()
 		require.ErrorIs(t, c.nodes[2].Err(), io.ErrShortWrite)
 		c.kill(2)
-		output, err := c.start(2).Read(await.Answer(t), "anne")
+		output, err := c.start(2).Read(await.Context(t), "anne")
 		require.NoError(t, err)
 		require.Equal(t, "1", output)
 		c.finish()
@@ -289,7 +289,7 @@ func TestReadPanicIsLoggedAndCounted(t *testing.T) {
 			})(o)
 		})
 		m := c.start(1)
-		_, err := m.Read(await.Answer(t), "anne")
+		_, err := m.Read(await.Context(t), "anne")
 		require.ErrorIs(t, err, ErrPanicked)
 		require.NoError(t, m.Close())
 		require.EqualValues(t, 1, m.Status().Panics)

@@ -19,7 +19,7 @@ func TestRequestIDsAreNotReused(t *testing.T) {
 				delete(c.disks, 1)
 			}
 			m := c.start(1)
-			_, err := m.Invoke(await.Answer(t), "anne")
+			_, err := m.Invoke(await.Context(t), "anne")
 			require.NoError(t, err)
 			c.kill(1)
 			id := m.core.router.calls.lowestID

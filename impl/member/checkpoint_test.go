@@ -29,26 +29,23 @@ func (t *tape) Snapshot() string              { return t.text }
 func (t *tape) Restore(snapshot string) error { t.text = snapshot; return nil }
 func (t *tape) Fork() func() string           { return (&tape{t.text}).Snapshot }
 
-// heldDisk blocks each write of a snapshot until the test releases it.
-type heldDisk struct {
-	disk.Memory
-	states chan error // the result of each write; closing it releases all writes
-}
-
-func (d *heldDisk) Create(name string) (disk.File, error) {
-	if strings.HasPrefix(name, "state-") {
-		if err := <-d.states; err != nil {
-			return nil, err
+// holdSnapshots returns a directory in which each write of a snapshot waits for its result.
+// Closing the channel releases all writes.
+func holdSnapshots() (files disk.Files, results chan error) {
+	results = make(chan error)
+	return hookedFiles{&disk.Memory{}, func(operation, name string) error {
+		if operation == "create" && strings.HasPrefix(name, "state-") {
+			return <-results
 		}
-	}
-	return d.Memory.Create(name)
+		return nil
+	}}, results
 }
 
 // invokeMany executes more commands than a checkpoint needs. At the first checkpoint,
 // the state has 2 MB.
 func invokeMany(t *testing.T, m *Member) {
 	for i := range 2 * int(paxos.DefaultWindow) {
-		_, err := m.Invoke(await.Answer(t), strings.Repeat(string(rune('0'+i%10)), 32<<10))
+		_, err := m.Invoke(await.Context(t), strings.Repeat(string(rune('0'+i%10)), 32<<10))
 		require.NoError(t, err)
 	}
 }
@@ -61,30 +58,30 @@ func TestCommandsProceedDuringCheckpoint(t *testing.T) {
 		"executes again": func() paxos.Machine { return struct{ paxos.Machine }{newTape()} },
 	} {
 		t.Run(name, func(t *testing.T) {
-			held := &heldDisk{states: make(chan error)}
+			held, results := holdSnapshots()
 			c := newCluster(t, 1, func(o *Options) {
 				small(o)
 				o.LeaderTimeout, o.files, o.Machine = 20*time.Millisecond, held, machine
 			})
-			release := sync.OnceFunc(func() { close(held.states) })
+			release := sync.OnceFunc(func() { close(results) })
 			t.Cleanup(release)
 			m := c.start(1)
 			for range 2 {
 				invokeMany(t, m)
 				before := m.Status()
-				await.Give(t, "an error", held.states, errors.New("no space left on device"))
+				await.Send(t, "an error", results, errors.New("no space left on device"))
 				invokeMany(t, m)
 				require.Equal(t, before.Checkpoint, m.Status().Checkpoint)
 				require.Greater(t, m.Status().LogBytes, before.LogBytes)
-				await.Give(t, "room for a state", held.states, nil)
+				await.Send(t, "room for a state", results, nil)
 				c.await(1, "a checkpoint", func(s Status) bool { return s.Checkpoint > before.Checkpoint })
 			}
-			want, err := m.Snapshot(await.Answer(t))
+			want, err := m.Snapshot(await.Context(t))
 			require.NoError(t, err)
 			release()
 			c.kill(1)
 			m = c.start(1)
-			found, err := m.Snapshot(await.Answer(t))
+			found, err := m.Snapshot(await.Context(t))
 			require.NoError(t, err)
 			require.Equal(t, want, found)
 		})
@@ -94,7 +91,7 @@ func TestCommandsProceedDuringCheckpoint(t *testing.T) {
 // Close must wait for the goroutine that stores a snapshot.
 func TestCloseDuringCheckpoint(t *testing.T) {
 	before := runtime.NumGoroutine()
-	held := &heldDisk{states: make(chan error)}
+	held, results := holdSnapshots()
 	c := newCluster(t, 1, func(o *Options) {
 		small(o)
 		o.LeaderTimeout, o.files, o.Machine = 20*time.Millisecond, held, newTape
@@ -103,8 +100,8 @@ func TestCloseDuringCheckpoint(t *testing.T) {
 	invokeMany(t, m)
 	closed := make(chan error)
 	go func() { closed <- m.Close() }()
-	await.Next(t, "the member to end", m.Done())
-	await.Give(t, "room for a state", held.states, nil)
-	require.NoError(t, await.Next(t, "Close to return", closed))
+	await.Receive(t, "the member to end", m.Done())
+	await.Send(t, "room for a state", results, nil)
+	require.NoError(t, await.Receive(t, "Close to return", closed))
 	await.Until(t, "all goroutines to end", func() bool { return runtime.NumGoroutine() <= before })
 }

@@ -32,7 +32,7 @@ func (u *upperTape) Apply(input string) string   { return u.tape.Apply(strings.T
 
 func (c *cluster) invoke(a paxos.Address, input string) string {
 	c.t.Helper()
-	output, err := c.nodes[a].Invoke(await.Answer(c.t), input)
+	output, err := c.nodes[a].Invoke(await.Context(c.t), input)
 	require.NoError(c.t, err)
 	return output
 }
@@ -86,25 +86,25 @@ func flakyCluster(t *testing.T, options func(*Options)) (c *cluster, repair func
 	})
 	c.joined()
 	time.Sleep(5 * time.Second)
-	require.NoError(t, c.nodes[2].TransferLeadership(await.Answer(t), 2))
+	require.NoError(t, c.nodes[2].TransferLeadership(await.Context(t), 2))
 	return c, func() { repaired.Store(true) }
 }
 
 func TestDivergentMemberIsQuarantined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, repair := flakyCluster(t, small)
-		_, _ = c.nodes[1].Invoke(await.Answer(t), "flaky")
+		_, _ = c.nodes[1].Invoke(await.Context(t), "flaky")
 		start := time.Now()
 		c.awaitDiffer(2)
 		require.Less(t, time.Since(start), time.Second, "a panic starts a comparison")
 		for range 2 {
 			m := c.nodes[2]
-			_, err := m.Invoke(await.Answer(t), "anne")
+			_, err := m.Invoke(await.Context(t), "anne")
 			require.ErrorIs(t, err, ErrDiffers)
 			require.NotErrorIs(t, err, ErrUnknown)
-			_, err = m.ReadWithin(await.Answer(t), "flaky", time.Hour)
+			_, err = m.ReadWithin(await.Context(t), "flaky", time.Hour)
 			require.ErrorIs(t, err, ErrDiffers)
-			_, err = m.Snapshot(await.Answer(t))
+			_, err = m.Snapshot(await.Context(t))
 			require.ErrorIs(t, err, ErrDiffers)
 			for range 50 {
 				c.invoke(1, "anne")
@@ -143,7 +143,7 @@ func TestQuarantineIsLiftedWhenTheStateMatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, repair := flakyCluster(t, func(*Options) {})
 		c.kill(3) // there is no majority of equal states, but the panic shows who is wrong
-		_, _ = c.nodes[1].Invoke(await.Answer(t), "flaky")
+		_, _ = c.nodes[1].Invoke(await.Context(t), "flaky")
 		time.Sleep(DefaultCompareEvery / 2)
 		c.awaitDiffer(2)
 		require.True(t, c.nodes[2].Status().Quarantined)
@@ -241,7 +241,7 @@ func TestBootstrappingMemberIsAWitnessOfAPanic(t *testing.T) {
 		}))
 		c.start(1)
 		c.start(2)
-		_, _ = c.nodes[1].Invoke(await.Answer(t), "anne")
+		_, _ = c.nodes[1].Invoke(await.Context(t), "anne")
 		time.Sleep(DefaultCompareEvery / 2)
 		c.awaitDiffer(2)
 	})
@@ -263,7 +263,7 @@ func TestIdleClusterComparesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(o *Options) { o.CompareEvery = 10 * time.Millisecond })
 		c.joined()
-		_, err := c.any(0).Invoke(await.Answer(t), "anne")
+		_, err := c.any(0).Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 		m := c.nodes[c.leader()]
 		await.Until(t, "states compared", func() bool { return m.Status().Compared > 0 && m.Status().Waiting == 0 })
@@ -298,7 +298,7 @@ func TestRepeatedPanicIsLoggedOnce(t *testing.T) {
 		c := newCluster(t, 1, func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 		m := c.start(1)
 		for range 3 {
-			_, err := m.Invoke(await.Answer(t), "panic")
+			_, err := m.Invoke(await.Context(t), "panic")
 			require.ErrorIs(t, err, ErrPanicked)
 			require.ErrorIs(t, err, ErrUnknown, "a part of the state may have changed")
 		}

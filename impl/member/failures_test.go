@@ -33,7 +33,7 @@ func TestPanicInRestoreStopsTheMember(t *testing.T) {
 			return nil
 		}))
 		c.startAll()
-		await.Next(t, "the end of N2", c.nodes[2].Done())
+		await.Receive(t, "the end of N2", c.nodes[2].Done())
 		require.ErrorContains(t, c.nodes[2].Err(), "a bug in Restore")
 	})
 }
@@ -77,7 +77,7 @@ func TestCloseDuringRestoreClosesBothInstances(t *testing.T) {
 		}
 		armed.Store(true)
 		c.set(c.cut, 2, false)
-		await.Next(t, "a snapshot", entered)
+		await.Receive(t, "a snapshot", entered)
 		time.Sleep(time.Second)
 		require.EqualValues(t, 2, open.Load())
 		require.NoError(t, c.nodes[2].Close())
@@ -101,34 +101,27 @@ func TestPendingRequestReportsWhyTheMemberFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := ledBy(t, 1, nil)
 		c.disks[1].set(func() { c.disks[1].full = true })
-		err := c.nodes[1].Remove(await.Answer(t), 3)
+		err := c.nodes[1].Remove(await.Context(t), 3)
 		for _, want := range []error{ErrUnknown, ErrClosed, ErrDisk} {
 			require.ErrorIs(t, err, want)
 		}
 	})
 }
 
-// noStandingFiles cannot write the standing file once they are armed.
-type noStandingFiles struct {
-	disk.Files
-	armed *atomic.Bool
-}
-
-func (f noStandingFiles) Create(name string) (disk.File, error) {
-	if f.armed.Load() && name == standingFile+".new" {
-		return nil, io.ErrShortWrite
-	}
-	return f.Files.Create(name)
-}
-
 // Otherwise a restart would lift the quarantine.
 func TestMemberStopsIfItCannotStoreItsQuarantine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var armed atomic.Bool
-		c, _ := flakyCluster(t, func(o *Options) { o.files = noStandingFiles{o.files, &armed} })
+		failStanding := func(_, name string) error {
+			if armed.Load() && name == standingFile+".new" {
+				return io.ErrShortWrite
+			}
+			return nil
+		}
+		c, _ := flakyCluster(t, func(o *Options) { o.files = hookedFiles{o.files, failStanding} })
 		armed.Store(true)
-		_, _ = c.nodes[1].Invoke(await.Answer(t), "flaky")
-		await.Next(t, "the end of N2", c.nodes[2].Done())
+		_, _ = c.nodes[1].Invoke(await.Context(t), "flaky")
+		await.Receive(t, "the end of N2", c.nodes[2].Done())
 		require.ErrorIs(t, c.nodes[2].Err(), ErrDisk)
 	})
 }
@@ -175,37 +168,6 @@ func TestUpgradeNamesTheMembersThatItWaitsFor(t *testing.T) {
 	})
 }
 
-// flakyFiles fail exactly one of the operations that change them.
-type flakyFiles struct {
-	disk.Files
-	left *int // operations before that one
-}
-
-func (f flakyFiles) next() error {
-	if *f.left--; *f.left == -1 {
-		return io.ErrShortWrite
-	}
-	return nil
-}
-
-func (f flakyFiles) Remove(name string) error { return errors.Join(f.next(), f.Files.Remove(name)) }
-func (f flakyFiles) Rename(from, to string) error {
-	return errors.Join(f.next(), f.Files.Rename(from, to))
-}
-func (f flakyFiles) Create(name string) (disk.File, error) {
-	if err := f.next(); err != nil {
-		return nil, err
-	}
-	_, err := f.Files.Create(name)
-	return flakyFile{f}, err
-}
-
-type flakyFile struct{ files flakyFiles }
-
-func (f flakyFile) Write(b []byte) (int, error) { return len(b), f.files.next() }
-func (f flakyFile) Sync() error                 { return f.files.next() }
-func (f flakyFile) Close() error                { return f.files.next() }
-
 func TestMarkerFilesAreSyncedAndReportEachFailure(t *testing.T) {
 	for _, test := range []struct {
 		write      func(*storage) error
@@ -215,41 +177,30 @@ func TestMarkerFilesAreSyncedAndReportEachFailure(t *testing.T) {
 		{func(s *storage) error { return s.guardRestore(true, true) }, 4},
 	} {
 		for failing := range test.operations + 1 {
-			err := test.write(&storage{files: flakyFiles{&disk.Memory{}, new(failing)}, wal: &disk.Log{}})
+			left := failing
+			failOnce := func(_, _ string) error {
+				if left--; left == -1 {
+					return io.ErrShortWrite
+				}
+				return nil
+			}
+			err := test.write(&storage{files: hookedFiles{&disk.Memory{}, failOnce}, wal: &disk.Log{}})
 			require.Equal(t, failing < test.operations, errors.Is(err, io.ErrShortWrite), "operation %d", failing)
 		}
 	}
 }
 
-// countingFiles count the files that are open for writing.
-type countingFiles struct {
-	disk.Files
-	open *atomic.Int64
-}
-
-func (f countingFiles) Create(name string) (disk.File, error) {
-	file, err := f.Files.Create(name)
-	f.open.Add(1)
-	return countedFile{file, f.open}, err
-}
-
-type countedFile struct {
-	disk.File
-	open *atomic.Int64
-}
-
-func (f countedFile) Close() error {
-	f.open.Add(-1)
-	return f.File.Close()
-}
-
 func TestCloseDuringASnapshotTransferClosesItsFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var open atomic.Int64
+		countOpen := func(operation, _ string) error {
+			open.Add(map[string]int64{"create": 1, "close": -1}[operation])
+			return nil
+		}
 		c := newCluster(t, 2, func(o *Options) {
 			o.Machine = func() paxos.Machine { return &blob{text: strings.Repeat("x", 3*transfer.PieceSize)} }
 			if connect := o.Connect; o.Self == 2 {
-				o.files = countingFiles{o.files, &open}
+				o.files = hookedFiles{o.files, countOpen}
 				o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
 					return connect(func(from paxos.Address, frame []byte) {
 						inputs, _ := decodeFrame(from, frame)

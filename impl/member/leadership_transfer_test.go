@@ -20,15 +20,15 @@ func TestLeadershipTransferUnderLoad(t *testing.T) {
 		require.NoError(t, c.load(8, 5, func() {
 			for i := range 6 {
 				to := paxos.Address(1 + i%3)
-				require.NoError(t, c.nodes[paxos.Address(1+i/2)].TransferLeadership(await.Answer(t), to))
+				require.NoError(t, c.nodes[paxos.Address(1+i/2)].TransferLeadership(await.Context(t), to))
 				c.await(to, "the lead", func(s Status) bool { return s.Leads })
 			}
-			require.NoError(t, c.nodes[3].TransferLeadership(await.Answer(t), 0), "the quickest of the others")
+			require.NoError(t, c.nodes[3].TransferLeadership(await.Context(t), 0), "the quickest of the others")
 			c.await(3, "the end of its lead", func(s Status) bool { return !s.Leads })
-			require.NoError(t, c.nodes[3].TransferLeadership(await.Answer(t), 0), "it does not lead")
+			require.NoError(t, c.nodes[3].TransferLeadership(await.Context(t), 0), "it does not lead")
 			c.kill(3)
 		}))
-		require.EqualError(t, c.nodes[1].TransferLeadership(await.Answer(t), 9),
+		require.EqualError(t, c.nodes[1].TransferLeadership(await.Context(t), 9),
 			"no such member: N9 is not one of [N1 N2 N3]")
 		c.startAll()
 		c.finish()
@@ -39,14 +39,14 @@ func TestLeadershipTransferErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		alone := newCluster(t, 1, nil)
 		alone.joined()
-		require.NoError(t, alone.nodes[1].TransferLeadership(await.Answer(t), 1))
-		require.Equal(t, ErrNoSuccessor, alone.nodes[1].TransferLeadership(await.Answer(t), 0))
+		require.NoError(t, alone.nodes[1].TransferLeadership(await.Context(t), 1))
+		require.Equal(t, ErrNoSuccessor, alone.nodes[1].TransferLeadership(await.Context(t), 0))
 
 		c := newCluster(t, 3, nil)
 		c.older.Store(1)
 		c.joined()
 		a := c.leader()
-		require.EqualError(t, c.nodes[a].TransferLeadership(await.Answer(t), a%3+1),
+		require.EqualError(t, c.nodes[a].TransferLeadership(await.Context(t), a%3+1),
 			ErrNoSuccessor.Error()+": "+(a%3+1).String()+" is not connected, or runs an older binary")
 		require.NoError(t, c.load(8, 5, nil))
 
@@ -64,11 +64,11 @@ func TestTransferSkipsAPeerThatHasJustStopped(t *testing.T) {
 			c := ledBy(t, 1, nil)
 			c.kill(stopped)
 			start := time.Now()
-			require.NoError(t, c.nodes[1].TransferLeadership(await.Answer(t), 0))
+			require.NoError(t, c.nodes[1].TransferLeadership(await.Context(t), 0))
 			require.Less(t, time.Since(start), DefaultLeaderTimeout)
 			require.Equal(t, 5-stopped, c.leader())
 			c.kill(1)
-			require.ErrorIs(t, c.nodes[5-stopped].TransferLeadership(await.Answer(t), 0), ErrNoSuccessor)
+			require.ErrorIs(t, c.nodes[5-stopped].TransferLeadership(await.Context(t), 0), ErrNoSuccessor)
 		})
 	}
 }
@@ -92,7 +92,7 @@ func TestTransferWaitsForALaggingTarget(t *testing.T) {
 		}
 		assert.Equal(t, ballot, c.nodes[3].Status().Ballot, "N3 has not campaigned")
 		close(release)
-		require.NoError(t, c.nodes[1].TransferLeadership(await.Answer(t), 3))
+		require.NoError(t, c.nodes[1].TransferLeadership(await.Context(t), 3))
 	})
 }
 

@@ -57,7 +57,7 @@ func (l *life) start(all ...paxos.Address) {
 		o := Options{Cluster: "life", Self: a, Members: l.addresses, Dir: l.dirs[a], Bootstrap: a == 1, Join: a != 1,
 			Machine: newSized, CheckpointBytes: longLog, minCheckpointBytes: longLog, Log: logger()}
 		if a == 1 {
-			o.files = &slowDisk{disk.Dir(o.Dir), &l.slow}
+			o.files = hookedFiles{disk.Dir(o.Dir), l.delaySync}
 		}
 		if l.delay > 0 {
 			o.LeaderTimeout = 10 * l.delay
@@ -89,7 +89,7 @@ func (l *life) found() {
 	for _, m := range l.members {
 		await.Until(l, "a vote", func() bool { return m.Status().Votes })
 	}
-	require.NoError(l, l.members[1].TransferLeadership(await.Answer(l), 1))
+	require.NoError(l, l.members[1].TransferLeadership(await.Context(l), 1))
 }
 
 // write has clients at N1 write that many bytes, in commands of one size.
@@ -158,25 +158,12 @@ func (l *life) later(receive func(paxos.Address, []byte)) func(paxos.Address, []
 	}
 }
 
-// slowDisk adds a delay to each sync.
-type slowDisk struct {
-	disk.Files
-	slow *atomic.Int64
-}
-
-type slowFile struct {
-	disk.File
-	slow *atomic.Int64
-}
-
-func (d *slowDisk) Create(name string) (disk.File, error) {
-	f, err := d.Files.Create(name)
-	return &slowFile{f, d.slow}, err
-}
-
-func (f *slowFile) Sync() error {
-	time.Sleep(time.Duration(f.slow.Load()))
-	return f.File.Sync()
+// delaySync is a fileHook that slows each sync by l.slow.
+func (l *life) delaySync(operation, _ string) error {
+	if operation == "sync" {
+		time.Sleep(time.Duration(l.slow.Load()))
+	}
+	return nil
 }
 
 // BenchmarkLifeRestart restarts all members with a long log, and reports the time until each first
@@ -197,7 +184,7 @@ func BenchmarkLifeRestart(b *testing.B) {
 				most := watchHeap()
 				before := cpu(b)
 				l.start(1, 2, 3)
-				_, err := l.members[1].Invoke(await.Answer(b), "first")
+				_, err := l.members[1].Invoke(await.Context(b), "first")
 				require.NoError(b, err)
 				b.ReportMetric((cpu(b)-before).Seconds()/3, "s-CPU/node")
 				b.ReportMetric(most()/3, "MB/node")

@@ -21,7 +21,7 @@ import (
 func isolated(t *testing.T, options func(*Options)) (*cluster, *Member) {
 	c := newCluster(t, 3, options)
 	c.joined()
-	_, err := c.nodes[3].Invoke(await.Answer(t), "anne")
+	_, err := c.nodes[3].Invoke(await.Context(t), "anne")
 	require.NoError(t, err)
 	c.set(c.cut, 3, true)
 	return c, c.nodes[3]
@@ -70,7 +70,7 @@ func TestCanceledRequestsAreReleased(t *testing.T) {
 		assert.Zero(t, m.core.reads.pending)
 
 		c.set(c.cut, 3, false)
-		_, err := m.Read(await.Answer(t), "anne")
+		_, err := m.Read(await.Context(t), "anne")
 		require.NoError(t, err)
 		synctest.Wait()
 		assert.Equal(t, uint64(1), m.Status().Reads, "canceled queries must not run")

@@ -64,15 +64,15 @@ func shopOptions(o *Options) {
 // upgradedShop returns the backup of a shop at version 2 with the state "101+1;".
 func upgradedShop(t *testing.T) string {
 	m := newCluster(t, 1, shopOptions).start(1)
-	_, err := m.Invoke(await.Answer(t), "")
+	_, err := m.Invoke(await.Context(t), "")
 	require.NoError(t, err)
-	_, err = m.Upgrade(await.Answer(t))
+	_, err = m.Upgrade(await.Context(t))
 	require.NoError(t, err)
-	_, err = m.Invoke(await.Answer(t), "")
+	_, err = m.Invoke(await.Context(t), "")
 	require.NoError(t, err)
 	var b bytes.Buffer
-	require.NoError(t, m.Backup(await.Answer(t), &b))
-	_, size, err := m.StreamBackup(await.Answer(t))
+	require.NoError(t, m.Backup(await.Context(t), &b))
+	_, size, err := m.StreamBackup(await.Context(t))
 	require.NoError(t, err)
 	require.EqualValues(t, b.Len(), size)
 	return b.String()
@@ -95,7 +95,7 @@ func TestRestoreKeepsVersion(t *testing.T) {
 			})
 			c.joined()
 			for _, m := range c.nodes {
-				snapshot, err := m.Snapshot(await.Answer(t))
+				snapshot, err := m.Snapshot(await.Context(t))
 				require.NoError(t, err)
 				require.Equal(t, test.want, snapshot)
 				require.Equal(t, test.wantedVersion, m.Status().Version)
@@ -142,7 +142,7 @@ func TestBootstrapDoesNotForgetUnfinishedRestore(t *testing.T) {
 		require.NoError(t, err)
 		require.NotContains(t, names, restoringFile)
 		backup = ""
-		output, err := c.start(1).Invoke(await.Answer(t), "anne")
+		output, err := c.start(1).Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 		require.Equal(t, "6", output)
 	})

@@ -18,7 +18,7 @@ import (
 func TestCommandWaitsForANewSessionAfterEviction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newCluster(t, 1, nil).start(1)
-		_, err := m.Invoke(await.Answer(t), "anne")
+		_, err := m.Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 		var inputs []input
 		for range 2 * batch.MaxSessions {
@@ -28,7 +28,7 @@ func TestCommandWaitsForANewSessionAfterEviction(t *testing.T) {
 		inputs = append(inputs, input{event: commandRequest{
 			&call{command: batch.Command{Input: "ben"}, memberSession: true, done: wait}}})
 		require.NoError(t, m.inbox.put(0, inputs...))
-		r := await.Next(t, "a response", wait)
+		r := await.Receive(t, "a response", wait)
 		m.wakeups.done()
 		output, err := r.result()
 		require.NoError(t, err)
@@ -41,7 +41,7 @@ func TestFailedFsyncFailsPendingCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, nil)
 		m := c.start(1)
-		_, err := m.Invoke(await.Answer(t), "anne")
+		_, err := m.Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 		c.disks[1].set(func() { c.disks[1].full = true })
 		ended := make(chan error, 1)
@@ -49,7 +49,7 @@ func TestFailedFsyncFailsPendingCalls(t *testing.T) {
 			_, err := m.Invoke(context.Background(), "anne")
 			ended <- err
 		}()
-		err = await.Next(t, "the call to return", ended)
+		err = await.Receive(t, "the call to return", ended)
 		require.ErrorIs(t, err, ErrDisk)
 		require.ErrorIs(t, err, ErrUnknown)
 	})

@@ -42,7 +42,7 @@ func TestSalvageFromMinority(t *testing.T) {
 							return
 						default:
 							if m := c.any(i + n); m != nil {
-								_, _ = m.Invoke(await.Answer(t), fmt.Sprintf("%d-%d;", i, n))
+								_, _ = m.Invoke(await.Context(t), fmt.Sprintf("%d-%d;", i, n))
 							}
 						}
 					}

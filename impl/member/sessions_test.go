@@ -24,10 +24,10 @@ func TestClientsCannotSubmitControlEntries(t *testing.T) {
 		for _, m := range c.nodes {
 			for _, command := range []batch.Command{batch.Upgrade(2), batch.UpgradeSessions(1), batch.Mark("compare"),
 				batch.OpenMemberSession(), {Session: 1 << 62, Seq: 1, Low: 1}} {
-				_, err := m.Execute(await.Answer(t), command)
+				_, err := m.Execute(await.Context(t), command)
 				require.Equal(t, ErrReservedSession, err)
 			}
-			_, err := m.Invoke(await.Answer(t), batch.OpenMemberSession().Input)
+			_, err := m.Invoke(await.Context(t), batch.OpenMemberSession().Input)
 			require.NoError(t, err, "no input is reserved")
 		}
 	})
@@ -35,7 +35,7 @@ func TestClientsCannotSubmitControlEntries(t *testing.T) {
 
 func openSession(t *testing.T, m *Member) uint64 {
 	t.Helper()
-	output, err := m.Execute(await.Answer(t), batch.Command{})
+	output, err := m.Execute(await.Context(t), batch.Command{})
 	require.NoError(t, err)
 	session, err := strconv.ParseUint(output, 10, 64)
 	require.NoError(t, err)
@@ -60,12 +60,12 @@ func TestKeyBelongsToOneClusterAndOneInput(t *testing.T) {
 		c.joined()
 		command := batch.Command{Session: openSession(t, c.nodes[1]), Seq: 1, Low: 1, Input: "anne"}
 		for _, m := range c.nodes {
-			output, err := m.Execute(await.Answer(t), command)
+			output, err := m.Execute(await.Context(t), command)
 			require.NoError(t, err)
 			require.Equal(t, "1", output)
-			_, err = m.Execute(await.Answer(t), batch.Command{Session: command.Session, Seq: 1, Low: 1, Input: "ben"})
+			_, err = m.Execute(await.Context(t), batch.Command{Session: command.Session, Seq: 1, Low: 1, Input: "ben"})
 			require.Equal(t, ErrKeyReused, err)
-			_, err = m.Execute(await.Answer(t), foreign)
+			_, err = m.Execute(await.Context(t), foreign)
 			require.ErrorIs(t, err, ErrForgotten)
 		}
 	})
@@ -81,7 +81,7 @@ func TestOutputIsNotMistakenForPanic(t *testing.T) {
 		c := newCluster(t, 3, func(o *Options) { o.Machine = func() paxos.Machine { return &mirror{} } })
 		c.joined()
 		for _, m := range c.nodes {
-			output, err := m.Invoke(await.Answer(t), paxos.MachineFailed)
+			output, err := m.Invoke(await.Context(t), paxos.MachineFailed)
 			require.NoError(t, err)
 			require.Equal(t, paxos.MachineFailed, output)
 		}
@@ -106,7 +106,7 @@ func TestSessionProtocolStartsOnceAllMembersRun(t *testing.T) {
 		c.start(2)
 		command := batch.Command{Session: openSession(t, c.nodes[2]), Seq: 1, Low: 1, Input: "anne"}
 		require.Less(t, command.Session, uint64(10))
-		_, err := c.nodes[2].Execute(await.Answer(t), command)
+		_, err := c.nodes[2].Execute(await.Context(t), command)
 		require.NoError(t, err)
 		time.Sleep(time.Minute)
 		require.Equal(t, 1, c.nodes[1].Status().SessionProtocol, "N3 may have an old binary")
@@ -115,16 +115,16 @@ func TestSessionProtocolStartsOnceAllMembersRun(t *testing.T) {
 		for a := range c.nodes {
 			c.await(a, "session protocol 2", func(s Status) bool { return s.SessionProtocol == 2 })
 		}
-		output, err := c.nodes[3].Execute(await.Answer(t), command)
+		output, err := c.nodes[3].Execute(await.Context(t), command)
 		require.NoError(t, err)
 		require.Equal(t, "1", output, "an open session survives")
 
 		time.Sleep(time.Second)
 		for a, m := range c.nodes {
 			for session := range uint64(4) { // the members' former sessions
-				_, _ = m.Execute(await.Answer(t), batch.Command{Session: 1 + session, Seq: 1 << 63, Low: 1 << 63})
+				_, _ = m.Execute(await.Context(t), batch.Command{Session: 1 + session, Seq: 1 << 63, Low: 1 << 63})
 			}
-			_, err := m.Invoke(await.Answer(t), "ben")
+			_, err := m.Invoke(await.Context(t), "ben")
 			require.NoError(t, err, a)
 		}
 	})
@@ -135,14 +135,14 @@ func TestMemberLeavesSessionThatClientHasUsed(t *testing.T) {
 		c := legacyCluster(t, 3, nil)
 		m := c.start(1)
 		c.start(2)
-		_, err := m.Invoke(await.Answer(t), "anne")
+		_, err := m.Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 		for session := range openSession(t, m) {
-			_, _ = m.Execute(await.Answer(t), batch.Command{Session: 1 + session, Seq: 1 << 63, Low: 1 << 63})
+			_, _ = m.Execute(await.Context(t), batch.Command{Session: 1 + session, Seq: 1 << 63, Low: 1 << 63})
 		}
-		_, err = m.Invoke(await.Answer(t), "anne")
+		_, err = m.Invoke(await.Context(t), "anne")
 		require.ErrorIs(t, err, ErrWithdrawn)
-		_, err = m.Invoke(await.Answer(t), "anne")
+		_, err = m.Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 	})
 }
@@ -185,7 +185,7 @@ func TestBootstrapOnFullDisk(t *testing.T) {
 		m := c.start(1)
 		c.disks[1].set(func() { c.disks[1].full = true })
 		c.start(2)
-		await.Next(t, "N1 to stop", m.Done())
+		await.Receive(t, "N1 to stop", m.Done())
 		require.Contains(t, m.Status().Error, "no space left on device")
 		require.False(t, c.nodes[2].Status().Joined)
 	})

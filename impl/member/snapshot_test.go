@@ -73,10 +73,10 @@ func newPair(t testing.TB, size int, machine func() paxos.Machine) *pair {
 		require.NoError(t, err)
 	}
 	p.first = p.start(1, map[paxos.Address]string{1: p.listeners[0].Addr().String()})
-	_, err := p.first.Invoke(await.Answer(t), strconv.Itoa(size))
+	_, err := p.first.Invoke(await.Context(t), strconv.Itoa(size))
 	require.NoError(t, err)
 	for p.first.Status().Checkpoint <= 2 { // the joiner gets the last checkpoint
-		_, err := p.first.Invoke(await.Answer(t), "")
+		_, err := p.first.Invoke(await.Context(t), "")
 		require.NoError(t, err)
 	}
 	return p

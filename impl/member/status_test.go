@@ -17,20 +17,20 @@ import (
 func TestStatusReportsAHungDisk(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	m := c.start(1)
-	_, err := m.Invoke(await.Answer(t), "anne")
+	_, err := m.Invoke(await.Context(t), "anne")
 	require.NoError(t, err)
 	c.await(1, "an idle loop", func(s Status) bool { return s.Turn == 0 && s.Stalled == 0 })
 	answered := make(chan error)
 	c.disks[1].set(func() { // it holds the disk
 		go func() {
-			_, err := m.Invoke(await.Answer(t), "anne")
+			_, err := m.Invoke(await.Context(t), "anne")
 			answered <- err
 		}()
 		c.await(1, "a turn that hangs", func(s Status) bool {
 			return s.Turn > 20*time.Millisecond && s.Stalled >= 20*time.Millisecond
 		})
 	})
-	require.NoError(t, await.Next(t, "a response", answered))
+	require.NoError(t, await.Receive(t, "a response", answered))
 	c.await(1, "an idle loop", func(s Status) bool { return s.Turn == 0 && s.Stalled == 0 })
 }
 
@@ -65,13 +65,13 @@ func TestFailedFsyncReportsNoNewVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, nil)
 		m := c.start(1)
-		_, err := m.Invoke(await.Answer(t), "anne")
+		_, err := m.Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 		synctest.Wait()
 		require.NoError(t, m.Err())
 		before := m.durableVotes()
 		c.disks[1].set(func() { c.disks[1].full = true })
-		_, err = m.Invoke(await.Answer(t), "anne")
+		_, err = m.Invoke(await.Context(t), "anne")
 		require.ErrorIs(t, err, ErrDisk)
 		require.ErrorIs(t, m.Err(), ErrDisk)
 		require.Equal(t, before, m.durableVotes())

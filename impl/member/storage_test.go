@@ -53,7 +53,7 @@ func TestDataDirectoryKeepsFormatWhileOneMemberIsOld(t *testing.T) {
 		c.await(2, "a vote", func(s Status) bool { return s.Votes })
 		for _, a := range []paxos.Address{1, 2} {
 			m := c.nodes[a]
-			_, err := m.Invoke(await.Answer(t), "anne")
+			_, err := m.Invoke(await.Context(t), "anne")
 			require.NoError(t, err)
 			c.kill(a)
 			require.True(t, m.core.wal.Aged(), a)
@@ -113,13 +113,13 @@ func TestReplayAtRestartIsBounded(t *testing.T) {
 		m := c.start(1)
 		for _, commands := range []int{500, 60, 60, 60, 60, 130} {
 			for range commands {
-				_, err := m.Invoke(await.Answer(t), "anne")
+				_, err := m.Invoke(await.Context(t), "anne")
 				require.NoError(t, err)
 			}
 			c.kill(1)
 			applied.Store(0)
 			m = c.start(1)
-			_, err := m.Read(await.Answer(t), "anne")
+			_, err := m.Read(await.Context(t), "anne")
 			require.NoError(t, err)
 			require.LessOrEqual(t, applied.Load(), int64(125), "commands replayed, of 10 ms each")
 		}

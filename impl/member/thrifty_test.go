@@ -64,7 +64,7 @@ func TestFailedPeerDelaysOneReadByTheHedgeDelay(t *testing.T) {
 		m, first, second := c.any(int(leader)-1), leader%3+1, (leader+1)%3+1
 		read := func() time.Duration {
 			start := time.Now()
-			_, err := m.Read(await.Answer(t), "anne")
+			_, err := m.Read(await.Context(t), "anne")
 			require.NoError(t, err)
 			return time.Since(start)
 		}

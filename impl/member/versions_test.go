@@ -38,7 +38,7 @@ func TestStateMachineUpgrade(t *testing.T) {
 		c.joined()
 		invoke := func() {
 			for i := range 6 {
-				_, err := c.any(i).Invoke(await.Answer(t), "anne")
+				_, err := c.any(i).Invoke(await.Context(t), "anne")
 				require.NoError(t, err)
 			}
 		}
@@ -49,13 +49,13 @@ func TestStateMachineUpgrade(t *testing.T) {
 		}
 		for a := range paxos.Address(3) {
 			invoke()
-			_, err := c.nodes[1].Upgrade(await.Answer(t))
+			_, err := c.nodes[1].Upgrade(await.Context(t))
 			require.ErrorIs(t, err, ErrNoUpgrade)
 			require.ErrorContains(t, err, "version 1 is active, and they support ")
 			require.ErrorContains(t, err, "N3 up to 1")
 			restart(a+1, 3)
 		}
-		version, err := c.nodes[2].Upgrade(await.Answer(t))
+		version, err := c.nodes[2].Upgrade(await.Context(t))
 		require.NoError(t, err)
 		require.Equal(t, uint64(3), version, "the highest that all know")
 		invoke()
@@ -67,7 +67,7 @@ func TestStateMachineUpgrade(t *testing.T) {
 		highest[1] = 2
 		m, err := Start(c.optionsOf(1))
 		if err == nil { // the disk has an earlier state, and the log that leads to version 3
-			await.Next(t, "the member to end", m.Done())
+			await.Receive(t, "the member to end", m.Done())
 			assert.Contains(t, m.Status().Error,
 				"state machine version 3 is not supported: this binary supports versions 1 to 2")
 			require.NoError(t, m.Close())
@@ -94,17 +94,17 @@ func TestMemberStopsAtUnsupportedVersion(t *testing.T) {
 			o.Machine = func() paxos.Machine { return &growing{ledger{lines: map[string]uint64{}}, 0, highest} }
 		})
 		c.joined()
-		_, err := c.nodes[1].Invoke(await.Answer(t), "anne") // elects a leader
+		_, err := c.nodes[1].Invoke(await.Context(t), "anne") // elects a leader
 		require.NoError(t, err)
 		// A forwarded entry bypasses the poll of the members, as if N3 were rolled back after it.
 		for _, m := range c.nodes {
 			require.NoError(t, m.inbox.post(commandRequest{&call{from: 1 + m.core.self%3, command: batch.Upgrade(2)}}))
 		}
 		for range 20 {
-			_, err := c.nodes[1].Invoke(await.Answer(t), "anne")
+			_, err := c.nodes[1].Invoke(await.Context(t), "anne")
 			require.NoError(t, err)
 		}
-		await.Next(t, "N3 to end", c.nodes[3].Done())
+		await.Receive(t, "N3 to end", c.nodes[3].Done())
 		assert.Contains(t, c.nodes[3].Status().Error,
 			"state machine version 2 is not supported: this binary supports versions 1 to 1")
 		c.kill(3)
@@ -125,7 +125,7 @@ func TestUpgradeForcesCheckpoint(t *testing.T) {
 		c := newCluster(t, 3, func(o *Options) { o.Machine = machine })
 		c.joined()
 		time.Sleep(time.Minute) // for the checkpoints of the last change of voters
-		_, err := c.nodes[1].Upgrade(await.Answer(t))
+		_, err := c.nodes[1].Upgrade(await.Context(t))
 		require.NoError(t, err)
 		machine = func() paxos.Machine { return &retired{growing{ledger: ledger{lines: map[string]uint64{}}}} }
 		c.kill(1)

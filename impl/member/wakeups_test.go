@@ -54,7 +54,7 @@ func TestCancellationsRaceWithResponses(t *testing.T) {
 			})
 		}
 		clients.Wait()
-		_, err := m.Invoke(await.Answer(t), "anne")
+		_, err := m.Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 		require.Zero(t, m.wakeups.pending.Load())
 	})

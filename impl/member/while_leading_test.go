@@ -17,7 +17,7 @@ import (
 func ledBy(t *testing.T, leader paxos.Address, options func(*Options)) *cluster {
 	c := newCluster(t, 3, options)
 	c.joined()
-	require.NoError(t, c.nodes[leader].TransferLeadership(await.Answer(t), leader))
+	require.NoError(t, c.nodes[leader].TransferLeadership(await.Context(t), leader))
 	time.Sleep(2 * time.Second)
 	return c
 }

@@ -93,10 +93,10 @@ func TestPartialDirectWriteKeepsOrder(t *testing.T) {
 		send(frame(i))
 	}
 	for range full {
-		require.Equal(t, "N1 small", await.Next(t, "a frame", receiver.received))
+		require.Equal(t, "N1 small", await.Receive(t, "a frame", receiver.received))
 	}
 	for i := range 300 {
-		got := await.Next(t, "a frame", receiver.received)
+		got := await.Receive(t, "a frame", receiver.received)
 		require.True(t, got == "N1 "+frame(i), "frame %d begins with %.20q", i, got)
 	}
 }

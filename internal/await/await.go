@@ -29,8 +29,8 @@ func Until(t testing.TB, what string, condition func() bool) {
 	}
 }
 
-// Next waits for the next value of a channel. A closed channel yields the zero value.
-func Next[T any](t testing.TB, what string, from <-chan T) (value T) {
+// Receive waits for the next value of a channel. A closed channel yields the zero value.
+func Receive[T any](t testing.TB, what string, from <-chan T) (value T) {
 	t.Helper()
 	select {
 	case value = <-from:
@@ -40,8 +40,8 @@ func Next[T any](t testing.TB, what string, from <-chan T) (value T) {
 	return value
 }
 
-// Give sends a value to a channel, and waits until it is received.
-func Give[T any](t testing.TB, what string, to chan<- T, value T) {
+// Send sends a value to a channel, and waits until it is received.
+func Send[T any](t testing.TB, what string, to chan<- T, value T) {
 	t.Helper()
 	select {
 	case to <- value:
@@ -50,8 +50,8 @@ func Give[T any](t testing.TB, what string, to chan<- T, value T) {
 	}
 }
 
-// Answer returns a context that expires at the limit.
-func Answer(t testing.TB) context.Context {
+// Context returns a context that expires at the limit.
+func Context(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeoutCause(t.Context(), timeout, fmt.Errorf("%s", timedOut("a response")))
 	t.Cleanup(cancel)
 	return ctx

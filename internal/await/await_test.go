@@ -27,10 +27,10 @@ func TestEveryWaitTimesOut(t *testing.T) {
 	close(closed)
 	taken := make(chan int, 1)
 	Until(t, "the truth", func() bool { return true })
-	Give(t, "7", taken, 7)
-	require.Equal(t, 7, Next(t, "7", taken))
-	require.Zero(t, Next(t, "the end", closed))
-	require.NoError(t, Answer(t).Err())
+	Send(t, "7", taken, 7)
+	require.Equal(t, 7, Receive(t, "7", taken))
+	require.Zero(t, Receive(t, "the end", closed))
+	require.NoError(t, Context(t).Err())
 
 	timeout = 10 * time.Millisecond
 	defer func() { timeout = Limit }()
@@ -39,13 +39,13 @@ func TestEveryWaitTimesOut(t *testing.T) {
 			Until(t, "a leader", func() bool { return false })
 		},
 		"timed out after 10ms waiting for an error": func(t testing.TB) {
-			Next(t, "an error", make(chan error))
+			Receive(t, "an error", make(chan error))
 		},
 		"timed out after 10ms waiting for a receiver of 7": func(t testing.TB) {
-			Give(t, "7", make(chan int), 7)
+			Send(t, "7", make(chan int), 7)
 		},
 		"timed out after 10ms waiting for a response, says Done": func(t testing.TB) {
-			ctx := Answer(t)
+			ctx := Context(t)
 			<-ctx.Done()
 			t.Fatal(context.Cause(ctx), ", says Done")
 		},
