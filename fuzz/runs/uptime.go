@@ -10,7 +10,7 @@ import (
 // long uptime. The run needs an unlimited step budget.
 func LongLife(commands int, roles paxos.Constructors) (Schedule, sim.Scheduler) {
 	return Schedule{Machine: "kv", Nodes: 3, Clients: MaxClients, Operations: commands + lastCommands, Roles: roles},
-		&longLife{slots: commands}
+		&longLife{commands: commands}
 }
 
 // LongLifeCommands is enough commands to overflow a 16-bit counter of roles.
@@ -21,16 +21,16 @@ const (
 	betweenKills = 4000 // scheduling choices between crashes; a few seconds of virtual time
 )
 
-// longLife is a Scheduler that injects no faults until enough slots are decided, and then crashes
-// each node.
+// longLife is a Scheduler that injects no faults until enough commands have returned, and then
+// crashes each node.
 type longLife struct {
-	slots  int
-	acts   int
-	killed int
+	commands int
+	acts     int
+	killed   int
 }
 
 func (l *longLife) Next(v sim.View) (sim.Act, bool) {
-	if v.Slots() < l.slots {
+	if v.Responses() < l.commands {
 		return sim.Act{}, !v.Idle()
 	}
 	if l.killed == len(v.Members()) {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
 )
 
 var commands = flag.Int("life", LongLifeCommands,
@@ -21,10 +22,33 @@ func TestLongUptime(t *testing.T) { testUptime(t, *commands) }
 // testUptime crashes each node after the given number of commands. All must recover.
 func testUptime(t *testing.T, commands int) {
 	s, scheduler := LongLife(commands, paxos.Constructors{})
-	o, err := s.RunWithin(math.MaxInt, scheduler, nil)
+	watcher := &crashWatcher{Scheduler: scheduler, t: t}
+	o, err := s.RunWithin(math.MaxInt, watcher, nil)
 	require.NoError(t, err)
 	require.Empty(t, o.Failure())
-	assert.Equal(t, 3, o.Crashes)
+	require.Equal(t, 3, o.Crashes)
+	assert.GreaterOrEqual(t, watcher.responses[0], commands, "responses before the first crash")
+	assert.Less(t, watcher.responses[2], s.Operations, "responses before the last crash")
 	assert.Equal(t, s.Operations+s.Nodes, o.Answered)
 	t.Log(o.Summary())
+}
+
+// A crashWatcher records the number of responses before each crash, and logs progress.
+type crashWatcher struct {
+	sim.Scheduler
+	t         *testing.T
+	logged    int
+	responses []int
+}
+
+func (w *crashWatcher) Next(v sim.View) (sim.Act, bool) {
+	if v.Responses() >= w.logged+100_000 {
+		w.logged = v.Responses()
+		w.t.Logf("%s commands so far", Thousands(w.logged))
+	}
+	act, more := w.Scheduler.Next(v)
+	if act.Kind == sim.Kill {
+		w.responses = append(w.responses, v.Responses())
+	}
+	return act, more
 }
