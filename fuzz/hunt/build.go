@@ -25,33 +25,56 @@ func inModuleRoot() error {
 	return nil
 }
 
-// withMutant builds the program with the mutant, calls do, and removes the program.
-func withMutant(ctx context.Context, bug zoo.Bug, do func(program string) error) (err error) {
+// A mutatedProgram is the check program, or a test, with one mutant enabled.
+type mutatedProgram struct {
+	all *zoo.Together
+	bug string
+}
+
+func (p mutatedProgram) command(ctx context.Context, args ...string) (cmd *exec.Cmd, err error) {
+	err = progress.During("building with the bug "+p.bug, func() (err error) {
+		cmd, err = p.all.Command(ctx, p.bug, args...)
+		return err
+	})
+	return cmd, err
+}
+
+// withAllMutants compiles a package with all mutants, calls do, and removes the executables. One
+// build for each mutant would take far longer than the measurements.
+func withAllMutants(ctx context.Context, pkg string,
+	build func(ctx context.Context, root, dir, pkg string) (*zoo.Together, error), do func(*zoo.Together) error,
+) (err error) {
 	if err := inModuleRoot(); err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "planted")
+	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	var program string
-	err = progress.During("building the program with the bug "+bug.ID, func() (err error) {
-		program, err = bug.Build(ctx, ".", dir, checkPackage)
+	var all *zoo.Together
+	err = progress.During("building "+pkg+" with all bugs", func() (err error) {
+		all, err = build(ctx, ".", dir, pkg)
 		return err
 	})
 	if err == nil {
-		err = do(program)
+		err = do(all)
 	}
-	if ctx.Err() != nil {
-		err = ctx.Err() // a signal also ends the compiler and the program, with other errors
-	}
-	return err
+	return cmp.Or(ctx.Err(), err) // A signal also ends the compiler and the program, with other errors.
 }
 
-// eachMutant calls do concurrently with a build for each mutant, and shows progress. After an error
-// it starts no more builds.
-func eachMutant(ctx context.Context, bugs []zoo.Bug, workers int, do func(bug zoo.Bug, program string) error) error {
+// eachMutant calls do concurrently with the check program of each mutant.
+func eachMutant(ctx context.Context, bugs []zoo.Bug, workers int, do func(mutatedProgram) error) error {
+	if len(bugs) == 0 {
+		return nil
+	}
+	return withAllMutants(ctx, checkPackage, zoo.BuildTogether, func(all *zoo.Together) error {
+		return eachBug(ctx, bugs, workers, func(bug string) error { return do(mutatedProgram{all, bug}) })
+	})
+}
+
+// eachBug calls do concurrently, and shows progress. After an error it makes no more calls.
+func eachBug(ctx context.Context, bugs []zoo.Bug, workers int, do func(bug string) error) error {
 	bar := progress.New("bugs", len(bugs))
 	defer bar.End()
 	var (
@@ -71,7 +94,7 @@ func eachMutant(ctx context.Context, bugs []zoo.Bug, workers int, do func(bug zo
 		}
 		group.Go(func() {
 			defer func() { <-slots }()
-			err := withMutant(ctx, bug, func(program string) error { return do(bug, program) })
+			err := do(bug.ID)
 			mutex.Lock()
 			defer mutex.Unlock()
 			if err != nil {
@@ -86,7 +109,7 @@ func eachMutant(ctx context.Context, bugs []zoo.Bug, workers int, do func(bug zo
 }
 
 // runForOne is like runForJSON, for a program that prints one result.
-func runForOne[T any](ctx context.Context, program string, args ...string) (result T, err error) {
+func runForOne[T any](ctx context.Context, program mutatedProgram, args ...string) (result T, err error) {
 	list, err := runForJSON[T](ctx, program, args...)
 	if err != nil {
 		return result, err
@@ -99,9 +122,12 @@ func runForOne[T any](ctx context.Context, program string, args ...string) (resu
 
 // runForJSON runs a program that was built with a mutant, and decodes the JSON values that it
 // prints. Exit code 1 means that it found the bug.
-func runForJSON[T any](ctx context.Context, program string, args ...string) (list []T, err error) {
-	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // otherwise idle work of the garbage collector counts as CPU time
+func runForJSON[T any](ctx context.Context, program mutatedProgram, args ...string) (list []T, err error) {
+	cmd, err := program.command(ctx, args...)
+	if err != nil {
+		return nil, err
+	}
+	cmd.Env = append(cmd.Env, "GOMAXPROCS=1") // otherwise idle work of the garbage collector counts as CPU time
 	output, err := cmd.Output()
 	if exit := new(exec.ExitError); err != nil && !(errors.As(err, &exit) && exit.ExitCode() == 1) {
 		if exit != nil {

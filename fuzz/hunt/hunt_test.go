@@ -135,7 +135,7 @@ func TestDocs(t *testing.T) {
 	for _, b := range zoo.Bugs() {
 		ids = append(ids, b.ID)
 		// Some mutants are caught only by their scenario.
-		found := len(table.Killed(b.ID)) > 0 || b.Scenario != "" && table[b.ID][Tests] != ""
+		found := len(table.Killed(b.ID)) > 0 || b.Scenario != "" && len(table.Survivors([]string{b.ID})) == 0
 		assert.True(t, found, "%s: no checker finds it: check dev zoo %s --write %s", b.ID, b.ID, measured)
 	}
 	require.Contains(t, kills, table.Summary(ids))
@@ -188,6 +188,8 @@ func TestKillTableRoundTrip(t *testing.T) {
 	again.Enter("C", []string{Tests, "probe"}, []Finding{{Checker: Tests, Found: "1 fail"}})
 	require.Equal(t, "Found by a checker, the tests not counted: 2 of 3 bugs; the last, B, after 2.00 s of CPU.\n",
 		again.Summary([]string{"A", "B", "C"}))
+	again.Enter("D", []string{Tests, "probe"}, nil)
+	require.Equal(t, []string{"D", "unmeasured"}, again.Survivors([]string{"A", "B", "C", "D", "unmeasured"}))
 }
 
 func TestFindSearchByName(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"multipaxos/checker/replay"
 	"multipaxos/checker/tlc"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/mutant"
 )
 
 // Kills measures which checkers find which bugs, in what time.
@@ -59,9 +59,16 @@ func (k *Kills) Measure(ctx context.Context, bugs []zoo.Bug) (text string, err e
 		}
 	}
 	open := slices.DeleteFunc(slices.Clone(bugs), func(b zoo.Bug) bool { return len(k.pendingHunts(b.ID)) == 0 })
-	err = eachMutant(ctx, open, k.Workers, func(bug zoo.Bug, program string) error {
-		return k.measure(ctx, bug, program)
-	})
+	measureAll := func(tests *zoo.Together) error {
+		return eachMutant(ctx, open, k.Workers, func(program mutatedProgram) error {
+			return k.measure(ctx, program, mutatedProgram{tests, program.bug})
+		})
+	}
+	if slices.Contains(k.Hunts, Tests) && len(open) > 0 {
+		err = withProtocolTests(ctx, measureAll)
+	} else {
+		err = measureAll(nil)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -104,13 +111,13 @@ func (k *Kills) pendingHunts(bug string) (hunts []string) {
 }
 
 // measure runs the hunts in a program that was built with the mutant, and updates the document.
-func (k *Kills) measure(ctx context.Context, bug zoo.Bug, program string) error {
+func (k *Kills) measure(ctx context.Context, program, tests mutatedProgram) error {
 	k.mutex.Lock()
-	hunts := k.pendingHunts(bug.ID)
+	hunts := k.pendingHunts(program.bug)
 	k.mutex.Unlock()
 	var found []Finding
 	for _, name := range hunts {
-		of, err := k.hunt(ctx, bug, program, name)
+		of, err := k.hunt(ctx, program, tests, name)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -118,39 +125,52 @@ func (k *Kills) measure(ctx context.Context, bug zoo.Bug, program string) error 
 	}
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
-	k.table.Enter(bug.ID, hunts, found)
+	k.table.Enter(program.bug, hunts, found)
 	return k.updateDocument()
 }
 
-// hunt runs one hunt in the program. For Tests, it builds and runs the tests of the protocol
-// instead.
-func (k *Kills) hunt(ctx context.Context, bug zoo.Bug, program, name string) ([]Finding, error) {
-	if name != Tests {
-		return runForJSON[Finding](ctx, program, "hunt", name, "--limit", k.Limit.String(), "--walks", k.Walks)
+// hunt runs one hunt in the program. For Tests, it runs the tests of the protocol instead.
+func (k *Kills) hunt(ctx context.Context, program, tests mutatedProgram, name string) ([]Finding, error) {
+	if name == Tests {
+		return runTests(ctx, tests)
 	}
-	test, err := bug.BuildTest(ctx, ".", filepath.Dir(program), "./impl/paxos")
-	if err != nil {
-		return nil, err
-	}
-	return runTests(ctx, test), nil
+	return runForJSON[Finding](ctx, program, "hunt", name, "--limit", k.Limit.String(), "--walks", k.Walks)
+}
+
+// withProtocolTests calls do with the tests of impl/paxos. They must pass without a mutant, or they
+// would seem to find every one.
+func withProtocolTests(ctx context.Context, do func(*zoo.Together) error) error {
+	return withAllMutants(ctx, "./impl/paxos", zoo.BuildTestTogether, func(tests *zoo.Together) error {
+		found, err := runTests(ctx, mutatedProgram{tests, mutant.None})
+		if err != nil {
+			return err
+		}
+		if len(found) > 0 {
+			return errors.New("zoo: the tests fail without a bug: run go test ./impl/paxos")
+		}
+		return do(tests)
+	})
 }
 
 var failed = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
 
 // runTests runs the tests of impl/paxos, built with a mutant, and returns a finding if any fails.
-func runTests(ctx context.Context, test string) []Finding {
-	cmd := exec.CommandContext(ctx, test, "-test.v", "-test.timeout", "1m") // a test that hangs fails
+func runTests(ctx context.Context, tests mutatedProgram) ([]Finding, error) {
+	cmd, err := tests.command(ctx, "-test.v", "-test.timeout", "1m") // a test that hangs fails
+	if err != nil {
+		return nil, err
+	}
 	cmd.Dir = "impl/paxos"
 	output, err := cmd.CombinedOutput()
-	if err == nil {
-		return nil
+	if exit := new(exec.ExitError); !errors.As(err, &exit) {
+		return nil, err
 	}
 	u := cmd.ProcessState
 	text := fmt.Sprintf("%d fail", len(failed.FindAll(output, -1)))
 	if bytes.Contains(output, []byte("panic: test timed out")) {
 		text = "hangs"
 	}
-	return []Finding{{Checker: Tests, Found: text, Seconds: (u.UserTime() + u.SystemTime()).Seconds()}}
+	return []Finding{{Checker: Tests, Found: text, Seconds: (u.UserTime() + u.SystemTime()).Seconds()}}, nil
 }
 
 // recordWalks has TLC generate random behaviours for the hunt "replay".

@@ -39,21 +39,21 @@ func (m Methods) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) error
 	t := tableWriter{w, m.Document, "methods", fmt.Sprintf("| bug | %s |\n|---|%s\n", strings.Join(m.Methods, " | "),
 		strings.Repeat("---|", len(m.Methods)))}
 	fmt.Fprint(w, t.head)
-	return eachMutant(ctx, bugs, 1, func(bug zoo.Bug, program string) error {
+	return eachMutant(ctx, bugs, 1, func(program mutatedProgram) error {
 		results, err := m.search(ctx, program)
 		if err != nil {
 			return err
 		}
-		cells := []string{bug.ID}
+		cells := []string{program.bug}
 		for i := range m.Methods {
 			cells = append(cells, median(results[i*m.Runs:(i+1)*m.Runs], m.Limit))
 		}
-		return t.add(bug.ID, "| "+strings.Join(cells, " | ")+" |")
+		return t.add(program.bug, "| "+strings.Join(cells, " | ")+" |")
 	})
 }
 
 // search runs the program once for each method and seed.
-func (m Methods) search(ctx context.Context, program string) ([]search.Report, error) {
+func (m Methods) search(ctx context.Context, program mutatedProgram) ([]search.Report, error) {
 	results := make([]search.Report, len(m.Methods)*m.Runs)
 	problems := make([]error, len(results))
 	slots := make(chan struct{}, m.Workers)
@@ -69,7 +69,8 @@ func (m Methods) search(ctx context.Context, program string) ([]search.Report, e
 	return results, cmp.Or(problems...) // one error is enough
 }
 
-func (m Methods) runSearch(ctx context.Context, program, method string, seed int) (search.Report, error) {
+func (m Methods) runSearch(ctx context.Context, program mutatedProgram, method string,
+	seed int) (search.Report, error) {
 	return runForOne[search.Report](ctx, program, "search", "--json", "--method", method, "--seed", strconv.Itoa(seed),
 		"--limit", m.Limit.String(), fmt.Sprintf("--refine=%v", m.Refine))
 }

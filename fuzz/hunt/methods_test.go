@@ -1,6 +1,7 @@
 package hunt
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -25,10 +26,12 @@ func TestMedianTreatsMissesAsInfinite(t *testing.T) {
 	assert.Equal(t, "> 1s (1)", median(append(found(1), search.Report{}, search.Report{}), time.Second))
 }
 
-// Outside the module root no mutant can be built. The first error ends the measurement.
 func TestErrorEndsMeasurement(t *testing.T) {
 	bugs := zoo.Bugs()[:2]
-	err := eachMutant(t.Context(), bugs, 1, nil)
-	require.ErrorContains(t, err, bugs[0].ID+": ")
-	require.NotContains(t, err.Error(), bugs[1].ID+": ")
+	err := eachBug(t.Context(), bugs, 1, func(string) error { return errors.New("no space") })
+	require.EqualError(t, err, bugs[0].ID+": no space")
+}
+
+func TestMeasurementNeedsTheModuleRoot(t *testing.T) {
+	require.ErrorContains(t, eachMutant(t.Context(), zoo.Bugs(), 1, nil), "run this in the project's root directory")
 }

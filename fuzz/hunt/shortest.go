@@ -57,14 +57,14 @@ func (o Shortest) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) erro
 	t := tableWriter{w, o.Document, "shortest",
 		"| bug | shortest | shrunk | acts | the random failures, in steps | CPU s to find, to shrink |\n|---|---|---|---|---|---|\n"}
 	fmt.Fprint(w, t.head)
-	return eachMutant(ctx, bugs, 1, func(bug zoo.Bug, program string) error {
-		result, err := runForOne[Compared](ctx, program, "shortest", "--here", bug.ID, "--runs",
+	return eachMutant(ctx, bugs, 1, func(program mutatedProgram) error {
+		result, err := runForOne[Compared](ctx, program, "shortest", "--here", program.bug, "--runs",
 			fmt.Sprint(o.Runs), "--states", fmt.Sprint(o.States), "--limit", o.Limit.String(), "--method", o.Method,
 			fmt.Sprintf("--refine=%v", o.Refine))
 		if err != nil {
 			return err
 		}
-		return t.add(bug.ID, result.row(bug.ID))
+		return t.add(program.bug, result.row(program.bug))
 	})
 }
 

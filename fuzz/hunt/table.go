@@ -125,5 +125,12 @@ func (t Table) Killed(bug string) (by []string) {
 	return by
 }
 
+// Survivors returns those of the mutants that neither a checker nor a test has found.
+func (t Table) Survivors(bugs []string) []string {
+	return slices.DeleteFunc(slices.Clone(bugs), func(bug string) bool {
+		return len(t.Killed(bug)) > 0 || t[bug][Tests] != "" && t[bug][Tests] != Nothing
+	})
+}
+
 // Part names the kill table in fuzz/zoo/measured.md.
 const Part = "kills"

@@ -33,10 +33,10 @@ func buildTogether(ctx context.Context, target mutant.Target) (*Together, error)
 	return &Together{binary}, nil
 }
 
-// Command returns a command that runs the program with one bug. A bug that changes more than
-// function bodies is compiled now, on its own.
+// Command returns a command that runs the program with one bug, or without any if id is "none". A
+// bug that changes more than function bodies is compiled on first use, on its own.
 func (t *Together) Command(ctx context.Context, id string, args ...string) (*exec.Cmd, error) {
-	if _, err := Find(id); err != nil {
+	if _, err := Find(id); err != nil && id != mutant.None {
 		return nil, err
 	}
 	return t.binary.Command(ctx, id, args...)

@@ -14,6 +14,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"multipaxos/checker/overlay"
 )
@@ -67,6 +68,7 @@ type Binary struct {
 
 	target  Target
 	mutants []Mutant
+	builds  sync.Map // from an ID that is not merged to a func() error that compiles it once
 }
 
 // BuildAll compiles the shared executable for a set of mutants.
@@ -80,7 +82,7 @@ func (t Target) BuildAll(ctx context.Context, mutants []Mutant) (*Binary, error)
 }
 
 // Command returns a command that runs the target with the given mutant, or with [None]. A mutant
-// that is not in the shared executable is compiled now.
+// that is not in the shared executable is compiled on first use. It is safe for concurrent use.
 func (b *Binary) Command(ctx context.Context, id string, args ...string) (*exec.Cmd, error) {
 	executable := b.Path
 	if id != None && !slices.Contains(b.Merged, id) {
@@ -89,7 +91,10 @@ func (b *Binary) Command(ctx context.Context, id string, args ...string) (*exec.
 			return nil, fmt.Errorf("unknown mutant %q", id)
 		}
 		executable = filepath.Join(b.target.Dir, id)
-		if err := b.target.Build(ctx, b.mutants[i], executable); err != nil {
+		build, _ := b.builds.LoadOrStore(id, sync.OnceValue(func() error {
+			return b.target.Build(ctx, b.mutants[i], executable)
+		}))
+		if err := build.(func() error)(); err != nil {
 			return nil, err
 		}
 	}
