@@ -16,7 +16,6 @@ import (
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/progress"
 	"multipaxos/internal/triage"
 )
 
@@ -33,23 +32,13 @@ var harmless = map[string]string{
 }
 
 // FileBugs runs 'check gallery --here BUG', which calls FileBug, in a build with each of the bugs.
-func FileBugs(ctx context.Context, bugs []zoo.Bug, limit time.Duration) (err error) {
-	if err := inModuleRoot(); err != nil {
-		return err
-	}
-	dir, err := os.MkdirTemp("", "planted")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	var program *zoo.Together
-	err = progress.During("building the program with all mutants", func() (err error) {
-		program, err = zoo.BuildTogether(ctx, ".", dir, checkPackage)
-		return err
+func FileBugs(ctx context.Context, bugs []zoo.Bug, limit time.Duration) error {
+	return withAllMutants(ctx, checkPackage, zoo.BuildTogether, func(program *zoo.Together) error {
+		return fileEach(ctx, program, bugs, limit)
 	})
-	if err != nil {
-		return err
-	}
+}
+
+func fileEach(ctx context.Context, program *zoo.Together, bugs []zoo.Bug, limit time.Duration) (err error) {
 	for _, bug := range bugs {
 		cmd, failed := program.Command(ctx, bug.ID, "gallery", "--here", bug.ID, "--limit", limit.String())
 		if failed == nil {
