@@ -18,13 +18,6 @@ import (
 // checkPackage is the program that the measurements build with mutants.
 const checkPackage = "./checker/cmd/check"
 
-func inModuleRoot() error {
-	if _, err := os.Stat("go.mod"); err != nil {
-		return fmt.Errorf("mutants are built from source; run this in the project's root directory: %w", err)
-	}
-	return nil
-}
-
 // A mutatedProgram is the check program, or a test, with one mutant enabled.
 type mutatedProgram struct {
 	all *zoo.Together
@@ -44,8 +37,8 @@ func (p mutatedProgram) command(ctx context.Context, args ...string) (cmd *exec.
 func withAllMutants(ctx context.Context, pkg string,
 	build func(ctx context.Context, root, dir, pkg string) (*zoo.Together, error), do func(*zoo.Together) error,
 ) (err error) {
-	if err := inModuleRoot(); err != nil {
-		return err
+	if _, err := os.Stat("go.mod"); err != nil {
+		return fmt.Errorf("mutants are built from source; run this in the project's root directory: %w", err)
 	}
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {

@@ -68,7 +68,7 @@ type Binary struct {
 
 	target  Target
 	mutants []Mutant
-	builds  sync.Map // from an ID that is not merged to a func() error that compiles it once
+	builds  sync.Map // builds maps each unmerged ID to a func() error that compiles it once.
 }
 
 // BuildAll compiles the shared executable for a set of mutants.
@@ -81,8 +81,8 @@ func (t Target) BuildAll(ctx context.Context, mutants []Mutant) (*Binary, error)
 	return b, t.compile(ctx, "merged", "the merged set of mutants", edited, b.Path)
 }
 
-// Command returns a command that runs the target with the given mutant, or with [None]. A mutant
-// that is not in the shared executable is compiled on first use. It is safe for concurrent use.
+// Command returns a command that runs the target with the given mutant, or with [None]. Unmerged
+// mutants are compiled on first use. Command is safe for concurrent use.
 func (b *Binary) Command(ctx context.Context, id string, args ...string) (*exec.Cmd, error) {
 	executable := b.Path
 	if id != None && !slices.Contains(b.Merged, id) {
