@@ -80,19 +80,19 @@ func TestReleasedData(t *testing.T) {
 			s.run("transfer", "account-1", "account-2", "1")
 		})
 	}
-	for _, name := range []string{"ec2802d/bank", "ec2802d/kv"} {
+	for _, name := range []string{"ec2802d/bank", "ec2802d/kv", "cb8ad01/bank", "cb8ad01/kv"} {
 		check := func(s *sample) {
 			for query, output := range s.expected.Queries {
 				assert.Equal(s.t, output, s.run("execute", query), query)
 			}
-			if name == "ec2802d/bank" {
+			if strings.HasSuffix(name, "/bank") {
 				assert.Equal(s.t, 30002, len(s.accounts()))
 			}
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := unpack(t, name)
-			s.checkRecordings(name == "ec2802d/kv")
+			s.checkRecordings(strings.HasSuffix(name, "/kv"))
 			for _, node := range []string{"N1", "N2", "N3"} {
 				s.start("serve", "--node", node)
 			}

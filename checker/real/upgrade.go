@@ -34,6 +34,7 @@ const (
 type upgrade struct {
 	script
 	newBinary    string
+	oldProtocol  uint64          // the session protocol of the old binary
 	uniformStall time.Duration   // the longest failover while all nodes ran the same binary
 	mixedStall   time.Duration   // the longest failover while they did not
 	takeovers    map[string]bool // the versions that have won an election with a voter of the other one
@@ -50,10 +51,15 @@ func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, cl
 		takeovers: map[string]bool{}, excessive: map[string]int{}}
 	var a, b, last *Node
 	chooseOrder := func() (err error) {
-		a, err = u.leader(ctx)
+		if a, err = u.leader(ctx); err != nil {
+			return err
+		}
 		others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n == a })
 		b, last = others[0], others[1]
-		return err
+		return u.awaitEach(ctx, "the session protocol", func(s *member.Status) bool {
+			u.oldProtocol = max(u.oldProtocol, uint64(s.SessionProtocol))
+			return true
+		})
 	}
 	if err := u.run(u.startNodesWithLargeState, u.startClients, u.killEachLeader, chooseOrder,
 		func() error { return u.switchBinaries(a, a, a) }, u.killEachLeader,
@@ -297,6 +303,9 @@ func (u *upgrade) restoreWithOldBinary() error {
 
 // startOldBinaryOnNewData checks that a rollback that comes too late does no harm.
 func (u *upgrade) startOldBinaryOnNewData() error {
+	if u.oldProtocol >= 2 {
+		return nil // The formats have not changed.
+	}
 	n := u.Nodes[0]
 	u.announce("It is too late to roll "+n.Name+" back in place.", u.Program+" serve --node "+n.Name)
 	_, refusal := u.Command(u.ctx, "serve", "--node", n.Name, "--until-eof")
