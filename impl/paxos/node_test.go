@@ -253,3 +253,14 @@ func TestWrappedRole(t *testing.T) {
 type silentAcceptor struct{ *Acceptor }
 
 func (silentAcceptor) Deliver(*Out, Address, Message) {}
+
+func TestCampaignStartsPhase1(t *testing.T) {
+	n := voter(config(3), 2, Durable{})
+	var out Out
+	require.True(t, n.Campaign(&out))
+	require.Equal(t, []Write{Scouted{BallotNum: Ballot{1, 2}}}, out.Writes)
+	require.Len(t, out.Messages, 3)
+
+	joining := NewNode(config(3), 2, Durable{Disk: 2}, false, &Out{})
+	require.False(t, joining.Campaign(&out))
+}
