@@ -2,20 +2,23 @@ package command
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/proof"
 	"multipaxos/impl/cmd/flags"
+	"multipaxos/internal/codeproof"
 )
 
 func proofCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "proof",
-		Usage:     "prove the protocol's core for any number of nodes, slots, ballots and values, with z3",
-		ArgsUsage: "[OBLIGATION…]",
-		Description: "The source is spec/proof/MultiPaxos.proof; its weakened variants must fail. A missing z3 is installed if possible.\n" +
-			"Without arguments, checks all obligations.",
+		Usage:     "prove the Go code and the protocol's core for any number of nodes, slots and ballots, with z3",
+		ArgsUsage: "[OBLIGATION… | code [THEOREM…]]",
+		Description: "Proves that impl/paxos refines the core in spec/proof/MultiPaxos.proof, that the core is safe, and that its\n" +
+			"weakened variants are not. With code, proves only the Go code; with other arguments or --source, only the core.\n" +
+			"A missing z3 is installed if possible.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "source", Value: proof.DefaultSource, Usage: "proof file"},
 			&cli.StringFlag{Name: "keep", Usage: "keep the SMT-LIB files in this directory"},
@@ -24,6 +27,16 @@ func proofCommand() *cli.Command {
 			&cli.BoolFlag{Name: "show", Usage: "also print the counterexamples to the variants that must fail"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
+			if c.Args().First() == "code" {
+				return proveCode(ctx, c, c.Args().Tail())
+			}
+			// The code comes first: it changes more often than the core, and is proved sooner.
+			if !c.Args().Present() && !c.IsSet("source") {
+				if err := proveCode(ctx, c, nil); err != nil {
+					return err
+				}
+				_, _ = fmt.Fprintln(stdout)
+			}
 			outcome := proof.Check(ctx, stdout, proof.Options{
 				Source: c.String("source"), Keep: c.String("keep"), Only: c.Args().Slice(),
 				Timeout: c.Duration("timeout"),
@@ -32,4 +45,12 @@ func proofCommand() *cli.Command {
 			return outcomeError("proof", int(outcome))
 		},
 	}
+}
+
+// proveCode proves the given theorems about impl/paxos, or all.
+func proveCode(ctx context.Context, c *cli.Command, theorems []string) error {
+	outcome := codeproof.Check(ctx, stdout, codeproof.Options{
+		Root: ".", Only: theorems, Keep: c.String("keep"), Timeout: c.Duration("timeout"),
+	})
+	return outcomeError("proof", int(outcome))
 }

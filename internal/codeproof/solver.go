@@ -1,0 +1,129 @@
+package codeproof
+
+import (
+	"bufio"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"multipaxos/checker/host"
+	"multipaxos/checker/proof"
+)
+
+// cacheVariable names the directory in which answers are cached. It is the one for TLC's results.
+const cacheVariable = "TLC_RESULTS"
+
+// A solver is a working z3.
+type solver struct {
+	path, version string
+	cache         string        // a directory, or "" for no cache
+	timeout       time.Duration // ends a z3 that ignores its resource limit
+	cpu           atomic.Int64  // nanoseconds that z3 has used
+	cached        atomic.Int64  // scripts that were answered from the cache
+}
+
+// findSolver locates z3, and installs it if that is possible.
+func findSolver(ctx context.Context, log io.Writer) (*solver, error) {
+	path, err := host.ThisMachine("proof", log).Command(ctx, "z3", "z3", "z3 4.8.12 or newer")
+	if err != nil {
+		return nil, err
+	}
+	out, err := exec.CommandContext(ctx, path, "--version").Output()
+	fields := strings.Fields(string(out))
+	if err != nil || len(fields) < 3 || fields[0] != "Z3" {
+		return nil, fmt.Errorf("%s --version: unexpected output %q", path, host.LastLine(out))
+	}
+	return &solver{path: path, version: fields[2], cache: os.Getenv(cacheVariable), timeout: proof.DefaultTimeout}, nil
+}
+
+// run returns the lines that z3 prints for a script, up to the first for which stop is true. A
+// script has resource limits, so its output depends only on its text and on the version of z3.
+func (s *solver) run(ctx context.Context, script string, stop func(line string) bool) ([]string, error) {
+	entry := filepath.Join(s.cache, fmt.Sprintf("%x.z3", sha256.Sum256([]byte(s.version+"\n"+script))))
+	if s.cache != "" {
+		if text, err := os.ReadFile(entry); err == nil {
+			s.cached.Add(1)
+			return strings.Split(string(text), "\n"), nil
+		}
+	}
+	lines, err := s.execute(ctx, script, stop)
+	if err == nil && s.cache != "" && os.MkdirAll(s.cache, 0o755) == nil {
+		_ = host.WriteText(entry, strings.Join(lines, "\n")) // The cache only saves time.
+	}
+	return lines, err
+}
+
+func (s *solver) execute(ctx context.Context, script string, stop func(line string) bool) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, s.path, "-in")
+	cmd.Stdin = strings.NewReader(script)
+	host.EndWithUs(cmd)
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	var lines []string
+	var rejected string
+	stopped := false
+	scanner := bufio.NewScanner(out)
+	scanner.Buffer(nil, 16<<20)
+	for !stopped && scanner.Scan() {
+		line := scanner.Text()
+		if strings.HasPrefix(line, "(error") {
+			rejected = line
+		}
+		lines = append(lines, line)
+		stopped = rejected != "" || stop(line)
+	}
+	if stopped || scanner.Err() != nil {
+		_ = cmd.Process.Kill() // It may have exited.
+	}
+	err = cmd.Wait()
+	s.cpu.Add(int64(cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()))
+	switch {
+	case rejected != "":
+		return nil, fmt.Errorf("z3 rejected a query: %s", rejected)
+	case stopped:
+		return lines, nil
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case err != nil:
+		return nil, fmt.Errorf("z3: %w", err)
+	}
+	return lines, nil
+}
+
+// answers has one process answer a script with n queries. It stops after the first answer that is
+// not the wanted one.
+func (s *solver) answers(ctx context.Context, script string, n int, want proof.Answer) ([]proof.Answer, error) {
+	lines, err := s.run(ctx, script, func(line string) bool { return line != string(want) })
+	if err != nil {
+		return nil, err
+	}
+	var list []proof.Answer
+	for _, line := range lines {
+		answer := proof.Answer(line)
+		if answer != proof.Sat && answer != proof.Unsat && answer != proof.Unknown {
+			return nil, fmt.Errorf("z3: unexpected output %q", line)
+		}
+		list = append(list, answer)
+		if answer != want && len(list) <= n {
+			return list, nil
+		}
+	}
+	if len(list) != n {
+		return nil, fmt.Errorf("z3 gave %d answers to %d queries", len(list), n)
+	}
+	return list, nil
+}
