@@ -121,7 +121,11 @@ func TestMutantsDoNotRefineCore(t *testing.T) {
 			require.NoError(t, err)
 			dir := t.TempDir()
 			require.NoError(t, os.CopyFS(dir, os.DirFS(specDir)))
-			require.NoError(t, os.WriteFile(filepath.Join(dir, "MultiPaxos.tla"), []byte(edited["spec/MultiPaxos.tla"]), 0o644))
+			for file, text := range edited {
+				if module, ok := strings.CutPrefix(file, "spec/"); ok {
+					require.NoError(t, os.WriteFile(filepath.Join(dir, module), []byte(text), 0o644))
+				}
+			}
 			i := slices.IndexFunc(models, func(model refinementModel) bool { return model.name == m.Header["model"] })
 			require.NotEqual(t, -1, i, "unknown model")
 			r, _ := models[i].check(t, dir)
