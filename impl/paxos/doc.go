@@ -12,6 +12,32 @@
 //
 // To replicate a service, use package member, which drives a node on a real disk and network.
 //
+// # Reading order
+//
+// docs/paxos.md explains the algorithm, and types.go and message.go define its vocabulary. Five
+// files hold plain Multi-Paxos. Each opens with its invariants:
+//
+//	acceptor.go    promises and votes (phases 1b and 2b)
+//	scout.go       phase 1: collects promises, and the highest vote in each slot
+//	commander.go   phase 2: collects votes for one slot
+//	leader.go      chooses what to propose, and says why a decision survives a change of leader
+//	replica.go     proposes commands, and executes decisions in slot order
+//
+// On a first reading, assume a fixed membership and a log that is never discarded. Then peers is
+// every node, IsQuorum and IsQuorumFrom test for a majority, knowsVoters, voteCounts and hasVote
+// are true, and fenced is false. Each extension solves one problem:
+//
+//	follow.go                  the leader fails: heartbeats and elections
+//	sessions.go, requester.go  a response is lost: retries that take effect once
+//	catchup.go                 a decision is lost: filling gaps, and snapshot transfer
+//	checkpoint.go              the log grows: checkpoints, and recovery from them
+//	membership.go, voters.go   nodes and disks are replaced; ballot.go keeps their ballots apart
+//	seed.go, bootstrap.go      a cluster starts, and a node joins it
+//	read.go                    reads should not need a slot
+//
+// deliver.go and timers.go route messages and timers to the handlers, and node.go runs a step. The
+// other files are data structures and input validation.
+//
 // # Driving a node
 //
 // A driver steps the node, one call at a time, and carries out the [Out] of each step:
@@ -32,7 +58,7 @@
 // results from them is sent.
 //
 // A node may try to lead at any time. To make it do so, for example in a leadership transfer, the
-// driver fires an ElectionTimeout of the Replica that was never set.
+// driver calls [Node.Campaign].
 //
 // If [Node.Receive] rejects a message, nothing has happened, and the driver drops it. A panic means
 // that an invariant is violated: the driver must stop using the node. After a crash, [NewNode]
@@ -78,5 +104,5 @@
 //
 // The roles and messages follow "Clustering by Consensus" (Mitchell, in 500 Lines or Less), itself
 // after "Paxos Made Moderately Complex" (van Renesse and Altinbuken, 2015). docs/protocol.md lists
-// every deviation.
+// the deviations.
 package paxos

@@ -1,0 +1,160 @@
+package paxos
+
+import "time"
+
+// This file brings a node up to date that has missed decisions.
+//
+// Decisions are sent once, and may be lost. A Replica that knows of a slot in use above its first
+// unexecuted one proposes for the latter. That one message serves three cases:
+//
+//	the slot is undecided   the Leader gets the proposal decided, which fills the gap
+//	the slot is decided     the Replica there responds with Decisions
+//	the slot is discarded   the Replica there responds with a Welcome, which carries a snapshot
+//
+// A Prepare or Accept from a node that is behind gets the same help. Invariants: only decisions and
+// states that result from decisions are passed on, and Replica.Slot never decreases.
+
+// CatchupBatch is the number of Decisions sent in response to a request for a missed one. Fewer are
+// sent if they reach CatchupBytes.
+const (
+	CatchupBatch = 64
+	CatchupBytes = 256 << 10
+)
+
+// AskMissing proposes for the slot that blocks execution: its earlier proposal for that slot, or a
+// no-op. A node without a vote also asks for one.
+//
+// Spec: ReplicaAskMissing. Lamport, Paxos Made Simple, §3.
+func (r *Replica) AskMissing(out *Out) {
+	p, _ := r.Proposals.Get(r.Slot) // or NoopProposal, which is the zero Proposal
+	if r.Slot < r.NextSlot {
+		r.askedSlot = r.Slot
+		out.Send(r.Leader, Propose{Slot: r.Slot, Proposal: p})
+	}
+	// It does not wait until it has caught up: with busy clients, some slot is always missing.
+	vote := Proposal{Caller: r.node.Self, Seq: r.Voters.Turn(r.node.Self), Disk: r.node.Disk}
+	if r.node.Acceptor == nil && p != vote {
+		r.request(out, vote)
+	}
+}
+
+// continueCatchup requests the next batch after the decision of slot has arrived. With one batch per
+// CatchupTimeout, the Replica would never catch up with a cluster that decides faster than that.
+func (r *Replica) continueCatchup(out *Out, slot Slot) {
+	if slot == r.askedSlot || r.Slot+CatchupBatch < r.NextSlot {
+		r.askSoon(out, 0)
+	}
+}
+
+// askSoon makes the Replica request missing decisions before the next CatchupTimeout.
+func (r *Replica) askSoon(out *Out, after time.Duration) {
+	if !r.retransmitPending && r.awaitsDecision() {
+		r.retransmitPending = true
+		out.After(after, EarlyRetransmit)
+	}
+}
+
+// HandlePropose responds to a proposal for a decided slot with the decisions from that slot on or,
+// if they were discarded, with a snapshot.
+//
+// Spec: ReplicaHandlePropose.
+func (r *Replica) HandlePropose(from Address, m Propose, out *Out) {
+	if m.Slot < r.First {
+		out.Send(from, r.newWelcome())
+		return
+	}
+	if r.Decisions.find(m.Slot) == nil {
+		return // the common case, which need not pay for catchupEnd
+	}
+	for slot, end := m.Slot, r.catchupEnd(m.Slot); slot < end; slot++ {
+		p, ok := r.Decisions.Get(slot)
+		if !ok {
+			return
+		}
+		out.Send(from, Decision{Slot: slot, Proposal: p})
+	}
+}
+
+// catchupEnd returns the end of the decisions from slot on that fit in one response.
+func (r *Replica) catchupEnd(slot Slot) Slot {
+	first, size := slot, 0
+	for ; slot < first+CatchupBatch && size < CatchupBytes; slot++ {
+		if p := r.Decisions.find(slot); p != nil {
+			size += len(p.Input)
+		}
+	}
+	return slot
+}
+
+// HandlePrepare brings a candidate up to date if it prepares slots that are executed here. The local
+// Acceptor ignores that Prepare, so the candidate could otherwise never get its promise.
+//
+// Spec: ReplicaHandlePrepare.
+func (r *Replica) HandlePrepare(from Address, m Prepare, out *Out) {
+	if m.Slot < r.Slot {
+		r.HandlePropose(from, Propose{Slot: m.Slot}, out)
+	}
+}
+
+// HandleAccept brings a leader up to date if it proposes for a slot that was discarded here.
+//
+// Spec: ReplicaHandleAccept.
+func (r *Replica) HandleAccept(from Address, m Accept, out *Out) {
+	if m.Slot < r.First {
+		out.Send(from, r.newWelcome())
+	}
+}
+
+// newWelcome returns what a node that is far behind needs: the last checkpoint, the first decisions
+// after it, and the latest decision, which shows how many it lacks. Taking a new snapshot would
+// stall this node, and an interrupted transfer could not resume.
+//
+// Spec: ReplicaSendWelcome.
+func (r *Replica) newWelcome() Welcome {
+	d := &r.node.durable
+	known := r.Decisions.From(d.Slot)
+	end := r.catchupEnd(d.Slot)
+	first := known.Below(end)
+	if last := known.Last(); last >= end {
+		p, _ := known.Get(last)
+		first.Put(last, p)
+	}
+	return Welcome{State: d.State, Slot: d.Slot, Decisions: first}
+}
+
+// HandleWelcome installs the snapshot in m, and learns the decisions after it.
+//
+// Spec: ReplicaHandleWelcome.
+func (r *Replica) HandleWelcome(from Address, m Welcome, out *Out) {
+	// A delayed Welcome must not take the state back behind responses that clients have seen.
+	if r.Slot < m.Slot {
+		r.restore(m.Slot, m.State)
+		r.WriteState(m.Slot, m.State, out)
+		r.executeAll(out) // later decisions may have been waiting for this state
+
+		// No Decision will come for the skipped slots. The sessions tell which of the Replica's
+		// proposals won theirs; the others need new slots.
+		overtaken := r.Proposals.Below(m.Slot)
+		for slot := range overtaken.All() {
+			r.withdraw(slot)
+		}
+		for _, mine := range overtaken.All() {
+			r.request(out, mine)
+		}
+	}
+	for slot, p := range m.Decisions.All() {
+		r.HandleDecision(from, Decision{Slot: slot, Proposal: p}, out)
+	}
+}
+
+// HandleWelcome drops the proposals for the slots that the local Replica has just skipped. Their
+// Commanders would retransmit forever, because Acceptors do not vote in discarded slots.
+//
+// Spec: LeaderHandleWelcome.
+func (l *Leader) HandleWelcome(from Address, m Welcome, out *Out) {
+	l.Proposals.TrimBelow(l.node.Replica.Slot)
+	overtaken := l.Commanders.Below(l.node.Replica.Slot)
+	for slot := range overtaken.All() {
+		l.stopCommander(slot)
+	}
+}
