@@ -25,7 +25,7 @@ shut down, or when it has been much slower than another node for some time.`,
 			if err != nil {
 				return err
 			}
-			if err := client.HandOver(ctx, a); err != nil {
+			if err := client.TransferLeadership(ctx, a); err != nil {
 				return err
 			}
 			_, err = fmt.Fprintf(c.Root().Writer, "%v leads\n", a)
@@ -59,7 +59,8 @@ func removeCommand() *cli.Command {
 		Usage:     "remove a node from the cluster, whether or not it is running",
 		ArgsUsage: "NODE",
 		Description: `When the command returns, the other nodes no longer need this one, so stop its process. If it is an
-initial member, keep its section in the configuration. It can rejoin with an empty data directory.`,
+initial member, keep its section in the configuration, with removed = true in place of its addresses.
+It can rejoin with an empty data directory.`,
 		Flags: clientFlags(30*time.Second, &cli.BoolFlag{Name: "force",
 			Usage: "skip this command's check that a quorum remains; the server still makes its own"}),
 		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
@@ -90,7 +91,8 @@ func checkQuorumWithout(reports []report, removed paxos.Address) error {
 	others := slices.DeleteFunc(slices.Clone(latest(reports).Members), func(a paxos.Address) bool { return a == removed })
 	var voting []paxos.Address
 	for _, r := range reports {
-		if s := r.Status; s != nil && s.Votes && s.Error == "" && !door.Stands(s.Status) && slices.Contains(others, r.Node) {
+		s := r.Status
+		if s != nil && s.Votes && s.Error == "" && !door.EventLoopBlocked(s.Status) && slices.Contains(others, r.Node) {
 			voting = append(voting, r.Node)
 		}
 	}

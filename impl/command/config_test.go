@@ -61,6 +61,18 @@ func TestInvalidConfigErrors(t *testing.T) {
 	assert.ErrorContains(t, err, "'cluster example > ")
 }
 
+func TestByteOrderMark(t *testing.T) {
+	_, err := readConfig(writeConfig(t, "\ufeff"+example))
+	assert.NoError(t, err)
+	_, err = readConfig(writeConfig(t, "\xff\xfec\x00"))
+	assert.ErrorContains(t, err, ":1: the file begins with a UTF-16 byte-order mark")
+	table := "\ufeff" + withChecksum(twoAccounts)
+	_, err = readAccounts(strings.NewReader(table))
+	assert.NoError(t, err)
+	_, err = readAccounts(strings.NewReader(strings.TrimSuffix(table, "bob = 100\n")))
+	assert.ErrorContains(t, err, "checksum mismatch")
+}
+
 func TestJoiningNodesAreNotInitialMembers(t *testing.T) {
 	joins := func(names ...string) string {
 		text := example

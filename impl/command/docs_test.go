@@ -55,7 +55,7 @@ func TestManualListsEveryConfigKey(t *testing.T) {
 	}
 }
 
-func TestServerInLibraryManual(t *testing.T) {
+func TestLongServerInLibraryManual(t *testing.T) {
 	t.Parallel()
 	source := regexp.MustCompile("(?s)```go\n([^`]*command\\.Main\\(\\)[^`]*)```").FindStringSubmatch(
 		readFile(t, "../../docs/library.md"))

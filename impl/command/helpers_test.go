@@ -162,11 +162,17 @@ func poll(t *testing.T, what string, condition func() bool) {
 	})
 }
 
+// statusOutput returns what "cluster status" prints, even if no node responds.
+func statusOutput(t *testing.T, path string, flags ...string) string {
+	_, stdout, _ := cluster(t, withConfig(path, append([]string{"status"}, flags...))...)
+	return stdout
+}
+
 func awaitReports(t *testing.T, path, what string, condition func([]report) bool) {
 	t.Helper()
 	poll(t, what, func() bool {
 		var reports []report
-		require.NoError(t, json.Unmarshal([]byte(succeed(t, path, "status", "--json")), &reports))
+		require.NoError(t, json.Unmarshal([]byte(statusOutput(t, path, "--json")), &reports))
 		return condition(reports)
 	})
 }
@@ -185,6 +191,6 @@ func awaitVotes(t *testing.T, path string) {
 func awaitStatus(t *testing.T, path, pattern string, flags ...string) {
 	t.Helper()
 	poll(t, "status "+pattern, func() bool {
-		return regexp.MustCompile("(?m)" + pattern).MatchString(succeed(t, path, append([]string{"status"}, flags...)...))
+		return regexp.MustCompile("(?m)" + pattern).MatchString(statusOutput(t, path, flags...))
 	})
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -40,14 +41,15 @@ func keysCommand() *cli.Command {
 revoked, or come from another authority. The teller's key is never replaced.
 A node needs teller.pub, ca.pem and its own two files. Keep the rest away from the nodes: teller.key
 signs deposits, ca.key issues certificates, and client.pem with client.key is an administrator.
-After --revoke or --renew, copy ca.pem to every node. No restart is needed.`,
+After --revoke or --renew, copy ca.pem to every node. No restart is needed. Clients can use trust.pem
+instead, which lacks the revocation list, because Java cannot read a file that has one.`,
 		Flags: []cli.Flag{
 			configFlag(),
 			&cli.StringSliceFlag{Name: "client",
 				Usage: "issue clients/NAME.pem for an application, which cannot administer the cluster"},
 			&cli.StringSliceFlag{Name: "admin", Usage: "issue clients/NAME.pem for an administrator"},
 			&cli.StringSliceFlag{Name: "revoke",
-				Usage: "revoke all certificates of a named client, of a node or of 'client', or those in a PEM file"},
+				Usage: "revoke a certificate and its predecessors: that of a named client, a node or 'client', or a PEM file"},
 			&cli.BoolFlag{Name: "renew", Usage: "extend the authority, and replace all other certificates"},
 			&flags.Int{Name: "days", Value: int(transport.Lifetime / day),
 				Usage: "validity of new certificates; macOS and iOS accept at most 825"},
@@ -136,10 +138,14 @@ type keyWriter struct {
 	renew     bool
 	lifetime  time.Duration
 	authority *transport.Authority // nil if ca.key is not on this machine
+	outdated  int                  // certificates that needed the authority to replace them
 }
 
 func (k *keyWriter) ensureCertificates(clients map[string]transport.Role, revoke []string) error {
 	if err := k.ensureAuthority(); err != nil {
+		return err
+	}
+	if err := k.ensureTrustFile(); err != nil {
 		return err
 	}
 	for _, name := range revoke {
@@ -165,7 +171,26 @@ func (k *keyWriter) ensureCertificates(clients map[string]transport.Role, revoke
 			return err
 		}
 	}
+	if k.outdated > 0 {
+		return fmt.Errorf("cannot replace %d certificates: %w", k.outdated, errNoAuthorityKey)
+	}
 	return nil
+}
+
+// ensureTrustFile writes trust.pem, which has the certificates of ca.pem without its revocation lists.
+// The lists stay in ca.pem because nodes of every release, and the scripts that deploy them, expect
+// them there.
+func (k *keyWriter) ensureTrustFile() error {
+	ca, err := pki.Read(k.certificates("ca").Cert)
+	if err != nil {
+		return err
+	}
+	path, want := k.certificates("trust").Cert, (&pki.Bundle{Certs: ca.Certs}).PEM()
+	if got, err := os.ReadFile(path); err == nil && bytes.Equal(got, want) {
+		k.report("kept", "", path)
+		return nil
+	}
+	return k.writePublic(path, want, "")
 }
 
 // ensureAuthority creates or loads the authority, and extends it if necessary.
@@ -209,46 +234,6 @@ func (k *keyWriter) ensureAuthority() error {
 }
 
 var errNoAuthorityKey = errors.New("ca.key is missing: run this command where it is")
-
-// revoke adds certificates to the revocation list in ca.pem. A named client is deleted. A node or
-// the default client is issued a new certificate afterwards.
-func (k *keyWriter) revoke(name string) error {
-	if k.authority == nil {
-		return errNoAuthorityKey
-	}
-	var paths, obsolete []string
-	var node paxos.Address
-	switch client := k.clientCertificates(name); {
-	case name == defaultClient || node.UnmarshalText([]byte(name)) == nil:
-		paths = []string{k.certificates(name).Cert, replacedCertificates(k.certificates(name))}
-	case clientName.MatchString(name) && exists(client.Cert):
-		paths = []string{client.Cert, replacedCertificates(client)}
-		obsolete = append(paths, client.Key)
-	default:
-		paths = []string{name}
-	}
-	var certs []byte
-	for _, path := range paths {
-		data, err := os.ReadFile(path)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		certs = append(append(certs, data...), '\n')
-	}
-	if len(certs) == len(paths) {
-		return errors.New("no such client, node or file")
-	}
-	file, err := k.authority.Revoke(certs)
-	if err == nil {
-		err = k.writePublic(k.certificates("ca").Cert, file, "revoked "+name+"; copy this file to every node")
-	}
-	for _, path := range obsolete {
-		if err == nil && exists(path) {
-			err = os.Remove(path)
-		}
-	}
-	return err
-}
 
 // addExistingClients adds the named clients in the keys directory, so that they are renewed too. A
 // client whose certificate was revoked through a file stays revoked.
@@ -300,6 +285,7 @@ func (k *keyWriter) ensure(files *transport.Files, hosts []string, issue func() 
 			reason = "renewed"
 		}
 		if reason != "" && k.authority == nil {
+			k.outdated++
 			k.report("kept", "cannot replace it: "+errNoAuthorityKey.Error(), files.Cert, files.Key)
 			return nil
 		}

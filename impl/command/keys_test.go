@@ -32,8 +32,8 @@ func requireMade(t *testing.T, path string, lines int, flags ...string) string {
 
 func TestKeysAreCreatedOnce(t *testing.T) {
 	path, c := tlsConfig(t)
-	requireMade(t, path, 7, "--client", "shop")
-	assert.Equal(t, 7, strings.Count(requireMade(t, path, 0), "kept  "))
+	requireMade(t, path, 8, "--client", "shop")
+	assert.Equal(t, 8, strings.Count(requireMade(t, path, 0), "kept  "))
 	private, err := readPrivate(c.tellerKey())
 	require.NoError(t, err)
 	public, err := readPublic(c.tellerPublic())
@@ -50,13 +50,13 @@ func TestKeysAreCreatedOnce(t *testing.T) {
 
 func TestUnusableCertificatesAreReplaced(t *testing.T) {
 	path, c := tlsConfig(t)
-	requireMade(t, path, 6, "--days", "31")
+	requireMade(t, path, 7, "--days", "31")
 	requireMade(t, path, 0)
 	writeFile(t, path, strings.Replace(readFile(t, path), "127.0.0.1:8003", "n3.example:8003", 1))
 	assert.Contains(t, requireMade(t, path, 1), "N3.key: the old one lacks n3.example\n")
 	writeFile(t, path, "hosts = ['*.example']\n"+readFile(t, path))
 	requireMade(t, path, 3)
-	requireMade(t, path, 5, "--renew", "--days", "20")
+	requireMade(t, path, 6, "--renew", "--days", "20")
 	assert.Contains(t, requireMade(t, path, 4), "the old one expires on 2")
 	requireMade(t, path, 0)
 
@@ -65,21 +65,22 @@ func TestUnusableCertificatesAreReplaced(t *testing.T) {
 	assert.Contains(t, fail(t, path, "keys"), "ca.pem is missing: copy it from a node")
 	require.NoError(t, os.Rename(path+".pem", ca.Cert))
 	require.NoError(t, os.Remove(ca.Key))
-	assert.Contains(t, requireMade(t, path, 0, "--renew"), errNoAuthorityKey.Error())
+	requireMade(t, path, 0)
+	assert.Contains(t, fail(t, path, "keys", "--renew"), "cannot replace 4 certificates: "+errNoAuthorityKey.Error())
 	assert.Contains(t, fail(t, path, "keys", "--client", "shop"), errNoAuthorityKey.Error())
 	assert.Contains(t, fail(t, path, "keys", "--revoke", "N1"), errNoAuthorityKey.Error())
 	require.NoError(t, os.Remove(ca.Cert))
-	assert.Contains(t, requireMade(t, path, 5), "the old one is from another authority")
+	assert.Contains(t, requireMade(t, path, 6), "the old one is from another authority")
 }
 
 func TestExpiringAuthorityIsRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path, c := tlsConfig(t)
-		requireMade(t, path, 7, "--client", "shop")
+		requireMade(t, path, 8, "--client", "shop")
 		old, err := pki.Read(c.certificates("ca").Cert)
 		require.NoError(t, err)
 		time.Sleep(transport.Lifetime - 10*day)
-		assert.Contains(t, requireMade(t, path, 6), "ca.pem: renewed with the same key")
+		assert.Contains(t, requireMade(t, path, 7), "ca.pem: renewed with the same key")
 		for _, files := range []*transport.Files{c.certificates("N1"), c.clientCertificates("shop")} {
 			end, _, err := files.Ends()
 			require.NoError(t, err)
@@ -94,7 +95,7 @@ func TestExpiringAuthorityIsRenewed(t *testing.T) {
 
 func TestTellerKeyIsNeverReplaced(t *testing.T) {
 	path, c := tlsConfig(t)
-	requireMade(t, path, 6)
+	requireMade(t, path, 7)
 	public := readFile(t, c.tellerPublic())
 	require.NoError(t, os.Remove(c.tellerPublic()))
 	requireMade(t, path, 1)
@@ -110,10 +111,10 @@ func TestTellerKeyIsNeverReplaced(t *testing.T) {
 
 func TestRevokeCoversReplacedCertificates(t *testing.T) {
 	path, c := tlsConfig(t)
-	requireMade(t, path, 8, "--client", "shop", "--admin", "ops")
+	requireMade(t, path, 9, "--client", "shop", "--admin", "ops")
 	names, issued := []string{"clients/shop", "clients/ops", "N2", "client", "N1"}, map[string][]*pki.Bundle{}
 	for range 2 {
-		requireMade(t, path, 7, "--renew")
+		requireMade(t, path, 8, "--renew")
 		for _, name := range names {
 			chain, err := pki.Read(c.certificates(name).Cert)
 			require.NoError(t, err)
@@ -124,15 +125,43 @@ func TestRevokeCoversReplacedCertificates(t *testing.T) {
 		"--revoke", c.clientCertificates("ops").Cert)
 	assert.Contains(t, stdout, "N2.key: the old one is revoked")
 	assert.NoFileExists(t, c.clientCertificates("shop").Key)
-	assert.NotContains(t, requireMade(t, path, 5, "--renew"), "clients/", "a renewal must not revive a client")
+	assert.NotContains(t, requireMade(t, path, 6, "--renew"), "clients/", "a renewal must not revive a client")
 	ca, err := pki.Read(c.certificates("ca").Cert)
 	require.NoError(t, err)
 	for name, chains := range issued {
 		for i, chain := range chains {
-			revoked := name != "N1" && (name != "clients/ops" || i == 1) // A file revokes only what it holds.
-			assert.Equal(t, revoked, ca.CheckRevoked(chain.Certs...) != nil, "certificate %d of %s", i, name)
+			assert.Equal(t, name != "N1", ca.CheckRevoked(chain.Certs...) != nil, "certificate %d of %s", i, name)
 		}
 	}
+}
+
+func TestRevokingACopyCoversOnlyEarlierCertificates(t *testing.T) {
+	path, c := tlsConfig(t)
+	var issued []*pki.Bundle
+	for range 4 {
+		succeed(t, path, "keys", "--renew", "--admin", "ops")
+		chain, err := pki.Read(c.clientCertificates("ops").Cert)
+		require.NoError(t, err)
+		issued = append(issued, chain)
+	}
+	writeFile(t, path+".pem", "\ufeff"+string(issued[1].PEM()))
+	succeed(t, path, "keys", "--revoke", path+".pem")
+	ca, err := pki.Read(c.certificates("ca").Cert)
+	require.NoError(t, err)
+	for i, chain := range issued {
+		assert.Equal(t, i <= 1, ca.CheckRevoked(chain.Certs...) != nil, "certificate %d", i)
+	}
+}
+
+func TestTrustFileHasOnlyTheAuthority(t *testing.T) {
+	path, c := tlsConfig(t)
+	succeed(t, path, "keys")
+	succeed(t, path, "keys", "--renew", "--revoke", "N1")
+	ca, err := pki.Read(c.certificates("ca").Cert)
+	require.NoError(t, err)
+	require.Len(t, ca.CRLs, 1)
+	ca.CRLs = nil
+	assert.Equal(t, string(ca.PEM()), readFile(t, c.certificates("trust").Cert))
 }
 
 func TestKeysRejectsInvalidFlags(t *testing.T) {

@@ -52,6 +52,7 @@ func TestSalvageAfterLosingMajority(t *testing.T) {
 	assert.Equal(t, "bob 105\n", stdout)
 
 	for want, args := range map[string][]string{
+		`not "kv", name it with --machine`: {"salvage", "--machine", "kv", o.Dir},
 		"salvage: no data directory given": {"salvage"},
 		"salvage: --perhaps requires --to": {"salvage", "--perhaps", o.Dir},
 		"no write-ahead log":               {"salvage", t.TempDir()},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -22,19 +23,31 @@ import (
 
 func statusCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "status",
-		Usage: "print the role, progress and version of each node, and any problems",
-		Flags: clientFlags(2*time.Second, &cli.BoolFlag{Name: "json", Usage: "print each node's full status as JSON"}),
+		Name:        "status",
+		Usage:       "print the role, progress and version of each node, and any problems",
+		Description: "The exit code is 2 if no node responds.",
+		Flags:       clientFlags(2*time.Second, &cli.BoolFlag{Name: "json", Usage: "print each node's full status as JSON"}),
 		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
 			reports := fetchReports(ctx, config, client)
+			write := printStatus
 			if c.Bool("json") {
-				encoder := json.NewEncoder(c.Root().Writer)
-				encoder.SetIndent("", "  ")
-				return encoder.Encode(reports)
+				write = printStatusJSON
 			}
-			return printStatus(c.Root().Writer, reports)
+			if err := write(c.Root().Writer, reports); err != nil {
+				return err
+			}
+			if !slices.ContainsFunc(reports, func(r report) bool { return r.Status != nil }) {
+				return errors.New("no node has reported its status")
+			}
+			return nil
 		}),
 	}
+}
+
+func printStatusJSON(out io.Writer, reports []report) error {
+	encoder := json.NewEncoder(out)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(reports)
 }
 
 // A report is the status of a node, or the reason why it is unavailable.
@@ -56,8 +69,12 @@ func fetchReports(ctx context.Context, c *config, client *door.Client) []report 
 				reports[i].Error = err.Error()
 				return
 			}
+			if received.Self != a || received.Cluster != c.Cluster {
+				reports[i].Error = fmt.Sprintf("%v of cluster %q responds at its address", received.Self, received.Cluster)
+				return
+			}
 			status := door.StatusOf(received.Status) // Earlier releases omit some derived fields.
-			status.BinaryVersion = received.BinaryVersion
+			status.BinaryVersion, status.Unready = received.BinaryVersion, cmp.Or(received.Unready, status.Unready)
 			reports[i].Status = &status
 		})
 	}
@@ -89,7 +106,7 @@ func printStatus(out io.Writer, reports []report) error {
 			lines = append(lines, fmt.Sprintf("%v is unreachable: %s", r.Node, r.Error))
 		default:
 			fmt.Fprintf(table, "%v\t%s\t%v\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n", r.Node, role(s), s.Ballot, max(s.Slot, 1)-1,
-				s.Known-s.Slot, s.Checkpoint, size(s.LogBytes), connectedPeers(s), s.DiskHex,
+				s.Known-s.Slot, max(s.Checkpoint, 1)-1, size(s.LogBytes), connectedPeers(s), s.DiskHex,
 				cmp.Or(s.BinaryVersion, "unknown"))
 			if !s.Removed && s.Error == "" && s.Unready != "" {
 				lines = append(lines, fmt.Sprintf("%v is not ready: %s", r.Node, s.Unready))

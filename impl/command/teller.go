@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -85,7 +86,7 @@ func readKey[K any](path string, parse func([]byte) (any, error)) (key K, err er
 	if err != nil {
 		return key, err
 	}
-	block, _ := pem.Decode(text)
+	block, _ := pem.Decode(bytes.TrimPrefix(text, byteOrderMark))
 	if block == nil {
 		return key, fmt.Errorf("%s: no PEM key found", path)
 	}

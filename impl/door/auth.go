@@ -28,10 +28,10 @@ func (h *handler) authorize(access accessLevel, next http.Handler) http.Handler 
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := h.authenticate(r); err != nil {
-			h.writeError(w, statusError{http.StatusForbidden, err})
-		} else if access == adminAccess {
+		if access == adminAccess {
 			h.serveAdmin(w, r, next)
+		} else if err := h.authenticate(r); err != nil {
+			h.writeError(w, statusError{http.StatusForbidden, err})
 		} else {
 			next.ServeHTTP(w, r)
 		}
@@ -77,21 +77,25 @@ func isOwnHost(host string) bool {
 	return err == nil && strings.EqualFold(host, self)
 }
 
-// serveAdmin logs a request before serving it, so that the log has it even if the process dies.
+// serveAdmin logs a request before serving it, so that the log has it even if the process dies. It
+// logs every denial too, which may be the only sign that a leaked key is in use.
 func (h *handler) serveAdmin(w http.ResponseWriter, r *http.Request, next http.Handler) {
-	log := h.log.With("request", fmt.Sprintf("%s %.80s", r.Method, r.URL.RequestURI()), "from", r.RemoteAddr)
+	log := h.audit.With("request", fmt.Sprintf("%s %.80s", r.Method, r.URL.RequestURI()), "from", r.RemoteAddr)
+	err := h.authenticate(r)
 	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
 		log = log.With("caller", "anonymous")
 	} else {
 		cert := r.TLS.VerifiedChains[0][0]
 		log = log.With("caller", cert.Subject.CommonName, "serial", cert.SerialNumber.Text(16))
-		if !pki.IsAdmin(cert) {
-			log.Warn("administrative request denied")
-			h.writeError(w, errorf(http.StatusForbidden,
-				"%s requires an administrator's certificate, and %q is an application's", r.Pattern,
-				cert.Subject.CommonName))
-			return
+		if err == nil && !pki.IsAdmin(cert) {
+			err = fmt.Errorf("%s requires an administrator's certificate, and %q is an application's", r.Pattern,
+				cert.Subject.CommonName)
 		}
+	}
+	if err != nil {
+		log.Warn("administrative request denied", "reason", err)
+		h.writeError(w, statusError{http.StatusForbidden, err})
+		return
 	}
 	log.Info("administrative request")
 	recorder := &statusRecorder{w, http.StatusOK}

@@ -100,10 +100,50 @@ func TestAccessControlOfEveryRoute(t *testing.T) {
 			`msg="administrative request" request="DELETE /members/N1" from=127.0.0.2:\d+ caller=ops serial=\w+\n`,
 			`msg="administrative request finished" request="DELETE /members/N1" .* caller=ops .* status=409\n`,
 			`msg="administrative request denied" request="GET /snapshot" .* caller=shop `,
+			`msg="administrative request denied" request="GET /snapshot" .* caller=former .* is revoked"\n`,
+			`msg="administrative request denied" request="GET /snapshot" .* caller=anonymous `,
 			`msg="administrative request" request="POST /upgrade" .* caller=anonymous\n`,
 		} {
 			assert.Regexp(t, line, e.log.String())
 		}
+	})
+}
+
+func TestOnlyDenialsAreLoggedEveryTime(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		ca := newCA(t)
+		url := e.serveTLS(ca, false)
+		anonymous := e.tlsClient(ca.write(ca.Issue("unused")), true)
+		for range 20 {
+			e.dial(strings.Replace(url, "https", "http", 1)).Close() // a load balancer's TCP check
+			send(t, anonymous, url, "POST /upgrade").expect(t, 403, "")
+		}
+		synctest.Wait()
+		assert.Equal(t, 1, strings.Count(e.log.String(), "TLS handshake error"))
+		assert.Equal(t, 20, strings.Count(e.log.String(), "administrative request denied"))
+	})
+}
+
+func TestHealthChecksWhileCertificatesChange(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		ca := newCA(t)
+		files, renewed := ca.write(ca.IssueFor(time.Hour, "127.0.0.1")), ca.write(ca.Issue("127.0.0.1"))
+		url := "https://" + e.open(Options{TLS: files}, newBank()).Addr().String()
+		probe := func(request string) response { // Like the kubelet, it verifies nothing.
+			client := e.tlsClient(renewed, true)
+			client.Transport.(*http.Transport).TLSClientConfig.InsecureSkipVerify = true
+			return send(t, client, url, request)
+		}
+		probe("GET /healthz").expect(t, 200, "")
+		time.Sleep(time.Hour)
+		probe("GET /healthz").expect(t, 503, "the certificate in cert.pem expired on ")
+		probe("GET /metrics").expect(t, 200, "\nmultipaxos_ready 0\n")
+
+		cert, err := os.ReadFile(renewed.Cert)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(files.Cert, cert, 0o600)) // The key is still the old one.
+		probe("GET /healthz/live").expect(t, 200, "")
+		assert.Contains(t, e.log.String(), "using the previous ones")
 	})
 }
 

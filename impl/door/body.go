@@ -23,8 +23,24 @@ const (
 	smallBodySize = 4 << 10
 )
 
-var errOverloaded = errorf(http.StatusServiceUnavailable,
-	"overloaded: requests in flight exceed %d MiB; retry later", bodyBudget>>20)
+var (
+	errOverloaded = errorf(http.StatusServiceUnavailable,
+		"overloaded: requests in flight exceed %d MiB; retry later", bodyBudget>>20)
+	errBodyTooLarge = errorf(http.StatusRequestEntityTooLarge,
+		"request body is too large: the limit is %d bytes", maxBodySize)
+)
+
+// rejectLargeBody responds at once to a request that declares too large a body. It then discards some
+// of it, because many clients read the response only after they have sent the whole body.
+func (h *handler) rejectLargeBody(w http.ResponseWriter, r *http.Request) {
+	control := http.NewResponseController(w)
+	duplex := control.EnableFullDuplex() == nil
+	w.Header().Set("Connection", "close")
+	h.writeError(w, errBodyTooLarge)
+	if duplex && r.Header.Get("Expect") == "" && control.Flush() == nil {
+		_, _ = io.CopyN(io.Discard, r.Body, min(r.ContentLength, 2*maxBodySize))
+	}
+}
 
 // A requestBody reserves its size from the server's budget until the request is finished.
 type requestBody struct {
@@ -45,7 +61,7 @@ func (b *requestBody) Read(p []byte) (n int, err error) {
 	if b.err != nil {
 		return 0, b.err
 	}
-	if b.declared <= maxBodySize && b.reserve(max(b.declared, b.read)) {
+	if b.reserve(max(b.declared, b.read)) {
 		n, err = b.ReadCloser.Read(p[:min(len(p), 64<<10)])
 		b.read += int64(n)
 	} else if _, err = io.Copy(io.Discard, b.ReadCloser); err == nil {
@@ -95,7 +111,7 @@ func decodeBody(r *http.Request, example string, fields map[string]any) error {
 	body := r.Body.(*requestBody)
 	err := decodeObject(json.NewDecoder(fillingReader{body}), fields)
 	if _, ok := errors.AsType[*http.MaxBytesError](body.err); ok {
-		return errorf(http.StatusRequestEntityTooLarge, "request body is too large: the limit is %d bytes", maxBodySize)
+		return errBodyTooLarge
 	}
 	switch {
 	case body.err == errOverloaded:

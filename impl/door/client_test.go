@@ -240,6 +240,6 @@ func TestClientRequestFormat(t *testing.T) {
 		assert.Equal(t, `/read?output=base64 application/json {"input":"a<b"}`+"\n", got)
 		got, err = e.client(url).Snapshot(t.Context())
 		require.NoError(t, err)
-		assert.Equal(t, "/snapshot  processing", got)
+		assert.Equal(t, "/snapshot  ", got)
 	})
 }

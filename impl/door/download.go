@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptrace"
-	"net/textproto"
 	"strings"
+	"sync"
 	"time"
 )
 
-// downloadIdleTimeout is how long a server may send neither data nor an interim response.
+// downloadIdleTimeout is how long a server may neither send data nor respond to a probe.
 const downloadIdleTimeout = 15 * time.Second
 
 var errDownloadStalled = errors.New("download stalled: the server stopped sending")
@@ -86,18 +85,15 @@ func (c *Client) downloadFrom(ctx context.Context, server, accept string) (_ *St
 			s.Close()
 		}
 	}()
-	ctx = httptrace.WithClientTrace(s.ctx, &httptrace.ClientTrace{
-		Got1xxResponse: func(int, textproto.MIMEHeader) error {
-			s.progress()
-			return nil
-		}})
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/snapshot", nil)
+	request, err := http.NewRequestWithContext(s.ctx, http.MethodGet, server+"/snapshot", nil)
 	if err != nil {
 		return nil, err
 	}
 	request.Header.Set("Accept", accept)
-	request.Header.Set("Prefer", "processing")
+	request.Header.Set("User-Agent", "multipaxos") // Go's default would select interim responses.
+	stopProbing := c.probe(s.ctx, server, s.progress)
 	response, err := c.httpClient().Do(request)
+	stopProbing()
 	if err != nil {
 		return nil, err
 	}
@@ -115,6 +111,31 @@ func (c *Client) downloadFrom(ctx context.Context, server, accept string) (_ *St
 	}
 	s.watchdog.Stop()
 	return s, nil
+}
+
+// probe calls alive whenever a server responds to a periodic request, until stop is called. A server
+// that is alive either completes a snapshot or gives up. Interim responses would show the same, but
+// some proxies mistake them for the final one.
+func (c *Client) probe(ctx context.Context, server string, alive func()) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var prober sync.WaitGroup
+	prober.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(progressInterval):
+			}
+			err := c.Ask(ctx, server, http.MethodGet, "/healthz/live", "", nil, new(any))
+			if _, refused := err.(*Refusal); err == nil || refused {
+				alive()
+			}
+		}
+	})
+	return func() {
+		cancel()
+		prober.Wait()
+	}
 }
 
 // Snapshot returns the state machine's snapshot. Use OpenSnapshot for a large state.

@@ -54,9 +54,6 @@ func TestRandomFaults(t *testing.T) {
 
 // TestMutants checks that the random workload alone detects each mutant in testdata.
 func TestMutants(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the tests with all mutants")
-	}
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
 	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/door", Test: true}

@@ -262,7 +262,7 @@ func (c *testClient) downloadBackup(ctx context.Context) (string, error) {
 }
 
 func (c *testClient) transferLeadership(ctx context.Context) error {
-	err := c.HandOver(ctx, paxos.Address(1+c.random.IntN(len(c.Doors))))
+	err := c.TransferLeadership(ctx, paxos.Address(1+c.random.IntN(len(c.Doors))))
 	if c.restricted {
 		return c.expectRefusal(err, http.StatusForbidden)
 	}

@@ -1,6 +1,7 @@
 package door
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -257,6 +258,28 @@ func TestRequestBodiesInFlightAreBounded(t *testing.T) {
 		wg.Wait()
 		synctest.Wait()
 		e.do(url, "GET /metrics").expect(t, 200, "\nmultipaxos_request_body_bytes 0\n")
+	})
+}
+
+func TestDeclaredLargeBodyIsRejectedAtOnce(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		url := e.serve(newBank())
+		for _, test := range []struct {
+			header     string
+			size, sent int
+		}{{"Expect: 100-continue\r\n", 1 << 30, 0}, {"", 1 << 30, 0}, {"", maxBodySize + 1, maxBodySize + 1}} {
+			c, start := e.dial(url), time.Now()
+			_, err := fmt.Fprintf(c, "POST /execute HTTP/1.1\r\nHost: localhost\r\n%sContent-Length: %d\r\n\r\n%s",
+				test.header, test.size, strings.Repeat(" ", test.sent))
+			require.NoError(t, err)
+			response, err := http.ReadResponse(bufio.NewReader(c), nil)
+			require.NoError(t, err)
+			_, err = io.ReadAll(response.Body)
+			require.NoError(t, err)
+			assert.Equal(t, 413, response.StatusCode)
+			assert.Zero(t, time.Since(start))
+		}
+		e.do(url, "POST /execute "+strings.Repeat(" ", maxBodySize+1), "Transfer-Encoding", "chunked").expect(t, 413, "")
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,9 +22,9 @@ type Status struct {
 	// log. The numbers are too large for languages that decode JSON numbers as doubles.
 	DiskHex   string  `json:"disk_hex"`
 	VotersHex []voter `json:"voters_hex"`
-	// Unready is the result of the function Unready.
+	// Unready says why GET /healthz fails, or is empty.
 	Unready string `json:"unready,omitempty"`
-	// BinaryVersion is what the server's binary prints for --version. Earlier releases omit it.
+	// BinaryVersion identifies the build of the server's binary. Earlier releases omit it.
 	BinaryVersion string `json:"binary_version,omitempty"`
 }
 
@@ -45,10 +46,12 @@ func StatusOf(s member.Status) Status {
 // Hex formats the ID of a data directory as the log does.
 func Hex(disk paxos.DiskID) string { return strconv.FormatUint(uint64(disk), 16) }
 
-func (h *handler) status(*http.Request) (any, error) {
+func (h *handler) status(*http.Request) (any, error) { return h.currentStatus(), nil }
+
+func (h *handler) currentStatus() Status {
 	s := StatusOf(h.member.Status())
-	s.BinaryVersion = version.String()
-	return s, nil
+	s.Unready, s.BinaryVersion = h.unready(s.Status), version.String()
+	return s
 }
 
 const (
@@ -74,14 +77,31 @@ func (h *handler) liveness(*http.Request) (any, error) {
 }
 
 func (h *handler) readiness(*http.Request) (any, error) {
-	if reason := Unready(h.member.Status()); reason != "" {
+	if reason := h.unready(h.member.Status()); reason != "" {
 		return nil, errorf(http.StatusServiceUnavailable, "%s", reason)
 	}
 	return map[string]bool{"ready": true}, nil
 }
 
-// Stands reports whether the node's event loop has been blocked for so long that it is not ready.
-func Stands(s member.Status) bool { return s.Turn > readinessTimeouts*s.LeaderTimeout }
+// unready extends Unready by the server's own certificate, which clients reject once it has expired.
+// Health checks seldom verify it.
+func (h *handler) unready(s member.Status) string {
+	if files := h.options.TLS; files != nil {
+		if end, file, err := files.Ends(); err == nil && time.Now().After(end) {
+			return fmt.Sprintf("the certificate in %s expired on %s", filepath.Base(file), end.Format(time.DateOnly))
+		}
+	}
+	return Unready(s)
+}
+
+// EventLoopBlocked reports whether the node's event loop has been blocked for so long that the node
+// is not ready.
+func EventLoopBlocked(s member.Status) bool { return s.Turn > readinessTimeouts*s.LeaderTimeout }
+
+// Stands is the earlier name of EventLoopBlocked.
+//
+// Deprecated: Use EventLoopBlocked.
+func Stands(s member.Status) bool { return EventLoopBlocked(s) }
 
 func blockedReason(s member.Status) string {
 	return fmt.Sprintf("the event loop has been blocked for %v; the disk may be hung", s.Turn.Round(time.Millisecond))
@@ -112,7 +132,7 @@ func Unready(s member.Status) string {
 			reachable, len(s.Members), quorum)
 	case s.Leader == 0:
 		return "the node knows no leader"
-	case Stands(s):
+	case EventLoopBlocked(s):
 		return blockedReason(s)
 	case s.Stalled > readinessTimeouts*s.LeaderTimeout:
 		return fmt.Sprintf("no progress for %v although requests or slots are pending", s.Stalled.Round(time.Millisecond))

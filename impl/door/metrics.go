@@ -7,13 +7,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"multipaxos/impl/member"
 	"multipaxos/impl/transport"
 	"multipaxos/internal/version"
 )
 
-// metrics holds the Prometheus metrics of one member and its server. docs/metrics.md is generated
-// from them.
+// metrics holds the Prometheus metrics of one member and its server. metrics.md is generated from
+// them.
 type metrics struct {
 	registry *prometheus.Registry
 	requests *prometheus.HistogramVec
@@ -25,7 +24,7 @@ func newMetrics(h *handler) *metrics {
 		Help:    "Latency of HTTP requests, by route and status code.",
 		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 15), // up to 8 s
 	}, []string{"request", "code"})}
-	m.registry.MustRegister(m.requests, statusCollector{h.member},
+	m.registry.MustRegister(m.requests, statusCollector{h},
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name:        "multipaxos_build_info",
@@ -81,47 +80,47 @@ func boolValue(b bool) float64 {
 	return 0
 }
 
-var memberMetrics = []metric[member.Status]{
+var memberMetrics = []metric[Status]{
 	gauge("ready", "1 if /healthz returns 200.",
-		func(s member.Status) float64 { return boolValue(Unready(s) == "") }),
+		func(s Status) float64 { return boolValue(s.Unready == "") }),
 	gauge("votes", "1 if the node is a voting member.",
-		func(s member.Status) float64 { return boolValue(s.Votes) }),
+		func(s Status) float64 { return boolValue(s.Votes) }),
 	gauge("leads", "1 if the node is the leader.",
-		func(s member.Status) float64 { return boolValue(s.Leads) }),
+		func(s Status) float64 { return boolValue(s.Leads) }),
 	gauge("ballot", "Number of the highest ballot that the node has promised.",
-		func(s member.Status) float64 { return float64(s.Ballot.N) }),
+		func(s Status) float64 { return float64(s.Ballot.N) }),
 	gauge("slot", "First slot that the node has not applied.",
-		func(s member.Status) float64 { return float64(s.Slot) }),
+		func(s Status) float64 { return float64(s.Slot) }),
 	gauge("known_slot", "First slot that the node believes unused. It exceeds multipaxos_slot while the node lags.",
-		func(s member.Status) float64 { return float64(s.Known) }),
+		func(s Status) float64 { return float64(s.Known) }),
 	gauge("waiting_commands", "Pending commands of this node's clients.",
-		func(s member.Status) float64 { return float64(s.Waiting) }),
+		func(s Status) float64 { return float64(s.Waiting) }),
 	gauge("stalled_seconds", "Time for which a request or slot has been pending while nothing was applied.",
-		func(s member.Status) float64 { return s.Stalled.Seconds() }),
+		func(s Status) float64 { return s.Stalled.Seconds() }),
 	gauge("turn_seconds", "Duration of the current event loop iteration. A hung disk makes it grow.",
-		func(s member.Status) float64 { return s.Turn.Seconds() }),
+		func(s Status) float64 { return s.Turn.Seconds() }),
 	gauge("log_bytes", "Bytes written to the write-ahead log since the last checkpoint.",
-		func(s member.Status) float64 { return float64(s.LogBytes) }),
+		func(s Status) float64 { return float64(s.LogBytes) }),
 	gauge("states_differing", "Members whose state checksum differed from the majority's at the last comparison.",
-		func(s member.Status) float64 { return float64(len(s.Differ)) }),
+		func(s Status) float64 { return float64(len(s.Differ)) }),
 	gauge("quarantined", "1 if the node's state is known to be wrong, and it serves no requests.",
-		func(s member.Status) float64 { return boolValue(s.Quarantined) }),
+		func(s Status) float64 { return boolValue(s.Quarantined) }),
 	gauge("machine_call_seconds", "Duration of the current call to the state machine.",
-		func(s member.Status) float64 { return s.Applying.Seconds() }),
+		func(s Status) float64 { return s.Applying.Seconds() }),
 	counter("machine_slow_calls_total", "Calls to the state machine that took at least a leader timeout.",
-		func(s member.Status) float64 { return float64(s.SlowCalls) }),
+		func(s Status) float64 { return float64(s.SlowCalls) }),
 	counter("leader_changes_total", "Leader changes seen by the node.",
-		func(s member.Status) float64 { return float64(s.LeaderChanges) }),
+		func(s Status) float64 { return float64(s.LeaderChanges) }),
 	counter("machine_panics_total", "Panics of the state machine.",
-		func(s member.Status) float64 { return float64(s.Panics) }),
+		func(s Status) float64 { return float64(s.Panics) }),
 	counter("proposals_total", "Batches proposed by the node.",
-		func(s member.Status) float64 { return float64(s.Proposals) }),
+		func(s Status) float64 { return float64(s.Proposals) }),
 	counter("commands_total", "Commands in the batches proposed by the node.",
-		func(s member.Status) float64 { return float64(s.Commands) }),
+		func(s Status) float64 { return float64(s.Commands) }),
 	counter("reads_total", "Queries served by the node without a log entry.",
-		func(s member.Status) float64 { return float64(s.Reads) }),
+		func(s Status) float64 { return float64(s.Reads) }),
 	counter("disk_syncs_total", "Fsyncs of the write-ahead log.",
-		func(s member.Status) float64 { return float64(s.Syncs) }),
+		func(s Status) float64 { return float64(s.Syncs) }),
 }
 
 var peerMetrics = []metric[transport.Peer]{
@@ -134,7 +133,7 @@ var peerMetrics = []metric[transport.Peer]{
 }
 
 // A statusCollector reads the member's status once for each scrape.
-type statusCollector struct{ member Member }
+type statusCollector struct{ handler *handler }
 
 func (c statusCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, m := range memberMetrics {
@@ -146,7 +145,7 @@ func (c statusCollector) Describe(out chan<- *prometheus.Desc) {
 }
 
 func (c statusCollector) Collect(out chan<- prometheus.Metric) {
-	status := c.member.Status()
+	status := c.handler.currentStatus()
 	for _, m := range memberMetrics {
 		out <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(status))
 	}

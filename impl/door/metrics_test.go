@@ -14,7 +14,7 @@ func TestMetricsAreDescribedAndFollowTheStatus(t *testing.T) {
 	m := newBank()
 	m.status.Peers = []transport.Peer{{Address: 2, Connected: true, Sent: 5}}
 	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(statusCollector{m})
+	registry.MustRegister(statusCollector{newHandler(Options{}, m)})
 	_, err := registry.Gather()
 	require.NoError(t, err)
 	withEnv(t, func(t *testing.T, e *env) {

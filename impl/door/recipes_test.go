@@ -11,12 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRecipesInLibraryManual compiles and runs the code blocks of package recipes in
+// TestLongRecipesInLibraryManual compiles and runs the code blocks of package recipes in
 // docs/library.md.
-func TestRecipesInLibraryManual(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a package")
-	}
+func TestLongRecipesInLibraryManual(t *testing.T) {
 	page, err := os.ReadFile("../../docs/library.md")
 	require.NoError(t, err)
 	dir, args := t.TempDir(), []string{"test", "-count=1", "-v"}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"log/slog"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync/atomic"
 
@@ -18,7 +19,8 @@ type handler struct {
 	*http.ServeMux
 	options     Options
 	member      Member
-	log         *slog.Logger // writes through logs, so that a blocked destination stalls no request
+	audit       *slog.Logger // writes through logs, so that a blocked destination stalls no request
+	log         *slog.Logger // like audit, but suppresses repeated warnings
 	logs        asynclog.Queue
 	revocations pki.Revocations
 	crossOrigin http.CrossOriginProtection
@@ -64,7 +66,8 @@ func Handler(m Member, log *slog.Logger) http.Handler { return newHandler(Option
 
 func newHandler(o Options, m Member) *handler {
 	h := &handler{ServeMux: http.NewServeMux(), options: o, member: m}
-	h.log = h.logs.Wrap(cmp.Or(o.Log, slog.Default()))
+	h.audit = h.logs.Wrap(cmp.Or(o.Log, slog.Default()))
+	h.log = asynclog.Limit(h.audit)
 	if o.TLS != nil {
 		h.revocations.Path = o.TLS.CA
 	}
@@ -97,6 +100,10 @@ type jsonFunc func(*http.Request) (any, error)
 // json applies the limits on time and memory to a jsonFunc, and writes its result.
 func (h *handler) json(serve jsonFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength > maxBodySize {
+			h.rejectLargeBody(w, r)
+			return
+		}
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
 		body := newRequestBody(w, r, &h.bodyBytes)
@@ -112,9 +119,16 @@ func (h *handler) json(serve jsonFunc) http.Handler {
 }
 
 func (h *handler) writeJSON(w http.ResponseWriter, code int, value any) {
-	w.Header().Set("Content-Type", "application/json")
+	body, err := json.Marshal(value)
+	if err != nil {
+		h.writeError(w, errorf(http.StatusInternalServerError, "cannot encode the response: %w", err))
+		return
+	}
+	body = append(body, '\n')
+	w.Header().Set("Content-Type", jsonType)
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(code)
-	if err := json.NewEncoder(w).Encode(value); err != nil {
+	if _, err := w.Write(body); err != nil {
 		h.log.Debug("cannot send response", "error", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"multipaxos/impl/batch"
@@ -97,12 +98,13 @@ type Door = Server
 // Open starts a server.
 func Open(o Options, m Member) (*Server, error) {
 	o.Log = cmp.Or(o.Log, slog.Default())
-	listener, err := o.listen()
+	h := newHandler(o, m)
+	listener, err := o.listen(h.log)
 	if err != nil {
 		return nil, fmt.Errorf("door: %w", err)
 	}
 	conns := newConnLimiter(cmp.Or(o.MaxConnections, room.ForClients()))
-	s := &Server{handler: newHandler(o, m), listener: listener, done: make(chan struct{})}
+	s := &Server{handler: h, listener: listener, done: make(chan struct{})}
 	s.server = http.Server{
 		Handler:           s.handler,
 		ReadHeaderTimeout: 5 * time.Second,
@@ -123,7 +125,7 @@ func Open(o Options, m Member) (*Server, error) {
 	return s, nil
 }
 
-func (o *Options) listen() (l net.Listener, err error) {
+func (o *Options) listen(log *slog.Logger) (l net.Listener, err error) {
 	if l = o.Listener; l != nil {
 		o.Address = l.Addr().String()
 	}
@@ -133,7 +135,7 @@ func (o *Options) listen() (l net.Listener, err error) {
 	if o.MaxConnections < 0 {
 		return nil, fmt.Errorf("connection limit %d is negative", o.MaxConnections)
 	}
-	config, err := o.tlsConfig()
+	config, err := o.tlsConfig(log)
 	if err == nil && l == nil {
 		l, err = transport.Listen(o.Address, o.Log)
 	}
@@ -145,23 +147,35 @@ func (o *Options) listen() (l net.Listener, err error) {
 
 // tlsConfig lets clients without a certificate, or with a revoked one, complete the handshake.
 // Health checks have no certificate, and the handler's 403 is clearer than a TLS alert.
-func (o *Options) tlsConfig() (*tls.Config, error) {
+//
+// While the files are unusable, as when a certificate has been copied and its key has not, the server
+// keeps the last usable ones. Otherwise a liveness probe would restart a healthy node.
+func (o *Options) tlsConfig(log *slog.Logger) (*tls.Config, error) {
 	if o.TLS == nil {
 		return nil, nil
 	}
 	config, err := o.TLS.Server(!o.Open)
-	if err != nil || o.Open {
-		return config, err
+	if err != nil {
+		return nil, err
 	}
+	var last atomic.Pointer[tls.Config]
 	load := config.GetConfigForClient
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		c, err := load(hello)
-		if err == nil {
+		switch {
+		case err != nil && last.Load() != nil:
+			log.Warn("cannot load the certificates; using the previous ones", "error", err)
+			return last.Load(), nil
+		case err != nil:
+			return nil, err
+		case !o.Open:
 			c.ClientAuth, c.VerifyConnection = tls.VerifyClientCertIfGiven, nil
 		}
-		return c, err
+		last.Store(c)
+		return c, nil
 	}
-	return config, nil
+	_, err = config.GetConfigForClient(nil)
+	return config, err
 }
 
 // Addr returns the address that the server listens on.

@@ -72,7 +72,7 @@ func (h *handler) snapshot(w http.ResponseWriter, r *http.Request) {
 		case <-ticker.C:
 		}
 		// A blocked event loop or state machine may be busy with this very snapshot.
-		if s := h.member.Status(); Stands(s) || s.Applying > s.LeaderTimeout || Unready(s) == "" {
+		if s := h.member.Status(); EventLoopBlocked(s) || s.Applying > s.LeaderTimeout || Unready(s) == "" {
 			if unready = 0; acceptsInterim(r) {
 				conn.WriteHeader(http.StatusProcessing)
 			}
@@ -83,8 +83,8 @@ func (h *handler) snapshot(w http.ResponseWriter, r *http.Request) {
 }
 
 // acceptsInterim reports whether a client may be sent 102 Processing, which Python's http.client
-// and others mistake for the final response. The Client of earlier releases needs these responses
-// but does not ask for them.
+// and others mistake for the final response. The Client of release 3 needs these responses but
+// does not ask for them.
 func acceptsInterim(r *http.Request) bool {
 	return r.ProtoAtLeast(1, 1) && (strings.Contains(r.Header.Get("Prefer"), "processing") ||
 		strings.HasPrefix(r.UserAgent(), "Go-http-client/"))

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -45,6 +47,21 @@ func TestClientWaitsForSlowSnapshot(t *testing.T) {
 		assert.Equal(t, "state", string(state))
 		assert.EqualValues(t, 5, s.Size)
 		assert.EqualValues(t, 1, m.calls.Load())
+	})
+}
+
+func TestSlowSnapshotPassesAProxyWithoutInterimResponses(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		h := Handler(&slowMember{fakeMember: newFake(&echo{"state"}), delay: time.Minute}, discardLog)
+		state, err := e.client(e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			recorder := httptest.NewRecorder() // It takes the first status for the final one.
+			h.ServeHTTP(recorder, r)
+			assert.Equal(t, http.StatusOK, recorder.Code)
+			maps.Copy(w.Header(), recorder.Header())
+			recorder.Body.WriteTo(w)
+		})).Snapshot(t.Context())
+		require.NoError(t, err)
+		assert.Equal(t, "state", state)
 	})
 }
 

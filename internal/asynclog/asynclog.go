@@ -1,5 +1,5 @@
 // Package asynclog keeps a slow log destination, such as a pipe that nobody reads, from stalling a
-// server.
+// server, and a repeated warning from flooding it.
 package asynclog
 
 import (

@@ -3,10 +3,17 @@ package version
 
 import (
 	"cmp"
+	"fmt"
 	"runtime/debug"
 	"strings"
 	"sync"
 )
+
+// Release is the number of this release in docs/upgrading.md.
+const Release = 5
+
+// Long returns what the programs print for --version, such as "0123456 (release 5)".
+func Long() string { return fmt.Sprintf("%s (release %d)", String(), Release) }
 
 // override takes precedence over the build information. Builds outside a Git checkout can set it:
 //
