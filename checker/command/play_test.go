@@ -95,6 +95,8 @@ func TestMutantsPlayShowsBugS1(t *testing.T) {
 	require.Contains(t, stderr, "\nPorcupine page: histories/out/S1.history.html\n")
 	require.Equal(t, 1, code, stderr)
 	require.Contains(t, stdout, "look for: slot 2 is decided twice\n")
+	require.Regexp(t, `\nVIOLATION: slot 2 is decided twice: .*\n$`, stdout)
+	require.NotContains(t, stderr, "no message matches")
 	require.Contains(t, stderr, "settle: slot 2 is decided twice")
 }
 

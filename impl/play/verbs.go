@@ -1,6 +1,7 @@
 package play
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -81,7 +82,9 @@ func (w *World) Command(line string) error {
 		case n < v.minArgs || n > v.maxArgs:
 			return fmt.Errorf("wrong number of arguments (%d) for %s; for example: %s", n, v.Name, v.Example)
 		default:
-			return v.run(w, words[1:])
+			err := v.run(w, words[1:])
+			err, w.unsafe = cmp.Or(err, w.unsafe), nil
+			return err
 		}
 	}
 	return fmt.Errorf("unknown command %q: must be one of %s", truncate(words[0]), strings.Join(known, ", "))

@@ -16,15 +16,18 @@ type World struct {
 	Members []*Member        // Members are in the order of their IDs, from N1.
 	Flight  []paxos.Envelope // Flight holds the messages in flight, in the order in which they were sent.
 
-	config  paxos.Config
-	chosen  paxos.Slots[paxos.Proposal]
-	answers []string         // responses so far, such as `c1#1 slot=2 "x=1"`
-	printed *strings.Builder // output of the current block; nil between blocks
-	quiet   bool
-	steps   int
-	reads   uint64      // the number of the last read
-	reached paxos.Slot  // some node has executed all slots below this one
-	watch   stall.Watch // how long a step may take
+	config   paxos.Config
+	chosen   paxos.Slots[paxos.Proposal]
+	states   map[paxos.Slot]string         // the first state machine seen before each slot
+	promises map[paxos.DiskID]paxos.Ballot // the highest promise of each disk
+	answers  []string                      // responses so far, such as `c1#1 slot=2 "x=1"`
+	printed  *strings.Builder              // output of the current block; nil between blocks
+	unsafe   error                         // the first failure of checkState or checkPromise in the current command
+	quiet    bool
+	steps    int
+	reads    uint64      // the number of the last read
+	reached  paxos.Slot  // some node has executed all slots below this one
+	watch    stall.Watch // how long a step may take
 }
 
 // Member is a member's disk, and its node while that is up.
@@ -139,7 +142,45 @@ func (w *World) Step(m *Member, run func(out *paxos.Out)) (err error) {
 	if r := m.Node.Replica; r != nil {
 		w.reached = max(w.reached, r.Slot)
 	}
+	// These two do not interrupt the command, so that a scenario can go on to show the consequences.
+	w.unsafe = cmp.Or(w.unsafe, w.checkState(m), w.checkPromise(m))
 	return w.send(out.Messages)
+}
+
+// checkState fails if m has executed the same slots as another node, with a different result.
+func (w *World) checkState(m *Member) error {
+	r := m.Node.Replica
+	if r == nil {
+		return nil
+	}
+	if w.states == nil {
+		w.states = map[paxos.Slot]string{}
+	}
+	state := r.Machine.Snapshot()
+	first, seen := w.states[r.Slot]
+	w.states[r.Slot] = state // report each difference once
+	if seen && first != state {
+		return failf("replicas diverge after slot %d: one had the state %q, and %v has %q",
+			r.Slot-1, first, m.Address, state)
+	}
+	return nil
+}
+
+// checkPromise fails if the Acceptor of m has gone back on a promise of its disk.
+func (w *World) checkPromise(m *Member) error {
+	a := m.Node.Acceptor
+	if a == nil {
+		return nil
+	}
+	if w.promises == nil {
+		w.promises = map[paxos.DiskID]paxos.Ballot{}
+	}
+	promised := w.promises[m.Disk.Disk]
+	w.promises[m.Disk.Disk] = a.BallotNum
+	if a.BallotNum.Less(promised) {
+		return failf("%v breaks its promise: it promised %v, and is back at %v", m.Address, promised, a.BallotNum)
+	}
+	return nil
 }
 
 // runGuarded runs a step. A step that panics or does not return crashes the node.
