@@ -74,13 +74,6 @@ func (n Node) clipped() Node {
 	return n
 }
 
-func (m Message) clipped() Message {
-	m.AcceptedProposals = slices.Clip(m.AcceptedProposals)
-	m.State = m.State.clipped()
-	m.Decisions = slices.Clip(m.Decisions)
-	return m
-}
-
 func (s MachineState) clipped() MachineState {
 	s.Sessions = slices.Clip(s.Sessions)
 	s.Votes = slices.Clip(s.Votes)

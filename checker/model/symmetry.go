@@ -67,14 +67,6 @@ func (to rename) node(x Node) Node {
 	return x
 }
 
-func (to rename) message(m Message) Message {
-	m.Proposal = to.proposal(m.Proposal)
-	m.AcceptedProposals = mapValues(m.AcceptedProposals, to.vote)
-	m.State = to.state(m.State)
-	m.Decisions = mapValues(m.Decisions, to.proposal)
-	return m
-}
-
 // Symmetry returns every permutation of n clients except the identity.
 func Symmetry(n int) []rename {
 	all := []rename{{}}
