@@ -25,11 +25,11 @@ func BallotOwner(number int) int {
 }
 
 // NextBallot returns the lowest ballot of disk d of member n with a number above after.
-func (c *Config) NextBallot(votes Votes, n Address, d, after int) Ballot {
+func (c current) NextBallot(votes Votes, n Address, d, after int) Ballot {
 	k := Incarnation(votes, n, d)
 	own := max(after/BallotStride, 1)*BallotStride + k
 	switch {
-	case c.Version6, k == 0 && after+1 < BallotStride:
+	case k == 0 && after+1 < BallotStride:
 		return Ballot{after + 1, n}
 	case own > after:
 		return Ballot{own, n}
@@ -44,14 +44,14 @@ func (c *Config) LeaderNextBallot(x *Node, after int) Ballot {
 
 // LeaderFenced reports whether the node's disk never leads again: the log has given its member's
 // vote to a later disk, or no ballot numbers are left for it.
-func (c *Config) LeaderFenced(x *Node) bool {
+func (c current) LeaderFenced(x *Node) bool {
 	votes, d := x.Replica.Votes, x.Disk.Disk
-	return !c.Version6 && (LatestDisk(votes, x.Self) != d || Incarnation(votes, x.Self, d) >= BallotStride)
+	return LatestDisk(votes, x.Self) != d || Incarnation(votes, x.Self, d) >= BallotStride
 }
 
 // OwnsBallot reports whether the Leader's ballot number belongs to the node's disk.
-func (c *Config) OwnsBallot(x *Node) bool {
-	return c.Version6 || BallotOwner(x.Leader.BallotNum.N) == Incarnation(x.Replica.Votes, x.Self, x.Disk.Disk)
+func (c current) OwnsBallot(x *Node) bool {
+	return BallotOwner(x.Leader.BallotNum.N) == Incarnation(x.Replica.Votes, x.Self, x.Disk.Disk)
 }
 
 // Round is what Config.MaxBallot bounds. Each incarnation has one ballot number per round.

@@ -12,6 +12,9 @@
 // for every step that it allows at a node. A [Cell] is a node and the messages sent to it. A
 // [State] has a cell for each node, the answers to clients, and the number of crashes.
 //
+// Handlers know only today's protocol. Those that were different in an earlier trace version have
+// the receiver current, and earlier.go overrides them.
+//
 // # How it searches
 //
 // [Search] visits every reachable state breadth first. A node's steps depend only on its cell, and

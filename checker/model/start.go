@@ -42,15 +42,20 @@ func FormattedDisk(d int) Disk { return Disk{Disk: d} }
 
 // NodeWelcomed starts a node in the state of m, its first checkpoint. Members of a new cluster
 // follow the same leader. A later node follows the sender, which can reach it.
-func (c *Config) NodeWelcomed(x *Node, m *Message) {
+func (c current) NodeWelcomed(x *Node, m *Message) {
+	c.playFrom(x, m)
+	if !HadVote(x.Replica.Votes, x.Self, x.Disk.Disk) {
+		c.ReplicaFollow(x, m.From)
+	}
+}
+
+// playFrom makes the state of the Welcome m durable, and starts the roles in it.
+func (c *Config) playFrom(x *Node, m *Message) {
 	x.Disk.Slot, x.Disk.State = m.Slot, m.State
 	a := FormattedAcceptor
 	c.AcceptorForget(&a, m.Slot)
 	c.NodePlay(x, &Disk{Disk: x.Disk.Disk, Slot: m.Slot, State: m.State}, &a)
 	c.ReplicaHandleDecisions(x, m.Decisions)
-	if !HadVote(x.Replica.Votes, x.Self, x.Disk.Disk) && !c.FixedVoters {
-		c.ReplicaFollow(x, m.From)
-	}
 }
 
 // BootstrapAsk sends a Join to peer.
