@@ -24,6 +24,7 @@ type lifetime struct {
 	disk    paxos.DiskID // the disk that the node started from
 	number  uint64       // counts the starts from this disk; 0 if unknown
 	slot    paxos.Slot   // the slot of the disk's checkpoint, or 0
+	founds  bool         // the node started as a Seed
 
 	contacts []paxos.Address // see paxos.Config
 }
@@ -49,6 +50,21 @@ func sortLifetimes(lifetimes []lifetime) {
 		rest = rest[n:]
 	}
 	slices.SortStableFunc(lifetimes, byClock)
+}
+
+// withoutFalseStarts drops the lifetimes of an empty disk before the one that bootstrapped the cluster,
+// and attempts to bootstrap that left the disk empty. No other node has handled a message of theirs.
+// In the specification, a disk is meant to bootstrap either from its first start on, or never.
+func withoutFalseStarts(lifetimes []lifetime) (kept []lifetime) {
+	for i, l := range lifetimes {
+		superseded := slices.ContainsFunc(lifetimes[i+1:], func(later lifetime) bool {
+			return later.disk == l.disk && later.slot == 0 && (l.founds || later.founds)
+		})
+		if !superseded {
+			kept = append(kept, l)
+		}
+	}
+	return kept
 }
 
 func byClock(a, b lifetime) int { return a.started.Compare(b.started) }
@@ -117,7 +133,7 @@ func findJournals(dir string) (*journals, error) {
 		all.bytes += info.Size()
 		if start.Durable != nil {
 			all.lifetimes[node] = append(all.lifetimes[node],
-				lifetime{path, start.At, start.Durable.Disk, number, start.Durable.Slot, contacts})
+				lifetime{path, start.At, start.Durable.Disk, number, start.Durable.Slot, start.Founds, contacts})
 		}
 		return nil
 	})
@@ -127,8 +143,10 @@ func findJournals(dir string) (*journals, error) {
 	if all.files == 0 {
 		return nil, fmt.Errorf("%s: directory contains no journals (*%s)", dir, journal.Suffix)
 	}
-	for _, lifetimes := range all.lifetimes {
+	for a, lifetimes := range all.lifetimes {
 		sortLifetimes(lifetimes)
+		lifetimes = withoutFalseStarts(lifetimes)
+		all.lifetimes[a] = lifetimes
 		if len(lifetimes) > 0 && lifetimes[0].slot > 0 {
 			return nil, fmt.Errorf("%s: the node's first journal starts from a checkpoint at slot %d: "+
 				"recording must be enabled when the cluster is bootstrapped", lifetimes[0].path, lifetimes[0].slot)

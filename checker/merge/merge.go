@@ -287,6 +287,9 @@ func (m *merger) sendMessages() error {
 		m.lastID++
 		e := &m.out.Messages[i]
 		a := m.lookaheads[e.To]
+		if a == nil {
+			return fmt.Errorf("the journal of %v is missing, but %v sent messages to it", e.To, e.From)
+		}
 		if err := a.fill(); err != nil {
 			return err
 		}

@@ -22,7 +22,7 @@ type Record struct {
 
 	Durable   *paxos.Durable  // Durable is the state from which the node started.
 	Founds    bool            // Founds, with Durable, is set if the node was told to bootstrap.
-	Contacts  []paxos.Address // Contacts, with Durable, is the node's paxos.Config.Contacts.
+	Contacts  []paxos.Address // Contacts is paxos.Config.Contacts: with Durable, or alone if it has changed.
 	Message   []byte          // Message is a received message, in the encoding of package wire.
 	From      paxos.Address   // From is the sender of Message.
 	Timer     *paxos.Timer    // Timer is a timer that fired.
@@ -253,6 +253,10 @@ func (record *Record) decodeBody(k kind, body []byte) error {
 	case responded:
 		record.Response = &Response{Number: b.Number(), Session: b.Number(), Seq: b.Number(), Status: b.Byte(),
 			Output: b.Text()}
+	case contacts:
+		if record.Contacts = readAddresses(b); record.Contacts == nil {
+			return errors.New("record has no contacts")
+		}
 	case synced:
 		record.Synced = true
 	case ended:

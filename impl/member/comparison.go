@@ -67,10 +67,10 @@ func (c *comparison) reportOf(a paxos.Address) checksumReport { return c.reports
 // evaluate returns the verdict, unless nothing has changed since the last call.
 //
 // A state is right if all members have it, or if a majority has computed it independently. Then all
-// others are wrong. Without such a majority, a state is wrong only if Apply panicked on the way to
-// it, in a slot where a member with another state did not, or if it was found wrong before. Any
-// other disagreement is undecided, because blaming the correct replica would make the operator
-// destroy the last good copy.
+// others are wrong, those of learners too. Members that were found wrong cannot confirm each other.
+// Without such a majority, a state is wrong only if Apply panicked on the way to it, in a slot where
+// a member with another state did not, or if it was found wrong before. Any other disagreement is
+// undecided, because blaming the correct replica would make the operator destroy the last good copy.
 func (c *comparison) evaluate(members paxos.Addresses, timedOut bool) (v verdict, ok bool) {
 	reported := c.reported & members
 	if !c.closed && (timedOut || reported == members) {
@@ -82,8 +82,9 @@ func (c *comparison) evaluate(members paxos.Addresses, timedOut bool) (v verdict
 	c.changed = false
 	for _, a := range reported.List() {
 		group := c.agreeWith(a, reported)
-		if group == members || 2*c.countIndependent(group, reported) > members.Len() {
-			return verdict{right: group, wrong: reported &^ group}, true
+		if (group == members || 2*c.countIndependent(group, reported) > members.Len()) && !c.allConvicted(group) {
+			right := c.agreeWith(a, c.reported)
+			return verdict{right: right, wrong: c.reported &^ right}, true
 		}
 	}
 	if !c.closed {

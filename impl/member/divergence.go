@@ -242,7 +242,8 @@ func (d *divergenceDetector) setStanding(slot paxos.Slot, wrong bool) {
 	switch {
 	case wrong && !s.quarantined:
 		d.log.Error("quarantined: this member votes, but serves no requests, does not lead and sends no snapshots; "+
-			"restart it, and if that does not help, have it join with an empty data directory", "slot", slot-1)
+			"restart it, and if that does not help, remove it from the cluster, and only then have it join with "+
+			"an empty data directory", "slot", slot-1)
 		s.quarantined, s.slot, d.unsaved = true, slot, true
 	case !wrong && (s.quarantined || s.source != 0):
 		if s.quarantined {

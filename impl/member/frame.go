@@ -103,6 +103,7 @@ func decodeFrame(from paxos.Address, frame []byte) ([]input, error) {
 			currentFrameVersion)
 	}
 	var inputs []input
+	var sender stamp
 	for r.Len() > 0 {
 		in := input{from: from}
 		var err error
@@ -117,7 +118,14 @@ func decodeFrame(from paxos.Address, frame []byte) ([]input, error) {
 		if err != nil {
 			return nil, err
 		}
-		inputs = append(inputs, in)
+		if s, ok := in.event.(stamp); ok {
+			sender = s
+		} else if in.event != nil || in.message != nil {
+			inputs = append(inputs, in)
+		}
+	}
+	for i := range inputs {
+		inputs[i].stamp = sender
 	}
 	return inputs, nil
 }
@@ -130,7 +138,11 @@ func decodeEvent(from paxos.Address, r *wire.Reader) (event, error) {
 		c.command = batch.Command{Session: r.Number(), Seq: r.Number(), Low: r.Number(), Input: r.Text()}
 		return commandRequest{c}, c.command.Validate()
 	case tagResponse:
-		return commandResponse{r.Number(), batch.Answer{Status: batch.Status(r.Byte()), Output: r.Text()}}, nil
+		e := commandResponse{r.Number(), batch.Answer{Status: batch.Status(r.Byte()), Output: r.Text()}}
+		if e.id == 0 {
+			return decodeExtension(e.answer.Status, e.answer.Output)
+		}
+		return e, nil
 	case tagSnapshotOffer:
 		message := r.Message()
 		w, ok := message.(paxos.Welcome)

@@ -22,6 +22,7 @@ func TestEventsRoundTripAndTruncatedOnesAreRejected(t *testing.T) {
 	answer := batch.Answer{Status: batch.Literal, Output: "1"}
 	ballot, latency := paxos.Ballot{N: 4, Leader: 3}, writeLatency{fsync: 1, commit: 2}
 	able, quarantined := condition{disk: 8, promised: ballot, canLead: true}, condition{quarantined: true, recoverable: 6}
+	hello := &greeting{nonce: 1, echo: 2, disk: 3, learner: true, address: "a:1", others: []addressHint{{4, true, "b:2"}}}
 	for _, test := range []struct {
 		event event
 		part  []byte
@@ -38,6 +39,7 @@ func TestEventsRoundTripAndTruncatedOnesAreRejected(t *testing.T) {
 		{probeResponse{probeFlag | 9, &able}, appendProbeResponse(nil, probeFlag|9, able)},
 		{probeResponse{probeFlag | 9, &quarantined}, appendProbeResponse(nil, probeFlag|9, quarantined)},
 		{probeResponse{seq: probeFlag | 9}, appendPong(nil, probeFlag|9, latency)}, // from release ec2802d
+		{hello, appendGreeting(nil, hello)},
 		{voteDecided{voteID{5, ballot}}, appendVoteDecided(nil, voteID{5, ballot})},
 	} {
 		frame := frameOf(test.part)
@@ -55,7 +57,8 @@ func TestInvalidFramesAreLoggedAndIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log shared
 		c := ledBy(t, 1, func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
-		s := transfer.NewState(paxos.Welcome{Slot: 1000, State: paxos.State{Machine: "text"}})
+		s := transfer.NewState(paxos.Welcome{Slot: 1000, State: paxos.State{Machine: "text",
+			Voters: c.nodes[1].Status().Voters}})
 		empty, whole := s.Offer, transfer.Want{Name: s.Offer.Name()}
 		empty.Size = 0
 		short := wire.AppendText(appendChunkID([]byte{tagChunkResponse}, whole), "tex")

@@ -117,14 +117,19 @@ func newAdminTest(t *testing.T, leader paxos.Address) *adminTest {
 	peers, local := &peerMonitor{nodeContext: ctx, outbox: o}, func() condition { return a.own }
 	a.leadershipTransfer = &leadershipTransfer{nodeContext: ctx, outbox: o, peers: peers, local: local,
 		latency: &latencyTracker{nodeContext: ctx, outbox: o}, leader: &leaderTracker{nodeContext: ctx, peers: peers},
-		proposer: newProposer(ctx, 1, 0), campaign: func() { a.campaigns++ }}
+		proposer: newProposer(ctx, 1, 0), campaign: func() { a.campaigns++ }, catchUp: alreadyCaughtUp}
 	a.remover = &remover{nodeContext: ctx, peers: peers, leader: a.leader, transfer: a.leadershipTransfer, local: local,
-		propose: func(paxos.Address) { a.removals++ }}
+		propose: func(paxos.Address) { a.removals++ }, catchUp: alreadyCaughtUp}
 	if leader == 1 {
 		elect(t, a.node)
 	}
 	a.follow(leader)
 	return a
+}
+
+func alreadyCaughtUp(b *readBarrier) bool {
+	b.passed = true
+	return true
 }
 
 func (a *adminTest) done(err error) { a.results = append(a.results, err) }

@@ -18,7 +18,7 @@ var (
 	// ErrLastMember is returned by an attempt to remove the only member.
 	ErrLastMember = errors.New("cannot remove the last member")
 	// ErrFewVotes means that a removal was rejected because no majority of the remaining members
-	// is running and has a vote, so the cluster would stop.
+	// is running and has a vote, so the cluster would stop, or because most of them are quarantined.
 	ErrFewVotes = errors.New("the remaining members would have no quorum")
 )
 
@@ -82,7 +82,7 @@ func (s *membership) describeVote(node *paxos.Node) string {
 	case s.removed:
 		return "removed from the cluster: this process may exit once the request for its removal has succeeded"
 	case node.Acceptor == nil:
-		return "no vote yet: the node requests one once it has caught up"
+		return "no vote yet: unless it is a learner, the node requests one once it has caught up"
 	case voting != node.Disk:
 		return fmt.Sprintf("no vote: it was given to disk %x of this node", uint64(voting))
 	}

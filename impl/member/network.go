@@ -10,9 +10,9 @@ import (
 // Network carries frames between members. It may lose, duplicate, delay and reorder them, but must
 // not corrupt them.
 //
-// A Network should also implement [VersionedNetwork], [Links], [MembershipListener] and
-// [PeerReporter], as transport.Transport does. A wrapper must forward them; Start logs those that
-// are missing.
+// A Network should also implement [VersionedNetwork], [Links], [MembershipListener], [PeerReporter]
+// and [AddressNetwork], as transport.Transport does. A wrapper must forward them; Start logs those
+// that are missing.
 type Network interface {
 	// Send sends or drops a frame without blocking. The caller may reuse the frame when Send returns.
 	// Bulk frames are large, and should not delay the others.
@@ -55,8 +55,20 @@ type PeerReporter interface {
 	Status() []transport.Peer
 }
 
+// AddressNetwork is an optional interface of a [Network]. With it, members tell each other their
+// addresses, and remember them across restarts.
+type AddressNetwork interface {
+	// Address returns the address at which peers can reach this node, or "". It has no white space.
+	Address() string
+	// SetAddress is called when a peer is reported to be at another address, and returns false if
+	// that is invalid. The report may be out of date, so the network should still try the configured
+	// address. It must not block.
+	SetAddress(peer paxos.Address, address string) bool
+}
+
 var _ interface {
 	Network
+	AddressNetwork
 	VersionedNetwork
 	Links
 	MembershipListener
@@ -75,6 +87,7 @@ func warnOfMissingInterfaces(log *slog.Logger, n Network) {
 	check(implements[Links](n), "Links", "a large command on a slow link may cause an election")
 	check(implements[MembershipListener](n), "MembershipListener", "it is not told of membership changes")
 	check(implements[PeerReporter](n), "PeerReporter", "Status.Peers is empty")
+	check(implements[AddressNetwork](n), "AddressNetwork", "it is not told of new addresses")
 	if missing != nil {
 		log.Warn("the network lacks optional interfaces", missing...)
 	}

@@ -200,8 +200,10 @@ func TestSalvageSkipsCorruptSnapshot(t *testing.T) {
 func TestSalvageSkipsSnapshotOfQuarantinedMember(t *testing.T) {
 	inner := newTape()
 	require.NoError(t, inner.Restore("diverged"))
-	wrong := paxos.Checkpointed{Slot: 2, First: 1, State: paxos.State{Machine: batch.New(inner).Snapshot(),
-		Voters: paxos.Voters{{Address: 1, Disk: 11}, {Address: 2, Disk: 12}}}}
+	wrong := paxos.Checkpointed{Slot: 2, First: 1, State: paxos.State{Machine: batch.New(inner).Snapshot()}}
+	for a := range paxos.Address(5) {
+		wrong.State.Voters.Put(a+1, paxos.DiskID(a+11))
+	}
 	all := disks(t, map[paxos.Address][]paxos.Write{
 		1: {voted(1, 1, "a", 1), wrong, voted(2, 1, "b", 3)}, 2: {voted(1, 1, "a", 2)}})
 	f, err := all[0].Create(standingFile)

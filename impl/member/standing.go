@@ -52,9 +52,13 @@ func readStanding(files disk.Files, id paxos.DiskID) (standing, error) {
 	return decodeStanding(string(text), id), err
 }
 
-// saveStanding replaces the file atomically and durably.
 func (s *storage) saveStanding(st standing) error {
-	const temporary = standingFile + ".new"
+	return s.replaceFile(standingFile, st.encode(s.wal.Durable().Disk))
+}
+
+// replaceFile replaces a small file atomically and durably.
+func (s *storage) replaceFile(name, text string) error {
+	temporary := name + ".new"
 	if err := s.files.Remove(temporary); err != nil {
 		return err
 	}
@@ -62,11 +66,11 @@ func (s *storage) saveStanding(st standing) error {
 	if err != nil {
 		return err
 	}
-	if _, err = io.WriteString(f, st.encode(s.wal.Durable().Disk)); err == nil {
+	if _, err = io.WriteString(f, text); err == nil {
 		err = f.Sync()
 	}
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	return s.files.Rename(temporary, standingFile)
+	return s.files.Rename(temporary, name)
 }

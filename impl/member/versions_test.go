@@ -143,7 +143,8 @@ func TestUpgradeForcesCheckpoint(t *testing.T) {
 func TestUpgradeRepeatsLostEntriesAndWaitsForTheCheckpoint(t *testing.T) {
 	var proposed []batch.Command
 	var activated []uint64
-	u := &upgrader{nodeContext: testContext(), propose: func(c batch.Command) { proposed = append(proposed, c) }}
+	u := &upgrader{nodeContext: testContext(), propose: func(c batch.Command) { proposed = append(proposed, c) },
+		catchUp: alreadyCaughtUp}
 	u.handleControlEntry("knows N2 9") // from before the request
 	u.add(&upgradeRequest{done: func(version uint64, _ error) { activated = append(activated, version) }})
 	members := threeMembers.List()

@@ -28,7 +28,7 @@ func (m *Member) Watch(ctx context.Context) iter.Seq[Status] {
 }
 
 func worthReporting(last, s *Status) bool {
-	return last.Slot != s.Slot || last.Leader != s.Leader || last.Leads != s.Leads ||
+	return last.Slot != s.Slot || last.Learner != s.Learner || last.Leader != s.Leader || last.Leads != s.Leads ||
 		last.Votes != s.Votes || last.Joined != s.Joined || last.Removed != s.Removed || last.Error != s.Error ||
 		last.Ballot != s.Ballot || last.Quarantined != s.Quarantined || !slices.Equal(last.Members, s.Members)
 }

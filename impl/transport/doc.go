@@ -20,7 +20,9 @@
 // reconnects, and the listener keeps only the newest connection.
 //
 // A node may join without being listed in the options of the running members. A transport accepts
-// any node whose handshake names the cluster, and dials the address given in that handshake.
+// any node whose handshake names the cluster, and dials the address given in that handshake. A node
+// that has moved is also dialed at the address from [Transport.SetAddress]. Once a node belongs to a
+// cluster, its handshakes and heartbeats have a "cluster_id", and nodes with another one are rejected.
 //
 // Without TLS, a transport uses only loopback addresses unless Options.Open is set. With TLS, both
 // sides present a certificate that the cluster's authority issued for their [MemberName].

@@ -9,8 +9,12 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file tracks the addresses of peers. Nodes that join later advertise theirs in the handshake.
-// An address in the options takes precedence.
+// This file tracks the addresses of peers. Each has up to two: the one in the options or, for a node
+// that they omit, in its handshake; and one from SetAddress.
+//
+// Invariants:
+//   - Every address has passed the checks of the options, so without TLS or Open it is on loopback.
+//   - A new address never ends a working connection.
 
 // maxAddressLength allows for the longest DNS name.
 const maxAddressLength = 253 + len(":65535")
@@ -25,6 +29,37 @@ func (t *Transport) SetMembers(members paxos.Addresses) {
 			p.triggerDial()
 		}
 	}
+}
+
+// Address returns the host:port at which peers can dial this member, or "" if it is not known.
+func (t *Transport) Address() string {
+	if address := t.advertisedAddress(); dialable(address) {
+		return address
+	}
+	return ""
+}
+
+// SetAddress gives a peer another address to try, besides the one in the options. It returns false if
+// the options would not allow the address.
+func (t *Transport) SetAddress(a paxos.Address, address string) bool {
+	if a == 0 || a > paxos.MaxAddress || a == t.options.Self || t.ctx.Err() != nil {
+		return false
+	}
+	if err := t.checkAdvertised(address); err != nil {
+		t.warn("ignoring a peer's address", err, "peer", a)
+		return false
+	}
+	if t.peer(a) == nil {
+		t.addPeer(a, address)
+	}
+	p := t.peer(a)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.learned = Local(address); p.status.At != p.listed {
+		p.status.At = p.learned
+	}
+	p.triggerDial()
+	return true
 }
 
 func (t *Transport) isMember(a paxos.Address) bool { return paxos.Addresses(t.members.Load()).Has(a) }
@@ -47,7 +82,7 @@ func (t *Transport) registerDialer(h hello) *peer {
 	defer p.mu.Unlock()
 	p.frames = h.Frames
 	if t.options.Members[h.From] == "" {
-		p.status.At = Local(h.At)
+		p.listed, p.status.At = Local(h.At), Local(h.At)
 	}
 	return p
 }
@@ -86,7 +121,7 @@ func (t *Transport) Received(from paxos.Address) uint64 {
 
 // addPeer starts dialing a node, unless it is already known.
 func (t *Transport) addPeer(a paxos.Address, address string) {
-	p := &peer{t: t, id: a, log: t.log.With("peer", a), votes: t.savedVotes[a],
+	p := &peer{t: t, id: a, log: t.log.With("peer", a), votes: t.savedVotes[a], listed: Local(address),
 		status: Peer{Address: a, At: Local(address), Since: time.Now()}}
 	for _, bulk := range []bool{false, true} {
 		p.streams[streamIndex(bulk)] = &stream{

@@ -1,0 +1,167 @@
+package member
+
+import (
+	"slices"
+
+	"multipaxos/impl/journal"
+	"multipaxos/impl/paxos"
+)
+
+// This file connects the identity guard, the roster, the bootstrapper and the learner to the node.
+
+// connectCluster creates those components. Request IDs from firstID on are unique to this process.
+func (m *core) connectCluster(firstID uint64) {
+	ctx := m.nodeContext
+	m.identity = newIdentityGuard(ctx, m.outbox, m.config.ID)
+	m.roster = &roster{nodeContext: ctx, outbox: m.outbox, disk: m.wal.Durable().Disk, nonce: firstID,
+		addresses: newAddressBook(ctx, m.network, m.storage, m.options.Members, m.savedAddresses)}
+	m.bootstrapper = &bootstrapper{nodeContext: ctx, roster: m.roster,
+		initial: paxos.AddressesOf(m.config.Members...), configured: paxos.AddressesOf(m.config.Contacts...)}
+	m.nonVoter = &nonVoter{nodeContext: ctx, members: m.members, timers: m.timers, catchUp: m.reads.catchUp,
+		enabled: m.options.Learner}
+}
+
+// startCluster follows the node's first step.
+func (m *core) startCluster() {
+	if m.observeIdentity(); m.node.Replica != nil || !m.options.bootstraps() {
+		return
+	}
+	m.bootstrapper.begin(&bootstrapRequest{atStart: true, done: m.fail}, false)
+}
+
+func (m *core) observeIdentity() {
+	machine, _ := m.batchMachine()
+	m.identity.observeState(m.node, machine)
+}
+
+// recoveredClusterID returns the ID in the checkpoint. It may be called only before start.
+func (m *core) recoveredClusterID() string {
+	if machine, ok := m.applier.idleMachine(); ok && m.wal.Durable().Slot != 0 {
+		return storedClusterID(machine).String()
+	}
+	return ""
+}
+
+// admit reports whether an input from a peer is to be handled. To the protocol, the others are lost.
+func (m *core) admit(in *input) bool {
+	r := m.node.Replica
+	if !m.identity.admit(in, r) {
+		m.roster.greetStranger(in.from)
+		return false
+	}
+	join, isJoin := in.message.(paxos.Join)
+	if r != nil {
+		return !isJoin || m.mayWelcome(in.from, join.Disk)
+	}
+	if m.bootstrapper.observe(in); m.fatal != nil {
+		return false
+	}
+	m.identity.commitTo(in)
+	if in.stamp.belongs() {
+		m.addContact(in.from)
+	}
+	return !isJoin
+}
+
+// mayWelcome reports whether an empty node may have this member's state. Without a leader, this may
+// be the last data directory of a deleted cluster, which must not capture the nodes of its successor.
+// A node that has a vote, or an initial member that must first be given one, is never turned away.
+func (m *core) mayWelcome(a paxos.Address, disk paxos.DiskID) bool {
+	voting := m.node.Replica.Voters.DiskOf(a)
+	return m.leader.confirmedLeader() != 0 || voting == disk || voting == 0 && m.members.currentAndFuture().Has(a)
+}
+
+// addContact lets an empty node also ask a node that its options do not list. All listed ones may
+// have left the cluster.
+func (m *core) addContact(a paxos.Address) {
+	if !slices.Contains(m.config.Contacts, a) {
+		m.config.Contacts = paxos.AddressesOf(m.config.Contacts...).With(a).List()
+		m.journal.ContactsChanged(m.now, m.config.Contacts)
+	}
+}
+
+func (m *core) handleGreeting(from paxos.Address, g *greeting) {
+	m.bootstrapper.handleGreeting(from, g, m.roster.handleGreeting(from, g))
+}
+
+// tickCluster lets the components act at the start of a turn.
+func (m *core) tickCluster() {
+	if r, joins := m.bootstrapper.tick(); r != nil {
+		m.bootstrapCluster(r, joins)
+	}
+	m.nonVoter.tick(m.node, m.unavailable())
+}
+
+// endClusterTurn sends what the turn's steps have made necessary.
+func (m *core) endClusterTurn() {
+	if request, due := m.nonVoter.askMissing(m.node); due {
+		m.sendMessage(m.node.Replica.Leader, request)
+	}
+	peers := m.members.currentAndFuture()
+	if m.node.Replica == nil {
+		peers = m.bootstrapper.configured
+	} else {
+		m.roster.addresses.save(peers)
+	}
+	m.roster.tick(peers, greeting{learner: m.nonVoter.isLearner(m.node), bootstrapping: m.bootstrapper.isTrying()})
+}
+
+// bootstrapCluster replaces the empty node by a Seed, which bootstraps the cluster with these Joins.
+// The old node has written nothing, so to the protocol the node only starts now.
+func (m *core) bootstrapCluster(r *bootstrapRequest, joins paxos.Voters) {
+	if machine, ok := m.applier.idleMachine(); ok && !r.atStart { // otherwise see prepareBootstrap
+		if err := machine.Bootstrap(sessionSeed(m.wal), 0, nil); err != nil {
+			m.fail(err)
+			return
+		}
+		m.wal.Renew()
+	}
+	m.timers.pending, m.loopback = nil, nil
+	m.journal.Restart(m.config.Contacts)
+	d := m.wal.Durable()
+	m.node = paxos.NewNode(m.applier.liveConfig(m.config), m.self, d, true, &m.out)
+	m.node.Config = &m.config
+	m.checkStep()
+	m.journal.Started(m.now, &d, true, &m.out)
+	m.recordPendingCalls()
+	m.processEffects()
+	for _, j := range joins {
+		m.stepMessage(j.Address, paxos.Join{Disk: j.Disk})
+	}
+	m.applier.refreshFacts()
+	m.observeIdentity()
+}
+
+// recordPendingCalls repeats the calls that Restart has erased from the journal.
+func (m *core) recordPendingCalls() {
+	for _, c := range m.router.calls.window {
+		if c != nil && c.recordedAs != 0 {
+			c.recordedAs = m.journal.Called(m.now, journal.Call{RequestID: c.id, Input: c.command.Input})
+		}
+	}
+	for _, c := range m.reads.waiting.queries {
+		if c.recordedAs != 0 {
+			c.recordedAs = m.journal.Called(m.now, journal.Call{Query: true, Input: c.command.Input})
+		}
+	}
+}
+
+// copyToLearners passes on the decisions and heartbeats that a leader sends to its own Replica.
+func (m *core) copyToLearners(message paxos.Message) {
+	learners := m.roster.runningLearners() &^ m.members.currentAndFuture()
+	if learners == 0 {
+		return
+	}
+	switch message.(type) {
+	case paxos.Decision, paxos.Active:
+		for _, a := range learners.List() {
+			m.outbox.sendMessage(a, message, nil)
+		}
+	}
+}
+
+func (m *core) fillClusterStatus(s *Status) {
+	s.Learner = m.nonVoter.isLearner(m.node)
+	m.identity.fillStatus(s)
+	m.roster.fillStatus(s)
+}
