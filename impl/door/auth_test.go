@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/transport"
+	"multipaxos/internal/atomicfile"
 	"multipaxos/internal/pki"
 )
 
@@ -48,7 +49,7 @@ func (ca testCA) revoke(f *transport.Files) {
 	require.NoError(ca.t, err)
 	file, err := ca.Revoke(cert)
 	require.NoError(ca.t, err)
-	require.NoError(ca.t, os.WriteFile(ca.path, file, 0o600))
+	require.NoError(ca.t, atomicfile.WriteFile(ca.path, file, 0o600))
 }
 
 func (e *env) serveTLS(ca testCA, open bool) string {

@@ -74,38 +74,67 @@ func TestMutants(t *testing.T) {
 
 func runRandomFaults(t *testing.T, seed uint64) {
 	c := startFaultCluster(t, seed)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	c.runCalmPhase(10)
+	c.facts.update(func() { c.facts.disturbed = startingNow() })
+	c.runFaultPhase()
+	c.SetLatency(time.Millisecond)
+	c.verifyRecovery(c.newClient(6, false))
+	c.facts.update(func() { c.facts.disturbed = c.facts.disturbed.endedNow() })
+	c.runCalmPhase(20)
+	c.verifyFinalState(c.newClient(9, false))
+}
+
+// repeat calls action with random pauses until ctx is done.
+func repeat(ctx context.Context, pause time.Duration, random *rand.Rand, action func()) {
+	for ctx.Err() == nil {
+		action()
+		time.Sleep(time.Duration(random.Int64N(int64(pause))))
+	}
+}
+
+// runCalmPhase runs new clients without faults, so that nothing excuses a timeout or an unavailable
+// node. With TLS, one of them is an application, and another loses its certificate.
+func (c *faultCluster) runCalmPhase(firstClient int) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Second)
 	defer cancel()
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	repeat := func(pause time.Duration, random *rand.Rand, action func()) {
-		wg.Go(func() {
-			for ctx.Err() == nil {
-				action()
-				time.Sleep(time.Duration(random.Int64N(int64(pause))))
-			}
-		})
+	for i := range 3 {
+		client := c.newClient(firstClient+i, i == 0 && c.ca != nil)
+		wg.Go(func() { repeat(ctx, 100*time.Millisecond, client.random, client.runRandomOperation) })
+		if i == 1 && c.ca != nil {
+			time.Sleep(200 * time.Millisecond)
+			c.facts.update(func() { c.facts.revokedAt[client.id] = time.Now() })
+			c.ca.revoke(client.tls)
+		}
 	}
+}
+
+func (c *faultCluster) runFaultPhase() {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 20*time.Second)
+	defer cancel()
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	for i := range 4 {
 		client := c.newClient(i+1, i == 0 && c.ca != nil)
-		repeat(200*time.Millisecond, client.random, client.runRandomOperation)
+		wg.Go(func() { repeat(ctx, 200*time.Millisecond, client.random, client.runRandomOperation) })
 	}
-	// The other clients spend a partition waiting, but it takes frequent reads to catch a stale one.
+	// The other clients spend a partition waiting, but it takes frequent requests to catch a stale read
+	// or a node that claims to be ready.
 	reader := c.newClient(7, false)
-	repeat(100*time.Millisecond, reader.random, func() {
-		ctx, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
-		defer cancel()
-		_ = reader.read(ctx)
+	wg.Go(func() {
+		repeat(ctx, 100*time.Millisecond, reader.random, func() {
+			ctx, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+			defer cancel()
+			_, _ = probe("/healthz")(reader, ctx), reader.read(ctx)
+		})
 	})
 	network, operator := c.newRandom(100), c.newClient(5, false)
-	repeat(2*time.Second, network, func() { c.injectNetworkFault(network) })
-	for ctx.Err() == nil && !t.Failed() {
+	wg.Go(func() { repeat(ctx, 2*time.Second, network, func() { c.injectNetworkFault(network) }) })
+	for ctx.Err() == nil && !c.t.Failed() {
 		c.injectNodeFault(operator)
 		time.Sleep(time.Duration(operator.random.IntN(2000)) * time.Millisecond)
 	}
-	wg.Wait()
-	c.SetLatency(time.Millisecond)
-	c.verifyRecovery(c.newClient(6, false))
 }
 
 // A faultCluster is a cluster under test. Only the test's main goroutine starts and stops nodes.
@@ -114,7 +143,9 @@ type faultCluster struct {
 	t        *testing.T
 	seed     uint64
 	oracle   *oracle
-	ca       *testCA // nil without TLS
+	facts    *facts
+	mux      *http.ServeMux // maps requests to routes
+	ca       *testCA        // nil without TLS
 	options  member.Options
 	nodes    []*faultNode
 	members  []*faultNode // the nodes that have not been removed
@@ -138,7 +169,8 @@ func (c *faultCluster) newRandom(stream int) *rand.Rand {
 }
 
 func startFaultCluster(t *testing.T, seed uint64) *faultCluster {
-	c := &faultCluster{Network: memnet.New(), t: t, seed: seed, oracle: newOracle(t)}
+	c := &faultCluster{Network: memnet.New(), t: t, seed: seed, oracle: newOracle(t), facts: newFacts(),
+		mux: newHandler(Options{}, newBank()).ServeMux}
 	random, dir := c.newRandom(0), t.TempDir()
 	c.options = member.Options{
 		Cluster: "test", Members: map[paxos.Address]string{}, MachineName: "ledger",
@@ -190,6 +222,7 @@ func (c *faultCluster) start(n *faultNode, changes ...func(*member.Options)) {
 	n.member, err = member.Start(o)
 	require.NoError(c.t, err)
 	if o.Cluster == c.options.Cluster {
+		c.facts.update(func() { c.facts.down[n.id] = c.facts.down[n.id].endedNow() })
 		clients, err := c.Listen(n.host() + ":8000")
 		require.NoError(c.t, err)
 		n.server, err = Open(Options{Listener: clients, TLS: n.tls, Log: o.Log}, n.member)
@@ -202,6 +235,7 @@ func (c *faultCluster) stop(n *faultNode, grace time.Duration) {
 	if n.member == nil {
 		return
 	}
+	c.facts.update(func() { c.facts.down[n.id] = startingNow() })
 	assert.NoError(c.t, n.member.Err(), "%v stopped by itself", n.id)
 	if n.server != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), grace)
@@ -221,22 +255,25 @@ func (c *faultCluster) crash(n *faultNode) {
 
 func (c *faultCluster) newClient(id int, restricted bool) *testClient {
 	httpTransport, scheme := c.HTTPTransport(clientHost(id)), "http://"
+	client := &testClient{faultCluster: c, id: id, random: c.newRandom(id), restricted: restricted}
 	if c.ca != nil {
 		role := transport.Admin
 		if restricted {
 			role = transport.Application
 		}
 		var err error
-		httpTransport.TLSClientConfig, err = c.ca.write(c.ca.IssueClient(time.Hour*24, fmt.Sprint(id), role)).Client("")
+		client.tls = c.ca.write(c.ca.IssueClient(time.Hour*24, fmt.Sprint(id), role))
+		httpTransport.TLSClientConfig, err = client.tls.Client("")
 		require.NoError(c.t, err)
 		httpTransport.TLSHandshakeTimeout, scheme = 10*time.Second, "https://"
 	}
 	c.t.Cleanup(httpTransport.CloseIdleConnections)
-	client := &Client{HTTP: &http.Client{Transport: httpTransport}, current: id}
+	client.transport = &checkedTransport{RoundTripper: httpTransport, client: client, routes: map[string]bool{}}
+	client.Client = &Client{HTTP: &http.Client{Transport: client.transport}, current: id}
 	for _, n := range c.nodes {
 		client.Doors = append(client.Doors, scheme+n.host()+":8000")
 	}
-	return &testClient{Client: client, faultCluster: c, random: c.newRandom(id), restricted: restricted}
+	return client
 }
 
 // await polls a condition for up to five minutes of virtual time.
@@ -284,7 +321,13 @@ func (c *faultCluster) injectNetworkFault(random *rand.Rand) {
 		for id := 1; kind == 6 && id <= 5; id++ {
 			c.Block(victim, clientHost(id))
 		}
+		for _, n := range c.nodes {
+			if n.host() == victim && kind >= 5 && len(c.nodes) > 1 {
+				c.facts.update(func() { c.facts.isolated[n.id] = startingNow() })
+			}
+		}
 		time.Sleep([]time.Duration{50 * time.Millisecond, time.Second, 3 * time.Second, 12 * time.Second}[random.IntN(4)])
+		c.facts.update(func() { clear(c.facts.isolated) })
 		c.Heal()
 		c.logf("network healed")
 	}
@@ -341,10 +384,12 @@ func (c *faultCluster) remove(operator *testClient, n *faultNode) {
 	c.logf("removal of %v", n.id)
 	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Minute)
 	defer cancel()
-	err := operator.Remove(ctx, n.id)
+	c.facts.update(func() { c.facts.removing[n.id] = true })
+	err := operator.retried(ctx, operator.Remove(ctx, n.id))
 	if errors.Is(err, member.ErrUnknown) {
 		c.await("the removal", func() bool { err = operator.Remove(ctx, n.id); return err == nil })
 	}
+	c.facts.update(func() { c.facts.removing[n.id] = err == nil })
 	if err == nil {
 		c.members = slices.DeleteFunc(c.members, func(other *faultNode) bool { return other == n })
 	}
@@ -391,50 +436,49 @@ func (c *faultCluster) startOldCopy(operator *testClient, n *faultNode) {
 	c.start(n)
 }
 
-// A routeRecorder notes the routes that a client requests.
-type routeRecorder struct {
-	http.RoundTripper
-	mux    *http.ServeMux
-	routes map[string]bool
-}
-
-func (r *routeRecorder) RoundTrip(request *http.Request) (*http.Response, error) {
-	_, pattern := r.mux.Handler(request)
-	r.routes[pattern] = true
-	return r.RoundTripper.RoundTrip(request)
-}
-
-// verifyRecovery checks that every operation works once the faults have ended, that the replicas
-// agree, and that nothing has leaked.
+// verifyRecovery checks that every operation works once the faults have ended.
 func (c *faultCluster) verifyRecovery(client *testClient) {
 	c.logf("faults have ended")
 	c.awaitStable()
-	recorder := &routeRecorder{RoundTripper: client.HTTP.Transport, mux: newHandler(Options{}, newBank()).ServeMux}
-	client.HTTP.Transport = recorder
 	for _, op := range workload {
-		recorder.routes = map[string]bool{}
+		c.facts.update(func() { clear(client.transport.routes) })
 		c.await(op.route, func() bool {
 			ctx, cancel := context.WithTimeout(c.t.Context(), 30*time.Second)
 			defer cancel()
 			return op.run(client, ctx) == nil
 		})
-		assert.True(c.t, recorder.routes[op.route], "the operation for %s requested only %v", op.route, recorder.routes)
+		assert.True(c.t, client.transport.routes[op.route], "the operation for %s requested only %v", op.route,
+			client.transport.routes)
 	}
-	time.Sleep(requestTimeout) // Abandoned requests end, and the replicas compare their states.
+	time.Sleep(requestTimeout) // Abandoned requests end, and the nodes replace dead connections.
+	c.logf("the cluster has recovered")
+}
+
+// verifyFinalState checks that the replicas agree, that they report their state, and that nothing has
+// leaked.
+func (c *faultCluster) verifyFinalState(client *testClient) {
+	time.Sleep(2 * c.options.CompareEvery)
 	var final string
 	for i, n := range c.members {
+		require.NoError(c.t, client.TransferLeadership(c.t.Context(), n.id))
 		state, err := n.member.Snapshot(c.t.Context())
 		require.NoError(c.t, err)
 		if i == 0 {
 			final = state
 		}
 		s := n.member.Status()
+		assert.True(c.t, s.Leads, "%v does not lead after a transfer", n.id)
 		assert.Equal(c.t, final, state, "replicas differ")
 		assert.Empty(c.t, Unready(s))
 		assert.Empty(c.t, s.Differ)
 		assert.Zero(c.t, s.Waiting)
-		assert.Zero(c.t, n.server.handler.bodyBytes.Load())
+		metrics := send(c.t, client.HTTP, client.Doors[n.id-1], "GET /metrics")
+		for name, value := range map[string]any{"ready": 1, "votes": 1, "leads": 1, "quarantined": 0, "ballot": s.Ballot.N,
+			"waiting_commands": 0, "request_body_bytes": 0, "machine_panics_total": s.Panics, "reads_total": s.Reads} {
+			metrics.expect(c.t, http.StatusOK, fmt.Sprintf("\nmultipaxos_%s %v\n", name, value))
+		}
 	}
 	c.oracle.verify(strings.Fields(final))
+	c.verifyAuditLog()
 	c.t.Logf("%d commands, %d executed", len(c.oracle.commands), len(strings.Fields(final)))
 }

@@ -1,6 +1,7 @@
 package door
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"multipaxos/impl/bank"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport"
 	"multipaxos/internal/backup"
 )
 
@@ -29,6 +31,11 @@ var workload = []struct {
 	{"POST /execute", 12, (*testClient).executeWithRetries},
 	{"POST /execute", 4, (*testClient).executeOnce},
 	{"POST /execute", 1, (*testClient).executeWithForgedKey},
+	{"POST /execute", 1, (*testClient).executeAtSizeLimit},
+	{"POST /execute", 1, (*testClient).executeForOtherSite},
+	{"POST /execute", 2, (*testClient).executeMalformed},
+	{"/execute", 1, (*testClient).useWrongMethod},
+	{"/", 1, (*testClient).useUnknownRoute},
 	{"POST /sessions", 1, (*testClient).openSession},
 	{"POST /transfers", 4, (*testClient).transferAndReplay},
 	{"POST /deposits", 1, (*testClient).deposit},
@@ -45,14 +52,16 @@ var workload = []struct {
 
 // exemptRoutes gives the reason for each route that the workload lacks.
 var exemptRoutes = map[string]string{
-	"GET /metrics": "it only renders Member.Status, and reads the real /proc",
+	"GET /metrics": "it is slow, because it reads the real /proc; verifyFinalState requests it",
 }
 
 // The fault test also verifies that each operation sends a request to the route that it names.
 func TestWorkloadCoversEveryRoute(t *testing.T) {
 	covered := map[string]bool{}
 	for _, op := range workload {
-		covered[op.route] = true
+		if !strings.HasPrefix(op.route, "/") { // Without a method, it stands for an error.
+			covered[op.route] = true
+		}
 	}
 	routes := newHandler(Options{}, newBank()).routes()
 	for _, r := range routes {
@@ -67,6 +76,9 @@ func TestWorkloadCoversEveryRoute(t *testing.T) {
 type testClient struct {
 	*Client
 	*faultCluster
+	id         int
+	tls        *transport.Files // nil without TLS
+	transport  *checkedTransport
 	random     *rand.Rand
 	restricted bool // it has an application's certificate
 
@@ -116,14 +128,77 @@ func (c *testClient) executeWithRetries(ctx context.Context) error {
 	if c.random.IntN(20) == 0 {
 		cmd := c.oracle.newCommand(poison)
 		_, err := c.Execute(ctx, "echo "+cmd.name)
-		if assert.Error(c.t, err) {
+		if assert.Error(c.t, c.retried(ctx, err)) {
 			c.oracle.recordResult(cmd, 0, err)
 		}
 	}
 	cmd, padding := c.oracle.newCommand("c"), []int{0, 0, 0, 100, 100, smallBodySize, 100_000}[c.random.IntN(7)]
 	output, err := c.Execute(ctx, "echo "+cmd.name+" "+strings.Repeat("\xff", padding))
 	c.oracle.recordResult(cmd, c.parseEcho(output, cmd.name, err), err)
+	return c.retried(ctx, err)
+}
+
+// executeAtSizeLimit meets the limit or exceeds it by one byte. That is expensive, so it is rare.
+func (c *testClient) executeAtSizeLimit(ctx context.Context) error {
+	if c.random.IntN(5) > 0 {
+		return c.executeOnce(ctx)
+	}
+	cmd, excess := c.oracle.newCommand("c"), c.random.IntN(2)
+	input := "echo " + cmd.name + " "
+	output, err := c.Execute(ctx, input+strings.Repeat("x", member.MaxCommand+excess-len(input)))
+	c.oracle.recordResult(cmd, c.parseEcho(output, cmd.name, err), c.retried(ctx, err))
+	if excess > 0 {
+		return c.expectRefusal(err, http.StatusRequestEntityTooLarge)
+	}
 	return err
+}
+
+// sendInvalid sends a request that must be refused. NAME in its body stands for a new command.
+func (c *testClient) sendInvalid(ctx context.Context, method, path, body string, header ...string) error {
+	cmd := c.oracle.newCommand("c")
+	cmd.rejected = errors.New("the request was invalid")
+	request, err := http.NewRequestWithContext(ctx, method, c.anyServer()+path,
+		strings.NewReader(strings.ReplaceAll(body, "NAME", cmd.name)))
+	if !assert.NoError(c.t, err) {
+		return err
+	}
+	for i := 0; i < len(header); i += 2 {
+		request.Header.Add(header[i], header[i+1])
+	}
+	response, err := c.HTTP.Do(request)
+	if err == nil {
+		response.Body.Close() // The transport has checked it.
+	}
+	return err
+}
+
+const validBody = `{"input": "echo NAME"}`
+
+func (c *testClient) executeForOtherSite(ctx context.Context) error {
+	return c.sendInvalid(ctx, "POST", "/execute", validBody, "Sec-Fetch-Site", "cross-site")
+}
+
+func (c *testClient) useWrongMethod(ctx context.Context) error {
+	return c.sendInvalid(ctx, []string{"GET", "PUT", "DELETE"}[c.random.IntN(3)], "/execute", validBody)
+}
+
+func (c *testClient) useUnknownRoute(ctx context.Context) error {
+	return c.sendInvalid(ctx, "POST", []string{"/", "/execute/x", "/members"}[c.random.IntN(3)], validBody)
+}
+
+func (c *testClient) executeMalformed(ctx context.Context) error {
+	ctx = context.WithValue(ctx, malformedKey{}, true)
+	bodies := []string{"", `"echo NAME"`, `{"input": "echo NAME"`, validBody + validBody, `{"input": 7}`,
+		`{"input": "echo NAME", "INPUT": "echo NAME"}`, `{"input": "echo NAME", "other": 1}`,
+		`{"input": "echo NAME", "input_base64": "YQ=="}`, `{"input": "echo NAME \ud800"}`}
+	keys := []string{"1", "0/1", "4503599627370497/0", "4503599627370497/x", "-1/1", "4503599627370497/1/1"}
+	switch c.random.IntN(5) {
+	case 0:
+		return c.sendInvalid(ctx, "POST", "/execute?output=hex", validBody)
+	case 1, 2:
+		return c.sendInvalid(ctx, "POST", "/execute", validBody, "Idempotency-Key", keys[c.random.IntN(len(keys))])
+	}
+	return c.sendInvalid(ctx, "POST", "/execute", bodies[c.random.IntN(len(bodies))])
 }
 
 func (c *testClient) executeUnderKey(ctx context.Context, key string) error {
@@ -180,7 +255,7 @@ func (c *testClient) transferAndReplay(ctx context.Context) error {
 	r := request{method: "POST", path: "/transfers", key: fmt.Sprintf("%d/%d", c.ownSession, c.ownSeq),
 		body: map[string]any{"from": cmd.name, "to": "bob", "amount": 1}}
 	var first, replayed map[string]int
-	err := c.call(ctx, r, &first)
+	err := c.retried(ctx, c.call(ctx, r, &first))
 	if c.oracle.recordResult(cmd, first["from_balance"], err); err != nil {
 		return err
 	}
@@ -209,7 +284,7 @@ func (c *testClient) read(ctx context.Context) error {
 	floor := c.oracle.acknowledged(stale)
 	c.current = c.random.IntN(len(c.Doors))
 	output, err := c.ReadWithin(ctx, "echo "+name, stale)
-	if assert.NotErrorIs(c.t, err, member.ErrUnknown); err == nil {
+	if assert.NotErrorIs(c.t, c.retried(ctx, err), member.ErrUnknown); err == nil {
 		c.oracle.recordRead(c.parseEcho(output, name, nil), floor, stale == 0)
 	}
 	return err
@@ -248,21 +323,27 @@ func (c *testClient) snapshot(ctx context.Context) (err error) {
 
 func (c *testClient) downloadBackup(ctx context.Context) (string, error) {
 	download, err := c.OpenBackup(ctx)
-	if err != nil {
+	if c.retried(ctx, err) != nil {
 		return "", err
 	}
 	defer download.Close()
-	from, err := backup.NewReader(download)
+	data, err := io.ReadAll(download)
 	if err != nil {
+		return "", err
+	}
+	assert.EqualValues(c.t, download.Size, len(data))
+	from, err := backup.NewReader(bytes.NewReader(data))
+	if !assert.NoError(c.t, err) {
 		return "", err
 	}
 	assert.Equal(c.t, "ledger", from.Machine)
 	state, err := io.ReadAll(from)
+	assert.NoError(c.t, err, "a download that ended without an error is incomplete")
 	return string(state), err
 }
 
 func (c *testClient) transferLeadership(ctx context.Context) error {
-	err := c.TransferLeadership(ctx, paxos.Address(1+c.random.IntN(len(c.Doors))))
+	err := c.retried(ctx, c.TransferLeadership(ctx, paxos.Address(1+c.random.IntN(len(c.Doors)))))
 	if c.restricted {
 		return c.expectRefusal(err, http.StatusForbidden)
 	}
@@ -271,7 +352,7 @@ func (c *testClient) transferLeadership(ctx context.Context) error {
 
 func (c *testClient) upgrade(ctx context.Context) error {
 	version, err := c.Upgrade(ctx)
-	switch {
+	switch err := c.retried(ctx, err); {
 	case c.restricted:
 		return c.expectRefusal(err, http.StatusForbidden)
 	case err != nil:
@@ -283,17 +364,25 @@ func (c *testClient) upgrade(ctx context.Context) error {
 }
 
 func (c *testClient) removeStranger(ctx context.Context) error {
-	return c.expectRefusal(c.Remove(ctx, paxos.MaxAddress), http.StatusNotFound, http.StatusForbidden)
+	return c.expectRefusal(c.retried(ctx, c.Remove(ctx, paxos.MaxAddress)), http.StatusNotFound, http.StatusForbidden)
 }
 
 func (c *testClient) status(ctx context.Context) error {
 	i := c.random.IntN(len(c.Doors))
 	var s Status
 	err := c.Ask(ctx, c.Doors[i], "GET", "/status", "", nil, &s)
-	if err == nil {
-		assert.Equal(c.t, paxos.Address(i+1), s.Self)
+	if err != nil {
+		return err
 	}
-	return err
+	assert.Equal(c.t, paxos.Address(i+1), s.Self)
+	assert.Equal(c.t, Unready(s.Status), s.Unready)
+	assert.Equal(c.t, fmt.Sprintf("%x", uint64(s.Disk)), s.DiskHex)
+	assert.Len(c.t, s.VotersHex, len(s.Voters))
+	assert.NotEmpty(c.t, s.BinaryVersion)
+	assert.LessOrEqual(c.t, s.Slot, s.Known)
+	assert.False(c.t, s.Quarantined, "the state machine is deterministic")
+	assert.False(c.t, (s.Removed || !s.Joined) && s.Unready == "", "%v cannot be ready", s.Self)
+	return nil
 }
 
 func probe(path string) func(*testClient, context.Context) error {
