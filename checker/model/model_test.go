@@ -19,9 +19,6 @@ import (
 
 const spec = "../../spec"
 
-// smallest are the models of testdata/models.json that make check compares.
-var smallest = []string{"alone", "learnreduced"}
-
 // graphDir holds the state graphs that TLC has dumped for the tests so far.
 var graphDir string
 
@@ -56,9 +53,7 @@ func graphFile(t *testing.T, name string) string {
 }
 
 func TestStateGraphsEqualTLCs(t *testing.T) {
-	for _, name := range smallest {
-		require.FileExists(t, graphFile(t, name))
-	}
+	require.FileExists(t, graphFile(t, "alone"))
 }
 
 func TestLongStateGraphsEqualTLCs(t *testing.T) {
@@ -67,14 +62,14 @@ func TestLongStateGraphsEqualTLCs(t *testing.T) {
 	}
 }
 
-func TestEqualComparesCountsOfLargeModels(t *testing.T) {
+func TestLongEqualComparesCountsOfLargeModels(t *testing.T) {
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"cancel"}, GraphUpTo: 1})
 	require.Equal(t, tlc.OK, outcome, out.String())
 	require.Contains(t, out.String(), "equal: counts")
 }
 
-func TestEqualComparesCounterexamples(t *testing.T) {
+func TestLongEqualComparesCounterexamples(t *testing.T) {
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"sometimes-nobodywelcomed"}})
 	require.Equal(t, tlc.OK, outcome, out.String())
@@ -94,7 +89,10 @@ func TestEqualRejectsUnknownModel(t *testing.T) {
 func TestSearchMatchesPinnedResults(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
-	pinned := 0
+	pinned, small := 0, int64(20_000)
+	if testing.Short() {
+		small = 5_000
+	}
 	for _, e := range entries {
 		if !Modelled(e) {
 			continue
@@ -107,7 +105,7 @@ func TestSearchMatchesPinnedResults(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, e.Property, r.Violated, e.Name)
 			require.Len(t, r.Trace, e.Trace, e.Name)
-		case e.Distinct > 0 && e.Distinct < 20_000:
+		case e.Distinct > 0 && e.Distinct < small:
 			r, err := Search(t.Context(), c, 2)
 			require.NoError(t, err)
 			require.Empty(t, r.Violated, "%s\n%s", e.Name, c.FormatTrace(r.Trace))

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const schemaFile = "../../docs/trace-format.md"
+const schemaFile = "README.md"
 
 // schema writes a table for each type, after the first table that uses it.
 type schema struct {
@@ -236,5 +236,5 @@ func TestSchema(t *testing.T) {
 		require.NoError(t, os.WriteFile(schemaFile, []byte(want), 0o644))
 		return
 	}
-	require.Equal(t, want, string(data), "docs/trace-format.md is stale: run make docs")
+	require.Equal(t, want, string(data), "README.md is stale: run make docs")
 }
