@@ -222,7 +222,7 @@ func generateSchema(t *testing.T) string {
 	return s.out.String() + "\n"
 }
 
-// TestSchema fails if docs/trace-format.md does not describe the present types.
+// TestSchema fails if README.md does not describe the present types.
 func TestSchema(t *testing.T) {
 	const begin, end = "<!-- generated -->\n", "<!-- end -->"
 	data, err := os.ReadFile(schemaFile)
