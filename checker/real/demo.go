@@ -79,8 +79,12 @@ func (s *script) command(args ...string) func() error {
 }
 
 func (s *script) startNodes() error {
-	s.announce("Three nodes start, each a process with its own data directory. N1 bootstraps the cluster.",
-		"cluster serve --node N1 --found", "cluster serve --node N2 --join", "cluster serve --node N3 --join")
+	commands := []string{"cluster serve --node N1 --join", "cluster serve --node N2 --join",
+		"cluster serve --node N3 --join", "cluster init"}
+	if !s.hasInit(s.ctx) {
+		commands[0], commands = "cluster serve --node N1 --found", commands[:3]
+	}
+	s.announce("Three nodes start, each a process with its own data directory, and form a cluster.", commands...)
 	if err := s.bootstrap(s.ctx); err != nil {
 		return err
 	}
@@ -188,7 +192,7 @@ func (s *script) addTwoNodes() error {
 
 func (s *script) removeFirstNode() error {
 	n := s.Nodes[0]
-	s.announce(n.Name + ", which bootstrapped the cluster, is removed.")
+	s.announce(n.Name + " is removed.")
 	if err := s.command("remove", n.Name)(); err != nil {
 		return err
 	}

@@ -2,8 +2,10 @@ package real
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"syscall"
 	"testing"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/checker/merge"
 	"multipaxos/checker/refine"
+	"multipaxos/internal/freeport"
 )
 
 // newCluster configures a cluster without starting it.
@@ -26,7 +29,7 @@ func newCluster(t *testing.T) *Cluster {
 }
 
 // Rolling back the data directories of all nodes loses acknowledged writes. Each checker must notice.
-func TestCheckersDetectLostWrites(t *testing.T) {
+func TestLongCheckersDetectLostWrites(t *testing.T) {
 	c, ctx := newCluster(t), t.Context()
 	require.NoError(t, c.bootstrap(ctx))
 	c.Close()
@@ -78,4 +81,42 @@ func TestAwaitFailsOnCrashAndOnTimeout(t *testing.T) {
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now())
 	defer cancel()
 	assert.EqualError(t, c.await(ctx, "a leader", converged), "timed out waiting for a leader")
+}
+
+// The moved node is needed for the quorum while the others restart, and only its own file has its new
+// address. A busy machine can cause any gap, so the best of three moves counts.
+func TestLongMoveUnderLoad(t *testing.T) {
+	const leaderTimeout = 500 * time.Millisecond
+	c, ctx := newCluster(t), t.Context()
+	config, err := os.ReadFile(c.configPath())
+	require.NoError(t, err)
+	config = fmt.Appendf(nil, "leader_timeout = '%v'\n%s", leaderTimeout, config)
+	require.NoError(t, os.WriteFile(c.configPath(), config, 0o644))
+	require.NoError(t, c.bootstrap(ctx))
+	l, err := c.startLoad(ctx, 6)
+	require.NoError(t, err)
+	defer func() { assert.NoError(t, l.close()) }()
+	restart := func(n *Node, flags ...string) {
+		n.Stop(syscall.SIGTERM)
+		require.NoError(t, l.awaitResponses(ctx, 100))
+		require.NoError(t, n.Start(flags...))
+		require.NoError(t, c.awaitCaughtUp(ctx, n))
+		require.NoError(t, l.awaitResponses(ctx, 100))
+	}
+	gap := time.Hour
+	for attempt := 0; attempt < 3 && gap > 2*leaderTimeout; attempt++ {
+		ports, err := freeport.Take(1)
+		require.NoError(t, err)
+		moved := regexp.MustCompile(`(\[nodes.N3\]\naddress = "127.0.0.1:)\d+`).ReplaceAll(config, []byte("${1}"+ports[0]))
+		require.NotEqual(t, config, moved)
+		require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "moved.toml"), moved, 0o644))
+		l.takeLongestStall()
+		restart(c.Nodes[2], "--config", "moved.toml")
+		restart(c.Nodes[0])
+		restart(c.Nodes[1])
+		gap = l.takeLongestStall()
+		t.Logf("the longest gap between responses was %v", gap)
+	}
+	assert.LessOrEqual(t, gap, 2*leaderTimeout)
+	require.NoError(t, c.finish(ctx, l))
 }

@@ -58,7 +58,11 @@ type sample struct {
 
 // TestReleasedData opens the data directories, sessions, backups and recordings of earlier releases.
 func TestReleasedData(t *testing.T) {
-	for _, name := range []string{"02fc80b/small", "02fc80b/large"} {
+	banks, samples := []string{"02fc80b/small"}, []string{"ec2802d/bank", "cb8ad01/bank"}
+	if !testing.Short() {
+		banks, samples = append(banks, "02fc80b/large"), append(samples, "ec2802d/kv", "cb8ad01/kv")
+	}
+	for _, name := range banks {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := unpack(t, name)
@@ -80,7 +84,7 @@ func TestReleasedData(t *testing.T) {
 			s.run("transfer", "account-1", "account-2", "1")
 		})
 	}
-	for _, name := range []string{"ec2802d/bank", "ec2802d/kv", "cb8ad01/bank", "cb8ad01/kv"} {
+	for _, name := range samples {
 		check := func(s *sample) {
 			for query, output := range s.expected.Queries {
 				assert.Equal(s.t, output, s.run("execute", query), query)
@@ -200,7 +204,8 @@ func (s *sample) checkStatus() {
 			Node   string
 			Status *member.Status
 		}
-		require.NoError(s.t, json.Unmarshal([]byte(s.run("status", "--json")), &reports))
+		output, _ := s.Command(s.t.Context(), "status", "--json") // It fails until a node responds.
+		require.NoError(s.t, json.Unmarshal([]byte(output), &reports))
 		reached := 0
 		for _, r := range reports {
 			if want, ok := s.expected.Nodes[r.Node]; ok && r.Status != nil && r.Status.Slot >= want.Slot {

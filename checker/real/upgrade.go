@@ -34,7 +34,7 @@ const (
 type upgrade struct {
 	script
 	newBinary    string
-	oldProtocol  uint64          // the session protocol of the old binary
+	oldProtocol  int             // the session protocol of the old binary
 	uniformStall time.Duration   // the longest failover while all nodes ran the same binary
 	mixedStall   time.Duration   // the longest failover while they did not
 	takeovers    map[string]bool // the versions that have won an election with a voter of the other one
@@ -43,9 +43,10 @@ type upgrade struct {
 
 // Upgrade replaces Program with another binary on one node after another, under load, and explains
 // each step. Every node is upgraded, rolled back and upgraded again. Leaders are killed between the
-// steps, so that each version takes over from the other. Finally Upgrade restores the state with the
-// old binary, which is the only way back once all nodes have run the new one together. The nodes are
-// stopped afterwards.
+// steps, so that each version takes over from the other. Unless the upgrade has changed the
+// session protocol, the whole cluster then returns to the old binary and is upgraded once more. Finally
+// a node starts on the directory of another cluster, and the old binary restores a snapshot. The nodes
+// are stopped afterwards.
 func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, clients int) error {
 	u := &upgrade{script: script{Cluster: c, ctx: ctx, out: out, clients: clients}, newBinary: program,
 		takeovers: map[string]bool{}, excessive: map[string]int{}}
@@ -57,7 +58,7 @@ func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, cl
 		others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n == a })
 		b, last = others[0], others[1]
 		return u.awaitEach(ctx, "the session protocol", func(s *member.Status) bool {
-			u.oldProtocol = max(u.oldProtocol, uint64(s.SessionProtocol))
+			u.oldProtocol = max(u.oldProtocol, s.SessionProtocol)
 			return true
 		})
 	}
@@ -66,6 +67,8 @@ func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, cl
 		func() error { return u.switchBinaries(b, a, b, b, a) }, u.killEachLeader,
 		// One node stays old while the last one is rolled back, because that needs a mixed cluster.
 		func() error { return u.switchBinaries(a, last, last, last, a) }, u.awaitNewFormats, u.killEachLeader,
+		func() error { return u.rollBackCompletely(b, last, a) },
+		func() error { return u.startForeignDirectory(last) },
 		u.restoreWithOldBinary, u.shutDown, u.startOldBinaryOnNewData,
 	); err != nil {
 		return err
@@ -255,8 +258,90 @@ func (u *upgrade) failOverDuringLargeCommands() error {
 
 // awaitNewFormats waits for the switch that a cluster makes once all of its nodes run the new binary.
 func (u *upgrade) awaitNewFormats() error {
-	u.announce("All nodes run the new binary, so they switch to the new session protocol.")
-	return u.awaitEach(u.ctx, "session protocol 2", func(s *member.Status) bool { return s.SessionProtocol >= 2 })
+	u.announce("All nodes run the new binary, so they have the latest session protocol and a cluster ID.")
+	return u.await(u.ctx, "session protocol 2 and one cluster ID", func(all []*member.Status) bool {
+		return !slices.ContainsFunc(all, func(s *member.Status) bool {
+			return s == nil || s.SessionProtocol < 2 || s.ClusterID == "" || s.ClusterID != all[0].ClusterID
+		})
+	})
+}
+
+// changesProtocol reports whether the old binary lacks the new session protocol.
+func (u *upgrade) changesProtocol() bool { return u.oldProtocol < 2 }
+
+// rollBackCompletely returns all nodes to the old binary, if that is possible, and upgrades them again.
+func (u *upgrade) rollBackCompletely(nodes ...*Node) error {
+	if u.changesProtocol() {
+		return nil
+	}
+	return u.switchBinaries(slices.Concat(nodes, nodes)...)
+}
+
+// startForeignDirectory runs a node on a data directory that the old binary has written for another
+// cluster with the same name and members. Neither side may accept anything from the other.
+func (u *upgrade) startForeignDirectory(n *Node) error {
+	u.announce(n.Name + " starts on the data directory of another cluster with the same name.")
+	dir, err := os.MkdirTemp("", "foreign")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	foreign, err := New(u.ctx, u.Program, filepath.Join(dir, "bank"))
+	if err != nil {
+		return err
+	}
+	defer foreign.Close()
+	if u.changesProtocol() { // The old binary's clusters have no ID.
+		foreign.Program = u.newBinary
+		for _, n := range foreign.Nodes {
+			n.binary = u.newBinary
+		}
+	}
+	if err := foreign.bootstrap(u.ctx); err != nil {
+		return err
+	}
+	foreign.Stop(syscall.SIGTERM)
+	config, err := os.ReadFile(u.configPath())
+	if err != nil {
+		return err
+	}
+	config = bytes.Replace(config, []byte(`data = "data"`), fmt.Appendf(nil, "data = %q", filepath.Join(foreign.Dir, "data")), 1)
+	if err := os.WriteFile(filepath.Join(u.Dir, "foreign.toml"), config, 0o644); err != nil {
+		return err
+	}
+	inspect := func() (string, error) {
+		return (&Cluster{Dir: foreign.Dir, Program: u.newBinary}).Command(u.ctx, "salvage", filepath.Join("data", n.Name))
+	}
+	before, err := inspect()
+	if err != nil {
+		return err
+	}
+
+	u.stop(n, syscall.SIGTERM)
+	if err := inOrder(
+		func() error { return n.Start("--config", "foreign.toml", "--trace", "") },
+		func() error {
+			return u.awaitEach(u.ctx, "all nodes to report a rejection", func(s *member.Status) bool { return len(s.Foreign) > 0 })
+		},
+		u.showProgress,
+	); err != nil {
+		return err
+	}
+	status, err := (&Cluster{Dir: u.Dir, Program: u.newBinary}).Command(u.ctx, "status")
+	if err != nil {
+		return err
+	}
+	u.printf("$ cluster status\n%s", status)
+	n.Stop(syscall.SIGTERM)
+	after, err := inspect()
+	if err != nil {
+		return err
+	}
+	if after != before {
+		return fmt.Errorf("the other cluster's directory has changed: got\n%swant\n%s", after, before)
+	}
+	u.printf("That directory still has its own decisions and votes. %s returns to the right one.", n.Name)
+	return u.restart(n)
 }
 
 // restoreWithOldBinary bootstraps a second cluster from a snapshot, and compares their states.
@@ -303,8 +388,8 @@ func (u *upgrade) restoreWithOldBinary() error {
 
 // startOldBinaryOnNewData checks that a rollback that comes too late does no harm.
 func (u *upgrade) startOldBinaryOnNewData() error {
-	if u.oldProtocol >= 2 {
-		return nil // The formats have not changed.
+	if !u.changesProtocol() {
+		return nil
 	}
 	n := u.Nodes[0]
 	u.announce("It is too late to roll "+n.Name+" back in place.", u.Program+" serve --node "+n.Name)

@@ -34,6 +34,29 @@ shut down, or when it has been much slower than another node for some time.`,
 	}
 }
 
+func promoteCommand() *cli.Command {
+	return &cli.Command{
+		Name:        "promote",
+		Usage:       "make a learner a voting member",
+		ArgsUsage:   "NODE",
+		Description: "The learner must be running. It catches up first, and keeps its vote until it is removed.",
+		Flags:       clientFlags(30 * time.Second),
+		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
+			a, err := config.namedNode(c.Args().First())
+			if err != nil {
+				return err
+			}
+			i := slices.Index(config.nodes(), a)
+			client.Doors = client.Doors[i : i+1]
+			if err := client.Promote(ctx, a); err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(c.Root().Writer, "%v votes\n", a)
+			return err
+		}),
+	}
+}
+
 func upgradeCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "upgrade",
@@ -60,7 +83,7 @@ func removeCommand() *cli.Command {
 		ArgsUsage: "NODE",
 		Description: `When the command returns, the other nodes no longer need this one, so stop its process. If it is an
 initial member, keep its section in the configuration, with removed = true in place of its addresses.
-It can rejoin with an empty data directory.`,
+It can rejoin with an empty data directory. A learner is not a member, so just stop it.`,
 		Flags: clientFlags(30*time.Second, &cli.BoolFlag{Name: "force",
 			Usage: "skip this command's check that a quorum remains; the server still makes its own"}),
 		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
@@ -88,6 +111,7 @@ It can rejoin with an empty data directory.`,
 // checkQuorumWithout returns an error if too few of the other members are running and voting. The
 // server checks this too, but servers of earlier releases do not.
 func checkQuorumWithout(reports []report, removed paxos.Address) error {
+	reports = ofMainCluster(reports)
 	others := slices.DeleteFunc(slices.Clone(latest(reports).Members), func(a paxos.Address) bool { return a == removed })
 	var voting []paxos.Address
 	for _, r := range reports {

@@ -29,7 +29,7 @@ func TestInvalidConfigErrors(t *testing.T) {
 		{`cluster = "bank"`, `cluster = 7`, `:2: cluster: `},
 		{`cluster = "bank"`, `clutser = "bank"`, `:2: unknown key clutser`},
 		{`[nodes.N2]`, `[nodes.2]`, `: nodes.2: invalid name: use N1 to N63`},
-		{`[nodes.N2]`, `[nodes.N1]`, `:19: nodes.N1: table N1 already exists`},
+		{`[nodes.N2]`, `[nodes.N1]`, `:20: nodes.N1: table N1 already exists`},
 		{`http = "127.0.0.1:8002"`, ``, `: nodes.N2: both address and http are required`},
 		{`http = "127.0.0.1:8002"`, `http = "127.0.0.1:8001"`,
 			`: nodes.N2.http: address 127.0.0.1:8001 is already used by N1`},
@@ -116,7 +116,7 @@ func TestAccountsInEveryTOMLNotation(t *testing.T) {
 		assert.Equal(t, want == nil, err != nil, "%s: %v", text, err)
 	}
 	_, err := read("[accounts]\na = 1\nb = 1.5\n")
-	assert.ErrorContains(t, err, ":30: accounts.b: ")
+	assert.ErrorContains(t, err, ":31: accounts.b: ")
 
 	const many = 100_000 // the decoder alone takes minutes
 	var text strings.Builder

@@ -144,8 +144,9 @@ func startRestored(t *testing.T, path, backup string) (stop func()) {
 func startCluster(t *testing.T, path string) (stop map[string]func()) {
 	stop = map[string]func(){}
 	for _, name := range []string{"N1", "N2", "N3"} {
-		stop[name] = startNode(t, path, name, name == "N1")
+		stop[name] = startNode(t, path, name, false)
 	}
+	succeed(t, path, "init")
 	awaitVotes(t, path)
 	return stop
 }

@@ -55,6 +55,8 @@ type report struct {
 	Node   paxos.Address `json:"node"`
 	Status *door.Status  `json:"status,omitempty"`
 	Error  string        `json:"error,omitempty"`
+
+	learner bool // according to the configuration
 }
 
 // fetchReports asks all nodes for their status concurrently.
@@ -63,7 +65,7 @@ func fetchReports(ctx context.Context, c *config, client *door.Client) []report 
 	var wg sync.WaitGroup
 	for i, a := range c.nodes() {
 		wg.Go(func() {
-			reports[i].Node = a
+			reports[i].Node, reports[i].learner = a, c.Nodes[a].Learner
 			var received door.Status
 			if err := client.Ask(ctx, client.Doors[i], http.MethodGet, "/status", "", nil, &received); err != nil {
 				reports[i].Error = err.Error()
@@ -82,6 +84,30 @@ func fetchReports(ctx context.Context, c *config, client *door.Client) []report 
 	return reports
 }
 
+// mainClusterID returns the cluster ID that most nodes report. The slots and members of a node of
+// another cluster say nothing about this one.
+func mainClusterID(reports []report) (id string) {
+	counts := map[string]int{}
+	for _, r := range reports {
+		if s := r.Status; s != nil && s.ClusterID != "" {
+			if counts[s.ClusterID]++; counts[s.ClusterID] > counts[id] {
+				id = s.ClusterID
+			}
+		}
+	}
+	return id
+}
+
+func (r report) isForeignTo(clusterID string) bool {
+	return r.Status != nil && r.Status.ClusterID != "" && r.Status.ClusterID != clusterID
+}
+
+// ofMainCluster returns the reports without those from other clusters.
+func ofMainCluster(reports []report) []report {
+	id := mainClusterID(reports)
+	return slices.DeleteFunc(slices.Clone(reports), func(r report) bool { return r.isForeignTo(id) })
+}
+
 // latest returns the status of the node that has applied the most slots.
 func latest(reports []report) (s member.Status) {
 	for _, r := range reports {
@@ -92,20 +118,37 @@ func latest(reports []report) (s member.Status) {
 	return s
 }
 
+// printStatus prints a table and the membership. Only pending changes and problems follow the line
+// "members:", on which the manual's procedures rely.
 func printStatus(out io.Writer, reports []report) error {
-	members := latest(reports).Members
-	lines := membershipLines(reports)
+	id, own := mainClusterID(reports), ofMainCluster(reports)
+	members := latest(own).Members
+	var lines []string
+	if id != "" {
+		lines = append(lines, "cluster ID: "+id)
+	}
+	if learners := runningLearners(own); len(learners) > 0 {
+		lines = append(lines, "learners: "+joinNodes(learners, " "))
+	}
+	lines = append(lines, membershipLines(own)...)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "node\tis\tballot\texecuted\tbehind\tcheckpoint\tlog\tpeers\tdisk\tversion")
 	for _, r := range reports {
 		switch s := r.Status; {
-		case s == nil && len(members) > 0 && !slices.Contains(members, r.Node):
+		case s == nil && !r.learner && len(members) > 0 && !slices.Contains(members, r.Node):
 			fmt.Fprintf(table, "%v\tnot a member%s\n", r.Node, strings.Repeat("\t-", 8))
 		case s == nil:
 			fmt.Fprintf(table, "%v\tunreachable%s\n", r.Node, strings.Repeat("\t-", 8))
 			lines = append(lines, fmt.Sprintf("%v is unreachable: %s", r.Node, r.Error))
 		default:
-			fmt.Fprintf(table, "%v\t%s\t%v\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n", r.Node, role(s), s.Ballot, max(s.Slot, 1)-1,
+			is := role(s)
+			if r.isForeignTo(id) {
+				is = "in cluster " + s.ClusterID
+			}
+			for _, peer := range s.Foreign {
+				lines = append(lines, fmt.Sprintf("%v rejects %v: %s", r.Node, peer.Node, peer.Reason))
+			}
+			fmt.Fprintf(table, "%v\t%s\t%v\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n", r.Node, is, s.Ballot, max(s.Slot, 1)-1,
 				s.Known-s.Slot, max(s.Checkpoint, 1)-1, size(s.LogBytes), connectedPeers(s), s.DiskHex,
 				cmp.Or(s.BinaryVersion, "unknown"))
 			if !s.Removed && s.Error == "" && s.Unready != "" {
@@ -118,6 +161,18 @@ func printStatus(out io.Writer, reports []report) error {
 		_, err = fmt.Fprintln(out, lines[i])
 	}
 	return err
+}
+
+// runningLearners returns the running learners, including those that the configuration lacks.
+func runningLearners(reports []report) []paxos.Address {
+	learners := slices.Clone(latest(reports).Learners)
+	for _, r := range reports {
+		if r.Status != nil && r.Status.Learner {
+			learners = append(learners, r.Node)
+		}
+	}
+	slices.Sort(learners)
+	return slices.Compact(learners)
 }
 
 // membershipLines describes the membership and its pending changes, as the latest node knows them.
@@ -151,7 +206,7 @@ func membershipLines(reports []report) []string {
 		if r.Status.Compared > compared.Compared {
 			compared = r.Status.Status
 		}
-		if r.Status.Joined && !r.Status.Removed && r.Status.Checkpoint < lastChange {
+		if r.Status.Joined && !r.Status.Removed && !r.Status.Learner && r.Status.Checkpoint < lastChange {
 			unsaved = append(unsaved, r.Node)
 		}
 	}
@@ -190,8 +245,10 @@ func role(s *door.Status) string {
 		return "joining"
 	case s.Leads:
 		return "leader"
-	case s.Leader == 0 && s.Votes:
+	case s.Leader == 0 && (s.Votes || s.Learner):
 		return "knows no leader"
+	case s.Learner:
+		return fmt.Sprintf("follows %v, learner", s.Leader)
 	case !s.Votes:
 		return fmt.Sprintf("follows %v, no vote yet", s.Leader)
 	}

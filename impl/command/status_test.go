@@ -92,3 +92,19 @@ func TestQuorumCheckBeforeRemoval(t *testing.T) {
 	}
 	assert.NoError(t, checkQuorumWithout(reportsOf(member.Status{}), 2), "the membership is unknown")
 }
+
+func TestStatusWithLearnersAndAForeignNode(t *testing.T) {
+	own := member.Status{Self: 1, ClusterID: "aa", Joined: true, Votes: true, Slot: 30, Known: 30, Leader: 2,
+		Members: threeMembers, Learners: []paxos.Address{6}, Foreign: []member.ForeignPeer{{Node: 1, Reason: "why"}}}
+	foreign, learner := own, own
+	foreign.ClusterID, foreign.Slot, foreign.Members, foreign.Foreign = "bb", 900, threeMembers[:1], nil
+	learner.Votes, learner.Learner, learner.Foreign = false, true, nil
+	reports := reportsOf(foreign, own, member.Status{}, learner, member.Status{})
+	reports[4].learner = true
+	var out strings.Builder
+	require.NoError(t, printStatus(&out, reports))
+	for _, want := range []string{`N1 +in cluster bb `, `N4 +follows N2, learner `, `N5 +unreachable `,
+		`cluster ID: aa\nlearners: N4 N6\nmembers: N1 N2 N3\.`, `N2 rejects N1: why$`} {
+		assert.Regexp(t, "(?m)^"+want, out.String())
+	}
+}

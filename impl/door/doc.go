@@ -6,13 +6,15 @@
 //	POST   /sessions       open a session for idempotent retries
 //	GET    /accounts/alice, POST /transfers, POST /deposits    the bank
 //	GET    /snapshot       download the state (administrators)
+//	POST   /init           create the cluster, once (administrators)
+//	POST   /promote/N4     give a learner a vote (administrators)
 //	DELETE /members/N3     remove a member (administrators)
 //	PUT    /leader/N2      transfer leadership (administrators)
 //	POST   /upgrade        activate a new state machine version (administrators)
 //	GET    /status, /metrics, /healthz, /healthz/live
 //
-// Any member serves every route. docs/http.md is the reference: it specifies the request and
-// response bodies, access control, and what each status code guarantees.
+// Any node serves every route, except that only a learner can promote itself. docs/http.md is the
+// reference: it specifies the bodies, access control, and what each status code guarantees.
 //
 // # Retries
 //

@@ -34,6 +34,7 @@ var statusCodes = []struct {
 	{member.ErrNoReader, http.StatusBadRequest},
 	{member.ErrReservedSession, http.StatusBadRequest},
 	{member.ErrNoMember, http.StatusNotFound},
+	{member.ErrClusterExists, http.StatusConflict},
 	{member.ErrWithdrawn, http.StatusConflict},
 	{member.ErrKeyReused, http.StatusConflict},
 	{member.ErrLastMember, http.StatusConflict},

@@ -28,6 +28,8 @@ import (
 // facts is what the test knows about the cluster, whatever the nodes believe.
 type facts struct {
 	mu        sync.Mutex
+	created   bool                       // the cluster has been bootstrapped
+	learner   paxos.Address              // until its promotion is complete
 	disturbed period                     // faults are injected, or the cluster recovers from them
 	down      map[paxos.Address]period   // the node's last stop
 	isolated  map[paxos.Address]period   // the last time for which all of its links to peers were cut
@@ -78,7 +80,8 @@ func accessOf(route string) accessLevel {
 	switch route {
 	case "GET /healthz", "GET /healthz/live", "GET /metrics":
 		return publicAccess
-	case "GET /snapshot", "DELETE /members/{member}", "PUT /leader/{member}", "POST /upgrade":
+	case "GET /snapshot", "DELETE /members/{member}", "PUT /leader/{member}", "POST /upgrade", "POST /init",
+		"POST /promote/{member}":
 		return adminAccess
 	}
 	return applicationAccess
@@ -108,6 +111,14 @@ var refusals = []struct {
 	{405, noEffect, "the method is wrong", (*exchange).hasWrongMethod, (*exchange).hasWrongMethod},
 	{400, noEffect, "the request is malformed", (*exchange).isMalformed, (*exchange).isMalformed},
 	{413, noEffect, "the command is too large", (*exchange).isTooLarge, (*exchange).isTooLarge},
+	{421, noEffect, "another node is to be promoted", (*exchange).promotesOtherNode, (*exchange).promotesOtherNode},
+	{421, noEffect, "the node is no initial member", func(e *exchange) bool {
+		return e.route == "POST /init" && e.isDisturbed() && int(e.node) > len(e.client.options.InitialMembers)
+	}, nil},
+	{409, noEffect, "the cluster exists", (*exchange).bootstrapsAgain, (*exchange).bootstrapsAgain},
+	{503, noEffect, "an empty node reaches nobody who knows the cluster", func(e *exchange) bool {
+		return e.bootstrapsAgain() && e.isDisturbed() && time.Since(e.start) >= 20*member.DefaultLeaderTimeout
+	}, nil},
 	{400, noEffect, "the session is reserved", (*exchange).hasReservedSession, (*exchange).hasReservedSession},
 	{410, unknownEffect, "the session was never opened", (*exchange).hasForgedSession, nil},
 	{409, noEffect, "the key was used for another command", (*exchange).reusesKey, nil},
@@ -117,7 +128,7 @@ var refusals = []struct {
 		return e.route == "POST /upgrade" && len(e.sent[e.route]) > 1
 	}, nil},
 	{409, noEffect, "members that the change needs may be unreachable", func(e *exchange) bool {
-		return e.target != 0 && e.isDisturbed()
+		return e.target != 0 && e.request.Method != http.MethodPost && e.isDisturbed()
 	}, nil},
 	{503, noEffect, "the node is stopping", (*exchange).nodeStopped, nil},
 	{504, unknownEffect, "the node is stopping", (*exchange).nodeStopped, nil},
@@ -151,6 +162,12 @@ func (e *exchange) nodeStopped() bool    { return e.down[e.node].lastedUntil(e.s
 func (e *exchange) key() string          { return e.request.Header.Get("Idempotency-Key") }
 func (e *exchange) reusesKey() bool      { return len(e.bodies[e.key()]) > 1 }
 
+func (e *exchange) bootstrapsAgain() bool { return e.route == "POST /init" && e.created }
+
+func (e *exchange) promotesOtherNode() bool {
+	return e.route == "POST /promote/{member}" && e.target != e.node
+}
+
 func (e *exchange) isMalformed() bool { return e.request.Context().Value(malformedKey{}) != nil }
 
 // malformedKey marks the context of a request that the workload has made invalid.
@@ -174,7 +191,8 @@ func (e *exchange) hasReservedSession() bool { return e.session() >= 1<<62 }
 func (e *exchange) hasForgedSession() bool { return e.key() != "" && e.session()>>52 != 1 }
 
 func (e *exchange) namesNoMember() bool {
-	return int(e.target) > len(e.client.nodes) || e.removing[e.target] && e.route == "PUT /leader/{member}"
+	return int(e.target) > len(e.client.nodes) ||
+		e.route == "PUT /leader/{member}" && (e.removing[e.target] || e.target == e.learner)
 }
 
 func (e *exchange) mayChangeState() bool {

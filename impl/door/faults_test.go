@@ -148,7 +148,8 @@ type faultCluster struct {
 	ca       *testCA        // nil without TLS
 	options  member.Options
 	nodes    []*faultNode
-	members  []*faultNode // the nodes that have not been removed
+	members  []*faultNode // the nodes that vote
+	learner  *faultNode   // nil if there is none, or once it is promoted
 	log      syncBuffer
 	sessions sync.Map
 }
@@ -181,14 +182,22 @@ func startFaultCluster(t *testing.T, seed uint64) *faultCluster {
 	if seed%3 == 1 {
 		c.ca = new(newCA(t))
 	}
-	for i := range []int{3, 3, 4, 3, 5, 2, 3, 1}[seed%8] {
+	size, learners := []int{3, 3, 4, 3, 5, 2, 3, 1}[seed%8], int(seed%2)
+	for i := range size + learners {
 		n := &faultNode{id: paxos.Address(i + 1), dir: filepath.Join(dir, fmt.Sprint(i+1))}
 		if c.ca != nil {
 			n.tls = c.ca.write(c.ca.Issue(transport.MemberName("test", n.id), n.host()))
 		}
 		c.nodes, c.options.Members[n.id] = append(c.nodes, n), n.host()+":7000"
 	}
-	c.members = slices.Clone(c.nodes)
+	c.members = slices.Clone(c.nodes[:size])
+	for _, n := range c.members {
+		c.options.InitialMembers = append(c.options.InitialMembers, n.id)
+	}
+	if learners > 0 {
+		c.learner = c.nodes[size]
+		c.facts.learner = c.learner.id
+	}
 	c.SetLatency(time.Millisecond)
 	t.Cleanup(func() {
 		for _, n := range c.nodes {
@@ -199,11 +208,32 @@ func startFaultCluster(t *testing.T, seed uint64) *faultCluster {
 			t.Log("\n", c.log.String())
 		}
 	})
+	c.bootstrap(seed%4 != 2)
+	return c
+}
+
+// bootstrap starts the nodes, and creates the cluster by a request or by an option of N1.
+func (c *faultCluster) bootstrap(byRequest bool) {
+	c.facts.disturbed = startingNow()
 	for _, n := range c.nodes {
-		c.start(n, func(o *member.Options) { o.Bootstrap, o.Join = n.id == 1, n.id != 1 })
+		c.start(n, func(o *member.Options) {
+			o.Bootstrap = n.id == 1 && !byRequest
+			o.Join = !o.Bootstrap
+		})
+	}
+	var id string
+	if byRequest {
+		var err error
+		client := c.newClient(30, false)
+		client.current = len(c.nodes) - 1 // A learner must pass the request on.
+		id, err = client.Bootstrap(c.t.Context())
+		require.NoError(c.t, err)
 	}
 	c.awaitStable()
-	return c
+	for _, n := range c.nodes {
+		assert.True(c.t, !byRequest || id != "" && id == n.member.Status().ClusterID, "cluster ID %q", id)
+	}
+	c.facts.update(func() { c.facts.disturbed, c.facts.created = c.facts.disturbed.endedNow(), true })
 }
 
 func (c *faultCluster) logf(format string, args ...any) {
@@ -215,6 +245,7 @@ func (c *faultCluster) start(n *faultNode, changes ...func(*member.Options)) {
 	require.NoError(c.t, err)
 	o := c.options
 	o.Self, o.Dir, o.Log = n.id, n.dir, slog.New(slog.NewTextHandler(&c.log, nil))
+	o.Learner = !slices.Contains(o.InitialMembers, n.id) // It is ignored after a promotion.
 	o.Transport = transport.Options{Listener: peers, Dial: c.Dialer(n.host()), TLS: n.tls}
 	for _, change := range changes {
 		change(&o)
@@ -286,6 +317,9 @@ func (c *faultCluster) await(what string, condition func() bool) {
 // awaitStable waits until the manual allows the next membership change.
 func (c *faultCluster) awaitStable() {
 	c.await("a stable membership", func() bool {
+		if c.learner != nil && Unready(c.learner.member.Status()) != "" {
+			return false
+		}
 		return !slices.ContainsFunc(c.members, func(n *faultNode) bool {
 			s := n.member.Status()
 			return !s.Votes || len(s.Voters) != len(c.members) || slices.ContainsFunc(s.Voters, func(v paxos.Voter) bool {
@@ -322,7 +356,7 @@ func (c *faultCluster) injectNetworkFault(random *rand.Rand) {
 			c.Block(victim, clientHost(id))
 		}
 		for _, n := range c.nodes {
-			if n.host() == victim && kind >= 5 && len(c.nodes) > 1 {
+			if n.host() == victim && kind >= 5 && (n.id > 1 || len(c.options.InitialMembers) > 1) {
 				c.facts.update(func() { c.facts.isolated[n.id] = startingNow() })
 			}
 		}
@@ -336,7 +370,16 @@ func (c *faultCluster) injectNetworkFault(random *rand.Rand) {
 func (c *faultCluster) injectNodeFault(operator *testClient) {
 	random := operator.random
 	n, downtime := c.members[random.IntN(len(c.members))], time.Duration(random.IntN(1500))*time.Millisecond
-	switch kind := random.IntN(8); {
+	switch kind := random.IntN(10); {
+	case kind == 8 && c.learner != nil:
+		c.logf("crash of the learner")
+		c.crash(c.learner)
+		if time.Sleep(downtime); random.IntN(2) == 0 {
+			require.NoError(c.t, os.RemoveAll(c.learner.dir))
+		}
+		c.start(c.learner)
+	case kind == 9 && c.learner != nil:
+		c.promote(operator)
 	case kind == 0:
 		c.logf("crash of all nodes")
 		for _, n := range c.members {
@@ -376,6 +419,19 @@ func (c *faultCluster) injectNodeFault(operator *testClient) {
 		time.Sleep(downtime)
 		c.start(n)
 	}
+}
+
+func (c *faultCluster) promote(operator *testClient) {
+	c.awaitStable()
+	n := c.learner
+	c.logf("promotion of %v", n.id)
+	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Minute)
+	defer cancel()
+	require.NoError(c.t, operator.Promote(ctx, n.id))
+	assert.True(c.t, n.member.Status().Votes, "%v has no vote after its promotion", n.id)
+	c.members, c.learner = append(c.members, n), nil
+	c.awaitStable()
+	c.facts.update(func() { c.facts.learner = 0 })
 }
 
 // remove removes a member, which keeps running so that clients still reach it.
@@ -477,6 +533,12 @@ func (c *faultCluster) verifyFinalState(client *testClient) {
 			"waiting_commands": 0, "request_body_bytes": 0, "machine_panics_total": s.Panics, "reads_total": s.Reads} {
 			metrics.expect(c.t, http.StatusOK, fmt.Sprintf("\nmultipaxos_%s %v\n", name, value))
 		}
+	}
+	if c.learner != nil {
+		state, err := c.learner.member.Snapshot(c.t.Context())
+		require.NoError(c.t, err)
+		assert.Equal(c.t, final, state, "the learner differs")
+		send(c.t, client.HTTP, client.Doors[c.learner.id-1], "GET /metrics").expect(c.t, 200, "\nmultipaxos_learner 1\n")
 	}
 	c.oracle.verify(strings.Fields(final))
 	c.verifyAuditLog()

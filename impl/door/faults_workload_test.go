@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -43,6 +44,8 @@ var workload = []struct {
 	{"GET /accounts/{account}", 2, (*testClient).balance},
 	{"GET /snapshot", 2, (*testClient).snapshot},
 	{"PUT /leader/{member}", 1, (*testClient).transferLeadership},
+	{"POST /init", 1, (*testClient).bootstrapAgain},
+	{"POST /promote/{member}", 1, (*testClient).promoteVoter}, // The operator promotes the learner.
 	{"POST /upgrade", 1, (*testClient).upgrade},
 	{"DELETE /members/{member}", 1, (*testClient).removeStranger}, // The operator removes real members.
 	{"GET /status", 1, (*testClient).status},
@@ -363,6 +366,17 @@ func (c *testClient) upgrade(ctx context.Context) error {
 	return nil
 }
 
+func (c *testClient) bootstrapAgain(ctx context.Context) error {
+	c.current = c.random.IntN(len(c.Doors))
+	_, err := c.Bootstrap(ctx)
+	return c.expectRefusal(c.retried(ctx, err), http.StatusConflict, http.StatusForbidden)
+}
+
+func (c *testClient) promoteVoter(ctx context.Context) error {
+	initial := c.options.InitialMembers
+	return c.retried(ctx, c.Promote(ctx, initial[c.random.IntN(len(initial))]))
+}
+
 func (c *testClient) removeStranger(ctx context.Context) error {
 	return c.expectRefusal(c.retried(ctx, c.Remove(ctx, paxos.MaxAddress)), http.StatusNotFound, http.StatusForbidden)
 }
@@ -380,6 +394,8 @@ func (c *testClient) status(ctx context.Context) error {
 	assert.Len(c.t, s.VotersHex, len(s.Voters))
 	assert.NotEmpty(c.t, s.BinaryVersion)
 	assert.LessOrEqual(c.t, s.Slot, s.Known)
+	assert.Empty(c.t, s.Foreign)
+	assert.False(c.t, s.Learner && (s.Votes || slices.Contains(c.options.InitialMembers, s.Self)), "%v is no learner", s.Self)
 	assert.False(c.t, s.Quarantined, "the state machine is deterministic")
 	assert.False(c.t, (s.Removed || !s.Joined) && s.Unready == "", "%v cannot be ready", s.Self)
 	return nil

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"multipaxos/impl/batch"
-	"multipaxos/impl/paxos"
 )
 
 // An operation passes an input to the state machine, as a command or as a query.
@@ -52,40 +51,4 @@ func (h *handler) openSession(r *http.Request) (any, error) {
 	}
 	session, err := strconv.ParseUint(output, 10, 64)
 	return map[string]uint64{"session": session}, err
-}
-
-func (h *handler) removeMember(r *http.Request) (any, error) {
-	id, err := pathMember(r)
-	if err != nil {
-		return nil, err
-	}
-	return map[string]paxos.Address{"left": id}, h.member.Remove(r.Context(), id)
-}
-
-func (h *handler) transferLeadership(r *http.Request) (any, error) {
-	id, err := pathMember(r)
-	if err != nil {
-		return nil, err
-	}
-	m, ok := h.member.(leadershipTransferer)
-	if !ok {
-		return nil, errorf(http.StatusNotImplemented, "this member does not support leadership transfer")
-	}
-	return map[string]paxos.Address{"leader": id}, m.HandOver(r.Context(), id)
-}
-
-func (h *handler) upgrade(r *http.Request) (any, error) {
-	m, ok := h.member.(upgrader)
-	if !ok {
-		return nil, errorf(http.StatusNotImplemented, "this member does not support state machine upgrades")
-	}
-	version, err := m.Upgrade(r.Context())
-	return map[string]uint64{"version": version}, err
-}
-
-func pathMember(r *http.Request) (id paxos.Address, err error) {
-	if name := r.PathValue("member"); id.UnmarshalText([]byte(name)) != nil {
-		return 0, errorf(http.StatusBadRequest, "invalid member %.80q: use N1 to N%d", name, paxos.MaxAddress)
-	}
-	return id, nil
 }

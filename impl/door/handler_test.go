@@ -75,6 +75,10 @@ func TestResponsesOfEveryRoute(t *testing.T) {
 			{`PUT /leader/N1`, 200, `{"leader":"N1"}`},
 			{`PUT /leader/N3`, 404, member.ErrNoMember.Error()},
 			{`PUT /leader/3`, 400, `invalid member`},
+			{`POST /init?absent=3`, 400, `invalid member`},
+			{`POST /init`, 501, `does not support`},
+			{`POST /promote/N2`, 421, `this is N1: send the request to N2 itself`},
+			{`POST /promote/N1`, 501, `does not support`},
 			{`POST /upgrade`, 200, `{"version":2}`},
 			{`POST /upgrade`, 409, member.ErrNoUpgrade.Error()},
 			{`GET /transfers`, 405, `/transfers does not support GET: use POST`},
@@ -296,8 +300,12 @@ func TestHealthChecks(t *testing.T) {
 		"no peer has connected to it": func(s *member.Status) {
 			s.Joined, s.Peers = false, []transport.Peer{{Connected: true}, {}}
 		},
-		"exactly one node bootstraps it and a majority of [N1]": func(s *member.Status) {
+		"if the cluster has never existed, run 'cluster init'": func(s *member.Status) {
 			s.Joined, s.Peers = false, []transport.Peer{{Connected: true, Receiving: true}}
+		},
+		"receiving the cluster's state": func(s *member.Status) { s.Joined, s.ClusterID = false, "12ab" },
+		"rejects N2: it is foreign": func(s *member.Status) {
+			s.Members, s.Foreign = []paxos.Address{1, 2}, []member.ForeignPeer{{Node: 2, Reason: "it is foreign"}}
 		},
 		"no leader": func(s *member.Status) { s.Leader = 0 },
 		"reaches 1 of 3 members": func(s *member.Status) {
@@ -338,7 +346,7 @@ func TestHealthAtTheLimits(t *testing.T) {
 	s.Members, s.Peers = []paxos.Address{1, 2, 3}, []transport.Peer{{Address: 2}, {Address: 3, Connected: true}}
 	assert.Empty(t, Unready(s))
 	s.Joined, s.Peers = false, nil // The network does not report its peers.
-	assert.Contains(t, Unready(s), "exactly one node bootstraps it")
+	assert.Contains(t, Unready(s), "it waits for a cluster")
 	withEnv(t, func(t *testing.T, e *env) {
 		m := newBank()
 		m.status.Turn, m.status.Applying = livenessTimeout, livenessTimeout

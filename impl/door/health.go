@@ -12,6 +12,7 @@ import (
 
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport"
 	"multipaxos/internal/version"
 )
 
@@ -127,8 +128,10 @@ func Unready(s member.Status) string {
 		return member.ErrDiffers.Error()
 	case !s.Joined:
 		return "the node has not joined the cluster yet: " + joiningReason(s)
+	case reachable < quorum && len(s.Foreign) > 0:
+		return fmt.Sprintf("no quorum: the node rejects %v: %s", s.Foreign[0].Node, s.Foreign[0].Reason)
 	case len(s.Peers) > 0 && reachable < quorum:
-		return fmt.Sprintf("no quorum: the node reaches %d of %d members, including itself, and needs %d",
+		return fmt.Sprintf("no quorum: the node reaches %d of %d members, and needs %d",
 			reachable, len(s.Members), quorum)
 	case s.Leader == 0:
 		return "the node knows no leader"
@@ -140,22 +143,29 @@ func Unready(s member.Status) string {
 	return ""
 }
 
+// joiningReason must give advice that is safe if the cluster exists but its nodes are down, or run on
+// the wrong directories.
 func joiningReason(s member.Status) string {
-	var unreachable []string
-	receiving := false
-	for _, p := range s.Peers {
-		receiving = receiving || p.Receiving
-		if !p.Connected {
-			unreachable = append(unreachable,
-				fmt.Sprintf("%v at %s: %s", p.Address, p.At, cmp.Or(p.LastError, "no response yet")))
-		}
-	}
+	unreachable := unreachablePeers(s)
+	receiving := slices.ContainsFunc(s.Peers, func(p transport.Peer) bool { return p.Receiving })
 	switch {
 	case len(s.Peers) > 0 && len(unreachable) == len(s.Peers):
 		return "it reaches no peer (" + strings.Join(unreachable, "; ") + ")"
 	case len(s.Peers) > 0 && !receiving:
 		return "no peer has connected to it; check its address in their configuration"
+	case s.ClusterID != "":
+		return "it is receiving the cluster's state"
 	}
-	return fmt.Sprintf("a new cluster starts once exactly one node bootstraps it and a majority of %v is running",
-		s.Members)
+	return "it waits for a cluster with a leader; start a majority of the members on their own data directories " +
+		"or, if the cluster has never existed, run 'cluster init'"
+}
+
+// unreachablePeers describes each peer to which the node has no connection.
+func unreachablePeers(s member.Status) (peers []string) {
+	for _, p := range s.Peers {
+		if !p.Connected {
+			peers = append(peers, fmt.Sprintf("%v at %s: %s", p.Address, p.At, cmp.Or(p.LastError, "no response yet")))
+		}
+	}
+	return peers
 }

@@ -43,6 +43,8 @@ func (h *handler) routes() []route {
 		{"POST /sessions", applicationAccess, h.json(h.openSession)},
 		{"GET /status", applicationAccess, h.json(h.status)},
 		{"GET /snapshot", adminAccess, http.HandlerFunc(h.snapshot)},
+		{"POST /init", adminAccess, h.json(h.bootstrap)},
+		{"POST /promote/{member}", adminAccess, h.json(h.promote)},
 		{"DELETE /members/{member}", adminAccess, h.json(h.removeMember)},
 		{"PUT /leader/{member}", adminAccess, h.json(h.transferLeadership)},
 		{"POST /upgrade", adminAccess, h.json(h.upgrade)},

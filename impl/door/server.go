@@ -24,8 +24,8 @@ import (
 const requestTimeout = 10 * time.Second
 
 // Member is the part of a *member.Member that every server needs. A server also uses the methods
-// ReadWithin, Stream, StreamBackup, HandOver and Upgrade if they exist, so a wrapper should embed
-// the *member.Member.
+// ReadWithin, Stream, StreamBackup, HandOver, Upgrade, Bootstrap and Promote if they exist, so a
+// wrapper should embed the *member.Member.
 type Member interface {
 	Invoke(ctx context.Context, input string) (output string, err error)
 	Execute(ctx context.Context, command batch.Command) (output string, err error)
@@ -48,6 +48,12 @@ type (
 	leadershipTransferer interface {
 		HandOver(ctx context.Context, to paxos.Address) error
 	}
+	bootstrapper interface {
+		Bootstrap(ctx context.Context, absent ...paxos.Address) error
+	}
+	promoter interface {
+		Promote(ctx context.Context) error
+	}
 	upgrader interface {
 		Upgrade(ctx context.Context) (version uint64, err error)
 	}
@@ -59,6 +65,8 @@ var _ interface {
 	streamer
 	backupStreamer
 	leadershipTransferer
+	bootstrapper
+	promoter
 	upgrader
 } = (*member.Member)(nil)
 

@@ -1,0 +1,61 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"multipaxos/impl/door"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+)
+
+func initCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "init",
+		Usage: "create the cluster, once",
+		Description: `First start every node with 'cluster serve --join'. The command waits for all configured nodes, and
+fails if one of them already belongs to a cluster. Run it by hand, and never at every start: nodes
+that have all lost their data, or whose volumes are not mounted, look like new ones.`,
+		Flags: clientFlags(30*time.Second, &cli.StringSliceFlag{Name: "absent",
+			Usage: "do not wait for this node, which has never run; a majority of the initial members must run"}),
+		Action: clientAction(runInit),
+	}
+}
+
+func runInit(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
+	if err := config.checkNew(); err != nil {
+		return err
+	}
+	var absent []paxos.Address
+	for _, name := range c.StringSlice("absent") {
+		a, err := config.namedNode(name)
+		if err != nil {
+			return fmt.Errorf("--absent: %w", err)
+		}
+		absent = append(absent, a)
+	}
+	id, err := client.Bootstrap(ctx, absent...)
+	if refusal, ok := err.(*door.Refusal); ok && refusal.Code == http.StatusConflict && errors.Is(err, member.ErrUnknown) {
+		return fmt.Errorf("%w (an earlier attempt of this command may have created it; see 'cluster status')", err)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(c.Root().Writer, "created cluster %q with ID %s\n", config.Cluster, id)
+	return err
+}
+
+// checkNew returns an error unless the configuration suits a new cluster. Removed nodes would count
+// among its members.
+func (c *config) checkNew() error {
+	if len(c.removed) > 0 {
+		return fmt.Errorf("the configuration has removed nodes, so it is that of an existing cluster: "+
+			"for a new one, delete the sections of %s", joinNodes(c.removed, " and "))
+	}
+	return nil
+}
