@@ -13,7 +13,8 @@ import (
 // Inputs returns a digest of everything that determines the result of a model whose files are
 // relative to dir: its configuration, the declarations of the modules that it reads, and the
 // definitions that these and the configuration name, directly or indirectly. Comments, theorems and
-// unused definitions do not count, so adding a model leaves the other pins valid.
+// unused definitions do not count, so adding a model leaves the other pins valid. Neither does it
+// count which module holds a definition, or in what order, because that changes no behavior.
 func (e Entry) Inputs(dir string) (string, error) {
 	config, err := readAtMost(filepath.Join(dir, e.Cfg), maxConfig)
 	if err != nil {
@@ -90,14 +91,18 @@ func (in *inputs) readModule(path string) error {
 		switch {
 		case u[0].Text == "THEOREM":
 			continue
+		case u[0].Text == "EXTENDS":
+			if err := in.readExtended(u[1:]); err != nil {
+				return err
+			}
 		case Defines(u):
 			in.definitions[u[0].Text] = append(in.definitions[u[0].Text], u)
 		default:
 			in.declarations = append(in.declarations, u)
 		}
 		for i, t := range u[1:] {
-			if u[0].Text == "EXTENDS" || u[i].Text == "INSTANCE" {
-				if err := in.readNamed(t.Text); err != nil {
+			if u[i].Text == "INSTANCE" {
+				if _, err := in.readNamed(t.Text); err != nil {
 					return err
 				}
 			}
@@ -106,15 +111,30 @@ func (in *inputs) readModule(path string) error {
 	return nil
 }
 
-// readNamed reads a module by its name. One without a file is a standard module.
-func (in *inputs) readNamed(name string) error {
-	for _, dir := range in.dirs {
-		path := filepath.Join(dir, name+".tla")
-		if _, err := os.Stat(path); err == nil {
-			return in.readModule(path)
+// readExtended reads the modules that follow EXTENDS. A module with a file counts by its contents,
+// and a standard module by its name.
+func (in *inputs) readExtended(names []Token) error {
+	for _, name := range names {
+		found, err := in.readNamed(name.Text)
+		if err != nil {
+			return err
+		}
+		if !found && name.Text != "," {
+			in.declarations = append(in.declarations, unit{{Text: "EXTENDS"}, {Text: name.Text}})
 		}
 	}
 	return nil
+}
+
+// readNamed reads a module by its name. One without a file is a standard module.
+func (in *inputs) readNamed(name string) (found bool, err error) {
+	for _, dir := range in.dirs {
+		path := filepath.Join(dir, name+".tla")
+		if _, err := os.Stat(path); err == nil {
+			return true, in.readModule(path)
+		}
+	}
+	return false, nil
 }
 
 // Stale returns the names of the models whose inputs have changed since they were pinned. It skips

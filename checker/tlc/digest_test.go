@@ -27,7 +27,9 @@ func TestInputsDigest(t *testing.T) {
 		"M.cfg":    "\\* a model\nINIT Init\nNEXT Next\nCONSTANT N = 2\n",
 		"M.tla":    "---- MODULE M ----\nEXTENDS Base, TLC\nU == INSTANCE User\nNext == Up /\\ U!Good\nOther == 5\n====\n",
 		"User.tla": "---- MODULE User ----\nGood == TRUE\n====\n",
-		"Base.tla": "---- MODULE Base ----\nVARIABLE x\nASSUME 1 < 7\nInc == 1 (* one *)\nInit == x = 0\n" +
+		"Part.tla": "---- MODULE Part ----\nInc == 1\n====\n",
+		"Two.tla":  "---- MODULE Two ----\nInc == 2\n====\n",
+		"Base.tla": "---- MODULE Base ----\nInc == 1 (* one *)\nVARIABLE x\nASSUME 1 < 7\nInit == x = 0\n" +
 			"Up == \\/ x' = x + Inc\n      \\/ x' = 9\nTHEOREM 8 = 8\n====\n",
 	}
 	digest := func(old, changed string) string {
@@ -40,11 +42,13 @@ func TestInputsDigest(t *testing.T) {
 		return d
 	}
 	pinned := digest("", "")
-	for old, changed := range map[string]string{"a model": "text", "one": "1", "Other == 5": "Other == 6", "8 = 8": "TRUE"} {
+	for old, changed := range map[string]string{"a model": "text", "one": "1", "Other == 5": "Other == 6",
+		"8 = 8": "TRUE", "Inc == 1 (* one *)": "EXTENDS Part", "Base, TLC": "TLC, Base"} {
 		require.Equal(t, pinned, digest(old, changed), old)
 	}
 	for old, changed := range map[string]string{"N = 2": "N = 3", "Inc == 1": "Inc == 2", "TRUE": "FALSE", "1 < 7": "1 > 7",
-		"VARIABLE x": "VARIABLE x, y", "\n      \\/": "\n    \\/"} {
+		"VARIABLE x": "VARIABLE x, y", "\n      \\/": "\n    \\/",
+		"Inc == 1 (* one *)": "EXTENDS Two", "Base, TLC": "Base, Bags"} {
 		require.NotEqual(t, pinned, digest(old, changed), old)
 	}
 }
