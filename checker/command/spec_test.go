@@ -105,9 +105,6 @@ func testSpecWithoutVerdict(t *testing.T, slow bool) {
 			continue
 		}
 		t.Run(c.name, func(t *testing.T) {
-			if c.prepare == nil && testing.Short() {
-				t.Skip("runs TLC")
-			}
 			dir := specDir(t, c.cfg, c.heapMB)
 			if c.prepare != nil {
 				c.prepare(t)
@@ -123,10 +120,7 @@ func testSpecWithoutVerdict(t *testing.T, slow bool) {
 
 // A counterexample of TLC is saved as a schedule. The code can take all its steps, unless the model
 // has an injected flaw.
-func TestSpecWritesSchedules(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs TLC")
-	}
+func TestLongSpecWritesSchedules(t *testing.T) {
 	out := t.TempDir()
 	code, stdout, stderr := check(t, "spec", "--dir", "../../spec", "--out", out, "sometimes-nobodywelcomed", "flaw-l9")
 	require.Equal(t, 0, code, stdout+stderr)
@@ -152,4 +146,18 @@ func TestSpecFlags(t *testing.T) {
 		require.Equal(t, 2, code)
 		require.Contains(t, stderr, want)
 	}
+}
+
+func TestLongSpecReplaysCounterexampleOfRelease3(t *testing.T) {
+	out := t.TempDir()
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS("../../spec")))
+	old, err := os.ReadFile("../tlc/testdata/release3/MCNobodyWelcomed.cfg")
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "models/MCNobodyWelcomed.cfg"), old, 0o644))
+	code, stdout, stderr := check(t, "spec", "--dir", dir, "--out", out, "sometimes-nobodywelcomed")
+	require.Equal(t, 0, code, stdout+stderr)
+	require.Contains(t, stdout, "is a configuration of release 3")
+	var b strings.Builder
+	require.Equal(t, replay.Fine, replay.File(t.Context(), &b, filepath.Join(out, "sometimes-nobodywelcomed.ndjson")))
 }

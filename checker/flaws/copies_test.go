@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/tlamodule"
 )
 
 const copies = "testdata/copies.golden"
@@ -49,14 +51,15 @@ func TestFlawsAreCopies(t *testing.T) {
 		"make the handler's change in Flaws.tla too, then run: go test ./checker/flaws -run Copies -update")
 }
 
-// operators returns the trimmed lines of each operator's body, without comments.
+// operators returns the trimmed lines of the body of each operator that a module defines or
+// inherits, without comments.
 func operators(t *testing.T, module string) map[string][]string {
-	text, err := os.ReadFile(filepath.Join(root, "spec", module))
+	text, err := tlamodule.Text(filepath.Join(root, "spec", module))
 	require.NoError(t, err)
 	head := regexp.MustCompile(`^(\w+)(\(.*?\))? ==`)
 	bodies := map[string][]string{}
 	name := ""
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, `\*`)
 		if match := head.FindString(line); match != "" {
 			name, _, _ = strings.Cut(strings.TrimSuffix(match, " =="), "(")

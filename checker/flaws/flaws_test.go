@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -87,12 +86,11 @@ func TestCounterexamplesMatchPins(t *testing.T) {
 func TestOverriddenOperatorsExist(t *testing.T) {
 	list, err := Read(root)
 	require.NoError(t, err)
-	spec, err := os.ReadFile(filepath.Join(root, "spec/MultiPaxos.tla"))
-	require.NoError(t, err)
+	spec := operators(t, "MultiPaxos.tla")
 	for _, f := range list {
 		require.NotEmpty(t, f.Overrides, f.ID)
 		for _, o := range f.Overrides {
-			require.Regexp(t, regexp.MustCompile(`(?m)^`+o.Operator+`(\(.*\))? ==`), string(spec), f.ID)
+			require.NotEmpty(t, spec[o.Operator], f.ID)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/mutant"
+	"multipaxos/internal/tlamodule"
 )
 
 const moduleRoot = "../.."
@@ -87,7 +88,7 @@ func TestMutantsOfSpec(t *testing.T) {
 			t.Parallel()
 			edited, err := m.Apply(moduleRoot)
 			require.NoError(t, err)
-			report := compareEdited(t, edited["spec/MultiPaxos.tla"], m.Header["model"])
+			report := compareEdited(t, edited, m.Header["model"])
 			if action := m.Header["killed-by"]; action == "Init" {
 				require.Contains(t, report, "the initial states differ")
 			} else {
@@ -97,14 +98,14 @@ func TestMutantsOfSpec(t *testing.T) {
 	}
 }
 
-// compareEdited compares the Go model with TLC's state graph of the given text of MultiPaxos.tla.
-func compareEdited(t *testing.T, text, model string) string {
+// compareEdited compares the Go model with TLC's state graph of the edited specification.
+func compareEdited(t *testing.T, edited map[string]string, model string) string {
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "MultiPaxos.tla"), []byte(text), 0o644))
-	for _, name := range []string{"MC.tla", "Reduction.tla"} {
-		module, err := os.ReadFile(filepath.Join(spec, name))
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), module, 0o644))
+	modules, err := tlamodule.Read(filepath.Join(spec, "MC.tla"))
+	require.NoError(t, err)
+	for _, m := range modules {
+		text := cmp.Or(edited["spec/"+m.File], m.Text)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, m.File), []byte(text), 0o644))
 	}
 	entries, err := Options{Dir: "testdata", Names: []string{model}}.entries()
 	require.NoError(t, err)

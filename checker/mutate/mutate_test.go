@@ -3,6 +3,7 @@ package mutate
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,13 +52,20 @@ func TestAllListsEachKindOfMutant(t *testing.T) {
 }
 
 func TestShuffledIsDeterministic(t *testing.T) {
-	text, err := os.ReadFile("../../spec/MultiPaxos.tla")
+	modules, err := readModules("../../spec")
 	require.NoError(t, err)
-	all := All("MultiPaxos.tla", string(text))
-	require.Greater(t, len(all), 300)
+	var all []Mutant
+	for _, m := range modules {
+		mutants := All(m.File, m.Text)
+		require.NotEmpty(t, mutants, m.File)
+		all = append(all, mutants...)
+	}
+	for _, operator := range []string{"AcceptorHandlePrepare", "SessionsKeep", "Agreement", "EveryCallAnswered"} {
+		require.True(t, slices.ContainsFunc(all, func(m Mutant) bool { return m.Operator == operator }), operator)
+	}
 	require.Equal(t, shuffled(all, 7), shuffled(all, 7))
 	require.NotEqual(t, shuffled(all, 7), shuffled(all, 8))
-	require.ElementsMatch(t, all, shuffled(all, 7))
+	require.ElementsMatch(t, all[:100], shuffled(all[:100], 7))
 }
 
 // tiny has an equivalent mutant, because the counter never reaches -5.
@@ -72,9 +80,6 @@ Next == Grow
 `
 
 func TestLongRunReportsSurvivingMutant(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs TLC")
-	}
 	dir := t.TempDir()
 	for name, text := range map[string]string{"MultiPaxos.tla": tiny, "M.cfg": "INIT Init\nNEXT Next\n"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))

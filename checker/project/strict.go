@@ -11,7 +11,7 @@ import (
 )
 
 // This file converts nodes of the code to nodes of the specification. Where the specification
-// abstracts, it checks the abstraction: see the head comment of MultiPaxos.tla.
+// abstracts, it checks the abstraction: see the head comment of State.tla.
 
 // Input returns the input of a command in a model: its own name.
 func Input(client paxos.ClientID, seq uint64) string { return fmt.Sprintf("c%d#%d", client, seq) }

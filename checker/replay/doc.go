@@ -16,17 +16,18 @@ package replay
 
 // Abstraction is a permitted difference between the states of the code and the specification.
 type Abstraction struct {
-	Spec string // its description in the head comment of MultiPaxos.tla
+	Spec string // its description in the head comment of State.tla
 	Here string // how this package handles it
 }
 
-// Abstractions are those that the head comment of MultiPaxos.tla lists, in its order.
+// Abstractions are those that the head comment of State.tla lists, in its order.
 var Abstractions = []Abstraction{
 	{"Messages within a node (Invoke, Invoked, Adopted, Decided, Accepting) are calls inside the step.",
 		"Node.Receive, Fire and Invoke end when their queue is empty; states are compared after that"},
 	{"Time. A timer may fire whenever its role exists. A message may arrive at any later time, repeatedly, or never.",
 		"a timer fires when the specification says so, but only one that the code has set; messages stay forever"},
-	{"Stalled messages and Replica.watch only determine when FollowNext and Campaign act. Here both may fire at any time.",
+	{"Stalled messages and the failure detector only determine when FollowNext and Campaign act. " +
+		"Here both may fire at any time.",
 		"FollowTimeout is fired until the Replica follows another node; before Campaign, all send Stalled"},
 	{"The believed leader, unless Follow. A Propose then goes to all Candidates, and each tries to lead.",
 		"a Propose counts as sent to all Candidates; each Replica follows itself; Replica.Leader is not compared"},

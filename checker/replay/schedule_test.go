@@ -12,6 +12,7 @@ import (
 
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/tlamodule"
 )
 
 func TestScheduleRoundTrip(t *testing.T) {
@@ -130,9 +131,10 @@ func TestEventString(t *testing.T) {
 }
 
 func TestAbstractionsMatchSpecComment(t *testing.T) {
-	text, err := os.ReadFile(specDir + "/MultiPaxos.tla")
+	text, err := tlamodule.Text(specDir + "/MultiPaxos.tla")
 	require.NoError(t, err)
-	head, _, _ := strings.Cut(string(text), "\nEXTENDS")
+	_, head, _ := strings.Cut(text, "(* A handler maps")
+	head, _, _ = strings.Cut(head, "\nEXTENDS")
 	words := strings.Join(strings.Fields(strings.NewReplacer("(*", " ", "*)", " ").Replace(head)), " ")
 	for _, a := range Abstractions {
 		require.Contains(t, words, a.Spec)

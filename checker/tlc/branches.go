@@ -1,9 +1,16 @@
 package tlc
 
+import "strings"
+
 // A Branch is an arm of an IF or CASE, or the new state of a node in a step.
 type Branch struct {
 	Name  string // Name is like "Kept: IF Reduced ELSE", "ReplicaExecute: CASE p = NoopProposal" or "Invoke: Step".
 	Token Token  // Token is the first token of the branch.
+}
+
+// isAction reports whether the named branch is the new state of a node in a step.
+func isAction(branch string) bool {
+	return strings.HasSuffix(branch, ": Step") || strings.HasSuffix(branch, ": Restart")
 }
 
 // Branches lists the branches of a module in source order.

@@ -35,8 +35,8 @@ func TestCheckSpecPasses(t *testing.T) {
 	golden(t, "testdata/check.golden", inOrder(cpuBlanked(out.String())))
 }
 
-// TestCheckSpecFails shows that each kind of change is noticed.
-func TestCheckSpecFails(t *testing.T) {
+// TestLongCheckSpecFails shows that each kind of change is noticed.
+func TestLongCheckSpecFails(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(specs)))
 	path := filepath.Join(dir, ModelsFile)
@@ -66,8 +66,10 @@ func TestCheckSpecFails(t *testing.T) {
 }
 
 func TestSelectTier(t *testing.T) {
-	entries := []Entry{{Name: "a", Tier: Quick}, {Name: "b", Tier: Flaws}, {Name: "c", Tier: Full}}
-	for tier, want := range map[string][]string{Quick: {"a"}, Flaws: {"b"}, Full: {"a", "b", "c"}} {
+	entries := []Entry{{Name: "a", Tier: Quick}, {Name: "b", Tier: Flaws}, {Name: "c", Tier: Full},
+		{Name: "d", Tier: Quick, Smoke: true}}
+	for tier, want := range map[string][]string{Smoke: {"d"}, Quick: {"a", "d"}, Flaws: {"b"},
+		Full: {"a", "b", "c", "d"}} {
 		selected, err := Select(entries, tier, nil)
 		require.NoError(t, err)
 		require.Equal(t, want, entryNames(selected))
@@ -87,7 +89,7 @@ func TestCheckSpecBadInput(t *testing.T) {
 	}{
 		{Options{Dir: specs, Names: []string{"nope"}},
 			`no model "nope"; there are: counter, never-three, deadlock, stays-away, refinement`},
-		{Options{Dir: specs, Tier: "slow"}, `unknown tier "slow": valid tiers are quick, flaws, full`},
+		{Options{Dir: specs, Tier: "slow"}, `unknown tier "slow": valid tiers are smoke, quick, flaws, full`},
 		{Options{Dir: t.TempDir()}, "models.json: cannot read: no such file or directory"},
 		{Options{Dir: specs, Names: []string{"deadlock"}, Distributed: 2},
 			"cannot check deadlock: TLC's distributed mode supports neither"},

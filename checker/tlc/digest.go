@@ -14,18 +14,18 @@ import (
 // relative to dir: its configuration, the declarations of the modules that it reads, and the
 // definitions that these and the configuration name, directly or indirectly. Comments, theorems and
 // unused definitions do not count, so adding a model leaves the other pins valid. Neither does it
-// count which module holds a definition, or in what order, because that changes no behavior.
+// count which module holds a definition, or in what order.
+//
+// TLC orders records by where their field names first occur in the text. That order decides an
+// ambiguous CHOOSE, and which counterexample to a liveness property TLC finds. Any order is a valid
+// model, but the numbers of such a model can change while its digest does not.
 func (e Entry) Inputs(dir string) (string, error) {
 	config, err := readAtMost(filepath.Join(dir, e.Cfg), maxConfig)
 	if err != nil {
 		return "", err
 	}
-	module := filepath.Join(dir, e.Module)
-	in := inputs{dirs: []string{filepath.Dir(module)}, read: map[string]bool{}, definitions: map[string][]unit{}}
-	if e.Library != "" {
-		in.dirs = append(in.dirs, filepath.Join(dir, e.Library))
-	}
-	if err := in.readModule(module); err != nil {
+	in, err := e.readInputs(dir)
+	if err != nil {
 		return "", err
 	}
 	used := append(in.declarations, Tokens(string(config)))
@@ -76,6 +76,15 @@ type inputs struct {
 	read         map[string]bool
 	declarations []unit
 	definitions  map[string][]unit // by name; several modules may use one name
+}
+
+func (e Entry) readInputs(dir string) (*inputs, error) {
+	module := filepath.Join(dir, e.Module)
+	in := &inputs{dirs: []string{filepath.Dir(module)}, read: map[string]bool{}, definitions: map[string][]unit{}}
+	if e.Library != "" {
+		in.dirs = append(in.dirs, filepath.Join(dir, e.Library))
+	}
+	return in, in.readModule(module)
 }
 
 func (in *inputs) readModule(path string) error {

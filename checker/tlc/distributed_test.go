@@ -2,7 +2,6 @@ package tlc
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"io"
 	"os"
@@ -32,7 +31,7 @@ func TestLongDistributedComparesStateCount(t *testing.T) {
 }
 
 // The server listens only on the loopback interface. The worker waits until the test has seen that.
-func TestDistributedServerListensOnLoopback(t *testing.T) {
+func TestLongDistributedServerListensOnLoopback(t *testing.T) {
 	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("reads /proc")
@@ -129,33 +128,5 @@ func TestDistributedWorkersFail(t *testing.T) {
 		require.ErrorAs(t, err, &cut)
 		require.ErrorContains(t, err, "all workers failed: exit status ")
 		require.ErrorContains(t, err, ": no memory")
-	}
-}
-
-// The Java classes are checked in. This test fails if one is older than its source; -update
-// recompiles them.
-func TestClassesAreCompiled(t *testing.T) {
-	for directory, name := range map[string]string{"loopback": "Loopback",
-		"counting": "CostModelCreator", "levels": "FastTool"} {
-		source, err := os.ReadFile(filepath.Join(directory, name+".java"))
-		require.NoError(t, err)
-		if *update {
-			toolbox, err := Find(t.Context(), os.Stderr)
-			require.NoError(t, err)
-			compiled := t.TempDir()
-			out, err := exec.Command("java", "-m", "jdk.compiler/com.sun.tools.javac.Main", "-g:none", "-source",
-				"11", "-target", "11", "-cp", toolbox.Jar, "-d", compiled,
-				filepath.Join(directory, name+".java")).CombinedOutput()
-			require.NoError(t, err, "%s", out)
-			classes, err := filepath.Glob(filepath.Join(compiled, "*", "*", "*", name+".class"))
-			require.NoError(t, err)
-			class, err := os.ReadFile(append(classes, filepath.Join(compiled, name+".class"))[0])
-			require.NoError(t, err)
-			require.NoError(t, os.WriteFile(filepath.Join(directory, name+".class"), class, 0o644))
-		}
-		class, err := os.ReadFile(filepath.Join(directory, name+".class"))
-		require.NoError(t, err)
-		golden(t, filepath.Join(directory, "sums"),
-			fmt.Sprintf("%x %s.java\n%x %s.class\n", sha256.Sum256(source), name, sha256.Sum256(class), name))
 	}
 }

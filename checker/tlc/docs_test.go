@@ -16,13 +16,13 @@ import (
 	"multipaxos/checker/docs"
 )
 
-// The tables in docs/spec.md must match models.json and the configurations.
+// The tables in spec/README.md must match models.json and the configurations.
 func TestDocs(t *testing.T) {
 	entries, err := ReadModels("../../spec/models.json")
 	require.NoError(t, err)
 	entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Tier == Flaws }) // spec/flaws/README.md has them
 	for part, rows := range map[string][]string{"models": modelRows(entries), "bounds": boundRows(t, entries)} {
-		require.NoError(t, docs.Check("../../docs/spec.md", part, strings.Join(rows, "\n")+"\n", *update))
+		require.NoError(t, docs.Check("../../spec/README.md", part, strings.Join(rows, "\n")+"\n", *update))
 	}
 }
 
@@ -78,7 +78,11 @@ func modelRows(entries []Entry) []string {
 	rows := []string{"| model | tier | what it is for | expected | states | depth | CPU s |",
 		"|---|---|---|---|--:|--:|--:|"}
 	for _, e := range entries {
-		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s | %d |", e.Name, e.Tier,
+		tier := e.Tier
+		if e.Smoke {
+			tier = Smoke
+		}
+		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s | %d |", e.Name, tier,
 			strings.ReplaceAll(e.Purpose, "|", `\|`), expected(e), e.Seconds))
 	}
 	return rows

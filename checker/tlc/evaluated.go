@@ -2,8 +2,6 @@ package tlc
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -42,14 +40,14 @@ func reachedInChecks(dir, tier string, checks []Check) (found Reached, enough bo
 	}
 	order := slices.DeleteFunc(usefulFirst(entries), func(i int) bool { return entries[i].Tier == Flaws })
 	r := reach{taken: map[string]string{}}
-	for _, module := range reachModules {
-		text, err := os.ReadFile(filepath.Join(dir, module))
-		if err != nil {
-			continue // A user's specification may lack this module.
-		}
-		for _, b := range Branches(string(text)) {
+	modules, err := reachModules(dir)
+	if err != nil {
+		return Reached{}, false, err
+	}
+	for _, module := range modules {
+		for _, b := range requiredBranches(module.Text, tier) {
 			r.names = append(r.names, b.Name)
-			at := sourcePos{strings.TrimSuffix(module, ".tla"), b.Token.Line, b.Token.Column}
+			at := sourcePos{strings.TrimSuffix(module.File, ".tla"), b.Token.Line, b.Token.Column}
 			if i := slices.IndexFunc(order, func(i int) bool { return checks[i].evaluated[at] }); i >= 0 {
 				r.take(b.Name, entries[order[i]].Name)
 			}

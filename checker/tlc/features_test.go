@@ -22,7 +22,7 @@ func featuresIn(text string) (features []string) {
 	return features
 }
 
-// TestEveryPairOfFeaturesMeets generates the table of docs/spec.md. It may trust the constant
+// TestEveryPairOfFeaturesMeets generates the table of spec/README.md. It may trust the constant
 // Features of a model: unless they all occur in one behavior, the action FeaturesMeet is never
 // taken, and the model fails.
 func TestEveryPairOfFeaturesMeets(t *testing.T) {
@@ -57,5 +57,5 @@ func TestEveryPairOfFeaturesMeets(t *testing.T) {
 		}
 		table += fmt.Sprintf("| %s | %s |\n", a, strings.Join(cells, " | "))
 	}
-	require.NoError(t, docs.Check("../../docs/spec.md", "pairs", table, *update))
+	require.NoError(t, docs.Check("../../spec/README.md", "pairs", table, *update))
 }

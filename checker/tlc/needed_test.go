@@ -8,17 +8,16 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/tlamodule"
 )
 
 // TestMutantsOfInvariants removes each conjunct of the invariants and action properties in turn.
 // Each removal must change what some step of the violating model breaks.
 func TestMutantsOfInvariants(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs TLC")
-	}
 	t.Setenv(ResultsVariable, results) // This test checks the specification, so cached results are fine.
 	for _, j := range []invariantModule{
-		{"MultiPaxos.tla", "(* What holds in every state", "(* Theorems.", "MCInvariants"},
+		{"Invariants.tla", "(* What holds in every state", "(* Negated reachability", "MCInvariants"},
 		{"Log.tla", "(* What follows from that", "\nTHEOREM", "MCLogInvariants"},
 	} {
 		t.Run(j.module, j.test)
@@ -97,6 +96,11 @@ func (j invariantModule) without(t *testing.T, spec string, all []conjunct, noti
 	text, _, _ := strings.Cut(string(breaker), "\n====")
 	text = strings.Replace(text, "\nEXTENDS ", "\nEXTENDS TLC, ", 1) +
 		fmt.Sprintf(notice, strings.Join(arms, "\n    [] "), strings.Join(names, ", "), strings.Join(open, ", "))
+	modules, err := tlamodule.Read(filepath.Join(protocolSpec, j.breaker+".tla"))
+	require.NoError(t, err)
+	for _, m := range modules {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, m.File), []byte(m.Text), 0o644))
+	}
 	for file, text := range map[string]string{
 		"Without.tla": fmt.Sprintf("---- MODULE Without ----\nLOCAL INSTANCE TLC\nLOCAL INSTANCE Integers\n"+
 			"ASSUME \\A i \\in 0 .. %d : TLCSet(i, 0)\nWithout(i) == TLCGet(0) = i\n====\n", len(all)),

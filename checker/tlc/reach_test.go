@@ -78,7 +78,7 @@ Sort: CASE a = 1 /\ (CASE TRUE -> TRUE) - unused
 Sort: CASE OTHER - unused
 `
 
-func TestReachReportsMissedBranches(t *testing.T) {
+func TestLongReachReportsMissedBranches(t *testing.T) {
 	t.Setenv(ResultsVariable, t.TempDir()) // Most runs below have the same inputs.
 	dir, entries := reachDir(t, allUnreached+"Gone: IF x - unused\nGrow: Step - never so\n")
 	flaw := entries[0]
@@ -126,6 +126,12 @@ func TestBranchCoverageFromModelRuns(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, enough)
 	require.Equal(t, map[string]int{"m": 2}, r.First)
+	for list, want := range map[string]bool{"Never: Step - x\nSmall: IF a < 5 ELSE - x\n": true, allUnreached: false} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, UnreachedFile), []byte(list), 0o644))
+		_, enough, err = reachedInChecks(dir, Smoke, checks)
+		require.NoError(t, err)
+		require.Equal(t, want, enough, "the tier Smoke must take each action, but no other branch")
+	}
 	for _, list := range []string{allUnreached,
 		allUnreached + "Small: IF a < 5 ELSE - x\nNever: Step - x\nGrow: Step - never so\n"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, UnreachedFile), []byte(list), 0o644))
@@ -172,10 +178,10 @@ func TestReadUnreachedIsStrict(t *testing.T) {
 // Each listed branch must exist in the specification.
 func TestUnreachedBranchesExist(t *testing.T) {
 	names := map[string]bool{}
-	for _, module := range reachModules {
-		text, err := os.ReadFile(filepath.Join("../../spec", module))
-		require.NoError(t, err)
-		for _, b := range Branches(string(text)) {
+	modules, err := reachModules(protocolSpec)
+	require.NoError(t, err)
+	for _, module := range modules {
+		for _, b := range Branches(module.Text) {
 			names[b.Name] = true
 		}
 	}

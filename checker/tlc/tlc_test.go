@@ -23,7 +23,7 @@ func spec(module, cfg string) Model {
 	}
 }
 
-func TestRunInputErrors(t *testing.T) {
+func TestLongRunInputErrors(t *testing.T) {
 	for _, c := range []struct{ module, cfg, want string }{
 		{"Broken", "Spec", specs + "/Broken.tla:5:14: Encountered"},
 		{"Unknown", "Spec", specs + "/Unknown.tla:5:18: Unknown operator: `y'."},
@@ -43,7 +43,7 @@ func TestRunInputErrors(t *testing.T) {
 	}
 }
 
-func TestRunCutOff(t *testing.T) {
+func TestLongRunCutOff(t *testing.T) {
 	endless, huge := spec("Big", "Endless"), spec("Big", "Huge")
 	endless.MaxWall = 2 * time.Second
 	huge.HeapMB = 48
@@ -79,32 +79,7 @@ func TestRunWritesGraph(t *testing.T) {
 	require.Contains(t, string(graph), `[label="Wrap"`)
 }
 
-// The replacement classes must count actions as TLC's own do.
-func TestActionCountsMatchStockTLC(t *testing.T) { compareActionCounts(t, spec("Counter", "Counter")) }
-
-func TestLongActionCountsMatchStockTLC(t *testing.T) {
-	compareActionCounts(t, Model{Module: "../../spec/MCLogAlone.tla", Config: "../../spec/models/MCLogAlone.cfg",
-		Workers: 1, HeapMB: 256, Short: true})
-}
-
-func compareActionCounts(t *testing.T, m Model) {
-	toolbox, err := Find(t.Context(), os.Stderr)
-	require.NoError(t, err)
-	// The classes are replaced only in a jar with the pinned name.
-	stock := Toolbox{Java: toolbox.Java, Jar: filepath.Join(t.TempDir(), "stock.jar")}
-	require.NoError(t, os.Symlink(toolbox.Jar, stock.Jar))
-	m.Coverage = true
-	var coverage [][]ActionCoverage
-	for _, m.Toolbox = range []*Toolbox{&stock, &toolbox} {
-		r, err := Run(t.Context(), m)
-		require.NoError(t, err)
-		coverage = append(coverage, r.Coverage)
-	}
-	require.NotEmpty(t, coverage[0])
-	require.Equal(t, coverage[0], coverage[1])
-}
-
-func TestRunSimulates(t *testing.T) {
+func TestLongRunSimulates(t *testing.T) {
 	m := spec("Counter", "NeverThree")
 	m.Simulate = &Simulation{Traces: 5, Depth: 10, Seed: 7}
 	r, err := Run(t.Context(), m)
@@ -117,6 +92,16 @@ func TestRunSimulates(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, Passed, r.Verdict)
 	require.Positive(t, r.Generated)
+}
+
+func TestRunReportsWhyJavaCannotStart(t *testing.T) {
+	m := spec("Counter", "Counter")
+	toolbox, err := Find(t.Context(), os.Stderr)
+	require.NoError(t, err)
+	m.Toolbox = &Toolbox{Java: toolbox.Java, Jar: toolbox.Jar} // Without a version, no class archive is attempted.
+	t.Setenv("JAVA_TOOL_OPTIONS", "-XX:+UseG1GC")
+	_, err = Run(t.Context(), m)
+	require.ErrorContains(t, err, "Error occurred during initialization of VM: Multiple garbage collectors selected")
 }
 
 func TestRunWrongJar(t *testing.T) {

@@ -1,0 +1,77 @@
+------------------------------ MODULE CatchUp -------------------------------
+(***************************************************************************)
+(* A node that has missed decisions gets them from a peer, or a snapshot   *)
+(* (Welcome) if the peer has compacted them.                               *)
+(*                                                                         *)
+(* There is no separate request. The node proposes for the slot that it    *)
+(* lacks. If the slot is decided, the response is its decision; otherwise  *)
+(* the proposal fills the gap.                                             *)
+(***************************************************************************)
+EXTENDS Checkpoints
+
+-----------------------------------------------------------------------------
+(* The node that is ahead                                                  *)
+
+\* Sends a snapshot to a node that is far behind: the last checkpoint, the first decisions after it,
+\* and the latest decision, which shows how much is missing.
+ReplicaSendWelcome(x, to) ==
+    LET known == From(x.replica.decisions, x.disk.slot)
+        sent == {s \in DOMAIN known : s < x.disk.slot + x.batch \/ s = Last(known)}
+    IN  Send(x, [type |-> "Welcome", from |-> x.self, to |-> to, state |-> x.disk.state, slot |-> x.disk.slot,
+                 decisions |-> [s \in sent |-> known[s]]])
+
+\* Responds to a proposal for a decided slot with the decisions from that slot on or, if they have
+\* been compacted, with a snapshot.
+ReplicaHandlePropose(x, m) ==
+    LET decisions == x.replica.decisions
+        contiguous == {s \in DOMAIN decisions :
+                        m.slot <= s /\ s < m.slot + x.batch /\ \A t \in m.slot .. s : t \in DOMAIN decisions}
+    IN  IF m.slot < x.replica.first
+        THEN ReplicaSendWelcome(x, m.from)
+        ELSE SendAll(x, {[type |-> "Decision", from |-> x.self, to |-> m.from, slot |-> s, proposal |-> decisions[s]]
+                         : s \in contiguous})
+
+\* Sends decisions to a candidate whose Prepare starts at a slot that is executed here. It gets no
+\* promise from this node until it has caught up.
+ReplicaHandlePrepare(x, m) == IF m.slot < x.replica.slot THEN ReplicaHandlePropose(x, m) ELSE x
+
+\* Sends a snapshot to a leader that proposes for a slot that is compacted here.
+ReplicaHandleAccept(x, m) == IF m.slot < x.replica.first THEN ReplicaSendWelcome(x, m.from) ELSE x
+
+-----------------------------------------------------------------------------
+(* The node that is behind                                                 *)
+
+\* Fills a gap. If a slot above the next unexecuted one is in use, proposes for the gap what it
+\* proposed there before, or a no-op. A non-voting node also asks for a vote.
+ReplicaAskMissing(x) ==
+    LET r == x.replica
+        y == IF r.slot < r.nextSlot
+             THEN ReplicaSendPropose(x, r.slot, IF r.slot \in DOMAIN r.proposals THEN r.proposals[r.slot] ELSE NoopProposal)
+             ELSE x
+    IN  IF x.acceptor = None
+        THEN ReplicaRequest(y, VoterProposal(x.self, x.disk.disk, TurnOf(r.voters, x.self)))
+        ELSE y
+
+RECURSIVE ReplicaRequestAll(_, _), ReplicaHandleDecisions(_, _)
+ReplicaRequestAll(x, proposals) ==
+    IF DOMAIN proposals = {} THEN x
+    ELSE LET s == Lowest(DOMAIN proposals)
+         IN  ReplicaRequestAll(ReplicaRequest(x, proposals[s]), Take(proposals, s))
+ReplicaHandleDecisions(x, decisions) ==
+    IF DOMAIN decisions = {} THEN x
+    ELSE LET s == Lowest(DOMAIN decisions)
+         IN  ReplicaHandleDecisions(ReplicaHandleDecision(x, [slot |-> s, proposal |-> decisions[s]]),
+                                    Take(decisions, s))
+
+\* Installs the snapshot in m, and requests again the proposals whose slots it skips.
+ReplicaHandleWelcome(x, m) ==
+    LET overtaken == Below(x.replica.proposals, m.slot)
+        restored == ReplicaWriteCheckpoint([x EXCEPT !.replica = ReplicaRestore(@, m.slot, m.state)])
+        executed == ReplicaExecuteAll(restored) \* the next decisions may be known already
+        jumped == ReplicaRequestAll([executed EXCEPT !.replica.proposals = From(@, m.slot)], overtaken)
+    IN  ReplicaHandleDecisions(IF x.replica.slot < m.slot THEN jumped ELSE x, m.decisions)
+
+\* Drops the proposals for the slots that a snapshot has just skipped.
+LeaderHandleWelcome(x, m) == [x EXCEPT !.leader.proposals = From(@, x.replica.slot),
+                                       !.commanders = From(@, x.replica.slot)]
+=============================================================================
