@@ -45,7 +45,7 @@ func TestReplayEveryEdge(t *testing.T) {
 	require.Equal(t, []string{"ReceivePreempted"}, c.NeverReplayed(nil), "there is one ballot only")
 }
 
-func TestReplayEveryEdgeOfBootstrap(t *testing.T) { replayJoins(t, "found", "ReceiveJoin") }
+func TestLongReplayEveryEdgeOfBootstrap(t *testing.T) { replayJoins(t, "found", "ReceiveJoin") }
 
 func TestLongReplayEveryEdgeOfJoins(t *testing.T) {
 	replayJoins(t, "wiped", "WipeRestart")
