@@ -11,12 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestProgramInLibraryManual builds the program in docs/library.md and runs it twice. The second run finds
-// what the first one left on disk.
-func TestProgramInLibraryManual(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a program: once is enough, without the race detector")
-	}
+// TestLongProgramInLibraryManual builds the program in docs/library.md and runs it twice. The second
+// run finds what the first one left on disk.
+func TestLongProgramInLibraryManual(t *testing.T) {
 	page, err := os.ReadFile("../../docs/library.md")
 	require.NoError(t, err)
 	program := regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(page)

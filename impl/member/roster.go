@@ -23,6 +23,7 @@ type roster struct {
 	peers    [paxos.MaxAddress + 1]rosterEntry
 	heard    paxos.Addresses // nodes that have recently greeted this one
 	learners paxos.Addresses // those of them that are learners
+	members  paxos.Addresses // at the last tick
 	urgent   bool            // a greeting is due before nextAt
 	nextAt   time.Time
 }
@@ -31,6 +32,9 @@ type rosterEntry struct {
 	nonce     uint64
 	heardAt   time.Time
 	greetedAt time.Time
+
+	disk, earlierDisk paxos.DiskID
+	warnedAt          time.Time
 }
 
 // A greeting is what a node says about itself, and about the addresses of the members.
@@ -61,6 +65,7 @@ func (r *roster) handleGreeting(from paxos.Address, g *greeting) (fresh bool) {
 	if g.nonce != p.nonce || g.echo != r.nonce {
 		r.greetNow(from)
 	}
+	r.observeDisk(from, g.disk)
 	p.nonce, p.heardAt, r.heard = g.nonce, r.now, r.heard.With(from)
 	if r.learners &^= paxos.AddressesOf(from); g.learner {
 		r.learners = r.learners.With(from)
@@ -74,12 +79,30 @@ func (r *roster) handleGreeting(from paxos.Address, g *greeting) (fresh bool) {
 	return g.echo == r.nonce
 }
 
+// observeDisk warns of a node that alternates between two data directories.
+func (r *roster) observeDisk(from paxos.Address, disk paxos.DiskID) {
+	p := &r.peers[from]
+	if disk == p.disk || disk == 0 {
+		return
+	}
+	if disk == p.earlierDisk && r.heard.Has(from) && r.now.Sub(p.warnedAt) > time.Minute {
+		p.warnedAt = r.now
+		r.log.Warn("a peer alternates between two data directories: do two processes use its node ID?",
+			"peer", from.String())
+	}
+	p.disk, p.earlierDisk = disk, p.disk
+}
+
 // greetNow makes the next tick greet a peer.
 func (r *roster) greetNow(a paxos.Address) { r.peers[a].greetedAt, r.urgent = time.Time{}, true }
 
 // renewNonce makes all peers respond again.
 func (r *roster) renewNonce() {
 	r.nonce++
+	r.greetAll()
+}
+
+func (r *roster) greetAll() {
 	for a := range r.peers {
 		r.greetNow(paxos.Address(a))
 	}
@@ -96,6 +119,10 @@ func (r *roster) greetStranger(a paxos.Address) {
 // tick sends the greetings that are due, to the members and to all who have greeted this node. own
 // has the flags of this node.
 func (r *roster) tick(members paxos.Addresses, own greeting) {
+	if members != r.members { // the others need the address of a new member
+		r.members = members
+		r.greetAll()
+	}
 	if !r.urgent && r.now.Before(r.nextAt) {
 		return
 	}

@@ -14,7 +14,7 @@ import (
 const ms = time.Millisecond
 
 // Random returns the options that a seed names. Those of every tenth seed are small and
-// [Options.Traceable]. Seeds take the scenarios in turn, so any 47 consecutive ones have them all.
+// [Options.Traceable]. Seeds take the scenarios in turn, so any 53 consecutive ones have them all.
 func Random(seed uint64) Options {
 	const stride = 18 // spreads the copies of a scenario
 	o := dice{sim.Seeded(seed)}.draw(seed, scenarios[seed*stride%uint64(len(scenarios))])
@@ -52,7 +52,7 @@ func times(n int, s scenario) []scenario { return slices.Repeat([]scenario{s}, n
 // The expensive scenarios are rare. The length is a prime, so each has its turn in traceable seeds.
 var scenarios = slices.Concat(times(20, dice.swarm), times(5, dice.lifeCycle), times(4, dice.outage),
 	times(4, dice.membership), times(3, dice.laggard), times(2, dice.overload), times(2, dice.fullDisks),
-	times(2, dice.conversion), times(2, dice.fullSessionTable),
+	times(2, dice.conversion), times(2, dice.fullSessionTable), times(6, dice.deployment),
 	[]scenario{dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
 
 func (d dice) draw(seed uint64, s scenario) Options {
@@ -76,7 +76,7 @@ func (d dice) environment(seed uint64) Options {
 		SyncTime: oneOf(d, ms/20, ms, 10*ms), DiskRate: oneOf(d, 500e6, 50e6),
 
 		StateTime: oneOf(d, 0, 20*ms, 500*ms), Snapshots: oneOf(d, Forked, Streamed, Blocking),
-		Versions: oneOf(d, 0, 2, 3), OldFormat: d.oneIn(5),
+		Versions: oneOf(d, 0, 2, 3), OldFormat: d.oneIn(5), Init: seed%4 >= 2,
 
 		CheckpointBytes: oneOf(d, 1_000_000, 10_000, 1, 0), Window: oneOf[paxos.Slot](d, 1000, 10, 1),
 		CompareEvery: oneOf(d, 0, time.Second, 3*time.Second),
@@ -247,6 +247,28 @@ func (d dice) membership(o *Options) {
 			Fault{At: at + oneOf(d, 2500*ms, 2500*ms, d.tenths(3)), Kind: kind, Node: node, For: d.tenths(5)})
 	}
 	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
+}
+
+// deployment has operations and mistakes that need a certain size of cluster, or each other.
+func (d dice) deployment(o *Options) {
+	o.Clients, o.Commands, o.Sustain = min(o.Clients, 4), 100, time.Second
+	o.State, o.Largest = min(o.State, 1000), min(o.Largest, 5000)
+	plan := oneOf(d, []struct {
+		nodes int
+		steps []Kind
+	}{
+		{1, []Kind{Grow, Grow, Misstart, Misstart, Lose}},
+		{oneOf(d, 3, 3, 2, 5), []Kind{Foreign, Foreign}},
+		{oneOf(d, 4, 5), []Kind{StaleRemove}},
+		{3, []Kind{Diverge}},
+		{oneOf(d, 3, 3, 1, 2), []Kind{Learn, Move, Learn, Promote}},
+		{oneOf(d, 3, 2), []Kind{Move, Move, Move, Lose}},
+	}...)
+	o.Nodes = plan.nodes
+	for i, kind := range plan.steps {
+		o.Faults = append(o.Faults, d.fault(o, kind, time.Duration(i+1)*1500*ms))
+	}
+	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3, 10))
 }
 
 // fullSessionTable has too many sessions, or too many bytes of responses in them.

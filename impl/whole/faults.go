@@ -78,11 +78,17 @@ const (
 	Salvage  Kind = "salvage"  // copies of some data directories are salvaged
 	Rebuild  Kind = "rebuild"  // a cluster that is restored from a salvage replaces this one
 	Unmount  Kind = "unmount"  // the node starts on an empty directory, and later on its own again
-	Misstart Kind = "misstart" // like Lose, but the node is first started without Join
+	Misstart Kind = "misstart" // like Lose, but the operator first omits Join, or bootstraps again
 
 	Retire       Kind = "retire"       // the node restarts with a binary that has dropped the old versions
 	Misconfigure Kind = "misconfigure" // the node is first restarted with invalid options, or another's
 	Inspect      Kind = "inspect"      // a copy of the data directory, often damaged, is inspected and opened
+
+	Foreign     Kind = "foreign"      // nodes run on the data directories of a second cluster of the same name
+	Move        Kind = "move"         // the node restarts at another address, which only it is told
+	Learn       Kind = "learn"        // a learner joins, and from then on gets a share of the faults
+	Promote     Kind = "promote"      // a learner is promoted
+	StaleRemove Kind = "stale-remove" // like Leave twice, the second time at a member that has missed the join
 )
 
 // Loads and mistakes of clients.
@@ -157,6 +163,11 @@ var behaviors = []behavior{
 	{Retire, 1, mayNotOccur | untraceable, (*world).retireVersions},
 	{Misconfigure, 1, mayNotOccur | untraceable, exclusively((*world).misconfigure)},
 	{Inspect, 2, mayNotOccur, (*world).inspectCopies},
+	{Foreign, 1, mayNotOccur | untraceable, exclusively((*world).meetForeignCluster)},
+	{Move, 1, mayNotOccur, exclusively((*world).move)},
+	{Learn, 1, mayNotOccur | untraceable, exclusively((*world).addLearner)},
+	{Promote, 1, mayNotOccur | untraceable, exclusively((*world).promote)},
+	{StaleRemove, 1, mayNotOccur, exclusively((*world).removeAtLaggard)},
 
 	{Crowd, 1, 0, (*world).crowd},
 	{Hoard, 1, mayNotOccur | untraceable, (*world).hoardResponses},
@@ -195,7 +206,7 @@ func (w *world) scheduleFault(f Fault) {
 					w.stats.Did[f.Kind]++
 				}
 				w.milestone = w.now
-				b.inject(w, n, f)
+				b.inject(w, w.orLearner(n, f), f)
 				w.faults--
 				w.milestone, w.disturbed = w.now, w.now
 			})

@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -38,6 +39,9 @@ func (w *world) finishMaintenance() {
 	})
 	for _, n := range w.nodes {
 		n.inMaintenance, n.backup = false, nil
+		if n.fewContacts {
+			n.listed, n.fewContacts = w.addressesOf(w.nodes), false
+		}
 	}
 	w.maintenance = false
 }
@@ -49,15 +53,18 @@ func (n *node) superseded() bool {
 		slices.ContainsFunc(r.Voters, func(v paxos.Voter) bool { return v.Disk == n.disk.id })
 }
 
-// stable reports whether all nodes vote, and each has a checkpoint that says so.
+// stable reports whether all nodes but the learners vote, and each has a checkpoint that says so.
 func (w *world) stable() bool {
 	for _, n := range w.nodes {
 		r, synced := n.replica(), &n.disk.synced
-		if !n.running() || !n.votes() ||
+		if !n.running() || r == nil || !n.learner && !n.votes() ||
 			slices.ContainsFunc(r.Voters, func(v paxos.Voter) bool { return v.From > synced.Slot }) {
 			return false
 		}
 		for _, peer := range w.nodes {
+			if peer.learner {
+				continue
+			}
 			if r.Voters.DiskOf(peer.id) != peer.disk.id || synced.State.Voters.DiskOf(peer.id) != peer.disk.id {
 				return false
 			}
@@ -67,7 +74,7 @@ func (w *world) stable() bool {
 }
 
 // canLoseDisk reports whether the other nodes are a majority.
-func (w *world) canLoseDisk() bool { return len(w.nodes) >= 3 }
+func (w *world) canLoseDisk() bool { return len(w.voters()) >= 3 }
 
 // loseDisk replaces a data directory. With Misstart, the operator first starts the node without
 // Join, or even with Bootstrap, and that must fail.
@@ -78,20 +85,22 @@ func (w *world) loseDisk(n *node, f Fault) {
 	w.stats.Did[f.Kind]++
 	n.inMaintenance = true
 	n.crash(true)
-	switch mistake := w.random.IntN(2); {
+	lost := n.disk
+	switch mistake := w.random.IntN(3); {
+	case f.Kind == Lose && mistake == 0:
+		n.listOnly() // as if all nodes in its configuration had left: the members must find it
 	case f.Kind == Lose:
 	case mistake == 0:
 		n.replaceDisk(neither)
 		if w.tryStart(n, never) {
 			w.violate(propertyRejects, "%v starts on an empty data directory without Bootstrap or Join", n.id)
 		}
-	case !w.Late && !w.Echo && int(n.id) <= w.initialMembers:
-		// A delayed Join from the first bootstrap could start a second cluster: see
-		// docs/guarantees.md.
-		n.replaceDisk(bootstrapCluster)
-		w.tryStart(n, time.Second)
+	default:
+		w.bootstrapAgain(n)
 	}
-	n.replaceDisk(joinCluster)
+	if n.disk == lost || n.mode != joinCluster || n.refused {
+		n.replaceDisk(joinCluster)
+	}
 	n.holdDown(f.For)
 	w.hold(f.For)
 }
@@ -168,9 +177,20 @@ func (w *world) damageDisk(n *node, f Fault) {
 // removeMember removes a node, whatever state the others are in. The node then joins again with an
 // empty data directory.
 func (w *world) removeMember(n *node, f Fault) {
+	if w.remove(n, nil) {
+		w.stats.Did[Leave]++
+		w.hold(f.For)
+		w.rejoin(n)
+	}
+}
+
+// remove calls Remove at random nodes, or first at the given one, until the outcome is certain.
+func (w *world) remove(n, first *node) (removed bool) {
+	wasInMaintenance := n.inMaintenance
 	n.inMaintenance = true
 	for uncertain := false; ; w.wait(w.Patience / 8) {
-		via, called := w.randomNode(), w.now
+		via, called := cmp.Or(first, w.randomNode()), w.now
+		first = nil
 		timeout, _ := w.timeout()
 		// An unsafe removal stops the cluster, so the call may return only when the others are back.
 		early := &event{do: func() { w.checkRemovalSafe(via, n, called) }}
@@ -183,41 +203,45 @@ func (w *world) removeMember(n *node, f Fault) {
 		if w.cancel(early); !uncertain {
 			w.checkRemovalSafe(via, n, called)
 		}
+		if err == nil && !knowsDisk(via.replica(), n.disk.id) {
+			w.violate(propertyMembers, "%v reports that it has removed %v, but has missed its return", via.id, n.id)
+		}
+		if err == nil && w.wouldLeaveOnlyQuarantined(n) {
+			w.violate(propertyMembers, "%v has removed %v, which leaves only a quarantined member", via.id, n.id)
+		}
 		if err == nil {
-			break
+			n.removed, n.mayBeOutdated = true, true
+			return true
 		}
 		if errors.Is(err, member.ErrNoMember) {
 			w.violate(propertyMembers, "%v cannot remove %v: %v", via.id, n.id, err)
 		}
-		// A sole member is never removed, so its operator need not find out.
-		uncertain = uncertain || errors.Is(err, member.ErrUnknown) && len(w.nodes) > 1
-		if !uncertain && err != errUnreachable {
-			n.inMaintenance = false // checkMembers now checks that it stays
-			return
+		// The operator need not find out if the removal is bound to be refused.
+		isLast := !slices.ContainsFunc(w.voters(), func(other *node) bool { return other != n && !other.removed })
+		uncertain = uncertain || errors.Is(err, member.ErrUnknown) && !isLast && !w.wouldLeaveOnlyQuarantined(n)
+		if !uncertain && err != errUnreachable && !errors.Is(err, member.ErrRemoved) {
+			n.inMaintenance = wasInMaintenance // checkStatus now checks that it stays
+			return false
 		}
 	}
-	w.stats.Did[Leave]++
-	n.mayBeOutdated = true
-	w.hold(f.For)
-	n.replaceDisk(joinCluster)
-	n.start()
 }
 
 // checkRemovalSafe checks that a call of Remove has not started a removal which leaves too few
 // running members for a quorum.
 func (w *world) checkRemovalSafe(via, removed *node, called time.Duration) {
 	r, alive := via.replica(), 0
-	if r == nil || r.Voters.Members(math.MaxUint64).Has(removed.id) {
+	if r == nil || r.Voters.Members(math.MaxUint64).Has(removed.id) || !knowsDisk(r, removed.disk.id) {
 		return
 	}
-	for _, n := range w.nodes {
-		if n != removed && (n.server != nil || n.downAt > called-10*w.leaderTimeout()) {
+	remaining := r.Voters.Members(math.MaxUint64).List()
+	for _, id := range remaining {
+		if n := w.node(id); n.server != nil || n.downAt > called-10*w.leaderTimeout() {
 			alive++
 		}
 	}
-	if remaining := len(w.nodes) - 1; 2*alive <= remaining {
+	if 2*alive <= len(remaining) {
 		w.violate(propertyMembers, "%v has removed %v, although only %d of the %d other members run", via.id,
-			removed.id, alive, remaining)
+			removed.id, alive, len(remaining))
 	}
 }
 
@@ -227,6 +251,7 @@ func (w *world) addMember(*node, Fault) {
 		w.stats.Did[Grow]++
 		n := w.addNode()
 		n.inMaintenance, n.mayBeOutdated = true, true
+		w.listContacts(n)
 		n.start()
 	}
 }
@@ -405,6 +430,12 @@ func (w *world) diverge(n *node, f Fault) {
 		}
 	}
 	n.diverge = false
+	if len(w.voters()) == 3 && !w.OldFormat && w.random.IntN(2) == 0 {
+		if w.removeBesideQuarantined(n); n.disk != w.divergence.disk {
+			return
+		}
+		w.waitFor(w.stable)
+	}
 	w.hold(f.For)
 	if w.random.IntN(2) == 0 {
 		n.powerCycle()

@@ -70,6 +70,9 @@ type Options struct {
 	// run that release until a Convert fault.
 	OldFormat bool `json:"old_format,omitzero"`
 
+	// Init creates the cluster with Member.Bootstrap instead of Options.Bootstrap, unless OldFormat is set.
+	Init bool `json:"init,omitzero"`
+
 	// These fields are those of member.Options.
 	LeaderTimeout   time.Duration `json:"leader_timeout"`
 	CheckpointBytes int           `json:"checkpoint_bytes"`

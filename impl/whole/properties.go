@@ -31,6 +31,8 @@ const (
 	propertySalvage      = "Salvage"
 	propertyDivergence   = "Divergence"
 	propertyMembers      = "Members"
+	propertyIdentity     = "Identity"
+	propertyAddresses    = "Addresses"
 	propertyLeadership   = "Leadership"
 	propertyStatus       = "Status"
 	propertyBounded      = "Bounded"
@@ -204,6 +206,7 @@ type divergence struct {
 	disk    *store        // nil if there was none
 	knownAt time.Duration // when its member learned that it differs, or 0
 	count   uint64        // the number of commands that it had executed then
+	starts  int           // how often its node had started then
 }
 
 // checkDiverged is called for a node whose state has diverged.
@@ -212,7 +215,7 @@ func (w *world) checkDiverged(n *node) {
 	if n.disk == d.disk {
 		if d.knownAt == 0 && n.server.member.Status().Quarantined {
 			w.print("%v knows that its state differs", n.id)
-			d.knownAt, d.count = w.now, n.tally().count
+			d.knownAt, d.count, d.starts = w.now, n.tally().count, n.starts
 		}
 		return
 	}
@@ -324,7 +327,7 @@ func (w *world) checkProgress() {
 			healthy = healthy.With(n.id)
 		}
 	}
-	if healthy != w.healthy || 2*healthy.Len() <= len(w.nodes) {
+	if healthy != w.healthy || 2*healthy.Len() <= len(w.voters()) {
 		w.healthy, w.silentSince = healthy, w.now
 	}
 	var longest *client

@@ -262,7 +262,8 @@ func (w *world) copyDisks() (copies []disk.Files, intact int) {
 		victim.damageAtRandom()
 	}
 	for _, s := range stores {
-		if copies = append(copies, s); !s.damaged {
+		isLearner := func(n *node) bool { return n.learner && n.disk.id == s.id }
+		if copies = append(copies, s); !s.damaged && !slices.ContainsFunc(w.nodes, isLearner) {
 			intact++
 		}
 	}
@@ -304,7 +305,7 @@ func (w *world) salvageCopies() *recoveryPoint {
 		p.version = s.Version
 	}
 	likely := w.parseBackup(s.Likely, propertySalvage, "the likely state of a salvage")
-	if p != nil && likely != nil && 2*intact > len(w.nodes) && w.stable() && likely.state.count < w.acknowledged() {
+	if p != nil && likely != nil && 2*intact > len(w.voters()) && w.stable() && likely.state.count < w.acknowledged() {
 		w.violate(propertySalvage, "salvage of %d intact data directories finds %d commands, but %d were acknowledged",
 			intact, likely.state.count, w.acknowledged())
 	}

@@ -86,6 +86,9 @@ type world struct {
 	slots          map[paxos.Slot]slotState
 	ballots        map[paxos.Ballot]paxos.DiskID
 	ballot         paxos.Ballot // the latest leader's ballot
+	clusterID      string
+	strangers      []*node // the nodes of a second cluster, once there has been one
+	foreignBallots map[paxos.Ballot]bool
 
 	clients          []*client
 	commandsLeft     int
@@ -155,7 +158,11 @@ func (w *world) begin() {
 		w.addNode()
 	}
 	w.newCluster()
-	w.nodes[0].mode, w.maintenance = bootstrapCluster, true
+	if w.maintenance = true; w.Init && !w.OldFormat {
+		w.goDo(w.initCluster)
+	} else {
+		w.nodes[0].mode = bootstrapCluster
+	}
 	if w.OldFormat {
 		w.convertedAt = never
 	}
@@ -189,8 +196,9 @@ func (w *world) begin() {
 
 func (w *world) addNode() *node {
 	n := &node{w: w, id: paxos.Address(len(w.nodes) + 1), binary: w.newestBinary}
-	n.disk = w.newStore(n)
+	n.disk, n.address = w.newStore(n), n.id.String()
 	w.nodes = append(w.nodes, n)
+	n.listed = w.addressesOf(w.nodes)
 	return n
 }
 
@@ -200,6 +208,10 @@ func (w *world) newCluster() {
 	w.journals = nil
 	w.initialMembers, w.convertedAt, w.ballot = len(w.nodes), 0, paxos.NullBallot
 	w.slots, w.ballots = map[paxos.Slot]slotState{}, map[paxos.Ballot]paxos.DiskID{}
+	w.clusterID, w.strangers, w.foreignBallots = "", nil, map[paxos.Ballot]bool{}
+	for _, n := range w.nodes {
+		n.listed, n.learner, n.startsAsLearner = w.addressesOf(w.nodes), false, false
+	}
 }
 
 // maxEvents is how many events may be scheduled between two periodic checks.
@@ -265,6 +277,11 @@ func (w *world) end() {
 		if r := n.replica(); r != nil {
 			w.stats.Slots = max(w.stats.Slots, r.Slot)
 		}
+		if n.server != nil {
+			n.server.kill()
+		}
+	}
+	for _, n := range w.strangers {
 		if n.server != nil {
 			n.server.kill()
 		}

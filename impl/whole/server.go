@@ -25,6 +25,9 @@ type server struct {
 	probe   simhook.Probe
 	receive func(from paxos.Address, frame []byte) // nil while the member is not connected
 
+	configured      paxos.Addresses              // the nodes in its Options.Members
+	listed, learned [paxos.MaxAddress + 1]string // see canDial
+
 	goroutines    []*process
 	loop          *process   // the event loop, after its first iteration
 	blocked       []*process // goroutines in Block
@@ -156,7 +159,11 @@ func (s *server) afterTurn() {
 	s.loop, s.betweenTurns = w.running, true
 	s.turns, s.stepsInTurn = s.turns+1, 0
 	w.stats.Turns++
-	w.checkTurn(s)
+	if s.node.foreign {
+		w.checkStranger(s)
+	} else {
+		w.checkTurn(s)
+	}
 	debt := s.debt
 	s.debt = 0
 	w.wait(debt)
@@ -188,6 +195,12 @@ func (s *server) run() {
 		s.receive = receive
 		return endpoint{s}, nil
 	}
+	for a, address := range o.Members {
+		s.configured, s.listed[a] = s.configured.With(a), address
+	}
+	if n.foreign {
+		o.Machine = NewMachine
+	}
 	if n.mistake != nil {
 		n.mistake(&o)
 	}
@@ -200,7 +213,8 @@ func (s *server) run() {
 	}
 	s.member, s.probe = m, probe
 	w.checkRecovered(n)
-	if w.Watchers {
+	w.checkAddresses(s)
+	if w.Watchers && !n.foreign {
 		w.goDo(func() { w.watchStatus(s) })
 		w.goDo(func() { w.runLeaderTasks(s) })
 	}

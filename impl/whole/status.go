@@ -13,8 +13,10 @@ func (w *world) checkStatus(n *node) {
 	s, status := n.server, n.server.member.Status()
 	w.succeeded["Status"]++
 	w.checkLeadership(s, &status)
+	w.checkIdentity(n, &status)
 	if s.betweenTurns && !isClosed(s.member.Done()) {
 		w.checkStatusFields(s, &status)
+		w.checkLearner(n, &status)
 	}
 	if status.Quarantined && n.disk != w.divergence.disk && !n.disk.damaged {
 		w.violate(propertyDivergence, "%v is quarantined, but its state is right", n.id)
