@@ -11,7 +11,7 @@
 //
 // Every command is unique, and the state machine's state identifies the sequence of commands that
 // led to it. So the simulator knows whose response a client got, and what a replica, a backup or a
-// salvage holds. docs/guarantees.md lists the properties that it checks.
+// salvage holds. README.md lists the properties that it checks.
 //
 // The same [Options] give the same run, byte for byte. [Shrink] makes a failing run smaller.
 // With Options.Journal, the nodes record their steps, and package merge turns these into a trace for

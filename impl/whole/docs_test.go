@@ -37,12 +37,14 @@ func source(t *testing.T, dir string) string {
 	return all.String()
 }
 
-// TestGuaranteesPage holds docs/guarantees.md to the simulator's properties and the member's API.
+// TestGuaranteesPage holds docs/guarantees.md and README.md to the simulator's properties and the member's API.
 func TestGuaranteesPage(t *testing.T) {
 	text, err := os.ReadFile("../../docs/guarantees.md")
 	require.NoError(t, err)
-	model, rest, _ := strings.Cut(string(text), "\n## Commands\n")
-	guarantees, definitions, _ := strings.Cut(rest, "\n## Properties\n")
+	model, guarantees, _ := strings.Cut(string(text), "\n## Commands\n")
+	readme, err := os.ReadFile("README.md")
+	require.NoError(t, err)
+	_, definitions, _ := strings.Cut(string(readme), "\n## Properties\n")
 
 	code := source(t, ".")
 	properties := matches(`\tproperty\w+ += "(\w+)"`, code)

@@ -12,7 +12,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// The properties that a run checks. docs/guarantees.md defines them.
+// The properties that a run checks. README.md defines them.
 const (
 	propertyLinearizable = "Linearizable"
 	propertyExactlyOnce  = "ExactlyOnce"
