@@ -127,7 +127,11 @@ func (u *upgrader) upgrade(defaults []string) (string, error) {
 		b.WriteString(u.text[at:a.name.Offset] + setting)
 		b.WriteString(strings.Repeat("\n", strings.Count(u.text[a.name.Offset:a.end], "\n")))
 		at = a.end
-		u.changes = append(u.changes, cmp.Or(setting, "nothing")+" for "+a.String())
+		if setting == "" {
+			u.changes = append(u.changes, "no "+a.name.Text)
+		} else {
+			u.changes = append(u.changes, setting+" in place of "+a.String())
+		}
 	}
 	b.WriteString(u.text[at:] + "\nCONSTANTS\n")
 	for _, setting := range defaults {

@@ -12,7 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// release3 holds configurations and pins as that release shipped them.
+// release3 holds configurations and pins as that release shipped them. Only the counts of log-alone
+// are newer, because Log.tla itself has gained variables.
 const release3 = "testdata/release3"
 
 func TestLongConfigurationsOfRelease3KeepTheirResults(t *testing.T) {
@@ -23,7 +24,7 @@ func TestLongConfigurationsOfRelease3KeepTheirResults(t *testing.T) {
 	outcome, err := CheckSpec(t.Context(), &out, Options{Dir: release3, Names: entryNames(entries)})
 	require.NoError(t, err)
 	require.Equal(t, OK, outcome, out.String())
-	require.Contains(t, out.String(), "MCFound.cfg is a configuration of release 3, and ran with: Kept <- Useful for ")
+	require.Contains(t, out.String(), "MCFound.cfg is a configuration of release 3, and ran with: Kept <- Useful in place")
 }
 
 // settingsOf returns the assignments of a configuration in sorted order.
