@@ -1,6 +1,6 @@
-// Package real is an implementation detail of "check cluster". It runs clusters of real processes on
-// this machine under load, kills and upgrades their nodes, and records the clients' history and the
-// nodes' journals for the checkers.
+// Package real is an implementation detail of "check cluster". It runs clusters of real processes
+// on this machine under load, kills and upgrades their nodes, and records the clients' history and
+// the nodes' journals for the checkers.
 package real
 
 import (
@@ -249,7 +249,7 @@ func (c *Cluster) statuses(ctx context.Context) ([]*member.Status, error) {
 			return nil, err
 		}
 		s := new(member.Status)
-		if n.process != nil && client.Ask(ctx, n.url, http.MethodGet, "/status", "", nil, s) == nil {
+		if n.process != nil && client.Send(ctx, n.url, http.MethodGet, "/status", "", nil, s) == nil {
 			all[i] = s
 		}
 	}

@@ -28,7 +28,8 @@ func newCluster(t *testing.T) *Cluster {
 	return c
 }
 
-// Rolling back the data directories of all nodes loses acknowledged writes. Each checker must notice.
+// Rolling back the data directories of all nodes loses acknowledged writes. Each checker must
+// notice.
 func TestLongCheckersDetectLostWrites(t *testing.T) {
 	c, ctx := newCluster(t), t.Context()
 	require.NoError(t, c.bootstrap(ctx))
@@ -83,8 +84,8 @@ func TestAwaitFailsOnCrashAndOnTimeout(t *testing.T) {
 	assert.EqualError(t, c.await(ctx, "a leader", converged), "timed out waiting for a leader")
 }
 
-// The moved node is needed for the quorum while the others restart, and only its own file has its new
-// address. A busy machine can cause any gap, so the best of three moves counts.
+// The moved node is needed for the quorum while the others restart, and only its own file has its
+// new address. A busy machine can cause any gap, so the best of three moves counts.
 func TestLongMoveUnderLoad(t *testing.T) {
 	const leaderTimeout = 500 * time.Millisecond
 	c, ctx := newCluster(t), t.Context()
@@ -107,7 +108,8 @@ func TestLongMoveUnderLoad(t *testing.T) {
 	for attempt := 0; attempt < 3 && gap > 2*leaderTimeout; attempt++ {
 		ports, err := freeport.Take(1)
 		require.NoError(t, err)
-		moved := regexp.MustCompile(`(\[nodes.N3\]\naddress = "127.0.0.1:)\d+`).ReplaceAll(config, []byte("${1}"+ports[0]))
+		address := regexp.MustCompile(`(\[nodes.N3\]\naddress = "127.0.0.1:)\d+`)
+		moved := address.ReplaceAll(config, []byte("${1}"+ports[0]))
 		require.NotEqual(t, config, moved)
 		require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "moved.toml"), moved, 0o644))
 		l.takeLongestStall()

@@ -56,7 +56,8 @@ type sample struct {
 	}
 }
 
-// TestReleasedData opens the data directories, sessions, backups and recordings of earlier releases.
+// TestReleasedData opens the data directories, sessions, backups and recordings of earlier
+// releases.
 func TestReleasedData(t *testing.T) {
 	banks, samples := []string{"02fc80b/small"}, []string{"ec2802d/bank", "cb8ad01/bank"}
 	if !testing.Short() {
@@ -224,7 +225,7 @@ func (s *sample) checkRetry() {
 	retry := s.expected.Retry
 	var response struct{ Output string }
 	await.Until(s.t, "a response to the retry", func() bool {
-		err := new(door.Client).Ask(s.t.Context(), url, http.MethodPost, "/execute", retry.Key, retry.Body, &response)
+		err := new(door.Client).Send(s.t.Context(), url, http.MethodPost, "/execute", retry.Key, retry.Body, &response)
 		if refusal, ok := err.(*door.Refusal); ok {
 			require.GreaterOrEqual(s.t, refusal.Code, 500, refusal.Text)
 		}

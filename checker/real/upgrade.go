@@ -43,10 +43,10 @@ type upgrade struct {
 
 // Upgrade replaces Program with another binary on one node after another, under load, and explains
 // each step. Every node is upgraded, rolled back and upgraded again. Leaders are killed between the
-// steps, so that each version takes over from the other. Unless the upgrade has changed the
-// session protocol, the whole cluster then returns to the old binary and is upgraded once more. Finally
-// a node starts on the directory of another cluster, and the old binary restores a snapshot. The nodes
-// are stopped afterwards.
+// steps, so that each version takes over from the other. Unless the upgrade has changed the session
+// protocol, the whole cluster then returns to the old binary and is upgraded once more. Finally a
+// node starts on the directory of another cluster, and the old binary restores a snapshot. The
+// nodes are stopped afterwards.
 func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, clients int) error {
 	u := &upgrade{script: script{Cluster: c, ctx: ctx, out: out, clients: clients}, newBinary: program,
 		takeovers: map[string]bool{}, excessive: map[string]int{}}
@@ -151,7 +151,7 @@ func (u *upgrade) readAtEachNode() error {
 	client := door.Client{HTTP: u.http}
 	for _, n := range u.Nodes {
 		var response struct{ Balance int64 }
-		err := client.Ask(u.ctx, n.url, http.MethodGet, "/accounts/alice", "", nil, &response)
+		err := client.Send(u.ctx, n.url, http.MethodGet, "/accounts/alice", "", nil, &response)
 		if err == nil && response.Balance != 95 {
 			err = fmt.Errorf("got %d, want 95", response.Balance)
 		}
@@ -170,7 +170,8 @@ func (u *upgrade) restart(n *Node) error {
 	return u.awaitEach(u.ctx, "all nodes to vote", func(s *member.Status) bool { return s.Votes })
 }
 
-// killEachLeader kills leaders until each node has led and each version has taken over from the other.
+// killEachLeader kills leaders until each node has led and each version has taken over from the
+// other.
 func (u *upgrade) killEachLeader() error {
 	var versions []string
 	mixed, hasLed := false, map[*Node]bool{}
@@ -256,7 +257,8 @@ func (u *upgrade) failOverDuringLargeCommands() error {
 	return nil
 }
 
-// awaitNewFormats waits for the switch that a cluster makes once all of its nodes run the new binary.
+// awaitNewFormats waits for the switch that a cluster makes once all of its nodes run the new
+// binary.
 func (u *upgrade) awaitNewFormats() error {
 	u.announce("All nodes run the new binary, so they have the latest session protocol and a cluster ID.")
 	return u.await(u.ctx, "session protocol 2 and one cluster ID", func(all []*member.Status) bool {
@@ -269,7 +271,8 @@ func (u *upgrade) awaitNewFormats() error {
 // changesProtocol reports whether the old binary lacks the new session protocol.
 func (u *upgrade) changesProtocol() bool { return u.oldProtocol < 2 }
 
-// rollBackCompletely returns all nodes to the old binary, if that is possible, and upgrades them again.
+// rollBackCompletely returns all nodes to the old binary, if that is possible, and upgrades them
+// again.
 func (u *upgrade) rollBackCompletely(nodes ...*Node) error {
 	if u.changesProtocol() {
 		return nil
@@ -305,29 +308,28 @@ func (u *upgrade) startForeignDirectory(n *Node) error {
 	if err != nil {
 		return err
 	}
-	config = bytes.Replace(config, []byte(`data = "data"`), fmt.Appendf(nil, "data = %q", filepath.Join(foreign.Dir, "data")), 1)
+	data := filepath.Join(foreign.Dir, "data")
+	config = bytes.Replace(config, []byte(`data = "data"`), fmt.Appendf(nil, "data = %q", data), 1)
 	if err := os.WriteFile(filepath.Join(u.Dir, "foreign.toml"), config, 0o644); err != nil {
 		return err
 	}
-	inspect := func() (string, error) {
-		return (&Cluster{Dir: foreign.Dir, Program: u.newBinary}).Command(u.ctx, "salvage", filepath.Join("data", n.Name))
-	}
+	upgraded := Cluster{Dir: u.Dir, Program: u.newBinary}
+	inspect := func() (string, error) { return upgraded.Command(u.ctx, "salvage", filepath.Join(data, n.Name)) }
 	before, err := inspect()
 	if err != nil {
 		return err
 	}
 
 	u.stop(n, syscall.SIGTERM)
+	rejects := func(s *member.Status) bool { return len(s.Foreign) > 0 }
 	if err := inOrder(
 		func() error { return n.Start("--config", "foreign.toml", "--trace", "") },
-		func() error {
-			return u.awaitEach(u.ctx, "all nodes to report a rejection", func(s *member.Status) bool { return len(s.Foreign) > 0 })
-		},
+		func() error { return u.awaitEach(u.ctx, "all nodes to report a rejection", rejects) },
 		u.showProgress,
 	); err != nil {
 		return err
 	}
-	status, err := (&Cluster{Dir: u.Dir, Program: u.newBinary}).Command(u.ctx, "status")
+	status, err := upgraded.Command(u.ctx, "status")
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func promoteCommand() *cli.Command {
 				return err
 			}
 			i := slices.Index(config.nodes(), a)
-			client.Doors = client.Doors[i : i+1]
+			client.Endpoints = client.Endpoints[i : i+1]
 			if err := client.Promote(ctx, a); err != nil {
 				return err
 			}

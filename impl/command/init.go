@@ -40,7 +40,8 @@ func runInit(ctx context.Context, c *cli.Command, config *config, client *door.C
 		absent = append(absent, a)
 	}
 	id, err := client.Bootstrap(ctx, absent...)
-	if refusal, ok := err.(*door.Refusal); ok && refusal.Code == http.StatusConflict && errors.Is(err, member.ErrUnknown) {
+	refusal, refused := err.(*door.Refusal)
+	if refused && refusal.Code == http.StatusConflict && errors.Is(err, member.ErrUnknown) {
 		return fmt.Errorf("%w (an earlier attempt of this command may have created it; see 'cluster status')", err)
 	}
 	if err != nil {

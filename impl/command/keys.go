@@ -49,7 +49,7 @@ instead, which lacks the revocation list, because Java cannot read a file that h
 				Usage: "issue clients/NAME.pem for an application, which cannot administer the cluster"},
 			&cli.StringSliceFlag{Name: "admin", Usage: "issue clients/NAME.pem for an administrator"},
 			&cli.StringSliceFlag{Name: "revoke",
-				Usage: "revoke a certificate and its predecessors: that of a named client, a node or 'client', or a PEM file"},
+				Usage: "revoke the certificate of a named client, a node, 'client' or a PEM file, and its predecessors"},
 			&cli.BoolFlag{Name: "renew", Usage: "extend the authority, and replace all other certificates"},
 			&flags.Int{Name: "days", Value: int(transport.Lifetime / day),
 				Usage: "validity of new certificates; macOS and iOS accept at most 825"},
@@ -177,9 +177,9 @@ func (k *keyWriter) ensureCertificates(clients map[string]transport.Role, revoke
 	return nil
 }
 
-// ensureTrustFile writes trust.pem, which has the certificates of ca.pem without its revocation lists.
-// The lists stay in ca.pem because nodes of every release, and the scripts that deploy them, expect
-// them there.
+// ensureTrustFile writes trust.pem, which has the certificates of ca.pem without its revocation
+// lists. The lists stay in ca.pem because nodes of every release, and the scripts that deploy them,
+// expect them there.
 func (k *keyWriter) ensureTrustFile() error {
 	ca, err := pki.Read(k.certificates("ca").Cert)
 	if err != nil {
@@ -276,8 +276,8 @@ func (k *keyWriter) ensureForHosts(name string, hosts ...string) error {
 	})
 }
 
-// ensure issues a certificate unless a usable one exists. The private key may have been moved to its
-// owner, so a missing key file alone is no reason to replace a named client's certificate.
+// ensure issues a certificate unless a usable one exists. The private key may have been moved to
+// its owner, so a missing key file alone is no reason to replace a named client's certificate.
 func (k *keyWriter) ensure(files *transport.Files, hosts []string, issue func() (cert, key []byte, err error)) error {
 	reason := ""
 	if exists(files.Cert) && (hosts == nil || exists(files.Key)) {

@@ -35,7 +35,7 @@ func TestRegisteredMachineIsServedBackedUpAndRestored(t *testing.T) {
 	assert.Contains(t, fail(t, path, "backup"), "use --to")
 	c, err := readConfig(path)
 	require.NoError(t, err)
-	assert.ErrorContains(t, new(door.Client).Ask(t.Context(), "http://"+c.Nodes[1].HTTP, "POST", "/transfers", "",
+	assert.ErrorContains(t, new(door.Client).Send(t.Context(), "http://"+c.Nodes[1].HTTP, "POST", "/transfers", "",
 		map[string]any{"from": "alice", "to": "bob", "amount": 5}, new(any)), "no such route")
 	assert.Equal(t, "2\n", succeed(t, path, "execute", "take"))
 	succeed(t, path, "backup", "--to", backup)

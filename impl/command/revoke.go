@@ -14,8 +14,9 @@ import (
 	"multipaxos/internal/pki"
 )
 
-// revoke adds certificates and their predecessors to the revocation list in ca.pem. A client that is
-// revoked by its name is deleted. A node or the default client is issued a new certificate afterwards.
+// revoke adds certificates and their predecessors to the revocation list in ca.pem. A client that
+// is revoked by its name is deleted. A node or the default client is issued a new certificate
+// afterwards.
 func (k *keyWriter) revoke(name string) error {
 	if k.authority == nil {
 		return errNoAuthorityKey
@@ -68,8 +69,8 @@ func (k *keyWriter) revoke(name string) error {
 	return err
 }
 
-// allReplaced returns the replaced certificates of all nodes and clients. Those of one holder are in
-// the order of their issue.
+// allReplaced returns the replaced certificates of all nodes and clients. Those of one holder are
+// in the order of their issue.
 func (k *keyWriter) allReplaced() (certs []*x509.Certificate, err error) {
 	for _, dir := range []string{filepath.Join(k.Keys, "replaced"), filepath.Join(k.Keys, "clients", "replaced")} {
 		entries, err := os.ReadDir(dir)

@@ -26,7 +26,8 @@ func statusCommand() *cli.Command {
 		Name:        "status",
 		Usage:       "print the role, progress and version of each node, and any problems",
 		Description: "The exit code is 2 if no node responds.",
-		Flags:       clientFlags(2*time.Second, &cli.BoolFlag{Name: "json", Usage: "print each node's full status as JSON"}),
+		Flags: clientFlags(2*time.Second,
+			&cli.BoolFlag{Name: "json", Usage: "print each node's full status as JSON"}),
 		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
 			reports := fetchReports(ctx, config, client)
 			write := printStatus
@@ -67,12 +68,13 @@ func fetchReports(ctx context.Context, c *config, client *door.Client) []report 
 		wg.Go(func() {
 			reports[i].Node, reports[i].learner = a, c.Nodes[a].Learner
 			var received door.Status
-			if err := client.Ask(ctx, client.Doors[i], http.MethodGet, "/status", "", nil, &received); err != nil {
+			if err := client.Send(ctx, client.Endpoints[i], http.MethodGet, "/status", "", nil, &received); err != nil {
 				reports[i].Error = err.Error()
 				return
 			}
 			if received.Self != a || received.Cluster != c.Cluster {
-				reports[i].Error = fmt.Sprintf("%v of cluster %q responds at its address", received.Self, received.Cluster)
+				reports[i].Error = fmt.Sprintf("%v of cluster %q responds at its address",
+					received.Self, received.Cluster)
 				return
 			}
 			status := door.StatusOf(received.Status) // Earlier releases omit some derived fields.

@@ -16,8 +16,8 @@ import (
 func (c *config) tellerKey() string    { return filepath.Join(c.Keys, "teller.key") }
 func (c *config) tellerPublic() string { return filepath.Join(c.Keys, "teller.pub") }
 
-// ensureTeller creates the teller's key pair, unless a cluster may already exist. That cluster would
-// reject deposits signed with a new key.
+// ensureTeller creates the teller's key pair, unless a cluster may already exist. That cluster
+// would reject deposits signed with a new key.
 func (k *keyWriter) ensureTeller() error {
 	private, public := k.tellerKey(), k.tellerPublic()
 	switch {

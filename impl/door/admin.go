@@ -36,8 +36,8 @@ func (h *handler) bootstrap(r *http.Request) (any, error) {
 	return map[string]string{"cluster_id": s.ClusterID}, err
 }
 
-// promote names the learner although only that node can serve the request. Otherwise a load balancer
-// would choose which node gets a vote.
+// promote names the learner although only that node can serve the request. Otherwise a load
+// balancer would choose which node gets a vote.
 func (h *handler) promote(r *http.Request) (any, error) {
 	id, err := parseMember(r.PathValue("member"))
 	if err != nil {

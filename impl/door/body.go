@@ -30,8 +30,8 @@ var (
 		"request body is too large: the limit is %d bytes", maxBodySize)
 )
 
-// rejectLargeBody responds at once to a request that declares too large a body. It then discards some
-// of it, because many clients read the response only after they have sent the whole body.
+// rejectLargeBody responds at once to a request that declares too large a body. It then discards
+// some of it, because many clients read the response only after they have sent the whole body.
 func (h *handler) rejectLargeBody(w http.ResponseWriter, r *http.Request) {
 	control := http.NewResponseController(w)
 	duplex := control.EnableFullDuplex() == nil

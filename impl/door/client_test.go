@@ -55,11 +55,11 @@ func TestClientErrorsSayWhetherTheRequestMayHaveExecuted(t *testing.T) {
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		assert.NotErrorIs(t, err, member.ErrUnknown, "no session was opened")
 
-		c.Doors = []string{good}
+		c.Endpoints = []string{good}
 		_, err = c.Execute(t.Context(), "a")
 		require.NoError(t, err)
 		for url, want := range map[string]bool{deadURL: false, lossy: true} {
-			c.Doors = []string{url}
+			c.Endpoints = []string{url}
 			_, err = c.Execute(e.within(time.Second+retryDelay/2), "a") // The deadline falls between attempts.
 			assert.ErrorContains(t, err, "no response in time")
 			assert.Equal(t, want, errors.Is(err, member.ErrUnknown), err)
@@ -76,7 +76,7 @@ func TestClientErrorsSayWhetherTheRequestMayHaveExecuted(t *testing.T) {
 		assert.IsType(t, &Refusal{}, err)
 		assert.NotErrorIs(t, err, member.ErrUnknown)
 
-		assert.ErrorContains(t, e.client().Remove(t.Context(), 1), "Doors is empty")
+		assert.ErrorContains(t, e.client().Remove(t.Context(), 1), "Endpoints is empty")
 	})
 }
 
@@ -192,7 +192,7 @@ func TestRequestThatCannotBeEncodedHasNoEffect(t *testing.T) {
 		assert.NotContains(t, err.Error(), "may have taken effect")
 		_, err = e.client("http://no host").Snapshot(e.within(time.Second))
 		assert.ErrorContains(t, err, "invalid character")
-		err = e.client().Ask(t.Context(), e.respond(200, "{}"), "POST", "/execute", "", func() {}, new(any))
+		err = e.client().Send(t.Context(), e.respond(200, "{}"), "POST", "/execute", "", func() {}, new(any))
 		assert.ErrorContains(t, err, "unsupported type")
 	})
 }
@@ -209,7 +209,7 @@ func TestRefusalAfterAHiddenRetryLeavesTheOutcomeUnknown(t *testing.T) {
 			http.Error(w, `{"error": "denied"}`, http.StatusForbidden)
 		})
 		for _, want := range []bool{false, true} {
-			err := e.client().Ask(t.Context(), url, "POST", "/execute", "1/1", nil, nil)
+			err := e.client().Send(t.Context(), url, "POST", "/execute", "1/1", nil, nil)
 			require.EqualError(t, err, "denied")
 			require.Equal(t, want, errors.Is(err, member.ErrUnknown))
 			synctest.Wait()
@@ -241,5 +241,16 @@ func TestClientRequestFormat(t *testing.T) {
 		got, err = e.client(url).Snapshot(t.Context())
 		require.NoError(t, err)
 		assert.Equal(t, "/snapshot  ", got)
+	})
+}
+
+func TestDeprecatedFieldsStillWork(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		heard := false
+		c := &Client{Doors: []string{e.serve(newFake(&echo{"state"}))}, Heard: func() { heard = true }, HTTP: e.http}
+		state, err := c.Snapshot(t.Context())
+		require.NoError(t, err)
+		assert.Equal(t, "state", state)
+		assert.True(t, heard)
 	})
 }

@@ -56,7 +56,8 @@ func (s *State) progress() {
 
 // OpenSnapshot starts to download the state machine's snapshot, which includes every command that
 // was acknowledged before the call. It tries one server after another until one has prepared the
-// snapshot, which may take long. The caller must close the State. ctx applies to the whole download.
+// snapshot, which may take long. The caller must close the State. ctx applies to the whole
+// download.
 func (c *Client) OpenSnapshot(ctx context.Context) (s *State, err error) {
 	return c.download(ctx, rawType)
 }
@@ -77,7 +78,7 @@ func (c *Client) download(ctx context.Context, accept string) (s *State, err err
 }
 
 func (c *Client) downloadFrom(ctx context.Context, server, accept string) (_ *State, err error) {
-	s := &State{body: http.NoBody, onProgress: c.Heard}
+	s := &State{body: http.NoBody, onProgress: c.onProgress()}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	s.watchdog = time.AfterFunc(downloadIdleTimeout, func() { s.cancel(errDownloadStalled) })
 	defer func() {
@@ -113,9 +114,9 @@ func (c *Client) downloadFrom(ctx context.Context, server, accept string) (_ *St
 	return s, nil
 }
 
-// probe calls alive whenever a server responds to a periodic request, until stop is called. A server
-// that is alive either completes a snapshot or gives up. Interim responses would show the same, but
-// some proxies mistake them for the final one.
+// probe calls alive whenever a server responds to a periodic request, until stop is called. A
+// server that is alive either completes a snapshot or gives up. Interim responses would show the
+// same, but some proxies mistake them for the final one.
 func (c *Client) probe(ctx context.Context, server string, alive func()) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var prober sync.WaitGroup
@@ -126,7 +127,7 @@ func (c *Client) probe(ctx context.Context, server string, alive func()) (stop f
 				return
 			case <-time.After(progressInterval):
 			}
-			err := c.Ask(ctx, server, http.MethodGet, "/healthz/live", "", nil, new(any))
+			err := c.Send(ctx, server, http.MethodGet, "/healthz/live", "", nil, new(any))
 			if _, refused := err.(*Refusal); err == nil || refused {
 				alive()
 			}

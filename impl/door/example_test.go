@@ -37,7 +37,7 @@ func Example() {
 	}
 	defer server.Close(ctx)
 
-	client := door.Client{Doors: []string{"http://" + server.Addr().String()}}
+	client := door.Client{Endpoints: []string{"http://" + server.Addr().String()}}
 	fmt.Println(client.Execute(ctx, "put x 1"))
 	fmt.Println(client.Read(ctx, "get x"))
 	// Output:

@@ -143,7 +143,9 @@ var refusals = []struct {
 		return e.route == "GET /healthz" && (e.isDisturbed() || e.overlapsTransfer())
 	}, nil},
 	{503, noEffect, "a query or the body took too long", (*exchange).timedOut, nil},
-	{504, unknownEffect, "a change took too long", func(e *exchange) bool { return e.timedOut() && e.mayChangeState() }, nil},
+	{504, unknownEffect, "a change took too long", func(e *exchange) bool {
+		return e.timedOut() && e.mayChangeState()
+	}, nil},
 }
 
 func revokedFor(delay time.Duration) func(*exchange) bool {
@@ -317,8 +319,8 @@ func (e *exchange) check(response *http.Response, body []byte, failure error) er
 	}
 	demand := ""
 	for _, r := range refusals {
-		// A node that is unavailable may say so before it looks at the request, but not before it has
-		// authorized the caller.
+		// A node that is unavailable may say so before it looks at the request, but not before it
+		// has authorized the caller.
 		if r.code == code && r.effect == effect && r.allowed(e) && (demand == "" || code >= 500) {
 			return nil
 		}
@@ -332,7 +334,8 @@ func (e *exchange) check(response *http.Response, body []byte, failure error) er
 	case demand != "":
 		return fmt.Errorf("got %d %s, %s", code, decoded.Error, demand)
 	case code != http.StatusOK:
-		return fmt.Errorf("nothing justifies %d (%s: %q): %s", code, executedHeader, header.Get(executedHeader), decoded.Error)
+		return fmt.Errorf("nothing justifies %d (%s: %q): %s", code, executedHeader, header.Get(executedHeader),
+			decoded.Error)
 	}
 	return nil
 }

@@ -119,8 +119,8 @@ func (c *faultCluster) runFaultPhase() {
 		client := c.newClient(i+1, i == 0 && c.ca != nil)
 		wg.Go(func() { repeat(ctx, 200*time.Millisecond, client.random, client.runRandomOperation) })
 	}
-	// The other clients spend a partition waiting, but it takes frequent requests to catch a stale read
-	// or a node that claims to be ready.
+	// The other clients spend a partition waiting, but it takes frequent requests to catch a stale
+	// read or a node that claims to be ready.
 	reader := c.newClient(7, false)
 	wg.Go(func() {
 		repeat(ctx, 100*time.Millisecond, reader.random, func() {
@@ -302,7 +302,7 @@ func (c *faultCluster) newClient(id int, restricted bool) *testClient {
 	client.transport = &checkedTransport{RoundTripper: httpTransport, client: client, routes: map[string]bool{}}
 	client.Client = &Client{HTTP: &http.Client{Transport: client.transport}, current: id}
 	for _, n := range c.nodes {
-		client.Doors = append(client.Doors, scheme+n.host()+":8000")
+		client.Endpoints = append(client.Endpoints, scheme+n.host()+":8000")
 	}
 	return client
 }
@@ -453,7 +453,8 @@ func (c *faultCluster) remove(operator *testClient, n *faultNode) {
 	c.awaitStable() // This times out if the result was wrong.
 }
 
-// startOldCopy runs a node on an outdated copy of its data directory, after all peers have restarted.
+// startOldCopy runs a node on an outdated copy of its data directory, after all peers have
+// restarted.
 func (c *faultCluster) startOldCopy(operator *testClient, n *faultNode) {
 	c.awaitStable()
 	stopped := n.member
@@ -478,8 +479,8 @@ func (c *faultCluster) startOldCopy(operator *testClient, n *faultNode) {
 		c.start(other)
 	}
 	c.start(n, func(o *member.Options) { o.Dir = old })
-	// An admitted copy reuses sequence numbers and soon panics, which would hide the cause. So it is
-	// stopped as soon as a peer admits it.
+	// An admitted copy reuses sequence numbers and soon panics, which would hide the cause. So it
+	// is stopped as soon as a peer admits it.
 	admitter := -1
 	for end := time.Now().Add(1500 * time.Millisecond); admitter < 0 && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)
@@ -510,8 +511,8 @@ func (c *faultCluster) verifyRecovery(client *testClient) {
 	c.logf("the cluster has recovered")
 }
 
-// verifyFinalState checks that the replicas agree, that they report their state, and that nothing has
-// leaked.
+// verifyFinalState checks that the replicas agree, that they report their state, and that nothing
+// has leaked.
 func (c *faultCluster) verifyFinalState(client *testClient) {
 	time.Sleep(2 * c.options.CompareEvery)
 	var final string
@@ -528,9 +529,11 @@ func (c *faultCluster) verifyFinalState(client *testClient) {
 		assert.Empty(c.t, Unready(s))
 		assert.Empty(c.t, s.Differ)
 		assert.Zero(c.t, s.Waiting)
-		metrics := send(c.t, client.HTTP, client.Doors[n.id-1], "GET /metrics")
-		for name, value := range map[string]any{"ready": 1, "votes": 1, "leads": 1, "quarantined": 0, "ballot": s.Ballot.N,
-			"waiting_commands": 0, "request_body_bytes": 0, "machine_panics_total": s.Panics, "reads_total": s.Reads} {
+		metrics := send(c.t, client.HTTP, client.Endpoints[n.id-1], "GET /metrics")
+		for name, value := range map[string]any{
+			"ready": 1, "votes": 1, "leads": 1, "quarantined": 0, "ballot": s.Ballot.N,
+			"waiting_commands": 0, "request_body_bytes": 0, "machine_panics_total": s.Panics, "reads_total": s.Reads,
+		} {
 			metrics.expect(c.t, http.StatusOK, fmt.Sprintf("\nmultipaxos_%s %v\n", name, value))
 		}
 	}
@@ -538,7 +541,8 @@ func (c *faultCluster) verifyFinalState(client *testClient) {
 		state, err := c.learner.member.Snapshot(c.t.Context())
 		require.NoError(c.t, err)
 		assert.Equal(c.t, final, state, "the learner differs")
-		send(c.t, client.HTTP, client.Doors[c.learner.id-1], "GET /metrics").expect(c.t, 200, "\nmultipaxos_learner 1\n")
+		metrics := send(c.t, client.HTTP, client.Endpoints[c.learner.id-1], "GET /metrics")
+		metrics.expect(c.t, 200, "\nmultipaxos_learner 1\n")
 	}
 	c.oracle.verify(strings.Fields(final))
 	c.verifyAuditLog()

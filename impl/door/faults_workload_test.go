@@ -104,7 +104,7 @@ func (c *testClient) runRandomOperation() {
 	}
 }
 
-func (c *testClient) anyServer() string { return c.Doors[c.random.IntN(len(c.Doors))] }
+func (c *testClient) anyServer() string { return c.Endpoints[c.random.IntN(len(c.Endpoints))] }
 
 // once sends a request without retries, and marks an unknown outcome as the Client does.
 func (c *testClient) once(ctx context.Context, r request, response any) error {
@@ -285,7 +285,7 @@ func (c *testClient) staleness() time.Duration {
 func (c *testClient) read(ctx context.Context) error {
 	stale, name := c.staleness(), fmt.Sprint("q", c.random.Uint32())
 	floor := c.oracle.acknowledged(stale)
-	c.current = c.random.IntN(len(c.Doors))
+	c.current = c.random.IntN(len(c.Endpoints))
 	output, err := c.ReadWithin(ctx, "echo "+name, stale)
 	if assert.NotErrorIs(c.t, c.retried(ctx, err), member.ErrUnknown); err == nil {
 		c.oracle.recordRead(c.parseEcho(output, name, nil), floor, stale == 0)
@@ -307,7 +307,7 @@ func (c *testClient) balance(ctx context.Context) error {
 func (c *testClient) snapshot(ctx context.Context) (err error) {
 	floor := c.oracle.acknowledged(0)
 	var response struct{ Snapshot string }
-	switch c.current = c.random.IntN(len(c.Doors)); c.random.IntN(3) {
+	switch c.current = c.random.IntN(len(c.Endpoints)); c.random.IntN(3) {
 	case 0:
 		err = c.once(ctx, request{method: "GET", path: "/snapshot"}, &response)
 	case 1:
@@ -346,7 +346,7 @@ func (c *testClient) downloadBackup(ctx context.Context) (string, error) {
 }
 
 func (c *testClient) transferLeadership(ctx context.Context) error {
-	err := c.retried(ctx, c.TransferLeadership(ctx, paxos.Address(1+c.random.IntN(len(c.Doors)))))
+	err := c.retried(ctx, c.TransferLeadership(ctx, paxos.Address(1+c.random.IntN(len(c.Endpoints)))))
 	if c.restricted {
 		return c.expectRefusal(err, http.StatusForbidden)
 	}
@@ -367,7 +367,7 @@ func (c *testClient) upgrade(ctx context.Context) error {
 }
 
 func (c *testClient) bootstrapAgain(ctx context.Context) error {
-	c.current = c.random.IntN(len(c.Doors))
+	c.current = c.random.IntN(len(c.Endpoints))
 	_, err := c.Bootstrap(ctx)
 	return c.expectRefusal(c.retried(ctx, err), http.StatusConflict, http.StatusForbidden)
 }
@@ -382,9 +382,9 @@ func (c *testClient) removeStranger(ctx context.Context) error {
 }
 
 func (c *testClient) status(ctx context.Context) error {
-	i := c.random.IntN(len(c.Doors))
+	i := c.random.IntN(len(c.Endpoints))
 	var s Status
-	err := c.Ask(ctx, c.Doors[i], "GET", "/status", "", nil, &s)
+	err := c.Send(ctx, c.Endpoints[i], "GET", "/status", "", nil, &s)
 	if err != nil {
 		return err
 	}
@@ -395,7 +395,8 @@ func (c *testClient) status(ctx context.Context) error {
 	assert.NotEmpty(c.t, s.BinaryVersion)
 	assert.LessOrEqual(c.t, s.Slot, s.Known)
 	assert.Empty(c.t, s.Foreign)
-	assert.False(c.t, s.Learner && (s.Votes || slices.Contains(c.options.InitialMembers, s.Self)), "%v is no learner", s.Self)
+	assert.False(c.t, s.Learner && (s.Votes || slices.Contains(c.options.InitialMembers, s.Self)),
+		"%v is no learner", s.Self)
 	assert.False(c.t, s.Quarantined, "the state machine is deterministic")
 	assert.False(c.t, (s.Removed || !s.Joined) && s.Unready == "", "%v cannot be ready", s.Self)
 	return nil

@@ -188,7 +188,7 @@ func TestResponsesSayWhetherTheRequestMayHaveExecuted(t *testing.T) {
 			e.do(url, "POST /sessions").expect(t, code, err.Error())
 
 			m.update(func() { m.failNext = err })
-			refusal := e.client().Ask(t.Context(), url, "POST", "/execute", "", newTextRequest("a"), new(any))
+			refusal := e.client().Send(t.Context(), url, "POST", "/execute", "", newTextRequest("a"), new(any))
 			assert.Equal(t, mayHaveEffect, errors.Is(refusal, member.ErrUnknown), err)
 		}
 	})
@@ -283,7 +283,8 @@ func TestDeclaredLargeBodyIsRejectedAtOnce(t *testing.T) {
 			assert.Equal(t, 413, response.StatusCode)
 			assert.Zero(t, time.Since(start))
 		}
-		e.do(url, "POST /execute "+strings.Repeat(" ", maxBodySize+1), "Transfer-Encoding", "chunked").expect(t, 413, "")
+		request := "POST /execute " + strings.Repeat(" ", maxBodySize+1)
+		e.do(url, request, "Transfer-Encoding", "chunked").expect(t, 413, "")
 	})
 }
 

@@ -19,8 +19,8 @@ import (
 // Status is the response to GET /status.
 type Status struct {
 	member.Status
-	// DiskHex and VotersHex repeat the IDs of data directories in hexadecimal, as they appear in the
-	// log. The numbers are too large for languages that decode JSON numbers as doubles.
+	// DiskHex and VotersHex repeat the IDs of data directories in hexadecimal, as they appear in
+	// the log. The numbers are too large for languages that decode JSON numbers as doubles.
 	DiskHex   string  `json:"disk_hex"`
 	VotersHex []voter `json:"voters_hex"`
 	// Unready says why GET /healthz fails, or is empty.
@@ -56,8 +56,8 @@ func (h *handler) currentStatus() Status {
 }
 
 const (
-	// livenessTimeout is how long the event loop or the state machine may be blocked before the node
-	// needs a restart. Installing a snapshot of 10 GB takes minutes.
+	// livenessTimeout is how long the event loop or the state machine may be blocked before the
+	// node needs a restart. Installing a snapshot of 10 GB takes minutes.
 	livenessTimeout = 5 * time.Minute
 	// readinessTimeouts is the number of leader timeouts without progress after which a node is not
 	// ready. An election takes one or two.
@@ -84,8 +84,8 @@ func (h *handler) readiness(*http.Request) (any, error) {
 	return map[string]bool{"ready": true}, nil
 }
 
-// unready extends Unready by the server's own certificate, which clients reject once it has expired.
-// Health checks seldom verify it.
+// unready extends Unready by the server's own certificate, which clients reject once it has
+// expired. Health checks seldom verify it.
 func (h *handler) unready(s member.Status) string {
 	if files := h.options.TLS; files != nil {
 		if end, file, err := files.Ends(); err == nil && time.Now().After(end) {
@@ -98,11 +98,6 @@ func (h *handler) unready(s member.Status) string {
 // EventLoopBlocked reports whether the node's event loop has been blocked for so long that the node
 // is not ready.
 func EventLoopBlocked(s member.Status) bool { return s.Turn > readinessTimeouts*s.LeaderTimeout }
-
-// Stands is the earlier name of EventLoopBlocked.
-//
-// Deprecated: Use EventLoopBlocked.
-func Stands(s member.Status) bool { return EventLoopBlocked(s) }
 
 func blockedReason(s member.Status) string {
 	return fmt.Sprintf("the event loop has been blocked for %v; the disk may be hung", s.Turn.Round(time.Millisecond))
@@ -143,8 +138,8 @@ func Unready(s member.Status) string {
 	return ""
 }
 
-// joiningReason must give advice that is safe if the cluster exists but its nodes are down, or run on
-// the wrong directories.
+// joiningReason must give advice that is safe if the cluster exists but its nodes are down, or run
+// on the wrong directories.
 func joiningReason(s member.Status) string {
 	unreachable := unreachablePeers(s)
 	receiving := slices.ContainsFunc(s.Peers, func(p transport.Peer) bool { return p.Receiving })

@@ -198,7 +198,7 @@ func (e *env) serveFunc(f http.HandlerFunc) string {
 	return "http://" + l.Addr().String()
 }
 
-func (e *env) client(urls ...string) *Client { return &Client{Doors: urls, HTTP: e.http} }
+func (e *env) client(urls ...string) *Client { return &Client{Endpoints: urls, HTTP: e.http} }
 
 // dial opens a raw connection.
 func (e *env) dial(url string) net.Conn {

@@ -81,14 +81,15 @@ type Options struct {
 	// must be a loopback address.
 	Open bool
 	// MaxConnections limits client connections. At the limit, the server closes the connection that
-	// has been idle longest. The default is half of the process's file descriptors, which leaves the
-	// other half for storage and peers.
+	// has been idle longest. The default is half of the process's file descriptors, which leaves
+	// the other half for storage and peers.
 	MaxConnections int
 	// Log is the logger. The default is slog.Default().
 	Log *slog.Logger
 	// Listener, if set, is used instead of Address. Close closes it.
 	Listener net.Listener
-	// Machine is the name of the state machine. The bank's routes exist only if it is "bank" or empty.
+	// Machine is the name of the state machine. The bank's routes exist only if it is "bank" or
+	// empty.
 	Machine string
 }
 
@@ -99,9 +100,6 @@ type Server struct {
 	listener net.Listener
 	done     chan struct{}
 }
-
-// Door is the earlier name of Server.
-type Door = Server
 
 // Open starts a server.
 func Open(o Options, m Member) (*Server, error) {
@@ -156,8 +154,8 @@ func (o *Options) listen(log *slog.Logger) (l net.Listener, err error) {
 // tlsConfig lets clients without a certificate, or with a revoked one, complete the handshake.
 // Health checks have no certificate, and the handler's 403 is clearer than a TLS alert.
 //
-// While the files are unusable, as when a certificate has been copied and its key has not, the server
-// keeps the last usable ones. Otherwise a liveness probe would restart a healthy node.
+// While the files are unusable, as when a certificate has been copied and its key has not, the
+// server keeps the last usable ones. Otherwise a liveness probe would restart a healthy node.
 func (o *Options) tlsConfig(log *slog.Logger) (*tls.Config, error) {
 	if o.TLS == nil {
 		return nil, nil

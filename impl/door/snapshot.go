@@ -24,8 +24,8 @@ const (
 const (
 	// progressInterval is the time between interim responses while a snapshot is being prepared.
 	progressInterval = 3 * time.Second
-	// maxUnreadyTicks is the number of consecutive intervals for which a snapshot request waits on a
-	// node that cannot make progress.
+	// maxUnreadyTicks is the number of consecutive intervals for which a snapshot request waits on
+	// a node that cannot make progress.
 	maxUnreadyTicks = 4
 	// A download is aborted if the client takes longer than chunkTimeout to accept one chunk.
 	chunkSize    = 32 << 10

@@ -37,7 +37,7 @@ func TestClientWaitsForSlowSnapshot(t *testing.T) {
 		m := &slowMember{fakeMember: newFake(&echo{"state"}), delay: 10 * time.Minute}
 		m.status.Applying, m.status.Stalled = time.Minute, time.Minute // It is not ready, but it is busy.
 		c, progress := e.client(e.serve(m)), atomic.Int32{}
-		c.Heard = func() { progress.Add(1) }
+		c.OnProgress = func() { progress.Add(1) }
 		s, err := c.OpenSnapshot(t.Context())
 		require.NoError(t, err)
 		defer s.Close()

@@ -10,8 +10,8 @@ import (
 )
 
 // A Queue writes log records on a goroutine, which runs only while there are any. The caller waits
-// for it briefly, and not at all while it is behind. Records beyond maxQueuedRecords are dropped and
-// counted. The zero value is ready for use.
+// for it briefly, and not at all while it is behind. Records beyond maxQueuedRecords are dropped
+// and counted. The zero value is ready for use.
 type Queue struct {
 	mu      sync.Mutex
 	records []queuedRecord

@@ -18,10 +18,10 @@ const (
 	maxKeySize  = 1 << 10
 )
 
-// Limit returns a logger that passes each distinct warning to log once a minute. Warnings that differ
-// only in numbers, such as ports and times, are repetitions; those about different nodes are not.
-// The next one that passes has the number of suppressed ones in the attribute "suppressed". Records
-// of other levels always pass.
+// Limit returns a logger that passes each distinct warning to log once a minute. Warnings that
+// differ only in numbers, such as ports and times, are repetitions; those about different nodes are
+// not. The next one that passes has the number of suppressed ones in the attribute "suppressed".
+// Records of other levels always pass.
 func Limit(log *slog.Logger) *slog.Logger {
 	return slog.New(limitedHandler{Handler: log.Handler(), limiter: &limiter{warnings: map[string]*warning{}}})
 }

@@ -23,7 +23,9 @@ func TestRepeatedWarningsPassOnceAMinute(t *testing.T) {
 			log.Error("failure")
 			time.Sleep(time.Second)
 		}
-		for text, want := range map[string]int{"peer=N1": 2, "peer=N2": 2, "suppressed=59": 2, "progress": 90, "failure": 90} {
+		for text, want := range map[string]int{
+			"peer=N1": 2, "peer=N2": 2, "suppressed=59": 2, "progress": 90, "failure": 90,
+		} {
 			assert.Equal(t, want, strings.Count(out.String(), text), text)
 		}
 	})
