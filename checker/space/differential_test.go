@@ -126,7 +126,7 @@ func (r *reference) edges(w world) (list []edge, blocked bool) {
 			return
 		}
 		ignored := s.Local.Key() == w.locals[n].Key() && len(s.Sent) == 0 && len(s.Events) == 0
-		if consumed && ignored && !r.FIFO && len(r.Eventually) == 0 {
+		if consumed && ignored && !r.FIFO && len(r.Eventually)+len(r.Recoverable) == 0 {
 			return
 		}
 		if e.to, e.err = r.apply(from, n, s); crash {
@@ -141,9 +141,12 @@ func (r *reference) edges(w world) (list []edge, blocked bool) {
 	}
 	for i, m := range w.flying {
 		sameLink := func(o Message) bool { return o.From == m.From && o.To == m.To }
-		if !r.FIFO || !slices.ContainsFunc(w.flying[:i], sameLink) {
-			without := w
-			without.flying = slices.Concat(w.flying[:i], w.flying[i+1:])
+		if !r.FIFO || m.Flushes || !slices.ContainsFunc(w.flying[:i], sameLink) {
+			without, earlier := w, w.flying[:i]
+			if m.Flushes {
+				earlier = slices.DeleteFunc(slices.Clone(earlier), sameLink)
+			}
+			without.flying = slices.Concat(earlier, w.flying[i+1:])
 			deliver(without, m)
 		}
 	}
@@ -297,19 +300,35 @@ func (r *reference) stuck(v *vertex) bool {
 	return false
 }
 
-// shortestMiss returns the length of a shortest run that violates Eventually, or -1.
+// goals returns the conditions of Eventually and Recoverable, whose names differ.
+func (r *reference) goals() map[string]func([]Local) bool {
+	all := map[string]func([]Local) bool{}
+	maps.Copy(all, r.Eventually)
+	maps.Copy(all, r.Recoverable)
+	return all
+}
+
+// excuses reports whether a run through w cannot violate the named goal.
+func (r *reference) excuses(name string, w world) bool {
+	return r.Exempt != nil && r.Exempt(w.locals) || r.Eventually[name] != nil && r.Eventually[name](w.locals)
+}
+
+// shortestMiss returns the length of a shortest run that violates a goal, or -1.
 func (r *reference) shortestMiss(first *vertex) int {
 	shortest := -1
-	for _, holds := range r.Eventually {
+	for name, holds := range r.goals() {
 		goal := func(v *vertex) bool { return holds(v.locals) }
 		depth := map[*vertex]int{first: 0}
 		for queue := []*vertex{first}; len(queue) > 0; queue = queue[1:] {
 			v := queue[0]
+			if r.excuses(name, v.world) {
+				continue
+			}
 			if hopeless(v, goal) && (shortest < 0 || depth[v] < shortest) {
 				shortest = depth[v]
 			}
 			for _, next := range v.all {
-				if _, seen := depth[next]; !seen && !goal(v) {
+				if _, seen := depth[next]; !seen {
 					depth[next], queue = depth[v]+1, append(queue, next)
 				}
 			}
@@ -422,8 +441,8 @@ func compareWithReference(t *testing.T, seed uint64, dir string) string {
 		}
 		_, name, _ := strings.Cut(got.Violation, `"`)
 		name, _, _ = strings.Cut(name, `"`)
-		goal := func(w world) bool { return y.Eventually[name](w.locals) }
-		require.False(t, slices.ContainsFunc(states, goal))
+		goal := func(w world) bool { return r.goals()[name](w.locals) }
+		require.False(t, slices.ContainsFunc(states, func(w world) bool { return r.excuses(name, w) }))
 		require.True(t, hopeless(want.vertices[r.key(last)], func(v *vertex) bool { return goal(v.world) }))
 		return "progress"
 	}

@@ -22,6 +22,7 @@ type generated struct {
 	rotates  bool // rotates makes all nodes alike, so that rotating the ring is a symmetry.
 	private  bool // private adds a step that commutes with all others.
 	unless   bool
+	flushes  bool
 	rarity   int // One in rarity evaluations of a property fails. 0 means none.
 	bounded  bool
 	patience int // One in patience values is waiting.
@@ -92,6 +93,9 @@ func (g *generated) step(v value, input int) Step {
 			} else {
 				send(to, draw(2, "key", i))
 			}
+		}
+		if last := &s.Sent[count-1]; g.flushes && draw(2, "flushes", 0) == 0 {
+			last.Key, last.Flushes = fmt.Sprint(last.Key, "!", v.fuel), true // The key identifies the step.
 		}
 	} else if input >= 10 && input < 99 && draw(5, "forwards", 0) == 0 { // This can go on forever.
 		send((v.node+draw(g.nodes, "to", 0))%g.nodes, draw(2, "key", 0))
@@ -280,6 +284,13 @@ func generateSystem(seed uint64) System {
 	if !g.private && !g.rotates && oneIn(3) {
 		y.Eventually = conditions("eventually", 3)
 	}
+	if !g.private && !g.rotates && oneIn(5) {
+		y.Recoverable = conditions("recoverable", 2)
+	}
+	if y.goals() > 0 && oneIn(2) {
+		y.Exempt = conditions("exempt", 3)["exempt0"]
+	}
+	g.flushes = y.FIFO && oneIn(2)
 	return y
 }
 

@@ -10,29 +10,34 @@ import (
 
 // properties holds the properties of a System that range over all nodes.
 type properties struct {
-	invariant             func([]Local) error
-	sometimes, eventually []condition
+	invariant func([]Local) error
+	exempt    func([]Local) bool
+	sometimes []condition
+	goals     []condition // goals holds the conditions of Eventually and Recoverable.
 }
 
 type condition struct {
-	name  string
-	holds func([]Local) bool
+	name   string
+	holds  func([]Local) bool
+	recurs bool // recurs marks a condition of Recoverable.
 }
 
 func newProperties(y *System) properties {
-	sorted := func(byName map[string]func([]Local) bool) (list []condition) {
+	sorted := func(byName map[string]func([]Local) bool, recurs bool) (list []condition) {
 		for _, name := range slices.Sorted(maps.Keys(byName)) {
-			list = append(list, condition{name, byName[name]})
+			list = append(list, condition{name, byName[name], recurs})
 		}
 		return list
 	}
-	return properties{y.Invariant, sorted(y.Sometimes), sorted(y.Eventually)}
+	return properties{y.Invariant, y.Exempt, sorted(y.Sometimes, false),
+		append(sorted(y.Eventually, false), sorted(y.Recoverable, true)...)}
 }
 
 // An evaluation is the result of the properties for one combination of local states.
 type evaluation struct {
-	goals uint64 // goals has a bit for each condition of Eventually that holds.
-	err   error
+	goals  uint64 // goals has a bit for each goal that holds.
+	exempt bool
+	err    error
 }
 
 // An evaluator evaluates properties for one goroutine. Many global states differ only in their
@@ -48,7 +53,7 @@ type evaluator struct {
 
 // newEvaluator returns nil if there is nothing to evaluate.
 func (s *search) newEvaluator() *evaluator {
-	if s.invariant == nil && len(s.sometimes)+len(s.eventually) == 0 {
+	if s.invariant == nil && len(s.sometimes)+len(s.goals) == 0 {
 		return nil
 	}
 	w := s.space.common()
@@ -96,11 +101,12 @@ func (v *evaluator) compute() (r evaluation) {
 		for _, c := range s.sometimes {
 			s.met[c.name] = s.met[c.name] || c.holds(locals)
 		}
-		for i, c := range s.eventually {
+		for i, c := range s.goals {
 			if c.holds(locals) {
 				r.goals |= 1 << i
 			}
 		}
+		r.exempt = s.exempt != nil && s.exempt(locals)
 		if s.invariant == nil {
 			return nil
 		}
@@ -124,6 +130,10 @@ func (s *search) reached() map[string]bool {
 	return all
 }
 
-func progressError(name string) error {
-	return fmt.Errorf("progress: %q has not held so far, and can never hold from here on", name)
+// unreachable returns the violation of a goal.
+func (c condition) unreachable() error {
+	if c.recurs {
+		return fmt.Errorf("progress: %q can never hold from here on", c.name)
+	}
+	return fmt.Errorf("progress: %q has not held so far, and can never hold from here on", c.name)
 }

@@ -24,7 +24,7 @@ type queued struct {
 
 func newQueued(y *System, width int) *queued {
 	q := &queued{network: newNetwork(y, width, 2*y.Protocol.Nodes(), 14),
-		consumeIgnored: y.FIFO || len(y.Eventually) > 0}
+		consumeIgnored: y.FIFO || y.goals() > 0}
 	if q.delivery = atMostOnce; y.FIFO {
 		q.delivery = inOrder
 	}
@@ -121,7 +121,11 @@ func (q *queued) moves(n int, e, inbox uint32) (all moves) {
 		}
 		rest := inbox
 		if at >= 0 {
-			rest = q.queues[n].ID(slices.Concat(queue[:at], queue[at+1:]))
+			first := at // On a FIFO link, the messages that this one overtakes are lost.
+			for q.delivery == inOrder && first > 0 && q.messages[queue[first-1]].From == q.messages[queue[at]].From {
+				first--
+			}
+			rest = q.queues[n].ID(slices.Concat(queue[:first], queue[at+1:]))
 		}
 		m := move{transition: t, state: q.after(n, from.sent, &t), adds: q.route(n, t.sent)}
 		m.inbox, m.adds[n] = q.enqueue(n, rest, m.adds[n]), 0
@@ -142,7 +146,7 @@ func (q *queued) moves(n int, e, inbox uint32) (all moves) {
 // different from it.
 func (q *queued) overtakes(id, predecessor uint32) bool {
 	if q.delivery == inOrder {
-		return q.messages[id].From != q.messages[predecessor].From
+		return q.messages[id].From != q.messages[predecessor].From || q.messages[id].Flushes
 	}
 	return id != predecessor
 }
