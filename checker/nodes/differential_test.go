@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"io"
@@ -15,9 +16,17 @@ import (
 )
 
 var (
-	protocols = flag.Int("protocols", 500, "number of generated protocols in TestDifferentialAgainstNaiveSearch")
+	protocols = flag.Int("protocols", 0, "number of generated protocols in the differential tests (default 1000)")
 	firstSeed = flag.Uint64("seed", 1, "seed of the first generated protocol")
 )
+
+// protocolCount returns the number of protocols to generate.
+func protocolCount() int {
+	if testing.Short() {
+		return cmp.Or(*protocols, 200)
+	}
+	return cmp.Or(*protocols, 1000)
+}
 
 // findings is what the reference search has learned about a model.
 type findings struct {
@@ -206,7 +215,7 @@ func TestDifferentialAgainstNaiveSearch(t *testing.T) {
 			t.Logf("reproduce with: go test ./checker/nodes -run Differential -args -seed %d -protocols 1", seed)
 		}
 	}()
-	for ; seed < *firstSeed+uint64(*protocols); seed++ {
+	for ; seed < *firstSeed+uint64(protocolCount()); seed++ {
 		g, m := generateModel(seed)
 		first, ok := newTrace(g, &m)
 		if !ok {
@@ -219,9 +228,10 @@ func TestDifferentialAgainstNaiveSearch(t *testing.T) {
 		compareRandom(t, m, first, seed)
 	}
 	t.Log(kinds)
-	if *protocols >= 500 { // The generator must keep reaching every kind of verdict.
+	if protocolCount() >= 1000 { // The generator must keep reaching every kind of verdict.
 		for _, kind := range []string{"complete", "order not taken", "sometimes", "progress", "panic", "invariant",
-			"election safety", "state machine safety", "log matching", "lost write", "stale read", "linearizability"} {
+			"election safety", "state machine safety", "log matching", "lost write", "stale read", "dirty read",
+			"linearizability"} {
 			require.Positive(t, kinds[kind], kind)
 		}
 	}

@@ -1,6 +1,8 @@
 package nodes
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +10,7 @@ import (
 
 	"multipaxos/checker/space"
 	"multipaxos/internal/rescue"
+	"multipaxos/internal/stall"
 )
 
 // An input is an order, or a message if order is empty.
@@ -39,7 +42,7 @@ func (p *plan) rebuild(id int, l *inputLog) Node {
 	for ; l != nil; l = l.previous {
 		inputs = append(inputs, &l.in)
 	}
-	n, out := p.New(id), &Out{id: id, replaying: true}
+	n, out := p.newNode(id), &Out{id: id, replaying: true}
 	for _, in := range slices.Backward(inputs) {
 		in.apply(n, out)
 	}
@@ -51,6 +54,10 @@ type verdictPanic struct{ err error }
 
 // abort ends the current protect call, and with it the search, without a verdict.
 func abort(err error) { panic(verdictPanic{&space.ModelError{Err: err}}) }
+
+func modelErrorf(format string, args ...any) error {
+	return &space.ModelError{Err: fmt.Errorf(format, args...)}
+}
 
 func isModelError(err error) bool {
 	_, ok := errors.AsType[*space.ModelError](err)
@@ -80,6 +87,10 @@ type turn struct {
 	action int    // action is the index of an order in plan.actions, or noAction.
 	text   string // text describes a message.
 	hangs  bool   // hangs means that the step did not return.
+
+	// These fields record what the step did, so that a run can be shown without repeating it.
+	out    *Out
+	status *Status // status is nil if the step failed.
 }
 
 const noAction = -1
@@ -99,13 +110,15 @@ type packet struct {
 type execution struct {
 	*plan
 	nodes    []Node
+	users    []Node // users holds the nodes as Model.New returned them, for properties.
 	statuses []Status
 	inputs   []*inputLog
 	network  []*packet // network holds the messages in flight, the oldest first.
 	history  *history
 	coverage *coverage
 
-	turns []turn        // turns holds the steps since the setup.
+	first []Status      // first holds the statuses after the setup. It is nil during the setup.
+	turns []turn        // turns holds the steps since the setup, or those of the setup during it.
 	out   *Out          // out holds the effects of the last step.
 	err   error         // err is the violation that ended the run, or a *space.ModelError.
 	begun atomic.Uint64 // begun counts the attempted steps, for the watchdog.
@@ -119,18 +132,46 @@ type execution struct {
 func (p *plan) start() (*execution, error) {
 	x := &execution{plan: p, statuses: make([]Status, p.Size), inputs: make([]*inputLog, p.Size),
 		history: p.newHistory(), coverage: p.newCoverage()}
-	if err := protect(x.setUp); err != nil {
-		return nil, fmt.Errorf("model %s: during the setup: %w", p.Name, err)
+	var err error
+	if stuck := x.watch(context.Background(), func() { err = protect(x.setUp) }); stuck != x {
+		return nil, stuck.withEvidence(fmt.Errorf("during the setup: %w", stuck.err))
 	}
+	if err = cmp.Or(err, onlyModelError(x.err)); err != nil {
+		return nil, x.withEvidence(fmt.Errorf("during the setup: %w", err))
+	}
+	x.first, x.turns = slices.Clone(x.statuses), nil
 	return x, nil
+}
+
+func onlyModelError(err error) error {
+	if isModelError(err) {
+		return err
+	}
+	return nil
+}
+
+// watch runs work, which takes steps of x. It returns x, unless a step hangs: x is then still in
+// use, and the result holds only its turns and the error.
+func (x *execution) watch(ctx context.Context, work func()) *execution {
+	stalled := stall.Watch{Hurry: ctx.Done()}.Do(&x.begun, work)
+	if stalled == nil {
+		return x
+	}
+	turns := slices.Clone(x.turns)
+	if len(turns) > 0 {
+		turns[len(turns)-1].hangs, turns[len(turns)-1].out = true, nil
+	}
+	return &execution{plan: x.plan, first: x.first, turns: turns, err: stalled, coverage: x.newCoverage()}
 }
 
 func (x *execution) setUp() error {
 	for id := 1; id <= x.Size; id++ {
-		x.nodes = append(x.nodes, x.New(id))
+		n := x.newNode(id)
+		x.nodes, x.users = append(x.nodes, n), append(x.users, unwrap(n))
 	}
 	for id := 1; id <= x.Size && x.err == nil; id++ {
-		x.err = x.check(id, "", nil)
+		x.statuses[id-1] = x.nodes[id-1].Status().clone()
+		x.err = x.check(id, "", Status{}, &Out{})
 	}
 	if err := x.settle(); err != nil {
 		return err
@@ -139,7 +180,7 @@ func (x *execution) setUp() error {
 		if x.err != nil {
 			return nil
 		}
-		if !x.apply(a.node, input{order: a.order}) {
+		if !x.apply(turn{node: a.node, input: input{order: a.order}}) {
 			return fmt.Errorf("node N%d refuses the order %q", a.node, a.order)
 		}
 		if err := x.settle(); err != nil {
@@ -147,9 +188,11 @@ func (x *execution) setUp() error {
 		}
 	}
 	if x.err == nil {
-		x.coverage.addConditions(x.Sometimes, x.nodes)
+		x.coverage.addConditions(x.Sometimes, x.users)
+		for name, holds := range x.Eventually {
+			x.coverage.metAtStart[name] = holds(x.users)
+		}
 	}
-	x.coverage.addHistory(x.history)
 	return nil
 }
 
@@ -163,14 +206,15 @@ func (x *execution) settle() error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the nodes are still busy after %d steps: messages must die down, "+
-		"and an order in Always must be refused when there is nothing to do", maxSettleSteps)
+	x.turns = x.turns[:40] // The start shows the pattern.
+	return fmt.Errorf("the nodes are still busy after %d steps: messages must die down, and an order in Always "+
+		"must be refused when there is nothing to do; timers belong in May or Timeouts", maxSettleSteps)
 }
 
 func (x *execution) doDeferredWork() bool {
 	for id := 1; id <= x.Size; id++ {
 		for _, order := range x.Always {
-			if x.apply(id, input{order: order}) {
+			if x.apply(turn{node: id, input: input{order: order}}) {
 				return true
 			}
 		}
@@ -180,8 +224,8 @@ func (x *execution) doDeferredWork() bool {
 
 func (x *execution) deliverOldest() bool {
 	for at, m := range x.network {
-		if x.deliverable(at) && x.apply(m.to, m.turn().input) {
-			x.remove(at)
+		if x.deliverable(at) && x.apply(m.turn()) {
+			x.consume(at)
 			return true
 		}
 	}
@@ -191,8 +235,17 @@ func (x *execution) deliverOldest() bool {
 // deliverable reports whether the network allows the message at an index to arrive next.
 func (x *execution) deliverable(at int) bool {
 	m := x.network[at]
-	sameLink := func(o *packet) bool { return o.from == m.from && o.to == m.to }
-	return !x.FIFO || !slices.ContainsFunc(x.network[:at], sameLink)
+	return !x.ordered() || m.connects() || !slices.ContainsFunc(x.network[:at], m.sharesLink)
+}
+
+func (m *packet) sharesLink(o *packet) bool { return o.from == m.from && o.to == m.to }
+
+// consume removes a delivered message, and on an ordered link those that it has overtaken.
+func (x *execution) consume(at int) {
+	m := x.network[at]
+	if x.remove(at); m.connects() {
+		x.network = append(slices.DeleteFunc(x.network[:at:at], m.sharesLink), x.network[at:]...)
+	}
 }
 
 func (x *execution) remove(at int) { x.network = slices.Delete(x.network, at, at+1) }
@@ -200,11 +253,9 @@ func (x *execution) remove(at int) { x.network = slices.Delete(x.network, at, at
 // step gives a node its turn, and reports whether the node accepted it. The caller removes a
 // delivered message from the network; new ones are appended.
 func (x *execution) step(t turn) (accepted bool) {
-	x.turns = append(x.turns, t)
-	x.begun.Add(1)
 	err := protect(func() error {
-		if accepted = x.apply(t.node, t.input); accepted && x.err == nil {
-			x.coverage.addConditions(x.Sometimes, x.nodes)
+		if accepted = x.apply(t); accepted && x.err == nil {
+			x.coverage.addConditions(x.Sometimes, x.users)
 		}
 		return nil
 	})
@@ -217,27 +268,35 @@ func (x *execution) step(t turn) (accepted bool) {
 			x.err = err
 		}
 	}
-	if !accepted {
-		x.turns = x.turns[:len(x.turns)-1]
-	} else if t.action != noAction {
+	if !accepted && x.err != nil {
+		x.turns = append(x.turns, t) // The refusal is what went wrong.
+	} else if accepted && t.action != noAction {
 		x.coverage.taken[t.action] = true
 	}
 	return accepted
 }
 
-// apply gives a node an input. If the node accepts it, apply sends its messages and checks the
-// rules.
-func (x *execution) apply(id int, in input) bool {
-	if x.out = (&Out{id: id}); !in.apply(x.nodes[id-1], x.out) {
+// apply gives a node an input. If the node accepts it, apply records the turn, sends its messages
+// and checks the rules. A turn that panics or hangs is recorded too.
+func (x *execution) apply(t turn) bool {
+	id, at := t.node, len(x.turns)
+	x.out = &Out{id: id}
+	t.out, t.status = x.out, nil
+	x.turns = append(x.turns, t)
+	x.begun.Add(1)
+	if !t.input.apply(x.nodes[id-1], x.out) {
+		x.turns = x.turns[:at]
 		return false
 	}
-	x.inputs[id-1] = x.inputs[id-1].with(in)
+	x.inputs[id-1] = x.inputs[id-1].with(t.input)
 	for _, m := range x.out.sent {
 		if x.has(m.to) {
 			x.network = append(x.network, &packet{message: m})
 		}
 	}
-	x.err = x.check(id, in.order, x.out.answers)
+	before, after := x.statuses[id-1], x.nodes[id-1].Status().clone()
+	x.statuses[id-1], x.turns[at].status = after, &after
+	x.err = x.check(id, t.order, before, x.out)
 	return true
 }
 
@@ -245,11 +304,14 @@ func (x *execution) apply(id int, in input) bool {
 func (p *plan) has(id int) bool { return id >= 1 && id <= p.Size }
 
 // check applies the rules after a step of a node.
-func (x *execution) check(id int, order string, answers []answer) error {
-	before, status := x.statuses[id-1], &x.statuses[id-1]
-	*status = x.nodes[id-1].Status().clone()
-	x.coverage.addStep(id, status, answers)
-	if err := x.history.add(x.observe(id, order, &before, status, answers)...); err != nil {
+func (x *execution) check(id int, order string, before Status, out *Out) error {
+	status := &x.statuses[id-1]
+	err := x.history.add(x.observe(id, order, &before, status, out.answers)...)
+	x.coverage.addStep(id, status, out.sent, out.answers)
+	for _, a := range out.answers {
+		x.coverage.addAnswer(a, x.history.verb(a.call))
+	}
+	if err != nil {
 		return err
 	}
 	changed := !status.equal(&before)
@@ -260,5 +322,5 @@ func (x *execution) check(id int, order string, answers []answer) error {
 			}
 		}
 	}
-	return x.checkInvariant(x.nodes)
+	return x.checkInvariant(x.users)
 }

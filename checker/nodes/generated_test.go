@@ -73,7 +73,7 @@ func (g *generated) step(id int, v value, in input) effects {
 		}
 	}
 	if len(g.names) > 0 && g.oneIn(g.answers, "answers", id, v.number, code) {
-		name, _, isCall := parseCall(in.order)
+		name, read, isCall := parseCall(in.order)
 		if !isCall {
 			name = g.names[draw(len(g.names), "name", 0)]
 		}
@@ -81,8 +81,11 @@ func (g *generated) step(id int, v value, in input) effects {
 		if at := slices.Index(agreedLog, name); at >= 0 && !g.oneIn(g.conflicts, "misplaces", id, v.number, code) {
 			index = uint64(at + 1)
 		}
+		if s := g.status(id, e.to.number); read && draw(4, "overshoots", 0) > 0 {
+			index = min(index, s.Commit, s.first()+uint64(len(s.Log))-1)
+		}
 		if isCall || slices.Contains(agreedLog, name) || draw(4, "unasked", 0) == 0 {
-			e.answers = append(e.answers, answer{name, index})
+			e.answers = append(e.answers, answer{call: name, index: index})
 		}
 	}
 	return e

@@ -69,7 +69,7 @@ func (p *plan) sameMessages(a, b []message) bool {
 		return true
 	}
 	order := func(m, n message) int {
-		if p.FIFO {
+		if p.ordered() {
 			return cmp.Compare(m.to, n.to)
 		}
 		return cmp.Or(cmp.Compare(m.to, n.to), cmp.Compare(m.body, n.body))
@@ -92,17 +92,16 @@ func (p *protocol) hiddenState(id int, symptom string, a, b *inputLog, in *input
 		"and refused inputs that change the node"
 	_ = protect(func() error { // If this fails too, the general hint must do.
 		m, n := p.rebuild(id, a), p.rebuild(id, b)
-		if _, isRemote := m.(*remote); isRemote {
-			hint = `check that "state" covers every variable, that "init" resets all of them, ` +
-				"and that no step depends on random numbers, clocks or hash order"
+		if r, ok := unwrap(m).(*remote); ok {
+			hint = r.advice()
 			return nil
 		}
-		_, ignored := p.digest.differences(m, n)
+		_, ignored := p.digest.differences(unwrap(m), unwrap(n))
 		if in != nil {
 			in.apply(m, &Out{replaying: true})
 			in.apply(n, &Out{replaying: true})
 		}
-		compared, _ := p.digest.differences(m, n)
+		compared, _ := p.digest.differences(unwrap(m), unwrap(n))
 		switch {
 		case len(ignored) > 0 && len(compared) > 0:
 			hint = fmt.Sprintf(
@@ -170,10 +169,11 @@ func crossCheckSteps(states int) int { return min(max(2000, states/100), 200_000
 // with the search. It returns the number of runs.
 func (p *protocol) crossCheck(ctx context.Context, steps int) (runs int, err error) {
 	const shortest = 40 // Short runs vary more, and long ones reach larger hidden counters.
+	previous := new(execution)
 	for ; steps > 0 && ctx.Err() == nil; runs++ {
 		x, err := p.start()
 		if err != nil {
-			return runs, err
+			return runs, previous.withEvidence(err)
 		}
 		x.shadow = p.newShadow()
 		length := min(steps, shortest<<(runs%4))
@@ -182,12 +182,13 @@ func (p *protocol) crossCheck(ctx context.Context, steps int) (runs int, err err
 			x.err = x.shadow.finish(x)
 		}
 		if x.err != nil && !isModelError(x.err) {
-			return runs, fmt.Errorf("a node or property is nondeterministic or has hidden state: "+
+			x.err = fmt.Errorf("a node or property is nondeterministic or has hidden state: "+
 				"the search was complete, but a random run fails with: %w", x.err)
 		}
 		if x.err != nil {
-			return runs, x.err
+			return runs, x.withEvidence(x.err)
 		}
+		previous = x
 	}
 	return runs, nil
 }

@@ -58,6 +58,10 @@ func TestCommandLineExitCodes(t *testing.T) {
 	require.Contains(t, out, "VIOLATION of model known bug after 6 steps")
 	require.Contains(t, out, "Reproduce it: test -random -seed 7 -runs 1 -steps 200 'known bug'\n")
 
+	code, out, _ = runMain(t, models, "-known", "-pages", dir, "many", "known bug")
+	require.Zero(t, code)
+	require.NotContains(t, out, "model many")
+
 	code, out, _ = runMain(t, models, "-help")
 	require.Zero(t, code)
 	require.Contains(t, out, "N1 go; N2 go; N1 stay")
@@ -109,7 +113,7 @@ func TestRecheckFindsHiddenState(t *testing.T) {
 	m.New = func(int) Node { return &greedy{orders: 1} }
 	p, err := m.plan()
 	require.NoError(t, err)
-	x := &execution{inputs: make([]*inputLog, 1), history: p.newHistory(), coverage: p.newCoverage()}
+	x := &execution{plan: p, inputs: make([]*inputLog, 1), history: p.newHistory(), coverage: p.newCoverage()}
 	search, err := p.newProtocol(x) // This skips the setup, which would tick forever.
 	require.NoError(t, err)
 	_, err = search.system().Explore(t.Context(), io.Discard, space.Options{})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"multipaxos/checker/host"
+	"multipaxos/internal/subprocess"
 )
 
 // CheckFile implements "check nodes". It checks nodes in any language, which run as subprocesses
@@ -40,9 +41,9 @@ func CheckFile(ctx context.Context, stdout, stderr io.Writer, program string, ar
 	}
 	var models []Model
 	for _, s := range specs {
-		children := &cluster{ctx: ctx, dir: filepath.Dir(path), spec: s}
+		children := newCluster(ctx, subprocess.Command{Args: s.Command, Dir: filepath.Dir(path)}, s.Size, s.timeout())
 		defer children.close()
-		m := children.model()
+		m := children.model(s)
 		if _, err := m.plan(); err != nil {
 			return c.fail("%s:%d: %v", path, s.line, err)
 		}
@@ -59,21 +60,25 @@ type modelSpec struct {
 	Command []string `json:"command"` // Command starts one node, in the directory of the file.
 	Timeout float64  `json:"timeout"` // Timeout is the number of seconds in which a node must respond.
 
-	Before  []string `json:"before"`
-	May     []string `json:"may"`
-	Always  []string `json:"always"`
-	Often   []string `json:"often"`
-	Steps   int      `json:"steps"`
-	Crashes int      `json:"crashes"`
-	Once    bool     `json:"once"`
-	FIFO    bool     `json:"fifo"`
-	Raft    bool     `json:"raft"`
-	Finds   string   `json:"finds"`
+	Workload Workload `json:"workload"`
+	Before   []string `json:"before"`
+	May      []string `json:"may"`
+	Timeouts []string `json:"timeouts"`
+	Always   []string `json:"always"`
+	Often    []string `json:"often"`
+	Steps    int      `json:"steps"`
+	Crashes  int      `json:"crashes"`
+	Once     bool     `json:"once"`
+	FIFO     bool     `json:"fifo"`
+	TCP      bool     `json:"tcp"`
+	Raft     bool     `json:"raft"`
+	Finds    string   `json:"finds"`
 
 	// These are names of conditions that the node program evaluates.
-	Invariants []string `json:"invariants"`
-	Sometimes  []string `json:"sometimes"`
-	Eventually []string `json:"eventually"`
+	Invariants  []string `json:"invariants"`
+	Sometimes   []string `json:"sometimes"`
+	Eventually  []string `json:"eventually"`
+	Recoverable []string `json:"recoverable"`
 
 	line int
 }
@@ -102,9 +107,16 @@ func readModelFile(path string) (specs []*modelSpec, err error) {
 	if len(data) > maxModelFile {
 		return nil, fmt.Errorf("%s: a model file must not exceed %d bytes", path, maxModelFile)
 	}
+	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
+		return nil, fmt.Errorf("%s:1: the file has the byte-order mark of UTF-16; save it as UTF-8", path)
+	}
+	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	lineAt := func(offset int64) int { return 1 + bytes.Count(data[:offset], []byte("\n")) }
 	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(any))); ok {
 		return nil, fmt.Errorf("%s:%d: %w", path, lineAt(syntax.Offset), syntax)
+	}
+	if offset, err := checkLossless(data); err != nil {
+		return nil, fmt.Errorf("%s:%d: %w", path, lineAt(int64(offset)), err)
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"multipaxos/internal/stall"
 )
 
 // A scheduler drives an execution at random. It first draws which events are frequent in this run
@@ -20,7 +18,7 @@ type scheduler struct {
 	isolated  []bool    // isolated marks the nodes on one side of a partition.
 	blocked   []bool    // blocked is scratch space that marks FIFO links whose head was seen.
 
-	done        []bool // done marks the actions of May that were taken.
+	done        []bool // done marks the actions of May and Timeouts that were taken.
 	often       []int  // often lists actions of Often, repeated according to their weight.
 	always      []int
 	crash       int // crash is the index of the action of Crashes.
@@ -44,14 +42,13 @@ const (
 // none, so the run ends instead.
 const maxInFlight = 1000
 
-// runRandomly continues x for up to the given number of steps. It returns x, unless a step hangs: x
-// is then still in use, and the result holds only its turns and the error.
+// runRandomly continues x for up to the given number of steps. The result is that of watch.
 func (x *execution) runRandomly(ctx context.Context, seed uint64, steps int) *execution {
 	s := &scheduler{execution: x, rand: rand.New(rand.NewPCG(seed, 1)), linkSpeed: make([]float64, x.Size*x.Size),
 		isolated: make([]bool, x.Size), blocked: make([]bool, x.Size*x.Size), done: make([]bool, len(x.actions)),
 		crashesLeft: x.Crashes}
 	s.drawParameters()
-	stalled := stall.Watch{Hurry: ctx.Done()}.Do(&x.begun, func() {
+	return x.watch(ctx, func() {
 		for range 4 * steps { // Some attempts find nothing to do.
 			if x.err != nil || len(x.turns) >= steps || len(x.network) > maxInFlight {
 				break
@@ -59,13 +56,6 @@ func (x *execution) runRandomly(ctx context.Context, seed uint64, steps int) *ex
 			s.attempt()
 		}
 	})
-	if stalled != nil {
-		turns := slices.Clone(x.turns)
-		turns[len(turns)-1].hangs = true
-		return &execution{turns: turns, err: stalled, coverage: x.newCoverage()}
-	}
-	x.coverage.addHistory(x.history)
-	return x
 }
 
 func (s *scheduler) drawParameters() {
@@ -79,7 +69,7 @@ func (s *scheduler) drawParameters() {
 	if !s.duplicates() {
 		s.duplicateRate = 0
 	}
-	if s.FIFO {
+	if s.ordered() {
 		s.lossRate = 0
 	}
 	for i := range s.linkSpeed {
@@ -126,7 +116,7 @@ func (s *scheduler) attempt() {
 			s.giveAnyOrder(id)
 		}
 	}
-	if excess := len(s.network) - maxInFlight; excess > 0 && !s.FIFO {
+	if excess := len(s.network) - maxInFlight; excess > 0 && !s.ordered() {
 		s.network = slices.Delete(s.network, 0, excess)
 	}
 }
@@ -145,7 +135,7 @@ func (s *scheduler) togglePartition() {
 // giveAnyOrder gives a node a pending order of May, or one of Often.
 func (s *scheduler) giveAnyOrder(id int) {
 	candidates := slices.Clone(s.often)
-	for i, a := range s.actions[:len(s.May)] {
+	for i, a := range s.actions[:s.bounded] {
 		if a.node == id && s.pending(i, s.done) {
 			candidates = append(candidates, i)
 		}
@@ -163,9 +153,17 @@ func (s *scheduler) give(id, action int) bool {
 	for fresh := a.source != fromOften || !strings.Contains(order, "*"); !fresh; {
 		s.lastName++
 		order = strings.ReplaceAll(a.order, "*", strconv.Itoa(s.lastName))
-		name, _, _ := parseCall(order)
+		name, _, _ := s.callName(order)
 		_, used := s.calls[name]
 		fresh = !used || !strings.Contains(name, strconv.Itoa(s.lastName))
+	}
+	if r, isCall := s.Workload.parse(order); isCall && a.source == fromOften {
+		if r.verb != "read" && s.history.registers.pendingUpdates(r.key) >= maxPendingUpdates {
+			return false
+		}
+		if r.old == anyValue {
+			order = strings.TrimSpace(strings.TrimSuffix(order, anyValue) + s.history.registers.recent(r.key, s.rand))
+		}
 	}
 	return s.step(turn{node: id, input: input{order: order}, action: action})
 }
@@ -179,15 +177,15 @@ func (s *scheduler) chooseMessage() int {
 	best, highest := -1, -1.0
 	for i, m := range s.network {
 		link := (m.from-1)*s.Size + m.to - 1
-		if s.blocked[link] || s.isolated[m.from-1] != s.isolated[m.to-1] {
+		if s.blocked[link] && !m.connects() || s.isolated[m.from-1] != s.isolated[m.to-1] {
 			continue
 		}
-		s.blocked[link] = s.FIFO
+		s.blocked[link] = s.ordered()
 		if m.priority == 0 || s.policy == uniform {
 			m.priority = s.rand.Float64()
 		}
 		priority := m.priority
-		if s.policy == fastestLink {
+		if s.policy == fastestLink && !m.connects() {
 			priority = s.linkSpeed[link]
 		}
 		if priority > highest {
@@ -206,7 +204,7 @@ func (s *scheduler) deliver(at int) {
 	}
 	accepted := s.step(m.turn())
 	if accepted && s.rand.Float64() >= s.duplicateRate {
-		s.remove(at)
+		s.consume(at)
 		return
 	}
 	// The message stays in flight. Let others go first, or it might be chosen forever.
@@ -214,7 +212,7 @@ func (s *scheduler) deliver(at int) {
 	if !accepted {
 		s.linkSpeed[(m.from-1)*s.Size+m.to-1] = s.rand.Float64()
 	}
-	if !s.FIFO {
+	if !s.ordered() {
 		s.remove(at)
 		s.network = append(s.network, m)
 	}

@@ -153,7 +153,8 @@ func entries(s Status) map[uint64]Entry {
 type claim struct {
 	index uint64
 	Entry
-	committed bool // committed is false for the acknowledgment of a write.
+	committed bool // committed is false for a response.
+	read      bool // read is set if a read has returned the entry.
 }
 
 // An operation is a client call. Times are indexes of events.
@@ -174,7 +175,7 @@ func (t trace) digest() (claims []claim, operations []*operation, responses []re
 	for at, e := range t.events {
 		for index, entry := range entries(e.status) {
 			if index <= e.status.Commit {
-				claims = append(claims, claim{index, entry, true})
+				claims = append(claims, claim{index, entry, true, false})
 			}
 		}
 		if verb, name, _ := strings.Cut(e.order, " "); verb == "read" || verb == "write" {
@@ -187,7 +188,13 @@ func (t trace) digest() (claims []claim, operations []*operation, responses []re
 				operations[i].responses = append(operations[i].responses, reply{at, a.index})
 			}
 			if i < 0 || !operations[i].read {
-				claims = append(claims, claim{a.index, Entry{Data: a.call}, false})
+				claims = append(claims, claim{a.index, Entry{Data: a.call}, false, false})
+				continue
+			}
+			for index, entry := range entries(e.status) {
+				if index <= a.index {
+					claims = append(claims, claim{index, entry, false, true})
+				}
 			}
 		}
 	}
@@ -234,16 +241,34 @@ func (t trace) violations() (rules []string) {
 			if a.committed && b.committed {
 				note("state machine safety", a.index == b.index && (a.Data != b.Data || t.model.Raft &&
 					a.Term != b.Term))
+			} else if a.read || b.read {
+				note("dirty read", a.index == b.index && a.Data != b.Data)
 			} else {
 				note("lost write", a.index == b.index && a.Data != b.Data)
 			}
 		}
 	}
+	var known uint64
+	for _, e := range t.events {
+		known = max(known, e.status.Commit)
+	}
+	for _, c := range claims {
+		known = max(known, c.index)
+		isWrite := func(order string) bool { return order[3:] == "write "+c.Data }
+		note("dirty read", c.read && slices.ContainsFunc(slices.Concat(t.model.Before, t.model.May), isWrite) &&
+			!slices.ContainsFunc(operations, func(o *operation) bool { return o.name == c.Data }))
+	}
+	writePending := slices.ContainsFunc(operations, func(o *operation) bool {
+		return !o.read && !slices.ContainsFunc(claims, func(c claim) bool { return c.Data == o.name })
+	})
 	for _, read := range operations {
 		for _, seen := range read.responses {
 			if !read.read {
 				continue
 			}
+			s := t.events[seen.at].status
+			beyondLog := len(s.Log)+int(s.First+s.Commit) > 0 && seen.index >= max(s.First, 1)+uint64(len(s.Log))
+			note("dirty read", seen.index > known && (beyondLog || !writePending))
 			note("stale read", slices.ContainsFunc(responses, func(r reply) bool {
 				return r.at < read.called && r.index > seen.index
 			}))
@@ -251,8 +276,10 @@ func (t trace) violations() (rules []string) {
 				for _, c := range claims {
 					passed := func(r reply) bool { return r.at < write.called && r.index >= c.index }
 					earlierCopy := func(d claim) bool { return d.Data == c.Data && d.index < c.index }
+					laterAck := func(r reply) bool { return r.index > c.index }
 					note("linearizability", !write.read && c.Data == write.name && c.index <= seen.index &&
-						(slices.ContainsFunc(responses, passed) || slices.ContainsFunc(claims, earlierCopy)))
+						(slices.ContainsFunc(responses, passed) || slices.ContainsFunc(claims, earlierCopy) ||
+							slices.ContainsFunc(write.responses, laterAck)))
 				}
 			}
 		}

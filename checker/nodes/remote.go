@@ -1,16 +1,15 @@
 package nodes
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"multipaxos/internal/subprocess"
 )
@@ -18,22 +17,29 @@ import (
 // This file drives nodes that are subprocesses. Each line is a message in Maelstrom's envelope,
 // {"src": "n1", "dest": "n2", "body": {"type": …}}, and the checker is the client "c0". Every input
 // is followed by a status request, whose response marks the end of the step. To return to an
-// earlier state, the checker sends init and repeats the inputs.
+// earlier state, the checker sends init and repeats the inputs, each with its status request.
 
 const checkerID = "c0"
 
-// A cluster owns the processes of one model: one for each node, started on demand.
+// A cluster owns the processes of one model: one for each node, started on demand, and again after
+// a failure.
 type cluster struct {
 	ctx      context.Context
-	dir      string
-	spec     *modelSpec
+	command  subprocess.Command
+	size     int
+	timeout  time.Duration
 	children map[int]*child
+	initial  map[int]*response // initial holds each node's response to its first init.
+
+	serves bool   // serves reports whether the children are this program, and run Servers.
+	temp   string // temp is the temporary directory of such children.
 }
 
 type child struct {
 	*subprocess.Process
-	inputs  []string  // inputs holds the lines since and including init. It is nil if unknown.
-	initial *response // initial is the response to the first init.
+	inputs []string  // inputs holds the lines since and including init. It is nil if unknown.
+	last   *response // last is the response to the last of them.
+	inits  int
 }
 
 // A childError means that a subprocess crashed, hung or broke the protocol.
@@ -46,16 +52,25 @@ func (e *childError) Error() string { return fmt.Sprintf("no verdict: node n%d %
 func (e *childError) Unwrap() error { return e.err }
 
 func (c *cluster) close() {
-	for _, child := range c.children {
-		child.Close()
+	for id := range c.children {
+		c.stop(id)
+	}
+	if c.temp != "" {
+		_ = os.RemoveAll(c.temp)
 	}
 }
 
-func (c *cluster) model() Model {
-	s := c.spec
-	m := Model{Name: s.Name, Size: s.Size, New: c.newNode, Before: s.Before, May: s.May, Always: s.Always,
-		Often: s.Often, Steps: s.Steps, Crashes: s.Crashes, Once: s.Once, FIFO: s.FIFO, Raft: s.Raft, Finds: s.Finds,
-		Sometimes: c.conditions(s.Sometimes), Eventually: c.conditions(s.Eventually)}
+func (c *cluster) stop(id int) {
+	c.children[id].Close()
+	delete(c.children, id)
+}
+
+// model returns the model of a file, with the nodes of this cluster.
+func (c *cluster) model(s *modelSpec) Model {
+	m := Model{Name: s.Name, Size: s.Size, New: c.newNode, Workload: s.Workload, Before: s.Before, May: s.May,
+		Timeouts: s.Timeouts, Always: s.Always, Often: s.Often, Steps: s.Steps, Crashes: s.Crashes, Once: s.Once,
+		FIFO: s.FIFO, TCP: s.TCP, Raft: s.Raft, Finds: s.Finds, Sometimes: c.conditions(s.Sometimes),
+		Eventually: c.conditions(s.Eventually), Recoverable: c.conditions(s.Recoverable)}
 	if len(s.Invariants) > 0 {
 		m.Invariant = func(nodes []Node) error {
 			for _, name := range s.Invariants {
@@ -87,8 +102,11 @@ func (c *cluster) evaluate(name string, nodes []Node) bool {
 		}
 		states = append(states, json.RawMessage(r.state))
 	}
+	if c.child(1).last == nil { // A new process must get init first.
+		nodes[0].(*remote).send("")
+	}
 	request := checkerLine(1, map[string]any{"type": "evaluate", "condition": name, "states": states})
-	r := c.exchange(1, request+statusLine(1), 1)[0]
+	r := c.exchange(1, request+statusLine(1), 0, 1)[0]
 	if r.holds == nil {
 		abort(&childError{1, fmt.Errorf(`did not send "evaluate_ok" with "holds" for the condition %q`, name)})
 	}
@@ -96,7 +114,7 @@ func (c *cluster) evaluate(name string, nodes []Node) bool {
 }
 
 func (c *cluster) newNode(id int) Node {
-	ids := make([]string, c.spec.Size)
+	ids := make([]string, c.size)
 	for i := range ids {
 		ids[i] = fmt.Sprint("n", i+1)
 	}
@@ -134,6 +152,16 @@ type remote struct {
 	state   string // state is canonical JSON. It is empty if the node reports none.
 }
 
+func isRemote(n Node) bool {
+	_, ok := unwrap(n).(*remote)
+	return ok
+}
+
+func isServer(n Node) bool {
+	r, ok := unwrap(n).(*remote)
+	return ok && r.serves
+}
+
 // identity returns what identifies the node's state. Without a reported state, nothing is merged.
 func (n *remote) identity() []string {
 	if n.Status(); n.state != "" {
@@ -152,7 +180,7 @@ func (n *remote) Receive(from int, message string, out *Out) bool {
 
 func (n *remote) Status() Status {
 	if !n.current {
-		n.replayAndSend(n.missingInputs(), true, "")
+		n.send("")
 	}
 	return n.status
 }
@@ -162,20 +190,22 @@ func (n *remote) step(input string, out *Out) bool {
 		n.inputs, n.current = append(n.inputs, input), false
 		return true
 	}
-	missing := n.missingInputs()
-	r, child := n.replayAndSend(missing, len(missing) > 0 || !n.current, input), n.child(n.id)
+	r := n.send(input)
+	child := n.child(n.id)
 	if r.failure != "" {
 		child.inputs = nil
 		panic(verdictPanic{fmt.Errorf("assertion: %s", r.failure)})
 	}
 	if r.refused {
-		if n.state == "" || r.state != n.state { // The refusal may have changed the process.
+		// The refusal may have changed the process. A Server is trusted, as a Node is, because a
+		// replay of its goroutines may take another course.
+		if !n.serves && (n.state == "" || r.state != n.state) {
 			child.inputs = nil
 		}
 		return false
 	}
 	n.inputs, child.inputs = append(n.inputs, input), append(child.inputs, input)
-	n.status, n.state = r.status, r.state
+	n.status, n.state, child.last = r.status, r.state, r
 	for _, m := range r.sent {
 		out.Send(m.to, m.body, m.text)
 	}
@@ -189,176 +219,126 @@ func (n *remote) missingInputs() []string {
 	if len(child.inputs) > len(n.inputs) || !slices.Equal(child.inputs, n.inputs[:len(child.inputs)]) {
 		child.inputs = nil
 	}
+	if child.inputs == nil {
+		if child.inits++; n.serves && child.inits > maxServerInits {
+			n.stop(n.id)
+		}
+	}
 	return n.inputs[len(child.inputs):]
 }
 
-// replayAndSend replays the missing inputs, if replay is set, and then sends input, if it is not
-// empty. One write carries both, to save a round trip. It returns the response to input.
-func (n *remote) replayAndSend(missing []string, replay bool, input string) *response {
-	var batches []string
-	if replay {
-		batches = append(batches, strings.Join(missing, "")+statusLine(n.id))
+// send brings the process to this node's state, and then sends input, unless it is empty. One write
+// carries all lines, to save round trips. It returns the last response.
+func (n *remote) send(input string) *response {
+	missing, status := n.missingInputs(), statusLine(n.id)
+	skimmedStatus := status
+	if n.serves {
+		skimmedStatus = line(checkerID, n.id, `{"type":"status","quiet":true}`)
 	}
-	if input != "" {
-		batches = append(batches, input+statusLine(n.id))
+	var lines strings.Builder
+	skimmed, parsed := max(0, len(missing)-1), 0
+	for _, replayed := range missing[:skimmed] {
+		lines.WriteString(replayed)
+		lines.WriteString(skimmedStatus)
 	}
-	responses := n.exchange(n.id, strings.Join(batches, ""), len(batches))
-	if r, child := responses[0], n.child(n.id); replay {
-		if len(n.inputs) == 1 && child.initial != nil {
-			n.status, n.state, n.current = child.initial.status, child.initial.state, true
-		} else if len(n.inputs) == 1 {
-			child.initial = r
+	for _, text := range []string{strings.Join(missing[skimmed:], ""), input} {
+		if text != "" {
+			lines.WriteString(text + status)
+			parsed++
 		}
-		switch {
-		case len(n.inputs) == 1 && (len(r.sent)+len(r.answers) > 0 || r.refused || r.failure != ""):
+	}
+	child := n.child(n.id)
+	responses := []*response{child.last}
+	if parsed > 0 {
+		responses = n.exchange(n.id, lines.String(), skimmed, parsed)
+	}
+	if len(missing) > 0 {
+		child.inputs = nil // It stays unknown if the replay has gone wrong.
+		n.checkReplay(responses[0])
+		child.inputs, child.last = slices.Clone(n.inputs), responses[0]
+	}
+	n.status, n.state, n.current = child.last.status, child.last.state, true
+	return responses[len(responses)-1]
+}
+
+// checkReplay compares the response to the last of the node's inputs with what is known about it.
+func (n *remote) checkReplay(r *response) {
+	if len(n.inputs) == 1 {
+		if len(r.sent)+len(r.answers) > 0 || r.refused || r.failure != "" {
 			abort(&childError{n.id, errors.New(`must respond to "init" with nothing but "init_ok"; ` +
 				`to send messages at the start, put an order in "before"`)})
-		case r.refused || r.failure != "" || n.current && (r.state != n.state || !r.status.equal(&n.status)):
-			abort(&childError{n.id, errors.New(`behaves differently when its inputs are repeated: ` +
-				`"init" must reset everything, and steps must be deterministic`)})
 		}
-		child.inputs = append(child.inputs, missing...)
-		n.status, n.state, n.current = r.status, r.state, true
+		if n.initial[n.id] == nil {
+			n.initial[n.id] = r
+		}
+		n.status, n.state, n.current = n.initial[n.id].status, n.initial[n.id].state, true
 	}
-	return responses[len(responses)-1]
+	if r.refused || r.failure != "" || n.current && (r.state != n.state || !r.status.equal(&n.status)) {
+		abort(&childError{n.id, errors.New("behaves differently when its inputs are repeated: " + n.advice())})
+	}
+}
+
+// advice says where to look for the cause of nondeterminism.
+func (c *cluster) advice() string {
+	if c.serves {
+		return "look for timers that expire together, a select with several ready cases, map iteration order, " +
+			"unseeded random numbers and global variables, or use random runs"
+	}
+	return `check that "state" covers every variable, that "init" resets all of them, ` +
+		"and that no step depends on random numbers, clocks or hash order"
+}
+
+func newCluster(ctx context.Context, command subprocess.Command, size int, timeout time.Duration) *cluster {
+	return &cluster{ctx: ctx, command: command, size: size, timeout: timeout, children: map[int]*child{},
+		initial: map[int]*response{}}
 }
 
 func (c *cluster) child(id int) *child {
 	if c.children[id] == nil {
-		p, err := subprocess.Start(c.dir, c.spec.Command)
+		p, err := subprocess.Start(c.command)
 		if err != nil {
 			abort(&childError{id, fmt.Errorf("cannot be started: %w", err)})
-		}
-		if c.children == nil {
-			c.children = map[int]*child{}
 		}
 		c.children[id] = &child{Process: p}
 	}
 	return c.children[id]
 }
 
-// A response is everything that a node wrote up to and including a status_ok.
-type response struct {
-	sent    []message
-	answers []answer
-	refused bool
-	failure string // failure is the text of an error that the node reported.
-	holds   *bool
-	status  Status
-	state   string
-}
-
-// exchange sends lines to a node, and reads the given number of responses.
-func (c *cluster) exchange(id int, lines string, count int) (responses []*response) {
-	r := new(response)
-	err := c.child(id).Exchange(c.ctx, c.spec.timeout(), lines, func(line []byte) (bool, error) {
-		complete, err := r.add(id, line)
-		if err != nil {
-			return false, fmt.Errorf("wrote an invalid line: %s: %s", describeJSONError(err),
-				printable(truncate(string(line), 2*maxNote)))
-		}
-		if complete {
+// exchange sends lines to a node, and returns the responses that it parses. They follow others that
+// it only skims, because they repeat steps: a refusal or an error in those counts for the next.
+func (c *cluster) exchange(id int, lines string, skimmed, parsed int) (responses []*response) {
+	r, describe := new(response), allFields
+	if c.serves {
+		describe = mainFields
+	}
+	err := c.child(id).Exchange(c.ctx, c.timeout, lines, skimmed+parsed, func(line []byte) (complete bool, err error) {
+		if skimmed > 0 {
+			if complete, err = r.skim(line); complete {
+				skimmed--
+			}
+		} else if complete, err = r.add(id, line, describe); complete {
 			responses, r = append(responses, r), new(response)
 		}
-		return len(responses) == count, nil
+		if err != nil {
+			err = fmt.Errorf("wrote an invalid line: %s: %s", describeJSONError(err),
+				printable(truncate(string(line), 2*maxNote)))
+		}
+		return complete, err
 	})
-	if errors.Is(err, subprocess.ErrTimeout) {
+	if err == nil {
+		return responses
+	}
+	c.stop(id)
+	switch timedOut := errors.Is(err, subprocess.ErrTimeout); {
+	case timedOut && c.serves:
+		err = fmt.Errorf("has a goroutine that spins, or waits for a mutex or for I/O, and so %w", err)
+	case timedOut:
 		err = fmt.Errorf(`must respond to "status" with "status_ok" and flush its output, but %w`, err)
-	}
-	if err != nil {
-		abort(&childError{id, err})
-	}
-	return responses
-}
-
-// add parses a line that node id wrote, and reports whether it completes the response.
-func (r *response) add(id int, line []byte) (complete bool, err error) {
-	var envelope struct {
-		Src, Dest string
-		Body      json.RawMessage
-	}
-	if err := json.Unmarshal(line, &envelope); err != nil {
-		return false, err
-	}
-	if self := "n" + strconv.Itoa(id); envelope.Src != self {
-		return false, fmt.Errorf(`"src" is %q, want %q`, envelope.Src, self)
-	}
-	if len(envelope.Body) == 0 {
-		return false, errors.New(`there is no "body"`)
-	}
-	if envelope.Dest == checkerID {
-		return r.addReport(envelope.Body)
-	}
-	to, err := strconv.Atoi(strings.TrimPrefix(envelope.Dest, "n"))
-	if err != nil || envelope.Dest != "n"+strconv.Itoa(to) {
-		return false, fmt.Errorf(`"dest" must be a node such as "n1", or %q`, checkerID)
-	}
-	var body map[string]any
-	if err := decode(envelope.Body, &body); err != nil {
-		return false, err
-	}
-	kind, _ := body["type"].(string)
-	switch kind {
-	case "":
-		return false, errors.New(`the body has no "type"`)
-	case "init", "order", "status", "evaluate":
-		return false, fmt.Errorf("the type %q is reserved for the checker", kind)
-	}
-	text := kind
-	for _, key := range slices.Sorted(maps.Keys(body)) {
-		if key != "type" {
-			text += " " + key + "=" + canonical(body[key])
+	case c.serves:
+		if found := c.takePanic(); found != nil {
+			panic(verdictPanic{found})
 		}
 	}
-	r.sent = append(r.sent, message{from: id, to: to, body: canonical(body), text: text})
-	return false, nil
-}
-
-// decode is strict, because a misspelled field would silently turn a rule off.
-func decode(data []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.UseNumber()
-	d.DisallowUnknownFields()
-	return d.Decode(v)
-}
-
-// addReport parses a body that is addressed to the checker.
-func (r *response) addReport(data []byte) (complete bool, err error) {
-	var body struct {
-		Type      string `json:"type"`
-		MsgID     any    `json:"msg_id"`
-		InReplyTo any    `json:"in_reply_to"`
-
-		Call  *string `json:"call"`  // answer
-		Index *uint64 `json:"index"` // answer
-		Text  string  `json:"text"`  // error
-		Holds *bool   `json:"holds"` // evaluate_ok
-		State any     `json:"state"` // status_ok
-		Status
-	}
-	if err := decode(data, &body); err != nil {
-		return false, err
-	}
-	switch body.Type {
-	case "init_ok":
-	case "refuse":
-		r.refused = true
-	case "error":
-		r.failure = cmp.Or(r.failure, body.Text, "the node reports an error")
-	case "evaluate_ok":
-		r.holds = body.Holds
-	case "answer":
-		if body.Call == nil || body.Index == nil {
-			return false, errors.New(`an answer needs "call" and "index"`)
-		}
-		r.answers = append(r.answers, answer{*body.Call, *body.Index})
-	case "status_ok":
-		if r.status = body.Status; body.State != nil {
-			r.state = canonical(body.State)
-		}
-		return true, nil
-	default:
-		return false, fmt.Errorf("unknown type %q for the checker", body.Type)
-	}
-	return false, nil
+	abort(&childError{id, err})
+	return nil
 }

@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 // receives a message.
 func runRingNode(fault string) {
 	var id int
-	var leads bool
+	var leads, inStep bool
 	send := func(dest, format string, args ...any) {
 		fmt.Printf(`{"src":"n%d","dest":%q,"body":{%s}}`+"\n", id, dest, fmt.Sprintf(format, args...))
 	}
@@ -50,6 +50,10 @@ func runRingNode(fault string) {
 		if err := json.Unmarshal(lines.Bytes(), &m); err != nil {
 			panic(err)
 		}
+		if inStep && m.Body.Type != "status" {
+			panic("a step does not end with a status request")
+		}
+		inStep = m.Body.Type != "status"
 		switch b := m.Body; {
 		case b.Type == "init":
 			id, leads = int(b.NodeID[1]-'0'), leads && fault == "no-reset"
@@ -167,25 +171,44 @@ func TestBrokenChildIsNoViolation(t *testing.T) {
 		"long-line":                       "wrote a line of more than",
 		"prints:debug output":             "wrote an invalid line: invalid character 'd'",
 		`prints:{"src":"n9","dest":"c0"}`: `"src" is "n9"`,
-		`reports:"type":"status_ok","leader":true`: `unknown field "leader"`,
-		`reports:"type":"status_ok","commit":-1`:   `cannot be a JSON number -1`,
-		`reports:"type":"answer","call":"x"`:       `an answer needs "call" and "index"`,
-		`reports:"type":"hello"`:                   `unknown type "hello"`,
-		`sends:"number":1`:                         `the body has no "type"`,
-		`sends:"type":"init"`:                      `the type "init" is reserved`,
-		"sends-at-init":                            `must respond to "init" with nothing`,
-		"no-reset":                                 `"init" `,
+		`reports:"type":"status_ok","leader":true`:             `unknown field "leader"`,
+		`reports:"type":"status_ok","commit":-1`:               `cannot be a JSON number -1`,
+		`reports:"type":"answer","call":"x"`:                   `an answer needs "call" and "index"`,
+		`reports:"type":"hello"`:                               `unknown type "hello"`,
+		`sends:"number":1`:                                     `the body has no "type"`,
+		`sends:"type":"init"`:                                  `the type "init" is reserved`,
+		`reports:"type":"status_ok","log":[{"data":"\udcff"}]`: `unpaired surrogate \udcff`,
+		`sends:"type":"a","b":{"1":1,"\u0031":2}`:              `has the key "1" twice`,
+		"sends-at-init":                                        `must respond to "init" with nothing`,
+		"no-reset":                                             `"init" `,
 	} {
 		for _, args := range [][]string{nil, {"-random", "-runs", "50", "-steps", "40"}} {
 			if fault == "floods" && args != nil {
 				continue
 			}
 			// With this Finds, any violation would give the exit code 0.
-			code, stdout, stderr := checkFile(t.Context(), writeRing(t, fault, `, "finds": ":"`), args...)
+			path := writeRing(t, fault, `, "finds": ":"`)
+			code, stdout, stderr := checkFile(t.Context(), path, args...)
 			require.Equal(t, 2, code, "%s %v: %s%s", fault, args, stdout, stderr)
 			require.Contains(t, stderr, want)
-			require.NotRegexp(t, "(?i)violation|complete", stdout)
+			require.NotRegexp(t, "VIOLATION|[cC]omplete", stdout)
+			if !strings.Contains(stderr, "during the setup") {
+				require.Regexp(t, `(?s)NO VERDICT for model ring after \d+ steps.*● campaign.*elect.*Reproduce it`, stdout,
+					"%s %v: %s", fault, args, stderr)
+				require.FileExists(t, filepath.Join(filepath.Dir(path), "ring.html"))
+			}
 		}
+	}
+}
+
+func TestLosslessTextIsAccepted(t *testing.T) {
+	for _, text := range []string{`"\ud83d\ude00 \ufffd �"`, `"\\udcff"`, `"\""`, `[{"a":{"a":1},"b":"a"},{"a":":"}]`} {
+		_, err := checkLossless([]byte(text))
+		require.NoError(t, err, text)
+	}
+	for _, text := range []string{`"\ud83d"`, `"\ud83d\u0041"`, `"\ude00\ud83d"`, "\"\xff\"", `{"a":{"b":1},"a":2}`} {
+		_, err := checkLossless([]byte(text))
+		require.Error(t, err, text)
 	}
 }
 
@@ -230,9 +253,14 @@ func TestInvalidModelFiles(t *testing.T) {
 		`[{"size": "3"}]`:                      `models.json:1: "size" cannot be a JSON string`,
 		`[{"name": "a", "size": 1}]`:           `models.json:1: the model has no "command"`,
 		`[{"name": "a", "command": ["true"]}]`: "models.json:1: model a: size is 0",
-		strings.Repeat(" ", maxModelFile+1):    "must not exceed",
-		strings.Repeat("[", 100_000):           "exceeded max depth",
-		`[{"name": "a", "size": 1, "command": ["./absent"]}]`: "node n1 cannot be started",
+		"\ufeff[]":                             "models.json:1: the file must hold an array of models",
+		"\xff\xfe[\x00":                        "models.json:1: the file has the byte-order mark of UTF-16",
+		"[\n{\"name\": \"\xe9\"}]":             "models.json:2: a string is not valid UTF-8",
+		`[{"size": 1, "size": 2}]`:             `models.json:1: an object has the key "size" twice`,
+		`[{"name": "\u001b[2J", "size": 1, "command": ["true"]}]`: `model "\x1b[2J" has a control character`,
+		strings.Repeat(" ", maxModelFile+1):                       "must not exceed",
+		strings.Repeat("[", 100_000):                              "exceeded max depth",
+		`[{"name": "a", "size": 1, "command": ["./absent"]}]`:     "node n1 cannot be started",
 	} {
 		code, _, stderr := checkFile(t.Context(), writeModels(t, text))
 		require.Equal(t, 2, code)

@@ -1,21 +1,26 @@
 package nodes
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/subprocess"
 )
 
-// A Run is a counterexample.
+// A Run is a counterexample, or the steps that led to an error.
 type Run struct {
 	Model     string
 	Size      int
 	Before    []string // Before lists the orders of the setup.
 	First     []Status // First is the status of each node after the setup.
 	Steps     []Step
-	Violation string
+	Violation string // Violation is the broken rule, or the error.
+
+	calls []clientEvent // calls holds the calls that are not linearizable, if a Workload has failed.
 }
 
 // A Step is one step of a Run.
@@ -35,26 +40,96 @@ type Sent struct {
 	Text string
 }
 
-// reportViolation confirms a counterexample, adds it to out, and prints it. search is the
-// exhaustive search that found it, or nil.
-func (p *plan) reportViolation(w io.Writer, out *Outcome, turns []turn, found error, search *protocol) error {
-	r, err := p.replay(turns, found, search)
-	if err != nil {
-		out.Violation = ""
-		return fmt.Errorf("model %s: %w", p.Name, err)
+// run returns the steps that x has taken, which ended in err.
+func (x *execution) run(err error) *Run {
+	r := &Run{Model: x.Name, Size: x.Size, First: make([]Status, x.Size),
+		Violation: strings.TrimPrefix(err.Error(), "no verdict: ")}
+	if x.first != nil { // Otherwise the steps start before the setup.
+		r.Before, r.First = slices.Clone(x.Before), slices.Clone(x.first)
 	}
-	out.Run, out.Violation = r, r.Violation
-	fmt.Fprintf(w, "VIOLATION of model %s after %d steps: %s\n", r.Model, len(r.Steps),
-		printable(firstLine(r.Violation)))
-	if len(r.Before) > 0 {
-		fmt.Fprintf(w, "Setup before the first step: %s.\n", strings.Join(r.Before, "; "))
+	if e, ok := errors.AsType[*notLinearizable](err); ok {
+		r.calls = e.events
 	}
-	r.Ladder(w)
-	return nil
+	statuses := slices.Clone(r.First)
+	for _, t := range x.turns {
+		if t.status != nil {
+			statuses[t.node-1] = *t.status
+		}
+		s := Step{Node: t.node, Order: t.order, From: t.from, Message: t.text, Status: statuses[t.node-1]}
+		if t.out != nil {
+			s.addEffects(t.out)
+		}
+		r.Steps = append(r.Steps, s)
+	}
+	return r
 }
 
-// replay repeats a counterexample with new nodes. It is an error if they do not fail.
-func (p *plan) replay(turns []turn, found error, search *protocol) (*Run, error) {
+// An evidenceError is an error together with the run that led to it. The run is what was observed:
+// it is not repeated, because that might fail in another way or not at all.
+type evidenceError struct {
+	error
+	run *Run
+}
+
+func (e *evidenceError) Unwrap() error { return e.error }
+
+// withEvidence adds the steps of x to an error, unless they would explain nothing.
+func (x *execution) withEvidence(err error) error {
+	if _, has := errors.AsType[*evidenceError](err); has || len(x.turns) == 0 ||
+		errors.Is(err, subprocess.ErrInterrupted) {
+		return err
+	}
+	return &evidenceError{err, x.run(err)}
+}
+
+// reportEvidence prints the run in err, if it has one, and adds it to out.
+func reportEvidence(w io.Writer, out *Outcome, title string, err error) {
+	if e, ok := errors.AsType[*evidenceError](err); ok {
+		out.Evidence = append(out.Evidence, e.run)
+		e.run.print(w, title)
+	}
+}
+
+// withoutVerdict reports an error that has ended the search of a model.
+func (p *plan) withoutVerdict(w io.Writer, out Outcome, err error) (Outcome, error) {
+	out.Complete, out.Violation, out.Run = false, "", nil
+	reportEvidence(w, &out, "NO VERDICT for", err)
+	return out, fmt.Errorf("model %s: %w", p.Name, err)
+}
+
+func (r *Run) print(w io.Writer, title string) {
+	fmt.Fprintf(w, "%s model %s after %d steps: %s\n", title, r.Model, len(r.Steps), printable(firstLine(r.Violation)))
+	if len(r.Before) > 0 {
+		fmt.Fprintf(w, "Setup before the first step: %s.\n", printable(strings.Join(r.Before, "; ")))
+	}
+	r.Ladder(w)
+}
+
+// confirm repeats a failed run with new nodes, and makes it the counterexample of out. search is
+// the exhaustive search that found it, or nil. If the run does not fail again, the error holds the
+// original.
+func (p *plan) confirm(out *Outcome, found *execution, search *protocol) error {
+	x, err := p.replay(found, search)
+	// The schedule of a Server's goroutines may differ each time. Any run that fails is a real one.
+	for i := 1; i < serverReplays && err == errNotRepeatable && isServer(x.nodes[0]); i++ {
+		x, err = p.replay(found, search)
+	}
+	if err == nil {
+		out.Run = x.run(x.err)
+		out.Violation = out.Run.Violation
+		return nil
+	}
+	r := found.run(found.err)
+	r.Violation = "not confirmed: " + r.Violation
+	return &evidenceError{fmt.Errorf("a run failed with %q, but not when it was repeated: %w",
+		firstLine(found.err.Error()), err), r}
+}
+
+const serverReplays = 20
+
+var errNotRepeatable = errors.New("a node is nondeterministic or has hidden state")
+
+func (p *plan) replay(found *execution, search *protocol) (*execution, error) {
 	x, err := p.start()
 	if err != nil {
 		return nil, err
@@ -62,38 +137,25 @@ func (p *plan) replay(turns []turn, found error, search *protocol) (*Run, error)
 	if search != nil {
 		x.shadow = search.newShadow()
 	}
-	r := &Run{Model: p.Name, Size: p.Size, Before: slices.Clone(p.Before), First: slices.Clone(x.statuses)}
-	for _, t := range turns {
-		if x.err != nil {
-			break
+	x = x.watch(context.Background(), func() {
+		for _, t := range found.turns {
+			if t.hangs && x.err == nil {
+				x.turns, x.err = append(x.turns, t), found.err
+			}
+			isInput := func(m *packet) bool { return m.to == t.node && m.turn().input == t.input }
+			if x.err != nil || t.order == "" && !slices.ContainsFunc(x.network, isInput) || !x.step(t) {
+				break
+			}
 		}
-		s := Step{Node: t.node, Order: t.order, From: t.from, Message: t.text}
-		if t.hangs {
-			x.err = found
-		} else if x.step(t) {
-			s.addEffects(x.out)
-		} else if x.err == nil {
-			return nil, errNotRepeatable(found)
-		}
-		s.Status = x.statuses[t.node-1]
-		r.Steps = append(r.Steps, s)
+	})
+	// One run cannot confirm that a goal is unreachable.
+	if x.err == nil && search != nil && ruleOf(found.err) == "progress" && len(x.turns) == len(found.turns) {
+		x.err = found.err
 	}
-	switch {
-	case isModelError(x.err):
-		return nil, x.err
-	case x.err != nil:
-		r.Violation = x.err.Error()
-	case search != nil && ruleOf(found) == "progress": // One run cannot confirm that a goal is unreachable.
-		r.Violation = found.Error()
-	default:
-		return nil, errNotRepeatable(found)
+	if x.err == nil {
+		return x, errNotRepeatable
 	}
-	return r, nil
-}
-
-func errNotRepeatable(found error) error {
-	return errors.New("a node is nondeterministic or has hidden state: a run failed, but not when it was repeated: " +
-		firstLine(found.Error()))
+	return x, onlyModelError(x.err)
 }
 
 func (s *Step) addEffects(out *Out) {
@@ -105,7 +167,12 @@ func (s *Step) addEffects(out *Out) {
 	}
 }
 
-func (a answer) String() string { return fmt.Sprintf("%s: index %d", a.call, a.index) }
+func (a answer) String() string {
+	if a.returns {
+		return fmt.Sprintf("%s: %q", a.call, a.result)
+	}
+	return fmt.Sprintf("%s: index %d", a.call, a.index)
+}
 
 func firstLine(text string) string {
 	line, _, _ := strings.Cut(text, "\n")

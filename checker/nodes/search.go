@@ -25,8 +25,9 @@ const progressInterval = 2 * time.Second
 // fails. Each run draws its own rates of orders, crashes, loss, duplication and partitions.
 //
 // A violation is part of the Outcome. An error means that there is no verdict: the model is invalid
-// or has Eventually, no run took one of its orders or reached a condition of Sometimes, or a
-// failure could not be repeated.
+// or has progress properties, no run took one of its orders or reached a condition of Sometimes, or
+// a failure could not be repeated. The steps that led to it, if any, are written to w and are in
+// Outcome.Evidence.
 func (m Model) Search(ctx context.Context, w io.Writer, o Search) (out Outcome, err error) {
 	p, err := m.plan()
 	switch {
@@ -35,23 +36,33 @@ func (m Model) Search(ctx context.Context, w io.Writer, o Search) (out Outcome, 
 	case o.Runs < 0 || o.MaxTime < 0 || o.Steps < 0 || o.Runs == 0 && o.MaxTime == 0:
 		return out, fmt.Errorf("model %s: a random search needs a positive number of runs or a time limit, "+
 			"and no negative limits", m.Name)
-	case len(m.Eventually) > 0:
-		return out, fmt.Errorf("model %s: random runs cannot check Eventually: use an exhaustive search", m.Name)
+	case m.hasGoals():
+		return out, fmt.Errorf("model %s: random runs cannot check Eventually or Recoverable: use an exhaustive search",
+			m.Name)
 	}
+	out.Model = m.Name
+	if err := p.search(ctx, w, o, &out); err != nil {
+		return p.withoutVerdict(w, out, err)
+	}
+	return out, nil
+}
+
+func (p *plan) search(ctx context.Context, w io.Writer, o Search, out *Outcome) error {
 	limited := ctx
 	if o.MaxTime > 0 {
 		var cancel func()
 		limited, cancel = context.WithTimeout(ctx, o.MaxTime)
 		defer cancel()
 	}
-	out.Model = m.Name
 	begin, progress, covered := time.Now(), newProgress(w, o.Progress), p.newCoverage()
+	previous := new(execution)
 	for seed := o.Seed; limited.Err() == nil && (o.Runs == 0 || out.Runs < o.Runs); seed++ {
 		x, err := p.start()
-		if err != nil {
-			return out, err
+		if err != nil { // The same setup has worked before, so the last run may have left something behind.
+			return previous.withEvidence(err)
 		}
-		x = x.runRandomly(ctx, seed, cmp.Or(o.Steps, m.Steps, 1000))
+		x = x.runRandomly(ctx, seed, cmp.Or(o.Steps, p.Steps, 1000))
+		previous, out.Seed = x, seed
 		out.Runs++
 		out.Steps += len(x.turns)
 		covered.merge(x.coverage)
@@ -59,23 +70,27 @@ func (m Model) Search(ctx context.Context, w io.Writer, o Search) (out Outcome, 
 		if x.err == nil {
 			continue
 		}
-		if !isModelError(x.err) {
-			fmt.Fprintf(w, "%s: the run with seed %d fails after %d steps: %s\nShrinking it …\n", m.Name, seed,
-				len(x.turns), printable(firstLine(x.err.Error())))
-			x = p.shrink(limited, x, seed, progress)
-		}
 		if isModelError(x.err) {
-			return out, fmt.Errorf("model %s: %w", m.Name, x.err)
+			return x.withEvidence(x.err)
 		}
-		out.Seed = seed
+		fmt.Fprintf(w, "%s: the run with seed %d fails after %d steps: %s\nShrinking it …\n", p.Name, seed,
+			len(x.turns), printable(firstLine(x.err.Error())))
+		if x, err = p.shrink(limited, x, seed, progress); err != nil {
+			fmt.Fprintln(w, "Shrinking has stopped:", printable(firstLine(err.Error())))
+			reportEvidence(w, out, "ERROR while shrinking a run of", err)
+		}
 		out.Rules, _ = p.rules(covered)
-		return out, p.reportViolation(w, &out, x.turns, x.err, nil)
+		if err := p.confirm(out, x, nil); err != nil {
+			return err
+		}
+		out.Run.print(w, "VIOLATION of")
+		return nil
 	}
-	if out.Wall = time.Since(begin); ctx.Err() != nil {
+	if out.Seed, out.Wall = 0, time.Since(begin); ctx.Err() != nil {
 		out.Stopped = "an interrupt"
-		return out, nil
+		return nil
 	}
-	return out, p.reportRandomRuns(w, &out, covered)
+	return p.reportRandomRuns(w, out, covered)
 }
 
 // reportRandomRuns prints the verdict of random runs that found no violation.
@@ -89,13 +104,14 @@ func (p *plan) reportRandomRuns(w io.Writer, out *Outcome, covered *coverage) er
 		}
 	}
 	if len(out.Missing) > 0 {
-		return fmt.Errorf("model %s: no verdict: none of %d random runs reached %s", p.Name, out.Runs,
-			quoteAll(out.Missing))
+		return fmt.Errorf("no verdict: none of %d random runs reached %s", out.Runs, quoteAll(out.Missing))
 	}
 	var vacuous []string
 	out.Rules, vacuous = p.rules(covered)
 	fmt.Fprintf(w, "%s: %d random runs with %d steps broke no rule, in %.0f s. That is no proof: others may.\n",
 		p.Name, out.Runs, out.Steps, out.Wall.Seconds())
+	out.Warnings = p.warnings(covered)
+	printList(w, "WARNING", out.Warnings)
 	printList(w, "Steps", p.describeSteps(true))
 	printList(w, "Rules checked", out.Rules)
 	printList(w, "Nothing to check", vacuous)

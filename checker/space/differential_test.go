@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	protocols = flag.Int("protocols", 600, "number of generated protocols in TestDifferentialAgainstReferenceSearch")
+	protocols = flag.Int("protocols", 0, "number of generated protocols in the differential test (default 600)")
 	firstSeed = flag.Uint64("seed", 1, "seed of the first generated protocol")
 )
 
@@ -466,20 +466,23 @@ func compareWithReference(t *testing.T, seed uint64, dir string) string {
 // and shortest run.
 func TestDifferentialAgainstReferenceSearch(t *testing.T) {
 	kinds, dir := map[string]int{}, t.TempDir()
-	seed := *firstSeed
+	seed, count := *firstSeed, cmp.Or(*protocols, 600)
+	if testing.Short() {
+		count = cmp.Or(*protocols, 150)
+	}
 	defer func() {
 		if t.Failed() {
 			t.Logf("reproduce with: go test ./checker/space -run Differential -args -seed %d -protocols 1", seed)
 		}
 	}()
-	for compared := 0; compared < *protocols; seed++ {
+	for compared := 0; compared < count; seed++ {
 		kind := compareWithReference(t, seed, dir)
 		if kinds[kind]++; kind != "too large" {
 			compared++
 		}
 	}
 	t.Log(kinds)
-	if *protocols >= 600 { // The generator must keep reaching every kind of verdict.
+	if count >= 600 { // The generator must keep reaching every kind of verdict.
 		for _, kind := range []string{"complete", "missing", "deadlock", "livelock", "progress", "step", "history",
 			"transitionfalse", "transitiontrue", "view", "pair", "pair of views", "majority", "invariant"} {
 			require.Positive(t, kinds[kind], kind)

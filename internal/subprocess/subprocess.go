@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode"
 )
@@ -20,15 +21,29 @@ import (
 const (
 	// MaxLine is the length of the longest line that a child may write.
 	MaxLine = 1 << 20
-	// MaxOutput is the number of bytes that a child may write in one exchange.
+	// MaxOutput is the number of bytes that a child may write in one response.
 	MaxOutput = 16 << 20
 
 	stderrTail = 2 << 10     // stderrTail is how much of the standard error is kept for reports.
 	exitGrace  = time.Second // exitGrace is how long a child that closed its output has to exit.
 )
 
-// ErrTimeout means that the child did not finish an exchange in time.
-var ErrTimeout = errors.New("did not respond")
+var (
+	// ErrTimeout means that the child did not finish a response in time.
+	ErrTimeout = errors.New("did not respond")
+	// ErrInterrupted means that the context ended an exchange.
+	ErrInterrupted = errors.New("was interrupted")
+)
+
+// A Command describes a child.
+type Command struct {
+	Args []string // Args holds the program and its arguments.
+	Dir  string
+	Env  []string // Env is added to the environment.
+	// Private makes the child respond on file descriptor 3. Its standard output then counts as
+	// standard error. This needs Unix.
+	Private bool
+}
 
 // A Process is a running child. It is not safe for concurrent use.
 type Process struct {
@@ -40,9 +55,9 @@ type Process struct {
 	err           error // err is the failure that ended the process.
 }
 
-// Start starts a command in a directory. On Unix, the child leads a process group, and its whole
-// group ends with it. On Linux, it is also killed if this process is.
-func Start(dir string, command []string) (*Process, error) {
+// Start starts a command. On Unix, the child leads a process group, and its whole group ends with
+// it. On Linux, it is also killed if this process is.
+func Start(c Command) (*Process, error) {
 	childIn, stdin, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -54,9 +69,12 @@ func Start(dir string, command []string) (*Process, error) {
 		return nil, err
 	}
 	defer closeAll(childOut)
-	p := &Process{cmd: exec.Command(command[0], command[1:]...), stdin: stdin, stdout: stdout,
+	p := &Process{cmd: exec.Command(c.Args[0], c.Args[1:]...), stdin: stdin, stdout: stdout,
 		reader: bufio.NewReaderSize(stdout, MaxLine), exited: make(chan struct{})}
-	p.cmd.Dir, p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = dir, childIn, childOut, &p.stderr
+	p.cmd.Dir, p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = c.Dir, childIn, childOut, &p.stderr
+	if p.cmd.Env = append(p.cmd.Environ(), c.Env...); c.Private {
+		p.cmd.Stdout, p.cmd.ExtraFiles = &p.stderr, []*os.File{childOut}
+	}
 	p.cmd.WaitDelay = exitGrace // A grandchild may hold the standard error open.
 	isolate(p.cmd)
 	started := make(chan error)
@@ -99,31 +117,41 @@ func (p *Process) interrupt() {
 	closeAll(p.stdin, p.stdout)
 }
 
-// Exchange writes input to the child, and passes each line of output that is not blank to handle,
-// until handle reports that it is done. After an error the child is dead, and further calls return
-// the same error. The error is a predicate of the child, such as "exited with status 1", followed
-// by the end of its standard error.
-func (p *Process) Exchange(ctx context.Context, timeout time.Duration, input string,
-	handle func(line []byte) (done bool, err error)) error {
+// Exchange writes input to the child, and reads the given number of responses. It passes each line
+// that is not blank to handle, which reports whether the line completes a response. The timeout
+// applies to each response.
+//
+// After an error the child is dead, and further calls return the same error. The error is a
+// predicate of the child, such as "exited with status 1", followed by the end of its standard error.
+func (p *Process) Exchange(ctx context.Context, timeout time.Duration, input string, responses int,
+	handle func(line []byte) (complete bool, err error)) error {
 	if p.err != nil {
 		return p.err
 	}
-	limited, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	disarm := context.AfterFunc(limited, p.interrupt)
+	defer context.AfterFunc(ctx, p.interrupt)()
+	var late atomic.Bool
+	timer := time.AfterFunc(timeout, func() { late.Store(true); p.interrupt() })
 	written := make(chan struct{})
 	go func() { // The child may answer before it has read everything, and both pipes are finite.
 		defer close(written)
 		_, _ = p.stdin.WriteString(input) // If this fails, reading fails too and explains more.
 	}()
-	err := p.read(handle)
+	var err error
+	for ; responses > 0 && err == nil; responses-- {
+		if err = p.read(handle); err == nil {
+			timer.Reset(timeout)
+		}
+	}
+	if rest, _ := p.reader.Peek(p.reader.Buffered()); err == nil && len(bytes.TrimSpace(rest)) > 0 {
+		err = errors.New("kept writing after the end of its response")
+	}
 	if err == nil {
 		<-written
 	}
-	switch inTime := disarm(); {
+	switch inTime := timer.Stop(); {
 	case ctx.Err() != nil:
-		err = errors.New("was interrupted")
-	case !inTime:
+		err = ErrInterrupted
+	case !inTime || late.Load():
 		err = fmt.Errorf("%w within %v", ErrTimeout, timeout)
 	case err == nil:
 		return nil
@@ -135,6 +163,7 @@ func (p *Process) Exchange(ctx context.Context, timeout time.Duration, input str
 	return p.err
 }
 
+// read reads one response.
 func (p *Process) read(handle func(line []byte) (bool, error)) error {
 	for total := 0; total <= MaxOutput; {
 		line, err := p.reader.ReadSlice('\n')
@@ -147,15 +176,8 @@ func (p *Process) read(handle func(line []byte) (bool, error)) error {
 		if line = bytes.TrimSpace(line); len(line) == 0 {
 			continue
 		}
-		done, err := handle(line)
-		if err != nil {
+		if complete, err := handle(line); complete || err != nil {
 			return err
-		}
-		if done {
-			if rest, _ := p.reader.Peek(p.reader.Buffered()); len(bytes.TrimSpace(rest)) > 0 {
-				return errors.New("kept writing after the end of its response")
-			}
-			return nil
 		}
 	}
 	return fmt.Errorf("wrote more than %d bytes in one response", MaxOutput)
