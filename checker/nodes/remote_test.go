@@ -164,7 +164,7 @@ func TestSubprocessVerdicts(t *testing.T) {
 	}
 }
 
-func TestBrokenChildIsNoViolation(t *testing.T) {
+func TestLongBrokenChildIsNoViolation(t *testing.T) {
 	for fault, want := range map[string]string{
 		"exits":                           "(exit status 1); its standard error ends with:\nlast words",
 		"floods":                          "bytes in one response",

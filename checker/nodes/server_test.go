@@ -120,7 +120,7 @@ func TestServers(t *testing.T) {
 	}
 }
 
-func TestServerErrors(t *testing.T) {
+func TestLongServerErrors(t *testing.T) {
 	for order, want := range map[string]string{
 		"exit":       "ended unexpectedly (exit status 7)",
 		"binary":     "a string is not valid UTF-8",
