@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -25,21 +26,28 @@ func historyCommand() *cli.Command {
 		ArgsUsage: "FILE|DIR",
 		Description: "Reads this project's histories and saved runs, Jepsen and Knossos histories (EDN, JSON, lines or logs),\n" +
 			"reports of etcd's robustness tests, and the directory of a run or of a whole Jepsen store. See docs/histories.md.\n" +
-			"Exit codes: 0 linearizable, 1 violation, 2 no verdict: invalid input, an unstated assumption, or the search gave up.",
+			"Exit codes: 0 linearizable, 1 violation, 2 no verdict: invalid input, an unknown field, an unstated assumption,\n" +
+			"or the search gave up.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "model", Usage: histories.ModelNames() + "; by default, the strictest that has all operations"},
 			&cli.StringFlag{Name: "initial", Usage: "the initial state: a value such as 0, or a map such as '{x 0 y 1}'"},
-			&cli.BoolFlag{Name: "partial", Usage: "pass an etcd report although some keys, such as those with leases, cannot be checked"},
+			&cli.BoolFlag{Name: "partial",
+				Usage: "give a verdict although the history has fields that the checker does not understand"},
 			&cli.StringFlag{Name: "html", Usage: "write Porcupine's visualization to this file"},
-			&flags.Duration{Name: "timeout", Value: 5 * time.Second,
-				Usage:     "budget of each search, as time on an idle processor; it is counted in steps, so load changes no verdict",
+			&flags.Duration{Name: "timeout", Value: time.Minute, DefaultText: "1m, and 5s for any one search",
+				Usage:     "budget of each phase, as time on an idle processor; a busy machine takes longer",
 				Validator: positive},
 		},
 		Action: interruptible(onFile(verifyHistory)),
 	}
 }
 
+// softMemoryLimit keeps the largest history that the readers accept within 8 GiB.
+const softMemoryLimit = 7 << 30
+
 func verifyHistory(_ context.Context, c *cli.Command, path string) error {
+	// The readers' estimate of memory leaves room for garbage only if it is collected in time.
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), softMemoryLimit)))
 	html := c.String("html")
 	if sameFile(html, path) {
 		return fmt.Errorf("history: --html %s would overwrite the history", html)
@@ -50,25 +58,25 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 		return err
 	}
 	options := histories.Options{Model: c.String("model"), Initial: c.String("initial"), Partial: c.Bool("partial")}
+	budget := linear.Options{Limit: c.Duration("timeout")}
+	if c.IsSet("timeout") {
+		budget.Timeout = budget.Limit
+	}
 	if kind == sniff.Histories {
 		if html != "" {
 			return fmt.Errorf("history: --html takes one run, but %s has several", path)
 		}
-		return verifyRuns(path, options, c.Duration("timeout"))
+		return verifyRuns(path, options, budget)
 	}
 	file, err := histories.Read(path, options)
 	if err != nil {
 		return err
 	}
-	report, err := verifyWithProgress(file, c.Duration("timeout"))
+	report, err := verifyWithProgress(file, budget)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintln(stdout, report)
-	if len(file.History.Events) == 0 { // an etcd report with an anomaly in its revisions
-		fmt.Fprintln(stdout, "the visualizer supports none of these requests")
-		return errViolated
-	}
 	if html != "" {
 		if err := linear.Visualize(file.History, report, html); err != nil {
 			return err
@@ -88,7 +96,7 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 }
 
 // verifyRuns verifies each run of a store, and prints a line for each.
-func verifyRuns(store string, options histories.Options, timeout time.Duration) error {
+func verifyRuns(store string, options histories.Options, budget linear.Options) error {
 	runs, err := histories.Runs(store)
 	if err != nil {
 		return err
@@ -101,7 +109,7 @@ func verifyRuns(store string, options histories.Options, timeout time.Duration) 
 			fmt.Fprintf(stdout, "%-12s  %v\n", "NO VERDICT", err)
 			continue
 		}
-		report, err := verifyWithProgress(file, timeout)
+		report, err := verifyWithProgress(file, budget)
 		if err != nil {
 			return err
 		}
@@ -121,26 +129,33 @@ func verifyRuns(store string, options histories.Options, timeout time.Duration) 
 }
 
 // verifyWithProgress shows how many operations the searches have read.
-func verifyWithProgress(file *histories.File, timeout time.Duration) (*linear.Report, error) {
+func verifyWithProgress(file *histories.File, budget linear.Options) (*linear.Report, error) {
 	bar := progress.New("operations", 0)
 	defer bar.End()
 	var mutex sync.Mutex
 	done := 0
-	return file.Judge(linear.Options{Timeout: timeout, Progress: func(operations int) {
+	budget.Progress = func(operations int) {
 		mutex.Lock()
 		defer mutex.Unlock()
 		done += operations
 		bar.Set(done)
-	}})
+	}
+	return file.Judge(budget)
 }
 
-// inputFlags returns the flags that select the model and the initial state, as they were given.
+// inputFlags returns the flags on which the verdict depends, as they were given.
 func inputFlags(c *cli.Command) string {
 	flags := ""
 	for _, name := range []string{"model", "initial"} {
 		if value := c.String(name); value != "" {
 			flags += " --" + name + " " + host.Quoted(value)
 		}
+	}
+	if c.Bool("partial") {
+		flags += " --partial"
+	}
+	if c.IsSet("timeout") {
+		flags += " --timeout " + c.Duration("timeout").String()
 	}
 	return flags
 }

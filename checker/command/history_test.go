@@ -49,12 +49,18 @@ func TestHistoryChecksEachRunOfJepsenStore(t *testing.T) {
 	assert.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
 }
 
-func TestHistoryReportsAnomalyThatCannotBeDrawn(t *testing.T) {
+// The suggested command keeps the flags without which there would be no violation to draw.
+func TestHistoryIgnoresUnknownFieldsOnlyIfAsked(t *testing.T) {
 	const read = `{"ClientId": 1, "Call": %d, "Return": %d, "Output": {"Range": {}, "Revision": %d},` +
-		`"Input": {"Type": "range", "Range": {"Start": "a", "End": "z"}}}` + "\n"
+		`"Input": {"Type": "range", "Range": {"Start": "a", "End": "z", "Serializable": true}}}` + "\n"
 	path := filepath.Join(t.TempDir(), "operations.json")
 	require.NoError(t, os.WriteFile(path, fmt.Appendf(nil, read+read, 1, 2, 2, 3, 4, 1), 0o644))
 	code, stdout, _ := check(t, "history", "--html", path+".html", path)
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stdout, "does not understand the field Range.Serializable")
+	assert.FileExists(t, path+".html")
+	code, stdout, _ = check(t, "history", "--partial", "--timeout", "2s", path)
 	assert.Equal(t, 1, code)
-	assert.Contains(t, stdout, "revision 1 follows revision 2")
+	assert.Contains(t, stdout, "expected    a revision of at least 2")
+	assert.Contains(t, stdout, "history --html history.html --partial --timeout 2s ")
 }

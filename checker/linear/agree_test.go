@@ -193,7 +193,7 @@ func (c tally) checkResponses(t *testing.T, h *History, kind string) {
 	answers.Events = slices.DeleteFunc(slices.Clone(h.Events), func(e Event) bool { return e.Kind == Decided })
 	forgetSlots(&answers)
 	p := parse(&answers)
-	operations, _ := relevant(h.Machine, p.operations)
+	operations, _ := relevant(h.Machine, p.operations, nil)
 	verdict := Linearizable
 	for _, o := range checkPartitions(h.Machine, p.initial(verifier), partsOf(h.Machine, operations),
 		Options{Timeout: time.Minute}) {
@@ -203,15 +203,15 @@ func (c tally) checkResponses(t *testing.T, h *History, kind string) {
 		if require.NotEqual(t, Unknown, o.verdict); o.verdict == Violation {
 			verdict = Violation
 			initial := p.initial(verifier).only(o.key)
-			e := explain(h.Machine, initial, o.operations, o.bad)
+			e := explain(h.Machine, initial, o.operations, o.bad, nil)
 			require.NotNil(t, e.smallest, "%s: %s", kind, dump(&answers))
-			require.Equal(t, Violation, search(h.Machine, e.smallest.initial, e.smallest.Operations, time.Minute),
+			require.Equal(t, Violation, search(h.Machine, e.smallest.initial, e.smallest.Operations, time.Minute, nil),
 				"%s: %s", kind, dump(&answers))
 			if e.smallest.initial == initial { // Otherwise it starts from a later state.
 				requireWriters(t, h.Machine, until(o.operations, e.bad.Return), e.smallest.Operations)
 			}
-			before, _ := relevant(h.Machine, until(o.operations, e.bad.Return-1))
-			require.Equal(t, Linearizable, search(h.Machine, p.initial(verifier).only(o.key), before, time.Minute),
+			before, _ := relevant(h.Machine, until(o.operations, e.bad.Return-1), nil)
+			require.Equal(t, Linearizable, search(h.Machine, p.initial(verifier).only(o.key), before, time.Minute, nil),
 				"%s: %s", kind, dump(&answers))
 		}
 	}
@@ -277,7 +277,7 @@ func TestCheckersAgreeOnReads(t *testing.T) {
 	count := tally{}
 	random := rand.New(rand.NewPCG(6, 1))
 	moves := []int{0, 0, -2, -1, 1, 2}
-	for i := range 4000 {
+	for i := range shortened(4000) {
 		machine := []string{"bank", "kv"}[i%2]
 		header := Header{Machine: machine, Initial: initialSnapshot(machine, 2), Seed: 1}
 		g := newGenerator(random, header, 1+random.IntN(4), 2, true)

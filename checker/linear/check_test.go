@@ -157,7 +157,7 @@ func TestWindowsCoverTheHistory(t *testing.T) {
 		h := generate(rand.New(rand.NewPCG(8, 8)), machine, 2000, 8, 6, true)
 		options, operations, windows := Options{Verifier: verifier}, 0, 0
 		parse(h).replay(options, 40, func(int) bool { return true }, func(w window) {
-			require.Equal(t, Linearizable, search(machine, w.initial, w.operations, 10*time.Minute))
+			require.Equal(t, Linearizable, search(machine, w.initial, w.operations, 10*time.Minute, nil))
 			operations += len(w.operations)
 			windows++
 		})
@@ -173,7 +173,7 @@ func TestAroundStartsFromTheReplayedState(t *testing.T) {
 		log := execution(h.decidedLog())
 		for i := 0; i < len(log); i += 7 {
 			w := parse(h).around(Options{Verifier: verifier}, log[i].number, 30, 10, nil)
-			require.Equal(t, Linearizable, search(machine, w.initial, w.operations, 10*time.Minute), "%v", w)
+			require.Equal(t, Linearizable, search(machine, w.initial, w.operations, 10*time.Minute, nil), "%v", w)
 			require.Len(t, w.operations, min(i, 30)+min(len(log)-i, 10))
 		}
 		first := h.Operations()[0]
@@ -269,5 +269,5 @@ func TestFirstInvalidResponseIsFoundWhereInferenceMissesIt(t *testing.T) {
 		operations = append(operations, Operation{Input: o[0], Output: o[1], Call: int64(2 * i), Return: int64(2*i + 1)})
 	}
 	initial := parse(&History{Header: Header{Machine: "bag", Initial: "[]"}}).initial(nil)
-	require.Equal(t, operations[2], explain("bag", initial, operations, -1).bad)
+	require.Equal(t, &operations[2], explain("bag", initial, operations, -1, nil).bad)
 }

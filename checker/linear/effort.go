@@ -7,24 +7,59 @@ import (
 	"time"
 )
 
-// effort is the number of steps that a search may still take. Counting steps instead of time makes
-// the verdict independent of the machine's load.
-type effort int
+// Work is counted in steps instead of time, so that a verdict does not depend on the machine's load.
+// Each search has an effort of its own. All work that may grow faster than the history is also
+// charged to the budget of its phase, which Options.Limit sets.
 
 // stepsPerSecond is the approximate speed of an idle processor.
 const stepsPerSecond = 5_000_000
 
-// effortOf converts time into steps.
-func effortOf(allowed time.Duration) *effort {
-	e := effort(allowed.Seconds() * stepsPerSecond)
-	return &e
+// stepsIn converts time into steps.
+func stepsIn(allowed time.Duration) int { return int(allowed.Seconds() * stepsPerSecond) }
+
+// A budget is the number of steps that a phase of a check may still take, on all processors
+// together. A nil budget is unlimited.
+type budget struct{ left atomic.Int64 }
+
+// newBudget returns the budget for a phase, or nil if the limit is 0. The limit does not count an
+// allowance that is proportional to the size of the operations.
+func newBudget(limit time.Duration, operations []Operation) *budget {
+	if limit == 0 {
+		return nil
+	}
+	steps := stepsIn(limit) + 2*quickSteps(operations)
+	for i := range operations {
+		steps += len(operations[i].Input) + len(operations[i].Output)
+	}
+	b := new(budget)
+	b.left.Store(int64(steps))
+	return b
 }
 
 // spend consumes steps, and reports whether enough were left.
-func (e *effort) spend(steps int) bool {
-	*e -= effort(steps)
-	return *e >= 0
+func (b *budget) spend(steps int) bool { return b == nil || b.left.Add(-int64(steps)) >= 0 }
+
+func (b *budget) exhausted() bool { return b != nil && b.left.Load() < 0 }
+
+// quickSteps is the effort of the linear-time searches. It suffices where few orders are possible.
+func quickSteps(operations []Operation) int { return 200 * (len(operations) + 200) }
+
+// An effort is the number of steps that one search may still take.
+type effort struct {
+	left   int
+	budget *budget
 }
+
+// effort returns the effort for a search within the budget.
+func (b *budget) effort(steps int) *effort { return &effort{steps, b} }
+
+// spend consumes steps, and reports whether enough were left.
+func (e *effort) spend(steps int) bool {
+	e.left -= steps
+	return e.budget.spend(steps) && e.left >= 0
+}
+
+func (e *effort) exhausted() bool { return e.left < 0 || e.budget.exhausted() }
 
 // inParallel calls work for each index below n, on all processors.
 func inParallel(n int, work func(i int)) {

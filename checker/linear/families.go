@@ -17,7 +17,7 @@ type family struct {
 
 // orderFamilies orders a register's operations family by family. It requires plain reads and
 // writes, and a unique value for each write.
-func orderFamilies(t *traits, initial state, operations []Operation) inference {
+func orderFamilies(t *traits, initial state, operations []Operation, _ *budget) inference {
 	families, impossible := t.families(initial, operations)
 	if impossible != nil {
 		return inference{conflict: impossible, initial: initial}

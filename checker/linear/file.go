@@ -28,9 +28,12 @@ const (
 
 // Limits of a file, which bound the memory of Read.
 const (
-	MaxLine   = 1 << 20 // MaxLine is in bytes, without the newline.
-	MaxEvents = 10_000_000
+	MaxLine         = 1 << 20 // MaxLine is in bytes, without the newline.
+	MaxEvents       = 10_000_000
+	maxBytes  int64 = 2 << 30
 )
+
+var errTooLarge = fmt.Errorf("file is larger than the limit of %d GiB", maxBytes>>30)
 
 // A field is a member of a line's JSON object. Fields are written in this order.
 type field uint8
@@ -95,9 +98,13 @@ func Write(w io.Writer, h *History) error {
 	if len(h.Events) > MaxEvents {
 		return fmt.Errorf("writing a history: %d events exceed the limit of %d", len(h.Events), MaxEvents)
 	}
+	size := int64(len(line)) + 1
 	for i := range h.Events {
 		if line, err = appendEvent(line[:0], &h.Events[i]); err == nil {
 			err = writeLine(buffered, line)
+		}
+		if size += int64(len(line)) + 1; size > maxBytes {
+			err = errTooLarge
 		}
 		if err != nil {
 			return fmt.Errorf("writing event %d of a history: %w", i, err)
@@ -207,6 +214,21 @@ func ReadFile(path string) (*History, error) {
 
 // Read parses a history strictly: each line is an object with exactly the fields of its kind.
 // Errors start with `name:line: `. Use Validate to check the order of the events.
+//
+// The first line is the header. The events are call, return, retry, abandon (the client gave up),
+// decided (a slot of the log) and note; see [Event]. Times are nanoseconds, for display only. The last
+// line must end in a newline, or the file counts as truncated.
+//
+//   - In version 1, each return names the slot that executed the command. The slots give an order, so
+//     checking takes linear time.
+//   - Version 2 may omit all slots. Decided events then supply them, or else only the responses are
+//     checked.
+//   - Version 3 is version 1 with reads that bypass the log. Their return has "before" in place of
+//     "slot": the read saw the state before that slot.
+//
+// The machines are this project's bank and kv, those of [Define], and the models of `check history`.
+// Of these, kv, bank and bank-with-debts are called store, accounts and accounts-debts here, and a set
+// has insert in place of add.
 func Read(r io.Reader, name string) (*History, error) {
 	h := &History{Name: name}
 	lines := bufio.NewReaderSize(r, MaxLine+1)
@@ -214,14 +236,17 @@ func Read(r io.Reader, name string) (*History, error) {
 		_, _ = lines.Discard(len(byteOrderMark))
 	}
 	version, blank := 0, 0 // blank is the first line of the current run of blank lines
+	size := int64(0)
 	for number := 1; ; number++ {
 		line, err := readLine(lines)
-		switch {
+		switch size += int64(len(line)) + 1; {
 		case err == io.EOF && version > 0:
 			return h, nil
 		case err == io.EOF:
 			err = errors.New("empty file: the header line is missing")
 		case err != nil:
+		case size > maxBytes:
+			err = errTooLarge
 		case number > 1 && len(bytes.TrimSpace(line)) == 0:
 			blank = cmp.Or(blank, number)
 			continue

@@ -23,7 +23,7 @@ type frontier struct {
 	now        configurations
 	next       configurations
 	work       configurations
-	effort     *effort              // remaining budget
+	effort     *effort              // remaining steps
 	progress   func(operations int) // called with the number read since the last call; may be nil
 	liveness   *keyLiveness         // may be nil
 	counter    *risingCounter       // may be nil
@@ -77,8 +77,9 @@ type configuration struct {
 // configurations is a set without dominated members: of two that differ only in which pending
 // operations took effect, the one with a subset of them suffices.
 type configurations struct {
-	items []configuration
-	index map[configuration][]set // groups items that differ only in pending bits; nil while there are few
+	items    []configuration
+	index    map[configuration][]set // groups items that differ only in pending bits; nil while there are few
+	compared int                     // comparisons that have not been charged yet
 }
 
 const few = 8
@@ -104,6 +105,7 @@ func (c *configurations) add(x configuration, pending set) {
 	}
 	key := configuration{x.state, x.done.minus(pending)}
 	known := c.index[key]
+	c.compared += len(known)
 	for _, done := range known {
 		if done.within(x.done) {
 			return
@@ -116,9 +118,10 @@ func (c *configurations) add(x configuration, pending set) {
 // newFrontier starts a search. The operations must be in order of invocation.
 func newFrontier(machine string, initial state, operations []Operation, left *effort) *frontier {
 	t := traitsOf(machine)
-	f := &frontier{machine: newAutomaton(initial), operations: operations, inputs: make([]int32, len(operations)),
-		places: make([]uint8, len(operations)), effort: left, liveness: newKeyLiveness(initial, operations),
-		counter: newRisingCounter(initial, operations)}
+	f := &frontier{machine: newAutomaton(initial, left.budget), operations: operations, effort: left,
+		inputs: make([]int32, len(operations)), places: make([]uint8, len(operations)),
+		liveness: newKeyLiveness(initial, operations), counter: newRisingCounter(initial, operations)}
+	left.budget.spend(len(operations))
 	for i := range f.free {
 		f.free[i] = ^uint64(0)
 	}
@@ -228,6 +231,9 @@ func (f *frontier) answer(o int32) bool {
 // explore fills next with configurations in which o has taken effect, after any of the candidates.
 // It stops early once it has enough, and reports false if it runs out of effort or memory.
 func (f *frontier) explore(o int32, candidates []int32, enough int) bool {
+	if !f.effort.budget.spend(len(f.now.items)) {
+		return false
+	}
 	place := f.places[o]
 	f.next.reset()
 	f.work.reset()
@@ -245,6 +251,9 @@ func (f *frontier) explore(o int32, candidates []int32, enough int) bool {
 				f.sort(after, place)
 			}
 		}
+		const comparisonsPerStep = 32
+		f.effort.budget.spend((f.work.compared + f.next.compared) / comparisonsPerStep)
+		f.work.compared, f.next.compared = 0, 0
 	}
 	return true
 }
@@ -342,6 +351,7 @@ type automaton struct {
 	steps  map[transition]result
 	bytes  int // estimated size of states
 	kept   int // bytes after the last call of forget
+	budget *budget
 }
 
 type transition struct{ state, input int32 }
@@ -351,8 +361,8 @@ type result struct {
 	output string
 }
 
-func newAutomaton(initial state) *automaton {
-	a := &automaton{known: map[uint64][]int32{}, steps: map[transition]result{}}
+func newAutomaton(initial state, b *budget) *automaton {
+	a := &automaton{known: map[uint64][]int32{}, steps: map[transition]result{}, budget: b}
 	a.number(initial)
 	return a
 }
@@ -370,11 +380,15 @@ func (a *automaton) number(s state) int32 {
 	return i
 }
 
+// transitionCost is the number of steps that applying an operation and interning the state takes.
+const transitionCost = 8
+
 func (a *automaton) step(from, input int32) (to int32, output string) {
 	t := transition{from, input}
 	r, known := a.steps[t]
 	if !known {
 		s := a.states[from]
+		a.budget.spend(transitionCost + copyCost(s)) // The frontier notices an exhausted budget at its next step.
 		if !a.reads[input] {
 			s = s.clone()
 		}

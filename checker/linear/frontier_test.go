@@ -55,7 +55,7 @@ func TestRelatedKeysAreTransitive(t *testing.T) {
 	for i := range operations {
 		operations[i].Output = machine.Apply(operations[i].Input)
 	}
-	f := newFrontier("bank", initial, operations, effortOf(time.Minute))
+	f := newFrontier("bank", initial, operations, &effort{left: stepsIn(time.Minute)})
 	verdict, at := f.run(nil)
 	require.Equal(t, Linearizable, verdict, "%d", at)
 	require.Equal(t, "ok 30", operations[2].Output)
@@ -64,7 +64,7 @@ func TestRelatedKeysAreTransitive(t *testing.T) {
 // A search must not retain every state of a long history.
 func TestStateCacheIsBounded(t *testing.T) {
 	h := generate(rand.New(rand.NewPCG(1, 2)), "bank", 50, 2, 3, false)
-	f := newFrontier("bank", h.initial(verifier), parse(h).operations, effortOf(time.Minute))
+	f := newFrontier("bank", h.initial(verifier), parse(h).operations, &effort{left: stepsIn(time.Minute)})
 	for i := range int32(manySteps) {
 		f.machine.steps[transition{-1, i}] = result{}
 	}

@@ -89,6 +89,9 @@ type History struct {
 	Events []Event
 	Lines  []Line   // Lines locates each event. If nil, event i is on line i+2.
 	Notes  []string // Notes describe how the file was read. Reports repeat them.
+
+	// Search, if not nil, checks the history in place of a Machine. Files do not store it.
+	Search Search `json:"-"`
 }
 
 // Line is a line of a file.

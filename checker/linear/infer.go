@@ -16,32 +16,35 @@ type inference struct {
 
 // checkInferred verifies an inference: it replays the order, or searches the small conflict. A
 // wrong inference can therefore only yield Unknown.
-func checkInferred(machine string, initial state, operations []Operation) (Verdict, inference) {
+func checkInferred(machine string, initial state, operations []Operation, b *budget) (Verdict, inference) {
 	t := traitsOf(machine)
-	if t.infer == nil || len(operations) == 0 {
+	if t.infer == nil || len(operations) == 0 || !b.spend(traceCost*len(operations)) {
 		return Unknown, inference{}
 	}
-	inferred := t.infer(&t, initial, operations)
+	inferred := t.infer(&t, initial, operations, b)
 	switch {
 	case inferred.conflict != nil:
 		for _, t := range append(inferred.smaller, inferred) {
 			if verdict, _ := newFrontier(machine, t.initial, t.conflict,
-				effortOf(conflictTime)).run(nil); verdict == Violation {
+				b.effort(stepsIn(conflictTime))).run(nil); verdict == Violation {
 				return Violation, t
 			}
 		}
-	case inferred.order != nil && explains(initial, operations, inferred.order):
+	case inferred.order != nil && explains(initial, operations, inferred.order, b):
 		return Linearizable, inferred
 	}
 	return Unknown, inferred
 }
 
 // explains reports whether an order gives every response and respects real time.
-func explains(initial state, operations []Operation, order []int) bool {
-	machine, called, placed := initial.clone(), int64(-1), make([]bool, len(operations))
+func explains(initial state, operations []Operation, order []int, b *budget) bool {
+	machine, called, placed := newReplayer(initial, b), int64(-1), make([]bool, len(operations))
 	for _, i := range order {
+		if b.exhausted() {
+			return false
+		}
 		o := &operations[i]
-		output := machine.Apply(o.Input)
+		output := machine.apply(o.Input)
 		if placed[i] || !o.Pending() && (output != o.Output || o.Return < called) {
 			return false
 		}
@@ -57,16 +60,17 @@ func explains(initial state, operations []Operation, order []int) bool {
 
 // explainInferred finds the first response that contradicts others, if inference shows a violation.
 func explainInferred(machine string, initial state, operations []Operation, left *effort) (e explanation, known bool) {
-	if verdict, _ := checkInferred(machine, initial, operations); verdict != Violation {
+	b := left.budget
+	if verdict, _ := checkInferred(machine, initial, operations, b); verdict != Violation {
 		return e, false
 	}
 	answered := answeredInTime(operations)
 	cut := func(i int) []Operation {
-		before, _ := relevant(machine, until(operations, operations[answered[i]].Return))
+		before, _ := relevant(machine, until(operations, operations[answered[i]].Return), b)
 		return before
 	}
 	first := firstOf(len(answered), func(i int) bool {
-		verdict, _ := checkInferred(machine, initial, cut(i))
+		verdict, _ := checkInferred(machine, initial, cut(i), b)
 		return verdict == Violation
 	})
 	if first == len(answered) {
@@ -74,16 +78,19 @@ func explainInferred(machine string, initial state, operations []Operation, left
 	}
 	if first > 0 { // Inference may have missed an earlier violation.
 		earlier := cut(first - 1)
-		if verdict, _ := checkInferred(machine, initial, earlier); verdict == Unknown &&
+		if verdict, _ := checkInferred(machine, initial, earlier, b); verdict == Unknown &&
 			soonImpossible(machine, initial, earlier, left) {
 			return e, false
 		}
 	}
-	e.bad = operations[answered[first]]
+	e.bad = &operations[answered[first]]
 	before := cut(first)
-	_, inferred := checkInferred(machine, initial, before)
+	verdict, inferred := checkInferred(machine, initial, before, b)
+	if verdict != Violation { // The budget is exhausted.
+		return e, true
+	}
 	e.smallest = shrink(machine, inferred.conflict, inferred.initial, e.bad.Return, left)
-	e.outputs = validOutputs(machine, initial, until(operations, e.bad.Return), e.bad)
+	e.outputs = validOutputs(machine, initial, until(operations, e.bad.Return), *e.bad, b)
 	return e, true
 }
 
@@ -101,7 +108,7 @@ func answeredInTime(operations []Operation) []int {
 
 // validOutputs returns outputs that would make the last operation valid. It tries the state after
 // each of the latest writes, and after all operations.
-func validOutputs(machine string, initial state, operations []Operation, last Operation) []string {
+func validOutputs(machine string, initial state, operations []Operation, last Operation, b *budget) []string {
 	operations = slices.Clone(operations)
 	at := slices.IndexFunc(operations, func(o Operation) bool { return o.Return == last.Return })
 	others := slices.Delete(slices.Clone(operations), at, at+1)
@@ -115,6 +122,8 @@ func validOutputs(machine string, initial state, operations []Operation, last Op
 	for i := range others {
 		switch o := &others[i]; {
 		case newest >= 0 && i != newest && o.Return < others[newest].Call: // The newest one overwrote it.
+		case !b.spend(copyCost(initial)):
+			return nil
 		case o.Input == last.Input:
 			possible[o.Output] = true
 		default:
@@ -123,21 +132,27 @@ func validOutputs(machine string, initial state, operations []Operation, last Op
 			possible[s.Apply(last.Input)] = true
 		}
 	}
-	if _, inferred := checkInferred(machine, initial, others); inferred.order != nil {
-		s := initial.clone()
+	if _, inferred := checkInferred(machine, initial, others, b); inferred.order != nil {
+		s := newReplayer(initial, b)
 		for _, i := range inferred.order {
-			s.Apply(others[i].Input)
+			if b.exhausted() {
+				return nil
+			}
+			s.apply(others[i].Input)
 		}
-		possible[s.Apply(last.Input)] = true
+		possible[s.apply(last.Input)] = true
 	}
 	var outputs []string
 	for output, ok := range possible {
 		operations[at].Output = output
 		if ok {
-			if verdict, _ := checkInferred(machine, initial, operations); verdict == Linearizable {
+			if verdict, _ := checkInferred(machine, initial, operations, b); verdict == Linearizable {
 				outputs = append(outputs, output)
 			}
 		}
+	}
+	if b.exhausted() { // An incomplete list would be misleading.
+		return nil
 	}
 	slices.Sort(outputs)
 	return outputs

@@ -73,7 +73,7 @@ type traits struct {
 	// traces returns the values that an operation reads and writes. It may be nil.
 	traces func(input, output string, answered bool) []trace
 	// infer proposes an order without a search, if the responses determine one. It may be nil.
-	infer func(t *traits, initial state, operations []Operation) inference
+	infer func(t *traits, initial state, operations []Operation, b *budget) inference
 }
 
 var machines = map[string]traits{
@@ -126,7 +126,10 @@ func newState(machine, snapshot string, verifier *bank.Verifier) (state, error) 
 		strings.Join(slices.Sorted(maps.Keys(machines)), ", "))
 }
 
-func readOnly(machine, input string) bool { return traitsOf(machine).readOnly(input) }
+func readOnly(machine, input string) bool {
+	t := traitsOf(machine)
+	return t.readOnly != nil && t.readOnly(input) // A history with a Search has no machine.
+}
 
 // partitionKey returns the independent part of the state that an operation uses. A bank has one
 // part, since transfers connect accounts. Invalid operations of a store have a part of their own.

@@ -19,6 +19,14 @@ import (
 
 var generated = flag.Int("histories", 600, "number of random histories per machine in the TestCheckersAgree tests")
 
+// shortened returns a third of a number of histories under -short.
+func shortened(histories int) int {
+	if testing.Short() {
+		return histories / 3
+	}
+	return histories
+}
+
 // A sample describes random operations on a machine. Most values are small, so that they collide.
 type sample struct {
 	initial    string
@@ -73,7 +81,7 @@ var damages = []string{"none", "none", "other answer", "late call", "early answe
 // All checkers must agree on random histories of each machine, with up to four keys. Brute force
 // does not partition by key.
 func TestCheckersAgreeOnEachMachine(t *testing.T) {
-	histories := *generated
+	histories := shortened(*generated)
 	for _, of := range []map[string]sample{samples, unique} {
 		for _, name := range slices.Sorted(maps.Keys(of)) {
 			s := of[name]

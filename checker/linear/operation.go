@@ -78,13 +78,14 @@ type session struct {
 // A slot with two different decisions is well-formed. It is a bug of the cluster, which
 // [Certificate] reports.
 func Validate(h *History) error {
-	if _, err := newState(h.Machine, h.Initial, nil); err != nil {
+	if _, err := newState(h.Machine, h.Initial, nil); err != nil && h.Search == nil {
 		return fmt.Errorf("%s: %w", h.Where(-1), err)
 	}
 	clients, knows := map[uint64]*session{}, traitsOf(h.Machine).knows
 	answer := slices.IndexFunc(h.Events, func(e Event) bool { return e.Kind == Return })
+	nodes := slices.Sorted(slices.Values(h.Nodes))
 	for i := range h.Events {
-		err := h.validate(i, clients)
+		err := h.validate(i, clients, nodes)
 		if e := &h.Events[i]; err == nil && e.Kind == Return && withoutSlot(*e) != withoutSlot(h.Events[answer]) {
 			err = fmt.Errorf(
 				"return of client %d seq %d names slot %d, the one at %s names %d: either all returns name a slot or none does",
@@ -103,9 +104,9 @@ func Validate(h *History) error {
 	return nil
 }
 
-func (h *History) validate(i int, clients map[uint64]*session) error {
+func (h *History) validate(i int, clients map[uint64]*session, sortedNodes []string) error {
 	e := &h.Events[i]
-	if len(h.Nodes) > 0 && e.Node != "" && !slices.Contains(h.Nodes, e.Node) {
+	if _, known := slices.BinarySearch(sortedNodes, e.Node); len(h.Nodes) > 0 && e.Node != "" && !known {
 		return fmt.Errorf("%v at unknown node %q: the header names %q", e.Kind, e.Node, h.Nodes)
 	}
 	switch e.Kind {
@@ -380,12 +381,15 @@ func resolve(log []slot, operations []Operation) []Operation {
 }
 
 // Width returns the largest number of operations that are open at the same time.
-func Width(operations []Operation) int {
+func Width(operations []Operation) int { return width(operations, true) }
+
+func width(operations []Operation, withPending bool) int {
 	var edges []int64 // calls as they are, returns negative
 	for i := range operations {
-		edges = append(edges, operations[i].Call)
-		if !operations[i].Pending() {
-			edges = append(edges, -operations[i].Return)
+		if o := &operations[i]; !o.Pending() {
+			edges = append(edges, o.Call, -o.Return)
+		} else if withPending {
+			edges = append(edges, o.Call)
 		}
 	}
 	slices.SortFunc(edges, func(a, b int64) int { return cmp.Compare(max(a, -a), max(b, -b)) })

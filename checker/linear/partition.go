@@ -22,14 +22,17 @@ const (
 	changed            // the key's new value depends on the old one
 )
 
+// traceCost is the number of steps that parsing an operation and indexing its traces takes.
+const traceCost = 8
+
 // leftOut counts the pending operations that a search can ignore.
 type leftOut struct {
 	Reads  int // They change nothing, and their response is unknown.
 	Writes int // No operation saw their value, so any order remains valid without them.
 }
 
-// relevant returns the operations that a search needs.
-func relevant(machine string, operations []Operation) ([]Operation, leftOut) {
+// relevant returns the operations that a search needs. It keeps more if the budget is exhausted.
+func relevant(machine string, operations []Operation, b *budget) ([]Operation, leftOut) {
 	var out leftOut
 	t := traitsOf(machine)
 	kept := make([]Operation, 0, len(operations))
@@ -42,8 +45,8 @@ func relevant(machine string, operations []Operation) ([]Operation, leftOut) {
 			pending = pending || o.Pending()
 		}
 	}
-	for t.traces != nil && pending {
-		unseen := t.unseen(kept, (*Operation).Pending)
+	for t.traces != nil && pending && b.spend(traceCost*len(kept)) {
+		unseen := t.unseen(kept, (*Operation).Pending, b)
 		if len(unseen) == 0 {
 			break
 		}
@@ -67,7 +70,7 @@ func without(operations []Operation, indices []int) []Operation {
 }
 
 // unseen lists the chosen operations whose value no other operation read.
-func (t *traits) unseen(operations []Operation, choose func(*Operation) bool) []int {
+func (t *traits) unseen(operations []Operation, choose func(*Operation) bool, b *budget) []int {
 	type seen struct{ key, value string }
 	values, growing, texts, mixed := map[seen]int{}, map[string]bool{}, map[string][]string{}, map[string]bool{}
 	all := make([][]trace, len(operations))
@@ -112,7 +115,7 @@ func (t *traits) unseen(operations []Operation, choose func(*Operation) bool) []
 			s := seen{l.key, l.value}
 			quiet = quiet && !mixed[l.key] && values[s] == own[s] &&
 				!slices.ContainsFunc(texts[l.key], func(text string) bool {
-					return strings.Contains(text, strings.Trim(l.value, `"`))
+					return !b.spend(1+len(text)/bytesPerStep) || strings.Contains(text, strings.Trim(l.value, `"`))
 				})
 		}
 		if wrote && quiet {
@@ -155,8 +158,8 @@ func partsOf(machine string, operations []Operation) []part {
 			}
 		}
 	}
-	var parts []part
 	roots, groups := group(operations, func(i int) string { return root(keys[i]) })
+	parts := make([]part, 0, len(roots))
 	for i := range roots {
 		parts = append(parts, part{roots[i], groups[i]})
 	}

@@ -148,8 +148,17 @@ func footprint(s state) int {
 	size := stateBytes
 	if s, ok := s.(*store); ok {
 		for _, e := range s.written {
-			size += entryBytes + itemBytes*len(e.value.items)
+			size += entryBytes + len(e.value.text) + itemBytes*len(e.value.items)
 		}
+	}
+	if s, ok := s.(*accounts); ok {
+		size += entryBytes * len(s.balances)
 	}
 	return size
 }
+
+// bytesPerStep is the amount of a state that can be copied, hashed or scanned in one step.
+const bytesPerStep = 256
+
+// copyCost returns the steps that copying a state takes. It is 0 for a small state.
+func copyCost(s state) int { return footprint(s) / bytesPerStep }

@@ -24,6 +24,7 @@ type queueScheduler struct {
 	elementOf  []int // by operation; -1 for a dequeue that found the queue empty or has no response
 	previous   []int // by operation: the previous step of its drain, or -1
 	accesses   []access
+	budget     *budget
 
 	done    []bool // by operation
 	order   []int
@@ -36,10 +37,10 @@ type queueScheduler struct {
 	taken   []int // elements that other such dequeues took
 }
 
-func scheduleQueue(l layout, initial state, operations []Operation) inference {
+func scheduleQueue(l layout, initial state, operations []Operation, b *budget) inference {
 	n := len(operations)
 	q := &queueScheduler{layout: l, operations: operations, elementOf: slices.Repeat([]int{-1}, n),
-		previous: slices.Repeat([]int{-1}, n), blocked: slices.Repeat([]int{-1}, n), done: make([]bool, n)}
+		previous: slices.Repeat([]int{-1}, n), blocked: slices.Repeat([]int{-1}, n), done: make([]bool, n), budget: b}
 	byValue, lastStep := map[string]int{}, map[string]int{}
 	for i := range operations {
 		a := l.accesses(operations[i].Input)[0]
@@ -83,6 +84,9 @@ func scheduleQueue(l layout, initial state, operations []Operation) inference {
 		q.elements[e].dequeue = i
 	}
 	stuck := q.schedule()
+	if b.exhausted() {
+		return inference{}
+	}
 	if stuck < 0 {
 		return inference{order: q.order}
 	}
@@ -96,6 +100,9 @@ func (q *queueScheduler) schedule() (stuck int) {
 	for _, i := range answeredInTime(q.operations) {
 		for ; called < len(q.operations) && q.operations[called].Call < q.operations[i].Return; called++ {
 			q.call(called)
+		}
+		if q.budget.exhausted() {
+			return i
 		}
 		q.advance()
 		if e := q.elementOf[i]; e >= 0 {
@@ -124,9 +131,12 @@ func (q *queueScheduler) call(i int) {
 	}
 }
 
+// scannedPerStep is the number of waiting elements or ready dequeues that one step examines.
+const scannedPerStep = 16
+
 // advance applies dequeues until none is possible.
 func (q *queueScheduler) advance() {
-	for {
+	for q.budget.spend(len(q.ready) / scannedPerStep) {
 		at := slices.IndexFunc(q.ready, q.possible)
 		if at < 0 {
 			return
@@ -174,8 +184,9 @@ func (q *queueScheduler) enqueue(e int) {
 		return
 	}
 	q.elements[e].in = true
+	q.budget.spend(len(q.waiting) / scannedPerStep)
 	for _, other := range slices.Clone(q.waiting) {
-		if q.layout != inBag && q.leavesFirst(other, e) {
+		if q.layout != inBag && q.leavesFirst(other, e) && !q.budget.exhausted() {
 			q.enqueue(other)
 		}
 	}

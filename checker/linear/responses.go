@@ -21,7 +21,7 @@ type outcome struct {
 // checkResponses checks a history without slots, one partition at a time.
 func (r *Report) checkResponses(p *parsed, options Options) {
 	start := time.Now()
-	operations, out := relevant(p.Machine, p.operations)
+	operations, out := relevant(p.Machine, p.operations, options.budget)
 	r.Notes = append(r.Notes, word.LeftOut(out.Reads, "unanswered read", ": the result is unknown")...)
 	r.Notes = append(r.Notes, word.LeftOut(out.Writes, "unanswered write", ": nobody saw the value")...)
 	initial := p.initial(options.Verifier)
@@ -82,8 +82,9 @@ func checkPartitions(machine string, initial state, parts []part, options Option
 	}
 	for _, judge := range rounds {
 		inParallel(len(undecided), func(i int) {
-			o := &outcomes[undecided[i]]
-			judge(o, machine, initial.only(o.key), options)
+			if o := &outcomes[undecided[i]]; !options.budget.exhausted() {
+				judge(o, machine, initial.only(o.key), options)
+			}
 		})
 		if slices.ContainsFunc(outcomes, func(o outcome) bool { return o.verdict == Violation }) {
 			break
@@ -93,29 +94,23 @@ func checkPartitions(machine string, initial state, parts []part, options Option
 	return outcomes
 }
 
-// quickEffort is the budget per operation of the linear-time searches. It suffices where few orders
-// are possible.
-const quickEffort = 200
-
 var rounds = []func(o *outcome, machine string, initial state, options Options){
 	// The responses determine the order, or few orders are possible.
 	func(o *outcome, machine string, initial state, options Options) {
-		if o.verdict, _ = checkInferred(machine, initial, o.operations); o.verdict != Unknown {
+		if o.verdict, _ = checkInferred(machine, initial, o.operations, options.budget); o.verdict != Unknown {
 			o.judge = "by value"
 			return
 		}
-		left := effort(quickEffort * (len(o.operations) + 200))
-		f := newFrontier(machine, initial, o.operations, &left)
+		f := newFrontier(machine, initial, o.operations, options.budget.effort(quickSteps(o.operations)))
 		f.progress = options.Progress
 		o.verdict, o.bad = f.run(nil)
 	},
 	// Most operations without a response had no effect, or the next read shows it.
-	func(o *outcome, machine string, initial state, _ Options) {
+	func(o *outcome, machine string, initial state, options Options) {
 		if !slices.ContainsFunc(o.operations, func(o Operation) bool { return o.Pending() }) {
 			return
 		}
-		left := effort(quickEffort * (len(o.operations) + 200))
-		f := newFrontier(machine, initial, o.operations, &left)
+		f := newFrontier(machine, initial, o.operations, options.budget.effort(quickSteps(o.operations)))
 		f.optimistic = true
 		if verdict, _ := f.run(nil); verdict == Linearizable {
 			o.verdict = verdict
@@ -126,12 +121,13 @@ var rounds = []func(o *outcome, machine string, initial state, options Options){
 		if len(o.operations) > options.MaxPartition {
 			return
 		}
-		if o.verdict = search(machine, initial, o.operations, options.Timeout/2); o.verdict != Unknown {
+		if o.verdict = search(machine, initial, o.operations, options.Timeout/2, options.budget); o.verdict != Unknown {
 			o.judge = "porcupine"
 		}
 	},
 	func(o *outcome, machine string, initial state, options Options) {
-		o.verdict, o.bad = newFrontier(machine, initial, o.operations, effortOf(options.Timeout)).run(nil)
+		left := options.budget.effort(stepsIn(options.Timeout))
+		o.verdict, o.bad = newFrontier(machine, initial, o.operations, left).run(nil)
 	},
 }
 
@@ -158,12 +154,17 @@ func formatState(s state) string {
 
 // explain identifies the first invalid response, and a minimal subhistory that proves it invalid.
 func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) {
-	e := explain(p.Machine, initial.only(o.key), o.operations, o.bad)
+	b := newBudget(options.Limit, o.operations)
+	e := explain(p.Machine, initial.only(o.key), o.operations, o.bad, b)
+	if e.bad == nil {
+		r.Notes = append(r.Notes, "the search for the first invalid response gave up")
+		return
+	}
 	want := cmp.Or(oneOf(e.outputs), "another response")
 	if len(e.states) > 0 && !readOnly(p.Machine, e.bad.Input) {
 		want += ", from the state " + oneOf(e.states)
 	}
-	r.Counterexample = &Counterexample{Rule: RuleOrder, Operation: &e.bad, Want: want, Found: e.bad.Output,
+	r.Counterexample = &Counterexample{Rule: RuleOrder, Operation: e.bad, Want: want, Found: e.bad.Output,
 		Where: p.Where(int(e.bad.Return)), Event: e.bad.Return}
 	if e.smallest == nil {
 		return
@@ -171,7 +172,7 @@ func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) 
 	r.Smallest = e.smallest
 	r.Smallest.history = p.History
 	start := time.Now()
-	v := search(p.Machine, r.Smallest.initial, r.Smallest.Operations, options.Timeout)
+	v := search(p.Machine, r.Smallest.initial, r.Smallest.Operations, options.Timeout, b)
 	r.add("porcupine", "smallest part", len(r.Smallest.Operations), start, v, searchComments[v])
 	if v == Linearizable {
 		r.Disagreement = "the just-in-time search finds no order where porcupine finds one"
@@ -231,12 +232,7 @@ func (r *Report) conclude(outcomes []outcome, brute Verdict) {
 	if brute != Unknown && r.Verdict != Unknown && brute != r.Verdict {
 		r.Disagreement = fmt.Sprintf("the search says %v, brute force says %v", r.Verdict, brute)
 	}
-	switch r.Verdict {
-	case Violation:
-		r.Reason = "no order of the operations explains every response"
-	case Linearizable:
-		r.Reason = "one order explains every response and respects real time"
-	default:
+	if r.Reason = searchReasons[r.Verdict]; r.Verdict == Unknown {
 		r.Reason = whyUnknown(outcomes)
 	}
 	r.finish()

@@ -27,11 +27,15 @@ func Porcupine(h *History, options Options) Verdict {
 }
 
 func (p *parsed) porcupine(options Options) Verdict {
-	return search(p.Machine, p.initial(options.Verifier), p.operationsToOrder(options), options.timeout())
+	if p.Search != nil {
+		return Unknown
+	}
+	return search(p.Machine, p.initial(options.Verifier), p.operationsToOrder(options), options.timeout(),
+		options.budget)
 }
 
 // search runs Porcupine on each partition. A violation in any of them is a violation.
-func search(machine string, initial state, operations []Operation, allowed time.Duration) Verdict {
+func search(machine string, initial state, operations []Operation, allowed time.Duration, b *budget) Verdict {
 	parts := partition(porcupineOperations(machine, operations))
 	verdicts := make([]Verdict, len(parts))
 	var violated atomic.Bool
@@ -39,7 +43,7 @@ func search(machine string, initial state, operations []Operation, allowed time.
 		if violated.Load() {
 			return
 		}
-		if verdicts[i] = searchPart(initial, parts[i], allowed); verdicts[i] == Violation {
+		if verdicts[i] = searchPart(initial, parts[i], allowed, b); verdicts[i] == Violation {
 			violated.Store(true)
 		}
 	})
@@ -54,20 +58,20 @@ func search(machine string, initial state, operations []Operation, allowed time.
 
 // searchPart runs Porcupine on one partition. When the budget is spent, the model rejects every
 // step, so Porcupine backtracks to the start and returns.
-func searchPart(initial state, operations []porcupine.Operation, allowed time.Duration) Verdict {
-	left := limit(operations, allowed)
+func searchPart(initial state, operations []porcupine.Operation, allowed time.Duration, b *budget) Verdict {
+	left := limit(operations, allowed, b)
 	switch m := model(initial); {
 	case porcupine.CheckOperations(m, operations):
 		return Linearizable
-	case *left < 0:
+	case left.exhausted():
 		return Unknown
 	}
 	return Violation
 }
 
-// limit gives the operations of a partition a shared budget.
-func limit(operations []porcupine.Operation, allowed time.Duration) *effort {
-	left := effortOf(allowed)
+// limit gives the operations of a partition a shared effort.
+func limit(operations []porcupine.Operation, allowed time.Duration, b *budget) *effort {
+	left := b.effort(stepsIn(allowed))
 	for i := range operations {
 		operations[i].Input.(*call).effort = left
 	}
@@ -131,7 +135,7 @@ func abbreviateInput(input string) string {
 const stepCost = 4
 
 func step(initial, s state, c *call) (bool, any) {
-	if !c.effort.spend(stepCost * max(1, tableSize(s))) {
+	if !c.effort.spend(stepCost*max(1, tableSize(s))) || !c.effort.budget.spend(transitionCost+copyCost(s)) {
 		return false, s
 	}
 	if s == nil {
@@ -151,15 +155,27 @@ func partition(operations []porcupine.Operation) [][]porcupine.Operation {
 
 // group puts items with the same key together, in the order in which the keys occur.
 func group[T any](items []T, keyOf func(i int) string) (keys []string, groups [][]T) {
-	index := map[string]int{}
+	index, groupOf := map[string]int{}, make([]int, len(items))
+	var sizes []int
 	for i := range items {
 		key := keyOf(i)
 		at, known := index[key]
 		if !known {
-			at = len(groups)
+			at = len(keys)
 			index[key] = at
-			keys, groups = append(keys, key), append(groups, nil)
+			keys, sizes = append(keys, key), append(sizes, 0)
 		}
+		groupOf[i] = at
+		sizes[at]++
+	}
+	if len(keys) == 1 {
+		return keys, [][]T{items}
+	}
+	groups = make([][]T, len(keys))
+	for at, size := range sizes {
+		groups[at] = make([]T, 0, size)
+	}
+	for i, at := range groupOf {
 		groups[at] = append(groups[at], items[i])
 	}
 	return keys, groups
@@ -176,22 +192,28 @@ func BruteForce(h *History, options Options) Verdict {
 
 func (p *parsed) bruteForce(options Options) Verdict {
 	operations := p.operationsToOrder(options)
-	if len(operations) > MaxBruteForce {
+	if len(operations) > MaxBruteForce || p.Search != nil {
 		return Unknown
 	}
 	reads := make([]bool, len(operations))
 	for i := range operations {
 		reads[i] = readOnly(p.Machine, operations[i].Input)
 	}
-	if someOrder(p.initial(options.Verifier), operations, reads, make([]bool, len(operations))) {
+	switch {
+	case someOrder(p.initial(options.Verifier), operations, reads, make([]bool, len(operations)), options.budget):
 		return Linearizable
+	case options.budget.exhausted():
+		return Unknown
 	}
 	return Violation
 }
 
 // someOrder tries each operation that may come next. Pending operations need not take effect. A
 // read needs no copy of the state, which is the largest cost.
-func someOrder(s state, operations []Operation, reads, placed []bool) bool {
+func someOrder(s state, operations []Operation, reads, placed []bool, b *budget) bool {
+	if !b.spend(len(operations) * copyCost(s)) {
+		return false
+	}
 	done := true
 	for i := range operations {
 		o := &operations[i]
@@ -210,7 +232,7 @@ func someOrder(s state, operations []Operation, reads, placed []bool) bool {
 			continue
 		}
 		placed[i] = true
-		found := someOrder(next, operations, reads, placed)
+		found := someOrder(next, operations, reads, placed, b)
 		placed[i] = false
 		if found {
 			return true

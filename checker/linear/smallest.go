@@ -28,16 +28,16 @@ type start struct {
 
 // An explanation describes the first response that no order explains.
 type explanation struct {
-	bad      Operation
-	outputs  []string // the outputs that would have been valid
-	states   []string // the states that are possible at that point
+	bad      *Operation // nil if the budget did not suffice to find it
+	outputs  []string   // the outputs that would have been valid
+	states   []string   // the states that are possible at that point
 	smallest *Smallest
 }
 
 // explain finds the first invalid response. The search may have stopped at another one, because it
 // took later responses into account.
-func explain(machine string, initial state, operations []Operation, bad int) explanation {
-	left := effortOf(explainTime)
+func explain(machine string, initial state, operations []Operation, bad int, b *budget) explanation {
+	left := b.effort(stepsIn(explainTime))
 	if e, known := explainInferred(machine, initial, operations, left); known {
 		return e
 	}
@@ -51,29 +51,31 @@ func explain(machine string, initial state, operations []Operation, bad int) exp
 	}
 	far := start{-1, initial, nil}
 	if bad >= 0 && first > contextSize {
-		far = lastStart(machine, initial, operations, operations[first-contextSize].Call, effortOf(searchTime))
+		far = lastStart(machine, initial, operations, operations[first-contextSize].Call, b)
 	}
 	before := func(i int) []Operation { return far.after(until(operations, operations[answered[i]].Return)) }
 	at := from + firstOf(len(answered)-from, func(i int) bool {
-		sought, _ := relevant(machine, before(from+i))
-		return impossible(machine, far.state, sought, effortOf(searchTime))
+		sought, _ := relevant(machine, before(from+i), b)
+		return impossible(machine, far.state, sought, b)
 	})
-	if at == len(answered) {
-		return explanation{bad: operations[max(0, bad)]}
+	switch {
+	case at == len(answered) && bad < 0:
+		return explanation{}
+	case at == len(answered):
+		return explanation{bad: &operations[bad]}
 	}
-	e := explanation{bad: operations[answered[at]]}
-	sought, _ := relevant(machine, before(at))
+	e := explanation{bad: &operations[answered[at]]}
+	sought, _ := relevant(machine, before(at), b)
 	for _, all := range [][]Operation{sought, before(at)} { // The second pass includes the unseen writes.
-		f := newFrontier(machine, far.state, all, effortOf(searchTime))
+		f := newFrontier(machine, far.state, all, b.effort(stepsIn(searchTime)))
 		if verdict, wrong := f.run(nil); verdict == Violation && all[wrong].Return == e.bad.Return {
 			e.outputs, e.states = f.alternatives(wrong)
 		}
 	}
 	e.smallest = shrink(machine, sought, far.state, e.bad.Return, left)
 	if bad >= 0 && len(e.smallest.Operations) > smallEnough {
-		near := lastStart(machine, initial, operations, operations[first].Call, effortOf(searchTime))
-		if all := near.after(until(operations, e.bad.Return)); impossible(machine, near.state,
-			all, effortOf(searchTime)) {
+		near := lastStart(machine, initial, operations, operations[first].Call, b)
+		if all := near.after(until(operations, e.bad.Return)); impossible(machine, near.state, all, b) {
 			if other := shrink(machine, all, near.state, e.bad.Return,
 				left); len(other.Operations) < len(e.smallest.Operations) {
 				e.smallest = other
@@ -95,19 +97,18 @@ func firstOf(n int, impossible func(i int) bool) int {
 }
 
 // impossible reports whether the operations can be shown to be non-linearizable within a budget.
-func impossible(machine string, initial state, operations []Operation, left *effort) bool {
-	half := *left / 2
-	verdict, _ := newFrontier(machine, initial, operations, &half).run(nil)
+func impossible(machine string, initial state, operations []Operation, b *budget) bool {
+	verdict, _ := newFrontier(machine, initial, operations, b.effort(stepsIn(searchTime/2))).run(nil)
 	if verdict == Unknown {
-		verdict = search(machine, initial, operations, searchTime/2)
+		verdict = search(machine, initial, operations, searchTime/2, b)
 	}
 	return verdict == Violation
 }
 
 // lastStart returns the last start before an event.
-func lastStart(machine string, initial state, operations []Operation, before int64, left *effort) start {
+func lastStart(machine string, initial state, operations []Operation, before int64, b *budget) start {
 	last := start{-1, initial, nil}
-	f := newFrontier(machine, initial, operations, left)
+	f := newFrontier(machine, initial, operations, b.effort(stepsIn(searchTime)))
 	f.run(func(position int64) bool {
 		if len(f.now.items) == 1 && position < before {
 			last = f.start(position)
@@ -159,13 +160,13 @@ func (s start) after(operations []Operation) []Operation {
 // writes: a linearization of all operations would remain valid without them, so the rest proves the
 // violation.
 func shrink(machine string, operations []Operation, initial state, end int64, left *effort) *Smallest {
-	operations, _ = relevant(machine, operations)
+	operations, _ = relevant(machine, operations, left.budget)
 	operations = smallConflict(machine, operations, initial, end, left)
 	attempts := 0
-	more := func() bool { return attempts < maxAttempts && *left > 0 }
+	more := func() bool { return attempts < maxAttempts && left.left > 0 && !left.exhausted() }
 	for before := len(operations) + 1; len(operations) < before; {
 		before = len(operations)
-		all, optional := operations, removable(machine, operations, end)
+		all, optional := operations, removable(machine, operations, end, left.budget)
 		ddmin.Reduce(optional, more, func(kept []int) ([]int, bool) {
 			attempts++
 			rest := without(all, slices.DeleteFunc(slices.Clone(optional), func(i int) bool {
@@ -184,10 +185,10 @@ func shrink(machine string, operations []Operation, initial state, end int64, le
 
 // soonImpossible is like impossible, with a small share of the budget.
 func soonImpossible(machine string, initial state, operations []Operation, left *effort) bool {
-	share := min(*left, effort(quickEffort*(len(operations)+200)))
-	*left -= share
-	verdict, _ := newFrontier(machine, initial, operations, &share).run(nil)
-	*left += max(0, share)
+	share := left.budget.effort(min(left.left, quickSteps(operations)))
+	left.left -= share.left
+	verdict, _ := newFrontier(machine, initial, operations, share).run(nil)
+	left.left += max(0, share.left)
 	return verdict == Violation
 }
 
@@ -212,9 +213,9 @@ func smallConflict(machine string, operations []Operation, initial state, end in
 			}
 		}
 	}
-	for i := len(operations) - 1; i >= max(0, len(operations)-contextSize); i-- {
+	for i := len(operations) - 1; i >= max(0, len(operations)-contextSize) && !available.budget.exhausted(); i-- {
 		in, next := map[int]bool{}, []int{wrong, i}
-		for len(next) > 0 && len(in) < len(operations)/2 {
+		for len(next) > 0 && len(in) < len(operations)/2 && available.budget.spend(1) {
 			j := next[0]
 			if next = next[1:]; in[j] {
 				continue
@@ -238,7 +239,7 @@ func smallConflict(machine string, operations []Operation, initial state, end in
 }
 
 // removable lists the operations that shrink may remove.
-func removable(machine string, operations []Operation, end int64) []int {
+func removable(machine string, operations []Operation, end int64, b *budget) []int {
 	t := traitsOf(machine)
 	var all []int
 	for i := range operations {
@@ -247,7 +248,7 @@ func removable(machine string, operations []Operation, end int64) []int {
 		}
 	}
 	if t.traces != nil {
-		all = append(all, t.unseen(operations, func(o *Operation) bool { return o.Return != end })...)
+		all = append(all, t.unseen(operations, func(o *Operation) bool { return o.Return != end }, b)...)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)

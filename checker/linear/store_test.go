@@ -60,7 +60,7 @@ func TestWrongInferenceChangesNoVerdict(t *testing.T) {
 		},
 	} {
 		liar := machines["register"]
-		liar.infer = func(_ *traits, _ state, operations []Operation) inference { return infer(operations) }
+		liar.infer = func(_ *traits, _ state, operations []Operation, _ *budget) inference { return infer(operations) }
 		machines["register"] = liar
 		require.Equal(t, Linearizable, check(t, right, Options{}).Verdict)
 		require.Equal(t, Violation, check(t, wrong, Options{}).Verdict)

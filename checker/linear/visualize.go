@@ -36,11 +36,15 @@ func Visualize(h *History, report *Report, path string) error { return Draw(h, r
 func Draw(h *History, report *Report, story Story, path string) error {
 	w := h.windowToDraw(report, story.At)
 	first, last := w.bounds()
-	info, clients := h.search(w, last)
+	m := model(w.initial)
+	if h.Search != nil {
+		m = orderModel(report.placed)
+	}
+	info, clients := h.search(m, w, last, newBudget(report.limit, w.operations))
 	info.AddAnnotations(violationMarker(report, first, last))
 	info.AddAnnotations(h.annotations(first, last))
 	var drawing bytes.Buffer
-	if err := porcupine.Visualize(model(w.initial), info, &drawing); err != nil {
+	if err := porcupine.Visualize(m, info, &drawing); err != nil {
 		return err
 	}
 	return host.WriteFile(path, func(out io.Writer) error {
@@ -49,7 +53,7 @@ func Draw(h *History, report *Report, story Story, path string) error {
 }
 
 // search runs Porcupine on the window's operations, and also returns the client of each row.
-func (h *History) search(w window, end int64) (porcupine.LinearizationInfo, []uint64) {
+func (h *History) search(m porcupine.Model, w window, end int64, b *budget) (porcupine.LinearizationInfo, []uint64) {
 	operations := porcupineOperations(h.Machine, slices.Clone(w.operations))
 	var clients []uint64
 	for i := range operations {
@@ -58,11 +62,10 @@ func (h *History) search(w window, end int64) (porcupine.LinearizationInfo, []ui
 			clients = append(clients, operations[i].Metadata.(*Operation).Client)
 		}
 	}
-	m := model(w.initial)
 	m.Partition = func(operations []porcupine.Operation) [][]porcupine.Operation {
 		parts := partition(operations)
 		for _, p := range parts {
-			limit(p, drawnTimeout)
+			limit(p, drawnTimeout, b)
 		}
 		return parts
 	}
@@ -75,6 +78,9 @@ func (h *History) windowToDraw(report *Report, at time.Duration) window {
 		return window{initial: s.initial, operations: s.Operations}
 	}
 	p := parse(h)
+	if h.Search != nil {
+		return p.searchedWindow(report)
+	}
 	if bad := report.Counterexample; bad != nil {
 		return p.around(Options{}, bad.Slot, drawn*3/4, drawn/4, bad.Operation)
 	}

@@ -2,11 +2,13 @@ package histories
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/word"
@@ -22,22 +24,55 @@ type interpretation struct {
 	flags string
 }
 
-// Judge checks the history. If it is linearizable only under an assumption that neither the file
-// nor the options state, such as an initial value of 0, the verdict is Unknown and the report's
-// reason names the flag that states it.
+// Judge checks the history. The verdict is Unknown if it depends on an assumption that neither the
+// file nor the options state, such as an initial value of 0, or on a field that the checker does not
+// understand. The report's reason then names the flag that decides.
 func (f *File) Judge(options linear.Options) (*linear.Report, error) {
 	if f.interpretations == nil {
 		return linear.Check(f.History, options)
 	}
-	if len(f.History.Events) == 0 { // Only the revisions of an etcd report could be checked.
-		return &linear.Report{Name: f.History.Name, Machine: f.Model, Verdict: linear.Violation, Reason: f.anomaly}, nil
+	report, err := f.judgeInterpretations(options)
+	if err != nil {
+		return nil, err
 	}
+	withhold := func(reason string) {
+		report.Verdict, report.Reason, report.Counterexample, report.Smallest = linear.Unknown, reason, nil, nil
+	}
+	switch {
+	case report.Disagreement != "":
+	case f.incomplete != "":
+		withhold(f.incomplete + ", which may change what a response means; pass --partial to ignore it")
+	case report.Verdict == linear.Violation && f.keyed != nil && f.mayPassWithKeys(options):
+		withhold(fmt.Sprintf("reads return pairs; if those are [key value], pass --model kv or invoke reads with "+
+			"[key nil], and otherwise pass --model %s", f.Model))
+	}
+	return report, nil
+}
+
+// mayPassWithKeys reports whether the history's other reading is valid, and no violation.
+func (f *File) mayPassWithKeys(options linear.Options) bool {
+	keyed, err := f.keyed()
+	if err != nil {
+		return false
+	}
+	report, err := keyed.Judge(options)
+	return err == nil && report.Verdict != linear.Violation
+}
+
+func (f *File) judgeInterpretations(options linear.Options) (*linear.Report, error) {
 	var best *linear.Report
 	var chosen interpretation
+	limit := options.Limit
 	for _, i := range f.interpretations {
 		h := *f.History
-		h.Machine, h.Initial = i.model.machine, i.initial
-		h.Notes = append(slices.Clip(h.Notes), "initial state "+cmp.Or(i.initial, "(empty)")+" (--initial sets another)")
+		if h.Search == nil {
+			h.Machine, h.Initial = i.model.machine, i.initial
+			h.Notes = append(slices.Clip(h.Notes),
+				"initial state "+cmp.Or(i.initial, "(empty)")+" (--initial sets another)")
+		}
+		if i.flags != "" && limit > 0 { // The assumptions share one limit.
+			options.Limit = max(1, limit/time.Duration(len(f.interpretations)))
+		}
 		report, err := linear.Check(&h, options)
 		if err != nil {
 			return nil, err
@@ -45,21 +80,15 @@ func (f *File) Judge(options linear.Options) (*linear.Report, error) {
 		report.Machine = i.model.name
 		if best == nil || explainsMore(report, best) {
 			best, chosen = report, i
+			f.History.Machine, f.History.Initial = h.Machine, h.Initial
 		}
 		if best.Passed() || chosen.flags == "" && best.Verdict == linear.Unknown {
 			break
 		}
 	}
-	f.History.Machine, f.History.Initial = chosen.model.machine, chosen.initial
-	switch {
-	case f.anomaly != "" && best.Verdict != linear.Violation:
-		best.Verdict, best.Reason = linear.Violation, f.anomaly
-	case best.Passed() && chosen.flags != "":
+	if best.Passed() && chosen.flags != "" {
 		best.Verdict = linear.Unknown
 		best.Reason = "the history is linearizable only under an assumption; if it holds, pass " + chosen.flags
-	case best.Passed() && f.incomplete != "":
-		best.Verdict = linear.Unknown
-		best.Reason = "no violation was found, but " + f.incomplete + "; pass --partial to accept that"
 	}
 	return best, nil
 }

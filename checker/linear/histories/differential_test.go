@@ -20,7 +20,7 @@ func TestGeneratedAgainstBruteForce(t *testing.T) {
 		t.Run(o.name, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(*seed, 3))
 			verdicts := map[linear.Verdict]int{}
-			for i := range *generated / 2 {
+			for i := range shortened(*generated / 2) {
 				g := o.generate(random)
 				want := linear.Violation
 				if o.linearizable(g.lines) {

@@ -2,16 +2,21 @@ package histories
 
 import (
 	"fmt"
-	"strconv"
+	"slices"
 )
 
 // expandDrains replaces each drain by the dequeues that it consists of, each in a process of its own.
+// It returns the new operations, and the new number of events.
 //
 // A drain that succeeded dequeued its elements in order, and then found the queue empty. Other
 // operations may take effect between these steps. A drain without a response may have taken any
 // elements that no response names, so it becomes that many dequeues without a response. A drain
 // that failed did not happen, and stays as it is.
-func (r *reader) expandDrains(records []record, operations []operation) []record {
+func (r *reader) expandDrains(operations []operation, events int) ([]operation, int) {
+	isDrain := func(o operation) bool { return o.verb == "drain" && o.outcome != "fail" }
+	if !slices.ContainsFunc(operations, isDrain) {
+		return operations, events
+	}
 	nextProcess, unaccounted := uint64(0), 0
 	for _, o := range operations {
 		nextProcess = max(nextProcess, o.client+1)
@@ -24,39 +29,49 @@ func (r *reader) expandDrains(records []record, operations []operation) []record
 			unaccounted -= len(o.answer.items)
 		}
 	}
-	replacements := map[int][]record{}
+	// Event i becomes the events from start[i] up to start[i+1]. At first, start[i+1] is their number.
+	start, total := slices.Repeat([]int{1}, events+1), len(operations)
+	start[0] = 0
 	for _, o := range operations {
-		if o.verb != "drain" || o.outcome == "fail" {
+		if !isDrain(o) {
 			continue
 		}
-		// The earliest drain without a response can take whatever a later one could.
-		results := make([]value, max(unaccounted, 0))
+		steps := len(o.answer.items) + 1
+		if o.outcome == "ok" {
+			start[o.end+1] = steps
+		} else { // The earliest drain without a response can take whatever a later one could.
+			steps, unaccounted = max(unaccounted, 0), 0
+		}
+		start[o.call+1], total = steps, total+steps
+		r.reserve(o.line, 2*steps, 0, 0)
+	}
+	for i := range events {
+		start[i+1] += start[i]
+	}
+	expanded := make([]operation, 0, total)
+	for _, o := range operations {
+		if !isDrain(o) {
+			if o.call = start[o.call]; o.end >= 0 {
+				o.end = start[o.end]
+			}
+			expanded = append(expanded, o)
+			continue
+		}
+		var results []value
 		if o.outcome == "ok" {
 			results = r.drainResults(o)
-		} else {
-			unaccounted = 0
 		}
-		replacements[o.call], replacements[o.end] = nil, nil
-		for step, result := range results {
-			call := record{kind: "invoke", process: strconv.FormatUint(nextProcess, 10), verb: "dequeue", line: o.line}
-			nextProcess++
-			if o.outcome == "ok" {
-				call.suffix = fmt.Sprintf(" step %d of drain-%d", step, o.call)
-				replacements[o.end] = append(replacements[o.end],
-					record{kind: "ok", process: call.process, verb: "dequeue", value: result, line: o.endLine})
+		for step := range start[o.call+1] - start[o.call] {
+			dequeue := operation{client: nextProcess, verb: "dequeue", outcome: o.outcome, call: start[o.call] + step,
+				end: -1, line: o.line, endLine: o.endLine}
+			if nextProcess++; o.outcome == "ok" {
+				dequeue.answer, dequeue.end = results[step], start[o.end]+step
+				dequeue.suffix = fmt.Sprintf(" step %d of drain-%d", step, o.call)
 			}
-			replacements[o.call] = append(replacements[o.call], call)
+			expanded = append(expanded, dequeue)
 		}
 	}
-	expanded := make([]record, 0, len(records))
-	for i := range records {
-		if replacement, ok := replacements[i]; ok {
-			expanded = append(expanded, replacement...)
-		} else {
-			expanded = append(expanded, records[i])
-		}
-	}
-	return expanded
+	return expanded, start[events]
 }
 
 // drainResults returns the results of the dequeues of a successful drain. The last one is nil.

@@ -1,12 +1,17 @@
 package histories
 
 import (
+	"archive/zip"
 	"encoding/json"
-	"maps"
+	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,203 +19,440 @@ import (
 	"multipaxos/checker/linear"
 )
 
-// An etcdCall is a request and its response, as an etcd report has them.
-type etcdCall struct {
-	ClientID     int `json:"ClientId"`
-	Call, Return int
-	Input        etcdInput
-	Output       etcdOutput
+func etcdPutStep(key, value string, lease int) etcdStep {
+	return etcdStep{Type: "put-operation", Put: etcdPut{key, etcdText{value}, lease}}
 }
 
-type etcdInput struct {
-	Type  string
-	Range *etcdRange `json:",omitempty"`
-	Txn   *etcdTxn   `json:",omitempty"`
+func etcdDeleteStep(key string) etcdStep {
+	return etcdStep{Type: "delete-operation", Delete: struct{ Key string }{key}}
 }
 
-type etcdRange struct {
-	Start, End string
-	Limit      int
+func etcdTransaction(steps ...etcdStep) etcdInput {
+	return etcdInput{Type: "txn", Txn: &etcdTxn{OperationsOnSuccess: steps}}
 }
 
-type etcdTxn struct {
-	Conditions                               []etcdCondition
-	OperationsOnSuccess, OperationsOnFailure []etcdRequest
-}
-
-type etcdCondition struct {
-	Key              string
-	ExpectedRevision int
-}
-
-type etcdRequest struct {
-	Type        string
-	Range       etcdRange
-	Put, Delete etcdKV
-}
-
-type etcdKV struct {
-	Key         string
-	Value       struct{ Value string }
-	ModRevision int
-}
-
-type etcdOutput struct {
-	Range *etcdResponse `json:",omitempty"`
-	Txn   struct {
-		Failure bool
-		Results []etcdResponse
-	}
-	Revision int
-	Error    string
-}
-
-type etcdResponse struct {
-	KVs            []etcdKV
-	Count, Deleted int
-}
-
-// An etcdState is the reference semantics of etcd.
-type etcdState struct {
-	revision int
-	kvs      map[string]etcdKV
-}
-
-func (s etcdState) read(r etcdRange) (response etcdResponse) {
-	for _, key := range slices.Sorted(maps.Keys(s.kvs)) {
-		if key == r.Start || key > r.Start && key < r.End {
-			if response.Count++; r.Limit == 0 || response.Count <= r.Limit {
-				response.KVs = append(response.KVs, s.kvs[key])
-			}
-		}
-	}
-	return response
-}
-
-func (s etcdState) apply(in etcdInput) (etcdState, etcdOutput) {
-	var out etcdOutput
-	next := etcdState{s.revision, maps.Clone(s.kvs)}
-	if in.Range != nil {
-		return s, etcdOutput{Range: new(s.read(*in.Range)), Revision: s.revision}
-	}
-	branch := in.Txn.OperationsOnSuccess
-	for _, c := range in.Txn.Conditions {
-		if s.kvs[c.Key].ModRevision != c.ExpectedRevision {
-			out.Txn.Failure, branch = true, in.Txn.OperationsOnFailure
-		}
-	}
-	for _, r := range branch {
-		var response etcdResponse
-		if _, exists := next.kvs[r.Delete.Key]; exists {
-			delete(next.kvs, r.Delete.Key)
-			next.revision, response.Deleted = s.revision+1, 1
-		} else if r.Put.Key != "" {
-			next.revision = s.revision + 1
-			next.kvs[r.Put.Key] = etcdKV{r.Put.Key, r.Put.Value, next.revision}
-		} else if r.Range.Start != "" {
-			response = next.read(r.Range)
-		}
-		out.Txn.Results = append(out.Txn.Results, response)
-	}
-	out.Revision = next.revision
-	return next, out
-}
+func etcdRead(r etcdRange) etcdInput { return etcdInput{Type: "range", Range: &r} }
 
 func randomEtcdInput(random *rand.Rand, s etcdState, serial int) etcdInput {
-	key := keys[random.IntN(2)]
-	get := etcdRequest{Type: "range-operation", Range: etcdRange{Start: keys[random.IntN(2)]}}
-	write := etcdRequest{Type: "put-operation", Put: etcdKV{Key: key}}
-	if write.Put.Value.Value = strconv.Itoa(serial); random.IntN(3) == 0 {
-		write = etcdRequest{Type: "delete-operation", Delete: etcdKV{Key: key}}
+	first := random.IntN(len(keys))
+	key, other := keys[first], keys[(first+1)%len(keys)]
+	write := func(key string) etcdStep {
+		switch random.IntN(6) {
+		case 0:
+			return etcdDeleteStep(key)
+		case 1, 2:
+			return etcdPutStep(key, strconv.Itoa(serial), 1)
+		case 3:
+			return etcdPutStep(key, "repeated", 0)
+		}
+		return etcdPutStep(key, strconv.Itoa(serial), 0)
 	}
-	txn := &etcdTxn{OperationsOnSuccess: []etcdRequest{write}}
-	switch random.IntN(6) {
-	case 0:
-		return etcdInput{Type: "range", Range: &get.Range}
-	case 1:
-		return etcdInput{Type: "range", Range: &etcdRange{"a", "z", random.IntN(2)}}
+	read := etcdRange{keys[random.IntN(2)], []string{"", "z", "\x00"}[random.IntN(3)],
+		random.IntN(3), random.IntN(3) == 0, 0}
+	get, lease := etcdStep{Type: "range-operation", Range: read}, &struct{ LeaseID int }{1}
+	switch random.IntN(12) {
+	case 0, 1:
+		return etcdRead(read)
 	case 2:
-		txn.OperationsOnSuccess = [][]etcdRequest{{get, write}, {write, get}}[random.IntN(2)]
+		read.Revision = 1 + random.IntN(len(s.revisions)+1)
+		return etcdRead(read)
 	case 3:
-		txn.Conditions = []etcdCondition{{key, s.kvs[key].ModRevision * random.IntN(2)}}
-		txn.OperationsOnFailure = []etcdRequest{get}[:random.IntN(2)]
+		return etcdInput{Type: "compact", Compact: &struct{ Revision int }{random.IntN(len(s.revisions) + 2)}}
+	case 4, 5:
+		if s.leases[1] == (random.IntN(5) > 0) {
+			return etcdInput{Type: "leaseRevoke", LeaseRevoke: lease}
+		}
+		return etcdInput{Type: "leaseGrant", LeaseGrant: lease}
+	case 6:
+		return etcdTransaction(write(key), get, write(other))
+	case 7, 8:
+		in, current := etcdTransaction(write(key)), s.latest()[key]
+		in.Txn.Conditions = [][]etcdCondition{{{key, current.ModRevision, 0}}, {{key, 0, current.Version}},
+			{{key, current.ModRevision, 0}, {other, 0, 0}}}[random.IntN(3)]
+		in.Txn.OperationsOnFailure = [][]etcdStep{nil, {get}, {write(other)}}[random.IntN(3)]
+		return in
 	}
-	return etcdInput{Type: "txn", Txn: txn}
+	return etcdTransaction(write(key))
 }
 
-// generateEtcd runs three clients against an etcd that sometimes acts on a past state, with or
-// without rewinding its revision.
-func generateEtcd(random *rand.Rand, lossy bool) (calls []*etcdCall) {
-	states, open := []etcdState{{1, map[string]etcdKV{}}}, make([]*etcdCall, 3)
-	busy := func(c *etcdCall) bool { return c != nil }
-	for now, left := 1, 3+random.IntN(5); left > 0 || slices.ContainsFunc(open, busy); now++ {
+// generateEtcd runs three clients and a watch against an etcd. Requests that time out take effect
+// before that, later or never. A faulty etcd sometimes acts on a past state.
+func generateEtcd(random *rand.Rand, lossy, faulty bool) (calls []*etcdCall, w *etcdWatch) {
+	states, open := []etcdState{emptyEtcd}, make([]*etcdCall, 3)
+	executed, busy := map[*etcdCall]bool{}, func(c *etcdCall) bool { return c != nil }
+	var late []*etcdCall
+	for now, left := 1, 3+random.IntN(6); left > 0 || slices.ContainsFunc(open, busy); now++ {
 		i, s := random.IntN(len(open)), states[len(states)-1]
 		switch c := open[i]; {
+		case len(late) > 0 && random.IntN(6) == 0:
+			s, _ = s.apply(late[0].Input)
+			states, late = append(states, s), late[1:]
 		case c == nil && left > 0:
 			left--
 			open[i] = &etcdCall{ClientID: i, Call: now, Input: randomEtcdInput(random, s, now)}
 			calls = append(calls, open[i])
 		case c == nil:
-		case c.Output.Revision == 0:
-			if past := states[random.IntN(len(states))]; random.IntN(4) == 0 {
-				s = etcdState{[]int{s.revision, past.revision}[random.IntN(2)], past.kvs}
+		case lossy && random.IntN(6) == 0:
+			if c.Return, c.Output, open[i] = now, (etcdOutput{Error: "timeout"}), nil; !executed[c] {
+				late = append(late, c)
+			}
+		case !executed[c]:
+			if faulty && random.IntN(4) == 0 {
+				s = states[random.IntN(len(states))]
 			}
 			s, c.Output = s.apply(c.Input)
-			states = append(states, s)
+			states, executed[c] = append(states, s), true
 		default:
-			if c.Return, open[i] = now, nil; lossy && random.IntN(4) == 0 {
-				c.Output = etcdOutput{Error: "timeout"}
+			c.Return, open[i] = now, nil
+		}
+	}
+	w, s := new(etcdWatch), states[len(states)-1]
+	if w.Request.WithPrefix = random.IntN(2) == 0; !w.Request.WithPrefix {
+		w.Request.Key = keys[0]
+	}
+	w.Request.Revision = 1 + random.IntN(3)
+	for sent, revision := 0, 1; revision <= len(s.revisions) && random.IntN(5) > 0; revision += 1 + random.IntN(2) {
+		r := etcdWatchResponse{IsProgressNotify: true, Revision: revision}
+		if events := s.eventsOf(w, revision); len(events) > sent {
+			r, sent = etcdWatchResponse{Events: events[sent:]}, len(events)
+		}
+		w.Responses = append(w.Responses, r)
+	}
+	return calls, w
+}
+
+// responseValues appends the numbers, flags, keys and values below v that can be changed.
+func responseValues(values []reflect.Value, v reflect.Value) []reflect.Value {
+	switch v.Kind() {
+	case reflect.Pointer:
+		return responseValues(values, v.Elem())
+	case reflect.Slice:
+		for i := range v.Len() {
+			values = responseValues(values, v.Index(i))
+		}
+	case reflect.Struct:
+		for field, member := range v.Fields() {
+			omitted := field.Tag != "" && member.IsZero()
+			if !omitted && !slices.Contains([]string{"Error", "ClientError", "Type", "IsProgressNotify"}, field.Name) {
+				values = responseValues(values, member)
 			}
 		}
+	case reflect.Int, reflect.Bool, reflect.String:
+		return append(values, v)
 	}
-	return calls
+	return values
 }
 
-func etcdLinearizable(s etcdState, calls []*etcdCall) bool {
-	answered := func(c *etcdCall) bool { return c.Output.Error == "" }
-	for i, c := range calls {
-		if slices.ContainsFunc(calls, func(other *etcdCall) bool { return answered(other) && other.Return < c.Call }) {
-			continue
-		}
-		if next, out := s.apply(c.Input); (!answered(c) || reflect.DeepEqual(out, c.Output)) &&
-			etcdLinearizable(next, slices.Delete(slices.Clone(calls), i, i+1)) {
-			return true
+// changeOneValue changes a response of a request or of the watch.
+func changeOneValue(random *rand.Rand, calls []*etcdCall, w *etcdWatch) {
+	values := responseValues(nil, reflect.ValueOf(w.Responses))
+	for _, c := range calls {
+		if c.Output.Revision > 0 {
+			values = responseValues(values, reflect.ValueOf(&c.Output))
 		}
 	}
-	return !slices.ContainsFunc(calls, answered)
+	if len(values) == 0 {
+		return
+	}
+	switch v := values[random.IntN(len(values))]; v.Kind() {
+	case reflect.Bool:
+		v.SetBool(!v.Bool())
+	case reflect.String:
+		v.SetString([]string{"x", "y", "", "repeated", strconv.Itoa(random.IntN(9))}[random.IntN(5)])
+	case reflect.Int:
+		if v.Int() > 1 && random.IntN(2) == 0 {
+			v.SetInt(v.Int() - 1)
+		} else {
+			v.SetInt(v.Int() + 1)
+		}
+	}
 }
 
-// TestGeneratedEtcdAgainstBruteForce compares verdicts on etcd reports with an exhaustive search.
-// They must be equal if every request has a response. Otherwise the checker does not count the
-// revisions that lost writes consume, so only its violations must be confirmed.
+func jsonLines[T any](t testing.TB, items ...T) string {
+	var b strings.Builder
+	for _, item := range items {
+		require.NoError(t, json.NewEncoder(&b).Encode(item))
+	}
+	return b.String()
+}
+
+func writeEtcdReport(t *testing.T, dir, operations, watches string) {
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, "client-1"), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "client-1", "operations.json"), []byte(operations), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "client-1", "watch.json"), []byte(watches), 0o644))
+}
+
+func checkPath(t *testing.T, path string) *linear.Report {
+	t.Helper()
+	file, err := Read(path, Options{})
+	require.NoError(t, err)
+	report, err := file.Judge(linear.Options{})
+	require.NoError(t, err)
+	return report
+}
+
+// TestGeneratedEtcdAgainstBruteForce compares verdicts with the oracle's, on reports of a correct
+// etcd, of a faulty one, and of a correct one with one changed value.
 func TestGeneratedEtcdAgainstBruteForce(t *testing.T) {
-	random := rand.New(rand.NewPCG(*seed, 4))
+	random, dir := rand.New(rand.NewPCG(*seed, 4)), t.TempDir()
 	verdicts := map[linear.Verdict]int{}
-	for i := range *generated {
-		lossy := i%2 == 0
-		calls := generateEtcd(random, lossy)
-		var text []byte
-		for _, c := range calls {
-			line, err := json.Marshal(c)
-			require.NoError(t, err)
-			text = append(append(text, line...), '\n')
+	for i := range 2 * *generated {
+		calls, w := generateEtcd(random, i%2 == 0, i%3 == 1)
+		if i%3 == 2 {
+			changeOneValue(random, calls, w)
 		}
-		want := linear.Violation
-		if etcdLinearizable(etcdState{1, map[string]etcdKV{}}, calls) {
-			want = linear.Linearizable
-		}
-		file, err := Parse("f", text, Options{})
-		if err != nil {
-			require.ErrorContains(t, err, "the report has no request", "%s", text)
+		operations, watches := jsonLines(t, calls...), jsonLines(t, w)
+		writeEtcdReport(t, dir, operations, watches)
+		report, want := checkPath(t, dir), emptyEtcd.explains(calls, w)
+		if report.Answered == 0 {
 			continue
 		}
+		context := []any{"report %d of -seed %d: %v\n%s%s", i, *seed, report, operations, watches}
+		require.True(t, want || i%3 != 0, context...)
+		require.Equal(t, want, report.Passed(), context...)
+		if verdicts[report.Verdict]++; report.Verdict == linear.Unknown {
+			require.Contains(t, report.Reason, "must begin with an empty store", context...)
+		}
+		require.Equal(t, report.Verdict == linear.Violation, report.Counterexample != nil, context...)
+	}
+	require.Greater(t, min(verdicts[linear.Linearizable], verdicts[linear.Violation]), *generated/3, verdicts)
+	require.Less(t, verdicts[linear.Unknown], *generated/10, verdicts)
+}
+
+// TestRecordedEtcdReports checks reports of a real etcd, and then changes one value at a time. It
+// leaves revisions of the store alone, because a read may be valid at several.
+func TestRecordedEtcdReports(t *testing.T) {
+	archives, err := filepath.Glob(filepath.Join("testdata", "etcd", "*.zip"))
+	require.NoError(t, err)
+	require.Len(t, archives, 5)
+	// These patterns rely on the indentation. Events belong to watches; Metadata is not read.
+	responses := regexp.MustCompile(`(?s)\n  "Output": \{.*?\n  \}|\n      "Events": \[.*?\n      \]`)
+	lastDigit := regexp.MustCompile(`"(?:Value|ModRevision|Version|Count|Deleted)": "?\d*\d`)
+	for _, path := range archives {
+		archive, err := zip.OpenReader(path)
+		require.NoError(t, err)
+		dir := t.TempDir()
+		require.NoError(t, os.CopyFS(dir, archive))
+		require.NoError(t, archive.Close())
+		report := checkPath(t, dir)
+		require.True(t, report.Passed(), "%s: %v", path, report)
+		require.Less(t, report.Answered, report.Operations)
+
+		random := rand.New(rand.NewPCG(*seed, 5))
+		for changed := 0; changed < *generated/100; {
+			file := filepath.Join(dir, archive.File[random.IntN(len(archive.File))].Name)
+			content, err := os.ReadFile(file)
+			require.NoError(t, err)
+			var digits []int
+			for _, response := range responses.FindAllIndex(content, -1) {
+				for _, field := range lastDigit.FindAllIndex(content[response[0]:response[1]], -1) {
+					digits = append(digits, response[0]+field[1]-1)
+				}
+			}
+			if len(digits) == 0 {
+				continue
+			}
+			at, wrong := digits[random.IntN(len(digits))], slices.Clone(content)
+			wrong[at] = '1' + (wrong[at]-'0')%9
+			require.NoError(t, os.WriteFile(file, wrong, 0o644))
+			report := checkPath(t, dir)
+			require.Equal(t, linear.Violation, report.Verdict, "%s, byte %d of %s: %v", path, at, file, report)
+			require.NoError(t, os.WriteFile(file, content, 0o644))
+			changed++
+		}
+	}
+}
+
+// An etcdScript builds the report of a correct etcd with sequential requests.
+type etcdScript struct {
+	state etcdState
+	calls []*etcdCall
+}
+
+func (s *etcdScript) do(in etcdInput) *etcdCall {
+	c := &etcdCall{Call: 2 * len(s.calls), Return: 2*len(s.calls) + 1, Input: in}
+	s.state, c.Output = s.state.apply(in)
+	s.calls = append(s.calls, c)
+	return c
+}
+
+func TestEtcdCounterexamples(t *testing.T) {
+	list := etcdRead(etcdRange{Start: "a", End: "z"})
+	for want, corrupt := range map[string]func(s *etcdScript){
+		`f:3: no order explains this response
+  client 0    list a to z -> revision 3; a="1" (mod 2, version 1)
+  expected    revision 3; a="2" (mod 3, version 2)`: func(s *etcdScript) {
+			stale := readEtcdRange(s.state.latest(), *list.Range)
+			s.do(etcdTransaction(etcdPutStep("a", "2", 0))).Output = etcdOutput{Error: "timeout"}
+			s.do(list).Output.Range = &stale
+			s.do(etcdRead(etcdRange{Start: "a"}))
+			s.calls[2].Call, s.calls[2].Return = 100, 101
+		},
+		`f:2: no order explains this response
+  client 0    list a to z -> revision 1; no key
+  expected    a revision of at least 2, which f:1 had returned before this call`: func(s *etcdScript) {
+			s.state = emptyEtcd
+			s.do(list)
+		},
+		`f:2: no order explains this response
+  client 0    put a "2" -> revision 4; ok
+  expected    another response: no request can have created revision 3 before it`: func(s *etcdScript) {
+			s.do(etcdTransaction(etcdPutStep("a", "2", 0))).Output.Revision++
+		},
+		`f:2: no order explains this response
+  client 0    if version(a) = 2 then delete a -> revision 3; deleted 1
+  expected    revision 2; condition false`: func(s *etcdScript) {
+			s.do(etcdTransaction(etcdDeleteStep("a"))).Input.Txn.Conditions = []etcdCondition{{"a", 0, 2}}
+		},
+	} {
+		s := etcdScript{state: emptyEtcd}
+		s.do(etcdTransaction(etcdPutStep("a", "1", 0)))
+		corrupt(&s)
+		file, err := Parse("f", []byte(jsonLines(t, s.calls...)), Options{})
+		require.NoError(t, err)
 		report, err := file.Judge(linear.Options{})
 		require.NoError(t, err)
-		got := report.Verdict
-		if !lossy || got == linear.Violation {
-			require.Equal(t, want, got, "report %d of -seed %d: %v\n%s", i, *seed, report, text)
-		}
-		verdicts[got]++
+		require.Equal(t, want, fmt.Sprint(report.Counterexample))
+
+		page := filepath.Join(t.TempDir(), "history.html")
+		require.NoError(t, linear.Visualize(file.History, report, page))
+		content, err := os.ReadFile(page)
+		require.NoError(t, err)
+		require.Contains(t, string(content), report.Counterexample.Operation.Input[:4])
+		require.Contains(t, string(content), "not linearizable")
 	}
-	require.Greater(t, min(verdicts[linear.Linearizable], verdicts[linear.Violation]), *generated/10, verdicts)
+}
+
+// Random reports rarely have these cases, in which the first attempt of the search is wrong.
+func TestEtcdRequestsWithoutResponse(t *testing.T) {
+	timeout, lease := etcdOutput{Error: "timeout"}, &struct{ LeaseID int }{1}
+	s, dir := etcdScript{state: emptyEtcd}, t.TempDir()
+	s.do(etcdTransaction(etcdPutStep("a", "1", 0))).Output = timeout
+	s.do(etcdTransaction(etcdPutStep("a", "2", 0))).Output = timeout
+	s.do(etcdRead(etcdRange{Start: "a"}))
+	s.do(etcdInput{Type: "leaseGrant", LeaseGrant: lease})
+	s.do(etcdTransaction(etcdPutStep("a", "2", 1)))
+	s.do(etcdInput{Type: "leaseRevoke", LeaseRevoke: lease}).Output = timeout
+	w := etcdWatch{Responses: []etcdWatchResponse{{Events: s.state.events[3:]}}}
+	w.Request.Key = "a"
+	writeEtcdReport(t, dir, jsonLines(t, s.calls...), jsonLines(t, w))
+	report := checkPath(t, dir)
+	require.True(t, report.Passed(), report)
+}
+
+func TestEtcdWatchCounterexamples(t *testing.T) {
+	s := etcdScript{state: emptyEtcd}
+	s.do(etcdTransaction(etcdPutStep("a", "1", 0), etcdPutStep("b", "2", 0)))
+	s.do(etcdTransaction(etcdDeleteStep("a")))
+	a, b, deleted := s.state.events[0], s.state.events[1], s.state.events[2]
+	events := func(events ...etcdEvent) etcdWatchResponse { return etcdWatchResponse{Events: events} }
+	progress := func(revision int) etcdWatchResponse { return etcdWatchResponse{nil, true, revision} }
+	for _, test := range []struct {
+		from      int
+		responses []etcdWatchResponse
+		want      string
+	}{
+		{0, []etcdWatchResponse{events(deleted), progress(3)}, ""},
+		{0, []etcdWatchResponse{progress(1), events(deleted)}, `revision 2; put a "1" (new); put b "2" (new)`},
+		{2, []etcdWatchResponse{events(a, b), progress(3)}, `revision 3; delete a after a="1" (mod 2, version 1)`},
+		{2, []etcdWatchResponse{events(a), events(b)}, "events of revision 3 or later"},
+		{3, []etcdWatchResponse{events(deleted), progress(2)}, "progress to revision 3 or later"},
+		{4, []etcdWatchResponse{progress(4)}, "another response: no request can have created revision 4"},
+	} {
+		w, dir := etcdWatch{Responses: test.responses}, t.TempDir()
+		w.Request.Revision, w.Request.WithPrefix = test.from, true
+		writeEtcdReport(t, dir, jsonLines(t, s.calls...), jsonLines(t, w))
+		report := checkPath(t, dir)
+		if require.Equal(t, test.want == "", report.Passed(), report); test.want != "" {
+			require.Equal(t, test.want, report.Counterexample.Want)
+			require.Equal(t, filepath.Join(dir, "client-1", "watch.json")+":1", report.Counterexample.Where)
+		}
+	}
+}
+
+// Any field that etcd adds to any object of a report must prevent a verdict, unless it is zero.
+func TestEtcdUnknownFields(t *testing.T) {
+	s, lease := etcdScript{state: emptyEtcd}, &struct{ LeaseID int }{1}
+	s.do(etcdInput{Type: "leaseGrant", LeaseGrant: lease})
+	s.do(etcdTransaction(etcdPutStep("a", "1", 1))).Input.Txn.Conditions = []etcdCondition{{Key: "a"}}
+	s.do(etcdRead(etcdRange{Start: "a"}))
+	s.do(etcdTransaction(etcdStep{Type: "range-operation", Range: etcdRange{Start: "a"}}, etcdDeleteStep("a")))
+	s.do(etcdInput{Type: "leaseRevoke", LeaseRevoke: lease})
+	s.do(etcdInput{Type: "compact", Compact: &struct{ Revision int }{2}})
+	w := etcdWatch{Responses: []etcdWatchResponse{{Events: s.state.events}}}
+	w.Request.Key = "a"
+	const separator = "---"
+	text, dir := jsonLines(t, s.calls...)+separator+jsonLines(t, w), t.TempDir()
+	check := func(at int, field string, o Options) *linear.Report {
+		operations, watches, _ := strings.Cut(text[:at]+field+text[at:], separator)
+		writeEtcdReport(t, dir, operations, watches)
+		file, err := Read(dir, o)
+		require.NoError(t, err)
+		report, err := file.Judge(linear.Options{})
+		require.NoError(t, err)
+		return report
+	}
+	for at := range len(text) {
+		if text[at] != '{' {
+			continue
+		}
+		report := check(at+1, `"New":true,`, Options{})
+		require.Equal(t, linear.Unknown, report.Verdict, text[:at+1])
+		require.Regexp(t, `\.json:\d: the checker does not understand the field .*pass --partial`, report.Reason)
+		report = check(at+1, `"New":true,`, Options{Partial: true})
+		require.True(t, report.Passed(), report)
+		require.Contains(t, report.String(), "ignored: the field ")
+		require.True(t, check(at+1, `"New":{"Flag":false,"List":null},`, Options{}).Passed(), text[:at+1])
+	}
+}
+
+func TestEtcdLongValuesAreComparedByHash(t *testing.T) {
+	const long = "01234567890123456789"
+	s := etcdScript{state: emptyEtcd}
+	s.do(etcdTransaction(etcdPutStep("a", long, 0)))
+	s.do(etcdRead(etcdRange{Start: "a"}))
+	for hash, valid := range map[string]bool{"2945867837": true, "1": false} {
+		read := strings.Replace(jsonLines(t, s.calls[1]), `"Value":"`+long+`"`, `"Hash":`+hash, 1)
+		require.Equal(t, valid, checkText(t, jsonLines(t, s.calls[0])+read, Options{}).Passed())
+	}
+}
+
+// With a negligible timeout, the search has only an allowance that is linear in the size of the report.
+func TestEtcdNeedsLinearWork(t *testing.T) {
+	var calls []*etcdCall
+	add := func(in etcdInput, out etcdOutput) {
+		calls = append(calls, &etcdCall{Call: 2 * len(calls), Return: 2*len(calls) + 1, Input: in, Output: out})
+	}
+	for i := range 1500 {
+		key, revision, timeout := fmt.Sprintf("k%05d", i), 2*i+2, etcdOutput{Error: "timeout"}
+		add(etcdTransaction(etcdPutStep(key, "never takes effect", 0)), timeout)
+		add(etcdTransaction(etcdPutStep(key, "takes effect", 0)), timeout)
+		found := &etcdFound{[]etcdKV{{key, etcdVersion{etcdText{"takes effect"}, revision, 1}}}, 1}
+		add(etcdRead(etcdRange{Start: "k", End: "l", Limit: 10}), etcdOutput{Range: found, Revision: revision})
+		add(etcdTransaction(etcdDeleteStep(key)),
+			etcdOutput{Txn: &etcdResults{Results: []etcdResult{{Deleted: 1}}}, Revision: revision + 1})
+	}
+	for _, want := range []linear.Verdict{linear.Linearizable, linear.Violation} {
+		file, err := Parse("f", []byte(jsonLines(t, calls...)), Options{})
+		require.NoError(t, err)
+		report, err := file.Judge(linear.Options{Timeout: 1})
+		require.NoError(t, err)
+		require.Equal(t, want, report.Verdict, report)
+		calls[len(calls)-2].Output.Range.Count++
+	}
+}
+
+func TestEtcdSearchGivesUp(t *testing.T) {
+	s := etcdScript{state: emptyEtcd}
+	s.do(etcdRead(etcdRange{Start: "a"}))
+	for i := range 30 {
+		s.do(etcdTransaction(etcdPutStep(fmt.Sprint("k", i), "1", 0))).Output = etcdOutput{Error: "timeout"}
+	}
+	s.do(etcdRead(etcdRange{Start: "a"})).Output.Revision++ // One more than all of them can explain.
+	file, err := Parse("f", []byte(jsonLines(t, s.calls...)), Options{})
+	require.NoError(t, err)
+	report, err := file.Judge(linear.Options{Limit: 1})
+	require.NoError(t, err)
+	require.Equal(t, linear.Unknown, report.Verdict)
+	require.Contains(t, report.Reason, "30 writes have no response. More time may help (--timeout)")
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
+	"multipaxos/internal/rescue"
 )
 
 var (
@@ -21,14 +22,19 @@ var (
 	seed      = flag.Uint64("seed", 1, "seed of the random histories")
 )
 
+// shortened returns half of a number of histories under -short.
+func shortened(histories int) int {
+	if testing.Short() {
+		return histories / 2
+	}
+	return histories
+}
+
 // Random histories of each model must get the verdict that their generator knows, and the same
 // explanation in each format.
 func TestGeneratedHistoriesInEachFormat(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 2))
-	count, most := map[string]int{}, *generated
-	if testing.Short() {
-		most = min(most, 400)
-	}
+	count, most := map[string]int{}, shortened(*generated)
 	for i := range most {
 		model := models[i%len(models)].name
 		g := generate(random, model, 2+random.IntN(60))
@@ -174,7 +180,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 		// A failed write takes effect.
 		{"rule1-failed.edn", ":type :fail", ":type :ok"},
 		// A read without a response returns nil.
-		{"rule2-unanswered-read.edn", ":type :info, :f :read, :value nil", ":type :ok, :f :read"},
+		{"rule2-unanswered-read.edn", ":type :info, :f :read, :value nil, :error :timeout", ":type :ok, :f :read"},
 		// A timed-out write takes effect before its timeout.
 		{"rule3-late-write.edn", ":type :info, :f :write", ":type :ok, :f :write"},
 		// A timed-out write never takes effect.
@@ -219,6 +225,7 @@ func TestUnseenWritesAreLeftOut(t *testing.T) {
 const ownHeader = `{"version":2,"format":"multipaxos-history","machine":"register","initial":"0","seed":0}` + "\n"
 
 func TestInvalidInput(t *testing.T) {
+	const etcdGet = `{"ClientId": 1, "Call": 5, "Return": 6, "Input": {"Type": "range", "Range": {"Start": "a"}}, `
 	invoke, ok := "{:process 0, :type :invoke, :f :write, :value 1}\n", "{:process 0, :type :ok, :f :write, :value 1}\n"
 	for _, test := range []struct{ text, message string }{
 		{"", "f:1: the file is empty"},
@@ -276,15 +283,22 @@ func TestInvalidInput(t *testing.T) {
 		{"{:a " + strings.Repeat("#tag ", 200), "f:1: values are nested more than 100 deep"},
 		{"{:a " + strings.Repeat("^", 200), "f:1: values are nested more than 100 deep"},
 		{"{:a 1 " + strings.Repeat("#_", 200), "f:1: values are nested more than 100 deep"},
-		{"{:a [" + strings.Repeat("a ", maxValues), "f:1: operation contains more than 4194304 values"},
 		{strings.Replace(invoke, ":write", `"a\nLINEARIZABLE"`, 1), `operations a\nLINEARIZABLE;`},
 		{`{"process": 0, "type": invoke}`, `f:1: invalid JSON value "invoke"`},
 		{`{"ClientId": 1, "Call": 5}`,
-			"f:1: Return must be an integer, not nil"},
+			"f:1: operation has no field Return"},
+		{`{"ClientId": 1, "Call": 5, "Return": "6"}`, `f:1: Return must be an integer, not "6"`},
+		{`{"ClientId": 1, "Call": 5, "Return": 4}`, "f:1: the operation returns at 4, before its call at 5"},
+		{`{"ClientId": 1, "Call": 5, "Call": 6}`, "f:1: duplicate field Call"},
+		{strings.Replace(invoke, "}", " :value 2}", 1), "f:1: duplicate field value"},
+		{etcdGet + `"Output": {"Range": {}}}`, "f:1: Output has no field Revision"},
+		{etcdGet + `"Output": {"Range": {"KVs": [{"Key": "a"}]}, "Revision": 2}}`, "f:1: Range has no field Count"},
+		{strings.Repeat(etcdGet+`"Output": {"Error": "timeout"}}`+"\n", 2),
+			"f:2: client 1 calls at 5, but its call of line 1 ends at 6"},
 		{`{"ClientId": 1, "Call": 5, "Return": 6, "Input": {"Type": "watch"}}`,
 			"f:1: unknown request type watch"},
-		{`{"ClientId": 1, "Call": 5, "Return": 6, "Input": {"Type": "compact"}}`,
-			"f:1: the report has no request that the checker supports"},
+		{`{"ClientId": 1, "Call": 5, "Return": 6, "Input": {"Type": "defragment"}}`,
+			"f:1: the report has no request that reads or changes the store"},
 		{"JEPSEN\x00\x00\x00\x01\xff",
 			"f:1: this is a binary Jepsen test file"},
 	} {
@@ -312,6 +326,18 @@ func TestInvalidInput(t *testing.T) {
 	}
 	_, err := Read(t.TempDir(), Options{})
 	require.ErrorContains(t, err, "directory has no client-*/operations.json")
+}
+
+func TestOperationWithTooManyValues(t *testing.T) {
+	r := newReader("f", "[a a a]", new(intake))
+	r.count = maxValues - 3
+	require.EqualError(t, catch(func() { r.value() }), "f:1: operation contains more than 4194304 values")
+}
+
+func catch(parse func()) (err error) {
+	defer rescue.Caught(&err)
+	parse()
+	return nil
 }
 
 // Saving a file in an editor must not change its verdict or its operations.
@@ -360,47 +386,6 @@ func TestInitialState(t *testing.T) {
 	balances := strings.ReplaceAll(fmt.Sprintf(read, "{a 5, b 5}"), ":read}", ":read, :value nil}")
 	require.Equal(t, linear.Linearizable, checkText(t, balances, Options{Initial: "{b 5 a 5 c 0}"}).Verdict)
 	require.Equal(t, linear.Violation, checkText(t, balances, Options{Initial: "{b 6 a 4}"}).Verdict)
-}
-
-// In an etcd report, only keys whose writes are all known are checked. A condition names the
-// revision of the value that it replaces.
-func TestEtcdLeasesAndConditions(t *testing.T) {
-	call, text := 0, ""
-	request := func(input, output string) {
-		call += 2
-		text += fmt.Sprintf(`{"ClientId": 1, "Input": {%s}, "Call": %d, "Output": {%s}, "Return": %d}`+"\n",
-			input, call, output, call+1)
-	}
-	put := func(key, value, more string) string {
-		return fmt.Sprintf(`{"Type": "put-operation", "Put": {"Key": %q, "Value": {"Value": %q}%s}}`, key, value, more)
-	}
-	cas := func(key, value, revision string) string {
-		return fmt.Sprintf(
-			`"Type": "txn", "Txn": {"Conditions": [{"Key": %q, "ExpectedRevision": %s}], "OperationsOnSuccess": [%s], `+
-				`"OperationsOnFailure": [{"Type": "range-operation", "Range": {"Start": %[1]q}}]}`, key,
-			revision, put(key, value, ""))
-	}
-	request(cas("a", "1", "0"), `"Txn": {}, "Revision": 2`)
-	request(`"Type": "txn", "Txn": {"OperationsOnSuccess": [`+
-		put("leased", "2", `, "LeaseID": 7`)+`]}`, `"Revision": 3`)
-	request(`"Type": "range", "Range": {"Start": "", "End": "z"}`, `"Range": {"KVs": [{"Key": "a", "Value": {"Value": "1"}, "ModRevision": 2}]}, "Revision": 3`)
-	request(`"Type": "leaseRevoke"`, ``)
-	request(cas("a", "3", "2"), `"Txn": {}, "Revision": 4`)
-	request(cas("a", "4", "2"), `"Txn": {"Failure": true}, "Revision": 4`)
-	request(`"Type": "range", "Range": {"Start": "a"}`,
-		`"Range": {"KVs": [{"Key": "a", "Value": {"Value": "3"}, "ModRevision": 4}]}, "Revision": 4`)
-	report := checkText(t, text, Options{})
-	require.Equal(t, linear.Unknown, report.Verdict, report)
-	require.Contains(t, report.Reason, "1 key could not be checked completely; pass --partial")
-	report = checkText(t, text, Options{Partial: true})
-	require.Equal(t, linear.Linearizable, report.Verdict, report)
-	require.Equal(t, 4, report.Operations)
-	require.Contains(t, report.String(), "left out: 1 key, because its lease may expire: leased")
-
-	wrong := strings.Replace(text, `{"Failure": true}`, `{}`, 1) // Two transactions replace the same revision.
-	report = checkText(t, wrong, Options{})
-	require.Equal(t, linear.Violation, report.Verdict, report)
-	require.Equal(t, `fail, from the state "3"`, report.Counterexample.Want)
 }
 
 // A Jepsen store has one directory per run. Each holds the history in several formats, and one

@@ -153,11 +153,14 @@ func inferModel(operations []operation, keyed bool) string {
 	return ""
 }
 
-// verbsOf lists the verbs in the order in which they first occur.
+// maxVerbs is more than any model has.
+const maxVerbs = 20
+
+// verbsOf lists up to maxVerbs verbs, in the order in which they first occur.
 func verbsOf(operations []operation) []string {
 	var verbs []string
 	for _, o := range operations {
-		if !slices.Contains(verbs, o.verb) {
+		if len(verbs) < maxVerbs && !slices.Contains(verbs, o.verb) {
 			verbs = append(verbs, o.verb)
 		}
 	}
@@ -172,7 +175,7 @@ func (r *reader) areKeyed(operations []operation, asked string) bool {
 		return (o.verb == "write" || o.verb == "put") && isPair(o.value)
 	})
 	for i, o := range operations {
-		reads := o.verb == "read" || o.verb == "get" || o.verb == "dequeue"
+		reads := o.reads() || o.verb == "dequeue"
 		switch {
 		case o.verb == "cas" && !o.hasKey:
 			cas = cas || isPair(o.value) && isPair(o.value.items[1]) &&
@@ -199,6 +202,74 @@ func (r *reader) areKeyed(operations []operation, asked string) bool {
 			operations[min(keyed, plain)].line)
 	}
 	return keyed >= 0 || plain < 0 && (cas || asked == "kv" && isPair(operations[0].value))
+}
+
+// keysMayBeInResponses recognizes a history that has two readings: its reads are invoked with nil,
+// and return either [key value] or the whole state, which is a pair.
+func keysMayBeInResponses(operations []operation) bool {
+	answered := false
+	for _, o := range operations {
+		switch {
+		case o.hasKey:
+			return false
+		case !o.reads():
+			if !isPair(o.value) && (o.verb != "cas" || !isTriple(o.value)) {
+				return false
+			}
+		case o.value.kind != nothing || o.outcome == "ok" && !isPair(o.answer):
+			return false
+		case o.outcome == "ok":
+			answered = true
+		}
+	}
+	return answered
+}
+
+// takeKeysFromResponses rewrites reads as if they had been invoked with [key nil].
+func takeKeysFromResponses(operations []operation) {
+	for i := range operations {
+		if o := &operations[i]; o.reads() {
+			o.value = value{kind: list, items: make([]value, 2), line: o.line}
+			if o.outcome == "ok" {
+				o.value.items[0] = o.answer.items[0]
+			}
+		}
+	}
+}
+
+func (o *operation) reads() bool { return o.verb == "read" || o.verb == "get" }
+
+// checkArguments notes the parts of an invocation that the model has no use for. They may be a key,
+// a condition or an option. A read may name its result in advance, as Knossos writes it.
+func (c conversion) checkArguments(o *operation) {
+	argument, result := o.value, o.answer
+	if c.keyed && !o.hasKey && isPair(argument) {
+		if argument = argument.items[1]; isPair(result) {
+			result = result.items[1]
+		}
+	}
+	checkRead := func(argument, result value) {
+		if argument.kind != nothing && o.outcome == "ok" && argument.word() != result.word() {
+			c.ignore(o.line, "the argument of %s", o.verb)
+		}
+	}
+	switch {
+	case o.outcome == "fail":
+	case o.reads() || o.verb == "dequeue" || o.verb == "drain":
+		checkRead(argument, result)
+	case (c.name == "mutex" || o.verb == "delete") && argument.kind != nothing:
+		c.ignore(o.line, "the argument of %s", o.verb)
+	case o.verb == "transfer" && argument.kind == table:
+		c.checkFields(argument, []string{"from", "to", "amount"}, func(field, _ value) {
+			c.ignore(field.line, "the field %v of a transfer", field)
+		})
+	case o.verb == "txn" && isTransaction(argument) && isTransaction(result):
+		for i, step := range argument.items[:min(len(argument.items), len(result.items))] {
+			if verb := step.items[0].text; verb == "r" || verb == "read" {
+				checkRead(step.items[2], result.items[i].items[2])
+			}
+		}
+	}
 }
 
 func isPair(v value) bool { return v.kind == list && len(v.items) == 2 }
@@ -287,7 +358,7 @@ func (c conversion) output(o *operation) string {
 		return c.balances(v)
 	case c.name == "unordered-queue" && o.verb == "dequeue" && v.kind != nothing:
 		return "ok"
-	case o.verb == "read" || o.verb == "get" || o.verb == "dequeue":
+	case o.reads() || o.verb == "dequeue":
 		if c.keyed && !o.hasKey {
 			if !isPair(v) || v.items[0].key() != o.value.items[0].key() {
 				c.fail(o.endLine, "response %v is not of the form [%v value]", v, o.value.items[0])
@@ -355,7 +426,7 @@ func (c conversion) bank(o *operation) string {
 	from, ok1 := o.value.get("from")
 	to, ok2 := o.value.get("to")
 	amount, ok3 := o.value.get("amount")
-	if !ok1 || !ok2 || !ok3 || amount.kind != number || strings.Trim(amount.text, "0123456789") != "" {
+	if !ok1 || !ok2 || !ok3 || amount.kind != number || !isDigits(amount.text) {
 		c.fail(o.line, "invalid transfer %v: expected {:from a :to b :amount 1}", o.value)
 	}
 	return strings.Join([]string{"transfer", from.key(), to.key(), amount.text}, " ")
@@ -369,7 +440,7 @@ func (c conversion) balances(v value) string {
 	var all []string
 	for i := 0; i < len(v.items); i += 2 {
 		account, balance := v.items[i].key(), v.items[i+1]
-		if balance.kind != number || strings.Trim(strings.TrimPrefix(balance.text, "-"), "0123456789") != "" {
+		if balance.kind != number || !isDigits(strings.TrimPrefix(balance.text, "-")) {
 			c.fail(balance.line, "balance of %s is not an integer: %v", account, balance)
 		}
 		if balance.text != "0" {

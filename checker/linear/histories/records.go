@@ -17,8 +17,9 @@ type record struct {
 	verb    string
 	key     value // key is set if the record has a separate key field.
 	hasKey  bool
-	suffix  string // names the step of a drain that the record stands for
 }
+
+func (c *record) ofClient() bool { return !strings.HasPrefix(c.process, ":") }
 
 // operation is an invocation with its completion.
 type operation struct {
@@ -29,42 +30,44 @@ type operation struct {
 	key     value
 	hasKey  bool
 	outcome string // ok, fail or info
-	call    int    // the index of the invocation's record
-	end     int    // the index of the completion's record, or -1
+	call    int    // the index of the invocation among the events
+	end     int    // the index of the completion, or -1
 	line    int
 	endLine int
-	suffix  string
+	suffix  string // names the step of a drain that the operation stands for
 }
 
-// records reads maps, either one after the other or all in one list. It converts each as soon as it
+// records reads maps, either one after the other or all in one list. It passes each on as soon as it
 // is read, so that the syntax tree of the whole file is never in memory.
-func (r *reader) records() (all []record) {
+func (r *reader) records(add func(record)) {
 	const mixed = "operations must be either all in one list or all at the top level"
 	var closing byte
-	opened := 0 // line of the enclosing list
+	opened, first := 0, true // opened is the line of the enclosing list
 	for r.more() {
 		switch c := r.text[r.at]; {
 		case opened > 0 && c == closing:
 			if r.at++; r.more() {
 				r.fail(r.line, mixed)
 			}
-			return all
+			return
 		case opened == 0 && (c == '[' || c == '(' && !r.json):
-			if len(all) > 0 {
+			if !first {
 				r.fail(r.line, mixed)
 			}
 			opened, closing = r.line, map[byte]byte{'[': ']', '(': ')'}[c]
 			r.at++
 		default:
-			r.count = 0
-			all = append(all, r.record(r.value()))
+			r.count, first = 0, false
+			add(r.record(r.value()))
 		}
 	}
 	if opened > 0 {
 		r.fail(opened, "unterminated list; the file may be truncated")
 	}
-	return all
 }
+
+// recordFields are the fields that the checker uses, and those that Jepsen adds for people to read.
+var recordFields = []string{"type", "process", "f", "value", "key", "index", "time", "node", "error", "exception"}
 
 func (r *reader) record(v value) record {
 	if v.kind != table {
@@ -86,6 +89,17 @@ func (r *reader) record(v value) record {
 	}
 	record.value, _ = v.get("value")
 	record.key, record.hasKey = v.get("key")
+	if !record.ofClient() {
+		return record
+	}
+	r.checkFields(v, recordFields, func(field, member value) {
+		if member.kind != nothing && record.kind != "info" { // Nothing can make an outcome less certain than info.
+			r.ignore(field.line, "the field %v", field)
+		}
+	})
+	if record.kind == "ok" && (v.path("error").kind != nothing || v.path("exception").kind != nothing) {
+		r.ignore(v.line, "the error of an operation that is ok")
+	}
 	return record
 }
 
@@ -94,11 +108,13 @@ var damaged = regexp.MustCompile(`^[ \t]*(?:[0-9]+|:\w+)(?:\t:|\s*$)|\t:(?:invok
 
 // lines reads the text format: process, type, f, value and perhaps an error, separated by tabs.
 // Values and errors may have several lines. A log has other lines between them.
-func (r *reader) lines() (all []record) {
+func (r *reader) lines(add func(record)) {
+	var last record
 	from, logged := 0, false // where the f of the last record ends
 	finish := func(end int) {
-		if len(all) > 0 {
-			r.finish(&all[len(all)-1], r.text[from:end], logged)
+		if last.line > 0 {
+			r.finish(&last, r.text[from:end], logged)
+			add(last)
 		}
 	}
 	start, number := 0, 0
@@ -114,10 +130,9 @@ func (r *reader) lines() (all []record) {
 		}
 		finish(begin)
 		next.line = number
-		all, from, logged = append(all, next), start-len(rest), inLog
+		last, from, logged = next, start-len(rest), inLog
 	}
 	finish(len(r.text))
-	return all
 }
 
 func (r *reader) failLine(line int, found string) {
@@ -129,7 +144,7 @@ func (r *reader) finish(c *record, rest string, logged bool) {
 	first, _, _ := strings.Cut(rest, "\n")
 	v := reader{file: r.file, text: rest, line: c.line}
 	switch {
-	case strings.HasPrefix(c.process, ":"):
+	case !c.ofClient():
 		return
 	case strings.TrimSpace(first) == "":
 		v.at = len(first)
@@ -139,7 +154,11 @@ func (r *reader) finish(c *record, rest string, logged bool) {
 		return
 	}
 	beside, after, _ := strings.Cut(v.text[v.at:], "\n")
-	if strings.TrimSpace(beside) != "" || logged {
+	hasError := strings.TrimSpace(beside) != ""
+	if hasError && (c.kind == "invoke" || c.kind == "ok") {
+		r.ignore(v.line, "the text after the value of an operation")
+	}
+	if hasError || logged {
 		return
 	}
 	for i, line := range strings.Split(after, "\n") {
@@ -184,50 +203,70 @@ func splitLine(line string) (r record, rest string, ok bool) {
 		verb: strings.TrimPrefix(strings.TrimSuffix(fields[2], word.Nil), ":")}, line, true
 }
 
-// pair finds the completion of each invocation. It skips and counts records without a client, such
-// as faults.
-func (r *reader) pair(records []record) (operations []operation, others int) {
-	open := map[string]int{} // process -> its open operation
-	for i, c := range records {
-		client, notNumber := strconv.ParseUint(c.process, 10, 64)
-		if notNumber != nil {
-			if !strings.HasPrefix(c.process, ":") {
-				r.fail(c.line, "invalid process number %s", c.process)
-			}
-			others++
-			continue
+// A pairing finds the completion of each invocation.
+type pairing struct {
+	*reader
+	operations []operation
+	open       map[uint64]int // by client: its open operation
+	events     int            // records of clients
+	others     int            // other records, such as faults
+}
+
+// pair collects the operations of the records that read produces.
+func (r *reader) pair(read func(add func(record))) *pairing {
+	// Growing a slice this large would double the memory that it needs.
+	expected := min(strings.Count(r.text, "invoke"), maxMemory/memoryPerEvent)
+	p := &pairing{reader: r, operations: make([]operation, 0, expected), open: map[uint64]int{}}
+	read(p.add)
+	return p
+}
+
+func (p *pairing) add(c record) {
+	if !c.ofClient() {
+		if p.others++; c.kind != "info" && c.process != ":nemesis" {
+			p.ignore(c.line, "the operations of process %.60s, which is not a number", c.process)
 		}
-		if v, is := c.value.unclear(); is {
-			r.fail(v.line, "ambiguous or invalid number %.60q", v.text)
-		}
-		last, isOpen := open[c.process]
-		if c.verb == "" { // Elle omits f, because the steps describe the transaction.
-			if isOpen {
-				c.verb = operations[last].verb
-			} else if c.verb = "txn"; !isTransaction(c.value) {
-				r.fail(c.line, "operation has no f")
-			}
-		}
-		switch {
-		case c.kind == "invoke" && isOpen:
-			r.fail(c.line, "process %s invokes %s, but its %s of line %d is still open", c.process, c.verb,
-				operations[last].verb, operations[last].line)
-		case c.kind == "invoke":
-			open[c.process] = len(operations)
-			operations = append(operations, operation{client: client, verb: c.verb, value: c.value, key: c.key,
-				hasKey: c.hasKey, suffix: c.suffix, outcome: "info", call: i, end: -1, line: c.line})
-			continue
-		case c.kind != "ok" && c.kind != "fail" && c.kind != "info":
-			r.fail(c.line, "unknown type %q: must be invoke, ok, fail or info", c.kind)
-		case !isOpen:
-			r.fail(c.line, "%s of process %s, which has no open invocation", c.kind, c.process)
-		}
-		o := &operations[last]
-		if o.verb != c.verb {
-			r.fail(c.line, "process %s completes %s, but it invoked %s at line %d", c.process, c.verb, o.verb, o.line)
-		}
-		o.outcome, o.answer, o.end, o.endLine = c.kind, c.value, i, c.line
-		delete(open, c.process)
+		return
 	}
-	return operations, others
+	client, err := strconv.ParseUint(c.process, 10, 64)
+	if err != nil {
+		p.fail(c.line, "invalid process number %s", c.process)
+	}
+	if v, is := c.value.unclear(); is {
+		p.fail(v.line, "ambiguous or invalid number %.60q", v.text)
+	}
+	p.reserve(c.line, 1, c.value.nested()+c.key.nested(), 0)
+	event := p.events
+	p.events++
+	last, isOpen := p.open[client]
+	if c.verb == "" { // Elle omits f, because the steps describe the transaction.
+		if isOpen {
+			c.verb = p.operations[last].verb
+		} else if c.verb = "txn"; !isTransaction(c.value) {
+			p.fail(c.line, "operation has no f")
+		}
+	}
+	switch {
+	case c.kind == "invoke" && isOpen:
+		p.fail(c.line, "process %s invokes %s, but its %s of line %d is still open", c.process, c.verb,
+			p.operations[last].verb, p.operations[last].line)
+	case c.kind == "invoke":
+		p.open[client] = len(p.operations)
+		p.operations = append(p.operations, operation{client: client, verb: c.verb, value: c.value, key: c.key,
+			hasKey: c.hasKey, outcome: "info", call: event, end: -1, line: c.line})
+		return
+	case c.kind != "ok" && c.kind != "fail" && c.kind != "info":
+		p.fail(c.line, "unknown type %q: must be invoke, ok, fail or info", c.kind)
+	case !isOpen:
+		p.fail(c.line, "%s of process %s, which has no open invocation", c.kind, c.process)
+	}
+	o := &p.operations[last]
+	if o.verb != c.verb {
+		p.fail(c.line, "process %s completes %s, but it invoked %s at line %d", c.process, c.verb, o.verb, o.line)
+	}
+	if c.kind == "ok" && c.key.kind != nothing && c.key.key() != o.key.key() {
+		p.ignore(c.line, "a key that only the response names")
+	}
+	o.outcome, o.answer, o.end, o.endLine = c.kind, c.value, event, c.line
+	delete(p.open, client)
 }

@@ -60,6 +60,15 @@ func (v value) unclear() (found value, is bool) {
 	return v, v.kind == unclear
 }
 
+// nested returns the number of values within this one.
+func (v value) nested() int {
+	n := len(v.items)
+	for _, item := range v.items {
+		n += item.nested()
+	}
+	return n
+}
+
 // path follows the keys through tables.
 func (v value) path(keys ...string) value {
 	for _, key := range keys {
@@ -124,6 +133,9 @@ type reader struct {
 	json  bool // colons separate, and all names are in quotes
 	depth int  // values that enclose the one being read
 	count int  // values read since the current operation began
+
+	unfinished []value // the items of the enclosing collections
+	*intake
 }
 
 // fail aborts parsing. The exported function that started it returns the error.
@@ -277,6 +289,9 @@ func (r *reader) atom(word string, line int) value {
 // numeral returns the canonical text of a number: 3 for 3N, +3 and 3.0. It refuses numbers that
 // begin with 0, which are octal for some readers.
 func numeral(text string) (canonical string, ok bool) {
+	if text == "0" || text != "" && text[0] != '0' && isDigits(text) {
+		return text, true
+	}
 	digits := strings.TrimSuffix(strings.TrimSuffix(strings.TrimPrefix(text, "+"), "N"), "M")
 	unsigned := strings.TrimPrefix(digits, "-")
 	if n, err := strconv.ParseUint(strings.TrimPrefix(strings.ToLower(unsigned), "0x"), 16, 64); err == nil &&
@@ -284,7 +299,7 @@ func numeral(text string) (canonical string, ok bool) {
 		return digits[:len(digits)-len(unsigned)] + strconv.FormatUint(n, 10), true
 	}
 	if above, below, isRatio := strings.Cut(unsigned, "/"); isRatio && len(above)*len(below) > 0 &&
-		strings.Trim(above+below, "0123456789") == "" {
+		isDigits(above+below) {
 		return digits, true
 	}
 	if len(unsigned) > 1 && unsigned[0] == '0' && unsigned[1] >= '0' && unsigned[1] <= '9' {
@@ -293,7 +308,7 @@ func numeral(text string) (canonical string, ok bool) {
 	if n, err := strconv.ParseInt(digits, 10, 64); err == nil {
 		return strconv.FormatInt(n, 10), true
 	}
-	if unsigned != "" && strings.Trim(unsigned, "0123456789") == "" {
+	if unsigned != "" && isDigits(unsigned) {
 		return digits, true
 	}
 	f, err := strconv.ParseFloat(digits, 64)
@@ -303,11 +318,18 @@ func numeral(text string) (canonical string, ok bool) {
 	return strconv.FormatFloat(f, 'f', -1, 64), true
 }
 
+func isDigits(text string) bool {
+	return !strings.ContainsFunc(text, func(c rune) bool { return c < '0' || c > '9' })
+}
+
 func (r *reader) items(k kind, opening int, closing byte) value {
 	v := value{kind: k, line: r.line}
+	first := len(r.unfinished)
 	for r.at += opening; r.more() && r.text[r.at] != closing; {
-		v.items = append(v.items, r.value())
+		item := r.value()
+		r.unfinished = append(r.unfinished, item)
 	}
+	v.items, r.unfinished = slices.Clone(r.unfinished[first:]), r.unfinished[:first]
 	if r.at == len(r.text) {
 		r.fail(v.line, "unterminated %s; the file may be truncated", collectionNames[k])
 	}

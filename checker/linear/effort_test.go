@@ -1,0 +1,129 @@
+package linear
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func budgetOf(steps int) *budget {
+	b := new(budget)
+	b.left.Store(int64(steps))
+	return b
+}
+
+// Wherever a budget runs out, the verdict is right or Unknown, and an explanation is right or absent.
+func TestExhaustedBudgetChangesNoVerdict(t *testing.T) {
+	random, verdicts := rand.New(rand.NewPCG(1, 9)), map[Verdict]int{}
+	for _, all := range []map[string]sample{samples, unique} {
+		for _, machine := range slices.Sorted(maps.Keys(all)) {
+			for range shortened(*generated / 40) {
+				h := generateSample(random, machine, all[machine], 7, 3, 2)
+				h.Events = slices.DeleteFunc(h.Events, func(e Event) bool { return e.Kind == Decided })
+				forgetSlots(h)
+				if a, b := pick(random, h, Return), pick(random, h, Return); a >= 0 {
+					h.Events[a].Output = h.Events[b].Output
+				}
+				p, options := parse(h), Options{}.withDefaults()
+				want := p.bruteForce(options)
+				for steps := 0; steps < 1000; steps += 1 + random.IntN(1+steps) {
+					r := describe(p)
+					options.budget = budgetOf(steps)
+					r.checkResponses(p, options)
+					require.Contains(t, []Verdict{want, Unknown}, r.Verdict, "%d steps: %v\n%s", steps, r, dump(h))
+					require.Empty(t, r.Disagreement, "%d steps: %s", steps, dump(h))
+					if verdicts[r.Verdict]++; want != Violation {
+						continue
+					}
+					operations, _ := relevant(machine, p.operations, nil)
+					for _, part := range partsOf(machine, operations) {
+						e := explain(machine, p.initial(nil).only(part.key), part.operations, -1, budgetOf(steps))
+						if s := e.smallest; s != nil {
+							verdict := search(machine, s.initial, s.Operations, time.Minute, nil)
+							require.Equal(t, Violation, verdict, dump(h))
+						}
+					}
+				}
+			}
+		}
+	}
+	require.Len(t, verdicts, 3)
+}
+
+// A tape is a machine on which every order of operations gives another state.
+type tape struct{ text string }
+
+var tapeSteps atomic.Int64
+
+func (m *tape) Key(input string) string { return strings.Fields(input)[0] }
+func (m *tape) Snapshot() string        { return m.text }
+
+func (m *tape) Restore(snapshot string) error {
+	m.text = snapshot
+	return nil
+}
+
+func (m *tape) Apply(input string) string {
+	tapeSteps.Add(1)
+	m.text += input
+	return "ok"
+}
+
+func TestLimitBoundsAllKeysTogether(t *testing.T) {
+	Define("tape", func() Machine { return new(tape) })
+	defer delete(machines, "tape")
+	const keys, clients = 20, 12
+	recorder := NewRecorder(Header{Machine: "tape"})
+	for key := range uint64(keys) {
+		for client := range uint64(clients) {
+			recorder.Call(0, client+1, key+1, "", fmt.Sprint(key, client))
+		}
+		for client := range uint64(clients) { // No order gives the last response.
+			recorder.Return(0, client+1, key+1, "", []string{"ok", "wrong"}[(client+1)/clients], 0)
+		}
+	}
+	h, options := recorder.History(), Options{Timeout: 10 * time.Millisecond, Limit: 10 * time.Millisecond}
+	tapeSteps.Store(0)
+	require.Equal(t, Unknown, check(t, h, options).Verdict)
+	require.Less(t, tapeSteps.Load(), newBudget(options.Limit, h.Operations()).left.Load())
+}
+
+func TestWorkOnLargeStatesIsCharged(t *testing.T) {
+	var operations []Operation
+	for i := range int64(2000) {
+		operations = append(operations, Operation{Input: fmt.Sprint("insert ", i), Output: "ok",
+			Call: 2 * i, Return: 2*i + 1})
+	}
+	initial, err := newState("set", "[]", nil)
+	require.NoError(t, err)
+	linear := (traceCost + 1) * len(operations)
+	verdict, _ := checkInferred("set", initial, operations, budgetOf(linear))
+	require.Equal(t, Linearizable, verdict, "a replay does not copy the set")
+	verdict, _ = newFrontier("set", initial, operations, budgetOf(3*linear).effort(1<<30)).run(nil)
+	require.Equal(t, Unknown, verdict, "a search does")
+}
+
+func TestReplayerAgreesWithStore(t *testing.T) {
+	random := rand.New(rand.NewPCG(2, 9))
+	s := sample{operations: []string{"insert K V", "insert K V", "enqueue K V", "append K V", "dequeue K", "remove K V",
+		"read K", "delete K", "write K [2 1]", "write K text"}}
+	for _, snapshot := range []string{"nil", "[]", "[1 2]", "[2 2]"} {
+		initial, err := newState("store", snapshot, nil)
+		require.NoError(t, err)
+		for range 50 {
+			replayer, store := newReplayer(initial, nil), initial.clone()
+			for i := range 30 {
+				input := s.random(random, 2, i)
+				require.Equal(t, store.Apply(input), replayer.apply(input), input)
+			}
+		}
+		require.Equal(t, snapshot, initial.Snapshot())
+	}
+}

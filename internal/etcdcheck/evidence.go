@@ -1,0 +1,166 @@
+package etcdcheck
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+
+	"multipaxos/checker/linear"
+)
+
+// A witness is a response that the model may fail to give: an *Operation or a *batch.
+type witness interface {
+	counterexample(want string) *linear.Counterexample
+}
+
+// A sighting says that a revision put or deleted a key.
+type sighting struct {
+	by       witness
+	key      string
+	revision int64
+	until    int64 // the key was still unchanged at this revision
+	value    Value
+	hasValue bool
+	deleted  bool
+}
+
+// evidence indexes the responses of a report by what they say about each revision.
+//
+// The search must compare reads and streams with the model. The sightings only guide it: they
+// exclude attempts that would fail later anyway.
+type evidence struct {
+	answered     map[int64][]*Operation // by the revision in their response
+	reads        map[int64][]*Operation // successful Ranges, by the revision that they read
+	streams      []*stream              // in order of their first revision
+	lastStream   *stream                // the one that reaches the highest revision, or nil
+	transactions map[int64]*Operation   // by the revision that they say they created
+
+	byRevision map[int64]*sighting    // the most informative one
+	byKey      map[string][]*sighting // in order of revision
+	byValue    map[write]*sighting
+	writers    map[write]int // the number of steps that may have put a value
+	size       int           // the number of requests, steps, returned keys and events
+}
+
+// collectEvidence returns a counterexample if a watch contradicts itself.
+func collectEvidence(r *Report) (*evidence, *linear.Counterexample) {
+	e := &evidence{answered: map[int64][]*Operation{}, reads: map[int64][]*Operation{},
+		transactions: map[int64]*Operation{}, byRevision: map[int64]*sighting{}, byKey: map[string][]*sighting{},
+		byValue: map[write]*sighting{}, writers: map[write]int{}}
+	c := collector{e, map[keyRevision]*sighting{}}
+	for _, w := range r.Watches {
+		s, wrong := newStream(w)
+		if wrong != nil {
+			return nil, wrong
+		}
+		if s != nil {
+			c.addStream(s)
+		}
+	}
+	for _, o := range r.Operations {
+		c.addOperation(o)
+	}
+	slices.SortStableFunc(e.streams, func(a, b *stream) int { return cmp.Compare(a.first, b.first) })
+	for _, sightings := range e.byKey {
+		slices.SortFunc(sightings, func(a, b *sighting) int { return cmp.Compare(a.revision, b.revision) })
+	}
+	return e, nil
+}
+
+// A collector merges the sightings of one write.
+type collector struct {
+	*evidence
+	known map[keyRevision]*sighting
+}
+
+type keyRevision struct {
+	key      string
+	revision int64
+}
+
+func (c collector) addStream(s *stream) {
+	c.streams = append(c.streams, s)
+	if c.lastStream == nil || s.last > c.lastStream.last {
+		c.lastStream = s
+	}
+	for _, b := range s.batches {
+		for _, event := range b.events {
+			c.add(sighting{by: b, key: event.Key, revision: b.revision, until: b.revision, value: event.Value,
+				hasValue: !event.Deleted, deleted: event.Deleted})
+			if p := event.Previous; p != nil {
+				c.add(sighting{by: b, key: p.Key, revision: p.ModRevision, until: b.revision - 1, value: p.Value,
+					hasValue: true})
+			}
+		}
+	}
+}
+
+func (c collector) addOperation(o *Operation) {
+	steps := o.steps()
+	c.size += 1 + len(steps) + len(o.Request.Conditions)
+	for _, step := range steps {
+		if step.Kind == Put {
+			c.writers[write{step.Key, step.Value}]++
+		}
+	}
+	if o.Response == nil || o.Response.Refusal != 0 || o.Request.Kind == Compact {
+		return
+	}
+	revision := o.Response.Revision
+	c.answered[revision] = append(c.answered[revision], o)
+	read := revision // the revision whose state the request saw
+	switch {
+	case o.Request.Kind == Range:
+		if o.Request.Revision > 0 {
+			read = o.Request.Revision
+		}
+		c.reads[read] = append(c.reads[read], o)
+	case o.writes():
+		c.transactions[revision] = o
+		read--
+	}
+	for i, result := range o.Response.Results[:min(len(steps), len(o.Response.Results))] {
+		for _, kv := range result.KeyValues {
+			c.add(sighting{by: o, key: kv.Key, revision: kv.ModRevision, until: read, value: kv.Value,
+				hasValue: !steps[i].KeysOnly})
+		}
+	}
+	for _, condition := range o.Request.Conditions {
+		if !o.Response.Failed && condition.Version <= 0 && condition.ModRevision > 0 {
+			c.add(sighting{by: o, key: condition.Key, revision: condition.ModRevision, until: read})
+		}
+	}
+}
+
+func (c collector) add(s sighting) {
+	c.size++
+	merged := c.known[keyRevision{s.key, s.revision}]
+	if merged == nil {
+		merged = new(s)
+		c.known[keyRevision{s.key, s.revision}] = merged
+		c.byKey[s.key] = append(c.byKey[s.key], merged)
+	}
+	if s.until > merged.until {
+		merged.until, merged.by = s.until, s.by
+	}
+	if best := c.byRevision[s.revision]; best == nil || s.hasValue && !best.hasValue {
+		c.byRevision[s.revision] = new(s)
+	}
+	if w := (write{s.key, s.value}); s.hasValue && c.byValue[w] == nil {
+		c.byValue[w] = new(s)
+	}
+}
+
+// contradicts returns a response that rules out an event, or nil.
+func (e *evidence) contradicts(event Event) witness {
+	sightings := e.byKey[event.Key]
+	earlier := sort.Search(len(sightings), func(i int) bool { return sightings[i].revision >= event.Revision })
+	if earlier > 0 && sightings[earlier-1].until >= event.Revision {
+		return sightings[earlier-1].by
+	}
+	w := write{event.Key, event.Value}
+	if s := e.byValue[w]; s != nil && !event.Deleted && e.writers[w] == 1 && s.revision != event.Revision {
+		return s.by
+	}
+	return nil
+}
