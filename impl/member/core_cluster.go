@@ -29,6 +29,14 @@ func (m *core) startCluster() {
 	m.bootstrapper.begin(&bootstrapRequest{atStart: true, done: m.fail}, false)
 }
 
+func (m *core) requestBootstrap(r *bootstrapRequest) {
+	if m.storage.restoring && !m.options.bootstraps() && !m.identity.belongs() {
+		r.done(m.storage.unfinishedRestore())
+	} else {
+		m.bootstrapper.begin(r, m.identity.belongs())
+	}
+}
+
 func (m *core) observeIdentity() {
 	machine, _ := m.batchMachine()
 	m.identity.observeState(m.node, machine)

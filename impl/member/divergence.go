@@ -30,6 +30,11 @@ var ErrDiffers = errors.New("this member's state differs from the other replicas
 // that it has installed is confirmed, and while it is quarantined.
 //
 // Control entries (batch.Mark) change no state, and older binaries ignore them.
+//
+// Invariants:
+//   - A verdict on an earlier state or data directory never overrides one on a later state.
+//   - Only a verdict that this member's state is right lifts its quarantine.
+//   - Only members count toward a majority. Learners are judged by it.
 type divergenceDetector struct {
 	*nodeContext
 	interval   time.Duration // negative if only a quarantine starts comparisons

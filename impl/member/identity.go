@@ -129,7 +129,7 @@ func (g *identityGuard) admit(in *input, r *paxos.Replica) bool {
 		g.reject(in.from, reason)
 		return false
 	}
-	if in.stamp.kind != unstamped && len(g.rejected) > 0 {
+	if len(g.rejected) > 0 && (in.stamp.kind == stampEmpty || in.stamp.kind == stampWithID && in.stamp == g.own) {
 		g.rejected = slices.DeleteFunc(g.rejected, func(p rejectedPeer) bool { return p.Node == in.from })
 	}
 	return true

@@ -189,3 +189,14 @@ func TestTwoProcessesWithOneIDAreLoggedOnce(t *testing.T) {
 		require.Equal(t, min(i/2, 1), strings.Count(log.String(), "two processes"))
 	}
 }
+
+func TestBootstrapDoesNotReplaceAnInterruptedRestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2, func(o *Options) { o.Restore = "anne 5\n" })
+		c.start(1)
+		c.kill(1)
+		c.options = onlyJoin
+		c.startAll()
+		require.ErrorContains(t, c.nodes[1].Bootstrap(await.Context(t)), "restore did not finish")
+	})
+}

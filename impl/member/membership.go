@@ -27,6 +27,9 @@ func notAMember(a paxos.Address, members paxos.Addresses) error {
 }
 
 // membership tracks the cluster's members as of the last applied slot.
+//
+// Invariant: it is a cache of the Replica's Voters, refreshed at the end of each turn, and may lag
+// the cluster by any amount. Whoever needs the current members must first pass a readBarrier.
 type membership struct {
 	*nodeContext
 	voters    paxos.Voters    // the Replica's, at the last refresh

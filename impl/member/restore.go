@@ -79,8 +79,7 @@ func (s *storage) guardRestore(bootstraps, hasBackup bool) error {
 	case err != nil || !bootstraps || s.restoring == hasBackup:
 		return err
 	case s.restoring:
-		return fmt.Errorf("%v: an earlier restore did not finish: restore the backup again, "+
-			"or empty the data directory to bootstrap without it", s.files)
+		return s.unfinishedRestore()
 	}
 	f, err := s.files.Create(restoringFile + ".new")
 	if err != nil {
@@ -91,6 +90,11 @@ func (s *storage) guardRestore(bootstraps, hasBackup bool) error {
 	}
 	s.restoring = true
 	return s.files.Rename(restoringFile+".new", restoringFile)
+}
+
+func (s *storage) unfinishedRestore() error {
+	return fmt.Errorf("%v: an earlier restore did not finish: restore the backup again, "+
+		"or empty the data directory to bootstrap without it", s.files)
 }
 
 // handleSynced removes restoringFile once the cluster's first checkpoint is durable.
