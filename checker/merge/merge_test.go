@@ -42,8 +42,11 @@ func requireNoViolation(t *testing.T, merged Result, validated refine.Result, ab
 }
 
 func TestMergedRunsPassTraceValidation(t *testing.T) {
-	total := Result{}
-	for seed := range uint64(40) {
+	total, seeds := Result{}, 40
+	if testing.Short() {
+		seeds = 10
+	}
+	for seed := range uint64(seeds) {
 		c := newCluster(t, seed, 60, "")
 		c.run()
 		result, validated := mergeAndValidate(t, c.dir)
@@ -62,8 +65,8 @@ func TestMergedRunsPassTraceValidation(t *testing.T) {
 		total.Steps += result.Steps
 	}
 	t.Logf("%+v", total)
-	assert.Greater(t, total.Crashes, 50)
-	assert.Greater(t, total.Undone, 20)
+	assert.Greater(t, total.Crashes, seeds*5/4)
+	assert.Greater(t, total.Undone, seeds/2)
 }
 
 // Each bug in the driver, the disk, the network or a role is reported with its cause, by the merge

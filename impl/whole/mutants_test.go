@@ -23,9 +23,6 @@ const mutantSeeds = "800"
 // one of the properties that its killed-by header names. Seeds that violate another property are
 // passed over, so it does not matter which seed a change of the server makes the first to fail.
 func TestMutants(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the tests with all mutants")
-	}
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
 	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/whole", Test: true}
