@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCommandTakesOneRoundTrip checks that a client of the leader waits for one round trip, whatever
+// TestLongCommandTakesOneRoundTrip checks that a client of the leader waits for one round trip, whatever
 // the number of clients, and that the throughput is as high as that allows.
-func TestCommandTakesOneRoundTrip(t *testing.T) {
+func TestLongCommandTakesOneRoundTrip(t *testing.T) {
 	for _, delay := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond} {
 		for _, clients := range []int{1, 16, 64} {
 			t.Run(fmt.Sprintf("%v one way, %d clients", delay, clients), func(t *testing.T) {

@@ -65,8 +65,8 @@ func TestLeadershipTransferKeepsServing(t *testing.T) {
 	}
 }
 
-// TestSlowLeaderTransfersLeadership slows the leader's disk or links.
-func TestSlowLeaderTransfersLeadership(t *testing.T) {
+// TestLongSlowLeaderTransfersLeadership slows the leader's disk or links.
+func TestLongSlowLeaderTransfersLeadership(t *testing.T) {
 	for name, slow := range map[string]func(n *node){
 		"disk":  func(n *node) { n.disk.slowUntil = time.Hour },
 		"links": func(n *node) { n.extraDelay = 20 * time.Millisecond },
@@ -89,10 +89,10 @@ func TestSlowLeaderTransfersLeadership(t *testing.T) {
 	}
 }
 
-// TestFailoverAmidLargeCommands checks that no client waits longer than an election takes, whatever
+// TestLongFailoverAmidLargeCommands checks that no client waits longer than an election takes, whatever
 // size other commands have: a follower may forward commands to a node just before that becomes
 // the leader.
-func TestFailoverAmidLargeCommands(t *testing.T) {
+func TestLongFailoverAmidLargeCommands(t *testing.T) {
 	slowest := time.Duration(0)
 	for seed := range uint64(10) {
 		o := Options{Seed: seed, Clients: 10, Largest: 300_000, Seldom: 10, Pause: 20 * time.Millisecond,
