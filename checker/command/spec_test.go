@@ -122,8 +122,10 @@ func testSpecWithoutVerdict(t *testing.T, slow bool) {
 // has an injected flaw.
 func TestLongSpecWritesSchedules(t *testing.T) {
 	out := t.TempDir()
-	code, stdout, stderr := check(t, "spec", "--dir", "../../spec", "--out", out, "sometimes-nobodywelcomed", "flaw-l9")
+	code, stdout, stderr := check(t, "spec", "--dir", "../../spec", "--out", out, "sometimes-nobodywelcomed", "flaw-l9",
+		"versions-own")
 	require.Equal(t, 0, code, stdout+stderr)
+	require.NotContains(t, stdout, "cannot play", "versions-own has no roles, so there is nothing to replay")
 	for name, want := range map[string]string{"sometimes-nobodywelcomed": "the code takes all",
 		"flaw-l9": "code and spec differ"} {
 		path := filepath.Join(out, name+".ndjson")
