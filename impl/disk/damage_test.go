@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +29,10 @@ func (s *store) add(l *Log) {
 }
 
 // newStore writes some records. The last one has several sectors, and unused space follows.
-func newStore(t *testing.T) store {
+func newStore(t *testing.T) store { return newStoreEndingIn(t, strings.Repeat("long", 400)) }
+
+// newStoreEndingIn is newStore with the given command in the last vote.
+func newStoreEndingIn(t *testing.T, command string) store {
 	setLarge(t, 1)
 	var s store
 	files := &Memory{}
@@ -48,8 +52,7 @@ func newStore(t *testing.T) store {
 			s.add(log)
 		}
 	}
-	log.Append([]paxos.Write{paxos.Voted{Slot: 90,
-		Vote: paxos.Vote{Proposal: paxos.Proposal{Input: strings.Repeat("long", 400)}}}})
+	log.Append([]paxos.Write{paxos.Voted{Slot: 90, Vote: paxos.Vote{Proposal: paxos.Proposal{Input: command}}}})
 	require.NoError(t, log.Sync())
 	s.add(log)
 	s.bytes, err = files.Read("log-2")
@@ -92,7 +95,16 @@ func TestTruncatedLogRecoversWholeRecords(t *testing.T) {
 
 // Open must detect every flipped bit that changes the recovered state.
 func TestFlippedBitsAreDetected(t *testing.T) {
-	s := newStore(t)
+	for name, command := range map[string]string{
+		"text":               strings.Repeat("long", 400),
+		"sector of zeros":    "page" + strings.Repeat("\x00", 2*sector),
+		"one bit per sector": strings.Repeat("\x01"+strings.Repeat("\x00", sector-1), 2),
+	} {
+		t.Run(name, func(t *testing.T) { testFlippedBits(t, newStoreEndingIn(t, command)) })
+	}
+}
+
+func testFlippedBits(t *testing.T, s store) {
 	refused := 0
 	for bit := range 8 * len(s.bytes) {
 		s.bytes[bit/8] ^= 1 << (bit % 8)
@@ -106,7 +118,7 @@ func TestFlippedBitsAreDetected(t *testing.T) {
 		}
 		require.Equal(t, len(s.states)-1, state, "bit %d", bit)
 	}
-	unused := 100 + len(s.ends)*alignment
+	unused := 100 + (len(s.ends)+1)*alignment
 	require.Greater(t, refused, 8*(len(s.bytes)-unused))
 }
 
@@ -192,4 +204,22 @@ func TestNewerFormatIsRejected(t *testing.T) {
 	require.NoError(t, err)
 	_, err = s.reopen(t, newer)
 	require.EqualError(t, err, "memory: log-2: log format 5.5 is above 5.4: a newer program wrote it")
+}
+
+func TestRemovedDirectoryBreaksTheLog(t *testing.T) {
+	for name, notice := range map[string]func(*Log) error{
+		"idle": (*Log).Check,
+		"writing": func(l *Log) error {
+			l.Append([]paxos.Write{paxos.Promised{BallotNum: paxos.Ballot{N: 1, Leader: 1}}})
+			return l.Sync()
+		},
+	} {
+		dir := t.TempDir()
+		log, err := Create(Dir(dir), node)
+		require.NoError(t, err)
+		require.NoError(t, notice(log), name)
+		require.NoError(t, os.RemoveAll(dir))
+		require.ErrorContains(t, notice(log), "log-1 was removed while the node ran", name)
+		require.Error(t, log.Close(), name)
+	}
 }

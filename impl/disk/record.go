@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -115,6 +116,19 @@ func (s *segment) torn(at, end int) bool {
 		at = next
 	}
 	return end > len(s.bytes)
+}
+
+// resemblesTorn reports whether damage to one byte could make a record, written at an offset, look
+// torn. That is so if the application's data fill one of its sectors with zeros, or almost. The
+// record's partial sectors do not matter, because they hold its header or its end mark.
+func resemblesTorn(record []byte, at int) bool {
+	for i := -at & (sector - 1); i+sector <= len(record); i += sector {
+		s := record[i : i+sector]
+		if (s[0] == 0 || s[1] == 0) && bytes.Count(s, []byte{0}) >= sector-1 {
+			return true
+		}
+	}
+	return false
 }
 
 func isZero(b []byte) bool {

@@ -125,5 +125,6 @@ func damaged(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w; synced data is lost: move the data directory aside and join with an empty one", err)
+	return fmt.Errorf("%w; synced data is lost: move the data directory aside; then join with an empty one "+
+		"if the other members are a majority, and otherwise salvage the cluster", err)
 }
