@@ -49,6 +49,12 @@ func appendChunkRequest(frame []byte, w transfer.Want) []byte {
 	return appendChunkID(append(frame, tagChunkRequest), w)
 }
 
+// appendLogRequest encodes a logRequest as a request for a chunk of an empty snapshot. There is no such
+// snapshot, so older binaries ignore it.
+func appendLogRequest(frame []byte, slot paxos.Slot) []byte {
+	return appendChunkRequest(frame, transfer.Want{Name: transfer.Name{Slot: slot}})
+}
+
 // appendChunkResponse returns nil if the snapshot cannot be read.
 func appendChunkResponse(frame []byte, s *transfer.State, w transfer.Want) []byte {
 	return s.AppendPiece(wire.AppendNumber(appendChunkID(append(frame, tagChunkResponse), w), w.Answer()), w)
@@ -151,7 +157,11 @@ func decodeEvent(from paxos.Address, r *wire.Reader) (event, error) {
 		}
 		return snapshotOffer{transfer.Offer{Welcome: w, Size: r.Number(), Sum: uint32(r.Number())}}, nil
 	case tagChunkRequest:
-		return chunkRequest{decodeChunkID(r)}, nil
+		w := decodeChunkID(r)
+		if w.Size == 0 {
+			return logRequest{w.Slot}, nil
+		}
+		return chunkRequest{w}, nil
 	case tagChunkResponse:
 		return chunkResponse{transfer.Piece{Want: decodeChunkID(r), Text: r.Text()}}, nil
 	case tagLeadRequest:

@@ -81,6 +81,10 @@ func TestInvalidFramesAreLoggedAndIgnored(t *testing.T) {
 			synctest.Wait()
 			require.Contains(t, log.String()[before:], test.want)
 		}
+		before := len(log.String())
+		c.receive[1](2, []byte{currentFrameVersion + 1})
+		synctest.Wait()
+		require.Empty(t, log.String()[before:], "a warning is not repeated within a minute")
 		require.Equal(t, "1", c.invoke(1, "anne"))
 		c.finish()
 	})

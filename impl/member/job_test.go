@@ -24,7 +24,7 @@ func decisionOf(slot paxos.Slot, client paxos.ClientID, input string) paxos.Deci
 }
 
 func TestHeldDecisionsAreBoundedExceptForEssentialOnes(t *testing.T) {
-	for size, limit := range map[int]int{0: maxHeldDecisions, MaxCommand: maxHeldBytes / MaxCommand} {
+	for size, limit := range map[int]int{0: 262_144, MaxCommand: 64} {
 		a, r, input := newTestApplier(), &paxos.Replica{Slot: 1}, strings.Repeat("x", size)
 		for slot := range paxos.Slot(limit + 1) {
 			a.holdDecision(r, 2, decisionOf(3+slot, 1, input))
@@ -37,7 +37,7 @@ func TestHeldDecisionsAreBoundedExceptForEssentialOnes(t *testing.T) {
 
 		r.Slot = paxos.Slot(limit + 2)
 		a.dropApplied(r)
-		require.Equal(t, []int{1, size}, []int{a.held.Len(), a.heldBytes})
+		require.Equal(t, []int{1, size + slotOverhead}, []int{a.held.Len(), a.heldBytes})
 		require.Panics(t, func() { a.holdDecision(r, 2, decisionOf(r.Slot, 2, input)) }, "another decision")
 	}
 }
@@ -92,16 +92,15 @@ func TestOnlyTheLatestUsefulSnapshotIsRestored(t *testing.T) {
 	require.Nil(t, a.planJob(r, noReaders), "the replica has caught up meanwhile")
 }
 
-func TestSlowJobsAreCountedAndLoggedOnceAMinute(t *testing.T) {
+func TestSlowJobsAreCountedAndLogged(t *testing.T) {
 	var log strings.Builder
 	a := newTestApplier()
 	a.log = slog.New(slog.NewTextHandler(&log, nil))
 	for _, took := range []time.Duration{paxos.LeaderTimeout - 1, paxos.LeaderTimeout, time.Second, 2 * time.Second} {
-		a.now = a.now.Add(slowJobWarnings / 2)
 		a.recordDuration(&machineJob{duration: took})
 	}
 	require.EqualValues(t, 3, a.slowJobs)
-	require.Equal(t, 2, strings.Count(log.String(), "the state machine is slow"))
+	require.Equal(t, 3, strings.Count(log.String(), "the state machine is slow"))
 
 	require.Equal(t, 2*time.Second, a.recentDelay())
 	a.startJob(&machineJob{})

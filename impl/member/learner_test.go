@@ -45,6 +45,7 @@ func TestLearnersServeButChangeNeitherQuorumNorMemory(t *testing.T) {
 		tookBefore, bytesBefore := run()
 		c.addLearners(3)
 		require.Equal(t, []paxos.Address{4, 5, 6}, c.nodes[1].Status().Learners)
+		time.Sleep(time.Second) // the voters keep their logs until a new node has caught up
 		c.kill(6)
 		took, bytes := run()
 		t.Logf("without learners %v and %d bytes of log, with them %v and %d", tookBefore, bytesBefore, took, bytes)

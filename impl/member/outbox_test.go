@@ -2,6 +2,7 @@ package member
 
 import (
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -14,7 +15,8 @@ import (
 
 // testContext returns a context for testing a component of N1 alone.
 func testContext() *nodeContext {
-	return &nodeContext{self: 1, log: slog.New(slog.DiscardHandler), scale: 1, now: time.Unix(1000, 0)}
+	return &nodeContext{self: 1, log: slog.New(slog.DiscardHandler), scale: 1, now: time.Unix(1000, 0),
+		limits: defaultLimits}
 }
 
 // recordingNetwork keeps the frames that it is given.
@@ -46,7 +48,7 @@ func (n *recordingNetwork) drain(t *testing.T, o *outbox) (all []input) {
 
 func newTestOutbox() (*outbox, *recordingNetwork) {
 	n := &recordingNetwork{}
-	return &outbox{nodeContext: testContext(), network: n}, n
+	return &outbox{nodeContext: testContext(), network: n, maxFrame: math.MaxInt}, n
 }
 
 func acceptOfSize(slot paxos.Slot, size int) paxos.Accept {
@@ -97,7 +99,7 @@ type disconnectedNetwork struct{ recordingNetwork }
 func (*disconnectedNetwork) Send(paxos.Address, []byte, bool) bool { return false }
 
 func TestDroppedFrameIsNotInFlight(t *testing.T) {
-	o := &outbox{nodeContext: testContext(), network: &disconnectedNetwork{}}
+	o := &outbox{nodeContext: testContext(), network: &disconnectedNetwork{}, maxFrame: math.MaxInt}
 	o.sendMessage(2, acceptOfSize(1, largeMessage), nil)
 	require.True(t, o.hasInFlight(2))
 	o.flush()

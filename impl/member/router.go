@@ -111,6 +111,15 @@ func (r *router) redirect(leader paxos.Address) {
 	}
 }
 
+// requeue queues the local commands of a batch again. A follower repeats forwarded ones itself.
+func (r *router) requeue(calls []*call) {
+	for _, c := range calls {
+		if c.from == 0 && r.calls.contains(c) {
+			r.enqueue(c)
+		}
+	}
+}
+
 // forwardQueued sends the queued commands to the leader.
 func (r *router) forwardQueued() {
 	for _, c := range r.queued {

@@ -224,7 +224,7 @@ func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
 	s.offers[2].requestedAt = s.now
 	require.True(t, s.interceptCatchUp(r, 2, paxos.Join{}), "unless this one is being fetched")
 	require.True(t, s.pinsLog(0))
-	s.now = s.now.Add(logRetention)
+	s.now = s.now.Add(s.limits.logRetention)
 	require.False(t, s.pinsLog(0))
 	s.expireOffers()
 	require.NotNil(t, s.offers[2])

@@ -95,6 +95,8 @@ type process struct {
 	asleep bool // wake can end its wait
 	dead   bool
 
+	snapshotTask bool // it is a member's goroutine for a whole snapshot
+
 	owner *server     // the server whose goroutine it is; nil for clients and operators
 	call  *call       // the call to a member that it is in, or nil
 	ready func() bool // the condition for which it is blocked in a member, or nil

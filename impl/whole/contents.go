@@ -12,6 +12,9 @@ import (
 // padding fills large commands and snapshots.
 var padding = strings.Repeat(".", 3*member.MaxCommand)
 
+// zeros fills some commands of runs with Options.Zeros.
+var zeros = strings.Repeat("\x00", 40<<10)
+
 // contents are the bytes of a simulated file. Runs of padding take no memory, since allocating and
 // copying it would be most of the cost of a run. Stored bytes are never overwritten.
 type contents struct {

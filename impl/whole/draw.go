@@ -14,7 +14,7 @@ import (
 const ms = time.Millisecond
 
 // Random returns the options that a seed names. Those of every tenth seed are small and
-// [Options.Traceable]. Seeds take the scenarios in turn, so any 53 consecutive ones have them all.
+// [Options.Traceable]. Seeds take the scenarios in turn, so any 59 consecutive ones have them all.
 func Random(seed uint64) Options {
 	const stride = 18 // spreads the copies of a scenario
 	o := dice{sim.Seeded(seed)}.draw(seed, scenarios[seed*stride%uint64(len(scenarios))])
@@ -53,11 +53,14 @@ func times(n int, s scenario) []scenario { return slices.Repeat([]scenario{s}, n
 var scenarios = slices.Concat(times(20, dice.swarm), times(5, dice.lifeCycle), times(4, dice.outage),
 	times(4, dice.membership), times(3, dice.laggard), times(2, dice.overload), times(2, dice.fullDisks),
 	times(2, dice.conversion), times(2, dice.fullSessionTable), times(6, dice.deployment),
+	times(2, dice.slowMembers), times(2, dice.slowRestore), times(2, dice.staged),
 	[]scenario{dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
 
 func (d dice) draw(seed uint64, s scenario) Options {
 	o := d.environment(seed)
 	s(d, &o)
+	// The limits must leave room for all commands in flight, as the real ones do.
+	o.LowLimits = o.LowLimits && o.Largest <= 5000
 	o.Minimal = o.Versions <= 1 && d.oneIn(8)
 	return o
 }
@@ -81,6 +84,7 @@ func (d dice) environment(seed uint64) Options {
 		CheckpointBytes: oneOf(d, 1_000_000, 10_000, 1, 0), Window: oneOf[paxos.Slot](d, 1000, 10, 1),
 		CompareEvery: oneOf(d, 0, time.Second, 3*time.Second),
 	}
+	o.LowLimits, o.Zeros = d.oneIn(3), d.oneIn(3)
 	// Messages are framed, deduplicated and batched differently from these sizes on.
 	o.Largest = oneOf(d, 100, 10, 100, 100, d.around(1<<10, 60), d.around(4<<10, 60), d.around(32<<10, 60),
 		oneOf(d, d.around(256<<10, 60), maxPayload))
@@ -159,6 +163,9 @@ func (d dice) addFaults(o *Options, kinds []Kind, count int) {
 	for range count {
 		at += time.Duration(1+d.Choose(10)) * gap
 		d.add(o, oneOf(d, kinds...), at)
+		if last := &o.Faults[len(o.Faults)-1]; last.Node != 0 && d.oneIn(8) {
+			last.When, last.Follow = oneOf(d, stages...), d.oneIn(2)
+		}
 	}
 	if o.OldFormat && !d.oneIn(4) {
 		o.Faults = append(o.Faults, Fault{At: time.Duration(d.Choose(int(at/ms)+1)) * ms, Kind: Convert, Node: 1})
@@ -167,6 +174,15 @@ func (d dice) addFaults(o *Options, kinds []Kind, count int) {
 
 func (d dice) swarm(o *Options) {
 	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), oneOf(d, 3, 10, 10, 20))
+}
+
+// staged has faults that wait for the stages of other operations.
+func (d dice) staged(o *Options) {
+	o.Nodes, o.Commands, o.Largest, o.Sustain = max(o.Nodes, 3), min(o.Commands, 200), min(o.Largest, 5000), 100*ms
+	o.Clients, o.CheckpointBytes, o.Window, o.CompareEvery = min(o.Clients, 4), 1, 1, time.Second
+	o.State, o.StateTime, o.Versions = min(o.State, 1000), 20*ms, 2
+	d.addFaults(o, []Kind{Leave, Transfer, Upgrade, Lose, Cut, Kill}, 6)
+	d.addStagedFaults(o, stages, 300*ms, 8)
 }
 
 // outage has one or two faults that last from seconds to many minutes.

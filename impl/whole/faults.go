@@ -15,6 +15,11 @@ type Fault struct {
 	Node paxos.Address `json:"node,omitzero"` // Node is 0 for all nodes.
 	For  time.Duration `json:"for,omitzero"`  // For is how long it lasts, or the node stays down.
 	Then int           `json:"then,omitzero"` // Then delays Power and IOError by so many file operations.
+
+	// When delays it until some member is in that stage, for at most four seconds. With Follow, it then
+	// strikes that member in place of Node.
+	When   Stage `json:"when,omitzero"`
+	Follow bool  `json:"follow,omitzero"`
 }
 
 func (f Fault) String() string {
@@ -25,6 +30,11 @@ func (f Fault) String() string {
 	text := fmt.Sprintf("%v: %s at %s", f.At, f.Kind, who)
 	if f.Past > 0 {
 		text += fmt.Sprintf(" after %d responses", f.Past)
+	}
+	if f.When != "" && f.Follow {
+		text += fmt.Sprintf(" or the next member in stage %s", f.When)
+	} else if f.When != "" {
+		text += fmt.Sprintf(" when a member is in stage %s", f.When)
 	}
 	if f.Then > 0 {
 		text += fmt.Sprintf(" in file operation %d from then on", f.Then)
@@ -62,6 +72,9 @@ const (
 	Halt          Kind = "halt"           // Apply halts the member
 	Stall         Kind = "stall"          // Apply and Read do not return
 	SnapshotError Kind = "snapshot-error" // the state machine fails to write or restore one snapshot
+	SlowSnapshot  Kind = "slow-snapshot"  // snapshots that are written in the background do not finish
+	SlowRestore   Kind = "slow-restore"   // the next three snapshots from peers each take For to restore
+	Erase         Kind = "erase"          // the data directory is deleted while the member runs
 )
 
 // Actions and mistakes of operators.
@@ -146,6 +159,11 @@ var behaviors = []behavior{
 	{Halt, 1, mayNotOccur | untraceable, func(_ *world, n *node, _ Fault) { n.halt = true }},
 	{Stall, 1, untraceable, func(w *world, n *node, f Fault) { w.extend(&n.stalledUntil, f.For) }},
 	{SnapshotError, 1, mayNotOccur | untraceable, func(_ *world, n *node, _ Fault) { n.failSnapshot = true }},
+	{SlowSnapshot, 1, untraceable, func(w *world, n *node, f Fault) { w.extend(&n.snapshotsStalledUntil, f.For) }},
+	{SlowRestore, 1, mayNotOccur | untraceable, func(_ *world, n *node, f Fault) {
+		n.restoreTime, n.slowRestores = f.For, slowRestores
+	}},
+	{Erase, 1, mayNotOccur | untraceable, exclusively((*world).eraseDisk)},
 
 	{Stop, 3, anyLength, (*world).shutDown},
 	{Transfer, 3, 0, (*world).transferLeadership},
@@ -201,7 +219,13 @@ func (w *world) scheduleFault(f Fault) {
 				for target := w.stats.Answers + f.Past; w.stats.Answers < target && w.commandsLeft > 0; {
 					w.wait(10 * time.Millisecond)
 				}
+				if f.When != "" {
+					if found := w.awaitStage(f.When); found != nil && f.Follow {
+						n = found
+					}
+				}
 				w.print("%v", f)
+				w.countOverlaps(f.Kind, n)
 				if b.traits&mayNotOccur == 0 {
 					w.stats.Did[f.Kind]++
 				}
@@ -219,7 +243,7 @@ func (w *world) disturb(d time.Duration) {
 	w.activeFaults++
 	w.wait(d)
 	w.activeFaults--
-	w.disturbed = w.now
+	w.disturbed, w.troubledAt = w.now, w.now
 }
 
 // hold waits for d, as an operator who takes their time.

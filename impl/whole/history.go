@@ -70,6 +70,9 @@ type history struct {
 	acks     []ack             // ascending
 
 	largestInput    int
+	largestQuery    int
+	commandBytes    int // the total size of all inputs
+	verboseCommands int
 	minVersion      uint64 // the highest that Upgrade has returned, or a backup has brought
 	allowedVersions uint64 // how many versions an operator may have begun
 }
@@ -108,8 +111,13 @@ func (w *world) newCommand(prefix string, client, size int) *command {
 		minVersion: w.minVersion}
 	if w.Workload != nil {
 		c.input = c.name + " " + w.Workload.Next(w.chooser, client)
+	} else if w.Zeros && size <= len(zeros) && w.random.IntN(2) == 0 {
+		c.input = c.name + " " + zeros[:size]
 	} else {
 		c.input = c.name + " " + padding[:size]
+	}
+	if w.commandBytes += len(c.input); prefix == verbose {
+		w.verboseCommands++
 	}
 	w.commands[c.name], w.largestInput = c, max(w.largestInput, len(c.input))
 	return c

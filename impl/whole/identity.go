@@ -36,6 +36,7 @@ func (w *world) initCluster() {
 
 func (w *world) bootstrap(n *node) error {
 	timeout, _ := w.timeout()
+	w.bootstrapCalls++
 	return n.call("Bootstrap", 2*timeout, func(ctx context.Context, m *member.Member) error { return m.Bootstrap(ctx) })
 }
 
@@ -110,7 +111,7 @@ func (w *world) meetForeignCluster(n *node, f Fault) {
 	w.activeFaults--
 
 	mixed := []disk.Files{n.disk.copy(), w.strangers[0].disk.copy()}
-	_, err := salvageDisks(mixed, func() paxos.Machine { return w.newMachine(nil, w.newestBinary) })
+	_, err := salvageDisks(mixed, func() paxos.Machine { return w.newMachine(nil, w.newestBinary) }, w.LowLimits)
 	if !n.disk.damaged && (err == nil || !strings.Contains(err.Error(), "different clusters")) {
 		w.violate(propertyIdentity, "a salvage of two clusters does not tell them apart: %v", err)
 	}

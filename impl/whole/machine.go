@@ -46,7 +46,10 @@ type tally struct {
 	inner  paxos.Machine // the user's state machine, or nil
 	state  *state
 
-	closed  bool
+	// See contract.go.
+	inMethod                             string
+	closed, broken, begun, awaitsRestore bool
+
 	anyTail bool // Restore skips the snapshot of the user's state machine
 }
 
@@ -124,7 +127,8 @@ func (w *world) newMachine(s *server, binary uint64) paxos.Machine {
 
 // Close implements io.Closer.
 func (t *tally) Close() error {
-	t.checkOpen("Close")
+	t.enter("Close")
+	defer t.leave()
 	if t.closed = true; t.server != nil {
 		t.server.machines--
 	}
@@ -132,12 +136,6 @@ func (t *tally) Close() error {
 		return c.Close()
 	}
 	return nil
-}
-
-func (t *tally) checkOpen(method string) {
-	if t.closed && t.w != nil {
-		t.w.violate(propertyShutdown, "%s is called on a state machine that is closed", method)
-	}
 }
 
 func (t *tally) unwrap() *tally { return t }
@@ -166,7 +164,9 @@ const (
 
 // Apply returns the number of commands so far, and the name of this one.
 func (t *tally) Apply(input string) string {
-	t.checkOpen("Apply")
+	t.enter("Apply")
+	defer t.leave()
+	t.checkApply()
 	name, payload, _ := strings.Cut(input, " ")
 	if t.server != nil && t.server.node.machineFaults != (machineFaults{}) && t.server.node.tally() == t {
 		t.injectFaults(name)
@@ -236,7 +236,8 @@ func (t *tally) stall() {
 
 // Read returns the number of executed commands, and the name of the query.
 func (t *tally) Read(query string) string {
-	t.checkOpen("Read")
+	t.enter("Read")
+	defer t.leave()
 	name, payload, _ := strings.Cut(query, " ")
 	if t.w == nil {
 		return t.output(name)
@@ -264,7 +265,9 @@ func (t *tally) header() string {
 }
 
 func (t *tally) Snapshot() string {
-	t.checkOpen("Snapshot")
+	t.enter("Snapshot")
+	defer t.leave()
+	t.checkBlockingCall("Snapshot", t.w != nil && t.w.Snapshots != Blocking)
 	if t.inner != nil {
 		return t.padded(t.header(), t.size) + t.inner.Snapshot()
 	}
@@ -296,18 +299,20 @@ func pad(size int) string {
 }
 
 func (f forker) Fork() func() string {
-	f.checkOpen("Fork")
+	f.enter("Fork")
+	defer f.leave()
 	header, size, inner := f.header(), f.size, func() string { return "" }
 	if f.inner != nil {
 		if inner = paxos.Fork(f.inner); inner == nil {
 			return nil
 		}
 	}
-	return func() string { return f.padded(header, size) + inner() }
+	return f.onlyOnce(func() string { return f.padded(header, size) + inner() })
 }
 
 func (s streamer) Stream() func(io.Writer) error {
-	s.checkOpen("Stream")
+	s.enter("Stream")
+	defer s.leave()
 	s.injectPanic()
 	header, size, inner := s.header(), s.size, func(io.Writer) error { return nil }
 	if s.inner != nil {
@@ -353,6 +358,7 @@ func (t *tally) injectPanic() {
 }
 
 func (t *tally) Restore(snapshot string) error {
+	t.checkBlockingCall("Restore", t.w != nil && t.w.Snapshots == Streamed && len(snapshot) >= 1<<20)
 	return t.restore(strings.NewReader(snapshot), func(rest io.Reader) error {
 		text, _ := io.ReadAll(rest) // from memory
 		return t.inner.Restore(string(text))
@@ -360,12 +366,19 @@ func (t *tally) Restore(snapshot string) error {
 }
 
 func (s streamer) RestoreFrom(snapshot io.Reader) error {
-	return s.restore(snapshot, func(rest io.Reader) error { return batch.RestoreFrom(s.inner, rest) })
+	err := s.restore(snapshot, func(rest io.Reader) error { return batch.RestoreFrom(s.inner, rest) })
+	s.broken = err != nil
+	return err
 }
 
 // restore reads the snapshot of any version.
 func (t *tally) restore(snapshot io.Reader, restoreInner func(io.Reader) error) error {
-	t.checkOpen("Restore")
+	t.enter("Restore")
+	defer t.leave()
+	t.awaitsRestore = false
+	if s := t.server; s != nil && s.probe != nil && !t.w.running.snapshotTask && t.w.running.owner == s && s.turns > 0 {
+		t.w.beginRestore(s)
+	}
 	if t.server != nil && t.server.node.backup != nil && t.server.node.backup.state == nil {
 		// Many state machines accept a truncated snapshot, so the member has to notice the damage.
 		_, err := io.Copy(io.Discard, snapshot)
@@ -420,6 +433,9 @@ func (v versioner) Versions() (lowest, highest uint64) {
 }
 
 func (v versioner) Begin(version uint64) {
+	v.t.enter("Begin")
+	defer v.t.leave()
+	v.t.checkBegin(version)
 	v.t.injectPanic()
 	v.t.version = version
 	if inner, ok := v.t.inner.(batch.Versioned); ok {

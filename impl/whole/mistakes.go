@@ -36,7 +36,10 @@ func (w *world) forgeKeys(n *node, _ Fault) {
 // was interrupted.
 func (w *world) mustFail(n *node, what, method string, want error, f func(context.Context, *member.Member) error) {
 	s := n.server
-	err := n.call(method, w.Patience, f)
+	err := n.call(method, w.Patience, func(ctx context.Context, m *member.Member) error {
+		w.running.call.invalid = true
+		return f(ctx, m)
+	})
 	interrupted := err == errUnreachable || s.dead || isClosed(s.member.Done()) || s.stopping || n.inMaintenance ||
 		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, member.ErrBusy)
 	if err == nil {
@@ -84,7 +87,7 @@ func (w *world) misuse(n *node, _ Fault) {
 		w.reject(cmd, errors.New("invalid call"))
 		return cmd.input
 	}
-	switch w.random.IntN(11) {
+	switch w.random.IntN(12) {
 	case 0:
 		w.mustFail(n, "a command over MaxCommand", "Invoke", member.ErrTooLarge,
 			func(ctx context.Context, m *member.Member) error {
@@ -140,6 +143,11 @@ func (w *world) misuse(n *node, _ Fault) {
 		w.overload(n)
 	case 10:
 		w.mimicPanic(n)
+	case 11:
+		if w.Workload == nil {
+			c := &client{w: w, node: n, invokes: true}
+			_ = c.attempt(c.newCommand(verbose, 10), w.Patience-1)
+		}
 	}
 }
 
@@ -211,7 +219,10 @@ func (w *world) overload(n *node) {
 		return // its inputs have no padding
 	}
 	const calls, size = 36, member.MaxCommand - 100
-	reads := w.random.IntN(4) > 0 // cheaper
+	reads := w.random.IntN(4) > 0 || w.LowLimits // cheaper
+	if reads {
+		w.largestQuery = size
+	}
 	for range calls {
 		w.goDo(func() {
 			if reads {

@@ -73,6 +73,12 @@ type Options struct {
 	// Init creates the cluster with Member.Bootstrap instead of Options.Bootstrap, unless OldFormat is set.
 	Init bool `json:"init,omitzero"`
 
+	// LowLimits lowers the members' limits on votes, decisions, logs, frames, sessions and request IDs,
+	// so that a short run crosses them.
+	LowLimits bool `json:"low_limits,omitzero"`
+	// Zeros fills half of the commands with zeros, like the sectors that a torn write leaves out.
+	Zeros bool `json:"zeros,omitzero"`
+
 	// These fields are those of member.Options.
 	LeaderTimeout   time.Duration `json:"leader_timeout"`
 	CheckpointBytes int           `json:"checkpoint_bytes"`
@@ -110,7 +116,8 @@ const (
 // machine on undamaged data directories of the current format.
 // Journals cannot be merged if the network duplicates frames.
 func (o Options) Traceable() bool {
-	return !o.OldFormat && !o.Echo && o.Workload == nil && !slices.ContainsFunc(o.Faults, isUntraceable)
+	return !o.OldFormat && !o.Echo && !o.LowLimits && o.Workload == nil &&
+		!slices.ContainsFunc(o.Faults, isUntraceable)
 }
 
 func isUntraceable(f Fault) bool {
@@ -120,7 +127,7 @@ func isUntraceable(f Fault) bool {
 
 // traceable returns the options without the features that are not Traceable.
 func (o Options) traceable() Options {
-	o.OldFormat, o.Echo = false, false
+	o.OldFormat, o.Echo, o.LowLimits = false, false, false
 	o.Faults = slices.DeleteFunc(slices.Clone(o.Faults), isUntraceable)
 	return o
 }
@@ -170,6 +177,8 @@ func (o *Options) validate() error {
 			return fmt.Errorf("faults[%d]: unknown kind %q; the kinds are %v", i, f.Kind, kinds)
 		case int(f.Node) > o.Nodes:
 			return fmt.Errorf("faults[%d]: no node %v in a cluster of %d", i, f.Node, o.Nodes)
+		case f.When != "" && !slices.Contains(stages, f.When):
+			return fmt.Errorf("faults[%d]: unknown stage %q; the stages are %v", i, f.When, stages)
 		case f.At < 0 || f.Past < 0 || f.For < 0 || f.Then < 0:
 			return fmt.Errorf("faults[%d]: at, past, for and then must not be negative", i)
 		}

@@ -43,6 +43,9 @@ const (
 	propertyPanic        = "Panic"
 	propertyFrames       = "Frames"
 	propertyMachine      = "Machine"
+	propertyContract     = "Contract"
+	propertyRefusals     = "Refusals"
+	propertyCatchUp      = "CatchUp"
 )
 
 // checkTurn checks a member after an iteration of its event loop.
@@ -60,6 +63,10 @@ func (w *world) checkTurn(s *server) {
 		}
 	}
 	w.checkCheckpoint(s)
+	w.observeCatchUp(s)
+	if p, ok := r.Decisions.Get(r.Slot - 1); ok {
+		s.largestBatch = max(s.largestBatch, len(p.Input))
+	}
 	machine, atSlot := s.probe.Machine()
 	if !atSlot {
 		return
@@ -76,6 +83,9 @@ func (w *world) checkTurn(s *server) {
 	w.checkMachine(t, propertySameState, n.id.String())
 	if other, ok := w.slots[r.Slot]; !ok {
 		w.slots[r.Slot] = slotState{t.count, t.version}
+		if w.maintenance || t.version != w.slots[n.disk.synced.Slot].version {
+			w.urgentAt = w.now
+		}
 	} else if other != (slotState{t.count, t.version}) {
 		w.violate(propertySameState,
 			"below slot %d, %v has executed %d commands and has version %d; another node %d and %d",
@@ -133,6 +143,12 @@ func (w *world) checkMessage(n *node, message paxos.Message) {
 			w.violate(propertyUniqueIDs, "two data directories of %v have campaigned with ballot %v", n.id, m.BallotNum)
 		}
 		w.ballots[m.BallotNum] = n.disk.id
+	case paxos.Ask:
+		id := [2]uint64{uint64(n.id), m.Number}
+		if user := w.readers[id]; user != nil && user != n.server {
+			w.violate(propertyUniqueIDs, "two processes of %v have used read ID %d", n.id, m.Number)
+		}
+		w.readers[id] = n.server
 	case paxos.Active:
 		n.hasLed = true
 	case paxos.Welcome:
@@ -252,7 +268,11 @@ func (w *world) monitor() {
 		if n.running() && n.replica() != nil {
 			w.checkStatus(n)
 			w.checkMemory(n)
+			w.checkRetained(n.server)
 		}
+	}
+	if w.hasTrouble() {
+		w.troubledAt = w.now
 	}
 }
 
@@ -269,7 +289,8 @@ func (w *world) checkMemory(n *node) {
 	n.backlog(func(name string, value int) {
 		// What peers send can pile up during a fault: decisions while the state machine stalls, or
 		// commands whose clients have given up. The member has fixed limits for these.
-		if (name == "held decisions" || name == "forwarded commands") && !w.calmSince(w.now-time.Second) {
+		calm := w.calmSince(w.now-time.Second) && (n.restoringUntil == 0 || n.restoringUntil < w.now-time.Second)
+		if (name == "held decisions" || name == "forwarded commands") && !calm {
 			return
 		}
 		if value > limit && !strings.HasSuffix(name, "bytes") {
@@ -409,6 +430,11 @@ func (w *world) inFlight() (work string) {
 		}
 		status := n.server.member.Status()
 		n.backlog(report)
+		for _, s := range n.replica().Sessions {
+			if len(s.Output) > 4<<10 {
+				report("bytes of a batch's output in the replicated state", len(s.Output))
+			}
+		}
 		report("calls in Status.Waiting", status.Waiting)
 		report("slots between Status.Slot and Status.Known", int(status.Known-status.Slot))
 		report("ns in Status.Stalled", int(status.Stalled))

@@ -202,7 +202,7 @@ func (w *world) salvage(_ *node, f Fault) {
 // and otherwise both must find all that was synced.
 func (w *world) inspectCopies(n *node, f Fault) {
 	for range 4 {
-		if n.disk.synced.Slot != 0 {
+		if n.disk.synced.Slot != 0 && !n.disk.erased {
 			w.stats.Did[Inspect]++
 			who, damaged := "a copy of the data directory of "+n.id.String(), n.disk.copy()
 			damaged.damageAtRandom()
@@ -250,7 +250,7 @@ func (w *world) copyDisks() (copies []disk.Files, intact int) {
 	all := w.random.IntN(2) == 0
 	var stores []*store
 	for _, n := range w.nodes {
-		if n.disk.synced.Slot != 0 && (all || w.random.IntN(2) == 0) {
+		if n.disk.synced.Slot != 0 && !n.disk.erased && (all || w.random.IntN(2) == 0) {
 			stores = append(stores, n.disk.copy())
 		}
 	}
@@ -282,7 +282,7 @@ func (w *world) salvageCopies() *recoveryPoint {
 	if w.random.IntN(4) == 0 {
 		binary = 1
 	}
-	s, err := salvageDisks(copies, func() paxos.Machine { return w.newMachine(nil, binary) })
+	s, err := salvageDisks(copies, func() paxos.Machine { return w.newMachine(nil, binary) }, w.LowLimits)
 	if err != nil {
 		if intact > 0 && binary >= w.allowedVersions && w.divergence.disk == nil {
 			w.violate(propertySalvage, "salvage fails, although %d data directories are intact: %v", intact, err)
@@ -294,7 +294,8 @@ func (w *world) salvageCopies() *recoveryPoint {
 	}
 	w.stats.Did[Salvage]++
 	if binary < w.newestBinary {
-		newest, err := salvageDisks(copies, func() paxos.Machine { return w.newMachine(nil, w.newestBinary) })
+		newest, err := salvageDisks(copies, func() paxos.Machine { return w.newMachine(nil, w.newestBinary) },
+			w.LowLimits)
 		if err == nil && newest.Slot != s.Slot {
 			w.violate(propertySalvage, "salvage with an old binary stops silently at slot %d, but slot %d is certain",
 				s.Slot, newest.Slot)

@@ -32,7 +32,11 @@ type Result struct {
 	Slowest                   time.Duration // Slowest is the longest wait of a client.
 	Silence                   time.Duration // Silence is the longest time in which a healthy majority served nobody.
 	Held                      int           // Held is the most bytes of decided commands in a node's memory.
+	Retained                  int           // Retained is the most memory that a member was measured to hold.
 	Sum                       uint32        // Sum is a checksum of all frames and their times.
+
+	// Overlaps counts the faults that began during a stage of a long operation.
+	Overlaps map[Overlap]int
 
 	// Abandoned reports that the run ended early, because a Diverge fault spread to another node
 	// before it could be detected, or no evidence was left of which node has it. No guarantee holds
@@ -89,6 +93,7 @@ type world struct {
 	clusterID      string
 	strangers      []*node // the nodes of a second cluster, once there has been one
 	foreignBallots map[paxos.Ballot]bool
+	readers        map[[2]uint64]*server // who has used each read ID, by node and ID
 
 	clients          []*client
 	commandsLeft     int
@@ -96,6 +101,7 @@ type world struct {
 	calls, peakCalls int // in flight
 	sessions         int // requests to open one
 	crowds           int // Crowd faults that keep the members' sessions idle
+	bootstrapCalls   int
 	sessionIDs       map[uint64]bool
 	onlyCrowds       bool // there is no fault but Crowd
 	succeeded        map[string]int
@@ -108,6 +114,9 @@ type world struct {
 	disturbed    time.Duration // when a fault last affected the cluster
 	milestone    time.Duration // when the run last came closer to its end
 	silentSince  time.Duration // since when a healthy majority has served nobody
+	troubledAt   time.Duration // when a member was last unhealthy, without a vote, or behind
+	urgentAt     time.Duration // when a change of the voters or of a version last made checkpoints urgent
+	stageWaiters []*stageWaiter
 	healthy      paxos.Addresses
 	monitored    uint64 // clock.sequence at the last periodic check
 
@@ -148,6 +157,7 @@ func newWorld(o Options) *world {
 	w.logger = w.newLogger()
 	w.panicked = func(reason any, stack string) { w.violate(propertyPanic, "%v\n%s", reason, stack) }
 	w.stats.Did, w.stats.Calls = map[Kind]int{}, w.succeeded
+	w.stats.Overlaps = map[Overlap]int{}
 	w.onlyCrowds = !slices.ContainsFunc(w.Faults, func(f Fault) bool { return f.Kind != Crowd }) && !o.Echo
 	return w
 }
@@ -208,6 +218,7 @@ func (w *world) newCluster() {
 	w.journals = nil
 	w.initialMembers, w.convertedAt, w.ballot = len(w.nodes), 0, paxos.NullBallot
 	w.slots, w.ballots = map[paxos.Slot]slotState{}, map[paxos.Ballot]paxos.DiskID{}
+	w.readers = map[[2]uint64]*server{}
 	w.clusterID, w.strangers, w.foreignBallots = "", nil, map[paxos.Ballot]bool{}
 	for _, n := range w.nodes {
 		n.listed, n.learner, n.startsAsLearner = w.addressesOf(w.nodes), false, false
@@ -235,6 +246,7 @@ func (w *world) drained() bool {
 func (w *world) finish() {
 	w.waitFor(w.drained)
 	for _, n := range w.nodes { // faults that still wait for their moment
+		n.slowRestores = 0
 		n.disk.powerAt, n.disk.errorAt, n.disk.raceArmed, n.machineFaults = 0, 0, false, machineFaults{}
 	}
 	w.waitFor(func() bool { return w.calls <= w.watchers() && w.converged() })

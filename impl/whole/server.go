@@ -54,6 +54,16 @@ type server struct {
 	heardAt           [paxos.MaxAddress + 1]time.Duration // when the event loop last got a frame from each peer
 	echoes            []echo
 
+	totalCalls, recentCalls, peakLoad int // see noteCall
+
+	// See memoryBound.
+	measuredAt                 int // Result.Bytes at the last measurement
+	recoveredBytes             int // the memory after the start
+	turnBytes                  int // the frames of the last iteration of the event loop
+	largestFrame, largestBatch int
+
+	lastRestore restore // zero once the member has caught up
+
 	mayStop  bool // a fault has given the member a reason to stop by itself
 	stopping bool // the member has stopped, or is to be closed
 	closing  bool // Close is running, and file operations take no time
@@ -83,7 +93,7 @@ func (s *server) Block(ready func() bool, deadline time.Time) {
 	for !s.dead && !ready() {
 		wakeAt := until
 		if c := p.call; c != nil && c.deadline <= w.now {
-			c.deadline = never
+			c.deadline, c.expired = never, true
 			c.cancel(context.DeadlineExceeded)
 			continue
 		} else if c != nil {
@@ -127,7 +137,7 @@ func (s *server) beforeTurn() {
 	cost := w.TurnTime + time.Duration(s.inputs)*w.InputTime + time.Duration(float64(s.inputBytes)*w.ByteTime)
 	large := s.inputBytes > 50_000
 	w.stats.Inputs += s.inputs
-	s.inputs, s.inputBytes = 0, 0
+	s.inputs, s.inputBytes, s.turnBytes = 0, 0, s.inputBytes
 	w.wait(cost)
 	if large && s.snapshotTasks > 0 && w.random.IntN(2) == 0 {
 		// The frame may be the last chunk of a snapshot: race it against storing another one.
@@ -139,7 +149,7 @@ func (s *server) beforeTurn() {
 			s.heardAt[n.id] = w.now
 		}
 	}
-	s.senders = 0
+	s.senders, s.recentCalls = 0, 0
 }
 
 // maxStepsPerTurn bounds one iteration of the event loop. An endless one never returns to the
@@ -163,6 +173,7 @@ func (s *server) afterTurn() {
 		w.checkStranger(s)
 	} else {
 		w.checkTurn(s)
+		w.triggerFaults(s)
 	}
 	debt := s.debt
 	s.debt = 0
@@ -173,6 +184,8 @@ func (s *server) beforeSnapshotTask() {
 	if s.snapshotTasks++; s.snapshotTasks > 1 {
 		s.w.stats.Beside++
 	}
+	s.w.running.snapshotTask = true
+	s.w.wait(s.node.snapshotsStalledUntil - s.w.now)
 	s.w.sleep(s.w.upTo(s.w.StateTime))
 	if s.node.disk.raceArmed {
 		s.w.sleep(3 * time.Second) // so that the write-ahead log starts a segment meanwhile
@@ -205,6 +218,7 @@ func (s *server) run() {
 		n.mistake(&o)
 	}
 	m, probe, err := startMember(o, &simhook.Env{Simulator: s, Files: n.disk, Disk: n.disk.id, Record: s.record,
+		LowLimits: w.LowLimits,
 		AfterStep: s.afterStep, AfterTurn: s.afterTurn, BeforeSnapshotTask: s.beforeSnapshotTask})
 	if err != nil {
 		s.checkReleased()
@@ -213,6 +227,9 @@ func (s *server) run() {
 	}
 	s.member, s.probe = m, probe
 	w.checkRecovered(n)
+	for _, vote := range n.disk.synced.Accepted.All() {
+		s.recoveredBytes += len(vote.Proposal.Input) + 256
+	}
 	w.checkAddresses(s)
 	if w.Watchers && !n.foreign {
 		w.goDo(func() { w.watchStatus(s) })

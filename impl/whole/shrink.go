@@ -48,6 +48,8 @@ var simplifications = []func(o *Options) bool{
 	func(o *Options) bool { return reset(&o.State) },
 	func(o *Options) bool { return reset(&o.Echo) },
 	func(o *Options) bool { return reset(&o.Late) },
+	func(o *Options) bool { return reset(&o.LowLimits) },
+	func(o *Options) bool { return reset(&o.Zeros) },
 	func(o *Options) bool { return reset(&o.OldFormat) },
 	func(o *Options) bool { return reset(&o.Versions) },
 	func(o *Options) bool { return reset(&o.Snapshots) },

@@ -15,6 +15,8 @@ type Env struct {
 	Simulator sched.Simulator
 	Files     disk.Files
 	Disk      paxos.DiskID // the ID that a new data directory gets
+	// LowLimits lowers the member's limits, so that a short run crosses them: see member's lowLimits.
+	LowLimits bool
 
 	// Record starts a journal.
 	Record func(journal.Header) (*journal.Recorder, error)
@@ -45,11 +47,15 @@ type Probe interface {
 	// are 0 at rest. Unless its name ends in "bytes", each is in proportion to the number of
 	// callers.
 	Backlog(report func(name string, value int))
+	// Root returns a pointer from which everything that the member retains can be reached.
+	Root() any
+	// Stages reports the long operations that are in progress.
+	Stages(report func(stage string))
 }
 
 // Package member sets these when it is initialized. Their types mention its own, so callers assert
 // them.
 var (
 	Start   any // func(member.Options, *Env) (*member.Member, Probe, error)
-	Salvage any // func([]disk.Files, func() paxos.Machine) (*member.Salvaged, error)
+	Salvage any // func(_ []disk.Files, _ func() paxos.Machine, lowLimits bool) (*member.Salvaged, error)
 )

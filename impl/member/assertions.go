@@ -1,0 +1,76 @@
+package member
+
+import (
+	"fmt"
+
+	"multipaxos/impl/paxos"
+)
+
+// The checks in this file hold in every correct run, and are cheap enough for production. They
+// compare each step's effects with the write-ahead log, which keeps its own copy of the durable
+// state. A violation means a bug or corrupt memory. It stops the member before the effect reaches the
+// disk or the network, which turns a fault that Paxos cannot tolerate into a crash.
+
+func brokenInvariant(format string, args ...any) error {
+	return fmt.Errorf("internal error: broken invariant: %.400s", fmt.Sprintf(format, args...))
+}
+
+// assertWrites checks that the writes of a step retract nothing that d holds.
+func assertWrites(d *paxos.Durable, writes []paxos.Write) error {
+	for _, w := range writes {
+		valid := true
+		switch w := w.(type) {
+		case paxos.Promised:
+			valid = !w.BallotNum.Less(d.BallotNum)
+		case paxos.Scouted:
+			valid = d.Scouted.Less(w.BallotNum)
+		case paxos.Voted:
+			valid = w.Vote.BallotNum == paxos.NullBallot || !w.Vote.BallotNum.Less(d.BallotNum)
+			if old, ok := d.Accepted.Get(w.Slot); ok && old.Proposal != w.Vote.Proposal {
+				// Neither a decision nor the proposal of a ballot ever changes.
+				decided := old.BallotNum == paxos.NullBallot || d.Slot <= w.Slot && w.Slot < d.Decided
+				valid = valid && !decided && old.BallotNum != w.Vote.BallotNum
+			}
+		case paxos.Checkpointed:
+			valid = d.Slot <= w.Slot && d.First <= w.First && w.First <= w.Slot
+		}
+		if !valid {
+			return brokenInvariant("%v contradicts the log, which has promise %v, own ballot %v and a checkpoint of slot %d",
+				w, d.BallotNum, d.Scouted, d.Slot)
+		}
+	}
+	return nil
+}
+
+// assertStored checks that d, which includes the writes of the step, holds what its messages claim.
+func assertStored(d *paxos.Durable, messages []paxos.Envelope) error {
+	for i := range messages {
+		stored := true
+		switch m := messages[i].Message.(type) {
+		case paxos.Prepare:
+			stored = !d.Scouted.Less(m.BallotNum)
+		case paxos.Promise:
+			stored = d.BallotNum == m.BallotNum
+		case paxos.Accept:
+			stored = !d.Scouted.Less(m.BallotNum)
+		case paxos.Accepted:
+			vote, ok := d.Accepted.Get(m.Slot)
+			stored = ok && vote.BallotNum == m.BallotNum && !d.BallotNum.Less(m.BallotNum)
+		case paxos.Told:
+			stored = m.Slot > d.Accepted.Last()
+		}
+		if !stored {
+			return brokenInvariant("%v is not backed by the log, which has promise %v and own ballot %v",
+				messages[i], d.BallotNum, d.Scouted)
+		}
+	}
+	return nil
+}
+
+// assertSynced stops the member if it is about to send output that may depend on an unsynced write.
+func (m *core) assertSynced() (ok bool) {
+	if m.wal.Dirty() {
+		m.fail(brokenInvariant("output would leave before the log is synced"))
+	}
+	return m.fatal == nil
+}

@@ -1,0 +1,63 @@
+package member
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+)
+
+func TestAssertionsRejectWhatContradictsTheLog(t *testing.T) {
+	low, promised, high := paxos.Ballot{N: 1, Leader: 2}, paxos.Ballot{N: 2, Leader: 2}, paxos.Ballot{N: 3, Leader: 1}
+	a, b := paxos.Proposal{Input: "a"}, paxos.Proposal{Input: "b"}
+	d := &paxos.Durable{BallotNum: promised, Scouted: low, Slot: 5, First: 3, Decided: 6}
+	d.Accepted.Put(5, paxos.Vote{BallotNum: low, Proposal: a}) // decided
+	d.Accepted.Put(6, paxos.Vote{BallotNum: promised, Proposal: a})
+	voted := func(slot paxos.Slot, ballot paxos.Ballot, p paxos.Proposal) paxos.Write {
+		return paxos.Voted{Slot: slot, Vote: paxos.Vote{BallotNum: ballot, Proposal: p}}
+	}
+	for _, c := range []struct{ right, wrong paxos.Write }{
+		{paxos.Promised{BallotNum: high}, paxos.Promised{BallotNum: low}},
+		{paxos.Scouted{BallotNum: high}, paxos.Scouted{BallotNum: low}},
+		{voted(7, promised, a), voted(7, low, a)},
+		{voted(6, high, b), voted(6, promised, b)},
+		{voted(5, high, a), voted(5, high, b)},
+		{paxos.Checkpointed{Slot: 6, First: 3}, paxos.Checkpointed{Slot: 4, First: 3}},
+		{paxos.Checkpointed{Slot: 6, First: 6}, paxos.Checkpointed{Slot: 6, First: 7}},
+	} {
+		require.NoError(t, assertWrites(d, []paxos.Write{c.right}))
+		require.ErrorContains(t, assertWrites(d, []paxos.Write{c.right, c.wrong}), "contradicts the log", c.wrong)
+	}
+	for _, c := range []struct{ right, wrong paxos.Message }{
+		{paxos.Prepare{BallotNum: low}, paxos.Prepare{BallotNum: high}},
+		{paxos.Accept{BallotNum: low}, paxos.Accept{BallotNum: high}},
+		{paxos.Promise{BallotNum: promised}, paxos.Promise{BallotNum: high}},
+		{paxos.Accepted{Slot: 6, BallotNum: promised}, paxos.Accepted{Slot: 7, BallotNum: promised}},
+		{paxos.Told{Slot: 7}, paxos.Told{Slot: 6}},
+	} {
+		require.NoError(t, assertStored(d, []paxos.Envelope{{Message: c.right}}))
+		require.ErrorContains(t, assertStored(d, []paxos.Envelope{{Message: c.wrong}}), "not backed by the log", c.wrong)
+	}
+}
+
+func TestCorruptPromiseStopsTheMemberBeforeItVotes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, nil)
+		c.joined()
+		m := c.nodes[c.leader()]
+		synctest.Wait() // the event loop is blocked
+		before := m.core.wal.Durable()
+		m.core.node.Acceptor.BallotNum = paxos.NullBallot
+		low := paxos.Ballot{N: before.BallotNum.N, Leader: 1}
+		before.BallotNum.N++
+		m.core.wal.Append([]paxos.Write{paxos.Promised{BallotNum: before.BallotNum}})
+		require.NoError(t, m.core.wal.Sync())
+		require.NoError(t, m.inbox.put(0, input{from: 1, message: paxos.Accept{Slot: 1000, BallotNum: low}}))
+		<-m.Done()
+		require.ErrorContains(t, m.Err(), "broken invariant: Voted slot=1000")
+		after := m.core.wal.Durable()
+		require.False(t, after.Accepted.Has(1000))
+	})
+}

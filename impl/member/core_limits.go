@@ -1,0 +1,88 @@
+package member
+
+import (
+	"fmt"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+)
+
+// This file connects the node to the components that bound the log, the sessions and the IDs.
+
+// pinsLog reports whether checkpoints must wait, because somebody needs the decisions that they would
+// discard.
+func (m *core) pinsLog() bool {
+	r := m.node.Replica
+	// An urgent checkpoint does not wait for a peer, whose Restore may never return.
+	return m.quarantinePinsLog() || r != nil && m.pins.isPinned(r.First) &&
+		m.wal.Size() < m.checkpoints.maxPinnedBytes() && !m.checkpoints.isUrgent(r)
+}
+
+// hasCaughtUp reports whether the member no longer needs its peers to keep old decisions.
+func (m *core) hasCaughtUp() bool {
+	r := m.node.Replica
+	return max(r.NextSlot, m.applier.held.Last()+1) <= r.Slot+retainedSlots && m.leader.isCaughtUp() ||
+		m.members.isRemoved()
+}
+
+// knownNodes returns the members and the nodes of the configuration.
+func (m *core) knownNodes() paxos.Addresses {
+	return m.members.currentAndFuture() | paxos.AddressesOf(m.config.Contacts...)
+}
+
+// maintainSessions proposes empty batches in place of large outputs, and retries the batches that lost
+// their outputs that way. It scans all sessions, so it runs once per leader timeout.
+func (m *core) maintainSessions() {
+	r := m.node.Replica
+	if r == nil || m.now.Sub(m.sessionsScannedAt) < m.scaled(paxos.LeaderTimeout) {
+		return
+	}
+	m.sessionsScannedAt = m.now
+	m.proposer.takeStranded(r.Sessions, m.retryBatch)
+	if m.leader.confirmedLeader() == 0 || m.members.isRemoved() || m.leader.isSelf() && !m.canProposeLocally() {
+		return
+	}
+	m.proposer.largeOutputs(r, m.leader.leads(), func(client paxos.ClientID, seq uint64) {
+		if isBacklogged(r) {
+			return
+		}
+		empty := batch.Encode(nil)
+		m.node.Invoke(client, seq, empty, &m.out)
+		m.journal.Invoked(m.now, client, seq, empty, &m.out)
+		m.processEffects()
+		// Nobody needs the response. If the proposal is lost, the next scan repeats it.
+		m.node.Cancel(client, seq)
+		m.journal.Cancelled(m.now, client, seq)
+	})
+}
+
+// retryBatch queues the commands and readers of a batch that gets no responses.
+func (m *core) retryBatch(p proposal, calls []*call) {
+	m.cancelProposal(p)
+	m.router.requeue(calls)
+}
+
+// reserveIDs begins a log segment before the request IDs of the current one run out. The next process
+// starts with the IDs of the next segment, and reads and canceled commands use IDs without filling one.
+func (m *core) reserveIDs() {
+	perSegment := m.limits.idsPerSegment
+	used := max(m.reads.id, m.router.calls.lowestID) - requestIDBase(m.node.Disk)
+	if end := (m.wal.Segment() + 1) * perSegment; int64(end-used) < int64(perSegment/2) {
+		m.wal.Rotate()
+		m.unsynced = true
+	}
+}
+
+// checkDirectory stops an idle member whose data directory was removed. A busy one notices at its next
+// fsync.
+func (m *core) checkDirectory() error {
+	if m.now.Sub(m.directoryCheckedAt) < time.Second {
+		return nil
+	}
+	m.directoryCheckedAt = m.now
+	if err := m.wal.Check(); err != nil {
+		return fmt.Errorf("%w: %w", ErrDisk, err)
+	}
+	return nil
+}

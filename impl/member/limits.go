@@ -1,0 +1,57 @@
+package member
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// limits bound what a member retains while it, or a peer, is slow. They are fields and not constants
+// so that the simulator can lower them, and cross each in a short run.
+type limits struct {
+	// backlogBytes bounds the votes for slots that are not applied here, and so the size of a Promise.
+	// It also bounds the decisions that wait behind a missing one.
+	backlogBytes int
+	// heldBytes bounds the decisions that wait for the state machine.
+	heldBytes int
+	// pinnedLogBytes is how far the log may grow beyond its usual size for a peer that catches up.
+	pinnedLogBytes int
+	// logRetention is how long one request of such a peer keeps the log.
+	logRetention time.Duration
+	// idsPerSegment is the number of request IDs that each log segment reserves.
+	idsPerSegment uint64
+	// sessions is paxos.Config.Sessions. Unlike the others, it must be equal on all members.
+	sessions int
+}
+
+var defaultLimits = limits{
+	backlogBytes:   32 << 20,
+	heldBytes:      64 << 20,
+	pinnedLogBytes: 128 << 20,
+	logRetention:   10 * time.Second,
+	idsPerSegment:  1 << 32,
+	sessions:       paxos.DefaultSessions,
+}
+
+// lowLimits are those of simhook.Env.LowLimits.
+var lowLimits = limits{
+	backlogBytes:   256 << 10,
+	heldBytes:      256 << 10,
+	pinnedLogBytes: 512 << 10,
+	logRetention:   time.Second,
+	idsPerSegment:  64,
+	sessions:       4,
+}
+
+func (o *Options) limits() limits {
+	if o.simulation != nil && o.simulation.LowLimits {
+		return lowLimits
+	}
+	return defaultLimits
+}
+
+// slotOverhead is about the memory that a vote or a decision takes besides its batch. Counting it
+// makes a limit in bytes hold for empty batches too.
+const slotOverhead = 256
+
+func costOf(p paxos.Proposal) int { return len(p.Input) + slotOverhead }

@@ -1,0 +1,147 @@
+package member
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
+	"multipaxos/impl/wire"
+)
+
+// oversizedFrames carries frames that exceed the network's limit. Retransmission cannot help such a
+// frame, so dropping it could stop the cluster for good. They are rare: a Welcome may have the
+// large outputs of recent batches, and a Promise the votes of a data directory that an earlier release
+// has filled without a limit.
+//
+// The frame travels in chunks, as if it were the snapshot of slot 0. No real snapshot has that slot,
+// and older binaries ignore its offer. To the roles the frame is merely late. A member holds one
+// such frame for each peer and fetches one at a time; it drops others, as a full queue would.
+type oversizedFrames struct {
+	*nodeContext
+	outbox *outbox
+
+	outgoing [paxos.MaxAddress + 1]*oversizedFrame
+	held     paxos.Addresses // the peers with an entry in outgoing
+
+	incoming transfer.Receiver
+	received []byte
+	chunkAt  time.Time // when the last chunk was sent or received
+}
+
+type oversizedFrame struct {
+	state     *transfer.State
+	offeredAt time.Time
+	activeAt  time.Time // when it was created, or a chunk was last requested
+	fetched   bool      // its last chunk has been requested
+}
+
+// send offers a frame, unless the peer is still busy with another.
+func (o *oversizedFrames) send(to paxos.Address, frame []byte) {
+	if f := o.outgoing[to]; f != nil && !f.fetched && o.isSendingTo(to) {
+		return
+	}
+	o.log.Warn("sending an oversized frame in chunks", "to", to.String(), "bytes", len(frame))
+	state := transfer.NewState(paxos.Welcome{State: paxos.State{Machine: string(frame)}})
+	o.outgoing[to], o.held = &oversizedFrame{state: state, activeAt: o.now}, o.held.With(to)
+	o.offer(to)
+}
+
+// offer may run while the outbox is flushed, so it makes a frame of its own.
+func (o *oversizedFrames) offer(to paxos.Address) {
+	f := o.outgoing[to]
+	f.offeredAt = o.now
+	o.outbox.sendBulkNow(to, appendSnapshotOffer(wire.AppendNumber(nil, wire.Messages), &f.state.Offer))
+}
+
+// isSendingTo reports whether a frame may be on its way to a peer.
+func (o *oversizedFrames) isSendingTo(peer paxos.Address) bool {
+	f := o.outgoing[peer]
+	switch {
+	case f == nil:
+		return false
+	case f.fetched:
+		return o.now.Sub(f.activeAt) < o.scaled(paxos.LeaderTimeout)
+	}
+	return o.now.Sub(f.activeAt) < transfer.Patience
+}
+
+// interceptRequest reports whether to drop a message whose response may be the frame that is on its
+// way. Encoding that again for each retransmission would keep the event loop busy.
+func (o *oversizedFrames) interceptRequest(from paxos.Address, message paxos.Message) bool {
+	switch message.(type) {
+	case paxos.Prepare, paxos.Join, paxos.Propose:
+		return o.isSendingTo(from)
+	}
+	return false
+}
+
+// inTransit reports whether chunks are moving. An election would then only start the transfer again.
+func (o *oversizedFrames) inTransit() bool {
+	return o.now.Sub(o.chunkAt) < o.scaled(paxos.LeaderTimeout)
+}
+
+func (o *oversizedFrames) handleChunkRequest(from paxos.Address, w transfer.Want) {
+	if f := o.outgoing[from]; f != nil && f.state.Has(w) {
+		f.activeAt, o.chunkAt = o.now, o.now
+		f.fetched = f.fetched || w.Offset+w.Answer() == w.Size
+		// The frame was flushed only after the fsync that it depends on, so its chunks need not wait.
+		o.outbox.sendBulkNow(from, appendChunkResponse(wire.AppendNumber(nil, wire.Messages), f.state, w))
+	}
+}
+
+func (o *oversizedFrames) handleOffer(from paxos.Address, offer transfer.Offer) {
+	if err := o.incoming.Offered(from, offer, o.now); err != nil {
+		o.log.Warn("frame rejected", "from", from.String(), "reason", err)
+	}
+}
+
+// handleChunk returns the contents of the frame if this chunk completes it.
+func (o *oversizedFrames) handleChunk(piece transfer.Piece) (inputs []input) {
+	o.chunkAt = o.now
+	err := o.incoming.Received(piece, o.now)
+	for err == nil {
+		var chunk string
+		var first bool
+		if chunk, first, _, err = o.incoming.Next(); chunk == "" {
+			break
+		}
+		if first {
+			o.received = nil
+		}
+		o.received = append(o.received, chunk...)
+		if from, _ := o.incoming.Wrote(true); from != 0 {
+			inputs, err = decodeFrame(from, o.received)
+		}
+	}
+	if o.incoming.Idle() {
+		o.received = nil
+	}
+	if err != nil {
+		o.log.Warn("frame rejected", "reason", err)
+	}
+	return inputs
+}
+
+// tick repeats offers, requests chunks, and releases the frames whose transfers have ended.
+func (o *oversizedFrames) tick() {
+	if o.held != 0 {
+		for _, peer := range o.held.List() {
+			switch f := o.outgoing[peer]; {
+			case o.now.Sub(f.activeAt) > 2*transfer.Patience:
+				o.outgoing[peer], o.held = nil, o.held&^paxos.AddressesOf(peer)
+			case !f.fetched && o.now.Sub(f.offeredAt) > o.scaled(paxos.FollowInterval):
+				o.offer(peer)
+			}
+		}
+	}
+	if o.incoming.Idle() {
+		return
+	}
+	if o.incoming.Silence(o.now) > 2*transfer.Patience { // the sender has released the frame
+		o.incoming, o.received = transfer.Receiver{}, nil
+	}
+	to, wants := o.incoming.Wants(o.now)
+	for _, w := range wants {
+		o.outbox.sendUrgentPart(to, func(frame []byte) []byte { return appendChunkRequest(frame, w) })
+	}
+}

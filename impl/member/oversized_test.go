@@ -1,0 +1,72 @@
+package member
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/disk"
+	"multipaxos/impl/paxos"
+)
+
+// limitedNetwork drops large frames, as the transport does.
+type limitedNetwork struct {
+	*link
+	maxFrame int
+}
+
+func (n limitedNetwork) Send(to paxos.Address, frame []byte, bulk bool) bool {
+	return len(frame) <= n.maxFrame && n.link.Send(to, frame, bulk)
+}
+
+// An earlier release voted without a limit while its state machine hung. The data directories that it
+// left must elect a leader, although their votes exceed both the frame limit and the backlog.
+func TestElectionWithOversizedPromises(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const maxFrame, votes = 2 << 20, 36
+		c := newCluster(t, 3, func(o *Options) {
+			connect := o.Connect
+			o.Transport.MaxFrame = maxFrame
+			o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
+				network, err := connect(receive)
+				return limitedNetwork{network.(*link), maxFrame}, err
+			}
+		})
+		c.joined()
+		output, err := c.nodes[1].Execute(t.Context(), batch.Command{})
+		require.NoError(t, err)
+		session, _ := strconv.ParseUint(output, 10, 64)
+		c.finish()
+		first, ballot := c.nodes[1].Status().Slot, c.nodes[1].Status().Ballot
+		for a := range c.addrs {
+			c.kill(a)
+		}
+
+		var writes []paxos.Write
+		for i := range uint64(votes) {
+			command := batch.Command{Session: session, Seq: i + 1, Low: 1, Input: "anne " + strings.Repeat("x", 1e6)}
+			p := paxos.Proposal{Caller: 1, ClientID: 99, Seq: i + 1, Input: batch.Encode([]batch.Command{command})}
+			writes = append(writes, paxos.Voted{Slot: first + paxos.Slot(i), Vote: paxos.Vote{BallotNum: ballot, Proposal: p}})
+		}
+		for _, a := range []paxos.Address{2, 3} {
+			report, err := disk.Inspect(c.disks[a])
+			require.NoError(t, err)
+			wal, err := disk.Open(c.disks[a], report.Identity)
+			require.NoError(t, err)
+			wal.Append(writes)
+			require.NoError(t, wal.Close())
+			c.start(a)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // of virtual time
+		defer cancel()
+		output, err = c.nodes[2].Invoke(ctx, "anne")
+		require.NoError(t, err)
+		require.Equal(t, strconv.Itoa(votes+1), output)
+	})
+}
