@@ -14,24 +14,38 @@ type Try[T any] func(candidate []T) (kept []T, ok bool)
 //
 // A removal can enable another, so the result is only 1-minimal if the pass removed nothing.
 func Reduce[T any](list []T, more func() bool, try Try[T]) []T {
-	return reduce(list, more, try, func(list []T, from, to int) []T {
-		return slices.Concat(list[:from], list[to:])
-	})
+	return pass(list, more, try, without)
+}
+
+func without[T any](list []T, from, to int) ([]T, bool) {
+	return slices.Concat(list[:from], list[to:]), true
 }
 
 // ReduceBackward is like Reduce, but removes chunks from the back. That suits schedules, in which
 // later steps depend on earlier ones.
 func ReduceBackward[T any](list []T, more func() bool, try Try[T]) []T {
-	return reduce(list, more, try, func(list []T, from, to int) []T {
-		return slices.Concat(list[:len(list)-to], list[len(list)-from:])
+	return ChangeBackward(list, more, try, without)
+}
+
+// A Change returns a copy of list in which list[from:to] is simpler, or false if it cannot be.
+type Change[T any] func(list []T, from, to int) (candidate []T, ok bool)
+
+// ChangeBackward is like ReduceBackward, with another change than removal.
+func ChangeBackward[T any](list []T, more func() bool, try Try[T], change Change[T]) []T {
+	return pass(list, more, try, func(list []T, from, to int) ([]T, bool) {
+		return change(list, len(list)-to, len(list)-from)
 	})
 }
 
-func reduce[T any](list []T, more func() bool, try Try[T], without func(list []T, from, to int) []T) []T {
+func pass[T any](list []T, more func() bool, try Try[T], change Change[T]) []T {
 	for size := len(list); size > 0; size /= 2 {
 		for from := 0; from < len(list) && more(); {
-			if kept, ok := try(without(list, from, min(from+size, len(list)))); ok {
-				list = kept
+			candidate, ok := change(list, from, min(from+size, len(list)))
+			if ok {
+				candidate, ok = try(candidate)
+			}
+			if ok {
+				list = candidate
 			} else {
 				from += size
 			}
