@@ -59,6 +59,7 @@ func (l *testLog) add(line string, emit func(string)) bool {
 		l.flush(e.testID, emit)
 		if topLevel {
 			l.failed = append(l.failed, fmt.Sprintf("FAIL go test -run '^%s$' %s", e.Test, e.Package))
+			emit(l.failed[len(l.failed)-1])
 		}
 	case "skip":
 		l.skipped = append(l.skipped, fmt.Sprintf("SKIP %s %s: %s", e.Package, e.Test, skipReason(l.output[e.testID])))
