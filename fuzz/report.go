@@ -23,20 +23,26 @@ func Report(t interface {
 	Fatalf(format string, args ...any)
 }, o *runs.Outcome, s runs.Schedule) {
 	t.Helper()
-	t.Fatalf("%s", investigate(s, o, quickBudget, quickBudget))
+	t.Fatalf("%s", investigate(&s, o, quickBudget, quickBudget))
 }
 
-// investigate returns the report on a failing schedule. See triage.Failure for the budgets.
-func investigate(s runs.Schedule, o *runs.Outcome, shrinkBudget, harmBudget int) string {
-	unsaved := func(err error) string { return fmt.Sprintf("%s\nnot saved: %v\n%v", o.Failure(), err, s) }
+// investigate returns the report on a failing run: that of the schedule, or of the outcome's
+// scenario if s is nil. See triage.Failure for the budgets.
+func investigate(s *runs.Schedule, o *runs.Outcome, shrinkBudget, harmBudget int) string {
+	unsaved := func(err error) string {
+		if s == nil {
+			return fmt.Sprintf("%s\nnot saved: %v\n%s", o.Failure(), err, o.Command())
+		}
+		return fmt.Sprintf("%s\nnot saved: %v\n%v", o.Failure(), err, s)
+	}
 	root, err := moduleRoot()
 	if err != nil {
 		return unsaved(err)
 	}
-	ctx := context.Background()
-	failure := triage.Schedule(ctx, s, o, "found by a fuzzer")
-	failure.ShrinkBudget, failure.HarmBudget = shrinkBudget, harmBudget
-	file, err := failure.Investigate(ctx)
+	failure := triage.Failure{
+		Outcome: o, Schedule: s, Origin: "found by a fuzzer", ShrinkBudget: shrinkBudget, HarmBudget: harmBudget,
+	}
+	file, err := failure.Investigate(context.Background())
 	if err != nil {
 		return unsaved(err)
 	}

@@ -72,6 +72,7 @@ func TestReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, files, 4, "%v", files)
 	assert.Contains(t, first.text, "\nPorcupine page: "+files[0]+"\n")
+	assert.Regexp(t, `\ncode: +\(\*Acceptor\)\.HandlePrepare \(impl/paxos/acceptor\.go:\d+\)\n`, first.text)
 	assert.Contains(t, first.text, "\ntrace page:     "+files[1]+"\n")
 	assert.Contains(t, first.text, "\n  go run ./checker/cmd/check replay "+host.Quoted(files[2])+"\n")
 	assert.Equal(t, before, slices.DeleteFunc(listTree(t, root), func(path string) bool {

@@ -166,9 +166,6 @@ func TestMutantsReproduceGallery(t *testing.T) {
 		requireExactReplay(t, paths)
 		return
 	}
-	if testing.Short() {
-		t.Skip("builds this test with bugs")
-	}
 	files, names, err := ReadGallery(gallery)
 	require.NoError(t, err)
 	byBug := map[string][]string{}

@@ -133,12 +133,9 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 
 func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outcome) (*filed.File, error) {
 	o.Again = "go run ./checker/cmd/check dev gallery " + bug.ID
-	// The search for harm starts from the run as it is: a script may lead far beyond the wrong
-	// step.
-	failure := triage.Failure{Outcome: o, Bug: bug.ID, ShrinkBudget: shrink.Budget / 16, Start: &s,
-		Shrink: func(options shrink.Options) (shrink.Result, error) { return shrink.Schedule(s, options) }}
+	failure := triage.Failure{Outcome: o, Bug: bug.ID, Schedule: &s, Scripted: true, ShrinkBudget: shrink.Budget / 16}
 	if strings.HasPrefix(bug.Breaks, "liveness") || harmless[bug.ID] != "" {
-		failure.HarmBudget = search.HarmBudget / 4
+		failure.HarmBudget = search.HarmBudget / 16
 	}
 	return failure.Investigate(ctx)
 }

@@ -23,11 +23,11 @@ import (
 	"multipaxos/fuzz/zoo"
 )
 
-var update = flag.Bool("update", false, "regenerate the list of bugs in docs/bugs.md")
+var update = flag.Bool("update", false, "regenerate the list of bugs in fuzz/zoo/README.md")
 
 const (
 	moduleRoot = "../.."
-	document   = moduleRoot + "/docs/bugs.md"
+	document   = moduleRoot + "/fuzz/zoo/README.md"
 	measured   = moduleRoot + "/fuzz/zoo/measured.md"
 	walks      = moduleRoot + "/checker/replay/testdata/flaws" // behaviours with flaws, which the unmodified protocol must reject
 )
@@ -61,9 +61,6 @@ func TestMain(m *testing.M) {
 var mutantProgram func() (*zoo.Together, error)
 
 func buildMutants(t *testing.T) *zoo.Together {
-	if testing.Short() {
-		t.Skip("builds the program with bugs")
-	}
 	program, err := mutantProgram()
 	require.NoError(t, err)
 	return program
@@ -125,7 +122,7 @@ func TestMutantsAreFoundQuickly(t *testing.T) {
 	require.Less(t, total, canaryRuns, "total number of schedules")
 }
 
-// TestDocs checks that a checker finds each bug, and that docs/bugs.md lists them all.
+// TestDocs checks that a checker finds each bug, and that fuzz/zoo/README.md lists them all.
 func TestDocs(t *testing.T) {
 	text, err := os.ReadFile(measured)
 	require.NoError(t, err)
@@ -149,10 +146,11 @@ func bugRows(t *testing.T, kills Table) string {
 	require.NoError(t, err)
 	runs := map[string]string{}
 	for i, f := range files {
-		runs[f.Bug] = fmt.Sprintf("[%d steps](../histories/%s.txtar)", f.Steps, names[i])
+		runs[f.Bug] = fmt.Sprintf("[%d steps](../../histories/%s.txtar)", f.Steps, names[i])
 	}
 	var b strings.Builder
-	for i, line := range strings.Split(strings.TrimSpace(zoo.Table()), "\n") {
+	table := strings.ReplaceAll(zoo.Table(), "](../", "](../../") // its links start from docs
+	for i, line := range strings.Split(strings.TrimSpace(table), "\n") {
 		switch i {
 		case 0:
 			b.WriteString(line + " found by | counterexample |\n")

@@ -18,18 +18,34 @@ const Linearizability = "Linearizability"
 // It checks as a client would, by calls and responses alone. The checks of ordinary runs are
 // stricter: they also fail a linearizable history that contradicts the decided slots.
 type anomalyDetector struct {
-	history *linear.Recorder
-	trace   *trace.Recorder // nil if the run is not traced
-	options linear.Options
-	found   *sim.Violation
+	history   *linear.Recorder
+	trace     *trace.Recorder // nil if the run is not traced
+	options   linear.Options
+	sessions  int // see Scenario.Sessions
+	responses int
+	found     *sim.Violation
 }
 
-// check examines the history after a response. A nil detector does nothing.
-func (d *anomalyDetector) check() {
+// maxUnanswered is the number of calls without a response beyond which a history is not examined.
+// Each may double the search for a linearization, and nobody would read the result.
+const maxUnanswered = 7
+
+// check examines the history after a response, when clients have made this many calls. A nil
+// detector does nothing.
+func (d *anomalyDetector) check(calls int) {
 	if d == nil || d.found != nil {
 		return
 	}
+	if d.responses++; calls-d.responses > maxUnanswered {
+		return
+	}
 	h := d.history.History()
+	if d.sessions > 0 {
+		masked := *h
+		masked.Events = slices.Clone(h.Events)
+		maskEvicted(masked.Events, d.sessions)
+		h = &masked
+	}
 	// The certificate takes linear time, and clears almost all histories.
 	if verdict, _ := linear.Certificate(h, d.options); verdict == linear.Linearizable {
 		return

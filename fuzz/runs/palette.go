@@ -28,8 +28,8 @@ const (
 // clusterSizes is indexed by the first byte.
 var clusterSizes = []int{3, 5, 4, 7, 2, 1, 6}
 
-// AllActs has every kind of act but Return, weighted towards triggering a pending event. Changing
-// it would change the meaning of existing fuzz inputs.
+// AllActs has the kinds of acts up to Abandon, weighted towards triggering a pending event.
+// Changing it would change the meaning of existing fuzz inputs.
 var AllActs = Palette{
 	sim.Step, sim.Deliver, sim.Fire, sim.Turn, sim.Torn, sim.Cut, sim.Drop, sim.Duplicate, sim.Delay, sim.Partition,
 	sim.Mend, sim.Kill, sim.Wipe, sim.Restart, sim.Skew, sim.Retry, sim.Abandon,
@@ -73,10 +73,10 @@ func (p Palette) Schedule(b []byte) Schedule {
 	return s.Canonical()
 }
 
-// Bytes encodes the schedule. It returns nil if the palette lacks an act, or there are too many
-// operations.
+// Bytes encodes the schedule. It returns nil if the palette lacks an act, or the header cannot
+// describe the cluster.
 func (p Palette) Bytes(s Schedule) []byte {
-	if s.Operations > fuzzedOperations {
+	if s.Operations > fuzzedOperations || s.Alpha != 0 || s.Joiners != 0 || s.Sessions != 0 {
 		return nil
 	}
 	machine := slices.Index(workload.Machines, s.Machine)

@@ -63,7 +63,8 @@ const choicesVersion = "choices 2"
 //	operations 4
 //	checkpoint 0
 //	window 0
-//	reads
+//	sessions 2   # optional
+//	reads        # optional
 //	faults crash
 //	17 9999
 //	end
@@ -77,6 +78,9 @@ func (r Repro) Text() (string, error) {
 	s := r.Scenario
 	fmt.Fprintf(&b, "%s\nmachine %s\nnodes %d\nclients %d\noperations %d\ncheckpoint %d\nwindow %d\n",
 		choicesVersion, s.Machine, s.Nodes, s.Clients, s.Operations, s.Checkpoint, s.Window)
+	if s.Sessions > 0 {
+		fmt.Fprintf(&b, "sessions %d\n", s.Sessions)
+	}
 	if s.Reads {
 		b.WriteString("reads\n")
 	}
@@ -132,6 +136,7 @@ func (p *scheduleParser) parseChoices(r *Repro) {
 	s.Nodes, s.Clients = p.parseNumber("nodes", p.parseValue("nodes")), p.parseNumber("clients", p.parseValue("clients"))
 	s.Operations = p.parseNumber("operations", p.parseValue("operations"))
 	s.Checkpoint, s.Window = p.parseNumber("checkpoint", p.parseValue("checkpoint")), p.parseNumber("window", p.parseValue("window"))
+	s.Sessions = p.parseOptional("sessions")
 	s.Reads = p.accept("reads")
 	faults, err := sim.ParseFaults(p.parseValue("faults"))
 	if err != nil {

@@ -287,3 +287,31 @@ func TestParseScheduleToleratesEditors(t *testing.T) {
 		require.Equal(t, want, read, name)
 	}
 }
+
+// The fuzzer found these schedules. Each begins with a comment that says why it is hard.
+func TestHardSchedulesPass(t *testing.T) {
+	for _, name := range []string{"fenced-campaign", "forgotten-admission"} {
+		s, err := ReadSchedule("testdata/" + name + ".txt")
+		require.NoError(t, err)
+		o, err := s.Run(nil)
+		require.NoError(t, err)
+		assert.Empty(t, o.Failure(), name)
+	}
+}
+
+func TestOptionalNumbersSurviveText(t *testing.T) {
+	s := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Alpha: 2, Joiners: 1, Sessions: 3, Reads: true}
+	again, err := ParseSchedule("s", s.String())
+	require.NoError(t, err)
+	assert.Equal(t, s, again)
+	assert.Nil(t, s.Bytes())
+	_, err = ParseSchedule("s", strings.Replace(s.String(), "joiners 1", "joiners 3", 1))
+	assert.EqualError(t, err, "s: joiners must be between 0 and 2, not 3")
+
+	r := Repro{Scenario: Scenario{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Sessions: 2}}
+	text, err := r.Text()
+	require.NoError(t, err)
+	parsed, err := ParseRepro("r", text, 1)
+	require.NoError(t, err)
+	assert.Equal(t, r, parsed)
+}

@@ -127,11 +127,11 @@ func (w *brancher) branch(s runs.Schedule) (runs.Schedule, bool, error) {
 		if err != nil || len(acts) > longHead {
 			break
 		}
-		run := &recorder{Scheduler: &continued{acts, newPOS(w.random, shortTail<<w.random.IntN(5))}}
+		run := &continued{acts, newPOS(w.random, shortTail<<w.random.IntN(5))}
 		var o *runs.Outcome
 		if o, err = w.run(s, run, false); err == nil && o.Breaks(w.property) {
-			s.Acts, s.Unrefined = run.acts, true
-			return keepTrailingZeros(s).Canonical(), true, nil
+			s.Acts, s.Unrefined = o.Schedule.Acts, true
+			return s, true, nil
 		}
 	}
 	return s, false, err
@@ -145,14 +145,14 @@ func (w *brancher) shorterEnding(s runs.Schedule, steps int) (best runs.Schedule
 		if err != nil {
 			break
 		}
-		run := &recorder{Scheduler: &continued{acts, newPOS(w.random, shortTail<<w.random.IntN(3))}}
+		run := &continued{acts, newPOS(w.random, shortTail<<w.random.IntN(3))}
 		var o *runs.Outcome
 		if o, err = w.run(s, run, false); err == nil && o.Breaks(w.property) && o.Steps < steps {
 			best, found, steps = s, true, o.Steps
-			best.Acts, best.Unrefined = run.acts, true
+			best.Acts, best.Unrefined = o.Schedule.Acts, true
 		}
 	}
-	return keepTrailingZeros(best).Canonical(), found, err
+	return best, found, err
 }
 
 // untilWrong returns the acts up to the wrong step.
@@ -174,7 +174,7 @@ func (w *brancher) goesWrong(s runs.Schedule, acts int) (bool, error) {
 
 func (w *brancher) run(s runs.Schedule, scheduler sim.Scheduler, refined bool) (*runs.Outcome, error) {
 	s.Roles, s.Unjudged, s.Unrefined = w.of.Roles, w.property != "Linearizability", !refined
-	o, err := s.RunBy(scheduler, nil)
+	o, err := s.Record(scheduler)
 	if err == nil {
 		w.spent += shrink.Cost(1, o.Steps, refined)
 	}

@@ -6,32 +6,33 @@ import (
 	"math/rand/v2"
 	"runtime/debug"
 	"slices"
+	"sync"
 
 	"multipaxos/checker/linear"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
-	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/episode"
 )
 
 // HarmBudget is the default budget of [Harm], in the units of [shrink.Cost].
-const HarmBudget = shrink.Budget / 2
+const HarmBudget = 2 * shrink.Budget
 
 const (
-	harmOperations = 8   // operations in a run of the search
-	branchRuns     = 24  // continuations of each prefix
-	maxPrefix      = 600 // events; a later failure is too long to start from
-	shortRun       = 300 // steps of a run that shrinks quickly
-	lookBack       = 12  // a continuation branches off up to this many events before a violation
+	maxPrefix    = 1500 // events; a later failure is too long to start from
+	harmEpisodes = 12   // the longest plan that is mutated
+	harmBatch    = 16   // plans that run at once; a constant, so that all machines run the same
+	shortRun     = 300  // steps of a run that shrinks quickly
 )
 
 // Harm looks for a short run in which clients see the consequence of a bug: a history that is not
 // linearizable. from is a run that shows the bug, usually as a step that the specification forbids.
 //
-// The search runs small bank clusters whose clients all use one account, and does not stop at
-// broken invariants. It spends most runs on continuations: of from and of new runs after their
-// first wrong step, and of runs that violate an invariant from just before the violation. A machine
-// other than the built-in ones keeps its own operations.
+// The search runs plans of episodes on small bank clusters whose clients all use one account, and
+// does not stop at broken invariants. A machine other than the built-in ones keeps its own
+// operations. Harm is rare, but it comes in stages: a wrong step, a violated invariant, a state
+// that puts a decision at risk, a wrong response. The search keeps a population of plans for each
+// stage, and spends most runs on their mutations, as simulations of rare events do.
 //
 // If the search succeeds, Result.Failure has an Anomaly. Otherwise Result.Failure is the shortest
 // run that violated an invariant or stalled, or nil. The result depends only on from and o.Budget,
@@ -45,101 +46,123 @@ func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error
 	h := &harmSearch{ctx: ctx, r: rand.New(rand.NewPCG(1, 0)), origin: origin, options: o}
 	h.options.Budget = cmp.Or(o.Budget, HarmBudget)
 	if from.Schedule != nil {
-		s := *from.Schedule
+		s := from.Schedule.Canonical()
 		s.KeepGoing, s.Unjudged, s.Unrefined = true, true, true
-		if o, _ := h.run(s, runs.Follow(s.Canonical().Acts)); o != nil && o.Anomaly != nil && s.Calls != nil {
+		o, err := s.Record(runs.Follow(s.Acts))
+		if err != nil {
+			return Result{}, err
+		}
+		if h.offer(o); o.Anomaly != nil && s.Calls != nil {
 			return h.result, nil // a scripted run that already shows the harm
 		}
 	}
-	for round := 0; h.more(); round++ {
-		switch round % 8 {
-		case 0:
-			h.branch(from, origin, h.extendedCluster(origin))
-		case 4:
-			h.resume(from, origin)
-		default:
-			h.runFresh()
-		}
+	prefixes, err := h.prefixes(from)
+	for err == nil && h.spent < h.options.Budget && ctx.Err() == nil {
+		err = h.runBatch(prefixes)
 	}
-	return h.result, cmp.Or(h.err, ctx.Err())
+	return h.result, cmp.Or(err, ctx.Err())
 }
+
+// The stages of harm.
+const (
+	wrongStep = iota
+	brokenInvariant
+	unsafeState
+	wrongResponse
+	stages
+)
 
 type harmSearch struct {
-	ctx     context.Context
-	r       *rand.Rand
-	origin  *runs.Outcome
-	options shrink.Options
-	spent   int
-	result  Result
-	err     error
+	ctx         context.Context
+	r           *rand.Rand
+	origin      *runs.Outcome
+	options     shrink.Options
+	populations [stages]population
+	spent       int
+	result      Result
 }
 
-func (h *harmSearch) more() bool {
-	return h.err == nil && h.spent < h.options.Budget && h.ctx.Err() == nil
-}
-
-// resume continues a schedule after its last act, which may lie well beyond its first wrong step.
-func (h *harmSearch) resume(r runs.Repro, o *runs.Outcome) {
-	if r.Schedule == nil || len(r.Schedule.Acts) > maxPrefix || o.Refinement == nil {
-		return
-	}
-	// Nearly every act is one event of the trace, and each node begins with one.
-	h.continueFrom(r, o, uint64(o.Nodes+len(r.Schedule.Acts)), h.extendedCluster(o))
-}
-
-// runFresh runs a new cluster from the start, and branches from its failure if it has one.
-func (h *harmSearch) runFresh() {
-	s := h.cluster([]int{3, 3, 3, 3, 3, 2, 1, min(h.origin.Nodes, 5)}[h.r.IntN(8)])
-	s.Checkpoint, s.Window = []int{0, 1, 1, 2}[h.r.IntN(4)], []int{0, 1, 1, 2}[h.r.IntN(4)]
-	s.Unrefined = false
-	if o, ran := h.run(s, newEpisodes(h.r, 2+h.r.IntN(8))); o != nil && o.Anomaly == nil {
-		h.branch(runs.Repro{Schedule: &ran}, o, s)
-	}
-}
-
-// cluster returns a schedule without acts that has a client at each node.
-func (h *harmSearch) cluster(nodes int) runs.Schedule {
-	s := runs.Schedule{
-		Machine: h.origin.Machine, Nodes: nodes, Clients: min(runs.MaxClients, nodes+1+h.r.IntN(nodes)),
-		Operations: harmOperations, Reads: h.origin.Scenario.Reads, Roles: h.origin.Roles, Watch: h.origin.Watch,
-		KeepGoing: true, Unjudged: true, Unrefined: true,
-	}
-	s.Watch.Hurry = h.ctx.Done()
-	if !slices.Contains(workload.Machines, s.Machine) {
-		s.Seed = uint16(h.r.Uint32())
-		return s
-	}
-	s.Machine, s.Calls = "bank", make([][]runs.Call, s.Clients)
-	race := h.r.IntN(8) == 0 // all clients try to spend the same money
-	for client := range s.Calls {
-		if s.Calls[client] = h.drawCalls(s.Reads); race {
-			s.Calls[client][0] = runs.CallSpend
+// nextPlan returns a mutation, a continuation of one of the prefixes, or a new plan.
+func (h *harmSearch) nextPlan(prefixes []runs.Schedule) episode.Plan {
+	for stage := stages - 1; stage >= 0; stage-- {
+		if population := &h.populations[stage]; len(population.niches) > 0 && h.r.IntN(6) < max(3, 4-stage) {
+			return h.mutate(population.pick(h.r))
 		}
+	}
+	if len(prefixes) > 0 && h.r.IntN(4) == 0 {
+		p := episode.Plan{Cluster: prefixes[h.r.IntN(len(prefixes))], Style: h.r.Uint32()}
+		return p.Extend(h.r, 0, 1+h.r.IntN(5))
+	}
+	p := episode.New(h.r.Uint32())
+	if p.Cluster.Reads != h.origin.Scenario.Reads {
+		p = episode.New(h.r.Uint32()) // prefer clusters that are like the origin
+	}
+	if h.r.IntN(4) == 0 {
+		// One or two nodes take few steps, and often suffice if a node is its own adversary.
+		p.Cluster = episode.Resize(p.Cluster, 1+h.r.IntN(2))
+	}
+	p.Cluster = h.adapt(p.Cluster)
+	return p.Extend(h.r, 0, 4+h.r.IntN(8))
+}
+
+// mutate changes what follows the episode in which a plan reached its niche, or what leads up to it.
+// A wrong step does harm only if something was at stake before it.
+func (h *harmSearch) mutate(n *niche) episode.Plan {
+	if h.r.IntN(2) == 0 {
+		return n.plan.Extend(h.r, n.at+1, 2+h.r.IntN(4))
+	}
+	return n.plan.Extend(h.r, n.at+2, 1).Mutate(h.r, h.r.IntN(n.at+1))
+}
+
+// adapt returns the cluster with the origin's roles and, unless that is a built-in one, its machine.
+func (h *harmSearch) adapt(s runs.Schedule) runs.Schedule {
+	s.Roles, s.Watch, s.KeepGoing, s.Unjudged, s.Unrefined = h.origin.Roles, h.origin.Watch, true, true, false
+	s.Watch.Hurry = h.ctx.Done()
+	if !slices.Contains(workload.Machines, h.origin.Machine) {
+		s.Machine, s.Calls, s.Seed = h.origin.Machine, nil, uint16(h.r.Uint32())
 	}
 	return s
 }
 
-// drawCalls returns the script of a client. A deposit returns the new balance, so it also probes
-// the state. Reads matter only where they bypass the log; shrinking puts them in wherever they
-// suffice.
-func (h *harmSearch) drawCalls(reads bool) []runs.Call {
-	calls := slices.Repeat([]runs.Call{runs.CallDeposit}, harmOperations/2)
-	for i := range calls {
-		if reads && h.r.IntN(2) == 0 {
-			calls[i] = runs.CallRead
+// prefixes returns schedules that repeat the origin up to its first wrong step, up to shortly before
+// its violation, and up to its last act.
+func (h *harmSearch) prefixes(from runs.Repro) (list []runs.Schedule, err error) {
+	o := h.origin
+	var events []uint64
+	if o.Refinement != nil {
+		events = append(events, o.Refinement.Seq, o.Refinement.Seq)
+	}
+	if breaksInvariant(o) {
+		for _, back := range []uint64{1, 4, 12} {
+			events = append(events, o.Violation.Event-min(o.Violation.Event, back))
 		}
 	}
-	return calls
+	if from.Schedule != nil && o.Refinement != nil {
+		// Nearly every act is one event of the trace, and each node begins with one.
+		events = append(events, uint64(o.Nodes+len(from.Schedule.Acts)))
+	}
+	for _, event := range events {
+		cluster := h.extendedCluster()
+		if event == 0 || event > maxPrefix || cluster.Validate() != nil {
+			continue
+		}
+		prefix, err := shrink.Prefix(from, event, cluster)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, prefix)
+	}
+	return list, nil
 }
 
-// extendedCluster returns a cluster on which the run of o can be repeated, with operations to
-// spare.
-func (h *harmSearch) extendedCluster(o *runs.Outcome) runs.Schedule {
-	s := h.cluster(o.Nodes)
-	s.Checkpoint, s.Window, s.Clients = o.Checkpoint, o.Window, max(s.Clients, o.Clients)
-	s.Operations += o.Scenario.Operations
+// extendedCluster returns a cluster on which the origin can be repeated, with clients to spare.
+func (h *harmSearch) extendedCluster() runs.Schedule {
+	o := h.origin
+	s := o.Cluster()
+	s.Machine, s.Clients = "bank", max(o.Clients, min(runs.MaxClients, 2*o.Nodes))
+	s = h.adapt(s)
 	w, err := workload.New(o.Machine)
-	if s.Calls == nil || err != nil {
+	if s.Machine != "bank" || err != nil {
 		s.Seed = uint16(o.Seed)
 		return s
 	}
@@ -155,42 +178,63 @@ func (h *harmSearch) extendedCluster(o *runs.Outcome) runs.Schedule {
 		}
 	}
 	for client := range s.Calls {
-		s.Calls[client] = append(s.Calls[client], h.drawCalls(s.Reads)...)
+		s.Calls[client] = append(s.Calls[client], episode.Calls(s, client)...)
 	}
 	return s
 }
 
-// branch continues the run r, whose outcome is o, in many ways on the given cluster. It branches
-// off shortly before the first violated invariant if there is one, or else after the first wrong
-// step.
-func (h *harmSearch) branch(r runs.Repro, o *runs.Outcome, cluster runs.Schedule) {
-	switch {
-	case breaksInvariant(o):
-		h.continueFrom(r, o, o.Violation.Event-min(o.Violation.Event, h.r.Uint64N(lookBack)), cluster)
-	case o.Refinement != nil:
-		h.continueFrom(r, o, o.Refinement.Seq, cluster)
+// runBatch runs the next plans concurrently.
+func (h *harmSearch) runBatch(prefixes []runs.Schedule) error {
+	var (
+		plans   [harmBatch]episode.Plan
+		results [harmBatch]*episode.Run
+		errs    [harmBatch]error
+		running sync.WaitGroup
+	)
+	for i := range plans {
+		plans[i] = h.nextPlan(prefixes)
+		plans[i].Brief = i > 0 // the recovery takes long, and shows only stalls
+		running.Go(func() { results[i], errs[i] = plans[i].Run() })
 	}
+	running.Wait()
+	if err := cmp.Or(errs[:]...); err != nil {
+		return err
+	}
+	for i, r := range results {
+		h.offer(r.Outcome)
+		h.populate(plans[i], r)
+	}
+	return nil
 }
 
-// continueFrom is branch at a given event of the trace.
-func (h *harmSearch) continueFrom(r runs.Repro, o *runs.Outcome, event uint64, cluster runs.Schedule) {
-	if event == 0 || event > maxPrefix || cluster.Validate() != nil {
-		return
+// populate adds a plan to the populations of the stages that its run has reached.
+func (h *harmSearch) populate(p episode.Plan, r *episode.Run) {
+	var events [stages]uint64 // the event with which the run reached each stage, or 0
+	if r.Refinement != nil {
+		events[wrongStep] = max(1, r.Refinement.Seq)
 	}
-	cluster.Unrefined = true
-	prefix, err := shrink.Prefix(r, event, cluster)
-	h.spent += 4 * shrink.Cost(1, o.Steps, true) // writing and reading a trace is slow
-	if h.err = cmp.Or(h.err, err); h.err != nil {
-		return
+	if breaksInvariant(r.Outcome) {
+		events[brokenInvariant] = r.Violation.Event
 	}
-	for i := 0; i < branchRuns && h.more(); i++ {
-		next, ran := h.run(cluster, &continued{prefix.Acts, newEpisodes(h.r, 1+h.r.IntN(5))})
-		if next == nil || next.Anomaly != nil || !breaksInvariant(next) || breaksInvariant(o) {
+	if r.Anomaly != nil {
+		events[wrongResponse] = r.Anomaly.Event
+	}
+	for stage, event := range events {
+		if event == 0 {
 			continue
 		}
-		ran.Unrefined = false // only a traced run knows the event of its violation
-		if next, ran = h.run(ran, runs.Follow(ran.Acts)); next != nil && breaksInvariant(next) {
-			h.branch(runs.Repro{Schedule: &ran}, next, cluster)
+		first := r.EpisodeOf(event)
+		if first == len(r.Ends) && first < len(p.Episodes) { // the run ended within that episode
+			h.populations[stage].add(h.r, episode.SlotState{}, niche{plan: p, at: first, events: event})
+		}
+		for at := first; at < min(len(r.Ends), harmEpisodes); at++ {
+			for _, state := range r.Ends[at].Slots {
+				reached := stage
+				if state.Unsafe() {
+					reached = max(stage, unsafeState)
+				}
+				h.populations[reached].add(h.r, state, niche{plan: p, at: at, events: r.Ends[at].Event})
+			}
 		}
 	}
 }
@@ -199,33 +243,26 @@ func breaksInvariant(o *runs.Outcome) bool {
 	return o.Violation != nil && o.Violation.Property != "Liveness" && o.Violation.Property != "Budget"
 }
 
-// run runs one schedule and keeps it if it is the best so far. It returns the outcome, which is nil
-// after an error, and the schedule with the acts that were taken.
-func (h *harmSearch) run(s runs.Schedule, scheduler sim.Scheduler) (*runs.Outcome, runs.Schedule) {
-	recorder := &recorder{Scheduler: scheduler}
-	o, err := s.RunBy(recorder, nil)
-	if err != nil {
-		h.err = cmp.Or(h.err, err)
-		return nil, s
+// offer charges for a run, and keeps it if it is the best so far.
+func (h *harmSearch) offer(o *runs.Outcome) {
+	h.spent += shrink.Cost(1, o.Steps+len(o.Schedule.Acts), !o.Unrefined)
+	if o.Anomaly != nil {
+		h.spent += 20 * o.Calls << (o.Calls - o.Answered) // Porcupine tries each set of open calls
 	}
-	s.Acts = recorder.acts
-	s = keepTrailingZeros(s).Canonical()
-	h.spent += shrink.Cost(1, o.Steps+len(s.Acts), !s.Unrefined)
 	h.result.Runs++
 	h.result.Steps += o.Steps
 	if best := h.result.Failure; (o.Anomaly != nil || o.Violation != nil) &&
 		(best == nil || slices.Compare(harmRank(o), harmRank(best)) < 0) {
-		h.result.Failure, h.result.Schedule = o, s
+		h.result.Failure, h.result.Schedule = o, *o.Schedule
 		h.result.Schedule.KeepGoing = o.Anomaly != nil
 		h.result.Schedule.Unjudged, h.result.Schedule.Unrefined = false, h.origin.Unrefined
 	}
-	if o.Anomaly != nil && o.Steps <= shortRun { // look for a shorter one, but not for long
-		h.options.Budget = min(h.options.Budget, h.spent+h.spent/4+HarmBudget/64)
+	if o.Anomaly != nil && (o.Schedule.Calls != nil || o.Steps <= shortRun) {
+		h.options.Budget = min(h.options.Budget, h.spent+HarmBudget/64) // look for a shorter one, but not for long
 	}
 	if h.options.Progress != nil {
 		h.options.Progress(shrink.Result{Runs: h.result.Runs, Spent: h.spent, Budget: h.options.Budget})
 	}
-	return o, s
 }
 
 // harmRank orders failures, the most instructive first.

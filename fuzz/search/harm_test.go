@@ -22,10 +22,10 @@ func TestHarmFindsLostWrite(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, runs.Refinement, origin.Property())
 
-	found, err := Harm(t.Context(), from, shrink.Options{})
+	found, err := Harm(t.Context(), from, shrink.Options{Budget: 200_000})
 	require.NoError(t, err)
 	require.NotNil(t, found.Failure)
-	again, err := Harm(t.Context(), from, shrink.Options{})
+	again, err := Harm(t.Context(), from, shrink.Options{Budget: 200_000})
 	require.NoError(t, err)
 	assert.Equal(t, found.Schedule.String(), again.Schedule.String(), "the search is deterministic")
 
@@ -47,9 +47,13 @@ func TestHarmFindsLostWrite(t *testing.T) {
 
 // Every run of the search is also a test of the protocol, under schedules that no other test draws.
 func TestHarmFindsNothingInCorrectProtocol(t *testing.T) {
+	budget := 600_000
+	if testing.Short() {
+		budget = 100_000
+	}
 	for _, reads := range []bool{false, true} {
 		from := runs.Repro{Schedule: &runs.Schedule{Machine: "bank", Nodes: 5, Clients: 1, Operations: 1, Reads: reads}}
-		found, err := Harm(t.Context(), from, shrink.Options{Budget: 300_000})
+		found, err := Harm(t.Context(), from, shrink.Options{Budget: budget})
 		require.NoError(t, err)
 		assert.Greater(t, found.Runs, 50)
 		if found.Failure != nil {

@@ -28,9 +28,13 @@ var searchRuns = flag.Int("runs", 40, "number of runs for each method in TestSea
 
 // With each method the protocol passes, and the runs inject faults and still decide slots.
 func TestSearchFindsNothingInCorrectProtocol(t *testing.T) {
+	count := *searchRuns
+	if testing.Short() {
+		count = 20
+	}
 	for _, method := range Methods {
 		var total sim.Stats
-		r := mustSearch(t, Options{Method: method, Seed: 1, Runs: *searchRuns, Progress: func(r Result) {
+		r := mustSearch(t, Options{Method: method, Seed: 1, Runs: count, Progress: func(r Result) {
 			total.Crashes += r.last.Crashes
 			total.Slots += r.last.Slots
 			total.Elections += r.last.Elections
@@ -38,7 +42,7 @@ func TestSearchFindsNothingInCorrectProtocol(t *testing.T) {
 		if r.Failure != nil {
 			require.Fail(t, r.Failure.Failure(), "%s\n%v", method, r.Schedule)
 		}
-		assert.Equal(t, *searchRuns, r.Runs)
+		assert.Equal(t, count, r.Runs)
 		assert.Greater(t, total.Slots, 10*r.Runs, method)
 		assert.Greater(t, total.Elections, r.Runs, method)
 		assert.Positive(t, total.Crashes, method)
@@ -151,7 +155,7 @@ func TestLongShrinkToTheShortest(t *testing.T) {
 }
 
 // All stages share one budget, in which a validated step costs more.
-func TestShrinkRespectsBudget(t *testing.T) {
+func TestLongShrinkRespectsBudget(t *testing.T) {
 	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: forgetfulRoles(), Small: runs.Schedule{Nodes: 5}})
 	require.NotNil(t, r.Failure)
 	const budget = 300_000

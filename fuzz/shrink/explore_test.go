@@ -74,7 +74,7 @@ func TestFollowExplorerPathToRestart(t *testing.T) {
 
 // The explorer finds nothing in the unmodified protocol. Clients that wait for their responses
 // still make a second call, but in fewer states.
-func TestExplorerFindsNothingInCorrectProtocol(t *testing.T) {
+func TestLongExplorerFindsNothingInCorrectProtocol(t *testing.T) {
 	seconds := func(waits bool) int {
 		c := Bounds()["one"]
 		c.Waits = waits

@@ -16,11 +16,8 @@ import (
 const moduleRoot = "../.."
 
 // Each mutant that has a scenario must fail it, with the message that its header names.
-// docs/bugs.md lists the checkers that find the other mutants.
+// README.md lists the checkers that find the other mutants.
 func TestMutantsFailTheirScenarios(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the protocol with bugs")
-	}
 	test, err := BuildTestTogether(t.Context(), moduleRoot, t.TempDir(), "./impl/paxos")
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(test.binary.Merged), 70, "most bugs should share one build")

@@ -41,6 +41,8 @@ const (
 	Retry     // the Which-th waiting client retries at the How-th node
 	Abandon   // the Which-th waiting client gives up and continues in a new session
 	Return    // restart the Which-th node that has other disks on its How-th, if the cluster survives that
+	Campaign  // the Which-th node tries to lead, as if its driver had asked it to
+	Remove    // the How-th node proposes to remove the Which-th, if the cluster survives that
 
 	Kinds // the number of kinds
 )
@@ -48,7 +50,7 @@ const (
 var actNames = [Kinds]string{
 	"step", "deliver", "fire", "turn", "torn", "cut",
 	"drop", "duplicate", "delay", "partition", "mend", "kill", "wipe", "restart", "skew", "retry", "abandon",
-	"return",
+	"return", "campaign", "remove",
 }
 
 func (k ActKind) String() string {
@@ -63,7 +65,7 @@ func (k ActKind) numArgs() int {
 	switch k {
 	case Mend:
 		return 0
-	case Cut, Duplicate, Partition, Kill, Wipe, Skew, Retry, Return:
+	case Cut, Duplicate, Partition, Kill, Wipe, Skew, Retry, Return, Remove:
 		return 2
 	}
 	return 1

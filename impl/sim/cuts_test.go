@@ -32,13 +32,17 @@ func runWithCutLinks(t *testing.T, nodes int, bound time.Duration, cut []Link,
 // both ways to a majority. The number of a subtest has a bit for each direction of each link.
 func TestLinksCutOneWay(t *testing.T) {
 	var longest3, longest5 time.Duration
-	for set := range 1 << 6 {
+	stride, samples := 1, *cutCount
+	if testing.Short() {
+		stride, samples = 5, 3
+	}
+	for set := 0; set < 1<<6; set += stride {
 		subtest(t, fmt.Sprint("3 nodes/", set), func(t *testing.T) {
 			longest3 = max(longest3, runWithCutLinks(t, 3, 5*time.Second, someLinks(3, set), 0, 0))
 		})
 	}
 	random := rand.New(rand.NewPCG(1, 1))
-	for range *cutCount {
+	for range samples {
 		set := random.IntN(1 << 20)
 		subtest(t, fmt.Sprint("5 nodes/", set), func(t *testing.T) {
 			longest5 = max(longest5, runWithCutLinks(t, 5, 15*time.Second, someLinks(5, set), 0, 0))

@@ -1,8 +1,13 @@
 // Package triage turns a failing run into one short report. The fuzz targets and the commands soak,
 // search, play and gallery all use it, so they report failures in the same way.
 //
-// It shrinks the run to its first wrong step, searches on for a run in which clients see the
-// consequence, shrinks that, and saves it with a trace page and a Porcupine page.
+// A failure travels one way. Whoever found it hands over the outcome, and [Failure.Investigate]
+// takes it through four stages, none of which returns to an earlier one:
+//
+//  1. reduce it to a short run with the same first wrong step (packages search and shrink);
+//  2. search from there for a run in which clients see the consequence (search);
+//  3. shrink that run (shrink);
+//  4. record it, with a trace page and a Porcupine page (filed).
 package triage
 
 import (
@@ -17,6 +22,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
+	"multipaxos/impl/sim"
 	"multipaxos/internal/progress"
 )
 
@@ -26,40 +32,40 @@ type Failure struct {
 	Origin  string // completes the title, as in "found by seed 7"
 	Bug     string // ID of the mutant that this program was built with, if any
 
-	// Shrink shrinks the run.
-	Shrink func(shrink.Options) (shrink.Result, error)
+	// Schedule repeats the run. If it is nil, the Outcome's scenario does.
+	Schedule *runs.Schedule
 
-	// Start, if not nil, is where the search for harm starts, in place of the shrunk run.
-	Start *runs.Schedule
+	// Scripted says that the schedule was written for this failure. No other run then replaces it,
+	// and the search for harm starts from all of it: a script may lead far beyond the wrong step.
+	Scripted bool
 
 	// ShrinkBudget and HarmBudget limit the first two stages, in the units of shrink.Cost. They
-	// default to shrink.Budget and search.HarmBudget. The last stage gets half of HarmBudget.
+	// default to shrink.Budget and search.HarmBudget. The third stage gets a quarter of HarmBudget.
 	ShrinkBudget, HarmBudget int
 }
 
 // Schedule returns the Failure for a schedule whose run had the outcome o.
-func Schedule(ctx context.Context, s runs.Schedule, o *runs.Outcome, origin string) Failure {
-	return Failure{Outcome: o, Origin: origin, Shrink: func(options shrink.Options) (shrink.Result, error) {
-		return search.Shrink(ctx, s, o, options)
-	}}
+func Schedule(_ context.Context, s runs.Schedule, o *runs.Outcome, origin string) Failure {
+	return Failure{Outcome: o, Origin: origin, Schedule: &s}
 }
 
 // Investigate returns the most instructive short run that it finds: one with a non-linearizable
 // history, or else one that violates an invariant or stalls, or else the first wrong step. The
 // result depends only on the failure and the budgets.
 func (f Failure) Investigate(ctx context.Context) (*filed.File, error) {
-	budget := cmp.Or(f.ShrinkBudget, shrink.Budget)
-	small, err := withProgress("shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
-		return shrink.Failure(f.Outcome, o, f.Shrink)
-	})
+	small, err := withProgress("shrinking", cmp.Or(f.ShrinkBudget, shrink.Budget),
+		func(o shrink.Options) (shrink.Result, error) { return f.reduce(ctx, o) })
 	if err != nil {
 		return nil, err
 	}
 	start := small.Repro
-	if f.Start != nil {
-		start = runs.Repro{Schedule: f.Start}
+	if f.Scripted {
+		start = runs.Repro{Schedule: f.Schedule}
 	}
-	budget = cmp.Or(f.HarmBudget, search.HarmBudget)
+	budget := cmp.Or(f.HarmBudget, search.HarmBudget)
+	if f.HarmBudget == 0 && isAboutTime(f.Outcome.Property()) {
+		budget /= 8 // a bug that stalls the cluster rarely misleads a client, too
+	}
 	harm, searchErr := withProgress("searching for harm", budget, func(o shrink.Options) (search.Result, error) {
 		return search.Harm(ctx, start, o)
 	})
@@ -69,7 +75,7 @@ func (f Failure) Investigate(ctx context.Context) (*filed.File, error) {
 	// An invariant violation or a stall is more informative than a wrong step alone. If the shrunk
 	// run already has one, only a non-linearizable history replaces it.
 	if worse := harm.Failure; worse != nil && (worse.Anomaly != nil || small.Outcome.Property() == runs.Refinement) {
-		small, err = withProgress("shrinking", budget/2, func(o shrink.Options) (shrink.Result, error) {
+		small, err = withProgress("shrinking", budget/4, func(o shrink.Options) (shrink.Result, error) {
 			o.Property = worse.Property()
 			return shrink.Schedule(harm.Schedule, o)
 		})
@@ -92,14 +98,32 @@ func (f Failure) Investigate(ctx context.Context) (*filed.File, error) {
 	return file, nil
 }
 
+// reduce is the first stage.
+func (f Failure) reduce(ctx context.Context, o shrink.Options) (shrink.Result, error) {
+	return shrink.Failure(f.Outcome, o, func(o shrink.Options) (shrink.Result, error) {
+		switch {
+		case f.Schedule == nil:
+			return search.ShrinkScenario(ctx, f.Outcome, o)
+		case f.Scripted:
+			return shrink.Schedule(*f.Schedule, o)
+		}
+		return search.Shrink(ctx, *f.Schedule, f.Outcome, o)
+	})
+}
+
+func isAboutTime(property string) bool {
+	return slices.Contains([]string{"Liveness", "Budget", sim.Progress, runs.Recovery, runs.Fairness, runs.OneElection},
+		property)
+}
+
 func withProgress[T any](stage string, budget int, do func(shrink.Options) (T, error)) (T, error) {
 	bar := progress.New(stage+", % of the budget", 100)
 	defer bar.End()
 	return do(shrink.Options{Budget: budget, Progress: func(r shrink.Result) { bar.Set(min(100, 100*r.Spent/budget)) }})
 }
 
-// Report describes a saved run, and names its pages and the command that reproduces it. path is
-// where the run was saved, and program is how to call the check command.
+// Report describes a saved run, and names the code at fault, the pages, and the command that
+// reproduces it. path is where the run was saved, and program is how to call the check command.
 func Report(f *filed.File, path, program string) string {
 	var b strings.Builder
 	b.WriteString(f.Verdicts)
@@ -108,6 +132,9 @@ func Report(f *filed.File, path, program string) string {
 	}
 	trace, history := filed.Pages(path)
 	fmt.Fprintf(&b, "\nshrunk to %s steps\n", runs.Thousands(f.Steps))
+	if len(f.Code) > 0 {
+		fmt.Fprintf(&b, "code:           %s\n", strings.Join(f.Code, "\n                "))
+	}
 	fmt.Fprintf(&b, "trace page:     %s\n", trace)
 	fmt.Fprintf(&b, "Porcupine page: %s\n", history)
 	fmt.Fprintf(&b, "reproduce it with\n  %s replay %s\n", program, host.Quoted(path))

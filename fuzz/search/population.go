@@ -1,0 +1,53 @@
+package search
+
+import (
+	"math/rand/v2"
+
+	"multipaxos/internal/episode"
+)
+
+// A population keeps one plan for each state of a slot that its runs have reached, and prefers the
+// states that are rare. Plans that differ only in what does not matter would otherwise crowd out
+// the others.
+type population struct {
+	niches  []*niche
+	byState map[episode.SlotState]*niche
+}
+
+// A niche holds a plan that reaches a state.
+type niche struct {
+	plan   episode.Plan
+	at     int    // the episode after which it does
+	events uint64 // the length of the run until then
+	visits int
+}
+
+// add records that a plan reached a state. A shorter run replaces a longer one, and now and then any
+// run does, because the state does not tell everything.
+func (p *population) add(r *rand.Rand, state episode.SlotState, reached niche) {
+	n := p.byState[state]
+	if n == nil {
+		if p.byState == nil {
+			p.byState = map[episode.SlotState]*niche{}
+		}
+		n = &niche{}
+		p.niches, p.byState[state] = append(p.niches, n), n
+	}
+	if reached.visits = n.visits; n.visits == 0 || reached.events <= n.events || r.IntN(16) == 0 {
+		*n = reached
+	}
+	n.visits++
+}
+
+// pick returns one of a few random niches: that on which runs have spent the fewest events.
+func (p *population) pick(r *rand.Rand) (best *niche) {
+	for range 3 {
+		if n := p.niches[r.IntN(len(p.niches))]; best == nil || n.spent() < best.spent() {
+			best = n
+		}
+	}
+	best.visits++
+	return best
+}
+
+func (n *niche) spent() uint64 { return uint64(n.visits) * n.events }

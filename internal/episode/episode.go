@@ -1,0 +1,386 @@
+package episode
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+)
+
+// A player is the Scheduler that plays a plan.
+type player struct {
+	plan  Plan
+	next  func() (sim.Act, bool)
+	yield func(sim.Act) bool
+	view  sim.View
+	nodes []paxos.Address
+
+	source rand.PCG
+	random *rand.Rand // reseeded for each episode
+	style  style
+	leader paxos.Address // the node around which the episode is built
+	network
+
+	situations Situations
+	ends       []End
+}
+
+// play yields the acts of the run.
+func (p *player) play(yield func(sim.Act) bool) {
+	defer func() {
+		if r := recover(); r != nil && r != (runEnded{}) {
+			panic(r)
+		}
+	}()
+	p.yield, p.nodes, p.random = yield, p.view.Members(), rand.New(&p.source)
+	for _, a := range p.plan.Cluster.Acts {
+		p.do(a)
+	}
+	p.source.Seed(uint64(p.plan.Style), 0)
+	p.chooseStyle()
+	p.leader = p.nodes[0]
+	if len(p.plan.Cluster.Acts) == 0 && !p.oneIn(8) {
+		p.bootstrap()
+	}
+	for i, seed := range p.plan.Episodes {
+		p.source.Seed(uint64(seed), 1)
+		// The first episode may go on with the messages that the cluster's acts left in flight.
+		if i > 0 || p.oneIn(2) {
+			p.holdPending()
+		}
+		p.playEpisode()
+		end := End{Event: p.view.Events(), Slots: p.slotStates()}
+		for _, s := range end.Slots {
+			p.situations.add(s.situation())
+		}
+		p.ends = append(p.ends, end)
+	}
+	if p.plan.Brief {
+		p.view.Stop()
+	}
+}
+
+// runEnded is the panic with which do leaves the episodes if the run ends before they do.
+type runEnded struct{}
+
+// do returns when the simulator has carried out the act.
+func (p *player) do(a sim.Act) {
+	if !p.yield(a) {
+		panic(runEnded{})
+	}
+}
+
+func (p *player) oneIn(n int) bool { return p.random.IntN(n) == 0 }
+
+func oneOf[T any](p *player, list ...T) T { return list[p.random.IntN(len(list))] }
+
+func (p *player) chance(percent int) bool { return p.random.IntN(100) < percent }
+
+// A style says how often things happen in a run, in percent. A rare bug needs much of one thing and
+// none of another, so each run draws its own (Groce et al., Swarm Testing, ISSTA 2012).
+type style struct {
+	election  int // an episode begins with an election
+	fault     int // an episode begins with a fault
+	partial   int // phase 2 does not complete
+	blocked   int // another kind of message does not arrive
+	late      int // messages of earlier episodes arrive
+	informed  int // followers learn what is decided
+	noCatchUp int // a node that lags is not brought up to date
+	faults    []func()
+}
+
+func (p *player) chooseStyle() {
+	p.style = style{
+		election: oneOf(p, 30, 50, 75), fault: oneOf(p, 15, 50, 80), partial: oneOf(p, 0, 20, 40, 65),
+		blocked: oneOf(p, 0, 15, 40), late: oneOf(p, 0, 30, 50, 80), informed: oneOf(p, 5, 25, 70),
+		noCatchUp: oneOf(p, 0, 30, 70), faults: p.chooseFaults(),
+	}
+}
+
+func (p *player) playEpisode() {
+	p.restartAll()
+	read := p.plan.Cluster.Reads && p.oneIn(3)
+	election := !read && p.chance(p.style.election)
+	switch {
+	case read:
+		p.leader = p.chooseReader()
+	case p.oneIn(6):
+		p.leader = oneOf(p, p.nodes...)
+	case election:
+		p.leader = p.chooseCandidate()
+	default:
+		p.leader = p.chooseLeader()
+	}
+	p.untilFault = 0
+	if p.chance(p.style.fault) {
+		p.injectFault()
+	}
+	if p.chance(p.style.fault / 2) {
+		p.untilFault = 1 + p.random.IntN(16)
+	}
+	if !read && !election && p.oneIn(6) {
+		p.catchUp()
+		return
+	}
+	p.connect(p.chooseGroup())
+	if read {
+		p.read()
+		return
+	}
+	if election {
+		p.elect()
+		if p.oneIn(4) {
+			p.connect(p.chooseGroup())
+		}
+	} else if p.oneIn(2) {
+		p.retransmit()
+	}
+	if !p.oneIn(8) && !(election && p.oneIn(4)) {
+		p.serve()
+	}
+	p.work()
+	if p.oneIn(8) {
+		p.idle()
+	}
+}
+
+// bootstrap forms the cluster without faults. The joiners may have to wait for a later episode.
+func (p *player) bootstrap() {
+	members := p.nodes
+	if p.oneIn(2) {
+		members = members[:len(members)-p.plan.Cluster.Joiners]
+	}
+	p.settle(paxos.AddressesOf(members...))
+}
+
+// elect lets p.leader campaign. It tries again if it learns of a higher ballot.
+func (p *player) elect() {
+	if p.oneIn(4) {
+		p.call(p.leader, false) // the command competes with the votes that the election reports
+	}
+	if l := p.leaderRole(p.leader); l != nil && l.Scout != nil {
+		p.retransmit()
+	}
+	for range 3 {
+		if l := p.leaderRole(p.leader); l == nil || l.Leads() || l.Scout != nil || p.steps <= 0 {
+			return
+		}
+		p.do(sim.Act{Kind: sim.Campaign, Which: uint8(p.leader - 1)})
+		p.work()
+	}
+}
+
+// retransmit lets the Scout or the Commanders of p.leader send again.
+func (p *player) retransmit() {
+	l := p.leaderRole(p.leader)
+	if l == nil {
+		return
+	}
+	var roles []paxos.RoleID
+	if l.Scout != nil {
+		roles = append(roles, l.Scout.ID())
+	}
+	for _, c := range l.Commanders.All() {
+		roles = append(roles, c.ID())
+	}
+	for _, role := range roles {
+		p.fireTimer(func(t sim.Pending) bool { return t.Node == p.leader && t.Timer.Role == role })
+	}
+	p.work()
+}
+
+// serve lets clients call, most of them at p.leader.
+func (p *player) serve() {
+	for range oneOf(p, 1, 1, 1, 1, 2, 2, 3) {
+		at := p.leader
+		if p.oneIn(5) {
+			at = oneOf(p, p.nodes...)
+			p.group, p.blocked[decision] = p.group.With(at), p.blocked[decision]&allBut(at)
+		}
+		p.call(at, p.oneIn(8))
+		if p.oneIn(2) {
+			p.work()
+		}
+	}
+}
+
+// read lets a client read at p.leader. The responses may be left for a later read.
+func (p *player) read() {
+	if p.oneIn(4) {
+		p.blocked[told] = everyone
+	}
+	p.call(p.leader, true)
+	p.work()
+	if p.oneIn(4) {
+		p.idle()
+	}
+}
+
+// chooseReader returns a node, most often one that lags.
+func (p *player) chooseReader() paxos.Address {
+	if lagging := p.lagging().List(); len(lagging) > 0 && !p.oneIn(3) {
+		return oneOf(p, lagging...)
+	}
+	return oneOf(p, p.nodes...)
+}
+
+// idle lets a few timers of the group fire: retransmissions, heartbeats and failure detection.
+func (p *player) idle() {
+	for range oneOf(p, 1, 2, 4, 12) {
+		p.fireTimer(func(t sim.Pending) bool { return p.group.Has(t.Node) && !p.oneIn(4) })
+		p.work()
+	}
+}
+
+// catchUp gives a group the time to bring its nodes up to date, and to admit new disks.
+func (p *player) catchUp() {
+	group := everyone
+	if p.oneIn(3) {
+		group = p.chooseGroup()
+	}
+	p.settle(group)
+}
+
+// settle runs a group without faults of its own until none of its nodes lags, or it seems stuck.
+func (p *player) settle(group paxos.Addresses) {
+	p.links = links{group: group, steps: oneOf(p, 250, 250, 250, 40)}
+	if p.view.Slots() == 0 {
+		p.steps, p.late, p.release = 250, allKinds, 1
+	}
+	for timers := 0; timers < 24 && p.steps > 0; timers++ {
+		if l := p.leaderRole(p.leader); l != nil && !l.Leads() && l.Scout == nil && timers%4 == 0 {
+			p.do(sim.Act{Kind: sim.Campaign, Which: uint8(p.leader - 1)})
+		}
+		p.work()
+		lagging := p.lagging() & group
+		if lagging == 0 {
+			return
+		}
+		if timers%3 == 2 {
+			lagging = group // the leader may have to retransmit, or to tell others that they lag
+		}
+		p.fireTimer(func(t sim.Pending) bool {
+			return lagging.Has(t.Node) && t.Timer.Kind != paxos.CheckpointTimeout && t.Timer.Kind != paxos.FollowTimeout
+		})
+	}
+}
+
+// lagging returns the nodes that have no vote yet, and the members that lack a decision.
+func (p *player) lagging() (set paxos.Addresses) {
+	for _, a := range p.nodes {
+		n := p.view.Node(a)
+		if n == nil {
+			continue
+		}
+		if n.Acceptor == nil || int(n.Replica.Slot) <= p.view.Slots() && p.membersAt(p.leader).Has(a) {
+			set = set.With(a)
+		}
+	}
+	return set
+}
+
+// call makes a client of the node call, if possible one that reads or one that does not: see Calls.
+// If all such clients wait, one retries or gives up.
+func (p *player) call(node paxos.Address, read bool) {
+	s, waiting := &p.plan.Cluster, p.view.Waiting()
+	hasReader := s.Reads && s.Clients >= s.Nodes+int(node)
+	isWanted := func(e sim.Pending) bool {
+		return e.Kind == sim.ClientTurn && e.Node == node && (!hasReader || read == (e.Client >= s.Nodes))
+	}
+	isIdle := func(e sim.Pending) bool { return isWanted(e) && !slices.Contains(waiting, e.Client) }
+	if p.trigger(isIdle) {
+		return
+	}
+	rank, found := p.find(isWanted)
+	if !found {
+		return
+	}
+	which := uint8(slices.Index(waiting, p.view.Pending(rank).Client))
+	if p.oneIn(3) {
+		p.do(sim.Act{Kind: sim.Retry, Which: which, How: uint8(node - 1)})
+		return
+	}
+	p.do(sim.Act{Kind: sim.Abandon, Which: which})
+	waiting = p.view.Waiting()
+	p.trigger(isIdle)
+}
+
+// leaderRole returns the Leader of a node, or nil if the node is down or has no vote.
+func (p *player) leaderRole(a paxos.Address) *paxos.Leader {
+	if n := p.view.Node(a); n != nil {
+		return n.Leader
+	}
+	return nil
+}
+
+// chooseLeader returns a node that is active or scouting, or else a candidate. One that has been
+// superseded is as likely as the current one.
+func (p *player) chooseLeader() paxos.Address {
+	var leaders []paxos.Address
+	for _, a := range p.nodes {
+		if l := p.leaderRole(a); l != nil && (l.Active || l.Scout != nil) {
+			leaders = append(leaders, a)
+		}
+	}
+	if len(leaders) == 0 {
+		return p.chooseCandidate()
+	}
+	return oneOf(p, leaders...)
+}
+
+// chooseCandidate returns a node that could lead but does not, or else any node.
+func (p *player) chooseCandidate() paxos.Address {
+	first := p.random.IntN(len(p.nodes))
+	for i := range p.nodes {
+		a := p.nodes[(first+i)%len(p.nodes)]
+		if l := p.leaderRole(a); l != nil && !l.Leads() {
+			return a
+		}
+	}
+	return p.nodes[first]
+}
+
+// membersAt returns the members as far as a node knows, or all nodes if it knows none.
+func (p *player) membersAt(a paxos.Address) paxos.Addresses {
+	if n := p.view.Node(a); n != nil && n.Replica != nil {
+		return n.Replica.Voters.Members(n.Replica.Slot)
+	}
+	return paxos.AddressesOf(p.nodes...)
+}
+
+// chooseGroup returns a set of nodes that includes p.leader: most often a bare majority of the
+// members that it knows, and otherwise one member less, the leader alone, or all.
+func (p *player) chooseGroup() paxos.Addresses {
+	members := p.membersAt(p.leader)
+	majority := members.Len()/2 + 1
+	size := oneOf(p, majority, majority, majority, majority, majority, majority-1, 1, len(p.nodes))
+	group := paxos.AddressesOf(p.leader)
+	order := slices.Clone(p.nodes)
+	p.random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	if p.oneIn(2) {
+		// An adversary prefers the nodes that cannot correct the leader.
+		slices.SortStableFunc(order, func(a, b paxos.Address) int { return p.knowsBetter(a) - p.knowsBetter(b) })
+	}
+	for _, a := range order {
+		if members.Has(a) && (group&members).Len() < size || !members.Has(a) && p.oneIn(2) {
+			group = group.With(a)
+		}
+	}
+	return group
+}
+
+// knowsBetter counts what a node could tell p.leader: a later decision, and a higher ballot.
+func (p *player) knowsBetter(a paxos.Address) (reasons int) {
+	n, leader := p.view.Node(a), p.view.Node(p.leader)
+	if n == nil || leader == nil || n.Leader == nil || leader.Leader == nil {
+		return 2
+	}
+	if leader.Replica.Slot < n.Replica.Slot {
+		reasons++
+	}
+	if leader.Leader.Active && leader.Leader.BallotNum.Less(n.Acceptor.BallotNum) {
+		reasons++
+	}
+	return reasons
+}

@@ -1,0 +1,149 @@
+package episode
+
+import (
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+)
+
+// chooseFaults returns a random subset of the faults.
+func (p *player) chooseFaults() (faults []func()) {
+	for _, f := range []struct {
+		percent int // of the runs
+		inject  func()
+	}{
+		{70, p.restartOne}, {25, p.restartFollowers}, {15, p.restartEveryone}, {25, p.crashWithinStep}, {50, p.checkpoint}, {30, p.retry},
+		{35, p.wipe}, {15, p.swapDisk}, {25, p.remove},
+	} {
+		if p.chance(f.percent) {
+			faults = append(faults, f.inject)
+		}
+	}
+	return faults
+}
+
+func (p *player) injectFault() {
+	if len(p.style.faults) > 0 {
+		oneOf(p, p.style.faults...)()
+	}
+}
+
+// chooseVictim prefers the nodes that have just worked, because they have something to forget.
+func (p *player) chooseVictim() paxos.Address {
+	victim := oneOf(p, p.nodes...)
+	if !p.group.Has(victim) {
+		victim = oneOf(p, p.nodes...)
+	}
+	return victim
+}
+
+// restartAll starts the nodes that are down. A node that stays down is one outside the group.
+func (p *player) restartAll() {
+	for p.trigger(func(e sim.Pending) bool { return e.Kind == sim.Restarting }) {
+	}
+}
+
+func (p *player) restartOne() {
+	p.restartAll()
+	p.do(sim.Act{Kind: sim.Kill, Which: uint8(p.chooseVictim() - 1)})
+	p.restartAll()
+}
+
+// restartFollowers restarts the nodes that are not active, so that the leaders keep their ballots.
+func (p *player) restartFollowers() {
+	for _, a := range p.nodes {
+		p.restartAll()
+		if l := p.leaderRole(a); l != nil && !l.Active {
+			p.do(sim.Act{Kind: sim.Kill, Which: uint8(a - 1)})
+		}
+	}
+	p.restartAll()
+}
+
+func (p *player) restartEveryone() {
+	p.restartAll()
+	for range p.nodes {
+		p.do(sim.Act{Kind: sim.Kill})
+	}
+	p.restartAll()
+}
+
+// crashWithinStep crashes the receiver of the next message before its writes, or between its
+// messages.
+func (p *player) crashWithinStep() {
+	if rank, found := p.nextMessage(); found {
+		p.do(sim.Act{Kind: oneOf(p, sim.Torn, sim.Cut, sim.Cut), Which: uint8(rank), How: uint8(p.random.IntN(4))})
+		p.restartAll()
+	}
+}
+
+// checkpoint lets one node or all write a checkpoint, and trim the log.
+func (p *player) checkpoint() {
+	victim, all := p.chooseVictim(), p.oneIn(2)
+	for _, a := range p.nodes {
+		if !all && a != victim {
+			continue
+		}
+		// The first may write a state that the node has already left behind.
+		for range oneOf(p, 1, 2) {
+			p.trigger(func(e sim.Pending) bool {
+				return e.Kind == sim.Alarm && e.Node == a && e.Timer.Kind == paxos.CheckpointTimeout
+			})
+		}
+	}
+}
+
+// retry makes a waiting client repeat its command at some node.
+func (p *player) retry() {
+	if waiting := len(p.view.Waiting()); waiting > 0 {
+		p.do(sim.Act{Kind: sim.Retry, Which: uint8(p.random.IntN(waiting)), How: uint8(p.chooseVictim() - 1)})
+	}
+}
+
+// wipe replaces a node's disk. Without a state the node would do little, so it often gets one.
+func (p *player) wipe() {
+	victim, which := p.chooseVictim(), 0
+	if !p.view.Spared(victim) {
+		return
+	}
+	for _, a := range p.nodes[:victim-1] {
+		if p.view.Spared(a) {
+			which++
+		}
+	}
+	p.do(sim.Act{Kind: sim.Wipe, Which: uint8(which)})
+	p.restartAll()
+	if p.oneIn(2) {
+		interrupted := p.links
+		p.catchUp()
+		p.links = interrupted
+	}
+}
+
+// swapDisk restarts a node on one of its other disks. It first has to lose one.
+func (p *player) swapDisk() {
+	if !p.hasLostDisk() || p.oneIn(4) {
+		p.wipe()
+		return
+	}
+	p.do(sim.Act{Kind: sim.Return, Which: uint8(p.random.Uint32()), How: uint8(p.random.Uint32())})
+	p.restartAll()
+}
+
+// hasLostDisk reports whether a node runs on another disk than its first.
+func (p *player) hasLostDisk() bool {
+	for _, a := range p.nodes {
+		if n := p.view.Node(a); n != nil && int(n.Disk) > len(p.nodes) {
+			return true
+		}
+	}
+	return false
+}
+
+// remove proposes the removal of a member. A former member joins again with a new disk.
+func (p *player) remove() {
+	if p.membersAt(p.leader).Len() < len(p.nodes) && p.oneIn(3) {
+		p.wipe()
+		return
+	}
+	p.do(sim.Act{Kind: sim.Remove, Which: uint8(p.chooseVictim() - 1), How: uint8(p.leader - 1)})
+}

@@ -1,0 +1,237 @@
+package episode
+
+import (
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+)
+
+// A kind is the type of a message.
+type kind uint8
+
+const (
+	other kind = iota
+	propose
+	prepare
+	promise
+	accept
+	accepted
+	preempted
+	decision
+	active
+	join
+	welcome
+	ask
+	told
+	kinds
+
+	allKinds = 1<<kinds - 1
+)
+
+const everyone = ^paxos.Addresses(0)
+
+func allBut(a paxos.Address) paxos.Addresses { return ^paxos.AddressesOf(a) }
+
+// maxPending is the number of pending events beyond which blocked messages are lost. Each step
+// scans all of them.
+const maxPending = 48
+
+// network is the state of the network between the acts of a run.
+type network struct {
+	links
+	lastHeld   uint64          // pending events up to this ID are late: earlier episodes left them
+	copies     map[uint64]bool // the messages that were duplicated; their copies are late, too
+	untilFault int             // a fault strikes when this reaches 0; 0 means never
+}
+
+// links says which messages arrive. The others stay in flight, or are lost.
+type links struct {
+	group     paxos.Addresses        // only these nodes receive messages
+	blocked   [kinds]paxos.Addresses // the nodes that do not receive new messages of a kind
+	lossy     bool                   // new messages that cannot arrive are lost
+	late      uint16                 // the set of kinds of which late messages arrive
+	release   float64                // probability that a late message is the next to arrive
+	reorder   bool                   // new messages arrive in random order
+	duplicate bool                   // some messages arrive again later
+	steps     int                    // deliveries and timers until the episode is cut short
+}
+
+// connect draws new links for a group.
+func (p *player) connect(group paxos.Addresses) {
+	p.links = links{group: group, lossy: p.oneIn(4), reorder: p.oneIn(3), duplicate: p.oneIn(8), steps: 100}
+	if p.oneIn(10) {
+		p.steps = 1 + p.random.IntN(12)
+	}
+	// Unless followers are informed, the next leader has only the votes to tell what was decided.
+	if !p.chance(p.style.informed) {
+		p.blocked[decision] = allBut(p.leader)
+	}
+	if p.chance(p.style.noCatchUp) {
+		p.blocked[decision], p.blocked[welcome] = p.blocked[decision].With(p.leader), everyone
+	}
+	if p.chance(p.style.partial) {
+		// This leaves votes that nobody has counted, and late messages for later episodes.
+		p.blocked[accept] = oneOf(p, allBut(p.leader), allBut(p.leader), paxos.AddressesOf(p.leader), everyone, 0)
+		if p.blocked[accept] == 0 || p.oneIn(2) {
+			p.blocked[accepted] = everyone
+		}
+	}
+	if p.chance(p.style.blocked) {
+		k := oneOf(p, prepare, promise, promise, promise, accept, preempted, propose, active, ask, told, told)
+		p.blocked[k] = oneOf(p, everyone, paxos.Addresses(p.random.Uint32()))
+	}
+	if p.chance(p.style.late) {
+		p.late, p.release = uint16(p.random.Uint32()), oneOf(p, 0, 0.1, 0.3, 1)
+		if !p.oneIn(4) {
+			p.late &^= 1 << decision // a late Decision tends to repair what earlier episodes built up
+		}
+	}
+}
+
+// holdPending makes all messages in flight late.
+func (p *player) holdPending() {
+	for i := range p.view.Len() {
+		p.lastHeld = max(p.lastHeld, p.view.Pending(i).ID)
+	}
+}
+
+// work delivers messages until none can arrive.
+func (p *player) work() {
+	for p.steps > 0 {
+		rank, found := p.nextMessage()
+		if !found {
+			// A Scout that has caught up prepares again at once, in a step of its own.
+			if l := p.leaderRole(p.leader); l == nil || l.Scout == nil || !p.fireTimer(p.isScoutAsk) {
+				return
+			}
+			continue
+		}
+		p.deliver(rank)
+		if p.untilFault--; p.untilFault == 0 {
+			p.injectFault()
+		}
+	}
+}
+
+func (p *player) isScoutAsk(t sim.Pending) bool {
+	return t.Node == p.leader && t.Timer.Kind == paxos.AskTimeout && t.Timer.Role == p.leaderRole(t.Node).Scout.ID()
+}
+
+// nextMessage returns the rank of the message that arrives next. It first drops those that are lost.
+func (p *player) nextMessage() (rank int, found bool) {
+	fresh, late := choice{random: p.reorder}, choice{random: true}
+	droppable := 0 // the rank among the messages that Drop can select
+	for i := 0; i < min(p.view.Len(), 256); i++ {
+		if !p.view.Counts(sim.Deliver, i) {
+			continue
+		}
+		e := p.view.Pending(i)
+		k, remote := describe(e.Envelope.Message).kind, e.Envelope.From != e.Node
+		isLate := e.ID <= p.lastHeld || p.copies[e.Message]
+		arrives := p.group.Has(e.Node)
+		switch {
+		case !remote && k != accept: // a leader's own vote may wait, as if for a slow disk
+		case isLate:
+			arrives = arrives && p.late&(1<<k) != 0
+		default:
+			arrives = arrives && !p.blocked[k].Has(e.Node)
+		}
+		switch {
+		case arrives && isLate && !p.awaits(e.Node, k):
+		case arrives && isLate && remote:
+			late.offer(p, i)
+		case arrives:
+			fresh.offer(p, i)
+		case remote && (p.lossy && !isLate || p.view.Len() > maxPending && p.oneIn(4)):
+			p.do(sim.Act{Kind: sim.Drop, Which: uint8(droppable)})
+			i--
+			continue
+		}
+		if remote {
+			droppable++
+		}
+	}
+	if late.seen > 0 && (fresh.seen == 0 || p.random.Float64() < p.release) {
+		return late.rank, true
+	}
+	return fresh.rank, fresh.seen > 0
+}
+
+// awaits reports whether a node has a use for a kind of message. A late response is kept until it
+// could be mistaken for a current one.
+func (p *player) awaits(node paxos.Address, k kind) bool {
+	l := p.leaderRole(node)
+	switch {
+	case l == nil || p.view.Len() > maxPending:
+		return true
+	case k == promise:
+		return l.Scout != nil
+	case k == accepted:
+		return l.Commanders.Len() > 0
+	case k == told:
+		return p.view.Node(node).Replica.Reading != 0
+	}
+	return true
+}
+
+// deliver delivers the message of this rank.
+func (p *player) deliver(rank int) {
+	e := p.view.Pending(rank)
+	p.steps--
+	p.situations.add(situationOf(p.view.Node(e.Node), e.Envelope, e.ID <= p.lastHeld))
+	if p.duplicate && e.Envelope.From != e.Node && !p.copies[e.Message] && p.oneIn(2) {
+		if p.copies == nil {
+			p.copies = map[uint64]bool{}
+		}
+		p.copies[e.Message] = true
+		which := 0
+		for i := range rank {
+			if p.view.Counts(sim.Duplicate, i) {
+				which++
+			}
+		}
+		// The copy is due no earlier than the original, which therefore keeps its rank.
+		p.do(sim.Act{Kind: sim.Duplicate, Which: uint8(which)})
+	}
+	p.do(sim.Act{Kind: sim.Step, Which: uint8(rank)})
+}
+
+// fireTimer fires the earliest timer that is wanted, and reports whether there is one.
+func (p *player) fireTimer(wanted func(sim.Pending) bool) bool {
+	if p.steps <= 0 || !p.trigger(func(e sim.Pending) bool { return e.Kind == sim.Alarm && wanted(e) }) {
+		return false
+	}
+	p.steps--
+	return true
+}
+
+// trigger makes the earliest wanted event happen, and reports whether there is one.
+func (p *player) trigger(wanted func(sim.Pending) bool) bool {
+	rank, found := p.find(wanted)
+	if found {
+		p.do(sim.Act{Kind: sim.Step, Which: uint8(rank)})
+	}
+	return found
+}
+
+// find returns the rank of the earliest wanted event.
+func (p *player) find(wanted func(sim.Pending) bool) (rank int, found bool) {
+	for i := range min(p.view.Len(), 256) {
+		if wanted(p.view.Pending(i)) {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
+// A choice picks the first of the ranks that it is offered, or a random one.
+type choice struct {
+	random bool
+	seen   int
+	rank   int
+}
+
+func (c *choice) offer(p *player, rank int) {
+	if c.seen++; c.seen == 1 || c.random && p.oneIn(c.seen) {
+		c.rank = rank
+	}
+}

@@ -1,0 +1,152 @@
+// Package episode generates runs of the protocol simulator from whole episodes: an election, a
+// command that reaches only some nodes, a crash and restart, a node that catches up.
+//
+// Most bugs of a consensus protocol need several of these in sequence, each on another quorum that
+// has missed something. A scheduler that picks single events at random rarely gets that far. (Twins
+// also varies the leader and the partition from round to round: Bano et al., Twins: BFT Systems
+// Made Robust, OPODIS 2021.)
+//
+// An episode is a seed. Its choices refer to the state in which it begins, such as "the leader" or
+// "a majority", so it stays meaningful when the episodes before it are changed.
+package episode
+
+import (
+	"encoding/binary"
+	"iter"
+	"math/rand/v2"
+	"slices"
+	"sort"
+
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/sim"
+)
+
+// A Plan determines a run.
+type Plan struct {
+	Cluster  runs.Schedule // its acts, if any, come before the episodes
+	Style    uint32        // selects the kinds of faults, and how the cluster bootstraps
+	Episodes []uint32
+	Brief    bool // the run ends with the last episode, so its recovery is not checked
+}
+
+// MaxEpisodes is the length of the longest plan.
+const MaxEpisodes = 48
+
+// New returns a plan without episodes, for a bank cluster that the seed determines. Its windows are
+// a few slots wide, so that a short run can trim the log and complete a membership change.
+func New(seed uint32) Plan {
+	r := rand.New(rand.NewPCG(uint64(seed), 0))
+	pick := func(of ...int) int { return of[r.IntN(len(of))] }
+	s := runs.Schedule{
+		Machine:    "bank",
+		Nodes:      pick(3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 4, 4, 2, 1),
+		Checkpoint: pick(1, 1, 1, 2),
+		Window:     pick(1, 1, 2, 4),
+		Alpha:      pick(1, 2, 2, 3, 3, 4, 8),
+		Sessions:   pick(0, 0, 0, 0, 0, 0, 1, 2),
+		Reads:      r.IntN(3) == 0,
+	}
+	s.Joiners = pick(0, 0, 0, 0, 1, 2)
+	return Plan{Cluster: Resize(s, s.Nodes), Style: r.Uint32()}
+}
+
+// Resize returns the cluster with this many nodes, and scripted clients for them.
+func Resize(s runs.Schedule, nodes int) runs.Schedule {
+	s.Nodes, s.Joiners, s.Clients = nodes, min(s.Joiners, nodes-1), min(runs.MaxClients, max(4, 2*nodes))
+	s.Calls = make([][]runs.Call, s.Clients)
+	for client := range s.Calls {
+		s.Calls[client] = Calls(s, client)
+	}
+	return s
+}
+
+// Calls returns the script of a client. A deposit returns the new balance, so it also probes the
+// state. Reads matter only where they bypass the log: there, the second client of each node reads.
+func Calls(s runs.Schedule, client int) []runs.Call {
+	if s.Reads && client >= s.Nodes {
+		return nil
+	}
+	return slices.Repeat([]runs.Call{runs.CallDeposit}, 8)
+}
+
+// Decode returns the plan for a fuzzer's input: four bytes for New, and four for each episode. A
+// fuzzer that overwrites, inserts, removes or swaps a few bytes thus does so with whole episodes.
+func Decode(input []byte) Plan {
+	var seeds []uint32
+	for chunk := range slices.Chunk(input[:min(len(input), 4*(1+MaxEpisodes))], 4) {
+		var padded [4]byte
+		copy(padded[:], chunk)
+		seeds = append(seeds, binary.BigEndian.Uint32(padded[:]))
+	}
+	if len(seeds) == 0 {
+		return New(0)
+	}
+	p := New(seeds[0])
+	p.Episodes = seeds[1:]
+	return p
+}
+
+// Extend returns the plan with its first keep episodes, and then n random ones.
+func (p Plan) Extend(r *rand.Rand, keep, n int) Plan {
+	p.Episodes = slices.Clone(p.Episodes[:min(keep, len(p.Episodes))])
+	for range min(n, MaxEpisodes-len(p.Episodes)) {
+		p.Episodes = append(p.Episodes, r.Uint32())
+	}
+	return p
+}
+
+// Mutate returns the plan with episode i replaced or removed, or with a new one before it.
+func (p Plan) Mutate(r *rand.Rand, i int) Plan {
+	p.Episodes = slices.Clone(p.Episodes)
+	switch how := r.IntN(3); {
+	case i >= len(p.Episodes):
+		return p.Extend(r, i, 1)
+	case how == 0 && len(p.Episodes) < MaxEpisodes:
+		p.Episodes = slices.Insert(p.Episodes, i, r.Uint32())
+	case how == 1:
+		p.Episodes = slices.Delete(p.Episodes, i, i+1)
+	default:
+		p.Episodes[i] = r.Uint32()
+	}
+	return p
+}
+
+// A Run is the result of a plan. Its Schedule repeats it without the plan.
+type Run struct {
+	*runs.Outcome
+	Situations Situations
+	Ends       []End // one for each episode that was completed
+}
+
+// An End is the state of a run after an episode.
+type End struct {
+	Event uint64 // the last event of the trace
+	Slots []SlotState
+}
+
+// EpisodeOf returns the index of the episode in which an event of the trace happened. After the end
+// of the faults, that is the number of episodes.
+func (r *Run) EpisodeOf(event uint64) int {
+	return sort.Search(len(r.Ends), func(i int) bool { return r.Ends[i].Event >= event })
+}
+
+// Run runs and checks the plan. It adds operations for the episodes to those of the cluster.
+func (p Plan) Run() (*Run, error) {
+	s := p.Cluster
+	s.Operations = min(runs.MaxOperations, s.Operations+1+len(p.Episodes)*5/4)
+	player := &player{plan: p}
+	var stop func()
+	player.next, stop = iter.Pull(player.play)
+	defer stop()
+	o, err := s.Record(player)
+	if err != nil {
+		return nil, err
+	}
+	return &Run{Outcome: o, Situations: player.situations, Ends: player.ends}, nil
+}
+
+// Next implements sim.Scheduler. The episodes run as a coroutine, which yields one act at a time.
+func (p *player) Next(v sim.View) (sim.Act, bool) {
+	p.view = v
+	return p.next()
+}

@@ -1,0 +1,146 @@
+package episode
+
+import (
+	"cmp"
+	"slices"
+
+	"multipaxos/impl/paxos"
+)
+
+// A SlotState summarizes what the nodes hold for a slot that one of them has yet to execute. It
+// names no node, ballot or value, so the same hazard has the same state in every run.
+type SlotState struct {
+	// No correct protocol reaches these three, and each is an episode or two away from harm.
+	exposed     bool // the slot was executed, and yet a quorum would not report its value
+	overridable bool // it was executed, and yet a leader could get another value decided
+	twoQuorums  bool // two leaders could each get a value of their own decided
+
+	executed    bool // some node has executed it
+	trimmed     bool // some Acceptor has discarded it
+	chosen      bool // a quorum has voted in one ballot
+	voted       bool // there is a vote
+	twoBallots  bool // there are votes in different ballots
+	twoValues   bool // there are votes for different values
+	overtaken   bool // the highest vote is not for the value that was executed
+	proposing   bool // a Commander works on it
+	contested   bool // it proposes a value against a vote
+	twoLeaders  bool // two nodes are active
+	scouting    bool // a node runs phase 1
+	newDisk     bool // a node has another disk than this one knows
+	otherVoters bool // the nodes disagree on the members
+}
+
+// Unsafe reports whether Agreement is at risk.
+func (s SlotState) Unsafe() bool { return s.exposed || s.overridable || s.twoQuorums }
+
+// situation omits the conditions that no correct protocol reaches.
+func (s SlotState) situation() uint32 {
+	return encode(kinds, s.twoLeaders, s.executed, s.trimmed, s.chosen, s.voted, s.twoBallots, s.twoValues,
+		s.overtaken, s.proposing, s.contested, s.scouting, s.newDisk, s.otherVoters)
+}
+
+// slotStates returns the states of each node's next two slots, as far as it knows their voters.
+func (p *player) slotStates() (states []SlotState) {
+	for _, a := range p.nodes {
+		n := p.view.Node(a)
+		if n == nil || n.Leader == nil {
+			continue
+		}
+		end := n.Replica.Slot + min(2, cmp.Or(n.Config.Alpha, paxos.DefaultWindow))
+		for slot := n.Replica.Slot; slot < end; slot++ {
+			if s := p.slotState(n, slot); !slices.Contains(states, s) {
+				states = append(states, s)
+			}
+		}
+	}
+	return states
+}
+
+// A voter is a node whose vote would count in the slot, and that has not executed it.
+type voter struct {
+	address  paxos.Address
+	promised paxos.Ballot
+	vote     paxos.Vote // zero if it has none
+}
+
+// slotState returns the state of a slot, with the voters that the node observer knows.
+func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) {
+	var (
+		known     = observer.Replica.Voters
+		voters    []voter
+		proposals []paxos.Proposal
+		highest   paxos.Vote
+		leaders   []*paxos.Node
+	)
+	for _, a := range p.nodes {
+		n := p.view.Node(a)
+		if n == nil {
+			continue
+		}
+		disk := known.DiskOf(a)
+		s.newDisk = s.newDisk || disk != 0 && disk != n.Disk
+		if n.Leader == nil {
+			continue
+		}
+		s.trimmed = s.trimmed || slot < n.Acceptor.First
+		s.scouting = s.scouting || n.Leader.Scout != nil
+		s.otherVoters = s.otherVoters || n.Replica.Voters.MembersFrom(n.Replica.Slot) != known.Members(slot)
+		if n.Leader.Active {
+			leaders = append(leaders, n)
+		}
+		if c, ok := n.Leader.Commanders.Get(slot); ok {
+			proposals = append(proposals, c.Proposal)
+		}
+		vote, _ := n.Acceptor.Accepted.Get(slot)
+		if highest.BallotNum.Less(vote.BallotNum) {
+			highest = vote
+		}
+		if disk == n.Disk && slot >= n.Replica.Slot {
+			voters = append(voters, voter{a, n.Acceptor.BallotNum, vote})
+		}
+	}
+	isQuorum := func(counts func(voter) bool) bool {
+		var set paxos.Addresses
+		for _, v := range voters {
+			if counts(v) {
+				set = set.With(v.address)
+			}
+		}
+		return known.Decide(set, slot)
+	}
+
+	decided, executed := p.view.Decision(slot)
+	s.executed, s.voted = executed, highest.BallotNum != paxos.NullBallot
+	s.proposing, s.twoLeaders = len(proposals) > 0, len(leaders) > 1
+	s.overtaken = executed && s.voted && highest.Proposal != decided
+	s.exposed = executed && isQuorum(func(v voter) bool { return v.vote.BallotNum == paxos.NullBallot })
+	for _, v := range voters {
+		ballot, value := v.vote.BallotNum, v.vote.Proposal
+		if ballot == paxos.NullBallot {
+			continue
+		}
+		s.twoBallots = s.twoBallots || ballot != highest.BallotNum
+		s.twoValues = s.twoValues || value != highest.Proposal
+		s.contested = s.contested || slices.ContainsFunc(proposals, func(q paxos.Proposal) bool { return q != value })
+		s.chosen = s.chosen || isQuorum(func(w voter) bool { return w.vote.BallotNum == ballot })
+		if executed && value != decided {
+			// This vote wins in any quorum whose other votes are lower, or are not for the decision.
+			s.exposed = s.exposed || isQuorum(func(w voter) bool {
+				return w.vote.BallotNum.Less(ballot) || w.vote.Proposal != decided
+			})
+		}
+	}
+
+	l := observer.Leader
+	if !l.Active || observer.Replica.Decided(slot) {
+		return s
+	}
+	if isQuorum(func(v voter) bool { return !l.BallotNum.Less(v.promised) }) {
+		proposal, ok := l.Proposals.Get(slot)
+		s.overridable = executed && (!ok || proposal != decided)
+		s.twoQuorums = slices.ContainsFunc(leaders, func(n *paxos.Node) bool {
+			return n != observer && !n.Leader.BallotNum.Less(l.BallotNum) && n.Replica.Slot <= slot
+		})
+	}
+	return s
+}
