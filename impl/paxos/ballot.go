@@ -40,7 +40,10 @@ func (b Ballot) round() uint64 {
 //
 // Spec: Incarnation.
 func (v Voters) incarnation(a Address, disk DiskID) (k uint64) {
-	for _, e := range v.of(a) {
+	for _, e := range v {
+		if e.Address != a {
+			continue
+		}
 		if e.Disk == disk {
 			break
 		}

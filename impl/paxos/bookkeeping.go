@@ -3,8 +3,6 @@ package paxos
 // bookkeeping is the part of a Replica that the specification does not have: caches of its other
 // fields, and what decides when a timer has work to do.
 type bookkeeping struct {
-	proposed byClient[Slot] // the slots of each client's commands in Proposals
-
 	members []Address // the current and upcoming voters
 	epoch   int       // Voters.epoch when members was computed
 

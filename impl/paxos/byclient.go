@@ -18,15 +18,20 @@ func (l byClient[T]) search(client ClientID) int {
 	return sort.Search(len(l), func(i int) bool { return l[i].client >= client })
 }
 
+// span returns the indexes of a client's values.
+func (l byClient[T]) span(client ClientID) (first, end int) {
+	first = l.search(client)
+	end = first
+	for end < len(l) && l[end].client == client {
+		end++
+	}
+	return first, end
+}
+
 // of returns a client's values. The slice is valid until the next change.
 func (l byClient[T]) of(client ClientID) byClient[T] {
-	l = l[l.search(client):]
-	for i := range l {
-		if l[i].client != client {
-			return l[:i]
-		}
-	}
-	return l
+	first, end := l.span(client)
+	return l[first:end]
 }
 
 // add appends a value to those of a client.

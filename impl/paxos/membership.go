@@ -41,8 +41,8 @@ func (r *Replica) HandleJoin(from Address, m Join, out *Out) {
 
 // awaitsFirstDisk reports whether a is an initial member that has never had a vote.
 func (v Voters) awaitsFirstDisk(a Address) bool {
-	entries := v.of(a)
-	return len(entries) == 1 && entries[0] == (Voter{Address: a})
+	i, ok := v.search(a)
+	return ok && v[i] == Voter{Address: a} && v.isLast(i)
 }
 
 // Remove proposes the removal of a member.
@@ -63,9 +63,9 @@ func (n *Node) reconfigure(out *Out) {
 	r := n.Replica
 	if n.Acceptor == nil && r.Voters.everHadVote(n.Self, n.Disk) {
 		d := Durable{Disk: n.Disk, Scouted: n.durable.Scouted}
-		n.start(out, n.constructors().Acceptor(n, &d))
+		n.start(out, &n.acceptor, n.constructors().Acceptor(n, &d))
 		r.WriteCheckpoint(out)
-		n.start(out, n.constructors().Leader(n, &d))
+		n.start(out, &n.leader, n.constructors().Leader(n, &d))
 	}
 	if epoch := r.Voters.epoch(r.Slot); epoch != r.epoch {
 		r.epoch = epoch

@@ -153,7 +153,7 @@ func (s *Sessions) Keep(limit int) {
 	var kept Sessions
 	for _, e := range *s {
 		if e.Slot >= first {
-			kept = append(kept, e)
+			kept.Put(e)
 		} else {
 			forgotten = e.ClientID
 		}
