@@ -266,6 +266,9 @@ func (p *parser) guard(a *Action, line int) {
 		p.fail(t.line, "action %s has two guards named %s", a.Name, t.text)
 	}
 	g := Formula{Name: t.text, Line: line}
+	if p.peek().quoted {
+		g.Text = p.text()
+	}
 	if p.accept("needs") {
 		conjunct := p.word()
 		g.Needs = Place{a.Name, conjunct.text, conjunct.line}

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"go/token"
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"multipaxos/checker/proof"
@@ -24,60 +26,193 @@ type Options struct {
 	edited map[string]string // replaces the text of files, by their path below Root
 }
 
-// resourceLimit bounds the work of z3 on one obligation, independently of the machine's load.
+// resourceLimit bounds the work of z3 on one obligation. Unlike a timeout, it does not depend on the
+// speed or the load of the machine.
 const resourceLimit = 3_000_000
 
-// Check proves the theorems, and writes a line for each. It stops at the first that fails.
+// Check proves the theorems, and writes a line for each. It stops at the first that fails, and
+// explains why.
 func Check(ctx context.Context, w io.Writer, o Options) proof.Outcome {
-	outcome, err := check(ctx, w, o)
+	c := &checker{Options: o, w: w}
+	outcome, err := c.check(ctx)
 	if err != nil {
-		_, _ = fmt.Fprintf(w, "error: %v\n", err)
+		c.printf("error: %v\n", err)
 		return proof.BadInput
 	}
 	return outcome
 }
 
-func check(ctx context.Context, w io.Writer, o Options) (proof.Outcome, error) {
-	p, err := Load(o.Root, o.edited)
+type checker struct {
+	Options
+	w       io.Writer
+	program *program
+	z3      *solver
+}
+
+// A job is one case of a theorem, on its way through the solver.
+type job struct {
+	run    *run
+	done   chan struct{}
+	failed *obligation
+	err    error
+}
+
+func (c *checker) printf(format string, args ...any) { _, _ = fmt.Fprintf(c.w, format, args...) }
+
+func (c *checker) check(ctx context.Context) (_ proof.Outcome, err error) {
+	started := time.Now() // The duration is only reported.
+	if c.program, err = readProject(c.Root, c.edited); err != nil {
+		return proof.BadInput, err
+	}
+	theorems, err := c.selectTheorems()
 	if err != nil {
 		return proof.BadInput, err
 	}
-	z3, err := findSolver(ctx, w)
+	pins, err := readPins(c.Root)
 	if err != nil {
 		return proof.BadInput, err
 	}
-	z3.timeout = cmp.Or(o.Timeout, z3.timeout)
-	theorems := o.Only
-	if len(theorems) == 0 {
-		theorems = p.Theorems()
+	if c.z3, err = findSolver(ctx, c.w); err != nil {
+		return proof.BadInput, err
 	}
-	for _, theorem := range theorems {
-		list, err := p.Obligations(theorem, map[token.Pos]bool{})
-		if err != nil {
-			return proof.BadInput, err
-		}
-		list = slices.DeleteFunc(list, func(o Obligation) bool { return o.Kind != Holds })
-		script := Text(resourceLimit, list...)
-		if o.Keep != "" {
-			if err := os.MkdirAll(o.Keep, 0o755); err != nil {
-				return proof.BadInput, err
-			}
-			if err := os.WriteFile(filepath.Join(o.Keep, "code-"+theorem+".smt2"), []byte(script), 0o644); err != nil {
-				return proof.BadInput, err
-			}
-		}
-		answers, err := z3.answers(ctx, script, len(list), proof.Unsat)
-		if err != nil {
-			return proof.BadInput, err
-		}
-		if i := len(answers) - 1; answers[i] != proof.Unsat {
-			_, _ = fmt.Fprintf(w, "FAIL %v: got %s, want unsat\n", list[i], answers[i])
-			if answers[i] == proof.Sat {
-				return proof.Violation, nil
-			}
-			return proof.BadInput, nil
-		}
-		_, _ = fmt.Fprintf(w, "%-26s %4d obligations proved\n", theorem, len(list))
+	c.z3.timeout = cmp.Or(c.Timeout, c.z3.timeout)
+	c.printf("%s refines %s\nz3 %s\n\n%-30s %6s %12s\n", packageDir, proof.DefaultSource, c.z3.version, "theorem", "cases", "obligations")
+	runs, outcome, err := c.proveAll(ctx, theorems)
+	if outcome != proof.OK || err != nil {
+		return outcome, err
 	}
+	obligations := 0
+	for _, r := range runs {
+		obligations += len(r.obligations)
+	}
+	c.printf("\n%d obligations of the code proved, %.1f s", obligations, time.Since(started).Seconds())
+	if cached := c.z3.cached.Load(); cached > 0 {
+		c.printf("; answers from earlier runs: %d (with %s= all are solved again)", cached, cacheVariable)
+	}
+	c.printf("\n")
+	if len(c.Only) > 0 {
+		return proof.OK, nil
+	}
+	summary, err := c.program.classify(runs, pins)
+	if err != nil {
+		return proof.BadInput, err
+	}
+	c.printf("%s\n", summary)
 	return proof.OK, nil
+}
+
+func (c *checker) selectTheorems() ([]*theorem, error) {
+	list := slices.Clone(c.program.theorems)
+	// The steps come first: that is where a change to a role fails.
+	slices.SortStableFunc(list, func(a, b *theorem) int { return cmp.Compare(a.rank(), b.rank()) })
+	for _, name := range c.Only {
+		if !slices.ContainsFunc(list, func(t *theorem) bool { return t.name == name }) {
+			return nil, fmt.Errorf("there is no theorem %q; check proof code lists them", name)
+		}
+	}
+	return slices.DeleteFunc(list, func(t *theorem) bool { return len(c.Only) > 0 && !slices.Contains(c.Only, t.name) }), nil
+}
+
+func (t *theorem) rank() int {
+	if t.spec == nil {
+		return 0
+	}
+	return 1 + slices.Index([]string{"contract", "lemma", "define", "opaque"}, t.spec.kind)
+}
+
+// proveAll solves the cases of the theorems in parallel, and reports them in order.
+func (c *checker) proveAll(ctx context.Context, theorems []*theorem) ([]*run, proof.Outcome, error) {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	solving, cancel := context.WithCancel(ctx)
+	defer cancel()
+	jobs := make(chan *job, runtime.NumCPU()-1)
+	workers.Go(func() {
+		defer close(jobs)
+		c.startJobs(solving, theorems, jobs, &workers)
+	})
+	var runs []*run
+	cases, obligations := 0, 0
+	for j := range jobs {
+		<-j.done
+		if j.err != nil {
+			return nil, proof.BadInput, j.err
+		}
+		if j.failed != nil {
+			cancel()
+			outcome, err := c.reportFailure(ctx, j)
+			return nil, outcome, err
+		}
+		runs, cases, obligations = append(runs, j.run), cases+1, obligations+len(j.run.obligations)
+		if j.run.nextCase() == nil {
+			if obligations > 0 {
+				c.printf("%-30s %6d %12d\n", j.run.theorem.name, cases, obligations)
+			}
+			cases, obligations = 0, 0
+		}
+	}
+	return runs, proof.OK, context.Cause(ctx)
+}
+
+// startJobs executes each case, and starts a solver for it.
+func (c *checker) startJobs(ctx context.Context, theorems []*theorem, jobs chan<- *job, workers *sync.WaitGroup) {
+	for _, t := range theorems {
+		for choices := []int{}; choices != nil; {
+			j := &job{done: make(chan struct{})}
+			j.run, j.err = c.program.execute(t, choices)
+			failed := j.err != nil
+			select {
+			case jobs <- j:
+			case <-ctx.Done():
+				return
+			}
+			if failed {
+				close(j.done)
+				return
+			}
+			choices = j.run.nextCase()
+			workers.Go(func() {
+				defer close(j.done)
+				j.failed, j.err = c.solve(ctx, j.run)
+			})
+		}
+	}
+}
+
+// solve returns the first obligation of a run that z3 does not prove, or nil.
+func (c *checker) solve(ctx context.Context, r *run) (*obligation, error) {
+	if len(r.obligations) == 0 {
+		return nil, nil
+	}
+	script := r.script(resourceLimit)
+	if c.Keep != "" {
+		name := "code-" + strings.Join(append([]string{r.theorem.name}, r.labels...), "-") + ".smt2"
+		if err := os.MkdirAll(c.Keep, 0o755); err != nil {
+			return nil, err
+		}
+		if err := os.WriteFile(filepath.Join(c.Keep, name), []byte(script), 0o644); err != nil {
+			return nil, err
+		}
+	}
+	answers, err := c.z3.answers(ctx, script, len(r.obligations), proof.Unsat)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", r.name(), err)
+	}
+	if last := len(answers) - 1; answers[last] != proof.Unsat {
+		return r.obligations[last], nil
+	}
+	return nil, nil
+}
+
+func (c *checker) reportFailure(ctx context.Context, j *job) (proof.Outcome, error) {
+	text, refuted, err := c.program.explain(ctx, c.z3, j.run, j.failed)
+	if err != nil {
+		return proof.BadInput, err
+	}
+	c.printf("\n%s\nIf the change is safe, the proof needs an update: see docs/proof.md.\nTo run this theorem again: check proof code %s\n",
+		text, j.run.theorem.name)
+	if refuted {
+		return proof.Violation, nil
+	}
+	return proof.BadInput, nil
 }

@@ -80,7 +80,7 @@ func (s *solver) execute(ctx context.Context, script string, stop func(line stri
 	scanner.Buffer(nil, 16<<20)
 	for !stopped && scanner.Scan() {
 		line := scanner.Text()
-		if strings.HasPrefix(line, "(error") {
+		if strings.HasPrefix(line, "(error") && !strings.Contains(line, "is not available") {
 			rejected = line
 		}
 		lines = append(lines, line)
@@ -98,7 +98,7 @@ func (s *solver) execute(ctx context.Context, script string, stop func(line stri
 		return lines, nil
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case err != nil:
+	case err != nil && cmd.ProcessState.ExitCode() != 1: // 1 follows a request for a model that it lacks
 		return nil, fmt.Errorf("z3: %w", err)
 	}
 	return lines, nil

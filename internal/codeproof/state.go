@@ -1,355 +1,374 @@
 package codeproof
 
 import (
-	"fmt"
-	"go/ast"
-	"go/constant"
 	"go/token"
 	"go/types"
-	"maps"
 	"slices"
-	"strings"
-
-	"multipaxos/internal/rescue"
 )
 
-// A value is a term, a pointer to a place, a function or a tuple. In an interface, it keeps its
-// dynamic type, so each call is resolved statically.
+// A value is a term, a pointer to a place, a closure or a tuple.
 type value struct {
-	term  string
-	typ   types.Type
-	place *place
-	fn    ast.Node
-	tuple []value
-
-	depth    int          // of a closure
-	typeArgs []types.Type // of a closure
+	typ     types.Type
+	term    *term
+	place   *place
+	closure *closure
+	tuple   []value
+	array   array // of a slice
 }
 
-// A place is a variable or a part of one.
-type place struct {
-	typ types.Type
-	get func() value
-	set func(value)
+// A cell is a variable of a running function, or a package variable of the proof.
+type cell struct {
+	index int // in state.cells
+	name  string
+	ghost bool // it belongs to the proof
 }
 
-// A state stands for all paths to a statement. pc is their condition within the running function.
-type state struct {
-	pc   string
-	vars map[string]value
+type binding struct {
+	cell  *cell
+	value value
 }
 
-func (s state) with(cond string) state { return state{and(s.pc, cond), maps.Clone(s.vars)} }
-
-// A global is a field of all objects of a type, a variable of the core, or a ghost variable. Its
-// value is the name of a function.
+// A global is a field of all objects of a type, or a variable of the core.
 type global struct {
-	args   []string
-	result string
-	typ    types.Type // of a ghost variable
+	index int // in state.globals
+	name  string
+	sort  *sort
+	core  bool
 }
 
-const nextObject = "next.object" // is above all objects that exist
-
-type frame struct {
-	key      string
-	body     *ast.BlockStmt
-	typeArgs []types.Type
-	results  []string
-	returns  []state
-	loop     *exits
-	breaks   *[]state
+// A table is the content of a global: a function from objects, or from the core's arguments.
+type table struct {
+	compute func(args []*term) *term
+	known   map[[3]*term]*term
 }
 
-type scriptLine struct{ key, text string }
+func (t *table) read(args ...*term) *term {
+	var key [3]*term
+	if copy(key[:], args) < len(args) {
+		return t.compute(args)
+	}
+	if t.known[key] == nil {
+		if t.known == nil {
+			t.known = map[[3]*term]*term{}
+		}
+		t.known[key] = t.compute(args)
+	}
+	return t.known[key]
+}
 
-// An executor executes one theorem.
+// A state stands for all paths to a statement.
+type state struct {
+	path    []*term // the conditions of these paths, a conjunction
+	dead    bool    // there is no path
+	cells   []*binding
+	globals []*table
+}
+
+func (s state) clone() state {
+	return state{slices.Clip(s.path), s.dead, slices.Clone(s.cells), slices.Clone(s.globals)}
+}
+
+// A fact is known to hold on a path.
+type fact struct {
+	index  int // in executor.facts
+	path   []*term
+	cond   *term
+	silent bool // it only marks that a contract was instantiated
+}
+
+// A mode says what the running code may do.
+type mode struct {
+	ghost    bool // it is the proof's, so it may change only the core and its own variables
+	assuming bool // holds states a hypothesis
+	dry      bool // it runs only to find out what it changes
+	bound    int  // the number of enclosing quantifiers
+}
+
+// An executor executes one case of one theorem.
 type executor struct {
-	*Program
-	theorem string
-	st      state
-	outer   string // the condition of the paths to the running function
-	frame   *frame
-	running []ast.Node
-	pos     token.Pos
-	site    token.Pos // the last statement outside the proof files
-	entries []state   // the states before the enclosing loops
-	queue   []func()  // see later
+	*program
+	*terms
+	mode
+	*run
 
-	bound      int    // the number of bound variables
-	cuts       int    // the number of paths that have ended
-	assuming   bool   // holds states a hypothesis
-	ghost      bool   // only the core may change
-	inContract bool   // further contracts are not instantiated
-	stage      string // describes the obligations of an invariant
+	st        state
+	frame     *frame
+	pos       token.Pos // of the current statement
+	cellCount int
+	facts     []*fact
+	factsOn   map[*term][]*fact // may have facts that were dropped
+	events    []event
+	stores    []store
+	accessed  []string // the globals and package variables that were used, in order
+	entries   []state  // the states before the enclosing loops
+	active    []*spec  // the contracts that are being instantiated
+	stage     string   // describes the obligations of an invariant or a contract
+	cuts      int      // the number of paths that have ended in a panic or at the end of a loop body
+	measure   *term    // the last parameter of the definition that is being checked
+	rewriting bool     // an assignment stores what the place is known to hold
 
-	revealed    map[string]bool // functions that are executed although they have a contract
-	header      []string
-	declared    map[string]bool
-	script      []scriptLine
-	lineOf      map[string]int
-	sorts       map[types.Type]string
-	globals     map[string]global
-	stores      map[string][2]string // the object and the value by which a function was defined
-	quantified  map[string][3]string // the variables, the domain and the body of a quantifier
-	texts       map[string]int       // numbers the string constants
-	instances   *types.Context
-	obligations []Obligation
-	executed    map[token.Pos]bool
+	globalList   []*global
+	globalNamed  map[string]*global
+	packageCells map[string]*cell
+	sorts        map[types.Type]*sort
+	sortList     []typeSort
+	sortNames    map[string]int
+	implementers map[types.Type][]types.Type
+	instances    *types.Context
+	closures     []*closure // those that a number stands for, from 1
+
+	// oracle evaluates a condition. Tests set it to unroll loops and to inline all proved code.
+	oracle func(cond *term) bool
 }
 
+// A frame is one call of a function.
+type frame struct {
+	caller   *frame
+	parent   *frame    // the frame whose variables a closure captures
+	function *function // the declaration that contains the code
+	typeArgs []types.Type
+	vars     map[types.Object]*cell
+	results  []*cell
+	goal     bool      // the result is an obligation; see evalGoal
+	pos      token.Pos // of the current statement
+	pending  []read    // see checkOrder
+	operands []shown   // what the current statement has read
+	contract *contractCall
+
+	returns           []state
+	breaks, continues *[]state
+}
+
+// require fails if the code uses a construct that is not modeled.
 func (x *executor) require(ok bool, format string, args ...any) {
 	if !ok {
-		rescue.Fail(fmt.Errorf("%s: %s: not supported: %s", x.theorem, where(x.pos), fmt.Sprintf(format, args...)))
+		x.failAt(x.pos, "the proof does not support "+format, args...)
 	}
 }
 
-func (x *executor) dead() bool   { return x.st.pc == "false" }
-func (x *executor) path() string { return and(x.outer, x.st.pc) }
-
-func (x *executor) assume(cond string) {
-	x.require(x.bound == 0, "a hypothesis under a quantifier")
-	x.fact(implies(x.path(), cond))
-}
-
-func (x *executor) fact(fact string) {
-	if fact != "true" {
-		x.emit(fact, func(int) string { return app("assert", fact) })
+func (x *executor) termOf(v value) *term {
+	if v.term == nil {
+		x.require(false, "storing or comparing this %s", x.typeString(v.typ))
 	}
-}
-
-// oblige records that cond must hold here, unless that is a hypothesis, and then assumes it.
-func (x *executor) oblige(name, cond string) {
-	fact := implies(x.path(), cond)
-	if _, known := x.find(fact); !known && fact != "true" {
-		x.query(Holds, name+x.stage, not(fact))
-	}
-	x.assume(cond)
-}
-
-func (x *executor) query(kind Kind, name, goal string) {
-	x.obligations = append(x.obligations, Obligation{Kind: kind, Theorem: x.theorem, Name: name, Site: where(x.site),
-		header: &x.header, script: slices.Clone(x.script), goal: goal})
-}
-
-func (x *executor) termOf(v value) string {
-	x.require(v.term != "", "storing or comparing a %s", v.typ)
 	return v.term
 }
 
-// declareGlobal makes load know a global. Its initial value is arbitrary.
-func (x *executor) declareGlobal(key string, g global) string {
-	x.globals[key] = g
-	x.declare("(declare-fun %s (%s) %s)", key, strings.Join(g.args, " "), g.result)
-	return key
-}
-
-func (x *executor) lookup(s state, key string) (value, bool) {
-	if v, ok := s.vars[key]; ok {
-		return v, true
+// assume records that cond holds on the current paths.
+func (x *executor) assume(cond *term) {
+	x.require(x.bound == 0, "a hypothesis under a quantifier")
+	switch {
+	case x.st.dead || x.isKnown(cond):
+	case cond.is("and"):
+		for _, part := range cond.args {
+			x.assume(part)
+		}
+	case cond.is("not") && cond.args[0].is("or"):
+		for _, part := range cond.args[0].args {
+			x.assume(x.not(part))
+		}
+	default:
+		x.addFact(cond)
 	}
-	g, ok := x.globals[key]
-	return value{term: key, typ: g.typ}, ok
 }
 
-func (x *executor) load(key string) value {
-	v, ok := x.lookup(x.st, key)
-	x.require(ok, "variable %s is out of scope", key)
-	return v
+func (x *executor) addFact(cond *term) *fact {
+	f := &fact{index: len(x.facts), path: x.st.path, cond: cond}
+	x.facts, x.factsOn[cond] = append(x.facts, f), append(x.factsOn[cond], f)
+	return f
 }
 
-func (x *executor) store(key string, v value) {
-	if v.term != "" && v.typ != nil && !x.marked("object", v.typ) {
-		v.term = x.abbreviate(v.term, x.sort(v.typ))
+// isKnown reports whether cond evidently holds on the current paths.
+func (x *executor) isKnown(cond *term) bool { return x.follows(cond, 2) }
+
+func (x *executor) follows(cond *term, effort int) bool {
+	if cond.kind == literalTerm || effort < 0 {
+		return cond == x.true
 	}
-	x.st.vars[key] = v
-}
-
-// redefine returns a function with the signature of a global.
-func (x *executor) redefine(key string, body func(args []string) string) value {
-	g := x.globals[key]
-	var params, args []string
-	for i, sort := range g.args {
-		args = append(args, fmt.Sprint("a!", i))
-		params = append(params, app(args[i], sort))
+	if slices.ContainsFunc(x.st.path, func(t *term) bool { return x.contains(t, cond) }) {
+		return true
 	}
-	x.require(x.bound == 0, "an assignment under a quantifier")
-	return value{term: x.define(strings.Join(params, " "), g.result, body(args)), typ: g.typ}
+	holds := func(t *term) bool { return x.follows(t, effort-1) }
+	fails := func(t *term) bool { return x.follows(x.not(t), effort-1) }
+	for _, f := range x.factsOn[cond] {
+		if f.index < len(x.facts) && x.facts[f.index] == f && all(f.path, holds) {
+			return true
+		}
+	}
+	switch {
+	case cond.is("and"):
+		return all(cond.args, func(t *term) bool { return x.follows(t, effort) })
+	case cond.is("or"):
+		return slices.ContainsFunc(cond.args, holds)
+	case cond.is("not") && cond.args[0].is("or"):
+		return all(cond.args[0].args, func(t *term) bool { return x.follows(x.not(t), effort) })
+	case cond.is("not") && cond.args[0].is("and"):
+		return slices.ContainsFunc(cond.args[0].args, fails)
+	}
+	return false
 }
 
-// join returns a state that is a where cond holds, and otherwise b.
-func (x *executor) join(cond string, a, b state) state {
-	if a.pc == "false" {
+// contains reports whether part is one of the conjuncts of whole.
+func (x *executor) contains(whole, part *term) bool {
+	return whole == part ||
+		whole.is("and") && slices.ContainsFunc(whole.args, func(t *term) bool { return x.contains(t, part) })
+}
+
+func all[T any](list []T, ok func(T) bool) bool {
+	return !slices.ContainsFunc(list, func(e T) bool { return !ok(e) })
+}
+
+// decide returns true or false for a condition that is evident on the current paths, or else cond.
+func (x *executor) decide(cond *term) *term {
+	switch {
+	case x.isKnown(cond):
+		return x.true
+	case x.isKnown(x.not(cond)):
+		return x.false
+	}
+	return cond
+}
+
+// resolve drops the alternatives of a term that the current paths exclude.
+func (x *executor) resolve(t *term) *term {
+	for t != nil && t.is("ite") {
+		cond := x.decide(t.args[0])
+		if cond.kind != literalTerm {
+			break
+		}
+		t = x.ite(cond, t.args[1], t.args[2])
+	}
+	return t
+}
+
+// A mark is a point to which rollback returns.
+type mark struct{ facts, events int }
+
+func (x *executor) mark() mark { return mark{len(x.facts), len(x.events)} }
+
+// rollback drops the facts and events since m. Obligations still refer to them, so they are not
+// overwritten.
+func (x *executor) rollback(m mark) {
+	x.facts, x.events = slices.Clip(x.facts[:m.facts]), slices.Clip(x.events[:m.events])
+}
+
+// aside runs f, and then forgets what it has changed and assumed. Its obligations stay.
+func (x *executor) aside(f func()) {
+	before, m := x.st.clone(), x.mark()
+	f()
+	x.st = before
+	x.rollback(m)
+}
+
+// branch executes both arms, of which either may be nil, and joins them.
+func (x *executor) branch(cond *term, then, otherwise func()) {
+	run := func(arm func()) {
+		if arm != nil && !x.st.dead {
+			arm()
+		}
+	}
+	switch x.decide(cond) {
+	case x.true:
+		run(then)
+		return
+	case x.false:
+		run(otherwise)
+		return
+	}
+	before := x.st.clone()
+	x.st.path = append(before.path, cond)
+	run(then)
+	first := x.st
+	x.st = before
+	x.st.path = append(before.path, x.not(cond))
+	run(otherwise)
+	x.st = x.join(first, x.st)
+}
+
+// join returns a state that stands for the paths of a and of b, which exclude each other.
+func (x *executor) join(a, b state) state {
+	if a.dead {
 		return b
-	} else if b.pc == "false" {
+	}
+	if b.dead {
 		return a
 	}
-	keys := maps.Clone(a.vars)
-	maps.Copy(keys, b.vars)
-	var differ []string
-	for key := range keys {
-		u, inA := x.lookup(a, key)
-		v, inB := x.lookup(b, key)
-		if !inA || !inB {
-			delete(keys, key) // its scope has ended
-		} else if u.term != v.term || u.place != v.place || u.fn != v.fn || u.typ != v.typ && !types.Identical(u.typ, v.typ) {
-			differ = append(differ, key)
+	common := 0
+	for common < min(len(a.path), len(b.path)) && a.path[common] == b.path[common] {
+		common++
+	}
+	cond := x.and(a.path[common:]...)
+	path := slices.Clip(a.path[:common])
+	if either := x.or(cond, x.and(b.path[common:]...)); either != x.true {
+		path = append(path, either)
+	}
+	cells := a.cells[:min(len(a.cells), len(b.cells))]
+	for i, u := range cells {
+		switch v := b.cells[i]; {
+		case u == v:
+		case u == nil || v == nil || u.cell != v.cell:
+			cells[i] = nil // its scope has ended
+		default:
+			cells[i] = &binding{u.cell, x.joinValues(cond, u.value, v.value)}
 		}
 	}
-	slices.Sort(differ)
-	for _, key := range differ {
-		u, _ := x.lookup(a, key)
-		v, _ := x.lookup(b, key)
-		if _, ok := x.globals[key]; ok {
-			keys[key] = x.redefine(key, func(args []string) string { return ite(cond, app(u.term, args...), app(v.term, args...)) })
-			continue
+	for i, u := range a.globals {
+		if v := b.globals[i]; u != v {
+			a.globals[i] = &table{compute: func(args []*term) *term { return x.ite(cond, u.read(args...), v.read(args...)) }}
 		}
-		x.require(types.Identical(u.typ, v.typ), "%s is a %s or a %s", key, u.typ, v.typ)
-		keys[key] = value{term: x.abbreviate(ite(cond, x.termOf(u), x.termOf(v)), x.sort(u.typ)), typ: u.typ}
 	}
-	return state{x.abbreviate(or(a.pc, b.pc), "Bool"), keys}
+	return state{path: path, cells: cells, globals: a.globals}
 }
 
-// rejoin adds other paths, which exclude each other, to the current ones.
+// joinValues returns a value that is u where cond holds, and otherwise v. If it cannot be
+// represented, it is one that every use rejects.
+func (x *executor) joinValues(cond *term, u, v value) value {
+	joined := value{typ: u.typ, array: joinArrays(u.array, v.array)}
+	switch {
+	case u.term != nil && v.term != nil:
+		joined.term = x.ite(cond, u.term, v.term)
+	case u.place == v.place && u.closure == v.closure:
+		joined.place, joined.closure = u.place, u.closure
+	case u.place != nil && v.place != nil:
+		joined.place = &place{
+			typ: u.place.typ,
+			get: func() value { return x.joinValues(cond, u.place.get(), v.place.get()) },
+			set: func(w value) { x.branch(cond, func() { u.place.set(w) }, func() { v.place.set(w) }) },
+		}
+	}
+	return joined
+}
+
+// jump ends the current paths here, and adds them to a list.
+func (x *executor) jump(list *[]state) {
+	if !x.st.dead {
+		*list = append(*list, x.st.clone())
+		x.st.dead = true
+	}
+}
+
+// rejoin adds the paths that have jumped to the current ones.
 func (x *executor) rejoin(others []state) {
 	for _, s := range slices.Backward(others) {
-		x.st = x.join(s.pc, s, x.st)
+		x.st = x.join(s, x.st)
 	}
 }
 
-// leave ends the current paths here, and adds them to a list.
-func (x *executor) leave(list *[]state) {
-	*list = append(*list, x.st)
-	x.st = x.st.with("false")
-}
-
-// branch executes both arms, and joins them.
-func (x *executor) branch(cond string, then, otherwise func()) {
-	cond = x.abbreviate(cond, "Bool")
-	before, whole := x.st, true
-	arm := func(cond string, f func()) state {
-		x.st = before.with(cond)
-		pc := x.st.pc
-		if !x.dead() && f != nil {
-			f()
-		}
-		whole = whole && x.st.pc == pc
-		return x.st
+// resume continues with the path that led into a call or a loop. The conditions that have been
+// added to it become a fact if some paths have ended since, and otherwise are always true.
+func (x *executor) resume(path []*term, cuts int) {
+	if x.st.dead {
+		return
 	}
-	a, b := arm(cond, then), arm(not(cond), otherwise)
-	if x.st = x.join(cond, a, b); whole {
-		x.st.pc = before.pc
+	survivors := x.and(x.st.path[len(path):]...)
+	x.st.path = slices.Clip(path)
+	if x.cuts != cuts {
+		x.assume(survivors)
 	}
 }
 
-// depth counts the running functions whose source contains pos.
-func (x *executor) depth(pos token.Pos) (n int) {
-	for _, f := range x.running {
-		if f.Pos() <= pos && pos < f.End() {
-			n++
-		}
-	}
-	return n
-}
-
-func (x *executor) key(o types.Object) string {
-	return fmt.Sprintf("%s@%d.%d", o.Name(), o.Pos(), x.depth(o.Pos()))
-}
-
-func (x *executor) variable(o types.Object) place {
-	key, t := x.key(o), x.concrete(o.Type())
-	if o.Parent() != o.Pkg().Scope() {
-		return place{t, func() value { return x.load(key) }, func(v value) { x.store(key, x.assignable(v, t)) }}
-	}
-	if init := x.inits[o]; init != nil {
-		return x.readOnly(x.eval(init))
-	}
-	x.require(inProof(o.Pos()), "package variable %s", o.Name())
-	key = x.declareGlobal("ghost."+o.Name(), global{result: x.sort(t), typ: t})
-	return place{t, func() value { return x.typed(x.load(key).term, t) }, func(v value) {
-		x.require(!x.ghost, "ghost code assigns to %s", o.Name())
-		x.store(key, x.assignable(v, t))
-	}}
-}
-
-func (x *executor) readOnly(v value) place {
-	return place{v.typ, func() value { return v }, func(value) { x.require(false, "an assignment to a shared %s", v.typ) }}
-}
-
-func (x *executor) deref(p value) place {
-	if p.place != nil {
-		return *p.place
-	}
-	return x.readOnly(x.typed(app(x.sort(p.typ)+".value", p.term), pointee(p.typ)))
-}
-
-// field returns the i-th field of a struct, or of what a pointer points to.
-func (x *executor) field(p place, i int) place {
-	s := x.structOf(pointee(p.typ))
-	x.require(s != nil, "a field of %s", p.typ)
-	f := s.Field(i)
-	if owner := pointee(p.typ); x.marked("object", owner) {
-		object := value{term: p.get().term, typ: types.NewPointer(owner)}
-		field := x.objectField(object.term, owner, f)
-		return place{field.typ, field.get, func(v value) {
-			if guard := "guard_" + typeName(owner); x.funcs[guard] != nil {
-				x.invoke(guard, nil, []value{object, {term: x.literal(constant.MakeString(f.Name())), typ: types.Typ[types.String]}})
-			}
-			field.set(v)
-		}}
-	} else if isPointer(p.typ) {
-		p = x.deref(p.get())
-	}
-	part := func(whole value, i int) value {
-		return value{term: app(x.sort(p.typ)+"."+s.Field(i).Name(), whole.term), typ: s.Field(i).Type()}
-	}
-	return place{f.Type(), func() value { return part(p.get(), i) }, func(v value) {
-		whole := p.get()
-		p.set(x.construct(p.typ, func(j int) value {
-			if j == i {
-				return v
-			}
-			return part(whole, j)
-		}))
-	}}
-}
-
-func (x *executor) objectField(object string, owner types.Type, f *types.Var) place {
-	key := x.declareGlobal(typeName(owner)+"."+f.Name(), global{args: []string{"Int"}, result: x.sort(f.Type())})
-	get := func() value {
-		function := x.load(key).term
-		if last := x.stores[function]; last[0] == object {
-			return value{term: last[1], typ: f.Type()}
-		}
-		return x.typed(app(function, object), f.Type())
-	}
-	return place{f.Type(), get, func(v value) {
-		x.require(!x.ghost, "ghost code assigns to %s", key)
-		v = x.assignable(v, f.Type())
-		x.require(x.sort(v.typ) == x.sort(f.Type()), "storing a %s in %s", v.typ, key)
-		term, old := x.abbreviate(x.termOf(v), x.sort(f.Type())), x.load(key).term
-		function := x.redefine(key, func(a []string) string { return ite(eq(a[0], object), term, app(old, a[0])) })
-		x.st.vars[key], x.stores[function.term] = function, [2]string{object, term}
-	}}
-}
-
-// allocate returns a new object with the given fields.
-func (x *executor) allocate(t types.Type, field func(int) value) value {
-	object := x.load(nextObject)
-	x.store(nextObject, value{term: app("+", object.term, "1"), typ: object.typ})
-	for i := range x.structOf(t).NumFields() {
-		x.objectField(object.term, t, x.structOf(t).Field(i)).set(field(i))
-	}
-	return value{term: object.term, typ: t}
-}
-
-// assignable gives nil its type.
-func (x *executor) assignable(v value, t types.Type) value {
-	if v.typ == types.Typ[types.UntypedNil] {
-		return x.zero(t)
-	}
-	if !types.IsInterface(t) {
-		v.typ = t
-	}
-	return v
+// set assigns to a variable, and returns a function that undoes it.
+func set[T any](p *T, v T) func() {
+	old := *p
+	*p = v
+	return func() { *p = old }
 }
