@@ -128,6 +128,7 @@ func TestForeignNodeCannotTakeAnAddress(t *testing.T) {
 		require.True(t, peer.Connected && peer.Receiving)
 		require.Equal(t, "127.0.0.3:7000", peer.At)
 		require.NoFileExists(t, filepath.Join(c.dir, "N1", addressesFile))
-		require.Contains(t, o3.Status().Foreign, ForeignPeer{1, otherCluster(n1.Status().ClusterID, o3.Status().ClusterID)})
+		reason := otherCluster(n1.Status().ClusterID, o3.Status().ClusterID)
+		require.Contains(t, o3.Status().Foreign, ForeignPeer{1, reason})
 	})
 }

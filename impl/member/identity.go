@@ -228,7 +228,8 @@ func addForeignConnections(s *Status) {
 	for _, p := range s.Peers {
 		listed := slices.ContainsFunc(s.Foreign, func(f ForeignPeer) bool { return f.Node == p.Address })
 		if p.ForeignCluster != "" && !listed {
-			s.Foreign = append(slices.Clip(s.Foreign), ForeignPeer{p.Address, otherCluster(p.ForeignCluster, s.ClusterID)})
+			reason := otherCluster(p.ForeignCluster, s.ClusterID)
+			s.Foreign = append(slices.Clip(s.Foreign), ForeignPeer{p.Address, reason})
 		}
 	}
 }

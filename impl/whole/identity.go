@@ -173,7 +173,8 @@ func (w *world) restoreNode(n *node) {
 func (w *world) checkStranger(s *server) {
 	if a := s.probe.Node().Acceptor; a != nil && a.BallotNum != paxos.NullBallot && !w.foreignBallots[a.BallotNum] &&
 		a.BallotNum.Leader != s.node.id {
-		w.violate(propertyIdentity, "%v of a second cluster has promised ballot %v of the first", s.node.id, a.BallotNum)
+		w.violate(propertyIdentity, "%v of a second cluster has promised ballot %v of the first",
+			s.node.id, a.BallotNum)
 	}
 }
 

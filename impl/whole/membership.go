@@ -47,7 +47,8 @@ func (w *world) promote(_ *node, f Fault) {
 	n.learner, n.inMaintenance = false, true
 	for ; ; w.wait(w.Patience / 8) {
 		timeout, _ := w.timeout()
-		if n.call("Promote", timeout, func(ctx context.Context, m *member.Member) error { return m.Promote(ctx) }) == nil {
+		promote := func(ctx context.Context, m *member.Member) error { return m.Promote(ctx) }
+		if n.call("Promote", timeout, promote) == nil {
 			break
 		}
 	}
