@@ -73,7 +73,8 @@ def until(what: str, condition: Callable[[], bool]) -> None:
 
 
 def main(control: bool) -> bool:
-    *ports, behind_relay = free_ports(4)
+    # A node connects to those with lower addresses, so A must have the lowest.
+    *ports, behind_relay = sorted(free_ports(4), key=str)
     names = [f"{LOOPBACK}:{port}" for port in ports]
     relay = Relay(ports[0], behind_relay)
     # The timeouts make A the first leader.
