@@ -252,6 +252,9 @@ func (e *exploration) path(err error) *execution {
 	states := slices.Clone(p.initial)
 	for _, s := range e.Taken {
 		t := turn{node: s.Node + 1, input: input{order: s.Action}, action: noAction, hangs: s.Hangs()}
+		if t.hangs {
+			x.err = s.Err
+		}
 		switch {
 		case s.Message != nil:
 			t.input, t.text = input{from: s.Message.From + 1, message: s.Message.Key}, s.Message.Body.(string)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/internal/stall"
 	"multipaxos/internal/subprocess"
 )
 
@@ -49,6 +50,9 @@ func (x *execution) run(err error) *Run {
 	}
 	if e, ok := errors.AsType[*notLinearizable](err); ok {
 		r.calls = e.events
+	}
+	if _, hangs := errors.AsType[*stall.Error](err); hangs { // Its stack shows only the checker's functions.
+		r.Violation = firstLine(r.Violation)
 	}
 	statuses := slices.Clone(r.First)
 	for _, t := range x.turns {
