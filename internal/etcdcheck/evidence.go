@@ -29,23 +29,36 @@ type sighting struct {
 // The search must compare reads and streams with the model. The sightings only guide it: they
 // exclude attempts that would fail later anyway.
 type evidence struct {
-	answered     map[int64][]*Operation // by the revision in their response
-	reads        map[int64][]*Operation // successful Ranges, by the revision that they read
-	streams      []*stream              // in order of their first revision
-	lastStream   *stream                // the one that reaches the highest revision, or nil
-	transactions map[int64]*Operation   // by the revision that they say they created
+	revisions  []revisionEvidence // as many as the requests can create, and the next
+	streams    []*stream          // in order of their first revision
+	lastStream *stream            // the one that reaches the highest revision, or nil
 
-	byRevision map[int64]*sighting    // the most informative one
-	byKey      map[string][]*sighting // in order of revision
-	byValue    map[write]*sighting
-	writers    map[write]int // the number of steps that may have put a value
-	size       int           // the number of requests, steps, returned keys and events
+	byKey   map[string][]*sighting // in order of revision
+	byValue map[write]*sighting
+	writers map[write]int // the number of steps that may have put a value
+	size    int           // the number of requests, steps, returned keys and events
+}
+
+type revisionEvidence struct {
+	answered    []*Operation // the operations that returned the revision
+	placed      int          // how many of them are on the path of the search
+	transaction *Operation   // one of them that says that it created the revision
+	reads       []*Operation // the successful Ranges that read the revision
+	sighting    *sighting    // the most informative one
+}
+
+// at returns the evidence about a revision. The store cannot reach one that is out of range, so those
+// share the unused index 0. A response that names one is never explained.
+func (e *evidence) at(revision int64) *revisionEvidence {
+	if revision < 0 || revision >= int64(len(e.revisions)) {
+		revision = 0
+	}
+	return &e.revisions[revision]
 }
 
 // collectEvidence returns a counterexample if a watch contradicts itself.
 func collectEvidence(r *Report) (*evidence, *linear.Counterexample) {
-	e := &evidence{answered: map[int64][]*Operation{}, reads: map[int64][]*Operation{},
-		transactions: map[int64]*Operation{}, byRevision: map[int64]*sighting{}, byKey: map[string][]*sighting{},
+	e := &evidence{revisions: make([]revisionEvidence, len(r.Operations)+3), byKey: map[string][]*sighting{},
 		byValue: map[write]*sighting{}, writers: map[write]int{}}
 	c := collector{e, map[keyRevision]*sighting{}}
 	for _, w := range r.Watches {
@@ -107,16 +120,16 @@ func (c collector) addOperation(o *Operation) {
 		return
 	}
 	revision := o.Response.Revision
-	c.answered[revision] = append(c.answered[revision], o)
+	c.at(revision).answered = append(c.at(revision).answered, o)
 	read := revision // the revision whose state the request saw
 	switch {
 	case o.Request.Kind == Range:
 		if o.Request.Revision > 0 {
 			read = o.Request.Revision
 		}
-		c.reads[read] = append(c.reads[read], o)
+		c.at(read).reads = append(c.at(read).reads, o)
 	case o.writes():
-		c.transactions[revision] = o
+		c.at(revision).transaction = o
 		read--
 	}
 	for i, result := range o.Response.Results[:min(len(steps), len(o.Response.Results))] {
@@ -143,8 +156,8 @@ func (c collector) add(s sighting) {
 	if s.until > merged.until {
 		merged.until, merged.by = s.until, s.by
 	}
-	if best := c.byRevision[s.revision]; best == nil || s.hasValue && !best.hasValue {
-		c.byRevision[s.revision] = new(s)
+	if best := c.at(s.revision).sighting; best == nil || s.hasValue && !best.hasValue {
+		c.at(s.revision).sighting = new(s)
 	}
 	if w := (write{s.key, s.value}); s.hasValue && c.byValue[w] == nil {
 		c.byValue[w] = new(s)

@@ -35,14 +35,14 @@ func (s *search) blameDeadEnd() {
 	if s.depth() <= s.failure.depth {
 		return
 	}
-	revision, due, seen := s.store.revision, s.timeline.due(), s.byRevision[s.store.revision+1]
+	revision, due, seen := s.store.revision, s.timeline.due(), s.at(s.store.revision+1).sighting
 	blame := func(w witness, format string, arguments ...any) {
 		s.blame(w, func() string { return fmt.Sprintf(format, arguments...) })
 	}
 	// The store cannot go on before next takes effect. It is nil if no response points to one.
-	next := s.transactions[revision+1]
-	if i := slices.IndexFunc(s.answered[revision], s.timeline.contains); i >= 0 {
-		next = s.answered[revision][i]
+	next := s.at(revision + 1).transaction
+	if i := slices.IndexFunc(s.at(revision).answered, s.timeline.contains); i >= 0 {
+		next = s.at(revision).answered[i]
 	}
 	if next == nil && seen != nil {
 		next = s.openWriter(seen)

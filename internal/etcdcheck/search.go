@@ -28,7 +28,6 @@ type search struct {
 	path     []placement
 	placed   fingerprint         // of the operations on the path
 	used     map[*Operation]bool // the operations on the path that have no response
-	done     map[int64]int       // by revision: how many of evidence.answered are on the path
 	covering [][]*stream         // by revision, as far as the search has come
 	started  int                 // the number of streams that begin no later than that
 	visited  map[fingerprint]struct{}
@@ -63,7 +62,7 @@ func (r *Report) search(steps int) linear.SearchResult {
 		return linear.SearchResult{Verdict: linear.Violation, Counterexample: wrong}
 	}
 	s := &search{evidence: e, store: newStore(r, e.byValue), timeline: newTimeline(r.Operations),
-		lost: indexLostRequests(r.Operations), used: map[*Operation]bool{}, done: map[int64]int{},
+		lost: indexLostRequests(r.Operations), used: map[*Operation]bool{},
 		visited: map[fingerprint]struct{}{}, steps: steps + stepsPerItem*e.size}
 	switch verdict := s.run(); {
 	case verdict == linear.Linearizable:
@@ -90,7 +89,7 @@ func (s *search) run() linear.Verdict {
 		if s.timeline.empty() && (s.lastStream == nil || s.store.revision >= s.lastStream.last) {
 			return linear.Linearizable
 		}
-		if s.visit() {
+		if len(choices) == 0 || s.visit() { // Without an alternative, the search cannot come here again.
 			choices = append(choices, choice{len(s.path), s.candidates()})
 		}
 		for advanced := false; !advanced; {
@@ -109,6 +108,9 @@ func (s *search) run() linear.Verdict {
 				s.blameDeadEnd()
 				choices = choices[:len(choices)-1]
 			}
+			if advanced && c.exhausted() {
+				choices = choices[:len(choices)-1]
+			}
 		}
 	}
 }
@@ -122,6 +124,10 @@ func (c *choice) next() *Operation {
 		}
 	}
 	return nil
+}
+
+func (c *choice) exhausted() bool {
+	return !slices.ContainsFunc(c.candidates, func(list []*Operation) bool { return len(list) > 0 })
 }
 
 // visit reports whether the search is in its present state for the first time.
@@ -168,8 +174,8 @@ func (s *search) candidates() [][]*Operation {
 			all = append(all, lost[:n])
 		}
 	}
-	if s.finished(revision) && s.transactions[revision+1] == nil {
-		switch seen := s.byRevision[revision+1]; {
+	if s.finished(revision) && s.at(revision+1).transaction == nil {
+		switch seen := s.at(revision + 1).sighting; {
 		case seen == nil:
 			add(s.lost.writes)
 		case seen.deleted:
@@ -189,7 +195,9 @@ func (s *search) candidates() [][]*Operation {
 }
 
 // finished reports whether all operations that returned a revision are on the path.
-func (s *search) finished(revision int64) bool { return s.done[revision] == len(s.answered[revision]) }
+func (s *search) finished(revision int64) bool {
+	return s.at(revision).placed == len(s.at(revision).answered)
+}
 
 // place appends an operation to the path, if the model allows that.
 func (s *search) place(o *Operation) bool {
@@ -208,7 +216,7 @@ func (s *search) place(o *Operation) bool {
 		s.used[o] = true
 	} else {
 		s.timeline.remove(o)
-		s.done[o.Response.Revision]++
+		s.at(o.Response.Revision).placed++
 	}
 	return true
 }
@@ -222,7 +230,7 @@ func (s *search) rewind(depth int) {
 			delete(s.used, p.Operation)
 		} else {
 			s.timeline.restore(p.Operation)
-			s.done[p.Response.Revision]--
+			s.at(p.Response.Revision).placed--
 		}
 	}
 	s.path = s.path[:depth]
@@ -249,7 +257,7 @@ func (s *search) apply(o *Operation, before checkpoint) bool {
 		return false
 	}
 	// If the operation is a mere guess, a response that contradicts it is not to blame.
-	certain := o.Response != nil || s.byRevision[s.store.revision] != nil
+	certain := o.Response != nil || s.at(s.store.revision).sighting != nil
 	events := s.store.eventsSince(before)
 	if !s.checkRevision(events, certain) {
 		return false
@@ -283,7 +291,7 @@ func (s *search) checkRevision(events []Event, blame bool) bool {
 			return false
 		}
 	}
-	for _, o := range s.reads[revision] {
+	for _, o := range s.at(revision).reads {
 		s.steps--
 		want := Response{Revision: o.Response.Revision, Results: []Result{s.store.read(o.Request.Then[0])}}
 		if !want.equal(o.Response) {
