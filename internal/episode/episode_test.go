@@ -15,7 +15,7 @@ import (
 
 func randomPlan(seed uint64) Plan { return Decode(testkit.RandomBytes(seed, 4*16)) }
 
-// The correct protocol passes every plan and reaches no unsafe state, and the plans use each fault.
+// The correct protocol passes these plans without seeming unsafe, and they use each fault.
 func TestPlansPass(t *testing.T) {
 	plans := 600
 	if testing.Short() {

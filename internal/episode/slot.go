@@ -10,7 +10,8 @@ import (
 // A SlotState summarizes what the nodes hold for a slot that one of them has yet to execute. It
 // names no node, ballot or value, so the same hazard has the same state in every run.
 type SlotState struct {
-	// No correct protocol reaches these three, and each is an episode or two away from harm.
+	// These three are an episode or two away from harm. They guide a search and are no invariants: the
+	// correct protocol shows the last one, very rarely, while nodes disagree on the members.
 	exposed     bool // the slot was executed, and yet a quorum would not report its value
 	overridable bool // it was executed, and yet a leader could get another value decided
 	twoQuorums  bool // two leaders could each get a value of their own decided
@@ -30,10 +31,10 @@ type SlotState struct {
 	otherVoters bool // the nodes disagree on the members
 }
 
-// Unsafe reports whether Agreement is at risk.
+// Unsafe reports whether Agreement seems at risk.
 func (s SlotState) Unsafe() bool { return s.exposed || s.overridable || s.twoQuorums }
 
-// situation omits the conditions that no correct protocol reaches.
+// situation omits the unsafe conditions, which only the search for harm uses.
 func (s SlotState) situation() uint32 {
 	return encode(kinds, s.twoLeaders, s.executed, s.trimmed, s.chosen, s.voted, s.twoBallots, s.twoValues,
 		s.overtaken, s.proposing, s.contested, s.scouting, s.newDisk, s.otherVoters)
