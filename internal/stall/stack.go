@@ -4,11 +4,16 @@ import (
 	"bytes"
 	"fmt"
 	"path"
+	"regexp"
 	"runtime"
 	"strings"
 )
 
 const module = "multipaxos/"
+
+// deadlock matches the stack of a goroutine that waits for a lock, or forever. Other waits may be
+// for I/O.
+var deadlock = regexp.MustCompile(`^goroutine \d+ \[(sync\.(?:RW)?Mutex\.R?Lock|select \(no cases\)|chan \w+ \(nil chan\))`)
 
 // self returns the ID of the calling goroutine, as stack traces print it.
 func self() string {
@@ -17,15 +22,15 @@ func self() string {
 }
 
 // stackOf returns the stack of the work that a goroutine waits for.
-func stackOf(waiting string) []string {
+func stackOf(waiting string) string {
 	text := make([]byte, 16<<20)
 	text = text[:runtime.Stack(text, true)]
 	for _, stack := range strings.Split(string(text), "\n\n") {
 		if strings.Contains(stack+"\n", "created by "+module+"internal/stall.Watch.Do in goroutine "+waiting+"\n") {
-			return frames(stack)
+			return stack
 		}
 	}
-	return nil
+	return ""
 }
 
 // frames returns the functions of this module in a stack, without the one that began the work.

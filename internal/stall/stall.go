@@ -28,6 +28,7 @@ type Watch struct {
 type Error struct {
 	Step  uint64        // Step is its number, or 0 if the work is a single step.
 	Took  time.Duration // Took is the CPU time so far.
+	Waits string        // Waits names the wait of a deadlocked step. It is empty if the step is running.
 	Stack []string      // Stack lists this module's functions with file and line, innermost first.
 }
 
@@ -37,6 +38,9 @@ func (e *Error) Error() string {
 		step = fmt.Sprintf("step %d", e.Step)
 	}
 	text := fmt.Sprintf("Termination: %s has not returned after %.1f s of processor time", step, e.Took.Seconds())
+	if e.Waits != "" {
+		text = fmt.Sprintf("Termination: %s is blocked in %s", step, e.Waits)
+	}
 	for _, function := range e.Stack {
 		text += "\n  in " + function
 	}
@@ -74,7 +78,14 @@ func (w Watch) Do(steps *atomic.Uint64, work func()) error {
 			s.look(steps.Load())
 			share := max(1, time.Duration(active.Load())/time.Duration(runtime.GOMAXPROCS(0)))
 			if s.took > limit*share || s.took > 0 && s.grown > tooMuch {
-				return &Error{Step: s.step, Took: s.took, Stack: stackOf(self())}
+				return &Error{Step: s.step, Took: s.took, Stack: frames(stackOf(self()))}
+			}
+			if s.samples > int(limit/pause(limit)) { // A deadlock takes no CPU time.
+				stack := stackOf(self())
+				if waits := deadlock.FindStringSubmatch(stack); waits != nil {
+					return &Error{Step: s.step, Took: s.took, Waits: waits[1], Stack: frames(stack)}
+				}
+				s.samples = 0
 			}
 		}
 		next.Reset(pause(limit))
@@ -86,11 +97,12 @@ func pause(limit time.Duration) time.Duration { return min(time.Second, limit/10
 
 // still tracks one step from sample to sample.
 type still struct {
-	step  uint64
-	took  time.Duration
-	grown int64 // MB
-	at    time.Time
-	usage usage.Usage
+	step    uint64
+	took    time.Duration
+	samples int
+	grown   int64 // MB
+	at      time.Time
+	usage   usage.Usage
 }
 
 // look takes a sample. It counts only CPU time, because the process may be suspended or waiting for
@@ -101,6 +113,7 @@ func (s *still) look(step uint64) {
 		*s = still{step: step}
 	} else {
 		s.took += min(now.Sub(s.at), used.CPU-s.usage.CPU)
+		s.samples++
 		s.grown += used.Peak - s.usage.Peak
 	}
 	s.at, s.usage = now, used

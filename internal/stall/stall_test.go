@@ -2,6 +2,7 @@ package stall
 
 import (
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -36,6 +37,14 @@ func TestEndlessStepIsReported(t *testing.T) {
 	require.NotEmpty(t, stalled.Stack)
 	assert.Regexp(t, `^stall\..* \(internal/stall/stall_test\.go:\d+\)$`, stalled.Stack[0])
 	assert.Contains(t, err.Error(), "Termination: step 7 has not returned after 0.")
+}
+
+func TestDeadlockedStepIsReported(t *testing.T) {
+	var mu sync.Mutex
+	mu.Lock()
+	defer mu.Unlock()
+	err := Watch{Patience: short}.Do(new(atomic.Uint64), mu.Lock)
+	require.ErrorContains(t, err, "Termination: a step is blocked in sync.Mutex.Lock")
 }
 
 // Work may take any time as long as each of its steps returns.
