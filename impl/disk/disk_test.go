@@ -243,3 +243,23 @@ func TestUnusableDirectoryErrors(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, log.Close())
 }
+
+func TestSizeCountsFromTheLastCheckpoint(t *testing.T) {
+	log, err := Create(&Memory{}, node)
+	require.NoError(t, err)
+	log.Append([]paxos.Write{paxos.Promised{BallotNum: paxos.Ballot{N: 1, Leader: 1}}})
+	require.True(t, log.Dirty())
+	require.NoError(t, log.Sync())
+	require.False(t, log.Dirty())
+	size, segment := log.Size(), log.Segment()
+	require.NotZero(t, size)
+
+	log.Rotate()
+	require.NoError(t, log.Sync())
+	require.Equal(t, segment+1, log.Segment())
+	require.Equal(t, size, log.Size())
+
+	log.Append([]paxos.Write{paxos.Checkpointed{Slot: 1, First: 1}})
+	require.NoError(t, log.Sync())
+	require.Zero(t, log.Size())
+}
