@@ -62,6 +62,13 @@ func (v *nonVoter) holdTimer(node *paxos.Node, t paxos.Timer) bool {
 	return true
 }
 
+// ignores reports whether a learner drops a message. It has no Leader role to forward proposals. If it
+// supplied decisions, a joining node would take them for progress, and go on sending it proposals.
+func (v *nonVoter) ignores(node *paxos.Node, message paxos.Message) bool {
+	_, isPropose := message.(paxos.Propose)
+	return isPropose && v.isLearner(node)
+}
+
 // askMissing returns the request for a decision that a learner lacks, if one is due. Like
 // Replica.AskMissing, it asks periodically, and at once while it is catching up.
 func (v *nonVoter) askMissing(node *paxos.Node) (request paxos.Propose, due bool) {
