@@ -115,7 +115,7 @@ func (r *Run) print(w io.Writer, title string) {
 func (p *plan) confirm(out *Outcome, found *execution, search *protocol) error {
 	x, err := p.replay(found, search)
 	// The schedule of a Server's goroutines may differ each time. Any run that fails is a real one.
-	for i := 1; i < serverReplays && err == errNotRepeatable && isServer(x.nodes[0]); i++ {
+	for i := 1; i < serverReplays && mayRetry(x, err); i++ {
 		x, err = p.replay(found, search)
 	}
 	if err == nil {
@@ -130,6 +130,12 @@ func (p *plan) confirm(out *Outcome, found *execution, search *protocol) error {
 }
 
 const serverReplays = 20
+
+// mayRetry reports whether a replay of Servers has merely taken another course.
+func mayRetry(x *execution, err error) bool {
+	_, broken := errors.AsType[*childError](err)
+	return err != nil && !broken && x != nil && len(x.nodes) > 0 && isServer(x.nodes[0])
+}
 
 var errNotRepeatable = errors.New("a node is nondeterministic or has hidden state")
 
