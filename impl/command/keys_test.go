@@ -157,6 +157,7 @@ func TestTrustFileHasOnlyTheAuthority(t *testing.T) {
 	path, c := tlsConfig(t)
 	succeed(t, path, "keys")
 	succeed(t, path, "keys", "--renew", "--revoke", "N1")
+	succeed(t, path, "keys") // This run finds a revocation list.
 	ca, err := pki.Read(c.certificates("ca").Cert)
 	require.NoError(t, err)
 	require.Len(t, ca.CRLs, 1)
