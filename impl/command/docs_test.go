@@ -2,46 +2,26 @@ package command
 
 import (
 	"flag"
-	"fmt"
 	"io"
 	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/docs"
+	"multipaxos/internal/clidoc"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated parts of docs/")
 
 func TestDocs(t *testing.T) {
-	var b strings.Builder
-	escape := strings.NewReplacer("|", `\|`, "<", "&lt;", "[", `\[`).Replace
-	for _, c := range program(io.Discard).Commands {
-		fmt.Fprintf(&b, "\n## cluster %s\n\n`%s`: %s.\n", c.Name,
-			strings.TrimSpace("cluster "+c.Name+" "+c.ArgsUsage), escape(c.Usage))
-		if c.Description != "" {
-			fmt.Fprintf(&b, "\n%s\n", escape(c.Description))
-		}
-		if len(c.Flags) > 0 {
-			b.WriteString("\n| flag | default | meaning |\n|---|---|---|\n")
-		}
-		for _, f := range c.Flags {
-			doc, value := f.(cli.DocGenerationFlag), ""
-			require.NotEmpty(t, doc.GetUsage(), "%s --%s has no description", c.Name, f.Names()[0])
-			if v := strings.Trim(doc.GetValue(), `"`); doc.TakesValue() && v != "" {
-				value = "`" + v + "`"
-			}
-			fmt.Fprintf(&b, "| `--%s` | %s | %s |\n", strings.Join(f.Names(), "`, `--"), value, escape(doc.GetUsage()))
-		}
-	}
-	require.NoError(t, docs.Check("../../docs/cli.md", "commands", b.String()+"\n", *update))
+	text, err := clidoc.Reference("cluster", program(io.Discard).Commands)
+	require.NoError(t, err)
+	require.NoError(t, docs.Check("../../docs/cli.md", "commands", text, *update))
 }
 
 func TestManualListsEveryConfigKey(t *testing.T) {
