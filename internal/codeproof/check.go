@@ -209,6 +209,9 @@ func (c *checker) reportFailure(ctx context.Context, j *job) (proof.Outcome, err
 	if err != nil {
 		return proof.BadInput, err
 	}
+	if j.run.note != "" {
+		text += "\n" + j.run.note + "\n"
+	}
 	c.printf("\n%s\nIf the change is safe, the proof needs an update: see docs/proof.md.\nTo run this theorem again: check proof code %s\n",
 		text, j.run.theorem.name)
 	if refuted {

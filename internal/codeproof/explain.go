@@ -23,7 +23,7 @@ type event struct {
 	function *function
 	pos      token.Pos
 	node     ast.Node // nil for an input, or for the effect of an assignment
-	result   *term    // of a condition
+	result   *term    // of a condition or a return statement
 	values   []shown
 	assigned string // the global that was assigned to
 }
@@ -35,7 +35,11 @@ type shown struct {
 	value value
 }
 
-func (x *executor) tracing() bool { return !x.ghost && !x.dry && x.oracle == nil && !x.inProof(x.pos) }
+// tracing reports whether the running statement is one of the code. A lemma may call the code too.
+func (x *executor) tracing() bool {
+	inLemma := x.theorem.spec != nil && x.theorem.spec.kind == "lemma" && x.bound == 0
+	return (!x.ghost || inLemma) && !x.dry && x.oracle == nil && !x.inProof(x.pos)
+}
 
 func (x *executor) addEvent(e event) {
 	e.path, e.function, e.pos = x.st.path, x.frame.function, x.pos
@@ -63,7 +67,7 @@ func (x *executor) noteStatement(s ast.Stmt) {
 }
 
 func (x *executor) noteResult(n ast.Node, v value) {
-	if x.tracing() && v.term != nil && v.term.sort == boolSort {
+	if x.tracing() && v.term != nil && (v.term.sort == boolSort || v.term.sort.name == "Int" && !isPointer(v.typ)) {
 		x.addEvent(event{node: n, result: v.term, values: x.frame.operands})
 	}
 }
@@ -108,10 +112,8 @@ func (e *explanation) format(t *term, typ types.Type) string {
 			return ""
 		}
 		text := e.valueOf(t)
-		if n, _ := strconv.Atoi(text); isString(typ) && n >= 0 && n < len(e.strings) {
-			return strconv.Quote(e.strings[n])
-		} else if isString(typ) {
-			return `"text` + text + `"`
+		if isString(typ) { // only equality is known
+			return strings.Replace(`"text`+text+`"`, "text0", "", 1)
 		}
 		if typeName(typ) == "Address" {
 			return "N" + text
@@ -196,7 +198,7 @@ func (e *explanation) blame(events []event) call {
 			}
 		}
 	}
-	if i := slices.IndexFunc(o.stack, func(c call) bool { return !e.isPlumbing(c.function) }); i >= 0 && o.stage != "before this call" {
+	if i := slices.IndexFunc(o.stack, func(c call) bool { return !e.isPlumbing(c.function) }); i >= 0 && !strings.HasPrefix(o.stage, "before") {
 		return o.stack[i]
 	}
 	for _, ev := range slices.Backward(events) {
@@ -206,6 +208,9 @@ func (e *explanation) blame(events []event) call {
 	}
 	if len(o.stack) > 0 {
 		return o.stack[0]
+	}
+	if last := len(events) - 1; last >= 0 && events[last].node != nil {
+		return call{events[last].function, events[last].pos}
 	}
 	if s := e.theorem.spec; s != nil {
 		return call{s.target, s.target.decl.Pos()}

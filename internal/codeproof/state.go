@@ -21,6 +21,7 @@ type cell struct {
 	index int // in state.cells
 	name  string
 	ghost bool // it belongs to the proof
+	ended bool // its function has returned
 }
 
 type binding struct {

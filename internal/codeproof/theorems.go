@@ -24,6 +24,7 @@ type run struct {
 	choices []int    // the case that each split chose
 	arity   []int    // the number of cases of each split
 	labels  []string // the names of the chosen cases
+	note    string   // a part of the proof that no longer fits the code
 	builder *terms
 	strings []string // the string constants, by their numbers
 

@@ -1,0 +1,296 @@
+package codeproof
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/proof"
+)
+
+// smallCore is a lock: a node may take it only while it is free.
+const smallCore = `
+sort NodeID "a node"
+sort Ticket "a number"
+scope NodeID 2
+scope Ticket 2
+constant owner () NodeID "the only node that may enter"
+state taken () Bool "the lock is taken"
+state served (NodeID Ticket) Bool "the ticket was served"
+axiom Trivial "It holds." (= owner owner)
+init (not taken)
+action Take (n NodeID) (t Ticket) "Takes the lock."
+  guard Free "The lock must be free." (not taken)
+  guard New "The node must have no ticket." (forall ((u Ticket)) (not (served n u)))
+  set (taken) true
+  set (served n t) true
+conjunct Known "It holds." needs goal Safe (or taken (not taken))
+goal Safe "It holds." (or taken (not taken))
+`
+
+const smallModel = `
+//proof:object box
+//proof:owned box.list
+type (
+	sortNodeID = uint8
+	sortTicket = int
+)
+var me uint8
+var core struct {
+	taken  func() bool
+	served func(uint8, int) bool
+	Take   func(int)
+}
+func inTicket(t int) bool { return t >= 1 }
+func coreOwner() uint8 { return 1 }
+`
+
+const smallTypes = `
+type box struct {
+	n          int16
+	list, kept []uint8
+	p          pair
+}
+type pair struct {
+	x uint8
+	y int16
+}
+type shape interface{ size() uint8 }
+type square struct{ side uint8 }
+func (s square) size() uint8 { return s.side * 2 }
+func (p pair) size() uint8   { return p.x + 1 }
+func (b *box) size() uint8   { b.n++; return b.p.x }
+func bump(p *uint8, by uint8) (before uint8) { before = *p; *p += by; return }
+`
+
+// loadSmall loads a package with the given code, trusted proof and untrusted proof.
+func loadSmall(t *testing.T, code, trusted, untrusted string) (*program, error) {
+	language, err := os.ReadFile(filepath.Join(root, packageDir, languageFile))
+	require.NoError(t, err)
+	core, err := proof.Parse("lock.proof", smallCore)
+	require.NoError(t, err)
+	const header = "package main\nimport \"slices\"\nvar _ = slices.Max[[]int]\n"
+	return load(map[string]string{
+		languageFile:                 strings.Replace(string(language), "package paxos", "package main", 1),
+		"code.go":                    header + smallTypes + code,
+		"proof_trusted_main_test.go": "package main\n" + smallModel + trusted,
+		"proof_main_test.go":         "package main\n" + untrusted,
+	}, core)
+}
+
+// verify returns "proved", the rule that fails, or the error.
+func verify(t *testing.T, code, trusted, untrusted string) string {
+	p, err := loadSmall(t, code, trusted, untrusted)
+	if err != nil {
+		return err.Error()
+	}
+	runs, err := executeAll(p)
+	if err == nil {
+		err = checkAcyclic(runs)
+	}
+	if err != nil {
+		return err.Error()
+	}
+	c := newChecker(t, p)
+	for _, r := range runs {
+		failed, err := c.solve(t.Context(), r)
+		require.NoError(t, err)
+		if failed != nil {
+			return "fails: " + failed.rule
+		}
+	}
+	return "proved"
+}
+
+func theoremOf(body string) string {
+	return "\n//proof:theorem\nfunc prove(b, c *box, s []uint8, i int8, u uint64, sh shape) {\n" + body + "\n}\n"
+}
+
+// What the executor does not model must be an error, or an obligation that fails.
+func TestFailsClosed(t *testing.T) {
+	const other = "\nfunc other(b *box) int16 { b.n++; return 0 }\nvar count int\nvar table = []uint8{1}"
+	for body, want := range map[string]string{
+		"go other(b)":                                  "does not support go",
+		"defer other(b)":                               "does not support defer",
+		"m := map[int]int{}; m[1] = 2":                 "type map",
+		"var a [2]int; a[0] = 1":                       `type \[2\]int`,
+		"f := 1.5; _ = f":                              "constant of type float64",
+		"goto end; end:":                               "goto end",
+		"switch {case true: fallthrough; case false:}": "fallthrough",
+		"_ = sh.(square)":                              "assertion that may panic",
+		"_ = cap(s)":                                   "built-in function cap",
+		"_ = s == nil":                                 "slice with nil",
+		"_ = s[:1:1]":                                  `s\[:1:1\]`,
+		"for range \"text\" {}":                        "range over a string",
+		"count++":                                      "package variable count",
+		"table[0] = 2":                                 "may be shared",
+		"copied := *b; _ = copied":                     "copy of the object",
+		"_ = slices.Index(s, 1)":                       "slices.Index, which has no model",
+		"f(b, s, sh)":                                  "recursion of f",
+		"x, y := 1, 1; _ = &x == &y":                   "comparing two values",
+		"_ = b.n + other(b)":                           "order of evaluation",
+		"b.n += other(b)":                              "order of evaluation",
+		"var p *int; for range 2 { x := 1; p = &x }; _ = p": "loop that assigns to p",
+		"g := func() *int { x := 1; return &x }; *g() = 2":  "after its scope has ended",
+		"sh.size()": "fails: A method must be called only",
+		"_ = s[:3]": "fails: A slice must not be extended",
+
+		"s[0] = 1":                      "may be shared",
+		"s = append(s, 1)":              "may be shared",
+		"clear(s)":                      "may be shared",
+		"b.kept[0] = 1":                 "may be shared",
+		"t := b.list; t[0] = 1":         "may be shared",
+		"t := append(b.list, 1); _ = t": "except in the form",
+		"var t []uint8; t = append(b.list, 1); _ = t": "except in the form",
+		"b.kept = b.list":                                               "storing a slice of box.list",
+		"b.list = s":                                                    "storing a shared slice in box.list",
+		"t := b.list[1:]; b.list[0] = 1; _ = t":                         "may have been modified",
+		"t := slices.Clone(s); b.kept = t; t[0] = 1":                    "may be shared",
+		"t := slices.Clone(s); b.list = t; t[0] = 1":                    "may be shared",
+		"for range b.list { b.list[0] = 1 }":                            "may have been modified",
+		"p := &b.list[0]; b.list = nil; *p = 1":                         "slice that has changed since",
+		"t := slices.Clone(s); if b.n > 0 { t = s }; t[0] = 1":          "may have been modified",
+		"t := slices.Clone(s); for range 2 { t[0] = 1; b.kept = t }":    "may have been modified",
+		"t := slices.Clone(s); t[0] = 1; b.list = t; b.kept = s; _ = t": "^proved",
+	} {
+		code := "func f(b *box, s []uint8, sh shape) {\n" + body + "\n}" + other
+		assert.Regexp(t, want, verify(t, code, theoremOf("f(b, b.kept, sh)"), ""), body)
+	}
+}
+
+// A wrong proof must fail, and the corresponding right one must succeed.
+func TestProofLanguage(t *testing.T) {
+	const code = `
+func sum(n int8) (total int16) { for i := int8(0); i < n; i++ { total += 2 }; return total }
+func find(s []uint8) int { for i, e := range s { if e == 0 { return i } }; return len(s) }
+func raise(b *box) { b.n = 5; b.p.x = 1 }
+func all(b *box) { for range 3 { b.p.y++ } }
+func next(u uint64) uint64 { return u + 1 }
+func clip(p *pair) { p.x = min(p.x, 9) }`
+	const sumLoop = "//proof:invariant sum loop 1\nfunc inv(n, i int8, total int16) { holds(\"inv\", %s) }\n"
+	const sumHolds = `total := sum(i); holds("sum", i < 0 || total == 2*int16(i))`
+	const findLoop = "//proof:invariant find loop 1\nfunc inv(s []uint8, next int) {\n" +
+		"holds(\"inv\", forall(func(k int) bool { return k < 0 || k >= next || s[k] != 0 })) }\n"
+	const raiseContract = "//proof:contract raise\nfunc spec(b *box) { holds(\"pre\", b.n > 0); raise(b); holds(\"post\", %s) }\n"
+	const clipContract = "//proof:contract clip%s\nfunc spec(p *pair) { clip(p); holds(\"post\", p.x <= 9) }\n"
+	const twice = "//proof:define\nfunc twice(n int) int { if n <= 0 { return 0 }; return twice(n%s) + 2 }\n" +
+		"//proof:lemma\nfunc even(n int) { p := func(k int) { holds(\"even\", k < 0 || twice(k) == %s) }\n" +
+		"by(func() { induct(0, n, p) }); p(n) }\n"
+	const idle = `given(func() { holds("h", !core.taken() && forall(func(t int) bool { return !core.served(me, t) })) }); `
+	with := func(format string, args ...string) string {
+		for _, a := range args {
+			format = strings.Replace(format, "%s", a, 1)
+		}
+		return format
+	}
+	for _, c := range []struct{ theorem, untrusted, want string }{
+		{sumHolds, with(sumLoop, "i >= 0 && (n < 0 || i <= n) && total == 2*int16(i)"), "^proved"},
+		{sumHolds, "", "fails: sum"},
+		{sumHolds, with(sumLoop, "total == 0"), "fails: inv"},
+		{sumHolds, with(sumLoop, "i > 0"), "fails: inv"},
+		{sumHolds, "//proof:invariant sum loop 2\nfunc inv() {}", "sum has 1 loops"},
+		{sumHolds, "//proof:invariant sum loop 1\nfunc inv(k int8) {}", `no variable k of type int8.*\(. or .\)`},
+		{`k := find(s); holds("first", k <= len(s) && (k == 0 || s[0] != 0) && (k == len(s) || s[k] == 0))`, findLoop, "^proved"},
+		{`k := find(s); holds("found", k < len(s))`, findLoop, "fails: found"},
+		{`x, n := b.p.x, c.p.y; all(b); holds("frame", b.p.x == x && (b == c || c.p.y == n))`, "", "^proved"},
+		{`y := c.p.y; all(b); holds("frame", c.p.y == y)`, "", "fails: frame"},
+		{`v := next(u); holds("overflow", v > u)`, "", "fails: overflow"},
+		{`old := allocated(b); d := &box{}; holds("new", allocated(d) && (!old || d != b))`, "", "^proved"},
+		{`d := &box{}; holds("new", d != b)`, "", "fails: new"},
+
+		{`b.n = 1; y := b.p.y; raise(b); holds("use", b.n == 5 && b.p.y == y)`, with(raiseContract, "b.n == 5"), "^proved"},
+		{`b.n = 1; x := b.p.x; raise(b); holds("use", b.p.x == x)`, with(raiseContract, "b.n == 5"), "fails: use"},
+		{`raise(b)`, with(raiseContract, "b.n == 5"), "fails: pre"},
+		{``, with(raiseContract, "b.n == 6"), "fails: post"},
+		{``, "//proof:contract raise\nfunc spec(b *box) { if b.n > 0 { raise(b) } }", "must always call"},
+		{``, "//proof:contract raise\nfunc spec(b *box) {}", "does not call"},
+		{``, "//proof:opaque raise", "must depend only on its arguments"},
+		{`clip(&b.p); holds("use", b.p.x < 10)`, with(clipContract, " modifies"), "^proved"},
+		{`x := b.p.x; clip(&b.p); holds("use", b.p.x == x)`, with(clipContract, " modifies"), "fails: use"},
+		{``, with(clipContract, ""), "may change its receiver"},
+
+		{`even(4); holds("use", twice(4) == 8)`, with(twice, "-1", "2*k"), "^proved"},
+		{``, with(twice, "-1", "2*k+1"), "fails: even"},
+		{``, with(twice, "-1", "k"), "fails: even"},
+		{``, with(twice, "", "twice(k)"), "fails: A recursive definition"},
+		{``, "//proof:lemma\nfunc p() { q(); holds(\"p\", false) }\n//proof:lemma\nfunc q() { p(); holds(\"q\", false) }", "circular"},
+		{`holds("all", forall(func(k uint8) bool { return k < 255 }))`, "", "fails: all"},
+		{`holds("all", forall(func(k uint8) bool { return int(k) < 256 }) && exists(func(k uint8) bool { return k > 254 }))`, "", "^proved"},
+		{`holds("not", !forall(func(k uint8) bool { return int(k) < 256 }))`, "", "fails: not"},
+		{`choose("none", func(k uint8) bool { return int(k) > 255 })`, "", "fails: none"},
+		{`split(i > 0, "yes", "no"); holds("case", i > 0)`, "", "fails: case"},
+		{`splitByType(&sh); _, ok := sh.(square); holds("case", !ok)`, "", "fails: case"},
+		{`check(func() { known("known", &b.n, 1) })`, "", "fails: known"},
+		{`n := b.n; forgetNode(); holds("kept", b.n == n)`, "", "fails: kept"},
+
+		{idle + `core.Take(1); holds("taken", core.taken() && core.served(me, 1) && !core.served(me, 2))`, "", "^proved"},
+		{idle + `core.Take(0)`, "", "fails: A Ticket must be valid"},
+		{idle + `core.Take(1); core.Take(2)`, "", "fails: The lock must be free"},
+		{`initially(); core.Take(1)`, "", "fails: The node must have no ticket"},
+		{idle + `anotherNodeSteps(); holds("mine", !core.served(me, 1))`, "", "^proved"},
+		{idle + `anotherNodeSteps(); holds("free", !core.taken())`, "", "fails: free"},
+
+		{`raise(b)`, "//proof:before raise\nfunc h(b *box) { b.n = 1 }", "assignment of the proof to box.n"},
+		{`raise(b)`, "//proof:before raise\nfunc h() { me = 1 }", "assignment to me here"},
+		{`raise(b)`, "//proof:before raise\nfunc h() { assume(\"\", false) }", "outside the trusted files"},
+		{`raise(b)`, "//proof:before raise\nfunc h() { for {} }", "loop in the proof's own code"},
+		{`raise(b)`, "//proof:before raise\nfunc h() { panic(1) }", "fails: The proof's own code must not panic"},
+		{`raise(b)`, "//proof:before raise\nfunc h(n int) {}", "parameters of h must be those of raise"},
+		{`next(u)`, "//proof:after next\nfunc h(u uint64) uint64 { return u }", "fails: The proof must know the form"},
+		{`var p pair; clip(&p)`, "//proof:before clip\nfunc h(p *pair) { p.x = 1 }", "assignment of the proof to p"},
+		{``, "//proof:trusted raise\nfunc h(b *box) { raise(b) }", "allowed in proof_trusted"},
+		{``, "//proof:before lower\nfunc h() {}", "no function lower"},
+	} {
+		assert.Regexp(t, c.want, verify(t, code, theoremOf(c.theorem), c.untrusted), "%s\n%s", c.theorem, c.untrusted)
+	}
+}
+
+func TestClassification(t *testing.T) {
+	classify := func(code string, pins ...pin) string {
+		p, err := loadSmall(t, "type Node struct{ b *box }\n"+code, theoremOf("var x uint8; bump(&x, 1); b.size()"), "")
+		require.NoError(t, err)
+		runs, err := executeAll(p)
+		require.NoError(t, err)
+		summary, err := p.classify(runs, pins)
+		if err != nil {
+			return err.Error()
+		}
+		return summary
+	}
+	require.Contains(t, classify("func f(p pair, s []int) []int { p.x++; var t []int; t = append(t, len(s)); return t }"),
+		"2 proved, 3 read-only, 0 trusted")
+	for _, body := range []string{"b.n++", "b.p.x = 1", "s[0] = 1", "s = append(s, 1)", "global = 1", "bump(nil, 1)",
+		"slices.Reverse(s)", "copy(s, s)", "g()", "var t []int; t = s; t = append(t, 1)", "for global = range 2 {}"} {
+		require.Contains(t, classify("var global int\nfunc f(b *box, s []int, g func()) { "+body+" }"), "f may change the state", body)
+	}
+
+	const trusted = "const limit = 1\nfunc f(b *box) { n := b.n; b.n = n + limit }"
+	message := classify(trusted, pin{patterns: []string{"f"}})
+	reviewed := pin{digest: message[strings.LastIndex(message, " ")+1:], patterns: []string{"f"}}
+	require.Contains(t, classify(trusted, reviewed), "1 trusted")
+	require.Contains(t, classify(strings.NewReplacer("n := ", "/* a comment */ m := ", "= n ", "= m ").Replace(trusted), reviewed), "1 trusted")
+	for _, edit := range [][2]string{{"n + limit", "n - limit"}, {"limit = 1", "limit = 2"}} {
+		require.Contains(t, classify(strings.Replace(trusted, edit[0], edit[1], 1), reviewed), "trusted code has changed")
+	}
+	require.Contains(t, classify("func f() { g() }\nfunc g() {}", pin{patterns: []string{"f"}}), "the trusted f calls g")
+}
+
+// Only unsat proves an obligation.
+func TestOtherAnswersProveNothing(t *testing.T) {
+	p, err := loadSmall(t, "", theoremOf(`holds("first", i < 127); holds("second", i < 126)`), "")
+	require.NoError(t, err)
+	runs, err := executeAll(p)
+	require.NoError(t, err)
+	for _, script := range []string{"echo unsat; echo unknown", "echo unsat", "echo unsat; echo timeout", "echo '(error x)'",
+		"echo unsat; echo unsat; echo unsat", "echo unsat; echo unsat; kill -9 $$"} {
+		c := newChecker(t, p)
+		c.z3.cache, c.z3.path = "", filepath.Join(t.TempDir(), "z3")
+		require.NoError(t, os.WriteFile(c.z3.path, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
+		failed, err := c.solve(t.Context(), runs[0])
+		require.True(t, failed != nil || err != nil, script)
+	}
+}
