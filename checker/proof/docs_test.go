@@ -11,9 +11,9 @@ import (
 	"multipaxos/checker/docs"
 )
 
-const page = "../../docs/proof.md"
+const page = "../../spec/proof/README.md"
 
-// TestDocs checks that Core.tla and the tables in docs/proof.md are current.
+// TestDocs checks that Core.tla and the tables in spec/proof/README.md are current.
 func TestDocs(t *testing.T) {
 	s, err := ReadFile(realProof)
 	require.NoError(t, err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 )
 
@@ -14,9 +15,8 @@ type Result struct {
 	Verdict   *Verdict         // nil if each event is a step of the specification
 	Violation *trace.Violation // a violation of the rules that every trace must obey, or nil
 
-	// Unproved is the first event that was not checked against the proved core, or 0. The proof
-	// does not cover a run of an earlier release once two disks of a member have used the same
-	// ballot.
+	// Unproved is the first event in which a disk uses a ballot of another disk of its member, or 0.
+	// Releases before 4 allowed that, and the proof does not cover the rest of such a run.
 	Unproved uint64
 }
 
@@ -34,8 +34,12 @@ func File(path string) (Result, error) {
 		return Result{}, fmt.Errorf("%s:1: %w", path, err)
 	}
 	var result Result
-	result.Summary, err = trace.ValidateEach(r, func(e *trace.Event) { result.Verdict = v.Step(e) })
-	result.Unproved = v.core.Skipped()
+	users := ballotUsers{first: map[paxos.Ballot]paxos.DiskID{}}
+	result.Summary, err = trace.ValidateEach(r, func(e *trace.Event) {
+		if result.Verdict = v.Step(e); result.Verdict == nil && result.Unproved == 0 && users.shares(e) {
+			result.Unproved = e.Seq
+		}
+	})
 	if errors.As(err, &result.Violation) {
 		return result, nil
 	}
@@ -59,4 +63,25 @@ func (v *Verdict) Write(w io.Writer, path string) error {
 	}
 	defer func() { _ = r.Close() }()
 	return trace.Ladder(w, r, v.Around(diagramEvents))
+}
+
+// ballotUsers remembers which disk started phase 1 in each ballot.
+type ballotUsers struct {
+	disks [paxos.MaxAddress + 1]paxos.DiskID // the current disk of each node
+	first map[paxos.Ballot]paxos.DiskID
+}
+
+// shares follows a valid event, and reports whether its node scouts in a ballot of another disk.
+func (u *ballotUsers) shares(e *trace.Event) bool {
+	if e.Durable != nil {
+		u.disks[e.Node] = e.Durable.Disk
+	}
+	if !e.IsStep() || e.State.Scout == nil {
+		return false
+	}
+	ballot, disk := e.State.Scout.BallotNum, u.disks[e.Node]
+	if u.first[ballot] == 0 {
+		u.first[ballot] = disk
+	}
+	return u.first[ballot] != disk
 }

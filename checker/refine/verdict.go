@@ -25,7 +25,7 @@ const (
 	Disk       = "disk" // the durable state after the step's writes
 	Messages   = "msgs" // the messages sent
 	Answers    = "answers"
-	Core       = "core" // the proved system, spec/proof/MultiPaxos.proof, cannot take the step; checked last
+	Core       = "core" // no verdict has it: that the code refines the core is proved, not validated
 )
 
 // Verdict explains why an event is not a step of the specification.

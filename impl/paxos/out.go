@@ -11,8 +11,8 @@ type Timer struct {
 // TimerKind tells a role's timers apart.
 type TimerKind uint8
 
-// The kinds of timers; timers.go lists their jobs. Nobody sets Started: a role gets it once, when it
-// starts.
+// The kinds of timers; timers.go lists their jobs. Nobody sets Started: a role gets it once, when
+// it starts.
 const (
 	Started TimerKind = iota
 	Retransmit

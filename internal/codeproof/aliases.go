@@ -7,8 +7,8 @@ import "slices"
 //
 //   - An array is modified only through its owner: a local variable, or a field that the directive
 //     "owned" lists. All variables that hold other slices of it then become unusable.
-//   - A struct, a slice or a field that is not owned holds only shared arrays, which nobody modifies.
-//     A local variable gives up its array when it is stored there. A field never does.
+//   - A struct, a slice or a field that is not owned holds only shared arrays, which nobody
+//     modifies. A local variable gives up its array when it is stored there. A field never does.
 //   - An owned field takes only a new array, or that of a local variable.
 //
 // The proof's own code is exempt, because it never runs: its slices are values by definition.
@@ -68,7 +68,8 @@ func (x *executor) modify(p place) array {
 		return array{kind: freshArray}
 	}
 	x.require(a.kind == ownedArray && a == p.owner,
-		"modifying a %s whose array may be shared; clone it first, or list its field after //proof:owned", x.typeString(p.typ))
+		"modifying a %s whose array may be shared; clone it first, or list its field after //proof:owned",
+		x.typeString(p.typ))
 	x.relabel(a, array{kind: staleArray})
 	return a
 }
@@ -102,7 +103,8 @@ func (x *executor) release(a array, results int) array {
 	if a.kind != ownedArray || a.cell == nil || a.cell.index < x.cellCount {
 		return a
 	}
-	if results == 1 && !slices.ContainsFunc(x.st.cells, func(b *binding) bool { return b != nil && b.value.array == a }) {
+	holdsIt := func(b *binding) bool { return b != nil && b.value.array == a }
+	if results == 1 && !slices.ContainsFunc(x.st.cells, holdsIt) {
 		return array{kind: freshArray}
 	}
 	return array{}

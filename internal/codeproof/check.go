@@ -26,8 +26,8 @@ type Options struct {
 	edited map[string]string // replaces the text of files, by their path below Root
 }
 
-// resourceLimit bounds the work of z3 on one obligation. Unlike a timeout, it does not depend on the
-// speed or the load of the machine.
+// resourceLimit bounds the work of z3 on one obligation. Unlike a timeout, it does not depend on
+// the speed or the load of the machine.
 const resourceLimit = 3_000_000
 
 // Check proves the theorems, and writes a line for each. It stops at the first that fails, and
@@ -76,7 +76,8 @@ func (c *checker) check(ctx context.Context) (_ proof.Outcome, err error) {
 		return proof.BadInput, err
 	}
 	c.z3.timeout = cmp.Or(c.Timeout, c.z3.timeout)
-	c.printf("%s refines %s\nz3 %s\n\n%-30s %6s %12s\n", packageDir, proof.DefaultSource, c.z3.version, "theorem", "cases", "obligations")
+	c.printf("to prove: %s refines %s\nz3 %s\n\n", packageDir, proof.DefaultSource, c.z3.version)
+	c.printf("%-30s %6s %12s\n", "theorem", "cases", "obligations")
 	runs, outcome, err := c.proveAll(ctx, theorems)
 	if outcome != proof.OK || err != nil {
 		return outcome, err
@@ -110,7 +111,10 @@ func (c *checker) selectTheorems() ([]*theorem, error) {
 			return nil, fmt.Errorf("there is no theorem %q; check proof code lists them", name)
 		}
 	}
-	return slices.DeleteFunc(list, func(t *theorem) bool { return len(c.Only) > 0 && !slices.Contains(c.Only, t.name) }), nil
+	if len(c.Only) > 0 {
+		list = slices.DeleteFunc(list, func(t *theorem) bool { return !slices.Contains(c.Only, t.name) })
+	}
+	return list, nil
 }
 
 func (t *theorem) rank() int {
@@ -212,8 +216,8 @@ func (c *checker) reportFailure(ctx context.Context, j *job) (proof.Outcome, err
 	if j.run.note != "" {
 		text += "\n" + j.run.note + "\n"
 	}
-	c.printf("\n%s\nIf the change is safe, the proof needs an update: see docs/proof.md.\nTo run this theorem again: check proof code %s\n",
-		text, j.run.theorem.name)
+	c.printf("\n%s\nIf the change is safe, the proof needs an update: see docs/proof.md.\n", text)
+	c.printf("To run this theorem again: .bin/check proof code %s\n", j.run.theorem.name)
 	if refuted {
 		return proof.Violation, nil
 	}

@@ -64,9 +64,10 @@ func (p *program) checkPins(pins []pin) error {
 			_, _ = fmt.Fprintln(sum, p.normalize(f))
 		}
 		if digest := fmt.Sprintf("%x", sum.Sum(nil)[:6]); digest != pin.digest {
-			errs = append(errs, fmt.Errorf("%s:%d: trusted code has changed: %s. Review it against the comment above that line, "+
-				"run go test ./internal/codeproof -run Contracts, and then replace the digest with %s",
-				pinFile, pin.line, strings.Join(pin.patterns, " "), digest))
+			errs = append(errs,
+				fmt.Errorf("%s:%d: trusted code has changed: %s. Review it against the comment above that line, "+
+					"run go test ./internal/codeproof -run Contracts, and then replace the digest with %s",
+					pinFile, pin.line, strings.Join(pin.patterns, " "), digest))
 		}
 	}
 	return errors.Join(errs...)
@@ -124,7 +125,8 @@ func (p *program) classify(runs []*run, pins []pin) (summary string, err error) 
 			counts["trusted"]++
 			for _, callee := range p.callees(f) {
 				if !isPinned(callee.name) && !executed[callee.name] {
-					errs = append(errs, fmt.Errorf("%s: the trusted %s calls %s; add that to %s", where, f.name, callee.name, pinFile))
+					errs = append(errs, fmt.Errorf("%s: the trusted %s calls %s; add that to %s", where, f.name,
+						callee.name, pinFile))
 				}
 			}
 		case s != nil && !s.isProved() || p.hooks[hookKey{kind: "model", target: f.name}] != nil ||
@@ -187,8 +189,8 @@ func (p *program) callees(f *function) (list []*function) {
 	return list
 }
 
-// readOnlyCalls are the functions of Go and of its library that change no argument. fmt calls String
-// methods, which are classified themselves. slices.Compact is not among them.
+// readOnlyCalls are the functions of Go and of its library that change no argument. fmt calls
+// String methods, which are classified themselves. slices.Compact is not among them.
 var readOnlyCalls = []string{"len", "min", "max", "panic", "fmt.Sprint", "fmt.Sprintf", "fmt.Errorf", "strconv.Itoa",
 	"strconv.FormatUint", "slices.Clone", "slices.Contains", "slices.IsSorted", "sort.Search"}
 
@@ -265,9 +267,11 @@ func (p *program) onlyGrows(e ast.Expr, in *function) bool {
 	for n := range ast.Preorder(in.decl.Body) {
 		switch n := n.(type) {
 		case *ast.ValueSpec:
-			declared = declared || n.Values == nil && slices.ContainsFunc(n.Names, func(id *ast.Ident) bool { return isVariable(id) })
+			declared = declared || n.Values == nil &&
+				slices.ContainsFunc(n.Names, func(id *ast.Ident) bool { return isVariable(id) })
 		case *ast.AssignStmt:
-			if slices.ContainsFunc(n.Lhs, isVariable) && !strings.HasPrefix(p.source(n), id.Name+" = append("+id.Name+",") {
+			if slices.ContainsFunc(n.Lhs, isVariable) &&
+				!strings.HasPrefix(p.source(n), id.Name+" = append("+id.Name+",") {
 				return false
 			}
 		}

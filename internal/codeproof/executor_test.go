@@ -175,12 +175,14 @@ func clip(p *pair) { p.x = min(p.x, 9) }`
 	const sumHolds = `total := sum(i); holds("sum", i < 0 || total == 2*int16(i))`
 	const findLoop = "//proof:invariant find loop 1\nfunc inv(s []uint8, next int) {\n" +
 		"holds(\"inv\", forall(func(k int) bool { return k < 0 || k >= next || s[k] != 0 })) }\n"
-	const raiseContract = "//proof:contract raise\nfunc spec(b *box) { holds(\"pre\", b.n > 0); raise(b); holds(\"post\", %s) }\n"
+	const raiseContract = "//proof:contract raise\n" +
+		"func spec(b *box) { holds(\"pre\", b.n > 0); raise(b); holds(\"post\", %s) }\n"
 	const clipContract = "//proof:contract clip%s\nfunc spec(p *pair) { clip(p); holds(\"post\", p.x <= 9) }\n"
 	const twice = "//proof:define\nfunc twice(n int) int { if n <= 0 { return 0 }; return twice(n%s) + 2 }\n" +
 		"//proof:lemma\nfunc even(n int) { p := func(k int) { holds(\"even\", k < 0 || twice(k) == %s) }\n" +
 		"by(func() { induct(0, n, p) }); p(n) }\n"
-	const idle = `given(func() { holds("h", !core.taken() && forall(func(t int) bool { return !core.served(me, t) })) }); `
+	const idle = `given(func() { holds("h", !core.taken() &&
+		forall(func(t int) bool { return !core.served(me, t) })) }); `
 	with := func(format string, args ...string) string {
 		for _, a := range args {
 			format = strings.Replace(format, "%s", a, 1)
@@ -194,7 +196,8 @@ func clip(p *pair) { p.x = min(p.x, 9) }`
 		{sumHolds, with(sumLoop, "i > 0"), "fails: inv"},
 		{sumHolds, "//proof:invariant sum loop 2\nfunc inv() {}", "sum has 1 loops"},
 		{sumHolds, "//proof:invariant sum loop 1\nfunc inv(k int8) {}", `no variable k of type int8.*\(. or .\)`},
-		{`k := find(s); holds("first", k <= len(s) && (k == 0 || s[0] != 0) && (k == len(s) || s[k] == 0))`, findLoop, "^proved"},
+		{`k := find(s); holds("first", k <= len(s) && (k == 0 || s[0] != 0) && (k == len(s) || s[k] == 0))`, findLoop,
+			"^proved"},
 		{`k := find(s); holds("found", k < len(s))`, findLoop, "fails: found"},
 		{`x, n := b.p.x, c.p.y; all(b); holds("frame", b.p.x == x && (b == c || c.p.y == n))`, "", "^proved"},
 		{`y := c.p.y; all(b); holds("frame", c.p.y == y)`, "", "fails: frame"},
@@ -202,7 +205,8 @@ func clip(p *pair) { p.x = min(p.x, 9) }`
 		{`old := allocated(b); d := &box{}; holds("new", allocated(d) && (!old || d != b))`, "", "^proved"},
 		{`d := &box{}; holds("new", d != b)`, "", "fails: new"},
 
-		{`b.n = 1; y := b.p.y; raise(b); holds("use", b.n == 5 && b.p.y == y)`, with(raiseContract, "b.n == 5"), "^proved"},
+		{`b.n = 1; y := b.p.y; raise(b); holds("use", b.n == 5 && b.p.y == y)`, with(raiseContract, "b.n == 5"),
+			"^proved"},
 		{`b.n = 1; x := b.p.x; raise(b); holds("use", b.p.x == x)`, with(raiseContract, "b.n == 5"), "fails: use"},
 		{`raise(b)`, with(raiseContract, "b.n == 5"), "fails: pre"},
 		{``, with(raiseContract, "b.n == 6"), "fails: post"},
@@ -217,9 +221,11 @@ func clip(p *pair) { p.x = min(p.x, 9) }`
 		{``, with(twice, "-1", "2*k+1"), "fails: even"},
 		{``, with(twice, "-1", "k"), "fails: even"},
 		{``, with(twice, "", "twice(k)"), "fails: A recursive definition"},
-		{``, "//proof:lemma\nfunc p() { q(); holds(\"p\", false) }\n//proof:lemma\nfunc q() { p(); holds(\"q\", false) }", "circular"},
+		{``, "//proof:lemma\nfunc p() { q(); holds(\"p\", false) }\n" +
+			"//proof:lemma\nfunc q() { p(); holds(\"q\", false) }", "circular"},
 		{`holds("all", forall(func(k uint8) bool { return k < 255 }))`, "", "fails: all"},
-		{`holds("all", forall(func(k uint8) bool { return int(k) < 256 }) && exists(func(k uint8) bool { return k > 254 }))`, "", "^proved"},
+		{`holds("all", forall(func(k uint8) bool { return int(k) < 256 }) &&
+			exists(func(k uint8) bool { return k > 254 }))`, "", "^proved"},
 		{`holds("not", !forall(func(k uint8) bool { return int(k) < 256 }))`, "", "fails: not"},
 		{`choose("none", func(k uint8) bool { return int(k) > 255 })`, "", "fails: none"},
 		{`split(i > 0, "yes", "no"); holds("case", i > 0)`, "", "fails: case"},
@@ -227,7 +233,8 @@ func clip(p *pair) { p.x = min(p.x, 9) }`
 		{`check(func() { known("known", &b.n, 1) })`, "", "fails: known"},
 		{`n := b.n; forgetNode(); holds("kept", b.n == n)`, "", "fails: kept"},
 
-		{idle + `core.Take(1); holds("taken", core.taken() && core.served(me, 1) && !core.served(me, 2))`, "", "^proved"},
+		{idle + `core.Take(1); holds("taken", core.taken() && core.served(me, 1) && !core.served(me, 2))`, "",
+			"^proved"},
 		{idle + `core.Take(0)`, "", "fails: A Ticket must be valid"},
 		{idle + `core.Take(1); core.Take(2)`, "", "fails: The lock must be free"},
 		{`initially(); core.Take(1)`, "", "fails: The node must have no ticket"},
@@ -261,22 +268,27 @@ func TestClassification(t *testing.T) {
 		}
 		return summary
 	}
-	require.Contains(t, classify("func f(p pair, s []int) []int { p.x++; var t []int; t = append(t, len(s)); return t }"),
+	require.Contains(t,
+		classify("func f(p pair, s []int) []int { p.x++; var t []int; t = append(t, len(s)); return t }"),
 		"2 proved, 3 read-only, 0 trusted")
 	for _, body := range []string{"b.n++", "b.p.x = 1", "s[0] = 1", "s = append(s, 1)", "global = 1", "bump(nil, 1)",
 		"slices.Reverse(s)", "copy(s, s)", "g()", "var t []int; t = s; t = append(t, 1)", "for global = range 2 {}"} {
-		require.Contains(t, classify("var global int\nfunc f(b *box, s []int, g func()) { "+body+" }"), "f may change the state", body)
+		require.Contains(t, classify("var global int\nfunc f(b *box, s []int, g func()) { "+body+" }"),
+			"f may change the state", body)
 	}
 
 	const trusted = "const limit = 1\nfunc f(b *box) { n := b.n; b.n = n + limit }"
 	message := classify(trusted, pin{patterns: []string{"f"}})
 	reviewed := pin{digest: message[strings.LastIndex(message, " ")+1:], patterns: []string{"f"}}
 	require.Contains(t, classify(trusted, reviewed), "1 trusted")
-	require.Contains(t, classify(strings.NewReplacer("n := ", "/* a comment */ m := ", "= n ", "= m ").Replace(trusted), reviewed), "1 trusted")
+	require.Contains(t, classify(strings.NewReplacer("n := ", "/* a comment */ m := ", "= n ", "= m ").Replace(trusted),
+		reviewed), "1 trusted")
 	for _, edit := range [][2]string{{"n + limit", "n - limit"}, {"limit = 1", "limit = 2"}} {
-		require.Contains(t, classify(strings.Replace(trusted, edit[0], edit[1], 1), reviewed), "trusted code has changed")
+		require.Contains(t, classify(strings.Replace(trusted, edit[0], edit[1], 1), reviewed),
+			"trusted code has changed")
 	}
-	require.Contains(t, classify("func f() { g() }\nfunc g() {}", pin{patterns: []string{"f"}}), "the trusted f calls g")
+	require.Contains(t, classify("func f() { g() }\nfunc g() {}", pin{patterns: []string{"f"}}),
+		"the trusted f calls g")
 }
 
 // Only unsat proves an obligation.
@@ -285,7 +297,8 @@ func TestOtherAnswersProveNothing(t *testing.T) {
 	require.NoError(t, err)
 	runs, err := executeAll(p)
 	require.NoError(t, err)
-	for _, script := range []string{"echo unsat; echo unknown", "echo unsat", "echo unsat; echo timeout", "echo '(error x)'",
+	for _, script := range []string{"echo unsat; echo unknown", "echo unsat", "echo unsat; echo timeout",
+		"echo '(error x)'",
 		"echo unsat; echo unsat; echo unsat", "echo unsat; echo unsat; kill -9 $$"} {
 		c := newChecker(t, p)
 		c.z3.cache, c.z3.path = "", filepath.Join(t.TempDir(), "z3")

@@ -68,7 +68,8 @@ func (x *executor) noteStatement(s ast.Stmt) {
 
 func (x *executor) noteResult(n ast.Node, v value) {
 	if x.tracing() && v.term != nil && (v.term.sort == boolSort || v.term.sort.name == "Int" && !isPointer(v.typ)) {
-		x.addEvent(event{node: n, result: v.term, values: x.frame.operands})
+		operands := slices.DeleteFunc(slices.Clone(x.frame.operands), func(s shown) bool { return s.node == n })
+		x.addEvent(event{node: n, result: v.term, values: operands})
 	}
 }
 
@@ -84,7 +85,7 @@ type explanation struct {
 	*run
 	failed *obligation
 	wanted []*term
-	model  map[*term]string // nil while the terms are collected
+	model  model // nil while the terms are collected
 }
 
 // shownElements is the number of elements that are shown of a slice, and smallNumber the bound that
@@ -198,7 +199,9 @@ func (e *explanation) blame(events []event) call {
 			}
 		}
 	}
-	if i := slices.IndexFunc(o.stack, func(c call) bool { return !e.isPlumbing(c.function) }); i >= 0 && !strings.HasPrefix(o.stage, "before") {
+	// A precondition is checked at a call that follows the mistake.
+	i := slices.IndexFunc(o.stack, func(c call) bool { return !e.isPlumbing(c.function) })
+	if i >= 0 && !strings.HasPrefix(o.stage, "before") {
 		return o.stack[i]
 	}
 	for _, ev := range slices.Backward(events) {
@@ -226,7 +229,8 @@ func (e *explanation) describe(verdict string) string {
 	o, events := e.failed, e.taken()
 	site := e.blame(events)
 	fmt.Fprintf(&b, "FAIL %s: in %s\n\n  %s\n\n", e.where(site.pos), site.function.name, o.rule)
-	fmt.Fprintf(&b, "  theorem %s; the rule is checked at %s\n", e.name(), strings.TrimSpace(e.where(o.rulePos)+" "+o.stage))
+	fmt.Fprintf(&b, "  theorem %s; the rule is checked at %s\n", e.name(),
+		strings.TrimSpace(e.where(o.rulePos)+" "+o.stage))
 	fmt.Fprintf(&b, "  %s\n", verdict)
 	var steps []string
 	for _, ev := range events {
@@ -244,7 +248,7 @@ func (e *explanation) describe(verdict string) string {
 		step := fmt.Sprintf("    %-18s %s", path.Base(e.where(ev.pos)), e.source(ev.node))
 		if ev.result != nil {
 			step += ": " + e.valueOf(ev.result)
-			if values := e.formatAll(ev.values); len(values) > 1 {
+			if values := e.formatAll(ev.values); len(values) > 0 {
 				step += fmt.Sprintf("\n    %-18s   with %s", "", strings.Join(values, ", "))
 			}
 		}
@@ -257,20 +261,20 @@ func (e *explanation) describe(verdict string) string {
 }
 
 // explain describes an obligation that was not proved, and reports whether z3 has refuted it.
-func (p *program) explain(ctx context.Context, z3 *solver, r *run, o *obligation) (text string, refuted bool, err error) {
+func (p *program) explain(ctx context.Context, z3 *solver, r *run, o *obligation) (string, bool, error) {
 	e := &explanation{program: p, run: r, failed: o}
 	e.describe("") // collects the terms
-	var candidate map[*term]string
-	for _, search := range []struct{ small, complete bool }{{true, true}, {false, true}, {true, false}, {false, false}} {
-		answer, model, err := e.search(ctx, z3, search.small, search.complete)
+	var candidate model
+	for _, search := range searches {
+		answer, values, err := e.search(ctx, z3, search)
 		if err != nil {
 			return "", false, err
 		}
 		if answer == proof.Sat {
-			e.model = model
+			e.model = values
 			return e.describe("counterexample, from a state that satisfies the invariants:"), true, nil
 		}
-		if candidate = model; model != nil && !search.complete {
+		if candidate = values; values != nil && !search.complete {
 			break
 		}
 	}
@@ -281,19 +285,31 @@ func (p *program) explain(ctx context.Context, z3 *solver, r *run, o *obligation
 	return e.describe("z3 found no proof. It suggests this counterexample, but cannot confirm it:"), false, nil
 }
 
-// search asks for a model. If small is set, it bounds as many numbers as it can. Unless complete is
-// set, z3 instantiates quantifiers only by their triggers, so a model may violate one.
-func (e *explanation) search(ctx context.Context, z3 *solver, small, complete bool) (proof.Answer, map[*term]string, error) {
+// A search says how z3 looks for a counterexample.
+type search struct {
+	small    bool // it bounds as many numbers as it can
+	complete bool // otherwise it applies quantifiers only by their triggers, so a model may violate one
+}
+
+var searches = []search{{small: true, complete: true}, {complete: true}, {small: true}, {}}
+
+// A model has the values of terms, as z3 prints them.
+type model map[*term]string
+
+// punctuation turns z3's output into a list of words.
+var punctuation = strings.NewReplacer("(- ", "-", "(", " ", ")", " ")
+
+func (e *explanation) search(ctx context.Context, z3 *solver, how search) (proof.Answer, model, error) {
 	b := e.builder
 	var bounded []int // indexes in wanted
 	for i, t := range e.wanted {
-		if small && t.sort.name == "Int" && (t.kind == symbolTerm || t.kind == selectorTerm) {
+		if how.small && t.sort.name == "Int" && (t.kind == symbolTerm || t.kind == selectorTerm) {
 			bounded = append(bounded, i)
 		}
 	}
 	for range 8 {
 		s := newScript(b)
-		fmt.Fprintf(&s.header, "(set-option :produce-unsat-cores true)\n(set-option :smt.mbqi %t)\n", complete)
+		fmt.Fprintf(&s.header, "(set-option :produce-unsat-cores true)\n(set-option :smt.mbqi %t)\n", how.complete)
 		s.assume(e.failed.facts)
 		s.assert(e.failed.query)
 		for i, t := range e.wanted {
@@ -307,7 +323,7 @@ func (e *explanation) search(ctx context.Context, z3 *solver, small, complete bo
 		if err != nil || len(lines) == 0 {
 			return proof.Unknown, nil, err
 		}
-		words := strings.Fields(strings.NewReplacer("(- ", "-", "(", " ", ")", " ").Replace(strings.Join(lines[1:], " ")))
+		words := strings.Fields(punctuation.Replace(strings.Join(lines[1:], " ")))
 		if answer := proof.Answer(lines[0]); answer != proof.Unsat {
 			return answer, e.parseModel(words), nil
 		}
@@ -330,15 +346,15 @@ func (e *explanation) queries() string {
 	return "(get-unsat-core)\n(get-value (" + names + "))\n"
 }
 
-func (e *explanation) parseModel(words []string) map[*term]string {
+func (e *explanation) parseModel(words []string) model {
 	if !slices.Contains(words, "true") {
 		return nil
 	}
-	model := map[*term]string{}
+	values := model{}
 	for k, word := range words[:len(words)-1] {
 		if i, err := strconv.Atoi(strings.TrimPrefix(word, "v")); err == nil && word[0] == 'v' && i < len(e.wanted) {
-			model[e.wanted[i]] = words[k+1]
+			values[e.wanted[i]] = words[k+1]
 		}
 	}
-	return model
+	return values
 }

@@ -76,11 +76,14 @@ func (g generator) integer(typ string, depth int) string {
 
 func (g generator) condition(depth int) string {
 	typ := g.pick(integerTypes...)
-	comparison := g.integer(typ, 1) + g.pick(" < ", " <= ", " > ", " >= ", " == ", " != ") + g.pick(g.integer(typ, 0), "0", "3")
+	comparison := g.integer(typ, 1) + g.pick(" < ", " <= ", " > ", " >= ", " == ", " != ") +
+		g.pick(g.integer(typ, 0), "0", "3")
 	if depth == 0 {
-		return g.pick(comparison, comparison, comparison, "f", "(p == o.p)", "o == other", "(sh == shape(p))", "s[1:][0] > 2")
+		return g.pick(comparison, comparison, comparison, "f", "(p == o.p)", "o == other", "(sh == shape(p))",
+			"s[1:][0] > 2")
 	}
-	return g.pick("!("+g.condition(depth-1)+")", "("+comparison+g.pick(" && ", " || ")+g.condition(depth-1)+")", comparison)
+	return g.pick("!("+g.condition(depth-1)+")", "("+comparison+g.pick(" && ", " || ")+g.condition(depth-1)+")",
+		comparison)
 }
 
 func (g generator) simpleStatement() string {
@@ -119,11 +122,14 @@ func (g generator) block(depth int, jump string) string {
 		case 1:
 			lines = append(lines, "if "+g.condition(1)+" {\n"+inner(jump)+"\n"+jump+"\n}")
 		case 2:
-			lines = append(lines, "switch a % 4 {\ndefault:\n"+inner("break")+"\ncase 0, 2:\n"+inner(jump)+"\ncase 1:\n}")
+			lines = append(lines,
+				"switch a % 4 {\ndefault:\n"+inner("break")+"\ncase 0, 2:\n"+inner(jump)+"\ncase 1:\n}")
 		case 3:
-			lines = append(lines, "switch {\ncase "+g.condition(0)+":\n"+inner("break")+"\ncase d > 0:\n"+inner(jump)+"\n}")
+			lines = append(lines,
+				"switch {\ncase "+g.condition(0)+":\n"+inner("break")+"\ncase d > 0:\n"+inner(jump)+"\n}")
 		case 4:
-			lines = append(lines, "switch v := sh.(type) {\ncase square:\na = v.side\ncase pair, nil:\n"+inner(jump)+"\n}")
+			lines = append(lines,
+				"switch v := sh.(type) {\ncase square:\na = v.side\ncase pair, nil:\n"+inner(jump)+"\n}")
 		default:
 			if g.loops {
 				header := g.pick("for range a % 3", "for i := 0; i < 2; i++", "for range []int{1, 2}")
@@ -154,11 +160,13 @@ func TestGeneratedPrograms(t *testing.T) {
 			i, generatedParams, generatedStart, g.block(2, "return done()"), g.block(2, "return done()"))
 		for k := range inputs {
 			arguments = append(arguments, g.arguments(k))
-			calls += fmt.Sprintf("fmt.Printf(\"%%#v\\n\", f%d(%s))\n", i, strings.Join(arguments[len(arguments)-1], ", "))
+			calls += fmt.Sprintf("fmt.Printf(\"%%#v\\n\", f%d(%s))\n", i,
+				strings.Join(arguments[len(arguments)-1], ", "))
 		}
 	}
 	file := filepath.Join(t.TempDir(), "main.go")
-	main := "package main\nimport (\"fmt\"; \"slices\")\nvar _ = slices.Max[[]int]\n" + smallTypes + code + "func main() {\n" + calls + "}\n"
+	main := "package main\nimport (\"fmt\"; \"slices\")\nvar _ = slices.Max[[]int]\n" + smallTypes + code +
+		"func main() {\n" + calls + "}\n"
 	require.NoError(t, os.WriteFile(file, []byte(main), 0o644))
 	out, err := exec.Command("go", "run", file).CombinedOutput()
 	require.NoError(t, err, "%s", out)
@@ -166,7 +174,8 @@ func TestGeneratedPrograms(t *testing.T) {
 
 	theorems := ""
 	for i := range *programs {
-		theorems += fmt.Sprintf("//proof:theorem\nfunc prove%d(%s) {\ngot := f%[1]d(a, b, c, d, f)\n", i, generatedParams)
+		theorems += fmt.Sprintf("//proof:theorem\nfunc prove%d(%s) {\ngot := f%[1]d(a, b, c, d, f)\n", i,
+			generatedParams)
 		for k := i * inputs; k < (i+1)*inputs; k++ {
 			a := arguments[k]
 			theorems += fmt.Sprintf("if a == %s && b == %s && c == %s && d == %s && f == %s { observe(got == %s) }\n",
@@ -174,7 +183,8 @@ func TestGeneratedPrograms(t *testing.T) {
 		}
 		theorems += "}\n"
 	}
-	theorems += "func observe(equal bool) { if arbitrary[bool]() { holds(`only`, equal) } else { holds(`allowed`, !equal) } }"
+	theorems += "func observe(equal bool) {\n" +
+		"if arbitrary[bool]() { holds(`only`, equal) } else { holds(`allowed`, !equal) } }"
 	p, err := loadSmall(t, code, theorems, "")
 	require.NoError(t, err)
 	runs, err := executeAll(p)
@@ -182,16 +192,20 @@ func TestGeneratedPrograms(t *testing.T) {
 	c := newChecker(t, p)
 	for i, r := range runs {
 		f := p.functions[fmt.Sprint("f", i)].decl
-		// With triggers alone, z3 stops at a model that it cannot check against the axioms of slices.
-		answers, err := c.z3.run(t.Context(), "(set-option :smt.mbqi false)\n"+r.script(resourceLimit), func(string) bool { return false })
+		// With triggers alone, z3 stops at a model that it cannot check against the axioms of
+		// slices.
+		answers, err := c.z3.run(t.Context(), "(set-option :smt.mbqi false)\n"+r.script(resourceLimit),
+			func(string) bool { return false })
 		require.NoError(t, err)
 		allowed := 0
 		for k, o := range r.obligations {
 			if o.rule == "allowed" {
-				require.NotEqualValues(t, proof.Unsat, answers[k], "the formula excludes what this does: %s", p.source(f))
+				require.NotEqualValues(t, proof.Unsat, answers[k], "the formula excludes what this does: %s",
+					p.source(f))
 				allowed++
 			} else if len(loopsOf(f)) == 0 {
-				require.EqualValues(t, proof.Unsat, answers[k], "%s: the formula allows more than this does: %s", o.rule, p.source(f))
+				require.EqualValues(t, proof.Unsat, answers[k], "%s: the formula allows more than this does: %s",
+					o.rule, p.source(f))
 			}
 		}
 		require.Equal(t, inputs, allowed, p.source(f))

@@ -137,7 +137,8 @@ func (m *mirror) dump(v any, t types.Type, seen map[string]int) string {
 	case record:
 		for i, f := range v.fields {
 			if types.IsInterface(t) {
-				held := m.x.dynamicTypes(t)[slices.Index(v.constructor.sort.constructors, v.constructor)-firstDynamicType]
+				held := m.x.dynamicTypes(t)[slices.Index(v.constructor.sort.constructors,
+					v.constructor)-firstDynamicType]
 				return m.x.typeString(held) + m.dump(f, held, seen)
 			}
 			parts = append(parts, m.dump(f, m.x.structOf(t).Field(i).Type(), seen))
@@ -179,7 +180,8 @@ func (m *mirror) call(method string, execute bool, arguments ...any) (_ string, 
 		m.x.invoke(f.obj, nil, args, false)
 	}
 	node, out := args[0], args[len(args)-1]
-	return m.dump(m.eval(node.term), node.typ, map[string]int{}) + m.dump(m.eval(out.term), out.typ, map[string]int{}), nil
+	return m.dump(m.eval(node.term), node.typ, map[string]int{}) + m.dump(m.eval(out.term), out.typ, map[string]int{}),
+		nil
 }
 
 // A cluster runs real nodes on a random schedule.
@@ -229,8 +231,8 @@ func (c *cluster) next() (a paxos.Address, method string, args []any) {
 }
 
 // On states of real nodes, the formula of a step must give exactly the state and the effects that
-// the compiled code does. The formula is that of the proof, except that loops are unrolled and proved
-// contracts are replaced by their code.
+// the compiled code does. The formula is that of the proof, except that loops are unrolled and
+// proved contracts are replaced by their code.
 func TestHandlersAgreeWithCompiledCode(t *testing.T) {
 	p, err := realProgram()
 	require.NoError(t, err)
@@ -264,7 +266,8 @@ func TestHandlersAgreeWithCompiledCode(t *testing.T) {
 			kind += first.Kind.String()
 		}
 		effect := fmt.Sprint(len(out.Writes), len(out.Messages), len(out.Alarms), len(n.Roles())-len(before.Roles()))
-		if kind += fmt.Sprint(len(out.Messages) > 0); len(effects[kind]) == *stepsPerKind || slices.Contains(effects[kind], effect) {
+		if kind += fmt.Sprint(len(out.Messages) > 0); len(effects[kind]) == *stepsPerKind ||
+			slices.Contains(effects[kind], effect) {
 			continue
 		}
 		effects[kind] = append(effects[kind], effect)

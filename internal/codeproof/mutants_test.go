@@ -124,8 +124,8 @@ func TestMutantsOfZoo(t *testing.T) {
 	}
 }
 
-// If these changes are made alike in the specification, the Go model and the code, then only the proof
-// detects the wrong rule.
+// If these changes are made alike in the specification, the Go model and the code, then only the
+// proof detects the wrong rule.
 func TestMutantsOfSharedRules(t *testing.T) {
 	for _, m := range loadMutants(t, "internal/codeproof/testdata/shared") {
 		t.Run(m.ID, func(t *testing.T) { requireRejected(t, m) })
@@ -153,7 +153,8 @@ func TestFailureIsExplained(t *testing.T) {
 	require.NoError(t, err)
 	edited := strings.Replace(string(data), "\t\tout.Write(Promised{BallotNum: m.BallotNum})\n", "", 1)
 	var out bytes.Buffer
-	outcome := Check(t.Context(), &out, Options{Root: root, Only: []string{"Receive"}, edited: map[string]string{file: edited}})
+	outcome := Check(t.Context(), &out, Options{Root: root, Only: []string{"Receive"},
+		edited: map[string]string{file: edited}})
 	require.Equal(t, proof.Violation, outcome, "%s", &out)
 	require.Regexp(t, `FAIL impl/paxos/acceptor.go:\d+: in Acceptor.HandlePrepare`, out.String())
 	require.Contains(t, out.String(), "must write its promise to disk before it sends Promise")

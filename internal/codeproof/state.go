@@ -314,7 +314,9 @@ func (x *executor) join(a, b state) state {
 	}
 	for i, u := range a.globals {
 		if v := b.globals[i]; u != v {
-			a.globals[i] = &table{compute: func(args []*term) *term { return x.ite(cond, u.read(args...), v.read(args...)) }}
+			a.globals[i] = &table{compute: func(args []*term) *term {
+				return x.ite(cond, u.read(args...), v.read(args...))
+			}}
 		}
 	}
 	return state{path: path, cells: cells, globals: a.globals}

@@ -81,8 +81,9 @@ func (p *program) newExecutor(t *theorem, choices []int) *executor {
 	x := &executor{
 		program: p, terms: b, frame: &frame{}, pos: t.pos,
 		run: &run{
-			theorem: t, choices: slices.Clone(choices), builder: b, strings: []string{""}, actions: map[string][]*obligation{},
-			executed: map[string]bool{}, touched: map[string]bool{}, entered: map[string]bool{}, used: map[string]bool{},
+			theorem: t, choices: slices.Clone(choices), builder: b, strings: []string{""},
+			actions: map[string][]*obligation{}, executed: map[string]bool{}, touched: map[string]bool{},
+			entered: map[string]bool{}, used: map[string]bool{},
 		},
 		factsOn: map[*term][]*fact{}, globalNamed: map[string]*global{}, packageCells: map[string]*cell{},
 		sorts: map[types.Type]*sort{}, sortNames: map[string]int{}, implementers: map[types.Type][]types.Type{},

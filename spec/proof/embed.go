@@ -1,5 +1,4 @@
-// Package proof embeds the proved transition system, so that the trace validator can execute it
-// outside a checkout. It is an implementation detail.
+// Package proof embeds the text of the proved transition system. It is an implementation detail.
 package proof
 
 import _ "embed" // for go:embed
