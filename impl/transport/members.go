@@ -72,15 +72,21 @@ func (t *Transport) peer(a paxos.Address) *peer {
 	return t.peers[a].Load()
 }
 
-// registerDialer records what a node said in its handshake, and starts dialing it if it is new.
-func (t *Transport) registerDialer(h hello) *peer {
+// registerDialer records what a node said in its handshake, and starts dialing it if it is new. seq
+// is the number of the connection.
+func (t *Transport) registerDialer(h hello, seq uint64) *peer {
 	if t.peer(h.From) == nil {
 		t.addPeer(h.From, h.At)
 	}
 	p := t.peer(h.From)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.frames = h.Frames
+	if seq < p.helloSeq {
+		// The handshake was overtaken. It may come from an earlier process, which ran another release
+		// or had another address.
+		return p
+	}
+	p.helloSeq, p.frames = seq, h.Frames
 	if t.options.Members[h.From] == "" {
 		p.listed, p.status.At = Local(h.At), Local(h.At)
 	}
