@@ -50,6 +50,9 @@ func (c *Command) Reserved() bool {
 }
 
 // controls collects the control entries of a batch, which take effect after its last command.
+//
+// Invariant: it is empty between batches, unless the machine has stopped. Snapshots therefore need
+// not include it.
 type controls struct {
 	version  uint64
 	sessions bool // start session protocol 2
@@ -73,6 +76,7 @@ func (m *Machine) noteControl(c *Command) {
 func (m *Machine) applyControls() {
 	p := m.pending
 	m.pending = controls{}
+	// Several members may propose the upgrade. A second seed could issue an ID again.
 	if p.sessions && m.sessions.protocol == 1 {
 		m.sessions.protocol, m.sessions.seed = 2, p.seed
 		m.upgrades++

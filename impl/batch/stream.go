@@ -147,6 +147,8 @@ func (m *Machine) Stream() (write func(io.Writer) error) {
 	if inner == nil {
 		return nil
 	}
+	// The sessions are encoded now. When the function runs, they may be ahead of the inner
+	// machine's fork, and a restored replica would skip commands that it lacks.
 	sessions := m.snapshotSessions()
 	return func(w io.Writer) error {
 		if _, err := io.WriteString(w, sessions); err != nil {

@@ -14,6 +14,8 @@ func headName(number uint64) string { return headPrefix + strconv.FormatUint(num
 
 // checkHead returns an error if a segment that existed is missing.
 func (l *Log) checkHead() error {
+	// The head moves only after its segment is durable, so a crash can leave it behind but never
+	// ahead.
 	if l.head <= l.number {
 		return nil
 	}

@@ -11,6 +11,9 @@ import (
 
 // part is an earlier segment with votes that the log still needs. Repeating them in the next
 // segment would delay a checkpoint.
+//
+// Invariant: an earlier segment is never written again, and all of its size bytes were synced.
+// Unlike the newest segment it can have no torn end, so a missing record is an error.
 type part struct {
 	number uint64
 	size   int        // the total size of its records
@@ -70,6 +73,7 @@ func (l *Log) readParts() error {
 		add(&found)
 	}
 	votes.TrimBelow(l.durable.First)
+	// The newest segment comes last, so that its votes replace the older ones for the same slots.
 	add(&l.durable.Accepted)
 	l.durable.Accepted = votes
 	return nil

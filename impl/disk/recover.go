@@ -85,12 +85,15 @@ func recovered(bytes []byte, want Identity) (c contents, size int, err error) {
 	if want.Disk == 0 {
 		want.Disk = c.identity.Disk
 	}
+	// With another node's log, this one would lack its own promises and votes.
 	if err == nil && c.identity != want {
 		err = wrongIdentity(c.identity, want)
 	}
 	for err == nil {
 		content, next, ok := s.record(at)
 		if !ok {
+			// damage returns nil if the rest can be the remains of a write that was never
+			// acknowledged.
 			return c, at, damaged(s.damage(at))
 		}
 		err = eachWrite(content, at, c.durable.Apply)

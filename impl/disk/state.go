@@ -12,6 +12,15 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file tracks the files of large snapshots.
+//
+// Invariants:
+//   - A finished file is removed only after it has moved to waste.
+//   - The file of a checkpoint becomes waste only after a later segment is durable.
+//   - File numbers increase, and start above those in the directory, so no file is overwritten.
+//   - Files are created, written and removed by other goroutines only inside whileOpen. None of
+//     that happens after Close, when another process may own the directory.
+
 // large is the number of bytes from which on a state gets a file. Tests make it smaller.
 var large = 1 << 20
 
@@ -121,6 +130,7 @@ func (l *Log) keepError(machine string) error {
 // Discard releases the file of a snapshot from Keep or Store that no checkpoint will refer to. The
 // next Keep, Store or checkpoint removes it. Discard does nothing if a checkpoint has the snapshot.
 func (l *Log) Discard(machine string) {
+	// The checkpoint may be appended but not synced, and its file then still is in made.
 	if machine == l.durable.State.Machine {
 		return
 	}
@@ -171,6 +181,7 @@ func (l *Log) take() (found *stateFile) {
 			found = s
 			return true
 		}
+		// A file without a slot, or with a later one, may still get its checkpoint.
 		late := s.slot != 0 && s.slot <= l.durable.Slot
 		if late {
 			l.states.waste = append(l.states.waste, s.name())

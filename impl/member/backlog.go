@@ -14,6 +14,9 @@ import "multipaxos/impl/paxos"
 // A backlog admits entries to a table of slots while those that are not applied cost less than a
 // limit. It counts the table once per sixteenth of the limit at most, so the cost for each entry is
 // constant.
+//
+// Invariant: each entry that admit could have refused reduces room, and only a count raises it.
+// Such entries therefore exceed the limit by the last of them at most.
 type backlog[T any] struct {
 	proposal func(T) paxos.Proposal
 

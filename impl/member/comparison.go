@@ -41,6 +41,9 @@ func parseReport(text string) (slot paxos.Slot, from paxos.Address, r checksumRe
 }
 
 // A comparison collects the reports about the state after the slots below slot.
+//
+// Invariant: a member has one report. Before the comparison is closed, only a majority yields a
+// verdict, because a missing report could still change any other.
 type comparison struct {
 	slot     paxos.Slot
 	openedAt time.Time

@@ -85,6 +85,7 @@ func newDivergenceDetector(ctx *nodeContext, o *Options, disk paxos.DiskID, s st
 	d := &divergenceDetector{nodeContext: ctx, interval: cmp.Or(o.CompareEvery, DefaultCompareEvery), disk: disk,
 		standing: s, background: background, propose: propose}
 	d.since = 1 // the node that bootstraps the cluster applies all slots itself
+	// A restart replays old reports from the log. They must not undo the saved standing.
 	if d.judgedAt[d.self] = s.slot; s.quarantined {
 		d.divergent = paxos.AddressesOf(d.self)
 	}
@@ -138,6 +139,8 @@ func (d *divergenceDetector) wantsState(r *paxos.Replica) bool {
 // startChecksum checksums a state in the background.
 func (d *divergenceDetector) startChecksum(state *capturedState) {
 	d.checksumming, d.startedAt, d.lastApplied = true, d.now, d.applied
+	// These fields are copied now, because a snapshot or a panic may change them before the
+	// checksum is ready.
 	report := checksumReport{disk: d.disk, source: d.standing.source, since: d.since, lastPanic: d.lastPanic,
 		convicted: d.convicted}
 	d.background(func() input {
@@ -189,6 +192,8 @@ func (d *divergenceDetector) requestComparison(leading bool) {
 		d.startedAt = d.now
 		d.propose(batch.Mark(compareEntry))
 	case (d.doubtSlot != 0 || d.standing.quarantined) && !d.now.Before(d.nextRequest):
+		// Each request makes all members checksum their states, and a quarantine may last for long,
+		// so the requests back off.
 		d.requestPeriod = min(max(2*d.requestPeriod, d.scaled(minRequestPeriod)), d.longestWait())
 		d.nextRequest = d.now.Add(d.requestPeriod)
 		d.propose(batch.Mark(compareEntry))
@@ -210,6 +215,7 @@ func (d *divergenceDetector) evaluate(members paxos.Addresses) {
 			d.applyVerdict(c, v, members)
 		}
 	}
+	// A removed member reports no more, and would otherwise be listed for ever.
 	d.divergent &= members.With(d.self)
 	d.disputed &= members
 	if now := d.divergent | d.disputed; now != 0 && now != before {
@@ -233,6 +239,8 @@ func (d *divergenceDetector) applyVerdict(c *comparison, v verdict, members paxo
 		}
 	}
 	tookPart := c.reportOf(d.self).disk == d.disk && c.slot >= d.doubtSlot
+	// The doubt remains until a majority has compared a state that is recent enough, and until a
+	// state from a peer's snapshot is confirmed. Until then the member keeps asking.
 	if tookPart && 2*(c.reported&members).Len() > members.Len() && d.standing.source == 0 {
 		if d.doubtSlot = 0; !d.standing.quarantined {
 			d.requestPeriod = 0
@@ -243,6 +251,8 @@ func (d *divergenceDetector) applyVerdict(c *comparison, v verdict, members paxo
 // setStanding records whether this member's state below slot was found to be wrong.
 func (d *divergenceDetector) setStanding(slot paxos.Slot, wrong bool) {
 	s := &d.standing
+	// A verdict on a state from before the last restart or snapshot says nothing about this
+	// instance, which may have got it right.
 	d.convicted = wrong && slot > d.instanceFrom
 	switch {
 	case wrong && !s.quarantined:
@@ -256,6 +266,8 @@ func (d *divergenceDetector) setStanding(slot paxos.Slot, wrong bool) {
 		}
 		*s, d.unsaved = standing{slot: slot}, true
 	}
+	// The state was right after the last panic, so that panic must not be blamed for a later
+	// difference.
 	if !wrong && d.lastPanic < slot {
 		d.since, d.lastPanic = max(d.since, slot), 0
 	}

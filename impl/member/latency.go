@@ -15,6 +15,9 @@ type writeLatency struct {
 
 // latencyTracker measures the members' disks and links by periodic pings, so that a much slower
 // member does not remain the leader.
+//
+// Invariant: only a pong to the latest ping is recorded. An older one would be measured from the
+// wrong pingedAt, and make a slow link look fast.
 type latencyTracker struct {
 	*nodeContext
 	outbox *outbox

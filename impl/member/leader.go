@@ -10,6 +10,11 @@ import (
 // leaderTracker follows who leads. The node's own belief decides where commands go, but it is often a
 // guess: without heartbeats the node tries one member after another, and an isolated leader never
 // steps down. What the member reports therefore rests on recent evidence.
+//
+// Invariants:
+//   - Evidence expires by itself: leads and confirmedLeader compare a deadline with the time.
+//   - leadsUntil counts from when a probe was sent or the election began, not from when the
+//     responses arrived. A delayed response cannot extend it beyond that.
 type leaderTracker struct {
 	*nodeContext
 	peers *peerMonitor
@@ -63,6 +68,7 @@ func (t *leaderTracker) isCaughtUp() bool {
 // observeMessage is called after the node has handled a message.
 func (t *leaderTracker) observeMessage(node *paxos.Node, from paxos.Address, message paxos.Message) {
 	a, ok := message.(paxos.Active)
+	// A deposed leader may still send heartbeats. They are no evidence that it leads.
 	if !ok || node.Replica == nil || node.Replica.Leader != from ||
 		node.Acceptor != nil && a.BallotNum.Less(node.Acceptor.BallotNum) {
 		return
@@ -123,6 +129,7 @@ func (t *leaderTracker) checkQuorum(node *paxos.Node, mayLead bool) {
 	if l := node.Leader; l != nil && (l.Scout != nil || l.Active) && t.campaign != l.BallotNum {
 		t.campaign, t.campaignAt = l.BallotNum, t.now
 	}
+	// The Acceptor may have promised a higher ballot before the Leader role has heard of it.
 	if mayLead && isLeading(node) && node.Acceptor.BallotNum == node.Leader.BallotNum {
 		contact := latest(t.peers.lastQuorum(node), t.campaignAt)
 		t.leadsUntil = latest(t.leadsUntil, contact.Add(t.scaled(contactTimeout)))

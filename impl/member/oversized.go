@@ -16,6 +16,11 @@ import (
 // The frame travels in chunks, as if it were the snapshot of slot 0. No real snapshot has that slot,
 // and older binaries ignore its offer. To the roles the frame is merely late. A member holds one
 // such frame for each peer and fetches one at a time; it drops others, as a full queue would.
+//
+// Invariants:
+//   - A frame is decoded only when it is complete and has passed its checksum.
+//   - A frame is released when its transfer has been silent for 2*transfer.Patience, so a dead peer
+//     pins no memory.
 type oversizedFrames struct {
 	*nodeContext
 	outbox *outbox
@@ -37,6 +42,7 @@ type oversizedFrame struct {
 
 // send offers a frame, unless the peer is still busy with another.
 func (o *oversizedFrames) send(to paxos.Address, frame []byte) {
+	// If each retransmission replaced the frame, a transfer that takes longer would never finish.
 	if f := o.outgoing[to]; f != nil && !f.fetched && o.isSendingTo(to) {
 		return
 	}

@@ -14,6 +14,11 @@ import (
 // is a ping with probeFlag set. This binary answers it with a probeResponse; release ec2802d answers
 // with a pong, which shows only that it is alive. Peers that do not support pings are assumed alive
 // while they are connected.
+//
+// Invariants:
+//   - A response dates from when its probe was sent, so a delayed one never passes for recent.
+//   - A response to an older probe never replaces that to a newer one.
+//   - quorumAt never decreases.
 type peerMonitor struct {
 	*nodeContext
 	outbox *outbox
@@ -123,6 +128,7 @@ func (p *peerMonitor) olderBinariesSince(t time.Time) paxos.Addresses {
 // that has their vote. That includes this node.
 func (p *peerMonitor) votersSince(t time.Time, node *paxos.Node) paxos.Addresses {
 	voters := node.Replica.Voters
+	// A member that has lost its data directory answers probes, but cannot help to form a quorum.
 	set := p.aliveSince(t, func(a paxos.Address, c condition) bool { return c.disk == voters.DiskOf(a) })
 	if node.Disk == voters.DiskOf(p.self) {
 		set = set.With(p.self)

@@ -11,6 +11,17 @@ import (
 
 // router takes commands to the leader, and their results back to the clients. It also maintains
 // the member's own session, which Invoke uses.
+//
+// Invariants:
+//   - A local command stays in calls until it is completed, canceled or failed. queued and held may
+//     still list it afterwards, so it is checked again before it is sent.
+//   - A command keeps the session and sequence number with which it was first sent. It may be
+//     decided any number of times, and only these let the state machine recognize a retry.
+//   - The Low of a command in the member's session is not above any pending command, which it would
+//     withdraw.
+//   - Only the member that a client has called retries its command. A leader may drop a forwarded
+//     one at any time.
+//   - forwarded and forwardedIDs describe exactly the forwarded commands in queued.
 type router struct {
 	*nodeContext
 	outbox    *outbox
@@ -88,6 +99,7 @@ func (r *router) currentSession() uint64 { return r.session }
 func (r *router) hasQueued() bool        { return len(r.queued) > 0 }
 
 func (r *router) enqueue(c *call) {
+	// Without a session, the state machine would take the command for a request to open one.
 	if c.memberSession && c.command.Session == 0 && r.session == 0 {
 		r.held = append(r.held, c)
 	} else {
@@ -190,6 +202,7 @@ func (r *router) requeueOverdue(members int, applyTime time.Duration) (found boo
 	timeout += r.outbox.transitTime(size) + 3*applyTime
 	for _, c := range r.calls.window {
 		if c != nil && !c.forwardedAt.IsZero() && r.now.Sub(c.forwardedAt) > timeout {
+			// With its time cleared, the command is not queued again while it waits to be sent.
 			c.forwardedAt, found = time.Time{}, true
 			r.enqueue(c)
 		}
@@ -202,6 +215,8 @@ func (r *router) assignSequence(c *call) {
 	if !c.memberSession {
 		return
 	}
+	// A retry stays in its session even if that has expired. In the new one, it could be executed a
+	// second time.
 	if c.command.Session == 0 {
 		c.command.Session, c.command.Seq = r.session, c.id
 	}
@@ -229,6 +244,8 @@ func (r *router) complete(c *call, a batch.Answer) {
 		r.held = r.held[:0]
 	default:
 		if a.Status == batch.Withdrawn && c.memberSession && c.command.Session == r.session {
+			// The member never withdraws a pending command, so somebody else has raised the
+			// session's Low. Later commands could be withdrawn as well.
 			r.sessionTaken = true
 		}
 		r.responses.add(c, response{answer: a})
@@ -249,6 +266,8 @@ func (r *router) ensureSession(expired func(session uint64) bool) {
 	}
 	if r.session == 0 && r.openSession == nil {
 		r.openSession = &call{command: batch.OpenMemberSession(), internal: true}
+		// This ignores the limit of calls, which the commands that wait for the session may have
+		// reached.
 		r.calls.add(r.openSession)
 		r.enqueue(r.openSession)
 	}

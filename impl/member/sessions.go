@@ -29,6 +29,10 @@ func sessionSeed(wal *disk.Log) uint64 {
 // A process that acknowledges a poll was running before the poll was decided, and after. So all
 // members ran the new binary at one moment, and until that moment any of them can be rolled back.
 // Older binaries ignore polls, and stop at the upgrade.
+//
+// Invariant: acks counts only acknowledgements of the latest poll, and a change of membership
+// starts a new poll. So the upgrade is proposed only if all current members have acknowledged one
+// poll.
 type sessionUpgrader struct {
 	*nodeContext
 	propose func(batch.Command)
@@ -58,6 +62,8 @@ func newSessionUpgrader(ctx *nodeContext, wal *disk.Log, propose func(batch.Comm
 // handleControlEntry handles a poll or an acknowledgement, and ignores all other entries.
 func (u *sessionUpgrader) handleControlEntry(text string) {
 	if poll, ok := strings.CutPrefix(text, pollEntry); ok {
+		// An earlier poll may be replayed from the log. It was possibly decided while this member
+		// still ran an older binary.
 		if u.inLog = u.inLog || strings.HasPrefix(poll, u.process); u.inLog {
 			u.toAck = poll
 		}

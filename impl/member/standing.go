@@ -34,6 +34,7 @@ func decodeStanding(text string, disk paxos.DiskID) (s standing) {
 	switch {
 	case err != nil || text != s.encode(of):
 		return standing{quarantined: true}
+	// The standing of another data directory says nothing about this state.
 	case of != disk:
 		return standing{}
 	}

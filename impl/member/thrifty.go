@@ -12,6 +12,9 @@ import (
 //
 // The first read after a write asks all peers: any of them may be busy with an fsync then, and the
 // fastest ones are found anew.
+//
+// Invariant: an Ask is withheld only until the read completes or hedgeAt has passed. This affects
+// which peers respond first, but never how many responses the node needs.
 type thriftyReads struct {
 	*nodeContext
 	outbox *outbox
@@ -68,6 +71,7 @@ func (t *thriftyReads) tick() {
 	for _, peer := range t.withheld.List() {
 		t.outbox.sendMessage(peer, paxos.Ask{Number: t.id}, nil)
 	}
+	// With no peer preferred, the node's retransmissions of this Ask go to all of them.
 	t.preferred, t.withheld = 0, 0
 }
 
