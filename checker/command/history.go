@@ -32,7 +32,7 @@ func historyCommand() *cli.Command {
 			&cli.StringFlag{Name: "model", Usage: histories.ModelNames() + "; by default, the strictest that has all operations"},
 			&cli.StringFlag{Name: "initial", Usage: "the initial state: a value such as 0, or a map such as '{x 0 y 1}'"},
 			&cli.BoolFlag{Name: "partial",
-				Usage: "give a verdict although the history has fields that the checker does not understand"},
+				Usage: "give a verdict although the history has parts that the checker cannot check"},
 			&cli.StringFlag{Name: "html", Usage: "write Porcupine's visualization to this file"},
 			&flags.Duration{Name: "timeout", Value: time.Minute, DefaultText: "1m, and 5s for any one search",
 				Usage:     "budget of each phase, as time on an idle processor; a busy machine takes longer",

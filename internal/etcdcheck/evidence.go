@@ -29,7 +29,10 @@ type sighting struct {
 // The search must compare reads and streams with the model. The sightings only guide it: they
 // exclude attempts that would fail later anyway.
 type evidence struct {
-	revisions  []revisionEvidence // as many as the requests can create, and the next
+	first       int64        // the revision at which the store begins
+	beforeFirst *linear.Line // a response about the time before that, which the search cannot check
+
+	revisions  []revisionEvidence // from the first: as many as the requests can create, and the next
 	streams    []*stream          // in order of their first revision
 	lastStream *stream            // the one that reaches the highest revision, or nil
 
@@ -48,18 +51,18 @@ type revisionEvidence struct {
 }
 
 // at returns the evidence about a revision. The store cannot reach one that is out of range, so those
-// share the unused index 0. A response that names one is never explained.
+// share the unused index 0. A response that returns one is never explained.
 func (e *evidence) at(revision int64) *revisionEvidence {
-	if revision < 0 || revision >= int64(len(e.revisions)) {
-		revision = 0
+	if revision < e.first || revision-e.first+1 >= int64(len(e.revisions)) {
+		return &e.revisions[0]
 	}
-	return &e.revisions[revision]
+	return &e.revisions[revision-e.first+1]
 }
 
 // collectEvidence returns a counterexample if a watch contradicts itself.
-func collectEvidence(r *Report) (*evidence, *linear.Counterexample) {
-	e := &evidence{revisions: make([]revisionEvidence, len(r.Operations)+3), byKey: map[string][]*sighting{},
-		byValue: map[write]*sighting{}, writers: map[write]int{}}
+func collectEvidence(r *Report, first int64) (*evidence, *linear.Counterexample) {
+	e := &evidence{first: first, revisions: make([]revisionEvidence, len(r.Operations)+3),
+		byKey: map[string][]*sighting{}, byValue: map[write]*sighting{}, writers: map[write]int{}}
 	c := collector{e, map[keyRevision]*sighting{}}
 	for _, w := range r.Watches {
 		s, wrong := newStream(w)
@@ -96,6 +99,9 @@ func (c collector) addStream(s *stream) {
 	if c.lastStream == nil || s.last > c.lastStream.last {
 		c.lastStream = s
 	}
+	if max(s.first, 2) <= min(s.last, c.first) { // Revision 1 has no events.
+		c.beforeFirst = &s.batches[0].line
+	}
 	for _, b := range s.batches {
 		for _, event := range b.events {
 			c.add(sighting{by: b, key: event.Key, revision: b.revision, until: b.revision, value: event.Value,
@@ -120,16 +126,22 @@ func (c collector) addOperation(o *Operation) {
 		return
 	}
 	revision := o.Response.Revision
-	c.at(revision).answered = append(c.at(revision).answered, o)
-	read := revision // the revision whose state the request saw
+	if o.hasRevision() {
+		c.at(revision).answered = append(c.at(revision).answered, o)
+	}
+	read := revision // the request saw the state of this revision or, if its response does not say, a later one
 	switch {
 	case o.Request.Kind == Range:
 		if o.Request.Revision > 0 {
-			read = o.Request.Revision
+			if read = o.Request.Revision; read < c.first {
+				c.beforeFirst = &o.Line
+			}
 		}
 		c.at(read).reads = append(c.at(read).reads, o)
 	case o.writes():
 		c.at(revision).transaction = o
+		read--
+	case !o.readOnly():
 		read--
 	}
 	for i, result := range o.Response.Results[:min(len(steps), len(o.Response.Results))] {
@@ -147,6 +159,9 @@ func (c collector) addOperation(o *Operation) {
 
 func (c collector) add(s sighting) {
 	c.size++
+	if s.revision == 0 { // The report omits it, so only the value is known.
+		s.until = 0
+	}
 	merged := c.known[keyRevision{s.key, s.revision}]
 	if merged == nil {
 		merged = new(s)
@@ -172,7 +187,8 @@ func (e *evidence) contradicts(event Event) witness {
 		return sightings[earlier-1].by
 	}
 	w := write{event.Key, event.Value}
-	if s := e.byValue[w]; s != nil && !event.Deleted && e.writers[w] == 1 && s.revision != event.Revision {
+	if s := e.byValue[w]; s != nil && !event.Deleted && e.writers[w] == 1 && s.revision > e.first &&
+		s.revision != event.Revision {
 		return s.by
 	}
 	return nil

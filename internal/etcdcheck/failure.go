@@ -15,7 +15,7 @@ type failure struct {
 	depth          int64
 	counterexample *linear.Counterexample
 	path           []placement // its last operations
-	atStart        bool        // the store may not have been empty
+	answered       int         // the number of responses that it explained
 }
 
 // depth measures how far the search has come. Requests without a response count only by the
@@ -25,8 +25,8 @@ func (s *search) depth() int64 { return s.store.revision + int64(len(s.path)-len
 // blame records a response that the present state does not explain, unless an attempt came further.
 func (s *search) blame(w witness, want func() string) {
 	if depth := s.depth(); depth > s.failure.depth {
-		s.failure = failure{depth: depth, counterexample: w.counterexample(want()),
-			path: slices.Clone(s.path[max(0, len(s.path)-drawn):])}
+		s.failure = failure{depth: depth, answered: len(s.path) - len(s.used),
+			counterexample: w.counterexample(want()), path: slices.Clone(s.path[max(0, len(s.path)-drawn):])}
 	}
 }
 
@@ -64,7 +64,6 @@ func (s *search) blameDeadEnd() {
 		blame(s.lastStream.batches[len(s.lastStream.batches)-1],
 			"another response: no request can have created revision %d", revision+1)
 	}
-	s.failure.atStart = next == nil && len(s.path) == len(s.used) && due != nil && due.Response.Revision > revision
 }
 
 // openWriter returns an open operation that puts the value of a sighting, or nil. Its response names
@@ -111,9 +110,11 @@ func (b *batch) counterexample(want string) *linear.Counterexample {
 func where(l linear.Line) string { return fmt.Sprintf("%s:%d", l.File, l.Number) }
 
 func drawing(path []placement) []linear.Placement {
-	order := make([]linear.Placement, len(path))
-	for i, p := range path {
-		order[i] = linear.Placement{Call: p.recorded.Call, State: fmt.Sprintf("revision %d", p.after)}
+	var order []linear.Placement
+	for _, p := range path {
+		if !p.expiry {
+			order = append(order, linear.Placement{Call: p.recorded.Call, State: fmt.Sprintf("revision %d", p.after)})
+		}
 	}
 	return order
 }

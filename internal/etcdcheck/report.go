@@ -12,13 +12,20 @@ import (
 	"multipaxos/checker/linear"
 )
 
-// A Report holds the requests and watches of all clients, from an empty store on.
+// A Report holds the requests and watches of all clients.
 type Report struct {
 	Operations []*Operation
 	Watches    []*Watch
 
-	// NoVersions is set if the responses omit the versions of keys, as older reports do.
-	NoVersions bool
+	// Initial holds the keys that exist at the start. If it is nil, the store is presumed empty.
+	Initial map[string]Value
+
+	// Partial allows what the report cannot confirm: that leases expire or predate it, and whatever
+	// responses say about revisions before its start.
+	Partial bool
+
+	// These are set if the responses omit that field of all keys. Older reports have no versions.
+	NoVersions, NoModRevisions bool
 }
 
 // An Operation is a request and its response.
@@ -30,6 +37,7 @@ type Operation struct {
 	Response     *Response // Response is nil if the request may take effect at any later time, or never.
 
 	recorded linear.Operation // the same, in the terms of package linear
+	expiry   bool             // no client sent it; see withExpiries
 }
 
 // A Kind is the type of a request, or of a step of a transaction.
@@ -73,6 +81,8 @@ type Step struct {
 	Lease    int64
 }
 
+func (s Step) writes() bool { return s.Kind != Range }
+
 // A Value is the value of a key. Reports abbreviate a long one by its hash.
 type Value struct {
 	Text string
@@ -95,6 +105,8 @@ type Response struct {
 	Failed   bool  // Failed is set if a condition was false.
 	Revision int64 // Revision is that of the store afterwards. It is 0 for a refusal and a Compact.
 	Results  []Result
+
+	NoRevision, NoResults bool // These are set if the report omits that field.
 }
 
 // A Result is the outcome of a step.
@@ -102,6 +114,7 @@ type Result struct {
 	KeyValues []KeyValue
 	Count     int64 // Count is the number of keys in the range, whatever the limit.
 	Deleted   int64
+	NoCount   bool // NoCount is set if the report omits Count.
 }
 
 // A KeyValue is a key that exists. ModRevision wrote it, for the Version-th time since its creation.
@@ -111,13 +124,20 @@ type KeyValue struct {
 	ModRevision, Version int64
 }
 
-func (r *Response) equal(other *Response) bool {
-	return r.Refusal == other.Refusal && r.Failed == other.Failed && r.Revision == other.Revision &&
-		slices.EqualFunc(r.Results, other.Results, Result.equal)
+// explains reports whether the model's response agrees with every field of a recorded one.
+func (r *Response) explains(got *Response) bool {
+	return r.Refusal == got.Refusal && r.Failed == got.Failed && (got.NoRevision || r.Revision == got.Revision) &&
+		(got.NoResults || slices.EqualFunc(r.Results, got.Results, Result.explains))
 }
 
-func (r Result) equal(other Result) bool {
-	return r.Count == other.Count && r.Deleted == other.Deleted && slices.Equal(r.KeyValues, other.KeyValues)
+func (r Result) explains(got Result) bool {
+	return (got.NoCount || r.Count == got.Count) && r.Deleted == got.Deleted &&
+		slices.Equal(r.KeyValues, got.KeyValues)
+}
+
+// hasRevision reports whether there is a response that names the revision of the store.
+func (o *Operation) hasRevision() bool {
+	return o.Response != nil && o.Response.Refusal == 0 && !o.Response.NoRevision && o.Request.Kind != Compact
 }
 
 // steps returns the steps that a request executed or, without a response, may have executed.
@@ -141,7 +161,51 @@ func (o *Operation) writes() bool {
 
 // readOnly reports whether the response says that the request changed nothing.
 func (o *Operation) readOnly() bool {
+	if o.Response.NoResults {
+		return !slices.ContainsFunc(o.steps(), Step.writes)
+	}
 	return o.Response.Refusal != 0 || o.Request.Kind == Range || o.Request.Kind == Txn && !o.writes()
+}
+
+// Keys returns the keys that a request names singly, or that a response contains.
+func (r *Report) Keys() map[string]bool {
+	keys := map[string]bool{}
+	for _, o := range r.Operations {
+		for _, c := range o.Request.Conditions {
+			keys[c.Key] = true
+		}
+		for _, step := range slices.Concat(o.Request.Then, o.Request.Else) {
+			if step.End == "" {
+				keys[step.Key] = true
+			}
+		}
+		if o.Response != nil {
+			for _, result := range o.Response.Results {
+				for _, kv := range result.KeyValues {
+					keys[kv.Key] = true
+				}
+			}
+		}
+	}
+	return keys
+}
+
+// withExpiries returns a copy of the report in which each lease may expire after its first use. That
+// has the effect of a Revoke without a response.
+func (r *Report) withExpiries() *Report {
+	extended, used := *r, map[int64]bool{0: true}
+	extended.Operations = nil
+	for _, o := range r.Operations {
+		extended.Operations = append(extended.Operations, o)
+		for _, step := range o.steps() {
+			if !used[step.Lease] {
+				used[step.Lease] = true
+				extended.Operations = append(extended.Operations,
+					&Operation{Request: Request{Kind: Revoke, Lease: step.Lease}, recorded: o.recorded, expiry: true})
+			}
+		}
+	}
+	return &extended
 }
 
 // History converts the report into a history whose Search checks it. The operations of each client

@@ -1,7 +1,6 @@
 package etcdcheck
 
 import (
-	"fmt"
 	"slices"
 	"sort"
 
@@ -28,7 +27,7 @@ type search struct {
 	path     []placement
 	placed   fingerprint         // of the operations on the path
 	used     map[*Operation]bool // the operations on the path that have no response
-	covering [][]*stream         // by revision, as far as the search has come
+	covering [][]*stream         // by revision, from the first to as far as the search has come
 	started  int                 // the number of streams that begin no later than that
 	visited  map[fingerprint]struct{}
 
@@ -55,28 +54,10 @@ const (
 	maxVisited      = 1 << 22 // bounds the memory; forgetting a state only costs time
 )
 
-// search implements linear.Search.
-func (r *Report) search(steps int) linear.SearchResult {
-	e, wrong := collectEvidence(r)
-	if wrong != nil {
-		return linear.SearchResult{Verdict: linear.Violation, Counterexample: wrong}
-	}
-	s := &search{evidence: e, store: newStore(r, e.byValue), timeline: newTimeline(r.Operations),
+func newSearch(r *Report, e *evidence, initial *initialState, steps int) *search {
+	return &search{evidence: e, store: newStore(r, initial, e.byValue), timeline: newTimeline(r.Operations),
 		lost: indexLostRequests(r.Operations), used: map[*Operation]bool{},
-		visited: map[fingerprint]struct{}{}, steps: steps + stepsPerItem*e.size}
-	switch verdict := s.run(); {
-	case verdict == linear.Linearizable:
-		return linear.SearchResult{Verdict: verdict, Order: drawing(s.path[:min(len(s.path), drawn)])}
-	case verdict == linear.Unknown:
-		return linear.SearchResult{Reason: fmt.Sprintf(
-			"the search gave up: it got as far as revision %d, and %d writes have no response. "+
-				"More time may help (--timeout)", len(s.covering)-1, len(s.lost.writes))}
-	case s.failure.atStart:
-		return linear.SearchResult{Reason: "the report must begin with an empty store, " +
-			"but no request in it explains the first revision that a client saw"}
-	}
-	return linear.SearchResult{Verdict: linear.Violation, Counterexample: s.failure.counterexample,
-		Order: drawing(s.failure.path)}
+		visited: map[fingerprint]struct{}{}, covering: [][]*stream{nil}, steps: steps}
 }
 
 func (s *search) run() linear.Verdict {
@@ -148,7 +129,7 @@ func (s *search) visit() bool {
 func (s *search) placeReads() {
 	for o := range s.timeline.open() {
 		s.steps--
-		if r := o.Response; (r.Revision == s.store.revision || r.Refusal != 0) && o.readOnly() {
+		if r := o.Response; (r.Revision == s.store.revision || !o.hasRevision()) && o.readOnly() {
 			s.place(o)
 		}
 	}
@@ -161,7 +142,7 @@ func (s *search) candidates() [][]*Operation {
 	for o := range s.timeline.open() {
 		r := o.Response
 		needsCompaction = needsCompaction || r.Refusal == Compacted
-		if (o.Request.Kind == Compact || r.Revision == revision || r.Revision == revision+1) && !o.readOnly() {
+		if (!o.hasRevision() || r.Revision == revision || r.Revision == revision+1) && !o.readOnly() {
 			answered = append(answered, o)
 		}
 	}
@@ -242,9 +223,12 @@ func (s *search) apply(o *Operation, before checkpoint) bool {
 	created := s.store.revision > before.revision
 	if o.Response != nil {
 		if o.Request.Kind == Range && response.Refusal == 0 {
-			response.Results = o.Response.Results // checkRevision has compared them.
+			response.Results = o.Response.Results // checkRevision has compared them, if it knew the revision.
+			if o.Response.NoRevision && o.Request.Revision <= 0 {
+				response.Results = []Result{s.store.read(o.Request.Then[0])}
+			}
 		}
-		if !response.equal(o.Response) {
+		if !response.explains(o.Response) {
 			return false
 		}
 	} else if s.store.checkpoint() == before || o.Request.Kind == Revoke && !created {
@@ -294,7 +278,7 @@ func (s *search) checkRevision(events []Event, blame bool) bool {
 	for _, o := range s.at(revision).reads {
 		s.steps--
 		want := Response{Revision: o.Response.Revision, Results: []Result{s.store.read(o.Request.Then[0])}}
-		if !want.equal(o.Response) {
+		if !want.explains(o.Response) {
 			if blame {
 				s.blame(o, func() string { return o.Request.describe(&want) })
 			}
@@ -304,13 +288,11 @@ func (s *search) checkRevision(events []Event, blame bool) bool {
 	return true
 }
 
-// streamsAt returns the streams that cover a revision.
+// streamsAt returns the streams that cover a revision. The events of the first precede the report,
+// so it has none.
 func (s *search) streamsAt(revision int64) []*stream {
-	var streams []*stream
-	for next := int64(len(s.covering)); next <= revision; next++ {
-		if next > 0 {
-			streams = s.covering[next-1]
-		}
+	for next := s.first + int64(len(s.covering)); next <= revision; next++ {
+		streams := s.covering[len(s.covering)-1]
 		for ; s.started < len(s.streams) && s.streams[s.started].first <= next; s.started++ {
 			streams = append(streams, s.streams[s.started]) // Earlier revisions keep their length.
 		}
@@ -319,7 +301,7 @@ func (s *search) streamsAt(revision int64) []*stream {
 		}
 		s.covering = append(s.covering, streams)
 	}
-	return s.covering[revision]
+	return s.covering[revision-s.first]
 }
 
 // fingerprintOf identifies an operation. Requests without a response that differ only in values that

@@ -11,22 +11,24 @@ import (
 // A store is the model of etcd: its keys, leases and revisions. It changes in place and logs how to
 // undo each change, so that no step of a search costs time in proportion to the number of keys.
 //
-// Leases never expire. Reports do not record their time to live, and etcd's tests choose two hours.
+// Leases do not expire by themselves. Reports do not record their time to live, and etcd's tests
+// choose two hours.
 type store struct {
 	revision  int64
 	compacted int64 // the oldest revision that can be read, or -1 before the first compaction
 
-	keys    []string // every key that a request may write, sorted
+	keys    []string // every key that exists at first or that a request may write, sorted
 	entries []entry  // by index in keys
 	live    counter  // of the entries that exist
 	leases  map[int64]bool
 	leased  map[int64]map[int]bool // by lease: the indices of its keys
 
-	noVersions bool
-	seen       map[write]*sighting // the values that some client saw
-	contents   fingerprint         // of entries and leases
-	log        []change
-	work       int // keys touched since the search last took note
+	noVersions, noModRevisions bool
+
+	seen     map[write]*sighting // the values that some client saw
+	contents fingerprint         // of entries and leases
+	log      []change
+	work     int // keys touched since the search last took note
 }
 
 // An entry is the state of a key. The zero entry is a key that does not exist.
@@ -57,8 +59,11 @@ type checkpoint struct {
 	changes             int
 }
 
-func newStore(r *Report, seen map[write]*sighting) *store {
+func newStore(r *Report, initial *initialState, seen map[write]*sighting) *store {
 	written := map[string]bool{}
+	for key := range initial.entries {
+		written[key] = true
+	}
 	for _, o := range r.Operations {
 		for _, step := range slices.Concat(o.Request.Then, o.Request.Else) {
 			if step.Kind == Put {
@@ -66,9 +71,17 @@ func newStore(r *Report, seen map[write]*sighting) *store {
 			}
 		}
 	}
-	return &store{revision: 1, compacted: -1, keys: slices.Sorted(maps.Keys(written)),
+	s := &store{revision: initial.revision, compacted: initial.compacted, keys: slices.Sorted(maps.Keys(written)),
 		entries: make([]entry, len(written)), live: make(counter, len(written)+1), leases: map[int64]bool{},
-		leased: map[int64]map[int]bool{}, noVersions: r.NoVersions, seen: seen}
+		leased: map[int64]map[int]bool{}, noVersions: r.NoVersions, noModRevisions: r.NoModRevisions, seen: seen}
+	for key, e := range initial.entries {
+		i, _ := s.find(key)
+		s.setKey(i, *e)
+	}
+	for _, lease := range initial.leases {
+		s.setLease(lease, true)
+	}
+	return s
 }
 
 // execute applies a request. It does not know old revisions, so the response to a Range has no
@@ -181,6 +194,9 @@ func (s *store) read(step Step) Result {
 func (s *store) keyValue(i int, e entry) KeyValue {
 	if s.noVersions {
 		e.version = 0
+	}
+	if s.noModRevisions {
+		e.modRevision = 0
 	}
 	return KeyValue{s.keys[i], e.value, e.modRevision, e.version}
 }

@@ -93,7 +93,7 @@ func (r Result) String() string {
 	if r.Deleted != 0 {
 		parts = append(parts, fmt.Sprintf("deleted %d", r.Deleted))
 	}
-	if r.Count != int64(len(r.KeyValues)) {
+	if !r.NoCount && r.Count != int64(len(r.KeyValues)) {
 		parts = append(parts, fmt.Sprintf("count %d", r.Count))
 	}
 	if len(r.KeyValues) > 0 {
@@ -114,6 +114,9 @@ func (r *Request) describe(response *Response) string {
 		return "ok"
 	}
 	steps, parts := r.Then, []string{"revision " + strconv.FormatInt(response.Revision, 10)}
+	if response.NoRevision {
+		parts[0] = "unknown revision"
+	}
 	if response.Failed {
 		steps, parts = r.Else, append(parts, "condition false")
 	}

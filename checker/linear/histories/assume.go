@@ -254,14 +254,20 @@ func (c conversion) accesses(o *operation) iter.Seq[access] {
 	}
 }
 
-// parseInitial converts the value of --initial: one value, or a map of keys and values.
-func (c conversion) parseInitial(asked string) string {
+// readInitial reads the value of --initial. The reader is for messages about it.
+func readInitial(asked string) (*reader, value) {
 	r := &reader{file: "--initial", text: asked, line: 1, json: strings.HasPrefix(strings.TrimSpace(asked), `{"`) &&
 		strings.Contains(asked, ":")}
 	v := r.value()
 	if r.more() {
 		r.fail(1, "%.60q contains more than one value", asked)
 	}
+	return r, v
+}
+
+// parseInitial converts the value of --initial: one value, or a map of keys and values.
+func (c conversion) parseInitial(asked string) string {
+	r, v := readInitial(asked)
 	switch {
 	case c.isBank():
 		c.reader = r

@@ -1,10 +1,13 @@
 package histories
 
 import (
+	"encoding/json"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
+
+	"multipaxos/checker/linear"
 )
 
 // This file has the JSON form of etcd's reports, and an oracle for them that shares no code with the
@@ -15,6 +18,50 @@ type etcdCall struct {
 	Call, Return int
 	Input        etcdInput
 	Output       etcdOutput
+
+	NoRevision, NoResults bool `json:"-"` // The report omits that field of Output.
+}
+
+func (c *etcdCall) MarshalJSON() ([]byte, error) {
+	type plain etcdCall
+	if !c.NoRevision && !c.NoResults {
+		return json.Marshal((*plain)(c))
+	}
+	type output struct {
+		etcdOutput
+		Revision any `json:",omitempty"`
+		Txn      any
+	}
+	out := output{c.Output, c.Output.Revision, c.Output.Txn}
+	if c.NoRevision {
+		out.Revision = nil
+	}
+	if c.NoResults && c.Output.Txn != nil {
+		out.Txn = map[string]bool{"Failure": c.Output.Txn.Failure}
+	}
+	return json.Marshal(struct {
+		*plain
+		Output output
+	}{(*plain)(c), out})
+}
+
+// agrees compares the response with another, except for what the report omits. The result of a read
+// of a revision before the first is not known.
+func (c *etcdCall) agrees(out etcdOutput, first int) bool {
+	if c.NoRevision {
+		out.Revision = c.Output.Revision
+	}
+	if c.NoResults && out.Txn != nil && c.Output.Txn != nil {
+		out.Txn.Results = c.Output.Txn.Results
+	}
+	if out.Range != nil && c.readsBefore(first) {
+		out.Range = c.Output.Range
+	}
+	return reflect.DeepEqual(out, c.Output)
+}
+
+func (c *etcdCall) readsBefore(revision int) bool {
+	return c.Output.Range != nil && c.Input.Range.Revision > 0 && c.Input.Range.Revision < revision
 }
 
 type etcdInput struct {
@@ -116,14 +163,23 @@ type etcdEvent struct {
 // An etcdState is never modified.
 type etcdState struct {
 	revisions []map[string]etcdVersion // revision r is at index r-1
+	first     int                      // the revision at which the report begins; earlier ones are unknown
 	events    []etcdEvent
 	compacted int
 	leases    map[int]bool
 	leaseOf   map[string]int
 }
 
-var emptyEtcd = etcdState{revisions: []map[string]etcdVersion{{}}, compacted: -1, leases: map[int]bool{},
-	leaseOf: map[string]int{}}
+var emptyEtcd = usedEtcd(1, nil)
+
+// usedEtcd returns a store that has the given keys at a revision.
+func usedEtcd(revision int, kvs map[string]etcdVersion) etcdState {
+	s := etcdState{revisions: make([]map[string]etcdVersion, revision), first: revision, compacted: -1,
+		leases: map[int]bool{}, leaseOf: map[string]int{}}
+	s.revisions[revision-1] = map[string]etcdVersion{}
+	maps.Copy(s.latest(), kvs)
+	return s
+}
 
 func (s etcdState) latest() map[string]etcdVersion { return s.revisions[len(s.revisions)-1] }
 
@@ -242,8 +298,13 @@ func (s etcdState) explainsWatch(w *etcdWatch) bool {
 	last := 0
 	for _, r := range w.Responses {
 		revision := r.Revision
-		if got = append(got, r.Events...); !r.IsProgressNotify {
-			revision = got[len(got)-1].Revision
+		for _, e := range r.Events {
+			if e.Revision < max(revision, last+1, w.Request.Revision, 2) {
+				return false
+			}
+			if revision = e.Revision; revision > s.first {
+				got = append(got, e)
+			}
 		}
 		if revision < max(last, 1) || revision > len(s.revisions) ||
 			!slices.EqualFunc(got, s.eventsOf(w, revision), same) {
@@ -263,10 +324,68 @@ func (s etcdState) explains(calls []*etcdCall, w *etcdWatch) bool {
 		if slices.ContainsFunc(calls, func(other *etcdCall) bool { return answered(other) && other.Return < c.Call }) {
 			continue
 		}
-		if next, out := s.apply(c.Input); (!answered(c) || reflect.DeepEqual(out, c.Output)) &&
+		if next, out := s.apply(c.Input); (!answered(c) || c.agrees(out, s.first)) &&
 			next.explains(slices.Delete(slices.Clone(calls), i, i+1), w) {
 			return true
 		}
 	}
 	return false
+}
+
+// etcdVerdict tries every small initial state with the given key, or with none if that is empty. There
+// is no verdict if only those explain the report whose past it describes.
+func etcdVerdict(key, value string, calls []*etcdCall, w *etcdWatch) linear.Verdict {
+	// These bounds only save time: a state beyond them fails, or no request can tell it from one within.
+	last, compactions, leases, watched := 14, false, []int{0}, 0
+	for _, c := range calls {
+		if c.Output.Revision > 0 && !c.NoRevision {
+			last = min(last, c.Output.Revision)
+		}
+		compactions = compactions || strings.Contains(c.Output.ClientError, "compacted")
+		granted := func(g *etcdCall) bool { return g.Output.LeaseGrant != nil && g.Return < c.Call }
+		if c.Input.LeaseRevoke != nil && !slices.ContainsFunc(calls, granted) {
+			leases = []int{0, 1}
+		}
+	}
+	for _, r := range w.Responses {
+		watched = max(watched, r.Revision)
+		for _, e := range r.Events {
+			watched = max(watched, e.Revision)
+		}
+	}
+	verdict := linear.Violation
+	for first := 1; first <= last; first++ {
+		states := []etcdState{usedEtcd(first, nil)}
+		if key != "" {
+			states = nil
+			for n := range first * 4 {
+				for _, lease := range leases {
+					s := usedEtcd(first, map[string]etcdVersion{key: {etcdText{value}, 1 + n/4, 1 + n%4}})
+					s.leaseOf[key] = lease
+					states = append(states, s)
+				}
+			}
+		}
+		used := key != "" || first > 1
+		explains := func(s etcdState) bool {
+			s.leases = map[int]bool{1: used}
+			for ; s.compacted <= first; s.compacted++ {
+				if s.explains(calls, w) {
+					return true
+				} else if !used || !compactions {
+					break
+				}
+			}
+			return false
+		}
+		if !slices.ContainsFunc(states, explains) {
+			continue
+		}
+		if max(w.Request.Revision, 2) > min(first, watched) &&
+			!slices.ContainsFunc(calls, func(c *etcdCall) bool { return c.readsBefore(first) }) {
+			return linear.Linearizable
+		}
+		verdict = linear.Unknown
+	}
+	return verdict
 }

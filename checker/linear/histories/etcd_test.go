@@ -77,8 +77,8 @@ func randomEtcdInput(random *rand.Rand, s etcdState, serial int) etcdInput {
 
 // generateEtcd runs three clients and a watch against an etcd. Requests that time out take effect
 // before that, later or never. A faulty etcd sometimes acts on a past state.
-func generateEtcd(random *rand.Rand, lossy, faulty bool) (calls []*etcdCall, w *etcdWatch) {
-	states, open := []etcdState{emptyEtcd}, make([]*etcdCall, 3)
+func generateEtcd(random *rand.Rand, start etcdState, lossy, faulty bool) (calls []*etcdCall, w *etcdWatch) {
+	states, open := []etcdState{start}, make([]*etcdCall, 3)
 	executed, busy := map[*etcdCall]bool{}, func(c *etcdCall) bool { return c != nil }
 	var late []*etcdCall
 	for now, left := 1, 3+random.IntN(6); left > 0 || slices.ContainsFunc(open, busy); now++ {
@@ -110,8 +110,8 @@ func generateEtcd(random *rand.Rand, lossy, faulty bool) (calls []*etcdCall, w *
 	if w.Request.WithPrefix = random.IntN(2) == 0; !w.Request.WithPrefix {
 		w.Request.Key = keys[0]
 	}
-	w.Request.Revision = 1 + random.IntN(3)
-	for sent, revision := 0, 1; revision <= len(s.revisions) && random.IntN(5) > 0; revision += 1 + random.IntN(2) {
+	w.Request.Revision = start.first + random.IntN(3)
+	for sent, revision := 0, start.first; revision <= len(s.revisions) && random.IntN(5) > 0; revision += 1 + random.IntN(2) {
 		r := etcdWatchResponse{IsProgressNotify: true, Revision: revision}
 		if events := s.eventsOf(w, revision); len(events) > sent {
 			r, sent = etcdWatchResponse{Events: events[sent:]}, len(events)
@@ -184,7 +184,12 @@ func writeEtcdReport(t *testing.T, dir, operations, watches string) {
 
 func checkPath(t *testing.T, path string) *linear.Report {
 	t.Helper()
-	file, err := Read(path, Options{})
+	return checkPathWith(t, path, Options{})
+}
+
+func checkPathWith(t *testing.T, path string, o Options) *linear.Report {
+	t.Helper()
+	file, err := Read(path, o)
 	require.NoError(t, err)
 	report, err := file.Judge(linear.Options{})
 	require.NoError(t, err)
@@ -197,21 +202,23 @@ func TestGeneratedEtcdAgainstBruteForce(t *testing.T) {
 	random, dir := rand.New(rand.NewPCG(*seed, 4)), t.TempDir()
 	verdicts := map[linear.Verdict]int{}
 	for i := range 2 * *generated {
-		calls, w := generateEtcd(random, i%2 == 0, i%3 == 1)
+		calls, w := generateEtcd(random, emptyEtcd, i%2 == 0, i%3 == 1)
 		if i%3 == 2 {
 			changeOneValue(random, calls, w)
 		}
 		operations, watches := jsonLines(t, calls...), jsonLines(t, w)
 		writeEtcdReport(t, dir, operations, watches)
-		report, want := checkPath(t, dir), emptyEtcd.explains(calls, w)
+		report, want := checkPath(t, dir), etcdVerdict("", "", calls, w)
 		if report.Answered == 0 {
 			continue
 		}
 		context := []any{"report %d of -seed %d: %v\n%s%s", i, *seed, report, operations, watches}
-		require.True(t, want || i%3 != 0, context...)
-		require.Equal(t, want, report.Passed(), context...)
-		if verdicts[report.Verdict]++; report.Verdict == linear.Unknown {
-			require.Contains(t, report.Reason, "must begin with an empty store", context...)
+		require.True(t, want == linear.Linearizable || i%3 != 0, context...)
+		if verdicts[report.Verdict]++; strings.Contains(report.Reason, "pass --initial") {
+			require.Equal(t, linear.Violation, want, context...)
+			require.Equal(t, linear.Violation, checkPathWith(t, dir, Options{Initial: "{}"}).Verdict, context...)
+		} else {
+			require.Equal(t, want, report.Verdict, context...)
 		}
 		require.Equal(t, report.Verdict == linear.Violation, report.Counterexample != nil, context...)
 	}
