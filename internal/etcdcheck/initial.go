@@ -22,6 +22,7 @@ type initialState struct {
 	revision, compacted int64
 	entries             map[string]*entry
 	leases              []int64
+	settled             bool // the other states at this revision cannot do better
 }
 
 // An unknown is a field of an initialState with the values to try, the likeliest first.
@@ -75,6 +76,7 @@ func (r *Report) search(steps int) linear.SearchResult {
 				passed.Reason = cmp.Or(passed.Reason, "one order explains every response") + "; not checked: " + what
 				return passed
 			}
+			initial.settled = true
 			unchecked = "no violation was found, but " + what + "; pass --partial to ignore that"
 		case linear.Violation:
 			if attempts == 1 || s.failure.answered > furthest.answered {
@@ -118,7 +120,8 @@ type keyFacts struct {
 	deleted                bool // some request deletes the key or gives it a lease
 }
 
-// An observation is a key as a response returned it. It had that state at the revision at.
+// An observation is a key as a response returned it, or as a true condition implies it. The key had
+// that state at the revision at.
 type observation struct {
 	KeyValue
 	at int64
@@ -162,6 +165,9 @@ func (f *facts) addOperation(o *Operation) {
 			k.versions = append(k.versions, c.Version)
 		default:
 			k.modRevisions = append(k.modRevisions, c.ModRevision)
+			if r := o.Response; r != nil && r.Refusal == 0 && !r.Failed {
+				f.observe(KeyValue{Key: c.Key, ModRevision: c.ModRevision}, maxFirstRevision)
+			}
 		}
 	}
 	for _, step := range o.steps() {
@@ -296,7 +302,7 @@ func (f *facts) initialStates() iter.Seq[*initialState] {
 				state.revision = f.lowest + n
 			}
 			unknowns := f.unknowns(state)
-			for chosen, more := make([]int, len(unknowns)), true; more; {
+			for chosen, more := make([]int, len(unknowns)), true; more && !state.settled; {
 				for i, u := range unknowns {
 					*u.field = u.values[chosen[i]]
 				}

@@ -123,6 +123,21 @@ func TestEtcdGivesUpOnTooManyInitialStates(t *testing.T) {
 	require.Contains(t, report.Reason, "the search gave up")
 }
 
+// Trying both cases of each condition would take 2^40 searches.
+func TestEtcdTrueConditionsDetermineInitialRevisions(t *testing.T) {
+	s := etcdScript{state: usedEtcd(100, nil)}
+	for i := range 40 {
+		s.state.latest()[fmt.Sprint("k", i)] = etcdVersion{etcdText{"v"}, 2 + i, 1}
+	}
+	for i := range 40 {
+		in := etcdTransaction(etcdDeleteStep(fmt.Sprint("k", i)))
+		in.Txn.Conditions = []etcdCondition{{Key: fmt.Sprint("k", i), ExpectedRevision: 2 + i}}
+		s.do(in)
+	}
+	report := checkText(t, jsonLines(t, s.calls...), Options{Initial: "v"})
+	require.True(t, report.Passed(), report)
+}
+
 func TestEtcdLeasesExpireOnlyIfAsked(t *testing.T) {
 	s := etcdScript{state: usedEtcd(1, nil)}
 	s.state.leases[7] = true
