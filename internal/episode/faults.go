@@ -11,8 +11,8 @@ func (p *player) chooseFaults() (faults []func()) {
 		percent int // of the runs
 		inject  func()
 	}{
-		{70, p.restartOne}, {25, p.restartFollowers}, {15, p.restartEveryone}, {25, p.crashWithinStep}, {50, p.checkpoint}, {30, p.retry},
-		{35, p.wipe}, {15, p.swapDisk}, {25, p.remove},
+		{70, p.restartOne}, {25, p.restartFollowers}, {15, p.restartEveryone}, {25, p.crashWithinStep},
+		{50, p.checkpoint}, {30, p.retry}, {35, p.wipe}, {15, p.swapDisk}, {25, p.remove},
 	} {
 		if p.chance(f.percent) {
 			faults = append(faults, f.inject)
