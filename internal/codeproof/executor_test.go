@@ -228,6 +228,8 @@ func clip(p *pair) { p.x = min(p.x, 9) }`
 			exists(func(k uint8) bool { return k > 254 }))`, "", "^proved"},
 		{`holds("not", !forall(func(k uint8) bool { return int(k) < 256 }))`, "", "fails: not"},
 		{`choose("none", func(k uint8) bool { return int(k) > 255 })`, "", "fails: none"},
+		{`check(func() { induct(1, 0, func(int) {}) }); holds("empty range", false)`, "", "fails: empty range"},
+		{`given(func() { known("known", &b.n, 1) }); holds("use", b.n == 1)`, "", "^proved"},
 		{`split(i > 0, "yes", "no"); holds("case", i > 0)`, "", "fails: case"},
 		{`splitByType(&sh); _, ok := sh.(square); holds("case", !ok)`, "", "fails: case"},
 		{`check(func() { known("known", &b.n, 1) })`, "", "fails: known"},
@@ -306,4 +308,22 @@ func TestOtherAnswersProveNothing(t *testing.T) {
 		failed, err := c.solve(t.Context(), runs[0])
 		require.True(t, failed != nil || err != nil, script)
 	}
+}
+
+// A counterexample keeps all numbers small that the bug does not need to be large.
+func TestCounterexampleIsSmall(t *testing.T) {
+	const code = "func fits(size, limit int) bool {\nif limit < 0 {\nreturn false\n}\n" +
+		"return size <= limit || size == 70000\n}"
+	const contract = "//proof:contract fits\n" +
+		`func spec(size, limit int) { ok := fits(size, limit); holds("It must fit.", !ok || size <= limit) }`
+	p, err := loadSmall(t, code, "", contract)
+	require.NoError(t, err)
+	runs, err := executeAll(p)
+	require.NoError(t, err)
+	text, refuted, err := p.explain(t.Context(), newChecker(t, p).z3, runs[0], runs[0].obligations[0])
+	require.NoError(t, err)
+	require.True(t, refuted)
+	require.Regexp(t, `(?s)^FAIL code.go:\d+: in fits\s+It must fit.*size = 70000\s+limit = \d\n`, text)
+	require.Regexp(t, `(?s)limit < 0: false.*return size <= limit \|\| size == 70000: true`, text)
+	require.NotContains(t, text, "return false")
 }
