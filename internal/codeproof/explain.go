@@ -233,10 +233,18 @@ func (e *explanation) describe(verdict string) string {
 		strings.TrimSpace(e.where(o.rulePos)+" "+o.stage))
 	fmt.Fprintf(&b, "  %s\n", verdict)
 	var steps []string
+	latest := map[string]string{}
 	for _, ev := range events {
 		if ev.function == nil {
 			for _, line := range e.formatAll(ev.values) {
-				fmt.Fprintf(&b, "    %s\n", line)
+				// An invariant shows its values each time that it is checked.
+				switch name := ev.values[0].name; {
+				case latest[name] == "":
+					fmt.Fprintf(&b, "    %s\n", line)
+				case latest[name] != line:
+					fmt.Fprintf(&b, "    later, %s\n", line)
+				}
+				latest[ev.values[0].name] = line
 			}
 			continue
 		}

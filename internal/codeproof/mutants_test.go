@@ -146,19 +146,25 @@ func requireRejected(t *testing.T, m mutant.Mutant) {
 	}
 }
 
-// The README invites its readers to delete the line that writes the promise.
-func TestFailureIsExplained(t *testing.T) {
-	const file = packageDir + "/acceptor.go"
+// The README and the manual invite their readers to delete these lines.
+func TestMutantsAreExplained(t *testing.T) {
+	const (
+		file     = packageDir + "/acceptor.go"
+		remember = "\t\ta.BallotNum = m.BallotNum\n"
+		write    = "\t\tout.Write(Promised{BallotNum: m.BallotNum})\n"
+	)
 	data, err := os.ReadFile(root + "/" + file)
 	require.NoError(t, err)
-	edited := strings.Replace(string(data), "\t\tout.Write(Promised{BallotNum: m.BallotNum})\n", "", 1)
-	var out bytes.Buffer
-	outcome := Check(t.Context(), &out, Options{Root: root, Only: []string{"Receive"},
-		edited: map[string]string{file: edited}})
-	require.Equal(t, proof.Violation, outcome, "%s", &out)
-	require.Regexp(t, `FAIL impl/paxos/acceptor.go:\d+: in Acceptor.HandlePrepare`, out.String())
-	require.Contains(t, out.String(), "must write its promise to disk before it sends Promise")
-	require.Regexp(t, `Message = \{BallotNum:\(\d,N\d\) Slot:\d\}`, out.String())
-	require.Regexp(t, `the promise on disk = \(\d,N\d\)`, out.String())
-	t.Log(out.String())
+	for kept, want := range map[string]string{
+		remember: "must write its promise to disk before it sends Promise",
+		write:    `(?s)BallotNum must be the promise on disk.*later, the promise on disk = \(\d+,N\d+\)`,
+	} {
+		edited := map[string]string{file: strings.Replace(string(data), remember+write, kept, 1)}
+		var out bytes.Buffer
+		outcome := Check(t.Context(), &out, Options{Root: root, Only: []string{"Receive"}, edited: edited})
+		require.Equal(t, proof.Violation, outcome, "%s", &out)
+		require.Regexp(t, `FAIL impl/paxos/acceptor.go:\d+: in Acceptor.HandlePrepare`, out.String())
+		require.Regexp(t, `Message = \{BallotNum:\(\d,N\d\) Slot:\d\}`, out.String())
+		require.Regexp(t, want, out.String())
+	}
 }
