@@ -36,7 +36,7 @@ var defaultLimits = limits{
 // lowLimits are those of simhook.Env.LowLimits.
 var lowLimits = limits{
 	backlogBytes:   256 << 10,
-	heldBytes:      256 << 10,
+	heldBytes:      64 << 10,
 	pinnedLogBytes: 512 << 10,
 	logRetention:   time.Second,
 	idsPerSegment:  64,

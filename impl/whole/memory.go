@@ -17,7 +17,7 @@ type limits struct{ backlog, held, pinnedLog, frame int }
 
 func (w *world) limits() limits {
 	if w.LowLimits {
-		return limits{backlog: 256 << 10, held: 256 << 10, pinnedLog: 512 << 10, frame: 48 << 10}
+		return limits{backlog: 256 << 10, held: 64 << 10, pinnedLog: 512 << 10, frame: 48 << 10}
 	}
 	return limits{backlog: 32 << 20, held: 64 << 20, pinnedLog: 128 << 20, frame: 256 << 20}
 }

@@ -65,7 +65,12 @@ func (d dice) slowMembers(o *Options) {
 	kind, node := oneOf(d, Stall, Stall, SlowSnapshot, Mute), d.node(o)
 	lasts := 5*time.Second + d.tenths(20)
 	o.Faults = append(o.Faults, Fault{At: time.Second, Kind: kind, Node: node, For: lasts})
-	if kind != Mute && d.oneIn(2) { // a majority is slow, and the third member may stop just before it recovers
+	if kind == Mute {
+		// It misses a decision and cannot ask for it. The commands are so small that later decisions
+		// are sent in full, and do not refer to its votes.
+		o.Faults = append(o.Faults, Fault{At: time.Second, Kind: Deaf, Node: node, For: 50 * ms})
+		o.Largest, o.Commands, o.Pause, o.SyncTime, o.Delay = 980, 6000, 2*ms, ms/20, ms/20
+	} else if d.oneIn(2) { // a majority is slow, and the third member may stop just before it recovers
 		second := node%3 + 1
 		o.Faults = append(o.Faults, Fault{At: time.Second, Kind: kind, Node: second, For: lasts},
 			Fault{At: lasts, Kind: oneOf(d, Kill, Power, Stop), Node: oneOf(d, second%3+1, 0), For: 2 * time.Second})
