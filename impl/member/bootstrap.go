@@ -16,9 +16,10 @@ var ErrNoResponse = errors.New("cannot bootstrap before all configured nodes hav
 // initial members. It returns when the cluster is durable at this member.
 //
 // Bootstrap first asks every node in Options.Members. It fails with ErrClusterExists if one of them
-// already belongs to a cluster, and with ErrNoResponse if one is silent for 20 leader timeouts. List
-// the nodes that are known not to run yet as absent. A majority of the initial members must run.
-// After an error the member keeps running, and joins a cluster if there is one.
+// already belongs to a cluster, and with ErrNoResponse if one is silent for four seconds, or for ten
+// leader timeouts if that is longer. List the nodes that are known not to run yet as absent. A
+// majority of the initial members must run. After an error the member keeps running, and joins a
+// cluster if there is one.
 func (m *Member) Bootstrap(ctx context.Context, absent ...paxos.Address) error {
 	done := make(chan error, 1)
 	r := &bootstrapRequest{done: func(err error) { done <- err }}
@@ -55,14 +56,18 @@ type bootstrapRequest struct {
 	absent paxos.Addresses
 	done   func(err error)
 	// atStart is set for Options.Bootstrap, which waits for a majority without a limit, but goes on
-	// without the other nodes after bootstrapTimeout.
+	// without the other nodes after the timeout.
 	atStart bool
 
-	since time.Time // when the wait began that bootstrapTimeout limits
+	since time.Time // when the wait began that the timeout limits
 	empty [paxos.MaxAddress + 1]paxos.DiskID
 }
 
-const bootstrapTimeout = 20 * paxos.LeaderTimeout
+// timeout is how long an attempt waits for silent nodes. A short leader timeout does not make a node
+// connect faster, so there is a minimum.
+func (b *bootstrapper) timeout() time.Duration {
+	return max(b.scaled(10*paxos.LeaderTimeout), 4*time.Second)
+}
 
 // begin starts an attempt. belongs says that this node has, or is receiving, a cluster's state.
 func (b *bootstrapper) begin(r *bootstrapRequest, belongs bool) {
@@ -145,7 +150,7 @@ func (b *bootstrapper) tick() (r *bootstrapRequest, joins paxos.Voters) {
 	if r.atStart && !hasMajority {
 		r.since = b.now
 	}
-	overdue := b.now.Sub(r.since) > b.scaled(bootstrapTimeout)
+	overdue := b.now.Sub(r.since) > b.timeout()
 	switch {
 	case hasMajority && silent&^r.absent == 0:
 	case !overdue:
