@@ -14,7 +14,7 @@ import (
 const ms = time.Millisecond
 
 // Random returns the options that a seed names. Those of every tenth seed are small and
-// [Options.Traceable]. Seeds take the scenarios in turn, so any 59 consecutive ones have them all.
+// [Options.Traceable]. Seeds take the scenarios in turn, so any 61 consecutive ones have them all.
 func Random(seed uint64) Options {
 	const stride = 18 // spreads the copies of a scenario
 	o := dice{sim.Seeded(seed)}.draw(seed, scenarios[seed*stride%uint64(len(scenarios))])
@@ -53,7 +53,7 @@ func times(n int, s scenario) []scenario { return slices.Repeat([]scenario{s}, n
 var scenarios = slices.Concat(times(20, dice.swarm), times(5, dice.lifeCycle), times(4, dice.outage),
 	times(4, dice.membership), times(3, dice.laggard), times(2, dice.overload), times(2, dice.fullDisks),
 	times(2, dice.conversion), times(2, dice.fullSessionTable), times(6, dice.deployment),
-	times(2, dice.slowMembers), times(2, dice.slowRestore), times(2, dice.staged),
+	times(2, dice.slowMembers), times(2, dice.slowRestore), times(2, dice.staged), times(2, dice.manyReads),
 	[]scenario{dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
 
 func (d dice) draw(seed uint64, s scenario) Options {
@@ -183,6 +183,15 @@ func (d dice) staged(o *Options) {
 	o.State, o.StateTime, o.Versions = min(o.State, 1000), 20*ms, 2
 	d.addFaults(o, []Kind{Leave, Transfer, Upgrade, Lose, Cut, Kill}, 6)
 	d.addStagedFaults(o, stages, 300*ms, 8)
+}
+
+// manyReads restarts a node whose reads have used many request IDs, but written little.
+func (d dice) manyReads(o *Options) {
+	o.LowLimits, o.OldFormat, o.CheckpointBytes, o.Commands, o.Sustain = true, false, 0, 50, time.Second
+	o.Nodes, o.State, o.Largest, o.Delay = max(o.Nodes, 2), min(o.State, 1000), 100, min(o.Delay, ms/2)
+	node := d.node(o)
+	o.Faults = append(o.Faults, Fault{At: time.Second, Kind: Flood, Node: node, For: time.Second},
+		Fault{At: 2 * time.Second, Kind: oneOf(d, Kill, Power, Stop), Node: node, For: 100 * ms})
 }
 
 // outage has one or two faults that last from seconds to many minutes.
