@@ -188,10 +188,12 @@ func (d dice) staged(o *Options) {
 // manyReads restarts a node whose reads have used many request IDs, but written little.
 func (d dice) manyReads(o *Options) {
 	o.LowLimits, o.OldFormat, o.CheckpointBytes, o.Commands, o.Sustain = true, false, 0, 50, time.Second
-	o.Nodes, o.State, o.Largest, o.Delay = max(o.Nodes, 2), min(o.State, 1000), 100, min(o.Delay, ms/2)
+	o.Nodes, o.State, o.Largest, o.Delay, o.SyncTime = max(o.Nodes, 2), min(o.State, 1000), 100, ms/20, ms/20
 	node := d.node(o)
-	o.Faults = append(o.Faults, Fault{At: time.Second, Kind: Flood, Node: node, For: time.Second},
-		Fault{At: 2 * time.Second, Kind: oneOf(d, Kill, Power, Stop), Node: node, For: 100 * ms})
+	for i := range time.Duration(3) {
+		o.Faults = append(o.Faults, Fault{At: time.Second + i*500*ms, Kind: Flood, Node: node, For: 500 * ms})
+	}
+	o.Faults = append(o.Faults, Fault{At: 2500 * ms, Kind: oneOf(d, Kill, Power, Stop), Node: node, For: 100 * ms})
 }
 
 // outage has one or two faults that last from seconds to many minutes.
