@@ -190,7 +190,8 @@ func TestNoImportOfImpl(t *testing.T) {
 			path := strings.Trim(i.Path.Value, `"`)
 			if strings.HasPrefix(path, "multipaxos/") {
 				require.Contains(t, []string{"multipaxos/internal/mutant", "multipaxos/checker/tlc",
-					"multipaxos/checker/host", "multipaxos/checker/table"}, path, file)
+					"multipaxos/checker/host", "multipaxos/checker/table", "multipaxos/internal/tlamodule"},
+					path, file)
 			}
 		}
 	}
