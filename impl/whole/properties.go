@@ -317,6 +317,15 @@ func (w *world) checkMemory(n *node) {
 	if resumed > 0 && w.now < resumed+35*w.leaderTimeout() {
 		most += 64 << 20
 	}
+	// The same holds after a peer has caught up from the log. checkRetained limits what is kept for it.
+	n.server.probe.Stages(func(stage string) {
+		if Stage(stage) == Pinned {
+			n.server.pinnedAt = w.now
+		}
+	})
+	if at := n.server.pinnedAt; at > 0 && w.now < at+35*w.leaderTimeout() {
+		most += w.limits().pinnedLog
+	}
 	if held > most {
 		w.violate(propertyMemory, "%v has %d bytes of decisions in memory, but needs at most %d", n.id, held, most)
 	}

@@ -62,7 +62,8 @@ type server struct {
 	turnBytes                  int // the frames of the last iteration of the event loop
 	largestFrame, largestBatch int
 
-	lastRestore restore // zero once the member has caught up
+	pinnedAt    time.Duration // when it was last seen to keep its log for a peer
+	lastRestore restore       // zero once the member has caught up
 
 	mayStop  bool // a fault has given the member a reason to stop by itself
 	stopping bool // the member has stopped, or is to be closed

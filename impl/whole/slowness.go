@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -18,6 +19,8 @@ type restore struct {
 	leaders int        // Result.Leaders then
 	first   paxos.Slot // where the leader's log began then
 	bytes   int        // world.commandBytes then
+	before  paxos.Slot // where the member's own log began then
+	slot    paxos.Slot // the snapshot's slot, once it is installed
 }
 
 // beginRestore is called when a running member restores a snapshot for its clients. It takes the time
@@ -25,11 +28,10 @@ type restore struct {
 func (w *world) beginRestore(s *server) {
 	n, last, leader := s.node, s.lastRestore, w.node(w.ballot.Leader)
 	s.lastRestore = restore{}
-	if leader != nil && leader.replica() != nil {
-		first := leader.replica().First
-		s.lastRestore = restore{w.now, w.stats.Leaders, first, w.commandBytes}
-		r, written := n.replica(), w.commandBytes-last.bytes
-		truncated := last.at != 0 && r != nil && last.first <= r.Slot && r.Slot < first
+	if r := n.replica(); r != nil && leader != nil && leader.running() && leader.server.member.Status().Leads {
+		first, written := leader.replica().First, w.commandBytes-last.bytes
+		s.lastRestore = restore{at: w.now, leaders: w.stats.Leaders, first: first, bytes: w.commandBytes, before: r.First}
+		truncated := last.at != 0 && last.first <= last.slot && r.Slot < first
 		// The leader may drop its log if that is too long, for an urgent checkpoint, or if a fault keeps
 		// the member from asking for it.
 		excused := 2*written > w.limits().pinnedLog || w.maintenance || w.urgentAt > last.at-2*w.leaderTimeout() ||
@@ -47,12 +49,16 @@ func (w *world) beginRestore(s *server) {
 	}
 }
 
-// observeCatchUp notes when a member has come close to all others after a restore.
+// observeCatchUp notes when a member has installed a snapshot, and when it has come close to all others.
 func (w *world) observeCatchUp(s *server) {
 	const near = 32 // slots; the decisions of some are in flight
-	ahead := func(p *node) bool { return p.replica() != nil && p.replica().Slot > s.node.replica().Slot+near }
-	if s.lastRestore.at != 0 && s.node.w.now >= s.node.restoringUntil && !slices.ContainsFunc(w.nodes, ahead) {
-		s.lastRestore = restore{}
+	last, r := &s.lastRestore, s.node.replica()
+	if last.at == 0 || r.First == last.before {
+		return
+	}
+	last.slot = cmp.Or(last.slot, r.First)
+	if !slices.ContainsFunc(w.nodes, func(p *node) bool { return p.replica() != nil && p.replica().Slot > r.Slot+near }) {
+		*last = restore{}
 	}
 }
 
