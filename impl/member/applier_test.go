@@ -149,7 +149,11 @@ func TestMemberVotesWhileItsStateMachineIsBlocked(t *testing.T) {
 				armed.Store(true)
 				go func() { _, _ = c.nodes[2].Read(t.Context(), "anne") }()
 				invoke(1)
-				<-entered
+				select {
+				case <-entered:
+				case <-await.Context(t).Done():
+					t.Fatalf("N2 has not called %s", blocked)
+				}
 				c.kill(3)
 				ballot := m.Status().Ballot
 				invoke(40)

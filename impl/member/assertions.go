@@ -35,7 +35,7 @@ func assertWrites(d *paxos.Durable, writes []paxos.Write) error {
 			valid = d.Slot <= w.Slot && d.First <= w.First && w.First <= w.Slot
 		}
 		if !valid {
-			return brokenInvariant("%v contradicts the log, which has promise %v, own ballot %v and a checkpoint of slot %d",
+			return brokenInvariant("%v contradicts the log, which has promise %v, own ballot %v and checkpoint %d",
 				w, d.BallotNum, d.Scouted, d.Slot)
 		}
 	}

@@ -89,5 +89,8 @@ func (a *admission) admitVote(node *paxos.Node, m paxos.Accept) bool {
 // admitDecision reports whether the node may handle a Decision that it cannot apply yet.
 func (a *admission) admitDecision(r *paxos.Replica, from paxos.Address, m paxos.Decision) bool {
 	// Nobody would repeat the node's own decision. There are at most paxos.Config.Alpha of those.
-	return r == nil || from == a.self || a.decisions.admit(&r.Decisions, r.Slot, m.Slot, m.Proposal, a.limits.backlogBytes)
+	if r == nil || from == a.self {
+		return true
+	}
+	return a.decisions.admit(&r.Decisions, r.Slot, m.Slot, m.Proposal, a.limits.backlogBytes)
 }

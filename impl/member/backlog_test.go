@@ -30,7 +30,8 @@ func TestBacklogAgainstExactCount(t *testing.T) {
 			require.Less(t, used, limit+largest+slotOverhead, "seed %d", seed)
 
 			last++
-			slot, p := max(next, last-min(last, paxos.Slot(random.IntN(10)))), paxos.Proposal{Input: text[:random.IntN(largest)]}
+			slot := max(next, last-min(last, paxos.Slot(random.IntN(10))))
+			p := paxos.Proposal{Input: text[:random.IntN(largest)]}
 			if old, ok := table.Get(slot); ok {
 				p = old
 			}

@@ -16,7 +16,7 @@ type limits struct {
 	heldBytes int
 	// pinnedLogBytes is how far the log may grow beyond its usual size for a peer that catches up.
 	pinnedLogBytes int
-	// logRetention is how long one request of such a peer keeps the log.
+	// logRetention is how long a request for a chunk of a snapshot keeps the log.
 	logRetention time.Duration
 	// idsPerSegment is the number of request IDs that each log segment reserves.
 	idsPerSegment uint64

@@ -52,7 +52,8 @@ func TestElectionWithOversizedPromises(t *testing.T) {
 		for i := range uint64(votes) {
 			command := batch.Command{Session: session, Seq: i + 1, Low: 1, Input: "anne " + strings.Repeat("x", 1e6)}
 			p := paxos.Proposal{Caller: 1, ClientID: 99, Seq: i + 1, Input: batch.Encode([]batch.Command{command})}
-			writes = append(writes, paxos.Voted{Slot: first + paxos.Slot(i), Vote: paxos.Vote{BallotNum: ballot, Proposal: p}})
+			vote := paxos.Vote{BallotNum: ballot, Proposal: p}
+			writes = append(writes, paxos.Voted{Slot: first + paxos.Slot(i), Vote: vote})
 		}
 		for _, a := range []paxos.Address{2, 3} {
 			report, err := disk.Inspect(c.disks[a])

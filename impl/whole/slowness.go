@@ -30,7 +30,8 @@ func (w *world) beginRestore(s *server) {
 	s.lastRestore = restore{}
 	if r := n.replica(); r != nil && leader != nil && leader.running() && leader.server.member.Status().Leads {
 		first, written := leader.replica().First, w.commandBytes-last.bytes
-		s.lastRestore = restore{at: w.now, leaders: w.stats.Leaders, first: first, bytes: w.commandBytes, before: r.First}
+		s.lastRestore = restore{at: w.now, leaders: w.stats.Leaders, first: first, bytes: w.commandBytes,
+			before: r.First}
 		truncated := last.at != 0 && last.first <= last.slot && r.Slot < first
 		// The leader may drop its log if that is too long, for an urgent checkpoint, or if a fault keeps
 		// the member from asking for it.
@@ -91,7 +92,8 @@ func (d dice) slowRestore(o *Options) {
 	o.CheckpointBytes, o.Window, o.StateTime = 10_000, 10, min(o.StateTime, 20*ms)
 	o.State = oneOf(d, 1000, 1000, 1_000_100)
 	node := d.node(o)
-	o.Faults = append(o.Faults, Fault{At: 2 * time.Second, Kind: SlowRestore, Node: node, For: 2*time.Second + d.tenths(10)},
+	o.Faults = append(o.Faults,
+		Fault{At: 2 * time.Second, Kind: SlowRestore, Node: node, For: 2*time.Second + d.tenths(10)},
 		Fault{At: 2 * time.Second, Kind: oneOf(d, Kill, Cut), Node: node, For: 1500 * ms})
 	d.addStagedFaults(o, []Stage{Fetching, Restoring, CatchingUp, Pinned}, 3*time.Second, oneOf(d, 0, 0, 1, 2))
 }
