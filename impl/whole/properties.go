@@ -51,6 +51,7 @@ const (
 // checkTurn checks a member after an iteration of its event loop.
 func (w *world) checkTurn(s *server) {
 	n := s.node
+	n.disk.returned = n.disk.synced
 	w.checkReportedVotes(n)
 	r := n.replica()
 	if r == nil {
@@ -192,6 +193,11 @@ func (w *world) checkRecovered(n *node) {
 // checkDurable checks what was recovered from a data directory, and the last slot with a vote.
 func (w *world) checkDurable(who string, from *store, found paxos.Durable, last paxos.Slot) {
 	synced := from.synced
+	if from.damaged && w.Zeros {
+		// A record with zeros needs a second one before damage in it can be detected. Until Sync has
+		// written both and returned, nothing depends on it.
+		synced = from.returned
+	}
 	if found.BallotNum.Less(synced.BallotNum) || found.Scouted.Less(synced.Scouted) || found.Slot < synced.Slot {
 		w.violate(propertyDurability,
 			"%v had synced the ballots %v and %v and a checkpoint of slot %d, but recovers %v, %v and slot %d",
