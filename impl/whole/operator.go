@@ -54,8 +54,14 @@ func (n *node) superseded() bool {
 }
 
 // stable reports whether all nodes but the learners vote, and each has a checkpoint that says so.
-func (w *world) stable() bool {
+func (w *world) stable() bool { return w.stableBesides(nil) }
+
+// stableBesides is stable without the conditions on one node.
+func (w *world) stableBesides(except *node) bool {
 	for _, n := range w.nodes {
+		if n == except {
+			continue
+		}
 		r, synced := n.replica(), &n.disk.synced
 		if !n.running() || r == nil || !n.learner && !n.votes() ||
 			slices.ContainsFunc(r.Voters, func(v paxos.Voter) bool { return v.From > synced.Slot }) {
@@ -434,7 +440,7 @@ func (w *world) diverge(n *node, f Fault) {
 		if w.removeBesideQuarantined(n); n.disk != w.divergence.disk {
 			return
 		}
-		w.waitFor(w.stable)
+		w.waitFor(func() bool { return w.stableBesides(n) }) // a quarantined member postpones its checkpoints
 	}
 	w.hold(f.For)
 	if w.random.IntN(2) == 0 {
