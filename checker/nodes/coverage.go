@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/abbrev"
 )
 
 // coverage records what has happened in some run. A rule whose events never happen holds
@@ -182,7 +184,7 @@ func (p *plan) warnings(c *coverage) (list []string) {
 		return nil
 	}
 	list = append(list, fmt.Sprintf("messages to %s were lost, because the nodes are N1 to N%d",
-		truncate(strings.Join(unknown, ", "), maxNote), p.Size))
+		abbrev.Truncate(strings.Join(unknown, ", "), maxNote), p.Size))
 	for id := 1; id <= p.Size; id++ {
 		if !c.addressed[id] {
 			idle = append(idle, fmt.Sprint("N", id))

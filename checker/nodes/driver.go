@@ -24,6 +24,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"multipaxos/internal/abbrev"
 	"multipaxos/internal/subprocess"
 )
 
@@ -136,7 +137,7 @@ func encode(v any) json.RawMessage {
 	// Package json escapes the replacement character only where it has replaced a byte.
 	if bytes.Contains(bytes.ReplaceAll(data, []byte(`\\`), nil), []byte(`\ufffd`)) {
 		exitOn(fmt.Errorf("a string is not valid UTF-8; use []byte or an encoding for binary data: %s",
-			truncate(string(data), 2*maxNote)))
+			abbrev.Truncate(string(data), 2*maxNote)))
 	}
 	return data
 }

@@ -6,40 +6,45 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"multipaxos/internal/abbrev"
+	"multipaxos/internal/ladder"
 )
 
 // maxNote is the length to which the text of a message is cut in a diagram. The page shows it all.
 const maxNote = 100
 
+// gutter is the number of columns before the first lane. It holds the number of the step.
+const gutter = 6
+
 // Ladder writes the run as a sequence diagram. Each node has a column, and time runs down.
 func (r *Run) Ladder(w io.Writer) {
-	width := min(24, max(12, 96/r.Size))
-	column := func(id int) int { return 6 + width*(id-1) }
-	var head strings.Builder
-	for id := 1; id <= r.Size; id++ {
-		fmt.Fprintf(&head, "%*s", column(id)+1-head.Len(), fmt.Sprint("N", id))
+	spacing := min(24, max(12, 96/r.Size))
+	layout := ladder.Layout{Lanes: r.Size, First: gutter, Spacing: spacing}
+	titles := layout.Blank()
+	for lane := range r.Size {
+		titles.Title(lane, fmt.Sprint("N", lane+1))
 	}
-	fmt.Fprintln(w, head.String())
+	fmt.Fprintln(w, titles)
 	for i, s := range r.Steps {
-		line, note := overwrite(nil, 0, fmt.Sprintf("%3d.", i+1)), ""
-		for id := 1; id <= r.Size; id++ {
-			line = overwrite(line, column(id), "│")
-		}
+		row, note := layout.Lifelines(), ""
+		row.Write(0, -gutter, fmt.Sprintf("%3d.", i+1))
 		kind, rest, _ := strings.Cut(s.Message, " ")
 		switch {
 		case s.Order != "":
-			line = overwrite(line, column(s.Node), "● "+s.Order)
+			row.Mark(s.Node-1, "● "+s.Order)
 		case s.From == s.Node:
-			line, note = overwrite(line, column(s.Node), "↺ "+truncate(kind, width-4)), rest
+			row.Mark(s.Node-1, "↺ "+abbrev.Truncate(kind, spacing-4))
+			note = rest
 		default:
-			drawArrow(line, column(s.From), column(s.Node), kind)
+			row.LabeledArrow(s.From-1, s.Node-1, kind)
 			note = rest
 		}
-		note = truncate(note, maxNote)
+		note = abbrev.Truncate(note, maxNote)
 		for _, a := range s.Answers {
 			note += "  ⇒ " + a
 		}
-		fmt.Fprintln(w, printable(strings.TrimRight(string(line)+"   "+strings.TrimSpace(note), " ")))
+		fmt.Fprintln(w, printable(strings.TrimRight(row.String()+"   "+strings.TrimSpace(note), " ")))
 	}
 	prefix := "  ✘  "
 	for line := range strings.SplitSeq(r.Violation, "\n") {
@@ -47,39 +52,6 @@ func (r *Run) Ladder(w io.Writer) {
 		prefix = "   "
 	}
 	r.printFinalStatuses(w)
-}
-
-// overwrite writes text over a line from a column on, and extends the line if necessary.
-func overwrite(line []rune, at int, text string) []rune {
-	runes := []rune(text)
-	for len(line) < at+len(runes) {
-		line = append(line, ' ')
-	}
-	copy(line[at:], runes)
-	return line
-}
-
-// drawArrow draws a message between two columns, with its kind in the middle.
-func drawArrow(line []rune, from, to int, kind string) {
-	left, right := min(from, to), max(from, to)
-	for at := left + 1; at < right; at++ {
-		line[at] = '─'
-	}
-	if from < to {
-		line[right-1] = '▶'
-	} else {
-		line[left+1] = '◀'
-	}
-	room := right - left - 4
-	label := []rune(truncate(kind, room))
-	copy(line[left+2+(room-len(label))/2:], label)
-}
-
-func truncate(text string, length int) string {
-	if runes := []rune(text); len(runes) > length {
-		return string(runes[:length-1]) + "…"
-	}
-	return text
 }
 
 // printable replaces control characters, so that a node's text cannot disturb the terminal.
@@ -129,7 +101,7 @@ func logTail(log []Entry) string {
 		list = append(list, "…")
 	}
 	for _, e := range log[max(0, len(log)-maxEntries):] {
-		text := truncate(fmt.Sprintf("%q", e.Data), 14)
+		text := abbrev.Truncate(fmt.Sprintf("%q", e.Data), 14)
 		if e.Term > 0 {
 			text = fmt.Sprintf("%d/%s", e.Term, text)
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"multipaxos/internal/abbrev"
 	"multipaxos/internal/subprocess"
 )
 
@@ -321,7 +322,7 @@ func (c *cluster) exchange(id int, lines string, skimmed, parsed int) (responses
 		}
 		if err != nil {
 			err = fmt.Errorf("wrote an invalid line: %s: %s", describeJSONError(err),
-				printable(truncate(string(line), 2*maxNote)))
+				printable(abbrev.Truncate(string(line), 2*maxNote)))
 		}
 		return complete, err
 	})

@@ -105,6 +105,6 @@ func TestSequenceDiagramFilters(t *testing.T) {
 	require.NotContains(t, part, "N1->N4")
 	require.Empty(t, ladderOf(t, text, Options{From: time.Hour}))
 	for n := range 63 {
-		require.NotPanics(t, func() { newLadder(&bytes.Buffer{}, testHeader(n+1), Options{}).writeTitle() })
+		require.NotPanics(t, func() { newDiagram(&bytes.Buffer{}, testHeader(n+1), Options{}).writeTitle() })
 	}
 }
