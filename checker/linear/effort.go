@@ -1,10 +1,12 @@
 package linear
 
 import (
+	"context"
 	"runtime"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"multipaxos/internal/parallel"
 )
 
 // Work is counted in steps instead of time, so that a verdict does not depend on the machine's load.
@@ -63,14 +65,8 @@ func (e *effort) exhausted() bool { return e.left < 0 || e.budget.exhausted() }
 
 // inParallel calls work for each index below n, on all processors.
 func inParallel(n int, work func(i int)) {
-	var next atomic.Int64
-	var all sync.WaitGroup
-	for range min(runtime.GOMAXPROCS(0), n) {
-		all.Go(func() {
-			for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
-				work(i)
-			}
-		})
-	}
-	all.Wait()
+	_ = parallel.For(context.Background(), runtime.GOMAXPROCS(0), n, func(_, i int) error { // nothing can fail
+		work(i)
+		return nil
+	})
 }

@@ -179,7 +179,8 @@ func TestCounterexampleFormat(t *testing.T) {
 	checkGolden(t, "testdata/counterexample.golden", c.FormatTrace(r.Trace))
 }
 
-// The model is written from the specification alone, so it must not import the implementation.
+// The model is written from the specification alone, so it must not import the implementation. Nor
+// may it import package space, whose state counts it verifies.
 func TestNoImportOfImpl(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
@@ -190,7 +191,8 @@ func TestNoImportOfImpl(t *testing.T) {
 			path := strings.Trim(i.Path.Value, `"`)
 			if strings.HasPrefix(path, "multipaxos/") {
 				require.Contains(t, []string{"multipaxos/internal/mutant", "multipaxos/checker/tlc",
-					"multipaxos/checker/host", "multipaxos/checker/table", "multipaxos/internal/tlamodule"},
+					"multipaxos/checker/host", "multipaxos/checker/table", "multipaxos/internal/tlamodule",
+					"multipaxos/internal/parallel"},
 					path, file)
 			}
 		}

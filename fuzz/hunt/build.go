@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/parallel"
 	"multipaxos/internal/progress"
 )
 
@@ -70,35 +71,18 @@ func eachMutant(ctx context.Context, bugs []zoo.Bug, workers int, do func(mutate
 func eachBug(ctx context.Context, bugs []zoo.Bug, workers int, do func(bug string) error) error {
 	bar := progress.New("bugs", len(bugs))
 	defer bar.End()
-	var (
-		group   sync.WaitGroup
-		slots   = make(chan struct{}, workers)
-		mutex   sync.Mutex
-		problem error
-		done    int
-	)
-	for _, bug := range bugs {
-		slots <- struct{}{}
-		mutex.Lock()
-		over := problem != nil || ctx.Err() != nil
-		mutex.Unlock()
-		if over {
-			break
+	var mutex sync.Mutex
+	done := 0
+	return parallel.For(ctx, workers, len(bugs), func(_, i int) error {
+		if err := do(bugs[i].ID); err != nil {
+			return fmt.Errorf("%s: %w", bugs[i].ID, err)
 		}
-		group.Go(func() {
-			defer func() { <-slots }()
-			err := do(bug.ID)
-			mutex.Lock()
-			defer mutex.Unlock()
-			if err != nil {
-				problem = errors.Join(problem, fmt.Errorf("%s: %w", bug.ID, err))
-			}
-			done++
-			bar.Set(done)
-		})
-	}
-	group.Wait()
-	return cmp.Or(problem, ctx.Err())
+		mutex.Lock()
+		defer mutex.Unlock()
+		done++
+		bar.Set(done)
+		return nil
+	})
 }
 
 // runForOne is like runForJSON, for a program that prints one result.

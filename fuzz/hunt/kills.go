@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"sync"
@@ -160,17 +159,15 @@ func runTests(ctx context.Context, tests mutatedProgram) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd.Dir = "impl/paxos"
-	output, err := cmd.CombinedOutput()
-	if exit := new(exec.ExitError); !errors.As(err, &exit) {
+	o, err := mutant.RunTest(ctx, cmd, "impl/paxos", 0)
+	if err != nil || o.Passed {
 		return nil, err
 	}
-	u := cmd.ProcessState
-	text := fmt.Sprintf("%d fail", len(failed.FindAll(output, -1)))
-	if bytes.Contains(output, []byte("panic: test timed out")) {
+	text := fmt.Sprintf("%d fail", len(failed.FindAll(o.Output, -1)))
+	if bytes.Contains(o.Output, []byte("panic: test timed out")) {
 		text = "hangs"
 	}
-	return []Finding{{Checker: Tests, Found: text, Seconds: (u.UserTime() + u.SystemTime()).Seconds()}}, nil
+	return []Finding{{Checker: Tests, Found: text, Seconds: o.CPU.Seconds()}}, nil
 }
 
 // recordWalks has TLC generate random behaviours for the hunt "replay".

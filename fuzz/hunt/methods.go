@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/parallel"
 )
 
 // Methods measures how soon each method of package search finds each bug.
@@ -55,18 +55,10 @@ func (m Methods) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) error
 // search runs the program once for each method and seed.
 func (m Methods) search(ctx context.Context, program mutatedProgram) ([]search.Report, error) {
 	results := make([]search.Report, len(m.Methods)*m.Runs)
-	problems := make([]error, len(results))
-	slots := make(chan struct{}, m.Workers)
-	var group sync.WaitGroup
-	for i := range results {
-		group.Go(func() {
-			slots <- struct{}{}
-			defer func() { <-slots }()
-			results[i], problems[i] = m.runSearch(ctx, program, m.Methods[i/m.Runs], 1+i%m.Runs)
-		})
-	}
-	group.Wait()
-	return results, cmp.Or(problems...) // one error is enough
+	return results, parallel.For(ctx, m.Workers, len(results), func(_, i int) (err error) {
+		results[i], err = m.runSearch(ctx, program, m.Methods[i/m.Runs], 1+i%m.Runs)
+		return err
+	})
 }
 
 func (m Methods) runSearch(ctx context.Context, program mutatedProgram, method string,

@@ -2,11 +2,9 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"time"
@@ -76,7 +74,7 @@ func (r *runner) findKiller(ctx context.Context, pkg string, tests []test, id st
 			if err != nil {
 				return "", err
 			}
-			if o.passed {
+			if o.Passed {
 				break
 			}
 			// The test must pass without the mutant in the same executable, at the machine's present
@@ -85,36 +83,37 @@ func (r *runner) findKiller(ctx context.Context, pkg string, tests []test, id st
 			switch {
 			case err != nil:
 				return "", err
-			case !control.passed:
-				return "", fmt.Errorf("%s %s fails without a mutant:\n%s", pkg, t.Name, control.output)
-			case !o.timedOut:
+			case !control.Passed:
+				return "", fmt.Errorf("%s %s fails without a mutant:\n%s", pkg, t.Name, control.Output)
+			case !o.TimedOut:
 				return t.Name, nil
-			case timeoutFactor/2*control.took < timeout:
+			case timeoutFactor/2*control.Took < timeout:
 				return t.Name + " (timeout)", nil
 			}
-			timeout = timeoutFactor * control.took
+			timeout = timeoutFactor * control.Took
 		}
 	}
 	return "", nil
 }
 
-func (r *runner) runMutant(ctx context.Context, pkg, test, id string, timeout time.Duration) (outcome, error) {
+func (r *runner) runMutant(ctx context.Context, pkg, test, id string,
+	timeout time.Duration) (mutant.Outcome, error) {
 	if r.binaries[pkg] == nil {
 		dir, err := os.MkdirTemp(r.scratch, "")
 		if err != nil {
-			return outcome{}, err
+			return mutant.Outcome{}, err
 		}
 		fmt.Fprintf(r.out, "compiling the tests of %s with all mutants\n", pkg)
 		target := mutant.Target{Root: r.root, Dir: dir, Package: "./" + pkg, Test: true}
 		if r.binaries[pkg], err = target.BuildAll(ctx, r.mutants); err != nil {
-			return outcome{}, err
+			return mutant.Outcome{}, err
 		}
 	}
 	cmd, err := r.binaries[pkg].Command(ctx, id, r.testFlags(pkg, test)...)
 	if err != nil {
-		return outcome{}, err
+		return mutant.Outcome{}, err
 	}
-	return r.execute(ctx, pkg, cmd, timeout)
+	return mutant.RunTest(ctx, cmd, filepath.Join(r.root, pkg), timeout)
 }
 
 func (r *runner) testFlags(pkg, test string) []string {
@@ -123,46 +122,4 @@ func (r *runner) testFlags(pkg, test string) []string {
 		flags = append(flags, "-seeds", fmt.Sprint(r.seeds), "-shrink", "0")
 	}
 	return flags
-}
-
-type outcome struct {
-	passed, timedOut bool
-	took             time.Duration
-	output           []byte // the beginning of the test's output
-}
-
-// limited is a shell script that runs its arguments with at most 3 GiB of memory and files of 2 GiB,
-// since a mutant may allocate or write in an endless loop.
-const limited = `ulimit -d 3145728; ulimit -f 4194304; exec "$@"`
-
-// execute runs a test binary in the directory of its package. The timeout may be 0.
-func (r *runner) execute(ctx context.Context, pkg string, test *exec.Cmd, timeout time.Duration) (outcome, error) {
-	var o outcome
-	tmp, err := os.MkdirTemp(r.scratch, "")
-	if err != nil {
-		return o, err
-	}
-	defer os.RemoveAll(tmp)
-	bounded, cancel := ctx, context.CancelFunc(func() {})
-	if timeout > 0 {
-		bounded, cancel = context.WithTimeout(ctx, timeout)
-	}
-	defer cancel()
-	cmd := exec.CommandContext(bounded, "sh", append([]string{"-c", limited, "sh"}, test.Args...)...)
-	cmd.Dir, cmd.WaitDelay = filepath.Join(r.root, pkg), time.Second
-	cmd.Env = append(test.Environ(), "TMPDIR="+tmp, "GOMEMLIMIT=1GiB")
-	cmd.Stdout, cmd.Stderr = &o, &o
-	start := time.Now()
-	err = cmd.Run()
-	o.passed, o.timedOut, o.took = err == nil, bounded.Err() != nil, time.Since(start)
-	if _, exited := errors.AsType[*exec.ExitError](err); exited || o.timedOut {
-		err = ctx.Err()
-	}
-	return o, err
-}
-
-// Write keeps the beginning of the output.
-func (o *outcome) Write(b []byte) (int, error) {
-	o.output = append(o.output, b[:min(len(b), 64<<10-len(o.output))]...)
-	return len(b), nil
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"multipaxos/internal/atomicfile"
+	"multipaxos/internal/mutant"
 )
 
 // A suite has what is known about the tests of one package. It is saved as JSON.
@@ -92,23 +93,24 @@ func (r *runner) suite(ctx context.Context, pkg string) (*suite, error) {
 
 // measure records the duration and the coverage of each test.
 func (r *runner) measure(ctx context.Context, s *suite, pkg, binary string) error {
-	list, err := r.execute(ctx, pkg, exec.Command(binary, "-test.list", "^(Test|Fuzz|Example)"), 0)
-	if err != nil || !list.passed {
-		return cmp.Or(err, fmt.Errorf("cannot list the tests of %s:\n%s", pkg, list.output))
+	dir := filepath.Join(r.root, pkg)
+	list, err := mutant.RunTest(ctx, exec.Command(binary, "-test.list", "^(Test|Fuzz|Example)"), dir, 0)
+	if err != nil || !list.Passed {
+		return cmp.Or(err, fmt.Errorf("cannot list the tests of %s:\n%s", pkg, list.Output))
 	}
 	// TestMutants compiles its own executable, which lacks our mutants. TestLong takes too long.
-	names := slices.DeleteFunc(strings.Split(string(list.output), "\n"), func(line string) bool {
+	names := slices.DeleteFunc(strings.Split(string(list.Output), "\n"), func(line string) bool {
 		return !token.IsIdentifier(line) || strings.HasPrefix(line, "TestMutants") || strings.HasPrefix(line, "TestLong")
 	})
 	fmt.Fprintf(r.out, "measuring the %d tests of %s\n", len(names), pkg)
 	profile := filepath.Join(r.scratch, "cover.out")
 	for _, name := range names {
 		flags := append(r.testFlags(pkg, name), "-test.coverprofile", profile, "-test.timeout", "1h")
-		o, err := r.execute(ctx, pkg, exec.Command(binary, flags...), 0)
-		if err != nil || !o.passed {
-			return cmp.Or(err, fmt.Errorf("%s %s fails without a mutant:\n%s", pkg, name, o.output))
+		o, err := mutant.RunTest(ctx, exec.Command(binary, flags...), dir, 0)
+		if err != nil || !o.Passed {
+			return cmp.Or(err, fmt.Errorf("%s %s fails without a mutant:\n%s", pkg, name, o.Output))
 		}
-		t := test{Name: name, Took: o.took}
+		t := test{Name: name, Took: o.Took}
 		if s.Blocks, t.Covered, err = readProfile(profile); err != nil {
 			return err
 		}
