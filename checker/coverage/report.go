@@ -12,6 +12,7 @@ import (
 	"multipaxos/checker/host"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/markdown"
 )
 
 // files are the files of impl/paxos whose branches are measured. The others define data structures.
@@ -254,25 +255,26 @@ func formatCount(n int64) string {
 
 // Print writes the table as Markdown.
 func (r *Report) Print(w io.Writer) {
-	columns := strings.Join(Sources, " | ")
-	line := strings.Repeat("---:|", len(Sources))
-	fmt.Fprintf(w, "## Actions\n\n| action | %s | models in which TLC takes it |\n|---|%s---|\n", columns, line)
+	var sources []markdown.Right
+	for _, source := range Sources {
+		sources = append(sources, markdown.Right(source))
+	}
+	fmt.Fprint(w, "## Actions\n\n", markdown.Header("action", sources, "models in which TLC takes it"))
 	for _, a := range r.Actions {
-		fmt.Fprintf(w, "| %s |%s %s |\n", a.Name, cells(a.Counts), strings.Join(a.Models, " "))
+		fmt.Fprint(w, markdown.Row(a.Name, cells(a.Counts), strings.Join(a.Models, " ")))
 	}
 	fmt.Fprintf(w, "\n## Branches\n")
 	function := ""
 	for _, b := range r.Branches {
 		if b.Function != function {
 			function = b.Function
-			fmt.Fprintf(w, "\n| %s | %s |\n|---|%s\n", function, columns, line)
+			fmt.Fprint(w, "\n", markdown.Header(function, sources))
 		}
-		why := ""
+		branch := fmt.Sprintf("[%d](../impl/paxos/%s#L%d) `%s`", b.Line, b.File, b.Line, b.Code)
 		if b.Why != "" {
-			why = " — " + b.Why
+			branch += " — " + b.Why
 		}
-		code := strings.ReplaceAll(b.Code, "|", "\\|")
-		fmt.Fprintf(w, "| [%d](../impl/paxos/%s#L%d) `%s`%s |%s\n", b.Line, b.File, b.Line, code, why, cells(b.Counts))
+		fmt.Fprint(w, markdown.Row(branch, cells(b.Counts)))
 	}
 	fmt.Fprintln(w)
 	r.PrintVerdict(w)
@@ -286,12 +288,11 @@ func (r *Report) PrintVerdict(w io.Writer) {
 	}
 }
 
-func cells(counts []int64) string {
-	var b strings.Builder
+func cells(counts []int64) (list []string) {
 	for _, n := range counts {
-		fmt.Fprintf(&b, " %s |", formatCount(n))
+		list = append(list, formatCount(n))
 	}
-	return b.String()
+	return list
 }
 
 // Summary says how many branches each source reached.

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"multipaxos/internal/glob"
+	"multipaxos/internal/markdown"
 )
 
 // PaxosPackage is the package of the role code.
@@ -103,8 +104,6 @@ const mapHead = `# From the specification to the code
 Delete the dot in a method's name, and it is an operator of spec/MultiPaxos.tla and a function of checker/model. The steps are the actions
 that use the operator. The scenarios, in impl/paxos/testdata, are the three that execute most of the method.
 
-| method | steps | scenarios |
-|---|---|---|
 `
 
 // SpecMap returns a table of the specified methods, with the steps that use each and the scenarios
@@ -119,17 +118,17 @@ func SpecMap(root string, scenarios []Scenario) (string, error) {
 		return "", err
 	}
 	var b, absent strings.Builder
-	b.WriteString(mapHead)
+	b.WriteString(mapHead + markdown.Header("method", "steps", "scenarios"))
 	steps := spec.Reaches()
 	for _, f := range methods {
 		name := f.Operator()
 		if why := spec.Unmodelled[name]; why != "" {
-			fmt.Fprintf(&absent, "| %s | %s |\n", f.Name, why)
+			absent.WriteString(markdown.Row(f.Name, why))
 		} else if f.Action {
-			fmt.Fprintf(&b, "| %s | %s | %s |\n", f.Name, strings.Join(steps[name], " "), describeScenarios(&f, scenarios))
+			b.WriteString(markdown.Row(f.Name, strings.Join(steps[name], " "), describeScenarios(&f, scenarios)))
 		}
 	}
-	return b.String() + "\nNot in the specification:\n\n| method | why |\n|---|---|\n" + absent.String(), nil
+	return b.String() + "\nNot in the specification:\n\n" + markdown.Header("method", "why") + absent.String(), nil
 }
 
 // mirrors reports whether package model has a function for an operator.

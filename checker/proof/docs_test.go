@@ -3,12 +3,12 @@ package proof
 import (
 	"fmt"
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/docs"
+	"multipaxos/internal/markdown"
 )
 
 const page = "../../spec/proof/README.md"
@@ -17,9 +17,9 @@ const page = "../../spec/proof/README.md"
 func TestDocs(t *testing.T) {
 	s, err := ReadFile(realProof)
 	require.NoError(t, err)
-	for part, rows := range map[string][]string{"actions": actionRows(s), "goals": goalRows(s),
-		"conjuncts": conjunctRows(s), "variants": variantRows(s)} {
-		require.NoError(t, docs.Check(page, part, strings.Join(rows, "\n")+"\n", *update))
+	for part, table := range map[string]string{"actions": actionTable(s), "goals": goalTable(s),
+		"conjuncts": conjunctTable(s), "variants": variantTable(s)} {
+		require.NoError(t, docs.Check(page, part, table, *update))
 	}
 	s.File = "MultiPaxos.proof"
 	golden(t, "../../spec/proof/Core.tla", s.TLA("Core"))
@@ -28,36 +28,36 @@ func TestDocs(t *testing.T) {
 	require.Contains(t, string(text), fmt.Sprintf("%d obligations", (len(s.Actions)+1)*len(s.Conjuncts)+len(s.Goals)))
 }
 
-func actionRows(s *Source) []string {
-	rows := []string{"| action | what it does |", "|---|---|"}
+func actionTable(s *Source) string {
+	table := markdown.Header("action", "what it does")
 	for _, a := range s.Actions {
-		rows = append(rows, fmt.Sprintf("| `%s` | %s |", a.Name, a.Text))
+		table += markdown.Row(markdown.Code(a.Name), a.Text)
 	}
-	return rows
+	return table
 }
 
-func goalRows(s *Source) []string {
-	rows := []string{"| theorem | statement |", "|---|---|"}
+func goalTable(s *Source) string {
+	table := markdown.Header("theorem", "statement")
 	for _, g := range s.Goals {
-		rows = append(rows, fmt.Sprintf("| `%s` | %s |", g.Name, g.Text))
+		table += markdown.Row(markdown.Code(g.Name), g.Text)
 	}
-	return rows
+	return table
 }
 
-func conjunctRows(s *Source) []string {
-	rows := []string{"| conjunct | statement | without it |", "|---|---|---|"}
+func conjunctTable(s *Source) string {
+	table := markdown.Header("conjunct", "statement", "without it")
 	for _, c := range s.Conjuncts {
-		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |", c.Name, c.Text, failureText(c.Needs)))
+		table += markdown.Row(markdown.Code(c.Name), c.Text, failureText(c.Needs))
 	}
-	return rows
+	return table
 }
 
-func variantRows(s *Source) []string {
-	rows := []string{"| variant | bug | counterexample |", "|---|---|---|"}
+func variantTable(s *Source) string {
+	table := markdown.Header("variant", "bug", "counterexample")
 	for _, v := range s.Variants {
-		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |", v.Name, v.Text, failureText(v.Breaks)))
+		table += markdown.Row(markdown.Code(v.Name), v.Text, failureText(v.Breaks))
 	}
-	return rows
+	return table
 }
 
 func failureText(p Place) string {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/docs"
+	"multipaxos/internal/markdown"
 )
 
 // The tables in spec/README.md must match models.json and the configurations.
@@ -21,8 +22,8 @@ func TestDocs(t *testing.T) {
 	entries, err := ReadModels("../../spec/models.json")
 	require.NoError(t, err)
 	entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Tier == Flaws }) // spec/flaws/README.md has them
-	for part, rows := range map[string][]string{"models": modelRows(entries), "bounds": boundRows(t, entries)} {
-		require.NoError(t, docs.Check("../../spec/README.md", part, strings.Join(rows, "\n")+"\n", *update))
+	for part, table := range map[string]string{"models": modelTable(entries), "bounds": boundTable(t, entries)} {
+		require.NoError(t, docs.Check("../../spec/README.md", part, table, *update))
 	}
 }
 
@@ -31,10 +32,10 @@ var (
 	ballotList = regexp.MustCompile(`(?m)^(\w+) == <<([0-9, ]+)>>`)
 )
 
-// boundRows returns the table of the bounds of the models that pass.
-func boundRows(t *testing.T, entries []Entry) []string {
-	rows := []string{"| model | nodes | commands | ballots | slots | crashes | disks | messages |",
-		"|---|--:|--:|---|--:|--:|--:|---|"}
+// boundTable returns the table of the bounds of the models that pass.
+func boundTable(t *testing.T, entries []Entry) string {
+	table := markdown.Header("model", []markdown.Right{"nodes", "commands"}, "ballots",
+		[]markdown.Right{"slots", "crashes", "disks"}, "messages")
 	for _, e := range entries {
 		cfg, err := os.ReadFile("../../spec/" + e.Cfg)
 		require.NoError(t, err)
@@ -49,11 +50,10 @@ func boundRows(t *testing.T, entries []Entry) []string {
 		seqs, err := strconv.Atoi(constants["MaxSeq"])
 		require.NoError(t, err)
 		kept := cmp.Or(map[string]string{"": "all", "KeepDelayed": "some prompt"}[constants["Kept"]], "useful")
-		rows = append(rows, fmt.Sprintf("| `%s` | %d | %d | %s | %s | %s | %s | %s |", e.Name, size("Nodes"),
-			size("Clients")*seqs, ballots(t, constants["MaxBallot"]), constants["MaxSlot"], constants["MaxCrashes"],
-			constants["MaxDisks"], kept))
+		table += markdown.Row(markdown.Code(e.Name), size("Nodes"), size("Clients")*seqs,
+			ballots(t, constants["MaxBallot"]), constants["MaxSlot"], constants["MaxCrashes"], constants["MaxDisks"], kept)
 	}
-	return rows
+	return table
 }
 
 // ballots returns the number of ballots of each node, as in "2 + 1".
@@ -74,27 +74,25 @@ func ballots(t *testing.T, name string) string {
 	return ""
 }
 
-func modelRows(entries []Entry) []string {
-	rows := []string{"| model | tier | what it is for | expected | states | depth | CPU s |",
-		"|---|---|---|---|--:|--:|--:|"}
+func modelTable(entries []Entry) string {
+	table := markdown.Header("model", "tier", "what it is for", "expected", []markdown.Right{"states", "depth", "CPU s"})
 	for _, e := range entries {
 		tier := e.Tier
 		if e.Smoke {
 			tier = Smoke
 		}
-		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s | %d |", e.Name, tier,
-			strings.ReplaceAll(e.Purpose, "|", `\|`), expected(e), e.Seconds))
+		table += markdown.Row(markdown.Code(e.Name), tier, e.Purpose, expected(e), e.Seconds)
 	}
-	return rows
+	return table
 }
 
-// expected returns the columns for the pinned result. A violation pins only its trace length.
-func expected(e Entry) string {
+// expected returns the cells for the pinned result. A violation pins only its trace length.
+func expected(e Entry) []string {
 	if e.Unverified {
-		return "**unverified** | |"
+		return []string{"**unverified**", "", ""}
 	}
 	if e.Expect == ExpectViolates {
-		return fmt.Sprintf("`%s` violated | | %d", e.Property, e.Trace)
+		return []string{markdown.Code(e.Property) + " violated", "", fmt.Sprint(e.Trace)}
 	}
-	return fmt.Sprintf("pass | %d | %d", e.Distinct, e.Depth)
+	return []string{"pass", fmt.Sprint(e.Distinct), fmt.Sprint(e.Depth)}
 }

@@ -1,7 +1,6 @@
 package tlc
 
 import (
-	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/docs"
+	"multipaxos/internal/markdown"
 )
 
 var quotedFeature = regexp.MustCompile(`"([a-z ]+)"`)
@@ -46,8 +46,7 @@ func TestEveryPairOfFeaturesMeets(t *testing.T) {
 			models[f] = append(models[f], e.Name)
 		}
 	}
-	table := fmt.Sprintf("| | %s |\n|%s\n", strings.Join(features[:len(features)-1], " | "),
-		strings.Repeat("---|", len(features)))
+	table := markdown.Header("", features[:len(features)-1])
 	for i, a := range features[1:] {
 		cells := make([]string, len(features)-1)
 		for j, b := range features[:i+1] {
@@ -55,7 +54,7 @@ func TestEveryPairOfFeaturesMeets(t *testing.T) {
 			require.NotEqual(t, -1, both, "%s and %s meet in no verified model", a, b)
 			cells[j] = strings.TrimPrefix(models[a][both], "pair-")
 		}
-		table += fmt.Sprintf("| %s | %s |\n", a, strings.Join(cells, " | "))
+		table += markdown.Row(a, cells)
 	}
 	require.NoError(t, docs.Check("../../spec/README.md", "pairs", table, *update))
 }

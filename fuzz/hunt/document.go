@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/docs"
+	"multipaxos/internal/markdown"
 )
 
 // A tableWriter prints a table with a row for each mutant, and keeps a section of a document up to
@@ -18,22 +19,21 @@ type tableWriter struct {
 	head string
 }
 
-// add prints a row, and replaces the mutant's row in the document.
-func (d tableWriter) add(bug, row string) error {
-	fmt.Fprintln(d.w, row)
+// add prints a row, whose first cell is the ID of a mutant, and replaces that mutant's row in the
+// document.
+func (d tableWriter) add(row []string) error {
+	fmt.Fprint(d.w, markdown.Row(row))
 	if d.path == "" {
 		return nil
 	}
 	return docs.Update(d.path, d.part, func(old string) string {
-		var rows []string
-		for line := range strings.Lines(old) {
-			if strings.HasPrefix(line, "| ") && !strings.HasPrefix(line, "| bug ") &&
-				!strings.HasPrefix(line, "| "+bug+" |") {
-				rows = append(rows, line)
+		lines := []string{markdown.Row(row)}
+		for i, cells := range markdown.Rows(old) {
+			if i > 0 && cells[0] != row[0] { // row 0 has the titles
+				lines = append(lines, markdown.Row(cells))
 			}
 		}
-		rows = append(rows, row+"\n")
-		slices.Sort(rows)
-		return d.head + strings.Join(rows, "")
+		slices.Sort(lines)
+		return d.head + strings.Join(lines, "")
 	})
 }

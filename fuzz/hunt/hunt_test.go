@@ -21,6 +21,7 @@ import (
 	"multipaxos/checker/docs"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/markdown"
 )
 
 var update = flag.Bool("update", false, "regenerate the list of bugs in fuzz/zoo/README.md")
@@ -148,21 +149,13 @@ func bugRows(t *testing.T, kills Table) string {
 	for i, f := range files {
 		runs[f.Bug] = fmt.Sprintf("[%d steps](../../histories/%s.txtar)", f.Steps, names[i])
 	}
-	var b strings.Builder
-	table := strings.ReplaceAll(zoo.Table(), "](../", "](../../") // its links start from docs
-	for i, line := range strings.Split(strings.TrimSpace(table), "\n") {
-		switch i {
-		case 0:
-			b.WriteString(line + " found by | counterexample |\n")
-		case 1:
-			b.WriteString(line + "---|---|\n")
-		default:
-			id := strings.Fields(line)[1]
-			fmt.Fprintf(&b, "%s %s | %s |\n", line, cmp.Or(strings.Join(kills.Killed(id), ", "), "its scenario"),
-				cmp.Or(runs[id], "–"))
-		}
+	rows := markdown.Rows(strings.ReplaceAll(zoo.Table(), "](../", "](../../")) // its links start from docs
+	table := markdown.Header(rows[0], "found by", "counterexample")
+	for _, row := range rows[1:] {
+		id := row[0]
+		table += markdown.Row(row, cmp.Or(strings.Join(kills.Killed(id), ", "), "its scenario"), cmp.Or(runs[id], "–"))
 	}
-	return b.String()
+	return table
 }
 
 // A table survives a round trip through Markdown, and cells can be updated separately.

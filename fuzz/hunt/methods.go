@@ -7,11 +7,11 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/markdown"
 	"multipaxos/internal/parallel"
 )
 
@@ -36,8 +36,7 @@ func (m Methods) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) error
 			return err
 		}
 	}
-	t := tableWriter{w, m.Document, "methods", fmt.Sprintf("| bug | %s |\n|---|%s\n", strings.Join(m.Methods, " | "),
-		strings.Repeat("---|", len(m.Methods)))}
+	t := tableWriter{w, m.Document, "methods", markdown.Header("bug", m.Methods)}
 	fmt.Fprint(w, t.head)
 	return eachMutant(ctx, bugs, 1, func(program mutatedProgram) error {
 		results, err := m.search(ctx, program)
@@ -48,7 +47,7 @@ func (m Methods) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) error
 		for i := range m.Methods {
 			cells = append(cells, median(results[i*m.Runs:(i+1)*m.Runs], m.Limit))
 		}
-		return t.add(program.bug, "| "+strings.Join(cells, " | ")+" |")
+		return t.add(cells)
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/markdown"
 )
 
 // Compared is the result of Shortest for one bug.
@@ -54,8 +55,8 @@ func (o Shortest) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) erro
 	if err := search.KnownMethod(o.Method); err != nil {
 		return err
 	}
-	t := tableWriter{w, o.Document, "shortest",
-		"| bug | shortest | shrunk | acts | the random failures, in steps | CPU s to find, to shrink |\n|---|---|---|---|---|---|\n"}
+	t := tableWriter{w, o.Document, "shortest", markdown.Header("bug", "shortest", "shrunk", "acts",
+		"the random failures, in steps", "CPU s to find, to shrink")}
 	fmt.Fprint(w, t.head)
 	return eachMutant(ctx, bugs, 1, func(program mutatedProgram) error {
 		result, err := runForOne[Compared](ctx, program, "shortest", "--here", program.bug, "--runs",
@@ -64,12 +65,12 @@ func (o Shortest) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) erro
 		if err != nil {
 			return err
 		}
-		return t.add(program.bug, result.row(program.bug))
+		return t.add(result.row(program.bug))
 	})
 }
 
 // row returns the table row of a mutant. Each cell lists the results of all random failures.
-func (r Compared) row(bug string) string {
+func (r Compared) row(bug string) []string {
 	shortest := "–"
 	if r.Model != "" {
 		shortest = fmt.Sprintf("%d %s (%s)", r.Moves, r.Action, r.Model)
@@ -81,11 +82,11 @@ func (r Compared) row(bug string) string {
 		cells[2] = append(cells[2], fmt.Sprint(s.FromSteps))
 		cells[3] = append(cells[3], fmt.Sprintf("%.1f, %.0f", s.Found, s.Took))
 	}
-	row := "| " + bug + " | " + shortest
+	row := []string{bug, shortest}
 	for _, cell := range cells {
-		row += " | " + cmp.Or(strings.Join(slices.Compact(cell), "; "), "–")
+		row = append(row, cmp.Or(strings.Join(slices.Compact(cell), "; "), "–"))
 	}
-	return row + " |"
+	return row
 }
 
 // Here does the comparison on the protocol that this program was built with.

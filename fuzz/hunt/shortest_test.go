@@ -61,8 +61,9 @@ func TestShortestCounterexampleRow(t *testing.T) {
 	r := Compared{Model: "one", Action: "ReceiveAccept", Moves: 3, Shrunk: []Shrunk{
 		{Failure: "ReceiveAccept", Moves: 4, Nodes: 1, Acts: 2, FromSteps: 100, Found: 0.1, Took: 3},
 		{Failure: "ReceiveAccept", Moves: 4, Nodes: 1, Acts: 2, FromSteps: 90, Found: 0.2, Took: 4}}}
-	assert.Equal(t, "| B | 3 ReceiveAccept (one) | 4 ReceiveAccept (1) | 2 | 100; 90 | 0.1, 3; 0.2, 4 |", r.row("B"))
-	assert.Equal(t, "| B | – | – | – | – | – |", Compared{}.row("B"))
+	assert.Equal(t, []string{"B", "3 ReceiveAccept (one)", "4 ReceiveAccept (1)", "2", "100; 90", "0.1, 3; 0.2, 4"},
+		r.row("B"))
+	assert.Equal(t, []string{"B", "–", "–", "–", "–", "–"}, Compared{}.row("B"))
 }
 
 // A new row replaces the mutant's old one, and rows stay sorted.
@@ -71,12 +72,12 @@ func TestBugTableRows(t *testing.T) {
 	begin, end := "<!-- x -->\n", "<!-- end of x -->\n"
 	require.NoError(t, os.WriteFile(path, []byte("a\n"+begin+end+"z\n"), 0o644))
 	d := tableWriter{io.Discard, path, "x", "| bug | n |\n|---|---|\n"}
-	for _, row := range []string{"| C | 1 |", "| B | 2 |", "| C | 3 |"} {
-		require.NoError(t, d.add(row[2:3], row))
+	for _, row := range [][]string{{"C", "1"}, {"B", "2"}, {"C", "3"}} {
+		require.NoError(t, d.add(row))
 	}
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	assert.Equal(t, "a\n"+begin+"| bug | n |\n|---|---|\n| B | 2 |\n| C | 3 |\n"+end+"z\n", string(text))
 	d.part = "y"
-	assert.ErrorContains(t, d.add("B", "| B |"), "page.md: missing section between <!-- y -->")
+	assert.ErrorContains(t, d.add([]string{"B"}), "page.md: missing section between <!-- y -->")
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"multipaxos/internal/markdown"
 )
 
 // Table is a kill table: the time that each checker needed for each bug.
@@ -30,15 +32,11 @@ const Nothing = "–"
 func ReadTable(text string) Table {
 	t := Table{}
 	var header []string
-	for line := range strings.Lines(text) {
-		cells := strings.Split(strings.Trim(strings.TrimSpace(line), "|"), "|")
-		for i := range cells {
-			cells[i] = strings.TrimSpace(cells[i])
-		}
+	for _, cells := range markdown.Rows(text) {
 		switch {
 		case cells[0] == "bug":
 			header = cells
-		case len(cells) == len(header) && !strings.HasPrefix(cells[0], "---"):
+		case len(cells) == len(header):
 			t[cells[0]] = map[string]string{}
 			for i, cell := range cells[1:] {
 				t[cells[0]][header[i+1]] = cell
@@ -82,13 +80,13 @@ func (t Table) Measured(bug, hunt string) bool {
 // Markdown returns the table with the rows of the given mutants.
 func (t Table) Markdown(bugs []string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "| bug | %s |\n|---|%s\n", strings.Join(columns(), " | "), strings.Repeat("---|", len(columns())))
+	b.WriteString(markdown.Header("bug", columns()))
 	for _, bug := range bugs {
-		b.WriteString("| " + bug)
+		var cells []string
 		for _, c := range columns() {
-			b.WriteString(" | " + t[bug][c])
+			cells = append(cells, t[bug][c])
 		}
-		b.WriteString(" |\n")
+		b.WriteString(markdown.Row(bug, cells))
 	}
 	return b.String()
 }

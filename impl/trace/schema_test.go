@@ -10,9 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"multipaxos/impl/paxos"
-
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/markdown"
 )
 
 const schemaFile = "README.md"
@@ -163,14 +164,14 @@ func (s *schema) table(t reflect.Type) string {
 
 // fields writes a table of a struct's fields, and of all types that it uses.
 func (s *schema) fields(title string, t reflect.Type) {
-	fmt.Fprintf(&s.out, "\n### %s\n\n| field | type | optional | |\n|---|---|---|---|\n", title)
+	fmt.Fprintf(&s.out, "\n### %s\n\n%s", title, markdown.Header("field", "type", "optional", ""))
 	for i := range t.NumField() {
 		name, options, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
 		optional := ""
 		if options != "" {
 			optional = "yes"
 		}
-		fmt.Fprintf(&s.out, "| %s | %s | %s | %s |\n", name, s.name(t.Field(i).Type), optional, s.note(title, name))
+		s.out.WriteString(markdown.Row(name, s.name(t.Field(i).Type), optional, s.note(title, name)))
 	}
 	for len(s.todo) > 0 {
 		next := s.todo[0]
@@ -187,7 +188,7 @@ func (s *schema) note(title, field string) string {
 
 // types writes a table for each type of a map of readers.
 func types[I any](s *schema, title string, readers map[string]func([]byte) (I, error)) {
-	fmt.Fprintf(&s.out, "\n### Types of %s\n\n| type | fields |\n|---|---|\n", title)
+	fmt.Fprintf(&s.out, "\n### Types of %s\n\n%s", title, markdown.Header("type", "fields"))
 	for _, name := range slices.Sorted(maps.Keys(readers)) {
 		value, err := readers[name]([]byte("{}"))
 		if err != nil {
@@ -202,7 +203,7 @@ func types[I any](s *schema, title string, readers map[string]func([]byte) (I, e
 			}
 			list = append(list, field+": "+s.name(t.Field(i).Type))
 		}
-		fmt.Fprintf(&s.out, "| %s | %s |\n", name, strings.Join(list, "; "))
+		s.out.WriteString(markdown.Row(name, strings.Join(list, "; ")))
 	}
 }
 
@@ -213,10 +214,9 @@ func generateSchema(t *testing.T) string {
 	types(s, "messages", refMessages)
 	types(s, "writes", refWrites)
 	fmt.Fprintf(&s.out, "\n### Kinds of timers\n\n%s\n", strings.Trim(fmt.Sprint(timerKinds), "[]"))
-	s.out.WriteString("\n### Actions\n\n| action | cause |\n|---|---|\n")
+	s.out.WriteString("\n### Actions\n\n" + markdown.Header("action", "cause"))
 	for _, action := range slices.Sorted(maps.Keys(causes)) {
-		fmt.Fprintf(&s.out, "| %s | %s |\n", action,
-			strings.Trim(strings.TrimPrefix(causes[action].String(), "cause "), "[]"))
+		s.out.WriteString(markdown.Row(action, strings.Trim(strings.TrimPrefix(causes[action].String(), "cause "), "[]")))
 	}
 	require.Empty(t, s.left, "notes on fields that do not exist")
 	return s.out.String() + "\n"

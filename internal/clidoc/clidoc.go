@@ -7,13 +7,15 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v3"
+
+	"multipaxos/internal/markdown"
 )
 
 // minShared is the number of commands that must have a flag, with the same default and meaning, for
 // it to be described only once.
 const minShared = 3
 
-var escape = strings.NewReplacer("|", `\|`, "<", "&lt;", "[", `\[`).Replace
+var escape = strings.NewReplacer("<", "&lt;", "[", `\[`).Replace
 
 // A row describes a flag, in Markdown.
 type row struct{ names, value, meaning string }
@@ -94,8 +96,8 @@ func writeCommand(b *strings.Builder, name string, c *cli.Command) {
 }
 
 func writeTable(b *strings.Builder, rows []row) {
-	b.WriteString("\n| flag | default | meaning |\n|---|---|---|\n")
+	b.WriteString("\n" + markdown.Header("flag", "default", "meaning"))
 	for _, r := range rows {
-		fmt.Fprintf(b, "| %s | %s | %s |\n", r.names, r.value, r.meaning)
+		b.WriteString(markdown.Row(r.names, r.value, r.meaning))
 	}
 }
