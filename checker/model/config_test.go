@@ -25,7 +25,9 @@ func TestReadConfigIsStrict(t *testing.T) {
 		{"Nodes = {1}", "Nodes = {1, 3}", `nodes [1 3] must be numbered from 1 without gaps`},
 		{"Nodes = {1}", "Nodes = {1", `constant Nodes: "{1" is not of the form {...}`},
 		{"Follow = TRUE", "Follow = yes", `constant Follow: unsupported Boolean "yes"`},
-		{"<- B10", "<- B99", `is neither "name = value" nor "name <- definition"`},
+		{"<- B10", "<- B99", `constant MaxBallot: found no definition of B99`},
+		{"<- B10", "<-", `"MaxBallot <-" is neither`},
+		{"INIT Init", "SPECIFICATION Spec", `:2: unsupported setting "SPECIFICATION Spec"`},
 		{"TypeOK", "TypeFine", `unsupported property "TypeFine"`},
 		{"ACTION_CONSTRAINT Bounded", "CONSTRAINT Bounded",
 			`unsupported setting "CONSTRAINT Bounded"`},
@@ -40,6 +42,24 @@ func TestReadConfigIsStrict(t *testing.T) {
 	}
 	_, err = ReadConfig(spec+"/MC.tla", "nowhere.cfg")
 	require.ErrorContains(t, err, "nowhere.cfg: cannot read: no such file")
+}
+
+// TLC allows several assignments on a line, and one assignment on several lines.
+func TestReadConfigIgnoresLineBreaks(t *testing.T) {
+	want, err := ReadConfig(spec+"/MC.tla", "testdata/alone.cfg")
+	require.NoError(t, err)
+	text, err := os.ReadFile("testdata/alone.cfg")
+	require.NoError(t, err)
+	for _, layout := range []*strings.Replacer{
+		strings.NewReplacer("\n    ", " "),
+		strings.NewReplacer(" = ", " =\n", " <- ", "\n<- ", "{", "{\n"),
+	} {
+		file := filepath.Join(t.TempDir(), "layout.cfg")
+		require.NoError(t, os.WriteFile(file, []byte(layout.Replace(string(text))), 0o644))
+		got, err := ReadConfig(spec+"/MC.tla", file)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
 }
 
 func TestReadConfigFindsActions(t *testing.T) {

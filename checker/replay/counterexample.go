@@ -16,7 +16,7 @@ import (
 // that the rule forbids, or must make progress in the state in which the flawed model is stuck.
 func Counterexample(ctx context.Context, specDir string, e tlc.Entry, bug string) (Header, *Behaviour, error) {
 	cfg := filepath.Join(specDir, e.Cfg)
-	_, m, err := readModel(specDir, cfg)
+	_, m, err := readModel(specDir, e)
 	if err != nil {
 		return Header{}, nil, err
 	}

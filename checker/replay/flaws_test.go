@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/tlamodule"
 )
 
 const flawsDir = "testdata/flaws"
@@ -93,4 +94,31 @@ func TestReadsEveryFlawConfig(t *testing.T) {
 		}
 	}
 	require.GreaterOrEqual(t, read, len(flaws))
+}
+
+// The same holds for the other models of the protocol, whose modules define further constants.
+func TestReadsConfigOfEveryCounterexample(t *testing.T) {
+	entries, err := tlc.ReadModels(filepath.Join(specDir, tlc.ModelsFile))
+	require.NoError(t, err)
+	read := map[string]bool{}
+	for _, e := range entries {
+		if e.Expect != tlc.ExpectViolates {
+			continue
+		}
+		modules, err := tlamodule.Read(filepath.Join(specDir, e.Module))
+		require.NoError(t, err)
+		if slices.ContainsFunc(modules, func(m tlamodule.Module) bool { return m.File == "MultiPaxos.tla" }) {
+			_, _, err := FromTrace(specDir, e, tlc.Result{})
+			switch {
+			case e.Module == "MCLive.tla": // a schedule cannot express a temporal formula
+				assert.ErrorContains(t, err, `unsupported setting "SPECIFICATION `, e.Name)
+			case e.Name == "sometimes-readcheckpoints" || e.Name == "reads-forgotten": // nor a window of 0
+				assert.ErrorContains(t, err, "Window (0) must be positive", e.Name)
+			default:
+				assert.NoError(t, err, e.Name)
+			}
+			read[e.Module] = true
+		}
+	}
+	require.Contains(t, read, "MCReads.tla")
 }

@@ -53,16 +53,26 @@ type Model struct {
 
 // ReadModel reads the constants of a TLC configuration in a subdirectory of the specification.
 func ReadModel(path string) (Model, error) {
-	_, m, err := readModel(filepath.Dir(filepath.Dir(path)), path)
-	return m, err
+	c, others, err := model.ReadFlaw(filepath.Dir(filepath.Dir(path)), path)
+	if err != nil {
+		return Model{}, err
+	}
+	return newModel(path, c, others)
 }
 
-// readModel reads the constants of a configuration for the modules in specDir.
-func readModel(specDir, path string) (*model.Config, Model, error) {
-	c, others, err := model.ReadFlaw(specDir, path)
+// readModel reads the constants of a model in specDir.
+func readModel(specDir string, e tlc.Entry) (*model.Config, Model, error) {
+	path := filepath.Join(specDir, e.Cfg)
+	c, others, err := model.ReadExtension(filepath.Join(specDir, e.Module), path)
 	if err != nil {
 		return nil, Model{}, err
 	}
+	m, err := newModel(path, c, others)
+	return c, m, err
+}
+
+// newModel converts the configuration that was read from path.
+func newModel(path string, c *model.Config, others map[string]string) (Model, error) {
 	m := Model{
 		Nodes: convertAll[uint64](c.Nodes), Clients: c.Clients, MaxSeq: uint64(c.MaxSeq),
 		Callers:    convertAll[uint64](c.Callers),
@@ -85,9 +95,9 @@ func readModel(specDir, path string) (*model.Config, Model, error) {
 		})
 	}
 	if err := m.addFlawConstants(others); err != nil {
-		return nil, Model{}, fmt.Errorf("%s: %w", path, err)
+		return Model{}, fmt.Errorf("%s: %w", path, err)
 	}
-	return c, m, m.validate()
+	return m, m.validate()
 }
 
 // addFlawConstants adds the constants of Flaws.tla, and the clients that the initial messages name.

@@ -31,7 +31,7 @@ type prepared struct {
 // adds a variable that names the action of each step, which TLC's walk files omit.
 func prepare(specDir string, e tlc.Entry, walk bool) (*prepared, error) {
 	path := filepath.Join(specDir, e.Cfg)
-	c, m, err := readModel(specDir, path)
+	c, m, err := readModel(specDir, e)
 	if err != nil {
 		return nil, err
 	}

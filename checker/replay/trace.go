@@ -2,7 +2,6 @@ package replay
 
 import (
 	"fmt"
-	"path/filepath"
 
 	"multipaxos/checker/tlc"
 )
@@ -11,7 +10,7 @@ import (
 // the same steps, and violates the same property if this package can check it. Every action must be
 // one of MultiPaxos.tla.
 func FromTrace(specDir string, e tlc.Entry, r tlc.Result) (Header, *Behaviour, error) {
-	_, m, err := readModel(specDir, filepath.Join(specDir, e.Cfg))
+	_, m, err := readModel(specDir, e)
 	if err != nil {
 		return Header{}, nil, err
 	}
