@@ -9,6 +9,7 @@ import (
 	"multipaxos/checker/proof"
 	"multipaxos/impl/cmd/flags"
 	"multipaxos/internal/codeproof"
+	"multipaxos/internal/rules"
 )
 
 func proofCommand() *cli.Command {
@@ -18,7 +19,7 @@ func proofCommand() *cli.Command {
 		ArgsUsage: "[OBLIGATION… | code [THEOREM…]]",
 		Description: "Proves that impl/paxos refines the core in spec/proof/MultiPaxos.proof, that the core is safe, and that its\n" +
 			"weakened variants are not. With code, proves only the Go code; with other arguments or --source, only the core.\n" +
-			"A missing z3 is installed if possible.",
+			"A bug's ID, such as S1, selects the variants with that bug. A missing z3 is installed if possible.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "source", Value: proof.DefaultSource, Usage: "proof file"},
 			&cli.StringFlag{Name: "keep", Usage: "keep the SMT-LIB files in this directory"},
@@ -37,14 +38,30 @@ func proofCommand() *cli.Command {
 				}
 				_, _ = fmt.Fprintln(stdout)
 			}
+			only := c.Args().Slice()
+			if !c.IsSet("source") {
+				only = obligationNames(only)
+			}
 			outcome := proof.Check(ctx, stdout, proof.Options{
-				Source: c.String("source"), Keep: c.String("keep"), Only: c.Args().Slice(),
+				Source: c.String("source"), Keep: c.String("keep"), Only: only,
 				Timeout: c.Duration("timeout"),
 				Show:    c.Bool("show"),
 			})
 			return outcomeError("proof", int(outcome))
 		},
 	}
+}
+
+// obligationNames replaces the ID of a rule by its variants.
+func obligationNames(args []string) (names []string) {
+	for _, arg := range args {
+		if variants := rules.Find(arg).Variants; len(variants) > 0 {
+			names = append(names, variants...)
+		} else {
+			names = append(names, arg)
+		}
+	}
+	return names
 }
 
 // proveCode proves the given theorems about impl/paxos, or all.

@@ -137,6 +137,14 @@ func TestLongSpecWritesSchedules(t *testing.T) {
 	}
 }
 
+func TestBugIDsSelectModelsAndVariants(t *testing.T) {
+	require.Equal(t, []string{"flaw-l1", "live-L1", "reads-again", "left", "forgotten", "bogus"},
+		modelNames("../../spec", []string{"L1", "read-again", "left", "forgotten", "bogus"}))
+	require.Equal(t, []string{"L1"}, modelNames("../../spec/service", []string{"L1"}))
+	require.Empty(t, modelNames("../../spec", nil))
+	require.Equal(t, []string{"ReuseReadID", "SkipSlot", "L1"}, obligationNames([]string{"read-again", "SkipSlot", "L1"}))
+}
+
 func TestSpecFlags(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--distributed 0":         "--distributed must be between 1 and 64",
