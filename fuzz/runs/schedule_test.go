@@ -290,7 +290,7 @@ func TestParseScheduleToleratesEditors(t *testing.T) {
 
 // The fuzzer found these schedules. Each begins with a comment that says why it is hard.
 func TestHardSchedulesPass(t *testing.T) {
-	for _, name := range []string{"fenced-campaign", "forgotten-admission"} {
+	for _, name := range []string{"fenced-campaign", "forgotten-admission", "lone-learner"} {
 		s, err := ReadSchedule("testdata/" + name + ".txt")
 		require.NoError(t, err)
 		o, err := s.Run(nil)
