@@ -20,6 +20,7 @@ import (
 	"multipaxos/checker/model"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/glob"
+	"multipaxos/internal/markdown"
 )
 
 // Options configures Measure.
@@ -57,11 +58,11 @@ func Measure(ctx context.Context, w io.Writer, o Options) (all []Share, err erro
 			return nil, err
 		}
 	}
-	columns, rule := "", "|---|---:|---|---:|---:|"
+	counts := []markdown.Right{"runs", "steps"}
 	for n := 10; n < 10*o.Runs; n *= 10 {
-		columns, rule = columns+fmt.Sprintf(" %d |", min(n, o.Runs)), rule+"---:|"
+		counts = append(counts, markdown.Right(fmt.Sprint(min(n, o.Runs))))
 	}
-	fmt.Fprintf(w, "| model | reachable states | strategy | runs | steps |%s\n%s\n", columns, rule)
+	fmt.Fprint(w, markdown.Header("model", markdown.Right("reachable states"), "strategy", counts))
 	for i, name := range o.Names {
 		r, err := explore.Reach(ctx, name, configs[i], o.Workers)
 		if err != nil {
@@ -73,7 +74,7 @@ func Measure(ctx context.Context, w io.Writer, o Options) (all []Share, err erro
 				return all, err
 			}
 			all = append(all, s)
-			fmt.Fprintln(w, s.row())
+			fmt.Fprint(w, s.row())
 		}
 	}
 	return all, nil
@@ -109,12 +110,11 @@ func measure(ctx context.Context, r *explore.Reachable, k strategy, roles paxos.
 }
 
 func (s Share) row() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "| %s | %d | %s | %d | %d |", s.Model, s.States, s.Kind, s.Runs, s.Steps)
+	var points []string
 	for _, p := range s.Points {
-		fmt.Fprintf(&b, " %d (%.1f %%) |", p, 100*float64(p)/float64(s.States))
+		points = append(points, fmt.Sprintf("%d (%.1f %%)", p, 100*float64(p)/float64(s.States)))
 	}
-	return b.String()
+	return markdown.Row(s.Model, s.States, s.Kind, s.Runs, s.Steps, points)
 }
 
 // Names lists the models of a directory.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/markdown"
 )
 
 // A pattern is a set of faults that last for a minute, from 5 s on. N1 leads when it begins.
@@ -101,7 +102,7 @@ func (p pattern) run(t testing.TB, seed uint64) availability {
 // BenchmarkPatterns prints the longest time without a response for each pattern.
 func BenchmarkPatterns(b *testing.B) {
 	const runs = 10
-	fmt.Fprint(os.Stderr, "\n| nodes | pattern | silence | answers |\n|---|---|---|---|\n")
+	fmt.Fprint(os.Stderr, "\n", markdown.Header("nodes", "pattern", "silence", "answers"))
 	for _, p := range patterns() {
 		var list []availability
 		for seed := range uint64(runs) {
@@ -109,8 +110,8 @@ func BenchmarkPatterns(b *testing.B) {
 		}
 		slices.SortFunc(list, func(x, y availability) int { return int(x.silence - y.silence) })
 		median := list[runs/2]
-		fmt.Fprintf(os.Stderr, "| %d | %s | %.2f (%.2f) | %s |\n", p.nodes, p.name, median.silence.Seconds(),
-			list[runs-1].silence.Seconds(), strings.Trim(fmt.Sprint(median.answers), "[]"))
+		silence := fmt.Sprintf("%.2f (%.2f)", median.silence.Seconds(), list[runs-1].silence.Seconds())
+		fmt.Fprint(os.Stderr, markdown.Row(p.nodes, p.name, silence, strings.Trim(fmt.Sprint(median.answers), "[]")))
 	}
 }
 
