@@ -14,7 +14,7 @@ import (
 const ms = time.Millisecond
 
 // Random returns the options that a seed names. Those of every tenth seed are small and
-// [Options.Traceable]. Seeds take the scenarios in turn, so any 61 consecutive ones have them all.
+// [Options.Traceable]. Seeds take the scenarios in turn, so any 67 consecutive ones have them all.
 func Random(seed uint64) Options {
 	const stride = 18 // spreads the copies of a scenario
 	o := dice{sim.Seeded(seed)}.draw(seed, scenarios[seed*stride%uint64(len(scenarios))])
@@ -54,7 +54,7 @@ var scenarios = slices.Concat(times(20, dice.swarm), times(5, dice.lifeCycle), t
 	times(4, dice.membership), times(3, dice.laggard), times(2, dice.overload), times(2, dice.fullDisks),
 	times(2, dice.conversion), times(2, dice.fullSessionTable), times(6, dice.deployment),
 	times(2, dice.slowMembers), times(2, dice.slowRestore), times(2, dice.staged), times(2, dice.manyReads),
-	[]scenario{dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
+	times(6, dice.faultless), []scenario{dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
 
 func (d dice) draw(seed uint64, s scenario) Options {
 	o := d.environment(seed)
@@ -62,6 +62,10 @@ func (d dice) draw(seed uint64, s scenario) Options {
 	// The limits must leave room for all commands in flight, as the real ones do.
 	o.LowLimits = o.LowLimits && o.Largest <= 5000
 	o.Minimal = o.Versions <= 1 && d.oneIn(8)
+	o.ApplyTime, o.Drill = oneOf(d, 0, 0, ms, 15*ms), true
+	if o.Commands > 1000 {
+		o.ApplyTime = min(o.ApplyTime, ms)
+	}
 	return o
 }
 
@@ -174,6 +178,19 @@ func (d dice) addFaults(o *Options, kinds []Kind, count int) {
 
 func (d dice) swarm(o *Options) {
 	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), oneOf(d, 3, 10, 10, 20))
+}
+
+// faultless keeps a quiet cluster busy, with nothing but the mistakes of clients and an operation or
+// two.
+func (d dice) faultless(o *Options) {
+	o.Commands, o.Away, o.Sustain, o.State = min(o.Commands, 300), 0, 0, min(o.State, 1000)
+	o.Pause = 4 * time.Second * time.Duration(o.Clients) / time.Duration(o.Commands)
+	for range 3 {
+		kind := oneOf(d, Misuse, Misuse, Misuse, ForgeKey, ReuseKey, Backup, Salvage, Flood)
+		o.Faults = append(o.Faults, d.fault(o, kind, 1500*ms+d.tenths(20)))
+	}
+	kind := oneOf(d, Transfer, Transfer, Transfer, Leave, Promote, Diverge)
+	o.Faults = append(o.Faults, d.fault(o, kind, 2500*ms+d.tenths(10)))
 }
 
 // staged has faults that wait for the stages of other operations.

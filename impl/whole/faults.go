@@ -68,7 +68,7 @@ const (
 	Flip          Kind = "flip"           // a bit of a file flips
 	Unlink        Kind = "unlink"         // a file disappears
 	Truncate      Kind = "truncate"       // a file other than the newest segment loses its end
-	Diverge       Kind = "diverge"        // Apply panics once, on this node only
+	Diverge       Kind = "diverge"        // Apply skips a command or panics, once, on this node only
 	Halt          Kind = "halt"           // Apply halts the member
 	Stall         Kind = "stall"          // Apply and Read do not return
 	SnapshotError Kind = "snapshot-error" // the state machine fails to write or restore one snapshot
@@ -128,6 +128,7 @@ const (
 	anyLength   traits = 1 << iota // it may last for minutes
 	mayNotOccur                    // inject counts it in Result.Did if it has an effect
 	untraceable                    // the trace validator cannot check runs that have it
+	harmless                       // a quiet cluster stays quiet
 )
 
 var behaviors = []behavior{
@@ -172,15 +173,15 @@ var behaviors = []behavior{
 	{Convert, 0, untraceable, func(w *world, _ *node, _ Fault) { w.convertedAt = min(w.convertedAt, w.now) }},
 	{Upgrade, 2, mayNotOccur, (*world).upgrade},
 	{Rollback, 1, mayNotOccur | untraceable, (*world).rollBack},
-	{Backup, 2, mayNotOccur, (*world).backUp},
+	{Backup, 2, mayNotOccur | harmless, (*world).backUp},
 	{Restore, 1, mayNotOccur, exclusively((*world).restore)},
-	{Salvage, 3, mayNotOccur, (*world).salvage},
+	{Salvage, 3, mayNotOccur | harmless, (*world).salvage},
 	{Rebuild, 1, mayNotOccur | untraceable, exclusively((*world).rebuild)},
 	{Unmount, 2, mayNotOccur, exclusively((*world).unmount)},
 	{Misstart, 1, mayNotOccur | untraceable, exclusively((*world).loseDisk)},
 	{Retire, 1, mayNotOccur | untraceable, (*world).retireVersions},
 	{Misconfigure, 1, mayNotOccur | untraceable, exclusively((*world).misconfigure)},
-	{Inspect, 2, mayNotOccur, (*world).inspectCopies},
+	{Inspect, 2, mayNotOccur | harmless, (*world).inspectCopies},
 	{Foreign, 1, mayNotOccur | untraceable, exclusively((*world).meetForeignCluster)},
 	{Move, 1, mayNotOccur, exclusively((*world).move)},
 	{Learn, 1, mayNotOccur | untraceable, exclusively((*world).addLearner)},
@@ -189,10 +190,10 @@ var behaviors = []behavior{
 
 	{Crowd, 1, 0, (*world).crowd},
 	{Hoard, 1, mayNotOccur | untraceable, (*world).hoardResponses},
-	{Flood, 1, 0, (*world).flood},
-	{ForgeKey, 1, 0, (*world).forgeKeys},
-	{ReuseKey, 1, 0, (*world).reuseKey},
-	{Misuse, 3, untraceable, (*world).misuse},
+	{Flood, 1, harmless, (*world).flood},
+	{ForgeKey, 1, harmless, (*world).forgeKeys},
+	{ReuseKey, 1, harmless, (*world).reuseKey},
+	{Misuse, 3, untraceable | harmless, (*world).misuse},
 }
 
 // behaviorOf returns the behavior of a kind, or nil if there is no such kind.
@@ -230,9 +231,14 @@ func (w *world) scheduleFault(f Fault) {
 					w.stats.Did[f.Kind]++
 				}
 				w.milestone = w.now
+				if b.traits&harmless == 0 {
+					w.disruptions++
+				}
 				b.inject(w, w.orLearner(n, f), f)
 				w.faults--
-				w.milestone, w.disturbed = w.now, w.now
+				if w.milestone = w.now; b.traits&harmless == 0 {
+					w.disturbed = w.now
+				}
 			})
 		})
 	}

@@ -45,6 +45,7 @@ type command struct {
 
 	uncertain bool   // an attempt may have executed it
 	rejected  error  // why it must never be executed, or nil
+	chosen    bool   // a majority has synced its votes for it
 	mayPanic  bool   // the state machine has panicked on it
 	applied   *state // where a state machine last executed it
 	committed bool

@@ -25,8 +25,11 @@ func (w *world) runLeaderTasks(s *server) {
 			w.violate(propertyLeadership, "%v has not led with its task's fencing token %v", n.id, token)
 		}
 		w.succeeded["WhileLeading"]++
-		s.leaderTask = ctx
+		s.leaderTask, s.token = ctx, token
 		s.Block(func() bool { return ctx.Err() != nil }, time.Time{})
+		if cause := context.Cause(ctx); cause != member.ErrLeadershipLost && !s.dead {
+			w.violate(propertyLeadership, "the task of WhileLeading at %v is cancelled with %q", n.id, cause)
+		}
 		s.leaderTask = nil
 	}
 	err := n.call("WhileLeading", never, func(ctx context.Context, m *member.Member) error {

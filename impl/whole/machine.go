@@ -55,7 +55,8 @@ type tally struct {
 
 // machineFaults are the faults that await a node's state machine.
 type machineFaults struct {
-	diverge      bool          // the next Apply panics, on this node only
+	diverge      bool          // the next Apply skips its command and panics, on this node only
+	silently     bool          // it does not panic
 	halt         bool          // the next Apply calls batch.Halt
 	failSnapshot bool          // the next streamed snapshot, Restore or Begin fails
 	stalledUntil time.Duration // Apply and Read do not return before then
@@ -168,12 +169,15 @@ func (t *tally) Apply(input string) string {
 	defer t.leave()
 	t.checkApply()
 	name, payload, _ := strings.Cut(input, " ")
-	if t.server != nil && t.server.node.machineFaults != (machineFaults{}) && t.server.node.tally() == t {
-		t.injectFaults(name)
+	if s := t.server; s != nil {
+		t.w.checkCommandChosen(s.node, name)
+		if t.takeTime(); s.node.machineFaults != (machineFaults{}) && s.node.tally() == t && t.injectFaults(name) {
+			return t.output(name)
+		}
 	}
 	t.advance(name, len(input))
 	if strings.HasPrefix(name, poison) {
-		panic(name)
+		t.panic(name)
 	}
 	if t.inner != nil && !t.state.diverged {
 		t.applyInner(name, payload)
@@ -209,7 +213,16 @@ func (t *tally) output(name string) string {
 	return strconv.FormatUint(t.count, 10) + " " + name
 }
 
-func (t *tally) injectFaults(name string) {
+// panic counts a panic that Status.Panics must report, and raises it.
+func (t *tally) panic(reason any) {
+	if t.server != nil && !t.w.running.snapshotTask {
+		t.server.panics++
+	}
+	panic(reason)
+}
+
+// injectFaults reports whether the command is to be skipped.
+func (t *tally) injectFaults(name string) (skip bool) {
 	w, n := t.w, t.server.node
 	t.stall()
 	switch {
@@ -220,18 +233,40 @@ func (t *tally) injectFaults(name string) {
 	case n.diverge:
 		n.diverge = false
 		w.stats.Did[Diverge]++
+		if t.advance(skipped, 0); n.silently {
+			return true
+		}
 		if c := w.commands[name]; c != nil {
 			c.mayPanic = true
 		}
-		t.advance(skipped, 0)
-		panic(errMachine)
+		t.panic(errMachine)
 	}
+	return false
 }
 
 func (t *tally) stall() {
-	if t.server != nil && t.w.running.owner == t.server {
-		t.w.wait(t.server.node.stalledUntil - t.w.now)
+	if s := t.server; s != nil && t.w.running.owner == s && s.node.stalledUntil > t.w.now {
+		s.slowWaits++
+		s.occupyMachine(s.node.stalledUntil - t.w.now)
 	}
+}
+
+// takeTime takes the time of a call to Apply or Read.
+func (t *tally) takeTime() {
+	if w := t.w; w.ApplyTime > 0 && t.server != nil && !w.running.snapshotTask && w.random.IntN(8) == 0 {
+		t.server.occupyMachine(w.upTo(w.ApplyTime))
+	}
+}
+
+// occupyMachine suspends a call to the state machine that serves clients.
+func (s *server) occupyMachine(d time.Duration) {
+	if s.probe.Node() == nil { // the replay at a start is no job
+		s.w.work(d)
+		return
+	}
+	s.applyingAt = s.w.now
+	s.w.work(d)
+	s.applyingAt, s.longestWait = 0, max(s.longestWait, d)
 }
 
 // Read returns the number of executed commands, and the name of the query.
@@ -245,9 +280,10 @@ func (t *tally) Read(query string) string {
 	if t.w.noteQuery(t, name); t.server != nil {
 		t.server.reads++
 	}
+	t.takeTime()
 	t.stall()
 	if strings.HasPrefix(name, poison) {
-		panic(name)
+		t.panic(name)
 	}
 	if r, ok := t.inner.(paxos.Reader); ok && payload != "" && !t.state.diverged {
 		r.Read(payload)
@@ -338,9 +374,9 @@ func (t *tally) injectSnapshotFault() error {
 	if t.server == nil || !t.server.node.failSnapshot {
 		return nil
 	}
-	t.server.node.failSnapshot, t.server.mayStop = false, true
+	t.server.node.failSnapshot = false
+	t.server.noteFailure()
 	t.w.stats.Did[SnapshotError]++
-	t.w.disturbed = t.w.now
 	switch t.w.random.IntN(4) {
 	case 0:
 		panic(errMachine)

@@ -26,7 +26,7 @@ func (w *world) addLearner(*node, Fault) {
 	}
 	w.stats.Did[Learn]++
 	n := w.addNode()
-	n.learner, n.startsAsLearner, n.inMaintenance, n.mayBeOutdated = true, true, true, true
+	n.learner, n.wasLearner, n.startsAsLearner, n.inMaintenance, n.mayBeOutdated = true, true, true, true, true
 	w.listContacts(n)
 	n.start()
 	w.addClient(n, true, max(10*w.Pause, time.Second))
@@ -47,7 +47,13 @@ func (w *world) promote(_ *node, f Fault) {
 	n.learner, n.inMaintenance = false, true
 	for ; ; w.wait(w.Patience / 8) {
 		timeout, _ := w.timeout()
-		promote := func(ctx context.Context, m *member.Member) error { return m.Promote(ctx) }
+		promote := func(ctx context.Context, m *member.Member) error {
+			err := m.Promote(ctx)
+			if err == nil {
+				w.checkReflected(ctx, m, "Votes", func(s member.Status) bool { return s.Votes && !s.Learner })
+			}
+			return err
+		}
 		if n.call("Promote", timeout, promote) == nil {
 			break
 		}
@@ -121,7 +127,7 @@ func (w *world) wouldLeaveOnlyQuarantined(n *node) bool {
 // rejoin has a removed node join with an empty data directory.
 func (w *world) rejoin(n *node) {
 	w.listContacts(n)
-	n.removed = false
+	n.removed, n.startsAsLearner = false, false
 	n.replaceDisk(joinCluster)
 	n.start()
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
@@ -29,15 +30,23 @@ func TestSizeOfFindsHiddenMemoryAndCountsSharedMemoryOnce(t *testing.T) {
 	require.Zero(t, sizeOf(&command{input: shared}), "the simulator's own")
 }
 
-// With one follower hung, ten times the traffic must not need more memory.
-func TestLongHungFollowerNeedsNoMoreMemory(t *testing.T) {
-	retained := func(commands int) int {
-		o := Options{Seed: 1, Clients: 2, Commands: commands, Largest: 5000, Seldom: 1, Pause: ms, LowLimits: true,
-			CheckpointBytes: 500_000, SyncTime: ms / 20}
-		o.Faults = []Fault{{At: 500 * ms, Kind: Stall, Node: 3, For: 2 * ms * time.Duration(commands)}}
-		return requirePasses(t, o).Retained
+// With one follower hung, ten times the traffic must need no more memory, and no longer a log.
+func TestLongHungFollowerNeedsNoMoreMemoryOrLog(t *testing.T) {
+	for _, kind := range []Kind{Stall, Hang} { // its state machine or its disk
+		run := func(commands int) Result {
+			o := Options{Seed: 1, Clients: 2, Commands: commands, Largest: 5000, Seldom: 1, Pause: ms, LowLimits: true,
+				CheckpointBytes: 500_000, SyncTime: ms / 20}
+			if kind == Hang { // the shorter run must fill its inbox too, whose limit is never lowered
+				o.Largest, o.LowLimits = 60_000, false
+			}
+			o.Faults = []Fault{{At: 500 * ms, Kind: kind, Node: 3, For: 2 * ms * time.Duration(commands)}}
+			return requirePasses(t, o)
+		}
+		once, tenTimes := run(2000), run(20_000)
+		memory, log := float64(tenTimes.Retained)/float64(once.Retained), float64(tenTimes.Log)/float64(once.Log)
+		t.Logf("%s: memory %d and %d bytes (%.2f times), log %d and %d bytes (%.2f times)", kind, once.Retained,
+			tenTimes.Retained, memory, once.Log, tenTimes.Log, log)
+		assert.Less(t, memory, 1.2)
+		assert.Less(t, log, 1.2)
 	}
-	once, tenTimes := retained(2000), retained(20_000)
-	t.Logf("%d and %d bytes", once, tenTimes)
-	require.Less(t, float64(tenTimes), 1.2*float64(once))
 }

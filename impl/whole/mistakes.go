@@ -25,11 +25,20 @@ func (w *world) forgeKeys(n *node, _ Fault) {
 		session := sessions[w.random.IntN(len(sessions))]
 		seq := []uint64{1, 2, 3, 1_700_000_000_000, 1<<62 + 2}[w.random.IntN(5)]
 		w.reject(cmd, errors.New("no such session"))
-		w.mustFail(n, "a made-up session", "Execute", nil, func(ctx context.Context, m *member.Member) error {
+		want := member.ErrForgotten
+		if session >= 1<<62 {
+			want = member.ErrReservedSession
+		}
+		w.mustFail(n, "a made-up session", "Execute", want, func(ctx context.Context, m *member.Member) error {
 			_, err := m.Execute(ctx, batch.Command{Session: session, Seq: seq, Low: seq, Input: cmd.input})
 			return err
 		})
 	}
+	w.mustFail(n, "opening a member's session", "Execute", member.ErrReservedSession,
+		func(ctx context.Context, m *member.Member) error {
+			_, err := m.Execute(ctx, batch.OpenMemberSession())
+			return err
+		})
 }
 
 // mustFail checks that a call fails. If want is not nil, the error must wrap it, unless the call
@@ -87,7 +96,7 @@ func (w *world) misuse(n *node, _ Fault) {
 		w.reject(cmd, errors.New("invalid call"))
 		return cmd.input
 	}
-	switch w.random.IntN(12) {
+	switch w.random.IntN(14) {
 	case 0:
 		w.mustFail(n, "a command over MaxCommand", "Invoke", member.ErrTooLarge,
 			func(ctx context.Context, m *member.Member) error {
@@ -139,7 +148,13 @@ func (w *world) misuse(n *node, _ Fault) {
 				_, err := m.Read(ctx, poison)
 				return err
 			})
-	case 9:
+	case 12:
+		w.mustFail(n, "a query over MaxCommand", "Read", member.ErrTooLarge,
+			func(ctx context.Context, m *member.Member) error {
+				_, err := m.Read(ctx, largeQuery[:member.MaxCommand+1])
+				return err
+			})
+	case 9, 13:
 		w.overload(n)
 	case 10:
 		w.mimicPanic(n)
@@ -213,7 +228,8 @@ func (w *world) hoardResponses(n *node, _ Fault) {
 	})
 }
 
-// overload submits more bytes of commands or queries at once than a member holds, and cancels them.
+// overload submits more bytes of commands or queries than a member holds, and cancels them. They come
+// at once, and fill its inbox, or one by one while it is cut off, and fill its other queues.
 func (w *world) overload(n *node) {
 	if w.Workload != nil {
 		return // its inputs have no padding
@@ -223,20 +239,29 @@ func (w *world) overload(n *node) {
 	if reads {
 		w.largestQuery = size
 	}
-	for range calls {
+	timeout, gap := w.TurnTime*50, time.Duration(0)
+	if w.random.IntN(2) == 0 {
+		timeout, gap = 3*monitorEvery, time.Millisecond
+	}
+	for i := range time.Duration(calls) {
 		w.goDo(func() {
-			if reads {
-				_ = n.call("Read", w.TurnTime*50, func(ctx context.Context, m *member.Member) error {
+			if w.wait(i * gap); reads {
+				_ = n.call("Read", timeout, func(ctx context.Context, m *member.Member) error {
+					w.noteInput(size)
 					_, err := m.Read(ctx, largeQuery[:size])
 					return err
 				})
 				return
 			}
 			c := &client{w: w, node: n, invokes: true}
-			_ = c.attempt(c.newCommand("c", size), w.TurnTime*50)
+			_ = c.attempt(c.newCommand("c", size), timeout)
 		})
 	}
-	w.hold(time.Second)
+	if gap > 0 {
+		w.count(&n.cut, 2*timeout)
+	} else {
+		w.hold(time.Second)
+	}
 }
 
 var largeQuery = "large " + padding

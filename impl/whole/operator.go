@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -193,7 +194,7 @@ func (w *world) removeMember(n *node, f Fault) {
 // remove calls Remove at random nodes, or first at the given one, until the outcome is certain.
 func (w *world) remove(n, first *node) (removed bool) {
 	wasInMaintenance := n.inMaintenance
-	n.inMaintenance = true
+	n.inMaintenance, w.removalCalled = true, true
 	for uncertain := false; ; w.wait(w.Patience / 8) {
 		via, called := cmp.Or(first, w.randomNode()), w.now
 		first = nil
@@ -204,7 +205,12 @@ func (w *world) remove(n, first *node) (removed bool) {
 			w.schedule(early, called+3*w.leaderTimeout())
 		}
 		err := via.call("Remove", timeout, func(ctx context.Context, m *member.Member) error {
-			return m.Remove(ctx, n.id)
+			w.running.call.target = n.id
+			err := m.Remove(ctx, n.id)
+			if err == nil {
+				w.checkReflected(ctx, m, "Members", func(s member.Status) bool { return !slices.Contains(s.Members, n.id) })
+			}
+			return err
 		})
 		if w.cancel(early); !uncertain {
 			w.checkRemovalSafe(via, n, called)
@@ -216,6 +222,7 @@ func (w *world) remove(n, first *node) (removed bool) {
 			w.violate(propertyMembers, "%v has removed %v, which leaves only a quarantined member", via.id, n.id)
 		}
 		if err == nil {
+			w.checkRemovalStored(via, n)
 			n.removed, n.mayBeOutdated = true, true
 			return true
 		}
@@ -277,7 +284,16 @@ func (w *world) transfer(via *node, to paxos.Address, timeout time.Duration) {
 		method, transfer = "HandOver", (*member.Member).HandOver
 	}
 	err := via.call(method, min(timeout, w.Patience), func(ctx context.Context, m *member.Member) error {
-		return transfer(m, ctx, to)
+		call := w.running.call
+		call.target = to
+		led := m.Status().Leads
+		err := transfer(m, ctx, to)
+		if err == nil && to != 0 && call.disruptions == w.disruptions && call.beganQuiet {
+			w.checkReflected(ctx, m, "Leader", func(s member.Status) bool { return s.Leader == to })
+		} else if err == nil && led && call.disruptions == w.disruptions && call.beganQuiet {
+			w.checkReflected(ctx, m, "Leads", func(s member.Status) bool { return !s.Leads })
+		}
+		return err
 	})
 	w.disturbed = w.now
 	if err == nil && to != 0 && !w.node(to).hasLed {
@@ -324,14 +340,34 @@ func (w *world) upgrade(forgettable *node, f Fault) {
 			w.faults--
 		})
 	}
+	w.activateVersion()
+}
+
+// activateVersion calls Upgrade until its outcome is known, at most three times.
+func (w *world) activateVersion() {
 	for range 3 {
 		w.allowedVersions = w.newestBinary
 		var version uint64
-		via := w.randomNode()
+		via, common := w.randomNode(), w.newestBinary
+		for _, n := range w.nodes {
+			if n.server != nil {
+				common = min(common, n.server.binary)
+			}
+		}
 		timeout, _ := w.timeout()
 		err := via.call("Upgrade", timeout, func(ctx context.Context, m *member.Member) (err error) {
-			version, err = m.Upgrade(ctx)
-			return err
+			if version, err = m.Upgrade(ctx); err != nil {
+				return err
+			}
+			if c := w.running.call; c.beganQuiet && c.disruptions == w.disruptions && version != w.firstVersion+common-1 {
+				w.violate(propertyVersions, "Upgrade at %v returns version %d, but all members know %d versions", via.id,
+					version, common)
+			}
+			w.checkReflected(ctx, m, "Checkpoint", func(s member.Status) bool {
+				stored, known := w.slots[s.Checkpoint]
+				return s.Version >= version && (!known || stored.version >= version)
+			})
+			return nil
 		})
 		if err == nil {
 			w.stats.Did[Upgrade]++
@@ -405,13 +441,14 @@ var wrongOptions = []struct {
 	}},
 }
 
-// diverge makes Apply panic on one node, waits for the cluster to notice, and replaces the node's
-// data directory some time later.
+// diverge makes Apply skip a command on one node, with or without a panic. It waits for the cluster
+// to notice, and replaces the node's data directory some time later.
 func (w *world) diverge(n *node, f Fault) {
 	if !w.canLoseDisk() || w.CompareEvery < 0 {
 		return
 	}
 	n.inMaintenance, n.diverge, w.divergence = true, true, divergence{disk: n.disk}
+	n.silently = w.random.IntN(2) == 0
 	every, started := w.compareEvery(), w.now
 	starts := func() (others int) {
 		for _, peer := range w.nodes {
@@ -430,7 +467,9 @@ func (w *world) diverge(n *node, f Fault) {
 		if since := w.now - 3*every - w.Silence; started < since && w.calmSince(since) {
 			// Peers that restart forget which slots they applied without a panic, and may copy each
 			// other's state. The members then report the disagreement, but cannot tell who is wrong.
-			w.abandoned = starts() > startsBefore && n.running() && len(n.server.member.Status().Differ) > 1
+			// Without a panic, a single unconfirmed copy has the same effect.
+			lacksEvidence := starts() > startsBefore || n.silently && slices.ContainsFunc(w.nodes, (*node).holdsCopy)
+			w.abandoned = lacksEvidence && n.running() && len(n.server.member.Status().Differ) > 1
 			w.violate(propertyDivergence, "%v has had a different state for %v without noticing. %s", n.id,
 				w.now-started, w.describe())
 		}
@@ -446,7 +485,17 @@ func (w *world) diverge(n *node, f Fault) {
 	if w.random.IntN(2) == 0 {
 		n.powerCycle()
 		w.hold(f.For)
+		w.waitFor(func() bool { // if the restart has repaired its state, the quarantine must end
+			return n.running() && n.tally() != nil && (n.tally().state.diverged || !n.server.status.Quarantined)
+		})
 	}
 	n.replaceDisk(joinCluster)
 	n.start()
+}
+
+// holdsCopy reports whether the node's data directory says that its state comes from a peer's
+// snapshot, and that no comparison has confirmed it.
+func (n *node) holdsCopy() bool {
+	f := n.disk.find("standing")
+	return f != nil && !bytes.Contains(f.bytes(0), []byte(" source 0 "))
 }

@@ -58,6 +58,9 @@ type Options struct {
 	Snapshots SnapshotMode  `json:"snapshots,omitzero"` // Snapshots selects the state machine's interfaces.
 	Versions  int           `json:"versions,omitzero"`  // Versions above 1 make it a batch.Versioned.
 
+	// One call of Apply or Read in eight takes up to ApplyTime, and the others no time.
+	ApplyTime time.Duration `json:"apply_time,omitzero"`
+
 	// Minimal gives the state machine no optional interface: it cannot be read, forked, upgraded or
 	// closed.
 	Minimal bool `json:"minimal,omitzero"`
@@ -86,6 +89,8 @@ type Options struct {
 	CompareEvery    time.Duration `json:"compare_every,omitzero"`
 
 	Faults []Fault `json:"faults"`
+	// Drill ends the run with calls and an operation in the quiet cluster, whose delays are limited.
+	Drill bool `json:"drill,omitzero"`
 
 	// Silence is the longest time without a response that Progress allows a healthy majority.
 	Silence time.Duration `json:"silence"`
@@ -158,7 +163,7 @@ func (o *Options) validate() error {
 	case o.Rate <= 0 || o.DiskRate <= 0 || o.ByteTime < 0:
 		return errors.New("rate, disk_rate and byte_time must be positive")
 	case min(o.Pause, o.Away, o.Patience, o.Sustain, o.Stale, o.Delay, o.SyncTime, o.TurnTime, o.InputTime, o.StateTime,
-		o.Silence) < 0:
+		o.ApplyTime, o.Silence) < 0:
 		return errors.New("durations must not be negative")
 	case o.Snapshots != Forked && o.Snapshots != Streamed && o.Snapshots != Blocking:
 		return fmt.Errorf("snapshots: unknown mode %q; use %q, %q or none", o.Snapshots, Streamed, Blocking)

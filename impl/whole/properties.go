@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -46,6 +47,10 @@ const (
 	propertyContract     = "Contract"
 	propertyRefusals     = "Refusals"
 	propertyCatchUp      = "CatchUp"
+	propertyChosen       = "Chosen"
+	propertyQuiet        = "Quiet"
+	propertyWarnings     = "Warnings"
+	propertyFiles        = "Files"
 )
 
 // checkTurn checks a member after an iteration of its event loop.
@@ -55,13 +60,20 @@ func (w *world) checkTurn(s *server) {
 	w.checkReportedVotes(n)
 	r := n.replica()
 	if r == nil {
+		w.checkStatusFields(s)
 		return
 	}
 	if l := s.probe.Node().Leader; l != nil && l.Leads() {
-		if n.hasLed = true; w.ballot.Less(l.BallotNum) {
+		if w.ballot.Less(l.BallotNum) {
 			w.ballot = l.BallotNum
 			w.stats.Leaders++
+			w.unsettledAt = w.now
 		}
+	}
+	w.checkStatusFields(s)
+	if r.Slot != s.appliedSlot {
+		w.checkSlotsChosen(s, r)
+		s.appliedSlot, s.appliedAt = r.Slot, s.turnAt
 	}
 	w.checkCheckpoint(s)
 	w.observeCatchUp(s)
@@ -101,7 +113,8 @@ func (w *world) checkCheckpoint(s *server) {
 	if s.checkedCheckpoint == stored.Slot {
 		return
 	}
-	s.checkedCheckpoint = stored.Slot
+	w.checkCheckpointDue(s, s.checkedCheckpoint)
+	s.checkedCheckpoint, s.checkedVoters = stored.Slot, stored.State.Voters
 	want, known := w.slots[stored.Slot]
 	if _, _, inFile := disk.Kept(stored.State.Machine); !known || inFile || len(stored.State.Machine) > 8<<10 ||
 		w.Workload != nil || w.divergence.disk != nil {
@@ -113,6 +126,45 @@ func (w *world) checkCheckpoint(s *server) {
 	} else if got := tallyOf(machine).count; got != want.count {
 		w.violate(propertySameState, "%v has a checkpoint of slot %d with %d commands, but %d were executed by then",
 			s.node.id, stored.Slot, got, want.count)
+	}
+}
+
+// checkCheckpointDue checks that a member had a reason for the checkpoint after that of a slot.
+func (w *world) checkCheckpointDue(s *server, previous paxos.Slot) {
+	stored := &s.node.disk.synced
+	installed := stored.Slot > s.appliedSlot || s.restores > 0
+	if previous == 0 || installed || stored.Slot > w.ledger.firstOpen() {
+		return
+	}
+	// Upgrades and changes of the voters need a checkpoint at once. A slow replay and a log that has
+	// reached a lowered limit need an early one.
+	urgent := w.OldFormat || w.allowedVersions > 1 || !slices.Equal(stored.State.Voters, s.checkedVoters) ||
+		slices.ContainsFunc(stored.State.Voters, func(v paxos.Voter) bool { return v.From > previous })
+	early := s.mayBeSlow() || w.LowLimits
+	due := min(cmp.Or(w.CheckpointBytes, member.DefaultCheckpointBytes), 8<<20)
+	if size := w.ledger.bytesBelow(stored.Slot) - w.ledger.bytesBelow(previous); size < due && !urgent && !early {
+		w.violate(propertyFiles, "%v writes a checkpoint of slot %d after only %d bytes of commands", s.node.id,
+			stored.Slot, size)
+	}
+}
+
+// checkFiles checks that a data directory is bounded, as the member's memory is.
+func (w *world) checkFiles(n *node) {
+	snapshots, log := 0, 0
+	for _, f := range n.disk.files {
+		if !f.removed && strings.HasPrefix(f.name, "state-") {
+			snapshots++
+		} else if !f.removed {
+			log += f.size
+		}
+	}
+	w.stats.Log = max(w.stats.Log, log)
+	// The files are those of the last two checkpoints and the next, one that arrives, and two that were
+	// given up. Segments that a checkpoint has made obsolete stay until the next one.
+	l, state := w.limits(), w.State+200*w.sessions+w.verboseCommands*verboseOutput
+	interval := 2*(2*cmp.Or(w.CheckpointBytes, member.DefaultCheckpointBytes)+l.pinnedLog+state) + 2*l.backlog + l.held
+	if snapshots > 6 || log > 2*(interval+n.server.recoveredBytes+w.peakCalls*w.largestInput) {
+		w.violate(propertyFiles, "%v has %d snapshot files and %d bytes of log", n.id, snapshots, log)
 	}
 }
 
@@ -144,14 +196,15 @@ func (w *world) checkMessage(n *node, message paxos.Message) {
 			w.violate(propertyUniqueIDs, "two data directories of %v have campaigned with ballot %v", n.id, m.BallotNum)
 		}
 		w.ballots[m.BallotNum] = n.disk.id
+		w.unsettle("%v campaigns with ballot %v", n.id, m.BallotNum)
+	case paxos.Stalled:
+		w.unsettle("%v suspects the leader", n.id)
 	case paxos.Ask:
 		id := [2]uint64{uint64(n.id), m.Number}
 		if user := w.readers[id]; user != nil && user != n.server {
 			w.violate(propertyUniqueIDs, "two processes of %v have used read ID %d", n.id, m.Number)
 		}
 		w.readers[id] = n.server
-	case paxos.Active:
-		n.hasLed = true
 	case paxos.Welcome:
 		if n.knowsItDiffers() {
 			w.checkContained(w.now, "a snapshot that is sent")
@@ -188,6 +241,8 @@ func (w *world) checkRecovered(n *node) {
 	probe := n.server.probe
 	w.checkDurable(n.id.String(), n.disk, probe.Durable(), probe.Votes().Last)
 	n.disk.synced, n.disk.oldFormat = probe.Durable(), probe.OldFormat()
+	n.disk.wasOldFormat = n.disk.wasOldFormat || n.disk.oldFormat
+	n.disk.markRecovered(&n.disk.synced)
 }
 
 // checkDurable checks what was recovered from a data directory, and the last slot with a vote.
@@ -275,11 +330,15 @@ func (w *world) monitor() {
 			w.checkStatus(n)
 			w.checkMemory(n)
 			w.checkRetained(n.server)
+			w.checkFiles(n)
+			w.checkBusyLoop(n.server)
 		}
+		n.observeTrouble()
 	}
 	if w.hasTrouble() {
 		w.troubledAt = w.now
 	}
+	w.checkSettled()
 }
 
 // backlog reports the sizes of a member's queues.
@@ -296,8 +355,11 @@ func (w *world) checkMemory(n *node) {
 		// What peers send can pile up during a fault: decisions while the state machine stalls, or
 		// commands whose clients have given up. The member has fixed limits for these.
 		calm := w.calmSince(w.now-time.Second) && (n.restoringUntil == 0 || n.restoringUntil < w.now-time.Second)
-		if (name == "held decisions" || name == "forwarded commands") && !calm {
+		if (name == "held decisions" || name == "forwarded commands") && (!calm || w.ApplyTime > 0) {
 			return
+		}
+		if strings.HasPrefix(name, "pending") && value > maxPendingBytes+ownCommandBytes {
+			w.violate(propertyBounded, "%v holds %d %s, which is above its limit", n.id, value, name)
 		}
 		if value > limit && !strings.HasSuffix(name, "bytes") {
 			w.violate(propertyBounded, "%v holds %d %s, but there were never more than %d calls at a time", n.id, value,
@@ -454,6 +516,9 @@ func (w *world) inFlight() (work string) {
 		report("slots between Status.Slot and Status.Known", int(status.Known-status.Slot))
 		report("ns in Status.Stalled", int(status.Stalled))
 		report("members in Status.Unversioned", len(status.Unversioned))
+		if field := w.statusAtRest(n, &status); field != "" {
+			work = fmt.Sprintf("Status.%s of %v is wrong: %+v", field, n.id, status)
+		}
 		if w.Watchers {
 			report("slots that Watch has not reported", int(status.Slot-n.server.watched.Slot))
 			if status.Leads != (n.server.leaderTask != nil) {

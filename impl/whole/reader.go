@@ -51,10 +51,16 @@ func (w *world) read(n *node, prefix string, age, timeout time.Duration) error {
 		method, minCount = "ReadWithin", w.acknowledgedBefore(w.now-age)
 	}
 	err := n.call(method, timeout, func(ctx context.Context, m *member.Member) (err error) {
-		if age > 0 {
+		s, reads := q.server, m.Status().Reads
+		if w.noteInput(len(input)); age > 0 {
+			freshAt := s.freshAt
 			output, err = m.ReadWithin(ctx, input, age)
-		} else {
-			output, err = m.Read(ctx, input)
+			w.checkServedLocally(w.running.call, freshAt, age)
+		} else if output, err = m.Read(ctx, input); err == nil {
+			s.freshAt = max(s.freshAt, called)
+		}
+		if err == nil {
+			w.checkReflected(ctx, m, "Reads", func(s member.Status) bool { return s.Reads > reads })
 		}
 		return err
 	})
@@ -82,6 +88,18 @@ func (w *world) read(n *node, prefix string, age, timeout time.Duration) error {
 	}
 	w.acknowledge(count)
 	return nil
+}
+
+// checkServedLocally checks that a call of ReadWithin has not waited for a majority, if the member had
+// contacted one recently enough. Such a call needs one iteration of the event loop, or a few more if
+// the state machine is slow.
+func (w *world) checkServedLocally(c *call, freshAt, age time.Duration) {
+	s := c.server
+	isFresh := freshAt != 0 && c.takenAt != 0 && c.takenAt-freshAt <= age
+	if isFresh && s.turns > c.turns+2 && w.ApplyTime == 0 && s.slowWaits+s.restores == 0 && s.node.resumedAt == 0 {
+		w.violate(propertyStaleness, "ReadWithin at %v waits for %v, although a read has succeeded %v before it",
+			s.node.id, w.now-c.started, c.started-freshAt)
+	}
 }
 
 // watchStatus follows Member.Watch until the member stops.

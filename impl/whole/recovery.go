@@ -41,6 +41,12 @@ func (w *world) takeBackup(n *node, method string) *recoveryPoint {
 			return err
 		}
 		w.wait(w.upTo(w.StateTime)) // the member goes on meanwhile
+		if w.random.IntN(4) == 0 {  // it may be called again, also after an error
+			room := limitedWriter(w.random.IntN(w.State + 5))
+			if err := write(&room); err == nil && room < 0 {
+				w.violate(propertyBackups, "%s at %v hides the error of its writer", method, n.id)
+			}
+		}
 		return write(&text)
 	}
 	err := n.call(method, timeout, func(ctx context.Context, m *member.Member) error {
@@ -78,6 +84,16 @@ func (w *world) takeBackup(n *node, method string) *recoveryPoint {
 		w.acknowledge(p.state.count)
 	}
 	return p
+}
+
+// A limitedWriter discards so many bytes, and then fails.
+type limitedWriter int
+
+func (room *limitedWriter) Write(b []byte) (int, error) {
+	if *room -= limitedWriter(len(b)); *room < 0 {
+		return 0, errFull
+	}
+	return len(b), nil
 }
 
 // checkBackup checks that a backup holds a state of the log. It returns nil if the state has
@@ -146,6 +162,17 @@ func (w *world) restoreCluster(p *recoveryPoint) {
 			w.violate(propertyBackups, "%v starts from a damaged backup, with %d of %d bytes", first.id, len(damaged),
 				len(p.text))
 		}
+	}
+	if p.sealed && w.random.IntN(4) == 0 {
+		first.replaceDisk(bootstrapCluster)
+		first.backup, first.mistake = p, func(o *member.Options) { o.MachineName = "another" }
+		if w.random.IntN(2) == 0 {
+			first.mistake = func(o *member.Options) { o.RestoreVersion = p.version + 1 }
+		}
+		if w.tryStart(first, never) {
+			w.violate(propertyBackups, "%v restores the backup of another state machine or version", first.id)
+		}
+		first.mistake = nil
 	}
 	if p.version > w.firstVersion && w.random.IntN(2) == 0 {
 		first.replaceDisk(bootstrapCluster)
@@ -282,7 +309,18 @@ func (w *world) salvageCopies() *recoveryPoint {
 	if w.random.IntN(4) == 0 {
 		binary = 1
 	}
-	s, err := salvageDisks(copies, func() paxos.Machine { return w.newMachine(nil, binary) }, w.LowLimits)
+	var machines []*tally
+	s, err := salvageDisks(copies, func() paxos.Machine {
+		machine := w.newMachine(nil, binary)
+		machines = append(machines, tallyOf(machine))
+		return machine
+	}, w.LowLimits)
+	if !w.Minimal && slices.ContainsFunc(machines, func(t *tally) bool { return !t.closed }) {
+		w.violate(propertyShutdown, "salvage leaves a state machine open")
+	}
+	if s != nil {
+		w.checkSalvaged(s, copies)
+	}
 	if err != nil {
 		if intact > 0 && binary >= w.allowedVersions && w.divergence.disk == nil {
 			w.violate(propertySalvage, "salvage fails, although %d data directories are intact: %v", intact, err)
@@ -306,9 +344,51 @@ func (w *world) salvageCopies() *recoveryPoint {
 		p.version = s.Version
 	}
 	likely := w.parseBackup(s.Likely, propertySalvage, "the likely state of a salvage")
-	if p != nil && likely != nil && 2*intact > len(w.voters()) && w.stable() && likely.state.count < w.acknowledged() {
-		w.violate(propertySalvage, "salvage of %d intact data directories finds %d commands, but %d were acknowledged",
-			intact, likely.state.count, w.acknowledged())
+	if p != nil && likely != nil && 2*intact > len(w.voters()) && w.stable() && !w.hasAcknowledged(likely.state) {
+		w.violate(propertySalvage, "salvage of %d intact data directories finds %d commands, but not the %d that were "+
+			"acknowledged", intact, likely.state.count, w.acknowledged())
 	}
 	return p
+}
+
+// hasAcknowledged reports whether a state includes all acknowledged commands.
+func (h *history) hasAcknowledged(s *state) bool {
+	for s.count > h.acknowledged() && s.parent != nil {
+		s = s.parent
+	}
+	return s == h.log[h.acknowledged()]
+}
+
+// checkSalvaged checks that a salvage calls no more certain than was chosen, and no less than an
+// intact copy records, and that it lists all other votes.
+func (w *world) checkSalvaged(s *member.Salvaged, copies []disk.Files) {
+	p := w.parseBackup(s.State, propertySalvage, "the certain state of a salvage")
+	if p == nil || p.state.diverged {
+		return
+	}
+	w.checkCertain(s.Slot, p.state)
+	if want, known := w.slots[s.Slot]; known && (p.state.count != want.count || s.Version > want.version) {
+		w.violate(propertySalvage, "salvage has %d commands and version %d below slot %d, but the cluster %d and %d",
+			p.state.count, s.Version, s.Slot, want.count, want.version)
+	}
+	listed := map[paxos.Slot]bool{}
+	for _, perhaps := range s.Perhaps {
+		if listed[perhaps.Slot] = true; perhaps.Slot < s.Slot || len(perhaps.Votes) == 0 {
+			w.violate(propertySalvage, "salvage ends at slot %d, and lists %+v", s.Slot, perhaps)
+		}
+	}
+	for _, files := range copies {
+		c := files.(*store)
+		if c.damaged || c.oldFormat || w.divergence.disk != nil || w.allowedVersions > 1 {
+			continue // it may lack decisions, or its snapshot or log may be of no use
+		}
+		if known := max(c.synced.Slot, c.synced.Decided); s.Slot < known {
+			w.violate(propertySalvage, "salvage ends at slot %d, but an intact copy has all slots below %d", s.Slot, known)
+		}
+		for slot := range c.synced.Accepted.All() {
+			if slot >= s.Slot && !listed[slot] {
+				w.violate(propertySalvage, "salvage omits the vote of an intact copy in slot %d", slot)
+			}
+		}
+	}
 }

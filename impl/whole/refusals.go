@@ -22,10 +22,8 @@ type refusal struct {
 // refusals are tried in order, so the errors that wrap others come first.
 var refusals = []refusal{
 	{context.DeadlineExceeded, "its context has ended", func(_ *world, c *call) bool { return c.expired }},
-	{member.ErrBusy, "a queue can be full", func(w *world, c *call) bool {
-		const maxBytes, maxCalls = 32 << 20, batch.MaxAhead / 2
-		s := c.server
-		return s.peakLoad*max(w.largestInput, w.largestQuery) > maxBytes || 2*s.totalCalls > maxCalls
+	{member.ErrBusy, "the calls before it have filled a queue", func(_ *world, c *call) bool {
+		return c.mayBeBusy || c.server.totalCalls > maxPendingCalls*9/10 // the member has commands of its own
 	}},
 	{member.ErrRemoved, "Remove was called for the member", func(_ *world, c *call) bool {
 		return c.server.node.inMaintenance
@@ -38,13 +36,13 @@ var refusals = []refusal{
 	{member.ErrLastMember, "all other members have left", func(w *world, _ *call) bool {
 		return len(slices.DeleteFunc(w.voters(), func(n *node) bool { return n.removed })) == 1
 	}},
-	{member.ErrNoMember, "a node is a learner, or is joining or leaving", func(w *world, c *call) bool {
-		return len(w.learners()) > 0 || w.wasTroubled(c)
+	{member.ErrNoMember, "that node is a learner, or is joining or leaving", func(w *world, c *call) bool {
+		n := w.node(c.target)
+		return n != nil && (n.learner || n.inMaintenance || n.wasTroubled(c))
 	}},
-	{member.ErrFewVotes, "another member is in trouble", (*world).wasTroubled},
-	{member.ErrNoSuccessor, "another member is in trouble, or there is none", func(w *world, c *call) bool {
-		return len(w.voters()) == 1 || w.wasTroubled(c)
-	}},
+	{member.ErrFewVotes, "half of the members, or of the remaining ones, are in trouble", (*world).lacksQuorum},
+	{member.ErrNoSuccessor, "the target, or any successor, is in trouble or runs the previous release",
+		(*world).lacksSuccessor},
 	{member.ErrNoUpgrade, "a binary lacks the next version", func(w *world, c *call) bool {
 		active := w.firstVersion
 		if t := c.server.node.tally(); t != nil {
@@ -57,7 +55,12 @@ var refusals = []refusal{
 	{member.ErrClusterExists, "the cluster exists, or another call is creating it", func(w *world, _ *call) bool {
 		return w.bootstrapCalls > 1 || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.disk.synced.Slot != 0 })
 	}},
-	{member.ErrNoResponse, "another node is in trouble", (*world).wasTroubled},
+	{member.ErrNoResponse, "a node is down or faulty", func(w *world, c *call) bool {
+		return slices.ContainsFunc(w.nodes, func(n *node) bool {
+			n.observeTrouble()
+			return n.faultyAt >= c.started
+		})
+	}},
 	// The results of a command are in the log, and client.checkRefusal knows the command.
 	{member.ErrForgotten, "the call is a command", isCommand},
 	{member.ErrWithdrawn, "the call is a command", isCommand},
@@ -66,12 +69,62 @@ var refusals = []refusal{
 	{errMachine, "it was injected", func(*world, *call) bool { return true }},
 }
 
+// interruptions has the error that a method wraps if its context ends while it may still take effect.
+var interruptions = map[string]error{
+	"Invoke": member.ErrUnknown, "Execute": member.ErrUnknown, "Bootstrap": member.ErrUnknown,
+	"Remove": member.ErrUnknown, "Promote": member.ErrUnknown, "Upgrade": member.ErrUnknown,
+	"TransferLeadership": member.ErrNotYet, "HandOver": member.ErrNotYet,
+}
+
 func isCommand(_ *world, c *call) bool { return c.method == "Invoke" || c.method == "Execute" }
 
-// wasTroubled reports whether a member may have been unable to respond, vote or lead during a call.
-func (w *world) wasTroubled(c *call) bool {
-	since := c.started - 10*w.leaderTimeout()
-	return w.troubledAt >= since || w.oldReleaseUntil(1) >= since || w.hasTrouble()
+// observeTrouble notes whether a node may be unable to respond, vote or lead now.
+func (n *node) observeTrouble() {
+	w, r := n.w, n.replica()
+	if !n.running() || n.faulty() {
+		n.faultyAt = w.now
+	}
+	if n.faultyAt == w.now || r == nil || !n.votes() || r.Slot+16 < r.NextSlot || n.disk == w.divergence.disk ||
+		n.server.status.Quarantined {
+		n.troubledAt = w.now
+	}
+}
+
+// wasTroubled reports whether that was so during a call, or so shortly before that others still
+// remember it.
+func (n *node) wasTroubled(c *call) bool {
+	n.observeTrouble()
+	return n.troubledAt >= c.started-settleTimeouts*n.w.leaderTimeout()
+}
+
+// lacksQuorum reports whether Remove may have found too few members.
+func (w *world) lacksQuorum(c *call) bool {
+	members, fit := 0, 0
+	for _, n := range w.voters() {
+		if n.id == c.target {
+			continue
+		} else if n.inMaintenance {
+			return true // the member that was called may not know yet whether this one counts
+		}
+		if members++; !n.wasTroubled(c) {
+			fit++
+		}
+	}
+	// Before it has caught up, the member also needs a majority with the target.
+	tooFewWithTarget := w.node(c.target).wasTroubled(c) && 2*fit <= members+1
+	return 2*fit <= members || tooFewWithTarget || c.server.node.wasTroubled(c) || w.slowUntil >= c.started
+}
+
+// lacksSuccessor reports whether a leadership transfer may have found nobody to ask.
+func (w *world) lacksSuccessor(c *call) bool {
+	unfit := func(n *node) bool { return n.wasTroubled(c) || w.oldReleaseUntil(n.id) >= c.started }
+	if c.target != 0 {
+		return unfit(w.node(c.target))
+	}
+	via := c.server.node
+	hasFit := slices.ContainsFunc(w.voters(), func(n *node) bool { return n != via && !unfit(n) })
+	// The chosen successor may be quarantined meanwhile, and a slow one does not count as caught up.
+	return !hasFit || via.wasTroubled(c) || w.maintenance || w.ApplyTime > 0 || w.slowUntil >= c.started
 }
 
 // hasTrouble reports whether a member is unhealthy, lacks a vote or lags.
@@ -85,11 +138,16 @@ func (w *world) hasTrouble() bool {
 // checkRefusal checks that a call has failed for a reason.
 func (w *world) checkRefusal(c *call, err error) {
 	s := c.server
-	if err == errDisconnected || s.dead || s.stopping || c.invalid || s.node.foreign {
+	if err == errDisconnected || s.dead || c.invalid || s.node.foreign {
 		return
 	}
-	if s.member.Err() != nil {
+	if stopped := s.member.Err(); stopped != nil && errors.Is(err, stopped) ||
+		s.stopping && errors.Is(err, member.ErrClosed) {
 		return // server.exit checks why it has stopped
+	}
+	if want := interruptions[c.method]; want != nil && errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, want) {
+		w.violate(propertyRefusals, "%s at %v is interrupted with %q, which does not wrap %q", c.method, s.node.id, err,
+			want)
 	}
 	for _, r := range refusals {
 		if errors.Is(err, r.err) {
@@ -121,10 +179,19 @@ func (c *client) checkRefusal(cmd *command, err error) {
 	}
 }
 
-// noteCall counts a call towards the load of a server. A cancelled call stays in the member's inbox
-// until the event loop runs, so those since its last iteration count too.
-func (s *server) noteCall() {
-	s.totalCalls++
-	s.recentCalls++
-	s.peakLoad = max(s.peakLoad, len(s.callers)+s.recentCalls)
+// The documented limits of each queue of calls.
+const (
+	maxPendingBytes = 32 << 20
+	maxPendingCalls = 32_768
+	ownCommandBytes = 4 << 10 // generous for the member's own commands, and the other calls of the workload
+)
+
+// noteInput gives the running call the size of its input, and notes whether a queue may lack room for
+// that. The inbox holds the calls since the event loop last woke, even cancelled ones. The other queues
+// hold those that have not returned.
+func (w *world) noteInput(size int) {
+	c := w.running.call
+	s := c.server
+	c.size, s.pendingBytes, s.inboxBytes = size, s.pendingBytes+size, s.inboxBytes+size
+	c.mayBeBusy = max(s.pendingBytes, s.inboxBytes)+ownCommandBytes > maxPendingBytes
 }

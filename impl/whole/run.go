@@ -33,10 +33,14 @@ type Result struct {
 	Silence                   time.Duration // Silence is the longest time in which a healthy majority served nobody.
 	Held                      int           // Held is the most bytes of decided commands in a node's memory.
 	Retained                  int           // Retained is the most memory that a member was measured to hold.
+	Log                       int           // Log is the most bytes of segments in a data directory.
+	Quiet                     time.Duration // Quiet is how long the cluster was held to the property of that name.
 	Sum                       uint32        // Sum is a checksum of all frames and their times.
 
 	// Overlaps counts the faults that began during a stage of a long operation.
 	Overlaps map[Overlap]int
+	// Pairs counts how often two stages were seen at the same time.
+	Pairs map[Pair]int
 
 	// Abandoned reports that the run ended early, because a Diverge fault spread to another node
 	// before it could be detected, or no evidence was left of which node has it. No guarantee holds
@@ -66,6 +70,7 @@ type world struct {
 	Options
 	clock
 	history
+	activity
 	random    *rand.Rand
 	chooser   sim.Chooser // for the user's workload
 	logger    *slog.Logger
@@ -87,6 +92,7 @@ type world struct {
 	// These fields start afresh when a restored cluster replaces the old one.
 	cluster        int
 	initialMembers int
+	ledger         ledger
 	slots          map[paxos.Slot]slotState
 	ballots        map[paxos.Ballot]paxos.DiskID
 	ballot         paxos.Ballot // the latest leader's ballot
@@ -102,6 +108,8 @@ type world struct {
 	sessions         int // requests to open one
 	crowds           int // Crowd faults that keep the members' sessions idle
 	bootstrapCalls   int
+	removalCalled    bool
+	largeBytes       int // of the frames that are too large for heartbeats and probes
 	sessionIDs       map[uint64]bool
 	onlyCrowds       bool // there is no fault but Crowd
 	succeeded        map[string]int
@@ -157,7 +165,7 @@ func newWorld(o Options) *world {
 	w.logger = w.newLogger()
 	w.panicked = func(reason any, stack string) { w.violate(propertyPanic, "%v\n%s", reason, stack) }
 	w.stats.Did, w.stats.Calls = map[Kind]int{}, w.succeeded
-	w.stats.Overlaps = map[Overlap]int{}
+	w.stats.Overlaps, w.stats.Pairs = map[Overlap]int{}, map[Pair]int{}
 	w.onlyCrowds = !slices.ContainsFunc(w.Faults, func(f Fault) bool { return f.Kind != Crowd }) && !o.Echo
 	return w
 }
@@ -215,7 +223,7 @@ func (w *world) addNode() *node {
 // newCluster makes the current nodes the initial members of a new cluster.
 func (w *world) newCluster() {
 	w.cluster++
-	w.journals = nil
+	w.journals, w.ledger = nil, newLedger()
 	w.initialMembers, w.convertedAt, w.ballot = len(w.nodes), 0, paxos.NullBallot
 	w.slots, w.ballots = map[paxos.Slot]slotState{}, map[paxos.Ballot]paxos.DiskID{}
 	w.readers = map[[2]uint64]*server{}
@@ -249,7 +257,11 @@ func (w *world) finish() {
 		n.slowRestores = 0
 		n.disk.powerAt, n.disk.errorAt, n.disk.raceArmed, n.machineFaults = 0, 0, false, machineFaults{}
 	}
-	w.waitFor(func() bool { return w.calls <= w.watchers() && w.converged() })
+	atRest := func() bool { return w.calls <= w.watchers() && w.converged() }
+	if w.waitFor(atRest); w.Drill {
+		w.drill()
+		w.waitFor(atRest)
+	}
 	for _, n := range w.nodes {
 		for w.read(n, "q", 0, w.Patience) != nil {
 			w.wait(monitorEvery)

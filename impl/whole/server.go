@@ -1,12 +1,16 @@
 package whole
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
+	"multipaxos/impl/batch"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
@@ -40,21 +44,37 @@ type server struct {
 	inputs, inputBytes int
 	debt               time.Duration
 	turns, stepsInTurn int
+	idleTurns          int // iterations without an input, since the last periodic check
 	betweenTurns       bool
+	inTurn             bool          // it has taken its inputs; false during the first iteration
+	turnAt             time.Duration // when it last did
 
 	checkedSlot       paxos.Slot                          // at which the state machine was last checked
 	checkedCheckpoint paxos.Slot                          // the slot of the last checkpoint that was checked
 	removedAt         time.Duration                       // when the member was first seen to be removed, or 0
 	watched           member.Status                       // the last that Watch yielded
 	leader            paxos.Address                       // the last Status.Leader that was checked, other than 0
-	leaderChanges     uint64                              // the last Status.LeaderChanges that was checked
-	reads             uint64                              // queries that the state machine has run
+	token             paxos.Ballot                        // that of leaderTask
 	leaderTask        context.Context                     // belongs to the running task of WhileLeading, or is nil
 	senders           paxos.Addresses                     // the senders of the frames that wait for the event loop
 	heardAt           [paxos.MaxAddress + 1]time.Duration // when the event loop last got a frame from each peer
 	echoes            []echo
 
-	totalCalls, recentCalls, peakLoad int // see noteCall
+	// What the status and the log messages are compared with.
+	status                 member.Status   // after the last iteration of the event loop
+	announced              paxos.Addresses // the argument of the last SetMembers
+	checkedVoters          paxos.Voters    // those of checkedCheckpoint
+	appliedSlot            paxos.Slot      // the replica's next slot after the last iteration
+	appliedAt              time.Duration   // when the iteration began that reached it
+	freshAt                time.Duration   // the start of the latest call of Read that has succeeded
+	applyingAt             time.Duration   // when the running call to the state machine began to wait, or 0
+	longestWait            time.Duration   // of such calls that have ended
+	slowWaits              int             // those that a fault has delayed
+	reads, panics, syncs   uint64
+	restores, failures     int
+	logBytes, segmentBytes int // of the records since the last checkpoint, and in the current segment
+
+	totalCalls, pendingBytes, inboxBytes int // see noteInput
 
 	// See memoryBound.
 	measuredAt                 int // Result.Bytes at the last measurement
@@ -62,6 +82,7 @@ type server struct {
 	turnBytes                  int // the frames of the last iteration of the event loop
 	largestFrame, largestBatch int
 
+	stages      stageSet      // after the last iteration of the event loop
 	pinnedAt    time.Duration // when it was last seen to keep its log for a peer
 	lastRestore restore       // zero once the member has caught up
 
@@ -91,6 +112,7 @@ func (s *server) Block(ready func() bool, deadline time.Time) {
 	if p.owner == nil {
 		waiting = &s.callers
 	}
+	idleBefore := w.idleTime()
 	for !s.dead && !ready() {
 		wakeAt := until
 		if c := p.call; c != nil && c.deadline <= w.now {
@@ -112,7 +134,10 @@ func (s *server) Block(ready func() bool, deadline time.Time) {
 	if w.alive(); s.dead {
 		panic(errDisconnected)
 	}
-	if p == s.loop && s.betweenTurns {
+	if p.call != nil {
+		p.call.idle += w.idleTime() - idleBefore
+	}
+	if p == s.loop && s.betweenTurns && !deadline.IsZero() { // without one, it only waits for its clients
 		s.betweenTurns = false
 		s.beforeTurn()
 	}
@@ -137,20 +162,26 @@ func (s *server) beforeTurn() {
 	w := s.w
 	cost := w.TurnTime + time.Duration(s.inputs)*w.InputTime + time.Duration(float64(s.inputBytes)*w.ByteTime)
 	large := s.inputBytes > 50_000
-	w.stats.Inputs += s.inputs
+	if w.stats.Inputs += s.inputs; s.inputs == 0 {
+		s.idleTurns++
+	}
 	s.inputs, s.inputBytes, s.turnBytes = 0, 0, s.inputBytes
-	w.wait(cost)
+	w.work(cost)
 	if large && s.snapshotTasks > 0 && w.random.IntN(2) == 0 {
 		// The frame may be the last chunk of a snapshot: race it against storing another one.
 		s.wakeTasks()
-		w.wait(w.upTo(50 * time.Millisecond))
+		w.work(w.upTo(50 * time.Millisecond))
 	}
 	for _, n := range w.nodes {
 		if s.senders.Has(n.id) {
 			s.heardAt[n.id] = w.now
 		}
 	}
-	s.senders, s.recentCalls = 0, 0
+	w.checkObservers(s)
+	for _, p := range s.callers {
+		p.call.takenAt = cmp.Or(p.call.takenAt, w.now)
+	}
+	s.senders, s.inboxBytes, s.inTurn, s.turnAt = 0, 0, true, w.now
 }
 
 // maxStepsPerTurn bounds one iteration of the event loop. An endless one never returns to the
@@ -158,6 +189,9 @@ func (s *server) beforeTurn() {
 const maxStepsPerTurn = 1_000_000
 
 func (s *server) afterStep() {
+	if !s.node.foreign {
+		s.w.observeStep(s.node)
+	}
 	if s.stepsInTurn++; s.stepsInTurn > maxStepsPerTurn {
 		s.w.violate(propertyProgress, "livelock: an iteration of the event loop of %v does not end", s.node.id)
 		s.w.waitUntil(never)
@@ -167,18 +201,21 @@ func (s *server) afterStep() {
 func (s *server) afterTurn() {
 	w := s.w
 	w.alive()
-	s.loop, s.betweenTurns = w.running, true
+	if s.inTurn && w.now-s.turnAt > w.leaderTimeout()/2 {
+		w.slowUntil = max(w.slowUntil, w.now)
+	}
+	s.loop, s.betweenTurns, s.inTurn = w.running, true, false
 	s.turns, s.stepsInTurn = s.turns+1, 0
 	w.stats.Turns++
 	if s.node.foreign {
 		w.checkStranger(s)
 	} else {
 		w.checkTurn(s)
-		w.triggerFaults(s)
+		w.observeStages(s)
 	}
 	debt := s.debt
 	s.debt = 0
-	w.wait(debt)
+	w.work(debt)
 }
 
 func (s *server) beforeSnapshotTask() {
@@ -205,6 +242,7 @@ func (s *server) wakeTasks() {
 func (s *server) run() {
 	w, n, o := s.w, s.node, s.node.options()
 	o.Machine = func() paxos.Machine { return w.newMachine(s, s.binary) }
+	o.Log = slog.New(warningChecker{s, w.logger.Handler()})
 	o.Connect = func(receive func(paxos.Address, []byte)) (member.Network, error) {
 		s.receive = receive
 		return endpoint{s}, nil
@@ -244,6 +282,7 @@ func (s *server) run() {
 		if reason = m.Status().Error; reason == "" || m.Err() == nil {
 			w.violate(propertyShutdown, "%v has stopped, but Status has error %q and Err is %v", n.id, reason, m.Err())
 		}
+		w.checkStopped(s)
 	}
 	s.close()
 	s.exit(reason)
@@ -258,6 +297,21 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
+// checkStopped checks the error and the status of a member that has stopped by itself.
+func (w *world) checkStopped(s *server) {
+	err, status := s.member.Err(), s.member.Status()
+	_, isVersion := errors.AsType[*batch.ErrVersion](err)
+	known := errors.Is(err, member.ErrDisk) || errors.Is(err, member.ErrClusterExists) || isVersion ||
+		errors.Is(err, errMachine) || strings.Contains(status.Error, errMachine.Error())
+	// A snapshot file that cannot be read makes the state machine's Restore fail.
+	if !known && !(strings.Contains(status.Error, "cannot restore") && s.hasFailedIO()) {
+		w.violate(propertyEnded, "%v has stopped with an undocumented error: %v", s.node.id, err)
+	}
+	if status.Leads || status.Waiting != 0 {
+		w.violate(propertyStatus, "%v has stopped, but leads or has waiting commands: %+v", s.node.id, status)
+	}
+}
+
 // close closes the member, and checks that it leaves nothing behind.
 func (s *server) close() {
 	w, n, m := s.w, s.node, s.member
@@ -266,6 +320,7 @@ func (s *server) close() {
 	// Closing the write-ahead log takes a real mutex, which no suspended goroutine may hold.
 	s.closing = true
 	w.waitFor(func() bool { return n.disk.inFlight == 0 })
+	stopped := m.Err()
 	if err := m.Close(); err != nil && !s.mayStop {
 		w.violate(propertyShutdown, "Close of %v failed without a fault: %v", n.id, err)
 	}
@@ -275,8 +330,16 @@ func (s *server) close() {
 		w.violate(propertyShutdown, "after Close of %v, Done is open or Err is nil", n.id)
 	}
 	w.succeeded["Err"]++
-	if _, err := m.Invoke(context.Background(), "late"); err == nil || errors.Is(err, member.ErrUnknown) {
-		w.violate(propertyShutdown, "Invoke at %v returned %v after Close", n.id, err)
+	_, invokeErr := m.Invoke(context.Background(), "late")
+	_, readErr := m.Read(context.Background(), "late")
+	_, snapshotErr := m.Snapshot(context.Background())
+	for _, err := range []error{invokeErr, readErr, snapshotErr, m.Remove(context.Background(), n.id)} {
+		if !errors.Is(err, m.Err()) || errors.Is(err, member.ErrUnknown) {
+			w.violate(propertyShutdown, "a call at %v returned %v after Close", n.id, err)
+		}
+	}
+	if stopped != nil && m.Err() != stopped || m.Close() != nil {
+		w.violate(propertyShutdown, "Close of %v has changed Err to %v, or fails when it is repeated", n.id, m.Err())
 	}
 	s.checkReleased()
 	if len(s.callers) > 0 {

@@ -27,7 +27,11 @@ type restore struct {
 // of a SlowRestore fault, and checks that the last snapshot was not in vain.
 func (w *world) beginRestore(s *server) {
 	n, last, leader := s.node, s.lastRestore, w.node(w.ballot.Leader)
+	if r := n.replica(); r != nil && r.Machine == nil {
+		return // it is bootstrapping, and restores its own initial state
+	}
 	s.lastRestore = restore{}
+	s.restores++
 	if r := n.replica(); r != nil && leader != nil && leader.running() && leader.server.member.Status().Leads {
 		first, written := leader.replica().First, w.commandBytes-last.bytes
 		s.lastRestore = restore{at: w.now, leaders: w.stats.Leaders, first: first, bytes: w.commandBytes,
@@ -46,7 +50,8 @@ func (w *world) beginRestore(s *server) {
 		n.slowRestores--
 		w.stats.Did[SlowRestore]++
 		n.restoringUntil = w.now + n.restoreTime
-		w.wait(n.restoreTime)
+		s.slowWaits++
+		s.occupyMachine(n.restoreTime)
 	}
 }
 

@@ -27,10 +27,13 @@ const (
 	Removing        Stage = "removing"         // a call of Remove waits there
 	Transferring    Stage = "transferring"     // a leadership transfer waits there
 	Upgrading       Stage = "upgrading"        // a call of Upgrade waits there
+	Leading         Stage = "leading"          // it reports that it leads
+	Applying        Stage = "applying"         // its state machine runs in the background
+	Quarantined     Stage = "quarantined"      // it knows that its state differs
 )
 
 var stages = []Stage{Fetching, Restoring, CatchingUp, Pinned, Checkpointing, CheckpointReady, RefusingVotes,
-	Campaigning, Reconfiguring, Comparing, Reading, Removing, Transferring, Upgrading}
+	Campaigning, Reconfiguring, Comparing, Reading, Removing, Transferring, Upgrading, Leading, Applying, Quarantined}
 
 // stagePatience is how long a fault waits for its stage. Then it strikes anyway.
 const stagePatience = 4 * time.Second
@@ -55,19 +58,57 @@ func (w *world) awaitStage(stage Stage) *node {
 	return waiter.found
 }
 
-// triggerFaults wakes the faults that wait for a stage in which a server is.
-func (w *world) triggerFaults(s *server) {
-	if len(w.stageWaiters) == 0 {
-		return
+// A stageSet has bit i set for stages[i].
+type stageSet uint32
+
+func (set stageSet) all(yield func(Stage) bool) {
+	for i, stage := range stages {
+		if set>>i&1 == 1 && !yield(stage) {
+			return
+		}
 	}
-	s.probe.Stages(func(stage string) {
-		for _, waiter := range w.stageWaiters {
-			if waiter.found == nil && waiter.stage == Stage(stage) {
-				waiter.found = s.node
-				waiter.process.wake(0)
+}
+
+// observeStages is called after each iteration of a server's event loop. It wakes the faults that wait
+// for one of its stages, and counts the pairs that each new stage makes.
+func (w *world) observeStages(s *server) {
+	before := s.stages
+	s.stages = 0
+	add := func(stage string) { s.stages |= 1 << slices.Index(stages, Stage(stage)) }
+	s.probe.Stages(add)
+	if _, idle := s.probe.Machine(); !idle && s.status.Joined {
+		add(string(Applying))
+	}
+	if s.status.Leads {
+		add(string(Leading))
+	}
+	if s.status.Quarantined {
+		add(string(Quarantined))
+	}
+	for _, waiter := range w.stageWaiters {
+		if waiter.found == nil && s.stages>>slices.Index(stages, waiter.stage)&1 == 1 {
+			waiter.found = s.node
+			waiter.process.wake(0)
+		}
+	}
+	for begun := range (s.stages &^ before).all {
+		for _, n := range w.nodes {
+			if !n.running() {
+				continue
+			}
+			for other := range n.server.stages.all {
+				if n != s.node || other != begun {
+					w.stats.Pairs[Pair{min(begun, other), max(begun, other), n == s.node}]++
+				}
 			}
 		}
-	})
+	}
+}
+
+// A Pair says that two stages were in progress at once, at one node or at two. First sorts first.
+type Pair struct {
+	First, Second Stage
+	SameNode      bool
 }
 
 // An Overlap says that a fault has begun while its node, or another one, was in a stage.
@@ -79,8 +120,10 @@ type Overlap struct {
 
 func (w *world) countOverlaps(kind Kind, at *node) {
 	for _, n := range w.nodes {
-		if n.running() && n.replica() != nil {
-			n.server.probe.Stages(func(stage string) { w.stats.Overlaps[Overlap{kind, Stage(stage), n == at}]++ })
+		if n.running() {
+			for stage := range n.server.stages.all {
+				w.stats.Overlaps[Overlap{kind, stage, n == at}]++
+			}
 		}
 	}
 }

@@ -1,0 +1,602 @@
+package disk
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/wire"
+)
+
+var seeds = flag.Int("seeds", 100, "how many sequences TestRandomSequences runs")
+
+// TestRandomSequences compares a Log with a model, under random calls to all its methods. Any file
+// operation may fail, the power may fail after it, and copies of the directory are damaged. Every
+// tenth sequence uses real files.
+func TestRandomSequences(t *testing.T) {
+	setLarge(t, 2000)
+	for seed := range uint64(*seeds) {
+		passed := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			s := newSequence(t, seed)
+			for range 120 {
+				s.step()
+			}
+			s.restart()
+			require.NoError(t, s.log.Close())
+		})
+		if !passed {
+			return
+		}
+	}
+}
+
+// watchedFiles fails one operation of a directory, and records what the log does to it.
+type watchedFiles struct {
+	Files
+	t        *testing.T
+	left     int // operations before the one that fails; negative if none is to
+	failures int
+	open     int  // files and locks
+	appended int  // bytes of the segments after their first records
+	frozen   bool // nothing may be written
+	dirSyncs int
+}
+
+func (w *watchedFiles) String() string { return "watched" }
+
+func (w *watchedFiles) next(writes bool) error {
+	require.False(w.t, writes && w.frozen, "a broken or closed log writes to its directory")
+	if w.left--; w.left != -1 {
+		return nil
+	}
+	w.failures++
+	return errDisk
+}
+
+func (w *watchedFiles) Missing(name string) bool {
+	if dir, isReal := w.Files.(Dir); isReal {
+		return dir.Missing(name)
+	}
+	return !slices.Contains(must(w.Files.List()), name)
+}
+
+func (w *watchedFiles) List() ([]string, error) { return must(w.Files.List()), w.next(false) }
+
+func (w *watchedFiles) Read(name string) ([]byte, error) {
+	if err := w.next(false); err != nil {
+		return nil, err
+	}
+	return w.Files.Read(name)
+}
+
+func (w *watchedFiles) Lock() (io.Closer, error) {
+	lock, err := w.Files.Lock()
+	if err != nil {
+		return nil, err
+	}
+	w.open++
+	return &watchedFile{dir: w, closer: lock}, nil
+}
+
+func (w *watchedFiles) Open(name string) (io.ReadCloser, error) {
+	if err := w.next(false); err != nil {
+		return nil, err
+	}
+	r, err := w.Files.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	w.open++
+	return &watchedFile{dir: w, closer: r, Reader: r, ReaderAt: r.(io.ReaderAt)}, nil
+}
+
+func (w *watchedFiles) Create(name string) (File, error) {
+	if err := w.next(true); err != nil {
+		return nil, err
+	}
+	f := must(w.Files.Create(name))
+	w.open++
+	return &watchedFile{dir: w, closer: f, file: f, isSegment: strings.HasPrefix(name, segmentPrefix)}, nil
+}
+
+func (w *watchedFiles) Rename(from, to string) error {
+	if err := w.next(true); err != nil {
+		return err
+	}
+	before := w.dirSyncs
+	require.NoError(w.t, w.Files.Rename(from, to))
+	_, isReal := w.Files.(Dir)
+	require.True(w.t, !isReal || w.dirSyncs > before, "the directory is not synced after a rename")
+	return w.next(true)
+}
+
+func (w *watchedFiles) Remove(name string) error {
+	if err := w.next(true); err != nil {
+		return err
+	}
+	require.NoError(w.t, w.Files.Remove(name))
+	return nil
+}
+
+type watchedFile struct {
+	io.Reader
+	io.ReaderAt
+	dir               *watchedFiles
+	file              File
+	closer            io.Closer
+	isSegment, closed bool
+	size              int
+}
+
+func (f *watchedFile) Write(b []byte) (int, error) {
+	if err := f.dir.next(true); err != nil {
+		written := max(0, (f.size+len(b)/2)/sector*sector-f.size) // the kernel copies whole pages
+		return must(f.file.Write(b[:written])), err
+	}
+	if f.isSegment && f.size > 0 {
+		f.dir.appended += len(b)
+	}
+	f.size += len(b)
+	return f.file.Write(b)
+}
+
+func (f *watchedFile) Sync() error {
+	if err := f.dir.next(true); err != nil {
+		return err
+	}
+	return f.file.Sync()
+}
+
+func (f *watchedFile) Close() error {
+	if f.closed {
+		return fs.ErrClosed
+	}
+	f.closed = true
+	f.dir.open--
+	return f.closer.Close()
+}
+
+// A sequence is one run of a Log beside its model.
+type sequence struct {
+	*testing.T
+	*rand.Rand
+	files *watchedFiles
+	log   *Log
+	keep  bool // the node holds references in place of large snapshots
+	zeros bool // commands may be zeros
+
+	// The model has the texts of snapshots, and never references.
+	current, synced     paxos.Durable
+	aged, syncedAged    bool
+	dirty, checkpointed bool // since the last Sync
+	rotates             bool // the next Sync begins a segment
+	latest              paxos.Slot
+	segment             uint64
+	lastVotes           map[uint64]paxos.Slot // the highest slot that each segment may have a vote in
+
+	ballot  paxos.Ballot
+	decided paxos.Slot
+	counter int
+	texts   map[string]string // by reference
+	stored  []storedState     // they wait for their checkpoints
+}
+
+type storedState struct {
+	slot    paxos.Slot
+	machine string
+}
+
+func newSequence(t *testing.T, seed uint64) *sequence {
+	s := &sequence{T: t, Rand: rand.New(rand.NewPCG(seed, 0)), ballot: paxos.Ballot{N: 1, Leader: 1}, decided: 1,
+		current: paxos.Durable{Disk: node.Disk}, texts: map[string]string{}, lastVotes: map[uint64]paxos.Slot{}}
+	s.files = &watchedFiles{Files: &fragile{files: map[string]*fragileFile{}, left: 1 << 30}, t: t, left: -1}
+	if seed%10 == 9 {
+		s.files.Files = Dir(t.TempDir() + "/new/data")
+		t.Cleanup(func() { fsync = (*os.File).Sync })
+		fsync = func(*os.File) error {
+			s.files.dirSyncs++
+			return nil
+		}
+	}
+	s.keep, s.zeros, s.aged = s.IntN(2) == 0, s.IntN(2) == 0, s.IntN(4) == 0
+	if s.aged {
+		s.log = must(CreateAged(s.files, node))
+	} else {
+		s.log = must(Create(s.files, node))
+	}
+	_, isReal := s.files.Files.(Dir)
+	require.True(t, !isReal || s.files.dirSyncs >= 4, "two new directories and two renames must be synced")
+	s.synced, s.syncedAged, s.segment = s.current, s.aged, 1
+	return s
+}
+
+func (s *sequence) step() {
+	if s.IntN(25) == 0 {
+		s.files.left = s.IntN(12)
+	}
+	switch choice := s.IntN(100); {
+	case choice < 40:
+		s.append(s.nextWrite())
+	case choice < 68:
+		s.sync()
+	case choice < 76:
+		s.store()
+	case choice < 84:
+		s.checkpoint()
+	case choice < 86 && len(s.stored) > 0:
+		s.log.Discard(s.stored[0].machine)
+		s.stored = s.stored[1:]
+	case choice < 88:
+		s.log.Discard(s.log.Durable().State.Machine)
+		s.abandonState()
+	case choice < 91:
+		s.log.Rotate()
+		s.rotates = true
+	case choice < 92 && s.aged:
+		s.log.Renew()
+		s.aged, s.rotates = false, true
+	case choice < 95:
+		s.restart()
+	default:
+		s.readState(s.log.Durable().State.Machine)
+		s.damageCopy()
+	}
+	require.Equal(s, fmt.Sprint(s.dirty, s.aged, s.latest, s.segment, s.files.appended),
+		fmt.Sprint(s.log.Dirty(), s.log.Aged(), s.log.Latest(), s.log.Segment(), s.log.Size()))
+}
+
+// nextWrite returns a write as a node makes them: a slot's proposal may change until it is decided.
+func (s *sequence) nextWrite() paxos.Write {
+	switch s.IntN(12) {
+	case 0:
+		s.ballot.N++
+		return paxos.Promised{BallotNum: s.ballot}
+	case 1:
+		return paxos.Scouted{BallotNum: s.ballot}
+	}
+	for s.current.Accepted.Has(s.decided) && s.IntN(3) > 0 {
+		s.decided++
+	}
+	s.counter++
+	input := strings.Repeat("x", []int{0, 10, 100, 400, 1500}[s.IntN(5)]+s.IntN(40))
+	if s.zeros && s.IntN(3) == 0 {
+		zeros := make([]byte, 500+s.IntN(700))
+		zeros[s.IntN(len(zeros))] = byte(s.IntN(2)) // a flipped bit may clear it
+		input = string(zeros)
+	}
+	v := paxos.Voted{Slot: s.decided + paxos.Slot(s.IntN(3)), Decided: s.decided, Vote: paxos.Vote{BallotNum: s.ballot,
+		Proposal: paxos.Proposal{Caller: 1, ClientID: 1, Seq: uint64(s.counter), Input: input}}}
+	if s.IntN(6) == 0 && !(s.aged && s.current.Accepted.Has(s.decided)) {
+		v.Slot, v.Vote.BallotNum, v.Decided = s.decided, paxos.NullBallot, s.decided+1
+		s.decided++
+	}
+	return v
+}
+
+func (s *sequence) append(w paxos.Write) {
+	s.log.Append([]paxos.Write{w})
+	if c, ok := w.(paxos.Checkpointed); ok {
+		c.State.Machine = s.textOf(c.State.Machine)
+		w, s.checkpointed, s.rotates = c, true, true
+	}
+	s.current.Apply(w)
+	s.dirty = true
+}
+
+func (s *sequence) textOf(machine string) string {
+	if text, ok := s.texts[machine]; ok {
+		return text
+	}
+	return machine
+}
+
+func (s *sequence) nextText() string {
+	if s.counter++; s.IntN(8) == 0 && s.current.Slot != 0 && len(s.stored) == 0 && !s.keep {
+		return s.current.State.Machine // the state has not changed
+	}
+	size := []int{10, large - 1, large, 3 * large}[s.IntN(4)]
+	if s.IntN(150) == 0 {
+		size = []int{piece/8 + 1, piece, piece + 1}[s.IntN(3)]
+	}
+	return fmt.Sprintf("%9d ", s.counter) + strings.Repeat("s", size-10)
+}
+
+// keepText writes a text in pieces, and returns what Keep makes of it.
+func (s *sequence) keepText(text string, failure error) string {
+	machine := s.log.Keep(func(w io.Writer) error {
+		cut := s.IntN(len(text))
+		if _, err := w.Write([]byte(text[:cut])); err != nil || failure != nil {
+			return errors.Join(err, failure)
+		}
+		_, err := io.WriteString(w, text[cut:])
+		return err
+	})
+	if machine != text {
+		s.texts[machine] = text
+	}
+	return machine
+}
+
+// store writes a snapshot ahead of its checkpoint. If that fails, the log goes on.
+func (s *sequence) store() {
+	failures, slot, text := s.files.failures, s.decided+paxos.Slot(s.IntN(8)/7*5), s.nextText()
+	machine := text
+	if s.keep {
+		machine = s.keepText(text, nil)
+	}
+	err := s.log.Store(slot, machine)
+	if s.files.failures == failures {
+		require.NoError(s, err)
+	} else if err != nil || len(text) >= large {
+		require.ErrorIs(s, err, errDisk)
+		return
+	}
+	size, sum, isReference := Kept(machine)
+	require.Equal(s, s.keep && len(text) >= large, isReference)
+	require.True(s, !isReference || size == uint64(len(text)) && sum == crc32.Checksum([]byte(text), castagnoli))
+	if s.readState(machine); slot > s.current.Slot {
+		s.stored = append(s.stored, storedState{slot, machine})
+	} else {
+		s.log.Discard(machine)
+	}
+}
+
+// abandonState begins a snapshot that is not completed.
+func (s *sequence) abandonState() {
+	if s.IntN(2) == 0 {
+		machine := s.keepText(s.nextText(), io.ErrNoProgress)
+		_, err := s.log.OpenState(machine)
+		require.Error(s, err)
+		require.Error(s, s.log.Store(s.decided, machine))
+		return
+	}
+	w := s.log.NewState()
+	_, _ = w.Write(make([]byte, []int{10, piece}[s.IntN(10)/9])) // it may fail
+	w.Drop()
+}
+
+func (s *sequence) checkpoint() {
+	next := storedState{s.decided, ""}
+	if len(s.stored) > 0 && s.IntN(4) > 0 {
+		next = s.stored[s.IntN(len(s.stored))]
+	} else if next.machine = s.nextText(); s.keep && len(next.machine) >= large {
+		s.files.left = -1
+		next.machine = s.keepText(next.machine, nil)
+	}
+	s.stored = slices.DeleteFunc(s.stored, func(other storedState) bool { return other.slot <= next.slot })
+	s.decided = max(s.decided, next.slot)
+	first := max(s.current.First, next.slot-min(next.slot-1, paxos.Slot(s.IntN(8))), 1)
+	s.append(paxos.Checkpointed{Slot: next.slot, First: first, State: paxos.State{Machine: next.machine}})
+}
+
+func (s *sequence) readState(machine string) {
+	failures := s.files.failures
+	r, err := s.log.OpenState(machine)
+	if text, isReference := s.texts[machine]; s.files.failures > failures {
+		require.ErrorIs(s, err, errDisk)
+	} else if require.NoError(s, err); isReference {
+		if s.IntN(4) == 0 { // it may skip a part
+			must(r.(*StateReader).Seek(5, io.SeekStart))
+			text = text[5:]
+		}
+		require.True(s, string(must(io.ReadAll(r))) == text, "OpenState reads another text")
+		require.NoError(s, r.Close())
+	} else {
+		require.Nil(s, r)
+	}
+}
+
+// recoverable returns what a directory holds of d. The old format has no decisions.
+func recoverable(d paxos.Durable, aged bool) paxos.Durable {
+	if aged {
+		d.Decided = 0
+		all := d.Accepted
+		for slot, vote := range all.All() {
+			if vote.BallotNum == paxos.NullBallot {
+				d.Accepted.Take(slot)
+			}
+		}
+	}
+	return d
+}
+
+func isSame(a, b paxos.Durable) bool {
+	return bytes.Equal(wire.AppendDurable(nil, &a), wire.AppendDurable(nil, &b))
+}
+
+func (s *sequence) sync() {
+	failures := s.files.failures
+	err := s.log.Sync()
+	if s.files.failures > failures {
+		require.ErrorIs(s, err, errDisk)
+		s.files.frozen = true
+		s.log.Append([]paxos.Write{paxos.Scouted{BallotNum: s.ballot}})
+		require.Equal(s, err, s.log.Sync())
+		require.Equal(s, err, s.log.Check())
+		require.Equal(s, s.latest, s.log.Latest())
+		require.ErrorIs(s, s.log.Close(), errDisk)
+		s.reopen(true)
+		return
+	}
+	require.NoError(s, errors.Join(err, s.log.Check()))
+	rotated := s.rotates
+	s.markSynced()
+	d := s.log.Durable()
+	d.State.Machine = s.textOf(d.State.Machine)
+	require.True(s, isSame(s.current, d), "Durable differs from the appended writes")
+	if rotated && s.files.failures == 0 { // after a failure, files may stay until the next start
+		s.checkFiles()
+	}
+}
+
+func (s *sequence) markSynced() {
+	if s.rotates {
+		s.segment++
+	}
+	if s.checkpointed {
+		s.files.appended = 0
+	}
+	s.synced, s.syncedAged, s.dirty, s.checkpointed, s.rotates = s.current, s.aged, false, false, false
+	stored := recoverable(s.current, s.aged)
+	s.latest = max(s.latest, stored.Accepted.Last(), stored.First)
+	s.lastVotes[s.segment] = s.current.Accepted.Last()
+}
+
+// checkFiles checks that the next Store after a new segment removes all files that are not needed.
+func (s *sequence) checkFiles() {
+	s.files.left = -1
+	require.NoError(s, s.log.Store(s.decided, "small"))
+	states := 0
+	for _, name := range must(s.files.List()) {
+		var number uint64
+		if _, err := fmt.Sscanf(name, segmentPrefix+"%d", &number); err == nil {
+			require.True(s, number == s.segment || s.lastVotes[number] >= s.current.First, "%s is obsolete", name)
+		} else if strings.HasPrefix(name, statePrefix) {
+			states++
+		}
+	}
+	needed := 0
+	for _, state := range append(slices.Clip(s.stored), storedState{machine: s.current.State.Machine}) {
+		if len(s.textOf(state.machine)) >= large {
+			needed++
+		}
+	}
+	require.LessOrEqual(s, states, needed, "snapshot files") // equal snapshots may share one
+}
+
+// restart closes the log, or cuts the power.
+func (s *sequence) restart() {
+	s.files.left = -1
+	if _, isReal := s.files.Files.(Dir); isReal {
+		_, err := Open(s.files, node)
+		require.ErrorContains(s, err, "locked by process")
+	} else if s.IntN(2) == 0 {
+		s.files.open = 0
+		s.reopen(false)
+		return
+	}
+	require.NoError(s, s.log.Close())
+	s.markSynced()
+	s.files.frozen = true
+	require.Error(s, s.log.Store(s.decided, strings.Repeat("s", large)))
+	s.reopen(false)
+}
+
+// reopen recovers the directory after a power failure, often at the second attempt. uncertain says
+// that the last Sync has failed, and may have kept its writes.
+func (s *sequence) reopen(uncertain bool) {
+	open := Open
+	if s.keep {
+		open = OpenKept
+	}
+	s.files.frozen = false
+	for s.log = nil; s.log == nil; {
+		require.Zero(s, s.files.open, "open files and locks")
+		if f, ok := s.files.Files.(*fragile); ok {
+			s.files.Files = f.crash(s.Rand)
+		}
+		s.files.left, s.files.failures = s.IntN(40), 0
+		var err error
+		if s.log, err = open(s.files, node); s.files.failures > 0 {
+			require.ErrorIs(s, err, errDisk)
+		} else {
+			require.NoError(s, err)
+		}
+	}
+	s.files.left = -1
+	d := s.log.Durable()
+	if r := must(s.log.OpenState(d.State.Machine)); r != nil {
+		s.texts[d.State.Machine] = string(must(io.ReadAll(r)))
+		require.NoError(s, r.Close())
+	}
+	d.State.Machine = s.textOf(d.State.Machine)
+	isOld := isSame(d, recoverable(s.synced, s.syncedAged)) && s.log.Aged() == s.syncedAged
+	isNew := isSame(d, recoverable(s.current, s.aged)) && s.log.Aged() == s.aged
+	require.True(s, isOld || uncertain && isNew, "recovered %.300v, but synced %.300v", d, s.synced)
+	require.Greater(s, s.log.Segment(), s.segment)
+
+	s.current, s.aged, s.segment, s.stored, s.files.appended = d, s.log.Aged(), s.log.Segment(), nil, 0
+	s.rotates, s.decided = false, max(d.Decided, d.Slot, 1)
+	s.markSynced()
+	clear(s.lastVotes)
+	s.lastVotes[s.segment] = d.Accepted.Last()
+	s.checkFiles()
+	for _, other := range []Identity{{"other", node.Config, node.Address, node.Disk},
+		{node.Cluster, node.Config + 1, node.Address, 0}, {node.Cluster, node.Config, node.Address + 1, 0},
+		{node.Cluster, node.Config, node.Address, node.Disk + 1}} {
+		_, err := Open(s.copyFiles(nil), other)
+		require.ErrorContains(s, err, "another node or cluster")
+	}
+	_, err := Create(s.copyFiles(nil), node)
+	require.ErrorContains(s, err, "already contains")
+}
+
+// copyFiles copies the directory. edit, unless it is nil, returns a file's contents or nil for none.
+func (s *sequence) copyFiles(edit func(name string, contents []byte) []byte) *Memory {
+	copied := new(Memory)
+	for _, name := range must(s.files.Files.List()) {
+		contents := append([]byte{}, must(s.files.Files.Read(name))...)
+		if edit != nil {
+			contents = edit(name, contents)
+		}
+		if contents != nil {
+			must(must(copied.Create(name)).Write(contents))
+		}
+	}
+	return copied
+}
+
+// damageCopy damages a file in a copy of the directory. Open must reject the copy or lose nothing,
+// and Inspect must agree with it, and confirm no vote that was replaced.
+func (s *sequence) damageCopy() {
+	names := must(s.files.Files.List())
+	victim, want := names[s.IntN(len(names))], recoverable(s.synced, s.syncedAged)
+	copied := s.copyFiles(func(name string, contents []byte) []byte {
+		used := len(bytes.TrimRight(contents, "\x00"))
+		switch choice := s.IntN(6); {
+		case name != victim || used == 0:
+		case choice == 0:
+			return nil
+		case choice == 1 && name != segmentName(s.segment): // that would look like a crash
+			return contents[:s.IntN(used)]
+		case choice == 2 && bytes.Contains(contents, []byte{0, 1, 0, 0, 0}):
+			contents[bytes.LastIndex(contents, []byte{0, 1, 0, 0, 0})+1] = 0
+		default:
+			contents[used-1-s.IntN([]int{used, min(used, 600)}[s.IntN(2)])] ^= 1 << s.IntN(8)
+		}
+		return contents
+	})
+	report, err := Inspect(copied)
+	require.NoError(s, err)
+	found := &report.Durable
+	for slot, vote := range found.Accepted.All() {
+		if right, ok := want.Accepted.Get(slot); ok && slot < found.Decided && !report.Unconfirmed[slot] {
+			require.Equal(s, right.Proposal.Seq, vote.Proposal.Seq, "the decision of slot %d", slot)
+		}
+	}
+	if report.Segment == s.segment && found.State.Machine != "" {
+		require.True(s, found.State.Machine == want.State.Machine, "Inspect has a wrong snapshot")
+	}
+	open := []func(Files, Identity) (*Log, error){Open, OpenKept}[s.IntN(2)]
+	if _, err := open(copied, node); err != nil {
+		require.ErrorContains(s, err, "synced data is lost")
+		require.NotErrorIs(s, err, fs.ErrNotExist, "that would let the node start afresh")
+		require.NotEmpty(s, report.Damage, "Open fails with %v", err)
+		return
+	}
+	require.Empty(s, report.Damage)
+	require.True(s, isSame(want, *found), "Inspect overlooks damage in %s", victim)
+	require.True(s, isSame(want, must(Open(copied, node)).Durable()), "Open overlooks damage in %s", victim)
+}
