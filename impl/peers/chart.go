@@ -74,7 +74,7 @@ func writePanel(b *bytes.Buffer, s summary, w workload, clients, left, top int) 
 
 func barColor(system string) string {
 	switch system {
-	case library:
+	case library, library + " with TLS":
 		return "#2f7ed8"
 	case reference:
 		return "#d0d0d0"

@@ -34,6 +34,21 @@ func TestTablesShowMedians(t *testing.T) {
 	require.Contains(t, b.String(), "per byte of commands."+header+"| 4 kB writes | 64 | 1.12 | 1.12 |\n\n")
 }
 
+func TestRatiosCompareEqualRounds(t *testing.T) {
+	var rows []cluster.Row
+	add := func(system string, rates ...float64) {
+		for _, rate := range rates {
+			rows = append(rows, cluster.Row{System: system, Over: "leader", Op: "read", Clients: 1, Rate: rate})
+		}
+	}
+	add(library, 100, 400, 200)
+	add("complete", 400, 200, 50)
+	add("incomplete", 100, 100)
+	var b strings.Builder
+	printTables(&b, summarize(rows))
+	require.Contains(t, b.String(), "| reads | 1 |  | 2.00 (0.25 to 4.00) |  |\n")
+}
+
 func TestChartHasProportionalBars(t *testing.T) {
 	var chart struct {
 		Rects []struct {
@@ -90,15 +105,15 @@ func TestInvalidOptions(t *testing.T) {
 
 func TestMeasuresRealClusters(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds and runs two systems")
+		t.Skip("builds and runs three systems")
 	}
 	dir := t.TempDir()
 	o, err := parseOptions(append([]string{"-dir", dir},
-		strings.Fields("-rounds 1 -for 100ms -sizes 512000 -clients 2 -over leader,tcp bare multipaxos")...))
+		strings.Fields("-rounds 1 -for 100ms -sizes 512000 -clients 2 -over leader,tcp bare multipaxos tls")...))
 	require.NoError(t, err)
 	var r results
 	require.NoError(t, measureAll(t.Context(), o, &r))
-	require.Len(t, r.rows, 8)
+	require.Len(t, r.rows, 12)
 	for _, row := range r.rows {
 		require.Positive(t, row.Rate, "%+v", row)
 		require.Zero(t, row.Errors, "%+v", row)

@@ -43,6 +43,11 @@ type cell struct {
 	cluster.Row
 	rounds           int
 	minRate, maxRate float64
+
+	rates []float64 // of each round
+	// ratios has this library's rate divided by this system's, for each round. It is nil unless both
+	// have the same number of rounds, because only those of one round met the same conditions.
+	ratios []float64
 }
 
 // summary holds the cells, and the values of each dimension in the order of their first appearance.
@@ -66,6 +71,16 @@ func summarize(rows []cluster.Row) summary {
 	for key, rows := range rounds {
 		s.cells[key] = newCell(rows)
 	}
+	for key, c := range s.cells {
+		ours := s.cells[cellKey{key.workload, key.clients, library}]
+		if key.system == library || ours.rounds != c.rounds {
+			continue
+		}
+		for i, rate := range c.rates {
+			c.ratios = append(c.ratios, ours.rates[i]/rate)
+		}
+		s.cells[key] = c
+	}
 	return s
 }
 
@@ -84,6 +99,7 @@ func newCell(rounds []cluster.Row) cell {
 	for _, r := range rounds {
 		c.Errors, c.Compacted = c.Errors+r.Errors, c.Compacted && r.Compacted
 		c.minRate, c.maxRate = min(c.minRate, r.Rate), max(c.maxRate, r.Rate)
+		c.rates = append(c.rates, r.Rate)
 	}
 	c.Rate = median(rounds, func(r cluster.Row) float64 { return r.Rate })
 	c.Median = median(rounds, func(r cluster.Row) float64 { return r.Median })
@@ -94,7 +110,7 @@ func newCell(rounds []cluster.Row) cell {
 	return c
 }
 
-func median(rows []cluster.Row, value func(cluster.Row) float64) float64 {
+func median[T any](rows []T, value func(T) float64) float64 {
 	var values []float64
 	for _, r := range rows {
 		values = append(values, value(r))

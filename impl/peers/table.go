@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -21,6 +22,7 @@ var tables = []table{
 		}
 		return formatNumber(c.minRate) + " to " + formatNumber(c.maxRate)
 	}},
+	{"The rate of " + library + " divided by each system's in the same round: median and range.", formatRatio},
 	{"Latency in ms: median and 99th percentile.", func(c cell) string {
 		return formatNumber(c.Median) + " / " + formatNumber(c.P99)
 	}},
@@ -41,6 +43,17 @@ func formatRate(c cell) string {
 	}
 	if c.Errors > 0 {
 		text += fmt.Sprintf(" (%d failed)", c.Errors)
+	}
+	return text
+}
+
+func formatRatio(c cell) string {
+	if len(c.ratios) == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("%.2f", median(c.ratios, func(ratio float64) float64 { return ratio }))
+	if len(c.ratios) > 1 {
+		text += fmt.Sprintf(" (%.2f to %.2f)", slices.Min(c.ratios), slices.Max(c.ratios))
 	}
 	return text
 }
