@@ -5,6 +5,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/markdown"
 )
 
 // A table shows one quantity, with a line for each workload and number of clients, and a column for
@@ -60,10 +62,13 @@ func formatRatio(c cell) string {
 
 // printTables prints all tables that have any lines, in Markdown.
 func printTables(w io.Writer, s summary) {
+	columns := []markdown.Right{"clients"}
+	for _, system := range s.systems {
+		columns = append(columns, markdown.Right(system))
+	}
 	for _, t := range tables {
 		if lines := t.lines(s); lines != "" {
-			fmt.Fprintf(w, "\n%s\n\n| | clients | %s |\n|---|--:|%s\n%s", t.title, strings.Join(s.systems, " | "),
-				strings.Repeat("--:|", len(s.systems)), lines)
+			fmt.Fprintf(w, "\n%s\n\n%s%s", t.title, markdown.Header("", columns), lines)
 		}
 	}
 }
@@ -79,7 +84,7 @@ func (t table) lines(s summary) string {
 				}
 			}
 			if strings.Join(texts, "") != "" {
-				fmt.Fprintf(&lines, "| %v | %d | %s |\n", w, clients, strings.Join(texts, " | "))
+				lines.WriteString(markdown.Row(w, clients, texts))
 			}
 		}
 	}
