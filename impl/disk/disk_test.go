@@ -248,9 +248,9 @@ func TestSizeCountsFromTheLastCheckpoint(t *testing.T) {
 	log, err := Create(&Memory{}, node)
 	require.NoError(t, err)
 	log.Append([]paxos.Write{paxos.Promised{BallotNum: paxos.Ballot{N: 1, Leader: 1}}})
-	require.True(t, log.Dirty())
+	require.Equal(t, 1, log.Unsynced())
 	require.NoError(t, log.Sync())
-	require.False(t, log.Dirty())
+	require.Zero(t, log.Unsynced())
 	size, segment := log.Size(), log.Segment()
 	require.NotZero(t, size)
 

@@ -160,7 +160,7 @@ func TestRecordWithInvalidWriteIsDamage(t *testing.T) {
 	files := &Memory{}
 	log, err := Create(files, node)
 	require.NoError(t, err)
-	log.record = append(log.record, 0xfe)
+	log.record, log.unsynced = append(log.record, 0xfe), 1
 	require.NoError(t, log.Close())
 	r, err := Inspect(files)
 	require.NoError(t, err)

@@ -229,6 +229,8 @@ func (s *sequence) step() {
 	switch choice := s.IntN(100); {
 	case choice < 40:
 		s.append(s.nextWrite())
+	case choice < 48:
+		s.flush()
 	case choice < 68:
 		s.sync()
 	case choice < 76:
@@ -254,7 +256,7 @@ func (s *sequence) step() {
 		s.damageCopy()
 	}
 	require.Equal(s, fmt.Sprint(s.dirty, s.aged, s.latest, s.segment, s.files.appended),
-		fmt.Sprint(s.log.Dirty(), s.log.Aged(), s.log.Latest(), s.log.Segment(), s.log.Size()))
+		fmt.Sprint(s.log.Unsynced() > 0, s.log.Aged(), s.log.Latest(), s.log.Segment(), s.log.Size()))
 }
 
 // nextWrite returns a write as a node makes them: a slot's proposal may change until it is decided.
@@ -439,6 +441,34 @@ func (s *sequence) sync() {
 	if rotated && s.files.failures == 0 { // after a failure, files may stay until the next start
 		s.checkFiles()
 	}
+}
+
+// flush syncs in the background, while further writes are appended.
+func (s *sequence) flush() {
+	failures, run := s.files.failures, s.log.BeginFlush()
+	if require.Equal(s, s.dirty && !s.rotates, run != nil); run == nil {
+		return
+	}
+	flushed, later := s.current, s.IntN(3)
+	for range later {
+		s.append(s.nextWrite())
+	}
+	require.Nil(s, s.log.BeginFlush())
+	run()
+	require.Equal(s, s.latest, s.log.Latest(), "nothing counts before EndFlush")
+	err, appended := s.log.EndFlush(), s.current
+	s.current = flushed // the later writes have not reached the disk
+	if s.files.failures > failures {
+		require.ErrorIs(s, err, errDisk)
+		s.files.frozen = true
+		require.ErrorIs(s, s.log.Close(), errDisk)
+		s.reopen(true)
+		return
+	}
+	require.NoError(s, err)
+	require.Equal(s, later, s.log.Unsynced())
+	s.markSynced()
+	s.current, s.dirty = appended, later > 0
 }
 
 func (s *sequence) markSynced() {

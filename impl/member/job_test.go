@@ -47,7 +47,7 @@ func TestJobSkipsWhatTheReplicaWouldAndEndsAtAMembershipChange(t *testing.T) {
 	r.Sessions.Put(paxos.Session{ClientID: 7, Seq: 1, Slot: 1})
 	// The session of client 9 evicts those of 7 and 8. A client below them counts as forgotten too.
 	for i, client := range []paxos.ClientID{7, 8, 8, 9, 6, 0, 10} {
-		require.True(t, a.intercept(r, 2, decisionOf(paxos.Slot(2+i), client, "anne"), false))
+		require.True(t, a.intercept(r, 2, decisionOf(paxos.Slot(2+i), client, "anne")))
 	}
 	var applies []bool
 	for _, step := range a.planJob(r, noReaders).steps {
@@ -59,18 +59,18 @@ func TestJobSkipsWhatTheReplicaWouldAndEndsAtAMembershipChange(t *testing.T) {
 
 func TestDecisionOnAnUnsyncedVoteWaitsForTheFsync(t *testing.T) {
 	a, r := newTestApplier(), &paxos.Replica{Slot: 1}
-	a.intercept(r, 1, decisionOf(1, 7, ""), false)
-	for _, slot := range []paxos.Slot{3, 2, 4} {
-		a.intercept(r, 1, decisionOf(slot, 7, ""), true)
+	a.holdFrom(2)
+	for _, slot := range []paxos.Slot{1, 3, 2, 4} {
+		a.intercept(r, 1, decisionOf(slot, 7, ""))
 	}
 	require.Len(t, a.planJob(r, noReaders).steps, 1)
-	a.markSynced()
+	a.holdFrom(0)
 	require.Len(t, a.planJob(r, noReaders).steps, 4)
 }
 
 func TestReadsAndDecisionsTakeTurns(t *testing.T) {
 	a, r := newTestApplier(), &paxos.Replica{Slot: 1}
-	a.intercept(r, 2, decisionOf(1, 7, ""), false)
+	a.intercept(r, 2, decisionOf(1, 7, ""))
 	for _, want := range []string{"Apply", "Read", "Apply"} {
 		require.Equal(t, want, a.planJob(r, func() readers { return readers{queries: []*call{{}}} }).method())
 	}
@@ -78,16 +78,16 @@ func TestReadsAndDecisionsTakeTurns(t *testing.T) {
 
 func TestOnlyTheLatestUsefulSnapshotIsRestored(t *testing.T) {
 	a, r := newTestApplier(), &paxos.Replica{Slot: 5}
-	require.True(t, a.intercept(r, 2, paxos.Welcome{Slot: 5}, false))
+	require.True(t, a.intercept(r, 2, paxos.Welcome{Slot: 5}))
 	require.False(t, a.coveredByRestore(paxos.Join{}))
-	a.intercept(r, 2, paxos.Welcome{Slot: 9}, false)
+	a.intercept(r, 2, paxos.Welcome{Slot: 9})
 	a.startJob(a.planJob(r, noReaders))
-	a.intercept(r, 3, paxos.Welcome{Slot: 9}, false)
+	a.intercept(r, 3, paxos.Welcome{Slot: 9})
 	require.Nil(t, a.welcome)
 	require.True(t, a.coveredByRestore(paxos.Join{}) && a.coveredByRestore(paxos.Propose{Slot: 8}))
 	require.False(t, a.coveredByRestore(paxos.Propose{Slot: 9}))
 
-	a.intercept(r, 2, paxos.Welcome{Slot: 12}, false)
+	a.intercept(r, 2, paxos.Welcome{Slot: 12})
 	a.job, r.Slot = nil, 12
 	require.Nil(t, a.planJob(r, noReaders), "the replica has caught up meanwhile")
 }

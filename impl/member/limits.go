@@ -20,6 +20,8 @@ type limits struct {
 	logRetention time.Duration
 	// idsPerSegment is the number of request IDs that each log segment reserves.
 	idsPerSegment uint64
+	// minWindow and maxWindow bound the bytes of batches that a node has in flight; see proposalWindow.
+	minWindow, maxWindow int
 	// sessions is paxos.Config.Sessions. Unlike the others, it must be equal on all members.
 	sessions int
 }
@@ -30,6 +32,8 @@ var defaultLimits = limits{
 	pinnedLogBytes: 128 << 20,
 	logRetention:   10 * time.Second,
 	idsPerSegment:  1 << 32,
+	minWindow:      maxProposals * largeMessage,
+	maxWindow:      4 << 20,
 	sessions:       paxos.DefaultSessions,
 }
 
@@ -40,6 +44,8 @@ var lowLimits = limits{
 	pinnedLogBytes: 512 << 10,
 	logRetention:   time.Second,
 	idsPerSegment:  64,
+	minWindow:      64 << 10,
+	maxWindow:      256 << 10,
 	sessions:       4,
 }
 
@@ -49,6 +55,10 @@ func (o *Options) limits() limits {
 	}
 	return defaultLimits
 }
+
+// fullBatchBytes is the size from which a batch gains nothing from waiting for more commands. Its
+// fixed costs are negligible by then, and its decision can be abbreviated.
+func (l *limits) fullBatchBytes() int { return l.minWindow / maxProposals }
 
 // slotOverhead is about the memory that a vote or a decision takes besides its batch. Counting it
 // makes a limit in bytes hold for empty batches too.

@@ -106,7 +106,7 @@ func TestLeaderBoundsForwardedCommands(t *testing.T) {
 		}
 		require.NotEqual(t, r.queued[0].id, r.queued[1].id, "a retransmission is not queued again")
 		require.Len(t, r.queued, maxPendingBytes/MaxCommand)
-		require.Len(t, r.takeBatch(nil), 1)
+		require.Len(t, r.takeBatch(nil, largeMessage), 1)
 	}
 }
 

@@ -18,9 +18,9 @@ import (
 func TestOnlyFullBatchesArePipelined(t *testing.T) {
 	for _, test := range []struct{ size, clients, inFlight int }{
 		{100, 64, 1},
-		{fullBatchBytes / 4, 1 + 3*4, 1 + 3},
-		{fullBatchBytes, 3, 3},
-		{maxProposalBytes / 4, 8, 4},
+		{largeMessage / 4, 1 + 3*4, 1 + 3},
+		{largeMessage, 3, 3},
+		{defaultLimits.minWindow / 4, 8, 4},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, 3, nil)
@@ -68,7 +68,7 @@ func TestHeldDecisionIsSent(t *testing.T) {
 }
 
 func startBatchOf(p *proposer, commands int) proposal {
-	return p.startBatch(func(calls []*call) []*call {
+	return p.startBatch(func(calls []*call, _ int) []*call {
 		for range commands {
 			calls = append(calls, &call{})
 		}
@@ -136,7 +136,7 @@ func TestAnswerToAnAbandonedBatchIsIgnored(t *testing.T) {
 }
 
 func TestBacklogIsLimitedInNumberAndSize(t *testing.T) {
-	for size, limit := range map[int]int{1: 4 * maxProposals, maxProposalBytes: 8} {
+	for size, limit := range map[int]int{1: 4 * maxProposals, defaultLimits.minWindow: 8} {
 		r, p := &paxos.Replica{}, paxos.Proposal{Input: strings.Repeat("x", size)}
 		for slot := range paxos.Slot(limit) {
 			require.False(t, isBacklogged(r))

@@ -146,19 +146,22 @@ func (r *router) forwardQueued() {
 	clear(r.forwardedIDs)
 }
 
-// nextBatch returns how many of the queued commands form the next batch, and whether they fill it.
-func (r *router) nextBatch() (n int, full bool) {
+// nextBatch returns how many of the queued commands form a batch that ends at limit bytes, and whether
+// they fill it.
+func (r *router) nextBatch(limit int) (n int, full bool) {
 	const minOverhead = 2 // bytes of a command in a batch, besides its input
-	size := 0
-	for ; n < len(r.queued) && size < fullBatchBytes; n++ {
-		size += minOverhead + len(r.queued[n].command.Input)
+	for size := 0; n < len(r.queued) && !full; n++ {
+		input := r.queued[n].command.Input
+		size += minOverhead + len(input)
+		// A large command that makes up most of its batch needs no copy of its own when it is applied.
+		full = size >= limit || len(input) >= largeMessage
 	}
-	return n, size >= fullBatchBytes
+	return n, full
 }
 
 // takeBatch moves the commands of the next batch to the empty slice calls.
-func (r *router) takeBatch(calls []*call) []*call {
-	n, _ := r.nextBatch()
+func (r *router) takeBatch(calls []*call, limit int) []*call {
+	n, _ := r.nextBatch(limit)
 	for _, c := range r.queued[:n] {
 		if c.from != 0 {
 			r.forwarded.remove(c)

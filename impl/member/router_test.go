@@ -80,7 +80,7 @@ func (r *routerTest) invoke(input string) *call {
 }
 
 func (r *routerTest) batch() (commands []batch.Command) {
-	for _, c := range r.takeBatch(nil) {
+	for _, c := range r.takeBatch(nil, largeMessage) {
 		commands = append(commands, c.command)
 	}
 	return commands

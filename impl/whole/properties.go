@@ -56,7 +56,9 @@ const (
 // checkTurn checks a member after an iteration of its event loop.
 func (w *world) checkTurn(s *server) {
 	n := s.node
-	n.disk.returned = n.disk.synced
+	if s.flushing == nil {
+		n.disk.returned = n.disk.synced
+	}
 	w.checkReportedVotes(n)
 	r := n.replica()
 	if r == nil {
@@ -72,6 +74,10 @@ func (w *world) checkTurn(s *server) {
 	}
 	w.checkStatusFields(s)
 	if r.Slot != s.appliedSlot {
+		if i := slices.IndexFunc(n.disk.unsynced, func(v *castVote) bool { return v.slot < r.Slot }); i >= 0 {
+			w.violate(propertyDiskFirst, "%v has executed slot %d, but has not synced its vote there", n.id,
+				n.disk.unsynced[i].slot)
+		}
 		w.checkSlotsChosen(s, r)
 		s.appliedSlot, s.appliedAt = r.Slot, s.turnAt
 	}
@@ -205,6 +211,12 @@ func (w *world) checkMessage(n *node, message paxos.Message) {
 			w.violate(propertyUniqueIDs, "two processes of %v have used read ID %d", n.id, m.Number)
 		}
 		w.readers[id] = n.server
+	case paxos.Told:
+		synced = n.disk.oldFormat || m.Slot <= max(d.First, d.Accepted.Last()+1)
+	case paxos.Active:
+		// A heartbeat says that the leader's disk works.
+		appended := n.server.probe.Durable()
+		synced = n.disk.oldFormat || appended.Accepted.Last() <= d.Accepted.Last()
 	case paxos.Welcome:
 		if n.knowsItDiffers() {
 			w.checkContained(w.now, "a snapshot that is sent")

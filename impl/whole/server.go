@@ -37,6 +37,7 @@ type server struct {
 	blocked       []*process // goroutines in Block
 	callers       []*process // clients and operators in Block
 	snapshotTasks int        // goroutines that wait before they read a snapshot
+	flushing      *logWrites // what a goroutine syncs for the event loop, or nil
 	openFiles     int
 	machines      int // instances of the state machine that are not closed
 
@@ -258,7 +259,8 @@ func (s *server) run() {
 	}
 	m, probe, err := startMember(o, &simhook.Env{Simulator: s, Files: n.disk, Disk: n.disk.id, Record: s.record,
 		LowLimits: w.LowLimits,
-		AfterStep: s.afterStep, AfterTurn: s.afterTurn, BeforeSnapshotTask: s.beforeSnapshotTask})
+		AfterStep: s.afterStep, AfterTurn: s.afterTurn, BeforeSnapshotTask: s.beforeSnapshotTask,
+		BeginFlush: s.beginFlush})
 	if err != nil {
 		s.checkReleased()
 		s.exit(err.Error())

@@ -27,13 +27,16 @@ const (
 	Removing        Stage = "removing"         // a call of Remove waits there
 	Transferring    Stage = "transferring"     // a leadership transfer waits there
 	Upgrading       Stage = "upgrading"        // a call of Upgrade waits there
+	Flushing        Stage = "flushing"         // it syncs its own votes in the background
+	Streaming       Stage = "streaming"        // it has more in flight than its smallest window
 	Leading         Stage = "leading"          // it reports that it leads
 	Applying        Stage = "applying"         // its state machine runs in the background
 	Quarantined     Stage = "quarantined"      // it knows that its state differs
 )
 
 var stages = []Stage{Fetching, Restoring, CatchingUp, Pinned, Checkpointing, CheckpointReady, RefusingVotes,
-	Campaigning, Reconfiguring, Comparing, Reading, Removing, Transferring, Upgrading, Leading, Applying, Quarantined}
+	Campaigning, Reconfiguring, Comparing, Reading, Removing, Transferring, Upgrading, Flushing, Streaming, Leading,
+	Applying, Quarantined}
 
 // stagePatience is how long a fault waits for its stage. Then it strikes anyway.
 const stagePatience = 4 * time.Second

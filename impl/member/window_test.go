@@ -1,0 +1,53 @@
+package member
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+)
+
+func TestWindowFollowsThroughput(t *testing.T) {
+	w := proposalWindow{nodeContext: &nodeContext{scale: 1, limits: defaultLimits, now: time.Unix(1e9, 0)}}
+	// run completes bytes in each of three leader timeouts, in ten parts.
+	run := func(bytes int) {
+		for range 30 {
+			w.now = w.now.Add(paxos.LeaderTimeout / 10)
+			w.recordCompleted(bytes / 10)
+		}
+	}
+	require.Equal(t, 1<<20, w.bytes())
+	run(2_000_000)
+	require.Equal(t, 2_000_000, w.bytes())
+	run(50_000_000)
+	require.Equal(t, 4<<20, w.bytes())
+	require.Equal(t, 128<<10, w.batchBytes())
+	run(100_000)
+	require.Equal(t, 1<<20, w.bytes(), "after the link has become slow")
+	run(50_000_000)
+	w.now = w.now.Add(2 * paxos.LeaderTimeout)
+	require.Equal(t, 1<<20, w.bytes(), "after a pause")
+}
+
+func TestBatchEndsAtItsLimitOrALargeCommand(t *testing.T) {
+	for _, test := range []struct {
+		sizes []int
+		n     int
+		full  bool
+	}{
+		{[]int{30_000, 30_000, 30_000}, 3, false},
+		{[]int{30_000, 30_000, 30_000, 30_000, 30_000}, 4, true},
+		{[]int{100, largeMessage, 100}, 2, true},
+	} {
+		var r router
+		for _, size := range test.sizes {
+			r.queued = append(r.queued, &call{command: batch.Command{Input: strings.Repeat("x", size)}})
+		}
+		n, full := r.nextBatch(100_000)
+		require.Equal(t, []any{test.n, test.full}, []any{n, full}, test.sizes)
+	}
+}
