@@ -14,6 +14,7 @@ import (
 
 	"multipaxos/checker/docs"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/markdown"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated parts of docs/")
@@ -25,14 +26,14 @@ func TestDocs(t *testing.T) {
 	h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/healthz", nil))
 	families, err := h.metrics.registry.Gather()
 	require.NoError(t, err)
-	table := "| metric | type | labels | meaning |\n|---|---|---|---|\n"
+	table := markdown.Header("metric", "type", "labels", "meaning")
 	for _, f := range families {
 		var labels []string
 		for _, label := range f.GetMetric()[0].GetLabel() {
 			labels = append(labels, "`"+label.GetName()+"`")
 		}
 		if strings.HasPrefix(f.GetName(), "multipaxos_") {
-			table += fmt.Sprintf("| `%s` | %s | %s | %s |\n", f.GetName(), strings.ToLower(f.GetType().String()),
+			table += markdown.Row(markdown.Code(f.GetName()), strings.ToLower(f.GetType().String()),
 				strings.Join(labels, ", "), f.GetHelp())
 		}
 	}
