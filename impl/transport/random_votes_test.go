@@ -1,0 +1,243 @@
+package transport
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+)
+
+// This file has the operations and properties of TestRandomOperations that concern vote reports.
+
+// A directory is the data directory on which a node runs.
+type directory struct {
+	Votes
+	copies []Votes // the state at each earlier start
+
+	crashed bool   // the last process has had no chance to save its peers' reports
+	saved   []byte // the file that it left in that case
+
+	damaged, release4 []byte // the last such files, which stay until a report changes
+}
+
+func isOlder(v, than Votes) bool { return v.Disk != 0 && v.Disk == than.Disk && v.Last < than.Last }
+
+// catchUp makes an old copy as recent as any other.
+func (d *directory) catchUp() {
+	for _, c := range d.copies {
+		if isOlder(d.Votes, c) {
+			d.Votes = c
+		}
+	}
+}
+
+func (h *harness) vote(a paxos.Address) {
+	synctest.Wait()
+	h.locked(func() {
+		if h.disks[a].Disk != 0 {
+			h.disks[a].Last += pick[paxos.Slot](h, 1, 1, 20)
+		}
+	})
+}
+
+// changeDirectory sometimes gives a stopped node an old copy, a new directory, or none.
+func (h *harness) changeDirectory(a paxos.Address) {
+	d := &h.disks[a]
+	next := d.Votes
+	d.copies = append(d.copies, d.Votes)
+	switch n := h.IntN(12); {
+	case n < 2 && next.Last > 0:
+		next.Last--
+	case n == 2:
+		next = pick(h, d.copies...)
+	case n == 3 || next.Disk == 0:
+		next = Votes{paxos.DiskID(1 + h.IntN(1000)), paxos.Slot(h.IntN(20))}
+	}
+	if next.Disk != d.Disk {
+		// Reports of two directories that arrive at the same time would have no known order.
+		h.Reset(host(a))
+		h.Reset(host(1))
+		synctest.Wait()
+	}
+	h.locked(func() { d.Votes = next })
+}
+
+// overtakeHandshake makes p dial b again, and lets a later report arrive on the other connection
+// before the reply does.
+func (h *harness) overtakeHandshake(p *process, b paxos.Address, bulk bool) {
+	h.locked(func() {
+		if l := h.only(p.views[b].out, bulk, (*link).sending); l != nil {
+			p.views[b].replyDelay = 800 * time.Millisecond
+			closeWrite(l.raw)
+		}
+	})
+	time.Sleep(100 * time.Millisecond)
+	h.vote(b)
+	time.Sleep(800 * time.Millisecond)
+}
+
+// reports is what a process has heard about a peer's votes.
+type reports struct {
+	history []timedReport // each change of the latest report
+	settled Votes         // the latest report when the transport was last idle
+	kept    int           // the first entry of history that may be in the file after the process
+
+	suspectedAt time.Time // of the last reply that may have been refused as an old copy
+	refusedAt   time.Time // of the last that was
+	plausibleAt time.Time // of the last that may have been admitted
+	admittedAt  time.Time // of the last that was
+}
+
+type timedReport struct {
+	Votes
+	at time.Time
+}
+
+// A reportRange bounds the report that a transport holds, which records one after the tap has seen it.
+type reportRange struct{ low, high Votes }
+
+func (r *reports) latest() Votes {
+	return r.history[len(r.history)-1].Votes
+}
+
+func (r *reports) reportRange() reportRange {
+	if r.settled.Disk != r.latest().Disk {
+		return reportRange{high: r.latest()}
+	}
+	return reportRange{r.settled, r.latest()}
+}
+
+func (r *reports) hear(v Votes) {
+	if v.Disk != 0 && v != r.latest() && !isOlder(v, r.latest()) {
+		r.history = append(r.history, timedReport{v, time.Now()})
+	}
+}
+
+// hearAcceptance records the report in a handshake. known is the report from before the dial.
+func (r *reports) hearAcceptance(h *harness, v Votes, known reportRange) {
+	if isOlder(v, known.high) {
+		r.suspectedAt = time.Now()
+	} else if isOlder(v, r.latest()) {
+		h.Reach("overtaken report")
+	}
+	if !isOlder(v, known.low) {
+		r.plausibleAt = time.Now()
+	}
+	r.hear(v)
+}
+
+func (v *view) refuseOldCopy(h *harness) {
+	h.Reach("old copy refused by the dialer")
+	v.refusedAt = time.Now()
+	for _, l := range v.in {
+		h.check(l.listenerClosed || l.accepted.Equal(time.Now()), "%v still listens to an old copy", l.listener.id)
+	}
+}
+
+// knowsOldCopy reports whether a hello must, and whether it may, be rejected for its report. The two
+// differ while the handshake of an outbound connection ends at the same time.
+func (r *reports) knowsOldCopy(v Votes) (must, may bool) {
+	now, known := time.Now(), r.reportRange()
+	must = isOlder(v, known.low) && r.refusedAt.After(r.plausibleAt) && r.refusedAt.Before(now)
+	may = isOlder(v, known.high) && !r.suspectedAt.IsZero() &&
+		(!r.suspectedAt.Before(r.admittedAt) || r.admittedAt.Equal(now))
+	return must, may
+}
+
+func (h *harness) votesFile(a paxos.Address) string { return filepath.Join(h.dir, a.String()) }
+
+// obstructSaving makes the file unwritable while a report of b changes.
+func (h *harness) obstructSaving(a, b paxos.Address) {
+	require.NoError(h.t, os.Mkdir(h.votesFile(a)+".tmp", 0o700))
+	h.vote(b)
+	time.Sleep(2 * time.Second)
+	synctest.Wait()
+	require.NoError(h.t, os.Remove(h.votesFile(a)+".tmp"))
+	time.Sleep(time.Second)
+}
+
+// keepReports decides whether a process that is about to stop crashes. If so, its file may lack the
+// reports of the last second.
+func (p *process) keepReports() {
+	d := &p.h.disks[p.id]
+	if d.crashed = p.h.IntN(2) == 0; d.crashed {
+		d.saved, _ = os.ReadFile(p.h.votesFile(p.id)) // There may be none yet.
+	}
+	p.h.locked(func() {
+		for b := range p.views {
+			v := &p.views[b]
+			for i, r := range v.history {
+				if !d.crashed || time.Since(r.at) > time.Second {
+					v.kept = i
+				}
+			}
+		}
+	})
+}
+
+var (
+	savedChecksum = regexp.MustCompile(`,"crc":"\w*"`)
+	savedDigit    = regexp.MustCompile(`\d`)
+)
+
+// disturbReports sometimes damages a stopped node's file, or rewrites it as release 4 would. It
+// reports whether the file is damaged, now or from before.
+func (h *harness) disturbReports(a paxos.Address) bool {
+	d := &h.disks[a]
+	data := d.saved
+	if !d.crashed {
+		data, _ = os.ReadFile(h.votesFile(a)) // There may be none yet.
+	}
+	if d.damaged != nil && bytes.Equal(data, d.damaged) {
+		writeFile(h.t, h.votesFile(a), data)
+		return true
+	}
+	d.damaged = nil
+	switch n := h.IntN(8); {
+	case data == nil:
+		require.NoError(h.t, os.RemoveAll(h.votesFile(a)))
+		return false
+	case n == 0 || bytes.Equal(data, d.release4): // Nothing protects such a file against damage.
+		data = savedChecksum.ReplaceAll(data, nil)
+		d.release4 = data
+	case n == 1:
+		data = data[:h.IntN(len(data))]
+		d.damaged = data
+	case n == 2:
+		data[h.IntN(len(data))] ^= 1 << h.IntN(8)
+		d.damaged = data
+	case n == 3 && savedDigit.Match(data): // Most other flips are syntax errors.
+		data[pick(h, savedDigit.FindAllIndex(data, -1)...)[0]] ^= 1 << h.IntN(3)
+		d.damaged = data
+	}
+	if writeFile(h.t, h.votesFile(a), data); d.damaged != nil {
+		h.Reach("damaged reports")
+	}
+	return d.damaged != nil
+}
+
+// checkLoadedReports checks that a new process knows what its predecessor knew. A damaged file may
+// lose reports, but must not change one.
+func (p *process) checkLoadedReports(previous *process, damaged bool) {
+	for b := range p.views {
+		got := p.savedVotes[paxos.Address(b)]
+		allowed := []timedReport{{}}
+		if previous != nil {
+			allowed = previous.views[b].history[previous.views[b].kept:]
+		}
+		heard := slices.ContainsFunc(allowed, func(r timedReport) bool { return r.Votes == got })
+		p.h.check(heard || damaged && got == Votes{}, "%v has loaded the report %v of N%d, but had heard %+v",
+			p.id, got, b, allowed)
+		if got.Disk != 0 {
+			p.h.Reach("saved report")
+		}
+		p.views[b].history, p.views[b].settled = []timedReport{{Votes: got}}, got
+	}
+}
