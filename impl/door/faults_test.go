@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -25,12 +24,12 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
 	"multipaxos/internal/memnet"
-	"multipaxos/internal/mutant"
+	"multipaxos/internal/seeded"
 )
 
 var (
 	seeds     = flag.Uint64("seeds", 4, "number of runs of TestRandomFaults")
-	firstSeed = flag.Uint64("first-seed", 0, "seed of the first run of TestRandomFaults")
+	firstSeed = flag.Uint64("first-seed", 0, "first seed of each random test")
 )
 
 // TestRandomFaults runs real members, transports, servers and clients on an in-memory network and a
@@ -52,25 +51,7 @@ func TestRandomFaults(t *testing.T) {
 	}
 }
 
-// TestMutants checks that the random workload alone detects each mutant in testdata.
-func TestMutants(t *testing.T) {
-	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
-	require.NoError(t, err)
-	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/door", Test: true}
-	binary, err := target.BuildAll(t.Context(), mutants)
-	require.NoError(t, err)
-	for _, m := range mutants {
-		t.Run(m.ID, func(t *testing.T) {
-			cmd, err := binary.Command(t.Context(), m.ID, "-test.run=TestRandomFaults", "-seeds=100")
-			require.NoError(t, err)
-			output, err := cmd.CombinedOutput()
-			require.Error(t, err, "%s survived", m.Path)
-			failure := regexp.MustCompile(`--- FAIL: TestRandomFaults/\d+(?s:.*?)Error:.*(\n.*){2}`).Find(output)
-			require.NotNil(t, failure, "%.2000s", output)
-			t.Logf("%s", failure)
-		})
-	}
-}
+func TestMutants(t *testing.T) { seeded.KillMutants(t, "impl/door") }
 
 func runRandomFaults(t *testing.T, seed uint64) {
 	c := startFaultCluster(t, seed)
