@@ -32,6 +32,8 @@ type workload struct {
 var workloads = []workload{
 	{"impl/batch", []string{"-test.run=^TestRandomSequences$", "-seeds=1000000"}, []string{"impl/batch"}, 0.125},
 	{"impl/disk", []string{"-test.run=^TestRandomSequences$", "-seeds=1000000"}, []string{"impl/disk"}, 0.125},
+	{"impl/door", []string{"-test.run=^TestRandom", "-test.failfast"}, []string{"impl/door"}, 1},
+	{"impl/transport", []string{"-test.run=^TestRandom", "-test.failfast"}, []string{"impl/transport"}, 1},
 	{"impl/transfer", []string{"-test.run=UnderFaults$"}, []string{"impl/transfer"}, 0.125},
 	{"impl/whole", []string{"-test.run=^TestSeeds$", "-seeds=1000000", "-shrink=0"},
 		[]string{"impl/member", "impl/batch", "impl/disk", "impl/transfer"}, 0.875},
