@@ -191,6 +191,13 @@ type sequence struct {
 	counter int
 	texts   map[string]string // by reference
 	stored  []storedState     // they wait for their checkpoints
+
+	// Other goroutines take many steps of the log to write or read a snapshot.
+	writer        *StateWriter
+	written, rest string // the whole text, and what the writer still lacks
+	kept          string // the result of a writer, until Store gets it
+	reader        io.ReadCloser
+	readerText    string
 }
 
 type storedState struct {
@@ -233,8 +240,10 @@ func (s *sequence) step() {
 		s.flush()
 	case choice < 68:
 		s.sync()
-	case choice < 76:
+	case choice < 73:
 		s.store()
+	case choice < 76:
+		s.continueWriting()
 	case choice < 84:
 		s.checkpoint()
 	case choice < 86 && len(s.stored) > 0:
@@ -253,6 +262,7 @@ func (s *sequence) step() {
 		s.restart()
 	default:
 		s.readState(s.log.Durable().State.Machine)
+		s.continueReading(true)
 		s.damageCopy()
 	}
 	require.Equal(s, fmt.Sprint(s.dirty, s.aged, s.latest, s.segment, s.files.appended),
@@ -355,6 +365,43 @@ func (s *sequence) store() {
 	}
 }
 
+// continueWriting takes the next step with a snapshot that is written in the background.
+func (s *sequence) continueWriting() {
+	s.files.left = -1
+	switch {
+	case s.kept != "":
+		require.NoError(s, s.log.Store(s.decided+1, s.kept))
+		s.readState(s.kept)
+		s.stored, s.kept = append(s.stored, storedState{s.decided + 1, s.kept}), ""
+	case s.writer != nil && s.rest == "":
+		if s.kept, s.writer = s.writer.Keep(nil), nil; s.kept != s.written {
+			s.texts[s.kept] = s.written
+		}
+	case s.writer != nil:
+		n := max(len(s.rest)-s.IntN(2)*5, 0)
+		must(s.writer.WriteString(s.rest[:n]))
+		s.rest = s.rest[n:]
+	case s.keep:
+		s.writer, s.written = s.log.NewState(), s.nextText()
+		must(s.writer.WriteString(s.written[:5]))
+		s.rest = s.written[5:]
+	}
+}
+
+// continueReading reads the snapshot that the last call has opened, which the log may have removed
+// since, and opens the current one.
+func (s *sequence) continueReading(reopen bool) {
+	if s.files.left = -1; s.reader != nil {
+		require.True(s, string(must(io.ReadAll(s.reader))) == s.readerText, "an open snapshot has changed")
+		require.NoError(s, s.reader.Close())
+	}
+	if machine := s.log.Durable().State.Machine; reopen {
+		s.reader, s.readerText = must(s.log.OpenState(machine)), s.textOf(machine)
+	} else {
+		s.reader = nil
+	}
+}
+
 // abandonState begins a snapshot that is not completed.
 func (s *sequence) abandonState() {
 	if s.IntN(2) == 0 {
@@ -429,7 +476,7 @@ func (s *sequence) sync() {
 		require.Equal(s, err, s.log.Check())
 		require.Equal(s, s.latest, s.log.Latest())
 		require.ErrorIs(s, s.log.Close(), errDisk)
-		s.reopen(true)
+		s.reopen(true, true)
 		return
 	}
 	require.NoError(s, errors.Join(err, s.log.Check()))
@@ -462,7 +509,7 @@ func (s *sequence) flush() {
 		require.ErrorIs(s, err, errDisk)
 		s.files.frozen = true
 		require.ErrorIs(s, s.log.Close(), errDisk)
-		s.reopen(true)
+		s.reopen(true, true)
 		return
 	}
 	require.NoError(s, err)
@@ -498,10 +545,14 @@ func (s *sequence) checkFiles() {
 		}
 	}
 	needed := 0
-	for _, state := range append(slices.Clip(s.stored), storedState{machine: s.current.State.Machine}) {
+	for _, state := range append(slices.Clip(s.stored), storedState{machine: s.current.State.Machine},
+		storedState{machine: s.kept}) {
 		if len(s.textOf(state.machine)) >= large {
 			needed++
 		}
+	}
+	if s.writer != nil && len(s.written) >= piece {
+		needed++
 	}
 	require.LessOrEqual(s, states, needed, "snapshot files") // equal snapshots may share one
 }
@@ -513,25 +564,30 @@ func (s *sequence) restart() {
 		_, err := Open(s.files, node)
 		require.ErrorContains(s, err, "locked by process")
 	} else if s.IntN(2) == 0 {
-		s.files.open = 0
-		s.reopen(false)
+		s.reopen(false, false)
 		return
 	}
 	require.NoError(s, s.log.Close())
 	s.markSynced()
 	s.files.frozen = true
 	require.Error(s, s.log.Store(s.decided, strings.Repeat("s", large)))
-	s.reopen(false)
+	s.reopen(true, false)
 }
 
 // reopen recovers the directory after a power failure, often at the second attempt. uncertain says
 // that the last Sync has failed, and may have kept its writes.
-func (s *sequence) reopen(uncertain bool) {
+func (s *sequence) reopen(closed, uncertain bool) {
 	open := Open
 	if s.keep {
 		open = OpenKept
 	}
-	s.files.frozen = false
+	if s.continueReading(false); s.writer != nil {
+		s.writer.Drop()
+	}
+	s.files.frozen, s.writer, s.kept = false, nil, ""
+	if !closed {
+		s.files.open = 0
+	}
 	for s.log = nil; s.log == nil; {
 		require.Zero(s, s.files.open, "open files and locks")
 		if f, ok := s.files.Files.(*fragile); ok {

@@ -14,7 +14,7 @@ import (
 const ms = time.Millisecond
 
 // Random returns the options that a seed names. Those of every tenth seed are small and
-// [Options.Traceable]. Seeds take the scenarios in turn, so any 67 consecutive ones have them all.
+// [Options.Traceable]. Seeds take the scenarios in turn, so any 71 consecutive ones have them all.
 func Random(seed uint64) Options {
 	const stride = 18 // spreads the copies of a scenario
 	o := dice{sim.Seeded(seed)}.draw(seed, scenarios[seed*stride%uint64(len(scenarios))])
@@ -54,7 +54,8 @@ var scenarios = slices.Concat(times(20, dice.swarm), times(5, dice.lifeCycle), t
 	times(4, dice.membership), times(3, dice.laggard), times(2, dice.overload), times(2, dice.fullDisks),
 	times(2, dice.conversion), times(2, dice.fullSessionTable), times(6, dice.deployment),
 	times(2, dice.slowMembers), times(2, dice.slowRestore), times(2, dice.staged), times(2, dice.manyReads),
-	times(6, dice.faultless), []scenario{dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
+	times(5, dice.faultless), times(2, dice.filteredLeaders), times(2, dice.quarantine),
+	[]scenario{dice.lateMember, dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
 
 func (d dice) draw(seed uint64, s scenario) Options {
 	o := d.environment(seed)
@@ -193,6 +194,14 @@ func (d dice) faultless(o *Options) {
 	o.Faults = append(o.Faults, d.fault(o, kind, 2500*ms+d.tenths(10)))
 }
 
+// quarantine has a member whose state diverges, and operations that meet its quarantine.
+func (d dice) quarantine(o *Options) {
+	o.Nodes, o.Clients, o.Commands, o.Sustain = max(o.Nodes, 3), min(o.Clients, 4), 100, 500*ms
+	o.State, o.Largest, o.CompareEvery = min(o.State, 1000), min(o.Largest, 5000), time.Second
+	o.Faults = append(o.Faults, Fault{At: time.Second + d.tenths(10), Kind: Diverge, Node: d.node(o), For: d.tenths(20)})
+	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
+}
+
 // staged has faults that wait for the stages of other operations.
 func (d dice) staged(o *Options) {
 	o.Nodes, o.Commands, o.Largest, o.Sustain = max(o.Nodes, 3), min(o.Commands, 200), min(o.Largest, 5000), 100*ms
@@ -279,7 +288,7 @@ func (d dice) damagedTransfer(o *Options) {
 
 // membership removes and adds members, often while another one is down or the leader changes.
 func (d dice) membership(o *Options) {
-	o.Nodes, o.Clients, o.Commands, o.Sustain = oneOf(d, 3, 3, 4, 2, 5), min(o.Clients, 4), 100, time.Second
+	o.Nodes, o.Clients, o.Commands, o.Sustain = oneOf(d, 3, 3, 4, 4, 2, 5), min(o.Clients, 4), 100, time.Second
 	o.State, o.Largest = min(o.State, 1000), min(o.Largest, 5000)
 	for i := range time.Duration(2) {
 		at, kind, node := 2*time.Second+i*7*time.Second, oneOf(d, Leave, Leave, Leave, Grow), d.node(o)
@@ -345,6 +354,13 @@ func (d dice) crowds(o *Options) {
 		o.Faults = append(o.Faults, Fault{At: time.Second + i*3*time.Second, Kind: Crowd, Node: d.node(o),
 			For: []time.Duration{2 * time.Second, 200 * ms}[i%2]})
 	}
+	if d.oneIn(2) { // the session of a pending command expires
+		o.Nodes = max(o.Nodes, 3)
+		for _, crowd := range o.Faults {
+			o.Faults = append(o.Faults, Fault{At: crowd.At - 100*ms, Kind: Strand,
+				Node: crowd.Node%paxos.Address(o.Nodes) + 1, For: crowd.For + 500*ms})
+		}
+	}
 }
 
 // fullDisks fills disks while many writes wait.
@@ -367,6 +383,24 @@ func (d dice) leaderChanges(o *Options) {
 		o.Faults = append(o.Faults, Fault{At: 300*ms + i*200*ms, Kind: oneOf(d, Cut, Mute, Deaf, Pause, Transfer),
 			Node: d.node(o), For: d.tenths(4)})
 	}
+}
+
+// filteredLeaders has one leader after another lose some types of messages.
+func (d dice) filteredLeaders(o *Options) {
+	o.Nodes, o.Commands, o.Largest, o.Seldom, o.Sustain = max(o.Nodes, 3), 50, 2000, oneOf(d, 0, 1), 100*ms
+	o.Clients, o.State = min(o.Clients, 4), min(o.State, 1000)
+	for i := range time.Duration(10) {
+		o.Faults = append(o.Faults, Fault{At: 500*ms + i*700*ms, Kind: Filter, Node: d.node(o), For: 300*ms + d.tenths(4),
+			When: Leading, Follow: !d.oneIn(4)})
+	}
+}
+
+// lateMember bootstraps a cluster while a node does not run yet.
+func (d dice) lateMember(o *Options) {
+	o.Nodes, o.Commands, o.State, o.Largest = max(o.Nodes, 3), 100, min(o.State, 1000), min(o.Largest, 5000)
+	o.Init, o.OldFormat = !d.oneIn(3), false
+	o.Faults = append(o.Faults, Fault{Kind: Kill, Node: 2 + d.node(o)%2, For: oneOf(d, time.Second, 6*time.Second)})
+	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
 }
 
 // laggard has a node that often falls so far behind that it receives a snapshot while it stores

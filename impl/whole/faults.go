@@ -59,6 +59,8 @@ const (
 	Mute          Kind = "mute"           // the links from the node lose all frames
 	Sever         Kind = "sever"          // the links between the node and the next one lose all frames
 	Lossy         Kind = "lossy"          // the node's links lose, duplicate and reorder frames
+	Filter        Kind = "filter"         // the node's links lose all frames with some types of messages
+	Strand        Kind = "strand"         // the response to a command is lost, and then all that the node sends
 	Slow          Kind = "slow"           // file operations take 30 times as long
 	Hang          Kind = "hang"           // file operations do not finish
 	Full          Kind = "full"           // the disk is full; the member stops, and restarts when there is room
@@ -145,6 +147,8 @@ var behaviors = []behavior{
 	{Mute, 2, anyLength, func(w *world, n *node, f Fault) { w.count(&n.mute, f.For) }},
 	{Sever, 1, anyLength, func(w *world, n *node, f Fault) { w.count(&n.severed[w.nodeAfter(n).id], f.For) }},
 	{Lossy, 2, anyLength | untraceable, func(w *world, n *node, f Fault) { w.count(&n.lossy, f.For) }},
+	{Filter, 4, anyLength, (*world).filterLinks},
+	{Strand, 1, 0, (*world).strand},
 	{Slow, 1, anyLength, func(w *world, n *node, f Fault) { w.extend(&n.disk.slowUntil, f.For) }},
 	{Hang, 1, anyLength, func(w *world, n *node, f Fault) { w.extend(&n.disk.hungUntil, f.For) }},
 	{Full, 2, 0, (*world).fillDisk},

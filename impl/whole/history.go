@@ -75,6 +75,7 @@ type history struct {
 	commandBytes    int // the total size of all inputs
 	verboseCommands int
 	minVersion      uint64 // the highest that Upgrade has returned, or a backup has brought
+	begunVersion    uint64 // the highest that a member's state machine has had
 	allowedVersions uint64 // how many versions an operator may have begun
 }
 
@@ -88,7 +89,7 @@ func newHistory() history {
 	root := &state{}
 	return history{root: root, log: []*state{root}, states: map[stateKey]*state{{}: root},
 		commands: map[string]*command{}, queries: map[string]*query{}, lastSeq: map[uint64]uint64{},
-		acks: []ack{{}}, allowedVersions: 1}
+		acks: []ack{{}}, begunVersion: 1, allowedVersions: 1}
 }
 
 // acknowledged returns the highest count that a client knows of.

@@ -37,7 +37,30 @@ func (w *world) initCluster() {
 func (w *world) bootstrap(n *node) error {
 	timeout, _ := w.timeout()
 	w.bootstrapCalls++
-	return n.call("Bootstrap", 2*timeout, func(ctx context.Context, m *member.Member) error { return m.Bootstrap(ctx) })
+	var absent, down paxos.Addresses
+	for _, peer := range w.nodes {
+		if peer.server == nil {
+			down = down.With(peer.id)
+		}
+		if peer.server == nil && peer.disk.synced.Slot == 0 && w.cluster == 1 && w.ballot.N == 0 && w.random.IntN(2) == 0 {
+			absent = absent.With(peer.id)
+		}
+	}
+	called := w.now
+	err := n.call("Bootstrap", 2*timeout, func(ctx context.Context, m *member.Member) error {
+		w.running.call.absent = absent
+		err := m.Bootstrap(ctx, absent.List()...)
+		if err == nil {
+			w.checkReflected(ctx, m, "Joined", func(s member.Status) bool { return s.Joined })
+		}
+		return err
+	})
+	for _, id := range (down &^ absent).List() {
+		if peer := w.node(id); err == nil && peer.server == nil && peer.downAt <= called {
+			w.violate(propertyIdentity, "Bootstrap succeeds at %v, although %v cannot have responded", n.id, id)
+		}
+	}
+	return err
 }
 
 // bootstrapAgain tries to bootstrap the cluster at a node that has lost its data directory, in either

@@ -1,7 +1,6 @@
 package whole
 
 import (
-	"math"
 	"slices"
 	"strings"
 
@@ -229,14 +228,14 @@ func (w *world) checkRemovalStored(via, removed *node) {
 			from = v.From
 		}
 	}
-	members, stored := r.Voters.Members(math.MaxUint64), 0
-	for _, id := range members.List() {
-		if d := &w.node(id).disk.synced; max(d.Slot, d.Decided) >= from {
-			stored++
+	var stored paxos.Addresses
+	for _, n := range w.nodes {
+		if d := &n.disk.synced; max(d.Slot, d.Decided) >= from {
+			stored = stored.With(n.id)
 		}
 	}
-	if 2*stored <= members.Len() {
-		w.violate(propertyMembers, "%v reports the removal of %v, but only %d of %v have stored it", via.id,
-			removed.id, stored, members)
+	isMajority := func(members paxos.Addresses) bool { return 2*(stored&members).Len() > members.Len() }
+	if !isMajority(r.Voters.Members(from)) && !isMajority(r.Voters.Members(r.Slot)) { // another may have left since
+		w.violate(propertyMembers, "%v reports the removal of %v, but only %v have stored it", via.id, removed.id, stored)
 	}
 }

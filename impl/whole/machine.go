@@ -416,7 +416,11 @@ func (t *tally) restore(snapshot io.Reader, restoreInner func(io.Reader) error) 
 		t.w.beginRestore(s)
 	}
 	if t.server != nil && t.server.node.backup != nil && t.server.node.backup.state == nil {
-		// Many state machines accept a truncated snapshot, so the member has to notice the damage.
+		// Many state machines accept a truncated snapshot, or stop reading after their last record. So the
+		// member has to notice the damage.
+		if t.w.random.IntN(2) == 0 {
+			snapshot = io.LimitReader(snapshot, 5)
+		}
 		_, err := io.Copy(io.Discard, snapshot)
 		return err
 	}
@@ -473,7 +477,9 @@ func (v versioner) Begin(version uint64) {
 	defer v.t.leave()
 	v.t.checkBegin(version)
 	v.t.injectPanic()
-	v.t.version = version
+	if v.t.version = version; v.t.server != nil {
+		v.t.w.begunVersion = max(v.t.w.begunVersion, version)
+	}
 	if inner, ok := v.t.inner.(batch.Versioned); ok {
 		inner.Begin(version)
 	}

@@ -58,6 +58,41 @@ func (w *world) mustFail(n *node, what, method string, want error, f func(contex
 	}
 }
 
+// checkServesNothing checks that a removed or quarantined member refuses every kind of request.
+func (w *world) checkServesNothing(n *node, want error) {
+	s := n.server
+	for _, method := range []string{"Invoke", "Execute", "Read", "ReadWithin", "Stream", "Upgrade", "Promote"} {
+		if n.server != s || want == member.ErrDiffers && !n.knowsItDiffers() {
+			return // a restart or a peer's snapshot may lift the quarantine
+		}
+		_ = n.call(method, w.Patience, func(ctx context.Context, m *member.Member) (err error) {
+			switch method {
+			case "Invoke":
+				cmd := w.newCommand("invalid", 0, 10)
+				w.reject(cmd, want)
+				_, err = m.Invoke(ctx, cmd.input)
+			case "Execute":
+				_, err = m.Execute(ctx, batch.Command{})
+			case "Read":
+				_, err = m.Read(ctx, "q")
+			case "ReadWithin":
+				_, err = m.ReadWithin(ctx, "q", time.Hour)
+			case "Stream":
+				_, err = m.Stream(ctx)
+			case "Upgrade":
+				_, err = m.Upgrade(ctx)
+			default:
+				err = m.Promote(ctx)
+			}
+			waited := errors.Is(err, context.DeadlineExceeded) && n.faultyAt < w.running.call.started
+			if waited || !errors.Is(err, want) && !errors.Is(err, context.DeadlineExceeded) && m.Err() == nil && !s.stopping {
+				w.violate(propertyResponses, "%s at %v, which is unavailable, ends with %v", method, n.id, err)
+			}
+			return err
+		})
+	}
+}
+
 // reuseKey repeats a request after its response, then reuses its key for another command, and
 // repeats the request again after a later one has withdrawn it.
 func (w *world) reuseKey(n *node, _ Fault) {
@@ -96,7 +131,7 @@ func (w *world) misuse(n *node, _ Fault) {
 		w.reject(cmd, errors.New("invalid call"))
 		return cmd.input
 	}
-	switch w.random.IntN(14) {
+	switch w.random.IntN(15) {
 	case 0:
 		w.mustFail(n, "a command over MaxCommand", "Invoke", member.ErrTooLarge,
 			func(ctx context.Context, m *member.Member) error {
@@ -154,6 +189,10 @@ func (w *world) misuse(n *node, _ Fault) {
 				_, err := m.Read(ctx, largeQuery[:member.MaxCommand+1])
 				return err
 			})
+	case 14:
+		if !n.learner && !n.inMaintenance { // then it does nothing
+			_ = n.call("Promote", w.Patience, func(ctx context.Context, m *member.Member) error { return m.Promote(ctx) })
+		}
 	case 9, 13:
 		w.overload(n)
 	case 10:

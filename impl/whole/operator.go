@@ -1,12 +1,12 @@
 package whole
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"multipaxos/impl/member"
@@ -184,19 +184,53 @@ func (w *world) damageDisk(n *node, f Fault) {
 // removeMember removes a node, whatever state the others are in. The node then joins again with an
 // empty data directory.
 func (w *world) removeMember(n *node, f Fault) {
-	if w.remove(n, nil) {
+	if len(w.voters()) >= 4 && w.random.IntN(2) == 0 {
+		w.removeTwo(n, f)
+	} else if w.remove(n, nil) {
 		w.stats.Did[Leave]++
+		if n.running() && n.server.status.Removed {
+			w.checkServesNothing(n, member.ErrRemoved)
+		}
 		w.hold(f.For)
 		w.rejoin(n)
 	}
+}
+
+// removeTwo asks one member to remove two at the same time. It must check the second against the
+// members that the first leaves. That holds only until a call is repeated, perhaps elsewhere.
+func (w *world) removeTwo(n *node, f Fault) {
+	others := slices.DeleteFunc(w.voters(), func(other *node) bool { return other == n })
+	targets, via := []*node{n, others[w.random.IntN(len(others))]}, w.adminNode()
+	w.inParallel(2, func(i int) {
+		if w.remove(targets[i], via) {
+			w.stats.Did[Leave]++
+		}
+	})
+	w.hold(f.For)
+	for _, target := range targets {
+		if target.removed {
+			w.rejoin(target)
+			w.waitFor(target.votes)
+		}
+	}
+}
+
+// adminNode returns the node for an administrative call. It is often that of the last one, so that
+// whatever a call leaves behind meets the next.
+func (w *world) adminNode() *node {
+	if w.lastVia == nil || w.random.IntN(2) == 0 {
+		w.lastVia = w.randomNode()
+	}
+	return w.lastVia
 }
 
 // remove calls Remove at random nodes, or first at the given one, until the outcome is certain.
 func (w *world) remove(n, first *node) (removed bool) {
 	wasInMaintenance := n.inMaintenance
 	n.inMaintenance, w.removalCalled = true, true
+	w.removalRepeated = false
 	for uncertain := false; ; w.wait(w.Patience / 8) {
-		via, called := cmp.Or(first, w.randomNode()), w.now
+		via, called := cmp.Or(first, w.adminNode()), w.now
 		first = nil
 		timeout, _ := w.timeout()
 		// An unsafe removal stops the cluster, so the call may return only when the others are back.
@@ -207,6 +241,9 @@ func (w *world) remove(n, first *node) (removed bool) {
 		err := via.call("Remove", timeout, func(ctx context.Context, m *member.Member) error {
 			w.running.call.target = n.id
 			err := m.Remove(ctx, n.id)
+			if c := w.running.call; err == nil && w.wasUndisturbed(c) && w.ballot.Leader == n.id && w.convertedAt == 0 {
+				w.violate(propertyMembers, "%v has removed the leader %v without a leadership transfer", via.id, n.id)
+			}
 			if err == nil {
 				w.checkReflected(ctx, m, "Members", func(s member.Status) bool { return !slices.Contains(s.Members, n.id) })
 			}
@@ -215,6 +252,8 @@ func (w *world) remove(n, first *node) (removed bool) {
 		if w.cancel(early); !uncertain {
 			w.checkRemovalSafe(via, n, called)
 		}
+		w.removalRepeated = w.removalRepeated || err != nil && !errors.Is(err, member.ErrFewVotes) ||
+			errors.Is(err, member.ErrUnknown)
 		if err == nil && !knowsDisk(via.replica(), n.disk.id) {
 			w.violate(propertyMembers, "%v reports that it has removed %v, but has missed its return", via.id, n.id)
 		}
@@ -243,6 +282,10 @@ func (w *world) remove(n, first *node) (removed bool) {
 // running members for a quorum.
 func (w *world) checkRemovalSafe(via, removed *node, called time.Duration) {
 	r, alive := via.replica(), 0
+	isOther := func(n *node) bool { return n != removed && n.inMaintenance }
+	if w.removalRepeated && slices.ContainsFunc(w.nodes, isOther) {
+		return
+	}
 	if r == nil || r.Voters.Members(math.MaxUint64).Has(removed.id) || !knowsDisk(r, removed.disk.id) {
 		return
 	}
@@ -274,7 +317,7 @@ func (w *world) transferLeadership(n *node, f Fault) {
 	if w.random.IntN(4) == 0 {
 		w.transfer(n, 0, f.For)
 	} else {
-		w.transfer(w.randomNode(), n.id, f.For)
+		w.transfer(w.adminNode(), n.id, f.For)
 	}
 }
 
@@ -288,9 +331,9 @@ func (w *world) transfer(via *node, to paxos.Address, timeout time.Duration) {
 		call.target = to
 		led := m.Status().Leads
 		err := transfer(m, ctx, to)
-		if err == nil && to != 0 && call.disruptions == w.disruptions && call.beganQuiet {
+		if err == nil && to != 0 && w.wasUndisturbed(call) {
 			w.checkReflected(ctx, m, "Leader", func(s member.Status) bool { return s.Leader == to })
-		} else if err == nil && led && call.disruptions == w.disruptions && call.beganQuiet {
+		} else if err == nil && led && w.wasUndisturbed(call) {
 			w.checkReflected(ctx, m, "Leads", func(s member.Status) bool { return !s.Leads })
 		}
 		return err
@@ -340,15 +383,26 @@ func (w *world) upgrade(forgettable *node, f Fault) {
 			w.faults--
 		})
 	}
-	w.activateVersion()
+	via := w.adminNode()
+	w.inParallel(1+w.random.IntN(4)/3, func(i int) {
+		w.wait(time.Duration(i) * w.upTo(10*w.Delay+5*w.SyncTime))
+		w.activateVersion(via)
+	})
+	if forgettable.binary < w.newestBinary && w.random.IntN(3) > 0 { // the operator reads the error
+		forgettable.binary = w.newestBinary
+		w.shutDown(forgettable, Fault{})
+		w.waitFor(forgettable.running)
+		w.hold(time.Millisecond)
+		w.activateVersion(via)
+	}
 }
 
 // activateVersion calls Upgrade until its outcome is known, at most three times.
-func (w *world) activateVersion() {
+func (w *world) activateVersion(via *node) {
 	for range 3 {
 		w.allowedVersions = w.newestBinary
 		var version uint64
-		via, common := w.randomNode(), w.newestBinary
+		common := w.newestBinary
 		for _, n := range w.nodes {
 			if n.server != nil {
 				common = min(common, n.server.binary)
@@ -356,10 +410,14 @@ func (w *world) activateVersion() {
 		}
 		timeout, _ := w.timeout()
 		err := via.call("Upgrade", timeout, func(ctx context.Context, m *member.Member) (err error) {
+			before := m.Status().Version
 			if version, err = m.Upgrade(ctx); err != nil {
 				return err
 			}
-			if c := w.running.call; c.beganQuiet && c.disruptions == w.disruptions && version != w.firstVersion+common-1 {
+			if version <= before {
+				w.violate(propertyVersions, "Upgrade at %v succeeds with version %d, which was active before", via.id, version)
+			}
+			if w.wasUndisturbed(w.running.call) && version != w.firstVersion+common-1 {
 				w.violate(propertyVersions, "Upgrade at %v returns version %d, but all members know %d versions", via.id,
 					version, common)
 			}
@@ -377,6 +435,7 @@ func (w *world) activateVersion() {
 			return
 		}
 		w.wait(w.Patience / 8)
+		via = w.randomNode()
 	}
 }
 
@@ -434,6 +493,14 @@ var wrongOptions = []struct {
 	{"an ID that is not among the members", func(o *member.Options) { delete(o.Members, o.Self) }},
 	{"both Bootstrap and Join", func(o *member.Options) { o.Bootstrap, o.Join = true, true }},
 	{"a leader timeout of 200 ns", func(o *member.Options) { o.LeaderTimeout = 200 }},
+	{"no state machine", func(o *member.Options) { o.Machine = nil }},
+	{"a single instance of the state machine", func(o *member.Options) {
+		shared := NewMachine()
+		o.Machine = func() paxos.Machine { return shared }
+	}},
+	{"no data directory", func(o *member.Options) { o.Dir = "" }},
+	{"a negative checkpoint size", func(o *member.Options) { o.CheckpointBytes = -1 }},
+	{"both Bootstrap and Learner", func(o *member.Options) { o.Bootstrap, o.Join, o.Learner = true, false, true }},
 	{"a port that is in use", func(o *member.Options) {
 		o.Connect = func(func(paxos.Address, []byte)) (member.Network, error) {
 			return nil, errors.New("address already in use")
@@ -475,6 +542,10 @@ func (w *world) diverge(n *node, f Fault) {
 		}
 	}
 	n.diverge = false
+	if n.knowsItDiffers() {
+		w.checkServesNothing(n, member.ErrDiffers)
+		w.salvageCopies()
+	}
 	if len(w.voters()) == 3 && !w.OldFormat && w.random.IntN(2) == 0 {
 		if w.removeBesideQuarantined(n); n.disk != w.divergence.disk {
 			return
@@ -484,6 +555,9 @@ func (w *world) diverge(n *node, f Fault) {
 	w.hold(f.For)
 	if w.random.IntN(2) == 0 {
 		n.powerCycle()
+		if w.waitFor(func() bool { return n.running() && n.replica() != nil }); n.knowsItDiffers() {
+			w.checkServesNothing(n, member.ErrDiffers)
+		}
 		w.hold(f.For)
 		w.waitFor(func() bool { // if the restart has repaired its state, the quarantine must end
 			return n.running() && n.tally() != nil && (n.tally().state.diverged || !n.server.status.Quarantined)
@@ -496,6 +570,14 @@ func (w *world) diverge(n *node, f Fault) {
 // holdsCopy reports whether the node's data directory says that its state comes from a peer's
 // snapshot, and that no comparison has confirmed it.
 func (n *node) holdsCopy() bool {
-	f := n.disk.find("standing")
-	return f != nil && !bytes.Contains(f.bytes(0), []byte(" source 0 "))
+	standing := n.disk.standing()
+	return standing != "" && !strings.Contains(standing, " source 0 ")
+}
+
+// standing returns the file in which a member records how far it trusts its state, or "".
+func (s *store) standing() string {
+	if f := s.find("standing"); f != nil {
+		return string(f.bytes(0))
+	}
+	return ""
 }

@@ -528,13 +528,18 @@ func (w *world) inFlight() (work string) {
 		report("slots between Status.Slot and Status.Known", int(status.Known-status.Slot))
 		report("ns in Status.Stalled", int(status.Stalled))
 		report("members in Status.Unversioned", len(status.Unversioned))
+		for stage := range n.server.stages.all {
+			if stage != Leading && stage != CheckpointReady { // the latter waits for commands
+				work = fmt.Sprintf("%v is still in the stage %s", n.id, stage)
+			}
+		}
 		if field := w.statusAtRest(n, &status); field != "" {
 			work = fmt.Sprintf("Status.%s of %v is wrong: %+v", field, n.id, status)
 		}
 		if w.Watchers {
 			report("slots that Watch has not reported", int(status.Slot-n.server.watched.Slot))
-			if status.Leads != (n.server.leaderTask != nil) {
-				work = fmt.Sprintf("the task of WhileLeading at %v does not match Leads=%t", n.id, status.Leads)
+			if !status.Leads && n.server.leaderTask != nil {
+				work = fmt.Sprintf("%v does not lead, but has a task of WhileLeading", n.id)
 			}
 		}
 	}

@@ -120,11 +120,15 @@ func (w *world) endCall(c *call) {
 	if c.idle <= limit || w.needsRetries(c) {
 		return
 	}
-	undisturbed := c.disruptions == w.disruptions && w.calmSince(c.started) && w.slowUntil < c.started
-	if c.beganQuiet && undisturbed || w.quietSince(c.started) {
+	if w.wasUndisturbed(c) || w.quietSince(c.started) {
 		w.violate(propertyQuiet, "%s at %v has waited for a timeout: for %v of its %v, nothing was in progress. %s",
 			c.method, c.server.node.id, c.idle, w.now-c.started, w.describe())
 	}
+}
+
+// wasUndisturbed reports whether an administrative call has had a quiet cluster to itself.
+func (w *world) wasUndisturbed(c *call) bool {
+	return c.beganQuiet && c.disruptions == w.disruptions && w.calmSince(c.started) && w.slowUntil < c.started
 }
 
 // needsRetries reports whether a call may rely on a timeout by design.
@@ -174,7 +178,7 @@ func (w *world) drill() {
 	case 0:
 		w.transferLeadership(n, Fault{For: w.Patience})
 	case 1:
-		w.activateVersion()
+		w.activateVersion(w.adminNode())
 	case 2:
 		if !n.learner {
 			exclusively((*world).removeMember)(w, n, Fault{Kind: Leave, Node: n.id})
@@ -189,18 +193,25 @@ func (w *world) drill() {
 	}
 }
 
-// checkTraffic checks that a large command crosses each link once.
+// checkTraffic checks that a large command crosses each link once. A periodic timer may happen to
+// repeat one, but not each of three.
 func (w *world) checkTraffic(n *node) {
 	const size = 5000
-	if w.Workload != nil || w.oldReleaseUntil(1) > w.now {
-		return // the previous release needs the command in the decision too
+	// The previous release needs the command in the decision too. A slow fsync outlasts the first
+	// retransmissions.
+	if w.Workload != nil || w.oldReleaseUntil(1) > w.now || w.SyncTime > time.Millisecond {
+		return
 	}
-	w.hold(w.leaderTimeout()) // for the last decisions
-	before, c := w.largeBytes, &client{w: w, node: n, invokes: true}
-	called := w.now
-	_ = c.attempt(c.newCommand("c", size), w.Patience)
-	w.hold(w.leaderTimeout())
-	if copies := (w.largeBytes - before) / size; copies > len(w.nodes) && w.quietSince(called) {
+	c, since, copies := &client{w: w, node: n, invokes: true}, w.now, 0
+	for range 4 { // the first also meets the end of earlier traffic
+		before := w.largeBytes
+		_ = c.attempt(c.newCommand("c", size), w.Patience)
+		w.hold(w.leaderTimeout()/2 + w.upTo(w.leaderTimeout()/2))
+		if copies = (w.largeBytes - before) / size; copies <= len(w.nodes) {
+			return
+		}
+	}
+	if w.quietSince(since) {
 		w.violate(propertyQuiet, "a command at %v has crossed the links %d times", n.id, copies)
 	}
 }

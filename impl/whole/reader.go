@@ -102,24 +102,28 @@ func (w *world) checkServedLocally(c *call, freshAt, age time.Duration) {
 	}
 }
 
-// watchStatus follows Member.Watch until the member stops.
-func (w *world) watchStatus(s *server) {
+// watchStatus follows Member.Watch, and sometimes takes its time with a status. It reports whether the
+// timeout has ended that, and not the member.
+func (w *world) watchStatus(s *server, timeout time.Duration) (timedOut bool) {
 	n := s.node
-	if n.server != s {
-		return
-	}
 	var last member.Status
-	err := n.call("Watch", never, func(ctx context.Context, m *member.Member) error {
+	err := n.call("Watch", timeout, func(ctx context.Context, m *member.Member) error {
 		for status := range m.Watch(ctx) {
 			if last.Error != "" || status.Slot < last.Slot {
 				w.violate(propertyStatus, "Watch at %v yields slot %d after slot %d and error %q", n.id, status.Slot,
 					last.Slot, last.Error)
 			}
-			last, s.watched = status, status
+			if last, s.watched = status, status; w.random.IntN(8) == 0 {
+				s.watcherIsBusy = true
+				w.wait(w.upTo(w.leaderTimeout() / 4))
+				s.watcherIsBusy = false
+			}
 		}
+		timedOut = ctx.Err() != nil
 		return nil
 	})
-	if err == nil && last.Error == "" {
+	if err == nil && last.Error == "" && !timedOut {
 		w.violate(propertyStatus, "Watch at %v has ended without the member's error", n.id)
 	}
+	return timedOut
 }

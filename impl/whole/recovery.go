@@ -77,9 +77,9 @@ func (w *world) takeBackup(n *node, method string) *recoveryPoint {
 	case p.state.count < minCount:
 		w.violate(propertyBackups, "%s has %d commands, but %d were acknowledged before the call", witness,
 			p.state.count, minCount)
-	case p.sealed && p.version < max(minVersion, p.state.version):
-		w.violate(propertyBackups, "%s has version %d, but version %d had begun", witness, p.version,
-			max(minVersion, p.state.version))
+	case p.sealed && (p.version < max(minVersion, p.state.version) || p.version > w.begunVersion):
+		w.violate(propertyBackups, "%s has version %d, but version %d had begun before, and %d by now", witness,
+			p.version, max(minVersion, p.state.version), w.begunVersion)
 	default:
 		w.acknowledge(p.state.count)
 	}
@@ -188,6 +188,12 @@ func (w *world) restoreCluster(p *recoveryPoint) {
 		if first.backup = nil; w.tryStart(first, never) {
 			w.violate(propertyBackups, "%v bootstraps without the backup that it had begun to restore", first.id)
 		}
+		if first.mode, first.refused = joinCluster, false; w.tryStart(first, never) {
+			w.mustFail(first, "Bootstrap after an unfinished restore", "Bootstrap", nil,
+				func(ctx context.Context, m *member.Member) error { return m.Bootstrap(ctx) })
+			first.crash(false)
+		}
+		first.mode = bootstrapCluster
 	}
 	first.backup, first.refused = p, false
 	first.start()
@@ -319,7 +325,7 @@ func (w *world) salvageCopies() *recoveryPoint {
 		w.violate(propertyShutdown, "salvage leaves a state machine open")
 	}
 	if s != nil {
-		w.checkSalvaged(s, copies)
+		w.checkSalvaged(s, copies, err == nil)
 	}
 	if err != nil {
 		if intact > 0 && binary >= w.allowedVersions && w.divergence.disk == nil {
@@ -360,14 +366,24 @@ func (h *history) hasAcknowledged(s *state) bool {
 }
 
 // checkSalvaged checks that a salvage calls no more certain than was chosen, and no less than an
-// intact copy records, and that it lists all other votes.
-func (w *world) checkSalvaged(s *member.Salvaged, copies []disk.Files) {
+// intact copy records, and that it lists all other votes. An incomplete one has stopped at a version.
+func (w *world) checkSalvaged(s *member.Salvaged, copies []disk.Files, complete bool) {
 	p := w.parseBackup(s.State, propertySalvage, "the certain state of a salvage")
-	if p == nil || p.state.diverged {
+	if p == nil {
+		return
+	}
+	if p.state.diverged {
+		mayBeUsed := func(files disk.Files) bool {
+			c := files.(*store)
+			return c.id == w.divergence.disk.id && !strings.Contains(c.standing(), " quarantined true ")
+		}
+		if w.stats.Did[Diverge] == 1 && !slices.ContainsFunc(copies, mayBeUsed) {
+			w.violate(propertyDivergence, "salvage uses the snapshot of a quarantined member")
+		}
 		return
 	}
 	w.checkCertain(s.Slot, p.state)
-	if want, known := w.slots[s.Slot]; known && (p.state.count != want.count || s.Version > want.version) {
+	if want, known := w.slots[s.Slot]; known && (p.state.count != want.count || complete && s.Version != want.version) {
 		w.violate(propertySalvage, "salvage has %d commands and version %d below slot %d, but the cluster %d and %d",
 			p.state.count, s.Version, s.Slot, want.count, want.version)
 	}

@@ -55,10 +55,10 @@ var refusals = []refusal{
 	{member.ErrClusterExists, "the cluster exists, or another call is creating it", func(w *world, _ *call) bool {
 		return w.bootstrapCalls > 1 || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.disk.synced.Slot != 0 })
 	}},
-	{member.ErrNoResponse, "a node is down or faulty", func(w *world, c *call) bool {
-		return slices.ContainsFunc(w.nodes, func(n *node) bool {
+	{member.ErrNoResponse, "a node that is needed is down or faulty", func(w *world, c *call) bool {
+		return 2*c.absent.Len() >= len(w.nodes) || slices.ContainsFunc(w.nodes, func(n *node) bool {
 			n.observeTrouble()
-			return n.faultyAt >= c.started
+			return n.faultyAt >= c.started && !c.absent.Has(n.id)
 		})
 	}},
 	// The results of a command are in the log, and client.checkRefusal knows the command.

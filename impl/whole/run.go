@@ -109,7 +109,9 @@ type world struct {
 	crowds           int // Crowd faults that keep the members' sessions idle
 	bootstrapCalls   int
 	removalCalled    bool
-	largeBytes       int // of the frames that are too large for heartbeats and probes
+	removalRepeated  bool  // see removeTwo
+	lastVia          *node // see adminNode
+	largeBytes       int   // of the frames that are too large for heartbeats and probes
 	sessionIDs       map[uint64]bool
 	onlyCrowds       bool // there is no fault but Crowd
 	succeeded        map[string]int

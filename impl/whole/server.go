@@ -55,6 +55,9 @@ type server struct {
 	removedAt         time.Duration                       // when the member was first seen to be removed, or 0
 	watched           member.Status                       // the last that Watch yielded
 	leader            paxos.Address                       // the last Status.Leader that was checked, other than 0
+	watcherIsBusy     bool                                // with that status
+	taskHasReturned   bool                                // the last task of WhileLeading, by itself
+	taskExpired       bool                                // it has ended with the context of WhileLeading
 	token             paxos.Ballot                        // that of leaderTask
 	leaderTask        context.Context                     // belongs to the running task of WhileLeading, or is nil
 	senders           paxos.Addresses                     // the senders of the frames that wait for the event loop
@@ -125,6 +128,9 @@ func (s *server) Block(ready func() bool, deadline time.Time) {
 		}
 		if until <= w.now {
 			break
+		}
+		if c := p.call; c != nil && c.expired && c.method != "WhileLeading" { // that waits for its task
+			w.violate(propertyResponses, "%s at %v blocks although its context has ended", c.method, s.node.id)
 		}
 		p.ready, *waiting = ready, append(*waiting, p)
 		if w.waitUntil(wakeAt); p.ready == nil {
@@ -273,8 +279,18 @@ func (s *server) run() {
 	}
 	w.checkAddresses(s)
 	if w.Watchers && !n.foreign {
-		w.goDo(func() { w.watchStatus(s) })
-		w.goDo(func() { w.runLeaderTasks(s) })
+		for _, observe := range []func(*server, time.Duration) bool{w.watchStatus, w.runLeaderTasks} {
+			w.goDo(func() { // its context ends a few times
+				for range w.random.IntN(3) {
+					if n.server != s || !observe(s, 1+w.upTo(3*time.Second)) {
+						return
+					}
+				}
+				if n.server == s {
+					observe(s, never)
+				}
+			})
+		}
 	}
 	done := m.Done()
 	w.succeeded["Done"]++

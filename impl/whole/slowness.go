@@ -104,7 +104,8 @@ func (d dice) slowRestore(o *Options) {
 }
 
 // stagedKinds are the faults that most often meet a half-finished operation.
-var stagedKinds = []Kind{Kill, Power, Stop, Cut, Pause, Stall, Transfer, Leave, Backup, IOError}
+var stagedKinds = []Kind{Kill, Power, Stop, Cut, Pause, Stall, Transfer, Leave, Backup, IOError, Filter,
+	SnapshotError, Upgrade}
 
 // addStagedFaults adds faults that wait, from a time on, for one of the stages.
 func (d dice) addStagedFaults(o *Options, stages []Stage, from time.Duration, count int) {

@@ -34,3 +34,34 @@ func TestLongStagesMeetFaults(t *testing.T) {
 	}
 	require.Empty(t, missing)
 }
+
+// TestLongStagesMeetEachOther checks that the default workload has the pairs of stages that matter.
+func TestLongStagesMeetEachOther(t *testing.T) {
+	missing := map[Pair]bool{}
+	want := func(a, b Stage, sameNode bool) { missing[Pair{min(a, b), max(a, b), sameNode}] = true }
+	// What members do all the time must meet in every combination.
+	routine := []Stage{Applying, Campaigning, CatchingUp, Checkpointing, Comparing, Pinned, Reading, Reconfiguring}
+	for i, a := range routine {
+		for _, b := range routine[:i] {
+			want(a, b, true)
+			want(a, b, false)
+		}
+	}
+	// The rarer stages must meet what competes with them for the state machine or the log at their own
+	// node, and an election at another.
+	for _, rare := range []Stage{CheckpointReady, Flushing, Quarantined, Removing, Restoring, Transferring, Upgrading} {
+		want(rare, Applying, true)
+		want(rare, Reading, true)
+		want(rare, Campaigning, false)
+	}
+	for _, rare := range []Stage{Fetching, Flushing, RefusingVotes, Removing, Restoring, Transferring, Upgrading} {
+		want(rare, Checkpointing, true)
+	}
+	want(Removing, Transferring, true)
+	for seed := uint64(0); len(missing) > 0 && seed < 1000; seed++ {
+		for pair := range requirePasses(t, Random(seed)).Pairs {
+			delete(missing, pair)
+		}
+	}
+	require.Empty(t, missing)
+}

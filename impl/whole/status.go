@@ -215,16 +215,25 @@ func (w *world) checkObservers(s *server) {
 		return
 	}
 	a, b := &s.watched, &s.status
-	if a.Slot != b.Slot || a.Leader != b.Leader || a.Leads != b.Leads || a.Ballot != b.Ballot || a.Votes != b.Votes ||
-		a.Joined != b.Joined || a.Removed != b.Removed || a.Learner != b.Learner || a.Quarantined != b.Quarantined ||
-		!slices.Equal(a.Members, b.Members) {
+	leads := s.member.Status().Leads // it may have expired since
+	differs := a.Slot != b.Slot || a.Leader != b.Leader || a.Leads != b.Leads && leads == b.Leads ||
+		a.Ballot != b.Ballot || a.Votes != b.Votes || a.Joined != b.Joined || a.Removed != b.Removed ||
+		a.Learner != b.Learner || a.Quarantined != b.Quarantined || !slices.Equal(a.Members, b.Members)
+	if differs && !s.watcherIsBusy {
 		w.violate(propertyStatus, "Watch at %v has not reported a change from %+v to %+v", s.node.id, *a, *b)
 	}
 	running := s.leaderTask != nil && s.leaderTask.Err() == nil
-	if leads := s.member.Status().Leads; running && (!b.Leads || s.token != b.Ballot) || !running && leads {
+	if running && (!b.Leads || s.token != b.Ballot) || leads && !s.hasTaskFor(b.Ballot) {
 		w.violate(propertyLeadership, "%v has Leads=%t and ballot %v, but its task runs: %t, with token %v", s.node.id,
 			b.Leads, b.Ballot, running, s.token)
 	}
+}
+
+// hasTaskFor reports whether WhileLeading has started a task for a ballot, or has to wait for one that it
+// has cancelled.
+func (s *server) hasTaskFor(ballot paxos.Ballot) bool {
+	// The end of the caller's context cancels the task, but WhileLeading notices only with the next status.
+	return s.leaderTask != nil || s.token == ballot && (s.taskHasReturned || s.taskExpired)
 }
 
 // checkReflected checks that the status is not older than the response to a call that has succeeded.
