@@ -19,20 +19,21 @@ import (
 const HarmBudget = 2 * shrink.Budget
 
 const (
-	maxPrefix    = 1500 // events; a later failure is too long to start from
-	harmEpisodes = 12   // the longest plan that is mutated
-	harmBatch    = 16   // plans that run at once; a constant, so that all machines run the same
-	shortRun     = 300  // steps of a run that shrinks quickly
+	maxPrefix    = 1500      // events; a later failure is too long to start from
+	harmEpisodes = 12        // the longest plan that is mutated
+	harmBatch    = 16        // plans that run at once; a constant, so that all machines run the same
+	firstRestart = 1_000_000 // the cost after which the populations are first cleared
+	shortRun     = 300       // steps of a run that shrinks quickly
 )
 
 // Harm looks for a short run in which clients see the consequence of a bug: a history that is not
 // linearizable. from is a run that shows the bug, usually as a step that the specification forbids.
 //
-// The search runs plans of episodes on small bank clusters whose clients all use one account, and
-// does not stop at broken invariants. A machine other than the built-in ones keeps its own
-// operations. Harm is rare, but it comes in stages: a wrong step, a violated invariant, a state
-// that puts a decision at risk, a wrong response. The search keeps a population of plans for each
-// stage, and spends most runs on their mutations, as simulations of rare events do.
+// The search runs plans of episodes, most of them adversarial, on small bank clusters whose clients
+// all use one account. It does not stop at broken invariants. A machine other than the built-in ones
+// keeps its own operations. Harm is rare, but it comes in stages: a wrong step, a violated
+// invariant, a state that puts a decision at risk, a wrong response. The search keeps a population
+// of plans for each stage, and spends most runs on their mutations, as simulations of rare events do.
 //
 // If the search succeeds, Result.Failure has an Anomaly. Otherwise Result.Failure is the shortest
 // run that violated an invariant or stalled, or nil. The result depends only on from and o.Budget,
@@ -52,12 +53,16 @@ func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error
 		if err != nil {
 			return Result{}, err
 		}
-		if h.offer(o); o.Anomaly != nil && s.Calls != nil {
-			return h.result, nil // a scripted run that already shows the harm
+		if h.offer(o); o.Anomaly != nil && s.Calls != nil && o.Steps <= shortRun {
+			return h.result, nil // it already shows the harm, with operations that are easy to read
 		}
 	}
 	prefixes, err := h.prefixes(from)
 	for err == nil && h.spent < h.options.Budget && ctx.Err() == nil {
+		// A population can get stuck on plans that lead nowhere, so it starts over now and then.
+		if h.spent >= h.restartAt && len(h.populations[wrongResponse].niches) == 0 {
+			h.populations, h.restartAt = [stages]population{}, h.spent+max(firstRestart, h.spent/2)
+		}
 		err = h.runBatch(prefixes)
 	}
 	return h.result, cmp.Or(err, ctx.Err())
@@ -79,39 +84,66 @@ type harmSearch struct {
 	options     shrink.Options
 	populations [stages]population
 	spent       int
+	restartAt   int // the value of spent at which the populations are next cleared
 	result      Result
 }
 
-// nextPlan returns a mutation, a continuation of one of the prefixes, or a new plan.
-func (h *harmSearch) nextPlan(prefixes []runs.Schedule) episode.Plan {
+// mutationShare is the percentage of the plans that are mutations from each stage, of those that the
+// later stages leave.
+var mutationShare = [stages]int{wrongStep: 33, brokenInvariant: 33, unsafeState: 50, wrongResponse: 50}
+
+// nextPlan returns a mutation or a new plan. It skips the recovery, which takes long.
+func (h *harmSearch) nextPlan(prefixes []runs.Schedule) (p episode.Plan) {
 	for stage := stages - 1; stage >= 0; stage-- {
-		if population := &h.populations[stage]; len(population.niches) > 0 && h.r.IntN(6) < max(3, 4-stage) {
+		if population := &h.populations[stage]; len(population.niches) > 0 && h.r.IntN(100) < mutationShare[stage] {
 			return h.mutate(population.pick(h.r))
 		}
 	}
-	if len(prefixes) > 0 && h.r.IntN(4) == 0 {
-		p := episode.Plan{Cluster: prefixes[h.r.IntN(len(prefixes))], Style: h.r.Uint32()}
-		return p.Extend(h.r, 0, 1+h.r.IntN(5))
+	if h.r.IntN(10) == 0 {
+		p = h.ordinaryPlan(prefixes)
+	} else {
+		p = h.newPlan(prefixes).Extend(h.r, 0, 1+h.r.IntN(5))
+		p.Challenge = 1 | h.r.Uint32()
+	}
+	p.Brief = true
+	return p
+}
+
+// ordinaryPlan returns a plan with what adversarial ones lack: timeouts, torn writes, clients that
+// give up, and a recovery.
+func (h *harmSearch) ordinaryPlan(prefixes []runs.Schedule) episode.Plan {
+	return h.newPlan(prefixes).Extend(h.r, 0, 2+h.r.IntN(9))
+}
+
+// newPlan returns a plan without episodes: one of the prefixes, or a new cluster.
+func (h *harmSearch) newPlan(prefixes []runs.Schedule) episode.Plan {
+	if len(prefixes) > 0 && h.r.IntN(8) == 0 {
+		return episode.Plan{Cluster: prefixes[h.r.IntN(len(prefixes))], Style: h.r.Uint32()}
 	}
 	p := episode.New(h.r.Uint32())
-	if p.Cluster.Reads != h.origin.Scenario.Reads {
+	if h.origin.Scenario.Reads && !p.Cluster.Reads {
 		p = episode.New(h.r.Uint32()) // prefer clusters that are like the origin
 	}
-	if h.r.IntN(4) == 0 {
+	if h.r.IntN(8) == 0 {
 		// One or two nodes take few steps, and often suffice if a node is its own adversary.
 		p.Cluster = episode.Resize(p.Cluster, 1+h.r.IntN(2))
 	}
 	p.Cluster = h.adapt(p.Cluster)
-	return p.Extend(h.r, 0, 4+h.r.IntN(8))
+	return p
 }
 
 // mutate changes what follows the episode in which a plan reached its niche, or what leads up to it.
 // A wrong step does harm only if something was at stake before it.
 func (h *harmSearch) mutate(n *niche) episode.Plan {
-	if h.r.IntN(2) == 0 {
-		return n.plan.Extend(h.r, n.at+1, 2+h.r.IntN(4))
+	p, more := n.plan, 2+h.r.IntN(4)
+	p.Brief = true
+	if p.Challenge != 0 {
+		p.Challenge, more = 1|h.r.Uint32(), h.r.IntN(3)
 	}
-	return n.plan.Extend(h.r, n.at+2, 1).Mutate(h.r, h.r.IntN(n.at+1))
+	if h.r.IntN(2) == 0 {
+		return p.Extend(h.r, n.at+1, more)
+	}
+	return p.Extend(h.r, n.at+1, more/2).Mutate(h.r, h.r.IntN(n.at+1))
 }
 
 // adapt returns the cluster with the origin's roles and, unless that is a built-in one, its machine.
@@ -192,8 +224,11 @@ func (h *harmSearch) runBatch(prefixes []runs.Schedule) error {
 		running sync.WaitGroup
 	)
 	for i := range plans {
-		plans[i] = h.nextPlan(prefixes)
-		plans[i].Brief = i > 0 // the recovery takes long, and shows only stalls
+		if i == 0 {
+			plans[i] = h.ordinaryPlan(prefixes) // only its recovery can show a stall
+		} else {
+			plans[i] = h.nextPlan(prefixes)
+		}
 		running.Go(func() { results[i], errs[i] = plans[i].Run() })
 	}
 	running.Wait()
@@ -209,6 +244,9 @@ func (h *harmSearch) runBatch(prefixes []runs.Schedule) error {
 
 // populate adds a plan to the populations of the stages that its run has reached.
 func (h *harmSearch) populate(p episode.Plan, r *episode.Run) {
+	if p.Challenge == 0 && r.Violation == nil && r.Anomaly == nil {
+		return // adversarial plans are far more likely to get beyond a wrong step
+	}
 	var events [stages]uint64 // the event with which the run reached each stage, or 0
 	if r.Refinement != nil {
 		events[wrongStep] = max(1, r.Refinement.Seq)
@@ -224,7 +262,7 @@ func (h *harmSearch) populate(p episode.Plan, r *episode.Run) {
 			continue
 		}
 		first := r.EpisodeOf(event)
-		if first == len(r.Ends) && first < len(p.Episodes) { // the run ended within that episode
+		if first == len(r.Ends) && (first < len(p.Episodes) || p.Challenge != 0) { // in its last episode
 			h.populations[stage].add(h.r, episode.SlotState{}, niche{plan: p, at: first, events: event})
 		}
 		for at := first; at < min(len(r.Ends), harmEpisodes); at++ {
@@ -257,8 +295,11 @@ func (h *harmSearch) offer(o *runs.Outcome) {
 		h.result.Schedule.KeepGoing = o.Anomaly != nil
 		h.result.Schedule.Unjudged, h.result.Schedule.Unrefined = false, h.origin.Unrefined
 	}
-	if o.Anomaly != nil && (o.Schedule.Calls != nil || o.Steps <= shortRun) {
-		h.options.Budget = min(h.options.Budget, h.spent+HarmBudget/64) // look for a shorter one, but not for long
+	// Look for a shorter run, but not for long. Mutations shorten a long one faster than shrinking.
+	if o.Anomaly != nil && o.Steps <= shortRun {
+		h.options.Budget = min(h.options.Budget, h.spent+HarmBudget/64)
+	} else if o.Anomaly != nil && o.Schedule.Calls != nil {
+		h.options.Budget = min(h.options.Budget, h.spent+HarmBudget/16)
 	}
 	if h.options.Progress != nil {
 		h.options.Progress(shrink.Result{Runs: h.result.Runs, Spent: h.spent, Budget: h.options.Budget})

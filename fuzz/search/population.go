@@ -10,8 +10,15 @@ import (
 // states that are rare. Plans that differ only in what does not matter would otherwise crowd out
 // the others.
 type population struct {
-	niches  []*niche
-	byState map[episode.SlotState]*niche
+	niches []*niche
+	byKey  map[nicheKey]*niche
+}
+
+// A nicheKey keeps apart what would otherwise lose to shorter runs: some harm needs five nodes, or
+// quorum reads.
+type nicheKey struct {
+	state        episode.SlotState
+	large, reads bool
 }
 
 // A niche holds a plan that reaches a state.
@@ -25,13 +32,14 @@ type niche struct {
 // add records that a plan reached a state. A shorter run replaces a longer one, and now and then any
 // run does, because the state does not tell everything.
 func (p *population) add(r *rand.Rand, state episode.SlotState, reached niche) {
-	n := p.byState[state]
+	key := nicheKey{state, reached.plan.Cluster.Nodes > 3, reached.plan.Cluster.Reads}
+	n := p.byKey[key]
 	if n == nil {
-		if p.byState == nil {
-			p.byState = map[episode.SlotState]*niche{}
+		if p.byKey == nil {
+			p.byKey = map[nicheKey]*niche{}
 		}
 		n = &niche{}
-		p.niches, p.byState[state] = append(p.niches, n), n
+		p.niches, p.byKey[key] = append(p.niches, n), n
 	}
 	if reached.visits = n.visits; n.visits == 0 || reached.events <= n.events || r.IntN(16) == 0 {
 		*n = reached

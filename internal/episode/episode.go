@@ -21,6 +21,7 @@ type player struct {
 	style  style
 	leader paxos.Address // the node around which the episode is built
 	network
+	adversary *adversary // nil unless the plan is adversarial
 
 	situations Situations
 	ends       []End
@@ -43,18 +44,31 @@ func (p *player) play(yield func(sim.Act) bool) {
 	if len(p.plan.Cluster.Acts) == 0 && !p.oneIn(8) {
 		p.bootstrap()
 	}
+	playEpisode := p.playEpisode
+	if p.plan.Challenge != 0 {
+		p.chooseAdversary()
+		playEpisode = p.playAdversary
+	}
 	for i, seed := range p.plan.Episodes {
+		if p.adversary != nil && p.adversary.disputed {
+			break
+		}
 		p.source.Seed(uint64(seed), 1)
 		// The first episode may go on with the messages that the cluster's acts left in flight.
 		if i > 0 || p.oneIn(2) {
 			p.holdPending()
 		}
-		p.playEpisode()
+		playEpisode()
 		end := End{Event: p.view.Events(), Slots: p.slotStates()}
 		for _, s := range end.Slots {
 			p.situations.add(s.situation())
 		}
 		p.ends = append(p.ends, end)
+	}
+	if p.adversary != nil {
+		p.source.Seed(uint64(p.plan.Challenge), 2)
+		p.holdPending()
+		p.challenge()
 	}
 	if p.plan.Brief {
 		p.view.Stop()
@@ -76,6 +90,12 @@ func (p *player) oneIn(n int) bool { return p.random.IntN(n) == 0 }
 func oneOf[T any](p *player, list ...T) T { return list[p.random.IntN(len(list))] }
 
 func (p *player) chance(percent int) bool { return p.random.IntN(100) < percent }
+
+func (p *player) shuffled(nodes []paxos.Address) []paxos.Address {
+	nodes = slices.Clone(nodes)
+	p.random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	return nodes
+}
 
 // A style says how often things happen in a run, in percent. A rare bug needs much of one thing and
 // none of another, so each run draws its own (Groce et al., Swarm Testing, ISSTA 2012).
@@ -154,11 +174,16 @@ func (p *player) bootstrap() {
 	p.settle(paxos.AddressesOf(members...))
 }
 
-// elect lets p.leader campaign. It tries again if it learns of a higher ballot.
+// elect lets p.leader campaign.
 func (p *player) elect() {
 	if p.oneIn(4) {
 		p.call(p.leader, false) // the command competes with the votes that the election reports
 	}
+	p.campaign()
+}
+
+// campaign runs phase 1 at p.leader. It tries again if it learns of a higher ballot.
+func (p *player) campaign() {
 	if l := p.leaderRole(p.leader); l != nil && l.Scout != nil {
 		p.retransmit()
 	}
@@ -254,6 +279,9 @@ func (p *player) settle(group paxos.Addresses) {
 		}
 		p.work()
 		lagging := p.lagging() & group
+		if p.adversary != nil {
+			lagging &^= p.adversary.ignorant
+		}
 		if lagging == 0 {
 			return
 		}
@@ -297,7 +325,15 @@ func (p *player) call(node paxos.Address, read bool) {
 		return
 	}
 	which := uint8(slices.Index(waiting, p.view.Pending(rank).Client))
-	if p.oneIn(3) {
+	retries := p.oneIn(3)
+	if a := p.adversary; a != nil {
+		// Only readers give up: a read that is retried keeps its time of call, so it may be stale.
+		retries = !read || a.abandoned == maxAbandoned
+		if !retries {
+			a.abandoned++
+		}
+	}
+	if retries {
 		p.do(sim.Act{Kind: sim.Retry, Which: which, How: uint8(node - 1)})
 		return
 	}
@@ -356,8 +392,7 @@ func (p *player) chooseGroup() paxos.Addresses {
 	majority := members.Len()/2 + 1
 	size := oneOf(p, majority, majority, majority, majority, majority, majority-1, 1, len(p.nodes))
 	group := paxos.AddressesOf(p.leader)
-	order := slices.Clone(p.nodes)
-	p.random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	order := p.shuffled(p.nodes)
 	if p.oneIn(2) {
 		// An adversary prefers the nodes that cannot correct the leader.
 		slices.SortStableFunc(order, func(a, b paxos.Address) int { return p.knowsBetter(a) - p.knowsBetter(b) })

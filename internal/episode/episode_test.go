@@ -15,6 +15,50 @@ import (
 
 func randomPlan(seed uint64) Plan { return Decode(testkit.RandomBytes(seed, 4*16)) }
 
+// adversarialPlan returns a short plan that goes on after a violated invariant, as those of the
+// search for harm do.
+func adversarialPlan(seed uint64) Plan {
+	p := Decode(testkit.RandomBytes(seed, 4*(2+int(seed%5))))
+	p.Challenge, p.Brief, p.Cluster.KeepGoing = uint32(1+seed), true, true
+	return p
+}
+
+func TestAdversaryCannotHarmCorrectProtocol(t *testing.T) {
+	plans := 800
+	if testing.Short() {
+		plans = 200
+	}
+	for seed := range uint64(plans) {
+		p := adversarialPlan(seed)
+		p.Brief = seed%8 != 0
+		p.Cluster.Unjudged = p.Brief
+		r, err := p.Run()
+		require.NoError(t, err)
+		require.Empty(t, r.Failure(), "%v", r.Schedule)
+	}
+}
+
+// The adversary exists because ordinary plans of the same length seldom get this far.
+func TestAdversaryShowsLostWritesToClients(t *testing.T) {
+	countAnomalies := func(adversarial bool) (n int) {
+		for seed := range uint64(200) {
+			p := adversarialPlan(seed)
+			p.Cluster.Roles, p.Cluster.Unjudged, p.Cluster.Unrefined = testkit.Plants["forgetful"], true, true
+			if !adversarial {
+				p.Challenge = 0
+			}
+			r, err := p.Run()
+			require.NoError(t, err)
+			if r.Anomaly != nil {
+				n++
+			}
+		}
+		return n
+	}
+	with, without := countAnomalies(true), countAnomalies(false)
+	assert.Greater(t, with, 3*without+10)
+}
+
 // The correct protocol passes these plans without seeming unsafe, and they use each fault.
 func TestPlansPass(t *testing.T) {
 	plans := 600

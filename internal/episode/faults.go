@@ -42,9 +42,11 @@ func (p *player) restartAll() {
 	}
 }
 
-func (p *player) restartOne() {
+func (p *player) restartOne() { p.restart(p.chooseVictim()) }
+
+func (p *player) restart(node paxos.Address) {
 	p.restartAll()
-	p.do(sim.Act{Kind: sim.Kill, Which: uint8(p.chooseVictim() - 1)})
+	p.do(sim.Act{Kind: sim.Kill, Which: uint8(node - 1)})
 	p.restartAll()
 }
 
@@ -101,22 +103,27 @@ func (p *player) retry() {
 
 // wipe replaces a node's disk. Without a state the node would do little, so it often gets one.
 func (p *player) wipe() {
-	victim, which := p.chooseVictim(), 0
-	if !p.view.Spared(victim) {
-		return
+	if p.eraseDisk(p.chooseVictim()) && p.oneIn(2) {
+		interrupted := p.links
+		p.catchUp()
+		p.links = interrupted
 	}
-	for _, a := range p.nodes[:victim-1] {
+}
+
+// eraseDisk restarts a node on a new disk, and reports whether the simulator allows that.
+func (p *player) eraseDisk(node paxos.Address) bool {
+	if !p.view.Spared(node) {
+		return false
+	}
+	which := 0
+	for _, a := range p.nodes[:node-1] {
 		if p.view.Spared(a) {
 			which++
 		}
 	}
 	p.do(sim.Act{Kind: sim.Wipe, Which: uint8(which)})
 	p.restartAll()
-	if p.oneIn(2) {
-		interrupted := p.links
-		p.catchUp()
-		p.links = interrupted
-	}
+	return true
 }
 
 // swapDisk restarts a node on one of its other disks. It first has to lose one.
@@ -125,6 +132,10 @@ func (p *player) swapDisk() {
 		p.wipe()
 		return
 	}
+	p.returnDisk()
+}
+
+func (p *player) returnDisk() {
 	p.do(sim.Act{Kind: sim.Return, Which: uint8(p.random.Uint32()), How: uint8(p.random.Uint32())})
 	p.restartAll()
 }

@@ -35,6 +35,15 @@ func allBut(a paxos.Address) paxos.Addresses { return ^paxos.AddressesOf(a) }
 // scans all of them.
 const maxPending = 48
 
+// isCrowded reports whether there are too many pending events. An adversary needs more, because it
+// keeps late messages.
+func (p *player) isCrowded() bool {
+	if p.adversary != nil {
+		return p.view.Len() > 3*maxPending
+	}
+	return p.view.Len() > maxPending
+}
+
 // network is the state of the network between the acts of a run.
 type network struct {
 	links
@@ -98,6 +107,9 @@ func (p *player) holdPending() {
 func (p *player) work() {
 	for p.steps > 0 {
 		rank, found := p.nextMessage()
+		if p.steps <= 0 {
+			return // the adversary has seen a dispute
+		}
 		if !found {
 			// A Scout that has caught up prepares again at once, in a step of its own.
 			if l := p.leaderRole(p.leader); l == nil || l.Scout == nil || !p.fireTimer(p.isScoutAsk) {
@@ -118,7 +130,7 @@ func (p *player) isScoutAsk(t sim.Pending) bool {
 
 // nextMessage returns the rank of the message that arrives next. It first drops those that are lost.
 func (p *player) nextMessage() (rank int, found bool) {
-	fresh, late := choice{random: p.reorder}, choice{random: true}
+	fresh, late, postponed := choice{random: p.reorder}, choice{random: true}, choice{random: true}
 	droppable := 0 // the rank among the messages that Drop can select
 	for i := 0; i < min(p.view.Len(), 256); i++ {
 		if !p.view.Counts(sim.Deliver, i) {
@@ -129,19 +141,24 @@ func (p *player) nextMessage() (rank int, found bool) {
 		isLate := e.ID <= p.lastHeld || p.copies[e.Message]
 		arrives := p.group.Has(e.Node)
 		switch {
-		case !remote && k != accept: // a leader's own vote may wait, as if for a slow disk
+		case !remote && k != accept && (k != prepare || p.adversary == nil):
+			// Only a leader's own Acceptor may wait, as if for a slow disk.
 		case isLate:
 			arrives = arrives && p.late&(1<<k) != 0
 		default:
 			arrives = arrives && !p.blocked[k].Has(e.Node)
 		}
+		treated := p.treat(e, isLate)
+		arrives = arrives && (treated == pass || treated == postpone)
 		switch {
 		case arrives && isLate && !p.awaits(e.Node, k):
+		case arrives && treated == postpone:
+			postponed.offer(p, i)
 		case arrives && isLate && remote:
 			late.offer(p, i)
 		case arrives:
 			fresh.offer(p, i)
-		case remote && (p.lossy && !isLate || p.view.Len() > maxPending && p.oneIn(4)):
+		case remote && (treated == discard || p.lossy && !isLate || p.isCrowded() && p.oneIn(4)):
 			p.do(sim.Act{Kind: sim.Drop, Which: uint8(droppable)})
 			i--
 			continue
@@ -153,7 +170,10 @@ func (p *player) nextMessage() (rank int, found bool) {
 	if late.seen > 0 && (fresh.seen == 0 || p.random.Float64() < p.release) {
 		return late.rank, true
 	}
-	return fresh.rank, fresh.seen > 0
+	if fresh.seen == 0 {
+		return postponed.rank, postponed.seen > 0
+	}
+	return fresh.rank, true
 }
 
 // awaits reports whether a node has a use for a kind of message. A late response is kept until it
@@ -161,7 +181,7 @@ func (p *player) nextMessage() (rank int, found bool) {
 func (p *player) awaits(node paxos.Address, k kind) bool {
 	l := p.leaderRole(node)
 	switch {
-	case l == nil || p.view.Len() > maxPending:
+	case l == nil || p.isCrowded():
 		return true
 	case k == promise:
 		return l.Scout != nil
@@ -178,7 +198,8 @@ func (p *player) deliver(rank int) {
 	e := p.view.Pending(rank)
 	p.steps--
 	p.situations.add(situationOf(p.view.Node(e.Node), e.Envelope, e.ID <= p.lastHeld))
-	if p.duplicate && e.Envelope.From != e.Node && !p.copies[e.Message] && p.oneIn(2) {
+	copied := p.adversary != nil && p.adversary.duplicates(describe(e.Envelope.Message).kind, e.ID <= p.lastHeld)
+	if e.Envelope.From != e.Node && (copied || p.duplicate && !p.copies[e.Message] && p.oneIn(2)) {
 		if p.copies == nil {
 			p.copies = map[uint64]bool{}
 		}

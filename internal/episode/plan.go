@@ -8,6 +8,9 @@
 //
 // An episode is a seed. Its choices refer to the state in which it begins, such as "the leader" or
 // "a majority", so it stays meaningful when the episodes before it are changed.
+//
+// Ordinary plans aim at variety, to find a first wrong step. Adversarial plans keep a slot contested
+// and then challenge its decision, to turn a wrong step into a response that a client can see.
 package episode
 
 import (
@@ -27,10 +30,17 @@ type Plan struct {
 	Style    uint32        // selects the kinds of faults, and how the cluster bootstraps
 	Episodes []uint32
 	Brief    bool // the run ends with the last episode, so its recovery is not checked
+
+	// Challenge, unless it is 0, makes the plan adversarial and is the seed of its last episode.
+	Challenge uint32
 }
 
 // MaxEpisodes is the length of the longest plan.
 const MaxEpisodes = 48
+
+// spareCalls is the number of operations that a brief plan has on top, so that its last episodes do
+// not run out. In other plans, clients would make the remaining calls during the recovery.
+const spareCalls = 64
 
 // New returns a plan without episodes, for a bank cluster that the seed determines. Its windows are
 // a few slots wide, so that a short run can trim the log and complete a membership change.
@@ -134,6 +144,9 @@ func (r *Run) EpisodeOf(event uint64) int {
 func (p Plan) Run() (*Run, error) {
 	s := p.Cluster
 	s.Operations = min(runs.MaxOperations, s.Operations+1+len(p.Episodes)*5/4)
+	if p.Brief {
+		s.Operations = min(runs.MaxOperations, s.Operations+spareCalls)
+	}
 	player := &player{plan: p}
 	var stop func()
 	player.next, stop = iter.Pull(player.play)

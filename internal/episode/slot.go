@@ -16,7 +16,7 @@ type SlotState struct {
 	overridable bool // it was executed, and yet a leader could get another value decided
 	twoQuorums  bool // two leaders could each get a value of their own decided
 
-	executed    bool // some node has executed it
+	executed    bool // some node has executed it, or an adversary has seen its Decision
 	trimmed     bool // some Acceptor has discarded it
 	chosen      bool // a quorum has voted in one ballot
 	voted       bool // there is a vote
@@ -110,7 +110,7 @@ func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) 
 		return known.Decide(set, slot)
 	}
 
-	decided, executed := p.view.Decision(slot)
+	decided, executed := p.decision(slot)
 	s.executed, s.voted = executed, highest.BallotNum != paxos.NullBallot
 	s.proposing, s.twoLeaders = len(proposals) > 0, len(leaders) > 1
 	s.overtaken = executed && s.voted && highest.Proposal != decided

@@ -1,0 +1,306 @@
+package episode
+
+import (
+	"slices"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+)
+
+// This file has the episodes of an adversarial plan, which tries to make a bug visible to clients.
+//
+// A bug that could overturn a decision rarely does, because the nodes soon learn the decision. The
+// adversary keeps a slot contested instead: leaders take turns, most of them are interrupted, and
+// the others do not hear what they decide (see treatment.go). The plan ends with a challenge.
+
+// adversary is the state of an adversarial plan.
+type adversary struct {
+	// These are drawn for each run, like the style. The first three are in percent.
+	hidden    int      // not even the leader learns the result of its attempt
+	pipelined int      // a proposal does not wait for the previous one
+	removals  int      // a proposal removes a member
+	kept      uint16   // the set of kinds of messages that are kept for later episodes
+	changes   []func() // episodes that move the cluster on to later slots
+
+	ignorant paxos.Addresses // the nodes that receive no Decision and no Welcome
+	victim   paxos.Addresses // at most one node, which stays ignorant for several episodes
+
+	decided   map[paxos.Slot]paxos.Proposal // the first Decision that was sent for each slot
+	disputed  bool                          // a later Decision has contradicted one of these
+	changed   int                           // the number of changes so far
+	abandoned int                           // the number of calls that clients have given up
+}
+
+// maxAbandoned keeps a history easy to check: each abandoned call stays open forever.
+const maxAbandoned = 3
+
+// chooseAdversary makes the run adversarial, and replaces its style.
+func (p *player) chooseAdversary() {
+	a := &adversary{
+		hidden: oneOf(p, 0, 50, 100, 100), pipelined: oneOf(p, 0, 0, 20, 50), removals: oneOf(p, 0, 0, 0, 0, 40),
+		decided: map[paxos.Slot]paxos.Proposal{},
+	}
+	for _, k := range []kind{propose, prepare, promise, accept, accepted, preempted, welcome, told} {
+		if p.oneIn(3) {
+			a.kept |= 1 << k
+		}
+	}
+	for _, change := range []func(){p.catchUpOthers, p.sendSnapshot, p.replaceDisk, p.removeMember} {
+		if p.oneIn(4) {
+			a.changes = append(a.changes, change)
+		}
+	}
+	p.adversary, p.style = a, style{late: oneOf(p, 0, 30, 60, 90), fault: oneOf(p, 30, 60, 100)}
+	if p.oneIn(2) {
+		// This fault spoils nothing that the episodes have built up, so it can be frequent.
+		p.style.faults = []func(){p.restartIdle, p.restartIdle, p.restartIdle}
+	}
+	for _, fault := range []func(){p.restartOne, p.checkpoint, p.retry} {
+		if p.oneIn(4) {
+			p.style.faults = append(p.style.faults, fault)
+		}
+	}
+}
+
+// playAdversary plays one episode.
+func (p *player) playAdversary() {
+	a := p.adversary
+	p.restartAll()
+	if p.oneIn(3) {
+		a.victim = oneOf(p, 0, paxos.AddressesOf(p.leader), paxos.AddressesOf(oneOf(p, p.nodes...)))
+	}
+	a.ignorant, p.untilFault = a.victim, 0
+	switch {
+	case len(a.changes) > 0 && p.oneIn(2+3*a.changed):
+		a.changed++
+		p.leader = p.chooseInformed()
+		oneOf(p, a.changes...)()
+	case p.plan.Cluster.Reads && p.oneIn(4):
+		p.leader = p.chooseReader()
+		p.link(p.chooseQuorum())
+		p.read()
+	case p.nonvoter() != 0 && p.oneIn(3):
+		p.requestVote(p.nonvoter())
+	case p.oneIn(16):
+		p.leader = p.chooseInformed()
+		p.inform(p.chooseVictim())
+	default:
+		rival := p.chooseRival()
+		p.leader = oneOf(p, rival, rival, rival, p.chooseLeader(), oneOf(p, p.nodes...))
+		p.attempt()
+	}
+	p.maybeFault()
+}
+
+func (p *player) maybeFault() {
+	if !p.adversary.disputed && p.chance(p.style.fault) {
+		p.injectFault()
+	}
+}
+
+// link begins a new exchange of messages within a group, and draws which late ones arrive.
+func (p *player) link(group paxos.Addresses) {
+	p.holdPending()
+	p.links = links{group: group, reorder: p.oneIn(2), steps: 100}
+	if p.chance(p.style.late) {
+		p.late, p.release = uint16(p.random.Uint32()|p.random.Uint32()), oneOf(p, 0.3, 1, 1)
+	}
+}
+
+// attempt lets p.leader try to get a command decided. It is most often interrupted.
+func (p *player) attempt() {
+	a, self := p.adversary, paxos.AddressesOf(p.leader)
+	if a.ignorant = a.victim | ^self; p.chance(a.hidden) {
+		a.ignorant = everyone
+	}
+	if p.oneIn(12) {
+		p.untilFault = 1 + p.random.IntN(12)
+	}
+	p.link(p.chooseQuorum())
+	if !p.oneIn(4) {
+		// It learns no decision but its own.
+		p.blocked[decision], p.blocked[welcome] = everyone, everyone
+		p.late &^= 1<<decision | 1<<welcome
+	}
+	if p.oneIn(8) {
+		// Its own Acceptor takes no part.
+		p.group, p.blocked[prepare], p.blocked[accept] = everyone, self, self
+	}
+	if p.oneIn(8) {
+		p.blocked[promise] = everyone
+	}
+	if l := p.leaderRole(p.leader); l != nil && l.Leads() && p.oneIn(3) {
+		p.restart(p.leader) // so that it takes a new ballot
+	}
+	p.campaign()
+
+	if p.oneIn(3) {
+		p.group = p.chooseQuorum()
+	}
+	switch p.random.IntN(10) {
+	case 0, 1:
+		return
+	case 2, 3:
+		p.blocked[accept] = ^self
+	case 4:
+		p.blocked[accept], p.blocked[accepted] = self, everyone
+	case 5:
+		p.blocked[accept] = everyone
+	case 6:
+		p.blocked[accepted] = everyone
+	}
+	p.propose()
+}
+
+// propose lets p.leader work on its first unexecuted slot, if possible with a client's command.
+func (p *player) propose() {
+	n := p.view.Node(p.leader)
+	if n == nil || n.Replica == nil {
+		return
+	}
+	slot := n.Replica.Slot
+	isTaken := func() bool { return n.Leader != nil && n.Leader.Proposals.Has(slot) }
+	if n.Leader != nil && n.Leader.Commanders.Len() > 0 {
+		p.retransmit()
+	}
+	if !isTaken() && !n.Replica.Proposals.Has(slot) || p.chance(p.adversary.pipelined) {
+		if p.chance(p.adversary.removals) {
+			p.do(sim.Act{Kind: sim.Remove, Which: uint8(oneOf(p, p.nodes...) - 1), How: uint8(p.leader - 1)})
+		} else {
+			p.call(p.leader, false)
+		}
+		p.work()
+	}
+	if !isTaken() && n.Replica.Slot == slot {
+		p.fire(p.leader, paxos.CatchupTimeout) // the Replica proposes for the slot that blocks it
+	}
+}
+
+// fire fires a timer of a node, and delivers the messages that follow.
+func (p *player) fire(node paxos.Address, timer paxos.TimerKind) {
+	p.fireTimer(func(t sim.Pending) bool { return t.Node == node && t.Timer.Kind == timer })
+	p.work()
+}
+
+// inform lets a node ask p.leader for what it has missed.
+func (p *player) inform(node paxos.Address) {
+	p.links = links{group: paxos.AddressesOf(p.leader, node), steps: 40}
+	p.adversary.ignorant &= allBut(node)
+	p.fire(p.leader, paxos.Heartbeat)
+	p.fire(node, paxos.CatchupTimeout)
+}
+
+// requestVote lets a node join and ask for a vote. The request may be left to compete with commands.
+func (p *player) requestVote(node paxos.Address) {
+	p.links = links{group: everyone, steps: 60}
+	p.blocked[accept] = oneOf(p, 0, everyone)
+	p.adversary.ignorant = (p.adversary.victim | oneOf(p, 0, allBut(p.leader))) & allBut(node)
+	p.fire(node, paxos.Retransmit)
+	p.fire(node, paxos.CatchupTimeout)
+}
+
+// catchUpOthers brings all nodes but the victim up to date, and admits new disks.
+func (p *player) catchUpOthers() { p.settle(everyone) }
+
+// sendSnapshot lets p.leader get so far ahead that it trims its log. It then informs one of the
+// nodes that have voted.
+func (p *player) sendSnapshot() {
+	p.links, p.adversary.ignorant = links{group: p.chooseQuorum(), steps: 100}, allBut(p.leader)
+	p.campaign()
+	for range 1 + min(2, p.plan.Cluster.Window) {
+		p.propose()
+	}
+	p.fire(p.leader, paxos.CheckpointTimeout)
+	p.fire(p.leader, paxos.CheckpointTimeout) // the first may have written an earlier state
+	if others := (p.group & allBut(p.leader)).List(); len(others) > 0 {
+		p.inform(oneOf(p, others...))
+	}
+}
+
+// replaceDisk gives a node a new disk, and most often a vote for it. The old disk may return later.
+func (p *player) replaceDisk() {
+	node := oneOf(p, p.chooseRival(), p.chooseRival(), p.leader)
+	if p.hasLostDisk() && p.oneIn(2) || !p.eraseDisk(node) {
+		return
+	}
+	a := p.adversary
+	a.victim &= allBut(node)
+	if a.ignorant = a.victim; !p.oneIn(5) {
+		p.leader = p.chooseInformed()
+		p.catchUpOthers()
+	}
+	if !p.oneIn(3) {
+		p.style.faults = append(p.style.faults, p.returnDisk, p.returnDisk)
+	}
+}
+
+func (p *player) removeMember() {
+	p.remove()
+	p.catchUpOthers()
+}
+
+// restartIdle restarts each node of the group that does not lead or campaign.
+func (p *player) restartIdle() {
+	for _, a := range p.nodes {
+		if l := p.leaderRole(a); l != nil && p.group.Has(a) && !l.Active && l.Scout == nil {
+			p.restart(a)
+		}
+	}
+}
+
+// nonvoter returns a node whose disk has never had a vote, or 0.
+func (p *player) nonvoter() paxos.Address {
+	for _, a := range p.nodes {
+		if p.leaderRole(a) == nil {
+			return a
+		}
+	}
+	return 0
+}
+
+// chooseRival returns a node other than p.leader, if there is one.
+func (p *player) chooseRival() paxos.Address {
+	return p.nodes[(int(p.leader)+p.random.IntN(max(1, len(p.nodes)-1)))%len(p.nodes)]
+}
+
+// chooseInformed returns a node that is not the victim and has executed most, if possible a leader.
+func (p *player) chooseInformed() paxos.Address {
+	best, highest := p.leader, paxos.Slot(0)
+	for _, a := range p.shuffled(p.nodes) {
+		l := p.leaderRole(a)
+		if l == nil || p.adversary.victim.Has(a) {
+			continue
+		}
+		score := 2 * p.view.Node(a).Replica.Slot
+		if l.Leads() {
+			score++
+		}
+		if score > highest {
+			best, highest = a, score
+		}
+	}
+	return best
+}
+
+// chooseQuorum returns p.leader and a bare majority of the members that it knows. It often avoids
+// other leaders, which then do not notice that they are deposed.
+func (p *player) chooseQuorum() paxos.Addresses {
+	members := p.membersAt(p.leader)
+	order := p.shuffled(members.List())
+	if p.oneIn(2) {
+		reasonsToAvoid := func(a paxos.Address) int {
+			if l := p.leaderRole(a); l != nil && l.Active {
+				return 1 + p.knowsBetter(a)
+			}
+			return p.knowsBetter(a)
+		}
+		slices.SortStableFunc(order, func(a, b paxos.Address) int { return reasonsToAvoid(a) - reasonsToAvoid(b) })
+	}
+	group := paxos.AddressesOf(p.leader)
+	for _, a := range order {
+		if 2*(group&members).Len() <= members.Len() {
+			group = group.With(a)
+		}
+	}
+	return group
+}
