@@ -1,6 +1,7 @@
 package shrink
 
 import (
+	"bytes"
 	"math"
 	"testing"
 
@@ -8,7 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/episode"
 )
 
 // Another client changes the rank of every pending event, and the trace does not tell a returning
@@ -32,4 +35,34 @@ func TestPrefixRepeatsFaultsOnAnotherCluster(t *testing.T) {
 	assert.Empty(t, got.Failure())
 	assert.Equal(t, want.Wiped, got.Wiped)
 	assert.Equal(t, want.Returned, got.Returned)
+}
+
+// An adversary keeps Promises that differ only in their ballots and votes. A run can be shrunk only
+// if its script tells them apart.
+func TestScriptRepeatsAdversarialRun(t *testing.T) {
+	for seed := range uint64(40) {
+		p := episode.Decode(testkit.RandomBytes(seed, 4*8))
+		p.Challenge, p.Cluster.Unjudged, p.Cluster.Unrefined = 1, true, true
+		want, err := p.Run()
+		require.NoError(t, err)
+		var recorded bytes.Buffer
+		_, err = want.Schedule.Run(&recorded)
+		require.NoError(t, err)
+		script, err := scriptOf(&recorded, want.History, want.Clients, math.MaxUint64, p.Cluster.Reads)
+		require.NoError(t, err)
+		// The calls of the recovery are not part of a schedule.
+		script = script[:min(len(script), len(want.Schedule.Acts)*9/10)]
+
+		again := &scripted{script: script}
+		_, err = want.Schedule.RunBy(again, nil)
+		require.NoError(t, err)
+		assert.Equal(t, countMessages(script), countMessages(again.used), "plan %d", seed)
+	}
+}
+
+func countMessages(script []event) (n int) {
+	for _, ev := range script {
+		n += toInt(ev.isMessage())
+	}
+	return n
 }
