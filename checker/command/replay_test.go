@@ -41,6 +41,14 @@ func TestReplayComparesWithTheFile(t *testing.T) {
 	assert.Equal(t, 0, code, stderr)
 }
 
+func TestReplayNamesTheCode(t *testing.T) {
+	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: testkit.Plants["forgetful"]}
+	f, err := filed.New("a lost write", "", "", runs.Repro{Schedule: &s})
+	require.NoError(t, err)
+	stdout := capture(t, &os.Stdout, func() { assert.NoError(t, replayHere(f, "run.txtar", replayCommand())) })
+	assert.Regexp(t, `\ncode: +\(\*Acceptor\)\.HandlePrepare \(impl/paxos/acceptor\.go:\d+\)\n`, stdout)
+}
+
 // A file that records a failure is not reproduced by a run that passes.
 func TestReplayReportsDifferences(t *testing.T) {
 	f, path := savedRun(t)

@@ -1,13 +1,15 @@
 // Package triage turns a failing run into one short report. The fuzz targets and the commands soak,
 // search, play and gallery all use it, so they report failures in the same way.
 //
-// A failure travels one way. Whoever found it hands over the outcome, and [Failure.Investigate]
-// takes it through four stages, none of which returns to an earlier one:
+// Whoever found a failure hands over the outcome, and [Failure.Investigate] does the rest:
 //
 //  1. reduce it to a short run with the same first wrong step (packages search and shrink);
 //  2. search from there for a run in which clients see the consequence (search);
 //  3. shrink that run (shrink);
 //  4. record it, with a trace page and a Porcupine page (filed).
+//
+// A short schedule is a good enough start for stage 2. Stage 1 then waits, and is skipped if stage 2
+// finds a non-linearizable history.
 package triage
 
 import (
@@ -16,6 +18,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"multipaxos/checker/host"
 	"multipaxos/fuzz/filed"
@@ -40,12 +43,18 @@ type Failure struct {
 	Scripted bool
 
 	// ShrinkBudget and HarmBudget limit the first two stages, in the units of shrink.Cost. They
-	// default to shrink.Budget and search.HarmBudget. The third stage gets a quarter of HarmBudget.
+	// default to shrink.Budget and search.HarmBudget. The third stage gets at most a quarter of
+	// HarmBudget.
 	ShrinkBudget, HarmBudget int
 }
 
+const (
+	shortSchedule = 1000              // acts up to which the search for harm starts from a run as it is
+	maxThirdStage = shrink.Budget / 5 // more rarely shortens a run of that search
+)
+
 // Schedule returns the Failure for a schedule whose run had the outcome o.
-func Schedule(_ context.Context, s runs.Schedule, o *runs.Outcome, origin string) Failure {
+func Schedule(s runs.Schedule, o *runs.Outcome, origin string) Failure {
 	return Failure{Outcome: o, Origin: origin, Schedule: &s}
 }
 
@@ -53,14 +62,17 @@ func Schedule(_ context.Context, s runs.Schedule, o *runs.Outcome, origin string
 // history, or else one that violates an invariant or stalls, or else the first wrong step. The
 // result depends only on the failure and the budgets.
 func (f Failure) Investigate(ctx context.Context) (*filed.File, error) {
-	small, err := withProgress("shrinking", cmp.Or(f.ShrinkBudget, shrink.Budget),
-		func(o shrink.Options) (shrink.Result, error) { return f.reduce(ctx, o) })
-	if err != nil {
-		return nil, err
-	}
-	start := small.Repro
-	if f.Scripted {
-		start = runs.Repro{Schedule: f.Schedule}
+	reduce := sync.OnceValues(func() (shrink.Result, error) {
+		return withProgress("shrinking", cmp.Or(f.ShrinkBudget, shrink.Budget),
+			func(o shrink.Options) (shrink.Result, error) { return f.reduce(ctx, o) })
+	})
+	start := runs.Repro{Schedule: f.Schedule}
+	if f.Schedule == nil || !f.Scripted && len(f.Schedule.Acts) > shortSchedule {
+		small, err := reduce()
+		if err != nil {
+			return nil, err
+		}
+		start = small.Repro
 	}
 	budget := cmp.Or(f.HarmBudget, search.HarmBudget)
 	if f.HarmBudget == 0 && isAboutTime(f.Outcome.Property()) {
@@ -72,10 +84,19 @@ func (f Failure) Investigate(ctx context.Context) (*filed.File, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
+	var small shrink.Result
+	var err error
+	worse := harm.Failure
+	if worse == nil || worse.Anomaly == nil {
+		if small, err = reduce(); err != nil {
+			return nil, err
+		}
+	}
 	// An invariant violation or a stall is more informative than a wrong step alone. If the shrunk
 	// run already has one, only a non-linearizable history replaces it.
-	if worse := harm.Failure; worse != nil && (worse.Anomaly != nil || small.Outcome.Property() == runs.Refinement) {
-		small, err = withProgress("shrinking", budget/4, func(o shrink.Options) (shrink.Result, error) {
+	if worse != nil && (worse.Anomaly != nil || small.Outcome.Property() == runs.Refinement) {
+		budget := min(budget/4, maxThirdStage)
+		small, err = withProgress("shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
 			o.Property = worse.Property()
 			return shrink.Schedule(harm.Schedule, o)
 		})
@@ -132,11 +153,17 @@ func Report(f *filed.File, path, program string) string {
 	}
 	trace, history := filed.Pages(path)
 	fmt.Fprintf(&b, "\nshrunk to %s steps\n", runs.Thousands(f.Steps))
-	if len(f.Code) > 0 {
-		fmt.Fprintf(&b, "code:           %s\n", strings.Join(f.Code, "\n                "))
-	}
+	b.WriteString(Code(f))
 	fmt.Fprintf(&b, "trace page:     %s\n", trace)
 	fmt.Fprintf(&b, "Porcupine page: %s\n", history)
 	fmt.Fprintf(&b, "reproduce it with\n  %s replay %s\n", program, host.Quoted(path))
 	return b.String()
+}
+
+// Code returns the lines of a report that name the code at fault, or "" if that is unknown.
+func Code(f *filed.File) string {
+	if len(f.Code) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("code:           %s\n", strings.Join(f.Code, "\n                "))
 }
