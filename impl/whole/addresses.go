@@ -3,6 +3,7 @@ package whole
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"multipaxos/impl/paxos"
 )
@@ -65,6 +66,8 @@ func (w *world) move(n *node, f Fault) {
 	s := n.server
 	remembers := n.running() && s.betweenTurns && !s.mayStop && !n.disk.damaged
 	for _, peer := range w.voters() {
+		// The echo of an old greeting would replace the peer's new address, and it could not correct that.
+		remembers = remembers && !(w.Echo && peer != n && peer.moves > 0)
 		remembers = remembers && (peer == n || s.learned[peer.id] == peer.address ||
 			s.learned[peer.id] == "" && n.listed[peer.id] == peer.address && s.listed[peer.id] == peer.address &&
 				s.configured.Has(peer.id))
@@ -91,4 +94,19 @@ func (w *world) checkAddresses(s *server) {
 			}
 		}
 	}
+}
+
+// unknownAddress returns a voter that a running node could not dial after a restart, or nil.
+func (w *world) unknownAddress(n *node) *node {
+	saved := ""
+	if f := n.disk.find("addresses"); f != nil {
+		saved = string(f.bytes(0))
+	}
+	for _, peer := range w.voters() {
+		known := n.server.addresses[peer.id] == peer.address || strings.Contains(saved, fmt.Sprintln(peer.id, peer.address))
+		if peer != n && !known && !n.disk.damaged {
+			return peer
+		}
+	}
+	return nil
 }

@@ -130,7 +130,7 @@ func (d dice) fault(o *Options, kind Kind, at time.Duration) Fault {
 			f.Then = d.Choose(40)
 		}
 	case IOError:
-		f.Then = d.Choose(20)
+		f.Then = d.Choose(oneOf(d, 20, 5))
 	case Diverge:
 		o.CompareEvery = cmp.Or(o.CompareEvery, time.Second)
 	}

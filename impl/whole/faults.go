@@ -153,8 +153,8 @@ var behaviors = []behavior{
 	{Hang, 1, anyLength, func(w *world, n *node, f Fault) { w.extend(&n.disk.hungUntil, f.For) }},
 	{Full, 2, 0, (*world).fillDisk},
 	{Tight, 2, 0, func(w *world, n *node, f Fault) { w.extend(&n.disk.tightUntil, f.For) }},
-	{IOError, 2, mayNotOccur | untraceable, func(_ *world, n *node, f Fault) {
-		n.disk.errorAt = n.disk.operations + 1 + f.Then
+	{IOError, 3, mayNotOccur | untraceable, func(w *world, n *node, f Fault) {
+		n.disk.errorAt, n.disk.sparesLog = n.disk.operations+1+f.Then, w.random.IntN(3) > 0
 	}},
 	{Lose, 3, mayNotOccur, exclusively((*world).loseDisk)},
 	{Flip, 2, mayNotOccur | untraceable, exclusively((*world).damageDisk)},
@@ -284,7 +284,7 @@ func (w *world) takeDown(n *node, power bool, d time.Duration) {
 
 func (w *world) cutPower(n *node, f Fault) {
 	if f.Then > 0 {
-		n.disk.powerAt = n.disk.operations + f.Then
+		n.disk.powerAt, n.disk.sparesLog = n.disk.operations+f.Then, w.random.IntN(2) == 0
 		return
 	}
 	w.stats.Did[Power]++

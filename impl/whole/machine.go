@@ -217,6 +217,9 @@ func (t *tally) output(name string) string {
 func (t *tally) panic(reason any) {
 	if t.server != nil && !t.w.running.snapshotTask {
 		t.server.panics++
+		if r := t.server.node.replica(); r != nil && t.inMethod == "Apply" {
+			t.server.doubtedSlot = r.Slot + 1
+		}
 	}
 	panic(reason)
 }
@@ -224,6 +227,9 @@ func (t *tally) panic(reason any) {
 // injectFaults reports whether the command is to be skipped.
 func (t *tally) injectFaults(name string) (skip bool) {
 	w, n := t.w, t.server.node
+	if n.stalledUntil > w.now+time.Second {
+		t.server.replayedSlot = n.replica().Slot
+	}
 	t.stall()
 	switch {
 	case n.halt:

@@ -98,8 +98,13 @@ func (w *world) loseDisk(n *node, f Fault) {
 		n.listOnly() // as if all nodes in its configuration had left: the members must find it
 	case f.Kind == Lose:
 	case mistake == 0:
-		n.replaceDisk(neither)
-		if w.tryStart(n, never) {
+		if n.replaceDisk(joinCluster); w.random.IntN(2) == 0 { // it has a log, but never hears from the cluster
+			n.deaf++
+			w.tryStart(n, never)
+			n.crash(false)
+			n.deaf--
+		}
+		if n.mode, n.refused = neither, false; w.tryStart(n, never) && n.disk.synced.Slot == 0 {
 			w.violate(propertyRejects, "%v starts on an empty data directory without Bootstrap or Join", n.id)
 		}
 	default:

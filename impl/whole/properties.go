@@ -135,7 +135,7 @@ func (w *world) checkCheckpoint(s *server) {
 	}
 }
 
-// checkCheckpointDue checks that a member had a reason for the checkpoint after that of a slot.
+// checkCheckpointDue checks that a member has not written the checkpoint after that of a slot too soon.
 func (w *world) checkCheckpointDue(s *server, previous paxos.Slot) {
 	stored := &s.node.disk.synced
 	installed := stored.Slot > s.appliedSlot || s.restores > 0
@@ -151,6 +151,15 @@ func (w *world) checkCheckpointDue(s *server, previous paxos.Slot) {
 	if size := w.ledger.bytesBelow(stored.Slot) - w.ledger.bytesBelow(previous); size < due && !urgent && !early {
 		w.violate(propertyFiles, "%v writes a checkpoint of slot %d after only %d bytes of commands", s.node.id,
 			stored.Slot, size)
+	}
+	// It truncates the log only when a follower may lag by Window slots, unless that takes too long or too
+	// many bytes.
+	r := s.node.replica()
+	urgent = urgent || !slices.Equal(r.Voters, stored.State.Voters)
+	waited := w.now >= s.checkpointAt+24*w.leaderTimeout() || s.logBytesBefore-s.forkedAt >= due/4
+	if kept := r.Slot - stored.Slot + 16; kept < cmp.Or(w.Window, member.DefaultWindow) && !waited && !urgent && !early {
+		w.violate(propertyCatchUp, "%v truncates its log to %d slots, %v after the checkpoint began", s.node.id, kept,
+			w.now-s.checkpointAt)
 	}
 }
 
@@ -459,7 +468,7 @@ func (w *world) checkProgress() {
 		w.milestone = w.now
 	} else if w.now-w.milestone > 6*w.Silence+w.Away+10*w.Pause+2*w.Sustain {
 		w.violate(propertyProgress, "%v after the last fault, the cluster has not finished its work, or has not "+
-			"converged on one slot with the membership and a recent checkpoint on all disks. %s",
+			"converged on one slot with the membership, a recent checkpoint and a recent comparison. %s",
 			w.now-w.milestone, w.describe())
 	}
 }
@@ -474,8 +483,8 @@ func (w *world) describe() string {
 	}
 	for _, n := range w.nodes {
 		if r := n.replica(); r != nil {
-			fmt.Fprintf(&b, "%v is at slot %d of %d, has a checkpoint of slot %d, follows %v, voters %v. ",
-				n.id, r.Slot, r.NextSlot, n.disk.synced.Slot, r.Leader, r.Voters)
+			fmt.Fprintf(&b, "%v is at slot %d of %d, has a checkpoint of slot %d, compared slot %d, follows %v, voters %v. ",
+				n.id, r.Slot, r.NextSlot, n.disk.synced.Slot, n.server.status.Compared, r.Leader, r.Voters)
 		} else if n.server != nil {
 			fmt.Fprintf(&b, "%v has not joined. ", n.id)
 		} else {
@@ -487,9 +496,13 @@ func (w *world) describe() string {
 
 // owesCheckpoint reports whether a node has executed enough since its last checkpoint to need the
 // next one. The control entries that members propose by themselves are too small for that. After an
-// upgrade it needs one at once, so that a binary without the old version can start.
+// upgrade it needs one at once, so that a binary without the old version can start. So it does after
+// a slow command, which a restart would apply again.
 func (w *world) owesCheckpoint(n *node) bool {
 	if stored, ok := w.slots[n.disk.synced.Slot]; ok && stored.version < w.slots[n.replica().Slot].version {
+		return true
+	}
+	if n.disk.synced.Slot <= n.server.replayedSlot {
 		return true
 	}
 	size, since := 0, n.replica().Decisions.From(n.disk.synced.Slot)
@@ -499,10 +512,17 @@ func (w *world) owesCheckpoint(n *node) bool {
 	return w.CheckpointBytes > 0 && w.CheckpointBytes <= 8<<20 && size >= max(w.CheckpointBytes, 10_000)
 }
 
-// converged reports whether all nodes have executed the same slots, and owe no checkpoint.
+// owesComparison reports whether the members have not compared their states since a node has had a
+// reason to doubt its own: a restart, a peer's snapshot, or a panic in Apply.
+func (w *world) owesComparison(n *node) bool {
+	s := n.server
+	return w.CompareEvery >= 0 && !s.comparesSlowly && s.status.Compared+1 < s.doubtedSlot
+}
+
+// converged reports whether all nodes have executed the same slots, and owe no checkpoint or comparison.
 func (w *world) converged() bool {
 	return w.stable() && !slices.ContainsFunc(w.nodes, func(n *node) bool {
-		return n.replica().Slot != w.nodes[0].replica().Slot || w.owesCheckpoint(n)
+		return n.replica().Slot != w.nodes[0].replica().Slot || w.owesCheckpoint(n) || w.owesComparison(n)
 	})
 }
 
@@ -532,6 +552,9 @@ func (w *world) inFlight() (work string) {
 			if stage != Leading && stage != CheckpointReady { // the latter waits for commands
 				work = fmt.Sprintf("%v is still in the stage %s", n.id, stage)
 			}
+		}
+		if peer := w.unknownAddress(n); peer != nil {
+			work = fmt.Sprintf("%v has not learned or saved that %v is at %s", n.id, peer.id, peer.address)
 		}
 		if field := w.statusAtRest(n, &status); field != "" {
 			work = fmt.Sprintf("Status.%s of %v is wrong: %+v", field, n.id, status)

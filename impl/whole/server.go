@@ -65,18 +65,26 @@ type server struct {
 	echoes            []echo
 
 	// What the status and the log messages are compared with.
-	status                 member.Status   // after the last iteration of the event loop
-	announced              paxos.Addresses // the argument of the last SetMembers
-	checkedVoters          paxos.Voters    // those of checkedCheckpoint
-	appliedSlot            paxos.Slot      // the replica's next slot after the last iteration
-	appliedAt              time.Duration   // when the iteration began that reached it
-	freshAt                time.Duration   // the start of the latest call of Read that has succeeded
-	applyingAt             time.Duration   // when the running call to the state machine began to wait, or 0
-	longestWait            time.Duration   // of such calls that have ended
-	slowWaits              int             // those that a fault has delayed
-	reads, panics, syncs   uint64
-	restores, failures     int
-	logBytes, segmentBytes int // of the records since the last checkpoint, and in the current segment
+	status                   member.Status            // after the last iteration of the event loop
+	announced                paxos.Addresses          // the argument of the last SetMembers
+	checkedVoters            paxos.Voters             // those of checkedCheckpoint
+	replayedSlot             paxos.Slot               // a slot that took so long that it must not be replayed again
+	doubtedSlot              paxos.Slot               // the member must ask for a comparison from this slot on
+	checkpointAt, checksumAt time.Duration            // when the last of each began
+	forkedAt                 int                      // Status.LogBytes when the last checkpoint began
+	comparesSlowly           bool                     // a checksum has taken over a second, so it may wait long for the next
+	addresses                map[paxos.Address]string // its Options.Members
+	appliedSlot              paxos.Slot               // the replica's next slot after the last iteration
+	appliedAt                time.Duration            // when the iteration began that reached it
+	freshAt                  time.Duration            // the start of the latest call of Read that has succeeded
+	applyingAt               time.Duration            // when the running call to the state machine began to wait, or 0
+	longestWait              time.Duration            // of such calls that have ended
+	slowWaits                int                      // those that a fault has delayed
+	reads, panics, syncs     uint64
+	restores, failures       int
+	earlierLogBytes          int // Status.LogBytes before the last iteration
+	logBytesBefore           int // logBytes when the last checkpoint was written
+	logBytes, segmentBytes   int // of the records since the last checkpoint, and in the current segment
 
 	totalCalls, pendingBytes, inboxBytes int // see noteInput
 
@@ -274,6 +282,7 @@ func (s *server) run() {
 	}
 	s.member, s.probe = m, probe
 	w.checkRecovered(n)
+	s.doubtedSlot, s.addresses = n.disk.synced.Slot, o.Members
 	for _, vote := range n.disk.synced.Accepted.All() {
 		s.recoveredBytes += len(vote.Proposal.Input) + 256
 	}

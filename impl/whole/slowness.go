@@ -32,6 +32,9 @@ func (w *world) beginRestore(s *server) {
 	}
 	s.lastRestore = restore{}
 	s.restores++
+	if r := n.replica(); r != nil {
+		s.doubtedSlot = r.Slot + 1
+	}
 	if r := n.replica(); r != nil && leader != nil && leader.running() && leader.server.member.Status().Leads {
 		first, written := leader.replica().First, w.commandBytes-last.bytes
 		s.lastRestore = restore{at: w.now, leaders: w.stats.Leaders, first: first, bytes: w.commandBytes,

@@ -94,7 +94,16 @@ func (w *world) observeStages(s *server) {
 			waiter.process.wake(0)
 		}
 	}
+	for ended := range (before &^ s.stages).all {
+		s.comparesSlowly = s.comparesSlowly || ended == Comparing && w.now > s.checksumAt+time.Second
+	}
 	for begun := range (s.stages &^ before).all {
+		switch begun {
+		case Checkpointing:
+			s.checkpointAt, s.forkedAt = s.turnAt, s.earlierLogBytes
+		case Comparing:
+			s.checksumAt = s.turnAt
+		}
 		for _, n := range w.nodes {
 			if !n.running() {
 				continue

@@ -3,6 +3,7 @@ package whole
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"multipaxos/impl/member"
@@ -87,7 +88,7 @@ func (w *world) checkDurations(s *server, status *member.Status) {
 // match after each iteration of the event loop.
 func (w *world) checkStatusFields(s *server) {
 	last := s.status
-	s.status = s.member.Status()
+	s.status, s.earlierLogBytes = s.member.Status(), last.LogBytes
 	status := &s.status
 	n, r, check := s.node, s.node.replica(), w.fieldChecker(status)
 	node, synced := s.probe.Node(), &n.disk.synced
@@ -119,6 +120,11 @@ func (w *world) checkStatusFields(s *server) {
 	check("Compared", status.Compared < r.Slot)
 	check("Proposals", last.Proposals <= status.Proposals && last.Commands <= status.Commands)
 	w.checkLearner(n, status)
+	if status.Quarantined != last.Quarantined && !n.disk.damaged &&
+		status.Quarantined != strings.Contains(n.disk.standing(), " quarantined true ") {
+		w.violate(propertyDivergence, "%v has Quarantined=%t, but has stored %q", n.id, status.Quarantined,
+			n.disk.standing())
+	}
 	if s.announced != future {
 		w.violate(propertyContract, "%v has told its network of the members %v, but they are %v", n.id, s.announced, future)
 	}
