@@ -11,6 +11,8 @@ func (t *tally) enter(method string) {
 	switch {
 	case t.closed:
 		t.w.violate(propertyShutdown, "%s is called on a state machine that is closed", method)
+	case t.server != nil && t.w.running.owner != t.server:
+		t.w.violate(propertyContract, "%s is called on a caller's goroutine, which may run beside Apply", method)
 	case t.inMethod != "":
 		t.w.violate(propertyContract, "%s is called while %s runs on the same state machine", method, t.inMethod)
 	case t.broken && method != "Close":

@@ -14,7 +14,7 @@ import (
 const ms = time.Millisecond
 
 // Random returns the options that a seed names. Those of every tenth seed are small and
-// [Options.Traceable]. Seeds take the scenarios in turn, so any 71 consecutive ones have them all.
+// [Options.Traceable]. Seeds take the scenarios in turn, so any 73 consecutive ones have them all.
 func Random(seed uint64) Options {
 	const stride = 18 // spreads the copies of a scenario
 	o := dice{sim.Seeded(seed)}.draw(seed, scenarios[seed*stride%uint64(len(scenarios))])
@@ -55,7 +55,8 @@ var scenarios = slices.Concat(times(20, dice.swarm), times(5, dice.lifeCycle), t
 	times(2, dice.conversion), times(2, dice.fullSessionTable), times(6, dice.deployment),
 	times(2, dice.slowMembers), times(2, dice.slowRestore), times(2, dice.staged), times(2, dice.manyReads),
 	times(5, dice.faultless), times(2, dice.filteredLeaders), times(2, dice.quarantine),
-	[]scenario{dice.lateMember, dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
+	times(2, dice.lateMembers),
+	[]scenario{dice.failingSnapshots, dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
 
 func (d dice) draw(seed uint64, s scenario) Options {
 	o := d.environment(seed)
@@ -199,7 +200,25 @@ func (d dice) quarantine(o *Options) {
 	o.Nodes, o.Clients, o.Commands, o.Sustain = max(o.Nodes, 3), min(o.Clients, 4), 100, 500*ms
 	o.State, o.Largest, o.CompareEvery = min(o.State, 1000), min(o.Largest, 5000), time.Second
 	o.Faults = append(o.Faults, Fault{At: time.Second + d.tenths(10), Kind: Diverge, Node: d.node(o), For: d.tenths(20)})
+	if d.oneIn(3) { // another member needs a snapshot meanwhile, and may get the wrong state
+		o.Nodes, o.CheckpointBytes, o.Window, o.CompareEvery, o.Sustain = 3, 1, 1, 3*time.Second, 100*ms
+		o.StateTime, o.Faults[0].Node = min(o.StateTime, 20*ms), 1
+		o.Faults = append(o.Faults, Fault{At: o.Faults[0].At - 100*ms, Kind: Cut, Node: 2 + d.node(o)%2, For: 600 * ms})
+		return
+	}
 	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
+}
+
+// failingSnapshots has checkpoints and comparisons fail. A large state that cannot fork takes a way of
+// its own.
+func (d dice) failingSnapshots(o *Options) {
+	o.Nodes, o.Commands, o.Largest, o.Sustain = min(o.Nodes, 3), 100, min(o.Largest, 5000), 200*ms
+	o.Snapshots, o.State, o.StateTime = oneOf(d, Blocking, Blocking, Streamed), 1_100_000, min(o.StateTime, 20*ms)
+	o.Clients, o.CheckpointBytes, o.Window, o.CompareEvery = min(o.Clients, 4), 1000, 1, time.Second
+	for i := range time.Duration(4) {
+		o.Faults = append(o.Faults, d.fault(o, oneOf(d, SnapshotError, SnapshotError, IOError), time.Second+i*700*ms))
+	}
+	o.Faults = append(o.Faults, d.fault(o, Kill, 5*time.Second))
 }
 
 // staged has faults that wait for the stages of other operations.
@@ -395,11 +414,15 @@ func (d dice) filteredLeaders(o *Options) {
 	}
 }
 
-// lateMember bootstraps a cluster while a node does not run yet.
-func (d dice) lateMember(o *Options) {
+// lateMembers bootstraps a cluster while one or two nodes do not run yet.
+func (d dice) lateMembers(o *Options) {
 	o.Nodes, o.Commands, o.State, o.Largest = max(o.Nodes, 3), 100, min(o.State, 1000), min(o.Largest, 5000)
 	o.Init, o.OldFormat = !d.oneIn(3), false
 	o.Faults = append(o.Faults, Fault{Kind: Kill, Node: 2 + d.node(o)%2, For: oneOf(d, time.Second, 6*time.Second)})
+	if d.oneIn(2) {
+		o.Nodes, o.Faults[0].For = 5, 6*time.Second
+		o.Faults = append(o.Faults, Fault{Kind: Kill, Node: 5, For: 6 * time.Second})
+	}
 	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
 }
 

@@ -42,8 +42,12 @@ func (w *world) bootstrap(n *node) error {
 		if peer.server == nil {
 			down = down.With(peer.id)
 		}
-		if peer.server == nil && peer.disk.synced.Slot == 0 && w.cluster == 1 && w.ballot.N == 0 && w.random.IntN(2) == 0 {
-			absent = absent.With(peer.id)
+	}
+	if w.cluster == 1 && w.ballot == paxos.NullBallot && w.random.IntN(3) > 0 {
+		for _, id := range down.List() {
+			if w.node(id).disk.synced.Slot == 0 {
+				absent = absent.With(id)
+			}
 		}
 	}
 	called := w.now

@@ -310,6 +310,7 @@ func (t *tally) Snapshot() string {
 	t.enter("Snapshot")
 	defer t.leave()
 	t.checkBlockingCall("Snapshot", t.w != nil && t.w.Snapshots != Blocking)
+	t.injectPanic()
 	if t.inner != nil {
 		return t.padded(t.header(), t.size) + t.inner.Snapshot()
 	}

@@ -516,7 +516,7 @@ var wrongOptions = []struct {
 // diverge makes Apply skip a command on one node, with or without a panic. It waits for the cluster
 // to notice, and replaces the node's data directory some time later.
 func (w *world) diverge(n *node, f Fault) {
-	if !w.canLoseDisk() || w.CompareEvery < 0 {
+	if !w.canLoseDisk() || w.CompareEvery < 0 || w.abandoned {
 		return
 	}
 	n.inMaintenance, n.diverge, w.divergence = true, true, divergence{disk: n.disk}
@@ -541,7 +541,8 @@ func (w *world) diverge(n *node, f Fault) {
 			// other's state. The members then report the disagreement, but cannot tell who is wrong.
 			// Without a panic, a single unconfirmed copy has the same effect.
 			lacksEvidence := starts() > startsBefore || n.silently && slices.ContainsFunc(w.nodes, (*node).holdsCopy)
-			w.abandoned = lacksEvidence && n.running() && len(n.server.member.Status().Differ) > 1
+			disputed := n.running() && len(n.server.member.Status().Differ) > 1
+			w.abandoned = w.abandoned || lacksEvidence && disputed
 			w.violate(propertyDivergence, "%v has had a different state for %v without noticing. %s", n.id,
 				w.now-started, w.describe())
 		}

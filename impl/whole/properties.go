@@ -95,6 +95,7 @@ func (w *world) checkTurn(s *server) {
 		w.checkDiverged(n)
 		return
 	}
+	w.checkNotOutvoted(n)
 	if s.checkedSlot == r.Slot {
 		return
 	}
@@ -305,6 +306,9 @@ type divergence struct {
 	knownAt time.Duration // when its member learned that it differs, or 0
 	count   uint64        // the number of commands that it had executed then
 	starts  int           // how often its node had started then
+
+	copies     paxos.Addresses // the other nodes that have had its state
+	watchUntil time.Duration   // how long the run goes on after the first of them, for checkNotOutvoted
 }
 
 // checkDiverged is called for a node whose state has diverged.
@@ -321,7 +325,20 @@ func (w *world) checkDiverged(n *node) {
 	if d.knownAt != 0 && n.tally().state.count > d.count {
 		w.checkContained(w.now, "a snapshot that "+n.id.String()+" installed")
 	}
-	w.abandoned = true
+	if d.copies == 0 {
+		d.watchUntil = w.now + 2*time.Second
+	}
+	w.abandoned, d.copies = true, d.copies.With(n.id)
+}
+
+// checkNotOutvoted checks the one guarantee that is left when a wrong state has spread: a single copy
+// does not confirm its source, so a member with the right state is not quarantined.
+func (w *world) checkNotOutvoted(n *node) {
+	d := &w.divergence
+	if d.copies.Len() == 1 && !d.copies.Has(n.id) && n.disk != d.disk && !n.disk.damaged && n.server.status.Quarantined {
+		w.abandoned = false
+		w.violate(propertyDivergence, "%v is quarantined, because %v has copied a wrong state", n.id, d.copies)
+	}
 }
 
 // knowsItDiffers reports whether the node has been quarantined, and still has a diverged state.

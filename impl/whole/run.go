@@ -239,7 +239,7 @@ func (w *world) newCluster() {
 const maxEvents = 5_000_000
 
 func (w *world) runUntil(at time.Duration) {
-	for w.now < at && w.violation == nil && !w.finished && !w.abandoned {
+	for w.now < at && w.violation == nil && !w.finished && (!w.abandoned || w.now < w.divergence.watchUntil) {
 		if w.step(); w.sequence-w.monitored > maxEvents {
 			w.violate(propertyProgress, "livelock: over %d events within %v. %s", maxEvents, monitorEvery, w.describe())
 		}
