@@ -54,8 +54,7 @@ var scenarios = slices.Concat(times(20, dice.swarm), times(5, dice.lifeCycle), t
 	times(4, dice.membership), times(3, dice.laggard), times(2, dice.overload), times(2, dice.fullDisks),
 	times(2, dice.conversion), times(2, dice.fullSessionTable), times(6, dice.deployment),
 	times(2, dice.slowMembers), times(2, dice.slowRestore), times(2, dice.staged), times(2, dice.manyReads),
-	times(5, dice.faultless), times(2, dice.filteredLeaders), times(2, dice.quarantine),
-	times(2, dice.lateMembers),
+	times(5, dice.faultless), times(2, dice.filteredLeaders), times(2, dice.quarantine), times(2, dice.lateMembers),
 	[]scenario{dice.failingSnapshots, dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
 
 func (d dice) draw(seed uint64, s scenario) Options {
@@ -215,8 +214,9 @@ func (d dice) failingSnapshots(o *Options) {
 	o.Nodes, o.Commands, o.Largest, o.Sustain = min(o.Nodes, 3), 100, min(o.Largest, 5000), 200*ms
 	o.Snapshots, o.State, o.StateTime = oneOf(d, Blocking, Blocking, Streamed), 1_100_000, min(o.StateTime, 20*ms)
 	o.Clients, o.CheckpointBytes, o.Window, o.CompareEvery = min(o.Clients, 4), 1000, 1, time.Second
+	o.LowLimits = true // or the transfers of the bootstrap would postpone checkpoints for ten seconds
 	for i := range time.Duration(4) {
-		o.Faults = append(o.Faults, d.fault(o, oneOf(d, SnapshotError, SnapshotError, IOError), time.Second+i*700*ms))
+		o.Faults = append(o.Faults, d.fault(o, oneOf(d, SnapshotError, SnapshotError, IOError), 2*time.Second+i*700*ms))
 	}
 	o.Faults = append(o.Faults, d.fault(o, Kill, 5*time.Second))
 }
@@ -420,7 +420,7 @@ func (d dice) lateMembers(o *Options) {
 	o.Init, o.OldFormat = !d.oneIn(3), false
 	o.Faults = append(o.Faults, Fault{Kind: Kill, Node: 2 + d.node(o)%2, For: oneOf(d, time.Second, 6*time.Second)})
 	if d.oneIn(2) {
-		o.Nodes, o.Faults[0].For = 5, 6*time.Second
+		o.Nodes, o.Init, o.Cancel, o.Faults[0].For = 5, true, 0, 6*time.Second
 		o.Faults = append(o.Faults, Fault{Kind: Kill, Node: 5, For: 6 * time.Second})
 	}
 	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
