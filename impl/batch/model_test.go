@@ -441,7 +441,8 @@ func (s *sequence) apply(commands []Command) {
 	require.NoError(s, err)
 	for i, c := range commands {
 		if got[i] != want[i] {
-			s.Fatalf("%.100v: got %v %.50q, want %v %.50q", c, got[i].Status, got[i].Output, want[i].Status, want[i].Output)
+			s.Fatalf("%.100v: got %v %.50q, want %v %.50q", c, got[i].Status, got[i].Output, want[i].Status,
+				want[i].Output)
 		}
 		if s.seen[got[i].Status.String()]++; c.Session == 0 && len(commands)-i < 6 && (len(commands) < 6 || i%2 == 0) {
 			id, _ := strconv.ParseUint(got[i].Output, 10, 64)

@@ -103,8 +103,8 @@ func (w *world) unknownAddress(n *node) *node {
 		saved = string(f.bytes(0))
 	}
 	for _, peer := range w.voters() {
-		known := n.server.addresses[peer.id] == peer.address || strings.Contains(saved, fmt.Sprintln(peer.id, peer.address))
-		if peer != n && !known && !n.disk.damaged {
+		listed := n.server.addresses[peer.id] == peer.address
+		if peer != n && !listed && !strings.Contains(saved, fmt.Sprintln(peer.id, peer.address)) && !n.disk.damaged {
 			return peer
 		}
 	}

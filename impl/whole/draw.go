@@ -208,15 +208,15 @@ func (d dice) quarantine(o *Options) {
 	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
 }
 
-// failingSnapshots has checkpoints and comparisons fail. A large state that cannot fork takes a way of
-// its own.
+// failingSnapshots has the checkpoints of a large state fail that cannot fork, and is replayed for them.
 func (d dice) failingSnapshots(o *Options) {
 	o.Nodes, o.Commands, o.Largest, o.Sustain = min(o.Nodes, 3), 100, min(o.Largest, 5000), 200*ms
-	o.Snapshots, o.State, o.StateTime = oneOf(d, Blocking, Blocking, Streamed), 1_100_000, min(o.StateTime, 20*ms)
+	o.Snapshots, o.State, o.StateTime = Blocking, 1_100_000, min(o.StateTime, 20*ms)
 	o.Clients, o.CheckpointBytes, o.Window, o.CompareEvery = min(o.Clients, 4), 1000, 1, time.Second
 	o.LowLimits = true // or the transfers of the bootstrap would postpone checkpoints for ten seconds
 	for i := range time.Duration(4) {
-		o.Faults = append(o.Faults, d.fault(o, oneOf(d, SnapshotError, SnapshotError, IOError), 2*time.Second+i*700*ms))
+		kind := oneOf(d, SnapshotError, SnapshotError, IOError)
+		o.Faults = append(o.Faults, d.fault(o, kind, 2*time.Second+i*700*ms))
 	}
 	o.Faults = append(o.Faults, d.fault(o, Kill, 5*time.Second))
 }
@@ -409,8 +409,8 @@ func (d dice) filteredLeaders(o *Options) {
 	o.Nodes, o.Commands, o.Largest, o.Seldom, o.Sustain = max(o.Nodes, 3), 50, 2000, oneOf(d, 0, 1), 100*ms
 	o.Clients, o.State = min(o.Clients, 4), min(o.State, 1000)
 	for i := range time.Duration(10) {
-		o.Faults = append(o.Faults, Fault{At: 500*ms + i*700*ms, Kind: Filter, Node: d.node(o), For: 300*ms + d.tenths(4),
-			When: Leading, Follow: !d.oneIn(4)})
+		o.Faults = append(o.Faults, Fault{At: 500*ms + i*700*ms, Kind: Filter, Node: d.node(o),
+			For: 300*ms + d.tenths(4), When: Leading, Follow: !d.oneIn(4)})
 	}
 }
 

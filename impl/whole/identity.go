@@ -43,7 +43,7 @@ func (w *world) bootstrap(n *node) error {
 			down = down.With(peer.id)
 		}
 	}
-	if w.cluster == 1 && w.ballot == paxos.NullBallot && w.random.IntN(3) > 0 {
+	if w.cluster == 1 && w.ballot == paxos.NullBallot && (down.Len() > 1 || w.random.IntN(2) == 0) {
 		for _, id := range down.List() {
 			if w.node(id).disk.synced.Slot == 0 {
 				absent = absent.With(id)

@@ -236,6 +236,7 @@ func (w *world) checkRemovalStored(via, removed *node) {
 	}
 	isMajority := func(members paxos.Addresses) bool { return 2*(stored&members).Len() > members.Len() }
 	if !isMajority(r.Voters.Members(from)) && !isMajority(r.Voters.Members(r.Slot)) { // another may have left since
-		w.violate(propertyMembers, "%v reports the removal of %v, but only %v have stored it", via.id, removed.id, stored)
+		w.violate(propertyMembers, "%v reports the removal of %v, but only %v have stored it", via.id,
+			removed.id, stored)
 	}
 }

@@ -85,7 +85,8 @@ func (w *world) checkServesNothing(n *node, want error) {
 				err = m.Promote(ctx)
 			}
 			waited := errors.Is(err, context.DeadlineExceeded) && n.faultyAt < w.running.call.started
-			if waited || !errors.Is(err, want) && !errors.Is(err, context.DeadlineExceeded) && m.Err() == nil && !s.stopping {
+			interrupted := errors.Is(err, context.DeadlineExceeded) || m.Err() != nil || s.stopping
+			if waited || !errors.Is(err, want) && !interrupted {
 				w.violate(propertyResponses, "%s at %v, which is unavailable, ends with %v", method, n.id, err)
 			}
 			return err
@@ -191,7 +192,8 @@ func (w *world) misuse(n *node, _ Fault) {
 			})
 	case 14:
 		if !n.learner && !n.inMaintenance { // then it does nothing
-			_ = n.call("Promote", w.Patience, func(ctx context.Context, m *member.Member) error { return m.Promote(ctx) })
+			promote := func(ctx context.Context, m *member.Member) error { return m.Promote(ctx) }
+			_ = n.call("Promote", w.Patience, promote)
 		}
 	case 9, 13:
 		w.overload(n)

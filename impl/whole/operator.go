@@ -250,7 +250,8 @@ func (w *world) remove(n, first *node) (removed bool) {
 				w.violate(propertyMembers, "%v has removed the leader %v without a leadership transfer", via.id, n.id)
 			}
 			if err == nil {
-				w.checkReflected(ctx, m, "Members", func(s member.Status) bool { return !slices.Contains(s.Members, n.id) })
+				isGone := func(s member.Status) bool { return !slices.Contains(s.Members, n.id) }
+				w.checkReflected(ctx, m, "Members", isGone)
 			}
 			return err
 		})
@@ -420,7 +421,8 @@ func (w *world) activateVersion(via *node) {
 				return err
 			}
 			if version <= before {
-				w.violate(propertyVersions, "Upgrade at %v succeeds with version %d, which was active before", via.id, version)
+				w.violate(propertyVersions, "Upgrade at %v succeeds with version %d, which was active before", via.id,
+					version)
 			}
 			if w.wasUndisturbed(w.running.call) && version != w.firstVersion+common-1 {
 				w.violate(propertyVersions, "Upgrade at %v returns version %d, but all members know %d versions", via.id,

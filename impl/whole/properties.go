@@ -500,7 +500,8 @@ func (w *world) describe() string {
 	}
 	for _, n := range w.nodes {
 		if r := n.replica(); r != nil {
-			fmt.Fprintf(&b, "%v is at slot %d of %d, has a checkpoint of slot %d, compared slot %d, follows %v, voters %v. ",
+			fmt.Fprintf(&b, "%v is at slot %d of %d, has a checkpoint of slot %d, compared slot %d, "+
+				"follows %v, voters %v. ",
 				n.id, r.Slot, r.NextSlot, n.disk.synced.Slot, n.server.status.Compared, r.Leader, r.Voters)
 		} else if n.server != nil {
 			fmt.Fprintf(&b, "%v has not joined. ", n.id)

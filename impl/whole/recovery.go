@@ -399,7 +399,8 @@ func (w *world) checkSalvaged(s *member.Salvaged, copies []disk.Files, complete 
 			continue // it may lack decisions, or its snapshot or log may be of no use
 		}
 		if known := max(c.synced.Slot, c.synced.Decided); s.Slot < known {
-			w.violate(propertySalvage, "salvage ends at slot %d, but an intact copy has all slots below %d", s.Slot, known)
+			w.violate(propertySalvage, "salvage ends at slot %d, but an intact copy has all slots below %d", s.Slot,
+				known)
 		}
 		for slot := range c.synced.Accepted.All() {
 			if slot >= s.Slot && !listed[slot] {

@@ -145,7 +145,8 @@ func (w *world) checkRefusal(c *call, err error) {
 		s.stopping && errors.Is(err, member.ErrClosed) {
 		return // server.exit checks why it has stopped
 	}
-	if want := interruptions[c.method]; want != nil && errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, want) {
+	want := interruptions[c.method]
+	if want != nil && errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, want) {
 		w.violate(propertyRefusals, "%s at %v is interrupted with %q, which does not wrap %q", c.method, s.node.id, err,
 			want)
 	}

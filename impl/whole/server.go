@@ -64,27 +64,8 @@ type server struct {
 	heardAt           [paxos.MaxAddress + 1]time.Duration // when the event loop last got a frame from each peer
 	echoes            []echo
 
-	// What the status and the log messages are compared with.
-	status                   member.Status            // after the last iteration of the event loop
-	announced                paxos.Addresses          // the argument of the last SetMembers
-	checkedVoters            paxos.Voters             // those of checkedCheckpoint
-	replayedSlot             paxos.Slot               // a slot that took so long that it must not be replayed again
-	doubtedSlot              paxos.Slot               // the member must ask for a comparison from this slot on
-	checkpointAt, checksumAt time.Duration            // when the last of each began
-	forkedAt                 int                      // Status.LogBytes when the last checkpoint began
-	comparesSlowly           bool                     // a checksum has taken over a second, so it may wait long for the next
-	addresses                map[paxos.Address]string // its Options.Members
-	appliedSlot              paxos.Slot               // the replica's next slot after the last iteration
-	appliedAt                time.Duration            // when the iteration began that reached it
-	freshAt                  time.Duration            // the start of the latest call of Read that has succeeded
-	applyingAt               time.Duration            // when the running call to the state machine began to wait, or 0
-	longestWait              time.Duration            // of such calls that have ended
-	slowWaits                int                      // those that a fault has delayed
-	reads, panics, syncs     uint64
-	restores, failures       int
-	earlierLogBytes          int // Status.LogBytes before the last iteration
-	logBytesBefore           int // logBytes when the last checkpoint was written
-	logBytes, segmentBytes   int // of the records since the last checkpoint, and in the current segment
+	facts
+	addresses map[paxos.Address]string // its Options.Members
 
 	totalCalls, pendingBytes, inboxBytes int // see noteInput
 
@@ -102,6 +83,36 @@ type server struct {
 	stopping bool // the member has stopped, or is to be closed
 	closing  bool // Close is running, and file operations take no time
 	dead     bool
+}
+
+// facts are what the simulator has seen of a server. Its status, its log messages and its checkpoints
+// are compared with them.
+type facts struct {
+	status        member.Status   // after the last iteration of the event loop
+	announced     paxos.Addresses // the argument of the last SetMembers
+	checkedVoters paxos.Voters    // those of server.checkedCheckpoint
+	freshAt       time.Duration   // the start of the latest call of Read that has succeeded
+
+	appliedSlot  paxos.Slot    // the replica's next slot after the last iteration
+	appliedAt    time.Duration // when the iteration began that reached it
+	replayedSlot paxos.Slot    // a slot that took so long that a restart must not apply it again
+	doubtedSlot  paxos.Slot    // the member must ask for a comparison from this slot on
+
+	applyingAt  time.Duration // when the running call to the state machine began to wait, or 0
+	longestWait time.Duration // of such calls that have ended
+	slowWaits   int           // those that a fault has delayed
+
+	checkpointAt, checksumAt time.Duration // when the last of each began
+	comparesSlowly           bool          // a checksum has taken over a second, so the next may come late
+
+	segmentBytes    int // of the records that were appended to the current segment
+	logBytes        int // of those since the last checkpoint
+	logBytesBefore  int // logBytes when that was written
+	earlierLogBytes int // Status.LogBytes before the last iteration
+	forkedAt        int // earlierLogBytes when the last checkpoint began
+
+	reads, panics, syncs uint64
+	restores, failures   int
 }
 
 // epoch is an arbitrary time.

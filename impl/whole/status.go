@@ -65,7 +65,8 @@ func (w *world) checkDurations(s *server, status *member.Status) {
 		check("Turn", status.Turn == w.now-s.turnAt)
 		// The event loop waits for the disk, but only for 5 ms for the state machine.
 		if since := max(s.turnAt, n.disk.busyUntil, n.resumedAt); n.paused == 0 && w.now > since+6*time.Millisecond {
-			w.violate(propertyContract, "the event loop of %v has waited for the state machine for %v", n.id, w.now-since)
+			w.violate(propertyContract, "the event loop of %v has waited for the state machine for %v", n.id,
+				w.now-since)
 		}
 		return
 	}
@@ -99,7 +100,7 @@ func (w *world) checkStatusFields(s *server) {
 	check("Joined", status.Joined == (r != nil))
 	check("Checkpoint", status.Checkpoint == synced.Slot)
 	check("LogBytes", status.LogBytes <= s.logBytes)
-	// The old format stores no decisions, so a turn that has only those needs no fsync, but counts.
+	// The old format stores no decisions, so a turn that has only those makes no fsync, but counts.
 	check("Syncs", last.Syncs <= status.Syncs && (status.Syncs <= s.syncs || n.disk.wasOldFormat && w.OldFormat))
 	if r == nil {
 		check("Members", len(status.Members) == w.initialMembers && !status.Votes && !status.Leads)
@@ -126,7 +127,8 @@ func (w *world) checkStatusFields(s *server) {
 			n.disk.standing())
 	}
 	if s.announced != future {
-		w.violate(propertyContract, "%v has told its network of the members %v, but they are %v", n.id, s.announced, future)
+		w.violate(propertyContract, "%v has told its network of the members %v, but they are %v", n.id, s.announced,
+			future)
 	}
 
 	heardWithin := func(peer paxos.Address, timeouts time.Duration) bool {

@@ -59,7 +59,8 @@ func TestScore(t *testing.T) {
 		if len(left) == 0 {
 			continue
 		}
-		binary, err := Target{Root: "../..", Dir: t.TempDir(), Package: "./" + w.pkg, Test: true}.BuildAll(t.Context(), left)
+		target := Target{Root: "../..", Dir: t.TempDir(), Package: "./" + w.pkg, Test: true}
+		binary, err := target.BuildAll(t.Context(), left)
 		require.NoError(t, err)
 		require.Empty(t, w.failure(t, binary, None), "%s fails without a mutant", w.pkg)
 		for _, m := range left {
