@@ -190,6 +190,10 @@ func (w *world) drill() {
 		w.checkFailover(n)
 	case 5:
 		w.checkFailover(w.node(w.ballot.Leader))
+	case 6: // the calls above have replaced any large output, which Quiescence is to look for
+		if c := (&client{w: w, node: n, invokes: true}); w.Workload == nil && !w.LowLimits {
+			_ = c.attempt(c.newCommand(verbose, 10), w.Patience)
+		}
 	}
 }
 
