@@ -1,12 +1,19 @@
 package member
 
 import (
+	"net"
+	"path/filepath"
+	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport"
+	"multipaxos/internal/await"
 )
 
 // A lockedNetwork delivers each frame within Send, and holds one lock for all members meanwhile.
@@ -51,4 +58,40 @@ func TestApplicationNetworkIsNotReentered(t *testing.T) {
 		_, err := c.nodes[1].Read(t.Context(), "")
 		require.NoError(t, err)
 	}
+}
+
+// Background votes and the responses to an Ask run beside the event loop. This test gives the race
+// detector both, with real connections, files and journals.
+func TestLargeWritesAndReadsWithJournals(t *testing.T) {
+	members, listeners := map[paxos.Address]string{}, map[paxos.Address]net.Listener{}
+	for a := range paxos.Address(3) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		members[a+1], listeners[a+1] = l.Addr().String(), l
+	}
+	dir, padding := t.TempDir(), strings.Repeat("x", largeMessage)
+	var nodes []*Member
+	for a := range members {
+		m, err := Start(Options{Cluster: "test", Self: a, Members: members, Dir: filepath.Join(dir, a.String()),
+			Machine: newLedger, Log: logger(), Bootstrap: a == 1, Join: a != 1, Journal: dir, MachineName: "ledger",
+			Transport: transport.Options{Listener: listeners[a]}})
+		require.NoError(t, err)
+		t.Cleanup(func() { assert.NoError(t, m.Close()) })
+		nodes = append(nodes, m)
+	}
+	var clients sync.WaitGroup
+	ctx := await.Context(t)
+	for i := range 9 {
+		clients.Go(func() {
+			name := "client" + strconv.Itoa(i)
+			for n := range 10 {
+				written, err := nodes[i%3].Invoke(ctx, name+" "+padding)
+				assert.NoError(t, err)
+				read, err := nodes[n%3].Read(ctx, name)
+				assert.NoError(t, err)
+				assert.Equal(t, []string{strconv.Itoa(n + 1), strconv.Itoa(n + 1)}, []string{written, read})
+			}
+		})
+	}
+	clients.Wait()
 }
