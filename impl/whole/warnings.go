@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+
+	"multipaxos/impl/transfer"
 )
 
 // A member logs a warning when it drops or skips something, and then relies on a retry. So every
@@ -30,7 +32,14 @@ var warnings = []warning{
 	{"the state machine is slow", (*server).mayBeSlow},
 	{"state machine almost implements", func(s *server) bool { return s.w.Workload != nil }},
 	{"the state machine panicked", always}, // Status.Panics is checked
-	{"sending an oversized frame", func(s *server) bool { return s.w.LowLimits }},
+	{"sending an oversized frame", (*server).noteOversized},
+}
+
+// noteOversized reports whether a frame can exceed the limit. While it travels in chunks, the member
+// drops further ones and some requests, so the cluster is not quiet.
+func (s *server) noteOversized() bool {
+	s.w.slowUntil = max(s.w.slowUntil, s.w.now+transfer.Patience)
+	return s.w.LowLimits
 }
 
 // hasFailedIO reports whether a file operation or a snapshot has failed in this process, or could have.
