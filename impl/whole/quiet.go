@@ -137,6 +137,10 @@ func (w *world) needsRetries(c *call) bool {
 	if w.oldReleaseUntil(c.server.node.id) > c.started && !isCommand(w, c) {
 		return true
 	}
+	// Such a node cannot be asked to lead or for what it has stored, so it is given time instead.
+	if _, administrative := w.idleLimit(c.method); administrative && w.oldReleaseUntil(1) > c.started {
+		return true
+	}
 	// If a batch is refused because its client ID has expired, the followers repeat their commands.
 	return w.LowLimits && slices.ContainsFunc(w.nodes, func(n *node) bool {
 		r := n.replica()
