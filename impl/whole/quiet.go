@@ -141,7 +141,12 @@ func (w *world) needsRetries(c *call) bool {
 	if _, administrative := w.idleLimit(c.method); administrative && w.oldReleaseUntil(1) > c.started {
 		return true
 	}
-	// If a batch is refused because its client ID has expired, the followers repeat their commands.
+	return w.hasExpiredClientIDs()
+}
+
+// hasExpiredClientIDs reports whether a batch may be refused because its client ID has expired. The
+// followers then repeat their commands after a timeout.
+func (w *world) hasExpiredClientIDs() bool {
 	return w.LowLimits && slices.ContainsFunc(w.nodes, func(n *node) bool {
 		r := n.replica()
 		return r != nil && slices.ContainsFunc(r.Sessions, func(s paxos.Session) bool { return s.Slot == 0 })
@@ -230,6 +235,10 @@ func (w *world) checkFailover(victim *node) {
 		return
 	}
 	serve := func(n *node, timeouts time.Duration, after string) {
+		// A read falls back to the log only after a timeout, if too few of the others can answer it.
+		if w.oldReleaseUntil(1) > w.now || w.hasExpiredClientIDs() {
+			timeouts += 3
+		}
 		before, c := w.idleTime(), &client{w: w, node: n, invokes: true}
 		_ = c.attempt(c.newCommand("c", 10), w.Patience)
 		_ = n.call("Read", w.Patience, func(ctx context.Context, m *member.Member) error {
