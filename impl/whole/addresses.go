@@ -82,6 +82,9 @@ func (w *world) move(n *node, f Fault) {
 	w.takeDown(n, false, f.For)
 	// It must receive frames at its new address.
 	w.waitFor(func() bool { return n.running() && w.read(n, "q", 0, w.Patience) == nil })
+	// No voter seeks a learner, so that must hear the news from the others before they move too.
+	isUnaware := func(learner *node) bool { return !learner.running() || !learner.server.canDial(n) }
+	w.waitFor(func() bool { return n.learner || !slices.ContainsFunc(w.learners(), isUnaware) })
 }
 
 // checkAddresses checks that a member which has just started remembers where the voters are.
