@@ -17,8 +17,8 @@ import (
 )
 
 var (
-	diffs  = flag.String("diffs", "", "a directory of mutants for TestScore")
-	budget = flag.Duration("budget", 2*time.Minute, "the CPU time that TestScore gives the workloads for each mutant")
+	diffs  = flag.String("diffs", "", "a directory of mutants to score")
+	budget = flag.Duration("budget", 2*time.Minute, "the CPU time that the workloads get for each mutant")
 )
 
 // A workload is a seeded random test with its default options.
@@ -39,15 +39,17 @@ var workloads = []workload{
 		[]string{"impl/member", "impl/batch", "impl/disk", "impl/transfer"}, 0.875},
 }
 
-// TestScore measures how many mutants the random workloads find, each within a budget of CPU time. The
-// score means something only for bugs that were written without knowledge of the workloads:
+// TestMutantsScore measures how many mutants the random workloads find, each within a budget of CPU
+// time. The score means something only for bugs that were written without knowledge of the workloads:
 //
 //	go test ./internal/mutant -run Score -v -timeout 0 -args -diffs /path/to/directory
 //
-// It fails only if a workload does without a mutant.
-func TestScore(t *testing.T) {
-	if *diffs == "" {
-		t.Skip("needs -diffs")
+// It then fails only if a workload does without a mutant. Without -diffs, it tests the measurement on
+// one mutant that is easy to find.
+func TestMutantsScore(t *testing.T) {
+	selfTest := *diffs == ""
+	if selfTest {
+		*diffs, *budget = "testdata/score", 16*time.Second
 	}
 	mutants, err := Load(os.DirFS(*diffs), ".")
 	require.NoError(t, err)
@@ -75,6 +77,7 @@ func TestScore(t *testing.T) {
 		}
 	}
 	t.Logf("found %d of %d; missed: %s", len(mutants)-len(missed), len(mutants), strings.Join(missed, " "))
+	require.False(t, selfTest && missed != nil)
 }
 
 var failureLine = regexp.MustCompile(`(?m)(seed \d+: |--- FAIL: |^panic: |^fatal error: ).*`)
