@@ -113,7 +113,9 @@ func (l *ledger) majority(slot paxos.Slot, counts func(*castVote) bool) (p paxos
 	for _, v := range votes {
 		var voters paxos.Addresses
 		for _, other := range votes {
-			if other.BallotNum == v.BallotNum && counts(other) && l.seats.Votes(other.node, other.disk, slot) {
+			// A sole member may use a ballot again that it has never synced, for another proposal.
+			same := other.BallotNum == v.BallotNum && idOf(other.Proposal) == idOf(v.Proposal)
+			if same && counts(other) && l.seats.Votes(other.node, other.disk, slot) {
 				voters = voters.With(other.node)
 			}
 		}
