@@ -82,6 +82,7 @@ func (o *oversizedFrames) interceptRequest(from paxos.Address, message paxos.Mes
 }
 
 // inTransit reports whether chunks are moving. An election would then only start the transfer again.
+// That ends with the last chunk, or a frame that is sent again and again would prevent all elections.
 func (o *oversizedFrames) inTransit() bool {
 	return o.now.Sub(o.chunkAt) < o.scaled(paxos.LeaderTimeout)
 }
@@ -89,7 +90,9 @@ func (o *oversizedFrames) inTransit() bool {
 func (o *oversizedFrames) handleChunkRequest(from paxos.Address, w transfer.Want) {
 	if f := o.outgoing[from]; f != nil && f.state.Has(w) {
 		f.activeAt, o.chunkAt = o.now, o.now
-		f.fetched = f.fetched || w.Offset+w.Answer() == w.Size
+		if f.fetched = f.fetched || w.Offset+w.Answer() == w.Size; f.fetched {
+			o.chunkAt = time.Time{}
+		}
 		// The frame was flushed only after the fsync that it depends on, so its chunks need not wait.
 		o.outbox.sendBulkNow(from, appendChunkResponse(wire.AppendNumber(nil, wire.Messages), f.state, w))
 	}
@@ -120,7 +123,7 @@ func (o *oversizedFrames) handleChunk(piece transfer.Piece) (inputs []input) {
 		}
 	}
 	if o.incoming.Idle() {
-		o.received = nil
+		o.received, o.chunkAt = nil, time.Time{}
 	}
 	if err != nil {
 		o.log.Warn("frame rejected", "reason", err)
