@@ -42,7 +42,10 @@ func TestLongHungFollowerNeedsNoMoreMemoryOrLog(t *testing.T) {
 			o.Faults = []Fault{{At: 500 * ms, Kind: kind, Node: 3, For: 2 * ms * time.Duration(commands)}}
 			return requirePasses(t, o)
 		}
-		once, tenTimes := run(2000), run(20_000)
+		// Memory rises and falls with each checkpoint, and is only sampled. The shorter run needs enough
+		// samples to meet a peak.
+		commands := map[Kind]int{Stall: 4000, Hang: 2000}[kind]
+		once, tenTimes := run(commands), run(10*commands)
 		memory, log := float64(tenTimes.Retained)/float64(once.Retained), float64(tenTimes.Log)/float64(once.Log)
 		t.Logf("%s: memory %d and %d bytes (%.2f times), log %d and %d bytes (%.2f times)", kind, once.Retained,
 			tenTimes.Retained, memory, once.Log, tenTimes.Log, log)

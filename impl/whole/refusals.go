@@ -30,7 +30,8 @@ var refusals = []refusal{
 	}},
 	{member.ErrDiffers, "the member's state is wrong", func(w *world, c *call) bool {
 		d := c.server.node.disk
-		return d == w.divergence.disk || d.damaged
+		// An application's state machine may diverge by itself. Divergence then reports the quarantine.
+		return d == w.divergence.disk || d.damaged || w.Workload != nil && c.server.member.Status().Quarantined
 	}},
 	{member.ErrNoReader, "the state machine has no Read", func(w *world, _ *call) bool { return w.Minimal }},
 	{member.ErrLastMember, "all other members have left", func(w *world, _ *call) bool {

@@ -19,6 +19,7 @@ func TestLongStagesMeetFaults(t *testing.T) {
 	for _, stage := range stages {
 		missing[pair{stage, true}], missing[pair{stage, false}] = true, true
 	}
+	delete(missing, pair{Streaming, true}) // see TestCrashWhileStreaming
 	for seed := uint64(0); len(missing) > 0 && seed < 10_000; seed++ {
 		o := Random(seed)
 		if !slices.ContainsFunc(o.Faults, func(f Fault) bool {
@@ -64,4 +65,11 @@ func TestLongStagesMeetEachOther(t *testing.T) {
 		}
 	}
 	require.Empty(t, missing)
+}
+
+// Random seeds stream only in short bursts, which a waiting fault seldom meets at the same node.
+func TestCrashWhileStreaming(t *testing.T) {
+	o := Options{Seed: 1, Clients: 60, Commands: 600, Largest: 5000, Seldom: 1, LowLimits: true,
+		Faults: []Fault{{Past: 100, Kind: Kill, Node: 1, For: 100 * ms, When: Streaming, Follow: true}}}
+	require.Positive(t, requirePasses(t, o).Overlaps[Overlap{Kill, Streaming, true}])
 }
