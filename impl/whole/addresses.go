@@ -66,7 +66,8 @@ func (w *world) move(n *node, f Fault) {
 	s := n.server
 	remembers := n.running() && s.betweenTurns && !s.mayStop && !n.disk.damaged
 	for _, peer := range w.voters() {
-		// The echo of an old greeting would replace the peer's new address, and it could not correct that.
+		// The echo of an old greeting would replace the peer's new address, and it could not
+		// correct that.
 		remembers = remembers && !(w.Echo && peer != n && peer.moves > 0)
 		remembers = remembers && (peer == n || s.learned[peer.id] == peer.address ||
 			s.learned[peer.id] == "" && n.listed[peer.id] == peer.address && s.listed[peer.id] == peer.address &&

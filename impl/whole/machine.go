@@ -423,8 +423,8 @@ func (t *tally) restore(snapshot io.Reader, restoreInner func(io.Reader) error) 
 		t.w.beginRestore(s)
 	}
 	if t.server != nil && t.server.node.backup != nil && t.server.node.backup.state == nil {
-		// Many state machines accept a truncated snapshot, or stop reading after their last record. So the
-		// member has to notice the damage.
+		// Many state machines accept a truncated snapshot, or stop reading after their last record.
+		// So the member has to notice the damage.
 		if t.w.random.IntN(2) == 0 {
 			snapshot = io.LimitReader(snapshot, 5)
 		}

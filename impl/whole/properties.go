@@ -153,8 +153,8 @@ func (w *world) checkCheckpointDue(s *server, previous paxos.Slot) {
 		w.violate(propertyFiles, "%v writes a checkpoint of slot %d after only %d bytes of commands", s.node.id,
 			stored.Slot, size)
 	}
-	// It truncates the log only when a follower may lag by Window slots, unless that takes too long or too
-	// many bytes.
+	// It truncates the log only when a follower may lag by Window slots, unless that takes too long
+	// or too many bytes.
 	r := s.node.replica()
 	urgent = urgent || !slices.Equal(r.Voters, stored.State.Voters)
 	waited := w.now >= s.checkpointAt+24*w.leaderTimeout() || s.logBytesBefore-s.forkedAt >= due/4

@@ -237,10 +237,11 @@ func (w *world) checkObservers(s *server) {
 	}
 }
 
-// hasTaskFor reports whether WhileLeading has started a task for a ballot, or has to wait for one that it
-// has cancelled.
+// hasTaskFor reports whether WhileLeading has started a task for a ballot, or has to wait for one
+// that it has cancelled.
 func (s *server) hasTaskFor(ballot paxos.Ballot) bool {
-	// The end of the caller's context cancels the task, but WhileLeading notices only with the next status.
+	// The end of the caller's context cancels the task, but WhileLeading notices only with the next
+	// status.
 	return s.leaderTask != nil || s.token == ballot && (s.taskHasReturned || s.taskExpired)
 }
 
