@@ -655,7 +655,7 @@ func (s *sequence) damageCopy() {
 		case name != victim || used == 0:
 		case choice == 0:
 			return nil
-		case choice == 1 && name != segmentName(s.segment): // that would look like a crash
+		case choice == 1 && name != segmentName(s.segment): // in the newest segment, this would look like a torn write
 			return contents[:s.IntN(used)]
 		case choice == 2 && bytes.Contains(contents, []byte{0, 1, 0, 0, 0}):
 			contents[bytes.LastIndex(contents, []byte{0, 1, 0, 0, 0})+1] = 0

@@ -76,7 +76,7 @@ type serverTest struct {
 
 	certificate, loaded *serverCertificate   // in the files, and as of the last handshake
 	damaged             map[string]bool      // by file
-	warnedAt            map[string]time.Time // by message, without its numbers
+	warnedAt            map[string]time.Time // keyed by the message, without its numbers
 }
 
 type serverCertificate struct {

@@ -30,7 +30,7 @@ type view struct {
 	foreign         map[string]bool  // the IDs of other clusters that have answered
 	failures        map[int64]bool   // the times at which something failed
 	timeouts        [2]durationRange // of the next connection's heartbeats; indexed by streamIndex
-	replyDelay      time.Duration    // of the next handshake
+	replyDelay      time.Duration    // delays the next handshake
 	reports
 
 	attempts   []*attempt

@@ -27,7 +27,7 @@ const (
 	configured = 2 // N1 and N2 are in every node's options
 	lastNode   = 3 // N3 is only in its own
 
-	bufferSize      = 256 << 10 // of a connection of package memnet
+	bufferSize      = 256 << 10 // the buffer size of a memnet connection
 	harnessMaxQueue = 100 << 10
 )
 
@@ -62,8 +62,8 @@ type harness struct {
 	largeFrames bool // They are costly, so few seeds have them.
 
 	mu    sync.Mutex
-	links map[string]*link // by the address of the dialing end
-	sent  []sentFrame      // by the number with which the frame begins
+	links map[string]*link // keyed by the dialer's address
+	sent  []sentFrame      // indexed by the number with which a frame begins
 	disks [lastNode + 1]directory
 }
 

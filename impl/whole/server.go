@@ -58,7 +58,7 @@ type server struct {
 	watcherIsBusy     bool                                // with that status
 	taskHasReturned   bool                                // the last task of WhileLeading, by itself
 	taskExpired       bool                                // it has ended with the context of WhileLeading
-	token             paxos.Ballot                        // that of leaderTask
+	token             paxos.Ballot                        // the ballot for which leaderTask was started
 	leaderTask        context.Context                     // belongs to the running task of WhileLeading, or is nil
 	senders           paxos.Addresses                     // the senders of the frames that wait for the event loop
 	heardAt           [paxos.MaxAddress + 1]time.Duration // when the event loop last got a frame from each peer
@@ -105,8 +105,8 @@ type facts struct {
 	checkpointAt, checksumAt time.Duration // when the last of each began
 	comparesSlowly           bool          // a checksum has taken over a second, so the next may come late
 
-	segmentBytes    int // of the records that were appended to the current segment
-	logBytes        int // of those since the last checkpoint
+	segmentBytes    int // the size of the records in the current segment
+	logBytes        int // the size of the records since the last checkpoint
 	logBytesBefore  int // logBytes when that was written
 	earlierLogBytes int // Status.LogBytes before the last iteration
 	forkedAt        int // earlierLogBytes when the last checkpoint began
