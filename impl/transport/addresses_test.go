@@ -1,13 +1,18 @@
 package transport
 
 import (
+	"context"
 	"crypto/x509"
+	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
@@ -29,6 +34,61 @@ func TestConfiguredAndLearnedAddressesAreBothTried(t *testing.T) {
 			requireDelivery(t, n1, n2, "a working connection stays", true)
 			require.NoError(t, n2.Close())
 		}
+	})
+}
+
+// The name has three records: one is unusable, another node responds at the second, and the third is
+// right. A portable test has only one loopback address, so the listener plays both nodes.
+func TestEveryDNSRecordIsTried(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer listener.Close()
+	go func() {
+		for _, response := range []reply{{Refused: "connection for N2 reached N3"}, {}} {
+			c, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			assert.NoError(t, readMessage(c, new(hello)))
+			assert.NoError(t, writeMessage(c, response))
+			c.Close()
+		}
+	}()
+	defer func() { lookupIP = net.DefaultResolver.LookupIPAddr }()
+	lookupIP = func(context.Context, string) ([]net.IPAddr, error) {
+		loopback := net.IPAddr{IP: net.IPv4(127, 0, 0, 1)}
+		return []net.IPAddr{{IP: net.IPv6loopback, Zone: "]"}, loopback, loopback}, nil
+	}
+	_, port, err := net.SplitHostPort(listener.Addr().String())
+	require.NoError(t, err)
+
+	p := &peer{t: &Transport{options: Options{Self: 1, Silence: time.Hour}}, id: 2, status: Peer{At: "n2:" + port}}
+	s := &stream{sendQueue: newSendQueue(DefaultMaxQueue), peer: p, bulk: true}
+	require.ErrorIs(t, s.connectAndSend(t.Context(), time.Hour), errClosedByPeer, "this follows a handshake")
+}
+
+func TestTwoProcessesWithOneIDAreNamed(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		onDisk := func(disk paxos.DiskID) hello {
+			h := helloFromN2
+			h.Disk, h.At = disk, address(2)
+			return h
+		}
+		n1 := n.start(1, 2)
+		// The machine fails several times without closing its connections. Then it gets a new disk, and
+		// the last handshake from the old one arrives late.
+		for _, disk := range []paxos.DiskID{0xa, 0xa, 0xa, 0xa, 0xa, 0xb, 0xa, 0xb} {
+			n.handshake(n1, onDisk(disk))
+			synctest.Wait()
+		}
+		require.NotContains(t, n1.log.String(), "two processes")
+
+		for _, disk := range []paxos.DiskID{0xa, 0xb, 0xa, 0xb} {
+			n.handshake(n1, onDisk(disk))
+			synctest.Wait()
+		}
+		const want = `two processes run as N2, with data directory a at "127.0.0.2:7000" and data directory b at`
+		require.Equal(t, 1, strings.Count(n1.log.String(), want), "%s", &n1.log)
 	})
 }
 

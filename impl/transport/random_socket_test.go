@@ -2,11 +2,9 @@ package transport
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"log/slog"
 	"net"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -43,13 +41,7 @@ type socketTest struct {
 	taken   bool // batch has not been written yet
 }
 
-// dial connects to a name of which only one address is usable. The others fail without any packet.
 func (s *socketTest) dial(listener net.Listener) net.Conn {
-	original := lookupIP
-	defer func() { lookupIP = original }()
-	unusable := []net.IPAddr{{IP: net.IPv6loopback, Zone: "]"}}
-	ips := slices.Concat(unusable[:s.IntN(2)], []net.IPAddr{{IP: net.IPv4(127, 0, 0, 1)}}, unusable[:s.IntN(2)])
-	lookupIP = func(context.Context, string) ([]net.IPAddr, error) { return ips, nil }
 	o := Options{Silence: time.Hour}
 	c, err := o.dial(s.t.Context(), listener.Addr().String())
 	require.NoError(s.t, err)
