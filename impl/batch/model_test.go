@@ -128,10 +128,10 @@ var filler = strings.Repeat("x", 5<<20)
 
 // outputOf returns the output of the count-th command.
 func outputOf(input string, count int) string {
-	switch verb, argument, _ := strings.Cut(input, " "); verb {
-	case "panic", "mimic":
+	switch verb, argument, _ := strings.Cut(input, " "); {
+	case strings.HasPrefix(verb, "panic"), verb == "mimic": // a reused key may have a longer input
 		return paxos.MachineFailed
-	case "fill":
+	case verb == "fill":
 		size, _ := strconv.Atoi(argument)
 		return filler[:size]
 	}
@@ -521,6 +521,10 @@ func (s *sequence) takeSnapshot() {
 	switch choice := s.IntN(3); {
 	case choice == 0 || s.kind == 0:
 		require.True(s, s.kind > 0 || s.machine.Fork() == nil && s.machine.Stream() == nil)
+		text := s.machine.Snapshot()
+		saved.text = func() string { return text }
+	case choice == 1 && s.kind == 2 && s.vault == nil:
+		require.Nil(s, s.machine.Fork(), "without a Keeper, a fork needs an inner Forker")
 		text := s.machine.Snapshot()
 		saved.text = func() string { return text }
 	case choice == 1:

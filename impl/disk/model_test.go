@@ -248,7 +248,10 @@ func (s *sequence) step() {
 		s.checkpoint()
 	case choice < 86 && len(s.stored) > 0:
 		s.log.Discard(s.stored[0].machine)
-		s.stored = s.stored[1:]
+		// A second file with the checkpoint's snapshot stays until a checkpoint reaches its slot.
+		if s.stored[0].machine != s.log.Durable().State.Machine {
+			s.stored = s.stored[1:]
+		}
 	case choice < 88:
 		s.log.Discard(s.log.Durable().State.Machine)
 		s.abandonState()
@@ -315,7 +318,9 @@ func (s *sequence) textOf(machine string) string {
 }
 
 func (s *sequence) nextText() string {
-	if s.counter++; s.IntN(8) == 0 && s.current.Slot != 0 && len(s.stored) == 0 && !s.keep {
+	// Equal snapshots that both wait for a Sync have a file each, which checkFiles does not count.
+	waiting := len(s.stored) > 0 || s.checkpointed
+	if s.counter++; s.IntN(8) == 0 && s.current.Slot != 0 && !waiting && !s.keep {
 		return s.current.State.Machine // the state has not changed
 	}
 	size := []int{10, large - 1, large, 3 * large}[s.IntN(4)]

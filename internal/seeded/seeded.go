@@ -14,7 +14,8 @@ import (
 type Test struct {
 	First        uint64
 	Seeds, Short uint64 // the number of seeds without and with -short
-	// Situations must each be reached by some seed. That is not required with -short.
+	// Situations must each be reached by some seed. That is not required with -short, or with
+	// other seeds than the default ones, which may miss a rare situation by chance.
 	Situations []string
 }
 
@@ -55,7 +56,7 @@ func (test Test) Run(t *testing.T, f func(*testing.T, *Run)) {
 		}
 		reached = r.reached
 	}
-	if ran < test.Seeds || len(test.Situations) == 0 {
+	if ran < test.Seeds || test.First != 0 || len(test.Situations) == 0 {
 		return
 	}
 	t.Log(reached)
