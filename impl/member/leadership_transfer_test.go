@@ -240,3 +240,18 @@ func TestUnattendedTransfersAreMergedAndExpire(t *testing.T) {
 	a.after(1)
 	require.Empty(t, a.requests)
 }
+
+// The request stays until a quorum read has confirmed that the target has left. A deadline in the
+// past would make the event loop spin meanwhile.
+func TestTransferToARemovedTargetHasNoPastDeadline(t *testing.T) {
+	a := newAdminTest(t, 1)
+	a.catchUp = func(*readBarrier) bool { return false }
+	a.add(&transferRequest{target: 2, done: a.done})
+	a.after(0)
+	require.NotZero(t, a.requests[0].startedAt)
+
+	a.node.Replica.Voters = paxos.Voters{{Address: 1, Disk: 1}, {Address: 3, Disk: 3}}
+	a.after(2 * paxos.LeaderTimeout)
+	require.Empty(t, a.results)
+	require.Greater(t, a.nextDeadline(a.now.Add(time.Hour)), a.now)
+}

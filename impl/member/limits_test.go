@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/disk"
 	"multipaxos/internal/await"
 )
 
@@ -143,4 +144,24 @@ func TestCanceledAdministrativeRequestsAreReleased(t *testing.T) {
 			}
 		})
 	})
+}
+
+// The next process starts with the IDs of the next segment. A command that stays pending must not
+// hide that later ones are about to reach them.
+func TestRequestIDsStayWithinTheirSegment(t *testing.T) {
+	wal, err := disk.Create(&disk.Memory{}, disk.Identity{Cluster: "test", Address: 1, Disk: 1})
+	require.NoError(t, err)
+	o, _ := newTestOutbox()
+	o.limits = lowLimits
+	firstIDOf := func(segment uint64) uint64 { return requestIDBase(1) + segment*lowLimits.idsPerSegment }
+	first := firstIDOf(wal.Segment())
+	m := &core{nodeContext: o.nodeContext, wal: wal, node: testNode(), reads: &readQueue{id: first},
+		router: newRouter(o.nodeContext, o, &responseQueue{}, first+1)}
+	for range 3 * lowLimits.idsPerSegment {
+		c := &call{}
+		m.router.calls.add(c)
+		m.reserveIDs()
+		require.NoError(t, wal.Sync())
+		require.Less(t, c.id, firstIDOf(wal.Segment()+1))
+	}
 }

@@ -1,8 +1,6 @@
 package member
 
 import (
-	"net"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transport"
 	"multipaxos/internal/await"
 )
 
@@ -63,19 +60,10 @@ func TestApplicationNetworkIsNotReentered(t *testing.T) {
 // Background votes and the responses to an Ask run beside the event loop. This test gives the race
 // detector both, with real connections, files and journals.
 func TestLargeWritesAndReadsWithJournals(t *testing.T) {
-	members, listeners := map[paxos.Address]string{}, map[paxos.Address]net.Listener{}
-	for a := range paxos.Address(3) {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		members[a+1], listeners[a+1] = l.Addr().String(), l
-	}
-	dir, padding := t.TempDir(), strings.Repeat("x", largeMessage)
+	start, padding := tcpStarter(t), strings.Repeat("x", largeMessage)
 	var nodes []*Member
-	for a := range members {
-		m, err := Start(Options{Cluster: "test", Self: a, Members: members, Dir: filepath.Join(dir, a.String()),
-			Machine: newLedger, Log: logger(), Bootstrap: a == 1, Join: a != 1, Journal: dir, MachineName: "ledger",
-			Transport: transport.Options{Listener: listeners[a]}})
-		require.NoError(t, err)
+	for a := range paxos.Address(3) {
+		m := start(a + 1)
 		t.Cleanup(func() { assert.NoError(t, m.Close()) })
 		nodes = append(nodes, m)
 	}

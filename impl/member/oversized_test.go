@@ -71,3 +71,40 @@ func TestElectionWithOversizedPromises(t *testing.T) {
 		require.Equal(t, strconv.Itoa(votes+1), output)
 	})
 }
+
+// A leader timeout is suspended while chunks move. If that outlasted the transfer, a frame that is
+// retransmitted more often than the timeout would prevent all elections.
+func TestOversizedFrameIsInTransitUntilItsLastChunk(t *testing.T) {
+	senderOutbox, senderNetwork := newTestOutbox()
+	receiverOutbox, receiverNetwork := newTestOutbox()
+	sender := &oversizedFrames{nodeContext: senderOutbox.nodeContext, outbox: senderOutbox}
+	receiver := &oversizedFrames{nodeContext: receiverOutbox.nodeContext, outbox: receiverOutbox}
+	senderOutbox.maxFrame, senderOutbox.oversized = 2<<20, sender.send
+	accept := acceptOfSize(1, 3<<20)
+	senderOutbox.sendMessage(2, accept, nil)
+
+	var delivered []input
+	var senderWasBusy, receiverWasBusy bool
+	for range 100 {
+		for _, in := range senderNetwork.drain(t, senderOutbox) {
+			switch e := in.event.(type) {
+			case snapshotOffer:
+				receiver.handleOffer(1, e.offer)
+			case chunkResponse:
+				delivered = append(delivered, receiver.handleChunk(e.piece)...)
+				receiverWasBusy = receiverWasBusy || receiver.inTransit()
+			}
+		}
+		receiver.tick()
+		for _, in := range receiverNetwork.drain(t, receiverOutbox) {
+			sender.handleChunkRequest(2, in.event.(chunkRequest).want)
+			senderWasBusy = senderWasBusy || sender.inTransit()
+		}
+	}
+	require.Len(t, delivered, 1)
+	require.True(t, delivered[0].message == accept)
+	require.True(t, senderWasBusy)
+	require.True(t, receiverWasBusy)
+	require.False(t, sender.inTransit())
+	require.False(t, receiver.inTransit())
+}

@@ -171,3 +171,26 @@ func TestUpgradeRepeatsLostEntriesAndWaitsForTheCheckpoint(t *testing.T) {
 	u.tick(3, true, members)
 	require.Equal(t, []uint64{3}, activated)
 }
+
+func TestUpgradeOutlastsThePollOfAnotherUpgrade(t *testing.T) {
+	var activated []uint64
+	done := func(version uint64, err error) {
+		require.NoError(t, err)
+		activated = append(activated, version)
+	}
+	u := &upgrader{nodeContext: testContext(), propose: func(batch.Command) {}, catchUp: alreadyCaughtUp}
+	members := threeMembers.List()
+	u.add(&upgradeRequest{done: done})
+	u.tick(1, true, members)
+	for _, answer := range []string{"knows N1 2", "knows N2 2", "knows N3 2"} {
+		u.handleControlEntry(answer)
+	}
+	u.tick(1, true, members) // proposes version 2
+
+	u.add(&upgradeRequest{done: done})
+	u.tick(1, true, members) // discards the answers
+	u.tick(1, true, members)
+	require.Empty(t, activated, "version 1 is still active")
+	u.tick(2, true, members)
+	require.Equal(t, []uint64{2}, activated)
+}
