@@ -47,13 +47,9 @@ func (m *core) maintainSessions() {
 		if isBacklogged(r) {
 			return
 		}
-		empty := batch.Encode(nil)
-		m.node.Invoke(client, seq, empty, &m.out)
-		m.journal.Invoked(m.now, client, seq, empty, &m.out)
-		m.processEffects()
+		m.stepInvoke(client, seq, batch.Encode(nil))
 		// Nobody needs the response. If the proposal is lost, the next scan repeats it.
-		m.node.Cancel(client, seq)
-		m.journal.Cancelled(m.now, client, seq)
+		m.stepCancel(client, seq)
 	})
 }
 

@@ -83,8 +83,7 @@ func (p *proposer) largeOutputs(r *paxos.Replica, leading bool, replace func(cli
 func (p *proposer) takeStranded(sessions paxos.Sessions, retry func(proposal, []*call)) {
 	for i := range p.lanes {
 		if l := &p.lanes[i]; l.busy && sessions.Of(l.client).Seq > l.seq {
-			retry(proposal{lane: i, client: l.client, seq: l.seq}, l.calls)
-			p.freeLane(l)
+			p.abandon(i, retry)
 		}
 	}
 }
@@ -95,8 +94,7 @@ func (p *proposer) takeStranded(sessions paxos.Sessions, retry func(proposal, []
 func (p *proposer) takeRefused(a paxos.Answer, sessions paxos.Sessions, retry func(proposal, []*call)) (err error) {
 	for i := range p.lanes {
 		if l := &p.lanes[i]; l.carries(a) {
-			retry(proposal{lane: i, client: l.client, seq: l.seq}, l.calls)
-			p.freeLane(l)
+			p.abandon(i, retry)
 			l.client, err = renewedLaneID(sessions, p.self, p.disk, i)
 		}
 	}
