@@ -309,6 +309,10 @@ func (d dice) damagedTransfer(o *Options) {
 func (d dice) membership(o *Options) {
 	o.Nodes, o.Clients, o.Commands, o.Sustain = oneOf(d, 3, 3, 4, 4, 2, 5), min(o.Clients, 4), 100, time.Second
 	o.State, o.Largest = min(o.State, 1000), min(o.Largest, 5000)
+	if d.oneIn(4) {
+		d.removalsBesideOutage(o)
+		return
+	}
 	for i := range time.Duration(2) {
 		at, kind, node := 2*time.Second+i*7*time.Second, oneOf(d, Leave, Leave, Leave, Grow), d.node(o)
 		other := Fault{At: at, Kind: oneOf(d, Kill, Kill, Cut, Transfer, Leave), Node: d.node(o), For: 4 * time.Second}
@@ -319,6 +323,17 @@ func (d dice) membership(o *Options) {
 			Fault{At: at + oneOf(d, 2500*ms, 2500*ms, d.tenths(3)), Kind: kind, Node: node, For: d.tenths(5)})
 	}
 	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
+}
+
+// removalsBesideOutage removes members of four while another is down. One removal is then safe, but two
+// are not, although each would pass its check alone.
+func (d dice) removalsBesideOutage(o *Options) {
+	o.Nodes = 4
+	for i := range time.Duration(3) {
+		at, down := 2*time.Second+i*7*time.Second, d.node(o)
+		o.Faults = append(o.Faults, Fault{At: at, Kind: Kill, Node: down, For: 4 * time.Second},
+			Fault{At: at + 2500*ms, Kind: Leave, Node: down%4 + 1, For: d.tenths(5)})
+	}
 }
 
 // deployment has operations and mistakes that need a certain size of cluster, or each other.
@@ -449,7 +464,7 @@ func (d dice) laggard(o *Options) {
 	// In the end, the node misses the offer of a snapshot, and there are no further checkpoints.
 	cut := Fault{Past: o.Commands - 150, Kind: Cut, Node: node, For: 7 * time.Second}
 	deaf := cut
-	deaf.Kind, deaf.For = Deaf, cut.For+2*d.tenths(5)
+	deaf.Kind, deaf.For = Deaf, cut.For+2*time.Second+2*d.tenths(5)
 	o.Faults = append(o.Faults, cut, deaf)
 }
 

@@ -2,6 +2,7 @@ package whole
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -35,14 +36,16 @@ func TestMutants(t *testing.T) {
 			continue
 		}
 		t.Run(m.ID, func(t *testing.T) {
-			cmd, err := binary.Command(t.Context(), m.ID, "-test.run", "^TestSeeds$", "-test.timeout", "20m",
+			cmd, err := binary.Command(t.Context(), m.ID, "-test.run", "^TestSeeds$", "-test.timeout", "20m", "-test.v",
 				"-seeds", mutantSeeds, "-only", m.Header["killed-by"])
 			require.NoError(t, err)
 			output, err := cmd.CombinedOutput()
-			t.Logf("%v of CPU: %.400s", cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), output)
-			require.Error(t, err, "%s survived", m.Path)
+			require.Error(t, err, "%s survived: %.1000s", m.Path, output)
 			require.NotEmpty(t, m.Header["killed-by"])
-			require.Regexp(t, "("+strings.ReplaceAll(m.Header["killed-by"], " ", "|")+") is broken", string(output))
+			properties := strings.ReplaceAll(m.Header["killed-by"], " ", "|")
+			violation := regexp.MustCompile(`seed \d+: (` + properties + `) is broken.*`).Find(output)
+			require.NotNil(t, violation, "%s fails in another way: %.2000s", m.Path, output)
+			t.Logf("%v of CPU: %.400s", cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), violation)
 		})
 	}
 }

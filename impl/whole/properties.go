@@ -370,6 +370,7 @@ func (w *world) monitor() {
 			w.checkRetained(n.server)
 			w.checkFiles(n)
 			w.checkBusyLoop(n.server)
+			w.checkSnapshotOffered(n)
 		}
 		n.observeTrouble()
 	}

@@ -75,9 +75,10 @@ type server struct {
 	turnBytes                  int // the frames of the last iteration of the event loop
 	largestFrame, largestBatch int
 
-	stages      stageSet      // after the last iteration of the event loop
-	pinnedAt    time.Duration // when it was last seen to keep its log for a peer
-	lastRestore restore       // zero once the member has caught up
+	stages          stageSet      // after the last iteration of the event loop
+	pinnedAt        time.Duration // when it was last seen to keep its log for a peer
+	lastRestore     restore       // zero once the member has caught up
+	needsSnapshotAt time.Duration // when it began to wait for a snapshot, or 0
 
 	mayStop  bool // a fault has given the member a reason to stop by itself
 	stopping bool // the member has stopped, or is to be closed

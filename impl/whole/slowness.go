@@ -71,6 +71,24 @@ func (w *world) observeCatchUp(s *server) {
 	}
 }
 
+// checkSnapshotOffered checks that a member which lags beyond the leader's log soon gets a snapshot.
+// The bound on the whole run would not notice a wait for an offer to expire.
+func (w *world) checkSnapshotOffered(n *node) {
+	s, leader := n.server, w.node(w.ballot.Leader)
+	hasLeader := leader != nil && leader.healthy() && leader.server.status.Leads
+	needsSnapshot := hasLeader && n.healthy() && !n.removed && n.replica().Slot < leader.replica().First
+	busy := s.stages.has(Fetching) || s.stages.has(Restoring) || s.stages.has(Applying)
+	switch {
+	case !needsSnapshot || busy:
+		s.needsSnapshotAt = 0
+	case s.needsSnapshotAt == 0 || !w.calmSince(s.needsSnapshotAt):
+		s.needsSnapshotAt = w.now
+	case w.now-s.needsSnapshotAt > w.Silence:
+		w.violate(propertyCatchUp, "%v has needed a snapshot for %v, but fetches none. %s", n.id,
+			w.now-s.needsSnapshotAt, w.describe())
+	}
+}
+
 // slowMembers writes many times what a member may hold, while state machines or checkpoints hang.
 func (d dice) slowMembers(o *Options) {
 	o.LowLimits, o.Nodes, o.Clients, o.Commands, o.Largest, o.Seldom = true, 3, 3, 2000, 5000, 1

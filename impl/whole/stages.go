@@ -64,6 +64,8 @@ func (w *world) awaitStage(stage Stage) *node {
 // A stageSet has bit i set for stages[i].
 type stageSet uint32
 
+func (set stageSet) has(stage Stage) bool { return set>>slices.Index(stages, stage)&1 == 1 }
+
 func (set stageSet) all(yield func(Stage) bool) {
 	for i, stage := range stages {
 		if set>>i&1 == 1 && !yield(stage) {
@@ -89,7 +91,7 @@ func (w *world) observeStages(s *server) {
 		add(string(Quarantined))
 	}
 	for _, waiter := range w.stageWaiters {
-		if waiter.found == nil && s.stages>>slices.Index(stages, waiter.stage)&1 == 1 {
+		if waiter.found == nil && s.stages.has(waiter.stage) {
 			waiter.found = s.node
 			waiter.process.wake(0)
 		}
