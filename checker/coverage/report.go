@@ -52,8 +52,8 @@ type Report struct {
 //go:embed unreachable.txt
 var unreachableText string
 
-// parseUnreachable reads the list of branches that no source can reach. Each line has a function, the
-// code and a reason.
+// parseUnreachable reads the list of branches that no source can reach. Each line has a function,
+// the code and a reason.
 func parseUnreachable(text string) (map[[2]string]string, error) {
 	list := map[[2]string]string{}
 	for i, line := range strings.Split(text, "\n") {

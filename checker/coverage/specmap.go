@@ -77,8 +77,8 @@ func (p Profile) blocks(f *Function) (count int) {
 	return count
 }
 
-// describeScenarios describes the scenarios that execute f: their number, and the three that cover most of
-// it.
+// describeScenarios describes the scenarios that execute f: their number, and the three that cover
+// most of it.
 func describeScenarios(f *Function, scenarios []Scenario) string {
 	var used []Scenario
 	for _, s := range scenarios {

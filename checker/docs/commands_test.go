@@ -18,8 +18,8 @@ var (
 	selector = regexp.MustCompile(`[ \x60]-(?:run|bench|fuzz) (?:'([^']+)'|(\w+))`)
 )
 
-// go test passes if a pattern selects nothing, so a renamed test would silently drop out of a part of
-// make check, or of a command in the manual.
+// go test passes if a pattern selects nothing, so a renamed test would silently drop out of a part
+// of make check, or of a command in the manual.
 func TestPatternsSelectTests(t *testing.T) {
 	var names []string
 	for _, path := range files(t, "_test.go") {

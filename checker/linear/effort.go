@@ -9,9 +9,9 @@ import (
 	"multipaxos/internal/parallel"
 )
 
-// Work is counted in steps instead of time, so that a verdict does not depend on the machine's load.
-// Each search has an effort of its own. All work that may grow faster than the history is also
-// charged to the budget of its phase, which Options.Limit sets.
+// Work is counted in steps instead of time, so that a verdict does not depend on the machine's
+// load. Each search has an effort of its own. All work that may grow faster than the history is
+// also charged to the budget of its phase, which Options.Limit sets.
 
 // stepsPerSecond is the approximate speed of an idle processor.
 const stepsPerSecond = 5_000_000

@@ -19,7 +19,8 @@ func budgetOf(steps int) *budget {
 	return b
 }
 
-// Wherever a budget runs out, the verdict is right or Unknown, and an explanation is right or absent.
+// Wherever a budget runs out, the verdict is right or Unknown, and an explanation is right or
+// absent.
 func TestExhaustedBudgetChangesNoVerdict(t *testing.T) {
 	random, verdicts := rand.New(rand.NewPCG(1, 9)), map[Verdict]int{}
 	for _, all := range []map[string]sample{samples, unique} {

@@ -216,19 +216,19 @@ func ReadFile(path string) (*History, error) {
 // Errors start with `name:line: `. Use Validate to check the order of the events.
 //
 // The first line is the header. The events are call, return, retry, abandon (the client gave up),
-// decided (a slot of the log) and note; see [Event]. Times are nanoseconds, for display only. The last
-// line must end in a newline, or the file counts as truncated.
+// decided (a slot of the log) and note; see [Event]. Times are nanoseconds, for display only. The
+// last line must end in a newline, or the file counts as truncated.
 //
-//   - In version 1, each return names the slot that executed the command. The slots give an order, so
-//     checking takes linear time.
+//   - In version 1, each return names the slot that executed the command. The slots give an order,
+//     so checking takes linear time.
 //   - Version 2 may omit all slots. Decided events then supply them, or else only the responses are
 //     checked.
 //   - Version 3 is version 1 with reads that bypass the log. Their return has "before" in place of
 //     "slot": the read saw the state before that slot.
 //
-// The machines are this project's bank and kv, those of [Define], and the models of `check history`.
-// Of these, kv, bank and bank-with-debts are called store, accounts and accounts-debts here, and a set
-// has insert in place of add.
+// The machines are this project's bank and kv, those of [Define], and the models of `check
+// history`. Of these, kv, bank and bank-with-debts are called store, accounts and accounts-debts
+// here, and a set has insert in place of add.
 func Read(r io.Reader, name string) (*History, error) {
 	h := &History{Name: name}
 	lines := bufio.NewReaderSize(r, MaxLine+1)

@@ -8,7 +8,8 @@
 // Check runs the independent checkers that fit the history's size, and they must agree:
 //
 //   - [Certificate] replays the decided slots. The order is given, so it takes linear time.
-//   - [Porcupine] searches for an order and ignores slots. It is exponential at worst, and may give up.
+//   - [Porcupine] searches for an order and ignores slots. It is exponential at worst, and may give
+//     up.
 //   - [BruteForce] tries all orders of a tiny history.
 //
 // A history without slots is partitioned by key, and first given to faster methods: inference from

@@ -6,7 +6,8 @@ import (
 	"strconv"
 )
 
-// This file has the reductions that keep a frontier small on easy histories. None changes a verdict.
+// This file has the reductions that keep a frontier small on easy histories. None changes a
+// verdict.
 
 // keyLiveness counts, for each key of a transactional store, the remaining operations that depend
 // on its value. Once there are none, the key is reset in every configuration. States then stay as

@@ -7,8 +7,8 @@ import (
 )
 
 // A replayer applies operations to a state that nobody else uses. A store shares its lists with its
-// clones, so it copies a list at each change, which would make a replay quadratic. The replayer takes
-// the list out of the store for as long as operations only add to it or dequeue from it.
+// clones, so it copies a list at each change, which would make a replay quadratic. The replayer
+// takes the list out of the store for as long as operations only add to it or dequeue from it.
 type replayer struct {
 	state  state
 	budget *budget
@@ -48,8 +48,8 @@ func (r *replayer) apply(input string) string {
 	return r.state.Apply(input)
 }
 
-// take copies the list that an access changes. It reports false if the value is not a list, or if an
-// insertion would find it unsorted.
+// take copies the list that an access changes. It reports false if the value is not a list, or if
+// an insertion would find it unsorted.
 func (r *replayer) take(s *store, a access) bool {
 	inserts := a.verb == "insert"
 	if r.taken && r.key == a.key && r.inserted == inserts {

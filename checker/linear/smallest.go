@@ -192,8 +192,8 @@ func soonImpossible(machine string, initial state, operations []Operation, left 
 	return verdict == Violation
 }
 
-// smallConflict tries the invalid response together with one other operation and the writes of the values
-// that they read. It returns the first such set that is not linearizable.
+// smallConflict tries the invalid response together with one other operation and the writes of the
+// values that they read. It returns the first such set that is not linearizable.
 func smallConflict(machine string, operations []Operation, initial state, end int64, available *effort) []Operation {
 	t := traitsOf(machine)
 	wrong := slices.IndexFunc(operations, func(o Operation) bool { return o.Return == end })

@@ -52,9 +52,10 @@ func sortLifetimes(lifetimes []lifetime) {
 	slices.SortStableFunc(lifetimes, byClock)
 }
 
-// withoutFalseStarts drops the lifetimes of an empty disk before the one that bootstrapped the cluster,
-// and attempts to bootstrap that left the disk empty. No other node has handled a message of theirs.
-// In the specification, a disk is meant to bootstrap either from its first start on, or never.
+// withoutFalseStarts drops the lifetimes of an empty disk before the one that bootstrapped the
+// cluster, and attempts to bootstrap that left the disk empty. No other node has handled a message
+// of theirs. In the specification, a disk is meant to bootstrap either from its first start on, or
+// never.
 func withoutFalseStarts(lifetimes []lifetime) (kept []lifetime) {
 	for i, l := range lifetimes {
 		superseded := slices.ContainsFunc(lifetimes[i+1:], func(later lifetime) bool {

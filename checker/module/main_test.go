@@ -28,8 +28,8 @@ func main() {
 }
 `
 
-// TestLongPublishedCopyInstalls writes a copy to a file-based module proxy. Another module fetches it with go get,
-// and runs. Dependencies come from the module cache, so the network is not used.
+// TestLongPublishedCopyInstalls writes a copy to a file-based module proxy. Another module fetches
+// it with go get, and runs. Dependencies come from the module cache, so the network is not used.
 func TestLongPublishedCopyInstalls(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles for some seconds")

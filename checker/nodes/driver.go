@@ -112,7 +112,8 @@ func serveIfChild(t testing.TB, models ...Model) bool {
 	return isChild
 }
 
-// exitOn ends a child after an error that is not the protocol's fault. A panic would be a violation.
+// exitOn ends a child after an error that is not the protocol's fault. A panic would be a
+// violation.
 func exitOn(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

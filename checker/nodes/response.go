@@ -96,8 +96,8 @@ func allFields(body map[string]any) (fields []string) {
 	return fields
 }
 
-// mainFields describes a library's own message, which may be large and nested. It omits zero values,
-// and starts with numbers and flags, so that a diagram has room for terms and indexes.
+// mainFields describes a library's own message, which may be large and nested. It omits zero
+// values, and starts with numbers and flags, so that a diagram has room for terms and indexes.
 func mainFields(body map[string]any) []string {
 	var short, long []string
 	var add func(object map[string]any)

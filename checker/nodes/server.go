@@ -18,10 +18,10 @@ import (
 //	sleep DURATION  this much time passes, as in "sleep 150ms"
 //
 // The checker does not choose the schedule of goroutines within a step, and it merges no states.
-// An exhaustive search needs steps whose effects do not depend on that schedule. Random runs do not,
-// but shrink better with them. The functions of math/rand are seeded; those of math/rand/v2 and
-// crypto/rand cannot be. A goroutine that waits for a mutex does not count as blocked, so a step
-// does not end while one waits for a mutex that another holds across a Call.
+// An exhaustive search needs steps whose effects do not depend on that schedule. Random runs do
+// not, but shrink better with them. The functions of math/rand are seeded; those of math/rand/v2
+// and crypto/rand cannot be. A goroutine that waits for a mutex does not count as blocked, so a
+// step does not end while one waits for a mutex that another holds across a Call.
 //
 // The model's properties get nodes that have only their Status. A panic in any goroutine is a
 // violation. Servers need Unix.
@@ -60,7 +60,8 @@ type callID struct {
 	number int
 }
 
-// Dir returns a directory for the Server's files. It is empty at first, and a crash keeps all of it.
+// Dir returns a directory for the Server's files. It is empty at first, and a crash keeps all of
+// it.
 func (h *Host) Dir() string {
 	d := h.driver
 	d.mu.Lock()

@@ -15,8 +15,8 @@ type Result struct {
 	Verdict   *Verdict         // nil if each event is a step of the specification
 	Violation *trace.Violation // a violation of the rules that every trace must obey, or nil
 
-	// Unproved is the first event in which a disk uses a ballot of another disk of its member, or 0.
-	// Releases before 4 allowed that, and the proof does not cover the rest of such a run.
+	// Unproved is the first event in which a disk uses a ballot of another disk of its member, or
+	// 0. Releases before 4 allowed that, and the proof does not cover the rest of such a run.
 	Unproved uint64
 }
 

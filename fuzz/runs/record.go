@@ -38,8 +38,8 @@ func (r *recorder) Next(v sim.View) (sim.Act, bool) {
 func (r *recorder) Acts() []sim.Act {
 	r.decided.Load()
 	if n := len(r.acts); n > 0 && r.acts[n-1] == (sim.Act{}) {
-		// Canonical would remove the trailing zeros, and the faults would end earlier. All links are
-		// restored at this point anyway.
+		// Canonical would remove the trailing zeros, and the faults would end earlier. All links
+		// are restored at this point anyway.
 		return append(r.acts, sim.Act{Kind: sim.Mend})
 	}
 	return r.acts

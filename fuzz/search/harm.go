@@ -30,10 +30,11 @@ const (
 // linearizable. from is a run that shows the bug, usually as a step that the specification forbids.
 //
 // The search runs plans of episodes, most of them adversarial, on small bank clusters whose clients
-// all use one account. It does not stop at broken invariants. A machine other than the built-in ones
-// keeps its own operations. Harm is rare, but it comes in stages: a wrong step, a violated
+// all use one account. It does not stop at broken invariants. A machine other than the built-in
+// ones keeps its own operations. Harm is rare, but it comes in stages: a wrong step, a violated
 // invariant, a state that puts a decision at risk, a wrong response. The search keeps a population
-// of plans for each stage, and spends most runs on their mutations, as simulations of rare events do.
+// of plans for each stage, and spends most runs on their mutations, as simulations of rare events
+// do.
 //
 // If the search succeeds, Result.Failure has an Anomaly. Otherwise Result.Failure is the shortest
 // run that violated an invariant or stalled, or nil. The result depends only on from and o.Budget,
@@ -88,8 +89,8 @@ type harmSearch struct {
 	result      Result
 }
 
-// mutationShare is the percentage of the plans that are mutations from each stage, of those that the
-// later stages leave.
+// mutationShare is the percentage of the plans that are mutations from each stage, of those that
+// the later stages leave.
 var mutationShare = [stages]int{wrongStep: 33, brokenInvariant: 33, unsafeState: 50, wrongResponse: 50}
 
 // nextPlan returns a mutation or a new plan. It skips the recovery, which takes long.
@@ -132,8 +133,8 @@ func (h *harmSearch) newPlan(prefixes []runs.Schedule) episode.Plan {
 	return p
 }
 
-// mutate changes what follows the episode in which a plan reached its niche, or what leads up to it.
-// A wrong step does harm only if something was at stake before it.
+// mutate changes what follows the episode in which a plan reached its niche, or what leads up to
+// it. A wrong step does harm only if something was at stake before it.
 func (h *harmSearch) mutate(n *niche) episode.Plan {
 	p, more := n.plan, 2+h.r.IntN(4)
 	p.Brief = true
@@ -146,7 +147,8 @@ func (h *harmSearch) mutate(n *niche) episode.Plan {
 	return p.Extend(h.r, n.at+1, more/2).Mutate(h.r, h.r.IntN(n.at+1))
 }
 
-// adapt returns the cluster with the origin's roles and, unless that is a built-in one, its machine.
+// adapt returns the cluster with the origin's roles and, unless that is a built-in one, its
+// machine.
 func (h *harmSearch) adapt(s runs.Schedule) runs.Schedule {
 	s.Roles, s.Watch, s.KeepGoing, s.Unjudged, s.Unrefined = h.origin.Roles, h.origin.Watch, true, true, false
 	s.Watch.Hurry = h.ctx.Done()
@@ -156,8 +158,8 @@ func (h *harmSearch) adapt(s runs.Schedule) runs.Schedule {
 	return s
 }
 
-// prefixes returns schedules that repeat the origin up to its first wrong step, up to shortly before
-// its violation, and up to its last act.
+// prefixes returns schedules that repeat the origin up to its first wrong step, up to shortly
+// before its violation, and up to its last act.
 func (h *harmSearch) prefixes(from runs.Repro) (list []runs.Schedule, err error) {
 	o := h.origin
 	var events []uint64

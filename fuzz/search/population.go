@@ -29,8 +29,8 @@ type niche struct {
 	visits int
 }
 
-// add records that a plan reached a state. A shorter run replaces a longer one, and now and then any
-// run does, because the state does not tell everything.
+// add records that a plan reached a state. A shorter run replaces a longer one, and now and then
+// any run does, because the state does not tell everything.
 func (p *population) add(r *rand.Rand, state episode.SlotState, reached niche) {
 	key := nicheKey{state, reached.plan.Cluster.Nodes > 3, reached.plan.Cluster.Reads}
 	n := p.byKey[key]

@@ -15,8 +15,8 @@ type Try[T any] func(candidate []T) (kept []T, ok bool)
 //
 // It combines delta debugging with the passes of property-based testing (MacIver and Donaldson,
 // Test-Case Reduction via Test-Case Generation, 2020): remove chunks, simplify chunks, and simplify
-// single elements, until nothing helps. The result is 1-minimal: try rejects it with any one element
-// removed or simplified.
+// single elements, until nothing helps. The result is 1-minimal: try rejects it with any one
+// element removed or simplified.
 //
 // List returns the last list that try kept, or else list. simpler returns the simpler forms of an
 // element, the simplest first. The search ends early when more returns false.

@@ -453,8 +453,8 @@ func (s *sequence) apply(commands []Command) {
 	require.Error(s, err)
 }
 
-// expectControls applies the control entries of a batch to the model. It returns the version at which
-// the machine stops, or 0.
+// expectControls applies the control entries of a batch to the model. It returns the version at
+// which the machine stops, or 0.
 func (s *sequence) expectControls(commands []Command) (unsupported uint64) {
 	m, version := &s.model, s.model.version
 	var texts []string

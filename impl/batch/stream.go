@@ -21,9 +21,9 @@ type Streamer interface {
 	RestoreFrom(snapshot io.Reader) error
 }
 
-// Stream returns a function that writes the current Snapshot of a machine while it keeps running, or
-// nil if the machine is neither a Streamer nor a paxos.Forker. If the machine panics, the function
-// returns that as an error.
+// Stream returns a function that writes the current Snapshot of a machine while it keeps running,
+// or nil if the machine is neither a Streamer nor a paxos.Forker. If the machine panics, the
+// function returns that as an error.
 func Stream(m paxos.Machine) (write func(io.Writer) error) {
 	var unprotected func(io.Writer) error
 	err := protect("Stream or Fork", func() error {

@@ -11,8 +11,9 @@ import (
 // otherInteger matches TOML's integers with underscores or in another base.
 var otherInteger = regexp.MustCompile(`^([+-]?[1-9](_?[0-9])*|0[xob][0-9a-fA-F](_?[0-9a-fA-F])*)$`)
 
-// extractAccounts parses the "name = integer" lines of the table [accounts] and blanks them out. The
-// TOML decoder compares each key with all earlier ones, which takes minutes for 100,000 accounts.
+// extractAccounts parses the "name = integer" lines of the table [accounts] and blanks them out.
+// The TOML decoder compares each key with all earlier ones, which takes minutes for 100,000
+// accounts.
 func extractAccounts(text []byte) (map[string]int64, error) {
 	accounts := map[string]int64{}
 	var p unstable.Parser

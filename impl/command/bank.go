@@ -142,7 +142,8 @@ func bankAction(
 	})
 }
 
-// readOrExecute sends a read-only operation as a query, unless the server is too old to have queries.
+// readOrExecute sends a read-only operation as a query, unless the server is too old to have
+// queries.
 func readOrExecute(ctx context.Context, client *door.Client, input string, stale time.Duration) (string, error) {
 	if bank.ReadOnly(input) {
 		output, err := client.ReadWithin(ctx, input, stale)

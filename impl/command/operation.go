@@ -17,7 +17,8 @@ var hints = map[string]string{
 	"bad-signature":         "'cluster sign ACCOUNT AMOUNT' prints a signed deposit",
 }
 
-// normalizeSpace separates the words of an operation by single spaces, as the state machines require.
+// normalizeSpace separates the words of an operation by single spaces, as the state machines
+// require.
 func normalizeSpace(operation string) string { return strings.Join(strings.Fields(operation), " ") }
 
 // validateOperations rejects malformed operations, and deposits with an invalid signature.

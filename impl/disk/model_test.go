@@ -634,7 +634,8 @@ func (s *sequence) reopen(closed, uncertain bool) {
 	require.ErrorContains(s, err, "already contains")
 }
 
-// copyFiles copies the directory. edit, unless it is nil, returns a file's contents or nil for none.
+// copyFiles copies the directory. edit, unless it is nil, returns a file's contents or nil for
+// none.
 func (s *sequence) copyFiles(edit func(name string, contents []byte) []byte) *Memory {
 	copied := new(Memory)
 	for _, name := range must(s.files.Files.List()) {

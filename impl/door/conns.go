@@ -94,8 +94,8 @@ func (l *connLimiter) evictOldest() {
 	conn.Close()
 }
 
-// shutdown closes all idle and future connections. http.Server alone would wait five seconds for the
-// first request on a new connection.
+// shutdown closes all idle and future connections. http.Server alone would wait five seconds for
+// the first request on a new connection.
 func (l *connLimiter) shutdown() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

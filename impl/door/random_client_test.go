@@ -25,8 +25,9 @@ import (
 	"multipaxos/internal/seeded"
 )
 
-// TestRandomClient takes the place of a Client's network and servers, and ends each attempt in a random
-// way. It checks where and when the client sends what, when it stops, and what it tells its caller.
+// TestRandomClient takes the place of a Client's network and servers, and ends each attempt in a
+// random way. It checks where and when the client sends what, when it stops, and what it tells its
+// caller.
 func TestRandomClient(t *testing.T) {
 	seeded.Test{First: *firstSeed, Seeds: 40, Short: 8, Situations: []string{
 		"success after a retry", "refusal after an unknown outcome", "deadline", "longest timeout", "session expired",
@@ -169,7 +170,8 @@ func (s *clientTest) step() {
 	require.Zero(s.t, s.openBodies, "a response's body was not closed")
 }
 
-// sendOnce checks that Send makes one attempt, at the given server, and leaves the Client as it was.
+// sendOnce checks that Send makes one attempt, at the given server, and leaves the Client as it
+// was.
 func (s *clientTest) sendOnce(call *expectedCall) {
 	defer func(next int) { s.next = next }(s.next)
 	input, key := "input", fmt.Sprint(s.session, "/", s.seq)

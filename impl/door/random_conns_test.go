@@ -496,7 +496,8 @@ func (s *connTest) verifyRequest(c *observedConn) {
 	}
 }
 
-// shutDown checks that Close waits for the requests in flight and for nothing else, until its deadline.
+// shutDown checks that Close waits for the requests in flight and for nothing else, until its
+// deadline.
 func (s *connTest) shutDown() {
 	s.mu.Lock()
 	s.shutdown, s.abortAt = time.Now(), time.Now().Add(3*time.Second)

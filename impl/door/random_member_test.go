@@ -17,8 +17,8 @@ import (
 	"multipaxos/internal/seeded"
 )
 
-// This file has the member of the random tests that run a server without a cluster. It can be in any
-// state and return any error, however rarely a real one would.
+// This file has the member of the random tests that run a server without a cluster. It can be in
+// any state and return any error, however rarely a real one would.
 
 func pick[T any](r interface{ IntN(int) int }, choices ...T) T { return choices[r.IntN(len(choices))] }
 

@@ -157,7 +157,8 @@ func (s *serverTest) expectCode(p *scenario, code int, reason string, value any)
 	}
 }
 
-// expectCall predicts a call of the member. That call may fail, or last until the request's timeout.
+// expectCall predicts a call of the member. That call may fail, or last until the request's
+// timeout.
 func (s *serverTest) expectCall(p *scenario, call string, value any) {
 	p.call, p.delay = call, pick(s, 0, 0, 0, 9*time.Second)
 	if s.expectCode(p, http.StatusOK, "", value); s.IntN(3) == 0 {
@@ -445,8 +446,8 @@ func (s *serverTest) fillSnapshot(p *scenario) {
 	s.delaySnapshot(p)
 }
 
-// delaySnapshot lets the member take long, while its status changes. The server looks at it every three
-// seconds, and must wait unless the node is neither ready nor busy four times in a row.
+// delaySnapshot lets the member take long, while its status changes. The server looks at it every
+// three seconds, and must wait unless the node is neither ready nor busy four times in a row.
 func (s *serverTest) delaySnapshot(p *scenario) {
 	wantsInterim := true
 	if s.IntN(2) == 0 {

@@ -16,8 +16,8 @@
 //	                               Cancelled, BeganRead, Removed or Written
 //	before its messages are sent:  Flush, then append to the log and fsync it, then Synced
 //
-// The exception is a vote for the node's own proposal. Later steps that do not depend on it may send
-// their messages before it is synced, and Synced is called once no such vote is left.
+// The exception is a vote for the node's own proposal. Later steps that do not depend on it may
+// send their messages before it is synced, and Synced is called once no such vote is left.
 //
 // A journal also holds the calls of the node's clients and their responses (Called, Responded),
 // from which package merge derives a history.

@@ -13,8 +13,8 @@ import (
 // addressBook holds the latest known address of each node, and passes changes to the network.
 //
 // Invariants:
-//   - An address is a hint. The network still tries the configured one, and checks who answers, so a
-//     wrong or lost entry costs time but never safety.
+//   - An address is a hint. The network still tries the configured one, and checks who answers, so
+//     a wrong or lost entry costs time but never safety.
 //   - The file has the members whose address differs from Options.Members. Most clusters have none.
 type addressBook struct {
 	*nodeContext

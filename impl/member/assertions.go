@@ -8,8 +8,8 @@ import (
 
 // The checks in this file hold in every correct run, and are cheap enough for production. They
 // compare each step's effects with the write-ahead log, which keeps its own copy of the durable
-// state. A violation means a bug or corrupt memory. It stops the member before the effect reaches the
-// disk or the network, which turns a fault that Paxos cannot tolerate into a crash.
+// state. A violation means a bug or corrupt memory. It stops the member before the effect reaches
+// the disk or the network, which turns a fault that Paxos cannot tolerate into a crash.
 
 func brokenInvariant(format string, args ...any) error {
 	return fmt.Errorf("internal error: broken invariant: %.400s", fmt.Sprintf(format, args...))

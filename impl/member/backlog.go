@@ -3,8 +3,8 @@ package member
 import "multipaxos/impl/paxos"
 
 // A member votes without waiting for its state machine, and the roles keep each vote and decision
-// until its slot is applied. This file bounds both by dropping Accept and Decision messages, which is
-// safe because the network may drop them too.
+// until its slot is applied. This file bounds both by dropping Accept and Decision messages, which
+// is safe because the network may drop them too.
 //
 // A slow minority therefore stops voting, and later catches up from the log or from a snapshot. If
 // the slow members are needed for a quorum, the leader's proposals wait for them, and so do its

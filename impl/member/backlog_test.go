@@ -10,8 +10,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Whatever the order of slots and the pace of the state machine, a backlog stays within its limit, and
-// refuses nothing while more than a sixteenth of that is free.
+// Whatever the order of slots and the pace of the state machine, a backlog stays within its limit,
+// and refuses nothing while more than a sixteenth of that is free.
 func TestBacklogAgainstExactCount(t *testing.T) {
 	const limit, largest = 100_000, 3000
 	text := strings.Repeat("x", largest)

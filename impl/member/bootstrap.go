@@ -16,8 +16,8 @@ var ErrNoResponse = errors.New("cannot bootstrap before all configured nodes hav
 // initial members. It returns when the cluster is durable at this member.
 //
 // Bootstrap first asks every node in Options.Members. It fails with ErrClusterExists if one of them
-// already belongs to a cluster, and with ErrNoResponse if one is silent for four seconds, or for ten
-// leader timeouts if that is longer. List the nodes that are known not to run yet as absent. A
+// already belongs to a cluster, and with ErrNoResponse if one is silent for four seconds, or for
+// ten leader timeouts if that is longer. List the nodes that are known not to run yet as absent. A
 // majority of the initial members must run. After an error the member keeps running, and joins a
 // cluster if there is one.
 func (m *Member) Bootstrap(ctx context.Context, absent ...paxos.Address) error {
@@ -35,10 +35,12 @@ func (m *Member) Bootstrap(ctx context.Context, absent ...paxos.Address) error {
 // bootstrapper decides when an empty node may bootstrap the cluster.
 //
 // Invariants:
-//   - The node has the role of a joining node until the moment at which it bootstraps. The core then
-//     starts the Seed and gives it a majority of Joins in one turn, so no Seed is ever left waiting.
-//   - A node counts as empty only if it has said so after the attempt began. A delayed Join of a data
-//     directory that has since joined a cluster is never used, unless an earlier release sent it.
+//   - The node has the role of a joining node until the moment at which it bootstraps. The core
+//     then starts the Seed and gives it a majority of Joins in one turn, so no Seed is ever left
+//     waiting.
+//   - A node counts as empty only if it has said so after the attempt began. A delayed Join of a
+//     data directory that has since joined a cluster is never used, unless an earlier release sent
+//     it.
 //   - Of two nodes that try at the same time and hear each other, the higher one gives up.
 type bootstrapper struct {
 	*nodeContext
@@ -63,8 +65,8 @@ type bootstrapRequest struct {
 	empty [paxos.MaxAddress + 1]paxos.DiskID
 }
 
-// timeout is how long an attempt waits for silent nodes. A short leader timeout does not make a node
-// connect faster, so there is a minimum.
+// timeout is how long an attempt waits for silent nodes. A short leader timeout does not make a
+// node connect faster, so there is a minimum.
 func (b *bootstrapper) timeout() time.Duration {
 	return max(b.scaled(10*paxos.LeaderTimeout), 4*time.Second)
 }

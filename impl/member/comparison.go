@@ -20,7 +20,8 @@ type checksumReport struct {
 	// The member has applied all slots from since on itself, and Apply last panicked in lastPanic.
 	// Zero means unknown and never, respectively.
 	since, lastPanic paxos.Slot
-	// convicted says that an earlier comparison found this very instance of the state machine wrong.
+	// convicted says that an earlier comparison found this very instance of the state machine
+	// wrong.
 	convicted bool
 }
 
@@ -54,8 +55,8 @@ type comparison struct {
 	closed  bool // evaluate no longer waits for missing reports
 }
 
-// A verdict divides the members that have reported. It may leave some out, if they agree but are too
-// few.
+// A verdict divides the members that have reported. It may leave some out, if they agree but are
+// too few.
 type verdict struct{ right, wrong, undecided paxos.Addresses }
 
 func (c *comparison) add(from paxos.Address, r checksumReport) {
@@ -71,9 +72,10 @@ func (c *comparison) reportOf(a paxos.Address) checksumReport { return c.reports
 //
 // A state is right if all members have it, or if a majority has computed it independently. Then all
 // others are wrong, those of learners too. Members that were found wrong cannot confirm each other.
-// Without such a majority, a state is wrong only if Apply panicked on the way to it, in a slot where
-// a member with another state did not, or if it was found wrong before. Any other disagreement is
-// undecided, because blaming the correct replica would make the operator destroy the last good copy.
+// Without such a majority, a state is wrong only if Apply panicked on the way to it, in a slot
+// where a member with another state did not, or if it was found wrong before. Any other
+// disagreement is undecided, because blaming the correct replica would make the operator destroy
+// the last good copy.
 func (c *comparison) evaluate(members paxos.Addresses, timedOut bool) (v verdict, ok bool) {
 	reported := c.reported & members
 	if !c.closed && (timedOut || reported == members) {

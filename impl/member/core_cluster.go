@@ -50,7 +50,8 @@ func (m *core) recoveredClusterID() string {
 	return ""
 }
 
-// admit reports whether an input from a peer is to be handled. To the protocol, the others are lost.
+// admit reports whether an input from a peer is to be handled. To the protocol, the others are
+// lost.
 func (m *core) admit(in *input) bool {
 	r := m.node.Replica
 	if !m.identity.admit(in, r) {
@@ -72,8 +73,9 @@ func (m *core) admit(in *input) bool {
 }
 
 // mayWelcome reports whether an empty node may have this member's state. Without a leader, this may
-// be the last data directory of a deleted cluster, which must not capture the nodes of its successor.
-// A node that has a vote, or an initial member that must first be given one, is never turned away.
+// be the last data directory of a deleted cluster, which must not capture the nodes of its
+// successor. A node that has a vote, or an initial member that must first be given one, is never
+// turned away.
 func (m *core) mayWelcome(a paxos.Address, disk paxos.DiskID) bool {
 	voting := m.node.Replica.Voters.DiskOf(a)
 	return m.leader.confirmedLeader() != 0 || voting == disk || voting == 0 && m.members.currentAndFuture().Has(a)
@@ -114,8 +116,8 @@ func (m *core) endClusterTurn() {
 	m.roster.tick(peers, greeting{learner: m.nonVoter.isLearner(m.node), bootstrapping: m.bootstrapper.isTrying()})
 }
 
-// bootstrapCluster replaces the empty node by a Seed, which bootstraps the cluster with these Joins.
-// The old node has written nothing, so to the protocol the node only starts now.
+// bootstrapCluster replaces the empty node by a Seed, which bootstraps the cluster with these
+// Joins. The old node has written nothing, so to the protocol the node only starts now.
 func (m *core) bootstrapCluster(r *bootstrapRequest, joins paxos.Voters) {
 	if machine, ok := m.applier.idleMachine(); ok && !r.atStart { // otherwise see prepareBootstrap
 		if err := machine.Bootstrap(sessionSeed(m.wal), 0, nil); err != nil {

@@ -10,8 +10,8 @@ import (
 
 // This file connects the node to the components that bound the log, the sessions and the IDs.
 
-// pinsLog reports whether checkpoints must wait, because somebody needs the decisions that they would
-// discard.
+// pinsLog reports whether checkpoints must wait, because somebody needs the decisions that they
+// would discard.
 func (m *core) pinsLog() bool {
 	r := m.node.Replica
 	// An urgent checkpoint does not wait for a peer, whose Restore may never return.
@@ -31,8 +31,8 @@ func (m *core) knownNodes() paxos.Addresses {
 	return m.members.currentAndFuture() | paxos.AddressesOf(m.config.Contacts...)
 }
 
-// maintainSessions proposes empty batches in place of large outputs, and retries the batches that lost
-// their outputs that way. It scans all sessions, so it runs once per leader timeout.
+// maintainSessions proposes empty batches in place of large outputs, and retries the batches that
+// lost their outputs that way. It scans all sessions, so it runs once per leader timeout.
 func (m *core) maintainSessions() {
 	r := m.node.Replica
 	if r == nil || m.now.Sub(m.sessionsScannedAt) < m.scaled(paxos.LeaderTimeout) {
@@ -59,8 +59,9 @@ func (m *core) retryBatch(p proposal, calls []*call) {
 	m.router.requeue(calls)
 }
 
-// reserveIDs begins a log segment before the request IDs of the current one run out. The next process
-// starts with the IDs of the next segment, and reads and canceled commands use IDs without filling one.
+// reserveIDs begins a log segment before the request IDs of the current one run out. The next
+// process starts with the IDs of the next segment, and reads and canceled commands use IDs without
+// filling one.
 func (m *core) reserveIDs() {
 	perSegment := m.limits.idsPerSegment
 	used := max(m.reads.id, m.router.calls.nextID()) - requestIDBase(m.node.Disk)
@@ -70,8 +71,8 @@ func (m *core) reserveIDs() {
 	}
 }
 
-// checkDirectory stops an idle member whose data directory was removed. A busy one notices at its next
-// fsync.
+// checkDirectory stops an idle member whose data directory was removed. A busy one notices at its
+// next fsync.
 func (m *core) checkDirectory() error {
 	if m.now.Sub(m.directoryCheckedAt) < time.Second {
 		return nil

@@ -26,8 +26,8 @@ var ErrDiffers = errors.New("this member's state differs from the other replicas
 //	each member  proposes a control entry with its checksumReport
 //
 // The leader starts a comparison periodically, unless the cluster is idle. A member also starts one
-// when it has a reason to doubt its own state: after a restart or a panic in Apply, until a snapshot
-// that it has installed is confirmed, and while it is quarantined.
+// when it has a reason to doubt its own state: after a restart or a panic in Apply, until a
+// snapshot that it has installed is confirmed, and while it is quarantined.
 //
 // Control entries (batch.Mark) change no state, and older binaries ignore them.
 //

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestLongProgramInLibraryManual builds the program in docs/library.md and runs it twice. The second
-// run finds what the first one left on disk.
+// TestLongProgramInLibraryManual builds the program in docs/library.md and runs it twice. The
+// second run finds what the first one left on disk.
 func TestLongProgramInLibraryManual(t *testing.T) {
 	page, err := os.ReadFile("../../docs/library.md")
 	require.NoError(t, err)

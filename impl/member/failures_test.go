@@ -230,8 +230,8 @@ func (n watchedNetwork) Send(to paxos.Address, frame []byte, bulk bool) bool {
 	return n.link.Send(to, frame, bulk)
 }
 
-// After a crash, a peer's journal would otherwise have a message that nobody has sent. Large commands
-// leave before the end of the turn.
+// After a crash, a peer's journal would otherwise have a message that nobody has sent. Large
+// commands leave before the end of the turn.
 func TestJournalIsAheadOfTheNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var checked atomic.Int64

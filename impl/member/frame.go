@@ -49,8 +49,8 @@ func appendChunkRequest(frame []byte, w transfer.Want) []byte {
 	return appendChunkID(append(frame, tagChunkRequest), w)
 }
 
-// appendLogRequest encodes a logRequest as a request for a chunk of an empty snapshot. There is no such
-// snapshot, so older binaries ignore it.
+// appendLogRequest encodes a logRequest as a request for a chunk of an empty snapshot. There is no
+// such snapshot, so older binaries ignore it.
 func appendLogRequest(frame []byte, slot paxos.Slot) []byte {
 	return appendChunkRequest(frame, transfer.Want{Name: transfer.Name{Slot: slot}})
 }

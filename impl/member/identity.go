@@ -16,8 +16,8 @@ import (
 // Invariants:
 //   - A node's cluster ID derives from the session seed in its replicated state. It is therefore in
 //     every checkpoint, under that checksum, and no crash can separate it from the data.
-//   - Every frame carries the sender's stamp, and nothing in it is handled before admit has seen it.
-//     A check of connections would not do: a node joins a cluster while it is connected.
+//   - Every frame carries the sender's stamp, and nothing in it is handled before admit has seen
+//     it. A check of connections would not do: a node joins a cluster while it is connected.
 //   - An empty node commits itself to the first cluster that sends it state, until it restarts. It
 //     never holds decisions of one cluster and a snapshot of another.
 
@@ -161,7 +161,8 @@ func (g *identityGuard) mismatch(in *input, r *paxos.Replica) string {
 		// A member that has no ID yet is behind this one, which therefore knows of its vote.
 		return "its data directory has a vote that this cluster never gave"
 	}
-	// This check needs no stamp, so it also covers the binaries and directories of earlier releases.
+	// This check needs no stamp, so it also covers the binaries and directories of earlier
+	// releases.
 	if w := welcomeIn(in); w != nil && r != nil && r.Slot < w.Slot && !descendsFrom(w.State.Voters, r.Voters) {
 		return "its snapshot has another history of members"
 	}
@@ -223,7 +224,8 @@ func (g *identityGuard) fillStatus(s *Status) {
 	}
 }
 
-// addForeignConnections adds the peers whose frames never arrive, because the transport rejects them.
+// addForeignConnections adds the peers whose frames never arrive, because the transport rejects
+// them.
 func addForeignConnections(s *Status) {
 	for _, p := range s.Peers {
 		listed := slices.ContainsFunc(s.Foreign, func(f ForeignPeer) bool { return f.Node == p.Address })

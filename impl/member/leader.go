@@ -7,8 +7,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// leaderTracker follows who leads. The node's own belief decides where commands go, but it is often a
-// guess: without heartbeats the node tries one member after another, and an isolated leader never
+// leaderTracker follows who leads. The node's own belief decides where commands go, but it is often
+// a guess: without heartbeats the node tries one member after another, and an isolated leader never
 // steps down. What the member reports therefore rests on recent evidence.
 //
 // Invariants:
@@ -58,8 +58,8 @@ func (t *leaderTracker) confirmedLeader() paxos.Address {
 // heardWithin reports whether a leader's heartbeat has arrived within d.
 func (t *leaderTracker) heardWithin(d time.Duration) bool { return t.now.Sub(t.heartbeatAt) < d }
 
-// isCaughtUp reports whether the replica keeps up with the leader. If there has been no leader for a
-// while, nobody is known to be ahead.
+// isCaughtUp reports whether the replica keeps up with the leader. If there has been no leader for
+// a while, nobody is known to be ahead.
 func (t *leaderTracker) isCaughtUp() bool {
 	return t.lag.isSmall(t.now, t.scaled(paxos.LeaderTimeout)) ||
 		!t.joinedAt.IsZero() && t.now.Sub(latest(t.heartbeatAt, t.joinedAt)) > t.scaled(contactTimeout)

@@ -25,7 +25,8 @@ func (m *Member) Promote(ctx context.Context) error {
 // Invariants:
 //   - The voters keep no state for a learner, except that it has recently greeted them. It is in no
 //     quorum, and nobody waits for it.
-//   - A node whose ID is a member is never a learner: the quorums count it, so it must get its vote.
+//   - A node whose ID is a member is never a learner: the quorums count it, so it must get its
+//     vote.
 //   - Every timer that was held back is set again when the node stops being a learner.
 type nonVoter struct {
 	*nodeContext
@@ -62,8 +63,9 @@ func (v *nonVoter) holdTimer(node *paxos.Node, t paxos.Timer) bool {
 	return true
 }
 
-// ignores reports whether a learner drops a message. It has no Leader role to forward proposals. If it
-// supplied decisions, a joining node would take them for progress, and go on sending it proposals.
+// ignores reports whether a learner drops a message. It has no Leader role to forward proposals. If
+// it supplied decisions, a joining node would take them for progress, and go on sending it
+// proposals.
 func (v *nonVoter) ignores(node *paxos.Node, message paxos.Message) bool {
 	_, isPropose := message.(paxos.Propose)
 	return isPropose && v.isLearner(node)

@@ -50,8 +50,8 @@ func TestLearnersServeButChangeNeitherQuorumNorMemory(t *testing.T) {
 		took, bytes := run()
 		t.Logf("without learners %v and %d bytes of log, with them %v and %d", tookBefore, bytesBefore, took, bytes)
 		require.LessOrEqual(t, took, tookBefore*11/10)
-		// The peak depends on the phase of the checkpoint timer, which has jitter. A checkpoint follows
-		// after at most seven more commands, and then waits for a quarter of its interval.
+		// The peak depends on the phase of the checkpoint timer, which has jitter. A checkpoint
+		// follows after at most seven more commands, and then waits for a quarter of its interval.
 		require.LessOrEqual(t, max(bytes, bytesBefore), checkpointBytes*5/4+9*commandBytes)
 		require.Equal(t, []paxos.Address{4, 5}, c.nodes[1].Status().Learners)
 

@@ -6,11 +6,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// limits bound what a member retains while it, or a peer, is slow. They are fields and not constants
-// so that the simulator can lower them, and cross each in a short run.
+// limits bound what a member retains while it, or a peer, is slow. They are fields and not
+// constants so that the simulator can lower them, and cross each in a short run.
 type limits struct {
-	// backlogBytes bounds the votes for slots that are not applied here, and so the size of a Promise.
-	// It also bounds the decisions that wait behind a missing one.
+	// backlogBytes bounds the votes for slots that are not applied here, and so the size of a
+	// Promise. It also bounds the decisions that wait behind a missing one.
 	backlogBytes int
 	// heldBytes bounds the decisions that wait for the state machine.
 	heldBytes int
@@ -20,7 +20,8 @@ type limits struct {
 	logRetention time.Duration
 	// idsPerSegment is the number of request IDs that each log segment reserves.
 	idsPerSegment uint64
-	// minWindow and maxWindow bound the bytes of batches that a node has in flight; see proposalWindow.
+	// minWindow and maxWindow bound the bytes of batches that a node has in flight; see
+	// proposalWindow.
 	minWindow, maxWindow int
 	// sessions is paxos.Config.Sessions. Unlike the others, it must be equal on all members.
 	sessions int

@@ -18,7 +18,8 @@ var (
 	// ErrLastMember is returned by an attempt to remove the only member.
 	ErrLastMember = errors.New("cannot remove the last member")
 	// ErrFewVotes means that a removal was rejected because no majority of the remaining members
-	// is running and has a vote, so the cluster would stop, or because most of them are quarantined.
+	// is running and has a vote, so the cluster would stop, or because most of them are
+	// quarantined.
 	ErrFewVotes = errors.New("the remaining members would have no quorum")
 )
 

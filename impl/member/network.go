@@ -14,8 +14,8 @@ import (
 // and [AddressNetwork], as transport.Transport does. A wrapper must forward them; Start logs those
 // that are missing.
 type Network interface {
-	// Send sends or drops a frame without blocking. The caller may reuse the frame when Send returns.
-	// Bulk frames are large, and should not delay the others.
+	// Send sends or drops a frame without blocking. The caller may reuse the frame when Send
+	// returns. Bulk frames are large, and should not delay the others.
 	Send(to paxos.Address, frame []byte, bulk bool) bool
 	// Close shuts the network down. It does not call receive afterwards.
 	Close() error
@@ -24,12 +24,12 @@ type Network interface {
 // FrameVersion is the newest frame version that this binary understands.
 const FrameVersion int = currentFrameVersion
 
-// VersionedNetwork is an optional interface of a [Network]. Without it, members use the oldest frame
-// version: reads go through the log, leadership cannot be transferred, and a member cannot tell
-// whether its peers are alive, which Status.Leads and Member.Remove depend on.
+// VersionedNetwork is an optional interface of a [Network]. Without it, members use the oldest
+// frame version: reads go through the log, leadership cannot be transferred, and a member cannot
+// tell whether its peers are alive, which Status.Leads and Member.Remove depend on.
 type VersionedNetwork interface {
-	// Understands returns the FrameVersion of a peer's binary, or 0 while the peer is not connected.
-	// If all members run the same binary, it may always return FrameVersion.
+	// Understands returns the FrameVersion of a peer's binary, or 0 while the peer is not
+	// connected. If all members run the same binary, it may always return FrameVersion.
 	Understands(peer paxos.Address) int
 }
 
@@ -45,7 +45,8 @@ type Links interface {
 
 // MembershipListener is an optional interface of a [Network] that follows membership changes.
 type MembershipListener interface {
-	// SetMembers is called with the current and future members whenever they change. It must not block.
+	// SetMembers is called with the current and future members whenever they change. It must not
+	// block.
 	SetMembers(members paxos.Addresses)
 }
 
@@ -61,8 +62,8 @@ type AddressNetwork interface {
 	// Address returns the address at which peers can reach this node, or "". It has no white space.
 	Address() string
 	// SetAddress is called when a peer is reported to be at another address, and returns false if
-	// that is invalid. The report may be out of date, so the network should still try the configured
-	// address. It must not block.
+	// that is invalid. The report may be out of date, so the network should still try the
+	// configured address. It must not block.
 	SetAddress(peer paxos.Address, address string) bool
 }
 

@@ -10,12 +10,12 @@ import (
 
 // oversizedFrames carries frames that exceed the network's limit. Retransmission cannot help such a
 // frame, so dropping it could stop the cluster for good. They are rare: a Welcome may have the
-// large outputs of recent batches, and a Promise the votes of a data directory that an earlier release
-// has filled without a limit.
+// large outputs of recent batches, and a Promise the votes of a data directory that an earlier
+// release has filled without a limit.
 //
-// The frame travels in chunks, as if it were the snapshot of slot 0. No real snapshot has that slot,
-// and older binaries ignore its offer. To the roles the frame is merely late. A member holds one
-// such frame for each peer and fetches one at a time; it drops others, as a full queue would.
+// The frame travels in chunks, as if it were the snapshot of slot 0. No real snapshot has that
+// slot, and older binaries ignore its offer. To the roles the frame is merely late. A member holds
+// one such frame for each peer and fetches one at a time; it drops others, as a full queue would.
 //
 // Invariants:
 //   - A frame is decoded only when it is complete and has passed its checksum.
@@ -81,8 +81,9 @@ func (o *oversizedFrames) interceptRequest(from paxos.Address, message paxos.Mes
 	return false
 }
 
-// inTransit reports whether chunks are moving. An election would then only start the transfer again.
-// That ends with the last chunk, or a frame that is sent again and again would prevent all elections.
+// inTransit reports whether chunks are moving. An election would then only start the transfer
+// again. That ends with the last chunk, or a frame that is sent again and again would prevent all
+// elections.
 func (o *oversizedFrames) inTransit() bool {
 	return o.now.Sub(o.chunkAt) < o.scaled(paxos.LeaderTimeout)
 }
@@ -93,7 +94,8 @@ func (o *oversizedFrames) handleChunkRequest(from paxos.Address, w transfer.Want
 		if f.fetched = f.fetched || w.Offset+w.Answer() == w.Size; f.fetched {
 			o.chunkAt = time.Time{}
 		}
-		// The frame was flushed only after the fsync that it depends on, so its chunks need not wait.
+		// The frame was flushed only after the fsync that it depends on, so its chunks need not
+		// wait.
 		o.outbox.sendBulkNow(from, appendChunkResponse(wire.AppendNumber(nil, wire.Messages), f.state, w))
 	}
 }

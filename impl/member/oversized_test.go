@@ -25,8 +25,8 @@ func (n limitedNetwork) Send(to paxos.Address, frame []byte, bulk bool) bool {
 	return len(frame) <= n.maxFrame && n.link.Send(to, frame, bulk)
 }
 
-// An earlier release voted without a limit while its state machine hung. The data directories that it
-// left must elect a leader, although their votes exceed both the frame limit and the backlog.
+// An earlier release voted without a limit while its state machine hung. The data directories that
+// it left must elect a leader, although their votes exceed both the frame limit and the backlog.
 func TestElectionWithOversizedPromises(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const maxFrame, votes = 2 << 20, 36

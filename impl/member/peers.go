@@ -10,10 +10,10 @@ import (
 // peerMonitor finds out which members are alive, and in what condition. The protocol does not tell:
 // heartbeats are not acknowledged, and an idle leader hears from nobody.
 //
-// The leader probes its peers all the time, other members only while a request depends on it. A probe
-// is a ping with probeFlag set. This binary answers it with a probeResponse; release ec2802d answers
-// with a pong, which shows only that it is alive. Peers that do not support pings are assumed alive
-// while they are connected.
+// The leader probes its peers all the time, other members only while a request depends on it. A
+// probe is a ping with probeFlag set. This binary answers it with a probeResponse; release ec2802d
+// answers with a pong, which shows only that it is alive. Peers that do not support pings are
+// assumed alive while they are connected.
 //
 // Invariants:
 //   - A response dates from when its probe was sent, so a delayed one never passes for recent.

@@ -14,8 +14,8 @@ import (
 	process "multipaxos/internal/usage"
 )
 
-// BenchmarkRestartAfterDeposits measures the CPU time from Start to the first response. Deposits are
-// small, but each replay verifies their signatures again. An iteration adds 38,400 of them.
+// BenchmarkRestartAfterDeposits measures the CPU time from Start to the first response. Deposits
+// are small, but each replay verifies their signatures again. An iteration adds 38,400 of them.
 func BenchmarkRestartAfterDeposits(b *testing.B) {
 	teller := bank.TellerKey(1)
 	deposit := bank.Deposit(teller, "bob", 1)

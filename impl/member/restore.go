@@ -39,8 +39,9 @@ func (s *storage) restoreBackup(o *Options, from io.Reader, newMachine func() pa
 	return machine, err
 }
 
-// restoreUnversioned restores a snapshot of unknown version under the lowest version that reproduces
-// it. Under a lower one, the cluster's first snapshot would drop the data of later versions.
+// restoreUnversioned restores a snapshot of unknown version under the lowest version that
+// reproduces it. Under a lower one, the cluster's first snapshot would drop the data of later
+// versions.
 func (s *storage) restoreUnversioned(r io.Reader, machine *batch.Machine,
 	newMachine func() paxos.Machine) (*batch.Machine, error) {
 	var text strings.Builder

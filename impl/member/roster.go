@@ -12,7 +12,8 @@ import (
 // Invariants:
 //   - Greetings are not part of the protocol: no vote or decision depends on them.
 //   - A greeting that echoes this node's nonce was sent after that nonce was chosen.
-//   - What a node says of its own address overrides what others say, for as long as it keeps saying it.
+//   - What a node says of its own address overrides what others say, for as long as it keeps saying
+//     it.
 type roster struct {
 	*nodeContext
 	outbox    *outbox
@@ -108,7 +109,8 @@ func (r *roster) greetAll() {
 	}
 }
 
-// greetStranger lets a node of another cluster see this one's stamp, even if nothing else is sent to it.
+// greetStranger lets a node of another cluster see this one's stamp, even if nothing else is sent
+// to it.
 func (r *roster) greetStranger(a paxos.Address) {
 	if p := &r.peers[a]; r.now.Sub(p.greetedAt) >= r.scaled(greetingInterval) {
 		p.greetedAt = r.now

@@ -146,14 +146,15 @@ func (r *router) forwardQueued() {
 	clear(r.forwardedIDs)
 }
 
-// nextBatch returns how many of the queued commands form a batch that ends at limit bytes, and whether
-// they fill it.
+// nextBatch returns how many of the queued commands form a batch that ends at limit bytes, and
+// whether they fill it.
 func (r *router) nextBatch(limit int) (n int, full bool) {
 	const minOverhead = 2 // bytes of a command in a batch, besides its input
 	for size := 0; n < len(r.queued) && !full; n++ {
 		input := r.queued[n].command.Input
 		size += minOverhead + len(input)
-		// A large command that makes up most of its batch needs no copy of its own when it is applied.
+		// A large command that makes up most of its batch needs no copy of its own when it is
+		// applied.
 		full = size >= limit || len(input) >= largeMessage
 	}
 	return n, full
@@ -186,8 +187,8 @@ func dropFirst(calls []*call, n int) []*call {
 }
 
 // requeueOverdue queues the forwarded commands that have had no response in time, and reports
-// whether there were any. A frame may have been lost, or the leader may have restarted. applyTime is
-// how long a batch takes to apply here, and presumably at the leader.
+// whether there were any. A frame may have been lost, or the leader may have restarted. applyTime
+// is how long a batch takes to apply here, and presumably at the leader.
 func (r *router) requeueOverdue(members int, applyTime time.Duration) (found bool) {
 	timeout := r.scaled(paxos.InvokeRetransmit)
 	if r.leader == r.self || r.now.Before(r.retryAt) {

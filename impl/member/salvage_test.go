@@ -19,9 +19,9 @@ import (
 	"multipaxos/internal/await"
 )
 
-// TestSalvageFromMinority destroys a majority of the disks of random clusters while clients use them.
-// The salvaged state has all decisions that the remaining disks knew, and contradicts no command
-// that any node had executed.
+// TestSalvageFromMinority destroys a majority of the disks of random clusters while clients use
+// them. The salvaged state has all decisions that the remaining disks knew, and contradicts no
+// command that any node had executed.
 func TestSalvageFromMinority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		perhaps := 0
@@ -110,9 +110,9 @@ func voted(slot paxos.Slot, ballot uint64, text string, decided paxos.Slot) paxo
 		Proposal: commanded(text)}, Decided: decided}
 }
 
-// TestSalvageDoesNotTrustSingleVote has N1 execute "b" in slot 2, which N3 to N5 accepted in ballot 3
-// before their disks were lost. N1 had voted for the same in ballot 1, so it had nothing to write.
-// The proposal that N2 voted for has a higher ballot, and was never decided.
+// TestSalvageDoesNotTrustSingleVote has N1 execute "b" in slot 2, which N3 to N5 accepted in ballot
+// 3 before their disks were lost. N1 had voted for the same in ballot 1, so it had nothing to
+// write. The proposal that N2 voted for has a higher ballot, and was never decided.
 func TestSalvageDoesNotTrustSingleVote(t *testing.T) {
 	all := disks(t, map[paxos.Address][]paxos.Write{
 		1: {voted(1, 1, "a", 1), voted(2, 1, "b", 2)},

@@ -7,8 +7,8 @@ import (
 )
 
 // thriftyReads sends the Ask of a quorum read to no more peers than the last read needed. The
-// others get it only if the read is not complete after hedgeDelay. To the protocol that is a delayed
-// or lost message.
+// others get it only if the read is not complete after hedgeDelay. To the protocol that is a
+// delayed or lost message.
 //
 // The first read after a write asks all peers: any of them may be busy with an fsync then, and the
 // fastest ones are found anew.

@@ -9,9 +9,9 @@ import (
 )
 
 // Watch yields the member's status at once, and again whenever the leader, the ballot, the
-// membership or the quarantine changes, more slots are applied, or the member stops. The last status
-// has Status.Error set. A slow caller skips intermediate statuses and delays nobody. Watch also ends
-// when ctx is done.
+// membership or the quarantine changes, more slots are applied, or the member stops. The last
+// status has Status.Error set. A slow caller skips intermediate statuses and delays nobody. Watch
+// also ends when ctx is done.
 func (m *Member) Watch(ctx context.Context) iter.Seq[Status] {
 	return func(yield func(Status) bool) {
 		for last, first := (Status{}), true; ctx.Err() == nil; first = false {

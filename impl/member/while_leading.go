@@ -14,13 +14,13 @@ import (
 var ErrLeadershipLost = errors.New("this member is no longer the leader")
 
 // WhileLeading runs task each time this member becomes the leader, and cancels the task's context
-// when Status.Leads becomes false or the ballot changes. A leader that loses contact with its majority
-// notices within three leader timeouts. WhileLeading waits for the task to return before it starts
-// another, and does not restart a task that returns while the member still leads.
+// when Status.Leads becomes false or the ballot changes. A leader that loses contact with its
+// majority notices within three leader timeouts. WhileLeading waits for the task to return before
+// it starts another, and does not restart a task that returns while the member still leads.
 //
-// The tasks of an old and a new leader can overlap. The ballot is a fencing token: a later leader has
-// a higher one (paxos.Ballot.Less). A resource that the task writes to should reject any token lower
-// than the highest that it has seen.
+// The tasks of an old and a new leader can overlap. The ballot is a fencing token: a later leader
+// has a higher one (paxos.Ballot.Less). A resource that the task writes to should reject any token
+// lower than the highest that it has seen.
 //
 // WhileLeading returns when ctx is done or the member has stopped, with the reason.
 func (m *Member) WhileLeading(ctx context.Context, task func(ctx context.Context, token paxos.Ballot)) error {

@@ -6,11 +6,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A proposalWindow limits the bytes that a node has in flight to what the cluster has recently decided
-// within one leader timeout, between limits.minWindow and limits.maxWindow.
+// A proposalWindow limits the bytes that a node has in flight to what the cluster has recently
+// decided within one leader timeout, between limits.minWindow and limits.maxWindow.
 //
-// A large window keeps fast disks and links busy. On slow ones it would gain nothing, but delay each
-// command, and a new leader must fetch and repeat whatever was in flight.
+// A large window keeps fast disks and links busy. On slow ones it would gain nothing, but delay
+// each command, and a new leader must fetch and repeat whatever was in flight.
 type proposalWindow struct {
 	*nodeContext
 	periodStart       time.Time

@@ -38,8 +38,8 @@ func (r *Replica) AskMissing(out *Out) {
 	}
 }
 
-// continueCatchup requests the next batch after the decision of slot has arrived. With one batch per
-// CatchupTimeout, the Replica would never catch up with a cluster that decides faster than that.
+// continueCatchup requests the next batch after the decision of slot has arrived. With one batch
+// per CatchupTimeout, the Replica would never catch up with a cluster that decides faster.
 func (r *Replica) continueCatchup(out *Out, slot Slot) {
 	if slot == r.askedSlot || r.Slot+CatchupBatch < r.NextSlot {
 		r.askSoon(out, 0)
@@ -86,8 +86,8 @@ func (r *Replica) catchupEnd(slot Slot) Slot {
 	return slot
 }
 
-// HandlePrepare brings a candidate up to date if it prepares slots that are executed here. The local
-// Acceptor ignores that Prepare, so the candidate could otherwise never get its promise.
+// HandlePrepare brings a candidate up to date if it prepares slots that are executed here. The
+// local Acceptor ignores that Prepare, so the candidate could otherwise never get its promise.
 //
 // Spec: ReplicaHandlePrepare.
 func (r *Replica) HandlePrepare(from Address, m Prepare, out *Out) {

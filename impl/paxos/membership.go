@@ -3,8 +3,8 @@ package paxos
 // This file lets the voters change. The table of voters and the quorum test are in voters.go.
 //
 // A membership change is a proposal like any other. Decided in slot s, it takes effect in slot
-// s+Config.Alpha, so each slot has its own quorums, and all nodes agree on them. A vote belongs to a
-// disk, not to a node, because a node with a new disk has forgotten what it promised. Invariants:
+// s+Config.Alpha, so each slot has its own quorums, and all nodes agree on them. A vote belongs to
+// a disk, not to a node, because a node with a new disk has forgotten what it promised. Invariants:
 //
 //   - No Accept is sent for a slot before its voters are known.
 //   - An active Leader has promises from a quorum of every unexecuted slot whose voters it knows.

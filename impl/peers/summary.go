@@ -45,8 +45,8 @@ type cell struct {
 	minRate, maxRate float64
 
 	rates []float64 // of each round
-	// ratios has this library's rate divided by this system's, for each round. It is nil unless both
-	// have the same number of rounds, because only those of one round met the same conditions.
+	// ratios has this library's rate divided by this system's, for each round. It is nil unless
+	// both have the same number of rounds, because only those of one round met the same conditions.
 	ratios []float64
 }
 

@@ -111,7 +111,8 @@ func (t *teller) tell(b block) (ended bool) {
 	return ended
 }
 
-// compare writes the prose of a block, and marks where its output first differs from the correct one.
+// compare writes the prose of a block, and marks where its output first differs from the correct
+// one.
 func (t *teller) compare(b block, output, notes []string, ended bool) []string {
 	same := 0
 	for same < len(output) && same < len(b.output) && output[same] == b.output[same] {

@@ -142,7 +142,8 @@ func (w *World) Step(m *Member, run func(out *paxos.Out)) (err error) {
 	if r := m.Node.Replica; r != nil {
 		w.reached = max(w.reached, r.Slot)
 	}
-	// These two do not interrupt the command, so that a scenario can go on to show the consequences.
+	// These two do not interrupt the command, so that a scenario can go on to show the
+	// consequences.
 	w.unsafe = cmp.Or(w.unsafe, w.checkState(m), w.checkPromise(m))
 	return w.send(out.Messages)
 }

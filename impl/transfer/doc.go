@@ -15,9 +15,9 @@
 // spec/Transfer.tla shows it.
 //
 // Slot, size and checksum identify a snapshot. While chunks arrive, the receiver ignores other
-// offers. After [Patience] without a chunk, it resumes with the next offer of the same snapshot, from
-// any member. After three times as long, or if it has no chunk yet, it starts over with any offer.
-// So a transfer succeeds once a connection lasts, however many snapshots are offered.
+// offers. After [Patience] without a chunk, it resumes with the next offer of the same snapshot,
+// from any member. After three times as long, or if it has no chunk yet, it starts over with any
+// offer. So a transfer succeeds once a connection lasts, however many snapshots are offered.
 //
 // The package has no goroutine, clock or I/O. Package member sends the messages and supplies the
 // time.

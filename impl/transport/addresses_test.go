@@ -37,8 +37,8 @@ func TestConfiguredAndLearnedAddressesAreBothTried(t *testing.T) {
 	})
 }
 
-// The name has three records: one is unusable, another node responds at the second, and the third is
-// right. A portable test has only one loopback address, so the listener plays both nodes.
+// The name has three records: one is unusable, another node responds at the second, and the third
+// is right. A portable test has only one loopback address, so the listener plays both nodes.
 func TestEveryDNSRecordIsTried(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -75,8 +75,8 @@ func TestTwoProcessesWithOneIDAreNamed(t *testing.T) {
 			return h
 		}
 		n1 := n.start(1, 2)
-		// The machine fails several times without closing its connections. Then it gets a new disk, and
-		// the last handshake from the old one arrives late.
+		// The machine fails several times without closing its connections. Then it gets a new disk,
+		// and the last handshake from the old one arrives late.
 		for _, disk := range []paxos.DiskID{0xa, 0xa, 0xa, 0xa, 0xa, 0xb, 0xa, 0xb} {
 			n.handshake(n1, onDisk(disk))
 			synctest.Wait()

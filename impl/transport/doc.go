@@ -14,15 +14,16 @@
 //	                                    "alive_every_ms": 333, "frames": 1, "disk": "5", "voted": 70}
 //	listener  "mpaxos" version   frame {"refused": "", "alive_every_ms": 333, "disk": "6", "voted": 70}
 //
-// The dialer then sends frames, each as length, CRC32C and payload. A listener that rejects a dialer
-// or a frame sends the reason, and both sides log it. Both sides send heartbeats: the dialer an
-// empty frame, the listener its handshake reply. A dialer that receives nothing for Options.Silence
-// reconnects, and the listener keeps only the newest connection.
+// The dialer then sends frames, each as length, CRC32C and payload. A listener that rejects a
+// dialer or a frame sends the reason, and both sides log it. Both sides send heartbeats: the dialer
+// an empty frame, the listener its handshake reply. A dialer that receives nothing for
+// Options.Silence reconnects, and the listener keeps only the newest connection.
 //
 // A node may join without being listed in the options of the running members. A transport accepts
 // any node whose handshake names the cluster, and dials the address given in that handshake. A node
-// that has moved is also dialed at the address from [Transport.SetAddress]. Once a node belongs to a
-// cluster, its handshakes and heartbeats have a "cluster_id", and nodes with another one are rejected.
+// that has moved is also dialed at the address from [Transport.SetAddress]. Once a node belongs to
+// a cluster, its handshakes and heartbeats have a "cluster_id", and nodes with another one are
+// rejected.
 //
 // Without TLS, a transport uses only loopback addresses unless Options.Open is set. With TLS, both
 // sides present a certificate that the cluster's authority issued for their [MemberName].

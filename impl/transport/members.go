@@ -9,8 +9,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file tracks the addresses of peers. Each has up to two: the one in the options or, for a node
-// that they omit, in its handshake; and one from SetAddress.
+// This file tracks the addresses of peers. Each has up to two: the one in the options or, for a
+// node that they omit, in its handshake; and one from SetAddress.
 //
 // Invariants:
 //   - Every address has passed the checks of the options, so without TLS or Open it is on loopback.
@@ -39,8 +39,8 @@ func (t *Transport) Address() string {
 	return ""
 }
 
-// SetAddress gives a peer another address to try, besides the one in the options. It returns false if
-// the options would not allow the address.
+// SetAddress gives a peer another address to try, besides the one in the options. It returns false
+// if the options would not allow the address.
 func (t *Transport) SetAddress(a paxos.Address, address string) bool {
 	if a == 0 || a > paxos.MaxAddress || a == t.options.Self || t.ctx.Err() != nil {
 		return false
@@ -82,8 +82,8 @@ func (t *Transport) registerDialer(h hello, seq uint64) *peer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if seq < p.helloSeq {
-		// The handshake was overtaken. It may come from an earlier process, which ran another release
-		// or had another address.
+		// The handshake was overtaken. It may come from an earlier process, which ran another
+		// release or had another address.
 		return p
 	}
 	p.helloSeq, p.frames = seq, h.Frames

@@ -81,8 +81,8 @@ func (p *process) wants(b paxos.Address) bool {
 	return !v.known.IsZero() && (p.members.Has(b) || slices.ContainsFunc(v.in, (*link).receiving))
 }
 
-// beginAttempt checks that p dials neither too often nor without a reason. The tap cannot tell which
-// of the two streams dials, and each of them may try two addresses.
+// beginAttempt checks that p dials neither too often nor without a reason. The tap cannot tell
+// which of the two streams dials, and each of them may try two addresses.
 func (p *process) beginAttempt(b paxos.Address) *attempt {
 	const dialsPerRound, roundsInWindow, window = 4, 16, 3 * time.Second
 	v, a := &p.views[b], &attempt{start: time.Now()}
@@ -141,7 +141,8 @@ func (h *harness) verify() {
 	}
 }
 
-// verifyAccepted checks that each open connection is served, unless too many are in their handshake.
+// verifyAccepted checks that each open connection is served, unless too many are in their
+// handshake.
 func (h *harness) verifyAccepted(p *process) {
 	handshakes, waiting, limit := 0, 0, min(64, room.ForStrangers())
 	for _, l := range p.accepted {

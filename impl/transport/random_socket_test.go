@@ -15,9 +15,9 @@ import (
 	"multipaxos/internal/seeded"
 )
 
-// TestRandomSocketWrites covers what an in-memory connection cannot: Send writes to a socket itself,
-// and the kernel may accept any part of a frame. The test takes the steps of the stream's goroutine
-// at random times. No property depends on how much the kernel accepts.
+// TestRandomSocketWrites covers what an in-memory connection cannot: Send writes to a socket
+// itself, and the kernel may accept any part of a frame. The test takes the steps of the stream's
+// goroutine at random times. No property depends on how much the kernel accepts.
 func TestRandomSocketWrites(t *testing.T) {
 	seeded.Test{First: *firstSeed, Seeds: 20, Short: 4}.Run(t, func(t *testing.T, r *seeded.Run) {
 		listener, err := Listen(pick(r, "127.0.0.1:0", "localhost:0"), slog.New(slog.DiscardHandler))

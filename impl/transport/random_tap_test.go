@@ -233,7 +233,8 @@ func (h *harness) encode(message any) []byte {
 	return b.Bytes()
 }
 
-// checkFrames checks that the connection carries exactly the frames that were queued for it, in order.
+// checkFrames checks that the connection carries exactly the frames that were queued for it, in
+// order.
 func (c dialerTap) checkFrames(b []byte) {
 	l := c.l
 	c.h.check(len(b) <= 1<<20, "%d bytes share one write timeout", len(b))
@@ -341,8 +342,8 @@ func (c dialerTap) Close() error {
 }
 
 // adjustTimeout follows the rule that the heartbeat timeout doubles when a short-lived connection
-// times out, and is reset by one that lasts. The result is a range, because the transport counts from
-// the attempt's first address, and the tap does not know which of two errors it saw first.
+// times out, and is reset by one that lasts. The result is a range, because the transport counts
+// from the attempt's first address, and the tap does not know which of two errors it saw first.
 func (c dialerTap) adjustTimeout() {
 	l, initial := c.l, c.l.dialer.silence
 	next, lasted := &c.view.timeouts[streamIndex(l.hello.Bulk)], time.Since(l.attempt.start)

@@ -34,8 +34,8 @@ const (
 // TestRandomOperations runs transports through restarts, network faults, full queues, blocked
 // receivers, invalid handshakes, old copies of a data directory, and changes of membership and
 // address. Everything that they write, wait for, close, log and report must follow from what has
-// happened on their connections. A seed fixes the operations, but not the transports' backoff or the
-// order of their goroutines, so reproducing a failure may take -count.
+// happened on their connections. A seed fixes the operations, but not the transports' backoff or
+// the order of their goroutines, so reproducing a failure may take -count.
 func TestRandomOperations(t *testing.T) {
 	seeded.Test{First: *firstSeed, Seeds: 60, Short: 8, Situations: []string{
 		"delivery", "full queue", "frame larger than the queue", "frame too large", "no connection",
@@ -250,8 +250,8 @@ func (p *process) stop() {
 	synctest.Wait()
 }
 
-// restart starts a node again, possibly at another address, with other options, in another release or
-// cluster, or on another data directory.
+// restart starts a node again, possibly at another address, with other options, in another release
+// or cluster, or on another data directory.
 func (h *harness) restart(a paxos.Address) {
 	h.nodes[a].stop()
 	h.changeDirectory(a)
@@ -335,8 +335,8 @@ func (h *harness) passInvalidArguments(p *process, b paxos.Address) {
 	assert.True(h.t, p.Understands(nobody) == 0 && p.Received(nobody) == 0)
 }
 
-// dialAsStranger sends a handshake that has one defect, followed by a frame. Sometimes it opens more
-// silent connections than may be in their handshake at once.
+// dialAsStranger sends a handshake that has one defect, followed by a frame. Sometimes it opens
+// more silent connections than may be in their handshake at once.
 func (h *harness) dialAsStranger(p *process) {
 	greeting := hello{Cluster: "test", Config: 7, From: pick(h, 1+p.id%configured, 9), At: address(9), To: p.id}
 	damage, count := func(b []byte) []byte { return b }, 1
@@ -471,7 +471,8 @@ func (h *harness) requireRecovery() {
 			h.disks[a].catchUp()
 		}
 		for _, l := range h.links {
-			// After a flipped bit in a length, the listener waits until that many bytes have arrived.
+			// After a flipped bit in a length, the listener waits until that many bytes have
+			// arrived.
 			if l.flipBit = 0; l.corrupt {
 				closeWrite(l.raw)
 			}

@@ -24,8 +24,8 @@ import (
 
 // TestRandomCertificates issues, revokes, renews, distributes and damages the TLS files of two
 // members, with two authorities. A model of the files says after each operation which connections
-// must exist. Each member has its own copy of Files.CA, so neither side's checks can hide a defect in
-// the other's.
+// must exist. Each member has its own copy of Files.CA, so neither side's checks can hide a defect
+// in the other's.
 //
 // Certificates expire an hour or two before a whole number of days has passed, and days pass only
 // while the members are stopped. So none expires while the model waits for an outcome.

@@ -100,7 +100,8 @@ type timedReport struct {
 	at time.Time
 }
 
-// A reportRange bounds the report that a transport holds, which records one after the tap has seen it.
+// A reportRange bounds the report that a transport holds, which records one after the tap has seen
+// it.
 type reportRange struct{ low, high Votes }
 
 func (r *reports) latest() Votes {
@@ -141,8 +142,8 @@ func (v *view) refuseOldCopy(h *harness) {
 	}
 }
 
-// knowsOldCopy reports whether a hello must, and whether it may, be rejected for its report. The two
-// differ while the handshake of an outbound connection ends at the same time.
+// knowsOldCopy reports whether a hello must, and whether it may, be rejected for its report. The
+// two differ while the handshake of an outbound connection ends at the same time.
 func (r *reports) knowsOldCopy(v Votes) (must, may bool) {
 	now, known := time.Now(), r.reportRange()
 	must = isOlder(v, known.low) && r.refusedAt.After(r.plausibleAt) && r.refusedAt.Before(now)

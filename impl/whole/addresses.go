@@ -9,8 +9,8 @@ import (
 )
 
 // This file has the addresses of nodes. As in package transport, a frame arrives if one of two
-// addresses is right: the configured one, or the one that the member has learned. A node that is not
-// configured is dialed back at the address from which it connects.
+// addresses is right: the configured one, or the one that the member has learned. A node that is
+// not configured is dialed back at the address from which it connects.
 
 // addressesOf returns a configuration that lists the current addresses of some nodes.
 func (w *world) addressesOf(nodes []*node) map[paxos.Address]string {

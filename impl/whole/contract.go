@@ -23,8 +23,8 @@ func (t *tally) enter(method string) {
 
 func (t *tally) leave() { t.inMethod = "" }
 
-// checkBlockingCall checks that a running member calls Snapshot, or Restore with a large snapshot, only
-// if it has to. They hold the whole state in memory, and Snapshot stalls the member.
+// checkBlockingCall checks that a running member calls Snapshot, or Restore with a large snapshot,
+// only if it has to. They hold the whole state in memory, and Snapshot stalls the member.
 func (t *tally) checkBlockingCall(method string, hasAlternative bool) {
 	if hasAlternative && t.server != nil && t.server.member != nil && t.inner == nil && !t.w.Minimal {
 		t.w.violate(propertyContract, "%v calls %s, although the state machine is %q", t.server.node.id, method,

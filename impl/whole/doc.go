@@ -14,6 +14,6 @@
 // salvage holds. README.md lists the properties that it checks.
 //
 // The same [Options] give the same run, byte for byte. [Shrink] makes a failing run smaller.
-// With Options.Journal, the nodes record their steps, and package merge turns these into a trace for
-// validation against the specification.
+// With Options.Journal, the nodes record their steps, and package merge turns these into a trace
+// for validation against the specification.
 package whole

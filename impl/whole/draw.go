@@ -181,8 +181,8 @@ func (d dice) swarm(o *Options) {
 	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), oneOf(d, 3, 10, 10, 20))
 }
 
-// faultless keeps a quiet cluster busy, with nothing but the mistakes of clients and an operation or
-// two.
+// faultless keeps a quiet cluster busy, with nothing but the mistakes of clients and an operation
+// or two.
 func (d dice) faultless(o *Options) {
 	o.Commands, o.Away, o.Sustain, o.State = min(o.Commands, 300), 0, 0, min(o.State, 1000)
 	o.Pause = 4 * time.Second * time.Duration(o.Clients) / time.Duration(o.Commands)
@@ -208,7 +208,8 @@ func (d dice) quarantine(o *Options) {
 	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
 }
 
-// failingSnapshots has the checkpoints of a large state fail that cannot fork, and is replayed for them.
+// failingSnapshots has the checkpoints of a large state fail that cannot fork, and is replayed for
+// them.
 func (d dice) failingSnapshots(o *Options) {
 	o.Nodes, o.Commands, o.Largest, o.Sustain = min(o.Nodes, 3), 100, min(o.Largest, 5000), 200*ms
 	o.Snapshots, o.State, o.StateTime = Blocking, 1_100_000, min(o.StateTime, 20*ms)
@@ -325,8 +326,8 @@ func (d dice) membership(o *Options) {
 	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
 }
 
-// removalsBesideOutage removes members of four while another is down. One removal is then safe, but two
-// are not, although each would pass its check alone.
+// removalsBesideOutage removes members of four while another is down. One removal is then safe, but
+// two are not, although each would pass its check alone.
 func (d dice) removalsBesideOutage(o *Options) {
 	o.Nodes = 4
 	for i := range time.Duration(3) {

@@ -16,8 +16,8 @@ type Fault struct {
 	For  time.Duration `json:"for,omitzero"`  // For is how long it lasts, or the node stays down.
 	Then int           `json:"then,omitzero"` // Then delays Power and IOError by so many file operations.
 
-	// When delays it until some member is in that stage, for at most four seconds. With Follow, it then
-	// strikes that member in place of Node.
+	// When delays it until some member is in that stage, for at most four seconds. With Follow, it
+	// then strikes that member in place of Node.
 	When   Stage `json:"when,omitzero"`
 	Follow bool  `json:"follow,omitzero"`
 }

@@ -67,8 +67,8 @@ func (w *world) bootstrap(n *node) error {
 	return err
 }
 
-// bootstrapAgain tries to bootstrap the cluster at a node that has lost its data directory, in either
-// way. Options.Bootstrap would succeed if no other node responded for long enough.
+// bootstrapAgain tries to bootstrap the cluster at a node that has lost its data directory, in
+// either way. Options.Bootstrap would succeed if no other node responded for long enough.
 func (w *world) bootstrapAgain(n *node) {
 	n.listed = w.addressesOf(w.nodes) // a sole initial member that lists nobody else cannot know
 	if w.random.IntN(2) == 0 {
@@ -144,7 +144,8 @@ func (w *world) meetForeignCluster(n *node, f Fault) {
 	}
 }
 
-// bootstrapStrangers stops all nodes, and runs a second cluster, often until it is ahead of the first.
+// bootstrapStrangers stops all nodes, and runs a second cluster, often until it is ahead of the
+// first.
 func (w *world) bootstrapStrangers() {
 	goal := paxos.Slot(5)
 	for _, n := range w.nodes[:w.initialMembers] {

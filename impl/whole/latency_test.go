@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestLongCommandTakesOneRoundTrip checks that a client of the leader waits for one round trip, whatever
-// the number of clients, and that the throughput is as high as that allows.
+// TestLongCommandTakesOneRoundTrip checks that a client of the leader waits for one round trip,
+// whatever the number of clients, and that the throughput is as high as that allows.
 func TestLongCommandTakesOneRoundTrip(t *testing.T) {
 	for _, delay := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond} {
 		for _, clients := range []int{1, 16, 64} {

@@ -11,8 +11,8 @@ import (
 
 // This file checks what members claim about their leadership.
 
-// runLeaderTasks calls Member.WhileLeading. Most tasks run until they are cancelled, and some take a
-// while to return then. It reports whether the timeout has ended the call, and not the member.
+// runLeaderTasks calls Member.WhileLeading. Most tasks run until they are cancelled, and some take
+// a while to return then. It reports whether the timeout has ended the call, and not the member.
 func (w *world) runLeaderTasks(s *server, timeout time.Duration) (timedOut bool) {
 	n := s.node
 	s.taskHasReturned, s.taskExpired = false, false

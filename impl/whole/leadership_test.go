@@ -89,9 +89,9 @@ func TestLongSlowLeaderTransfersLeadership(t *testing.T) {
 	}
 }
 
-// TestLongFailoverAmidLargeCommands checks that no client waits longer than an election takes, whatever
-// size other commands have: a follower may forward commands to a node just before that becomes
-// the leader.
+// TestLongFailoverAmidLargeCommands checks that no client waits longer than an election takes,
+// whatever size other commands have: a follower may forward commands to a node just before that
+// becomes the leader.
 func TestLongFailoverAmidLargeCommands(t *testing.T) {
 	slowest := time.Duration(0)
 	for seed := range uint64(10) {

@@ -9,8 +9,8 @@ import (
 )
 
 // This file knows which proposals are chosen, from the votes on the simulated disks and not from
-// what any member says. A claim that a slot is decided is therefore checked when it is made. Waiting
-// for a contradiction would need the right crashes to follow.
+// what any member says. A claim that a slot is decided is therefore checked when it is made.
+// Waiting for a contradiction would need the right crashes to follow.
 
 // A ledger holds the votes and the chosen proposals of one cluster.
 type ledger struct {
@@ -93,8 +93,8 @@ func (s *store) markSynced(count int) {
 	s.unsynced = slices.Delete(s.unsynced, 0, count)
 }
 
-// markRecovered notes which unsynced votes have survived the end of a process. The node may cast the
-// others again.
+// markRecovered notes which unsynced votes have survived the end of a process. The node may cast
+// the others again.
 func (s *store) markRecovered(found *paxos.Durable) {
 	for _, v := range s.unsynced {
 		vote, _ := found.Accepted.Get(v.slot)
@@ -195,8 +195,8 @@ func (w *world) checkSlotsChosen(s *server, r *paxos.Replica) {
 	}
 }
 
-// checkCertain checks the claim of a salvage that a state results from decided slots. A copy of a data
-// directory may have votes whose fsync is in flight, so those count too.
+// checkCertain checks the claim of a salvage that a state results from decided slots. A copy of a
+// data directory may have votes whose fsync is in flight, so those count too.
 func (w *world) checkCertain(below paxos.Slot, certain *state) {
 	w.advanceLedger()
 	voted := map[*command]bool{}

@@ -136,7 +136,8 @@ func (m *meter) visitEntries(v reflect.Value) {
 	}
 }
 
-// isForeign reports whether a type belongs to the simulator, or to a facility that outlives a member.
+// isForeign reports whether a type belongs to the simulator, or to a facility that outlives a
+// member.
 func isForeign(t reflect.Type) bool {
 	path := t.PkgPath()
 	return path == "log/slog" || path == "time" || path == "context" || strings.HasSuffix(path, "/impl/journal") ||

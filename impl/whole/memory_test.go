@@ -42,8 +42,8 @@ func TestLongHungFollowerNeedsNoMoreMemoryOrLog(t *testing.T) {
 			o.Faults = []Fault{{At: 500 * ms, Kind: kind, Node: 3, For: 2 * ms * time.Duration(commands)}}
 			return requirePasses(t, o)
 		}
-		// Memory rises and falls with each checkpoint, and is only sampled. The shorter run needs enough
-		// samples to meet a peak.
+		// Memory rises and falls with each checkpoint, and is only sampled. The shorter run needs
+		// enough samples to meet a peak.
 		commands := map[Kind]int{Stall: 4000, Hang: 2000}[kind]
 		once, tenTimes := run(commands), run(10*commands)
 		memory, log := float64(tenTimes.Retained)/float64(once.Retained), float64(tenTimes.Log)/float64(once.Log)

@@ -269,8 +269,8 @@ func (w *world) hoardResponses(n *node, _ Fault) {
 	})
 }
 
-// overload submits more bytes of commands or queries than a member holds, and cancels them. They come
-// at once, and fill its inbox, or one by one while it is cut off, and fill its other queues.
+// overload submits more bytes of commands or queries than a member holds, and cancels them. They
+// come at once, and fill its inbox, or one by one while it is cut off, and fill its other queues.
 func (w *world) overload(n *node) {
 	if w.Workload != nil {
 		return // its inputs have no padding

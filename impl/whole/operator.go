@@ -238,7 +238,8 @@ func (w *world) remove(n, first *node) (removed bool) {
 		via, called := cmp.Or(first, w.adminNode()), w.now
 		first = nil
 		timeout, _ := w.timeout()
-		// An unsafe removal stops the cluster, so the call may return only when the others are back.
+		// An unsafe removal stops the cluster, so the call may return only when the others are
+		// back.
 		early := &event{do: func() { w.checkRemovalSafe(via, n, called) }}
 		if !uncertain {
 			w.schedule(early, called+3*w.leaderTimeout())
@@ -540,8 +541,8 @@ func (w *world) diverge(n *node, f Fault) {
 		}
 		if since := w.now - 3*every - w.Silence; started < since && w.calmSince(since) {
 			// Peers that restart forget which slots they applied without a panic, and may copy each
-			// other's state. The members then report the disagreement, but cannot tell who is wrong.
-			// Without a panic, a single unconfirmed copy has the same effect.
+			// other's state. The members then report the disagreement, but cannot tell who is
+			// wrong. Without a panic, a single unconfirmed copy has the same effect.
 			lacksEvidence := starts() > startsBefore || n.silently && slices.ContainsFunc(w.nodes, (*node).holdsCopy)
 			disputed := n.running() && len(n.server.member.Status().Differ) > 1
 			w.abandoned = w.abandoned || lacksEvidence && disputed

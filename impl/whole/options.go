@@ -73,11 +73,12 @@ type Options struct {
 	// run that release until a Convert fault.
 	OldFormat bool `json:"old_format,omitzero"`
 
-	// Init creates the cluster with Member.Bootstrap instead of Options.Bootstrap, unless OldFormat is set.
+	// Init creates the cluster with Member.Bootstrap instead of Options.Bootstrap, unless OldFormat
+	// is set.
 	Init bool `json:"init,omitzero"`
 
-	// LowLimits lowers the members' limits on votes, decisions, logs, frames, sessions and request IDs,
-	// so that a short run crosses them.
+	// LowLimits lowers the members' limits on votes, decisions, logs, frames, sessions and request
+	// IDs, so that a short run crosses them.
 	LowLimits bool `json:"low_limits,omitzero"`
 	// Zeros fills half of the commands with zeros, like the sectors that a torn write leaves out.
 	Zeros bool `json:"zeros,omitzero"`
@@ -89,7 +90,8 @@ type Options struct {
 	CompareEvery    time.Duration `json:"compare_every,omitzero"`
 
 	Faults []Fault `json:"faults"`
-	// Drill ends the run with calls and an operation in the quiet cluster, whose delays are limited.
+	// Drill ends the run with calls and an operation in the quiet cluster, whose delays are
+	// limited.
 	Drill bool `json:"drill,omitzero"`
 
 	// Silence is the longest time without a response that Progress allows a healthy majority.

@@ -136,15 +136,16 @@ func (w *world) checkCheckpoint(s *server) {
 	}
 }
 
-// checkCheckpointDue checks that a member has not written the checkpoint after that of a slot too soon.
+// checkCheckpointDue checks that a member has not written the checkpoint after that of a slot too
+// soon.
 func (w *world) checkCheckpointDue(s *server, previous paxos.Slot) {
 	stored := &s.node.disk.synced
 	installed := stored.Slot > s.appliedSlot || s.restores > 0
 	if previous == 0 || installed || stored.Slot > w.ledger.firstOpen() {
 		return
 	}
-	// Upgrades and changes of the voters need a checkpoint at once. A slow replay and a log that has
-	// reached a lowered limit need an early one.
+	// Upgrades and changes of the voters need a checkpoint at once. A slow replay and a log that
+	// has reached a lowered limit need an early one.
 	urgent := w.OldFormat || w.allowedVersions > 1 || !slices.Equal(stored.State.Voters, s.checkedVoters) ||
 		slices.ContainsFunc(stored.State.Voters, func(v paxos.Voter) bool { return v.From > previous })
 	early := s.mayBeSlow() || w.LowLimits
@@ -175,8 +176,8 @@ func (w *world) checkFiles(n *node) {
 		}
 	}
 	w.stats.Log = max(w.stats.Log, log)
-	// The files are those of the last two checkpoints and the next, one that arrives, and two that were
-	// given up. Segments that a checkpoint has made obsolete stay until the next one.
+	// The files are those of the last two checkpoints and the next, one that arrives, and two that
+	// were given up. Segments that a checkpoint has made obsolete stay until the next one.
 	l, state := w.limits(), w.State+200*w.sessions+w.verboseCommands*verboseOutput
 	interval := 2*(2*cmp.Or(w.CheckpointBytes, member.DefaultCheckpointBytes)+l.pinnedLog+state) + 2*l.backlog + l.held
 	if snapshots > 6 || log > 2*(interval+n.server.recoveredBytes+w.peakCalls*w.largestInput) {
@@ -271,8 +272,8 @@ func (w *world) checkRecovered(n *node) {
 func (w *world) checkDurable(who string, from *store, found paxos.Durable, last paxos.Slot) {
 	synced := from.synced
 	if from.damaged && w.Zeros {
-		// A record with zeros needs a second one before damage in it can be detected. Until Sync has
-		// written both and returned, nothing depends on it.
+		// A record with zeros needs a second one before damage in it can be detected. Until Sync
+		// has written both and returned, nothing depends on it.
 		synced = from.returned
 	}
 	if found.BallotNum.Less(synced.BallotNum) || found.Scouted.Less(synced.Scouted) || found.Slot < synced.Slot {
@@ -331,8 +332,8 @@ func (w *world) checkDiverged(n *node) {
 	w.abandoned, d.copies = true, d.copies.With(n.id)
 }
 
-// checkNotOutvoted checks the one guarantee that is left when a wrong state has spread: a single copy
-// does not confirm its source, so a member with the right state is not quarantined.
+// checkNotOutvoted checks the one guarantee that is left when a wrong state has spread: a single
+// copy does not confirm its source, so a member with the right state is not quarantined.
 func (w *world) checkNotOutvoted(n *node) {
 	d := &w.divergence
 	if d.copies.Len() == 1 && !d.copies.Has(n.id) && n.disk != d.disk && !n.disk.damaged && n.server.status.Quarantined {
@@ -424,7 +425,8 @@ func (w *world) checkMemory(n *node) {
 	if resumed > 0 && w.now < resumed+35*w.leaderTimeout() {
 		most += 64 << 20
 	}
-	// The same holds after a peer has caught up from the log. checkRetained limits what is kept for it.
+	// The same holds after a peer has caught up from the log. checkRetained limits what is kept for
+	// it.
 	n.server.probe.Stages(func(stage string) {
 		if Stage(stage) == Pinned {
 			n.server.pinnedAt = w.now
@@ -515,8 +517,8 @@ func (w *world) describe() string {
 
 // owesCheckpoint reports whether a node has executed enough since its last checkpoint to need the
 // next one. The control entries that members propose by themselves are too small for that. After an
-// upgrade it needs one at once, so that a binary without the old version can start. So it does after
-// a slow command, which a restart would apply again.
+// upgrade it needs one at once, so that a binary without the old version can start. So it does
+// after a slow command, which a restart would apply again.
 func (w *world) owesCheckpoint(n *node) bool {
 	if stored, ok := w.slots[n.disk.synced.Slot]; ok && stored.version < w.slots[n.replica().Slot].version {
 		return true
@@ -538,7 +540,8 @@ func (w *world) owesComparison(n *node) bool {
 	return w.CompareEvery >= 0 && !s.comparesSlowly && s.status.Compared+1 < s.doubtedSlot
 }
 
-// converged reports whether all nodes have executed the same slots, and owe no checkpoint or comparison.
+// converged reports whether all nodes have executed the same slots, and owe no checkpoint or
+// comparison.
 func (w *world) converged() bool {
 	return w.stable() && !slices.ContainsFunc(w.nodes, func(n *node) bool {
 		return n.replica().Slot != w.nodes[0].replica().Slot || w.owesCheckpoint(n) || w.owesComparison(n)

@@ -9,12 +9,12 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Retries, timeouts and elections repair almost any mistake, so that it only costs time, and Progress
-// cannot see it. This file checks that a quiet cluster needs none of them.
+// Retries, timeouts and elections repair almost any mistake, so that it only costs time, and
+// Progress cannot see it. This file checks that a quiet cluster needs none of them.
 //
 // A bound on latency would depend on all sizes and rates. Instead the simulator measures idle time,
-// in which no frame is in flight, and no disk, event loop or state machine works. Only a timer can end
-// it, so a call that lasts through idle time has waited for a timeout.
+// in which no frame is in flight, and no disk, event loop or state machine works. Only a timer can
+// end it, so a call that lasts through idle time has waited for a timeout.
 
 // An activity tracks how much idle time has passed.
 type activity struct {
@@ -27,8 +27,8 @@ type activity struct {
 	disruptions int           // counts faults, administrative calls and the ends of processes
 }
 
-// settleTimeouts is how many leader timeouts a cluster gets to recover before it counts as quiet. Every
-// retransmission interval is at most one.
+// settleTimeouts is how many leader timeouts a cluster gets to recover before it counts as quiet.
+// Every retransmission interval is at most one.
 const settleTimeouts = 5
 
 // noteWork records that something is in progress until a time.
@@ -83,8 +83,8 @@ func (w *world) checkSettled() {
 	}
 }
 
-// idleLimit returns how much idle time a call may take in a quiet cluster. It also reports whether the
-// call is administrative, and so ends the quiet.
+// idleLimit returns how much idle time a call may take in a quiet cluster. It also reports whether
+// the call is administrative, and so ends the quiet.
 func (w *world) idleLimit(method string) (limit time.Duration, administrative bool) {
 	timeout := w.leaderTimeout()
 	switch method {
@@ -165,8 +165,8 @@ func (w *world) checkBusyLoop(s *server) {
 	s.idleTurns = 0
 }
 
-// drill waits until the cluster is quiet, and then uses it. Whatever the faults have left behind must
-// cost no time now. It ends with one operation or failure, whose duration is limited too.
+// drill waits until the cluster is quiet, and then uses it. Whatever the faults have left behind
+// must cost no time now. It ends with one operation or failure, whose duration is limited too.
 func (w *world) drill() {
 	w.milestone = w.now
 	w.waitFor(w.isQuiet)
@@ -235,7 +235,8 @@ func (w *world) checkFailover(victim *node) {
 		return
 	}
 	serve := func(n *node, timeouts time.Duration, after string) {
-		// A read falls back to the log only after a timeout, if too few of the others can answer it.
+		// A read falls back to the log only after a timeout, if too few of the others can answer
+		// it.
 		if w.oldReleaseUntil(1) > w.now || w.hasExpiredClientIDs() {
 			timeouts += 3
 		}

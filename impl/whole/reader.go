@@ -90,9 +90,9 @@ func (w *world) read(n *node, prefix string, age, timeout time.Duration) error {
 	return nil
 }
 
-// checkServedLocally checks that a call of ReadWithin has not waited for a majority, if the member had
-// contacted one recently enough. Such a call needs one iteration of the event loop, or a few more if
-// the state machine is slow.
+// checkServedLocally checks that a call of ReadWithin has not waited for a majority, if the member
+// had contacted one recently enough. Such a call needs one iteration of the event loop, or a few
+// more if the state machine is slow.
 func (w *world) checkServedLocally(c *call, freshAt, age time.Duration) {
 	s := c.server
 	isFresh := freshAt != 0 && c.takenAt != 0 && c.takenAt-freshAt <= age
@@ -102,8 +102,8 @@ func (w *world) checkServedLocally(c *call, freshAt, age time.Duration) {
 	}
 }
 
-// watchStatus follows Member.Watch, and sometimes takes its time with a status. It reports whether the
-// timeout has ended that, and not the member.
+// watchStatus follows Member.Watch, and sometimes takes its time with a status. It reports whether
+// the timeout has ended that, and not the member.
 func (w *world) watchStatus(s *server, timeout time.Duration) (timedOut bool) {
 	n := s.node
 	var last member.Status

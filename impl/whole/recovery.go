@@ -142,8 +142,8 @@ func (w *world) restore(n *node, f Fault) {
 }
 
 // restoreCluster destroys the cluster, and bootstraps a new one from a backup. The clients live on.
-// The operator may first try a damaged copy of the backup or a binary that is too old, or forget the
-// backup after an interruption, and that must fail.
+// The operator may first try a damaged copy of the backup or a binary that is too old, or forget
+// the backup after an interruption, and that must fail.
 func (w *world) restoreCluster(p *recoveryPoint) {
 	for _, n := range w.nodes {
 		n.replaceDisk(joinCluster)
@@ -366,7 +366,8 @@ func (h *history) hasAcknowledged(s *state) bool {
 }
 
 // checkSalvaged checks that a salvage calls no more certain than was chosen, and no less than an
-// intact copy records, and that it lists all other votes. An incomplete one has stopped at a version.
+// intact copy records, and that it lists all other votes. An incomplete one has stopped at a
+// version.
 func (w *world) checkSalvaged(s *member.Salvaged, copies []disk.Files, complete bool) {
 	p := w.parseBackup(s.State, propertySalvage, "the certain state of a salvage")
 	if p == nil {

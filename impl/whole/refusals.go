@@ -30,7 +30,8 @@ var refusals = []refusal{
 	}},
 	{member.ErrDiffers, "the member's state is wrong", func(w *world, c *call) bool {
 		d := c.server.node.disk
-		// An application's state machine may diverge by itself. Divergence then reports the quarantine.
+		// An application's state machine may diverge by itself. Divergence then reports the
+		// quarantine.
 		return d == w.divergence.disk || d.damaged || w.Workload != nil && c.server.member.Status().Quarantined
 	}},
 	{member.ErrNoReader, "the state machine has no Read", func(w *world, _ *call) bool { return w.Minimal }},
@@ -70,7 +71,8 @@ var refusals = []refusal{
 	{errMachine, "it was injected", func(*world, *call) bool { return true }},
 }
 
-// interruptions has the error that a method wraps if its context ends while it may still take effect.
+// interruptions has the error that a method wraps if its context ends while it may still take
+// effect.
 var interruptions = map[string]error{
 	"Invoke": member.ErrUnknown, "Execute": member.ErrUnknown, "Bootstrap": member.ErrUnknown,
 	"Remove": member.ErrUnknown, "Promote": member.ErrUnknown, "Upgrade": member.ErrUnknown,
@@ -124,7 +126,8 @@ func (w *world) lacksSuccessor(c *call) bool {
 	}
 	via := c.server.node
 	hasFit := slices.ContainsFunc(w.voters(), func(n *node) bool { return n != via && !unfit(n) })
-	// The chosen successor may be quarantined meanwhile, and a slow one does not count as caught up.
+	// The chosen successor may be quarantined meanwhile, and a slow one does not count as caught
+	// up.
 	return !hasFit || via.wasTroubled(c) || w.maintenance || w.ApplyTime > 0 || w.slowUntil >= c.started
 }
 
@@ -188,9 +191,9 @@ const (
 	ownCommandBytes = 4 << 10 // generous for the member's own commands, and the other calls of the workload
 )
 
-// noteInput gives the running call the size of its input, and notes whether a queue may lack room for
-// that. The inbox holds the calls since the event loop last woke, even cancelled ones. The other queues
-// hold those that have not returned.
+// noteInput gives the running call the size of its input, and notes whether a queue may lack room
+// for that. The inbox holds the calls since the event loop last woke, even cancelled ones. The
+// other queues hold those that have not returned.
 func (w *world) noteInput(size int) {
 	c := w.running.call
 	s := c.server

@@ -86,8 +86,8 @@ type server struct {
 	dead     bool
 }
 
-// facts are what the simulator has seen of a server. Its status, its log messages and its checkpoints
-// are compared with them.
+// facts are what the simulator has seen of a server. Its status, its log messages and its
+// checkpoints are compared with them.
 type facts struct {
 	status        member.Status   // after the last iteration of the event loop
 	announced     paxos.Addresses // the argument of the last SetMembers

@@ -23,8 +23,8 @@ type restore struct {
 	slot    paxos.Slot // the snapshot's slot, once it is installed
 }
 
-// beginRestore is called when a running member restores a snapshot for its clients. It takes the time
-// of a SlowRestore fault, and checks that the last snapshot was not in vain.
+// beginRestore is called when a running member restores a snapshot for its clients. It takes the
+// time of a SlowRestore fault, and checks that the last snapshot was not in vain.
 func (w *world) beginRestore(s *server) {
 	n, last, leader := s.node, s.lastRestore, w.node(w.ballot.Leader)
 	if r := n.replica(); r != nil && r.Machine == nil {
@@ -40,8 +40,8 @@ func (w *world) beginRestore(s *server) {
 		s.lastRestore = restore{at: w.now, leaders: w.stats.Leaders, first: first, bytes: w.commandBytes,
 			before: r.First}
 		truncated := last.at != 0 && last.first <= last.slot && r.Slot < first
-		// The leader may drop its log if that is too long, for an urgent checkpoint, or if a fault keeps
-		// the member from asking for it.
+		// The leader may drop its log if that is too long, for an urgent checkpoint, or if a fault
+		// keeps the member from asking for it.
 		excused := 2*written > w.limits().pinnedLog || w.maintenance || w.urgentAt > last.at-2*w.leaderTimeout() ||
 			last.leaders != w.stats.Leaders || !w.calmSince(last.at)
 		if truncated && !excused {
@@ -58,7 +58,8 @@ func (w *world) beginRestore(s *server) {
 	}
 }
 
-// observeCatchUp notes when a member has installed a snapshot, and when it has come close to all others.
+// observeCatchUp notes when a member has installed a snapshot, and when it has come close to all
+// others.
 func (w *world) observeCatchUp(s *server) {
 	const near = 32 // slots; the decisions of some are in flight
 	last, r := &s.lastRestore, s.node.replica()
@@ -71,8 +72,8 @@ func (w *world) observeCatchUp(s *server) {
 	}
 }
 
-// checkSnapshotOffered checks that a member which lags beyond the leader's log soon gets a snapshot.
-// The bound on the whole run would not notice a wait for an offer to expire.
+// checkSnapshotOffered checks that a member which lags beyond the leader's log soon gets a
+// snapshot. The bound on the whole run would not notice a wait for an offer to expire.
 func (w *world) checkSnapshotOffered(n *node) {
 	s, leader := n.server, w.node(w.ballot.Leader)
 	hasLeader := leader != nil && leader.healthy() && leader.server.status.Leads
@@ -99,8 +100,8 @@ func (d dice) slowMembers(o *Options) {
 	lasts := 5*time.Second + d.tenths(20)
 	o.Faults = append(o.Faults, Fault{At: time.Second, Kind: kind, Node: node, For: lasts})
 	if kind == Mute {
-		// It misses a decision and cannot ask for it. The commands are so small that later decisions
-		// are sent in full, and do not refer to its votes.
+		// It misses a decision and cannot ask for it. The commands are so small that later
+		// decisions are sent in full, and do not refer to its votes.
 		o.Faults = append(o.Faults, Fault{At: time.Second, Kind: Deaf, Node: node, For: 50 * ms})
 		o.Largest, o.Commands, o.Pause, o.SyncTime, o.Delay = 980, 6000, 2*ms, ms/20, ms/20
 	} else if d.oneIn(2) { // a majority is slow, and the third member may stop just before it recovers

@@ -74,8 +74,8 @@ func (set stageSet) all(yield func(Stage) bool) {
 	}
 }
 
-// observeStages is called after each iteration of a server's event loop. It wakes the faults that wait
-// for one of its stages, and counts the pairs that each new stage makes.
+// observeStages is called after each iteration of a server's event loop. It wakes the faults that
+// wait for one of its stages, and counts the pairs that each new stage makes.
 func (w *world) observeStages(s *server) {
 	before := s.stages
 	s.stages = 0

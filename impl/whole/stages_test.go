@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestLongStagesMeetFaults checks that the default workload ends a process in every stage, and disturbs
-// another node in each. It runs only the seeds that aim at a missing combination.
+// TestLongStagesMeetFaults checks that the default workload ends a process in every stage, and
+// disturbs another node in each. It runs only the seeds that aim at a missing combination.
 func TestLongStagesMeetFaults(t *testing.T) {
 	type pair struct {
 		stage    Stage
@@ -48,8 +48,8 @@ func TestLongStagesMeetEachOther(t *testing.T) {
 			want(a, b, false)
 		}
 	}
-	// The rarer stages must meet what competes with them for the state machine or the log at their own
-	// node, and an election at another.
+	// The rarer stages must meet what competes with them for the state machine or the log at their
+	// own node, and an election at another.
 	for _, rare := range []Stage{CheckpointReady, Flushing, Quarantined, Removing, Restoring, Transferring, Upgrading} {
 		want(rare, Applying, true)
 		want(rare, Reading, true)

@@ -192,7 +192,8 @@ func (w *world) checkRollback(n *node, status *member.Status) {
 	}
 }
 
-// statusAtRest returns the name of a field that is not yet what it must be in an idle cluster, or "".
+// statusAtRest returns the name of a field that is not yet what it must be in an idle cluster, or
+// "".
 func (w *world) statusAtRest(n *node, status *member.Status) string {
 	s, synced := n.server, &n.disk.synced
 	var learners paxos.Addresses
@@ -245,7 +246,8 @@ func (s *server) hasTaskFor(ballot paxos.Ballot) bool {
 	return s.leaderTask != nil || s.token == ballot && (s.taskHasReturned || s.taskExpired)
 }
 
-// checkReflected checks that the status is not older than the response to a call that has succeeded.
+// checkReflected checks that the status is not older than the response to a call that has
+// succeeded.
 func (w *world) checkReflected(ctx context.Context, m *member.Member, field string, right func(member.Status) bool) {
 	if status := m.Status(); ctx.Err() == nil && status.Error == "" && !right(status) {
 		w.violate(propertyStatus, "%s at %v has succeeded, but Status.%s does not show it: %+v", w.running.call.method,

@@ -35,14 +35,15 @@ var warnings = []warning{
 	{"sending an oversized frame", (*server).noteOversized},
 }
 
-// noteOversized reports whether a frame can exceed the limit. While it travels in chunks, the member
-// drops further ones and some requests, so the cluster is not quiet.
+// noteOversized reports whether a frame can exceed the limit. While it travels in chunks, the
+// member drops further ones and some requests, so the cluster is not quiet.
 func (s *server) noteOversized() bool {
 	s.w.slowUntil = max(s.w.slowUntil, s.w.now+transfer.Patience)
 	return s.w.LowLimits
 }
 
-// hasFailedIO reports whether a file operation or a snapshot has failed in this process, or could have.
+// hasFailedIO reports whether a file operation or a snapshot has failed in this process, or could
+// have.
 func (s *server) hasFailedIO() bool { return s.failures > 0 || s.node.disk.damaged || s.stopping }
 
 // mayBeSlow reports whether a series of calls to the state machine may have taken a leader timeout.

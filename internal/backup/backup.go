@@ -31,7 +31,8 @@ func (h Header) line() []byte {
 	return fmt.Appendf(nil, "%s%d %s\n", magic, format, fields)
 }
 
-// CheckMachine returns an error if the backup is of another state machine. An empty name matches any.
+// CheckMachine returns an error if the backup is of another state machine. An empty name matches
+// any.
 func (h Header) CheckMachine(name string) error {
 	if h.Machine != "" && name != "" && h.Machine != name {
 		return fmt.Errorf("backup is of another state machine: got %q, want %q", h.Machine, name)

@@ -190,7 +190,8 @@ func (p *player) inform(node paxos.Address) {
 	p.fire(node, paxos.CatchupTimeout)
 }
 
-// requestVote lets a node join and ask for a vote. The request may be left to compete with commands.
+// requestVote lets a node join and ask for a vote. The request may be left to compete with
+// commands.
 func (p *player) requestVote(node paxos.Address) {
 	p.links = links{group: everyone, steps: 60}
 	p.blocked[accept] = oneOf(p, 0, everyone)

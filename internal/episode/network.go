@@ -128,7 +128,8 @@ func (p *player) isScoutAsk(t sim.Pending) bool {
 	return t.Node == p.leader && t.Timer.Kind == paxos.AskTimeout && t.Timer.Role == p.leaderRole(t.Node).Scout.ID()
 }
 
-// nextMessage returns the rank of the message that arrives next. It first drops those that are lost.
+// nextMessage returns the rank of the message that arrives next. It first drops those that are
+// lost.
 func (p *player) nextMessage() (rank int, found bool) {
 	fresh, late, postponed := choice{random: p.reorder}, choice{random: true}, choice{random: true}
 	droppable := 0 // the rank among the messages that Drop can select

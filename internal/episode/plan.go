@@ -9,8 +9,9 @@
 // An episode is a seed. Its choices refer to the state in which it begins, such as "the leader" or
 // "a majority", so it stays meaningful when the episodes before it are changed.
 //
-// Ordinary plans aim at variety, to find a first wrong step. Adversarial plans keep a slot contested
-// and then challenge its decision, to turn a wrong step into a response that a client can see.
+// Ordinary plans aim at variety, to find a first wrong step. Adversarial plans keep a slot
+// contested and then challenge its decision, to turn a wrong step into a response that a client can
+// see.
 package episode
 
 import (

@@ -96,8 +96,8 @@ func encode(k kind, conditions ...bool) uint32 {
 // Reward reports the situations to Go's fuzzer, which then keeps each input that reaches a new one.
 //
 // The fuzzer has no interface for that: it only counts the branches that an input takes. So each
-// situation gets a branch of its own. The compiler makes a copy of a generic function for each array
-// type, and each of the four levels below multiplies the copies of the last function by four.
+// situation gets a branch of its own. The compiler makes a copy of a generic function for each
+// array type, and each of the four levels below multiplies the copies of the last function by four.
 func (s *Situations) Reward() {
 	for i, word := range s {
 		for ; word != 0; word &= word - 1 {

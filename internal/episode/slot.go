@@ -10,8 +10,8 @@ import (
 // A SlotState summarizes what the nodes hold for a slot that one of them has yet to execute. It
 // names no node, ballot or value, so the same hazard has the same state in every run.
 type SlotState struct {
-	// These three are an episode or two away from harm. They guide a search and are no invariants: the
-	// correct protocol shows the last one, very rarely, while nodes disagree on the members.
+	// These three are an episode or two away from harm. They guide a search and are no invariants:
+	// the correct protocol shows the last one, very rarely, while nodes disagree on the members.
 	exposed     bool // the slot was executed, and yet a quorum would not report its value
 	overridable bool // it was executed, and yet a leader could get another value decided
 	twoQuorums  bool // two leaders could each get a value of their own decided
@@ -125,7 +125,8 @@ func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) 
 		s.contested = s.contested || slices.ContainsFunc(proposals, func(q paxos.Proposal) bool { return q != value })
 		s.chosen = s.chosen || isQuorum(func(w voter) bool { return w.vote.BallotNum == ballot })
 		if executed && value != decided {
-			// This vote wins in any quorum whose other votes are lower, or are not for the decision.
+			// This vote wins in any quorum whose other votes are lower, or are not for the
+			// decision.
 			s.exposed = s.exposed || isQuorum(func(w voter) bool {
 				return w.vote.BallotNum.Less(ballot) || w.vote.Proposal != decided
 			})

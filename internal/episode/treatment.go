@@ -115,8 +115,8 @@ func (p *player) treatAccept(from paxos.Address, to *paxos.Node, m paxos.Accept,
 
 func (a *adversary) keeps(k kind) bool { return a.kept&(1<<k) != 0 }
 
-// duplicates reports whether a message leaves a copy when it arrives. A late response does so again,
-// because only one of many later requests may be the one that it can be mistaken for.
+// duplicates reports whether a message leaves a copy when it arrives. A late response does so
+// again, because only one of many later requests may be the one that it can be mistaken for.
 func (a *adversary) duplicates(k kind, isLate bool) bool {
 	switch k {
 	case promise, accepted, told:

@@ -50,8 +50,8 @@ type revisionEvidence struct {
 	sighting    *sighting    // the most informative one
 }
 
-// at returns the evidence about a revision. The store cannot reach one that is out of range, so those
-// share the unused index 0. A response that returns one is never explained.
+// at returns the evidence about a revision. The store cannot reach one that is out of range, so
+// those share the unused index 0. A response that returns one is never explained.
 func (e *evidence) at(revision int64) *revisionEvidence {
 	if revision < e.first || revision-e.first+1 >= int64(len(e.revisions)) {
 		return &e.revisions[0]

@@ -66,8 +66,8 @@ func (s *search) blameDeadEnd() {
 	}
 }
 
-// openWriter returns an open operation that puts the value of a sighting, or nil. Its response names
-// another revision or branch.
+// openWriter returns an open operation that puts the value of a sighting, or nil. Its response
+// names another revision or branch.
 func (s *search) openWriter(seen *sighting) *Operation {
 	for o := range s.timeline.open() {
 		for _, step := range slices.Concat(o.Request.Then, o.Request.Else) {

@@ -12,10 +12,10 @@ import (
 )
 
 // A report states only the values of the keys with which the store begins. The rest of the initial
-// state is unknown: the store's revision, its last compaction, and the ModRevision, version and lease
-// of each key. The responses usually determine all that matters. Where they do not, this file lists
-// one value for each case that a request can tell apart. A report therefore passes only if one concrete
-// state explains it, and is a violation only if the search has failed from every one.
+// state is unknown: the store's revision, its last compaction, and the ModRevision, version and
+// lease of each key. The responses usually determine all that matters. Where they do not, this file
+// lists one value for each case that a request can tell apart. A report therefore passes only if
+// one concrete state explains it, and is a violation only if the search has failed from every one.
 
 // An initialState is a state from which a search begins.
 type initialState struct {
@@ -236,8 +236,8 @@ func (f *facts) findLeases() {
 	f.revoked = distinct(f.revoked)
 }
 
-// boundFirstRevision finds the earliest revision that a request saw. The store began there, or as many
-// revisions before as other requests may have created without saying so.
+// boundFirstRevision finds the earliest revision that a request saw. The store began there, or as
+// many revisions before as other requests may have created without saying so.
 func (f *facts) boundFirstRevision() {
 	var earliest *Operation
 	for _, o := range f.Operations {
@@ -319,7 +319,8 @@ func (f *facts) initialStates() iter.Seq[*initialState] {
 	}
 }
 
-// unknowns adds the keys and leases to a state that has only its revision, and returns what is left.
+// unknowns adds the keys and leases to a state that has only its revision, and returns what is
+// left.
 func (f *facts) unknowns(state *initialState) []unknown {
 	isNew := state.revision == 1 && f.Initial == nil
 	if !isNew || f.Partial {
@@ -340,8 +341,8 @@ func (f *facts) unknowns(state *initialState) []unknown {
 	return all
 }
 
-// initialModRevisions returns the one that a response shows. Failing that only conditions depend on it,
-// so it returns those that they name, and one other.
+// initialModRevisions returns the one that a response shows. Failing that only conditions depend on
+// it, so it returns those that they name, and one other.
 func (k *keyFacts) initialModRevisions(first int64) []int64 {
 	for _, o := range k.seen {
 		if o.at >= first && o.ModRevision >= 1 && o.ModRevision <= first {
@@ -351,8 +352,8 @@ func (k *keyFacts) initialModRevisions(first int64) []int64 {
 	return slices.DeleteFunc(withOneOther(k.modRevisions), func(r int64) bool { return r > first })
 }
 
-// initialVersions counts back from the earliest version that a response shows. If there is none, or the
-// key may have been deleted before it, it also counts back from those that conditions name.
+// initialVersions counts back from the earliest version that a response shows. If there is none, or
+// the key may have been deleted before it, it also counts back from those that conditions name.
 func (f *facts) initialVersions(k *keyFacts, first int64) (versions []int64) {
 	var earliest *observation
 	for i, o := range k.seen {

@@ -1,8 +1,8 @@
 // Package etcdcheck checks what the clients of an etcd cluster saw against a model of etcd.
 //
-// There is one model (store.go) and one search (search.go). A report passes only if the search finds
-// an order of the requests that respects real time, and in which the model gives every field of
-// every response and every watch event. Package histories reads reports from their files.
+// There is one model (store.go) and one search (search.go). A report passes only if the search
+// finds an order of the requests that respects real time, and in which the model gives every field
+// of every response and every watch event. Package histories reads reports from their files.
 package etcdcheck
 
 import (
@@ -117,7 +117,8 @@ type Result struct {
 	NoCount   bool // NoCount is set if the report omits Count.
 }
 
-// A KeyValue is a key that exists. ModRevision wrote it, for the Version-th time since its creation.
+// A KeyValue is a key that exists. ModRevision wrote it, for the Version-th time since its
+// creation.
 type KeyValue struct {
 	Key                  string
 	Value                Value
@@ -190,8 +191,8 @@ func (r *Report) Keys() map[string]bool {
 	return keys
 }
 
-// withExpiries returns a copy of the report in which each lease may expire after its first use. That
-// has the effect of a Revoke without a response.
+// withExpiries returns a copy of the report in which each lease may expire after its first use.
+// That has the effect of a Revoke without a response.
 func (r *Report) withExpiries() *Report {
 	extended, used := *r, map[int64]bool{0: true}
 	extended.Operations = nil

@@ -8,8 +8,9 @@ import (
 )
 
 // A search looks for a linearization depth first, and remembers the states that it has visited
-// (Wing and Gong, Testing and verifying concurrent objects, 1993; Lowe, Testing for linearizability,
-// 2017). Responses name their revisions, so there is rarely a choice. These rules lose no order:
+// (Wing and Gong, Testing and verifying concurrent objects, 1993; Lowe, Testing for
+// linearizability, 2017). Responses name their revisions, so there is rarely a choice. These rules
+// lose no order:
 //
 //   - A request that changed nothing takes effect as soon as the model gives its response.
 //   - The store leaves a revision only after all requests that returned it have taken effect.
@@ -304,8 +305,9 @@ func (s *search) streamsAt(revision int64) []*stream {
 	return s.covering[revision-s.first]
 }
 
-// fingerprintOf identifies an operation. Requests without a response that differ only in values that
-// nobody saw are interchangeable once they have been called, so they have the same fingerprint.
+// fingerprintOf identifies an operation. Requests without a response that differ only in values
+// that nobody saw are interchangeable once they have been called, so they have the same
+// fingerprint.
 func (s *search) fingerprintOf(o *Operation) fingerprint {
 	if o.Response != nil {
 		return fingerprintOf(o)

@@ -99,7 +99,8 @@ func newStream(w *Watch) (*stream, *linear.Counterexample) {
 }
 
 // check compares the stream with the events of a revision between first and last. If they differ,
-// it returns the batch at or after that revision, and the events that the watch should have received.
+// it returns the batch at or after that revision, and the events that the watch should have
+// received.
 func (s *stream) check(revision int64, events []Event) (wrong *batch, want []Event) {
 	b := s.batches[sort.Search(len(s.batches), func(i int) bool { return s.batches[i].revision >= revision })]
 	var got []Event

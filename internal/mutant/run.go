@@ -15,7 +15,8 @@ type Outcome struct {
 	Output           []byte // the beginning of standard output and standard error
 }
 
-// limited is a shell script that runs its arguments with at most 3 GiB of memory and files of 2 GiB.
+// limited is a shell script that runs its arguments with at most 3 GiB of memory and files of 2
+// GiB.
 const limited = `ulimit -d 3145728; ulimit -f 4194304; exec "$@"`
 
 // maxOutput is the number of bytes that an Outcome keeps.

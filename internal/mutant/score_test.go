@@ -40,12 +40,13 @@ var workloads = []workload{
 }
 
 // TestMutantsScore measures how many mutants the random workloads find, each within a budget of CPU
-// time. The score means something only for bugs that were written without knowledge of the workloads:
+// time. The score means something only for bugs that were written without knowledge of the
+// workloads:
 //
 //	go test ./internal/mutant -run Score -v -timeout 0 -args -diffs /path/to/directory
 //
-// It then fails only if a workload does without a mutant. Without -diffs, it tests the measurement on
-// one mutant that is easy to find.
+// It then fails only if a workload does without a mutant. Without -diffs, it tests the measurement
+// on one mutant that is easy to find.
 func TestMutantsScore(t *testing.T) {
 	selfTest := *diffs == ""
 	if selfTest {
@@ -82,8 +83,8 @@ func TestMutantsScore(t *testing.T) {
 
 var failureLine = regexp.MustCompile(`(?m)(seed \d+: |--- FAIL: |^panic: |^fatal error: ).*`)
 
-// failure runs the workload with a mutant, and describes how it fails. It returns "" if the workload
-// passes, or is still running at the end of its budget.
+// failure runs the workload with a mutant, and describes how it fails. It returns "" if the
+// workload passes, or is still running at the end of its budget.
 func (w workload) failure(t *testing.T, binary *Binary, id string) string {
 	test, err := binary.Command(t.Context(), id, append([]string{"-test.timeout=0"}, w.args...)...)
 	require.NoError(t, err)

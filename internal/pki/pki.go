@@ -36,7 +36,8 @@ func Parse(data []byte) (*Bundle, error) {
 	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
 		switch block.Type {
 		case "CERTIFICATE":
-			// Like x509.CertPool, skip what Go cannot parse: system bundles contain such certificates.
+			// Like x509.CertPool, skip what Go cannot parse: system bundles contain such
+			// certificates.
 			if c, err := x509.ParseCertificate(block.Bytes); err == nil {
 				b.Certs = append(b.Certs, c)
 			}

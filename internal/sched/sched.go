@@ -89,8 +89,8 @@ func received(c <-chan struct{}) bool {
 
 // A Timer lets one goroutine sleep repeatedly. The zero value is ready for use.
 //
-// A time.Timer that is reset, or whose channel is waited for, may wake an idle thread of the runtime.
-// A Timer therefore has a channel of its own, and is reset only for an earlier deadline.
+// A time.Timer that is reset, or whose channel is waited for, may wake an idle thread of the
+// runtime. A Timer therefore has a channel of its own, and is reset only for an earlier deadline.
 type Timer struct {
 	timer *time.Timer
 	fired chan struct{}

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// A Test describes a random test. Its package must define the flag -first-seed, and pass it as First.
+// A Test describes a random test. Its package must define the flag -first-seed, and pass it as
+// First.
 type Test struct {
 	First        uint64
 	Seeds, Short uint64 // the number of seeds without and with -short

@@ -15,7 +15,8 @@ type Env struct {
 	Simulator sched.Simulator
 	Files     disk.Files
 	Disk      paxos.DiskID // the ID that a new data directory gets
-	// LowLimits lowers the member's limits, so that a short run crosses them: see member's lowLimits.
+	// LowLimits lowers the member's limits, so that a short run crosses them: see member's
+	// lowLimits.
 	LowLimits bool
 
 	// Record starts a journal.
@@ -26,8 +27,8 @@ type Env struct {
 	AfterTurn func()
 	// BeforeSnapshotTask runs at the start of each goroutine that reads a whole snapshot.
 	BeforeSnapshotTask func()
-	// BeginFlush runs in the event loop when it hands the writes so far to a goroutine that syncs them.
-	// That goroutine calls the result when it has finished.
+	// BeginFlush runs in the event loop when it hands the writes so far to a goroutine that syncs
+	// them. That goroutine calls the result when it has finished.
 	BeginFlush func() (finished func())
 }
 

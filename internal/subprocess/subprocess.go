@@ -122,7 +122,8 @@ func (p *Process) interrupt() {
 // applies to each response.
 //
 // After an error the child is dead, and further calls return the same error. The error is a
-// predicate of the child, such as "exited with status 1", followed by the end of its standard error.
+// predicate of the child, such as "exited with status 1", followed by the end of its standard
+// error.
 func (p *Process) Exchange(ctx context.Context, timeout time.Duration, input string, responses int,
 	handle func(line []byte) (complete bool, err error)) error {
 	if p.err != nil {

@@ -71,8 +71,8 @@ func (m *modeled) pickName(random *rand.Rand) string {
 	return pick(random, name, name, name+"+", name[:max(len(name), 1)-1])
 }
 
-// TestTableIsASortedMap compares a table with a sorted list, and each fork or clone with the list as
-// it was when the copy was made.
+// TestTableIsASortedMap compares a table with a sorted list, and each fork or clone with the list
+// as it was when the copy was made.
 func TestTableIsASortedMap(t *testing.T) {
 	forSeeds(t, 500, func(t *testing.T, random *rand.Rand) {
 		m, appended := &modeled{}, 0

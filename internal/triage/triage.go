@@ -8,8 +8,8 @@
 //  3. shrink that run (shrink);
 //  4. record it, with a trace page and a Porcupine page (filed).
 //
-// A short schedule is a good enough start for stage 2. Stage 1 then waits, and is skipped if stage 2
-// finds a non-linearizable history.
+// A short schedule is a good enough start for stage 2. Stage 1 then waits, and is skipped if stage
+// 2 finds a non-linearizable history.
 package triage
 
 import (

@@ -25,8 +25,8 @@ type interpretation struct {
 }
 
 // Judge checks the history. The verdict is Unknown if it depends on an assumption that neither the
-// file nor the options state, such as an initial value of 0, or on a field that the checker does not
-// understand. The report's reason then names the flag that decides.
+// file nor the options state, such as an initial value of 0, or on a field that the checker does
+// not understand. The report's reason then names the flag that decides.
 func (f *File) Judge(options linear.Options) (*linear.Report, error) {
 	if f.interpretations == nil {
 		return linear.Check(f.History, options)
@@ -287,7 +287,8 @@ func (c conversion) parseInitial(asked string) string {
 	return strings.Join(words, " ")
 }
 
-// elementCounts returns the snapshot of the machine "unordered-queue" that holds the given elements.
+// elementCounts returns the snapshot of the machine "unordered-queue" that holds the given
+// elements.
 func elementCounts(elements []value) string {
 	counts, words := map[string]int{}, []string{word.Nil}
 	for _, e := range elements {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// expandDrains replaces each drain by the dequeues that it consists of, each in a process of its own.
-// It returns the new operations, and the new number of events.
+// expandDrains replaces each drain by the dequeues that it consists of, each in a process of its
+// own. It returns the new operations, and the new number of events.
 //
 // A drain that succeeded dequeued its elements in order, and then found the queue empty. Other
 // operations may take effect between these steps. A drain without a response may have taken any
@@ -29,7 +29,8 @@ func (r *reader) expandDrains(operations []operation, events int) ([]operation, 
 			unaccounted -= len(o.answer.items)
 		}
 	}
-	// Event i becomes the events from start[i] up to start[i+1]. At first, start[i+1] is their number.
+	// Event i becomes the events from start[i] up to start[i+1]. At first, start[i+1] is their
+	// number.
 	start, total := slices.Repeat([]int{1}, events+1), len(operations)
 	start[0] = 0
 	for _, o := range operations {

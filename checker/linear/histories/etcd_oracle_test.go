@@ -10,8 +10,8 @@ import (
 	"multipaxos/checker/linear"
 )
 
-// This file has the JSON form of etcd's reports, and an oracle for them that shares no code with the
-// checker. It keeps a copy of every revision, and tries every order of the requests.
+// This file has the JSON form of etcd's reports, and an oracle for them that shares no code with
+// the checker. It keeps a copy of every revision, and tries every order of the requests.
 
 type etcdCall struct {
 	ClientID     int `json:"ClientId"`
@@ -286,7 +286,8 @@ func (s etcdState) eventsOf(w *etcdWatch, last int) (events []etcdEvent) {
 	return events
 }
 
-// explainsWatch checks that, after each response, a watch has exactly the events up to its revision.
+// explainsWatch checks that, after each response, a watch has exactly the events up to its
+// revision.
 func (s etcdState) explainsWatch(w *etcdWatch) bool {
 	same := func(got, want etcdEvent) bool {
 		if got.PrevValue == nil { // etcd may omit it.
@@ -332,10 +333,11 @@ func (s etcdState) explains(calls []*etcdCall, w *etcdWatch) bool {
 	return false
 }
 
-// etcdVerdict tries every small initial state with the given key, or with none if that is empty. There
-// is no verdict if only those explain the report whose past it describes.
+// etcdVerdict tries every small initial state with the given key, or with none if that is empty.
+// There is no verdict if only those explain the report whose past it describes.
 func etcdVerdict(key, value string, calls []*etcdCall, w *etcdWatch) linear.Verdict {
-	// These bounds only save time: a state beyond them fails, or no request can tell it from one within.
+	// These bounds only save time: a state beyond them fails, or no request can tell it from one
+	// within.
 	last, compactions, leases, watched := 14, false, []int{0}, 0
 	for _, c := range calls {
 		if c.Output.Revision > 0 && !c.NoRevision {

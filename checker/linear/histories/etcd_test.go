@@ -424,7 +424,8 @@ func TestEtcdLongValuesAreComparedByHash(t *testing.T) {
 	}
 }
 
-// With a negligible timeout, the search has only an allowance that is linear in the size of the report.
+// With a negligible timeout, the search has only an allowance that is linear in the size of the
+// report.
 func TestEtcdNeedsLinearWork(t *testing.T) {
 	var calls []*etcdCall
 	add := func(in etcdInput, out etcdOutput) {

@@ -5,15 +5,16 @@ import (
 	"strconv"
 )
 
-// A jsonObject is the JSON encoding of a Go struct. A field that is absent or null has its zero value.
+// A jsonObject is the JSON encoding of a Go struct. A field that is absent or null has its zero
+// value.
 type jsonObject struct {
 	value
 	from *reader
 	name string // for messages
 }
 
-// open checks the fields of an object. An unknown one is harmless while it has its zero value, because
-// that is what programs that predate it would leave there.
+// open checks the fields of an object. An unknown one is harmless while it has its zero value,
+// because that is what programs that predate it would leave there.
 func (r *reader) open(v value, name string, known ...string) jsonObject {
 	if v.kind != table && v.kind != nothing {
 		r.fail(v.line, "%s must be an object, not %v", name, v)
@@ -41,8 +42,8 @@ func (r *reader) checkFields(v value, known []string, unknown func(field, member
 	}
 }
 
-// isZero reports whether a value encodes a zero value of Go. An empty object does not: it is a pointer
-// that is set.
+// isZero reports whether a value encodes a zero value of Go. An empty object does not: it is a
+// pointer that is set.
 func (v value) isZero() bool {
 	switch v.kind {
 	case boolean:

@@ -37,8 +37,8 @@ type operation struct {
 	suffix  string // names the step of a drain that the operation stands for
 }
 
-// records reads maps, either one after the other or all in one list. It passes each on as soon as it
-// is read, so that the syntax tree of the whole file is never in memory.
+// records reads maps, either one after the other or all in one list. It passes each on as soon as
+// it is read, so that the syntax tree of the whole file is never in memory.
 func (r *reader) records(add func(record)) {
 	const mixed = "operations must be either all in one list or all at the top level"
 	var closing byte

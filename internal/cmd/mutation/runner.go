@@ -77,8 +77,8 @@ func (r *runner) findKiller(ctx context.Context, pkg string, tests []test, id st
 			if o.Passed {
 				break
 			}
-			// The test must pass without the mutant in the same executable, at the machine's present
-			// load. Otherwise its failure says nothing.
+			// The test must pass without the mutant in the same executable, at the machine's
+			// present load. Otherwise its failure says nothing.
 			control, err := r.runMutant(ctx, pkg, t.Name, mutant.None, timeoutFactor*timeout)
 			switch {
 			case err != nil:

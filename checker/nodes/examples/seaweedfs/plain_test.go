@@ -9,8 +9,8 @@ import (
 	"github.com/seaweedfs/raft"
 )
 
-// This file uses seaweedfs/raft alone, with its default configuration and one clock for all servers.
-// Its tests pass as long as the library has the bug.
+// This file uses seaweedfs/raft alone, with its default configuration and one clock for all
+// servers. Its tests pass as long as the library has the bug.
 
 type put struct{}
 
