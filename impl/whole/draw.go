@@ -50,9 +50,9 @@ type scenario func(dice, *Options)
 func times(n int, s scenario) []scenario { return slices.Repeat([]scenario{s}, n) }
 
 // The expensive scenarios are rare. The length is a prime, so each has its turn in traceable seeds.
-var scenarios = slices.Concat(times(20, dice.swarm), times(5, dice.lifeCycle), times(4, dice.outage),
-	times(4, dice.membership), times(3, dice.laggard), times(2, dice.overload), times(2, dice.fullDisks),
-	times(2, dice.conversion), times(2, dice.fullSessionTable), times(6, dice.deployment),
+var scenarios = slices.Concat(times(18, dice.swarm), times(2, dice.busyInvokers), times(5, dice.lifeCycle),
+	times(4, dice.outage), times(4, dice.membership), times(3, dice.laggard), times(2, dice.overload),
+	times(2, dice.fullDisks), times(2, dice.conversion), times(2, dice.fullSessionTable), times(6, dice.deployment),
 	times(2, dice.slowMembers), times(2, dice.slowRestore), times(2, dice.staged), times(2, dice.manyReads),
 	times(5, dice.faultless), times(2, dice.filteredLeaders), times(2, dice.quarantine), times(2, dice.lateMembers),
 	[]scenario{dice.failingSnapshots, dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
@@ -179,6 +179,14 @@ func (d dice) addFaults(o *Options, kinds []Kind, count int) {
 
 func (d dice) swarm(o *Options) {
 	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), oneOf(d, 3, 10, 10, 20))
+}
+
+// busyInvokers keeps commands of the members' own sessions waiting in their queues, also when an
+// upgrade of the session protocol replaces those sessions.
+func (d dice) busyInvokers(o *Options) {
+	o.BusyInvokers, o.OldFormat, o.Clients, o.Commands = true, !d.oneIn(4), 1, 1000
+	o.Largest, o.State, o.Pause, o.Away, o.SyncTime = min(o.Largest, 100), min(o.State, 1000), 5*ms, 0, 10*ms
+	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), oneOf(d, 3, 10))
 }
 
 // faultless keeps a quiet cluster busy, with nothing but the mistakes of clients and an operation

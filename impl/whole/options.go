@@ -38,6 +38,9 @@ type Options struct {
 	Cancel   int           `json:"cancel,omitzero"`   // One call in Cancel is cancelled early; with 0, none.
 	Stale    time.Duration `json:"stale,omitzero"`    // Stale is the highest age that a reader accepts.
 	Watchers bool          `json:"watchers,omitzero"` // Watchers calls Watch and WhileLeading at each node.
+	// BusyInvokers gives the clients that call Invoke the same Pause. Otherwise theirs is ten times
+	// as long, and at least a second.
+	BusyInvokers bool `json:"busy_invokers,omitzero"`
 
 	Rate  float64       `json:"rate"`          // Rate is a link's bandwidth, in bytes a second.
 	Delay time.Duration `json:"delay"`         // Delay is a link's latency.

@@ -199,9 +199,13 @@ func (w *world) begin() {
 	for i := range w.Clients {
 		w.addClient(w.nodes[i%w.Nodes], false, w.Pause)
 	}
+	invokePause := max(10*w.Pause, time.Second)
+	if w.BusyInvokers {
+		invokePause = w.Pause
+	}
 	for _, n := range w.nodes {
 		for range 3 {
-			w.addClient(n, true, max(10*w.Pause, time.Second))
+			w.addClient(n, true, invokePause)
 		}
 		if !w.steady {
 			w.addReader(n)
