@@ -391,8 +391,10 @@ func (w *world) upgrade(forgettable *node, f Fault) {
 		})
 	}
 	via := w.adminNode()
-	w.inParallel(1+w.random.IntN(4)/3, func(i int) {
-		w.wait(time.Duration(i) * w.upTo(10*w.Delay+5*w.SyncTime))
+	w.inParallel(1+w.random.IntN(2), func(i int) {
+		if i > 0 {
+			w.awaitVersionReports(via)
+		}
 		w.activateVersion(via)
 	})
 	if forgettable.binary < w.newestBinary && w.random.IntN(3) > 0 { // the operator reads the error
@@ -401,6 +403,19 @@ func (w *world) upgrade(forgettable *node, f Fault) {
 		w.waitFor(forgettable.running)
 		w.hold(time.Millisecond)
 		w.activateVersion(via)
+	}
+}
+
+// awaitVersionReports waits, for a limited time, until a call of Upgrade at a node has the versions
+// of all members. A second call then begins between the first one's proposal and its activation.
+func (w *world) awaitVersionReports(via *node) {
+	polling := false
+	for until := w.now + time.Second; w.now < until; w.wait(max(w.SyncTime/2, w.Delay/2, ms/10)) {
+		incomplete := via.running() && len(via.server.status.Unversioned) > 0
+		if polling && !incomplete {
+			return
+		}
+		polling = incomplete
 	}
 }
 
