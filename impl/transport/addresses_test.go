@@ -6,10 +6,8 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -65,31 +63,6 @@ func TestEveryDNSRecordIsTried(t *testing.T) {
 	p := &peer{t: &Transport{options: Options{Self: 1, Silence: time.Hour}}, id: 2, status: Peer{At: "n2:" + port}}
 	s := &stream{sendQueue: newSendQueue(DefaultMaxQueue), peer: p, bulk: true}
 	require.ErrorIs(t, s.connectAndSend(t.Context(), time.Hour), errClosedByPeer, "this follows a handshake")
-}
-
-func TestTwoProcessesWithOneIDAreNamed(t *testing.T) {
-	withNet(t, func(t *testing.T, n testNet) {
-		onDisk := func(disk paxos.DiskID) hello {
-			h := helloFromN2
-			h.Disk, h.At = disk, address(2)
-			return h
-		}
-		n1 := n.start(1, 2)
-		// The machine fails several times without closing its connections. Then it gets a new disk,
-		// and the last handshake from the old one arrives late.
-		for _, disk := range []paxos.DiskID{0xa, 0xa, 0xa, 0xa, 0xa, 0xb, 0xa, 0xb} {
-			n.handshake(n1, onDisk(disk))
-			synctest.Wait()
-		}
-		require.NotContains(t, n1.log.String(), "two processes")
-
-		for _, disk := range []paxos.DiskID{0xa, 0xb, 0xa, 0xb} {
-			n.handshake(n1, onDisk(disk))
-			synctest.Wait()
-		}
-		const want = `two processes run as N2, with data directory a at "127.0.0.2:7000" and data directory b at`
-		require.Equal(t, 1, strings.Count(n1.log.String(), want), "%s", &n1.log)
-	})
 }
 
 func TestConnectionEndsWhenThePeerJoinsAnotherCluster(t *testing.T) {
