@@ -129,8 +129,9 @@ func (t *leaderTracker) checkQuorum(node *paxos.Node, mayLead bool) {
 	if l := node.Leader; l != nil && (l.Scout != nil || l.Active) && t.campaign != l.BallotNum {
 		t.campaign, t.campaignAt = l.BallotNum, t.now
 	}
-	// The Acceptor may have promised a higher ballot before the Leader role has heard of it.
-	if mayLead && isLeading(node) && node.Acceptor.BallotNum == node.Leader.BallotNum {
+	// The Acceptor may have promised a higher ballot before the Leader role has heard of it. It may
+	// also have a lower one, if the other members' promises won the election.
+	if mayLead && isLeading(node) && !node.Leader.BallotNum.Less(node.Acceptor.BallotNum) {
 		contact := latest(t.peers.lastQuorum(node), t.campaignAt)
 		t.leadsUntil = latest(t.leadsUntil, contact.Add(t.scaled(contactTimeout)))
 		if t.leads() {

@@ -53,6 +53,23 @@ func TestEvidenceOfAnElectionDatesFromItsStart(t *testing.T) {
 	require.Equal(t, began.Add(contactTimeout), tracker.leadsUntil)
 }
 
+// The node's own Acceptor ignores a Prepare for a slot that has been executed meanwhile. In an idle
+// cluster no Accept follows, so its ballot stays below the leader's.
+func TestLeaderThatWonWithoutItsOwnPromiseLeads(t *testing.T) {
+	node, ctx := testNode(), testContext()
+	tracker := &leaderTracker{nodeContext: ctx, peers: &peerMonitor{nodeContext: ctx}}
+	require.True(t, node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}, &paxos.Out{}))
+	ballot := node.Leader.BallotNum
+	deliver(t, node, 2, paxos.Promise{BallotNum: ballot, Disk: 2})
+	deliver(t, node, 3, paxos.Promise{BallotNum: ballot, Disk: 3})
+	tracker.checkQuorum(node, true)
+	require.True(t, tracker.leads())
+
+	node.Acceptor.BallotNum = paxos.Ballot{N: ballot.N + 1, Leader: 2}
+	tracker.checkQuorum(node, true)
+	require.False(t, tracker.leads())
+}
+
 func TestLossOfTheLeaderNamesItsCause(t *testing.T) {
 	tracker := &leaderTracker{nodeContext: testContext(), confirmed: 1}
 	require.Equal(t, "no contact with a majority", tracker.describeLoss())

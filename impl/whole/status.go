@@ -142,7 +142,7 @@ func (w *world) checkStatusFields(s *server) {
 		check("Foreign", heardWithin(peer.Node, 15))
 	}
 	if status.Leads {
-		check("Leads", node.Leader != nil && node.Leader.Active && node.Leader.BallotNum == promised &&
+		check("Leads", node.Leader != nil && node.Leader.Active && !node.Leader.BallotNum.Less(promised) &&
 			!status.Removed && !status.Quarantined && status.Leader == n.id)
 	} else if id := status.Leader; id != 0 && id != n.id {
 		check("Leader", heardWithin(id, 3) && w.node(id).hasLed)
