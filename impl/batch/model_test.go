@@ -519,12 +519,11 @@ func (s *sequence) applyMalformed() {
 func (s *sequence) takeSnapshot() {
 	saved := savedSnapshot{model: s.model.clone()}
 	switch choice := s.IntN(3); {
-	case choice == 0 || s.kind == 0:
-		require.True(s, s.kind > 0 || s.machine.Fork() == nil && s.machine.Stream() == nil)
-		text := s.machine.Snapshot()
-		saved.text = func() string { return text }
 	case choice == 1 && s.kind == 2 && s.vault == nil:
 		require.Nil(s, s.machine.Fork(), "without a Keeper, a fork needs an inner Forker")
+		fallthrough
+	case choice == 0 || s.kind == 0:
+		require.True(s, s.kind > 0 || s.machine.Fork() == nil && s.machine.Stream() == nil)
 		text := s.machine.Snapshot()
 		saved.text = func() string { return text }
 	case choice == 1:
