@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"multipaxos/fuzz/runs"
-	"multipaxos/internal/triage"
+	"multipaxos/internal/failure/triage"
 )
 
 // quickBudget limits each stage of Report. Go's fuzzer kills a target after 10 seconds, and

@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/docs"
-	"multipaxos/internal/clidoc"
+	"multipaxos/internal/text/clidoc"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated parts of docs/")

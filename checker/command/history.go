@@ -16,7 +16,7 @@ import (
 	"multipaxos/checker/linear/histories"
 	"multipaxos/checker/sniff"
 	"multipaxos/impl/cmd/flags"
-	"multipaxos/internal/progress"
+	"multipaxos/internal/text/progress"
 )
 
 func historyCommand() *cli.Command {

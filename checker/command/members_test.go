@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/whole"
+	"multipaxos/impl/fullsim"
 )
 
 // The trace of a full-node run is validated, and errors name the wrong flag.
@@ -35,12 +35,12 @@ func TestFullNodeSimulationCommands(t *testing.T) {
 
 // A violation is shrunk, and comes with the command that reproduces it.
 func TestMembersViolationIsShrunk(t *testing.T) {
-	o := whole.Options{Commands: 20, Silence: 1}
+	o := fullsim.Options{Commands: 20, Silence: 1}
 	code, stdout, _ := check(t, "run", "--members", "--options", o.String(), "--out", t.TempDir())
 	assert.Equal(t, 1, code)
 	assert.Contains(t, stdout, "VIOLATION: Progress is broken")
 
-	_, err := whole.Run(o)
+	_, err := fullsim.Run(o)
 	text := capture(t, &os.Stderr, func() { assert.ErrorIs(t, reportMembers(err), errViolated) })
 	assert.Contains(t, text, "Progress is broken")
 	assert.Contains(t, text, "run --members --options '{")

@@ -7,7 +7,7 @@ import (
 
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
-	"multipaxos/internal/progress"
+	"multipaxos/internal/text/progress"
 )
 
 func modelCommand() *cli.Command {

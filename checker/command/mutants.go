@@ -7,7 +7,7 @@ import (
 	"os/exec"
 
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/progress"
+	"multipaxos/internal/text/progress"
 )
 
 // mutantProgram is this program, built with all mutants. It is built on first use, and removed when

@@ -17,7 +17,7 @@ import (
 	"multipaxos/checker/page"
 	"multipaxos/fuzz/filed"
 	"multipaxos/impl/cmd/flags"
-	"multipaxos/internal/glob"
+	"multipaxos/internal/system/glob"
 )
 
 func pageCommand() *cli.Command {

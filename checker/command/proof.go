@@ -8,8 +8,8 @@ import (
 
 	"multipaxos/checker/proof"
 	"multipaxos/impl/cmd/flags"
-	"multipaxos/internal/codeproof"
-	"multipaxos/internal/rules"
+	"multipaxos/internal/mutation/rules"
+	"multipaxos/internal/verify/codeproof"
 )
 
 func proofCommand() *cli.Command {

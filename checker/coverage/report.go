@@ -12,7 +12,7 @@ import (
 	"multipaxos/checker/host"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 // files are the files of impl/paxos whose branches are measured. The others define data structures.

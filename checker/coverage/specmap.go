@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/glob"
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/system/glob"
+	"multipaxos/internal/text/markdown"
 )
 
 // PaxosPackage is the package of the role code.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/stall"
+	"multipaxos/internal/failure/stall"
 )
 
 // An hangingMachine is a state machine whose Apply does not return.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/tlamodule"
+	"multipaxos/internal/verify/tlamodule"
 )
 
 const copies = "testdata/copies.golden"

@@ -5,7 +5,7 @@ package host
 import (
 	"time"
 
-	"multipaxos/internal/usage"
+	"multipaxos/internal/system/usage"
 )
 
 // CPU returns the processor time of this process.

@@ -3,7 +3,7 @@ package host
 import (
 	"io"
 
-	"multipaxos/internal/atomicfile"
+	"multipaxos/internal/system/atomicfile"
 )
 
 // WriteFile replaces a file atomically and durably. An existing file keeps its permissions, a

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"multipaxos/internal/parallel"
+	"multipaxos/internal/system/parallel"
 )
 
 // Work is counted in steps instead of time, so that a verdict does not depend on the machine's

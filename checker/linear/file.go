@@ -15,7 +15,7 @@ import (
 	"unicode/utf8"
 
 	"multipaxos/checker/host"
-	"multipaxos/internal/rescue"
+	"multipaxos/internal/failure/rescue"
 )
 
 // The header of a history file names Format and one of these versions.

@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"multipaxos/internal/licence"
+	"multipaxos/internal/text/license"
 )
 
 // A banner is the text above Porcupine's visualization.
@@ -102,6 +102,6 @@ document.querySelectorAll('#canvas .history-text').forEach((text) => {
   text.setAttribute('text-anchor', 'start')
 })
 </script>
-<details><summary>The drawing is Porcupine's: its licence</summary><pre>` + licence.Porcupine + `</pre></details>
+<details><summary>The drawing is Porcupine's: its licence</summary><pre>` + license.Porcupine + `</pre></details>
 `))
 )

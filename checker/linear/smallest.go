@@ -6,7 +6,7 @@ import (
 	"sort"
 	"time"
 
-	"multipaxos/internal/ddmin"
+	"multipaxos/internal/failure/ddmin"
 )
 
 // Limits of the search for a minimal subhistory.

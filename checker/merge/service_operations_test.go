@@ -11,20 +11,20 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
-	"multipaxos/impl/whole"
+	"multipaxos/impl/fullsim"
 )
 
 // TestLongOperationsRefineService validates runs with an upgrade, a returning data directory and a
 // restore, during which clients go on.
 func TestLongOperationsRefineService(t *testing.T) {
-	for _, kind := range []whole.Kind{whole.Upgrade, whole.Unmount, whole.Restore} {
+	for _, kind := range []fullsim.Kind{fullsim.Upgrade, fullsim.Unmount, fullsim.Restore} {
 		t.Run(string(kind), func(t *testing.T) {
-			o := whole.Options{Clients: 2, Commands: 100, Pause: 200 * time.Millisecond, Versions: 2,
-				Faults: []whole.Fault{{At: time.Second, Kind: kind, Node: 2, For: time.Second}}}
+			o := fullsim.Options{Clients: 2, Commands: 100, Pause: 200 * time.Millisecond, Versions: 2,
+				Faults: []fullsim.Fault{{At: time.Second, Kind: kind, Node: 2, For: time.Second}}}
 			for ; ; o.Seed++ { // the operator may forget to upgrade a node
 				require.Less(t, o.Seed, uint64(20), "the fault never has an effect")
 				o.Journal = t.TempDir()
-				run, err := whole.Run(o)
+				run, err := fullsim.Run(o)
 				require.NoError(t, err)
 				if run.Did[kind] > 0 {
 					break

@@ -16,8 +16,8 @@ import (
 
 	"multipaxos/checker/tlc"
 	"multipaxos/impl/batch"
+	"multipaxos/impl/fullsim"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/whole"
 )
 
 // serviceTrace translates a run of the full-node simulator into events of
@@ -139,13 +139,13 @@ INVARIANT OwnResponse
 }
 
 func simulatedCalls(t *testing.T, seed uint64) *recorded {
-	o := whole.Random(seed) // every tenth is small and traceable
+	o := fullsim.Random(seed) // every tenth is small and traceable
 	o.Journal = filepath.Join(t.TempDir(), "journals")
 	o.Commands, o.Sustain = min(o.Commands, 60), 0
-	o.Faults = slices.DeleteFunc(o.Faults, func(f whole.Fault) bool {
-		return f.Kind == whole.Flood || f.Kind == whole.Restore // see TestLongOperationsRefineService
+	o.Faults = slices.DeleteFunc(o.Faults, func(f fullsim.Fault) bool {
+		return f.Kind == fullsim.Flood || f.Kind == fullsim.Restore // see TestLongOperationsRefineService
 	})
-	_, err := whole.Run(o)
+	_, err := fullsim.Run(o)
 	require.NoError(t, err)
 	result, err := Dir(o.Journal, io.Discard, Options{})
 	require.NoError(t, err)

@@ -190,9 +190,9 @@ func TestNoImportOfImpl(t *testing.T) {
 		for _, i := range parsed.Imports {
 			path := strings.Trim(i.Path.Value, `"`)
 			if strings.HasPrefix(path, "multipaxos/") {
-				require.Contains(t, []string{"multipaxos/internal/mutant", "multipaxos/checker/tlc",
-					"multipaxos/checker/host", "multipaxos/checker/table", "multipaxos/internal/tlamodule",
-					"multipaxos/internal/parallel"},
+				require.Contains(t, []string{"multipaxos/internal/mutation/mutant", "multipaxos/checker/tlc",
+					"multipaxos/checker/host", "multipaxos/checker/table", "multipaxos/internal/verify/tlamodule",
+					"multipaxos/internal/system/parallel"},
 					path, file)
 			}
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
-	"multipaxos/internal/mutant"
-	"multipaxos/internal/tlamodule"
+	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/verify/tlamodule"
 )
 
 const moduleRoot = "../.."

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/abbrev"
+	"multipaxos/internal/text/abbrev"
 )
 
 // coverage records what has happened in some run. A rule whose events never happen holds

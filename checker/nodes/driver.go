@@ -24,8 +24,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"multipaxos/internal/abbrev"
-	"multipaxos/internal/subprocess"
+	"multipaxos/internal/system/subprocess"
+	"multipaxos/internal/text/abbrev"
 )
 
 // This file runs Servers. The checker starts its own program once for each node, and there Main or

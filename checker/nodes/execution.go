@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"multipaxos/checker/space"
-	"multipaxos/internal/rescue"
-	"multipaxos/internal/stall"
+	"multipaxos/internal/failure/rescue"
+	"multipaxos/internal/failure/stall"
 )
 
 // An input is an order, or a message if order is empty.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/space"
-	"multipaxos/internal/abbrev"
+	"multipaxos/internal/text/abbrev"
 )
 
 // Explore merges nodes whose visible fields are equal. That is unsound if a node has hidden state:

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode"
 
-	"multipaxos/internal/abbrev"
-	"multipaxos/internal/ladder"
+	"multipaxos/internal/failure/seqdiagram"
+	"multipaxos/internal/text/abbrev"
 )
 
 // maxNote is the length to which the text of a message is cut in a diagram. The page shows it all.
@@ -20,7 +20,7 @@ const gutter = 6
 // Ladder writes the run as a sequence diagram. Each node has a column, and time runs down.
 func (r *Run) Ladder(w io.Writer) {
 	spacing := min(24, max(12, 96/r.Size))
-	layout := ladder.Layout{Lanes: r.Size, First: gutter, Spacing: spacing}
+	layout := seqdiagram.Layout{Lanes: r.Size, First: gutter, Spacing: spacing}
 	titles := layout.Blank()
 	for lane := range r.Size {
 		titles.Title(lane, fmt.Sprint("N", lane+1))

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"multipaxos/checker/host"
-	"multipaxos/internal/subprocess"
+	"multipaxos/internal/system/subprocess"
 )
 
 // CheckFile implements "check nodes". It checks nodes in any language, which run as subprocesses

@@ -13,7 +13,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"multipaxos/checker/host"
-	"multipaxos/internal/licence"
+	"multipaxos/internal/text/license"
 )
 
 //go:embed page.html
@@ -79,6 +79,6 @@ func (r *Run) writeCalls(w io.Writer) error {
 	const policy = `<meta http-equiv="Content-Security-Policy" ` +
 		`content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'">`
 	text := strings.Replace(drawing.String(), "</head>", policy+"</head>", 1)
-	_, err := io.WriteString(w, text+"<!-- The drawing is Porcupine's.\n"+licence.Porcupine+"\n-->\n")
+	_, err := io.WriteString(w, text+"<!-- The drawing is Porcupine's.\n"+license.Porcupine+"\n-->\n")
 	return err
 }

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/internal/abbrev"
-	"multipaxos/internal/subprocess"
+	"multipaxos/internal/system/subprocess"
+	"multipaxos/internal/text/abbrev"
 )
 
 // This file drives nodes that are subprocesses. Each line is a message in Maelstrom's envelope,

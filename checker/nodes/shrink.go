@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"multipaxos/checker/space"
-	"multipaxos/internal/ddmin"
+	"multipaxos/internal/failure/ddmin"
 )
 
 // The budgets of shrinking count work instead of time, so that the result is reproducible.

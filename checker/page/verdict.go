@@ -10,7 +10,7 @@ import (
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
-	"multipaxos/internal/abbrev"
+	"multipaxos/internal/text/abbrev"
 )
 
 // The format of a Verdict in a file.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/docs"
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 const page = "../../spec/proof/README.md"

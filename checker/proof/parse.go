@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/internal/rescue"
+	"multipaxos/internal/failure/rescue"
 )
 
 // maxSource limits the size of a source, so that an endless file cannot exhaust memory.

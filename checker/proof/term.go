@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"multipaxos/internal/rescue"
+	"multipaxos/internal/failure/rescue"
 )
 
 // Term is an SMT-LIB term: a symbol, or a list of terms.

@@ -19,10 +19,10 @@ import (
 	"time"
 
 	"multipaxos/checker/mixed"
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/freeport"
+	"multipaxos/internal/testutil/freeport"
 )
 
 const (
@@ -242,7 +242,7 @@ func (n *Node) checkRunning() error {
 
 // statuses returns the status of each node, or nil for a node that does not respond.
 func (c *Cluster) statuses(ctx context.Context) ([]*member.Status, error) {
-	client := door.Client{HTTP: c.http}
+	client := httpapi.Client{HTTP: c.http}
 	all := make([]*member.Status, len(c.Nodes))
 	for i, n := range c.Nodes {
 		if err := n.checkRunning(); err != nil {

@@ -19,7 +19,7 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/impl/bank"
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 )
 
 // A load is a set of clients and their history. Each client has one operation in flight.
@@ -75,7 +75,7 @@ func (c *Cluster) startLoad(ctx context.Context, clients int) (l *load, err erro
 func (c *Cluster) snapshot(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
-	return (&door.Client{Endpoints: c.urls, HTTP: c.http}).Snapshot(ctx)
+	return (&httpapi.Client{Endpoints: c.urls, HTTP: c.http}).Snapshot(ctx)
 }
 
 // readKey reads the teller's private key.
@@ -101,7 +101,7 @@ func readKey(path string) (ed25519.PrivateKey, error) {
 
 // runClient runs operations until the load stops. Clients start at different nodes.
 func (l *load) runClient(ctx context.Context, id int) {
-	c := &door.Client{Endpoints: slices.Concat(l.cluster.urls[id%3:], l.cluster.urls[:id%3]), HTTP: l.cluster.http}
+	c := &httpapi.Client{Endpoints: slices.Concat(l.cluster.urls[id%3:], l.cluster.urls[:id%3]), HTTP: l.cluster.http}
 	for seq := uint64(1); ; seq++ {
 		if err := l.execute(ctx, c, uint64(id+1), seq, l.nextOperation(id)); err != nil {
 			l.mu.Lock()
@@ -134,7 +134,7 @@ func (l *load) nextOperation(id int) string {
 }
 
 // execute runs an operation and records it in the history.
-func (l *load) execute(ctx context.Context, c *door.Client, client, seq uint64, input string) error {
+func (l *load) execute(ctx context.Context, c *httpapi.Client, client, seq uint64, input string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*waitTimeout)
 	defer cancel()
 	l.record(func(at time.Duration) { l.history.Call(at, client, seq, "", input) })
@@ -195,7 +195,7 @@ func (l *load) awaitResponses(ctx context.Context, n int) error {
 func (l *load) stopAndVerify(ctx context.Context) error {
 	close(l.stopping)
 	l.clients.Wait()
-	c := &door.Client{Endpoints: l.cluster.urls, HTTP: l.cluster.http}
+	c := &httpapi.Client{Endpoints: l.cluster.urls, HTTP: l.cluster.http}
 	for i := range accounts {
 		if err := l.execute(ctx, c, finalReader, uint64(i+1), bank.GetBalance(account(i))); err != nil {
 			return errors.Join(l.err, err)

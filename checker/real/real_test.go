@@ -16,7 +16,7 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/checker/merge"
 	"multipaxos/checker/refine"
-	"multipaxos/internal/freeport"
+	"multipaxos/internal/testutil/freeport"
 )
 
 // newCluster configures a cluster without starting it.

@@ -18,11 +18,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
-	"multipaxos/internal/freeport"
+	"multipaxos/internal/testutil/await"
+	"multipaxos/internal/testutil/freeport"
 )
 
 // binary returns the path of a link through which the test binary acts as the named program.
@@ -225,8 +225,8 @@ func (s *sample) checkRetry() {
 	retry := s.expected.Retry
 	var response struct{ Output string }
 	await.Until(s.t, "a response to the retry", func() bool {
-		err := new(door.Client).Send(s.t.Context(), url, http.MethodPost, "/execute", retry.Key, retry.Body, &response)
-		if refusal, ok := err.(*door.Refusal); ok {
+		err := new(httpapi.Client).Send(s.t.Context(), url, http.MethodPost, "/execute", retry.Key, retry.Body, &response)
+		if refusal, ok := err.(*httpapi.Refusal); ok {
 			require.GreaterOrEqual(s.t, refusal.Code, 500, refusal.Text)
 		}
 		return err == nil

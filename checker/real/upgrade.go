@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
 	"multipaxos/impl/transfer"
 )
@@ -148,7 +148,7 @@ func (u *upgrade) switchBinaries(nodes ...*Node) error {
 
 // readAtEachNode reads the balance of alice, which the clients do not change.
 func (u *upgrade) readAtEachNode() error {
-	client := door.Client{HTTP: u.http}
+	client := httpapi.Client{HTTP: u.http}
 	for _, n := range u.Nodes {
 		var response struct{ Balance int64 }
 		err := client.Send(u.ctx, n.url, http.MethodGet, "/accounts/alice", "", nil, &response)

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
-	"multipaxos/internal/tlamodule"
+	"multipaxos/internal/verify/tlamodule"
 )
 
 const flawsDir = "testdata/flaws"

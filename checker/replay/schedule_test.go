@@ -12,7 +12,7 @@ import (
 
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
-	"multipaxos/internal/tlamodule"
+	"multipaxos/internal/verify/tlamodule"
 )
 
 func TestScheduleRoundTrip(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/tlc"
-	"multipaxos/internal/glob"
+	"multipaxos/internal/system/glob"
 )
 
 // This file prepares models that generate behaviors: temporary copies of the specification,

@@ -5,8 +5,8 @@ import (
 	"runtime"
 	"sync/atomic"
 
-	"multipaxos/internal/rescue"
-	"multipaxos/internal/stall"
+	"multipaxos/internal/failure/rescue"
+	"multipaxos/internal/failure/stall"
 )
 
 // guard calls code of the protocol, and turns a panic into a violation.

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/docs"
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 // The tables in spec/README.md must match models.json and the configurations.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/docs"
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 var quotedFeature = regexp.MustCompile(`"([a-z ]+)"`)

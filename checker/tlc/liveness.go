@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/glob"
+	"multipaxos/internal/system/glob"
 )
 
 // livenessProperty returns the first liveness property of a configuration, or "". TLC's distributed

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/tlamodule"
+	"multipaxos/internal/verify/tlamodule"
 )
 
 // TestMutantsOfInvariants removes each conjunct of the invariants and action properties in turn.

@@ -12,8 +12,8 @@ import (
 	"sync"
 
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/parallel"
-	"multipaxos/internal/progress"
+	"multipaxos/internal/system/parallel"
+	"multipaxos/internal/text/progress"
 )
 
 // checkPackage is the program that the measurements build with mutants.

@@ -19,7 +19,7 @@ import (
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/glob"
+	"multipaxos/internal/system/glob"
 )
 
 // The checkers of a soak. Validator does its own runs; the others share theirs.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/docs"
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 // A tableWriter prints a table with a row for each mutant, and keeps a section of a document up to

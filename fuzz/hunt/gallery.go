@@ -16,7 +16,7 @@ import (
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/triage"
+	"multipaxos/internal/failure/triage"
 )
 
 // harmless says why a mutant cannot violate an invariant or stall a simulated cluster. Its saved

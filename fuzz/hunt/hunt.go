@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"multipaxos/checker/host"
-	"multipaxos/internal/stall"
+	"multipaxos/internal/failure/stall"
 )
 
 // Finding is a bug that a checker found.

@@ -21,7 +21,7 @@ import (
 	"multipaxos/checker/docs"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 var update = flag.Bool("update", false, "regenerate the list of bugs in fuzz/zoo/README.md")

@@ -15,7 +15,7 @@ import (
 	"multipaxos/checker/replay"
 	"multipaxos/checker/tlc"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutation/mutant"
 )
 
 // Kills measures which checkers find which bugs, in what time.

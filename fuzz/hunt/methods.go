@@ -11,8 +11,8 @@ import (
 
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/markdown"
-	"multipaxos/internal/parallel"
+	"multipaxos/internal/system/parallel"
+	"multipaxos/internal/text/markdown"
 )
 
 // Methods measures how soon each method of package search finds each bug.

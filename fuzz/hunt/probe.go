@@ -10,7 +10,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/stall"
+	"multipaxos/internal/failure/stall"
 )
 
 // probes is the number of clusters that probe runs.

@@ -16,7 +16,7 @@ import (
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 // Compared is the result of Shortest for one bug.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 // Table is a kill table: the time that each checker needed for each bug.

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"multipaxos/impl/sim"
-	"multipaxos/internal/stall"
+	"multipaxos/internal/failure/stall"
 )
 
 // Stalled is the error of a run in which a step does not return.

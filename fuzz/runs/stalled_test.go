@@ -11,7 +11,7 @@ import (
 
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/stall"
+	"multipaxos/internal/failure/stall"
 )
 
 var shortWatch = stall.Watch{Patience: 50 * time.Millisecond}

@@ -12,7 +12,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/episode"
+	"multipaxos/internal/failure/episode"
 )
 
 // HarmBudget is the default budget of [Harm], in the units of [shrink.Cost].

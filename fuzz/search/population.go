@@ -3,7 +3,7 @@ package search
 import (
 	"math/rand/v2"
 
-	"multipaxos/internal/episode"
+	"multipaxos/internal/failure/episode"
 )
 
 // A population keeps one plan for each state of a slot that its runs have reached, and prefers the

@@ -19,8 +19,8 @@ import (
 	"multipaxos/checker/explore"
 	"multipaxos/checker/model"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/glob"
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/system/glob"
+	"multipaxos/internal/text/markdown"
 )
 
 // Options configures Measure.

@@ -11,7 +11,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/episode"
+	"multipaxos/internal/failure/episode"
 )
 
 // Another client changes the rank of every pending event, and the trace does not tell a returning

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 // Table lists the bugs, in Markdown, for a page in docs.

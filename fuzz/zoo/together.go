@@ -4,7 +4,7 @@ import (
 	"context"
 	"os/exec"
 
-	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutation/mutant"
 )
 
 // Together is a program that is compiled once with all bugs that change only function bodies. An

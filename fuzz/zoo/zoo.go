@@ -28,7 +28,7 @@ import (
 	"slices"
 
 	"multipaxos/checker/overlay"
-	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutation/mutant"
 )
 
 //go:embed bugs/*.diff

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutation/mutant"
 )
 
 const moduleRoot = "../.."

@@ -9,7 +9,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/wire"
-	"multipaxos/internal/usage"
+	"multipaxos/internal/system/usage"
 )
 
 // Sessions are evicted, so 60,000 short-lived clients cost no more memory than the session limit

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 	"multipaxos/impl/paxos"
 )
 
@@ -20,7 +20,7 @@ func leadCommand() *cli.Command {
 		Description: `The node must be running and caught up. A leader also transfers leadership by itself when it is
 shut down, or when it has been much slower than another node for some time.`,
 		Flags: clientFlags(defaultTimeout),
-		Action: clientAction(func(ctx context.Context, c *cli.Command, _ *config, client *door.Client) error {
+		Action: clientAction(func(ctx context.Context, c *cli.Command, _ *config, client *httpapi.Client) error {
 			a, err := nodeArgument(c)
 			if err != nil {
 				return err
@@ -41,7 +41,7 @@ func promoteCommand() *cli.Command {
 		ArgsUsage:   "NODE",
 		Description: "The learner must be running. It catches up first, and keeps its vote until it is removed.",
 		Flags:       clientFlags(30 * time.Second),
-		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
+		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {
 			a, err := config.namedNode(c.Args().First())
 			if err != nil {
 				return err
@@ -65,7 +65,7 @@ func upgradeCommand() *cli.Command {
 command then switches all nodes, at the same slot, to the highest version that all of them support.
 It is for your own state machines: the bank and the store have only one version.`,
 		Flags: clientFlags(defaultTimeout),
-		Action: clientAction(func(ctx context.Context, c *cli.Command, _ *config, client *door.Client) error {
+		Action: clientAction(func(ctx context.Context, c *cli.Command, _ *config, client *httpapi.Client) error {
 			version, err := client.Upgrade(ctx)
 			if err != nil {
 				return err
@@ -86,7 +86,7 @@ initial member, keep its section in the configuration, with removed = true in pl
 It can rejoin with an empty data directory. A learner is not a member, so just stop it.`,
 		Flags: clientFlags(30*time.Second, &cli.BoolFlag{Name: "force",
 			Usage: "skip this command's check that a quorum remains; the server still makes its own"}),
-		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
+		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {
 			a, err := nodeArgument(c)
 			if err != nil {
 				return err
@@ -116,7 +116,7 @@ func checkQuorumWithout(reports []report, removed paxos.Address) error {
 	var voting []paxos.Address
 	for _, r := range reports {
 		s := r.Status
-		if s != nil && s.Votes && s.Error == "" && !door.EventLoopBlocked(s.Status) && slices.Contains(others, r.Node) {
+		if s != nil && s.Votes && s.Error == "" && !httpapi.EventLoopBlocked(s.Status) && slices.Contains(others, r.Node) {
 			voting = append(voting, r.Node)
 		}
 	}

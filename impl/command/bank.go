@@ -14,7 +14,7 @@ import (
 
 	"multipaxos/impl/bank"
 	"multipaxos/impl/cmd/flags"
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 	"multipaxos/impl/workload"
 )
 
@@ -144,10 +144,10 @@ func bankAction(
 
 // readOrExecute sends a read-only operation as a query, unless the server is too old to have
 // queries.
-func readOrExecute(ctx context.Context, client *door.Client, input string, stale time.Duration) (string, error) {
+func readOrExecute(ctx context.Context, client *httpapi.Client, input string, stale time.Duration) (string, error) {
 	if bank.ReadOnly(input) {
 		output, err := client.ReadWithin(ctx, input, stale)
-		if refusal, ok := errors.AsType[*door.Refusal](err); !ok || refusal.Code != http.StatusNotFound {
+		if refusal, ok := errors.AsType[*httpapi.Refusal](err); !ok || refusal.Code != http.StatusNotFound {
 			return output, err
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/docs"
-	"multipaxos/internal/clidoc"
+	"multipaxos/internal/text/clidoc"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated parts of docs/")

@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/await"
-	"multipaxos/internal/freeport"
+	"multipaxos/internal/testutil/await"
+	"multipaxos/internal/testutil/freeport"
 )
 
 // TestMain lets the test binary act as the cluster command when it is started under that name.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
@@ -27,7 +27,7 @@ that have all lost their data, or whose volumes are not mounted, look like new o
 	}
 }
 
-func runInit(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
+func runInit(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {
 	if err := config.checkNew(); err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func runInit(ctx context.Context, c *cli.Command, config *config, client *door.C
 		absent = append(absent, a)
 	}
 	id, err := client.Bootstrap(ctx, absent...)
-	refusal, refused := err.(*door.Refusal)
+	refusal, refused := err.(*httpapi.Refusal)
 	if refused && refusal.Code == http.StatusConflict && errors.Is(err, member.ErrUnknown) {
 		return fmt.Errorf("%w (an earlier attempt of this command may have created it; see 'cluster status')", err)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/impl/disk"
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 	"multipaxos/impl/paxos"
 )
 
@@ -46,7 +46,7 @@ func inspectCommand(usage cli.OnUsageErrorFunc) *cli.Command {
 
 func printDisk(out io.Writer, r *disk.Report) {
 	d := &r.Durable
-	fmt.Fprintf(out, "disk        %s of %v, cluster %q\n", door.Hex(r.Identity.Disk),
+	fmt.Fprintf(out, "disk        %s of %v, cluster %q\n", httpapi.Hex(r.Identity.Disk),
 		r.Identity.Address, r.Identity.Cluster)
 	fmt.Fprintf(out, "segment     %d: each start and each checkpoint begins a new one\n", r.Segment)
 	if d.Slot == 0 {
@@ -62,7 +62,7 @@ func printDisk(out io.Writer, r *disk.Report) {
 			switch {
 			case v.Disk != 0:
 				fmt.Fprintf(out, "            %v votes with disk %s from slot %d on\n", v.Address,
-					door.Hex(v.Disk), v.From)
+					httpapi.Hex(v.Disk), v.From)
 			case v.From != 0:
 				fmt.Fprintf(out, "            %v leaves in slot %d\n", v.Address, v.From)
 			}

@@ -21,8 +21,8 @@ import (
 	"multipaxos/impl/cmd/flags"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
-	"multipaxos/internal/atomicfile"
-	"multipaxos/internal/pki"
+	"multipaxos/internal/server/pki"
+	"multipaxos/internal/system/atomicfile"
 )
 
 const (

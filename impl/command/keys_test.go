@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/transport"
-	"multipaxos/internal/pki"
+	"multipaxos/internal/server/pki"
 )
 
 func tlsConfig(t *testing.T) (path string, c *config) {

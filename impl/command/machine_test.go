@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 	"multipaxos/impl/paxos"
 )
 
@@ -35,7 +35,7 @@ func TestRegisteredMachineIsServedBackedUpAndRestored(t *testing.T) {
 	assert.Contains(t, fail(t, path, "backup"), "use --to")
 	c, err := readConfig(path)
 	require.NoError(t, err)
-	assert.ErrorContains(t, new(door.Client).Send(t.Context(), "http://"+c.Nodes[1].HTTP, "POST", "/transfers", "",
+	assert.ErrorContains(t, new(httpapi.Client).Send(t.Context(), "http://"+c.Nodes[1].HTTP, "POST", "/transfers", "",
 		map[string]any{"from": "alice", "to": "bob", "amount": 5}, new(any)), "no such route")
 	assert.Equal(t, "2\n", succeed(t, path, "execute", "take"))
 	succeed(t, path, "backup", "--to", backup)

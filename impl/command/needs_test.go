@@ -22,7 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/bank"
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 )
 
 // BenchmarkNeeds measures the time, memory and disk space of a node that restores a bank, serves
@@ -95,14 +95,14 @@ func measureNeeds(b *testing.B, of customers, checkpointBytes int) {
 	go func() { _, _ = bufio.NewReader(log).WriteTo(&strings.Builder{}) }()
 	ctx, cancel := context.WithTimeout(b.Context(), 5*time.Minute)
 	defer cancel()
-	_, err = (&door.Client{Endpoints: []string{at}}).Execute(ctx, bank.GetBalance(of.name(1)))
+	_, err = (&httpapi.Client{Endpoints: []string{at}}).Execute(ctx, bank.GetBalance(of.name(1)))
 	require.NoError(b, err)
 	ready, restoring := time.Since(began), memory(b, node.Process.Pid, "VmHWM")
 
 	var wait sync.WaitGroup
 	for i := range clients {
 		wait.Go(func() {
-			c := &door.Client{Endpoints: []string{at}, HTTP: &http.Client{Transport: &http.Transport{}}}
+			c := &httpapi.Client{Endpoints: []string{at}, HTTP: &http.Client{Transport: &http.Transport{}}}
 			for range each {
 				if _, err := c.Execute(ctx, bank.Transfer(of.name(1), of.name(i+2), 1)); err != nil {
 					b.Error(err)

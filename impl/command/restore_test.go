@@ -15,7 +15,7 @@ import (
 	"multipaxos/impl/bank"
 	"multipaxos/impl/batch"
 	"multipaxos/impl/member"
-	"multipaxos/internal/backup"
+	"multipaxos/internal/server/backup"
 )
 
 func gzipped(t *testing.T, text string) string {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/pki"
+	"multipaxos/internal/server/pki"
 )
 
 // revoke adds certificates and their predecessors to the revocation list in ca.pem. A client that

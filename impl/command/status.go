@@ -16,7 +16,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
@@ -28,7 +28,7 @@ func statusCommand() *cli.Command {
 		Description: "The exit code is 2 if no node responds.",
 		Flags: clientFlags(2*time.Second,
 			&cli.BoolFlag{Name: "json", Usage: "print each node's full status as JSON"}),
-		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *door.Client) error {
+		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {
 			reports := fetchReports(ctx, config, client)
 			write := printStatus
 			if c.Bool("json") {
@@ -53,21 +53,21 @@ func printStatusJSON(out io.Writer, reports []report) error {
 
 // A report is the status of a node, or the reason why it is unavailable.
 type report struct {
-	Node   paxos.Address `json:"node"`
-	Status *door.Status  `json:"status,omitempty"`
-	Error  string        `json:"error,omitempty"`
+	Node   paxos.Address   `json:"node"`
+	Status *httpapi.Status `json:"status,omitempty"`
+	Error  string          `json:"error,omitempty"`
 
 	learner bool // according to the configuration
 }
 
 // fetchReports asks all nodes for their status concurrently.
-func fetchReports(ctx context.Context, c *config, client *door.Client) []report {
+func fetchReports(ctx context.Context, c *config, client *httpapi.Client) []report {
 	reports := make([]report, len(c.Nodes))
 	var wg sync.WaitGroup
 	for i, a := range c.nodes() {
 		wg.Go(func() {
 			reports[i].Node, reports[i].learner = a, c.Nodes[a].Learner
-			var received door.Status
+			var received httpapi.Status
 			if err := client.Send(ctx, client.Endpoints[i], http.MethodGet, "/status", "", nil, &received); err != nil {
 				reports[i].Error = err.Error()
 				return
@@ -77,7 +77,7 @@ func fetchReports(ctx context.Context, c *config, client *door.Client) []report 
 					received.Self, received.Cluster)
 				return
 			}
-			status := door.StatusOf(received.Status) // Earlier releases omit some derived fields.
+			status := httpapi.StatusOf(received.Status) // Earlier releases omit some derived fields.
 			status.BinaryVersion, status.Unready = received.BinaryVersion, cmp.Or(received.Unready, status.Unready)
 			reports[i].Status = &status
 		})
@@ -194,7 +194,7 @@ func membershipLines(reports []report) []string {
 		case v.Disk == 0:
 			add("%v leaves in slot %d", v.Address, v.From)
 		case slices.Contains(s.Members, v.Address):
-			add("%v votes with disk %s from slot %d on", v.Address, door.Hex(v.Disk), v.From)
+			add("%v votes with disk %s from slot %d on", v.Address, httpapi.Hex(v.Disk), v.From)
 		default:
 			add("%v becomes a member in slot %d", v.Address, v.From)
 		}
@@ -235,7 +235,7 @@ func joinNodes(nodes []paxos.Address, separator string) string {
 	return strings.Join(names, separator)
 }
 
-func role(s *door.Status) string {
+func role(s *httpapi.Status) string {
 	switch {
 	case s.Error != "":
 		return "ended: " + s.Error
@@ -265,7 +265,7 @@ func size(bytes int) string {
 	return fmt.Sprintf("%d MB", bytes/1_000_000)
 }
 
-func connectedPeers(s *door.Status) string {
+func connectedPeers(s *httpapi.Status) string {
 	var connected []paxos.Address
 	for _, p := range s.Peers {
 		if p.Connected {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/door"
+	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
@@ -18,7 +18,7 @@ func reportsOf(statuses ...member.Status) (reports []report) {
 	for i, s := range statuses {
 		r := report{Node: paxos.Address(i + 1), Error: "refused"}
 		if s.Joined {
-			status := door.StatusOf(s)
+			status := httpapi.StatusOf(s)
 			r.Status = &status
 		}
 		reports = append(reports, r)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutation/mutant"
 )
 
 // TestMutants checks that this package's other tests detect each mutant of the write-ahead log.

@@ -14,8 +14,8 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
-	"multipaxos/internal/await"
-	"multipaxos/internal/memnet"
+	"multipaxos/internal/testutil/await"
+	"multipaxos/internal/testutil/memnet"
 )
 
 // A hostedCluster runs members with the real transport, on a network in memory.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // A response to an earlier process may still be in flight, and must not match a new request.

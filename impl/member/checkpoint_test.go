@@ -13,7 +13,7 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // tape is a state machine that keeps the end of its inputs.

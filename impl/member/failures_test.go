@@ -21,7 +21,7 @@ import (
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 func TestPanicInRestoreStopsTheMember(t *testing.T) {

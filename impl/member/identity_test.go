@@ -12,7 +12,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 func onlyJoin(o *Options) { o.Bootstrap, o.Join = false, true }

@@ -19,7 +19,7 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // These benchmarks measure events in the life of a cluster: three members with real disks and

@@ -15,7 +15,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // isolated returns a member of a running cluster that has just lost its connections.

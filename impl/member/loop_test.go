@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // A lockedNetwork delivers each frame within Send, and holds one lock for all members meanwhile.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // Two members join a cluster of three and its leader is removed. The cluster then tolerates one

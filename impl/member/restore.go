@@ -10,7 +10,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/backup"
+	"multipaxos/internal/server/backup"
 )
 
 // restoreBackup returns a machine with the state of a backup, ready to bootstrap a cluster.

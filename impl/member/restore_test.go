@@ -12,7 +12,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // shop counts its money in cents from version 2 on, and then also has coupons. Like many decoders,

@@ -16,7 +16,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // TestSalvageFromMinority destroys a majority of the disks of random clusters while clients use

@@ -14,7 +14,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 func TestClientsCannotSubmitControlEntries(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // blob is a state machine whose state is random bytes. A numeric command sets their count.

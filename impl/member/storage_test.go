@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // mixedLink reports an old frame version for some peers.

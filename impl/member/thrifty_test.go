@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 func TestThriftyReadsAskOnlyTheLastQuorum(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // growing is a ledger with versions, which encode commands in different ways.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/await"
-	"multipaxos/internal/sched"
+	"multipaxos/internal/server/sched"
+	"multipaxos/internal/testutil/await"
 )
 
 func TestWakeupsWaitForTheLastOfSeveralClients(t *testing.T) {

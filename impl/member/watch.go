@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"multipaxos/internal/sched"
+	"multipaxos/internal/server/sched"
 )
 
 // Watch yields the member's status at once, and again whenever the leader, the ballot, the

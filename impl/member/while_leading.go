@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/sched"
+	"multipaxos/internal/server/sched"
 )
 
 // ErrLeadershipLost is the cause with which WhileLeading cancels its task's context when the member

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 // A table shows one quantity, with a line for each workload and number of clients, and a column for

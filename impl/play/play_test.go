@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/stall"
+	"multipaxos/internal/failure/stall"
 )
 
 // TestVerbExamplesFormAScenario plays the examples of all verbs, in the order in which help lists

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/stall"
+	"multipaxos/internal/failure/stall"
 )
 
 // World is the cluster of a scenario: nodes, their disks and timers, and the messages in flight.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 // A pattern is a set of faults that last for a minute, from 5 s on. N1 leads when it begins.

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/markdown"
+	"multipaxos/internal/text/markdown"
 )
 
 const schemaFile = "README.md"

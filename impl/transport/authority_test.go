@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/pki"
+	"multipaxos/internal/server/pki"
 )
 
 func TestCertificatesAllowOnlyTheirPurpose(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 // BenchmarkRoundTrip echoes a 400-byte frame. The baseline is a plain TCP connection.

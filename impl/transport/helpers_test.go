@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/memnet"
+	"multipaxos/internal/testutil/memnet"
 )
 
 // A testNet runs transports on an in-memory network and a virtual clock.

@@ -3,7 +3,7 @@ package transport
 import (
 	"testing"
 
-	"multipaxos/internal/seeded"
+	"multipaxos/internal/testutil/seeded"
 )
 
 func TestMutants(t *testing.T) { seeded.KillMutants(t, "impl/transport") }

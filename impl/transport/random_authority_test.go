@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/pki"
-	"multipaxos/internal/seeded"
+	"multipaxos/internal/server/pki"
+	"multipaxos/internal/testutil/seeded"
 )
 
 // TestRandomAuthorities issues, revokes and renews with two authorities that share a file, and

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/memnet"
-	"multipaxos/internal/seeded"
+	"multipaxos/internal/testutil/memnet"
+	"multipaxos/internal/testutil/seeded"
 )
 
 // TestRandomOptions draws each option from values on both sides of its limits. Validate must accept

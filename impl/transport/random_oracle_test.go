@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/room"
+	"multipaxos/internal/server/fdlimit"
 )
 
 // This file has the properties that TestRandomOperations checks whenever the transports are idle.
@@ -144,7 +144,7 @@ func (h *harness) verify() {
 // verifyAccepted checks that each open connection is served, unless too many are in their
 // handshake.
 func (h *harness) verifyAccepted(p *process) {
-	handshakes, waiting, limit := 0, 0, min(64, room.ForStrangers())
+	handshakes, waiting, limit := 0, 0, min(64, fdlimit.ForStrangers())
 	for _, l := range p.accepted {
 		switch {
 		case l.listenerClosed:

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/seeded"
+	"multipaxos/internal/testutil/seeded"
 )
 
 // TestRandomSocketWrites covers what an in-memory connection cannot: Send writes to a socket

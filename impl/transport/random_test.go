@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/seeded"
+	"multipaxos/internal/testutil/seeded"
 )
 
 var firstSeed = flag.Uint64("first-seed", 0, "first seed of each random test")

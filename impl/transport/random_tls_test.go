@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/seeded"
+	"multipaxos/internal/testutil/seeded"
 )
 
 // TestRandomCertificates issues, revokes, renews, distributes and damages the TLS files of two

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/pki"
+	"multipaxos/internal/server/pki"
 )
 
 const day = 24 * time.Hour

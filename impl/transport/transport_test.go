@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/await"
+	"multipaxos/internal/testutil/await"
 )
 
 func TestFullMesh(t *testing.T) {

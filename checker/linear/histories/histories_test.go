@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
-	"multipaxos/internal/rescue"
+	"multipaxos/internal/failure/rescue"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/linear/word"
-	"multipaxos/internal/rescue"
+	"multipaxos/internal/failure/rescue"
 )
 
 // A model is a machine of package linear under the name that users know.

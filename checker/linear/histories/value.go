@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"multipaxos/checker/linear/word"
-	"multipaxos/internal/rescue"
+	"multipaxos/internal/failure/rescue"
 )
 
 // kind is the kind of a value.

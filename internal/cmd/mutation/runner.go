@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutation/mutant"
 )
 
 // A test that runs timeoutFactor times as long as it should, and at least for minTimeout, hangs.

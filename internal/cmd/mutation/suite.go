@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/internal/atomicfile"
-	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/system/atomicfile"
 )
 
 // A suite has what is known about the tests of one package. It is saved as JSON.

@@ -1,0 +1,77 @@
+package fullsim
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/member"
+)
+
+// matches returns the first group of each match of a pattern.
+func matches(pattern, text string) (found []string) {
+	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		found = append(found, m[1])
+	}
+	return found
+}
+
+// source returns the code of the package in dir, without its tests.
+func source(t *testing.T, dir string) string {
+	entries, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	var all strings.Builder
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), ".go") && !strings.HasSuffix(e.Name(), "_test.go") {
+			text, err := os.ReadFile(filepath.Join(dir, e.Name()))
+			require.NoError(t, err)
+			all.Write(text)
+		}
+	}
+	return all.String()
+}
+
+// TestGuaranteesPage holds docs/guarantees.md and README.md to the simulator's properties and the
+// member's API.
+func TestGuaranteesPage(t *testing.T) {
+	text, err := os.ReadFile("../../docs/guarantees.md")
+	require.NoError(t, err)
+	model, guarantees, _ := strings.Cut(string(text), "\n## Commands\n")
+	readme, err := os.ReadFile("README.md")
+	require.NoError(t, err)
+	_, definitions, _ := strings.Cut(string(readme), "\n## Properties\n")
+
+	code := source(t, ".")
+	properties := matches(`\tproperty\w+ += "(\w+)"`, code)
+	require.NotEmpty(t, properties)
+	assert.ElementsMatch(t, properties, matches(`(?m)^\| ([A-Z]\w+) \|`, definitions), "the table of properties")
+	for _, constant := range matches(`\t(property\w+) += "`, code) {
+		assert.Greater(t, strings.Count(code, constant+","), 0, "nothing checks %s", constant)
+	}
+
+	rows := matches(`(?m)^\|.*\| (.*) \|$`, guarantees)
+	require.NotEmpty(t, rows)
+	for _, cited := range rows {
+		if cited != "checked by" {
+			assert.Subset(t, properties, strings.Split(cited, ", "), "a guarantee names an unknown property")
+		}
+	}
+
+	for m := range reflect.TypeFor[*member.Member]().Methods() {
+		assert.True(t, strings.Contains(guarantees, "`"+m.Name+"`"), "no guarantee for Member.%s", m.Name)
+	}
+	errs := matches(`(?m)^(?:var |\t)(Err[A-Z]\w+) += `, source(t, "../member"))
+	require.NotEmpty(t, errs)
+	for _, name := range errs {
+		assert.True(t, strings.Contains(model+guarantees, "`"+name+"`"), "no guarantee for member.%s", name)
+	}
+	for _, b := range behaviors {
+		assert.True(t, strings.Contains(model, "`"+string(b.kind)+"`"), "the fault model omits %s", b.kind)
+	}
+}

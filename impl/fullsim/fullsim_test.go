@@ -1,0 +1,203 @@
+package fullsim
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"reflect"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/member"
+)
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // runs allocate much and keep little
+	os.Exit(m.Run())
+}
+
+var (
+	options = flag.String("options", "", "what TestOne runs, in JSON")
+	seed    = flag.Uint64("seed", 0, "what TestOne runs otherwise, and the first seed of TestSeeds")
+	seeds   = flag.Int("seeds", 50, "how many seeds TestSeeds runs")
+	full    = flag.Bool("full", false, "run all mutants")
+	only    = flag.String("only", "", "exit at a violation of one of these space-separated properties; ignore others")
+	shrink  = flag.Int("shrink", 100, "how many runs may be spent on shrinking a failure")
+)
+
+// TestOne runs one cluster, with a log if the test is verbose. Failures print a command that calls
+// it.
+func TestOne(t *testing.T) {
+	o := Random(*seed)
+	if *options != "" {
+		var err error
+		o, err = Parse(*options)
+		require.NoError(t, err)
+	}
+	if testing.Verbose() {
+		o.Log = os.Stdout
+	}
+	result, err := Run(o)
+	t.Logf("%+v", result)
+	require.NoError(t, err)
+}
+
+// TestSeeds runs the default random workload.
+func TestSeeds(t *testing.T) {
+	var workers sync.WaitGroup
+	var next atomic.Uint64
+	if testing.Short() {
+		*seeds = min(*seeds, 15)
+	}
+	for range runtime.GOMAXPROCS(0) {
+		workers.Go(func() {
+			for i := next.Add(1) - 1; i < uint64(*seeds) && !t.Failed(); i = next.Add(1) - 1 {
+				requirePasses(t, Random(*seed+i))
+			}
+		})
+	}
+	workers.Wait()
+}
+
+// requirePasses runs a cluster. It shrinks and reports a violation.
+func requirePasses(t *testing.T, o Options) Result {
+	result, err := Run(o)
+	if v := new(Violation); errors.As(err, &v) {
+		if *only != "" && !slices.Contains(strings.Fields(*only), v.Property) {
+			t.Logf("ignoring a violation of %s by seed %d", v.Property, o.Seed)
+			return result
+		} else if *only != "" { // a mutant may be stuck in an endless loop in another seed
+			fmt.Printf("seed %d: %.2000v\n", o.Seed, v)
+			os.Exit(1)
+		}
+		small := Shrink(v, *shrink)
+		t.Errorf("seed %d: %.2000v\nshrunk: %.1000v\n%s", o.Seed, v, small, small.Again())
+	} else if err != nil {
+		t.Error(err)
+	}
+	return result
+}
+
+// fuzzChooser makes each choice from one byte of a fuzzer's input, or two if there are many
+// alternatives. After the last byte, it makes the mildest choices.
+type fuzzChooser []byte
+
+func (c *fuzzChooser) Choose(n int) (choice int) {
+	for limit := 1; limit < n && limit < 1<<16 && len(*c) > 0; limit <<= 8 {
+		choice, *c = choice<<8|int((*c)[0]), (*c)[1:]
+	}
+	return choice % n
+}
+
+// FuzzCluster lets the fuzzer draw the options, guided by the coverage of the members' code:
+//
+//	go test ./impl/fullsim -run '^$' -fuzz FuzzCluster
+func FuzzCluster(f *testing.F) {
+	f.Add(uint64(0), []byte{})
+	for seed := range uint64(3) {
+		choices := make([]byte, 200)
+		for i := range choices {
+			choices[i] = byte(uint64(i*i+i) * (2*seed + 37) >> 3)
+		}
+		f.Add(seed, choices)
+	}
+	f.Fuzz(func(t *testing.T, seed uint64, choices []byte) {
+		requirePasses(t, Draw((*fuzzChooser)(&choices), seed))
+	})
+}
+
+// exempt lists the methods of member.Member that the workload does not call, with the reason.
+var exempt = map[string]string{}
+
+// TestWorkloadIsComplete checks that the default workload calls every public method of a member
+// with success, and that each kind of fault has an effect. It skips the seeds that add neither.
+func TestWorkloadIsComplete(t *testing.T) {
+	kinds, methods := map[Kind]bool{}, map[string]bool{}
+	for _, b := range behaviors {
+		kinds[b.kind] = true
+	}
+	for m := range reflect.TypeFor[*member.Member]().Methods() {
+		methods[m.Name] = true
+	}
+	for name := range exempt {
+		require.True(t, methods[name], "the exempt method %s does not exist", name)
+		delete(methods, name)
+	}
+	for seed, runs := uint64(0), 0; len(kinds)+len(methods) > 0 && runs < 200 && seed < 10_000; seed++ {
+		o := Random(seed)
+		wanted := func(f Fault) bool {
+			return kinds[f.Kind] || len(kinds) == 0 && (f.Kind == Backup || f.Kind == Transfer || o.Watchers)
+		}
+		if o.State > 1000 || o.Largest > 2000 || o.Sustain > time.Second || !slices.ContainsFunc(o.Faults, wanted) {
+			continue // not cheap, or not promising
+		}
+		runs++
+		result := requirePasses(t, o)
+		maps.DeleteFunc(kinds, func(k Kind, _ bool) bool { return result.Did[k] > 0 })
+		maps.DeleteFunc(methods, func(m string, _ bool) bool { return result.Calls[m] > 0 })
+	}
+	assert.Empty(t, kinds, "these faults never have an effect")
+	assert.Empty(t, methods, "add these methods to the workload and to docs/guarantees.md, or exempt them")
+}
+
+// TestSeedsAreDeterministic checks that a seed names one run: also beside other runs, and with a
+// journal.
+func TestSeedsAreDeterministic(t *testing.T) {
+	for seed := range uint64(11) {
+		variants := []Options{Random(seed), Random(seed)}
+		if variants[0].State > 1000 || variants[0].Sustain > time.Second || testing.Short() && seed > 2 {
+			continue // expensive
+		}
+		if variants[1].Traceable() {
+			variants[1].Journal = t.TempDir()
+		}
+		var results [2]Result
+		var runs sync.WaitGroup
+		for i, o := range variants {
+			runs.Go(func() { results[i], _ = Run(o) })
+		}
+		runs.Wait()
+		require.NotZero(t, results[0].Turns)
+		if variants[1].Journal != "" { // the member retains its path
+			results[1].Retained = results[0].Retained
+		}
+		require.Equal(t, results[0], results[1], "seed %d", seed)
+	}
+}
+
+// TestOptionsRoundTrip checks that Parse reads what String writes, and rejects invalid options.
+func TestOptionsRoundTrip(t *testing.T) {
+	for seed := range uint64(200) {
+		o, err := Parse(Random(seed).String())
+		require.NoError(t, err)
+		require.Equal(t, Random(seed).withDefaults().String(), o.String())
+	}
+	for text, want := range map[string]string{
+		`{`:                            "invalid options",
+		`{"seeds":1}`:                  `unknown field "seeds"`,
+		`{} {}`:                        "text follows",
+		`{"nodes":99}`:                 "nodes must be from 1 to 9, not 99",
+		`{"largest":9999999}`:          "bytes, not 9999999",
+		`{"state":-1}`:                 "must not be negative",
+		`{"cancel":1}`:                 "cancel must not be 1",
+		`{"rate":-1}`:                  "must be positive",
+		`{"pause":-1}`:                 "durations must not be negative",
+		`{"snapshots":"fast"}`:         `unknown mode "fast"`,
+		`{"faults":[{"kind":"rain"}]}`: `faults[0]: unknown kind "rain"`,
+		`{"faults":[{"kind":"kill","node":"N4"}]}`: "no node N4 in a cluster of 3",
+	} {
+		_, err := Parse(text)
+		require.ErrorContains(t, err, want, text)
+	}
+}

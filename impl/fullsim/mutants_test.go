@@ -1,0 +1,51 @@
+package fullsim
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/mutation/mutant"
+)
+
+// quickMutants are the mutants that TestMutants runs without -full.
+var quickMutants = []string{"send-before-sync", "never-syncs", "snapshot-unsynced", "earlier-logs-skipped",
+	"last-record-lost", "in-flight-count-leaks", "live-proposal-discarded", "checkpoint-of-another-slot",
+	"membership-without-checkpoint", "snapshot-without-responses", "proposals-share-client-id", "stale-read",
+	"votes-pile-up", "large-outputs-stay", "log-not-kept-for-restore", "own-vote-counts-early"}
+
+// mutantSeeds take about two minutes of CPU if none of them fails.
+const mutantSeeds = "800"
+
+// TestMutants checks that the default random workload detects each mutant of the server code, by
+// one of the properties that its killed-by header names. Seeds that violate another property are
+// passed over, so it does not matter which seed a change of the server makes the first to fail.
+func TestMutants(t *testing.T) {
+	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
+	require.NoError(t, err)
+	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/fullsim", Test: true}
+	binary, err := target.BuildAll(t.Context(), mutants)
+	require.NoError(t, err)
+	require.Subset(t, binary.Merged, quickMutants)
+	for _, m := range mutants {
+		if !*full && !slices.Contains(quickMutants, m.ID) {
+			continue
+		}
+		t.Run(m.ID, func(t *testing.T) {
+			cmd, err := binary.Command(t.Context(), m.ID, "-test.run", "^TestSeeds$", "-test.timeout", "20m", "-test.v",
+				"-seeds", mutantSeeds, "-only", m.Header["killed-by"])
+			require.NoError(t, err)
+			output, err := cmd.CombinedOutput()
+			require.Error(t, err, "%s survived: %.1000s", m.Path, output)
+			require.NotEmpty(t, m.Header["killed-by"])
+			properties := strings.ReplaceAll(m.Header["killed-by"], " ", "|")
+			violation := regexp.MustCompile(`seed \d+: (` + properties + `) is broken.*`).Find(output)
+			require.NotNil(t, violation, "%s fails in another way: %.2000s", m.Path, output)
+			t.Logf("%v of CPU: %.400s", cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), violation)
+		})
+	}
+}

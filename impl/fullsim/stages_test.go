@@ -1,0 +1,75 @@
+package fullsim
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestLongStagesMeetFaults checks that the default workload ends a process in every stage, and
+// disturbs another node in each. It runs only the seeds that aim at a missing combination.
+func TestLongStagesMeetFaults(t *testing.T) {
+	type pair struct {
+		stage    Stage
+		sameNode bool
+	}
+	endsProcess := []Kind{Kill, Power, Stop}
+	missing := map[pair]bool{}
+	for _, stage := range stages {
+		missing[pair{stage, true}], missing[pair{stage, false}] = true, true
+	}
+	delete(missing, pair{Streaming, true}) // see TestCrashWhileStreaming
+	for seed := uint64(0); len(missing) > 0 && seed < 10_000; seed++ {
+		o := Random(seed)
+		if !slices.ContainsFunc(o.Faults, func(f Fault) bool {
+			return missing[pair{f.When, false}] || missing[pair{f.When, true}] && slices.Contains(endsProcess, f.Kind)
+		}) {
+			continue
+		}
+		for overlap := range requirePasses(t, o).Overlaps {
+			if !overlap.SameNode || slices.Contains(endsProcess, overlap.Kind) {
+				delete(missing, pair{overlap.Stage, overlap.SameNode})
+			}
+		}
+	}
+	require.Empty(t, missing)
+}
+
+// TestLongStagesMeetEachOther checks that the default workload has the pairs of stages that matter.
+func TestLongStagesMeetEachOther(t *testing.T) {
+	missing := map[Pair]bool{}
+	want := func(a, b Stage, sameNode bool) { missing[Pair{min(a, b), max(a, b), sameNode}] = true }
+	// What members do all the time must meet in every combination.
+	routine := []Stage{Applying, Campaigning, CatchingUp, Checkpointing, Comparing, Pinned, Reading, Reconfiguring}
+	for i, a := range routine {
+		for _, b := range routine[:i] {
+			want(a, b, true)
+			want(a, b, false)
+		}
+	}
+	// The rarer stages must meet what competes with them for the state machine or the log at their
+	// own node, and an election at another.
+	for _, rare := range []Stage{CheckpointReady, Flushing, Quarantined, Removing, Restoring, Transferring, Upgrading} {
+		want(rare, Applying, true)
+		want(rare, Reading, true)
+		want(rare, Campaigning, false)
+	}
+	for _, rare := range []Stage{Fetching, Flushing, RefusingVotes, Removing, Restoring, Transferring, Upgrading} {
+		want(rare, Checkpointing, true)
+	}
+	want(Removing, Transferring, true)
+	for seed := uint64(0); len(missing) > 0 && seed < 1000; seed++ {
+		for pair := range requirePasses(t, Random(seed)).Pairs {
+			delete(missing, pair)
+		}
+	}
+	require.Empty(t, missing)
+}
+
+// Random seeds stream only in short bursts, which a waiting fault seldom meets at the same node.
+func TestCrashWhileStreaming(t *testing.T) {
+	o := Options{Seed: 1, Clients: 60, Commands: 600, Largest: 5000, Seldom: 1, LowLimits: true,
+		Faults: []Fault{{Past: 100, Kind: Kill, Node: 1, For: 100 * ms, When: Streaming, Follow: true}}}
+	require.Positive(t, requirePasses(t, o).Overlaps[Overlap{Kill, Streaming, true}])
+}

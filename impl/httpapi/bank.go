@@ -1,0 +1,61 @@
+package httpapi
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+
+	"multipaxos/impl/bank"
+)
+
+func (h *handler) balance(r *http.Request) (any, error) {
+	return callBank(r, h.query, bank.GetBalance(r.PathValue("account")), "balance")
+}
+
+func (h *handler) transfer(r *http.Request) (any, error) {
+	var from, to string
+	var amount int64
+	if err := decodeBody(r, `{"from": "alice", "to": "bob", "amount": 5}`,
+		map[string]any{"from": &from, "to": &to, "amount": &amount}); err != nil {
+		return nil, err
+	}
+	return callBank(r, h.execute, bank.Transfer(from, to, amount), "from_balance", "to_balance")
+}
+
+func (h *handler) deposit(r *http.Request) (any, error) {
+	op := bank.Operation{Verb: bank.VerbDeposit}
+	if err := decodeBody(r, `{"account": "alice", "amount": 5, "signature": "…"}`,
+		map[string]any{"account": &op.Account, "amount": &op.Amount, "signature": &op.Signature}); err != nil {
+		return nil, err
+	}
+	return callBank(r, h.execute, op.String(), "balance")
+}
+
+// callBank runs an operation of the bank and returns the balances in its output under the given
+// names. It turns a refusal into an error.
+func callBank(r *http.Request, run operation, input string, names ...string) (any, error) {
+	if _, err := bank.Parse(input); err != nil {
+		return nil, statusError{http.StatusBadRequest, err}
+	}
+	output, err := run(r, input)
+	switch {
+	case err != nil:
+		return nil, err
+	case strings.HasPrefix(output, "refused unknown-account"):
+		return nil, errorf(http.StatusNotFound, "%s", output)
+	case output == "refused wrong-signature":
+		return nil, errorf(http.StatusForbidden, "%s", output)
+	case strings.HasPrefix(output, "refused "):
+		return nil, errorf(http.StatusConflict, "%s", output)
+	}
+	fields, balances := strings.Fields(output), map[string]int64{}
+	valid := len(fields) == len(names)+1 && fields[0] == "ok"
+	for i := 0; valid && i < len(names); i++ {
+		balances[names[i]], err = strconv.ParseInt(fields[i+1], 10, 64)
+		valid = err == nil
+	}
+	if !valid {
+		return nil, errorf(http.StatusInternalServerError, "the state machine is not a bank: it returned %.80q", output)
+	}
+	return balances, nil
+}

@@ -1,0 +1,158 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+
+	"multipaxos/impl/member"
+)
+
+const (
+	// maxBodySize fits the largest command even if JSON escapes every byte as \u00XX.
+	maxBodySize = 6*member.MaxCommand + 4<<10
+	// bodyBudget bounds the total size of the bodies of all requests in flight. A pending command
+	// costs the process several times its size.
+	bodyBudget = 24 << 20
+	// Bodies up to smallBodySize are exempt from the budget, so that large commands cannot starve
+	// small ones. They cost less than their connection's buffers, and connections are limited.
+	smallBodySize = 4 << 10
+)
+
+var (
+	errOverloaded = errorf(http.StatusServiceUnavailable,
+		"overloaded: requests in flight exceed %d MiB; retry later", bodyBudget>>20)
+	errBodyTooLarge = errorf(http.StatusRequestEntityTooLarge,
+		"request body is too large: the limit is %d bytes", maxBodySize)
+)
+
+// rejectLargeBody responds at once to a request that declares too large a body. It then discards
+// some of it, because many clients read the response only after they have sent the whole body.
+func (h *handler) rejectLargeBody(w http.ResponseWriter, r *http.Request) {
+	control := http.NewResponseController(w)
+	duplex := control.EnableFullDuplex() == nil
+	w.Header().Set("Connection", "close")
+	h.writeError(w, errBodyTooLarge)
+	if duplex && r.Header.Get("Expect") == "" && control.Flush() == nil {
+		_, _ = io.CopyN(io.Discard, r.Body, min(r.ContentLength, 2*maxBodySize))
+	}
+}
+
+// A requestBody reserves its size from the server's budget until the request is finished.
+type requestBody struct {
+	io.ReadCloser
+	inFlight *atomic.Int64 // the total of all reservations
+	declared int64         // Content-Length, or -1
+	read     int64
+	reserved int64
+	err      error // the first error other than io.EOF, which json.Decoder may not pass on
+}
+
+func newRequestBody(w http.ResponseWriter, r *http.Request, inFlight *atomic.Int64) *requestBody {
+	return &requestBody{
+		ReadCloser: http.MaxBytesReader(underlying(w), r.Body, maxBodySize), inFlight: inFlight, declared: r.ContentLength}
+}
+
+func (b *requestBody) Read(p []byte) (n int, err error) {
+	if b.err != nil {
+		return 0, b.err
+	}
+	if b.reserve(max(b.declared, b.read)) {
+		n, err = b.ReadCloser.Read(p[:min(len(p), 64<<10)])
+		b.read += int64(n)
+	} else if _, err = io.Copy(io.Discard, b.ReadCloser); err == nil {
+		// Many clients read the response only after they have sent the whole body.
+		err = errOverloaded
+	}
+	if err != io.EOF {
+		b.err = err
+	}
+	return n, err
+}
+
+// reserve raises the reservation to size, and reports whether the budget allowed it.
+func (b *requestBody) reserve(size int64) bool {
+	if size <= max(smallBodySize, b.reserved) {
+		return true
+	}
+	for {
+		total := b.inFlight.Load()
+		if total+size-b.reserved > bodyBudget {
+			return false
+		}
+		if b.inFlight.CompareAndSwap(total, total+size-b.reserved) {
+			b.reserved = size
+			return true
+		}
+	}
+}
+
+func (b *requestBody) release() { b.inFlight.Add(-b.reserved) }
+
+// A fillingReader fills the whole buffer in each Read. A json.Decoder scans pending white space
+// again after each Read, which takes quadratic time if the reads are short.
+type fillingReader struct{ io.Reader }
+
+func (r fillingReader) Read(p []byte) (int, error) {
+	n, err := io.ReadFull(r.Reader, p)
+	if err == io.ErrUnexpectedEOF {
+		err = io.EOF // requestBody.err tells a truncated body from a complete one
+	}
+	return n, err
+}
+
+// decodeBody decodes the request's JSON object into fields, which maps names to pointers. example
+// is a valid body for the error message.
+func decodeBody(r *http.Request, example string, fields map[string]any) error {
+	body := r.Body.(*requestBody)
+	err := decodeObject(json.NewDecoder(fillingReader{body}), fields)
+	if _, ok := errors.AsType[*http.MaxBytesError](body.err); ok {
+		return errBodyTooLarge
+	}
+	switch {
+	case body.err == errOverloaded:
+		return body.err
+	case body.err != nil: // The client was slow or has hung up, which does not make its request invalid.
+		return errorf(http.StatusServiceUnavailable, "cannot read request body: %w", body.err)
+	case err != nil:
+		return errorf(http.StatusBadRequest, "invalid request body: %.200v; example: %s", err, example)
+	}
+	return nil
+}
+
+// decodeObject matches names case-insensitively, like encoding/json. It rejects duplicate names and
+// trailing data, which a proxy that validates requests might interpret differently.
+func decodeObject(d *json.Decoder, fields map[string]any) error {
+	if token, err := d.Token(); err != nil || token != json.Delim('{') {
+		return errors.New("not a JSON object")
+	}
+	for d.More() {
+		token, err := d.Token()
+		if err != nil {
+			return err
+		}
+		name, _ := token.(string)
+		switch target, known := fields[strings.ToLower(name)]; {
+		case !known:
+			return fmt.Errorf("unknown field %q", name)
+		case target == nil:
+			return fmt.Errorf("duplicate field %q", name)
+		default:
+			if err := d.Decode(target); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			fields[strings.ToLower(name)] = nil
+		}
+	}
+	if _, err := d.Token(); err != nil {
+		return errors.New("the object is not closed")
+	}
+	if _, err := d.Token(); err != io.EOF {
+		return errors.New("data after the object")
+	}
+	return nil
+}

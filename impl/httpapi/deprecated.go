@@ -1,0 +1,46 @@
+package httpapi
+
+import (
+	"context"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+)
+
+// Door is the earlier name of Server.
+//
+// Deprecated: Use Server.
+type Door = Server
+
+// Stands is the earlier name of EventLoopBlocked.
+//
+// Deprecated: Use EventLoopBlocked.
+func Stands(s member.Status) bool { return EventLoopBlocked(s) }
+
+// HandOver is the earlier name of TransferLeadership.
+//
+// Deprecated: Use TransferLeadership.
+func (c *Client) HandOver(ctx context.Context, to paxos.Address) error {
+	return c.TransferLeadership(ctx, to)
+}
+
+// Ask is the earlier name of Send.
+//
+// Deprecated: Use Send.
+func (c *Client) Ask(ctx context.Context, server, method, path, key string, body, response any) error {
+	return c.Send(ctx, server, method, path, key, body, response)
+}
+
+func (c *Client) endpoints() []string {
+	if len(c.Endpoints) == 0 {
+		return c.Doors
+	}
+	return c.Endpoints
+}
+
+func (c *Client) onProgress() func() {
+	if c.OnProgress == nil {
+		return c.Heard
+	}
+	return c.OnProgress
+}

@@ -1,0 +1,155 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+)
+
+// downloadIdleTimeout is how long a server may neither send data nor respond to a probe.
+const downloadIdleTimeout = 15 * time.Second
+
+var errDownloadStalled = errors.New("download stalled: the server stopped sending")
+
+// State is a download of the cluster's state. Read returns an error if the download is incomplete.
+type State struct {
+	// Size is the length of the download in bytes.
+	Size int64
+
+	body       io.ReadCloser
+	ctx        context.Context // the request's context
+	cancel     context.CancelCauseFunc
+	watchdog   *time.Timer // runs only while waiting for the server
+	onProgress func()
+}
+
+// Read reads the next part of the state.
+func (s *State) Read(b []byte) (int, error) {
+	s.progress()
+	n, err := s.body.Read(b)
+	s.watchdog.Stop() // A slow consumer is not the server's fault.
+	if err != nil && err != io.EOF && s.ctx.Err() != nil {
+		err = context.Cause(s.ctx)
+	}
+	return n, err
+}
+
+// Close ends the download.
+func (s *State) Close() error {
+	s.watchdog.Stop()
+	s.cancel(nil)
+	return s.body.Close()
+}
+
+func (s *State) progress() {
+	s.watchdog.Reset(downloadIdleTimeout)
+	if s.onProgress != nil {
+		s.onProgress()
+	}
+}
+
+// OpenSnapshot starts to download the state machine's snapshot, which includes every command that
+// was acknowledged before the call. It tries one server after another until one has prepared the
+// snapshot, which may take long. The caller must close the State. ctx applies to the whole
+// download.
+func (c *Client) OpenSnapshot(ctx context.Context) (s *State, err error) {
+	return c.download(ctx, rawType)
+}
+
+// OpenBackup is like OpenSnapshot, but adds the state machine's name and version and a checksum, so
+// that member.Options.RestoreFrom can verify the backup. Servers of earlier releases return the
+// plain snapshot.
+func (c *Client) OpenBackup(ctx context.Context) (s *State, err error) {
+	return c.download(ctx, backupType+", "+rawType)
+}
+
+func (c *Client) download(ctx context.Context, accept string) (s *State, err error) {
+	err = c.retry(ctx, func(server string) (mayHaveEffect bool, err error) {
+		s, err = c.downloadFrom(ctx, server, accept)
+		return false, err
+	})
+	return s, err
+}
+
+func (c *Client) downloadFrom(ctx context.Context, server, accept string) (_ *State, err error) {
+	s := &State{body: http.NoBody, onProgress: c.onProgress()}
+	s.ctx, s.cancel = context.WithCancelCause(ctx)
+	s.watchdog = time.AfterFunc(downloadIdleTimeout, func() { s.cancel(errDownloadStalled) })
+	defer func() {
+		if err != nil {
+			s.Close()
+		}
+	}()
+	request, err := http.NewRequestWithContext(s.ctx, http.MethodGet, server+"/snapshot", nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Accept", accept)
+	request.Header.Set("User-Agent", "multipaxos") // Go's default would select interim responses.
+	stopProbing := c.probe(s.ctx, server, s.progress)
+	response, err := c.httpClient().Do(request)
+	stopProbing()
+	if err != nil {
+		return nil, err
+	}
+	s.Size, s.body = response.ContentLength, response.Body
+	switch contentType := response.Header.Get("Content-Type"); {
+	case response.StatusCode != http.StatusOK:
+		return nil, readError(server, response)
+	case contentType != rawType && contentType != backupType: // Old releases respond only in JSON.
+		var decoded struct{ Snapshot *string }
+		if err := json.NewDecoder(s).Decode(&decoded); err != nil || decoded.Snapshot == nil {
+			return nil, errors.Join(fmt.Errorf("%s/snapshot: the response is not a snapshot", server), err)
+		}
+		s.body.Close()
+		s.Size, s.body = int64(len(*decoded.Snapshot)), io.NopCloser(strings.NewReader(*decoded.Snapshot))
+	}
+	s.watchdog.Stop()
+	return s, nil
+}
+
+// probe calls alive whenever a server responds to a periodic request, until stop is called. A
+// server that is alive either completes a snapshot or gives up. Interim responses would show the
+// same, but some proxies mistake them for the final one.
+func (c *Client) probe(ctx context.Context, server string, alive func()) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var prober sync.WaitGroup
+	prober.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(progressInterval):
+			}
+			err := c.Send(ctx, server, http.MethodGet, "/healthz/live", "", nil, new(any))
+			if _, refused := err.(*Refusal); err == nil || refused {
+				alive()
+			}
+		}
+	})
+	return func() {
+		cancel()
+		prober.Wait()
+	}
+}
+
+// Snapshot returns the state machine's snapshot. Use OpenSnapshot for a large state.
+func (c *Client) Snapshot(ctx context.Context) (string, error) {
+	s, err := c.OpenSnapshot(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer s.Close()
+	var state strings.Builder
+	state.Grow(int(min(max(s.Size, 0), 1<<30)))
+	if _, err := io.Copy(&state, s); err != nil {
+		return "", err
+	}
+	return state.String(), nil
+}

@@ -1,0 +1,73 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"multipaxos/impl/member"
+)
+
+// executedHeader has the value "no" in an error response if the request had no effect and never
+// will. Clients cannot rely on the status code alone: a proxy may send a 503 of its own after the
+// member has executed the request.
+const executedHeader = "Multipaxos-Executed"
+
+// A statusError is an error with its HTTP status code.
+type statusError struct {
+	code int
+	error
+}
+
+func (e statusError) Unwrap() error { return e.error }
+
+func errorf(code int, format string, args ...any) error {
+	return statusError{code, fmt.Errorf(format, args...)}
+}
+
+// statusCodes maps the errors of a member to status codes. The first match counts. Any other error
+// means that the member is unavailable.
+var statusCodes = []struct {
+	err  error
+	code int
+}{
+	{member.ErrNoReader, http.StatusBadRequest},
+	{member.ErrReservedSession, http.StatusBadRequest},
+	{member.ErrNoMember, http.StatusNotFound},
+	{member.ErrClusterExists, http.StatusConflict},
+	{member.ErrWithdrawn, http.StatusConflict},
+	{member.ErrKeyReused, http.StatusConflict},
+	{member.ErrLastMember, http.StatusConflict},
+	{member.ErrFewVotes, http.StatusConflict},
+	{member.ErrNoUpgrade, http.StatusConflict},
+	{member.ErrNoSuccessor, http.StatusConflict},
+	{member.ErrForgotten, http.StatusGone},
+	{member.ErrTooLarge, http.StatusRequestEntityTooLarge},
+	{member.ErrPanicked, http.StatusUnprocessableEntity},
+	{member.ErrUnknown, http.StatusGatewayTimeout},
+	{member.ErrNotYet, http.StatusGatewayTimeout},
+}
+
+func statusCode(err error) int {
+	if e, ok := errors.AsType[statusError](err); ok {
+		return e.code
+	}
+	for _, s := range statusCodes {
+		if errors.Is(err, s.err) {
+			return s.code
+		}
+	}
+	return http.StatusServiceUnavailable
+}
+
+func (h *handler) writeError(w http.ResponseWriter, err error) {
+	code := statusCode(err)
+	if !errors.Is(err, member.ErrUnknown) && code != http.StatusGatewayTimeout &&
+		code != http.StatusInternalServerError {
+		w.Header().Set(executedHeader, "no")
+	}
+	if code == http.StatusServiceUnavailable {
+		w.Header().Set("Retry-After", "1")
+	}
+	h.writeJSON(w, code, map[string]string{"error": err.Error()})
+}

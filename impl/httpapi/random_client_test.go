@@ -1,0 +1,369 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+	"unicode/utf8"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/seeded"
+)
+
+// TestRandomClient takes the place of a Client's network and servers, and ends each attempt in a
+// random way. It checks where and when the client sends what, when it stops, and what it tells its
+// caller.
+func TestRandomClient(t *testing.T) {
+	seeded.Test{First: *firstSeed, Seeds: 40, Short: 8, Situations: []string{
+		"success after a retry", "refusal after an unknown outcome", "deadline", "longest timeout", "session expired",
+		"slow snapshot", "silent server", "stalled download", "slow consumer",
+	}}.Run(t, func(t *testing.T, r *seeded.Run) {
+		synctest.Test(t, func(t *testing.T) {
+			s := &clientTest{t: t, Run: r, endpoints: []string{"http://a", "http://b", "http://c"}[:1+r.IntN(3)]}
+			progress := func() { s.update(func() { s.progress++ }) }
+			s.client = &Client{HTTP: &http.Client{Transport: s}, Endpoints: s.endpoints, OnProgress: progress}
+			if r.IntN(4) == 0 {
+				s.client = &Client{HTTP: s.client.HTTP, Doors: s.endpoints, Heard: progress}
+			}
+			for range 100 {
+				s.step()
+			}
+		})
+	})
+}
+
+type clientTest struct {
+	*seeded.Run
+	t         *testing.T
+	client    *Client
+	endpoints []string
+	next      int // the endpoint of the next attempt
+	session   uint64
+	seq       uint64
+	failures  int // the percentage of attempts that fail
+
+	ctx   context.Context
+	calls []*expectedCall // those that the method still has to make
+
+	mu         sync.Mutex
+	openBodies int
+	progress   int
+	lastSign   time.Time // of life, during a download
+	aliveUntil time.Time // the server responds to probes
+	preparing  string    // the server that was last asked for a snapshot
+	prepared   time.Time // when that request ended
+	probeStyle int       // selects how it responds to them, or fails to
+	transfer   *scriptedDownload
+}
+
+// An expectedCall is a request that the client must repeat until it has a final response.
+type expectedCall struct {
+	request    string // method and target
+	input      *string
+	keyed      bool
+	harmless   bool
+	minTimeout time.Duration
+	response   string
+	succeeded  func()
+
+	attempts  int
+	lastEnd   time.Time
+	unknown   bool   // an attempt may have taken effect
+	reason    string // of the last failure that explains something, if it has a text
+	finalCode int
+}
+
+func (s *clientTest) update(change func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change()
+}
+
+func (s *clientTest) step() {
+	// The deadline never coincides with the end of an attempt.
+	timeout := pick(s, 0, 20*time.Millisecond, 2*time.Second, 3*time.Minute, 3*time.Minute)
+	ctx, cancel := context.WithTimeout(s.t.Context(), timeout+min(timeout, time.Microsecond))
+	defer cancel()
+	s.ctx, s.failures = ctx, pick(s, 0, 50, 80, 95)
+	c, id := s.client, pick[paxos.Address](s, 1, 2, 63)
+	input, output := pick(s, "", "put <x>", "é\ufffd", "a\xff"), pick(s, "", "ok", "\xff")
+	if s.IntN(500) == 0 {
+		output = strings.Repeat("x", 2<<20)
+	}
+	encoded, err := json.Marshal(map[string]any{"output_base64": []byte(output)})
+	require.NoError(s.t, err)
+	call := &expectedCall{response: "{}"}
+	s.calls = []*expectedCall{call}
+	var got, want any
+	if s.IntN(30) == 0 && len(c.Endpoints) > 1 {
+		s.endpoints = s.endpoints[:len(s.endpoints)-1]
+		c.Endpoints, s.next = s.endpoints, s.next%len(s.endpoints)
+	}
+	switch n := s.IntN(15); n {
+	case 0, 1, 2, 3:
+		*call = expectedCall{request: "POST /execute?output=base64", input: &input, keyed: true,
+			response: string(encoded)}
+		if s.seq++; s.session == 0 {
+			session := 1<<52 + s.Uint64N(1<<52)
+			open := &expectedCall{request: "POST /sessions", harmless: true,
+				response: fmt.Sprintf(`{"session": %d}`, session), succeeded: func() { s.session, s.seq = session, 1 }}
+			s.calls = []*expectedCall{open, call}
+		}
+		got, err = c.Execute(ctx, input)
+		if want = output; call.finalCode == http.StatusGone {
+			s.Reach("session expired")
+			s.session = 0
+		}
+	case 4, 5:
+		*call = expectedCall{request: "POST /read?output=base64", input: &input, harmless: true,
+			response: string(encoded)}
+		if want = output; n == 4 {
+			got, err = c.Read(ctx, input)
+			break
+		}
+		age := pick(s, time.Nanosecond, 1500*time.Microsecond, time.Minute)
+		call.request += fmt.Sprintf("&stale=%dns", age)
+		got, err = c.ReadWithin(ctx, input, age)
+	case 6:
+		count := s.IntN(3)
+		*call = expectedCall{request: "POST /init" + []string{"", "?absent=N2", "?absent=N2&absent=N3"}[count],
+			minTimeout: 20 * time.Second, response: `{"cluster_id": "id"}`}
+		got, err = c.Bootstrap(ctx, []paxos.Address{2, 3}[:count]...)
+		want = "id"
+	case 7:
+		call.request = fmt.Sprint("POST /promote/", id)
+		err = c.Promote(ctx, id)
+	case 8:
+		call.request = fmt.Sprint("DELETE /members/", id)
+		err = c.Remove(ctx, id)
+	case 9:
+		call.request = fmt.Sprint("PUT /leader/", id)
+		err = pick(s, c.TransferLeadership, c.HandOver)(ctx, id)
+	case 10:
+		call.request, call.response, want = "POST /upgrade", `{"version": 7}`, uint64(7)
+		got, err = c.Upgrade(ctx)
+	case 11:
+		s.sendOnce(call)
+		return
+	default:
+		s.download(call)
+		return
+	}
+	if s.checkResult(err); err == nil {
+		require.Equal(s.t, want, got)
+	}
+	require.Zero(s.t, s.openBodies, "a response's body was not closed")
+}
+
+// sendOnce checks that Send makes one attempt, at the given server, and leaves the Client as it
+// was.
+func (s *clientTest) sendOnce(call *expectedCall) {
+	defer func(next int) { s.next = next }(s.next)
+	input, key := "input", fmt.Sprint(s.session, "/", s.seq)
+	*call = expectedCall{request: "PUT /path", input: &input, keyed: true, minTimeout: 10 * time.Second, response: "7"}
+	s.next = s.IntN(len(s.endpoints))
+	var got int
+	send := pick(s, s.client.Send, s.client.Ask)
+	err := send(s.ctx, s.endpoints[s.next], "PUT", "/path", key, newTextRequest(input), &got)
+	require.LessOrEqual(s.t, call.attempts, 1)
+	require.Equal(s.t, len(s.calls) == 0, err == nil && got == 7, "%v", err)
+	if refusal, ok := err.(*Refusal); ok {
+		require.Equal(s.t, call.unknown, errors.Is(refusal, member.ErrUnknown))
+	}
+}
+
+// checkResult checks the error of a method against the attempts that it has made.
+func (s *clientTest) checkResult(err error) {
+	t := s.t
+	if len(s.calls) == 0 {
+		require.NoError(t, err)
+		return
+	}
+	call := s.calls[0]
+	require.Error(t, err)
+	require.Equal(t, call.unknown && !call.harmless, errors.Is(err, member.ErrUnknown), "%s: %v", call.request, err)
+	require.NotErrorIs(t, err, context.Canceled)
+	require.ErrorContains(t, err, call.reason)
+	if call.finalCode != 0 {
+		require.IsType(t, &Refusal{}, err)
+		require.Equal(t, call.finalCode, err.(*Refusal).Code)
+		require.Equal(t, call.lastEnd, time.Now())
+		return
+	}
+	s.Reach("deadline")
+	deadline, _ := s.ctx.Deadline()
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.Equal(t, deadline, time.Now(), "%v", err)
+	if call.attempts == 0 { // The client has tried the next server, without sending anything.
+		s.next = (s.next + 1) % len(s.endpoints)
+	} else {
+		require.Less(t, time.Since(call.lastEnd), 50*time.Millisecond, "the client has stopped retrying")
+	}
+}
+
+type countedBody struct {
+	io.Reader
+	close func()
+}
+
+func (b countedBody) Close() error { b.close(); return nil }
+
+func (s *clientTest) respond(code int, header http.Header, body io.Reader) *http.Response {
+	s.update(func() { s.openBodies++ })
+	return &http.Response{StatusCode: code, Header: header, ContentLength: -1,
+		Body: countedBody{body, sync.OnceFunc(func() { s.update(func() { s.openBodies-- }) })}}
+}
+
+// RoundTrip checks an attempt, and draws its outcome.
+func (s *clientTest) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/healthz/live" {
+		return s.answerProbe(r)
+	}
+	if r.URL.Path == "/snapshot" && s.ctx.Err() != nil {
+		return nil, s.ctx.Err()
+	}
+	require.NotEmpty(s.t, s.calls, "a request after a success")
+	call := s.calls[0]
+	s.checkAttempt(call, r)
+	call.attempts++
+	defer func() { call.lastEnd = time.Now() }()
+	if s.IntN(100) >= s.failures {
+		response, err := s.succeed(call, r)
+		if err == nil {
+			if s.calls = s.calls[1:]; call.attempts > 1 {
+				s.Reach("success after a retry")
+			}
+			return response, nil
+		}
+		s.next = (s.next + 1) % len(s.endpoints)
+		return nil, err
+	}
+	response, err := s.fail(call, r)
+	if call.finalCode == 0 {
+		s.next = (s.next + 1) % len(s.endpoints)
+	}
+	return response, err
+}
+
+func (s *clientTest) checkAttempt(call *expectedCall, r *http.Request) {
+	t, key := s.t, ""
+	require.Zero(t, call.finalCode, "a request after a final refusal")
+	require.Equal(t, call.request, r.Method+" "+r.URL.RequestURI())
+	require.Equal(t, s.endpoints[s.next], "http://"+r.URL.Host)
+	if call.keyed {
+		key = fmt.Sprint(s.session, "/", s.seq)
+	}
+	require.Equal(t, key, r.Header.Get("Idempotency-Key"))
+	if call.attempts > 0 {
+		require.Equal(t, 50*time.Millisecond, time.Since(call.lastEnd), "the pause between attempts")
+	}
+	if call.input != nil {
+		var body struct {
+			Input  string
+			Binary []byte `json:"input_base64"`
+		}
+		data, err := io.ReadAll(r.Body)
+		require.NoError(t, cmp.Or(err, json.Unmarshal(data, &body)))
+		require.Equal(t, *call.input, body.Input+string(body.Binary))
+		require.NotContains(t, string(data), `\u003c`)
+		require.Equal(t, utf8.ValidString(*call.input), body.Binary == nil)
+	}
+	got, _ := r.Context().Deadline()
+	want, _ := s.ctx.Deadline()
+	if r.URL.Path != "/snapshot" {
+		timeout := min(time.Second<<min(call.attempts/len(s.endpoints), 4), 10*time.Second)
+		if timeout == 10*time.Second {
+			s.Reach("longest timeout")
+		}
+		want = slices.MinFunc([]time.Time{want, time.Now().Add(max(timeout, call.minTimeout))}, time.Time.Compare)
+	}
+	require.Equal(t, time.Until(want), time.Until(got), "the timeout of attempt %d", call.attempts)
+}
+
+// connect reports to the client's trace that the request was written to some connections.
+func connect(r *http.Request, connections int) {
+	if trace := httptrace.ContextClientTrace(r.Context()); trace != nil {
+		trace.GetConn(r.URL.Host)
+		for range connections {
+			trace.GotConn(httptrace.GotConnInfo{})
+		}
+	}
+}
+
+func (s *clientTest) succeed(call *expectedCall, r *http.Request) (*http.Response, error) {
+	if connect(r, 1); r.URL.Path == "/snapshot" {
+		return s.serveDownload(call, r)
+	}
+	if call.succeeded != nil {
+		call.succeeded()
+	}
+	return s.respond(http.StatusOK, nil, strings.NewReader(call.response)), nil
+}
+
+func (s *clientTest) fail(call *expectedCall, r *http.Request) (*http.Response, error) {
+	text := fmt.Sprint("failure ", s.Uint32(), strings.Repeat(".", pick(s, 0, 2000)))
+	download := r.URL.Path == "/snapshot"
+	previous, code, header := call.reason, pick(s, 503, 503, 503, 504, 500), http.Header{}
+	call.reason = text
+	switch n := s.IntN(20); {
+	case n < 6 && !download: // The dial or the connection fails, or hangs.
+		connections := s.IntN(2)
+		if connect(r, connections); s.IntN(2) == 0 {
+			if <-r.Context().Done(); s.ctx.Err() != nil && call.attempts > 0 {
+				call.reason = previous
+			}
+		}
+		call.unknown = call.unknown || connections > 0
+		return nil, errors.New(text)
+	case n < 7: // A RoundTripper that does not report its connections.
+		call.unknown = true
+		return nil, errors.New(text)
+	case n < 10: // A proxy, another kind of server, or an incomplete response.
+		connect(r, 1)
+		call.unknown, call.reason = true, ""
+		header.Set("Multipaxos-Executed", pick(s, "", "no"))
+		code, body := pick(s, 200, 400, 404, 502, 503), pick(s, "", "<html>", `{"error": "x"`)
+		if code != http.StatusOK || download {
+			body = pick(s, body, "{}", `{"error": ""}`)
+		}
+		broken := io.MultiReader(strings.NewReader(`{"error": "x"}`), iotest.ErrReader(io.ErrUnexpectedEOF))
+		return s.respond(code, header, pick[io.Reader](s, strings.NewReader(body), broken)), nil
+	case n < 12 && (strings.HasPrefix(r.URL.Path, "/promote") || r.URL.Path == "/init"):
+		if code = http.StatusMisdirectedRequest; call.attempts > 0 {
+			call.reason = previous
+		}
+	case n < 14 && s.failures < 90:
+		code = pick(s, 400, 403, 404, 405, 409, 409, 410, 410, 413, 422, 501)
+		if call.finalCode = code; call.unknown {
+			s.Reach("refusal after an unknown outcome")
+		}
+	}
+	// Earlier releases omit the header with the codes that never have an effect.
+	noEffect := slices.Contains([]int{400, 403, 404, 413}, code)
+	if code == http.StatusMisdirectedRequest || !slices.Contains([]int{410, 422, 500, 504}, code) && s.IntN(4) > 0 {
+		header.Set("Multipaxos-Executed", "no")
+		noEffect = true
+	}
+	connections := 1
+	if call.keyed {
+		connections = pick(s, 1, 1, 1, 2) // http.Transport resends such a request by itself.
+	}
+	connect(r, connections)
+	call.unknown = call.unknown || !noEffect || connections > 1
+	return s.respond(code, header, strings.NewReader(fmt.Sprintf(`{"error": %q}`, text))), nil
+}

@@ -1,0 +1,136 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"multipaxos/internal/server/asynclog"
+	"multipaxos/internal/server/pki"
+)
+
+// A handler serves the routes of one member.
+type handler struct {
+	*http.ServeMux
+	options     Options
+	member      Member
+	audit       *slog.Logger // writes through logs, so that a blocked destination stalls no request
+	log         *slog.Logger // like audit, but suppresses repeated warnings
+	logs        asynclog.Queue
+	revocations pki.Revocations
+	crossOrigin http.CrossOriginProtection
+	bodyBytes   atomic.Int64 // reserved by requests in flight
+	metrics     *metrics
+}
+
+// A route is one method and path of the API. Tests check this table against docs/http.md and
+// against the workload of the fault-injection test.
+type route struct {
+	pattern string
+	access  accessLevel
+	handler http.Handler
+}
+
+func (h *handler) routes() []route {
+	routes := []route{
+		{"POST /execute", applicationAccess, h.json(withText(h.execute))},
+		{"POST /read", applicationAccess, h.json(withText(h.query))},
+		{"POST /sessions", applicationAccess, h.json(h.openSession)},
+		{"GET /status", applicationAccess, h.json(h.status)},
+		{"GET /snapshot", adminAccess, http.HandlerFunc(h.snapshot)},
+		{"POST /init", adminAccess, h.json(h.bootstrap)},
+		{"POST /promote/{member}", adminAccess, h.json(h.promote)},
+		{"DELETE /members/{member}", adminAccess, h.json(h.removeMember)},
+		{"PUT /leader/{member}", adminAccess, h.json(h.transferLeadership)},
+		{"POST /upgrade", adminAccess, h.json(h.upgrade)},
+		{"GET /healthz", publicAccess, h.json(h.readiness)},
+		{"GET /healthz/live", publicAccess, h.json(h.liveness)},
+		{"GET /metrics", publicAccess, h.metrics.handler()},
+	}
+	// Another state machine would execute the bank's commands as its own.
+	if h.options.Machine == "" || h.options.Machine == "bank" {
+		routes = append(routes,
+			route{"GET /accounts/{account}", applicationAccess, h.json(h.balance)},
+			route{"POST /transfers", applicationAccess, h.json(h.transfer)},
+			route{"POST /deposits", applicationAccess, h.json(h.deposit)})
+	}
+	return routes
+}
+
+// Handler returns the API as a handler for a program's own HTTP server, which is responsible for
+// authentication. If that server verifies client certificates, the handler enforces their roles.
+func Handler(m Member, log *slog.Logger) http.Handler { return newHandler(Options{Log: log}, m) }
+
+func newHandler(o Options, m Member) *handler {
+	h := &handler{ServeMux: http.NewServeMux(), options: o, member: m}
+	h.audit = h.logs.Wrap(cmp.Or(o.Log, slog.Default()))
+	h.log = asynclog.Limit(h.audit)
+	if o.TLS != nil {
+		h.revocations.Path = o.TLS.CA
+	}
+	h.metrics = newMetrics(h)
+	for _, r := range h.routes() {
+		h.Handle(r.pattern, h.metrics.instrument(r.pattern, h.authorize(r.access, r.handler)))
+		method, path, _ := strings.Cut(r.pattern, " ") // Each path has one method.
+		h.Handle(path, h.authorize(applicationAccess, h.methodNotAllowed(method)))
+	}
+	h.Handle("/", h.authorize(applicationAccess, h.json(func(r *http.Request) (any, error) {
+		return nil, errorf(http.StatusNotFound, "no such route: %s %.200s", r.Method, r.URL.Path)
+	})))
+	return h
+}
+
+func (h *handler) methodNotAllowed(allowed string) http.Handler {
+	if allowed == http.MethodGet {
+		allowed += ", " + http.MethodHead
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Allow", allowed)
+		h.writeError(w, errorf(http.StatusMethodNotAllowed, "%.200s does not support %s: use %s",
+			r.URL.Path, r.Method, allowed))
+	})
+}
+
+// A jsonFunc handles a request and returns the value of the response.
+type jsonFunc func(*http.Request) (any, error)
+
+// json applies the limits on time and memory to a jsonFunc, and writes its result.
+func (h *handler) json(serve jsonFunc) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength > maxBodySize {
+			h.rejectLargeBody(w, r)
+			return
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+		defer cancel()
+		body := newRequestBody(w, r, &h.bodyBytes)
+		defer body.release()
+		r = r.WithContext(ctx)
+		r.Body = body
+		if value, err := serve(r); err != nil {
+			h.writeError(w, err)
+		} else {
+			h.writeJSON(w, http.StatusOK, value)
+		}
+	})
+}
+
+func (h *handler) writeJSON(w http.ResponseWriter, code int, value any) {
+	body, err := json.Marshal(value)
+	if err != nil {
+		h.writeError(w, errorf(http.StatusInternalServerError, "cannot encode the response: %w", err))
+		return
+	}
+	body = append(body, '\n')
+	w.Header().Set("Content-Type", jsonType)
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	w.WriteHeader(code)
+	if _, err := w.Write(body); err != nil {
+		h.log.Debug("cannot send response", "error", err)
+	}
+}

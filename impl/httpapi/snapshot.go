@@ -1,0 +1,204 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"multipaxos/impl/batch"
+)
+
+// The media types of GET /snapshot.
+const (
+	backupType = "application/vnd.multipaxos.backup" // with the header and checksum of a backup
+	rawType    = "application/octet-stream"
+	jsonType   = "application/json"
+)
+
+const (
+	// progressInterval is the time between interim responses while a snapshot is being prepared.
+	progressInterval = 3 * time.Second
+	// maxUnreadyTicks is the number of consecutive intervals for which a snapshot request waits on
+	// a node that cannot make progress.
+	maxUnreadyTicks = 4
+	// A download is aborted if the client takes longer than chunkTimeout to accept one chunk.
+	chunkSize    = 32 << 10
+	chunkTimeout = time.Minute
+)
+
+// A download is a response body that can be written repeatedly.
+type download struct {
+	contentType string
+	size        int64
+	write       func(io.Writer) error
+}
+
+// snapshot streams the state in constant memory. It has no time limit while the client reads.
+func (h *handler) snapshot(w http.ResponseWriter, r *http.Request) {
+	conn := underlying(w) // The metrics must not count interim responses.
+	control := http.NewResponseController(conn)
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	var body download
+	prepared := make(chan error)
+	accept := strings.Join(r.Header.Values("Accept"), ",")
+	go func() {
+		var err error
+		body, err = h.prepareDownload(ctx, accept)
+		prepared <- err
+	}()
+	ticker := time.NewTicker(progressInterval)
+	defer ticker.Stop()
+	for unready := 0; ; {
+		_ = control.SetWriteDeadline(time.Now().Add(chunkTimeout))
+		select {
+		case err := <-prepared:
+			if err != nil {
+				h.writeError(w, err)
+				return
+			}
+			w.Header().Set("Content-Type", body.contentType)
+			w.Header().Set("Content-Length", strconv.FormatInt(body.size, 10))
+			if err := body.write(deadlineWriter{w, control}); err != nil {
+				h.log.Warn("cannot send snapshot", "error", err)
+			}
+			return
+		case <-ticker.C:
+		}
+		// A blocked event loop or state machine may be busy with this very snapshot.
+		if s := h.member.Status(); EventLoopBlocked(s) || s.Applying > s.LeaderTimeout || Unready(s) == "" {
+			if unready = 0; acceptsInterim(r) {
+				conn.WriteHeader(http.StatusProcessing)
+			}
+		} else if unready++; unready == maxUnreadyTicks {
+			cancel(errorf(http.StatusServiceUnavailable, "%s", Unready(s)))
+		}
+	}
+}
+
+// acceptsInterim reports whether a client may be sent 102 Processing, which Python's http.client
+// and others mistake for the final response. The Client of release 3 needs these responses but
+// does not ask for them.
+func acceptsInterim(r *http.Request) bool {
+	return r.ProtoAtLeast(1, 1) && (strings.Contains(r.Header.Get("Prefer"), "processing") ||
+		strings.HasPrefix(r.UserAgent(), "Go-http-client/"))
+}
+
+// prepareDownload takes a snapshot and writes it once to find its size and any error.
+func (h *handler) prepareDownload(ctx context.Context, accept string) (d download, err error) {
+	if m, ok := h.member.(backupStreamer); ok && strings.Contains(accept, backupType) {
+		d.contentType = backupType
+		d.write, d.size, err = m.StreamBackup(ctx)
+		return d, err
+	}
+	if m, ok := h.member.(streamer); ok {
+		d.write, err = m.Stream(ctx)
+	} else {
+		var state string
+		state, err = h.member.Snapshot(ctx)
+		d.write = func(w io.Writer) error { return batch.WriteText(w, state) }
+	}
+	if err != nil {
+		return d, err
+	}
+	if d.contentType = rawType; !strings.Contains(accept, rawType) {
+		d.contentType, d.write = jsonType, wrapInJSON(d.write)
+	}
+	size, err := batch.Size(d.write)
+	d.size = int64(size)
+	return d, err
+}
+
+var errNotUnicode = errorf(http.StatusNotAcceptable, "the state is not valid UTF-8: request it with Accept: %s", rawType)
+
+// wrapInJSON returns a function that writes {"snapshot": STATE}.
+func wrapInJSON(write func(io.Writer) error) func(io.Writer) error {
+	return func(w io.Writer) error {
+		if _, err := io.WriteString(w, `{"snapshot":"`); err != nil {
+			return err
+		}
+		escaper := &jsonEscaper{w: w}
+		err := write(escaper)
+		if escaper.flush(len(escaper.pending)); escaper.err != nil {
+			return escaper.err
+		}
+		if err == nil {
+			_, err = io.WriteString(w, "\"}\n")
+		}
+		return err
+	}
+}
+
+// A jsonEscaper writes the contents of a JSON string. Writes may split a character.
+type jsonEscaper struct {
+	w       io.Writer
+	pending []byte
+	encoded bytes.Buffer
+	err     error
+}
+
+func (e *jsonEscaper) Write(b []byte) (int, error) {
+	for rest := b; len(rest) > 0 && e.err == nil; {
+		n := min(len(rest), chunkSize-len(e.pending))
+		e.pending, rest = append(e.pending, rest[:n]...), rest[n:]
+		if len(e.pending) == chunkSize {
+			last := chunkSize - 1 // Hold back the last character, which may be incomplete.
+			for last > chunkSize-utf8.UTFMax && !utf8.RuneStart(e.pending[last]) {
+				last--
+			}
+			e.flush(last)
+		}
+	}
+	return len(b), e.err
+}
+
+// flush writes the first n pending bytes.
+func (e *jsonEscaper) flush(n int) {
+	if e.err == nil && !utf8.Valid(e.pending[:n]) {
+		e.err = errNotUnicode
+	}
+	if e.err == nil {
+		e.encoded.Reset()
+		_ = json.NewEncoder(&e.encoded).Encode(rawText(e.pending[:n])) // Text always encodes.
+		_, e.err = e.w.Write(e.encoded.Bytes()[len(`"`) : e.encoded.Len()-len("\"\n")])
+	}
+	e.pending = append(e.pending[:0], e.pending[n:]...)
+}
+
+// rawText encodes as a JSON string without the copy that a conversion to string would allocate.
+type rawText []byte
+
+func (t rawText) MarshalText() ([]byte, error) { return t, nil }
+
+// A deadlineWriter extends the write deadline for each chunk.
+type deadlineWriter struct {
+	w       io.Writer
+	control *http.ResponseController
+}
+
+func (d deadlineWriter) Write(b []byte) (written int, err error) {
+	for written < len(b) && err == nil {
+		_ = d.control.SetWriteDeadline(time.Now().Add(chunkTimeout))
+		var n int
+		n, err = d.w.Write(b[written:min(len(b), written+chunkSize)])
+		written += n
+	}
+	return written, err
+}
+
+// underlying returns the innermost ResponseWriter.
+func underlying(w http.ResponseWriter) http.ResponseWriter {
+	for {
+		wrapper, ok := w.(interface{ Unwrap() http.ResponseWriter })
+		if !ok {
+			return w
+		}
+		w = wrapper.Unwrap()
+	}
+}

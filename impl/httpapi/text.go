@@ -1,0 +1,81 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strings"
+	"unicode/utf8"
+)
+
+// Inputs and outputs of a state machine are arbitrary bytes. JSON strings hold only Unicode, and
+// encoding/json silently replaces anything else, so both can also be sent in base64.
+
+// withText serves POST /execute and POST /read.
+func withText(run operation) jsonFunc {
+	return func(r *http.Request) (any, error) {
+		var request textRequest
+		if err := decodeBody(r, `{"input": "get-balance alice"}`,
+			map[string]any{"input": &request.Input, "input_base64": &request.Binary}); err != nil {
+			return nil, err
+		}
+		if request.Input != "" && request.Binary != nil {
+			return nil, errorf(http.StatusBadRequest, "input and input_base64 are mutually exclusive")
+		}
+		encoding := r.URL.Query().Get("output")
+		if encoding != "" && encoding != "base64" {
+			return nil, errorf(http.StatusBadRequest, "invalid output=%.80q: the only encoding is base64", encoding)
+		}
+		output, err := run(r, string(request.Input)+string(request.Binary))
+		switch {
+		case encoding == "base64":
+			return map[string][]byte{"output_base64": append([]byte{}, output...)}, err
+		case utf8.ValidString(output):
+			return textResponse{Output: output}, err
+		}
+		return textResponse{output, []byte(output)}, err
+	}
+}
+
+type textRequest struct {
+	Input  strictString `json:"input,omitempty"`
+	Binary []byte       `json:"input_base64,omitempty"`
+}
+
+func newTextRequest(input string) textRequest {
+	if utf8.ValidString(input) {
+		return textRequest{Input: strictString(input)}
+	}
+	return textRequest{Binary: []byte(input)}
+}
+
+type textResponse struct {
+	Output string `json:"output"` // lossy if Binary is set
+	Binary []byte `json:"output_base64,omitempty"`
+}
+
+func (r textResponse) text() string {
+	if r.Binary != nil {
+		return string(r.Binary)
+	}
+	return r.Output
+}
+
+// A strictString fails to decode where encoding/json would replace invalid bytes.
+type strictString string
+
+func (s *strictString) UnmarshalJSON(b []byte) error {
+	if err := json.Unmarshal(b, (*string)(s)); err != nil {
+		return err
+	}
+	const replacement = "\ufffd"
+	decoded := strings.Count(string(*s), replacement)
+	if decoded == 0 {
+		return nil
+	}
+	literal := strings.ToLower(strings.ReplaceAll(string(b), `\\`, " ")) // An escaped backslash starts no escape.
+	if decoded > strings.Count(string(b), replacement)+strings.Count(literal, `\ufffd`) {
+		return errors.New("not valid Unicode: send binary data as input_base64")
+	}
+	return nil
+}

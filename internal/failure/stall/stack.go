@@ -1,0 +1,51 @@
+package stall
+
+import (
+	"bytes"
+	"fmt"
+	"path"
+	"regexp"
+	"runtime"
+	"strings"
+)
+
+const module = "multipaxos/"
+
+// deadlock matches the stack of a goroutine that waits for a lock, or forever. Other waits may be
+// for I/O.
+var deadlock = regexp.MustCompile(`^goroutine \d+ \[(sync\.(?:RW)?Mutex\.R?Lock|select \(no cases\)|chan \w+ \(nil chan\))`)
+
+// self returns the ID of the calling goroutine, as stack traces print it.
+func self() string {
+	text := make([]byte, 64)
+	return string(bytes.Fields(text[:runtime.Stack(text, false)])[1]) // goroutine 17 [running]:
+}
+
+// stackOf returns the stack of the work that a goroutine waits for.
+func stackOf(waiting string) string {
+	text := make([]byte, 16<<20)
+	text = text[:runtime.Stack(text, true)]
+	for _, stack := range strings.Split(string(text), "\n\n") {
+		if strings.Contains(stack+"\n", "created by "+module+"internal/failure/stall.Watch.Do in goroutine "+waiting+"\n") {
+			return stack
+		}
+	}
+	return ""
+}
+
+// frames returns the functions of this module in a stack, without the one that began the work.
+func frames(stack string) (list []string) {
+	lines := strings.Split(stack, "\n")
+	for i := 1; i+1 < len(lines); i += 2 {
+		function, at := lines[i], strings.TrimSpace(lines[i+1])
+		if !strings.HasPrefix(function, module) || strings.HasPrefix(function, module+"internal/failure/stall.Watch.Do") {
+			continue
+		}
+		function = function[:strings.LastIndex(function, "(")]
+		folder, name := path.Split(strings.TrimPrefix(function, module))
+		pkg, _, _ := strings.Cut(name, ".")
+		at, _, _ = strings.Cut(at, " ")
+		list = append(list, fmt.Sprintf("%s (%s)", name, path.Join(folder, pkg, path.Base(at))))
+	}
+	return list
+}

@@ -1,5 +1,0 @@
-//go:build !unix
-
-package room
-
-func files() int { return unlimited }

@@ -1,0 +1,65 @@
+// Package simhook lets the full-node simulator (package fullsim) run members on simulated files and
+// goroutines, without exporting that ability from package member.
+package simhook
+
+import (
+	"multipaxos/impl/disk"
+	"multipaxos/impl/journal"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport"
+	"multipaxos/internal/server/sched"
+)
+
+// Env replaces the operating system for one member.
+type Env struct {
+	Simulator sched.Simulator
+	Files     disk.Files
+	Disk      paxos.DiskID // the ID that a new data directory gets
+	// LowLimits lowers the member's limits, so that a short run crosses them: see member's
+	// lowLimits.
+	LowLimits bool
+
+	// Record starts a journal.
+	Record func(journal.Header) (*journal.Recorder, error)
+	// AfterStep runs after each step of the Paxos node.
+	AfterStep func()
+	// AfterTurn runs in the event loop after each iteration.
+	AfterTurn func()
+	// BeforeSnapshotTask runs at the start of each goroutine that reads a whole snapshot.
+	BeforeSnapshotTask func()
+	// BeginFlush runs in the event loop when it hands the writes so far to a goroutine that syncs
+	// them. That goroutine calls the result when it has finished.
+	BeginFlush func() (finished func())
+}
+
+// A Probe exposes the internal state of a member to the simulator's properties.
+type Probe interface {
+	// Node returns the protocol state, or nil before the event loop has started.
+	Node() *paxos.Node
+	// Durable returns the state of the write-ahead log, including writes that are not synced yet.
+	Durable() paxos.Durable
+	// OldFormat reports whether the write-ahead log still has the format of release 02fc80b.
+	OldFormat() bool
+	// Votes returns what the transport reports to peers about the write-ahead log.
+	Votes() transport.Votes
+	// AwaitsSync reports whether responses are waiting for an fsync.
+	AwaitsSync() bool
+	// Machine returns the application's state machine, or nil. atSlot reports whether it has
+	// executed exactly the slots that the Replica has.
+	Machine() (machine paxos.Machine, atSlot bool)
+	// Backlog reports the length of each queue and the value of each counter of work in flight. All
+	// are 0 at rest. Unless its name ends in "bytes", each is in proportion to the number of
+	// callers.
+	Backlog(report func(name string, value int))
+	// Root returns a pointer from which everything that the member retains can be reached.
+	Root() any
+	// Stages reports the long operations that are in progress.
+	Stages(report func(stage string))
+}
+
+// Package member sets these when it is initialized. Their types mention its own, so callers assert
+// them.
+var (
+	Start   any // func(member.Options, *Env) (*member.Member, Probe, error)
+	Salvage any // func(_ []disk.Files, _ func() paxos.Machine, lowLimits bool) (*member.Salvaged, error)
+)
