@@ -4,6 +4,8 @@ import (
 	"archive/tar"
 	"compress/bzip2"
 	"encoding/json"
+	"fmt"
+	"hash/crc32"
 	"io"
 	"net/http"
 	"os"
@@ -49,6 +51,7 @@ type sample struct {
 		Sum      int64 `json:"accounts_sum"`
 		Queries  map[string]string
 		Judge    []string
+		ID       string // the line of cluster status
 		Retry    struct {
 			Key, Output string
 			Body        map[string]string
@@ -59,9 +62,11 @@ type sample struct {
 // TestReleasedData opens the data directories, sessions, backups and recordings of earlier
 // releases.
 func TestReleasedData(t *testing.T) {
-	banks, samples := []string{"02fc80b/small"}, []string{"ec2802d/bank", "cb8ad01/bank"}
+	banks := []string{"02fc80b/small"}
+	samples := []string{"ec2802d/bank", "d858aef/bank"}
 	if !testing.Short() {
-		banks, samples = append(banks, "02fc80b/large"), append(samples, "ec2802d/kv", "cb8ad01/kv")
+		banks = append(banks, "02fc80b/large")
+		samples = append(samples, "ec2802d/kv", "cb8ad01/bank", "cb8ad01/kv", "d858aef/kv")
 	}
 	for _, name := range banks {
 		t.Run(name, func(t *testing.T) {
@@ -98,10 +103,19 @@ func TestReleasedData(t *testing.T) {
 			t.Parallel()
 			s := unpack(t, name)
 			s.checkRecordings(strings.HasSuffix(name, "/kv"))
-			for _, node := range []string{"N1", "N2", "N3"} {
-				s.start("serve", "--node", node)
+			s.start("serve", "--node", "N1")
+			s.start("serve", "--node", "N3")
+			if name == "d858aef/bank" {
+				s.start("serve", "--node", "N2", "--config", "moved.toml")
+				s.start("serve", "--node", "N4")
+				s.awaitStatus(`(?m)^learners:.*N4`)
+			} else {
+				s.start("serve", "--node", "N2")
 			}
 			check(s)
+			if s.expected.ID != "" {
+				s.awaitStatus(s.expected.ID)
+			}
 			s.checkRetry()
 			check(s) // The retry must not have been executed again.
 		})
@@ -143,14 +157,33 @@ func unpack(t *testing.T, name string) *sample {
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(data, &s.expected))
 	require.NotZero(t, len(s.expected.Accounts)+len(s.expected.Queries))
-	ports, err := freeport.Take(8)
-	require.NoError(t, err)
-	s.editConfig(`127\.0\.0\.1:\d+`, func(string) string {
-		address := "127.0.0.1:" + ports[0]
-		ports = ports[1:]
-		return address
-	})
+	s.moveToFreePorts()
 	return s
+}
+
+// moveToFreePorts replaces the ports in the configurations and in the nodes' learned addresses.
+func (s *sample) moveToFreePorts() {
+	ports, err := freeport.Take(9)
+	require.NoError(s.t, err)
+	moved := map[string]string{}
+	move := func(address string) string {
+		if moved[address] == "" {
+			moved[address] = "127.0.0.1:" + ports[len(moved)]
+		}
+		return moved[address]
+	}
+
+	configs, _ := filepath.Glob(filepath.Join(s.Dir, "*.toml"))
+	learned, _ := filepath.Glob(filepath.Join(s.Dir, "data", "*", "addresses"))
+	for _, path := range append(configs, learned...) {
+		data, err := os.ReadFile(path)
+		require.NoError(s.t, err)
+		text := regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllStringFunc(string(data), move)
+		if lines, _, found := strings.Cut(text, "crc "); found {
+			text = fmt.Sprintf("%scrc %08x\n", lines, crc32.Checksum([]byte(lines), crc32.MakeTable(crc32.Castagnoli)))
+		}
+		require.NoError(s.t, os.WriteFile(path, []byte(text), 0o600))
+	}
 }
 
 func (s *sample) config() string {
@@ -216,6 +249,14 @@ func (s *sample) checkStatus() {
 			}
 		}
 		return reached == len(s.expected.Nodes)
+	})
+}
+
+// awaitStatus waits until the output of cluster status matches a pattern.
+func (s *sample) awaitStatus(pattern string) {
+	await.Until(s.t, "a status with "+pattern, func() bool {
+		output, _ := s.Command(s.t.Context(), "status") // It fails until a node responds.
+		return regexp.MustCompile(pattern).MatchString(output)
 	})
 }
 

@@ -44,7 +44,7 @@ var (
 	}}
 
 	lastRelease = &tool{find: func(ctx context.Context) error {
-		commit := cmp.Or(os.Getenv("BASE"), "cb8ad01")
+		commit := cmp.Or(os.Getenv("BASE"), "d858aef")
 		if exec.CommandContext(ctx, "git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 			return fmt.Errorf("release %s is not in this clone: run git fetch --unshallow", commit)
 		}
