@@ -16,9 +16,10 @@ func proofCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "proof",
 		Usage:     "prove the Go code and the protocol's core for any number of nodes, slots and ballots, with z3",
-		ArgsUsage: "[OBLIGATION… | code [THEOREM…]]",
+		ArgsUsage: "[OBLIGATION… | code [THEOREM…] | server]",
 		Description: "Proves that impl/paxos refines the core in spec/proof/MultiPaxos.proof, that the core is safe, and that its\n" +
-			"weakened variants are not. With code, proves only the Go code; with other arguments or --source, only the core.\n" +
+			"weakened variants are not. It also proves the server's rules for sessions and for output.\n" +
+			"With code, proves only impl/paxos; with server, only those rules; with other arguments or --source, only the core.\n" +
 			"A bug's ID, such as S1, selects the variants with that bug. A missing z3 is installed if possible.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "source", Value: proof.DefaultSource, Usage: "proof file"},
@@ -29,11 +30,15 @@ func proofCommand() *cli.Command {
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if c.Args().First() == "code" {
-				return proveCode(ctx, c, c.Args().Tail())
+				return proveCode(ctx, c, c.Args().Tail(), codeproof.Protocol)
+			}
+			if c.Args().First() == "server" && c.NArg() == 1 {
+				return proveCode(ctx, c, nil, codeproof.Server...)
 			}
 			// The code comes first: it changes more often than the core, and is proved sooner.
 			if !c.Args().Present() && !c.IsSet("source") {
-				if err := proveCode(ctx, c, nil); err != nil {
+				packages := append([]string{codeproof.Protocol}, codeproof.Server...)
+				if err := proveCode(ctx, c, nil, packages...); err != nil {
 					return err
 				}
 				_, _ = fmt.Fprintln(stdout)
@@ -64,10 +69,18 @@ func obligationNames(args []string) (names []string) {
 	return names
 }
 
-// proveCode proves the given theorems about impl/paxos, or all.
-func proveCode(ctx context.Context, c *cli.Command, theorems []string) error {
-	outcome := codeproof.Check(ctx, stdout, codeproof.Options{
-		Root: ".", Only: theorems, Keep: c.String("keep"), Timeout: c.Duration("timeout"),
-	})
-	return outcomeError("proof", int(outcome))
+// proveCode proves the given theorems about packages, or all.
+func proveCode(ctx context.Context, c *cli.Command, theorems []string, packages ...string) error {
+	for i, dir := range packages {
+		if i > 0 {
+			_, _ = fmt.Fprintln(stdout)
+		}
+		outcome := codeproof.Check(ctx, stdout, codeproof.Options{
+			Root: ".", Package: dir, Only: theorems, Keep: c.String("keep"), Timeout: c.Duration("timeout"),
+		})
+		if outcome != proof.OK {
+			return outcomeError("proof", int(outcome))
+		}
+	}
+	return nil
 }

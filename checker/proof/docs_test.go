@@ -13,7 +13,7 @@ import (
 
 const page = "../../spec/proof/README.md"
 
-// TestDocs checks that Core.tla and the tables in spec/proof/README.md are current.
+// TestDocs checks that the tables in spec/proof/README.md are current.
 func TestDocs(t *testing.T) {
 	s, err := ReadFile(realProof)
 	require.NoError(t, err)
@@ -21,8 +21,6 @@ func TestDocs(t *testing.T) {
 		"conjuncts": conjunctTable(s), "variants": variantTable(s)} {
 		require.NoError(t, docs.Check(page, part, table, *update))
 	}
-	s.File = "MultiPaxos.proof"
-	golden(t, "../../spec/proof/Core.tla", s.TLA("Core"))
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	require.Contains(t, string(text), fmt.Sprintf("%d obligations", (len(s.Actions)+1)*len(s.Conjuncts)+len(s.Goals)))

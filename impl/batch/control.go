@@ -76,6 +76,7 @@ func (m *Machine) noteControl(c *Command) {
 func (m *Machine) applyControls() {
 	p := m.pending
 	m.pending = controls{}
+
 	// Several members may propose the upgrade. A second seed could issue an ID again.
 	if p.sessions && m.sessions.protocol == 1 {
 		m.sessions.protocol, m.sessions.seed = 2, p.seed
@@ -85,6 +86,8 @@ func (m *Machine) applyControls() {
 		m.upgrade(p.version)
 		m.upgrades++
 	}
+
+	// The Watcher may take a snapshot, so it comes last, and never sees a stopped machine.
 	if len(p.marks) > 0 && m.watcher.Marked != nil && m.err == nil {
 		m.watcher.Marked(p.marks)
 	}

@@ -85,6 +85,7 @@ func TestConfigValidate(t *testing.T) {
 	require.NoError(t, config(3).Validate())
 	for want, c := range map[string]*Config{
 		"Members is empty":                        {NewMachine: newRegisters},
+		"Sessions is negative":                    {NewMachine: newRegisters, Members: []Address{1}, Sessions: -1},
 		"NewMachine is nil":                       {Members: []Address{1}},
 		"must be between N1 and N63: [nobody N1]": {NewMachine: newRegisters, Members: []Address{0, 1}},
 		"must be between N1 and N63: [N1 N64]":    {NewMachine: newRegisters, Members: []Address{1, 64}},
@@ -199,6 +200,18 @@ func TestCheckpointBytes(t *testing.T) {
 		require.True(t, n.Fire(Timer{n.Replica.id, CheckpointTimeout}, &out))
 		require.Equal(t, step.due, len(out.Writes) == 1, "slot %d", i+1)
 	}
+}
+
+// Arithmetic on the largest settings must not wrap around.
+func TestHugeSettingsMeanNever(t *testing.T) {
+	c := config(3)
+	c.CheckpointEvery, c.Window, c.Alpha, c.Sessions = math.MaxUint64, math.MaxUint64, math.MaxUint64, math.MaxInt
+	require.NoError(t, c.Validate())
+	n := voter(c, 1, Durable{})
+	receive(t, n, 2, Decision{Slot: 1, Proposal: Proposal{Caller: 2, ClientID: 1, Seq: 1, Input: "x+1"}})
+	require.Len(t, n.Replica.Sessions, 1)
+	require.Nil(t, n.Snapshot(), "no checkpoint is due")
+	require.True(t, n.Replica.knowsVoters(1<<40))
 }
 
 // Restoring a large snapshot is slow, so the machine that validated a Welcome is reused.

@@ -76,7 +76,8 @@ func (l *Leader) hasRequest(p Proposal) bool {
 // containsRequest reports whether a proposal from slot on makes the same request as p.
 func containsRequest(proposals *Slots[Proposal], slot Slot, p Proposal) bool {
 	for _, q := range proposals.since(slot) {
-		if q.ClientID != p.ClientID || q.Seq != p.Seq || q.Input != p.Input || q.Disk != p.Disk {
+		sameContent := q.ClientID == p.ClientID && q.Seq == p.Seq && q.Input == p.Input && q.Disk == p.Disk
+		if !sameContent {
 			continue
 		}
 		// A command is the same from any node. In a membership change, Caller is the member.
@@ -148,6 +149,8 @@ func (s *Sessions) Keep(limit int) {
 	if len(used) <= 2*limit {
 		return
 	}
+
+	// The sessions are in the order of their clients, so the last one to expire is the highest.
 	slices.Sort(used)
 	first, forgotten := used[len(used)-limit], ClientID(0)
 	var kept Sessions

@@ -103,11 +103,14 @@ func (x *executor) arithmetic(op token.Token, a, b value) value {
 			return unknown()
 		}
 		return value{typ: a.typ, term: x.divide(op, a.term, b.term, k)}
+	case token.SHL, token.SHR:
+		x.mustHold("A shift count must not be negative.", x.atMost(x.int(0), b.term))
+		return unknown()
 	default:
 		return unknown()
 	}
 	if x.cannotOverflow(op, a, b, k) {
-		x.checkCounter(op, a, b)
+		x.checkCounter(op, a.term, b.term, result)
 	} else {
 		result = x.wrap(result, k)
 	}

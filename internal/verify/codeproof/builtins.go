@@ -1,6 +1,7 @@
 package codeproof
 
 import (
+	"cmp"
 	"go/ast"
 	"go/types"
 )
@@ -42,14 +43,19 @@ func (x *executor) builtin(e *ast.CallExpr) (v value, ok bool) {
 	case "slices.Clone":
 		v = x.eval(e.Args[0])
 		v.array = array{kind: freshArray}
-	case "clear", "slices.Sort":
-		p, op := x.lvalue(e.Args[0]), "sort"
-		if name == "clear" {
-			op = "clear"
-		}
-		x.require(isSlice(p.typ), "%s", x.source(e))
-		changed := x.sliceOp(op, x.termOf(p.get()))
-		p.set(value{typ: p.typ, term: changed, array: x.modify(p)})
+	case "make":
+		v = x.makeSlice(e)
+	case "new":
+		x.require(x.info.Types[e.Args[0]].IsType(), "%s", x.source(e))
+		v = x.address(x.readOnly(x.newVariable(x.typeOf(e.Args[0]))))
+	case "clear", "copy":
+		pending := len(x.frame.pending)
+		v = x.overwrite(e)
+		x.frame.pending = x.frame.pending[:pending]
+		x.checkOrder()
+	case "slices.Sort":
+		p := x.lvalue(e.Args[0])
+		p.set(value{typ: p.typ, term: x.sliceOp("sort", x.termOf(p.get())), array: x.modify(p)})
 	case "append", "slices.Insert", "slices.Delete":
 		x.require(x.ghost, inPlaceRule)
 		v = x.editInPlace(e, x.lvalue(e.Args[0]))
@@ -59,6 +65,46 @@ func (x *executor) builtin(e *ast.CallExpr) (v value, ok bool) {
 		return value{}, false
 	}
 	return v, true
+}
+
+// zeros returns a slice of type t with n zero values.
+func (x *executor) zeros(t types.Type, n *term) *term {
+	if n == x.int(0) {
+		return x.zero(t).term
+	}
+	return x.sliceOp("repeat", x.zero(t).term, x.zero(t.Underlying().(*types.Slice).Elem()).term, n)
+}
+
+func (x *executor) makeSlice(e *ast.CallExpr) value {
+	t, sizes := x.typeOf(e), x.evalAll(e.Args[1:])
+	x.require(isSlice(t), "type %s", x.typeString(t))
+	length, capacity := sizes[0].term, sizes[len(sizes)-1].term
+	const rule = "The length and capacity of a new slice must be in range."
+	x.checkAscending(rule, length, capacity)
+	counted, _ := offset(capacity) // as in len(s)+1
+	x.mustHold(rule, x.isSmall(cmp.Or(counted, capacity)))
+	return value{typ: t, term: x.zeros(t, length), array: array{kind: freshArray}}
+}
+
+// overwrite executes clear or copy on a slice, or on a part s[i:j] of it, and returns the number of
+// elements.
+func (x *executor) overwrite(e *ast.CallExpr) value {
+	part, ok := e.Args[0].(*ast.SliceExpr)
+	if !ok {
+		part = &ast.SliceExpr{X: e.Args[0], Rbrack: e.Rparen}
+	}
+	x.require(all(e.Args, func(a ast.Expr) bool { return isSlice(x.typeOf(a)) }), "%s", x.source(e))
+	p := x.lvalue(part.X)
+	target := x.slice(x.operand(p), part).term
+	whole, low, n := target.args[0], target.args[1], x.length(target)
+
+	source := x.zeros(p.typ, n)
+	if len(e.Args) == 2 {
+		source = x.termOf(x.eval(e.Args[1]))
+		n = x.ite(x.less(x.length(source), n), x.length(source), n)
+	}
+	p.set(value{typ: p.typ, term: x.sliceOp("overwrite", whole, source, low, n), array: x.modify(p)})
+	return value{typ: types.Typ[types.Int], term: n}
 }
 
 func (x *executor) editsInPlace(e *ast.CallExpr) bool {

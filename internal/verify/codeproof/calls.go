@@ -245,14 +245,20 @@ func (x *executor) invoke(f *types.Func, typeArgs []types.Type, args []value, go
 	case s != nil && (x.oracle == nil || !s.isProved()):
 		result = x.useSpec(s, typeArgs, args)
 	default:
-		x.require(x.functions[name] != nil, "a call of %s, which has no model", name)
+		x.require(x.functions[name] != nil, "a call of %s, which has no model; "+
+			"add one to %s/%s, where it will be trusted", name, Protocol, libraryFile)
 		result = x.inline(&closure{function: x.functions[name]}, typeArgs, args, goal)
 	}
 	if x.ghost {
 		return result
 	}
+	defer set(&x.stage, "before "+name+" returns")()
 	// A hook may return the result in a simpler form.
-	simpler := x.runHooks(hookKey{kind: "after", target: name}, typeArgs, append(slices.Clip(args), result))
+	results := result.tuple
+	if results == nil {
+		results = []value{result}
+	}
+	simpler := x.runHooks(hookKey{kind: "after", target: name}, typeArgs, slices.Concat(args, results))
 	if simpler.term != nil {
 		x.oblige("The proof must know the form of this result.", x.equal(simpler.term, x.termOf(result)))
 		result.term = simpler.term
@@ -314,6 +320,9 @@ func (x *executor) inline(c *closure, typeArgs []types.Type, args []value, goal 
 		depth++
 	}
 	x.require(depth < 100, "the recursion of %s", c.function.name)
+	if !x.ghost && x.isUntrusted(body.Pos()) {
+		defer set(&x.ghost, true)() // as code, it could assign to the node or never return
+	}
 	if !x.ghost && !x.dry {
 		x.executed[c.function.name] = true
 	}

@@ -19,6 +19,7 @@ import (
 // Options configure Check.
 type Options struct {
 	Root    string        // Root is the root of the project.
+	Package string        // Package is Protocol, which is the default, or one of Server.
 	Only    []string      // Only selects theorems by name.
 	Keep    string        // Keep, if set, is a directory in which the SMT-LIB files are left.
 	Timeout time.Duration // Timeout ends a solver that hangs. The default is proof.DefaultTimeout.
@@ -33,6 +34,7 @@ const resourceLimit = 3_000_000
 // Check proves the theorems, and writes a line for each. It stops at the first that fails, and
 // explains why.
 func Check(ctx context.Context, w io.Writer, o Options) proof.Outcome {
+	o.Package = cmp.Or(o.Package, Protocol)
 	c := &checker{Options: o, w: w}
 	outcome, err := c.check(ctx)
 	if err != nil {
@@ -61,14 +63,14 @@ func (c *checker) printf(format string, args ...any) { _, _ = fmt.Fprintf(c.w, f
 
 func (c *checker) check(ctx context.Context) (_ proof.Outcome, err error) {
 	started := time.Now() // The duration is only reported.
-	if c.program, err = readProject(c.Root, c.edited); err != nil {
+	if c.program, err = readProject(c.Root, c.Package, c.edited); err != nil {
 		return proof.BadInput, err
 	}
 	theorems, err := c.selectTheorems()
 	if err != nil {
 		return proof.BadInput, err
 	}
-	pins, err := readPins(c.Root)
+	pins, err := readPins(c.Root, c.Package)
 	if err != nil {
 		return proof.BadInput, err
 	}
@@ -76,7 +78,12 @@ func (c *checker) check(ctx context.Context) (_ proof.Outcome, err error) {
 		return proof.BadInput, err
 	}
 	c.z3.timeout = cmp.Or(c.Timeout, c.z3.timeout)
-	c.printf("to prove: %s refines %s\nz3 %s\n\n", packageDir, proof.DefaultSource, c.z3.version)
+
+	goal := "the theorems about " + c.Package
+	if c.Package == Protocol {
+		goal = Protocol + " refines " + proof.DefaultSource
+	}
+	c.printf("to prove: %s\nz3 %s\n\n", goal, c.z3.version)
 	c.printf("%-30s %6s %12s\n", "theorem", "cases", "obligations")
 	runs, outcome, err := c.proveAll(ctx, theorems)
 	if outcome != proof.OK || err != nil {
@@ -213,12 +220,17 @@ func (c *checker) reportFailure(ctx context.Context, j *job) (proof.Outcome, err
 	if err != nil {
 		return proof.BadInput, err
 	}
-	if j.run.note != "" {
-		text += "\n" + j.run.note + "\n"
+	gaps := c.program.gaps(j.run, j.failed)
+	for _, gap := range gaps {
+		text += "\n" + gap + "\n"
+	}
+	command := "server"
+	if c.Package == Protocol {
+		command = "code " + j.run.theorem.name
 	}
 	c.printf("\n%s\nIf the change is safe, the proof needs an update: see docs/proof.md.\n", text)
-	c.printf("To run this theorem again: .bin/check proof code %s\n", j.run.theorem.name)
-	if refuted {
+	c.printf("To run this theorem again: .bin/check proof %s\n", command)
+	if refuted && len(gaps) == 0 {
 		return proof.Violation, nil
 	}
 	return proof.BadInput, nil

@@ -29,14 +29,20 @@ type pin struct {
 	patterns []string
 }
 
-func readPins(root string) ([]pin, error) {
+// readPins returns the pins below the line "package dir".
+func readPins(root, dir string) ([]pin, error) {
 	data, err := os.ReadFile(filepath.Join(root, pinFile))
 	if err != nil {
 		return nil, err
 	}
 	var pins []pin
+	selected := false
 	for i, line := range strings.Split(string(data), "\n") {
-		if words := strings.Fields(line); len(words) > 0 && !strings.HasPrefix(line, "#") {
+		switch words := strings.Fields(line); {
+		case len(words) < 2 || strings.HasPrefix(line, "#"):
+		case words[0] == "package":
+			selected = words[1] == dir
+		case selected:
 			pins = append(pins, pin{i + 1, words[0], words[1:]})
 		}
 	}
@@ -124,7 +130,7 @@ func (p *program) classify(runs []*run, pins []pin) (summary string, err error) 
 		case isPinned(f.name):
 			counts["trusted"]++
 			for _, callee := range p.callees(f) {
-				if !isPinned(callee.name) && !executed[callee.name] {
+				if !isPinned(callee.name) && !executed[callee.name] && p.inScope(callee) {
 					errs = append(errs, fmt.Errorf("%s: the trusted %s calls %s; add that to %s", where, f.name,
 						callee.name, pinFile))
 				}
@@ -134,6 +140,7 @@ func (p *program) classify(runs []*run, pins []pin) (summary string, err error) 
 			errs = append(errs, fmt.Errorf("%s: the proof trusts %s; add it to %s", where, f.name, pinFile))
 		case executed[f.name] && (!isStep || entered[f.name]):
 			counts["proved"]++
+		case !p.inScope(f):
 		case p.isReadOnly(f, nil):
 			counts["read-only"]++
 		default:
@@ -143,6 +150,22 @@ func (p *program) classify(runs []*run, pins []pin) (summary string, err error) 
 	}
 	return fmt.Sprintf("functions: %d proved, %d read-only, %d trusted (%s)",
 		counts["proved"], counts["read-only"], counts["trusted"], pinFile), errors.Join(errs...)
+}
+
+// inScope reports whether the proof must cover a function. With the directive "scope", it covers
+// only those that mention a listed function, or a value of a listed type.
+func (p *program) inScope(f *function) bool {
+	for n := range ast.Preorder(f.decl) {
+		id, _ := n.(*ast.Ident)
+		o := p.info.Uses[id]
+		if callee, ok := o.(*types.Func); ok && p.marks["scope "+p.nameOf(callee)] {
+			return true
+		}
+		if o != nil && p.marked("scope", pointee(o.Type())) {
+			return true
+		}
+	}
+	return !p.marks["scope"]
 }
 
 // checkAcyclic checks that no contract, lemma or definition rests on itself.
@@ -179,8 +202,10 @@ func checkAcyclic(runs []*run) error {
 }
 
 // callees returns the functions of the package that f mentions.
-func (p *program) callees(f *function) (list []*function) {
-	for n := range ast.Preorder(f.decl.Body) {
+func (p *program) callees(f *function) []*function { return p.mentioned(f.decl.Body) }
+
+func (p *program) mentioned(in ast.Node) (list []*function) {
+	for n := range ast.Preorder(in) {
 		id, _ := n.(*ast.Ident)
 		if o, ok := p.info.Uses[id].(*types.Func); ok && p.functions[p.nameOf(o)] != nil {
 			list = append(list, p.functions[p.nameOf(o)])

@@ -120,7 +120,7 @@ func (x *executor) useSpec(s *spec, typeArgs []types.Type, args []value) (result
 // instantiates reports whether a call of a pure function adds the facts of its spec.
 func (x *executor) instantiates(s *spec, args []value) bool {
 	if x.bound > 0 || x.dry || x.oracle != nil || s.kind == "opaque" || s.kind == "unknown" ||
-		slices.Contains(x.active, s) || s.local && x.fileOf(s.pos) != x.fileOf(x.theorem.pos) {
+		slices.Contains(x.active, s) || s.local && x.topicOf(s.pos) != x.topicOf(x.theorem.pos) {
 		return false
 	}
 	if s.kind == "lemma" {
@@ -242,7 +242,7 @@ func (x *executor) proveSpec(s *spec, typeArgs []types.Type) {
 	switch {
 	case s.kind == "lemma":
 		x.mode = mode{ghost: true}
-		x.checkUnchanged(s, func() { x.inline(&closure{function: s.target}, typeArgs, args, false) })
+		x.checkUnchanged("a lemma", func() { x.inline(&closure{function: s.target}, typeArgs, args, false) })
 	case s.text == nil:
 		x.mode = mode{ghost: s.kind == "define"}
 		x.executePure(s, typeArgs, args)
@@ -331,12 +331,13 @@ func (x *executor) checkRecursion(s *spec, args []value) {
 	}
 }
 
-// checkUnchanged runs a lemma, which must not have an effect.
-func (x *executor) checkUnchanged(s *spec, lemma func()) {
+// checkUnchanged runs a part of the proof that must not have an effect. It runs a different number
+// of times where it is proved and where it is assumed, so an effect could make the two differ.
+func (x *executor) checkUnchanged(what string, run func()) {
 	before, stores := x.st.clone(), len(x.stores)
-	lemma()
+	run()
 	var changed changes
-	if x.findChanges(&changed, before, x.stores[stores:], x.symbols) {
-		x.failAt(s.pos, "a lemma must not change the state")
+	if !x.st.dead && x.findChanges(&changed, before, x.stores[stores:], x.symbols) {
+		x.failAt(x.pos, "%s must not change the state", what)
 	}
 }

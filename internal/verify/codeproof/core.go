@@ -63,7 +63,7 @@ func (x *executor) useCore(name string, args []value) value {
 	i := slices.IndexFunc(x.core.Actions, func(a proof.Action) bool { return a.Name == name })
 	x.require(i >= 0 && !x.assuming && x.bound == 0, "core.%s here", name)
 	a := x.core.Actions[i]
-	x.require(x.isTrusted(x.pos) || !strings.HasPrefix(name, "Client"), "core.%s outside the trusted files", name)
+	x.require(x.actsAsTrusted() || !x.marks["input "+name], "core.%s outside the trusted files", name)
 	if hasActor(a) {
 		args = slices.Insert(args, 0, x.me())
 	}

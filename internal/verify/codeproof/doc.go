@@ -1,13 +1,15 @@
 // Package codeproof proves with z3 that the code in impl/paxos refines the core that package proof
-// proves safe. It is an implementation detail; docs/proof.md says what is proved.
+// proves safe, and proves theorems about parts of the server. It is an implementation detail;
+// docs/proof.md says what is proved.
 //
 // It executes the Go source symbolically: it inlines calls, executes both arms of each branch, and
-// joins them. A construct that it does not model is an error, and is never skipped. A path that
-// panics may end or go on with an arbitrary value, because the driver discards that step.
+// joins them. A construct that it does not model is an error, and is never skipped.
 //
-// The theorems, invariants and contracts are Go too: the files impl/paxos/proof_*_test.go, which
+// The theorems, invariants and contracts are Go too: the package's proof_*_test.go, which
 // only the build tag proof compiles. A mistake in proof_trusted_*_test.go can make the proof wrong.
-// What the others claim is proved. proof_trusted_language_test.go declares the built-in functions.
+// What the others claim is proved. Every proof includes two files of impl/paxos, with the built-in
+// functions and the models of the standard library; see sharedFiles.
+//
 // A comment line //proof:KIND gives the function below it a meaning, in which F is Func or
 // Type.Method:
 //
@@ -15,16 +17,18 @@
 //	lemma               the same, and a call assumes what it has proved
 //	contract F          calls F once. What holds before that call is required of each caller, and
 //	                    what holds after it is proved once and then assumed
-//	define              is an unknown function, except in its own file
+//	define              is an unknown function, except in its own file; see topicOf
 //	invariant F loop N  holds before each iteration of the Nth loop of F
-//	before F [loop N]   runs before F or that loop; after and inside are similar
+//	inside F loop N     runs at the start of each iteration
+//	before F            runs before F, with its arguments
+//	after F [loop N]    runs after F, with its arguments and results, or after that loop
+//	assign T.Field      runs after each assignment to the field, with the old and the new value
 //
 // These are for trusted files only:
 //
 //	trusted F           a contract that is tested and not proved
 //	model F             runs in place of F, which may be a field or in another package
 //	iterator F          returns the next entry of a range over F
-//	assign T.Field      runs at each assignment to the field, with the old and the new value
 //	unknown             is an unknown function everywhere
 //
 // A contract may have the flags modifies (F changes its receiver), local (only theorems in the same
@@ -37,6 +41,9 @@
 //	total                       adds the obligations that no step panics; see panics.go
 //	constant V...               assumes that no other package assigns to these variables
 //	axiom F...                  lets all files use trusted functions that assume; see boundary.go
+//	input A...                  reserves actions of the core for trusted files
+//	settings T...               says that the fields of these objects are no counters
+//	scope T-or-F...             limits the proof to the functions that mention one; see classify.go
 //
 // The files, from the bottom up:
 //
@@ -45,6 +52,6 @@
 //   - state, places, aliases: the symbolic state, and the rules that make slices values
 //   - expressions, arithmetic, statements, loops, calls, builtins: the meaning of Go
 //   - contracts, language, core: the meaning of the proof files
-//   - theorems, classify: what must be proved, and that this covers the package
-//   - check, solver, explain: running z3, and describing a failure
+//   - theorems, panics, classify, boundary: what must be proved, and that this covers the package
+//   - check, solver, explain, gaps: running z3, and describing a failure
 package codeproof

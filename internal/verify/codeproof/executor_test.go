@@ -69,7 +69,7 @@ func bump(p *uint8, by uint8) (before uint8) { before = *p; *p += by; return }
 
 // loadSmall loads a package with the given code, trusted proof and untrusted proof.
 func loadSmall(t *testing.T, code, trusted, untrusted string) (*program, error) {
-	language, err := os.ReadFile(filepath.Join(root, packageDir, languageFile))
+	language, err := os.ReadFile(filepath.Join(root, Protocol, languageFile))
 	require.NoError(t, err)
 	core, err := proof.Parse("lock.proof", smallCore)
 	require.NoError(t, err)
@@ -251,10 +251,80 @@ func clip(p *pair) { p.x = min(p.x, 9) }`
 		{`raise(b)`, "//proof:before raise\nfunc h(n int) {}", "parameters of h must be those of raise"},
 		{`next(u)`, "//proof:after next\nfunc h(u uint64) uint64 { return u }", "fails: The proof must know the form"},
 		{`var p pair; clip(&p)`, "//proof:before clip\nfunc h(p *pair) { p.x = 1 }", "assignment of the proof to p"},
+		{`h()`, "func h() { for {} }", "loop in the proof's own code"},
+		{`h(b)`, "func h(b *box) { b.n = 1 }", "assignment of the proof to box.n"},
+		{`h()`, `func h() { ok := false; by(func() { ok = true }); holds("h", ok) }`, "a hint must not change"},
+		{`h()`, `func h() { n := 0; holds("h", func() bool { n++; return n > 1 }()) }`, "a condition must not change"},
 		{``, "//proof:trusted raise\nfunc h(b *box) { raise(b) }", "allowed in proof_trusted"},
 		{``, "//proof:before lower\nfunc h() {}", "no function lower"},
 	} {
 		assert.Regexp(t, c.want, verify(t, code, theoremOf(c.theorem), c.untrusted), "%s\n%s", c.theorem, c.untrusted)
+	}
+}
+
+// Nothing but a trusted file may assume anything, and the prover must read what the compiler reads.
+func TestBoundaries(t *testing.T) {
+	const assumes = `func lie() { assume("", false) }` + "\n"
+	for _, c := range []struct{ code, trusted, untrusted, want string }{
+		{"", assumes, "func h() { lie() }", "lie makes an assumption"},
+		{"", assumes + "func relay() { lie() }", "func h() { f := relay; f() }", "relay makes an assumption"},
+		{"", "//proof:axiom lie\n" + assumes, "func h() { lie() }", "^proved"},
+		{"", `func g() { assume("", relay()) }; func relay() bool { return h() }`, "func h() bool { return false }",
+			"an assumption depends on h"},
+		{"", "func become() { me = 1 }", "func h() { become() }", "assignment to me here"},
+		{"", "//proof:input Take\nfunc take() { core.Take(1) }", "func h() { take() }", "core.Take outside the trusted"},
+		{"", "", "const true = false\nfunc h() {}", "the name true is taken"},
+		{"func h() {}", "", "func h() {}", "the name h is taken"},
+		{"func h() { g() }", "", "func g() {}", "the proof declares its own g"},
+		{"var Fast = false\nfunc h() { _ = Fast }", "", "", "the exported variable Fast"},
+		{"var n uint8 = 1\nvar _ = bump(&n, 1)\nfunc h() {}", "", "", "variable n in an initializer"},
+		{"//go:build debug\nfunc h() {}", "", "", "only some builds contain"},
+	} {
+		assert.Regexp(t, c.want, verify(t, c.code, c.trusted+theoremOf("h()"), c.untrusted), "%v", c)
+	}
+}
+
+// Each operation fails its obligation, unless the condition guards it.
+func TestPanicsAndOverflows(t *testing.T) {
+	const directives = "//proof:total\n//proof:unbounded int\n"
+	for _, c := range []struct{ operation, guard, want string }{
+		{"_ = s[i]", "0 <= i && i < len(s)", "index must be in range"},
+		{"_ = s[i:]", "0 <= i && i <= len(s)", "bounds of a slice"},
+		{"b.n = 1", "b != nil", "must not be nil"},
+		{"_ = 1 / i", "i != 0", "divisor"},
+		{"_ = 1 << i", "i >= 0", "shift count"},
+		{"_ = make([]int, i)", "0 <= i && i < 100", "new slice"},
+		{"panic(i)", "i > 1 && i < 0", "must not panic"},
+		{"_ = i + i", "0 <= i && i < 100", "sum must not overflow"},
+		{"_ = 2 * i", "0 <= i && i < 100", "product must not overflow"},
+		{"if i == 0 { i = 1<<63 - 1 }; i++", "i != 0", "sum must not overflow"},
+	} {
+		for guard, want := range map[string]string{"true": "fails: .*" + c.want, c.guard: "^proved"} {
+			code := "func f(b *box, s []uint8, i int) { if " + guard + " { " + c.operation + " } }"
+			assert.Regexp(t, want, verify(t, code, directives+theoremOf("f(b, s, arbitrary[int]())"), ""), code)
+		}
+	}
+}
+
+// A counterexample is a verdict on the code only if no part of the proof is missing.
+func TestOutcomeOfCounterexample(t *testing.T) {
+	const count = "n := 0; for range s { n *= 2 }; "
+	for _, c := range []struct {
+		body, untrusted string
+		want            proof.Outcome
+	}{
+		{count + "_ = n; return len(s)", "", proof.Violation},
+		{count + "return n", "//proof:invariant f loop 1\nfunc h(gone bool) {}", proof.BadInput},
+		{count + "return n", "", proof.BadInput},
+		{count + "return n", "//proof:invariant f loop 1\nfunc h(n int) { holds(``, n > 0) }", proof.BadInput},
+		{"return len(s)", "//proof:before bump\nfunc h() {}", proof.BadInput},
+	} {
+		p, err := loadSmall(t, "func f(s []uint8) int { "+c.body+" }", theoremOf(`n := f(s); holds("zero", n == 0)`),
+			c.untrusted)
+		require.NoError(t, err)
+		_, outcome, err := newChecker(t, p).proveAll(t.Context(), p.theorems)
+		require.NoError(t, err)
+		assert.Equal(t, c.want, outcome, "%v", c)
 	}
 }
 
@@ -293,9 +363,9 @@ func TestClassification(t *testing.T) {
 		"the trusted f calls g")
 }
 
-// Only unsat proves an obligation.
+// Only unsat proves an obligation, and no other result of z3 affects a later run.
 func TestOtherAnswersProveNothing(t *testing.T) {
-	p, err := loadSmall(t, "", theoremOf(`holds("first", i < 127); holds("second", i < 126)`), "")
+	p, err := loadSmall(t, "", theoremOf(`holds("first", i <= 127); holds("second", i >= -128)`), "")
 	require.NoError(t, err)
 	runs, err := executeAll(p)
 	require.NoError(t, err)
@@ -303,10 +373,18 @@ func TestOtherAnswersProveNothing(t *testing.T) {
 		"echo '(error x)'",
 		"echo unsat; echo unsat; echo unsat", "echo unsat; echo unsat; kill -9 $$"} {
 		c := newChecker(t, p)
-		c.z3.cache, c.z3.path = "", filepath.Join(t.TempDir(), "z3")
+		z3 := c.z3.path
+		c.z3.cache, c.z3.path = t.TempDir(), filepath.Join(t.TempDir(), "z3")
 		require.NoError(t, os.WriteFile(c.z3.path, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 		failed, err := c.solve(t.Context(), runs[0])
 		require.True(t, failed != nil || err != nil, script)
+
+		c.z3.path = z3
+		for cached := range int64(2) {
+			failed, err = c.solve(t.Context(), runs[0])
+			require.True(t, failed == nil && err == nil, script)
+			require.Equal(t, cached, c.z3.cached.Load(), script)
+		}
 	}
 }
 

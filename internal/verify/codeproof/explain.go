@@ -185,7 +185,8 @@ func (e *explanation) taken() (list []event) {
 
 // isPlumbing reports whether a function only passes messages and effects on.
 func (e *explanation) isPlumbing(f *function) bool {
-	return slices.Contains([]string{"out.go", "dispatch.go", "deliver.go"}, path.Base(e.fileOf(f.decl.Pos())))
+	return slices.Contains([]string{"out.go", "dispatch.go", "deliver.go"}, path.Base(e.fileOf(f.decl.Pos()))) ||
+		f.name == "DefaultRoles" || f.name == "panicf"
 }
 
 // blame returns the statement that most likely broke the rule. For an invariant, that is the last

@@ -79,7 +79,7 @@ func (x *executor) eval(e ast.Expr) value {
 	case *ast.BinaryExpr:
 		return x.binary(e, x.eval)
 	case *ast.SliceExpr:
-		return x.slice(e)
+		return x.slice(x.eval(e.X), e)
 	case *ast.TypeAssertExpr:
 		_, commaOK := x.info.TypeOf(e).(*types.Tuple)
 		x.require(commaOK, "a type assertion that may panic")
@@ -179,8 +179,8 @@ func (x *executor) newSlice(t, element types.Type, elements []value) value {
 	return v
 }
 
-func (x *executor) slice(e *ast.SliceExpr) value {
-	v := x.eval(e.X)
+// slice evaluates e, whose operand is v.
+func (x *executor) slice(v value, e *ast.SliceExpr) value {
 	x.require(!e.Slice3 && (isSlice(v.typ) || isString(v.typ)), "%s", x.source(e))
 	length := x.lengthOf(v)
 	low, high := value{term: x.int(0)}, length

@@ -102,6 +102,9 @@ func (g generator) simpleStatement() string {
 		"{ q := &a; if f { q = &p.x }; *q = "+small+" }",
 		"func() { a := "+small+"; p.x = a; d++ }()",
 		"s = append(s, "+small+")", "s = slices.Insert(s, "+g.pick("0", "2")+", "+small+")",
+		"d = copy("+g.pick("s, s[1:]", "s[1:], s", "s[:2], []uint8{a}")+")", "clear("+g.pick("s", "s[1:2]", "s[2:]")+")",
+		"{ t := make([]uint8, len(s)+1); copy(t, s); s = slices.Clone(t) }", "s = append(s, []uint8{a, 2}...)",
+		"other = new(box)",
 		"if q, ok := sh.(pair); ok { p = q } else { a = q.x }",
 		"{ var q pair; var z = a; q.x = z; p = q }",
 	)

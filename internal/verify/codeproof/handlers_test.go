@@ -234,8 +234,7 @@ func (c *cluster) next() (a paxos.Address, method string, args []any) {
 // the compiled code does. The formula is that of the proof, except that loops are unrolled and
 // proved contracts are replaced by their code.
 func TestHandlersAgreeWithCompiledCode(t *testing.T) {
-	p, err := realProgram()
-	require.NoError(t, err)
+	p := realProgram(t, Protocol)
 	c := &cluster{Rand: rand.New(rand.NewPCG(1, 0)), counter: 40, config: &paxos.Config{
 		Members: []paxos.Address{1, 2, 3}, NewMachine: func() paxos.Machine { return &checksumMachine{} },
 		Alpha: 3, CheckpointEvery: 3, Window: 2, Sessions: 1,

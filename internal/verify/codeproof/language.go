@@ -50,11 +50,15 @@ func (x *executor) language(name string, e *ast.CallExpr, goal bool) value {
 	}
 	switch name {
 	case "holds":
-		x.holds(text(0), e.Args[1])
+		x.checkUnchanged("a condition", func() { x.holds(text(0), e.Args[1]) })
 	case "known":
 		x.known(text(0), x.deref(arg(1)), arg(2))
 	case "assume":
-		x.assume(arg(1).term)
+		defer set(&x.ghost, true)()
+		x.checkUnchanged("a condition", func() { x.assume(arg(1).term) })
+		if x.frame.function == x.theorem.text {
+			x.noteHypotheses()
+		}
 	case "given", "check":
 		defer set(&x.mode, mode{ghost: true, assuming: name == "given"})()
 		defer set(&x.stage, "after the step")()
@@ -64,7 +68,7 @@ func (x *executor) language(name string, e *ast.CallExpr, goal bool) value {
 		}
 	case "by":
 		if !x.assuming && !x.dry {
-			x.apply(arg(0), nil, false)
+			x.checkUnchanged("a hint", func() { x.apply(arg(0), nil, false) })
 		}
 	case "induct":
 		x.induct(arg(0), arg(1), arg(2))
@@ -151,7 +155,9 @@ func (x *executor) quantifyFunction(quantifier string, f value, goal bool) value
 func (x *executor) quantify(quantifier string, t types.Type, coreSort string, body func(value) *term) *term {
 	v := value{typ: t, term: x.terms.variable(x.bound, x.sortOf(t))}
 	defer set(&x.mode, mode{ghost: true, assuming: x.assuming, dry: x.dry, bound: x.bound + 1})()
-	variables, inner := []*term{v.term}, body(v)
+	variables := []*term{v.term}
+	var inner *term
+	x.checkUnchanged("a quantifier", func() { inner = body(v) })
 	// Nested quantifiers become one, so that z3 can choose a trigger for all their variables.
 	if inner.kind == quantifierTerm && inner.op == quantifier {
 		last := len(inner.args) - 1
@@ -190,7 +196,7 @@ func (x *executor) induct(first, last, f value) {
 	run := func(i *term, assuming bool) func() {
 		return func() {
 			defer set(&x.assuming, assuming)()
-			x.apply(f, []value{{typ: t, term: i}}, false)
+			x.checkUnchanged("an induction", func() { x.apply(f, []value{{typ: t, term: i}}, false) })
 		}
 	}
 	x.require(!x.assuming, "induct outside by")

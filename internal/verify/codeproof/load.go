@@ -23,8 +23,17 @@ import (
 	"multipaxos/internal/failure/rescue"
 )
 
-// packageDir is the directory of the proved package, below the root of the project.
-const packageDir = "impl/paxos"
+// Protocol is the package that refines the core, as a directory below the root of the project.
+const Protocol = "impl/paxos"
+
+// Server lists the proved packages of the server. Their theorems stand alone, without a core.
+var Server = []string{"impl/batch"}
+
+// sharedFiles are the proof files of Protocol that the proofs of all packages include.
+var sharedFiles = []string{languageFile, libraryFile}
+
+// libraryFile has the models of the standard library.
+const libraryFile = "proof_trusted_library_test.go"
 
 // A program is the package with its proof files, and the core.
 type program struct {
@@ -56,29 +65,29 @@ type hookKey struct {
 	loop         int // counts from 1; 0 for the whole function
 }
 
-// readProject returns the package in root. The texts in edited, by path, replace those of files.
-func readProject(root string, edited map[string]string) (*program, error) {
-	core, err := proof.ReadFile(filepath.Join(root, proof.DefaultSource))
-	if err != nil {
-		return nil, err
-	}
-	entries, err := os.ReadDir(filepath.Join(root, packageDir))
-	if err != nil {
-		return nil, err
+// readProject returns the package in root/dir. The texts in edited, by path, replace those of files.
+func readProject(root, dir string, edited map[string]string) (_ *program, err error) {
+	defer rescue.Caught(&err)
+	read := func(name string) string {
+		return cmp.Or(edited[name], string(rescue.Must(os.ReadFile(filepath.Join(root, name)))))
 	}
 	texts := map[string]string{}
-	for _, e := range entries {
-		name := path.Join(packageDir, e.Name())
-		if path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") && !isProofFile(name) {
-			continue
+	for _, e := range rescue.Must(os.ReadDir(filepath.Join(root, dir))) {
+		name := path.Join(dir, e.Name())
+		isCode := path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
+		if isCode || isProofFile(name) {
+			texts[name] = read(name)
 		}
-		data, err := os.ReadFile(filepath.Join(root, name))
-		if err != nil {
-			return nil, err
-		}
-		texts[name] = cmp.Or(edited[name], string(data))
 	}
-	return load(texts, core)
+	if dir == Protocol {
+		return load(texts, rescue.Must(proof.ReadFile(filepath.Join(root, proof.DefaultSource))))
+	}
+
+	for _, file := range sharedFiles {
+		name := path.Join(Protocol, file)
+		texts[name] = strings.Replace(read(name), "package paxos", "package "+path.Base(dir), 1)
+	}
+	return load(texts, &proof.Source{})
 }
 
 func isProofFile(name string) bool {
@@ -107,11 +116,13 @@ func load(texts map[string]string, core *proof.Source) (_ *program, err error) {
 		}
 		files = append(files, file)
 	}
+	p.checkNames(files)
 	exports := rescue.Must(exportFiles(imports))
 	open := func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) }
 	config := types.Config{Importer: importer.ForCompiler(token.NewFileSet(), "gc", open)}
 	p.pkg = rescue.Must(config.Check(files[0].Name.Name, p.fset, files, p.info))
 	for _, init := range p.info.InitOrder {
+		p.checkInitializer(init.Rhs)
 		if len(init.Lhs) == 1 {
 			p.initializers[init.Lhs[0]] = init.Rhs
 		}
@@ -184,8 +195,13 @@ func (p *program) readDirectives(file *ast.File) {
 
 // trustedDirectives can make the proof wrong.
 var trustedDirectives = []string{
-	"theorem", "trusted", "model", "iterator", "assign", "unknown", "abstract", "unbounded", "axiom", "constant",
-	"total",
+	"theorem", "trusted", "model", "iterator", "unknown", "abstract", "unbounded", "axiom", "constant", "total",
+	"input", "settings", "scope",
+}
+
+// listDirectives mark the names that follow them.
+var listDirectives = []string{
+	"object", "abstract", "unbounded", "owned", "axiom", "constant", "input", "settings", "scope",
 }
 
 // readDirective records a directive. f is the function below it, if there is one.
@@ -194,9 +210,8 @@ func (p *program) readDirective(pos token.Pos, f *function, kind string, args []
 		p.failAt(pos, "//proof:%s is allowed in proof_trusted_*_test.go only", kind)
 	}
 	switch {
-	case kind == "total":
+	case kind == "total" || slices.Contains(listDirectives, kind):
 		p.marks[kind] = true
-	case slices.Contains([]string{"object", "abstract", "unbounded", "owned", "axiom", "constant"}, kind):
 		for _, name := range args {
 			p.marks[kind+" "+name] = true
 		}
@@ -235,15 +250,17 @@ func (p *program) addHook(pos token.Pos, f *function, kind string, args []string
 		if o == nil {
 			p.failAt(pos, "there is no field %s; if it was renamed, update this line", key.target)
 		}
-	case "before", "after", "inside", "invariant", "iterator":
+	case "before", "iterator":
+		p.target(pos, strings.Join(args, " "))
+	case "after", "inside", "invariant":
 		loops := len(loopsOf(p.target(pos, key.target).decl))
-		if len(args) == 1 && kind != "inside" && kind != "invariant" {
+		if len(args) == 1 && kind == "after" {
 			break
 		}
 		key.loop, _ = strconv.Atoi(args[len(args)-1])
 		if key.loop < 1 || key.loop > loops {
-			p.failAt(pos, "%s has %d loops; if this one has moved, name its function and number here", key.target,
-				loops)
+			p.failAt(pos, "%s has %d loops; if this one has moved, name its function and number here, "+
+				"and if it is gone, delete %s", key.target, loops, f.name)
 		}
 	default:
 		p.failAt(pos, "//proof:%s is unknown", kind)
@@ -285,7 +302,10 @@ func (p *program) nameOf(f *types.Func) string {
 func (p *program) marked(kind string, t types.Type) bool {
 	switch t := types.Unalias(t).(type) {
 	case *types.Named:
-		return t.Obj().Pkg() == p.pkg && p.marks[kind+" "+t.Obj().Name()]
+		if pkg := t.Obj().Pkg(); pkg != nil && pkg != p.pkg {
+			return p.marks[kind+" "+pkg.Name()+"."+t.Obj().Name()]
+		}
+		return p.marks[kind+" "+t.Obj().Name()]
 	case *types.Basic:
 		return p.marks[kind+" "+t.Name()]
 	}
@@ -297,6 +317,14 @@ func (p *program) inProof(pos token.Pos) bool  { return isProofFile(p.fileOf(pos
 
 func (p *program) isTrusted(pos token.Pos) bool {
 	return p.inProof(pos) && strings.HasPrefix(path.Base(p.fileOf(pos)), "proof_trusted_")
+}
+
+// isUntrusted reports whether pos is in a proof file whose claims must be proved.
+func (p *program) isUntrusted(pos token.Pos) bool { return p.inProof(pos) && !p.isTrusted(pos) }
+
+// topicOf is the same for proof_X_test.go and proof_trusted_X_test.go, which share their definitions.
+func (p *program) topicOf(pos token.Pos) string {
+	return strings.Replace(p.fileOf(pos), "proof_trusted_", "proof_", 1)
 }
 
 func (p *program) where(pos token.Pos) string {

@@ -77,7 +77,6 @@ func (x *executor) loop(s ast.Stmt, body *ast.BlockStmt, cursor *place, cond fun
 		return
 	}
 	hook := func(kind string, assuming bool, stage string) { x.loopHook(kind, s, body, cursor, assuming, stage) }
-	hook("before", false, "")
 	path, cuts, returns := x.st.path, x.cuts, len(x.frame.returns)
 	var breaks []state
 	defer set(&x.frame.breaks, &breaks)()
@@ -107,7 +106,7 @@ func (x *executor) loop(s ast.Stmt, body *ast.BlockStmt, cursor *place, cond fun
 	case cursor == nil && x.isNeverEntered(cond):
 		x.st, _ = iterate()
 	default:
-		x.induce(hook, iterate, &breaks)
+		x.induce(s, cursor, hook, iterate, &breaks)
 	}
 	x.cuts++
 	x.rejoin(breaks)
@@ -128,15 +127,27 @@ func (x *executor) isNeverEntered(cond func() *term) (never bool) {
 // induce executes one iteration from an arbitrary state that satisfies the invariant, and leaves
 // the state in which the loop's condition is false. It repeats this until it has made everything
 // arbitrary that the iteration changes.
-func (x *executor) induce(hook func(string, bool, string), iterate func() (state, mark), breaks *[]state) {
+func (x *executor) induce(loop ast.Stmt, cursor *place, hook func(string, bool, string),
+	iterate func() (state, mark), breaks *[]state) {
 	entry, returns, symbols := x.st.clone(), len(x.frame.returns), x.symbols
 	defer set(&x.entries, append(slices.Clip(x.entries), entry))()
 	hook("invariant", false, "on entry to the loop")
+	noteBare := func(first, last int) {
+		if len(x.loopHooks("invariant", loop)) == 0 {
+			x.bareLoops = append(x.bareLoops, bareLoop{loop.Pos(), first, last})
+		}
+	}
 	var changed changes
+	if cursor != nil {
+		changed = changes{{cell: cursor.owner.cell}}
+	}
+	cursors := len(changed)
 	for {
 		start, obligations := x.mark(), len(x.obligations)
 		x.st = entry.clone()
+		first := x.symbols + 1
 		x.havoc(changed)
+		noteBare(first+cursors, x.symbols) // within the loop, the cursor needs no invariant
 		hook("invariant", true, "")
 		head, stores := x.st.clone(), len(x.stores)
 		done, body := iterate()
@@ -145,6 +156,8 @@ func (x *executor) induce(hook func(string, bool, string), iterate func() (state
 			x.st = done
 			if len(*breaks) == 0 && len(x.frame.returns) == returns {
 				x.rollback(body) // nothing after the loop depends on its body
+			} else if cursor != nil {
+				noteBare(first, first)
 			}
 			return
 		}
@@ -254,11 +267,14 @@ func (x *executor) havoc(list changes) {
 	}
 }
 
+func (x *executor) loopHooks(kind string, loop ast.Node) []*function {
+	f := x.frame.function
+	return x.hooks[hookKey{kind, f.name, 1 + slices.Index(loopsOf(f.decl), loop)}]
+}
+
 // loopHook runs the proof's functions for a loop, with the variables that their parameters name.
 func (x *executor) loopHook(kind string, loop ast.Stmt, body *ast.BlockStmt, cursor *place, assuming bool,
 	stage string) {
-	f := x.frame.function
-	hooks := x.hooks[hookKey{kind, f.name, 1 + slices.Index(loopsOf(f.decl), ast.Node(loop))}]
 	if x.st.dead || x.oracle != nil || x.dry && kind == "invariant" && !assuming {
 		return
 	}
@@ -269,7 +285,7 @@ func (x *executor) loopHook(kind string, loop ast.Stmt, body *ast.BlockStmt, cur
 	if cursor != nil {
 		scope = loop.Pos() // the key and the value of a range have no value between iterations
 	}
-	for _, h := range hooks {
+	for _, h := range x.loopHooks(kind, loop) {
 		params := parameters(h.obj.Signature())
 		var args []value
 		for _, param := range params {
@@ -314,14 +330,16 @@ func (x *executor) matchVariable(hook *function, param *types.Var, pos token.Pos
 			unmatched = append(unmatched, p)
 		}
 	}
-	if len(visible) == 0 {
-		x.note = fmt.Sprintf("%s: %s was left out, because the loop at %s has no variable %s of type %s.",
-			x.where(param.Pos()), hook.name, x.where(x.pos), param.Name(), x.typeString(param.Type()))
+	problem := fmt.Sprintf("the loop at %s has no variable %s of type %s",
+		x.where(x.pos), param.Name(), x.typeString(param.Type()))
+	if len(visible) == 0 || param.Name() == "next" {
+		x.omitted[fmt.Sprintf("%s: %s was left out, because %s. The loop needs a new invariant.",
+			x.where(param.Pos()), hook.name, problem)] = true
 		return nil
 	}
 	if len(visible) != len(unmatched) {
-		x.failAt(param.Pos(), "the loop at %s has no variable %s of type %s; give this parameter of %s its new name%s",
-			x.where(x.pos), param.Name(), x.typeString(param.Type()), hook.name, candidates(visible))
+		x.failAt(param.Pos(), "%s; if it was renamed%s, rename this parameter, and otherwise write a new invariant",
+			problem, candidates(visible))
 	}
 	slices.SortFunc(visible, func(a, b types.Object) int { return int(a.Pos() - b.Pos()) })
 	return visible[slices.Index(unmatched, param)]

@@ -45,24 +45,51 @@ func (x *executor) checkAscending(rule string, bounds ...*term) {
 	x.mustHold(rule, cond)
 }
 
-// checkCounter justifies that an operation on counters is modeled without wrapping around. A
-// counter starts near 0, so it stays below 2⁶³ for as long as all its steps are small.
-func (x *executor) checkCounter(op token.Token, a, b value) {
-	if !x.checksPanics() || x.marks["unbounded "+x.frame.function.name] {
-		return
+// isSmall returns the condition that t may be added to a counter.
+func (x *executor) isSmall(t *term) *term {
+	if t.kind == symbolTerm && strings.HasPrefix(t.op, "len/") {
+		return x.true
 	}
 	limit := x.bigInt(powerOfTwo(maxStepBits))
-	small := func(t *term) *term {
-		if t.kind == symbolTerm && strings.HasPrefix(t.op, "len/") {
-			return x.true
+	return x.and(x.atMost(x.subtract(x.int(0), limit), t), x.atMost(t, limit))
+}
+
+// isCounter returns the condition that t contains no large setting, constant or result of a
+// wraparound. These count nothing, so they may be near the end of their range.
+func (x *executor) isCounter(t *term) *term {
+	owner, _, _ := strings.Cut(t.op, ".")
+	switch {
+	case t.is("ite"):
+		return x.ite(t.args[0], x.isCounter(t.args[1]), x.isCounter(t.args[2]))
+	case t.is("+") || t.is("-"):
+		return x.and(x.isCounter(t.args[0]), x.isCounter(t.args[1]))
+	case t.number != nil || t.is("mod") || x.marks["settings "+owner]:
+		return x.isSmall(t)
+	}
+	return x.true
+}
+
+// checkCounter justifies that an operation on counters is modeled without wrapping around. A
+// counter starts near 0, so it stays below 2⁶³ for as long as all its steps are small.
+func (x *executor) checkCounter(op token.Token, a, b, result *term) {
+	if !x.checksPanics() {
+		return
+	}
+	exempt := x.marks["unbounded "+x.frame.function.name]
+	if op != token.MUL {
+		x.oblige("A sum must not overflow: it may only add something small to a counter.",
+			x.and(x.or(x.bool(exempt), x.isSmall(a), x.isSmall(b)), x.isCounter(a), x.isCounter(b)))
+		return
+	}
+
+	// One factor is tiny, except in an exempt function, which may round one of its arguments.
+	fits := x.and(x.bool(!exempt), x.isSmall(a), x.isSmall(b))
+	for p := range x.frame.function.obj.Signature().Params().Variables() {
+		if _, isInteger := x.integerKind(p.Type()); exempt && isInteger {
+			fits = x.or(fits, x.isSmall(x.subtract(result, x.variable(p).get().term)))
 		}
-		return x.and(x.atMost(x.subtract(x.int(0), limit), t), x.atMost(t, limit))
 	}
-	if op == token.MUL {
-		x.oblige("A product must not overflow.", x.and(small(a.term), small(b.term)))
-	} else {
-		x.oblige("A sum must not overflow: one of its operands must be small.", x.or(small(a.term), small(b.term)))
-	}
+	x.oblige("A product must not overflow.", fits)
 }
 
 // checkPrecondition proves what a local contract requires, at a call that does not use the rest of

@@ -127,7 +127,7 @@ func (x *executor) variable(o types.Object) place {
 	if c := x.packageCells[o.Name()]; c != nil {
 		x.accessed = append(x.accessed, c.name)
 		p := x.cellPlace(c, o.Type())
-		assign, allowed := p.set, x.isTrusted(x.pos) || !x.isTrusted(o.Pos())
+		assign, allowed := p.set, x.actsAsTrusted() || !x.isTrusted(o.Pos())
 		p.set = func(v value) {
 			x.require(x.rewriting || allowed && !x.assuming && x.bound == 0, "an assignment to %s here", c.name)
 			assign(v)

@@ -2,8 +2,11 @@ package codeproof
 
 import (
 	"bytes"
+	"encoding/json"
+	"os"
 	"os/exec"
-	"sync"
+	"path"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,33 +16,67 @@ import (
 
 const root = "../../.."
 
-// TestProof proves all theorems, and checks that they cover the package.
+var packages = append([]string{Protocol}, Server...)
+
+// TestProof proves all theorems, and checks that they cover their packages.
 func TestProof(t *testing.T) {
-	var out bytes.Buffer
-	require.Equal(t, proof.OK, Check(t.Context(), &out, Options{Root: root}), "%s", &out)
-	require.Regexp(t, `\nfunctions: \d+ proved`, out.String())
-	t.Log(out.String())
+	for _, dir := range packages {
+		t.Run(path.Base(dir), func(t *testing.T) {
+			var out bytes.Buffer
+			require.Equal(t, proof.OK, Check(t.Context(), &out, Options{Root: root, Package: dir}), "%s", &out)
+			require.Regexp(t, `\nfunctions: \d+ proved`, out.String())
+			t.Log(out.String())
+		})
+	}
 }
 
 // TestContracts executes the contracts that the proof trusts.
 func TestContracts(t *testing.T) {
-	cmd := exec.Command("go", "test", "-v", "-vet=off", "-tags=proof", "-run=^TestContractsOf", "./"+packageDir)
+	const batch = "impl/batch"
+	temp, added := t.TempDir(), map[string]string{}
+	for _, name := range sharedFiles {
+		file, text := filepath.Join(temp, name), realProgram(t, batch).texts[path.Join(Protocol, name)]
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+		added[path.Join(batch, name)] = file
+	}
+	data, err := json.Marshal(map[string]any{"Replace": added})
+	require.NoError(t, err)
+	overlay := filepath.Join(temp, "overlay.json")
+	require.NoError(t, os.WriteFile(overlay, data, 0o644))
+
+	cmd := exec.Command("go", "test", "-v", "-vet=off", "-tags=proof", "-overlay", overlay, "-run=^TestContractsOf",
+		"./"+Protocol, "./"+batch)
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "--- PASS: TestContractsOfSlots")
+	require.Contains(t, string(out), "--- PASS: TestContractsOfSessionList")
 }
 
-var realProgram = sync.OnceValues(func() (*program, error) { return readProject(root, nil) })
+// The tests run one after the other, and share what they have computed for each package.
+var (
+	loaded   = map[string]*program{}
+	executed = map[string][]*run{}
+)
+
+func realProgram(t *testing.T, dir string) *program {
+	if loaded[dir] == nil {
+		p, err := readProject(root, dir, nil)
+		require.NoError(t, err)
+		loaded[dir] = p
+	}
+	return loaded[dir]
+}
 
 // realRuns executes all cases of all theorems.
-var realRuns = sync.OnceValues(func() ([]*run, error) {
-	p, err := realProgram()
-	if err != nil {
-		return nil, err
+func realRuns(t *testing.T, dir string) []*run {
+	if executed[dir] == nil {
+		runs, err := executeAll(realProgram(t, dir))
+		require.NoError(t, err)
+		executed[dir] = runs
 	}
-	return executeAll(p)
-})
+	return executed[dir]
+}
 
 func executeAll(p *program) (runs []*run, _ error) {
 	for _, t := range p.theorems {
@@ -80,9 +117,12 @@ func findModel(t *testing.T, c *checker, r *run, o *obligation, limit int) (answ
 // must a path to each action of the core. The end of a case must at least not be provably
 // unreachable.
 func TestLongNotVacuous(t *testing.T) {
-	runs, err := realRuns()
-	require.NoError(t, err)
-	p, _ := realProgram()
+	for _, dir := range packages {
+		t.Run(path.Base(dir), func(t *testing.T) { checkNotVacuous(t, realProgram(t, dir), realRuns(t, dir)) })
+	}
+}
+
+func checkNotVacuous(t *testing.T, p *program, runs []*run) {
 	c, taken, complete := newChecker(t, p), map[string]bool{}, 0
 	for _, r := range runs {
 		end := findModel(t, c, r, r.end, resourceLimit/10)

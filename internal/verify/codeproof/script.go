@@ -32,7 +32,7 @@ func (s *script) printf(format string, args ...any) { fmt.Fprintf(&s.body, forma
 
 func (s *script) push() {
 	s.scopes = append(s.scopes, scope{len(s.introduced), len(s.facts)})
-	s.printf("(push)")
+	s.printf("(push 1)")
 }
 
 func (s *script) pop() {
@@ -41,7 +41,7 @@ func (s *script) pop() {
 		delete(s.texts, t)
 	}
 	s.scopes, s.introduced, s.facts = s.scopes[:len(s.scopes)-1], s.introduced[:last.introduced], s.facts[:last.facts]
-	s.printf("(pop)")
+	s.printf("(pop 1)")
 }
 
 func (s *script) assert(t *term) { s.printf("(assert %s)", s.text(t)) }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -25,7 +26,6 @@ type solver struct {
 	path, version string
 	cache         string        // a directory, or "" for no cache
 	timeout       time.Duration // ends a z3 that ignores its resource limit
-	cpu           atomic.Int64  // nanoseconds that z3 has used
 	cached        atomic.Int64  // scripts that were answered from the cache
 }
 
@@ -43,24 +43,8 @@ func findSolver(ctx context.Context, log io.Writer) (*solver, error) {
 	return &solver{path: path, version: fields[2], cache: os.Getenv(cacheVariable), timeout: proof.DefaultTimeout}, nil
 }
 
-// run returns the lines that z3 prints for a script, up to the first for which stop is true. A
-// script has resource limits, so its output depends only on its text and on the version of z3.
+// run returns the lines that z3 prints for a script, up to the first for which stop is true.
 func (s *solver) run(ctx context.Context, script string, stop func(line string) bool) ([]string, error) {
-	entry := filepath.Join(s.cache, fmt.Sprintf("%x.z3", sha256.Sum256([]byte(s.version+"\n"+script))))
-	if s.cache != "" {
-		if text, err := os.ReadFile(entry); err == nil {
-			s.cached.Add(1)
-			return strings.Split(string(text), "\n"), nil
-		}
-	}
-	lines, err := s.execute(ctx, script, stop)
-	if err == nil && s.cache != "" && os.MkdirAll(s.cache, 0o755) == nil {
-		_ = host.WriteText(entry, strings.Join(lines, "\n")) // The cache only saves time.
-	}
-	return lines, err
-}
-
-func (s *solver) execute(ctx context.Context, script string, stop func(line string) bool) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, s.path, "-in")
@@ -90,7 +74,6 @@ func (s *solver) execute(ctx context.Context, script string, stop func(line stri
 		_ = cmd.Process.Kill() // It may have exited.
 	}
 	err = cmd.Wait()
-	s.cpu.Add(int64(cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()))
 	switch {
 	case rejected != "":
 		return nil, fmt.Errorf("z3 rejected a query: %s", rejected)
@@ -106,7 +89,16 @@ func (s *solver) execute(ctx context.Context, script string, stop func(line stri
 
 // answers has one process answer a script with n queries. It stops after the first answer that is
 // not the wanted one.
+//
+// The cache records only that a script got the wanted answer throughout. Any other result is
+// computed again, because a z3 that is interrupted answers unknown.
 func (s *solver) answers(ctx context.Context, script string, n int, want proof.Answer) ([]proof.Answer, error) {
+	entry := filepath.Join(s.cache, fmt.Sprintf("%x.%s", sha256.Sum256([]byte(s.version+"\n"+script)), want))
+	if _, err := os.Stat(entry); s.cache != "" && err == nil {
+		s.cached.Add(1)
+		return slices.Repeat([]proof.Answer{want}, n), nil
+	}
+
 	lines, err := s.run(ctx, script, func(line string) bool { return line != string(want) })
 	if err != nil {
 		return nil, err
@@ -124,6 +116,10 @@ func (s *solver) answers(ctx context.Context, script string, n int, want proof.A
 	}
 	if len(list) != n {
 		return nil, fmt.Errorf("z3 gave %d answers to %d queries", len(list), n)
+	}
+
+	if s.cache != "" && os.MkdirAll(s.cache, 0o755) == nil {
+		_ = os.WriteFile(entry, nil, 0o644) // The cache only saves time.
 	}
 	return list, nil
 }

@@ -100,6 +100,7 @@ type executor struct {
 	factsOn   map[*term][]*fact // may have facts that were dropped
 	events    []event
 	stores    []store
+	bareLoops []bareLoop
 	accessed  []string // the globals and package variables that were used, in order
 	entries   []state  // the states before the enclosing loops
 	active    []*spec  // the contracts that are being instantiated

@@ -93,13 +93,19 @@ func (x *executor) declaration(d *ast.GenDecl) {
 			case p.typ == nil: // the blank identifier
 			case values != nil:
 				x.store(p, values[i])
-			case x.marked("object", p.typ):
-				p.set(x.allocate(p.typ, func(i int) value { return x.zero(x.structOf(p.typ).Field(i).Type()) }))
 			default:
-				p.set(x.zero(p.typ))
+				p.set(x.newVariable(p.typ))
 			}
 		}
 	}
+}
+
+// newVariable returns the zero value of a type, which may be that of an object.
+func (x *executor) newVariable(t types.Type) value {
+	if x.marked("object", t) {
+		return x.allocate(t, func(i int) value { return x.zero(x.structOf(t).Field(i).Type()) })
+	}
+	return x.zero(t)
 }
 
 func (x *executor) store(p place, v value) {

@@ -432,8 +432,12 @@ func (b *terms) length(s *term) *term {
 		return b.int(0)
 	case s.isSliceOp("append"), s.isSliceOp("insert"):
 		return b.add(b.length(s.args[0]), b.int(1))
-	case s.isSliceOp("set"), s.isSliceOp("sort"), s.isSliceOp("clear"):
+	case s.isSliceOp("set"), s.isSliceOp("sort"), s.isSliceOp("overwrite"):
 		return b.length(s.args[0])
+	case s.isSliceOp("repeat"):
+		return b.ite(b.less(s.args[2], b.int(0)), b.int(0), s.args[2])
+	case s.isSliceOp("concat"):
+		return b.add(b.length(s.args[0]), b.length(s.args[1]))
 	case s.isSliceOp("delete"):
 		rest := b.subtract(b.length(s.args[0]), b.subtract(s.args[2], s.args[1]))
 		return b.ite(b.less(rest, b.int(0)), b.int(0), rest)
@@ -453,6 +457,14 @@ func (b *terms) at(s, i *term) *term {
 		return b.selected[key]
 	case s.isSliceOp("append"):
 		return b.ite(b.equal(i, b.length(s.args[0])), s.args[1], b.at(s.args[0], i))
+	case s.isSliceOp("repeat"):
+		return s.args[1]
+	case s.isSliceOp("concat"):
+		n := b.length(s.args[0])
+		return b.ite(b.less(i, n), b.at(s.args[0], i), b.at(s.args[1], b.subtract(i, n)))
+	case s.isSliceOp("overwrite"):
+		k := b.subtract(i, s.args[2])
+		return b.ite(b.and(b.atMost(b.int(0), k), b.less(k, s.args[3])), b.at(s.args[1], k), b.at(s.args[0], i))
 	case s.isSliceOp("set"):
 		return b.ite(b.equal(i, s.args[1]), s.args[2], b.at(s.args[0], i))
 	case s.isSliceOp("part") && s.args[1] == b.int(0):

@@ -21,10 +21,10 @@ type theorem struct {
 // A run is the result of executing one case of a theorem.
 type run struct {
 	theorem *theorem
-	choices []int    // the case that each split chose
-	arity   []int    // the number of cases of each split
-	labels  []string // the names of the chosen cases
-	note    string   // a part of the proof that no longer fits the code
+	choices []int           // the case that each split chose
+	arity   []int           // the number of cases of each split
+	labels  []string        // the names of the chosen cases
+	omitted map[string]bool // messages about the hooks that no longer fit their loops
 	builder *terms
 	strings []string // the string constants, by their numbers
 
@@ -51,6 +51,8 @@ type obligation struct {
 	stack   []call
 	events  []event
 	reads   []string // the globals that the rule mentions
+
+	bareLoops []bareLoop // those that came before it
 }
 
 // A call is a running function of the code, and its current statement.
@@ -83,7 +85,7 @@ func (p *program) newExecutor(t *theorem, choices []int) *executor {
 		run: &run{
 			theorem: t, choices: slices.Clone(choices), builder: b, strings: []string{""},
 			actions: map[string][]*obligation{}, executed: map[string]bool{}, touched: map[string]bool{},
-			entered: map[string]bool{}, used: map[string]bool{},
+			entered: map[string]bool{}, used: map[string]bool{}, omitted: map[string]bool{},
 		},
 		factsOn: map[*term][]*fact{}, globalNamed: map[string]*global{}, packageCells: map[string]*cell{},
 		sorts: map[types.Type]*sort{}, sortNames: map[string]int{}, implementers: map[types.Type][]types.Type{},
@@ -109,7 +111,7 @@ func (p *program) execute(t *theorem, choices []int) (_ *run, err error) {
 // newObligation returns a query for the current paths.
 func (x *executor) newObligation(rule string, cond *term) *obligation {
 	o := &obligation{rule: rule, stage: x.stage, facts: x.facts, shared: len(x.facts), rulePos: x.pos, events: x.events,
-		query: x.and(append(slices.Clip(x.st.path), cond)...)}
+		query: x.and(append(slices.Clip(x.st.path), cond)...), bareLoops: x.bareLoops}
 	for f := x.frame; f != nil && f.function != nil; f = f.caller {
 		if !x.inProof(f.pos) {
 			o.stack = append(o.stack, call{f.function, f.pos})

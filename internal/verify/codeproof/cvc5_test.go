@@ -1,0 +1,74 @@
+package codeproof
+
+import (
+	"flag"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/proof"
+)
+
+var withCVC5 = flag.Bool("cvc5", false, "give all obligations to cvc5")
+
+// z3Options matches the commands that only z3 understands.
+var z3Options = regexp.MustCompile(`\(set-(option|logic) [^()]*\)`)
+
+// A second solver guards against a bug in z3. The proof's hints are written for z3, so cvc5 may
+// give up on a few obligations, but it must refute none.
+func TestSecondSolver(t *testing.T) {
+	if !*withCVC5 {
+		t.Skip("this needs the flag -cvc5, as in make check-long")
+	}
+	total, proved := 0, 0
+	count := func(name, script string, answer proof.Answer) {
+		for _, strategy := range []string{"--full-saturate-quant", "--mbqi"} {
+			if answer == proof.Unknown {
+				answer = askCVC5(t, script, strategy)[0]
+			}
+		}
+		require.NotEqual(t, proof.Sat, answer, "cvc5 refutes %s", name)
+		total++
+		if answer == proof.Unsat {
+			proved++
+		} else {
+			t.Logf("cvc5 gives up on %s", name)
+		}
+	}
+
+	for _, o := range realProgram(t, Protocol).core.Obligations() {
+		if o.Want == proof.Unsat {
+			count(o.Name, o.Text, proof.Unknown)
+		}
+	}
+	for _, dir := range packages {
+		for _, r := range realRuns(t, dir) {
+			answers := askCVC5(t, r.script(0))
+			require.Len(t, answers, len(r.obligations), r.name())
+			for i, o := range r.obligations {
+				alone := newScript(r.builder)
+				if answers[i] == proof.Unknown {
+					alone.ask(o, 0)
+				}
+				count(r.name()+": "+o.rule, alone.String(), answers[i])
+			}
+		}
+	}
+	t.Logf("cvc5 proves %d of %d obligations", proved, total)
+	require.GreaterOrEqual(t, 100*proved, 99*total)
+}
+
+func askCVC5(t *testing.T, script string, options ...string) (answers []proof.Answer) {
+	cmd := exec.CommandContext(t.Context(), "cvc5", append(options, "--incremental", "--rlimit-per=500000")...)
+	cmd.Stdin = strings.NewReader("(set-logic ALL)\n" + z3Options.ReplaceAllString(script, ""))
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	for _, word := range strings.Fields(string(out)) {
+		require.Contains(t, []proof.Answer{proof.Sat, proof.Unsat, proof.Unknown}, proof.Answer(word), "%s", out)
+		answers = append(answers, proof.Answer(word))
+	}
+	return answers
+}
