@@ -42,17 +42,21 @@ func compareModel[T cmp.Ordered](a, b T) int {
 
 //proof:model slices.IndexFunc
 func indexFuncModel[S ~[]E, E any](s S, f func(E) bool) int {
-	for i := range s {
-		if f(s[i]) {
+	return linearSearch(len(s), func(i int) bool { return f(s[i]) })
+}
+
+func linearSearch(n int, f func(int) bool) int {
+	for i := range n {
+		if f(i) {
 			return i
 		}
 	}
 	return -1
 }
 
-//proof:invariant indexFuncModel loop 1
-func indexFuncLoop[S ~[]E, E any](s S, f func(E) bool, next int) {
-	holds("A linear search skips no match.", forall(func(i int) bool { return i < 0 || i >= next || !f(s[i]) }))
+//proof:invariant linearSearch loop 1
+func linearSearchLoop(f func(int) bool, next int) {
+	holds("A linear search skips no match.", forall(func(i int) bool { return i < 0 || i >= next || !f(i) }))
 }
 
 //proof:model slices.Index
