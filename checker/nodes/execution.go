@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"multipaxos/checker/space"
 	"multipaxos/internal/failure/rescue"
@@ -150,11 +151,22 @@ func onlyModelError(err error) error {
 	return nil
 }
 
-// watch runs work, which takes steps of x. It returns x, unless a step hangs: x is then still in
-// use, and the result holds only its turns and the error.
+// grace is the time that work which has begun may take beyond a time limit.
+const grace = 1500 * time.Millisecond
+
+// watch runs work, which takes steps of x, and checks the calls of a Workload. It returns x, unless
+// a step hangs: x is then still in use, and the result holds only its turns and the error.
 func (x *execution) watch(ctx context.Context, work func()) *execution {
-	stalled := stall.Watch{Hurry: ctx.Done()}.Do(&x.begun, work)
+	// Only an interrupt hurries the watchdog. At a time limit, a slow step must not count as a hang.
+	stalled := stall.Watch{Hurry: x.interrupt}.Do(&x.begun, work)
 	if stalled == nil {
+		var ended time.Time
+		x.checkCalls(func() bool {
+			if ended.IsZero() && ctx.Err() != nil {
+				ended = time.Now()
+			}
+			return !ended.IsZero() && time.Since(ended) > grace
+		})
 		return x
 	}
 	turns := slices.Clone(x.turns)
@@ -306,7 +318,11 @@ func (p *plan) has(id int) bool { return id >= 1 && id <= p.Size }
 // check applies the rules after a step of a node.
 func (x *execution) check(id int, order string, before Status, out *Out) error {
 	status := &x.statuses[id-1]
+	x.history.registers.turns = len(x.turns)
 	err := x.history.add(x.observe(id, order, &before, status, out.answers)...)
+	if x.first == nil { // The setup cannot be cut short afterwards.
+		err = cmp.Or(err, x.history.registers.check(neverStopped))
+	}
 	x.coverage.addStep(id, status, out.sent, out.answers)
 	for _, a := range out.answers {
 		x.coverage.addAnswer(a, x.history.verb(a.call))

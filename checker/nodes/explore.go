@@ -65,7 +65,16 @@ type exploration struct {
 	crossChecks int  // crossChecks is the number of runs that merged no states.
 }
 
+var errTimeLimit = errors.New("the limit of time")
+
 func (e *exploration) run(ctx context.Context, w io.Writer, p *plan, o space.Options, budget func(int) int) (err error) {
+	p.interrupt = ctx.Done()
+	if o.MaxTime > 0 { // The limit also covers the setup and the cross-check.
+		var cancel func()
+		ctx, cancel = context.WithTimeoutCause(ctx, o.MaxTime, errTimeLimit)
+		defer cancel()
+	}
+
 	begin, cpu := time.Now(), host.CPU()
 	if e.setup, err = p.start(); err != nil {
 		return err
@@ -85,6 +94,9 @@ func (e *exploration) run(ctx context.Context, w io.Writer, p *plan, o space.Opt
 	if e.protocol, err = p.newProtocol(e.setup); err == nil {
 		err = e.search(ctx, w, o, budget)
 	}
+	if e.Stopped == "an interrupt" && context.Cause(ctx) == errTimeLimit {
+		e.Stopped = errTimeLimit.Error()
+	}
 	if e.Wall, e.CPU = time.Since(begin), host.CPU()-cpu; err != nil {
 		return err
 	}
@@ -93,8 +105,11 @@ func (e *exploration) run(ctx context.Context, w io.Writer, p *plan, o space.Opt
 
 func (e *exploration) search(ctx context.Context, w io.Writer, o space.Options, budget func(int) int) (err error) {
 	p := e.protocol
-	o.Quiet, o.Identity = true, fmt.Sprintf("%s size=%d before=%q actions=%q ignore=%q raft=%t tcp=%t workload=%q",
-		p.Name, p.Size, p.before, p.actions, p.Ignore, p.Raft, p.TCP, p.Workload)
+	o.Quiet = true
+	// Release 4 did not check what reads return, so its visited states cannot be trusted.
+	o.FormerIdentity = fmt.Sprintf("%s size=%d before=%q actions=%q ignore=%q raft=%t", p.Name, p.Size, p.before,
+		p.actions, p.Ignore, p.Raft)
+	o.Identity = fmt.Sprintf("%s tcp=%t workload=%q", o.FormerIdentity, p.TCP, p.Workload)
 	e.Outcome.Outcome, err = p.system().Explore(ctx, w, o)
 	switch {
 	case isModelError(err) && len(e.Taken) > 0:

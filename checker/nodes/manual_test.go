@@ -53,9 +53,6 @@ func TestLongManualInGo(t *testing.T) {
 			run(words[1:]...)
 		}
 	}
-	sum, err := os.ReadFile(filepath.Join(root, "go.sum")) // go mod tidy would need the network.
-	require.NoError(t, err)
-	write("go.sum", string(sum))
 
 	requireExcerpt := func(output, excerpt string) {
 		for part := range strings.SplitSeq(excerpt, "…\n") {

@@ -40,9 +40,11 @@ func CheckFile(ctx context.Context, stdout, stderr io.Writer, program string, ar
 		return c.fail("%v", err)
 	}
 	var models []Model
+	c.clusters = map[string]*cluster{}
 	for _, s := range specs {
 		children := newCluster(ctx, subprocess.Command{Args: s.Command, Dir: filepath.Dir(path)}, s.Size, s.timeout())
 		defer children.close()
+		c.clusters[s.Name] = children
 		m := children.model(s)
 		if _, err := m.plan(); err != nil {
 			return c.fail("%s:%d: %v", path, s.line, err)

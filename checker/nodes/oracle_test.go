@@ -18,7 +18,7 @@ import (
 
 // This file compares the checker with an oracle that knows only what clients know: their calls, and
 // the responses. It tries every order of the calls against a sequential specification, and shares
-// nothing with the checker's rules or with Porcupine.
+// nothing with the checker's rules.
 
 // A clientCall is an order of a client, and what it got back. Times count steps.
 type clientCall struct {
@@ -392,6 +392,59 @@ func TestDifferentialAgainstClientOracle(t *testing.T) {
 		for _, kind := range []string{"/", "/dirty read", "/stale read", "/lost write", "/linearizability",
 			"register/", "register/linearizability", "kv/", "kv/linearizability"} {
 			require.Positive(t, kinds[kind], kind)
+		}
+	}
+}
+
+// A convention is a way to number and show a node's state that the interface allows.
+type convention struct {
+	first, stride uint64 // The index i becomes first+i*stride.
+	showsLog      bool
+	emptyFirst    uint64 // emptyFirst is the Status.First of a node without a log.
+}
+
+// A renumbered is a node that follows another convention.
+type renumbered struct {
+	Node
+	convention
+}
+
+func (n renumbered) Receive(_ int, message string, out *Out) bool { return n.Do(message, out) }
+
+func (n renumbered) Do(order string, out *Out) bool {
+	n.Node.Do(order, out)
+	for i := range out.answers {
+		out.answers[i].index = n.first + out.answers[i].index*n.stride
+	}
+	return true
+}
+
+func (n renumbered) Status() Status {
+	if n.showsLog { // The log begins after a snapshot.
+		return Status{First: n.first + 1, Commit: n.first, Log: n.Node.Status().Log}
+	}
+	return Status{First: n.emptyFirst}
+}
+
+// No convention may cause a violation, or hide a stale read.
+func TestDifferentialAcrossConventions(t *testing.T) {
+	for i := range uint64(protocolCount() / 4) {
+		seed := 4 * (*firstSeed + i) // These services replicate a log.
+		s, m := generateService(seed)
+		c := convention{first: i % 3, stride: 1 + i%5/2, showsLog: i%5 == 0, emptyFirst: i % 2}
+		violation := func() string {
+			p, err := m.plan()
+			require.NoError(t, err)
+			out, err := p.explore(t.Context(), io.Discard, space.Options{}, func(int) int { return 0 })
+			require.NoError(t, err)
+			return out.Violation
+		}
+
+		plain := violation()
+		m.New = func(id int) Node { return renumbered{&serviceNode{service: s, id: id}, c} }
+		if plain == "" || strings.HasPrefix(plain, "stale read") {
+			got := violation()
+			require.Equal(t, plain == "", got == "", "seed %d with %+v: %s%s", seed, c, plain, got)
 		}
 	}
 }

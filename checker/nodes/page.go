@@ -10,10 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anishathalye/porcupine"
-
 	"multipaxos/checker/host"
-	"multipaxos/internal/text/license"
 )
 
 //go:embed page.html
@@ -63,22 +60,34 @@ func (c *command) savePages(out *Outcome) (err error) {
 			title, file = "The error while shrinking", name+".shrinking"
 		}
 		if save(title, file, r.WritePage); r.calls != nil {
-			save("The calls, drawn by Porcupine", file+".calls", r.writeCalls)
+			save("The calls", file+".calls", r.writeCalls)
 		}
 	}
 	return err
 }
 
-// writeCalls writes Porcupine's drawing of the calls that are not linearizable.
+//go:embed calls.html
+var callsText string
+
+var callsPage = template.Must(template.New("calls").Parse(callsText))
+
+// writeCalls draws the calls that are not linearizable on a timeline.
 func (r *Run) writeCalls(w io.Writer) error {
-	_, info := porcupine.CheckOperationsVerbose(registerModel, operations(r.calls, true), 0)
-	var drawing strings.Builder
-	if err := porcupine.Visualize(registerModel, info, &drawing); err != nil {
-		return err
+	type bar struct {
+		Row, From, To int // These are lines of a grid, which count from 1.
+		Text, Class   string
 	}
-	const policy = `<meta http-equiv="Content-Security-Policy" ` +
-		`content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'">`
-	text := strings.Replace(drawing.String(), "</head>", policy+"</head>", 1)
-	_, err := io.WriteString(w, text+"<!-- The drawing is Porcupine's.\n"+license.Porcupine+"\n-->\n")
-	return err
+	var bars []bar
+	for i, c := range intervals(r.calls.events) {
+		b := bar{Row: i + 1, From: c.begin + 1, To: min(c.end, len(r.calls.events)) + 2,
+			Text: fmt.Sprintf("%s → %q", c.order, c.result)}
+		switch c.end {
+		case never:
+			b.Text, b.Class = c.order+" (no response)", "pending"
+		case r.calls.invalid:
+			b.Class = "invalid"
+		}
+		bars = append(bars, b)
+	}
+	return callsPage.Execute(w, map[string]any{"Violation": r.Violation, "Bars": bars})
 }

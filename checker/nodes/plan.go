@@ -19,6 +19,8 @@ type plan struct {
 	bounded  int               // bounded is the number of orders in May and Timeouts.
 	calls    map[string]string // calls maps the name of each call with a fixed node to its verb.
 	hasReads bool              // hasReads reports whether clients read from a log.
+
+	interrupt <-chan struct{} // interrupt is closed when the user ends the search.
 }
 
 // An action is an order as the model lists it.

@@ -42,7 +42,8 @@ const (
 // none, so the run ends instead.
 const maxInFlight = 1000
 
-// runRandomly continues x for up to the given number of steps. The result is that of watch.
+// runRandomly continues x for up to the given number of steps, or until the context ends. The
+// result is that of watch.
 func (x *execution) runRandomly(ctx context.Context, seed uint64, steps int) *execution {
 	s := &scheduler{execution: x, rand: rand.New(rand.NewPCG(seed, 1)), linkSpeed: make([]float64, x.Size*x.Size),
 		isolated: make([]bool, x.Size), blocked: make([]bool, x.Size*x.Size), done: make([]bool, len(x.actions)),
@@ -50,7 +51,7 @@ func (x *execution) runRandomly(ctx context.Context, seed uint64, steps int) *ex
 	s.drawParameters()
 	return x.watch(ctx, func() {
 		for range 4 * steps { // Some attempts find nothing to do.
-			if x.err != nil || len(x.turns) >= steps || len(x.network) > maxInFlight {
+			if x.err != nil || len(x.turns) >= steps || len(x.network) > maxInFlight || ctx.Err() != nil {
 				break
 			}
 			s.attempt()
@@ -158,7 +159,7 @@ func (s *scheduler) give(id, action int) bool {
 		fresh = !used || !strings.Contains(name, strconv.Itoa(s.lastName))
 	}
 	if r, isCall := s.Workload.parse(order); isCall && a.source == fromOften {
-		if r.verb != "read" && s.history.registers.pendingUpdates(r.key) >= maxPendingUpdates {
+		if r.verb != "read" && s.history.registers.pendingUpdates[r.key] >= maxPendingUpdates {
 			return false
 		}
 		if r.old == anyValue {

@@ -258,6 +258,7 @@ func (t trace) violations() (rules []string) {
 		note("dirty read", c.read && slices.ContainsFunc(slices.Concat(t.model.Before, t.model.May), isWrite) &&
 			!slices.ContainsFunc(operations, func(o *operation) bool { return o.name == c.Data }))
 	}
+	hasLog := slices.ContainsFunc(claims, func(c claim) bool { return c.committed })
 	writePending := slices.ContainsFunc(operations, func(o *operation) bool {
 		return !o.read && !slices.ContainsFunc(claims, func(c claim) bool { return c.Data == o.name })
 	})
@@ -267,8 +268,8 @@ func (t trace) violations() (rules []string) {
 				continue
 			}
 			s := t.events[seen.at].status
-			beyondLog := len(s.Log)+int(s.First+s.Commit) > 0 && seen.index >= max(s.First, 1)+uint64(len(s.Log))
-			note("dirty read", seen.index > known && (beyondLog || !writePending))
+			beyondLog := len(s.Log)+int(max(s.First, 1)+s.Commit) > 1 && seen.index >= max(s.First, 1)+uint64(len(s.Log))
+			note("dirty read", seen.index > known && (beyondLog || hasLog && !writePending))
 			note("stale read", slices.ContainsFunc(responses, func(r reply) bool {
 				return r.at < read.called && r.index > seen.index
 			}))

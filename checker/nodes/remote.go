@@ -29,6 +29,7 @@ type cluster struct {
 	command  subprocess.Command
 	size     int
 	timeout  time.Duration
+	deadline time.Time // deadline, if set, is the end of the search. It shortens the timeout.
 	children map[int]*child
 	initial  map[int]*response // initial holds each node's response to its first init.
 
@@ -312,7 +313,11 @@ func (c *cluster) exchange(id int, lines string, skimmed, parsed int) (responses
 	if c.serves {
 		describe = mainFields
 	}
-	err := c.child(id).Exchange(c.ctx, c.timeout, lines, skimmed+parsed, func(line []byte) (complete bool, err error) {
+	timeout := c.timeout
+	if !c.deadline.IsZero() {
+		timeout = min(timeout, max(0, time.Until(c.deadline)).Round(time.Second/10)+grace)
+	}
+	err := c.child(id).Exchange(c.ctx, timeout, lines, skimmed+parsed, func(line []byte) (complete bool, err error) {
 		if skimmed > 0 {
 			if complete, err = r.skim(line); complete {
 				skimmed--
@@ -331,6 +336,8 @@ func (c *cluster) exchange(id int, lines string, skimmed, parsed int) (responses
 	}
 	c.stop(id)
 	switch timedOut := errors.Is(err, subprocess.ErrTimeout); {
+	case timedOut && timeout < c.timeout:
+		err = fmt.Errorf("was still in a step at the limit of time: it %w", err)
 	case timedOut && c.serves:
 		err = fmt.Errorf("has a goroutine that spins, or waits for a mutex or for I/O, and so %w", err)
 	case timedOut:

@@ -268,3 +268,10 @@ func TestInvalidModelFiles(t *testing.T) {
 		require.Equal(t, 1, strings.Count(stderr, "\n"))
 	}
 }
+
+func TestLongTimeLimitEndsHangingChild(t *testing.T) {
+	path := writeModels(t, `[{"name": "mute", "size": 1, "command": ["sleep", "600"], "may": ["N1 go"]}]`)
+	var stderr strings.Builder
+	require.Equal(t, 2, CheckFile(t.Context(), io.Discard, &stderr, "test", []string{path, "-time", "1ms"}))
+	require.Contains(t, stderr.String(), "was still in a step at the limit of time")
+}

@@ -21,7 +21,7 @@ type Run struct {
 	Steps     []Step
 	Violation string // Violation is the broken rule, or the error.
 
-	calls []clientEvent // calls holds the calls that are not linearizable, if a Workload has failed.
+	calls *notLinearizable // calls is set if a Workload has failed.
 }
 
 // A Step is one step of a Run.
@@ -48,9 +48,7 @@ func (x *execution) run(err error) *Run {
 	if x.first != nil { // Otherwise the steps start before the setup.
 		r.Before, r.First = slices.Clone(x.Before), slices.Clone(x.first)
 	}
-	if e, ok := errors.AsType[*notLinearizable](err); ok {
-		r.calls = e.events
-	}
+	r.calls, _ = errors.AsType[*notLinearizable](err)
 	if _, hangs := errors.AsType[*stall.Error](err); hangs { // Its stack shows only the checker's functions.
 		r.Violation = firstLine(r.Violation)
 	}

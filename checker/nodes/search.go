@@ -48,6 +48,7 @@ func (m Model) Search(ctx context.Context, w io.Writer, o Search) (out Outcome, 
 }
 
 func (p *plan) search(ctx context.Context, w io.Writer, o Search, out *Outcome) error {
+	p.interrupt = ctx.Done()
 	limited := ctx
 	if o.MaxTime > 0 {
 		var cancel func()
@@ -57,11 +58,12 @@ func (p *plan) search(ctx context.Context, w io.Writer, o Search, out *Outcome) 
 	begin, progress, covered := time.Now(), newProgress(w, o.Progress), p.newCoverage()
 	previous := new(execution)
 	for seed := o.Seed; limited.Err() == nil && (o.Runs == 0 || out.Runs < o.Runs); seed++ {
+		started := time.Now()
 		x, err := p.start()
 		if err != nil { // The same setup has worked before, so the last run may have left something behind.
 			return previous.withEvidence(err)
 		}
-		x = x.runRandomly(ctx, seed, cmp.Or(o.Steps, p.Steps, 1000))
+		x = x.runRandomly(limited, seed, cmp.Or(o.Steps, p.Steps, 1000))
 		previous, out.Seed = x, seed
 		out.Runs++
 		out.Steps += len(x.turns)
@@ -75,6 +77,11 @@ func (p *plan) search(ctx context.Context, w io.Writer, o Search, out *Outcome) 
 		}
 		fmt.Fprintf(w, "%s: the run with seed %d fails after %d steps: %s\nShrinking it …\n", p.Name, seed,
 			len(x.turns), printable(firstLine(x.err.Error())))
+		if deadline, ok := limited.Deadline(); ok { // Leave time to confirm the run.
+			var cancel func()
+			limited, cancel = context.WithDeadline(limited, deadline.Add(-time.Since(started)))
+			defer cancel()
+		}
 		if x, err = p.shrink(limited, x, seed, progress); err != nil {
 			fmt.Fprintln(w, "Shrinking has stopped:", printable(firstLine(err.Error())))
 			reportEvidence(w, out, "ERROR while shrinking a run of", err)

@@ -95,7 +95,7 @@ func (s *shrinker) try(work func(x *execution) *execution) bool {
 
 // tryTurns tries to repeat the failure with some of the turns of the best run.
 func (s *shrinker) tryTurns(turns []turn) bool {
-	return s.try(func(x *execution) *execution { return x.watch(s.ctx, func() { x.follow(turns) }) })
+	return s.try(func(x *execution) *execution { return x.watch(s.ctx, func() { x.follow(s.ctx, turns) }) })
 }
 
 // removeSteps removes steps until no single one can be removed.
@@ -202,9 +202,9 @@ func (s *shrinker) removePairs() {
 
 // follow takes those of the turns that are still possible. If a message was not sent this time, it
 // delivers another of the same kind on the same link.
-func (x *execution) follow(turns []turn) {
+func (x *execution) follow(ctx context.Context, turns []turn) {
 	for _, t := range turns {
-		if x.err != nil {
+		if x.err != nil || ctx.Err() != nil {
 			break
 		}
 		if t.order != "" {

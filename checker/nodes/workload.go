@@ -1,18 +1,16 @@
 package nodes
 
 import (
+	"errors"
 	"fmt"
-	"html"
 	"math/rand/v2"
 	"slices"
-	"strconv"
+	"sort"
 	"strings"
-
-	"github.com/anishathalye/porcupine"
 )
 
 // A Workload is an object whose calls are judged by their results alone. Nodes respond with
-// [Out.Return], and Porcupine searches for a linearization after each response.
+// [Out.Return], and the checker searches for a linearization. At first, no key has a value.
 //
 // Every call has a name of its own, which is also the value that it writes. These are the orders of
 // KeyValue, and their results. Those of Register have no KEY.
@@ -81,36 +79,54 @@ type clientEvent struct {
 	request
 	returned bool
 	result   string
+
+	// These are not part of the state.
+	serial int // serial counts the earlier events of all keys.
+	turns  int // turns is the length of the run with this event.
 }
 
-// registers holds the events of each key. Keys need no common order, because a history is
+// registers holds the calls of a Workload. Keys need no common order, because a history is
 // linearizable if its part for each key is.
-type registers map[string][]clientEvent
+type registers struct {
+	events         map[string][]clientEvent // by key
+	pendingUpdates map[string]int           // by key
+	unchecked      map[string]bool          // unchecked holds the keys with a response since the last check.
+	requests       map[string]request       // by name
+	results        map[string][]string      // by name
+	serial, turns  int                      // These are for the next event.
+}
+
+func newRegisters() registers {
+	return registers{events: map[string][]clientEvent{}, pendingUpdates: map[string]int{},
+		unchecked: map[string]bool{}, requests: map[string]request{}, results: map[string][]string{}}
+}
 
 // add appends an event. The order among adjacent calls, or among adjacent responses, does not
 // affect linearizability, so they are sorted: Explore then merges more states.
-func (rs registers) add(e clientEvent) {
-	events := rs[e.key]
+func (rs *registers) add(e clientEvent) {
+	e.serial, e.turns = rs.serial, rs.turns
+	rs.serial++
+	events := rs.events[e.key]
 	at := len(events)
 	for at > 0 && events[at-1].returned == e.returned && events[at-1].name > e.name {
 		at--
 	}
-	rs[e.key] = slices.Insert(events, at, e)
-}
+	rs.events[e.key] = slices.Insert(events, at, e)
 
-// find returns the call with the given name.
-func (rs registers) find(name string) (request, bool) {
-	for _, events := range rs {
-		if at := slices.IndexFunc(events, func(e clientEvent) bool { return e.name == name }); at >= 0 {
-			return events[at].request, true
-		}
+	opened := 1
+	rs.requests[e.name] = e.request
+	if e.returned {
+		opened = -1
+		rs.results[e.name] = append(rs.results[e.name], e.result)
 	}
-	return request{}, false
+	if e.verb != "read" {
+		rs.pendingUpdates[e.key] += opened
+	}
 }
 
-// respond records a response, and checks the history of its key.
-func (rs registers) respond(name, result string) error {
-	r, called := rs.find(name)
+// respond records a response. It leaves the search for an order to check.
+func (rs *registers) respond(name, result string) error {
+	r, called := rs.requests[name]
 	if !called {
 		return fmt.Errorf("linearizability: %q gets a response, but has not been called", name)
 	}
@@ -119,114 +135,87 @@ func (rs registers) respond(name, result string) error {
 			OK, Failed, Mismatch)
 	}
 	// A duplicated message may cause a second response, and the client may get either.
-	for _, e := range rs[r.key] {
-		if e.name != name || !e.returned {
+	switch earlier := rs.results[name]; {
+	case slices.Contains(earlier, result):
+		return nil
+	case earlier != nil && r.verb != "read":
+		return fmt.Errorf("linearizability: %q returns both %q and %q", r.order, earlier[0], result)
+	}
+	rs.add(clientEvent{request: r, returned: true, result: result})
+	rs.unchecked[r.key] = true
+	return nil
+}
+
+// check returns a *notLinearizable for the first response that no order explains. If stopped, which
+// must then stay true, ends a search, the error is about the model.
+func (rs *registers) check(stopped func() bool) (err error) {
+	valid := rs.serial // So many events may be linearizable.
+	for key := range rs.unchecked {
+		upTo := func(serial int) []clientEvent {
+			return slices.DeleteFunc(slices.Clone(rs.events[key]), func(e clientEvent) bool { return e.serial > serial })
+		}
+		fails := func(serial int) bool { return !linearizable(intervals(upTo(serial)), stopped) }
+		if !fails(valid - 1) {
 			continue
 		}
-		if e.result == result {
-			return nil
+		valid = sort.Search(valid-1, fails)
+		if stopped() {
+			return modelErrorf("no verdict: the search ended before it had checked the calls of its last run")
 		}
-		if r.verb != "read" {
-			return fmt.Errorf("linearizability: %q returns both %q and %q", r.order, e.result, result)
-		}
+		events := upTo(valid)
+		err = &notLinearizable{events, slices.IndexFunc(events, func(e clientEvent) bool { return e.serial == valid })}
 	}
-	rs.add(clientEvent{r, true, result})
-	events := rs[r.key]
-	// Each pending update can double the search, so first try without those that seem to be lost.
-	if porcupine.CheckOperations(registerModel, operations(events, false)) ||
-		porcupine.CheckOperations(registerModel, operations(events, true)) {
-		return nil
+	clear(rs.unchecked)
+	return err
+}
+
+func neverStopped() bool { return false }
+
+// checkCalls ends a run at the first response that no order explains. A run is checked only at its
+// end, because a search after each response would take quadratic time.
+func (x *execution) checkCalls(stopped func() bool) {
+	err := x.history.registers.check(stopped)
+	if e, ok := errors.AsType[*notLinearizable](err); ok {
+		x.turns, x.err = x.turns[:e.events[e.invalid].turns], err
+	} else if x.err == nil {
+		x.err = err
 	}
-	return &notLinearizable{slices.Clone(events), r.order, result}
 }
 
 // notLinearizable is the violation of a Workload.
 type notLinearizable struct {
-	events        []clientEvent
-	order, result string
+	events  []clientEvent
+	invalid int // invalid is the index of the response.
 }
 
 func (e *notLinearizable) Error() string {
-	return fmt.Sprintf("linearizability: no order of the calls explains that %q returns %q", e.order, e.result)
-}
-
-// operations returns an operation for each response, and for pending updates: for all of them, or
-// for those whose value another call mentions. The output of a pending update is nil.
-func operations(events []clientEvent, allPending bool) (list []porcupine.Operation) {
-	calledAt, answered, mentioned := map[string]int64{}, map[string]bool{}, map[string]bool{}
-	add := func(r request, result any, end int) {
-		list = append(list, porcupine.Operation{ClientId: len(list), Input: r, Output: result,
-			Call: calledAt[r.name], Return: int64(end)})
-	}
-	for at, e := range events {
-		if mentioned[e.old], mentioned[e.result] = true, true; e.returned {
-			answered[e.name] = true
-			add(e.request, e.result, at)
-		} else {
-			calledAt[e.name] = int64(at)
+	r := e.events[e.invalid]
+	text := fmt.Sprintf("linearizability: no order of the calls explains that %q returns %q", r.order, r.result)
+	for _, w := range e.events {
+		if r.verb == "read" && w.verb != "read" && w.name == r.result && w.result == Failed {
+			text += fmt.Sprintf("\n%q has failed; if its outcome is unknown, it must get no response", w.order)
 		}
 	}
-	for _, e := range events {
-		if !answered[e.name] && e.verb != "read" && (allPending || mentioned[e.name]) {
-			add(e.request, nil, len(events))
-		}
-	}
-	return list
-}
-
-// registerModel is the sequential specification of one key. A pending update always applies: if it
-// never took effect, it is ordered last.
-var registerModel = porcupine.Model{
-	Init: func() any { return "" },
-	Step: func(value, input, result any) (bool, any) {
-		r := input.(request)
-		switch {
-		case r.verb == "read":
-			return result == value, value
-		case result == Failed:
-			return true, value
-		case r.verb == "cas" && value != r.old:
-			return result != OK, value
-		case r.verb == "delete":
-			return true, ""
-		}
-		return result != Mismatch, r.name
-	},
-	DescribeOperation: func(input, result any) string {
-		if result == nil {
-			return input.(request).order + " (no response)"
-		}
-		return fmt.Sprintf("%s → %q", input.(request).order, result)
-	},
-	// Porcupine's page shows an operation as text, but a state as HTML.
-	DescribeState: func(value any) string { return html.EscapeString(strconv.Quote(value.(string))) },
+	return text
 }
 
 // maxPendingUpdates is the number of updates of one key without a response at which random runs
-// stop updating it. This bounds Porcupine's search.
+// stop updating it. Each can double the search for a linearization.
 const maxPendingUpdates = 8
-
-func (rs registers) pendingUpdates(key string) (count int) {
-	for _, e := range rs[key] {
-		if e.verb != "read" && e.returned {
-			count--
-		} else if e.verb != "read" {
-			count++
-		}
-	}
-	return count
-}
 
 // recent returns one of the last three values that calls have tried to give a key, which starts
 // without one.
-func (rs registers) recent(key string, r *rand.Rand) string {
-	values := []string{""}
-	for _, e := range rs[key] {
-		if e.verb == "delete" && !e.returned {
-			values = append(values, "")
-		} else if e.verb != "read" && !e.returned {
-			values = append(values, e.name)
+func (rs *registers) recent(key string, r *rand.Rand) string {
+	const choices = 3
+	var values []string
+	for _, e := range slices.Backward(rs.events[key]) {
+		if len(values) == choices {
+			break
+		}
+		if e.verb != "read" && !e.returned {
+			values = append(values, e.written())
 		}
 	}
-	return values[len(values)-1-r.IntN(min(3, len(values)))]
+	values = append(values, "")
+	return values[r.IntN(min(choices, len(values)))]
 }
