@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"runtime/debug"
@@ -28,18 +29,51 @@ func historyCommand() *cli.Command {
 			"reports of etcd's robustness tests, and the directory of a run or of a whole Jepsen store. See docs/histories.md.\n" +
 			"Exit codes: 0 linearizable, 1 violation, 2 no verdict: invalid input, an unknown field, an unstated assumption,\n" +
 			"or the search gave up.",
-		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "model", Usage: histories.ModelNames() + "; by default, the strictest that has all operations"},
-			&cli.StringFlag{Name: "initial", Usage: "the initial state: a value such as 0, or a map such as '{x 0 y 1}'"},
-			&cli.BoolFlag{Name: "partial",
-				Usage: "give a verdict although the history has parts that the checker cannot check"},
-			&cli.StringFlag{Name: "html", Usage: "write Porcupine's visualization to this file"},
-			&flags.Duration{Name: "timeout", Value: time.Minute, DefaultText: "1m, and 5s for any one search",
-				Usage:     "budget of each phase, as time on an idle processor; a busy machine takes longer",
-				Validator: positive},
-		},
+		Flags:  historyFlags(),
 		Action: interruptible(onFile(verifyHistory)),
 	}
+}
+
+// historyFlags returns the flags of 'check history', which 'check verify' has too.
+func historyFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "model", Usage: histories.ModelNames() + "; by default, the strictest that has all operations"},
+		&cli.StringFlag{Name: "initial", Usage: "the initial state: a value such as 0, or a map such as '{x 0 y 1}'"},
+		&cli.StringSliceFlag{Name: "ignore", Usage: "a `FIELD` that does not change what an operation means"},
+		&cli.BoolFlag{Name: "partial",
+			Usage: "give a verdict although the history has parts that the checker cannot check"},
+		&cli.StringFlag{Name: "html", Usage: "write Porcupine's visualization to this file"},
+		historyTimeoutFlag(),
+	}
+}
+
+func historyTimeoutFlag() cli.Flag {
+	return &flags.Duration{Name: "timeout", Value: time.Minute, DefaultText: "about 1m for each phase",
+		Usage: "time limit for one history; time spent waiting for a processor does not count", Validator: positive}
+}
+
+// These times are added to --timeout. The searches count steps, and mostly give up before they are
+// canceled, so that the verdict is repeatable. Reading cannot be canceled, and is abandoned.
+const (
+	searchGrace  = time.Second
+	readingGrace = 1500 * time.Millisecond
+)
+
+// afterTimeout returns a context that ends when --timeout and a grace period have passed, both on
+// the clock and in CPU time. It has no limit unless the flag is set.
+func afterTimeout(c *cli.Command, grace time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.Background())
+	if !c.IsSet("timeout") {
+		return ctx, cancel
+	}
+	limit, begin, cpu := c.Duration("timeout"), time.Now(), host.CPU()
+	go func() {
+		defer cancel()
+		for ctx.Err() == nil && min(time.Since(begin), host.CPU()-cpu)-grace < limit {
+			time.Sleep(50 * time.Millisecond)
+		}
+	}()
+	return ctx, cancel
 }
 
 // softMemoryLimit keeps the largest history that the readers accept within 8 GiB.
@@ -57,28 +91,21 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	options := histories.Options{Model: c.String("model"), Initial: c.String("initial"), Partial: c.Bool("partial")}
-	budget := linear.Options{Limit: c.Duration("timeout")}
-	if c.IsSet("timeout") {
-		budget.Timeout = budget.Limit
-	}
 	if kind == sniff.Histories {
 		if html != "" {
 			return fmt.Errorf("history: --html takes one run, but %s has several", path)
 		}
-		return verifyRuns(path, options, budget)
+		return verifyRuns(c, path)
 	}
-	file, err := histories.Read(path, options)
-	if err != nil {
-		return err
-	}
-	report, err := verifyWithProgress(file, budget)
+	searching, cancel := afterTimeout(c, searchGrace)
+	defer cancel()
+	history, report, err := checkHistory(searching, c, path)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintln(stdout, report)
 	if html != "" {
-		if err := linear.Visualize(file.History, report, html); err != nil {
+		if err := linear.Visualize(history, report, html); err != nil {
 			return err
 		}
 		fmt.Fprintf(stdout, "open %s in a browser\n", html)
@@ -96,22 +123,20 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 }
 
 // verifyRuns verifies each run of a store, and prints a line for each.
-func verifyRuns(store string, options histories.Options, budget linear.Options) error {
+func verifyRuns(c *cli.Command, store string) error {
 	runs, err := histories.Runs(store)
 	if err != nil {
 		return err
 	}
 	verdicts := map[linear.Verdict]int{}
 	for _, run := range runs {
-		file, err := histories.Read(run, options)
+		searching, cancel := afterTimeout(c, searchGrace)
+		_, report, err := checkHistory(searching, c, run)
+		cancel()
 		if err != nil {
 			verdicts[linear.Unknown]++
 			fmt.Fprintf(stdout, "%-12s  %v\n", "NO VERDICT", err)
 			continue
-		}
-		report, err := verifyWithProgress(file, budget)
-		if err != nil {
-			return err
 		}
 		verdicts[report.Verdict]++
 		fmt.Fprintf(stdout, "%-12s  %s: %s\n", strings.ToUpper(report.Verdict.String()), run, report.Reason)
@@ -126,6 +151,34 @@ func verifyRuns(store string, options histories.Options, budget linear.Options) 
 		return fmt.Errorf("%s: %d of %d runs have no verdict", store, verdicts[linear.Unknown], len(runs))
 	}
 	return nil
+}
+
+// checkHistory reads and checks one history within --timeout. Its searches end with the context.
+func checkHistory(searching context.Context, c *cli.Command, path string) (*linear.History, *linear.Report, error) {
+	options := histories.Options{Model: c.String("model"), Initial: c.String("initial"), Partial: c.Bool("partial"),
+		Ignore: strings.Join(c.StringSlice("ignore"), ",")}
+	budget := linear.Options{Limit: c.Duration("timeout"), Cancel: searching.Done()}
+	if c.IsSet("timeout") {
+		budget.Timeout = budget.Limit
+	}
+
+	reading, cancel := afterTimeout(c, readingGrace)
+	defer cancel()
+	var file *histories.File
+	var report *linear.Report
+	err := untilCanceled(reading, path, func() (err error) {
+		if file, err = histories.Read(path, options); err == nil {
+			report, err = verifyWithProgress(file, budget)
+		}
+		return err
+	})
+	if errors.Is(err, errInterrupted) {
+		err = fmt.Errorf("%s: no verdict: --timeout %v is too short for a history of this size", path, budget.Limit)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return file.History, report, nil
 }
 
 // verifyWithProgress shows how many operations the searches have read.
@@ -150,6 +203,9 @@ func inputFlags(c *cli.Command) string {
 		if value := c.String(name); value != "" {
 			flags += " --" + name + " " + host.Quoted(value)
 		}
+	}
+	for _, field := range c.StringSlice("ignore") {
+		flags += " --ignore " + host.Quoted(field)
 	}
 	if c.Bool("partial") {
 		flags += " --partial"

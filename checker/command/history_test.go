@@ -63,4 +63,7 @@ func TestHistoryIgnoresUnknownFieldsOnlyIfAsked(t *testing.T) {
 	assert.Equal(t, 1, code)
 	assert.Contains(t, stdout, "expected    a revision of at least 2")
 	assert.Contains(t, stdout, "history --html history.html --partial --timeout 2s ")
+	code, stdout, _ = check(t, path, "--ignore", "Range.Serializable")
+	assert.Equal(t, 1, code)
+	assert.Contains(t, stdout, "history.html --ignore Range.Serializable ")
 }

@@ -95,9 +95,13 @@ func verifierOf(kind sniff.Kind) verifier {
 	case sniff.Journals:
 		return verifier{"verify", verifyCluster, append(tlc, "timeout")}
 	case sniff.History, sniff.OtherHistory, sniff.HistoryFolder, sniff.Histories:
+		var names []string
+		for _, flag := range historyFlags() {
+			names = append(names, flag.Names()...)
+		}
 		return verifier{"history", func(ctx context.Context, c *cli.Command, path string) error {
 			return untilCanceled(ctx, c.Name, func() error { return verifyHistory(ctx, c, path) })
-		}, []string{"timeout", "model", "initial", "html"}}
+		}, names}
 	case sniff.Schedule, sniff.FiledRun, sniff.Behaviour:
 		return verifier{"replay", replayFile, nil}
 	case sniff.Scenario:
@@ -118,7 +122,7 @@ func verifyRun(ctx context.Context, c *cli.Command, dir string) error {
 	return runChecks(
 		func() error { return verifyTrace(path) },
 		func() error {
-			return verifyClientHistory(dir, noHistory("there are no journals"), c.Duration("timeout"))
+			return verifyClientHistory(c, dir, noHistory("there are no journals"))
 		},
 		func() error { return verifyWithTLC(ctx, c, path, 0) },
 	)

@@ -30,7 +30,20 @@ type Placement struct {
 
 func (r *Report) runSearch(search Search, options Options) {
 	start := time.Now()
-	result := search(stepsIn(min(options.Timeout, cmp.Or(options.Limit, options.Timeout))))
+	// A Search cannot be canceled, but it ends by itself when it has taken its steps.
+	done := make(chan SearchResult, 1)
+	run := func() { done <- search(stepsIn(min(options.Timeout, cmp.Or(options.Limit, options.Timeout)))) }
+	if options.Cancel == nil {
+		run()
+	} else {
+		go run()
+	}
+	result := SearchResult{Reason: "the search gave up. More time may help (--timeout)"}
+	select {
+	case result = <-done:
+	case <-options.Cancel:
+	}
+
 	r.Verdict, r.Counterexample, r.placed = result.Verdict, result.Counterexample, result.Order
 	r.add("own search", "whole history", r.Operations, start, r.Verdict, searchComments[r.Verdict])
 	r.Reason = cmp.Or(result.Reason, searchReasons[r.Verdict])

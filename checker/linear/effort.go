@@ -1,7 +1,9 @@
 package linear
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -21,27 +23,46 @@ func stepsIn(allowed time.Duration) int { return int(allowed.Seconds() * stepsPe
 
 // A budget is the number of steps that a phase of a check may still take, on all processors
 // together. A nil budget is unlimited.
-type budget struct{ left atomic.Int64 }
+type budget struct {
+	left   atomic.Int64
+	cancel <-chan struct{}
+}
 
-// newBudget returns the budget for a phase, or nil if the limit is 0. The limit does not count an
-// allowance that is proportional to the size of the operations.
-func newBudget(limit time.Duration, operations []Operation) *budget {
-	if limit == 0 {
+// A phaseLimit holds Options.Limit and Options.Cancel.
+type phaseLimit struct {
+	time   time.Duration
+	cancel <-chan struct{}
+}
+
+// newBudget returns the budget for a phase, or nil if there is no limit. The limit does not count
+// an allowance that is proportional to the size of the operations.
+func newBudget(limit phaseLimit, operations []Operation) *budget {
+	if limit == (phaseLimit{}) {
 		return nil
 	}
-	steps := stepsIn(limit) + 2*quickSteps(operations)
+	steps := stepsIn(cmp.Or(limit.time, math.MaxInt64)) + 2*quickSteps(operations)
 	for i := range operations {
 		steps += len(operations[i].Input) + len(operations[i].Output)
 	}
-	b := new(budget)
+	b := &budget{cancel: limit.cancel}
 	b.left.Store(int64(steps))
 	return b
 }
 
 // spend consumes steps, and reports whether enough were left.
-func (b *budget) spend(steps int) bool { return b == nil || b.left.Add(-int64(steps)) >= 0 }
+func (b *budget) spend(steps int) bool {
+	if b == nil {
+		return true
+	}
+	select {
+	case <-b.cancel:
+		b.left.Store(-1)
+	default:
+	}
+	return b.left.Add(-int64(steps)) >= 0
+}
 
-func (b *budget) exhausted() bool { return b != nil && b.left.Load() < 0 }
+func (b *budget) exhausted() bool { return !b.spend(0) }
 
 // quickSteps is the effort of the linear-time searches. It suffices where few orders are possible.
 func quickSteps(operations []Operation) int { return 200 * (len(operations) + 200) }

@@ -93,7 +93,13 @@ func TestLimitBoundsAllKeysTogether(t *testing.T) {
 	h, options := recorder.History(), Options{Timeout: 10 * time.Millisecond, Limit: 10 * time.Millisecond}
 	tapeSteps.Store(0)
 	require.Equal(t, Unknown, check(t, h, options).Verdict)
-	require.Less(t, tapeSteps.Load(), newBudget(options.Limit, h.Operations()).left.Load())
+	require.Less(t, tapeSteps.Load(), newBudget(phaseLimit{time: options.Limit}, h.Operations()).left.Load())
+
+	canceled := make(chan struct{})
+	close(canceled)
+	tapeSteps.Store(0)
+	require.Equal(t, Unknown, check(t, h, Options{Cancel: canceled}).Verdict)
+	require.Zero(t, tapeSteps.Load())
 }
 
 func TestWorkOnLargeStatesIsCharged(t *testing.T) {

@@ -200,3 +200,22 @@ func TestReportsDoNotDependOnTheClock(t *testing.T) {
 			times.ReplaceAllString(again.String(), " TIME "))
 	}
 }
+
+// Each dependency must hold in every linearization, so a linearizable history has no cycle.
+func TestCycleImpliesViolation(t *testing.T) {
+	random, cycles := rand.New(rand.NewPCG(3, 9)), 0
+	s := sample{initial: "nil", operations: []string{"[read K] [write K U]", "[write K U] [read K] [write K V]",
+		"[read K] [read list]", "[append list U] [read K]", "[read list] [append list U]"}}
+	for range shortened(*generated) {
+		h := generateSample(random, "transactions", s, 7, 3, 2)
+		if a, b := pick(random, h, Return), pick(random, h, Return); a >= 0 {
+			h.Events[a].Output = h.Events[b].Output
+		}
+		p := parse(h)
+		if (&Smallest{Operations: p.operations, initial: p.initial(nil)}).shortestCycle(nil) != nil {
+			cycles++
+			require.Equal(t, Violation, p.bruteForce(Options{KeepPending: true}), dump(h))
+		}
+	}
+	require.Positive(t, cycles)
+}

@@ -16,6 +16,9 @@ func (r *Report) String() string {
 		fmt.Fprintf(&b, "DISAGREEMENT: %s\n", r.Disagreement)
 	}
 	if r.Counterexample != nil {
+		if r.Verdict == Unknown && r.Counterexample.Rule == RuleOrder {
+			b.WriteString("this may be a violation:\n")
+		}
 		b.WriteString(r.Counterexample.String() + "\n")
 	}
 	if r.Smallest != nil {

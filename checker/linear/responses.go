@@ -154,7 +154,7 @@ func formatState(s state) string {
 
 // explain identifies the first invalid response, and a minimal subhistory that proves it invalid.
 func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) {
-	b := newBudget(options.Limit, o.operations)
+	b := newBudget(r.limit, o.operations)
 	e := explain(p.Machine, initial.only(o.key), o.operations, o.bad, b)
 	if e.bad == nil {
 		r.Notes = append(r.Notes, "the search for the first invalid response gave up")
@@ -171,6 +171,7 @@ func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) 
 	}
 	r.Smallest = e.smallest
 	r.Smallest.history = p.History
+	r.Smallest.cycle = r.Smallest.shortestCycle(b)
 	start := time.Now()
 	v := search(p.Machine, r.Smallest.initial, r.Smallest.Operations, options.Timeout, b)
 	r.add("porcupine", "smallest part", len(r.Smallest.Operations), start, v, searchComments[v])
@@ -181,16 +182,22 @@ func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) 
 
 const maxListed = 5
 
-// abbreviateList truncates a long list for display.
+// abbreviateList truncates the long lists in an output for display.
 func abbreviateList(answer string) string {
-	if items, isList := word.Items(answer); isList && len(answer) > 80 {
-		return fmt.Sprintf("[%s … %d in all]", strings.Join(items[:min(len(items), maxListed)], " "), len(items))
+	words := word.Split(answer)
+	for i, w := range words {
+		if items, isList := word.Items(w); isList && len(w) > 80 {
+			words[i] = fmt.Sprintf("[%s … %d in all]", strings.Join(items[:min(len(items), maxListed)], " "), len(items))
+		}
 	}
-	return answer
+	return strings.Join(words, " ")
 }
 
 // difference describes how a long list differs from another one.
 func difference(want, found string) string {
+	if len(word.Split(want)) > 1 { // several reads of a transaction, or alternatives
+		return abbreviateList(want)
+	}
 	wanted, isList := word.Items(want)
 	items, both := word.Items(found)
 	if !isList || !both || len(want) <= 80 {
@@ -271,22 +278,33 @@ type Smallest struct {
 	Operations []Operation
 	initial    state
 	history    *History
+	cycle      []dependency
 }
 
-// String lists the operations in the order of their calls, with their lines.
+// String lists the operations in the order of their calls, with their lines. If transactions form
+// a cycle, it shows that instead.
 func (s *Smallest) String() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "the smallest part that shows it, from the state %s:", word.Printable(s.Initial))
-	for i := range s.Operations {
-		o := &s.Operations[i]
-		answer, end := "no response by then", ""
-		if !o.Pending() {
-			answer, end = abbreviateList(o.Output), "-"+s.line(o.Return)
-		}
-		fmt.Fprintf(&b, "\n  line %-11s client %-4d %s -> %s", s.line(o.Call)+end, o.Client,
-			word.Printable(abbreviateInput(o.Input)), word.Printable(answer))
+	lines := []string{"a shortest cycle, in which each transaction must precede the next:"}
+	for _, d := range s.cycle {
+		lines = append(lines, s.describe(d.operation), "    "+d.reason)
 	}
-	return b.String()
+	if s.cycle == nil {
+		lines[0] = "the smallest part that shows it, from the state " + word.Printable(s.Initial) + ":"
+		for i := range s.Operations {
+			lines = append(lines, s.describe(i))
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (s *Smallest) describe(operation int) string {
+	o := &s.Operations[operation]
+	answer, end := "no response by then", ""
+	if !o.Pending() {
+		answer, end = abbreviateList(o.Output), "-"+s.line(o.Return)
+	}
+	return fmt.Sprintf("  line %-11s client %-4d %s -> %s", s.line(o.Call)+end, o.Client,
+		word.Printable(abbreviateInput(o.Input)), word.Printable(answer))
 }
 
 func (s *Smallest) line(event int64) string {

@@ -72,6 +72,12 @@ func TestKindIsDetectedFromPath(t *testing.T) {
 	assert.Equal(t, Behaviour, found)
 
 	dir := t.TempDir()
+	log := filepath.Join(dir, "long.log")
+	require.NoError(t, os.WriteFile(log, []byte(strings.Repeat("x\n", sniffLen)+"ops: 0 :invoke :read nil"), 0o644))
+	found, err = Path(log)
+	require.NoError(t, err)
+	assert.Equal(t, OtherHistory, found)
+
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "trace.ndjson"), []byte(traceLine), 0o644))
 	found, err = Path(dir)
 	require.NoError(t, err)

@@ -26,7 +26,8 @@ type interpretation struct {
 
 // Judge checks the history. The verdict is Unknown if it depends on an assumption that neither the
 // file nor the options state, such as an initial value of 0, or on a field that the checker does
-// not understand. The report's reason then names the flag that decides.
+// not understand. The report's reason then names the flag that decides, and its Counterexample is
+// the one that holds without the assumption or the field.
 func (f *File) Judge(options linear.Options) (*linear.Report, error) {
 	if f.interpretations == nil {
 		return linear.Check(f.History, options)
@@ -35,13 +36,15 @@ func (f *File) Judge(options linear.Options) (*linear.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	withhold := func(reason string) {
-		report.Verdict, report.Reason, report.Counterexample, report.Smallest = linear.Unknown, reason, nil, nil
+	if bad := report.Counterexample; bad != nil && f.blameFailedWrite != nil {
+		bad.Hint = f.blameFailedWrite(bad.Operation)
 	}
+
+	withhold := func(reason string) { report.Verdict, report.Reason = linear.Unknown, reason }
 	switch {
 	case report.Disagreement != "":
 	case f.incomplete != "":
-		withhold(f.incomplete + ", which may change what a response means; pass --partial to ignore it")
+		withhold(f.incomplete)
 	case report.Verdict == linear.Violation && f.keyed != nil && f.mayPassWithKeys(options):
 		withhold(fmt.Sprintf("reads return pairs; if those are [key value], pass --model kv or invoke reads with "+
 			"[key nil], and otherwise pass --model %s", f.Model))
@@ -60,7 +63,7 @@ func (f *File) mayPassWithKeys(options linear.Options) bool {
 }
 
 func (f *File) judgeInterpretations(options linear.Options) (*linear.Report, error) {
-	var best *linear.Report
+	var best, prescribed *linear.Report
 	var chosen interpretation
 	limit := options.Limit
 	for _, i := range f.interpretations {
@@ -78,6 +81,9 @@ func (f *File) judgeInterpretations(options linear.Options) (*linear.Report, err
 			return nil, err
 		}
 		report.Machine = i.model.name
+		if i.flags == "" {
+			prescribed = report
+		}
 		if best == nil || explainsMore(report, best) {
 			best, chosen = report, i
 			f.History.Machine, f.History.Initial = h.Machine, h.Initial
@@ -89,6 +95,9 @@ func (f *File) judgeInterpretations(options linear.Options) (*linear.Report, err
 	if best.Passed() && chosen.flags != "" {
 		best.Verdict = linear.Unknown
 		best.Reason = "the history is linearizable only under an assumption; if it holds, pass " + chosen.flags
+		if prescribed != nil {
+			best.Counterexample, best.Smallest = prescribed.Counterexample, prescribed.Smallest
+		}
 	}
 	return best, nil
 }
@@ -214,7 +223,7 @@ func (c *conversion) chooseSpellings(operations []operation, initial string) {
 // An access is a value that an operation reads, writes or appends.
 type access struct {
 	verb  string // "read", "write" or "append"
-	key   string // in a transaction
+	key   string // empty if the history has no keys
 	value value
 }
 
@@ -223,7 +232,7 @@ type access struct {
 func (c conversion) accesses(o *operation) iter.Seq[access] {
 	verbs := func(verb string) string {
 		switch verb {
-		case "r", "read", "get":
+		case "r", "read", "get", "dequeue":
 			return "read"
 		case "append":
 			return verb
@@ -243,14 +252,20 @@ func (c conversion) accesses(o *operation) iter.Seq[access] {
 			}
 			return
 		}
-		if c.keyed && !o.hasKey && isPair(v) {
-			v = v.items[1]
+		key := ""
+		switch {
+		case o.hasKey:
+			key = o.key.key()
+		case c.keyed && isPair(v):
+			key, v = v.items[0].key(), v.items[1]
+		case c.keyed && isTriple(v):
+			key = v.items[0].key()
 		}
 		if n := len(v.items); o.verb == "cas" && n >= 2 {
-			_ = yield(access{"read", "", v.items[n-2]}) && yield(access{"write", "", v.items[n-1]})
+			_ = yield(access{"read", key, v.items[n-2]}) && yield(access{"write", key, v.items[n-1]})
 			return
 		}
-		yield(access{verbs(o.verb), "", v})
+		yield(access{verbs(o.verb), key, v})
 	}
 }
 

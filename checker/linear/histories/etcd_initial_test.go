@@ -33,7 +33,8 @@ func TestGeneratedEtcdWithInitialState(t *testing.T) {
 		}
 		operations, watches := jsonLines(t, calls...), jsonLines(t, w)
 		writeEtcdReport(t, dir, operations, watches)
-		report := checkPathWith(t, dir, Options{Initial: fmt.Sprintf("{%s %q}", key, value)})
+		initial := fmt.Sprintf("{%s %q}", key, value)
+		report := checkPathWith(t, dir, Options{Initial: initial})
 		if report.Answered == 0 {
 			continue
 		}
@@ -41,6 +42,7 @@ func TestGeneratedEtcdWithInitialState(t *testing.T) {
 		context := []any{"report %d of -seed %d: %v\n%s%s", i, *seed, report, operations, watches}
 		require.Equal(t, want, report.Verdict, context...)
 		require.True(t, want != linear.Violation || i%3 != 0, context...)
+		require.False(t, want != linear.Violation && refutedByKey(operations, initial), context...)
 		verdicts[want]++
 	}
 	require.Greater(t, min(verdicts[linear.Linearizable], verdicts[linear.Violation]), *generated/20, verdicts)
@@ -114,7 +116,7 @@ func TestEtcdGivesUpOnTooManyInitialStates(t *testing.T) {
 		initial += fmt.Sprintf("k%d v ", i)
 	}
 	s.do(etcdInput{Type: "leaseRevoke", LeaseRevoke: &struct{ LeaseID int }{7}})
-	s.do(etcdTransaction(etcdDeleteStep("a"))).Output.Txn.Results[0].Deleted = 1
+	s.do(etcdRead(etcdRange{Start: "a"})).Output.Range.Count = 1
 	file, err := Parse("f", []byte(jsonLines(t, s.calls...)), Options{Initial: "{" + initial + "}"})
 	require.NoError(t, err)
 	report, err := file.Judge(linear.Options{Limit: 1})

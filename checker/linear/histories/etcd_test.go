@@ -220,7 +220,8 @@ func TestGeneratedEtcdAgainstBruteForce(t *testing.T) {
 		} else {
 			require.Equal(t, want, report.Verdict, context...)
 		}
-		require.Equal(t, report.Verdict == linear.Violation, report.Counterexample != nil, context...)
+		require.Equal(t, want == linear.Violation, report.Counterexample != nil, context...)
+		require.False(t, want != linear.Violation && refutedByKey(operations, ""), context...)
 	}
 	require.Greater(t, min(verdicts[linear.Linearizable], verdicts[linear.Violation]), *generated/3, verdicts)
 	require.Less(t, verdicts[linear.Unknown], *generated/10, verdicts)
@@ -456,11 +457,39 @@ func TestEtcdSearchGivesUp(t *testing.T) {
 	for i := range 30 {
 		s.do(etcdTransaction(etcdPutStep(fmt.Sprint("k", i), "1", 0))).Output = etcdOutput{Error: "timeout"}
 	}
-	s.do(etcdRead(etcdRange{Start: "a"})).Output.Revision++ // One more than all of them can explain.
+	s.do(etcdRead(etcdRange{Start: "k", End: "l", Limit: 1})).Output.Range.Count++ // No single key shows this.
 	file, err := Parse("f", []byte(jsonLines(t, s.calls...)), Options{})
 	require.NoError(t, err)
 	report, err := file.Judge(linear.Options{Limit: 1})
 	require.NoError(t, err)
 	require.Equal(t, linear.Unknown, report.Verdict)
 	require.Contains(t, report.Reason, "30 writes have no response. More time may help (--timeout)")
+}
+
+// refutedByKey applies the reductions to single keys, which a small report never needs.
+func refutedByKey(operations, initial string) bool {
+	r := etcdReader{reader: newReader("f", operations, new(intake))}
+	r.operations()
+	r.history(Options{Initial: initial})
+	return r.report.RefuteByKey(100_000).Verdict == linear.Violation
+}
+
+func TestEtcdViolationAfterManyTimeouts(t *testing.T) {
+	for _, key := range []string{"other", "k1"} {
+		s := etcdScript{state: emptyEtcd}
+		s.do(etcdRead(etcdRange{Start: key}))
+		for i := range 40 {
+			before := s.state
+			s.do(etcdTransaction(etcdPutStep(fmt.Sprint("k", i%4), fmt.Sprint(i), 0))).Output = etcdOutput{Error: "timeout"}
+			if i >= 20 {
+				s.state = before
+			}
+		}
+		s.do(etcdTransaction(etcdPutStep(key, "last", 0)))
+		s.do(etcdRead(etcdRange{Start: key})).Output.Range = new(etcdFound)
+
+		report := checkText(t, jsonLines(t, s.calls...), Options{})
+		require.Equal(t, linear.Violation, report.Verdict, report)
+		require.Equal(t, "f:43", report.Counterexample.Where)
+	}
 }

@@ -377,6 +377,7 @@ func TestInitialState(t *testing.T) {
 	} {
 		report := checkText(t, fmt.Sprintf(read, test.answer), Options{Initial: test.initial})
 		require.Equal(t, test.verdict, report.Verdict, "%v %v", test, report)
+		require.Equal(t, report.Passed(), report.Counterexample == nil, report)
 	}
 	txn := "{:process 0, :type :invoke, :f :txn, :value [[:r x nil] [:r y nil]]} {:process 0, :type :ok, :f :txn, :value [[:r x 1] [:r y 2]]}"
 	require.Equal(t, linear.Linearizable, checkText(t, txn, Options{Initial: "{x 1 y 2}"}).Verdict)
@@ -427,4 +428,50 @@ func TestUnansweredReadsDoNotSelectTheBank(t *testing.T) {
 		Options{Initial: "0"})
 	require.NoError(t, err)
 	require.Equal(t, "register", file.Model)
+}
+
+func TestLogIsRecognizedByItsStructure(t *testing.T) {
+	content, err := os.ReadFile("testdata/violation/complete.log")
+	require.NoError(t, err)
+	for _, edit := range [][2]string{
+		{"jepsen.print:", "jepsen.util -"}, {"jepsen.print:", "ops"}, {"2026", "[2026"}, {"\t", "  "}, {"reset", "\xff"},
+	} {
+		report := checkText(t, strings.ReplaceAll(string(content), edit[0], edit[1]), Options{})
+		require.Equal(t, linear.Violation, report.Verdict, edit)
+		require.Equal(t, 4, report.Operations, edit)
+	}
+}
+
+func TestReportNamesFailedWrite(t *testing.T) {
+	for _, test := range []struct{ write, value, read, argument, result string }{
+		{"write", "7", "read", "nil", "7"}, {"cas", "[k [nil 7]]", "read", "[k nil]", "[k 7]"},
+		{"add", "7", "read", "nil", "#{7}"}, {"enqueue", "7", "drain", "nil", "[7]"},
+		{"txn", "[[:append k 7]]", "txn", "[[:r k nil]]", "[[:r k [7]]]"},
+	} {
+		var s script
+		s.do(0, test.write, test.value, "fail", "nil")
+		s.do(0, test.write, strings.NewReplacer("k", "other", "7", "8").Replace(test.value), "fail", "nil")
+		s.do(1, test.read, test.argument, "ok", test.result)
+		require.Contains(t, checkText(t, s.String(), Options{}).String(),
+			"7 is the value of the "+test.write+" at line 1, which failed at line 2")
+	}
+}
+
+func TestReportShowsShortestCycle(t *testing.T) {
+	var s script
+	items := ""
+	for i := range 40 { // The last two transactions depend on all of these.
+		step := fmt.Sprintf("[[:append x %d]]", i)
+		s.do(0, "txn", step, "info", step)
+		items += fmt.Sprint(" ", i)
+		s.do(0, "txn", "[[:r x nil]]", "ok", "[[:r x ["+items+"]]]")
+	}
+	s.line(1, "invoke", "txn", "[[:r x nil] [:w y 1]]")
+	s.do(2, "txn", "[[:r y nil] [:append x 99]]", "ok", "[[:r y nil] [:append x 99]]")
+	s.line(1, "ok", "txn", "[[:r x ["+items+"]] [:w y 1]]")
+	require.Equal(t, `a shortest cycle, in which each transaction must precede the next:
+  line 162-163     client 2    [r y] [append x 99] -> nil
+    it read nil from key y, which the next overwrote
+  line 161-164     client 1    [r x] [w y 1] -> [0 1 2 3 4 … 40 in all]
+    it read key x without the 99 that the next appended`, checkText(t, s.String(), Options{}).Smallest.String())
 }

@@ -5,15 +5,25 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/host"
 	"multipaxos/checker/linear/word"
 )
 
 // An intake accounts for all files of one history: for their size, and for what the readers saw but
 // did not understand.
 type intake struct {
-	memory    int64    // the estimated bytes that checking the history needs
-	ignored   []string // descriptions such as "the field :fee", each once
-	ignoredAt string   // the location of the first
+	memory   int64    // the estimated bytes that checking the history needs
+	ignored  []string // descriptions such as "the field :fee", each once
+	harmless []string // the fields of Options.Ignore
+	obstacle string   // describes the first ignored thing that prevents a verdict
+}
+
+func newIntake(o Options) *intake {
+	in := new(intake)
+	for field := range strings.SplitSeq(o.Ignore, ",") {
+		in.harmless = append(in.harmless, strings.TrimPrefix(strings.TrimSpace(field), ":"))
+	}
+	return in
 }
 
 // The limits of a history in another system's format. Memory depends on the number of events and
@@ -41,11 +51,30 @@ const maxIgnored = 10
 // ignore records something that may change the meaning of an operation, and that the check will not
 // take into account. The history then has no verdict, unless Options.Partial is set.
 func (r *reader) ignore(line int, format string, arguments ...any) {
-	if len(r.ignored) == 0 {
-		r.ignoredAt = fmt.Sprintf("%s:%d", r.file, line)
+	what := fmt.Sprintf(format, arguments...)
+	r.noteIgnored(what)
+	r.preventVerdict(line, what, "--partial to ignore it")
+}
+
+// ignoreField is like ignore, but Options.Ignore can declare the field harmless by its name.
+func (r *reader) ignoreField(line int, name, description string) {
+	what := "the field " + description
+	r.noteIgnored(what)
+	if name == "" || !slices.Contains(r.harmless, name) {
+		r.preventVerdict(line, what, "--partial to ignore all that is unknown, or --ignore "+host.Quoted(name))
 	}
-	if what := fmt.Sprintf(format, arguments...); len(r.ignored) < maxIgnored && !slices.Contains(r.ignored, what) {
-		r.ignored = append(r.ignored, what)
+}
+
+func (in *intake) noteIgnored(what string) {
+	if len(in.ignored) < maxIgnored && !slices.Contains(in.ignored, what) {
+		in.ignored = append(in.ignored, what)
+	}
+}
+
+func (r *reader) preventVerdict(line int, what, remedy string) {
+	if r.obstacle == "" {
+		r.obstacle = fmt.Sprintf("%s:%d: the checker does not understand %s, which may change what a response "+
+			"means; pass %.200s", r.file, line, what, remedy)
 	}
 }
 
@@ -60,7 +89,7 @@ func (in *intake) applyTo(f *File, o Options) *File {
 	}
 	f.History.Notes = append(f.History.Notes, word.Printable("ignored: "+all))
 	if !o.Partial {
-		f.incomplete = fmt.Sprintf("%s: the checker does not understand %s", in.ignoredAt, in.ignored[0])
+		f.incomplete = in.obstacle
 	}
 	return f
 }

@@ -54,7 +54,9 @@ func TestIgnoredPartsPreventAVerdict(t *testing.T) {
 	stale := write + pair(":f :read :serializable true", ":f :read :value nil")
 	report := checkText(t, stale, Options{})
 	require.Equal(t, linear.Unknown, report.Verdict, "the field may excuse the violation")
-	require.Nil(t, report.Counterexample)
+	require.Contains(t, report.String(), "--ignore serializable\nthis may be a violation:\nf:4: no order explains")
+	require.Equal(t, linear.Unknown, checkText(t, stale, Options{Ignore: "host"}).Verdict)
+	require.Equal(t, linear.Violation, checkText(t, stale, Options{Ignore: "host, :serializable"}).Verdict)
 	require.Equal(t, linear.Violation, checkText(t, stale, Options{Partial: true}).Verdict)
 }
 

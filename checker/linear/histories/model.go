@@ -261,7 +261,7 @@ func (c conversion) checkArguments(o *operation) {
 		c.ignore(o.line, "the argument of %s", o.verb)
 	case o.verb == "transfer" && argument.kind == table:
 		c.checkFields(argument, []string{"from", "to", "amount"}, func(field, _ value) {
-			c.ignore(field.line, "the field %v of a transfer", field)
+			c.ignoreField(field.line, field.text, field.String()+" of a transfer")
 		})
 	case o.verb == "txn" && isTransaction(argument) && isTransaction(result):
 		for i, step := range argument.items[:min(len(argument.items), len(result.items))] {

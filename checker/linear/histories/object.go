@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 )
@@ -21,7 +22,7 @@ func (r *reader) open(v value, name string, known ...string) jsonObject {
 	}
 	r.checkFields(v, known, func(field, member value) {
 		if !member.isZero() {
-			r.ignore(member.line, "the field %s.%.60s", name, field.text)
+			r.ignoreField(member.line, name+"."+field.text, fmt.Sprintf("%s.%.60s", name, field.text))
 		}
 	})
 	return jsonObject{v, r, name}

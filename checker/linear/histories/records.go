@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/internal/verify/historyformat"
 )
 
 // A record is one line of a history in Jepsen's form: an invocation or its completion.
@@ -24,6 +24,7 @@ func (c *record) ofClient() bool { return !strings.HasPrefix(c.process, ":") }
 // operation is an invocation with its completion.
 type operation struct {
 	client  uint64
+	seq     uint64 // its number among the client's operations in the history, or 0 if it is left out
 	verb    string
 	value   value // the invocation's value
 	answer  value // the completion's value, if the outcome is ok
@@ -66,8 +67,15 @@ func (r *reader) records(add func(record)) {
 	}
 }
 
-// recordFields are the fields that the checker uses, and those that Jepsen adds for people to read.
-var recordFields = []string{"type", "process", "f", "value", "key", "index", "time", "node", "error", "exception"}
+// recordFields are the fields that the checker uses, and the annotations that do not change what an
+// operation means.
+var recordFields = []string{
+	"type", "process", "f", "value", "key",
+	"index", "time", "node", "error", "exception", // from Jepsen's interpreter and clients
+	"op-index", "sub-index", // positions in other views of the history
+	"final?", // marks the last reads of Maelstrom's workloads
+	"debug",  // the raw responses in Jepsen's test of etcd
+}
 
 func (r *reader) record(v value) record {
 	if v.kind != table {
@@ -94,7 +102,7 @@ func (r *reader) record(v value) record {
 	}
 	r.checkFields(v, recordFields, func(field, member value) {
 		if member.kind != nothing && record.kind != "info" { // Nothing can make an outcome less certain than info.
-			r.ignore(field.line, "the field %v", field)
+			r.ignoreField(field.line, field.text, field.String())
 		}
 	})
 	if record.kind == "ok" && (v.path("error").kind != nothing || v.path("exception").kind != nothing) {
@@ -103,17 +111,26 @@ func (r *reader) record(v value) record {
 	return record
 }
 
-// damaged matches a malformed operation, which must not be skipped like other log lines.
-var damaged = regexp.MustCompile(`^[ \t]*(?:[0-9]+|:\w+)(?:\t:|\s*$)|\t:(?:invoke|ok|fail|info)(?:\t|\s*$)`)
+// These match a malformed operation, which must not be skipped like other lines. A log has messages
+// of several lines, such as the test map, so there a lone number or keyword is no sign of damage.
+var (
+	damagedLine    = regexp.MustCompile(`^[ \t]*(?:[0-9]+|:\w+)(?:\t:|\s*$)|\t:(?:invoke|ok|fail|info)(?:\t|\s*$)`)
+	damagedLogLine = regexp.MustCompile(`\S\s+\S+\t:(?:invoke|ok|fail|info)(?:\t|\s*$)`)
+)
 
 // lines reads the text format: process, type, f, value and perhaps an error, separated by tabs.
 // Values and errors may have several lines. A log has other lines between them.
 func (r *reader) lines(add func(record)) {
+	split, damaged := historyformat.SplitLine, damagedLine
+	if r.format == historyformat.Log {
+		split, damaged = historyformat.SplitLogLine, damagedLogLine
+	}
+
 	var last record
-	from, logged := 0, false // where the f of the last record ends
+	from := 0 // where the f of the last record ends
 	finish := func(end int) {
 		if last.line > 0 {
-			r.finish(&last, r.text[from:end], logged)
+			r.finish(&last, r.text[from:end])
 			add(last)
 		}
 	}
@@ -121,7 +138,7 @@ func (r *reader) lines(add func(record)) {
 	for line := range strings.Lines(r.text) {
 		begin := start
 		start, number = start+len(line), number+1
-		next, rest, inLog, ok := lineRecord(line)
+		next, ok := split(line)
 		if !ok {
 			if damaged.MatchString(line) {
 				r.failLine(number, line)
@@ -129,8 +146,8 @@ func (r *reader) lines(add func(record)) {
 			continue
 		}
 		finish(begin)
-		next.line = number
-		last, from, logged = next, start-len(rest), inLog
+		last = record{line: number, process: next.Process, kind: next.Type, verb: next.F}
+		from = start - len(next.Rest)
 	}
 	finish(len(r.text))
 }
@@ -140,7 +157,7 @@ func (r *reader) failLine(line int, found string) {
 }
 
 // finish reads the value of a record. Text on the same line after it is an error's message.
-func (r *reader) finish(c *record, rest string, logged bool) {
+func (r *reader) finish(c *record, rest string) {
 	first, _, _ := strings.Cut(rest, "\n")
 	v := reader{file: r.file, text: rest, line: c.line}
 	switch {
@@ -158,7 +175,7 @@ func (r *reader) finish(c *record, rest string, logged bool) {
 	if hasError && (c.kind == "invoke" || c.kind == "ok") {
 		r.ignore(v.line, "the text after the value of an operation")
 	}
-	if hasError || logged {
+	if hasError || r.format == historyformat.Log {
 		return
 	}
 	for i, line := range strings.Split(after, "\n") {
@@ -166,41 +183,6 @@ func (r *reader) finish(c *record, rest string, logged bool) {
 			r.failLine(v.line+1+i, line)
 		}
 	}
-}
-
-// lineRecord splits a line. It reports false for other texts.
-func lineRecord(line string) (r record, rest string, inLog, ok bool) {
-	if r, rest, ok = splitLine(line); ok {
-		return r, rest, false, true
-	}
-	if _, after, found := strings.Cut(line, "jepsen.util"); found {
-		line = strings.TrimPrefix(strings.TrimPrefix(after, ":"), " -")
-	} else if before, after, found := strings.Cut(line, " - "); found && !strings.Contains(before, "\t") {
-		line = after
-	} else {
-		return r, rest, false, false
-	}
-	r, rest, ok = splitLine(line)
-	return r, rest, true, ok
-}
-
-func splitLine(line string) (r record, rest string, ok bool) {
-	fields := [3]string{}
-	for i := range fields {
-		line = strings.TrimLeft(line, " \t")
-		end := strings.IndexAny(line, " \t\r\n")
-		if end < 0 {
-			end = len(line)
-		}
-		fields[i], line = line[:end], line[end:]
-	}
-	_, notNumber := strconv.ParseUint(fields[0], 10, 64)
-	if fields[0] == "" || notNumber != nil && fields[0][0] != ':' || !strings.HasPrefix(fields[1], ":") ||
-		!strings.HasPrefix(fields[2], ":") && fields[2] != word.Nil {
-		return record{}, "", false
-	}
-	return record{process: fields[0], kind: fields[1][1:],
-		verb: strings.TrimPrefix(strings.TrimSuffix(fields[2], word.Nil), ":")}, line, true
 }
 
 // A pairing finds the completion of each invocation.

@@ -11,6 +11,7 @@ import (
 
 	"multipaxos/checker/linear/word"
 	"multipaxos/internal/failure/rescue"
+	"multipaxos/internal/verify/historyformat"
 )
 
 // kind is the kind of a value.
@@ -134,6 +135,7 @@ type reader struct {
 	depth int  // values that enclose the one being read
 	count int  // values read since the current operation began
 
+	format     historyformat.Format
 	unfinished []value // the items of the enclosing collections
 	*intake
 }

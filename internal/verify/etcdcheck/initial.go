@@ -36,31 +36,28 @@ const (
 	maxVersions      = 1 << 10 // bounds the memory for the versions to try of one key
 )
 
-// search implements linear.Search.
-func (r *Report) search(steps int) linear.SearchResult {
-	if r.Partial {
-		r = r.withExpiries()
-	}
+// searchWhole searches from each initial state. gaveUp reports whether the steps ran out.
+func (r *Report) searchWhole(steps int) (result linear.SearchResult, gaveUp bool) {
 	facts := collectFacts(r)
 	var furthest failure
 	attempts, unchecked := 0, ""
 	for initial := range facts.initialStates() {
 		e, wrong := collectEvidence(r, initial.revision)
 		if wrong != nil {
-			return linear.SearchResult{Verdict: linear.Violation, Counterexample: wrong}
+			return linear.SearchResult{Verdict: linear.Violation, Counterexample: wrong}, false
 		}
 		if attempts++; attempts == 1 {
 			steps += stepsPerItem * e.size
 		} else if steps -= stepsPerAttempt * (e.size + len(initial.entries)); steps < 0 {
 			return linear.SearchResult{Reason: cmp.Or(unchecked, fmt.Sprintf("the search gave up after %d of the "+
-				"initial states that the report allows. More time may help (--timeout)", attempts-1))}
+				"initial states that the report allows. More time may help (--timeout)", attempts-1))}, true
 		}
 		s := newSearch(r, e, initial, steps)
 		switch s.run() {
 		case linear.Unknown:
 			return linear.SearchResult{Reason: cmp.Or(unchecked, fmt.Sprintf(
 				"the search gave up: it got as far as revision %d, and %d writes have no response. "+
-					"More time may help (--timeout)", e.first+int64(len(s.covering))-1, len(s.lost.writes)))}
+					"More time may help (--timeout)", e.first+int64(len(s.covering))-1, len(s.lost.writes)))}, true
 		case linear.Linearizable:
 			passed := linear.SearchResult{Verdict: linear.Linearizable,
 				Order: drawing(s.path[:min(len(s.path), drawn)])}
@@ -68,13 +65,13 @@ func (r *Report) search(steps int) linear.SearchResult {
 				passed.Reason = "one order explains every response, if leases expired"
 			}
 			if e.beforeFirst == nil {
-				return passed
+				return passed, false
 			}
 			what := fmt.Sprintf("%s describes the store before it reached revision %d, at which the report begins",
 				where(*e.beforeFirst), e.first)
 			if r.Partial {
 				passed.Reason = cmp.Or(passed.Reason, "one order explains every response") + "; not checked: " + what
-				return passed
+				return passed, false
 			}
 			initial.settled = true
 			unchecked = "no violation was found, but " + what + "; pass --partial to ignore that"
@@ -85,18 +82,23 @@ func (r *Report) search(steps int) linear.SearchResult {
 		}
 		steps = s.steps
 	}
+
+	result = linear.SearchResult{Counterexample: furthest.counterexample, Order: drawing(furthest.path)}
 	switch {
 	case unchecked != "":
-		return linear.SearchResult{Reason: unchecked}
+		result = linear.SearchResult{Reason: unchecked}
 	case facts.truncated:
-		return linear.SearchResult{Reason: "the search gave up: a key has too many possible initial versions"}
-	case r.Initial == nil && facts.lowest > 1:
-		return linear.SearchResult{Reason: "the store was in use before the report began, and no order explains the " +
-			"report if it was empty; pass --initial with its keys, or --initial '{}' if it had none"}
+		result = linear.SearchResult{Reason: "the search gave up: a key has too many possible initial versions"}
+	case facts.mayHaveUnlistedKeys():
+		result.Reason = "the store was in use before the report began, and no order explains the " +
+			"report if it was empty; pass --initial with its keys, or --initial '{}' if it had none"
+	default:
+		result.Verdict = linear.Violation
 	}
-	return linear.SearchResult{Verdict: linear.Violation, Counterexample: furthest.counterexample,
-		Order: drawing(furthest.path)}
+	return result, false
 }
+
+func (f *facts) mayHaveUnlistedKeys() bool { return f.Initial == nil && f.lowest > 1 }
 
 // facts holds what a report says about its initial state.
 type facts struct {

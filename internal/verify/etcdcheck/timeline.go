@@ -18,7 +18,13 @@ type node struct {
 }
 
 func newTimeline(operations []*Operation) timeline {
-	t := make(timeline, 2*len(operations)+1)
+	var events int64
+	for _, o := range operations {
+		if o.Response != nil {
+			events = max(events, o.recorded.Return+1)
+		}
+	}
+	t := make(timeline, events+1)
 	for _, o := range operations {
 		if o.Response != nil {
 			t[o.recorded.Call].operation, t[o.recorded.Return].operation = o, o

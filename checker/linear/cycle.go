@@ -1,0 +1,194 @@
+package linear
+
+import (
+	"fmt"
+	"slices"
+
+	"multipaxos/checker/linear/word"
+)
+
+// A subhistory of transactions needs the writer of every value that it reads, so it may be long. A
+// cycle of dependencies is shorter (Adya, Weak consistency, 1999). It only explains a violation
+// that a search has found, but each dependency holds in every linearization.
+
+// maxCycleCandidates is the number of latest transactions among which a cycle is sought.
+const maxCycleCandidates = 500
+
+// A dependency says why a transaction precedes the next one in a cycle.
+type dependency struct {
+	operation int
+	reason    string
+}
+
+// A dependencyGraph orders transactions by what they read and wrote. One without a response has a
+// successor only if its value was read, so all in a cycle took effect.
+type dependencyGraph struct {
+	operations []Operation
+	initial    *store
+	reasons    map[[2]int]string
+	successors [][]int
+}
+
+// A keyAccess is a value that a transaction read or wrote.
+type keyAccess struct {
+	operation int
+	trace
+}
+
+// shortestCycle returns a shortest cycle among the transactions of a subhistory, or nil.
+func (s *Smallest) shortestCycle(b *budget) (shortest []dependency) {
+	initial, ok := s.initial.(*store)
+	if !ok || initial.layout != inTransactions {
+		return nil
+	}
+	g := &dependencyGraph{s.Operations, initial, map[[2]int]string{}, make([][]int, len(s.Operations))}
+
+	hasOtherVerb := func(a access) bool { return a.verb != "read" && a.verb != "write" && a.verb != "append" }
+	var accesses []keyAccess
+	for i, o := range s.Operations {
+		if slices.ContainsFunc(inTransactions.accesses(o.Input), hasOtherVerb) {
+			return nil
+		}
+		for _, t := range inTransactions.traces(o.Input, o.Output, !o.Pending()) {
+			accesses = append(accesses, keyAccess{i, t})
+		}
+	}
+	_, byKey := group(accesses, func(i int) string { return accesses[i].key })
+	for _, accesses := range byKey {
+		g.addKey(accesses, b)
+	}
+
+	first := max(0, len(s.Operations)-maxCycleCandidates)
+	for i := first; i < len(s.Operations); i++ {
+		for j := i + 1; j < len(s.Operations); j++ {
+			if g.endsBefore(i, j) {
+				g.add(i, j, "it ended before the next began")
+			}
+		}
+	}
+
+	for i := len(s.Operations) - 1; i >= first && b.spend(len(g.reasons)/bytesPerStep); i-- {
+		if cycle := g.cycleThrough(i); cycle != nil && (shortest == nil || len(cycle) < len(shortest)) {
+			shortest = cycle
+		}
+	}
+	return shortest
+}
+
+func (g *dependencyGraph) endsBefore(i, j int) bool {
+	return g.operations[i].Return < g.operations[j].Call
+}
+
+func (g *dependencyGraph) add(from, to int, format string, arguments ...any) {
+	edge := [2]int{from, to}
+	isCandidate := min(from, to) >= len(g.operations)-maxCycleCandidates
+	if isCandidate && from != to && g.reasons[edge] == "" {
+		g.reasons[edge] = fmt.Sprintf(format, arguments...)
+		g.successors[from] = append(g.successors[from], to)
+	}
+}
+
+// addKey adds the dependencies of a key that is only overwritten, or only appended to. Its values
+// must be unique, so that each names its writer.
+func (g *dependencyGraph) addKey(accesses []keyAccess, b *budget) {
+	initial := g.initial.value(accesses[0].key)
+	var reads, writes []keyAccess
+	writer := map[string]int{}
+	for _, a := range accesses {
+		if a.how == saw {
+			reads = append(reads, a)
+			continue
+		}
+		writes = append(writes, a)
+		_, repeated := writer[a.value]
+		isInitial := a.value == initial.String() || slices.Contains(initial.items, a.value)
+		if repeated || isInitial || a.how != writes[0].how {
+			return
+		}
+		writer[a.value] = a.operation
+	}
+
+	for _, read := range slices.Backward(reads) {
+		switch {
+		case len(writes) == 0 || !b.spend(len(writes)+len(reads)):
+			return
+		case writes[0].how == added:
+			g.addListRead(read, writes, writer)
+		default:
+			g.addRegisterRead(read, reads, writes, writer)
+		}
+	}
+}
+
+func (g *dependencyGraph) addListRead(read keyAccess, appends []keyAccess, writer map[string]int) {
+	items, isList := contentOf(read.value).list()
+	if !isList {
+		return
+	}
+	seen, previous := map[string]bool{}, ""
+	for _, item := range items {
+		w, known := writer[item]
+		if !known {
+			continue
+		}
+		g.add(w, read.operation, "it appended %s to key %s, which the next read", item, read.key)
+		if previous != "" {
+			g.add(writer[previous], w, "client %d read its %s in key %s before the %s of the next",
+				g.operations[read.operation].Client, previous, read.key, item)
+		}
+		seen[item], previous = true, item
+	}
+	for _, a := range appends {
+		if !seen[a.value] {
+			g.add(read.operation, a.operation, "it read key %s without the %s that the next appended", a.key, a.value)
+		}
+	}
+}
+
+func (g *dependencyGraph) addRegisterRead(read keyAccess, reads, writes []keyAccess, writer map[string]int) {
+	source, written := writer[read.value]
+	if written {
+		g.add(source, read.operation, "it wrote %s to key %s, which the next read", read.value, read.key)
+	}
+	sawSameValue := map[int]bool{}
+	for _, other := range reads {
+		if other.value == read.value && written && other.operation != source {
+			sawSameValue[other.operation] = true
+		}
+	}
+
+	isInitial := read.value == g.initial.value(read.key).String()
+	for _, w := range writes {
+		followsSource := written && (sawSameValue[w.operation] || g.endsBefore(source, w.operation))
+		if isInitial || followsSource {
+			g.add(read.operation, w.operation, "it read %s from key %s, which the next overwrote", read.value, read.key)
+		}
+		if written && g.endsBefore(w.operation, read.operation) {
+			g.add(w.operation, source, "after it had written key %s, client %d read the %s of the next there",
+				read.key, g.operations[read.operation].Client, read.value)
+		}
+	}
+}
+
+// cycleThrough returns a shortest cycle that begins with a transaction, or nil.
+func (g *dependencyGraph) cycleThrough(start int) (cycle []dependency) {
+	predecessor := slices.Repeat([]int{-1}, len(g.operations))
+	for queue := []int{start}; predecessor[start] < 0; queue = queue[1:] {
+		if len(queue) == 0 {
+			return nil
+		}
+		for _, next := range g.successors[queue[0]] {
+			if predecessor[next] < 0 {
+				predecessor[next] = queue[0]
+				queue = append(queue, next)
+			}
+		}
+	}
+
+	for to := start; cycle == nil || to != start; to = predecessor[to] {
+		from := predecessor[to]
+		cycle = append(cycle, dependency{from, word.Printable(g.reasons[[2]int{from, to}])})
+	}
+	slices.Reverse(cycle)
+	return cycle
+}

@@ -1,0 +1,45 @@
+package histories
+
+import (
+	"fmt"
+	"slices"
+
+	"multipaxos/checker/linear"
+)
+
+// blameFailedWrite names a failed operation whose value an invalid response shows, or returns "".
+// The commonest mistake of a test harness is to record a timeout as a failure.
+func (c conversion) blameFailedWrite(operations []operation, invalid *linear.Operation) string {
+	if c.name == "counter" || c.isBank() { // Reads show sums, not written values.
+		return ""
+	}
+	read := &operations[slices.IndexFunc(operations, func(o operation) bool {
+		return o.client == invalid.Client && o.seq == invalid.Seq
+	})]
+
+	type keyValue struct{ key, value string }
+	lastWriter := map[keyValue]*operation{}
+	for i := 0; i < len(operations) && operations[i].call < read.end; i++ {
+		o := &operations[i]
+		mayHaveMismatched := o.verb == "cas" && o.outcome == "fail" // That is routine, so prefer others.
+		for a := range c.accesses(o) {
+			w := keyValue{a.key, a.value.word()}
+			if a.verb != "read" && o.verb != "remove" && (!mayHaveMismatched || lastWriter[w] == nil) {
+				lastWriter[w] = o
+			}
+		}
+	}
+
+	for a := range c.accesses(read) {
+		if a.verb != "read" || a.value.kind == nothing {
+			continue
+		}
+		for _, v := range append([]value{a.value}, a.value.items...) {
+			if o := lastWriter[keyValue{a.key, v.word()}]; o != nil && o.outcome == "fail" {
+				return fmt.Sprintf("%v is the value of the %s at line %d, which failed at line %d; "+
+					"if its outcome was unknown, record it as info", v, o.verb, o.line, o.endLine)
+			}
+		}
+	}
+	return ""
+}
