@@ -25,12 +25,7 @@ func assertWrites(d *paxos.Durable, writes []paxos.Write) error {
 		case paxos.Scouted:
 			valid = d.Scouted.Less(w.BallotNum)
 		case paxos.Voted:
-			valid = w.Vote.BallotNum == paxos.NullBallot || !w.Vote.BallotNum.Less(d.BallotNum)
-			if old, ok := d.Accepted.Get(w.Slot); ok && old.Proposal != w.Vote.Proposal {
-				// Neither a decision nor the proposal of a ballot ever changes.
-				decided := old.BallotNum == paxos.NullBallot || d.Slot <= w.Slot && w.Slot < d.Decided
-				valid = valid && !decided && old.BallotNum != w.Vote.BallotNum
-			}
+			valid = isValidVote(d, w)
 		case paxos.Checkpointed:
 			valid = d.Slot <= w.Slot && d.First <= w.First && w.First <= w.Slot
 		}
@@ -40,6 +35,23 @@ func assertWrites(d *paxos.Durable, writes []paxos.Write) error {
 		}
 	}
 	return nil
+}
+
+// isValidVote reports whether a vote keeps the promise, and changes neither a decision nor the
+// proposal of a ballot.
+func isValidVote(d *paxos.Durable, w paxos.Voted) bool {
+	if w.Vote.BallotNum != paxos.NullBallot && w.Vote.BallotNum.Less(d.BallotNum) {
+		return false
+	}
+	old, ok := d.Accepted.Get(w.Slot)
+	if !ok || old.Proposal == w.Vote.Proposal {
+		return true
+	}
+
+	// A restarted Replica has no decisions below its checkpoint, so the Accept of a deposed leader
+	// can replace one there. That is harmless: neither a Promise nor recovery reads those slots.
+	decided := w.Slot >= d.Slot && (old.BallotNum == paxos.NullBallot || w.Slot < d.Decided)
+	return !decided && old.BallotNum != w.Vote.BallotNum
 }
 
 // assertStored checks that d, which includes the writes of the step, holds what its messages claim.

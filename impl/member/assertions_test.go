@@ -15,6 +15,7 @@ func TestAssertionsRejectWhatContradictsTheLog(t *testing.T) {
 	d := &paxos.Durable{BallotNum: promised, Scouted: low, Slot: 5, First: 3, Decided: 6}
 	d.Accepted.Put(5, paxos.Vote{BallotNum: low, Proposal: a}) // decided
 	d.Accepted.Put(6, paxos.Vote{BallotNum: promised, Proposal: a})
+	d.Accepted.Put(4, paxos.Vote{Proposal: a}) // a decision below the checkpoint
 	voted := func(slot paxos.Slot, ballot paxos.Ballot, p paxos.Proposal) paxos.Write {
 		return paxos.Voted{Slot: slot, Vote: paxos.Vote{BallotNum: ballot, Proposal: p}}
 	}
@@ -23,6 +24,7 @@ func TestAssertionsRejectWhatContradictsTheLog(t *testing.T) {
 		{paxos.Scouted{BallotNum: high}, paxos.Scouted{BallotNum: low}},
 		{voted(7, promised, a), voted(7, low, a)},
 		{voted(6, high, b), voted(6, promised, b)},
+		{voted(4, promised, b), voted(4, low, b)},
 		{voted(5, high, a), voted(5, high, b)},
 		{paxos.Checkpointed{Slot: 6, First: 3}, paxos.Checkpointed{Slot: 4, First: 3}},
 		{paxos.Checkpointed{Slot: 6, First: 6}, paxos.Checkpointed{Slot: 6, First: 7}},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"multipaxos/impl/paxos"
@@ -15,11 +16,11 @@ var ErrNoResponse = errors.New("cannot bootstrap before all configured nodes hav
 // Bootstrap creates the cluster. Start all nodes with Options.Join, and call it once, at one of the
 // initial members. It returns when the cluster is durable at this member.
 //
-// Bootstrap first asks every node in Options.Members. It fails with ErrClusterExists if one of them
-// already belongs to a cluster, and with ErrNoResponse if one is silent for four seconds, or for
-// ten leader timeouts if that is longer. List the nodes that are known not to run yet as absent. A
-// majority of the initial members must run. After an error the member keeps running, and joins a
-// cluster if there is one.
+// Bootstrap first asks every node in Options.Members, and any other from which it has heard. It
+// fails with ErrClusterExists if one of them belongs to a cluster or has begun to restore a backup,
+// and with ErrNoResponse if one is silent for four seconds, or for ten leader timeouts if that is
+// longer. List the nodes that are known not to run yet as absent. A majority of the initial members
+// must run. After an error the member keeps running, and joins a cluster if there is one.
 func (m *Member) Bootstrap(ctx context.Context, absent ...paxos.Address) error {
 	done := make(chan error, 1)
 	r := &bootstrapRequest{done: func(err error) { done <- err }}
@@ -59,16 +60,22 @@ type bootstrapRequest struct {
 	done   func(err error)
 	// atStart is set for Options.Bootstrap, which waits for a majority without a limit, but goes on
 	// without the other nodes after the timeout.
-	atStart bool
+	atStart   bool
+	hasBackup bool
 
 	since time.Time // when the wait began that the timeout limits
 	empty [paxos.MaxAddress + 1]paxos.DiskID
 }
 
-// timeout is how long an attempt waits for silent nodes. A short leader timeout does not make a
-// node connect faster, so there is a minimum.
-func (b *bootstrapper) timeout() time.Duration {
-	return max(b.scaled(10*paxos.LeaderTimeout), 4*time.Second)
+// timeout is how long the attempt waits for silent nodes. The leader timeout says how slowly a node
+// may respond, but not how slowly it connects.
+func (b *bootstrapper) timeout(silent paxos.Addresses) time.Duration {
+	const connectTimeout = 4 * time.Second
+	mayRespond := func(a paxos.Address) bool { return !b.roster.isDisconnected(a) }
+	if b.attempt.atStart && !slices.ContainsFunc(silent.List(), mayRespond) {
+		return connectTimeout
+	}
+	return max(b.scaled(10*paxos.LeaderTimeout), connectTimeout)
 }
 
 // begin starts an attempt. belongs says that this node has, or is receiving, a cluster's state.
@@ -89,6 +96,10 @@ func (b *bootstrapper) begin(r *bootstrapRequest, belongs bool) {
 func alreadyBelongs(a paxos.Address) error {
 	return fmt.Errorf("%w: %v already belongs to this cluster; a node that lost its data must join it",
 		ErrClusterExists, a)
+}
+
+func restoreInTheWay(a paxos.Address) error {
+	return fmt.Errorf("%w: %w", ErrClusterExists, unfinishedRestore(a))
 }
 
 func (b *bootstrapper) cancel(r *bootstrapRequest) {
@@ -126,8 +137,10 @@ func (b *bootstrapper) observe(in *input) {
 func (b *bootstrapper) handleGreeting(from paxos.Address, g *greeting, fresh bool) {
 	switch {
 	case b.attempt == nil:
-	case g.bootstrapping && from < b.self:
+	case g.has(greetsBootstrapping) && from < b.self:
 		b.giveUp(fmt.Errorf("%w: %v is bootstrapping it too", ErrClusterExists, from))
+	case fresh && g.has(greetsRestoring) && !b.attempt.hasBackup:
+		b.giveUp(restoreInTheWay(from))
 	case fresh:
 		b.attempt.empty[from] = g.disk
 	}
@@ -138,8 +151,10 @@ func (b *bootstrapper) tick() (r *bootstrapRequest, joins paxos.Voters) {
 	if r = b.attempt; r == nil {
 		return nil, nil
 	}
+
+	// The options may predate a node that has joined since, and that still greets this one.
 	var silent paxos.Addresses
-	for _, a := range (b.configured | b.initial).List() {
+	for _, a := range (b.configured | b.initial | b.roster.heard).List() {
 		switch {
 		case a == b.self:
 		case r.empty[a] == 0:
@@ -148,11 +163,12 @@ func (b *bootstrapper) tick() (r *bootstrapRequest, joins paxos.Voters) {
 			joins = append(joins, paxos.Voter{Address: a, Disk: b.joins[a]})
 		}
 	}
+
 	hasMajority := 2*(len(joins)+1) > b.initial.Len()
 	if r.atStart && !hasMajority {
 		r.since = b.now
 	}
-	overdue := b.now.Sub(r.since) > b.timeout()
+	overdue := b.now.Sub(r.since) > b.timeout(silent)
 	switch {
 	case hasMajority && silent&^r.absent == 0:
 	case !overdue:

@@ -13,7 +13,8 @@ import (
 func (m *core) connectCluster(firstID uint64) {
 	ctx := m.nodeContext
 	m.identity = newIdentityGuard(ctx, m.outbox, m.config.ID)
-	m.roster = &roster{nodeContext: ctx, outbox: m.outbox, disk: m.wal.Durable().Disk, nonce: firstID,
+	m.roster = &roster{nodeContext: ctx, outbox: m.outbox, barred: m.options.Removed,
+		own:       greeting{disk: m.wal.Durable().Disk, nonce: firstID, leaderTimeout: m.options.leaderTimeout()},
 		addresses: newAddressBook(ctx, m.network, m.storage, m.options.Members, m.savedAddresses)}
 	m.bootstrapper = &bootstrapper{nodeContext: ctx, roster: m.roster,
 		initial: paxos.AddressesOf(m.config.Members...), configured: paxos.AddressesOf(m.config.Contacts...)}
@@ -26,12 +27,12 @@ func (m *core) startCluster() {
 	if m.observeIdentity(); m.node.Replica != nil || !m.options.bootstraps() {
 		return
 	}
-	m.bootstrapper.begin(&bootstrapRequest{atStart: true, done: m.fail}, false)
+	m.bootstrapper.begin(&bootstrapRequest{atStart: true, hasBackup: m.storage.restoring, done: m.fail}, false)
 }
 
 func (m *core) requestBootstrap(r *bootstrapRequest) {
 	if m.storage.restoring && !m.options.bootstraps() && !m.identity.belongs() {
-		r.done(m.storage.unfinishedRestore())
+		r.done(restoreInTheWay(m.self))
 	} else {
 		m.bootstrapper.begin(r, m.identity.belongs())
 	}
@@ -58,6 +59,11 @@ func (m *core) admit(in *input) bool {
 		m.roster.greetStranger(in.from)
 		return false
 	}
+	if a := applicantIn(in); a != 0 && slices.Contains(m.options.Removed, a) {
+		m.log.Warn("a node that is marked as removed asks to join: stop it", "peer", a.String())
+		return false
+	}
+
 	join, isJoin := in.message.(paxos.Join)
 	if r != nil {
 		return !isJoin || m.mayWelcome(in.from, join.Disk)
@@ -70,6 +76,19 @@ func (m *core) admit(in *input) bool {
 		m.addContact(in.from)
 	}
 	return !isJoin
+}
+
+// applicantIn returns the node for which an input requests the cluster's state or a vote, or 0.
+func applicantIn(in *input) paxos.Address {
+	switch message := in.message.(type) {
+	case paxos.Join:
+		return in.from
+	case paxos.Propose:
+		if message.Proposal.Disk != 0 {
+			return message.Proposal.Caller
+		}
+	}
+	return 0
 }
 
 // mayWelcome reports whether an empty node may have this member's state. Without a leader, this may
@@ -113,14 +132,31 @@ func (m *core) endClusterTurn() {
 	} else {
 		m.roster.addresses.save(peers)
 	}
-	m.roster.tick(peers, greeting{learner: m.nonVoter.isLearner(m.node), bootstrapping: m.bootstrapper.isTrying()})
+
+	// Heartbeats come at the leader's pace. With a shorter timeout, this node would keep losing it.
+	m.scale = m.roster.scaleOf(m.leader.confirmed)
+
+	if m.roster.isDue(peers) || m.members.tolerance == nil {
+		m.roster.tick(peers, m.bootstrapper.configured, m.greetingFlags())
+		if r := m.node.Replica; r != nil {
+			m.members.tolerance = m.roster.tolerance(r.Voters, r.Slot)
+		}
+	}
+}
+
+func (m *core) greetingFlags() greetingFlags {
+	return flagIf(m.nonVoter.isLearner(m.node), greetsAsLearner) |
+		flagIf(m.bootstrapper.isTrying(), greetsBootstrapping) |
+		flagIf(m.storage.restoring, greetsRestoring) |
+		flagIf(!m.localCondition().canLead, greetsBehind) |
+		flagIf(m.divergence.isQuarantined(), greetsQuarantined)
 }
 
 // bootstrapCluster replaces the empty node by a Seed, which bootstraps the cluster with these
 // Joins. The old node has written nothing, so to the protocol the node only starts now.
 func (m *core) bootstrapCluster(r *bootstrapRequest, joins paxos.Voters) {
 	if machine, ok := m.applier.idleMachine(); ok && !r.atStart { // otherwise see prepareBootstrap
-		if err := machine.Bootstrap(sessionSeed(m.wal), 0, nil); err != nil {
+		if err := machine.Bootstrap(m.storage.seed, 0, nil); err != nil {
 			m.fail(err)
 			return
 		}

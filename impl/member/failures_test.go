@@ -174,7 +174,7 @@ func TestMarkerFilesAreSyncedAndReportEachFailure(t *testing.T) {
 		operations int
 	}{
 		{func(s *storage) error { return s.saveStanding(standing{}) }, 6},
-		{func(s *storage) error { return s.guardRestore(true, true) }, 4},
+		{func(s *storage) error { return s.guardRestore(true, true) }, 6},
 	} {
 		for failing := range test.operations + 1 {
 			left := failing

@@ -22,7 +22,7 @@ func TestEventsRoundTripAndTruncatedOnesAreRejected(t *testing.T) {
 	answer := batch.Answer{Status: batch.Literal, Output: "1"}
 	ballot, latency := paxos.Ballot{N: 4, Leader: 3}, writeLatency{fsync: 1, commit: 2}
 	able, quarantined := condition{disk: 8, promised: ballot, canLead: true}, condition{quarantined: true, recoverable: 6}
-	hello := &greeting{nonce: 1, echo: 2, disk: 3, learner: true, address: "a:1",
+	hello := &greeting{nonce: 1, echo: 2, disk: 3, flags: greetsAsLearner, leaderTimeout: 5, address: "a:1",
 		others: []addressHint{{4, true, "b:2"}}}
 	for _, test := range []struct {
 		event event

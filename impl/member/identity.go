@@ -1,8 +1,6 @@
 package member
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"time"
@@ -24,11 +22,7 @@ import (
 // A clusterID identifies one bootstrap. Zero means unknown.
 type clusterID uint64
 
-// clusterIDOf hashes the seed, which must stay secret: session IDs could be computed from it.
-func clusterIDOf(seed uint64) clusterID {
-	sum := sha256.Sum256(fmt.Appendf(nil, "cluster %d", seed))
-	return clusterID(max(binary.LittleEndian.Uint64(sum[:]), 1))
-}
+func clusterIDOf(seed uint64) clusterID { return clusterID(max(hash64("cluster %d", seed), 1)) }
 
 func (id clusterID) String() string {
 	if id == 0 {
@@ -67,10 +61,11 @@ type identityGuard struct {
 	*nodeContext
 	outbox *outbox
 
-	own      stamp
-	id       string // own.value as text, if that is a clusterID
-	inState  bool   // the ID is that of the local state, and not only of a peer that sends state
-	rejected []rejectedPeer
+	own        stamp
+	id         string // own.value as text, if that is a clusterID
+	inState    bool   // the ID is that of the local state, and not only of a peer that sends state
+	generation uint64 // see seed.go
+	rejected   []rejectedPeer
 }
 
 type rejectedPeer struct {
@@ -110,7 +105,7 @@ func (g *identityGuard) observeState(node *paxos.Node, machine *batch.Machine) {
 		return
 	}
 	if id := storedClusterID(machine); id != 0 {
-		g.inState = true
+		g.inState, g.generation = true, generationOf(machine)
 		g.setStamp(stampWithID, uint64(id))
 		g.log.Info("the node belongs to a cluster", "cluster_id", g.id)
 	} else if g.own.kind == stampEmpty && node.Acceptor != nil {
@@ -216,7 +211,7 @@ func (g *identityGuard) isRecent(p rejectedPeer) bool {
 }
 
 func (g *identityGuard) fillStatus(s *Status) {
-	s.ClusterID = g.id
+	s.ClusterID, s.Generation = g.id, g.generation
 	for _, p := range g.rejected {
 		if g.isRecent(p) {
 			s.Foreign = append(s.Foreign, p.ForeignPeer)

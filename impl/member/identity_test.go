@@ -2,7 +2,6 @@ package member
 
 import (
 	"log/slog"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -179,17 +178,6 @@ func TestLeftoverDirectoryCapturesNoEmptyNode(t *testing.T) {
 	})
 }
 
-func TestTwoProcessesWithOneIDAreLoggedOnce(t *testing.T) {
-	var log shared
-	o, _ := newTestOutbox()
-	o.log = slog.New(slog.NewTextHandler(&log, nil))
-	r := &roster{nodeContext: o.nodeContext, outbox: o, addresses: new(addressBook)}
-	for i, disk := range []paxos.DiskID{1, 2, 1, 2, 1} {
-		r.handleGreeting(2, &greeting{disk: disk})
-		require.Equal(t, min(i/2, 1), strings.Count(log.String(), "two processes"))
-	}
-}
-
 func TestBootstrapDoesNotReplaceAnInterruptedRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2, func(o *Options) { o.Restore = "anne 5\n" })
@@ -197,6 +185,10 @@ func TestBootstrapDoesNotReplaceAnInterruptedRestore(t *testing.T) {
 		c.kill(1)
 		c.options = onlyJoin
 		c.startAll()
-		require.ErrorContains(t, c.nodes[1].Bootstrap(await.Context(t)), "restore did not finish")
+		for _, m := range c.nodes {
+			err := m.Bootstrap(await.Context(t))
+			require.ErrorIs(t, err, ErrClusterExists)
+			require.ErrorContains(t, err, "N1: an earlier restore did not finish")
+		}
 	})
 }

@@ -39,6 +39,7 @@ type membership struct {
 	current   []paxos.Address
 	effective paxos.Voters // votes that count now or later
 	removed   bool         // this node is no longer a member
+	tolerance *Tolerance   // as of the roster's last tick; nil if it must be computed again
 	voteState string       // the last logged description of this node's vote
 }
 
@@ -61,7 +62,7 @@ func (s *membership) refresh(node *paxos.Node, network Network) bool {
 	if r == nil || s.stable && slices.Equal(s.voters, r.Voters) {
 		return false
 	}
-	s.voters = slices.Clone(r.Voters)
+	s.voters, s.tolerance = slices.Clone(r.Voters), nil
 	s.stable = !slices.ContainsFunc(s.voters, func(v paxos.Voter) bool { return v.From > r.Slot })
 	s.current, s.effective = s.voters.Members(r.Slot).List(), effectiveVoters(s.voters, r.Slot)
 	before := s.all
@@ -86,19 +87,19 @@ func (s *membership) describeVote(node *paxos.Node) string {
 	case s.removed:
 		return "removed from the cluster: this process may exit once the request for its removal has succeeded"
 	case node.Acceptor == nil:
-		return "no vote yet: unless it is a learner, the node requests one once it has caught up"
+		return "no vote yet: unless it is a learner, the node requests one"
 	case voting != node.Disk:
 		return fmt.Sprintf("no vote: it was given to disk %x of this node", uint64(voting))
 	}
 	return "the node is a voter"
 }
 
-// fillStatus requires Self, Disk and Slot to be set already.
+// fillStatus requires Disk and Slot to be set already.
 func (s *membership) fillStatus(status *Status) {
 	status.Members, status.Voters, status.Removed = s.current, s.effective, s.removed
-	status.Votes = slices.ContainsFunc(s.effective, func(v paxos.Voter) bool {
-		return v.Address == status.Self && v.Disk == status.Disk && v.From <= status.Slot
-	})
+	status.Votes = s.voters.Votes(s.self, status.Disk, status.Slot)
+	status.Superseded = isSuperseded(s.voters, s.self, status.Disk)
+	status.Tolerance = s.tolerance
 }
 
 // effectiveVoters returns the votes that count in slot or later.

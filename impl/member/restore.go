@@ -25,12 +25,17 @@ func (s *storage) restoreBackup(o *Options, from io.Reader, newMachine func() pa
 	if r.Version != 0 && o.RestoreVersion != 0 && r.Version != o.RestoreVersion {
 		return nil, fmt.Errorf("version of the backup: got %d, want %d", r.Version, o.RestoreVersion)
 	}
+	if r.Local {
+		s.log.Warn("the backup was taken without a quorum, and may lack acknowledged writes")
+	}
+
+	s.seed = restoredSeed(s.seed, r.Generation)
 	machine := newMachine().(*batch.Machine)
 	version := cmp.Or(r.Version, o.RestoreVersion)
 	if lowest, highest := batch.VersionsOf(machine.Inner()); version == 0 && lowest < highest {
 		return s.restoreUnversioned(r, machine, newMachine)
 	}
-	err = machine.Bootstrap(sessionSeed(s.wal), cmp.Or(version, machine.Version()), r)
+	err = machine.Bootstrap(s.seed, cmp.Or(version, machine.Version()), r)
 	// The checksum is at the end, where a state machine need not look. Corruption also explains
 	// whatever error the state machine had.
 	if _, corrupt := io.Copy(io.Discard, r); corrupt != nil {
@@ -54,7 +59,7 @@ func (s *storage) restoreUnversioned(r io.Reader, machine *batch.Machine,
 		if version > lowest {
 			machine = newMachine().(*batch.Machine)
 		}
-		err = machine.Bootstrap(sessionSeed(s.wal), version, strings.NewReader(text.String()))
+		err = machine.Bootstrap(s.seed, version, strings.NewReader(text.String()))
 		if err == nil && machine.Inner().Snapshot() == text.String() {
 			s.log.Warn("the backup has no version: assuming the lowest that reproduces it", "version", version)
 			return machine, nil
@@ -80,22 +85,15 @@ func (s *storage) guardRestore(bootstraps, hasBackup bool) error {
 	case err != nil || !bootstraps || s.restoring == hasBackup:
 		return err
 	case s.restoring:
-		return s.unfinishedRestore()
-	}
-	f, err := s.files.Create(restoringFile + ".new")
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return err
+		return unfinishedRestore(s.files)
 	}
 	s.restoring = true
-	return s.files.Rename(restoringFile+".new", restoringFile)
+	return s.replaceFile(restoringFile, "")
 }
 
-func (s *storage) unfinishedRestore() error {
+func unfinishedRestore(where any) error {
 	return fmt.Errorf("%v: an earlier restore did not finish: restore the backup again, "+
-		"or empty the data directory to bootstrap without it", s.files)
+		"or empty the data directory to bootstrap without it", where)
 }
 
 // handleSynced removes restoringFile once the cluster's first checkpoint is durable.

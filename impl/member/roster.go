@@ -1,6 +1,7 @@
 package member
 
 import (
+	"slices"
 	"time"
 
 	"multipaxos/impl/paxos"
@@ -18,9 +19,9 @@ type roster struct {
 	*nodeContext
 	outbox    *outbox
 	addresses *addressBook
-	disk      paxos.DiskID
+	barred    []paxos.Address // Options.Removed
 
-	nonce    uint64
+	own      greeting // the part that is the same for all receivers
 	peers    [paxos.MaxAddress + 1]rosterEntry
 	heard    paxos.Addresses // nodes that have recently greeted this one
 	learners paxos.Addresses // those of them that are learners
@@ -30,12 +31,9 @@ type roster struct {
 }
 
 type rosterEntry struct {
-	nonce     uint64
+	greeting  // the peer's latest
 	heardAt   time.Time
 	greetedAt time.Time
-
-	disk, earlierDisk paxos.DiskID
-	warnedAt          time.Time
 }
 
 // A greeting is what a node says about itself, and about the addresses of the members.
@@ -43,11 +41,25 @@ type greeting struct {
 	nonce         uint64 // changes when the sender restarts, or wants a new response
 	echo          uint64 // the receiver's nonce, as far as the sender knows
 	disk          paxos.DiskID
-	learner       bool
-	bootstrapping bool
-	address       string // empty if the network has no addresses
+	flags         greetingFlags
+	leaderTimeout time.Duration // the sender's option, or 0 from release 5
+	address       string        // empty if the network has no addresses
 	others        []addressHint
 }
+
+type greetingFlags byte
+
+// Release 5 knows only the first two flags.
+const (
+	greetsAsLearner     greetingFlags = 1 << iota
+	greetsBootstrapping               // the sender is trying to bootstrap the cluster
+	greetsRestoring                   // it has begun to restore a backup
+	greetsBehind                      // it has not caught up, or does not know of its vote
+	greetsQuarantined
+	greetsBarred // its Options.Removed lists the receiver
+)
+
+func (g *greeting) has(flag greetingFlags) bool { return g.flags&flag != 0 }
 
 type addressHint struct {
 	node    paxos.Address
@@ -63,35 +75,55 @@ const (
 // handleGreeting records a greeting, and reports whether it is a response to the current nonce.
 func (r *roster) handleGreeting(from paxos.Address, g *greeting) (fresh bool) {
 	p := &r.peers[from]
-	if g.nonce != p.nonce || g.echo != r.nonce {
+	if g.nonce != p.nonce || g.echo != r.own.nonce {
 		r.greetNow(from)
 	}
-	r.observeDisk(from, g.disk)
-	p.nonce, p.heardAt, r.heard = g.nonce, r.now, r.heard.With(from)
-	if r.learners &^= paxos.AddressesOf(from); g.learner {
-		r.learners = r.learners.With(from)
-	}
+	p.greeting, p.heardAt, r.heard = *g, r.now, r.heard.With(from)
+	r.learners = r.saying(greetsAsLearner)
+
 	r.addresses.learn(from, g.address)
 	for _, h := range g.others {
 		if h.current && !r.heard.Has(h.node) || r.addresses.of(h.node) == "" {
 			r.addresses.learn(h.node, h.address)
 		}
 	}
-	return g.echo == r.nonce
+	return g.echo == r.own.nonce
 }
 
-// observeDisk warns of a node that alternates between two data directories.
-func (r *roster) observeDisk(from paxos.Address, disk paxos.DiskID) {
-	p := &r.peers[from]
-	if disk == p.disk || disk == 0 {
-		return
+// saying returns the running nodes whose latest greeting has a flag.
+func (r *roster) saying(flag greetingFlags) (nodes paxos.Addresses) {
+	for _, a := range r.heard.List() {
+		if r.peers[a].has(flag) {
+			nodes = nodes.With(a)
+		}
 	}
-	if disk == p.earlierDisk && r.heard.Has(from) && r.now.Sub(p.warnedAt) > time.Minute {
-		p.warnedAt = r.now
-		r.log.Warn("a peer alternates between two data directories: do two processes use its node ID?",
-			"peer", from.String())
+	return nodes
+}
+
+// scaleOf returns the nodeContext.scale for the longer of a peer's leader timeout and this node's.
+func (r *roster) scaleOf(a paxos.Address) float64 {
+	return float64(max(r.own.leaderTimeout, r.peers[a].leaderTimeout)) / float64(paxos.LeaderTimeout)
+}
+
+// isDisconnected reports whether the network knows that it cannot send to a peer.
+func (r *roster) isDisconnected(a paxos.Address) bool {
+	links, ok := r.outbox.network.(Links)
+	return ok && !links.Connected(a)
+}
+
+// greetingFor returns what this node has to say to a peer.
+func (r *roster) greetingFor(to paxos.Address) *greeting {
+	g := r.own
+	g.echo, g.address = r.peers[to].nonce, r.addresses.own()
+	g.flags |= flagIf(slices.Contains(r.barred, to), greetsBarred)
+	for _, a := range (r.members &^ paxos.AddressesOf(r.self, to)).List() {
+		if address := r.addresses.of(a); address != "" {
+			// A configured address may be a route that is meant for this node alone.
+			current := r.heard.Has(a) && address == r.peers[a].address
+			g.others = append(g.others, addressHint{a, current, address})
+		}
 	}
-	p.disk, p.earlierDisk = disk, p.disk
+	return &g
 }
 
 // greetNow makes the next tick greet a peer.
@@ -99,7 +131,7 @@ func (r *roster) greetNow(a paxos.Address) { r.peers[a].greetedAt, r.urgent = ti
 
 // renewNonce makes all peers respond again.
 func (r *roster) renewNonce() {
-	r.nonce++
+	r.own.nonce++
 	r.greetAll()
 }
 
@@ -118,38 +150,36 @@ func (r *roster) greetStranger(a paxos.Address) {
 	}
 }
 
-// tick sends the greetings that are due, to the members and to all who have greeted this node. own
-// has the flags of this node.
-func (r *roster) tick(members paxos.Addresses, own greeting) {
-	if members != r.members { // the others need the address of a new member
-		r.members = members
+// isDue reports whether tick has anything to do.
+func (r *roster) isDue(members paxos.Addresses) bool {
+	return r.urgent || members != r.members || !r.now.Before(r.nextAt)
+}
+
+// tick forgets the nodes that have fallen silent, and sends the greetings that are due. Configured
+// nodes get them too: a learner cannot find a member that has moved.
+func (r *roster) tick(members, configured paxos.Addresses, flags greetingFlags) {
+	if members != r.members || flags != r.own.flags {
+		r.members, r.own.flags = members, flags
 		r.greetAll()
 	}
-	if !r.urgent && r.now.Before(r.nextAt) {
-		return
-	}
 	r.urgent, r.nextAt = false, r.now.Add(r.scaled(paxos.FollowInterval))
+
 	for _, a := range r.heard.List() {
-		if r.now.Sub(r.peers[a].heardAt) > r.scaled(greetingTimeout) {
+		// A peer greets at the pace of its own leader timeout, or of the leader's.
+		timeout := time.Duration(float64(greetingTimeout) * max(r.scale, r.scaleOf(a)))
+		if r.now.Sub(r.peers[a].heardAt) > timeout {
 			r.heard &^= paxos.AddressesOf(a)
 		}
 	}
 	r.learners &= r.heard
-	links, hasLinks := r.outbox.network.(Links)
-	for _, a := range (members | r.heard).List() {
+
+	for _, a := range (members | configured | r.heard).List() {
 		p := &r.peers[a]
-		if a == r.self || r.now.Sub(p.greetedAt) < r.scaled(greetingInterval) || hasLinks && !links.Connected(a) {
-			continue
+		due := r.now.Sub(p.greetedAt) >= r.scaled(greetingInterval)
+		if a != r.self && due && !r.isDisconnected(a) {
+			p.greetedAt = r.now
+			r.outbox.sendUrgentPart(a, func(frame []byte) []byte { return appendGreeting(frame, r.greetingFor(a)) })
 		}
-		g := own
-		g.nonce, g.echo, g.disk, g.address = r.nonce, p.nonce, r.disk, r.addresses.own()
-		for _, other := range (members &^ paxos.AddressesOf(r.self, a)).List() {
-			if address := r.addresses.of(other); address != "" {
-				g.others = append(g.others, addressHint{other, r.heard.Has(other), address})
-			}
-		}
-		p.greetedAt = r.now
-		r.outbox.sendUrgentPart(a, func(frame []byte) []byte { return appendGreeting(frame, &g) })
 	}
 }
 
@@ -159,5 +189,8 @@ func (r *roster) runningLearners() paxos.Addresses { return r.learners }
 func (r *roster) fillStatus(s *Status) {
 	if r.learners != 0 {
 		s.Learners = r.learners.List()
+	}
+	if !s.Votes && !s.Learner && r.saying(greetsBarred) != 0 {
+		s.Removed = true
 	}
 }

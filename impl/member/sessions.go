@@ -1,23 +1,13 @@
 package member
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"strings"
 	"time"
 
 	"multipaxos/impl/batch"
-	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
 )
-
-// sessionSeed returns the seed for the cluster's session IDs if this node gets to choose it. The
-// disk ID is random, so a cluster restored from a backup has a new seed.
-func sessionSeed(wal *disk.Log) uint64 {
-	sum := sha256.Sum256(fmt.Appendf(nil, "sessions %d", wal.Durable().Disk))
-	return binary.LittleEndian.Uint64(sum[:])
-}
 
 // sessionUpgrader starts session protocol 2 (package batch) in a cluster that an earlier release
 // bootstrapped, as soon as all members run a binary that has it:
@@ -54,9 +44,9 @@ const (
 	pollInterval = 50 * paxos.LeaderTimeout
 )
 
-func newSessionUpgrader(ctx *nodeContext, wal *disk.Log, propose func(batch.Command)) *sessionUpgrader {
-	return &sessionUpgrader{nodeContext: ctx, propose: propose, seed: sessionSeed(wal),
-		process: fmt.Sprintf("%x.%d/", uint64(wal.Durable().Disk), wal.Segment())}
+func newSessionUpgrader(ctx *nodeContext, s *storage, propose func(batch.Command)) *sessionUpgrader {
+	return &sessionUpgrader{nodeContext: ctx, propose: propose, seed: s.seed,
+		process: fmt.Sprintf("%x.%d/", uint64(s.wal.Durable().Disk), s.wal.Segment())}
 }
 
 // handleControlEntry handles a poll or an acknowledgement, and ignores all other entries.

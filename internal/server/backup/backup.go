@@ -5,6 +5,7 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -24,6 +25,9 @@ type Header struct {
 	Machine string `json:"machine"` // name of the state machine; empty if unknown
 	Version uint64 `json:"version"` // the state machine's version; 0 if unknown
 	Length  int64  `json:"length"`  // the snapshot's length in bytes
+
+	Generation uint64 `json:"generation,omitzero"` // the number of restores that led to the cluster
+	Local      bool   `json:"local,omitzero"`      // taken without a quorum, so possibly out of date
 }
 
 func (h Header) line() []byte {
@@ -129,6 +133,26 @@ func NewReader(r io.Reader) (*Reader, error) {
 	v := &verifier{in: in, sum: sha256.New(), length: h.Length}
 	v.sum.Write(line)
 	return &Reader{Reader: &stickyReader{r: v}, Header: h}, nil
+}
+
+// WithContext returns a reader that fails once ctx is done. A *Reader stays one.
+func WithContext(ctx context.Context, r io.Reader) io.Reader {
+	if opened, ok := r.(*Reader); ok {
+		return &Reader{contextReader{ctx, opened}, opened.Header, opened.Bare}
+	}
+	return contextReader{ctx, r}
+}
+
+type contextReader struct {
+	ctx context.Context
+	r   io.Reader
+}
+
+func (c contextReader) Read(b []byte) (int, error) {
+	if err := context.Cause(c.ctx); err != nil {
+		return 0, err
+	}
+	return c.r.Read(b)
 }
 
 // resemblesMagic reports whether start is the magic string, truncated or with up to two damaged
