@@ -39,6 +39,17 @@ func runInit(ctx context.Context, c *cli.Command, config *config, client *httpap
 		}
 		absent = append(absent, a)
 	}
+
+	// The node that bootstraps may have an older file, which lacks some of these nodes.
+	probe, cancel := context.WithTimeout(ctx, min(statusTimeout, c.Duration("timeout")/4))
+	defer cancel()
+	for _, r := range fetchReports(probe, config, client) {
+		if r.Status != nil && r.Status.Joined {
+			return fmt.Errorf("%w: %v already belongs to this cluster; a node that lost its data must join it",
+				member.ErrClusterExists, r.Node)
+		}
+	}
+
 	id, err := client.Bootstrap(ctx, absent...)
 	refusal, refused := err.(*httpapi.Refusal)
 	if refused && refusal.Code == http.StatusConflict && errors.Is(err, member.ErrUnknown) {

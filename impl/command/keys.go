@@ -86,7 +86,7 @@ func runKeys(_ context.Context, c *cli.Command) error {
 	}
 	k := &keyWriter{config: config, out: c.Root().Writer, renew: c.Bool("renew"),
 		lifetime: time.Duration(c.Int("days")) * day}
-	if err := os.MkdirAll(k.Keys, 0o700); err != nil {
+	if err := makeIgnoredDir(k.Keys, 0o700); err != nil {
 		return err
 	}
 	if k.Machine == bankMachine {
@@ -138,6 +138,7 @@ type keyWriter struct {
 	renew     bool
 	lifetime  time.Duration
 	authority *transport.Authority // nil if ca.key is not on this machine
+	trusted   *pki.Bundle          // ca.pem, after the revocations
 	outdated  int                  // certificates that needed the authority to replace them
 }
 
@@ -148,11 +149,14 @@ func (k *keyWriter) ensureCertificates(clients map[string]transport.Role, revoke
 	if err := k.ensureTrustFile(); err != nil {
 		return err
 	}
-	for _, name := range revoke {
-		if err := k.revoke(name); err != nil {
-			return fmt.Errorf("--revoke %s: %w", name, err)
-		}
+	err := k.revoke(revoke)
+	if err == nil {
+		k.trusted, err = pki.Read(k.certificates("ca").Cert)
 	}
+	if err != nil {
+		return err
+	}
+
 	if err := k.ensureForHosts(defaultClient, "client."+k.Cluster); err != nil {
 		return err
 	}
@@ -238,10 +242,6 @@ var errNoAuthorityKey = errors.New("ca.key is missing: run this command where it
 // addExistingClients adds the named clients in the keys directory, so that they are renewed too. A
 // client whose certificate was revoked through a file stays revoked.
 func (k *keyWriter) addExistingClients(clients map[string]transport.Role) error {
-	authorities, err := pki.Read(k.certificates("ca").Cert)
-	if err != nil {
-		return err
-	}
 	entries, err := os.ReadDir(filepath.Join(k.Keys, "clients"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -260,7 +260,7 @@ func (k *keyWriter) addExistingClients(clients map[string]transport.Role) error 
 			role = transport.Admin
 		}
 		switch requested, ok := clients[name]; {
-		case authorities.CheckRevoked(chain.Certs...) != nil:
+		case k.trusted.CheckRevoked(chain.Certs...) != nil:
 		case ok && requested != role:
 			return fmt.Errorf("client %q already exists with the other role: revoke it first", name)
 		default:
@@ -281,7 +281,7 @@ func (k *keyWriter) ensureForHosts(name string, hosts ...string) error {
 func (k *keyWriter) ensure(files *transport.Files, hosts []string, issue func() (cert, key []byte, err error)) error {
 	reason := ""
 	if exists(files.Cert) && (hosts == nil || exists(files.Key)) {
-		if reason = replacementReason(files, hosts); k.renew {
+		if reason = replacementReason(k.trusted, files, hosts); k.renew {
 			reason = "renewed"
 		}
 		if reason != "" && k.authority == nil {
@@ -325,12 +325,8 @@ func archiveCertificate(files *transport.Files) error {
 }
 
 // replacementReason says why a certificate must be replaced, or returns "" if it is usable.
-func replacementReason(files *transport.Files, hosts []string) string {
+func replacementReason(authorities *pki.Bundle, files *transport.Files, hosts []string) string {
 	chain, err := pki.Read(files.Cert)
-	if err != nil {
-		return err.Error()
-	}
-	authorities, err := pki.Read(files.CA)
 	if err != nil {
 		return err.Error()
 	}

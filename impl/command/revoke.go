@@ -1,9 +1,9 @@
 package command
 
 import (
-	"bytes"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,16 +12,62 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/server/pki"
+	"multipaxos/internal/system/atomicfile"
 )
 
 // revoke adds certificates and their predecessors to the revocation list in ca.pem. A client that
 // is revoked by its name is deleted. A node or the default client is issued a new certificate
 // afterwards.
-func (k *keyWriter) revoke(name string) error {
-	if k.authority == nil {
-		return errNoAuthorityKey
+func (k *keyWriter) revoke(names []string) error {
+	if len(names) == 0 {
+		return nil
 	}
-	var paths, obsolete []string
+	if k.authority == nil {
+		return fmt.Errorf("--revoke %s: %w", names[0], errNoAuthorityKey)
+	}
+	replaced, err := k.allReplaced()
+	if err != nil {
+		return err
+	}
+
+	var revoked pki.Bundle
+	var obsolete []string
+	for _, name := range names {
+		certs, files, err := k.certificatesOf(name)
+		if err != nil {
+			return fmt.Errorf("--revoke %s: %w", name, err)
+		}
+		for _, c := range certs {
+			revoked.Certs = append(revoked.Certs, c)
+			revoked.Certs = append(revoked.Certs, predecessors(c, replaced[string(c.RawSubject)])...)
+		}
+		obsolete = append(obsolete, files...)
+	}
+
+	// The list is signed once, because each signature covers all of its entries.
+	path := k.certificates("ca").Cert
+	file, err := k.authority.Revoke(revoked.PEM())
+	if err == nil {
+		err = atomicfile.WriteFile(path, file, 0o644)
+	}
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		k.report("made", "revoked "+name+"; copy this file to every node", path)
+	}
+
+	for _, path := range obsolete {
+		if exists(path) {
+			err = errors.Join(err, os.Remove(path))
+		}
+	}
+	return err
+}
+
+// certificatesOf returns what a name in --revoke stands for, and the files to delete afterwards.
+func (k *keyWriter) certificatesOf(name string) (certs []*x509.Certificate, obsolete []string, err error) {
+	var paths []string
 	var node paxos.Address
 	switch client := k.clientCertificates(name); {
 	case name == defaultClient || node.UnmarshalText([]byte(name)) == nil:
@@ -32,46 +78,30 @@ func (k *keyWriter) revoke(name string) error {
 	default:
 		paths = []string{name}
 	}
-	var revoked pki.Bundle
+
 	for _, path := range paths {
 		if !exists(path) {
 			continue
 		}
 		file, err := pki.Read(path)
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
-		revoked.Certs = append(revoked.Certs, file.Certs...)
+		certs = append(certs, file.Certs...)
 	}
-	if len(revoked.Certs) == 0 {
-		return errors.New("no such client, node or file")
+	switch {
+	case len(certs) == 0:
+		err = errors.New("no such client, node or file")
+	case !slices.ContainsFunc(certs, k.authority.HasIssued):
+		err = errors.New("the certificate was not issued by this authority")
 	}
-	replaced, err := k.allReplaced()
-	if err != nil {
-		return err
-	}
-	for _, c := range revoked.Certs {
-		for _, earlier := range predecessors(c, replaced) {
-			if !slices.ContainsFunc(revoked.Certs, earlier.Equal) {
-				revoked.Certs = append(revoked.Certs, earlier)
-			}
-		}
-	}
-	file, err := k.authority.Revoke(revoked.PEM())
-	if err == nil {
-		err = k.writePublic(k.certificates("ca").Cert, file, "revoked "+name+"; copy this file to every node")
-	}
-	for _, path := range obsolete {
-		if err == nil && exists(path) {
-			err = os.Remove(path)
-		}
-	}
-	return err
+	return certs, obsolete, err
 }
 
-// allReplaced returns the replaced certificates of all nodes and clients. Those of one holder are
-// in the order of their issue.
-func (k *keyWriter) allReplaced() (certs []*x509.Certificate, err error) {
+// allReplaced returns the replaced certificates of all nodes and clients, by subject and in the
+// order of their issue.
+func (k *keyWriter) allReplaced() (map[string][]*x509.Certificate, error) {
+	certs := map[string][]*x509.Certificate{}
 	for _, dir := range []string{filepath.Join(k.Keys, "replaced"), filepath.Join(k.Keys, "clients", "replaced")} {
 		entries, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -85,13 +115,15 @@ func (k *keyWriter) allReplaced() (certs []*x509.Certificate, err error) {
 			if err != nil {
 				return nil, err
 			}
-			certs = append(certs, file.Certs...)
+			for _, c := range file.Certs {
+				certs[string(c.RawSubject)] = append(certs[string(c.RawSubject)], c)
+			}
 		}
 	}
 	return certs, nil
 }
 
-// predecessors returns the replaced certificates that the holder of c was issued before c.
+// predecessors returns those replaced certificates of c's holder that were issued before c.
 func predecessors(c *x509.Certificate, replaced []*x509.Certificate) []*x509.Certificate {
 	if i := slices.IndexFunc(replaced, c.Equal); i >= 0 {
 		replaced = replaced[:i]
@@ -99,6 +131,6 @@ func predecessors(c *x509.Certificate, replaced []*x509.Certificate) []*x509.Cer
 	// Certificates are backdated by up to an hour, so within that time their order is unknown.
 	latest := c.NotBefore.Add(time.Hour)
 	return slices.DeleteFunc(slices.Clone(replaced), func(other *x509.Certificate) bool {
-		return !bytes.Equal(other.RawSubject, c.RawSubject) || other.NotBefore.After(latest)
+		return other.NotBefore.After(latest)
 	})
 }

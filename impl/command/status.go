@@ -21,12 +21,14 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+const statusTimeout = 2 * time.Second
+
 func statusCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "status",
 		Usage:       "print the role, progress and version of each node, and any problems",
 		Description: "The exit code is 2 if no node responds.",
-		Flags: clientFlags(2*time.Second,
+		Flags: clientFlags(statusTimeout,
 			&cli.BoolFlag{Name: "json", Usage: "print each node's full status as JSON"}),
 		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {
 			reports := fetchReports(ctx, config, client)
@@ -126,6 +128,13 @@ func printStatus(out io.Writer, reports []report) error {
 	id, own := mainClusterID(reports), ofMainCluster(reports)
 	members := latest(own).Members
 	var lines []string
+	if timeouts := leaderTimeouts(own); len(timeouts) > 1 {
+		lines = append(lines, fmt.Sprint("leader timeouts differ: ", timeouts))
+	}
+	t := tolerance(own)
+	if t != nil {
+		lines = append(lines, fmt.Sprint("failures tolerated: ", t.Failures))
+	}
 	if id != "" {
 		lines = append(lines, "cluster ID: "+id)
 	}
@@ -133,15 +142,24 @@ func printStatus(out io.Writer, reports []report) error {
 		lines = append(lines, "learners: "+joinNodes(learners, " "))
 	}
 	lines = append(lines, membershipLines(own)...)
+	if t != nil {
+		for _, m := range t.Uncounted {
+			lines = append(lines, fmt.Sprintf("%v does not count: %s", m.Node, m.Reason))
+		}
+	}
+
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "node\tis\tballot\texecuted\tbehind\tcheckpoint\tlog\tpeers\tdisk\tversion")
 	for _, r := range reports {
+		outside := len(members) > 0 && !slices.Contains(members, r.Node)
 		switch s := r.Status; {
-		case s == nil && !r.learner && len(members) > 0 && !slices.Contains(members, r.Node):
+		case s == nil && outside && !r.learner:
 			fmt.Fprintf(table, "%v\tnot a member%s\n", r.Node, strings.Repeat("\t-", 8))
 		case s == nil:
 			fmt.Fprintf(table, "%v\tunreachable%s\n", r.Node, strings.Repeat("\t-", 8))
-			lines = append(lines, fmt.Sprintf("%v is unreachable: %s", r.Node, r.Error))
+			if !outside { // Nobody depends on a learner.
+				lines = append(lines, fmt.Sprintf("%v is unreachable: %s", r.Node, r.Error))
+			}
 		default:
 			is := role(s)
 			if r.isForeignTo(id) {
@@ -158,11 +176,38 @@ func printStatus(out io.Writer, reports []report) error {
 			}
 		}
 	}
+
 	err := table.Flush()
 	for i := 0; i < len(lines) && err == nil; i++ {
 		_, err = fmt.Fprintln(out, lines[i])
 	}
 	return err
+}
+
+// tolerance returns the view of the leader or, without one, of the latest member. It returns nil if
+// a node runs an earlier release, which does not tell its peers enough.
+func tolerance(reports []report) *member.Tolerance {
+	var best member.Status
+	for _, r := range reports {
+		switch s := r.Status; {
+		case s == nil || !s.Joined || s.Removed || s.Superseded:
+		case s.Tolerance == nil:
+			return nil
+		case s.Leads, !best.Leads && s.Slot > best.Slot:
+			best = s.Status
+		}
+	}
+	return best.Tolerance
+}
+
+// leaderTimeouts returns the distinct values among the nodes.
+func leaderTimeouts(reports []report) (timeouts []time.Duration) {
+	for _, r := range reports {
+		if r.Status != nil && !slices.Contains(timeouts, r.Status.LeaderTimeout) {
+			timeouts = append(timeouts, r.Status.LeaderTimeout)
+		}
+	}
+	return timeouts
 }
 
 // runningLearners returns the running learners, including those that the configuration lacks.
@@ -241,6 +286,8 @@ func role(s *httpapi.Status) string {
 		return "ended: " + s.Error
 	case s.Removed:
 		return "removed"
+	case s.Superseded:
+		return "superseded"
 	case s.Quarantined:
 		return "quarantined"
 	case !s.Joined:

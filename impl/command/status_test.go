@@ -107,4 +107,21 @@ func TestStatusWithLearnersAndAForeignNode(t *testing.T) {
 		`cluster ID: aa\nlearners: N4 N6\nmembers: N1 N2 N3\.`, `N2 rejects N1: why$`} {
 		assert.Regexp(t, "(?m)^"+want, out.String())
 	}
+	assert.NotContains(t, out.String(), "N5 is unreachable", "a stopped learner is no problem")
+}
+
+func TestStatusShowsTheToleranceOfTheLeader(t *testing.T) {
+	follower := member.Status{Joined: true, Votes: true, Slot: 31, Known: 31, Leader: 2, Members: threeMembers,
+		LeaderTimeout: time.Second, Tolerance: &member.Tolerance{Failures: 1}}
+	leader, superseded := follower, follower
+	leader.Leads, leader.Slot = true, 30
+	leader.Tolerance = &member.Tolerance{Uncounted: []member.UncountedMember{{Node: 3, Reason: "why"}}}
+	superseded.Superseded, superseded.LeaderTimeout = true, 2*time.Second
+	var out strings.Builder
+	require.NoError(t, printStatus(&out, reportsOf(follower, leader, superseded)))
+	assert.Regexp(t, `N3 +superseded .*\nleader timeouts differ: \[1s 2s\]\nfailures tolerated: 0\nmembers: .*\n`+
+		`N3 does not count: why\nN3 is not ready: .*later data directory`, out.String())
+
+	follower.Tolerance = nil
+	assert.Nil(t, tolerance(reportsOf(follower, leader)), "an earlier release")
 }

@@ -3,6 +3,8 @@ package disk
 import (
 	"io"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -82,4 +84,29 @@ func TestCheckpointOfDiscardedSnapshotFails(t *testing.T) {
 	log.Discard(reference)
 	log.Append(checkpoint(5, reference))
 	require.ErrorContains(t, log.Sync(), "discarded")
+}
+
+func TestReplacementByACopyBreaksTheLog(t *testing.T) {
+	for name, test := range map[string]struct {
+		replaced string
+		writes   []paxos.Write
+		call     func(*Log) error
+	}{
+		"vote":       {".", vote(1), (*Log).Sync},
+		"checkpoint": {".", checkpoint(9, "state"), (*Log).Sync},
+		"idle":       {".", nil, (*Log).Check},
+		"one file":   {"log-1", nil, (*Log).Check},
+	} {
+		dir, copied := filepath.Join(t.TempDir(), "N1"), filepath.Join(t.TempDir(), "N1")
+		log, err := Create(Dir(dir), node)
+		require.NoError(t, err)
+		require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
+		require.NoError(t, log.Check())
+
+		require.NoError(t, os.RemoveAll(filepath.Join(dir, test.replaced)))
+		require.NoError(t, os.Rename(filepath.Join(copied, test.replaced), filepath.Join(dir, test.replaced)))
+		log.Append(test.writes)
+		require.ErrorContains(t, test.call(log), "replaced while the node ran", name)
+		require.Error(t, log.Close())
+	}
 }

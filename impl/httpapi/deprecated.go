@@ -3,19 +3,8 @@ package httpapi
 import (
 	"context"
 
-	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
-
-// Door is the earlier name of Server.
-//
-// Deprecated: Use Server.
-type Door = Server
-
-// Stands is the earlier name of EventLoopBlocked.
-//
-// Deprecated: Use EventLoopBlocked.
-func Stands(s member.Status) bool { return EventLoopBlocked(s) }
 
 // HandOver is the earlier name of TransferLeadership.
 //

@@ -103,7 +103,8 @@ func blockedReason(s member.Status) string {
 	return fmt.Sprintf("the event loop has been blocked for %v; the disk may be hung", s.Turn.Round(time.Millisecond))
 }
 
-// Unready returns the reason why a node probably cannot execute commands, or "" if it is ready.
+// Unready returns the reason why a node probably cannot execute commands or lacks its vote, or ""
+// if it is ready.
 func Unready(s member.Status) string {
 	reachable := 0
 	if slices.Contains(s.Members, s.Self) {
@@ -119,6 +120,8 @@ func Unready(s member.Status) string {
 		return s.Error
 	case s.Removed:
 		return member.ErrRemoved.Error()
+	case s.Superseded:
+		return "the node's vote was given to a later data directory: stop it, or start it on that one or an empty one"
 	case s.Quarantined:
 		return member.ErrDiffers.Error()
 	case !s.Joined:
@@ -126,14 +129,28 @@ func Unready(s member.Status) string {
 	case reachable < quorum && len(s.Foreign) > 0:
 		return fmt.Sprintf("no quorum: the node rejects %v: %s", s.Foreign[0].Node, s.Foreign[0].Reason)
 	case len(s.Peers) > 0 && reachable < quorum:
-		return fmt.Sprintf("no quorum: the node reaches %d of %d members, and needs %d",
-			reachable, len(s.Members), quorum)
+		return fmt.Sprintf("no quorum: the node reaches %d of %d members, and needs %d%s",
+			reachable, len(s.Members), quorum, firstRejection(s))
 	case s.Leader == 0:
 		return "the node knows no leader"
 	case EventLoopBlocked(s):
 		return blockedReason(s)
 	case s.Stalled > readinessTimeouts*s.LeaderTimeout:
 		return fmt.Sprintf("no progress for %v although requests or slots are pending", s.Stalled.Round(time.Millisecond))
+	case s.Tolerance != nil && !s.Votes && !s.Learner:
+		// A rolling restart must not go on to the next node, which the quorum may need. A status
+		// without a Tolerance comes from an earlier release, or from a program's own Member.
+		return "the node has no vote yet"
+	}
+	return ""
+}
+
+// firstRejection quotes a peer that turns this node away, as it does an old copy.
+func firstRejection(s member.Status) string {
+	for _, p := range s.Peers {
+		if reason, ok := strings.CutPrefix(p.LastError, "rejected by peer: "); ok && !p.Connected {
+			return fmt.Sprintf("; %v rejects it: %s", p.Address, reason)
+		}
 	}
 	return ""
 }

@@ -85,6 +85,13 @@ var memberMetrics = []metric[Status]{
 		func(s Status) float64 { return boolValue(s.Unready == "") }),
 	gauge("votes", "1 if the node is a voting member.",
 		func(s Status) float64 { return boolValue(s.Votes) }),
+	gauge("failures_tolerated", "Further members that may fail, as the node sees it. Negative without a quorum.",
+		func(s Status) float64 {
+			if s.Tolerance == nil {
+				return -1
+			}
+			return float64(s.Tolerance.Failures)
+		}),
 	gauge("learner", "1 if the node follows the log without being a member.",
 		func(s Status) float64 { return boolValue(s.Learner) }),
 	gauge("foreign_peers", "Nodes that this one rejects, because they belong to another cluster.",

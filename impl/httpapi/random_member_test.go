@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -146,7 +147,7 @@ func randomStatus(r *seeded.Run) member.Status {
 		if a > 0 {
 			s.Peers = append(s.Peers, transport.Peer{Address: a + 1, At: fmt.Sprint("at", int(a)),
 				Sent: n(), Dropped: n(), Connected: r.IntN(4) > 0, Receiving: r.IntN(2) == 0,
-				LastError: pick(r, "", "refused")})
+				LastError: pick(r, "", "refused", "rejected by peer: old copy")})
 		}
 	}
 	duration := func() time.Duration {
@@ -156,6 +157,8 @@ func randomStatus(r *seeded.Run) member.Status {
 	changes := []func(){
 		func() { s.Error = "the disk has failed" },
 		func() { s.Removed = true },
+		func() { s.Superseded = true },
+		func() { s.Tolerance = &member.Tolerance{Failures: r.IntN(5) - 2} },
 		func() { s.Quarantined = true },
 		func() { s.Joined, s.ClusterID = false, pick(r, "", "id") },
 		func() { s.Leader = 0 },
@@ -183,6 +186,7 @@ func whyUnready(s member.Status) string {
 	for _, p := range s.Peers {
 		connected, receiving = connected+int(boolValue(p.Connected)), receiving+int(boolValue(p.Receiving))
 	}
+	rejects := func(p transport.Peer) bool { return !p.Connected && strings.Contains(p.LastError, "rejected") }
 	minority, reportsPeers := 2*reached <= len(s.Members), len(s.Peers) > 0
 	for _, reason := range []struct {
 		holds bool
@@ -190,16 +194,19 @@ func whyUnready(s member.Status) string {
 	}{
 		{s.Error != "", s.Error},
 		{s.Removed, "removed"},
+		{s.Superseded, "later data directory"},
 		{s.Quarantined, "differs"},
 		{!s.Joined && reportsPeers && connected == 0, "reaches no peer"},
 		{!s.Joined && reportsPeers && receiving == 0, "no peer has connected"},
 		{!s.Joined && s.ClusterID != "", "is receiving"},
 		{!s.Joined, "cluster init"},
 		{minority && len(s.Foreign) > 0, "rejects N2: another cluster"},
+		{minority && slices.ContainsFunc(s.Peers, rejects), "rejects it: old copy"},
 		{minority && reportsPeers, fmt.Sprintf("reaches %d of %d members", reached, len(s.Members))},
 		{s.Leader == 0, "no leader"},
 		{s.Turn > 5*s.LeaderTimeout, "event loop"},
 		{s.Stalled > 5*s.LeaderTimeout, "no progress"},
+		{s.Tolerance != nil && !s.Votes && !s.Learner, "no vote"},
 	} {
 		if reason.holds {
 			return reason.text
@@ -225,6 +232,7 @@ func statusMetrics(s member.Status) map[string]any {
 		"machine_call_seconds": s.Applying.Seconds(), "machine_slow_calls_total": s.SlowCalls,
 		"leader_changes_total": s.LeaderChanges, "machine_panics_total": s.Panics, "proposals_total": s.Proposals,
 		"commands_total": s.Commands, "reads_total": s.Reads, "disk_syncs_total": s.Syncs,
+		"failures_tolerated": cmp.Or(s.Tolerance, &member.Tolerance{Failures: -1}).Failures,
 	}
 	for _, p := range s.Peers {
 		label := fmt.Sprintf("{peer=%q}", p.Address)

@@ -107,7 +107,7 @@ func Open(o Options, m Member) (*Server, error) {
 	h := newHandler(o, m)
 	listener, err := o.listen(h.log)
 	if err != nil {
-		return nil, fmt.Errorf("door: %w", err)
+		return nil, fmt.Errorf("httpapi: %w", err)
 	}
 	conns := newConnLimiter(cmp.Or(o.MaxConnections, fdlimit.ForClients()))
 	s := &Server{handler: h, listener: listener, done: make(chan struct{})}

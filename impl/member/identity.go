@@ -219,10 +219,12 @@ func (g *identityGuard) fillStatus(s *Status) {
 	}
 }
 
-// addForeignConnections adds the peers whose frames never arrive, because the transport rejects
-// them.
-func addForeignConnections(s *Status) {
+// addRejections adds what only the transport knows, because no frame follows a rejected handshake.
+func addRejections(s *Status) {
 	for _, p := range s.Peers {
+		if p.SupersedesSelf {
+			s.Superseded, s.Votes = true, false
+		}
 		listed := slices.ContainsFunc(s.Foreign, func(f ForeignPeer) bool { return f.Node == p.Address })
 		if p.ForeignCluster != "" && !listed {
 			reason := otherCluster(p.ForeignCluster, s.ClusterID)

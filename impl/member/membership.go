@@ -99,7 +99,7 @@ func (s *membership) fillStatus(status *Status) {
 	status.Members, status.Voters, status.Removed = s.current, s.effective, s.removed
 	status.Votes = s.voters.Votes(s.self, status.Disk, status.Slot)
 	status.Superseded = isSuperseded(s.voters, s.self, status.Disk)
-	status.Tolerance = s.tolerance
+	status.Tolerance, status.history = s.tolerance, s.voters
 }
 
 // effectiveVoters returns the votes that count in slot or later.

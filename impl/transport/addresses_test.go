@@ -60,7 +60,8 @@ func TestEveryDNSRecordIsTried(t *testing.T) {
 	_, port, err := net.SplitHostPort(listener.Addr().String())
 	require.NoError(t, err)
 
-	p := &peer{t: &Transport{options: Options{Self: 1, Silence: time.Hour}}, id: 2, status: Peer{At: "n2:" + port}}
+	p := &peer{t: &Transport{options: Options{Self: 1, Silence: time.Hour}}, id: 2, status: Peer{At: "n2:" + port},
+		conns: map[net.Conn]bool{}}
 	s := &stream{sendQueue: newSendQueue(DefaultMaxQueue), peer: p, bulk: true}
 	require.ErrorIs(t, s.connectAndSend(t.Context(), time.Hour), errClosedByPeer, "this follows a handshake")
 }
@@ -87,10 +88,11 @@ func TestConnectionEndsWhenThePeerJoinsAnotherCluster(t *testing.T) {
 
 func TestNoFlippedBitChangesASavedReport(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
-		path, want := filepath.Join(t.TempDir(), "peers"), map[paxos.Address]Votes{2: {5, 111}, 3: {6, 112}}
+		path, want := filepath.Join(t.TempDir(), "peers"), map[paxos.Address]record{2: {Votes: Votes{5, 111}},
+			3: {Votes: Votes{6, 112}}}
 		m := n.start(1, 1, func(o *Options) { o.VotesFile = path })
 		require.NoError(t, m.Close())
-		load := func(data []byte) map[paxos.Address]Votes {
+		load := func(data []byte) map[paxos.Address]record {
 			require.NoError(t, os.WriteFile(path, data, 0o600))
 			return m.loadVotes()
 		}

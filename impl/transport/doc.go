@@ -11,8 +11,10 @@
 //
 //	dialer    "mpaxos" version   frame {"cluster": "bank", "config": 1, "from": "N1",
 //	                                    "at": "127.0.0.1:7001", "to": "N2", "bulk": false,
-//	                                    "alive_every_ms": 333, "frames": 1, "disk": "5", "voted": 70}
-//	listener  "mpaxos" version   frame {"refused": "", "alive_every_ms": 333, "disk": "6", "voted": 70}
+//	                                    "alive_every_ms": 333, "frames": 1,
+//	                                    "process": "9", "disk": "5", "voted": 70}
+//	listener  "mpaxos" version   frame {"refused": "", "at": "127.0.0.1:7002", "alive_every_ms": 333,
+//	                                    "process": "3", "disk": "6", "voted": 70}
 //
 // The dialer then sends frames, each as length, CRC32C and payload. A listener that rejects a
 // dialer or a frame sends the reason, and both sides log it. Both sides send heartbeats: the dialer
@@ -23,7 +25,7 @@
 // any node whose handshake names the cluster, and dials the address given in that handshake. A node
 // that has moved is also dialed at the address from [Transport.SetAddress]. Once a node belongs to
 // a cluster, its handshakes and heartbeats have a "cluster_id", and nodes with another one are
-// rejected.
+// rejected. Of several processes with one node ID, only one is admitted; see Options.Voters.
 //
 // Without TLS, a transport uses only loopback addresses unless Options.Open is set. With TLS, both
 // sides present a certificate that the cluster's authority issued for their [MemberName].

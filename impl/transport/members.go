@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"strings"
@@ -15,13 +16,14 @@ import (
 // Invariants:
 //   - Every address has passed the checks of the options, so without TLS or Open it is on loopback.
 //   - A new address never ends a working connection.
+//   - The address that a peer advertises while it responds at its configured one is not dialed.
 
 // maxAddressLength allows for the longest DNS name.
 const maxAddressLength = 253 + len(":65535")
 
 // SetMembers replaces the membership, which is initially Options.Members. The transport dials a
-// member until it responds. It dials a non-member only while that node is connected to this one,
-// because the node may be about to join or may not know yet that it was removed.
+// member, or a node in the options, until it responds. It dials any other node only while that is
+// connected to this one, because it may be about to join or may not know yet that it was removed.
 func (t *Transport) SetMembers(members paxos.Addresses) {
 	before := paxos.Addresses(t.members.Swap(uint64(members)))
 	for _, a := range members.List() {
@@ -42,21 +44,22 @@ func (t *Transport) Address() string {
 // SetAddress gives a peer another address to try, besides the one in the options. It returns false
 // if the options would not allow the address.
 func (t *Transport) SetAddress(a paxos.Address, address string) bool {
-	if a == 0 || a > paxos.MaxAddress || a == t.options.Self || t.ctx.Err() != nil {
+	isPeer := a != 0 && a <= paxos.MaxAddress && a != t.options.Self
+	isFixed := t.options.FixedAddresses && t.isConfigured(a)
+	if !isPeer || isFixed || t.ctx.Err() != nil {
 		return false
 	}
 	if err := t.checkAdvertised(address); err != nil {
 		t.warn("ignoring a peer's address", err, "peer", a)
 		return false
 	}
-	if t.peer(a) == nil {
-		t.addPeer(a, address)
-	}
-	p := t.peer(a)
+
+	p := t.addPeer(a, address)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.learned = Local(address); p.status.At != p.listed {
-		p.status.At = p.learned
+	p.learned = Local(address)
+	if p.status.At != p.listed {
+		p.status.At = cmp.Or(p.movedTo(), p.listed)
 	}
 	p.triggerDial()
 	return true
@@ -64,33 +67,14 @@ func (t *Transport) SetAddress(a paxos.Address, address string) bool {
 
 func (t *Transport) isMember(a paxos.Address) bool { return paxos.Addresses(t.members.Load()).Has(a) }
 
+func (t *Transport) isConfigured(a paxos.Address) bool { return t.options.Members[a] != "" }
+
 // peer returns nil for an unknown node.
 func (t *Transport) peer(a paxos.Address) *peer {
 	if a > paxos.MaxAddress {
 		return nil
 	}
 	return t.peers[a].Load()
-}
-
-// registerDialer records what a node said in its handshake, and starts dialing it if it is new. seq
-// is the number of the connection.
-func (t *Transport) registerDialer(h hello, seq uint64) *peer {
-	if t.peer(h.From) == nil {
-		t.addPeer(h.From, h.At)
-	}
-	p := t.peer(h.From)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if seq < p.helloSeq {
-		// The handshake was overtaken. It may come from an earlier process, which ran another
-		// release or had another address.
-		return p
-	}
-	p.helloSeq, p.frames = seq, h.Frames
-	if t.options.Members[h.From] == "" {
-		p.listed, p.status.At = Local(h.At), Local(h.At)
-	}
-	return p
 }
 
 // Understands returns the Options.Frames that a peer sent in its latest handshake. It returns 0
@@ -125,19 +109,25 @@ func (t *Transport) Received(from paxos.Address) uint64 {
 	return p.bulkReceived.Load()
 }
 
-// addPeer starts dialing a node, unless it is already known.
-func (t *Transport) addPeer(a paxos.Address, address string) {
-	p := &peer{t: t, id: a, log: t.log.With("peer", a), votes: t.savedVotes[a], listed: Local(address),
-		status: Peer{Address: a, At: Local(address), Since: time.Now()}}
+// addPeer returns a node's peer. If the node is new, it starts dialing it at address.
+func (t *Transport) addPeer(a paxos.Address, address string) *peer {
+	if p := t.peer(a); p != nil {
+		return p
+	}
+
+	p := &peer{t: t, id: a, log: t.log.With("peer", a), record: t.savedVotes[a], listed: Local(address),
+		conns: map[net.Conn]bool{}, status: Peer{Address: a, At: Local(address), Since: time.Now()}}
 	for _, bulk := range []bool{false, true} {
 		p.streams[streamIndex(bulk)] = &stream{
 			sendQueue: newSendQueue(t.options.MaxQueue), peer: p, bulk: bulk, dialNow: make(chan struct{}, 1)}
 	}
+
 	if t.peers[a].CompareAndSwap(nil, p) {
 		for _, s := range p.streams {
 			t.wg.Go(func() { s.run(t.ctx) })
 		}
 	}
+	return t.peer(a)
 }
 
 // advertisedAddress returns this member's configured address, with the listener's port if the

@@ -21,6 +21,7 @@ import (
 
 // A view is what one process is entitled to do and to report about a peer.
 type view struct {
+	owner           *process
 	known           time.Time // when the process first had an address of the peer
 	listed, learned string
 	learnedAt       time.Time
@@ -75,7 +76,7 @@ func (v *view) addInbound(h *harness, l *link) {
 	}
 }
 
-// wants reports whether p has a reason to dial b.
+// wants reports whether p expects a connection to b. It also dials the other configured nodes.
 func (p *process) wants(b paxos.Address) bool {
 	v := &p.views[b]
 	return !v.known.IsZero() && (p.members.Has(b) || slices.ContainsFunc(v.in, (*link).receiving))
@@ -86,7 +87,7 @@ func (p *process) wants(b paxos.Address) bool {
 func (p *process) beginAttempt(b paxos.Address) *attempt {
 	const dialsPerRound, roundsInWindow, window = 4, 16, 3 * time.Second
 	v, a := &p.views[b], &attempt{start: time.Now()}
-	if v.unwanted++; p.wants(b) {
+	if v.unwanted++; p.wants(b) || b <= configured {
 		v.unwanted = 0
 	}
 	p.h.check(v.unwanted <= 3*dialsPerRound, "%v keeps dialing %v, which is neither a member nor connected", p.id, b)
@@ -212,7 +213,7 @@ func (h *harness) verifyOutbound(p *process, b paxos.Address) {
 			}), "%v did not dial %v at once after a lasting connection", p.id, b)
 		}
 	}
-	h.check(active >= 2 || !p.wants(b), "%v has not dialed %v for %v", p.id, b, time.Since(since))
+	h.check(active >= 2 || !p.wants(b) && b > configured, "%v has not dialed %v for %v", p.id, b, time.Since(since))
 }
 
 func (h *harness) verifyStatus(p *process, b paxos.Address, got Peer) {

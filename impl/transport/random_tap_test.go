@@ -26,20 +26,20 @@ type link struct {
 	validBytes       int // the offset of the first byte that the listener must reject
 
 	// The dialer's end.
-	dialing      end
-	attempt      *attempt
-	timeout      durationRange // of heartbeats
-	known        reportRange   // the peer's report when it was dialed
-	replies      bytes.Buffer  // bytes of an incomplete reply
-	acceptance   *reply
-	established  time.Time // when it began to wait for heartbeats
-	dialerClosed time.Time
-	frames       [][]byte // the frames that Send accepted for this connection
-	ends         []int    // the stream offset after each frame of which Write has seen the beginning
-	rest         []byte   // what remains to be written of the last frame
-	offset       int      // bytes passed to Write
-	heartbeats   int      // consecutive writes of nothing else
-	inFlight     int      // bytes of the batch that is being written
+	dialing               end
+	attempt               *attempt
+	timeout               durationRange // of heartbeats
+	mustRefuse, mayRefuse bool          // the acceptance
+	replies               bytes.Buffer  // bytes of an incomplete reply
+	acceptance            *reply
+	established           time.Time // when it began to wait for heartbeats
+	dialerClosed          time.Time
+	frames                [][]byte // the frames that Send accepted for this connection
+	ends                  []int    // the stream offset after each frame of which Write has seen the beginning
+	rest                  []byte   // what remains to be written of the last frame
+	offset                int      // bytes passed to Write
+	heartbeats            int      // consecutive writes of nothing else
+	inFlight              int      // bytes of the batch that is being written
 
 	// The listener's end.
 	listening          end
@@ -48,6 +48,7 @@ type link struct {
 	started            bool // it has begun to read the handshake
 	superseded         bool // a later connection of the same kind has been accepted
 	listenerClosed     bool
+	listenerClosedAt   time.Time
 	flipBit            int // if positive, selects a bit of the next read
 	corrupt            bool
 	read               int // bytes read before any rejection
@@ -144,6 +145,8 @@ func (c tap) checkWait(what string, got time.Duration, want durationRange) {
 		"timeout of %s: got %v, want %v to %v", what, got, want.low, want.high)
 }
 
+func (p *process) claim() claim { return claim{p.process, p.h.disks[p.id].Votes} }
+
 func (p *process) interval() interval { return interval((p.silence / 3).Milliseconds()) }
 
 // timeoutAtPeer returns how long a peer whose own timeout is in the given range must wait for p.
@@ -166,7 +169,7 @@ func (p *process) dial(ctx context.Context, network, address string) (net.Conn, 
 	deadline, _ := ctx.Deadline()
 	h.check(time.Until(deadline) == p.silence, "%v gives a dial %v", p.id, time.Until(deadline))
 	view := &p.views[b]
-	attempt, known := p.beginAttempt(b), view.reportRange()
+	attempt := p.beginAttempt(b)
 	h.mu.Unlock()
 
 	c, err := h.Dialer(host(p.id))(ctx, network, address)
@@ -181,7 +184,7 @@ func (p *process) dial(ctx context.Context, network, address string) (net.Conn, 
 		return nil, err
 	}
 	l := h.linkOf(c.LocalAddr())
-	l.dialer, l.address, l.raw, l.attempt, l.known, view.out = p, address, c, attempt, known, append(view.out, l)
+	l.dialer, l.address, l.raw, l.attempt, view.out = p, address, c, attempt, append(view.out, l)
 	return dialerTap{tap{c, h, l, &l.dialing}, view}, nil
 }
 
@@ -217,7 +220,7 @@ func (c dialerTap) checkHello(b []byte) []byte {
 	l, p := c.l, c.l.dialer
 	c.h.check(readMessage(bytes.NewReader(b), &l.hello) == nil, "the first write is not a hello")
 	want := hello{Cluster: "test", Config: 7, From: p.id, At: p.advertised, To: c.h.owners[l.address],
-		Bulk: l.hello.Bulk, Interval: p.interval(), Frames: p.frames, ID: p.cluster, Votes: c.h.disks[p.id].Votes}
+		Bulk: l.hello.Bulk, Interval: p.interval(), Frames: p.frames, ID: p.cluster, claim: p.claim()}
 	c.h.check(l.hello == want, "hello:\ngot  %+v\nwant %+v", l.hello, want)
 	if p.oldRelease {
 		want.Interval = 0
@@ -287,10 +290,10 @@ func (c dialerTap) Read(b []byte) (int, error) {
 			return
 		}
 		if l.established.IsZero() {
-			l.established, c.view.admittedAt = time.Now(), time.Now()
+			l.established = time.Now()
+			c.view.hear(l.acceptance.Votes)
 			c.h.check(!c.end.failed, "%v uses a connection after a rejection, or to another cluster", l.dialer.id)
-			c.h.check(!isOlder(l.acceptance.Votes, l.known.low), "%v admits an old copy: %v is below %v",
-				l.dialer.id, l.acceptance.Votes, l.known.low)
+			c.h.check(!l.mustRefuse, "%v admits the old copy %v", l.dialer.id, l.acceptance.Votes)
 		}
 		c.checkWait("heartbeats", time.Until(c.end.readBy), c.end.allowedWait(l.listener.timeoutAtPeer(l.timeout)))
 	})
@@ -311,7 +314,7 @@ func (c dialerTap) Read(b []byte) (int, error) {
 	case r.Refused != "":
 		c.end.failed = true
 	case l.acceptance == nil:
-		c.view.hearAcceptance(c.h, r.Votes, l.known)
+		l.mustRefuse, l.mayRefuse = c.view.judge(c.h, l.listener, r.Votes)
 	default:
 		c.view.hear(r.Votes)
 	}
@@ -327,10 +330,11 @@ func (c dialerTap) Close() error {
 		if !l.dialerClosed.IsZero() {
 			return
 		}
-		if !c.end.failed && !l.dialer.stopping && c.h.check(
-			l.established.IsZero() && l.acceptance != nil && isOlder(l.acceptance.Votes, l.known.high),
-			"%v closed a working connection to %v", l.dialer.id, l.hello.To) {
-			c.view.refuseOldCopy(c.h)
+		refused := l.established.IsZero() && (l.mayRefuse || l.acceptance != nil && c.view.hasRival(l.listener))
+		c.h.check(c.end.failed || l.dialer.stopping || refused, "%v closed a working connection to %v", l.dialer.id,
+			l.hello.To)
+		if l.mustRefuse {
+			c.h.Reach("old copy refused by the dialer")
 		}
 		l.dialerClosed, l.attempt.end = time.Now(), time.Now()
 		l.attempt.resetsBackoff = !l.established.IsZero() && time.Since(l.attempt.start) > time.Second &&
@@ -431,8 +435,8 @@ func (c listenerTap) Write(b []byte) (int, error) {
 		c.checkWait("a reply", time.Until(c.end.writeBy), durationRange{0, max(10*time.Second, p.silence)})
 		want := reply{Refused: r.Refused, ID: p.cluster}
 		if r.Refused == "" {
-			if want.Votes = c.h.disks[p.id].Votes; l.accepted.IsZero() {
-				want.Interval = p.interval()
+			if want.claim = p.claim(); l.accepted.IsZero() {
+				want.Interval, want.At = p.interval(), p.advertised
 			}
 		}
 		c.h.check(r == want, "reply of %v:\ngot  %+v\nwant %+v", p.id, r, want)
@@ -470,7 +474,7 @@ func (c listenerTap) checkDecision(refusal string) {
 	case differ(l.hello.ID, p.cluster):
 		must = true
 	case !may:
-		if must, may = p.views[l.dialer.id].knowsOldCopy(l.hello.Votes); must {
+		if must, may = p.views[l.dialer.id].judge(c.h, l.dialer, l.hello.Votes); must {
 			c.h.Reach("old copy refused by the listener")
 		}
 	}
@@ -482,10 +486,10 @@ func (c listenerTap) checkDecision(refusal string) {
 func (c listenerTap) Close() error {
 	c.h.locked(func() {
 		l, p := c.l, c.l.listener
-		oldCopy := !l.accepted.IsZero() && p.views[l.dialer.id].suspectedAt.Equal(time.Now())
-		c.h.check(l.listenerClosed || c.end.failed || p.stopping || l.superseded || oldCopy,
+		displaced := !l.accepted.IsZero() && p.views[l.dialer.id].hasRival(l.dialer)
+		c.h.check(l.listenerClosed || c.end.failed || p.stopping || l.superseded || displaced,
 			"%v closed a working connection from %v", p.id, l.hello.From)
-		l.listenerClosed = true
+		l.listenerClosed, l.listenerClosedAt = true, time.Now()
 	})
 	return c.Conn.Close()
 }

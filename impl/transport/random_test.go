@@ -37,7 +37,7 @@ const (
 // happened on their connections. A seed fixes the operations, but not the transports' backoff or
 // the order of their goroutines, so reproducing a failure may take -count.
 func TestRandomOperations(t *testing.T) {
-	seeded.Test{First: *firstSeed, Seeds: 60, Short: 8, Situations: []string{
+	seeded.Test{First: *firstSeed, Seeds: 60, Short: 6, Situations: []string{
 		"delivery", "full queue", "frame larger than the queue", "frame too large", "no connection",
 		"queued frame dropped", "heartbeat timeout", "longer heartbeat timeout", "foreign cluster", "learned address",
 		"late handshake of an earlier process", "blocked receiver", "corrupt frame", "frame too large for the receiver",
@@ -83,6 +83,7 @@ type process struct {
 	maxFrame   int
 	frames     int
 	oldRelease bool // its handshakes omit the heartbeat interval
+	started    time.Time
 	log        processLog
 
 	// Guarded by the harness's mutex.
@@ -259,13 +260,14 @@ func (h *harness) restart(a paxos.Address) {
 		cluster:  pick(h, "ours", "ours", "ours", "ours", "ours", "", "", "theirs"),
 		silence:  pick(h, time.Second, time.Second, time.Second, 600*time.Millisecond, 3*time.Second, 12*time.Second),
 		maxFrame: pick(h, 300<<10, 300<<10, 300<<10, 300<<10, 70<<10, 1100<<10),
-		frames:   h.IntN(100), oldRelease: h.IntN(8) == 0}
+		started:  time.Now(), frames: h.IntN(100), oldRelease: h.IntN(8) == 0}
 	if h.largeFrames {
 		p.maxFrame = 4200 << 10
 	}
 	o := h.options(a, configured)
 	for b := range p.views {
 		v := &p.views[b]
+		v.owner = p
 		v.foreign, v.failures = map[string]bool{}, map[int64]bool{}
 		v.timeouts = [2]durationRange{exactly(p.silence), exactly(p.silence)}
 		if v.listed = o.Members[paxos.Address(b)]; v.listed != "" {

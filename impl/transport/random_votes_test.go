@@ -88,11 +88,6 @@ type reports struct {
 	history []timedReport // each change of the latest report
 	settled Votes         // the latest report when the transport was last idle
 	kept    int           // the first entry of history that may be in the file after the process
-
-	suspectedAt time.Time // of the last reply that may have been refused as an old copy
-	refusedAt   time.Time // of the last that was
-	plausibleAt time.Time // of the last that may have been admitted
-	admittedAt  time.Time // of the last that was
 }
 
 type timedReport struct {
@@ -121,35 +116,31 @@ func (r *reports) hear(v Votes) {
 	}
 }
 
-// hearAcceptance records the report in a handshake. known is the report from before the dial.
-func (r *reports) hearAcceptance(h *harness, v Votes, known reportRange) {
-	if isOlder(v, known.high) {
-		r.suspectedAt = time.Now()
-	} else if isOlder(v, r.latest()) {
-		h.Reach("overtaken report")
+// judge reports whether the handshake of a process must, and whether it may, be rejected. The two
+// differ if something else has happened at the same time.
+func (v *view) judge(h *harness, q *process, votes Votes) (must, may bool) {
+	known, rival := v.reportRange(), v.hasRival(q)
+	admitted := slices.ContainsFunc(v.in, func(l *link) bool { return l.dialer == q }) ||
+		slices.ContainsFunc(v.out, func(l *link) bool { return l.listener == q && !l.established.IsZero() })
+	if admitted && !q.stopped && !v.hasRivalSince(q, q.started) {
+		if isOlder(votes, known.low) {
+			h.Reach("overtaken report")
+		}
+		return false, false
 	}
-	if !isOlder(v, known.low) {
-		r.plausibleAt = time.Now()
-	}
-	r.hear(v)
+	return isOlder(votes, known.low) && !admitted, isOlder(votes, known.high) || rival
 }
 
-func (v *view) refuseOldCopy(h *harness) {
-	h.Reach("old copy refused by the dialer")
-	v.refusedAt = time.Now()
-	for _, l := range v.in {
-		h.check(l.listenerClosed || l.accepted.Equal(time.Now()), "%v still listens to an old copy", l.listener.id)
-	}
-}
+// hasRival reports whether another process of q's node is connected, or was a moment ago.
+func (v *view) hasRival(q *process) bool { return v.hasRivalSince(q, time.Now()) }
 
-// knowsOldCopy reports whether a hello must, and whether it may, be rejected for its report. The
-// two differ while the handshake of an outbound connection ends at the same time.
-func (r *reports) knowsOldCopy(v Votes) (must, may bool) {
-	now, known := time.Now(), r.reportRange()
-	must = isOlder(v, known.low) && r.refusedAt.After(r.plausibleAt) && r.refusedAt.Before(now)
-	may = isOlder(v, known.high) && !r.suspectedAt.IsZero() &&
-		(!r.suspectedAt.Before(r.admittedAt) || r.admittedAt.Equal(now))
-	return must, may
+func (v *view) hasRivalSince(q *process, since time.Time) bool {
+	isOpen := func(closed time.Time) bool { return closed.IsZero() || !closed.Before(since) }
+	return slices.ContainsFunc(v.out, func(l *link) bool {
+		return l.listener != q && l.acceptance != nil && isOpen(l.dialerClosed)
+	}) || slices.ContainsFunc(v.owner.accepted, func(l *link) bool {
+		return l.dialer != nil && l.dialer != q && l.dialer.id == q.id && (isOpen(l.listenerClosedAt) || l.inReceive)
+	})
 }
 
 func (h *harness) votesFile(a paxos.Address) string { return filepath.Join(h.dir, a.String()) }
@@ -228,7 +219,7 @@ func (h *harness) disturbReports(a paxos.Address) bool {
 // lose reports, but must not change one.
 func (p *process) checkLoadedReports(previous *process, damaged bool) {
 	for b := range p.views {
-		got := p.savedVotes[paxos.Address(b)]
+		got := p.savedVotes[paxos.Address(b)].Votes
 		allowed := []timedReport{{}}
 		if previous != nil {
 			allowed = previous.views[b].history[previous.views[b].kept:]

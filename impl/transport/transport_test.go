@@ -294,10 +294,10 @@ func TestUnderstandsFollowsLatestHandshake(t *testing.T) {
 	})
 }
 
-func TestDisconnectedNonMemberIsNotDialed(t *testing.T) {
+func TestUnlistedNonMemberIsDialedOnlyWhileConnected(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
-		nodes := n.startAll(2)
-		nodes[0].SetMembers(paxos.AddressesOf(1))
+		nodes := []*node{n.start(1, 1), n.start(2, 2)}
+		settle()
 		requireDelivery(t, nodes[0], nodes[1], "still connected", false)
 		require.NoError(t, nodes[1].Close())
 		settle()

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -107,5 +108,30 @@ func TestPartlyValidVotesFileIsIgnored(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "peers")
 		writeFile(t, path, []byte(`{"N2": {"disk": "7", "voted": 150}, "N3": 1}`))
 		require.Zero(t, n.start(1, 2, func(o *Options) { o.VotesFile = path }).Status()[0].Voted)
+	})
+}
+
+// An earlier release does not say whether it has restarted.
+func TestOldCopyUnderAnEarlierRelease(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		one, listener := n.start(1, 2), n.listen(address(2))
+		respond := func(last paxos.Slot) net.Conn {
+			c, err := listener.Accept()
+			require.NoError(t, err)
+			require.NoError(t, readMessage(c, new(hello)))
+			require.NoError(t, writeMessage(c, reply{claim: claim{Votes: Votes{7, last}}}))
+			synctest.Wait()
+			return c
+		}
+		defer respond(150).Close()
+		overtaken := helloFromN2
+		overtaken.Votes = Votes{7, 149}
+		n.handshake(one, overtaken)
+
+		defer respond(149).Close()
+		requireDisconnected(t, one)
+		c := n.dial(one)
+		require.NoError(t, writeMessage(c, overtaken))
+		require.ErrorContains(t, replyError(c), oldCopyError)
 	})
 }

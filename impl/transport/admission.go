@@ -1,0 +1,128 @@
+package transport
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// Several processes may claim one node ID: a replaced machine wakes up, or a copy of a data
+// directory is started. This file decides which of them is the peer. Dialer and listener apply the
+// same rules, in this order:
+//
+//  1. A disk whose vote was given to a later one is rejected, and is told so.
+//  2. An old copy of a disk is rejected; see votes.go.
+//  3. The disk that has the vote displaces any other.
+//  4. Otherwise the process that is connected stays, for as long as it responds.
+//
+// Invariant: all open connections of a peer belong to one process.
+
+// A claim is what a process says of itself in handshakes and heartbeats.
+type claim struct {
+	// Process is drawn at each start. Releases before 6 omit it, so only their disks tell their
+	// processes apart.
+	Process uint64 `json:"process,string,omitzero"`
+	Votes
+}
+
+func (c claim) isSameProcess(other claim) bool {
+	return c.Process == other.Process && c.Disk == other.Disk
+}
+
+func (t *Transport) localClaim() claim {
+	c := claim{Process: t.process}
+	if t.options.Votes != nil {
+		c.Votes = t.options.Votes()
+	}
+	return c
+}
+
+func (o *Options) voters() paxos.Voters {
+	if o.Voters == nil {
+		return nil
+	}
+	return o.Voters()
+}
+
+var (
+	errSuperseded = errors.New("its vote was given to a later one")
+	errDisplaced  = errors.New("another process has taken the peer's place")
+)
+
+// checkSuperseded is repeated at each heartbeat, because this node may learn of the change later.
+func (p *peer) checkSuperseded(disk paxos.DiskID) error {
+	voters := p.t.options.voters()
+	hadVote := slices.ContainsFunc(voters, func(v paxos.Voter) bool { return v.Address == p.id && v.Disk == disk })
+	if disk != 0 && hadVote && disk != voters.DiskOf(p.id) {
+		return fmt.Errorf("data directory %x of %v is superseded: %w", uint64(disk), p.id, errSuperseded)
+	}
+	return nil
+}
+
+// admit decides on the handshake of a connection. If it succeeds, the caller must call release.
+func (p *peer) admit(conn net.Conn, c claim, dialed bool) error {
+	if err := p.checkSuperseded(c.Disk); err != nil {
+		return err
+	}
+	voting := p.t.options.voters().DiskOf(p.id)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	// A heartbeat may overtake a handshake of the same process, so that one's report proves nothing.
+	// An earlier release may have restarted unnoticed, and its replies are seldom overtaken.
+	same := c.isSameProcess(p.process)
+	mayBeOvertaken := same && (c.Process != 0 || !dialed && len(p.conns) > 0)
+	if err := p.checkOldCopy(c.Votes); err != nil && !mayBeOvertaken {
+		if same {
+			p.closeAll()
+		}
+		return err
+	}
+
+	if !same {
+		outranks := c.Disk == voting && p.process.Disk != voting
+		if p.isResponding() && !outranks {
+			return fmt.Errorf("two processes run as %v, on data directories %x and %x: stop the second one", p.id,
+				uint64(p.process.Disk), uint64(c.Disk))
+		}
+		p.closeAll()
+		p.process, p.admittedAt = c, time.Now()
+	}
+	p.conns[conn] = dialed
+	return nil
+}
+
+// isResponding requires p.mu. An inbound connection outlives a frozen process by many heartbeat
+// timeouts, so it counts only until this node has had time to dial back.
+func (p *peer) isResponding() bool {
+	for _, dialed := range p.conns {
+		if dialed || time.Since(p.admittedAt) < p.t.options.Silence {
+			return true
+		}
+	}
+	return false
+}
+
+// closeAll requires p.mu.
+func (p *peer) closeAll() {
+	for conn := range p.conns {
+		conn.Close()
+	}
+	clear(p.conns)
+}
+
+// release forgets a connection that has ended.
+func (p *peer) release(conn net.Conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.conns, conn)
+	for i := range p.inbound {
+		if p.inbound[i].Conn == conn {
+			p.inbound[i].Conn = nil
+		}
+	}
+}
