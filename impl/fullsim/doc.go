@@ -3,7 +3,7 @@
 // are the code of a real cluster. Only goroutines, clock, files and network are simulated. Apart
 // from [Check], which tests an application's own state machine, it is an implementation detail.
 //
-//	result, err := whole.Run(whole.Random(17))
+//	result, err := fullsim.Run(fullsim.Random(17))
 //
 // Clients write, read and cancel calls. Operators upgrade, back up, restore, salvage, stop nodes,
 // and change the membership and the leader. Both make mistakes. Meanwhile processes crash, links

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/plan"
 )
 
 // matches returns the first group of each match of a pattern.
@@ -47,7 +48,7 @@ func TestGuaranteesPage(t *testing.T) {
 	require.NoError(t, err)
 	_, definitions, _ := strings.Cut(string(readme), "\n## Properties\n")
 
-	code := source(t, ".")
+	code := source(t, "../../internal/fullsim/oracle")
 	properties := matches(`\tproperty\w+ += "(\w+)"`, code)
 	require.NotEmpty(t, properties)
 	assert.ElementsMatch(t, properties, matches(`(?m)^\| ([A-Z]\w+) \|`, definitions), "the table of properties")
@@ -71,7 +72,13 @@ func TestGuaranteesPage(t *testing.T) {
 	for _, name := range errs {
 		assert.True(t, strings.Contains(model+guarantees, "`"+name+"`"), "no guarantee for member.%s", name)
 	}
-	for _, b := range behaviors {
-		assert.True(t, strings.Contains(model, "`"+string(b.kind)+"`"), "the fault model omits %s", b.kind)
+	for _, kind := range plan.Kinds() {
+		assert.True(t, strings.Contains(model, "`"+string(kind)+"`"), "the fault model omits %s", kind)
 	}
+}
+
+// TestOraclesOnlyObserve checks that an oracle cannot change a run by a random draw or a delay.
+func TestOraclesOnlyObserve(t *testing.T) {
+	code := source(t, "../../internal/fullsim/oracle")
+	assert.Empty(t, matches(`\.(Random\.|(OneIn|UpTo|Wait|WaitFor|Sleep|Hold|Go|At|Call|Copy)\()`, code))
 }

@@ -20,7 +20,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/plan"
 )
+
+const ms = time.Millisecond
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400) // runs allocate much and keep little
@@ -124,8 +127,8 @@ var exempt = map[string]string{}
 // with success, and that each kind of fault has an effect. It skips the seeds that add neither.
 func TestWorkloadIsComplete(t *testing.T) {
 	kinds, methods := map[Kind]bool{}, map[string]bool{}
-	for _, b := range behaviors {
-		kinds[b.kind] = true
+	for _, kind := range plan.Kinds() {
+		kinds[kind] = true
 	}
 	for m := range reflect.TypeFor[*member.Member]().Methods() {
 		methods[m.Name] = true
@@ -181,7 +184,7 @@ func TestOptionsRoundTrip(t *testing.T) {
 	for seed := range uint64(200) {
 		o, err := Parse(Random(seed).String())
 		require.NoError(t, err)
-		require.Equal(t, Random(seed).withDefaults().String(), o.String())
+		require.Equal(t, plan.WithDefaults(Random(seed)).String(), o.String())
 	}
 	for text, want := range map[string]string{
 		`{`:                            "invalid options",

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/fullsim/env"
 )
 
 // TestLongCommandTakesOneRoundTrip checks that a client of the leader waits for one round trip,
@@ -28,24 +30,21 @@ func TestLongCommandTakesOneRoundTrip(t *testing.T) {
 
 // measureLatency returns the median latency of the leader's clients, and the responses per second.
 func measureLatency(t *testing.T, delay time.Duration, clients int) (median time.Duration, rate float64) {
-	w := newWorld(Options{Clients: clients, Commands: 1 << 30, Delay: delay, SyncTime: 200 * time.Microsecond,
-		LeaderTimeout: max(200*time.Millisecond, 10*delay)}.withDefaults())
-	w.steady = true
-	w.begin()
-	for _, c := range w.clients {
-		c.node = w.nodes[0]
+	w := startUnderLoad(Options{Clients: clients, Delay: delay, SyncTime: 200 * time.Microsecond})
+	defer w.End()
+	for _, c := range w.Clients {
+		c.Node = w.Nodes[0]
 	}
-	const from, until = 3 * time.Second, 8 * time.Second
-	w.runUntil(from)
+
+	const from, until = 4 * time.Second, 9 * time.Second
 	var took []time.Duration
-	w.onResponse = func(c *client) {
-		if !c.invokes && c.since > from {
-			took = append(took, w.now-c.since)
+	w.On.CallEnded.Do(func(c *env.Call) {
+		if c.Method == "Execute" && c.Err == nil && c.CalledAt > from {
+			took = append(took, w.Now-c.CalledAt)
 		}
-	}
+	})
 	w.runUntil(until)
-	w.end()
-	require.Nil(t, w.violation)
+	require.Nil(t, w.Violation)
 	slices.Sort(took)
 	return took[len(took)/2], float64(len(took)) / (until - from).Seconds()
 }

@@ -13,10 +13,12 @@ import (
 func Shrink(v *Violation, runs int) *Violation {
 	best := v
 	try := func(o Options) bool {
-		if runs--; runs < 0 {
+		runs--
+		if runs < 0 {
 			return false
 		}
-		o.Log, o.Journal = nil, ""
+		o.Log = nil
+		o.Journal = ""
 		_, err := Run(o)
 		found := new(Violation)
 		if !errors.As(err, &found) || found.Property != v.Property {
@@ -25,6 +27,7 @@ func Shrink(v *Violation, runs int) *Violation {
 		best = found
 		return true
 	}
+
 	for shrunk := true; shrunk && runs > 0; {
 		shrunk = false
 		ddmin.Reduce(best.Options.Faults, func() bool { return runs > 0 }, func(faults []Fault) ([]Fault, bool) {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/fullsim/plan"
 )
 
 // TestLongStagesMeetFaults checks that the default workload ends a process in every stage, and
@@ -16,7 +18,7 @@ func TestLongStagesMeetFaults(t *testing.T) {
 	}
 	endsProcess := []Kind{Kill, Power, Stop}
 	missing := map[pair]bool{}
-	for _, stage := range stages {
+	for _, stage := range plan.Stages {
 		missing[pair{stage, true}], missing[pair{stage, false}] = true, true
 	}
 	delete(missing, pair{Streaming, true}) // see TestCrashWhileStreaming
@@ -39,7 +41,9 @@ func TestLongStagesMeetFaults(t *testing.T) {
 // TestLongStagesMeetEachOther checks that the default workload has the pairs of stages that matter.
 func TestLongStagesMeetEachOther(t *testing.T) {
 	missing := map[Pair]bool{}
-	want := func(a, b Stage, sameNode bool) { missing[Pair{min(a, b), max(a, b), sameNode}] = true }
+	want := func(a, b Stage, sameNode bool) {
+		missing[Pair{First: min(a, b), Second: max(a, b), SameNode: sameNode}] = true
+	}
 	// What members do all the time must meet in every combination.
 	routine := []Stage{Applying, Campaigning, CatchingUp, Checkpointing, Comparing, Pinned, Reading, Reconfiguring}
 	for i, a := range routine {
@@ -71,5 +75,5 @@ func TestLongStagesMeetEachOther(t *testing.T) {
 func TestCrashWhileStreaming(t *testing.T) {
 	o := Options{Seed: 1, Clients: 60, Commands: 600, Largest: 5000, Seldom: 1, LowLimits: true,
 		Faults: []Fault{{Past: 100, Kind: Kill, Node: 1, For: 100 * ms, When: Streaming, Follow: true}}}
-	require.Positive(t, requirePasses(t, o).Overlaps[Overlap{Kill, Streaming, true}])
+	require.Positive(t, requirePasses(t, o).Overlaps[Overlap{Kind: Kill, Stage: Streaming, SameNode: true}])
 }

@@ -1,0 +1,120 @@
+package env
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+)
+
+// A Client is what can be seen of a process that submits one command after another.
+type Client struct {
+	ID      int
+	Node    *Node
+	Process *Process
+	Invokes bool // it calls Invoke, and has no session of its own
+
+	Session, Seq uint64
+	Cluster      int // the cluster that opened the session
+
+	Waiting bool          // it awaits the response to a command
+	Since   time.Duration // when it began to wait
+	LastErr error
+}
+
+// A Call is a call of a client or an operator to a method of a member.
+type Call struct {
+	*Server
+	Context context.Context
+	Method  string
+	Err     error // once it has ended
+
+	// The caller describes its arguments here.
+	Size    int             // of its input
+	Invalid bool            // they are, so it must fail
+	Target  paxos.Address   // the member that it is about, or 0
+	Absent  paxos.Addresses // the argument of Bootstrap
+
+	CalledAt    time.Duration
+	TakenAt     time.Duration // when the iteration of the event loop began that has taken it, or 0
+	TurnsBefore int           // iterations before the call
+	QueuedBytes int           // see SetSize
+	Idle        time.Duration // how much idle time it has waited through
+	Expired     bool          // its context has ended
+
+	deadline time.Duration
+	cancel   context.CancelCauseFunc
+}
+
+// These errors stand for the connection between a caller and a member's process.
+var (
+	ErrUnreachable  = errors.New("connection refused")
+	ErrDisconnected = fmt.Errorf("%w: connection reset", member.ErrUnknown)
+)
+
+// Call runs f, which calls the named method of the node's member, with a context that ends after
+// the timeout.
+func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) error {
+	w, s := n.w, n.Server
+	if s == nil || s.Member == nil {
+		return ErrUnreachable
+	}
+
+	c := &Call{Server: s, Method: method, CalledAt: w.Now, TurnsBefore: s.Turns}
+	c.deadline = w.Now + min(timeout, Never-w.Now)
+	c.Context, c.cancel = context.WithCancelCause(context.Background())
+	c.SetSize(0)
+	w.Running.Call = c
+	s.inputs++
+	s.TotalCalls++
+	w.Calls++
+	w.PeakCalls = max(w.PeakCalls, w.Calls)
+
+	w.On.CallBegan.emit(c)
+	c.runConnected(f)
+	w.On.CallEnded.emit(c)
+
+	s.pendingBytes -= c.Size
+	c.cancel(nil)
+	w.Running.poll()
+	w.Running.Call = nil
+	w.Calls--
+	if c.Err == nil {
+		w.Stats.Calls[method]++
+	}
+	return c.Err
+}
+
+// runConnected runs f until it returns, or until the member's process ends.
+func (c *Call) runConnected(f func(*Call) error) {
+	defer func() {
+		if reason := recover(); reason == ErrDisconnected {
+			c.Err = ErrDisconnected
+		} else if reason != nil {
+			panic(reason)
+		}
+	}()
+	c.Err = f(c)
+}
+
+// SetSize gives the call the size of its input, and notes how many bytes a queue may hold with it.
+// The inbox holds the calls since the event loop last woke, even canceled ones. The other queues
+// hold those that have not returned.
+func (c *Call) SetSize(size int) {
+	c.Size = size
+	c.pendingBytes += size
+	c.inboxBytes += size
+	c.QueuedBytes = max(c.pendingBytes, c.inboxBytes)
+}
+
+// IsCommand reports whether the call submits a command.
+func (c *Call) IsCommand() bool { return c.Method == "Invoke" || c.Method == "Execute" }
+
+// IsTransfer reports whether the call transfers the leadership.
+func (c *Call) IsTransfer() bool { return c.Method == "TransferLeadership" || c.Method == "HandOver" }
+
+// TimedOut reports whether an error says that the call's context has ended.
+func TimedOut(err error) bool { return errors.Is(err, context.DeadlineExceeded) }

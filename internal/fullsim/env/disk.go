@@ -1,0 +1,491 @@
+package env
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"multipaxos/impl/disk"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// A Disk is a data directory on a simulated disk. Operations take time, one after another, and the
+// power may fail within any of them.
+type Disk struct {
+	w      *World
+	Node   *Node // nil for a copy, whose operations take no time
+	random *rand.Rand
+	ID     paxos.DiskID
+	files  []*file
+
+	idleAt    time.Duration // when it has finished all operations
+	BusyUntil time.Duration // likewise, with those that only read
+	SlowUntil time.Duration
+	HungUntil time.Duration
+	FullUntil time.Duration
+	// Until TightUntil there is room for the write-ahead log, but not for snapshots.
+	TightUntil time.Duration
+	// If FillsFor is not 0, the disk becomes full for that long once responses wait for an fsync.
+	FillsFor time.Duration
+
+	operations int  // counts them
+	powerAt    int  // the operation in which the power fails, or 0
+	errorAt    int  // the operation that returns errIO, or 0
+	inFlight   int  // operations in which a process is suspended
+	sparesLog  bool // powerAt and errorAt do not count the appends to a segment, which are most operations
+	RaceArmed  bool // the power fails when the event loop and a task next use the disk together
+	racing     bool // the event loop is starting a segment
+
+	DamageOnOpen plan.Kind // the damage to the next snapshot file that a running member opens, if any
+
+	Synced    paxos.Durable           // what the write-ahead log has made durable
+	Returned  paxos.Durable           // Synced, as of the last iteration of the event loop that has ended
+	Renaming  paxos.Slots[paxos.Vote] // the votes of the last segment that was renamed, perhaps not durably
+	Reported  paxos.Slot              // the highest vote that was reported to peers
+	OldFormat bool                    // the format is that of the previous release
+	Erased    bool                    // the directory was deleted
+	Damaged   bool                    // a fault has changed or removed synced data
+
+	WasOldFormat bool
+
+	// Steps counts the steps of the protocol on this directory. The writes of the first SyncedSteps
+	// are durable.
+	Steps, SyncedSteps int
+}
+
+const (
+	slowdown = 30  // of a slow disk
+	sector   = 512 // bytes that a disk writes atomically
+)
+
+var (
+	errFull = errors.New("no space left on device")
+	errIO   = errors.New("input/output error")
+)
+
+// A file is append-only. Its first durable bytes survive a power failure.
+type file struct {
+	contents
+	disk    *Disk
+	name    string
+	oldName string // the name that a power failure may restore, or ""
+	durable int
+	removed bool // a power failure may undo the removal
+}
+
+func (f *file) isSegment() bool {
+	return strings.HasPrefix(f.name, "log-") && !strings.HasSuffix(f.name, ".new")
+}
+
+// newDisk returns an empty data directory. Its ID also seeds the jitter of the member's timers.
+func (w *World) newDisk(n *Node) *Disk {
+	w.lastDisk++
+	return &Disk{w: w, Node: n, ID: w.lastDisk, random: rand.New(rand.NewPCG(w.Seed, uint64(w.lastDisk)))}
+}
+
+// Copy returns the data directory as a power failure would leave it now.
+func (d *Disk) Copy() *Disk {
+	c := &Disk{w: d.w, ID: d.ID, random: d.w.Random, Synced: d.Synced, OldFormat: d.OldFormat,
+		Returned: d.Returned, Renaming: d.Renaming, Reported: d.Reported, Damaged: d.Damaged}
+	for _, f := range d.files {
+		g := *f
+		g.disk = c
+		g.contents = f.prefix(f.size)
+		c.files = append(c.files, &g)
+	}
+	c.losePower()
+	return c
+}
+
+// syncTime returns how long an fsync of size bytes takes.
+func (d *Disk) syncTime(size int) time.Duration {
+	return d.w.SyncTime + time.Duration(float64(size)/d.w.DiskRate*1e9)
+}
+
+// operate performs the faults and takes the time of an operation that writes.
+func (d *Disk) operate(took time.Duration) error {
+	w := d.w
+	server := d.Node.Server
+	w.alive()
+	if err := d.count(); err != nil {
+		return err
+	}
+	if d.FillsFor > 0 && w.Running == server.loop && server.Probe.AwaitsSync() {
+		d.Fill()
+	}
+	if w.Now < d.FullUntil {
+		return d.fail(errFull)
+	}
+	if server.closing {
+		return nil
+	}
+
+	if d.racing && d.RaceArmed && w.Running != server.loop {
+		// The power failure may keep the task's change, and lose that of the event loop.
+		d.RaceArmed = false
+		d.powerAt = d.operations + 1 + d.random.IntN(2)
+	}
+	if d.powerAt != 0 && d.operations >= d.powerAt {
+		w.Stats.Did[plan.Power]++
+		if d.racing {
+			w.Stats.Did[plan.Race]++
+		}
+		w.At(w.Now, d.Node.PowerCycle)
+		w.waitUntil(Never)
+	}
+
+	if w.Now < d.SlowUntil {
+		took *= slowdown
+	}
+	d.idleAt = max(d.idleAt, w.Now, d.HungUntil) + took
+	d.suspend(d.idleAt - w.Now)
+	return nil
+}
+
+// count counts an operation, and returns errIO if that one is to fail.
+func (d *Disk) count() error {
+	d.operations++
+	if d.operations != d.errorAt {
+		return nil
+	}
+	d.w.Stats.Did[plan.IOError]++
+	return d.fail(errIO)
+}
+
+// countIfArmed counts an operation that takes no time, if an IOError fault is waiting. Otherwise it
+// is not counted, so that the reads of a journal change nothing.
+func (d *Disk) countIfArmed() error {
+	d.w.alive()
+	if d.errorAt <= d.operations || d.Node.Server == nil {
+		return nil
+	}
+	return d.count()
+}
+
+// fail notes that an operation has failed.
+func (d *Disk) fail(err error) error {
+	d.Node.Server.noteFailure()
+	return err
+}
+
+// noteFailure is called when a file operation or the state machine fails. That is a reason for the
+// member to stop, unless it only costs a checkpoint, a comparison or a caller's backup.
+func (s *Server) noteFailure() {
+	p := s.w.Running
+	s.MayStop = s.MayStop || p.Owner == s && !p.SnapshotTask
+	s.Failures++
+	s.w.DisturbedAt = s.w.Now
+}
+
+func (d *Disk) suspend(took time.Duration) {
+	d.inFlight++
+	d.BusyUntil = max(d.BusyUntil, d.w.Now+took)
+	d.w.work(took)
+	d.inFlight--
+}
+
+// Fill makes the disk full now, if a Full fault is waiting for a bad moment.
+func (d *Disk) Fill() {
+	if d.FillsFor > 0 {
+		d.FullUntil = max(d.FullUntil, d.w.Now+d.FillsFor)
+		d.FillsFor = 0
+	}
+}
+
+func (d *Disk) String() string           { return "simulated disk" }
+func (d *Disk) Make() error              { return nil }
+func (d *Disk) Lock() (io.Closer, error) { return d.newHandle(), nil }
+
+// A handle counts an open file of a server.
+type handle struct {
+	server *Server
+	closed bool
+}
+
+func (d *Disk) newHandle() *handle {
+	if d.Node == nil {
+		return &handle{}
+	}
+	d.Node.Server.OpenFiles++
+	return &handle{server: d.Node.Server}
+}
+
+func (h *handle) Close() error {
+	if h.closed {
+		return fs.ErrClosed
+	}
+	h.closed = true
+	if h.server != nil {
+		h.server.OpenFiles--
+	}
+	return nil
+}
+
+func (d *Disk) find(name string) *file {
+	for _, f := range d.files {
+		if f.name == name && !f.removed {
+			return f
+		}
+	}
+	return nil
+}
+
+func (d *Disk) List() (names []string, err error) {
+	if err := d.countIfArmed(); err != nil {
+		return nil, err
+	}
+	for _, f := range d.files {
+		if !f.removed {
+			names = append(names, f.name)
+		}
+	}
+	return names, nil
+}
+
+// Missing is as in disk.Dir.
+func (d *Disk) Missing(name string) bool {
+	if d.find(name) != nil {
+		return false
+	}
+	d.Node.Server.MayStop = d.Node.Server.MayStop || d.Damaged
+	return true
+}
+
+// lookUp returns a file for reading.
+func (d *Disk) lookUp(name string) (*file, error) {
+	if err := d.countIfArmed(); err != nil {
+		return nil, err
+	}
+	if f := d.find(name); f != nil {
+		return f, nil
+	}
+	return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
+}
+
+func (d *Disk) Read(name string) ([]byte, error) {
+	f, err := d.lookUp(name)
+	if err != nil {
+		return nil, err
+	}
+	if d.Node != nil && !d.Node.Server.closing {
+		d.suspend(time.Duration(float64(f.size) / d.w.DiskRate * 1e9))
+	}
+	return f.bytes(0), nil
+}
+
+func (d *Disk) Open(name string) (io.ReadCloser, error) {
+	f, err := d.lookUp(name)
+	if err != nil {
+		return nil, err
+	}
+
+	if kind := d.DamageOnOpen; kind != "" && d.Node.Up() && f.durable > 0 {
+		d.DamageOnOpen = ""
+		d.w.Logf("damaged %s of %v", name, d.Node.ID)
+		d.w.Stats.Did[kind]++
+		d.damageFile(f, kind)
+	}
+	return struct {
+		*io.SectionReader
+		*handle
+	}{io.NewSectionReader(f, 0, int64(f.size)), d.newHandle()}, nil
+}
+
+// ReadAt implements io.ReaderAt.
+func (f *file) ReadAt(b []byte, offset int64) (int, error) {
+	if err := f.disk.countIfArmed(); err != nil {
+		return 0, err
+	}
+	return f.contents.ReadAt(b, offset)
+}
+
+func (d *Disk) Create(name string) (disk.File, error) {
+	if strings.HasPrefix(name, "log-") {
+		d.provokeRace()
+	}
+	if err := d.operate(time.Microsecond); err != nil {
+		return nil, err
+	}
+	if d.Erased {
+		return nil, &fs.PathError{Op: "create", Path: name, Err: fs.ErrNotExist}
+	}
+
+	if old := d.find(name); old != nil {
+		old.removed = true
+	}
+	f := &file{disk: d, name: name}
+	d.files = append(d.files, f)
+	return struct {
+		*file
+		*handle
+	}{f, d.newHandle()}, nil
+}
+
+func (d *Disk) Rename(from, to string) error {
+	d.w.alive()
+	f := d.find(from)
+	if f == nil {
+		return &fs.PathError{Op: "rename", Path: from, Err: fs.ErrNotExist}
+	}
+
+	if old := d.find(to); old != nil {
+		old.removed = true
+	}
+	removed := slices.DeleteFunc(slices.Clone(d.files), func(f *file) bool { return !f.removed })
+	f.name = to
+	f.oldName = from
+	if probe := d.Node.Server.Probe; probe != nil && f.isSegment() {
+		d.Renaming = probe.Durable().Accepted
+	}
+
+	synced := d.beginSync(f)
+	if err := d.operate(d.syncTime(0)); err != nil {
+		return err
+	}
+
+	f.oldName = "" // the directory is synced, which also makes earlier removals durable
+	d.files = slices.DeleteFunc(d.files, func(f *file) bool { return slices.Contains(removed, f) })
+	if f.isSegment() {
+		d.Node.Server.SegmentBytes = 0
+	}
+	synced()
+	if d.RaceArmed && d.w.Running == d.Node.Server.loop {
+		d.endRace()
+	}
+	return nil
+}
+
+func (d *Disk) Remove(name string) error {
+	d.w.alive()
+	f := d.find(name)
+	if f == nil {
+		return nil
+	}
+	f.removed = true
+	return d.operate(time.Microsecond)
+}
+
+// postponeFaults delays the pending I/O error or power failure by one operation if f is a log
+// segment and sparesLog is set. The fault then hits an operation on another file.
+func (f *file) postponeFaults() {
+	s := f.disk
+	if !s.sparesLog || !f.isSegment() {
+		return
+	}
+	if s.errorAt > s.operations {
+		s.errorAt++
+	}
+	if s.powerAt != 0 {
+		s.powerAt++
+	}
+}
+
+func (f *file) Write(b []byte) (int, error) {
+	s := f.disk
+	if s.errorAt > s.operations {
+		f.postponeFaults()
+	}
+	if err := s.countIfArmed(); err != nil {
+		return 0, err
+	}
+
+	if s.w.Now < s.FullUntil || s.w.Now < s.TightUntil && strings.HasPrefix(f.name, "state-") {
+		n := s.random.IntN(len(b)+1) / 2 // a part may fit
+		f.append(b[:n])
+		return n, s.fail(errFull)
+	}
+
+	f.append(b)
+	if f.isSegment() {
+		s.Node.Server.LogBytes += len(b)
+		s.Node.Server.SegmentBytes += len(b)
+	}
+	return len(b), nil
+}
+
+func (f *file) Sync() error {
+	size := f.size
+	synced := f.disk.beginSync(f)
+	f.postponeFaults()
+	if err := f.disk.operate(f.disk.syncTime(size - f.durable)); err != nil {
+		return err
+	}
+	f.durable = size
+	synced()
+	return nil
+}
+
+// beginSync is called before an operation that makes a file durable, and returns what to call after
+// it. A segment then holds everything that was appended to the write-ahead log before the
+// operation, or before the flush that it belongs to.
+func (d *Disk) beginSync(f *file) (synced func()) {
+	server := d.Node.Server
+	if server.Probe == nil || !f.isSegment() {
+		return func() {}
+	}
+
+	writes := cmp.Or(server.flushing, server.appendedWrites())
+	return func() {
+		server.Syncs++
+		if d.Erased {
+			return
+		}
+
+		if writes.durable.Slot != d.Synced.Slot {
+			server.LogBytesBefore = server.LogBytes
+			server.LogBytes = 0
+		}
+		d.Synced = writes.durable
+		d.OldFormat = writes.oldFormat
+		d.SyncedSteps = writes.steps
+		d.w.On.Synced.emit(d)
+	}
+}
+
+// logWrites describes the writes that an fsync of the write-ahead log makes durable.
+type logWrites struct {
+	durable   paxos.Durable
+	oldFormat bool
+	steps     int
+}
+
+func (s *Server) appendedWrites() *logWrites {
+	return &logWrites{s.Probe.Durable(), s.Probe.OldFormat(), s.Node.Disk.Steps}
+}
+
+// beginFlush notes what a background task is about to sync. The event loop may append more
+// meanwhile.
+func (s *Server) beginFlush() (finished func()) {
+	s.flushing = s.appendedWrites()
+	return func() { s.flushing = nil }
+}
+
+// Text returns the contents of a file, or "". It takes no time and never fails.
+func (d *Disk) Text(name string) string {
+	if f := d.find(name); f != nil {
+		return string(f.bytes(0))
+	}
+	return ""
+}
+
+// Sizes yields the name and the size of each file.
+func (d *Disk) Sizes(yield func(string, int) bool) {
+	for _, f := range d.files {
+		if !f.removed && !yield(f.name, f.size) {
+			return
+		}
+	}
+}
+
+// Put adds a synced file.
+func (d *Disk) Put(name string, data []byte) {
+	f := &file{disk: d, name: name, durable: len(data)}
+	f.append(data)
+	d.files = append(d.files, f)
+}

@@ -1,0 +1,170 @@
+package env
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"multipaxos/internal/fullsim/plan"
+)
+
+// FailAfter makes the given operation from now fail. With sparesLog, appends do not count.
+func (d *Disk) FailAfter(operations int, sparesLog bool) {
+	d.errorAt = d.operations + operations
+	d.sparesLog = sparesLog
+}
+
+// LosePowerAfter is like FailAfter, but the power fails within the operation.
+func (d *Disk) LosePowerAfter(operations int, sparesLog bool) {
+	d.powerAt = d.operations + operations
+	d.sparesLog = sparesLog
+}
+
+// Erase deletes the data directory.
+func (d *Disk) Erase() {
+	d.files = nil
+	d.Erased = true
+	d.Damaged = true
+}
+
+// provokeRace wakes the tasks that store snapshots when the event loop starts a segment.
+func (d *Disk) provokeRace() {
+	server := d.Node.Server
+	if d.w.Running != server.loop || server.snapshotTasks == 0 || !d.RaceArmed && d.random.IntN(2) == 0 {
+		return
+	}
+	d.racing = d.RaceArmed
+	server.wakeTasks()
+}
+
+// endRace handles a race in which no task used the disk. The power fails soon, or in a later race.
+func (d *Disk) endRace() {
+	d.racing = false
+	if d.random.IntN(2) == 0 {
+		d.RaceArmed = false
+		d.w.Stats.Did[plan.Race]++
+		d.w.At(d.w.Now+time.Duration(1+d.random.IntN(100))*time.Millisecond, d.Node.PowerCycle)
+	}
+}
+
+// losePower changes the files as a power failure may. Of the bytes that were not durable, any
+// sectors may survive, and the file may have its new length or a shorter one.
+func (d *Disk) losePower() {
+	for _, f := range d.files {
+		if f.oldName != "" && d.random.IntN(2) == 0 {
+			f.name = f.oldName
+		}
+		f.oldName = ""
+	}
+	for _, f := range d.files {
+		if f.removed && d.random.IntN(4) == 0 && d.find(f.name) == nil {
+			f.removed = false
+		}
+		if !f.removed && f.durable < f.size {
+			f.rewrite(f.durable, func(b []byte) []byte { return d.tear(b, f.durable) })
+		}
+		f.durable = f.size
+	}
+	d.files = slices.DeleteFunc(d.files, func(f *file) bool { return f.removed })
+	d.idleAt = 0
+	d.BusyUntil = 0
+	d.powerAt = 0
+	d.racing = false
+}
+
+// tear returns what remains of unsynced bytes at an offset.
+func (d *Disk) tear(b []byte, offset int) []byte {
+	if d.random.IntN(2) == 0 {
+		b = b[:d.random.IntN(len(b)+1)]
+	}
+	for at := 0; at < len(b); {
+		next := min(len(b), at+sector-(offset+at)%sector)
+		if d.random.IntN(4) == 0 {
+			clear(b[at:next])
+		}
+		at = next
+	}
+	return b
+}
+
+// Damage applies a Flip, Truncate or Unlink fault to the synced part of a random file. It returns
+// the file's name, or "" if there is none.
+func (d *Disk) Damage(kind plan.Kind) string {
+	files := slices.DeleteFunc(slices.Clone(d.files), func(f *file) bool {
+		return f.removed || f.durable == 0 || strings.HasSuffix(f.name, ".new")
+	})
+	if kind == plan.Truncate {
+		// A missing end of the newest segment looks like a torn write. So it does in the one
+		// before, while a power failure may undo the rename of the newest.
+		for i, f := range slices.Backward(files) {
+			if f.isSegment() {
+				files = slices.Delete(files, i, i+1)
+				if f.oldName == "" {
+					break
+				}
+			}
+		}
+	}
+	if kind == plan.Unlink {
+		files = slices.DeleteFunc(files, d.isUnrecorded)
+	}
+	if len(files) == 0 {
+		return ""
+	}
+
+	f := files[d.random.IntN(len(files))]
+	// Prefer the newest file of a kind, since older ones are seldom in use.
+	if prefix := []string{"", "", "log-", "state-", "state-"}[d.random.IntN(5)]; prefix != "" {
+		for _, newer := range files {
+			if strings.HasPrefix(newer.name, prefix) {
+				f = newer
+			}
+		}
+	}
+	d.damageFile(f, kind)
+	return f.name
+}
+
+// isUnrecorded reports whether f is a segment that the head file does not durably name yet. Its
+// Sync has not returned, so nothing depends on it, and its loss cannot be detected.
+func (d *Disk) isUnrecorded(f *file) bool {
+	number := func(name string) (n int) {
+		_, digits, _ := strings.Cut(name, "-")
+		n, _ = strconv.Atoi(digits) // 0 for an unfinished file
+		return n
+	}
+	return f.isSegment() && slices.ContainsFunc(d.files, func(head *file) bool {
+		return strings.HasPrefix(head.name, "head-") && number(cmp.Or(head.oldName, head.name)) < number(f.name)
+	})
+}
+
+func (d *Disk) damageFile(f *file, kind plan.Kind) {
+	at := d.random.IntN(f.durable)
+	switch d.random.IntN(3) { // the middle of a large file is mostly padding
+	case 0:
+		at %= 2000
+	case 1:
+		at = f.durable - 1 - at%100
+	}
+
+	d.Damaged = true
+	switch kind {
+	case plan.Unlink:
+		d.files = slices.DeleteFunc(d.files, func(g *file) bool { return g == f })
+	case plan.Truncate:
+		f.contents = f.prefix(at)
+		f.durable = at
+	default:
+		f.rewrite(at, func(b []byte) []byte {
+			b[0] ^= 1 << d.random.IntN(8)
+			return b
+		})
+	}
+}
+
+// DamageAtRandom applies any kind of damage.
+func (d *Disk) DamageAtRandom() {
+	d.Damage([]plan.Kind{plan.Flip, plan.Flip, plan.Truncate, plan.Unlink}[d.random.IntN(4)])
+}

@@ -1,0 +1,272 @@
+package env
+
+import (
+	"fmt"
+	"hash/crc32"
+	"math"
+	"math/bits"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport"
+	"multipaxos/impl/wire"
+)
+
+// A lane is a connection from one node to another, with the order and the queue limit of package
+// transport. There is one for bulk data, and one for all else. Each has the full rate of the link,
+// since the second needs little.
+type lane struct {
+	idleAt      time.Duration // when its queue is empty
+	lastArrival time.Duration
+	bytes       int // sent or queued so far
+}
+
+// queued returns how many bytes have not left the lane at a time.
+func (l *lane) queued(at time.Duration, rate float64) int {
+	return int(max(0, l.idleAt-at).Seconds() * rate)
+}
+
+// An endpoint is the member.Network of a server.
+type endpoint struct{ *Server }
+
+func (e endpoint) Close() error {
+	e.receive = nil
+	return nil
+}
+
+// SetMembers implements member.MembershipListener.
+func (e endpoint) SetMembers(members paxos.Addresses) { e.Announced = members }
+
+// Status implements member.PeerReporter.
+func (e endpoint) Status() []transport.Peer { return nil }
+
+// Connected implements member.Links. It errs towards true, like a connection that has not timed
+// out.
+func (e endpoint) Connected(to paxos.Address) bool {
+	peer := e.w.host(to)
+	return peer != nil && peer.Server != nil && e.CanDial(peer)
+}
+
+// Received implements member.Links.
+func (e endpoint) Received(from paxos.Address) uint64 {
+	peer := e.w.host(from)
+	if peer == nil {
+		return 0
+	}
+	l := &peer.lanes[e.Node.ID][1]
+	return uint64(max(0, l.bytes-l.queued(e.w.Now-e.w.Delay, e.w.Rate)))
+}
+
+// Understands returns the newest wire version of a peer.
+func (s *Server) Understands(a paxos.Address) int {
+	if s.w.Now < s.w.OldReleaseUntil(a) {
+		return wire.Messages
+	}
+	return math.MaxInt
+}
+
+// Listens reports whether the member has opened its network, and not closed it.
+func (s *Server) Listens() bool { return s.receive != nil }
+
+// maxSummed is how much of a frame counts in Result.Sum. Larger ones are mostly padding.
+const maxSummed = 8 << 10
+
+// Send implements member.Network.
+func (e endpoint) Send(to paxos.Address, frame []byte, bulk bool) bool {
+	w, n := e.w, e.Node
+	size := len(frame)
+	w.alive()
+	e.debt += time.Duration(float64(size) * w.ByteTime)
+
+	sent := Frame{From: e.Server, To: to, Bytes: frame, Bulk: bulk}
+	sent.Parts, sent.Err = member.ReadFrame(n.ID, frame)
+	w.On.Sent.emit(sent)
+
+	l := &n.lanes[to][0]
+	if bulk {
+		l = &n.lanes[to][1]
+	}
+	peer := w.host(to)
+	queued := l.queued(w.Now, w.Rate)
+	connected := peer != nil && n.reaches(peer) && e.CanDial(peer)
+	overflows := queued > 0 && queued+size > transport.DefaultMaxQueue
+	if !connected || overflows {
+		w.Stats.Dropped++
+		if peer != nil && !peer.Removed {
+			w.ChangedAt = w.Now
+		}
+		return false
+	}
+
+	w.Stats.Frames++
+	w.Stats.Bytes += size
+	w.Stats.Sum = crc32.Update(w.Stats.Sum^uint32(w.Now)^uint32(size), castagnoli, frame[:min(size, maxSummed)])
+
+	delay := w.Delay + n.ExtraDelay + peer.ExtraDelay
+	if !w.Steady {
+		delay += w.UpTo(w.Delay / 4)
+	}
+	l.bytes += size
+	l.idleAt = max(l.idleAt, w.Now) + time.Duration(float64(size)/w.Rate*1e9)
+	l.lastArrival = max(l.lastArrival, l.idleAt+delay)
+
+	inputs := 1
+	if !n.Foreign && size <= maxSummed {
+		inputs = len(sent.Parts)
+	}
+	n.transmitWithFaults(peer, frame, inputs, l.lastArrival)
+	return true
+}
+
+// transmitWithFaults subjects a frame to the faults that its sender does not notice.
+func (n *Node) transmitWithFaults(peer *Node, frame []byte, inputs int, arrival time.Duration) {
+	w := n.w
+	if n.isFiltered(frame) || peer.isFiltered(frame) {
+		w.Stats.Dropped++
+		return
+	}
+	if n.Lossy+peer.Lossy > 0 {
+		switch w.Random.IntN(8) {
+		case 0, 1:
+			w.Stats.Dropped++
+			return
+		case 2: // a duplicate
+			w.transmit(n.ID, peer, frame, inputs, arrival+w.UpTo(time.Second))
+		case 3: // reordered
+			arrival += w.UpTo(100 * time.Millisecond)
+		}
+	}
+
+	withStranger := n.Foreign || peer.Foreign
+	if w.Echo && !withStranger {
+		peer.remember(n.ID, frame, inputs)
+	}
+	w.transmit(n.ID, peer, frame, inputs, arrival)
+}
+
+// reaches reports whether frames to another node arrive.
+func (n *Node) reaches(to *Node) bool {
+	return n.Cut+n.Mute+to.Cut+to.Deaf == 0 && n.Severed[to.ID]+to.Severed[n.ID] == 0
+}
+
+// isFiltered reports whether a frame has a part that one of the node's filters selects. They select
+// by a hash of the part's type, so they also cover the messages that are not part of the protocol.
+func (n *Node) isFiltered(frame []byte) bool {
+	if len(n.Filters) == 0 {
+		return false
+	}
+	inputs, _ := member.ReadFrame(n.ID, frame) // the receiver reports an invalid frame
+	for i := range inputs {
+		for _, filter := range n.Filters {
+			if crc32.Update(filter, castagnoli, []byte(TypeOf(&inputs[i])))%3 == 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// TypeOf returns the name of the type of a frame's part.
+func TypeOf(part *member.Input) string {
+	if event := reflect.ValueOf(part).Elem().FieldByName("event"); !event.IsNil() {
+		return event.Elem().Type().String()
+	}
+	return fmt.Sprintf("%T", member.MessageOf(part))
+}
+
+// A packet is a frame in flight.
+type packet struct {
+	Timer
+	cluster int
+	from    paxos.Address
+	to      *Node
+	server  *Server // the receiver's server when the frame was sent
+	frame   []byte
+	inputs  int
+}
+
+// packets has unused packets, by the logarithm of their capacity. All runs share them.
+var packets [bits.UintSize]sync.Pool
+
+func (w *World) transmit(from paxos.Address, to *Node, frame []byte, inputs int, arrival time.Duration) {
+	class := bits.Len(uint(len(frame)) | 255)
+	p, ok := packets[class].Get().(*packet)
+	if !ok {
+		p = &packet{frame: make([]byte, 0, 1<<class)}
+		p.do = func() {
+			p.arrive()
+			p.to, p.server = nil, nil
+			packets[class].Put(p)
+		}
+	}
+
+	*p = packet{p.Timer, w.Cluster, from, to, to.Server, append(p.frame[:0], frame...), inputs}
+	w.schedule(&p.Timer, arrival)
+	w.noteWork(arrival)
+}
+
+// arrive delivers a frame.
+func (p *packet) arrive() {
+	w, s := p.to.w, p.to.Server
+	listens := s != nil && s.Listens()
+	connectionEnded := s != p.server && !w.Late
+	otherCluster := p.cluster != w.Cluster // the transport's handshake keeps its frames out
+	if !listens || connectionEnded || otherCluster {
+		w.Stats.Dropped++
+		return
+	}
+
+	s.acceptConnection(p.from)
+	s.Senders = s.Senders.With(p.from)
+	s.inputs += p.inputs
+	s.InputBytes += len(p.frame)
+	if !isAsk(p.frame) {
+		s.receive(p.from, p.frame)
+		s.poll(&s.blocked)
+		return
+	}
+
+	// The member may step its node within receive, so that must run on a goroutine of its process,
+	// which faults can pause. Other frames are only queued.
+	from, frame := p.from, slices.Clone(p.frame)
+	s.Go(func() {
+		if s.Listens() {
+			s.receive(from, frame)
+		}
+	})
+}
+
+func isAsk(frame []byte) bool {
+	return len(frame) > 1 && wire.Kind(frame[1]) == wire.Ask // after the version
+}
+
+// An echo is a frame that the network delivers again to the receiver's next process, at about the
+// same time after its start. That is when a reused identifier would match it.
+type echo struct {
+	from   paxos.Address
+	frame  []byte
+	inputs int
+	after  time.Duration
+}
+
+const maxEchoes, maxEchoSize = 200, 2 << 10
+
+func (n *Node) remember(from paxos.Address, frame []byte, inputs int) {
+	if s := n.Server; s != nil && len(s.echoes) < maxEchoes && len(frame) <= maxEchoSize {
+		s.echoes = append(s.echoes, echo{from, append([]byte(nil), frame...), inputs, n.w.Now - s.StartedAt})
+	}
+}
+
+// replayEchoes sends the echoes of an earlier process to the current one.
+func (n *Node) replayEchoes() {
+	w := n.w
+	for _, e := range n.echoes {
+		for range 3 {
+			w.transmit(e.from, n, e.frame, e.inputs, w.Now+min(w.UpTo(2*e.after), 3*time.Second))
+		}
+	}
+}

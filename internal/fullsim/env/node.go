@@ -1,0 +1,281 @@
+package env
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+)
+
+// A Node is a host with a data directory and a supervisor that restarts its server.
+type Node struct {
+	w       *World
+	ID      paxos.Address
+	Disk    *Disk
+	Server  *Server // nil while the node is down
+	Foreign bool    // see World.AddStranger
+	Starts  int
+	DownAt  time.Duration // when its last server ended
+	HasLed  bool          // at any time
+
+	// The operator's settings for the next start.
+	Mode            StartMode
+	Address         string
+	Listed          map[paxos.Address]string // its Options.Members, which may be out of date
+	StartsAsLearner bool
+	Backup          *Backup               // from which it bootstraps, or nil
+	Binary          uint64                // how many versions of the state machine its binary knows
+	Oldest          uint64                // the lowest of them that it still supports, or 0
+	Mistake         func(*member.Options) // changes the options, unless it is nil
+	Held            int                   // reasons to stay down
+	MayRefuse       bool                  // the operator has made a mistake, so the start may fail; it is not repeated
+	Refused         bool                  // it has failed
+
+	// What the operator has done with it.
+	Learner       bool // it has joined as one, and has not been promoted
+	WasLearner    bool // in any cluster
+	Removed       bool // Remove has succeeded, and it has not started to join again
+	InMaintenance bool // it is being replaced or removed, so Progress does not count on it
+	MayBeOutdated bool // Upgrade cannot know that its binary is too old
+
+	// Faults of its links and its process. The numbers count the active faults of a kind.
+	Cut, Deaf, Mute, Lossy, Paused int
+	Severed                        [paxos.MaxAddress + 1]int
+	Filters                        []uint32 // see isFiltered
+	ExtraDelay                     time.Duration
+	ResumedAt                      time.Duration // when the last pause ended
+
+	MachineFaults
+	RestoreTime           time.Duration // how long each of the next SlowRestores takes
+	SlowRestores          int
+	RestoringUntil        time.Duration
+	SnapshotsStalledUntil time.Duration
+
+	lanes  [paxos.MaxAddress + 1][2]lane
+	frozen []*Process // would have run during the pause
+	echoes []echo     // for the next server
+}
+
+// A StartMode says what a node does if its data directory is empty.
+type StartMode int
+
+// The start modes.
+const (
+	Join StartMode = iota
+	Bootstrap
+	Neither
+)
+
+// A Backup is the text of a backup, with the state that it holds.
+type Backup struct {
+	Text    string
+	Sealed  bool   // it has a header and a checksum
+	State   *State // nil if the text is damaged
+	Version uint64 // 0: unknown
+}
+
+// String returns the node's ID.
+func (n *Node) String() string { return n.ID.String() }
+
+// Start starts a server, unless there is one or the node is held down.
+func (n *Node) Start() {
+	heldDown := n.Held > 0 || n.Refused
+	if n.Server != nil || heldDown {
+		return
+	}
+
+	w := n.w
+	w.ChangedAt = w.Now
+	n.Starts++
+	clear(n.lanes[:])
+	n.Server = &Server{w: w, Index: w.servers, Node: n, Binary: n.Binary, Oldest: n.Oldest, StartedAt: w.Now}
+	w.servers++
+
+	n.Server.Go(n.Server.run)
+	n.replayEchoes()
+}
+
+// Release ends one reason to stay down.
+func (n *Node) Release() {
+	n.Held--
+	n.Start()
+}
+
+// Crash kills the server. With power set, the disk also loses what was not synced.
+func (n *Node) Crash(power bool) {
+	if w, s := n.w, n.Server; s != nil {
+		s.kill()
+		n.Server = nil
+		n.DownAt = w.Now
+		n.echoes = s.echoes
+		n.Disk.inFlight = 0
+
+		w.Stats.Crashes++
+		w.Disruptions++
+		w.DisturbedAt = w.Now
+		w.HealedAt = w.Now
+	}
+	if power {
+		n.Disk.losePower()
+	}
+}
+
+// HoldDown keeps a node from starting for d.
+func (n *Node) HoldDown(d time.Duration) {
+	n.Held++
+	n.w.At(n.w.Now+d, n.Release)
+}
+
+// PowerCycle cuts the power for a moment.
+func (n *Node) PowerCycle() {
+	n.Crash(true)
+	n.HoldDown(100 * time.Millisecond)
+}
+
+// ReplaceDisk kills the server, and gives the node an empty data directory.
+func (n *Node) ReplaceDisk(mode StartMode) {
+	n.Crash(true)
+	n.Disk = n.w.newDisk(n)
+	n.Mode = mode
+	n.Refused = false
+}
+
+// Unpause ends one Pause fault.
+func (n *Node) Unpause() {
+	n.Paused--
+	if n.Paused > 0 {
+		return
+	}
+	n.ResumedAt = n.w.Now
+	for _, p := range n.frozen {
+		if !p.Dead {
+			n.w.schedule(&p.timer, n.w.Now)
+		}
+	}
+	n.frozen = nil
+}
+
+// Disarm cancels the faults that still wait for their moment.
+func (n *Node) Disarm() {
+	n.SlowRestores = 0
+	n.MachineFaults = MachineFaults{}
+	n.Disk.powerAt = 0
+	n.Disk.errorAt = 0
+	n.Disk.RaceArmed = false
+}
+
+// Up reports whether the node has a member that has started and is not shutting down.
+func (n *Node) Up() bool { return n.Server != nil && n.Server.Member != nil && !n.Server.Stopping }
+
+// Healthy reports whether the node runs without a fault.
+func (n *Node) Healthy() bool { return n.Up() && !n.InMaintenance && !n.Faulty() }
+
+// Replica returns the node's Replica, or nil if it has none.
+func (n *Node) Replica() *paxos.Replica {
+	if n.Server == nil || n.Server.Probe == nil || n.Server.Probe.Node() == nil {
+		return nil
+	}
+	return n.Server.Probe.Node().Replica
+}
+
+// Votes reports whether the node knows that its data directory has a vote.
+func (n *Node) Votes() bool {
+	r := n.Replica()
+	return r != nil && r.Voters.Votes(n.ID, n.Disk.ID, r.Slot)
+}
+
+// Joined reports whether the node is up and has a Replica.
+func (n *Node) Joined() bool { return n.Up() && n.Replica() != nil }
+
+// Initialized reports whether the node's data directory has a checkpoint.
+func (n *Node) Initialized() bool { return n.Disk.Synced.Slot != 0 }
+
+// Faulty reports whether a fault affects the node's links, process, disk or state machine.
+func (n *Node) Faulty() bool {
+	losesFrames := n.Cut+n.Deaf+n.Mute+n.Lossy+len(n.Filters) > 0 || n.Severed != [len(n.Severed)]int{}
+	delayed := n.Paused > 0 || n.ExtraDelay > 0
+	diskUntil := max(n.Disk.SlowUntil, n.Disk.HungUntil, n.Disk.FullUntil)
+	machineUntil := max(n.StalledUntil, n.RestoringUntil, n.SnapshotsStalledUntil)
+	return losesFrames || delayed || n.w.Now < max(diskUntil, machineUntil)
+}
+
+// Unstable reports whether the node keeps the cluster from being [World.Stable].
+func (n *Node) Unstable() bool {
+	lacksVote := !n.Learner && !n.Votes()
+	if !n.Joined() || lacksVote {
+		return true
+	}
+
+	voters := n.Replica().Voters
+	synced := &n.Disk.Synced
+	afterCheckpoint := func(v paxos.Voter) bool { return v.From > synced.Slot }
+	return slices.ContainsFunc(voters, afterCheckpoint) || n.w.AnyNode(func(peer *Node) bool {
+		known := voters.DiskOf(peer.ID) == peer.Disk.ID && synced.State.Voters.DiskOf(peer.ID) == peer.Disk.ID
+		return !peer.Learner && !known
+	})
+}
+
+// KnowsDisk reports whether the node, which must have a Replica, knows that a data directory got a
+// vote.
+func (n *Node) KnowsDisk(d *Disk) bool {
+	return slices.ContainsFunc(n.Replica().Voters, func(v paxos.Voter) bool { return v.Disk == d.ID })
+}
+
+// Machine returns the state machine that serves the node's clients, or nil.
+func (n *Node) Machine() *Machine {
+	if n.Replica() == nil {
+		return nil
+	}
+	if machine, _ := n.Server.Probe.Machine(); machine != nil {
+		return Unwrap(machine)
+	}
+	return nil
+}
+
+// Options returns the options of the node's next start.
+func (n *Node) Options() member.Options {
+	w := n.w
+	o := member.Options{
+		Cluster: fmt.Sprint("simulated-", w.Cluster), Self: n.ID, Dir: "simulated", MachineName: MachineName,
+		Members: maps.Clone(n.Listed), LeaderTimeout: w.LeaderTimeout, CheckpointBytes: w.CheckpointBytes,
+		Window: w.Window, CompareEvery: w.CompareEvery, Journal: w.Journal, Learner: n.StartsAsLearner,
+	}
+	for _, peer := range w.Nodes[:w.InitialMembers] {
+		o.InitialMembers = append(o.InitialMembers, peer.ID)
+	}
+	if n.Foreign { // it soon has a snapshot to offer
+		o.CheckpointBytes = 1
+		o.Window = 1
+	}
+	if w.LowLimits {
+		o.Transport.MaxFrame = w.Limits().Frame
+	}
+	if !n.Initialized() || n.Starts%4 < 2 { // they are ignored once the directory is initialized
+		o.Bootstrap = n.Mode == Bootstrap
+		o.Join = n.Mode == Join
+	}
+
+	// Some nodes use the names of earlier releases.
+	if n.ID%2 == 0 {
+		o.InitialMembers, o.Founders = nil, o.InitialMembers
+	}
+	if w.Seed%2 == 1 {
+		o.Bootstrap, o.Found = false, o.Bootstrap
+	}
+
+	if b := n.Backup; b != nil {
+		if b.Text == "" || n.Starts%2 == 0 {
+			o.RestoreFrom = strings.NewReader(b.Text)
+		} else {
+			o.Restore = b.Text
+		}
+		if !b.Sealed {
+			o.RestoreVersion = b.Version
+		}
+	}
+	return o
+}

@@ -1,0 +1,243 @@
+package env
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// This file has the snapshots of a Machine: a header, padding, and the user's snapshot.
+
+func (m *Machine) header() string {
+	header := fmt.Sprint(m.Count, " ", m.sum, " ", m.size, " ")
+	if m.Version > 1 {
+		return fmt.Sprint("v2 ", m.Coupons, " ", header)
+	}
+	return header
+}
+
+// padded returns a header with padding. Replicas often take snapshots of the same state, and
+// copying a large one is expensive, so a run keeps the latest few.
+func (m *Machine) padded(header string, size int) string {
+	if m.w == nil {
+		return header + pad(size)
+	}
+	recent := &m.w.recentSnapshots
+	for _, s := range recent {
+		if len(s) == len(header)+size && strings.HasPrefix(s, header) {
+			return s
+		}
+	}
+	copy(recent[1:], recent[:])
+	recent[0] = header + pad(size)
+	return recent[0]
+}
+
+func pad(size int) string {
+	if size > len(Padding) {
+		return strings.Repeat(Padding[:1], size)
+	}
+	return Padding[:size]
+}
+
+func (m *Machine) injectSnapshotFault() error {
+	if m.Server == nil || !m.Server.Node.FailSnapshot {
+		return nil
+	}
+	m.Server.Node.FailSnapshot = false
+	m.Server.noteFailure()
+	m.w.Stats.Did[plan.SnapshotError]++
+	switch m.w.Random.IntN(4) {
+	case 0:
+		panic(ErrMachine)
+	case 1:
+		member.Halt(ErrMachine)
+	}
+	return ErrMachine
+}
+
+// injectPanic lets some SnapshotError faults strike a method that cannot return an error.
+func (m *Machine) injectPanic() {
+	if m.Server != nil && m.Server.Node.FailSnapshot && m.w.Random.IntN(3) == 0 {
+		panic(m.injectSnapshotFault())
+	}
+}
+
+func (m *Machine) Snapshot() string {
+	m.enter("Snapshot", "")
+	defer m.leave()
+	m.injectPanic()
+
+	snapshot := m.padded(m.header(), m.size)
+	if m.Inner != nil {
+		snapshot += m.Inner.Snapshot()
+	}
+	return snapshot
+}
+
+func (f forker) Fork() func() string {
+	f.enter("Fork", "")
+	defer f.leave()
+
+	inner := func() string { return "" }
+	if f.Inner != nil {
+		inner = paxos.Fork(f.Inner)
+	}
+	if inner == nil {
+		return nil
+	}
+
+	header, size := f.header(), f.size
+	called := false
+	return func() string {
+		if called && f.w != nil {
+			f.w.On.ForkReused.emit()
+		}
+		called = true
+		return f.padded(header, size) + inner()
+	}
+}
+
+func (s streamer) Stream() func(io.Writer) error {
+	s.enter("Stream", "")
+	defer s.leave()
+	s.injectPanic()
+
+	inner := func(io.Writer) error { return nil }
+	if s.Inner != nil {
+		inner = batch.Stream(s.Inner)
+	}
+	if inner == nil {
+		return nil
+	}
+
+	header, size := s.header(), s.size
+	return func(w io.Writer) error {
+		if _, err := io.WriteString(w, header); err != nil {
+			return err
+		}
+		if err := s.injectSnapshotFault(); err != nil {
+			return err
+		}
+		if err := batch.WriteText(w, pad(size)); err != nil {
+			return err
+		}
+		return inner(w)
+	}
+}
+
+func (m *Machine) Restore(snapshot string) error {
+	m.enter("Restore", snapshot)
+	defer m.leave()
+	return m.restore(strings.NewReader(snapshot), func(rest io.Reader) error {
+		text, _ := io.ReadAll(rest) // from memory
+		return m.Inner.Restore(string(text))
+	})
+}
+
+func (s streamer) RestoreFrom(snapshot io.Reader) error {
+	s.enter("RestoreFrom", "")
+	defer s.leave()
+	err := s.restore(snapshot, func(rest io.Reader) error { return batch.RestoreFrom(s.Inner, rest) })
+	s.Broken = err != nil
+	return err
+}
+
+// restore reads the snapshot of any version.
+func (m *Machine) restore(snapshot io.Reader, restoreInner func(io.Reader) error) error {
+	m.Begun = m.Begun[max(0, len(m.Begun)-1):]
+	if s := m.Server; s != nil {
+		if m.Serves() && s.Turns > 0 {
+			s.beginRestore()
+		}
+		if b := s.Node.Backup; b != nil && b.State == nil {
+			// Many state machines accept a truncated snapshot, or stop reading after their last
+			// record. So the member has to notice the damage.
+			if m.w.OneIn(2) {
+				snapshot = io.LimitReader(snapshot, 5)
+			}
+			_, err := io.Copy(io.Discard, snapshot)
+			return err
+		}
+	}
+	if err := m.injectSnapshotFault(); err != nil {
+		return err
+	}
+
+	next := *m
+	r := bufio.NewReaderSize(snapshot, 16<<10)
+	intact, err := next.decode(r)
+	if err != nil {
+		return err
+	}
+	if m.Inner != nil {
+		if err := restoreInner(r); err != nil {
+			return err
+		}
+	} else if n, err := io.Copy(io.Discard, r); err != nil || n > 0 && !m.anyTail {
+		return errors.Join(errors.New("snapshot does not end after its padding"), err)
+	}
+
+	*m = next
+	if m.w != nil {
+		m.State = m.restored(intact)
+	}
+	if m.Inner != nil && !m.State.Diverged {
+		m.w.On.InnerReturned.emit(MachineCall{Machine: m, Method: "Restore"})
+	}
+	return nil
+}
+
+// decode reads the header and the padding. Like most state machines, it accepts any content.
+func (m *Machine) decode(r *bufio.Reader) (intact bool, err error) {
+	m.Coupons = 0
+	if prefix, _ := r.Peek(1); string(prefix) == "v" {
+		if _, err := fmt.Fscanf(r, "v2 %d", &m.Coupons); err != nil {
+			return false, fmt.Errorf("invalid snapshot: %w", err)
+		}
+	}
+	if _, err := fmt.Fscan(r, &m.Count, &m.sum, &m.size); err != nil {
+		return false, fmt.Errorf("invalid snapshot: %w", err)
+	}
+	if space, err := r.ReadByte(); err != nil || space != ' ' {
+		return false, errors.Join(errors.New("invalid snapshot header"), err)
+	}
+
+	intact = true
+	for rest := m.size; rest > 0; {
+		b, err := r.Peek(min(rest, r.Size()))
+		if err != nil {
+			return false, fmt.Errorf("truncated snapshot: %w", err)
+		}
+		intact = intact && string(b) == Padding[:len(b)]
+		n, _ := r.Discard(len(b)) // they are buffered
+		rest -= n
+	}
+	return intact, nil
+}
+
+// beginRestore is called when a running member restores a snapshot for its clients. It takes the
+// time of a SlowRestore fault.
+func (s *Server) beginRestore() {
+	w, n := s.w, s.Node
+	if r := n.Replica(); r != nil && r.Machine == nil {
+		return // it is bootstrapping, and restores its own initial state
+	}
+	s.Restores++
+	w.On.Restoring.emit(s)
+
+	if n.SlowRestores > 0 {
+		n.SlowRestores--
+		n.RestoringUntil = w.Now + n.RestoreTime
+		w.Stats.Did[plan.SlowRestore]++
+		s.SlowWaits++
+		s.occupyMachine(n.RestoreTime)
+	}
+}

@@ -1,0 +1,88 @@
+package oracle
+
+import "multipaxos/internal/fullsim/env"
+
+// Backups checks that a backup holds a recent state of the cluster, and its version.
+type Backups struct {
+	checker
+	history    *History
+	divergence *Divergence
+}
+
+// Taking is called before a method that returns the state. It returns the check of the text, which
+// in turn returns nil if the backup is of no use.
+func (o *Backups) Taking(n *env.Node, method string) func(text string) *env.Backup {
+	h := o.history
+	witness := method + " at " + n.String()
+	cluster := o.Cluster
+	calledAt := o.Now
+	minCount := h.acknowledged()
+	minVersion := h.minVersion
+
+	return func(text string) *env.Backup {
+		if cluster != o.Cluster {
+			return nil
+		}
+		b := o.commit(text, propertyBackups, witness)
+		if b == nil {
+			o.divergence.checkContained(calledAt, witness)
+			return nil
+		}
+
+		if b.State.Count < minCount {
+			o.violate(propertyBackups, "%s has %d commands, but %d were acknowledged before the call", witness,
+				b.State.Count, minCount)
+		}
+		lowest := max(minVersion, b.State.Version)
+		inRange := lowest <= b.Version && b.Version <= h.begunVersion
+		if b.Sealed && !inRange {
+			o.violate(propertyBackups, "%s has version %d, but version %d had begun before, and %d by now", witness,
+				b.Version, lowest, h.begunVersion)
+		}
+		h.acknowledge(b.State.Count)
+		return b
+	}
+}
+
+// WriterFailed checks the result of writing a backup to a writer that has failed.
+func (o *Backups) WriterFailed(c *env.Call, err error) {
+	if err == nil {
+		o.violate(propertyBackups, "%s at %v hides the error of its writer", c.Method, c.Node)
+	}
+}
+
+// Streamed checks the size that StreamBackup has announced.
+func (o *Backups) Streamed(c *env.Call, announced int64, written int) {
+	if announced != int64(written) {
+		o.violate(propertyBackups, "StreamBackup at %v announces %d bytes, and writes %d", c.Node, announced, written)
+	}
+}
+
+// WrongRestore checks that a node has refused to start after a mistake in a restore.
+func (o *Backups) WrongRestore(n *env.Node, mistake string) {
+	if !n.Refused {
+		o.violate(propertyBackups, "%v bootstraps with %s", n, mistake)
+	}
+}
+
+// commit checks that a backup holds a state of the log. It returns nil if the state has diverged.
+func (o *Backups) commit(text, property, witness string) *env.Backup {
+	b := o.parse(text, property, witness)
+	if b == nil || b.State.Diverged {
+		return nil
+	}
+	o.history.commit(b.State, property, witness)
+	return b
+}
+
+func (o *Backups) parse(text, property, witness string) *env.Backup {
+	b, m, err := o.ParseBackup(text)
+	if err != nil {
+		o.violate(property, "%s cannot be restored: %v", witness, err)
+		return nil
+	}
+	if !b.State.Forged && m.Coupons != b.State.Coupons {
+		o.violate(property, "%s has lost data of version 2", witness)
+	}
+	return b
+}

@@ -1,0 +1,76 @@
+package oracle
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// checkpoints checks that each checkpoint has a reason, and does not truncate the log too soon.
+type checkpoints struct {
+	checker
+	history *History
+	ledger  *ledger
+	servers perServer[checkpoint]
+}
+
+// A checkpoint describes a server's last checkpoint, and the start of the next.
+type checkpoint struct {
+	slot     paxos.Slot
+	voters   paxos.Voters
+	beganAt  time.Duration
+	logBytes int // Status.LogBytes just before then
+}
+
+func newCheckpoints(c checker, history *History, ledger *ledger) {
+	o := &checkpoints{checker: c, history: history, ledger: ledger}
+	c.onReplica(o.turnEnded)
+}
+
+func (o *checkpoints) turnEnded(s *env.Server, r *paxos.Replica) {
+	last := o.servers.of(s)
+	if stored := &s.Node.Disk.Synced; stored.Slot != last.slot {
+		if last.slot != 0 && stored.Slot <= min(r.Slot, o.ledger.firstOpen()) {
+			o.check(s, r, last)
+		}
+		last.slot = stored.Slot
+		last.voters = stored.State.Voters
+	}
+	if s.Entered().Has(plan.Checkpointing) {
+		last.beganAt = s.TurnAt
+		last.logBytes = s.PreviousStatus.LogBytes
+	}
+}
+
+func (o *checkpoints) check(s *env.Server, r *paxos.Replica, last *checkpoint) {
+	stored := &s.Node.Disk.Synced
+	voters := stored.State.Voters
+	isNew := func(v paxos.Voter) bool { return v.From > last.slot }
+	if !o.enforced("Files: a checkpoint waits for CheckpointBytes",
+		unless{s.Restores > 0, "a peer's snapshot"},
+		unless{o.OldFormat || o.history.allowedVersions > 1, "upgrade"},
+		unless{!slices.Equal(voters, last.voters) || slices.ContainsFunc(voters, isNew), "new voters"},
+		unless{o.mayBeSlow(s), "slow replay"},
+		unless{o.LowLimits, "low limits"}) {
+		return
+	}
+	due := min(o.checkpointBytes(), 8<<20)
+	if size := o.ledger.bytesBelow(stored.Slot) - o.ledger.bytesBelow(last.slot); size < due {
+		o.violate(propertyFiles, "%v writes a checkpoint of slot %d after only %d bytes of commands", s.Node,
+			stored.Slot, size)
+	}
+
+	// It truncates the log only when a follower may lag by Window slots, unless that takes too long
+	// or too many bytes.
+	waited := o.Now >= last.beganAt+24*o.Timeout() || s.LogBytesBefore-last.logBytes >= due/4
+	mayTruncate := waited || !slices.Equal(r.Voters, voters)
+	if kept := r.Slot - stored.Slot + 16; kept < cmp.Or(o.Window, member.DefaultWindow) && !mayTruncate {
+		o.violate(propertyCatchUp, "%v truncates its log to %d slots, %v after the checkpoint began", s.Node, kept,
+			o.Now-last.beganAt)
+	}
+}

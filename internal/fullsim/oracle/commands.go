@@ -1,0 +1,152 @@
+package oracle
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// Commands checks the results of Invoke and Execute. A response names the command's place in the
+// log, a definite error means that it has none, and a session is lost only for a reason.
+type Commands struct {
+	checker
+	history    *History
+	divergence *Divergence
+
+	sessionIDs map[uint64]bool
+	opened     map[*env.Client][2]int // the number of sessions when it began each of its last two commands
+	onlyCrowds bool                   // there is no fault but Crowd
+}
+
+func newCommands(c checker, history *History, divergence *Divergence) *Commands {
+	isOther := func(f plan.Fault) bool { return f.Kind != plan.Crowd }
+	onlyCrowds := !slices.ContainsFunc(c.Faults, isOther) && !c.Echo
+	return &Commands{c, history, divergence, map[uint64]bool{}, map[*env.Client][2]int{}, onlyCrowds}
+}
+
+// Begin is called when a client begins to wait for its next response.
+func (o *Commands) Begin(client *env.Client) {
+	o.opened[client] = [2]int{o.opened[client][1], o.history.load.sessions}
+}
+
+// Returned checks the result of one call with a command.
+func (o *Commands) Returned(client *env.Client, cmd *Command, c *env.Call, output string) {
+	o.checkCause(client, cmd, c.Err)
+	definite := c.Err != nil && !errors.Is(c.Err, member.ErrUnknown)
+	cmd.uncertain = cmd.uncertain || !definite
+
+	switch {
+	case c.Err == nil && o.hasOldSession(client):
+		o.violate(propertySessions, "%v accepts session %d of the cluster before the restore, and responds %.40q to %s",
+			c.Node, cmd.Session, output, cmd.Name)
+	case c.Err == nil && cmd.Seq < client.Seq:
+		o.violate(propertySessions, "%v responds to %s after a later command of its session", c.Node, cmd.Name)
+	case c.Err == nil:
+		o.checkResponse(c, cmd, output)
+	case errors.Is(c.Err, member.ErrPanicked):
+		// The previous release cannot tell a panic from the text that stands for one.
+		confused := o.OldFormat && strings.HasPrefix(cmd.Name, env.Mimic)
+		if !cmd.panicked && !confused {
+			o.violate(propertyResponses, "%v reports a panic for %s, which did not panic", c.Node, cmd.Name)
+		}
+	case cmd.uncertain:
+	case client.Invokes || cmd.committed: // a client with a session may still repeat it
+		o.history.Reject(cmd, c.Err)
+	}
+}
+
+func (o *Commands) hasOldSession(client *env.Client) bool {
+	return !client.Invokes && client.Cluster != o.Cluster
+}
+
+func (o *Commands) checkResponse(c *env.Call, cmd *Command, output string) {
+	if strings.HasPrefix(cmd.Name, env.Mimic) {
+		if output != paxos.MachineFailed {
+			o.violate(propertyResponses, "%v responds %.40q instead of %q", c.Node, output, paxos.MachineFailed)
+		}
+		return
+	}
+	count, ok := parseOutput(o.divergence, c, cmd.Name, output)
+	if !ok {
+		return
+	}
+
+	h := o.history
+	if h.isBeyond(count) && cmd.applied != nil {
+		h.commit(cmd.applied, propertyLinearizable, "the response to "+cmd.Name)
+	}
+	if h.isBeyond(count) || h.log[count].Name != cmd.Name {
+		o.violate(propertyLinearizable, "a client of %v was told that %s is command %d, but it is not", c.Node,
+			cmd.Name, count)
+	}
+	h.acknowledge(count)
+}
+
+// checkCause checks the errors that depend on a command and its session.
+func (o *Commands) checkCause(client *env.Client, cmd *Command, err error) {
+	justified := true
+	switch load := &o.history.load; {
+	case errors.Is(err, member.ErrForgotten):
+		// Each start of a member may open sessions too, so the count is a lower bound.
+		restored := cmd.cluster != o.Cluster || o.hasOldSession(client)
+		justified = restored || 2*load.sessions > batch.MaxSessions || 2*load.verboseBytes > batch.MaxResponseBytes
+		if opened := load.sessions - o.opened[client][0]; o.onlyCrowds && 2*opened < batch.MaxSessions {
+			o.violate(propertyResponses, "%v has forgotten a session, though only %d were opened since its last use",
+				client.Node, opened)
+		}
+	case errors.Is(err, member.ErrWithdrawn):
+		justified = cmd.Seq < client.Seq
+	case errors.Is(err, member.ErrKeyReused):
+		justified = cmd.rejected != nil
+	}
+	if !justified {
+		o.violate(propertyRefusals, "%v refuses %s without a cause: %v", client.Node, cmd.Name, err)
+	}
+}
+
+// Opening is called before a client asks for a session.
+func (o *Commands) Opening() { o.history.load.sessions++ }
+
+// Opened checks the session that a client got, which is 0 if the response was no number.
+func (o *Commands) Opened(n *env.Node, session uint64) {
+	if session == 0 {
+		o.violate(propertySessions, "a client of %v opens a session, and gets none", n)
+	} else if o.sessionIDs[session] {
+		o.violate(propertyUniqueIDs, "%v gives session %d to a second client", n, session)
+	}
+	o.sessionIDs[session] = true
+}
+
+// Cached checks how many large responses a node has repeated at one time.
+func (o *Commands) Cached(n *env.Node, responses int) {
+	if responses*env.VerboseOutput > batch.MaxResponseBytes {
+		o.violate(propertyBounded, "%v has cached %d responses of %d bytes", n, responses, env.VerboseOutput)
+	}
+}
+
+// parseOutput parses the output of a command or a query, and checks that it belongs to the caller.
+// It returns false if the output has no place in the log.
+func parseOutput(d *Divergence, c *env.Call, name, output string) (count uint64, ok bool) {
+	if strings.HasPrefix(name, env.Verbose) {
+		output = strings.TrimPrefix(output, env.Padding[:env.VerboseOutput])
+	}
+	output, diverged := strings.CutSuffix(output, env.DivergedSuffix)
+	number, got, _ := strings.Cut(output, " ")
+	count, err := strconv.ParseUint(number, 10, 64)
+	if err != nil || got != name {
+		d.violate(propertyLinearizable, "a client of %v submitted %s, and got the response %.40q", c.Node, name, output)
+		return 0, false
+	}
+
+	if diverged {
+		d.checkContained(c.CalledAt, "a response to "+name)
+	}
+	return count, !diverged
+}

@@ -1,0 +1,168 @@
+package oracle
+
+import (
+	"strings"
+	"time"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+)
+
+// Divergence checks that a member whose state differs finds out, and from then on exposes it to
+// nobody, and that no other member is quarantined.
+type Divergence struct {
+	checker
+
+	// These describe the latest Diverge fault.
+	injectedAt time.Duration
+	peerStarts int             // how often the other nodes had started then
+	knownAt    time.Duration   // when its member learned that it differs, or 0
+	count      uint64          // the number of commands that it had executed then
+	starts     int             // how often its node had started then
+	copies     paxos.Addresses // the other nodes that have had its state
+}
+
+func newDivergence(c checker) *Divergence {
+	d := &Divergence{checker: c}
+	c.On.TurnEnded.Do(d.checkStored, d.turnEnded)
+	c.On.Sampled.Do(d.checkStatus)
+	c.onMessage(func(n *env.Node, m paxos.Message) {
+		if _, ok := m.(paxos.Welcome); ok && d.KnowsItDiffers(n) {
+			d.checkContained(c.Now, "a snapshot that is sent")
+		}
+	})
+	return d
+}
+
+// Injected is called when World.DivergedDisk has been set.
+func (d *Divergence) Injected() {
+	*d = Divergence{checker: d.checker, injectedAt: d.Now, peerStarts: d.countPeerStarts()}
+}
+
+func (d *Divergence) countPeerStarts() (starts int) {
+	for _, n := range d.Nodes {
+		starts += n.Starts
+	}
+	return starts - d.DivergedDisk.Node.Starts
+}
+
+// Detected reports whether the diverged member has been quarantined.
+func (d *Divergence) Detected() bool { return d.knownAt != 0 }
+
+// KnowsItDiffers reports whether a node has been quarantined, and still has a diverged state.
+func (d *Divergence) KnowsItDiffers(n *env.Node) bool {
+	if !d.Detected() || n.Disk != d.DivergedDisk {
+		return false
+	}
+	m := n.Machine()
+	return m != nil && m.State.Diverged
+}
+
+// Awaited is called while commands are submitted so that the divergence is detected.
+func (d *Divergence) Awaited() {
+	since := d.Now - 3*d.CompareInterval() - d.Silence
+	if d.injectedAt >= since || !d.CalmSince(since) {
+		return
+	}
+
+	// Peers that restart forget which slots they applied without a panic, and may copy each other's
+	// state. The members then report the disagreement, but cannot tell who is wrong. Without a
+	// panic, a single unconfirmed copy has the same effect.
+	n := d.DivergedDisk.Node
+	lacksEvidence := d.countPeerStarts() > d.peerStarts || n.Silently && d.AnyNode(holdsCopy)
+	disputed := n.Up() && len(n.Server.Member.Status().Differ) > 1
+	if lacksEvidence && disputed {
+		d.verdict.Abandoned = true
+		return
+	}
+	d.violate(propertyDivergence, "%v has had a different state for %v without noticing. %s", n, d.Now-d.injectedAt,
+		d.Describe())
+}
+
+// holdsCopy reports whether the node's data directory says that its state comes from a peer's
+// snapshot, and that no comparison has confirmed it.
+func holdsCopy(n *env.Node) bool {
+	standing := n.Disk.Text("standing")
+	return standing != "" && !strings.Contains(standing, " source 0 ")
+}
+
+func storesQuarantine(d *env.Disk) bool {
+	return strings.Contains(d.Text("standing"), " quarantined true ")
+}
+
+// mayDiffer reports whether a fault may have changed a node's state.
+func (c checker) mayDiffer(n *env.Node) bool { return n.Disk == c.DivergedDisk || n.Disk.Damaged }
+
+func (d *Divergence) turnEnded(s *env.Server) {
+	n, m := s.Node, settledMachine(s)
+	switch {
+	case m == nil:
+	case !m.State.Diverged:
+		d.checkNotOutvoted(n)
+	case n.Disk != d.DivergedDisk:
+		d.copied(n, m)
+	case !d.Detected() && s.Status.Quarantined:
+		d.Logf("%v knows that its state differs", n)
+		d.knownAt = d.Now
+		d.count = m.Count
+		d.starts = n.Starts
+	}
+}
+
+// copied abandons the run. Until a comparison has exposed it, a member may spread its state, and no
+// guarantee covers that.
+func (d *Divergence) copied(n *env.Node, m *env.Machine) {
+	if m.Count > d.count {
+		d.checkContained(d.Now, "a snapshot that "+n.String()+" installed")
+	}
+	if d.copies == 0 {
+		d.verdict.endsAt = d.Now + 2*time.Second // for checkNotOutvoted
+	}
+	d.verdict.Abandoned = true
+	d.copies = d.copies.With(n.ID)
+}
+
+// checkNotOutvoted checks the one guarantee that is left when a wrong state has spread: a single
+// copy does not confirm its source, so a member with the right state is not quarantined.
+func (d *Divergence) checkNotOutvoted(n *env.Node) {
+	isRight := !d.copies.Has(n.ID) && !d.mayDiffer(n)
+	outvoted := isRight && n.Server.Status.Quarantined
+	if outvoted && d.copies.Len() == 1 {
+		d.verdict.Abandoned = false
+		d.violate(propertyDivergence, "%v is quarantined, because %v has copied a wrong state", n, d.copies)
+	}
+}
+
+// checkStored checks that the start and the end of a quarantine would survive a restart.
+func (d *Divergence) checkStored(s *env.Server) {
+	quarantined := s.Status.Quarantined
+	if quarantined == s.PreviousStatus.Quarantined || s.Node.Disk.Damaged {
+		return
+	}
+	if quarantined != storesQuarantine(s.Node.Disk) {
+		d.violate(propertyDivergence, "%v has Quarantined=%t, but has not stored that", s.Node, quarantined)
+	}
+}
+
+func (d *Divergence) checkStatus(s *env.Server) {
+	n, status := s.Node, s.Member.Status()
+	if status.Quarantined && !d.mayDiffer(n) {
+		d.violate(propertyDivergence, "%v is quarantined, but its state is right", n)
+	}
+	allEqual := d.DivergedDisk == nil && !n.Disk.Damaged
+	if len(status.Differ) > 0 && allEqual {
+		d.violate(propertyDivergence, "%v reports that %v differ, but all states are equal", n, status.Differ)
+	}
+	if status.Leads && d.KnowsItDiffers(n) {
+		d.checkContained(d.Now, "the leader")
+	}
+}
+
+// checkContained checks that something which exposes a diverged state was requested before the
+// node knew of the divergence.
+func (d *Divergence) checkContained(requested time.Duration, what string) {
+	if d.Detected() && requested > d.knownAt {
+		d.violate(propertyDivergence, "%s has the state of %v, which has known for %v that it differs", what,
+			d.DivergedDisk.Node, d.Now-d.knownAt)
+	}
+}

@@ -1,0 +1,152 @@
+package oracle
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
+	"multipaxos/internal/fullsim/env"
+)
+
+// Health knows when the cluster and each node were last in trouble. It checks nothing itself: other
+// oracles ask it whether something explains an error or a delay.
+type Health struct {
+	checker
+	troubledAt     time.Duration // when a member was last unhealthy, without a vote, or behind
+	unsettledAt    time.Duration // when the cluster was last seen to recover from something
+	oversizedUntil time.Duration // an oversized frame may be in transit, and others are dropped meanwhile
+	nodes          [paxos.MaxAddress + 1]nodeHealth
+	admin          map[*env.Call]*adminCall // in flight
+}
+
+type nodeHealth struct {
+	faultyAt   time.Duration // when it was last seen to be down or faulty
+	troubledAt time.Duration // likewise, or without a vote, quarantined or behind
+}
+
+// An adminCall describes the start of an administrative call.
+type adminCall struct {
+	alone       bool // the cluster was quiet, and no other such call has begun since
+	disruptions int
+	before      member.Status
+}
+
+// settleTimeouts is how many leader timeouts a cluster gets to recover before it counts as quiet.
+// Every retransmission interval is at most one.
+const settleTimeouts = 5
+
+func newHealth(c checker) *Health {
+	h := &Health{checker: c, admin: map[*env.Call]*adminCall{}}
+	c.On.Tick.Do(h.tick)
+	c.On.CallBegan.Do(h.callBegan)
+	c.On.Warned.Do(func(w env.Warning) {
+		if strings.HasPrefix(w.Message, oversizedWarning) {
+			h.oversizedUntil = c.Now + transfer.Patience
+		}
+	})
+	return h
+}
+
+func (h *Health) tick() {
+	for _, n := range h.Nodes {
+		h.observe(n)
+	}
+	if h.hasTrouble() {
+		h.troubledAt = h.Now
+	}
+}
+
+func isAdministrative(c *env.Call) bool {
+	return c.IsTransfer() || slices.Contains([]string{"Bootstrap", "Upgrade", "Remove", "Promote"}, c.Method)
+}
+
+func (h *Health) callBegan(c *env.Call) {
+	if !isAdministrative(c) {
+		return
+	}
+	for _, other := range h.admin {
+		other.alone = false
+	}
+	h.admin[c] = &adminCall{h.IsQuiet(), h.Disruptions, c.Member.Status()}
+}
+
+func (h *Health) callEnded(c *env.Call) {
+	if h.admin[c] != nil {
+		delete(h.admin, c)
+		h.unsettledAt = h.Now
+	}
+}
+
+// wasUndisturbed reports whether an administrative call has had a quiet cluster to itself.
+func (h *Health) wasUndisturbed(c *env.Call) bool {
+	a := h.admin[c]
+	if a == nil || !a.alone {
+		return false
+	}
+	return a.disruptions == h.Disruptions && h.CalmSince(c.CalledAt) && !h.slowSince(c.CalledAt)
+}
+
+// slowSince reports whether some work since a time may have outlasted a member's timeouts.
+func (h *Health) slowSince(at time.Duration) bool { return max(h.SlowUntil, h.oversizedUntil) >= at }
+
+// quietSince reports whether nothing has troubled or overloaded the cluster from well before a time
+// until now.
+func (h *Health) quietSince(at time.Duration) bool {
+	at -= settleTimeouts * h.Timeout()
+	settled := max(h.troubledAt, h.unsettledAt, h.HealedAt, h.ChangedAt) < at && !h.slowSince(at)
+	leftAlone := h.CalmSince(at) && len(h.admin) == 0
+	return settled && leftAlone && !h.hasTrouble()
+}
+
+// IsQuiet reports whether the cluster has had time to recover from all trouble.
+func (h *Health) IsQuiet() bool { return h.quietSince(h.Now) }
+
+// hasTrouble reports whether a member is unhealthy, lacks a vote or lags.
+func (h *Health) hasTrouble() bool { return !h.Stable() || h.AnyNode(h.isImpaired) }
+
+func (h *Health) isImpaired(n *env.Node) bool {
+	r := n.Replica()
+	lags := r.Slot+16 < r.NextSlot
+	return lags || n.Faulty() || n.Disk == h.DivergedDisk
+}
+
+// observe notes whether a node may be unable to respond, vote or lead now.
+func (h *Health) observe(n *env.Node) *nodeHealth {
+	state := &h.nodes[n.ID]
+	state.faultyAt = max(state.faultyAt, n.DownAt)
+	if !n.Up() || n.Faulty() {
+		state.faultyAt = h.Now
+	}
+
+	takesPart := n.Up() && n.Votes() && !n.Server.Status.Quarantined
+	if !takesPart || h.isImpaired(n) {
+		state.troubledAt = h.Now
+	} else { // it may have restarted between two ticks
+		state.troubledAt = max(state.troubledAt, n.Server.StartedAt)
+	}
+	return state
+}
+
+// wasFaulty reports whether a node was down or faulty during a call.
+func (h *Health) wasFaulty(n *env.Node, c *env.Call) bool { return h.observe(n).faultyAt >= c.CalledAt }
+
+// wasTroubled reports whether a node was in trouble during a call, or so shortly before that others
+// still remember it.
+func (h *Health) wasTroubled(n *env.Node, c *env.Call) bool {
+	return h.observe(n).troubledAt >= c.CalledAt-settleTimeouts*h.Timeout()
+}
+
+// hasFailedIO reports whether a file operation or a snapshot has failed in a process, or could
+// have.
+func hasFailedIO(s *env.Server) bool { return s.Failures > 0 || s.Node.Disk.Damaged || s.Stopping }
+
+// mayBeSlow reports whether a series of calls to the state machine may have taken a leader timeout.
+func (c checker) mayBeSlow(s *env.Server) bool {
+	wasPaused := s.Node.ResumedAt > s.StartedAt
+	return s.SlowWaits > 0 || wasPaused || c.ApplyTime > 0
+}
+
+func inMaintenance(n *env.Node) bool { return n.InMaintenance }

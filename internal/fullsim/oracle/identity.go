@@ -1,0 +1,106 @@
+package oracle
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+)
+
+// Identity checks that a cluster is bootstrapped once, and stays apart from a second one of the
+// same name.
+type Identity struct {
+	checker
+	clusterID      string
+	bootstrapped   bool                  // a call of Bootstrap has succeeded
+	foreignBallots map[paxos.Ballot]bool // those with which strangers have campaigned
+}
+
+func newIdentity(c checker) *Identity {
+	o := &Identity{}
+	c.On.NewCluster.Do(func() { *o = Identity{checker: c, foreignBallots: map[paxos.Ballot]bool{}} })
+	c.On.CallEnded.Do(o.checkBootstrap)
+	c.On.Sampled.Do(o.checkStatus)
+	c.On.Sent.Do(o.recordBallots)
+	c.On.StrangerTurn.Do(o.checkStranger)
+	return o
+}
+
+func (o *Identity) checkBootstrap(c *env.Call) {
+	if c.Method != "Bootstrap" || c.Err != nil {
+		return
+	}
+	o.reflects(c, "Joined", func(s member.Status) bool { return s.Joined })
+	if o.bootstrapped || !c.Node.Initialized() {
+		o.violate(propertyIdentity, "Bootstrap succeeds at %v for the second time, or before the fsync", c.Node)
+	}
+	o.bootstrapped = true
+
+	for _, peer := range o.Nodes {
+		wasDown := peer.Server == nil && peer.DownAt <= c.CalledAt
+		if wasDown && !c.Absent.Has(peer.ID) {
+			o.violate(propertyIdentity, "Bootstrap succeeds at %v, although %v cannot have responded", c.Node, peer)
+		}
+	}
+}
+
+// BootstrappedAgain checks the outcome of a bootstrap beside an existing cluster.
+func (o *Identity) BootstrappedAgain(n *env.Node, succeeded bool) {
+	if succeeded {
+		o.violate(propertyIdentity, "%v has bootstrapped a second cluster", n)
+	}
+}
+
+// checkStatus checks that all nodes belong to one cluster, and accuse no member of being foreign.
+func (o *Identity) checkStatus(s *env.Server) {
+	status := &s.Status
+	o.clusterID = cmp.Or(o.clusterID, status.ClusterID)
+	hasID := status.ClusterID != "" || status.SessionProtocol >= 2
+	if hasID && status.ClusterID != o.clusterID {
+		o.violate(propertyIdentity, "%v belongs to cluster %q, and another node to %s", s.Node, status.ClusterID,
+			o.clusterID)
+	}
+	if len(status.Foreign) > 0 && o.Strangers == nil {
+		o.violate(propertyIdentity, "%v rejects %v, although there is only one cluster", s.Node, status.Foreign)
+	}
+}
+
+func (o *Identity) recordBallots(f env.Frame) {
+	if !f.From.Node.Foreign {
+		return
+	}
+	for i := range f.Parts {
+		if p, ok := member.MessageOf(&f.Parts[i]).(paxos.Prepare); ok {
+			o.foreignBallots[p.BallotNum] = true
+		}
+	}
+}
+
+// checkStranger checks that a stranger keeps its own data, and follows no node of the first cluster.
+func (o *Identity) checkStranger(s *env.Server) {
+	for _, v := range s.Node.Disk.Synced.State.Voters {
+		peer := o.Stranger(v.Address)
+		isStranger := peer != nil && v.Disk == peer.Disk.ID
+		if v.Disk != 0 && !isStranger {
+			o.violate(propertyIdentity, "the data directory of a second cluster at %v was overwritten", s.Node)
+		}
+	}
+
+	a := s.Probe.Node().Acceptor
+	if a == nil || a.BallotNum == paxos.NullBallot {
+		return
+	}
+	if !o.foreignBallots[a.BallotNum] && a.BallotNum.Leader != s.Node.ID {
+		o.violate(propertyIdentity, "%v of a second cluster has promised ballot %v of the first", s.Node, a.BallotNum)
+	}
+}
+
+// SalvagedBoth checks a salvage of a member's data directory and a stranger's.
+func (o *Identity) SalvagedBoth(s *env.Salvage) {
+	if !s.Copies[0].Damaged && !strings.Contains(fmt.Sprint(s.Err), "different clusters") {
+		o.violate(propertyIdentity, "a salvage of two clusters does not tell them apart: %v", s.Err)
+	}
+}

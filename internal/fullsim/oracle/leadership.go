@@ -1,0 +1,58 @@
+package oracle
+
+import (
+	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/env"
+)
+
+// leadership checks what members claim about their leadership and its transfer.
+type leadership struct {
+	checker
+	health *Health
+	tasks  *Tasks
+}
+
+func newLeadership(c checker, health *Health, tasks *Tasks) {
+	o := leadership{c, health, tasks}
+	c.On.Sampled.Do(o.checkHearsMajority)
+	c.On.CallEnded.Do(o.checkTransfer)
+}
+
+// checkHearsMajority checks that a member stops leading, and cancels its task, within three leader
+// timeouts after its event loop has last heard from a majority. Peers of the previous release
+// cannot be probed, so they count as heard.
+func (o leadership) checkHearsMajority(s *env.Server) {
+	status := s.Member.Status()
+	hasTask := o.tasks.tasks.of(s).active()
+	if !status.Leads && !hasTask {
+		return
+	}
+
+	heard := 0
+	for _, id := range status.Members {
+		if id == s.Node.ID || o.Now <= max(s.HeardAt[id], o.OldReleaseUntil(id))+3*o.Timeout() {
+			heard++
+		}
+	}
+	if 2*heard <= len(status.Members) {
+		o.violate(propertyLeadership, "%v has heard from only %d of %v for three leader timeouts, but Leads is %t "+
+			"(task running: %t)", s.Node, heard, status.Members, status.Leads, hasTask)
+	}
+}
+
+func (o leadership) checkTransfer(c *env.Call) {
+	if !c.IsTransfer() || c.Err != nil {
+		return
+	}
+	if c.Target != 0 && !o.Node(c.Target).HasLed {
+		o.violate(propertyLeadership, "%s at %v has succeeded, but %v has never led", c.Method, c.Node, c.Target)
+	}
+
+	switch {
+	case !o.enforced("Status: it shows a transfer", unless{!o.health.wasUndisturbed(c), "not quiet"}):
+	case c.Target != 0:
+		o.reflects(c, "Leader", func(s member.Status) bool { return s.Leader == c.Target })
+	case o.health.admin[c].before.Leads:
+		o.reflects(c, "Leads", func(s member.Status) bool { return !s.Leads })
+	}
+}

@@ -1,0 +1,164 @@
+package oracle
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+)
+
+// Membership checks that a member is removed only on request and only if that is safe, that it
+// serves nothing afterwards, and that a learner gets a vote only when it is promoted.
+type Membership struct {
+	checker
+	health     *Health
+	divergence *Divergence
+	removedAt  perServer[time.Duration] // when the member was first seen to be removed, or 0
+}
+
+func newMembership(c checker, health *Health, divergence *Divergence) *Membership {
+	o := &Membership{checker: c, health: health, divergence: divergence}
+	c.On.Sampled.Do(o.checkRemovedMember)
+	c.On.CallEnded.Do(o.callEnded)
+	c.onReplica(func(s *env.Server, r *paxos.Replica) {
+		isLearner := s.Status.Learner && r.Voters.Turn(s.Node.ID) == 0
+		if s.Node.Learner && !isLearner {
+			c.violate(propertyMembers, "%v was not promoted, but is no learner any more", s.Node)
+		}
+	})
+	return o
+}
+
+func (o *Membership) callEnded(c *env.Call) {
+	target := o.Node(c.Target)
+	switch {
+	case target == nil:
+	case c.Method == "Remove" && errors.Is(c.Err, member.ErrNoMember):
+		o.violate(propertyMembers, "%v cannot remove %v: %v", c.Node, target, c.Err)
+	case c.Err != nil:
+	case c.Method == "Remove":
+		o.checkRemoval(c, target)
+	case c.Method == "Promote":
+		o.reflects(c, "Votes", func(s member.Status) bool { return s.Votes && !s.Learner })
+		if target.Up() && !target.Votes() {
+			o.violate(propertyMembers, "Promote has succeeded at %v, which has no vote", target)
+		}
+	}
+}
+
+// checkRemoval checks a call of Remove that has succeeded.
+func (o *Membership) checkRemoval(c *env.Call, removed *env.Node) {
+	via := c.Node
+	couldTransfer := o.health.wasUndisturbed(c) && o.ConvertedAt == 0
+	if couldTransfer && o.Ballot.Leader == removed.ID {
+		o.violate(propertyMembers, "%v has removed the leader %v without a leadership transfer", via, removed)
+	}
+	o.reflects(c, "Members", func(s member.Status) bool { return !slices.Contains(s.Members, removed.ID) })
+	if !via.KnowsDisk(removed.Disk) {
+		o.violate(propertyMembers, "%v reports that it has removed %v, but has missed its return", via, removed)
+	}
+	if o.MustRefuse(removed) {
+		o.violate(propertyMembers, "%v has removed %v, which leaves no member that can serve", via, removed)
+	}
+	if o.enforced("Members: a reported removal is stored",
+		unless{o.BeganInOldFormat(), "the previous release does not say what it has stored"}) {
+		o.checkStored(via, removed)
+	}
+}
+
+// MustRefuse reports whether removing n would leave no member, or only one that has been
+// quarantined, in one process, ever since the cluster noticed.
+func (o *Membership) MustRefuse(n *env.Node) bool {
+	others := o.Remaining(n)
+	if len(others) != 1 {
+		return len(others) == 0
+	}
+	return o.divergence.KnowsItDiffers(others[0]) && others[0].Starts == o.divergence.starts
+}
+
+// checkStored checks that the cluster needs a removed node no more: a majority of the others would
+// know of the removal after a power failure.
+func (o *Membership) checkStored(via, removed *env.Node) {
+	r := via.Replica()
+	var from paxos.Slot
+	for _, v := range r.Voters {
+		if v.Address == removed.ID {
+			from = v.From
+		}
+	}
+	var stored paxos.Addresses
+	for _, n := range o.Nodes {
+		if d := &n.Disk.Synced; max(d.Slot, d.Decided) >= from {
+			stored = stored.With(n.ID)
+		}
+	}
+
+	// Another member may have left since.
+	if !isMajority(stored, r.Voters.Members(from)) && !isMajority(stored, r.Voters.Members(r.Slot)) {
+		o.violate(propertyMembers, "%v reports the removal of %v, but only %v have stored it", via, removed, stored)
+	}
+}
+
+func isMajority(nodes, of paxos.Addresses) bool { return 2*(nodes&of).Len() > of.Len() }
+
+// Removing checks that the first call of Remove for a node has not started a removal which leaves
+// too few running members for a quorum. Two removals are checked against each other only as long as
+// neither call was repeated, perhaps at another member.
+func (o *Membership) Removing(via, removed *env.Node, calledAt time.Duration, repeated bool) {
+	if via.Replica() == nil || !via.KnowsDisk(removed.Disk) {
+		return
+	}
+	remaining := via.Replica().Voters.Members(math.MaxUint64)
+	isOther := func(n *env.Node) bool { return n != removed && n.InMaintenance }
+	if remaining.Has(removed.ID) || !o.enforced("Members: a removal leaves a quorum",
+		unless{repeated && o.AnyNode(isOther), "concurrent removals at different members"}) {
+		return
+	}
+
+	var alive paxos.Addresses
+	for _, n := range o.Nodes {
+		if n.Server != nil || n.DownAt > calledAt-10*o.Timeout() {
+			alive = alive.With(n.ID)
+		}
+	}
+	if !isMajority(alive, remaining) {
+		o.violate(propertyMembers, "%v has removed %v, although of the members %v only %v run", via, removed,
+			remaining, alive&remaining)
+	}
+}
+
+func (o *Membership) checkRemovedMember(s *env.Server) {
+	removedAt := o.removedAt.of(s)
+	if !s.Status.Removed {
+		*removedAt = 0
+		return
+	}
+	*removedAt = cmp.Or(*removedAt, o.Now)
+
+	if !s.Node.InMaintenance {
+		o.violate(propertyMembers, "%v was removed, but Remove failed definitely or was not called", s.Node)
+	}
+	since := o.Now - time.Second
+	for _, p := range s.Callers {
+		overdue := p.Call.IsCommand() && max(p.Call.CalledAt, *removedAt) < since
+		if overdue && o.CalmSince(since) {
+			o.violate(propertyResponses, "%v was removed, but lets a client wait for %v", s.Node, o.Now-p.Call.CalledAt)
+		}
+	}
+}
+
+// Unavailable checks that a removed or quarantined member has refused a call at once.
+func (o *Membership) Unavailable(c *env.Call, err, want error) {
+	explained := errors.Is(err, want) || c.Member.Err() != nil || c.Stopping
+	if env.TimedOut(err) {
+		explained = o.health.wasFaulty(c.Node, c)
+	}
+	if !explained {
+		o.violate(propertyResponses, "%s at %v, which is unavailable, ends with %v", c.Method, c.Node, err)
+	}
+}

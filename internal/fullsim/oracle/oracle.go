@@ -1,0 +1,179 @@
+// Package oracle checks the guarantees of members in the full-node simulator.
+//
+// Each oracle is a type that owns its state. It learns what happens from the events of package env,
+// and from the results that the workload hands to its methods. It may read the simulated nodes, and
+// ask the oracles that its constructor takes. It changes no node, draws no random number and takes
+// no virtual time. No other package reports violations.
+package oracle
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// A Set has the oracles that take results from the workload, or tell it when a run may end. The
+// others only subscribe to events.
+type Set struct {
+	*Verdict
+	Addresses  *Addresses
+	Backups    *Backups
+	Commands   *Commands
+	Divergence *Divergence
+	Durability *Durability
+	Health     *Health
+	History    *History
+	Identity   *Identity
+	Membership *Membership
+	Progress   *Progress
+	Quiescence *Quiescence
+	Quiet      *Quiet
+	Reads      *Reads
+	Rejects    *Rejects
+	Salvage    *Salvage
+	Tasks      *Tasks
+	Versions   *Versions
+	Watch      *Watch
+}
+
+// New subscribes all oracles to a world.
+func New(w *env.World) *Set {
+	s := &Set{Verdict: &Verdict{}}
+	c := checker{w, s.Verdict}
+
+	// Safety. These come first, so that a run is reported for the cause and not for a symptom.
+	s.Health = newHealth(c)
+	s.History = newHistory(c)
+	newContract(c)
+	newDeterminism(c)
+	newDiskFirst(c)
+	newUniqueIDs(c)
+	chosen := newLedger(c, s.History)
+	s.Durability = newDurability(c)
+	s.Divergence = newDivergence(c)
+	states := newSameState(c, s.History)
+	s.Commands = newCommands(c, s.History, s.Divergence)
+	s.Reads = newReads(c, s.History, s.Divergence)
+
+	// Operations.
+	s.Versions = newVersions(c, s.History, s.Health, states)
+	s.Backups = &Backups{c, s.History, s.Divergence}
+	s.Salvage = &Salvage{s.Backups, chosen, states}
+	s.Membership = newMembership(c, s.Health, s.Divergence)
+	s.Identity = newIdentity(c)
+	s.Addresses = newAddresses(c)
+	newShutdown(c, s.History, states)
+
+	// What members say about themselves.
+	s.Tasks = newTasks(c, s.Health)
+	s.Watch = newWatch(c)
+	s.Rejects = &Rejects{c}
+	newLeadership(c, s.Health, s.Tasks)
+	newStatus(c, s.Health, s.Reads)
+	newRefusals(c, s.Health)
+	newWarnings(c, s.Health)
+
+	// Resources and liveness.
+	newFrames(c)
+	newResources(c, &s.History.load)
+	newCheckpoints(c, s.History, chosen)
+	newCatchUp(c, &s.History.load, states)
+	s.Progress = newProgress(c)
+	s.Quiet = newQuiet(c, s.Health)
+	s.Quiescence = newQuiescence(c, states, s.Watch, s.Tasks)
+
+	w.On.CallEnded.Do(s.Health.callEnded) // after all oracles that ask about the call
+	return s
+}
+
+// A Verdict is the outcome of a run so far.
+type Verdict struct {
+	Violation *plan.Violation // the first one
+	Abandoned bool            // see Result.Abandoned
+	endsAt    time.Duration   // of an abandoned run
+}
+
+// Final reports whether the run is to end.
+func (v *Verdict) Final(now time.Duration) bool {
+	return v.Violation != nil || v.Abandoned && now >= v.endsAt
+}
+
+// A checker is the part that all oracles have in common.
+type checker struct {
+	*env.World
+	verdict *Verdict
+}
+
+// violate records the first violation, which ends the run.
+func (c checker) violate(property, format string, args ...any) {
+	unwinding := c.Running != nil && c.Running.Dead // its deferred functions would not run in reality
+	decided := c.verdict.Violation != nil || c.verdict.Abandoned
+	if decided || unwinding {
+		return
+	}
+	detail := fmt.Sprintf(format, args...)
+	c.verdict.Violation = &plan.Violation{Property: property, Detail: detail, At: c.Now, Options: c.Options}
+	c.Logf("%v", c.verdict.Violation)
+}
+
+// An unless is an exception to a clause of a property.
+type unless struct {
+	applies bool
+	reason  string
+}
+
+// enforced reports whether a clause has to hold now. It counts the check, or the first exception
+// that applies, so that a test can find the clauses that are hardly ever checked.
+func (c checker) enforced(clause string, exceptions ...unless) bool {
+	excuse := plan.Excuse{Clause: clause}
+	if i := slices.IndexFunc(exceptions, func(u unless) bool { return u.applies }); i >= 0 {
+		excuse.Reason = exceptions[i].reason
+	}
+	c.Stats.Excuses[excuse]++
+	return excuse.Reason == ""
+}
+
+// reflects checks that the status is not older than the response to a call that has succeeded.
+func (c checker) reflects(call *env.Call, field string, right func(member.Status) bool) {
+	status := call.Member.Status()
+	interrupted := call.Expired || status.Error != ""
+	if !interrupted && !right(status) {
+		c.violate(propertyStatus, "%s at %v has succeeded, but Status.%s does not show it: %+v", call.Method,
+			call.Node, field, status)
+	}
+}
+
+// A perServer holds an oracle's state for each server, without keeping dead servers in memory.
+type perServer[T any] []*T
+
+func (p *perServer[T]) of(s *env.Server) *T {
+	for len(*p) <= s.Index {
+		*p = append(*p, new(T))
+	}
+	return (*p)[s.Index]
+}
+
+// onMessage subscribes to the protocol's messages that the nodes of the cluster send.
+func (c checker) onMessage(f func(*env.Node, paxos.Message)) {
+	c.On.Sent.Do(func(frame env.Frame) {
+		if n := frame.From.Node; !n.Foreign {
+			for i := range frame.Parts {
+				f(n, member.MessageOf(&frame.Parts[i]))
+			}
+		}
+	})
+}
+
+// onReplica subscribes to the ends of the turns of members that have joined.
+func (c checker) onReplica(f func(*env.Server, *paxos.Replica)) {
+	c.On.TurnEnded.Do(func(s *env.Server) {
+		if r := s.Node.Replica(); r != nil {
+			f(s, r)
+		}
+	})
+}

@@ -1,0 +1,116 @@
+package oracle
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+)
+
+// Progress checks that a healthy majority serves its clients, and that every run ends.
+type Progress struct {
+	checker
+	healthy     paxos.Addresses
+	silentSince time.Duration                         // since when they have served nobody
+	milestone   time.Duration                         // when the run last came closer to its end
+	readAt      [paxos.MaxAddress + 1]time.Duration   // of each node's last successful read
+	responses   [paxos.MaxAddress + 1][]time.Duration // to each node's clients
+}
+
+func newProgress(c checker) *Progress {
+	o := &Progress{checker: c}
+	for _, f := range c.Faults {
+		o.milestone = max(o.milestone, f.At)
+	}
+	c.On.Tick.Do(o.checkServed, o.checkEnds)
+	c.On.CallEnded.Do(o.checkTimeout)
+	c.On.Livelock.Do(func(what string) { c.violate(propertyProgress, "livelock: %s. %s", what, c.Describe()) })
+	c.On.CallBlocked.Do(func(call *env.Call) {
+		if call.Expired && call.Method != "WhileLeading" { // that waits for its task
+			c.violate(propertyResponses, "%s at %v blocks although its context has ended", call.Method, call.Node)
+		}
+	})
+	return o
+}
+
+// Milestone is called when the run has come closer to its end.
+func (o *Progress) Milestone() { o.milestone = max(o.milestone, o.Now) }
+
+// Served is called when a client has got a response.
+func (o *Progress) Served(c *env.Client) {
+	o.Stats.Answers++
+	o.Stats.Slowest = max(o.Stats.Slowest, o.Now-c.Since)
+	o.Stats.Silence = max(o.Stats.Silence, o.Now-o.silentSince)
+	o.silentSince = o.Now
+	o.responses[c.Node.ID] = append(o.responses[c.Node.ID], o.Now)
+}
+
+// faultlessSince reports whether the last fault of the run ended before a time.
+func (o *Progress) faultlessSince(at time.Duration) bool {
+	return o.PendingFaults == 0 && o.CalmSince(at)
+}
+
+// checkTimeout checks that a member neither passes over a command, nor fails all reads.
+func (o *Progress) checkTimeout(c *env.Call) {
+	id := c.Node.ID
+	isRead := strings.HasPrefix(c.Method, "Read")
+	if isRead && c.Err == nil {
+		o.readAt[id] = o.Now
+	}
+	if !env.TimedOut(c.Err) || o.Now-c.CalledAt != o.Patience {
+		return
+	}
+
+	earlier, _ := slices.BinarySearch(o.responses[id], c.CalledAt)
+	passedOver := c.IsCommand() && len(o.responses[id])-earlier > 8
+	if passedOver && o.faultlessSince(c.CalledAt-o.Patience) {
+		o.violate(propertyResponses, "%v has responded to later commands, but not to one in %v", id, o.Patience)
+	}
+	starved := isRead && o.readAt[id] < o.Now-o.Silence && c.Node.Healthy()
+	if starved && o.faultlessSince(o.Now-o.Silence) {
+		o.violate(propertyProgress, "no read at %v has succeeded for %v. %s", id, o.Now-o.readAt[id], o.Describe())
+	}
+}
+
+func (o *Progress) checkServed() {
+	var healthy paxos.Addresses
+	for _, n := range o.Nodes {
+		if n.Healthy() && n.Votes() {
+			healthy = healthy.With(n.ID)
+		}
+	}
+	if healthy != o.healthy || 2*healthy.Len() <= len(o.Voters()) {
+		o.healthy = healthy
+		o.silentSince = o.Now
+	}
+
+	oldest := o.Now
+	for _, c := range o.Clients {
+		if c.Waiting && healthy.Has(c.Node.ID) {
+			oldest = min(oldest, c.Since)
+		}
+	}
+	o.silentSince = max(o.silentSince, oldest)
+
+	if o.Now-o.silentSince > o.Silence {
+		o.violate(propertyProgress, "no client got a response for %v, although %v were healthy. %s",
+			o.Now-o.silentSince, healthy, o.Describe())
+	}
+	if since := o.Now - 6*o.Silence; oldest < since && o.faultlessSince(since) {
+		o.violate(propertyProgress, "a client has waited for %v, although others get responses. %s", o.Now-oldest,
+			o.Describe())
+	}
+}
+
+func (o *Progress) checkEnds() {
+	if o.ActiveFaults+o.Holds > 0 {
+		o.Milestone()
+	}
+	if o.Now-o.milestone > 6*o.Silence+o.Away+10*o.Pause+2*o.Sustain {
+		o.violate(propertyProgress, "%v after the last fault, the cluster has not finished its work, or has not "+
+			"converged on one slot with the membership, a recent checkpoint and a recent comparison. %s",
+			o.Now-o.milestone, o.Describe())
+	}
+}

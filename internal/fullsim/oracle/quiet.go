@@ -1,0 +1,157 @@
+package oracle
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+)
+
+// Quiet checks that a quiet cluster needs no retry, timeout or election. Those repair almost any
+// mistake, so that it only costs time, and Progress cannot see it.
+//
+// A bound on latency would depend on all sizes and rates. This one is on idle time: a call that
+// lasts through it has waited for a timeout.
+type Quiet struct {
+	checker
+	health     *Health
+	largeBytes int // of the frames that are too large for heartbeats and probes
+}
+
+// maxIdleTurns is how many iterations without an input an event loop may have between two periodic
+// checks. Each batch leaves a few timers behind; a loop that does not sleep has thousands.
+const maxIdleTurns = 3000
+
+func newQuiet(c checker, health *Health) *Quiet {
+	o := &Quiet{checker: c, health: health}
+	c.On.Tick.Do(o.checkLeader)
+	c.On.CallEnded.Do(o.checkCall)
+	c.onMessage(func(n *env.Node, message paxos.Message) {
+		switch m := message.(type) {
+		case paxos.Prepare:
+			o.unsettle("%v campaigns with ballot %v", n, m.BallotNum)
+		case paxos.Stalled:
+			o.unsettle("%v suspects the leader", n)
+		}
+	})
+	c.On.Sent.Do(func(f env.Frame) {
+		if len(f.Bytes) > 2000 {
+			o.largeBytes += len(f.Bytes)
+		}
+	})
+	c.On.Sampled.Do(func(s *env.Server) {
+		if s.IdleTurns > maxIdleTurns {
+			c.violate(propertyQuiet, "the event loop of %v has woken %d times without an input within %v", s.Node,
+				s.IdleTurns, env.TickEvery)
+		}
+	})
+	return o
+}
+
+// unsettle records an event that a recovering cluster may have, but not a quiet one.
+func (o *Quiet) unsettle(format string, args ...any) {
+	if o.health.IsQuiet() {
+		o.violate(propertyQuiet, format, args...)
+	}
+	o.health.unsettledAt = o.Now
+}
+
+// checkLeader checks that the nodes of a quiet cluster agree on the leader.
+func (o *Quiet) checkLeader() {
+	if o.health.troubledAt == o.Now || o.AnyNode(inMaintenance) {
+		o.health.unsettledAt = o.Now
+		return
+	}
+	for _, n := range o.Nodes {
+		if s := &n.Server.Status; s.Leader != o.Ballot.Leader || s.Leads != (n.ID == s.Leader) {
+			o.unsettle("%v leads, but %v reports the leader %v and Leads=%t", o.Ballot.Leader, n, s.Leader, s.Leads)
+		}
+	}
+	if o.health.IsQuiet() {
+		o.Stats.Quiet += env.TickEvery
+	}
+}
+
+// idleLimit returns how much idle time a call may take in a quiet cluster.
+func (o *Quiet) idleLimit(method string) time.Duration {
+	switch method {
+	case "Watch", "WhileLeading", "Bootstrap", "":
+		return env.Never
+	case "TransferLeadership", "HandOver":
+		return 3 * o.Timeout() / 2 // the leader waits for probes, and pauses its proposals
+	case "Upgrade", "Remove", "Promote":
+		return 5*o.Timeout() + 2*o.StateTime // they wait for probes or a checkpoint, perhaps behind another
+	}
+	return o.Timeout() / 100 // below the shortest timeout, that of a read's first attempt
+}
+
+// checkCall checks that a call has waited for no timeout, unless something has disrupted it.
+func (o *Quiet) checkCall(c *env.Call) {
+	if !o.health.wasUndisturbed(c) && !o.health.quietSince(c.CalledAt) {
+		return
+	}
+
+	// A node that appears to run the previous release is sent no response to its quorum reads. It
+	// cannot be asked to lead or for what it has stored either, so it is given time instead.
+	atOldNode := o.OldReleaseUntil(c.Node.ID) > c.CalledAt && !c.IsCommand()
+	needsOldNode := o.OldReleaseUntil(1) > c.CalledAt && isAdministrative(c)
+	enforced := o.enforced("Quiet: a call waits for no timer",
+		unless{atOldNode || needsOldNode, "previous release"},
+		unless{o.hasExpiredClientIDs(), "expired client ID"})
+	if enforced && c.Idle > o.idleLimit(c.Method) {
+		o.violate(propertyQuiet, "%s at %v has waited for a timeout: for %v of its %v, nothing was in progress. %s",
+			c.Method, c.Node, c.Idle, o.Now-c.CalledAt, o.Describe())
+	}
+}
+
+// hasExpiredClientIDs reports whether a batch may be refused because its client ID has expired. The
+// followers then repeat their commands after a timeout.
+func (o *Quiet) hasExpiredClientIDs() bool {
+	return o.LowLimits && o.AnyNode(func(n *env.Node) bool {
+		r := n.Replica()
+		return r != nil && slices.ContainsFunc(r.Sessions, func(s paxos.Session) bool { return s.Slot == 0 })
+	})
+}
+
+// Traffic checks that a large command, which submit sends and waits for, crosses each link once. A
+// periodic timer may happen to repeat one, but not each of three.
+func (o *Quiet) Traffic(size int, submit func()) {
+	since := o.Now
+	copies := 0
+	for range 4 { // the first also meets the end of earlier traffic
+		before := o.largeBytes
+		submit()
+		copies = (o.largeBytes - before) / size
+		if copies <= len(o.Nodes) {
+			return
+		}
+	}
+	if o.health.quietSince(since) {
+		o.violate(propertyQuiet, "a command has crossed the links %d times", copies)
+	}
+}
+
+// Failover is called when a node of a quiet cluster has crashed or, if it is n, has restarted. It
+// returns what to call when n has served a command and a read.
+func (o *Quiet) Failover(victim, n *env.Node) (served func()) {
+	timeouts := time.Duration(1)
+	switch victim.ID {
+	case n.ID:
+		timeouts = 5 + 2*o.StateTime/o.Timeout()
+	case o.Ballot.Leader:
+		timeouts = 4 // a majority stalls after one timeout, and the first of them campaigns
+	}
+	// A read falls back to the log only after a timeout, if too few of the others can answer it.
+	if o.OldReleaseUntil(1) > o.Now || o.hasExpiredClientIDs() {
+		timeouts += 3
+	}
+
+	before := o.IdleTime()
+	return func() {
+		if idle := o.IdleTime() - before; idle > timeouts*o.Timeout() {
+			o.violate(propertyQuiet, "after the crash of %v, %v serves a command and a read only after %v of idle time. %s",
+				victim, n, idle, o.Describe())
+		}
+	}
+}

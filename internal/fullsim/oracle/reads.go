@@ -1,0 +1,122 @@
+package oracle
+
+import (
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/env"
+)
+
+// Reads checks that a read sees all that was acknowledged before it, or before the age that it
+// accepts, and that canceled queries are not executed.
+type Reads struct {
+	checker
+	history    *History
+	divergence *Divergence
+
+	queries map[string]*Query        // those in flight, and the canceled ones
+	freshAt perServer[time.Duration] // the start of the latest call of Read that has succeeded
+}
+
+// A Query is a unique input for the state machine's Read.
+type Query struct {
+	call *env.Call
+	name string
+	age  time.Duration
+	saw  *env.State
+
+	// At the start of the call.
+	minCount uint64
+	freshAt  time.Duration
+	reads    uint64
+
+	canceledAt time.Duration // when its caller gave up, or 0
+	turns      int           // of the server by then
+}
+
+func newReads(c checker, history *History, divergence *Divergence) *Reads {
+	o := &Reads{checker: c, history: history, divergence: divergence, queries: map[string]*Query{}}
+	c.On.MachineCalled.Do(o.machineCalled)
+	return o
+}
+
+// Begin is called before Read or, with an age, ReadWithin.
+func (o *Reads) Begin(c *env.Call, name string, age time.Duration) *Query {
+	q := &Query{
+		call: c, name: name, age: age,
+		minCount: o.history.acknowledged(), freshAt: *o.freshAt.of(c.Server), reads: c.Member.Status().Reads,
+	}
+	if age > 0 {
+		q.minCount = o.history.acknowledgedBefore(o.Now - age)
+	}
+	o.queries[name] = q
+	return q
+}
+
+func (o *Reads) machineCalled(m env.MachineCall) {
+	if m.Method != "Read" {
+		return
+	}
+	q := o.queries[env.NameOf(m.Input)]
+	if q == nil {
+		return
+	}
+
+	q.saw = m.State
+	n := q.call.Node
+	longAgo := o.Now > max(q.canceledAt, n.StalledUntil)+time.Second && q.call.Turns > q.turns+10
+	if q.canceledAt != 0 && longAgo {
+		o.violate(propertyBounded, "%v executes a query that was canceled %v ago", n, o.Now-q.canceledAt)
+	}
+}
+
+// Returned checks the result of a query.
+func (o *Reads) Returned(q *Query, output string, err error) {
+	c := q.call
+	o.checkServedLocally(q)
+	if env.TimedOut(err) {
+		q.canceledAt = o.Now
+		q.turns = c.Turns
+		return
+	}
+	delete(o.queries, q.name)
+	if err != nil {
+		return
+	}
+
+	o.Stats.Reads++
+	o.reflects(c, "Reads", func(s member.Status) bool { return s.Reads > q.reads })
+	property := propertyStaleness
+	if q.age == 0 {
+		property = propertyLinearizable
+		freshAt := o.freshAt.of(c.Server)
+		*freshAt = max(*freshAt, c.CalledAt)
+	}
+
+	count, ok := parseOutput(o.divergence, c, q.name, output)
+	if !ok {
+		return
+	}
+	o.history.commit(q.saw, propertyLinearizable, "a read")
+	if count < q.minCount {
+		o.violate(property, "a read at %v sees %d commands, but %d were acknowledged over %v before it", c.Node, count,
+			q.minCount, q.age)
+	}
+	o.history.acknowledge(count)
+}
+
+// checkServedLocally checks that a call of ReadWithin has not waited for a majority, if the member
+// had contacted one recently enough. Such a call needs one turn.
+func (o *Reads) checkServedLocally(q *Query) {
+	c := q.call
+	isFresh := q.freshAt != 0 && c.TakenAt != 0 && c.TakenAt-q.freshAt <= q.age
+	if q.age == 0 || !isFresh {
+		return
+	}
+	enforced := o.enforced("Staleness: a fresh member reads locally",
+		unless{o.mayBeSlow(c.Server) || c.Restores > 0, "slow state machine"})
+	if enforced && c.Turns > c.TurnsBefore+2 {
+		o.violate(propertyStaleness, "ReadWithin at %v waits for %v, although a read has succeeded %v before it",
+			c.Node, o.Now-c.CalledAt, c.CalledAt-q.freshAt)
+	}
+}

@@ -1,0 +1,32 @@
+package oracle
+
+import (
+	"errors"
+
+	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/env"
+)
+
+// Rejects checks that invalid calls and starts fail, with the documented error.
+type Rejects struct{ checker }
+
+// InvalidCall checks that a call has failed. If want is not nil, the error must wrap it.
+func (o *Rejects) InvalidCall(c *env.Call, what string, err, want error) {
+	if err == nil {
+		o.violate(propertyRejects, "%s succeeds at %v", what, c.Node)
+	}
+	enforced := want != nil && o.enforced("Rejects: the error is the documented one",
+		unless{c.IsDone() || c.Stopping, "stopped member"},
+		unless{c.Node.InMaintenance, "member in maintenance"},
+		unless{env.TimedOut(err) || errors.Is(err, member.ErrBusy), "timeout or ErrBusy"})
+	if enforced && !errors.Is(err, want) {
+		o.violate(propertyRejects, "%s at %v fails with %q, which does not wrap %q", what, c.Node, err, want)
+	}
+}
+
+// InvalidStart checks that a node has refused to start.
+func (o *Rejects) InvalidStart(n *env.Node, mistake string) {
+	if !n.Refused {
+		o.violate(propertyRejects, "%v starts with %s", n, mistake)
+	}
+}

@@ -1,0 +1,201 @@
+package oracle
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// resources checks that a member's queues, memory and files are bounded by its options and the
+// sizes of calls, however many there were.
+type resources struct {
+	checker
+	load         *load
+	largestQuery int
+	servers      perServer[usage]
+}
+
+type usage struct {
+	measuredAt                 int // Result.Bytes at the last measurement
+	recoveredBytes             int // the memory after the start
+	largestFrame, largestBatch int
+	pinnedAt                   time.Duration // when it was last seen to keep its log for a peer
+}
+
+// measureEvery is the traffic between two measurements. Only traffic can make memory grow.
+const measureEvery = 2 << 20
+
+func newResources(c checker, load *load) {
+	o := &resources{checker: c, load: load}
+	c.On.Started.Do(func(s *env.Server) {
+		recovered := s.Probe.Durable()
+		for _, vote := range recovered.Accepted.All() {
+			o.servers.of(s).recoveredBytes += len(vote.Proposal.Input) + slotOverhead
+		}
+	})
+	c.On.Sent.Do(func(f env.Frame) {
+		u := o.servers.of(f.From)
+		u.largestFrame = max(u.largestFrame, len(f.Bytes))
+	})
+	c.On.CallBlocked.Do(func(call *env.Call) {
+		if !call.IsCommand() {
+			o.largestQuery = max(o.largestQuery, call.Size)
+		}
+	})
+	c.onReplica(func(s *env.Server, r *paxos.Replica) {
+		u := o.servers.of(s)
+		last, _ := r.Decisions.Get(r.Slot - 1)
+		u.largestBatch = max(u.largestBatch, len(last.Input))
+	})
+	c.On.Sampled.Do(o.checkQueues, o.checkDecisions, o.checkRetained, o.checkFiles)
+}
+
+// backlog reports the sizes of a member's queues.
+func backlog(s *env.Server, report func(name string, value int)) {
+	s.Probe.Backlog(report)
+	report("proposals of the Replica", s.Node.Replica().Proposals.Len())
+}
+
+// checkQueues checks that a member's queues are in proportion to the number of callers.
+func (o *resources) checkQueues(s *env.Server) {
+	// What peers send can pile up: decisions while the state machine stalls, or commands whose
+	// clients have given up. The member has fixed limits for these.
+	since := o.Now - time.Second
+	limitsPeers := o.enforced("Bounded: what peers send does not pile up",
+		unless{!o.CalmSince(since), "fault"},
+		unless{o.ApplyTime > 0 || s.Node.RestoringUntil > max(0, since), "slow state machine"})
+
+	backlog(s, func(name string, value int) {
+		fromPeers := name == "held decisions" || name == "forwarded commands"
+		switch {
+		case fromPeers && !limitsPeers:
+		case strings.HasPrefix(name, "pending") && value > maxPendingBytes+ownCommandBytes:
+			o.violate(propertyBounded, "%v holds %d %s, which is above its limit", s.Node, value, name)
+		case !strings.HasSuffix(name, "bytes") && value > 2*o.PeakCalls+200:
+			o.violate(propertyBounded, "%v holds %d %s, but there were never more than %d calls at a time", s.Node,
+				value, name, o.PeakCalls)
+		}
+	})
+}
+
+func (c checker) checkpointBytes() int {
+	return cmp.Or(c.CheckpointBytes, member.DefaultCheckpointBytes)
+}
+
+// decidedBytes returns the size of the decisions that a replica holds from a slot on.
+func decidedBytes(r *paxos.Replica, from paxos.Slot) (size int) {
+	decisions := r.Decisions.From(from)
+	for _, p := range decisions.All() {
+		size += len(p.Input)
+	}
+	return size
+}
+
+// checkDecisions checks that a member forgets old decisions.
+func (o *resources) checkDecisions(s *env.Server) {
+	n, u := s.Node, o.servers.of(s)
+	if s.Stages.Has(plan.Pinned) {
+		u.pinnedAt = o.Now
+	}
+	if o.Now%(5*env.TickEvery) != 0 || !o.enforced("Memory: old decisions are forgotten",
+		unless{n.Disk == o.DivergedDisk, "a quarantine postpones checkpoints"}) {
+		return
+	}
+
+	proposal := max(256<<10, o.load.largestInput) + o.load.largestInput
+	most := 8*max(o.checkpointBytes(), 1<<20) + 32*proposal
+
+	// A member that resumes executes its whole inbox at once. If no commands follow, the next
+	// checkpoint waits for them for 25 leader timeouts. The same holds after a peer has caught up
+	// from the log.
+	recently := max(0, o.Now-35*o.Timeout())
+	if max(n.ResumedAt, n.Disk.HungUntil, n.StalledUntil) > recently {
+		most += 64 << 20
+	}
+	if u.pinnedAt > recently {
+		most += o.Limits().PinnedLog
+	}
+
+	held := decidedBytes(n.Replica(), 0)
+	o.Stats.Held = max(o.Stats.Held, held)
+	if held > most {
+		o.violate(propertyMemory, "%v has %d bytes of decisions in memory, but needs at most %d", n, held, most)
+	}
+}
+
+// checkRetained measures all memory of a member by following its pointers. A list of known queues
+// would miss the one that nobody has thought of.
+func (o *resources) checkRetained(s *env.Server) {
+	u := o.servers.of(s)
+	if o.Stats.Bytes < u.measuredAt+measureEvery {
+		return
+	}
+	u.measuredAt = o.Stats.Bytes
+
+	retained := sizeOf(s.Probe.Root())
+	o.Stats.Retained = max(o.Stats.Retained, retained)
+	if bound := o.memoryBound(s, u); retained > bound {
+		o.violate(propertyMemory, "%v retains %d bytes, but needs at most %d. %s", s.Node, retained, bound, o.Describe())
+	}
+}
+
+// slotOverhead is the memory of a slot, beyond its bytes in the log.
+const slotOverhead = 256
+
+func (o *resources) stateBytes() int { return o.State + 200*o.load.sessions + o.load.verboseBytes }
+
+// logBytes bounds the executed slots that a member keeps, and backlogBytes the later ones.
+func (o *resources) logBytes() int {
+	return 2 * (2*o.checkpointBytes() + o.Limits().PinnedLog + o.stateBytes())
+}
+func (o *resources) backlogBytes() int { return 2*o.Limits().Backlog + o.Limits().Held }
+
+// memoryBound adds up what docs/guarantees.md allows a member to hold.
+func (o *resources) memoryBound(s *env.Server, u *usage) int {
+	const (
+		fixed     = 256 << 10
+		fullBatch = 32 << 10
+	)
+	nodes := len(o.Nodes)
+	largest := o.load.largestInput
+	calls := o.PeakCalls * (largest + o.largestQuery + 500)
+
+	smallest := 30
+	if o.Seldom == 1 {
+		smallest = min(o.Largest, 5000)
+	}
+	log := o.logBytes() * (smallest + slotOverhead) / smallest
+
+	// Besides the slots that a checkpoint retains, tables keep removed entries until their chunk is
+	// full, and a leader's own proposals are never dropped.
+	slots := (16 + 4*32) * min(o.PeakCalls*largest, fullBatch+largest, u.largestBatch)
+	// Buffers keep the size of the largest frame or record, up to 4 MiB.
+	buffers := (2*nodes + 2) * 2 * min(4<<20, u.largestFrame+calls)
+	inbox := min(member.MaxInbox, s.InputBytes) + s.TurnBytes
+	transfers := (4*nodes + 4) * o.stateBytes()
+	return fixed + u.recoveredBytes + log + o.backlogBytes() + slots + buffers + inbox + transfers + 2*calls
+}
+
+func (o *resources) checkFiles(s *env.Server) {
+	var snapshots, log int
+	for name, size := range s.Node.Disk.Sizes {
+		if strings.HasPrefix(name, "state-") {
+			snapshots++
+		} else {
+			log += size
+		}
+	}
+	o.Stats.Log = max(o.Stats.Log, log)
+
+	// The files are those of the last two checkpoints and the next, one that arrives, and two that
+	// were given up. Segments that a checkpoint has made obsolete stay until the next one.
+	live := o.logBytes() + o.backlogBytes() + o.servers.of(s).recoveredBytes + o.PeakCalls*o.load.largestInput
+	if snapshots > 6 || log > 2*live {
+		o.violate(propertyFiles, "%v has %d snapshot files and %d bytes of log", s.Node, snapshots, log)
+	}
+}

@@ -1,0 +1,112 @@
+package oracle
+
+import (
+	"slices"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// Salvage checks that a salvage calls no more certain than was chosen, and no less than an intact
+// copy records, and that it lists all other votes.
+type Salvage struct {
+	*Backups
+	ledger *ledger
+	states *sameState
+}
+
+const certainState = "the certain state of a salvage"
+
+// Returned checks a salvage that had so many intact and current copies of voters' directories. It
+// returns the certain state, or nil if that is of no use.
+func (o *Salvage) Returned(s *env.Salvage, intact int) *env.Backup {
+	if !o.Minimal && slices.ContainsFunc(s.Machines, func(m *env.Machine) bool { return !m.Closed }) {
+		o.violate(propertyShutdown, "salvage leaves a state machine open")
+	}
+	var certain *env.Backup
+	if s.Salvaged != nil { // after an error, it ends where a version starts that the binary does not know
+		certain = o.checkCertain(s)
+	}
+	mustSucceed := intact > 0 && o.enforced("Salvage: an intact copy is enough",
+		unless{s.Binary < o.history.allowedVersions, "old binary"},
+		unless{o.DivergedDisk != nil, "divergence"})
+	if s.Err != nil {
+		if mustSucceed {
+			o.violate(propertySalvage, "salvage fails, although %d data directories are intact: %v", intact, s.Err)
+		}
+		return nil
+	}
+
+	if s.Binary < o.NewestBinary {
+		if newest := o.Salvage(o.NewestBinary, s.Copies...); newest.Err == nil && newest.Slot != s.Slot {
+			o.violate(propertySalvage, "salvage with an old binary stops silently at slot %d, but slot %d is certain",
+				s.Slot, newest.Slot)
+		}
+	}
+
+	likely := o.parse(s.Likely, propertySalvage, "the likely state of a salvage")
+	if certain == nil || likely == nil {
+		return nil
+	}
+	hasMajority := 2*intact > len(o.Voters()) && o.Stable()
+	if hasMajority && !o.history.hasAcknowledged(likely.State) {
+		o.violate(propertySalvage, "salvage of %d intact data directories finds %d commands, but not the %d that were "+
+			"acknowledged", intact, likely.State.Count, o.history.acknowledged())
+	}
+	certain.Version = s.Version
+	return certain
+}
+
+func (o *Salvage) checkCertain(s *env.Salvage) *env.Backup {
+	b := o.parse(s.State, propertySalvage, certainState)
+	if b == nil {
+		return nil
+	}
+	if b.State.Diverged {
+		mayBeUsed := func(d *env.Disk) bool { return d.ID == o.DivergedDisk.ID && !storesQuarantine(d) }
+		if o.Stats.Did[plan.Diverge] == 1 && !slices.ContainsFunc(s.Copies, mayBeUsed) {
+			o.violate(propertyDivergence, "salvage uses the snapshot of a quarantined member")
+		}
+		return nil
+	}
+
+	o.ledger.checkCertain(s.Slot, b.State)
+	want, known := o.states.slots[s.Slot]
+	differs := b.State.Count != want.count || s.Err == nil && s.Version != want.version
+	if known && differs {
+		o.violate(propertySalvage, "salvage has %d commands and version %d below slot %d, but the cluster %+v",
+			b.State.Count, s.Version, s.Slot, want)
+	}
+	o.checkComplete(s)
+	o.history.commit(b.State, propertySalvage, certainState)
+	return b
+}
+
+func (o *Salvage) checkComplete(s *env.Salvage) {
+	listed := map[paxos.Slot]bool{}
+	for _, perhaps := range s.Perhaps {
+		listed[perhaps.Slot] = true
+		if perhaps.Slot < s.Slot || len(perhaps.Votes) == 0 {
+			o.violate(propertySalvage, "salvage ends at slot %d, and lists %+v", s.Slot, perhaps)
+		}
+	}
+
+	for _, d := range s.Copies {
+		if d.Damaged || !o.enforced("Salvage: nothing in an intact copy is left out",
+			unless{d.OldFormat, "the old format lacks decisions"},
+			unless{o.DivergedDisk != nil, "divergence"},
+			unless{s.Binary < o.history.allowedVersions, "old binary"}) {
+			continue
+		}
+		if known := max(d.Synced.Slot, d.Synced.Decided); s.Slot < known {
+			o.violate(propertySalvage, "salvage ends at slot %d, but an intact copy has all slots below %d", s.Slot,
+				known)
+		}
+		for slot := range d.Synced.Accepted.All() {
+			if slot >= s.Slot && !listed[slot] {
+				o.violate(propertySalvage, "salvage omits the vote of an intact copy in slot %d", slot)
+			}
+		}
+	}
+}

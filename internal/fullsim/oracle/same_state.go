@@ -1,0 +1,89 @@
+package oracle
+
+import (
+	"multipaxos/impl/batch"
+	"multipaxos/impl/disk"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+)
+
+// sameState checks that all members, and all checkpoints, have the same state below each slot.
+type sameState struct {
+	checker
+	history *History
+	slots   map[paxos.Slot]slotState
+	checked perServer[struct{ slot, checkpoint paxos.Slot }]
+}
+
+// A slotState describes the state machine after all slots below some slot.
+type slotState struct{ count, version uint64 }
+
+func newSameState(c checker, history *History) *sameState {
+	o := &sameState{checker: c, history: history, slots: map[paxos.Slot]slotState{}}
+	c.On.NewCluster.Do(func() { clear(o.slots) })
+	c.On.TurnEnded.Do(o.checkCheckpoint)
+	c.onReplica(o.checkMachine)
+	return o
+}
+
+// settledMachine returns a member's state machine if it has executed exactly the replica's slots,
+// or else nil.
+func settledMachine(s *env.Server) *env.Machine {
+	if machine, atSlot := s.Probe.Machine(); atSlot {
+		return env.Unwrap(machine)
+	}
+	return nil
+}
+
+func (o *sameState) checkMachine(s *env.Server, r *paxos.Replica) {
+	m := settledMachine(s)
+	if m == nil || m.State.Diverged {
+		return
+	}
+	checked := o.checked.of(s)
+	if checked.slot == r.Slot {
+		return
+	}
+	checked.slot = r.Slot
+
+	if m.Coupons != m.State.Coupons {
+		o.violate(propertySameState, "%v has lost data of version 2: after %d commands it has %d of %d coupons", s.Node,
+			m.Count, m.Coupons, m.State.Coupons)
+	}
+	o.history.commit(m.State, propertySameState, s.Node.String())
+
+	got := slotState{m.Count, m.Version}
+	if want, seen := o.slots[r.Slot]; seen && got != want {
+		o.violate(propertySameState, "below slot %d, %v has %+v, and another node %+v", r.Slot, s.Node, got, want)
+	}
+	o.slots[r.Slot] = got
+}
+
+// checkCheckpoint checks that a new checkpoint has the state of its slot. The next one usually
+// replaces it before a restart could expose it. Large snapshots are left to those restarts.
+func (o *sameState) checkCheckpoint(s *env.Server) {
+	stored := &s.Node.Disk.Synced
+	checked := o.checked.of(s)
+	if checked.checkpoint == stored.Slot {
+		return
+	}
+	checked.checkpoint = stored.Slot
+
+	want, known := o.slots[stored.Slot]
+	_, _, inFile := disk.Kept(stored.State.Machine)
+	if !o.enforced("SameState: a checkpoint has the state of its slot",
+		unless{!known, "no turn ended at that slot"},
+		unless{inFile || len(stored.State.Machine) > 8<<10, "large snapshot"},
+		unless{o.Workload != nil, "the user's state machine"},
+		unless{s.Node.Disk == o.DivergedDisk, "diverged member"}) {
+		return
+	}
+
+	machine := o.NewMachine(nil, o.NewestBinary)
+	if err := batch.New(machine).Restore(stored.State.Machine); err != nil {
+		o.violate(propertySameState, "the checkpoint of %v cannot be restored: %v", s.Node, err)
+	} else if got := env.Unwrap(machine).Count; got != want.count {
+		o.violate(propertySameState, "%v has a checkpoint of slot %d with %d commands, but %d were executed by then",
+			s.Node, stored.Slot, got, want.count)
+	}
+}

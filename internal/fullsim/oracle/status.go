@@ -1,0 +1,186 @@
+package oracle
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+)
+
+// statusFields checks that a status agrees with the member's node, disk, state machine and callers.
+type statusFields struct {
+	checker
+	health  *Health
+	reads   *Reads
+	servers perServer[statusFacts]
+}
+
+type statusFacts struct {
+	appliedAt time.Duration // when the last turn began that executed a slot
+	leader    paxos.Address // the last Status.Leader other than 0
+}
+
+func newStatus(c checker, health *Health, reads *Reads) {
+	o := &statusFields{checker: c, health: health, reads: reads}
+	c.On.TurnEnded.Do(o.checkProcess)
+	c.onReplica(func(s *env.Server, r *paxos.Replica) {
+		o.checkReplica(s, r)
+		o.checkPeers(s)
+		o.checkMachine(s)
+	})
+	c.On.Sampled.Do(o.checkDurations)
+}
+
+// fieldChecker returns a function that reports a wrong field of a status.
+func (o *statusFields) fieldChecker(status *member.Status) func(field string, right bool) {
+	return func(field string, right bool) {
+		if !right {
+			o.violate(propertyStatus, "Status.%s of %v is wrong: %+v", field, status.Self, *status)
+		}
+	}
+}
+
+// checkProcess checks the fields that are valid before the member has joined.
+func (o *statusFields) checkProcess(s *env.Server) {
+	n, status := s.Node, &s.Status
+	check := o.fieldChecker(status)
+
+	check("Self", status.Self == n.ID && status.Disk == n.Disk.ID && status.Cluster != "")
+	check("LeaderTimeout", status.LeaderTimeout == o.Timeout())
+	check("Error", status.Error == "")
+	check("Unrecorded", !status.Unrecorded || n.StartsAsLearner)
+	check("Joined", status.Joined == (n.Replica() != nil))
+	check("Checkpoint", status.Checkpoint == n.Disk.Synced.Slot)
+	check("LogBytes", status.LogBytes <= s.LogBytes)
+	check("Syncs", s.PreviousStatus.Syncs <= status.Syncs)
+	// The old format stores no decisions, so a turn that has only those makes no fsync, but counts.
+	check("Syncs", status.Syncs <= s.Syncs || n.Disk.WasOldFormat && o.OldFormat)
+	if !status.Joined {
+		check("Members", len(status.Members) == o.InitialMembers && !status.Votes && !status.Leads)
+	}
+}
+
+func (o *statusFields) checkReplica(s *env.Server, r *paxos.Replica) {
+	n, node := s.Node, s.Probe.Node()
+	status, last := &s.Status, &s.PreviousStatus
+	check := o.fieldChecker(status)
+	staysMember := r.Voters.MembersFrom(r.Slot).Has(n.ID)
+	promised := paxos.NullBallot
+	if node.Acceptor != nil {
+		promised = node.Acceptor.BallotNum
+	}
+	if r.Slot != last.Slot {
+		o.servers.of(s).appliedAt = s.TurnAt
+	}
+
+	check("Ballot", status.Ballot == promised)
+	check("Slot", status.Slot == r.Slot)
+	check("Known", status.Known >= max(r.Slot, r.NextSlot))
+	check("Members", paxos.AddressesOf(status.Members...) == r.Voters.Members(r.Slot) && slices.IsSorted(status.Members))
+	check("Voters", listsVoters(status.Voters, r))
+	check("Votes", status.Votes == n.Votes())
+	check("Removed", status.Removed == (node.Acceptor != nil && !staysMember))
+	check("Compared", status.Compared < r.Slot)
+	check("Proposals", last.Proposals <= status.Proposals && last.Commands <= status.Commands)
+	check("SessionProtocol", status.SessionProtocol == 2 || o.BeganInOldFormat())
+	if status.Learner {
+		check("Learner", n.StartsAsLearner && node.Acceptor == nil && !staysMember)
+	}
+	if status.Leads {
+		check("Leads", node.Leader != nil && node.Leader.Active && !node.Leader.BallotNum.Less(promised))
+		check("Leads", !status.Removed && !status.Quarantined && status.Leader == n.ID)
+	}
+}
+
+// listsVoters reports whether a list has the votes that count in the replica's next slot or later.
+func listsVoters(list paxos.Voters, r *paxos.Replica) bool {
+	for _, v := range r.Voters {
+		counts := v.From > r.Slot || r.Voters.Votes(v.Address, v.Disk, r.Slot) ||
+			v.From == 0 && v.Disk == 0 && r.Voters.Members(r.Slot).Has(v.Address)
+		if listed := len(list) > 0 && list[0] == v; listed != counts {
+			return false
+		} else if listed {
+			list = list[1:]
+		}
+	}
+	return len(list) == 0
+}
+
+func (o *statusFields) checkPeers(s *env.Server) {
+	status, last := &s.Status, &s.PreviousStatus
+	check := o.fieldChecker(status)
+	heardWithin := func(peer paxos.Address, timeouts time.Duration) bool {
+		// The frames of the first turn are still in Senders.
+		return s.Senders.Has(peer) || s.HeardAt[peer] != 0 && s.TurnAt-s.HeardAt[peer] <= timeouts*o.Timeout()
+	}
+
+	for _, id := range status.Learners {
+		check("Learners", heardWithin(id, 16) && (o.Node(id).WasLearner || o.Strangers != nil))
+	}
+	for _, peer := range status.Foreign {
+		check("Foreign", heardWithin(peer.Node, 15))
+	}
+	if id := status.Leader; id != 0 && id != s.Node.ID {
+		check("Leader", heardWithin(id, 3) && o.Node(id).HasLed)
+	}
+
+	facts := o.servers.of(s)
+	counted := status.LeaderChanges > last.LeaderChanges
+	if status.Leader != 0 && status.Leader != facts.leader {
+		check("LeaderChanges", counted || facts.leader == 0)
+		facts.leader = status.Leader
+	} else if status.LeaderChanges != last.LeaderChanges {
+		check("LeaderChanges", counted && !o.health.IsQuiet())
+	}
+}
+
+func (o *statusFields) checkMachine(s *env.Server) {
+	m := settledMachine(s)
+	if m == nil {
+		return
+	}
+	status := &s.Status
+	check := o.fieldChecker(status)
+
+	check("Applying", status.Applying == 0)
+	check("Version", status.Version == m.Version)
+	check("Reads", status.Reads == s.Reads || o.Minimal)
+	check("Panics", status.Panics == s.Panics || o.Workload != nil)
+	check("SlowCalls", status.SlowCalls > 0 || s.LongestWait < o.Timeout())
+	check("SlowCalls", status.SlowCalls == 0 || o.mayBeSlow(s))
+}
+
+// checkDurations checks the fields that depend on the time and on the waiting calls.
+func (o *statusFields) checkDurations(s *env.Server) {
+	o.Stats.Calls["Status"]++
+	if s.Turns == 0 || s.IsDone() {
+		return
+	}
+	status := s.Member.Status()
+	check := o.fieldChecker(&status)
+	if s.InTurn {
+		check("Turn", status.Turn == o.Now-s.TurnAt)
+		return
+	}
+
+	commands := 0
+	oldest := o.Now
+	for _, p := range s.Callers {
+		// A call has been in a turn if the second one since its start has ended.
+		c := p.Call
+		taken := s.Turns >= c.TurnsBefore+2 && !c.Invalid
+		if taken && c.IsCommand() {
+			commands++
+			oldest = min(oldest, c.TakenAt)
+		}
+	}
+
+	appliedAt := o.servers.of(s).appliedAt
+	check("Turn", status.Turn == 0)
+	check("Waiting", status.Waiting >= commands)
+	check("Stalled", status.Stalled >= o.Now-max(oldest, appliedAt))
+	check("Stalled", status.Stalled <= o.Now-max(s.StartedAt, min(appliedAt, *o.reads.freshAt.of(s))))
+	check("Applying", s.ApplyingAt == 0 || status.Applying >= o.Now-s.ApplyingAt)
+}

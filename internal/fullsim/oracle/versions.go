@@ -1,0 +1,65 @@
+package oracle
+
+import (
+	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/env"
+)
+
+// Versions checks that Upgrade activates the highest common version, and that the old formats stay
+// while a member runs the previous release.
+type Versions struct {
+	checker
+	history *History
+	health  *Health
+	states  *sameState
+
+	removalCalled bool
+}
+
+func newVersions(c checker, history *History, health *Health, states *sameState) *Versions {
+	o := &Versions{checker: c, history: history, health: health, states: states}
+	c.On.CallBegan.Do(func(call *env.Call) {
+		if call.Method == "Remove" && c.Maintenance {
+			o.removalCalled = true
+		}
+	})
+	c.On.TurnEnded.Do(o.checkRollback)
+	return o
+}
+
+// Upgrading is called before Upgrade. It returns the check of a successful call.
+func (o *Versions) Upgrading() func(c *env.Call, version uint64) {
+	o.history.allowedVersions = o.NewestBinary
+	common := o.NewestBinary
+	for _, n := range o.Nodes {
+		if n.Server != nil {
+			common = min(common, n.Server.Binary)
+		}
+	}
+
+	return func(c *env.Call, version uint64) {
+		if version <= o.health.admin[c].before.Version {
+			o.violate(propertyVersions, "Upgrade at %v succeeds with version %d, which was active before", c.Node, version)
+		}
+		if o.health.wasUndisturbed(c) && version != o.FirstVersion+common-1 {
+			o.violate(propertyVersions, "Upgrade at %v returns version %d, but all members know %d versions", c.Node,
+				version, common)
+		}
+		o.reflects(c, "Checkpoint", func(s member.Status) bool {
+			stored, known := o.states.slots[s.Checkpoint]
+			return s.Version >= version && (!known || stored.version >= version)
+		})
+		o.history.minVersion = max(o.history.minVersion, version)
+	}
+}
+
+// checkRollback checks that a member keeps the old formats while another one appears to run the
+// previous release. A removal may leave none.
+func (o *Versions) checkRollback(s *env.Server) {
+	d := s.Node.Disk
+	mustKeep := o.ConvertedAt > o.Now && o.InitialMembers > 1 && !o.removalCalled
+	hasLeft := d.WasOldFormat && !d.OldFormat || s.Status.SessionProtocol == 2
+	if mustKeep && hasLeft && s.Status.Joined {
+		o.violate(propertyVersions, "%v has left the old formats, although a member runs the previous release", s.Node)
+	}
+}

@@ -1,0 +1,54 @@
+package oracle
+
+import (
+	"strings"
+
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// warnings checks that every warning has its cause, as every error must. A member logs one when it
+// drops or skips something, and then relies on a retry.
+type warnings struct {
+	checker
+	health *Health
+}
+
+const oversizedWarning = "sending an oversized frame"
+
+func newWarnings(c checker, health *Health) { c.On.Warned.Do(warnings{c, health}.check) }
+
+func (o warnings) check(w env.Warning) {
+	if o.hasCause(w.Server, w.Message) {
+		return
+	}
+	text := w.Message
+	for attr := range w.Attrs {
+		text += " " + attr.String()
+	}
+	o.violate(propertyWarnings, "%v logs without a cause: %s", w.Node, text)
+}
+
+func (o warnings) hasCause(s *env.Server, message string) bool {
+	switch is := func(prefix string) bool { return strings.HasPrefix(message, prefix) }; {
+	case is("message rejected"), is("frame rejected"), is("the network lacks"):
+		return false
+	case is("snapshot rejected"):
+		return o.Stats.Did[plan.Flip]+o.Stats.Did[plan.Truncate] > 0
+	case is("checkpoint skipped"), is("cannot "):
+		return hasFailedIO(s)
+	case is("ignoring a damaged file"):
+		return s.Node.Disk.Damaged
+	case is("rejecting a node of another cluster"):
+		return o.Strangers != nil
+	case is("the state machine is slow"):
+		return o.mayBeSlow(s)
+	case is("state machine almost implements"):
+		return o.Workload != nil
+	case is("the state machine panicked"):
+		return true // Status.Panics is checked
+	case is(oversizedWarning):
+		return o.LowLimits
+	}
+	return s.MayStop || s.Stopping || !o.health.IsQuiet()
+}

@@ -1,0 +1,61 @@
+package oracle
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/env"
+)
+
+// Watch checks that Member.Watch yields each change in order, and ends with the member.
+type Watch struct {
+	checker
+	watchers perServer[watcher]
+}
+
+type watcher struct {
+	last      member.Status
+	busyUntil time.Duration // with that status
+}
+
+func newWatch(c checker) *Watch {
+	o := &Watch{checker: c}
+	c.On.TurnBegan.Do(o.checkReacted)
+	return o
+}
+
+// Yielded checks a status, with which the caller will be busy for some time.
+func (o *Watch) Yielded(s *env.Server, status member.Status, busy time.Duration) {
+	w := o.watchers.of(s)
+	if w.last.Error != "" || status.Slot < w.last.Slot {
+		o.violate(propertyStatus, "Watch at %v yields slot %d after slot %d and error %q", s.Node, status.Slot,
+			w.last.Slot, w.last.Error)
+	}
+	*w = watcher{status, o.Now + busy}
+}
+
+// Ended is called when the sequence has ended.
+func (o *Watch) Ended(c *env.Call) {
+	last := &o.watchers.of(c.Server).last
+	if last.Error == "" && !c.Expired {
+		o.violate(propertyStatus, "Watch at %v has ended without the member's error", c.Node)
+	}
+	last.Error = "" // the next call may yield it again
+}
+
+func (o *Watch) checkReacted(s *env.Server) {
+	if !o.observersRan(s) || o.watchers.of(s).busyUntil >= o.Now {
+		return
+	}
+	a, b := &o.watchers.of(s).last, &s.Status
+	flags := func(s *member.Status) [5]bool {
+		return [...]bool{s.Votes, s.Joined, s.Removed, s.Learner, s.Quarantined}
+	}
+	switch {
+	case a.Slot != b.Slot, a.Leader != b.Leader, a.Ballot != b.Ballot, flags(a) != flags(b),
+		!slices.Equal(a.Members, b.Members),
+		a.Leads != b.Leads && s.Member.Status().Leads == b.Leads: // it may have expired since the turn
+		o.violate(propertyStatus, "Watch at %v has not reported a change from %+v to %+v", s.Node, *a, *b)
+	}
+}

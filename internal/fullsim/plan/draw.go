@@ -1,0 +1,248 @@
+package plan
+
+import (
+	"cmp"
+	"io"
+	"slices"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+	"multipaxos/impl/transfer"
+	"multipaxos/impl/workload"
+)
+
+const ms = time.Millisecond
+
+// Random returns the options that a seed names. Those of every tenth seed are small and
+// [Options.Traceable]. Seeds take the scenarios in turn, so any 73 consecutive ones have them all.
+func Random(seed uint64) Options {
+	const stride = 18 // spreads the copies of a scenario
+	o := dice{sim.Seeded(seed)}.draw(seed, scenarios[seed*stride%uint64(len(scenarios))])
+	if seed%10 == 0 {
+		o = MakeTraceable(o)
+		o.Commands = min(o.Commands, 100)
+		o.Largest = min(o.Largest, 1000)
+		o.State = min(o.State, 1000)
+		o.Faults = slices.DeleteFunc(o.Faults, func(f Fault) bool { return f.Kind == Crowd || f.For > 10*time.Second })
+	}
+	return o
+}
+
+// A dice draws options. Its first choice is always the mildest.
+type dice struct{ sim.Chooser }
+
+func oneOf[T any](d dice, values ...T) T { return values[d.Choose(len(values))] }
+
+func (d dice) oneIn(n int) bool                 { return d.Choose(n) == n-1 }
+func (d dice) node(o *Options) paxos.Address    { return paxos.Address(1 + d.Choose(o.Nodes)) }
+func (d dice) tenths(most int) time.Duration    { return time.Duration(1+d.Choose(most)) * 100 * ms }
+func (d dice) around(threshold, margin int) int { return threshold - margin + d.Choose(2*margin) }
+
+// Draw draws the options of a run. Most runs are swarm tests: they enable a random subset of the
+// features and kinds of faults, since faults that are always on mask each other. The others aim
+// at a situation that independent faults seldom produce.
+func Draw(c sim.Chooser, seed uint64) Options {
+	d := dice{c}
+	return d.draw(seed, oneOf(d, scenarios...))
+}
+
+// A scenario adds faults to the options, and adapts the others to them.
+type scenario func(dice, *Options)
+
+func times(n int, s scenario) []scenario { return slices.Repeat([]scenario{s}, n) }
+
+// The expensive scenarios are rare. The length is a prime, so each has its turn in traceable seeds.
+var scenarios = slices.Concat(times(18, dice.swarm), times(2, dice.busyInvokers), times(5, dice.lifeCycle),
+	times(4, dice.outage), times(4, dice.membership), times(3, dice.laggard), times(2, dice.overload),
+	times(2, dice.fullDisks), times(2, dice.conversion), times(2, dice.fullSessionTable), times(6, dice.deployment),
+	times(2, dice.slowMembers), times(2, dice.slowRestore), times(2, dice.staged), times(2, dice.manyReads),
+	times(5, dice.faultless), times(2, dice.filteredLeaders), times(2, dice.quarantine), times(2, dice.lateMembers),
+	[]scenario{dice.failingSnapshots, dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
+
+func (d dice) draw(seed uint64, s scenario) Options {
+	o := d.environment(seed)
+	s(d, &o)
+
+	// The limits must leave room for all commands in flight, as the real ones do.
+	o.LowLimits = o.LowLimits && o.Largest <= 5000
+	o.Minimal = o.Versions <= 1 && d.oneIn(8)
+	o.ApplyTime = oneOf(d, 0, 0, ms, 15*ms)
+	o.Drill = true
+	if o.Commands > 1000 {
+		o.ApplyTime = min(o.ApplyTime, ms)
+	}
+	return o
+}
+
+// environment draws everything but the faults.
+func (d dice) environment(seed uint64) Options {
+	o := Options{
+		Seed: seed, Nodes: oneOf(d, 3, 3, 3, 3, 5, 4, 2, 1),
+
+		Clients: 1 + d.Choose(12), Commands: 100 * (1 + d.Choose(8)), Pause: oneOf(d, 10*ms, ms, 0, 50*ms),
+		Away: oneOf(d, 0, 0, time.Second, 5*time.Second), Patience: 3 * time.Second,
+		Sustain: oneOf(d, 0, time.Second, time.Second), Cancel: oneOf(d, 0, 50, 5), Watchers: d.oneIn(4),
+		Stale: oneOf(d, 0, 5*ms, 2*time.Second),
+
+		Rate: oneOf(d, 125e6, 12.5e6), Delay: oneOf(d, ms/20, ms/2, 5*ms), Late: d.oneIn(2), Echo: d.oneIn(3),
+		SyncTime: oneOf(d, ms/20, ms, 10*ms), DiskRate: oneOf(d, 500e6, 50e6),
+
+		StateTime: oneOf(d, 0, 20*ms, 500*ms), Snapshots: oneOf(d, Forked, Streamed, Blocking),
+		Versions: oneOf(d, 0, 2, 3), OldFormat: d.oneIn(5), Init: seed%4 >= 2,
+
+		CheckpointBytes: oneOf(d, 1_000_000, 10_000, 1, 0), Window: oneOf[paxos.Slot](d, 1000, 10, 1),
+		CompareEvery: oneOf(d, 0, time.Second, 3*time.Second),
+	}
+	o.LowLimits = d.oneIn(3)
+	o.Zeros = d.oneIn(3)
+
+	// Messages are framed, deduplicated and batched differently from these sizes on.
+	o.Largest = oneOf(d, 100, 10, 100, 100, d.around(1<<10, 60), d.around(4<<10, 60), d.around(32<<10, 60),
+		oneOf(d, d.around(256<<10, 60), MaxPayload))
+	if o.Largest > 2000 {
+		o.Commands = max(50, o.Commands*2000/o.Largest)
+		o.Rate = 125e6
+		o.Seldom = oneOf(d, 0, 10)
+	}
+
+	// Large snapshots travel in chunks, and have files of their own.
+	o.State = oneOf(d, 0, 1000, 0, 1000, oneOf(d, d.around(transfer.PieceSize, 300), d.around(1<<20, 300), 2_100_000))
+	if o.State > 1000 && o.CheckpointBytes == 1 {
+		o.CheckpointBytes = 10_000
+	}
+	return o
+}
+
+// kinds draws the subset of kinds that a run uses, each as often as its weight says.
+func (d dice) kinds(o *Options, keep func(behavior) bool) (kinds []Kind) {
+	share := oneOf(d, 2, 4, 8)
+	for _, b := range behaviors {
+		rare := (b.kind == Upgrade || b.kind == Rollback || b.kind == Retire) && o.Versions <= 1 && !d.oneIn(4) ||
+			(b.kind == Crowd || b.kind == Hoard) && !d.oneIn(16)
+		if keep(b) && !rare && d.oneIn(share) {
+			kinds = append(kinds, slices.Repeat([]Kind{b.kind}, b.weight)...)
+		}
+	}
+	return append(kinds, Kill)
+}
+
+func (d dice) fault(o *Options, kind Kind, at time.Duration) Fault {
+	f := Fault{At: at, Kind: kind, Node: d.node(o), For: d.tenths(20)}
+	if d.oneIn(4) {
+		f.For = time.Duration(1+d.Choose(50)) * ms
+	}
+
+	switch kind {
+	case Kill, Full, Stop, Power:
+		if d.oneIn(5) {
+			f.Node = 0
+		} else if kind == Power {
+			f.Then = d.Choose(40)
+		}
+	case IOError:
+		f.Then = d.Choose(oneOf(d, 20, 5))
+	case Diverge:
+		o.CompareEvery = cmp.Or(o.CompareEvery, time.Second)
+	}
+	return f
+}
+
+// add adds a fault, and often another that makes it bite.
+func (d dice) add(o *Options, kind Kind, at time.Duration) {
+	f := d.fault(o, kind, at)
+	o.Faults = append(o.Faults, f)
+	if !d.oneIn(2) {
+		return
+	}
+
+	switch kind {
+	case Lose: // and apply the slots around its admission together
+		o.Faults = append(o.Faults, Fault{At: at + f.For, Kind: Stall, Node: f.Node, For: d.tenths(20)})
+	case Leave: // while another node is down
+		o.Faults[len(o.Faults)-1].At += 2500 * ms
+		o.Faults = append(o.Faults, Fault{At: at, Kind: Kill, Node: d.node(o), For: 7 * time.Second})
+	case Upgrade: // and soon drop the old version
+		o.Faults = append(o.Faults, Fault{At: at + f.For + d.tenths(20), Kind: Retire, Node: d.node(o), For: 100 * ms})
+	case Flood:
+		o.Faults = append(o.Faults, Fault{At: at, Kind: Cut, Node: f.Node, For: f.For + 2*time.Second})
+	case IOError, SnapshotError: // during recovery
+		o.Faults = append(o.Faults, Fault{At: at, Kind: Kill, Node: f.Node, For: d.tenths(10)})
+	case Diverge: // while another node needs a snapshot
+		o.Faults = append(o.Faults, Fault{At: at + d.tenths(30), Kind: Cut, Node: d.node(o), For: d.tenths(30)},
+			Fault{At: at + d.tenths(30), Kind: Transfer, Node: f.Node, For: time.Second})
+	}
+}
+
+// addFaults adds count faults, and the conversion of the data directories at any time among them.
+func (d dice) addFaults(o *Options, kinds []Kind, count int) {
+	at := time.Duration(0)
+	gap := oneOf(d, 100*ms, 100*ms, 10*ms)
+	for range count {
+		at += time.Duration(1+d.Choose(10)) * gap
+		d.add(o, oneOf(d, kinds...), at)
+		if last := &o.Faults[len(o.Faults)-1]; last.Node != 0 && d.oneIn(8) {
+			last.When = oneOf(d, Stages...)
+			last.Follow = d.oneIn(2)
+		}
+	}
+
+	if o.OldFormat && !d.oneIn(4) {
+		o.Faults = append(o.Faults, Fault{At: time.Duration(d.Choose(int(at/ms)+1)) * ms, Kind: Convert, Node: 1})
+	}
+}
+
+// stagedKinds are the faults that most often meet a half-finished operation.
+var stagedKinds = []Kind{Kill, Power, Stop, Cut, Pause, Stall, Transfer, Leave, Backup, IOError, Filter,
+	SnapshotError, Upgrade}
+
+// addStagedFaults adds faults that wait, from a time on, for one of the stages.
+func (d dice) addStagedFaults(o *Options, stages []Stage, from time.Duration, count int) {
+	for range count {
+		f := d.fault(o, oneOf(d, stagedKinds...), from+d.tenths(10))
+		f.When = oneOf(d, stages...)
+		f.Node = d.node(o)
+		if d.oneIn(2) {
+			f.Follow = true
+		}
+		o.Faults = append(o.Faults, f)
+	}
+}
+
+// DrawFor draws a run that takes a user's state machine through its whole life cycle.
+func DrawFor(w *workload.Workload, c sim.Chooser, seed uint64) Options {
+	d := dice{c}
+	o := d.environment(seed)
+	o.Workload = w
+	o.Nodes = max(o.Nodes, 3)
+	o.Commands = min(o.Commands, 200)
+	o.Sustain = 500 * ms
+	o.OldFormat = false
+	o.CheckpointBytes = oneOf(d, 1000, 1, 100_000)
+	o.Away = 0
+	_, o.Versions = VersionsOf(w)
+
+	kinds := d.kinds(&o, func(b behavior) bool { return b.kind != Diverge && b.kind != Crowd && b.kind != Hoard })
+	d.addFaults(&o, kinds, oneOf(d, 0, 3, 6))
+
+	steps := []Kind{Stop, Lose, Salvage}
+	for range o.Versions - 1 {
+		steps = append(steps, Upgrade, Upgrade, Power)
+	}
+	for i, kind := range append(steps, Backup, Restore, Power) {
+		o.Faults = append(o.Faults,
+			Fault{At: time.Duration(i+1) * time.Second, Kind: kind, Node: d.node(&o), For: 200 * ms})
+	}
+	return o
+}
+
+// VersionsOf returns the lowest version of the workload's machine, and how many it has.
+func VersionsOf(w *workload.Workload) (first uint64, count int) {
+	m := w.NewMachine()
+	if c, ok := m.(io.Closer); ok {
+		defer c.Close()
+	}
+	lowest, highest := batch.VersionsOf(m)
+	return lowest, int(highest - lowest + 1)
+}

@@ -1,0 +1,223 @@
+// Package plan describes a run of the full-node simulator: its options and faults, how a seed draws
+// them, and its result. Package fullsim exports these types.
+package plan
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/workload"
+)
+
+// Options describe a run. The same options give the same run, byte for byte. Times are virtual.
+type Options struct {
+	// Seed seeds all choices that the other options leave open, such as jitter, the sizes of
+	// commands and the data that survive a power failure.
+	Seed  uint64 `json:"seed"`
+	Nodes int    `json:"nodes"`
+
+	// Clients is the number of clients that call Execute. In addition, each node has three clients
+	// that call Invoke, and two that read.
+	Clients  int `json:"clients"`
+	Commands int `json:"commands"` // Commands is the number of commands of all clients.
+	Largest  int `json:"largest"`  // Largest is the most bytes of a command's payload.
+	// One command in Seldom has Largest bytes, and the others up to 100. With 0, sizes are random.
+	Seldom   int           `json:"seldom"`
+	Pause    time.Duration `json:"pause"`    // Pause separates two commands of a client.
+	Away     time.Duration `json:"away"`     // Away is added to one pause in 50.
+	Patience time.Duration `json:"patience"` // Patience is the timeout of a call.
+	// If Sustain is not 0, clients go on after Commands until the last fault has ended, with up to
+	// 5 kB each and this mean pause.
+	Sustain  time.Duration `json:"sustain,omitzero"`
+	Cancel   int           `json:"cancel,omitzero"`   // One call in Cancel is canceled early; with 0, none.
+	Stale    time.Duration `json:"stale,omitzero"`    // Stale is the highest age that a reader accepts.
+	Watchers bool          `json:"watchers,omitzero"` // Watchers calls Watch and WhileLeading at each node.
+	// BusyInvokers gives the clients that call Invoke the same Pause. Otherwise theirs is ten times
+	// as long, and at least a second.
+	BusyInvokers bool `json:"busy_invokers,omitzero"`
+
+	Rate  float64       `json:"rate"`          // Rate is a link's bandwidth, in bytes a second.
+	Delay time.Duration `json:"delay"`         // Delay is a link's latency.
+	Late  bool          `json:"late"`          // Late lets frames outlive the process that they were sent to.
+	Echo  bool          `json:"echo,omitzero"` // Echo repeats the first frames to a process after its restart.
+
+	SyncTime time.Duration `json:"sync_time"` // SyncTime is the latency of an fsync.
+	DiskRate float64       `json:"disk_rate"` // DiskRate is a disk's bandwidth, in bytes a second.
+
+	// The event loop needs TurnTime for each iteration, InputTime for each input, and ByteTime
+	// nanoseconds for each byte of a frame.
+	TurnTime  time.Duration `json:"turn_time"`
+	InputTime time.Duration `json:"input_time"`
+	ByteTime  float64       `json:"byte_time"`
+
+	State     int           `json:"state"`              // State is the size of a snapshot, in bytes.
+	StateTime time.Duration `json:"state_time"`         // StateTime is the most time that reading one takes.
+	Snapshots SnapshotMode  `json:"snapshots,omitzero"` // Snapshots selects the state machine's interfaces.
+	Versions  int           `json:"versions,omitzero"`  // Versions above 1 make it a batch.Versioned.
+
+	// One call of Apply or Read in eight takes up to ApplyTime, and the others no time.
+	ApplyTime time.Duration `json:"apply_time,omitzero"`
+
+	// Minimal gives the state machine no optional interface: it cannot be read, forked, upgraded or
+	// closed.
+	Minimal bool `json:"minimal,omitzero"`
+
+	// Workload replaces the built-in state machine, and Largest, Snapshots, Versions and Minimal.
+	// See fullsim.Check.
+	Workload *workload.Workload `json:"-"`
+
+	// OldFormat starts the cluster on data directories of the previous release. N1 and N2 appear to
+	// run that release until a Convert fault.
+	OldFormat bool `json:"old_format,omitzero"`
+
+	// Init creates the cluster with Member.Bootstrap instead of Options.Bootstrap, unless OldFormat
+	// is set.
+	Init bool `json:"init,omitzero"`
+
+	// LowLimits lowers the members' limits on votes, decisions, logs, frames, sessions and request
+	// IDs, so that a short run crosses them.
+	LowLimits bool `json:"low_limits,omitzero"`
+	// Zeros fills half of the commands with zeros, like the sectors that a torn write leaves out.
+	Zeros bool `json:"zeros,omitzero"`
+
+	// These fields are those of member.Options.
+	LeaderTimeout   time.Duration `json:"leader_timeout"`
+	CheckpointBytes int           `json:"checkpoint_bytes"`
+	Window          paxos.Slot    `json:"window"`
+	CompareEvery    time.Duration `json:"compare_every,omitzero"`
+
+	Faults []Fault `json:"faults"`
+	// Drill ends the run with calls and an operation in the quiet cluster, whose delays are
+	// limited.
+	Drill bool `json:"drill,omitzero"`
+
+	// Silence is the longest time without a response that Progress allows a healthy majority.
+	Silence time.Duration `json:"silence"`
+
+	// Journal is a directory for the nodes' journals, which package merge turns into a trace.
+	// Unless the options are [Options.Traceable], setting it omits the features that a trace cannot
+	// express. After a Restore fault it has the journals of the last cluster.
+	Journal string    `json:"-"`
+	Log     io.Writer `json:"-"` // Log receives the faults and the members' logs, unless it is nil.
+}
+
+// A SnapshotMode says how the simulated state machine takes snapshots.
+type SnapshotMode string
+
+// The snapshot modes.
+const (
+	Forked   SnapshotMode = ""         // it is a paxos.Forker
+	Streamed SnapshotMode = "streamed" // it is a batch.Streamer
+	Blocking SnapshotMode = "blocking" // it is neither
+)
+
+// The limits of Options.Nodes and Options.Largest.
+const (
+	MaxNodes   = 9
+	MaxPayload = member.MaxCommand - 100
+)
+
+// Traceable reports whether the trace validator can check the run. It knows the built-in state
+// machine on undamaged data directories of the current format.
+// Journals cannot be merged if the network duplicates frames.
+func (o Options) Traceable() bool {
+	return !o.OldFormat && !o.Echo && !o.LowLimits && o.Workload == nil &&
+		!slices.ContainsFunc(o.Faults, isUntraceable)
+}
+
+func isUntraceable(f Fault) bool { return Untraceable.Of(f.Kind) }
+
+// MakeTraceable returns the options without the features that are not Traceable.
+func MakeTraceable(o Options) Options {
+	o.OldFormat = false
+	o.Echo = false
+	o.LowLimits = false
+	o.Faults = slices.DeleteFunc(slices.Clone(o.Faults), isUntraceable)
+	return o
+}
+
+// WithDefaults fills in the options that must not be 0.
+func WithDefaults(o Options) Options {
+	o.Nodes = cmp.Or(o.Nodes, 3)
+	o.Clients = cmp.Or(o.Clients, 1)
+	o.Largest = cmp.Or(o.Largest, 100)
+	o.Patience = cmp.Or(o.Patience, 3*time.Second)
+	o.Silence = cmp.Or(o.Silence, 10*time.Second)
+	o.Rate = cmp.Or(o.Rate, 125e6)
+	o.Delay = cmp.Or(o.Delay, 50*time.Microsecond)
+	o.SyncTime = cmp.Or(o.SyncTime, time.Millisecond)
+	o.DiskRate = cmp.Or(o.DiskRate, 200e6)
+	o.TurnTime = cmp.Or(o.TurnTime, 20*time.Microsecond)
+	o.InputTime = cmp.Or(o.InputTime, 5*time.Microsecond)
+	o.ByteTime = cmp.Or(o.ByteTime, 3)
+	return o
+}
+
+// Validate checks options that have their defaults.
+func Validate(o Options) error {
+	switch {
+	case o.Nodes < 1 || o.Nodes > MaxNodes:
+		return fmt.Errorf("nodes must be from 1 to %d, not %d", MaxNodes, o.Nodes)
+	case o.Clients < 1 || o.Clients > 10_000:
+		return fmt.Errorf("clients must be from 1 to 10000, not %d", o.Clients)
+	case o.Largest < 1 || o.Largest > MaxPayload:
+		return fmt.Errorf("largest must be from 1 to %d bytes, not %d", MaxPayload, o.Largest)
+	case min(o.Commands, o.Seldom, o.Cancel, o.State, o.Versions) < 0:
+		return errors.New("commands, seldom, cancel, state and versions must not be negative")
+	case o.Cancel == 1:
+		return errors.New("cancel must not be 1, or no call would get a response")
+	case o.Rate <= 0 || o.DiskRate <= 0 || o.ByteTime < 0:
+		return errors.New("rate, disk_rate and byte_time must be positive")
+	case min(o.Pause, o.Away, o.Patience, o.Sustain, o.Stale, o.Delay, o.SyncTime, o.TurnTime, o.InputTime, o.StateTime,
+		o.ApplyTime, o.Silence) < 0:
+		return errors.New("durations must not be negative")
+	case o.Snapshots != Forked && o.Snapshots != Streamed && o.Snapshots != Blocking:
+		return fmt.Errorf("snapshots: unknown mode %q; use %q, %q or none", o.Snapshots, Streamed, Blocking)
+	case o.Minimal && (o.Versions > 1 || o.Workload != nil):
+		return errors.New("minimal cannot be combined with versions or a workload")
+	case o.Workload != nil && (o.Workload.NewMachine == nil || o.Workload.Next == nil || o.Journal != ""):
+		return errors.New("a workload needs NewMachine and Next, and cannot have a journal")
+	}
+
+	for i, f := range o.Faults {
+		switch {
+		case !slices.Contains(Kinds(), f.Kind):
+			return fmt.Errorf("faults[%d]: unknown kind %q; the kinds are %v", i, f.Kind, Kinds())
+		case int(f.Node) > o.Nodes:
+			return fmt.Errorf("faults[%d]: no node %v in a cluster of %d", i, f.Node, o.Nodes)
+		case f.When != "" && !slices.Contains(Stages, f.When):
+			return fmt.Errorf("faults[%d]: unknown stage %q; the stages are %v", i, f.When, Stages)
+		case f.At < 0 || f.Past < 0 || f.For < 0 || f.Then < 0:
+			return fmt.Errorf("faults[%d]: at, past, for and then must not be negative", i)
+		}
+	}
+	return nil
+}
+
+// String returns the options in the form that Parse reads: JSON on one line.
+func (o Options) String() string {
+	text, _ := json.Marshal(o)
+	return string(text)
+}
+
+// Parse reads options in JSON.
+func Parse(text string) (o Options, err error) {
+	d := json.NewDecoder(strings.NewReader(text))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&o); err != nil {
+		return o, fmt.Errorf("invalid options: %w", err)
+	}
+	if d.More() {
+		return o, errors.New("invalid options: text follows the JSON object")
+	}
+	o = WithDefaults(o)
+	return o, Validate(o)
+}

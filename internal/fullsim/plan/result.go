@@ -1,0 +1,64 @@
+package plan
+
+import (
+	"fmt"
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// Result has the statistics of a run.
+type Result struct {
+	Time                      time.Duration // Time is the virtual duration.
+	Turns, Inputs             int           // Turns and Inputs count the iterations and inputs of event loops.
+	Beside                    int           // Beside counts snapshot tasks that overlapped another at their node.
+	Frames, Bytes, Dropped    int           // Frames, Bytes and Dropped describe the traffic between nodes.
+	Answers, Retried, Refused int           // Answers, Retried and Refused count responses, timeouts and errors.
+	Reads                     int
+	Crashes                   int            // Crashes counts the processes that ended.
+	Leaders                   int            // Leaders counts the ballots in which a node led.
+	Did                       map[Kind]int   // Did says how often each kind of fault had an effect.
+	Calls                     map[string]int // Calls counts the successful calls of each method of member.Member.
+	Slots                     paxos.Slot
+	Slowest                   time.Duration // Slowest is the longest wait of a client.
+	Silence                   time.Duration // Silence is the longest time in which a healthy majority served nobody.
+	Held                      int           // Held is the most bytes of decided commands in a node's memory.
+	Retained                  int           // Retained is the most memory that a member was measured to hold.
+	Log                       int           // Log is the most bytes of segments in a data directory.
+	Quiet                     time.Duration // Quiet is how long the cluster was held to the property of that name.
+	Sum                       uint32        // Sum is a checksum of all frames and their times.
+
+	// Overlaps counts the faults that began during a stage of a long operation.
+	Overlaps map[Overlap]int
+	// Pairs counts how often two stages were seen at the same time.
+	Pairs map[Pair]int
+
+	// Excuses counts how often each clause that has exceptions was checked or excused.
+	Excuses map[Excuse]int
+
+	// Abandoned reports that the run ended early, because a Diverge fault spread to another node
+	// before it could be detected, or no evidence was left of which node has it. No guarantee holds
+	// after that.
+	Abandoned bool
+}
+
+// An Excuse is a reason not to check a clause of a property. Without a Reason, it stands for the
+// checks that were made.
+type Excuse struct{ Clause, Reason string }
+
+// A Violation is a property that a run has broken.
+type Violation struct {
+	Property string
+	Detail   string
+	At       time.Duration
+	Options  Options
+}
+
+func (v *Violation) Error() string {
+	return fmt.Sprintf("%s is broken after %v: %s", v.Property, v.At, v.Detail)
+}
+
+// Again returns the command that repeats the run, with a log. It cannot include Options.Workload.
+func (v *Violation) Again() string {
+	return fmt.Sprintf("go test ./impl/fullsim -run '^TestOne$' -v -args -options '%v'", v.Options)
+}

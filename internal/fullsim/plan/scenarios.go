@@ -1,0 +1,550 @@
+package plan
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// This file has the scenarios. Each aims at a situation that independent faults seldom produce.
+
+func (d dice) swarm(o *Options) {
+	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), oneOf(d, 3, 10, 10, 20))
+}
+
+// busyInvokers keeps commands of the members' own sessions waiting in their queues, also when an
+// upgrade of the session protocol replaces those sessions.
+func (d dice) busyInvokers(o *Options) {
+	o.BusyInvokers = true
+	o.OldFormat = !d.oneIn(4)
+	o.Clients = 1
+	o.Commands = 1000
+	o.Largest = min(o.Largest, 100)
+	o.State = min(o.State, 1000)
+	o.Pause = 5 * ms
+	o.Away = 0
+	o.SyncTime = 10 * ms
+
+	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), oneOf(d, 3, 10))
+}
+
+// faultless keeps a quiet cluster busy, with nothing but the mistakes of clients and an operation
+// or two.
+func (d dice) faultless(o *Options) {
+	o.Commands = min(o.Commands, 300)
+	o.Away = 0
+	o.Sustain = 0
+	o.State = min(o.State, 1000)
+	o.Pause = 4 * time.Second * time.Duration(o.Clients) / time.Duration(o.Commands)
+
+	for range 3 {
+		kind := oneOf(d, Misuse, Misuse, Misuse, ForgeKey, ReuseKey, Backup, Salvage, Flood)
+		o.Faults = append(o.Faults, d.fault(o, kind, 1500*ms+d.tenths(20)))
+	}
+	kind := oneOf(d, Transfer, Transfer, Transfer, Leave, Promote, Diverge)
+	o.Faults = append(o.Faults, d.fault(o, kind, 2500*ms+d.tenths(10)))
+}
+
+// quarantine has a member whose state diverges, and operations that meet its quarantine.
+func (d dice) quarantine(o *Options) {
+	o.Nodes = max(o.Nodes, 3)
+	o.Clients = min(o.Clients, 4)
+	o.Commands = 100
+	o.Sustain = 500 * ms
+	o.State = min(o.State, 1000)
+	o.Largest = min(o.Largest, 5000)
+	o.CompareEvery = time.Second
+
+	o.Faults = append(o.Faults, Fault{At: time.Second + d.tenths(10), Kind: Diverge, Node: d.node(o), For: d.tenths(20)})
+	if d.oneIn(3) { // another member needs a snapshot meanwhile, and may get the wrong state
+		o.Nodes = 3
+		o.CheckpointBytes = 1
+		o.Window = 1
+		o.CompareEvery = 3 * time.Second
+		o.Sustain = 100 * ms
+		o.StateTime = min(o.StateTime, 20*ms)
+		o.Faults[0].Node = 1
+		o.Faults = append(o.Faults, Fault{At: o.Faults[0].At - 100*ms, Kind: Cut, Node: 2 + d.node(o)%2, For: 600 * ms})
+		return
+	}
+	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
+}
+
+// failingSnapshots has the checkpoints of a large state fail that cannot fork, and is replayed for
+// them.
+func (d dice) failingSnapshots(o *Options) {
+	o.Nodes = min(o.Nodes, 3)
+	o.Commands = 100
+	o.Largest = min(o.Largest, 5000)
+	o.Sustain = 200 * ms
+	o.Snapshots = Blocking
+	o.State = 1_100_000
+	o.StateTime = min(o.StateTime, 20*ms)
+	o.Clients = min(o.Clients, 4)
+	o.CheckpointBytes = 1000
+	o.Window = 1
+	o.CompareEvery = time.Second
+	o.LowLimits = true // or the transfers of the bootstrap would postpone checkpoints for ten seconds
+
+	for i := range time.Duration(4) {
+		kind := oneOf(d, SnapshotError, SnapshotError, IOError)
+		o.Faults = append(o.Faults, d.fault(o, kind, 2*time.Second+i*700*ms))
+	}
+	o.Faults = append(o.Faults, d.fault(o, Kill, 5*time.Second))
+}
+
+// staged has faults that wait for the stages of other operations.
+func (d dice) staged(o *Options) {
+	o.Nodes = max(o.Nodes, 3)
+	o.Commands = min(o.Commands, 200)
+	o.Largest = min(o.Largest, 5000)
+	o.Sustain = 100 * ms
+	o.Clients = min(o.Clients, 4)
+	o.CheckpointBytes = 1
+	o.Window = 1
+	o.CompareEvery = time.Second
+	o.State = min(o.State, 1000)
+	o.StateTime = 20 * ms
+	o.Versions = 2
+
+	d.addFaults(o, []Kind{Leave, Transfer, Upgrade, Lose, Cut, Kill}, 6)
+	d.addStagedFaults(o, Stages, 300*ms, 8)
+}
+
+// manyReads restarts a node whose reads have used many request IDs, but written little.
+func (d dice) manyReads(o *Options) {
+	o.LowLimits = true
+	o.OldFormat = false
+	o.CheckpointBytes = 0
+	o.Commands = 50
+	o.Sustain = time.Second
+	o.Nodes = max(o.Nodes, 2)
+	o.State = min(o.State, 1000)
+	o.Largest = 100
+	o.Delay = ms / 20
+	o.SyncTime = ms / 20
+
+	node := d.node(o)
+	for i := range time.Duration(3) {
+		o.Faults = append(o.Faults, Fault{At: time.Second + i*500*ms, Kind: Flood, Node: node, For: 500 * ms})
+	}
+	o.Faults = append(o.Faults, Fault{At: 2500 * ms, Kind: oneOf(d, Kill, Power, Stop), Node: node, For: 100 * ms})
+}
+
+// outage has one or two faults that last from seconds to many minutes.
+func (d dice) outage(o *Options) {
+	lasts := oneOf(d, 15*time.Second, 15*time.Second, 40*time.Second, 70*time.Second, 6*time.Minute)
+	o.Clients = min(o.Clients, 4)
+	o.Commands = min(o.Commands, 200)
+	o.Sustain = lasts / 10
+	o.Watchers = false
+	o.State = min(o.State, 1000)
+	o.Largest = min(o.Largest, 5000)
+	o.CompareEvery = 0
+
+	if lasts > time.Minute && !d.oneIn(4) { // with fewer heartbeats, the run is cheaper
+		o.LeaderTimeout = time.Second
+		o.Patience = 15 * time.Second
+		o.Silence = 50 * time.Second
+	}
+	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), 3)
+	kinds := append(d.kinds(o, func(b behavior) bool { return b.traits&AnyLength != 0 }), Cut, Cut)
+	for range 1 + d.Choose(2) {
+		o.Faults = append(o.Faults, Fault{At: d.tenths(30), Kind: oneOf(d, kinds...), Node: d.node(o), For: lasts})
+	}
+}
+
+// lifeCycle upgrades, backs up, salvages and restores a cluster, in any order.
+func (d dice) lifeCycle(o *Options) {
+	o.Versions = max(o.Versions, oneOf(d, 2, 0))
+	o.Sustain = 500 * ms
+	o.Commands = min(o.Commands, 200)
+	o.State, o.Largest = oneOf(d, o.State, 1<<20), min(o.Largest, 5000) // a snapshot with a file of its own
+	at := time.Duration(0)
+	for range 6 {
+		at += d.tenths(15)
+		kind := oneOf(d, Upgrade, Upgrade, Restore, Restore, Salvage, Salvage, Salvage, Rebuild, Rollback, Lose, Flip,
+			Unmount)
+		d.add(o, kind, at)
+	}
+	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), 3)
+}
+
+// conversion converts data directories whose write-ahead logs are large, and have slots that were
+// decided without the node's vote. Then the nodes restart, mostly before their next checkpoint.
+func (d dice) conversion(o *Options) {
+	o.OldFormat = true
+	o.Nodes = max(o.Nodes, 3)
+	o.CheckpointBytes = 0
+	o.Window = 1000
+	o.Commands = 150
+	o.Largest = 30_000
+	o.Seldom = 1
+	o.Rate = 125e6
+	o.Away = 0
+	o.Pause = time.Duration(o.Clients) * 20 * ms
+	o.State = min(o.State, 1000)
+
+	for i := range time.Duration(3) { // each of three nodes misses some votes
+		o.Faults = append(o.Faults, Fault{At: 300*ms + i*700*ms, Kind: oneOf(d, Deaf, Kill, Cut),
+			Node: paxos.Address(3 - i), For: 200*ms + d.tenths(3)})
+	}
+	at := 1500*ms + d.tenths(20)
+	restart := at + d.tenths(10)/oneOf[time.Duration](d, 10, 10, 1)
+	o.Faults = append(o.Faults, Fault{At: at, Kind: Convert, Node: 1},
+		Fault{At: restart, Kind: oneOf(d, Kill, Power, Stop), For: 100 * ms})
+}
+
+// longLogs damages data directories whose checkpoints refer to earlier segments.
+func (d dice) longLogs(o *Options) {
+	o.Nodes = 3
+	o.CheckpointBytes = 1_500_000
+	o.Window = 1000
+	o.State = min(o.State, 1000)
+	o.Commands = 120
+	o.Largest = 40_000
+	o.Seldom = 1
+	o.Rate = 125e6
+	o.Away = 0
+	o.Pause = time.Duration(o.Clients) * 20 * ms
+
+	for range 8 {
+		d.add(o, oneOf(d, Inspect, Inspect, Salvage, Flip, Truncate, Unlink), time.Second+d.tenths(20))
+	}
+}
+
+// damagedTransfer damages a snapshot file at either end of its transfer.
+func (d dice) damagedTransfer(o *Options) {
+	o.Nodes = 3
+	o.Clients = 1
+	o.Commands = 200
+	o.Largest = 100
+	o.Pause = 0
+	o.Away = 0
+	o.Sustain = time.Second
+	o.State = 1_100_000
+	o.StateTime = 20 * ms
+	o.CheckpointBytes = 1
+	o.Window = 1
+	o.Rate = 125e6
+
+	node := d.node(o)
+	// The transfers of the bootstrap postpone checkpoints, and so any maintenance, for ten seconds.
+	o.Faults = append(o.Faults, Fault{At: 11 * time.Second, Kind: Cut, Node: node, For: 2 * time.Second},
+		Fault{At: 12950 * ms, Kind: oneOf(d, Flip, Flip, Truncate), Node: oneOf(d, node, d.node(o)), For: time.Second})
+}
+
+// membership removes and adds members, often while another one is down or the leader changes.
+func (d dice) membership(o *Options) {
+	o.Nodes = oneOf(d, 3, 3, 4, 4, 2, 5)
+	o.Clients = min(o.Clients, 4)
+	o.Commands = 100
+	o.Sustain = time.Second
+	o.State = min(o.State, 1000)
+	o.Largest = min(o.Largest, 5000)
+
+	if d.oneIn(4) {
+		d.removalsBesideOutage(o)
+		return
+	}
+	for i := range time.Duration(2) {
+		at := 2*time.Second + i*7*time.Second
+		kind := oneOf(d, Leave, Leave, Leave, Grow)
+		node := d.node(o)
+		other := Fault{At: at, Kind: oneOf(d, Kill, Kill, Cut, Transfer, Leave), Node: d.node(o), For: 4 * time.Second}
+		if other.Kind == Transfer {
+			other.Node = node
+		}
+		o.Faults = append(o.Faults, other,
+			Fault{At: at + oneOf(d, 2500*ms, 2500*ms, d.tenths(3)), Kind: kind, Node: node, For: d.tenths(5)})
+	}
+	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
+}
+
+// removalsBesideOutage removes members of four while another is down. One removal is then safe, but
+// two are not, although each would pass its check alone.
+func (d dice) removalsBesideOutage(o *Options) {
+	o.Nodes = 4
+	for i := range time.Duration(3) {
+		at := 2*time.Second + i*7*time.Second
+		down := d.node(o)
+		o.Faults = append(o.Faults, Fault{At: at, Kind: Kill, Node: down, For: 4 * time.Second},
+			Fault{At: at + 2500*ms, Kind: Leave, Node: down%4 + 1, For: d.tenths(5)})
+	}
+}
+
+// deployment has operations and mistakes that need a certain size of cluster, or each other.
+func (d dice) deployment(o *Options) {
+	o.Clients = min(o.Clients, 4)
+	o.Commands = 100
+	o.Sustain = time.Second
+	o.State = min(o.State, 1000)
+	o.Largest = min(o.Largest, 5000)
+
+	plan := oneOf(d, []struct {
+		nodes int
+		steps []Kind
+	}{
+		{1, []Kind{Grow, Grow, Misstart, Misstart, Lose}},
+		{oneOf(d, 3, 3, 2, 5), []Kind{Foreign, Foreign}},
+		{oneOf(d, 4, 5), []Kind{StaleRemove}},
+		{3, []Kind{Diverge}},
+		{oneOf(d, 3, 3, 1, 2), []Kind{Learn, Move, Learn, Promote}},
+		{oneOf(d, 3, 2), []Kind{Move, Move, Move, Lose}},
+	}...)
+	o.Nodes = plan.nodes
+	for i, kind := range plan.steps {
+		o.Faults = append(o.Faults, d.fault(o, kind, time.Duration(i+1)*1500*ms))
+	}
+	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3, 10))
+}
+
+// fullSessionTable has too many sessions, or too many bytes of responses in them.
+func (d dice) fullSessionTable(o *Options) { oneOf(d, d.crowds, d.crowds, d.hoarding)(o) }
+
+// hoarding evicts responses, and restarts a node meanwhile.
+func (d dice) hoarding(o *Options) {
+	o.Nodes = min(o.Nodes, 3)
+	o.Commands = 100
+	o.Largest = 100
+	o.State = 0
+	o.Rate = 125e6
+	o.OldFormat = false
+	o.CheckpointBytes = oneOf(d, 0, 1000)
+
+	o.Faults = append(o.Faults, Fault{At: time.Second, Kind: Hoard, Node: d.node(o)})
+	d.add(o, oneOf(d, Kill, Power, Transfer), time.Second+d.tenths(10))
+}
+
+// overload has more waiting commands than fit in one proposal, and more new ones than a node may
+// keep in memory.
+func (d dice) overload(o *Options) {
+	o.Clients = 12
+	o.Commands = 400
+	o.Largest = 60_000
+	o.Seldom = 1
+	o.Pause = 0
+	o.Rate = 125e6
+	o.Nodes = 3
+	o.CheckpointBytes = 10_000
+	o.Window = 1000
+	o.SyncTime = 10 * ms
+	o.StateTime = 20 * ms
+	o.State = min(o.State, 1000)
+	o.Cancel = 0
+
+	if d.oneIn(2) { // the first leader falls silent, but its connections stay open
+		o.Faults = append(o.Faults, Fault{Past: 50, Kind: Pause, Node: 1, For: 12 * time.Second})
+	}
+}
+
+// crowds opens so many sessions that the cluster forgets those of idle clients, and only those.
+func (d dice) crowds(o *Options) {
+	o.Largest = 100
+	o.Commands = 1000
+	o.Pause = 10 * ms
+	o.Away = 3 * time.Second
+	o.Echo = false
+	o.Cancel = 0
+	o.State = min(o.State, 1000)
+	o.CheckpointBytes = max(o.CheckpointBytes, 10_000)
+
+	for i := range time.Duration(3) {
+		o.Faults = append(o.Faults, Fault{At: time.Second + i*3*time.Second, Kind: Crowd, Node: d.node(o),
+			For: []time.Duration{2 * time.Second, 200 * ms}[i%2]})
+	}
+	if d.oneIn(2) { // the session of a pending command expires
+		o.Nodes = max(o.Nodes, 3)
+		for _, crowd := range o.Faults {
+			o.Faults = append(o.Faults, Fault{At: crowd.At - 100*ms, Kind: Strand,
+				Node: crowd.Node%paxos.Address(o.Nodes) + 1, For: crowd.For + 500*ms})
+		}
+	}
+}
+
+// fullDisks fills disks while many writes wait.
+func (d dice) fullDisks(o *Options) {
+	o.Clients = 12
+	o.Commands = 1000
+	o.Largest = 100
+	o.Pause = 0
+	o.SyncTime = 10 * ms
+	o.CheckpointBytes = 1
+	o.State = oneOf(d, 1000, 1_100_000)
+	o.StateTime = 20 * ms
+	o.Away = 0
+
+	for i := range time.Duration(6) {
+		kind := oneOf(d, Full, Full, Tight)
+		lasts := 200 * ms
+		if i == 5 {
+			kind, lasts = Tight, time.Second // and the process goes on
+		}
+		o.Faults = append(o.Faults, Fault{At: 500*ms + i*300*ms, Kind: kind, Node: d.node(o), For: lasts})
+	}
+}
+
+// leaderChanges replaces the leader often, amid large commands.
+func (d dice) leaderChanges(o *Options) {
+	o.Clients = 12
+	o.Commands = 400
+	o.Largest = 40_000
+	o.Seldom = 2
+	o.Pause = 0
+	o.State = 1000
+	o.Rate = 12.5e6
+
+	for i := range time.Duration(20) {
+		o.Faults = append(o.Faults, Fault{At: 300*ms + i*200*ms, Kind: oneOf(d, Cut, Mute, Deaf, Pause, Transfer),
+			Node: d.node(o), For: d.tenths(4)})
+	}
+}
+
+// filteredLeaders has one leader after another lose some types of messages.
+func (d dice) filteredLeaders(o *Options) {
+	o.Nodes = max(o.Nodes, 3)
+	o.Commands = 50
+	o.Largest = 2000
+	o.Seldom = oneOf(d, 0, 1)
+	o.Sustain = 100 * ms
+	o.Clients = min(o.Clients, 4)
+	o.State = min(o.State, 1000)
+
+	for i := range time.Duration(10) {
+		o.Faults = append(o.Faults, Fault{At: 500*ms + i*700*ms, Kind: Filter, Node: d.node(o),
+			For: 300*ms + d.tenths(4), When: Leading, Follow: !d.oneIn(4)})
+	}
+}
+
+// lateMembers bootstraps a cluster while one or two nodes do not run yet.
+func (d dice) lateMembers(o *Options) {
+	o.Nodes = max(o.Nodes, 3)
+	o.Commands = 100
+	o.State = min(o.State, 1000)
+	o.Largest = min(o.Largest, 5000)
+	o.Init = !d.oneIn(3)
+	o.OldFormat = false
+
+	o.Faults = append(o.Faults, Fault{Kind: Kill, Node: 2 + d.node(o)%2, For: oneOf(d, time.Second, 6*time.Second)})
+	if d.oneIn(2) {
+		o.Nodes = 5
+		o.Init = true
+		o.Cancel = 0
+		o.Faults[0].For = 6 * time.Second
+		o.Faults = append(o.Faults, Fault{Kind: Kill, Node: 5, For: 6 * time.Second})
+	}
+	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
+}
+
+// laggard has a node that often falls so far behind that it receives a snapshot while it stores
+// another.
+func (d dice) laggard(o *Options) {
+	o.Nodes = 3
+	o.Clients = 6
+	o.Commands = 1000
+	o.Largest = 5000
+	o.Seldom = 1
+	o.Pause = 50 * ms
+	o.Away = 0
+	o.Sustain = 0
+	o.CheckpointBytes = 100_000
+	o.Window = 1000
+	o.CompareEvery = 0
+	o.StateTime = oneOf(d, 200*ms, 400*ms)
+	o.State = oneOf(d, 1000, 1_100_000)
+	o.SyncTime = oneOf(d, ms, 5*ms)
+	o.Delay = ms / 20
+
+	node := d.node(o)
+	slow := d.oneIn(2)
+	if slow { // a transfer takes long, and its sender may crash meanwhile
+		o.State = 1_100_000
+		o.StateTime = 2 * time.Second
+		o.Rate = 3e6
+		o.Largest = 100
+		o.CheckpointBytes = 1
+		o.Window = 1
+	}
+	for i := range time.Duration(4) {
+		at := 400*ms + d.tenths(5) + i*2*time.Second
+		away := 500*ms + d.tenths(8)
+		o.Faults = append(o.Faults, Fault{At: at, Kind: Race, Node: node},
+			Fault{At: at, Kind: Cut, Node: node, For: away})
+		if slow && i%2 == 0 {
+			other := paxos.Address(1 + (int(node)+d.Choose(o.Nodes-1))%o.Nodes)
+			o.Faults = append(o.Faults, Fault{At: at + away + d.tenths(5), Kind: Kill, Node: other, For: 100 * ms})
+		}
+	}
+	// In the end, the node misses the offer of a snapshot, and there are no further checkpoints.
+	cut := Fault{Past: o.Commands - 150, Kind: Cut, Node: node, For: 7 * time.Second}
+	deaf := cut
+	deaf.Kind = Deaf
+	deaf.For = cut.For + 2*time.Second + 2*d.tenths(5)
+	o.Faults = append(o.Faults, cut, deaf)
+}
+
+// slowMembers writes many times what a member may hold, while state machines or checkpoints hang.
+func (d dice) slowMembers(o *Options) {
+	o.LowLimits = true
+	o.Nodes = 3
+	o.Clients = 3
+	o.Commands = 2000
+	o.Largest = 5000
+	o.Seldom = 1
+	o.Pause = 5 * ms
+	o.Away = 0
+	o.Sustain = 0
+	o.Cancel = 0
+	o.Rate = 125e6
+	o.CheckpointBytes = 50_000
+	o.State = min(o.State, 1000)
+	o.StateTime = min(o.StateTime, 20*ms)
+	o.SyncTime = min(o.SyncTime, ms)
+	o.Delay = min(o.Delay, ms/2)
+
+	kind := oneOf(d, Stall, Stall, SlowSnapshot, Mute)
+	node := d.node(o)
+	lasts := 5*time.Second + d.tenths(20)
+	o.Faults = append(o.Faults, Fault{At: time.Second, Kind: kind, Node: node, For: lasts})
+	if kind == Mute {
+		// It misses a decision and cannot ask for it. The commands are so small that later
+		// decisions are sent in full, and do not refer to its votes.
+		o.Faults = append(o.Faults, Fault{At: time.Second, Kind: Deaf, Node: node, For: 50 * ms})
+		o.Largest = 980
+		o.Commands = 6000
+		o.Pause = 2 * ms
+		o.SyncTime = ms / 20
+		o.Delay = ms / 20
+	} else if d.oneIn(2) { // a majority is slow, and the third member may stop just before it recovers
+		second := node%3 + 1
+		o.Faults = append(o.Faults, Fault{At: time.Second, Kind: kind, Node: second, For: lasts},
+			Fault{At: lasts, Kind: oneOf(d, Kill, Power, Stop), Node: oneOf(d, second%3+1, 0), For: 2 * time.Second})
+	}
+	d.addStagedFaults(o, []Stage{RefusingVotes, Fetching, Restoring, CatchingUp, Pinned}, lasts, d.Choose(3))
+}
+
+// slowRestore has a member that returns under load, and needs long to restore a snapshot.
+func (d dice) slowRestore(o *Options) {
+	o.LowLimits = true
+	o.Nodes = 3
+	o.Clients = 3
+	o.Commands = 700
+	o.Largest = 500
+	o.Seldom = 1
+	o.Pause = 40 * ms
+	o.Away = 0
+	o.Sustain = 0
+	o.Cancel = 0
+	o.Rate = 125e6
+	o.OldFormat = false
+	o.CheckpointBytes = 10_000
+	o.Window = 10
+	o.StateTime = min(o.StateTime, 20*ms)
+	o.State = oneOf(d, 1000, 1000, 1_000_100)
+
+	node := d.node(o)
+	o.Faults = append(o.Faults,
+		Fault{At: 2 * time.Second, Kind: SlowRestore, Node: node, For: 2*time.Second + d.tenths(10)},
+		Fault{At: 2 * time.Second, Kind: oneOf(d, Kill, Cut), Node: node, For: 1500 * ms})
+	d.addStagedFaults(o, []Stage{Fetching, Restoring, CatchingUp, Pinned}, 3*time.Second, oneOf(d, 0, 0, 1, 2))
+}

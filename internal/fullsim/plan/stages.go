@@ -1,0 +1,48 @@
+package plan
+
+// Faults at independent times seldom hit a short stage of a long operation. A fault with Fault.When
+// therefore waits for its stage, and Result.Overlaps shows which combinations a run has had.
+
+// A Stage is a part of a long operation at one member.
+type Stage string
+
+// The stages.
+const (
+	Fetching        Stage = "fetching"         // it fetches a snapshot in chunks
+	Restoring       Stage = "restoring"        // it restores a peer's snapshot
+	CatchingUp      Stage = "catching-up"      // it has restored one, and applies the decisions after it
+	Pinned          Stage = "pinned"           // it keeps its log for such a peer
+	Checkpointing   Stage = "checkpointing"    // it writes the snapshot of a checkpoint
+	CheckpointReady Stage = "checkpoint-ready" // it has written that, but not yet the checkpoint's record
+	RefusingVotes   Stage = "refusing-votes"   // it has too many votes that it has not applied
+	Campaigning     Stage = "campaigning"      // it runs phase 1
+	Reconfiguring   Stage = "reconfiguring"    // the voters have changed since its last checkpoint
+	Comparing       Stage = "comparing"        // it computes the checksum of its state
+	Reading         Stage = "reading"          // it has a quorum read in flight
+	Removing        Stage = "removing"         // a call of Remove waits there
+	Transferring    Stage = "transferring"     // a leadership transfer waits there
+	Upgrading       Stage = "upgrading"        // a call of Upgrade waits there
+	Flushing        Stage = "flushing"         // it syncs its own votes in the background
+	Streaming       Stage = "streaming"        // it has more in flight than its smallest window
+	Leading         Stage = "leading"          // it reports that it leads
+	Applying        Stage = "applying"         // its state machine runs in the background
+	Quarantined     Stage = "quarantined"      // it knows that its state differs
+)
+
+// Stages lists all stages.
+var Stages = []Stage{Fetching, Restoring, CatchingUp, Pinned, Checkpointing, CheckpointReady, RefusingVotes,
+	Campaigning, Reconfiguring, Comparing, Reading, Removing, Transferring, Upgrading, Flushing, Streaming, Leading,
+	Applying, Quarantined}
+
+// A Pair says that two stages were in progress at once, at one node or at two. First sorts first.
+type Pair struct {
+	First, Second Stage
+	SameNode      bool
+}
+
+// An Overlap says that a fault has begun while its node, or another one, was in a stage.
+type Overlap struct {
+	Kind     Kind
+	Stage    Stage
+	SameNode bool
+}

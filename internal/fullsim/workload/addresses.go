@@ -1,0 +1,69 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// listOnly gives a node a configuration with only itself and some contacts, until the end of the
+// maintenance.
+func (o *operator) listOnly(n *env.Node, contacts ...*env.Node) {
+	n.Listed = env.AddressesOf(append(contacts, n))
+	o.fewContacts = o.fewContacts.With(n.ID)
+}
+
+// listContacts configures a node that is about to join: with all nodes, or with one other member.
+func (o *operator) listContacts(n *env.Node) {
+	n.Listed = env.AddressesOf(o.Nodes)
+	others := slices.DeleteFunc(o.Voters(n), func(other *env.Node) bool { return other.InMaintenance })
+	if len(others) > 0 && o.OneIn(2) {
+		o.listOnly(n, pick(o.World, others...))
+	}
+}
+
+// move restarts a node at another address. No other node's configuration changes. Its own has the
+// current addresses of the others only if it cannot be expected to remember them.
+func (o *operator) move(n *env.Node, d time.Duration) {
+	if learners := o.Learners(); len(learners) > 0 && (len(o.Voters()) == 1 || o.OneIn(3)) {
+		n = pick(o.World, learners...) // nobody could tell them where a sole voter went
+	}
+	o.Stats.Did[plan.Move]++
+	if !o.remembersVoters(n) {
+		n.Listed = env.AddressesOf(o.Nodes)
+	}
+
+	n.Crash(true)
+	o.moves[n.ID]++
+	n.Address = fmt.Sprint(n, ".", o.moves[n.ID])
+	n.Listed[n.ID] = n.Address
+	n.InMaintenance = true
+	o.check.Addresses.Restarting(n)
+	o.takeDown(n, false, d)
+
+	// It must receive frames at its new address.
+	o.WaitFor(func() bool { return n.Up() && o.load.read(n, 0, o.Patience) == nil })
+	// No voter seeks a learner, so that must hear the news from the others before they move too.
+	isUnaware := func(learner *env.Node) bool { return !learner.Up() || !learner.Server.CanDial(n) }
+	o.WaitFor(func() bool { return n.Learner || !slices.ContainsFunc(o.Learners(), isUnaware) })
+}
+
+// remembersVoters reports whether a node would know where all voters are after a power failure.
+func (o *operator) remembersVoters(n *env.Node) bool {
+	s := n.Server
+	hasSavedAll := n.Up() && s.BetweenTurns && !s.MayStop && !n.Disk.Damaged
+	return hasSavedAll && !slices.ContainsFunc(o.Voters(n), func(peer *env.Node) bool {
+		// The echo of an old greeting would replace the peer's new address, and it could not
+		// correct that.
+		if o.Echo && o.moves[peer.ID] > 0 {
+			return true
+		}
+		if learned := s.Learned[peer.ID]; learned != "" {
+			return learned != peer.Address
+		}
+		return n.Listed[peer.ID] != peer.Address || s.Configured[peer.ID] != peer.Address
+	})
+}

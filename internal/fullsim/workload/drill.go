@@ -1,0 +1,93 @@
+package workload
+
+import (
+	"time"
+
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// drill waits until the cluster is quiet, and then uses it. Whatever the faults have left behind
+// must cost no time now. It ends with one operation or failure, whose duration is limited too.
+func (w *Workload) drill() {
+	w.check.Progress.Milestone()
+	w.WaitFor(w.check.Health.IsQuiet)
+	w.Logf("the drill begins")
+
+	w.InParallel(2*len(w.Nodes), func(i int) {
+		n := w.Nodes[i/2]
+		for range 3 {
+			w.Wait(w.UpTo(w.Delay + w.SyncTime))
+			if w.OneIn(2) {
+				w.Load.invoke(n, "c", 1+w.Random.IntN(min(w.Largest, 40_000)), w.Patience)
+			} else {
+				_ = w.Load.read(n, 0, w.Patience)
+			}
+		}
+	})
+	w.check.Progress.Milestone()
+
+	switch n := w.randomNode(); w.Random.IntN(8) {
+	case 0:
+		w.operator.transferLeadership(n, w.Patience)
+	case 1:
+		w.operator.activateVersion(w.operator.adminNode())
+	case 2:
+		if !n.Learner {
+			w.operator.maintain(n, plan.Fault{Kind: plan.Leave, Node: n.ID})
+		}
+	case 3:
+		w.recovery.backUp(n)
+		w.measureTraffic(n)
+	case 4:
+		w.failOver(n)
+	case 5:
+		w.failOver(w.Node(w.Ballot.Leader))
+	case 6: // the calls above have replaced any large output, which Quiescence is to look for
+		if w.Workload == nil && !w.LowLimits {
+			w.Load.invoke(n, env.Verbose, 10, w.Patience)
+		}
+	}
+}
+
+// measureTraffic submits large commands, one at a time.
+func (w *Workload) measureTraffic(n *env.Node) {
+	// The previous release needs the command in the decision too. A slow fsync outlasts the first
+	// retransmissions.
+	repeatsCommands := w.OldReleaseUntil(1) > w.Now || w.SyncTime > time.Millisecond
+	if w.Workload != nil || repeatsCommands {
+		return
+	}
+	const size = 5000
+	w.check.Quiet.Traffic(size, func() {
+		w.Load.invoke(n, "c", size, w.Patience)
+		w.Hold(w.Timeout()/2 + w.UpTo(w.Timeout()/2))
+	})
+}
+
+// failOver kills a node and calls the others, and then restarts it and calls it too.
+func (w *Workload) failOver(victim *env.Node) {
+	if !w.canLoseNode() || !w.check.Health.IsQuiet() {
+		return
+	}
+	use := func(n *env.Node) {
+		served := w.check.Quiet.Failover(victim, n)
+		w.Load.invoke(n, "c", 10, w.Patience)
+		_ = n.Call("Read", w.Patience, reading("q"))
+		served()
+	}
+
+	victim.Held++
+	victim.Crash(w.OneIn(2))
+	w.InParallel(len(w.Nodes), func(i int) {
+		if n := w.Nodes[i]; n != victim {
+			use(n)
+		}
+	})
+
+	victim.Release()
+	w.WaitFor(victim.Up)
+	if victim.Server.Member.Err() == nil && w.State <= 1000 {
+		use(victim)
+	}
+}

@@ -1,0 +1,190 @@
+package workload
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// schedule starts a process for each node that a fault affects.
+func (w *Workload) schedule(f plan.Fault) {
+	for _, n := range w.Nodes {
+		if f.Node == 0 || f.Node == n.ID {
+			w.PendingFaults++
+			w.At(f.At, func() { w.Go(func() { w.runFault(n, f) }) })
+		}
+	}
+}
+
+func (w *Workload) runFault(n *env.Node, f plan.Fault) {
+	for target := w.Stats.Answers + f.Past; w.Stats.Answers < target && w.Load.commandsLeft > 0; {
+		w.Wait(10 * time.Millisecond)
+	}
+	if f.When != "" {
+		if found := w.awaitStage(f.When); found != nil && f.Follow {
+			n = found
+		}
+	}
+
+	w.Logf("%v", f)
+	w.countOverlaps(f.Kind, n)
+	if !plan.MayNotOccur.Of(f.Kind) {
+		w.Stats.Did[f.Kind]++
+	}
+	harmful := !plan.Harmless.Of(f.Kind)
+	if harmful {
+		w.Disruptions++
+	}
+	w.check.Progress.Milestone()
+
+	w.inject(w.orLearner(n, f), f)
+
+	w.PendingFaults--
+	w.check.Progress.Milestone()
+	if harmful {
+		w.DisturbedAt = w.Now
+	}
+}
+
+// orLearner returns n or, for a fault of a process, link or disk, sometimes a learner.
+func (w *Workload) orLearner(n *env.Node, f plan.Fault) *env.Node {
+	learners := w.Learners()
+	eligible := len(learners) > 0 && f.Node != 0 && plan.AnyLength.Of(f.Kind)
+	if eligible && w.OneIn(3) {
+		return pick(w.World, learners...)
+	}
+	return n
+}
+
+// inject runs a fault until it ends.
+func (w *Workload) inject(n *env.Node, f plan.Fault) {
+	switch f.Kind {
+	// Processes.
+	case plan.Kill:
+		w.takeDown(n, false, f.For)
+	case plan.Power:
+		w.cutPower(n, f)
+	case plan.Race:
+		n.Disk.RaceArmed = true
+	case plan.Pause:
+		n.Paused++
+		w.Disturb(f.For)
+		n.Unpause()
+
+	// Links.
+	case plan.Cut:
+		w.raise(&n.Cut, f.For)
+	case plan.Deaf:
+		w.raise(&n.Deaf, f.For)
+	case plan.Mute:
+		w.raise(&n.Mute, f.For)
+	case plan.Sever:
+		w.raise(&n.Severed[w.NodeAfter(n).ID], f.For)
+	case plan.Lossy:
+		w.raise(&n.Lossy, f.For)
+	case plan.Filter:
+		w.filterLinks(n, f.For)
+	case plan.Strand:
+		w.Load.strand(n, f.For)
+
+	// Disks.
+	case plan.Slow:
+		w.extend(&n.Disk.SlowUntil, f.For)
+	case plan.Hang:
+		w.extend(&n.Disk.HungUntil, f.For)
+	case plan.Full:
+		w.fillDisk(n.Disk, f.For)
+	case plan.Tight:
+		w.extend(&n.Disk.TightUntil, f.For)
+	case plan.IOError:
+		n.Disk.FailAfter(1+f.Then, !w.OneIn(3))
+
+	// State machines.
+	case plan.Halt:
+		n.Halt = true
+	case plan.Stall:
+		w.extend(&n.StalledUntil, f.For)
+	case plan.SnapshotError:
+		n.FailSnapshot = true
+	case plan.SlowSnapshot:
+		w.extend(&n.SnapshotsStalledUntil, f.For)
+	case plan.SlowRestore:
+		n.RestoreTime = f.For
+		n.SlowRestores = 3
+
+	// Clients.
+	case plan.Crowd:
+		w.Load.crowd(n, f.For)
+	case plan.Hoard:
+		w.Load.hoardResponses(n)
+	case plan.Flood:
+		w.Load.flood(n, f.For)
+	case plan.ForgeKey:
+		w.Load.forgeKeys(n)
+	case plan.ReuseKey:
+		w.Load.reuseKey(n)
+	case plan.Misuse:
+		w.Load.misuse(n)
+
+	default:
+		w.operator.perform(n, f)
+	}
+}
+
+// beside runs a part of a fault in a process of its own, for which the run waits.
+func (a actor) beside(f func()) {
+	a.PendingFaults++
+	a.Go(func() {
+		f()
+		a.PendingFaults--
+	})
+}
+
+// raise counts a fault as active for d.
+func (a actor) raise(active *int, d time.Duration) {
+	*active++
+	a.Disturb(d)
+	*active--
+}
+
+// extend makes a fault last for at least d.
+func (a actor) extend(until *time.Duration, d time.Duration) {
+	*until = max(*until, a.Now+d)
+	a.Disturb(d)
+}
+
+func (a actor) takeDown(n *env.Node, power bool, d time.Duration) {
+	n.Crash(power)
+	n.HoldDown(d)
+	a.Disturb(d)
+}
+
+func (w *Workload) cutPower(n *env.Node, f plan.Fault) {
+	if f.Then > 0 {
+		n.Disk.LosePowerAfter(f.Then, w.OneIn(2))
+		return
+	}
+	w.Stats.Did[plan.Power]++
+	w.takeDown(n, true, f.For)
+}
+
+// fillDisk fills a disk when responses next wait for an fsync, or after 3 s.
+func (w *Workload) fillDisk(d *env.Disk, lasts time.Duration) {
+	d.FillsFor = max(lasts, 1)
+	for until := w.Now + 3*time.Second; d.FillsFor > 0 && w.Now < until; {
+		w.Disturb(100 * time.Millisecond)
+	}
+	d.Fill()
+	w.Disturb(d.FullUntil - w.Now)
+}
+
+// filterLinks makes a node's links lose about a third of the types of messages. Random loss seldom
+// takes every Accept but spares the Decision, or lets an election pass and nothing else.
+func (w *Workload) filterLinks(n *env.Node, d time.Duration) {
+	filter := w.Random.Uint32()
+	n.Filters = append(n.Filters, filter)
+	w.Disturb(d)
+	n.Filters = slices.DeleteFunc(n.Filters, func(other uint32) bool { return other == filter })
+}

@@ -1,0 +1,194 @@
+package workload
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// addNode has a node with a new ID join. With Learn, it has clients of its own, and stays a learner
+// until a Promote fault.
+func (o *operator) addNode(kind plan.Kind) {
+	if len(o.Nodes) == plan.MaxNodes {
+		return
+	}
+	o.Stats.Did[kind]++
+	n := o.AddNode()
+	n.Learner = kind == plan.Learn
+	n.WasLearner = n.Learner
+	n.StartsAsLearner = n.Learner
+	n.InMaintenance = true
+	n.MayBeOutdated = true
+	o.listContacts(n)
+	n.Start()
+
+	if n.Learner {
+		o.load.addClient(n, true, max(10*o.Pause, time.Second))
+		o.load.AddReader(n)
+	}
+}
+
+// promote makes a learner a voter. It keeps its options.
+func (o *operator) promote(d time.Duration) {
+	if len(o.Learners()) == 0 {
+		o.addNode(plan.Learn)
+		o.Hold(d)
+	}
+	if len(o.Learners()) == 0 {
+		return
+	}
+
+	n := pick(o.World, o.Learners()...)
+	n.Learner = false
+	n.InMaintenance = true
+	promote := func(c *env.Call) error {
+		c.Target = n.ID
+		return promoting(c)
+	}
+	for n.Call("Promote", o.timeout(), promote) != nil {
+		o.Wait(o.Patience / 8)
+	}
+	o.Stats.Did[plan.Promote]++
+}
+
+// removeMember removes a node, whatever state the others are in. The node joins again after d.
+func (o *operator) removeMember(n *env.Node, d time.Duration) {
+	if len(o.Voters()) >= 4 && o.OneIn(2) {
+		o.removeTwo(n, d)
+		return
+	}
+	if !o.remove(n, nil) {
+		return
+	}
+
+	o.Stats.Did[plan.Leave]++
+	if n.Up() && n.Server.Status.Removed {
+		o.load.callUnavailable(n, member.ErrRemoved)
+	}
+	o.Hold(d)
+	o.rejoin(n)
+}
+
+// removeTwo asks one member to remove two at the same time. It must check the second against the
+// members that the first leaves.
+func (o *operator) removeTwo(n *env.Node, d time.Duration) {
+	targets := []*env.Node{n, pick(o.World, o.Voters(n)...)}
+	via := o.adminNode()
+	o.InParallel(2, func(i int) {
+		if o.remove(targets[i], via) {
+			o.Stats.Did[plan.Leave]++
+		}
+	})
+	o.Hold(d)
+	o.rejoinInTurn(targets)
+}
+
+// removeAtLaggard removes a node, has it join again while another member is cut off, and then asks
+// that member to remove it once more.
+func (o *operator) removeAtLaggard(n *env.Node, d time.Duration) {
+	voters := o.Voters()
+	laggard := voters[(slices.Index(voters, n)+1)%len(voters)]
+	if len(voters) < 4 || !o.remove(n, nil) {
+		return
+	}
+	o.WaitFor(func() bool {
+		r := laggard.Replica()
+		return r != nil && !r.Voters.MembersFrom(r.Slot).Has(n.ID)
+	})
+
+	laggard.Cut++
+	o.rejoin(n)
+	for until := o.Now + 5*time.Second; !n.Votes() && o.Now < until; {
+		o.Disturb(50 * time.Millisecond)
+	}
+	laggard.Cut--
+
+	if n.Votes() && o.remove(n, laggard) {
+		o.Stats.Did[plan.StaleRemove]++
+		o.Hold(d)
+		o.rejoin(n)
+	}
+}
+
+// removeBesideQuarantined tries to remove both healthy members of three, which must fail at the
+// second. It then repairs the quarantined one as its log advises, and has the others join again.
+func (o *operator) removeBesideQuarantined(quarantined *env.Node) {
+	targets := append(o.Voters(quarantined), quarantined)
+	for _, n := range targets {
+		o.remove(n, nil)
+	}
+	o.rejoinInTurn(targets)
+}
+
+// remove calls Remove at random nodes, or first at the given one, until the outcome is certain.
+func (o *operator) remove(n, first *env.Node) (removed bool) {
+	wasInMaintenance := n.InMaintenance
+	n.InMaintenance = true
+	o.removalRepeated = false
+
+	for uncertain := false; ; o.Wait(o.Patience / 8) {
+		err := o.callRemove(cmp.Or(first, o.adminNode()), n, uncertain)
+		first = nil
+		if err == nil {
+			n.Removed = true
+			n.MayBeOutdated = true
+			return true
+		}
+
+		unknown := errors.Is(err, member.ErrUnknown)
+		if unknown || !errors.Is(err, member.ErrFewVotes) {
+			o.removalRepeated = true
+		}
+		// The operator need not find out if the removal is bound to be refused.
+		if unknown && !o.check.Membership.MustRefuse(n) {
+			uncertain = true
+		}
+		wrongNode := err == env.ErrUnreachable || errors.Is(err, member.ErrRemoved)
+		if !uncertain && !wrongNode {
+			n.InMaintenance = wasInMaintenance // it has to stay a member now
+			return false
+		}
+	}
+}
+
+// callRemove calls Remove once. If an earlier call is uncertain, a removal may be the effect of that.
+func (o *operator) callRemove(via, n *env.Node, uncertain bool) error {
+	calledAt := o.Now
+	observe := func() {
+		if !uncertain {
+			o.check.Membership.Removing(via, n, calledAt, o.removalRepeated)
+		}
+	}
+
+	// An unsafe removal stops the cluster, so the call may return only when the others are back.
+	early := o.At(calledAt+3*o.Timeout(), observe)
+	err := via.Call("Remove", o.timeout(), func(c *env.Call) error {
+		c.Target = n.ID
+		return c.Member.Remove(c.Context, n.ID)
+	})
+	o.Unschedule(early)
+	observe()
+	return err
+}
+
+// rejoin has a removed node join with an empty data directory.
+func (o *operator) rejoin(n *env.Node) {
+	o.listContacts(n)
+	n.Removed = false
+	n.StartsAsLearner = false
+	joinEmpty(n)
+}
+
+func (o *operator) rejoinInTurn(nodes []*env.Node) {
+	for _, n := range nodes {
+		if n.Removed {
+			o.rejoin(n)
+			o.WaitFor(n.Votes)
+		}
+	}
+}

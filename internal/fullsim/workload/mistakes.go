@@ -1,0 +1,183 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/oracle"
+)
+
+// This file has the ordinary mistakes of clients.
+
+// A request makes a call, and discards all results but the error.
+type request = func(*env.Call) error
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func invoking(input string) request {
+	return func(c *env.Call) error { return errorOf(c.Member.Invoke(c.Context, input)) }
+}
+
+func executing(cmd batch.Command) request {
+	return func(c *env.Call) error { return errorOf(c.Member.Execute(c.Context, cmd)) }
+}
+
+func reading(query string) request {
+	return func(c *env.Call) error { return errorOf(c.Member.Read(c.Context, query)) }
+}
+
+func promoting(c *env.Call) error { return c.Member.Promote(c.Context) }
+
+// mustFail makes an invalid call. If want is not nil, it is the documented error.
+func (a actor) mustFail(n *env.Node, what, method string, want error, r request) {
+	_ = n.Call(method, a.Patience, func(c *env.Call) error {
+		c.Invalid = true
+		err := r(c)
+		a.check.Rejects.InvalidCall(c, what, err, want)
+		return err
+	})
+}
+
+// doomed returns a command that must never be executed.
+func (l *Load) doomed(prefix string, size int) *oracle.Command {
+	cmd := l.newCommand(invoker(nil), prefix, size)
+	l.check.History.Reject(cmd, errors.New("the call must fail"))
+	return cmd
+}
+
+// forgeKeys submits commands in sessions that the cluster never gave to a client.
+func (l *Load) forgeKeys(n *env.Node) {
+	sessions := []uint64{math.MaxUint64, math.MaxUint64 - 1, math.MaxUint64 - 2, 1 << 63, 1 << 62, 1<<62 + 1, 1 << 32,
+		l.Random.Uint64()}
+	if !l.OldFormat { // the previous release numbers sessions from 1
+		sessions = append(sessions, 1, 2, 3)
+	}
+
+	for range 4 {
+		cmd := batch.Command{Input: l.doomed("forged", 10).Input(), Session: pick(l.World, sessions...)}
+		cmd.Seq = pick[uint64](l.World, 1, 2, 3, 1_700_000_000_000, 1<<62+2)
+		cmd.Low = cmd.Seq
+		want := member.ErrForgotten
+		if cmd.Session >= 1<<62 {
+			want = member.ErrReservedSession
+		}
+		l.mustFail(n, "a made-up session", "Execute", want, executing(cmd))
+	}
+	l.mustFail(n, "opening a member's session", "Execute", member.ErrReservedSession,
+		executing(batch.OpenMemberSession()))
+}
+
+// callUnavailable makes every kind of request at a removed or quarantined member.
+func (l *Load) callUnavailable(n *env.Node, want error) {
+	s := n.Server
+	try := func(method string, r request) {
+		lifted := want == member.ErrDiffers && !l.check.Divergence.KnowsItDiffers(n) // by a peer's snapshot
+		if s.Dead || lifted {
+			return
+		}
+		_ = n.Call(method, l.Patience, func(c *env.Call) error {
+			err := r(c)
+			l.check.Membership.Unavailable(c, err, want)
+			return err
+		})
+	}
+
+	try("Invoke", invoking(l.doomed("invalid", 10).Input()))
+	try("Execute", executing(batch.Command{}))
+	try("Read", reading("q"))
+	try("ReadWithin", func(c *env.Call) error { return errorOf(c.Member.ReadWithin(c.Context, "q", time.Hour)) })
+	try("Stream", func(c *env.Call) error { return errorOf(c.Member.Stream(c.Context)) })
+	try("Upgrade", func(c *env.Call) error { return errorOf(c.Member.Upgrade(c.Context)) })
+	try("Promote", promoting)
+}
+
+// reuseKey repeats a request after its response, then reuses its key for another command, and
+// repeats the request again after a later one has withdrawn it.
+func (l *Load) reuseKey(n *env.Node) {
+	c := &env.Client{Node: n}
+	if l.openSession(c) != nil {
+		return
+	}
+	succeeds := func(cmd *oracle.Command) bool {
+		c.Node = l.randomNode()
+		return l.attempt(c, cmd, l.Patience-1) == nil
+	}
+
+	first := l.newCommand(c, "c", 10)
+	for range 2 {
+		if !succeeds(first) {
+			return
+		}
+	}
+	if !l.OldFormat { // the previous release does not store a digest of the request
+		other := l.doomed("reused", 10)
+		other.Session = first.Session
+		other.Seq = first.Seq
+		succeeds(other)
+	}
+	if succeeds(l.newCommand(c, "c", 10)) {
+		succeeds(first)
+	}
+}
+
+var largeQuery = "large " + env.Padding
+
+// misuse makes a call with an invalid or extreme argument.
+func (l *Load) misuse(n *env.Node) {
+	const unknownNode = paxos.MaxAddress
+	switch l.Random.IntN(15) {
+	case 0:
+		l.mustFail(n, "a command over MaxCommand", "Invoke", member.ErrTooLarge, func(c *env.Call) error {
+			return invoking(l.doomed("invalid", 0).Input() + env.Padding[:member.MaxCommand])(c)
+		})
+	case 1: // exactly MaxCommand bytes
+		cmd := l.newCommand(invoker(n), "c", member.MaxCommand)
+		cmd.Payload = cmd.Payload[:min(len(cmd.Payload), member.MaxCommand-len(cmd.Name)-1)]
+		_ = l.attempt(invoker(n), cmd, l.Patience-1)
+	case 2:
+		l.mustFail(n, "a command whose Low exceeds its Seq", "Execute", nil, func(c *env.Call) error {
+			return executing(batch.Command{Session: 1, Seq: 1, Low: 2, Input: l.doomed("invalid", 1).Input()})(c)
+		})
+	case 3:
+		l.mustFail(n, "a call with a canceled context", "Invoke", context.Canceled, func(c *env.Call) error {
+			ctx, cancel := context.WithCancel(c.Context)
+			cancel()
+			return errorOf(c.Member.Invoke(ctx, l.doomed("invalid", 1).Input()))
+		})
+	case 4:
+		l.mustFail(n, "removing a node that is no member", "Remove", member.ErrNoMember,
+			func(c *env.Call) error { return c.Member.Remove(c.Context, unknownNode) })
+	case 5:
+		l.mustFail(n, "a transfer to a node that is no member", "HandOver", member.ErrNoMember,
+			func(c *env.Call) error { return c.Member.HandOver(c.Context, unknownNode) })
+	case 6, 7:
+		cmd := l.newCommand(invoker(n), env.Poison, 10)
+		l.mustFail(n, "a command that panics", "Invoke", member.ErrUnknown, invoking(cmd.Input()))
+	case 8:
+		want := member.ErrPanicked
+		if l.Minimal {
+			want = member.ErrNoReader
+		}
+		l.mustFail(n, "a query that panics", "Read", want, reading(env.Poison))
+	case 9, 13:
+		l.overload(n)
+	case 10:
+		l.invoke(n, env.Mimic, 10, l.Patience)
+	case 11:
+		if l.Workload == nil {
+			l.invoke(n, env.Verbose, 10, l.Patience-1)
+		}
+	case 12:
+		l.mustFail(n, "a query over MaxCommand", "Read", member.ErrTooLarge, reading(largeQuery[:member.MaxCommand+1]))
+	case 14:
+		if !n.Learner && !n.InMaintenance { // then it does nothing
+			_ = n.Call("Promote", l.Patience, promoting)
+		}
+	}
+}

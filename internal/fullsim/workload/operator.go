@@ -1,0 +1,248 @@
+package workload
+
+import (
+	"errors"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// An operator follows the procedures of the manual, and sometimes makes a mistake.
+type operator struct {
+	actor
+	load     *Load
+	recovery *recovery
+
+	lastVia         *env.Node       // see adminNode
+	removalRepeated bool            // see oracle.Membership.Removing
+	fewContacts     paxos.Addresses // see listOnly
+	moves           [paxos.MaxAddress + 1]int
+}
+
+// perform runs a procedure until it ends.
+func (o *operator) perform(n *env.Node, f plan.Fault) {
+	switch f.Kind {
+	case plan.Stop:
+		o.shutDown(n, f.For)
+	case plan.Transfer:
+		o.transferLeadership(n, f.For)
+	case plan.Convert:
+		o.ConvertedAt = min(o.ConvertedAt, o.Now)
+	case plan.Upgrade:
+		o.upgrade(n, f.For)
+	case plan.Rollback:
+		o.rollBack(n)
+	case plan.Retire:
+		o.retireVersions(n, f.For)
+	case plan.Backup:
+		o.recovery.backUp(n)
+	case plan.Salvage:
+		o.recovery.rehearseSalvage(f.For)
+	case plan.Inspect:
+		o.recovery.inspectCopies(n, f.For)
+	default:
+		o.maintain(n, f)
+	}
+}
+
+// maintain runs a procedure that may change the membership or cost a data directory. The manual
+// allows one at a time: the next starts when all members vote, and each has stored that.
+func (o *operator) maintain(n *env.Node, f plan.Fault) {
+	o.WaitFor(func() bool { return !o.Maintenance })
+	o.Maintenance = true
+	o.Logf("operator begins: %v", f)
+
+	switch f.Kind {
+	case plan.Leave:
+		o.removeMember(n, f.For)
+	case plan.StaleRemove:
+		o.removeAtLaggard(n, f.For)
+	case plan.Grow, plan.Learn:
+		o.addNode(f.Kind)
+	case plan.Promote:
+		o.promote(f.For)
+	case plan.Move:
+		o.move(n, f.For)
+	case plan.Misconfigure:
+		o.misconfigure(n)
+	case plan.Foreign:
+		o.meetForeignCluster(n, f.For)
+	case plan.Restore:
+		o.recovery.restore(n, f.For)
+	case plan.Rebuild:
+		o.recovery.rebuild()
+	default:
+		if o.canLoseNode() {
+			o.breakDisk(n, f)
+		}
+	}
+	o.finishMaintenance()
+}
+
+// canLoseNode reports whether the other nodes are a majority.
+func (a actor) canLoseNode() bool { return len(a.Voters()) >= 3 }
+
+// finishMaintenance waits until the membership is stable.
+func (o *operator) finishMaintenance() {
+	o.WaitFor(func() bool {
+		for _, n := range o.Nodes {
+			if n.InMaintenance && isSuperseded(n) {
+				joinEmpty(n)
+			}
+		}
+		return o.Stable()
+	})
+
+	for _, n := range o.Nodes {
+		n.InMaintenance = false
+		n.Backup = nil
+		if o.fewContacts.Has(n.ID) {
+			n.Listed = env.AddressesOf(o.Nodes)
+		}
+	}
+	o.fewContacts = 0
+	o.Maintenance = false
+}
+
+// isSuperseded reports whether a node knows that its data directory has lost its vote for good.
+func isSuperseded(n *env.Node) bool {
+	r := n.Replica()
+	return r != nil && r.Voters.DiskOf(n.ID) != n.Disk.ID && n.KnowsDisk(n.Disk)
+}
+
+// joinEmpty restarts a node on an empty data directory.
+func joinEmpty(n *env.Node) {
+	n.ReplaceDisk(env.Join)
+	n.Start()
+}
+
+// tryStart starts a node that may refuse to, and reports whether it runs.
+func (a actor) tryStart(n *env.Node) bool { return a.tryRun(n, -1) }
+
+// tryRun is like tryStart, but waits until the member has run for more than d.
+func (a actor) tryRun(n *env.Node, d time.Duration) bool {
+	n.MayRefuse = true
+	n.Start()
+	a.WaitFor(func() bool {
+		if n.Server == nil {
+			return n.Refused
+		}
+		return n.Up() && a.Now > n.Server.StartedAt+d
+	})
+	n.MayRefuse = false
+	return !n.Refused
+}
+
+// repair removes the cause for which a member has exited, before the supervisor restarts it.
+func (o *operator) repair(s *env.Server) {
+	switch n := s.Node; {
+	case n.MayRefuse:
+		n.Refused = true
+	case s.MayStop: // the fault ends by itself
+	case n.MayBeOutdated && s.Binary < o.NewestBinary:
+		n.Binary = o.NewestBinary
+	default:
+		n.Oldest = 0
+	}
+}
+
+// adminNode returns the node for an administrative call. It is often that of the last one, so that
+// whatever a call leaves behind meets the next.
+func (o *operator) adminNode() *env.Node {
+	if o.lastVia == nil || o.OneIn(2) {
+		o.lastVia = o.randomNode()
+	}
+	return o.lastVia
+}
+
+// transferLeadership asks a random node to make n the leader, or n to pass the leadership on.
+func (o *operator) transferLeadership(n *env.Node, timeout time.Duration) {
+	if o.OneIn(4) {
+		o.transfer(n, 0, timeout)
+	} else {
+		o.transfer(o.adminNode(), n.ID, timeout)
+	}
+}
+
+func (o *operator) transfer(via *env.Node, to paxos.Address, timeout time.Duration) {
+	name, method := "TransferLeadership", (*member.Member).TransferLeadership
+	if o.OneIn(4) {
+		name, method = "HandOver", (*member.Member).HandOver
+	}
+	_ = via.Call(name, min(timeout, o.Patience), func(c *env.Call) error {
+		c.Target = to
+		return method(c.Member, c.Context, to)
+	})
+	o.DisturbedAt = o.Now
+}
+
+// shutDown stops a node for d, as the server does on SIGTERM, or without a leadership transfer.
+func (o *operator) shutDown(n *env.Node, d time.Duration) {
+	if o.OneIn(2) {
+		o.transfer(n, 0, 3*o.Timeout())
+	}
+	s := n.Server
+	if s == nil {
+		return
+	}
+
+	n.Held++
+	s.Stop()
+	o.WaitFor(func() bool { return s.Dead })
+	o.Hold(d)
+	n.Release()
+}
+
+// misconfigure restarts a node with wrong options. It must refuse to start, and leave the data
+// directory intact for the next start.
+func (o *operator) misconfigure(n *env.Node) {
+	o.Stats.Did[plan.Misconfigure]++
+	mistake := pick(o.World, wrongOptions...)
+	n.Crash(false)
+	n.Mistake = mistake.apply
+	o.tryStart(n)
+	o.check.Rejects.InvalidStart(n, mistake.name)
+
+	n.Mistake = nil
+	n.Refused = false
+	n.Start()
+}
+
+var wrongOptions = []struct {
+	name  string
+	apply func(*member.Options)
+}{
+	{"the name of another cluster", func(o *member.Options) { o.Cluster = "another" }},
+	{"the ID of another node", func(o *member.Options) {
+		o.Self = paxos.MaxAddress
+		o.Members[o.Self] = "another"
+	}},
+	{"a new member among the initial ones", func(o *member.Options) {
+		o.InitialMembers = nil
+		o.Founders = nil
+		o.Members[paxos.MaxAddress] = "new"
+	}},
+	{"contradictory initial members", func(o *member.Options) {
+		o.InitialMembers = []paxos.Address{1}
+		o.Founders = []paxos.Address{2}
+	}},
+	{"an ID that is not among the members", func(o *member.Options) { delete(o.Members, o.Self) }},
+	{"both Bootstrap and Join", func(o *member.Options) { o.Bootstrap, o.Join = true, true }},
+	{"a leader timeout of 200 ns", func(o *member.Options) { o.LeaderTimeout = 200 }},
+	{"no state machine", func(o *member.Options) { o.Machine = nil }},
+	{"a single instance of the state machine", func(o *member.Options) {
+		shared := env.DetachedMachine()
+		o.Machine = func() paxos.Machine { return shared }
+	}},
+	{"no data directory", func(o *member.Options) { o.Dir = "" }},
+	{"a negative checkpoint size", func(o *member.Options) { o.CheckpointBytes = -1 }},
+	{"both Bootstrap and Learner", func(o *member.Options) { o.Bootstrap, o.Join, o.Learner = true, false, true }},
+	{"a port that is in use", func(o *member.Options) {
+		o.Connect = func(func(paxos.Address, []byte)) (member.Network, error) {
+			return nil, errors.New("address already in use")
+		}
+	}},
+}

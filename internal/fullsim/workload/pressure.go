@@ -1,0 +1,161 @@
+package workload
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/oracle"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// This file has the clients that push a member to one of its limits.
+
+// crowd opens so many sessions at a node, in four waves, that the cluster forgets those of idle
+// clients. The clients that use the members' own sessions rest meanwhile, and call while the batch
+// that evicts those sessions is in flight.
+func (l *Load) crowd(n *env.Node, d time.Duration) {
+	const waves, callers = 4, 200
+	expiry := l.sessions + batch.MaxSessions - l.Random.IntN(20)
+	l.crowds++
+	resume := sync.OnceFunc(func() {
+		l.crowds--
+		for _, c := range l.Clients {
+			if c.Invokes {
+				c.Process.Wake(l.UpTo(2*l.Delay + l.SyncTime))
+			}
+		}
+	})
+	openSessions := func() {
+		for range batch.MaxSessions/waves/callers + 1 {
+			if l.sessions == expiry {
+				resume()
+			}
+			if l.openSession(&env.Client{Node: n}) != nil {
+				return
+			}
+		}
+	}
+
+	for range waves {
+		for range callers {
+			l.Go(openSessions)
+		}
+		l.Hold(d / waves)
+	}
+	l.At(l.Now+time.Second, resume) // if the crowd has failed
+}
+
+// hoardResponses has clients leave more bytes of responses unacknowledged than the cluster caches.
+// Their retries must get the first response or ErrForgotten, and execute nothing. Then they go on
+// in the same sessions.
+func (l *Load) hoardResponses(n *env.Node) {
+	if l.OldFormat || l.Workload != nil {
+		return // the previous release has no limit
+	}
+	var clients []*env.Client
+	var commands []*oracle.Command
+	for range batch.MaxResponseBytes/env.VerboseOutput + 1 {
+		c := &env.Client{Node: n}
+		if l.openSession(c) != nil {
+			break
+		}
+		clients = append(clients, c)
+		commands = append(commands, l.newCommand(c, env.Verbose, 10))
+	}
+
+	submitAll := func() (responses int) {
+		l.InParallel(len(clients), func(i int) {
+			if err := l.attempt(clients[i], commands[i], l.Patience-1); err == nil {
+				responses++
+			} else if errors.Is(err, member.ErrForgotten) {
+				l.Stats.Did[plan.Hoard]++
+			}
+		})
+		return responses
+	}
+	executed := submitAll()
+	cached := submitAll()
+	if executed == len(clients) {
+		l.check.Commands.Cached(n, cached)
+	}
+
+	l.InParallel(len(clients), func(i int) {
+		c := clients[i]
+		for cmd := l.newCommand(c, "c", 10); ; {
+			err := l.attempt(c, cmd, l.Patience-1)
+			if wasExecuted(err) || errors.Is(err, member.ErrForgotten) {
+				return
+			}
+			l.backOff(c, err)
+		}
+	})
+}
+
+// overload submits more bytes of commands or queries than a member holds, and cancels them. They
+// come at once, and fill its inbox, or one by one while it is cut off, and fill its other queues.
+func (l *Load) overload(n *env.Node) {
+	if l.Workload != nil {
+		return // its inputs have no padding
+	}
+	const calls, size = 36, plan.MaxPayload
+	reads := !l.OneIn(4) || l.LowLimits // cheaper
+	timeout := l.TurnTime * 50
+	var gap time.Duration
+	if l.OneIn(2) {
+		timeout = 3 * env.TickEvery
+		gap = time.Millisecond
+	}
+
+	for i := range time.Duration(calls) {
+		l.Go(func() {
+			l.Wait(i * gap)
+			if !reads {
+				l.invoke(n, "c", size, timeout)
+				return
+			}
+			_ = n.Call("Read", timeout, func(c *env.Call) error {
+				c.SetSize(size)
+				return reading(largeQuery[:size])(c)
+			})
+		})
+	}
+	if gap > 0 {
+		l.raise(&n.Cut, 2*timeout)
+	} else {
+		l.Hold(time.Second)
+	}
+}
+
+// flood makes a thousand calls at a node that are canceled almost at once. If the node has no
+// quorum, a queue that keeps them outgrows the number of callers.
+func (l *Load) flood(n *env.Node, d time.Duration) {
+	const callers, calls = 10, 100
+	timeout := max(min(d, 2*time.Second)/calls, time.Millisecond)
+	for i := range callers {
+		l.Go(func() {
+			for range calls {
+				next := l.Now + timeout
+				if i%2 == 0 {
+					_ = l.read(n, 0, timeout)
+				} else {
+					l.invoke(n, "c", 10, timeout)
+				}
+				l.Wait(next - l.Now)
+			}
+		})
+	}
+	l.Hold(timeout * calls)
+}
+
+// strand has a command executed whose member neither learns of that, nor can repeat it for d.
+func (l *Load) strand(n *env.Node, d time.Duration) {
+	c := invoker(n)
+	cmd := l.newCommand(c, "c", pick(l.World, 10, 5000))
+	l.Go(func() { _ = l.attempt(c, cmd, d+l.Patience) })
+	l.raise(&n.Deaf, 5*l.Delay+3*l.SyncTime+time.Millisecond)
+	l.raise(&n.Mute, d)
+}

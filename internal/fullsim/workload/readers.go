@@ -1,0 +1,127 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+)
+
+// AddReader starts a client that reads at one node until the workload ends.
+func (l *Load) AddReader(n *env.Node) {
+	l.Go(func() {
+		for !l.drained() {
+			// The next read often starts while the quorum round of another is in flight.
+			if l.OneIn(2) {
+				l.Wait(1 + l.UpTo(l.Delay))
+			} else {
+				l.Wait(l.UpTo(250*time.Millisecond) + l.Pause + l.Sustain/2)
+			}
+
+			var age time.Duration
+			if l.OneIn(2) {
+				age = l.UpTo(l.Stale)
+			}
+			if err := l.read(n, age, l.timeout()); err != nil && !env.TimedOut(err) {
+				l.Wait(100 * time.Millisecond)
+			}
+		}
+	})
+}
+
+// read makes one query, whose result may be as old as age.
+func (l *Load) read(n *env.Node, age, timeout time.Duration) error {
+	l.queries++
+	name := "q" + strconv.Itoa(l.queries)
+	input := name
+	if l.Workload != nil {
+		input += " " + l.Workload.Read
+	}
+	method := "Read"
+	if age > 0 {
+		method = "ReadWithin"
+	}
+
+	err := n.Call(method, timeout, func(c *env.Call) (err error) {
+		c.SetSize(len(input))
+		query := l.check.Reads.Begin(c, name, age)
+		var output string
+		if age > 0 {
+			output, err = c.Member.ReadWithin(c.Context, input, age)
+		} else {
+			output, err = c.Member.Read(c.Context, input)
+		}
+		l.check.Reads.Returned(query, output, err)
+		return err
+	})
+	if errors.Is(err, member.ErrNoReader) {
+		return nil
+	}
+	return err
+}
+
+// addObservers calls Watch and WhileLeading at a server that has started. Their contexts end a few
+// times.
+func (l *Load) addObservers(s *env.Server) {
+	if !l.Watchers || s.Node.Foreign {
+		return
+	}
+	for _, observe := range []func(*env.Server, time.Duration) bool{l.watch, l.whileLeading} {
+		l.Go(func() {
+			for range l.Random.IntN(3) {
+				if s.Dead || !observe(s, 1+l.UpTo(3*time.Second)) {
+					return
+				}
+			}
+			if !s.Dead {
+				observe(s, env.Never)
+			}
+		})
+	}
+}
+
+// watch follows Member.Watch, and sometimes takes its time with a status. It reports whether the
+// timeout has ended that, and not the member.
+func (l *Load) watch(s *env.Server, timeout time.Duration) (timedOut bool) {
+	_ = s.Node.Call("Watch", timeout, func(c *env.Call) error {
+		for status := range c.Member.Watch(c.Context) {
+			var busy time.Duration
+			if l.OneIn(8) {
+				busy = l.UpTo(l.Timeout() / 4)
+			}
+			l.check.Watch.Yielded(s, status, busy)
+			l.Wait(busy)
+		}
+		l.check.Watch.Ended(c)
+		timedOut = c.Expired
+		return nil
+	})
+	return timedOut
+}
+
+// whileLeading is like watch, for Member.WhileLeading. Most tasks run until they are canceled, and
+// some take a while to return then.
+func (l *Load) whileLeading(s *env.Server, timeout time.Duration) (timedOut bool) {
+	task := func(ctx context.Context, token paxos.Ballot) {
+		l.Stats.Calls["WhileLeading"]++
+		l.check.Tasks.Started(ctx, s, token)
+		defer l.check.Tasks.Returned(s)
+
+		canceled := func() bool { return ctx.Err() != nil }
+		if l.OneIn(4) {
+			s.Block(canceled, s.Now().Add(1+l.UpTo(3*time.Second)))
+			return
+		}
+		s.Block(canceled, time.Time{})
+		if l.OneIn(2) {
+			s.Block(func() bool { return s.Member.Err() != nil }, s.Now().Add(1+l.UpTo(3*l.Timeout())))
+		}
+	}
+	return env.TimedOut(s.Node.Call("WhileLeading", timeout, func(c *env.Call) error {
+		return c.Member.WhileLeading(c.Context, task)
+	}))
+}

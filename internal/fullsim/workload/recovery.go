@@ -1,0 +1,275 @@
+package workload
+
+import (
+	"cmp"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// recovery has the procedures for disaster recovery: backup, restore and salvage.
+type recovery struct {
+	actor
+	oldCopies []*env.Disk // of data directories, from an earlier salvage
+}
+
+func (r *recovery) backUp(n *env.Node) {
+	if r.takeBackup(n, pick(r.World, "Snapshot", "Stream", "Backup", "StreamBackup")) != nil {
+		r.Stats.Did[plan.Backup]++
+	}
+}
+
+// takeBackup calls a method that returns the state. It returns nil if that fails.
+func (r *recovery) takeBackup(n *env.Node, method string) *env.Backup {
+	var text strings.Builder
+	taken := r.check.Backups.Taking(n, method)
+	err := n.Call(method, r.timeout(), func(c *env.Call) (err error) {
+		var write func(io.Writer) error
+		var size int64
+		switch method {
+		case "Snapshot":
+			snapshot, err := c.Member.Snapshot(c.Context)
+			text.WriteString(snapshot)
+			return err
+		case "Backup":
+			return c.Member.Backup(c.Context, &text)
+		case "Stream":
+			write, err = c.Member.Stream(c.Context)
+		default:
+			write, size, err = c.Member.StreamBackup(c.Context)
+		}
+		if err != nil {
+			return err
+		}
+
+		r.Wait(r.UpTo(r.StateTime)) // the member goes on meanwhile
+		if r.OneIn(4) {             // write may be called again, also after an error
+			room := limitedWriter(r.Random.IntN(r.State + 5))
+			if err := write(&room); room < 0 {
+				r.check.Backups.WriterFailed(c, err)
+			}
+		}
+		err = write(&text)
+		if err == nil && method == "StreamBackup" {
+			r.check.Backups.Streamed(c, size, text.Len())
+		}
+		return err
+	})
+	if err != nil {
+		return nil
+	}
+	return taken(text.String())
+}
+
+// A limitedWriter discards so many bytes, and then fails.
+type limitedWriter int
+
+func (room *limitedWriter) Write(b []byte) (int, error) {
+	*room -= limitedWriter(len(b))
+	if *room < 0 {
+		return 0, io.ErrShortWrite
+	}
+	return len(b), nil
+}
+
+// restore takes a backup, and within d replaces the cluster by one that is restored from it.
+func (r *recovery) restore(n *env.Node, d time.Duration) {
+	// Earlier releases made bare snapshots. Those of versions 2 and 3 look alike.
+	mayBeBare := r.Versions <= 2 && r.Workload == nil
+	for ; ; n = r.NodeAfter(n) {
+		method := "Backup"
+		if mayBeBare && r.OneIn(3) {
+			method = "Snapshot"
+		}
+		if b := r.takeBackup(n, method); b != nil {
+			r.Hold(r.UpTo(d))
+			r.Stats.Did[plan.Restore]++
+			r.restoreCluster(b)
+			return
+		}
+		r.Wait(r.Patience / 8)
+	}
+}
+
+// rebuild replaces the cluster by one that is restored from a salvaged state.
+func (r *recovery) rebuild() {
+	if b := r.salvageCopies(); b != nil {
+		r.Stats.Did[plan.Rebuild]++
+		r.restoreCluster(b)
+	}
+}
+
+// restoreCluster destroys the cluster, and bootstraps a new one from a backup. The clients live on.
+func (r *recovery) restoreCluster(b *env.Backup) {
+	for _, n := range r.Nodes {
+		n.ReplaceDisk(env.Join)
+		n.Binary = r.NewestBinary
+		n.Oldest = 0
+		n.Held++
+	}
+	r.check.History.Rewind(b)
+	r.NewCluster()
+	r.oldCopies = nil
+
+	first := r.Nodes[0]
+	first.Held--
+	r.tryWrongRestores(first, b)
+	first.ReplaceDisk(env.Bootstrap)
+	if len(r.Nodes) > 1 && r.OneIn(4) {
+		r.interruptRestore(first, b)
+	}
+
+	first.Backup = b
+	first.Refused = false
+	first.Start()
+	for _, n := range r.Nodes[1:] {
+		n.Release()
+	}
+}
+
+func (r *recovery) tryWrongRestore(n *env.Node, b *env.Backup, mistake string) {
+	n.Mode = env.Bootstrap
+	n.Backup = b
+	r.tryStart(n)
+	r.check.Backups.WrongRestore(n, mistake)
+}
+
+func (r *recovery) tryWrongRestores(n *env.Node, b *env.Backup) {
+	if b.Sealed && r.OneIn(2) {
+		r.tryWrongRestore(n, &env.Backup{Text: r.damageBackup(b.Text), Sealed: true}, "a damaged backup")
+	}
+
+	if b.Sealed && r.OneIn(4) {
+		n.ReplaceDisk(env.Bootstrap)
+		n.Mistake = pick(r.World,
+			func(o *member.Options) { o.RestoreVersion = b.Version + 1 },
+			func(o *member.Options) { o.MachineName = "another" })
+		r.tryWrongRestore(n, b, "the backup of another state machine or version")
+		n.Mistake = nil
+	}
+
+	if b.Version > r.FirstVersion && r.OneIn(2) {
+		n.ReplaceDisk(env.Bootstrap)
+		n.Binary = 1
+		r.tryWrongRestore(n, b, "a binary that lacks the backup's version")
+		n.Binary = r.NewestBinary
+	}
+}
+
+// interruptRestore cuts the power during a restore, after which the operator forgets the backup.
+func (r *recovery) interruptRestore(n *env.Node, b *env.Backup) {
+	n.Backup = b
+	if !r.tryStart(n) {
+		return
+	}
+	n.Crash(true)
+	r.tryWrongRestore(n, nil, "no backup, although it had begun to restore one")
+
+	n.Mode = env.Join
+	n.Refused = false
+	if r.tryStart(n) {
+		r.mustFail(n, "Bootstrap after an unfinished restore", "Bootstrap", nil,
+			func(c *env.Call) error { return c.Member.Bootstrap(c.Context) })
+		n.Crash(false)
+	}
+	n.Mode = env.Bootstrap
+}
+
+// damageBackup empties or truncates a backup, or flips a bit.
+func (r *recovery) damageBackup(text string) string {
+	at := r.Random.IntN(len(text))
+	if r.Random.IntN(2) == 0 {
+		at %= 100 // in the header
+	}
+	switch r.Random.IntN(3) {
+	case 0:
+		return ""
+	case 1:
+		return text[:at]
+	}
+	b := []byte(text)
+	b[at] ^= 1 << r.Random.IntN(8)
+	return string(b)
+}
+
+func hasData(n *env.Node) bool { return n.Initialized() && !n.Disk.Erased }
+
+// inspectCopies copies a data directory as a power failure would leave it, with and without damage.
+func (r *recovery) inspectCopies(n *env.Node, d time.Duration) {
+	for range 4 {
+		if hasData(n) {
+			r.Stats.Did[plan.Inspect]++
+			damaged := n.Disk.Copy()
+			damaged.DamageAtRandom()
+			r.check.Durability.Inspect(n, n.Disk.Copy())
+			r.check.Durability.Inspect(n, damaged)
+		}
+		r.Hold(d / 4)
+	}
+}
+
+// rehearseSalvage salvages while the cluster goes on, so that it would contradict a state that was
+// wrongly called certain.
+func (r *recovery) rehearseSalvage(d time.Duration) {
+	for range 3 {
+		r.salvageCopies()
+		r.Hold(d / 3)
+	}
+}
+
+// salvageCopies salvages copies of some data directories, as a power failure would leave them now.
+// The operator may also find an older copy, and use a binary that is too old.
+func (r *recovery) salvageCopies() *env.Backup {
+	current := r.copyDisks()
+	intact := 0
+	for _, d := range current {
+		ofLearner := r.AnyNode(func(n *env.Node) bool { return n.Learner && n.Disk.ID == d.ID })
+		if !d.Damaged && !ofLearner {
+			intact++
+		}
+	}
+
+	copies := current
+	if len(r.oldCopies) > 0 && r.OneIn(2) {
+		copies = append(copies, pick(r.World, r.oldCopies...))
+	}
+	if len(r.oldCopies) == 0 || r.OneIn(4) {
+		r.oldCopies = current
+	}
+	binary := r.NewestBinary
+	if r.OneIn(4) {
+		binary = 1
+	}
+
+	s := r.Salvage(binary, copies...)
+	if s.Err == nil {
+		r.Stats.Did[plan.Salvage]++
+	}
+	return r.check.Salvage.Returned(s, intact)
+}
+
+// copyDisks copies all data directories or some. It often damages one, preferably the one with the
+// latest checkpoint, on which a salvage relies most.
+func (r *recovery) copyDisks() (copies []*env.Disk) {
+	all := r.OneIn(2)
+	for _, n := range r.Select(hasData) {
+		if all || r.OneIn(2) {
+			copies = append(copies, n.Disk.Copy())
+		}
+	}
+
+	switch choice := r.Random.IntN(4); {
+	case choice == 0 || len(copies) == 0:
+	case choice == 1:
+		pick(r.World, copies...).DamageAtRandom()
+	default:
+		byCheckpoint := func(a, b *env.Disk) int { return cmp.Compare(a.Synced.Slot, b.Synced.Slot) }
+		slices.MaxFunc(copies, byCheckpoint).DamageAtRandom()
+	}
+	return copies
+}

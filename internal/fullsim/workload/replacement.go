@@ -1,0 +1,201 @@
+package workload
+
+import (
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// breakDisk runs a fault after which a node may need a new data directory.
+func (o *operator) breakDisk(n *env.Node, f plan.Fault) {
+	switch f.Kind {
+	case plan.Lose, plan.Misstart:
+		o.loseDisk(n, f)
+	case plan.Flip, plan.Unlink, plan.Truncate:
+		o.damageDisk(n, f)
+	case plan.Unmount:
+		o.unmount(n, f.For)
+	case plan.Erase:
+		o.eraseDisk(n, f.For)
+	case plan.Diverge:
+		o.diverge(n, f.For)
+	default:
+		panic("no procedure for the fault " + f.Kind)
+	}
+}
+
+// loseDisk replaces a data directory. With Misstart, the operator first starts the node without
+// Join, or even with Bootstrap, and that must fail.
+func (o *operator) loseDisk(n *env.Node, f plan.Fault) {
+	o.Stats.Did[f.Kind]++
+	n.InMaintenance = true
+	n.Crash(true)
+	lost := n.Disk
+
+	switch rare := o.OneIn(3); {
+	case f.Kind == plan.Misstart && rare:
+		o.startWithoutJoin(n)
+	case f.Kind == plan.Misstart:
+		o.bootstrapAgain(n)
+	case rare:
+		o.listOnly(n) // as if all nodes in its configuration had left: the members must find it
+	}
+
+	isJoining := n.Disk != lost && n.Mode == env.Join && !n.Refused
+	if !isJoining {
+		n.ReplaceDisk(env.Join)
+	}
+	n.HoldDown(f.For)
+	o.Hold(f.For)
+}
+
+func (o *operator) startWithoutJoin(n *env.Node) {
+	n.ReplaceDisk(env.Join)
+	if o.OneIn(2) { // it has a log, but never hears from the cluster
+		n.Deaf++
+		o.tryStart(n)
+		n.Crash(false)
+		n.Deaf--
+	}
+
+	n.Mode = env.Neither
+	n.Refused = false
+	o.tryStart(n)
+	if !n.Initialized() {
+		o.check.Rejects.InvalidStart(n, "an empty data directory, and neither Bootstrap nor Join")
+	}
+}
+
+// unmount starts a node on an empty directory, as if its volume were not mounted, and later on its
+// own directory again. Either may try to lead.
+func (o *operator) unmount(n *env.Node, d time.Duration) {
+	o.Stats.Did[plan.Unmount]++
+	n.InMaintenance = true
+	other := n.Disk
+	n.ReplaceDisk(env.Join)
+
+	for round := range 2 + o.Random.IntN(2) {
+		if round > 0 && !o.OneIn(4) { // it hears nobody, and does not learn of its successor
+			o.beside(func() { o.raise(&n.Deaf, 8*o.Timeout()) })
+		}
+		n.Start()
+		for until := o.Now + 3*time.Second; o.Now < until && !n.Votes(); {
+			o.Wait(50 * time.Millisecond)
+		}
+
+		o.Hold(3 * o.Timeout())
+		if !o.OneIn(8) {
+			o.transfer(n, n.ID, 5*o.Timeout())
+		}
+		o.Hold(o.UpTo(d))
+
+		n.Crash(o.OneIn(2))
+		n.Disk, other = other, n.Disk
+	}
+	joinEmpty(n)
+}
+
+// damageDisk damages a file while the node runs. At its next start, the node must either refuse the
+// data directory or recover all that it had synced.
+func (o *operator) damageDisk(n *env.Node, f plan.Fault) {
+	n.InMaintenance = true
+	n.MayRefuse = true
+	if o.State >= 1<<20 && !o.OneIn(3) { // just before the file is sent or restored
+		n.Disk.DamageOnOpen = f.Kind
+	} else if name := n.Disk.Damage(f.Kind); name != "" {
+		o.Logf("damaged %s of %v", name, n)
+		o.Stats.Did[f.Kind]++
+	}
+	o.Hold(f.For / 2)
+
+	n.Crash(false)
+	n.Refused = false
+	n.Disk.DamageOnOpen = ""
+	if !o.tryStart(n) {
+		joinEmpty(n)
+	}
+}
+
+// eraseDisk deletes the files of a running member. It must stop, and acknowledge nothing more.
+func (o *operator) eraseDisk(n *env.Node, d time.Duration) {
+	if !n.Up() {
+		return
+	}
+	o.Stats.Did[plan.Erase]++
+	s := n.Server
+	s.MayStop = true
+	n.InMaintenance = true
+	n.Held++
+	n.Disk.Erase()
+	for !s.Dead {
+		o.Wait(env.TickEvery)
+	}
+
+	n.ReplaceDisk(env.Join)
+	n.Held--
+	n.HoldDown(d)
+	o.Hold(d)
+}
+
+// diverge makes Apply skip a command on one node, with or without a panic. It waits for the cluster
+// to notice, and replaces the node's data directory some time later.
+func (o *operator) diverge(n *env.Node, d time.Duration) {
+	if o.CompareEvery < 0 || o.check.Abandoned {
+		return
+	}
+	n.InMaintenance = true
+	n.Diverge = true
+	n.Silently = o.OneIn(2)
+	o.DivergedDisk = n.Disk
+	o.check.Divergence.Injected()
+	o.awaitQuarantine(n)
+	n.Diverge = false
+
+	if o.check.Divergence.KnowsItDiffers(n) {
+		o.load.callUnavailable(n, member.ErrDiffers)
+		o.recovery.salvageCopies()
+	}
+	mayRemoveOthers := len(o.Voters()) == 3 && !o.OldFormat
+	if mayRemoveOthers && o.OneIn(2) {
+		o.removeBesideQuarantined(n)
+		if n.Disk != o.DivergedDisk {
+			return
+		}
+		// A quarantined member postpones its checkpoints, so it is never stable.
+		isUnstable := func(other *env.Node) bool { return other != n && other.Unstable() }
+		o.WaitFor(func() bool { return !o.AnyNode(isUnstable) })
+	}
+
+	o.Hold(d)
+	if o.OneIn(2) {
+		o.restartQuarantined(n, d)
+	}
+	joinEmpty(n)
+}
+
+func (o *operator) awaitQuarantine(n *env.Node) {
+	for !o.check.Divergence.Detected() {
+		o.load.invoke(o.randomNode(), "c", 10, o.Patience-1) // replicas compare states only after commands
+		o.Hold(o.CompareInterval() / 4)
+
+		isRight := n.Machine() != nil && !n.Machine().State.Diverged
+		if isRight && !n.Diverge {
+			return // it has restarted from an earlier checkpoint
+		}
+		o.check.Divergence.Awaited()
+	}
+}
+
+func (o *operator) restartQuarantined(n *env.Node, d time.Duration) {
+	n.PowerCycle()
+	o.WaitFor(n.Joined)
+	if o.check.Divergence.KnowsItDiffers(n) {
+		o.load.callUnavailable(n, member.ErrDiffers)
+	}
+	o.Hold(d)
+
+	// If the restart has repaired its state, the quarantine must end.
+	o.WaitFor(func() bool { return n.Joined() && (n.Machine().State.Diverged || !n.Server.Status.Quarantined) })
+}
