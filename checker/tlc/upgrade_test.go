@@ -16,15 +16,35 @@ import (
 // are newer, because Log.tla itself has gained variables.
 const release3 = "testdata/release3"
 
-func TestLongConfigurationsOfRelease3KeepTheirResults(t *testing.T) {
+// The directories hold configurations of earlier releases, with the results that they had there.
+func TestLongReleasedConfigurationsKeepTheirResults(t *testing.T) {
 	t.Setenv(ResultsVariable, results)
-	var out bytes.Buffer
-	entries, err := ReadModels(filepath.Join(release3, ModelsFile))
-	require.NoError(t, err)
-	outcome, err := CheckSpec(t.Context(), &out, Options{Dir: release3, Names: entryNames(entries)})
-	require.NoError(t, err)
-	require.Equal(t, OK, outcome, out.String())
-	require.Contains(t, out.String(), "MCFound.cfg is a configuration of release 3, and ran with: Kept <- Useful in place")
+	for _, dir := range []string{release3, "testdata/release4", "testdata/release5"} {
+		t.Run(filepath.Base(dir), func(t *testing.T) {
+			var out bytes.Buffer
+			entries, err := ReadModels(filepath.Join(dir, ModelsFile))
+			require.NoError(t, err)
+			outcome, err := CheckSpec(t.Context(), &out, Options{Dir: dir, Names: entryNames(entries)})
+			require.NoError(t, err)
+			require.Equal(t, OK, outcome, out.String())
+
+			const note = "is a configuration of release 3, and ran with: Kept <- Useful in place"
+			require.Equal(t, dir == release3, strings.Contains(out.String(), note), out.String())
+		})
+	}
+}
+
+// In release 4, make check ran each model that a user had added to the quick tier.
+func TestAddedQuickModelIsInSmokeTier(t *testing.T) {
+	for _, dir := range []string{protocolSpec, protocolSpec + "/service", "testdata/release4"} {
+		entries, err := ReadModels(filepath.Join(dir, ModelsFile))
+		require.NoError(t, err)
+		entries = append(entries, Entry{Name: "mine", Tier: Quick}, Entry{Name: "large", Tier: Full})
+		selected, err := Select(entries, Smoke, nil)
+		require.NoError(t, err)
+		assert.Contains(t, entryNames(selected), "mine", dir)
+		assert.False(t, slices.ContainsFunc(selected, func(e Entry) bool { return e.Deep || e.Tier != Quick }), dir)
+	}
 }
 
 // settingsOf returns the assignments of a configuration in sorted order.
