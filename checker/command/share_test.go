@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestShareCommand(t *testing.T) {
+func TestLongShareCommand(t *testing.T) {
 	t.Chdir("../..")
 	code, stdout, stderr := check(t, "share", "--runs", "10", "alone")
 	assert.Equal(t, 0, code, stderr)
