@@ -16,7 +16,7 @@ import (
 func coverageCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "coverage",
-		Usage: "measure the branch coverage of the protocol by simulation, fuzzing, exploration and TLC's behaviours",
+		Usage: "measure the branch coverage of the protocol by simulation, fuzzing, exploration and TLC's behaviors",
 		Description: "Builds and runs instrumented programs, so it needs the go command and the root directory. Exits with 1 if\n" +
 			"nothing reaches a branch that is not listed in checker/coverage/unreachable.txt, or no run takes an action.",
 		Flags: []cli.Flag{

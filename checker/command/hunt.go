@@ -21,8 +21,8 @@ func huntCommand() *cli.Command {
 			"of JSON. 'check dev zoo' runs this command in builds with mutants.",
 		Flags: []cli.Flag{
 			&flags.Duration{Name: "limit", Value: 20 * time.Second,
-				Usage: "CPU time after which to give up", Validator: positive},
-			&cli.StringFlag{Name: "walks", Usage: "directory of TLC behaviours for the hunt 'replay'"},
+				Usage: "CPU time of the search, not counting the shrinking of a failure", Validator: positive},
+			&cli.StringFlag{Name: "walks", Usage: "directory of TLC behaviors for the hunt 'replay'"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if c.Args().Len() != 1 {

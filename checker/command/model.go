@@ -13,7 +13,7 @@ import (
 func modelCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "model",
-		Usage:     "check that the Go model of the specification has the state graph that TLC finds",
+		Usage:     "check that the Go specification has the state graph that TLC finds",
 		ArgsUsage: "[MODEL…]",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "tier", Value: tlc.Quick, Usage: "quick or full"},

@@ -171,3 +171,10 @@ func TestLongSpecReplaysCounterexampleOfRelease3(t *testing.T) {
 	var b strings.Builder
 	require.Equal(t, replay.Fine, replay.File(t.Context(), &b, filepath.Join(out, "sometimes-nobodywelcomed.ndjson")))
 }
+
+func TestSpecListsModels(t *testing.T) {
+	code, stdout, stderr := check(t, "spec", "--list", "--dir", "../tlc/testdata/release5")
+	require.Equal(t, 0, code, stderr)
+	require.Regexp(t, `\| paxos-alone \| quick \| Paxos.cfg \|.*\| passes: 11592 states, depth 19 \|`, stdout)
+	require.Regexp(t, `\| paxos-ignored \|.*\| violates RefinesPaxos in 12 states \|`, stdout)
+}

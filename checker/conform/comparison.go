@@ -14,7 +14,7 @@ import (
 
 // Comparison compares the role code with the specification in each state that the code reaches. If
 // the two start in the same state, and have the same steps in each state, then by induction they
-// have the same states and the same labelled edges.
+// have the same states and the same labeled edges.
 //
 // An edge changes a node or its sent messages (the image of the node), the answers, or the number
 // of crashes. The edges of a node with all messages of another are computed once: a pair. Each
@@ -108,7 +108,7 @@ func (r *Comparison) number(n int, x sentBy) uint32 {
 }
 
 // Size returns the number of distinct states of the specification that were compared, and of the
-// distinct labelled edges from these.
+// distinct labeled edges from these.
 func (r *Comparison) Size() (states, edges int64) {
 	visited, _ := r.seen.Size()
 	return int64(visited), r.edges

@@ -40,7 +40,7 @@ type Graph struct {
 	Code     int   // the number of distinct states of the role code
 	States   int   // the number of specification states that they map to
 	Classes  int   // the same, up to client symmetry
-	Edges    int64 // the number of distinct labelled edges from the specification states
+	Edges    int64 // the number of distinct labeled edges from the specification states
 	Pairs    int   // the number of pairs of a local state and a message ever sent to its node
 	Depth    int   // the number of states on the longest shortest path
 	Complete bool  // every state was visited

@@ -11,10 +11,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The contributor's guide lists every package. A directory of examples, or a nested module, has one
-// entry for everything below it.
-func TestContributingListsAllPackages(t *testing.T) {
-	page, tree := read(t, root+"/docs/contributing.md"), os.DirFS(root)
+// The README of a top-level directory lists every package below it. A directory of examples, or a
+// nested module, has one entry for everything below it.
+func TestReadmesListAllPackages(t *testing.T) {
+	tree := os.DirFS(root)
+	isListed := func(dir string) bool {
+		top, rest, _ := strings.Cut(dir, "/")
+		if top == "internal" { // Its table has a row for each group.
+			rest = path.Base(dir)
+		}
+		return rest == "" || strings.Contains(read(t, path.Join(root, top, "README.md")), "`"+rest+"`")
+	}
+
 	var missing []string
 	err := fs.WalkDir(tree, ".", func(dir string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.IsDir() || dir == "." {
@@ -26,7 +34,7 @@ func TestContributingListsAllPackages(t *testing.T) {
 		sources, _ := fs.Glob(tree, path.Join(dir, "*.go"))
 		_, noModule := fs.Stat(tree, path.Join(dir, "go.mod"))
 		isGroup := noModule == nil || entry.Name() == "examples"
-		if (len(sources) > 0 || isGroup) && !strings.Contains(page, "`"+dir+"`") {
+		if (len(sources) > 0 || isGroup) && !isListed(dir) {
 			missing = append(missing, dir)
 		}
 		if isGroup {
@@ -35,5 +43,5 @@ func TestContributingListsAllPackages(t *testing.T) {
 		return nil
 	})
 	require.NoError(t, err)
-	assert.Empty(t, missing, "add these packages to docs/contributing.md")
+	assert.Empty(t, missing, "add these packages to the README.md of their top-level directory")
 }

@@ -1,5 +1,5 @@
 // Package flaws documents why the protocol needs each of its rules. Its tests generate
-// spec/flaws/README.md, which shows the shortest counterexample without each rule. It is an
+// spec/flaws/README.md, which explains the shortest counterexample without each rule. It is an
 // implementation detail.
 //
 // Only the explanations in text_test.go are written by hand. The models come from models.json, the

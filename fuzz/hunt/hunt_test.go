@@ -2,7 +2,6 @@ package hunt
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -30,7 +29,7 @@ const (
 	moduleRoot = "../.."
 	document   = moduleRoot + "/fuzz/zoo/README.md"
 	measured   = moduleRoot + "/fuzz/zoo/measured.md"
-	walks      = moduleRoot + "/checker/replay/testdata/flaws" // behaviours with flaws, which the unmodified protocol must reject
+	walks      = moduleRoot + "/checker/replay/testdata/flaws" // behaviors with flaws, which the unmodified protocol must reject
 )
 
 // TestHuntsFindNothingInCorrectProtocol checks that no checker finds anything in the unmodified
@@ -138,11 +137,11 @@ func TestDocs(t *testing.T) {
 	}
 	require.Contains(t, kills, table.Summary(ids))
 	assert.Len(t, table, len(ids), "the table has rows for unknown mutants")
-	require.NoError(t, docs.Check(document, "bugs", bugRows(t, table), *update))
+	require.NoError(t, docs.Check(document, "bugs", bugRows(t), *update))
 }
 
-// bugRows returns the table of mutants, with the checkers that find each and its saved run.
-func bugRows(t *testing.T, kills Table) string {
+// bugRows returns the table of mutants, with their saved runs.
+func bugRows(t *testing.T) string {
 	files, names, err := filed.ReadGallery(moduleRoot + "/histories")
 	require.NoError(t, err)
 	runs := map[string]string{}
@@ -150,10 +149,9 @@ func bugRows(t *testing.T, kills Table) string {
 		runs[f.Bug] = fmt.Sprintf("[%d steps](../../histories/%s.txtar)", f.Steps, names[i])
 	}
 	rows := markdown.Rows(strings.ReplaceAll(zoo.Table(), "](../", "](../../")) // its links start from docs
-	table := markdown.Header(rows[0], "found by", "counterexample")
+	table := markdown.Header(rows[0], "counterexample")
 	for _, row := range rows[1:] {
-		id := row[0]
-		table += markdown.Row(row, cmp.Or(strings.Join(kills.Killed(id), ", "), "its scenario"), cmp.Or(runs[id], "–"))
+		table += markdown.Row(row, runs[row[0]])
 	}
 	return table
 }

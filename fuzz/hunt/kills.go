@@ -170,7 +170,7 @@ func runTests(ctx context.Context, tests mutatedProgram) ([]Finding, error) {
 	return []Finding{{Checker: Tests, Found: text, Seconds: o.CPU.Seconds()}}, nil
 }
 
-// recordWalks has TLC generate random behaviours for the hunt "replay".
+// recordWalks has TLC generate random behaviors for the hunt "replay".
 func recordWalks(ctx context.Context, dir string) error {
 	for _, w := range []struct {
 		model tlc.Entry

@@ -2,6 +2,11 @@
 // the specification and from the proof, and each of these has its own released names. The ID is
 // that of the mutant in fuzz/zoo/bugs, if there is one, and this package maps it to the other
 // names.
+//
+// The entries of a rule may remove it in different ways: lowest-vote keeps the lowest vote, and
+// AdoptLastVote the last one. S1, S2 and S3 break two rules each, so their variants may appear
+// twice. The grouping is model-labelled: a test checks that the names exist and that none is
+// missing, but not that they belong together.
 package rules
 
 import (

@@ -1,8 +1,6 @@
 package rules
 
 import (
-	"flag"
-	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -12,15 +10,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/docs"
 	"multipaxos/checker/proof"
 	"multipaxos/checker/tlc"
-	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/text/markdown"
 	"multipaxos/internal/verify/tlamodule"
 )
-
-var update = flag.Bool("update", false, "rewrite the table in README.md")
 
 const root = "../../.."
 
@@ -66,21 +59,4 @@ func TestEveryModelAndVariantHasAnID(t *testing.T) {
 			assert.Empty(t, Find(word).Variants, "check proof %s is ambiguous", word)
 		}
 	}
-}
-
-func TestDocs(t *testing.T) {
-	list := func(names []string) string { return markdown.Code(strings.Join(names, "`, `")) }
-	table := markdown.Header("ID", "mutant", "scenario", "models", "proof variants")
-	bugs := zoo.Bugs()
-	for _, r := range All {
-		mutant, scenario := "", ""
-		if i := slices.IndexFunc(bugs, func(b zoo.Bug) bool { return b.ID == r.ID }); i >= 0 {
-			mutant = fmt.Sprintf("[%s](../../../fuzz/zoo/bugs/%s.diff)", bugs[i].Title, r.ID)
-			if name := bugs[i].Scenario; name != "" {
-				scenario = fmt.Sprintf("[%s](../../../impl/paxos/testdata/%[1]s.txt)", name)
-			}
-		}
-		table += markdown.Row(markdown.Code(r.ID), mutant, scenario, list(r.Models), list(r.Variants))
-	}
-	require.NoError(t, docs.Check("README.md", "rules", table, *update))
 }
