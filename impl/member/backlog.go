@@ -1,6 +1,11 @@
 package member
 
-import "multipaxos/impl/paxos"
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/paxos"
+)
 
 // A member votes without waiting for its state machine, and the roles keep each vote and decision
 // until its slot is applied. This file bounds both by dropping Accept and Decision messages, which
@@ -93,4 +98,29 @@ func (a *admission) admitDecision(r *paxos.Replica, from paxos.Address, m paxos.
 		return true
 	}
 	return a.decisions.admit(&r.Decisions, r.Slot, m.Slot, m.Proposal, a.limits.backlogBytes)
+}
+
+// proposeFilter thins out the Propose messages for slots whose decisions wait for the state machine.
+// The Replica does not know those decisions. It proposes for one used slot after another, and each
+// such Propose fetches CatchupBatch decisions again.
+//
+// Invariant: the loss is fair. A busy member may never run out of waiting decisions, so each
+// proposal passes once per InvokeRetransmit, and the leader finds a free slot for it.
+type proposeFilter struct {
+	*nodeContext
+	since  time.Time
+	passed []paxos.Proposal // since then, without their inputs
+}
+
+func (f *proposeFilter) admit(p paxos.Proposal) bool {
+	if f.now.Sub(f.since) >= f.scaled(paxos.InvokeRetransmit) {
+		f.since, f.passed = f.now, nil
+	}
+
+	p.Input = ""
+	if p == paxos.NoopProposal || slices.Contains(f.passed, p) {
+		return false // a no-op only asks for the decision
+	}
+	f.passed = append(f.passed, p)
+	return true
 }

@@ -61,23 +61,24 @@ func TestSendingSuspendsTheTimeoutOnlyForALiveLeader(t *testing.T) {
 }
 
 func TestLargeMessageIsRepeatedOnceItIsKnownToBeLost(t *testing.T) {
-	for name, reveal := range map[string]func(b *bulkTest, seq uint64){
-		"pong":    func(b *bulkTest, seq uint64) { b.handlePong(2, seq) },
-		"Stalled": func(b *bulkTest, _ uint64) { b.observeMessage(2, paxos.Stalled{}) },
+	for name, reveal := range map[string]func(b *bulkTest, m *core, seq uint64){
+		"pong":    func(_ *bulkTest, m *core, seq uint64) { m.handlePong(2, pong{number: seq}) },
+		"Stalled": func(b *bulkTest, _ *core, _ uint64) { b.observeMessage(2, paxos.Stalled{}) },
 	} {
 		b := newBulkTest(t, 1)
+		m := &core{outbox: b.outbox, pings: newTestMonitor(b.outbox).pings}
+		b.outbox.suppressed = m.pings.pingBulk
 		send := func() []input {
 			b.now = b.now.Add(time.Millisecond)
 			b.outbox.sendMessage(2, acceptOfSize(1, MaxCommand), nil)
-			b.pingSuppressed()
 			return b.drain(t, b.outbox)
 		}
 		require.IsType(t, paxos.Accept{}, send()[0].message)
 		require.True(t, b.suspended())
-		seq := send()[0].event.(ping).seq
-		b.handlePong(2, seq-1)
+		seq := send()[0].event.(ping).number
+		m.handlePong(2, pong{number: seq - 1})
 		require.Empty(t, send(), "neither a copy nor another ping")
-		reveal(b, seq)
+		reveal(b, m, seq)
 		require.IsType(t, paxos.Accept{}, send()[0].message, name)
 	}
 }

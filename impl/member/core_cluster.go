@@ -180,8 +180,8 @@ func (m *core) bootstrapCluster(r *bootstrapRequest, joins paxos.Voters) {
 
 // recordPendingCalls repeats the calls that Restart has erased from the journal.
 func (m *core) recordPendingCalls() {
-	for _, c := range m.router.calls.window {
-		if c != nil && c.recordedAs != 0 {
+	for _, c := range m.router.calls.all() {
+		if c.recordedAs != 0 {
 			c.recordedAs = m.journal.Called(m.now, journal.Call{RequestID: c.id, Input: c.command.Input})
 		}
 	}

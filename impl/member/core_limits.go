@@ -64,7 +64,7 @@ func (m *core) retryBatch(p proposal, calls []*call) {
 // filling one.
 func (m *core) reserveIDs() {
 	perSegment := m.limits.idsPerSegment
-	used := max(m.reads.id, m.router.calls.nextID()) - requestIDBase(m.node.Disk)
+	used := max(m.reads.id, m.router.nextID) - requestIDBase(m.node.Disk)
 	if end := (m.wal.Segment() + 1) * perSegment; int64(end-used) < int64(perSegment/2) {
 		m.wal.Rotate()
 		m.unsynced = true

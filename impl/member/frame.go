@@ -20,9 +20,9 @@ const (
 	tagChunkResponse
 	tagLeadRequest // this tag and the following ones require frame version 4
 	tagPing
-	tagPong
+	tagLatency
 	tagVoteDecided
-	tagProbeResponse // sent only in response to a probe, which older binaries never send
+	tagCondition // sent only in response to an urgent ping, which release 3 never sends
 )
 
 // currentFrameVersion is the newest frame version that this binary understands. Release 02fc80b
@@ -73,26 +73,20 @@ func appendPing(frame []byte, seq uint64) []byte {
 	return wire.AppendNumber(append(frame, tagPing), seq)
 }
 
-func appendPong(frame []byte, seq uint64, l writeLatency) []byte {
-	frame = wire.AppendNumber(append(frame, tagPong), seq)
+func appendLatency(frame []byte, seq uint64, l writeLatency) []byte {
+	frame = wire.AppendNumber(append(frame, tagLatency), seq)
 	return wire.AppendNumber(wire.AppendNumber(frame, uint64(l.fsync)), uint64(l.commit))
 }
 
-func appendProbeResponse(frame []byte, seq uint64, c condition) []byte {
-	frame = wire.AppendNumber(wire.AppendNumber(append(frame, tagProbeResponse), seq), uint64(c.disk))
-	var flags byte
-	if c.canLead {
-		flags |= canLeadFlag
-	}
-	if c.quarantined {
-		flags |= quarantinedFlag
-	}
+func appendCondition(frame []byte, seq uint64, c condition) []byte {
+	frame = wire.AppendNumber(wire.AppendNumber(append(frame, tagCondition), seq), uint64(c.disk))
+	flags := flagIf(c.canLead, canLeadFlag) | flagIf(c.quarantined, quarantinedFlag)
 	frame = append(wire.AppendNumber(frame, c.promised.N), byte(c.promised.Leader), flags)
 	return wire.AppendNumber(frame, uint64(c.recoverable))
 }
 
 const (
-	canLeadFlag = 1 << iota
+	canLeadFlag byte = 1 << iota
 	quarantinedFlag
 )
 
@@ -113,7 +107,7 @@ func decodeFrame(from paxos.Address, frame []byte) ([]input, error) {
 	for r.Len() > 0 {
 		in := input{from: from}
 		var err error
-		if tag := frame[len(frame)-r.Len()]; tagCommand <= tag && tag <= tagProbeResponse {
+		if tag := frame[len(frame)-r.Len()]; tagCommand <= tag && tag <= tagCondition {
 			in.event, err = decodeEvent(from, r)
 		} else {
 			in.message = r.Message()
@@ -167,24 +161,17 @@ func decodeEvent(from paxos.Address, r *wire.Reader) (event, error) {
 	case tagLeadRequest:
 		return leadRequest{paxos.Address(r.Byte())}, nil
 	case tagPing:
-		seq := r.Number()
-		if seq&probeFlag != 0 {
-			return probeRequest{seq}, nil
-		}
-		return ping{seq}, nil
-	case tagPong:
-		p := pong{r.Number(), writeLatency{time.Duration(r.Number()), time.Duration(r.Number())}}
-		if p.seq&probeFlag != 0 {
-			return probeResponse{seq: p.seq}, nil
-		}
-		return p, nil
-	case tagProbeResponse:
+		return ping{r.Number()}, nil
+	case tagLatency:
+		number := r.Number()
+		return pong{number: number, latency: writeLatency{time.Duration(r.Number()), time.Duration(r.Number())}}, nil
+	case tagCondition:
 		seq, c := r.Number(), &condition{disk: paxos.DiskID(r.Number())}
 		c.promised = paxos.Ballot{N: r.Number(), Leader: paxos.Address(r.Byte())}
 		flags := r.Byte()
 		c.canLead, c.quarantined = flags&canLeadFlag != 0, flags&quarantinedFlag != 0
 		c.recoverable = paxos.Slot(r.Number())
-		return probeResponse{seq, c}, nil
+		return pong{number: seq, condition: c}, nil
 	default:
 		slot := paxos.Slot(r.Number())
 		return voteDecided{voteID{slot, paxos.Ballot{N: r.Number(), Leader: paxos.Address(r.Byte())}}}, nil

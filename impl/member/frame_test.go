@@ -35,11 +35,11 @@ func TestEventsRoundTripAndTruncatedOnesAreRejected(t *testing.T) {
 		{chunkResponse{transfer.Piece{Want: want, Text: "a large text"}}, appendChunkResponse(nil, s, want)},
 		{leadRequest{3}, appendLeadRequest(nil, 3)},
 		{ping{9}, appendPing(nil, 9)},
-		{pong{9, latency}, appendPong(nil, 9, latency)},
-		{probeRequest{probeFlag | 9}, appendPing(nil, probeFlag|9)},
-		{probeResponse{probeFlag | 9, &able}, appendProbeResponse(nil, probeFlag|9, able)},
-		{probeResponse{probeFlag | 9, &quarantined}, appendProbeResponse(nil, probeFlag|9, quarantined)},
-		{probeResponse{seq: probeFlag | 9}, appendPong(nil, probeFlag|9, latency)}, // from release ec2802d
+		{pong{number: 9, latency: latency}, appendLatency(nil, 9, latency)},
+		{pong{number: urgentPing | 9, condition: &able}, appendCondition(nil, urgentPing|9, able)},
+		{pong{number: urgentPing | 9, condition: &quarantined}, appendCondition(nil, urgentPing|9, quarantined)},
+		{pong{number: 9, held: idRanges{}}, appendHeld(nil, 9, nil)},
+		{pong{number: 9, held: idRanges{3, 5, 700, 701}}, appendHeld(nil, 9, idRanges{3, 5, 700, 701})},
 		{hello, appendGreeting(nil, hello)},
 		{voteDecided{voteID{5, ballot}}, appendVoteDecided(nil, voteID{5, ballot})},
 	} {

@@ -13,33 +13,20 @@ type writeLatency struct {
 	commit time.Duration // the time until a majority has synced one of the member's proposals
 }
 
-// latencyTracker measures the members' disks and links by periodic pings, so that a much slower
-// member does not remain the leader.
-//
-// Invariant: only a pong to the latest ping is recorded. An older one would be measured from the
-// wrong pingedAt, and make a slow link look fast.
+// latencyTracker compares the members' disks and links, as the probes report them, so that a much
+// slower member does not remain the leader.
 type latencyTracker struct {
 	*nodeContext
-	outbox *outbox
+	peers *peerMonitor
 
 	fsync      windowedMin
-	pingSeq    uint64
-	pingedAt   time.Time
-	peers      [paxos.MaxAddress + 1]peerLatency
-	slowRounds int // consecutive rounds in which this leader was much slower than a peer
-}
-
-type peerLatency struct {
-	writeLatency
-	roundTrip time.Duration
-	pongSeq   uint64 // the last ping that the peer answered
+	comparedAt time.Time
+	slowRounds int // consecutive comparisons in which this leader was much slower than a peer
 }
 
 const (
-	pingInterval = 5 * paxos.LeaderTimeout
-
 	// A leader steps aside if its commit latency is at least slowLeaderFloor, and slowLeaderFactor
-	// times a peer's, for slowLeaderRounds pings in a row.
+	// times a peer's, for slowLeaderRounds comparisons in a row.
 	slowLeaderFloor  = paxos.LeaderTimeout / 20
 	slowLeaderFactor = 4
 	slowLeaderRounds = 5
@@ -47,19 +34,15 @@ const (
 
 func (t *latencyTracker) recordFsync(d time.Duration) { t.fsync.add(d, 16) }
 
-func (t *latencyTracker) roundTripTo(peer paxos.Address) time.Duration {
-	return t.peers[peer].roundTrip
-}
-
 // localLatency estimates this member's latency in a cluster of the given members.
 func (t *latencyTracker) localLatency(members paxos.Addresses) writeLatency {
 	l := writeLatency{fsync: t.fsync.get()}
 	var acks []time.Duration
 	for _, a := range members.List() {
-		if p := &t.peers[a]; a == t.self {
+		if p := &t.peers.peers[a]; a == t.self {
 			acks = append(acks, l.fsync)
 		} else if t.isResponsive(a) {
-			acks = append(acks, p.roundTrip+p.fsync)
+			acks = append(acks, p.roundTrip+p.latency.fsync)
 		}
 	}
 	if majority := members.Len()/2 + 1; len(acks) >= majority {
@@ -69,61 +52,49 @@ func (t *latencyTracker) localLatency(members paxos.Addresses) writeLatency {
 	return l
 }
 
-func (t *latencyTracker) handlePing(from paxos.Address, p ping, members paxos.Addresses) {
-	t.outbox.sendIfSupported(from, func(frame []byte) []byte {
-		return appendPong(frame, p.seq, t.localLatency(members))
-	})
-}
-
-func (t *latencyTracker) handlePong(from paxos.Address, p pong) {
-	if p.seq == t.pingSeq {
-		t.peers[from] = peerLatency{p.latency, t.now.Sub(t.pingedAt), p.seq}
-	}
-}
-
-// tick pings the peers when that is due. If this node leads and a peer has been much faster for
-// several rounds, tick returns that peer; otherwise 0.
+// tick returns a peer that has been much faster than this leader for several rounds, or 0.
 func (t *latencyTracker) tick(members paxos.Addresses, leading bool) (faster paxos.Address) {
-	if t.now.Sub(t.pingedAt) < t.scaled(pingInterval) {
+	// The followers' estimates change no more often than this.
+	if t.now.Sub(t.comparedAt) < t.scaled(idleProbeInterval) {
 		return 0
 	}
+	t.comparedAt = t.now
+
+	best := t.fastestPeer(members)
+	local, remote := t.localLatency(members).commit, t.commitLatency(best)
+	muchSlower := remote > 0 && local >= max(t.scaled(slowLeaderFloor), slowLeaderFactor*remote)
 	t.slowRounds++
-	local, best := t.localLatency(members).commit, t.fastestPeer(members)
-	remote := t.peers[best].commit
-	if !leading || remote == 0 || local < t.scaled(slowLeaderFloor) || local < slowLeaderFactor*remote {
+	if !leading || !muchSlower {
 		t.slowRounds = 0
 	}
-	if t.slowRounds >= slowLeaderRounds {
-		t.slowRounds, faster = 0, best
-		t.log.Info("transferring leadership to a faster member", "to", best.String(), "here", local, "there", remote)
+	if t.slowRounds < slowLeaderRounds {
+		return 0
 	}
-	t.pingSeq++
-	t.pingedAt = t.now
-	for _, a := range members.List() {
-		if a != t.self {
-			t.outbox.sendIfSupported(a, func(frame []byte) []byte { return appendPing(frame, t.pingSeq) })
-		}
-	}
-	return faster
+
+	t.slowRounds = 0
+	t.log.Info("transferring leadership to a faster member", "to", best.String(), "here", local, "there", remote)
+	return best
+}
+
+func (t *latencyTracker) commitLatency(peer paxos.Address) time.Duration {
+	return t.peers.peers[peer].latency.commit
 }
 
 // fastestPeer returns the responsive candidate with the lowest known commit latency, or 0.
 func (t *latencyTracker) fastestPeer(candidates paxos.Addresses) (best paxos.Address) {
 	for _, a := range candidates.List() {
-		if a == t.self || !t.isResponsive(a) {
-			continue
-		}
-		if commit := t.peers[a].commit; best == 0 ||
-			commit > 0 && (t.peers[best].commit == 0 || commit < t.peers[best].commit) {
+		commit, bestCommit := t.commitLatency(a), t.commitLatency(best)
+		faster := commit > 0 && (bestCommit == 0 || commit < bestCommit)
+		if t.isResponsive(a) && (best == 0 || faster) {
 			best = a
 		}
 	}
 	return best
 }
 
-// isResponsive reports whether a peer has answered one of the last two pings.
+// isResponsive reports whether a peer's figures are recent. One lost probe is excused.
 func (t *latencyTracker) isResponsive(peer paxos.Address) bool {
-	return t.peers[peer].pongSeq != 0 && t.peers[peer].pongSeq+1 >= t.pingSeq
+	return t.now.Sub(t.peers.peers[peer].aliveAt) < t.scaled(2*idleProbeInterval)
 }
 
 // windowedMin is the minimum of the recent samples of a duration. Unrelated work only lengthens a

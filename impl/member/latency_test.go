@@ -21,30 +21,25 @@ func TestWindowedMinForgetsOldSamples(t *testing.T) {
 }
 
 // A latencyTest has the tracker of N1, in a cluster of three.
-type latencyTest struct {
-	*latencyTracker
-	network *recordingNetwork
-}
+type latencyTest struct{ *latencyTracker }
 
 var threeMembers = paxos.AddressesOf(1, 2, 3)
 
 func newLatencyTest(fsync time.Duration) latencyTest {
-	o, network := newTestOutbox()
-	l := latencyTest{&latencyTracker{nodeContext: o.nodeContext, outbox: o}, network}
+	o, _ := newTestOutbox()
+	l := latencyTest{&latencyTracker{nodeContext: o.nodeContext, peers: newTestMonitor(o)}}
 	l.recordFsync(fsync)
 	return l
 }
 
-// round sends the next pings, and has the given peers respond after a millisecond.
+// round compares the latencies, and has the given peers respond after a millisecond.
 func (l latencyTest) round(t *testing.T, leading bool, peers map[paxos.Address]writeLatency) (faster paxos.Address) {
-	l.now = l.now.Add(pingInterval)
+	l.now = l.now.Add(idleProbeInterval)
 	faster = l.tick(threeMembers, leading)
 	l.now = l.now.Add(time.Millisecond)
 	require.Zero(t, l.tick(threeMembers, leading))
-	pings := l.network.drain(t, l.outbox)
-	require.Len(t, pings, 2)
 	for from, latency := range peers {
-		l.handlePong(from, pong{pings[0].event.(ping).seq, latency})
+		l.peers.handlePong(from, l.now.Add(-time.Millisecond), pong{latency: latency})
 	}
 	return faster
 }

@@ -114,9 +114,10 @@ func newAdminTest(t *testing.T, leader paxos.Address) *adminTest {
 	o, network := newTestOutbox()
 	ctx := o.nodeContext
 	a := &adminTest{t: t, node: testNode(), network: network, own: condition{canLead: true}}
-	peers, local := &peerMonitor{nodeContext: ctx, outbox: o}, func() condition { return a.own }
+	peers, local := newTestMonitor(o), func() condition { return a.own }
 	a.leadershipTransfer = &leadershipTransfer{nodeContext: ctx, outbox: o, peers: peers, local: local,
-		latency: &latencyTracker{nodeContext: ctx, outbox: o}, leader: &leaderTracker{nodeContext: ctx, peers: peers},
+		latency:  &latencyTracker{nodeContext: ctx, peers: peers},
+		leader:   &leaderTracker{nodeContext: ctx, peers: peers},
 		proposer: newProposer(ctx, 1, 0), campaign: func() { a.campaigns++ }, catchUp: alreadyCaughtUp}
 	a.remover = &remover{nodeContext: ctx, peers: peers, leader: a.leader, transfer: a.leadershipTransfer, local: local,
 		propose: func(paxos.Address) { a.removals++ }, catchUp: alreadyCaughtUp}
@@ -142,7 +143,9 @@ func (a *adminTest) follow(leader paxos.Address) {
 // hear records a response to a probe that was sent now.
 func (a *adminTest) hear(from paxos.Address, c condition) {
 	c.disk = paxos.DiskID(from)
-	a.peers.handleResponse(from, a.peers.pings.number(a.now), &c)
+	roundTrip := a.peers.peers[from].roundTrip
+	a.peers.handlePong(from, a.now, pong{condition: &c})
+	a.peers.peers[from].roundTrip = roundTrip
 }
 
 // after runs a turn after d, and returns the targets of the lead requests that it sends.
@@ -161,7 +164,7 @@ func (a *adminTest) after(d time.Duration) (targets []paxos.Address) {
 func TestLeaderDrainsItsProposalsBeforeItAsksTheTarget(t *testing.T) {
 	const rtt = 160 * time.Millisecond
 	a := newAdminTest(t, 1)
-	a.latency.peers[2].roundTrip = rtt
+	a.peers.peers[2].roundTrip = rtt
 	a.add(&transferRequest{target: 2, done: a.done})
 	a.hear(2, condition{})
 	require.Empty(t, a.after(0))
@@ -212,8 +215,8 @@ func TestSuccessorIsTheFastestPeerThatRespondsInTime(t *testing.T) {
 		a := newAdminTest(t, 1)
 		a.add(&transferRequest{anyPeer: true, done: a.done})
 		a.after(0)
-		a.latency.handlePong(2, pong{a.latency.pingSeq, writeLatency{commit: 9}})
-		a.latency.handlePong(3, pong{a.latency.pingSeq, writeLatency{commit: 1}})
+		a.peers.handlePong(2, a.now.Add(-1), pong{latency: writeLatency{commit: 9}})
+		a.peers.handlePong(3, a.now.Add(-1), pong{latency: writeLatency{commit: 1}})
 		a.hear(2, condition{canLead: true})
 		a.after(wait)
 		a.hear(3, condition{canLead: true})

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
 	"multipaxos/internal/testutil/await"
 )
@@ -96,21 +95,6 @@ func TestProposalsDoNotAccumulateWithoutQuorum(t *testing.T) {
 	})
 }
 
-func TestLeaderBoundsForwardedCommands(t *testing.T) {
-	o, _ := newTestOutbox()
-	r := newRouter(o.nodeContext, o, &responseQueue{}, 1)
-	r.redirect(r.self)
-	command := batch.Command{Input: strings.Repeat("x", MaxCommand)}
-	for range 2 {
-		for i := range uint64(200) {
-			r.submit(&call{from: 2, id: i / 2, command: command})
-		}
-		require.NotEqual(t, r.queued[0].id, r.queued[1].id, "a retransmission is not queued again")
-		require.Len(t, r.queued, maxPendingBytes/MaxCommand)
-		require.Len(t, r.takeBatch(nil, largeMessage), 1)
-	}
-}
-
 func TestInboxBoundsCallsWhileTheLoopIsBlocked(t *testing.T) {
 	b := inbox{wake: make(chan struct{}, 1)}
 	for range 2 {
@@ -156,10 +140,10 @@ func TestRequestIDsStayWithinTheirSegment(t *testing.T) {
 	firstIDOf := func(segment uint64) uint64 { return requestIDBase(1) + segment*lowLimits.idsPerSegment }
 	first := firstIDOf(wal.Segment())
 	m := &core{nodeContext: o.nodeContext, wal: wal, node: testNode(), reads: &readQueue{id: first},
-		router: newRouter(o.nodeContext, o, &responseQueue{}, first+1)}
+		router: &router{nextID: first + 1}}
 	for range 3 * lowLimits.idsPerSegment {
 		c := &call{}
-		m.router.calls.add(c)
+		m.router.add(c)
 		m.reserveIDs()
 		require.NoError(t, wal.Sync())
 		require.Less(t, c.id, firstIDOf(wal.Segment()+1))

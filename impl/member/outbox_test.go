@@ -48,7 +48,7 @@ func (n *recordingNetwork) drain(t *testing.T, o *outbox) (all []input) {
 
 func newTestOutbox() (*outbox, *recordingNetwork) {
 	n := &recordingNetwork{}
-	return &outbox{nodeContext: testContext(), network: n, maxFrame: math.MaxInt}, n
+	return &outbox{nodeContext: testContext(), network: n, maxFrame: math.MaxInt, suppressed: func(paxos.Address) {}}, n
 }
 
 func acceptOfSize(slot paxos.Slot, size int) paxos.Accept {
@@ -121,18 +121,6 @@ func TestOldestMessagesAreAssumedToHaveArrived(t *testing.T) {
 	}
 }
 
-func TestRelayedMessageStaysInFlightForItsOwnTransitTime(t *testing.T) {
-	o, _ := newTestOutbox()
-	for slot := range paxos.Slot(3) {
-		o.sendMessage(2, acceptOfSize(1+slot, MaxCommand), nil)
-	}
-	o.markDrained(2, o.now.Add(1), true)
-	o.now = o.now.Add(o.transitTime(MaxCommand))
-	require.True(t, o.hasInFlight(2))
-	o.now = o.now.Add(time.Second)
-	require.False(t, o.hasInFlight(2))
-}
-
 func TestOutboxReportsWhatIsQueuedUntilItIsFlushed(t *testing.T) {
 	o, network := newTestOutbox()
 	o.sendMessage(2, paxos.Active{}, nil)
@@ -150,7 +138,7 @@ func TestProposeIsDroppedIfItsSlotIsDecidedOrItsCommandIsInFlight(t *testing.T) 
 	for slot := range paxos.Slot(3) {
 		o.sendMessage(2, paxos.Propose{Slot: 1 + slot, Proposal: p}, nil)
 	}
-	o.releaseProposes(func(slot paxos.Slot) bool { return slot == 1 })
+	o.releaseProposes(func(p paxos.Propose) bool { return p.Slot == 1 })
 	require.Equal(t, []input{{from: 1, message: paxos.Propose{Slot: 2, Proposal: p}}}, network.drain(t, o))
 	require.Empty(t, o.proposes)
 }

@@ -10,10 +10,8 @@ import (
 // peerMonitor finds out which members are alive, and in what condition. The protocol does not tell:
 // heartbeats are not acknowledged, and an idle leader hears from nobody.
 //
-// The leader probes its peers all the time, other members only while a request depends on it. A
-// probe is a ping with probeFlag set. This binary answers it with a probeResponse; release ec2802d
-// answers with a pong, which shows only that it is alive. Peers that do not support pings are
-// assumed alive while they are connected.
+// A probe is an urgent ping to all members. The leader probes often, other members seldom unless a
+// request depends on it. Peers that do not support pings are assumed alive while they are connected.
 //
 // Invariants:
 //   - A response dates from when its probe was sent, so a delayed one never passes for recent.
@@ -23,19 +21,20 @@ type peerMonitor struct {
 	*nodeContext
 	outbox *outbox
 
-	pings      pingClock
-	probedAt   time.Time
-	wanted     bool // a request depends on the next probe
-	peers      [paxos.MaxAddress + 1]peerHealth
-	unanswered []receivedProbe
+	pings    *pinger
+	probedAt time.Time
+	wanted   bool // a request depends on the next probe
+	peers    [paxos.MaxAddress + 1]peerHealth
 
 	quorumAt time.Time // see lastQuorum
 	stale    bool      // quorumAt must be computed again
 }
 
 type peerHealth struct {
-	aliveAt  time.Time // when the latest probe that the peer has answered was sent
-	detailed bool      // condition is known
+	aliveAt   time.Time     // when the latest probe that the peer has answered was sent
+	roundTrip time.Duration // of that probe
+	latency   writeLatency
+	detailed  bool // condition is known
 	condition
 }
 
@@ -48,14 +47,9 @@ type condition struct {
 	recoverable paxos.Slot // after a restart, it would know all decisions below this slot
 }
 
-type receivedProbe struct {
-	from paxos.Address
-	seq  uint64
-}
-
 const (
-	probeFlag     = 1 << 63
-	probeInterval = paxos.LeaderTimeout / 2
+	probeInterval     = paxos.LeaderTimeout / 2
+	idleProbeInterval = 5 * paxos.LeaderTimeout
 	// contactTimeout is how long a response or a heartbeat counts as a sign of life.
 	contactTimeout = 5 * paxos.LeaderTimeout / 2
 )
@@ -69,38 +63,40 @@ func (p *peerMonitor) probeNow() time.Time {
 // keepProbing makes the next tick send a probe if one is due, even if this node does not lead.
 func (p *peerMonitor) keepProbing() { p.wanted = true }
 
-// tick sends a probe if one is due, and answers the probes of this turn.
-func (p *peerMonitor) tick(members paxos.Addresses, leading bool, local func() condition) {
-	if (leading || p.wanted) && p.now.Sub(p.probedAt) >= p.scaled(probeInterval) {
-		p.probedAt, p.stale = p.now, true
-		seq := probeFlag | p.pings.number(p.now)
-		encode := func(frame []byte) []byte { return appendPing(frame, seq) }
-		for _, a := range members.List() {
-			if a != p.self && !p.outbox.sendIfSupported(a, encode) && p.outbox.mayRunOlderBinary(a) {
-				p.peers[a] = peerHealth{aliveAt: p.now}
-			}
-		}
+// tick sends a probe if one is due.
+func (p *peerMonitor) tick(members paxos.Addresses, leading bool) {
+	interval := idleProbeInterval
+	if leading || p.wanted {
+		interval = probeInterval
 	}
 	p.wanted = false
-	for _, probe := range p.unanswered {
-		p.outbox.sendPart(probe.from, func(frame []byte) []byte {
-			return appendProbeResponse(frame, probe.seq, local())
-		})
+	if p.now.Sub(p.probedAt) < p.scaled(interval) {
+		return
 	}
-	p.unanswered = p.unanswered[:0]
-}
 
-func (p *peerMonitor) handleProbe(from paxos.Address, seq uint64) {
-	p.unanswered = append(p.unanswered, receivedProbe{from, seq})
-}
-
-// handleResponse records the response to a probe. c is nil if the peer only sent a pong.
-func (p *peerMonitor) handleResponse(from paxos.Address, seq uint64, c *condition) {
-	if sentAt, ok := p.pings.sentAt(seq&^probeFlag, p.now); ok && !sentAt.Before(p.peers[from].aliveAt) {
-		p.peers[from], p.stale = peerHealth{aliveAt: sentAt, detailed: c != nil}, true
-		if c != nil {
-			p.peers[from].condition = *c
+	p.probedAt, p.stale = p.now, true
+	for _, a := range (members &^ paxos.AddressesOf(p.self)).List() {
+		if !p.pings.pingUrgent(a) && p.outbox.mayRunOlderBinary(a) {
+			p.peers[a] = peerHealth{aliveAt: p.now}
 		}
+	}
+}
+
+// handlePong records a part of the response to the probe that was sent at sentAt.
+func (p *peerMonitor) handlePong(from paxos.Address, sentAt time.Time, part pong) {
+	peer := &p.peers[from]
+	if sentAt.Before(peer.aliveAt) {
+		return
+	}
+
+	p.stale = true
+	peer.aliveAt = sentAt
+	peer.roundTrip = p.now.Sub(sentAt)
+	peer.detailed = part.condition != nil
+	if peer.detailed {
+		peer.condition = *part.condition
+	} else {
+		peer.latency = part.latency
 	}
 }
 

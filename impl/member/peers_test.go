@@ -9,13 +9,23 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-func TestPeersAreProbedOnlyByTheLeaderOrOnRequest(t *testing.T) {
+func newTestMonitor(o *outbox) *peerMonitor {
+	ctx := o.nodeContext
+	return &peerMonitor{nodeContext: ctx, outbox: o, pings: &pinger{nodeContext: ctx, outbox: o, first: 1000}}
+}
+
+func TestPeersAreProbedOftenOnlyByTheLeaderOrOnRequest(t *testing.T) {
 	o, network := newTestOutbox()
-	p := &peerMonitor{nodeContext: o.nodeContext, outbox: o}
+	p := newTestMonitor(o)
 	probes := func(leading bool) int {
-		p.tick(threeMembers, leading, nil)
+		p.tick(threeMembers, leading)
 		return len(network.drain(t, o))
 	}
+	for range 2 {
+		p.now = p.now.Add(idleProbeInterval)
+		require.Equal(t, 2, probes(false))
+	}
+	p.now = p.now.Add(probeInterval)
 	require.Zero(t, probes(false))
 	require.Equal(t, 2, probes(true))
 	p.keepProbing()
@@ -30,15 +40,16 @@ func TestPeersAreProbedOnlyByTheLeaderOrOnRequest(t *testing.T) {
 
 func TestResponsesToProbesDateFromWhenTheProbeWasSent(t *testing.T) {
 	o, _ := newTestOutbox()
-	p := &peerMonitor{nodeContext: o.nodeContext, outbox: o, pings: pingClock{first: 1000}}
-	first, start := probeFlag|p.pings.number(p.now), p.now
+	p := newTestMonitor(o)
+	m := &core{pings: p.pings, peers: p, router: &router{}}
+	first, start := urgentPing|p.pings.number(), p.now
 	p.now = start.Add(10)
-	second := probeFlag | p.pings.number(p.now)
-	p.handleResponse(2, second, &condition{canLead: true})
-	p.handleResponse(2, first, &condition{})
-	p.handleResponse(3, first, nil)
+	second := urgentPing | p.pings.number()
+	m.handlePong(2, pong{number: second, condition: &condition{canLead: true}})
+	m.handlePong(2, pong{number: first, condition: &condition{}})
+	m.handlePong(3, pong{number: first})
 	for _, foreign := range []uint64{first - 1, second + 1} {
-		p.handleResponse(4, foreign, nil)
+		m.handlePong(4, pong{number: foreign})
 	}
 	require.Equal(t, paxos.AddressesOf(2, 3), p.successorsSince(start))
 	require.Equal(t, paxos.AddressesOf(2), p.successorsSince(start.Add(1)))
@@ -56,24 +67,13 @@ func TestLastQuorumIsTheLatestTimeOfAMajority(t *testing.T) {
 	node, p := testNode(), &peerMonitor{nodeContext: testContext()}
 	elect(t, node)
 	start := p.now
-	p.pings.number(start)
 	p.now = start.Add(100)
 	for _, test := range []struct {
 		from     paxos.Address
 		disk     paxos.DiskID
 		at, want time.Duration
 	}{{2, 2, 10, 10}, {3, 3, 20, 20}, {2, 9, 30, 20}, {2, 2, 40, 40}} {
-		p.handleResponse(test.from, uint64(test.at), &condition{disk: test.disk})
+		p.handlePong(test.from, start.Add(test.at), pong{condition: &condition{disk: test.disk}})
 		require.Equal(t, start.Add(test.want), p.lastQuorum(node), test)
 	}
-}
-
-func TestEachProbeIsAnsweredOnce(t *testing.T) {
-	o, network := newTestOutbox()
-	p := &peerMonitor{nodeContext: o.nodeContext, outbox: o}
-	p.handleProbe(2, probeFlag|5)
-	for range 2 {
-		p.tick(threeMembers, false, func() condition { return condition{disk: 7} })
-	}
-	require.Equal(t, []input{{from: 1, event: probeResponse{probeFlag | 5, &condition{disk: 7}}}}, network.drain(t, o))
 }

@@ -19,61 +19,55 @@ import (
 //     decided any number of times, and only these let the state machine recognize a retry.
 //   - The Low of a command in the member's session is not above any pending command, which it would
 //     withdraw.
-//   - Only the member that a client has called retries its command. A leader may drop a forwarded
-//     one at any time.
-//   - forwarded and forwardedIDs describe exactly the forwarded commands in queued.
+//   - A command joins the member's session only within maxCalls of the oldest pending one, because
+//     the session rejects a sequence number that is too far above its Low.
 type router struct {
 	*nodeContext
 	outbox    *outbox
+	peers     *peerMonitor
 	responses *responseQueue
 
-	calls        callTable
-	leader       paxos.Address        // where commands go; 0 if unknown
-	queued       []*call              // commands to be proposed or forwarded
-	held         []*call              // waiting for the member's session
-	forwarded    usage                // commands of followers in queued
-	forwardedIDs map[forwardedID]bool // the IDs of those commands, to drop retransmissions
-	canceled     int                  // cancellations since queued and held were last swept
-	retryAt      time.Time            // when to look for overdue commands
+	calls    callTable // the commands that this member retries
+	nextID   uint64
+	leader   paxos.Address // where commands go; 0 if unknown
+	queued   []*call       // commands to be proposed or forwarded
+	held     []*call       // commands that cannot join the member's session yet
+	canceled int           // cancellations since queued and held were last swept
+
+	// See forwarding.go.
+	forwarded   [paxos.MaxAddress + 1]callTable // the commands of each peer, under its IDs
+	watchedAt   time.Time                       // when overdue commands were last looked for
+	listedAt    time.Time                       // when the leader last said which commands it holds
+	respondedAt time.Time                       // when it last responded to one, or was reported as stalled
 
 	session      uint64 // 0 while the member has none
 	openSession  *call  // the command that opens one, while it is pending
 	sessionTaken bool   // a client has used the session, which session protocol 1 cannot prevent
 }
 
-type forwardedID struct {
-	from paxos.Address
-	id   uint64
-}
-
-func newRouter(ctx *nodeContext, o *outbox, responses *responseQueue, firstID uint64) *router {
-	return &router{nodeContext: ctx, outbox: o, responses: responses, calls: callTable{lowestID: firstID},
-		forwardedIDs: map[forwardedID]bool{}}
-}
-
-// submit accepts a local command or a forwarded one. A command is never forwarded twice.
+// submit accepts the command of a local client.
 func (r *router) submit(c *call) {
-	switch {
-	case c.from != 0:
-		key := forwardedID{c.from, c.id}
-		if r.leader == r.self && r.forwarded.fits(c) && !r.forwardedIDs[key] { // otherwise the follower retries
-			r.forwarded.add(c)
-			r.forwardedIDs[key] = true
-			r.queued = append(r.queued, c)
-		}
-	case !r.calls.hasRoomFor(c):
+	if r.calls.pending.fits(c) {
+		r.add(c)
+	} else {
 		r.responses.add(c, response{err: ErrBusy})
-	default:
-		r.calls.add(c)
-		r.enqueue(c)
 	}
 }
 
+// add gives a command the next request ID, and queues it.
+func (r *router) add(c *call) {
+	c.id = r.nextID
+	r.nextID++
+	r.calls.add(c)
+	r.enqueue(c)
+}
+
 // submitInternal proposes a command of the member itself, unless the same one is still pending.
+// There are only a few, so they ignore the limit of calls, and clients cannot crowd them out.
 func (r *router) submitInternal(command batch.Command) {
-	duplicate := func(c *call) bool { return c != nil && c.internal && c.command == command }
-	if !slices.ContainsFunc(r.calls.window, duplicate) {
-		r.submit(&call{command: command, internal: true})
+	duplicate := func(c *call) bool { return c.internal && c.relays == nil && c.command == command }
+	if !slices.ContainsFunc(r.calls.all(), duplicate) {
+		r.add(&call{command: command, internal: true})
 	}
 }
 
@@ -84,66 +78,68 @@ func (r *router) cancel(c *call) {
 		return
 	}
 	c.command.Input = ""
-	if r.canceled++; 2*r.canceled > len(r.queued)+len(r.held) {
-		r.queued, r.held = slices.DeleteFunc(r.queued, r.isObsolete), slices.DeleteFunc(r.held, r.isObsolete)
+
+	r.canceled++
+	if 2*r.canceled > len(r.queued)+len(r.held) {
+		r.queued = slices.DeleteFunc(r.queued, r.isObsolete)
+		r.held = slices.DeleteFunc(r.held, r.isObsolete)
 		r.canceled = 0
 	}
 }
 
 // isObsolete reports whether a queued command has been canceled or completed.
-func (r *router) isObsolete(c *call) bool { return c.from == 0 && !r.calls.contains(c) }
+func (r *router) isObsolete(c *call) bool { return !c.pending }
 
-func (r *router) isPending(c *call) bool { return r.calls.contains(c) }
 func (r *router) pendingCalls() int      { return r.calls.pending.calls }
 func (r *router) currentSession() uint64 { return r.session }
 func (r *router) hasQueued() bool        { return len(r.queued) > 0 }
 
 func (r *router) enqueue(c *call) {
-	// Without a session, the state machine would take the command for a request to open one.
-	if c.memberSession && c.command.Session == 0 && r.session == 0 {
+	c.forwardedAt = time.Time{} // so that it is not queued again while it waits
+	switch {
+	case r.isObsolete(c):
+	case r.awaitsSession(c):
 		r.held = append(r.held, c)
-	} else {
+	default:
 		r.queued = append(r.queued, c)
 	}
 }
 
+// awaitsSession reports whether a pending command needs the member's session, but cannot join it.
+func (r *router) awaitsSession(c *call) bool {
+	if !c.memberSession || c.command.Session != 0 {
+		return false
+	}
+	// Without a session, the state machine would take the command for a request to open one.
+	return r.session == 0 || c.id-r.calls.lowestID() >= maxCalls
+}
+
 // redirect queues all pending commands again, for the given leader. An earlier leader may already
-// have had some of them applied; sessions filter the duplicates.
+// have had some of them applied; sessions filter the duplicates. The commands of peers are dropped:
+// each peer finds the leader itself.
 func (r *router) redirect(leader paxos.Address) {
 	r.leader = leader
 	r.outbox.forgetInFlight(leader) // it may have received them before it led
-	clear(r.queued)
-	clear(r.held)
-	r.queued, r.held, r.forwarded = r.queued[:0], r.held[:0], usage{}
-	clear(r.forwardedIDs)
-	for _, c := range r.calls.window {
-		if c != nil {
-			r.enqueue(c)
+	r.queued, r.held = nil, nil
+	for peer := range r.forwarded {
+		for _, c := range r.forwarded[peer].all() {
+			r.forwarded[peer].remove(c)
 		}
+	}
+
+	for _, c := range r.calls.all() {
+		if c.relays != nil {
+			r.calls.remove(c)
+		}
+		r.enqueue(c)
 	}
 }
 
-// requeue queues the local commands of a batch again. A follower repeats forwarded ones itself.
+// requeue queues those of calls again that are still pending.
 func (r *router) requeue(calls []*call) {
 	for _, c := range calls {
-		if c.from == 0 && r.calls.contains(c) {
-			r.enqueue(c)
-		}
+		r.enqueue(c)
 	}
-}
-
-// forwardQueued sends the queued commands to the leader.
-func (r *router) forwardQueued() {
-	for _, c := range r.queued {
-		if c.from == 0 && r.calls.contains(c) {
-			r.assignSequence(c)
-			c.forwardedAt = r.now
-			r.outbox.sendPart(r.leader, func(frame []byte) []byte { return appendCommand(frame, c) })
-		}
-	}
-	clear(r.queued)
-	r.queued, r.forwarded = r.queued[:0], usage{}
-	clear(r.forwardedIDs)
 }
 
 // nextBatch returns how many of the queued commands form a batch that ends at limit bytes, and
@@ -164,10 +160,6 @@ func (r *router) nextBatch(limit int) (n int, full bool) {
 func (r *router) takeBatch(calls []*call, limit int) []*call {
 	n, _ := r.nextBatch(limit)
 	for _, c := range r.queued[:n] {
-		if c.from != 0 {
-			r.forwarded.remove(c)
-			delete(r.forwardedIDs, forwardedID{c.from, c.id})
-		}
 		if !r.isObsolete(c) {
 			r.assignSequence(c)
 			calls = append(calls, c)
@@ -186,34 +178,6 @@ func dropFirst(calls []*call, n int) []*call {
 	return slices.Delete(calls, 0, n) // keeps the capacity
 }
 
-// requeueOverdue queues the forwarded commands that have had no response in time, and reports
-// whether there were any. A frame may have been lost, or the leader may have restarted. applyTime
-// is how long a batch takes to apply here, and presumably at the leader.
-func (r *router) requeueOverdue(members int, applyTime time.Duration) (found bool) {
-	timeout := r.scaled(paxos.InvokeRetransmit)
-	if r.leader == r.self || r.now.Before(r.retryAt) {
-		return false
-	}
-	r.retryAt = r.now.Add(timeout / 4)
-	// Allow for all that may precede a response: these commands on their way to the leader and from
-	// there to the followers, and as much from each other member.
-	size := 0
-	for _, c := range r.calls.window {
-		if c != nil && !c.forwardedAt.IsZero() && len(c.command.Input) > smallMessage {
-			size += 3 * members * len(c.command.Input)
-		}
-	}
-	timeout += r.outbox.transitTime(size) + 3*applyTime
-	for _, c := range r.calls.window {
-		if c != nil && !c.forwardedAt.IsZero() && r.now.Sub(c.forwardedAt) > timeout {
-			// With its time cleared, the command is not queued again while it waits to be sent.
-			c.forwardedAt, found = time.Time{}, true
-			r.enqueue(c)
-		}
-	}
-	return found
-}
-
 // assignSequence places a command in the member's session, if it uses that session.
 func (r *router) assignSequence(c *call) {
 	if !c.memberSession {
@@ -224,28 +188,24 @@ func (r *router) assignSequence(c *call) {
 	if c.command.Session == 0 {
 		c.command.Session, c.command.Seq = r.session, c.id
 	}
-	c.command.Low = r.calls.lowestID
-}
-
-// handleResponse takes the leader's response to a forwarded command.
-func (r *router) handleResponse(e commandResponse) {
-	if c := r.calls.get(e.id); c != nil {
-		r.complete(c, e.answer)
-	}
+	c.command.Low = r.calls.lowestID()
 }
 
 // complete sends a command's result to its client, or to the follower that forwarded it.
 func (r *router) complete(c *call, a batch.Answer) {
 	switch {
 	case c.from != 0:
+		r.forwarded[c.from].remove(c)
 		r.outbox.sendPart(c.from, func(frame []byte) []byte { return appendResponse(frame, c.id, a) })
 	case !r.calls.remove(c): // already completed or canceled
+	case c.relays != nil:
+		r.complete(c.relays, a)
 	case c == r.openSession:
 		r.openSession = nil
 		r.session, _ = strconv.ParseUint(a.Output, 10, 64)
-		r.queued = append(r.queued, r.held...)
-		clear(r.held)
-		r.held = r.held[:0]
+		held := r.held
+		r.held = nil
+		r.requeue(held)
 	default:
 		if a.Status == batch.Withdrawn && c.memberSession && c.command.Session == r.session {
 			// The member never withdraws a pending command, so somebody else has raised the
@@ -262,27 +222,27 @@ func (r *router) ensureSession(expired func(session uint64) bool) {
 	if r.sessionTaken || r.session != 0 && expired(r.session) {
 		r.session, r.sessionTaken = 0, false
 		queued := r.queued
-		r.queued = r.queued[:0]
-		for _, c := range queued {
-			r.enqueue(c)
-		}
-		clear(queued[len(r.queued):])
+		r.queued = nil
+		r.requeue(queued)
 	}
 	if r.session == 0 && r.openSession == nil {
 		r.openSession = &call{command: batch.OpenMemberSession(), internal: true}
-		// This ignores the limit of calls, which the commands that wait for the session may have
-		// reached.
-		r.calls.add(r.openSession)
-		r.enqueue(r.openSession)
+		r.add(r.openSession)
+	}
+
+	// Commands that were too far ahead follow as the older ones complete.
+	for len(r.held) > 0 && (r.isObsolete(r.held[0]) || !r.awaitsSession(r.held[0])) {
+		r.enqueue(r.held[0])
+		r.held = dropFirst(r.held, 1)
 	}
 }
 
 // failAll fails all pending commands. They may still be applied.
 func (r *router) failAll(cause error) {
 	r.openSession = nil
-	for _, c := range slices.Clone(r.calls.window) {
-		if c != nil && r.calls.remove(c) {
-			r.responses.sendNow(c, response{err: outcomeUnknown(cause)})
-		}
+	for _, c := range r.calls.all() {
+		r.calls.remove(c)
+		r.responses.sendNow(c, response{err: outcomeUnknown(cause)})
 	}
+	r.redirect(r.leader) // drops the commands of peers
 }

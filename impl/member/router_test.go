@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -65,9 +64,9 @@ type routerTest struct {
 func newRouterTest(leader paxos.Address, session uint64) *routerTest {
 	o, network := newTestOutbox()
 	r := &routerTest{network: network}
-	r.router = newRouter(o.nodeContext, o, &responseQueue{deliver: func(_ *call, response response) {
-		r.delivered = append(r.delivered, response)
-	}}, 100)
+	deliver := func(_ *call, response response) { r.delivered = append(r.delivered, response) }
+	r.router = &router{nodeContext: o.nodeContext, outbox: o, peers: newTestMonitor(o),
+		responses: &responseQueue{deliver: deliver}, nextID: 100}
 	r.session = session
 	r.redirect(leader)
 	return r
@@ -89,30 +88,11 @@ func (r *routerTest) batch() (commands []batch.Command) {
 func (r *routerTest) forward(t *testing.T) (commands []batch.Command) {
 	r.forwardQueued()
 	for _, in := range r.network.drain(t, r.outbox) {
-		commands = append(commands, in.event.(commandRequest).call.command)
-	}
-	return commands
-}
-
-func TestLeaderQueuesEachForwardedCommandOnce(t *testing.T) {
-	r := newRouterTest(1, 5)
-	command := batch.Command{Session: 9, Seq: 1, Low: 1, Input: "a"}
-	receiveTwice := func() {
-		for range 2 {
-			r.submit(&call{from: 2, id: 7, command: command})
+		if e, ok := in.event.(commandRequest); ok {
+			commands = append(commands, e.call.command)
 		}
 	}
-	for _, drop := range []func(){func() {}, func() { r.redirect(1) }, func() { require.Empty(t, r.forward(t)) }} {
-		receiveTwice()
-		drop()
-		receiveTwice()
-		require.Equal(t, []batch.Command{command}, r.batch())
-		require.Zero(t, r.forwarded)
-		require.Empty(t, r.forwardedIDs)
-	}
-	r.redirect(3)
-	receiveTwice()
-	require.False(t, r.hasQueued(), "it no longer leads")
+	return commands
 }
 
 func TestCommandsKeepTheirKeyWhenSentAgain(t *testing.T) {
@@ -172,7 +152,7 @@ func TestPendingCallsAreLimitedInNumberAndSize(t *testing.T) {
 		require.Equal(t, []response{{err: ErrBusy}}, r.delivered)
 		require.Equal(t, ErrBusy, q.addQuery(&call{command: batch.Command{Input: input}}))
 		r.submitInternal(batch.Mark("a"))
-		require.Equal(t, min(limit+1, maxCalls), r.pendingCalls(), "large commands do not crowd out the member's own")
+		require.Equal(t, limit+1, r.pendingCalls(), "clients do not crowd out the member's own")
 	}
 }
 
@@ -185,29 +165,22 @@ func TestLargeCommandIsSentAgainToANewLeader(t *testing.T) {
 	}
 }
 
-func TestForwardingTimeoutAllowsForSizeAndASlowStateMachine(t *testing.T) {
-	for _, test := range []struct {
-		size      int
-		applyTime time.Duration
-		extra     time.Duration
-	}{
-		{smallMessage, 0, 0},
-		{smallMessage, time.Second, 3 * time.Second},
-		{100 << 10, 0, 18 * (paxos.LeaderTimeout / (100 << 10) * (100 << 10))},
-	} {
-		r := newRouterTest(2, 5)
-		r.invoke(strings.Repeat("x", test.size))
-		r.forward(t)
-		r.now = r.now.Add(paxos.InvokeRetransmit + test.extra)
-		require.False(t, r.requeueOverdue(3, test.applyTime), test)
-		r.now = r.now.Add(1)
-		require.False(t, r.requeueOverdue(3, test.applyTime), "it has just looked")
-		for _, want := range []bool{true, false} {
-			r.now = r.now.Add(paxos.InvokeRetransmit / 4)
-			require.Equal(t, want, r.requeueOverdue(3, test.applyTime), test)
-		}
-		require.Len(t, r.batch(), 1)
+func TestOneWaitingCommandDoesNotMakeTheMemberBusy(t *testing.T) {
+	r := newRouterTest(1, 5)
+	oldest := r.invoke("a")
+	r.batch()
+	for range batch.MaxAhead {
+		r.cancel(r.invoke("b"))
 	}
+	r.invoke("c")
+	require.True(t, r.responses.isEmpty())
+	require.Empty(t, r.batch(), "the session would reject it")
+
+	r.complete(oldest, batch.Answer{})
+	r.ensureSession(func(uint64) bool { return false })
+	commands := r.batch()
+	require.Len(t, commands, 1)
+	require.NoError(t, commands[0].Validate())
 }
 
 func TestPendingControlEntryIsNotProposedAgain(t *testing.T) {

@@ -93,8 +93,7 @@ func TestPeerWithHigherPromiseDoesNotCountForQuorum(t *testing.T) {
 		n, p := node.core.node, node.core.peers
 		respond := func(promised paxos.Ballot) time.Time {
 			p.now = p.now.Add(time.Second)
-			p.handleResponse(2, probeFlag|p.pings.number(p.now),
-				&condition{disk: n.Replica.Voters.DiskOf(2), promised: promised})
+			p.handlePong(2, p.now, pong{condition: &condition{disk: n.Replica.Voters.DiskOf(2), promised: promised}})
 			return p.lastQuorum(n)
 		}
 		supported := respond(n.Leader.BallotNum)

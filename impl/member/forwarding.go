@@ -1,0 +1,150 @@
+package member
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// A command has one route: a follower forwards it to the leader, which proposes it and responds. A
+// follower that cannot reach the leader turns to another member, which relays the command.
+//
+// Invariants:
+//   - A member holds for each peer as many commands as that peer may have pending. This credit
+//     cannot be exceeded unless calls were canceled, so overload shows as ErrBusy at the caller's
+//     own member.
+//   - A member never loses a command in silence: its response to a bulk ping lists all that it
+//     holds for the peer. A command that was refused, or dropped at a change of leader, is missing
+//     there, like one whose frame or response was lost.
+//   - A command is repeated only to a new leader, or if it is missing from such a list. A timeout
+//     applies only while no list arrives.
+
+// idRanges is a set of request IDs, as the ascending bounds of half-open ranges.
+type idRanges []uint64
+
+// with adds an ID above all others.
+func (s idRanges) with(id uint64) idRanges {
+	if last := len(s) - 1; last > 0 && s[last] == id {
+		s[last]++
+		return s
+	}
+	return append(s, id, id+1)
+}
+
+func (s idRanges) has(id uint64) bool {
+	boundsUpToID, _ := slices.BinarySearch(s, id+1)
+	return boundsUpToID%2 == 1
+}
+
+// accept takes a command that a peer has forwarded. confirmed is the member that has recently shown
+// that it leads, or 0.
+func (r *router) accept(c *call, confirmed paxos.Address) {
+	table := &r.forwarded[c.from]
+	if table.get(c.id) != nil || !table.pending.fits(c) {
+		return
+	}
+
+	// Members that only guess who leads could pass a command around in a circle.
+	knowsLeader := confirmed != 0 && confirmed == r.leader && confirmed != c.from
+	switch {
+	case r.leader == r.self:
+		table.add(c)
+		r.enqueue(c)
+	case knowsLeader && r.calls.pending.fits(c):
+		table.add(c)
+		r.add(&call{command: c.command, internal: true, relays: c})
+	}
+}
+
+func (r *router) holdsForwarded(peer paxos.Address) bool { return r.forwarded[peer].pending.calls > 0 }
+
+// heldFor returns the commands of a peer to which this member is going to respond.
+func (r *router) heldFor(peer paxos.Address) (held idRanges) {
+	for _, c := range r.forwarded[peer].all() {
+		held = held.with(c.id)
+	}
+	return held
+}
+
+// forwardQueued sends the queued commands to the leader.
+func (r *router) forwardQueued() {
+	for _, c := range r.queued {
+		if !r.isObsolete(c) {
+			r.assignSequence(c)
+			c.forwardedAt = r.now
+			r.outbox.sendPart(r.leader, func(frame []byte) []byte { return appendCommand(frame, c) })
+		}
+	}
+	r.queued = dropFirst(r.queued, len(r.queued))
+}
+
+// handleResponse takes the leader's response to a forwarded command.
+func (r *router) handleResponse(e commandResponse) {
+	if c := r.calls.get(e.id); c != nil {
+		r.respondedAt = r.now
+		r.complete(c, e.answer)
+	}
+}
+
+// watchForwarded asks the leader about the commands that are overdue. It reports whether the leader
+// has responded to none for so long that it may be stalled. applyTime is how long a batch takes to
+// apply here, and presumably at the leader.
+func (r *router) watchForwarded(members int, applyTime time.Duration) (stalled bool) {
+	timeout := r.scaled(paxos.InvokeRetransmit)
+	if r.now.Sub(r.watchedAt) < timeout/4 {
+		return false
+	}
+	r.watchedAt = r.now
+
+	oldest, largeBytes := r.now, 0
+	for _, c := range r.calls.all() {
+		if c.forwardedAt.IsZero() {
+			continue
+		}
+		oldest = earliest(oldest, c.forwardedAt)
+		if len(c.command.Input) > smallMessage {
+			largeBytes += len(c.command.Input)
+		}
+	}
+	if r.now.Sub(oldest) <= timeout {
+		return false
+	}
+	r.peers.keepProbing()
+	r.peers.pings.pingBulk(r.leader)
+
+	// An earlier release sends no list, nor does any on a Network without versions. Allow for all
+	// that may precede a response then: these commands on their way to the leader and from there to
+	// the followers, and as much from each other member.
+	timeout += 3 * applyTime
+	if cutoff := r.now.Add(-2*timeout - r.outbox.transitTime(3*members*largeBytes)); r.listedAt.Before(cutoff) {
+		r.repeatExcept(nil, cutoff)
+	}
+
+	if r.now.Sub(latest(oldest, r.respondedAt)) <= timeout {
+		return false
+	}
+	r.respondedAt = r.now // one report for each timeout
+	return true
+}
+
+// repeatLost takes the list of commands that a peer held when it received a bulk ping.
+func (r *router) repeatLost(from paxos.Address, pingedAt time.Time, held idRanges) {
+	if from == r.leader {
+		r.listedAt = r.now
+		// Small commands use the other connection, so the ping may have overtaken them. A probe
+		// shows how far that connection has drained.
+		drained := earliest(pingedAt.Add(-r.scaled(paxos.FollowInterval)), r.peers.peers[from].aliveAt)
+		r.repeatExcept(held, drained)
+	}
+}
+
+// repeatExcept queues the commands again that were forwarded before a time, and are not in held.
+func (r *router) repeatExcept(held idRanges, before time.Time) {
+	for _, c := range r.calls.all() {
+		due := !c.forwardedAt.IsZero() && c.forwardedAt.Before(before)
+		if due && !held.has(c.id) {
+			r.enqueue(c)
+		}
+	}
+}
