@@ -15,7 +15,9 @@ type Streamer interface {
 	// Stream returns a function that writes the Snapshot of the current state. Any goroutine may
 	// call that function, any number of times, while the machine applies further commands. Stream
 	// itself must be quick, because the node waits for it. It returns nil if the machine cannot
-	// stream, for example because it wraps one that cannot.
+	// stream, for example because it wraps one that cannot. A member calls the function at least
+	// once, perhaps with a writer that fails. To release a resource after the last call, implement
+	// Viewer instead.
 	Stream() (write func(io.Writer) error)
 	// RestoreFrom is Restore from a reader. After an error the machine is not used again.
 	RestoreFrom(snapshot io.Reader) error
@@ -101,6 +103,9 @@ func Text(write func(io.Writer) error) (string, error) {
 
 // RestoreFrom restores any machine from a reader.
 func RestoreFrom(m paxos.Machine, snapshot io.Reader) error {
+	if s, ok := m.(Viewer); ok {
+		return protect("RestoreFrom", func() error { return s.RestoreFrom(snapshot) })
+	}
 	if s, ok := m.(Streamer); ok {
 		return protect("RestoreFrom", func() error { return s.RestoreFrom(snapshot) })
 	}
@@ -147,6 +152,11 @@ func (m *Machine) Stream() (write func(io.Writer) error) {
 	if inner == nil {
 		return nil
 	}
+	return m.withSessions(inner)
+}
+
+// withSessions returns a function that writes the current sessions, and then calls inner.
+func (m *Machine) withSessions(inner func(io.Writer) error) func(io.Writer) error {
 	// The sessions are encoded now. When the function runs, they may be ahead of the inner
 	// machine's fork, and a restored replica would skip commands that it lacks.
 	sessions := m.snapshotSessions()

@@ -23,13 +23,15 @@ type checksumReport struct {
 	// convicted says that an earlier comparison found this very instance of the state machine
 	// wrong.
 	convicted bool
+	// took is how long the member needed for the checksum.
+	took time.Duration
 }
 
-const reportFormat = "state %d N%d %x disk %x source %d since %d panic %d convicted %t"
+const reportFormat = "state %d N%d %x disk %x source %d since %d panic %d convicted %t took %d"
 
 func formatReport(slot paxos.Slot, from paxos.Address, r checksumReport) string {
 	return fmt.Sprintf(reportFormat, uint64(slot), uint8(from), r.sum, uint64(r.disk), uint8(r.source),
-		uint64(r.since), uint64(r.lastPanic), r.convicted)
+		uint64(r.since), uint64(r.lastPanic), r.convicted, int64(r.took))
 }
 
 func parseReport(text string) (slot paxos.Slot, from paxos.Address, r checksumReport, ok bool) {
@@ -37,7 +39,7 @@ func parseReport(text string) (slot paxos.Slot, from paxos.Address, r checksumRe
 		return 0, 0, r, false
 	}
 	n, _ := fmt.Sscanf(text, reportFormat, &slot, &from, &r.sum, &r.disk, &r.source, &r.since, &r.lastPanic,
-		&r.convicted)
+		&r.convicted, &r.took)
 	return slot, from, r, n >= 3 && slot > 0 && from > 0 && max(from, r.source) <= paxos.MaxAddress
 }
 

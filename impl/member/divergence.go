@@ -2,6 +2,7 @@ package member
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"hash/crc32"
 	"slices"
@@ -35,6 +36,8 @@ var ErrDiffers = errors.New("this member's state differs from the other replicas
 //   - A verdict on an earlier state or data directory never overrides one on a later state.
 //   - Only a verdict that this member's state is right lifts its quarantine.
 //   - Only members count toward a majority. Learners are judged by it.
+//   - After a checksum, a member starts none for restFactor times as long, whoever asks. Nor does
+//     it ask while another member rests, which would leave the comparison incomplete.
 type divergenceDetector struct {
 	*nodeContext
 	interval   time.Duration // negative if only a quarantine starts comparisons
@@ -53,6 +56,9 @@ type divergenceDetector struct {
 	requestPeriod time.Duration
 
 	checksumming bool
+	interrupt    context.CancelFunc // ends the last checksum
+	restUntil    time.Time
+	allRestedAt  time.Time // as far as the reports tell
 	startedAt    time.Time // when the last checksum, or this process, started
 	applied      uint64    // commands that the state machine has applied
 	lastApplied  uint64    // at the last checksum
@@ -76,6 +82,8 @@ const (
 	// maxComparisons is how many comparisons stay open for late reports. A member that is still
 	// checksumming skips a request, so the latest comparison need not be the most complete.
 	maxComparisons = 4
+	// restFactor keeps comparisons below a tenth of a member's time.
+	restFactor = 10
 	// minRequestPeriod limits how often one member asks for a comparison.
 	minRequestPeriod = 5 * paxos.LeaderTimeout
 )
@@ -83,7 +91,7 @@ const (
 func newDivergenceDetector(ctx *nodeContext, o *Options, disk paxos.DiskID, s standing, background taskRunner,
 	propose func(batch.Command)) *divergenceDetector {
 	d := &divergenceDetector{nodeContext: ctx, interval: cmp.Or(o.CompareEvery, DefaultCompareEvery), disk: disk,
-		standing: s, background: background, propose: propose}
+		standing: s, background: background, propose: propose, interrupt: func() {}}
 	d.since = 1 // the node that bootstraps the cluster applies all slots itself
 	// A restart replays old reports from the log. They must not undo the saved standing.
 	if d.judgedAt[d.self] = s.slot; s.quarantined {
@@ -133,19 +141,24 @@ func (d *divergenceDetector) doubt(slot paxos.Slot) {
 // wantsState reports whether the member takes part in a comparison that the next slots may ask for.
 // It computes one checksum at a time, and none while it catches up on old requests.
 func (d *divergenceDetector) wantsState(r *paxos.Replica) bool {
-	return !d.checksumming && (r == nil || r.NextSlot <= r.Slot+paxos.CatchupBatch)
+	caughtUp := r == nil || r.NextSlot <= r.Slot+paxos.CatchupBatch
+	rested := !d.checksumming && !d.now.Before(d.restUntil)
+	return caughtUp && rested
 }
 
 // startChecksum checksums a state in the background.
-func (d *divergenceDetector) startChecksum(state *capturedState) {
-	d.checksumming, d.startedAt, d.lastApplied = true, d.now, d.applied
+func (d *divergenceDetector) startChecksum(state capturedState) {
+	d.checksumming, d.startedAt, d.lastApplied = true, d.now.Add(-state.cost), d.applied
 	// These fields are copied now, because a snapshot or a panic may change them before the
 	// checksum is ready.
 	report := checksumReport{disk: d.disk, source: d.standing.source, since: d.since, lastPanic: d.lastPanic,
 		convicted: d.convicted}
+	ctx, interrupt := context.WithCancel(context.Background())
+	d.interrupt = interrupt
 	d.background(func() input {
+		defer state.view.close()
 		sum := crc32.New(castagnoli)
-		err := state.write(sum)
+		err := state.view.WriteSnapshot(contextWriter{ctx, sum})
 		report.sum = sum.Sum32()
 		return input{event: stateChecksum{state.slot, report, err}}
 	})
@@ -154,8 +167,8 @@ func (d *divergenceDetector) startChecksum(state *capturedState) {
 // publishChecksum proposes this member's report.
 func (d *divergenceDetector) publishChecksum(c stateChecksum) {
 	d.checksumming = false
-	// Checksums that a member asks for take at most a tenth of its time.
-	d.nextRequest = latest(d.nextRequest, d.now.Add(10*d.now.Sub(d.startedAt)))
+	c.report.took = d.now.Sub(d.startedAt)
+	d.restUntil = d.now.Add(restFactor * c.report.took)
 	if c.err != nil {
 		d.log.Warn("cannot checksum the state", "slot", c.slot-1, "reason", c.err)
 		return
@@ -169,6 +182,8 @@ func (d *divergenceDetector) handleControlEntry(text string) {
 	if !ok {
 		return
 	}
+	d.allRestedAt = latest(d.allRestedAt, d.now.Add(restFactor*report.took))
+
 	i, found := slices.BinarySearchFunc(d.comparisons, slot, func(c *comparison, slot paxos.Slot) int {
 		return cmp.Compare(c.slot, slot)
 	})
@@ -187,7 +202,7 @@ func (d *divergenceDetector) requestComparison(leading bool) {
 		d.startedAt = d.now
 	}
 	switch {
-	case d.checksumming:
+	case d.checksumming, d.now.Before(latest(d.restUntil, d.allRestedAt)):
 	case leading && d.interval > 0 && d.now.Sub(d.startedAt) >= d.interval && d.applied != d.lastApplied:
 		d.startedAt = d.now
 		d.propose(batch.Mark(compareEntry))

@@ -1,7 +1,6 @@
 package member
 
 import (
-	"io"
 	"testing"
 	"time"
 
@@ -27,7 +26,7 @@ func newDetectorTest(interval time.Duration, s standing) *detectorTest {
 
 // report computes the member's report about an empty state, whose checksum is 0, and applies it.
 func (d *detectorTest) report(slot paxos.Slot, takes time.Duration) checksumReport {
-	d.startChecksum(&capturedState{slot, func(io.Writer) error { return nil }})
+	d.startChecksum(capturedState{slot: slot, view: emptyView(nil)})
 	d.now = d.now.Add(takes)
 	d.publishChecksum(d.task().event.(stateChecksum))
 	text := d.proposed[len(d.proposed)-1]

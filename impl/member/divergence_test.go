@@ -3,7 +3,6 @@ package member
 import (
 	"bytes"
 	"errors"
-	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -223,7 +222,7 @@ func TestChecksumsRunOneAtATimeAndErrorsAreNotReported(t *testing.T) {
 	require.False(t, d.wantsState(&paxos.Replica{Slot: 5, NextSlot: 1000}), "the replica is catching up")
 	for i, err := range []error{errors.New("too many open files"), nil} {
 		require.True(t, d.wantsState(current))
-		d.startChecksum(&capturedState{5, func(io.Writer) error { return err }})
+		d.startChecksum(capturedState{slot: 5, view: emptyView(err)})
 		require.False(t, d.wantsState(current))
 		d.publishChecksum(tasks[i]().event.(stateChecksum))
 		require.Len(t, proposed, i)

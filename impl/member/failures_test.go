@@ -90,8 +90,8 @@ func TestInstanceDetectsThatTheReplicaIsOutOfStep(t *testing.T) {
 		"another batch":     func(i *instance) { i.Apply("bob") },
 		"an early snapshot": func(i *instance) { require.Empty(t, i.Snapshot()) },
 	} {
-		i := newInstance(newLedger())
-		(&machineJob{instance: i}).applyBatch(applyStep{input: "anne"})
+		i := newInstance(newLedger(), logger())
+		(&machineJob{instance: i}).applyBatch(applyStep{input: "anne"}, time.Now)
 		step(i)
 		require.ErrorIs(t, i.err(), errOutOfStep, name)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 func newTestApplier() *applier {
-	a := &applier{nodeContext: testContext(), live: newInstance(newLedger()), sessionLimit: 1}
+	a := &applier{nodeContext: testContext(), live: newInstance(newLedger(), logger()), sessionLimit: 1}
 	a.clock = func() time.Time { return a.now }
 	return a
 }
@@ -117,7 +117,7 @@ func TestJobStopsAfterItsTimeSlice(t *testing.T) {
 		now = now.Add(jobTimeSlice)
 		return nil
 	}}
-	j := &machineJob{instance: newInstance(machine), queries: []string{"a", "b"},
+	j := &machineJob{instance: newInstance(machine, logger()), queries: []string{"a", "b"},
 		steps: []applyStep{{applies: true, held: true}, {applies: true}, {applies: true, held: true}}}
 	j.run(func() time.Time { return now })
 	require.Len(t, j.steps, 2)

@@ -16,8 +16,8 @@ type limits struct {
 	heldBytes int
 	// pinnedLogBytes is how far the log may grow beyond its usual size for a peer that catches up.
 	pinnedLogBytes int
-	// logRetention is how long a request for a chunk of a snapshot keeps the log.
-	logRetention time.Duration
+	// fetchTimeout is how long after a request for a chunk a snapshot counts as being fetched.
+	fetchTimeout time.Duration
 	// idsPerSegment is the number of request IDs that each log segment reserves.
 	idsPerSegment uint64
 	// minWindow and maxWindow bound the bytes of batches that a node has in flight; see
@@ -31,7 +31,7 @@ var defaultLimits = limits{
 	backlogBytes:   32 << 20,
 	heldBytes:      64 << 20,
 	pinnedLogBytes: 128 << 20,
-	logRetention:   10 * time.Second,
+	fetchTimeout:   10 * time.Second,
 	idsPerSegment:  1 << 32,
 	minWindow:      maxProposals * largeMessage,
 	maxWindow:      4 << 20,
@@ -43,7 +43,7 @@ var lowLimits = limits{
 	backlogBytes:   256 << 10,
 	heldBytes:      64 << 10,
 	pinnedLogBytes: 512 << 10,
-	logRetention:   time.Second,
+	fetchTimeout:   time.Second,
 	idsPerSegment:  64,
 	minWindow:      64 << 10,
 	maxWindow:      256 << 10,

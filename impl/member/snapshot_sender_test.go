@@ -67,7 +67,7 @@ func TestOnlyTheLatestOfferIsSentAndServed(t *testing.T) {
 		}
 		require.Len(t, s.finishTasks(t), 2*transfer.Ahead, "concurrent reads are bounded")
 	}
-	require.True(t, s.pinsLog(0))
+	require.True(t, s.isBeingFetched(s.offers[2]))
 	s.withdrawAll()
 	s.handleChunkRequest(2, want)
 	require.Empty(t, s.finishTasks(t))

@@ -217,15 +217,15 @@ func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
 	require.False(t, s.interceptCatchUp(r, 2, paxos.Accept{Slot: 10}), "the log has that slot")
 	require.False(t, s.interceptCatchUp(r, 2, paxos.Stalled{}))
 	require.False(t, s.interceptCatchUp(r, 3, paxos.Join{}))
-	require.False(t, s.pinsLog(0))
+	require.False(t, s.isBeingFetched(s.offers[2]))
 
 	r.First = 13
 	require.False(t, s.interceptCatchUp(r, 2, paxos.Join{}), "a later snapshot is better")
 	s.offers[2].requestedAt = s.now
 	require.True(t, s.interceptCatchUp(r, 2, paxos.Join{}), "unless this one is being fetched")
-	require.True(t, s.pinsLog(0))
-	s.now = s.now.Add(s.limits.logRetention)
-	require.False(t, s.pinsLog(0))
+	require.True(t, s.isBeingFetched(s.offers[2]))
+	s.now = s.now.Add(s.limits.fetchTimeout)
+	require.False(t, s.isBeingFetched(s.offers[2]))
 	s.expireOffers()
 	require.NotNil(t, s.offers[2])
 	s.now = s.now.Add(offerTimeout)
