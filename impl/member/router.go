@@ -63,10 +63,10 @@ func (r *router) add(c *call) {
 }
 
 // submitInternal proposes a command of the member itself, unless the same one is still pending.
-// There are only a few, so they ignore the limit of calls, and clients cannot crowd them out.
+// These are small and have a higher limit, so that clients cannot crowd them out.
 func (r *router) submitInternal(command batch.Command) {
 	duplicate := func(c *call) bool { return c.internal && c.relays == nil && c.command == command }
-	if !slices.ContainsFunc(r.calls.all(), duplicate) {
+	if r.pendingCalls() < 2*maxCalls && !slices.ContainsFunc(r.calls.all(), duplicate) {
 		r.add(&call{command: command, internal: true})
 	}
 }

@@ -145,30 +145,31 @@ func TestUpgradeRepeatsLostEntriesAndWaitsForTheCheckpoint(t *testing.T) {
 	var activated []uint64
 	u := &upgrader{nodeContext: testContext(), propose: func(c batch.Command) { proposed = append(proposed, c) },
 		catchUp: alreadyCaughtUp}
-	u.handleControlEntry("knows N2 9") // from before the request
+	u.handleControlEntry("knows N2 9", 7) // from before the request
 	u.add(&upgradeRequest{done: func(version uint64, _ error) { activated = append(activated, version) }})
 	members := threeMembers.List()
 	requireRepeated := func(want batch.Command) {
 		t.Helper()
 		proposed = nil
 		for range 3 {
-			u.tick(1, true, members)
+			u.tick(1, true, members, 7)
 			u.now = u.now.Add(2 * paxos.InvokeRetransmit)
 		}
 		require.Equal(t, []batch.Command{want, want}, proposed)
 	}
 	requireRepeated(batch.Mark(versionsEntry))
-	u.handleControlEntry("knows N1 4")
-	u.handleControlEntry("knows N3 5")
+	u.handleControlEntry("knows N1 4", 7)
+	u.handleControlEntry("knows N3 5 slot 8", 9)
+	u.handleControlEntry("knows N2 9 slot 7", 9) // a late copy of an earlier answer
 	s := Status{Joined: true, Members: members}
 	u.fillStatus(&s)
 	require.Equal(t, []paxos.Address{2}, s.Unversioned)
-	u.handleControlEntry("knows N2 3")
+	u.handleControlEntry("knows N2 3", 7)
 	requireRepeated(batch.Upgrade(3))
-	u.tick(3, false, members)
+	u.tick(3, false, members, 7)
 	require.Empty(t, activated)
-	u.tick(3, true, members)
-	u.tick(3, true, members)
+	u.tick(3, true, members, 7)
+	u.tick(3, true, members, 7)
 	require.Equal(t, []uint64{3}, activated)
 }
 
@@ -181,16 +182,16 @@ func TestUpgradeOutlastsThePollOfAnotherUpgrade(t *testing.T) {
 	u := &upgrader{nodeContext: testContext(), propose: func(batch.Command) {}, catchUp: alreadyCaughtUp}
 	members := threeMembers.List()
 	u.add(&upgradeRequest{done: done})
-	u.tick(1, true, members)
+	u.tick(1, true, members, 7)
 	for _, answer := range []string{"knows N1 2", "knows N2 2", "knows N3 2"} {
-		u.handleControlEntry(answer)
+		u.handleControlEntry(answer, 7)
 	}
-	u.tick(1, true, members) // proposes version 2
+	u.tick(1, true, members, 7) // proposes version 2
 
 	u.add(&upgradeRequest{done: done})
-	u.tick(1, true, members) // discards the answers
-	u.tick(1, true, members)
+	u.tick(1, true, members, 7) // discards the answers
+	u.tick(1, true, members, 7)
 	require.Empty(t, activated, "version 1 is still active")
-	u.tick(2, true, members)
+	u.tick(2, true, members, 7)
 	require.Equal(t, []uint64{2}, activated)
 }
