@@ -21,7 +21,7 @@ func TestLongHungFollowerNeedsNoMoreMemoryOrLog(t *testing.T) {
 		}
 		// Memory rises and falls with each checkpoint, and is only sampled. The shorter run needs
 		// enough samples to meet a peak.
-		commands := map[Kind]int{Stall: 4000, Hang: 2000}[kind]
+		commands := map[Kind]int{Stall: 6000, Hang: 2000}[kind]
 		once, tenTimes := run(commands), run(10*commands)
 		memory, log := float64(tenTimes.Retained)/float64(once.Retained), float64(tenTimes.Log)/float64(once.Log)
 		t.Logf("%s: memory %d and %d bytes (%.2f times), log %d and %d bytes (%.2f times)", kind, once.Retained,

@@ -193,9 +193,10 @@ func (o *resources) checkFiles(s *env.Server) {
 	o.Stats.Log = max(o.Stats.Log, log)
 
 	// The files are those of the last two checkpoints and the next, one that arrives, and two that
-	// were given up. Segments that a checkpoint has made obsolete stay until the next one.
+	// were given up. Besides the current segments, those before the last checkpoint stay if they
+	// hold a later vote, and those that it has made obsolete stay until the next one.
 	live := o.logBytes() + o.backlogBytes() + o.servers.of(s).recoveredBytes + o.PeakCalls*o.load.largestInput
-	if snapshots > 6 || log > 2*live {
+	if snapshots > 6 || log > 3*live {
 		o.violate(propertyFiles, "%v has %d snapshot files and %d bytes of log", s.Node, snapshots, log)
 	}
 }
