@@ -13,7 +13,7 @@ import (
 func (m *core) connectCluster(firstID uint64) {
 	ctx := m.nodeContext
 	m.identity = newIdentityGuard(ctx, m.outbox, m.config.ID)
-	m.roster = &roster{nodeContext: ctx, outbox: m.outbox, barred: m.options.Removed,
+	m.roster = &roster{nodeContext: ctx, outbox: m.outbox, pings: m.pings, barred: m.options.Removed,
 		own:       greeting{disk: m.wal.Durable().Disk, nonce: firstID, leaderTimeout: m.options.leaderTimeout()},
 		addresses: newAddressBook(ctx, m.network, m.storage, m.options.Members, m.savedAddresses)}
 	m.bootstrapper = &bootstrapper{nodeContext: ctx, roster: m.roster,

@@ -55,7 +55,7 @@ func (t *latencyTracker) localLatency(members paxos.Addresses) writeLatency {
 // tick returns a peer that has been much faster than this leader for several rounds, or 0.
 func (t *latencyTracker) tick(members paxos.Addresses, leading bool) (faster paxos.Address) {
 	// The followers' estimates change no more often than this.
-	if t.now.Sub(t.comparedAt) < t.scaled(idleProbeInterval) {
+	if t.now.Sub(t.comparedAt) < t.scaled(greetingInterval) {
 		return 0
 	}
 	t.comparedAt = t.now
@@ -94,7 +94,7 @@ func (t *latencyTracker) fastestPeer(candidates paxos.Addresses) (best paxos.Add
 
 // isResponsive reports whether a peer's figures are recent. One lost probe is excused.
 func (t *latencyTracker) isResponsive(peer paxos.Address) bool {
-	return t.now.Sub(t.peers.peers[peer].aliveAt) < t.scaled(2*idleProbeInterval)
+	return t.now.Sub(t.peers.peers[peer].aliveAt) < t.scaled(2*greetingInterval)
 }
 
 // windowedMin is the minimum of the recent samples of a duration. Unrelated work only lengthens a

@@ -34,7 +34,7 @@ func newLatencyTest(fsync time.Duration) latencyTest {
 
 // round compares the latencies, and has the given peers respond after a millisecond.
 func (l latencyTest) round(t *testing.T, leading bool, peers map[paxos.Address]writeLatency) (faster paxos.Address) {
-	l.now = l.now.Add(idleProbeInterval)
+	l.now = l.now.Add(greetingInterval)
 	faster = l.tick(threeMembers, leading)
 	l.now = l.now.Add(time.Millisecond)
 	require.Zero(t, l.tick(threeMembers, leading))

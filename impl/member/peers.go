@@ -10,8 +10,9 @@ import (
 // peerMonitor finds out which members are alive, and in what condition. The protocol does not tell:
 // heartbeats are not acknowledged, and an idle leader hears from nobody.
 //
-// A probe is an urgent ping to all members. The leader probes often, other members seldom unless a
-// request depends on it. Peers that do not support pings are assumed alive while they are connected.
+// Each greeting of a member comes with an urgent ping. The leader needs fresher responses, and so
+// does a member while a request depends on them. They probe: they ping all members in between.
+// Peers that do not support pings are assumed alive while they are connected.
 //
 // Invariants:
 //   - A response dates from when its probe was sent, so a delayed one never passes for recent.
@@ -48,8 +49,7 @@ type condition struct {
 }
 
 const (
-	probeInterval     = paxos.LeaderTimeout / 2
-	idleProbeInterval = 5 * paxos.LeaderTimeout
+	probeInterval = paxos.LeaderTimeout / 2
 	// contactTimeout is how long a response or a heartbeat counts as a sign of life.
 	contactTimeout = 5 * paxos.LeaderTimeout / 2
 )
@@ -65,12 +65,9 @@ func (p *peerMonitor) keepProbing() { p.wanted = true }
 
 // tick sends a probe if one is due.
 func (p *peerMonitor) tick(members paxos.Addresses, leading bool) {
-	interval := idleProbeInterval
-	if leading || p.wanted {
-		interval = probeInterval
-	}
+	due := (leading || p.wanted) && p.now.Sub(p.probedAt) >= p.scaled(probeInterval)
 	p.wanted = false
-	if p.now.Sub(p.probedAt) < p.scaled(interval) {
+	if !due {
 		return
 	}
 

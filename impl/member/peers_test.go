@@ -14,18 +14,13 @@ func newTestMonitor(o *outbox) *peerMonitor {
 	return &peerMonitor{nodeContext: ctx, outbox: o, pings: &pinger{nodeContext: ctx, outbox: o, first: 1000}}
 }
 
-func TestPeersAreProbedOftenOnlyByTheLeaderOrOnRequest(t *testing.T) {
+func TestPeersAreProbedOnlyByTheLeaderOrOnRequest(t *testing.T) {
 	o, network := newTestOutbox()
 	p := newTestMonitor(o)
 	probes := func(leading bool) int {
 		p.tick(threeMembers, leading)
 		return len(network.drain(t, o))
 	}
-	for range 2 {
-		p.now = p.now.Add(idleProbeInterval)
-		require.Equal(t, 2, probes(false))
-	}
-	p.now = p.now.Add(probeInterval)
 	require.Zero(t, probes(false))
 	require.Equal(t, 2, probes(true))
 	p.keepProbing()

@@ -18,6 +18,7 @@ import (
 type roster struct {
 	*nodeContext
 	outbox    *outbox
+	pings     *pinger
 	addresses *addressBook
 	barred    []paxos.Address // Options.Removed
 
@@ -179,6 +180,7 @@ func (r *roster) tick(members, configured paxos.Addresses, flags greetingFlags) 
 		if a != r.self && due && !r.isDisconnected(a) {
 			p.greetedAt = r.now
 			r.outbox.sendUrgentPart(a, func(frame []byte) []byte { return appendGreeting(frame, r.greetingFor(a)) })
+			r.pings.pingUrgent(a)
 		}
 	}
 }
