@@ -126,9 +126,9 @@ func TestDivergentMemberIsQuarantined(t *testing.T) {
 		require.False(t, c.nodes[3].Status().Joined)
 		c.start(1)
 		c.await(3, "a vote", func(s Status) bool { return s.Votes })
+		repair() // a snapshot of N1 may have lifted the quarantine, and N2 may lead again
 		require.Equal(t, "2", c.invoke(3, "flaky"))
 
-		repair()
 		c.kill(2)
 		delete(c.disks, 2)
 		c.joined()
