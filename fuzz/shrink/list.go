@@ -11,7 +11,7 @@ import (
 // returns the list to continue with: the candidate, or a list that its run produced.
 type Try[T any] func(candidate []T) (kept []T, ok bool)
 
-// List shrinks a failing list, such as the choices of a run or the acts of a schedule.
+// List shrinks a failing list, such as the acts of a schedule.
 //
 // It combines delta debugging with the passes of property-based testing (MacIver and Donaldson,
 // Test-Case Reduction via Test-Case Generation, 2020): remove chunks, simplify chunks, and simplify
