@@ -24,7 +24,10 @@ func violationMarker(report *Report, first, last int64) []porcupine.Annotation {
 		return nil
 	}
 	description := "rule " + string(bad.Rule)
-	if bad.Rule == RuleOrder {
+	switch {
+	case report.Verdict == Unknown:
+		description = "not explained"
+	case bad.Rule == RuleOrder:
 		description = "not linearizable"
 	}
 	return []porcupine.Annotation{{Tag: rowWrong, Start: bad.Event, BackgroundColor: "#ef9a9a",

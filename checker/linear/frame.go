@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/license"
 )
 
@@ -47,7 +48,15 @@ func (b banner) Shown() string {
 	return fmt.Sprintf("%v of %d are drawn", b.Window, b.Report.Slots)
 }
 
-// frame adds a banner, the clients' names and Porcupine's licence to Porcupine's page.
+// Initial describes the state before the operations that are drawn, or returns "" if it is unknown.
+func (b banner) Initial() string {
+	if b.Window.initial == nil {
+		return ""
+	}
+	return abbrev.Truncate(describeState(b.Window.initial), 300)
+}
+
+// frame adds a banner, the clients' names and Porcupine's license to Porcupine's page.
 func frame(w io.Writer, drawing string, b banner) error {
 	head, rest, found := strings.Cut(drawing, "</head>")
 	open, body, opened := strings.Cut(rest, "<body>")
@@ -89,6 +98,7 @@ details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { 
 {{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
 <p>{{if .Event}}The failure is event {{.Event}} of the trace. {{end}}The history alone: {{.Report.Verdict}}, {{.Report.Reason}}. {{.Shown}}.
 {{if .Page}}<a href="{{.Page}}">The run, event by event</a>{{end}}</p>
+{{with .Initial}}<p>State before these operations: <code>{{.}}</code></p>{{end}}
 {{if .Command}}<p>Reproduce it with <code>{{.Command}}</code></p>{{end}}
 </header>`))
 	frameEnd = template.Must(template.New("end").Parse(`<script>
@@ -102,6 +112,6 @@ document.querySelectorAll('#canvas .history-text').forEach((text) => {
   text.setAttribute('text-anchor', 'start')
 })
 </script>
-<details><summary>The drawing is Porcupine's: its licence</summary><pre>` + license.Porcupine + `</pre></details>
+<details><summary>The drawing is Porcupine's: its license</summary><pre>` + license.Porcupine + `</pre></details>
 `))
 )

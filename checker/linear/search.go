@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"multipaxos/impl/bank"
 )
 
 // A call is an operation as Porcupine's input.
@@ -20,8 +22,8 @@ type call struct {
 	effort   *effort // remaining budget of its partition
 }
 
-// Porcupine searches for an order of all operations, without looking at slots. The history must be
-// valid. Unknown means that the search took all steps that options.Timeout allows.
+// Porcupine searches for an order of all operations, which need not be that of the slots. The
+// history must be valid. Unknown means that the search took all steps that options.Timeout allows.
 func Porcupine(h *History, options Options) Verdict {
 	return parse(h).porcupine(options)
 }
@@ -30,8 +32,39 @@ func (p *parsed) porcupine(options Options) Verdict {
 	if p.Search != nil {
 		return Unknown
 	}
-	return search(p.Machine, p.initial(options.Verifier), p.operationsToOrder(options), options.timeout(),
-		options.budget)
+	operations := p.operationsToOrder(options)
+	searchAmong := func(operations []Operation) Verdict {
+		return search(p.Machine, p.initial(options.Verifier), operations, options.timeout(), options.budget)
+	}
+
+	// A pending operation fits anywhere, so each one doubles the search. With a response, it fits in
+	// few places. Any order that explains those responses is also one of the original operations,
+	// so the log is only a hint: if it is wrong, the full search decides.
+	if completed := p.completeFromLog(operations, options); completed != nil && searchAmong(completed) == Linearizable {
+		return Linearizable
+	}
+	return searchAmong(operations)
+}
+
+// completeFromLog returns a copy in which pending operations return last, with the responses that
+// the log gives them. It returns nil if there are none, or if the log may not be used.
+func (p *parsed) completeFromLog(operations []Operation, options Options) []Operation {
+	usesLog := len(p.log) > 0 && !options.KeepPending
+	if !usesLog || !slices.ContainsFunc(operations, func(o Operation) bool { return o.Pending() }) {
+		return nil
+	}
+	operations = slices.Clone(operations)
+	sessions := newSessions(operations)
+	machine := p.initial(options.Verifier)
+	for _, s := range p.executed() {
+		output := machine.Apply(s.input)
+		// A pending read stays pending, so that the search leaves it out.
+		if o := sessions[s.client].find(operations, s.seq); o != nil && o.Pending() && !readOnly(p.Machine, o.Input) {
+			o.Output = output
+			o.Return = int64(len(p.Events))
+		}
+	}
+	return operations
 }
 
 // search runs Porcupine on each partition. A violation in any of them is a violation.
@@ -113,13 +146,34 @@ func model(initial state) porcupine.Model {
 		DescribeOperation: func(input, _ any) string {
 			o := input.(*call)
 			if o.Pending() {
-				return abbreviateInput(o.Input) + " -> ?"
+				return describeInput(o.Input) + " -> ?"
 			}
-			return abbreviateInput(o.Input) + " -> " + o.Output
+			return describeInput(o.Input) + " -> " + o.Output
 		},
-		DescribeState:             func(s any) string { return html.EscapeString(s.(state).Snapshot()) },
+		DescribeState:             func(s any) string { return html.EscapeString(describeState(s.(state))) },
 		DescribeOperationMetadata: func(o any) string { return html.EscapeString(o.(*Operation).String()) },
 	}
+}
+
+// describeInput returns an operation as the page shows it. A deposit's signature is left out.
+func describeInput(input string) string {
+	if op, err := bank.Parse(input); err == nil && op.Verb == bank.VerbDeposit {
+		return strings.TrimSuffix(input, " "+op.Signature)
+	}
+	return abbreviateInput(input)
+}
+
+// describeState returns a snapshot without its header, which has the format and the teller's key.
+func describeState(s state) string {
+	header := 0
+	switch s.(type) {
+	case bankState:
+		header = 3
+	case kvState:
+		header = 2
+	}
+	content := strings.SplitN(s.Snapshot(), " ", header+1)[header:]
+	return cmp.Or(strings.Join(content, ""), "(empty)")
 }
 
 // abbreviateInput truncates a long last word, such as a signature.

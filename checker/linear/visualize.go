@@ -40,7 +40,7 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	if h.Search != nil {
 		m = orderModel(report.placed)
 	}
-	info, clients := h.search(m, w, last, newBudget(report.limit, w.operations))
+	info, clients := h.search(m, w, last, report)
 	info.AddAnnotations(violationMarker(report, first, last))
 	info.AddAnnotations(h.annotations(first, last))
 	var drawing bytes.Buffer
@@ -53,7 +53,7 @@ func Draw(h *History, report *Report, story Story, path string) error {
 }
 
 // search runs Porcupine on the window's operations, and also returns the client of each row.
-func (h *History) search(m porcupine.Model, w window, end int64, b *budget) (porcupine.LinearizationInfo, []uint64) {
+func (h *History) search(m porcupine.Model, w window, end int64, r *Report) (porcupine.LinearizationInfo, []uint64) {
 	operations := porcupineOperations(h.Machine, slices.Clone(w.operations))
 	var clients []uint64
 	for i := range operations {
@@ -62,15 +62,52 @@ func (h *History) search(m porcupine.Model, w window, end int64, b *budget) (por
 			clients = append(clients, operations[i].Metadata.(*Operation).Client)
 		}
 	}
-	m.Partition = func(operations []porcupine.Operation) [][]porcupine.Operation {
-		parts := partition(operations)
-		for _, p := range parts {
-			limit(p, drawnTimeout, b)
-		}
-		return parts
+
+	parts := partition(operations)
+	b := newBudget(r.limit, w.operations)
+	for _, part := range parts {
+		limit(part, drawnTimeout, b)
 	}
+	m.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return parts }
 	_, info := porcupine.CheckOperationsVerbose(m, operations, 0)
+
+	orders := info.PartialLinearizations() // shares its memory with info
+	for i, part := range parts {
+		blamed := slices.IndexFunc(part, func(o porcupine.Operation) bool { return r.blames(o.Call) })
+		orders[i] = blameFirst(orders[i], blamed, len(part))
+	}
 	return info, clients
+}
+
+// blames reports whether the counterexample is the operation that was called at this position.
+func (r *Report) blames(call int64) bool {
+	bad := r.Counterexample
+	return bad != nil && bad.Operation != nil && bad.Operation.Call == call
+}
+
+// blameFirst arranges the partial linearizations of n operations so that the page opens on one that
+// cannot place the blamed operation. If two responses contradict each other, either could be marked
+// as invalid, and the mark must agree with the headline.
+func blameFirst(orders [][]int, blamed, n int) [][]int {
+	if len(orders) == 0 || len(orders[0]) == n {
+		return orders // the responses alone may be linearizable, although the slots are wrong
+	}
+	beforeBlamed := func(order []int) []int {
+		if i := slices.Index(order, blamed); i >= 0 {
+			return order[:i]
+		}
+		return order
+	}
+	slices.SortFunc(orders, slices.Compare) // Porcupine lists them in random order
+	longerFirst := func(a, b []int) int { return len(b) - len(a) }
+	first := beforeBlamed(slices.MinFunc(orders, func(a, b []int) int {
+		return longerFirst(beforeBlamed(a), beforeBlamed(b))
+	}))
+
+	// Porcupine would move a longer one to the front.
+	orders = slices.DeleteFunc(orders, func(o []int) bool { return len(o) > len(first) || slices.Equal(o, first) })
+	slices.SortStableFunc(orders, longerFirst)
+	return slices.Insert(orders, 0, first)
 }
 
 func (h *History) windowToDraw(report *Report, at time.Duration) window {

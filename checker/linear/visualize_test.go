@@ -2,6 +2,7 @@ package linear
 
 import (
 	"bytes"
+	"crypto/ed25519"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -19,7 +20,8 @@ import (
 // drawingData extracts Porcupine's JSON data from its page.
 func drawingData(t *testing.T, html string) (drawing struct {
 	Partitions []struct {
-		History []struct{ Description, Metadata string }
+		History               []struct{ Description, Metadata string }
+		PartialLinearizations [][]struct{ Index int }
 	}
 	Annotations []struct{ Tag, Description, Details string }
 }) {
@@ -141,7 +143,35 @@ note N1 weather rain`)
 	draw(t, script(t, "kv 1", "call 1 1 get a\nabandon 1 1"))
 }
 
+// Of two responses that contradict each other, the page marks the one that the report blames.
+func TestDrawingMarksBlamedOperation(t *testing.T) {
+	for first, blamed := range map[uint64]uint64{1: 2, 2: 1} {
+		initial := bank.New(teller.Public().(ed25519.PublicKey), bank.WithAccount("a", 5), bank.WithAccount("b", 0))
+		r := NewRecorder(Header{Machine: "bank", Initial: initial.Snapshot(), Nodes: []string{"N1"}})
+		r.Call(0, 1, 1, "N1", "transfer a b 5")
+		r.Call(1, 2, 1, "N1", "transfer a b 5")
+		r.Return(2, first, 1, "N1", "ok 0 5", 0)
+		r.Return(3, blamed, 1, "N1", "ok 0 5", 0)
+		require.Equal(t, blamed, check(t, r.History(), Options{}).Counterexample.Operation.Client)
+
+		html := draw(t, r.History())
+		p := drawingData(t, html).Partitions[0]
+		shown := p.PartialLinearizations[0]
+		require.Len(t, shown, 1)
+		require.Contains(t, p.History[shown[0].Index].Metadata, fmt.Sprintf("client %d ", first))
+		require.True(t, strings.Contains(html, "State before these operations: <code>a=5 b=0</code>"))
+	}
+}
+
+func TestBlameFirst(t *testing.T) {
+	require.Equal(t, [][]int{{1}, {0}}, blameFirst([][]int{{0}, {1}}, 0, 2))
+	require.Equal(t, [][]int{{1}}, blameFirst([][]int{{0, 2}, {1}}, 0, 3), "a longer order would be shown first")
+	require.Equal(t, [][]int{{1}}, blameFirst([][]int{{1, 0}, {2, 0}}, 0, 4), "all orders have the blamed operation")
+	require.Equal(t, [][]int{{0, 1}}, blameFirst([][]int{{0, 1}}, 0, 2), "a complete order stays")
+}
+
 func TestVisualizeTruncatesSignatures(t *testing.T) {
+	require.Equal(t, "deposit a 1", describeInput(bank.Deposit(teller, "a", 1)))
 	require.Regexp(t, `^deposit a 1 [\w-]{8}…$`, abbreviateInput(bank.Deposit(teller, "a", 1)))
 	require.Equal(t, "transfer a b 1", abbreviateInput("transfer a b 1"))
 }

@@ -56,11 +56,14 @@ func (d *anomalyDetector) check(calls int) {
 		return
 	}
 	last := h.Events[len(h.Events)-1]
-	d.found = &sim.Violation{Property: Linearizability,
-		Detail: fmt.Sprintf("client %d got the response %s", last.Client, last.Output)}
+	d.found = &sim.Violation{Property: Linearizability, Detail: describeResponse(last.Client, last.Output)}
 	if d.trace != nil {
 		d.found.Event = d.trace.Seq()
 	}
+}
+
+func describeResponse(client uint64, output string) string {
+	return fmt.Sprintf("client %d got the response %s", client, output)
 }
 
 func (d *anomalyDetector) done() bool { return d.found != nil }
@@ -70,9 +73,10 @@ func (o *Outcome) explainAnomaly(options linear.Options) (err error) {
 	if o.Report, err = linear.Check(withoutSlots(o.History), options); err != nil {
 		return err
 	}
-	if bad := o.Report.Counterexample; bad != nil {
+	if bad := o.Report.Counterexample; bad != nil && bad.Operation != nil {
 		want, _, _ := strings.Cut(bad.Want, ", from the state") // a whole snapshot would bury the message
-		o.Anomaly.Detail += ", want " + want
+		// The page marks this operation. It is an earlier one if the detector has skipped responses.
+		o.Anomaly.Detail = describeResponse(bad.Operation.Client, bad.Operation.Output) + ", want " + want
 	}
 	return nil
 }
