@@ -44,6 +44,7 @@ func (p *mutantBuild) build(ctx context.Context) (err error) {
 		return errors.New("mutants are built from source; run this in the project's root directory")
 	}
 	if p.dir, err = os.MkdirTemp("", "planted"); err == nil {
+		fmt.Fprintln(os.Stderr, "compiling the program with the injected bug; the first time takes a minute or two")
 		err = progress.During("building the program with all mutants", func() (err error) {
 			p.program, err = zoo.BuildTogether(ctx, ".", p.dir, "./checker/cmd/check")
 			return err

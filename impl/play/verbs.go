@@ -26,7 +26,8 @@ func Verbs() []Verb {
 			"define a cluster, with all nodes down; options: checkpoint=2 window=1 (log compaction), " +
 				"alpha=2 (delay of membership changes), founders=2 (initial members)",
 			1, 5, (*World).doCluster},
-		{"found", "found", "bootstrap the cluster without faults: N1 leads, all vote", 0, 0, (*World).doFound},
+		{"bootstrap", "bootstrap", "bootstrap the cluster without faults: N1 leads, all vote", 0, 0, (*World).doBootstrap},
+		{"found", "found", "the older name of bootstrap", 0, 0, (*World).doBootstrap},
 		{"invoke", `invoke N2 c1#1 "add x 5"`, `submit command 1 of client 1: "add x 5" or "get x"`,
 			3, more, (*World).doInvoke},
 		{"read", `read N2 "get x"`, "start a linearizable read at N2",
