@@ -23,8 +23,7 @@ type player struct {
 	network
 	adversary *adversary // nil unless the plan is adversarial
 
-	situations Situations
-	ends       []End
+	ends []End
 }
 
 // play yields the acts of the run.
@@ -59,11 +58,7 @@ func (p *player) play(yield func(sim.Act) bool) {
 			p.holdPending()
 		}
 		playEpisode()
-		end := End{Event: p.view.Events(), Slots: p.slotStates()}
-		for _, s := range end.Slots {
-			p.situations.add(s.situation())
-		}
-		p.ends = append(p.ends, end)
+		p.ends = append(p.ends, End{Event: p.view.Events(), Slots: p.slotStates()})
 	}
 	if p.adversary != nil {
 		p.source.Seed(uint64(p.plan.Challenge), 2)

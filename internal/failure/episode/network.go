@@ -5,28 +5,6 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// A kind is the type of a message.
-type kind uint8
-
-const (
-	other kind = iota
-	propose
-	prepare
-	promise
-	accept
-	accepted
-	preempted
-	decision
-	active
-	join
-	welcome
-	ask
-	told
-	kinds
-
-	allKinds = 1<<kinds - 1
-)
-
 const everyone = ^paxos.Addresses(0)
 
 func allBut(a paxos.Address) paxos.Addresses { return ^paxos.AddressesOf(a) }
@@ -138,7 +116,7 @@ func (p *player) nextMessage() (rank int, found bool) {
 			continue
 		}
 		e := p.view.Pending(i)
-		k, remote := describe(e.Envelope.Message).kind, e.Envelope.From != e.Node
+		k, remote := kindOf(e.Envelope.Message), e.Envelope.From != e.Node
 		isLate := e.ID <= p.lastHeld || p.copies[e.Message]
 		arrives := p.group.Has(e.Node)
 		switch {
@@ -198,8 +176,7 @@ func (p *player) awaits(node paxos.Address, k kind) bool {
 func (p *player) deliver(rank int) {
 	e := p.view.Pending(rank)
 	p.steps--
-	p.situations.add(situationOf(p.view.Node(e.Node), e.Envelope, e.ID <= p.lastHeld))
-	copied := p.adversary != nil && p.adversary.duplicates(describe(e.Envelope.Message).kind, e.ID <= p.lastHeld)
+	copied := p.adversary != nil && p.adversary.duplicates(kindOf(e.Envelope.Message), e.ID <= p.lastHeld)
 	if e.Envelope.From != e.Node && (copied || p.duplicate && !p.copies[e.Message] && p.oneIn(2)) {
 		if p.copies == nil {
 			p.copies = map[uint64]bool{}

@@ -125,8 +125,7 @@ func (p Plan) Mutate(r *rand.Rand, i int) Plan {
 // A Run is the result of a plan. Its Schedule repeats it without the plan.
 type Run struct {
 	*runs.Outcome
-	Situations Situations
-	Ends       []End // one for each episode that was completed
+	Ends []End // one for each episode that was completed
 }
 
 // An End is the state of a run after an episode.
@@ -156,7 +155,7 @@ func (p Plan) Run() (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Run{Outcome: o, Situations: player.situations, Ends: player.ends}, nil
+	return &Run{Outcome: o, Ends: player.ends}, nil
 }
 
 // Next implements sim.Scheduler. The episodes run as a coroutine, which yields one act at a time.

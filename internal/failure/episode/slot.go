@@ -34,12 +34,6 @@ type SlotState struct {
 // Unsafe reports whether Agreement seems at risk.
 func (s SlotState) Unsafe() bool { return s.exposed || s.overridable || s.twoQuorums }
 
-// situation omits the unsafe conditions, which only the search for harm uses.
-func (s SlotState) situation() uint32 {
-	return encode(kinds, s.twoLeaders, s.executed, s.trimmed, s.chosen, s.voted, s.twoBallots, s.twoValues,
-		s.overtaken, s.proposing, s.contested, s.scouting, s.newDisk, s.otherVoters)
-}
-
 // slotStates returns the states of each node's next two slots, as far as it knows their voters.
 func (p *player) slotStates() (states []SlotState) {
 	for _, a := range p.nodes {
