@@ -52,7 +52,7 @@ func graphFile(t *testing.T, name string) string {
 	return path
 }
 
-func TestStateGraphsEqualTLCs(t *testing.T) {
+func TestLongSmallStateGraphsEqualTLCs(t *testing.T) {
 	require.FileExists(t, graphFile(t, "alone"))
 }
 
@@ -86,7 +86,7 @@ func TestEqualRejectsUnknownModel(t *testing.T) {
 
 // Every configuration of the specification can be read, and the small ones have the state counts
 // and verdicts that TLC found.
-func TestSearchMatchesPinnedResults(t *testing.T) {
+func TestLongSearchMatchesPinnedResults(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
 	pinned, small := 0, int64(20_000)

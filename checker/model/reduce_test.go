@@ -8,7 +8,7 @@ import (
 )
 
 // A reduced model has fewer states than the full one, but the same states apart from messages.
-func TestReductionPreservesNodeStates(t *testing.T) {
+func TestLongReductionPreservesNodeStates(t *testing.T) {
 	for _, test := range []struct{ full, reduced string }{{"LearnFull", "LearnReduced"}, {"JoinedFull", "Joined"}} {
 		in := newInterner()
 		full, states := rolesOf(t, in, test.full)

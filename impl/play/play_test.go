@@ -35,7 +35,7 @@ func TestErrorMessages(t *testing.T) {
 		misread        bool
 		commands, want string
 	}{
-		{true, "deliverr all", "line 3: deliverr all: unknown command \"deliverr\": must be one of cluster, found, "},
+		{true, "deliverr all", "line 3: deliverr all: unknown command \"deliverr\": must be one of cluster, bootstrap, "},
 		{true, "found", `line 3: found: no cluster is defined: start with "cluster 3"`},
 		{true, "cluster 64", `invalid cluster size "64": must be 1 to 63`},
 		{true, "cluster 3\ncluster 3", "line 4: cluster 3: the cluster is already defined"},

@@ -26,8 +26,8 @@ func Verbs() []Verb {
 			"define a cluster, with all nodes down; options: checkpoint=2 window=1 (log compaction), " +
 				"alpha=2 (delay of membership changes), founders=2 (initial members)",
 			1, 5, (*World).doCluster},
-		{"bootstrap", "bootstrap", "bootstrap the cluster without faults: N1 leads, all vote", 0, 0, (*World).doBootstrap},
-		{"found", "found", "the older name of bootstrap", 0, 0, (*World).doBootstrap},
+		{"bootstrap", "bootstrap", "bootstrap the cluster without faults: N1 leads, all vote; its older name is found",
+			0, 0, (*World).doBootstrap},
 		{"invoke", `invoke N2 c1#1 "add x 5"`, `submit command 1 of client 1: "add x 5" or "get x"`,
 			3, more, (*World).doInvoke},
 		{"read", `read N2 "get x"`, "start a linearizable read at N2",
@@ -72,6 +72,9 @@ func (w *World) Command(line string) error {
 	words := strings.Fields(line)
 	if len(words) > 2 && words[1] == "times" {
 		return w.repeat(words[0], strings.Join(words[2:], " "))
+	}
+	if len(words) > 0 && words[0] == "found" {
+		words[0] = "bootstrap"
 	}
 	var known []string
 	for _, v := range Verbs() {
