@@ -67,3 +67,13 @@ func TestHistoryIgnoresUnknownFieldsOnlyIfAsked(t *testing.T) {
 	assert.Equal(t, 1, code)
 	assert.Contains(t, stdout, "history.html --ignore Range.Serializable ")
 }
+
+func TestHistoryReadsAllOfPipe(t *testing.T) {
+	r, w, err := os.Pipe()
+	require.NoError(t, err)
+	defer r.Close()
+	fmt.Fprint(w, "0\t:invoke\t:read\tnil\n0\t:ok\t:read\t7\n")
+	require.NoError(t, w.Close())
+	code, _, stderr := check(t, "history", fmt.Sprint("/dev/fd/", r.Fd()))
+	assert.Equal(t, 1, code, stderr)
+}

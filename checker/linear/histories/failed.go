@@ -19,12 +19,13 @@ func (c conversion) blameFailedWrite(operations []operation, invalid *linear.Ope
 
 	type keyValue struct{ key, value string }
 	lastWriter := map[keyValue]*operation{}
-	for i := 0; i < len(operations) && operations[i].call < read.end; i++ {
+	for i := range operations {
 		o := &operations[i]
-		mayHaveMismatched := o.verb == "cas" && o.outcome == "fail" // That is routine, so prefer others.
+		// A cas fails routinely, and a later write cannot be the source, so others take precedence.
+		unlikely := o.verb == "cas" && o.outcome == "fail" || o.call > read.end
 		for a := range c.accesses(o) {
 			w := keyValue{a.key, a.value.word()}
-			if a.verb != "read" && o.verb != "remove" && (!mayHaveMismatched || lastWriter[w] == nil) {
+			if a.verb != "read" && o.verb != "remove" && (!unlikely || lastWriter[w] == nil) {
 				lastWriter[w] = o
 			}
 		}
@@ -36,8 +37,12 @@ func (c conversion) blameFailedWrite(operations []operation, invalid *linear.Ope
 		}
 		for _, v := range append([]value{a.value}, a.value.items...) {
 			if o := lastWriter[keyValue{a.key, v.word()}]; o != nil && o.outcome == "fail" {
-				return fmt.Sprintf("%v is the value of the %s at line %d, which failed at line %d; "+
-					"if its outcome was unknown, record it as info", v, o.verb, o.line, o.endLine)
+				advice := "if its outcome was unknown, record it as info"
+				if o.call > read.end {
+					advice = "it began after this response, so the value may be left from an earlier run"
+				}
+				return fmt.Sprintf("%v is the value of the %s at line %d, which failed at line %d; %s",
+					v, o.verb, o.line, o.endLine, advice)
 			}
 		}
 	}

@@ -453,8 +453,13 @@ func TestReportNamesFailedWrite(t *testing.T) {
 		s.do(0, test.write, strings.NewReplacer("k", "other", "7", "8").Replace(test.value), "fail", "nil")
 		s.do(1, test.read, test.argument, "ok", test.result)
 		require.Contains(t, checkText(t, s.String(), Options{}).String(),
-			"7 is the value of the "+test.write+" at line 1, which failed at line 2")
+			"7 is the value of the "+test.write+" at line 1, which failed at line 2; if its outcome")
 	}
+
+	var s script
+	s.do(0, "read", "nil", "ok", "7")
+	s.do(0, "write", "7", "fail", "7")
+	require.Contains(t, checkText(t, s.String(), Options{}).String(), "failed at line 4; it began after")
 }
 
 func TestReportShowsShortestCycle(t *testing.T) {
