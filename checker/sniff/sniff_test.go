@@ -64,10 +64,10 @@ func TestKindIsDetectedFromPath(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, want, found, path)
 	}
-	behaviours, err := filepath.Glob(filepath.Join(root, "checker", "replay", "testdata", "flaws", "*"))
+	behaviors, err := filepath.Glob(filepath.Join(root, "checker", "replay", "testdata", "flaws", "*"))
 	require.NoError(t, err)
-	require.NotEmpty(t, behaviours)
-	found, err := Path(behaviours[0])
+	require.NotEmpty(t, behaviors)
+	found, err := Path(behaviors[0])
 	require.NoError(t, err)
 	assert.Equal(t, Behaviour, found)
 
