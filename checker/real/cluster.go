@@ -110,7 +110,9 @@ func (c *Cluster) newNode(httpPort string) *Node {
 }
 
 // Add appends the section of a joining node to the configuration. Running nodes do not reread it.
-func (c *Cluster) Add() (n *Node, section string, err error) {
+func (c *Cluster) Add() (n *Node, section string, err error) { return c.add("joins") }
+
+func (c *Cluster) add(key string) (n *Node, section string, err error) {
 	ports, err := freeport.Take(2)
 	if err != nil {
 		return nil, "", err
@@ -120,8 +122,8 @@ func (c *Cluster) Add() (n *Node, section string, err error) {
 		return nil, "", err
 	}
 	n = c.newNode(ports[0])
-	section = fmt.Sprintf("[nodes.%s]\naddress = \"127.0.0.1:%s\"\nhttp = \"127.0.0.1:%s\"\njoins = true\n", n.Name,
-		ports[1], ports[0])
+	section = fmt.Sprintf("[nodes.%s]\naddress = \"127.0.0.1:%s\"\nhttp = \"127.0.0.1:%s\"\n%s = true\n", n.Name,
+		ports[1], ports[0], key)
 	_, err = file.WriteString("\n" + section)
 	return n, section, errors.Join(err, file.Close())
 }

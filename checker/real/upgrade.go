@@ -2,6 +2,7 @@ package real
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -34,6 +35,7 @@ const (
 type upgrade struct {
 	script
 	newBinary    string
+	learner      *Node           // not among the Nodes; nil if the old binary has no learners
 	oldProtocol  int             // the session protocol of the old binary
 	uniformStall time.Duration   // the longest failover while all nodes ran the same binary
 	mixedStall   time.Duration   // the longest failover while they did not
@@ -50,6 +52,7 @@ type upgrade struct {
 func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, clients int) error {
 	u := &upgrade{script: script{Cluster: c, ctx: ctx, out: out, clients: clients}, newBinary: program,
 		takeovers: map[string]bool{}, excessive: map[string]int{}}
+	defer u.stopLearner()
 	var a, b, last *Node
 	chooseOrder := func() (err error) {
 		if a, err = u.leader(ctx); err != nil {
@@ -62,12 +65,12 @@ func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, cl
 			return true
 		})
 	}
-	if err := u.run(u.startNodesWithLargeState, u.startClients, u.killEachLeader, chooseOrder,
+	if err := u.run(u.startNodesWithLargeState, u.startClients, u.addLearner, u.killEachLeader, chooseOrder,
 		func() error { return u.switchBinaries(a, a, a) }, u.killEachLeader,
 		func() error { return u.switchBinaries(b, a, b, b, a) }, u.killEachLeader,
 		// One node stays old while the last one is rolled back, because that needs a mixed cluster.
 		func() error { return u.switchBinaries(a, last, last, last, a) }, u.awaitNewFormats, u.killEachLeader,
-		func() error { return u.rollBackCompletely(b, last, a) },
+		func() error { return u.rollBackCompletely(b, last, a) }, u.stopLearner,
 		func() error { return u.startForeignDirectory(last) },
 		u.restoreWithOldBinary, u.shutDown, u.startOldBinaryOnNewData,
 	); err != nil {
@@ -91,6 +94,37 @@ func (u *upgrade) startNodesWithLargeState() error {
 	}
 	return inOrder(func() error { return os.WriteFile(u.configPath(), large, 0o644) }, u.startNodes,
 		func() error { return os.WriteFile(u.configPath(), small, 0o644) })
+}
+
+func (u *upgrade) addLearner() (err error) {
+	if !u.hasInit(u.ctx) { // Both came with release 5.
+		return nil
+	}
+	u.announce("A learner is added. It follows each member to its new binary.")
+	if u.learner, _, err = u.add("learner"); err != nil {
+		return err
+	}
+	u.Nodes = u.Nodes[:len(u.Nodes)-1]
+	return u.restartLearner(u.Program)
+}
+
+// restartLearner waits until the learner follows with the given binary.
+func (u *upgrade) restartLearner(binary string) error {
+	u.learner.Stop(syscall.SIGTERM)
+	u.learner.binary = binary
+	if err := u.learner.Start("--trace", ""); err != nil {
+		return err
+	}
+	all := Cluster{Nodes: append(slices.Clip(u.Nodes), u.learner), http: u.http}
+	return all.awaitCaughtUp(u.ctx, u.learner)
+}
+
+func (u *upgrade) stopLearner() error {
+	if u.learner == nil {
+		return nil
+	}
+	defer u.learner.Stop(syscall.SIGTERM)
+	return u.learner.checkRunning()
 }
 
 func (u *upgrade) isNew(n *Node) bool { return n.binary == u.newBinary }
@@ -137,6 +171,11 @@ func (u *upgrade) switchBinaries(nodes ...*Node) error {
 		u.printf("It has caught up. Clients stalled for at most %.2f s.", stall.Seconds())
 		if _, err := u.checkStall("a restart", stall); err != nil {
 			return err
+		}
+		if u.learner != nil {
+			if err := cmp.Or(u.learner.checkRunning(), u.restartLearner(binary)); err != nil {
+				return err
+			}
 		}
 		// Each binary must write enough to leave both a checkpoint and a log for the other one.
 		if err := inOrder(u.readAtEachNode, func() error { return u.load.awaitResponses(u.ctx, 300) }); err != nil {
