@@ -110,6 +110,7 @@ func TestInspectRunningAndCorruptDataDirectory(t *testing.T) {
 	code, _, stderr := cluster(t, "transfer", "--config", path, "--timeout", "60s", "alice", "bob", "1")
 	require.Equal(t, 0, code, stderr)
 	dir := filepath.Join(filepath.Dir(path), "data", "N1")
+	assert.FileExists(t, filepath.Join(dir, ".gitignore"))
 	code, stdout, stderr := cluster(t, "inspect", dir)
 	require.Equal(t, 0, code, stderr)
 	assert.Regexp(t, regexp.MustCompile(

@@ -34,6 +34,7 @@ func TestKeysAreCreatedOnce(t *testing.T) {
 	path, c := tlsConfig(t)
 	requireMade(t, path, 8, "--client", "shop")
 	assert.Equal(t, 8, strings.Count(requireMade(t, path, 0), "kept  "))
+	assert.Equal(t, "*\n", readFile(t, filepath.Join(c.Keys, ".gitignore")))
 	private, err := readPrivate(c.tellerKey())
 	require.NoError(t, err)
 	public, err := readPublic(c.tellerPublic())

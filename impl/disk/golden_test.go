@@ -108,7 +108,7 @@ func compareGolden(t *testing.T, folder string, stored bool) {
 	}
 }
 
-// TestOldFormatIsKeptUntilRenew appends to a log of release 02fc80b. Until Renew, that release must
+// TestOldFormatIsKeptUntilRenew appends to a log of release 2. Until Renew, that release must
 // be able to read it, so the log omits the data that the release does not know.
 func TestOldFormatIsKeptUntilRenew(t *testing.T) {
 	t.Run("few votes", testOldFormatIsKeptUntilRenew)

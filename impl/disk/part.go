@@ -23,19 +23,22 @@ type part struct {
 // parts returns the segments whose votes the next one leaves out, and the names of the obsolete
 // ones. The next segment repeats the votes if they are few.
 func (l *Log) parts() (needed []part, stale []string) {
-	if l.file == nil {
+	if l.file == nil { // The first segment after a start repeats all votes.
 		return nil, l.stale
 	}
+
 	size := 0
 	all := slices.Concat(l.earlier, []part{l.part})
 	for _, p := range all {
 		if p.last >= l.durable.First {
-			needed, size = append(needed, p), size+p.size
+			needed = append(needed, p)
+			size += p.size
 		}
 	}
 	if size < large || l.renewed {
 		needed = nil
 	}
+
 	for _, p := range all {
 		if !slices.Contains(needed, p) {
 			stale = append(stale, segmentName(p.number))
@@ -59,6 +62,7 @@ func (l *Log) readParts() error {
 	if len(l.earlier) == 0 {
 		return nil
 	}
+
 	var votes paxos.Slots[paxos.Vote]
 	add := func(of *paxos.Slots[paxos.Vote]) {
 		for slot, v := range of.All() {
@@ -73,6 +77,7 @@ func (l *Log) readParts() error {
 		add(&found)
 	}
 	votes.TrimBelow(l.durable.First)
+
 	// The newest segment comes last, so that its votes replace the older ones for the same slots.
 	add(&l.durable.Accepted)
 	l.durable.Accepted = votes
@@ -88,6 +93,7 @@ func (p *part) read(files Files, id Identity) (votes paxos.Slots[paxos.Vote], er
 	} else if err != nil {
 		return votes, err
 	}
+
 	found, size, err := recovered(bytes[:min(len(bytes), p.size)], id)
 	if err == nil && size != p.size {
 		err = p.truncated(size)

@@ -31,6 +31,7 @@ func seal(record []byte, first uint32, at int) ([]byte, error) {
 	if uint64(len(content)) > math.MaxUint32 {
 		return nil, fmt.Errorf("record of %d bytes exceeds the limit of 4 GiB", len(content))
 	}
+
 	binary.LittleEndian.PutUint32(record, uint32(len(content)))
 	binary.LittleEndian.PutUint32(record[4:], checksum(content))
 	binary.LittleEndian.PutUint32(record[8:], bind(record, first, at))
@@ -94,9 +95,12 @@ func (s *segment) damage(at int) error {
 	if next, ok := s.nextIntact(at); ok {
 		return fmt.Errorf("byte %d: corrupt record, synced before the intact one at byte %d", at, next)
 	}
+
 	end, sum, known := s.header(at)
+	const smallestRecord = headerSize + 2 // one byte of content, and the end mark
+	unwritten := len(s.bytes)-at < smallestRecord || isZero(s.bytes[at:][:headerSize])
 	switch {
-	case len(s.bytes)-at < headerSize+2 || isZero(s.bytes[at:][:headerSize]) || known && s.torn(at, end):
+	case unwritten, known && s.torn(at, end):
 		return nil
 	case !known:
 		return fmt.Errorf("byte %d: invalid record header %x", at, s.bytes[at:][:headerSize])
@@ -122,9 +126,11 @@ func (s *segment) torn(at, end int) bool {
 // torn. That is so if the application's data fill one of its sectors with zeros, or almost. The
 // record's partial sectors do not matter, because they hold its header or its end mark.
 func resemblesTorn(record []byte, at int) bool {
-	for i := -at & (sector - 1); i+sector <= len(record); i += sector {
+	firstBoundary := -at & (sector - 1)
+	for i := firstBoundary; i+sector <= len(record); i += sector {
 		s := record[i : i+sector]
-		if (s[0] == 0 || s[1] == 0) && bytes.Count(s, []byte{0}) >= sector-1 {
+		worthCounting := s[0] == 0 || s[1] == 0
+		if worthCounting && bytes.Count(s, []byte{0}) >= sector-1 {
 			return true
 		}
 	}

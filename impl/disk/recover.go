@@ -11,7 +11,7 @@ import (
 // contents is what a segment holds or refers to.
 type contents struct {
 	identity Identity
-	aged     bool // it has the format of release 02fc80b
+	aged     bool // it has the format of release 2
 	durable  paxos.Durable
 	state    *stateFile // holds the state machine's snapshot, if that is large
 	earlier  []part     // hold votes that the segment lacks
@@ -26,6 +26,7 @@ func appendStart(b []byte, c *contents) []byte {
 	b = wire.AppendNumber(wire.AppendNumber(b, own), format)
 	b = wire.AppendNumber(wire.AppendText(b, c.identity.Cluster), uint64(c.identity.Config))
 	b = append(b, byte(c.identity.Address))
+
 	d := c.durable
 	if c.state == nil {
 		b = wire.AppendNumber(appendDurable(b, &d), 0)
@@ -34,6 +35,7 @@ func appendStart(b []byte, c *contents) []byte {
 		b = wire.AppendNumber(appendDurable(b, &d), c.state.number)
 		b = wire.AppendNumber(wire.AppendNumber(b, c.state.size), uint64(c.state.sum))
 	}
+
 	b = wire.AppendNumber(b, uint64(len(c.earlier)))
 	for _, p := range c.earlier {
 		b = wire.AppendNumber(wire.AppendNumber(b, p.number), uint64(p.size))
@@ -49,10 +51,13 @@ func readStart(content []byte) (c contents, err error) {
 		return c, fmt.Errorf("log format %d.%d is above %d.%d: a newer program wrote it",
 			own, format, Version, wire.Version)
 	}
+
 	c.aged = own == before
 	c.identity = Identity{Cluster: r.Text(), Config: paxos.ConfigID(r.Number()), Address: paxos.Address(r.Byte())}
 	c.durable = r.Durable()
 	c.identity.Disk = c.durable.Disk
+
+	// Earlier formats have the snapshot and all votes in the segment itself.
 	if own >= 4 {
 		if number := r.Number(); number != 0 {
 			c.state = &stateFile{number: number, size: r.Number(), sum: uint32(r.Number())}
@@ -89,6 +94,7 @@ func recovered(bytes []byte, want Identity) (c contents, size int, err error) {
 	if err == nil && c.identity != want {
 		err = wrongIdentity(c.identity, want)
 	}
+
 	for err == nil {
 		content, next, ok := s.record(at)
 		if !ok {
@@ -103,7 +109,8 @@ func recovered(bytes []byte, want Identity) (c contents, size int, err error) {
 }
 
 func wrongIdentity(got, want Identity) error {
-	if got.Cluster == want.Cluster && got.Address == want.Address && got.Config != want.Config {
+	sameNames := got.Cluster == want.Cluster && got.Address == want.Address
+	if sameNames && got.Config != want.Config {
 		return fmt.Errorf("the log belongs to another node or cluster: got %v, want %v; if you added a member, "+
 			"list the members of the bootstrap in Options.InitialMembers (or Founders)", got, want)
 	}

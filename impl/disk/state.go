@@ -86,12 +86,13 @@ func (l *Log) Keep(write func(io.Writer) error) (machine string) {
 //
 // Store may run in a goroutine of its own. If it fails, the log goes on without the file.
 func (l *Log) Store(slot paxos.Slot, machine string) error {
-	if _, kept := referred(machine); !kept && len(machine) < large {
-		return l.whileOpen(l.clean)
-	} else if !kept {
+	if _, kept := referred(machine); !kept {
+		if len(machine) < large {
+			return l.whileOpen(l.clean)
+		}
 		l.storeText(machine)
 	}
-	return l.date(slot, machine)
+	return l.setStateSlot(slot, machine)
 }
 
 // storeText writes a text to a file.
@@ -102,8 +103,8 @@ func (l *Log) storeText(machine string) {
 	w.finish(err, machine)
 }
 
-// date notes the slot of a state's coming checkpoint. If the state has no file, the error says why.
-func (l *Log) date(slot paxos.Slot, machine string) (err error) {
+// setStateSlot notes the slot of a coming checkpoint. If its state has no file, the error says why.
+func (l *Log) setStateSlot(slot paxos.Slot, machine string) (err error) {
 	l.states.mutex.Lock()
 	defer l.states.mutex.Unlock()
 	l.states.made = slices.DeleteFunc(l.states.made, func(s *stateFile) bool {
@@ -160,6 +161,7 @@ func (l *Log) clean() error {
 	waste := l.states.waste
 	l.states.waste = nil
 	l.states.mutex.Unlock()
+
 	for _, name := range waste {
 		if err := l.files.Remove(name); err != nil {
 			return err
