@@ -130,3 +130,22 @@ func TestInspectRunningAndCorruptDataDirectory(t *testing.T) {
 	assert.Equal(t, 2, code)
 	assert.True(t, strings.HasPrefix(stderr, "cluster: inspect: "), stderr)
 }
+
+func TestLocalBackupOfALearnerThatHasLostItsVoters(t *testing.T) {
+	t.Parallel()
+	path, file := loneNode(t, "alice = 100\n"), filepath.Join(t.TempDir(), "backup")
+	writeFile(t, path, readFile(t, path)+nodeSection(t, "N2")+"learner = true\n")
+	stop := startNode(t, path, "N1", false)
+	startServer(t, path, "serve", "--node", "N2")
+	succeed(t, path, "init")
+	awaitStatus(t, path, `^N2 +follows N1, learner `)
+	stop()
+
+	assert.Contains(t, fail(t, path, "backup", "--local", "N3"), "not among the configured nodes")
+	code, _, stderr := cluster(t, "backup", "--config", path, "--local", "N2", "--to", file)
+	require.Zero(t, code, stderr)
+	assert.Contains(t, stderr, "may lack acknowledged writes")
+	next := loneNode(t, "")
+	startRestored(t, next, file)
+	assert.Equal(t, "alice 100\n", succeed(t, next, "balance", "alice"))
+}

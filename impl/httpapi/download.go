@@ -59,25 +59,31 @@ func (s *State) progress() {
 // snapshot, which may take long. The caller must close the State. ctx applies to the whole
 // download.
 func (c *Client) OpenSnapshot(ctx context.Context) (s *State, err error) {
-	return c.download(ctx, rawType)
+	return c.download(ctx, "/snapshot", rawType)
 }
 
 // OpenBackup is like OpenSnapshot, but adds the state machine's name and version and a checksum, so
 // that member.Options.RestoreFrom can verify the backup. Servers of earlier releases return the
 // plain snapshot.
 func (c *Client) OpenBackup(ctx context.Context) (s *State, err error) {
-	return c.download(ctx, backupType+", "+rawType)
+	return c.download(ctx, "/snapshot", backupType+", "+rawType)
 }
 
-func (c *Client) download(ctx context.Context, accept string) (s *State, err error) {
+// OpenLocalBackup is like OpenBackup, but returns what the responding server has applied, which
+// needs no quorum and may be out of date. Servers of earlier releases act as for OpenBackup.
+func (c *Client) OpenLocalBackup(ctx context.Context) (s *State, err error) {
+	return c.download(ctx, "/snapshot?local=true", backupType+", "+rawType)
+}
+
+func (c *Client) download(ctx context.Context, path, accept string) (s *State, err error) {
 	err = c.retry(ctx, func(server string) (mayHaveEffect bool, err error) {
-		s, err = c.downloadFrom(ctx, server, accept)
+		s, err = c.downloadFrom(ctx, server, path, accept)
 		return false, err
 	})
 	return s, err
 }
 
-func (c *Client) downloadFrom(ctx context.Context, server, accept string) (_ *State, err error) {
+func (c *Client) downloadFrom(ctx context.Context, server, path, accept string) (_ *State, err error) {
 	s := &State{body: http.NoBody, onProgress: c.onProgress()}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	s.watchdog = time.AfterFunc(downloadIdleTimeout, func() { s.cancel(errDownloadStalled) })
@@ -86,7 +92,7 @@ func (c *Client) downloadFrom(ctx context.Context, server, accept string) (_ *St
 			s.Close()
 		}
 	}()
-	request, err := http.NewRequestWithContext(s.ctx, http.MethodGet, server+"/snapshot", nil)
+	request, err := http.NewRequestWithContext(s.ctx, http.MethodGet, server+path, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -59,7 +59,15 @@ func (m *scriptedMember) Stream(ctx context.Context) (func(io.Writer) error, err
 }
 
 func (m *scriptedMember) StreamBackup(ctx context.Context) (func(io.Writer) error, int64, error) {
-	state, err := m.call(ctx, "StreamBackup")
+	return m.backup(ctx, "StreamBackup")
+}
+
+func (m *scriptedMember) StreamLocalBackup(ctx context.Context) (func(io.Writer) error, int64, error) {
+	return m.backup(ctx, "StreamLocalBackup")
+}
+
+func (m *scriptedMember) backup(ctx context.Context, method string) (func(io.Writer) error, int64, error) {
+	state, err := m.call(ctx, method)
 	return func(w io.Writer) error {
 		_, err := io.WriteString(w, backupHeader+state)
 		return err

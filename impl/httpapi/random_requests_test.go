@@ -405,7 +405,11 @@ func (s *serverTest) fillSnapshot(p *scenario) {
 		[]string{backup}, []string{backup + ", " + raw}, []string{"text/plain", raw}, []string{raw, backup})
 	p.pieces = pick(s, 7, 1000, 32<<10, 1<<20)
 	call, want, accept := "Stream", p.output, strings.Join(p.header["Accept"], " ")
+	local := !s.basic && s.IntN(5) == 0
 	switch {
+	case local:
+		p.query.Set("local", "true")
+		call, p.contentType, want = "StreamLocalBackup", backup, backupHeader+p.output
 	case strings.Contains(accept, backup) && !s.basic:
 		call, p.contentType, want = "StreamBackup", backup, backupHeader+p.output
 	case strings.Contains(accept, raw):
@@ -443,12 +447,12 @@ func (s *serverTest) fillSnapshot(p *scenario) {
 			s.Reach("slow download")
 		}
 	}
-	s.delaySnapshot(p)
+	s.delaySnapshot(p, local)
 }
 
 // delaySnapshot lets the member take long, while its status changes. The server looks at it every
 // three seconds, and must wait unless the node is neither ready nor busy four times in a row.
-func (s *serverTest) delaySnapshot(p *scenario) {
+func (s *serverTest) delaySnapshot(p *scenario, local bool) {
 	wantsInterim := true
 	if s.IntN(2) == 0 {
 		p.header.Set("User-Agent", "curl")
@@ -462,7 +466,8 @@ func (s *serverTest) delaySnapshot(p *scenario) {
 	p.took = p.delay
 	for elapsed, unready := 3*time.Second, 0; elapsed < p.delay; elapsed += 3 * time.Second {
 		status := p.statusAt(elapsed)
-		if whyUnready(status) == "" || status.Turn > 5*status.LeaderTimeout || status.Applying > status.LeaderTimeout {
+		able := whyUnready(status) == "" || local && status.Joined
+		if able || status.Turn > 5*status.LeaderTimeout || status.Applying > status.LeaderTimeout {
 			if unready = 0; wantsInterim && !p.caller.oldProtocol {
 				s.Reach("interim response")
 				p.interim++

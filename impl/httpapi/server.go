@@ -45,6 +45,9 @@ type (
 	backupStreamer interface {
 		StreamBackup(ctx context.Context) (write func(io.Writer) error, size int64, err error)
 	}
+	localBackupStreamer interface {
+		StreamLocalBackup(ctx context.Context) (write func(io.Writer) error, size int64, err error)
+	}
 	leadershipTransferer interface {
 		HandOver(ctx context.Context, to paxos.Address) error
 	}
@@ -64,6 +67,7 @@ var _ interface {
 	reader
 	streamer
 	backupStreamer
+	localBackupStreamer
 	leadershipTransferer
 	bootstrapper
 	promoter

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -41,6 +42,12 @@ type download struct {
 
 // snapshot streams the state in constant memory. It has no time limit while the client reads.
 func (h *handler) snapshot(w http.ResponseWriter, r *http.Request) {
+	local, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("local"), "false"))
+	if err != nil {
+		h.writeError(w, errorf(http.StatusBadRequest, "invalid value of local: use true or false"))
+		return
+	}
+
 	conn := underlying(w) // The metrics must not count interim responses.
 	control := http.NewResponseController(conn)
 	ctx, cancel := context.WithCancelCause(r.Context())
@@ -50,7 +57,7 @@ func (h *handler) snapshot(w http.ResponseWriter, r *http.Request) {
 	accept := strings.Join(r.Header.Values("Accept"), ",")
 	go func() {
 		var err error
-		body, err = h.prepareDownload(ctx, accept)
+		body, err = h.prepareDownload(ctx, accept, local)
 		prepared <- err
 	}()
 	ticker := time.NewTicker(progressInterval)
@@ -72,7 +79,10 @@ func (h *handler) snapshot(w http.ResponseWriter, r *http.Request) {
 		case <-ticker.C:
 		}
 		// A blocked event loop or state machine may be busy with this very snapshot.
-		if s := h.member.Status(); EventLoopBlocked(s) || s.Applying > s.LeaderTimeout || Unready(s) == "" {
+		s := h.member.Status()
+		busy := EventLoopBlocked(s) || s.Applying > s.LeaderTimeout
+		able := Unready(s) == "" || local && s.Joined
+		if busy || able {
 			if unready = 0; acceptsInterim(r) {
 				conn.WriteHeader(http.StatusProcessing)
 			}
@@ -91,7 +101,16 @@ func acceptsInterim(r *http.Request) bool {
 }
 
 // prepareDownload takes a snapshot and writes it once to find its size and any error.
-func (h *handler) prepareDownload(ctx context.Context, accept string) (d download, err error) {
+func (h *handler) prepareDownload(ctx context.Context, accept string, local bool) (d download, err error) {
+	if local {
+		m, ok := h.member.(localBackupStreamer)
+		if !ok {
+			return d, errorf(http.StatusNotImplemented, "this member does not support local backups")
+		}
+		d.contentType = backupType
+		d.write, d.size, err = m.StreamLocalBackup(ctx)
+		return d, err
+	}
 	if m, ok := h.member.(backupStreamer); ok && strings.Contains(accept, backupType) {
 		d.contentType = backupType
 		d.write, d.size, err = m.StreamBackup(ctx)
@@ -110,9 +129,21 @@ func (h *handler) prepareDownload(ctx context.Context, accept string) (d downloa
 	if d.contentType = rawType; !strings.Contains(accept, rawType) {
 		d.contentType, d.write = jsonType, wrapInJSON(d.write)
 	}
-	size, err := batch.Size(d.write)
-	d.size = int64(size)
+	counter := &byteCounter{ctx: ctx}
+	err = d.write(counter)
+	d.size = counter.n
 	return d, err
+}
+
+// A byteCounter fails once ctx is done, which interrupts the state machine.
+type byteCounter struct {
+	ctx context.Context
+	n   int64
+}
+
+func (c *byteCounter) Write(b []byte) (int, error) {
+	c.n += int64(len(b))
+	return len(b), context.Cause(c.ctx)
 }
 
 var errNotUnicode = errorf(http.StatusNotAcceptable, "the state is not valid UTF-8: request it with Accept: %s", rawType)

@@ -10,6 +10,8 @@ import (
 // compare each step's effects with the write-ahead log, which keeps its own copy of the durable
 // state. A violation means a bug or corrupt memory. It stops the member before the effect reaches
 // the disk or the network, which turns a fault that Paxos cannot tolerate into a crash.
+//
+// The proof of package paxos restates the conditions, as retractsNothing and isBacked. Change both.
 
 func brokenInvariant(format string, args ...any) error {
 	return fmt.Errorf("internal error: broken invariant: %.400s", fmt.Sprintf(format, args...))

@@ -175,3 +175,32 @@ func TestCanceledStartBootstrapsNothing(t *testing.T) {
 		require.Equal(t, "8", c.invoke(1, "anne"))
 	})
 }
+
+func TestFencingTokensGrowAcrossRestores(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var highest paxos.Ballot
+		var saved strings.Builder
+		for generation := range uint64(3) {
+			c := ledBy(t, 1, func(o *Options) { o.Restore = saved.String() })
+			saved.Reset()
+			require.NoError(t, c.nodes[2].Backup(await.Context(t), &saved))
+
+			// The backup knows nothing of these elections.
+			for _, a := range c.first {
+				ctx, cancel := context.WithCancel(await.Context(t))
+				require.NoError(t, c.nodes[a].TransferLeadership(ctx, a))
+				before := highest
+				_ = c.nodes[a].WhileLeading(ctx, func(_ context.Context, token paxos.Ballot) {
+					highest = token
+					cancel()
+				})
+				require.True(t, before.Less(highest), "%v follows %v", highest, before)
+			}
+
+			c.finish()
+			s, err := salvage([]disk.Files{c.disks[1]}, newLedger)
+			require.NoError(t, err)
+			require.Equal(t, generation, s.Generation)
+		}
+	})
+}

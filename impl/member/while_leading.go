@@ -18,9 +18,10 @@ var ErrLeadershipLost = errors.New("this member is no longer the leader")
 // majority notices within three leader timeouts. WhileLeading waits for the task to return before
 // it starts another, and does not restart a task that returns while the member still leads.
 //
-// The tasks of an old and a new leader can overlap. The ballot is a fencing token: a later leader
-// has a higher one (paxos.Ballot.Less). A resource that the task writes to should reject any token
-// lower than the highest that it has seen.
+// The tasks of an old and a new leader can overlap. A later leader has a higher fencing token
+// (paxos.Ballot.Less), so a resource that the task writes to should reject any token lower than the
+// highest that it has seen. The token is the ballot, with Status.Generation<<40 added to its number,
+// so that a restored cluster also fences off the one from which its backup was taken.
 //
 // WhileLeading returns when ctx is done or the member has stopped, with the reason.
 func (m *Member) WhileLeading(ctx context.Context, task func(ctx context.Context, token paxos.Ballot)) error {
@@ -39,7 +40,7 @@ func (m *Member) WhileLeading(ctx context.Context, task func(ctx context.Context
 
 // A term is a period in which this member leads with one ballot.
 type term struct {
-	ballot  paxos.Ballot
+	token   paxos.Ballot
 	expires time.Time // unless the event loop hears from a majority again
 }
 
@@ -47,18 +48,19 @@ func (m *Member) currentTerm() (t term, leads bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := &m.status
-	return term{s.Ballot, s.leadsUntil}, s.Leads && m.sched.Now().Before(s.leadsUntil)
+	token := paxos.Ballot{N: s.Generation<<40 + s.Ballot.N, Leader: s.Ballot.Leader}
+	return term{token, s.leadsUntil}, s.Leads && m.sched.Now().Before(s.leadsUntil)
 }
 
 func (m *Member) runDuringTerm(ctx context.Context, first term, task func(context.Context, paxos.Ballot)) {
 	taskCtx, cancel := context.WithCancelCause(ctx)
 	var running sched.Group
-	running.Go(m.sched, func() { task(taskCtx, first.ballot) })
+	running.Go(m.sched, func() { task(taskCtx, first.token) })
 	var timer sched.Timer
 	for ctx.Err() == nil {
 		changed := m.nextStatus()
 		t, leads := m.currentTerm()
-		if !leads || t.ballot != first.ballot {
+		if !leads || t.token != first.token {
 			break
 		}
 		timer.Sleep(m.sched, changed, t.expires) // also ends if the event loop hangs

@@ -5,8 +5,23 @@ import "multipaxos/internal/fullsim/env"
 // Backups checks that a backup holds a recent state of the cluster, and its version.
 type Backups struct {
 	checker
-	history    *History
-	divergence *Divergence
+	history     *History
+	divergence  *Divergence
+	generations map[int]uint64 // by cluster
+}
+
+// Restoring is called when the current cluster has replaced the one of which b is a backup.
+func (o *Backups) Restoring(b *env.Backup) {
+	o.generations[o.Cluster] = 1
+	if b.Sealed {
+		o.generations[o.Cluster] += o.generations[o.Cluster-1]
+	}
+}
+
+func (o *Backups) checkGeneration(s *env.Server) {
+	if got, want := s.Status.Generation, o.generations[o.Cluster]; s.Status.Joined && got != want {
+		o.violate(propertyBackups, "generation at %v: got %d, want %d", s.Node, got, want)
+	}
 }
 
 // Taking is called before a method that returns the state. It returns the check of the text, which
@@ -18,6 +33,9 @@ func (o *Backups) Taking(n *env.Node, method string) func(text string) *env.Back
 	calledAt := o.Now
 	minCount := h.acknowledged()
 	minVersion := h.minVersion
+	if method == "StreamLocalBackup" {
+		minCount, minVersion = 0, 0
+	}
 
 	return func(text string) *env.Backup {
 		if cluster != o.Cluster {

@@ -62,7 +62,8 @@ func New(w *env.World) *Set {
 
 	// Operations.
 	s.Versions = newVersions(c, s.History, s.Health, states)
-	s.Backups = &Backups{c, s.History, s.Divergence}
+	s.Backups = &Backups{c, s.History, s.Divergence, map[int]uint64{}}
+	c.On.TurnEnded.Do(s.Backups.checkGeneration)
 	s.Salvage = &Salvage{s.Backups, chosen, states}
 	s.Membership = newMembership(c, s.Health, s.Divergence)
 	s.Identity = newIdentity(c)

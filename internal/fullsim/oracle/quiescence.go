@@ -158,6 +158,8 @@ func (o *Quiescence) outOfDate(s *env.Server) string {
 		field = "Syncs"
 	case !n.Learner && o.AnyNode(isUnlisted):
 		field = "Learners"
+	case !n.Learner && status.Tolerance.Failures != (len(o.Voters())-1)/2:
+		field = "Tolerance"
 	case o.ConvertedAt <= o.Now && !converted:
 		field = "SessionProtocol"
 	default:

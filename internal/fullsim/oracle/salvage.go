@@ -79,8 +79,21 @@ func (o *Salvage) checkCertain(s *env.Salvage) *env.Backup {
 			b.State.Count, s.Version, s.Slot, want)
 	}
 	o.checkComplete(s)
+	o.checkLost(s)
 	o.history.commit(b.State, propertySalvage, certainState)
 	return b
+}
+
+// checkLost checks that a salvage names each voter of its last slot whose disk it lacks.
+func (o *Salvage) checkLost(s *env.Salvage) {
+	for _, n := range o.Nodes {
+		r := n.Replica()
+		votes := r != nil && !n.Foreign && r.Slot >= s.Slot && r.Voters.Votes(n.ID, n.Disk.ID, s.Slot)
+		copied := slices.ContainsFunc(s.Copies, func(d *env.Disk) bool { return d.ID == n.Disk.ID })
+		if votes && !copied && !slices.Contains(s.Lost, n.ID) {
+			o.violate(propertySalvage, "salvage lacks the disk of %v, but reports only %v as lost", n, s.Lost)
+		}
+	}
 }
 
 func (o *Salvage) checkComplete(s *env.Salvage) {

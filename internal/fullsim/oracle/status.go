@@ -82,6 +82,7 @@ func (o *statusFields) checkReplica(s *env.Server, r *paxos.Replica) {
 	check("Voters", listsVoters(status.Voters, r))
 	check("Votes", status.Votes == n.Votes())
 	check("Removed", status.Removed == (node.Acceptor != nil && !staysMember))
+	check("Superseded", status.Superseded == (node.Acceptor != nil && r.Voters.DiskOf(n.ID) != n.Disk.ID))
 	check("Compared", status.Compared < r.Slot)
 	check("Proposals", last.Proposals <= status.Proposals && last.Commands <= status.Commands)
 	check("SessionProtocol", status.SessionProtocol == 2 || o.BeganInOldFormat())
@@ -119,6 +120,20 @@ func (o *statusFields) checkPeers(s *env.Server) {
 	for _, id := range status.Learners {
 		check("Learners", heardWithin(id, 16) && (o.Node(id).WasLearner || o.Strangers != nil))
 	}
+	counting := 0
+	for _, id := range status.Members {
+		isNamed := func(m member.UncountedMember) bool { return m.Node == id }
+		if slices.ContainsFunc(status.Tolerance.Uncounted, isNamed) {
+			continue
+		}
+		counting++
+		if id == s.Node.ID {
+			check("Tolerance", status.Votes && !status.Superseded)
+		} else {
+			check("Tolerance", heardWithin(id, 16))
+		}
+	}
+	check("Tolerance", 2*(counting-status.Tolerance.Failures) > len(status.Members))
 	for _, peer := range status.Foreign {
 		check("Foreign", heardWithin(peer.Node, 15))
 	}

@@ -8,8 +8,8 @@ import (
 	"multipaxos/internal/fullsim/env"
 )
 
-// Tasks checks that WhileLeading runs one task while its member leads, with the ballot as its
-// fencing token.
+// Tasks checks that WhileLeading runs one task while its member leads, with a fencing token of
+// its generation and ballot.
 type Tasks struct {
 	checker
 	health *Health
@@ -35,6 +35,7 @@ func newTasks(c checker, health *Health) *Tasks {
 
 // Started is called when a task starts.
 func (o *Tasks) Started(ctx context.Context, s *env.Server, token paxos.Ballot) {
+	token.N -= s.Member.Status().Generation << 40 // Backups checks the generation
 	t := o.tasks.of(s)
 	restarted := t.finished && token == t.token
 	switch {

@@ -28,11 +28,12 @@ func (o *operator) listContacts(n *env.Node) {
 // move restarts a node at another address. No other node's configuration changes. Its own has the
 // current addresses of the others only if it cannot be expected to remember them.
 func (o *operator) move(n *env.Node, d time.Duration) {
-	if learners := o.Learners(); len(learners) > 0 && (len(o.Voters()) == 1 || o.OneIn(3)) {
-		n = pick(o.World, learners...) // nobody could tell them where a sole voter went
+	if learners := o.Learners(); len(learners) > 0 && o.OneIn(3) {
+		n = pick(o.World, learners...)
 	}
 	o.Stats.Did[plan.Move]++
-	if !o.remembersVoters(n) {
+	// Nobody else could tell the learners where a sole voter went, so it must list them.
+	if !o.remembersVoters(n) || len(o.Voters(n)) == 0 {
 		n.Listed = env.AddressesOf(o.Nodes)
 	}
 
@@ -46,7 +47,7 @@ func (o *operator) move(n *env.Node, d time.Duration) {
 
 	// It must receive frames at its new address.
 	o.WaitFor(func() bool { return n.Up() && o.load.read(n, 0, o.Patience) == nil })
-	// No voter seeks a learner, so that must hear the news from the others before they move too.
+	// A learner that no voter lists must hear the news from the others before they move too.
 	isUnaware := func(learner *env.Node) bool { return !learner.Up() || !learner.Server.CanDial(n) }
 	o.WaitFor(func() bool { return n.Learner || !slices.ContainsFunc(o.Learners(), isUnaware) })
 }

@@ -19,7 +19,7 @@ type recovery struct {
 }
 
 func (r *recovery) backUp(n *env.Node) {
-	if r.takeBackup(n, pick(r.World, "Snapshot", "Stream", "Backup", "StreamBackup")) != nil {
+	if r.takeBackup(n, pick(r.World, "Snapshot", "Stream", "Backup", "StreamBackup", "StreamLocalBackup")) != nil {
 		r.Stats.Did[plan.Backup]++
 	}
 }
@@ -40,6 +40,8 @@ func (r *recovery) takeBackup(n *env.Node, method string) *env.Backup {
 			return c.Member.Backup(c.Context, &text)
 		case "Stream":
 			write, err = c.Member.Stream(c.Context)
+		case "StreamLocalBackup":
+			write, size, err = c.Member.StreamLocalBackup(c.Context)
 		default:
 			write, size, err = c.Member.StreamBackup(c.Context)
 		}
@@ -55,7 +57,7 @@ func (r *recovery) takeBackup(n *env.Node, method string) *env.Backup {
 			}
 		}
 		err = write(&text)
-		if err == nil && method == "StreamBackup" {
+		if err == nil && method != "Stream" {
 			r.check.Backups.Streamed(c, size, text.Len())
 		}
 		return err
@@ -114,6 +116,7 @@ func (r *recovery) restoreCluster(b *env.Backup) {
 	}
 	r.check.History.Rewind(b)
 	r.NewCluster()
+	r.check.Backups.Restoring(b)
 	r.oldCopies = nil
 
 	first := r.Nodes[0]
