@@ -94,7 +94,8 @@ func annotation(e *Event, at int64) porcupine.Annotation {
 	case e.Note == NoteRestart:
 		a.Tag, a.Description, a.BackgroundColor = rowCrash+e.Node, "up", "#dcedc8"
 	case e.Note == NotePartition:
-		a.Tag, a.Description, a.BackgroundColor = rowPartition+e.Node, e.Text, "#ffe0b2"
+		// The text is in the tooltip: a long label would stretch every operation that overlaps it.
+		a.Tag, a.Description, a.BackgroundColor = rowPartition+e.Node, "cut", "#ffe0b2"
 	case e.Note == NoteHeal:
 		a.Tag, a.Description, a.BackgroundColor = rowPartition+e.Node, "healed", "#dcedc8"
 	default:
