@@ -82,9 +82,8 @@ func assertStored(d *paxos.Durable, messages []paxos.Envelope) error {
 }
 
 // assertSynced stops the member if it is about to send output that may depend on an unsynced write.
-// Only the withheld votes of own_votes.go need not be durable.
 func (m *core) assertSynced() (ok bool) {
-	if m.wal.Unsynced() > len(m.ownVotes.withheld) {
+	if !m.gate.IsOpen() || m.wal.Unsynced() > 0 {
 		m.fail(brokenInvariant("output would leave before the log is synced"))
 	}
 	return m.fatal == nil

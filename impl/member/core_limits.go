@@ -67,7 +67,7 @@ func (m *core) reserveIDs() {
 	used := max(m.reads.id, m.router.nextID) - requestIDBase(m.node.Disk)
 	if end := (m.wal.Segment() + 1) * perSegment; int64(end-used) < int64(perSegment/2) {
 		m.wal.Rotate()
-		m.unsynced = true
+		m.gate.RequireSync()
 	}
 }
 

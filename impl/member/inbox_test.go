@@ -25,7 +25,7 @@ func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
 
 	put(command)
 	require.True(t, woken(), "nothing is under way")
-	b.setDeferrable(inputKinds{commands: true})
+	b.deferCommands(true)
 	put(command)
 	require.False(t, woken())
 	put(command)
@@ -34,9 +34,9 @@ func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
 	put(input{event: callCanceled{}})
 	require.True(t, woken())
 	put(command)
-	b.setDeferrable(inputKinds{})
+	b.deferCommands(false)
 	require.True(t, woken(), "the command can be proposed now")
-	b.setDeferrable(inputKinds{})
+	b.deferCommands(false)
 	require.False(t, woken(), "nothing waits")
 }
 
@@ -55,21 +55,4 @@ func TestInboxLimitCountsOnlyQueuedFrames(t *testing.T) {
 	items, err := b.takeAll(nil)
 	require.NoError(t, err)
 	require.Len(t, items, 2, "what this process says is never lost")
-}
-
-func TestInboxDefersOnlyQueriesThatNeedAQuorum(t *testing.T) {
-	b := inbox{wake: make(chan struct{}, 1)}
-	b.setDeferrable(inputKinds{queries: true})
-	require.NoError(t, b.postCall(&call{query: true}))
-	require.Empty(t, b.wake)
-	b.setDeferrable(inputKinds{})
-	require.Len(t, b.wake, 1)
-	<-b.wake
-	require.NoError(t, b.postCall(&call{query: true}))
-	require.Empty(t, b.wake, "the event loop has been woken already")
-
-	_, _ = b.takeAll(nil)
-	b.setDeferrable(inputKinds{queries: true})
-	require.NoError(t, b.postCall(&call{query: true, maxStaleness: 1}))
-	require.Len(t, b.wake, 1)
 }

@@ -57,17 +57,6 @@ func TestJobSkipsWhatTheReplicaWouldAndEndsAtAMembershipChange(t *testing.T) {
 	require.Len(t, r.Sessions, 1)
 }
 
-func TestDecisionOnAnUnsyncedVoteWaitsForTheFsync(t *testing.T) {
-	a, r := newTestApplier(), &paxos.Replica{Slot: 1}
-	a.holdFrom(2)
-	for _, slot := range []paxos.Slot{1, 3, 2, 4} {
-		a.intercept(r, 1, decisionOf(slot, 7, ""))
-	}
-	require.Len(t, a.planJob(r, noReaders).steps, 1)
-	a.holdFrom(0)
-	require.Len(t, a.planJob(r, noReaders).steps, 4)
-}
-
 func TestReadsAndDecisionsTakeTurns(t *testing.T) {
 	a, r := newTestApplier(), &paxos.Replica{Slot: 1}
 	a.intercept(r, 2, decisionOf(1, 7, ""))

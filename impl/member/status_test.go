@@ -98,16 +98,3 @@ func TestStatusCoversDeliveredResponses(t *testing.T) {
 		clients.Wait()
 	})
 }
-
-func TestStatusWithinATurnOmitsAnUnsyncedPromise(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 1, nil)
-		m := c.start(1)
-		c.invoke(1, "anne")
-		c.kill(1) // the test takes the place of the event loop
-		synced := m.Status().Ballot
-		m.core.node.Acceptor.BallotNum.N++
-		m.publishProgress()
-		require.Equal(t, synced, m.Status().Ballot)
-	})
-}

@@ -1,7 +1,6 @@
 package env
 
 import (
-	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -423,47 +422,29 @@ func (f *file) Sync() error {
 
 // beginSync is called before an operation that makes a file durable, and returns what to call after
 // it. A segment then holds everything that was appended to the write-ahead log before the
-// operation, or before the flush that it belongs to.
+// operation.
 func (d *Disk) beginSync(f *file) (synced func()) {
 	server := d.Node.Server
 	if server.Probe == nil || !f.isSegment() {
 		return func() {}
 	}
 
-	writes := cmp.Or(server.flushing, server.appendedWrites())
+	durable, oldFormat, steps := server.Probe.Durable(), server.Probe.OldFormat(), d.Steps
 	return func() {
 		server.Syncs++
 		if d.Erased {
 			return
 		}
 
-		if writes.durable.Slot != d.Synced.Slot {
+		if durable.Slot != d.Synced.Slot {
 			server.LogBytesBefore = server.LogBytes
 			server.LogBytes = 0
 		}
-		d.Synced = writes.durable
-		d.OldFormat = writes.oldFormat
-		d.SyncedSteps = writes.steps
+		d.Synced = durable
+		d.OldFormat = oldFormat
+		d.SyncedSteps = steps
 		d.w.On.Synced.emit(d)
 	}
-}
-
-// logWrites describes the writes that an fsync of the write-ahead log makes durable.
-type logWrites struct {
-	durable   paxos.Durable
-	oldFormat bool
-	steps     int
-}
-
-func (s *Server) appendedWrites() *logWrites {
-	return &logWrites{s.Probe.Durable(), s.Probe.OldFormat(), s.Node.Disk.Steps}
-}
-
-// beginFlush notes what a background task is about to sync. The event loop may append more
-// meanwhile.
-func (s *Server) beginFlush() (finished func()) {
-	s.flushing = s.appendedWrites()
-	return func() { s.flushing = nil }
 }
 
 // Text returns the contents of a file, or "". It takes no time and never fails.

@@ -118,9 +118,7 @@ func (s *Server) afterTurn() {
 
 func (s *Server) observeTurn() {
 	w, d := s.w, s.Node.Disk
-	if s.flushing == nil {
-		d.Returned = d.Synced
-	}
+	d.Returned = d.Synced
 	s.observeReportedVotes()
 
 	l := s.Probe.Node().Leader

@@ -48,11 +48,10 @@ type Server struct {
 	// Files.
 	OpenFiles      int
 	Syncs          uint64
-	Failures       int        // of file operations and snapshots
-	SegmentBytes   int        // the size of the records in the current segment
-	LogBytes       int        // the size of the records since the last checkpoint
-	LogBytesBefore int        // LogBytes when that was written
-	flushing       *logWrites // what a goroutine syncs for the event loop, or nil
+	Failures       int // of file operations and snapshots
+	SegmentBytes   int // the size of the records in the current segment
+	LogBytes       int // the size of the records since the last checkpoint
+	LogBytesBefore int // LogBytes when that was written
 
 	// State machines.
 	OpenMachines  int
@@ -210,7 +209,7 @@ func (s *Server) start() error {
 	d := n.Disk
 	m, probe, err := startMember(o, &simhook.Env{
 		Simulator: s, Files: d, Disk: d.ID, LowLimits: w.LowLimits, Record: s.record, AfterStep: s.afterStep,
-		AfterTurn: s.afterTurn, BeforeSnapshotTask: s.beforeSnapshotTask, BeginFlush: s.beginFlush,
+		AfterTurn: s.afterTurn, BeforeSnapshotTask: s.beforeSnapshotTask,
 	})
 	if err != nil {
 		return err

@@ -22,7 +22,7 @@ const (
 	Removing        Stage = "removing"         // a call of Remove waits there
 	Transferring    Stage = "transferring"     // a leadership transfer waits there
 	Upgrading       Stage = "upgrading"        // a call of Upgrade waits there
-	Flushing        Stage = "flushing"         // it syncs its own votes in the background
+	Flushing        Stage = "flushing"         // it leads, and has proposals in flight
 	Streaming       Stage = "streaming"        // it has more in flight than its smallest window
 	Leading         Stage = "leading"          // it reports that it leads
 	Applying        Stage = "applying"         // its state machine runs in the background

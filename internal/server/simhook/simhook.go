@@ -27,9 +27,6 @@ type Env struct {
 	AfterTurn func()
 	// BeforeSnapshotTask runs at the start of each goroutine that reads a whole snapshot.
 	BeforeSnapshotTask func()
-	// BeginFlush runs in the event loop when it hands the writes so far to a goroutine that syncs
-	// them. That goroutine calls the result when it has finished.
-	BeginFlush func() (finished func())
 }
 
 // A Probe exposes the internal state of a member to the simulator's properties.
