@@ -83,10 +83,11 @@ func serviceEvents(t *testing.T, r *recorded) (events []string, responses int) {
 		if r := c.response; r != nil {
 			command = s.command(r.Session, r.Seq, c.Input)
 			result := fmt.Sprintf("Rejected(%q)", batch.Status(r.Status))
+			unpadded := strings.TrimLeft(r.Output, ".")
 			if id, _ := strconv.ParseUint(r.Output, 10, 64); r.Session == 0 {
 				command = s.command(0, 0, s.opener[id])
 				result = fmt.Sprintf("Executed(%q, %s)", s.opener[id], s.session(id))
-			} else if position, name, _ := strings.Cut(r.Output, " "); isExecuted(batch.Status(r.Status)) {
+			} else if position, name, _ := strings.Cut(unpadded, " "); isExecuted(batch.Status(r.Status)) {
 				result = fmt.Sprintf("Executed(%q, %s)", name, position)
 			}
 			if r.Output != paxos.MachineFailed { // which names no command
