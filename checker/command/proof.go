@@ -1,8 +1,11 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
 
 	"github.com/urfave/cli/v3"
 
@@ -37,8 +40,7 @@ func proofCommand() *cli.Command {
 			}
 			// The code comes first: it changes more often than the core, and is proved sooner.
 			if !c.Args().Present() && !c.IsSet("source") {
-				packages := append([]string{codeproof.Protocol}, codeproof.Server...)
-				if err := proveCode(ctx, c, nil, packages...); err != nil {
+				if err := proveAllCode(ctx, c); err != nil {
 					return err
 				}
 				_, _ = fmt.Fprintln(stdout)
@@ -67,6 +69,18 @@ func obligationNames(args []string) (names []string) {
 		}
 	}
 	return names
+}
+
+// proveAllCode proves all packages. Without Go or the sources it says so, and leaves the verdict to
+// the proof of the core, which needs neither.
+func proveAllCode(ctx context.Context, c *cli.Command) error {
+	_, noGo := exec.LookPath("go")
+	_, noSources := os.Stat(codeproof.Protocol)
+	if err := cmp.Or(noGo, noSources); err != nil {
+		_, _ = fmt.Fprintf(stdout, "The Go code was NOT proved, and the rest is about the core alone: %v\n", err)
+		return nil
+	}
+	return proveCode(ctx, c, nil, append([]string{codeproof.Protocol}, codeproof.Server...)...)
 }
 
 // proveCode proves the given theorems about packages, or all.

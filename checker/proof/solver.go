@@ -48,7 +48,7 @@ const outputLimit = 4 << 20
 // ask runs z3 on a file, and returns its answer, with the values if the file asks for them.
 func (s solver) ask(ctx context.Context, file string, timeout time.Duration) (Answer, string, error) {
 	// z3 has a timeout of its own; the context ends a z3 that ignores it.
-	ctx, cancel := context.WithTimeout(ctx, timeout+timeout/2)
+	ctx, cancel := context.WithTimeout(ctx, timeout+min(timeout/2, time.Second))
 	defer cancel()
 	out, err := s.run(ctx, file, timeout)
 	if ctx.Err() == context.DeadlineExceeded {

@@ -23,6 +23,9 @@ func (p *program) gaps(r *run, o *obligation) (list []string) {
 	if strings.HasSuffix(o.stage, "the loop") {
 		list = append(list, "The loop is wrong, or it needs a new invariant.")
 	}
+	if strings.Contains(o.rule, "must not overflow") {
+		list = append(list, "If the operands are small, the proof needs a new invariant that bounds them.")
+	}
 	for _, loop := range o.bareLoops {
 		if loop.affects(o.query, map[*term]bool{}) {
 			list = append(list, fmt.Sprintf("%s: nothing is known of what this loop changes. "+

@@ -1,0 +1,34 @@
+package command
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/proof"
+)
+
+// The core needs only z3. A small system stands in for it.
+func TestProofWithoutGo(t *testing.T) {
+	z3, err := exec.LookPath("z3")
+	require.NoError(t, err)
+	source, err := os.ReadFile("../proof/testdata/lock.proof")
+	require.NoError(t, err)
+	dir := t.TempDir()
+	t.Chdir(dir)
+	t.Setenv("PATH", dir)
+	require.NoError(t, os.Symlink(z3, "z3"))
+	require.NoError(t, os.MkdirAll(filepath.Dir(proof.DefaultSource), 0o755))
+	require.NoError(t, os.WriteFile(proof.DefaultSource, source, 0o644))
+
+	code, stdout, _ := check(t, "proof")
+	require.Zero(t, code, stdout)
+	require.Regexp(t, `^The Go code was NOT proved.*"go"`, stdout)
+	for _, part := range []string{"code", "server"} {
+		code, _, _ = check(t, "proof", part)
+		require.Equal(t, 2, code, part)
+	}
+}
