@@ -27,7 +27,7 @@ import (
 const Protocol = "impl/paxos"
 
 // Server lists the proved packages of the server. Their theorems stand alone, without a core.
-var Server = []string{"impl/batch"}
+var Server = []string{"impl/batch", "internal/server/outputgate"}
 
 // sharedFiles are the proof files of Protocol that the proofs of all packages include.
 var sharedFiles = []string{languageFile, libraryFile}

@@ -3,6 +3,7 @@ package codeproof
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path"
@@ -97,20 +98,16 @@ func newChecker(t *testing.T, p *program) *checker {
 	return &checker{program: p, z3: z3, w: t.Output()}
 }
 
-// findModel asks whether the facts and the path of a query are consistent. z3 finds most models
-// sooner without its triggers.
-func findModel(t *testing.T, c *checker, r *run, o *obligation, limit int) (answer proof.Answer) {
+// findModel asks whether the facts and the path of a query are consistent. Whether z3 finds a model
+// depends on its seed, so each attempt has its own. It finds most sooner without its triggers.
+func findModel(t *testing.T, c *checker, r *run, o *obligation, limit, attempt int) proof.Answer {
 	s := newScript(r.builder)
 	s.ask(o, limit)
-	const noTriggers = "(set-option :smt.ematching false)\n"
-	for _, option := range []string{noTriggers, "", noTriggers + "(set-option :smt.random_seed 1)\n"} {
-		answers, err := c.z3.answers(t.Context(), option+s.String(), 1, proof.Sat)
-		require.NoError(t, err)
-		if answer = answers[0]; answer != proof.Unknown {
-			break
-		}
-	}
-	return answer
+	options := fmt.Sprintf("(set-option :smt.ematching %t)\n(set-option :smt.random_seed %d)\n",
+		attempt == 1, max(attempt-1, 0))
+	answers, err := c.z3.answers(t.Context(), options+s.String(), 1, proof.Sat)
+	require.NoError(t, err)
+	return answers[0]
 }
 
 // Contradictory hypotheses would prove anything. So those of each case must have a model, and so
@@ -123,28 +120,32 @@ func TestLongNotVacuous(t *testing.T) {
 }
 
 func checkNotVacuous(t *testing.T, p *program, runs []*run) {
-	c, taken, complete := newChecker(t, p), map[string]bool{}, 0
-	for _, r := range runs {
-		end := findModel(t, c, r, r.end, resourceLimit/10)
-		if end == proof.Sat {
-			complete++
-		}
-		if end == proof.Unsat {
-			t.Errorf("%s cannot reach its end", r.name())
-		}
-		if end != proof.Sat && r.hypotheses != nil && findModel(t, c, r, r.hypotheses, resourceLimit) != proof.Sat {
-			t.Errorf("z3 finds no model for the hypotheses of %s", r.name())
-		}
-		for name, paths := range r.actions {
-			for _, o := range paths {
-				taken[name] = taken[name] || findModel(t, c, r, o, resourceLimit/3) == proof.Sat
+	c := newChecker(t, p)
+	requireModel := func(what string, runs []*run, queries func(*run) []*obligation) {
+		for attempt := range 30 {
+			for _, r := range runs {
+				for _, o := range queries(r) {
+					if findModel(t, c, r, o, resourceLimit/3, attempt) == proof.Sat {
+						return
+					}
+				}
 			}
 		}
+		t.Errorf("z3 finds no model for %s", what)
 	}
-	t.Logf("z3 finds a complete path through %d of %d cases", complete, len(runs))
-	for _, a := range p.core.Actions {
-		if !taken[a.Name] {
-			t.Errorf("z3 finds no path that takes %s", a.Name)
+
+	for _, r := range runs {
+		end := findModel(t, c, r, r.end, resourceLimit/10, 0)
+		if end == proof.Unknown {
+			end = findModel(t, c, r, r.end, resourceLimit/10, 1)
 		}
+		require.NotEqual(t, proof.Unsat, end, "%s cannot reach its end", r.name())
+		if end != proof.Sat && r.hypotheses != nil {
+			requireModel("the hypotheses of "+r.name(), []*run{r},
+				func(r *run) []*obligation { return []*obligation{r.hypotheses} })
+		}
+	}
+	for _, a := range p.core.Actions {
+		requireModel("a path that takes "+a.Name, runs, func(r *run) []*obligation { return r.actions[a.Name] })
 	}
 }

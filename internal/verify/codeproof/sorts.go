@@ -133,20 +133,26 @@ func (x *executor) interfaceSort(t types.Type) *sort {
 	return s
 }
 
+// isOwnInterface reports whether t is an interface of the package, or of the protocol.
 func (x *executor) isOwnInterface(t types.Type) bool {
 	named, ok := types.Unalias(t).(*types.Named)
-	return ok && types.IsInterface(t) && named.Obj().Pkg() == x.pkg
+	if !ok || !types.IsInterface(t) {
+		return false
+	}
+	pkg := named.Obj().Pkg()
+	return pkg == x.pkg || pkg != nil && strings.HasSuffix(pkg.Path(), Protocol)
 }
 
-// dynamicTypes returns the structs and objects of the package that implement an interface. It
+// dynamicTypes returns the structs and objects of an interface's package that implement it. It
 // leaves out wrappers that embed an interface; storing one in an interface is an error.
 func (x *executor) dynamicTypes(iface types.Type) []types.Type {
 	if list, ok := x.implementers[iface]; ok {
 		return list
 	}
 	var list []types.Type
-	for _, name := range x.pkg.Scope().Names() {
-		o, isType := x.pkg.Scope().Lookup(name).(*types.TypeName)
+	scope := types.Unalias(iface).(*types.Named).Obj().Pkg().Scope()
+	for _, name := range scope.Names() {
+		o, isType := scope.Lookup(name).(*types.TypeName)
 		if !isType || o.IsAlias() || o.Type().(*types.Named).TypeParams() != nil {
 			continue
 		}
