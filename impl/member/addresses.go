@@ -37,10 +37,12 @@ func (s *storage) loadAddresses() (string, error) {
 	if names, err := s.files.List(); err != nil || !slices.Contains(names, addressesFile) {
 		return "", err
 	}
+
 	data, err := s.files.Read(addressesFile)
 	if err != nil {
 		return "", err
 	}
+
 	text := string(data)
 	lines := text[:max(0, len(text)-len(checksumLine("")))]
 	if text != lines+checksumLine(lines) {
@@ -58,14 +60,17 @@ func checksumLine(lines string) string {
 func newAddressBook(ctx *nodeContext, network Network, s *storage, configured map[paxos.Address]string,
 	saved string) *addressBook {
 	b := &addressBook{nodeContext: ctx, storage: s, configured: configured, saved: saved}
-	if b.network, _ = network.(AddressNetwork); b.network == nil {
+	b.network, _ = network.(AddressNetwork)
+	if b.network == nil {
 		return b
 	}
+
 	for a, address := range configured {
 		if a <= paxos.MaxAddress {
 			b.known[a] = address
 		}
 	}
+
 	for line := range strings.Lines(saved) {
 		var a paxos.Address
 		var address string
@@ -88,8 +93,9 @@ func (b *addressBook) of(a paxos.Address) string { return b.known[a] }
 
 // learn records a node's address, unless the network refuses it.
 func (b *addressBook) learn(a paxos.Address, address string) {
-	if b.network == nil || a == b.self || address == "" || address == b.known[a] ||
-		strings.ContainsAny(address, " \t\r\n") || !b.network.SetAddress(a, address) {
+	wellFormed := address != "" && !strings.ContainsAny(address, " \t\r\n")
+	isNews := wellFormed && a != b.self && address != b.known[a]
+	if !isNews || b.network == nil || !b.network.SetAddress(a, address) {
 		return
 	}
 	b.log.Info("learned a peer's address", "peer", a.String(), "address", address, "before", b.known[a])
@@ -98,9 +104,11 @@ func (b *addressBook) learn(a paxos.Address, address string) {
 
 // save writes the file if it is out of date. After an error the member goes on, and tries again.
 func (b *addressBook) save(members paxos.Addresses) {
-	if !b.changed && members == b.members || b.network == nil || b.now.Before(b.retryAt) {
+	unchanged := !b.changed && members == b.members
+	if unchanged || b.network == nil || b.now.Before(b.retryAt) {
 		return
 	}
+
 	// A node that is catching up has yet to learn of some members, so it keeps what it had saved.
 	var lines strings.Builder
 	for i, address := range b.known {
@@ -110,6 +118,7 @@ func (b *addressBook) save(members paxos.Addresses) {
 			fmt.Fprintln(&lines, a, address)
 		}
 	}
+
 	if text := lines.String(); text != b.saved {
 		if err := b.storage.replaceFile(addressesFile, text+checksumLine(text)); err != nil {
 			b.log.Warn("cannot save the addresses of peers", "reason", err)

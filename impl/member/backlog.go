@@ -38,6 +38,7 @@ func (b *backlog[T]) admit(table *paxos.Slots[T], next, slot paxos.Slot, p paxos
 		// A new leader proposes the reported votes again. Refusing them would gain nothing.
 		return true
 	}
+
 	if b.room <= 0 && next >= b.resumeAt {
 		b.count(table.From(next), limit)
 	}
@@ -54,13 +55,16 @@ func (b *backlog[T]) count(unapplied paxos.Slots[T], limit int) {
 	for _, entry := range unapplied.All() {
 		used += costOf(b.proposal(entry))
 	}
+
 	threshold := limit - limit/16
 	if used <= threshold {
 		b.room = limit - used
 		return
 	}
+
 	for slot, entry := range unapplied.All() {
-		if used -= costOf(b.proposal(entry)); used <= threshold {
+		used -= costOf(b.proposal(entry))
+		if used <= threshold {
 			b.resumeAt = slot + 1
 			return
 		}
@@ -100,9 +104,9 @@ func (a *admission) admitDecision(r *paxos.Replica, from paxos.Address, m paxos.
 	return a.decisions.admit(&r.Decisions, r.Slot, m.Slot, m.Proposal, a.limits.backlogBytes)
 }
 
-// proposeFilter thins out the Propose messages for slots whose decisions wait for the state machine.
-// The Replica does not know those decisions. It proposes for one used slot after another, and each
-// such Propose fetches CatchupBatch decisions again.
+// proposeFilter thins out the Propose messages for slots whose decisions wait for the state
+// machine. The Replica does not know those decisions. It proposes for one used slot after another,
+// and each such Propose fetches CatchupBatch decisions again.
 //
 // Invariant: the loss is fair. A busy member may never run out of waiting decisions, so each
 // proposal passes once per InvokeRetransmit, and the leader finds a free slot for it.

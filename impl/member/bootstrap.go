@@ -30,7 +30,7 @@ func (m *Member) Bootstrap(ctx context.Context, absent ...paxos.Address) error {
 		}
 		r.absent = r.absent.With(a)
 	}
-	return m.request(ctx, r, bootstrapCanceled{r}, done, ErrUnknown)
+	return m.request(ctx, r, func() { m.core.bootstrapper.cancel(r) }, done, ErrUnknown)
 }
 
 // bootstrapper decides when an empty node may bootstrap the cluster.
@@ -121,10 +121,12 @@ func (b *bootstrapper) observe(in *input) {
 	if isJoin {
 		b.joins[in.from] = join.Disk
 	}
+
 	r := b.attempt
+	hasState := !isJoin && (in.message != nil || welcomeIn(in) != nil)
 	switch {
 	case r == nil:
-	case in.stamp.belongs(), in.stamp.kind == unstamped && !isJoin && (in.message != nil || welcomeIn(in) != nil):
+	case in.stamp.belongs(), in.stamp.kind == unstamped && hasState:
 		b.giveUp(alreadyBelongs(in.from))
 	case isJoin && in.stamp.kind == unstamped: // an earlier release gives no other response
 		r.empty[in.from] = join.Disk
@@ -148,7 +150,8 @@ func (b *bootstrapper) handleGreeting(from paxos.Address, g *greeting, fresh boo
 
 // tick returns the attempt if the cluster is to be bootstrapped now, and the Joins for the Seed.
 func (b *bootstrapper) tick() (r *bootstrapRequest, joins paxos.Voters) {
-	if r = b.attempt; r == nil {
+	r = b.attempt
+	if r == nil {
 		return nil, nil
 	}
 

@@ -40,7 +40,8 @@ func parseReport(text string) (slot paxos.Slot, from paxos.Address, r checksumRe
 	}
 	n, _ := fmt.Sscanf(text, reportFormat, &slot, &from, &r.sum, &r.disk, &r.source, &r.since, &r.lastPanic,
 		&r.convicted, &r.took)
-	return slot, from, r, n >= 3 && slot > 0 && from > 0 && max(from, r.source) <= paxos.MaxAddress
+	validNodes := from > 0 && max(from, r.source) <= paxos.MaxAddress
+	return slot, from, r, n >= 3 && slot > 0 && validNodes
 }
 
 // A comparison collects the reports about the state after the slots below slot.
@@ -65,7 +66,9 @@ func (c *comparison) add(from paxos.Address, r checksumReport) {
 	if c.reports == nil {
 		c.reports = map[paxos.Address]checksumReport{}
 	}
-	c.reports[from], c.reported, c.changed = r, c.reported.With(from), true
+	c.reports[from] = r
+	c.reported = c.reported.With(from)
+	c.changed = true
 }
 
 func (c *comparison) reportOf(a paxos.Address) checksumReport { return c.reports[a] }
@@ -86,28 +89,34 @@ func (c *comparison) evaluate(members paxos.Addresses, timedOut bool) (v verdict
 	if !c.changed {
 		return v, false
 	}
+
 	c.changed = false
 	for _, a := range reported.List() {
 		group := c.agreeWith(a, reported)
-		if (group == members || 2*c.countIndependent(group, reported) > members.Len()) && !c.allConvicted(group) {
+		prevails := group == members || 2*c.countIndependent(group, reported) > members.Len()
+		if prevails && !c.allConvicted(group) {
 			right := c.agreeWith(a, c.reported)
 			return verdict{right: right, wrong: c.reported &^ right}, true
 		}
 	}
+
 	if !c.closed {
 		return v, true
 	}
+
 	for _, a := range reported.List() {
 		// If a member of the same group did not panic either, the panic is not the cause.
 		if group := c.agreeWith(a, reported); c.panickedAlone(a, reported&^group) && !c.panickedAlone(a, group) {
 			v.wrong |= group
 		}
 	}
+
 	for _, a := range reported.List() {
 		if group := c.agreeWith(a, reported); group != reported && c.allConvicted(group) {
 			v.wrong |= group
 		}
 	}
+
 	rest := reported &^ v.wrong
 	for _, a := range rest.List() {
 		if c.agreeWith(a, rest) != rest {

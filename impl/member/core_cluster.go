@@ -24,7 +24,8 @@ func (m *core) connectCluster(firstID uint64) {
 
 // startCluster follows the node's first step.
 func (m *core) startCluster() {
-	if m.observeIdentity(); m.node.Replica != nil || !m.options.bootstraps() {
+	m.observeIdentity()
+	if m.node.Replica != nil || !m.options.bootstraps() {
 		return
 	}
 	m.bootstrapper.begin(&bootstrapRequest{atStart: true, hasBackup: m.storage.restoring, done: m.fail}, false)
@@ -68,7 +69,8 @@ func (m *core) admit(in *input) bool {
 	if r != nil {
 		return !isJoin || m.mayWelcome(in.from, join.Disk)
 	}
-	if m.bootstrapper.observe(in); m.fatal != nil {
+	m.bootstrapper.observe(in)
+	if m.fatal != nil {
 		return false
 	}
 	m.identity.commitTo(in)
@@ -97,7 +99,8 @@ func applicantIn(in *input) paxos.Address {
 // turned away.
 func (m *core) mayWelcome(a paxos.Address, disk paxos.DiskID) bool {
 	voting := m.node.Replica.Voters.DiskOf(a)
-	return m.leader.confirmedLeader() != 0 || voting == disk || voting == 0 && m.members.currentAndFuture().Has(a)
+	awaitsFirstVote := voting == 0 && m.members.currentAndFuture().Has(a)
+	return m.leader.confirmedLeader() != 0 || voting == disk || awaitsFirstVote
 }
 
 // addContact lets an empty node also ask a node that its options do not list. All listed ones may
@@ -162,6 +165,7 @@ func (m *core) bootstrapCluster(r *bootstrapRequest, joins paxos.Voters) {
 		}
 		m.wal.Renew()
 	}
+
 	m.timers.pending, m.loopback = nil, nil
 	m.journal.Restart(m.config.Contacts)
 	d := m.wal.Durable()

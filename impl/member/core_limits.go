@@ -15,15 +15,16 @@ import (
 func (m *core) pinsLog() bool {
 	r := m.node.Replica
 	// An urgent checkpoint does not wait for a peer, whose Restore may never return.
-	return m.quarantinePinsLog() || r != nil && m.pins.isPinned(r.First) &&
-		m.wal.Size() < m.checkpoints.maxPinnedBytes() && !m.checkpoints.isUrgent(r)
+	pinnedByPeer := r != nil && m.pins.isPinned(r.First) &&
+		m.wal.Size() < m.checkpoints.maxPinnedBytes()
+	return m.quarantinePinsLog() || pinnedByPeer && !m.checkpoints.isUrgent(r)
 }
 
 // hasCaughtUp reports whether the member no longer needs its peers to keep old decisions.
 func (m *core) hasCaughtUp() bool {
 	r := m.node.Replica
-	return max(r.NextSlot, m.applier.held.Last()+1) <= r.Slot+retainedSlots && m.leader.isCaughtUp() ||
-		m.members.isRemoved()
+	nearEnd := max(r.NextSlot, m.applier.held.Last()+1) <= r.Slot+retainedSlots
+	return nearEnd && m.leader.isCaughtUp() || m.members.isRemoved()
 }
 
 // knownNodes returns the members and the nodes of the configuration.
@@ -38,11 +39,14 @@ func (m *core) maintainSessions() {
 	if r == nil || m.now.Sub(m.sessionsScannedAt) < m.scaled(paxos.LeaderTimeout) {
 		return
 	}
+
 	m.sessionsScannedAt = m.now
 	m.proposer.takeStranded(r.Sessions, m.retryBatch)
-	if m.leader.confirmedLeader() == 0 || m.members.isRemoved() || m.leader.isSelf() && !m.canProposeLocally() {
+	awaitsElection := m.leader.isSelf() && !m.canProposeLocally()
+	if m.leader.confirmedLeader() == 0 || m.members.isRemoved() || awaitsElection {
 		return
 	}
+
 	m.proposer.largeOutputs(r, m.leader.leads(), func(client paxos.ClientID, seq uint64) {
 		if isBacklogged(r) {
 			return

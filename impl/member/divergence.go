@@ -94,7 +94,8 @@ func newDivergenceDetector(ctx *nodeContext, o *Options, disk paxos.DiskID, s st
 		standing: s, background: background, propose: propose, interrupt: func() {}}
 	d.since = 1 // the node that bootstraps the cluster applies all slots itself
 	// A restart replays old reports from the log. They must not undo the saved standing.
-	if d.judgedAt[d.self] = s.slot; s.quarantined {
+	d.judgedAt[d.self] = s.slot
+	if s.quarantined {
 		d.divergent = paxos.AddressesOf(d.self)
 	}
 	return d
@@ -116,10 +117,16 @@ func (d *divergenceDetector) observeRestart(slot paxos.Slot) {
 
 // observeSnapshot is called when the state below slot has been replaced by a peer's snapshot.
 func (d *divergenceDetector) observeSnapshot(from paxos.Address, slot paxos.Slot) {
-	d.since, d.lastPanic, d.applied, d.lastApplied = slot, 0, 0, 0
+	d.since = slot
+	d.lastPanic = 0
+	d.applied = 0
+	d.lastApplied = 0
 	d.instanceFrom, d.convicted = slot, false
 	if slot > 1 { // otherwise it is the cluster's initial state, which is right by definition
-		d.standing.source, d.standing.slot, d.judgedAt[d.self], d.unsaved = from, slot, slot, true
+		d.standing.source = from
+		d.standing.slot = slot
+		d.judgedAt[d.self] = slot
+		d.unsaved = true
 		d.doubt(slot)
 	}
 }
@@ -148,7 +155,10 @@ func (d *divergenceDetector) wantsState(r *paxos.Replica) bool {
 
 // startChecksum checksums a state in the background.
 func (d *divergenceDetector) startChecksum(state capturedState) {
-	d.checksumming, d.startedAt, d.lastApplied = true, d.now.Add(-state.cost), d.applied
+	d.checksumming = true
+	d.startedAt = d.now.Add(-state.cost)
+	d.lastApplied = d.applied
+
 	// These fields are copied now, because a snapshot or a panic may change them before the
 	// checksum is ready.
 	report := checksumReport{disk: d.disk, source: d.standing.source, since: d.since, lastPanic: d.lastPanic,
@@ -201,12 +211,15 @@ func (d *divergenceDetector) requestComparison(leading bool) {
 	if d.startedAt.IsZero() {
 		d.startedAt = d.now
 	}
+
+	periodElapsed := d.interval > 0 && d.now.Sub(d.startedAt) >= d.interval
+	inDoubt := d.doubtSlot != 0 || d.standing.quarantined
 	switch {
 	case d.checksumming, d.now.Before(latest(d.restUntil, d.allRestedAt)):
-	case leading && d.interval > 0 && d.now.Sub(d.startedAt) >= d.interval && d.applied != d.lastApplied:
+	case leading && periodElapsed && d.applied != d.lastApplied:
 		d.startedAt = d.now
 		d.propose(batch.Mark(compareEntry))
-	case (d.doubtSlot != 0 || d.standing.quarantined) && !d.now.Before(d.nextRequest):
+	case inDoubt && !d.now.Before(d.nextRequest):
 		// Each request makes all members checksum their states, and a quarantine may last for long,
 		// so the requests back off.
 		d.requestPeriod = min(max(2*d.requestPeriod, d.scaled(minRequestPeriod)), d.longestWait())
@@ -230,6 +243,7 @@ func (d *divergenceDetector) evaluate(members paxos.Addresses) {
 			d.applyVerdict(c, v, members)
 		}
 	}
+
 	// A removed member reports no more, and would otherwise be listed for ever.
 	d.divergent &= members.With(d.self)
 	d.disputed &= members
@@ -241,11 +255,13 @@ func (d *divergenceDetector) evaluate(members paxos.Addresses) {
 
 func (d *divergenceDetector) applyVerdict(c *comparison, v verdict, members paxos.Addresses) {
 	for _, a := range (v.right | v.wrong | v.undecided).List() {
-		if c.slot < d.judgedAt[a] || a == d.self && (c.reportOf(a).disk != d.disk || c.slot < d.standing.slot) {
+		aboutFormerSelf := a == d.self && (c.reportOf(a).disk != d.disk || c.slot < d.standing.slot)
+		if c.slot < d.judgedAt[a] || aboutFormerSelf {
 			continue // about an earlier state, or an earlier data directory
 		}
 		one := paxos.AddressesOf(a)
-		d.judgedAt[a], d.disputed = c.slot, d.disputed&^one|v.undecided&one
+		d.judgedAt[a] = c.slot
+		d.disputed = d.disputed&^one | v.undecided&one
 		if !v.undecided.Has(a) {
 			d.divergent = d.divergent&^one | v.wrong&one
 		}
@@ -253,11 +269,13 @@ func (d *divergenceDetector) applyVerdict(c *comparison, v verdict, members paxo
 			d.setStanding(c.slot, v.wrong.Has(a))
 		}
 	}
+
 	tookPart := c.reportOf(d.self).disk == d.disk && c.slot >= d.doubtSlot
 	// The doubt remains until a majority has compared a state that is recent enough, and until a
 	// state from a peer's snapshot is confirmed. Until then the member keeps asking.
 	if tookPart && 2*(c.reported&members).Len() > members.Len() && d.standing.source == 0 {
-		if d.doubtSlot = 0; !d.standing.quarantined {
+		d.doubtSlot = 0
+		if !d.standing.quarantined {
 			d.requestPeriod = 0
 		}
 	}
@@ -269,22 +287,27 @@ func (d *divergenceDetector) setStanding(slot paxos.Slot, wrong bool) {
 	// A verdict on a state from before the last restart or snapshot says nothing about this
 	// instance, which may have got it right.
 	d.convicted = wrong && slot > d.instanceFrom
+	unconfirmed := s.quarantined || s.source != 0
 	switch {
 	case wrong && !s.quarantined:
 		d.log.Error("quarantined: this member votes, but serves no requests, does not lead and sends no snapshots; "+
 			"restart it, and if that does not help, remove it from the cluster, and only then have it join with "+
 			"an empty data directory", "slot", slot-1)
-		s.quarantined, s.slot, d.unsaved = true, slot, true
-	case !wrong && (s.quarantined || s.source != 0):
+		s.quarantined = true
+		s.slot = slot
+		d.unsaved = true
+	case !wrong && unconfirmed:
 		if s.quarantined {
 			d.log.Info("quarantine lifted: this member's state matches the other replicas", "slot", slot-1)
 		}
 		*s, d.unsaved = standing{slot: slot}, true
 	}
+
 	// The state was right after the last panic, so that panic must not be blamed for a later
 	// difference.
 	if !wrong && d.lastPanic < slot {
-		d.since, d.lastPanic = max(d.since, slot), 0
+		d.since = max(d.since, slot)
+		d.lastPanic = 0
 	}
 }
 
@@ -297,7 +320,8 @@ func (d *divergenceDetector) comparedSlot() paxos.Slot {
 }
 
 func (d *divergenceDetector) fillStatus(s *Status) {
-	s.Compared, s.Quarantined = d.comparedSlot(), d.standing.quarantined
+	s.Compared = d.comparedSlot()
+	s.Quarantined = d.standing.quarantined
 	if differ := d.divergent | d.disputed; differ != 0 {
 		s.Differ = differ.List()
 	}

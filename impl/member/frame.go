@@ -102,6 +102,7 @@ func decodeFrame(from paxos.Address, frame []byte) ([]input, error) {
 		return nil, fmt.Errorf("unsupported frame version %d (supported: %d and %d)", version, wire.Messages,
 			currentFrameVersion)
 	}
+
 	var inputs []input
 	var sender stamp
 	for r.Len() > 0 {
@@ -124,6 +125,7 @@ func decodeFrame(from paxos.Address, frame []byte) ([]input, error) {
 			inputs = append(inputs, in)
 		}
 	}
+
 	for i := range inputs {
 		inputs[i].stamp = sender
 	}
@@ -169,7 +171,8 @@ func decodeEvent(from paxos.Address, r *wire.Reader) (event, error) {
 		seq, c := r.Number(), &condition{disk: paxos.DiskID(r.Number())}
 		c.promised = paxos.Ballot{N: r.Number(), Leader: paxos.Address(r.Byte())}
 		flags := r.Byte()
-		c.canLead, c.quarantined = flags&canLeadFlag != 0, flags&quarantinedFlag != 0
+		c.canLead = flags&canLeadFlag != 0
+		c.quarantined = flags&quarantinedFlag != 0
 		c.recoverable = paxos.Slot(r.Number())
 		return pong{number: seq, condition: c}, nil
 	default:

@@ -84,7 +84,8 @@ func newIdentityGuard(ctx *nodeContext, o *outbox, config paxos.ConfigID) *ident
 
 func (g *identityGuard) setStamp(kind stampKind, value uint64) {
 	g.own.kind, g.own.value = kind, value
-	if g.outbox.stamp = appendStamp(nil, g.own); kind == stampWithID {
+	g.outbox.stamp = appendStamp(nil, g.own)
+	if kind == stampWithID {
 		g.id = clusterID(value).String()
 	}
 }
@@ -105,7 +106,8 @@ func (g *identityGuard) observeState(node *paxos.Node, machine *batch.Machine) {
 		return
 	}
 	if id := storedClusterID(machine); id != 0 {
-		g.inState, g.generation = true, generationOf(machine)
+		g.inState = true
+		g.generation = generationOf(machine)
 		g.setStamp(stampWithID, uint64(id))
 		g.log.Info("the node belongs to a cluster", "cluster_id", g.id)
 	} else if g.own.kind == stampEmpty && node.Acceptor != nil {
@@ -124,7 +126,8 @@ func (g *identityGuard) admit(in *input, r *paxos.Replica) bool {
 		g.reject(in.from, reason)
 		return false
 	}
-	if len(g.rejected) > 0 && (in.stamp.kind == stampEmpty || in.stamp.kind == stampWithID && in.stamp == g.own) {
+	sameCluster := in.stamp.kind == stampWithID && in.stamp == g.own
+	if len(g.rejected) > 0 && (in.stamp.kind == stampEmpty || sameCluster) {
 		g.rejected = slices.DeleteFunc(g.rejected, func(p rejectedPeer) bool { return p.Node == in.from })
 	}
 	return true
@@ -156,6 +159,7 @@ func (g *identityGuard) mismatch(in *input, r *paxos.Replica) string {
 		// A member that has no ID yet is behind this one, which therefore knows of its vote.
 		return "its data directory has a vote that this cluster never gave"
 	}
+
 	// This check needs no stamp, so it also covers the binaries and directories of earlier
 	// releases.
 	if w := welcomeIn(in); w != nil && r != nil && r.Slot < w.Slot && !descendsFrom(w.State.Voters, r.Voters) {
@@ -197,7 +201,8 @@ func (g *identityGuard) reject(from paxos.Address, reason string) {
 	peer := ForeignPeer{from, reason}
 	i := slices.IndexFunc(g.rejected, func(p rejectedPeer) bool { return p.Node == from })
 	if i < 0 {
-		i, g.rejected = len(g.rejected), append(g.rejected, rejectedPeer{})
+		i = len(g.rejected)
+		g.rejected = append(g.rejected, rejectedPeer{})
 	}
 	if last := g.rejected[i]; last.ForeignPeer != peer || !g.isRecent(last) {
 		g.log.Error("rejecting a node of another cluster: check which of the two has the wrong data directory",

@@ -47,6 +47,7 @@ func renewedLaneID(sessions paxos.Sessions, self paxos.Address, disk paxos.DiskI
 			expired = uint64(s.ClientID)
 		}
 	}
+
 	block := (expired>>blockBits + 1) << blockBits
 	if block == 0 {
 		return 0, errNoClientIDs
@@ -73,6 +74,7 @@ func (p *proposer) largeOutputs(r *paxos.Replica, leading bool, replace func(cli
 			large = append(large, s)
 		}
 	}
+
 	for _, s := range large {
 		replace(s.ClientID, (s.Seq+1)|1)
 	}

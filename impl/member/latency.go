@@ -45,6 +45,7 @@ func (t *latencyTracker) localLatency(members paxos.Addresses) writeLatency {
 			acks = append(acks, p.roundTrip+p.latency.fsync)
 		}
 	}
+
 	if majority := members.Len()/2 + 1; len(acks) >= majority {
 		slices.Sort(acks)
 		l.commit = max(l.fsync, acks[majority-1])
@@ -110,7 +111,8 @@ func (w *windowedMin) add(d time.Duration, window int) {
 	if w.current == 0 || d < w.current {
 		w.current = d
 	}
-	if w.samples++; w.samples == window {
+	w.samples++
+	if w.samples == window {
 		*w = windowedMin{previous: w.current}
 	}
 }

@@ -61,16 +61,17 @@ func (t *leaderTracker) heardWithin(d time.Duration) bool { return t.now.Sub(t.h
 // isCaughtUp reports whether the replica keeps up with the leader. If there has been no leader for
 // a while, nobody is known to be ahead.
 func (t *leaderTracker) isCaughtUp() bool {
-	return t.lag.isSmall(t.now, t.scaled(paxos.LeaderTimeout)) ||
-		!t.joinedAt.IsZero() && t.now.Sub(latest(t.heartbeatAt, t.joinedAt)) > t.scaled(contactTimeout)
+	leaderless := !t.joinedAt.IsZero() && t.now.Sub(latest(t.heartbeatAt, t.joinedAt)) > t.scaled(contactTimeout)
+	return t.lag.isSmall(t.now, t.scaled(paxos.LeaderTimeout)) || leaderless
 }
 
 // observeMessage is called after the node has handled a message.
 func (t *leaderTracker) observeMessage(node *paxos.Node, from paxos.Address, message paxos.Message) {
 	a, ok := message.(paxos.Active)
 	// A deposed leader may still send heartbeats. They are no evidence that it leads.
-	if !ok || node.Replica == nil || node.Replica.Leader != from ||
-		node.Acceptor != nil && a.BallotNum.Less(node.Acceptor.BallotNum) {
+	deposed := node.Acceptor != nil && a.BallotNum.Less(node.Acceptor.BallotNum)
+	followed := node.Replica != nil && node.Replica.Leader == from
+	if !ok || !followed || deposed {
 		return
 	}
 	t.heartbeat, t.heartbeatAt = a.BallotNum, t.now
@@ -92,7 +93,8 @@ func (t *leaderTracker) observeTimeout(r *paxos.Replica) {
 func (t *leaderTracker) update(node *paxos.Node) (resend bool) {
 	ballot := t.leaderBallot(node)
 	if leader := node.Replica.Leader; leader != t.leader {
-		if t.leader = leader; t.presumed != leader {
+		t.leader = leader
+		if t.presumed != leader {
 			t.presumed = 0
 		}
 		resend = true
@@ -125,10 +127,12 @@ func (t *leaderTracker) checkQuorum(node *paxos.Node, mayLead bool) {
 	if t.joinedAt.IsZero() {
 		t.joinedAt = t.now
 	}
+
 	t.lag.observeApplied(t.now, node.Replica.Slot)
 	if l := node.Leader; l != nil && (l.Scout != nil || l.Active) && t.campaign != l.BallotNum {
 		t.campaign, t.campaignAt = l.BallotNum, t.now
 	}
+
 	// The Acceptor may have promised a higher ballot before the Leader role has heard of it. It may
 	// also have a lower one, if the other members' promises won the election.
 	if mayLead && isLeading(node) && !node.Leader.BallotNum.Less(node.Acceptor.BallotNum) {
@@ -140,6 +144,7 @@ func (t *leaderTracker) checkQuorum(node *paxos.Node, mayLead bool) {
 	} else {
 		t.leadsUntil = time.Time{}
 	}
+
 	if t.confirmed != 0 && t.confirmedLeader() == 0 && !t.lossLogged {
 		t.lossLogged = true
 		t.log.Warn("no leader", "before", t.confirmed.String(), "reason", t.describeLoss())
@@ -160,11 +165,16 @@ func (t *leaderTracker) confirm(b paxos.Ballot, until time.Time) {
 	if b.Leader != t.confirmed && t.confirmed != 0 {
 		t.changes++
 	}
-	t.confirmed, t.confirmedUntil, t.lossLogged = b.Leader, until, false
+	t.confirmed = b.Leader
+	t.confirmedUntil = until
+	t.lossLogged = false
 }
 
 func (t *leaderTracker) fillStatus(s *Status) {
-	s.Leader, s.LeaderChanges, s.Leads, s.leadsUntil = t.confirmedLeader(), t.changes, t.leads(), t.leadsUntil
+	s.Leader = t.confirmedLeader()
+	s.LeaderChanges = t.changes
+	s.Leads = t.leads()
+	s.leadsUntil = t.leadsUntil
 }
 
 // isLeading reports whether the node has won an election and does not know of a later one.
@@ -191,5 +201,6 @@ func (l *lagTracker) observeApplied(now time.Time, slot paxos.Slot) {
 }
 
 func (l *lagTracker) isSmall(now time.Time, limit time.Duration) bool {
-	return l.measured && l.last < limit && (l.goal == 0 || now.Sub(l.goalAt) < limit)
+	onTime := l.goal == 0 || now.Sub(l.goalAt) < limit
+	return l.measured && l.last < limit && onTime
 }

@@ -14,7 +14,7 @@ import (
 func (m *Member) Promote(ctx context.Context) error {
 	done := make(chan error, 1)
 	r := &promotionRequest{done: func(err error) { done <- err }}
-	return m.request(ctx, r, promotionCanceled{r}, done, ErrUnknown)
+	return m.request(ctx, r, func() { m.core.nonVoter.cancel(r) }, done, ErrUnknown)
 }
 
 // nonVoter keeps a learner out of the membership. To the roles, a learner is a node that has joined
@@ -34,9 +34,9 @@ type nonVoter struct {
 	timers  *timerQueue
 	catchUp func(*readBarrier) bool
 
-	enabled  bool // Options.Learner is set, and Promote has not been called
-	held     []paxos.Timer
-	requests []*promotionRequest
+	enabled bool // Options.Learner is set, and Promote has not been called
+	held    []paxos.Timer
+	requestList[promotionRequest]
 
 	missing      paxos.Slot // the slot that blocks execution, or 0
 	missingSince time.Time  // or when it was last asked for
@@ -56,7 +56,8 @@ func (v *nonVoter) isLearner(node *paxos.Node) bool {
 // holdTimer keeps a timer that would make a learner request a vote, and reports whether it did.
 func (v *nonVoter) holdTimer(node *paxos.Node, t paxos.Timer) bool {
 	asksMissing := t.Kind == paxos.CatchupTimeout || t.Kind == paxos.AskTimeout
-	if !asksMissing || node.Replica == nil || t.Role != node.Replica.ID() || !v.isLearner(node) {
+	ofOtherRole := node.Replica == nil || t.Role != node.Replica.ID()
+	if !asksMissing || ofOtherRole || !v.isLearner(node) {
 		return false
 	}
 	v.held = append(v.held, t)
@@ -75,26 +76,25 @@ func (v *nonVoter) ignores(node *paxos.Node, message paxos.Message) bool {
 // Replica.AskMissing, it asks periodically, and at once while it is catching up.
 func (v *nonVoter) askMissing(node *paxos.Node) (request paxos.Propose, due bool) {
 	r := node.Replica
-	if r == nil || r.Slot >= r.NextSlot || r.Leader == v.self || !v.isLearner(node) {
+	nothingMissing := r == nil || r.Slot >= r.NextSlot
+	if nothingMissing || r.Leader == v.self || !v.isLearner(node) {
 		v.missing, v.asked = 0, false
 		return request, false
 	}
 	if r.Slot != v.missing {
 		due = v.asked || r.Slot+paxos.CatchupBatch < r.NextSlot
-		v.missing, v.missingSince, v.asked = r.Slot, v.now, false
+		v.missing = r.Slot
+		v.missingSince = v.now
+		v.asked = false
 	}
+
 	if !due && v.now.Sub(v.missingSince) < v.scaled(paxos.CatchupInterval/2) {
 		return request, false
 	}
+
 	v.missingSince, v.asked = v.now, true
 	own, _ := r.Proposals.Get(r.Slot) // or a no-op
 	return paxos.Propose{Slot: r.Slot, Proposal: own}, true
-}
-
-func (v *nonVoter) add(r *promotionRequest) { v.requests = append(v.requests, r) }
-
-func (v *nonVoter) cancel(r *promotionRequest) {
-	v.requests = slices.DeleteFunc(v.requests, func(other *promotionRequest) bool { return other == r })
 }
 
 // tick advances the promotions. unavailable is why the member serves no requests, or nil.

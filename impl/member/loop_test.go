@@ -57,8 +57,8 @@ func TestApplicationNetworkIsNotReentered(t *testing.T) {
 	}
 }
 
-// The responses to an Ask are sent beside the event loop. This test gives them to the race detector,
-// with real connections, files and journals.
+// The responses to an Ask are sent beside the event loop. This test gives them to the race
+// detector, with real connections, files and journals.
 func TestLargeWritesAndReadsWithJournals(t *testing.T) {
 	start, padding := tcpStarter(t), strings.Repeat("x", largeMessage)
 	var nodes []*Member

@@ -62,17 +62,22 @@ func (s *membership) refresh(node *paxos.Node, network Network) bool {
 	if r == nil || s.stable && slices.Equal(s.voters, r.Voters) {
 		return false
 	}
-	s.voters, s.tolerance = slices.Clone(r.Voters), nil
+
+	s.voters = slices.Clone(r.Voters)
+	s.tolerance = nil
 	s.stable = !slices.ContainsFunc(s.voters, func(v paxos.Voter) bool { return v.From > r.Slot })
-	s.current, s.effective = s.voters.Members(r.Slot).List(), effectiveVoters(s.voters, r.Slot)
+	s.current = s.voters.Members(r.Slot).List()
+	s.effective = effectiveVoters(s.voters, r.Slot)
 	before := s.all
-	if s.all = s.voters.MembersFrom(r.Slot); s.all != before {
+	s.all = s.voters.MembersFrom(r.Slot)
+	if s.all != before {
 		s.log.Info("membership changed", "now", fmt.Sprint(s.current),
 			"soon", s.voters.Members(math.MaxUint64).String())
 		if n, ok := network.(MembershipListener); ok {
 			n.SetMembers(s.all)
 		}
 	}
+
 	s.removed = node.Acceptor != nil && !s.all.Has(s.self)
 	if state := s.describeVote(node); s.voteState != state {
 		s.voteState = state
@@ -96,7 +101,9 @@ func (s *membership) describeVote(node *paxos.Node) string {
 
 // fillStatus requires Disk and Slot to be set already.
 func (s *membership) fillStatus(status *Status) {
-	status.Members, status.Voters, status.Removed = s.current, s.effective, s.removed
+	status.Members = s.current
+	status.Voters = s.effective
+	status.Removed = s.removed
 	status.Votes = s.voters.Votes(s.self, status.Disk, status.Slot)
 	status.Superseded = isSuperseded(s.voters, s.self, status.Disk)
 	status.Tolerance, status.history = s.tolerance, s.voters

@@ -83,6 +83,7 @@ func warnOfMissingInterfaces(log *slog.Logger, n Network) {
 			missing = append(missing, name, consequence)
 		}
 	}
+
 	check(implements[VersionedNetwork](n), "VersionedNetwork",
 		"no leadership transfer, no quorum reads, and no check whether peers are alive")
 	check(implements[Links](n), "Links", "a large command on a slow link may cause an election")

@@ -48,7 +48,8 @@ func (o *oversizedFrames) send(to paxos.Address, frame []byte) {
 	}
 	o.log.Warn("sending an oversized frame in chunks", "to", to.String(), "bytes", len(frame))
 	state := transfer.NewState(paxos.Welcome{State: paxos.State{Machine: string(frame)}})
-	o.outgoing[to], o.held = &oversizedFrame{state: state, activeAt: o.now}, o.held.With(to)
+	o.outgoing[to] = &oversizedFrame{state: state, activeAt: o.now}
+	o.held = o.held.With(to)
 	o.offer(to)
 }
 
@@ -91,7 +92,8 @@ func (o *oversizedFrames) inTransit() bool {
 func (o *oversizedFrames) handleChunkRequest(from paxos.Address, w transfer.Want) {
 	if f := o.outgoing[from]; f != nil && f.state.Has(w) {
 		f.activeAt, o.chunkAt = o.now, o.now
-		if f.fetched = f.fetched || w.Offset+w.Answer() == w.Size; f.fetched {
+		f.fetched = f.fetched || w.Offset+w.Answer() == w.Size
+		if f.fetched {
 			o.chunkAt = time.Time{}
 		}
 		// The frame was flushed only after the fsync that it depends on, so its chunks need not
@@ -124,6 +126,7 @@ func (o *oversizedFrames) handleChunk(piece transfer.Piece) (inputs []input) {
 			inputs, err = decodeFrame(from, o.received)
 		}
 	}
+
 	if o.incoming.Idle() {
 		o.received, o.chunkAt = nil, time.Time{}
 	}
@@ -139,18 +142,21 @@ func (o *oversizedFrames) tick() {
 		for _, peer := range o.held.List() {
 			switch f := o.outgoing[peer]; {
 			case o.now.Sub(f.activeAt) > 2*transfer.Patience:
-				o.outgoing[peer], o.held = nil, o.held&^paxos.AddressesOf(peer)
+				o.outgoing[peer] = nil
+				o.held &^= paxos.AddressesOf(peer)
 			case !f.fetched && o.now.Sub(f.offeredAt) > o.scaled(paxos.FollowInterval):
 				o.offer(peer)
 			}
 		}
 	}
+
 	if o.incoming.Idle() {
 		return
 	}
 	if o.incoming.Silence(o.now) > 2*transfer.Patience { // the sender has released the frame
 		o.incoming, o.received = transfer.Receiver{}, nil
 	}
+
 	to, wants := o.incoming.Wants(o.now)
 	for _, w := range wants {
 		o.outbox.sendUrgentPart(to, func(frame []byte) []byte { return appendChunkRequest(frame, w) })

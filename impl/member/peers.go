@@ -105,7 +105,8 @@ func (p *peerMonitor) recent() time.Time { return p.now.Add(-p.scaled(contactTim
 func (p *peerMonitor) aliveSince(t time.Time, requirement func(paxos.Address, condition) bool) (set paxos.Addresses) {
 	for i := range p.peers {
 		a, peer := paxos.Address(i), &p.peers[i]
-		if !peer.aliveAt.IsZero() && !peer.aliveAt.Before(t) && (!peer.detailed || requirement(a, peer.condition)) {
+		alive := !peer.aliveAt.IsZero() && !peer.aliveAt.Before(t)
+		if alive && (!peer.detailed || requirement(a, peer.condition)) {
 			set = set.With(a)
 		}
 	}
@@ -151,12 +152,14 @@ func (p *peerMonitor) lastQuorum(node *paxos.Node) time.Time {
 	if !p.stale {
 		return p.quorumAt
 	}
+
 	p.stale = false
 	r := node.Replica
 	times := []time.Time{p.now}
 	for _, a := range currentMembers(node).List() {
 		times = append(times, p.peers[a].aliveAt)
 	}
+
 	slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })
 	follows := func(_ paxos.Address, c condition) bool { return !node.Leader.BallotNum.Less(c.promised) }
 	for _, t := range times {

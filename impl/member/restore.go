@@ -53,6 +53,7 @@ func (s *storage) restoreUnversioned(r io.Reader, machine *batch.Machine,
 	if _, err := io.Copy(&text, r); err != nil {
 		return nil, err
 	}
+
 	lowest, highest := batch.VersionsOf(machine.Inner())
 	var err error
 	for version := lowest; version <= highest; version++ {
@@ -65,6 +66,7 @@ func (s *storage) restoreUnversioned(r io.Reader, machine *batch.Machine,
 			return machine, nil
 		}
 	}
+
 	if err == nil {
 		err = errors.New("set RestoreVersion (--machine-version)")
 	}

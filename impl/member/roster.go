@@ -79,12 +79,15 @@ func (r *roster) handleGreeting(from paxos.Address, g *greeting) (fresh bool) {
 	if g.nonce != p.nonce || g.echo != r.own.nonce {
 		r.greetNow(from)
 	}
-	p.greeting, p.heardAt, r.heard = *g, r.now, r.heard.With(from)
+	p.greeting = *g
+	p.heardAt = r.now
+	r.heard = r.heard.With(from)
 	r.learners = r.saying(greetsAsLearner)
 
 	r.addresses.learn(from, g.address)
 	for _, h := range g.others {
-		if h.current && !r.heard.Has(h.node) || r.addresses.of(h.node) == "" {
+		betterInformed := h.current && !r.heard.Has(h.node)
+		if betterInformed || r.addresses.of(h.node) == "" {
 			r.addresses.learn(h.node, h.address)
 		}
 	}
@@ -115,7 +118,8 @@ func (r *roster) isDisconnected(a paxos.Address) bool {
 // greetingFor returns what this node has to say to a peer.
 func (r *roster) greetingFor(to paxos.Address) *greeting {
 	g := r.own
-	g.echo, g.address = r.peers[to].nonce, r.addresses.own()
+	g.echo = r.peers[to].nonce
+	g.address = r.addresses.own()
 	g.flags |= flagIf(slices.Contains(r.barred, to), greetsBarred)
 	for _, a := range (r.members &^ paxos.AddressesOf(r.self, to)).List() {
 		if address := r.addresses.of(a); address != "" {
@@ -163,7 +167,8 @@ func (r *roster) tick(members, configured paxos.Addresses, flags greetingFlags) 
 		r.members, r.own.flags = members, flags
 		r.greetAll()
 	}
-	r.urgent, r.nextAt = false, r.now.Add(r.scaled(paxos.FollowInterval))
+	r.urgent = false
+	r.nextAt = r.now.Add(r.scaled(paxos.FollowInterval))
 
 	for _, a := range r.heard.List() {
 		// A peer greets at the pace of its own leader timeout, or of the leader's.

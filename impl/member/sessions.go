@@ -54,11 +54,13 @@ func (u *sessionUpgrader) handleControlEntry(text string) {
 	if poll, ok := strings.CutPrefix(text, pollEntry); ok {
 		// An earlier poll may be replayed from the log. It was possibly decided while this member
 		// still ran an older binary.
-		if u.inLog = u.inLog || strings.HasPrefix(poll, u.process); u.inLog {
+		u.inLog = u.inLog || strings.HasPrefix(poll, u.process)
+		if u.inLog {
 			u.toAck = poll
 		}
 		return
 	}
+
 	for _, a := range u.polled.List() {
 		if text == acknowledgement(a, u.poll) {
 			u.acks = u.acks.With(a)
@@ -76,12 +78,16 @@ func (u *sessionUpgrader) tick(members paxos.Addresses, leading bool) {
 		u.propose(batch.Mark(acknowledgement(u.self, u.toAck)))
 		u.toAck = ""
 	}
+
 	// A snapshot may carry a member past a poll, even its own.
 	overdue := (leading || !u.inLog) && u.now.Sub(u.polledAt) > u.scaled(pollInterval)
 	switch {
 	case members != u.polled || overdue:
 		u.polls++
-		u.poll, u.polledAt, u.polled, u.acks = fmt.Sprint(u.process, u.polls), u.now, members, 0
+		u.poll = fmt.Sprint(u.process, u.polls)
+		u.polledAt = u.now
+		u.polled = members
+		u.acks = 0
 		u.propose(batch.Mark(pollEntry + u.poll))
 	case u.poll != "" && u.acks == members:
 		u.poll = ""

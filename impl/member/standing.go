@@ -63,6 +63,7 @@ func (s *storage) replaceFile(name, text string) error {
 	if err := s.files.Remove(temporary); err != nil {
 		return err
 	}
+
 	f, err := s.files.Create(temporary)
 	if err != nil {
 		return err
@@ -70,6 +71,7 @@ func (s *storage) replaceFile(name, text string) error {
 	if _, err = io.WriteString(f, text); err == nil {
 		err = f.Sync()
 	}
+
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}

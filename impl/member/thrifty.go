@@ -39,13 +39,18 @@ func (t *thriftyReads) start(id uint64, slot paxos.Slot) {
 	if t.completed && slot == t.slot {
 		t.preferred = t.responded
 	}
-	t.id, t.slot, t.hedgeAt = id, slot, t.now.Add(t.scaled(hedgeDelay))
-	t.withheld, t.responded, t.completed = 0, 0, false
+	t.id = id
+	t.slot = slot
+	t.hedgeAt = t.now.Add(t.scaled(hedgeDelay))
+	t.withheld = 0
+	t.responded = 0
+	t.completed = false
 }
 
 // withhold reports whether a message to a peer is an Ask that must wait.
 func (t *thriftyReads) withhold(to paxos.Address, message paxos.Message) bool {
-	if ask, ok := message.(paxos.Ask); !ok || ask.Number != t.id || t.preferred == 0 || t.preferred.Has(to) {
+	askedAtOnce := t.preferred == 0 || t.preferred.Has(to)
+	if ask, ok := message.(paxos.Ask); !ok || ask.Number != t.id || askedAtOnce {
 		return false
 	}
 	t.withheld = t.withheld.With(to)

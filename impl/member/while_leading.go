@@ -20,8 +20,8 @@ var ErrLeadershipLost = errors.New("this member is no longer the leader")
 //
 // The tasks of an old and a new leader can overlap. A later leader has a higher fencing token
 // (paxos.Ballot.Less), so a resource that the task writes to should reject any token lower than the
-// highest that it has seen. The token is the ballot, with Status.Generation<<40 added to its number,
-// so that a restored cluster also fences off the one from which its backup was taken.
+// highest that it has seen. The token is the ballot, with Status.Generation<<40 added to its
+// number, so that a restored cluster also fences off the one from which its backup was taken.
 //
 // WhileLeading returns when ctx is done or the member has stopped, with the reason.
 func (m *Member) WhileLeading(ctx context.Context, task func(ctx context.Context, token paxos.Ballot)) error {

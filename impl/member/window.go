@@ -36,7 +36,9 @@ func (w *proposalWindow) advance() {
 	period := w.scaled(paxos.LeaderTimeout)
 	switch elapsed := w.now.Sub(w.periodStart); {
 	case elapsed >= 2*period:
-		w.periodStart, w.current, w.previous = w.now, 0, 0
+		w.periodStart = w.now
+		w.current = 0
+		w.previous = 0
 	case elapsed >= period:
 		w.periodStart, w.current, w.previous = w.periodStart.Add(period), 0, w.current
 	}
