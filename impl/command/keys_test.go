@@ -200,3 +200,15 @@ func TestApplicationCertificateOnRunningCluster(t *testing.T) {
 	awaitStatus(t, path, `"shop" .* is revoked`, "--client", "shop")
 	assert.Equal(t, "alice 95\n", succeed(t, path, "balance", "alice"))
 }
+
+func TestSeveralRevocationsTakeEffectTogether(t *testing.T) {
+	path, c := tlsConfig(t)
+	succeed(t, path, "keys", "--client", "a", "--client", "b")
+	assert.Contains(t, fail(t, path, "keys", "--revoke", "a", "--revoke", "typo"), "--revoke typo")
+	assert.FileExists(t, c.clientCertificates("a").Cert)
+
+	succeed(t, path, "keys", "--revoke", "a", "--revoke", "b", "--revoke", c.clientCertificates("a").Cert)
+	ca, err := pki.Read(c.certificates("ca").Cert)
+	require.NoError(t, err)
+	assert.Len(t, ca.CRLs[0].RevokedCertificateEntries, 2)
+}

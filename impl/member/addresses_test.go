@@ -26,7 +26,7 @@ type hostedCluster struct {
 }
 
 // start starts a node. hosts has the last byte of each node's IP address in its configuration.
-func (c hostedCluster) start(self paxos.Address, hosts map[paxos.Address]int) *Member {
+func (c hostedCluster) start(self paxos.Address, hosts map[paxos.Address]int, changes ...func(*Options)) *Member {
 	o := Options{Cluster: "test", Self: self, Members: map[paxos.Address]string{}, Join: true, Log: logger(),
 		InitialMembers: []paxos.Address{1, 2, 3}, Dir: filepath.Join(c.dir, self.String()), Machine: newLedger}
 	for a, host := range hosts {
@@ -36,6 +36,9 @@ func (c hostedCluster) start(self paxos.Address, hosts map[paxos.Address]int) *M
 	require.NoError(c.t, err)
 	host, _, _ := net.SplitHostPort(o.Members[self])
 	o.Transport = transport.Options{Listener: listener, Dial: c.network.Dialer(host)}
+	for _, change := range changes {
+		change(&o)
+	}
 	m, err := Start(o)
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { m.Close() })

@@ -204,3 +204,26 @@ func TestFencingTokensGrowAcrossRestores(t *testing.T) {
 		}
 	})
 }
+
+func TestRemovedProcessDoesNotBlockItsID(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := hostedCluster{t, memnet.New(), t.TempDir()}
+		n1, _, old := c.bootstrap(map[paxos.Address]int{1: 1, 2: 2, 3: 3})
+		require.NoError(t, n1.Remove(await.Context(t), 3))
+		c.dir = t.TempDir()
+		c.awaitVotes(c.start(3, map[paxos.Address]int{1: 1, 2: 2, 3: 13}))
+		await.Until(t, "the old process to notice", func() bool { return old.Status().Superseded })
+	})
+}
+
+func TestBootstrapAtStartWaitsBrieflyForUnreachableNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, hosts := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.Address]int{1: 1, 2: 2, 3: 3}
+		c.start(2, hosts)
+		n1 := c.start(1, hosts, func(o *Options) { o.Bootstrap, o.Join, o.LeaderTimeout = true, false, 2*time.Second })
+		time.Sleep(3 * time.Second)
+		require.False(t, n1.Status().Joined)
+		time.Sleep(6 * time.Second)
+		require.True(t, n1.Status().Joined)
+	})
+}

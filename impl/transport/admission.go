@@ -3,6 +3,7 @@ package transport
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"slices"
 	"time"
@@ -16,7 +17,7 @@ import (
 //
 //  1. A disk whose vote was given to a later one is rejected, and is told so.
 //  2. An old copy of a disk is rejected; see votes.go.
-//  3. The disk that has the vote displaces any other.
+//  3. The disk that has the vote displaces any other, and any other displaces a removed member's.
 //  4. Otherwise the process that is connected stays, for as long as it responds.
 //
 // Invariant: all open connections of a peer belong to one process.
@@ -68,7 +69,7 @@ func (p *peer) admit(conn net.Conn, c claim, dialed bool) error {
 	if err := p.checkSuperseded(c.Disk); err != nil {
 		return err
 	}
-	voting := p.t.options.voters().DiskOf(p.id)
+	voters := p.t.options.voters()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -84,9 +85,9 @@ func (p *peer) admit(conn net.Conn, c claim, dialed bool) error {
 	}
 
 	if !same {
-		outranks := c.Disk == voting && p.process.Disk != voting
+		outranks := p.rank(voters, c.Disk) > p.rank(voters, p.process.Disk)
 		if p.isResponding() && !outranks {
-			return fmt.Errorf("two processes run as %v, on data directories %x and %x: stop the second one", p.id,
+			return fmt.Errorf("two processes run as %v, on data directories %x and %x: stop one of them", p.id,
 				uint64(p.process.Disk), uint64(c.Disk))
 		}
 		p.closeAll()
@@ -94,6 +95,16 @@ func (p *peer) admit(conn net.Conn, c claim, dialed bool) error {
 	}
 	p.conns[conn] = dialed
 	return nil
+}
+
+func (p *peer) rank(voters paxos.Voters, disk paxos.DiskID) int {
+	switch {
+	case disk != voters.DiskOf(p.id):
+		return 0
+	case voters.Members(math.MaxUint64).Has(p.id):
+		return 1
+	}
+	return -1
 }
 
 // isResponding requires p.mu. An inbound connection outlives a frozen process by many heartbeat

@@ -23,7 +23,7 @@ import (
 // exactly the process that the rules of admission.go select.
 func TestRandomRivals(t *testing.T) {
 	seeded.Test{First: *firstSeed, Seeds: 12, Short: 1, Situations: []string{
-		"superseded", "old copy", "voter preferred", "incumbent stays", "frozen process replaced",
+		"superseded", "old copy", "voter preferred", "removed process yields", "incumbent stays", "frozen process replaced",
 	}}.Run(t, func(t *testing.T, r *seeded.Run) {
 		withNet(t, func(t *testing.T, n testNet) {
 			h := &rivalry{testNet: n, Run: r, file: filepath.Join(t.TempDir(), "peers"),
@@ -116,6 +116,9 @@ func (h *rivalry) step() {
 		if n == 4 && !h.hadVote(r) {
 			h.voters = append(slices.Clip(h.voters), paxos.Voter{Address: 2, Disk: r.votes.Disk})
 		}
+		if n == 5 && h.IntN(3) == 0 {
+			h.voters = append(slices.Clip(h.voters), paxos.Voter{Address: 2, From: 1})
+		}
 		h.mu.Unlock()
 	}
 
@@ -171,11 +174,11 @@ func (h *rivalry) eligible() (list []*rival) {
 			list = append(list, r)
 		}
 	}
-	if voters := slices.DeleteFunc(slices.Clone(list), func(r *rival) bool { return !h.hasVote(r) }); len(voters) > 0 {
-		if len(voters) < len(list) {
-			h.Reach("voter preferred")
-		}
-		list = voters
+	removed := h.voters[len(h.voters)-1].Disk == 0
+	preferred := slices.DeleteFunc(slices.Clone(list), func(r *rival) bool { return h.hasVote(r) == removed })
+	if 0 < len(preferred) && len(preferred) < len(list) {
+		h.Reach(map[bool]string{false: "voter preferred", true: "removed process yields"}[removed])
+		list = preferred
 	}
 	if len(list) > 1 && slices.Contains(list, h.chosen) {
 		h.Reach("incumbent stays")

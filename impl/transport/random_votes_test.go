@@ -123,7 +123,7 @@ func (v *view) judge(h *harness, q *process, votes Votes) (must, may bool) {
 	admitted := slices.ContainsFunc(v.in, func(l *link) bool { return l.dialer == q }) ||
 		slices.ContainsFunc(v.out, func(l *link) bool { return l.listener == q && !l.established.IsZero() })
 	if admitted && !q.stopped && !v.hasRivalSince(q, q.started) {
-		if isOlder(votes, known.low) {
+		if isOlder(votes, known.high) {
 			h.Reach("overtaken report")
 		}
 		return false, false
