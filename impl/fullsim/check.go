@@ -13,7 +13,8 @@ import (
 // returns the first violation, shrunk. The workload needs NewMachine and Next; if the machine is a
 // paxos.Reader, Read is its query.
 //
-// The machine runs on the production path, with whichever of Fork, Stream and Versions it has. Each
+// The machine runs on the production path, with whichever of Fork, Stream, View and
+// Versions it has. Each
 // run restarts nodes, replaces a data directory, upgrades to the machine's highest version, takes
 // backups and restores one, besides the faults that the seed draws. Replicas must return the same
 // outputs and have the same Snapshot after the same commands, however they got their state.

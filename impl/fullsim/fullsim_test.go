@@ -34,6 +34,7 @@ var (
 	options = flag.String("options", "", "what TestOne runs, in JSON")
 	seed    = flag.Uint64("seed", 0, "what TestOne runs otherwise, and the first seed of TestSeeds")
 	seeds   = flag.Int("seeds", 50, "how many seeds TestSeeds runs")
+	strict  = flag.Bool("strict", false, "set Options.Strict")
 	full    = flag.Bool("full", false, "run all mutants")
 	only    = flag.String("only", "", "exit at a violation of one of these space-separated properties; ignore others")
 	shrink  = flag.Int("shrink", 100, "how many runs may be spent on shrinking a failure")
@@ -51,6 +52,7 @@ func TestOne(t *testing.T) {
 	if testing.Verbose() {
 		o.Log = os.Stdout
 	}
+	o.Strict = o.Strict || *strict
 	result, err := Run(o)
 	t.Logf("%+v", result)
 	require.NoError(t, err)
@@ -75,6 +77,7 @@ func TestSeeds(t *testing.T) {
 
 // requirePasses runs a cluster. It shrinks and reports a violation.
 func requirePasses(t *testing.T, o Options) Result {
+	o.Strict = o.Strict || *strict
 	result, err := Run(o)
 	if v := new(Violation); errors.As(err, &v) {
 		if *only != "" && !slices.Contains(strings.Fields(*only), v.Property) {

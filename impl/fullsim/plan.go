@@ -40,6 +40,7 @@ func NewMachine() paxos.Machine { return env.DetachedMachine() }
 const (
 	Forked   = plan.Forked
 	Streamed = plan.Streamed
+	Viewed   = plan.Viewed
 	Blocking = plan.Blocking
 )
 
@@ -49,10 +50,12 @@ const (
 	Power         = plan.Power
 	Race          = plan.Race
 	Pause         = plan.Pause
+	Freeze        = plan.Freeze
 	Cut           = plan.Cut
 	Deaf          = plan.Deaf
 	Mute          = plan.Mute
 	Sever         = plan.Sever
+	Partition     = plan.Partition
 	Lossy         = plan.Lossy
 	Filter        = plan.Filter
 	Strand        = plan.Strand
@@ -96,6 +99,8 @@ const (
 	Crowd         = plan.Crowd
 	Hoard         = plan.Hoard
 	Flood         = plan.Flood
+	Burst         = plan.Burst
+	Saturate      = plan.Saturate
 	ForgeKey      = plan.ForgeKey
 	ReuseKey      = plan.ReuseKey
 	Misuse        = plan.Misuse

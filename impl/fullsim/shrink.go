@@ -59,6 +59,8 @@ var simplifications = []func(o *Options) bool{
 	func(o *Options) bool { return reset(&o.Minimal) },
 	func(o *Options) bool { return reset(&o.Cancel) },
 	func(o *Options) bool { return reset(&o.Stale) },
+	func(o *Options) bool { return reset(&o.Patient) },
+	func(o *Options) bool { return reset(&o.MixedTimeouts) },
 	func(o *Options) bool { return reset(&o.Watchers) },
 	func(o *Options) bool { return reset(&o.Away) },
 	func(o *Options) bool { return reset(&o.StateTime) },

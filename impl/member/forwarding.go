@@ -41,7 +41,7 @@ func (s idRanges) has(id uint64) bool {
 // that it leads, or 0.
 func (r *router) accept(c *call, confirmed paxos.Address) {
 	table := &r.forwarded[c.from]
-	if table.get(c.id) != nil || !table.pending.fits(c) {
+	if table.get(c.id) != nil || !table.pending.fits(c, r.limits.queue) {
 		return
 	}
 
@@ -51,7 +51,7 @@ func (r *router) accept(c *call, confirmed paxos.Address) {
 	case r.leader == r.self:
 		table.add(c)
 		r.enqueue(c)
-	case knowsLeader && r.calls.pending.fits(c):
+	case knowsLeader && r.calls.pending.fits(c, r.limits.queue):
 		table.add(c)
 		r.add(&call{command: c.command, internal: true, relays: c})
 	}

@@ -10,7 +10,7 @@ import (
 
 // Any other input wakes the event loop.
 func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
-	b := inbox{wake: make(chan struct{}, 1)}
+	b := inbox{limit: defaultLimits.queue, wake: make(chan struct{}, 1)}
 	command := input{event: commandRequest{&call{}}}
 	woken := func() bool {
 		defer func() { _, _ = b.takeAll(nil) }()
@@ -41,7 +41,7 @@ func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
 }
 
 func TestInboxLimitCountsOnlyQueuedFrames(t *testing.T) {
-	b := inbox{wake: make(chan struct{}, 1)}
+	b := inbox{limit: defaultLimits.queue, wake: make(chan struct{}, 1)}
 	for range 4 {
 		for range 3 {
 			require.NoError(t, b.put(maxInboxBytes/2, input{from: 2, message: paxos.Stalled{}}))

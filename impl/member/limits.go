@@ -9,6 +9,8 @@ import (
 // limits bound what a member retains while it, or a peer, is slow. They are fields and not
 // constants so that the simulator can lower them, and cross each in a short run.
 type limits struct {
+	// queue bounds each queue of calls.
+	queue usage
 	// backlogBytes bounds the votes for slots that are not applied here, and so the size of a
 	// Promise. It also bounds the decisions that wait behind a missing one.
 	backlogBytes int
@@ -28,6 +30,7 @@ type limits struct {
 }
 
 var defaultLimits = limits{
+	queue:          usage{maxCalls, maxPendingBytes},
 	backlogBytes:   32 << 20,
 	heldBytes:      64 << 20,
 	pinnedLogBytes: 128 << 20,
@@ -40,6 +43,7 @@ var defaultLimits = limits{
 
 // lowLimits are those of simhook.Env.LowLimits.
 var lowLimits = limits{
+	queue:          usage{256, 2 * MaxCommand},
 	backlogBytes:   256 << 10,
 	heldBytes:      64 << 10,
 	pinnedLogBytes: 512 << 10,

@@ -96,7 +96,7 @@ func TestProposalsDoNotAccumulateWithoutQuorum(t *testing.T) {
 }
 
 func TestInboxBoundsCallsWhileTheLoopIsBlocked(t *testing.T) {
-	b := inbox{wake: make(chan struct{}, 1)}
+	b := inbox{limit: defaultLimits.queue, wake: make(chan struct{}, 1)}
 	for range 2 {
 		for range maxCalls {
 			require.NoError(t, b.postCall(&call{}))

@@ -47,7 +47,7 @@ type router struct {
 
 // submit accepts the command of a local client.
 func (r *router) submit(c *call) {
-	if r.calls.pending.fits(c) {
+	if r.calls.pending.fits(c, r.limits.queue) {
 		r.add(c)
 	} else {
 		r.responses.add(c, response{err: ErrBusy})
@@ -66,7 +66,7 @@ func (r *router) add(c *call) {
 // These are small and have a higher limit, so that clients cannot crowd them out.
 func (r *router) submitInternal(command batch.Command) {
 	duplicate := func(c *call) bool { return c.internal && c.relays == nil && c.command == command }
-	if r.pendingCalls() < 2*maxCalls && !slices.ContainsFunc(r.calls.all(), duplicate) {
+	if r.pendingCalls() < 2*r.limits.queue.calls && !slices.ContainsFunc(r.calls.all(), duplicate) {
 		r.add(&call{command: command, internal: true})
 	}
 }
@@ -111,7 +111,7 @@ func (r *router) awaitsSession(c *call) bool {
 		return false
 	}
 	// Without a session, the state machine would take the command for a request to open one.
-	return r.session == 0 || c.id-r.calls.lowestID() >= maxCalls
+	return r.session == 0 || c.id-r.calls.lowestID() >= uint64(r.limits.queue.calls)
 }
 
 // redirect queues all pending commands again, for the given leader. An earlier leader may already

@@ -17,8 +17,9 @@ type Client struct {
 	Process *Process
 	Invokes bool // it calls Invoke, and has no session of its own
 
-	Session, Seq uint64
-	Cluster      int // the cluster that opened the session
+	Pipelines         bool // its commands do not withdraw its earlier ones
+	Session, Seq, Low uint64
+	Cluster           int // the cluster that opened the session
 
 	Waiting bool          // it awaits the response to a command
 	Since   time.Duration // when it began to wait
@@ -33,6 +34,7 @@ type Call struct {
 	Err     error // once it has ended
 
 	// The caller describes its arguments here.
+	Name    string          // of its input
 	Size    int             // of its input
 	Invalid bool            // they are, so it must fail
 	Target  paxos.Address   // the member that it is about, or 0
@@ -41,7 +43,7 @@ type Call struct {
 	CalledAt    time.Duration
 	TakenAt     time.Duration // when the iteration of the event loop began that has taken it, or 0
 	TurnsBefore int           // iterations before the call
-	QueuedBytes int           // see SetSize
+	Queued      Usage         // see noteQueues
 	Idle        time.Duration // how much idle time it has waited through
 	Expired     bool          // its context has ended
 
@@ -66,10 +68,11 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 	c := &Call{Server: s, Method: method, CalledAt: w.Now, TurnsBefore: s.Turns}
 	c.deadline = w.Now + min(timeout, Never-w.Now)
 	c.Context, c.cancel = context.WithCancelCause(context.Background())
-	c.SetSize(0)
 	w.Running.Call = c
 	s.inputs++
-	s.TotalCalls++
+	s.pendingCalls++
+	s.inboxCalls++
+	c.noteQueues()
 	w.Calls++
 	w.PeakCalls = max(w.PeakCalls, w.Calls)
 
@@ -77,6 +80,7 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 	c.runConnected(f)
 	w.On.CallEnded.emit(c)
 
+	s.pendingCalls--
 	s.pendingBytes -= c.Size
 	c.cancel(nil)
 	w.Running.poll()
@@ -100,14 +104,23 @@ func (c *Call) runConnected(f func(*Call) error) {
 	c.Err = f(c)
 }
 
-// SetSize gives the call the size of its input, and notes how many bytes a queue may hold with it.
-// The inbox holds the calls since the event loop last woke, even canceled ones. The other queues
-// hold those that have not returned.
-func (c *Call) SetSize(size int) {
-	c.Size = size
-	c.pendingBytes += size
-	c.inboxBytes += size
-	c.QueuedBytes = max(c.pendingBytes, c.inboxBytes)
+// SetInput describes the command or the query of the call.
+func (c *Call) SetInput(input string) {
+	c.Name = NameOf(input)
+	c.Size = len(input)
+	c.pendingBytes += c.Size
+	c.inboxBytes += c.Size
+	c.noteQueues()
+	c.w.On.Submitted.emit(input)
+}
+
+// A Usage is the number and the size of some calls.
+type Usage struct{ Calls, Bytes int }
+
+// noteQueues notes how much a queue may hold with this call. The inbox holds the calls since the
+// event loop last woke, even canceled ones. The other queues hold those that have not returned.
+func (c *Call) noteQueues() {
+	c.Queued = Usage{max(c.pendingCalls, c.inboxCalls), max(c.pendingBytes, c.inboxBytes)}
 }
 
 // IsCommand reports whether the call submits a command.

@@ -33,13 +33,11 @@ type Disk struct {
 	// If FillsFor is not 0, the disk becomes full for that long once responses wait for an fsync.
 	FillsFor time.Duration
 
-	operations int  // counts them
-	powerAt    int  // the operation in which the power fails, or 0
-	errorAt    int  // the operation that returns errIO, or 0
-	inFlight   int  // operations in which a process is suspended
-	sparesLog  bool // powerAt and errorAt do not count the appends to a segment, which are most operations
-	RaceArmed  bool // the power fails when the event loop and a task next use the disk together
-	racing     bool // the event loop is starting a segment
+	PowerFault *Trigger // the operation in which the power fails, or nil
+	IOFault    *Trigger // the operation that returns errIO, or nil
+	inFlight   int      // operations in which a process is suspended
+	RaceArmed  bool     // the power fails when the event loop and a task next use the disk together
+	racing     bool     // the event loop is starting a segment
 
 	DamageOnOpen plan.Kind // the damage to the next snapshot file that a running member opens, if any
 
@@ -112,7 +110,7 @@ func (d *Disk) operate(took time.Duration) error {
 	w := d.w
 	server := d.Node.Server
 	w.alive()
-	if err := d.count(); err != nil {
+	if err := d.injectError(); err != nil {
 		return err
 	}
 	if d.FillsFor > 0 && w.Running == server.loop && server.Probe.AwaitsSync() {
@@ -128,9 +126,9 @@ func (d *Disk) operate(took time.Duration) error {
 	if d.racing && d.RaceArmed && w.Running != server.loop {
 		// The power failure may keep the task's change, and lose that of the event loop.
 		d.RaceArmed = false
-		d.powerAt = d.operations + 1 + d.random.IntN(2)
+		d.PowerFault = &Trigger{Skip: 1 + d.random.IntN(2)}
 	}
-	if d.powerAt != 0 && d.operations >= d.powerAt {
+	if d.PowerFault.fires() {
 		w.Stats.Did[plan.Power]++
 		if d.racing {
 			w.Stats.Did[plan.Race]++
@@ -147,24 +145,17 @@ func (d *Disk) operate(took time.Duration) error {
 	return nil
 }
 
-// count counts an operation, and returns errIO if that one is to fail.
-func (d *Disk) count() error {
-	d.operations++
-	if d.operations != d.errorAt {
+// injectError returns errIO if the running operation is to fail.
+func (d *Disk) injectError() error {
+	d.w.alive()
+	if d.Node == nil || !d.IOFault.fires() {
 		return nil
+	}
+	if d.w.Now >= d.IOFault.RepeatsUntil {
+		d.IOFault = nil
 	}
 	d.w.Stats.Did[plan.IOError]++
 	return d.fail(errIO)
-}
-
-// countIfArmed counts an operation that takes no time, if an IOError fault is waiting. Otherwise it
-// is not counted, so that the reads of a journal change nothing.
-func (d *Disk) countIfArmed() error {
-	d.w.alive()
-	if d.errorAt <= d.operations || d.Node.Server == nil {
-		return nil
-	}
-	return d.count()
 }
 
 // fail notes that an operation has failed.
@@ -236,7 +227,7 @@ func (d *Disk) find(name string) *file {
 }
 
 func (d *Disk) List() (names []string, err error) {
-	if err := d.countIfArmed(); err != nil {
+	if err := d.injectError(); err != nil {
 		return nil, err
 	}
 	for _, f := range d.files {
@@ -258,7 +249,7 @@ func (d *Disk) Missing(name string) bool {
 
 // lookUp returns a file for reading.
 func (d *Disk) lookUp(name string) (*file, error) {
-	if err := d.countIfArmed(); err != nil {
+	if err := d.injectError(); err != nil {
 		return nil, err
 	}
 	if f := d.find(name); f != nil {
@@ -298,7 +289,7 @@ func (d *Disk) Open(name string) (io.ReadCloser, error) {
 
 // ReadAt implements io.ReaderAt.
 func (f *file) ReadAt(b []byte, offset int64) (int, error) {
-	if err := f.disk.countIfArmed(); err != nil {
+	if err := f.disk.injectError(); err != nil {
 		return 0, err
 	}
 	return f.contents.ReadAt(b, offset)
@@ -370,27 +361,9 @@ func (d *Disk) Remove(name string) error {
 	return d.operate(time.Microsecond)
 }
 
-// postponeFaults delays the pending I/O error or power failure by one operation if f is a log
-// segment and sparesLog is set. The fault then hits an operation on another file.
-func (f *file) postponeFaults() {
-	s := f.disk
-	if !s.sparesLog || !f.isSegment() {
-		return
-	}
-	if s.errorAt > s.operations {
-		s.errorAt++
-	}
-	if s.powerAt != 0 {
-		s.powerAt++
-	}
-}
-
 func (f *file) Write(b []byte) (int, error) {
 	s := f.disk
-	if s.errorAt > s.operations {
-		f.postponeFaults()
-	}
-	if err := s.countIfArmed(); err != nil {
+	if err := s.injectError(); err != nil {
 		return 0, err
 	}
 
@@ -411,7 +384,6 @@ func (f *file) Write(b []byte) (int, error) {
 func (f *file) Sync() error {
 	size := f.size
 	synced := f.disk.beginSync(f)
-	f.postponeFaults()
 	if err := f.disk.operate(f.disk.syncTime(size - f.durable)); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package env
 
 import (
 	"cmp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,16 +11,37 @@ import (
 	"multipaxos/internal/fullsim/plan"
 )
 
-// FailAfter makes the given operation from now fail. With sparesLog, appends do not count.
-func (d *Disk) FailAfter(operations int, sparesLog bool) {
-	d.errorAt = d.operations + operations
-	d.sparesLog = sparesLog
+// A Trigger selects the file operation that a fault strikes.
+type Trigger struct {
+	Skip int // how many it lets pass
+
+	// ByPlace counts only the first operation from each place in the code. Most operations append
+	// to the log, and would shield the code that runs once in a run.
+	ByPlace      bool
+	RepeatsUntil time.Duration // until then, an error recurs at the same place
+
+	seen []place
 }
 
-// LosePowerAfter is like FailAfter, but the power fails within the operation.
-func (d *Disk) LosePowerAfter(operations int, sparesLog bool) {
-	d.powerAt = d.operations + operations
-	d.sparesLog = sparesLog
+// A place is the top of a call stack.
+type place [10]uintptr
+
+// fires is called in each operation. The trigger may be nil.
+func (t *Trigger) fires() bool {
+	if t == nil {
+		return false
+	}
+	if !t.ByPlace {
+		t.Skip--
+		return t.Skip < 0
+	}
+
+	var here place
+	runtime.Callers(3, here[:])
+	if !slices.Contains(t.seen, here) {
+		t.seen = append(t.seen, here)
+	}
+	return slices.Index(t.seen, here) == t.Skip
 }
 
 // Erase deletes the data directory.
@@ -70,7 +92,7 @@ func (d *Disk) losePower() {
 	d.files = slices.DeleteFunc(d.files, func(f *file) bool { return f.removed })
 	d.idleAt = 0
 	d.BusyUntil = 0
-	d.powerAt = 0
+	d.PowerFault = nil
 	d.racing = false
 }
 

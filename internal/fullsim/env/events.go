@@ -35,6 +35,7 @@ type Events struct {
 	Reported Event[*Disk] // Disk.Reported has risen
 
 	CallBegan   Event[*Call]
+	Submitted   Event[string] // the input of a call
 	CallBlocked Event[*Call]
 	CallEnded   Event[*Call]
 
@@ -43,6 +44,7 @@ type Events struct {
 	MachinePanicked Event[MachineCall] // in Apply
 	InnerReturned   Event[MachineCall] // the user's state machine has
 	ForkReused      Signal             // the function that Fork returned is called again
+	ViewUsed        Event[*View]
 	Executed        Event[*State]
 	Restoring       Event[*Server] // a running member begins to restore a peer's snapshot
 }

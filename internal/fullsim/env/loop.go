@@ -69,6 +69,7 @@ func (s *Server) beforeTurn() {
 	}
 	s.Senders = 0
 	s.inboxBytes = 0
+	s.inboxCalls = 0
 	s.InTurn = true
 	s.TurnAt = w.Now
 }
@@ -78,7 +79,7 @@ func (s *Server) afterStep() {
 	n.Disk.Steps++
 	if !n.Foreign && n.Replica() != nil {
 		if l := s.Probe.Node().Leader; l != nil && l.Active {
-			n.HasLed = true
+			n.LedAt = s.w.Now
 		}
 		s.w.On.Stepped.emit(s)
 	}
@@ -94,7 +95,7 @@ func (s *Server) afterStep() {
 func (s *Server) afterTurn() {
 	w := s.w
 	w.alive()
-	if s.InTurn && w.Now-s.TurnAt > w.Timeout()/2 {
+	if s.InTurn && w.Now-s.TurnAt > w.ShortestTimeout()/2 {
 		w.SlowUntil = max(w.SlowUntil, w.Now)
 	}
 	s.loop = w.Running

@@ -38,10 +38,11 @@ type Machine struct {
 	anyTail bool // Restore skips the snapshot of the user's state machine
 
 	// How it has been called.
-	InMethod string
-	Begun    []uint64 // the arguments of Begin, from the last one before a Restore on
-	Closed   bool
-	Broken   bool // RestoreFrom has failed
+	InMethod  string
+	Begun     []uint64 // the arguments of Begin, from the last one before a Restore on
+	OpenViews int
+	Closed    bool
+	Broken    bool // RestoreFrom has failed
 }
 
 // MachineFaults are the faults that await a node's state machine.
@@ -62,6 +63,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type (
 	forker    struct{ *Machine }
 	streamer  struct{ *Machine }
+	viewer    struct{ *Machine }
 	versioner struct{ m *Machine }
 	minimal   struct{ paxos.Machine }
 )
@@ -96,6 +98,8 @@ func (w *World) NewMachine(s *Server, binary uint64) paxos.Machine {
 	m.Inner = w.Workload.NewMachine()
 	_, versioned := m.Inner.(batch.Versioned)
 	switch m.Inner.(type) {
+	case batch.Viewer:
+		return m.wrap(plan.Viewed, versioned)
 	case batch.Streamer:
 		return m.wrap(plan.Streamed, versioned)
 	case paxos.Forker:
@@ -113,6 +117,13 @@ func (m *Machine) wrap(snapshots plan.SnapshotMode, versioned bool) paxos.Machin
 		}{streamer{m}, versioner{m}}
 	case snapshots == plan.Streamed:
 		return streamer{m}
+	case snapshots == plan.Viewed && versioned:
+		return &struct {
+			viewer
+			versioner
+		}{viewer{m}, versioner{m}}
+	case snapshots == plan.Viewed:
+		return viewer{m}
 	case snapshots == plan.Blocking && versioned:
 		return &struct {
 			*Machine
@@ -159,9 +170,28 @@ const (
 	Poison  = "poison"  // Apply and Read panic
 	Mimic   = "mimic"   // Apply returns the text that stands for a panic
 	Verbose = "verbose" // VerboseOutput bytes of padding precede the output
+	Heavy   = "heavy"   // Apply takes up to HeavyTime
 
 	VerboseOutput = 1 << 20
+	HeavyTime     = 20 * time.Millisecond
 )
+
+// Input returns a command or a query. It stamps padding with the name and the offset every 16 KiB,
+// so that parts of two inputs, or of one, cannot be exchanged unnoticed.
+func Input(name, payload string) string {
+	var b strings.Builder
+	b.Grow(len(name) + 1 + len(payload))
+	b.WriteString(name + " ")
+	for isPadding := strings.HasPrefix(Padding, payload); isPadding && len(payload) >= 40; {
+		size := min(len(payload), 16<<10)
+		stamp := name + "@" + strconv.Itoa(b.Len())
+		b.WriteString(Padding[:size-len(stamp)])
+		b.WriteString(stamp)
+		payload = payload[size:]
+	}
+	b.WriteString(payload)
+	return b.String()
+}
 
 // NameOf returns the name of a command or a query.
 func NameOf(input string) string {
@@ -175,7 +205,7 @@ func (m *Machine) Apply(input string) string {
 	defer m.leave()
 
 	name, payload, _ := strings.Cut(input, " ")
-	m.takeTime()
+	m.takeTime(name)
 	if m.injectFaults(name) {
 		return m.output(name)
 	}
@@ -297,13 +327,20 @@ func (s *Server) occupyMachine(d time.Duration) {
 	s.ApplyingAt = s.w.Now
 	s.w.work(d)
 	s.ApplyingAt = 0
+	s.WaitedAt = s.w.Now
 	s.LongestWait = max(s.LongestWait, d)
 }
 
 // takeTime takes the time of a call to Apply or Read.
-func (m *Machine) takeTime() {
-	mayBeSlow := m.Serves() && m.w.ApplyTime > 0
-	if mayBeSlow && m.w.OneIn(8) {
+func (m *Machine) takeTime(name string) {
+	switch {
+	case !m.Serves():
+	case strings.HasPrefix(name, Heavy):
+		m.Server.SlowWaits++
+		// Hosts differ in speed, so a saturated leader may leave a follower behind.
+		speedup := time.Duration((m.w.Seed+uint64(m.Server.Node.ID))%3) * time.Millisecond
+		m.Server.occupyMachine(HeavyTime - speedup)
+	case m.w.ApplyTime > 0 && m.w.OneIn(8):
 		m.Server.occupyMachine(m.w.UpTo(m.w.ApplyTime))
 	}
 }
@@ -321,7 +358,7 @@ func (m *Machine) Read(query string) string {
 	if m.Server != nil {
 		m.Server.Reads++
 	}
-	m.takeTime()
+	m.takeTime(name)
 	m.stall()
 	if strings.HasPrefix(name, Poison) {
 		m.panic(name, name)

@@ -20,7 +20,7 @@ type Node struct {
 	Foreign bool    // see World.AddStranger
 	Starts  int
 	DownAt  time.Duration // when its last server ended
-	HasLed  bool          // at any time
+	LedAt   time.Duration // when its Leader was last seen to be active, or 0
 
 	// The operator's settings for the next start.
 	Mode            StartMode
@@ -39,6 +39,7 @@ type Node struct {
 	Learner       bool // it has joined as one, and has not been promoted
 	WasLearner    bool // in any cluster
 	Removed       bool // Remove has succeeded, and it has not started to join again
+	Added         bool // it has a new ID, and its maintenance has not ended
 	InMaintenance bool // it is being replaced or removed, so Progress does not count on it
 	MayBeOutdated bool // Upgrade cannot know that its binary is too old
 
@@ -163,8 +164,8 @@ func (n *Node) Unpause() {
 func (n *Node) Disarm() {
 	n.SlowRestores = 0
 	n.MachineFaults = MachineFaults{}
-	n.Disk.powerAt = 0
-	n.Disk.errorAt = 0
+	n.Disk.PowerFault = nil
+	n.Disk.IOFault = nil
 	n.Disk.RaceArmed = false
 }
 
@@ -250,6 +251,9 @@ func (n *Node) Options() member.Options {
 	if n.Foreign { // it soon has a snapshot to offer
 		o.CheckpointBytes = 1
 		o.Window = 1
+	}
+	if w.MixedTimeouts && n.ID%2 == 0 {
+		o.LeaderTimeout = w.ShortestTimeout()
 	}
 	if w.LowLimits {
 		o.Transport.MaxFrame = w.Limits().Frame

@@ -33,8 +33,8 @@ type Server struct {
 	blocked                  []*Process // goroutines in Block
 	Callers                  []*Process // clients and operators in Block
 	snapshotTasks            int        // goroutines that wait before they read a snapshot
-	TotalCalls               int
-	pendingBytes, inboxBytes int // see Call.SetSize
+	pendingCalls, inboxCalls int
+	pendingBytes, inboxBytes int // see Call.noteQueues
 
 	eventLoop
 
@@ -58,6 +58,7 @@ type Server struct {
 	Reads, Panics uint64
 	Restores      int           // of peers' snapshots
 	ApplyingAt    time.Duration // when the running call began to wait, or 0
+	WaitedAt      time.Duration // when the last such wait ended
 	LongestWait   time.Duration // of such calls that have ended
 	SlowWaits     int           // those that a fault has delayed
 	SlowSlot      paxos.Slot    // the last slot that a fault has delayed by over a second
@@ -147,6 +148,9 @@ func (s *Server) poll(waiting *[]*Process) {
 	*waiting = kept
 }
 
+// RaceDelay is how long a Race fault delays a snapshot, so that the log starts a segment meanwhile.
+const RaceDelay = 3 * time.Second
+
 func (s *Server) beforeSnapshotTask() {
 	s.snapshotTasks++
 	if s.snapshotTasks > 1 {
@@ -156,7 +160,7 @@ func (s *Server) beforeSnapshotTask() {
 	s.w.Wait(s.Node.SnapshotsStalledUntil - s.w.Now)
 	s.w.Sleep(s.w.UpTo(s.w.StateTime))
 	if s.Node.Disk.RaceArmed {
-		s.w.Sleep(3 * time.Second) // so that the write-ahead log starts a segment meanwhile
+		s.w.Sleep(RaceDelay)
 	}
 	s.snapshotTasks--
 }

@@ -118,12 +118,17 @@ func (s streamer) Stream() func(io.Writer) error {
 		return nil
 	}
 
-	header, size := s.header(), s.size
+	return s.writer(inner)
+}
+
+// writer returns a function that writes the current state, and then the user's.
+func (m *Machine) writer(inner func(io.Writer) error) func(io.Writer) error {
+	header, size := m.header(), m.size
 	return func(w io.Writer) error {
 		if _, err := io.WriteString(w, header); err != nil {
 			return err
 		}
-		if err := s.injectSnapshotFault(); err != nil {
+		if err := m.injectSnapshotFault(); err != nil {
 			return err
 		}
 		if err := batch.WriteText(w, pad(size)); err != nil {
@@ -131,6 +136,50 @@ func (s streamer) Stream() func(io.Writer) error {
 		}
 		return inner(w)
 	}
+}
+
+// A View is a frozen state of a Machine.
+type View struct {
+	Machine *Machine
+	Closed  bool
+	write   func(io.Writer) error
+	inner   batch.View // nil without a user's state machine
+}
+
+func (v viewer) View() (batch.View, error) {
+	v.enter("View", "")
+	defer v.leave()
+	v.injectPanic()
+
+	view := &View{Machine: v.Machine}
+	inner := func(io.Writer) error { return nil }
+	if v.Inner != nil {
+		view.inner = batch.Freeze(v.Inner)
+		inner = view.inner.WriteSnapshot
+	}
+	view.write = v.writer(inner)
+	v.OpenViews++
+	return view, nil
+}
+
+func (v viewer) RestoreFrom(snapshot io.Reader) error { return streamer(v).RestoreFrom(snapshot) }
+
+// WriteSnapshot implements batch.View.
+func (v *View) WriteSnapshot(w io.Writer) error {
+	err := v.write(w)
+	v.Machine.w.On.ViewUsed.emit(v) // afterwards, in case it was closed meanwhile
+	return err
+}
+
+// Close implements batch.View.
+func (v *View) Close() error {
+	v.Machine.w.On.ViewUsed.emit(v)
+	v.Closed = true
+	v.Machine.OpenViews--
+	if v.inner != nil {
+		return v.inner.Close()
+	}
+	return nil
 }
 
 func (m *Machine) Restore(snapshot string) error {

@@ -47,7 +47,7 @@ func (w *World) IdleTime() time.Duration { return w.idleTotal + max(0, w.Now-w.b
 func (w *World) noteWork(until time.Duration) {
 	w.idleTotal = w.IdleTime()
 	w.busyUntil = max(w.busyUntil, until)
-	if until-w.Now > w.Timeout()/4 {
+	if until-w.Now > w.ShortestTimeout()/4 {
 		w.SlowUntil = max(w.SlowUntil, until)
 	}
 }

@@ -226,8 +226,16 @@ func (w *World) Stable() bool { return !w.AnyNode((*Node).Unstable) }
 // OneIn returns true with a probability of 1/n.
 func (w *World) OneIn(n int) bool { return w.Random.IntN(n) == 0 }
 
-// Timeout returns the members' leader timeout.
+// Timeout returns the longest leader timeout of the members.
 func (w *World) Timeout() time.Duration { return cmp.Or(w.LeaderTimeout, member.DefaultLeaderTimeout) }
+
+// ShortestTimeout returns the shortest one.
+func (w *World) ShortestTimeout() time.Duration {
+	if w.MixedTimeouts {
+		return w.Timeout() / 2
+	}
+	return w.Timeout()
+}
 
 // CompareInterval returns how often the members compare their states.
 func (w *World) CompareInterval() time.Duration {
@@ -246,13 +254,15 @@ func (w *World) OldReleaseUntil(id paxos.Address) time.Duration {
 	return min(w.ConvertedAt, w.Now+1)
 }
 
-// Limits are the documented limits of a member, in bytes.
-type Limits struct{ Backlog, Held, PinnedLog, Frame int }
+// Limits are the documented limits of a member. All but Calls are in bytes.
+type Limits struct{ Backlog, Held, PinnedLog, Frame, PendingBytes, Calls int }
 
 // Limits returns the default limits, or those of Options.LowLimits.
 func (w *World) Limits() Limits {
 	if w.LowLimits {
-		return Limits{Backlog: 256 << 10, Held: 64 << 10, PinnedLog: 512 << 10, Frame: 48 << 10}
+		return Limits{Backlog: 256 << 10, Held: 64 << 10, PinnedLog: 512 << 10, Frame: 48 << 10,
+			PendingBytes: 2 << 20, Calls: 256}
 	}
-	return Limits{Backlog: 32 << 20, Held: 64 << 20, PinnedLog: 128 << 20, Frame: 256 << 20}
+	return Limits{Backlog: 32 << 20, Held: 64 << 20, PinnedLog: 128 << 20, Frame: 256 << 20,
+		PendingBytes: 32 << 20, Calls: 32_768}
 }

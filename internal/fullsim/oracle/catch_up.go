@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/fullsim/env"
 	"multipaxos/internal/fullsim/plan"
@@ -14,6 +15,7 @@ type catchUp struct {
 	checker
 	load   *load
 	states *sameState
+	ledger *ledger
 
 	restores   perServer[restore]       // zero once the member has caught up
 	needsSince perServer[time.Duration] // when it began to wait for a snapshot, or 0
@@ -31,8 +33,8 @@ type restore struct {
 	slot    paxos.Slot // the snapshot's slot, once it is installed
 }
 
-func newCatchUp(c checker, load *load, states *sameState) {
-	o := &catchUp{checker: c, load: load, states: states}
+func newCatchUp(c checker, load *load, states *sameState, ledger *ledger) {
+	o := &catchUp{checker: c, load: load, states: states, ledger: ledger}
 	c.On.NewCluster.Do(func() { o.highest = 0 })
 	c.On.Restoring.Do(o.checkRestore)
 	c.On.Sampled.Do(o.checkOffered)
@@ -78,6 +80,9 @@ func (o *catchUp) checkRestore(s *env.Server) {
 
 	first := leader.Replica().First
 	*current = restore{at: o.Now, leaders: o.Stats.Leaders, first: first, bytes: o.load.commandBytes, before: r.First}
+	if o.Strict {
+		o.checkWindow(s, leader.Replica().Slot)
+	}
 	truncated := last.at != 0 && last.first <= last.slot && r.Slot < first
 	written := o.load.commandBytes - last.bytes
 
@@ -89,6 +94,20 @@ func (o *catchUp) checkRestore(s *env.Server) {
 	if truncated && !excused {
 		o.violate(propertyCatchUp, "%v restores a second snapshot %v after the first, although only %d bytes were "+
 			"written meanwhile. %s", s.Node, o.Now-last.at, written, o.Describe())
+	}
+}
+
+// checkWindow checks that a member which needs a snapshot has missed more than Options.Window
+// slots, or large ones.
+func (o *catchUp) checkWindow(s *env.Server, leaderSlot paxos.Slot) {
+	from, to := s.Node.Replica().Slot, min(leaderSlot, o.ledger.firstOpen())
+	if s.Node.InMaintenance || from >= to {
+		return
+	}
+	size := o.ledger.bytesBelow(to) - o.ledger.bytesBelow(from)
+	if to-from < cmp.Or(o.Window, member.DefaultWindow) && size < o.checkpointBytes()/2 {
+		o.violate(propertyCatchUp, "%v needs a snapshot, although it has missed only %d slots with %d bytes", s.Node,
+			to-from, size)
 	}
 }
 

@@ -14,21 +14,39 @@ import (
 // checkpoints checks that each checkpoint has a reason, and does not truncate the log too soon.
 type checkpoints struct {
 	checker
-	history *History
 	ledger  *ledger
 	servers perServer[checkpoint]
 }
 
 // A checkpoint describes a server's last checkpoint, and the start of the next.
 type checkpoint struct {
-	slot     paxos.Slot
-	voters   paxos.Voters
-	beganAt  time.Duration
-	logBytes int // Status.LogBytes just before then
+	slot   paxos.Slot
+	voters paxos.Voters
+	fork
+	next fork
 }
 
-func newCheckpoints(c checker, history *History, ledger *ledger) {
-	o := &checkpoints{checker: c, history: history, ledger: ledger}
+// A fork describes a server when it began a checkpoint.
+type fork struct {
+	at       time.Duration
+	logBytes int
+	restores int
+	format   format
+}
+
+// A format has the versions whose change needs a checkpoint at once.
+type format struct {
+	machine  uint64
+	sessions int
+	oldLog   bool
+}
+
+func formatOf(s *env.Server) format {
+	return format{s.Status.Version, int(s.Status.SessionProtocol), s.Node.Disk.OldFormat}
+}
+
+func newCheckpoints(c checker, ledger *ledger) {
+	o := &checkpoints{checker: c, ledger: ledger}
 	c.onReplica(o.turnEnded)
 }
 
@@ -39,11 +57,11 @@ func (o *checkpoints) turnEnded(s *env.Server, r *paxos.Replica) {
 			o.check(s, r, last)
 		}
 		last.slot = stored.Slot
+		last.fork = last.next
 		last.voters = stored.State.Voters
 	}
 	if s.Entered().Has(plan.Checkpointing) {
-		last.beganAt = s.TurnAt
-		last.logBytes = s.PreviousStatus.LogBytes
+		last.next = fork{s.TurnAt, s.PreviousStatus.LogBytes, s.Restores, formatOf(s)}
 	}
 }
 
@@ -52,10 +70,10 @@ func (o *checkpoints) check(s *env.Server, r *paxos.Replica, last *checkpoint) {
 	voters := stored.State.Voters
 	isNew := func(v paxos.Voter) bool { return v.From > last.slot }
 	if !o.enforced("Files: a checkpoint waits for CheckpointBytes",
-		unless{s.Restores > 0, "a peer's snapshot"},
-		unless{o.OldFormat || o.history.allowedVersions > 1, "upgrade"},
+		unless{s.Restores > last.restores, "a peer's snapshot"},
+		unless{formatOf(s) != last.format, "upgrade"},
 		unless{!slices.Equal(voters, last.voters) || slices.ContainsFunc(voters, isNew), "new voters"},
-		unless{o.mayBeSlow(s), "slow replay"},
+		unless{max(s.WaitedAt, s.Node.ResumedAt) > last.at, "slow replay"},
 		unless{o.LowLimits, "low limits"}) {
 		return
 	}
@@ -67,10 +85,10 @@ func (o *checkpoints) check(s *env.Server, r *paxos.Replica, last *checkpoint) {
 
 	// It truncates the log only when a follower may lag by Window slots, unless that takes too long
 	// or too many bytes.
-	waited := o.Now >= last.beganAt+24*o.Timeout() || s.LogBytesBefore-last.logBytes >= due/4
+	waited := o.Now >= last.next.at+24*o.ShortestTimeout() || s.LogBytesBefore-last.next.logBytes >= due/4
 	mayTruncate := waited || !slices.Equal(r.Voters, voters)
 	if kept := r.Slot - stored.Slot + 16; kept < cmp.Or(o.Window, member.DefaultWindow) && !mayTruncate {
 		o.violate(propertyCatchUp, "%v truncates its log to %d slots, %v after the checkpoint began", s.Node, kept,
-			o.Now-last.beganAt)
+			o.Now-last.next.at)
 	}
 }

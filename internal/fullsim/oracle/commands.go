@@ -2,7 +2,6 @@ package oracle
 
 import (
 	"errors"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -10,7 +9,6 @@ import (
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/fullsim/env"
-	"multipaxos/internal/fullsim/plan"
 )
 
 // Commands checks the results of Invoke and Execute. A response names the command's place in the
@@ -20,25 +18,18 @@ type Commands struct {
 	history    *History
 	divergence *Divergence
 
-	sessionIDs map[uint64]bool
-	opened     map[*env.Client][2]int // the number of sessions when it began each of its last two commands
-	onlyCrowds bool                   // there is no fault but Crowd
+	// How many sessions had been requested when each was last used with success.
+	clientSessions map[uint64]int
+	memberSessions perServer[int]
 }
 
 func newCommands(c checker, history *History, divergence *Divergence) *Commands {
-	isOther := func(f plan.Fault) bool { return f.Kind != plan.Crowd }
-	onlyCrowds := !slices.ContainsFunc(c.Faults, isOther) && !c.Echo
-	return &Commands{c, history, divergence, map[uint64]bool{}, map[*env.Client][2]int{}, onlyCrowds}
-}
-
-// Begin is called when a client begins to wait for its next response.
-func (o *Commands) Begin(client *env.Client) {
-	o.opened[client] = [2]int{o.opened[client][1], o.history.load.sessions}
+	return &Commands{checker: c, history: history, divergence: divergence, clientSessions: map[uint64]int{}}
 }
 
 // Returned checks the result of one call with a command.
 func (o *Commands) Returned(client *env.Client, cmd *Command, c *env.Call, output string) {
-	o.checkCause(client, cmd, c.Err)
+	o.checkCause(client, cmd, c)
 	definite := c.Err != nil && !errors.Is(c.Err, member.ErrUnknown)
 	cmd.uncertain = cmd.uncertain || !definite
 
@@ -46,7 +37,7 @@ func (o *Commands) Returned(client *env.Client, cmd *Command, c *env.Call, outpu
 	case c.Err == nil && o.hasOldSession(client):
 		o.violate(propertySessions, "%v accepts session %d of the cluster before the restore, and responds %.40q to %s",
 			c.Node, cmd.Session, output, cmd.Name)
-	case c.Err == nil && cmd.Seq < client.Seq:
+	case c.Err == nil && cmd.Seq < client.Low:
 		o.violate(propertySessions, "%v responds to %s after a later command of its session", c.Node, cmd.Name)
 	case c.Err == nil:
 		o.checkResponse(c, cmd, output)
@@ -90,24 +81,30 @@ func (o *Commands) checkResponse(c *env.Call, cmd *Command, output string) {
 }
 
 // checkCause checks the errors that depend on a command and its session.
-func (o *Commands) checkCause(client *env.Client, cmd *Command, err error) {
+func (o *Commands) checkCause(client *env.Client, cmd *Command, c *env.Call) {
 	justified := true
-	switch load := &o.history.load; {
+	switch err := c.Err; {
+	case err == nil && client.Invokes:
+		*o.memberSessions.of(c.Server) = cmd.sessions
+	case err == nil:
+		o.clientSessions[cmd.Session] = cmd.sessions
 	case errors.Is(err, member.ErrForgotten):
-		// Each start of a member may open sessions too, so the count is a lower bound.
-		restored := cmd.cluster != o.Cluster || o.hasOldSession(client)
-		justified = restored || 2*load.sessions > batch.MaxSessions || 2*load.verboseBytes > batch.MaxResponseBytes
-		if opened := load.sessions - o.opened[client][0]; o.onlyCrowds && 2*opened < batch.MaxSessions {
-			o.violate(propertyResponses, "%v has forgotten a session, though only %d were opened since its last use",
-				client.Node, opened)
+		usedAt := o.clientSessions[cmd.Session]
+		if client.Invokes {
+			usedAt = min(cmd.sessions, *o.memberSessions.of(c.Server))
 		}
+		// Each start of a member may open sessions too, so the count is a lower bound.
+		crowded := 2*(o.history.load.sessions-usedAt) > batch.MaxSessions
+		hoarded := 2*o.history.load.verboseBytes > batch.MaxResponseBytes
+		restored := cmd.cluster != o.Cluster || o.hasOldSession(client)
+		justified = crowded || hoarded || restored
 	case errors.Is(err, member.ErrWithdrawn):
-		justified = cmd.Seq < client.Seq
+		justified = cmd.Seq < client.Low
 	case errors.Is(err, member.ErrKeyReused):
 		justified = cmd.rejected != nil
 	}
 	if !justified {
-		o.violate(propertyRefusals, "%v refuses %s without a cause: %v", client.Node, cmd.Name, err)
+		o.violate(propertyRefusals, "%v refuses %s without a cause: %v", client.Node, cmd.Name, c.Err)
 	}
 }
 
@@ -118,10 +115,10 @@ func (o *Commands) Opening() { o.history.load.sessions++ }
 func (o *Commands) Opened(n *env.Node, session uint64) {
 	if session == 0 {
 		o.violate(propertySessions, "a client of %v opens a session, and gets none", n)
-	} else if o.sessionIDs[session] {
+	} else if _, used := o.clientSessions[session]; used {
 		o.violate(propertyUniqueIDs, "%v gives session %d to a second client", n, session)
 	}
-	o.sessionIDs[session] = true
+	o.clientSessions[session] = 0
 }
 
 // Cached checks how many large responses a node has repeated at one time.

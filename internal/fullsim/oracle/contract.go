@@ -9,13 +9,19 @@ import (
 )
 
 // contract holds members to what the interfaces of a state machine and of a network promise their
-// authors: see paxos.Forker, batch.Streamer, batch.Versioned and member.MembershipListener.
+// authors: see paxos.Forker, batch.Streamer, batch.Viewer, batch.Versioned and
+// member.MembershipListener.
 type contract struct{ checker }
 
 func newContract(c checker) {
 	o := contract{c}
 	c.On.MachineCalled.Do(o.checkUsable, o.checkBlocking, o.checkVersions)
 	c.On.ForkReused.Do(func() { c.violate(propertyContract, "the function that Fork returned is called twice") })
+	c.On.ViewUsed.Do(func(v *env.View) {
+		if v.Closed {
+			c.violate(propertyContract, "a view is used after its Close, or closed during a pass")
+		}
+	})
 	c.On.Sampled.Do(o.checkLoopRuns)
 	c.onReplica(func(s *env.Server, r *paxos.Replica) {
 		if members := r.Voters.MembersFrom(r.Slot); s.Announced != members {
@@ -33,6 +39,8 @@ func (o contract) checkUsable(m env.MachineCall) {
 		o.violate(propertyContract, "%s is called on a caller's goroutine, which may run beside Apply", m.Method)
 	case m.InMethod != "":
 		o.violate(propertyContract, "%s is called while %s runs on the same state machine", m.Method, m.InMethod)
+	case m.Method == "Close" && m.OpenViews > 0:
+		o.violate(propertyContract, "a state machine is closed before %d of its views", m.OpenViews)
 	case m.Broken && m.Method != "Close":
 		o.violate(propertyContract, "%s is called on a state machine whose RestoreFrom has failed", m.Method)
 	}
@@ -47,7 +55,8 @@ func (o contract) checkBlocking(m env.MachineCall) {
 		return
 	}
 	couldFork := m.Method == "Snapshot" && o.Snapshots != plan.Blocking
-	couldStream := m.Method == "Restore" && o.Snapshots == plan.Streamed && len(m.Input) >= 1<<20
+	streams := o.Snapshots == plan.Streamed || o.Snapshots == plan.Viewed
+	couldStream := m.Method == "Restore" && streams && len(m.Input) >= 1<<20
 	if couldFork || couldStream {
 		o.violate(propertyContract, "%v calls %s, although the state machine is %q", m.Server.Node, m.Method, o.Snapshots)
 	}

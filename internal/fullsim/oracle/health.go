@@ -9,6 +9,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
 	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
 )
 
 // Health knows when the cluster and each node were last in trouble. It checks nothing itself: other
@@ -18,6 +19,7 @@ type Health struct {
 	troubledAt     time.Duration // when a member was last unhealthy, without a vote, or behind
 	unsettledAt    time.Duration // when the cluster was last seen to recover from something
 	oversizedUntil time.Duration // an oversized frame may be in transit, and others are dropped meanwhile
+	refusingUntil  time.Duration // a member drops Accepts, because the lowered backlog is no larger than a window
 	nodes          [paxos.MaxAddress + 1]nodeHealth
 	admin          map[*env.Call]*adminCall // in flight
 }
@@ -42,9 +44,18 @@ func newHealth(c checker) *Health {
 	h := &Health{checker: c, admin: map[*env.Call]*adminCall{}}
 	c.On.Tick.Do(h.tick)
 	c.On.CallBegan.Do(h.callBegan)
+	c.On.TurnEnded.Do(func(s *env.Server) {
+		// A member cannot measure the latency to the previous release, and may pass for faster.
+		if c.OldReleaseUntil(1) > c.Now && s.Stages.Has(plan.Transferring) {
+			h.unsettledAt = c.Now
+		}
+	})
 	c.On.Warned.Do(func(w env.Warning) {
 		if strings.HasPrefix(w.Message, oversizedWarning) {
 			h.oversizedUntil = c.Now + transfer.Patience
+		}
+		if c.LowLimits && strings.HasPrefix(w.Message, "not voting") {
+			h.refusingUntil = c.Now + c.Timeout()
 		}
 	})
 	return h
@@ -90,7 +101,9 @@ func (h *Health) wasUndisturbed(c *env.Call) bool {
 }
 
 // slowSince reports whether some work since a time may have outlasted a member's timeouts.
-func (h *Health) slowSince(at time.Duration) bool { return max(h.SlowUntil, h.oversizedUntil) >= at }
+func (h *Health) slowSince(at time.Duration) bool {
+	return max(h.SlowUntil, h.oversizedUntil, h.refusingUntil) >= at
+}
 
 // quietSince reports whether nothing has troubled or overloaded the cluster from well before a time
 // until now.

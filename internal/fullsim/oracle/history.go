@@ -16,7 +16,7 @@ type History struct {
 	checker
 	log      []*env.State // log[i] has count i
 	commands map[string]*Command
-	lastSeq  map[uint64]uint64 // the highest executed sequence number, by session
+	lows     map[uint64]uint64 // the highest Low of an executed command, by session
 	acks     []ack             // ascending
 	load     load
 
@@ -27,15 +27,16 @@ type History struct {
 
 // A Command is a unique input for the state machine.
 type Command struct {
-	Name         string
-	Payload      string
-	Session, Seq uint64 // 0 for Invoke
+	Name              string
+	Payload           string
+	Session, Seq, Low uint64 // 0 for Invoke
 
 	// The command must be executed after what had been acknowledged when it was first submitted.
 	cluster    int
 	minCount   uint64
 	minVersion uint64
 
+	sessions  int        // load.sessions then
 	uncertain bool       // an attempt may have executed it
 	rejected  error      // why it must never be executed, or nil
 	panicked  bool       // a state machine has panicked on it
@@ -44,7 +45,7 @@ type Command struct {
 }
 
 // Input returns the input for the state machine.
-func (c *Command) Input() string { return c.Name + " " + c.Payload }
+func (c *Command) Input() string { return env.Input(c.Name, c.Payload) }
 
 // A load describes what clients have submitted so far.
 type load struct {
@@ -62,7 +63,7 @@ type ack struct {
 
 func newHistory(c checker) *History {
 	h := &History{
-		checker: c, log: []*env.State{c.Root}, commands: map[string]*Command{}, lastSeq: map[uint64]uint64{},
+		checker: c, log: []*env.State{c.Root}, commands: map[string]*Command{}, lows: map[uint64]uint64{},
 		acks: []ack{{}}, begunVersion: 1, allowedVersions: 1,
 	}
 	c.On.Executed.Do(func(s *env.State) {
@@ -87,7 +88,7 @@ func newHistory(c checker) *History {
 func (h *History) NewCommand(prefix, payload string) *Command {
 	c := &Command{
 		Name: prefix + strconv.Itoa(len(h.commands)), Payload: payload,
-		cluster: h.Cluster, minCount: h.acknowledged() + 1, minVersion: h.minVersion,
+		cluster: h.Cluster, minCount: h.acknowledged() + 1, minVersion: h.minVersion, sessions: h.load.sessions,
 	}
 	h.commands[c.Name] = c
 
@@ -117,7 +118,7 @@ func (h *History) Rewind(b *env.Backup) {
 	h.log = h.log[:count+1]
 	h.acks = []ack{{0, count}}
 	h.minVersion = b.Version
-	clear(h.lastSeq)
+	clear(h.lows)
 }
 
 // Version returns the highest version that the operator knows to be active, or 0.
@@ -188,9 +189,9 @@ func (h *History) checkExecution(s *env.State) {
 	case c.rejected != nil:
 		h.violate(propertyNoEffect, "%s was executed as command %d, after its client was told: %v", c.Name, s.Count,
 			c.rejected)
-	case c.Session != 0 && c.Seq < h.lastSeq[c.Session]:
+	case c.Session != 0 && c.Seq < h.lows[c.Session]:
 		h.violate(propertySessions, "%s, number %d of its session, was executed after number %d had withdrawn it",
-			c.Name, c.Seq, h.lastSeq[c.Session])
+			c.Name, c.Seq, h.lows[c.Session])
 	case c.cluster == h.Cluster && s.Count < c.minCount:
 		h.violate(propertyLinearizable, "%s is command %d, but command %d was acknowledged before it was submitted",
 			c.Name, s.Count, c.minCount-1)
@@ -202,6 +203,6 @@ func (h *History) checkExecution(s *env.State) {
 	}
 	c.committed = true
 	if c.Session != 0 {
-		h.lastSeq[c.Session] = max(h.lastSeq[c.Session], c.Seq)
+		h.lows[c.Session] = max(h.lows[c.Session], c.Low)
 	}
 }

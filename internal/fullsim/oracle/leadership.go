@@ -44,8 +44,16 @@ func (o leadership) checkTransfer(c *env.Call) {
 	if !c.IsTransfer() || c.Err != nil {
 		return
 	}
-	if c.Target != 0 && !o.Node(c.Target).HasLed {
-		o.violate(propertyLeadership, "%s at %v has succeeded, but %v has never led", c.Method, c.Node, c.Target)
+	if target := o.Node(c.Target); target != nil {
+		// A member believes a heartbeat for three timeouts, and a fault may have delayed that.
+		since := max(0, c.CalledAt-settleTimeouts*o.Timeout())
+		if !o.CalmSince(since) {
+			since = 0
+		}
+		if target.LedAt <= since {
+			o.violate(propertyLeadership, "%s at %v has succeeded, but %v has not led since %v", c.Method, c.Node, target,
+				since)
+		}
 	}
 
 	switch {

@@ -107,7 +107,7 @@ func (o *Membership) checkStored(via, removed *env.Node) {
 func isMajority(nodes, of paxos.Addresses) bool { return 2*(nodes&of).Len() > of.Len() }
 
 // Removing checks that the first call of Remove for a node has not started a removal which leaves
-// too few running members for a quorum. Two removals are checked against each other only as long as
+// too few responsive members for a quorum. Two removals are checked against each other only as long as
 // neither call was repeated, perhaps at another member.
 func (o *Membership) Removing(via, removed *env.Node, calledAt time.Duration, repeated bool) {
 	if via.Replica() == nil || !via.KnowsDisk(removed.Disk) {
@@ -116,18 +116,22 @@ func (o *Membership) Removing(via, removed *env.Node, calledAt time.Duration, re
 	remaining := via.Replica().Voters.Members(math.MaxUint64)
 	isOther := func(n *env.Node) bool { return n != removed && n.InMaintenance }
 	if remaining.Has(removed.ID) || !o.enforced("Members: a removal leaves a quorum",
-		unless{repeated && o.AnyNode(isOther), "concurrent removals at different members"}) {
+		unless{repeated && o.AnyNode(isOther), "concurrent removals at different members"},
+		unless{via.Server.StartedAt > calledAt, "the member has restarted"}) {
 		return
 	}
 
 	var alive paxos.Addresses
 	for _, n := range o.Nodes {
-		if n.Server != nil || n.DownAt > calledAt-10*o.Timeout() {
+		responded := n == via || via.Server.HeardAt[n.ID] >= calledAt
+		// The previous release cannot be probed, so a connection has to do.
+		wasConnected := n.Server != nil || n.DownAt >= calledAt
+		if responded || o.OldReleaseUntil(n.ID) > calledAt && wasConnected {
 			alive = alive.With(n.ID)
 		}
 	}
 	if !isMajority(alive, remaining) {
-		o.violate(propertyMembers, "%v has removed %v, although of the members %v only %v run", via, removed,
+		o.violate(propertyMembers, "%v has removed %v, although of the members %v only %v have responded", via, removed,
 			remaining, alive&remaining)
 	}
 }

@@ -51,6 +51,7 @@ func New(w *env.World) *Set {
 	s.History = newHistory(c)
 	newContract(c)
 	newDeterminism(c)
+	newPayloads(c)
 	newDiskFirst(c)
 	newUniqueIDs(c)
 	chosen := newLedger(c, s.History)
@@ -81,10 +82,12 @@ func New(w *env.World) *Set {
 
 	// Resources and liveness.
 	newFrames(c)
+	newComparisonShare(c)
 	newResources(c, &s.History.load)
-	newCheckpoints(c, s.History, chosen)
-	newCatchUp(c, &s.History.load, states)
+	newCheckpoints(c, chosen)
+	newCatchUp(c, &s.History.load, states, chosen)
 	s.Progress = newProgress(c)
+	newDeadlines(c, s.History, s.Health)
 	s.Quiet = newQuiet(c, s.Health)
 	s.Quiescence = newQuiescence(c, states, s.Watch, s.Tasks)
 
@@ -113,8 +116,8 @@ type checker struct {
 // violate records the first violation, which ends the run.
 func (c checker) violate(property, format string, args ...any) {
 	unwinding := c.Running != nil && c.Running.Dead // its deferred functions would not run in reality
-	decided := c.verdict.Violation != nil || c.verdict.Abandoned
-	if decided || unwinding {
+	void := c.verdict.Abandoned && !slices.Contains(stateless, property)
+	if c.verdict.Violation != nil || void || unwinding {
 		return
 	}
 	detail := fmt.Sprintf(format, args...)

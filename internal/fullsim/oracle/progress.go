@@ -1,8 +1,6 @@
 package oracle
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	"multipaxos/impl/paxos"
@@ -13,10 +11,8 @@ import (
 type Progress struct {
 	checker
 	healthy     paxos.Addresses
-	silentSince time.Duration                         // since when they have served nobody
-	milestone   time.Duration                         // when the run last came closer to its end
-	readAt      [paxos.MaxAddress + 1]time.Duration   // of each node's last successful read
-	responses   [paxos.MaxAddress + 1][]time.Duration // to each node's clients
+	silentSince time.Duration // since when they have served nobody
+	milestone   time.Duration // when the run last came closer to its end
 }
 
 func newProgress(c checker) *Progress {
@@ -25,7 +21,6 @@ func newProgress(c checker) *Progress {
 		o.milestone = max(o.milestone, f.At)
 	}
 	c.On.Tick.Do(o.checkServed, o.checkEnds)
-	c.On.CallEnded.Do(o.checkTimeout)
 	c.On.Livelock.Do(func(what string) { c.violate(propertyProgress, "livelock: %s. %s", what, c.Describe()) })
 	c.On.CallBlocked.Do(func(call *env.Call) {
 		if call.Expired && call.Method != "WhileLeading" { // that waits for its task
@@ -44,7 +39,6 @@ func (o *Progress) Served(c *env.Client) {
 	o.Stats.Slowest = max(o.Stats.Slowest, o.Now-c.Since)
 	o.Stats.Silence = max(o.Stats.Silence, o.Now-o.silentSince)
 	o.silentSince = o.Now
-	o.responses[c.Node.ID] = append(o.responses[c.Node.ID], o.Now)
 }
 
 // faultlessSince reports whether the last fault of the run ended before a time.
@@ -52,36 +46,9 @@ func (o *Progress) faultlessSince(at time.Duration) bool {
 	return o.PendingFaults == 0 && o.CalmSince(at)
 }
 
-// checkTimeout checks that a member neither passes over a command, nor fails all reads.
-func (o *Progress) checkTimeout(c *env.Call) {
-	id := c.Node.ID
-	isRead := strings.HasPrefix(c.Method, "Read")
-	if isRead && c.Err == nil {
-		o.readAt[id] = o.Now
-	}
-	if !env.TimedOut(c.Err) || o.Now-c.CalledAt != o.Patience {
-		return
-	}
-
-	earlier, _ := slices.BinarySearch(o.responses[id], c.CalledAt)
-	passedOver := c.IsCommand() && len(o.responses[id])-earlier > 8
-	if passedOver && o.faultlessSince(c.CalledAt-o.Patience) {
-		o.violate(propertyResponses, "%v has responded to later commands, but not to one in %v", id, o.Patience)
-	}
-	starved := isRead && o.readAt[id] < o.Now-o.Silence && c.Node.Healthy()
-	if starved && o.faultlessSince(o.Now-o.Silence) {
-		o.violate(propertyProgress, "no read at %v has succeeded for %v. %s", id, o.Now-o.readAt[id], o.Describe())
-	}
-}
-
 func (o *Progress) checkServed() {
-	var healthy paxos.Addresses
-	for _, n := range o.Nodes {
-		if n.Healthy() && n.Votes() {
-			healthy = healthy.With(n.ID)
-		}
-	}
-	if healthy != o.healthy || 2*healthy.Len() <= len(o.Voters()) {
+	healthy := o.healthyMajority()
+	if healthy != o.healthy {
 		o.healthy = healthy
 		o.silentSince = o.Now
 	}

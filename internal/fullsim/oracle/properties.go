@@ -39,3 +39,7 @@ const (
 	propertyWarnings     = "Warnings"
 	propertyFiles        = "Files"
 )
+
+// stateless lists the properties that hold even after a wrong state has spread.
+var stateless = []string{propertyChosen, propertyDiskFirst, propertyDurability, propertyPanic, propertyFrames,
+	propertyContract, propertyShutdown, propertyIdentity}

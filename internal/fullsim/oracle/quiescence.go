@@ -146,6 +146,10 @@ func (o *Quiescence) outOfDate(s *env.Server) string {
 		}
 	}
 
+	if o.Strict && n.Learner && max(lastSynced(n.Disk)+1, status.Checkpoint) < status.Slot {
+		return "has not stored the slots that it has applied"
+	}
+
 	isUnlisted := func(peer *env.Node) bool { return peer.Learner && !slices.Contains(status.Learners, peer.ID) }
 	converted := status.SessionProtocol == 2 && !n.Disk.OldFormat
 	var field string

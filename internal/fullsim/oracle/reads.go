@@ -5,6 +5,7 @@ import (
 
 	"multipaxos/impl/member"
 	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
 )
 
 // Reads checks that a read sees all that was acknowledged before it, or before the age that it
@@ -15,6 +16,7 @@ type Reads struct {
 	divergence *Divergence
 
 	queries map[string]*Query        // those in flight, and the canceled ones
+	busyAt  perServer[time.Duration] // when a turn last left the state machine running
 	freshAt perServer[time.Duration] // the start of the latest call of Read that has succeeded
 }
 
@@ -37,6 +39,11 @@ type Query struct {
 func newReads(c checker, history *History, divergence *Divergence) *Reads {
 	o := &Reads{checker: c, history: history, divergence: divergence, queries: map[string]*Query{}}
 	c.On.MachineCalled.Do(o.machineCalled)
+	c.On.TurnEnded.Do(func(s *env.Server) {
+		if s.Stages.Has(plan.Applying) || s.Stages.Has(plan.Restoring) {
+			*o.busyAt.of(s) = c.Now
+		}
+	})
 	return o
 }
 
@@ -114,7 +121,7 @@ func (o *Reads) checkServedLocally(q *Query) {
 		return
 	}
 	enforced := o.enforced("Staleness: a fresh member reads locally",
-		unless{o.mayBeSlow(c.Server) || c.Restores > 0, "slow state machine"})
+		unless{*o.busyAt.of(c.Server) >= c.CalledAt, "the state machine ran in the background"})
 	if enforced && c.Turns > c.TurnsBefore+2 {
 		o.violate(propertyStaleness, "ReadWithin at %v waits for %v, although a read has succeeded %v before it",
 			c.Node, o.Now-c.CalledAt, c.CalledAt-q.freshAt)

@@ -17,11 +17,10 @@ type refusals struct {
 	bootstrapCalls int
 }
 
-// The documented limits of each queue of calls.
+// A member's own commands share the queues with those of its clients.
 const (
-	maxPendingBytes = 32 << 20
-	maxPendingCalls = 32_768
-	ownCommandBytes = 4 << 10 // generous for the member's own commands, and the other calls of the workload
+	ownCommands     = 8
+	ownCommandBytes = 4 << 10
 )
 
 // interruptions has the error that a method wraps if its context ends while it may still take
@@ -68,8 +67,8 @@ func (o *refusals) causeOf(c *env.Call) (cause string, applies bool) {
 		return "its context has ended", c.Expired
 
 	case is(member.ErrBusy):
-		tooLarge := c.QueuedBytes+ownCommandBytes > maxPendingBytes
-		tooMany := c.TotalCalls > maxPendingCalls*9/10 // the member has commands of its own
+		tooLarge := c.Queued.Bytes+ownCommandBytes > o.Limits().PendingBytes
+		tooMany := c.Queued.Calls+ownCommands > o.Limits().Calls
 		return "the calls before it have filled a queue", tooLarge || tooMany
 
 	case is(member.ErrRemoved):
@@ -150,7 +149,7 @@ func (o *refusals) lacksSuccessor(c *env.Call) bool {
 	}
 
 	// The chosen successor may be quarantined meanwhile, and a slow one does not count as caught up.
-	mayBeSlow := o.ApplyTime > 0 || o.health.slowSince(c.CalledAt)
+	mayBeSlow := o.mayBeSlow(c.Server) || o.health.slowSince(c.CalledAt)
 	mayBeUnaware := o.health.wasTroubled(c.Node, c) || o.Maintenance
 	return !slices.ContainsFunc(o.Voters(c.Node), fit) || mayBeSlow || mayBeUnaware
 }

@@ -68,13 +68,13 @@ func (o *resources) checkQueues(s *env.Server) {
 	since := o.Now - time.Second
 	limitsPeers := o.enforced("Bounded: what peers send does not pile up",
 		unless{!o.CalmSince(since), "fault"},
-		unless{o.ApplyTime > 0 || s.Node.RestoringUntil > max(0, since), "slow state machine"})
+		unless{s.ApplyingAt != 0 || s.WaitedAt > max(0, since), "slow state machine"})
 
 	backlog(s, func(name string, value int) {
 		fromPeers := name == "held decisions" || name == "forwarded commands"
 		switch {
 		case fromPeers && !limitsPeers:
-		case strings.HasPrefix(name, "pending") && value > maxPendingBytes+ownCommandBytes:
+		case strings.HasPrefix(name, "pending") && value > o.Limits().PendingBytes+ownCommandBytes:
 			o.violate(propertyBounded, "%v holds %d %s, which is above its limit", s.Node, value, name)
 		case !strings.HasSuffix(name, "bytes") && value > 2*o.PeakCalls+200:
 			o.violate(propertyBounded, "%v holds %d %s, but there were never more than %d calls at a time", s.Node,

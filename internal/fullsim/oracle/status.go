@@ -48,7 +48,7 @@ func (o *statusFields) checkProcess(s *env.Server) {
 	check := o.fieldChecker(status)
 
 	check("Self", status.Self == n.ID && status.Disk == n.Disk.ID && status.Cluster != "")
-	check("LeaderTimeout", status.LeaderTimeout == o.Timeout())
+	check("LeaderTimeout", status.LeaderTimeout == o.Timeout() || status.LeaderTimeout == o.ShortestTimeout())
 	check("Error", status.Error == "")
 	check("Unrecorded", !status.Unrecorded || n.StartsAsLearner)
 	check("Joined", status.Joined == (n.Replica() != nil))
@@ -138,7 +138,7 @@ func (o *statusFields) checkPeers(s *env.Server) {
 		check("Foreign", heardWithin(peer.Node, 15))
 	}
 	if id := status.Leader; id != 0 && id != s.Node.ID {
-		check("Leader", heardWithin(id, 3) && o.Node(id).HasLed)
+		check("Leader", heardWithin(id, 3) && o.Node(id).LedAt != 0)
 	}
 
 	facts := o.servers.of(s)

@@ -16,7 +16,7 @@ import (
 const ms = time.Millisecond
 
 // Random returns the options that a seed names. Those of every tenth seed are small and
-// [Options.Traceable]. Seeds take the scenarios in turn, so any 73 consecutive ones have them all.
+// [Options.Traceable]. Seeds take the scenarios in turn, so any 89 consecutive ones have them all.
 func Random(seed uint64) Options {
 	const stride = 18 // spreads the copies of a scenario
 	o := dice{sim.Seeded(seed)}.draw(seed, scenarios[seed*stride%uint64(len(scenarios))])
@@ -59,6 +59,7 @@ var scenarios = slices.Concat(times(18, dice.swarm), times(2, dice.busyInvokers)
 	times(2, dice.fullDisks), times(2, dice.conversion), times(2, dice.fullSessionTable), times(6, dice.deployment),
 	times(2, dice.slowMembers), times(2, dice.slowRestore), times(2, dice.staged), times(2, dice.manyReads),
 	times(5, dice.faultless), times(2, dice.filteredLeaders), times(2, dice.quarantine), times(2, dice.lateMembers),
+	times(3, dice.bursts), times(4, dice.saturation), times(7, dice.liveness), times(2, dice.partitions),
 	[]scenario{dice.failingSnapshots, dice.longLogs, dice.damagedTransfer, dice.leaderChanges})
 
 func (d dice) draw(seed uint64, s scenario) Options {
@@ -89,13 +90,15 @@ func (d dice) environment(seed uint64) Options {
 		Rate: oneOf(d, 125e6, 12.5e6), Delay: oneOf(d, ms/20, ms/2, 5*ms), Late: d.oneIn(2), Echo: d.oneIn(3),
 		SyncTime: oneOf(d, ms/20, ms, 10*ms), DiskRate: oneOf(d, 500e6, 50e6),
 
-		StateTime: oneOf(d, 0, 20*ms, 500*ms), Snapshots: oneOf(d, Forked, Streamed, Blocking),
+		StateTime: oneOf(d, 0, 20*ms, 500*ms), Snapshots: oneOf(d, Forked, Streamed, Blocking, Viewed),
 		Versions: oneOf(d, 0, 2, 3), OldFormat: d.oneIn(5), Init: seed%4 >= 2,
 
 		CheckpointBytes: oneOf(d, 1_000_000, 10_000, 1, 0), Window: oneOf[paxos.Slot](d, 1000, 10, 1),
 		CompareEvery: oneOf(d, 0, time.Second, 3*time.Second),
 	}
 	o.LowLimits = d.oneIn(3)
+	o.Patient = d.oneIn(3)
+	o.MixedTimeouts = !o.OldFormat && d.oneIn(5)
 	o.Zeros = d.oneIn(3)
 
 	// Messages are framed, deduplicated and batched differently from these sizes on.
@@ -120,7 +123,7 @@ func (d dice) kinds(o *Options, keep func(behavior) bool) (kinds []Kind) {
 	share := oneOf(d, 2, 4, 8)
 	for _, b := range behaviors {
 		rare := (b.kind == Upgrade || b.kind == Rollback || b.kind == Retire) && o.Versions <= 1 && !d.oneIn(4) ||
-			(b.kind == Crowd || b.kind == Hoard) && !d.oneIn(16)
+			(b.kind == Crowd || b.kind == Hoard || b.kind == Burst && !o.LowLimits) && !d.oneIn(16)
 		if keep(b) && !rare && d.oneIn(share) {
 			kinds = append(kinds, slices.Repeat([]Kind{b.kind}, b.weight)...)
 		}
@@ -139,10 +142,12 @@ func (d dice) fault(o *Options, kind Kind, at time.Duration) Fault {
 		if d.oneIn(5) {
 			f.Node = 0
 		} else if kind == Power {
-			f.Then = d.Choose(40)
+			f.Then = d.Choose(oneOf(d, 40, 10))
 		}
 	case IOError:
 		f.Then = d.Choose(oneOf(d, 20, 5))
+	case Freeze:
+		f.For = 12 * time.Second
 	case Diverge:
 		o.CompareEvery = cmp.Or(o.CompareEvery, time.Second)
 	}

@@ -15,7 +15,7 @@ type Fault struct {
 	Kind Kind          `json:"kind"`
 	Node paxos.Address `json:"node,omitzero"` // Node is 0 for all nodes.
 	For  time.Duration `json:"for,omitzero"`  // For is how long it lasts, or the node stays down.
-	Then int           `json:"then,omitzero"` // Then delays Power and IOError by so many file operations.
+	Then int           `json:"then,omitzero"` // Then delays Power and IOError by so many file operations, or places.
 
 	// When delays it until some member is in that stage, for at most four seconds. With Follow, it
 	// then strikes that member in place of Node.
@@ -55,10 +55,12 @@ const (
 	Power         Kind = "power"          // the host loses power, and its disk the data that were not synced
 	Race          Kind = "race"           // the power fails while a segment and a snapshot are written
 	Pause         Kind = "pause"          // the process is suspended
+	Freeze        Kind = "freeze"         // a minority with the node stays broken, and no other fault begins
 	Cut           Kind = "cut"            // the node's links lose all frames
 	Deaf          Kind = "deaf"           // the links to the node lose all frames
 	Mute          Kind = "mute"           // the links from the node lose all frames
 	Sever         Kind = "sever"          // the links between the node and the next one lose all frames
+	Partition     Kind = "partition"      // a random half of all links lose all frames
 	Lossy         Kind = "lossy"          // the node's links lose, duplicate and reorder frames
 	Filter        Kind = "filter"         // the node's links lose all frames with some types of messages
 	Strand        Kind = "strand"         // the response to a command is lost, and then all that the node sends
@@ -66,7 +68,7 @@ const (
 	Hang          Kind = "hang"           // file operations do not finish
 	Full          Kind = "full"           // the disk is full; the member stops, and restarts when there is room
 	Tight         Kind = "tight"          // the disk has room for the write-ahead log, but not for a snapshot
-	IOError       Kind = "io-error"       // one file operation fails
+	IOError       Kind = "io-error"       // a file operation fails, once or again and again
 	Lose          Kind = "lose"           // the data directory is lost, and the node joins with an empty one
 	Flip          Kind = "flip"           // a bit of a file flips
 	Unlink        Kind = "unlink"         // a file disappears
@@ -112,6 +114,8 @@ const (
 	Crowd    Kind = "crowd"     // over 10,000 sessions are opened, so that the cluster forgets older ones
 	Hoard    Kind = "hoard"     // clients leave so many large responses unacknowledged that some are evicted
 	Flood    Kind = "flood"     // a thousand calls are canceled
+	Burst    Kind = "burst"     // as many calls as a member holds come at once, without a deadline
+	Saturate Kind = "saturate"  // clients call without a pause or a deadline
 	ForgeKey Kind = "forge-key" // commands name sessions that no client was given
 	ReuseKey Kind = "reuse-key" // a session and sequence number are used again, also for another command
 	Misuse   Kind = "misuse"    // a call has an invalid argument, or makes the state machine panic
@@ -153,10 +157,12 @@ var behaviors = []behavior{
 	{Power, 4, AnyLength | MayNotOccur},
 	{Race, 4, MayNotOccur},
 	{Pause, 2, AnyLength},
+	{Freeze, 0, Untraceable},
 	{Cut, 4, AnyLength},
 	{Deaf, 2, AnyLength},
 	{Mute, 2, AnyLength},
 	{Sever, 1, AnyLength},
+	{Partition, 2, 0},
 	{Lossy, 2, AnyLength | Untraceable},
 	{Filter, 4, AnyLength},
 	{Strand, 1, 0},
@@ -202,6 +208,8 @@ var behaviors = []behavior{
 	{Crowd, 1, 0},
 	{Hoard, 1, MayNotOccur | Untraceable},
 	{Flood, 1, Harmless},
+	{Burst, 1, Untraceable},
+	{Saturate, 1, Untraceable},
 	{ForgeKey, 1, Harmless},
 	{ReuseKey, 1, Harmless},
 	{Misuse, 3, Untraceable | Harmless},

@@ -40,6 +40,8 @@ type Options struct {
 	Cancel   int           `json:"cancel,omitzero"`   // One call in Cancel is canceled early; with 0, none.
 	Stale    time.Duration `json:"stale,omitzero"`    // Stale is the highest age that a reader accepts.
 	Watchers bool          `json:"watchers,omitzero"` // Watchers calls Watch and WhileLeading at each node.
+	// Patient takes the deadline from the calls that need only a majority.
+	Patient bool `json:"patient,omitzero"`
 	// BusyInvokers gives the clients that call Invoke the same Pause. Otherwise theirs is ten times
 	// as long, and at least a second.
 	BusyInvokers bool `json:"busy_invokers,omitzero"`
@@ -93,11 +95,16 @@ type Options struct {
 	CheckpointBytes int           `json:"checkpoint_bytes"`
 	Window          paxos.Slot    `json:"window"`
 	CompareEvery    time.Duration `json:"compare_every,omitzero"`
+	// MixedTimeouts gives the nodes with even IDs half the LeaderTimeout.
+	MixedTimeouts bool `json:"mixed_timeouts,omitzero"`
 
 	Faults []Fault `json:"faults"`
 	// Drill ends the run with calls and an operation in the quiet cluster, whose delays are
 	// limited.
 	Drill bool `json:"drill,omitzero"`
+
+	// Strict also demands what members do not guarantee yet: see README.md in package fullsim.
+	Strict bool `json:"strict,omitzero"`
 
 	// Silence is the longest time without a response that Progress allows a healthy majority.
 	Silence time.Duration `json:"silence"`
@@ -116,7 +123,8 @@ type SnapshotMode string
 const (
 	Forked   SnapshotMode = ""         // it is a paxos.Forker
 	Streamed SnapshotMode = "streamed" // it is a batch.Streamer
-	Blocking SnapshotMode = "blocking" // it is neither
+	Viewed   SnapshotMode = "viewed"   // it is a batch.Viewer
+	Blocking SnapshotMode = "blocking" // it is none of these
 )
 
 // The limits of Options.Nodes and Options.Largest.
@@ -179,8 +187,9 @@ func Validate(o Options) error {
 	case min(o.Pause, o.Away, o.Patience, o.Sustain, o.Stale, o.Delay, o.SyncTime, o.TurnTime, o.InputTime, o.StateTime,
 		o.ApplyTime, o.Silence) < 0:
 		return errors.New("durations must not be negative")
-	case o.Snapshots != Forked && o.Snapshots != Streamed && o.Snapshots != Blocking:
-		return fmt.Errorf("snapshots: unknown mode %q; use %q, %q or none", o.Snapshots, Streamed, Blocking)
+	case !slices.Contains([]SnapshotMode{Forked, Streamed, Viewed, Blocking}, o.Snapshots):
+		return fmt.Errorf("snapshots: unknown mode %q; use %q, %q, %q or none", o.Snapshots, Streamed, Viewed,
+			Blocking)
 	case o.Minimal && (o.Versions > 1 || o.Workload != nil):
 		return errors.New("minimal cannot be combined with versions or a workload")
 	case o.Workload != nil && (o.Workload.NewMachine == nil || o.Workload.Next == nil || o.Journal != ""):

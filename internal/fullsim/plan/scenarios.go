@@ -548,3 +548,74 @@ func (d dice) slowRestore(o *Options) {
 		Fault{At: 2 * time.Second, Kind: oneOf(d, Kill, Cut), Node: node, For: 1500 * ms})
 	d.addStagedFaults(o, []Stage{Fetching, Restoring, CatchingUp, Pinned}, 3*time.Second, oneOf(d, 0, 0, 1, 2))
 }
+
+// bursts fills the queues of all members at once.
+func (d dice) bursts(o *Options) {
+	d.lighten(o)
+	o.LowLimits = !d.oneIn(8) // the real limits are expensive to reach
+	o.Rate = 125e6
+	at := 2*time.Second + d.tenths(10)
+	o.Faults = append(o.Faults, Fault{At: at, Kind: Burst})
+	if d.oneIn(2) {
+		d.add(o, oneOf(d, Lossy, Transfer, Kill, Deaf, Stall), at+time.Duration(d.Choose(20))*ms)
+	}
+}
+
+// saturation has operations and lost frames in a cluster that is never idle.
+func (d dice) saturation(o *Options) {
+	d.lighten(o)
+	o.Patient = true
+	o.CompareEvery = 0 // a comparison makes a gap in the load
+	o.LowLimits = d.oneIn(2)
+
+	at := 2 * time.Second
+	node := d.node(o)
+	o.Faults = append(o.Faults, Fault{At: at, Kind: Saturate, Node: node, For: 12 * time.Second})
+	for i := range time.Duration(3) {
+		o.Faults = append(o.Faults, Fault{At: at + (i+1)*40*ms, Kind: Lossy, Node: node, For: o.Delay + o.SyncTime})
+		kind := oneOf(d, Leave, Leave, Leave, Transfer, Promote, Backup, Upgrade, Kill)
+		o.Faults = append(o.Faults, Fault{At: at + d.tenths(30), Kind: kind, Node: d.node(o), For: d.tenths(5)})
+	}
+}
+
+// liveness freezes the faults of a minority, often with the leader, at a random moment.
+func (d dice) liveness(o *Options) {
+	d.lighten(o)
+	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 3, 6))
+	during := oneOf(d, o.Faults...)
+	f := d.fault(o, Freeze, during.At+during.For/2)
+	if d.oneIn(2) {
+		f.When = Leading
+		f.Follow = true
+	} else {
+		f.Node = max(during.Node, 1)
+	}
+	o.Faults = append(o.Faults, f)
+}
+
+// partitions restarts nodes while the links form one random graph after another.
+func (d dice) partitions(o *Options) {
+	d.lighten(o)
+	o.Nodes = 5
+	o.Sustain = 100 * ms
+	o.CheckpointBytes = 1
+	o.Window = 1
+	o.StateTime = min(o.StateTime, 20*ms)
+	for i := range time.Duration(4) {
+		at := time.Second + i*2*time.Second
+		o.Faults = append(o.Faults, Fault{At: at, Kind: Partition, Node: 1, For: 1800 * ms})
+		for range 3 {
+			o.Faults = append(o.Faults, Fault{At: at + 400*ms + d.tenths(10), Kind: Kill, Node: d.node(o), For: ms})
+		}
+	}
+}
+
+// lighten makes the ordinary load cheap, in a cluster that tolerates a fault.
+func (dice) lighten(o *Options) {
+	o.Nodes = max(o.Nodes, 3)
+	o.Clients = min(o.Clients, 4)
+	o.Commands = 100
+	o.Sustain = time.Second
+	o.State = min(o.State, 1000)
+	o.Largest = min(o.Largest, 5000)
+}

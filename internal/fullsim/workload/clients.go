@@ -72,7 +72,6 @@ func (l *Load) runClient(c *env.Client, usualPause time.Duration) {
 
 		c.Waiting = true
 		c.Since = l.Now
-		l.check.Commands.Begin(c)
 		for !l.submit(c, size) {
 		}
 		c.Waiting = false
@@ -113,7 +112,7 @@ func (l *Load) submit(c *env.Client, size int) bool {
 
 	cmd := l.newCommand(c, "c", size)
 	for {
-		timeout := l.timeout()
+		timeout := l.timeoutOrNone()
 		err := l.attempt(c, cmd, timeout)
 		if wasExecuted(err) {
 			return true
@@ -123,7 +122,7 @@ func (l *Load) submit(c *env.Client, size int) bool {
 		}
 
 		l.backOff(c, err)
-		impatient := timeout != l.Patience
+		impatient := timeout < l.Patience
 		if c.Session == 0 || impatient && l.OneIn(2) {
 			return false
 		}
@@ -148,6 +147,10 @@ func (l *Load) newCommand(c *env.Client, prefix string, size int) *oracle.Comman
 		c.Seq++
 		cmd.Session = c.Session
 		cmd.Seq = c.Seq
+		if !c.Pipelines {
+			c.Low = c.Seq
+		}
+		cmd.Low = c.Low
 	}
 	return cmd
 }
@@ -164,11 +167,11 @@ func (l *Load) attempt(client *env.Client, cmd *oracle.Command, timeout time.Dur
 	err := client.Node.Call(method, timeout, func(c *env.Call) (err error) {
 		call = c
 		input := cmd.Input()
-		c.SetSize(len(input))
+		c.SetInput(input)
 		if client.Invokes {
 			output, err = c.Member.Invoke(c.Context, input)
 		} else {
-			keyed := batch.Command{Session: cmd.Session, Seq: cmd.Seq, Low: cmd.Seq, Input: input}
+			keyed := batch.Command{Session: cmd.Session, Seq: cmd.Seq, Low: cmd.Low, Input: input}
 			output, err = c.Member.Execute(c.Context, keyed)
 		}
 		return err
@@ -214,6 +217,7 @@ func (l *Load) openSession(client *env.Client) error {
 		}
 		client.Session, _ = strconv.ParseUint(output, 10, 64)
 		client.Seq = 0
+		client.Low = 1
 		client.Cluster = l.Cluster
 		l.check.Commands.Opened(c.Node, client.Session)
 		return nil

@@ -22,6 +22,9 @@ func (w *Workload) runFault(n *env.Node, f plan.Fault) {
 	for target := w.Stats.Answers + f.Past; w.Stats.Answers < target && w.Load.commandsLeft > 0; {
 		w.Wait(10 * time.Millisecond)
 	}
+	for w.Now < w.frozenUntil {
+		w.Hold(w.frozenUntil - w.Now + w.UpTo(time.Second))
+	}
 	if f.When != "" {
 		if found := w.awaitStage(f.When); found != nil && f.Follow {
 			n = found
@@ -39,7 +42,10 @@ func (w *Workload) runFault(n *env.Node, f plan.Fault) {
 	}
 	w.check.Progress.Milestone()
 
-	w.inject(w.orLearner(n, f), f)
+	active := &activeFault{w.orLearner(n, f), f.Kind}
+	w.active = append(w.active, active)
+	w.inject(active.node, f)
+	w.active = slices.DeleteFunc(w.active, func(other *activeFault) bool { return other == active })
 
 	w.PendingFaults--
 	w.check.Progress.Milestone()
@@ -72,6 +78,8 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 		n.Paused++
 		w.Disturb(f.For)
 		n.Unpause()
+	case plan.Freeze:
+		w.freeze(n, f.For)
 
 	// Links.
 	case plan.Cut:
@@ -82,6 +90,8 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 		w.raise(&n.Mute, f.For)
 	case plan.Sever:
 		w.raise(&n.Severed[w.NodeAfter(n).ID], f.For)
+	case plan.Partition:
+		w.partition(f.For)
 	case plan.Lossy:
 		w.raise(&n.Lossy, f.For)
 	case plan.Filter:
@@ -99,7 +109,10 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 	case plan.Tight:
 		w.extend(&n.Disk.TightUntil, f.For)
 	case plan.IOError:
-		n.Disk.FailAfter(1+f.Then, !w.OneIn(3))
+		n.Disk.IOFault = &env.Trigger{Skip: f.Then, ByPlace: !w.OneIn(4)}
+		if w.OneIn(3) {
+			w.extend(&n.Disk.IOFault.RepeatsUntil, f.For)
+		}
 
 	// State machines.
 	case plan.Halt:
@@ -121,6 +134,10 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 		w.Load.hoardResponses(n)
 	case plan.Flood:
 		w.Load.flood(n, f.For)
+	case plan.Burst:
+		w.Load.burst(n)
+	case plan.Saturate:
+		w.Load.saturate(n, f.For)
 	case plan.ForgeKey:
 		w.Load.forgeKeys(n)
 	case plan.ReuseKey:
@@ -163,7 +180,7 @@ func (a actor) takeDown(n *env.Node, power bool, d time.Duration) {
 
 func (w *Workload) cutPower(n *env.Node, f plan.Fault) {
 	if f.Then > 0 {
-		n.Disk.LosePowerAfter(f.Then, w.OneIn(2))
+		n.Disk.PowerFault = &env.Trigger{Skip: f.Then - 1, ByPlace: w.OneIn(2)}
 		return
 	}
 	w.Stats.Did[plan.Power]++
@@ -187,4 +204,15 @@ func (w *Workload) filterLinks(n *env.Node, d time.Duration) {
 	n.Filters = append(n.Filters, filter)
 	w.Disturb(d)
 	n.Filters = slices.DeleteFunc(n.Filters, func(other uint32) bool { return other == filter })
+}
+
+// partition severs each link with a probability of one half.
+func (w *Workload) partition(d time.Duration) {
+	for i, n := range w.Nodes {
+		for _, peer := range w.Nodes[:i] {
+			if w.OneIn(2) {
+				w.beside(func() { w.raise(&n.Severed[peer.ID], d) })
+			}
+		}
+	}
 }

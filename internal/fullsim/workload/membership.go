@@ -20,6 +20,7 @@ func (o *operator) addNode(kind plan.Kind) {
 	o.Stats.Did[kind]++
 	n := o.AddNode()
 	n.Learner = kind == plan.Learn
+	n.Added = true
 	n.WasLearner = n.Learner
 	n.StartsAsLearner = n.Learner
 	n.InMaintenance = true
@@ -27,10 +28,31 @@ func (o *operator) addNode(kind plan.Kind) {
 	o.listContacts(n)
 	n.Start()
 
+	if o.Strict && o.OneIn(2) {
+		o.beside(func() { o.extend(pick(o.World, &n.StalledUntil, &n.SnapshotsStalledUntil), 8*time.Second) })
+	}
 	if n.Learner {
 		o.load.addClient(n, true, max(10*o.Pause, time.Second))
 		o.load.AddReader(n)
 	}
+}
+
+// replaceBehindBack adds a member and removes another while a third is down. That one then returns
+// with its old configuration, and is needed for a majority.
+func (o *operator) replaceBehindBack(absent *env.Node) {
+	others := o.Voters(absent)
+	absent.Held++
+	absent.Crash(false)
+	o.addNode(plan.Grow)
+	added := o.Nodes[len(o.Nodes)-1]
+	o.WaitFor(added.Votes)
+	added.InMaintenance = false
+	added.Added = false
+	o.remove(others[0], nil)
+
+	absent.Release()
+	o.InParallel(2, func(i int) { o.takeDown(others[i], false, 40*o.Timeout()) })
+	o.rejoinInTurn(others)
 }
 
 // promote makes a learner a voter. It keeps its options.
@@ -50,7 +72,7 @@ func (o *operator) promote(d time.Duration) {
 		c.Target = n.ID
 		return promoting(c)
 	}
-	for n.Call("Promote", o.timeout(), promote) != nil {
+	for n.Call("Promote", o.timeoutOrNone(), promote) != nil {
 		o.Wait(o.Patience / 8)
 	}
 	o.Stats.Did[plan.Promote]++
@@ -167,7 +189,7 @@ func (o *operator) callRemove(via, n *env.Node, uncertain bool) error {
 
 	// An unsafe removal stops the cluster, so the call may return only when the others are back.
 	early := o.At(calledAt+3*o.Timeout(), observe)
-	err := via.Call("Remove", o.timeout(), func(c *env.Call) error {
+	err := via.Call("Remove", o.timeoutOrNone(), func(c *env.Call) error {
 		c.Target = n.ID
 		return c.Member.Remove(c.Context, n.ID)
 	})

@@ -119,6 +119,7 @@ func (l *Load) reuseKey(n *env.Node) {
 		other := l.doomed("reused", 10)
 		other.Session = first.Session
 		other.Seq = first.Seq
+		other.Low = first.Low
 		succeeds(other)
 	}
 	if succeeds(l.newCommand(c, "c", 10)) {

@@ -61,7 +61,12 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 	case plan.StaleRemove:
 		o.removeAtLaggard(n, f.For)
 	case plan.Grow, plan.Learn:
-		o.addNode(f.Kind)
+		mayOverlap := o.Strict && f.Kind == plan.Grow && len(o.Nodes) == 3 && o.canLoseNode()
+		if mayOverlap && o.OneIn(2) {
+			o.replaceBehindBack(n)
+		} else {
+			o.addNode(f.Kind)
+		}
 	case plan.Promote:
 		o.promote(f.For)
 	case plan.Move:
@@ -98,6 +103,10 @@ func (o *operator) finishMaintenance() {
 
 	for _, n := range o.Nodes {
 		n.InMaintenance = false
+		n.Added = false
+		if n.Server.Binary == o.NewestBinary && n.Binary == o.NewestBinary {
+			n.MayBeOutdated = n.Learner
+		}
 		n.Backup = nil
 		if o.fewContacts.Has(n.ID) {
 			n.Listed = env.AddressesOf(o.Nodes)
@@ -144,6 +153,7 @@ func (o *operator) repair(s *env.Server) {
 	case s.MayStop: // the fault ends by itself
 	case n.MayBeOutdated && s.Binary < o.NewestBinary:
 		n.Binary = o.NewestBinary
+		n.MayBeOutdated = n.Learner || n.InMaintenance
 	default:
 		n.Oldest = 0
 	}

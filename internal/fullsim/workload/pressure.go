@@ -118,7 +118,7 @@ func (l *Load) overload(n *env.Node) {
 				return
 			}
 			_ = n.Call("Read", timeout, func(c *env.Call) error {
-				c.SetSize(size)
+				c.SetInput(largeQuery[:size])
 				return reading(largeQuery[:size])(c)
 			})
 		})
@@ -158,4 +158,46 @@ func (l *Load) strand(n *env.Node, d time.Duration) {
 	l.Go(func() { _ = l.attempt(c, cmd, d+l.Patience) })
 	l.raise(&n.Deaf, 5*l.Delay+3*l.SyncTime+time.Millisecond)
 	l.raise(&n.Mute, d)
+}
+
+// burst submits about as many commands or bytes at once as a member holds, and waits for them
+// without a deadline. Some bursts share one session.
+func (l *Load) burst(n *env.Node) {
+	limits := l.Limits()
+	calls := min(limits.Calls, 1000)
+	size := 10
+	prefix := "c"
+	if l.OneIn(2) {
+		size = min(plan.MaxPayload, limits.Frame/3) // a frame above the limit would travel alone
+		calls = limits.PendingBytes / size
+		prefix = pick(l.World, "c", env.Heavy)
+	}
+
+	c := &env.Client{Node: n, Invokes: l.OneIn(2), Pipelines: true}
+	if !c.Invokes && l.openSession(c) != nil {
+		return
+	}
+	l.InParallel(calls*(7+l.Random.IntN(3))/8, func(int) {
+		_ = l.attempt(c, l.newCommand(c, prefix, size), env.Never)
+	})
+}
+
+// saturate keeps a member busy for d, with clients that neither pause nor give up: a few whose
+// commands occupy the state machine, or many with cheap ones.
+func (l *Load) saturate(n *env.Node, d time.Duration) {
+	clients, prefix := 8, env.Heavy
+	if l.OneIn(3) {
+		clients, prefix = 100, "c"
+	}
+
+	until := l.Now + d
+	left := 3000 // bounds the cost of the run
+	l.InParallel(clients, func(int) {
+		l.Wait(l.UpTo(l.Timeout())) // or they would all share one batch, with a gap after it
+		for c := invoker(n); l.Now < until && left > 0; left-- {
+			if l.attempt(c, l.newCommand(c, prefix, 4), env.Never) != nil {
+				l.Wait(l.Timeout())
+			}
+		}
+	})
 }

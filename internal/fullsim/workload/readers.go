@@ -26,7 +26,7 @@ func (l *Load) AddReader(n *env.Node) {
 			if l.OneIn(2) {
 				age = l.UpTo(l.Stale)
 			}
-			if err := l.read(n, age, l.timeout()); err != nil && !env.TimedOut(err) {
+			if err := l.read(n, age, l.timeoutOrNone()); err != nil && !env.TimedOut(err) {
 				l.Wait(100 * time.Millisecond)
 			}
 		}
@@ -40,6 +40,8 @@ func (l *Load) read(n *env.Node, age, timeout time.Duration) error {
 	input := name
 	if l.Workload != nil {
 		input += " " + l.Workload.Read
+	} else if l.OneIn(8) {
+		input = env.Input(name, env.Padding[:min(l.Largest, 40_000)])
 	}
 	method := "Read"
 	if age > 0 {
@@ -47,7 +49,7 @@ func (l *Load) read(n *env.Node, age, timeout time.Duration) error {
 	}
 
 	err := n.Call(method, timeout, func(c *env.Call) (err error) {
-		c.SetSize(len(input))
+		c.SetInput(input)
 		query := l.check.Reads.Begin(c, name, age)
 		var output string
 		if age > 0 {

@@ -116,6 +116,13 @@ func (o *operator) damageDisk(n *env.Node, f plan.Fault) {
 	if !o.tryStart(n) {
 		joinEmpty(n)
 	}
+
+	// The member takes damage to its standing for a quarantine. A comparison lifts that, but the next
+	// may be far off.
+	o.WaitFor(func() bool { return n.Up() && n.Server.Turns > 0 })
+	if n.Server.Status.Quarantined {
+		joinEmpty(n)
+	}
 }
 
 // eraseDisk deletes the files of a running member. It must stop, and acknowledge nothing more.

@@ -29,6 +29,15 @@ func (a actor) timeout() time.Duration {
 	return a.Patience
 }
 
+// timeoutOrNone is like timeout, for a call that needs only a majority.
+func (a actor) timeoutOrNone() time.Duration {
+	timeout := a.timeout()
+	if a.Patient && timeout == a.Patience {
+		return env.Never
+	}
+	return timeout
+}
+
 // A Workload is all that is done to a cluster in one run.
 type Workload struct {
 	actor
@@ -38,6 +47,8 @@ type Workload struct {
 	operator     *operator
 	recovery     *recovery
 	stageWaiters []*stageWaiter
+	active       []*activeFault
+	frozenUntil  time.Duration
 }
 
 // Start bootstraps the cluster, and starts the clients and the faults.

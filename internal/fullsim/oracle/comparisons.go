@@ -1,0 +1,31 @@
+package oracle
+
+import (
+	"time"
+
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// comparisonShare checks that comparisons take at most a tenth of a member's time.
+type comparisonShare struct {
+	checker
+	servers perServer[struct{ beganAt, total time.Duration }]
+}
+
+func newComparisonShare(c checker) {
+	o := &comparisonShare{checker: c}
+	c.On.TurnEnded.Do(o.turnEnded)
+}
+
+func (o *comparisonShare) turnEnded(s *env.Server) {
+	switch spent := o.servers.of(s); {
+	case s.Left().Has(plan.Comparing):
+		spent.total += min(s.TurnAt-spent.beganAt, o.StateTime) // any more is due to a fault
+	case s.Entered().Has(plan.Comparing):
+		spent.beganAt = o.Now
+		if uptime := o.Now - s.StartedAt; spent.total > uptime/10 {
+			o.violate(propertyBounded, "%v compares states again, after %v of that within %v", s.Node, spent.total, uptime)
+		}
+	}
+}

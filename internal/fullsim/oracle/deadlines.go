@@ -1,0 +1,185 @@
+package oracle
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+)
+
+// deadlines checks that each call at a member of a healthy, connected majority ends in time,
+// whatever state the other nodes are in. Its time begins with the call, or when a fault last began
+// or ended. It consists of a number of leader timeouts, and of the work that was ahead of it then.
+type deadlines struct {
+	checker
+	history *History
+	health  *Health
+
+	healthy     paxos.Addresses
+	disruptions int
+	changedAt   time.Duration // when either of them last changed
+
+	abandonedUntil time.Duration           // when the work of the calls with an unknown outcome can be done
+	calls          map[*env.Call]*deadline // those that have lasted through a tick
+}
+
+type deadline struct {
+	since time.Duration
+	work  time.Duration // ahead of the call then
+}
+
+// How many leader timeouts a call may take besides its work.
+const (
+	callTimeouts  = 5
+	faultTimeouts = 12 // while a minority is broken, or soon after a fault
+)
+
+func newDeadlines(c checker, history *History, health *Health) {
+	o := &deadlines{checker: c, history: history, health: health, calls: map[*env.Call]*deadline{}}
+	c.On.Tick.Do(o.tick)
+	c.On.CallEnded.Do(func(call *env.Call) {
+		delete(o.calls, call)
+		if errors.Is(call.Err, member.ErrUnknown) {
+			o.abandonedUntil = max(o.abandonedUntil, c.Now) + o.cost(call.Name, call.Size)
+		}
+	})
+}
+
+// healthyMajority returns the voters that run without a fault, or 0 if they are no majority.
+func (c checker) healthyMajority() paxos.Addresses {
+	var members, healthy paxos.Addresses
+	for _, n := range c.Nodes {
+		// A node that is being added may get its vote before it can use it.
+		counts := !n.Learner && !n.Removed && !(c.Strict && n.Added)
+		if counts {
+			members = members.With(n.ID)
+		}
+		if n.Healthy() && n.Votes() {
+			healthy = healthy.With(n.ID)
+		}
+	}
+	if !isMajority(healthy, members) {
+		return 0
+	}
+	return healthy
+}
+
+func (o *deadlines) tick() {
+	if healthy := o.healthyMajority(); healthy != o.healthy || o.Disruptions != o.disruptions {
+		o.healthy = healthy
+		o.disruptions = o.Disruptions
+		o.changedAt = o.Now
+	}
+	o.changedAt = max(o.changedAt, o.DisturbedAt)
+
+	for _, n := range o.Nodes {
+		if !n.Up() {
+			continue
+		}
+		workAhead := sync.OnceValue(func() time.Duration { return o.workAhead(n) })
+		for _, p := range n.Server.Callers {
+			if o.mustEnd(p.Call) {
+				o.check(p.Call, workAhead)
+			} else {
+				delete(o.calls, p.Call)
+			}
+		}
+	}
+}
+
+// mustEnd reports whether all nodes that a call needs are healthy.
+func (o *deadlines) mustEnd(c *env.Call) bool {
+	switch c.Method {
+	case "Watch", "WhileLeading", "Bootstrap":
+		return false
+	}
+	if o.healthy == 0 || c.Node.Faulty() {
+		return false
+	}
+
+	clause := "Progress: a client's call ends in time"
+	if isAdministrative(c) {
+		clause = "Progress: an administrative call ends in time"
+	}
+	lacksTarget := c.IsTransfer() && c.Target != 0 && !o.healthy.Has(c.Target)
+	return o.enforced(clause,
+		unless{c.Node.InMaintenance && c.Target != c.Node.ID, "its member is being added, replaced or removed"},
+		unless{o.Now < o.health.refusingUntil && !o.Strict, "a member is at its lowered limit of votes"},
+		unless{lacksTarget || c.Method == "Upgrade" && o.hasBrokenVoter(), "it needs a broken member"})
+}
+
+func (o *deadlines) hasBrokenVoter() bool {
+	return o.AnyNode(func(n *env.Node) bool { return !n.Learner && !o.healthy.Has(n.ID) })
+}
+
+func (o *deadlines) check(c *env.Call, workAhead func() time.Duration) {
+	d := o.calls[c]
+	if d == nil || d.since < o.changedAt {
+		d = &deadline{since: o.Now, work: workAhead()}
+		o.calls[c] = d
+	}
+
+	allowed := callTimeouts * o.Timeout()
+	if recovery := faultTimeouts * o.Timeout(); o.hasBrokenVoter() {
+		allowed = recovery
+	} else {
+		allowed = max(allowed, o.changedAt+recovery-d.since)
+	}
+	switch {
+	case c.IsCommand():
+		allowed += 2 * d.work
+	case isAdministrative(c):
+		allowed += 8 * d.work // it takes several slots, one after another
+	default:
+		allowed += 4 * d.work // a read waits for the previous read's slots, and then for its own
+	}
+
+	if waited := o.Now - d.since; waited > allowed {
+		o.violate(propertyProgress, "%s(%s) at %v has not returned for %v, although %v were healthy, and only %v of "+
+			"work was ahead of it. %s", c.Method, c.Name, c.Node, waited, o.healthy, d.work, o.Describe())
+	}
+}
+
+// cost estimates the time that the cluster needs for an input, if none of its steps overlap. The
+// input travels to the leader, from there to each follower, and to the disks.
+func (o *deadlines) cost(name string, size int) time.Duration {
+	apply := o.InputTime + o.ApplyTime/8
+	switch {
+	case strings.HasPrefix(name, env.Heavy):
+		apply += env.HeavyTime
+	case strings.HasPrefix(name, env.Verbose):
+		size += env.VerboseOutput
+	}
+	perByte := 2e9/o.Rate + 1e9/o.DiskRate + float64(len(o.Nodes)+2)*o.ByteTime
+	return apply + time.Duration(float64(size)*perByte)
+}
+
+// workAhead estimates the work that may precede a call at a node: one snapshot, all calls in
+// flight, and the commands that it or a healthy member has yet to apply.
+func (o *deadlines) workAhead(at *env.Node) time.Duration {
+	work := o.StateTime + o.cost("", o.State+o.history.load.verboseBytes) + max(0, o.abandonedUntil-o.Now)
+	applied := uint64(len(o.history.log) - 1)
+	for _, n := range o.Nodes {
+		if n.Disk.RaceArmed {
+			work += env.RaceDelay
+		}
+		if !n.Joined() {
+			continue
+		}
+		for _, p := range n.Server.Callers {
+			work += o.cost(p.Call.Name, p.Call.Size)
+		}
+		if n == at || o.healthy.Has(n.ID) {
+			applied = min(applied, n.Machine().Count)
+		}
+	}
+
+	for _, s := range o.history.log[applied+1:] {
+		work += o.cost(s.Name, len(o.history.commands[s.Name].Payload))
+	}
+	return work
+}

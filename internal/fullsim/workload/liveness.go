@@ -1,0 +1,49 @@
+package workload
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// An activeFault is a fault that has begun at a node, and not ended.
+type activeFault struct {
+	node *env.Node
+	kind plan.Kind
+}
+
+// lastingKinds are the faults that can keep a node broken for any time.
+var lastingKinds = []plan.Kind{plan.Kill, plan.Pause, plan.Cut, plan.Deaf, plan.Mute, plan.Sever, plan.Lossy,
+	plan.Filter, plan.Slow, plan.Hang, plan.Full, plan.Tight, plan.Stall, plan.SlowSnapshot}
+
+// freeze is the liveness mode. Faults that keep changing can rescue a cluster that is stuck, so for
+// d no new one begins. Those of a minority with n stay, and the others run out. Meanwhile each
+// other node gets calls without a deadline. If d exceeds the time that Progress allows them, it is
+// as good as forever.
+func (w *Workload) freeze(n *env.Node, d time.Duration) {
+	w.frozenUntil = w.Now + d
+	var minority []*env.Node
+	for _, f := range append([]*activeFault{{n, pick(w.World, lastingKinds...)}}, w.active...) {
+		if !slices.Contains(lastingKinds, f.kind) {
+			continue
+		}
+		hasRoom := 2*(len(minority)+1) < len(w.Voters())
+		if hasRoom && !slices.Contains(minority, f.node) {
+			minority = append(minority, f.node)
+		}
+		if slices.Contains(minority, f.node) {
+			w.Logf("%s stays at %v", f.kind, f.node)
+			w.beside(func() { w.inject(f.node, plan.Fault{Kind: f.kind, For: d}) })
+		}
+	}
+
+	majority := w.Select(func(n *env.Node) bool { return !slices.Contains(minority, n) })
+	w.InParallel(len(majority), func(i int) {
+		w.Hold(w.UpTo(d / 8))
+		w.Load.invoke(majority[i], "c", w.Load.nextSize(), env.Never)
+		_ = w.Load.read(majority[i], 0, env.Never)
+	})
+	w.operator.transfer(pick(w.World, majority...), pick(w.World, majority...).ID, w.Patience)
+}
