@@ -74,10 +74,14 @@ func (o *oversizedFrames) isSendingTo(peer paxos.Address) bool {
 
 // interceptRequest reports whether to drop a message whose response may be the frame that is on its
 // way. Encoding that again for each retransmission would keep the event loop busy.
-func (o *oversizedFrames) interceptRequest(from paxos.Address, message paxos.Message) bool {
-	switch message.(type) {
-	case paxos.Prepare, paxos.Join, paxos.Propose:
+func (o *oversizedFrames) interceptRequest(r *paxos.Replica, from paxos.Address, message paxos.Message) bool {
+	switch message := message.(type) {
+	case paxos.Prepare, paxos.Join:
 		return o.isSendingTo(from)
+	case paxos.Propose:
+		// Under a stream of oversized frames, dropping every proposal would starve the peer.
+		needsWelcome := r != nil && message.Slot < r.First
+		return o.isSendingTo(from) && (needsWelcome || message.Proposal == paxos.NoopProposal)
 	}
 	return false
 }

@@ -108,3 +108,13 @@ func TestOversizedFrameIsInTransitUntilItsLastChunk(t *testing.T) {
 	require.False(t, sender.inTransit())
 	require.False(t, receiver.inTransit())
 }
+
+func TestOversizedFrameHoldsBackRequestsButNotProposals(t *testing.T) {
+	outbox, _ := newTestOutbox()
+	o := &oversizedFrames{nodeContext: outbox.nodeContext, outbox: outbox}
+	o.send(2, []byte("frame"))
+	r, removal := &paxos.Replica{First: 5}, paxos.Proposal{Caller: 3, Seq: 1}
+	require.True(t, o.interceptRequest(r, 2, paxos.Propose{Slot: 5}))
+	require.True(t, o.interceptRequest(r, 2, paxos.Propose{Slot: 4, Proposal: removal}))
+	require.False(t, o.interceptRequest(r, 2, paxos.Propose{Slot: 5, Proposal: removal}))
+}
