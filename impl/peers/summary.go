@@ -24,8 +24,11 @@ func (w workload) String() string {
 	} else if w.op == "write" {
 		text = fmt.Sprintf("%d B writes", w.size)
 	}
-	if w.over == "tcp" {
+	switch w.over {
+	case "tcp":
 		text += " over TCP"
+	case "follower":
+		text += " at a follower"
 	}
 	return text
 }
