@@ -20,7 +20,7 @@ import (
 )
 
 // Compared is the result of Shortest for one bug.
-type Compared struct { // the model in which breadth-first search found the bug, if any
+type Compared struct {
 	Model  string   `json:"model"`  // where breadth-first search found the bug, if anywhere
 	Action string   `json:"action"` // the wrong step
 	Moves  int      `json:"moves"`

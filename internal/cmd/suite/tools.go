@@ -20,6 +20,13 @@ type tool struct {
 	optional bool
 }
 
+func optionalProgram(name string) *tool {
+	return &tool{optional: true, find: func(context.Context) error {
+		_, err := exec.LookPath(name)
+		return err
+	}}
+}
+
 var (
 	java = &tool{find: func(ctx context.Context) error {
 		_, err := tlc.Find(ctx, os.Stderr)
@@ -38,10 +45,8 @@ var (
 		return nil
 	}}
 
-	cargo = &tool{optional: true, find: func(context.Context) error {
-		_, err := exec.LookPath("cargo")
-		return err
-	}}
+	cargo = optionalProgram("cargo")
+	cvc5  = optionalProgram("cvc5")
 
 	lastRelease = &tool{find: func(ctx context.Context) error {
 		commit := cmp.Or(os.Getenv("BASE"), "d858aef")
