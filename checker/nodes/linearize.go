@@ -16,7 +16,7 @@ import (
 
 // An interval is a call with one of its responses. Times are positions among the key's events.
 type interval struct {
-	request
+	*request
 	result     string
 	begin, end int // end is never if there is no response.
 }
@@ -24,8 +24,9 @@ type interval struct {
 const never = math.MaxInt
 
 // intervals returns an interval for each response and each pending update, in the order of the calls.
-func intervals(events []clientEvent) (list []interval) {
-	responses := map[string][]int{}
+func intervals(events []clientEvent) []interval {
+	list := make([]interval, 0, len(events)/2+maxPendingUpdates)
+	responses := make(map[string][]int, len(events)/2)
 	for at, e := range events {
 		if e.returned {
 			responses[e.name] = append(responses[e.name], at)

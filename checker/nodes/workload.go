@@ -47,9 +47,10 @@ func (w Workload) parse(order string) (r request, isCall bool) {
 	if w == "" || !slices.Contains([]string{"read", "write", "delete", "cas"}, kind(order)) {
 		return r, false
 	}
-	words := append(strings.Fields(order), "", "", "")
+	var words [4]string
+	copy(words[:], strings.Fields(order))
 	if w == Register {
-		words = slices.Insert(words, 2, "")
+		words[2], words[3] = "", words[2]
 	}
 	return request{order, words[0], words[1], words[2], words[3]}, true
 }
@@ -76,7 +77,7 @@ func (w Workload) checkOrder(order string) error {
 
 // A clientEvent is a call, or a response to it.
 type clientEvent struct {
-	request
+	*request
 	returned bool
 	result   string
 
@@ -91,14 +92,14 @@ type registers struct {
 	events         map[string][]clientEvent // by key
 	pendingUpdates map[string]int           // by key
 	unchecked      map[string]bool          // unchecked holds the keys with a response since the last check.
-	requests       map[string]request       // by name
+	requests       map[string]*request      // by name
 	results        map[string][]string      // by name
 	serial, turns  int                      // These are for the next event.
 }
 
 func newRegisters() registers {
 	return registers{events: map[string][]clientEvent{}, pendingUpdates: map[string]int{},
-		unchecked: map[string]bool{}, requests: map[string]request{}, results: map[string][]string{}}
+		unchecked: map[string]bool{}, requests: map[string]*request{}, results: map[string][]string{}}
 }
 
 // add appends an event. The order among adjacent calls, or among adjacent responses, does not
@@ -152,6 +153,9 @@ func (rs *registers) check(stopped func() bool) (err error) {
 	valid := rs.serial // So many events may be linearizable.
 	for key := range rs.unchecked {
 		upTo := func(serial int) []clientEvent {
+			if serial == rs.serial-1 {
+				return rs.events[key]
+			}
 			return slices.DeleteFunc(slices.Clone(rs.events[key]), func(e clientEvent) bool { return e.serial > serial })
 		}
 		fails := func(serial int) bool { return !linearizable(intervals(upTo(serial)), stopped) }

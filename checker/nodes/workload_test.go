@@ -61,7 +61,7 @@ func TestRepeatedAndInvalidResponses(t *testing.T) {
 		for _, line := range script {
 			name, result, responds := strings.Cut(line, "=")
 			if r, _ := Register.parse(line); !responds {
-				rs.add(clientEvent{request: r})
+				rs.add(clientEvent{request: &r})
 			} else if err := cmp.Or(rs.respond(name, result), rs.check(neverStopped)); err != nil {
 				failure += err.Error()
 			}
@@ -108,7 +108,7 @@ func TestDifferentialAgainstPorcupine(t *testing.T) {
 			operations = append(operations, porcupine.Operation{Input: call, Call: int64(c.begin), Return: int64(c.end)})
 		}
 		want := porcupine.CheckOperations(model, operations)
-		require.Equal(t, want, linearizable(calls, neverStopped), "%+v", calls)
+		require.Equal(t, want, linearizable(calls, neverStopped), "%+v", operations)
 		verdicts[want]++
 	}
 	require.Len(t, verdicts, 2)
@@ -119,9 +119,9 @@ func TestLinearizationNeedsLinearWork(t *testing.T) {
 	const rounds = 1000
 	var calls []interval
 	for i := range rounds {
-		write := request{verb: "write", name: strconv.Itoa(i)}
+		write := &request{verb: "write", name: strconv.Itoa(i)}
 		calls = append(calls, interval{write, OK, 3 * i, 3*i + 1},
-			interval{request{verb: "read"}, write.name, 3*i + 2, 3*rounds + i})
+			interval{&request{verb: "read"}, write.name, 3*i + 2, 3*rounds + i})
 	}
 	calls[len(calls)-1].result = "other"
 	states := 0
