@@ -135,3 +135,17 @@ func TestOldCopyUnderAnEarlierRelease(t *testing.T) {
 		require.ErrorContains(t, replyError(c), oldCopyError)
 	})
 }
+
+// A suspended node later finds the hellos of processes that have ended in its listen backlog.
+func TestLateHelloIsNotLoggedAsAnOldCopy(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		one, two := n.start(1, 2), n.start(2, 2, reporting(Votes{7, 150}))
+		settle()
+		late, c := helloFromN2, n.dial(one)
+		late.claim = claim{2, Votes{7, 149}}
+		require.NoError(t, writeMessage(c, late))
+		require.ErrorContains(t, replyError(c), oldCopyError)
+		require.NotContains(t, one.log.String(), "old copy")
+		requireDelivery(t, two, one, "undisturbed", false)
+	})
+}
