@@ -13,7 +13,7 @@ const languageFile = "proof_trusted_language_test.go"
 
 // trustedBuiltins can make the proof wrong.
 var trustedBuiltins = []string{
-	"assume", "given", "arbitrary", "anotherNodeSteps", "anyoneSteps", "forgetNode", "initially",
+	"assume", "given", "check", "arbitrary", "anotherNodeSteps", "anyoneSteps", "forgetNode", "initially",
 }
 
 func (x *executor) isLanguage(f *types.Func) bool {
