@@ -20,9 +20,11 @@ func proofCommand() *cli.Command {
 		Name:      "proof",
 		Usage:     "prove the Go code and the protocol's core for any number of nodes, slots and ballots, with z3",
 		ArgsUsage: "[OBLIGATION… | code [THEOREM…] | server]",
-		Description: "Proves that impl/paxos refines the core in spec/proof/MultiPaxos.proof, that the core is safe, and that its\n" +
+		Description: "Proves that impl/paxos refines the core in spec/proof/MultiPaxos.proof, " +
+			"that the core is safe, and that its\n" +
 			"weakened variants are not. It also proves the server's rules for sessions and for output.\n" +
-			"With code, proves only impl/paxos; with server, only those rules; with other arguments or --source, only the core.\n" +
+			"With code, proves only impl/paxos; with server, only those rules; " +
+			"with other arguments or --source, only the core.\n" +
 			"A bug's ID, such as S1, selects the variants with that bug. A missing z3 is installed if possible.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "source", Value: proof.DefaultSource, Usage: "proof file"},

@@ -95,7 +95,8 @@ func proveExactlyOnce(m *Machine, c Command) {
 	past.withdrawn = past.withdrawn || hasKey(current) && a.Status == Withdrawn
 	check(func() {
 		if current.Session == 0 {
-			holds("A request for a session must get a new ID.", issuedID != 0 && a == Answer{Output: digitsOf(issuedID, 10)})
+			holds("A request for a session must get a new ID.",
+				issuedID != 0 && a == Answer{Output: digitsOf(issuedID, 10)})
 		}
 		if hasKey(current) {
 			isJustified(a)

@@ -272,7 +272,7 @@ func TestBoundaries(t *testing.T) {
 		{"", `func g() { assume("", relay()) }; func relay() bool { return h() }`, "func h() bool { return false }",
 			"an assumption depends on h"},
 		{"", "func become() { me = 1 }", "func h() { become() }", "assignment to me here"},
-		{"", "//proof:input Take\nfunc take() { core.Take(1) }", "func h() { take() }", "core.Take outside the trusted"},
+		{"", "//proof:input Take\nfunc take() { core.Take(1) }", "func h() { take() }", "core.Take outside"},
 		{"", "", "func h() { check(func() {}) }", "outside the trusted files"},
 		{"", "", "const true = false\nfunc h() {}", "the name true is taken"},
 		{"func h() {}", "", "func h() {}", "the name h is taken"},

@@ -41,7 +41,7 @@ func (p *program) gaps(r *run, o *obligation) (list []string) {
 	}
 	for key, hooks := range p.hooks {
 		if (key.kind == "before" || key.kind == "after") && !called[key.target] {
-			list = append(list, fmt.Sprintf("%s: %s never runs, because nothing calls %s. Attach it to the replacement.",
+			list = append(list, fmt.Sprintf("%s: %s never runs, because nothing calls %s. Move the hook.",
 				p.where(hooks[0].decl.Pos()), hooks[0].name, key.target))
 		}
 	}

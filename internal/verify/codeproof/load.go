@@ -322,7 +322,7 @@ func (p *program) isTrusted(pos token.Pos) bool {
 // isUntrusted reports whether pos is in a proof file whose claims must be proved.
 func (p *program) isUntrusted(pos token.Pos) bool { return p.inProof(pos) && !p.isTrusted(pos) }
 
-// topicOf is the same for proof_X_test.go and proof_trusted_X_test.go, which share their definitions.
+// topicOf is the same for proof_X_test.go and proof_trusted_X_test.go, which share definitions.
 func (p *program) topicOf(pos token.Pos) string {
 	return strings.Replace(p.fileOf(pos), "proof_trusted_", "proof_", 1)
 }
