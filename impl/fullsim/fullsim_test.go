@@ -62,17 +62,45 @@ func TestOne(t *testing.T) {
 func TestSeeds(t *testing.T) {
 	var workers sync.WaitGroup
 	var next atomic.Uint64
+	var mu sync.Mutex
+	excuses := map[Excuse]int{}
 	if testing.Short() {
 		*seeds = min(*seeds, 15)
 	}
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
 			for i := next.Add(1) - 1; i < uint64(*seeds) && !t.Failed(); i = next.Add(1) - 1 {
-				requirePasses(t, Random(*seed+i))
+				result := requirePasses(t, Random(*seed+i))
+				mu.Lock()
+				for excuse, count := range result.Excuses {
+					excuses[excuse] += count
+				}
+				mu.Unlock()
 			}
 		})
 	}
 	workers.Wait()
+	if *seeds >= 50 && !t.Failed() {
+		checkExcuses(t, excuses)
+	}
+}
+
+// checkExcuses logs how often each excuse applies, and fails if a clause is nearly always excused.
+func checkExcuses(t *testing.T, excuses map[Excuse]int) {
+	cases := map[string]int{}
+	for excuse, count := range excuses {
+		cases[excuse.Clause] += count
+	}
+	for _, clause := range slices.Sorted(maps.Keys(cases)) {
+		checked := excuses[Excuse{Clause: clause}]
+		t.Logf("%s: checked in %d of %d cases", clause, checked, cases[clause])
+		for excuse, count := range excuses {
+			if excuse.Clause == clause && excuse.Reason != "" {
+				t.Logf("%9d %s", count, excuse.Reason)
+			}
+		}
+		assert.GreaterOrEqual(t, checked, cases[clause]/20, "%s: nearly always excused", clause)
+	}
 }
 
 // requirePasses runs a cluster. It shrinks and reports a violation.

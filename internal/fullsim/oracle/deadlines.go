@@ -8,7 +8,9 @@ import (
 
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
 	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
 )
 
 // deadlines checks that each call at a member of a healthy, connected majority ends in time,
@@ -106,9 +108,11 @@ func (o *deadlines) mustEnd(c *env.Call) bool {
 		clause = "Progress: an administrative call ends in time"
 	}
 	lacksTarget := c.IsTransfer() && c.Target != 0 && !o.healthy.Has(c.Target)
+	mayAwaitSender := c.Stages.Has(plan.Fetching) && o.Now < o.changedAt+3*transfer.Patience
 	return o.enforced(clause,
 		unless{c.Node.InMaintenance && c.Target != c.Node.ID, "its member is being added, replaced or removed"},
 		unless{o.Now < o.health.refusingUntil && !o.Strict, "a member is at its lowered limit of votes"},
+		unless{mayAwaitSender && !o.Strict, "its member tries to resume an interrupted snapshot"},
 		unless{lacksTarget || c.Method == "Upgrade" && o.hasBrokenVoter(), "it needs a broken member"})
 }
 

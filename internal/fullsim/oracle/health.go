@@ -45,8 +45,10 @@ func newHealth(c checker) *Health {
 	c.On.Tick.Do(h.tick)
 	c.On.CallBegan.Do(h.callBegan)
 	c.On.TurnEnded.Do(func(s *env.Server) {
-		// A member cannot measure the latency to the previous release, and may pass for faster.
-		if c.OldReleaseUntil(1) > c.Now && s.Stages.Has(plan.Transferring) {
+		// A leader may take an equal member for faster: round trips include the wait for its own
+		// fsyncs, and those to the previous release are unknown.
+		misjudges := c.SyncTime >= c.ShortestTimeout()/20 || c.OldReleaseUntil(1) > c.Now
+		if s.Stages.Has(plan.Transferring) && misjudges && !c.Strict {
 			h.unsettledAt = c.Now
 		}
 	})

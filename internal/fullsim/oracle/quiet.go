@@ -1,7 +1,6 @@
 package oracle
 
 import (
-	"slices"
 	"time"
 
 	"multipaxos/impl/paxos"
@@ -97,21 +96,11 @@ func (o *Quiet) checkCall(c *env.Call) {
 	atOldNode := o.OldReleaseUntil(c.Node.ID) > c.CalledAt && !c.IsCommand()
 	needsOldNode := o.OldReleaseUntil(1) > c.CalledAt && isAdministrative(c)
 	enforced := o.enforced("Quiet: a call waits for no timer",
-		unless{atOldNode || needsOldNode, "previous release"},
-		unless{o.hasExpiredClientIDs(), "expired client ID"})
+		unless{atOldNode || needsOldNode, "previous release"})
 	if enforced && c.Idle > o.idleLimit(c.Method) {
 		o.violate(propertyQuiet, "%s at %v has waited for a timeout: for %v of its %v, nothing was in progress. %s",
 			c.Method, c.Node, c.Idle, o.Now-c.CalledAt, o.Describe())
 	}
-}
-
-// hasExpiredClientIDs reports whether a batch may be refused because its client ID has expired. The
-// followers then repeat their commands after a timeout.
-func (o *Quiet) hasExpiredClientIDs() bool {
-	return o.LowLimits && o.AnyNode(func(n *env.Node) bool {
-		r := n.Replica()
-		return r != nil && slices.ContainsFunc(r.Sessions, func(s paxos.Session) bool { return s.Slot == 0 })
-	})
 }
 
 // Traffic checks that a large command, which submit sends and waits for, crosses each link once. A
@@ -143,7 +132,7 @@ func (o *Quiet) Failover(victim, n *env.Node) (served func()) {
 		timeouts = 4 // a majority stalls after one timeout, and the first of them campaigns
 	}
 	// A read falls back to the log only after a timeout, if too few of the others can answer it.
-	if o.OldReleaseUntil(1) > o.Now || o.hasExpiredClientIDs() {
+	if o.OldReleaseUntil(1) > o.Now {
 		timeouts += 3
 	}
 

@@ -146,6 +146,11 @@ func (d dice) fault(o *Options, kind Kind, at time.Duration) Fault {
 		}
 	case IOError:
 		f.Then = d.Choose(oneOf(d, 20, 5))
+	case SnapshotError:
+		if o.Seed%2 == 1 { // most snapshots are for checkpoints
+			f.When = Comparing
+			f.Follow = true
+		}
 	case Freeze:
 		f.For = 12 * time.Second
 	case Diverge:

@@ -340,6 +340,7 @@ func (d dice) overload(o *Options) {
 
 // crowds opens so many sessions that the cluster forgets those of idle clients, and only those.
 func (d dice) crowds(o *Options) {
+	o.LowLimits = false // ErrBusy would disperse the crowd
 	o.Largest = 100
 	o.Commands = 1000
 	o.Pause = 10 * ms
