@@ -56,7 +56,11 @@ var lowLimits = limits{
 
 func (o *Options) limits() limits {
 	if o.simulation != nil && o.simulation.LowLimits {
-		return lowLimits
+		low := lowLimits
+		if o.simulation.ManyCalls {
+			low.idsPerSegment = defaultLimits.idsPerSegment
+		}
+		return low
 	}
 	return defaultLimits
 }

@@ -7,6 +7,7 @@ import (
 
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/plan"
 	"multipaxos/internal/server/simhook"
 )
 
@@ -211,7 +212,11 @@ func (s *Server) start() error {
 	}
 
 	d := n.Disk
+	manyCalls := func(f plan.Fault) bool {
+		return f.Kind == plan.Burst || f.Kind == plan.Saturate || f.Kind == plan.Crowd
+	}
 	m, probe, err := startMember(o, &simhook.Env{
+		ManyCalls: slices.ContainsFunc(w.Faults, manyCalls),
 		Simulator: s, Files: d, Disk: d.ID, LowLimits: w.LowLimits, Record: s.record, AfterStep: s.afterStep,
 		AfterTurn: s.afterTurn, BeforeSnapshotTask: s.beforeSnapshotTask,
 	})

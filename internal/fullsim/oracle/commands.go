@@ -27,6 +27,11 @@ func newCommands(c checker, history *History, divergence *Divergence) *Commands 
 	return &Commands{checker: c, history: history, divergence: divergence, clientSessions: map[uint64]int{}}
 }
 
+// Invoking is called before Invoke. The member may have another session by the time it returns.
+func (o *Commands) Invoking(cmd *Command, c *env.Call) {
+	cmd.sessionUsedAt = *o.memberSessions.of(c.Server)
+}
+
 // Returned checks the result of one call with a command.
 func (o *Commands) Returned(client *env.Client, cmd *Command, c *env.Call, output string) {
 	o.checkCause(client, cmd, c)
@@ -91,7 +96,7 @@ func (o *Commands) checkCause(client *env.Client, cmd *Command, c *env.Call) {
 	case errors.Is(err, member.ErrForgotten):
 		usedAt := o.clientSessions[cmd.Session]
 		if client.Invokes {
-			usedAt = min(cmd.sessions, *o.memberSessions.of(c.Server))
+			usedAt = cmd.sessionUsedAt
 		}
 		// Each start of a member may open sessions too, so the count is a lower bound.
 		crowded := 2*(o.history.load.sessions-usedAt) > batch.MaxSessions

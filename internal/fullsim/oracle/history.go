@@ -36,12 +36,13 @@ type Command struct {
 	minCount   uint64
 	minVersion uint64
 
-	sessions  int        // load.sessions then
-	uncertain bool       // an attempt may have executed it
-	rejected  error      // why it must never be executed, or nil
-	panicked  bool       // a state machine has panicked on it
-	applied   *env.State // where a state machine last executed it
-	committed bool
+	sessions      int        // load.sessions then
+	sessionUsedAt int        // see Commands.memberSessions
+	uncertain     bool       // an attempt may have executed it
+	rejected      error      // why it must never be executed, or nil
+	panicked      bool       // a state machine has panicked on it
+	applied       *env.State // where a state machine last executed it
+	committed     bool
 }
 
 // Input returns the input for the state machine.

@@ -169,6 +169,7 @@ func (l *Load) attempt(client *env.Client, cmd *oracle.Command, timeout time.Dur
 		input := cmd.Input()
 		c.SetInput(input)
 		if client.Invokes {
+			l.check.Commands.Invoking(cmd, c)
 			output, err = c.Member.Invoke(c.Context, input)
 		} else {
 			keyed := batch.Command{Session: cmd.Session, Seq: cmd.Seq, Low: cmd.Low, Input: input}

@@ -23,6 +23,12 @@ func (l *Load) crowd(n *env.Node, d time.Duration) {
 	l.crowds++
 	resume := sync.OnceFunc(func() {
 		l.crowds--
+		for range 100 {
+			l.Go(func() {
+				l.Wait(l.UpTo(4 * (l.Delay + l.SyncTime + time.Millisecond)))
+				l.invoke(l.randomNode(), "c", 10, l.Patience)
+			})
+		}
 		for _, c := range l.Clients {
 			if c.Invokes {
 				c.Process.Wake(l.UpTo(2*l.Delay + l.SyncTime))

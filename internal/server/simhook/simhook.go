@@ -18,6 +18,9 @@ type Env struct {
 	// LowLimits lowers the member's limits, so that a short run crosses them: see member's
 	// lowLimits.
 	LowLimits bool
+	// ManyCalls keeps the default number of request IDs in a segment, half of which must last for
+	// the calls of one turn.
+	ManyCalls bool
 
 	// Record starts a journal.
 	Record func(journal.Header) (*journal.Recorder, error)
