@@ -12,6 +12,7 @@ type Progress struct {
 	checker
 	healthy     paxos.Addresses
 	silentSince time.Duration // since when they have served nobody
+	respondedAt time.Duration // when any command last succeeded, also one of a burst
 	milestone   time.Duration // when the run last came closer to its end
 }
 
@@ -21,6 +22,11 @@ func newProgress(c checker) *Progress {
 		o.milestone = max(o.milestone, f.At)
 	}
 	c.On.Tick.Do(o.checkServed, o.checkEnds)
+	c.On.CallEnded.Do(func(call *env.Call) {
+		if call.IsCommand() && call.Err == nil {
+			o.respondedAt = c.Now
+		}
+	})
 	c.On.Livelock.Do(func(what string) { c.violate(propertyProgress, "livelock: %s. %s", what, c.Describe()) })
 	c.On.CallBlocked.Do(func(call *env.Call) {
 		if call.Expired && call.Method != "WhileLeading" { // that waits for its task
@@ -61,7 +67,7 @@ func (o *Progress) checkServed() {
 	}
 	o.silentSince = max(o.silentSince, oldest)
 
-	if o.Now-o.silentSince > o.Silence {
+	if o.Now-max(o.silentSince, o.respondedAt) > o.Silence {
 		o.violate(propertyProgress, "no client got a response for %v, although %v were healthy. %s",
 			o.Now-o.silentSince, healthy, o.Describe())
 	}

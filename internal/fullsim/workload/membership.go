@@ -43,7 +43,9 @@ func (o *operator) replaceBehindBack(absent *env.Node) {
 	others := o.Voters(absent)
 	absent.Held++
 	absent.Crash(false)
+	absent.InMaintenance = true // so that it is no contact
 	o.addNode(plan.Grow)
+	absent.InMaintenance = false
 	added := o.Nodes[len(o.Nodes)-1]
 	o.WaitFor(added.Votes)
 	added.InMaintenance = false
