@@ -36,9 +36,13 @@ func TestHeldDecisionsAreBoundedExceptForEssentialOnes(t *testing.T) {
 		require.Len(t, a.planJob(r, noReaders).steps, min(limit+2, maxJobDecisions))
 
 		r.Slot = paxos.Slot(limit + 2)
-		a.dropApplied(r)
+		a.dropKnown(r)
 		require.Equal(t, []int{1, size + slotOverhead}, []int{a.held.Len(), a.heldBytes})
 		require.Panics(t, func() { a.holdDecision(r, 2, decisionOf(r.Slot, 2, input)) }, "another decision")
+
+		r.Decisions.Put(r.Slot, paxos.NoopProposal) // as a Welcome does
+		a.dropKnown(r)
+		require.Zero(t, a.heldBytes)
 	}
 }
 
