@@ -138,21 +138,29 @@ func TestLeaderMakesWayOnlyIfItsStateMachineAloneIsStuck(t *testing.T) {
 	}
 }
 
-func TestBusyFollowerGetsItsOwnProposalDecided(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := delayedCluster(t, DefaultLeaderTimeout/10, DefaultLeaderTimeout/10)
-		load := withinTimeouts(t, 15)
-		var clients sync.WaitGroup
-		defer clients.Wait()
-		for range 8 {
-			clients.Go(func() {
-				for load.Err() == nil {
-					_, _ = c.nodes[1].Invoke(load, "slow")
-				}
-			})
+func TestProposalForAHeldSlotPassesOncePerTimeout(t *testing.T) {
+	a, node := newTestApplier(), testNode()
+	m := &core{node: node, applier: a, proposes: &proposeFilter{nodeContext: a.nodeContext}}
+	slot := node.Replica.Slot
+	a.holdDecision(node.Replica, 2, decisionOf(slot, 7, "anne"))
+	for range 2 {
+		for _, wantDropped := range []bool{false, true} {
+			for _, removal := range []paxos.Proposal{{Caller: 2, Seq: 1}, {Caller: 3, Seq: 1}} {
+				require.Equal(t, wantDropped, m.isRedundant(paxos.Propose{Slot: slot, Proposal: removal}))
+			}
+			require.True(t, m.isRedundant(paxos.Propose{Slot: slot}), "a no-op")
 		}
-		time.Sleep(time.Second)
-		require.NoError(t, c.nodes[2].Remove(withinTimeouts(t, 8), 3))
+		a.now = a.now.Add(paxos.InvokeRetransmit)
+	}
+}
+
+// The leader sends heartbeats and is idle, so only the waiting followers can tell that it is deaf.
+func TestWaitingCommandsReplaceADeafLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := delayedCluster(t, 0, 0)
+		c.setFilter(func(_, to paxos.Address, _ []byte) bool { return to == 1 })
+		_, err := c.nodes[2].Invoke(withinTimeouts(t, 50), "anne")
+		require.NoError(t, err)
 	})
 }
 
