@@ -37,7 +37,7 @@ var ErrDiffers = errors.New("this member's state differs from the other replicas
 //   - Only a verdict that this member's state is right lifts its quarantine.
 //   - Only members count toward a majority. Learners are judged by it.
 //   - After a checksum, a member starts none for restFactor times as long, whoever asks. Nor does
-//     it ask while another member rests, which would leave the comparison incomplete.
+//     it ask while a similar member rests, which would leave the comparison incomplete.
 type divergenceDetector struct {
 	*nodeContext
 	interval   time.Duration // negative if only a quarantine starts comparisons
@@ -57,6 +57,7 @@ type divergenceDetector struct {
 
 	checksumming bool
 	interrupt    context.CancelFunc // ends the last checksum
+	rest         time.Duration      // after the last checksum
 	restUntil    time.Time
 	allRestedAt  time.Time // as far as the reports tell
 	startedAt    time.Time // when the last checksum, or this process, started
@@ -178,7 +179,8 @@ func (d *divergenceDetector) startChecksum(state capturedState) {
 func (d *divergenceDetector) publishChecksum(c stateChecksum) {
 	d.checksumming = false
 	c.report.took = d.now.Sub(d.startedAt)
-	d.restUntil = d.now.Add(restFactor * c.report.took)
+	d.rest = restFactor * c.report.took
+	d.restUntil = d.now.Add(d.rest)
 	if c.err != nil {
 		d.log.Warn("cannot checksum the state", "slot", c.slot-1, "reason", c.err)
 		return
@@ -192,7 +194,10 @@ func (d *divergenceDetector) handleControlEntry(text string) {
 	if !ok {
 		return
 	}
-	d.allRestedAt = latest(d.allRestedAt, d.now.Add(restFactor*report.took))
+	// A member that is much slower, or was suspended meanwhile, must not stop the others'
+	// comparisons.
+	rest := min(restFactor*report.took, max(2*d.rest, d.longestWait()))
+	d.allRestedAt = latest(d.allRestedAt, d.now.Add(rest))
 
 	i, found := slices.BinarySearchFunc(d.comparisons, slot, func(c *comparison, slot paxos.Slot) int {
 		return cmp.Compare(c.slot, slot)

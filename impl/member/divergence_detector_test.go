@@ -191,3 +191,14 @@ func TestOnlyRecentComparisonsTakeLateReports(t *testing.T) {
 		require.Empty(t, d.status().Differ, "N2 has been removed")
 	}
 }
+
+func TestSuspendedPeerDelaysComparisonsByOneInterval(t *testing.T) {
+	d := newDetectorTest(time.Minute, standing{quarantined: true})
+	d.handleControlEntry(formatReport(5, 2, checksumReport{took: time.Hour}))
+	d.requestComparison(false)
+	require.Empty(t, d.proposed)
+
+	d.now = d.now.Add(time.Minute)
+	d.requestComparison(false)
+	require.Equal(t, []string{compareEntry}, d.proposed)
+}
