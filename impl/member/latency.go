@@ -42,7 +42,7 @@ func (t *latencyTracker) localLatency(members paxos.Addresses) writeLatency {
 		if p := &t.peers.peers[a]; a == t.self {
 			acks = append(acks, l.fsync)
 		} else if t.isResponsive(a) {
-			acks = append(acks, p.roundTrip.get()+p.latency.fsync)
+			acks = append(acks, p.linkDelay.get()+p.latency.fsync)
 		}
 	}
 

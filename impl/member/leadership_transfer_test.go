@@ -164,7 +164,7 @@ func (a *adminTest) after(d time.Duration) (targets []paxos.Address) {
 func TestLeaderDrainsItsProposalsBeforeItAsksTheTarget(t *testing.T) {
 	const rtt = 160 * time.Millisecond
 	a := newAdminTest(t, 1)
-	a.peers.peers[2].roundTrip.add(rtt, 1)
+	a.peers.peers[2].roundTrip = rtt
 	a.add(&transferRequest{target: 2, done: a.done})
 	a.hear(2, condition{})
 	require.Empty(t, a.after(0))

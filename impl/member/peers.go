@@ -32,8 +32,9 @@ type peerMonitor struct {
 }
 
 type peerHealth struct {
-	aliveAt   time.Time   // when the latest probe that the peer has answered was sent
-	roundTrip windowedMin // a sample includes the waits for both event loops
+	aliveAt   time.Time     // when the latest probe that the peer has answered was sent
+	roundTrip time.Duration // of that probe, with the waits for both event loops
+	linkDelay windowedMin   // the shortest recent round trip
 	latency   writeLatency
 	detailed  bool // condition is known
 	condition
@@ -88,7 +89,8 @@ func (p *peerMonitor) handlePong(from paxos.Address, sentAt time.Time, part pong
 
 	p.stale = true
 	peer.aliveAt = sentAt
-	peer.roundTrip.add(p.now.Sub(sentAt), 8)
+	peer.roundTrip = p.now.Sub(sentAt)
+	peer.linkDelay.add(peer.roundTrip, 8)
 	peer.detailed = part.condition != nil
 	if peer.detailed {
 		peer.condition = *part.condition
