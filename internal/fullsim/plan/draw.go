@@ -98,7 +98,9 @@ func (d dice) environment(seed uint64) Options {
 	}
 	o.LowLimits = d.oneIn(3)
 	o.Patient = d.oneIn(3)
-	o.MixedTimeouts = !o.OldFormat && d.oneIn(5)
+	// A follower may suspect a leader that needs over a quarter of the timeout for a decision.
+	decidesInTime := 2*(o.Delay+o.SyncTime) <= 25*ms
+	o.MixedTimeouts = !o.OldFormat && d.oneIn(5) && decidesInTime
 	o.Zeros = d.oneIn(3)
 
 	// Messages are framed, deduplicated and batched differently from these sizes on.
