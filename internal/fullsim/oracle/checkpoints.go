@@ -41,8 +41,8 @@ type format struct {
 	oldLog   bool
 }
 
-func formatOf(s *env.Server) format {
-	return format{s.Status.Version, int(s.Status.SessionProtocol), s.Node.Disk.OldFormat}
+func formatOf(s *env.Server, status *member.Status) format {
+	return format{status.Version, int(status.SessionProtocol), s.Node.Disk.OldFormat}
 }
 
 func newCheckpoints(c checker, ledger *ledger) {
@@ -61,7 +61,8 @@ func (o *checkpoints) turnEnded(s *env.Server, r *paxos.Replica) {
 		last.voters = stored.State.Voters
 	}
 	if s.Entered().Has(plan.Checkpointing) {
-		last.next = fork{s.TurnAt, s.PreviousStatus.LogBytes, s.Restores, formatOf(s)}
+		// An upgrade in the same turn may have followed the fork, and needs another checkpoint.
+		last.next = fork{s.TurnAt, s.PreviousStatus.LogBytes, s.Restores, formatOf(s, &s.PreviousStatus)}
 	}
 }
 
@@ -71,7 +72,7 @@ func (o *checkpoints) check(s *env.Server, r *paxos.Replica, last *checkpoint) {
 	isNew := func(v paxos.Voter) bool { return v.From > last.slot }
 	if !o.enforced("Files: a checkpoint waits for CheckpointBytes",
 		unless{s.Restores > last.restores, "a peer's snapshot"},
-		unless{formatOf(s) != last.format, "upgrade"},
+		unless{formatOf(s, &s.Status) != last.format, "upgrade"},
 		unless{!slices.Equal(voters, last.voters) || slices.ContainsFunc(voters, isNew), "new voters"},
 		unless{max(s.WaitedAt, s.Node.ResumedAt) > last.at, "slow replay"},
 		unless{o.LowLimits, "low limits"}) {
