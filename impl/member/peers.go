@@ -33,7 +33,7 @@ type peerMonitor struct {
 
 type peerHealth struct {
 	aliveAt   time.Time     // when the latest probe that the peer has answered was sent
-	roundTrip time.Duration // of that probe, with the waits for both event loops
+	roundTrip time.Duration // how long that probe took, with the waits for both event loops
 	linkDelay windowedMin   // the shortest recent round trip
 	latency   writeLatency
 	detailed  bool // condition is known

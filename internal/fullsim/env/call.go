@@ -34,8 +34,8 @@ type Call struct {
 	Err     error // once it has ended
 
 	// The caller describes its arguments here.
-	Name    string          // of its input
-	Size    int             // of its input
+	Name    string          // the name in the call's input
+	Size    int             // the bytes of that input
 	Invalid bool            // they are, so it must fail
 	Target  paxos.Address   // the member that it is about, or 0
 	Absent  paxos.Addresses // the argument of Bootstrap

@@ -57,7 +57,7 @@ type Disk struct {
 }
 
 const (
-	slowdown = 30  // of a slow disk
+	slowdown = 30  // how many times longer a slow disk takes
 	sector   = 512 // bytes that a disk writes atomically
 )
 

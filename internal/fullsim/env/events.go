@@ -77,8 +77,8 @@ func (s Signal) emit() {
 type Closing struct {
 	*Server
 	Before        error   // Member.Err before Close
-	First, Second error   // of two calls of Close
-	Late          []error // of other calls after the first
+	First, Second error   // the results of two calls of Close
+	Late          []error // the results of other calls after the first
 }
 
 // A Warning is a log record of that level or above.
@@ -94,13 +94,13 @@ type Frame struct {
 	Bytes []byte
 	Bulk  bool
 	Parts []member.Input
-	Err   error // of decoding the parts
+	Err   error // why the parts cannot be decoded
 }
 
 // A MachineCall is a call to a method of a state machine.
 type MachineCall struct {
 	*Machine
 	Method string
-	Input  string // of Apply, Read or Restore
+	Input  string // the argument of Apply, Read or Restore
 	Output string
 }

@@ -22,11 +22,11 @@ type eventLoop struct {
 
 	// It pays for processor time when it wakes up, and after each turn.
 	inputs     int
-	InputBytes int // of the frames that wait
-	TurnBytes  int // of the frames of the last turn
+	InputBytes int // the size of the waiting frames
+	TurnBytes  int // the size of the last turn's frames
 	debt       time.Duration
 
-	Senders paxos.Addresses                     // of the frames that wait
+	Senders paxos.Addresses                     // who sent the waiting frames
 	HeardAt [paxos.MaxAddress + 1]time.Duration // when it last took a frame from each peer
 
 	// After the last turn, and after the one before.

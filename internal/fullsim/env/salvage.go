@@ -15,7 +15,7 @@ type Salvage struct {
 	Err              error
 	Copies           []*Disk
 	Binary           uint64
-	Machines         []*Machine // that it has created
+	Machines         []*Machine // the instances that it has created
 }
 
 // Salvage salvages copies of data directories with some binary. It takes no time.

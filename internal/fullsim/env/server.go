@@ -49,7 +49,7 @@ type Server struct {
 	// Files.
 	OpenFiles      int
 	Syncs          uint64
-	Failures       int // of file operations and snapshots
+	Failures       int // failed file operations and snapshots
 	SegmentBytes   int // the size of the records in the current segment
 	LogBytes       int // the size of the records since the last checkpoint
 	LogBytesBefore int // LogBytes when that was written
@@ -57,10 +57,10 @@ type Server struct {
 	// State machines.
 	OpenMachines  int
 	Reads, Panics uint64
-	Restores      int           // of peers' snapshots
+	Restores      int           // peers' snapshots restored
 	ApplyingAt    time.Duration // when the running call began to wait, or 0
 	WaitedAt      time.Duration // when the last such wait ended
-	LongestWait   time.Duration // of such calls that have ended
+	LongestWait   time.Duration // the longest such call that has ended
 	SlowWaits     int           // those that a fault has delayed
 	SlowSlot      paxos.Slot    // the last slot that a fault has delayed by over a second
 }

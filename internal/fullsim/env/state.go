@@ -10,7 +10,7 @@ import (
 // reaches is a node of one tree, whose root is the initial state.
 type State struct {
 	Parent  *State
-	Name    string // of the last command
+	Name    string // the name of the last command
 	Count   uint64
 	Version uint64 // under which the last command was executed
 	Coupons uint64

@@ -34,7 +34,7 @@ type World struct {
 	NewestBinary uint64
 	ConvertedAt  time.Duration // see Options.OldFormat
 	Maintenance  bool          // an exclusive procedure or a bootstrap is in progress
-	DivergedDisk *Disk         // that of the latest Diverge fault, or nil
+	DivergedDisk *Disk         // the target of the latest Diverge fault, or nil
 
 	// These fields start afresh when a restored cluster replaces the old one.
 	Cluster        int
@@ -49,7 +49,7 @@ type World struct {
 
 	processes    []*Process // the running clients and operators
 	lastDisk     paxos.DiskID
-	servers      int    // that were ever started
+	servers      int    // how many were ever started
 	tickSequence uint64 // Clock.sequence at the last tick
 }
 

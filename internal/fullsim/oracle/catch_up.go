@@ -19,7 +19,7 @@ type catchUp struct {
 
 	restores   perServer[restore]       // zero once the member has caught up
 	needsSince perServer[time.Duration] // when it began to wait for a snapshot, or 0
-	highest    paxos.Slot               // of all replicas
+	highest    paxos.Slot               // the furthest slot of any replica
 	urgentAt   time.Duration            // when a change of the voters or of a version last made checkpoints urgent
 }
 

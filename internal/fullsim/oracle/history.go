@@ -52,7 +52,7 @@ func (c *Command) Input() string { return env.Input(c.Name, c.Payload) }
 type load struct {
 	largestInput int
 	commandBytes int
-	verboseBytes int // of the large outputs
+	verboseBytes int // the total size of the large outputs
 	sessions     int // requests to open one
 }
 

@@ -28,7 +28,7 @@ type clusterLedger struct {
 	open    map[paxos.Slot][]*castVote // the votes in all later slots
 	batches map[[2]uint64]int          // the size of each chosen batch, by client ID and sequence number
 
-	seats     paxos.Voters // of the replica that has come furthest
+	seats     paxos.Voters // the voters of the furthest replica
 	seatsSlot paxos.Slot   // how far that is
 }
 

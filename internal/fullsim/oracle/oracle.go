@@ -99,7 +99,7 @@ func New(w *env.World) *Set {
 type Verdict struct {
 	Violation *plan.Violation // the first one
 	Abandoned bool            // see Result.Abandoned
-	endsAt    time.Duration   // of an abandoned run
+	endsAt    time.Duration   // when an abandoned run ends
 }
 
 // Final reports whether the run is to end.

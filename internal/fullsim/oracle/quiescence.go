@@ -23,7 +23,7 @@ type Quiescence struct {
 
 type comparisons struct {
 	doubtedSlot paxos.Slot    // the member must ask for a comparison from this slot on
-	beganAt     time.Duration // of the last checksum
+	beganAt     time.Duration // when the last checksum began
 	slow        bool          // a checksum has taken over a second, so the next may come late
 }
 

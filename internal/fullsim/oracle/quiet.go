@@ -15,7 +15,7 @@ import (
 type Quiet struct {
 	checker
 	health     *Health
-	largeBytes int // of the frames that are too large for heartbeats and probes
+	largeBytes int // the size of the frames that are too large for heartbeats and probes
 }
 
 // maxIdleTurns is how many iterations without an input an event loop may have between two periodic

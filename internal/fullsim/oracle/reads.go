@@ -33,7 +33,7 @@ type Query struct {
 	reads    uint64
 
 	canceledAt time.Duration // when its caller gave up, or 0
-	turns      int           // of the server by then
+	turns      int           // the server's turns until then
 }
 
 func newReads(c checker, history *History, divergence *Divergence) *Reads {

@@ -15,7 +15,7 @@ import (
 // recovery has the procedures for disaster recovery: backup, restore and salvage.
 type recovery struct {
 	actor
-	oldCopies []*env.Disk // of data directories, from an earlier salvage
+	oldCopies []*env.Disk // data directories copied for an earlier salvage
 }
 
 func (r *recovery) backUp(n *env.Node) {
