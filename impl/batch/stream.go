@@ -16,8 +16,8 @@ type Streamer interface {
 	// call that function, any number of times, while the machine applies further commands. Stream
 	// itself must be quick, because the node waits for it. It returns nil if the machine cannot
 	// stream, for example because it wraps one that cannot. A member calls the function at least
-	// once, perhaps with a writer that fails. To release a resource after the last call, implement
-	// Viewer instead.
+	// once, perhaps with a writer that fails, unless Member.Stream hands it to its caller. To
+	// release a resource after the last call, implement Viewer instead.
 	Stream() (write func(io.Writer) error)
 	// RestoreFrom is Restore from a reader. After an error the machine is not used again.
 	RestoreFrom(snapshot io.Reader) error
@@ -103,12 +103,12 @@ func Text(write func(io.Writer) error) (string, error) {
 
 // RestoreFrom restores any machine from a reader.
 func RestoreFrom(m paxos.Machine, snapshot io.Reader) error {
-	if s, ok := m.(Viewer); ok {
+	switch m.(type) {
+	case Viewer, Streamer:
+		s := m.(interface{ RestoreFrom(io.Reader) error })
 		return protect("RestoreFrom", func() error { return s.RestoreFrom(snapshot) })
 	}
-	if s, ok := m.(Streamer); ok {
-		return protect("RestoreFrom", func() error { return s.RestoreFrom(snapshot) })
-	}
+
 	var text strings.Builder
 	text.Grow(sizeOf(snapshot)) // growing a large string would copy it repeatedly
 	if _, err := io.Copy(&text, snapshot); err != nil {
