@@ -29,16 +29,19 @@ ReplicaStateBelow(x, slot) ==
     LET saved == ReplicaRestore(x.replica, x.disk.slot, x.disk.state)
     IN  ReplicaState(ReplicaExecuteAll([x EXCEPT !.replica = [saved EXCEPT !.decisions = Below(@, slot)]]))
 
-\* Writes a checkpoint of the state below slot, and compacts all but the last Window slots before
+\* Writes a checkpoint of the state below slot, and compacts all but the last window slots before
 \* it.
-ReplicaWriteState(x, slot, state) ==
-    LET first == Max(x.replica.first, slot - Min(slot, Window))
+ReplicaCompact(x, slot, window, state) ==
+    LET first == Max(x.replica.first, slot - Min(slot, window))
     IN  [x EXCEPT !.replica.checkpoint = slot,
                   !.replica.first = first,
                   !.replica.decisions = From(@, first),
                   !.acceptor = IF @ = None THEN None ELSE AcceptorForget(@, first),
+                  !.disk.log = IF @ = None THEN None ELSE AcceptorForget(@, first),
                   !.disk.slot = slot,
                   !.disk.state = state]
+
+ReplicaWriteState(x, slot, state) == ReplicaCompact(x, slot, Window, state)
 
 \* Writes a checkpoint of the current state.
 ReplicaWriteCheckpoint(x) == ReplicaWriteState(x, x.replica.slot, ReplicaState(x))

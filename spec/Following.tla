@@ -20,8 +20,12 @@ ReplicaHandleActive(x, m) ==
     LET y == [x EXCEPT !.replica.nextSlot = Max(@, m.slot)] IN
     IF x.acceptor # None /\ Less(m.ballotNum, x.acceptor.ballotNum) THEN y ELSE ReplicaFollow(y, m.from)
 
-\* Follows the next node, and expects a decision from it. That may be any node, because all known
-\* members may have been removed.
+\* The nodes that take x for a member, and so send it Stalled while they have no leader.
+StalledSenders(x) == {a \in Nodes : replica[a] # None /\ x.self \in Peers(Node(a))}
+
+\* Follows the next node, and expects a decision from it. All known members may have been removed,
+\* and one that joined meanwhile may need this node for an election.
 ReplicaFollowNext(x) ==
-    [ReplicaFollow(x, NextPeer(Nodes, x.self, x.replica.leader)) EXCEPT !.replica.nextSlot = Max(@, x.replica.slot + 1)]
+    LET known == {a \in Nodes : a \in Contacts \/ a \in Peers(x) \cup StalledSenders(x)} IN
+    [ReplicaFollow(x, NextPeer(known, x.self, x.replica.leader)) EXCEPT !.replica.nextSlot = Max(@, x.replica.slot + 1)]
 =============================================================================

@@ -7,39 +7,34 @@
 (* keeps its promise and its votes, and the Leader never uses a ballot     *)
 (* again.                                                                  *)
 (***************************************************************************)
-EXTENDS Checkpoints
-
-\* A node votes only with a disk that was given its vote: any other disk lacks its promises.
-IsVoter(n, d) == HadVote(d.state.voters, n, d.disk)
+EXTENDS LifeCycle
 
 StartedReplica(d, a) ==
     ReplicaRestore([slot |-> 0, nextSlot |-> 1, proposals |-> Empty, decisions |-> Empty, first |-> 0,
                     sessions |-> Empty, voters |-> Empty, machine |-> <<>>,
-                    leader |-> IF ~Follow \/ a = None \/ a.ballotNum = NullBallot THEN Lowest(FirstMembers)
+                    leader |-> IF ~Follow \/ a.ballotNum = NullBallot THEN Lowest(FirstMembers)
                                ELSE a.ballotNum.leader,
                     checkpoint |-> 0, reading |-> 0, told |-> Empty], d.slot, d.state)
 
-\* Starts above the last ballot that it used, because it has forgotten what it proposed in that one.
-StartedLeader(n, d) ==
-    [ballotNum |-> NextBallot(d.state.voters, n, d.disk, d.scouted.n), active |-> FALSE, proposals |-> Empty]
+\* The decisions that a log records: those that it retains below the checkpoint in slot, and those
+\* executed since.
+AcceptorDecisions(a, slot) == [s \in {s \in DOMAIN a.accepted : s < Max(slot, a.decided)} |-> a.accepted[s].proposal]
 
-\* The decisions from slot on that the disk records.
-AcceptorDecisions(a, slot) == [s \in {s \in DOMAIN a.accepted : slot <= s /\ s < a.decided} |-> a.accepted[s].proposal]
-
-\* Starts the roles of a node that has joined, and replays the decisions stored since its
-\* checkpoint. A node without a vote runs only a Replica.
+\* Starts the roles of a node that has joined. It begins as a learner, and replays the decisions
+\* since its checkpoint, which leaves its log as it is. They tell whether its disk has a vote.
 NodePlay(x, d, a) ==
-    LET r == StartedReplica(d, a) IN
-    IF ~IsVoter(x.self, d) THEN [x EXCEPT !.replica = r]
-    ELSE ReplicaExecuteAll([x EXCEPT !.acceptor = a,
-                                     !.leader = StartedLeader(x.self, d),
-                                     !.replica = [r EXCEPT !.decisions = AcceptorDecisions(a, d.slot),
-                                                           !.nextSlot = Max(@, a.decided)]])
+    LET log == IF a = None THEN d.log ELSE a
+        r == [StartedReplica(d, log) EXCEPT !.first = log.first,
+                                            !.decisions = AcceptorDecisions(log, d.slot),
+                                            !.nextSlot = Max(@, log.decided)]
+        replayed == ReplicaExecuteAll([x EXCEPT !.replica = r, !.disk.log = log])
+    IN  Once(NodePromote, [replayed EXCEPT !.disk.log = log])
 
 \* An empty disk.
 FormattedAcceptor == [ballotNum |-> NullBallot, accepted |-> Empty, first |-> 1, decided |-> 0]
 FormattedDisk(d) ==
-    [disk |-> d, scouted |-> NullBallot, slot |-> 0, state |-> [machine |-> <<>>, sessions |-> Empty, voters |-> Empty]]
+    [disk |-> d, scouted |-> NullBallot, log |-> None, slot |-> 0,
+     state |-> [machine |-> <<>>, sessions |-> Empty, voters |-> Empty]]
 
 \* A node that plays no role.
 StoppedNode(n, d) ==

@@ -61,14 +61,20 @@ AcceptorWrite(x, slot, vote, decided) ==
 \* Stores a slot's decision unless the Acceptor's vote already matches it, so that the decision
 \* survives a crash. All lower slots are executed.
 AcceptorLearn(x, slot, p) ==
-    IF x.acceptor = None \/ (slot \in DOMAIN x.acceptor.accepted /\ x.acceptor.accepted[slot].proposal = p) THEN x
+    IF slot \in DOMAIN x.acceptor.accepted /\ x.acceptor.accepted[slot].proposal = p THEN x
     ELSE AcceptorWrite(x, slot, [ballotNum |-> NullBallot, proposal |-> p], slot + 1)
+
+\* Makes a slot's decision durable. A learner writes the record that an Acceptor would.
+NodeStoreDecision(x, slot, p) ==
+    IF x.acceptor # None THEN AcceptorLearn(x, slot, p)
+    ELSE [x EXCEPT !.disk.log.accepted = Put(@, slot, [ballotNum |-> NullBallot, proposal |-> p]),
+                   !.disk.log.decided = slot + 1]
 
 RECURSIVE ReplicaExecuteAll(_)
 \* Stops at the first slot whose decision is unknown, because later commands may depend on it.
 ReplicaExecuteAll(x) ==
     LET slot == x.replica.slot
-        learn(y) == AcceptorLearn(y, slot, x.replica.decisions[slot])
+        learn(y) == NodeStoreDecision(y, slot, x.replica.decisions[slot])
         next(y) == ReplicaExecuteAll([y EXCEPT !.replica.slot = slot + 1])
     IN  IF slot \notin DOMAIN x.replica.decisions THEN x
         ELSE Once(next, Once(learn, Once(ReplicaExecute, x)))

@@ -63,6 +63,11 @@ CONSTANTS
     MaxDisks,        \* the number of disks per node; above 1, a node may restart on an empty disk
     DisksReturn      \* whether a node may restart on one of its earlier disks
 
+\* What a driver may choose. A model overrides these definitions to explore more choices.
+Learners == {}      \* the nodes that may defer asking for a vote, and get copies of a leader's messages
+Windows == {Window} \* how many slots before a periodic checkpoint a node may keep
+Contacts == Nodes   \* the nodes that every node knows from its configuration
+
 \* Each of the first ten is a function of the node. A role that a node does not play is None.
 VARIABLES
     acceptor,   \* ballotNum, accepted (slot -> vote), first, decided. All of it is durable.
@@ -76,7 +81,8 @@ VARIABLES
     bootstrap,  \* peer, decisions
     seed,       \* disks (node -> disk)
     disk,       \* the rest of the durable state: disk (its ID), scouted, and the checkpoint (slot, state).
-                \* slot is 0 before the first Welcome
+                \* slot is 0 before the first Welcome. log is None, except that a learner keeps its
+                \* decisions there, in the form of an acceptor
     shelved,    \* the node's other disks, if DisksReturn: ID -> disk, acceptor
     msgs,       \* every message ever sent
     answers,    \* every response ever given to a client

@@ -6,9 +6,10 @@
 // uses no goroutine, lock, clock, random source, I/O or map order, so the same code runs in the
 // simulator, the explorer, the fuzzer and a real cluster.
 //
-// One step is one call of [Node.Receive], [Node.Fire], [Node.Invoke], [Node.Read], [Node.Remove] or
-// [Node.WriteState]. Messages between the roles of one node (Invoke, Invoked, Adopted, Accepting,
-// Decided) are handled within the step. All others go through the network, even to the node itself.
+// One step is one call of [Node.Receive], [Node.Fire], [Node.Invoke], [Node.Read], [Node.Remove],
+// [Node.WriteState] or [Node.Compact]. Messages between the roles of one node (Invoke, Invoked,
+// Adopted, Accepting, Decided) are handled within the step. All others go through the network, even
+// to the node itself.
 //
 // To replicate a service, use package member, which drives a node on a real disk and network.
 //
@@ -33,6 +34,7 @@
 //	checkpoint.go              the log grows: checkpoints, and recovery from them
 //	membership.go, voters.go   nodes and disks are replaced; ballot.go keeps their ballots apart
 //	seed.go, bootstrap.go      a cluster starts, and a node joins it
+//	lifecycle.go               a new disk learns before it votes
 //	read.go                    reads should not need a slot
 //
 // deliver.go and timers.go route messages and timers to the handlers, and node.go runs a step. The
@@ -49,7 +51,10 @@
 //
 // A driver may write a large state in the background. When a CheckpointTimeout expires, it takes a
 // [Node.Snapshot], writes its State on another goroutine, and then calls [Node.WriteState] instead
-// of Fire.
+// of Fire. With [Node.Compact], it also chooses how much of the log stays.
+//
+// A learner that is no member gets only the decisions that it asks for. To keep it current, a
+// driver may deliver to it a copy of each Decision and Active that a leader sends to itself.
 //
 // One fsync may cover a batch of steps. Messages and responses must then wait for the writes of all
 // earlier steps too, even if their own step wrote nothing: a repeated Accepted stands for the vote

@@ -55,7 +55,7 @@ type Out struct {
 	config  ConfigID
 	role    RoleID    // the running role, which owns the timers that are set
 	local   []Message // messages within the node that this step has yet to handle
-	written int       // number of Writes from earlier steps
+	written int       // number of Writes that the node has tracked
 }
 
 // Reset empties the Out for the next step, and keeps its memory.
