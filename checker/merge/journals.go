@@ -72,7 +72,7 @@ func byClock(a, b lifetime) int { return a.started.Compare(b.started) }
 
 // journals are the journals of a cluster.
 type journals struct {
-	header    journal.Header // the first header read; all agree except in Node, Life, Contacts and Initial
+	header    journal.Header // the first header read; Node, Life, Contacts, Initial and Roles may differ
 	lifetimes [paxos.MaxAddress + 1][]lifetime
 	files     int
 	bytes     int64
@@ -125,7 +125,7 @@ func findJournals(dir string) (*journals, error) {
 		if start.Founds { // only the node that bootstraps knows the initial state
 			all.initial[startOf(&start)] = initial
 		}
-		h.Initial = all.header.Initial
+		h.Initial, h.Roles = all.header.Initial, all.header.Roles
 		if field, want, got := headerDifference(all.header, h); field != "" {
 			return fmt.Errorf("%s: journal belongs to another cluster: its %s is %v, but %v in %s",
 				path, field, got, want, first)

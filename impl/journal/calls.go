@@ -28,13 +28,9 @@ func (r *Recorder) Called(at time.Time, c Call) (number uint64) {
 	if !r.beginRecord(called, at) {
 		return 0
 	}
-	query := byte(0)
-	if c.Query {
-		query = 1
-	}
 	r.calls++
 	r.block = wire.AppendNumber(wire.AppendNumber(r.block, r.calls), c.RequestID)
-	r.block = wire.AppendText(append(r.block, query), c.Input)
+	r.block = wire.AppendText(append(r.block, flagIf(c.Query, 1)), c.Input)
 	r.finishRecord()
 	return r.calls
 }

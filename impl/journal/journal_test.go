@@ -112,6 +112,7 @@ func TestReadsVersion2(t *testing.T) {
 	defer r.Close()
 	want := header
 	want.Version = 2
+	want.Roles = 0
 	assert.Equal(t, want, r.Header())
 	start, err := r.Next()
 	require.NoError(t, err)

@@ -30,6 +30,8 @@ type Record struct {
 	Cancelled *Command        // Cancelled is a command that was canceled, without its input.
 	Removed   paxos.Address   // Removed is a member whose removal was requested.
 	Written   paxos.Slot      // Written is the slot of a checkpoint written in the background.
+	Window    *paxos.Slot     // Window, with Written, is the retained log if the driver chose it.
+	DeferVote *bool           // DeferVote is a new value of paxos.Node.DeferVote.
 	Read      uint64          // Read is the number of a read that began.
 	Call      *Call           // Call is a client's call.
 	Response  *Response       // Response is the response to a call.
@@ -119,6 +121,9 @@ func readHeader(b *wire.Reader, h *Header) {
 	if b.Len() > 0 { // earlier releases have no contacts
 		h.Contacts = readAddresses(b)
 	}
+	if b.Len() > 0 {
+		h.Roles = b.Number()
+	}
 }
 
 func readAddresses(b *wire.Reader) (list []paxos.Address) {
@@ -205,7 +210,7 @@ func (r *Reader) decodeRecord() (record Record, err error) {
 	body, r.rest = body[:size], body[size:]
 	r.last += step
 	record.At = time.Unix(0, r.last)
-	if started <= k && k <= invoked || k == removed || k == written || k == read {
+	if started <= k && k <= invoked || k == removed || k == written || k == compacted || k == read {
 		if len(body) < 4 {
 			return record, errors.New("record is too short for its checksum")
 		}
@@ -233,9 +238,10 @@ func (record *Record) decodeBody(k kind, body []byte) error {
 	b := wire.NewReader(body)
 	switch k {
 	case started:
-		record.Founds = b.Byte() != 0
+		flags := b.Byte()
 		d := b.Durable()
-		record.Durable = &d
+		d.Retained = flags&flagRetained != 0
+		record.Durable, record.Founds = &d, flags&flagFounds != 0
 	case fired:
 		record.Timer = &paxos.Timer{Role: paxos.RoleID(b.Number()), Kind: paxos.TimerKind(b.Byte())}
 	case invoked:
@@ -246,6 +252,13 @@ func (record *Record) decodeBody(k kind, body []byte) error {
 		record.Removed = paxos.Address(b.Byte())
 	case written:
 		record.Written = paxos.Slot(b.Number())
+	case compacted:
+		record.Written = paxos.Slot(b.Number())
+		window := paxos.Slot(b.Number())
+		record.Window = &window
+	case voteDeferred:
+		deferred := b.Byte() != 0
+		record.DeferVote = &deferred
 	case read:
 		record.Read = b.Number()
 	case called:
