@@ -183,11 +183,10 @@ func TestMisplacedRecordsAreRejected(t *testing.T) {
 	b := append(s.bytes[:end:end], s.bytes[s.ends[0]:s.ends[1]]...) // a record of the same file, at another place
 	_, err := s.reopen(t, b)
 	require.ErrorContains(t, err, "invalid record header")
-	first := slices.Clone(other.bytes[:other.ends[0]])
-	c, err := readStart(first[headerSize:])
+	c, _, err := (&segment{bytes: other.bytes}).start()
 	require.NoError(t, err)
 	c.durable.Scouted.N++
-	first, err = seal(appendStart(make([]byte, headerSize), &c), 0, 0)
+	first, err := seal(appendStart(make([]byte, headerSize), &c), 0, 0)
 	require.NoError(t, err)
 	require.Len(t, first, s.ends[0])
 	_, err = s.reopen(t, append(first, s.bytes[s.ends[0]:s.ends[1]]...)) // the right place, in another file

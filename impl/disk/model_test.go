@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -186,6 +187,9 @@ type sequence struct {
 	segment             uint64
 	lastVotes           map[uint64]paxos.Slot // the highest slot that each segment may have a vote in
 
+	learner   bool       // the disk has no vote yet
+	votesFrom paxos.Slot // checkpoints from this slot on record its vote
+
 	ballot  paxos.Ballot
 	decided paxos.Slot
 	counter int
@@ -226,6 +230,10 @@ func newSequence(t *testing.T, seed uint64) *sequence {
 	_, isReal := s.files.Files.(Dir)
 	require.True(t, !isReal || s.files.dirSyncs >= 4, "two new directories and two renames must be synced")
 	s.synced, s.syncedAged, s.segment = s.current, s.aged, 1
+	if s.learner = s.IntN(2) == 0; s.learner {
+		s.checkpoint()
+		s.sync()
+	}
 	return s
 }
 
@@ -274,11 +282,17 @@ func (s *sequence) step() {
 
 // nextWrite returns a write as a node makes them: a slot's proposal may change until it is decided.
 func (s *sequence) nextWrite() paxos.Write {
-	switch s.IntN(12) {
-	case 0:
+	switch choice := s.IntN(12); {
+	case s.learner && choice == 0:
+		s.decided++
+		s.learner, s.votesFrom = false, s.decided
+		request := paxos.Proposal{Caller: node.Address, Disk: node.Disk}
+		return paxos.Voted{Slot: s.decided - 1, Vote: paxos.Vote{Proposal: request}, Decided: s.decided}
+	case s.learner:
+	case choice == 0:
 		s.ballot.N++
 		return paxos.Promised{BallotNum: s.ballot}
-	case 1:
+	case choice == 1:
 		return paxos.Scouted{BallotNum: s.ballot}
 	}
 	for s.current.Accepted.Has(s.decided) && s.IntN(3) > 0 {
@@ -293,7 +307,7 @@ func (s *sequence) nextWrite() paxos.Write {
 	}
 	v := paxos.Voted{Slot: s.decided + paxos.Slot(s.IntN(3)), Decided: s.decided, Vote: paxos.Vote{BallotNum: s.ballot,
 		Proposal: paxos.Proposal{Caller: 1, ClientID: 1, Seq: uint64(s.counter), Input: input}}}
-	if s.IntN(6) == 0 && !(s.aged && s.current.Accepted.Has(s.decided)) {
+	if s.learner || s.IntN(6) == 0 && !(s.aged && s.current.Accepted.Has(s.decided)) {
 		v.Slot, v.Vote.BallotNum, v.Decided = s.decided, paxos.NullBallot, s.decided+1
 		s.decided++
 	}
@@ -308,6 +322,43 @@ func (s *sequence) append(w paxos.Write) {
 	}
 	s.current.Apply(w)
 	s.dirty = true
+	s.rotates = s.rotates || hasUnrecordedVote(s.current) && !hasUnrecordedVote(s.synced)
+}
+
+// isLearnerAtCheckpoint and hasUnrecordedVote rely on the voters that sequence.checkpoint writes.
+func isLearnerAtCheckpoint(d paxos.Durable) bool { return len(d.State.Voters) == 1 }
+
+func hasUnrecordedVote(d paxos.Durable) bool {
+	for _, vote := range d.Accepted.All() {
+		if vote.Proposal.Disk != 0 {
+			return isLearnerAtCheckpoint(d)
+		}
+	}
+	return false
+}
+
+// admitsOlderRelease reads a directory as releases up to 5 do: they open the segment with the highest
+// number, and those that it refers to.
+func (s *sequence) admitsOlderRelease() bool {
+	files := s.files.Files
+	var newest uint64
+	for _, name := range must(files.List()) {
+		if n, err := strconv.ParseUint(strings.TrimPrefix(name, segmentPrefix), 10, 64); err == nil {
+			newest = max(newest, n)
+		}
+	}
+	c, _, err := (&segment{bytes: must(files.Read(segmentName(newest)))}).start()
+	if err != nil {
+		require.ErrorContains(s, err, "a newer program wrote it")
+		return false
+	}
+
+	formatOf := func(number uint64) byte { return must(files.Read(segmentName(number)))[headerSize] }
+	require.Equal(s, c.aged && !isLearnerAtCheckpoint(c.durable), formatOf(newest) == before)
+	for _, p := range c.earlier {
+		require.Equal(s, formatOf(newest), formatOf(p.number))
+	}
+	return true
 }
 
 func (s *sequence) textOf(machine string) string {
@@ -431,8 +482,14 @@ func (s *sequence) checkpoint() {
 	}
 	s.stored = slices.DeleteFunc(s.stored, func(other storedState) bool { return other.slot <= next.slot })
 	s.decided = max(s.decided, next.slot)
-	first := max(s.current.First, next.slot-min(next.slot-1, paxos.Slot(s.IntN(8))), 1)
-	s.append(paxos.Checkpointed{Slot: next.slot, First: first, State: paxos.State{Machine: next.machine}})
+	window := paxos.Slot(s.IntN([]int{8, 40}[s.IntN(2)]))
+	first := max(s.current.First, next.slot-min(next.slot-1, window), 1)
+
+	state := paxos.State{Machine: next.machine, Voters: paxos.Voters{{Address: 1, Disk: 1}}}
+	if !s.learner && next.slot >= s.votesFrom {
+		state.Voters.Put(node.Address, node.Disk)
+	}
+	s.append(paxos.Checkpointed{Slot: next.slot, First: first, State: state, Retained: s.IntN(4) > 0})
 }
 
 func (s *sequence) readState(machine string) {
@@ -454,8 +511,8 @@ func (s *sequence) readState(machine string) {
 
 // recoverable returns what a directory holds of d. The old format has no decisions.
 func recoverable(d paxos.Durable, aged bool) paxos.Durable {
-	if aged {
-		d.Decided = 0
+	if aged && !isLearnerAtCheckpoint(d) {
+		d.Decided, d.Retained = 0, false
 		all := d.Accepted
 		for slot, vote := range all.All() {
 			if vote.BallotNum == paxos.NullBallot {
@@ -467,7 +524,7 @@ func recoverable(d paxos.Durable, aged bool) paxos.Durable {
 }
 
 func isSame(a, b paxos.Durable) bool {
-	return bytes.Equal(wire.AppendDurable(nil, &a), wire.AppendDurable(nil, &b))
+	return a.Retained == b.Retained && bytes.Equal(wire.AppendDurable(nil, &a), wire.AppendDurable(nil, &b))
 }
 
 func (s *sequence) sync() {
@@ -486,6 +543,9 @@ func (s *sequence) sync() {
 	}
 	require.NoError(s, errors.Join(err, s.log.Check()))
 	rotated := s.rotates
+	if rotated && !s.syncedAged {
+		s.checkNothingCopied()
+	}
 	s.markSynced()
 	d := s.log.Durable()
 	d.State.Machine = s.textOf(d.State.Machine)
@@ -493,6 +553,19 @@ func (s *sequence) sync() {
 	if rotated && s.files.failures == 0 { // after a failure, files may stay until the next start
 		s.checkFiles()
 	}
+}
+
+// checkNothingCopied checks that a new segment repeats only a few of the votes that were synced.
+func (s *sequence) checkNothingCopied() {
+	c, _, err := recovered(must(s.files.Files.Read(segmentName(s.log.Segment()))), node)
+	require.NoError(s, err)
+	copied := 0
+	for slot, vote := range c.durable.Accepted.All() {
+		if old, _ := s.synced.Accepted.Get(slot); old == vote {
+			copied += len(vote.Proposal.Input)
+		}
+	}
+	require.Less(s, copied, large)
 }
 
 // flush syncs in the background, while further writes are appended.
@@ -508,8 +581,8 @@ func (s *sequence) flush() {
 	require.Nil(s, s.log.BeginFlush())
 	run()
 	require.Equal(s, s.latest, s.log.Latest(), "nothing counts before EndFlush")
-	err, appended := s.log.EndFlush(), s.current
-	s.current = flushed // the later writes have not reached the disk
+	err, appended, rotates := s.log.EndFlush(), s.current, s.rotates
+	s.current, s.rotates = flushed, false // the later writes have not reached the disk
 	if s.files.failures > failures {
 		require.ErrorIs(s, err, errDisk)
 		s.files.frozen = true
@@ -520,7 +593,7 @@ func (s *sequence) flush() {
 	require.NoError(s, err)
 	require.Equal(s, later, s.log.Unsynced())
 	s.markSynced()
-	s.current, s.dirty = appended, later > 0
+	s.current, s.dirty, s.rotates = appended, later > 0, rotates
 }
 
 func (s *sequence) markSynced() {
@@ -531,8 +604,12 @@ func (s *sequence) markSynced() {
 		s.files.appended = 0
 	}
 	s.synced, s.syncedAged, s.dirty, s.checkpointed, s.rotates = s.current, s.aged, false, false, false
-	stored := recoverable(s.current, s.aged)
-	s.latest = max(s.latest, stored.Accepted.Last(), stored.First)
+	s.latest = max(s.latest, s.current.First)
+	for slot, vote := range s.current.Accepted.All() {
+		if !s.aged || vote.BallotNum != paxos.NullBallot {
+			s.latest = max(s.latest, slot)
+		}
+	}
 	s.lastVotes[s.segment] = s.current.Accepted.Last()
 }
 
@@ -540,10 +617,11 @@ func (s *sequence) markSynced() {
 func (s *sequence) checkFiles() {
 	s.files.left = -1
 	require.NoError(s, s.log.Store(s.decided, "small"))
+	require.Equal(s, !hasUnrecordedVote(s.current), s.admitsOlderRelease())
 	states := 0
 	for _, name := range must(s.files.List()) {
 		var number uint64
-		if _, err := fmt.Sscanf(name, segmentPrefix+"%d", &number); err == nil {
+		if _, err := fmt.Sscanf(name, segmentPrefix+"%d", &number); err == nil && name != guardName {
 			require.True(s, number == s.segment || s.lastVotes[number] >= s.current.First, "%s is obsolete", name)
 		} else if strings.HasPrefix(name, statePrefix) {
 			states++
@@ -598,6 +676,9 @@ func (s *sequence) reopen(closed, uncertain bool) {
 		if f, ok := s.files.Files.(*fragile); ok {
 			s.files.Files = f.crash(s.Rand)
 		}
+		if hasUnrecordedVote(must(Inspect(s.files.Files)).Durable) {
+			require.False(s, s.admitsOlderRelease(), "an older release would forget promises and votes")
+		}
 		s.files.left, s.files.failures = s.IntN(40), 0
 		var err error
 		if s.log, err = open(s.files, node); s.files.failures > 0 {
@@ -620,6 +701,7 @@ func (s *sequence) reopen(closed, uncertain bool) {
 
 	s.current, s.aged, s.segment, s.stored, s.files.appended = d, s.log.Aged(), s.log.Segment(), nil, 0
 	s.rotates, s.decided = false, max(d.Decided, d.Slot, 1)
+	s.learner = isLearnerAtCheckpoint(d) && !hasUnrecordedVote(d)
 	s.markSynced()
 	clear(s.lastVotes)
 	s.lastVotes[s.segment] = d.Accepted.Last()

@@ -35,7 +35,8 @@ func (l *Log) parts() (needed []part, stale []string) {
 			size += p.size
 		}
 	}
-	if size < large || l.renewed {
+	// The old format lacks decisions, and release 2 cannot read the new one.
+	if size < large || l.oldFormat != l.hasOldFormat() {
 		needed = nil
 	}
 

@@ -11,16 +11,23 @@ import (
 // contents is what a segment holds or refers to.
 type contents struct {
 	identity Identity
-	aged     bool // it has the format of release 2
+	aged     bool // see CreateAged
 	durable  paxos.Durable
 	state    *stateFile // holds the state machine's snapshot, if that is large
 	earlier  []part     // hold votes that the segment lacks
 }
 
+// Flags end a segment's first record, unless all are 0. Releases up to 5 ignore them. Each start
+// writes a new first record before anything else, so no flag survives a run of such a release.
+const (
+	flagRetained = 1 << iota // Durable.Retained
+	flagAged                 // the log is aged, although the segment has the current format
+)
+
 // appendStart appends the content of a segment's first record.
 func appendStart(b []byte, c *contents) []byte {
 	own, format, appendDurable := uint64(Version), uint64(wire.Version), wire.AppendDurable
-	if c.aged {
+	if c.hasOldFormat() {
 		own, format, appendDurable = before, 3, wire.Before4{}.AppendDurable
 	}
 	b = wire.AppendNumber(wire.AppendNumber(b, own), format)
@@ -28,6 +35,7 @@ func appendStart(b []byte, c *contents) []byte {
 	b = append(b, byte(c.identity.Address))
 
 	d := c.durable
+	d.Retained = false // it is among the flags
 	if c.state == nil {
 		b = wire.AppendNumber(appendDurable(b, &d), 0)
 	} else {
@@ -40,7 +48,19 @@ func appendStart(b []byte, c *contents) []byte {
 	for _, p := range c.earlier {
 		b = wire.AppendNumber(wire.AppendNumber(b, p.number), uint64(p.size))
 	}
-	return b
+
+	var flags uint64
+	if c.durable.Retained {
+		flags |= flagRetained
+	}
+	if c.aged {
+		flags |= flagAged
+	}
+	// The old format drops decisions, which leaves holes in the retained log.
+	if flags == 0 || c.hasOldFormat() {
+		return b
+	}
+	return wire.AppendNumber(b, flags)
 }
 
 // readStart reads the content of a segment's first record.
@@ -65,6 +85,11 @@ func readStart(content []byte) (c contents, err error) {
 		for n := r.Number(); n > 0 && r.Err() == nil; n-- {
 			c.earlier = append(c.earlier, part{number: r.Number(), size: int(r.Number())})
 		}
+	}
+	if r.Len() > 0 {
+		flags := r.Number()
+		c.durable.Retained = flags&flagRetained != 0
+		c.aged = flags&flagAged != 0
 	}
 	return c, r.Err()
 }
