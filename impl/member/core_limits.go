@@ -10,20 +10,10 @@ import (
 
 // This file connects the node to the components that bound the log, the sessions and the IDs.
 
-// pinsLog reports whether checkpoints must wait, because somebody needs the decisions that they
-// would discard.
-func (m *core) pinsLog() bool {
-	r := m.node.Replica
-	// An urgent checkpoint does not wait for a peer, whose Restore may never return.
-	pinnedByPeer := r != nil && m.pins.isPinned(r.First) &&
-		m.wal.Size() < m.checkpoints.maxPinnedBytes()
-	return m.quarantinePinsLog() || pinnedByPeer && !m.checkpoints.isUrgent(r)
-}
-
 // hasCaughtUp reports whether the member no longer needs its peers to keep old decisions.
 func (m *core) hasCaughtUp() bool {
 	r := m.node.Replica
-	nearEnd := max(r.NextSlot, m.applier.held.Last()+1) <= r.Slot+retainedSlots
+	nearEnd := max(r.NextSlot, m.applier.held.Last()+1) <= r.Slot+maxProposals
 	return nearEnd && m.leader.isCaughtUp() || m.members.isRemoved()
 }
 

@@ -155,7 +155,8 @@ func (g *identityGuard) mismatch(in *input, r *paxos.Replica) string {
 		return "it has another cluster name, other initial members or other protocol settings"
 	case s.kind == stampWithID && g.own.kind == stampWithID && s.value != g.own.value:
 		return otherCluster(clusterID(s.value).String(), g.id)
-	case s.kind == stampWithoutID && g.inState && s.value != 0 && !hadVote(r.Voters, in.from, paxos.DiskID(s.value)):
+	case s.kind == stampWithoutID && g.inState && s.value != 0 &&
+		r.Voters.Stage(in.from, paxos.DiskID(s.value), r.Slot) == paxos.StageLearner:
 		// A member that has no ID yet is behind this one, which therefore knows of its vote.
 		return "its data directory has a vote that this cluster never gave"
 	}
@@ -185,15 +186,11 @@ func welcomeIn(in *input) *paxos.Welcome {
 	return nil
 }
 
-func hadVote(voters paxos.Voters, a paxos.Address, disk paxos.DiskID) bool {
-	return slices.ContainsFunc(voters, func(v paxos.Voter) bool { return v.Address == a && v.Disk == disk })
-}
-
 // descendsFrom reports whether later can be a later membership history of the same cluster as
 // earlier. A history only grows, and it starts with the random ID of the bootstrapping node's disk.
 func descendsFrom(later, earlier paxos.Voters) bool {
 	return !slices.ContainsFunc(earlier, func(v paxos.Voter) bool {
-		return v.Disk != 0 && !hadVote(later, v.Address, v.Disk)
+		return v.Disk != 0 && later.Stage(v.Address, v.Disk, v.From) == paxos.StageLearner
 	})
 }
 
@@ -227,9 +224,6 @@ func (g *identityGuard) fillStatus(s *Status) {
 // addRejections adds what only the transport knows, because no frame follows a rejected handshake.
 func addRejections(s *Status) {
 	for _, p := range s.Peers {
-		if p.SupersedesSelf {
-			s.Superseded, s.Votes = true, false
-		}
 		listed := slices.ContainsFunc(s.Foreign, func(f ForeignPeer) bool { return f.Node == p.Address })
 		if p.ForeignCluster != "" && !listed {
 			reason := otherCluster(p.ForeignCluster, s.ClusterID)

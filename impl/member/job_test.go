@@ -46,7 +46,7 @@ func TestHeldDecisionsAreBoundedExceptForEssentialOnes(t *testing.T) {
 	}
 }
 
-func TestJobSkipsWhatTheReplicaWouldAndEndsAtAMembershipChange(t *testing.T) {
+func TestJobSkipsWhatTheReplicaWould(t *testing.T) {
 	a, r := newTestApplier(), &paxos.Replica{Slot: 2}
 	r.Sessions.Put(paxos.Session{ClientID: 7, Seq: 1, Slot: 1})
 	// The session of client 9 evicts those of 7 and 8. A client below them counts as forgotten too.
@@ -57,7 +57,7 @@ func TestJobSkipsWhatTheReplicaWouldAndEndsAtAMembershipChange(t *testing.T) {
 	for _, step := range a.planJob(r, noReaders).steps {
 		applies = append(applies, step.applies)
 	}
-	require.Equal(t, []bool{false, true, false, true, false, false}, applies)
+	require.Equal(t, []bool{false, true, false, true, false, false, true}, applies)
 	require.Len(t, r.Sessions, 1)
 }
 

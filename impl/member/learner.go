@@ -14,33 +14,31 @@ import (
 func (m *Member) Promote(ctx context.Context) error {
 	done := make(chan error, 1)
 	r := &promotionRequest{done: func(err error) { done <- err }}
-	return m.request(ctx, r, func() { m.core.nonVoter.cancel(r) }, done, ErrUnknown)
+	return m.request(ctx, r, func() { m.core.promoter.cancel(r) }, done, ErrUnknown)
 }
 
-// nonVoter keeps a learner out of the membership. To the roles, a learner is a node that has joined
-// and whose timers for Replica.AskMissing never fire: that handler would request a vote. The
-// nonVoter asks for missing decisions in its place, and the leader sends it a copy of each decision
-// and heartbeat.
+// promoter decides when a node without a vote asks for one. Quorums count a new voter at once, so
+// the cluster may have to wait for as long as it lags. The node therefore passes one read barrier
+// after another, and asks when one has taken no longer than a leader timeout. Meanwhile the leader
+// sends it a copy of each decision and heartbeat.
+//
+// On a slow link, or in an overloaded cluster, no barrier is that fast. So the limit grows with
+// each barrier that is no faster than the one before, which shows that waiting gains nothing.
 //
 // Invariants:
-//   - The voters keep no state for a learner, except that it has recently greeted them. It is in no
-//     quorum, and nobody waits for it.
-//   - A node whose ID is a member is never a learner: the quorums count it, so it must get its
-//     vote.
-//   - Every timer that was held back is set again when the node stops being a learner.
-type nonVoter struct {
+//   - Only the promoter clears Node.DeferVote, and only right after a barrier. The node thus knows
+//     the current members.
+//   - A node whose ID is a member wants its vote whatever its options say: the quorums count it.
+type promoter struct {
 	*nodeContext
-	members *membership
-	timers  *timerQueue
 	catchUp func(*readBarrier) bool
-
-	enabled bool // Options.Learner is set, and Promote has not been called
-	held    []paxos.Timer
+	learner bool // Options.Learner
 	requestList[promotionRequest]
 
-	missing      paxos.Slot // the slot that blocks execution, or 0
-	missingSince time.Time  // or when it was last asked for
-	asked        bool
+	barrier   readBarrier
+	startedAt time.Time     // of the barrier; zero if there is none
+	lag       time.Duration // how long the last one took
+	slack     time.Duration // what the limit has grown by
 }
 
 // A promotionRequest asks that this node get a vote.
@@ -49,76 +47,59 @@ type promotionRequest struct {
 	done    func(err error)
 }
 
-func (v *nonVoter) isLearner(node *paxos.Node) bool {
-	return v.enabled && node.Acceptor == nil && !v.members.currentAndFuture().Has(v.self)
-}
-
-// holdTimer keeps a timer that would make a learner request a vote, and reports whether it did.
-func (v *nonVoter) holdTimer(node *paxos.Node, t paxos.Timer) bool {
-	asksMissing := t.Kind == paxos.CatchupTimeout || t.Kind == paxos.AskTimeout
-	ofOtherRole := node.Replica == nil || t.Role != node.Replica.ID()
-	if !asksMissing || ofOtherRole || !v.isLearner(node) {
+// isLearner reports whether the node is out of the membership by choice.
+func (p *promoter) isLearner(node *paxos.Node) bool {
+	if !p.learner || !node.DeferVote || node.Acceptor != nil {
 		return false
 	}
-	v.held = append(v.held, t)
-	return true
-}
-
-// ignores reports whether a learner drops a message. It has no Leader role to forward proposals. If
-// it supplied decisions, a joining node would take them for progress, and go on sending it
-// proposals.
-func (v *nonVoter) ignores(node *paxos.Node, message paxos.Message) bool {
-	_, isPropose := message.(paxos.Propose)
-	return isPropose && v.isLearner(node)
-}
-
-// askMissing returns the request for a decision that a learner lacks, if one is due. Like
-// Replica.AskMissing, it asks periodically, and at once while it is catching up.
-func (v *nonVoter) askMissing(node *paxos.Node) (request paxos.Propose, due bool) {
 	r := node.Replica
-	nothingMissing := r == nil || r.Slot >= r.NextSlot
-	if nothingMissing || r.Leader == v.self || !v.isLearner(node) {
-		v.missing, v.asked = 0, false
-		return request, false
-	}
-	if r.Slot != v.missing {
-		due = v.asked || r.Slot+paxos.CatchupBatch < r.NextSlot
-		v.missing = r.Slot
-		v.missingSince = v.now
-		v.asked = false
-	}
-
-	if !due && v.now.Sub(v.missingSince) < v.scaled(paxos.CatchupInterval/2) {
-		return request, false
-	}
-
-	v.missingSince, v.asked = v.now, true
-	own, _ := r.Proposals.Get(r.Slot) // or a no-op
-	return paxos.Propose{Slot: r.Slot, Proposal: own}, true
+	return r == nil || !r.Voters.MembersFrom(r.Slot).Has(p.self)
 }
 
-// tick advances the promotions. unavailable is why the member serves no requests, or nil.
-func (v *nonVoter) tick(node *paxos.Node, unavailable error) {
-	v.requests = slices.DeleteFunc(v.requests, func(r *promotionRequest) bool {
+// shouldAsk reports whether the time has come to clear Node.DeferVote.
+func (p *promoter) shouldAsk(node *paxos.Node) bool {
+	waits := node.DeferVote && node.Stage() == paxos.StageLearner
+	if !waits || p.isLearner(node) && len(p.requests) == 0 {
+		p.startedAt = time.Time{}
+		return false
+	}
+
+	if p.startedAt.IsZero() {
+		p.barrier, p.startedAt = readBarrier{}, p.now
+	}
+	if !p.catchUp(&p.barrier) {
+		return false
+	}
+
+	lag, timeout := p.now.Sub(p.startedAt), p.scaled(paxos.LeaderTimeout)
+	if p.lag != 0 && lag >= p.lag {
+		p.slack += timeout
+	}
+	p.lag, p.startedAt = lag, time.Time{}
+	return lag <= timeout+p.slack
+}
+
+// completeRequests ends the calls of Promote that have succeeded, or cannot. unavailable is why the
+// member serves no requests, or nil.
+func (p *promoter) completeRequests(node *paxos.Node, unavailable error) {
+	p.requests = slices.DeleteFunc(p.requests, func(r *promotionRequest) bool {
 		switch {
 		case unavailable != nil && r.barrier.passed:
 			r.done(outcomeUnknown(unavailable))
 		case unavailable != nil:
 			r.done(unavailable)
-		case !v.catchUp(&r.barrier):
-			return false
-		case node.Replica.Voters.Votes(v.self, node.Disk, node.Replica.Slot):
+		case p.catchUp(&r.barrier) && node.Replica.Voters.Votes(p.self, node.Disk, node.Replica.Slot):
 			r.done(nil)
 		default:
-			v.enabled = false
 			return false
 		}
 		return true
 	})
-	if len(v.held) > 0 && !v.isLearner(node) {
-		for _, t := range v.held {
-			v.timers.schedule(0, t)
-		}
-		v.held = nil
-	}
+}
+
+// ignores reports whether a learner drops a message. It has no Leader role to pass a proposal on.
+// If it responded with decisions, the sender would take them for progress, and stay with it.
+func (p *promoter) ignores(node *paxos.Node, message paxos.Message) bool {
+	propose, ok := message.(paxos.Propose)
+	return ok && propose.Proposal != paxos.NoopProposal && p.isLearner(node)
 }

@@ -11,7 +11,8 @@ import (
 
 // Errors of membership changes.
 var (
-	// ErrRemoved means that this member has been removed from the cluster and serves no requests.
+	// ErrRemoved means that this member has been removed from the cluster, or that its data
+	// directory is superseded. It serves no requests.
 	ErrRemoved = errors.New("this member was removed from the cluster: ask another one")
 	// ErrNoMember means that the given node is not a member.
 	ErrNoMember = errors.New("no such member")
@@ -22,6 +23,8 @@ var (
 	// quarantined.
 	ErrFewVotes = errors.New("the remaining members would have no quorum")
 )
+
+var errSuperseded = fmt.Errorf("%w (its vote was given to a later data directory)", ErrRemoved)
 
 func notAMember(a paxos.Address, members paxos.Addresses) error {
 	return fmt.Errorf("%w: %v is not one of %v", ErrNoMember, a, members)
@@ -40,7 +43,7 @@ type membership struct {
 	effective paxos.Voters // votes that count now or later
 	removed   bool         // this node is no longer a member
 	tolerance *Tolerance   // as of the roster's last tick; nil if it must be computed again
-	voteState string       // the last logged description of this node's vote
+	stage     paxos.Stage  // of this node's disk; a peer may know a later one than the log
 }
 
 // currentMembers returns the members in the node's first unapplied slot.
@@ -51,7 +54,7 @@ func currentMembers(node *paxos.Node) paxos.Addresses {
 	return 0
 }
 
-func (s *membership) isRemoved() bool                   { return s.removed }
+func (s *membership) isRemoved() bool                   { return s.stage >= paxos.StageRemoved }
 func (s *membership) currentList() []paxos.Address      { return s.current }
 func (s *membership) currentAndFuture() paxos.Addresses { return s.all }
 
@@ -79,24 +82,14 @@ func (s *membership) refresh(node *paxos.Node, network Network) bool {
 	}
 
 	s.removed = node.Acceptor != nil && !s.all.Has(s.self)
-	if state := s.describeVote(node); s.voteState != state {
-		s.voteState = state
-		s.log.Info(state, "disk", fmt.Sprintf("%x", uint64(node.Disk)))
-	}
 	return true
 }
 
-func (s *membership) describeVote(node *paxos.Node) string {
-	voting := s.voters.DiskOf(s.self)
-	switch {
-	case s.removed:
-		return "removed from the cluster: this process may exit once the request for its removal has succeeded"
-	case node.Acceptor == nil:
-		return "no vote yet: unless it is a learner, the node requests one"
-	case voting != node.Disk:
-		return fmt.Sprintf("no vote: it was given to disk %x of this node", uint64(voting))
-	}
-	return "the node is a voter"
+var stageMessages = [...]string{
+	paxos.StageLearner:    "no vote yet: unless it is a learner, the node requests one when it has caught up",
+	paxos.StageVoter:      "the node is a voter",
+	paxos.StageRemoved:    "removed from the cluster: this process may exit once the request for its removal has succeeded",
+	paxos.StageSuperseded: "no vote: it was given to a later data directory of this node",
 }
 
 // fillStatus requires Disk and Slot to be set already.
@@ -104,8 +97,8 @@ func (s *membership) fillStatus(status *Status) {
 	status.Members = s.current
 	status.Voters = s.effective
 	status.Removed = s.removed
-	status.Votes = s.voters.Votes(s.self, status.Disk, status.Slot)
-	status.Superseded = isSuperseded(s.voters, s.self, status.Disk)
+	status.Superseded = s.stage == paxos.StageSuperseded
+	status.Votes = !status.Superseded && s.voters.Votes(s.self, status.Disk, status.Slot)
 	status.Tolerance, status.history = s.tolerance, s.voters
 }
 

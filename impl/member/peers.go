@@ -148,6 +148,19 @@ func (p *peerMonitor) conditionOf(a paxos.Address) (c condition, ok bool) {
 	return peer.condition, peer.detailed && !peer.aliveAt.Before(p.recent())
 }
 
+// lowestRecoverable returns the first slot that a peer may lack after a restart, or noSlot. It
+// considers the expected peers, and all that have ever responded.
+func (p *peerMonitor) lowestRecoverable(expected paxos.Addresses) paxos.Slot {
+	lowest := noSlot
+	for i := range p.peers {
+		a, peer := paxos.Address(i), &p.peers[i]
+		if a != p.self && (expected.Has(a) || peer.detailed) {
+			lowest = min(lowest, peer.recoverable)
+		}
+	}
+	return lowest
+}
+
 // lastQuorum returns the latest time at which a majority was alive and had promised no ballot above
 // that of the node's Leader.
 func (p *peerMonitor) lastQuorum(node *paxos.Node) time.Time {

@@ -25,7 +25,7 @@ type roster struct {
 	own      greeting // the part that is the same for all receivers
 	peers    [paxos.MaxAddress + 1]rosterEntry
 	heard    paxos.Addresses // nodes that have recently greeted this one
-	learners paxos.Addresses // those of them that are learners
+	learners paxos.Addresses // those of them that have never had a vote
 	members  paxos.Addresses // at the last tick
 	urgent   bool            // a greeting is due before nextAt
 	nextAt   time.Time
@@ -57,7 +57,8 @@ const (
 	greetsRestoring                   // it has begun to restore a backup
 	greetsBehind                      // it has not caught up, or does not know of its vote
 	greetsQuarantined
-	greetsBarred // its Options.Removed lists the receiver
+	greetsBarred  // its Options.Removed lists the receiver
+	greetsJoining // it is a learner only until it has caught up
 )
 
 func (g *greeting) has(flag greetingFlags) bool { return g.flags&flag != 0 }
@@ -190,12 +191,9 @@ func (r *roster) tick(members, configured paxos.Addresses, flags greetingFlags) 
 	}
 }
 
-// runningLearners returns the learners that have recently greeted this node.
-func (r *roster) runningLearners() paxos.Addresses { return r.learners }
-
 func (r *roster) fillStatus(s *Status) {
 	if r.learners != 0 {
-		s.Learners = r.learners.List()
+		s.Learners = append(s.Learners, (r.learners &^ r.saying(greetsJoining)).List()...)
 	}
 	if !s.Votes && !s.Learner && r.saying(greetsBarred) != 0 {
 		s.Removed = true

@@ -55,7 +55,7 @@ func (r *roster) whyUncounted(a paxos.Address, voters paxos.Voters, slot paxos.S
 	}
 
 	switch {
-	case isSuperseded(voters, a, g.disk):
+	case voters.Stage(a, g.disk, slot) == paxos.StageSuperseded:
 		return "its vote was given to a later data directory: start it on that one, or on an empty one"
 	case !voters.Votes(a, g.disk, slot):
 		return "its data directory has no vote yet: wait, and keep the other members running"
@@ -65,9 +65,4 @@ func (r *roster) whyUncounted(a paxos.Address, voters paxos.Voters, slot paxos.S
 		return "it is catching up: wait"
 	}
 	return ""
-}
-
-// isSuperseded reports whether a disk has lost its vote to a later one, which is final.
-func isSuperseded(history paxos.Voters, a paxos.Address, disk paxos.DiskID) bool {
-	return disk != 0 && disk != history.DiskOf(a) && hadVote(history, a, disk)
 }

@@ -1,16 +1,60 @@
 package member
 
 import (
+	"math"
 	"time"
 
 	"multipaxos/impl/paxos"
 )
 
+// A retention says which decisions before a checkpoint stay in the log, so that peers can catch up
+// without a snapshot. No checkpoint ever waits for a peer.
+type retention struct {
+	window       paxos.Slot // this many slots stay, unless they are large
+	missing      paxos.Slot // a peer may lack the slots from this one on,
+	missingBytes int        // of which this many bytes stay
+	pinned       paxos.Slot // a peer that installs a snapshot needs all slots from this one on
+	maxBytes     int        // bounds all three
+}
+
+const (
+	noSlot         = paxos.Slot(math.MaxUint64)
+	maxWindowBytes = 16 * MaxCommand // plus smallMessage for each slot
+	recordOverhead = 32              // about what a slot takes in the log besides its batch
+)
+
+func (m *core) retention() retention {
+	return retention{
+		window:  m.options.window(),
+		missing: m.peers.lowestRecoverable(m.knownNodes()),
+		// Half is promised. The rest allows for what is decided while the peer reconnects.
+		missingBytes: m.checkpoints.maxBytes / 4 * 3,
+		pinned:       m.pins.lowest(m.node.Replica.First),
+		maxBytes:     m.checkpoints.maxPinnedBytes(),
+	}
+}
+
+// apply returns how many slots before a checkpoint stay, and their size in the log.
+func (t retention) apply(r *paxos.Replica, checkpoint paxos.Slot) (slots paxos.Slot, size int) {
+	inputBytes := 0
+	for ; checkpoint-slots > r.First && size < t.maxBytes; slots++ {
+		slot := checkpoint - slots - 1
+		inWindow := slots < t.window && inputBytes < maxWindowBytes+int(slots)*smallMessage
+		isMissed := slot >= t.missing && inputBytes < t.missingBytes
+		if !inWindow && !isMissed && slot < t.pinned {
+			break
+		}
+
+		p, _ := r.Decisions.Get(slot)
+		inputBytes += len(p.Input)
+		size += len(p.Input) + recordOverhead
+	}
+	return slots, size
+}
+
 // A member that installs a snapshot needs the decisions that follow it. Fetching and restoring may
-// take any time, and a checkpoint at its peers would meanwhile truncate those decisions, so that it
-// needs another snapshot, perhaps for ever. The member therefore tells its peers, for as long as it
-// takes, from which slot on it needs their logs. They postpone their checkpoints, up to a limit in
-// bytes; see core.pinsLog.
+// take any time, and if its peers truncated those decisions meanwhile, it would need another
+// snapshot, perhaps for ever. It therefore pins their logs for as long as it takes.
 
 // A logRequest asks a peer to keep its log from a slot on. Slot 0 withdraws the request.
 type logRequest struct{ slot paxos.Slot }
@@ -76,8 +120,7 @@ func (c *logRequester) tick(r *paxos.Replica, snapshot paxos.Slot, caughtUp func
 // log from being truncated.
 type logPins struct {
 	*nodeContext
-	pins      [paxos.MaxAddress + 1]logPin
-	lastUntil time.Time // no pin lasts longer
+	pins [paxos.MaxAddress + 1]logPin
 }
 
 type logPin struct {
@@ -87,31 +130,24 @@ type logPin struct {
 
 // handleRequest pins the log until the peer withdraws its request, or falls silent.
 func (p *logPins) handleRequest(from paxos.Address, slot paxos.Slot) {
-	p.pin(from, slot, p.scaled(logRequestTimeout))
+	p.pins[from] = logPin{slot, p.now.Add(p.scaled(logRequestTimeout))}
 }
 
 // observeWelcome pins the log until the receiver of a snapshot can ask for that itself.
 func (p *logPins) observeWelcome(to paxos.Address, slot paxos.Slot) {
-	// The peer's own request may last longer or name an earlier slot, so it must not be replaced.
+	// The peer's own request may name an earlier slot, so it must not be replaced.
 	if old := p.pins[to]; old.slot == 0 || !p.now.Before(old.until) {
-		p.pin(to, slot, p.scaled(logRequestInterval))
+		p.handleRequest(to, slot)
 	}
 }
 
-func (p *logPins) pin(peer paxos.Address, slot paxos.Slot, d time.Duration) {
-	p.pins[peer] = logPin{slot, p.now.Add(d)}
-	p.lastUntil = latest(p.lastUntil, p.now.Add(d))
-}
-
-// isPinned reports whether a peer needs the log, which begins at slot first.
-func (p *logPins) isPinned(first paxos.Slot) bool {
-	if !p.now.Before(p.lastUntil) {
-		return false
-	}
-	for i := range p.pins {
-		if pin := &p.pins[i]; pin.slot >= first && p.now.Before(pin.until) {
-			return true
+// lowest returns the first pinned slot of a log that begins at slot first, or noSlot.
+func (p *logPins) lowest(first paxos.Slot) paxos.Slot {
+	lowest := noSlot
+	for _, pin := range &p.pins {
+		if pin.slot >= first && p.now.Before(pin.until) {
+			lowest = min(lowest, pin.slot)
 		}
 	}
-	return false
+	return lowest
 }
