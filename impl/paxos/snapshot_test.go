@@ -55,7 +55,8 @@ func TestBackgroundCheckpointHasSnapshotState(t *testing.T) {
 				require.Equal(t, state, below)
 				var out Out
 				n.WriteState(s.Slot, state, &out)
-				require.Equal(t, []Write{Checkpointed{Slot: s.Slot, First: s.Slot - 1, State: state}}, out.Writes)
+				want := Checkpointed{Slot: s.Slot, First: s.Slot - 1, State: state, Retained: true}
+				require.Equal(t, []Write{want}, out.Writes)
 				require.Equal(t, []Alarm{{Timer{n.Replica.ID(), CheckpointTimeout}, CatchupInterval}}, out.Alarms)
 				out.Reset()
 				n.WriteState(s.Slot, state, &out) // the node already has this checkpoint
