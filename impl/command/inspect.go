@@ -9,7 +9,6 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/httpapi"
-	"multipaxos/impl/paxos"
 )
 
 func inspectCommand(usage cli.OnUsageErrorFunc) *cli.Command {
@@ -69,16 +68,14 @@ func printDisk(out io.Writer, r *disk.Report) {
 		}
 	}
 	fmt.Fprintf(out, "promised    ballot %v\n", d.BallotNum)
-	count, first, last := 0, paxos.Slot(0), paxos.Slot(0)
-	for slot := range d.Accepted.All() {
-		if count++; count == 1 {
-			first = slot
-		}
-		last = slot
-	}
-	if count == 0 {
+	if count := d.Accepted.Len(); count == 0 {
 		fmt.Fprintln(out, "votes       none")
 	} else {
-		fmt.Fprintf(out, "votes       %d, in slots %d to %d. A vote alone decides nothing\n", count, first, last)
+		first, _ := d.Accepted.At(0)
+		fmt.Fprintf(out, "votes       %d, in slots %d to %d. A vote alone decides nothing\n", count, first,
+			d.Accepted.Last())
+	}
+	if d.Decided > d.Slot {
+		fmt.Fprintf(out, "decided     slots %d to %d, which may have changed the members\n", d.Slot, d.Decided-1)
 	}
 }

@@ -136,6 +136,39 @@ func TestSalvageDoesNotTrustSingleVote(t *testing.T) {
 	assert.Empty(t, whole.Perhaps)
 }
 
+// N1's disk was a learner at its checkpoint. Only its log says that it has replaced disk 7.
+func TestSalvageFromPromotedLearner(t *testing.T) {
+	state := paxos.State{Machine: batch.New(newTape()).Snapshot(),
+		Voters: paxos.Voters{{Address: 1, Disk: 7}, {Address: 2, Disk: 12}, {Address: 3, Disk: 13}}}
+	joined := paxos.Checkpointed{Slot: 1, First: 1, State: state}
+	log, last := []paxos.Write{joined}, paxos.Slot(2+paxos.DefaultWindow)
+	decisions := map[paxos.Slot]paxos.Proposal{1: commanded("a"), 2: {Caller: 1, Seq: 1, Disk: 11}}
+	for slot := paxos.Slot(1); slot < last; slot++ {
+		log = append(log, paxos.Voted{Slot: slot, Vote: paxos.Vote{Proposal: decisions[slot]}, Decided: slot + 1})
+	}
+	all := disks(t, map[paxos.Address][]paxos.Write{
+		1: append(log, voted(last, 1, "b", last)), 2: {joined, voted(last, 1, "b", 1)}})
+
+	s, err := salvage(all[:2], newTape)
+	require.NoError(t, err)
+	assert.Equal(t, "ab", s.State)
+	assert.Equal(t, []paxos.Address{3}, s.Lost)
+}
+
+// Below a checkpoint of release 5 or earlier, a vote need not be the decision.
+func TestSalvageUsesOnlyRetainedDecisions(t *testing.T) {
+	for retained, want := range map[bool]string{true: "a", false: ""} {
+		unusable := paxos.Checkpointed{Slot: 2, First: 1, Retained: retained}
+		for a := range paxos.Address(5) {
+			unusable.State.Voters.Put(a+1, paxos.DiskID(a+11))
+		}
+		all := disks(t, map[paxos.Address][]paxos.Write{1: {voted(1, 1, "a", 1), unusable}})
+		s, err := salvage(all[:2], newTape)
+		require.NoError(t, err)
+		assert.Equal(t, want, s.State)
+	}
+}
+
 func TestSalvageErrors(t *testing.T) {
 	_, err := SalvageDisks([]string{t.TempDir()}, newTape)
 	assert.ErrorContains(t, err, "no write-ahead log")

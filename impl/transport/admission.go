@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"net"
-	"slices"
 	"time"
 
 	"multipaxos/impl/paxos"
@@ -54,11 +53,14 @@ var (
 	errDisplaced  = errors.New("another process has taken the peer's place")
 )
 
+// stage returns the stage of one of the peer's disks, once all known changes have taken effect.
+func (p *peer) stage(voters paxos.Voters, disk paxos.DiskID) paxos.Stage {
+	return voters.Stage(p.id, disk, math.MaxUint64)
+}
+
 // checkSuperseded is repeated at each heartbeat, because this node may learn of the change later.
 func (p *peer) checkSuperseded(disk paxos.DiskID) error {
-	voters := p.t.options.voters()
-	hadVote := slices.ContainsFunc(voters, func(v paxos.Voter) bool { return v.Address == p.id && v.Disk == disk })
-	if disk != 0 && hadVote && disk != voters.DiskOf(p.id) {
+	if p.stage(p.t.options.voters(), disk) == paxos.StageSuperseded {
 		return fmt.Errorf("data directory %x of %v is superseded: %w", uint64(disk), p.id, errSuperseded)
 	}
 	return nil
@@ -85,7 +87,7 @@ func (p *peer) admit(conn net.Conn, c claim, dialed bool) error {
 	}
 
 	if !same {
-		outranks := p.rank(voters, c.Disk) > p.rank(voters, p.process.Disk)
+		outranks := rank[p.stage(voters, c.Disk)] > rank[p.stage(voters, p.process.Disk)]
 		if p.isResponding() && !outranks {
 			return fmt.Errorf("two processes run as %v, on data directories %x and %x: stop one of them", p.id,
 				uint64(p.process.Disk), uint64(c.Disk))
@@ -97,15 +99,8 @@ func (p *peer) admit(conn net.Conn, c claim, dialed bool) error {
 	return nil
 }
 
-func (p *peer) rank(voters paxos.Voters, disk paxos.DiskID) int {
-	switch {
-	case disk != voters.DiskOf(p.id):
-		return 0
-	case voters.Members(math.MaxUint64).Has(p.id):
-		return 1
-	}
-	return -1
-}
+// rank orders the stages for rule 3.
+var rank = map[paxos.Stage]int{paxos.StageVoter: 1, paxos.StageRemoved: -1}
 
 // isResponding requires p.mu. An inbound connection outlives a frozen process by many heartbeat
 // timeouts, so it counts only until this node has had time to dial back.
