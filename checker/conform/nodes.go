@@ -14,7 +14,7 @@ type Nodes struct {
 	Code
 	Volatile bool // the flaw under test is that promises and votes are not persisted
 
-	follow  bool
+	config  *model.Config
 	known   []map[uint32]*model.Node // the translated nodes, by node and local state
 	effects []*effect                // indexed by the code's message number
 	ids     map[string]uint32        // the code's message numbers, by model.Message.Key
@@ -29,7 +29,7 @@ type effect struct {
 
 // NewNodes returns the nodes of a model.
 func NewNodes(code Code, c *model.Config) *Nodes {
-	x := &Nodes{Code: code, follow: c.Follow, ids: map[string]uint32{}}
+	x := &Nodes{Code: code, config: c, ids: map[string]uint32{}}
 	for range c.Nodes {
 		x.known = append(x.known, map[uint32]*model.Node{})
 	}
@@ -67,9 +67,9 @@ func (s *Nodes) node(n int, local uint32) (*model.Node, error) {
 		return x, nil
 	}
 	p := project.NewStrict()
-	p.Volatile = s.Volatile
+	p.Volatile, p.Config = s.Volatile, s.config
 	code, disk := s.Code.Node(n, local)
-	x := p.Node(code, disk, s.follow)
+	x := p.Node(code, disk, s.config.Follow)
 	if c, ok := s.Code.(shelver); ok {
 		x.Shelved = p.Shelved(code.Self, c.Shelved(n, local))
 	}

@@ -83,7 +83,7 @@ const initialState = `/\ msgs = { [ type |-> "Propose", from |-> 1, to |-> 1, sl
 /\ replica = << [ nextSlot |-> 1, slot |-> 1, leader |-> 1, decisions |-> << >>, proposals |-> <<>>,
      sessions |-> (c1 :> [seq |-> 1, slot |-> 1]), machine |-> <<>>, voters |-> <<<<[disk |-> 1, from |-> 0]>>>>, first |-> 1, checkpoint |-> 1,
      reading |-> 0, told |-> <<>> ] >>
-/\ disk = << [ disk |-> 1, scouted |-> [n |-> 0, leader |-> 0], slot |-> 1, state |-> [sessions |-> <<>>, machine |-> <<>>, voters |-> <<<<[disk |-> 1, from |-> 0]>>>>] ] >>
+/\ disk = << [ disk |-> 1, log |-> None, scouted |-> [n |-> 0, leader |-> 0], slot |-> 1, state |-> [sessions |-> <<>>, machine |-> <<>>, voters |-> <<<<[disk |-> 1, from |-> 0]>>>>] ] >>
 /\ bootstrap = <<None>>
 /\ seed = <<None>>
 /\ shelved = <<<<>>>>

@@ -70,6 +70,7 @@ func (n Node) clipped() Node {
 	n.Bootstrap.Decisions = slices.Clip(n.Bootstrap.Decisions)
 	n.Seed.Disks = slices.Clip(n.Seed.Disks)
 	n.Disk.State = n.Disk.State.clipped()
+	n.Disk.Log.Accepted = slices.Clip(n.Disk.Log.Accepted)
 	n.Out, n.Answers = nil, nil
 	return n
 }

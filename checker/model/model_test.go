@@ -73,7 +73,7 @@ func TestLongEqualComparesCounterexamples(t *testing.T) {
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"sometimes-nobodywelcomed"}})
 	require.Equal(t, tlc.OK, outcome, out.String())
-	require.Contains(t, out.String(), "equal: NobodyWelcomed violated in 4 states")
+	require.Contains(t, out.String(), "equal: NobodyWelcomed violated in 8 states")
 }
 
 func TestEqualRejectsUnknownModel(t *testing.T) {
@@ -214,6 +214,9 @@ var notFunctions = map[string]string{
 	"Voters":  "Acceptor.Running", "Leaders": "Leader.Running",
 	"Ballot": "isBallot", "DiskID": "isDisk", "VoterChange": "isVoterChange",
 	"NoDisk": "NoDisk", "Slot": "slot > 0", "Command": "isCommand", "Proposal": "isProposal", "Vote": "isVote",
+	"Learners": "Config.Learners", "Windows": "Config.Windows", "Contacts": "Config.Nodes",
+	"StalledSenders": "among the Contacts", "StageEmpty": "a constant", "StageLearner": "a constant",
+	"StageVoter": "a constant", "StageRemoved": "a constant", "StageSuperseded": "a constant",
 }
 
 func TestEveryOperatorHasGoFunction(t *testing.T) {

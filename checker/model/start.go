@@ -2,8 +2,8 @@ package model
 
 import "slices"
 
-// IsVoter reports whether node n is a voter on disk d. Only an admitted disk may vote, as any other
-// lacks the node's promises.
+// IsVoter reports whether the checkpoint on disk d gives it the vote of node n. If not, a later
+// decision on the disk still may.
 func IsVoter(n Address, d *Disk) bool { return HadVote(d.State.Votes, n, d.Disk) }
 
 // StartedReplica is a Replica that starts from its disk.
@@ -22,16 +22,23 @@ func (c *Config) StartedLeader(n Address, d *Disk) Leader {
 	return Leader{Running: true, BallotNum: c.NextBallot(d.State.Votes, n, d.Disk, d.Scouted.N)}
 }
 
-// NodePlay starts the roles of a member, and executes the decisions on disk since the checkpoint. A
-// node that is not a voter runs only a Replica.
-func (c *Config) NodePlay(x *Node, d *Disk, a *Acceptor) {
-	x.Acceptor, x.Replica, x.Leader = Acceptor{}, c.StartedReplica(d, a), Leader{}
-	if IsVoter(x.Self, d) {
-		x.Acceptor, x.Leader = *a, c.StartedLeader(x.Self, d)
-		x.Replica.Decisions = c.AcceptorDecisions(a, d.Slot)
-		x.Replica.NextSlot = max(x.Replica.NextSlot, a.Decided)
-		c.ReplicaExecuteAll(x)
+// NodePlay starts the roles of a node that has joined. It begins as a learner, and replays the
+// decisions since its checkpoint, which tell whether its disk has a vote.
+func (c current) NodePlay(x *Node, d *Disk, a *Acceptor) {
+	log := d.Log
+	if a.Running {
+		log = *a
 	}
+	x.Acceptor, x.Leader, x.Disk.Log = Acceptor{}, Leader{}, Acceptor{}
+
+	x.Replica = c.StartedReplica(d, &log)
+	x.Replica.First = log.First
+	x.Replica.Decisions = c.AcceptorDecisions(&log, d.Slot)
+	x.Replica.NextSlot = max(x.Replica.NextSlot, log.Decided)
+	c.ReplicaExecuteAll(x)
+
+	x.Disk.Log = log
+	c.NodePromote(x)
 }
 
 // FormattedAcceptor is an Acceptor that has promised and accepted nothing.

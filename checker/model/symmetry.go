@@ -48,6 +48,11 @@ func (to rename) state(s MachineState) MachineState {
 	return s
 }
 
+func (to rename) disk(d Disk) Disk {
+	d.State, d.Log.Accepted = to.state(d.State), mapValues(d.Log.Accepted, to.vote)
+	return d
+}
+
 func (to rename) node(x Node) Node {
 	x.Acceptor.Accepted = mapValues(x.Acceptor.Accepted, to.vote)
 	x.Replica.Proposals = mapValues(x.Replica.Proposals, to.proposal)
@@ -59,9 +64,9 @@ func (to rename) node(x Node) Node {
 	x.Bootstrap.Decisions = mapValues(x.Bootstrap.Decisions, to.proposal)
 	x.Requester = mapSlice(x.Requester, to.command)
 	slices.SortFunc(x.Requester, CompareCommands)
-	x.Disk.State = to.state(x.Disk.State)
+	x.Disk = to.disk(x.Disk)
 	x.Shelved = mapValues(x.Shelved, func(s ShelvedDisk) ShelvedDisk {
-		s.Disk.State, s.Acceptor.Accepted = to.state(s.Disk.State), mapValues(s.Acceptor.Accepted, to.vote)
+		s.Disk, s.Acceptor.Accepted = to.disk(s.Disk), mapValues(s.Acceptor.Accepted, to.vote)
 		return s
 	})
 	return x

@@ -13,6 +13,7 @@ type view struct {
 
 	moved   bool
 	moves   []move
+	copies  map[uint32][]move // the steps that receive a copy, by message
 	gained  map[uint32]uint32 // the resulting cell, by the set of messages added
 	kept    map[uint32]uint32 // the reduced cell, by the other inputs of Kept
 	asks    []ask             // the Prepares of the ballot that the Acceptor promised
@@ -179,6 +180,22 @@ func (w *worker) moves(v *view) []move {
 	v.moves = w.appendMoves(v.moves, at, w.transitions(at.node, noMessage))
 	slices.SortStableFunc(v.moves, func(a, b move) int { return int(a.action) - int(b.action) })
 	return v.moves
+}
+
+// appendCopies appends the steps in which a learner receives a copy of a message in s. Like TLC, it
+// counts a message that the learner has sent to itself a second time.
+func (w *worker) appendCopies(moves []move, learner *view, s code) []move {
+	for _, id := range s[:len(s)-1] {
+		sender := w.view(id).cell
+		for i, number := range sender.inbox {
+			if isCopied(sender.Inbox[i]) {
+				moves = append(moves, memoize(&learner.copies, number, func() []move {
+					return w.appendMoves(nil, learner.cell, w.transitions(learner.cell.node, number))
+				})...)
+			}
+		}
+	}
+	return moves
 }
 
 func (w *worker) violatedStepInvariant(before, after *Node, crash bool) int8 {

@@ -22,6 +22,9 @@ type Strict struct {
 	Projection
 	Volatile bool  // the disk may lack what the Acceptor knows
 	Wrong    error // the first contradiction
+
+	// Config, if set, lets Shelved recognize a disk that got its vote after its checkpoint.
+	Config *model.Config
 }
 
 // NewStrict returns a Strict that has found nothing wrong.
@@ -84,6 +87,9 @@ func (p *Strict) state(s paxos.State) model.MachineState {
 func (p *Strict) Node(n *paxos.Node, disk *paxos.Durable, follow bool) model.Node {
 	x := model.Node{Self: model.Address(n.Self)}
 	x.Disk = p.disk(disk)
+	if n.Acceptor == nil {
+		x.Disk.Log = p.log(disk)
+	}
 	if n.Acceptor != nil && !p.Volatile {
 		err := DurableAgrees(n, disk)
 		p.Want(err == nil, "%v", err)
@@ -99,14 +105,28 @@ func (p *Strict) disk(d *paxos.Durable) model.Disk {
 	return model.Disk{Disk: int(d.Disk), Scouted: Ballot(d.Scouted), Slot: int(d.Slot), State: p.state(d.State)}
 }
 
+// log converts the votes and decisions on a disk. An empty disk has no log.
+func (p *Strict) log(d *paxos.Durable) model.Acceptor {
+	return model.Acceptor{Running: d.Slot != 0, BallotNum: Ballot(d.BallotNum), Accepted: Table(&d.Accepted, p.Vote),
+		First: int(d.First), Decided: int(d.Decided)}
+}
+
+// hasVote reports whether node n would be a voter if it started on disk d.
+func (p *Strict) hasVote(n model.Address, d model.Disk) bool {
+	if p.Config == nil {
+		return model.IsVoter(n, &d)
+	}
+	return p.Config.StartedNode(n, d, model.Acceptor{}, false).Acceptor.Running
+}
+
 // Shelved converts the disks that node n does not run on at present.
 func (p *Strict) Shelved(n paxos.Address, disks []paxos.Durable) (shelved model.Table[model.ShelvedDisk]) {
 	for i := range disks {
 		d := &disks[i]
 		s := model.ShelvedDisk{Disk: p.disk(d)}
-		if model.IsVoter(model.Address(n), &s.Disk) {
-			s.Acceptor = model.Acceptor{Running: true, BallotNum: Ballot(d.BallotNum),
-				Accepted: Table(&d.Accepted, p.Vote), First: int(d.First), Decided: int(d.Decided)}
+		s.Disk.Log = p.log(d)
+		if p.hasVote(model.Address(n), s.Disk) {
+			s.Acceptor, s.Disk.Log = s.Disk.Log, model.Acceptor{}
 		}
 		shelved = shelved.Put(s.Disk.Disk, s)
 	}

@@ -9,9 +9,6 @@
 // specification. The event determines the action, so the model has one successor, and a difference
 // is the fault of this event or of the node's last one.
 //
-// The Validator also executes the transition system that z3 proves safe, from the text of
-// spec/proof/MultiPaxos.proof. That detects an unsafe rule which code and specification share.
-//
 // The specification omits the contents of the state machine. A real state machine for each node
 // therefore executes the same commands, to obtain the correct outputs and snapshots.
 //
@@ -22,7 +19,10 @@
 //   - A step whose writes were lost in a crash did not happen, and is in no trace.
 //   - [Stutters] lists the events that are not steps. A test checks that they change nothing.
 //   - Where the specification has a choice, the event selects one of its alternatives: whether a
-//     Replica changes its leader when its timer fires, to which node, and whom a node asks to join.
+//     Replica changes its leader when its timer fires, to which node, whom a node asks to join,
+//     whether a learner defers its vote, and the window of a checkpoint. All nodes are Learners.
+//   - A node whose storage has dropped Durable.Retained restarts as in version 7, without the slots
+//     below its checkpoint.
 //   - A Cancel is a stuttering step: the command keeps its Requester, and its response is dropped.
 //   - Stalled messages are not in the specification. They only influence when a node tries to lead.
 //   - Traces of earlier versions are checked against the rules of their version.

@@ -83,8 +83,8 @@ func (v *Validator) welcomeSnapshot(n *node) string {
 	return n.disk.saved
 }
 
-// decision returns the decision that the Replica of x executed in a slot. The Replica may have
-// discarded it in the same step, if it wrote a checkpoint on becoming a voter.
+// decision returns the decision that the Replica of x executed in a slot. Up to version 7, it may
+// have discarded it in the same step, in the checkpoint that it wrote on becoming a voter.
 func (v *Validator) decision(before, x *model.Node, slot int, e *trace.Event) (p model.Proposal, ok bool) {
 	if p, ok = x.Replica.Decisions.Get(slot); ok || e.Message == nil {
 		return p, ok

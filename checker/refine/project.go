@@ -12,9 +12,8 @@ import (
 // project returns the model's node as the state in a trace.
 func (v *Validator) project(n *node) (s trace.State) {
 	x := &n.model
-	if a := x.Acceptor; a.Running {
-		s.Acceptor = &paxos.Acceptor{BallotNum: project.BallotOf(a.BallotNum), Accepted: project.SlotsOf(a.Accepted,
-			project.VoteOf), First: paxos.Slot(a.First), Decided: paxos.Slot(a.Decided)}
+	if x.Acceptor.Running {
+		s.Acceptor = acceptorOf(&x.Acceptor)
 	}
 	if r := x.Replica; r.Running {
 		s.Replica = &paxos.Replica{Slot: paxos.Slot(r.Slot),
@@ -45,6 +44,11 @@ func (v *Validator) project(n *node) (s trace.State) {
 		}
 	}
 	return s
+}
+
+func acceptorOf(a *model.Acceptor) *paxos.Acceptor {
+	return &paxos.Acceptor{BallotNum: project.BallotOf(a.BallotNum), First: paxos.Slot(a.First),
+		Accepted: project.SlotsOf(a.Accepted, project.VoteOf), Decided: paxos.Slot(a.Decided)}
 }
 
 // envelope returns a message of node n as the code sends it.

@@ -23,7 +23,8 @@ func (c *Cuts) Step(e *Event) error {
 		}
 	case e.Message != nil && e.Message.From != e.Node && c.blocked[e.Node].Has(e.Message.From):
 		return fmt.Errorf("message %d crossed a cut link: %v", e.Message.ID, e.Message.Envelope)
-	case e.Action == Lose && e.Text == CutOff && e.original.From != 0 && !c.blocked[e.original.To].Has(e.original.From):
+	case e.original.From == e.original.To: // unknown, or a copy for a learner that the event does not name
+	case e.Action == Lose && e.Text == CutOff && !c.blocked[e.original.To].Has(e.original.From):
 		return fmt.Errorf("message %d was lost to a partition, but its link is not cut: %v", e.ID, e.original)
 	}
 	return nil

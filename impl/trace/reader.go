@@ -289,6 +289,8 @@ func checkFields(e *Event) error {
 	case e.Text != "" && !text || e.Text == "" && e.Action == Lose:
 		return fmt.Errorf("%s has text %q: Lose requires one, and only Crash and Fault may also have one",
 			e.Action, e.Text)
+	case e.DeferVote && e.Action != "ReplicaAskMissing":
+		return fmt.Errorf("%s cannot defer a vote; only ReplicaAskMissing can", e.Action)
 	case e.Node == 0 && (step || e.Action == Crash || e.Action == Wipe):
 		return fmt.Errorf("%s requires a node", e.Action)
 	case e.Node != 0 && (message || e.Action == End):
@@ -369,6 +371,9 @@ func (r *Reader) checkMessages(e *Event) (err error) {
 	if e.Message != nil {
 		disk, _ := diskOf(e.original.Message)
 		r.addDisk(&e.Message.Envelope, disk)
+		if r.codec.header.IsCopied(&e.original) {
+			e.original.To = e.Node
+		}
 		if e.Message.To != e.Node {
 			return fmt.Errorf("%v receives a message addressed to %v", e.Node, e.Message.To)
 		}

@@ -14,28 +14,29 @@ import (
 
 // line is an event as on disk.
 type line struct {
-	Seq      uint64        `json:"seq"`
-	Time     int64         `json:"time"` // ns
-	Node     paxos.Address `json:"node,omitzero"`
-	Action   string        `json:"action"`
-	ID       uint64        `json:"id,omitempty"`
-	Text     string        `json:"text,omitempty"`
-	Reason   string        `json:"reason,omitempty"`
-	Cut      *[]linkJSON   `json:"cut,omitempty"`
-	Slow     int64         `json:"slow_until,omitempty"` // ns
-	Rate     int           `json:"rate,omitempty"`
-	Message  *messageJSON  `json:"message,omitempty"`
-	Timer    *timerJSON    `json:"timer,omitempty"`
-	Command  *Command      `json:"command,omitempty"`
-	Durable  *durableJSON  `json:"durable,omitempty"`
-	Member   paxos.Address `json:"member,omitzero"`
-	Read     uint64        `json:"read,omitempty"`
-	Writes   []taggedJSON  `json:"writes,omitempty"`
-	Sent     []sentJSON    `json:"sent,omitempty"`
-	Left     *int          `json:"left,omitempty"` // absent if all of Sent left
-	Answers  []answerJSON  `json:"answers,omitempty"`
-	State    *delta        `json:"state,omitempty"`
-	InFlight *[]uint64     `json:"in_flight,omitempty"` // of End only
+	Seq       uint64        `json:"seq"`
+	Time      int64         `json:"time"` // ns
+	Node      paxos.Address `json:"node,omitzero"`
+	Action    string        `json:"action"`
+	ID        uint64        `json:"id,omitempty"`
+	Text      string        `json:"text,omitempty"`
+	Reason    string        `json:"reason,omitempty"`
+	Cut       *[]linkJSON   `json:"cut,omitempty"`
+	Slow      int64         `json:"slow_until,omitempty"` // ns
+	Rate      int           `json:"rate,omitempty"`
+	Message   *messageJSON  `json:"message,omitempty"`
+	Timer     *timerJSON    `json:"timer,omitempty"`
+	Command   *Command      `json:"command,omitempty"`
+	Durable   *durableJSON  `json:"durable,omitempty"`
+	Member    paxos.Address `json:"member,omitzero"`
+	Read      uint64        `json:"read,omitempty"`
+	DeferVote bool          `json:"defer_vote,omitempty"`
+	Writes    []taggedJSON  `json:"writes,omitempty"`
+	Sent      []sentJSON    `json:"sent,omitempty"`
+	Left      *int          `json:"left,omitempty"` // absent if all of Sent left
+	Answers   []answerJSON  `json:"answers,omitempty"`
+	State     *delta        `json:"state,omitempty"`
+	InFlight  *[]uint64     `json:"in_flight,omitempty"` // of End only
 }
 
 type (
@@ -77,6 +78,7 @@ type (
 		First     paxos.Slot              `json:"first"`
 		Decided   paxos.Slot              `json:"decided"`
 		State     paxos.State             `json:"state"`
+		Retained  bool                    `json:"retained,omitempty"`
 	}
 	answerJSON struct {
 		ClientID paxos.ClientID `json:"client_id"`
@@ -175,7 +177,7 @@ func (c *refCodec) encode(before State, e *Event) ([]byte, error) {
 // encodeDelta returns the line of e with the state changes d and a newline.
 func (c *refCodec) encodeDelta(e *Event, d *delta) ([]byte, error) {
 	c.line = line{Seq: e.Seq, Time: int64(e.Time), Node: e.Node, Action: e.Action, ID: e.ID, Text: e.Text,
-		Command: e.Command, Member: e.Member, Read: e.Read, State: d}
+		Command: e.Command, Member: e.Member, Read: e.Read, DeferVote: e.DeferVote, State: d}
 	c.putChange(e)
 	if err := c.putCause(e); err != nil {
 		return nil, err
@@ -252,7 +254,8 @@ func (c *refCodec) putCause(e *Event) error {
 		}
 	}
 	if d := e.Durable; d != nil {
-		c.line.Durable = &durableJSON{d.Disk, d.BallotNum, d.Accepted, d.Scouted, d.Slot, d.First, d.Decided, d.State}
+		c.line.Durable = &durableJSON{d.Disk, d.BallotNum, d.Accepted, d.Scouted, d.Slot, d.First, d.Decided, d.State,
+			d.Retained}
 	}
 	return nil
 }
@@ -304,7 +307,7 @@ func (c *refCodec) decode(data []byte) (*Event, *delta, error) {
 		return nil, nil, err
 	}
 	e := &Event{Seq: l.Seq, Time: time.Duration(l.Time), Node: l.Node, Action: l.Action, ID: l.ID, Text: l.Text,
-		Command: l.Command, Member: l.Member, Read: l.Read}
+		Command: l.Command, Member: l.Member, Read: l.Read, DeferVote: l.DeferVote}
 	getChange(e, &l)
 	if err := c.getCause(e, &l); err != nil {
 		return nil, nil, err
@@ -364,7 +367,7 @@ func (c *refCodec) getCause(e *Event, l *line) error {
 	}
 	if d := l.Durable; d != nil {
 		e.Durable = &paxos.Durable{Disk: d.Disk, BallotNum: d.BallotNum, Accepted: d.Accepted, Scouted: d.Scouted,
-			Slot: d.Slot, First: d.First, Decided: d.Decided, State: d.State}
+			Slot: d.Slot, First: d.First, Decided: d.Decided, State: d.State, Retained: d.Retained}
 	}
 	return nil
 }

@@ -91,6 +91,7 @@ var notes = map[string]string{
 	"Event.durable":        "cause: the node started from this durable state",
 	"Event.member":         "cause: an operator removes this member",
 	"Event.read":           "cause: a read with this number begins",
+	"Event.defer_vote":     "in a `ReplicaAskMissing`: the learner asks for no vote",
 	"Event.left":           "the number of messages that left the node, unless all did",
 	"Event.answers":        "the responses to clients",
 	"Event.state":          "the changes to the node's state",

@@ -1,0 +1,94 @@
+package model
+
+import "slices"
+
+// The stages of a disk, in the order in which it reaches them. It may skip some.
+const (
+	StageEmpty = iota
+	StageLearner
+	StageVoter
+	StageRemoved
+	StageSuperseded
+)
+
+// DiskStage returns the stage of disk d of member n. votes result from the slots below slot.
+func DiskStage(votes Votes, n Address, d, slot int) int {
+	switch {
+	case !HadVote(votes, n, d):
+		return StageLearner
+	case LatestDisk(votes, n) != d:
+		return StageSuperseded
+	case !MembersFrom(votes, slot).Has(n):
+		return StageRemoved
+	}
+	return StageVoter
+}
+
+// NodeStage returns the stage of a node's disk, as far as the node knows.
+func NodeStage(x *Node) int {
+	if !x.Replica.Running {
+		return StageEmpty
+	}
+	return DiskStage(x.Replica.Votes, x.Self, x.Disk.Disk, x.Replica.Slot)
+}
+
+// Log returns the node's stored votes and decisions: the Acceptor, or else a learner's log.
+func (x *Node) Log() *Acceptor {
+	if x.Acceptor.Running {
+		return &x.Acceptor
+	}
+	return &x.Disk.Log
+}
+
+// NodeStoreDecision makes a slot's decision durable. A learner writes the record that an Acceptor
+// would. A node without a log stores nothing: it only repeats what was executed before.
+func (c *Config) NodeStoreDecision(x *Node, slot int, p Proposal) {
+	switch log := &x.Disk.Log; {
+	case x.Acceptor.Running:
+		c.AcceptorLearn(x, slot, p)
+	case log.Running:
+		log.Accepted = log.Accepted.Put(slot, Vote{NullBallot, p})
+		log.Decided = slot + 1
+	}
+}
+
+// ReplicaAskVote requests the vote for a learner's disk. If that request is for the first missing
+// slot, ReplicaAskDecision sends it.
+func (c *Config) ReplicaAskVote(x *Node) {
+	if x.Acceptor.Running {
+		return
+	}
+	r := &x.Replica
+	vote := VoterProposal(x.Self, x.Disk.Disk, TurnOf(r.Votes, x.Self))
+	if p, _ := r.Proposals.Get(r.Slot); p != vote {
+		c.ReplicaRequest(x, vote)
+	}
+}
+
+// awaitsPromotion reports whether the log has given the vote to a learner's disk.
+func awaitsPromotion(x *Node) bool {
+	return !x.Acceptor.Running && HadVote(x.Replica.Votes, x.Self, x.Disk.Disk)
+}
+
+// NodePromote starts the roles of a voter, once the log has given the vote to a learner's disk. The
+// checkpoint may predate the vote, so the Leader takes its ballot from the Replica's voters.
+func (c *Config) NodePromote(x *Node) {
+	if !awaitsPromotion(x) {
+		return
+	}
+	x.Acceptor, x.Disk.Log = x.Disk.Log, Acceptor{}
+	d := x.Disk
+	d.State.Votes = x.Replica.Votes
+	x.Leader = c.StartedLeader(x.Self, &d)
+}
+
+// mayLearn reports whether node n may defer its vote, and receive copies.
+func (c *Config) mayLearn(n Address) bool { return slices.Contains(c.Learners, n) }
+
+// isCopied reports whether the Learners get copies of m, which a leader has then sent to itself.
+func isCopied(m *Message) bool { return m.To == m.From && (m.Type == Decision || m.Type == Active) }
+
+// Reaches reports whether node n may receive m, or a copy of it.
+func (c *Config) Reaches(m *Message, n Address) bool {
+	return m.To == n || c.mayLearn(n) && isCopied(m)
+}
