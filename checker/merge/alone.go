@@ -8,7 +8,7 @@ import (
 )
 
 // Alone replays one journal without regard to the other nodes, and returns the number of its steps.
-// An error other than a *Violation means that the file cannot be read.
+// An error other than a *Violation means that the file cannot be read, or needs other roles.
 func Alone(path string, o Options) (steps int, err error) {
 	h, _, err := readStart(path)
 	if err != nil {
@@ -33,7 +33,11 @@ func Alone(path string, o Options) (steps int, err error) {
 			continue
 		}
 		if _, err := n.step(&record, &out); err != nil {
-			return steps, &Violation{h.Node, describeEvent(&event{Record: record}), err}
+			e := &event{Record: record}
+			if h.Roles != journal.RolesVersion {
+				return steps, rolesChanged(path, e)
+			}
+			return steps, &Violation{h.Node, describeEvent(e), err}
 		}
 		steps++
 	}

@@ -15,6 +15,7 @@ import (
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/impl/trace"
 	"multipaxos/impl/workload"
 )
 
@@ -42,6 +43,7 @@ type cluster struct {
 	bug        string
 	bugEffects int   // how often the bug had an effect
 	limit      int64 // the size limit of new journals
+	released   bool  // journals claim to be from release 5
 }
 
 // A testNode is a node of the cluster.
@@ -77,6 +79,9 @@ type client struct {
 	at    int // the index of the node that it calls
 	since time.Duration
 }
+
+// learner is the node that joins later, and defers its vote at first.
+const learner = 4
 
 // newCluster returns a cluster of three nodes. A fourth joins later, and one of the four is
 // removed. With the bug "answers" there is a single node, because others would know what it
@@ -164,6 +169,9 @@ func (c *cluster) start(n *testNode) {
 	h := journal.HeaderOf(&c.config, "test", n.address, c.machine)
 	n.lifetime++
 	h.Life = n.lifetime
+	if c.released {
+		h.Roles = 0
+	}
 	n.journal, err = journal.Create(filepath.Join(c.dir, n.address.String()), h, c.limit)
 	require.NoError(c.t, err)
 	n.timers, n.snapshot = nil, nil
@@ -177,6 +185,12 @@ func (c *cluster) start(n *testNode) {
 
 // dueSteps returns a node's pending inputs: messages, timers and client commands.
 func (c *cluster) dueSteps(n *testNode) (steps []step) {
+	if deferred := n.address == learner && c.now < 3*time.Second; deferred != n.node.DeferVote {
+		steps = append(steps, func(n *testNode, at time.Time, _ *paxos.Out) {
+			n.node.DeferVote = deferred
+			n.journal.VoteDeferred(at, deferred)
+		})
+	}
 	c.packets = slices.DeleteFunc(c.packets, func(p packet) bool {
 		due := p.To == n.address && p.at <= c.now
 		if due {
@@ -219,8 +233,13 @@ func (c *cluster) fire(t paxos.Timer) step {
 				state.Machine = now
 				c.bugEffects++
 			}
-			n.node.WriteState(s.Slot, state, out)
-			n.journal.Written(at, s.Slot, journal.SumText(state.Machine), out)
+			if window := s.Slot % 7; window != c.config.Window {
+				n.node.Compact(s.Slot, window, state, out)
+				n.journal.Compacted(at, s.Slot, window, journal.SumText(state.Machine), out)
+			} else {
+				n.node.WriteState(s.Slot, state, out)
+				n.journal.Written(at, s.Slot, journal.SumText(state.Machine), out)
+			}
 		}
 	}
 }
@@ -299,6 +318,10 @@ func (c *cluster) runBatch(n *testNode, steps []step) {
 		for _, e := range out.Messages {
 			if e.To == n.address {
 				steps = append(steps, receive(e))
+				copied := new(trace.Header).IsCopied(&e)
+				if e.To = learner; copied && len(c.nodes) > 1 && !slices.Contains(out.Messages, e) {
+					toOthers = append(toOthers, e)
+				}
 			} else {
 				toOthers = append(toOthers, e)
 			}

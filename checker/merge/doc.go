@@ -10,7 +10,8 @@
 // The steps of a node keep their order, and a message is received after it was sent. Messages have
 // no IDs, so a received message is matched with the oldest one in flight that has the same sender,
 // receiver and content. Of the steps that can come next, the earliest is taken. If clock skew has a
-// node receive a message before it was sent, that node's clock is advanced.
+// node receive a message before it was sent, that node's clock is advanced. A learner's copy is
+// matched with the message that the leader sent to itself.
 //
 // The last steps before a crash may not have reached the disk. The disk contents at the next start
 // show how many did. The others are dropped, and none of their messages may have been sent.
@@ -20,7 +21,8 @@
 //
 // # Violations
 //
-//   - A step's recorded effects differ from the replayed ones: the node is not deterministic.
+//   - A step's recorded effects differ from the replayed ones: the node is not deterministic. If
+//     the journal is from a release with other roles, this is an error instead.
 //   - A received message was never sent, was altered, or was sent before its step was durable.
 //   - A node restarted with disk contents that its steps did not write.
 //   - Two nodes have executed the same slots, and have different states: see [Replicas].

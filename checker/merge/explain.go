@@ -88,6 +88,13 @@ func (m *merger) reportViolation(node paxos.Address, e *event, err error) {
 	m.result.Wrong = &Violation{node, describeEvent(e), err}
 }
 
+// rolesChanged is the error for a step of another release that does not replay. That is no evidence
+// of a fault.
+func rolesChanged(path string, e *event) error {
+	return fmt.Errorf("%s: cannot replay %s: the roles have changed since this journal was written; "+
+		"use the release that wrote it", path, describeEvent(e))
+}
+
 // describeEvent describes an event in one line.
 func describeEvent(e *event) string {
 	switch {

@@ -50,7 +50,7 @@ func (f flights) receive(k key) flight {
 // as many others counts as lost.
 const lookaheadLimit = 1 << 20
 
-// An lookahead reads the journals of a node ahead of the merge, to learn which messages it will
+// A lookahead reads the journals of a node ahead of the merge, to learn which messages it will
 // receive.
 type lookahead struct {
 	self      paxos.Address

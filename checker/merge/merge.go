@@ -263,6 +263,9 @@ func (m *merger) mergeEvent(n *node) error {
 		m.trace.Wipe(m.now, n.self)
 	}
 	cause, err := n.step(&e.Record, &m.out)
+	if err != nil && e.otherRoles != "" {
+		return rolesChanged(e.otherRoles, &e)
+	}
 	if err != nil {
 		if e.Message != nil {
 			m.flights.send(e.key, sent)
@@ -293,11 +296,35 @@ func (m *merger) sendMessages() error {
 		if err := a.fill(); err != nil {
 			return err
 		}
+		if m.result.Header.IsCopied(e) {
+			if err := m.sendCopies(*e); err != nil {
+				return err
+			}
+		}
 		if k := m.keyOf(e); a.claim(k) {
 			m.flights.send(k, flight{m.lastID, m.now})
 		} else {
 			m.trace.Lose(m.now, m.lastID, "never arrived")
 			m.lost[m.lastID%uint64(len(m.lost))] = *e
+		}
+	}
+	return nil
+}
+
+// sendCopies puts in flight the copies that learners will receive of the last message. The sender's
+// journal does not say who they are, so any node counts to which the step sends no such message.
+func (m *merger) sendCopies(e paxos.Envelope) error {
+	for _, e.To = range m.result.Header.Nodes {
+		if slices.Contains(m.out.Messages, e) {
+			continue
+		}
+		a := m.lookaheads[e.To]
+		if err := a.fill(); err != nil {
+			return err
+		}
+		if k := m.keyOf(&e); a.claim(k) {
+			m.trace.Duplicate(m.now, m.lastID)
+			m.flights.send(k, flight{m.lastID, m.now})
 		}
 	}
 	return nil

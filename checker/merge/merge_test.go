@@ -42,7 +42,7 @@ func requireNoViolation(t *testing.T, merged Result, validated refine.Result, ab
 }
 
 func TestMergedRunsPassTraceValidation(t *testing.T) {
-	total, seeds := Result{}, 40
+	total, copies, seeds := Result{}, 0, 40
 	if testing.Short() {
 		seeds = 10
 	}
@@ -62,11 +62,21 @@ func TestMergedRunsPassTraceValidation(t *testing.T) {
 		assert.Empty(t, result.Partial)
 		total.Crashes += result.Crashes
 		total.Undone += result.Undone
+		copies += validated.Summary.Duplicated
 		total.Steps += result.Steps
 	}
 	t.Logf("%+v", total)
 	assert.Greater(t, total.Crashes, seeds*5/4)
 	assert.Greater(t, total.Undone, seeds/2)
+	assert.Greater(t, copies, seeds)
+}
+
+func TestOtherRolesOfEarlierReleaseAreNoViolation(t *testing.T) {
+	c := newCluster(t, 3, 60, "impure")
+	c.released = true
+	c.run()
+	_, err := Dir(c.dir, io.Discard, Options{})
+	require.ErrorContains(t, err, "the roles have changed")
 }
 
 // Each bug in the driver, the disk, the network or a role is reported with its cause, by the merge
