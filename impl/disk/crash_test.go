@@ -201,7 +201,10 @@ func crashOnce(t *testing.T, disk *fragile, seed int64, random *rand.Rand) bool 
 	if recovered.state != nil {
 		names = append(names, recovered.state.name())
 	}
-	require.Equal(t, names, slices.Sorted(maps.Keys(after.files)), "all others are removed")
+	for _, p := range recovered.earlier {
+		names = append(names, segmentName(p.number))
+	}
+	require.ElementsMatch(t, names, slices.Sorted(maps.Keys(after.files)), "all others are removed")
 	return true
 }
 

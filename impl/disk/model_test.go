@@ -703,8 +703,6 @@ func (s *sequence) reopen(closed, uncertain bool) {
 	s.rotates, s.decided = false, max(d.Decided, d.Slot, 1)
 	s.learner = isLearnerAtCheckpoint(d) && !hasUnrecordedVote(d)
 	s.markSynced()
-	clear(s.lastVotes)
-	s.lastVotes[s.segment] = d.Accepted.Last()
 	s.checkFiles()
 	for _, other := range []Identity{{"other", node.Config, node.Address, node.Disk},
 		{node.Cluster, node.Config + 1, node.Address, 0}, {node.Cluster, node.Config, node.Address + 1, 0},

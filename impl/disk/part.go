@@ -23,12 +23,16 @@ type part struct {
 // parts returns the segments whose votes the next one leaves out, and the names of the obsolete
 // ones. The next segment repeats the votes if they are few.
 func (l *Log) parts() (needed []part, stale []string) {
-	if l.file == nil { // The first segment after a start repeats all votes.
-		return nil, l.stale
+	// The newest segment of the last run may not be synced, so a start repeats its votes.
+	all, stale := l.earlier, l.stale
+	if l.file != nil {
+		all, stale = slices.Concat(l.earlier, []part{l.part}), nil
+		for _, p := range all {
+			stale = append(stale, segmentName(p.number))
+		}
 	}
 
 	size := 0
-	all := slices.Concat(l.earlier, []part{l.part})
 	for _, p := range all {
 		if p.last >= l.durable.First {
 			needed = append(needed, p)
@@ -40,15 +44,13 @@ func (l *Log) parts() (needed []part, stale []string) {
 		needed = nil
 	}
 
-	for _, p := range all {
-		if !slices.Contains(needed, p) {
-			stale = append(stale, segmentName(p.number))
-		}
+	for _, p := range needed {
+		stale = slices.DeleteFunc(stale, func(name string) bool { return name == segmentName(p.number) })
 	}
 	return needed, stale
 }
 
-// newVotes returns the votes since the last Sync: no segment has them yet.
+// newVotes returns the votes that no synced segment has yet.
 func (l *Log) newVotes() (votes paxos.Slots[paxos.Vote]) {
 	for _, slot := range l.voted {
 		if v, ok := l.durable.Accepted.Get(slot); ok {
@@ -70,17 +72,21 @@ func (l *Log) readParts() error {
 			votes.Put(slot, v)
 		}
 	}
-	for _, p := range l.earlier {
+	for i, p := range l.earlier {
 		found, err := p.read(l.files, l.identity)
 		if err != nil {
 			return fmt.Errorf("%s: %w", segmentName(p.number), err)
 		}
 		add(&found)
+		l.earlier[i].last = found.Last()
 	}
 	votes.TrimBelow(l.durable.First)
 
 	// The newest segment comes last, so that its votes replace the older ones for the same slots.
 	add(&l.durable.Accepted)
+	for slot := range l.durable.Accepted.All() {
+		l.voted = append(l.voted, slot)
+	}
 	l.durable.Accepted = votes
 	return nil
 }

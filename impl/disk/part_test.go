@@ -52,7 +52,7 @@ func TestCheckpointKeepsVotesInOldSegments(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 5, again.durable.Accepted.Len())
 	requireDurable(t, log.Durable(), again.Durable())
-	requireFiles(t, copied, "log-5", "state-1")
+	requireFiles(t, copied, "log-2", "log-3", "log-5", "state-1")
 
 	log.Append(checkpoint(9, "state"))
 	require.NoError(t, log.Sync())
