@@ -76,6 +76,6 @@ func printDisk(out io.Writer, r *disk.Report) {
 			d.Accepted.Last())
 	}
 	if d.Decided > d.Slot {
-		fmt.Fprintf(out, "decided     slots %d to %d, which may have changed the members\n", d.Slot, d.Decided-1)
+		fmt.Fprintf(out, "decided     slots %d to %d, after the checkpoint\n", d.Slot, d.Decided-1)
 	}
 }
