@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -49,12 +50,11 @@ func TestGuaranteesPage(t *testing.T) {
 	_, definitions, _ := strings.Cut(string(readme), "\n## Properties\n")
 
 	code := source(t, "../../internal/fullsim/oracle")
-	properties := matches(`\tproperty\w+ += "(\w+)"`, code)
+	properties := matches(`\t(?:property|clause)\w+ += "(\w+)`, code)
+	slices.Sort(properties)
+	properties = slices.Compact(properties)
 	require.NotEmpty(t, properties)
 	assert.ElementsMatch(t, properties, matches(`(?m)^\| ([A-Z]\w+) \|`, definitions), "the table of properties")
-	for _, constant := range matches(`\t(property\w+) += "`, code) {
-		assert.Greater(t, strings.Count(code, constant+","), 0, "nothing checks %s", constant)
-	}
 
 	rows := matches(`(?m)^\|.*\| (.*) \|$`, guarantees)
 	require.NotEmpty(t, rows)

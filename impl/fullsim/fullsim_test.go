@@ -34,9 +34,8 @@ var (
 	options = flag.String("options", "", "what TestOne runs, in JSON")
 	seed    = flag.Uint64("seed", 0, "what TestOne runs otherwise, and the first seed of TestSeeds")
 	seeds   = flag.Int("seeds", 50, "how many seeds TestSeeds runs")
-	strict  = flag.Bool("strict", false, "set Options.Strict")
 	full    = flag.Bool("full", false, "run all mutants")
-	only    = flag.String("only", "", "exit at a violation of one of these space-separated properties; ignore others")
+	only    = flag.String("only", "", "exit at a violation of one of these properties or clauses; ignore others")
 	shrink  = flag.Int("shrink", 100, "how many runs may be spent on shrinking a failure")
 )
 
@@ -52,7 +51,6 @@ func TestOne(t *testing.T) {
 	if testing.Verbose() {
 		o.Log = os.Stdout
 	}
-	o.Strict = o.Strict || *strict
 	result, err := Run(o)
 	t.Logf("%+v", result)
 	require.NoError(t, err)
@@ -105,11 +103,11 @@ func checkExcuses(t *testing.T, excuses map[Excuse]int) {
 
 // requirePasses runs a cluster. It shrinks and reports a violation.
 func requirePasses(t *testing.T, o Options) Result {
-	o.Strict = o.Strict || *strict
 	result, err := Run(o)
 	if v := new(Violation); errors.As(err, &v) {
-		if *only != "" && !slices.Contains(strings.Fields(*only), v.Property) {
-			t.Logf("ignoring a violation of %s by seed %d", v.Property, o.Seed)
+		wanted := strings.Fields(*only)
+		if *only != "" && !slices.Contains(wanted, v.Property) && !slices.Contains(wanted, v.Clause) {
+			t.Logf("ignoring a violation of %s by seed %d", v.Clause, o.Seed)
 			return result
 		} else if *only != "" { // a mutant may be stuck in an endless loop in another seed
 			fmt.Printf("seed %d: %.2000v\n", o.Seed, v)

@@ -96,6 +96,9 @@ const (
 	Learn         = plan.Learn
 	Promote       = plan.Promote
 	StaleRemove   = plan.StaleRemove
+	Replace       = plan.Replace
+	Decommission  = plan.Decommission
+	Rotate        = plan.Rotate
 	Crowd         = plan.Crowd
 	Hoard         = plan.Hoard
 	Flood         = plan.Flood
@@ -127,4 +130,5 @@ const (
 	Leading         = plan.Leading
 	Applying        = plan.Applying
 	Quarantined     = plan.Quarantined
+	Learning        = plan.Learning
 )

@@ -37,8 +37,10 @@ func Shrink(v *Violation, runs int) *Violation {
 			shrunk = shrunk || fails
 			return faults, fails
 		})
-		for _, simplify := range simplifications {
-			for o := best.Options; simplify(&o) && try(o); o = best.Options {
+
+		var o Options
+		for _, simplify := range simplifications(&o) {
+			for o = best.Options; simplify() && try(o); o = best.Options {
 				shrunk = true
 			}
 		}
@@ -46,50 +48,39 @@ func Shrink(v *Violation, runs int) *Violation {
 	return best
 }
 
-// Each simplification simplifies one option, and reports whether it has changed it.
-var simplifications = []func(o *Options) bool{
-	func(o *Options) bool { return reset(&o.State) },
-	func(o *Options) bool { return reset(&o.Echo) },
-	func(o *Options) bool { return reset(&o.Late) },
-	func(o *Options) bool { return reset(&o.LowLimits) },
-	func(o *Options) bool { return reset(&o.Zeros) },
-	func(o *Options) bool { return reset(&o.OldFormat) },
-	func(o *Options) bool { return reset(&o.Versions) },
-	func(o *Options) bool { return reset(&o.Snapshots) },
-	func(o *Options) bool { return reset(&o.Minimal) },
-	func(o *Options) bool { return reset(&o.Cancel) },
-	func(o *Options) bool { return reset(&o.Stale) },
-	func(o *Options) bool { return reset(&o.Patient) },
-	func(o *Options) bool { return reset(&o.MixedTimeouts) },
-	func(o *Options) bool { return reset(&o.Watchers) },
-	func(o *Options) bool { return reset(&o.Away) },
-	func(o *Options) bool { return reset(&o.StateTime) },
-	func(o *Options) bool { return reset(&o.ApplyTime) },
-	func(o *Options) bool { return reset(&o.Sustain) },
-	func(o *Options) bool { return reset(&o.Drill) },
-	func(o *Options) bool { return halve(&o.Largest, 10) },
-	func(o *Options) bool { return halve(&o.Commands, 1) },
-	func(o *Options) bool { return halve(&o.Clients, 1) },
-	func(o *Options) bool { return halve(&o.Pause, 0) },
-	func(o *Options) bool { // three nodes, if no fault names the others
+// simplifications returns functions that each simplify one of the options, and report whether they
+// have changed it.
+func simplifications(o *Options) []func() bool {
+	threeNodes := func() bool {
 		if o.Nodes < 4 || slices.ContainsFunc(o.Faults, func(f Fault) bool { return f.Node > 3 }) {
 			return false
 		}
 		o.Nodes = 3
 		return true
-	},
+	}
+	return []func() bool{
+		reset(&o.State), reset(&o.Echo), reset(&o.Late), reset(&o.LowLimits), reset(&o.Zeros),
+		reset(&o.OldFormat), reset(&o.Versions), reset(&o.Snapshots), reset(&o.Minimal), reset(&o.Cancel),
+		reset(&o.Stale), reset(&o.Patient), reset(&o.MixedTimeouts), reset(&o.Watchers), reset(&o.Away),
+		reset(&o.StateTime), reset(&o.ApplyTime), reset(&o.Sustain), reset(&o.Drill), reset(&o.Hasty),
+		halve(&o.Largest, 10), halve(&o.Commands, 1), halve(&o.Clients, 1), halve(&o.Pause, 0), threeNodes,
+	}
 }
 
-func reset[T comparable](value *T) bool {
-	var zero T
-	changed := *value != zero
-	*value = zero
-	return changed
+func reset[T comparable](value *T) func() bool {
+	return func() bool {
+		var zero T
+		changed := *value != zero
+		*value = zero
+		return changed
+	}
 }
 
 // halve halves the distance of a value from the lowest one.
-func halve[T int | time.Duration](value *T, lowest T) bool {
-	before := *value
-	*value = min(before, lowest+(before-lowest)/2)
-	return *value != before
+func halve[T int | time.Duration](value *T, lowest T) func() bool {
+	return func() bool {
+		before := *value
+		*value = min(before, lowest+(before-lowest)/2)
+		return *value != before
+	}
 }

@@ -54,7 +54,7 @@ func TestLongStagesMeetEachOther(t *testing.T) {
 	}
 	// The rarer stages must meet what competes with them for the state machine or the log at their
 	// own node, and an election at another.
-	for _, rare := range []Stage{CheckpointReady, Flushing, Quarantined, Removing, Restoring, Transferring, Upgrading} {
+	for _, rare := range []Stage{Flushing, Quarantined, Removing, Restoring, Transferring, Upgrading} {
 		want(rare, Applying, true)
 		want(rare, Reading, true)
 		want(rare, Campaigning, false)

@@ -35,11 +35,3 @@ func (s *Server) acceptConnection(from paxos.Address) {
 		s.Listed[from] = s.w.Node(from).Address
 	}
 }
-
-// host returns what runs under a node ID: the stranger in its place, or the node.
-func (w *World) host(id paxos.Address) *Node {
-	if n := w.Stranger(id); n != nil && n.Server != nil {
-		return n
-	}
-	return w.Node(id)
-}

@@ -77,7 +77,8 @@ type file struct {
 }
 
 func (f *file) isSegment() bool {
-	return strings.HasPrefix(f.name, "log-") && !strings.HasSuffix(f.name, ".new")
+	const rollbackGuard = "log-18446744073709551615"
+	return strings.HasPrefix(f.name, "log-") && f.name != rollbackGuard && !strings.HasSuffix(f.name, ".new")
 }
 
 // newDisk returns an empty data directory. Its ID also seeds the jitter of the member's timers.
@@ -409,7 +410,6 @@ func (d *Disk) beginSync(f *file) (synced func()) {
 		}
 
 		if durable.Slot != d.Synced.Slot {
-			server.LogBytesBefore = server.LogBytes
 			server.LogBytes = 0
 		}
 		d.Synced = durable

@@ -44,6 +44,7 @@ type Events struct {
 	MachinePanicked Event[MachineCall] // in Apply
 	InnerReturned   Event[MachineCall] // the user's state machine has
 	ForkReused      Signal             // the function that Fork returned is called again
+	Serializing     Event[*Machine]    // a pass over a forked or frozen state begins
 	ViewUsed        Event[*View]
 	Executed        Event[*State]
 	Restoring       Event[*Server] // a running member begins to restore a peer's snapshot

@@ -34,6 +34,9 @@ type eventLoop struct {
 	Stages, previousStages StageSet
 }
 
+// InLoop reports whether the running process is the event loop.
+func (s *Server) InLoop() bool { return s.w.Running == s.loop }
+
 // beforeTurn takes the time that the event loop needs for its inputs.
 func (s *Server) beforeTurn() {
 	w := s.w
@@ -127,12 +130,18 @@ func (s *Server) observeTurn() {
 	if leads && w.Ballot.Less(l.BallotNum) {
 		w.Ballot = l.BallotNum
 		w.ChangedAt = w.Now
+		w.ElectedAt = w.Now
 		w.Stats.Leaders++
 	}
 
 	s.PreviousStatus = s.Status
 	s.Status = s.Member.Status()
 	s.observeStages()
+
+	w.Slot = max(w.Slot, s.Status.Slot)
+	if s.Status.Slot >= s.Node.AddedAt {
+		s.Node.AddedAt = 0
+	}
 }
 
 // observeReportedVotes records what the member tells its peers about its write-ahead log.
@@ -149,7 +158,7 @@ type StageSet uint32
 
 // Has reports whether a stage is in the set.
 func (set StageSet) Has(stage plan.Stage) bool {
-	return set != 0 && set>>slices.Index(plan.Stages, stage)&1 == 1
+	return set != 0 && stage != plan.CheckpointReady && set>>slices.Index(plan.Stages, stage)&1 == 1
 }
 
 // All yields the stages in the set.
@@ -175,6 +184,9 @@ func (s *Server) observeStages() {
 	s.Probe.Stages(func(stage string) { add(plan.Stage(stage)) })
 	if _, idle := s.Probe.Machine(); !idle && s.Status.Joined {
 		add(plan.Applying)
+	}
+	if s.Probe.Node().Stage() == paxos.StageLearner {
+		add(plan.Learning)
 	}
 	if s.Status.Leads {
 		add(plan.Leading)

@@ -22,6 +22,8 @@ type Node struct {
 	DownAt  time.Duration // when its last server ended
 	LedAt   time.Duration // when its Leader was last seen to be active, or 0
 
+	Predecessor *Node // the host that it has replaced, while that runs; it is Removed, and not in World.Nodes
+
 	// The operator's settings for the next start.
 	Mode            StartMode
 	Address         string
@@ -39,16 +41,20 @@ type Node struct {
 	Learner       bool // it has joined as one, and has not been promoted
 	WasLearner    bool // in any cluster
 	Removed       bool // Remove has succeeded, and it has not started to join again
-	Added         bool // it has a new ID, and its maintenance has not ended
 	InMaintenance bool // it is being replaced or removed, so Progress does not count on it
 	MayBeOutdated bool // Upgrade cannot know that its binary is too old
 
+	// AddedAt is World.Slot when it was told to become a member, or 0 once it has caught up with that.
+	AddedAt paxos.Slot
+
 	// Faults of its links and its process. The numbers count the active faults of a kind.
 	Cut, Deaf, Mute, Lossy, Paused int
+	Repeating                      int // see Fault.Repeat
 	Severed                        [paxos.MaxAddress + 1]int
 	Filters                        []uint32 // see isFiltered
 	ExtraDelay                     time.Duration
 	ResumedAt                      time.Duration // when the last pause ended
+	FaultEndedAt                   time.Duration // likewise for any harmful fault, which may be shorter than a tick
 
 	MachineFaults
 	RestoreTime           time.Duration // how long each of the next SlowRestores takes
@@ -201,7 +207,7 @@ func (n *Node) Faulty() bool {
 	delayed := n.Paused > 0 || n.ExtraDelay > 0
 	diskUntil := max(n.Disk.SlowUntil, n.Disk.HungUntil, n.Disk.FullUntil)
 	machineUntil := max(n.StalledUntil, n.RestoringUntil, n.SnapshotsStalledUntil)
-	return losesFrames || delayed || n.w.Now < max(diskUntil, machineUntil)
+	return losesFrames || delayed || n.Repeating > 0 || n.w.Now < max(diskUntil, machineUntil)
 }
 
 // Unstable reports whether the node keeps the cluster from being [World.Stable].
@@ -216,7 +222,7 @@ func (n *Node) Unstable() bool {
 	afterCheckpoint := func(v paxos.Voter) bool { return v.From > synced.Slot }
 	return slices.ContainsFunc(voters, afterCheckpoint) || n.w.AnyNode(func(peer *Node) bool {
 		known := voters.DiskOf(peer.ID) == peer.Disk.ID && synced.State.Voters.DiskOf(peer.ID) == peer.Disk.ID
-		return !peer.Learner && !known
+		return !peer.Learner && !peer.Removed && !known
 	})
 }
 
@@ -254,6 +260,9 @@ func (n *Node) Options() member.Options {
 	}
 	if w.MixedTimeouts && n.ID%2 == 0 {
 		o.LeaderTimeout = w.ShortestTimeout()
+	}
+	if !slices.Contains(w.Barred, n.ID) {
+		o.Removed = w.Barred
 	}
 	if w.LowLimits {
 		o.Transport.MaxFrame = w.Limits().Frame

@@ -82,6 +82,12 @@ func (m *Machine) Snapshot() string {
 	return snapshot
 }
 
+func (m *Machine) beginPass() {
+	if m.Server != nil {
+		m.w.On.Serializing.emit(m)
+	}
+}
+
 func (f forker) Fork() func() string {
 	f.enter("Fork", "")
 	defer f.leave()
@@ -101,6 +107,7 @@ func (f forker) Fork() func() string {
 			f.w.On.ForkReused.emit()
 		}
 		called = true
+		f.beginPass()
 		return f.padded(header, size) + inner()
 	}
 }
@@ -125,6 +132,7 @@ func (s streamer) Stream() func(io.Writer) error {
 func (m *Machine) writer(inner func(io.Writer) error) func(io.Writer) error {
 	header, size := m.header(), m.size
 	return func(w io.Writer) error {
+		m.beginPass()
 		if _, err := io.WriteString(w, header); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ type Timeline struct {
 	DisturbedAt time.Duration // when a fault last affected the cluster
 	HealedAt    time.Duration // when an active fault or a process last ended
 	ChangedAt   time.Duration // when a process last started, a leader was elected, or a frame was refused
+	ElectedAt   time.Duration // when a leader last was
 	SlowUntil   time.Duration // when the last piece of work ends that may outlast a member's timeouts
 
 	busyUntil time.Duration

@@ -32,14 +32,16 @@ type World struct {
 	// The workload declares here what its operator is doing.
 	FirstVersion uint64 // the state machine's initial version
 	NewestBinary uint64
-	ConvertedAt  time.Duration // see Options.OldFormat
-	Maintenance  bool          // an exclusive procedure or a bootstrap is in progress
-	DivergedDisk *Disk         // the target of the latest Diverge fault, or nil
+	ConvertedAt  time.Duration   // see Options.OldFormat
+	Maintenance  bool            // a change of the membership or a bootstrap is in progress
+	Barred       []paxos.Address // the Options.Removed of all other nodes
+	DivergedDisk *Disk           // the target of the latest Diverge fault, or nil
 
 	// These fields start afresh when a restored cluster replaces the old one.
 	Cluster        int
 	InitialMembers int
 	Ballot         paxos.Ballot // the latest leader's ballot
+	Slot           paxos.Slot   // the next slot of the furthest replica
 	Strangers      []*Node      // the nodes of a second cluster, once there has been one
 	journals       []*journalFile
 
@@ -95,6 +97,7 @@ func (w *World) NewCluster() {
 	w.InitialMembers = len(w.Nodes)
 	w.ConvertedAt = 0
 	w.Ballot = paxos.NullBallot
+	w.Slot = 0
 	w.Strangers = nil
 	w.journals = nil
 
@@ -103,6 +106,7 @@ func (w *World) NewCluster() {
 		n.Learner = false
 		n.StartsAsLearner = false
 		n.echoes = nil
+		n.EndPredecessor()
 	}
 	w.On.NewCluster.emit()
 }
@@ -143,6 +147,7 @@ func (w *World) End() {
 	}
 
 	for _, n := range slices.Concat(w.Nodes, w.Strangers) {
+		n.EndPredecessor()
 		if n.Server != nil {
 			n.Server.kill()
 		}
@@ -260,7 +265,8 @@ type Limits struct{ Backlog, Held, PinnedLog, Frame, PendingBytes, Calls int }
 // Limits returns the default limits, or those of Options.LowLimits.
 func (w *World) Limits() Limits {
 	if w.LowLimits {
-		return Limits{Backlog: 256 << 10, Held: 64 << 10, PinnedLog: 512 << 10, Frame: 48 << 10,
+		// A frame has room for the usual commands, because oversized ones travel one at a time.
+		return Limits{Backlog: 256 << 10, Held: 64 << 10, PinnedLog: 512 << 10, Frame: 48<<10 + w.Largest,
 			PendingBytes: 2 << 20, Calls: 256}
 	}
 	return Limits{Backlog: 32 << 20, Held: 64 << 20, PinnedLog: 128 << 20, Frame: 256 << 20,

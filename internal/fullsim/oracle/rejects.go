@@ -15,12 +15,12 @@ func (o *Rejects) InvalidCall(c *env.Call, what string, err, want error) {
 	if err == nil {
 		o.violate(propertyRejects, "%s succeeds at %v", what, c.Node)
 	}
-	enforced := want != nil && o.enforced("Rejects: the error is the documented one",
+	enforced := want != nil && o.enforced(clauseDocumented,
 		unless{c.IsDone() || c.Stopping, "stopped member"},
 		unless{c.Node.InMaintenance, "member in maintenance"},
 		unless{env.TimedOut(err) || errors.Is(err, member.ErrBusy), "timeout or ErrBusy"})
 	if enforced && !errors.Is(err, want) {
-		o.violate(propertyRejects, "%s at %v fails with %q, which does not wrap %q", what, c.Node, err, want)
+		o.violate(clauseDocumented, "%s at %v fails with %q, which does not wrap %q", what, c.Node, err, want)
 	}
 }
 

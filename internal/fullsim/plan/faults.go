@@ -17,6 +17,9 @@ type Fault struct {
 	For  time.Duration `json:"for,omitzero"`  // For is how long it lasts, or the node stays down.
 	Then int           `json:"then,omitzero"` // Then delays Power and IOError by so many file operations, or places.
 
+	// Repeat makes it begin again whenever it has ended or struck, for so long.
+	Repeat time.Duration `json:"repeat,omitzero"`
+
 	// When delays it until some member is in that stage, for at most four seconds. With Follow, it
 	// then strikes that member in place of Node.
 	When   Stage `json:"when,omitzero"`
@@ -42,6 +45,9 @@ func (f Fault) String() string {
 	}
 	if f.For > 0 {
 		text += fmt.Sprintf(", for %v", f.For)
+	}
+	if f.Repeat > 0 {
+		text += fmt.Sprintf(", again and again for %v", f.Repeat)
 	}
 	return text
 }
@@ -107,6 +113,10 @@ const (
 	Learn       Kind = "learn"        // a learner joins, and from then on gets a share of the faults
 	Promote     Kind = "promote"      // a learner is promoted
 	StaleRemove Kind = "stale-remove" // like Leave twice, the second time at a member that has missed the join
+
+	Replace      Kind = "replace"      // a new host replaces a frozen or removed one, whose process lives on
+	Decommission Kind = "decommission" // a removed node, which the others' options bar, is restarted
+	Rotate       Kind = "rotate"       // members come and go while the node is down, and then it is needed
 )
 
 // Loads and mistakes of clients.
@@ -133,16 +143,26 @@ type Trait int
 
 // The traits.
 const (
-	AnyLength   Trait = 1 << iota // it may last for minutes
+	AnyLength   Trait = 1 << iota // it may keep a node broken for minutes
 	MayNotOccur                   // it counts in Result.Did only once it has an effect
 	Untraceable                   // the trace validator cannot check runs that have it
 	Harmless                      // a quiet cluster stays quiet
+	Adds                          // it adds a node or a vote
+	Shared                        // nodes may be added meanwhile: see Options.Hasty
 )
 
 // Of reports whether a kind has the trait.
 func (t Trait) Of(k Kind) bool {
 	return slices.ContainsFunc(behaviors, func(b behavior) bool { return b.kind == k && b.traits&t != 0 })
 }
+
+// Kinds returns the kinds that have the trait.
+func (t Trait) Kinds() []Kind {
+	return slices.DeleteFunc(Kinds(), func(k Kind) bool { return !t.Of(k) })
+}
+
+// isFailure reports whether a kind is no act of an operator or a client. Those follow the failures.
+func isFailure(k Kind) bool { return slices.Index(Kinds(), k) < slices.Index(Kinds(), Stop) }
 
 // Kinds returns all kinds of fault.
 func Kinds() (kinds []Kind) {
@@ -155,7 +175,7 @@ func Kinds() (kinds []Kind) {
 var behaviors = []behavior{
 	{Kill, 3, AnyLength},
 	{Power, 4, AnyLength | MayNotOccur},
-	{Race, 4, MayNotOccur},
+	{Race, 4, AnyLength | MayNotOccur},
 	{Pause, 2, AnyLength},
 	{Freeze, 0, Untraceable},
 	{Cut, 4, AnyLength},
@@ -168,25 +188,25 @@ var behaviors = []behavior{
 	{Strand, 1, 0},
 	{Slow, 1, AnyLength},
 	{Hang, 1, AnyLength},
-	{Full, 2, 0},
-	{Tight, 2, 0},
-	{IOError, 3, MayNotOccur | Untraceable},
-	{Lose, 3, MayNotOccur},
+	{Full, 2, AnyLength},
+	{Tight, 2, AnyLength},
+	{IOError, 3, AnyLength | MayNotOccur | Untraceable},
+	{Lose, 3, MayNotOccur | Shared},
 	{Flip, 2, MayNotOccur | Untraceable},
 	{Unlink, 1, MayNotOccur | Untraceable},
 	{Truncate, 1, MayNotOccur | Untraceable},
 	{Diverge, 1, MayNotOccur | Untraceable},
-	{Halt, 1, MayNotOccur | Untraceable},
-	{Stall, 1, Untraceable},
-	{SnapshotError, 1, MayNotOccur | Untraceable},
-	{SlowSnapshot, 1, Untraceable},
+	{Halt, 1, AnyLength | MayNotOccur | Untraceable},
+	{Stall, 1, AnyLength | Untraceable},
+	{SnapshotError, 1, AnyLength | MayNotOccur | Untraceable},
+	{SlowSnapshot, 1, AnyLength | Untraceable},
 	{SlowRestore, 1, MayNotOccur | Untraceable},
 	{Erase, 1, MayNotOccur | Untraceable},
 
 	{Stop, 3, AnyLength},
 	{Transfer, 3, 0},
-	{Leave, 2, MayNotOccur},
-	{Grow, 1, MayNotOccur | Untraceable},
+	{Leave, 2, MayNotOccur | Shared},
+	{Grow, 1, MayNotOccur | Adds},
 	{Convert, 0, Untraceable},
 	{Upgrade, 2, MayNotOccur},
 	{Rollback, 1, MayNotOccur | Untraceable},
@@ -194,16 +214,19 @@ var behaviors = []behavior{
 	{Restore, 1, MayNotOccur},
 	{Salvage, 3, MayNotOccur | Harmless},
 	{Rebuild, 1, MayNotOccur | Untraceable},
-	{Unmount, 2, MayNotOccur},
+	{Unmount, 2, MayNotOccur | Shared},
 	{Misstart, 1, MayNotOccur | Untraceable},
 	{Retire, 1, MayNotOccur | Untraceable},
-	{Misconfigure, 1, MayNotOccur | Untraceable},
+	{Misconfigure, 1, MayNotOccur | Untraceable | Shared},
 	{Inspect, 2, MayNotOccur | Harmless},
 	{Foreign, 1, MayNotOccur | Untraceable},
 	{Move, 1, MayNotOccur},
-	{Learn, 1, MayNotOccur | Untraceable},
-	{Promote, 1, MayNotOccur | Untraceable},
+	{Learn, 1, MayNotOccur | Adds},
+	{Promote, 1, MayNotOccur | Adds},
 	{StaleRemove, 1, MayNotOccur},
+	{Replace, 1, MayNotOccur | Untraceable | Shared},
+	{Decommission, 1, MayNotOccur},
+	{Rotate, 1, MayNotOccur},
 
 	{Crowd, 1, 0},
 	{Hoard, 1, MayNotOccur | Untraceable},

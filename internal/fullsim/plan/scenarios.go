@@ -9,7 +9,7 @@ import (
 // This file has the scenarios. Each aims at a situation that independent faults seldom produce.
 
 func (d dice) swarm(o *Options) {
-	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), oneOf(d, 3, 10, 10, 20))
+	d.addFaults(o, d.kinds(o), oneOf(d, 3, 10, 10, 20))
 }
 
 // busyInvokers keeps commands of the members' own sessions waiting in their queues, also when an
@@ -25,7 +25,7 @@ func (d dice) busyInvokers(o *Options) {
 	o.Away = 0
 	o.SyncTime = 10 * ms
 
-	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), oneOf(d, 3, 10))
+	d.addFaults(o, d.kinds(o), oneOf(d, 3, 10))
 }
 
 // faultless keeps a quiet cluster busy, with nothing but the mistakes of clients and an operation
@@ -39,23 +39,19 @@ func (d dice) faultless(o *Options) {
 
 	for range 3 {
 		kind := oneOf(d, Misuse, Misuse, Misuse, ForgeKey, ReuseKey, Backup, Salvage, Flood)
-		o.Faults = append(o.Faults, d.fault(o, kind, 1500*ms+d.tenths(20)))
+		o.schedule(d.fault(o, kind, 1500*ms+d.tenths(20)))
 	}
 	kind := oneOf(d, Transfer, Transfer, Transfer, Leave, Promote, Diverge)
-	o.Faults = append(o.Faults, d.fault(o, kind, 2500*ms+d.tenths(10)))
+	o.schedule(d.fault(o, kind, 2500*ms+d.tenths(10)))
 }
 
 // quarantine has a member whose state diverges, and operations that meet its quarantine.
 func (d dice) quarantine(o *Options) {
-	o.Nodes = max(o.Nodes, 3)
-	o.Clients = min(o.Clients, 4)
-	o.Commands = 100
+	d.lighten(o)
 	o.Sustain = 500 * ms
-	o.State = min(o.State, 1000)
-	o.Largest = min(o.Largest, 5000)
 	o.CompareEvery = time.Second
 
-	o.Faults = append(o.Faults, Fault{At: time.Second + d.tenths(10), Kind: Diverge, Node: d.node(o), For: d.tenths(20)})
+	o.schedule(Fault{At: time.Second + d.tenths(10), Kind: Diverge, Node: d.node(o), For: d.tenths(20)})
 	if d.oneIn(3) { // another member needs a snapshot meanwhile, and may get the wrong state
 		o.Nodes = 3
 		o.CheckpointBytes = 1
@@ -64,7 +60,7 @@ func (d dice) quarantine(o *Options) {
 		o.Sustain = 100 * ms
 		o.StateTime = min(o.StateTime, 20*ms)
 		o.Faults[0].Node = 1
-		o.Faults = append(o.Faults, Fault{At: o.Faults[0].At - 100*ms, Kind: Cut, Node: 2 + d.node(o)%2, For: 600 * ms})
+		o.schedule(Fault{At: o.Faults[0].At - 100*ms, Kind: Cut, Node: 2 + d.node(o)%2, For: 600 * ms})
 		return
 	}
 	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
@@ -84,26 +80,21 @@ func (d dice) failingSnapshots(o *Options) {
 	o.CheckpointBytes = 1000
 	o.Window = 1
 	o.CompareEvery = time.Second
-	o.LowLimits = true // or the transfers of the bootstrap would postpone checkpoints for ten seconds
 
 	for i := range time.Duration(4) {
 		kind := oneOf(d, SnapshotError, SnapshotError, IOError)
-		o.Faults = append(o.Faults, d.fault(o, kind, 2*time.Second+i*700*ms))
+		o.schedule(d.fault(o, kind, 2*time.Second+i*700*ms))
 	}
-	o.Faults = append(o.Faults, d.fault(o, Kill, 5*time.Second))
+	o.schedule(d.fault(o, Kill, 5*time.Second))
 }
 
 // staged has faults that wait for the stages of other operations.
 func (d dice) staged(o *Options) {
-	o.Nodes = max(o.Nodes, 3)
-	o.Commands = min(o.Commands, 200)
-	o.Largest = min(o.Largest, 5000)
+	d.lighten(o)
 	o.Sustain = 100 * ms
-	o.Clients = min(o.Clients, 4)
 	o.CheckpointBytes = 1
 	o.Window = 1
 	o.CompareEvery = time.Second
-	o.State = min(o.State, 1000)
 	o.StateTime = 20 * ms
 	o.Versions = 2
 
@@ -126,9 +117,9 @@ func (d dice) manyReads(o *Options) {
 
 	node := d.node(o)
 	for i := range time.Duration(3) {
-		o.Faults = append(o.Faults, Fault{At: time.Second + i*500*ms, Kind: Flood, Node: node, For: 500 * ms})
+		o.schedule(Fault{At: time.Second + i*500*ms, Kind: Flood, Node: node, For: 500 * ms})
 	}
-	o.Faults = append(o.Faults, Fault{At: 2500 * ms, Kind: oneOf(d, Kill, Power, Stop), Node: node, For: 100 * ms})
+	o.schedule(Fault{At: 2500 * ms, Kind: oneOf(d, Kill, Power, Stop), Node: node, For: 100 * ms})
 }
 
 // outage has one or two faults that last from seconds to many minutes.
@@ -147,10 +138,10 @@ func (d dice) outage(o *Options) {
 		o.Patience = 15 * time.Second
 		o.Silence = 50 * time.Second
 	}
-	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), 3)
-	kinds := append(d.kinds(o, func(b behavior) bool { return b.traits&AnyLength != 0 }), Cut, Cut)
+	d.addFaults(o, d.kinds(o, Diverge), 3)
+	kinds := append(AnyLength.Kinds(), Cut, Cut, Cut, Partition, Strand)
 	for range 1 + d.Choose(2) {
-		o.Faults = append(o.Faults, Fault{At: d.tenths(30), Kind: oneOf(d, kinds...), Node: d.node(o), For: lasts})
+		o.schedule(Fault{At: d.tenths(30), Kind: oneOf(d, kinds...), Node: d.node(o), For: lasts, Repeat: lasts})
 	}
 }
 
@@ -167,7 +158,7 @@ func (d dice) lifeCycle(o *Options) {
 			Unmount)
 		d.add(o, kind, at)
 	}
-	d.addFaults(o, d.kinds(o, func(behavior) bool { return true }), 3)
+	d.addFaults(o, d.kinds(o), 3)
 }
 
 // conversion converts data directories whose write-ahead logs are large, and have slots that were
@@ -186,12 +177,12 @@ func (d dice) conversion(o *Options) {
 	o.State = min(o.State, 1000)
 
 	for i := range time.Duration(3) { // each of three nodes misses some votes
-		o.Faults = append(o.Faults, Fault{At: 300*ms + i*700*ms, Kind: oneOf(d, Deaf, Kill, Cut),
+		o.schedule(Fault{At: 300*ms + i*700*ms, Kind: oneOf(d, Deaf, Kill, Cut),
 			Node: paxos.Address(3 - i), For: 200*ms + d.tenths(3)})
 	}
 	at := 1500*ms + d.tenths(20)
 	restart := at + d.tenths(10)/oneOf[time.Duration](d, 10, 10, 1)
-	o.Faults = append(o.Faults, Fault{At: at, Kind: Convert, Node: 1},
+	o.schedule(Fault{At: at, Kind: Convert, Node: 1},
 		Fault{At: restart, Kind: oneOf(d, Kill, Power, Stop), For: 100 * ms})
 }
 
@@ -229,19 +220,14 @@ func (d dice) damagedTransfer(o *Options) {
 	o.Rate = 125e6
 
 	node := d.node(o)
-	// The transfers of the bootstrap postpone checkpoints, and so any maintenance, for ten seconds.
-	o.Faults = append(o.Faults, Fault{At: 11 * time.Second, Kind: Cut, Node: node, For: 2 * time.Second},
-		Fault{At: 12950 * ms, Kind: oneOf(d, Flip, Flip, Truncate), Node: oneOf(d, node, d.node(o)), For: time.Second})
+	o.schedule(Fault{At: 2 * time.Second, Kind: Cut, Node: node, For: 2 * time.Second},
+		Fault{At: 3950 * ms, Kind: oneOf(d, Flip, Flip, Truncate), Node: oneOf(d, node, d.node(o)), For: time.Second})
 }
 
 // membership removes and adds members, often while another one is down or the leader changes.
 func (d dice) membership(o *Options) {
+	d.lighten(o)
 	o.Nodes = oneOf(d, 3, 3, 4, 4, 2, 5)
-	o.Clients = min(o.Clients, 4)
-	o.Commands = 100
-	o.Sustain = time.Second
-	o.State = min(o.State, 1000)
-	o.Largest = min(o.Largest, 5000)
 
 	if d.oneIn(4) {
 		d.removalsBesideOutage(o)
@@ -255,10 +241,10 @@ func (d dice) membership(o *Options) {
 		if other.Kind == Transfer {
 			other.Node = node
 		}
-		o.Faults = append(o.Faults, other,
+		o.schedule(other,
 			Fault{At: at + oneOf(d, 2500*ms, 2500*ms, d.tenths(3)), Kind: kind, Node: node, For: d.tenths(5)})
 	}
-	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
+	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 3))
 }
 
 // removalsBesideOutage removes members of four while another is down. One removal is then safe, but
@@ -268,19 +254,14 @@ func (d dice) removalsBesideOutage(o *Options) {
 	for i := range time.Duration(3) {
 		at := 2*time.Second + i*7*time.Second
 		down := d.node(o)
-		o.Faults = append(o.Faults, Fault{At: at, Kind: Kill, Node: down, For: 4 * time.Second},
+		o.schedule(Fault{At: at, Kind: Kill, Node: down, For: 4 * time.Second},
 			Fault{At: at + 2500*ms, Kind: Leave, Node: down%4 + 1, For: d.tenths(5)})
 	}
 }
 
 // deployment has operations and mistakes that need a certain size of cluster, or each other.
 func (d dice) deployment(o *Options) {
-	o.Clients = min(o.Clients, 4)
-	o.Commands = 100
-	o.Sustain = time.Second
-	o.State = min(o.State, 1000)
-	o.Largest = min(o.Largest, 5000)
-
+	d.lighten(o)
 	plan := oneOf(d, []struct {
 		nodes int
 		steps []Kind
@@ -289,14 +270,39 @@ func (d dice) deployment(o *Options) {
 		{oneOf(d, 3, 3, 2, 5), []Kind{Foreign, Foreign}},
 		{oneOf(d, 4, 5), []Kind{StaleRemove}},
 		{3, []Kind{Diverge}},
-		{oneOf(d, 3, 3, 1, 2), []Kind{Learn, Move, Learn, Promote}},
+		{oneOf(d, 3, 1, 1, 2), []Kind{Learn, Move, Learn, Promote}},
 		{oneOf(d, 3, 2), []Kind{Move, Move, Move, Lose}},
 	}...)
 	o.Nodes = plan.nodes
 	for i, kind := range plan.steps {
-		o.Faults = append(o.Faults, d.fault(o, kind, time.Duration(i+1)*1500*ms))
+		o.schedule(d.fault(o, kind, time.Duration(i+1)*1500*ms))
 	}
-	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3, 10))
+	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 3, 10))
+}
+
+// newcomers adds a node that fails before it has caught up, to a cluster that needs all its members.
+func (d dice) newcomers(o *Options) {
+	d.lighten(o)
+	o.Nodes = oneOf(d, 3, 1)
+	o.Patient = true
+	o.CheckpointBytes = 0
+
+	const at, lasts = 3 * time.Second, 6 * time.Second
+	o.schedule(Fault{At: at, Kind: oneOf(d, Grow, Grow, Promote), Node: 1},
+		Fault{At: at, Kind: oneOf(d, Stall, Deaf, oneOf(d, AnyLength.Kinds()...)), Node: 1, For: lasts, When: Learning,
+			Follow: true})
+	if o.Nodes == 3 {
+		o.schedule(Fault{At: at - time.Second, Kind: Kill, Node: d.node(o), For: lasts})
+	}
+}
+
+// untidyOperator leaves old processes running and files out of date, and does not wait.
+func (d dice) untidyOperator(o *Options) {
+	d.lighten(o)
+	o.Nodes = oneOf(d, 3, 3, 3, 4)
+	o.Hasty = true
+	d.addFaults(o, []Kind{Replace, Replace, Decommission, Rotate, Leave, Lose, Grow, Learn, Promote}, 3)
+	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 3))
 }
 
 // fullSessionTable has too many sessions, or too many bytes of responses in them.
@@ -312,7 +318,7 @@ func (d dice) hoarding(o *Options) {
 	o.OldFormat = false
 	o.CheckpointBytes = oneOf(d, 0, 1000)
 
-	o.Faults = append(o.Faults, Fault{At: time.Second, Kind: Hoard, Node: d.node(o)})
+	o.schedule(Fault{At: time.Second, Kind: Hoard, Node: d.node(o)})
 	d.add(o, oneOf(d, Kill, Power, Transfer), time.Second+d.tenths(10))
 }
 
@@ -334,7 +340,7 @@ func (d dice) overload(o *Options) {
 	o.Cancel = 0
 
 	if d.oneIn(2) { // the first leader falls silent, but its connections stay open
-		o.Faults = append(o.Faults, Fault{Past: 50, Kind: Pause, Node: 1, For: 12 * time.Second})
+		o.schedule(Fault{Past: 50, Kind: Pause, Node: 1, For: 12 * time.Second})
 	}
 }
 
@@ -351,13 +357,13 @@ func (d dice) crowds(o *Options) {
 	o.CheckpointBytes = max(o.CheckpointBytes, 10_000)
 
 	for i := range time.Duration(3) {
-		o.Faults = append(o.Faults, Fault{At: time.Second + i*3*time.Second, Kind: Crowd, Node: d.node(o),
+		o.schedule(Fault{At: time.Second + i*3*time.Second, Kind: Crowd, Node: d.node(o),
 			For: []time.Duration{2 * time.Second, 200 * ms}[i%2]})
 	}
 	if d.oneIn(2) { // the session of a pending command expires
 		o.Nodes = max(o.Nodes, 3)
 		for _, crowd := range o.Faults {
-			o.Faults = append(o.Faults, Fault{At: crowd.At - 100*ms, Kind: Strand,
+			o.schedule(Fault{At: crowd.At - 100*ms, Kind: Strand,
 				Node: crowd.Node%paxos.Address(o.Nodes) + 1, For: crowd.For + 500*ms})
 		}
 	}
@@ -381,7 +387,7 @@ func (d dice) fullDisks(o *Options) {
 		if i == 5 {
 			kind, lasts = Tight, time.Second // and the process goes on
 		}
-		o.Faults = append(o.Faults, Fault{At: 500*ms + i*300*ms, Kind: kind, Node: d.node(o), For: lasts})
+		o.schedule(Fault{At: 500*ms + i*300*ms, Kind: kind, Node: d.node(o), For: lasts})
 	}
 }
 
@@ -396,45 +402,40 @@ func (d dice) leaderChanges(o *Options) {
 	o.Rate = 12.5e6
 
 	for i := range time.Duration(20) {
-		o.Faults = append(o.Faults, Fault{At: 300*ms + i*200*ms, Kind: oneOf(d, Cut, Mute, Deaf, Pause, Transfer),
+		o.schedule(Fault{At: 300*ms + i*200*ms, Kind: oneOf(d, Cut, Mute, Deaf, Pause, Transfer),
 			Node: d.node(o), For: d.tenths(4)})
 	}
 }
 
 // filteredLeaders has one leader after another lose some types of messages.
 func (d dice) filteredLeaders(o *Options) {
-	o.Nodes = max(o.Nodes, 3)
+	d.lighten(o)
 	o.Commands = 50
 	o.Largest = 2000
 	o.Seldom = oneOf(d, 0, 1)
 	o.Sustain = 100 * ms
-	o.Clients = min(o.Clients, 4)
-	o.State = min(o.State, 1000)
 
 	for i := range time.Duration(10) {
-		o.Faults = append(o.Faults, Fault{At: 500*ms + i*700*ms, Kind: Filter, Node: d.node(o),
+		o.schedule(Fault{At: 500*ms + i*700*ms, Kind: Filter, Node: d.node(o),
 			For: 300*ms + d.tenths(4), When: Leading, Follow: !d.oneIn(4)})
 	}
 }
 
 // lateMembers bootstraps a cluster while one or two nodes do not run yet.
 func (d dice) lateMembers(o *Options) {
-	o.Nodes = max(o.Nodes, 3)
-	o.Commands = 100
-	o.State = min(o.State, 1000)
-	o.Largest = min(o.Largest, 5000)
+	d.lighten(o)
 	o.Init = !d.oneIn(3)
 	o.OldFormat = false
 
-	o.Faults = append(o.Faults, Fault{Kind: Kill, Node: 2 + d.node(o)%2, For: oneOf(d, time.Second, 6*time.Second)})
+	o.schedule(Fault{Kind: Kill, Node: 2 + d.node(o)%2, For: oneOf(d, time.Second, 6*time.Second)})
 	if d.oneIn(2) {
 		o.Nodes = 5
 		o.Init = true
 		o.Cancel = 0
 		o.Faults[0].For = 6 * time.Second
-		o.Faults = append(o.Faults, Fault{Kind: Kill, Node: 5, For: 6 * time.Second})
+		o.schedule(Fault{Kind: Kill, Node: 5, For: 6 * time.Second})
 	}
-	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 0, 3))
+	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 3))
 }
 
 // laggard has a node that often falls so far behind that it receives a snapshot while it stores
@@ -469,11 +470,11 @@ func (d dice) laggard(o *Options) {
 	for i := range time.Duration(4) {
 		at := 400*ms + d.tenths(5) + i*2*time.Second
 		away := 500*ms + d.tenths(8)
-		o.Faults = append(o.Faults, Fault{At: at, Kind: Race, Node: node},
+		o.schedule(Fault{At: at, Kind: Race, Node: node},
 			Fault{At: at, Kind: Cut, Node: node, For: away})
 		if slow && i%2 == 0 {
 			other := paxos.Address(1 + (int(node)+d.Choose(o.Nodes-1))%o.Nodes)
-			o.Faults = append(o.Faults, Fault{At: at + away + d.tenths(5), Kind: Kill, Node: other, For: 100 * ms})
+			o.schedule(Fault{At: at + away + d.tenths(5), Kind: Kill, Node: other, For: 100 * ms})
 		}
 	}
 	// In the end, the node misses the offer of a snapshot, and there are no further checkpoints.
@@ -481,7 +482,7 @@ func (d dice) laggard(o *Options) {
 	deaf := cut
 	deaf.Kind = Deaf
 	deaf.For = cut.For + 2*time.Second + 2*d.tenths(5)
-	o.Faults = append(o.Faults, cut, deaf)
+	o.schedule(cut, deaf)
 }
 
 // slowMembers writes many times what a member may hold, while state machines or checkpoints hang.
@@ -506,11 +507,18 @@ func (d dice) slowMembers(o *Options) {
 	kind := oneOf(d, Stall, Stall, SlowSnapshot, Mute)
 	node := d.node(o)
 	lasts := 5*time.Second + d.tenths(20)
-	o.Faults = append(o.Faults, Fault{At: time.Second, Kind: kind, Node: node, For: lasts})
+	if d.oneIn(3) {
+		o.Nodes = 1
+		o.schedule(Fault{Kind: Learn, Node: 1}, Fault{At: time.Second,
+			Kind: oneOf(d, SlowSnapshot, SlowSnapshot, Stall), Node: 1, For: lasts, When: Learning, Follow: true})
+		return
+	}
+
+	o.schedule(Fault{At: time.Second, Kind: kind, Node: node, For: lasts})
 	if kind == Mute {
 		// It misses a decision and cannot ask for it. The commands are so small that later
 		// decisions are sent in full, and do not refer to its votes.
-		o.Faults = append(o.Faults, Fault{At: time.Second, Kind: Deaf, Node: node, For: 50 * ms})
+		o.schedule(Fault{At: time.Second, Kind: Deaf, Node: node, For: 50 * ms})
 		o.Largest = 980
 		o.Commands = 6000
 		o.Pause = 2 * ms
@@ -518,7 +526,7 @@ func (d dice) slowMembers(o *Options) {
 		o.Delay = ms / 20
 	} else if d.oneIn(2) { // a majority is slow, and the third member may stop just before it recovers
 		second := node%3 + 1
-		o.Faults = append(o.Faults, Fault{At: time.Second, Kind: kind, Node: second, For: lasts},
+		o.schedule(Fault{At: time.Second, Kind: kind, Node: second, For: lasts},
 			Fault{At: lasts, Kind: oneOf(d, Kill, Power, Stop), Node: oneOf(d, second%3+1, 0), For: 2 * time.Second})
 	}
 	d.addStagedFaults(o, []Stage{RefusingVotes, Fetching, Restoring, CatchingUp, Pinned}, lasts, d.Choose(3))
@@ -544,8 +552,7 @@ func (d dice) slowRestore(o *Options) {
 	o.State = oneOf(d, 1000, 1000, 1_000_100)
 
 	node := d.node(o)
-	o.Faults = append(o.Faults,
-		Fault{At: 2 * time.Second, Kind: SlowRestore, Node: node, For: 2*time.Second + d.tenths(10)},
+	o.schedule(Fault{At: 2 * time.Second, Kind: SlowRestore, Node: node, For: 2*time.Second + d.tenths(10)},
 		Fault{At: 2 * time.Second, Kind: oneOf(d, Kill, Cut), Node: node, For: 1500 * ms})
 	d.addStagedFaults(o, []Stage{Fetching, Restoring, CatchingUp, Pinned}, 3*time.Second, oneOf(d, 0, 0, 1, 2))
 }
@@ -556,7 +563,7 @@ func (d dice) bursts(o *Options) {
 	o.LowLimits = !d.oneIn(8) // the real limits are expensive to reach
 	o.Rate = 125e6
 	at := 2*time.Second + d.tenths(10)
-	o.Faults = append(o.Faults, Fault{At: at, Kind: Burst})
+	o.schedule(Fault{At: at, Kind: Burst})
 	if d.oneIn(2) {
 		d.add(o, oneOf(d, Lossy, Transfer, Kill, Deaf, Stall), at+time.Duration(d.Choose(20))*ms)
 	}
@@ -571,18 +578,18 @@ func (d dice) saturation(o *Options) {
 
 	at := 2 * time.Second
 	node := d.node(o)
-	o.Faults = append(o.Faults, Fault{At: at, Kind: Saturate, Node: node, For: 12 * time.Second})
+	o.schedule(Fault{At: at, Kind: Saturate, Node: node, For: 12 * time.Second})
 	for i := range time.Duration(3) {
-		o.Faults = append(o.Faults, Fault{At: at + (i+1)*40*ms, Kind: Lossy, Node: node, For: o.Delay + o.SyncTime})
+		o.schedule(Fault{At: at + (i+1)*40*ms, Kind: Lossy, Node: node, For: o.Delay + o.SyncTime})
 		kind := oneOf(d, Leave, Leave, Leave, Transfer, Promote, Backup, Upgrade, Kill)
-		o.Faults = append(o.Faults, Fault{At: at + d.tenths(30), Kind: kind, Node: d.node(o), For: d.tenths(5)})
+		o.schedule(Fault{At: at + d.tenths(30), Kind: kind, Node: d.node(o), For: d.tenths(5)})
 	}
 }
 
 // liveness freezes the faults of a minority, often with the leader, at a random moment.
 func (d dice) liveness(o *Options) {
 	d.lighten(o)
-	d.addFaults(o, d.kinds(o, func(b behavior) bool { return b.kind != Diverge }), oneOf(d, 3, 6))
+	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 3, 6))
 	during := oneOf(d, o.Faults...)
 	f := d.fault(o, Freeze, during.At+during.For/2)
 	if d.oneIn(2) {
@@ -591,7 +598,7 @@ func (d dice) liveness(o *Options) {
 	} else {
 		f.Node = max(during.Node, 1)
 	}
-	o.Faults = append(o.Faults, f)
+	o.schedule(f)
 }
 
 // partitions restarts nodes while the links form one random graph after another.
@@ -604,9 +611,9 @@ func (d dice) partitions(o *Options) {
 	o.StateTime = min(o.StateTime, 20*ms)
 	for i := range time.Duration(4) {
 		at := time.Second + i*2*time.Second
-		o.Faults = append(o.Faults, Fault{At: at, Kind: Partition, Node: 1, For: 1800 * ms})
+		o.schedule(Fault{At: at, Kind: Partition, Node: 1, For: 1800 * ms})
 		for range 3 {
-			o.Faults = append(o.Faults, Fault{At: at + 400*ms + d.tenths(10), Kind: Kill, Node: d.node(o), For: ms})
+			o.schedule(Fault{At: at + 400*ms + d.tenths(10), Kind: Kill, Node: d.node(o), For: ms})
 		}
 	}
 }

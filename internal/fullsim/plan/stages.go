@@ -13,7 +13,7 @@ const (
 	CatchingUp      Stage = "catching-up"      // it has restored one, and applies the decisions after it
 	Pinned          Stage = "pinned"           // it keeps its log for such a peer
 	Checkpointing   Stage = "checkpointing"    // it writes the snapshot of a checkpoint
-	CheckpointReady Stage = "checkpoint-ready" // it has written that, but not yet the checkpoint's record
+	CheckpointReady Stage = "checkpoint-ready" // it no longer occurs, but old options may name it
 	RefusingVotes   Stage = "refusing-votes"   // it has too many votes that it has not applied
 	Campaigning     Stage = "campaigning"      // it runs phase 1
 	Reconfiguring   Stage = "reconfiguring"    // the voters have changed since its last checkpoint
@@ -27,12 +27,13 @@ const (
 	Leading         Stage = "leading"          // it reports that it leads
 	Applying        Stage = "applying"         // its state machine runs in the background
 	Quarantined     Stage = "quarantined"      // it knows that its state differs
+	Learning        Stage = "learning"         // it has joined, and has never had a vote
 )
 
-// Stages lists all stages.
-var Stages = []Stage{Fetching, Restoring, CatchingUp, Pinned, Checkpointing, CheckpointReady, RefusingVotes,
+// Stages lists the stages that occur.
+var Stages = []Stage{Fetching, Restoring, CatchingUp, Pinned, Checkpointing, RefusingVotes,
 	Campaigning, Reconfiguring, Comparing, Reading, Removing, Transferring, Upgrading, Flushing, Streaming, Leading,
-	Applying, Quarantined}
+	Applying, Quarantined, Learning}
 
 // A Pair says that two stages were in progress at once, at one node or at two. First sorts first.
 type Pair struct {

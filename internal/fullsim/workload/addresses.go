@@ -19,10 +19,16 @@ func (o *operator) listOnly(n *env.Node, contacts ...*env.Node) {
 // listContacts configures a node that is about to join: with all nodes, or with one other member.
 func (o *operator) listContacts(n *env.Node) {
 	n.Listed = env.AddressesOf(o.Nodes)
-	others := slices.DeleteFunc(o.Voters(n), func(other *env.Node) bool { return other.InMaintenance })
-	if len(others) > 0 && o.OneIn(2) {
+	others := o.settledVoters()
+	mayLoseContact := o.Hasty // to the next procedure
+	if len(others) > 0 && !mayLoseContact && o.OneIn(2) {
 		o.listOnly(n, pick(o.World, others...))
 	}
+}
+
+func (o *operator) changeAddress(n *env.Node) {
+	o.moves[n.ID]++
+	n.Address = fmt.Sprint(n, ".", o.moves[n.ID])
 }
 
 // move restarts a node at another address. No other node's configuration changes. Its own has the
@@ -38,8 +44,7 @@ func (o *operator) move(n *env.Node, d time.Duration) {
 	}
 
 	n.Crash(true)
-	o.moves[n.ID]++
-	n.Address = fmt.Sprint(n, ".", o.moves[n.ID])
+	o.changeAddress(n)
 	n.Listed[n.ID] = n.Address
 	n.InMaintenance = true
 	o.check.Addresses.Restarting(n)

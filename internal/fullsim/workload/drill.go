@@ -33,9 +33,7 @@ func (w *Workload) drill() {
 	case 1:
 		w.operator.activateVersion(w.operator.adminNode())
 	case 2:
-		if !n.Learner {
-			w.operator.maintain(n, plan.Fault{Kind: plan.Leave, Node: n.ID})
-		}
+		w.operator.maintain(n, plan.Fault{Kind: plan.Leave, Node: n.ID})
 	case 3:
 		w.recovery.backUp(n)
 		w.measureTraffic(n)

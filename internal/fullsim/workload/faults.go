@@ -44,24 +44,38 @@ func (w *Workload) runFault(n *env.Node, f plan.Fault) {
 
 	active := &activeFault{w.orLearner(n, f), f.Kind}
 	w.active = append(w.active, active)
-	w.inject(active.node, f)
+	w.repeat(active.node, f)
 	w.active = slices.DeleteFunc(w.active, func(other *activeFault) bool { return other == active })
 
 	w.PendingFaults--
 	w.check.Progress.Milestone()
 	if harmful {
 		w.DisturbedAt = w.Now
+		active.node.FaultEndedAt = w.Now
 	}
 }
 
 // orLearner returns n or, for a fault of a process, link or disk, sometimes a learner.
 func (w *Workload) orLearner(n *env.Node, f plan.Fault) *env.Node {
 	learners := w.Learners()
-	eligible := len(learners) > 0 && f.Node != 0 && plan.AnyLength.Of(f.Kind)
+	eligible := len(learners) > 0 && f.Node != 0 && !f.Follow && plan.AnyLength.Of(f.Kind)
 	if eligible && w.OneIn(3) {
 		return pick(w.World, learners...)
 	}
 	return n
+}
+
+// repeat runs a fault once, or as often as Fault.Repeat says.
+func (w *Workload) repeat(n *env.Node, f plan.Fault) {
+	until := w.Now + f.Repeat
+	w.inject(n, f)
+
+	n.Repeating++
+	for w.Now < until {
+		w.Hold(time.Millisecond + w.UpTo(f.Repeat/25))
+		w.inject(n, f)
+	}
+	n.Repeating--
 }
 
 // inject runs a fault until it ends.

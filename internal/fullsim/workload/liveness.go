@@ -14,10 +14,6 @@ type activeFault struct {
 	kind plan.Kind
 }
 
-// lastingKinds are the faults that can keep a node broken for any time.
-var lastingKinds = []plan.Kind{plan.Kill, plan.Pause, plan.Cut, plan.Deaf, plan.Mute, plan.Sever, plan.Lossy,
-	plan.Filter, plan.Slow, plan.Hang, plan.Full, plan.Tight, plan.Stall, plan.SlowSnapshot}
-
 // freeze is the liveness mode. Faults that keep changing can rescue a cluster that is stuck, so for
 // d no new one begins. Those of a minority with n stay, and the others run out. Meanwhile each
 // other node gets calls without a deadline. If d exceeds the time that Progress allows them, it is
@@ -25,8 +21,8 @@ var lastingKinds = []plan.Kind{plan.Kill, plan.Pause, plan.Cut, plan.Deaf, plan.
 func (w *Workload) freeze(n *env.Node, d time.Duration) {
 	w.frozenUntil = w.Now + d
 	var minority []*env.Node
-	for _, f := range append([]*activeFault{{n, pick(w.World, lastingKinds...)}}, w.active...) {
-		if !slices.Contains(lastingKinds, f.kind) {
+	for _, f := range append([]*activeFault{{n, pick(w.World, plan.AnyLength.Kinds()...)}}, w.active...) {
+		if !plan.AnyLength.Of(f.kind) {
 			continue
 		}
 		hasRoom := 2*(len(minority)+1) < len(w.Voters())
@@ -35,7 +31,7 @@ func (w *Workload) freeze(n *env.Node, d time.Duration) {
 		}
 		if slices.Contains(minority, f.node) {
 			w.Logf("%s stays at %v", f.kind, f.node)
-			w.beside(func() { w.inject(f.node, plan.Fault{Kind: f.kind, For: d}) })
+			w.beside(func() { w.repeat(f.node, plan.Fault{Kind: f.kind, For: d, Repeat: d}) })
 		}
 	}
 

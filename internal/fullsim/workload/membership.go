@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
 	"multipaxos/internal/fullsim/env"
 	"multipaxos/internal/fullsim/plan"
 )
@@ -20,7 +21,7 @@ func (o *operator) addNode(kind plan.Kind) {
 	o.Stats.Did[kind]++
 	n := o.AddNode()
 	n.Learner = kind == plan.Learn
-	n.Added = true
+	n.AddedAt = o.Slot
 	n.WasLearner = n.Learner
 	n.StartsAsLearner = n.Learner
 	n.InMaintenance = true
@@ -28,33 +29,63 @@ func (o *operator) addNode(kind plan.Kind) {
 	o.listContacts(n)
 	n.Start()
 
-	if o.Strict && o.OneIn(2) {
-		o.beside(func() { o.extend(pick(o.World, &n.StalledUntil, &n.SnapshotsStalledUntil), 8*time.Second) })
-	}
 	if n.Learner {
 		o.load.addClient(n, true, max(10*o.Pause, time.Second))
 		o.load.AddReader(n)
 	}
+	o.WaitFor(func() bool { return n.WasLearner || n.Votes() })
 }
 
-// replaceBehindBack adds a member and removes another while a third is down. That one then returns
-// with its old configuration, and is needed for a majority.
-func (o *operator) replaceBehindBack(absent *env.Node) {
-	others := o.Voters(absent)
+// rotate adds a member and removes another while a third is down. That one then returns with its
+// old configuration, and the largest minority of the members that it knows fails.
+func (o *operator) rotate(absent *env.Node) {
+	if !o.canLoseNode() || len(o.Nodes) == plan.MaxNodes {
+		return
+	}
+	o.Stats.Did[plan.Rotate]++
+	known := o.Voters(absent)
+
 	absent.Held++
 	absent.Crash(false)
 	absent.InMaintenance = true // so that it is no contact
 	o.addNode(plan.Grow)
-	absent.InMaintenance = false
-	added := o.Nodes[len(o.Nodes)-1]
-	o.WaitFor(added.Votes)
-	added.InMaintenance = false
-	added.Added = false
-	o.remove(others[0], nil)
+	o.remove(known[0], nil)
 
+	o.Nodes[len(o.Nodes)-1].InMaintenance = false
+	absent.InMaintenance = false
 	absent.Release()
-	o.InParallel(2, func(i int) { o.takeDown(others[i], false, 40*o.Timeout()) })
-	o.rejoinInTurn(others)
+	o.InParallel(1+len(known)/2, func(i int) { o.takeDown(known[i], false, 25*o.Timeout()) })
+	o.rejoinInTurn(known)
+}
+
+// decommission removes a node and bars its ID, but leaves its service enabled. The supervisor
+// restarts it, first on its data directory and then on an empty one. In the end it may return.
+func (o *operator) decommission(n *env.Node, d time.Duration) {
+	if !o.remove(n, nil) {
+		return
+	}
+	o.Stats.Did[plan.Decommission]++
+	o.bar(n.ID)
+	o.Hold(d + 8*o.Timeout())
+
+	n.StartsAsLearner = false
+	joinEmpty(n)
+	o.Hold(d + 8*o.Timeout())
+	o.check.Membership.Barred(n)
+
+	n.Held++
+	n.Crash(false)
+	o.bar()
+	o.rejoin(n)
+	n.Release()
+}
+
+// bar restarts all nodes with a new Options.Removed.
+func (o *operator) bar(ids ...paxos.Address) {
+	o.Barred = ids
+	for _, n := range o.Nodes {
+		o.takeDown(n, false, o.Timeout())
+	}
 }
 
 // promote makes a learner a voter. It keeps its options.
@@ -69,6 +100,7 @@ func (o *operator) promote(d time.Duration) {
 
 	n := pick(o.World, o.Learners()...)
 	n.Learner = false
+	n.AddedAt = o.Slot
 	n.InMaintenance = true
 	promote := func(c *env.Call) error {
 		c.Target = n.ID
@@ -82,7 +114,7 @@ func (o *operator) promote(d time.Duration) {
 
 // removeMember removes a node, whatever state the others are in. The node joins again after d.
 func (o *operator) removeMember(n *env.Node, d time.Duration) {
-	if len(o.Voters()) >= 4 && o.OneIn(2) {
+	if len(o.Voters()) >= 4 && len(o.procedures) == 1 && o.OneIn(2) {
 		o.removeTwo(n, d)
 		return
 	}
@@ -200,9 +232,12 @@ func (o *operator) callRemove(via, n *env.Node, uncertain bool) error {
 	return err
 }
 
-// rejoin has a removed node join with an empty data directory.
+// rejoin has a removed or replaced node join with an empty data directory.
 func (o *operator) rejoin(n *env.Node) {
 	o.listContacts(n)
+	if n.Removed {
+		n.AddedAt = o.Slot
+	}
 	n.Removed = false
 	n.StartsAsLearner = false
 	joinEmpty(n)

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"multipaxos/impl/member"
@@ -16,6 +17,7 @@ type operator struct {
 	load     *Load
 	recovery *recovery
 
+	procedures      []plan.Kind     // those that maintain is running
 	lastVia         *env.Node       // see adminNode
 	removalRepeated bool            // see oracle.Membership.Removing
 	fewContacts     paxos.Addresses // see listOnly
@@ -51,8 +53,12 @@ func (o *operator) perform(n *env.Node, f plan.Fault) {
 // maintain runs a procedure that may change the membership or cost a data directory. The manual
 // allows one at a time: the next starts when all members vote, and each has stored that.
 func (o *operator) maintain(n *env.Node, f plan.Fault) {
-	o.WaitFor(func() bool { return !o.Maintenance })
+	o.WaitFor(func() bool { return !o.Maintenance || o.mayOverlap(n, f.Kind) })
+	if n.Learner {
+		return // the fault has followed a stage there
+	}
 	o.Maintenance = true
+	o.procedures = append(o.procedures, f.Kind)
 	o.Logf("operator begins: %v", f)
 
 	switch f.Kind {
@@ -61,12 +67,11 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 	case plan.StaleRemove:
 		o.removeAtLaggard(n, f.For)
 	case plan.Grow, plan.Learn:
-		mayOverlap := o.Strict && f.Kind == plan.Grow && len(o.Nodes) == 3 && o.canLoseNode()
-		if mayOverlap && o.OneIn(2) {
-			o.replaceBehindBack(n)
-		} else {
-			o.addNode(f.Kind)
-		}
+		o.addNode(f.Kind)
+	case plan.Rotate:
+		o.rotate(n)
+	case plan.Decommission:
+		o.decommission(n, f.For)
 	case plan.Promote:
 		o.promote(f.For)
 	case plan.Move:
@@ -84,11 +89,31 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 			o.breakDisk(n, f)
 		}
 	}
-	o.finishMaintenance()
+
+	i := slices.Index(o.procedures, f.Kind)
+	o.procedures = slices.Delete(o.procedures, i, i+1)
+	if len(o.procedures) == 0 {
+		o.finishMaintenance()
+	}
+}
+
+// mayOverlap reports whether a hasty operator begins a procedure beside the running ones. All but
+// one must add nodes, since two that each cost a vote may stop a cluster for good.
+func (o *operator) mayOverlap(n *env.Node, kind plan.Kind) bool {
+	if !o.Hasty || len(o.procedures) == 0 || n.InMaintenance {
+		return false
+	}
+	others := slices.DeleteFunc(append([]plan.Kind{kind}, o.procedures...), plan.Adds.Of)
+	return len(others) == 0 || len(others) == 1 && plan.Shared.Of(others[0])
 }
 
 // canLoseNode reports whether the other nodes are a majority.
-func (a actor) canLoseNode() bool { return len(a.Voters()) >= 3 }
+func (a actor) canLoseNode() bool { return len(a.settledVoters()) >= 3 }
+
+// settledVoters returns the voters that no procedure is about.
+func (a actor) settledVoters() []*env.Node {
+	return a.Select(func(n *env.Node) bool { return !n.Learner && !n.InMaintenance })
+}
 
 // finishMaintenance waits until the membership is stable.
 func (o *operator) finishMaintenance() {
@@ -103,7 +128,6 @@ func (o *operator) finishMaintenance() {
 
 	for _, n := range o.Nodes {
 		n.InMaintenance = false
-		n.Added = false
 		if n.Server.Binary == o.NewestBinary && n.Binary == o.NewestBinary {
 			n.MayBeOutdated = n.Learner
 		}
@@ -118,8 +142,7 @@ func (o *operator) finishMaintenance() {
 
 // isSuperseded reports whether a node knows that its data directory has lost its vote for good.
 func isSuperseded(n *env.Node) bool {
-	r := n.Replica()
-	return r != nil && r.Voters.DiskOf(n.ID) != n.Disk.ID && n.KnowsDisk(n.Disk)
+	return n.Replica() != nil && n.Server.Probe.Node().Stage() == paxos.StageSuperseded
 }
 
 // joinEmpty restarts a node on an empty data directory.

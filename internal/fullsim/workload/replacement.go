@@ -17,6 +17,8 @@ func (o *operator) breakDisk(n *env.Node, f plan.Fault) {
 		o.damageDisk(n, f)
 	case plan.Unmount:
 		o.unmount(n, f.For)
+	case plan.Replace:
+		o.replaceHost(n, f.For)
 	case plan.Erase:
 		o.eraseDisk(n, f.For)
 	case plan.Diverge:
@@ -66,6 +68,35 @@ func (o *operator) startWithoutJoin(n *env.Node) {
 	if !n.Initialized() {
 		o.check.Rejects.InvalidStart(n, "an empty data directory, and neither Bootstrap nor Join")
 	}
+}
+
+// replaceHost starts a node on a new host, while the old one is frozen or after its removal. The old
+// process wakes up within d, and is restarted once. Clients go on calling it.
+func (o *operator) replaceHost(n *env.Node, d time.Duration) {
+	if o.OneIn(3) {
+		o.remove(n, nil)
+	}
+	o.WaitFor(n.Joined)
+	o.Stats.Did[plan.Replace]++
+	n.InMaintenance = true
+	old := n.ReplaceHost()
+	old.Paused++
+
+	o.changeAddress(n)
+	o.rejoin(n)
+	o.Disturb(o.UpTo(d))
+	old.Unpause()
+
+	o.beside(func() {
+		for range 2 {
+			_ = o.load.read(old, 0, 3*o.Timeout())
+			o.load.invoke(old, "c", 10, 3*o.Timeout())
+			o.Hold(5 * o.Timeout())
+			old.PowerCycle()
+			o.Hold(o.Timeout())
+		}
+		n.EndPredecessor()
+	})
 }
 
 // unmount starts a node on an empty directory, as if its volume were not mounted, and later on its
