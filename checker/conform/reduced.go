@@ -26,8 +26,9 @@ type reducedGraph struct {
 	leaving []uint64 // the edges from the current state: an action and a state
 }
 
-// cellOf is the local state of a node's code, and the specification's cell.
-type cellOf struct{ node, local, cell uint32 }
+// cellOf is the local state of a node's code, and the specification's cell. inbox is the cell
+// whose messages it receives: its own or, for a learner's copies, that of a leader.
+type cellOf struct{ node, local, cell, inbox uint32 }
 
 // cellStep is a step from a cell.
 type cellStep struct {
@@ -85,7 +86,7 @@ func (r *reducedGraph) expand(at int) error {
 	after := make([]uint32, len(locals))
 	r.leaving = r.leaving[:0]
 	for n := range r.config.Nodes {
-		steps, err := r.stepsOf(cellOf{uint32(n), locals[n+1], state[n]})
+		steps, err := r.stepsAt(n, locals[n+1], state)
 		if err != nil {
 			return r.withPath(at, err)
 		}
@@ -148,13 +149,31 @@ func contradicts(x *model.Node, m *model.Message) bool {
 	})
 }
 
+// stepsAt returns the steps of node n in a state.
+func (r *reducedGraph) stepsAt(n int, local uint32, state []uint32) (list []cellStep, err error) {
+	if !slices.Contains(r.config.Learners, n+1) {
+		return r.stepsOf(cellOf{uint32(n), local, state[n], state[n]})
+	}
+	for i := range r.config.Nodes {
+		steps, err := r.stepsOf(cellOf{uint32(n), local, state[n], state[i]})
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, steps...)
+	}
+	return list, nil
+}
+
 // stepsOf returns the steps from a cell.
 func (r *reducedGraph) stepsOf(at cellOf) (list []cellStep, err error) {
 	if list, known := r.cells[at]; known {
 		return list, nil
 	}
 	var inbox []uint32
-	for _, m := range r.graph.Cell(at.cell).Inbox {
+	for _, m := range r.graph.Cell(at.inbox).Inbox {
+		if !r.config.Reaches(m, int(at.node)+1) {
+			continue
+		}
 		id, known := r.asSent[m]
 		if !known {
 			id = r.codeMessage(m)
@@ -162,7 +181,10 @@ func (r *reducedGraph) stepsOf(at cellOf) (list []cellStep, err error) {
 		}
 		inbox = append(inbox, id)
 	}
-	for _, id := range append(inbox, noMessage) {
+	if at.inbox == at.cell {
+		inbox = append(inbox, noMessage)
+	}
+	for _, id := range inbox {
 		steps, err := r.compareSteps(int(at.node), at.local, id)
 		if err != nil {
 			return nil, err

@@ -129,10 +129,16 @@ func (x *replay) takeChoice(l *member, action string, out *paxos.Out) {
 		x.finish(l, trace.Cause{Action: trace.BeginRead, Read: number}, out)
 		return
 	}
-	var slot paxos.Slot
-	if n, _ := fmt.Sscanf(action, lateCheckpoint, &slot); n == 1 {
+	if action == deferredVote {
+		l.node.DeferVote = true
+		x.fireTimer(l, paxos.Timer{Role: l.node.Replica.ID(), Kind: paxos.CatchupTimeout}, 1, out)
+		l.node.DeferVote = false
+		return
+	}
+	slot, window := paxos.Slot(0), x.protocol.window()
+	if n, _ := fmt.Sscanf(action, otherWindow, &slot, &window); n > 0 { // also matches lateCheckpoint
 		timer := trace.Timer{Timer: paxos.Timer{Role: l.node.Replica.ID(), Kind: paxos.CheckpointTimeout}, Slot: slot}
-		l.node.WriteState(slot, l.node.StateBelow(slot), out)
+		l.node.Compact(slot, window, l.node.StateBelow(slot), out)
 		x.finish(l, trace.Cause{Action: "ReplicaWriteCheckpoint", Timer: &timer}, out)
 		return
 	}
