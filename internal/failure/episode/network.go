@@ -106,12 +106,15 @@ func (p *player) isScoutAsk(t sim.Pending) bool {
 	return t.Node == p.leader && t.Timer.Kind == paxos.AskTimeout && t.Timer.Role == p.leaderRole(t.Node).Scout.ID()
 }
 
+// ranks returns the number of pending events that an act can select.
+func (p *player) ranks() int { return min(p.view.Len(), 256) }
+
 // nextMessage returns the rank of the message that arrives next. It first drops those that are
 // lost.
 func (p *player) nextMessage() (rank int, found bool) {
 	fresh, late, postponed := choice{random: p.reorder}, choice{random: true}, choice{random: true}
 	droppable := 0 // the rank among the messages that Drop can select
-	for i := 0; i < min(p.view.Len(), 256); i++ {
+	for i, end := 0, p.ranks(); i < end; i++ {
 		if !p.view.Counts(sim.Deliver, i) {
 			continue
 		}
@@ -139,7 +142,7 @@ func (p *player) nextMessage() (rank int, found bool) {
 			fresh.offer(p, i)
 		case remote && (treated == discard || p.lossy && !isLate || p.isCrowded() && p.oneIn(4)):
 			p.do(sim.Act{Kind: sim.Drop, Which: uint8(droppable)})
-			i--
+			i, end = i-1, p.ranks()
 			continue
 		}
 		if remote {
@@ -214,7 +217,7 @@ func (p *player) trigger(wanted func(sim.Pending) bool) bool {
 
 // find returns the rank of the earliest wanted event.
 func (p *player) find(wanted func(sim.Pending) bool) (rank int, found bool) {
-	for i := range min(p.view.Len(), 256) {
+	for i := range p.ranks() {
 		if wanted(p.view.Pending(i)) {
 			return i, true
 		}
