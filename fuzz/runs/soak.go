@@ -66,6 +66,8 @@ var lasting = []sim.Faults{
 //	1  only lasting faults
 //	1  lasting faults and all others
 //	1  no faults
+//
+// In every other block of sixty seeds, from 61 on, the first two kinds also have the fault Learners.
 func SoakScenario(seed uint64) Scenario {
 	s := Scenario{
 		Machine: workload.Machines[seed%2], Nodes: 3 + 2*int(seed/2%2), Clients: 6, Operations: 200,
@@ -104,6 +106,7 @@ func SoakScenario(seed uint64) Scenario {
 			s.Faults = sim.Faults{Members: true, Crash: true}
 		}
 	}
+	s.Faults.Learners = (s.Faults.Members || s.Faults.Return) && seed/60%2 == 1
 	return s
 }
 
@@ -200,6 +203,8 @@ func (r *SoakResult) add(o *Outcome) bool {
 	t.Wiped += s.Wiped
 	t.Returned += s.Returned
 	t.Removed += s.Removed
+	t.Deferred += s.Deferred
+	t.Copied += s.Copied
 	t.Partitions += s.Partitions
 	t.Welcomes += s.Welcomes
 	t.Healing = max(t.Healing, s.Healing)

@@ -33,6 +33,8 @@ var faultClasses = []struct {
 	{"wipe", sim.Faults{Wipe: true}, func(s, _ sim.Stats) int { return s.Wiped }},
 	{"slow, skew", sim.Faults{Slow: true, Skew: true}, func(s, none sim.Stats) int { return s.Sent - none.Sent }},
 	{"members", sim.Faults{Members: true}, func(s, _ sim.Stats) int { return s.Removed }},
+	{"learners", sim.Faults{Members: true, Learners: true},
+		func(s, _ sim.Stats) int { return min(s.Deferred, s.Copied, s.Crashes-s.Wiped) }},
 	{"deaf", sim.Faults{Deaf: true}, func(s, _ sim.Stats) int { return s.Replaced }},
 	{"mute", sim.Faults{Mute: true}, func(s, _ sim.Stats) int { return s.Replaced }},
 	{"flap", sim.Faults{Flap: true}, func(s, _ sim.Stats) int { return s.Cut }},

@@ -129,7 +129,7 @@ func pliantRoles() paxos.Constructors {
 // A run that violates an invariant still counts as a failure of refinement if it has a wrong step.
 func TestSearchReportsWrongStep(t *testing.T) {
 	for _, property := range []string{runs.Refinement, "PromisesNeverFall"} {
-		r := mustSearch(t, Options{Method: "pos", Seed: 9, Runs: 500, Roles: pliantRoles(), Refined: true,
+		r := mustSearch(t, Options{Method: "pos", Seed: 11, Runs: 500, Roles: pliantRoles(), Refined: true,
 			Properties: []string{property}})
 		require.NotNil(t, r.Failure, property)
 		assert.NotNil(t, r.Failure.Refinement, property)
