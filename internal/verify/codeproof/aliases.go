@@ -8,7 +8,9 @@ import "slices"
 //   - An array is modified only through its owner: a local variable, or a field that the directive
 //     "owned" lists. All variables that hold other slices of it then become unusable.
 //   - A struct, a slice or a field that is not owned holds only shared arrays, which nobody
-//     modifies. A local variable gives up its array when it is stored there. A field never does.
+//     modifies. A local variable gives up its array when it is stored there. A field does so
+//     only when it is set to nil.
+//   - A theorem stands for a caller that may keep a result, so that must be shared too.
 //   - An owned field takes only a new array, or that of a local variable.
 //
 // The proof's own code is exempt, because it never runs: its slices are values by definition.
@@ -92,10 +94,33 @@ func (x *executor) takeOver(owner array, v value) *term {
 		return x.share(v)
 	case v.array.kind == ownedArray && v.array.cell != nil:
 		x.relabel(v.array, owner)
-	case v.array != owner && v.array.kind != freshArray && v.array.kind != noArray:
+	case v.array.kind == noArray:
+		x.disown(owner)
+	case v.array != owner && v.array.kind != freshArray:
 		x.require(false, "storing a shared slice in %s, which is modified in place; clone it first", owner.global.name)
 	}
 	return x.termOf(v)
+}
+
+// disown makes the array of a field shared. A slice of that field of another object becomes
+// unusable, because the two objects may be the same.
+func (x *executor) disown(owner array) {
+	for _, b := range x.st.cells {
+		if b != nil && b.value.array == owner {
+			x.bind(b.cell, value{typ: b.value.typ, term: b.value.term})
+		}
+	}
+	x.relabel(owner, array{kind: staleArray})
+}
+
+// handOut checks the results that the code returns to a theorem.
+func (x *executor) handOut(name string, results []value) {
+	for _, v := range results {
+		if g := v.array.global; g != nil {
+			x.require(false, "a result of %s that is a slice of %s, which is modified in place; clone it first",
+				name, g.name)
+		}
+	}
 }
 
 // release returns the array of a result, after the variables of its function are gone.

@@ -231,8 +231,9 @@ func (x *executor) invoke(f *types.Func, typeArgs []types.Type, args []value, go
 	if x.st.dead {
 		return value{}
 	}
+	calledByProof := x.frame.function != nil && x.inProof(x.frame.function.decl.Pos())
 	if !x.ghost {
-		if caller := x.frame.function; caller != nil && x.inProof(caller.decl.Pos()) {
+		if calledByProof {
 			x.entered[name] = true
 		}
 		x.runHooks(hookKey{kind: "before", target: name}, typeArgs, args)
@@ -253,11 +254,15 @@ func (x *executor) invoke(f *types.Func, typeArgs []types.Type, args []value, go
 		return result
 	}
 	defer set(&x.stage, "before "+name+" returns")()
-	// A hook may return the result in a simpler form.
 	results := result.tuple
 	if results == nil {
 		results = []value{result}
 	}
+	if calledByProof {
+		x.handOut(name, results)
+	}
+
+	// A hook may return the result in a simpler form.
 	simpler := x.runHooks(hookKey{kind: "after", target: name}, typeArgs, slices.Concat(args, results))
 	if simpler.term != nil {
 		x.oblige("The proof must know the form of this result.", x.equal(simpler.term, x.termOf(result)))

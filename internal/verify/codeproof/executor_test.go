@@ -162,6 +162,23 @@ func TestFailsClosed(t *testing.T) {
 	}
 }
 
+// A caller may keep a result, so no later call may modify its array.
+func TestResultsAreNotModified(t *testing.T) {
+	for body, want := range map[string]string{
+		"":                               "result of f that is a slice of box.list",
+		"b.list = s[:0]":                 "result of f that is a slice of box.list",
+		"b.list = nil; b.list = s":       "storing a shared slice",
+		"c.list = nil":                   "may have been modified",
+		"if b.n > 0 { b.list = nil }":    "may have been modified",
+		"for range b.n { b.list = nil }": "may have been modified",
+		"b.list = nil":                   "^proved",
+		"s = slices.Clone(s)":            "^proved",
+	} {
+		code := "func f(b, c *box) []uint8 {\ns := b.list\n" + body + "\nreturn s\n}"
+		assert.Regexp(t, want, verify(t, code, theoremOf("f(b, c)"), ""), body)
+	}
+}
+
 // A wrong proof must fail, and the corresponding right one must succeed.
 func TestProofLanguage(t *testing.T) {
 	const code = `
