@@ -18,6 +18,8 @@ type writer struct {
 	node     paxos.Address // the node whose state is being written
 	base     int           // the segment's number of commands that all nodes have executed; these are omitted
 	low      paxos.Slot    // the first slot of the log that the segment refers to
+
+	maxWindow paxos.Slot // the longest retained log that a driver has chosen
 }
 
 // decisions and votes write tables by slot. They refer to the log where they can: a segment starts
@@ -76,6 +78,7 @@ func (w *writer) event(e *trace.Event, before trace.State, changed bool) string 
 	r := record{fmt.Sprintf("seq |-> %s, action |-> %s, node |-> %s", w.number(e.Seq),
 		quote(e.Action), w.address(e.Node))}
 	w.cause(&r, e)
+	w.choices(&r, e)
 	if changed {
 		// This value equals no message.
 		r.add("message", "<<"+w.message(e.Message.Envelope)+", "+w.number(uint64(e.Message.Config))+">>")
@@ -120,6 +123,21 @@ func (w *writer) cause(r *record, e *trace.Event) {
 		r.add("durable", w.durable(e.Durable))
 	case e.Action == trace.End:
 		r.add("inFlight", w.copies(e.InFlight))
+	}
+}
+
+// choices writes what the node's driver has chosen.
+func (w *writer) choices(r *record, e *trace.Event) {
+	switch {
+	case e.Durable != nil:
+		r.add("retained", tlaBool(e.Durable.Retained))
+	case e.DeferVote:
+		r.add("deferVote", "TRUE")
+	case e.Action == "ReplicaWriteCheckpoint" && e.Timer != nil && e.Timer.Slot != 0 && e.State.Replica != nil:
+		slot := min(e.Timer.Slot, e.State.Replica.Slot)
+		window := slot - min(slot, e.State.Replica.First)
+		w.maxWindow = max(w.maxWindow, window)
+		r.add("window", w.slot(window))
 	}
 }
 
