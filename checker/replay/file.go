@@ -51,7 +51,7 @@ func replaySchedule(h Header, b *Behaviour) (Outcome, string) {
 	switch {
 	case errors.As(err, &m) && h.Refuses > 0 && m.Step == h.Refuses: // Refuses 0 does not mean the initial state
 		return Fine, fmt.Sprintf("the code rejects step %d of %d, as expected\n%v", m.Step, h.Steps, err)
-	case errors.As(err, &m) && h.Model.predatesStoredDecisions:
+	case errors.As(err, &m) && h.Model.predatesLearnerLogs:
 		return BadInput, fmt.Sprintf(
 			"the schedule was written by an earlier release, whose roles took step %d differently\n%v", m.Step, err)
 	case errors.As(err, &m):

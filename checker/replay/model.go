@@ -40,6 +40,8 @@ type Model struct {
 	Removable    []uint64 `json:"removable,omitempty"`
 	MaxSessions  uint64   `json:"max_sessions,omitempty"`
 	Reads        []uint64 `json:"reads,omitempty"` // the numbers with which each node reads
+	Learners     []uint64 `json:"learners,omitempty"`
+	Windows      []uint64 `json:"windows,omitempty"`
 
 	// Only the models of Flaws.tla have the following constants.
 	Up       []uint64 `json:"up,omitempty"`       // the nodes that take steps
@@ -49,6 +51,7 @@ type Model struct {
 	Volatile bool     `json:"volatile,omitempty"` // the flaw is that promises and votes are not persisted
 
 	predatesStoredDecisions bool // the schedule predates decisions on disk
+	predatesLearnerLogs     bool // the schedule predates disk.log
 }
 
 // ReadModel reads the constants of a TLC configuration in a subdirectory of the specification.
@@ -83,6 +86,7 @@ func newModel(path string, c *model.Config, others map[string]string) (Model, er
 		FirstMembers: convertAll[uint64](c.FirstMembers), Alpha: uint64(c.Alpha),
 		Removable:   convertAll[uint64](c.Removable),
 		MaxSessions: uint64(c.MaxSessions), Reads: convertAll[uint64](c.Reads),
+		Learners: convertAll[uint64](c.Learners), Windows: convertAll[uint64](c.Windows),
 	}
 	switch c.Start {
 	case "AdmitInit":
@@ -145,6 +149,7 @@ func (m *Model) config() *model.Config {
 		Founder: int(m.Founder), Reduced: m.Reduced, DisksReturn: m.DisksReturn,
 		FirstMembers: convertAll[int](m.FirstMembers), Alpha: int(m.Alpha), Removable: convertAll[int](m.Removable),
 		MaxSessions: int(m.MaxSessions), Reads: convertAll[int](m.Reads),
+		Learners: convertAll[int](m.Learners), Windows: convertAll[int](m.Windows),
 	}
 	for client := range m.Clients {
 		for seq := 1; seq <= c.MaxSeq; seq++ {
@@ -173,7 +178,8 @@ func (m Model) validate() error {
 				m.Nodes, paxos.MaxAddress)
 		}
 	}
-	for _, list := range [][]uint64{m.Callers, m.Candidates, m.Voters, m.Joining, m.FirstMembers, m.Removable} {
+	for _, list := range [][]uint64{m.Callers, m.Candidates, m.Voters, m.Joining, m.FirstMembers, m.Removable,
+		m.Learners} {
 		for _, n := range list {
 			if !slices.Contains(m.Nodes, n) {
 				return fmt.Errorf("model: node %d has a role, but is not among the nodes %v", n, m.Nodes)

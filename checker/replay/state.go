@@ -187,6 +187,9 @@ func (c *cluster) parseNode(at nodeKey) (*item[model.Node], error) {
 		if name == "replica" && v.Kind == tlc.Record && indexOf(v, "reading") < 0 {
 			v = withField(withField(v, "reading", number(0)), "told", tlc.Value{Kind: tlc.Sequence})
 		}
+		if c.predatesLearnerLogs {
+			v = withEmptyLogs(v)
+		}
 		variables[name] = v
 	}
 	node, err := c.config.ParseNode(at.n+1, variables)

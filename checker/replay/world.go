@@ -131,6 +131,9 @@ func (w *world) applyStep(c *cluster, n int, t *conform.Step) error {
 	if c.predatesStoredDecisions {
 		dropStoredDecisions(&x)
 	}
+	if c.predatesLearnerLogs {
+		x.Disk.Log = model.Acceptor{}
+	}
 	w.locals[n], w.nodes[n] = t.Local, &item[model.Node]{x.Key(), &x}
 	return nil
 }
@@ -152,13 +155,7 @@ func (w *world) outcomes(c *cluster, want Event) (list []outcome) {
 			next.msgs = slices.Delete(slices.Clone(w.msgs), at, at+1)
 			list = append(list, outcome{e, &next, nil})
 		case receives && m.value.Type.String() == kind:
-			n := m.value.To - 1
-			if e.Node = uint64(n + 1); !e.matches(want) {
-				continue
-			}
-			if t, ok := c.code.Deliver(n, w.locals[n], m.value); ok {
-				list = append(list, w.outcomeOf(c, e, &t))
-			}
+			list = append(list, w.deliveries(c, e, want, m.value)...)
 		}
 	}
 	for n := range w.locals {
@@ -170,6 +167,21 @@ func (w *world) outcomes(c *cluster, want Event) (list []outcome) {
 			if e := eventOf(action, n, detail); e.matches(want) {
 				list = append(list, w.outcomeOf(c, e, &t))
 			}
+		}
+	}
+	return list
+}
+
+// deliveries returns the result of receiving m, or a copy of it, at each node that matches want.
+func (w *world) deliveries(c *cluster, e, want Event, m *model.Message) (list []outcome) {
+	for n, local := range w.locals {
+		if e.Node = uint64(n + 1); !c.config.Reaches(m, n+1) || !e.matches(want) {
+			continue
+		}
+		received := *m
+		received.To = n + 1
+		if t, ok := c.code.Deliver(n, local, &received); ok {
+			list = append(list, w.outcomeOf(c, e, &t))
 		}
 	}
 	return list
