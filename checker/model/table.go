@@ -81,7 +81,7 @@ func (t Table[V]) allocate(n int) Table[V] {
 func (t Table[V]) From(slot int) Table[V] { return t[t.lowerBound(slot):] }
 
 // Below is t below slot.
-func (t Table[V]) Below(slot int) Table[V] { return t[:t.lowerBound(slot):t.lowerBound(slot)] }
+func (t Table[V]) Below(slot int) Table[V] { return slices.Clip(t[:t.lowerBound(slot)]) }
 
 // Last is the highest slot in t, 0 when t is empty.
 func (t Table[V]) Last() int {

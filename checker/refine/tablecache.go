@@ -2,6 +2,7 @@ package refine
 
 import (
 	"bytes"
+	"sort"
 	"unsafe"
 
 	"multipaxos/checker/model"
@@ -17,26 +18,48 @@ type tableCache[M, V any] struct {
 }
 
 // same compares tables from slots to values.
-func (k *tableCache[M, V]) same(m model.Table[M], s *paxos.Slots[V], equal func(*M, *V) bool) bool {
+func (k *tableCache[M, V]) same(m model.Table[M], s *paxos.Slots[V], equal func(*M, V) bool) bool {
 	if unchanged(m, k.model) && s.Is(&k.code) {
 		return true
 	}
-	same := len(m) == s.Len() && sameFrom(min(sharedPrefix(m, k.model), s.Shared(&k.code)), m, s, equal)
+	known := min(sharedPrefix(m, k.model), s.Shared(&k.code))
+	same := len(m) == s.Len() && containsAll(s, m[known:], equal)
 	if same {
 		k.model, k.code = m, *s
 	}
 	return same
 }
 
-// sharedPrefix returns how many leading entries of t share memory with the other table.
+// A listCache is a tableCache for a list that the code changes in place, so it keeps a copy.
+type listCache[M, V any] struct {
+	model model.Table[M]
+	code  []V
+}
+
+// same calls equal, unless both lists are as they were when it last returned true.
+func (k *listCache[M, V]) same(m model.Table[M], list []V, equal func() bool) bool {
+	if unchanged(m, k.model) && sameBits(list, k.code) {
+		return true
+	}
+	same := equal()
+	if same {
+		k.model, k.code = m, append(k.code[:0], list...)
+	}
+	return same
+}
+
+// sharedPrefix returns how many leading entries of t are also in the other table. It compares
+// memory, so it is fast, but may undercount.
 func sharedPrefix[V any](t, of model.Table[V]) int {
 	if len(t) == 0 {
 		return 0
 	}
-	if of = of.From(t[0].Slot); len(of) == 0 || &of[0] != &t[0] {
-		return 0
+	of = of.From(t[0].Slot)
+	n := min(len(t), len(of))
+	if unchanged(t[:n], of[:n]) {
+		return n
 	}
-	return min(len(t), len(of))
+	return sort.Search(n, func(i int) bool { return !sameBits(t[:i+1], of[:i+1]) })
 }
 
 // unchanged reports whether two tables are the same memory.
@@ -44,10 +67,8 @@ func unchanged[V any](a, b model.Table[V]) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// untouched reports whether a step changed nothing in the model's node.
-func untouched(before, after *model.Node) bool {
-	return sameBits(unsafe.Slice(before, 1), unsafe.Slice(after, 1))
-}
+// identical is sameBits for single values.
+func identical[T any](a, b *T) bool { return sameBits(unsafe.Slice(a, 1), unsafe.Slice(b, 1)) }
 
 // sameBits compares the memory of two slices. It may report equal values as different, but never
 // the reverse.

@@ -251,7 +251,7 @@ func idleSteps(t *testing.T, h trace.Header, events []trace.Event) (idle []int) 
 		before := n.model
 		require.Nil(t, v.Step(e))
 		if e.Message != nil && len(e.Sent)+len(e.Writes) == 0 && e.State.Replica != nil &&
-			len(e.State.Replica.Sessions) > 0 && untouched(&before, &n.model) {
+			len(e.State.Replica.Sessions) > 0 && identical(&before, &n.model) {
 			idle = append(idle, i)
 		}
 	}
