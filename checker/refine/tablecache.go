@@ -23,6 +23,12 @@ func (k *tableCache[M, V]) same(m model.Table[M], s *paxos.Slots[V], equal func(
 		return true
 	}
 	known := min(sharedPrefix(m, k.model), s.Shared(&k.code))
+	if known > 0 {
+		// The two prefixes are the same entries only if both tables were trimmed alike.
+		if first, _ := s.At(0); int(first) != m[0].Slot {
+			return false
+		}
+	}
 	same := len(m) == s.Len() && containsAll(s, m[known:], equal)
 	if same {
 		k.model, k.code = m, *s
