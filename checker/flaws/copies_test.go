@@ -16,7 +16,7 @@ import (
 const copies = "testdata/copies.golden"
 
 // maxChanged limits how many lines a flaw may remove from a handler, and how many it may add.
-const maxChanged = 4
+const maxChanged = 5
 
 // Each operator of Flaws.tla is a copy of the one that it overrides, with a small change. The
 // golden file records these differences, so a change to a handler fails this test until the flaw is

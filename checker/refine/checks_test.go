@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 )
 
@@ -92,4 +93,28 @@ func TestRejectsExecutionOfUndecidedSlot(t *testing.T) {
 	failed := v.execute(n, &before, &trace.Event{})
 	require.NotNil(t, failed)
 	assert.Equal(t, "ExecutedAtOnce", failed.Conjunct)
+}
+
+func TestRejectsRetainedThatWasNotWritten(t *testing.T) {
+	h, events := recordTrace(t, 7, 10)
+	events[0].Durable.Retained = true
+	verdict := validate(t, h, events)
+	require.NotNil(t, verdict)
+	assert.Equal(t, "retained", verdict.Field)
+}
+
+func TestRejectsEachWrongFieldOfCheckpoint(t *testing.T) {
+	h, events := recordTrace(t, 7, 10)
+	i := slices.IndexFunc(events, func(e trace.Event) bool { return len(e.Writes) > 0 })
+	c := events[i].Writes[0].(paxos.Checkpointed)
+	for field, wrong := range map[string]paxos.Checkpointed{
+		"slot":  {Slot: c.Slot + 1, First: c.First, State: c.State},
+		"first": {Slot: c.Slot, First: c.First + 1, State: c.State},
+		"state": {Slot: c.Slot, First: c.First, State: paxos.State{Machine: c.State.Machine}},
+	} {
+		events[i].Writes[0] = wrong
+		verdict := validate(t, h, events)
+		require.NotNil(t, verdict, field)
+		assert.Equal(t, field, verdict.Field)
+	}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // simOptions returns the options of a small run under all faults. In every fifth the membership
-// changes.
+// changes, and half of those have learners.
 func simOptions(t testing.TB, seed uint64, operations int) (sim.Options, trace.Header) {
 	w, err := workload.New(workload.Machines[seed%2])
 	require.NoError(t, err)
@@ -25,7 +25,7 @@ func simOptions(t testing.TB, seed uint64, operations int) (sim.Options, trace.H
 		o.Reads = w.ReadOnly
 	}
 	if seed%5 == 0 {
-		o.Nodes, o.Faults.Members = 5, true
+		o.Nodes, o.Faults.Members, o.Learners = 5, true, seed%2 == 1
 	}
 	return o, o.Header(seed, w.Machine, nil)
 }

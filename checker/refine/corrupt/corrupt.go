@@ -103,7 +103,7 @@ var All = append([]Corruption{
 	{"disk of a message sent", alterSent(withDisk)},
 	{"disk of a message delivered", alterDelivered(withDisk)},
 	{"founders in the header", (*Trace).otherFounders},
-}, slices.Concat(Changes, Reads)...)
+}, slices.Concat(Changes, Reads, Learners)...)
 
 // Changes are corruptions of traces whose members change.
 var Changes = []Corruption{

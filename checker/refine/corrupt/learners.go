@@ -1,0 +1,58 @@
+package corrupt
+
+import (
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
+)
+
+// Learners are corruptions of traces with learners and retained logs.
+var Learners = []Corruption{
+	{"decision that a learner did not store", (*Trace).dropLearned},
+	{"vote neither deferred nor requested", (*Trace).dropDeferral},
+	{"copy of another node's message", (*Trace).copyForeign},
+	{"restart that serves an unvouched log", (*Trace).dropRetained},
+}
+
+func (t *Trace) dropLearned() *Case {
+	i := t.pick(func(i int) bool {
+		e := &t.Events[i]
+		return e.Action == "ReceiveDecision" && e.State.Acceptor == nil && len(e.Writes) > 0
+	})
+	t.Events[i].Writes = t.Events[i].Writes[1:]
+	return t.wrongAt(i, "the first write is missing")
+}
+
+func (t *Trace) dropDeferral() *Case {
+	// With a proposal pending, the step may repeat an earlier request for the vote.
+	i := t.pick(func(i int) bool { return t.Events[i].DeferVote && t.Events[i].State.Replica.Proposals.Len() == 0 })
+	t.Events[i].DeferVote = false
+	return t.wrongAt(i, "the vote is not deferred")
+}
+
+// copyForeign delivers at its sender a Decision that was sent to another node.
+func (t *Trace) copyForeign() *Case {
+	direct := map[uint64]bool{}
+	for _, e := range t.Events {
+		for _, m := range e.Sent {
+			_, isDecision := m.Message.(paxos.Decision)
+			direct[m.ID] = isDecision && m.To != m.From
+		}
+	}
+
+	i := t.pick(func(i int) bool { return t.Events[i].Message != nil && direct[t.Events[i].Message.ID] })
+	m := *t.Events[i].Message
+	m.To = m.From
+	t.Events[i].Message, t.Events[i].Node = &m, m.To
+	return t.wrongAt(i, m.Envelope.String())
+}
+
+func (t *Trace) dropRetained() *Case {
+	i := t.pick(func(i int) bool {
+		e := &t.Events[i]
+		return e.Action == trace.Start && e.Durable.Retained && e.Durable.First < e.Durable.Slot
+	})
+	d := *t.Events[i].Durable
+	d.Retained = false
+	t.Events[i].Durable = &d
+	return t.wrongAt(i, "storage has dropped Retained")
+}
