@@ -1,9 +1,11 @@
 package member
 
 import (
+	"math/bits"
 	"slices"
 	"time"
 
+	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
 )
 
@@ -17,8 +19,14 @@ import (
 //   - A member never loses a command in silence: its response to a bulk ping lists all that it
 //     holds for the peer. A command that was refused, or dropped at a change of leader, is missing
 //     there, like one whose frame or response was lost.
-//   - A command is repeated only to a new leader, or if it is missing from such a list. A timeout
-//     applies only while no list arrives.
+//   - A command is repeated only to a new leader, or if it is missing from such a list.
+//
+// An earlier release sends no list, nor does any on a Network without versions. The follower then
+// sends a marker behind its commands: a command without effect, whose ID is the number of a ping.
+// Leaders respond in order, so the response to a marker stands for an empty list.
+
+// markerID is set in the request ID of a marker, and in no other.
+const markerID = urgentPing
 
 // idRanges is a set of request IDs, as the ascending bounds of half-open ranges.
 type idRanges []uint64
@@ -53,6 +61,7 @@ func (r *router) accept(c *call, confirmed paxos.Address) {
 		r.enqueue(c)
 	case knowsLeader && r.calls.pending.fits(c, r.limits.queue):
 		table.add(c)
+		r.relayed.add(c)
 		r.add(&call{command: c.command, internal: true, relays: c})
 	}
 }
@@ -82,29 +91,27 @@ func (r *router) forwardQueued() {
 // handleResponse takes the leader's response to a forwarded command.
 func (r *router) handleResponse(e commandResponse) {
 	if c := r.calls.get(e.id); c != nil {
-		r.respondedAt = r.now
+		r.respondedAt, r.failures = r.now, 0
 		r.complete(c, e.answer)
+	} else if sentAt, ok := r.peers.pings.sentAt(e.id); ok && e.id&markerID != 0 && r.listedAt.Before(sentAt) {
+		r.repeatExcept(nil, sentAt.Add(-r.scaled(paxos.FollowInterval)))
 	}
 }
 
 // watchForwarded asks the leader about the commands that are overdue. It reports whether the leader
 // has responded to none for so long that it may be stalled. applyTime is how long a batch takes to
 // apply here, and presumably at the leader.
-func (r *router) watchForwarded(members int, applyTime time.Duration) (stalled bool) {
+func (r *router) watchForwarded(applyTime time.Duration) (stalled bool) {
 	timeout := r.scaled(paxos.InvokeRetransmit)
 	if r.now.Sub(r.watchedAt) < timeout/4 {
 		return false
 	}
 	r.watchedAt = r.now
 
-	oldest, largeBytes := r.now, 0
+	oldest := r.now
 	for _, c := range r.calls.all() {
-		if c.forwardedAt.IsZero() {
-			continue
-		}
-		oldest = earliest(oldest, c.forwardedAt)
-		if len(c.command.Input) > smallMessage {
-			largeBytes += len(c.command.Input)
+		if !c.forwardedAt.IsZero() {
+			oldest = earliest(oldest, c.forwardedAt)
 		}
 	}
 	if r.now.Sub(oldest) <= timeout {
@@ -113,12 +120,12 @@ func (r *router) watchForwarded(members int, applyTime time.Duration) (stalled b
 	r.peers.keepProbing()
 	r.peers.pings.pingBulk(r.leader)
 
-	// An earlier release sends no list, nor does any on a Network without versions. Allow for all
-	// that may precede a response then: these commands on their way to the leader and from there to
-	// the followers, and as much from each other member.
 	timeout += 3 * applyTime
-	if cutoff := r.now.Add(-2*timeout - r.outbox.transitTime(3*members*largeBytes)); r.listedAt.Before(cutoff) {
-		r.repeatExcept(nil, cutoff)
+	unlisted := r.now.Sub(latest(oldest, r.listedAt)) > 2*timeout
+	if unlisted && r.now.Sub(r.markedAt) > timeout {
+		r.markedAt = r.now
+		marker := &call{id: markerID | r.peers.pings.number(), command: batch.Mark("marker")}
+		r.outbox.sendBulkPart(r.leader, appendCommand(nil, marker))
 	}
 
 	if r.now.Sub(latest(oldest, r.respondedAt)) <= timeout {
@@ -128,10 +135,26 @@ func (r *router) watchForwarded(members int, applyTime time.Duration) (stalled b
 	return true
 }
 
+// suspectsLeader is called at each stall of a leader that still decides this node's batches, and
+// which the protocol therefore keeps. It reports whether to ask for another leader, because this one
+// keeps losing commands, responses or pings. The fault may be this node's, so the reports back off.
+func (r *router) suspectsLeader() bool {
+	const minFailures = 8
+	recent := r.peers.recent()
+	if r.lostAt.Before(recent) && r.peers.peers[r.leader].aliveAt.After(recent) {
+		return false // it may merely be slow
+	}
+	r.failures++
+	return r.failures >= minFailures && bits.OnesCount(r.failures) == 1
+}
+
 // repeatLost takes the list of commands that a peer held when it received a bulk ping.
 func (r *router) repeatLost(from paxos.Address, pingedAt time.Time, held idRanges) {
 	if from == r.leader {
 		r.listedAt = r.now
+		if len(held) == 0 {
+			r.lostAt = r.now
+		}
 		// Small commands use the other connection, so the ping may have overtaken them. A probe
 		// shows how far that connection has drained.
 		drained := earliest(pingedAt.Add(-r.scaled(paxos.FollowInterval)), r.peers.peers[from].aliveAt)

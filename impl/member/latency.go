@@ -34,15 +34,21 @@ const (
 
 func (t *latencyTracker) recordFsync(d time.Duration) { t.fsync.add(d, 16) }
 
-// localLatency estimates this member's latency in a cluster of the given members.
-func (t *latencyTracker) localLatency(members paxos.Addresses) writeLatency {
+// localLatency estimates this member's latency in a cluster of the given members. It assumes that
+// each ping has waited for so many fsyncs at each end.
+func (t *latencyTracker) localLatency(members paxos.Addresses, waits time.Duration) writeLatency {
 	l := writeLatency{fsync: t.fsync.get()}
 	var acks []time.Duration
 	for _, a := range members.List() {
-		if p := &t.peers.peers[a]; a == t.self {
+		switch p := &t.peers.peers[a]; {
+		case a == t.self:
 			acks = append(acks, l.fsync)
-		} else if t.isResponsive(a) {
-			acks = append(acks, p.linkDelay.get()+p.latency.fsync)
+		case !t.isResponsive(a):
+		case p.latency.fsync == 0:
+			return l // an earlier release, which may be as fast or as slow as any
+		default:
+			link := max(0, p.linkDelay.get()-waits*(l.fsync+p.latency.fsync))
+			acks = append(acks, link+p.latency.fsync)
 		}
 	}
 
@@ -61,8 +67,9 @@ func (t *latencyTracker) tick(members paxos.Addresses, leading bool) (faster pax
 	}
 	t.comparedAt = t.now
 
+	// The leader is busiest, so it compares its best case with the worst case that peers report.
 	best := t.fastestPeer(members)
-	local, remote := t.localLatency(members).commit, t.commitLatency(best)
+	local, remote := t.localLatency(members, 2).commit, t.commitLatency(best)
 	muchSlower := remote > 0 && local >= max(t.scaled(slowLeaderFloor), slowLeaderFactor*remote)
 	t.slowRounds++
 	if !leading || !muchSlower {

@@ -2,6 +2,7 @@ package member
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -60,7 +61,7 @@ func TestCommitLatencyIsThatOfTheFastestMajority(t *testing.T) {
 		{map[paxos.Address]writeLatency{3: {30 * ms, 40 * ms}}, 31 * ms, 3},
 	} {
 		l.round(t, false, test.peers)
-		require.Equal(t, writeLatency{5 * ms, test.commit}, l.localLatency(threeMembers), test)
+		require.Equal(t, writeLatency{5 * ms, test.commit}, l.localLatency(threeMembers, 0), test)
 		require.Equal(t, test.fastest, l.fastestPeer(threeMembers), test)
 	}
 }
@@ -105,4 +106,21 @@ func TestLagIsTheTimeToReachAHeartbeatsSlot(t *testing.T) {
 	l.observeHeartbeat(at(100), 40)
 	require.True(t, l.isSmall(at(104), limit))
 	require.False(t, l.isSmall(at(105), limit))
+}
+
+func TestLeaderWithASlowDiskOrLinkMakesWay(t *testing.T) {
+	for name, slowDown := range map[string]func(*cluster){
+		"disk": func(c *cluster) { c.disks[1].slow.Store(int64(19 * time.Millisecond)) },
+		"link": func(c *cluster) { c.slowDown(1, 10*time.Millisecond, 1e9) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := ledBy(t, 1, nil)
+			slowDown(c)
+			before := c.longestWrite(2, 0, func() { time.Sleep(2 * time.Second) })
+			c.longestWrite(2, 0, func() { time.Sleep(8 * time.Second) })
+			after := c.longestWrite(2, 0, func() { time.Sleep(2 * time.Second) })
+			t.Logf("slow %s: a write takes up to %v, and %v after the transfer", name, before, after)
+			require.Less(t, after, before/slowLeaderFactor)
+		})
+	}
 }

@@ -72,6 +72,8 @@ func TestReplacedProcessDisturbsNobody(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, old.Status().Superseded)
 		require.False(t, old.Status().Votes)
+		_, err = old.Invoke(withinTimeouts(t, 1), "anne")
+		require.ErrorIs(t, err, ErrRemoved)
 	})
 }
 

@@ -76,7 +76,7 @@ func (p *pinger) pingBulk(to paxos.Address) {
 func (m *core) handlePing(from paxos.Address, p ping) {
 	urgent := p.number&urgentPing != 0
 	m.outbox.sendUrgentPart(from, func(frame []byte) []byte {
-		frame = appendLatency(frame, p.number, m.latency.localLatency(currentMembers(m.node)))
+		frame = appendLatency(frame, p.number, m.latency.localLatency(currentMembers(m.node), 0))
 		if urgent {
 			// The condition must come last, because a part without one erases it.
 			frame = appendCondition(frame, p.number, m.localCondition())

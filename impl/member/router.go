@@ -36,8 +36,12 @@ type router struct {
 
 	// See forwarding.go.
 	forwarded   [paxos.MaxAddress + 1]callTable // the commands of each peer, under its IDs
+	relayed     usage                           // those of them that are also in calls
 	watchedAt   time.Time                       // when overdue commands were last looked for
 	listedAt    time.Time                       // when the leader last said which commands it holds
+	lostAt      time.Time                       // when it last held none
+	failures    uint                            // see suspectsLeader; since the last response
+	markedAt    time.Time                       // when it was last sent a marker
 	respondedAt time.Time                       // when it last responded to one, or was reported as stalled
 
 	session      uint64 // 0 while the member has none
@@ -47,11 +51,17 @@ type router struct {
 
 // submit accepts the command of a local client.
 func (r *router) submit(c *call) {
-	if r.calls.pending.fits(c, r.limits.queue) {
+	if r.local().fits(c, r.limits.queue) {
 		r.add(c)
 	} else {
 		r.responses.add(c, response{err: ErrBusy})
 	}
+}
+
+// local returns the pending commands without those of peers, which must not use up the clients'
+// limit.
+func (r *router) local() usage {
+	return usage{r.calls.pending.calls - r.relayed.calls, r.calls.pending.bytes - r.relayed.bytes}
 }
 
 // add gives a command the next request ID, and queues it.
@@ -90,7 +100,7 @@ func (r *router) cancel(c *call) {
 // isObsolete reports whether a queued command has been canceled or completed.
 func (r *router) isObsolete(c *call) bool { return !c.pending }
 
-func (r *router) pendingCalls() int      { return r.calls.pending.calls }
+func (r *router) pendingCalls() int      { return r.local().calls }
 func (r *router) currentSession() uint64 { return r.session }
 func (r *router) hasQueued() bool        { return len(r.queued) > 0 }
 
@@ -121,6 +131,7 @@ func (r *router) redirect(leader paxos.Address) {
 	r.leader = leader
 	r.outbox.forgetInFlight(leader) // it may have received them before it led
 	r.queued, r.held = nil, nil
+	r.relayed = usage{}
 	for peer := range r.forwarded {
 		for _, c := range r.forwarded[peer].all() {
 			r.forwarded[peer].remove(c)
@@ -199,6 +210,7 @@ func (r *router) complete(c *call, a batch.Answer) {
 		r.outbox.sendPart(c.from, func(frame []byte) []byte { return appendResponse(frame, c.id, a) })
 	case !r.calls.remove(c): // already completed or canceled
 	case c.relays != nil:
+		r.relayed.remove(c)
 		r.complete(c.relays, a)
 	case c == r.openSession:
 		r.openSession = nil

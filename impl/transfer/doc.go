@@ -17,7 +17,8 @@
 // Slot, size and checksum identify a snapshot. While chunks arrive, the receiver ignores other
 // offers. After [Patience] without a chunk, it resumes with the next offer of the same snapshot,
 // from any member. After three times as long, or if it has no chunk yet, it starts over with any
-// offer. So a transfer succeeds once a connection lasts, however many snapshots are offered.
+// offer. So a transfer succeeds once a connection lasts, however many snapshots are offered. A
+// caller that knows the sender to be gone can end the wait with [Receiver.GiveUpSender].
 //
 // The package has no goroutine, clock or I/O. Package member sends the messages and supplies the
 // time.
