@@ -114,6 +114,10 @@ type proposeFilter struct {
 	*nodeContext
 	since  time.Time
 	passed []paxos.Proposal // since then, without their inputs
+
+	asked    paxos.Address // the last request for missing decisions
+	askedFor paxos.Slot
+	askedAt  time.Time
 }
 
 func (f *proposeFilter) admit(p paxos.Proposal) bool {
@@ -126,5 +130,15 @@ func (f *proposeFilter) admit(p paxos.Proposal) bool {
 		return false // a no-op only asks for the decision
 	}
 	f.passed = append(f.passed, p)
+	return true
+}
+
+// admitRequest thins out the requests for one missing slot. A Replica that is far behind makes one
+// for each new decision, and an earlier release responds to each with a whole batch.
+func (f *proposeFilter) admitRequest(to paxos.Address, slot paxos.Slot) bool {
+	if to == f.asked && slot == f.askedFor && f.now.Sub(f.askedAt) < f.scaled(paxos.CatchupInterval/2) {
+		return false
+	}
+	f.asked, f.askedFor, f.askedAt = to, slot, f.now
 	return true
 }
