@@ -87,11 +87,18 @@ func newAdmission(ctx *nodeContext) *admission {
 
 // admitVote reports whether the node may handle an Accept.
 func (a *admission) admitVote(node *paxos.Node, m paxos.Accept) bool {
-	if node.Acceptor == nil ||
-		a.votes.admit(&node.Acceptor.Accepted, node.Replica.Slot, m.Slot, m.Proposal, a.limits.backlogBytes) {
+	if node.Acceptor == nil {
 		return true
 	}
-	a.log.Warn("not voting until the state machine catches up", "slot", node.Replica.Slot, "refused", m.Slot)
+
+	// Later votes must not crowd out those that they wait for, or the log would advance by one slot
+	// for each retransmission. These exceed the limit by what a leader has in flight.
+	votes, next := &node.Acceptor.Accepted, node.Replica.Slot
+	fillsGap := m.Slot < min(votes.Last(), next+currentSettings.alpha)
+	if a.votes.admit(votes, next, m.Slot, m.Proposal, a.limits.backlogBytes) || fillsGap {
+		return true
+	}
+	a.log.Warn("not voting until the state machine catches up", "slot", next, "refused", m.Slot)
 	return false
 }
 

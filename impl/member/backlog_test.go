@@ -46,3 +46,23 @@ func TestBacklogAgainstExactCount(t *testing.T) {
 		require.NotZero(t, refusals, "seed %d", seed)
 	}
 }
+
+func TestVoteThatFillsAGapIsAdmittedAtTheLimit(t *testing.T) {
+	a := newAdmission(testContext())
+	a.limits.backlogBytes = 1
+	node := &paxos.Node{Acceptor: &paxos.Acceptor{}, Replica: &paxos.Replica{Slot: 1}}
+	node.Acceptor.Accepted.Put(100, paxos.Vote{})
+	for slot, want := range map[paxos.Slot]bool{2: true, 64: true, 65: false, 101: false} {
+		require.Equal(t, want, a.admitVote(node, paxos.Accept{Slot: slot}), slot)
+	}
+}
+
+func TestRequestForAMissingSlotPassesOncePerInterval(t *testing.T) {
+	f := &proposeFilter{nodeContext: testContext()}
+	require.True(t, f.admitRequest(2, 5))
+	require.False(t, f.admitRequest(2, 5))
+	require.True(t, f.admitRequest(3, 5))
+	require.True(t, f.admitRequest(3, 6))
+	f.now = f.now.Add(paxos.CatchupInterval / 2)
+	require.True(t, f.admitRequest(3, 6))
+}

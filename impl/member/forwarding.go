@@ -140,8 +140,11 @@ func (r *router) watchForwarded(applyTime time.Duration) (stalled bool) {
 // keeps losing commands, responses or pings. The fault may be this node's, so the reports back off.
 func (r *router) suspectsLeader() bool {
 	const minFailures = 8
-	recent := r.peers.recent()
-	if r.lostAt.Before(recent) && r.peers.peers[r.leader].aliveAt.After(recent) {
+	leader, recent := &r.peers.peers[r.leader], r.peers.recent()
+	hasLost := r.lostAt.After(recent) || leader.aliveAt.Before(recent)
+	// Without pings there is no such evidence, but small commands are not held up by the link.
+	mustHaveLost := !leader.detailed && r.calls.pending.bytes <= largeMessage
+	if !hasLost && !mustHaveLost {
 		return false // it may merely be slow
 	}
 	r.failures++

@@ -50,7 +50,7 @@ var lowLimits = limits{
 	fetchTimeout:   time.Second,
 	idsPerSegment:  64,
 	minWindow:      64 << 10,
-	maxWindow:      256 << 10,
+	maxWindow:      128 << 10,
 	sessions:       4,
 }
 
