@@ -110,6 +110,11 @@ func (r *roster) scaleOf(a paxos.Address) float64 {
 	return float64(max(r.own.leaderTimeout, r.peers[a].leaderTimeout)) / float64(paxos.LeaderTimeout)
 }
 
+// mayRunRelease5 reports whether a peer has not shown that it runs a later release.
+func (r *roster) mayRunRelease5(a paxos.Address) bool {
+	return a != r.self && r.peers[a].leaderTimeout == 0
+}
+
 // isDisconnected reports whether the network knows that it cannot send to a peer.
 func (r *roster) isDisconnected(a paxos.Address) bool {
 	links, ok := r.outbox.network.(Links)
