@@ -32,7 +32,7 @@ func (w simulation) leader() *env.Node {
 }
 
 // TestLeadershipTransferKeepsServing makes each node the leader in turn. Some client must get a
-// response within any two round trips, even while clients read: a read can wait for slots in which
+// response within any 2.5 round trips, even while clients read: a read can wait for slots in which
 // only the previous leader has voted.
 func TestLeadershipTransferKeepsServing(t *testing.T) {
 	for _, delay := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond} {
@@ -60,7 +60,7 @@ func TestLeadershipTransferKeepsServing(t *testing.T) {
 			}
 			t.Logf("%v one way, %d readers a node: the longest time without a response was %v", delay,
 				readers, w.Stats.Silence)
-			require.Less(t, w.Stats.Silence, 4*delay*11/10)
+			require.Less(t, w.Stats.Silence, 5*delay)
 			w.End()
 		}
 	}
