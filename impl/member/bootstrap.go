@@ -22,15 +22,14 @@ var ErrNoResponse = errors.New("cannot bootstrap before all configured nodes hav
 // longer. List the nodes that are known not to run yet as absent. A majority of the initial members
 // must run. After an error the member keeps running, and joins a cluster if there is one.
 func (m *Member) Bootstrap(ctx context.Context, absent ...paxos.Address) error {
-	done := make(chan error, 1)
-	r := &bootstrapRequest{done: func(err error) { done <- err }}
+	r := &bootstrapRequest{}
 	for _, a := range absent {
 		if a == 0 || a > paxos.MaxAddress {
 			return fmt.Errorf("%w: %v is not a valid node ID", ErrNoMember, a)
 		}
 		r.absent = r.absent.With(a)
 	}
-	return m.request(ctx, r, func() { m.core.bootstrapper.cancel(r) }, done, ErrUnknown)
+	return request(ctx, m, r, &r.done, m.core.requestBootstrap, m.core.bootstrapper.cancel, ErrUnknown)
 }
 
 // bootstrapper decides when an empty node may bootstrap the cluster.

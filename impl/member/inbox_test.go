@@ -51,7 +51,7 @@ func TestInboxLimitCountsOnlyQueuedFrames(t *testing.T) {
 		require.Len(t, items, 2, "the third has no room")
 	}
 	require.NoError(t, b.put(2*maxInboxBytes, input{from: 2, message: paxos.Stalled{}}))
-	require.NoError(t, b.post(&storedSnapshot{}))
+	require.NoError(t, b.post(stateChecksum{}))
 	items, err := b.takeAll(nil)
 	require.NoError(t, err)
 	require.Len(t, items, 2, "what this process says is never lost")

@@ -15,6 +15,9 @@ type writeLatency struct {
 
 // latencyTracker compares the members' disks and links, as the probes report them, so that a much
 // slower member does not remain the leader.
+//
+// Gain: beside a leader whose fsync takes 20 ms, a write takes 1 ms instead of 20 in virtual time;
+// see TestLeaderWithASlowDiskOrLinkMakesWay.
 type latencyTracker struct {
 	*nodeContext
 	peers *peerMonitor

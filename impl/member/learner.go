@@ -12,9 +12,8 @@ import (
 // vote counts; at a node that votes it does nothing. After an error that wraps ErrUnknown, the node
 // may still become a member.
 func (m *Member) Promote(ctx context.Context) error {
-	done := make(chan error, 1)
-	r := &promotionRequest{done: func(err error) { done <- err }}
-	return m.request(ctx, r, func() { m.core.promoter.cancel(r) }, done, ErrUnknown)
+	r := &promotionRequest{}
+	return request(ctx, m, r, &r.done, m.core.promoter.add, m.core.promoter.cancel, ErrUnknown)
 }
 
 // promoter decides when a node without a vote asks for one. Quorums count a new voter at once, so

@@ -55,7 +55,6 @@ func currentMembers(node *paxos.Node) paxos.Addresses {
 }
 
 func (s *membership) isRemoved() bool                   { return s.stage >= paxos.StageRemoved }
-func (s *membership) currentList() []paxos.Address      { return s.current }
 func (s *membership) currentAndFuture() paxos.Addresses { return s.all }
 
 // refresh catches up with the membership changes that the node has applied, and passes new members
@@ -86,9 +85,10 @@ func (s *membership) refresh(node *paxos.Node, network Network) bool {
 }
 
 var stageMessages = [...]string{
-	paxos.StageLearner:    "no vote yet: unless it is a learner, the node requests one when it has caught up",
-	paxos.StageVoter:      "the node is a voter",
-	paxos.StageRemoved:    "removed from the cluster: this process may exit once the request for its removal has succeeded",
+	paxos.StageLearner: "no vote yet: unless it is a learner, the node requests one when it has caught up",
+	paxos.StageVoter:   "the node is a voter",
+	paxos.StageRemoved: "removed from the cluster: " +
+		"this process may exit once the request for its removal has succeeded",
 	paxos.StageSuperseded: "no vote: it was given to a later data directory of this node",
 }
 

@@ -163,6 +163,6 @@ func (o *oversizedFrames) tick() {
 
 	to, wants := o.incoming.Wants(o.now)
 	for _, w := range wants {
-		o.outbox.sendUrgentPart(to, func(frame []byte) []byte { return appendChunkRequest(frame, w) })
+		o.outbox.sendUrgentPart(to, appendChunkRequest(nil, w))
 	}
 }

@@ -28,5 +28,3 @@ func (l *panicLog) record(panics []machinePanic) {
 			"stack", strings.TrimSpace(p.stack))
 	}
 }
-
-func (l *panicLog) fillStatus(s *Status) { s.Panics = l.count }

@@ -62,7 +62,7 @@ func (p *pinger) sentAt(number uint64) (t time.Time, ok bool) {
 
 // pingUrgent pings a peer, and reports whether the peer supports that.
 func (p *pinger) pingUrgent(to paxos.Address) bool {
-	return p.outbox.sendIfSupported(to, func(frame []byte) []byte { return appendPing(frame, urgentPing|p.number()) })
+	return p.outbox.sendIfSupported(to, appendPing(nil, urgentPing|p.number()))
 }
 
 // pingBulk pings a peer behind the large messages of earlier turns, unless it has just done so.
@@ -74,17 +74,11 @@ func (p *pinger) pingBulk(to paxos.Address) {
 }
 
 func (m *core) handlePing(from paxos.Address, p ping) {
-	urgent := p.number&urgentPing != 0
-	m.outbox.sendUrgentPart(from, func(frame []byte) []byte {
-		frame = appendLatency(frame, p.number, m.latency.localLatency(currentMembers(m.node), 0))
-		if urgent {
-			// The condition must come last, because a part without one erases it.
-			frame = appendCondition(frame, p.number, m.localCondition())
-		}
-		return frame
-	})
-
-	if !urgent {
+	m.outbox.sendUrgentPart(from, appendLatency(nil, p.number, m.latency.localLatency(currentMembers(m.node), 0)))
+	if p.number&urgentPing != 0 {
+		// The condition must come last, because a part without one erases it.
+		m.outbox.sendUrgentPart(from, appendCondition(nil, p.number, m.localCondition()))
+	} else {
 		// If this overtook a large response, the peer would take that command for lost.
 		m.outbox.sendBulkPart(from, appendHeld(nil, p.number, m.router.heldFor(from)))
 	}

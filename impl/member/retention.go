@@ -68,10 +68,14 @@ const (
 	logRequestTimeout  = 5 * logRequestInterval
 )
 
-// logRequester sends the logRequests of this member.
-type logRequester struct {
+// logPins sends this member's logRequests, and holds those of its peers.
+//
+// Invariant: every pin expires unless its peer renews it, so a peer that has died cannot keep the
+// log from being truncated.
+type logPins struct {
 	*nodeContext
 	outbox *outbox
+	pins   [paxos.MaxAddress + 1]logPin
 
 	active      bool       // from the offer of a snapshot until the member has caught up
 	snapshot    paxos.Slot // the latest snapshot since then
@@ -80,47 +84,38 @@ type logRequester struct {
 }
 
 // observeRestore is called when a peer's snapshot has been restored.
-func (c *logRequester) observeRestore(slot paxos.Slot, took time.Duration) {
-	c.active = true
-	c.restores++
-	if c.restores > 2 { // two may come from different peers
-		c.log.Warn("restored another snapshot without catching up: the peers truncate their logs first; "+
-			"make Restore faster, or raise the checkpoint size", "snapshots", c.restores, "slot", slot, "took", took)
+func (p *logPins) observeRestore(slot paxos.Slot, took time.Duration) {
+	p.active = true
+	p.restores++
+	if p.restores > 2 { // two may come from different peers
+		p.log.Warn("restored another snapshot without catching up: the peers truncate their logs first; "+
+			"make Restore faster, or raise the checkpoint size", "snapshots", p.restores, "slot", slot, "took", took)
 	}
 }
 
 // tick sends a request if one is due. snapshot is the slot of the snapshot that is being fetched or
 // restored, or 0. r is nil until the node has joined.
-func (c *logRequester) tick(r *paxos.Replica, snapshot paxos.Slot, caughtUp func() bool, peers func() paxos.Addresses) {
+func (p *logPins) tick(r *paxos.Replica, snapshot paxos.Slot, caughtUp func() bool, peers func() paxos.Addresses) {
 	needed := snapshot
 	switch {
-	case snapshot != 0 && (snapshot != c.snapshot || !c.active):
-		c.active, c.snapshot = true, snapshot
-	case !c.active:
+	case snapshot != 0 && (snapshot != p.snapshot || !p.active):
+		p.active, p.snapshot = true, snapshot
+	case !p.active:
 		return
 	case snapshot == 0 && (r == nil || caughtUp()):
-		c.active, c.restores = false, 0
-	case c.now.Sub(c.requestedAt) < c.scaled(logRequestInterval):
+		p.active, p.restores = false, 0
+	case p.now.Sub(p.requestedAt) < p.scaled(logRequestInterval):
 		return
 	case snapshot == 0:
 		needed = r.Slot
 	}
 
-	c.requestedAt = c.now
+	p.requestedAt = p.now
 	for _, peer := range peers().List() {
-		if peer != c.self {
-			c.outbox.sendUrgentPart(peer, func(frame []byte) []byte { return appendLogRequest(frame, needed) })
+		if peer != p.self {
+			p.outbox.sendUrgentPart(peer, appendLogRequest(nil, needed))
 		}
 	}
-}
-
-// logPins holds the logRequests of the peers.
-//
-// Invariant: every pin expires unless its peer renews it, so a peer that has died cannot keep the
-// log from being truncated.
-type logPins struct {
-	*nodeContext
-	pins [paxos.MaxAddress + 1]logPin
 }
 
 type logPin struct {

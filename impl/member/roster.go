@@ -157,7 +157,7 @@ func (r *roster) greetAll() {
 func (r *roster) greetStranger(a paxos.Address) {
 	if p := &r.peers[a]; r.now.Sub(p.greetedAt) >= r.scaled(greetingInterval) {
 		p.greetedAt = r.now
-		r.outbox.sendUrgentPart(a, func(frame []byte) []byte { return appendGreeting(frame, &greeting{}) })
+		r.outbox.sendUrgentPart(a, appendGreeting(nil, &greeting{}))
 	}
 }
 
@@ -190,7 +190,7 @@ func (r *roster) tick(members, configured paxos.Addresses, flags greetingFlags) 
 		due := r.now.Sub(p.greetedAt) >= r.scaled(greetingInterval)
 		if a != r.self && due && !r.isDisconnected(a) {
 			p.greetedAt = r.now
-			r.outbox.sendUrgentPart(a, func(frame []byte) []byte { return appendGreeting(frame, r.greetingFor(a)) })
+			r.outbox.sendUrgentPart(a, appendGreeting(nil, r.greetingFor(a)))
 			r.pings.pingUrgent(a)
 		}
 	}

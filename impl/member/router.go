@@ -100,9 +100,8 @@ func (r *router) cancel(c *call) {
 // isObsolete reports whether a queued command has been canceled or completed.
 func (r *router) isObsolete(c *call) bool { return !c.pending }
 
-func (r *router) pendingCalls() int      { return r.local().calls }
-func (r *router) currentSession() uint64 { return r.session }
-func (r *router) hasQueued() bool        { return len(r.queued) > 0 }
+func (r *router) pendingCalls() int { return r.local().calls }
+func (r *router) hasQueued() bool   { return len(r.queued) > 0 }
 
 func (r *router) enqueue(c *call) {
 	c.forwardedAt = time.Time{} // so that it is not queued again while it waits

@@ -35,12 +35,7 @@ func (s *senderTest) offer(slot paxos.Slot) {
 // finishTasks returns what is sent once all tasks have finished.
 func (s *senderTest) finishTasks(t *testing.T) []input {
 	for _, task := range s.tasks {
-		switch e := task().event.(type) {
-		case snapshotPrepared:
-			s.handlePrepared(e)
-		case chunkRead:
-			s.handleChunkRead(e)
-		}
+		task().event.(action)(nil)
 	}
 	s.tasks = nil
 	return s.network.drain(t, s.outbox)

@@ -272,7 +272,7 @@ func BenchmarkState(b *testing.B) {
 			longest, first := time.Duration(0), <-began
 			for len(ended) == 0 {
 				asked, looked := time.Now(), make(chan bool)
-				nobody := &removalRequest{member: paxos.MaxAddress, done: func(error) { close(looked) }}
+				nobody := Leave(paxos.MaxAddress, func(error) { close(looked) }).event
 				_ = p.first.inbox.post(nobody)
 				<-looked
 				longest = max(longest, time.Since(asked))

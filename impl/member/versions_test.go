@@ -146,7 +146,9 @@ func TestUpgradeRepeatsLostEntriesAndWaitsForTheCheckpoint(t *testing.T) {
 	u := &upgrader{nodeContext: testContext(), propose: func(c batch.Command) { proposed = append(proposed, c) },
 		catchUp: alreadyCaughtUp}
 	u.handleControlEntry("knows N2 9", 7) // from before the request
-	u.add(&upgradeRequest{done: func(version uint64, _ error) { activated = append(activated, version) }})
+	r := &upgradeRequest{}
+	r.done = func(error) { activated = append(activated, r.activated) }
+	u.add(r)
 	members := threeMembers.List()
 	requireRepeated := func(want batch.Command) {
 		t.Helper()
@@ -175,20 +177,24 @@ func TestUpgradeRepeatsLostEntriesAndWaitsForTheCheckpoint(t *testing.T) {
 
 func TestUpgradeOutlastsThePollOfAnotherUpgrade(t *testing.T) {
 	var activated []uint64
-	done := func(version uint64, err error) {
-		require.NoError(t, err)
-		activated = append(activated, version)
+	newRequest := func() *upgradeRequest {
+		r := &upgradeRequest{}
+		r.done = func(err error) {
+			require.NoError(t, err)
+			activated = append(activated, r.activated)
+		}
+		return r
 	}
 	u := &upgrader{nodeContext: testContext(), propose: func(batch.Command) {}, catchUp: alreadyCaughtUp}
 	members := threeMembers.List()
-	u.add(&upgradeRequest{done: done})
+	u.add(newRequest())
 	u.tick(1, true, members, 7)
 	for _, answer := range []string{"knows N1 2", "knows N2 2", "knows N3 2"} {
 		u.handleControlEntry(answer, 7)
 	}
 	u.tick(1, true, members, 7) // proposes version 2
 
-	u.add(&upgradeRequest{done: done})
+	u.add(newRequest())
 	u.tick(1, true, members, 7) // discards the answers
 	u.tick(1, true, members, 7)
 	require.Empty(t, activated, "version 1 is still active")
