@@ -122,13 +122,22 @@ func (n *Node) Crash(power bool) {
 		n.Disk.inFlight = 0
 
 		w.Stats.Crashes++
+if !n.isWrittenOff() {
 		w.Disruptions++
 		w.DisturbedAt = w.Now
 		w.HealedAt = w.Now
+}
 	}
 	if power {
 		n.Disk.losePower()
 	}
+}
+
+// isWrittenOff reports whether the cluster does without the node anyway, so that another failure
+// there excuses nothing.
+func (n *Node) isWrittenOff() bool {
+	mayLead := n.ID == n.w.Ballot.Leader
+	return (n.Removed || n.Repeating > 0) && !mayLead
 }
 
 // HoldDown keeps a node from starting for d.

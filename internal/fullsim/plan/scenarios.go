@@ -270,7 +270,9 @@ func (d dice) deployment(o *Options) {
 		{oneOf(d, 3, 3, 2, 5), []Kind{Foreign, Foreign}},
 		{oneOf(d, 4, 5), []Kind{StaleRemove}},
 		{3, []Kind{Diverge}},
-		{oneOf(d, 3, 1, 1, 2), []Kind{Learn, Move, Learn, Promote}},
+{3, []Kind{Rotate}},
+{1, []Kind{Learn, Move, Move}},
+		{oneOf(d, 3, 3, 1, 2), []Kind{Learn, Move, Learn, Promote}},
 		{oneOf(d, 3, 2), []Kind{Move, Move, Move, Lose}},
 	}...)
 	o.Nodes = plan.nodes
@@ -450,7 +452,7 @@ func (d dice) laggard(o *Options) {
 	o.Away = 0
 	o.Sustain = 0
 	o.CheckpointBytes = 100_000
-	o.Window = 1000
+	o.Window = 10
 	o.CompareEvery = 0
 	o.StateTime = oneOf(d, 200*ms, 400*ms)
 	o.State = oneOf(d, 1000, 1_100_000)
@@ -607,10 +609,13 @@ func (d dice) partitions(o *Options) {
 	o.Nodes = 5
 	o.Sustain = 100 * ms
 	o.CheckpointBytes = 1
-	o.Window = 1
 	o.StateTime = min(o.StateTime, 20*ms)
+	o.Window = oneOf[paxos.Slot](d, 1000, 1)
 	for i := range time.Duration(4) {
 		at := time.Second + i*2*time.Second
+		if d.oneIn(2) { // the leader goes on after it is deposed
+			o.schedule(Fault{At: at, Kind: Deaf, Node: 1, For: 1800 * ms, When: Leading, Follow: true})
+		}
 		o.schedule(Fault{At: at, Kind: Partition, Node: 1, For: 1800 * ms})
 		for range 3 {
 			o.schedule(Fault{At: at + 400*ms + d.tenths(10), Kind: Kill, Node: d.node(o), For: ms})

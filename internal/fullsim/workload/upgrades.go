@@ -9,10 +9,10 @@ import (
 	"multipaxos/internal/fullsim/plan"
 )
 
-// upgrade restarts the nodes one by one with a binary that knows the next version of the state
+// upgrade restarts the nodes one by one with a binary that knows a later version of the state
 // machine, and calls Upgrade. The operator may forget a node, and Upgrade must then fail.
 func (o *operator) upgrade(forgettable *env.Node, d time.Duration) {
-	o.NewestBinary = min(o.NewestBinary+1, uint64(max(o.Versions, 1)))
+	o.NewestBinary = min(o.NewestBinary+pick[uint64](o.World, 1, 1, 2), uint64(max(o.Versions, 1)))
 	forgets := o.OneIn(4)
 	for i := 0; i < len(o.Nodes); i++ { // nodes may join meanwhile
 		n := o.Nodes[i]
