@@ -171,9 +171,9 @@ func (s *Server) noteFailure() {
 	p := s.w.Running
 	s.MayStop = s.MayStop || p.Owner == s && !p.SnapshotTask
 	s.Failures++
-if !s.Node.isWrittenOff() {
-	s.w.DisturbedAt = s.w.Now
-}
+	if !s.Node.isWrittenOff() {
+		s.w.DisturbedAt = s.w.Now
+	}
 }
 
 func (d *Disk) suspend(took time.Duration) {

@@ -122,11 +122,11 @@ func (n *Node) Crash(power bool) {
 		n.Disk.inFlight = 0
 
 		w.Stats.Crashes++
-if !n.isWrittenOff() {
-		w.Disruptions++
-		w.DisturbedAt = w.Now
-		w.HealedAt = w.Now
-}
+		if !n.isWrittenOff() {
+			w.Disruptions++
+			w.DisturbedAt = w.Now
+			w.HealedAt = w.Now
+		}
 	}
 	if power {
 		n.Disk.losePower()

@@ -270,8 +270,8 @@ func (d dice) deployment(o *Options) {
 		{oneOf(d, 3, 3, 2, 5), []Kind{Foreign, Foreign}},
 		{oneOf(d, 4, 5), []Kind{StaleRemove}},
 		{3, []Kind{Diverge}},
-{3, []Kind{Rotate}},
-{1, []Kind{Learn, Move, Move}},
+		{3, []Kind{Rotate}},
+		{1, []Kind{Learn, Move, Move}},
 		{oneOf(d, 3, 3, 1, 2), []Kind{Learn, Move, Learn, Promote}},
 		{oneOf(d, 3, 2), []Kind{Move, Move, Move, Lose}},
 	}...)

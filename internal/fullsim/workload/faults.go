@@ -72,9 +72,9 @@ func (w *Workload) repeat(n *env.Node, f plan.Fault) {
 
 	n.Repeating++
 	for w.Now < until {
-w.ActiveFaults++
+		w.ActiveFaults++
 		w.Wait(time.Millisecond + w.UpTo(f.Repeat/25))
-w.ActiveFaults--
+		w.ActiveFaults--
 		w.inject(n, f)
 	}
 	n.Repeating--

@@ -52,8 +52,8 @@ func (o *operator) rotate(absent *env.Node) {
 	o.remove(known[0], nil)
 
 	added := o.Nodes[len(o.Nodes)-1]
-added.PowerCycle() // or it might lead, and no election would be needed
-added.InMaintenance = false
+	added.PowerCycle() // or it might lead, and no election would be needed
+	added.InMaintenance = false
 	absent.InMaintenance = false
 	absent.Release()
 	o.InParallel(1+len(known)/2, func(i int) { o.takeDown(known[i], false, 25*o.Timeout()) })
