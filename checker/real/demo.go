@@ -28,8 +28,8 @@ type script struct {
 // explains each step. The nodes are stopped afterwards.
 func (c *Cluster) Demo(ctx context.Context, out io.Writer, clients int) error {
 	s := &script{Cluster: c, ctx: ctx, out: out, clients: clients}
-	return s.run(s.startNodes, s.startClients, s.failOver, s.addTwoNodes, s.removeFirstNode, s.replaceDataDirectory,
-		s.failOverWithBareQuorum, s.shutDown)
+	return s.run(s.startNodes, s.startClients, s.failOver, s.addTwoNodes, s.promoteLearner, s.removeFirstNode,
+		s.replaceDataDirectory, s.failOverWithBareQuorum, s.shutDown)
 }
 
 // run runs the steps until one fails, and then stops the clients and the nodes.
@@ -173,8 +173,8 @@ func (s *script) showStable() error {
 
 func (s *script) addTwoNodes() error {
 	var sections, commands []string
-	for range 2 {
-		n, section, err := s.Add()
+	for _, key := range []string{"joins", "learner"} {
+		n, section, err := s.add(key)
 		if err != nil {
 			return err
 		}
@@ -187,7 +187,18 @@ func (s *script) addTwoNodes() error {
 			return err
 		}
 	}
-	return s.showStable()
+	return s.showProgress()
+}
+
+func (s *script) promoteLearner() error {
+	n := s.Nodes[4]
+	s.announce(n.Name+" is a learner. It is killed, restarts from the decisions that it has stored, and is promoted.",
+		fmt.Sprintf("kill -9 %d", n.process.Process.Pid), "cluster serve --node "+n.Name)
+	s.stop(n, syscall.SIGKILL)
+	if err := s.start(n, "restarted"); err != nil {
+		return err
+	}
+	return inOrder(s.command("promote", n.Name), s.showStable)
 }
 
 func (s *script) removeFirstNode() error {
