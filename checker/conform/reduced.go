@@ -171,7 +171,12 @@ func (r *reducedGraph) stepsOf(at cellOf) (list []cellStep, err error) {
 	}
 	var inbox []uint32
 	for _, m := range r.graph.Cell(at.inbox).Inbox {
-		if !r.config.Reaches(m, int(at.node)+1) {
+		if self := int(at.node) + 1; m.To != self {
+			if r.config.Reaches(m, self) {
+				copied := *m
+				copied.To = self
+				inbox = append(inbox, r.codeMessage(&copied))
+			}
 			continue
 		}
 		id, known := r.asSent[m]
