@@ -55,8 +55,7 @@ func TestBackgroundCheckpointHasSnapshotState(t *testing.T) {
 				require.Equal(t, state, below)
 				var out Out
 				n.WriteState(s.Slot, state, &out)
-				want := Checkpointed{Slot: s.Slot, First: s.Slot - 1, State: state, Retained: true}
-				require.Equal(t, []Write{want}, out.Writes)
+				require.Equal(t, []Write{Checkpointed{s.Slot, s.Slot - 1, state, true}}, out.Writes)
 				require.Equal(t, []Alarm{{Timer{n.Replica.ID(), CheckpointTimeout}, CatchupInterval}}, out.Alarms)
 				out.Reset()
 				n.WriteState(s.Slot, state, &out) // the node already has this checkpoint
