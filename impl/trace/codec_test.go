@@ -2,6 +2,7 @@ package trace
 
 import (
 	"bytes"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"math"
@@ -19,36 +20,55 @@ import (
 
 var scale = flag.Int("scale", 1, "factor for the number of random inputs in the randomized tests")
 
-// accepts reports whether a codec accepts a line, given the node's previous state, and returns the
-// new state.
-func accepts(h Header, before State, line []byte) (after State, ok bool) {
-	c := codec{header: h}
+// codecAt returns a codec to which every node has the given state.
+func codecAt(h Header, s State) *codec {
+	c := &codec{header: h}
 	for i := range c.states {
-		c.states[i] = before
+		c.states[i] = s
 	}
-	var e Event
-	c.startDecoding(line)
+	return c
+}
+
+func decodeLine(h Header, before State, data []byte) (e Event, err error) {
+	c := codecAt(h, before)
+	c.startDecoding(data)
 	if c.event(&e); c.err == nil {
 		c.stateChange(&e)
 	}
-	return e.State, c.finishDecoding() == nil
+	return e, c.finishDecoding()
 }
 
-// agree decodes a line with the codec and with the reference, and reports whether they accept it.
-// They must agree on that, and on the new state.
-func agree(t *testing.T, h Header, before State, line []byte) bool {
-	want, accepted := (&refCodec{header: h}).accepts(before, line)
-	got, ok := accepts(h, before, line)
-	require.Equal(t, accepted, ok, "%s", line)
-	if accepted && strings.Contains(string(line), `"state":`) {
-		require.Empty(t, Diff(want, got), "%s", line)
+// accepts reports whether the codec accepts a line, given the node's previous state. If so, the
+// line must be what both the codec and encoding/json write for its content.
+func accepts(t *testing.T, h Header, before State, data []byte) bool {
+	e, err := decodeLine(h, before, data)
+	if err != nil {
+		return false
 	}
-	return accepted
+	again, err := codecAt(h, before.clone()).encode(&e)
+	require.NoError(t, err)
+	require.Equal(t, string(data)+"\n", string(again))
+
+	var l line
+	require.NoError(t, json.Unmarshal(data, &l))
+	requireJSON(t, l, data)
+	if e.Message != nil {
+		requireJSON(t, e.Message.Message, l.Message.Fields)
+	}
+	for i, w := range e.Writes {
+		requireJSON(t, w, l.Writes[i].Fields)
+	}
+	return true
 }
 
-// The reference must decode each line of runs with all faults, and encode it to the same bytes.
-// Then both decode each line with one byte changed.
-func TestCodecMatchesReferenceOnRuns(t *testing.T) {
+func requireJSON(t *testing.T, value any, data []byte) {
+	want, err := json.Marshal(value)
+	require.NoError(t, err)
+	require.Equal(t, string(want), string(data))
+}
+
+// Each line of runs with all faults is decoded as it is, and with one byte changed.
+func TestLinesOfRunsAreCanonical(t *testing.T) {
 	accepted, refused := 0, 0
 	for seed := range uint64(3 * *scale) {
 		n := 1 + 2*int(seed%3)
@@ -59,10 +79,10 @@ func TestCodecMatchesReferenceOnRuns(t *testing.T) {
 			before := r.codec.states
 			e, err := r.Next()
 			require.NoError(t, err, "line %d", i+2)
-			require.True(t, agree(t, r.Header(), before[e.Node], []byte(line)), "%s", line)
+			require.True(t, accepts(t, r.Header(), before[e.Node], []byte(line)), "%s", line)
 			changed := []byte(line)
 			changed[random.IntN(len(changed))] = `0123456789{}[]",:N\nxé<`[random.IntN(24)]
-			if string(changed) == line || !agree(t, r.Header(), before[e.Node], changed) {
+			if string(changed) == line || !accepts(t, r.Header(), before[e.Node], changed) {
 				refused++
 			} else {
 				accepted++
@@ -79,46 +99,47 @@ func (s State) clone() (copied State) {
 	return copied
 }
 
-// Both encoders must produce the same bytes for random events of every type, with all kinds of
-// strings.
-func TestEncoderMatchesReference(t *testing.T) {
+// Random events of every type, with all kinds of strings, are read as they were written.
+func TestEventsRoundTrip(t *testing.T) {
 	g := generator{rand.New(rand.NewPCG(1, 1))}
 	seen := map[string]bool{}
 	typeNames := regexp.MustCompile(`"(type|kind|action)":"\w+"`)
 	for range 500 * *scale {
 		before, e := g.state(), g.event()
-		want, err := (&refCodec{header: testHeader(3)}).encode(before, &e)
-		require.NoError(t, err)
-		c := codec{header: testHeader(3)}
-		c.states[e.Node] = before.clone()
+		c := codecAt(testHeader(3), before.clone())
 		line, err := c.encode(&e)
 		require.NoError(t, err)
-		require.Equal(t, string(want), string(line))
 		require.Empty(t, Diff(e.State, c.states[e.Node]), "the encoder's state differs from the event's")
-		require.True(t, agree(t, testHeader(3), before, line[:len(line)-1]), "%s", line)
+		require.True(t, accepts(t, testHeader(3), before, line[:len(line)-1]), "%s", line)
+		read, err := decodeLine(testHeader(3), before, line[:len(line)-1])
+		require.NoError(t, err)
+		require.Empty(t, Diff(e.State, read.State))
+		read.State, e.State = State{}, State{}
+		written, err := json.Marshal(e)
+		require.NoError(t, err)
+		requireJSON(t, read, written)
 		for _, name := range typeNames.FindAllString(string(line), -1) {
 			seen[name] = true
 		}
 	}
-	require.Len(t, seen, len(refMessages)+len(refWrites)+len(timerKinds)+1, "%v", seen)
+	require.Len(t, seen, len(messages)+len(writes)+len(timerKinds)+1, "%v", seen)
 }
 
-// Both decoders must accept the same inputs: correct state changes, changes to another state, and
-// corrupt ones.
-func TestDecoderMatchesReference(t *testing.T) {
+// The inputs are correct state changes, changes to another state, and corrupt ones.
+func TestOnlyCanonicalStateChangesAreAccepted(t *testing.T) {
 	g := generator{rand.New(rand.NewPCG(2, 1))}
 	counts := map[string]int{}
 	for range 400 * *scale {
 		before, other := g.state(), g.state()
 		e := Event{Seq: 1, Node: 1, Action: Cancel, Command: &Command{}, State: g.near(before)}
-		line, err := (&refCodec{header: testHeader(3)}).encode(before, &e)
+		line, err := codecAt(testHeader(3), before.clone()).encode(&e)
 		require.NoError(t, err)
 		line = line[:len(line)-1]
 		for name, changed := range map[string][]byte{"as written": line, "digit": g.digit(line),
 			"piece left out": g.cut(line), "piece twice": g.twice(line)} {
-			counts[fmt.Sprint(name, " ", agree(t, testHeader(3), before, changed))]++
+			counts[fmt.Sprint(name, " ", accepts(t, testHeader(3), before, changed))]++
 		}
-		counts[fmt.Sprint("other ", agree(t, testHeader(3), other, line))]++
+		counts[fmt.Sprint("other ", accepts(t, testHeader(3), other, line))]++
 	}
 	for _, want := range []string{"as written true", "digit true", "digit false", "piece left out true",
 		"piece left out false", "piece twice false", "other true", "other false"} {
@@ -130,7 +151,7 @@ func TestDecoderMatchesReference(t *testing.T) {
 // The codec rejects other encodings of the same JSON value.
 func TestRejectsNonCanonicalJSON(t *testing.T) {
 	const line = `{"seq":1,"time":20,"node":"N1","action":"Cancel","command":{"client_id":1,"seq":18446744073709551615,"input":"a\u003cé\n"}}`
-	require.True(t, agree(t, testHeader(3), State{}, []byte(line)))
+	require.True(t, accepts(t, testHeader(3), State{}, []byte(line)))
 	for _, edit := range [][2]string{{`\u003c`, "<"}, {`\u003c`, `\u003C`}, {"é", `\u00e9`},
 		{`\n`, `\u000a`}, {"a", `\u0061`}, {"é", "\xff"}, {"é", `\ufffd`}, {":20", ":020"}, {":20", ":2e1"},
 		{":20", ":20.0"}, {":20", ":+20"}, {":20", ": 20"}, {"5}", "6}"}, {"5,", "6,"}, {"N1", "N01"}, {"N1", "N64"},
@@ -139,7 +160,7 @@ func TestRejectsNonCanonicalJSON(t *testing.T) {
 		{"}}", `},"in_flight":[]}`}, {`"time":20,`, ""}, {`"time":20,`, `"time":20,"time":20,`}, {"1844", "91844"}} {
 		changed := strings.Replace(line, edit[0], edit[1], 1)
 		if changed != line {
-			require.False(t, agree(t, testHeader(3), State{}, []byte(changed)), "%s", changed)
+			require.False(t, accepts(t, testHeader(3), State{}, []byte(changed)), "%s", changed)
 		}
 	}
 }
@@ -175,7 +196,7 @@ func TestRejectsNonMinimalEvents(t *testing.T) {
 	} {
 		line := `{"seq":1,"time":20,"node":"N1","action":"Cancel","command":{"client_id":1,"seq":1,"input":""},` +
 			contents + `}`
-		require.Equal(t, right, agree(t, testHeader(3), before, []byte(line)), "%s", line)
+		require.Equal(t, right, accepts(t, testHeader(3), before, []byte(line)), "%s", line)
 	}
 }
 
@@ -358,7 +379,7 @@ func (g generator) write() paxos.Write {
 		paxos.Promised{BallotNum: g.ballot()},
 		paxos.Voted{Slot: g.slot(), Vote: g.vote(), Decided: g.slot()},
 		paxos.Scouted{BallotNum: g.ballot()},
-		paxos.Checkpointed{Slot: g.slot(), First: g.slot(), State: g.machineState()},
+		paxos.Checkpointed{Slot: g.slot(), First: g.slot(), State: g.machineState(), Retained: g.chance(2)},
 	}[g.IntN(4)]
 }
 
@@ -370,7 +391,7 @@ func (g generator) envelope() Message {
 // event returns a step with any cause and any effects.
 func (g generator) event() Event {
 	e := Event{Seq: g.small(), Time: time.Duration(g.small() >> 1), Node: g.node(), Action: Cancel, ID: g.small(),
-		Text: g.text(), State: g.state()}
+		Text: g.text(), DeferVote: g.chance(2), State: g.state()}
 	m := g.envelope()
 	switch g.IntN(6) {
 	case 0:
@@ -382,7 +403,8 @@ func (g generator) event() Event {
 		e.Command = &Command{paxos.ClientID(g.small()), g.small(), g.text()}
 	case 3:
 		e.Durable = &paxos.Durable{Disk: g.disk(), BallotNum: g.ballot(), Accepted: table(g, g.vote),
-			Scouted: g.ballot(), Slot: g.slot(), First: g.slot(), Decided: g.slot(), State: g.machineState()}
+			Scouted: g.ballot(), Slot: g.slot(), First: g.slot(), Decided: g.slot(), State: g.machineState(),
+			Retained: g.chance(2)}
 	case 4:
 		e.Member = 1 + g.node()%62
 	case 5:

@@ -188,14 +188,10 @@ func (s *schema) note(title, field string) string {
 }
 
 // types writes a table for each type of a map of readers.
-func types[I any](s *schema, title string, readers map[string]func([]byte) (I, error)) {
+func types[I any](s *schema, title string, kinds map[string]kind[I]) {
 	fmt.Fprintf(&s.out, "\n### Types of %s\n\n%s", title, markdown.Header("type", "fields"))
-	for _, name := range slices.Sorted(maps.Keys(readers)) {
-		value, err := readers[name]([]byte("{}"))
-		if err != nil {
-			panic(err)
-		}
-		t := reflect.TypeOf(value)
+	for _, name := range slices.Sorted(maps.Keys(kinds)) {
+		t := reflect.TypeOf(kinds[name].zero)
 		var list []string
 		for i := range t.NumField() {
 			field, options, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
@@ -212,8 +208,8 @@ func generateSchema(t *testing.T) string {
 	s := &schema{seen: map[reflect.Type]bool{}, left: maps.Clone(notes)}
 	s.fields("Header", reflect.TypeFor[Header]())
 	s.fields("Event", reflect.TypeFor[line]())
-	types(s, "messages", refMessages)
-	types(s, "writes", refWrites)
+	types(s, "messages", messages)
+	types(s, "writes", writes)
 	fmt.Fprintf(&s.out, "\n### Kinds of timers\n\n%s\n", strings.Trim(fmt.Sprint(timerKinds), "[]"))
 	s.out.WriteString("\n### Actions\n\n" + markdown.Header("action", "cause"))
 	for _, action := range slices.Sorted(maps.Keys(causes)) {
