@@ -33,11 +33,10 @@ func Alone(path string, o Options) (steps int, err error) {
 			continue
 		}
 		if _, err := n.step(&record, &out); err != nil {
-			e := &event{Record: record}
 			if h.Roles != journal.RolesVersion {
-				return steps, rolesChanged(path, e)
+				return steps, rolesChanged(path)
 			}
-			return steps, &Violation{h.Node, describeEvent(e), err}
+			return steps, &Violation{h.Node, describeEvent(&event{Record: record}), err}
 		}
 		steps++
 	}

@@ -90,9 +90,9 @@ func (m *merger) reportViolation(node paxos.Address, e *event, err error) {
 
 // rolesChanged is the error for a step of another release that does not replay. That is no evidence
 // of a fault.
-func rolesChanged(path string, e *event) error {
-	return fmt.Errorf("%s: cannot replay %s: the roles have changed since this journal was written; "+
-		"use the release that wrote it", path, describeEvent(e))
+func rolesChanged(path string) error {
+	return fmt.Errorf("%s: the roles have changed since this journal was written, and this version cannot replay it: "+
+		"use the release that wrote it", path)
 }
 
 // describeEvent describes an event in one line.

@@ -125,10 +125,8 @@ func findJournals(dir string) (*journals, error) {
 		if start.Founds { // only the node that bootstraps knows the initial state
 			all.initial[startOf(&start)] = initial
 		}
-		h.Initial, h.Roles = all.header.Initial, all.header.Roles
-		if field, want, got := headerDifference(all.header, h); field != "" {
-			return fmt.Errorf("%s: journal belongs to another cluster: its %s is %v, but %v in %s",
-				path, field, got, want, first)
+		if err := checkSameCluster(all.header, h, first, path); err != nil {
+			return err
 		}
 		all.files++
 		all.bytes += info.Size()
@@ -186,6 +184,22 @@ func readRecord(r *journal.Reader) (record journal.Record, more bool, err error)
 		return record, false, nil
 	}
 	return record, err == nil, err
+}
+
+// checkSameCluster compares a journal's header with the first one.
+func checkSameCluster(first, h journal.Header, firstPath, path string) error {
+	upgraded := h.Roles != first.Roles
+	h.Initial, h.Roles = first.Initial, first.Roles
+	switch field, want, got := headerDifference(first, h); {
+	case field == "":
+		return nil
+	case upgraded && field != "Cluster": // releases derive different settings from one configuration
+		return fmt.Errorf("%s: the roles have changed during this recording: %s is from another version, "+
+			"whose %s is %v instead of %v", path, firstPath, field, want, got)
+	default:
+		return fmt.Errorf("%s: journal belongs to another cluster: its %s is %v, but %v in %s",
+			path, field, got, want, firstPath)
+	}
 }
 
 // headerDifference names the first field in which two headers differ.

@@ -264,7 +264,7 @@ func (m *merger) mergeEvent(n *node) error {
 	}
 	cause, err := n.step(&e.Record, &m.out)
 	if err != nil && e.otherRoles != "" {
-		return rolesChanged(e.otherRoles, &e)
+		return rolesChanged(e.otherRoles)
 	}
 	if err != nil {
 		if e.Message != nil {

@@ -76,7 +76,13 @@ func TestOtherRolesOfEarlierReleaseAreNoViolation(t *testing.T) {
 	c.released = true
 	c.run()
 	_, err := Dir(c.dir, io.Discard, Options{})
-	require.ErrorContains(t, err, "the roles have changed")
+	require.ErrorContains(t, err, "the roles have changed since")
+
+	c.released, c.config.Window = false, 9
+	c.start(c.nodes[0])
+	require.NoError(t, c.nodes[0].journal.Close())
+	_, err = Dir(c.dir, io.Discard, Options{})
+	require.ErrorContains(t, err, "the roles have changed during")
 }
 
 // Each bug in the driver, the disk, the network or a role is reported with its cause, by the merge
