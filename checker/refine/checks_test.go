@@ -103,16 +103,16 @@ func TestRejectsRetainedThatWasNotWritten(t *testing.T) {
 	assert.Equal(t, "retained", verdict.Field)
 }
 
-func TestRejectsEachWrongFieldOfCheckpoint(t *testing.T) {
+func TestRejectsEachWrongFieldOfDisk(t *testing.T) {
 	h, events := recordTrace(t, 7, 10)
 	i := slices.IndexFunc(events, func(e trace.Event) bool { return len(e.Writes) > 0 })
 	c := events[i].Writes[0].(paxos.Checkpointed)
-	for field, wrong := range map[string]paxos.Checkpointed{
-		"slot":  {Slot: c.Slot + 1, First: c.First, State: c.State},
-		"first": {Slot: c.Slot, First: c.First + 1, State: c.State},
-		"state": {Slot: c.Slot, First: c.First, State: paxos.State{Machine: c.State.Machine}},
+	for field, wrong := range map[string]paxos.Write{
+		"scouted": paxos.Scouted{BallotNum: paxos.Ballot{N: 1, Leader: 1}},
+		"slot":    paxos.Checkpointed{Slot: c.Slot + 1, First: c.First, State: c.State},
+		"first":   paxos.Checkpointed{Slot: c.Slot, First: c.First + 1, State: c.State},
 	} {
-		events[i].Writes[0] = wrong
+		events[i].Writes = []paxos.Write{c, wrong}
 		verdict := validate(t, h, events)
 		require.NotNil(t, verdict, field)
 		assert.Equal(t, field, verdict.Field)
