@@ -149,9 +149,6 @@ func FuzzCluster(f *testing.F) {
 	})
 }
 
-// exempt lists the methods of member.Member that the workload does not call, with the reason.
-var exempt = map[string]string{}
-
 // TestWorkloadIsComplete checks that the default workload calls every public method of a member
 // with success, and that each kind of fault has an effect. It skips the seeds that add neither.
 func TestWorkloadIsComplete(t *testing.T) {
@@ -161,10 +158,6 @@ func TestWorkloadIsComplete(t *testing.T) {
 	}
 	for m := range reflect.TypeFor[*member.Member]().Methods() {
 		methods[m.Name] = true
-	}
-	for name := range exempt {
-		require.True(t, methods[name], "the exempt method %s does not exist", name)
-		delete(methods, name)
 	}
 	for seed, runs := uint64(0), 0; len(kinds)+len(methods) > 0 && runs < 200 && seed < 10_000; seed++ {
 		o := Random(seed)
@@ -180,7 +173,7 @@ func TestWorkloadIsComplete(t *testing.T) {
 		maps.DeleteFunc(methods, func(m string, _ bool) bool { return result.Calls[m] > 0 })
 	}
 	assert.Empty(t, kinds, "these faults never have an effect")
-	assert.Empty(t, methods, "add these methods to the workload and to docs/guarantees.md, or exempt them")
+	assert.Empty(t, methods, "add these methods to the workload and to docs/guarantees.md")
 }
 
 // TestSeedsAreDeterministic checks that a seed names one run: also beside other runs, and with a

@@ -164,16 +164,11 @@ func (d dice) lifeCycle(o *Options) {
 // conversion converts data directories whose write-ahead logs are large, and have slots that were
 // decided without the node's vote. Then the nodes restart, mostly before their next checkpoint.
 func (d dice) conversion(o *Options) {
+	o.steadyLoad(o.Clients, 150, 30_000, time.Duration(o.Clients)*20*ms)
 	o.OldFormat = true
 	o.Nodes = max(o.Nodes, 3)
 	o.CheckpointBytes = 0
 	o.Window = 1000
-	o.Commands = 150
-	o.Largest = 30_000
-	o.Seldom = 1
-	o.Rate = 125e6
-	o.Away = 0
-	o.Pause = time.Duration(o.Clients) * 20 * ms
 	o.State = min(o.State, 1000)
 
 	for i := range time.Duration(3) { // each of three nodes misses some votes
@@ -188,16 +183,11 @@ func (d dice) conversion(o *Options) {
 
 // longLogs damages data directories whose checkpoints refer to earlier segments.
 func (d dice) longLogs(o *Options) {
+	o.steadyLoad(o.Clients, 120, 40_000, time.Duration(o.Clients)*20*ms)
 	o.Nodes = 3
 	o.CheckpointBytes = 1_500_000
 	o.Window = 1000
 	o.State = min(o.State, 1000)
-	o.Commands = 120
-	o.Largest = 40_000
-	o.Seldom = 1
-	o.Rate = 125e6
-	o.Away = 0
-	o.Pause = time.Duration(o.Clients) * 20 * ms
 
 	for range 8 {
 		d.add(o, oneOf(d, Inspect, Inspect, Salvage, Flip, Truncate, Unlink), time.Second+d.tenths(20))
@@ -276,10 +266,11 @@ func (d dice) deployment(o *Options) {
 		{oneOf(d, 3, 2), []Kind{Move, Move, Move, Lose}},
 	}...)
 	o.Nodes = plan.nodes
+	o.Patient = true
 	for i, kind := range plan.steps {
 		o.schedule(d.fault(o, kind, time.Duration(i+1)*1500*ms))
 	}
-	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 3, 10))
+	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 0, 3, 10))
 }
 
 // newcomers adds a node that fails before it has caught up, to a cluster that needs all its members.
@@ -327,19 +318,13 @@ func (d dice) hoarding(o *Options) {
 // overload has more waiting commands than fit in one proposal, and more new ones than a node may
 // keep in memory.
 func (d dice) overload(o *Options) {
-	o.Clients = 12
-	o.Commands = 400
-	o.Largest = 60_000
-	o.Seldom = 1
-	o.Pause = 0
-	o.Rate = 125e6
+	o.steadyLoad(12, 400, 60_000, 0)
 	o.Nodes = 3
 	o.CheckpointBytes = 10_000
 	o.Window = 1000
 	o.SyncTime = 10 * ms
 	o.StateTime = 20 * ms
 	o.State = min(o.State, 1000)
-	o.Cancel = 0
 
 	if d.oneIn(2) { // the first leader falls silent, but its connections stay open
 		o.schedule(Fault{Past: 50, Kind: Pause, Node: 1, For: 12 * time.Second})
@@ -373,15 +358,11 @@ func (d dice) crowds(o *Options) {
 
 // fullDisks fills disks while many writes wait.
 func (d dice) fullDisks(o *Options) {
-	o.Clients = 12
-	o.Commands = 1000
-	o.Largest = 100
-	o.Pause = 0
+	o.steadyLoad(12, 1000, 100, 0)
 	o.SyncTime = 10 * ms
 	o.CheckpointBytes = 1
 	o.State = oneOf(d, 1000, 1_100_000)
 	o.StateTime = 20 * ms
-	o.Away = 0
 
 	for i := range time.Duration(6) {
 		kind := oneOf(d, Full, Full, Tight)
@@ -443,14 +424,8 @@ func (d dice) lateMembers(o *Options) {
 // laggard has a node that often falls so far behind that it receives a snapshot while it stores
 // another.
 func (d dice) laggard(o *Options) {
+	o.steadyLoad(6, 1000, 5000, 50*ms)
 	o.Nodes = 3
-	o.Clients = 6
-	o.Commands = 1000
-	o.Largest = 5000
-	o.Seldom = 1
-	o.Pause = 50 * ms
-	o.Away = 0
-	o.Sustain = 0
 	o.CheckpointBytes = 100_000
 	o.Window = 10
 	o.CompareEvery = 0
@@ -489,17 +464,9 @@ func (d dice) laggard(o *Options) {
 
 // slowMembers writes many times what a member may hold, while state machines or checkpoints hang.
 func (d dice) slowMembers(o *Options) {
+	o.steadyLoad(3, 2000, 5000, 5*ms)
 	o.LowLimits = true
 	o.Nodes = 3
-	o.Clients = 3
-	o.Commands = 2000
-	o.Largest = 5000
-	o.Seldom = 1
-	o.Pause = 5 * ms
-	o.Away = 0
-	o.Sustain = 0
-	o.Cancel = 0
-	o.Rate = 125e6
 	o.CheckpointBytes = 50_000
 	o.State = min(o.State, 1000)
 	o.StateTime = min(o.StateTime, 20*ms)
@@ -536,17 +503,9 @@ func (d dice) slowMembers(o *Options) {
 
 // slowRestore has a member that returns under load, and needs long to restore a snapshot.
 func (d dice) slowRestore(o *Options) {
+	o.steadyLoad(3, 700, 500, 40*ms)
 	o.LowLimits = true
 	o.Nodes = 3
-	o.Clients = 3
-	o.Commands = 700
-	o.Largest = 500
-	o.Seldom = 1
-	o.Pause = 40 * ms
-	o.Away = 0
-	o.Sustain = 0
-	o.Cancel = 0
-	o.Rate = 125e6
 	o.OldFormat = false
 	o.CheckpointBytes = 10_000
 	o.Window = 10
@@ -610,17 +569,31 @@ func (d dice) partitions(o *Options) {
 	o.Sustain = 100 * ms
 	o.CheckpointBytes = 1
 	o.StateTime = min(o.StateTime, 20*ms)
-	o.Window = oneOf[paxos.Slot](d, 1000, 1)
+	o.Window = 1
 	for i := range time.Duration(4) {
 		at := time.Second + i*2*time.Second
-		if d.oneIn(2) { // the leader goes on after it is deposed
-			o.schedule(Fault{At: at, Kind: Deaf, Node: 1, For: 1800 * ms, When: Leading, Follow: true})
-		}
 		o.schedule(Fault{At: at, Kind: Partition, Node: 1, For: 1800 * ms})
 		for range 3 {
 			o.schedule(Fault{At: at + 400*ms + d.tenths(10), Kind: Kill, Node: d.node(o), For: ms})
 		}
 	}
+}
+
+// deposedLeader has a node that hears a deposed leader, and learns its successor's decisions only
+// from others.
+func (d dice) deposedLeader(o *Options) {
+	d.lighten(o)
+	o.Nodes = 5
+	o.Sustain = 200 * ms
+	o.CheckpointBytes = 1
+	o.Window = 1000
+
+	const at, lasts = 2 * time.Second, 3 * time.Second
+	o.schedule(Fault{At: at, Kind: Deaf, Node: 1, For: lasts},
+		Fault{At: at, Kind: Sever, Node: 2, For: lasts},
+		Fault{At: at, Kind: Kill, Node: 3, For: time.Second},
+		Fault{At: at + 500*ms, Kind: Transfer, Node: 2, For: time.Second},
+		Fault{At: 2 * at, Kind: Kill, Node: 3, For: ms})
 }
 
 // lighten makes the ordinary load cheap, in a cluster that tolerates a fault.
@@ -631,4 +604,17 @@ func (dice) lighten(o *Options) {
 	o.Sustain = time.Second
 	o.State = min(o.State, 1000)
 	o.Largest = min(o.Largest, 5000)
+}
+
+// steadyLoad has clients submit commands of one size at an even pace, over fast links.
+func (o *Options) steadyLoad(clients, commands, size int, pause time.Duration) {
+	o.Clients = clients
+	o.Commands = commands
+	o.Largest = size
+	o.Seldom = 1
+	o.Pause = pause
+	o.Away = 0
+	o.Sustain = 0
+	o.Cancel = 0
+	o.Rate = 125e6
 }
