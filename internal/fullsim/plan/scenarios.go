@@ -536,6 +536,7 @@ func (d dice) saturation(o *Options) {
 	o.Patient = true
 	o.CompareEvery = 0 // a comparison makes a gap in the load
 	o.LowLimits = d.oneIn(2)
+	o.StateTime = min(o.StateTime, 20*ms)
 
 	at := 2 * time.Second
 	node := d.node(o)
@@ -543,7 +544,7 @@ func (d dice) saturation(o *Options) {
 	for i := range time.Duration(3) {
 		o.schedule(Fault{At: at + (i+1)*40*ms, Kind: Lossy, Node: node, For: o.Delay + o.SyncTime})
 		kind := oneOf(d, Leave, Leave, Leave, Transfer, Promote, Backup, Upgrade, Kill)
-		o.schedule(Fault{At: at + d.tenths(30), Kind: kind, Node: d.node(o), For: d.tenths(5)})
+		o.schedule(Fault{At: at + time.Second + d.tenths(30), Kind: kind, Node: d.node(o), For: d.tenths(5)})
 	}
 }
 
@@ -580,7 +581,7 @@ func (d dice) partitions(o *Options) {
 }
 
 // deposedLeader has a node that hears a deposed leader, and learns its successor's decisions only
-// from others.
+// from others. N4 usually succeeds N1.
 func (d dice) deposedLeader(o *Options) {
 	d.lighten(o)
 	o.Nodes = 5
@@ -590,10 +591,9 @@ func (d dice) deposedLeader(o *Options) {
 
 	const at, lasts = 2 * time.Second, 3 * time.Second
 	o.schedule(Fault{At: at, Kind: Deaf, Node: 1, For: lasts},
-		Fault{At: at, Kind: Sever, Node: 2, For: lasts},
-		Fault{At: at, Kind: Kill, Node: 3, For: time.Second},
-		Fault{At: at + 500*ms, Kind: Transfer, Node: 2, For: time.Second},
-		Fault{At: 2 * at, Kind: Kill, Node: 3, For: ms})
+		Fault{At: at, Kind: Sever, Node: 4, For: lasts},
+		Fault{At: at, Kind: Kill, Node: 5, For: time.Second},
+		Fault{At: 2 * at, Kind: Kill, Node: 5, For: ms})
 }
 
 // lighten makes the ordinary load cheap, in a cluster that tolerates a fault.

@@ -183,8 +183,13 @@ func (o *operator) repair(s *env.Server) {
 }
 
 // adminNode returns the node for an administrative call. It is often that of the last one, so that
-// whatever a call leaves behind meets the next.
+// whatever a call leaves behind meets the next, or one that lags.
 func (o *operator) adminNode() *env.Node {
+	lagging := o.Select(func(n *env.Node) bool { return n.Joined() && n.Replica().Slot+1 < o.Slot })
+	if len(lagging) > 0 && o.OneIn(2) {
+		return pick(o.World, lagging...)
+	}
+
 	if o.lastVia == nil || o.OneIn(2) {
 		o.lastVia = o.randomNode()
 	}
