@@ -16,7 +16,8 @@ import (
 var quickMutants = []string{"send-before-sync", "never-syncs", "snapshot-unsynced", "earlier-logs-skipped",
 	"last-record-lost", "in-flight-count-leaks", "live-proposal-discarded", "checkpoint-of-another-slot",
 	"membership-without-checkpoint", "snapshot-without-responses", "proposals-share-client-id", "stale-read",
-	"votes-pile-up", "large-outputs-stay", "log-not-kept-for-restore", "own-vote-counts-early"}
+	"votes-pile-up", "large-outputs-stay", "log-not-kept-for-restore", "own-vote-counts-early",
+	"learner-stores-nothing", "restart-drops-retained-log", "vote-before-catching-up"}
 
 // mutantSeeds take about two minutes of CPU if none of them fails.
 const mutantSeeds = "800"

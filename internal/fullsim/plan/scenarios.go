@@ -536,6 +536,9 @@ func (d dice) saturation(o *Options) {
 	o.Patient = true
 	o.CompareEvery = 0 // a comparison makes a gap in the load
 	o.LowLimits = d.oneIn(2)
+	if !o.LowLimits && !o.MixedTimeouts {
+		o.OldFormat = !d.oneIn(3) // then followers propose for their reads
+	}
 	o.StateTime = min(o.StateTime, 20*ms)
 
 	at := 2 * time.Second
