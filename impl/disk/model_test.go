@@ -528,7 +528,10 @@ func isSame(a, b paxos.Durable) bool {
 }
 
 func (s *sequence) sync() {
-	failures := s.files.failures
+	if guardChanges := hasUnrecordedVote(s.current) != hasUnrecordedVote(s.synced); guardChanges && s.IntN(2) == 0 {
+		s.files.left = s.IntN(8)
+	}
+	failures, segments := s.files.failures, len(s.log.earlier)+1
 	err := s.log.Sync()
 	if s.files.failures > failures {
 		require.ErrorIs(s, err, errDisk)
@@ -543,7 +546,7 @@ func (s *sequence) sync() {
 	}
 	require.NoError(s, errors.Join(err, s.log.Check()))
 	rotated := s.rotates
-	if rotated && !s.syncedAged {
+	if rotated && !s.syncedAged && segments <= 2 { // more may hold mostly obsolete snapshots
 		s.checkNothingCopied()
 	}
 	s.markSynced()

@@ -43,11 +43,25 @@ func (l *Log) parts() (needed []part, stale []string) {
 	if size < large || l.oldFormat != l.hasOldFormat() {
 		needed = nil
 	}
+	// Each segment may hold an obsolete snapshot, which adds up if checkpoints are frequent. The
+	// oldest one does not count, because it is normal that most of its votes are obsolete.
+	if len(needed) > 2 && size-needed[0].size > 2*l.voteBytes()+large {
+		needed = nil
+	}
 
 	for _, p := range needed {
 		stale = slices.DeleteFunc(stale, func(name string) bool { return name == segmentName(p.number) })
 	}
 	return needed, stale
+}
+
+// voteBytes estimates the space that the log's votes take in segments.
+func (l *Log) voteBytes() (size int) {
+	const overhead = 64 // of a vote in a record of its own
+	for _, v := range l.durable.Accepted.All() {
+		size += overhead + len(v.Proposal.Input)
+	}
+	return size
 }
 
 // newVotes returns the votes that no synced segment has yet.

@@ -3,6 +3,7 @@ package disk
 import (
 	"io/fs"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -58,6 +59,19 @@ func TestCheckpointKeepsVotesInOldSegments(t *testing.T) {
 	require.NoError(t, log.Sync())
 	require.NoError(t, log.clean())
 	requireFiles(t, files, "log-4", "log-5", "state-1")
+}
+
+func TestRetainedLogDoesNotKeepObsoleteSnapshots(t *testing.T) {
+	setLarge(t, 10_000)
+	files := &Memory{}
+	log := must(Create(files, node))
+	state := paxos.State{Machine: strings.Repeat("s", large-1)}
+	for slot := paxos.Slot(1); slot <= 20; slot++ {
+		log.Append(append(vote(slot), paxos.Checkpointed{Slot: slot, First: 1, State: state}))
+		require.NoError(t, log.Sync())
+		require.LessOrEqual(t, len(log.earlier), 2)
+	}
+	requireDurable(t, log.Durable(), must(Open(files.with("", nil), node)).Durable())
 }
 
 // Open must detect missing or changed votes in earlier segments.
