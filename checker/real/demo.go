@@ -187,7 +187,7 @@ func (s *script) addTwoNodes() error {
 			return err
 		}
 	}
-	return s.showProgress()
+	return s.load.awaitResponses(s.ctx, 20) // The learner gets copies of these decisions.
 }
 
 func (s *script) promoteLearner() error {
