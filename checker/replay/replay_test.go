@@ -52,6 +52,14 @@ func TestLongReplayEveryEdgeOfJoins(t *testing.T) {
 	replayJoins(t, "read-joined", "ReceiveTold")
 }
 
+func TestLongReplayEveryEdgeOfLearner(t *testing.T) {
+	e := tlc.Entry{Name: "learner", Module: "MC.tla", Cfg: "../checker/model/testdata/learner.cfg",
+		Cover: []string{"ReceiveDecision", "FireReplicaAskMissing", "CrashRestart"}}
+	c, err := Graph(t.Context(), specDir, e)
+	require.NoError(t, err)
+	require.Positive(t, c.Changes["FireReplicaWriteCheckpoint"])
+}
+
 // replayJoins replays every edge of a model in which a node is welcomed, and takes the given
 // action.
 func replayJoins(t *testing.T, name, action string) {
