@@ -25,10 +25,11 @@ func TestLongStagesMeetFaults(t *testing.T) {
 	for seed := uint64(0); len(missing) > 0 && seed < 10_000; seed++ {
 		o := Random(seed)
 		if !slices.ContainsFunc(o.Faults, func(f Fault) bool {
-			return missing[pair{f.When, false}] || missing[pair{f.When, true}] && slices.Contains(endsProcess, f.Kind)
+			return missing[pair{f.When, f.Follow}] && (!f.Follow || slices.Contains(endsProcess, f.Kind))
 		}) {
 			continue
 		}
+		t.Logf("seed %d, missing %v", seed, missing)
 		for overlap := range requirePasses(t, o).Overlaps {
 			if !overlap.SameNode || slices.Contains(endsProcess, overlap.Kind) {
 				delete(missing, pair{overlap.Stage, overlap.SameNode})
@@ -64,6 +65,7 @@ func TestLongStagesMeetEachOther(t *testing.T) {
 	}
 	want(Removing, Transferring, true)
 	for seed := uint64(0); len(missing) > 0 && seed < 1000; seed++ {
+		t.Logf("seed %d, missing %v", seed, missing)
 		for pair := range requirePasses(t, Random(seed)).Pairs {
 			delete(missing, pair)
 		}

@@ -44,7 +44,7 @@ type Node struct {
 	InMaintenance bool // it is being replaced or removed, so Progress does not count on it
 	MayBeOutdated bool // Upgrade cannot know that its binary is too old
 
-	// AddedAt is World.Slot when it was told to become a member, or 0 once it has caught up with that.
+	// AddedAt is World.Slot when it was told to become a member, or 0 once it has got that far.
 	AddedAt paxos.Slot
 
 	// Faults of its links and its process. The numbers count the active faults of a kind.

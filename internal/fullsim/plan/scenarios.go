@@ -443,6 +443,7 @@ func (d dice) laggard(o *Options) {
 		o.Largest = 100
 		o.CheckpointBytes = 1
 		o.Window = 1
+		d.addStagedFaults(o, []Stage{Fetching}, 2*time.Second, 2)
 	}
 	for i := range time.Duration(4) {
 		at := 400*ms + d.tenths(5) + i*2*time.Second
@@ -498,7 +499,8 @@ func (d dice) slowMembers(o *Options) {
 		o.schedule(Fault{At: time.Second, Kind: kind, Node: second, For: lasts},
 			Fault{At: lasts, Kind: oneOf(d, Kill, Power, Stop), Node: oneOf(d, second%3+1, 0), For: 2 * time.Second})
 	}
-	d.addStagedFaults(o, []Stage{RefusingVotes, Fetching, Restoring, CatchingUp, Pinned}, lasts, d.Choose(3))
+	d.addStagedFaults(o, []Stage{RefusingVotes}, lasts-time.Second, d.Choose(2))
+	d.addStagedFaults(o, []Stage{Fetching, Restoring, CatchingUp, Pinned}, lasts, d.Choose(3))
 }
 
 // slowRestore has a member that returns under load, and needs long to restore a snapshot.

@@ -75,11 +75,11 @@ func (o *operator) decommission(n *env.Node, d time.Duration) {
 	o.Hold(d + 8*o.Timeout())
 	o.check.Membership.Barred(n)
 
-	n.Held++
-	n.Crash(false)
+	// It keeps that directory, which may have asked for a vote.
+	n.Listed = env.AddressesOf(o.Nodes)
+	n.Removed = false
+	n.AddedAt = o.Slot
 	o.bar()
-	o.rejoin(n)
-	n.Release()
 }
 
 // bar restarts all nodes with a new Options.Removed.
