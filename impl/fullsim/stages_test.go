@@ -19,9 +19,10 @@ func TestLongStagesMeetFaults(t *testing.T) {
 	endsProcess := []Kind{Kill, Power, Stop}
 	missing := map[pair]bool{}
 	for _, stage := range plan.Stages {
-		missing[pair{stage, true}], missing[pair{stage, false}] = true, true
+		if stage != Streaming { // see TestCrashWhileStreaming
+			missing[pair{stage, true}], missing[pair{stage, false}] = true, true
+		}
 	}
-	delete(missing, pair{Streaming, true}) // see TestCrashWhileStreaming
 	for seed := uint64(0); len(missing) > 0 && seed < 10_000; seed++ {
 		o := Random(seed)
 		if !slices.ContainsFunc(o.Faults, func(f Fault) bool {
@@ -73,9 +74,11 @@ func TestLongStagesMeetEachOther(t *testing.T) {
 	require.Empty(t, missing)
 }
 
-// Random seeds stream only in short bursts, which a waiting fault seldom meets at the same node.
+// Random seeds stream only in short bursts, which a waiting fault seldom meets.
 func TestCrashWhileStreaming(t *testing.T) {
-	o := Options{Seed: 1, Clients: 60, Commands: 600, Largest: 5000, Seldom: 1, LowLimits: true,
-		Faults: []Fault{{Past: 100, Kind: Kill, Node: 1, For: 100 * ms, When: Streaming, Follow: true}}}
-	require.Positive(t, requirePasses(t, o).Overlaps[Overlap{Kind: Kill, Stage: Streaming, SameNode: true}])
+	for _, atLeader := range []bool{true, false} {
+		o := Options{Seed: 1, Clients: 60, Commands: 600, Largest: 5000, Seldom: 1, LowLimits: true,
+			Faults: []Fault{{Past: 100, Kind: Kill, Node: 2, For: 100 * ms, When: Streaming, Follow: atLeader}}}
+		require.Positive(t, requirePasses(t, o).Overlaps[Overlap{Kind: Kill, Stage: Streaming, SameNode: atLeader}])
+	}
 }
