@@ -58,9 +58,7 @@ func (p *player) play(yield func(sim.Act) bool) {
 			p.holdPending()
 		}
 		playEpisode()
-		if !p.plan.OmitEnds {
-			p.ends = append(p.ends, End{Event: p.view.Events(), Slots: p.slotStates()})
-		}
+		p.ends = append(p.ends, End{Event: p.view.Events(), Slots: p.slotStates()})
 	}
 	if p.adversary != nil {
 		p.source.Seed(uint64(p.plan.Challenge), 2)

@@ -31,7 +31,6 @@ type Plan struct {
 	Style    uint32        // selects the kinds of faults, and how the cluster bootstraps
 	Episodes []uint32
 	Brief    bool // the run ends with the last episode, so its recovery is not checked
-	OmitEnds bool // Run.Ends stays empty, which saves time
 
 	// Challenge, unless it is 0, makes the plan adversarial and is the seed of its last episode.
 	Challenge uint32
