@@ -66,8 +66,17 @@ func TestLongStagesMeetEachOther(t *testing.T) {
 	}
 	want(Removing, Transferring, true)
 	for seed := uint64(0); len(missing) > 0 && seed < 1000; seed++ {
+		o := Random(seed)
+		promising := slices.ContainsFunc(o.Faults, func(f Fault) bool { return f.Kind == Diverge })
+		for pair := range missing {
+			promising = promising || pair.First != Quarantined && pair.Second != Quarantined
+		}
+		if !promising {
+			continue
+		}
+
 		t.Logf("seed %d, missing %v", seed, missing)
-		for pair := range requirePasses(t, Random(seed)).Pairs {
+		for pair := range requirePasses(t, o).Pairs {
 			delete(missing, pair)
 		}
 	}
