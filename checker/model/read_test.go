@@ -57,7 +57,8 @@ func newReadSearch(t *testing.T, cfg string) (*readSearch, []*Cell) {
 		return m[1]
 	}
 	leads, arrived, at := constant("Leads"), constant("Arrived"), constant("At")
-	plain := regexp.MustCompile(`(?m)^ *(Leads|Arrived|At) .*\n|^PROPERTY.*\n`).ReplaceAllString(string(text), "")
+	added := regexp.MustCompile(`(?m)^ *(Leads|Arrived|At|FirstStart) .*\n|^PROPERTY.*\n`)
+	plain := added.ReplaceAllString(string(text), "")
 	led := strings.Contains(plain, "INIT LedInit")
 	plain = strings.NewReplacer("INIT LookInit", "INIT ProposedInit", "INIT LookMembersInit", "INIT MembersInit",
 		"INIT LedInit", "INIT Init").Replace(plain)
@@ -81,7 +82,27 @@ func newReadSearch(t *testing.T, cfg string) (*readSearch, []*Cell) {
 		who, _ := strconv.Atoi(leads)
 		return s, ledInit(c, who, arrived, at)
 	}
+	if strings.Contains(string(text), "FirstStart <- StartsSuperseded") {
+		return s, supersededInit(c)
+	}
 	return s, inits[c.Start](c)
+}
+
+// supersededInit is StartsSuperseded: all nodes but N3 know that disk 6 has its vote.
+func supersededInit(c *Config) (cells []*Cell) {
+	for i, n := range c.Nodes {
+		disk := c.FirstStart(n, c.Nodes, nil).Disk
+		disk.Slot = []int{2, 3, 1}[i]
+		if n != 3 {
+			disk.State.SetVotes(disk.State.Votes.Put(3, []Voter{{Disk: 3}, {Disk: 6, From: 2}}))
+		}
+
+		acceptor := FormattedAcceptor
+		c.AcceptorForget(&acceptor, disk.Slot)
+		x := c.StartedNode(n, disk, acceptor, false)
+		cells = append(cells, &Cell{Node: &x})
+	}
+	return cells
 }
 
 // ledInit is LedInit: node who has a proposal for slot 1, and messages of some types have
