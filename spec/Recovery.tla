@@ -9,6 +9,9 @@
 (***************************************************************************)
 EXTENDS LifeCycle
 
+\* The checkpoint of disk d records its vote. No step depends on that; users' models may.
+IsVoter(n, d) == HadVote(d.state.voters, n, d.disk)
+
 StartedReplica(d, a) ==
     ReplicaRestore([slot |-> 0, nextSlot |-> 1, proposals |-> Empty, decisions |-> Empty, first |-> 0,
                     sessions |-> Empty, voters |-> Empty, machine |-> <<>>,
