@@ -68,6 +68,7 @@ var All = []Rule{
 	rule("remembers", "flaw-remembers", ""),
 	rule("sessions-run-again", "", "ReopenSession"),
 	rule("too-few-votes", "flaw-nobodyleft", ""),
+	rule("unknown-member", "live-missed-contacts", ""),
 	rule("vote-unwritten", "", "VoteNotDurable"),
 	rule("votes-ignored", "flaw-ignored paxos-ignored", "AdoptNothing"),
 	rule("votes-of-lost-disk", "flaw-anydisk", ""),
