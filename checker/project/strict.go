@@ -86,8 +86,14 @@ func (p *Strict) state(s paxos.State) model.MachineState {
 // Node converts a node and its disk.
 func (p *Strict) Node(n *paxos.Node, disk *paxos.Durable, follow bool) model.Node {
 	x := model.Node{Self: model.Address(n.Self)}
+	if p.Volatile { // such a flaw ignores parts of its disk, so only what it has read counts
+		read := *disk
+		read.Scouted = n.Durable().Scouted
+		disk = &read
+	}
+
 	x.Disk = p.disk(disk)
-	if n.Acceptor == nil {
+	if n.Replica != nil && n.Acceptor == nil {
 		x.Disk.Log = p.log(disk)
 	}
 	if n.Acceptor != nil && !p.Volatile {
