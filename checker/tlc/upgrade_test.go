@@ -12,11 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// release3 holds configurations and pins as that release shipped them. Only the counts of log-alone
-// are newer, because Log.tla itself has gained variables.
+// release3 holds configurations as that release shipped them.
 const release3 = "testdata/release3"
 
-// The directories hold configurations of earlier releases, with the results that they had there.
+// The directories hold configurations of earlier releases, with the verdicts that they had there.
+// The counts are theirs too, except where the specification has changed: in log-alone, and in
+// models with a learner or a restart from a checkpoint.
 func TestLongReleasedConfigurationsKeepTheirResults(t *testing.T) {
 	t.Setenv(ResultsVariable, results)
 	for _, dir := range []string{release3, "testdata/release4", "testdata/release5"} {
