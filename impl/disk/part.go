@@ -57,7 +57,7 @@ func (l *Log) parts() (needed []part, stale []string) {
 
 // voteBytes estimates the space that the log's votes take in segments.
 func (l *Log) voteBytes() (size int) {
-	const overhead = 64 // of a vote in a record of its own
+	const overhead = 64 // bytes that a record with one vote adds to its input
 	for _, v := range l.durable.Accepted.All() {
 		size += overhead + len(v.Proposal.Input)
 	}

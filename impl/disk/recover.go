@@ -35,7 +35,6 @@ func appendStart(b []byte, c *contents) []byte {
 	b = append(b, byte(c.identity.Address))
 
 	d := c.durable
-	d.Retained = false // it is among the flags
 	if c.state == nil {
 		b = wire.AppendNumber(appendDurable(b, &d), 0)
 	} else {

@@ -241,7 +241,7 @@ func (record *Record) decodeBody(k kind, body []byte) error {
 		flags := b.Byte()
 		d := b.Durable()
 		d.Retained = flags&flagRetained != 0
-		record.Durable, record.Founds = &d, flags&flagFounds != 0
+		record.Durable, record.Founds = &d, flags&flagBootstrap != 0
 	case fired:
 		record.Timer = &paxos.Timer{Role: paxos.RoleID(b.Number()), Kind: paxos.TimerKind(b.Byte())}
 	case invoked:

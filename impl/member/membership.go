@@ -43,7 +43,7 @@ type membership struct {
 	effective paxos.Voters // votes that count now or later
 	removed   bool         // this node is no longer a member
 	tolerance *Tolerance   // as of the roster's last tick; nil if it must be computed again
-	stage     paxos.Stage  // of this node's disk; a peer may know a later one than the log
+	stage     paxos.Stage  // the stage of this node's disk; a peer may report it before the log does
 }
 
 // currentMembers returns the members in the node's first unapplied slot.

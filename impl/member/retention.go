@@ -11,8 +11,8 @@ import (
 // without a snapshot. No checkpoint ever waits for a peer.
 type retention struct {
 	window       paxos.Slot // this many slots stay, unless they are large
-	missing      paxos.Slot // a peer may lack the slots from this one on,
-	missingBytes int        // of which this many bytes stay
+	missing      paxos.Slot // the first slot that a peer may lack
+	missingBytes int        // the limit on the bytes kept for such a peer
 	pinned       paxos.Slot // a peer that installs a snapshot needs all slots from this one on
 	maxBytes     int        // bounds all three
 }

@@ -34,7 +34,7 @@ type line struct {
 	Left      *int          `json:"left,omitempty"` // absent if all of Sent left
 	Answers   []answerJSON  `json:"answers,omitempty"`
 	State     *delta        `json:"state,omitempty"`
-	InFlight  *[]uint64     `json:"in_flight,omitempty"` // of End only
+	InFlight  *[]uint64     `json:"in_flight,omitempty"` // set only in End
 }
 
 type (

@@ -20,7 +20,7 @@ func (o *operator) listOnly(n *env.Node, contacts ...*env.Node) {
 func (o *operator) listContacts(n *env.Node) {
 	n.Listed = env.AddressesOf(o.Nodes)
 	others := o.settledVoters()
-	mayLoseContact := o.Hasty // to the next procedure
+	mayLoseContact := o.Hasty // an overlapping procedure may remove a sole contact
 	if len(others) > 0 && !mayLoseContact && o.OneIn(2) {
 		o.listOnly(n, pick(o.World, others...))
 	}
