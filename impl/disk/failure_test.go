@@ -110,3 +110,19 @@ func TestReplacementByACopyBreaksTheLog(t *testing.T) {
 		require.Error(t, log.Close())
 	}
 }
+
+// The old format stores no decision, and must not lose the vote that one has replaced.
+func TestLatestSurvivesADecisionInTheOldFormat(t *testing.T) {
+	files := new(Memory)
+	log := must(CreateAged(files, node))
+	log.Append(vote(7))
+	require.NoError(t, log.Sync())
+	require.EqualValues(t, 7, log.Latest())
+
+	log.Append([]paxos.Write{paxos.Voted{Slot: 7, Vote: paxos.Vote{Proposal: paxos.NoopProposal}, Decided: 8}})
+	log.Rotate()
+	require.NoError(t, log.Close())
+	log = must(Open(files, node))
+	require.EqualValues(t, 7, log.Latest())
+	require.NoError(t, log.Close())
+}

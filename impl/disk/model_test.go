@@ -184,6 +184,7 @@ type sequence struct {
 	dirty, checkpointed bool // since the last Sync
 	rotates             bool // the next Sync begins a segment
 	latest              paxos.Slot
+	lastNewVote         uint64 // the Seq of the last vote that was written while the format was not the old one
 	segment             uint64
 	lastVotes           map[uint64]paxos.Slot // the highest slot that each segment may have a vote in
 
@@ -321,6 +322,9 @@ func (s *sequence) append(w paxos.Write) {
 		w, s.checkpointed, s.rotates = c, true, true
 	}
 	s.current.Apply(w)
+	if isLearnerAtCheckpoint(s.current) {
+		s.lastNewVote = uint64(s.counter)
+	}
 	s.dirty = true
 	s.rotates = s.rotates || hasUnrecordedVote(s.current) && !hasUnrecordedVote(s.synced)
 }
@@ -609,7 +613,8 @@ func (s *sequence) markSynced() {
 	s.synced, s.syncedAged, s.dirty, s.checkpointed, s.rotates = s.current, s.aged, false, false, false
 	s.latest = max(s.latest, s.current.First)
 	for slot, vote := range s.current.Accepted.All() {
-		if !s.aged || vote.BallotNum != paxos.NullBallot {
+		isOldVote := vote.BallotNum != paxos.NullBallot && vote.Proposal.Seq > s.lastNewVote
+		if !s.aged || isOldVote {
 			s.latest = max(s.latest, slot)
 		}
 	}
@@ -705,6 +710,10 @@ func (s *sequence) reopen(closed, uncertain bool) {
 	s.current, s.aged, s.segment, s.stored, s.files.appended = d, s.log.Aged(), s.log.Segment(), nil, 0
 	s.rotates, s.decided = false, max(d.Decided, d.Slot, 1)
 	s.learner = isLearnerAtCheckpoint(d) && !hasUnrecordedVote(d)
+	s.lastNewVote = 0
+	if isLearnerAtCheckpoint(d) {
+		s.lastNewVote = uint64(s.counter)
+	}
 	s.markSynced()
 	s.checkFiles()
 	for _, other := range []Identity{{"other", node.Config, node.Address, node.Disk},
