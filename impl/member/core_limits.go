@@ -38,9 +38,6 @@ func (m *core) maintainSessions() {
 	}
 
 	m.proposer.largeOutputs(r, m.leader.leads(), func(client paxos.ClientID, seq uint64) {
-		if isBacklogged(r) {
-			return
-		}
 		m.stepInvoke(client, seq, batch.Encode(nil))
 		// Nobody needs the response. If the proposal is lost, the next scan repeats it.
 		m.stepCancel(client, seq)

@@ -41,9 +41,6 @@ type leaderTracker struct {
 // isSelf reports whether the node follows itself.
 func (t *leaderTracker) isSelf() bool { return t.leader == t.self }
 
-// isPresumed reports whether the node follows a member that it has not heard from.
-func (t *leaderTracker) isPresumed() bool { return t.leader == t.presumed }
-
 // leads reports whether this node leads, and has recently heard from a majority.
 func (t *leaderTracker) leads() bool { return t.now.Before(t.leadsUntil) }
 

@@ -110,10 +110,9 @@ func TestCommandsAreResentWhenAPresumedLeaderBeginsToLead(t *testing.T) {
 	tracker.observeTimeout(node.Replica)
 	require.True(t, tracker.update(node))
 	require.False(t, tracker.update(node))
-	require.True(t, tracker.isPresumed())
 	deliver(t, node, 2, paxos.Prepare{BallotNum: paxos.Ballot{N: 1, Leader: 2}, Slot: 1})
 	require.True(t, tracker.update(node))
-	require.False(t, tracker.isPresumed())
+	require.False(t, tracker.update(node))
 
 	node.Replica.Leader = 3
 	tracker.observeTimeout(node.Replica)

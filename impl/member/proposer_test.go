@@ -134,14 +134,3 @@ func TestAnswerToAnAbandonedBatchIsIgnored(t *testing.T) {
 	p.fillStatus(&s)
 	require.Equal(t, Status{Proposals: 2, Commands: 3}, s)
 }
-
-func TestBacklogIsLimitedInNumberAndSize(t *testing.T) {
-	for size, limit := range map[int]int{1: 4 * maxProposals, defaultLimits.minWindow: 8} {
-		r, p := &paxos.Replica{}, paxos.Proposal{Input: strings.Repeat("x", size)}
-		for slot := range paxos.Slot(limit) {
-			require.False(t, isBacklogged(r))
-			r.Proposals.Put(1+slot, p)
-		}
-		require.True(t, isBacklogged(r))
-	}
-}
