@@ -19,8 +19,12 @@ type retention struct {
 
 const (
 	noSlot         = paxos.Slot(math.MaxUint64)
-	maxWindowBytes = 16 * MaxCommand // plus smallMessage for each slot
-	recordOverhead = 32              // about what a slot takes in the log besides its batch
+	recordOverhead = 32 // about what a slot takes in the log besides its batch
+
+	// Beyond its first slots, the window is limited in bytes. Retained commands take memory whether
+	// or not a peer needs them, and fresh memory is a large part of the cost of a write.
+	minWindowSlots = 16
+	maxWindowBytes = 2 << 20 // plus smallMessage for each slot
 )
 
 func (m *core) retention() retention {
@@ -39,7 +43,8 @@ func (t retention) apply(r *paxos.Replica, checkpoint paxos.Slot) (slots paxos.S
 	inputBytes := 0
 	for ; checkpoint-slots > r.First && size < t.maxBytes; slots++ {
 		slot := checkpoint - slots - 1
-		inWindow := slots < t.window && inputBytes < maxWindowBytes+int(slots)*smallMessage
+		isCheap := slots < minWindowSlots || inputBytes < maxWindowBytes+int(slots)*smallMessage
+		inWindow := slots < t.window && isCheap
 		isMissed := slot >= t.missing && inputBytes < t.missingBytes
 		if !inWindow && !isMissed && slot < t.pinned {
 			break

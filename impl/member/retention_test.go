@@ -20,7 +20,7 @@ func TestRetention(t *testing.T) {
 	}
 	for want, rule := range map[paxos.Slot]retention{
 		3:   {window: 3, pinned: noSlot, maxBytes: all},
-		17:  {window: 1000, pinned: noSlot, maxBytes: all},
+		16:  {window: 1000, pinned: noSlot, maxBytes: all},
 		20:  {missing: 81, missingBytes: all, pinned: noSlot, maxBytes: all},
 		30:  {missingBytes: 30 * MaxCommand, pinned: noSlot, maxBytes: all},
 		40:  {pinned: 61, maxBytes: all},
