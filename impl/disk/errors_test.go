@@ -227,3 +227,25 @@ func TestRenameInMemoryReplacesTheTarget(t *testing.T) {
 	require.Equal(t, "new", string(must(files.Read("old"))))
 	require.ErrorIs(t, files.Rename("new", "other"), fs.ErrNotExist)
 }
+
+// A failed checkpoint is repeated many times a second, so a file left behind would fill the disk.
+func TestFailedSnapshotLeavesNoFile(t *testing.T) {
+	setLarge(t, 100)
+	for failing := range 8 {
+		files := &flaky{left: -1}
+		log := must(Create(files, node))
+		for range 2 {
+			log.Discard(log.Keep(func(w io.Writer) error { _, err := w.Write(make([]byte, large)); return err }))
+		}
+
+		files.left = failing
+		snapshot := strings.Repeat("x", large)
+		if log.Store(1, snapshot) == nil {
+			log.Discard(snapshot)
+		}
+		files.left = -1
+		require.NoError(t, log.clean())
+		require.NoError(t, log.Close())
+		requireFiles(t, files, "log-1")
+	}
+}

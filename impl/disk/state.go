@@ -162,8 +162,9 @@ func (l *Log) clean() error {
 	l.states.waste = nil
 	l.states.mutex.Unlock()
 
-	for _, name := range waste {
+	for i, name := range waste {
 		if err := l.files.Remove(name); err != nil {
+			l.drop(waste[i:]...)
 			return err
 		}
 	}
