@@ -22,7 +22,8 @@ func (m *Member) Promote(ctx context.Context) error {
 // sends it a copy of each decision and heartbeat.
 //
 // On a slow link, or in an overloaded cluster, no barrier is that fast. So the limit grows with
-// each barrier that is no faster than the one before, which shows that waiting gains nothing.
+// each barrier that is hardly faster than the one before, which shows that waiting gains nothing.
+// It reaches a steady lag within five barriers, but not one that keeps growing fast.
 //
 // Invariants:
 //   - Only the promoter clears Node.DeferVote, and only right after a barrier. The node thus knows
@@ -71,8 +72,8 @@ func (p *promoter) shouldAsk(node *paxos.Node) bool {
 	}
 
 	lag, timeout := p.now.Sub(p.startedAt), p.scaled(paxos.LeaderTimeout)
-	if p.lag != 0 && lag >= p.lag {
-		p.slack += timeout
+	if p.lag != 0 && lag > p.lag-timeout {
+		p.slack += max(timeout, p.lag/4)
 	}
 	p.lag, p.startedAt = lag, time.Time{}
 	return lag <= timeout+p.slack
