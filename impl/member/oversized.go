@@ -15,7 +15,7 @@ import (
 //
 // The frame travels in chunks, as if it were the snapshot of slot 0. No real snapshot has that
 // slot, and older binaries ignore its offer. To the roles the frame is merely late. A member holds
-// one such frame for each peer and fetches one at a time; it drops others, as a full queue would.
+// one such frame for each peer and direction; it drops others, as a full queue would.
 //
 // Invariants:
 //   - A frame is decoded only when it is complete and has passed its checksum.
@@ -25,15 +25,18 @@ type oversizedFrames struct {
 	*nodeContext
 	outbox *outbox
 
-	outgoing [paxos.MaxAddress + 1]*oversizedFrame
-	held     paxos.Addresses // the peers with an entry in outgoing
-
-	incoming transfer.Receiver
-	received []byte
+	outgoing [paxos.MaxAddress + 1]*outgoingFrame
+	incoming [paxos.MaxAddress + 1]*incomingFrame
 	chunkAt  time.Time // when the last chunk was sent or received
 }
 
-type oversizedFrame struct {
+type incomingFrame struct {
+	transfer.Receiver
+	name     transfer.Name
+	received []byte
+}
+
+type outgoingFrame struct {
 	state     *transfer.State
 	offeredAt time.Time
 	activeAt  time.Time // when it was created, or a chunk was last requested
@@ -48,8 +51,7 @@ func (o *oversizedFrames) send(to paxos.Address, frame []byte) {
 	}
 	o.log.Warn("sending an oversized frame in chunks", "to", to.String(), "bytes", len(frame))
 	state := transfer.NewState(paxos.Welcome{State: paxos.State{Machine: string(frame)}})
-	o.outgoing[to] = &oversizedFrame{state: state, activeAt: o.now}
-	o.held = o.held.With(to)
+	o.outgoing[to] = &outgoingFrame{state: state, activeAt: o.now}
 	o.offer(to)
 }
 
@@ -106,63 +108,65 @@ func (o *oversizedFrames) handleChunkRequest(from paxos.Address, w transfer.Want
 	}
 }
 
+// handleOffer starts to fetch a frame. A peer holds only one for this member, so it has dropped any
+// other.
 func (o *oversizedFrames) handleOffer(from paxos.Address, offer transfer.Offer) {
-	if err := o.incoming.Offered(from, offer, o.now); err != nil {
+	if f := o.incoming[from]; f == nil || f.name != offer.Name() {
+		o.incoming[from] = &incomingFrame{name: offer.Name()}
+	}
+	if err := o.incoming[from].Offered(from, offer, o.now); err != nil {
 		o.log.Warn("frame rejected", "from", from.String(), "reason", err)
 	}
 }
 
 // handleChunk returns the contents of the frame if this chunk completes it.
-func (o *oversizedFrames) handleChunk(piece transfer.Piece) (inputs []input) {
+func (o *oversizedFrames) handleChunk(from paxos.Address, piece transfer.Piece) (inputs []input) {
+	f := o.incoming[from]
+	if f == nil {
+		return nil
+	}
+
 	o.chunkAt = o.now
-	err := o.incoming.Received(piece, o.now)
+	err := f.Received(piece, o.now)
 	for err == nil {
 		var chunk string
-		var first bool
-		if chunk, first, _, err = o.incoming.Next(); chunk == "" {
+		if chunk, _, _, err = f.Next(); chunk == "" {
 			break
 		}
-		if first {
-			o.received = nil
-		}
-		o.received = append(o.received, chunk...)
-		if from, _ := o.incoming.Wrote(true); from != 0 {
-			inputs, err = decodeFrame(from, o.received)
+		f.received = append(f.received, chunk...)
+		if sender, _ := f.Wrote(true); sender != 0 {
+			inputs, err = decodeFrame(from, f.received)
 		}
 	}
 
-	if o.incoming.Idle() {
-		o.received, o.chunkAt = nil, time.Time{}
+	if f.Idle() {
+		o.incoming[from], o.chunkAt = nil, time.Time{}
 	}
 	if err != nil {
-		o.log.Warn("frame rejected", "reason", err)
+		o.log.Warn("frame rejected", "from", from.String(), "reason", err)
 	}
 	return inputs
 }
 
 // tick repeats offers, requests chunks, and releases the frames whose transfers have ended.
 func (o *oversizedFrames) tick() {
-	if o.held != 0 {
-		for _, peer := range o.held.List() {
-			switch f := o.outgoing[peer]; {
-			case o.now.Sub(f.activeAt) > 2*transfer.Patience:
-				o.outgoing[peer] = nil
-				o.held &^= paxos.AddressesOf(peer)
-			case !f.fetched && o.now.Sub(f.offeredAt) > o.scaled(paxos.FollowInterval):
-				o.offer(peer)
-			}
+	for peer, f := range &o.outgoing {
+		switch {
+		case f == nil:
+		case o.now.Sub(f.activeAt) > 2*transfer.Patience:
+			o.outgoing[peer] = nil
+		case !f.fetched && o.now.Sub(f.offeredAt) > o.scaled(paxos.FollowInterval):
+			o.offer(paxos.Address(peer))
 		}
 	}
 
-	if o.incoming.Idle() {
-		return
-	}
-	if o.incoming.Silence(o.now) > 2*transfer.Patience { // the sender has released the frame
-		o.incoming, o.received = transfer.Receiver{}, nil
-	}
-
-	to, wants := o.incoming.Wants(o.now)
-	for _, w := range wants {
-		o.outbox.sendUrgentPart(to, appendChunkRequest(nil, w))
+	for peer, f := range &o.incoming {
+		switch {
+		case f == nil:
+		case f.Silence(o.now) > 2*transfer.Patience: // the sender has released the frame
+			o.incoming[peer] = nil
+		default:
+			requestChunks(o.outbox, &f.Receiver)
+		}
 	}
 }

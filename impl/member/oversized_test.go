@@ -13,6 +13,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
 )
 
 // limitedNetwork drops large frames, as the transport does.
@@ -91,7 +92,7 @@ func TestOversizedFrameIsInTransitUntilItsLastChunk(t *testing.T) {
 			case snapshotOffer:
 				receiver.handleOffer(1, e.offer)
 			case chunkResponse:
-				delivered = append(delivered, receiver.handleChunk(e.piece)...)
+				delivered = append(delivered, receiver.handleChunk(1, e.piece)...)
 				receiverWasBusy = receiverWasBusy || receiver.inTransit()
 			}
 		}
@@ -117,4 +118,17 @@ func TestOversizedFrameHoldsBackRequestsButNotProposals(t *testing.T) {
 	require.True(t, o.interceptRequest(r, 2, paxos.Propose{Slot: 5}))
 	require.True(t, o.interceptRequest(r, 2, paxos.Propose{Slot: 4, Proposal: removal}))
 	require.False(t, o.interceptRequest(r, 2, paxos.Propose{Slot: 5, Proposal: removal}))
+}
+
+func TestAbandonedOversizedFrameBlocksNoOther(t *testing.T) {
+	outbox, network := newTestOutbox()
+	o := &oversizedFrames{nodeContext: outbox.nodeContext, outbox: outbox}
+	for i, from := range []paxos.Address{2, 3, 2} {
+		offer := transfer.NewState(paxos.Welcome{State: paxos.State{Machine: strconv.Itoa(i)}}).Offer
+		o.handleOffer(from, offer)
+		o.tick()
+		requests := network.drain(t, outbox)
+		require.Len(t, requests, 1)
+		require.Equal(t, offer.Name(), requests[0].event.(chunkRequest).want.Name)
+	}
 }
