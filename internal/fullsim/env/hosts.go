@@ -10,7 +10,7 @@ import "multipaxos/impl/paxos"
 func (n *Node) ReplaceHost() (old *Node) {
 	n.EndPredecessor()
 	old = &Node{
-		w: n.w, ID: n.ID, Disk: n.Disk, Server: n.Server, Starts: n.Starts, LedAt: n.LedAt, ResumedAt: n.ResumedAt,
+		w: n.w, ID: n.ID, Disk: n.Disk, Server: n.Server, Starts: n.Starts, ResumedAt: n.ResumedAt,
 		Address: n.Address, Listed: n.Listed, StartsAsLearner: n.StartsAsLearner, Binary: n.Binary, frozen: n.frozen,
 		Removed: true, InMaintenance: true, MayBeOutdated: true,
 	}

@@ -82,7 +82,7 @@ func (s *Server) afterStep() {
 	n.Disk.Steps++
 	if !n.Foreign && n.Replica() != nil {
 		if l := s.Probe.Node().Leader; l != nil && l.Active {
-			n.LedAt = s.w.Now
+			s.w.Node(n.ID).LedAt = s.w.Now
 		}
 		s.w.On.Stepped.emit(s)
 	}

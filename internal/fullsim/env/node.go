@@ -20,7 +20,7 @@ type Node struct {
 	Foreign bool    // see World.AddStranger
 	Starts  int
 	DownAt  time.Duration // when its last server ended
-	LedAt   time.Duration // when its Leader was last seen to be active, or 0
+	LedAt   time.Duration // when its Leader, or its predecessor's, was last seen to be active, or 0
 
 	Predecessor *Node // the host that it has replaced, while that runs; it is Removed, and not in World.Nodes
 
@@ -64,7 +64,7 @@ type Node struct {
 
 	lanes  [paxos.MaxAddress + 1][2]lane
 	frozen []*Process // would have run during the pause
-	echoes []echo     // for the next server
+	Echoes []echo     // for the next server
 }
 
 // A StartMode says what a node does if its data directory is empty.
@@ -118,7 +118,7 @@ func (n *Node) Crash(power bool) {
 		s.kill()
 		n.Server = nil
 		n.DownAt = w.Now
-		n.echoes = s.echoes
+		n.Echoes = s.echoes
 		n.Disk.inFlight = 0
 
 		w.Stats.Crashes++

@@ -14,6 +14,7 @@ type Timeline struct {
 	ChangedAt   time.Duration // when a process last started, a leader was elected, or a frame was refused
 	ElectedAt   time.Duration // when a leader last was
 	SlowUntil   time.Duration // when the last piece of work ends that may outlast a member's timeouts
+	EchoesUntil time.Duration // when the last echo arrives
 
 	busyUntil time.Duration
 	idleTotal time.Duration // before busyUntil

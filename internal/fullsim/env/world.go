@@ -105,7 +105,7 @@ func (w *World) NewCluster() {
 		n.Listed = AddressesOf(w.Nodes)
 		n.Learner = false
 		n.StartsAsLearner = false
-		n.echoes = nil
+		n.Echoes = nil
 		n.EndPredecessor()
 	}
 	w.On.NewCluster.emit()

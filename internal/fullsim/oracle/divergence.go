@@ -18,7 +18,6 @@ type Divergence struct {
 	peerStarts int             // how often the other nodes had started then
 	knownAt    time.Duration   // when its member learned that it differs, or 0
 	count      uint64          // the number of commands that it had executed then
-	starts     int             // how often its node had started then
 	copies     paxos.Addresses // the other nodes that have had its state
 }
 
@@ -105,7 +104,6 @@ func (d *Divergence) turnEnded(s *env.Server) {
 		d.Logf("%v knows that its state differs", n)
 		d.knownAt = d.Now
 		d.count = m.Count
-		d.starts = n.Starts
 	}
 }
 

@@ -70,9 +70,13 @@ func (o *operator) decommission(n *env.Node, d time.Duration) {
 	o.bar(n.ID)
 	o.Hold(d + 8*o.Timeout())
 
+	// No snapshot that was meant for an earlier process may reach the empty node.
 	n.StartsAsLearner = false
-	joinEmpty(n)
-	o.Hold(d + 8*o.Timeout())
+	n.ReplaceDisk(env.Join)
+	n.Echoes = nil
+	down := max(o.Timeout(), o.EchoesUntil-o.Now)
+	n.HoldDown(down)
+	o.Hold(down + d + 8*o.Timeout())
 	o.check.Membership.Barred(n)
 
 	// It keeps that directory, which may have asked for a vote.
@@ -203,9 +207,7 @@ func (o *operator) remove(n, first *env.Node) (removed bool) {
 			o.removalRepeated = true
 		}
 		// The operator need not find out if the removal is bound to be refused.
-		if unknown && !o.check.Membership.MustRefuse(n) {
-			uncertain = true
-		}
+		uncertain = (uncertain || unknown) && !o.check.Membership.MustRefuse(n)
 		wrongNode := err == env.ErrUnreachable || errors.Is(err, member.ErrRemoved)
 		if !uncertain && !wrongNode {
 			n.InMaintenance = wasInMaintenance // it has to stay a member now

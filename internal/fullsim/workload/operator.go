@@ -17,7 +17,8 @@ type operator struct {
 	load     *Load
 	recovery *recovery
 
-	procedures      []plan.Kind     // those that maintain is running
+	procedures      []plan.Kind     // those that have begun since the membership was last stable
+	running         int             // how many of them have not returned
 	lastVia         *env.Node       // see adminNode
 	removalRepeated bool            // see oracle.Membership.Removing
 	fewContacts     paxos.Addresses // see listOnly
@@ -59,6 +60,7 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 	}
 	o.Maintenance = true
 	o.procedures = append(o.procedures, f.Kind)
+	o.running++
 	o.Logf("operator begins: %v", f)
 
 	switch f.Kind {
@@ -90,9 +92,9 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 		}
 	}
 
-	i := slices.Index(o.procedures, f.Kind)
-	o.procedures = slices.Delete(o.procedures, i, i+1)
-	if len(o.procedures) == 0 {
+	o.running--
+	if o.running == 0 {
+		o.procedures = nil
 		o.finishMaintenance()
 	}
 }
@@ -100,7 +102,7 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 // mayOverlap reports whether a hasty operator begins a procedure beside the running ones. All but
 // one must add nodes, since two that each cost a vote may stop a cluster for good.
 func (o *operator) mayOverlap(n *env.Node, kind plan.Kind) bool {
-	if !o.Hasty || len(o.procedures) == 0 || n.InMaintenance {
+	if !o.Hasty || o.running == 0 || n.InMaintenance {
 		return false
 	}
 	others := slices.DeleteFunc(append([]plan.Kind{kind}, o.procedures...), plan.Adds.Of)
