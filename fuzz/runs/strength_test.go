@@ -81,7 +81,7 @@ func TestLongFaultStrength(t *testing.T) {
 	want, err := os.ReadFile(golden)
 	require.NoError(t, err)
 	require.Equal(t, string(want), b.String(),
-		"if the protocol has changed, review the difference and run with -update")
+		"if the protocol or the faults have changed, review the difference and run with -update")
 }
 
 // If no node votes from some slot on, the Progress check fails under every class of faults.

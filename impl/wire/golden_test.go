@@ -104,7 +104,7 @@ func TestGolden(t *testing.T) {
 	}
 	files, err := filepath.Glob("testdata/v*.txt")
 	require.NoError(t, err)
-	require.Len(t, files, Version)
+	require.Len(t, files, Version, "a new Version needs its golden file: run with -update")
 	for _, name := range files {
 		golden, err := os.ReadFile(name)
 		require.NoError(t, err)

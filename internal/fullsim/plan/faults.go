@@ -172,6 +172,8 @@ func Kinds() (kinds []Kind) {
 	return kinds
 }
 
+// behaviors has a row for each Kind. Failures must come before Stop: see isFailure. A new row
+// changes the runs that seeds draw.
 var behaviors = []behavior{
 	{Kill, 3, AnyLength},
 	{Power, 4, AnyLength | MayNotOccur},
