@@ -1,7 +1,9 @@
 package transport
 
 import (
+	"crypto/tls"
 	"crypto/x509"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -60,6 +62,13 @@ func leaf(t *testing.T, f *Files) *x509.Certificate {
 	return b.Certs[0]
 }
 
+// dialTLS starts TLS on a connection to N1.
+func dialTLS(t *testing.T, c net.Conn, f *Files) net.Conn {
+	config, err := f.Client("n1.test")
+	require.NoError(t, err)
+	return tls.Client(c, config)
+}
+
 func TestFramesAreDeliveredOverTLS(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		nodes := n.startAll(2, newCA(t).secure)
@@ -98,18 +107,32 @@ func TestUntrustedCertificatesAreRejected(t *testing.T) {
 	}
 }
 
-// The files are read for each connection, so they may be missing while they are being replaced.
-func TestMissingCertificateDelaysConnections(t *testing.T) {
+func TestHalfCopiedCertificateKeepsThePreviousOne(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		ca := newCA(t)
 		one := n.start(1, 2, ca.secure)
-		cert := readFile(t, one.options.TLS.Cert)
-		require.NoError(t, os.Remove(one.options.TLS.Cert))
+		renewed := ca.write(ca.Issue("n1.test"))
+		writeFile(t, one.options.TLS.Cert, readFile(t, renewed.Cert))
+
+		two := n.start(2, 2, ca.secure)
+		settle()
+		requireDelivery(t, one, two, "ping", false)
+		requireDelivery(t, two, one, "pong", false)
+		assert.Contains(t, one.log.String(), "using the previous one")
+	})
+}
+
+// Without the authority's file, a revocation could be missed.
+func TestMissingAuthorityDelaysConnections(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		ca := newCA(t)
+		one := n.start(1, 2, ca.secure)
+		require.NoError(t, os.Remove(one.options.TLS.CA))
 		two := n.start(2, 2, ca.secure)
 		settle()
 		requireDisconnected(t, one, two)
 		assert.Contains(t, one.log.String(), "cannot start TLS")
-		writeFile(t, one.options.TLS.Cert, cert)
+		writeFile(t, one.options.TLS.CA, ca.cert)
 		settle()
 		requireDelivery(t, one, two, "ping", false)
 	})
@@ -120,8 +143,7 @@ func TestCertificateMustNameTheDialer(t *testing.T) {
 		ca := newCA(t)
 		one := n.start(1, 3, ca.secure)
 		dialAs := func(from paxos.Address, f *Files) error {
-			c, err := f.wrapClient(n.dial(one), "n1.test")
-			require.NoError(t, err)
+			c := dialTLS(t, n.dial(one), f)
 			require.NoError(t, writeMessage(c, hello{Cluster: "test", Config: 7, From: from, To: 1}))
 			return replyError(c)
 		}
@@ -253,8 +275,6 @@ func TestErrorsNameTheMissingFile(t *testing.T) {
 		assert.ErrorContains(t, err, missing)
 		_, err = f.Server(true)
 		assert.ErrorContains(t, err, missing)
-		_, err = f.wrapClient(nil, "")
-		assert.ErrorContains(t, err, missing)
 		if _, file, err := f.Ends(); missing != f.Key {
 			assert.ErrorIs(t, err, os.ErrNotExist)
 			assert.Equal(t, missing, file)
@@ -267,8 +287,7 @@ func TestRevocationClosesInboundConnection(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		ca := newCA(t)
 		one, files := n.start(1, 2, ca.secure), ca.write(ca.Issue("n2.test"))
-		c, err := files.wrapClient(n.dial(one), "n1.test")
-		require.NoError(t, err)
+		c := dialTLS(t, n.dial(one), files)
 		require.NoError(t, writeMessage(c, helloFromN2))
 		require.NoError(t, replyError(c))
 		file, err := ca.Revoke(readFile(t, files.Cert))
