@@ -73,8 +73,8 @@ func (c *contents) ReadAt(b []byte, offset int64) (n int, err error) {
 		} else {
 			copied = copy(b[n:], Padding[:min(e.end-at, len(Padding))])
 		}
-		n = n + copied
-		at = at + copied
+		n += copied
+		at += copied
 		if at == e.end {
 			i++
 		}

@@ -233,10 +233,8 @@ func (d *Disk) List() (names []string, err error) {
 	if err := d.injectError(); err != nil {
 		return nil, err
 	}
-	for _, f := range d.files {
-		if !f.removed {
-			names = append(names, f.name)
-		}
+	for name := range d.Sizes {
+		names = append(names, name)
 	}
 	return names, nil
 }

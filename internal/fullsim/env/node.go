@@ -79,9 +79,10 @@ const (
 
 // A Backup is the text of a backup, with the state that it holds.
 type Backup struct {
+	*Machine // has restored the text; nil if that is damaged
+
 	Text    string
 	Sealed  bool   // it has a header and a checksum
-	State   *State // nil if the text is damaged
 	Version uint64 // 0: unknown
 }
 
@@ -125,7 +126,6 @@ func (n *Node) Crash(power bool) {
 		if !n.isWrittenOff() {
 			w.Disruptions++
 			w.DisturbedAt = w.Now
-			w.HealedAt = w.Now
 		}
 	}
 	if power {

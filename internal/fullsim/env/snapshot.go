@@ -18,7 +18,7 @@ import (
 func (m *Machine) header() string {
 	header := fmt.Sprint(m.Count, " ", m.sum, " ", m.size, " ")
 	if m.Version > 1 {
-		return fmt.Sprint("v2 ", m.Coupons, " ", header)
+		return fmt.Sprint("v", m.Version, " ", m.Coupons, " ", header)
 	}
 	return header
 }
@@ -214,7 +214,7 @@ func (m *Machine) restore(snapshot io.Reader, restoreInner func(io.Reader) error
 		if m.Serves() && s.Turns > 0 {
 			s.beginRestore()
 		}
-		if b := s.Node.Backup; b != nil && b.State == nil {
+		if b := s.Node.Backup; b != nil && b.Machine == nil {
 			// Many state machines accept a truncated snapshot, or stop reading after their last
 			// record. So the member has to notice the damage.
 			if m.w.OneIn(2) {
@@ -255,8 +255,9 @@ func (m *Machine) restore(snapshot io.Reader, restoreInner func(io.Reader) error
 // decode reads the header and the padding. Like most state machines, it accepts any content.
 func (m *Machine) decode(r *bufio.Reader) (intact bool, err error) {
 	m.Coupons = 0
+	m.SnapshotVersion = 1
 	if prefix, _ := r.Peek(1); string(prefix) == "v" {
-		if _, err := fmt.Fscanf(r, "v2 %d", &m.Coupons); err != nil {
+		if _, err := fmt.Fscanf(r, "v%d %d", &m.SnapshotVersion, &m.Coupons); err != nil {
 			return false, fmt.Errorf("invalid snapshot: %w", err)
 		}
 	}

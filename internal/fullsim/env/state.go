@@ -58,12 +58,12 @@ func (m *Machine) restored(intact bool) *State {
 }
 
 // ParseBackup restores a backup into a new state machine.
-func (w *World) ParseBackup(text string) (*Backup, *Machine, error) {
+func (w *World) ParseBackup(text string) (*Backup, error) {
 	r, err := backup.NewReader(strings.NewReader(text))
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	m := &Machine{Version: 1, w: w, State: w.Root, anyTail: w.Workload != nil}
 	err = streamer{m}.RestoreFrom(r)
-	return &Backup{Text: text, Sealed: !r.Bare, State: m.State, Version: r.Version}, m, err
+	return &Backup{Text: text, Sealed: !r.Bare, Machine: m, Version: r.Version}, err
 }

@@ -10,7 +10,6 @@ type Timeline struct {
 	Disruptions   int // counts the harmful faults and the ends of processes
 
 	DisturbedAt time.Duration // when a fault last affected the cluster
-	HealedAt    time.Duration // when an active fault or a process last ended
 	ChangedAt   time.Duration // when a process last started, a leader was elected, or a frame was refused
 	ElectedAt   time.Duration // when a leader last was
 	SlowUntil   time.Duration // when the last piece of work ends that may outlast a member's timeouts
@@ -26,7 +25,6 @@ func (w *World) Disturb(d time.Duration) {
 	w.Wait(d)
 	w.ActiveFaults--
 	w.DisturbedAt = w.Now
-	w.HealedAt = w.Now
 }
 
 // Hold waits for d, as an operator who takes their time.

@@ -41,21 +41,20 @@ func (o *Backups) Taking(n *env.Node, method string) func(text string) *env.Back
 		if cluster != o.Cluster {
 			return nil
 		}
-		b := o.commit(text, propertyBackups, witness)
-		if b == nil {
+		b := o.parse(text, propertyBackups, witness)
+		if b == nil || b.State.Diverged {
 			o.divergence.checkContained(calledAt, witness)
 			return nil
 		}
 
+		h.commit(b.State, propertyBackups, witness)
 		if b.State.Count < minCount {
 			o.violate(propertyBackups, "%s has %d commands, but %d were acknowledged before the call", witness,
 				b.State.Count, minCount)
 		}
-		lowest := max(minVersion, b.State.Version)
-		inRange := lowest <= b.Version && b.Version <= h.begunVersion
-		if b.Sealed && !inRange {
-			o.violate(propertyBackups, "%s has version %d, but version %d had begun before, and %d by now", witness,
-				b.Version, lowest, h.begunVersion)
+		if written := b.SnapshotVersion; written < minVersion || b.Sealed && b.Version != written {
+			o.violate(propertyBackups, "%s names version %d and has a state of version %d, after version %d had begun",
+				witness, b.Version, written, minVersion)
 		}
 		h.acknowledge(b.State.Count)
 		return b
@@ -83,23 +82,13 @@ func (o *Backups) WrongRestore(n *env.Node, mistake string) {
 	}
 }
 
-// commit checks that a backup holds a state of the log. It returns nil if the state has diverged.
-func (o *Backups) commit(text, property, witness string) *env.Backup {
-	b := o.parse(text, property, witness)
-	if b == nil || b.State.Diverged {
-		return nil
-	}
-	o.history.commit(b.State, property, witness)
-	return b
-}
-
 func (o *Backups) parse(text, property, witness string) *env.Backup {
-	b, m, err := o.ParseBackup(text)
+	b, err := o.ParseBackup(text)
 	if err != nil {
 		o.violate(property, "%s cannot be restored: %v", witness, err)
 		return nil
 	}
-	if !b.State.Forged && m.Coupons != b.State.Coupons {
+	if !b.State.Forged && b.Coupons != b.State.Coupons {
 		o.violate(property, "%s has lost data of version 2", witness)
 	}
 	return b

@@ -26,7 +26,7 @@ func (m *meter) count(address uintptr, size int) bool {
 		return false
 	}
 	m.seen[address] = size
-	m.total = m.total + size - counted
+	m.total += size - counted
 	return true
 }
 

@@ -51,7 +51,7 @@ func (d dice) quarantine(o *Options) {
 	o.Sustain = 500 * ms
 	o.CompareEvery = time.Second
 
-	o.schedule(Fault{At: time.Second + d.tenths(10), Kind: Diverge, Node: d.node(o), For: d.tenths(20)})
+	o.inject(time.Second+d.tenths(10), Diverge, d.node(o), d.tenths(20))
 	if d.oneIn(3) { // another member needs a snapshot meanwhile, and may get the wrong state
 		o.Nodes = 3
 		o.CheckpointBytes = 1
@@ -60,7 +60,7 @@ func (d dice) quarantine(o *Options) {
 		o.Sustain = 100 * ms
 		o.StateTime = min(o.StateTime, 20*ms)
 		o.Faults[0].Node = 1
-		o.schedule(Fault{At: o.Faults[0].At - 100*ms, Kind: Cut, Node: 2 + d.node(o)%2, For: 600 * ms})
+		o.inject(o.Faults[0].At-100*ms, Cut, 2+d.node(o)%2, 600*ms)
 		return
 	}
 	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
@@ -117,9 +117,9 @@ func (d dice) manyReads(o *Options) {
 
 	node := d.node(o)
 	for i := range time.Duration(3) {
-		o.schedule(Fault{At: time.Second + i*500*ms, Kind: Flood, Node: node, For: 500 * ms})
+		o.inject(time.Second+i*500*ms, Flood, node, 500*ms)
 	}
-	o.schedule(Fault{At: 2500 * ms, Kind: oneOf(d, Kill, Power, Stop), Node: node, For: 100 * ms})
+	o.inject(2500*ms, oneOf(d, Kill, Power, Stop), node, 100*ms)
 }
 
 // outage has one or two faults that last from seconds to many minutes.
@@ -172,8 +172,7 @@ func (d dice) conversion(o *Options) {
 	o.State = min(o.State, 1000)
 
 	for i := range time.Duration(3) { // each of three nodes misses some votes
-		o.schedule(Fault{At: 300*ms + i*700*ms, Kind: oneOf(d, Deaf, Kill, Cut),
-			Node: paxos.Address(3 - i), For: 200*ms + d.tenths(3)})
+		o.inject(300*ms+i*700*ms, oneOf(d, Deaf, Kill, Cut), paxos.Address(3-i), 200*ms+d.tenths(3))
 	}
 	at := 1500*ms + d.tenths(20)
 	restart := at + d.tenths(10)/oneOf[time.Duration](d, 10, 10, 1)
@@ -210,8 +209,8 @@ func (d dice) damagedTransfer(o *Options) {
 	o.Rate = 125e6
 
 	node := d.node(o)
-	o.schedule(Fault{At: 2 * time.Second, Kind: Cut, Node: node, For: 2 * time.Second},
-		Fault{At: 3950 * ms, Kind: oneOf(d, Flip, Flip, Truncate), Node: oneOf(d, node, d.node(o)), For: time.Second})
+	o.inject(2*time.Second, Cut, node, 2*time.Second)
+	o.inject(3950*ms, oneOf(d, Flip, Flip, Truncate), oneOf(d, node, d.node(o)), time.Second)
 }
 
 // membership removes and adds members, often while another one is down or the leader changes.
@@ -231,8 +230,8 @@ func (d dice) membership(o *Options) {
 		if other.Kind == Transfer {
 			other.Node = node
 		}
-		o.schedule(other,
-			Fault{At: at + oneOf(d, 2500*ms, 2500*ms, d.tenths(3)), Kind: kind, Node: node, For: d.tenths(5)})
+		o.schedule(other)
+		o.inject(at+oneOf(d, 2500*ms, 2500*ms, d.tenths(3)), kind, node, d.tenths(5))
 	}
 	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 3))
 }
@@ -244,8 +243,8 @@ func (d dice) removalsBesideOutage(o *Options) {
 	for i := range time.Duration(3) {
 		at := 2*time.Second + i*7*time.Second
 		down := d.node(o)
-		o.schedule(Fault{At: at, Kind: Kill, Node: down, For: 4 * time.Second},
-			Fault{At: at + 2500*ms, Kind: Leave, Node: down%4 + 1, For: d.tenths(5)})
+		o.inject(at, Kill, down, 4*time.Second)
+		o.inject(at+2500*ms, Leave, down%4+1, d.tenths(5))
 	}
 }
 
@@ -285,14 +284,14 @@ func (d dice) newcomers(o *Options) {
 		Fault{At: at, Kind: oneOf(d, Stall, Deaf, oneOf(d, AnyLength.Kinds()...)), Node: 1, For: lasts, When: Learning,
 			Follow: true})
 	if o.Nodes == 3 {
-		o.schedule(Fault{At: at - time.Second, Kind: Kill, Node: d.node(o), For: lasts})
+		o.inject(at-time.Second, Kill, d.node(o), lasts)
 	}
 }
 
 // untidyOperator leaves old processes running and files out of date, and does not wait.
 func (d dice) untidyOperator(o *Options) {
 	d.lighten(o)
-	o.Nodes = oneOf(d, 3, 3, 3, 4)
+	o.Nodes = oneOf(d, 3, 3, 5, 4)
 	o.Hasty = true
 	d.addFaults(o, []Kind{Replace, Replace, Decommission, Rotate, Leave, Lose, Grow, Learn, Promote}, 3)
 	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 3))
@@ -311,7 +310,7 @@ func (d dice) hoarding(o *Options) {
 	o.OldFormat = false
 	o.CheckpointBytes = oneOf(d, 0, 1000)
 
-	o.schedule(Fault{At: time.Second, Kind: Hoard, Node: d.node(o)})
+	o.inject(time.Second, Hoard, d.node(o), 0)
 	d.add(o, oneOf(d, Kill, Power, Transfer), time.Second+d.tenths(10))
 }
 
@@ -344,14 +343,12 @@ func (d dice) crowds(o *Options) {
 	o.CheckpointBytes = max(o.CheckpointBytes, 10_000)
 
 	for i := range time.Duration(3) {
-		o.schedule(Fault{At: time.Second + i*3*time.Second, Kind: Crowd, Node: d.node(o),
-			For: []time.Duration{2 * time.Second, 200 * ms}[i%2]})
+		o.inject(time.Second+i*3*time.Second, Crowd, d.node(o), []time.Duration{2 * time.Second, 200 * ms}[i%2])
 	}
 	if d.oneIn(2) { // the session of a pending command expires
 		o.Nodes = max(o.Nodes, 3)
 		for _, crowd := range o.Faults {
-			o.schedule(Fault{At: crowd.At - 100*ms, Kind: Strand,
-				Node: crowd.Node%paxos.Address(o.Nodes) + 1, For: crowd.For + 500*ms})
+			o.inject(crowd.At-100*ms, Strand, crowd.Node%paxos.Address(o.Nodes)+1, crowd.For+500*ms)
 		}
 	}
 }
@@ -370,7 +367,7 @@ func (d dice) fullDisks(o *Options) {
 		if i == 5 {
 			kind, lasts = Tight, time.Second // and the process goes on
 		}
-		o.schedule(Fault{At: 500*ms + i*300*ms, Kind: kind, Node: d.node(o), For: lasts})
+		o.inject(500*ms+i*300*ms, kind, d.node(o), lasts)
 	}
 }
 
@@ -385,8 +382,7 @@ func (d dice) leaderChanges(o *Options) {
 	o.Rate = 12.5e6
 
 	for i := range time.Duration(20) {
-		o.schedule(Fault{At: 300*ms + i*200*ms, Kind: oneOf(d, Cut, Mute, Deaf, Pause, Transfer),
-			Node: d.node(o), For: d.tenths(4)})
+		o.inject(300*ms+i*200*ms, oneOf(d, Cut, Mute, Deaf, Pause, Transfer), d.node(o), d.tenths(4))
 	}
 }
 
@@ -410,13 +406,13 @@ func (d dice) lateMembers(o *Options) {
 	o.Init = !d.oneIn(3)
 	o.OldFormat = false
 
-	o.schedule(Fault{Kind: Kill, Node: 2 + d.node(o)%2, For: oneOf(d, time.Second, 6*time.Second)})
+	o.inject(0, Kill, 2+d.node(o)%2, oneOf(d, time.Second, 6*time.Second))
 	if d.oneIn(2) {
 		o.Nodes = 5
 		o.Init = true
 		o.Cancel = 0
 		o.Faults[0].For = 6 * time.Second
-		o.schedule(Fault{Kind: Kill, Node: 5, For: 6 * time.Second})
+		o.inject(0, Kill, 5, 6*time.Second)
 	}
 	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 3))
 }
@@ -448,11 +444,11 @@ func (d dice) laggard(o *Options) {
 	for i := range time.Duration(4) {
 		at := 400*ms + d.tenths(5) + i*2*time.Second
 		away := 500*ms + d.tenths(8)
-		o.schedule(Fault{At: at, Kind: Race, Node: node},
-			Fault{At: at, Kind: Cut, Node: node, For: away})
+		o.inject(at, Race, node, 0)
+		o.inject(at, Cut, node, away)
 		if slow && i%2 == 0 {
 			other := paxos.Address(1 + (int(node)+d.Choose(o.Nodes-1))%o.Nodes)
-			o.schedule(Fault{At: at + away + d.tenths(5), Kind: Kill, Node: other, For: 100 * ms})
+			o.inject(at+away+d.tenths(5), Kill, other, 100*ms)
 		}
 	}
 	// In the end, the node misses the offer of a snapshot, and there are no further checkpoints.
@@ -463,7 +459,8 @@ func (d dice) laggard(o *Options) {
 	o.schedule(cut, deaf)
 }
 
-// slowMembers writes many times what a member may hold, while state machines or checkpoints hang.
+// slowMembers writes many times what a member may hold, while state machines hang, or checkpoints
+// hang or fail.
 func (d dice) slowMembers(o *Options) {
 	o.steadyLoad(3, 2000, 5000, 5*ms)
 	o.LowLimits = true
@@ -474,7 +471,7 @@ func (d dice) slowMembers(o *Options) {
 	o.SyncTime = min(o.SyncTime, ms)
 	o.Delay = min(o.Delay, ms/2)
 
-	kind := oneOf(d, Stall, Stall, SlowSnapshot, Mute)
+	kind := oneOf(d, Stall, Stall, SlowSnapshot, Tight, Mute)
 	node := d.node(o)
 	lasts := 5*time.Second + d.tenths(20)
 	if d.oneIn(3) {
@@ -484,11 +481,13 @@ func (d dice) slowMembers(o *Options) {
 		return
 	}
 
-	o.schedule(Fault{At: time.Second, Kind: kind, Node: node, For: lasts})
-	if kind == Mute {
+	o.inject(time.Second, kind, node, lasts)
+	if kind == Tight {
+		o.State = 1 << 20 // a snapshot with a file of its own
+	} else if kind == Mute {
 		// It misses a decision and cannot ask for it. The commands are so small that later
 		// decisions are sent in full, and do not refer to its votes.
-		o.schedule(Fault{At: time.Second, Kind: Deaf, Node: node, For: 50 * ms})
+		o.inject(time.Second, Deaf, node, 50*ms)
 		o.Largest = 980
 		o.Commands = 6000
 		o.Pause = 2 * ms
@@ -496,8 +495,8 @@ func (d dice) slowMembers(o *Options) {
 		o.Delay = ms / 20
 	} else if d.oneIn(2) { // a majority is slow, and the third member may stop just before it recovers
 		second := node%3 + 1
-		o.schedule(Fault{At: time.Second, Kind: kind, Node: second, For: lasts},
-			Fault{At: lasts, Kind: oneOf(d, Kill, Power, Stop), Node: oneOf(d, second%3+1, 0), For: 2 * time.Second})
+		o.inject(time.Second, kind, second, lasts)
+		o.inject(lasts, oneOf(d, Kill, Power, Stop), oneOf(d, second%3+1, 0), 2*time.Second)
 	}
 	d.addStagedFaults(o, []Stage{RefusingVotes}, lasts-time.Second, d.Choose(2))
 	d.addStagedFaults(o, []Stage{Fetching, Restoring, CatchingUp, Pinned}, lasts, d.Choose(3))
@@ -515,9 +514,12 @@ func (d dice) slowRestore(o *Options) {
 	o.State = oneOf(d, 1000, 1000, 1_000_100)
 
 	node := d.node(o)
-	o.schedule(Fault{At: 2 * time.Second, Kind: SlowRestore, Node: node, For: 2*time.Second + d.tenths(10)},
-		Fault{At: 2 * time.Second, Kind: oneOf(d, Kill, Cut), Node: node, For: 1500 * ms})
+	o.inject(2*time.Second, SlowRestore, node, 2*time.Second+d.tenths(10))
+	o.inject(2*time.Second, oneOf(d, Kill, Cut), node, 1500*ms)
 	d.addStagedFaults(o, []Stage{Fetching, Restoring, CatchingUp, Pinned}, 3*time.Second, oneOf(d, 0, 0, 1, 2))
+	if d.oneIn(3) { // Close meets a job that nobody will finish
+		o.schedule(Fault{At: 3 * time.Second, Kind: Stop, Node: node, When: Restoring})
+	}
 }
 
 // bursts fills the queues of all members at once.
@@ -545,11 +547,11 @@ func (d dice) saturation(o *Options) {
 
 	at := 2 * time.Second
 	node := d.node(o)
-	o.schedule(Fault{At: at, Kind: Saturate, Node: node, For: 12 * time.Second})
+	o.inject(at, Saturate, node, 12*time.Second)
 	for i := range time.Duration(3) {
-		o.schedule(Fault{At: at + (i+1)*40*ms, Kind: Lossy, Node: node, For: o.Delay + o.SyncTime})
+		o.inject(at+(i+1)*40*ms, Lossy, node, o.Delay+o.SyncTime)
 		kind := oneOf(d, Leave, Leave, Leave, Transfer, Promote, Backup, Upgrade, Kill)
-		o.schedule(Fault{At: at + time.Second + d.tenths(30), Kind: kind, Node: d.node(o), For: d.tenths(5)})
+		o.inject(at+time.Second+d.tenths(30), kind, d.node(o), d.tenths(5))
 	}
 }
 
@@ -578,9 +580,9 @@ func (d dice) partitions(o *Options) {
 	o.Window = 1
 	for i := range time.Duration(4) {
 		at := time.Second + i*2*time.Second
-		o.schedule(Fault{At: at, Kind: Partition, Node: 1, For: 1800 * ms})
+		o.inject(at, Partition, 1, 1800*ms)
 		for range 3 {
-			o.schedule(Fault{At: at + 400*ms + d.tenths(10), Kind: Kill, Node: d.node(o), For: ms})
+			o.inject(at+400*ms+d.tenths(10), Kill, d.node(o), ms)
 		}
 	}
 }
@@ -595,10 +597,10 @@ func (d dice) deposedLeader(o *Options) {
 	o.Window = 1000
 
 	const at, lasts = 2 * time.Second, 3 * time.Second
-	o.schedule(Fault{At: at, Kind: Deaf, Node: 1, For: lasts},
-		Fault{At: at, Kind: Sever, Node: 4, For: lasts},
-		Fault{At: at, Kind: Kill, Node: 5, For: time.Second},
-		Fault{At: 2 * at, Kind: Kill, Node: 5, For: ms})
+	o.inject(at, Deaf, 1, lasts)
+	o.inject(at, Sever, 4, lasts)
+	o.inject(at, Kill, 5, time.Second)
+	o.inject(2*at, Kill, 5, ms)
 }
 
 // lighten makes the ordinary load cheap, in a cluster that tolerates a fault.

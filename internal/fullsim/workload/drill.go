@@ -27,20 +27,21 @@ func (w *Workload) drill() {
 	})
 	w.check.Progress.Milestone()
 
-	switch n := w.randomNode(); w.Random.IntN(8) {
+	n, leader := w.randomNode(), w.Node(w.Ballot.Leader)
+	switch w.Random.IntN(8) {
 	case 0:
 		w.operator.transferLeadership(n, w.Patience)
 	case 1:
 		w.operator.activateVersion(w.operator.adminNode())
 	case 2:
-		w.operator.maintain(n, plan.Fault{Kind: plan.Leave, Node: n.ID})
+		w.operator.maintain(leader, plan.Fault{Kind: plan.Leave, Node: leader.ID})
 	case 3:
-		w.recovery.backUp(n)
+		w.backUp(n, w.timeout())
 		w.measureTraffic(n)
 	case 4:
 		w.failOver(n)
 	case 5:
-		w.failOver(w.Node(w.Ballot.Leader))
+		w.failOver(leader)
 	case 6: // the calls above have replaced any large output, which Quiescence is to look for
 		if w.Workload == nil && !w.LowLimits {
 			w.Load.invoke(n, env.Verbose, 10, w.Patience)

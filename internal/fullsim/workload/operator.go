@@ -41,7 +41,7 @@ func (o *operator) perform(n *env.Node, f plan.Fault) {
 	case plan.Retire:
 		o.retireVersions(n, f.For)
 	case plan.Backup:
-		o.recovery.backUp(n)
+		o.backUp(n, o.timeout())
 	case plan.Salvage:
 		o.recovery.rehearseSalvage(f.For)
 	case plan.Inspect:
@@ -99,13 +99,16 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 	}
 }
 
-// mayOverlap reports whether a hasty operator begins a procedure beside the running ones. All but
-// one must add nodes, since two that each cost a vote may stop a cluster for good.
+// mayOverlap reports whether a hasty operator begins a procedure beside the running ones. Adding
+// nodes is harmless. Two that each cost a vote would stop a cluster for good, unless it is large.
 func (o *operator) mayOverlap(n *env.Node, kind plan.Kind) bool {
 	if !o.Hasty || o.running == 0 || n.InMaintenance {
 		return false
 	}
 	others := slices.DeleteFunc(append([]plan.Kind{kind}, o.procedures...), plan.Adds.Of)
+	if kind == plan.Lose && len(others) == 2 && slices.Contains([]plan.Kind{kind, plan.Unmount, plan.Leave}, others[1]) {
+		return 2*(len(o.settledVoters())-1) > len(o.Voters())
+	}
 	return len(others) == 0 || len(others) == 1 && plan.Shared.Of(others[0])
 }
 

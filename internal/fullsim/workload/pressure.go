@@ -136,8 +136,8 @@ func (l *Load) overload(n *env.Node) {
 	}
 }
 
-// flood makes a thousand calls at a node that are canceled almost at once. If the node has no
-// quorum, a queue that keeps them outgrows the number of callers.
+// flood makes a thousand calls of all kinds at a node, which are canceled almost at once. If the
+// node has no quorum, a queue that keeps them outgrows the number of callers.
 func (l *Load) flood(n *env.Node, d time.Duration) {
 	const callers, calls = 10, 100
 	timeout := max(min(d, 2*time.Second)/calls, time.Millisecond)
@@ -145,9 +145,12 @@ func (l *Load) flood(n *env.Node, d time.Duration) {
 		l.Go(func() {
 			for range calls {
 				next := l.Now + timeout
-				if i%2 == 0 {
+				switch {
+				case i == 0 && l.State <= 1000:
+					l.backUp(n, timeout)
+				case i%2 == 0:
 					_ = l.read(n, 0, timeout)
-				} else {
+				default:
 					l.invoke(n, "c", 10, timeout)
 				}
 				l.Wait(next - l.Now)

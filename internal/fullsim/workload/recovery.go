@@ -18,17 +18,18 @@ type recovery struct {
 	oldCopies []*env.Disk // data directories copied for an earlier salvage
 }
 
-func (r *recovery) backUp(n *env.Node) {
-	if r.takeBackup(n, pick(r.World, "Snapshot", "Stream", "Backup", "StreamBackup", "StreamLocalBackup")) != nil {
-		r.Stats.Did[plan.Backup]++
+func (a actor) backUp(n *env.Node, timeout time.Duration) {
+	method := pick(a.World, "Snapshot", "Stream", "Backup", "StreamBackup", "StreamLocalBackup")
+	if a.takeBackup(n, method, timeout) != nil {
+		a.Stats.Did[plan.Backup]++
 	}
 }
 
 // takeBackup calls a method that returns the state. It returns nil if that fails.
-func (r *recovery) takeBackup(n *env.Node, method string) *env.Backup {
+func (a actor) takeBackup(n *env.Node, method string, timeout time.Duration) *env.Backup {
 	var text strings.Builder
-	taken := r.check.Backups.Taking(n, method)
-	err := n.Call(method, r.timeout(), func(c *env.Call) (err error) {
+	taken := a.check.Backups.Taking(n, method)
+	err := n.Call(method, timeout, func(c *env.Call) (err error) {
 		var write func(io.Writer) error
 		var size int64
 		switch method {
@@ -49,16 +50,16 @@ func (r *recovery) takeBackup(n *env.Node, method string) *env.Backup {
 			return err
 		}
 
-		r.Wait(r.UpTo(r.StateTime)) // the member goes on meanwhile
-		if r.OneIn(4) {             // write may be called again, also after an error
-			room := limitedWriter(r.Random.IntN(r.State + 5))
+		a.Wait(a.UpTo(a.StateTime)) // the member goes on meanwhile
+		if a.OneIn(4) {             // write may be called again, also after an error
+			room := limitedWriter(a.Random.IntN(a.State + 5))
 			if err := write(&room); room < 0 {
-				r.check.Backups.WriterFailed(c, err)
+				a.check.Backups.WriterFailed(c, err)
 			}
 		}
 		err = write(&text)
 		if err == nil && method != "Stream" {
-			r.check.Backups.Streamed(c, size, text.Len())
+			a.check.Backups.Streamed(c, size, text.Len())
 		}
 		return err
 	})
@@ -88,7 +89,7 @@ func (r *recovery) restore(n *env.Node, d time.Duration) {
 		if mayBeBare && r.OneIn(3) {
 			method = "Snapshot"
 		}
-		if b := r.takeBackup(n, method); b != nil {
+		if b := r.takeBackup(n, method, r.timeout()); b != nil {
 			r.Hold(r.UpTo(d))
 			r.Stats.Did[plan.Restore]++
 			r.restoreCluster(b)

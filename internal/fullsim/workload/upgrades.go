@@ -23,10 +23,15 @@ func (o *operator) upgrade(forgettable *env.Node, d time.Duration) {
 		}
 	}
 
-	if o.OneIn(2) { // between the upgrade and its checkpoints
+	// Backups meet the change of version, and salvages the time until its checkpoints.
+	for range 6 {
 		o.beside(func() {
-			for range 3 {
-				o.Hold(o.UpTo(10*o.Delay + 5*o.SyncTime + o.StateTime/2))
+			o.Hold(o.UpTo(10 * (o.Delay + o.SyncTime)))
+			if o.State <= 1000 {
+				o.backUp(o.randomNode(), o.Patience)
+			}
+			if o.OneIn(4) {
+				o.Hold(o.UpTo(10*o.Delay + o.StateTime))
 				o.recovery.salvageCopies()
 			}
 		})
