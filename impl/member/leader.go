@@ -130,9 +130,7 @@ func (t *leaderTracker) checkQuorum(node *paxos.Node, mayLead bool) {
 		t.campaign, t.campaignAt = l.BallotNum, t.now
 	}
 
-	// The Acceptor may have promised a higher ballot before the Leader role has heard of it. It may
-	// also have a lower one, if the other members' promises won the election.
-	if mayLead && isLeading(node) && !node.Leader.BallotNum.Less(node.Acceptor.BallotNum) {
+	if mayLead && isLeading(node) {
 		contact := latest(t.peers.lastQuorum(node), t.campaignAt)
 		t.leadsUntil = latest(t.leadsUntil, contact.Add(t.scaled(contactTimeout)))
 		if t.leads() {
