@@ -158,6 +158,11 @@ func (v viewer) View() (batch.View, error) {
 	v.enter("View", "")
 	defer v.leave()
 	v.injectPanic()
+	if s := v.Server; s != nil && s.Status.Joined {
+		if _, idle := s.Probe.Machine(); !idle { // the caller of a backup may give up meanwhile
+			v.takeTime("")
+		}
+	}
 
 	view := &View{Machine: v.Machine}
 	inner := func(io.Writer) error { return nil }
