@@ -20,7 +20,7 @@ func (d dice) busyInvokers(o *Options) {
 	o.Clients = 1
 	o.Commands = 1000
 	o.Largest = min(o.Largest, 100)
-	o.State = min(o.State, 1000)
+	o.limitState()
 	o.Pause = 5 * ms
 	o.Away = 0
 	o.SyncTime = 10 * ms
@@ -34,7 +34,7 @@ func (d dice) faultless(o *Options) {
 	o.Commands = min(o.Commands, 300)
 	o.Away = 0
 	o.Sustain = 0
-	o.State = min(o.State, 1000)
+	o.limitState()
 	o.Pause = 4 * time.Second * time.Duration(o.Clients) / time.Duration(o.Commands)
 
 	for range 3 {
@@ -58,7 +58,7 @@ func (d dice) quarantine(o *Options) {
 		o.Window = 1
 		o.CompareEvery = 3 * time.Second
 		o.Sustain = 100 * ms
-		o.StateTime = min(o.StateTime, 20*ms)
+		o.limitStateTime()
 		o.Faults[0].Node = 1
 		o.inject(o.Faults[0].At-100*ms, Cut, 2+d.node(o)%2, 600*ms)
 		return
@@ -75,7 +75,7 @@ func (d dice) failingSnapshots(o *Options) {
 	o.Sustain = 200 * ms
 	o.Snapshots = Blocking
 	o.State = 1_100_000
-	o.StateTime = min(o.StateTime, 20*ms)
+	o.limitStateTime()
 	o.Clients = min(o.Clients, 4)
 	o.CheckpointBytes = 1000
 	o.Window = 1
@@ -110,7 +110,7 @@ func (d dice) manyReads(o *Options) {
 	o.Commands = 50
 	o.Sustain = time.Second
 	o.Nodes = max(o.Nodes, 2)
-	o.State = min(o.State, 1000)
+	o.limitState()
 	o.Largest = 100
 	o.Delay = ms / 20
 	o.SyncTime = ms / 20
@@ -129,7 +129,7 @@ func (d dice) outage(o *Options) {
 	o.Commands = min(o.Commands, 200)
 	o.Sustain = lasts / 10
 	o.Watchers = false
-	o.State = min(o.State, 1000)
+	o.limitState()
 	o.Largest = min(o.Largest, 5000)
 	o.CompareEvery = 0
 
@@ -169,7 +169,7 @@ func (d dice) conversion(o *Options) {
 	o.Nodes = max(o.Nodes, 3)
 	o.CheckpointBytes = 0
 	o.Window = 1000
-	o.State = min(o.State, 1000)
+	o.limitState()
 
 	for i := range time.Duration(3) { // each of three nodes misses some votes
 		o.inject(300*ms+i*700*ms, oneOf(d, Deaf, Kill, Cut), paxos.Address(3-i), 200*ms+d.tenths(3))
@@ -186,7 +186,7 @@ func (d dice) longLogs(o *Options) {
 	o.Nodes = 3
 	o.CheckpointBytes = 1_500_000
 	o.Window = 1000
-	o.State = min(o.State, 1000)
+	o.limitState()
 
 	for range 8 {
 		d.add(o, oneOf(d, Inspect, Inspect, Salvage, Flip, Truncate, Unlink), time.Second+d.tenths(20))
@@ -323,7 +323,7 @@ func (d dice) overload(o *Options) {
 	o.Window = 1000
 	o.SyncTime = 10 * ms
 	o.StateTime = 20 * ms
-	o.State = min(o.State, 1000)
+	o.limitState()
 
 	if d.oneIn(2) { // the first leader falls silent, but its connections stay open
 		o.schedule(Fault{Past: 50, Kind: Pause, Node: 1, For: 12 * time.Second})
@@ -339,7 +339,7 @@ func (d dice) crowds(o *Options) {
 	o.Away = 3 * time.Second
 	o.Echo = false
 	o.Cancel = 0
-	o.State = min(o.State, 1000)
+	o.limitState()
 	o.CheckpointBytes = max(o.CheckpointBytes, 10_000)
 
 	for i := range time.Duration(3) {
@@ -466,8 +466,8 @@ func (d dice) slowMembers(o *Options) {
 	o.LowLimits = true
 	o.Nodes = 3
 	o.CheckpointBytes = 50_000
-	o.State = min(o.State, 1000)
-	o.StateTime = min(o.StateTime, 20*ms)
+	o.limitState()
+	o.limitStateTime()
 	o.SyncTime = min(o.SyncTime, ms)
 	o.Delay = min(o.Delay, ms/2)
 
@@ -510,7 +510,7 @@ func (d dice) slowRestore(o *Options) {
 	o.OldFormat = false
 	o.CheckpointBytes = 10_000
 	o.Window = 10
-	o.StateTime = min(o.StateTime, 20*ms)
+	o.limitStateTime()
 	o.State = oneOf(d, 1000, 1000, 1_000_100)
 
 	node := d.node(o)
@@ -543,7 +543,7 @@ func (d dice) saturation(o *Options) {
 	if !o.LowLimits && !o.MixedTimeouts {
 		o.OldFormat = !d.oneIn(3) // then followers propose for their reads
 	}
-	o.StateTime = min(o.StateTime, 20*ms)
+	o.limitStateTime()
 
 	at := 2 * time.Second
 	node := d.node(o)
@@ -576,7 +576,7 @@ func (d dice) partitions(o *Options) {
 	o.Nodes = 5
 	o.Sustain = 100 * ms
 	o.CheckpointBytes = 1
-	o.StateTime = min(o.StateTime, 20*ms)
+	o.limitStateTime()
 	o.Window = 1
 	for i := range time.Duration(4) {
 		at := time.Second + i*2*time.Second
@@ -609,9 +609,15 @@ func (dice) lighten(o *Options) {
 	o.Clients = min(o.Clients, 4)
 	o.Commands = 100
 	o.Sustain = time.Second
-	o.State = min(o.State, 1000)
+	o.limitState()
 	o.Largest = min(o.Largest, 5000)
 }
+
+// limitState makes snapshots cheap to simulate.
+func (o *Options) limitState() { o.State = min(o.State, 1000) }
+
+// limitStateTime makes a snapshot take much less than a leader timeout.
+func (o *Options) limitStateTime() { o.StateTime = min(o.StateTime, 20*ms) }
 
 // steadyLoad has clients submit commands of one size at an even pace, over fast links.
 func (o *Options) steadyLoad(clients, commands, size int, pause time.Duration) {
