@@ -70,7 +70,7 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 	c.Context, c.cancel = context.WithCancelCause(context.Background())
 	w.Running.Call = c
 	s.inputs++
-	s.pendingCalls++
+	s.PendingCalls++
 	s.inboxCalls++
 	c.noteQueues()
 	w.Calls++
@@ -80,7 +80,7 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 	c.runConnected(f)
 	w.On.CallEnded.emit(c)
 
-	s.pendingCalls--
+	s.PendingCalls--
 	s.pendingBytes -= c.Size
 	c.cancel(nil)
 	w.Running.poll()
@@ -120,7 +120,7 @@ type Usage struct{ Calls, Bytes int }
 // noteQueues notes how much a queue may hold with this call. The inbox holds the calls since the
 // event loop last woke, even canceled ones. The other queues hold those that have not returned.
 func (c *Call) noteQueues() {
-	c.Queued = Usage{max(c.pendingCalls, c.inboxCalls), max(c.pendingBytes, c.inboxBytes)}
+	c.Queued = Usage{max(c.PendingCalls, c.inboxCalls), max(c.pendingBytes, c.inboxBytes)}
 }
 
 // IsCommand reports whether the call submits a command.

@@ -50,8 +50,7 @@ func (m *Machine) successor(name string) *State {
 
 // restored returns the state of a machine that has just read a snapshot.
 func (m *Machine) restored(intact bool) *State {
-	intact = intact && m.size == m.w.State
-	if s := m.w.states[stateKey{m.Count, m.sum}]; s != nil && intact {
+	if s := m.w.states[stateKey{m.Count, m.sum}]; s != nil && intact && m.size == m.w.State {
 		return s
 	}
 	return &State{Count: m.Count, Forged: true}

@@ -32,7 +32,7 @@ func (o *Backups) Taking(n *env.Node, method string) func(text string) *env.Back
 	cluster := o.Cluster
 	calledAt := o.Now
 	minCount := h.acknowledged()
-	minVersion := h.minVersion
+	minVersion := h.MinVersion
 	if method == "StreamLocalBackup" {
 		minCount, minVersion = 0, 0
 	}

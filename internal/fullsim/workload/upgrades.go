@@ -102,7 +102,7 @@ func (o *operator) rollBack(n *env.Node) {
 // retireVersions restarts a node with a binary that supports no version below the current one. That
 // must work if the node has a checkpoint from after the upgrade. A power failure may come first.
 func (o *operator) retireVersions(n *env.Node, d time.Duration) {
-	version := o.check.History.Version()
+	version := o.check.History.MinVersion
 	upgraded := version >= 2 && n.Binary >= version
 	if o.Workload != nil || !upgraded {
 		return
