@@ -120,8 +120,8 @@ type Process struct {
 type killed struct{}
 
 // spawn starts a process, which first runs when the current one is suspended.
-func (c *Clock) spawn(Owner *Server, run func()) *Process {
-	p := &Process{clock: c, Owner: Owner, run: run}
+func (c *Clock) spawn(owner *Server, run func()) *Process {
+	p := &Process{clock: c, Owner: owner, run: run}
 	p.timer.do = p.resume
 	c.schedule(&p.timer, c.Now)
 	return p
@@ -190,7 +190,7 @@ func (p *Process) poll() {
 		p.Owner.poll(&p.Owner.blocked)
 		p.Owner.poll(&p.Owner.Callers)
 	} else if p.Call != nil {
-		p.Call.Server.poll(&p.Call.Server.blocked)
+		p.Call.poll(&p.Call.blocked)
 	}
 }
 

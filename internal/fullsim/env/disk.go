@@ -244,7 +244,9 @@ func (d *Disk) Missing(name string) bool {
 	if d.find(name) != nil {
 		return false
 	}
-	d.Node.Server.MayStop = d.Node.Server.MayStop || d.Damaged
+	if d.Damaged {
+		d.Node.Server.MayStop = true
+	}
 	return true
 }
 

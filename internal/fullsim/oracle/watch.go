@@ -45,10 +45,11 @@ func (o *Watch) Ended(c *env.Call) {
 }
 
 func (o *Watch) checkReacted(s *env.Server) {
-	if !o.observersRan(s) || o.watchers.of(s).busyUntil >= o.Now {
+	w := o.watchers.of(s)
+	if !o.observersRan(s) || w.busyUntil >= o.Now {
 		return
 	}
-	a, b := &o.watchers.of(s).last, &s.Status
+	a, b := &w.last, &s.Status
 	flags := func(s *member.Status) [5]bool {
 		return [...]bool{s.Votes, s.Joined, s.Removed, s.Learner, s.Quarantined}
 	}
