@@ -9,9 +9,6 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// A linkCut blocks all messages from the nodes in from to the nodes in to.
-type linkCut struct{ from, to paxos.Addresses }
-
 // injectPartition cuts all links between two groups of nodes.
 func (w *world) injectPartition() {
 	if w.Nodes < 2 {
@@ -23,9 +20,7 @@ func (w *world) injectPartition() {
 			group = group.With(a)
 		}
 	}
-	others := w.others(group)
-	w.partitionBriefly(fmt.Sprintf("%v are cut off from the others", group),
-		linkCut{group, others}, linkCut{others, group})
+	w.partitionBriefly(fmt.Sprintf("%v are cut off from the others", group), linksBothWays(group, w.others(group)))
 }
 
 // injectOneWay cuts one direction of one link, or all links from one node.
@@ -34,10 +29,10 @@ func (w *world) injectOneWay() {
 	sender := paxos.AddressesOf(from.address)
 	if w.choose(2) == 0 {
 		w.partitionBriefly(fmt.Sprintf("%v does not hear %v", to.address, from.address),
-			linkCut{sender, paxos.AddressesOf(to.address)})
+			linksBetween(sender, paxos.AddressesOf(to.address)))
 		return
 	}
-	w.partitionBriefly(fmt.Sprintf("nobody hears %v", from.address), linkCut{sender, w.others(sender)})
+	w.partitionBriefly(fmt.Sprintf("nobody hears %v", from.address), linksBetween(sender, w.others(sender)))
 }
 
 // others returns the members outside group.
@@ -46,37 +41,26 @@ func (w *world) others(group paxos.Addresses) paxos.Addresses {
 }
 
 // partitionBriefly cuts links, and schedules their healing.
-func (w *world) partitionBriefly(text string, cuts ...linkCut) {
-	w.cutLinks(text, cuts...)
+func (w *world) partitionBriefly(text string, links []Link) {
+	w.cutLinks(text, links)
 	duration := 500*time.Millisecond + time.Duration(w.choose(100))*50*time.Millisecond
 	*w.queue.push(w.now + duration) = event{kind: healEvent}
 }
 
 // cutLinks cuts links until the next heal.
-func (w *world) cutLinks(text string, cuts ...linkCut) {
-	for _, c := range cuts {
-		for _, to := range c.to.List() {
-			w.partitioned[to] |= c.from
-		}
-	}
+func (w *world) cutLinks(text string, links []Link) {
+	addCuts(w.partitioned, links)
 	w.updateLinks(NotePartition, text)
-	w.checkCuts(text, cuts)
+	w.checkCuts(text, links)
 }
 
 // checkCuts checks that the fault did cut all its links. Readers of the trace check that no message
 // crosses a cut link.
-func (w *world) checkCuts(text string, cuts []linkCut) {
-	cut := map[trace.Link]bool{}
-	for _, l := range w.listCutLinks() {
-		cut[l] = true
-	}
-	for _, c := range cuts {
-		for _, from := range c.from.List() {
-			for _, to := range c.to.List() {
-				if from != to && !cut[trace.Link{From: from, To: to}] {
-					w.violate("Partition", "%s, but %v hears %v", text, to, from)
-				}
-			}
+func (w *world) checkCuts(text string, links []Link) {
+	cut := w.listCutLinks()
+	for _, l := range links {
+		if !slices.Contains(cut, trace.Link(l)) {
+			w.violate("Partition", "%s, but %v hears %v", text, l.To, l.From)
 		}
 	}
 }

@@ -96,11 +96,11 @@ func TestPartitionsDropMessages(t *testing.T) {
 // does not count as a partition.
 func TestIncompletePartitionIsViolation(t *testing.T) {
 	w := newWorld(options(4, 1, Faults{}), zero{})
-	w.partitionBriefly("N1 does not hear N1", linkCut{paxos.AddressesOf(1), paxos.AddressesOf(1)})
+	w.partitionBriefly("N1 does not hear N1", linksBetween(paxos.AddressesOf(1), paxos.AddressesOf(1)))
 	assert.Zero(t, w.stats.Partitions)
 	some, others := paxos.AddressesOf(1, 2), paxos.AddressesOf(3, 4)
-	both := []linkCut{{some, others}, {others, some}}
-	w.cutLinks("a partition", both...)
+	both := linksBothWays(some, others)
+	w.cutLinks("a partition", both)
 	assert.Equal(t, 1, w.stats.Partitions)
 	assert.Len(t, w.listCutLinks(), 8)
 	require.Nil(t, w.violation)

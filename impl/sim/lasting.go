@@ -147,8 +147,7 @@ func (w *world) injectFlap() {
 	if w.choose(2) == 0 {
 		b = w.others(a)
 	}
-	l := Lasting{Cut: append(linksBetween(a, b), linksBetween(b, a)...),
-		Period: time.Duration(1+w.choose(50)) * 100 * time.Millisecond}
+	l := Lasting{Cut: linksBothWays(a, b), Period: time.Duration(1+w.choose(50)) * 100 * time.Millisecond}
 	l.For = l.Period * time.Duration(1+w.choose(9)) / 10
 	w.startLongFault(l, "links between %v and %v are cut for %v of each %v", a, b, l.For, l.Period)
 }
@@ -174,6 +173,10 @@ func linksBetween(from, to paxos.Addresses) (links []Link) {
 		}
 	}
 	return links
+}
+
+func linksBothWays(a, b paxos.Addresses) []Link {
+	return append(linksBetween(a, b), linksBetween(b, a)...)
 }
 
 // startLongFault begins a fault now, unless no node would keep links to a majority, in which case

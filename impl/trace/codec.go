@@ -29,7 +29,6 @@ type codec struct {
 	message  Message                     // buffer for a sent message
 	proposed paxos.Proposal              // buffer for the proposal method
 	decided  paxos.Slots[paxos.Proposal] // proposals that a Replica learned in the last event
-	recent   [512]cachedText             // cache of short strings
 }
 
 // startDecoding begins to decode a line, given without its newline.
@@ -403,9 +402,6 @@ func quoted(s string) []byte {
 	return data
 }
 
-// A cachedText is a string and its encoding, without the quotes.
-type cachedText struct{ text, encoded string }
-
 func (c *codec) readText() string {
 	at := c.at
 	c.delim('"')
@@ -423,37 +419,10 @@ func (c *codec) readText() string {
 	if c.err != nil {
 		return ""
 	}
-	encoded := c.line[at+1 : c.at-1]
-	cached := c.cacheEntry(encoded)
-	switch {
-	case cached != nil && cached.encoded == string(encoded):
-		return cached.text
-	case isPlain && cached == nil:
-		return string(encoded)
-	case isPlain:
-		text := string(encoded)
-		*cached = cachedText{text, text}
-		return text
+	if isPlain {
+		return string(c.line[at+1 : c.at-1])
 	}
-	text := c.unquote(at)
-	if cached != nil && c.err == nil {
-		*cached = cachedText{text, string(encoded)}
-	}
-	return text
-}
-
-// cacheEntry returns the cache entry for a short string, which may hold another one, or nil for a
-// long string. Most strings occur many times.
-func (c *codec) cacheEntry(encoded []byte) *cachedText {
-	n := len(encoded)
-	if n == 0 || n > 64 {
-		return nil
-	}
-	hash := uint(n)
-	for _, b := range [...]byte{encoded[0], encoded[n/2], encoded[n*3/4], encoded[n-1]} {
-		hash = hash*31 + uint(b)
-	}
-	return &c.recent[hash%uint(len(c.recent))]
+	return c.unquote(at)
 }
 
 // unquote decodes the string whose opening quote is at index at, and checks that it is escaped as

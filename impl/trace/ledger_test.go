@@ -15,16 +15,15 @@ func TestLedgerAgreesWithMap(t *testing.T) {
 	var l Ledger[int]
 	want := map[uint64]int{}
 	last := uint64(0)
-	olds, missing := 0, 0
+	missing := 0
 	for i := range 60_000 {
-		last += 1 + uint64(random.IntN(50)/49*random.IntN(3*maxRecent))
+		last += 1 + uint64(random.IntN(50)/49*random.IntN(3000))
 		left := random.IntN(20) > 0
 		require.NoError(t, l.Send(last, int(last), left))
 		require.ErrorContains(t, l.Send(last, 0, true), "message IDs must increase")
 		if left {
 			want[last] = 1
 		}
-		olds = max(olds, len(l.old))
 		for range random.IntN(4) {
 			id := last - min(last, uint64(random.ExpFloat64()*10))
 			change, by := l.Take, -1
@@ -51,7 +50,6 @@ func TestLedgerAgreesWithMap(t *testing.T) {
 			require.Equal(t, list, l.InFlight())
 		}
 	}
-	require.Positive(t, olds)
 	require.Positive(t, missing)
 	_, err := l.Take(last + 1)
 	require.ErrorContains(t, err, "was never sent")

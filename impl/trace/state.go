@@ -256,6 +256,37 @@ func SameAcceptor(a, b *paxos.Acceptor) bool {
 		paxos.SameSlots(&a.Accepted, &b.Accepted)
 }
 
+// diffAcceptor lists the differences between two Acceptors. It formats them only if they differ.
+func diffAcceptor(want, found *paxos.Acceptor) []Difference {
+	if SameAcceptor(want, found) {
+		return nil
+	}
+	if list := Diff(State{Acceptor: want}, State{Acceptor: found}); len(list) > 0 {
+		return list
+	}
+	// A corrupt table can list the same entries as a valid one.
+	return []Difference{{"acceptor", fmt.Sprintf("%#v", want.Accepted), fmt.Sprintf("%#v", found.Accepted)}}
+}
+
+// DiffDurable lists the differences between what a node wrote and what it found on its disk.
+func DiffDurable(want, found *paxos.Durable) []Difference {
+	list := diffAcceptor(AcceptorOn(want), AcceptorOn(found))
+	compare := func(field string, same bool, want, found any) {
+		if !same {
+			list = append(list, Difference{field, fmt.Sprint(want), fmt.Sprint(found)})
+		}
+	}
+	w, f := want.State, found.State
+	compare("disk", want.Disk == found.Disk, want.Disk, found.Disk)
+	compare("scouted", want.Scouted == found.Scouted, want.Scouted, found.Scouted)
+	compare("slot", want.Slot == found.Slot, want.Slot, found.Slot)
+	compare("retained", want.Retained || !found.Retained, want.Retained, found.Retained) // storage may drop it
+	compare("state.machine", w.Machine == f.Machine, w.Machine, f.Machine)
+	compare("state.sessions", slices.Equal(w.Sessions, f.Sessions), w.Sessions, f.Sessions)
+	compare("state.voters", slices.Equal(w.Voters, f.Voters), w.Voters, f.Voters)
+	return list
+}
+
 func addReplica(l *fields, r *paxos.Replica) {
 	l.add("replica.slot", r.Slot)
 	l.add("replica.next_slot", r.NextSlot)

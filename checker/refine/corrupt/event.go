@@ -133,8 +133,10 @@ func (t *Trace) firstDependent(i int) int {
 		switch {
 		case next.Action == trace.End && e.Message == nil && e.Left == 0 && e.ID == 0:
 			return -1 // a crash has erased its effects
-		case next.Action == trace.End || e.Action == trace.Duplicate && t.overdrawn(e.ID, i, j):
+		case next.Action == trace.End:
 			return j
+		case e.Action == trace.Duplicate && concernsMessage(next, e.ID) && t.copies(e.ID, j+1) == 0:
+			return j // it consumes the last copy, which the duplication added
 		}
 		if next.Node != e.Node || next.Action == trace.Fault || e.Node == 0 {
 			continue
@@ -154,24 +156,6 @@ func (t *Trace) firstDependent(i int) int {
 		}
 	}
 	return len(t.Events) - 1
-}
-
-// overdrawn reports whether, without the duplication in event i, more copies of a message are
-// consumed up to event j than exist.
-func (t *Trace) overdrawn(id uint64, i, j int) bool {
-	copies := 0
-	for k := range t.Events[:j+1] {
-		e := &t.Events[k]
-		switch {
-		case slices.ContainsFunc(e.Sent, func(m trace.Message) bool { return m.ID == id }):
-			copies++
-		case e.Action == trace.Duplicate && e.ID == id && k != i:
-			copies++
-		case e.Action != trace.Duplicate && concernsMessage(e, id):
-			copies--
-		}
-	}
-	return copies < 0
 }
 
 // duplicate repeats an event.

@@ -192,28 +192,29 @@ func (t *Trace) otherNode() *Case {
 // loseUnsent loses a message that has no copy in flight.
 func (t *Trace) loseUnsent() *Case {
 	i := t.pick(func(i int) bool { return t.Events[i].Action == trace.Lose })
-	flights := map[uint64]int{}
-	for _, e := range t.Events[:i] {
-		for _, m := range e.Sent[:e.Left] {
-			flights[m.ID]++
-		}
-		switch {
-		case e.Message != nil:
-			flights[e.Message.ID]--
-		case e.Action == trace.Lose:
-			flights[e.ID]--
-		case e.Action == trace.Duplicate:
-			flights[e.ID]++
-		}
-	}
 	for range 100 {
-		if id := 1 + t.Random.Uint64N(t.lastID(i)+3); flights[id] == 0 {
+		if id := 1 + t.Random.Uint64N(t.lastID(i)+3); t.copies(id, i) == 0 {
 			what := fmt.Sprintf("message %d lost in place of %d", id, t.Events[i].ID)
 			t.Events[i].ID = id
 			return t.wrongAt(i, what)
 		}
 	}
 	return nil
+}
+
+// copies returns the number of copies of a message that are in flight before event end.
+func (t *Trace) copies(id uint64, end int) (n int) {
+	for i := range t.Events[:end] {
+		switch e := &t.Events[i]; {
+		case slices.ContainsFunc(e.Sent[:e.Left], func(m trace.Message) bool { return m.ID == id }):
+			n++
+		case e.Action == trace.Duplicate && e.ID == id:
+			n++
+		case concernsMessage(e, id):
+			n--
+		}
+	}
+	return n
 }
 
 // lessLeft marks the last message of a step as unsent, as a crash would, although the node

@@ -242,6 +242,13 @@ func (role role[R]) with(change func(*R)) func(*trace.State) bool {
 	return role.has(func(r *R) bool { change(r); return true })
 }
 
+// stop removes the role, and reports whether it was there.
+func (role role[R]) stop(s *trace.State) bool {
+	had := *role(s) != nil
+	*role(s) = nil
+	return had
+}
+
 // changeState applies a random edit.
 func changeState(edits []edit) func(*Trace) *Case {
 	return func(t *Trace) *Case {
@@ -264,13 +271,7 @@ func changeState(edits []edit) func(*Trace) *Case {
 
 // stopRole removes a role.
 func (t *Trace) stopRole() *Case {
-	stops := []func(s *trace.State) bool{
-		func(s *trace.State) bool { had := s.Acceptor != nil; s.Acceptor = nil; return had },
-		func(s *trace.State) bool { had := s.Replica != nil; s.Replica = nil; return had },
-		func(s *trace.State) bool { had := s.Leader != nil; s.Leader = nil; return had },
-		func(s *trace.State) bool { had := s.Scout != nil; s.Scout = nil; return had },
-		func(s *trace.State) bool { had := s.Bootstrap != nil; s.Bootstrap = nil; return had },
-	}
+	stops := []func(*trace.State) bool{acceptor.stop, replica.stop, leader.stop, scout.stop, bootstrap.stop}
 	stop := stops[t.Random.IntN(len(stops))]
 	i := t.pick(func(i int) bool { s := t.Events[i].State; return t.Events[i].IsStep() && stop(&s) })
 	stop(&t.Events[i].State)
