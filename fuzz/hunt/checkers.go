@@ -39,10 +39,11 @@ func checkerOf(property string) string {
 	return Invariants
 }
 
-// soakScenario returns a scenario of 'check soak'. Once the hunt is over, it soon abandons a step
-// that does not return.
+// soakScenario returns a scenario of 'check soak'. In every other block of sixty seeds, it adds
+// learners where nodes join. Once the hunt is over, it soon abandons a step that does not return.
 func soakScenario(ctx context.Context, seed uint64) runs.Scenario {
 	s := runs.SoakScenario(seed)
+	s.Faults.Learners = (s.Faults.Members || s.Faults.Return) && seed/60%2 == 1
 	s.Watch.Hurry = ctx.Done()
 	return s
 }

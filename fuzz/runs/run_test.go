@@ -43,6 +43,30 @@ func TestSoakPasses(t *testing.T) {
 	}
 }
 
+// Users keep seeds in bug reports and corpora. The sum is that of the last release.
+func TestSoakSeedsKeepTheirScenarios(t *testing.T) {
+	sum := sha256.New()
+	for seed := range uint64(1000) {
+		fmt.Fprintln(sum, SoakScenario(seed).Command())
+	}
+	require.Equal(t, "485e39d281b65f5a", fmt.Sprintf("%x", sum.Sum(nil)[:8]))
+}
+
+// No seed of the soak has learners, so this adds them to the seeds in which nodes join.
+func TestSoakPassesWithLearners(t *testing.T) {
+	withLearners := func(n uint64) Scenario {
+		joining := []uint64{1, 5, 6, 9, 14, 19}
+		s := SoakScenario(60 + n/6*20 + joining[n%6])
+		s.Faults.Learners = true
+		return s
+	}
+	result, err := Soak(t.Context(), SoakOptions{Scenario: withLearners, Last: 17, Workers: 2})
+	require.NoError(t, err)
+	require.Empty(t, result.Failures)
+	assert.Positive(t, result.Total.Deferred)
+	assert.Positive(t, result.Total.Copied)
+}
+
 // A soak covers clusters of one to five nodes, each with both state machines.
 func TestSoakCoversClusterSizes(t *testing.T) {
 	sizes := map[string]int{}

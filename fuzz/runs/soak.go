@@ -67,7 +67,7 @@ var lasting = []sim.Faults{
 //	1  lasting faults and all others
 //	1  no faults
 //
-// In every other block of sixty seeds, from 61 on, the first two kinds also have the fault Learners.
+// A seed keeps its scenario from release to release, so none has the fault Learners.
 func SoakScenario(seed uint64) Scenario {
 	s := Scenario{
 		Machine: workload.Machines[seed%2], Nodes: 3 + 2*int(seed/2%2), Clients: 6, Operations: 200,
@@ -106,7 +106,6 @@ func SoakScenario(seed uint64) Scenario {
 			s.Faults = sim.Faults{Members: true, Crash: true}
 		}
 	}
-	s.Faults.Learners = (s.Faults.Members || s.Faults.Return) && seed/60%2 == 1
 	return s
 }
 
