@@ -58,7 +58,9 @@ func (p *player) play(yield func(sim.Act) bool) {
 			p.holdPending()
 		}
 		playEpisode()
-		p.ends = append(p.ends, End{Event: p.view.Events(), Slots: p.slotStates()})
+		if !p.plan.Unobserved {
+			p.ends = append(p.ends, End{Event: p.view.Events(), Slots: p.slotStates()})
+		}
 	}
 	if p.adversary != nil {
 		p.source.Seed(uint64(p.plan.Challenge), 2)

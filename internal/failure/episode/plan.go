@@ -32,6 +32,9 @@ type Plan struct {
 	Episodes []uint32
 	Brief    bool // the run ends with the last episode, so its recovery is not checked
 
+	// Unobserved saves the time for Run.Ends, which is then empty.
+	Unobserved bool
+
 	// Challenge, unless it is 0, makes the plan adversarial and is the seed of its last episode.
 	Challenge uint32
 }
