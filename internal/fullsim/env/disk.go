@@ -110,7 +110,6 @@ func (d *Disk) syncTime(size int) time.Duration {
 func (d *Disk) operate(took time.Duration) error {
 	w := d.w
 	server := d.Node.Server
-	w.alive()
 	if err := d.injectError(); err != nil {
 		return err
 	}
