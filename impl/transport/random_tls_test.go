@@ -58,7 +58,8 @@ type tlsMember struct {
 	files   Files
 	trust   trust
 	cert    *certificate
-	damaged bool
+	damaged bool // any of its files
+	lacksCA bool // of these, only the authority's is needed for a connection
 
 	// The connections to the other member.
 	own, peer *certificate // those of the handshake; nil without a connection
@@ -84,7 +85,7 @@ func (s *tlsTest) install(m *tlsMember) {
 	writeFile(s.t, m.files.CA, m.trust.file)
 	writeFile(s.t, m.files.Cert, m.cert.pem)
 	writeFile(s.t, m.files.Key, m.cert.key)
-	m.damaged = false
+	m.damaged, m.lacksCA = false, false
 }
 
 func (s *tlsTest) step() {
@@ -109,8 +110,10 @@ func (s *tlsTest) step() {
 	case n < 13:
 		s.renew(s.IntN(2), pick(s, Lifetime, Lifetime, 20*day)-2*time.Hour)
 	case n < 14:
-		m.damaged = true
-		if path := pick(s, m.files.CA, m.files.Cert, m.files.Key); s.IntN(2) == 0 {
+		s.dialAsStranger(m) // so that the certificate that it has read last is m.cert
+		path := pick(s, m.files.CA, m.files.Cert, m.files.Key)
+		m.damaged, m.lacksCA = true, m.lacksCA || path == m.files.CA
+		if s.IntN(2) == 0 {
 			writeFile(s.t, path, nil)
 		} else {
 			require.NoError(s.t, os.RemoveAll(path))
@@ -217,7 +220,7 @@ func (m *tlsMember) ends() (time.Time, string) {
 // objection returns why m must not complete a handshake with its peer, or "".
 func (m *tlsMember) objection(peer *tlsMember) string {
 	switch c := peer.cert; {
-	case m.damaged:
+	case m.lacksCA:
 		return "unreadable"
 	case m.trust.ends[c.authority].IsZero():
 		return "unknown authority"
