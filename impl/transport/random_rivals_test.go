@@ -213,7 +213,8 @@ func (h *rivalry) verify() {
 }
 
 // TestRandomRoutes lets N1 reach N2 through a relay, which fails and recovers while both restart
-// and N2 moves. N1 may dial another address only if the relay does not lead there.
+// and N2 moves or advertises other addresses. N1 may dial an advertised address only if N2 did not
+// have it when it last responded through the relay.
 func TestRandomRoutes(t *testing.T) {
 	seeded.Test{First: *firstSeed, Seeds: 10, Short: 2, Situations: []string{
 		"moved: false, connected: false", "moved: true, connected: true", "moved: true, connected: false",
@@ -231,16 +232,23 @@ func TestRandomRoutes(t *testing.T) {
 				}
 			}
 			n1, n2, cut := n.start(1, 2, throughRelay), n.start(2, 2), false
+			listensAt, alias := address(home), address(home)
 			settle()
 
-			for range 12 {
-				switch r.IntN(3) {
+			for range 80 {
+				switch r.IntN(4) {
 				case 0:
 					require.NoError(t, n1.Close())
 					n1 = n.start(1, 2, throughRelay)
-				case 1:
+				case 1, 2:
 					require.NoError(t, n2.Close())
-					n2 = n.start(2, 2, func(o *Options) { o.Members[2] = pick(r, address(home), address(elsewhere)) })
+					listensAt = pick(r, address(home), address(home), address(elsewhere))
+					o := n.options(2, 2)
+					o.Members[2] = pick(r, listensAt, listensAt, address(relay), address(relay), address(elsewhere))
+					n1.SetAddress(2, o.Members[2])
+					time.Sleep(5 * time.Second) // for attempts at the previous address
+					o.Listener = n.listen(listensAt)
+					n2 = startNode(t, o)
 				default:
 					n.Heal()
 					if cut = !cut; cut {
@@ -248,10 +256,14 @@ func TestRandomRoutes(t *testing.T) {
 					}
 				}
 				require.Equal(t, !fixed, n1.SetAddress(2, n2.Address()))
-				time.Sleep(20 * time.Second)
+				time.Sleep(10 * time.Second)
 
-				moved := n2.Address() != address(home)
-				require.Equal(t, moved && !fixed || !moved && !cut, n1.Connected(2), "%s", &n1.log)
+				moved := listensAt != address(home)
+				mayDial := !fixed && n2.Address() == listensAt && listensAt != alias
+				require.Equal(t, mayDial || !moved && !cut, n1.Connected(2), "%s", &n1.log)
+				if peer := n1.Status()[0]; peer.Connected && peer.At == address(relay) {
+					alias = n2.Address()
+				}
 				r.Reach(fmt.Sprintf("moved: %t, connected: %t", moved, n1.Connected(2)))
 			}
 		})
