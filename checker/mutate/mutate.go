@@ -6,11 +6,14 @@
 package mutate
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/text/abbrev"
 )
 
 // Mutant is one change of a module.
@@ -48,14 +51,8 @@ func (m Mutant) excerpt(text, changed string) string {
 	if runes := []rune(left); len(runes) > maxContext {
 		left = "…" + string(runes[len(runes)-maxContext+1:])
 	}
-	runes := []rune(strings.Join(strings.Fields(left+changed+right), " "))
-	switch {
-	case len(runes) == 0:
-		return "(nothing)"
-	case len(runes) > maxExcerpt:
-		return string(runes[:maxExcerpt-1]) + "…"
-	}
-	return string(runes)
+	line := strings.Join(strings.Fields(left+changed+right), " ")
+	return cmp.Or(abbrev.Truncate(line, maxExcerpt), "(nothing)")
 }
 
 // livenessHeading starts the liveness properties in MCLive.tla. The text before it only defines
@@ -65,6 +62,13 @@ const livenessHeading = "(* What happens in the end"
 // exempt matches the operators that are never mutated: declarations, initial states and lists of
 // steps. Any change to them would be detected trivially.
 var exempt = regexp.MustCompile(`^(vars|Init\w*|Next|Spec|Receive\w+|First\w+)$`)
+
+// shuffled returns the mutants in a random order, which depends on the seed alone.
+func shuffled(all []Mutant, seed uint64) []Mutant {
+	list := slices.Clone(all)
+	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return list
+}
 
 // All lists every change that the rules can make, in the order of the module.
 func All(module, text string) []Mutant {
@@ -85,14 +89,4 @@ func All(module, text string) []Mutant {
 		}
 	}
 	return f.found
-}
-
-// shuffled returns the mutants in a random order, which depends on the seed alone.
-func shuffled(all []Mutant, seed uint64) []Mutant {
-	order := rand.New(rand.NewPCG(seed, 0)).Perm(len(all))
-	list := make([]Mutant, len(all))
-	for i, j := range order {
-		list[i] = all[j]
-	}
-	return list
 }

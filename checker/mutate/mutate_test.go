@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
@@ -94,4 +95,24 @@ func TestLongRunReportsSurvivingMutant(t *testing.T) {
 	require.Contains(t, out.String(), "\n5 mutants, 4 noticed, 1 not\n")
 	require.Contains(t, out.String(), "| `Small(a) == a < 3 /\\ a > -5` | **nothing** |")
 	require.Contains(t, out.String(), "| `Small(a) == a <= 3 /\\ a >= -5` | m: distinct: pinned 4, found 5 |")
+}
+
+// A mutant lives in a temporary copy, also if the user's module is a symbolic link.
+func TestTryLeavesNoTrace(t *testing.T) {
+	const text = "---- MODULE MultiPaxos ----\nA == TRUE\n====\n"
+	spec, temporary, original := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "MultiPaxos.tla")
+	require.NoError(t, os.WriteFile(original, []byte(text), 0o644))
+	require.NoError(t, os.Symlink(original, filepath.Join(spec, "MultiPaxos.tla")))
+	t.Setenv("TMPDIR", temporary)
+
+	runner := tester{Options: Options{Dir: spec}, texts: map[string]string{"MultiPaxos.tla": text}}
+	_, err := runner.try(t.Context(), All("MultiPaxos.tla", text)[0])
+	require.NoError(t, err)
+
+	got, err := os.ReadFile(original)
+	require.NoError(t, err)
+	assert.Equal(t, text, string(got))
+	left, err := os.ReadDir(temporary)
+	require.NoError(t, err)
+	assert.Empty(t, left)
 }

@@ -2,7 +2,6 @@ package mutate
 
 import (
 	"slices"
-	"strings"
 
 	"multipaxos/checker/tlc"
 )
@@ -277,6 +276,6 @@ func swapArguments(f *finder, i int) {
 	comma, end := f.firstComma(i+1), f.closing(i+1)
 	if comma > 0 && end < len(f.tokens) {
 		first, second := f.source(i+2, comma-1), f.source(comma+1, end-1)
-		f.replace("swap arguments", i+2, end-1, strings.Join([]string{second, first}, ", "))
+		f.replace("swap arguments", i+2, end-1, second+", "+first)
 	}
 }
