@@ -76,7 +76,7 @@ func (m Machine) isDebian() bool {
 }
 
 func (m Machine) aptInstall(ctx context.Context, pkg string) error {
-	_, _ = fmt.Fprintf(m.Log, "%s: installing %s with apt-get\n", m.For, pkg)
+	fmt.Fprintf(m.Log, "%s: installing %s with apt-get\n", m.For, pkg)
 	wait := "DPkg::Lock::Timeout=120" // A fresh machine may be installing its updates.
 	updated := aptGet(ctx, "update", "-q", "-o", wait)
 	if err := aptGet(ctx, "install", "-q", "-y", "--no-install-recommends", "-o", wait, pkg); err != nil {

@@ -2,10 +2,10 @@ package host
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"strings"
 	"unicode/utf8"
+
+	"multipaxos/internal/system/bounded"
 )
 
 // MaxText is the largest size of a text file, in bytes.
@@ -13,16 +13,8 @@ const MaxText = 16 << 20
 
 // ReadText reads at most MaxText+1 bytes of a file, because a device may never end.
 func ReadText(path string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = file.Close() }()
-	text, err := io.ReadAll(io.LimitReader(file, MaxText+1))
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", path, err)
-	}
-	return string(text), nil
+	text, err := bounded.ReadFile(path, MaxText)
+	return string(text), err
 }
 
 // Plain removes what editors add: a byte-order mark, carriage returns, and blank lines at the end.

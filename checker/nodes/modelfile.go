@@ -8,13 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"multipaxos/checker/host"
+	"multipaxos/internal/system/bounded"
 	"multipaxos/internal/system/subprocess"
 )
 
@@ -97,12 +97,7 @@ func (s *modelSpec) timeout() time.Duration {
 
 // readModelFile reads a JSON array of models.
 func readModelFile(path string) (specs []*modelSpec, err error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = file.Close() }()
-	data, err := io.ReadAll(io.LimitReader(file, maxModelFile+1))
+	data, err := bounded.ReadFile(path, maxModelFile)
 	if err != nil {
 		return nil, err
 	}

@@ -115,9 +115,10 @@ func (s *Source) enabledQuery(a Action) Obligation {
 func (s *Source) counterexampleQuery(k Kind, group string, at Place) Obligation {
 	kind, action := Goal, Action{}
 	if at.Action != goalStep {
-		kind, action = Step, s.Actions[slices.IndexFunc(s.Actions, func(a Action) bool { return a.Name == at.Action })]
+		kind, action = Step, s.Actions[s.actionIndex(at.Action)]
 	}
-	formula, _ := named(slices.Concat(s.Conjuncts, s.Goals), at.Conjunct)
+	formulas := slices.Concat(s.Conjuncts, s.Goals)
+	formula := formulas[index(formulas, at.Conjunct)]
 	return Obligation{Kind: k, Group: group, Name: at.String(), Want: Sat, Text: s.smtFile(kind, action, formula, true)}
 }
 
@@ -128,8 +129,9 @@ func (s *Source) smtFile(k Kind, a Action, f Formula, bounded bool) string {
 	started := k == Init || k == Can && a.Name == string(Init)
 	if started {
 		g.comment("the initial state")
-		g.assert(s.Init, nil)
+		g.assert(s.Init)
 	} else {
+		g.comment("the state before satisfies the invariant")
 		g.assume(s.hypotheses(k, a, f, bounded))
 	}
 	if !started && k != Goal {
@@ -165,7 +167,7 @@ func (g *generator) line(format string, args ...any) { fmt.Fprintf(&g.b, format+
 
 func (g *generator) comment(format string, args ...any) { g.line("; "+format, args...) }
 
-func (g *generator) assert(t Term, names map[string]string) { g.line("(assert %s)", g.term(t, names)) }
+func (g *generator) assert(t Term) { g.line("(assert %s)", g.term(t, nil)) }
 
 func (g *generator) declare(a Action) {
 	s := g.source
@@ -182,10 +184,7 @@ func (g *generator) declare(a Action) {
 	for _, d := range s.Defines {
 		g.define(d, nil)
 	}
-	for _, f := range s.Axioms {
-		g.comment("%s: %s", f.Name, f.Text)
-		g.assert(f.Term, nil)
-	}
+	g.assume(s.Axioms)
 }
 
 func (g *generator) define(d Define, names map[string]string) {
@@ -194,11 +193,7 @@ func (g *generator) define(d Define, names map[string]string) {
 }
 
 func variables(list []Symbol) string {
-	parts := make([]string, 0, len(list))
-	for _, v := range list {
-		parts = append(parts, fmt.Sprintf("(%s %s)", v.Name, v.Result))
-	}
-	return strings.Join(parts, " ")
+	return strings.Join(mapped(list, func(v Symbol) string { return fmt.Sprintf("(%s %s)", v.Name, v.Result) }), " ")
 }
 
 // bound restricts each sort to a list of named elements, which need not be distinct.
@@ -298,11 +293,10 @@ func (s *Source) changedBy(a Action) map[string]string {
 	return changed
 }
 
-func (g *generator) assume(hypotheses []Formula) {
-	g.comment("the state before satisfies the invariant")
-	for _, c := range hypotheses {
-		g.comment("%s: %s", c.Name, c.Text)
-		g.assert(c.Term, nil)
+func (g *generator) assume(formulas []Formula) {
+	for _, f := range formulas {
+		g.comment("%s: %s", f.Name, f.Text)
+		g.assert(f.Term)
 	}
 }
 
@@ -311,7 +305,7 @@ func (g *generator) step(a Action) {
 	g.comment("%s: %s", a.Name, a.Text)
 	for _, guard := range a.Guards {
 		g.comment("guard %s", guard.Name)
-		g.assert(guard.Term, nil)
+		g.assert(guard.Term)
 	}
 	for _, u := range a.Updates {
 		g.update(u)

@@ -60,7 +60,7 @@ func (s *Source) counterexample(answer string) (string, error) {
 	names := map[string]string{"true": "true", "false": "false"}
 	rows := rows{null: "false", entries: map[string][]string{}}
 	for _, v := range values {
-		if v.args == nil && strings.Contains(v.head, ".") {
+		if len(v.args) == 0 && strings.Contains(v.head, ".") {
 			if _, ok := names[v.value]; !ok {
 				names[v.value] = v.head
 			}
@@ -88,15 +88,8 @@ func readValues(answer string) (list []value, err error) {
 		if len(pair.List) != 2 || pair.List[0].List != nil && len(pair.List[0].List) == 0 {
 			p.fail(pair.Line, "malformed value %s: the form is (term value)", pair)
 		}
-		v := value{head: pair.List[0].Symbol, value: pair.List[1].String()}
-		for i, part := range pair.List[0].List {
-			if i == 0 {
-				v.head = part.Symbol
-			} else {
-				v.args = append(v.args, part.Symbol)
-			}
-		}
-		list = append(list, v)
+		head, args := pair.List[0].split()
+		list = append(list, value{head, mapped(args, Term.String), pair.List[1].String()})
 	}
 	return list, nil
 }

@@ -2,14 +2,13 @@ package proof
 
 import (
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"multipaxos/internal/failure/rescue"
+	"multipaxos/internal/system/bounded"
 )
 
 // maxSource limits the size of a source, so that an endless file cannot exhaust memory.
@@ -17,12 +16,7 @@ const maxSource = 1 << 20
 
 // ReadFile reads and parses a proof. Syntax errors include the file and line.
 func ReadFile(path string) (*Source, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, maxSource+1))
+	text, err := bounded.ReadFile(path, maxSource)
 	if err != nil {
 		return nil, err
 	}
@@ -262,7 +256,7 @@ func (p *parser) action(line int) {
 
 func (p *parser) guard(a *Action, line int) {
 	t := p.word()
-	if slices.ContainsFunc(a.Guards, func(g Formula) bool { return g.Name == t.text }) {
+	if has(a.Guards, t.text) {
 		p.fail(t.line, "action %s has two guards named %s", a.Name, t.text)
 	}
 	g := Formula{Name: t.text, Line: line}
@@ -323,7 +317,7 @@ func (p *parser) goal(line int) {
 	if p.accept("uses") {
 		for ok := true; ok; ok = p.peek().text != "(" {
 			t := p.word()
-			if _, ok := named(slices.Concat(s.Conjuncts, s.Goals), t.text); !ok {
+			if !has(s.Conjuncts, t.text) && !has(s.Goals, t.text) {
 				p.fail(t.line, "%v is not an earlier conjunct or goal", t)
 			}
 			g.Uses = append(g.Uses, t.text)
@@ -389,13 +383,13 @@ func (p *parser) without(v *Variant) {
 	kind, first := p.word(), p.word()
 	switch kind.text {
 	case "axiom":
-		if !slices.ContainsFunc(p.source.Axioms, func(f Formula) bool { return f.Name == first.text }) {
+		if !has(p.source.Axioms, first.text) {
 			p.fail(first.line, "unknown axiom %v", first)
 		}
 		v.Axioms = append(v.Axioms, first.text)
 	case "guard":
 		guard, a := p.word(), p.findAction(first)
-		if !slices.ContainsFunc(a.Guards, func(f Formula) bool { return f.Name == guard.text }) {
+		if !has(a.Guards, guard.text) {
 			p.fail(guard.line, "action %s has no guard %v", a.Name, guard)
 		}
 		v.Guards = append(v.Guards, [2]string{a.Name, guard.text})
@@ -405,7 +399,7 @@ func (p *parser) without(v *Variant) {
 }
 
 func (p *parser) findAction(t token) Action {
-	i := slices.IndexFunc(p.source.Actions, func(a Action) bool { return a.Name == t.text })
+	i := p.source.actionIndex(t.text)
 	if i < 0 {
 		p.fail(t.line, "unknown action %v", t)
 	}
@@ -437,7 +431,11 @@ func (p *parser) validate() {
 	for _, v := range s.Variants {
 		p.checkPlace(v.Breaks, "")
 	}
-	for _, f := range slices.Concat(s.Axioms, s.guards()) {
+	optional := slices.Clone(s.Axioms) // These formulas need not name an obligation.
+	for _, a := range s.Actions {
+		optional = append(optional, a.Guards...)
+	}
+	for _, f := range optional {
 		if f.Needs != (Place{}) {
 			p.checkPlace(f.Needs, "")
 		}
@@ -447,14 +445,13 @@ func (p *parser) validate() {
 // checkPlace checks that an obligation exists, and is not about the omitted conjunct.
 func (p *parser) checkPlace(at Place, without string) {
 	s := p.source
-	_, isGoal := named(s.Goals, at.Conjunct)
 	switch {
-	case at.Action == goalStep && isGoal:
-	case !slices.ContainsFunc(s.Actions, func(a Action) bool { return a.Name == at.Action }):
+	case at.Action == goalStep && has(s.Goals, at.Conjunct):
+	case s.actionIndex(at.Action) < 0:
 		p.fail(at.Line, "unknown obligation %v: name an action and a conjunct, or %s %s", at, goalStep, s.Goal.Name)
 	case at.Conjunct == without:
 		p.fail(at.Line, "conjunct %s cannot need itself", without)
-	case !slices.ContainsFunc(s.Conjuncts, func(c Formula) bool { return c.Name == at.Conjunct }):
+	case !has(s.Conjuncts, at.Conjunct):
 		p.fail(at.Line, "unknown conjunct %s", at.Conjunct)
 	}
 }

@@ -3,6 +3,7 @@ package proof
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -193,4 +194,12 @@ func TestCounterexampleFormat(t *testing.T) {
 		_, err := s.counterexample(bad)
 		require.ErrorContains(t, err, "the solver's values:1:", bad)
 	}
+}
+
+// A solver that prints too much is cut off, instead of filling the memory until its timeout.
+func TestSolverOutputIsLimited(t *testing.T) {
+	fakeZ3(t, fmt.Sprintf("printf '%%%ds' x", 2*outputLimit))
+	out, err := solver{path: "z3"}.run(t.Context(), "query.smt2", time.Hour)
+	require.Error(t, err)
+	require.LessOrEqual(t, len(out), outputLimit)
 }

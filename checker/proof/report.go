@@ -3,11 +3,10 @@ package proof
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
-	"golang.org/x/term"
+	"multipaxos/internal/text/terminal"
 )
 
 // report prints a line for each group of obligations, and every problem.
@@ -43,23 +42,17 @@ func (t *tally) add(r result) {
 }
 
 func newReport(w io.Writer, s *Source, version string, o Options, total int) *report {
-	r := &report{w: w, source: s, options: o, total: total, started: time.Now()}
-	if f, ok := w.(interface{ Fd() uintptr }); ok {
-		r.terminal = term.IsTerminal(int(f.Fd())) && os.Getenv("CI") == ""
-	}
+	r := &report{w: w, source: s, options: o, total: total, started: time.Now(), terminal: terminal.Is(w)}
 	r.printf("%v\nz3 %s, %d at a time, at most %v each\n", s, version, o.Workers, o.Timeout)
 	return r
 }
 
-func (r *report) printf(format string, args ...any) { _, _ = fmt.Fprintf(r.w, format, args...) }
-
-// eraseLine is the ANSI sequence that returns to the start of the line and erases it.
-const eraseLine = "\r\x1b[K"
+func (r *report) printf(format string, args ...any) { fmt.Fprintf(r.w, format, args...) }
 
 // done prints a result.
 func (r *report) done(d result) {
 	if r.terminal {
-		r.printf(eraseLine)
+		r.printf(terminal.EraseLine)
 	}
 	r.answered++
 	r.begin(d)
@@ -156,7 +149,7 @@ func (r *report) printCounterexample(d result) {
 
 func (r *report) finish() Outcome {
 	if r.terminal {
-		r.printf(eraseLine)
+		r.printf(terminal.EraseLine)
 	}
 	r.endRow()
 	r.printf("\n%d of %d obligations proved, %d of %d counterexamples found, %.1f s\n",

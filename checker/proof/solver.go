@@ -1,7 +1,6 @@
 package proof
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,32 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/host"
+	"multipaxos/internal/verify/z3"
 )
 
 // solver is a working z3.
-type solver struct {
-	path    string
-	version string
-}
-
-// findSolver locates z3, installing it if possible. The error is a *[host.MissingToolError].
-func findSolver(ctx context.Context, machine host.Machine) (solver, error) {
-	path, err := machine.Command(ctx, "z3", "z3", "z3 4.8.12 or newer")
-	if err != nil {
-		return solver{}, err
-	}
-	out, err := exec.CommandContext(ctx, path, "--version").CombinedOutput()
-	if ctx.Err() != nil {
-		return solver{}, context.Cause(ctx)
-	}
-	fields := strings.Fields(string(out))
-	if err != nil || len(fields) < 3 || fields[0] != "Z3" || fields[1] != "version" {
-		hint := "--version: " + unexpectedOutput(host.LastLine(out), err)
-		return solver{}, &host.MissingToolError{Tool: path, Hint: hint}
-	}
-	return solver{path: path, version: fields[2]}, nil
-}
+type solver struct{ path string }
 
 // resourceLimit bounds the work of z3 on one obligation. Unlike a timeout, it does not depend on
 // the speed or the load of the machine. It is about ten times what the hardest obligation needs
@@ -68,7 +46,7 @@ func (s solver) ask(ctx context.Context, file string, timeout time.Duration) (An
 	case Unknown, Timeout:
 		return answer, "", nil
 	}
-	return "", "", errors.New("z3: " + unexpectedOutput(out, err))
+	return "", "", errors.New("z3: " + z3.Unexpected(out, err))
 }
 
 // run returns z3's output for a file. The timeout applies to each query in it.
@@ -90,32 +68,16 @@ func acceptUnsat(answer Answer, rest string, err error) (Answer, string, error) 
 	if complaint == "" && err == nil || noValues {
 		return answer, "", nil
 	}
-	return "", "", errors.New("z3: " + unexpectedOutput(string(answer)+" "+complaint, err))
+	return "", "", errors.New("z3: " + z3.Unexpected(string(answer)+" "+complaint, err))
 }
 
-// unexpectedOutput describes what z3 printed and, if it failed, how it exited.
-func unexpectedOutput(out string, err error) string {
-	text := fmt.Sprintf("unexpected output %q", shorten(out))
-	if err != nil {
-		text += fmt.Sprintf(" (%v)", err)
-	}
-	return text
-}
-
-func shorten(s string) string {
-	s = strings.Join(strings.Fields(s), " ")
-	if len(s) > 200 {
-		return s[:200] + "…"
-	}
-	return s
-}
-
-// A limitedBuffer fails once it would exceed outputLimit bytes.
-type limitedBuffer struct{ bytes.Buffer }
+// A limitedBuffer fails once it would exceed outputLimit bytes, which ends z3. It must not have the
+// ReadFrom method of a bytes.Buffer, which package exec would call in place of Write.
+type limitedBuffer struct{ strings.Builder }
 
 func (l *limitedBuffer) Write(b []byte) (int, error) {
 	if l.Len()+len(b) > outputLimit {
 		return 0, io.ErrShortWrite
 	}
-	return l.Buffer.Write(b)
+	return l.Builder.Write(b)
 }

@@ -117,21 +117,16 @@ func without(list []Formula, out func(name string) bool) []Formula {
 	return slices.DeleteFunc(slices.Clone(list), func(f Formula) bool { return out(f.Name) })
 }
 
-// named returns the formula with the given name, if the list has one.
-func named(list []Formula, name string) (Formula, bool) {
-	i := slices.IndexFunc(list, func(f Formula) bool { return f.Name == name })
-	if i < 0 {
-		return Formula{}, false
-	}
-	return list[i], true
+// index returns the position of the formula with the given name, or -1.
+func index(list []Formula, name string) int {
+	return slices.IndexFunc(list, func(f Formula) bool { return f.Name == name })
 }
 
-// guards returns the guards of all actions.
-func (s *Source) guards() (list []Formula) {
-	for _, a := range s.Actions {
-		list = append(list, a.Guards...)
-	}
-	return list
+func has(list []Formula, name string) bool { return index(list, name) >= 0 }
+
+// actionIndex returns the position of the action with the given name, or -1.
+func (s *Source) actionIndex(name string) int {
+	return slices.IndexFunc(s.Actions, func(a Action) bool { return a.Name == name })
 }
 
 func (s *Source) String() string {

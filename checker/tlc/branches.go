@@ -1,6 +1,9 @@
 package tlc
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // A Branch is an arm of an IF or CASE, or the new state of a node in a step.
 type Branch struct {
@@ -59,7 +62,7 @@ func (f *branchFinder) token(i int) {
 	case "ELSE":
 		f.popTo("IF")
 		f.add(f.operator+": IF "+f.top().guard+" ELSE", i+1)
-		f.open = f.open[:max(0, len(f.open)-1)]
+		f.pop("IF")
 	case "[]":
 		if f.top().token == "CASE" {
 			f.top().condition = i + 1
@@ -91,12 +94,7 @@ func (f *branchFinder) pop(tokens ...string) {
 }
 
 func (f *branchFinder) popTo(tokens ...string) {
-	for len(f.open) > 0 {
-		for _, t := range tokens {
-			if f.top().token == t {
-				return
-			}
-		}
+	for len(f.open) > 0 && !slices.Contains(tokens, f.top().token) {
 		f.open = f.open[:len(f.open)-1]
 	}
 }

@@ -1,6 +1,9 @@
 package tlc
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // changes describes how vars differ from the previous state: the changed fields of a function or
 // record, and the added and removed elements of a set. If old is empty, it lists all variables.
@@ -45,17 +48,19 @@ func diff(path string, a, b Value) []string {
 	}
 }
 
-// setDifference returns a line for each item of a that is not in b.
-func setDifference(prefix string, a, b Value) []string {
+// missing lists the members of a that b lacks.
+func missing(a, b Value) []Value {
 	has := map[string]bool{}
 	for _, item := range b.Items {
 		has[item.String()] = true
 	}
-	var lines []string
-	for _, item := range a.Items {
-		if !has[item.String()] {
-			lines = append(lines, prefix+item.String())
-		}
+	return slices.DeleteFunc(slices.Clone(a.Items), func(item Value) bool { return has[item.String()] })
+}
+
+// setDifference returns a line for each member of a that b lacks.
+func setDifference(prefix string, a, b Value) (lines []string) {
+	for _, item := range missing(a, b) {
+		lines = append(lines, prefix+item.String())
 	}
 	return lines
 }

@@ -20,7 +20,7 @@ import (
 // ambiguous CHOOSE, and which counterexample to a liveness property TLC finds. Any order is a valid
 // model, but the numbers of such a model can change while its digest does not.
 func (e Entry) Inputs(dir string) (string, error) {
-	config, err := readAtMost(filepath.Join(dir, e.Cfg), maxConfig)
+	config, err := readInput(filepath.Join(dir, e.Cfg))
 	if err != nil {
 		return "", err
 	}
@@ -92,7 +92,7 @@ func (in *inputs) readModule(path string) error {
 		return nil
 	}
 	in.read[path] = true
-	text, err := readAtMost(path, maxConfig)
+	text, err := readInput(path)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (r GraphReader) Read(path string) error {
 	if err != nil {
 		return &InputError{File: path, Msg: "cannot read"}
 	}
-	defer func() { _ = file.Close() }()
+	defer file.Close()
 	r.seen = map[int64]bool{}
 	in := bufio.NewReaderSize(file, 1<<20)
 	last := ""

@@ -55,16 +55,11 @@ func (l *lexer) next() bool {
 	switch {
 	case rest == "":
 		return false
-	case rest[0] == '\n':
-		l.at++
-		l.line, l.lineStart = l.line+1, l.at
-	case rest[0] == ' ' || rest[0] == '\t' || rest[0] == '\r':
-		l.at++
-	case strings.HasPrefix(rest, `\*`):
-		l.skip(lineEnd(rest))
+	case strings.ContainsAny(rest[:1], " \t\r\n"):
+		l.skip(1)
 	case strings.HasPrefix(rest, "(*"):
 		l.skip(commentEnd(rest))
-	case strings.HasPrefix(rest, "----"), strings.HasPrefix(rest, "===="):
+	case strings.HasPrefix(rest, `\*`), strings.HasPrefix(rest, "----"), strings.HasPrefix(rest, "===="):
 		l.skip(lineEnd(rest))
 	default:
 		l.token(tokenLength(rest))

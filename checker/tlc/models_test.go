@@ -46,7 +46,7 @@ func TestReadModelsIsStrict(t *testing.T) {
 			`expect must be "pass" or "violates", not "fail"`},
 		{"[{" + strings.Replace(good, `"pass"`, `"violates"`, 1) + "}]", `field "property" is missing`},
 		{"[{" + strings.Replace(good, `"pass"`, `"violates", "property": "P", "distinct": 4`, 1) + "}]", "pin trace"},
-		{strings.Repeat(" ", maxModelsFile+1), "longer than 1048576 bytes"},
+		{strings.Repeat(" ", maxInput+1), "longer than 1048576 bytes"},
 	} {
 		path := filepath.Join(t.TempDir(), ModelsFile)
 		require.NoError(t, os.WriteFile(path, []byte(c.text), 0o644))

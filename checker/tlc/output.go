@@ -246,7 +246,7 @@ func (p *parser) addState(m message) {
 	case m.code == codeBackToState:
 		p.result.BackTo = number
 	default:
-		s := State{Number: number, Vars: parseVars(body)}
+		s := State{Number: number, Vars: ParseState(body)}
 		s.Action, s.Location = splitAction(match[2])
 		p.result.Trace = append(p.result.Trace, s)
 	}
@@ -255,7 +255,7 @@ func (p *parser) addState(m message) {
 // addInitialState parses the state that TLC embeds in the message if an initial state is at fault.
 func (p *parser) addInitialState(text string) {
 	_, body, _ := strings.Cut(text, "\n")
-	p.result.Trace = []State{{Number: 1, Action: initialAction, Vars: parseVars(body)}}
+	p.result.Trace = []State{{Number: 1, Action: initialAction, Vars: ParseState(body)}}
 }
 
 const initialAction = "Init"
@@ -285,9 +285,9 @@ func splitAction(s string) (name, location string) {
 	}
 }
 
-// parseVars reads "/\ x = 1" lines; a value may go on over several lines, and a single variable has
-// no "/\".
-func parseVars(body string) []Variable {
+// ParseState reads the "/\ x = 1" lines of a state; a value may go on over several lines, and a
+// single variable has no "/\".
+func ParseState(body string) []Variable {
 	var vars []Variable
 	var value []string // value holds the lines of the last variable.
 	end := func() {

@@ -106,9 +106,9 @@ func TestParseVars(t *testing.T) {
 	body := "/\\ msgs = { [type |-> \"a\",\n    slot |-> 1] }\n/\\ x = (n1 :> 1 @@ n2 :> 2)\n\n"
 	require.Equal(t, []Variable{
 		{"msgs", `{ [type |-> "a", slot |-> 1] }`}, {"x", "(n1 :> 1 @@ n2 :> 2)"},
-	}, parseVars(body))
-	require.Equal(t, []Variable{{"x", "<< 1, 2 >>"}}, parseVars("x =\n<< 1,\n   2 >>\n"))
-	require.Empty(t, parseVars("\n"))
+	}, ParseState(body))
+	require.Equal(t, []Variable{{"x", "<< 1, 2 >>"}}, ParseState("x =\n<< 1,\n   2 >>\n"))
+	require.Empty(t, ParseState("\n"))
 }
 
 func TestSplitAction(t *testing.T) {

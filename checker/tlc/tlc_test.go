@@ -3,6 +3,7 @@ package tlc
 import (
 	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -152,11 +153,14 @@ func TestJavaArguments(t *testing.T) {
 }
 
 func TestJavaReadsUTF8(t *testing.T) {
-	for _, c := range []struct{ of, want string }{
-		{"", "LC_ALL=C.UTF-8"}, {"LANG=C", "LANG=C LC_ALL=C.UTF-8"}, {"LANG=de_DE.utf8", "LANG=de_DE.utf8"},
-		{"LANG=en_US.UTF-8 LC_ALL=POSIX", "LANG=en_US.UTF-8 LC_ALL=POSIX LC_ALL=C.UTF-8"}, // The last assignment wins.
+	t.Setenv("LC_CTYPE", "")
+	for _, c := range []struct{ lang, all, want string }{
+		{"", "", "C.UTF-8"}, {"C", "", "C.UTF-8"}, {"de_DE.utf8", "", ""}, {"en_US.UTF-8", "POSIX", "C.UTF-8"},
 	} {
-		require.Equal(t, c.want, strings.Join(environment(strings.Fields(c.of)), " "))
+		t.Setenv("LANG", c.lang)
+		t.Setenv("LC_ALL", c.all)
+		cmd := exec.Cmd{Env: environment()}
+		require.Contains(t, cmd.Environ(), "LC_ALL="+c.want, "%+v", c) // Environ keeps the last assignment.
 	}
 }
 

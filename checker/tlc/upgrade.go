@@ -66,7 +66,7 @@ func assignments(config string) (list []assignment) {
 // no upgrade. The notes list the changes, and the constants that TLC would silently ignore.
 func (e Entry) upgradeConfig(dir string) (upgraded string, notes []string, err error) {
 	path := filepath.Join(dir, e.Cfg)
-	text, configErr := readAtMost(path, maxConfig)
+	text, configErr := readInput(path)
 	in, moduleErr := e.readInputs(dir)
 	if configErr != nil || moduleErr != nil {
 		return "", nil, nil // Run reports it.

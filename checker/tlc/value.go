@@ -249,7 +249,3 @@ func (v Value) interval() string {
 
 // compareTexts is a total order that sorts natural numbers by value.
 func compareTexts(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b)) }
-
-// ParseState reads the "/\ x = 1" lines of a state; a value may go on over several lines, and a
-// single variable has no "/\".
-func ParseState(body string) []Variable { return parseVars(body) }

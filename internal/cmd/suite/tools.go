@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/tlc"
+	smt "multipaxos/internal/verify/z3"
 )
 
 // A tool is a prerequisite of some parts.
@@ -34,7 +35,7 @@ var (
 	}}
 
 	z3 = &tool{find: func(ctx context.Context) error {
-		_, err := host.ThisMachine("check", os.Stderr).Command(ctx, "z3", "z3", "z3 4.8.12 or newer")
+		_, _, err := smt.Find(ctx, host.ThisMachine("check", os.Stderr))
 		return err
 	}}
 

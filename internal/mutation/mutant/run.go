@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/exec"
 	"time"
+
+	"multipaxos/internal/system/bounded"
 )
 
 // An Outcome is the result of [RunTest].
@@ -30,21 +32,21 @@ func RunTest(ctx context.Context, test *exec.Cmd, dir string, timeout time.Durat
 	if err != nil {
 		return Outcome{}, err
 	}
-	defer func() { _ = os.RemoveAll(tmp) }()
-	bounded := ctx
+	defer os.RemoveAll(tmp)
+	running := ctx
 	if timeout > 0 {
 		var cancel context.CancelFunc
-		bounded, cancel = context.WithTimeout(ctx, timeout)
+		running, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	var output prefixWriter
-	cmd := exec.CommandContext(bounded, "sh", append([]string{"-c", limited, "sh"}, test.Args...)...)
+	output := bounded.Head{Limit: maxOutput}
+	cmd := exec.CommandContext(running, "sh", append([]string{"-c", limited, "sh"}, test.Args...)...)
 	cmd.Dir, cmd.WaitDelay = dir, time.Second
 	cmd.Env = append(test.Environ(), "TMPDIR="+tmp, "GOMEMLIMIT=1GiB")
 	cmd.Stdout, cmd.Stderr = &output, &output
 	start := time.Now()
 	err = cmd.Run()
-	o := Outcome{Passed: err == nil, TimedOut: bounded.Err() != nil, Took: time.Since(start), Output: output}
+	o := Outcome{Passed: err == nil, TimedOut: running.Err() != nil, Took: time.Since(start), Output: output.Data}
 	if cmd.ProcessState != nil {
 		o.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	}
@@ -52,12 +54,4 @@ func RunTest(ctx context.Context, test *exec.Cmd, dir string, timeout time.Durat
 		err = ctx.Err() // a test that was interrupted has not killed the mutant
 	}
 	return o, err
-}
-
-// A prefixWriter keeps the first maxOutput bytes.
-type prefixWriter []byte
-
-func (w *prefixWriter) Write(b []byte) (int, error) {
-	*w = append(*w, b[:min(len(b), maxOutput-len(*w))]...)
-	return len(b), nil
 }

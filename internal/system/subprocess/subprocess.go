@@ -12,10 +12,11 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 	"unicode"
+
+	"multipaxos/internal/system/bounded"
 )
 
 const (
@@ -50,7 +51,7 @@ type Process struct {
 	cmd           *exec.Cmd
 	stdin, stdout *os.File
 	reader        *bufio.Reader
-	stderr        tail
+	stderr        bounded.Tail
 	exited        chan struct{}
 	err           error // err is the failure that ended the process.
 }
@@ -70,7 +71,8 @@ func Start(c Command) (*Process, error) {
 	}
 	defer closeAll(childOut)
 	p := &Process{cmd: exec.Command(c.Args[0], c.Args[1:]...), stdin: stdin, stdout: stdout,
-		reader: bufio.NewReaderSize(stdout, MaxLine), exited: make(chan struct{})}
+		reader: bufio.NewReaderSize(stdout, MaxLine), stderr: bounded.Tail{Limit: stderrTail},
+		exited: make(chan struct{})}
 	p.cmd.Dir, p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = c.Dir, childIn, childOut, &p.stderr
 	if p.cmd.Env = append(p.cmd.Environ(), c.Env...); c.Private {
 		p.cmd.Stdout, p.cmd.ExtraFiles = &p.stderr, []*os.File{childOut}
@@ -158,8 +160,9 @@ func (p *Process) Exchange(ctx context.Context, timeout time.Duration, input str
 		return nil
 	}
 	p.Close()
-	if p.err = err; p.stderr.String() != "" {
-		p.err = fmt.Errorf("%w; its standard error ends with:\n%s", err, p.stderr.String())
+	p.err = err
+	if stderr := printable(p.stderr.String()); stderr != "" {
+		p.err = fmt.Errorf("%w; its standard error ends with:\n%s", err, stderr)
 	}
 	return p.err
 }
@@ -193,28 +196,12 @@ func (p *Process) explainEOF() error {
 	}
 }
 
-// A tail keeps the last bytes that were written to it.
-type tail struct {
-	mu   sync.Mutex
-	data []byte
-}
-
-func (t *tail) Write(p []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.data = append(t.data, p...)
-	t.data = t.data[max(0, len(t.data)-stderrTail):]
-	return len(p), nil
-}
-
-// String returns the text without control characters, except for line breaks and tabs.
-func (t *tail) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+// printable returns the text without control characters, except for line breaks and tabs.
+func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {
 			return -1
 		}
 		return r
-	}, strings.TrimSpace(string(t.data)))
+	}, strings.TrimSpace(text))
 }

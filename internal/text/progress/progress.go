@@ -8,8 +8,9 @@ import (
 	"os"
 	"time"
 
+	"multipaxos/internal/text/terminal"
+
 	"github.com/schollz/progressbar/v3"
-	"golang.org/x/term"
 )
 
 // Bar shows how much of some work is done.
@@ -26,7 +27,7 @@ var pause = 5 * time.Second // between lines; shorter in tests
 // New starts a bar. A total of 0 means that it is unknown.
 func New(name string, total int) *Bar {
 	b := &Bar{name: name, total: total, last: time.Now()}
-	if term.IsTerminal(int(os.Stderr.Fd())) && os.Getenv("CI") == "" {
+	if terminal.Is(os.Stderr) {
 		b.drawn = progressbar.NewOptions(cmp.Or(total, -1), progressbar.OptionSetDescription(name),
 			progressbar.OptionSetWriter(os.Stderr), progressbar.OptionClearOnFinish(), progressbar.OptionShowCount(),
 			progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionSetPredictTime(true))

@@ -59,7 +59,7 @@ type job struct {
 	err    error
 }
 
-func (c *checker) printf(format string, args ...any) { _, _ = fmt.Fprintf(c.w, format, args...) }
+func (c *checker) printf(format string, args ...any) { fmt.Fprintf(c.w, format, args...) }
 
 func (c *checker) check(ctx context.Context) (_ proof.Outcome, err error) {
 	started := time.Now() // The duration is only reported.

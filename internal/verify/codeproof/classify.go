@@ -67,7 +67,7 @@ func (p *program) checkPins(pins []pin) error {
 		slices.SortFunc(covered, func(a, b *function) int { return strings.Compare(a.name, b.name) })
 		sum := sha256.New()
 		for _, f := range covered {
-			_, _ = fmt.Fprintln(sum, p.normalize(f))
+			fmt.Fprintln(sum, p.normalize(f))
 		}
 		if digest := fmt.Sprintf("%x", sum.Sum(nil)[:6]); digest != pin.digest {
 			errs = append(errs,

@@ -16,6 +16,7 @@ import (
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/proof"
+	"multipaxos/internal/verify/z3"
 )
 
 // cacheVariable names the directory in which answers are cached. It is the one for TLC's results.
@@ -31,16 +32,8 @@ type solver struct {
 
 // findSolver locates z3, and installs it if that is possible.
 func findSolver(ctx context.Context, log io.Writer) (*solver, error) {
-	path, err := host.ThisMachine("proof", log).Command(ctx, "z3", "z3", "z3 4.8.12 or newer")
-	if err != nil {
-		return nil, err
-	}
-	out, err := exec.CommandContext(ctx, path, "--version").Output()
-	fields := strings.Fields(string(out))
-	if err != nil || len(fields) < 3 || fields[0] != "Z3" {
-		return nil, fmt.Errorf("%s --version: unexpected output %q", path, host.LastLine(out))
-	}
-	return &solver{path: path, version: fields[2], cache: os.Getenv(cacheVariable), timeout: proof.DefaultTimeout}, nil
+	path, version, err := z3.Find(ctx, host.ThisMachine("proof", log))
+	return &solver{path: path, version: version, cache: os.Getenv(cacheVariable), timeout: proof.DefaultTimeout}, err
 }
 
 // run returns the lines that z3 prints for a script, up to the first for which stop is true.

@@ -1,0 +1,40 @@
+// Package z3 locates the SMT solver for the proofs of the core and of the code.
+package z3
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"strings"
+
+	"multipaxos/checker/host"
+	"multipaxos/internal/text/abbrev"
+)
+
+// Find returns the path and the version of a working z3, which it installs if that is possible.
+// The error is a *[host.MissingToolError], or that of ctx.
+func Find(ctx context.Context, machine host.Machine) (path, version string, err error) {
+	path, err = machine.Command(ctx, "z3", "z3", "z3 4.8.12 or newer")
+	if err != nil {
+		return "", "", err
+	}
+	out, err := exec.CommandContext(ctx, path, "--version").CombinedOutput()
+	if ctx.Err() != nil {
+		return "", "", context.Cause(ctx)
+	}
+
+	words := strings.Fields(string(out)) // Z3 version 4.8.12 - 64 bit
+	if err != nil || len(words) < 3 || words[0] != "Z3" || words[1] != "version" {
+		return "", "", &host.MissingToolError{Tool: path, Hint: "--version: " + Unexpected(host.LastLine(out), err)}
+	}
+	return path, words[2], nil
+}
+
+// Unexpected describes what z3 printed and, if it failed, how it exited.
+func Unexpected(out string, err error) string {
+	text := fmt.Sprintf("unexpected output %q", abbrev.Truncate(strings.Join(strings.Fields(out), " "), 200))
+	if err != nil {
+		text += fmt.Sprintf(" (%v)", err)
+	}
+	return text
+}
