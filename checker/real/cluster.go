@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"multipaxos/checker/host"
 	"multipaxos/checker/mixed"
 	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
@@ -238,8 +239,7 @@ func (n *Node) checkRunning() error {
 		return nil
 	}
 	log, err := os.ReadFile(n.logPath())
-	text := strings.TrimSpace(string(log))
-	return errors.Join(fmt.Errorf("%s exited unexpectedly: %s", n.Name, text[strings.LastIndex(text, "\n")+1:]), err)
+	return errors.Join(fmt.Errorf("%s exited unexpectedly: %s", n.Name, host.LastLine(log)), err)
 }
 
 // statuses returns the status of each node, or nil for a node that does not respond.

@@ -4,11 +4,9 @@ import (
 	"context"
 	"crypto/ed25519"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,6 +18,7 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/impl/bank"
 	"multipaxos/impl/httpapi"
+	"multipaxos/internal/server/pki"
 )
 
 // A load is a set of clients and their history. Each client has one operation in flight.
@@ -54,7 +53,8 @@ var paddingAccounts = regexp.MustCompile(` 0\d{63}=1`)
 
 func (c *Cluster) startLoad(ctx context.Context, clients int) (l *load, err error) {
 	l = &load{cluster: c, stopping: make(chan struct{}), start: time.Now()}
-	if l.teller, err = readKey(filepath.Join(c.Dir, "keys", "teller.key")); err != nil {
+	keyFile := filepath.Join(c.Dir, "keys", "teller.key")
+	if l.teller, err = pki.ReadKey[ed25519.PrivateKey](keyFile, x509.ParsePKCS8PrivateKey); err != nil {
 		return nil, err
 	}
 	initial, err := c.snapshot(ctx)
@@ -76,27 +76,6 @@ func (c *Cluster) snapshot(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	return (&httpapi.Client{Endpoints: c.urls, HTTP: c.http}).Snapshot(ctx)
-}
-
-// readKey reads the teller's private key.
-func readKey(path string) (ed25519.PrivateKey, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	block, _ := pem.Decode(data)
-	if block == nil {
-		return nil, fmt.Errorf("%s: no PEM key found", path)
-	}
-	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	private, ok := key.(ed25519.PrivateKey)
-	if !ok {
-		return nil, fmt.Errorf("%s: the key is a %T, not an Ed25519 key", path, key)
-	}
-	return private, nil
 }
 
 // runClient runs operations until the load stops. Clients start at different nodes.

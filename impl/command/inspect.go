@@ -11,36 +11,34 @@ import (
 	"multipaxos/impl/httpapi"
 )
 
-func inspectCommand(usage cli.OnUsageErrorFunc) *cli.Command {
+func inspectCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "inspect",
 		Usage:     "print the contents of a node's data directory, and any corruption",
 		ArgsUsage: "DIR",
 		Description: "DIR is a data directory, like data/N1. The command does not change it, and the node may run.\n" +
 			"The exit code is 1 if data is corrupt or missing.",
-		OnUsageError: usage,
-		Action: func(_ context.Context, c *cli.Command) error {
-			if c.Args().Len() != 1 {
-				return fmt.Errorf("inspect: expected one data directory, got %d arguments", c.Args().Len())
-			}
-			found, err := disk.Inspect(disk.Dir(c.Args().First()))
-			if err != nil {
-				return fmt.Errorf("inspect: %w", err)
-			}
-			out := c.Root().Writer
-			if found.Identity.Address != 0 {
-				printDisk(out, &found)
-			}
-			for _, err := range found.Damage {
-				fmt.Fprintf(out, "damaged     %v\n", err)
-			}
-			if len(found.Damage) > 0 {
-				return errBroken
-			}
-			fmt.Fprintln(out, "damaged     nothing")
-			return nil
-		},
+		Action: action(runInspect),
 	}
+}
+
+func runInspect(_ context.Context, c *cli.Command) error {
+	found, err := disk.Inspect(disk.Dir(c.Args().First()))
+	if err != nil {
+		return err
+	}
+	out := c.Root().Writer
+	if found.Identity.Address != 0 {
+		printDisk(out, &found)
+	}
+	for _, err := range found.Damage {
+		fmt.Fprintf(out, "damaged     %v\n", err)
+	}
+	if len(found.Damage) > 0 {
+		return errBroken
+	}
+	fmt.Fprintln(out, "damaged     nothing")
+	return nil
 }
 
 func printDisk(out io.Writer, r *disk.Report) {

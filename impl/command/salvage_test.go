@@ -52,10 +52,10 @@ func TestSalvageAfterLosingMajority(t *testing.T) {
 	assert.Equal(t, "bob 105\n", stdout)
 
 	for want, args := range map[string][]string{
-		`not "kv", name it with --machine`: {"salvage", "--machine", "kv", o.Dir},
-		"salvage: no data directory given": {"salvage"},
-		"salvage: --perhaps requires --to": {"salvage", "--perhaps", o.Dir},
-		"no write-ahead log":               {"salvage", t.TempDir()},
+		`not "kv", name it with --machine`:        {"salvage", "--machine", "kv", o.Dir},
+		"salvage: expected DIR…, got 0 arguments": {"salvage"},
+		"salvage: --perhaps requires --to":        {"salvage", "--perhaps", o.Dir},
+		"no write-ahead log":                      {"salvage", t.TempDir()},
 	} {
 		code, _, stderr := cluster(t, args...)
 		assert.Equal(t, 2, code)

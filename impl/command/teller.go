@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"crypto"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -11,6 +10,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"multipaxos/internal/server/pki"
 )
 
 func (c *config) tellerKey() string    { return filepath.Join(c.Keys, "teller.key") }
@@ -78,25 +79,10 @@ func readPrivate(path string) (ed25519.PrivateKey, error) {
 	return readKey[ed25519.PrivateKey](path, x509.ParsePKCS8PrivateKey)
 }
 
-func readKey[K any](path string, parse func([]byte) (any, error)) (key K, err error) {
-	text, err := os.ReadFile(path)
+func readKey[K any](path string, parse func([]byte) (any, error)) (K, error) {
+	key, err := pki.ReadKey[K](path, parse)
 	if errors.Is(err, os.ErrNotExist) {
-		return key, fmt.Errorf("%w: create it with 'cluster keys'", err)
+		err = fmt.Errorf("%w: create it with 'cluster keys'", err)
 	}
-	if err != nil {
-		return key, err
-	}
-	block, _ := pem.Decode(bytes.TrimPrefix(text, byteOrderMark))
-	if block == nil {
-		return key, fmt.Errorf("%s: no PEM key found", path)
-	}
-	parsed, err := parse(block.Bytes)
-	if err != nil {
-		return key, fmt.Errorf("%s: %w", path, err)
-	}
-	key, ok := parsed.(K)
-	if !ok {
-		return key, fmt.Errorf("%s: the key is a %T, not an Ed25519 key", path, parsed)
-	}
-	return key, nil
+	return key, err
 }
