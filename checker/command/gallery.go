@@ -26,7 +26,7 @@ func galleryCommand() *cli.Command {
 			&flags.Duration{Name: "limit", Value: 30 * time.Second,
 				Usage: "CPU time of each search for a first failure", Validator: positive},
 			&cli.BoolFlag{Name: "readme", Usage: "only write histories/README.md"},
-			&cli.StringFlag{Name: "here", Hidden: true, Usage: "the mutant that this program was built with"},
+			mutantFlag("here"),
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if id := c.String("here"); id != "" {

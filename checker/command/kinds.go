@@ -121,9 +121,7 @@ func verifyRun(ctx context.Context, c *cli.Command, dir string) error {
 	path := filepath.Join(dir, "trace.ndjson")
 	return runChecks(
 		func() error { return verifyTrace(path) },
-		func() error {
-			return verifyClientHistory(c, dir, noHistory("there are no journals"))
-		},
+		func() error { return verifyClientHistory(c, dir, noHistory("there are no journals")) },
 		func() error { return verifyWithTLC(ctx, c, path, 0) },
 	)
 }
@@ -147,13 +145,14 @@ const fromSource = "go run ./checker/cmd/check"
 // mutant is temporary, so the result then names the source.
 func program() string {
 	name := os.Args[0]
-	if strings.Contains(name, "go-build") || strings.Contains(name, string(filepath.Separator)+"planted") ||
-		strings.HasSuffix(name, ".test") {
-		if info, ok := debug.ReadBuildInfo(); ok && !strings.HasSuffix(info.Path, "checker/cmd/check") &&
-			!strings.HasSuffix(name, ".test") {
-			return "go run " + info.Path // a user's program that calls Main
-		}
+	if strings.HasSuffix(name, ".test") {
 		return fromSource
 	}
-	return host.Quoted(name)
+	if !strings.Contains(name, "go-build") && !strings.Contains(name, string(filepath.Separator)+"planted") {
+		return host.Quoted(name)
+	}
+	if info, ok := debug.ReadBuildInfo(); ok && !strings.HasSuffix(info.Path, "checker/cmd/check") {
+		return "go run " + info.Path // a user's program that calls Main
+	}
+	return fromSource
 }

@@ -23,10 +23,10 @@ func modelCommand() *cli.Command {
 		Action: func(ctx context.Context, c *cli.Command) error {
 			o := model.Options{Dir: c.String("dir"), Tier: c.String("tier"), Names: c.Args().Slice()}
 			if c.Bool("bench") {
-				return outcomeError("model", int(model.Bench(ctx, stdout, o)))
+				return outcomeError("model", model.Bench(ctx, stdout, o))
 			}
 			return progress.During("comparing models", func() error {
-				return outcomeError("model", int(model.Equal(ctx, stdout, o)))
+				return outcomeError("model", model.Equal(ctx, stdout, o))
 			})
 		},
 	}

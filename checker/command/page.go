@@ -104,7 +104,7 @@ func isSavedRun(path string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	defer func() { _ = file.Close() }()
+	defer file.Close()
 	begin := make([]byte, 1)
 	_, err = io.ReadFull(file, begin)
 	return err == nil && begin[0] != '{', nil

@@ -45,7 +45,7 @@ func proofCommand() *cli.Command {
 				if err := proveAllCode(ctx, c); err != nil {
 					return err
 				}
-				_, _ = fmt.Fprintln(stdout)
+				fmt.Fprintln(stdout)
 			}
 			only := c.Args().Slice()
 			if !c.IsSet("source") {
@@ -56,7 +56,7 @@ func proofCommand() *cli.Command {
 				Timeout: c.Duration("timeout"),
 				Show:    c.Bool("show"),
 			})
-			return outcomeError("proof", int(outcome))
+			return outcomeError("proof", outcome)
 		},
 	}
 }
@@ -79,7 +79,7 @@ func proveAllCode(ctx context.Context, c *cli.Command) error {
 	_, noGo := exec.LookPath("go")
 	_, noSources := os.Stat(codeproof.Protocol)
 	if err := cmp.Or(noGo, noSources); err != nil {
-		_, _ = fmt.Fprintf(stdout, "The Go code was NOT proved, and the rest is about the core alone: %v\n", err)
+		fmt.Fprintf(stdout, "The Go code was NOT proved, and the rest is about the core alone: %v\n", err)
 		return nil
 	}
 	return proveCode(ctx, c, nil, append([]string{codeproof.Protocol}, codeproof.Server...)...)
@@ -89,13 +89,13 @@ func proveAllCode(ctx context.Context, c *cli.Command) error {
 func proveCode(ctx context.Context, c *cli.Command, theorems []string, packages ...string) error {
 	for i, dir := range packages {
 		if i > 0 {
-			_, _ = fmt.Fprintln(stdout)
+			fmt.Fprintln(stdout)
 		}
 		outcome := codeproof.Check(ctx, stdout, codeproof.Options{
 			Root: ".", Package: dir, Only: theorems, Keep: c.String("keep"), Timeout: c.Duration("timeout"),
 		})
 		if outcome != proof.OK {
-			return outcomeError("proof", int(outcome))
+			return outcomeError("proof", outcome)
 		}
 	}
 	return nil

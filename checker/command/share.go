@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 
 	"github.com/urfave/cli/v3"
 
@@ -28,9 +27,7 @@ func shareCommand() *cli.Command {
 			&flags.Int{Name: "runs", Value: 1000, Usage: "number of runs of each random kind",
 				Validator: inRange(1, 1_000_000_000)},
 			&flags.Uint64{Name: "seed", Value: 1, Usage: "seed of all random choices"},
-			&flags.Int{Name: "workers", Value: runtime.NumCPU(), DefaultText: "one per core",
-				Usage:     "number of goroutines that explore",
-				Validator: inRange(1, maxWorkers)},
+			workersFlag("number of goroutines that explore"),
 		},
 		Action: runShare,
 	}

@@ -30,7 +30,7 @@ func shortestCommand() *cli.Command {
 				Usage: "look for wrong steps; if false, look for other failures, without breadth-first search"},
 			&cli.StringFlag{Name: "method", Value: "pos", Usage: "method of the random searches"},
 			writeFlag(),
-			&cli.StringFlag{Name: "here", Hidden: true, Usage: "the mutant that this program was built with"},
+			mutantFlag("here"),
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			o := hunt.Shortest{Runs: c.Int("runs"), States: c.Int("states"), Limit: c.Duration("limit"),

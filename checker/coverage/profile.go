@@ -31,14 +31,14 @@ func ReadProfile(r io.Reader, name, pkg string) (Profile, error) {
 	lines := bufio.NewScanner(r)
 	for n := 1; lines.Scan(); n++ {
 		text := lines.Text()
-		if n == 1 && strings.HasPrefix(text, "mode: ") {
+		if n == 1 {
+			if !strings.HasPrefix(text, "mode: ") {
+				return nil, fmt.Errorf("%s:1: coverage profile has no mode line", name)
+			}
 			continue
 		}
 		m := profileLine.FindStringSubmatch(text)
-		if n == 1 || m == nil {
-			if n == 1 {
-				return nil, fmt.Errorf("%s:1: coverage profile has no mode line", name)
-			}
+		if m == nil {
 			return nil, fmt.Errorf("%s:%d: malformed coverage block %q", name, n, text)
 		}
 		var numbers [6]int
@@ -58,11 +58,11 @@ func ReadProfile(r io.Reader, name, pkg string) (Profile, error) {
 	return p, nil
 }
 
-func readProfileFile(file, pkg string) (Profile, error) {
+func readProfileFile(file string) (Profile, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, fmt.Errorf("coverage: %w", err)
 	}
-	defer func() { _ = f.Close() }()
-	return ReadProfile(f, file, pkg)
+	defer f.Close()
+	return ReadProfile(f, file, PaxosPackage)
 }

@@ -106,11 +106,12 @@ func (r *Report) fail(format string, args ...any) {
 
 // addBranches adds the branches of a function.
 func (r *Report) addBranches(root string, f *Function, counted map[string]Profile, listed map[[2]string]string) error {
-	lines, err := readLines(filepath.Join(root, "impl/paxos", f.File))
+	text, err := os.ReadFile(filepath.Join(root, "impl/paxos", f.File))
 	if err != nil {
 		return err
 	}
-	for _, b := range blocksOf(f, counted) {
+	lines := strings.Split(string(text), "\n")
+	for _, b := range blocksOf(f, counted[Sources[0]]) {
 		branch := Branch{Block: b, Function: f.Name, Code: firstLine(lines, b)}
 		for _, source := range Sources {
 			branch.Counts = append(branch.Counts, counted[source][b])
@@ -128,22 +129,14 @@ func (r *Report) addBranches(root string, f *Function, counted map[string]Profil
 }
 
 // blocksOf lists the blocks of a function, in order.
-func blocksOf(f *Function, counted map[string]Profile) (list []Block) {
-	for b := range counted[Sources[0]] {
-		if b.File == f.File && f.Line <= b.Line && b.EndLine <= f.End && b.Statements > 0 {
+func blocksOf(f *Function, p Profile) (list []Block) {
+	for b := range p {
+		if f.contains(b) && b.Statements > 0 {
 			list = append(list, b)
 		}
 	}
 	slices.SortFunc(list, func(a, b Block) int { return 1000*(a.Line-b.Line) + a.Column - b.Column })
 	return list
-}
-
-func readLines(path string) ([]string, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("coverage: %w", err)
-	}
-	return strings.Split(string(text), "\n"), nil
 }
 
 // firstLine is the first line of code in a block.
@@ -202,7 +195,7 @@ func isEntry(action string, f *Function) bool {
 
 // callCount returns how often a function was called.
 func callCount(f *Function, p Profile) int64 {
-	blocks := blocksOf(f, map[string]Profile{Sources[0]: p})
+	blocks := blocksOf(f, p)
 	if len(blocks) == 0 {
 		return 0
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"multipaxos/checker/replay"
@@ -42,14 +43,17 @@ func Collect(ctx context.Context, o Options) (map[string]Profile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("coverage: %w", err)
 	}
-	defer func() { _ = os.RemoveAll(dir) }()
+	defer os.RemoveAll(dir)
 	c := collector{Options: o, dir: dir, size: long}
 	if o.Short {
 		c.size = short
 	}
 	all := map[string]Profile{}
-	for name, source := range map[string]func(context.Context, string) error{"fuzz": c.fuzz, "tests": c.tests} {
-		if all[name], err = c.profileTests(ctx, name, source); err != nil {
+	for name, args := range map[string][]string{
+		"fuzz":  {"-run", "^Fuzz", "./fuzz"},
+		"tests": {"-skip", "^Test(Mutants|Long)", "./impl/paxos"},
+	} {
+		if all[name], err = c.profileTests(ctx, name, args); err != nil {
 			return nil, err
 		}
 	}
@@ -75,28 +79,15 @@ func (c *collector) logStep(what string) { fmt.Fprintf(c.Progress, "coverage: %s
 
 var coverFlags = []string{"-covermode=count", "-coverpkg=" + PaxosPackage}
 
-func (c *collector) fuzz(ctx context.Context, file string) error {
-	return c.test(ctx, file, "-run", "^Fuzz", "./fuzz")
-}
-
-func (c *collector) tests(ctx context.Context, file string) error {
-	return c.test(ctx, file, "-skip", "^Test(Mutants|Long)", "./impl/paxos")
-}
-
-func (c *collector) test(ctx context.Context, file string, args ...string) error {
-	return run(ctx, c.Root, nil, "go",
-		append(append([]string{"test", "-vet=off", "-count=1", "-coverprofile=" + file}, coverFlags...), args...)...)
-}
-
-// profileTests returns the coverage of a go test run.
-func (c *collector) profileTests(ctx context.Context, name string,
-	source func(context.Context, string) error) (Profile, error) {
+// profileTests returns the coverage of a run of go test with the given arguments.
+func (c *collector) profileTests(ctx context.Context, name string, args []string) (Profile, error) {
 	c.logStep(name)
 	file := filepath.Join(c.dir, name+".txt")
-	if err := source(ctx, file); err != nil {
+	test := []string{"test", "-vet=off", "-count=1", "-coverprofile=" + file}
+	if err := run(ctx, c.Root, nil, "go", slices.Concat(test, coverFlags, args)...); err != nil {
 		return nil, err
 	}
-	return readProfileFile(file, PaxosPackage)
+	return readProfileFile(file)
 }
 
 func (c *collector) binary() string { return filepath.Join(c.dir, "check") }
@@ -137,15 +128,14 @@ func (c *collector) profileCommands(ctx context.Context, name string, commands [
 	if err := run(ctx, c.Root, nil, "go", "tool", "covdata", "textfmt", "-i="+counters, "-o="+file); err != nil {
 		return nil, err
 	}
-	return readProfileFile(file, PaxosPackage)
+	return readProfileFile(file)
 }
 
 // Walk replays random TLC behaviors against the role code, for the models that have every action.
 func Walk(ctx context.Context, specDir string, walks int) error {
 	for _, e := range []tlc.Entry{replay.Everything, replay.Pair} {
 		_, err := replay.Simulate(ctx, specDir, e, tlc.Simulation{Traces: walks, Depth: 200, Seed: 1}, nil)
-		var missed *replay.CoverageError
-		if err != nil && !errors.As(err, &missed) {
+		if err != nil && !errors.As(err, new(*replay.CoverageError)) {
 			return err
 		}
 	}

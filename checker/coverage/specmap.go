@@ -30,7 +30,7 @@ func Scenarios(ctx context.Context, root string) ([]Scenario, error) {
 	if err != nil {
 		return nil, fmt.Errorf("coverage: %w", err)
 	}
-	defer func() { _ = os.RemoveAll(dir) }()
+	defer os.RemoveAll(dir)
 	binary := filepath.Join(dir, "paxos.test")
 	build := append([]string{"test", "-c", "-o", binary}, coverFlags...)
 	if err := run(ctx, root, nil, "go", append(build, "./impl/paxos")...); err != nil {
@@ -48,7 +48,7 @@ func Scenarios(ctx context.Context, root string) ([]Scenario, error) {
 		if err := run(ctx, filepath.Join(root, "impl/paxos"), nil, binary, play...); err != nil {
 			return nil, err
 		}
-		profile, err := readProfileFile(file, PaxosPackage)
+		profile, err := readProfileFile(file)
 		if err != nil {
 			return nil, err
 		}
@@ -70,7 +70,7 @@ func run(ctx context.Context, dir string, environment []string, name string, arg
 // blocks counts the blocks of f that p executed.
 func (p Profile) blocks(f *Function) (count int) {
 	for b, n := range p {
-		if n > 0 && b.File == f.File && f.Line <= b.Line && b.EndLine <= f.End {
+		if n > 0 && f.contains(b) {
 			count++
 		}
 	}

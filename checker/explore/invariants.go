@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -102,11 +103,7 @@ func (p *protocol) View(n int, local Local, sent []*Message) (View, error) {
 	v := &view{acceptor: l.node.Acceptor, shelved: l.shelved, leader: l.node.Leader, slot: l.node.Replica.Slot}
 	v.executed = l.node.Replica.Machine.Snapshot()
 	var failed error
-	keep := func(err error) {
-		if failed == nil {
-			failed = err
-		}
-	}
+	keep := func(err error) { failed = cmp.Or(failed, err) }
 	for slot, d := range l.node.Replica.Decisions.All() {
 		keep(v.decide(slot, d))
 	}
@@ -358,18 +355,17 @@ func (p *protocol) recordStepEvents(before, after *member, crash bool) {
 	r, s := before.node.Replica, after.node.Replica
 	p.recordEvent(NodeWelcomed, !crash && s.First > r.Slot)
 	for slot, mine := range r.Proposals.All() {
-		_, again := proposedAt(s, mine)
-		p.recordEvent(SlotLost, !s.Proposals.Has(slot) && again)
+		p.recordEvent(SlotLost, !s.Proposals.Has(slot) && proposes(s, mine))
 	}
 }
 
-func proposedAt(r *paxos.Replica, p paxos.Proposal) (paxos.Slot, bool) {
-	for slot, q := range r.Proposals.All() {
+func proposes(r *paxos.Replica, p paxos.Proposal) bool {
+	for _, q := range r.Proposals.All() {
 		if q == p {
-			return slot, true
+			return true
 		}
 	}
-	return 0, false
+	return false
 }
 
 func (p *protocol) recordEvent(what string, is bool) {

@@ -52,11 +52,8 @@ func completedCalls(calls []call) (names []string) {
 // linearizable reports whether order can be extended to a linearization of the calls. executed is
 // the state machine's state after order.
 func linearizable(calls []call, order []string, executed string) bool {
-	done := true
-	for _, c := range calls {
-		done = done && (c.answer == "" || slices.Contains(order, c.name))
-	}
-	if done {
+	isUnplaced := func(c call) bool { return c.answer != "" && !slices.Contains(order, c.name) }
+	if !slices.ContainsFunc(calls, isUnplaced) {
 		return true
 	}
 	for _, c := range calls {

@@ -1,6 +1,8 @@
 package explore
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,11 +32,8 @@ func newRenaming(m Model) *renaming {
 		for _, clients := range permutations(symmetricClients(m)) {
 			n := permutation{client: clients}
 			for i := range m.Nodes {
-				if to, ok := nodes[paxos.Address(i+1)]; ok {
-					n.node = append(n.node, int(to)-1)
-				} else {
-					n.node = append(n.node, i)
-				}
+				a := paxos.Address(i + 1)
+				n.node = append(n.node, int(cmp.Or(nodes[a], a))-1)
 			}
 			r.list = append(r.list, n)
 		}
@@ -73,11 +72,7 @@ func permutations[T comparable](list []T) (all []map[T]T) {
 	var place func(i int, rest []T, so map[T]T)
 	place = func(i int, rest []T, so map[T]T) {
 		if i == len(list) {
-			done := map[T]T{}
-			for k, v := range so {
-				done[k] = v
-			}
-			all = append(all, done)
+			all = append(all, maps.Clone(so))
 			return
 		}
 		for k, to := range rest {
@@ -110,10 +105,7 @@ func (n *permutation) proposal(p paxos.Proposal) paxos.Proposal {
 	if p == paxos.NoopProposal {
 		return p
 	}
-	client, ok := n.client[p.ClientID]
-	if !ok {
-		client = p.ClientID
-	}
+	client := cmp.Or(n.client[p.ClientID], p.ClientID)
 	return paxos.Proposal{Caller: n.address(p.Caller), ClientID: client, Seq: p.Seq,
 		Input: Command{client, p.Seq}.String()}
 }

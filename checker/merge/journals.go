@@ -161,7 +161,7 @@ func readStart(path string) (h journal.Header, first journal.Record, err error) 
 	if err != nil {
 		return h, first, err
 	}
-	defer func() { _ = r.Close() }()
+	defer r.Close()
 	h = r.Header()
 	if h.Version < wire.Version {
 		return h, first, fmt.Errorf("%s: journal has version %d, but this program replays version %d: "+

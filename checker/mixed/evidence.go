@@ -1,6 +1,7 @@
 package mixed
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -162,13 +163,7 @@ func (ev *evidence) message(where string, from paxos.Address, message paxos.Mess
 func (ev *evidence) ballot(slot paxos.Slot, n paxos.Ballot) *ballot {
 	list := ev.ballots[slot]
 	i, found := slices.BinarySearchFunc(list, n, func(b ballot, n paxos.Ballot) int {
-		switch {
-		case b.Less(n):
-			return -1
-		case n.Less(b.Ballot):
-			return 1
-		}
-		return 0
+		return cmp.Or(cmp.Compare(b.N, n.N), cmp.Compare(b.Leader, n.Leader))
 	})
 	if !found {
 		list = slices.Insert(list, i, ballot{Ballot: n})

@@ -96,7 +96,7 @@ func Dir(dir string) (r Result, err error) {
 			return nil
 		}
 		steps, err := merge.Alone(path, merge.Options{})
-		if wrong := (*merge.Violation)(nil); errors.As(err, &wrong) {
+		if errors.As(err, new(*merge.Violation)) {
 			err = violated("%s: %w", path, err)
 		}
 		r.Again, r.Steps = r.Again+1, r.Steps+steps

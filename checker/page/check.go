@@ -128,7 +128,7 @@ func linearizabilityFinding(report *linear.Report, open func() (*trace.Reader, e
 	if err != nil {
 		return f, err
 	}
-	defer func() { _ = events.Close() }()
+	defer events.Close()
 	for {
 		e, err := events.Next()
 		if err != nil {

@@ -119,11 +119,9 @@ func (c *content) write(w io.Writer) error {
 // pack compresses text and encodes it in base64.
 func pack(text []byte) template.HTML {
 	var b bytes.Buffer
-	encoder := base64.NewEncoder(base64.StdEncoding, &b)
-	w := gzip.NewWriter(encoder)
+	w := gzip.NewWriter(&b)
 	// Writing to a bytes.Buffer cannot fail.
 	_, _ = w.Write(text)
 	_ = w.Close()
-	_ = encoder.Close()
-	return template.HTML(b.String())
+	return template.HTML(base64.StdEncoding.EncodeToString(b.Bytes()))
 }

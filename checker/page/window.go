@@ -60,7 +60,7 @@ func (r *Run) readWindow() (*window, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = file.Close() }()
+	defer file.Close()
 	if _, err := trace.Read(io.LimitReader(file, trace.MaxLine+1), r.Trace); err != nil { // This checks the header.
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func (r *Run) readWindow() (*window, error) {
 
 func readRange(file *os.File, from, to int64) ([]byte, error) {
 	data := make([]byte, to-from, to-from+1)
-	_, err := io.ReadFull(io.NewSectionReader(file, from, to-from), data)
+	_, err := file.ReadAt(data, from)
 	return data, err
 }
 
@@ -95,22 +95,17 @@ func lineEnds(file *os.File) (ends []int64, err error) {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return nil, err
 	}
-	buffer, at := make([]byte, 1<<20), int64(0)
+	in, at := bufio.NewReaderSize(file, 1<<20), int64(0)
 	for {
-		n, err := file.Read(buffer)
-		for i := 0; i < n; {
-			line := bytes.IndexByte(buffer[i:n], '\n')
-			if line < 0 {
-				break
-			}
-			i += line + 1
-			ends = append(ends, at+int64(i))
-		}
-		at += int64(n)
-		if err == io.EOF {
+		part, err := in.ReadSlice('\n')
+		at += int64(len(part))
+		switch err {
+		case nil:
+			ends = append(ends, at)
+		case bufio.ErrBufferFull: // The line goes on.
+		case io.EOF:
 			return ends, nil
-		}
-		if err != nil {
+		default:
 			return nil, err
 		}
 	}
@@ -140,7 +135,7 @@ func startOf(path string, first uint64) (*start, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = r.Close() }()
+	defer r.Close()
 	nodes, flying, cut := map[paxos.Address]node{}, trace.Ledger[flight]{}, [][2]paxos.Address{}
 	for {
 		e, err := r.Next()
@@ -183,7 +178,7 @@ func (w *window) calls(path string) (kept []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = file.Close() }()
+	defer file.Close()
 	lines := bufio.NewScanner(file)
 	lines.Buffer(nil, trace.MaxLine)
 	for first := true; lines.Scan(); first = false {
@@ -200,9 +195,7 @@ func (w *window) calls(path string) (kept []byte, err error) {
 // timeOf returns the time of an event's line.
 func timeOf(line []byte) int64 {
 	var e struct{ Time int64 }
-	if end := bytes.IndexByte(line, '\n'); end >= 0 {
-		line = line[:end]
-	}
+	line, _, _ = bytes.Cut(line, []byte("\n"))
 	_ = json.Unmarshal(line, &e) // The page reports malformed lines.
 	return e.Time
 }

@@ -30,7 +30,7 @@ func File(ctx context.Context, w io.Writer, path string) Outcome {
 		fmt.Fprintln(w, err)
 		return BadInput
 	}
-	defer func() { _ = file.Close() }()
+	defer file.Close()
 	h, b, err := ReadSchedule(path, file)
 	if err != nil {
 		fmt.Fprintln(w, err)
@@ -47,14 +47,14 @@ func File(ctx context.Context, w io.Writer, path string) Outcome {
 // replaySchedule replays a behavior, and compares the result with what its header expects.
 func replaySchedule(h Header, b *Behaviour) (Outcome, string) {
 	violated, err := b.findViolation(&h.Model, h.Property)
-	var m *Mismatch
+	m, diverged := errors.AsType[*Mismatch](err)
 	switch {
-	case errors.As(err, &m) && h.Refuses > 0 && m.Step == h.Refuses: // Refuses 0 does not mean the initial state
+	case diverged && h.Refuses > 0 && m.Step == h.Refuses: // Refuses 0 does not mean the initial state
 		return Fine, fmt.Sprintf("the code rejects step %d of %d, as expected\n%v", m.Step, h.Steps, err)
-	case errors.As(err, &m) && h.Model.predatesLearnerLogs:
+	case diverged && h.Model.predatesLearnerLogs:
 		return BadInput, fmt.Sprintf(
 			"the schedule was written by an earlier release, whose roles took step %d differently\n%v", m.Step, err)
-	case errors.As(err, &m):
+	case diverged:
 		return Violation, err.Error()
 	case err != nil:
 		return BadInput, err.Error()

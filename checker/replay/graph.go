@@ -119,7 +119,7 @@ func (g *graph) replayFrom(from int64, reached map[int64]*player, c *Coverage) (
 		}
 		c.count(e.action, e.to != from)
 		if _, ok := reached[e.to]; !ok {
-			ladder := append(p.events[:len(p.events):len(p.events)], list[at].event)
+			ladder := append(slices.Clip(p.events), list[at].event)
 			reached[e.to] = &player{p.cluster, list[at].world, p.name, ladder}
 			found = append(found, e.to)
 		}

@@ -187,7 +187,7 @@ func (m Model) validate() error {
 		}
 	}
 	switch {
-	case m.Kept != "" && m.Kept != "KeepUseful" && m.Kept != "KeepOnce" && m.Kept != "KeepDelivered":
+	case !slices.Contains([]string{"", "KeepUseful", "KeepOnce", "KeepDelivered"}, m.Kept):
 		return fmt.Errorf("model: unknown Kept %q: use KeepUseful, KeepOnce or KeepDelivered", m.Kept)
 	case !slices.Contains([]string{"", "Everybody", "ThroughN3", "AndToN1"}, m.Links):
 		return fmt.Errorf("model: unknown Links %q: use Everybody, ThroughN3 or AndToN1", m.Links)

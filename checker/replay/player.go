@@ -2,6 +2,7 @@ package replay
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -44,7 +45,7 @@ func (m *Mismatch) Error() string {
 		fmt.Fprintf(&b, "\n  differs %s", d)
 	}
 	fmt.Fprintf(&b, "\n  this is the closest of %d candidate events; steps so far:", m.Candidates)
-	for i, e := range append(m.Ladder[:len(m.Ladder):len(m.Ladder)], m.Event) {
+	for i, e := range append(slices.Clip(m.Ladder), m.Event) {
 		fmt.Fprintf(&b, "\n%6d  %v", i+1, e)
 	}
 	return b.String()

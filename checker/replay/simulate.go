@@ -147,23 +147,19 @@ func readWalk(path string, m *Model) (*Behaviour, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Behaviour{}
 	states := strings.Split(strings.TrimRight(string(text), "=\n"), "\nSTATE_")
 	if len(states) < 2 {
 		return nil, fmt.Errorf("%s: TLC's walk contains no states", path)
 	}
+	var walk []tlc.State
 	for i, text := range states[1:] {
 		_, body, _ := strings.Cut(text, "==")
 		vars := tlc.ParseState(body)
-		state, err := ParseState(vars, len(m.Nodes))
-		if err != nil {
-			return nil, fmt.Errorf("%s: state %d: %w", path, i+1, err)
-		}
-		if i == 0 {
-			b.First = state
-			continue
-		}
-		b.Steps = append(b.Steps, Step{Event{Action: actionOf(vars)}, state})
+		walk = append(walk, tlc.State{Number: i + 1, Action: actionOf(vars), Vars: vars})
+	}
+	b, err := fromTrace(walk, m)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return b, nil
 }

@@ -64,7 +64,7 @@ func compressRuns[T any](w *writer, entries paxos.Slots[T], value func(T) string
 		if ok {
 			open, from, to = text, slot, slot
 		} else {
-			parts = append(parts, w.number(uint64(slot))+" :> "+value(entry))
+			parts = append(parts, w.slot(slot)+" :> "+value(entry))
 		}
 	}
 	end()
@@ -274,8 +274,6 @@ func addTableChange[T comparable](w *writer, r *record, isNew bool, name string,
 		r.addIf(name, patch(w.names, before, after, text))
 	}
 }
-
-func (w *writer) slot(s paxos.Slot) string { return w.number(uint64(s)) }
 
 func (w *writer) acceptor(before, after *paxos.Acceptor) (r record) {
 	was, isNew := roleBefore(before)

@@ -22,9 +22,7 @@ func (t *Trace) stateBefore(a paxos.Address, i int) (s trace.State, free bool) {
 // isIdle reports whether the event is a timer, or a command of an operator, without any effect.
 func (t *Trace) isIdle(i int) bool {
 	e := &t.Events[i]
-	before, _ := t.stateBefore(e.Node, i)
-	return (e.Timer != nil || e.Member != 0) && len(e.Sent)+len(e.Writes)+len(e.Answers) == 0 &&
-		trace.Equal(before, e.State)
+	return (e.Timer != nil || e.Member != 0) && len(e.Sent)+len(e.Writes)+len(e.Answers) == 0 && t.keepsState(i)
 }
 
 // swap exchanges two adjacent events.
@@ -45,16 +43,15 @@ func (t *Trace) swapAt(i int) *Case {
 	ids := len(a.Sent) > 0 && len(b.Sent) > 0 // message IDs must increase
 	switch {
 	case causes:
+		return t.swapped(i, &Case{What: what, At: a.Seq})
 	case ids && a.Node != b.Node:
 		return t.swapped(i, &Case{What: what, At: a.Seq + 1}) // the lower ids come second
 	case a.Node != b.Node && !sameMessage(a, b):
 		return t.swapped(i, &Case{What: what, Equivalent: Independent})
 	case a.Node != b.Node || !t.disjoint(i):
 		return nil
-	default:
-		return t.swapped(i, &Case{What: what, At: a.Seq, By: b.Seq})
 	}
-	return t.swapped(i, &Case{What: what, At: a.Seq})
+	return t.swapped(i, &Case{What: what, At: a.Seq, By: b.Seq})
 }
 
 // sameMessage reports whether two events concern the same message.
@@ -184,7 +181,7 @@ func (t *Trace) duplicate() *Case {
 
 // deliverEarly delivers a message right before it is sent.
 func (t *Trace) deliverEarly() *Case {
-	i := t.pick(func(i int) bool { return t.Events[i].Message != nil })
+	i := t.pickDelivery()
 	e := t.Events[i]
 	from := slices.IndexFunc(t.Events, func(s trace.Event) bool {
 		return slices.ContainsFunc(s.Sent, func(m trace.Message) bool { return m.ID == e.Message.ID })

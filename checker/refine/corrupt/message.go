@@ -165,8 +165,12 @@ func alterDelivered(change func(paxos.Message) paxos.Message) func(*Trace) *Case
 	}
 }
 
+func (t *Trace) pickDelivery() int {
+	return t.pick(func(i int) bool { return t.Events[i].Message != nil })
+}
+
 func (t *Trace) otherSender() *Case {
-	i := t.pick(func(i int) bool { return t.Events[i].Message != nil })
+	i := t.pickDelivery()
 	m := *t.Events[i].Message
 	m.From = t.otherNodeID(m.From)
 	what := fmt.Sprintf("%v delivered as from %v", t.Events[i].Message.Envelope, m.From)
@@ -183,7 +187,7 @@ func (t *Trace) otherAction() *Case {
 
 // otherNode delivers a message to another node.
 func (t *Trace) otherNode() *Case {
-	i := t.pick(func(i int) bool { return t.Events[i].Message != nil })
+	i := t.pickDelivery()
 	e := &t.Events[i]
 	e.Node = t.otherNodeID(e.Node)
 	return t.wrongAt(i, fmt.Sprintf("%v is delivered to %v", e.Message.Envelope, e.Node))
