@@ -179,7 +179,7 @@ func (p *peerMonitor) lastQuorum(node *paxos.Node) time.Time {
 	follows := func(_ paxos.Address, c condition) bool { return !node.Leader.BallotNum.Less(c.promised) }
 	for _, t := range times {
 		loyal := p.aliveSince(t, follows)
-		if r.Voters.Decide(loyal.With(p.self)&p.votersSince(t, node), r.Slot) {
+		if r.Voters.IsQuorum(loyal.With(p.self)&p.votersSince(t, node), r.Slot) {
 			p.quorumAt = latest(p.quorumAt, t)
 			break
 		}

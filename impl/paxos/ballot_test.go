@@ -56,3 +56,12 @@ func TestDiskWithoutBallotNumbersDoesNotLead(t *testing.T) {
 	require.True(t, campaigns(voters[:ballotStride], ballotStride, ballotStride))
 	require.False(t, campaigns(voters, ballotStride+1, ballotStride))
 }
+
+func TestOlderNamesOfQuorumTests(t *testing.T) {
+	for set := range Addresses(8) {
+		for slot := range Slot(40) {
+			require.Equal(t, replacedTwice.IsQuorum(set, slot), replacedTwice.Decide(set, slot))
+			require.Equal(t, replacedTwice.IsQuorumFrom(set, slot), replacedTwice.DecideFrom(set, slot))
+		}
+	}
+}

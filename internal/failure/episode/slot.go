@@ -101,7 +101,7 @@ func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) 
 				set = set.With(v.address)
 			}
 		}
-		return known.Decide(set, slot)
+		return known.IsQuorum(set, slot)
 	}
 
 	decided, executed := p.decision(slot)

@@ -91,8 +91,11 @@ func (w workload) failure(t *testing.T, binary *Binary, id string) string {
 	script := fmt.Sprintf(`ulimit -t %d; exec "$@"`, max(1, int(w.share*budget.Seconds())))
 	limited := exec.Command("sh", append([]string{"-c", script, "sh"}, test.Args...)...)
 	limited.Env = append(test.Env, "GOMAXPROCS=1") // so that seeds run in order, and a failure ends the test
-	outcome, err := RunTest(t.Context(), limited, filepath.Join("../../..", w.pkg), 0)
+	outcome, err := RunTest(t.Context(), limited, filepath.Join("../../..", w.pkg), 5*(*budget))
 	require.NoError(t, err)
+	if outcome.TimedOut {
+		t.Logf("%s hangs after %v of CPU, which does not count as found", id, outcome.CPU.Round(time.Second))
+	}
 	lines := failureLine.FindAll(outcome.Output, 2)
 	if lines == nil {
 		return ""
