@@ -1,7 +1,9 @@
 package member
 
 import (
+	"bytes"
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,6 +73,24 @@ func TestTransferSkipsAPeerThatHasJustStopped(t *testing.T) {
 			require.ErrorIs(t, c.nodes[5-stopped].TransferLeadership(await.Context(t), 0), ErrNoSuccessor)
 		})
 	}
+}
+
+func TestTransferReplacesASuccessorThatLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 1, nil)
+		var chosen atomic.Uint32
+		c.setFilter(func(_, to paxos.Address, frame []byte) bool {
+			asksToLead := bytes.Contains(frame, appendLeadRequest(nil, to))
+			return asksToLead && (chosen.CompareAndSwap(0, uint32(to)) || chosen.Load() == uint32(to))
+		})
+
+		done := make(chan error, 1)
+		go func() { done <- c.nodes[1].TransferLeadership(await.Context(t), 0) }()
+		c.await(1, "the choice of a successor", func(Status) bool { return chosen.Load() != 0 })
+		require.NoError(t, c.nodes[1].Remove(await.Context(t), paxos.Address(chosen.Load())))
+		require.NoError(t, <-done)
+		require.False(t, c.nodes[1].Status().Leads)
+	})
 }
 
 func TestTransferWaitsForALaggingTarget(t *testing.T) {
