@@ -62,6 +62,16 @@ func Receive[T any](ctx context.Context, s Scheduler, c <-chan T, stop <-chan st
 	return v, false
 }
 
+// Respond sends the one value for which c has room. It panics instead of blocking, since an event
+// loop that responded too often would otherwise hang in silence.
+func Respond[T any](c chan<- T, v T) {
+	select {
+	case c <- v:
+	default:
+		panic("sched: a call got a second response")
+	}
+}
+
 // poll is a select that prefers c, since the runtime would choose among ready cases at random.
 func poll[T any](ctx context.Context, s Simulator, c <-chan T, stop <-chan struct{}) (v T, ok bool) {
 	done := ctx.Done()
