@@ -3,6 +3,8 @@
 package simhook
 
 import (
+	"time"
+
 	"multipaxos/impl/disk"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
@@ -44,6 +46,8 @@ type Probe interface {
 	Votes() transport.Votes
 	// AwaitsSync reports whether responses are waiting for an fsync.
 	AwaitsSync() bool
+	// FreshAsOf returns the time from which ReadWithin measures the age of the state, or zero.
+	FreshAsOf() time.Time
 	// Machine returns the application's state machine, or nil. atSlot reports whether it has
 	// executed exactly the slots that the Replica has.
 	Machine() (machine paxos.Machine, atSlot bool)
