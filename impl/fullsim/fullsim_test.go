@@ -61,7 +61,7 @@ func TestSeeds(t *testing.T) {
 	var workers sync.WaitGroup
 	var next atomic.Uint64
 	var mu sync.Mutex
-	excuses := map[Excuse]int{}
+	var runs []map[Excuse]int
 	if testing.Short() {
 		*seeds = min(*seeds, 15)
 	}
@@ -70,34 +70,45 @@ func TestSeeds(t *testing.T) {
 			for i := next.Add(1) - 1; i < uint64(*seeds) && !t.Failed(); i = next.Add(1) - 1 {
 				result := requirePasses(t, Random(*seed+i))
 				mu.Lock()
-				for excuse, count := range result.Excuses {
-					excuses[excuse] += count
-				}
+				runs = append(runs, result.Excuses)
 				mu.Unlock()
 			}
 		})
 	}
 	workers.Wait()
 	if *seeds >= 50 && !t.Failed() {
-		checkExcuses(t, excuses)
+		checkExcuses(t, runs)
 	}
 }
 
 // checkExcuses logs how often each excuse applies, and fails if a clause is nearly always excused.
-func checkExcuses(t *testing.T, excuses map[Excuse]int) {
-	cases := map[string]int{}
-	for excuse, count := range excuses {
-		cases[excuse.Clause] += count
-	}
-	for _, clause := range slices.Sorted(maps.Keys(cases)) {
-		checked := excuses[Excuse{Clause: clause}]
-		t.Logf("%s: checked in %d of %d cases", clause, checked, cases[clause])
+// Each run that meets a clause has the same weight, or a single long one could decide the result.
+func checkExcuses(t *testing.T, runs []map[Excuse]int) {
+	shares := map[Excuse]float64{}
+	runsWith := map[string]float64{}
+	for _, excuses := range runs {
+		cases := map[string]int{}
 		for excuse, count := range excuses {
+			cases[excuse.Clause] += count
+		}
+		for excuse, count := range excuses {
+			shares[excuse] += float64(count) / float64(cases[excuse.Clause])
+		}
+		for clause := range cases {
+			runsWith[clause]++
+		}
+	}
+
+	for _, clause := range slices.Sorted(maps.Keys(runsWith)) {
+		percent := func(e Excuse) float64 { return 100 * shares[e] / runsWith[clause] }
+		checked := percent(Excuse{Clause: clause})
+		t.Logf("%s: %.1f %% checked in %.0f runs", clause, checked, runsWith[clause])
+		for excuse := range shares {
 			if excuse.Clause == clause && excuse.Reason != "" {
-				t.Logf("%9d %s", count, excuse.Reason)
+				t.Logf("%9.1f %% %s", percent(excuse), excuse.Reason)
 			}
 		}
-		assert.GreaterOrEqual(t, checked, cases[clause]/20, "%s: nearly always excused", clause)
+		assert.GreaterOrEqual(t, checked, 5.0, "%s: nearly always excused", clause)
 	}
 }
 
