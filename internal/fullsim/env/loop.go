@@ -98,7 +98,8 @@ func (s *Server) afterStep() {
 func (s *Server) afterTurn() {
 	w := s.w
 	w.alive()
-	if s.InTurn && w.Now-s.TurnAt > w.ShortestTimeout()/2 {
+	// A heartbeat is due every half timeout, and missed after three quarters at the earliest.
+	if s.InTurn && w.Now-s.TurnAt > w.ShortestTimeout()/4 {
 		w.SlowUntil = max(w.SlowUntil, w.Now)
 	}
 	s.loop = w.Running

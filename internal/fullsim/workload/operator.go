@@ -19,6 +19,7 @@ type operator struct {
 
 	procedures      []plan.Kind     // those that have begun since the membership was last stable
 	running         int             // how many of them have not returned
+	beganAt         time.Duration   // when the last one began
 	lastVia         *env.Node       // see adminNode
 	removalRepeated bool            // see oracle.Membership.Removing
 	fewContacts     paxos.Addresses // see listOnly
@@ -61,6 +62,7 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 	o.Maintenance = true
 	o.procedures = append(o.procedures, f.Kind)
 	o.running++
+	o.beganAt = o.Now
 	o.Logf("operator begins: %v", f)
 
 	switch f.Kind {
@@ -102,7 +104,8 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 // mayOverlap reports whether a hasty operator begins a procedure beside the running ones. Adding
 // nodes is harmless. Two that each cost a vote would stop a cluster for good, unless it is large.
 func (o *operator) mayOverlap(n *env.Node, kind plan.Kind) bool {
-	if !o.Hasty || o.running == 0 || n.InMaintenance {
+	mayBeUnmarked := o.Now == o.beganAt // the last one may have yet to put its nodes in maintenance
+	if !o.Hasty || o.running == 0 || n.InMaintenance || mayBeUnmarked {
 		return false
 	}
 	others := slices.DeleteFunc(append([]plan.Kind{kind}, o.procedures...), plan.Adds.Of)

@@ -160,7 +160,11 @@ func (r *recovery) tryWrongRestores(n *env.Node, b *env.Backup) {
 	if b.Version > r.FirstVersion && r.OneIn(2) {
 		n.ReplaceDisk(env.Bootstrap)
 		n.Binary = 1
-		r.tryWrongRestore(n, b, "a binary that lacks the backup's version")
+		n.Backup = b
+		r.tryStart(n)
+		if n.Binary == 1 { // a rolling upgrade may have installed another one meanwhile
+			r.check.Backups.WrongRestore(n, "a binary that lacks the backup's version")
+		}
 		n.Binary = r.NewestBinary
 	}
 }
