@@ -365,6 +365,9 @@ func (d *Disk) Remove(name string) error {
 
 func (f *file) Write(b []byte) (int, error) {
 	s := f.disk
+	if isSmall := !strings.Contains(f.name, "-"); isSmall && s.IOFault != nil { // the others have a number
+		s.IOFault.AwaitsSmallFile = false
+	}
 	if err := s.injectError(); err != nil {
 		return 0, err
 	}

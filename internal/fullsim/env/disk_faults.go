@@ -19,6 +19,8 @@ type Trigger struct {
 	// to the log, and would shield the code that runs once in a run.
 	ByPlace      bool
 	RepeatsUntil time.Duration // until then, an error recurs at the same place
+	// AwaitsSmallFile delays the count until a file is written that is no log, head or snapshot.
+	AwaitsSmallFile bool
 
 	seen []place
 }
@@ -28,7 +30,7 @@ type place [10]uintptr
 
 // fires is called in each operation. The trigger may be nil.
 func (t *Trigger) fires() bool {
-	if t == nil {
+	if t == nil || t.AwaitsSmallFile {
 		return false
 	}
 	if !t.ByPlace {

@@ -57,6 +57,7 @@ type Node struct {
 	FaultEndedAt                   time.Duration // likewise for any harmful fault, which may be shorter than a tick
 
 	MachineFaults
+	StallStep             time.Duration // how long each call takes until StalledUntil
 	RestoreTime           time.Duration // how long each of the next SlowRestores takes
 	SlowRestores          int
 	RestoringUntil        time.Duration

@@ -298,9 +298,14 @@ func (s *Server) beginRestore() {
 
 	if n.SlowRestores > 0 {
 		n.SlowRestores--
-		n.RestoringUntil = w.Now + n.RestoreTime
 		w.Stats.Did[plan.SlowRestore]++
-		s.SlowWaits++
-		s.occupyMachine(n.RestoreTime)
+		s.takeRestoreTime()
+		s.isCold = w.OneIn(2)
 	}
+}
+
+func (s *Server) takeRestoreTime() {
+	s.Node.RestoringUntil = s.w.Now + s.Node.RestoreTime
+	s.SlowWaits++
+	s.occupyMachine(s.Node.RestoreTime)
 }

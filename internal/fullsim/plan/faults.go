@@ -15,7 +15,10 @@ type Fault struct {
 	Kind Kind          `json:"kind"`
 	Node paxos.Address `json:"node,omitzero"` // Node is 0 for all nodes.
 	For  time.Duration `json:"for,omitzero"`  // For is how long it lasts, or the node stays down.
-	Then int           `json:"then,omitzero"` // Then delays Power and IOError by so many file operations, or places.
+
+	// Then delays Power and IOError by so many file operations, or places. A Stall lets so many
+	// calls return, one after another.
+	Then int `json:"then,omitzero"`
 
 	// Repeat makes it begin again whenever it has ended or struck, for so long.
 	Repeat time.Duration `json:"repeat,omitzero"`
@@ -40,7 +43,9 @@ func (f Fault) String() string {
 	} else if f.When != "" {
 		text += fmt.Sprintf(" when a member is in stage %s", f.When)
 	}
-	if f.Then > 0 {
+	if f.Then > 0 && f.Kind == Stall {
+		text += fmt.Sprintf(" over %d calls", f.Then+1)
+	} else if f.Then > 0 {
 		text += fmt.Sprintf(" in file operation %d from then on", f.Then)
 	}
 	if f.For > 0 {
@@ -81,7 +86,7 @@ const (
 	Truncate      Kind = "truncate"       // a file other than the newest segment loses its end
 	Diverge       Kind = "diverge"        // Apply skips a command or panics, once, on this node only
 	Halt          Kind = "halt"           // Apply halts the member
-	Stall         Kind = "stall"          // Apply and Read do not return
+	Stall         Kind = "stall"          // Apply and Read do not return, or slowly
 	SnapshotError Kind = "snapshot-error" // the state machine fails to write or restore one snapshot
 	SlowSnapshot  Kind = "slow-snapshot"  // snapshots that are written in the background do not finish
 	SlowRestore   Kind = "slow-restore"   // the next three snapshots from peers each take For to restore

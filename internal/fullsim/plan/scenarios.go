@@ -63,6 +63,12 @@ func (d dice) quarantine(o *Options) {
 		o.inject(o.Faults[0].At-100*ms, Cut, 2+d.node(o)%2, 600*ms)
 		return
 	}
+	if d.oneIn(2) { // the quarantine probably begins during a checkpoint
+		o.CheckpointBytes = 1
+		o.Sustain = 100 * ms
+		o.Snapshots = Forked
+		o.StateTime = 500 * ms
+	}
 	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
 }
 
@@ -267,7 +273,7 @@ func (d dice) deployment(o *Options) {
 	o.Nodes = plan.nodes
 	o.Patient = true
 	for i, kind := range plan.steps {
-		o.schedule(d.fault(o, kind, time.Duration(i+1)*1500*ms))
+		d.add(o, kind, time.Duration(i+1)*1500*ms)
 	}
 	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 0, 3, 10))
 }
@@ -278,11 +284,15 @@ func (d dice) newcomers(o *Options) {
 	o.Nodes = oneOf(d, 3, 1)
 	o.Patient = true
 	o.CheckpointBytes = 0
+	o.Sustain = oneOf(d, o.Sustain, 20*ms)
 
 	const at, lasts = 3 * time.Second, 6 * time.Second
 	o.schedule(Fault{At: at, Kind: oneOf(d, Grow, Grow, Promote), Node: 1},
 		Fault{At: at, Kind: oneOf(d, Stall, Deaf, oneOf(d, AnyLength.Kinds()...)), Node: 1, For: lasts, When: Learning,
 			Follow: true})
+	if last := &o.Faults[1]; last.Kind == Stall {
+		last.Then = oneOf(d, 0, 5, 10)
+	}
 	if o.Nodes == 3 {
 		o.inject(at-time.Second, Kill, d.node(o), lasts)
 	}

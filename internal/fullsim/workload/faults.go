@@ -125,7 +125,7 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 	case plan.Tight:
 		w.extend(&n.Disk.TightUntil, f.For)
 	case plan.IOError:
-		n.Disk.IOFault = &env.Trigger{Skip: f.Then, ByPlace: !w.OneIn(4)}
+		n.Disk.IOFault = &env.Trigger{Skip: f.Then, ByPlace: !w.OneIn(4), AwaitsSmallFile: f.Then < 3 && w.OneIn(2)}
 		if w.OneIn(3) {
 			w.extend(&n.Disk.IOFault.RepeatsUntil, f.For)
 		}
@@ -134,6 +134,7 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 	case plan.Halt:
 		n.Halt = true
 	case plan.Stall:
+		n.StallStep = f.For / time.Duration(1+f.Then)
 		w.extend(&n.StalledUntil, f.For)
 	case plan.SnapshotError:
 		n.FailSnapshot = true

@@ -89,7 +89,7 @@ func (o *operator) replaceHost(n *env.Node, d time.Duration) {
 
 	o.beside(func() {
 		for range 2 {
-			_ = o.load.read(old, 0, 3*o.Timeout())
+			o.beside(func() { _ = o.load.read(old, 0, 3*o.Timeout()) })
 			o.load.invoke(old, "c", 10, 3*o.Timeout())
 			o.Hold(5 * o.Timeout())
 			old.PowerCycle()

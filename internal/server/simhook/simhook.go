@@ -55,6 +55,8 @@ type Probe interface {
 	// are 0 at rest. Unless its name ends in "bytes", each is in proportion to the number of
 	// callers.
 	Backlog(report func(name string, value int))
+	// HasTimer reports whether a timer of the kind is set, or waits to be handled.
+	HasTimer(kind paxos.TimerKind) bool
 	// Root returns a pointer from which everything that the member retains can be reached.
 	Root() any
 	// Stages reports the long operations that are in progress.
