@@ -56,7 +56,7 @@ func (o *operator) perform(n *env.Node, f plan.Fault) {
 // allows one at a time: the next starts when all members vote, and each has stored that.
 func (o *operator) maintain(n *env.Node, f plan.Fault) {
 	o.WaitFor(func() bool { return !o.Maintenance || o.mayOverlap(n, f.Kind) })
-	if n.Learner {
+	if isReplacedHost := o.Node(n.ID) != n; isReplacedHost || n.Learner {
 		return // the fault has followed a stage there
 	}
 	o.Maintenance = true
