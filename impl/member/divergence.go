@@ -242,7 +242,7 @@ func (d *divergenceDetector) longestWait() time.Duration {
 
 // evaluate draws conclusions from the comparisons that have new reports, or have timed out.
 func (d *divergenceDetector) evaluate(members paxos.Addresses) {
-	before := d.divergent | d.disputed
+	wasDivergent, wasListed := d.divergent, d.divergent|d.disputed
 	for _, c := range d.comparisons {
 		if v, ok := c.evaluate(members, d.now.Sub(c.openedAt) > d.longestWait()/3); ok {
 			d.applyVerdict(c, v, members)
@@ -252,7 +252,9 @@ func (d *divergenceDetector) evaluate(members paxos.Addresses) {
 	// A removed member reports no more, and would otherwise be listed for ever.
 	d.divergent &= members.With(d.self)
 	d.disputed &= members
-	if now := d.divergent | d.disputed; now != 0 && now != before {
+
+	// The lists shrink one report at a time after a repair, which is no reason for another error.
+	if d.divergent&^wasDivergent != 0 || d.disputed&^wasListed != 0 {
 		d.log.Error("members hold different states: check for different binaries, nondeterminism or bad memory",
 			"slot", d.comparedSlot(), "differ", d.divergent.String(), "undecided", d.disputed.String())
 	}
