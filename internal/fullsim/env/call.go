@@ -92,6 +92,13 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 	return c.Err
 }
 
+// Expire ends the context of the running process's call.
+func (c *Call) Expire() {
+	c.deadline = Never
+	c.Expired = true
+	c.cancel(context.DeadlineExceeded)
+}
+
 // runConnected runs f until it returns, or until the member's process ends.
 func (c *Call) runConnected(f func(*Call) error) {
 	defer func() {

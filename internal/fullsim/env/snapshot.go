@@ -294,6 +294,7 @@ func (s *Server) beginRestore() {
 		return // it is bootstrapping, and restores its own initial state
 	}
 	s.Restores++
+	s.RestoredAt = w.Now
 	w.On.Restoring.emit(s)
 
 	if n.SlowRestores > 0 {

@@ -6,6 +6,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
 )
 
 // Divergence checks that a member whose state differs finds out, and from then on exposes it to
@@ -131,7 +132,8 @@ func (d *Divergence) checkNotOutvoted(n *env.Node) {
 	}
 }
 
-// checkStored checks that the start and the end of a quarantine would survive a restart.
+// checkStored checks that the start and the end of a quarantine would survive a restart, and that
+// a snapshot does not end it before a comparison has confirmed that.
 func (d *Divergence) checkStored(s *env.Server) {
 	quarantined := s.Status.Quarantined
 	if quarantined == s.PreviousStatus.Quarantined || s.Node.Disk.Damaged {
@@ -139,6 +141,10 @@ func (d *Divergence) checkStored(s *env.Server) {
 	}
 	if quarantined != storesQuarantine(s.Node.Disk) {
 		d.violate(propertyDivergence, "%v has Quarantined=%t, but has not stored that", s.Node, quarantined)
+	}
+	installedSnapshot := s.RestoredAt >= s.TurnAt || s.Left().Has(plan.Restoring)
+	if !quarantined && installedSnapshot {
+		d.violate(propertyDivergence, "%v ends its quarantine with a snapshot that was not compared", s.Node)
 	}
 }
 

@@ -63,6 +63,13 @@ func (d dice) quarantine(o *Options) {
 		o.inject(o.Faults[0].At-100*ms, Cut, 2+d.node(o)%2, 600*ms)
 		return
 	}
+	if d.oneIn(2) { // the quarantined member falls behind, and gets a snapshot
+		o.CheckpointBytes = 1
+		o.Window = 1
+		o.Sustain = 100 * ms
+		o.Faults[0].For += 3 * time.Second
+		o.schedule(Fault{At: 2 * time.Second, Kind: Cut, Node: 1, For: 2 * time.Second, When: Quarantined, Follow: true})
+	}
 	if d.oneIn(2) { // the quarantine probably begins during a checkpoint
 		o.CheckpointBytes = 1
 		o.Sustain = 100 * ms

@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"errors"
+	"io"
 	"math"
 	"time"
 
@@ -93,6 +94,12 @@ func (l *Load) callUnavailable(n *env.Node, want error) {
 	try("Read", reading("q"))
 	try("ReadWithin", func(c *env.Call) error { return errorOf(c.Member.ReadWithin(c.Context, "q", time.Hour)) })
 	try("Stream", func(c *env.Call) error { return errorOf(c.Member.Stream(c.Context)) })
+	try("Snapshot", func(c *env.Call) error { return errorOf(c.Member.Snapshot(c.Context)) })
+	try("Backup", func(c *env.Call) error { return c.Member.Backup(c.Context, io.Discard) })
+	try("StreamLocalBackup", func(c *env.Call) error {
+		_, _, err := c.Member.StreamLocalBackup(c.Context)
+		return err
+	})
 	try("Upgrade", func(c *env.Call) error { return errorOf(c.Member.Upgrade(c.Context)) })
 	try("Promote", promoting)
 }

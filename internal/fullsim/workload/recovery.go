@@ -57,7 +57,7 @@ func (a actor) takeBackup(n *env.Node, method string, timeout time.Duration) *en
 				a.check.Backups.WriterFailed(c, err)
 			}
 		}
-		err = write(&text)
+		err = write(&slowWriter{a, c, &text})
 		if err == nil && method != "Stream" {
 			a.check.Backups.Streamed(c, size, text.Len())
 		}
@@ -67,6 +67,23 @@ func (a actor) takeBackup(n *env.Node, method string, timeout time.Duration) *en
 		return nil
 	}
 	return taken(text.String())
+}
+
+// A slowWriter takes time for its first bytes. Meanwhile its call may expire, or the member stop.
+type slowWriter struct {
+	actor
+	call *env.Call
+	text *strings.Builder
+}
+
+func (w *slowWriter) Write(b []byte) (int, error) {
+	if w.text.Len() < 200 {
+		if w.OneIn(8) {
+			w.call.Expire()
+		}
+		w.Wait(time.Millisecond + w.UpTo(w.StateTime/2))
+	}
+	return w.text.Write(b)
 }
 
 // A limitedWriter discards so many bytes, and then fails.
@@ -86,7 +103,7 @@ func (r *recovery) restore(n *env.Node, d time.Duration) {
 	mayBeBare := r.Versions <= 2 && r.Workload == nil
 	for ; ; n = r.NodeAfter(n) {
 		method := "Backup"
-		if mayBeBare && r.OneIn(3) {
+		if mayBeBare && r.OneIn(2) {
 			method = "Snapshot"
 		}
 		if b := r.takeBackup(n, method, r.timeout()); b != nil {
