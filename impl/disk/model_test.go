@@ -418,7 +418,10 @@ func (s *sequence) store() {
 	size, sum, isReference := Kept(machine)
 	require.Equal(s, s.keep && len(text) >= large, isReference)
 	require.True(s, !isReference || size == uint64(len(text)) && sum == crc32.Checksum([]byte(text), castagnoli))
-	if s.readState(machine); slot > s.current.Slot {
+	s.readState(machine)
+
+	// Discard keeps a second file with the checkpoint's snapshot.
+	if slot > s.current.Slot || machine == s.log.Durable().State.Machine {
 		s.stored = append(s.stored, storedState{slot, machine})
 	} else {
 		s.log.Discard(machine)
