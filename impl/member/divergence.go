@@ -125,8 +125,9 @@ func (d *divergenceDetector) observeSnapshot(from paxos.Address, slot paxos.Slot
 	d.instanceFrom, d.convicted = slot, false
 	if slot > 1 { // otherwise it is the cluster's initial state, which is right by definition
 		d.standing.source = from
-		d.standing.slot = slot
-		d.judgedAt[d.self] = slot
+		// After a restart, the snapshot may be older than the last verdict.
+		d.standing.slot = max(d.standing.slot, slot)
+		d.judgedAt[d.self] = d.standing.slot
 		d.unsaved = true
 		d.doubt(slot)
 	}
@@ -262,9 +263,8 @@ func (d *divergenceDetector) evaluate(members paxos.Addresses) {
 
 func (d *divergenceDetector) applyVerdict(c *comparison, v verdict, members paxos.Addresses) {
 	for _, a := range (v.right | v.wrong | v.undecided).List() {
-		aboutFormerSelf := a == d.self && (c.reportOf(a).disk != d.disk || c.slot < d.standing.slot)
-		if c.slot < d.judgedAt[a] || aboutFormerSelf {
-			continue // about an earlier state, or an earlier data directory
+		if c.slot < d.judgedAt[a] || a == d.self && d.isAboutFormerState(c) {
+			continue
 		}
 		one := paxos.AddressesOf(a)
 		d.judgedAt[a] = c.slot
@@ -286,6 +286,15 @@ func (d *divergenceDetector) applyVerdict(c *comparison, v verdict, members paxo
 			d.requestPeriod = 0
 		}
 	}
+}
+
+// isAboutFormerState reports whether this member's report describes a state that it no longer has.
+// Slots alone do not tell: a member that has restarted can install a snapshot from before its
+// reports, and then finds them in the log.
+func (d *divergenceDetector) isAboutFormerState(c *comparison) bool {
+	report := c.reportOf(d.self)
+	predatesSnapshot := d.standing.source != 0 && report.source != d.standing.source
+	return report.disk != d.disk || c.slot < d.standing.slot || predatesSnapshot
 }
 
 // setStanding records whether this member's state below slot was found to be wrong.

@@ -321,3 +321,39 @@ func TestSoleMemberLiftsItsQuarantine(t *testing.T) {
 		require.Equal(t, "2", c.invoke(1, "anne"))
 	})
 }
+
+// A member that restarts without its decisions may install a snapshot, and then meet the reports
+// that it made about its former state.
+func TestOldReportsDoNotJudgeAnInstalledSnapshot(t *testing.T) {
+	const right, wrong = 1, 2
+	for _, quarantined := range []bool{false, true} {
+		var stored standing
+		if quarantined {
+			stored = standing{quarantined: true, slot: 75}
+		}
+		d := newDivergenceDetector(testContext(), &Options{}, 7, stored, nil, nil)
+		peers := []paxos.Address{d.self%3 + 1, (d.self+1)%3 + 1}
+		compare := func(slot paxos.Slot, own checksumReport) {
+			own.disk = 7
+			d.handleControlEntry(formatReport(slot, d.self, own))
+			for _, a := range peers {
+				d.handleControlEntry(formatReport(slot, a, checksumReport{sum: right}))
+			}
+			d.evaluate(paxos.AddressesOf(1, 2, 3))
+		}
+
+		d.observeSnapshot(peers[0], 58)
+		compare(60, checksumReport{sum: right})
+		compare(75, checksumReport{sum: wrong})
+		require.Equal(t, peers[0], d.standing.source, "the snapshot is not confirmed")
+		require.Equal(t, quarantined, d.isQuarantined())
+
+		if quarantined { // the verdict on slot 75 would come into force again
+			compare(70, checksumReport{sum: right, source: peers[0]})
+			require.True(t, d.isQuarantined())
+		}
+
+		compare(80, checksumReport{sum: right, source: peers[0]})
+		require.Equal(t, standing{slot: 80}, d.standing)
+	}
+}
