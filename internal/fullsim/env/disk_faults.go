@@ -181,10 +181,26 @@ func (d *Disk) damageFile(f *file, kind plan.Kind) {
 		f.contents = f.prefix(at)
 		f.durable = at
 	default:
-		f.rewrite(at, func(b []byte) []byte {
-			b[0] ^= 1 << d.random.IntN(8)
-			return b
-		})
+		d.flipBit(f, at)
+	}
+}
+
+func (d *Disk) flipBit(f *file, at int) {
+	d.Damaged = true
+	f.rewrite(at, func(b []byte) []byte {
+		b[0] ^= 1 << d.random.IntN(8)
+		return b
+	})
+}
+
+// DamageLastRecord flips a bit near the end of the write-ahead log, where damage is easily taken
+// for a torn write.
+func (d *Disk) DamageLastRecord() {
+	for _, f := range slices.Backward(d.files) {
+		if f.isSegment() && f.durable > 0 {
+			d.flipBit(f, f.durable-1-d.random.IntN(min(f.durable, 100)))
+			return
+		}
 	}
 }
 

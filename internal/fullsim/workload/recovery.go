@@ -230,7 +230,7 @@ func (r *recovery) inspectCopies(n *env.Node, d time.Duration) {
 		if hasData(n) {
 			r.Stats.Did[plan.Inspect]++
 			damaged := n.Disk.Copy()
-			damaged.DamageAtRandom()
+			pick(r.World, damaged.DamageAtRandom, damaged.DamageLastRecord)()
 			r.check.Durability.Inspect(n, n.Disk.Copy())
 			r.check.Durability.Inspect(n, damaged)
 		}
