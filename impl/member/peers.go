@@ -11,7 +11,8 @@ import (
 // heartbeats are not acknowledged, and an idle leader hears from nobody.
 //
 // Each greeting of a member comes with an urgent ping. The leader needs fresher responses, and so
-// does a member while a request depends on them. They probe: they ping all members in between.
+// does a member while a request depends on them or its log grows fast. They probe: they ping all
+// members in between.
 // Peers that do not support pings are assumed alive while they are connected.
 //
 // Invariants:
@@ -25,6 +26,7 @@ type peerMonitor struct {
 	pings    *pinger
 	probedAt time.Time
 	wanted   bool // a request depends on the next probe
+	logSize  int  // see observeLogSize; in units of maxWindowBytes
 	peers    [paxos.MaxAddress + 1]peerHealth
 
 	quorumAt time.Time // see lastQuorum
@@ -63,6 +65,17 @@ func (p *peerMonitor) probeNow() time.Time {
 
 // keepProbing makes the next tick send a probe if one is due, even if this node does not lead.
 func (p *peerMonitor) keepProbing() { p.wanted = true }
+
+// observeLogSize probes each time that the log has grown by maxWindowBytes. A checkpoint keeps all
+// that the peers had not stored when they last responded. Under load, a response that is a second
+// old would make it keep tens of megabytes that nobody needs.
+func (p *peerMonitor) observeLogSize(bytes int) {
+	size := bytes / maxWindowBytes
+	if size > p.logSize {
+		p.probeNow()
+	}
+	p.logSize = size
+}
 
 // tick sends a probe if one is due.
 func (p *peerMonitor) tick(members paxos.Addresses, leading bool) {

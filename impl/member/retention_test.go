@@ -64,3 +64,19 @@ func TestRollingRestartTransfersNoSnapshot(t *testing.T) {
 		}
 	})
 }
+
+func TestFollowersRetainLittleForHealthyPeers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 1, func(*Options) {})
+		command := strings.Repeat("x", 100_000)
+		most := 0
+		for range 500 {
+			c.invoke(1, command)
+			time.Sleep(5 * time.Millisecond)
+			synctest.Wait()
+			most = max(most, c.nodes[2].core.checkpoints.retainedBytes)
+		}
+		require.Positive(t, most)
+		require.Less(t, most, 2*maxWindowBytes)
+	})
+}
