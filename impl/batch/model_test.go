@@ -232,6 +232,7 @@ type sequence struct {
 
 	kind, padding int // of the inner machines
 	largeOutputs  bool
+	reordered     bool   // see reorderedCommand
 	vault         *vault // nil: no Keeper
 
 	machine            *Machine
@@ -256,6 +257,7 @@ const highestVersion = 4
 func newSequence(t *testing.T, seed uint64, seen map[string]int) *sequence {
 	s := &sequence{T: t, Rand: rand.New(rand.NewPCG(seed, 0)), seen: seen, lastSeq: map[uint64]uint64{},
 		model: model{protocol: 1, version: 1, sessions: map[uint64]*modelSession{}}, largeOutputs: seed%10 == 9}
+	s.reordered = seed%20 == 19
 	s.kind, s.padding = s.IntN(3), []int{0, 100, 32<<10 - 3, 70_000, 1<<20 + 5}[s.IntN(5)]
 	if s.kind > 0 && s.IntN(2) == 0 {
 		s.vault = &vault{texts: map[string]string{}}
@@ -339,6 +341,10 @@ func (s *sequence) nextCommand() Command {
 		}
 		return c
 	}
+	if s.reordered {
+		return s.reorderedCommand()
+	}
+
 	c := Command{Session: s.ids[max(0, len(s.ids)-1-s.IntN(8))]}
 	if s.IntN(30) == 0 {
 		c.Session = s.model.nthID(s.model.opened+1, false)
@@ -357,6 +363,17 @@ func (s *sequence) nextCommand() Command {
 	default:
 		c.Input = fmt.Sprint("say ", len(s.sent))
 	}
+	s.sent = append(s.sent, c)
+	return c
+}
+
+// reorderedCommand returns a command of one of two sessions that acknowledge nothing. It may be far
+// out of order, so its response may be cached after later ones have been evicted.
+func (s *sequence) reorderedCommand() Command {
+	session := s.ids[min(len(s.ids)-1, s.IntN(5)/4)]
+	seq := 1 + uint64(len(s.sent)+s.IntN(30))
+	size := []int{1<<20 - 40, 4<<20 - 40, 4<<20 - 40}[s.IntN(3)]
+	c := Command{Session: session, Seq: seq, Low: 1, Input: fmt.Sprint("fill ", size)}
 	s.sent = append(s.sent, c)
 	return c
 }
@@ -441,8 +458,8 @@ func (s *sequence) apply(commands []Command) {
 	require.NoError(s, err)
 	for i, c := range commands {
 		if got[i] != want[i] {
-			s.Fatalf("%.100v: got %v %.50q, want %v %.50q", c, got[i].Status, got[i].Output, want[i].Status,
-				want[i].Output)
+			s.Fatalf("command %d of session %d: got %v %.50q, want %v %.50q", c.Seq, c.Session, got[i].Status,
+				got[i].Output, want[i].Status, want[i].Output)
 		}
 		if s.seen[got[i].Status.String()]++; c.Session == 0 && len(commands)-i < 6 && (len(commands) < 6 || i%2 == 0) {
 			id, _ := strconv.ParseUint(got[i].Output, 10, 64)
