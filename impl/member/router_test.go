@@ -204,3 +204,15 @@ func TestFailedMemberRespondsOnceAndWithoutUnsyncedResults(t *testing.T) {
 	failed := response{err: outcomeUnknown(ErrDisk)}
 	require.Equal(t, []response{failed, {err: ErrBusy}, failed}, r.delivered)
 }
+
+// A quarantine fails all commands, and may be lifted later.
+func TestSessionIsRequestedAgainAfterFailure(t *testing.T) {
+	r := newRouterTest(1, 0)
+	r.ensureSession(nil)
+	r.failAll(ErrDiffers)
+	require.False(t, r.hasQueued())
+
+	r.ensureSession(nil)
+	require.Len(t, r.queued, 1)
+	require.Equal(t, batch.OpenMemberSession(), r.queued[0].command)
+}

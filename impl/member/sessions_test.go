@@ -3,6 +3,7 @@ package member
 import (
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -147,33 +148,53 @@ func TestMemberLeavesSessionThatClientHasUsed(t *testing.T) {
 	})
 }
 
-// TestSessionUpgradeNeedsAllMembersAtOnce upgrades N3 only after N2 has acknowledged a poll and was
-// rolled back. N3 finds that poll in the log.
+// TestSessionUpgradeNeedsAllMembersAtOnce upgrades and rolls back members at random, but never runs
+// all three until the end. A member that starts finds the earlier polls in the log.
 func TestSessionUpgradeNeedsAllMembersAtOnce(t *testing.T) {
-	var log []batch.Command
 	members := paxos.AddressesOf(1, 2, 3)
-	running, applied := map[paxos.Address]*sessionUpgrader{}, map[paxos.Address]int{}
-	start := func(a paxos.Address) {
-		running[a] = &sessionUpgrader{nodeContext: newNodeContext(&Options{Self: a, Log: logger()}),
-			process: fmt.Sprint(a, ".", len(log), "/"), propose: func(c batch.Command) { log = append(log, c) }}
-		applied[a] = 0
-		for range 3 * len(members.List()) {
-			for _, a := range slices.Sorted(maps.Keys(running)) {
-				u := running[a]
-				for u.tick(members, false); applied[a] < len(log); applied[a]++ {
-					u.handleControlEntry(log[applied[a]].Input)
-					u.tick(members, false)
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var log []batch.Command
+		running, applied := map[paxos.Address]*sessionUpgrader{}, map[paxos.Address]int{}
+
+		settle := func() {
+			for range 3 * members.Len() {
+				for i, a := range slices.Sorted(maps.Keys(running)) {
+					u, leading := running[a], i == 0
+					for u.tick(members, leading); applied[a] < len(log); applied[a]++ {
+						u.handleControlEntry(log[applied[a]].Input)
+						u.tick(members, leading)
+					}
 				}
 			}
 		}
+		start := func(a paxos.Address) {
+			running[a] = &sessionUpgrader{nodeContext: newNodeContext(&Options{Self: a, Log: logger()}),
+				process: fmt.Sprint(a, ".", len(log), "/"), propose: func(c batch.Command) { log = append(log, c) }}
+			applied[a] = 0
+			settle()
+		}
+
+		for range 60 {
+			switch a := paxos.Address(1 + random.IntN(3)); {
+			case running[a] == nil && len(running) < 2:
+				start(a)
+			case running[a] != nil && random.IntN(4) != 0: // the leader repeats its poll
+				running[a].now = running[a].now.Add(2 * pollInterval)
+				settle()
+			default:
+				delete(running, a)
+			}
+		}
+		require.NotContains(t, log, batch.UpgradeSessions(0), "seed %d", seed)
+
+		for _, a := range members.List() {
+			if running[a] == nil {
+				start(a)
+			}
+		}
+		require.Contains(t, log, batch.UpgradeSessions(0), "seed %d", seed)
 	}
-	start(2)
-	start(1)
-	delete(running, 2)
-	start(3)
-	require.NotContains(t, log, batch.UpgradeSessions(0))
-	start(2)
-	require.Contains(t, log, batch.UpgradeSessions(0))
 }
 
 // TestBootstrapOnFullDisk has no room for the snapshot of the initial state.
