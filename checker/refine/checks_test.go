@@ -29,10 +29,10 @@ func TestMain(m *testing.M) {
 		return begin(conjunct, field, expected, found)
 	}
 	code := m.Run()
-	// The package has no tests that make check skips, so its -skip pattern omits none.
+	// The -skip patterns of the make targets omit none of this package's tests.
 	value := func(name string) string { return flag.Lookup("test." + name).Value.String() }
-	if code != 0 || testing.Short() || value("run")+value("list") != "" ||
-		value("skip") != "" && value("skip") != "^Test(Mutants|Long)" {
+	skipsNone := slices.Contains([]string{"", "^Test(Mutants|Long)", "^Test(Guidance|SecondSolver)$"}, value("skip"))
+	if code != 0 || testing.Short() || value("run")+value("list") != "" || !skipsNone {
 		os.Exit(code)
 	}
 	all, err := failsCalls()
