@@ -474,8 +474,13 @@ func (c listenerTap) checkDecision(refusal string) {
 	case differ(l.hello.ID, p.cluster):
 		must = true
 	case !may:
-		if must, may = p.views[l.dialer.id].judge(c.h, l.dialer, l.hello.Votes); must {
+		v := &p.views[l.dialer.id]
+		if must, may = v.judge(c.h, l.dialer, l.hello.Votes); must {
 			c.h.Reach("old copy refused by the listener")
+		}
+		// The listener remembers a node of its cluster that it rejects, so that the status says why.
+		if refusal != "" && v.known.IsZero() {
+			v.known, v.listed = time.Now(), withoutLocalhost(l.hello.At)
 		}
 	}
 	c.h.check(refusal != "" || !must, "%v accepted the hello %+v", p.id, l.hello)
