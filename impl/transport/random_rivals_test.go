@@ -109,15 +109,15 @@ func (h *rivalry) step() {
 		h.rivals[i] = nil
 	case h.chosen != nil:
 		// Only the disk with the vote advances. Of two others, either may have been heard last.
+		// Nor does it advance while it may be displaced, since its report might or might not arrive.
 		h.mu.Lock()
-		if h.hasVote(h.chosen) {
-			h.chosen.votes.Last++
-		}
-		if n == 4 && !h.hadVote(r) {
+		switch {
+		case n == 4 && !h.hadVote(r):
 			h.voters = append(slices.Clip(h.voters), paxos.Voter{Address: 2, Disk: r.votes.Disk})
-		}
-		if n == 5 && h.IntN(3) == 0 {
+		case n == 5 && h.IntN(3) == 0:
 			h.voters = append(slices.Clip(h.voters), paxos.Voter{Address: 2, From: 1})
+		case h.hasVote(h.chosen):
+			h.chosen.votes.Last++
 		}
 		h.mu.Unlock()
 	}
