@@ -159,6 +159,12 @@ func (n *Node) ReplaceDisk(mode StartMode) {
 	n.Disk = n.w.newDisk(n)
 	n.Mode = mode
 	n.Refused = false
+
+	// A node that lists only itself sends Join to itself until a peer calls. That is harmless, but
+	// the specification has no such step.
+	if len(n.Listed) == 1 && n.w.Traceable() {
+		n.Listed = AddressesOf(n.w.Nodes)
+	}
 }
 
 // Unpause ends one Pause fault.
