@@ -322,8 +322,8 @@ func TestSoleMemberLiftsItsQuarantine(t *testing.T) {
 	})
 }
 
-// A member that restarts without its decisions may install a snapshot, and then meet the reports
-// that it made about its former state.
+// A member that restarts without its decisions may install a snapshot, and then replay its own
+// checksum reports, which describe the state that the snapshot replaced.
 func TestOldReportsDoNotJudgeAnInstalledSnapshot(t *testing.T) {
 	const right, wrong = 1, 2
 	for _, quarantined := range []bool{false, true} {

@@ -66,9 +66,9 @@ func (p *peerMonitor) probeNow() time.Time {
 // keepProbing makes the next tick send a probe if one is due, even if this node does not lead.
 func (p *peerMonitor) keepProbing() { p.wanted = true }
 
-// observeLogSize probes each time that the log has grown by maxWindowBytes. A checkpoint keeps all
-// that the peers had not stored when they last responded. Under load, a response that is a second
-// old would make it keep tens of megabytes that nobody needs.
+// observeLogSize probes each time that the log has grown by maxWindowBytes. A checkpoint retains the
+// log from the lowest slot that a peer has reported as stored. Under load, a report that is one
+// second old would retain tens of megabytes.
 func (p *peerMonitor) observeLogSize(bytes int) {
 	size := bytes / maxWindowBytes
 	if size > p.logSize {
