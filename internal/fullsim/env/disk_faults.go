@@ -186,7 +186,6 @@ func (d *Disk) damageFile(f *file, kind plan.Kind) {
 }
 
 func (d *Disk) flipBit(f *file, at int) {
-	d.Damaged = true
 	f.rewrite(at, func(b []byte) []byte {
 		b[0] ^= 1 << d.random.IntN(8)
 		return b
@@ -198,6 +197,7 @@ func (d *Disk) flipBit(f *file, at int) {
 func (d *Disk) DamageLastRecord() {
 	for _, f := range slices.Backward(d.files) {
 		if f.isSegment() && f.durable > 0 {
+			d.Damaged = true
 			d.flipBit(f, f.durable-1-d.random.IntN(min(f.durable, 100)))
 			return
 		}

@@ -3,6 +3,7 @@ package plan
 import (
 	"time"
 
+	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
 
@@ -61,6 +62,11 @@ func (d dice) quarantine(o *Options) {
 		o.limitStateTime()
 		o.Faults[0].Node = 1
 		o.inject(o.Faults[0].At-100*ms, Cut, 2+d.node(o)%2, 600*ms)
+		return
+	}
+	if d.oneIn(3) { // the member fails to store its quarantine, and meets the verdict again after a restart
+		o.schedule(Fault{At: o.Faults[0].At, Kind: IOError, Node: o.Faults[0].Node, Then: d.Choose(3), When: Comparing})
+		o.Faults[0].For += 3 * time.Second
 		return
 	}
 	if d.oneIn(2) { // the quarantined member falls behind, and gets a snapshot
@@ -156,6 +162,27 @@ func (d dice) outage(o *Options) {
 	for range 1 + d.Choose(2) {
 		o.schedule(Fault{At: d.tenths(30), Kind: oneOf(d, kinds...), Node: d.node(o), For: lasts, Repeat: lasts})
 	}
+}
+
+// rollingOutage has one member after another down for long, so that no operation that needs all of
+// them can end, however often it is repeated.
+func (d dice) rollingOutage(o *Options) {
+	const lasts = 60 * member.DefaultLeaderTimeout // longer than any retry interval of an operation
+	o.Nodes = 3
+	o.Clients = 1
+	o.Commands = 50
+	o.Sustain = lasts / 5
+	o.Watchers = false
+	o.Largest = 100
+	o.limitState()
+	o.OldFormat = true
+	o.Versions = 2
+
+	first := d.node(o)
+	o.inject(time.Second, Kill, first, lasts)
+	o.inject(time.Second+lasts-100*ms, Kill, first%3+1, lasts)
+	o.inject(2*time.Second, Convert, 1, 0)
+	o.inject(d.tenths(100), Upgrade, d.node(o), 100*ms)
 }
 
 // lifeCycle upgrades, backs up, salvages and restores a cluster, in any order.

@@ -178,7 +178,7 @@ func (o *operator) eraseDisk(n *env.Node, d time.Duration) {
 }
 
 // diverge makes Apply skip a command on one node, with or without a panic. It waits for the cluster
-// to notice, and replaces the node's data directory some time later.
+// to notice, and replaces the data directory some time later, unless a restart has repaired it.
 func (o *operator) diverge(n *env.Node, d time.Duration) {
 	if o.CompareEvery < 0 || o.check.Abandoned {
 		return
@@ -210,7 +210,19 @@ func (o *operator) diverge(n *env.Node, d time.Duration) {
 	if o.OneIn(2) {
 		o.restartQuarantined(n, d)
 	}
-	joinEmpty(n)
+	if !o.hasRecovered(n) {
+		joinEmpty(n)
+	}
+}
+
+// hasRecovered reports whether a node that has diverged has the right state again. If so, it waits
+// for the end of the quarantine, which may also begin only now, while the node replays its log.
+func (o *operator) hasRecovered(n *env.Node) bool {
+	slot := o.Slot
+	o.WaitFor(func() bool {
+		return n.Joined() && (n.Machine().State.Diverged || n.Replica().Slot >= slot && !n.Server.Status.Quarantined)
+	})
+	return !n.Machine().State.Diverged
 }
 
 func (o *operator) awaitQuarantine(n *env.Node) {
@@ -233,7 +245,4 @@ func (o *operator) restartQuarantined(n *env.Node, d time.Duration) {
 		o.load.callUnavailable(n, member.ErrDiffers)
 	}
 	o.Hold(d)
-
-	// If the restart has repaired its state, the quarantine must end.
-	o.WaitFor(func() bool { return n.Joined() && (n.Machine().State.Diverged || !n.Server.Status.Quarantined) })
 }
