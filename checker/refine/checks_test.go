@@ -7,6 +7,7 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -29,10 +30,8 @@ func TestMain(m *testing.M) {
 		return begin(conjunct, field, expected, found)
 	}
 	code := m.Run()
-	// The -skip patterns of the make targets omit none of this package's tests.
 	value := func(name string) string { return flag.Lookup("test." + name).Value.String() }
-	skipsNone := slices.Contains([]string{"", "^Test(Mutants|Long)", "^Test(Guidance|SecondSolver)$"}, value("skip"))
-	if code != 0 || testing.Short() || value("run")+value("list") != "" || !skipsNone {
+	if code != 0 || testing.Short() || value("run")+value("list") != "" || skipsAnyTest(value("skip")) {
 		os.Exit(code)
 	}
 	all, err := failsCalls()
@@ -42,6 +41,16 @@ func TestMain(m *testing.M) {
 		code = 1
 	}
 	os.Exit(code)
+}
+
+// skipsAnyTest reports whether a pattern of the flag -skip may omit a test of this package.
+func skipsAnyTest(pattern string) bool {
+	if pattern == "" {
+		return false
+	}
+	topLevel, _, _ := strings.Cut(pattern, "/")
+	listed, _ := exec.Command(os.Args[0], "-test.list", topLevel).Output()
+	return len(listed) > 0
 }
 
 // failsCalls returns the positions of all calls to fails.
