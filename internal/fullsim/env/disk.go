@@ -291,6 +291,7 @@ func (d *Disk) Open(name string) (io.ReadCloser, error) {
 
 // ReadAt implements io.ReaderAt.
 func (f *file) ReadAt(b []byte, offset int64) (int, error) {
+	f.disk.IOFault.observe(FileRead)
 	if err := f.disk.injectError(); err != nil {
 		return 0, err
 	}
@@ -365,8 +366,8 @@ func (d *Disk) Remove(name string) error {
 
 func (f *file) Write(b []byte) (int, error) {
 	s := f.disk
-	if isSmall := !strings.Contains(f.name, "-"); isSmall && s.IOFault != nil { // the others have a number
-		s.IOFault.AwaitsSmallFile = false
+	if isSmall := !strings.Contains(f.name, "-"); isSmall { // the others have a number
+		s.IOFault.observe(SmallFileWrite)
 	}
 	if err := s.injectError(); err != nil {
 		return 0, err

@@ -19,10 +19,26 @@ type Trigger struct {
 	// to the log, and would shield the code that runs once in a run.
 	ByPlace      bool
 	RepeatsUntil time.Duration // until then, an error recurs at the same place
-	// AwaitsSmallFile delays the count until a file is written that is no log, head or snapshot.
-	AwaitsSmallFile bool
+	Awaits       Operation     // delays the count until such an operation
 
 	seen []place
+}
+
+// An Operation is a kind of file operation that is too rare to be struck by chance.
+type Operation int
+
+// The kinds of Operation.
+const (
+	AnyOperation   Operation = iota
+	SmallFileWrite           // a write to a file that is no log, head or snapshot
+	FileRead
+)
+
+// observe is called before an operation of the given kind. The trigger may be nil.
+func (t *Trigger) observe(op Operation) {
+	if t != nil && t.Awaits == op {
+		t.Awaits = AnyOperation
+	}
 }
 
 // A place is the top of a call stack.
@@ -30,7 +46,7 @@ type place [10]uintptr
 
 // fires is called in each operation. The trigger may be nil.
 func (t *Trigger) fires() bool {
-	if t == nil || t.AwaitsSmallFile {
+	if t == nil || t.Awaits != AnyOperation {
 		return false
 	}
 	if !t.ByPlace {

@@ -160,6 +160,9 @@ func (d *Divergence) checkStatus(s *env.Server) {
 	if status.Leads && d.KnowsItDiffers(n) {
 		d.checkContained(d.Now, "the leader")
 	}
+	if status.Quarantined && d.KnowsItDiffers(n) && s.Probe.OffersSnapshot() {
+		d.checkContained(d.Now, "a snapshot on offer")
+	}
 }
 
 // checkContained checks that something which exposes a diverged state was requested before the

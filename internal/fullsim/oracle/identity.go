@@ -41,7 +41,10 @@ func (o *Identity) checkBootstrap(c *env.Call) {
 
 	for _, peer := range o.Nodes {
 		wasDown := peer.Server == nil && peer.DownAt <= c.CalledAt
-		if wasDown && !c.Absent.Has(peer.ID) {
+		_, isListed := c.Server.Configured[peer.ID]
+		heardAt := c.Server.HeardAt[peer.ID]
+		isKnown := isListed || heardAt != 0 && o.Now < heardAt+5*o.Timeout()
+		if wasDown && isKnown && !c.Absent.Has(peer.ID) {
 			o.violate(propertyIdentity, "Bootstrap succeeds at %v, although %v cannot have responded", c.Node, peer)
 		}
 	}

@@ -69,6 +69,14 @@ func (d dice) quarantine(o *Options) {
 		o.Faults[0].For += 3 * time.Second
 		return
 	}
+	if d.oneIn(3) { // the member has offered a large snapshot to a peer before
+		o.Nodes = 3
+		o.State = 1_100_000
+		o.limitStateTime()
+		o.Faults[0].Node = 1
+		o.inject(o.Faults[0].At-100*ms, Lose, 3, 100*ms)
+		return
+	}
 	if d.oneIn(2) { // the quarantined member falls behind, and gets a snapshot
 		o.CheckpointBytes = 1
 		o.Window = 1
@@ -119,6 +127,25 @@ func (d dice) staged(o *Options) {
 
 	d.addFaults(o, []Kind{Leave, Transfer, Upgrade, Lose, Cut, Kill}, 6)
 	d.addStagedFaults(o, Stages, 300*ms, 8)
+}
+
+// interruptedOperations has a node fail in the middle of each operation of the leader, for longer
+// than the operation may take without it.
+func (d dice) interruptedOperations(o *Options) {
+	d.lighten(o)
+	o.Nodes = 3
+	o.Commands = 50
+	o.Largest = 100
+	o.Versions = 2
+	o.Patience = 5 * time.Second
+
+	for i := range time.Duration(5) {
+		at := 2*time.Second + i*6*time.Second
+		operation := oneOf(d, Transfer, Transfer, Transfer, Transfer, Leave, Upgrade)
+		stage := map[Kind]Stage{Transfer: Transferring, Leave: Removing, Upgrade: Upgrading}[operation]
+		o.schedule(Fault{At: at, Kind: operation, Node: 1, For: o.Patience, When: Leading, Follow: true},
+			Fault{At: at, Kind: oneOf(d, Kill, Cut, Pause), Node: d.node(o), For: o.Patience, When: stage})
+	}
 }
 
 // manyReads restarts a node whose reads have used many request IDs, but written little.
@@ -233,7 +260,7 @@ func (d dice) longLogs(o *Options) {
 	}
 }
 
-// damagedTransfer damages a snapshot file at either end of its transfer.
+// damagedTransfer damages a snapshot file at either end of its transfer, or fails to read it.
 func (d dice) damagedTransfer(o *Options) {
 	o.Nodes = 3
 	o.Clients = 1
@@ -251,6 +278,9 @@ func (d dice) damagedTransfer(o *Options) {
 	node := d.node(o)
 	o.inject(2*time.Second, Cut, node, 2*time.Second)
 	o.inject(3950*ms, oneOf(d, Flip, Flip, Truncate), oneOf(d, node, d.node(o)), time.Second)
+	if d.oneIn(2) {
+		o.Faults[1] = Fault{At: 3950 * ms, Kind: IOError, When: Fetching}
+	}
 }
 
 // membership removes and adds members, often while another one is down or the leader changes.

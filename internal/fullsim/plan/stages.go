@@ -1,7 +1,8 @@
 package plan
 
 // Faults at independent times seldom hit a short stage of a long operation. A fault with Fault.When
-// therefore waits for its stage, and Result.Overlaps shows which combinations a run has had.
+// therefore waits for its stage, and often for up to three more round trips. Result.Overlaps shows
+// which combinations a run has had.
 
 // A Stage is a part of a long operation at one member.
 type Stage string

@@ -37,12 +37,25 @@ func (o *operator) createCluster() {
 // initCluster calls Member.Bootstrap until the cluster exists. Sometimes two operators do, at any
 // nodes.
 func (o *operator) initCluster() {
+	if o.Hasty && o.OneIn(4) {
+		o.startLearnerEarly()
+	}
 	for !o.AnyNode((*env.Node).Initialized) {
 		o.InParallel(1+o.Random.IntN(2), func(int) {
 			o.Wait(o.UpTo(4 * o.Delay))
 			o.bootstrap(o.randomNode())
 		})
 		o.Wait(o.Timeout() / 10)
+	}
+}
+
+// startLearnerEarly starts a node that no initial member lists, and stops it once it has greeted them.
+func (o *operator) startLearnerEarly() {
+	o.addNode(plan.Learn)
+	for _, n := range o.Learners() {
+		o.Wait(o.Timeout())
+		n.Crash(false)
+		n.HoldDown(o.UpTo(5 * o.Timeout()))
 	}
 }
 

@@ -29,6 +29,9 @@ func (w *Workload) runFault(n *env.Node, f plan.Fault) {
 		if found := w.awaitStage(f.When); found != nil && f.Follow {
 			n = found
 		}
+		if w.OneIn(2) { // a stage may have several round trips, with a different weakness after each
+			w.Hold(w.UpTo(6 * w.Delay))
+		}
 	}
 
 	w.Logf("%v", f)
@@ -125,7 +128,7 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 	case plan.Tight:
 		w.extend(&n.Disk.TightUntil, f.For)
 	case plan.IOError:
-		n.Disk.IOFault = &env.Trigger{Skip: f.Then, ByPlace: !w.OneIn(4), AwaitsSmallFile: f.Then < 3 && w.OneIn(2)}
+		n.Disk.IOFault = &env.Trigger{Skip: f.Then, ByPlace: !w.OneIn(4), Awaits: w.awaitedOperation(f)}
 		if w.OneIn(3) {
 			w.extend(&n.Disk.IOFault.RepeatsUntil, f.For)
 		}
@@ -202,6 +205,19 @@ func (w *Workload) cutPower(n *env.Node, f plan.Fault) {
 	}
 	w.Stats.Did[plan.Power]++
 	w.takeDown(n, true, f.For)
+}
+
+// awaitedOperation returns the kind of operation at which an I/O error starts to count.
+func (w *Workload) awaitedOperation(f plan.Fault) env.Operation {
+	switch {
+	case f.Then >= 3:
+		return env.AnyOperation
+	case f.When == plan.Fetching:
+		return env.FileRead
+	case f.When == plan.Comparing:
+		return env.SmallFileWrite
+	}
+	return pick(w.World, env.AnyOperation, env.AnyOperation, env.SmallFileWrite, env.SmallFileWrite, env.FileRead)
 }
 
 // fillDisk fills a disk when responses next wait for an fsync, or after 3 s.

@@ -187,6 +187,15 @@ func (o *operator) removeBesideQuarantined(quarantined *env.Node) {
 	o.rejoinInTurn(targets)
 }
 
+// removeBesideJoining tries to remove a member while another responds, but has yet to get its vote.
+func (o *operator) removeBesideJoining(joining *env.Node) {
+	n := pick(o.World, o.Voters(joining)...)
+	if o.remove(n, nil) {
+		o.WaitFor(joining.Votes)
+		o.rejoin(n)
+	}
+}
+
 // remove calls Remove at random nodes, or first at the given one, until the outcome is certain.
 func (o *operator) remove(n, first *env.Node) (removed bool) {
 	wasInMaintenance := n.InMaintenance

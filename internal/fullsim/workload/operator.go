@@ -206,7 +206,7 @@ func (o *operator) adminNode() *env.Node {
 
 // transferLeadership asks a random node to make n the leader, or n to pass the leadership on.
 func (o *operator) transferLeadership(n *env.Node, timeout time.Duration) {
-	if o.OneIn(4) {
+	if leads := n.ID == o.Ballot.Leader; o.OneIn(4) || leads && o.OneIn(2) {
 		o.transfer(n, 0, timeout)
 	} else {
 		o.transfer(o.adminNode(), n.ID, timeout)

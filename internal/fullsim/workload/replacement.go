@@ -51,6 +51,10 @@ func (o *operator) loseDisk(n *env.Node, f plan.Fault) {
 	}
 	n.HoldDown(f.For)
 	o.Hold(f.For)
+
+	if isAlone := len(o.procedures) == 1; isAlone && o.OneIn(4) {
+		o.removeBesideJoining(n)
+	}
 }
 
 func (o *operator) startWithoutJoin(n *env.Node) {

@@ -57,6 +57,8 @@ type Probe interface {
 	Backlog(report func(name string, value int))
 	// HasTimer reports whether a timer of the kind is set, or waits to be handled.
 	HasTimer(kind paxos.TimerKind) bool
+	// OffersSnapshot reports whether some peer may fetch the chunks of a snapshot.
+	OffersSnapshot() bool
 	// Root returns a pointer from which everything that the member retains can be reached.
 	Root() any
 	// Stages reports the long operations that are in progress.
