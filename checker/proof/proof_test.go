@@ -45,7 +45,7 @@ func TestReportMatchesGolden(t *testing.T) {
 }
 
 // A false claim is refuted with a counterexample.
-func TestFalseClaimIsRefuted(t *testing.T) {
+func TestMutantsOfAClaimAreRefuted(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{"guard Free free", "guard Free true", "FAIL step Acquire OneHolds: got sat, want unsat\n    boss"},
 		{"(= (holds n) (= n boss))", "(holds n)", "FAIL init OneHolds: got sat, want unsat"},
@@ -77,7 +77,7 @@ func fakeZ3(t *testing.T, script string) {
 }
 
 // A solver that gives up, crashes or prints garbage never yields a pass.
-func TestFaultySolverNeverPasses(t *testing.T) {
+func TestMutantsOfTheSolverNeverPass(t *testing.T) {
 	for _, c := range []struct {
 		name, script, want string
 		outcome            Outcome

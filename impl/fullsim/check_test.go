@@ -85,7 +85,7 @@ func ExampleCheck() {
 	// Output: <nil>
 }
 
-func TestCheckFindsBugsOfTheStateMachine(t *testing.T) {
+func TestMutantsOfTheStateMachineAreFound(t *testing.T) {
 	for _, bug := range []string{"Restore loses coupons", "Stream writes version 1", "Stream does not copy"} {
 		v := new(fullsim.Violation)
 		require.ErrorAs(t, fullsim.Check(wallets(bug), 10), &v, bug)

@@ -160,9 +160,9 @@ func FuzzCluster(f *testing.F) {
 	})
 }
 
-// TestWorkloadIsComplete checks that the default workload calls every public method of a member
+// TestLongWorkloadIsComplete checks that the default workload calls every public method of a member
 // with success, and that each kind of fault has an effect. It skips the seeds that add neither.
-func TestWorkloadIsComplete(t *testing.T) {
+func TestLongWorkloadIsComplete(t *testing.T) {
 	kinds, methods := map[Kind]bool{}, map[string]bool{}
 	for _, kind := range plan.Kinds() {
 		kinds[kind] = true

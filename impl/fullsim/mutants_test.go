@@ -54,7 +54,7 @@ func TestMutants(t *testing.T) {
 func TestEachClauseHasAMutant(t *testing.T) {
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
-	violated := []string{"Machine"} // by TestCheckFindsBugsOfTheStateMachine
+	violated := []string{"Machine"} // by TestMutantsOfTheStateMachineAreFound
 	for _, m := range mutants {
 		if names := strings.Fields(m.Header["killed-by"]); len(names) == 1 {
 			property, _, _ := strings.Cut(names[0], "/")
