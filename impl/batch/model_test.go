@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"bufio"
 	"errors"
 	"flag"
 	"fmt"
@@ -92,14 +93,18 @@ func (m *model) nthID(n uint64, member bool) uint64 {
 
 func responseCost(output string) int { return min(40+len(output), 4<<20) }
 
-// makeRoom evicts responses for one of the given cost, and reports whether it had to.
-func (m *model) makeRoom(cost int) bool {
-	total := cost
+func (m *model) cachedBytes() (total int) {
 	for _, s := range m.sessions {
 		for _, r := range s.responses {
 			total += responseCost(r.Output)
 		}
 	}
+	return total
+}
+
+// makeRoom evicts responses for one of the given cost, and reports whether it had to.
+func (m *model) makeRoom(cost int) bool {
+	total := cost + m.cachedBytes()
 	if m.protocol == 1 || total <= 16<<20 {
 		return false
 	}
@@ -183,12 +188,13 @@ func (p streamingProbe) Stream() func(io.Writer) error {
 	return func(w io.Writer) error { return WriteText(w, copied.Snapshot()) }
 }
 
+// RestoreFrom stops at the last byte of the snapshot, so it never sees an error that follows.
 func (p streamingProbe) RestoreFrom(r io.Reader) error {
-	text, err := io.ReadAll(r)
+	text, err := bufio.NewReader(r).ReadString('.')
 	if err != nil {
 		return err
 	}
-	return p.Restore(string(text))
+	return p.Restore(text)
 }
 
 // A vault is a Keeper whose files may turn out to be corrupt when they are read to the end.
@@ -637,6 +643,8 @@ func (s *sequence) compare() {
 	require.Equal(s, fmt.Sprint(m.protocol, m.protocol == 2, m.seed, m.version, m.opened, s.executed, s.upgrades, nil),
 		fmt.Sprint(machine.SessionProtocol(), hasSeed, seed, machine.Version(), machine.Opened(), machine.Executed(),
 			machine.Upgrades(), machine.Err()))
+	// No snapshot holds this sum, so an error in it would set a restored replica apart much later.
+	require.Equal(s, m.cachedBytes(), machine.sessions.bytes, "the size of the cached responses")
 	require.True(s, s.vault == nil || s.vault.open == 0, "a kept snapshot is still open")
 	for _, n := range []uint64{1, 1 + s.Uint64N(m.opened+1), m.opened, m.opened + 1} {
 		for _, id := range []uint64{m.nthID(n, false), m.nthID(n, true)} {

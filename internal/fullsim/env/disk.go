@@ -333,6 +333,7 @@ func (d *Disk) Rename(from, to string) error {
 	removed := slices.DeleteFunc(slices.Clone(d.files), func(f *file) bool { return !f.removed })
 	f.name = to
 	f.oldName = from
+	renamed := slices.DeleteFunc(slices.Clone(d.files), func(f *file) bool { return f.oldName == "" })
 	if probe := d.Node.Server.Probe; probe != nil && f.isSegment() {
 		d.Renaming = probe.Durable().Accepted
 	}
@@ -342,7 +343,10 @@ func (d *Disk) Rename(from, to string) error {
 		return err
 	}
 
-	f.oldName = "" // the directory is synced, which also makes earlier removals durable
+	// The directory is synced, which also makes earlier renames and removals durable.
+	for _, f := range renamed {
+		f.oldName = ""
+	}
 	d.files = slices.DeleteFunc(d.files, func(f *file) bool { return slices.Contains(removed, f) })
 	if f.isSegment() {
 		d.Node.Server.SegmentBytes = 0

@@ -20,11 +20,12 @@ type Divergence struct {
 	knownAt    time.Duration   // when its member learned that it differs, or 0
 	count      uint64          // the number of commands that it had executed then
 	copies     paxos.Addresses // the other nodes that have had its state
+	checkpoint paxos.Slot      // of its data directory, after the last turn
 }
 
 func newDivergence(c checker) *Divergence {
 	d := &Divergence{checker: c}
-	c.On.TurnEnded.Do(d.checkStored, d.turnEnded)
+	c.On.TurnEnded.Do(d.checkStored, d.turnEnded, d.checkKeepsCheckpoint)
 	c.On.Sampled.Do(d.checkStatus)
 	c.onMessage(func(n *env.Node, m paxos.Message) {
 		if _, ok := m.(paxos.Welcome); ok && d.KnowsItDiffers(n) {
@@ -145,6 +146,22 @@ func (d *Divergence) checkStored(s *env.Server) {
 	installedSnapshot := s.RestoredAt >= s.TurnAt || s.Left().Has(plan.Restoring)
 	if !quarantined && installedSnapshot {
 		d.violate(propertyDivergence, "%v ends its quarantine with a snapshot that was not compared", s.Node)
+	}
+}
+
+// checkKeepsCheckpoint checks that a state which is known to be wrong replaces no checkpoint, from
+// which a restart could repair the member, unless the log has reached its limit.
+func (d *Divergence) checkKeepsCheckpoint(s *env.Server) {
+	n := s.Node
+	if n.Disk != d.DivergedDisk {
+		return
+	}
+	replaced := n.Disk.Synced.Slot > d.checkpoint
+	d.checkpoint = n.Disk.Synced.Slot
+
+	hadRoom := 2*int(s.PreviousStatus.LogBytes) < d.Limits().PinnedLog
+	if replaced && hadRoom && s.PreviousStatus.Quarantined && d.KnowsItDiffers(n) {
+		d.checkContained(s.TurnAt, "a new checkpoint")
 	}
 }
 

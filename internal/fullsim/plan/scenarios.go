@@ -84,11 +84,11 @@ func (d dice) quarantine(o *Options) {
 		o.Faults[0].For += 3 * time.Second
 		o.schedule(Fault{At: 2 * time.Second, Kind: Cut, Node: 1, For: 2 * time.Second, When: Quarantined, Follow: true})
 	}
-	if d.oneIn(2) { // the quarantine probably begins during a checkpoint
+	if !d.oneIn(4) { // the quarantine probably begins during a checkpoint
 		o.CheckpointBytes = 1
 		o.Sustain = 100 * ms
 		o.Snapshots = Forked
-		o.StateTime = 500 * ms
+		o.StateTime = 1500 * ms
 	}
 	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
 }
