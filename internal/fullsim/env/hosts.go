@@ -31,6 +31,7 @@ func (n *Node) EndPredecessor() {
 		old.Held++
 		old.Crash(false)
 		n.Predecessor = nil
+		n.PredecessorEndedAt = n.w.Now
 	}
 }
 

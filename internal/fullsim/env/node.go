@@ -24,6 +24,8 @@ type Node struct {
 
 	Predecessor *Node // the host that it has replaced, while that runs; it is Removed, and not in World.Nodes
 
+	PredecessorEndedAt time.Duration
+
 	// The operator's settings for the next start.
 	Mode            StartMode
 	Address         string

@@ -52,7 +52,8 @@ func (o *operator) loseDisk(n *env.Node, f plan.Fault) {
 	n.HoldDown(f.For)
 	o.Hold(f.For)
 
-	if isAlone := len(o.procedures) == 1; isAlone && o.OneIn(4) {
+	// The previous release does not report its data directory, so Remove must assume that it votes.
+	if isAlone := len(o.procedures) == 1; isAlone && o.OneIn(4) && !o.OldFormat {
 		o.removeBesideJoining(n)
 	}
 }
