@@ -13,7 +13,8 @@ import (
 // hasCaughtUp reports whether the member no longer needs its peers to keep old decisions.
 func (m *core) hasCaughtUp() bool {
 	r := m.node.Replica
-	nearEnd := max(r.NextSlot, m.applier.held.Last()+1) <= r.Slot+maxProposals
+	// Without the pin, the next checkpoint of a peer may keep no more than its window.
+	nearEnd := max(r.NextSlot, m.applier.held.Last()+1) <= r.Slot+min(maxProposals, m.options.window())
 	return nearEnd && m.leader.isCaughtUp() || m.members.isRemoved()
 }
 

@@ -33,6 +33,21 @@ func TestRetention(t *testing.T) {
 	}
 }
 
+func TestPinLastsUntilTheWindowCoversTheLag(t *testing.T) {
+	a := newTestApplier()
+	leaderless := &leaderTracker{nodeContext: a.nodeContext, joinedAt: a.now.Add(-time.Hour)}
+	for window, maxLag := range map[paxos.Slot]paxos.Slot{10: 10, DefaultWindow: maxProposals} {
+		m := &core{options: Options{Window: window}, node: testNode(), applier: a, leader: leaderless,
+			members: &membership{}}
+		r := m.node.Replica
+
+		r.NextSlot = r.Slot + maxLag
+		require.True(t, m.hasCaughtUp(), "window %d", window)
+		r.NextSlot++
+		require.False(t, m.hasCaughtUp(), "window %d", window)
+	}
+}
+
 func TestRollingRestartTransfersNoSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const checkpointBytes, commandBytes = 200_000, 1000
