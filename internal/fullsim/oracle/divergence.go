@@ -61,8 +61,8 @@ func (d *Divergence) KnowsItDiffers(n *env.Node) bool {
 
 // Awaited is called while commands are submitted so that the divergence is detected.
 func (d *Divergence) Awaited() {
-	pause := 10 * d.StateTime // comparisons take a tenth of the time at most
-	since := d.Now - 3*d.CompareInterval() - pause - d.Silence
+	interval := max(d.CompareInterval(), 10*d.StateTime) // comparisons take a tenth of the time at most
+	since := d.Now - 3*interval - d.Silence
 	if d.injectedAt >= since || !d.CalmSince(since) {
 		return
 	}
