@@ -90,7 +90,7 @@ func TestInspectReadsPastCorruptRecord(t *testing.T) {
 	for _, w := range []struct {
 		slot, decided paxos.Slot
 		input         string
-	}{{1, 1, "first"}, {2, 2, "overruled"}, {2, 2, "lost"}, {3, 3, "later"}} {
+	}{{1, 1, "first"}, {2, 2, "overruled"}, {3, 2, "repeated"}, {2, 2, "lost"}, {3, 3, "later"}} {
 		vote := paxos.Vote{BallotNum: paxos.Ballot{N: 1, Leader: 1}, Proposal: paxos.Proposal{Input: w.input}}
 		log.Append([]paxos.Write{paxos.Voted{Slot: w.slot, Vote: vote, Decided: w.decided}})
 		require.NoError(t, log.Sync())

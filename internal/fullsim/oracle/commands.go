@@ -148,7 +148,11 @@ func parseOutput(d *Divergence, c *env.Call, name, output string) (count uint64,
 	}
 
 	if diverged {
-		d.checkContained(c.CalledAt, "a response to "+name)
+		answeredAt := c.CalledAt // at the earliest
+		if c.Node.Disk == d.DivergedDisk && c.Node.ResumedAt < c.CalledAt {
+			answeredAt = d.Now // no pause has kept the response from its caller
+		}
+		d.checkContained(answeredAt, "a response to "+name)
 	}
 	return count, !diverged
 }

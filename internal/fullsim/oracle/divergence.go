@@ -183,10 +183,10 @@ func (d *Divergence) checkStatus(s *env.Server) {
 	}
 }
 
-// checkContained checks that something which exposes a diverged state was requested before the
+// checkContained checks that something which exposes a diverged state has happened before the
 // node knew of the divergence.
-func (d *Divergence) checkContained(requested time.Duration, what string) {
-	if d.Detected() && requested > d.knownAt {
+func (d *Divergence) checkContained(at time.Duration, what string) {
+	if d.Detected() && at > d.knownAt {
 		d.violate(propertyDivergence, "%s has the state of %v, which has known for %v that it differs", what,
 			d.DivergedDisk.Node, d.Now-d.knownAt)
 	}

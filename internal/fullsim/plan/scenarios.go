@@ -108,6 +108,7 @@ func (d dice) failingSnapshots(o *Options) {
 	o.Window = 1
 	o.CompareEvery = time.Second
 
+	o.schedule(Fault{At: 500 * ms, Kind: Misuse, Node: d.node(o), Repeat: 500 * ms}) // some commands panic
 	for i := range time.Duration(4) {
 		kind := oneOf(d, SnapshotError, SnapshotError, IOError)
 		o.schedule(d.fault(o, kind, 2*time.Second+i*700*ms))

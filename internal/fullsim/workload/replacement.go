@@ -193,6 +193,7 @@ func (o *operator) diverge(n *env.Node, d time.Duration) {
 	n.Silently = o.OneIn(2)
 	o.DivergedDisk = n.Disk
 	o.check.Divergence.Injected()
+	o.beside(func() { o.readDuringVerdicts(n) })
 	o.awaitQuarantine(n)
 	n.Diverge = false
 
@@ -228,6 +229,21 @@ func (o *operator) hasRecovered(n *env.Node) bool {
 		return n.Joined() && (n.Machine().State.Diverged || n.Replica().Slot >= slot && !n.Server.Status.Quarantined)
 	})
 	return !n.Machine().State.Diverged
+}
+
+// readDuringVerdicts keeps a read in flight at a node for a few round trips after each of its
+// checksums, when its quarantine may begin.
+func (o *operator) readDuringVerdicts(n *env.Node) {
+	isComparing := func() bool { return n.Up() && n.Server.Stages.Has(plan.Comparing) }
+	for until := o.Now + 5*time.Second; o.Now < until && !o.check.Divergence.Detected(); {
+		wasComparing := isComparing()
+		o.Wait(max(o.Delay, time.Millisecond))
+		if wasComparing && !isComparing() {
+			for range 10 {
+				_ = o.load.read(n, 0, o.Timeout())
+			}
+		}
+	}
 }
 
 func (o *operator) awaitQuarantine(n *env.Node) {
