@@ -1,8 +1,8 @@
 package member
 
 import (
-	"bytes"
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -79,8 +79,9 @@ func TestTransferReplacesASuccessorThatLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := ledBy(t, 1, nil)
 		var chosen atomic.Uint32
-		c.setFilter(func(_, to paxos.Address, frame []byte) bool {
-			asksToLead := bytes.Contains(frame, appendLeadRequest(nil, to))
+		c.setFilter(func(from, to paxos.Address, frame []byte) bool {
+			inputs, _ := decodeFrame(from, frame)
+			asksToLead := slices.ContainsFunc(inputs, func(in input) bool { return in.event == leadRequest{to} })
 			return asksToLead && (chosen.CompareAndSwap(0, uint32(to)) || chosen.Load() == uint32(to))
 		})
 
