@@ -105,3 +105,23 @@ func TestCloseDuringCheckpoint(t *testing.T) {
 	require.NoError(t, await.Receive(t, "Close to return", closed))
 	await.Until(t, "all goroutines to end", func() bool { return runtime.NumGoroutine() <= before })
 }
+
+func TestSkippedCheckpointLeavesNoFile(t *testing.T) {
+	files := &disk.Memory{}
+	wal, err := disk.Create(files, disk.Identity{Cluster: "test", Address: 1, Disk: 1})
+	require.NoError(t, err)
+	a := newTestApplier()
+	m := &core{nodeContext: a.nodeContext, wal: wal, applier: a,
+		checkpoints: &checkpointer{timers: newTimerQueue(a.nodeContext, 1, 1)}}
+
+	for slot := range paxos.Slot(3) {
+		state := paxos.State{Machine: strings.Repeat("x", 1<<20+int(slot))}
+		require.NoError(t, wal.Store(slot+1, state.Machine))
+		m.finishCheckpoint(&storedSnapshot{slot: slot + 1, state: state, err: errors.New("the replay has failed")})
+	}
+	require.NoError(t, wal.Store(4, "")) // removes the discarded files
+
+	names, err := files.List()
+	require.NoError(t, err)
+	require.NotContains(t, strings.Join(names, " "), "state-")
+}
