@@ -69,9 +69,10 @@ func (d *Divergence) Awaited() {
 
 	// Peers that restart forget which slots they applied without a panic, and may copy each other's
 	// state. The members then report the disagreement, but cannot tell who is wrong. Without a
-	// panic, a single unconfirmed copy has the same effect.
+	// panic that the member remembers, a single unconfirmed copy has the same effect.
 	n := d.DivergedDisk.Node
-	lacksEvidence := d.countPeerStarts() > d.peerStarts || n.Silently && d.AnyNode(holdsCopy)
+	knowsNoPanic := n.Silently || n.DownAt > d.injectedAt
+	lacksEvidence := d.countPeerStarts() > d.peerStarts || knowsNoPanic && d.AnyNode(holdsCopy)
 	disputed := n.Up() && len(n.Server.Member.Status().Differ) > 1
 	if lacksEvidence && disputed {
 		d.verdict.Abandoned = true
