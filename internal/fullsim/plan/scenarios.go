@@ -261,7 +261,7 @@ func (d dice) longLogs(o *Options) {
 	}
 }
 
-// damagedTransfer damages a snapshot file at either end of its transfer, or fails to read it.
+// damagedTransfer damages a snapshot file at either end of its transfer, and may fail to read the next.
 func (d dice) damagedTransfer(o *Options) {
 	o.Nodes = 3
 	o.Clients = 1
@@ -278,9 +278,10 @@ func (d dice) damagedTransfer(o *Options) {
 
 	node := d.node(o)
 	o.inject(2*time.Second, Cut, node, 2*time.Second)
-	o.inject(3950*ms, oneOf(d, Flip, Flip, Truncate), oneOf(d, node, d.node(o)), time.Second)
+	o.inject(3950*ms, oneOf(d, Flip, Flip, Truncate), oneOf(d, node, node, d.node(o)), time.Second)
 	if d.oneIn(2) {
-		o.Faults[1] = Fault{At: 3950 * ms, Kind: IOError, When: Fetching}
+		o.inject(8*time.Second, Cut, node, 2*time.Second)
+		o.schedule(Fault{At: 9950 * ms, Kind: IOError, When: Fetching})
 	}
 }
 
@@ -639,6 +640,10 @@ func (d dice) liveness(o *Options) {
 	if d.oneIn(2) {
 		f.When = Leading
 		f.Follow = true
+		if d.oneIn(3) { // the leader goes on leading, but a member of the majority cannot reach it
+			f.Kind = Sever
+			o.Patient = true
+		}
 	} else {
 		f.Node = max(during.Node, 1)
 	}
