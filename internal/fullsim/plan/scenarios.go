@@ -77,14 +77,15 @@ func (d dice) quarantine(o *Options) {
 		o.inject(o.Faults[0].At-100*ms, Lose, 3, 100*ms)
 		return
 	}
-	if d.oneIn(2) { // the quarantined member falls behind, and gets a snapshot
+	fallsBehind := d.oneIn(2)
+	if fallsBehind { // the quarantined member gets a snapshot
 		o.CheckpointBytes = 1
 		o.Window = 1
 		o.Sustain = 100 * ms
 		o.Faults[0].For += 3 * time.Second
 		o.schedule(Fault{At: 2 * time.Second, Kind: Cut, Node: 1, For: 2 * time.Second, When: Quarantined, Follow: true})
 	}
-	if !d.oneIn(4) { // the quarantine probably begins during a checkpoint
+	if !d.oneIn(4) && !fallsBehind { // the quarantine probably begins during a checkpoint
 		o.CheckpointBytes = 1
 		o.Sustain = 100 * ms
 		o.Snapshots = Forked
