@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -420,14 +421,18 @@ func TestPausedProcessDoesNotTimeOutItsPeer(t *testing.T) {
 	require.Equal(t, 5, n)
 }
 
-// A statusProbe is a log destination that records whether Status could have answered meanwhile.
+// A statusProbe is a log handler that records whether Status could have answered meanwhile. It must
+// hold no lock while it sleeps: virtual time stands still if a second caller waits for a mutex.
 type statusProbe struct {
+	slog.Handler
 	transport atomic.Pointer[Transport]
 	lines     atomic.Int32
 	blocked   atomic.Bool
 }
 
-func (s *statusProbe) Write(b []byte) (int, error) {
+func (s *statusProbe) WithAttrs([]slog.Attr) slog.Handler { return s }
+
+func (s *statusProbe) Handle(context.Context, slog.Record) error {
 	if t := s.transport.Load(); t != nil {
 		s.lines.Add(1)
 		time.Sleep(time.Nanosecond) // Let other goroutines leave their critical sections.
@@ -437,13 +442,13 @@ func (s *statusProbe) Write(b []byte) (int, error) {
 			s.blocked.Store(true)
 		}
 	}
-	return len(b), nil
+	return nil
 }
 
 func TestBlockedLogDoesNotBlockStatus(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
-		probe := new(statusProbe)
-		m := n.start(1, 2, func(o *Options) { o.Log = slog.New(slog.NewTextHandler(probe, nil)) })
+		probe := &statusProbe{Handler: slog.NewTextHandler(io.Discard, nil)}
+		m := n.start(1, 2, func(o *Options) { o.Log = slog.New(probe) })
 		settle()
 		probe.transport.Store(m.Transport)
 		two := n.start(2, 2)
