@@ -54,7 +54,8 @@ func TestMutants(t *testing.T) {
 func TestEachClauseHasAMutant(t *testing.T) {
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
-	violated := []string{"Machine"} // by TestMutantsOfTheStateMachineAreFound
+	// Machine has no mutant file: TestMutantsOfTheStateMachineAreFound covers it.
+	violated := []string{"Machine"}
 	for _, m := range mutants {
 		if names := strings.Fields(m.Header["killed-by"]); len(names) == 1 {
 			property, _, _ := strings.Cut(names[0], "/")

@@ -24,7 +24,7 @@ type Node struct {
 
 	Predecessor *Node // the host that it has replaced, while that runs; it is Removed, and not in World.Nodes
 
-	PredecessorEndedAt time.Duration
+	PredecessorEndedAt time.Duration // when that host was switched off, or 0
 
 	// The operator's settings for the next start.
 	Mode            StartMode

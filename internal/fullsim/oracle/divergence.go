@@ -20,7 +20,7 @@ type Divergence struct {
 	knownAt    time.Duration   // when its member learned that it differs, or 0
 	count      uint64          // the number of commands that it had executed then
 	copies     paxos.Addresses // the other nodes that have had its state
-	checkpoint paxos.Slot      // of its data directory, after the last turn
+	checkpoint paxos.Slot      // the slot of its latest synced checkpoint
 }
 
 func newDivergence(c checker) *Divergence {
@@ -151,8 +151,8 @@ func (d *Divergence) checkStored(s *env.Server) {
 	}
 }
 
-// checkKeepsCheckpoint checks that a state which is known to be wrong replaces no checkpoint, from
-// which a restart could repair the member, unless the log has reached its limit.
+// checkKeepsCheckpoint checks that a quarantined member writes no checkpoint of its diverged state
+// while its log has room. A restart needs the previous checkpoint to repair the member.
 func (d *Divergence) checkKeepsCheckpoint(s *env.Server) {
 	n := s.Node
 	if n.Disk != d.DivergedDisk {

@@ -262,7 +262,8 @@ func (d dice) longLogs(o *Options) {
 	}
 }
 
-// damagedTransfer damages a snapshot file at either end of its transfer, and may fail to read the next.
+// damagedTransfer damages a snapshot file at either end of its transfer. A second transfer may
+// then meet a read error.
 func (d dice) damagedTransfer(o *Options) {
 	o.Nodes = 3
 	o.Clients = 1

@@ -49,7 +49,7 @@ func (o *operator) initCluster() {
 	}
 }
 
-// startLearnerEarly starts a node that no initial member lists, and stops it once it has greeted them.
+// startLearnerEarly starts a learner before the bootstrap, and stops it after a leader timeout.
 func (o *operator) startLearnerEarly() {
 	o.addNode(plan.Learn)
 	for _, n := range o.Learners() {

@@ -189,7 +189,8 @@ func (o *operator) removeBesideQuarantined(quarantined *env.Node) {
 
 // removeBesideJoining tries to remove a member while another responds, but has yet to get its vote.
 func (o *operator) removeBesideJoining(joining *env.Node) {
-	n, first := pick(o.World, o.Voters(joining)...), pick(o.World, joining, nil)
+	n := pick(o.World, o.Voters(joining)...)
+	first := pick(o.World, joining, nil)
 	o.Wait(o.Timeout() / 10) // for its process to start
 	if o.remove(n, first) {
 		o.WaitFor(joining.Votes)
