@@ -187,6 +187,7 @@ type sequence struct {
 	lastNewVote         uint64 // the Seq of the last vote that was written while the format was not the old one
 	segment             uint64
 	lastVotes           map[uint64]paxos.Slot // the highest slot that each segment may have a vote in
+	appendedAt          map[uint64]position   // where the log ended when each vote was appended, by its Seq
 
 	learner   bool       // the disk has no vote yet
 	votesFrom paxos.Slot // checkpoints from this slot on record its vote
@@ -205,6 +206,11 @@ type sequence struct {
 	readerText    string
 }
 
+type position struct {
+	segment  uint64
+	appended int
+}
+
 type storedState struct {
 	slot    paxos.Slot
 	machine string
@@ -212,7 +218,8 @@ type storedState struct {
 
 func newSequence(t *testing.T, seed uint64) *sequence {
 	s := &sequence{T: t, Rand: rand.New(rand.NewPCG(seed, 0)), ballot: paxos.Ballot{N: 1, Leader: 1}, decided: 1,
-		current: paxos.Durable{Disk: node.Disk}, texts: map[string]string{}, lastVotes: map[uint64]paxos.Slot{}}
+		current: paxos.Durable{Disk: node.Disk}, texts: map[string]string{}, lastVotes: map[uint64]paxos.Slot{},
+		appendedAt: map[uint64]position{}}
 	s.files = &watchedFiles{Files: &fragile{files: map[string]*fragileFile{}, left: 1 << 30}, t: t, left: -1}
 	if seed%10 == 9 {
 		s.files.Files = Dir(t.TempDir() + "/new/data")
@@ -317,6 +324,9 @@ func (s *sequence) nextWrite() paxos.Write {
 
 func (s *sequence) append(w paxos.Write) {
 	s.log.Append([]paxos.Write{w})
+	if v, ok := w.(paxos.Voted); ok && v.Vote.Proposal.Seq != 0 {
+		s.appendedAt[v.Vote.Proposal.Seq] = position{s.segment, s.files.appended}
+	}
 	if c, ok := w.(paxos.Checkpointed); ok {
 		c.State.Machine = s.textOf(c.State.Machine)
 		w, s.checkpointed, s.rotates = c, true, true
@@ -746,10 +756,11 @@ func (s *sequence) copyFiles(edit func(name string, contents []byte) []byte) *Me
 }
 
 // damageCopy damages a file in a copy of the directory. Open must reject the copy or lose nothing,
-// and Inspect must agree with it, and confirm no vote that was replaced.
+// and Inspect must agree with it, confirm no vote that was replaced, and doubt none after the damage.
 func (s *sequence) damageCopy() {
 	names := must(s.files.Files.List())
 	victim, want := names[s.IntN(len(names))], recoverable(s.synced, s.syncedAged)
+	intactTail := 0 // the bytes of the victim that follow a flipped bit
 	copied := s.copyFiles(func(name string, contents []byte) []byte {
 		used := len(bytes.TrimRight(contents, "\x00"))
 		switch choice := s.IntN(6); {
@@ -761,7 +772,8 @@ func (s *sequence) damageCopy() {
 		case choice == 2 && bytes.Contains(contents, []byte{0, 1, 0, 0, 0}):
 			contents[bytes.LastIndex(contents, []byte{0, 1, 0, 0, 0})+1] = 0
 		default:
-			contents[used-1-s.IntN([]int{used, min(used, 600)}[s.IntN(2)])] ^= 1 << s.IntN(8)
+			intactTail = s.IntN([]int{used, min(used, 600)}[s.IntN(2)])
+			contents[used-1-intactTail] ^= 1 << s.IntN(8)
 		}
 		return contents
 	})
@@ -771,6 +783,10 @@ func (s *sequence) damageCopy() {
 	for slot, vote := range found.Accepted.All() {
 		if right, ok := want.Accepted.Get(slot); ok && slot < found.Decided && !report.Unconfirmed[slot] {
 			require.Equal(s, right.Proposal.Seq, vote.Proposal.Seq, "the decision of slot %d", slot)
+		}
+		at := s.appendedAt[vote.Proposal.Seq]
+		if at.segment == s.segment && victim == segmentName(s.segment) && s.files.appended-at.appended < intactTail {
+			require.False(s, report.Unconfirmed[slot], "the vote in slot %d follows the damage", slot)
 		}
 	}
 	if report.Segment == s.segment && found.State.Machine != "" {

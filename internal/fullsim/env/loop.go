@@ -99,8 +99,7 @@ func (s *Server) afterTurn() {
 	w := s.w
 	w.alive()
 	// A heartbeat is due every half timeout, and missed after three quarters at the earliest.
-	// Timers drift by the turns before, so less than a quarter is to spare.
-	if s.InTurn && w.Now-s.TurnAt > w.ShortestTimeout()/5 {
+	if s.InTurn && w.Now-s.TurnAt > w.ShortestTimeout()/4 {
 		w.SlowUntil = max(w.SlowUntil, w.Now)
 	}
 	s.loop = w.Running

@@ -68,6 +68,7 @@ type Node struct {
 	lanes  [paxos.MaxAddress + 1][2]lane
 	frozen []*Process // would have run during the pause
 	Echoes []echo     // for the next server
+	heldUp []func()   // see HoldUpFrames; nil unless it is in force
 }
 
 // A StartMode says what a node does if its data directory is empty.
@@ -222,7 +223,7 @@ func (n *Node) Initialized() bool { return n.Disk.Synced.Slot != 0 }
 // Faulty reports whether a fault affects the node's links, process, disk or state machine.
 func (n *Node) Faulty() bool {
 	losesFrames := n.Cut+n.Deaf+n.Mute+n.Lossy+len(n.Filters) > 0 || n.Severed != [len(n.Severed)]int{}
-	delayed := n.Paused > 0 || n.ExtraDelay > 0
+	delayed := n.Paused > 0 || n.ExtraDelay > 0 || n.heldUp != nil
 	diskUntil := max(n.Disk.SlowUntil, n.Disk.HungUntil, n.Disk.FullUntil)
 	machineUntil := max(n.StalledUntil, n.RestoringUntil, n.SnapshotsStalledUntil)
 	return losesFrames || delayed || n.Repeating > 0 || n.w.Now < max(diskUntil, machineUntil)

@@ -652,6 +652,48 @@ func (d dice) liveness(o *Options) {
 	o.schedule(f)
 }
 
+// cutOffMember has operations while one member cannot reach the leader, which the others can.
+func (d dice) cutOffMember(o *Options) {
+	d.lighten(o)
+	o.Patient = true
+	o.Sustain = 200 * ms
+
+	for i := range time.Duration(2) {
+		at := 2*time.Second + i*7*time.Second
+		o.schedule(Fault{At: at, Kind: Sever, Node: 1, For: 6 * time.Second, When: Leading, Follow: true})
+		kind := oneOf(d, Leave, Leave, Leave, Leave, Promote, Backup, Upgrade)
+		o.inject(at+d.tenths(10), kind, d.node(o), 100*ms)
+	}
+}
+
+// abortedUpgrade rolls a node back while Upgrade waits for it.
+func (d dice) abortedUpgrade(o *Options) {
+	d.lighten(o)
+	o.Versions = 2
+	o.OldFormat = false
+
+	o.inject(2*time.Second, Upgrade, d.node(o), 100*ms)
+	o.schedule(Fault{At: 2 * time.Second, Kind: Rollback, Node: d.node(o), When: Upgrading})
+}
+
+// abandonedCalls has clients give up on more calls than a member may hold, while a majority or all
+// members are stuck. What the calls have left at other members stays there.
+func (d dice) abandonedCalls(o *Options) {
+	d.lighten(o)
+	o.Nodes = 3
+	o.LowLimits = true
+
+	const at, lasts = 2 * time.Second, 2 * time.Second
+	kind := oneOf(d, Stall, Stall, Hang)
+	spared := oneOf(d, 0, d.node(o))
+	for node := range paxos.Address(3) {
+		if node+1 != spared {
+			o.inject(at, kind, node+1, lasts)
+		}
+		o.inject(at, Flood, node+1, oneOf(d, 100*ms, lasts))
+	}
+}
+
 // partitions restarts nodes while the links form one random graph after another.
 func (d dice) partitions(o *Options) {
 	d.lighten(o)

@@ -26,7 +26,8 @@ func (w *Workload) runFault(n *env.Node, f plan.Fault) {
 		w.Hold(w.frozenUntil - w.Now + w.UpTo(time.Second))
 	}
 	if f.When != "" {
-		if found := w.awaitStage(f.When); found != nil && f.Follow {
+		found := w.awaitTurn(func(s *env.Server) bool { return s.Stages.Has(f.When) })
+		if found != nil && f.Follow {
 			n = found
 		}
 		if w.OneIn(2) { // a stage may have several round trips, with a different weakness after each

@@ -38,7 +38,11 @@ func (o *operator) perform(n *env.Node, f plan.Fault) {
 	case plan.Upgrade:
 		o.upgrade(n, f.For)
 	case plan.Rollback:
-		o.rollBack(n)
+		if f.When == plan.Upgrading {
+			o.abortUpgrade(n)
+		} else {
+			o.rollBack(n)
+		}
 	case plan.Retire:
 		o.retireVersions(n, f.For)
 	case plan.Backup:

@@ -234,11 +234,9 @@ func (o *operator) hasRecovered(n *env.Node) bool {
 // readDuringVerdicts keeps a read in flight at a node for a few round trips after each of its
 // checksums, when its quarantine may begin.
 func (o *operator) readDuringVerdicts(n *env.Node) {
-	isComparing := func() bool { return n.Up() && n.Server.Stages.Has(plan.Comparing) }
+	hasChecksum := func(s *env.Server) bool { return s.Node == n && s.Left().Has(plan.Comparing) }
 	for until := o.Now + 5*time.Second; o.Now < until && !o.check.Divergence.Detected(); {
-		wasComparing := isComparing()
-		o.Wait(max(o.Delay, time.Millisecond))
-		if wasComparing && !isComparing() {
+		if o.awaitTurn(hasChecksum) != nil {
 			for range 10 {
 				_ = o.load.read(n, 0, o.Timeout())
 			}

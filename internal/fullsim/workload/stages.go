@@ -11,27 +11,28 @@ import (
 // stagePatience is how long a fault waits for its stage. Then it strikes anyway.
 const stagePatience = 4 * time.Second
 
-// A stageWaiter is a fault that waits for a stage at any node.
-type stageWaiter struct {
-	stage   plan.Stage
+// A turnWaiter is a process that waits for a condition at the end of any member's turn.
+type turnWaiter struct {
+	holds   func(*env.Server) bool
 	process *env.Process
 	found   *env.Node
 }
 
-// awaitStage waits until a member is in a stage, and returns its node, or nil if none gets there.
-func (w *Workload) awaitStage(stage plan.Stage) *env.Node {
-	waiter := &stageWaiter{stage: stage, process: w.Running}
-	w.stageWaiters = append(w.stageWaiters, waiter)
-	w.Holds++
-	w.Sleep(stagePatience)
-	w.Holds--
-	w.stageWaiters = slices.DeleteFunc(w.stageWaiters, func(other *stageWaiter) bool { return other == waiter })
+// awaitTurn waits until a condition holds after a member's turn, and returns that node, or nil if
+// it does not hold in time.
+func (a actor) awaitTurn(holds func(*env.Server) bool) *env.Node {
+	waiter := &turnWaiter{holds: holds, process: a.Running}
+	*a.waiters = append(*a.waiters, waiter)
+	a.Holds++
+	a.Sleep(stagePatience)
+	a.Holds--
+	*a.waiters = slices.DeleteFunc(*a.waiters, func(other *turnWaiter) bool { return other == waiter })
 	return waiter.found
 }
 
-func (w *Workload) wakeStageWaiters(s *env.Server) {
-	for _, waiter := range w.stageWaiters {
-		if waiter.found == nil && s.Stages.Has(waiter.stage) {
+func (a actor) wakeWaiters(s *env.Server) {
+	for _, waiter := range *a.waiters {
+		if waiter.found == nil && waiter.holds(s) {
 			waiter.found = s.Node
 			waiter.process.Wake(0)
 		}

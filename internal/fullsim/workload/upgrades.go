@@ -99,6 +99,23 @@ func (o *operator) rollBack(n *env.Node) {
 	o.shutDown(n, 0)
 }
 
+// abortUpgrade rolls back a node that falls silent during an upgrade, and calls Upgrade again. The
+// frames of the node's old process were only held up, and arrive during that call.
+func (o *operator) abortUpgrade(n *env.Node) {
+	deliver := n.HoldUpFrames()
+	o.Disturb(2 * o.Timeout())
+
+	n.Held++
+	n.Crash(false)
+	o.rollBack(n)
+	o.beside(func() {
+		o.Disturb(o.UpTo(o.Timeout()))
+		deliver()
+	})
+	o.activateVersion(o.adminNode())
+	n.Release()
+}
+
 // retireVersions restarts a node with a binary that supports no version below the current one. That
 // must work if the node has a checkpoint from after the upgrade. A power failure may come first.
 func (o *operator) retireVersions(n *env.Node, d time.Duration) {

@@ -14,7 +14,8 @@ import (
 // An actor is the part that clients, operator and faults have in common.
 type actor struct {
 	*env.World
-	check *oracle.Set
+	check   *oracle.Set
+	waiters *[]*turnWaiter
 }
 
 func pick[T any](w *env.World, values ...T) T { return values[w.Random.IntN(len(values))] }
@@ -44,22 +45,21 @@ type Workload struct {
 	Load     *Load
 	Finished bool
 
-	operator     *operator
-	recovery     *recovery
-	stageWaiters []*stageWaiter
-	active       []*activeFault
-	frozenUntil  time.Duration
+	operator    *operator
+	recovery    *recovery
+	active      []*activeFault
+	frozenUntil time.Duration
 }
 
 // Start bootstraps the cluster, and starts the clients and the faults.
 func Start(world *env.World, check *oracle.Set) *Workload {
-	a := actor{world, check}
+	a := actor{world, check, new([]*turnWaiter)}
 	w := &Workload{actor: a, recovery: &recovery{actor: a}}
 	w.Load = &Load{actor: a, chooser: sim.Seeded(w.Seed), commandsLeft: w.Commands}
 	w.operator = &operator{actor: a, load: w.Load, recovery: w.recovery}
 	w.On.Started.Do(w.Load.addObservers)
 	w.On.Exited.Do(w.operator.repair)
-	w.On.TurnEnded.Do(w.wakeStageWaiters, w.countPairs)
+	w.On.TurnEnded.Do(w.wakeWaiters, w.countPairs)
 
 	w.operator.createCluster()
 	w.Load.start()
