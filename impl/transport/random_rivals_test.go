@@ -220,7 +220,7 @@ func TestRandomRoutes(t *testing.T) {
 		"moved: false, connected: false", "moved: true, connected: true", "moved: true, connected: false",
 	}}.Run(t, func(t *testing.T, r *seeded.Run) {
 		withNet(t, func(t *testing.T, n testNet) {
-			const relay, home, elsewhere = 9, 2, 3
+			const relay, home, elsewhere, unlisted = 9, 2, 3, 4
 			file, fixed := filepath.Join(t.TempDir(), "peers"), r.IntN(3) == 0
 			throughRelay := func(o *Options) {
 				o.Members[2], o.VotesFile, o.FixedAddresses = address(relay), file, fixed
@@ -256,6 +256,7 @@ func TestRandomRoutes(t *testing.T) {
 					}
 				}
 				require.Equal(t, !fixed, n1.SetAddress(2, n2.Address()))
+				require.True(t, n1.SetAddress(3, address(unlisted)), "only the addresses in the options are fixed")
 				time.Sleep(10 * time.Second)
 
 				moved := listensAt != address(home)

@@ -137,10 +137,12 @@ func (l *Load) overload(n *env.Node) {
 }
 
 // flood makes a thousand calls of all kinds at a node, which are canceled almost at once. If the
-// node has no quorum, a queue that keeps them outgrows the number of callers.
+// node has no quorum, a queue that keeps them outgrows the number of callers. In some runs, floods
+// have no commands, which would also renew the request IDs that reads use up.
 func (l *Load) flood(n *env.Node, d time.Duration) {
 	const callers, calls = 10, 100
 	timeout := max(min(d, 2*time.Second)/calls, time.Millisecond)
+	onlyReads := l.Seed%3 == 0
 	for i := range callers {
 		l.Go(func() {
 			for range calls {
@@ -148,7 +150,7 @@ func (l *Load) flood(n *env.Node, d time.Duration) {
 				switch {
 				case i == 0 && l.State <= 1000:
 					l.backUp(n, timeout)
-				case i%2 == 0:
+				case i%2 == 0 || onlyReads:
 					_ = l.read(n, 0, timeout)
 				default:
 					l.invoke(n, "c", 10, timeout)
