@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -52,7 +53,7 @@ type watchedFiles struct {
 	open     int  // files and locks
 	appended int  // bytes of the segments after their first records
 	frozen   bool // nothing may be written
-	dirSyncs int
+	dirSyncs []string
 }
 
 func (w *watchedFiles) String() string { return "watched" }
@@ -116,10 +117,10 @@ func (w *watchedFiles) Rename(from, to string) error {
 	if err := w.next(true); err != nil {
 		return err
 	}
-	before := w.dirSyncs
+	before := len(w.dirSyncs)
 	require.NoError(w.t, w.Files.Rename(from, to))
 	_, isReal := w.Files.(Dir)
-	require.True(w.t, !isReal || w.dirSyncs > before, "the directory is not synced after a rename")
+	require.True(w.t, !isReal || len(w.dirSyncs) > before, "the directory is not synced after a rename")
 	return w.next(true)
 }
 
@@ -224,8 +225,8 @@ func newSequence(t *testing.T, seed uint64) *sequence {
 	if seed%10 == 9 {
 		s.files.Files = Dir(t.TempDir() + "/new/data")
 		t.Cleanup(func() { fsync = (*os.File).Sync })
-		fsync = func(*os.File) error {
-			s.files.dirSyncs++
+		fsync = func(f *os.File) error {
+			s.files.dirSyncs = append(s.files.dirSyncs, f.Name())
 			return nil
 		}
 	}
@@ -235,8 +236,11 @@ func newSequence(t *testing.T, seed uint64) *sequence {
 	} else {
 		s.log = must(Create(s.files, node))
 	}
-	_, isReal := s.files.Files.(Dir)
-	require.True(t, !isReal || s.files.dirSyncs >= 4, "two new directories and two renames must be synced")
+	if dir, isReal := s.files.Files.(Dir); isReal {
+		parent := filepath.Dir(string(dir))
+		require.GreaterOrEqual(t, len(s.files.dirSyncs), 4, "two new directories and two renames must be synced")
+		require.Subset(t, s.files.dirSyncs, []string{string(dir), parent, filepath.Dir(parent)})
+	}
 	s.synced, s.syncedAged, s.segment = s.current, s.aged, 1
 	if s.learner = s.IntN(2) == 0; s.learner {
 		s.checkpoint()

@@ -69,11 +69,12 @@ var (
 // A file is append-only. Its first durable bytes survive a power failure.
 type file struct {
 	contents
-	disk    *Disk
-	name    string
-	oldName string // the name that a power failure may restore, or ""
-	durable int
-	removed bool // a power failure may undo the removal
+	disk       *Disk
+	name       string
+	oldName    string // the name that a power failure may restore, or ""
+	durable    int
+	replacesAt int  // the offset of the last synced write that has replaced a vote's proposal, or 0
+	removed    bool // a power failure may undo the removal
 }
 
 func (f *file) isSegment() bool {
@@ -111,13 +112,13 @@ func (d *Disk) operate(took time.Duration) error {
 	w := d.w
 	server := d.Node.Server
 	if err := d.injectError(); err != nil {
-		return err
+		return d.failSlowly(err)
 	}
 	if d.FillsFor > 0 && w.Running == server.loop && server.Probe.AwaitsSync() {
 		d.Fill()
 	}
 	if w.Now < d.FullUntil {
-		return d.fail(errFull)
+		return d.failSlowly(d.fail(errFull))
 	}
 	if server.closing {
 		return nil
@@ -161,6 +162,14 @@ func (d *Disk) injectError() error {
 // fail notes that an operation has failed.
 func (d *Disk) fail(err error) error {
 	d.Node.Server.noteFailure()
+	return err
+}
+
+// failSlowly takes the time of a failed operation, so that calls and frames arrive meanwhile.
+func (d *Disk) failSlowly(err error) error {
+	if !d.Node.Server.closing {
+		d.suspend(time.Duration(d.random.Int64N(int64(20 * time.Millisecond))))
+	}
 	return err
 }
 
@@ -372,6 +381,7 @@ func (f *file) Write(b []byte) (int, error) {
 	s := f.disk
 	if isSmall := !strings.Contains(f.name, "-"); isSmall { // the others have a number
 		s.IOFault.observe(SmallFileWrite)
+		s.PowerFault.observe(SmallFileWrite)
 	}
 	if err := s.injectError(); err != nil {
 		return 0, err
@@ -397,9 +407,23 @@ func (f *file) Sync() error {
 	if err := f.disk.operate(f.disk.syncTime(size - f.durable)); err != nil {
 		return err
 	}
+	offset, before := f.durable, f.disk.Synced
 	f.durable = size
 	synced()
+	if f.isSegment() && replacesProposal(&before, &f.disk.Synced) {
+		f.replacesAt = offset
+	}
 	return nil
+}
+
+func replacesProposal(before, after *paxos.Durable) bool {
+	undecided := before.Accepted.From(max(before.Slot, before.Decided))
+	for slot, old := range undecided.All() {
+		if vote, ok := after.Accepted.Get(slot); ok && vote.Proposal != old.Proposal {
+			return true
+		}
+	}
+	return false
 }
 
 // beginSync is called before an operation that makes a file durable, and returns what to call after

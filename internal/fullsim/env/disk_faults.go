@@ -220,6 +220,19 @@ func (d *Disk) DamageLastRecord() {
 	}
 }
 
+// DamageReplacement flips a bit in the last record that has replaced a vote by one for another
+// proposal, and reports whether there is one. The loss of any other record leaves no wrong vote.
+func (d *Disk) DamageReplacement() bool {
+	for _, f := range slices.Backward(d.files) {
+		if !f.removed && 0 < f.replacesAt && f.replacesAt < f.durable {
+			d.Damaged = true
+			d.flipBit(f, f.replacesAt+d.random.IntN(min(f.durable-f.replacesAt, 30)))
+			return true
+		}
+	}
+	return false
+}
+
 // DamageAtRandom applies any kind of damage.
 func (d *Disk) DamageAtRandom() {
 	d.Damage([]plan.Kind{plan.Flip, plan.Flip, plan.Truncate, plan.Unlink}[d.random.IntN(4)])

@@ -11,11 +11,13 @@ import (
 type Addresses struct {
 	checker
 	expected map[*env.Node]bool
+	findable perServer[[]*env.Node] // the voters whose addresses it had at its start
 }
 
 func newAddresses(c checker) *Addresses {
-	o := &Addresses{c, map[*env.Node]bool{}}
+	o := &Addresses{checker: c, expected: map[*env.Node]bool{}}
 	c.On.Started.Do(o.started)
+	c.On.TurnEnded.Do(o.checkKept)
 	return o
 }
 
@@ -23,6 +25,7 @@ func newAddresses(c checker) *Addresses {
 func (o *Addresses) Restarting(n *env.Node) { o.expected[n] = true }
 
 func (o *Addresses) started(s *env.Server) {
+	*o.findable.of(s) = o.Select(func(peer *env.Node) bool { return !peer.Learner && wouldFind(s.Node, peer) })
 	if !o.expected[s.Node] {
 		return
 	}
@@ -30,6 +33,19 @@ func (o *Addresses) started(s *env.Server) {
 	for _, peer := range o.Voters(s.Node) {
 		if !s.CanDial(peer) {
 			o.violate(propertyAddresses, "%v has forgotten that %v is at %s", s.Node, peer, peer.Address)
+		}
+	}
+}
+
+// checkKept checks that a start drops no address from the file, although the node may have forgotten
+// that a peer is a member.
+func (o *Addresses) checkKept(s *env.Server) {
+	if s.Turns > 1 || s.Node.Disk.Damaged {
+		return
+	}
+	for _, peer := range *o.findable.of(s) {
+		if !wouldFind(s.Node, peer) && s.CanDial(peer) {
+			o.violate(propertyAddresses, "%v has dropped the saved address of %v", s.Node, peer)
 		}
 	}
 }

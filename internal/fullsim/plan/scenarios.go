@@ -462,6 +462,7 @@ func (d dice) leaderChanges(o *Options) {
 	for i := range time.Duration(20) {
 		o.inject(300*ms+i*200*ms, oneOf(d, Cut, Mute, Deaf, Pause, Transfer), d.node(o), d.tenths(4))
 	}
+	o.inject(time.Second, Salvage, 1, 4*time.Second)
 }
 
 // filteredLeaders has one leader after another lose some types of messages.
@@ -476,6 +477,7 @@ func (d dice) filteredLeaders(o *Options) {
 		o.schedule(Fault{At: 500*ms + i*700*ms, Kind: Filter, Node: d.node(o),
 			For: 300*ms + d.tenths(4), When: Leading, Follow: !d.oneIn(4)})
 	}
+	o.inject(3*time.Second, Salvage, 1, 6*time.Second) // some votes have been replaced by then
 }
 
 // lateMembers bootstraps a cluster while one or two nodes do not run yet.
@@ -666,14 +668,23 @@ func (d dice) cutOffMember(o *Options) {
 	}
 }
 
-// abortedUpgrade rolls a node back while Upgrade waits for it.
+// abortedUpgrade rolls a node back while Upgrade waits for it, or removes the member at which it
+// waits for a checkpoint.
 func (d dice) abortedUpgrade(o *Options) {
 	d.lighten(o)
 	o.Versions = 2
 	o.OldFormat = false
 
 	o.inject(2*time.Second, Upgrade, d.node(o), 100*ms)
-	o.schedule(Fault{At: 2 * time.Second, Kind: Rollback, Node: d.node(o), When: Upgrading})
+	during := Fault{At: 2 * time.Second, Kind: Rollback, Node: d.node(o), When: Upgrading}
+	if d.oneIn(2) {
+		during.Follow = true
+		during.For = 2 * time.Second
+		during.Kind = SlowSnapshot
+		o.schedule(during)
+		during.Kind = Leave
+	}
+	o.schedule(during)
 }
 
 // abandonedCalls has clients give up on more calls than a member may hold, while a majority or all

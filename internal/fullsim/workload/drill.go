@@ -44,6 +44,10 @@ func (w *Workload) drill() {
 		if w.Workload == nil && !w.LowLimits {
 			w.Load.invoke(n, env.Verbose, 10, w.Patience)
 		}
+	case 7:
+		w.Load.forgeKeys(n)
+		w.Load.reuseKey(n)
+		w.recovery.salvageCopies()
 	}
 }
 

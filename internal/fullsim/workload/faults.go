@@ -202,6 +202,9 @@ func (a actor) takeDown(n *env.Node, power bool, d time.Duration) {
 func (w *Workload) cutPower(n *env.Node, f plan.Fault) {
 	if f.Then > 0 {
 		n.Disk.PowerFault = &env.Trigger{Skip: f.Then - 1, ByPlace: w.OneIn(2)}
+		if f.When == plan.Learning { // peers are about to save its address
+			n.Disk.PowerFault.Awaits = env.SmallFileWrite
+		}
 		return
 	}
 	w.Stats.Did[plan.Power]++

@@ -136,56 +136,68 @@ func (l *Load) reuseKey(n *env.Node) {
 
 var largeQuery = "large " + env.Padding
 
-// misuse makes a call with an invalid or extreme argument.
+const unknownNode = paxos.MaxAddress
+
+// removeUnknown makes an administrative call that needs a quorum read, and has no effect.
+func (a actor) removeUnknown(n *env.Node) {
+	a.mustFail(n, "removing a node that is no member", "Remove", member.ErrNoMember,
+		func(c *env.Call) error { return c.Member.Remove(c.Context, unknownNode) })
+}
+
+// misuse makes the calls with an invalid argument, and one with an extreme argument.
 func (l *Load) misuse(n *env.Node) {
-	const unknownNode = paxos.MaxAddress
-	switch l.Random.IntN(15) {
-	case 0:
-		l.mustFail(n, "a command over MaxCommand", "Invoke", member.ErrTooLarge, func(c *env.Call) error {
-			return invoking(l.doomed("invalid", 0).Input() + env.Padding[:member.MaxCommand])(c)
-		})
-	case 1: // exactly MaxCommand bytes
+	l.beside(func() { l.callInvalidly(n) })
+
+	switch l.Random.IntN(8) {
+	case 0: // exactly MaxCommand bytes
 		cmd := l.newCommand(invoker(n), "c", member.MaxCommand)
 		cmd.Payload = cmd.Payload[:min(len(cmd.Payload), member.MaxCommand-len(cmd.Name)-1)]
 		_ = l.attempt(invoker(n), cmd, l.Patience-1)
-	case 2:
-		l.mustFail(n, "a command whose Low exceeds its Seq", "Execute", nil, func(c *env.Call) error {
-			return executing(batch.Command{Session: 1, Seq: 1, Low: 2, Input: l.doomed("invalid", 1).Input()})(c)
-		})
-	case 3:
-		l.mustFail(n, "a call with a canceled context", "Invoke", context.Canceled, func(c *env.Call) error {
-			ctx, cancel := context.WithCancel(c.Context)
-			cancel()
-			return errorOf(c.Member.Invoke(ctx, l.doomed("invalid", 1).Input()))
-		})
-	case 4:
-		l.mustFail(n, "removing a node that is no member", "Remove", member.ErrNoMember,
-			func(c *env.Call) error { return c.Member.Remove(c.Context, unknownNode) })
-	case 5:
-		l.mustFail(n, "a transfer to a node that is no member", "HandOver", member.ErrNoMember,
-			func(c *env.Call) error { return c.Member.HandOver(c.Context, unknownNode) })
-	case 6, 7:
+	case 1, 2:
 		cmd := l.newCommand(invoker(n), env.Poison, 10)
 		l.mustFail(n, "a command that panics", "Invoke", member.ErrUnknown, invoking(cmd.Input()))
-	case 8:
+	case 3:
 		want := member.ErrPanicked
 		if l.Minimal {
 			want = member.ErrNoReader
 		}
 		l.mustFail(n, "a query that panics", "Read", want, reading(env.Poison))
-	case 9, 13:
+	case 4, 5:
 		l.overload(n)
-	case 10:
-		l.invoke(n, env.Mimic, 10, l.Patience)
-	case 11:
+	case 6:
 		if l.Workload == nil {
 			l.invoke(n, env.Verbose, 10, l.Patience-1)
 		}
-	case 12:
-		l.mustFail(n, "a query over MaxCommand", "Read", member.ErrTooLarge, reading(largeQuery[:member.MaxCommand+1]))
-	case 14:
-		if !n.Learner && !n.InMaintenance { // then it does nothing
-			_ = n.Call("Promote", l.Patience, promoting)
-		}
+	case 7:
+		l.mustFail(n, "a command over MaxCommand", "Invoke", member.ErrTooLarge, func(c *env.Call) error {
+			return invoking(l.doomed("invalid", 0).Input() + env.Padding[:member.MaxCommand])(c)
+		})
+	}
+}
+
+// callInvalidly makes each of the invalid or unusual calls that cost little.
+func (l *Load) callInvalidly(n *env.Node) {
+	l.mustFail(n, "a command whose Low exceeds its Seq", "Execute", nil, func(c *env.Call) error {
+		return executing(batch.Command{Session: 1, Seq: 1, Low: 2, Input: l.doomed("invalid", 1).Input()})(c)
+	})
+	l.mustFail(n, "a call with a canceled context", "Invoke", context.Canceled, func(c *env.Call) error {
+		ctx, cancel := context.WithCancel(c.Context)
+		cancel()
+		return errorOf(c.Member.Invoke(ctx, l.doomed("invalid", 1).Input()))
+	})
+	l.mustFail(n, "a query over MaxCommand", "Read", member.ErrTooLarge, reading(largeQuery[:member.MaxCommand+1]))
+
+	l.invoke(n, env.Mimic, 10, l.Patience)
+	_ = n.Call("Read", l.Patience, reading(env.Mimic))
+
+	// An administrative call ends the quiet of a cluster, so some runs do without.
+	if l.OneIn(2) {
+		return
+	}
+	l.removeUnknown(n)
+	l.mustFail(n, "a transfer to a node that is no member", "HandOver", member.ErrNoMember,
+		func(c *env.Call) error { return c.Member.HandOver(c.Context, unknownNode) })
+	if !n.Learner && !n.InMaintenance { // then it does nothing
+		_ = n.Call("Promote", l.Patience, promoting)
 	}
 }

@@ -246,18 +246,19 @@ func (o *operator) shutDown(n *env.Node, d time.Duration) {
 	n.Release()
 }
 
-// misconfigure restarts a node with wrong options. It must refuse to start, and leave the data
-// directory intact for the next start.
+// misconfigure restarts a node with each kind of wrong options. It must refuse to start, and leave
+// the data directory intact for the next start.
 func (o *operator) misconfigure(n *env.Node) {
 	o.Stats.Did[plan.Misconfigure]++
-	mistake := pick(o.World, wrongOptions...)
 	n.Crash(false)
-	n.Mistake = mistake.apply
-	o.tryStart(n)
-	o.check.Rejects.InvalidStart(n, mistake.name)
+	for _, mistake := range wrongOptions {
+		n.Mistake = mistake.apply
+		o.tryStart(n)
+		o.check.Rejects.InvalidStart(n, mistake.name)
+		n.Refused = false
+	}
 
 	n.Mistake = nil
-	n.Refused = false
 	n.Start()
 }
 

@@ -162,7 +162,10 @@ func (r *recovery) tryWrongRestore(n *env.Node, b *env.Backup, mistake string) {
 
 func (r *recovery) tryWrongRestores(n *env.Node, b *env.Backup) {
 	if b.Sealed && r.OneIn(2) {
-		r.tryWrongRestore(n, &env.Backup{Text: r.damageBackup(b.Text), Sealed: true}, "a damaged backup")
+		for _, text := range r.damageBackup(b.Text) {
+			n.ReplaceDisk(env.Bootstrap)
+			r.tryWrongRestore(n, &env.Backup{Text: text, Sealed: true}, "a damaged backup")
+		}
 	}
 
 	if b.Sealed && r.OneIn(4) {
@@ -205,21 +208,17 @@ func (r *recovery) interruptRestore(n *env.Node, b *env.Backup) {
 	n.Mode = env.Bootstrap
 }
 
-// damageBackup empties or truncates a backup, or flips a bit.
-func (r *recovery) damageBackup(text string) string {
-	at := r.Random.IntN(len(text))
-	if r.Random.IntN(2) == 0 {
-		at %= 100 // in the header
+// damageBackup returns an empty backup, truncated ones, and some with a flipped bit.
+func (r *recovery) damageBackup(text string) []string {
+	damaged := []string{""}
+	anywhere := r.Random.IntN(len(text))
+	inHeader, nearEnd := anywhere%100, len(text)-1-anywhere%20
+	for _, at := range []int{anywhere, inHeader, nearEnd} {
+		flipped := []byte(text)
+		flipped[at] ^= 1 << r.Random.IntN(8)
+		damaged = append(damaged, text[:at], string(flipped))
 	}
-	switch r.Random.IntN(3) {
-	case 0:
-		return ""
-	case 1:
-		return text[:at]
-	}
-	b := []byte(text)
-	b[at] ^= 1 << r.Random.IntN(8)
-	return string(b)
+	return damaged
 }
 
 func hasData(n *env.Node) bool { return n.Initialized() && !n.Disk.Erased }
@@ -278,8 +277,8 @@ func (r *recovery) salvageCopies() *env.Backup {
 	return r.check.Salvage.Returned(s, intact)
 }
 
-// copyDisks copies all data directories or some. It often damages one, preferably the one with the
-// latest checkpoint, on which a salvage relies most.
+// copyDisks copies all data directories or some. It often damages one, preferably one that has
+// replaced a vote, or the one with the latest checkpoint, on which a salvage relies most.
 func (r *recovery) copyDisks() (copies []*env.Disk) {
 	all := r.OneIn(2)
 	for _, n := range r.Select(hasData) {
@@ -292,6 +291,7 @@ func (r *recovery) copyDisks() (copies []*env.Disk) {
 	case choice == 0 || len(copies) == 0:
 	case choice == 1:
 		pick(r.World, copies...).DamageAtRandom()
+	case slices.ContainsFunc(copies, (*env.Disk).DamageReplacement):
 	default:
 		byCheckpoint := func(a, b *env.Disk) int { return cmp.Compare(a.Synced.Slot, b.Synced.Slot) }
 		slices.MaxFunc(copies, byCheckpoint).DamageAtRandom()

@@ -193,9 +193,12 @@ func (o *operator) diverge(n *env.Node, d time.Duration) {
 	n.Silently = o.OneIn(2)
 	o.DivergedDisk = n.Disk
 	o.check.Divergence.Injected()
-	o.beside(func() { o.readDuringVerdicts(n) })
-	o.awaitQuarantine(n)
-	n.Diverge = false
+	parts := []func(){
+		func() { o.callDuringVerdicts(n, func() { _ = o.load.read(n, 0, o.Timeout()) }) },
+		func() { o.callDuringVerdicts(n, func() { o.removeUnknown(n) }) },
+		func() { o.awaitQuarantine(n) },
+	}
+	o.InParallel(len(parts), func(i int) { parts[i]() })
 
 	if o.check.Divergence.KnowsItDiffers(n) {
 		o.load.callUnavailable(n, member.ErrDiffers)
@@ -231,20 +234,22 @@ func (o *operator) hasRecovered(n *env.Node) bool {
 	return !n.Machine().State.Diverged
 }
 
-// readDuringVerdicts keeps a read in flight at a node for a few round trips after each of its
+// callDuringVerdicts keeps a call in flight at a node for a few round trips after each of its
 // checksums, when its quarantine may begin.
-func (o *operator) readDuringVerdicts(n *env.Node) {
-	hasChecksum := func(s *env.Server) bool { return s.Node == n && s.Left().Has(plan.Comparing) }
-	for until := o.Now + 5*time.Second; o.Now < until && !o.check.Divergence.Detected(); {
-		if o.awaitTurn(hasChecksum) != nil {
+func (o *operator) callDuringVerdicts(n *env.Node, call func()) {
+	detected := o.check.Divergence.Detected
+	isDue := func(s *env.Server) bool { return s.Node == n && (s.Left().Has(plan.Comparing) || detected()) }
+	for until := o.Now + 5*time.Second; o.Now < until && !detected(); {
+		if o.awaitTurn(isDue) != nil {
 			for range 10 {
-				_ = o.load.read(n, 0, o.Timeout())
+				call()
 			}
 		}
 	}
 }
 
 func (o *operator) awaitQuarantine(n *env.Node) {
+	defer func() { n.Diverge = false }()
 	for !o.check.Divergence.Detected() {
 		o.load.invoke(o.randomNode(), "c", 10, o.Patience-1) // replicas compare states only after commands
 		o.Hold(o.CompareInterval() / 4)
