@@ -197,16 +197,56 @@ func (p streamingProbe) RestoreFrom(r io.Reader) error {
 	return p.Restore(text)
 }
 
+// A viewingProbe has views whose methods may fail.
+type viewingProbe struct {
+	streamingProbe
+	views *viewFaults
+}
+
+type viewFaults struct {
+	open   int
+	method string // the one that fails, or ""
+	panics bool
+}
+
+func (f *viewFaults) call(method string) error {
+	if method != f.method {
+		return nil
+	}
+	if f.panics {
+		panic(io.ErrClosedPipe)
+	}
+	return io.ErrClosedPipe
+}
+
+func (p viewingProbe) View() (View, error) {
+	if err := p.views.call("View"); err != nil {
+		return nil, err
+	}
+	p.views.open++
+	write := p.Stream()
+	return funcView{
+		write: func(w io.Writer) error { return errors.Join(write(w), p.views.call("WriteSnapshot")) },
+		close: func() error {
+			p.views.open--
+			return p.views.call("Close")
+		},
+	}, nil
+}
+
 // A vault is a Keeper whose files may turn out to be corrupt when they are read to the end.
 type vault struct {
 	texts   map[string]string
 	open    int
 	corrupt bool
+	err     error // that of the last Keep
 }
 
 func (v *vault) Keep(write func(io.Writer) error) string {
 	reference := fmt.Sprint("reference ", len(v.texts))
-	v.texts[reference], _ = Text(write) // a probe does not fail
+	var text strings.Builder
+	v.err = write(&text) // only once, because that closes the view
+	v.texts[reference] = text.String()
 	return reference
 }
 
@@ -237,6 +277,7 @@ type sequence struct {
 	seen map[string]int
 
 	kind, padding int // of the inner machines
+	views         viewFaults
 	largeOutputs  bool
 	reordered     bool   // see reorderedCommand
 	vault         *vault // nil: no Keeper
@@ -264,8 +305,8 @@ func newSequence(t *testing.T, seed uint64, seen map[string]int) *sequence {
 	s := &sequence{T: t, Rand: rand.New(rand.NewPCG(seed, 0)), seen: seen, lastSeq: map[uint64]uint64{},
 		model: model{protocol: 1, version: 1, sessions: map[uint64]*modelSession{}}, largeOutputs: seed%10 == 9}
 	s.reordered = seed%20 == 19
-	s.kind, s.padding = s.IntN(3), []int{0, 100, 32<<10 - 3, 70_000, 1<<20 + 5}[s.IntN(5)]
-	if s.kind > 0 && s.IntN(2) == 0 {
+	s.kind, s.padding = s.IntN(4), []int{0, 100, 32<<10 - 3, 70_000, 1<<20 + 5}[s.IntN(5)]
+	if s.kind > 0 && s.IntN(2) == 0 || s.kind == 3 {
 		s.vault = &vault{texts: map[string]string{}}
 	}
 	s.replaceMachine(highestVersion)
@@ -277,7 +318,8 @@ func newSequence(t *testing.T, seed uint64, seen map[string]int) *sequence {
 
 func (s *sequence) replaceMachine(highest uint64) {
 	p := &probe{calls: &s.got, highest: highest, padding: s.padding}
-	s.machine = New([]paxos.Machine{p, forkingProbe{p}, streamingProbe{p}}[s.kind])
+	viewer := viewingProbe{streamingProbe{p}, &s.views}
+	s.machine = New([]paxos.Machine{p, forkingProbe{p}, streamingProbe{p}, viewer}[s.kind])
 	s.executed, s.upgrades, s.want = 0, 0, append(s.want, "Begin 1")
 	s.machine.Watch(Watcher{
 		Marked: func(texts []string) { s.got = append(s.got, fmt.Sprint("Marked ", texts)) },
@@ -539,7 +581,22 @@ func (s *sequence) applyMalformed() {
 	require.Regexp(s, "^error invalid batch", s.machine.Apply(input))
 }
 
+// failToKeep checks that the Keeper learns of each failure of a view, and that the view is closed.
+func (s *sequence) failToKeep() {
+	open := s.views.open
+	s.views.method = []string{"View", "WriteSnapshot", "Close"}[s.IntN(3)]
+	s.views.panics = s.IntN(2) == 0
+	s.machine.Fork()()
+	require.ErrorContains(s, s.vault.err, io.ErrClosedPipe.Error(), "%+v", s.views)
+	require.Equal(s, open, s.views.open)
+	s.views.method = ""
+}
+
 func (s *sequence) takeSnapshot() {
+	if s.kind == 3 {
+		s.failToKeep()
+	}
+
 	saved := savedSnapshot{model: s.model.clone()}
 	switch choice := s.IntN(3); {
 	case choice == 1 && s.kind == 2 && s.vault == nil:

@@ -226,8 +226,11 @@ func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
 	require.True(t, s.isBeingFetched(s.offers[2]))
 	s.now = s.now.Add(s.limits.fetchTimeout)
 	require.False(t, s.isBeingFetched(s.offers[2]))
+
+	s.now = s.now.Add(offerTimeout)
+	s.offers[2].requestedAt = s.now.Add(-time.Second)
 	s.expireOffers()
-	require.NotNil(t, s.offers[2])
+	require.NotNil(t, s.offers[2], "a transfer may take any time")
 	s.now = s.now.Add(offerTimeout)
 	s.expireOffers()
 	require.Nil(t, s.offers[2])

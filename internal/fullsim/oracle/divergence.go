@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -175,6 +176,12 @@ func (d *Divergence) checkStatus(s *env.Server) {
 	allEqual := d.DivergedDisk == nil && !n.Disk.Damaged
 	if len(status.Differ) > 0 && allEqual {
 		d.violate(propertyDivergence, "%v reports that %v differ, but all states are equal", n, status.Differ)
+	}
+	for _, id := range status.Differ {
+		isListed := slices.ContainsFunc(status.Voters, func(v paxos.Voter) bool { return v.Address == id })
+		if id != n.ID && !isListed && !d.Node(id).WasLearner {
+			d.violate(propertyDivergence, "%v reports that %v differs, which has left", n, id)
+		}
 	}
 	if status.Leads && d.KnowsItDiffers(n) {
 		d.checkContained(d.Now, "the leader")

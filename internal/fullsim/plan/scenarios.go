@@ -214,6 +214,26 @@ func (d dice) rollingOutage(o *Options) {
 	o.inject(d.tenths(100), Upgrade, d.node(o), 100*ms)
 }
 
+// slowLink transfers snapshots at the lowest rate that the manual allows, while their sender goes on
+// writing checkpoints.
+func (d dice) slowLink(o *Options) {
+	o.Nodes = 3
+	o.Clients = 1
+	o.Commands = 50
+	o.Largest = 100
+	o.Sustain = time.Second
+	o.LowLimits = false
+	o.CompareEvery = 0
+	o.Silence = 30 * time.Second
+
+	o.State = 2_100_000
+	o.limitStateTime()
+	o.Rate = 500e3
+	o.CheckpointBytes = 1
+	o.Window = 1
+	o.inject(10*time.Second, oneOf(d, Cut, Kill), d.node(o), 3*time.Second)
+}
+
 // lifeCycle upgrades, backs up, salvages and restores a cluster, in any order.
 func (d dice) lifeCycle(o *Options) {
 	o.Versions = max(o.Versions, oneOf(d, 2, 0))
@@ -332,7 +352,7 @@ func (d dice) deployment(o *Options) {
 		{1, []Kind{Grow, Grow, Misstart, Misstart, Lose}},
 		{oneOf(d, 3, 3, 2, 5), []Kind{Foreign, Foreign}},
 		{oneOf(d, 4, 5), []Kind{StaleRemove}},
-		{3, []Kind{Diverge}},
+		{3, []Kind{oneOf(d, Learn, Learn, Backup), Diverge}},
 		{3, []Kind{Rotate}},
 		{1, []Kind{Learn, Move, Move}},
 		{oneOf(d, 3, 3, 1, 2), []Kind{Learn, Move, Learn, Promote}},

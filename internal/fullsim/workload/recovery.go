@@ -180,6 +180,7 @@ func (r *recovery) tryWrongRestores(n *env.Node, b *env.Backup) {
 	if b.Version > r.FirstVersion && r.OneIn(2) {
 		n.ReplaceDisk(env.Bootstrap)
 		n.Binary = 1
+		n.Oldest = 0
 		n.Backup = b
 		r.tryStart(n)
 		if n.Binary == 1 { // a rolling upgrade may have installed another one meanwhile

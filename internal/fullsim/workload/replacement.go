@@ -188,6 +188,9 @@ func (o *operator) diverge(n *env.Node, d time.Duration) {
 	if o.CompareEvery < 0 || o.check.Abandoned {
 		return
 	}
+	if learners := o.Learners(); len(learners) > 0 && !o.OneIn(4) {
+		n = pick(o.World, learners...)
+	}
 	n.InMaintenance = true
 	n.Diverge = true
 	n.Silently = o.OneIn(2)
@@ -204,7 +207,7 @@ func (o *operator) diverge(n *env.Node, d time.Duration) {
 		o.load.callUnavailable(n, member.ErrDiffers)
 		o.recovery.salvageCopies()
 	}
-	mayRemoveOthers := len(o.Voters()) == 3 && !o.OldFormat
+	mayRemoveOthers := len(o.Voters()) == 3 && !o.OldFormat && !n.Learner
 	if mayRemoveOthers && o.OneIn(2) {
 		o.removeBesideQuarantined(n)
 		if n.Disk != o.DivergedDisk {
