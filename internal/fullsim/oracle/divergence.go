@@ -179,7 +179,8 @@ func (d *Divergence) checkStatus(s *env.Server) {
 	}
 	for _, id := range status.Differ {
 		isListed := slices.ContainsFunc(status.Voters, func(v paxos.Voter) bool { return v.Address == id })
-		if id != n.ID && !isListed && !d.Node(id).WasLearner {
+		mayStay := id == n.ID || d.Node(id).WasLearner || status.Removed // a removed node compares no more
+		if !isListed && !mayStay {
 			d.violate(propertyDivergence, "%v reports that %v differs, which has left", n, id)
 		}
 	}
