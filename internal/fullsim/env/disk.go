@@ -90,6 +90,13 @@ func (w *World) newDisk(n *Node) *Disk {
 
 // Copy returns the data directory as a power failure would leave it now.
 func (d *Disk) Copy() *Disk {
+	c := d.Clone()
+	c.losePower()
+	return c
+}
+
+// Clone returns the data directory as it is, for reading without time passing or faults.
+func (d *Disk) Clone() *Disk {
 	c := &Disk{w: d.w, ID: d.ID, random: d.w.Random, Synced: d.Synced, OldFormat: d.OldFormat,
 		Returned: d.Returned, Renaming: d.Renaming, Reported: d.Reported, Damaged: d.Damaged}
 	for _, f := range d.files {
@@ -98,7 +105,6 @@ func (d *Disk) Copy() *Disk {
 		g.contents = f.prefix(f.size)
 		c.files = append(c.files, &g)
 	}
-	c.losePower()
 	return c
 }
 
