@@ -127,6 +127,7 @@ type probe struct {
 	highest uint64
 	count   int
 	padding int // bytes at the end of its snapshot
+	passes  int // calls of the functions that Stream has returned
 }
 
 var filler = strings.Repeat("x", 5<<20)
@@ -185,7 +186,10 @@ type streamingProbe struct{ *probe }
 
 func (p streamingProbe) Stream() func(io.Writer) error {
 	copied := *p.probe
-	return func(w io.Writer) error { return WriteText(w, copied.Snapshot()) }
+	return func(w io.Writer) error {
+		p.passes++
+		return WriteText(w, copied.Snapshot())
+	}
 }
 
 // RestoreFrom stops at the last byte of the snapshot, so it never sees an error that follows.
@@ -595,6 +599,14 @@ func (s *sequence) failToKeep() {
 func (s *sequence) takeSnapshot() {
 	if s.kind == 3 {
 		s.failToKeep()
+	}
+	if p, ok := s.machine.Inner().(streamingProbe); ok {
+		before, view := p.passes, Freeze(s.machine)
+		if s.IntN(2) == 0 {
+			require.NoError(s, view.WriteSnapshot(io.Discard))
+		}
+		require.NoError(s, view.Close())
+		require.Equal(s, before+1, p.passes, "one pass releases what Stream has acquired")
 	}
 
 	saved := savedSnapshot{model: s.model.clone()}

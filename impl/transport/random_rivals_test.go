@@ -255,6 +255,7 @@ func TestRandomRoutes(t *testing.T) {
 						n.Block(host(home), host(relay))
 					}
 				}
+				n1.SetMembers(pick(r, paxos.AddressesOf(1, 2), paxos.AddressesOf(1, 2, 3)))
 				require.Equal(t, !fixed, n1.SetAddress(2, n2.Address()))
 				require.True(t, n1.SetAddress(3, address(unlisted)), "only the addresses in the options are fixed")
 				time.Sleep(10 * time.Second)

@@ -74,6 +74,7 @@ type file struct {
 	oldName    string // the name that a power failure may restore, or ""
 	durable    int
 	replacesAt int  // the offset of the last synced write that has replaced a vote's proposal, or 0
+	corrupt    bool // a fault has changed its synced data
 	removed    bool // a power failure may undo the removal
 }
 
@@ -464,6 +465,12 @@ func (d *Disk) Text(name string) string {
 		return string(f.bytes(0))
 	}
 	return ""
+}
+
+// IsCorrupt reports whether a file exists, and a fault has changed its synced data.
+func (d *Disk) IsCorrupt(name string) bool {
+	f := d.find(name)
+	return f != nil && f.corrupt
 }
 
 // Sizes yields the name and the size of each file.

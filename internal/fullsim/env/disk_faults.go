@@ -190,6 +190,7 @@ func (d *Disk) damageFile(f *file, kind plan.Kind) {
 	}
 
 	d.Damaged = true
+	f.corrupt = true
 	switch kind {
 	case plan.Unlink:
 		d.files = slices.DeleteFunc(d.files, func(g *file) bool { return g == f })

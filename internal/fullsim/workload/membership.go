@@ -116,6 +116,12 @@ func (o *operator) promote(d time.Duration) {
 		o.Wait(o.Patience / 8)
 	}
 	o.Stats.Did[plan.Promote]++
+
+	// It needs a vote again after the loss of its directory, although its options say Learner.
+	if !o.Hasty && len(o.settledVoters()) >= 2 {
+		o.WaitFor(o.Stable)
+		joinEmpty(n)
+	}
 }
 
 // removeMember removes a node, whatever state the others are in. The node joins again after d.

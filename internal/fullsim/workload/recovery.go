@@ -202,11 +202,29 @@ func (r *recovery) interruptRestore(n *env.Node, b *env.Backup) {
 	n.Mode = env.Join
 	n.Refused = false
 	if r.tryStart(n) {
-		r.mustFail(n, "Bootstrap after an unfinished restore", "Bootstrap", nil,
-			func(c *env.Call) error { return c.Member.Bootstrap(c.Context) })
+		r.bootstrapWithoutBackup(n)
 		n.Crash(false)
 	}
 	n.Mode = env.Bootstrap
+}
+
+// bootstrapWithoutBackup starts the other nodes for a moment, and calls Bootstrap at the one that
+// has begun a restore, and at another. Both must refuse.
+func (r *recovery) bootstrapWithoutBackup(restoring *env.Node) {
+	others := r.Voters(restoring)
+	for _, n := range others {
+		n.Release()
+	}
+	r.Hold(r.Timeout())
+
+	for _, n := range []*env.Node{restoring, others[0]} {
+		r.mustFail(n, "Bootstrap after an unfinished restore", "Bootstrap", nil,
+			func(c *env.Call) error { return c.Member.Bootstrap(c.Context) })
+	}
+	for _, n := range others {
+		n.Held++
+		n.Crash(false)
+	}
 }
 
 // damageBackup returns an empty backup, truncated ones, and some with a flipped bit.
