@@ -48,11 +48,7 @@ func (d dice) faultless(o *Options) {
 
 // quarantine has a member whose state diverges, and operations that meet its quarantine.
 func (d dice) quarantine(o *Options) {
-	d.lighten(o)
-	o.Sustain = 500 * ms
-	o.CompareEvery = time.Second
-
-	o.inject(time.Second+d.tenths(10), Diverge, d.node(o), d.tenths(20))
+	d.diverge(o)
 	if d.oneIn(3) { // another member needs a snapshot meanwhile, and may get the wrong state
 		o.Nodes = 3
 		o.CheckpointBytes = 1
@@ -64,9 +60,8 @@ func (d dice) quarantine(o *Options) {
 		o.inject(o.Faults[0].At-100*ms, Cut, 2+d.node(o)%2, 600*ms)
 		return
 	}
-	if d.oneIn(3) { // the member fails to store its quarantine, and meets the verdict again after a restart
-		o.schedule(Fault{At: o.Faults[0].At, Kind: IOError, Node: o.Faults[0].Node, Then: d.Choose(3), When: Comparing})
-		o.Faults[0].For += 3 * time.Second
+	if d.oneIn(3) {
+		d.loseQuarantine(o)
 		return
 	}
 	if d.oneIn(3) { // the member has offered a large snapshot to a peer before
@@ -92,6 +87,34 @@ func (d dice) quarantine(o *Options) {
 		o.StateTime = 1500 * ms
 	}
 	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
+}
+
+// lostQuarantine has a member that fails to store its quarantine, and meets the verdict again after
+// a restart.
+func (d dice) lostQuarantine(o *Options) {
+	o.CheckpointBytes = 0 // so that the restart repairs its state
+	o.OldFormat = false
+	o.limitStateTime()
+	// Its first requests are still in flight when the verdict comes.
+	o.Delay = 5 * ms
+	o.SyncTime = 10 * ms
+	o.MixedTimeouts = false
+
+	d.diverge(o)
+	d.loseQuarantine(o)
+}
+
+// diverge makes a divergence the first fault.
+func (d dice) diverge(o *Options) {
+	d.lighten(o)
+	o.Sustain = 500 * ms
+	o.CompareEvery = time.Second
+	o.inject(time.Second+d.tenths(10), Diverge, d.node(o), d.tenths(20))
+}
+
+func (d dice) loseQuarantine(o *Options) {
+	o.schedule(Fault{At: o.Faults[0].At, Kind: IOError, Node: o.Faults[0].Node, Then: d.Choose(3), When: Comparing})
+	o.Faults[0].For += 3 * time.Second
 }
 
 // failingSnapshots has the checkpoints of a large state fail that cannot fork, and is replayed for
