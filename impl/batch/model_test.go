@@ -243,7 +243,7 @@ type vault struct {
 	texts   map[string]string
 	open    int
 	corrupt bool
-	err     error // that of the last Keep
+	err     error // returned by the write function in the last call to Keep
 }
 
 func (v *vault) Keep(write func(io.Writer) error) string {

@@ -37,8 +37,8 @@ func (o *Addresses) started(s *env.Server) {
 	}
 }
 
-// checkKept checks that a start drops no address from the file, although the node may have forgotten
-// that a peer is a member.
+// checkKept checks that a restart preserves the saved addresses, even if the recovered membership
+// does not include those peers yet.
 func (o *Addresses) checkKept(s *env.Server) {
 	if s.Turns > 1 || s.Node.Disk.Damaged {
 		return
