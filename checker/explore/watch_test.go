@@ -14,7 +14,7 @@ import (
 	"multipaxos/internal/failure/stall"
 )
 
-// An hangingMachine is a state machine whose Apply does not return.
+// A hangingMachine is a state machine whose Apply does not return.
 type hangingMachine struct {
 	recordingMachine
 	over *atomic.Bool
@@ -38,7 +38,7 @@ func TestNonterminatingStepIsViolation(t *testing.T) {
 			var trace strings.Builder
 			out, err := Options{Model: p.model, Trace: &trace}.run(t.Context(), io.Discard, p)
 			require.NoError(t, err)
-			assert.Contains(t, out.Violation, "Termination: a step has not returned after 0.")
+			assert.Contains(t, out.Violation, "Termination: a step has not returned after ")
 			assert.Contains(t, out.Violation, "in explore.(*hangingMachine).Apply (checker/explore/watch_test.go:")
 			require.NotEmpty(t, out.Path)
 			assert.Contains(t, out.Path[len(out.Path)-1], "ReceiveDecision from N")

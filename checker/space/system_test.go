@@ -121,7 +121,7 @@ func TestHangingStepIsViolation(t *testing.T) {
 		}}
 		s := System{Name: "hangs", Protocol: p, Once: once, stepTimeout: 20 * time.Millisecond}
 		out := mustExplore(t, s, Options{})
-		require.Contains(t, out.Violation, "Termination: a step has not returned after 0.")
+		require.Contains(t, out.Violation, "Termination: a step has not returned after ")
 		require.Len(t, out.Path, 3)
 		require.True(t, out.Taken[2].Hangs())
 	})

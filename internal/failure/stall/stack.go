@@ -23,14 +23,23 @@ func self() string {
 
 // stackOf returns the stack of the work that a goroutine waits for.
 func stackOf(waiting string) string {
-	text := make([]byte, 16<<20)
-	text = text[:runtime.Stack(text, true)]
-	for _, stack := range strings.Split(string(text), "\n\n") {
+	for stack := range strings.SplitSeq(allStacks(), "\n\n") {
 		if strings.Contains(stack+"\n", "created by "+module+"internal/failure/stall.Watch.Do in goroutine "+waiting+"\n") {
 			return stack
 		}
 	}
 	return ""
+}
+
+// allStacks returns the stacks of all goroutines. The buffer starts small, because the CPU time of
+// the whole process counts toward the step that is being watched.
+func allStacks() string {
+	for size := 64 << 10; ; size *= 4 {
+		text := make([]byte, size)
+		if n := runtime.Stack(text, true); n < size {
+			return string(text[:n])
+		}
+	}
 }
 
 // frames returns the functions of this module in a stack, without the one that began the work.

@@ -95,6 +95,9 @@ func (w Watch) Do(steps *atomic.Uint64, work func()) error {
 // pause returns the time between two samples.
 func pause(limit time.Duration) time.Duration { return min(time.Second, limit/10) }
 
+// measure returns the usage of the process. Tests replace it.
+var measure = usage.Self
+
 // still tracks one step from sample to sample.
 type still struct {
 	step    uint64
@@ -108,7 +111,7 @@ type still struct {
 // look takes a sample. It counts only CPU time, because the process may be suspended or waiting for
 // I/O.
 func (s *still) look(step uint64) {
-	now, used := time.Now(), usage.Self()
+	now, used := time.Now(), measure()
 	if s.at.IsZero() || step != s.step {
 		*s = still{step: step}
 	} else {

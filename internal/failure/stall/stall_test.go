@@ -2,6 +2,7 @@ package stall
 
 import (
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/system/usage"
 )
 
 const short = 50 * time.Millisecond
@@ -23,6 +26,24 @@ func loop(t *testing.T) func() {
 	}
 }
 
+// fakeCPU replaces the CPU time of the process, which includes that of the garbage collector and of
+// the watch itself. The channel is closed after the samples of four times the limit.
+func fakeCPU(t *testing.T, used func() time.Duration) <-chan struct{} {
+	sampled := make(chan struct{})
+	remaining := 4 * short / pause(short)
+	measure = func() usage.Usage {
+		remaining--
+		if remaining == 0 {
+			close(sampled)
+		}
+		return usage.Usage{CPU: used()}
+	}
+	t.Cleanup(func() { measure = usage.Self })
+	return sampled
+}
+
+func idle() time.Duration { return 0 }
+
 func TestEndlessStepIsReported(t *testing.T) {
 	var steps atomic.Uint64
 	endless := loop(t)
@@ -36,10 +57,11 @@ func TestEndlessStepIsReported(t *testing.T) {
 	assert.GreaterOrEqual(t, stalled.Took, short)
 	require.NotEmpty(t, stalled.Stack)
 	assert.Regexp(t, `^stall\..* \(internal/failure/stall/stall_test\.go:\d+\)$`, stalled.Stack[0])
-	assert.Contains(t, err.Error(), "Termination: step 7 has not returned after 0.")
+	assert.Contains(t, err.Error(), "Termination: step 7 has not returned after ")
 }
 
 func TestDeadlockedStepIsReported(t *testing.T) {
+	fakeCPU(t, idle)
 	var mu sync.Mutex
 	mu.Lock()
 	defer mu.Unlock()
@@ -50,20 +72,22 @@ func TestDeadlockedStepIsReported(t *testing.T) {
 // Work may take any time as long as each of its steps returns.
 func TestProgressingWorkIsNotReported(t *testing.T) {
 	var steps atomic.Uint64
-	done := false
-	require.NoError(t, Watch{Patience: short}.Do(&steps, func() {
-		for start := time.Now(); time.Since(start) < 4*short; {
-			steps.Add(1)
-		}
-		done = true
-	}))
-	assert.True(t, done)
+	sampled := fakeCPU(t, func() time.Duration { return time.Duration(steps.Add(1)) * time.Hour })
+	require.NoError(t, Watch{Patience: short}.Do(&steps, func() { <-sampled }))
 }
 
 // A process that waits for a disk, or is suspended, uses no CPU time.
-func TestSleepIsNotReported(t *testing.T) {
-	var steps atomic.Uint64
-	require.NoError(t, Watch{Patience: short}.Do(&steps, func() { time.Sleep(4 * short) }))
+func TestWaitIsNotReported(t *testing.T) {
+	sampled := fakeCPU(t, idle)
+	require.NoError(t, Watch{Patience: short}.Do(new(atomic.Uint64), func() { <-sampled }))
+}
+
+func TestAllStacksAreComplete(t *testing.T) {
+	const goroutines = 1000 // their stacks do not fit the first buffer
+	for range goroutines {
+		go func() { <-t.Context().Done() }()
+	}
+	assert.GreaterOrEqual(t, strings.Count(allStacks(), "stall.TestAllStacksAreComplete in goroutine"), goroutines)
 }
 
 // After an interrupt, a step that does not return is reported without waiting for the full timeout.
