@@ -2,6 +2,7 @@ package env
 
 import (
 	"cmp"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -32,6 +33,8 @@ type eventLoop struct {
 	// After the last turn, and after the one before.
 	Status, PreviousStatus member.Status
 	Stages, previousStages StageSet
+
+	reportStage func(string) // calls addStage; a closure for each turn would be allocated
 }
 
 // InLoop reports whether the running process is the event loop.
@@ -164,8 +167,8 @@ func (set StageSet) Has(stage plan.Stage) bool {
 
 // All yields the stages in the set.
 func (set StageSet) All(yield func(plan.Stage) bool) {
-	for i, stage := range plan.Stages {
-		if set>>i&1 == 1 && !yield(stage) {
+	for ; set != 0; set &= set - 1 {
+		if !yield(plan.Stages[bits.TrailingZeros32(uint32(set))]) {
 			return
 		}
 	}
@@ -180,19 +183,23 @@ func (s *Server) Left() StageSet { return s.previousStages &^ s.Stages }
 func (s *Server) observeStages() {
 	s.previousStages = s.Stages
 	s.Stages = 0
-	add := func(stage plan.Stage) { s.Stages |= 1 << slices.Index(plan.Stages, stage) }
+	if s.reportStage == nil {
+		s.reportStage = func(stage string) { s.addStage(plan.Stage(stage)) }
+	}
 
-	s.Probe.Stages(func(stage string) { add(plan.Stage(stage)) })
+	s.Probe.Stages(s.reportStage)
 	if _, idle := s.Probe.Machine(); !idle && s.Status.Joined {
-		add(plan.Applying)
+		s.addStage(plan.Applying)
 	}
 	if s.Probe.Node().Stage() == paxos.StageLearner {
-		add(plan.Learning)
+		s.addStage(plan.Learning)
 	}
 	if s.Status.Leads {
-		add(plan.Leading)
+		s.addStage(plan.Leading)
 	}
 	if s.Status.Quarantined {
-		add(plan.Quarantined)
+		s.addStage(plan.Quarantined)
 	}
 }
+
+func (s *Server) addStage(stage plan.Stage) { s.Stages |= 1 << slices.Index(plan.Stages, stage) }

@@ -10,7 +10,7 @@ import (
 // Shared memory counts once.
 func sizeOf(root any) int {
 	m := meter{seen: map[uintptr]int{}}
-	m.visit(reflect.ValueOf(root))
+	m.visit(reflect.ValueOf(root), layoutOf(reflect.TypeOf(root)))
 	return m.total
 }
 
@@ -31,46 +31,108 @@ func (m *meter) count(address uintptr, size int) bool {
 }
 
 // visit counts what v points to. The caller has counted v itself.
-func (m *meter) visit(v reflect.Value) {
-	if !hasPointers(v.Type()) {
-		return
-	}
-	switch v.Kind() {
+func (m *meter) visit(v reflect.Value, l *layout) {
+	switch l.kind {
 	case reflect.String:
 		m.count(v.Pointer(), v.Len())
 	case reflect.Pointer:
-		if t := v.Type().Elem(); !v.IsNil() && !isForeign(t) && m.count(v.Pointer(), int(t.Size())) {
-			m.visit(v.Elem())
+		if !v.IsNil() && m.count(v.Pointer(), l.elem.size) {
+			m.visit(v.Elem(), l.elem)
 		}
 	case reflect.Interface:
 		if !v.IsNil() {
-			m.visit(v.Elem())
+			m.visit(v.Elem(), layoutOf(v.Elem().Type()))
 		}
 	case reflect.Slice:
 		// Entries beyond the length still keep their memory alive.
-		if t := v.Type().Elem(); m.count(v.Pointer(), v.Cap()*int(t.Size())) && hasPointers(t) {
-			m.visitEntries(v.Slice(0, v.Cap()))
+		if m.count(v.Pointer(), v.Cap()*l.elem.size) && l.elem.hasPointers() {
+			m.visitEntries(v.Slice(0, v.Cap()), l.elem)
 		}
 	case reflect.Array:
-		m.visitEntries(v)
+		m.visitEntries(v, l.elem)
 	case reflect.Map:
-		if t := v.Type(); m.count(v.Pointer(), v.Len()*int(t.Key().Size()+t.Elem().Size())) {
+		if m.count(v.Pointer(), v.Len()*(l.key.size+l.elem.size)) {
 			for entries := v.MapRange(); entries.Next(); {
-				m.visit(entries.Key())
-				m.visit(entries.Value())
+				m.visit(entries.Key(), l.key)
+				m.visit(entries.Value(), l.elem)
 			}
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			m.visit(v.Field(i))
+		for _, f := range l.fields {
+			m.visit(v.Field(f.index), f.layout)
 		}
 	}
 }
 
-func (m *meter) visitEntries(v reflect.Value) {
+func (m *meter) visitEntries(v reflect.Value, entry *layout) {
 	for i := range v.Len() {
-		m.visit(v.Index(i))
+		m.visit(v.Index(i), entry)
 	}
+}
+
+// A layout says where the values of a type have pointers to memory that counts.
+type layout struct {
+	size      int
+	kind      reflect.Kind // Invalid if they have none
+	key, elem *layout
+	fields    []field // only those that have such pointers
+}
+
+type field struct {
+	index  int
+	layout *layout
+}
+
+func (l *layout) hasPointers() bool { return l.kind != reflect.Invalid }
+
+var layouts sync.Map // by reflect.Type
+
+func layoutOf(t reflect.Type) *layout {
+	l, ok := layouts.Load(t)
+	if !ok {
+		l, _ = layouts.LoadOrStore(t, newLayout(t, map[reflect.Type]*layout{}))
+	}
+	return l.(*layout)
+}
+
+// newLayout returns the layout of a type. If that is recursive, it meets its own unfinished layout
+// in begun, which counts as having pointers.
+func newLayout(t reflect.Type, begun map[reflect.Type]*layout) *layout {
+	if l := begun[t]; l != nil {
+		return l
+	}
+	l := &layout{size: int(t.Size()), kind: t.Kind()}
+	begun[t] = l
+
+	hasPointers := true
+	switch t.Kind() {
+	case reflect.String, reflect.Interface:
+	case reflect.Pointer:
+		hasPointers = !isForeign(t.Elem())
+		l.elem = newLayout(t.Elem(), begun)
+	case reflect.Slice:
+		l.elem = newLayout(t.Elem(), begun)
+	case reflect.Array:
+		l.elem = newLayout(t.Elem(), begun)
+		hasPointers = l.elem.hasPointers()
+	case reflect.Map:
+		l.key = newLayout(t.Key(), begun)
+		l.elem = newLayout(t.Elem(), begun)
+	case reflect.Struct:
+		for i := 0; i < t.NumField() && !isForeign(t); i++ {
+			if f := newLayout(t.Field(i).Type, begun); f.hasPointers() {
+				l.fields = append(l.fields, field{i, f})
+			}
+		}
+		hasPointers = len(l.fields) > 0
+	default:
+		hasPointers = false
+	}
+
+	if !hasPointers {
+		l.kind = reflect.Invalid
+	}
+	return l
 }
 
 // isForeign reports whether a type belongs to the simulator, or to a facility that outlives a
@@ -79,26 +141,4 @@ func isForeign(t reflect.Type) bool {
 	path := t.PkgPath()
 	return path == "log/slog" || path == "time" || path == "context" || strings.HasSuffix(path, "/impl/journal") ||
 		strings.Contains(path, "/internal/fullsim/")
-}
-
-var pointerTypes sync.Map // caches hasPointers
-
-// hasPointers reports whether a value of the type can lead to memory that counts.
-func hasPointers(t reflect.Type) (has bool) {
-	switch t.Kind() {
-	case reflect.String, reflect.Pointer, reflect.Interface, reflect.Slice, reflect.Map:
-		return true
-	case reflect.Array:
-		return hasPointers(t.Elem())
-	case reflect.Struct:
-		if cached, ok := pointerTypes.Load(t); ok {
-			return cached.(bool)
-		}
-		for i := range t.NumField() {
-			has = has || hasPointers(t.Field(i).Type)
-		}
-		has = has && !isForeign(t)
-		pointerTypes.Store(t, has)
-	}
-	return has
 }

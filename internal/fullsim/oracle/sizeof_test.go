@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"container/ring"
 	"strings"
 	"testing"
 
@@ -16,12 +17,15 @@ func TestSizeOfFindsHiddenMemoryAndCountsSharedMemoryOnce(t *testing.T) {
 	var taken paxos.Slots[string]
 	taken.Put(1, text())
 	taken.Take(1)
+	cycle := ring.New(2)
+	cycle.Next().Value = text()
 	for name, root := range map[string]any{
 		"shared string":     &[]string{shared, shared[:10], shared},
 		"beyond the length": &[][]string{[]string{"", text()}[:1]},
 		"map and interface": &map[int]any{1: text()},
 		"spare capacity":    &[][]byte{make([]byte, 0, size)},
 		"unexported field":  &taken,
+		"recursive type":    cycle,
 	} {
 		require.InDelta(t, size, sizeOf(root), 1000, name)
 	}

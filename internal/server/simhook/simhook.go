@@ -24,6 +24,10 @@ type Env struct {
 	// the calls of one turn.
 	ManyCalls bool
 
+	// Decode stands in for member.ReadFrame, and has its type. The simulator decodes each frame when
+	// it is sent, and so need not pay for that again.
+	Decode any
+
 	// Record starts a journal.
 	Record func(journal.Header) (*journal.Recorder, error)
 	// AfterStep runs after each step of the Paxos node.
