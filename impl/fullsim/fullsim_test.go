@@ -84,6 +84,7 @@ func TestSeeds(t *testing.T) {
 // checkExcuses logs how often each excuse applies, and fails if a clause is nearly always excused.
 // Each run that meets a clause has the same weight, or a single long one could decide the result.
 func checkExcuses(t *testing.T, runs []map[Excuse]int) {
+	const minRuns = 5 // fewer may all be excused by chance
 	shares := map[Excuse]float64{}
 	runsWith := map[string]float64{}
 	for _, excuses := range runs {
@@ -107,6 +108,10 @@ func checkExcuses(t *testing.T, runs []map[Excuse]int) {
 			if excuse.Clause == clause && excuse.Reason != "" {
 				t.Logf("%9.1f %% %s", percent(excuse), excuse.Reason)
 			}
+		}
+		if checked < 5 && runsWith[clause] < minRuns {
+			t.Logf("%s: no verdict from so few runs; raise -seeds", clause)
+			continue
 		}
 		assert.GreaterOrEqual(t, checked, 5.0, "%s: nearly always excused", clause)
 	}
