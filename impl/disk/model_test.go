@@ -355,8 +355,8 @@ func hasUnrecordedVote(d paxos.Durable) bool {
 	return false
 }
 
-// admitsOlderRelease reads a directory as releases up to 5 do: they open the segment with the highest
-// number, and those that it refers to.
+// admitsOlderRelease reads a directory as releases up to 5 do: they open the segment with the
+// highest number, and those that it refers to.
 func (s *sequence) admitsOlderRelease() bool {
 	files := s.files.Files
 	var newest uint64
@@ -760,7 +760,8 @@ func (s *sequence) copyFiles(edit func(name string, contents []byte) []byte) *Me
 }
 
 // damageCopy damages a file in a copy of the directory. Open must reject the copy or lose nothing,
-// and Inspect must agree with it, confirm no vote that was replaced, and doubt none after the damage.
+// and Inspect must agree with it, confirm no vote that was replaced, and doubt none after the
+// damage.
 func (s *sequence) damageCopy() {
 	names := must(s.files.Files.List())
 	victim, want := names[s.IntN(len(names))], recoverable(s.synced, s.syncedAged)

@@ -7,7 +7,8 @@ import (
 	"multipaxos/internal/fullsim/plan"
 )
 
-// These types describe a run. `go doc -all ./internal/fullsim/plan` explains their fields and values.
+// These types describe a run. `go doc -all ./internal/fullsim/plan` explains their fields and
+// values.
 type (
 	Options      = plan.Options      // the cluster, its clients and its faults
 	SnapshotMode = plan.SnapshotMode // how the state machine takes snapshots

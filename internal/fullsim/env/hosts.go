@@ -5,8 +5,8 @@ import "multipaxos/impl/paxos"
 // Several processes may run under one node ID. This file chooses among them, as the transport
 // guarantees to; its own harness checks that it does.
 
-// ReplaceHost gives the node, which must be up, a new host with an empty data directory. The process
-// lives on at the old host, under its supervisor. The node's faults pass to the new one.
+// ReplaceHost gives the node, which must be up, a new host with an empty data directory. The
+// process lives on at the old host, under its supervisor. The node's faults pass to the new one.
 func (n *Node) ReplaceHost() (old *Node) {
 	n.EndPredecessor()
 	old = &Node{

@@ -82,7 +82,8 @@ func (o *Identity) recordBallots(f env.Frame) {
 	}
 }
 
-// checkStranger checks that a stranger keeps its own data, and follows no node of the first cluster.
+// checkStranger checks that a stranger keeps its own data, and follows no node of the first
+// cluster.
 func (o *Identity) checkStranger(s *env.Server) {
 	for _, v := range s.Node.Disk.Synced.State.Voters {
 		peer := o.Stranger(v.Address)

@@ -75,7 +75,8 @@ func (o *Tasks) callEnded(c *env.Call) {
 	*t = task{}
 }
 
-// observersRan reports whether Watch and WhileLeading have had the chance to react to the last turn.
+// observersRan reports whether Watch and WhileLeading have had the chance to react to the last
+// turn.
 func (c checker) observersRan(s *env.Server) bool { return c.Watchers && s.Node.ResumedAt < s.TurnAt }
 
 func (o *Tasks) checkReacted(s *env.Server) {

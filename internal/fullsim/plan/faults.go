@@ -25,6 +25,10 @@ type Fault struct {
 
 	// When delays it until some member is in that stage, for at most four seconds. With Follow, it
 	// then strikes that member in place of Node.
+	//
+	// Some stages also aim the fault. A Rollback when Upgrading interrupts that upgrade. An IOError
+	// when Fetching waits for a read. An IOError when Comparing, and a Power when Learning, wait
+	// for the write of a small file.
 	When   Stage `json:"when,omitzero"`
 	Follow bool  `json:"follow,omitzero"`
 }

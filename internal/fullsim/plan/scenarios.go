@@ -237,8 +237,8 @@ func (d dice) rollingOutage(o *Options) {
 	o.inject(d.tenths(100), Upgrade, d.node(o), 100*ms)
 }
 
-// slowLink transfers snapshots at the lowest rate that the manual allows, while their sender goes on
-// writing checkpoints.
+// slowLink transfers snapshots at the lowest rate that the manual allows, while their sender goes
+// on writing checkpoints.
 func (d dice) slowLink(o *Options) {
 	o.Nodes = 3
 	o.Clients = 1
@@ -389,7 +389,8 @@ func (d dice) deployment(o *Options) {
 	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 0, 3, 10))
 }
 
-// newcomers adds a node that fails before it has caught up, to a cluster that needs all its members.
+// newcomers adds a node that fails before it has caught up, to a cluster that needs all its
+// members.
 func (d dice) newcomers(o *Options) {
 	d.lighten(o)
 	o.Nodes = oneOf(d, 3, 1)

@@ -59,7 +59,8 @@ func (o *operator) startLearnerEarly() {
 	}
 }
 
-// bootstrap calls Member.Bootstrap. For a new cluster, it may declare the nodes absent that are down.
+// bootstrap calls Member.Bootstrap. For a new cluster, it may declare the nodes absent that are
+// down.
 func (o *operator) bootstrap(n *env.Node) (succeeded bool) {
 	timeout := 2 * o.timeout()
 	down := o.Select(func(peer *env.Node) bool { return peer.Server == nil })

@@ -233,7 +233,8 @@ func (o *operator) remove(n, first *env.Node) (removed bool) {
 	}
 }
 
-// callRemove calls Remove once. If an earlier call is uncertain, a removal may be the effect of that.
+// callRemove calls Remove once. If an earlier call is uncertain, a removal may be the effect of
+// that.
 func (o *operator) callRemove(via, n *env.Node, uncertain bool) error {
 	calledAt := o.Now
 	observe := func() {

@@ -75,8 +75,8 @@ func (o *operator) startWithoutJoin(n *env.Node) {
 	}
 }
 
-// replaceHost starts a node on a new host, while the old one is frozen or after its removal. The old
-// process wakes up within d, and is restarted once. Clients go on calling it.
+// replaceHost starts a node on a new host, while the old one is frozen or after its removal. The
+// old process wakes up within d, and is restarted once. Clients go on calling it.
 func (o *operator) replaceHost(n *env.Node, d time.Duration) {
 	if o.OneIn(3) {
 		o.remove(n, nil)
@@ -153,8 +153,8 @@ func (o *operator) damageDisk(n *env.Node, f plan.Fault) {
 		joinEmpty(n)
 	}
 
-	// The member takes damage to its standing for a quarantine. A comparison lifts that, but the next
-	// may be far off.
+	// The member takes damage to its standing for a quarantine. A comparison lifts that, but the
+	// next may be far off.
 	o.WaitFor(func() bool { return n.Up() && n.Server.Turns > 0 })
 	if n.Server.Status.Quarantined {
 		joinEmpty(n)
