@@ -17,11 +17,14 @@ type Identity struct {
 	clusterID      string
 	bootstrapped   bool                  // a call of Bootstrap has succeeded
 	foreignBallots map[paxos.Ballot]bool // those with which strangers have campaigned
+	foreignDisks   map[paxos.DiskID]bool // those on which they have run
 }
 
 func newIdentity(c checker) *Identity {
 	o := &Identity{}
-	c.On.NewCluster.Do(func() { *o = Identity{checker: c, foreignBallots: map[paxos.Ballot]bool{}} })
+	c.On.NewCluster.Do(func() {
+		*o = Identity{checker: c, foreignBallots: map[paxos.Ballot]bool{}, foreignDisks: map[paxos.DiskID]bool{}}
+	})
 	c.On.CallEnded.Do(o.checkBootstrap)
 	c.On.Sampled.Do(o.checkStatus)
 	c.On.Sent.Do(o.recordBallots)
@@ -57,6 +60,13 @@ func (o *Identity) BootstrappedAgain(n *env.Node, succeeded bool) {
 	}
 }
 
+// MetLeftover checks an empty node that has run beside the last data directory of a cluster.
+func (o *Identity) MetLeftover(n *env.Node) {
+	if n.Initialized() {
+		o.violate(propertyIdentity, "%v has joined a cluster of which only one data directory is left", n)
+	}
+}
+
 // checkStatus checks that all nodes belong to one cluster, and accuse no member of being foreign.
 func (o *Identity) checkStatus(s *env.Server) {
 	status := &s.Status
@@ -85,10 +95,9 @@ func (o *Identity) recordBallots(f env.Frame) {
 // checkStranger checks that a stranger keeps its own data, and follows no node of the first
 // cluster.
 func (o *Identity) checkStranger(s *env.Server) {
+	o.foreignDisks[s.Node.Disk.ID] = true
 	for _, v := range s.Node.Disk.Synced.State.Voters {
-		peer := o.Stranger(v.Address)
-		isStranger := peer != nil && v.Disk == peer.Disk.ID
-		if v.Disk != 0 && !isStranger {
+		if v.Disk != 0 && !o.foreignDisks[v.Disk] {
 			o.violate(propertyIdentity, "the data directory of a second cluster at %v was overwritten", s.Node)
 		}
 	}

@@ -104,6 +104,9 @@ func (o *operator) meetForeignCluster(n *env.Node, d time.Duration) {
 	o.ActiveFaults++
 	if o.Strangers == nil {
 		o.bootstrapStrangers()
+		if len(o.Strangers) > 1 {
+			o.startBesideLeftover()
+		}
 		for _, i := range o.Random.Perm(len(o.Nodes)) {
 			o.switchBack(o.Nodes[i])
 			o.Wait(o.UpTo(d))
@@ -145,6 +148,31 @@ func (o *operator) bootstrapStrangers() {
 			o.Wait(o.Timeout()) // for the checkpoint
 		}
 	}
+}
+
+// startBesideLeftover stops all strangers but one, as if their cluster had been deleted, and runs
+// another on an empty directory for a while. Then all return.
+func (o *operator) startBesideLeftover() {
+	leftover := pick(o.World, o.Strangers...)
+	stopped := slices.DeleteFunc(slices.Clone(o.Strangers), func(s *env.Node) bool { return s == leftover })
+	for _, s := range stopped {
+		s.Crash(false)
+	}
+	o.Wait(3 * o.Timeout()) // until it knows that there is no leader
+
+	empty := stopped[0]
+	disk := empty.Disk
+	empty.ReplaceDisk(env.Join)
+	empty.Start()
+	o.Wait(2 * o.Timeout())
+	o.check.Identity.MetLeftover(empty)
+	empty.Crash(false)
+	empty.Disk = disk
+
+	for _, s := range stopped {
+		s.Start()
+	}
+	o.Wait(3 * o.Timeout()) // for an election
 }
 
 // switchToStranger stops a node, and starts its stranger if it has one.
