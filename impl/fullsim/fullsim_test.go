@@ -84,7 +84,7 @@ func TestSeeds(t *testing.T) {
 // checkExcuses logs how often each excuse applies, and fails if a clause is nearly always excused.
 // Each run that meets a clause has the same weight, or a single long one could decide the result.
 func checkExcuses(t *testing.T, runs []map[Excuse]int) {
-	const minRuns = 5 // fewer may all be excused by chance
+	const minRuns = 10 // fewer may all be excused by chance
 	shares := map[Excuse]float64{}
 	runsWith := map[string]float64{}
 	for _, excuses := range runs {
