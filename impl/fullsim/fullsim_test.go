@@ -84,7 +84,6 @@ func TestSeeds(t *testing.T) {
 // checkExcuses logs how often each excuse applies, and fails if a clause is nearly always excused.
 // Each run that meets a clause has the same weight, or a single long one could decide the result.
 func checkExcuses(t *testing.T, runs []map[Excuse]int) {
-	const minRuns = 10 // fewer may all be excused by chance
 	shares := map[Excuse]float64{}
 	runsWith := map[string]float64{}
 	for _, excuses := range runs {
@@ -109,7 +108,9 @@ func checkExcuses(t *testing.T, runs []map[Excuse]int) {
 				t.Logf("%9.1f %% %s", percent(excuse), excuse.Reason)
 			}
 		}
-		if checked < 5 && runsWith[clause] < minRuns {
+
+		// The default seeds are known to check each clause. Others may all be excused by chance.
+		if mayBeChance := *seed != 0 && runsWith[clause] < 30; mayBeChance && checked < 5 {
 			t.Logf("%s: no verdict from so few runs; raise -seeds", clause)
 			continue
 		}
