@@ -122,10 +122,15 @@ func (w *World) Tick() {
 	for _, n := range w.Nodes {
 		if n.Joined() {
 			w.On.Sampled.emit(n.Server)
-			n.Server.IdleTurns = 0
 		}
 	}
 	w.On.Tick.emit()
+
+	for _, n := range w.Nodes {
+		if n.Server != nil {
+			n.Server.IdleTurns = 0
+		}
+	}
 }
 
 // Step runs the next timer.
