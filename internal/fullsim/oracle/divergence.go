@@ -178,7 +178,9 @@ func (d *Divergence) checkStatus(s *env.Server) {
 		d.violate(propertyDivergence, "%v reports that %v differ, but all states are equal", n, status.Differ)
 	}
 	for _, id := range status.Differ {
-		isListed := slices.ContainsFunc(status.Voters, func(v paxos.Voter) bool { return v.Address == id })
+		// A member updates the list at the start of a turn, so it may lag the voters by one.
+		voters := slices.Concat(status.Voters, s.PreviousStatus.Voters)
+		isListed := slices.ContainsFunc(voters, func(v paxos.Voter) bool { return v.Address == id })
 		mayStay := id == n.ID || d.Node(id).WasLearner || status.Removed // a removed node compares no more
 		if !isListed && !mayStay {
 			d.violate(propertyDivergence, "%v reports that %v differs, which has left", n, id)
