@@ -69,10 +69,16 @@ func (o *operator) bootstrap(n *env.Node) (succeeded bool) {
 
 	err := n.Call("Bootstrap", timeout, func(c *env.Call) error {
 		for _, peer := range down {
-			if declaresAbsent && !peer.Initialized() {
+			// A process that was killed before its fsync may find its cluster when it restarts.
+			if declaresAbsent && !peer.Initialized() && !o.founders.Has(peer.ID) {
 				c.Absent = c.Absent.With(peer.ID)
 			}
 		}
+		defer func() {
+			if node := c.Probe.Node(); node != nil && node.Replica != nil {
+				o.founders = o.founders.With(n.ID)
+			}
+		}()
 		return c.Member.Bootstrap(c.Context, c.Absent.List()...)
 	})
 	return err == nil

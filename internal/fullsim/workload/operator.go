@@ -24,6 +24,8 @@ type operator struct {
 	removalRepeated bool            // see oracle.Membership.Removing
 	fewContacts     paxos.Addresses // see listOnly
 	moves           [paxos.MaxAddress + 1]int
+
+	founders paxos.Addresses // the nodes that have created a cluster, perhaps not durably
 }
 
 // perform runs a procedure until it ends.
