@@ -73,7 +73,12 @@ func TestDeadlockedStepIsReported(t *testing.T) {
 func TestProgressingWorkIsNotReported(t *testing.T) {
 	var steps atomic.Uint64
 	sampled := fakeCPU(t, func() time.Duration { return time.Duration(steps.Add(1)) * time.Hour })
-	require.NoError(t, Watch{Patience: short}.Do(&steps, func() { <-sampled }))
+	done := false
+	require.NoError(t, Watch{Patience: short}.Do(&steps, func() {
+		<-sampled
+		done = true
+	}))
+	assert.True(t, done)
 }
 
 // A process that waits for a disk, or is suspended, uses no CPU time.

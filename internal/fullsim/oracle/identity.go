@@ -15,15 +15,16 @@ import (
 type Identity struct {
 	checker
 	clusterID      string
-	bootstrapped   bool                  // a call of Bootstrap has succeeded
-	foreignBallots map[paxos.Ballot]bool // those with which strangers have campaigned
-	foreignDisks   map[paxos.DiskID]bool // those on which they have run
+	bootstrapped   bool                           // a call of Bootstrap has succeeded
+	foreignBallots map[paxos.Ballot]bool          // those with which strangers have campaigned
+	foreignDisks   map[paxos.DiskID]paxos.Address // the stranger that has run on each
 }
 
 func newIdentity(c checker) *Identity {
 	o := &Identity{}
 	c.On.NewCluster.Do(func() {
-		*o = Identity{checker: c, foreignBallots: map[paxos.Ballot]bool{}, foreignDisks: map[paxos.DiskID]bool{}}
+		*o = Identity{checker: c, foreignBallots: map[paxos.Ballot]bool{},
+			foreignDisks: map[paxos.DiskID]paxos.Address{}}
 	})
 	c.On.CallEnded.Do(o.checkBootstrap)
 	c.On.Sampled.Do(o.checkStatus)
@@ -95,9 +96,9 @@ func (o *Identity) recordBallots(f env.Frame) {
 // checkStranger checks that a stranger keeps its own data, and follows no node of the first
 // cluster.
 func (o *Identity) checkStranger(s *env.Server) {
-	o.foreignDisks[s.Node.Disk.ID] = true
+	o.foreignDisks[s.Node.Disk.ID] = s.Node.ID
 	for _, v := range s.Node.Disk.Synced.State.Voters {
-		if v.Disk != 0 && !o.foreignDisks[v.Disk] {
+		if v.Disk != 0 && o.foreignDisks[v.Disk] != v.Address {
 			o.violate(propertyIdentity, "the data directory of a second cluster at %v was overwritten", s.Node)
 		}
 	}
