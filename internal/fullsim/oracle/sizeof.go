@@ -85,7 +85,8 @@ type field struct {
 
 func (l *layout) hasPointers() bool { return l.kind != reflect.Invalid }
 
-var layouts sync.Map // by reflect.Type
+// layouts caches the results of layoutOf.
+var layouts sync.Map // map[reflect.Type]*layout
 
 func layoutOf(t reflect.Type) *layout {
 	l, ok := layouts.Load(t)

@@ -24,8 +24,8 @@ type Env struct {
 	// the calls of one turn.
 	ManyCalls bool
 
-	// Decode stands in for member.ReadFrame, and has its type. The simulator decodes each frame when
-	// it is sent, and so need not pay for that again.
+	// Decode replaces member.ReadFrame, and has its type. It lets the simulator reuse the parts
+	// that it decoded when the frame was sent.
 	Decode any
 
 	// Record starts a journal.
