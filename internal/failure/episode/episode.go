@@ -28,11 +28,7 @@ type player struct {
 
 // play yields the acts of the run.
 func (p *player) play(yield func(sim.Act) bool) {
-	defer func() {
-		if r := recover(); r != nil && r != (runEnded{}) {
-			panic(r)
-		}
-	}()
+	defer ignoreRunEnded()
 	p.yield, p.nodes, p.random = yield, p.view.Members(), rand.New(&p.source)
 	for _, a := range p.plan.Cluster.Acts {
 		p.do(a)
@@ -74,6 +70,13 @@ func (p *player) play(yield func(sim.Act) bool) {
 
 // runEnded is the panic with which do leaves the episodes if the run ends before they do.
 type runEnded struct{}
+
+// ignoreRunEnded recovers from that panic. It must be deferred directly.
+func ignoreRunEnded() {
+	if r := recover(); r != nil && r != (runEnded{}) {
+		panic(r)
+	}
+}
 
 // do returns when the simulator has carried out the act.
 func (p *player) do(a sim.Act) {

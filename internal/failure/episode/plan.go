@@ -12,6 +12,9 @@
 // Ordinary plans aim at variety, to find a first wrong step. Adversarial plans keep a slot
 // contested and then challenge its decision, to turn a wrong step into a response that a client can
 // see.
+//
+// A plan plays one episode after another, so a read, a snapshot, a membership change and an
+// election seldom overlap. A [Walk] has no episodes, and makes them overlap all the time.
 package episode
 
 import (
