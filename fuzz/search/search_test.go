@@ -104,10 +104,13 @@ func TestLongShrinkOnSmallerClusters(t *testing.T) {
 	}
 	assert.LessOrEqual(t, small.Weight, random.Weight, "breadth-first search must do no worse than random search")
 
-	first, spent, err := searchClusters(t.Context(), r.Schedule, smallClusters, "Liveness", 10_000)
+	reported := 0
+	goal := shrink.Options{Property: "Liveness", Progress: func(r shrink.Result) { reported = r.Spent }}
+	first, spent, err := searchClusters(t.Context(), r.Schedule, smallClusters, afterSpending(goal, 7), 10_000)
 	require.NoError(t, err)
 	assert.Empty(t, first)
 	assert.Greater(t, spent, 10_000)
+	assert.Equal(t, 7+spent, reported, "a search without success shows progress, too")
 }
 
 // pliant is an Acceptor that forgets its promise when it receives a Prepare of a lower ballot.
