@@ -23,42 +23,45 @@ func Report(t interface {
 	Fatalf(format string, args ...any)
 }, o *runs.Outcome, s runs.Schedule) {
 	t.Helper()
-	t.Fatalf("%s", investigate(&s, o, quickBudget, quickBudget))
+	t.Fatalf("%s", investigateQuickly(&s, o))
 }
 
-// investigate returns the report on a failing run: that of the schedule, or of the outcome's
-// scenario if s is nil. See triage.Failure for the budgets.
-func investigate(s *runs.Schedule, o *runs.Outcome, shrinkBudget, harmBudget int) string {
+func investigateQuickly(s *runs.Schedule, o *runs.Outcome) string {
+	return investigate(triage.Failure{Outcome: o, Schedule: s, ShrinkBudget: quickBudget, HarmBudget: quickBudget})
+}
+
+// investigate saves the result of the investigation, and returns the report.
+func investigate(failure triage.Failure) string {
+	o, s := failure.Outcome, failure.Schedule
 	unsaved := func(err error) string {
 		if s == nil {
 			return fmt.Sprintf("%s\nnot saved: %v\n%s", o.Failure(), err, o.Command())
 		}
 		return fmt.Sprintf("%s\nnot saved: %v\n%v", o.Failure(), err, s)
 	}
-	root, err := moduleRoot()
+	dir, err := outDir()
 	if err != nil {
 		return unsaved(err)
 	}
-	failure := triage.Failure{
-		Outcome: o, Schedule: s, Origin: "found by a fuzzer", ShrinkBudget: shrinkBudget, HarmBudget: harmBudget,
-	}
+	failure.Origin = "found by a fuzzer"
 	file, err := failure.Investigate(context.Background())
 	if err != nil {
 		return unsaved(err)
 	}
-	path, err := file.SaveFound(filepath.Join(root, "histories", "out"))
+	path, err := file.SaveFound(dir)
 	if err != nil {
 		return unsaved(err)
 	}
 	return triage.Report(file, path, "go run ./checker/cmd/check")
 }
 
-// moduleRoot returns the nearest directory with a go.mod, from the working directory upwards.
-func moduleRoot() (string, error) {
+// outDir returns histories/out in the nearest directory with a go.mod, from the working directory
+// upwards.
+func outDir() (string, error) {
 	dir, err := os.Getwd()
 	for err == nil {
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			return dir, nil
+			return filepath.Join(dir, "histories", "out"), nil
 		}
 		parent := filepath.Dir(dir)
 		if parent == dir {

@@ -5,9 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
-
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
@@ -51,15 +48,22 @@ func (c *cluster) applyEffects(a paxos.Address) {
 	for _, w := range c.out.Writes {
 		before := c.disks[a]
 		c.disks[a].Apply(w)
-		require.False(c.t, c.disks[a].BallotNum.Less(before.BallotNum), "%v promises %v after %v",
-			a, c.disks[a].BallotNum, before.BallotNum)
-		require.False(c.t, c.disks[a].Scouted.Less(before.Scouted), "%v scouts at %v after %v", a,
-			c.disks[a].Scouted, before.Scouted)
-		require.GreaterOrEqual(c.t, c.disks[a].Slot, before.Slot)
+		switch after := &c.disks[a]; {
+		case after.BallotNum.Less(before.BallotNum):
+			c.t.Fatalf("%v promises %v after %v", a, after.BallotNum, before.BallotNum)
+		case after.Scouted.Less(before.Scouted):
+			c.t.Fatalf("%v scouts at %v after %v", a, after.Scouted, before.Scouted)
+		case after.Slot < before.Slot:
+			c.t.Fatalf("%v writes a checkpoint of slot %v after one of %v", a, after.Slot, before.Slot)
+		}
 	}
-	if acceptor := c.nodes[a].Acceptor; acceptor != nil {
-		require.Equal(c.t, c.disks[a].BallotNum, acceptor.BallotNum, "%v: the promise differs between disk and memory", a)
-		require.Equal(c.t, c.disks[a].Accepted.String(), acceptor.Accepted.String(), "%v: the votes differ between disk and memory", a)
+	if acceptor, disk := c.nodes[a].Acceptor, &c.disks[a]; acceptor != nil {
+		if disk.BallotNum != acceptor.BallotNum {
+			c.t.Fatalf("%v: the promise is %v on disk, and %v in memory", a, disk.BallotNum, acceptor.BallotNum)
+		}
+		if onDisk, inMemory := disk.Accepted.String(), acceptor.Accepted.String(); onDisk != inMemory {
+			c.t.Fatalf("%v: the votes are %s on disk, and %s in memory", a, onDisk, inMemory)
+		}
 	}
 	for _, e := range c.out.Messages {
 		if int(e.To) < len(c.nodes) { // a forged state may name other members
@@ -145,5 +149,7 @@ func TestForgedMessagesReachTheRoles(t *testing.T) {
 		}
 		accepted += newCluster(t).run(input)
 	}
-	assert.Greater(t, accepted, 200)
+	if accepted <= 200 {
+		t.Errorf("only %d forged messages were accepted", accepted)
+	}
 }

@@ -17,6 +17,7 @@ import (
 	"multipaxos/fuzz/shrink"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/failure/triage"
+	"multipaxos/internal/text/progress"
 )
 
 // harmless says why a mutant cannot violate an invariant or stall a simulated cluster. Its saved
@@ -134,6 +135,7 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outcome) (*filed.File, error) {
 	o.Again = "go run ./checker/cmd/check dev gallery " + bug.ID
 	failure := triage.Failure{Outcome: o, Bug: bug.ID, Schedule: &s, Scripted: true, ShrinkBudget: shrink.Budget / 16}
+	failure.NewBar = func(name string, total int) triage.Bar { return progress.New(name, total) }
 	if strings.HasPrefix(bug.Breaks, "liveness") || harmless[bug.ID] != "" {
 		failure.HarmBudget = search.HarmBudget / 16
 	}

@@ -117,6 +117,31 @@ func TestSoakFindsAcceptorThatSkipsWrites(t *testing.T) {
 	assert.FileExists(t, files.Ladder)
 }
 
+// A seed fails if only its extra run does, and the statistics leave that run out.
+func TestSoakReportsFailingExtraRun(t *testing.T) {
+	const first = 1 << 20
+	options := SoakOptions{First: first, Last: first + 2, Workers: 1, KeepGoing: true}
+	options.Scenario = func(seed uint64) Scenario {
+		return Scenario{Machine: "kv", Nodes: 1, Clients: 1, Operations: 2, Seed: seed}
+	}
+	without, err := Soak(t.Context(), options)
+	require.NoError(t, err)
+
+	options.Extra = func(s Scenario) (*Outcome, error) {
+		extra := s.Cluster()
+		if s.Seed > first {
+			extra.Roles = testkit.Plants["forgetful"]
+		}
+		return extra.Run(nil)
+	}
+	with, err := Soak(t.Context(), options)
+	require.NoError(t, err)
+	assert.Equal(t, map[string]int{Refinement: 2}, with.Failures)
+	assert.Equal(t, uint64(first+1), with.Failure.Seed)
+	assert.Equal(t, without.Runs, with.Runs)
+	assert.Equal(t, without.Total, with.Total)
+}
+
 // Every description of a failure begins with the first step that the specification forbids.
 func TestFailureStartsWithWrongStep(t *testing.T) {
 	for seed := range uint64(200) {

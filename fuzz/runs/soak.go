@@ -127,6 +127,10 @@ type SoakOptions struct {
 	Workers     int    // number of concurrent runs
 	KeepGoing   bool   // continue after a failure
 	Progress    func(SoakResult)
+
+	// Extra, unless it is nil, does a second run for each scenario that passes. If that fails, so
+	// does the seed. The result's statistics cover only the scenarios.
+	Extra func(Scenario) (*Outcome, error)
 }
 
 // soakGC is the GOGC of a soak, whose runs allocate much and keep little. It saves a third of the
@@ -158,12 +162,20 @@ func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 				scenario := o.Scenario(seed)
 				scenario.Watch.Hurry = ctx.Done()
 				outcome, err := scenario.Run(nil, nil)
+				last := outcome
+				if err == nil && outcome.Failure() == "" && o.Extra != nil {
+					last, err = o.Extra(scenario)
+				}
+
 				mutex.Lock()
 				if err != nil {
 					problem = cmp.Or(problem, err)
 					stop()
-				} else if total.add(outcome) && !o.KeepGoing {
-					stop()
+				} else {
+					total.add(outcome)
+					if total.addFailure(seed, last) && !o.KeepGoing {
+						stop()
+					}
 				}
 				if o.Progress != nil {
 					o.Progress(total)
@@ -179,8 +191,8 @@ func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 	return total, problem
 }
 
-// add counts a run and reports whether it failed.
-func (r *SoakResult) add(o *Outcome) bool {
+// add adds a run to the statistics.
+func (r *SoakResult) add(o *Outcome) {
 	r.Runs++
 	t, s := &r.Total, o.Stats
 	t.Steps += s.Steps
@@ -215,10 +227,21 @@ func (r *SoakResult) add(o *Outcome) bool {
 		r.waits = Waits{}
 	}
 	r.waits.add(o.History)
+}
+
+// addFailure counts a run of the seed if it failed, and reports whether it did.
+func (r *SoakResult) addFailure(seed uint64, o *Outcome) bool {
 	if o.Failure() == "" {
 		return false
 	}
-	o.Watch.Hurry = nil // the scenario may be run again after the soak's context has ended
+
+	// The run may be repeated after the soak's context has ended.
+	o.Watch.Hurry = nil
+	if o.Schedule != nil {
+		o.Schedule.Watch.Hurry = nil
+		o.Seed = seed // a schedule's own seed has only 16 bits
+	}
+
 	property, _, _ := strings.Cut(o.Failure(), ":")
 	r.Failures[property]++
 	if r.Failure == nil || o.Seed < r.Failure.Seed {

@@ -1,0 +1,41 @@
+package zoo
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/linear"
+	"multipaxos/fuzz/filed"
+)
+
+// With a bug in the protocol, many seeds of the fuzz targets fail. The test binary prints one
+// report and saves one run, whose short history is not linearizable.
+func TestMutantsGiveOneReport(t *testing.T) {
+	binary, err := BuildTestTogether(t.Context(), "../..", t.TempDir(), "./fuzz")
+	require.NoError(t, err)
+	root := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))
+	require.NoError(t, os.CopyFS(filepath.Join(root, "testdata"), os.DirFS("../testdata")))
+	cmd, err := binary.Command(t.Context(), "promise-skips-slot", "-test.run", "^Fuzz(Schedule|Restart)$")
+	require.NoError(t, err)
+	cmd.Dir = root
+	output, err := cmd.CombinedOutput()
+	require.Error(t, err)
+	assert.Greater(t, strings.Count(string(output), "    --- FAIL: "), 1, "%s", output)
+	assert.Equal(t, 1, strings.Count(string(output), "Porcupine page: "), "%s", output)
+	assert.Regexp(t, `(?s)\nFAILED Refinement: .* replay \S+unshrunk-\w+\.txt\nfuzz: shrinking`, string(output),
+		"the failure is reported before it is shrunk")
+
+	saved, _, err := filed.ReadGallery(filepath.Join(root, "histories", "out"))
+	require.NoError(t, err)
+	require.Len(t, saved, 1)
+	history, err := linear.Read(strings.NewReader(saved[0].History), "history")
+	require.NoError(t, err)
+	assert.LessOrEqual(t, len(history.Operations()), 8)
+	assert.Equal(t, linear.Violation, linear.Porcupine(history, linear.Options{KeepPending: true}))
+}
