@@ -81,9 +81,10 @@ func removeCommand() *cli.Command {
 		Name:      "remove",
 		Usage:     "remove a node from the cluster, whether or not it is running",
 		ArgsUsage: "NODE",
-		Description: `When the command returns, the other nodes no longer need this one, so stop its process. If it is an
-initial member, keep its section in the configuration, with removed = true in place of its addresses.
-It can rejoin with an empty data directory. A learner is not a member, so just stop it.`,
+		Description: `When the command returns, the other nodes no longer need this one, so stop its process. Started with
+an empty data directory, it would join again. To prevent that, put removed = true in place of its
+addresses in the configuration, and restart the members. Never delete the section of an initial
+member. A learner is not a member, so just stop it.`,
 		Flags: clientFlags(30*time.Second, &cli.BoolFlag{Name: "force",
 			Usage: "skip this command's check that a quorum remains; the server still makes its own"}),
 		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {
