@@ -2,7 +2,8 @@ package command
 
 import (
 	"os"
-	"path/filepath"
+
+	"multipaxos/internal/system/ospath"
 )
 
 // makeIgnoredDir creates a directory for keys or data. It leaves an existing one alone, which may
@@ -20,7 +21,7 @@ func makeIgnoredDir(dir string, mode os.FileMode) error {
 
 // keepOutOfGit makes git ignore a directory, in case it is within a repository.
 func keepOutOfGit(dir string) {
-	if path := filepath.Join(dir, ".gitignore"); !exists(path) {
+	if path := ospath.Join(dir, ".gitignore"); !exists(path) {
 		_ = os.WriteFile(path, []byte("*\n"), 0o644) // The writes that matter report the same error.
 	}
 }

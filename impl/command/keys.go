@@ -23,6 +23,7 @@ import (
 	"multipaxos/impl/transport"
 	"multipaxos/internal/server/pki"
 	"multipaxos/internal/system/atomicfile"
+	"multipaxos/internal/system/ospath"
 )
 
 const (
@@ -103,21 +104,21 @@ func runKeys(_ context.Context, c *cli.Command) error {
 // certificates returns the files of a node, of defaultClient, or of "ca".
 func (c *config) certificates(name string) *transport.Files {
 	return &transport.Files{
-		CA:   filepath.Join(c.Keys, "ca.pem"),
-		Cert: filepath.Join(c.Keys, name+".pem"),
-		Key:  filepath.Join(c.Keys, name+".key"),
+		CA:   ospath.Join(c.Keys, "ca.pem"),
+		Cert: ospath.Join(c.Keys, name+".pem"),
+		Key:  ospath.Join(c.Keys, name+".key"),
 	}
 }
 
 // clientCertificates returns the files of a named client.
 func (c *config) clientCertificates(name string) *transport.Files {
-	return c.certificates(filepath.Join("clients", name))
+	return c.certificates(ospath.Join("clients", name))
 }
 
 // replacedCertificates returns the file that collects the predecessors of a certificate. They stay
 // valid until they expire, so a revocation must include them.
 func replacedCertificates(files *transport.Files) string {
-	return filepath.Join(filepath.Dir(files.Cert), "replaced", filepath.Base(files.Cert))
+	return ospath.Join(ospath.Dir(files.Cert), "replaced", filepath.Base(files.Cert))
 }
 
 // certificateHosts returns the names under which peers and clients reach a node.
@@ -242,7 +243,7 @@ var errNoAuthorityKey = errors.New("ca.key is missing: run this command where it
 // addExistingClients adds the named clients in the keys directory, so that they are renewed too. A
 // client whose certificate was revoked through a file stays revoked.
 func (k *keyWriter) addExistingClients(clients map[string]transport.Role) error {
-	entries, err := os.ReadDir(filepath.Join(k.Keys, "clients"))
+	entries, err := os.ReadDir(ospath.Join(k.Keys, "clients"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -316,7 +317,7 @@ func archiveCertificate(files *transport.Files) error {
 	path := replacedCertificates(files)
 	earlier, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = os.MkdirAll(filepath.Dir(path), 0o700)
+		err = os.MkdirAll(ospath.Dir(path), 0o700)
 	}
 	if err != nil {
 		return err
@@ -349,7 +350,7 @@ func replacementReason(authorities *pki.Bundle, files *transport.Files, hosts []
 
 // writePair writes a certificate or public key, and its private key.
 func (k *keyWriter) writePair(public, private string, publicData, privateData []byte, reason string) error {
-	if err := os.MkdirAll(filepath.Dir(private), 0o700); err != nil {
+	if err := os.MkdirAll(ospath.Dir(private), 0o700); err != nil {
 		return err
 	}
 	if err := atomicfile.WriteFile(private, privateData, 0o600); err != nil {

@@ -13,6 +13,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/server/pki"
 	"multipaxos/internal/system/atomicfile"
+	"multipaxos/internal/system/ospath"
 )
 
 // revoke adds certificates and their predecessors to the revocation list in ca.pem. A client that
@@ -102,7 +103,7 @@ func (k *keyWriter) certificatesOf(name string) (certs []*x509.Certificate, obso
 // order of their issue.
 func (k *keyWriter) allReplaced() (map[string][]*x509.Certificate, error) {
 	certs := map[string][]*x509.Certificate{}
-	for _, dir := range []string{filepath.Join(k.Keys, "replaced"), filepath.Join(k.Keys, "clients", "replaced")} {
+	for _, dir := range []string{ospath.Join(k.Keys, "replaced"), ospath.Join(k.Keys, "clients", "replaced")} {
 		entries, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
@@ -111,7 +112,7 @@ func (k *keyWriter) allReplaced() (map[string][]*x509.Certificate, error) {
 			if filepath.Ext(entry.Name()) != ".pem" {
 				continue
 			}
-			file, err := pki.Read(filepath.Join(dir, entry.Name()))
+			file, err := pki.Read(ospath.Join(dir, entry.Name()))
 			if err != nil {
 				return nil, err
 			}

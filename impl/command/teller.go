@@ -9,13 +9,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"multipaxos/internal/server/pki"
+	"multipaxos/internal/system/ospath"
 )
 
-func (c *config) tellerKey() string    { return filepath.Join(c.Keys, "teller.key") }
-func (c *config) tellerPublic() string { return filepath.Join(c.Keys, "teller.pub") }
+func (c *config) tellerKey() string    { return ospath.Join(c.Keys, "teller.key") }
+func (c *config) tellerPublic() string { return ospath.Join(c.Keys, "teller.pub") }
 
 // ensureTeller creates the teller's key pair, unless a cluster may already exist. That cluster
 // would reject deposits signed with a new key.
@@ -37,7 +37,11 @@ func (k *keyWriter) ensureTeller() error {
 		return k.writePublic(public, data, "")
 	}
 	for _, a := range k.nodes() {
-		for _, path := range []string{filepath.Join(k.Data, a.String()), k.certificates(a.String()).Cert} {
+		dir, err := k.dataDir(a)
+		if err != nil {
+			return err
+		}
+		for _, path := range []string{dir, k.certificates(a.String()).Cert} {
 			if exists(path) {
 				return fmt.Errorf("the teller's key is missing from %s, but %s shows that the cluster exists: "+
 					"restore teller.pub and teller.key, or remove that to start a new cluster", k.Keys, path)

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"multipaxos/internal/system/ospath"
 )
 
 // In returns the sorted paths below dir that match a slash-separated pattern. Unlike
@@ -13,7 +15,7 @@ import (
 func In(dir, pattern string) ([]string, error) {
 	names, err := fs.Glob(os.DirFS(cmp.Or(dir, ".")), pattern)
 	for i, name := range names {
-		names[i] = filepath.Join(dir, filepath.FromSlash(name))
+		names[i] = ospath.Join(dir, filepath.FromSlash(name))
 	}
 	return names, err
 }
