@@ -22,6 +22,9 @@ import (
 
 const deadURL = "http://127.0.0.1:1" // Nothing listens there on the in-memory network.
 
+// startAt makes a client try a server first.
+func (c *Client) startAt(index int) { c.state().current.Store(int64(index)) }
+
 // serveLossy executes requests and drops the responses.
 func (e *env) serveLossy(m Member) string {
 	h := Handler(m, discardLog)
@@ -37,7 +40,7 @@ func TestClientExecutesOnceAcrossFailingServers(t *testing.T) {
 		proxy := e.serveFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "denied", http.StatusForbidden) })
 		c := e.client(deadURL, proxy, e.serveLossy(m), e.serve(m))
 		for i := range 5 {
-			c.current = i
+			c.startAt(i)
 			output, err := c.Execute(t.Context(), "transfer alice bob 5")
 			require.NoError(t, err)
 			require.Equal(t, fmt.Sprintf("ok %d %d", 95-5*i, 105+5*i), output)
@@ -83,7 +86,7 @@ func TestClientErrorsSayWhetherTheRequestMayHaveExecuted(t *testing.T) {
 func TestClientOpensNewSessionAfterExpiry(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		c := e.client(e.serve(newBank()))
-		c.session = 12345
+		c.state().sessions.idle = []*session{{id: 12345}}
 		_, err := c.Execute(t.Context(), "transfer alice bob 5")
 		require.ErrorIs(t, err, member.ErrUnknown)
 		output, err := c.Execute(t.Context(), "transfer alice bob 5")
@@ -220,7 +223,7 @@ func TestRefusalAfterAHiddenRetryLeavesTheOutcomeUnknown(t *testing.T) {
 // Otherwise calls with a short deadline would never get past a server that hangs.
 func TestNextCallStartsAtTheNextServer(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
-		c := e.client("http://"+e.listen().Addr().String(), e.serve(newBank()))
+		c := e.client(e.silentURL(), e.serve(newBank()))
 		_, err := c.Read(e.within(initialAttemptTimeout/2), "get-balance bob")
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		_, err = c.Read(e.within(initialAttemptTimeout/2), "get-balance bob")

@@ -27,9 +27,11 @@ func (c *Client) endpoints() []string {
 	return c.Endpoints
 }
 
-func (c *Client) onProgress() func() {
-	if c.OnProgress == nil {
-		return c.Heard
+func (c *Client) reportProgress() {
+	switch {
+	case c.OnProgress != nil:
+		c.OnProgress()
+	case c.Heard != nil:
+		c.Heard()
 	}
-	return c.OnProgress
 }

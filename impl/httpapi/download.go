@@ -8,11 +8,11 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 )
 
-// downloadIdleTimeout is how long a server may neither send data nor respond to a probe.
+// downloadIdleTimeout is how long a download that has begun may stall. It is generous, because no
+// other server can continue that download.
 const downloadIdleTimeout = 15 * time.Second
 
 var errDownloadStalled = errors.New("download stalled: the server stopped sending")
@@ -31,7 +31,8 @@ type State struct {
 
 // Read reads the next part of the state.
 func (s *State) Read(b []byte) (int, error) {
-	s.progress()
+	s.watchdog.Reset(downloadIdleTimeout)
+	s.onProgress()
 	n, err := s.body.Read(b)
 	s.watchdog.Stop() // A slow consumer is not the server's fault.
 	if err != nil && err != io.EOF && s.ctx.Err() != nil {
@@ -45,13 +46,6 @@ func (s *State) Close() error {
 	s.watchdog.Stop()
 	s.cancel(nil)
 	return s.body.Close()
-}
-
-func (s *State) progress() {
-	s.watchdog.Reset(downloadIdleTimeout)
-	if s.onProgress != nil {
-		s.onProgress()
-	}
 }
 
 // OpenSnapshot starts to download the state machine's snapshot, which includes every command that
@@ -76,17 +70,29 @@ func (c *Client) OpenLocalBackup(ctx context.Context) (s *State, err error) {
 }
 
 func (c *Client) download(ctx context.Context, path, accept string) (s *State, err error) {
-	err = c.retry(ctx, func(server string) (mayHaveEffect bool, err error) {
-		s, err = c.downloadFrom(ctx, server, path, accept)
+	refused := map[string]bool{}
+	err = c.retry(ctx, func(server string, timeout time.Duration) (mayHaveEffect bool, err error) {
+		// Servers without a quorum stay alive and refuse again and again, which is no progress.
+		onAlive := c.reportProgress
+		if refused[server] {
+			onAlive = func() {}
+		}
+		s, err = c.downloadFrom(ctx, server, path, accept, timeout, onAlive)
+		if _, ok := err.(*Refusal); ok {
+			refused[server] = true
+		}
 		return false, err
 	})
 	return s, err
 }
 
-func (c *Client) downloadFrom(ctx context.Context, server, path, accept string) (_ *State, err error) {
-	s := &State{body: http.NoBody, onProgress: c.onProgress()}
+// downloadFrom waits for a server to prepare the state, unless it is silent for the timeout. It
+// calls onAlive whenever the server responds to a probe.
+func (c *Client) downloadFrom(ctx context.Context, server, path, accept string, timeout time.Duration,
+	onAlive func()) (_ *State, err error) {
+	s := &State{body: http.NoBody, onProgress: c.reportProgress}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
-	s.watchdog = time.AfterFunc(downloadIdleTimeout, func() { s.cancel(errDownloadStalled) })
+	s.watchdog = time.AfterFunc(timeout, func() { s.cancel(errDownloadStalled) })
 	defer func() {
 		if err != nil {
 			s.Close()
@@ -98,9 +104,15 @@ func (c *Client) downloadFrom(ctx context.Context, server, path, accept string) 
 	}
 	request.Header.Set("Accept", accept)
 	request.Header.Set("User-Agent", "multipaxos") // Go's default would select interim responses.
-	stopProbing := c.probe(s.ctx, server, s.progress)
+	stopProbing := c.keepProbing(s.ctx, server, timeout, func() {
+		s.watchdog.Reset(timeout)
+		onAlive()
+	})
 	response, err := c.httpClient().Do(request)
 	stopProbing()
+	if err != nil && context.Cause(s.ctx) == errDownloadStalled {
+		return nil, fmt.Errorf("%s has been silent for %v", server, timeout)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -118,31 +130,6 @@ func (c *Client) downloadFrom(ctx context.Context, server, path, accept string) 
 	}
 	s.watchdog.Stop()
 	return s, nil
-}
-
-// probe calls alive whenever a server responds to a periodic request, until stop is called. A
-// server that is alive either completes a snapshot or gives up. Interim responses would show the
-// same, but some proxies mistake them for the final one.
-func (c *Client) probe(ctx context.Context, server string, alive func()) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var prober sync.WaitGroup
-	prober.Go(func() {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(progressInterval):
-			}
-			err := c.Send(ctx, server, http.MethodGet, "/healthz/live", "", nil, new(any))
-			if _, refused := err.(*Refusal); err == nil || refused {
-				alive()
-			}
-		}
-	})
-	return func() {
-		cancel()
-		prober.Wait()
-	}
 }
 
 // Snapshot returns the state machine's snapshot. Use OpenSnapshot for a large state.

@@ -74,7 +74,8 @@ func repeat(ctx context.Context, pause time.Duration, random *rand.Rand, action 
 }
 
 // runCalmPhase runs new clients without faults, so that nothing excuses a timeout or an unavailable
-// node. With TLS, one of them is an application, and another loses its certificate.
+// node. With TLS, one of them is an application, and another loses its certificate. Two goroutines
+// share the third.
 func (c *faultCluster) runCalmPhase(firstClient int) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Second)
 	defer cancel()
@@ -82,6 +83,10 @@ func (c *faultCluster) runCalmPhase(firstClient int) {
 	defer wg.Wait()
 	for i := range 3 {
 		client := c.newClient(firstClient+i, i == 0 && c.ca != nil)
+		if i == 2 {
+			other := client.share()
+			wg.Go(func() { repeat(ctx, 100*time.Millisecond, other.random, other.runRandomOperation) })
+		}
 		wg.Go(func() { repeat(ctx, 100*time.Millisecond, client.random, client.runRandomOperation) })
 		if i == 1 && c.ca != nil {
 			time.Sleep(200 * time.Millisecond)
@@ -96,8 +101,9 @@ func (c *faultCluster) runFaultPhase() {
 	defer cancel()
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for i := range 4 {
-		client := c.newClient(i+1, i == 0 && c.ca != nil)
+	shared := c.newClient(2, false)
+	clients := []*testClient{c.newClient(1, c.ca != nil), shared, shared.share(), shared.share(), c.newClient(3, false)}
+	for _, client := range clients {
 		wg.Go(func() { repeat(ctx, 200*time.Millisecond, client.random, client.runRandomOperation) })
 	}
 	// The other clients spend a partition waiting, but it takes frequent requests to catch a stale
@@ -206,7 +212,7 @@ func (c *faultCluster) bootstrap(byRequest bool) {
 	if byRequest {
 		var err error
 		client := c.newClient(30, false)
-		client.current = len(c.nodes) - 1 // A learner must pass the request on.
+		client.startAt(len(c.nodes) - 1) // A learner must pass the request on.
 		id, err = client.Bootstrap(c.t.Context())
 		require.NoError(c.t, err)
 	}
@@ -281,7 +287,8 @@ func (c *faultCluster) newClient(id int, restricted bool) *testClient {
 	}
 	c.t.Cleanup(httpTransport.CloseIdleConnections)
 	client.transport = &checkedTransport{RoundTripper: httpTransport, client: client, routes: map[string]bool{}}
-	client.Client = &Client{HTTP: &http.Client{Transport: client.transport}, current: id}
+	client.Client = &Client{HTTP: &http.Client{Transport: client.transport}}
+	client.startAt(id)
 	for _, n := range c.nodes {
 		client.Endpoints = append(client.Endpoints, scheme+n.host()+":8000")
 	}

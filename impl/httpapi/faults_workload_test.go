@@ -89,6 +89,13 @@ type testClient struct {
 	ownSession, ownSeq uint64
 }
 
+// share returns a testClient for another goroutine, with the same Client and certificate.
+func (c *testClient) share() *testClient {
+	other := *c
+	other.random, other.ownSession = rand.New(rand.NewPCG(c.seed, c.random.Uint64())), 0
+	return &other
+}
+
 func (c *testClient) runRandomOperation() {
 	total := 0
 	for _, op := range workload {
@@ -285,7 +292,7 @@ func (c *testClient) staleness() time.Duration {
 func (c *testClient) read(ctx context.Context) error {
 	stale, name := c.staleness(), fmt.Sprint("q", c.random.Uint32())
 	floor := c.oracle.acknowledged(stale)
-	c.current = c.random.IntN(len(c.Endpoints))
+	c.startAt(c.random.IntN(len(c.Endpoints)))
 	output, err := c.ReadWithin(ctx, "echo "+name, stale)
 	if assert.NotErrorIs(c.t, c.retried(ctx, err), member.ErrUnknown); err == nil {
 		c.oracle.recordRead(c.parseEcho(output, name, nil), floor, stale == 0)
@@ -307,7 +314,7 @@ func (c *testClient) balance(ctx context.Context) error {
 func (c *testClient) snapshot(ctx context.Context) (err error) {
 	floor := c.oracle.acknowledged(0)
 	var response struct{ Snapshot string }
-	switch c.current = c.random.IntN(len(c.Endpoints)); c.random.IntN(3) {
+	switch c.startAt(c.random.IntN(len(c.Endpoints))); c.random.IntN(3) {
 	case 0:
 		err = c.once(ctx, request{method: "GET", path: "/snapshot"}, &response)
 	case 1:
@@ -367,7 +374,7 @@ func (c *testClient) upgrade(ctx context.Context) error {
 }
 
 func (c *testClient) bootstrapAgain(ctx context.Context) error {
-	c.current = c.random.IntN(len(c.Endpoints))
+	c.startAt(c.random.IntN(len(c.Endpoints)))
 	_, err := c.Bootstrap(ctx)
 	return c.expectRefusal(c.retried(ctx, err), http.StatusConflict, http.StatusForbidden)
 }

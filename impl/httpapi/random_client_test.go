@@ -31,7 +31,7 @@ import (
 func TestRandomClient(t *testing.T) {
 	seeded.Test{First: *firstSeed, Seeds: 40, Short: 8, Situations: []string{
 		"success after a retry", "refusal after an unknown outcome", "deadline", "longest timeout", "session expired",
-		"slow snapshot", "silent server", "stalled download", "slow consumer",
+		"slow snapshot", "silent server", "stalled download", "slow consumer", "silent before a bootstrap",
 	}}.Run(t, func(t *testing.T, r *seeded.Run) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &clientTest{t: t, Run: r, endpoints: []string{"http://a", "http://b", "http://c"}[:1+r.IntN(3)]}
@@ -57,8 +57,9 @@ type clientTest struct {
 	seq       uint64
 	failures  int // the percentage of attempts that fail
 
-	ctx   context.Context
-	calls []*expectedCall // those that the method still has to make
+	ctx           context.Context
+	calls         []*expectedCall // those that the method still has to make
+	bootstrapping bool
 
 	mu         sync.Mutex
 	openBodies int
@@ -82,6 +83,7 @@ type expectedCall struct {
 	succeeded  func()
 
 	attempts  int
+	probed    bool // the server of this attempt has responded to the probe before a bootstrap
 	lastEnd   time.Time
 	unknown   bool   // an attempt may have taken effect
 	reason    string // of the last failure that explains something, if it has a text
@@ -143,7 +145,9 @@ func (s *clientTest) step() {
 		count := s.IntN(3)
 		*call = expectedCall{request: "POST /init" + []string{"", "?absent=N2", "?absent=N2&absent=N3"}[count],
 			minTimeout: 20 * time.Second, response: `{"cluster_id": "id"}`}
+		s.bootstrapping = true
 		got, err = c.Bootstrap(ctx, []paxos.Address{2, 3}[:count]...)
+		s.bootstrapping = false
 		want = "id"
 	case 7:
 		call.request = fmt.Sprint("POST /promote/", id)
@@ -231,6 +235,9 @@ func (s *clientTest) respond(code int, header http.Header, body io.Reader) *http
 
 // RoundTrip checks an attempt, and draws its outcome.
 func (s *clientTest) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/healthz/live" && s.bootstrapping {
+		return s.answerBootstrapProbe(s.calls[0], r)
+	}
 	if r.URL.Path == "/healthz/live" {
 		return s.answerProbe(r)
 	}
@@ -260,8 +267,37 @@ func (s *clientTest) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
+// attemptTimeout returns how long the server of an attempt, counted from 0, may be silent.
+func (s *clientTest) attemptTimeout(attempt int) time.Duration {
+	return min(time.Second<<min(attempt/len(s.endpoints), 4), 10*time.Second)
+}
+
+// answerBootstrapProbe sends any response, after which the request must follow, or stays silent.
+func (s *clientTest) answerBootstrapProbe(call *expectedCall, r *http.Request) (*http.Response, error) {
+	if s.ctx.Err() != nil {
+		return nil, s.ctx.Err()
+	}
+	require.Equal(s.t, s.endpoints[s.next], "http://"+r.URL.Host)
+	if call.probed = s.IntN(200) >= s.failures; call.probed {
+		return s.respond(pick(s, 200, 404, 503), nil, strings.NewReader(pick(s, "{}", "<html>"))), nil
+	}
+
+	s.Reach("silent before a bootstrap")
+	start := time.Now()
+	<-r.Context().Done()
+	if s.ctx.Err() == nil {
+		require.Equal(s.t, s.attemptTimeout(call.attempts), time.Since(start))
+		call.reason = ""
+	}
+	call.attempts++
+	call.lastEnd, s.next = time.Now(), (s.next+1)%len(s.endpoints)
+	return nil, r.Context().Err()
+}
+
 func (s *clientTest) checkAttempt(call *expectedCall, r *http.Request) {
 	t, key := s.t, ""
+	require.Equal(t, s.bootstrapping, call.probed, "a probe precedes each attempt to bootstrap")
+	call.probed = false
 	require.Zero(t, call.finalCode, "a request after a final refusal")
 	require.Equal(t, call.request, r.Method+" "+r.URL.RequestURI())
 	require.Equal(t, s.endpoints[s.next], "http://"+r.URL.Host)
@@ -286,7 +322,7 @@ func (s *clientTest) checkAttempt(call *expectedCall, r *http.Request) {
 	got, _ := r.Context().Deadline()
 	want, _ := s.ctx.Deadline()
 	if r.URL.Path != "/snapshot" {
-		timeout := min(time.Second<<min(call.attempts/len(s.endpoints), 4), 10*time.Second)
+		timeout := s.attemptTimeout(call.attempts)
 		if timeout == 10*time.Second {
 			s.Reach("longest timeout")
 		}

@@ -14,7 +14,8 @@ import (
 )
 
 // This file has the downloads of TestRandomClient. A client must wait for as long as a server shows
-// signs of life, and give up after this much silence.
+// signs of life. Until the download begins, it leaves a silent server as for any other request.
+// Afterwards, it gives up after this much silence.
 const documentedSilence = 15 * time.Second
 
 // A scriptedDownload is the body of a response to GET /snapshot.
@@ -128,11 +129,12 @@ func (s *clientTest) serveDownload(call *expectedCall, r *http.Request) (*http.R
 	err := sleepUntilDone(r.Context(), pick(s, 0, 0, 14*time.Second, 50*time.Second))
 	var silence time.Duration
 	s.update(func() { silence, s.prepared = time.Since(s.lastSign), time.Now() })
-	require.LessOrEqual(s.t, silence, documentedSilence)
+	timeout := s.attemptTimeout(call.attempts - 1)
+	require.LessOrEqual(s.t, silence, timeout)
 	if err != nil {
 		if s.ctx.Err() == nil {
 			s.Reach("silent server")
-			require.True(s.t, silence == documentedSilence && time.Since(aliveUntil) > documentedSilence-4*time.Second,
+			require.True(s.t, silence == timeout && time.Since(aliveUntil) >= timeout*3/4,
 				"the client gave up after %v of silence", silence)
 		}
 		call.reason = ""

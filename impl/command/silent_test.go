@@ -1,0 +1,122 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/httpapi"
+	"multipaxos/impl/member"
+	"multipaxos/internal/testutil/memnet"
+)
+
+// silentNodeSteps has every command that sends requests, in an order in which each can succeed. N1
+// is silent, N2 and N3 are the other members, and N4 is a learner.
+var silentNodeSteps = []struct {
+	args []string
+	code int
+	want string // in the output or the error
+}{
+	{[]string{"init", "--absent", "N1"}, 0, "created cluster"},
+	{[]string{"status"}, 0, "N1 is unreachable"},
+	{[]string{"transfer", "alice", "bob", "5"}, 0, "alice 95"},
+	{[]string{"deposit", "alice", "1"}, 0, "alice 96"},
+	{[]string{"balance", "bob"}, 0, "bob 105"},
+	{[]string{"execute", "transfer alice bob 1"}, 0, "ok 95 106"},
+	{[]string{"execute", "--read", "get-balance bob"}, 0, "ok 106"},
+	{[]string{"backup"}, 0, "bob = 106"},
+	{[]string{"backup", "--to", "-"}, 0, "\x1f\x8b"}, // gzip
+	{[]string{"backup", "--local", "N4"}, 0, "bob = 106"},
+	{[]string{"lead", "N3"}, 0, "N3 leads"},
+	{[]string{"promote", "N4"}, 0, "N4 votes"},
+	{[]string{"remove", "N1"}, 0, "N1 has left"},
+	{[]string{"upgrade"}, 2, member.ErrNoUpgrade.Error()}, // The bank has only one version.
+}
+
+// sendNoRequests lists the other commands. Of these, serve and restore run a node, and the rest
+// need no cluster.
+var sendNoRequests = []string{"example", "keys", "serve", "restore", "salvage", "inspect", "call", "simulate", "sign"}
+
+func TestEveryClientCommandMeetsASilentNode(t *testing.T) {
+	tested := map[string]bool{}
+	for _, step := range silentNodeSteps {
+		tested[step.args[0]] = true
+	}
+	for _, c := range program(io.Discard).Commands {
+		exempt := slices.Contains(sendNoRequests, c.Name)
+		assert.NotEqual(t, tested[c.Name], exempt, "add %s to either silentNodeSteps or sendNoRequests", c.Name)
+		for _, flag := range c.Flags {
+			assert.False(t, exempt && flag.Names()[0] == "timeout", "%s sends requests", c.Name)
+		}
+	}
+}
+
+// The commands run with their default timeouts, on an in-memory network and a virtual clock. The
+// test sets dial, so it must not be parallel.
+func TestCommandsGetPastASilentFirstNode(t *testing.T) {
+	text := "cluster = 'test'\nleader_timeout = '1s'\n" + twoAccounts
+	for i := 1; i <= 4; i++ {
+		text += fmt.Sprintf("[nodes.N%d]\naddress = '127.0.0.%[1]d:7000'\nhttp = '127.0.0.%[1]d:8000'\n", i)
+	}
+	path := filepath.Join(t.TempDir(), "cluster.toml")
+	writeFile(t, path, text+"learner = true\n")
+	succeed(t, path, "keys")
+
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		dial = network.Dialer("127.0.1.1")
+		t.Cleanup(func() {
+			dial = nil
+			time.Sleep(time.Minute) // Idle connections close.
+		})
+		startAllButN1(t, network, path)
+
+		for _, step := range silentNodeSteps {
+			time.Sleep(5 * time.Second) // The last step has reached all nodes.
+			code, stdout, stderr := cluster(t, slices.Insert(slices.Clone(step.args), 1, "--config", path)...)
+			require.Equal(t, step.code, code, "%v: %s", step.args, stderr)
+			require.Contains(t, stdout+stderr, step.want, step.args)
+		}
+	})
+}
+
+// startAllButN1 listens on the addresses of all nodes, but leaves N1's connections unanswered.
+func startAllButN1(t *testing.T, network *memnet.Network, path string) {
+	config, err := readConfig(path)
+	require.NoError(t, err)
+	for id, node := range config.Nodes {
+		peers, err := network.Listen(node.Address)
+		require.NoError(t, err)
+		clients, err := network.Listen(node.HTTP)
+		require.NoError(t, err)
+		if id == 1 {
+			t.Cleanup(func() {
+				peers.Close()
+				clients.Close()
+			})
+			continue
+		}
+
+		o, err := config.member(id.String())
+		require.NoError(t, err)
+		host, _, _ := strings.Cut(node.Address, ":")
+		o.Join, o.Log = true, slog.New(slog.DiscardHandler)
+		o.Transport.Listener, o.Transport.Dial = peers, network.Dialer(host)
+		m, err := member.Start(o)
+		require.NoError(t, err)
+		t.Cleanup(func() { assert.NoError(t, m.Close()) })
+		server, err := httpapi.Open(httpapi.Options{Listener: clients, Log: o.Log}, m)
+		require.NoError(t, err)
+		t.Cleanup(func() { assert.NoError(t, server.Close(context.Background())) })
+	}
+}

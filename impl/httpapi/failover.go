@@ -1,0 +1,150 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"multipaxos/impl/member"
+)
+
+// This file decides when a Client leaves a server. Every request that may go to any server passes
+// through retry, and takes its timeout from there. A timeout of its own could exceed the caller's,
+// who would then never get past a server that hangs.
+
+const (
+	// The timeout of an attempt starts short, because one server may hang while the others work. It
+	// doubles after each round, up to requestTimeout, because a request may be slow everywhere.
+	initialAttemptTimeout = time.Second
+	retryDelay            = 50 * time.Millisecond
+
+	// probesPerTimeout leaves a probe three quarters of the timeout for its round trip.
+	probesPerTimeout = 4
+)
+
+// An attemptFunc tries a request at one server, and gives up if that is silent for the timeout.
+type attemptFunc func(server string, timeout time.Duration) (mayHaveEffect bool, err error)
+
+// retry calls attempt for one server after another, until it succeeds or fails for good.
+func (c *Client) retry(ctx context.Context, attempt attemptFunc) error {
+	servers := c.endpoints()
+	if len(servers) == 0 {
+		return errors.New("httpapi: Client.Endpoints is empty")
+	}
+	current := &c.state().current
+	seen := current.Load()
+	index := int(seen) % len(servers)
+	timeout := initialAttemptTimeout
+	failure := new(clientError)
+
+	for attempts := 1; ; attempts++ {
+		mayHaveEffect, err := attempt(servers[index], timeout)
+		if err == nil {
+			return nil
+		}
+		failure.mayHaveEffect = failure.mayHaveEffect || mayHaveEffect
+		refusal, refused := err.(*Refusal)
+		misdirected := refused && refusal.Code == http.StatusMisdirectedRequest
+		if refused && !misdirected {
+			refusal.mayHaveEffect = failure.mayHaveEffect
+			if refusal.Code < 500 || refusal.Code == http.StatusNotImplemented {
+				return refusal
+			}
+		}
+		// An attempt at the wrong node, or one that ctx cut short, explains nothing.
+		if failure.last == nil || ctx.Err() == nil && !misdirected {
+			failure.last = err
+		}
+		if errors.Is(err, errResponseTooLarge) {
+			return failure
+		}
+
+		// Later calls start at the next server too, unless a concurrent call has already moved on.
+		// Otherwise each call that fails at the same server would skip another one.
+		index = (index + 1) % len(servers)
+		current.CompareAndSwap(seen, int64(index))
+		seen = int64(index)
+		if attempts%len(servers) == 0 {
+			timeout = min(2*timeout, requestTimeout)
+		}
+		select {
+		case <-ctx.Done():
+			failure.ctxErr = ctx.Err()
+			return failure
+		case <-time.After(retryDelay):
+		}
+	}
+}
+
+// probe sends a request that a server answers at once, however busy its member is. It returns an
+// error if nothing responds, and otherwise whether a member did, as opposed to a proxy.
+func (c *Client) probe(ctx context.Context, server string, timeout time.Duration) (isMember bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/healthz/live", nil)
+	if err != nil {
+		return false, err
+	}
+	response, err := c.httpClient().Do(request)
+	if err != nil {
+		return false, err
+	}
+	defer response.Body.Close()
+
+	if response.StatusCode == http.StatusOK {
+		return json.NewDecoder(io.LimitReader(response.Body, maxErrorSize)).Decode(new(any)) == nil, nil
+	}
+	_, isMember = readError(server, response).(*Refusal)
+	return isMember, nil
+}
+
+// keepProbing calls alive whenever a member responds to a probe, until stop is called. A member that
+// is alive either completes a snapshot or gives up. Interim responses would show the same, but some
+// proxies mistake them for the final one.
+func (c *Client) keepProbing(ctx context.Context, server string, timeout time.Duration, alive func()) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var prober sync.WaitGroup
+	prober.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(timeout / probesPerTimeout):
+			}
+			if isMember, _ := c.probe(ctx, server, timeout); isMember {
+				alive()
+			}
+		}
+	})
+	return func() {
+		cancel()
+		prober.Wait()
+	}
+}
+
+// A clientError reports that the client gave up on a request.
+type clientError struct {
+	last, ctxErr  error
+	mayHaveEffect bool
+}
+
+func (e *clientError) Error() string {
+	text := e.last.Error()
+	if e.ctxErr != nil {
+		text = "no response in time: " + text
+	}
+	if e.mayHaveEffect {
+		text += " (the request may have taken effect)"
+	}
+	return text
+}
+
+func (e *clientError) Unwrap() error { return e.last }
+
+func (e *clientError) Is(target error) bool {
+	return target == e.ctxErr || e.mayHaveEffect && target == member.ErrUnknown
+}
