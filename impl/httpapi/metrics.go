@@ -11,32 +11,45 @@ import (
 	"multipaxos/internal/version"
 )
 
+// NewCollector returns a member's metrics for the application's own registry. It needs no Server.
+// The metrics have the labels cluster and node, so one registry can hold those of several members.
+// Unregister the collector before you register that of a restarted member.
+func NewCollector(m Member) prometheus.Collector {
+	return withMemberLabels(m, statusCollector(func() Status { return StatusOf(m.Status()) }))
+}
+
+// Collector returns the metrics of the server itself: its requests and its certificate. They have
+// the labels of [NewCollector], which returns the remaining metrics of GET /metrics.
+func (s *Server) Collector() prometheus.Collector {
+	return withMemberLabels(s.handler.member, s.handler.metrics.server)
+}
+
+func withMemberLabels(m Member, c prometheus.Collector) prometheus.Collector {
+	s := m.Status()
+	return prometheus.WrapCollectorWith(prometheus.Labels{"cluster": s.Cluster, "node": s.Self.String()}, c)
+}
+
 // metrics holds the Prometheus metrics of one member and its server. metrics.md is generated from
 // them.
 type metrics struct {
-	registry *prometheus.Registry
+	registry *prometheus.Registry // all that GET /metrics returns
+	server   *prometheus.Registry // those that do not derive from the member's status
 	requests *prometheus.HistogramVec
 }
 
 func newMetrics(h *handler) *metrics {
-	m := &metrics{registry: prometheus.NewRegistry(), requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	m := &metrics{registry: prometheus.NewRegistry(), server: prometheus.NewRegistry()}
+	m.requests = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "multipaxos_request_seconds",
 		Help:    "Latency of HTTP requests, by route and status code.",
 		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 15), // up to 8 s
-	}, []string{"request", "code"})}
-	m.registry.MustRegister(m.requests, statusCollector{h},
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name:        "multipaxos_build_info",
-			Help:        "Always 1. The label is the version of the binary.",
-			ConstLabels: prometheus.Labels{"version": version.String()},
-		}, func() float64 { return 1 }),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "multipaxos_request_body_bytes",
-			Help: "Total size of the request bodies above 4 KiB that are in flight. The limit is 24 MiB.",
-		}, func() float64 { return float64(h.bodyBytes.Load()) }))
+	}, []string{"request", "code"})
+	m.server.MustRegister(m.requests, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "multipaxos_request_body_bytes",
+		Help: "Total size of the request bodies above 4 KiB that are in flight. The limit is 24 MiB.",
+	}, func() float64 { return float64(h.bodyBytes.Load()) }))
 	if files := h.options.TLS; files != nil {
-		m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		m.server.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "multipaxos_certificate_end_timestamp_seconds",
 			Help: "Earliest expiry in the node's certificate chain, in Unix time; 0 if unreadable. Only with TLS.",
 		}, func() float64 {
@@ -47,6 +60,9 @@ func newMetrics(h *handler) *metrics {
 			return float64(end.Unix())
 		}))
 	}
+
+	m.registry.MustRegister(m.server, statusCollector(h.currentStatus),
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
 }
 
@@ -143,10 +159,14 @@ var peerMetrics = []metric[transport.Peer]{
 		func(p transport.Peer) float64 { return float64(p.Dropped) }, "peer"),
 }
 
+var buildInfo = prometheus.NewDesc("multipaxos_build_info", "Always 1. The label is the version of the binary.",
+	[]string{"version"}, nil)
+
 // A statusCollector reads the member's status once for each scrape.
-type statusCollector struct{ handler *handler }
+type statusCollector func() Status
 
 func (c statusCollector) Describe(out chan<- *prometheus.Desc) {
+	out <- buildInfo
 	for _, m := range memberMetrics {
 		out <- m.desc
 	}
@@ -156,7 +176,8 @@ func (c statusCollector) Describe(out chan<- *prometheus.Desc) {
 }
 
 func (c statusCollector) Collect(out chan<- prometheus.Metric) {
-	status := c.handler.currentStatus()
+	out <- prometheus.MustNewConstMetric(buildInfo, prometheus.GaugeValue, 1, version.String())
+	status := c()
 	for _, m := range memberMetrics {
 		out <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(status))
 	}
