@@ -13,9 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const program = `package main
+// library depends on the copy. Its user needs no replace directive, and does not name the copy.
+const library = `package pair
 
-import "example.org/multipaxos/checker/nodes"
+import "example.org/team/consensus/checker/nodes"
 
 type node struct{ leads bool }
 
@@ -23,41 +24,61 @@ func (n *node) Do(string, *nodes.Out) bool           { n.leads = true; return tr
 func (*node) Receive(int, string, *nodes.Out) bool   { return true }
 func (n *node) Status() nodes.Status                 { return nodes.Status{Leads: n.leads} }
 
-func main() {
+func Check() {
 	nodes.Main(nodes.Model{Name: "pair", Size: 2, New: func(int) nodes.Node { return new(node) }, May: []string{"N1 lead", "N2 lead"}, Finds: "election safety"})
 }
 `
 
-// TestLongPublishedCopyInstalls writes a copy to a file-based module proxy. Another module fetches
-// it with go get, and runs. Dependencies come from the module cache, so the network is not used.
+const program = `package main
+
+import "example.org/pair"
+
+func main() { pair.Check() }
+`
+
+// TestLongPublishedCopyInstalls writes a copy, and a library that requires it, to a file-based
+// module proxy. A program fetches the library with go get, and runs. Dependencies come from the
+// module cache, so the network is not used.
 func TestLongPublishedCopyInstalls(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles for some seconds")
 	}
-	const path, version = "example.org/multipaxos", "v1.0.0"
+	const path, version = "example.org/team/consensus", "v1.0.0"
 	dir := t.TempDir()
-	copied, proxy, user := filepath.Join(dir, "copy"), filepath.Join(dir, "proxy"), filepath.Join(dir, "user")
+	copied, proxy := filepath.Join(dir, "copy"), filepath.Join(dir, "proxy")
 	cache, err := exec.Command("go", "env", "GOMODCACHE").Output()
 	require.NoError(t, err)
-	run := func(name string, args ...string) string {
+	run := func(in, name string, args ...string) string {
 		cmd := exec.Command(name, args...)
-		cmd.Dir = user
-		cmd.Env = append(os.Environ(), "GOPROXY=file://"+proxy+",file://"+strings.TrimSpace(string(cache))+
-			"/cache/download,off", "GOPRIVATE=", "GONOPROXY=none", "GOSUMDB=off", "GOVCS=*:off", "GOFLAGS=-modcacherw",
-			"GOWORK=off", "GOTOOLCHAIN=local")
+		// In the user's module cache, the copy of an earlier run would take the place of this one.
+		cmd.Dir, cmd.Env = in, append(os.Environ(), "GOMODCACHE="+filepath.Join(dir, "cache"),
+			"GOPROXY=file://"+proxy+",file://"+strings.TrimSpace(string(cache))+"/cache/download,off",
+			"GOPRIVATE=", "GONOPROXY=none", "GOSUMDB=off", "GOVCS=*:off", "GOFLAGS=-modcacherw", "GOWORK=off",
+			"GOTOOLCHAIN=local")
 		output, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s %q:\n%s", name, args, output)
 		return string(output)
 	}
-	require.NoError(t, os.Mkdir(user, 0o755))
+	newModule := func(name, source, dependency string) (root string) {
+		root = filepath.Join(dir, name)
+		require.NoError(t, os.Mkdir(root, 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(root, name+".go"), []byte(source), 0o644))
+		run(root, "go", "mod", "init", "example.org/"+name)
+		run(root, "go", "get", dependency+"@"+version)
+		return root
+	}
+
 	require.NoError(t, Copy("../..", path, copied))
-	require.Empty(t, run("gofmt", "-l", copied))
+	require.Empty(t, run(copied, "gofmt", "-l", "."))
+	load := exec.Command("go", "list", "-C", copied, "-deps", "-test", "-f", "{{/* only errors */}}", "./...")
+	output, err := load.CombinedOutput()
+	require.NoError(t, err, "%s", output)
 	publish(t, copied, filepath.Join(proxy, path, "@v", version), path+"@"+version)
 
-	require.NoError(t, os.WriteFile(filepath.Join(user, "main.go"), []byte(program), 0o644))
-	run("go", "mod", "init", "example.org/user")
-	run("go", "get", path+"/checker/nodes@"+version)
-	require.Contains(t, run("go", "run", ".", "-pages", dir), "N1 and N2 both lead")
+	pair := newModule("pair", library, path+"/checker/nodes")
+	publish(t, pair, filepath.Join(proxy, "example.org/pair/@v", version), "example.org/pair@"+version)
+	user := newModule("user", program, "example.org/pair")
+	require.Contains(t, run(user, "go", "run", ".", "-pages", dir), "N1 and N2 both lead")
 }
 
 // publish writes one version to the proxy. Nested modules are left out.
@@ -93,30 +114,13 @@ func publish(t *testing.T, dir, to, prefix string) {
 	require.NoError(t, errors.Join(w.Close(), file.Close()))
 }
 
-func TestRenameModulePath(t *testing.T) {
-	for old, renamed := range map[string]string{
-		"module multipaxos\n":                    "module example.org/m\n",
-		"\tmultipaxos v0.0.0\n":                  "\texample.org/m v0.0.0\n",
-		"replace multipaxos => ../..\n":          "replace example.org/m => ../..\n",
-		"go get multipaxos/checker/nodes":        "go get example.org/m/checker/nodes",
-		"-gcflags='multipaxos/impl/paxos=-d'":    "-gcflags='example.org/m/impl/paxos=-d'",
-		`{"format":"multipaxos-trace"}`:          `{"format":"multipaxos-trace"}`,
-		"cd $SRC/multipaxos/fuzz; multipaxos/ x": "cd $SRC/multipaxos/fuzz; multipaxos/ x",
-	} {
-		require.Equal(t, renamed, string(newRenamer("example.org/m").rename("go.mod", []byte(old))))
-	}
-	source := newRenamer("example.org/m").rename("a.go",
-		[]byte("package a\n\nimport (\n\t\"fmt\"\n\t\"multipaxos/impl/bank\"\n)\n"))
-	require.Equal(t, "package a\n\nimport (\n\t\"example.org/m/impl/bank\"\n\t\"fmt\"\n)\n", string(source))
-}
-
 // Invalid arguments are an error, and nothing is written.
 func TestInvalidArguments(t *testing.T) {
 	full := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(full, "mine"), nil, 0o644))
 	for want, args := range map[string][2]string{
 		"is not empty":               {"example.org/m", full},
-		`it must start with a host`:  {"multipaxos", filepath.Join(full, "new")},
+		`it must start with a host`:  {"paxos", filepath.Join(full, "new")},
 		`invalid module path "../m"`: {"../m", filepath.Join(full, "new")},
 	} {
 		require.ErrorContains(t, Copy("../..", args[0], args[1]), want)

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"fmt"
 	"path"
+	"reflect"
 	"regexp"
 	"runtime"
 	"strings"
 )
 
-const module = "multipaxos/"
+// module begins the names of this module's functions. A published copy has another module path.
+var module = strings.TrimSuffix(reflect.TypeFor[Watch]().PkgPath(), "internal/failure/stall")
 
 // deadlock matches the stack of a goroutine that waits for a lock, or forever. Other waits may be
 // for I/O.
