@@ -48,7 +48,7 @@
 // The files, from the bottom up:
 //
 //   - term, script: formulas, and their text for z3
-//   - load, sorts: the source with its directives, and the sorts of its types
+//   - load, imports, sorts: the source with its directives, and the sorts of its types
 //   - state, places, aliases: the symbolic state, and the rules that make slices values
 //   - expressions, arithmetic, statements, loops, calls, builtins: the meaning of Go
 //   - contracts, language, core: the meaning of the proof files

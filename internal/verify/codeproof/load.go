@@ -4,20 +4,16 @@ import (
 	"cmp"
 	"fmt"
 	"go/ast"
-	"go/importer"
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io"
 	"maps"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"multipaxos/checker/proof"
 	"multipaxos/internal/failure/rescue"
@@ -117,9 +113,7 @@ func load(texts map[string]string, core *proof.Source) (_ *program, err error) {
 		files = append(files, file)
 	}
 	p.checkNames(files)
-	exports := rescue.Must(exportFiles(imports))
-	open := func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) }
-	config := types.Config{Importer: importer.ForCompiler(token.NewFileSet(), "gc", open)}
+	config := types.Config{Importer: rescue.Must(newImporter(imports))}
 	p.pkg = rescue.Must(config.Check(files[0].Name.Name, p.fset, files, p.info))
 	for _, init := range p.info.InitOrder {
 		p.checkInitializer(init.Rhs)
@@ -139,30 +133,6 @@ func load(texts map[string]string, core *proof.Source) (_ *program, err error) {
 		p.checkBoundaries(file)
 	}
 	return p, nil
-}
-
-// knownExports caches the result of exportFiles.
-var knownExports = struct {
-	sync.Mutex
-	files map[string]string
-}{files: map[string]string{}}
-
-// exportFiles returns the files in which the compiler describes packages, by import path.
-func exportFiles(imports []string) (map[string]string, error) {
-	knownExports.Lock()
-	defer knownExports.Unlock()
-	if slices.ContainsFunc(imports, func(path string) bool { return knownExports.files[path] == "" }) {
-		args := append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, imports...)
-		out, err := exec.Command("go", args...).Output()
-		if err != nil {
-			return nil, fmt.Errorf("the proof of the code needs the go command: go list: %w", err)
-		}
-		for line := range strings.Lines(string(out)) {
-			path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
-			knownExports.files[path] = file
-		}
-	}
-	return maps.Clone(knownExports.files), nil
 }
 
 func (p *program) readFunctions(file *ast.File) {

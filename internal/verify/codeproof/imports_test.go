@@ -1,0 +1,42 @@
+package codeproof
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/proof"
+)
+
+// A script stands in for the go command, and returns a package in a later format.
+func TestUnusableGoCommand(t *testing.T) {
+	exports, err := exportFiles([]string{"cmp"})
+	require.NoError(t, err)
+	compiled, err := os.ReadFile(exports["cmp"])
+	require.NoError(t, err)
+	_, data, found := bytes.Cut(compiled, []byte("\n$$B\nu"))
+	require.True(t, found)
+	data[0] = 99 // the version of the format
+
+	dir := t.TempDir()
+	t.Setenv("PATH", dir)
+	archive := filepath.Join(dir, "later.a")
+	require.NoError(t, os.WriteFile(archive, compiled, 0o644))
+	goCommand := func(version string) string {
+		return `if [ "$1" = env ]; then echo '` + version + `'; else echo 'later ` + archive + `'; fi`
+	}
+	for script, want := range map[string]string{
+		goCommand("go1.999.0"):             "cannot read the packages that go1.999.0 compiles; rebuild it",
+		goCommand(runtime.Version()):       "cannot read the compiled package later: ",
+		"echo 'go: no go.mod' >&2; exit 1": "go list: go: no go.mod",
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "go"), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
+		_, err := load(map[string]string{"code.go": "package main\nimport _ \"later\""}, &proof.Source{})
+		require.ErrorContains(t, err, want)
+		delete(knownExports.files, "later")
+	}
+}
