@@ -27,6 +27,9 @@ func (x *executor) builtin(e *ast.CallExpr) (v value, ok bool) {
 	switch name := x.builtinName(e); name {
 	case "len":
 		v = x.lengthOf(x.eval(e.Args[0]))
+		if !x.marked("unbounded", v.typ) { // otherwise len(s)-1 could seem to wrap around
+			x.assumeFitsInMemory(v.term)
+		}
 	case "min", "max":
 		args := x.evalAll(e.Args)
 		v = x.assignable(args[0], x.typeOf(e))

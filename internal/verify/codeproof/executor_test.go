@@ -324,6 +324,19 @@ func TestPanicsAndOverflows(t *testing.T) {
 	}
 }
 
+// Arithmetic on a length does not wrap around, even if other ints may.
+func TestLengthsAreBounded(t *testing.T) {
+	for body, want := range map[string]string{
+		"if n := len(s); n > 0 { _ = s[n-1] }":     "^proved",
+		"if i >= 0 && i < len(s)-1 { _ = s[i+1] }": "^proved",
+		"if i >= 0 && i+1 < len(s) { _ = s[i+1] }": "fails: An index must be in range",
+		"if n := len(s); n >= 0 { _ = s[n-1] }":    "fails: An index must be in range",
+	} {
+		code := "func f(s []uint8, i int) { " + body + " }"
+		assert.Regexp(t, want, verify(t, code, "//proof:total\n"+theoremOf("f(s, arbitrary[int]())"), ""), body)
+	}
+}
+
 // A counterexample is a verdict on the code only if no part of the proof is missing.
 func TestOutcomeOfCounterexample(t *testing.T) {
 	const count = "n := 0; for range s { n *= 2 }; "

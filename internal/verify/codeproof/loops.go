@@ -60,9 +60,7 @@ func (x *executor) iterator(e ast.Expr) func(cursor value) []value {
 		}
 		length := x.lengthOf(v).term
 		x.assume(x.atMost(i.term, length))
-		if x.checksPanics() {
-			x.assume(x.atMost(length, x.bigInt(powerOfTwo(maxLengthBits))))
-		}
+		x.assumeFitsInMemory(length)
 		element := value{typ: v.typ.Underlying().(*types.Slice).Elem(), term: x.at(v.term, i.term)}
 		return []value{i, element, boolean(x.less(i.term, length))}
 	}

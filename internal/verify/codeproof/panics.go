@@ -29,6 +29,13 @@ func (x *executor) mustHold(rule string, cond *term) {
 	}
 }
 
+// assumeFitsInMemory bounds the length of a slice or a string of the code.
+func (x *executor) assumeFitsInMemory(length *term) {
+	if x.checksPanics() {
+		x.assume(x.atMost(length, x.bigInt(powerOfTwo(maxLengthBits))))
+	}
+}
+
 // checkObject is called before a field of an object is used.
 func (x *executor) checkObject(object *term, t types.Type) {
 	if x.checksPanics() && !x.isKnown(x.less(x.int(0), object)) {
