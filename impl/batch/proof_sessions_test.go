@@ -17,8 +17,10 @@ func consistent(t *sessionTable) {
 	holds("An ID that was issued must never be issued again.", !past.opened || wasIssued(t, key.session))
 	holds("Only a session that was opened may execute commands.",
 		past.opened || t.get(key.session) == nil && !past.applied && !past.withdrawn)
-	holds("A session must be evicted only from a full table, as the least recently used one.",
-		!past.opened || past.tableWasFull || t.get(key.session) != nil)
+	holds(evictionRule, !past.opened || past.tableWasFull || t.get(key.session) != nil)
+	holds("A command must make its session the most recently used one.",
+		t.get(key.session) == nil || t.get(rival) == nil || rival == key.session || past.rivalIsNewer ||
+			precedes(t.sessionList, rival, key.session))
 	holds("The protocol must not go back.", !past.checked || t.protocol == 2 && key.session < memberBase)
 	holds("A result must not look like an error.", past.first.Status == Executed || past.first.Status == Literal)
 	remembers(t.get(key.session), past.applied)

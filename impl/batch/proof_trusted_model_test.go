@@ -5,9 +5,10 @@ package batch
 // This file models what surrounds the session rules. The proof also includes the proof language and
 // the models of the standard library from impl/paxos, so it compiles only together with those.
 
-// The proof covers each function that uses the sessions, or executes a command. None may panic.
+// The proof covers each function that can reach a Machine or its sessions, or can execute a command.
+// Those that a theorem executes must not panic.
 //
-//proof:scope sessionTable sessionList session Machine.execute Machine.apply multipaxos/impl/paxos.Machine.Apply
+//proof:scope Machine sessionTable sessionList session multipaxos/impl/paxos.Machine.Apply
 //proof:total
 //proof:unbounded int
 
@@ -66,6 +67,34 @@ func differsAt(before, after sessionList, id uint64, s *session) {
 		forall(func(k uint64) bool { return k == id || after.get(k) == before.get(k) }))
 }
 
+// precedes reports whether a list has two sessions, and a comes before b.
+func precedes(l sessionList, a, b uint64) bool {
+	for id := a; l.get(id) != nil; {
+		if id = l.newer(id); id != 0 && id == b {
+			return true
+		}
+	}
+	return false
+}
+
+//proof:trusted precedes
+func precedesContract(l sessionList, a, b uint64) { precedes(l, a, b) }
+
+// keepsOrder says that two lists have their sessions in the same order, except for one ID.
+func keepsOrder(before, after sessionList, id uint64) {
+	holds("It keeps the order of the other sessions.", forall(func(a uint64) bool {
+		return forall(func(b uint64) bool {
+			return a == id || b == id || precedes(after, a, b) == precedes(before, a, b)
+		})
+	}))
+}
+
+// isNewest says that a session is the last one of the list, if it is there at all.
+func isNewest(l sessionList, id uint64) {
+	holds("The session comes last.", l.get(id) == nil ||
+		forall(func(k uint64) bool { return k == id || l.get(k) == nil || precedes(l, k, id) }))
+}
+
 //proof:trusted newSessionList
 func newListContract() {
 	l := newSessionList()
@@ -84,6 +113,8 @@ func useContract(l *sessionList, id uint64) {
 	s := l.use(id)
 	holds("use returns the session.", s == before.get(id))
 	differsAt(before, *l, id, s)
+	keepsOrder(before, *l, id)
+	isNewest(*l, id)
 }
 
 //proof:trusted sessionList.push modifies
@@ -92,6 +123,8 @@ func pushContract(l *sessionList, s *session) {
 	holds("A new session must have an ID of its own.", s != nil && s.id != 0 && l.get(s.id) == nil)
 	l.push(s)
 	differsAt(before, *l, s.id, s)
+	keepsOrder(before, *l, s.id)
+	isNewest(*l, s.id)
 }
 
 //proof:trusted sessionList.remove modifies
@@ -100,12 +133,14 @@ func removeContract(l *sessionList, id uint64) {
 	holds("The session must be in the list.", l.get(id) != nil)
 	l.remove(id)
 	differsAt(before, *l, id, nil)
+	keepsOrder(before, *l, id)
 }
 
 //proof:trusted sessionList.oldest
 func oldestContract(l *sessionList) {
 	id := l.oldest()
 	holds("oldest returns a session, if there is one.", id == 0 && l.count() == 0 || l.get(id) != nil)
+	holds("No session precedes it.", forall(func(k uint64) bool { return !precedes(*l, k, id) }))
 }
 
 //proof:trusted sessionList.newer

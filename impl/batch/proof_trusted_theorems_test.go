@@ -9,6 +9,9 @@ package batch
 // key identifies a client's command.
 var key struct{ session, seq uint64 }
 
+// rival is the ID of any other session, so what is proved of it holds of all.
+var rival uint64
+
 // A keyHistory is what has happened to the key, and what justifies an error.
 type keyHistory struct {
 	applied bool   // the inner machine has executed it
@@ -19,8 +22,12 @@ type keyHistory struct {
 	opened       bool // the machine has responded with the ID of its session
 	acknowledged bool // a command of its session has had a higher Low
 	withdrawn    bool // it has got the response Withdrawn
+	rivalIsNewer bool // the rival was opened, or had a command, after its session last did
 	tableWasFull bool // its session was the least recently used one of more than MaxSessions
-	cacheWasFull bool // the responses have exceeded MaxResponseBytes in protocol 2
+
+	// The machine's own count of the responses' bytes has exceeded MaxResponseBytes in protocol 2.
+	// That the count is right is not proved.
+	cacheWasFull bool
 }
 
 var (
@@ -51,13 +58,27 @@ func onOpen(_ *sessionTable, _ bool, id uint64) {
 	issuedID = id
 }
 
+//proof:before sessionList.push
+func onPush(_ *sessionList, s *session) {
+	holds("Only a request for a session may add one.", current.Session == 0)
+	noteUse(s.id)
+}
+
+// noteUse records that a session is opened, or gets a command.
+func noteUse(id uint64) { past.rivalIsNewer = id != key.session && (id == rival || past.rivalIsNewer) }
+
 // issuedID is the ID of the session that the command has opened, or 0.
 var issuedID uint64
 
 //proof:before sessionList.remove
-func onEvictSession(l *sessionList) {
-	past.tableWasFull = past.tableWasFull || l.count() > MaxSessions && l.oldest() == key.session
+func onEvictSession(l *sessionList, id uint64) {
+	if id == key.session {
+		holds(evictionRule, l.count() > MaxSessions && (rival == id || l.get(rival) == nil || past.rivalIsNewer))
+		past.tableWasFull = true
+	}
 }
+
+const evictionRule = "A session must be evicted only from a full table, as the least recently used one."
 
 //proof:before sessionTable.evictResponses
 func onEvictResponses(t *sessionTable) {
@@ -89,6 +110,9 @@ func proveExactlyOnce(m *Machine, c Command) {
 	err := c.Validate()
 	assume("Codecs", err == nil)
 	past.acknowledged = past.acknowledged || current.Session == key.session && current.Low > key.seq
+	if 0 < current.Session && current.Session < upgrades {
+		noteUse(current.Session)
+	}
 
 	a := m.execute(&c)
 

@@ -122,7 +122,7 @@ func (p *program) classify(runs []*run, pins []pin) (summary string, err error) 
 	}
 	isPinned := func(name string) bool { return slices.ContainsFunc(pins, func(p pin) bool { return p.covers(name) }) }
 	errs := []error{p.checkPins(pins), checkAcyclic(runs)}
-	counts := map[string]int{}
+	counts, inScope := map[string]int{}, p.scope()
 	for _, f := range p.code() {
 		where := p.where(f.decl.Pos())
 		isStep := strings.HasPrefix(f.name, "Node.") && f.obj.Exported()
@@ -130,7 +130,7 @@ func (p *program) classify(runs []*run, pins []pin) (summary string, err error) 
 		case isPinned(f.name):
 			counts["trusted"]++
 			for _, callee := range p.callees(f) {
-				if !isPinned(callee.name) && !executed[callee.name] && p.inScope(callee) {
+				if !isPinned(callee.name) && !executed[callee.name] {
 					errs = append(errs, fmt.Errorf("%s: the trusted %s calls %s; add that to %s", where, f.name,
 						callee.name, pinFile))
 				}
@@ -140,7 +140,7 @@ func (p *program) classify(runs []*run, pins []pin) (summary string, err error) 
 			errs = append(errs, fmt.Errorf("%s: the proof trusts %s; add it to %s", where, f.name, pinFile))
 		case executed[f.name] && (!isStep || entered[f.name]):
 			counts["proved"]++
-		case !p.inScope(f):
+		case !inScope[f]:
 		case p.isReadOnly(f, nil):
 			counts["read-only"]++
 		default:
@@ -152,20 +152,54 @@ func (p *program) classify(runs []*run, pins []pin) (summary string, err error) 
 		counts["proved"], counts["read-only"], counts["trusted"], pinFile), errors.Join(errs...)
 }
 
-// inScope reports whether the proof must cover a function. With the directive "scope", it covers
-// only those that mention a listed function, or a value of a listed type.
-func (p *program) inScope(f *function) bool {
+// scope returns the functions that the proof must cover. With the directive "scope", these are the
+// ones that mention a listed function or a value of a listed type, and all that can call them.
+func (p *program) scope() map[*function]bool {
+	inScope := map[*function]bool{}
+	for known := -1; known < len(inScope); {
+		known = len(inScope)
+		for _, f := range p.code() {
+			if !p.marks["scope"] || p.reaches(f, inScope) {
+				inScope[f] = true
+			}
+		}
+	}
+	return inScope
+}
+
+// reaches reports whether f mentions what the directive "scope" lists, or may call a function in
+// the scope.
+func (p *program) reaches(f *function, inScope map[*function]bool) bool {
 	for n := range ast.Preorder(f.decl) {
 		id, _ := n.(*ast.Ident)
 		o := p.info.Uses[id]
-		if callee, ok := o.(*types.Func); ok && p.marks["scope "+p.nameOf(callee)] {
-			return true
-		}
 		if o != nil && p.marked("scope", pointee(o.Type())) {
 			return true
 		}
+		callee, ok := o.(*types.Func)
+		if !ok {
+			continue
+		}
+		if p.marks["scope "+p.nameOf(callee)] {
+			return true
+		}
+		for target := range inScope {
+			if mayCall(callee, target.obj) {
+				return true
+			}
+		}
 	}
-	return !p.marks["scope"]
+	return false
+}
+
+// mayCall reports whether a call of the named function may run target, also through an interface.
+func mayCall(named, target *types.Func) bool {
+	caller, receiver := named.Signature().Recv(), target.Signature().Recv()
+	if caller == nil || receiver == nil || !types.IsInterface(caller.Type()) {
+		return named.Origin() == target
+	}
+	methods := caller.Type().Underlying().(*types.Interface)
+	return named.Name() == target.Name() && types.Implements(types.NewPointer(pointee(receiver.Type())), methods)
 }
 
 // checkAcyclic checks that no contract, lemma or definition rests on itself.
@@ -207,8 +241,10 @@ func (p *program) callees(f *function) []*function { return p.mentioned(f.decl.B
 func (p *program) mentioned(in ast.Node) (list []*function) {
 	for n := range ast.Preorder(in) {
 		id, _ := n.(*ast.Ident)
-		if o, ok := p.info.Uses[id].(*types.Func); ok && p.functions[p.nameOf(o)] != nil {
-			list = append(list, p.functions[p.nameOf(o)])
+		if o, ok := p.info.Uses[id].(*types.Func); ok {
+			if f := p.functions[p.nameOf(o)]; f != nil && !slices.Contains(list, f) {
+				list = append(list, f)
+			}
 		}
 	}
 	return list

@@ -43,7 +43,7 @@
 //	axiom F...                  lets all files use trusted functions that assume; see boundary.go
 //	input A...                  reserves actions of the core for trusted files
 //	settings T...               says that the fields of these objects are no counters
-//	scope T-or-F...             limits the proof to the functions that mention one; see classify.go
+//	scope T-or-F...             limits the proof to the functions that can reach one; see classify.go
 //
 // The files, from the bottom up:
 //

@@ -394,6 +394,23 @@ func TestClassification(t *testing.T) {
 		"the trusted f calls g")
 }
 
+// The directive "scope" covers every function that can reach the listed state.
+func TestScopeIncludesCallers(t *testing.T) {
+	p, err := loadSmall(t, `
+var shared *box
+func direct() { shared.n++ }
+func caller() { direct() }
+func indirect() { _ = caller }
+func dynamic(s shape) { s.size() }
+func unrelated(s square) { s.size() }`, "//proof:scope box", "")
+	require.NoError(t, err)
+	var names []string
+	for f := range p.scope() {
+		names = append(names, f.name)
+	}
+	require.ElementsMatch(t, []string{"box.size", "direct", "caller", "indirect", "dynamic"}, names)
+}
+
 // Only unsat proves an obligation, and no other result of z3 affects a later run.
 func TestOtherAnswersProveNothing(t *testing.T) {
 	p, err := loadSmall(t, "", theoremOf(`holds("first", i <= 127); holds("second", i >= -128)`), "")
