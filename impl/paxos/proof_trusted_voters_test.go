@@ -81,6 +81,13 @@ func areInitial(v Voters) bool {
 	return isSorted(v) && forall(func(i int) bool { return i < 0 || i >= len(v) || v[i].From == 0 })
 }
 
+// isListed reports whether a table has an entry for a member.
+//
+//proof:define
+func isListed(v Voters, a Address) bool {
+	return exists(func(i int) bool { return 0 <= i && i < len(v) && v[i].Address == a })
+}
+
 // A seating is a function from members to disks. A membership is a seating for each slot, and a
 // function from members and incarnations to disks. Functions that agree everywhere are equal.
 //
