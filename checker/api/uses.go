@@ -109,13 +109,14 @@ func (w *writer) useType(at string, t types.Type) {
 		}
 		return
 	}
-	named, ok := t.(*types.Named)
-	for i := 0; ok && i < named.NumMethods(); i++ {
-		f := named.Method(i)
-		if _, isPointer := f.Signature().Recv().Type().(*types.Pointer); isPointer {
-			pointers = append(pointers, f)
-		} else {
+
+	// Method sets also have the methods of an alias's target, and those of embedded fields.
+	ofValue := types.NewMethodSet(t)
+	for m := range types.NewMethodSet(types.NewPointer(t)).Methods() {
+		if f := m.Obj(); ofValue.Lookup(f.Pkg(), f.Name()) != nil {
 			values = append(values, f)
+		} else {
+			pointers = append(pointers, f)
 		}
 	}
 	w.useMembers(holder, fields)
