@@ -63,10 +63,11 @@ type sample struct {
 // releases.
 func TestReleasedData(t *testing.T) {
 	banks := []string{"02fc80b/small"}
-	samples := []string{"ec2802d/bank", "d858aef/bank"}
+	samples := []string{"ec2802d/bank", "ad86d73/bank"}
 	if !testing.Short() {
 		banks = append(banks, "02fc80b/large")
-		samples = append(samples, "ec2802d/kv", "cb8ad01/bank", "cb8ad01/kv", "d858aef/kv")
+		samples = append(samples, "ec2802d/kv", "cb8ad01/bank", "cb8ad01/kv", "d858aef/bank", "d858aef/kv",
+			"ad86d73/kv")
 	}
 	for _, name := range banks {
 		t.Run(name, func(t *testing.T) {
@@ -105,7 +106,7 @@ func TestReleasedData(t *testing.T) {
 			s.checkRecordings(strings.HasSuffix(name, "/kv"))
 			s.start("serve", "--node", "N1")
 			s.start("serve", "--node", "N3")
-			if name == "d858aef/bank" {
+			if name == "d858aef/bank" || name == "ad86d73/bank" { // N2 has moved, and N4 is a learner.
 				s.start("serve", "--node", "N2", "--config", "moved.toml")
 				s.start("serve", "--node", "N4")
 				s.awaitStatus(`(?m)^learners:.*N4`)

@@ -21,7 +21,8 @@ import (
 var recordFrom = flag.String("record-from", "",
 	"absolute path of a release's checkout, with .bin/cluster: record its results for the subtest that -run selects")
 
-var recentReleases = []string{"cb8ad01", "d858aef"}
+// releasesWithPrograms have a program.go, a cluster.toml and a commands.txt in testdata.
+var releasesWithPrograms = []string{"cb8ad01", "d858aef", "ad86d73"}
 
 func requireReleasedResult(t *testing.T, path, got string) {
 	if *recordFrom != "" {
@@ -34,7 +35,7 @@ func requireReleasedResult(t *testing.T, path, got string) {
 
 // TestLongReleasedPrograms runs programs that were written for a release's library.
 func TestLongReleasedPrograms(t *testing.T) {
-	for _, release := range recentReleases {
+	for _, release := range releasesWithPrograms {
 		t.Run(release, func(t *testing.T) {
 			source, err := filepath.Abs(filepath.Join("testdata", release, "program.go"))
 			require.NoError(t, err)
@@ -59,7 +60,7 @@ func TestLongReleasedPrograms(t *testing.T) {
 // TestLongReleasedConfigurations runs a release's commands on its cluster.toml. In commands.txt,
 // each line with "$ " is followed by its standard output, and by its exit code unless that is 0.
 func TestLongReleasedConfigurations(t *testing.T) {
-	for _, release := range recentReleases {
+	for _, release := range releasesWithPrograms {
 		t.Run(release, func(t *testing.T) {
 			s := &sample{t: t, Cluster: &Cluster{Dir: t.TempDir(), Program: binary(t, "cluster")}}
 			if *recordFrom != "" {
