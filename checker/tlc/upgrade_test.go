@@ -20,7 +20,7 @@ const release3 = "testdata/release3"
 // models with a learner or a restart from a checkpoint.
 func TestLongReleasedConfigurationsKeepTheirResults(t *testing.T) {
 	t.Setenv(ResultsVariable, results)
-	for _, dir := range []string{release3, "testdata/release4", "testdata/release5"} {
+	for _, dir := range []string{release3, "testdata/release4", "testdata/release5", "testdata/release6"} {
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			var out bytes.Buffer
 			entries, err := ReadModels(filepath.Join(dir, ModelsFile))

@@ -50,7 +50,7 @@ var (
 	cvc5  = optionalProgram("cvc5")
 
 	lastRelease = &tool{find: func(ctx context.Context) error {
-		commit := cmp.Or(os.Getenv("BASE"), "d858aef")
+		commit := cmp.Or(os.Getenv("BASE"), "ad86d73")
 		if exec.CommandContext(ctx, "git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 			return fmt.Errorf("release %s is not in this clone: run git fetch --unshallow", commit)
 		}
