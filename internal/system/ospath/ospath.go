@@ -23,12 +23,12 @@ const separator = string(filepath.Separator)
 // Join is like [filepath.Join], but follows each symbolic link that ".." leads out of. Other links
 // stay in the path, and without ".." it does not access the file system.
 func Join(elements ...string) string {
-	nonEmpty := slices.DeleteFunc(slices.Clone(elements), func(e string) bool { return e == "" })
-	path := strings.Join(nonEmpty, separator)
-	if !strings.Contains(path, "..") {
+	if !slices.ContainsFunc(elements, func(e string) bool { return strings.Contains(e, "..") }) {
 		return filepath.Join(elements...)
 	}
 
+	nonEmpty := slices.DeleteFunc(slices.Clone(elements), func(e string) bool { return e == "" })
+	path := strings.Join(nonEmpty, separator)
 	joined := "."
 	if filepath.IsAbs(path) {
 		joined = separator
@@ -57,8 +57,8 @@ func Dir(path string) string {
 	return Join(cmp.Or(strings.TrimRight(dir, separator), dir, "."))
 }
 
-// Abs is like [filepath.Abs], with the rule of Join. It resolves the links in the working directory,
-// so the result stays valid if one of them is later pointed elsewhere.
+// Abs is like [filepath.Abs], with the rule of Join. It resolves the links in the working
+// directory, so the result stays valid if one of them is later pointed elsewhere.
 func Abs(path string) (string, error) {
 	if filepath.IsAbs(path) {
 		return Join(path), nil
