@@ -54,7 +54,7 @@ type command struct {
 	Delete bool
 }
 
-// Apply must be deterministic: no clock, no random numbers, and no dependence on the order of a map.
+// Apply must be deterministic: no clock, no random numbers, and no dependence on map order.
 func (s *store) Apply(input string) (output string) {
 	var c command
 	switch err := json.Unmarshal([]byte(input), &c); {
@@ -82,7 +82,7 @@ func (s *store) Snapshot() string {
 	return string(snapshot)
 }
 
-// Restore must replace the whole state. Unmarshal alone would keep the keys that the snapshot lacks.
+// Restore must replace the whole state. Unmarshal alone would keep keys that the snapshot lacks.
 func (s *store) Restore(snapshot string) error {
 	clear(s.values)
 	return json.Unmarshal([]byte(snapshot), &s.values)
@@ -210,6 +210,11 @@ func runNode(ctx context.Context, self paxos.NodeID, peers []string, httpAddress
 	if *initFlag {
 		go bootstrap(ctx, m)
 	}
+	time.AfterFunc(5*time.Second, func() {
+		if !m.Status().Joined {
+			slog.Warn("still waiting to join a cluster; a new one needs -init", "node", self)
+		}
+	})
 
 	server := &http.Server{Handler: service{m}.routes(), ReadTimeout: requestTimeout}
 	failed := make(chan error, 1)
@@ -229,8 +234,8 @@ func runNode(ctx context.Context, self paxos.NodeID, peers []string, httpAddress
 	return server.Shutdown(context.Background()) // Each request has a timeout.
 }
 
-// bootstrap creates the cluster as soon as all nodes run. Do not call it at every start: nodes whose
-// volumes are not mounted look like new ones, and would create a second, empty cluster.
+// bootstrap creates the cluster as soon as all nodes run. Do not call it at every start: nodes
+// whose volumes are not mounted look like new ones, and would create a second, empty cluster.
 func bootstrap(ctx context.Context, m *member.Member) {
 	err := m.Bootstrap(ctx)
 	for errors.Is(err, member.ErrNoResponse) && ctx.Err() == nil {
@@ -263,7 +268,7 @@ func runAll(ctx context.Context, httpAddresses []string) error {
 		fmt.Printf("N%d is process %d, at http://%s\n", i+1, node.Process.Pid, address)
 		nodes.Go(func() {
 			if err := node.Wait(); err != nil && ctx.Err() == nil {
-				failures[i] = fmt.Errorf("N%d has exited: %w", i+1, err)
+				failures[i] = fmt.Errorf("node N%d has exited: %w", i+1, err)
 				log.Print(failures[i])
 			}
 		})

@@ -58,8 +58,8 @@ func startAll(t *testing.T, args ...string) (nodes []node, stop func()) {
 	return nodes, stop
 }
 
-// do repeats a request until it has a final response. The test has one client, whose repeated writes
-// are harmless.
+// do repeats a request until it has a final response. The test has one client, whose repeated
+// writes are harmless.
 func (n node) do(t *testing.T, method, path, body string) (code int, text string) {
 	await.Until(t, method+" "+n.url+path, func() bool {
 		request, err := http.NewRequestWithContext(await.Context(t), method, n.url+path, strings.NewReader(body))
