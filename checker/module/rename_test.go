@@ -20,7 +20,8 @@ func TestRenameModulePath(t *testing.T) {
 		{"go.mod", "module old\n", "module example.org/m\n"},
 		{"go.mod", "\told v0.0.0\n", "\texample.org/m v0.0.0\n"},
 		{"go.mod", "replace old => ../old\n", "replace example.org/m => ../old\n"},
-		{"a.md", "-require=old@v0.0.0 -replace=old=../old", "-require=example.org/m@v0.0.0 -replace=example.org/m=../old"},
+		{"a.md", "-require=old@v0.0.0 -replace=old=../old",
+			"-require=example.org/m@v0.0.0 -replace=example.org/m=../old"},
 		{"a.md", "go get old/spec/proof", "go get example.org/m/spec/proof"},
 		{"a.sh", "-gcflags='old/impl/paxos=-d'", "-gcflags='example.org/m/impl/paxos=-d'"},
 		{"a.sh", "cd $SRC/old/fuzz; ls old/ x"},
@@ -95,7 +96,8 @@ func isProgram(name string, text []byte) bool {
 	case ".go", ".mod", ".diff", ".sh", ".js", ".py", ".yml", ".yaml":
 		return true
 	}
-	return strings.HasSuffix(name, "Makefile") || strings.HasSuffix(name, "Dockerfile") || bytes.HasPrefix(text, []byte("#!"))
+	isScript := bytes.HasPrefix(text, []byte("#!"))
+	return isScript || path.Base(name) == "Makefile" || path.Base(name) == "Dockerfile"
 }
 
 // piecesOf returns the strings of a Go file, or the lines of another, that contain projectName.

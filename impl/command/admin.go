@@ -81,8 +81,8 @@ func removeCommand() *cli.Command {
 		Name:      "remove",
 		Usage:     "remove a node from the cluster, whether or not it is running",
 		ArgsUsage: "NODE",
-		Description: `When the command returns, the other nodes no longer need this one, so stop its process. Started with
-an empty data directory, it would join again. To prevent that, put removed = true in place of its
+		Description: `When the command returns, the other nodes no longer need this one, so stop its process. With an
+empty data directory, it would join again. To prevent that, put removed = true in place of its
 addresses in the configuration, and restart the members. Never delete the section of an initial
 member. A learner is not a member, so just stop it.`,
 		Flags: clientFlags(30*time.Second, &cli.BoolFlag{Name: "force",

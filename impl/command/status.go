@@ -27,8 +27,8 @@ func statusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
 		Usage: "print the role, progress and version of each node, and any problems",
-		Description: `The exit code is 2 if no node responds, and otherwise 0, even without a quorum. To test for a working
-cluster, request /healthz from a node.`,
+		Description: `The exit code is 2 if no node responds, and otherwise 0, even without a quorum. To test for
+a working cluster, request /healthz from a node.`,
 		Flags: clientFlags(statusTimeout,
 			&cli.BoolFlag{Name: "json", Usage: "print each node's full status as JSON"}),
 		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {

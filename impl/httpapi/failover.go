@@ -102,9 +102,9 @@ func (c *Client) probe(ctx context.Context, server string, timeout time.Duration
 	return isMember, nil
 }
 
-// keepProbing calls alive whenever a member responds to a probe, until stop is called. A member that
-// is alive either completes a snapshot or gives up. Interim responses would show the same, but some
-// proxies mistake them for the final one.
+// keepProbing calls alive whenever a member responds to a probe, until stop is called. A member
+// that is alive either completes a snapshot or gives up. Interim responses would show the same, but
+// some proxies mistake them for the final one.
 func (c *Client) keepProbing(ctx context.Context, server string, timeout time.Duration, alive func()) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var prober sync.WaitGroup
