@@ -92,5 +92,5 @@ func TestSloppyOperationsAreNormalizedOrExplained(t *testing.T) {
 func TestVersionFlag(t *testing.T) {
 	code, stdout, _ := cluster(t, "--version")
 	assert.Zero(t, code)
-	assert.Equal(t, "cluster version "+version.String()+" (release 6)\n", stdout)
+	assert.Equal(t, "cluster version "+version.String()+" (release "+strconv.Itoa(version.Release)+")\n", stdout)
 }
