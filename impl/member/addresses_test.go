@@ -14,6 +14,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/member/identity"
 	"multipaxos/internal/testutil/await"
 	"multipaxos/internal/testutil/memnet"
 )
@@ -26,9 +27,9 @@ type hostedCluster struct {
 }
 
 // start starts a node. hosts has the last byte of each node's IP address in its configuration.
-func (c hostedCluster) start(self paxos.Address, hosts map[paxos.Address]int, changes ...func(*Options)) *Member {
-	o := Options{Cluster: "test", Self: self, Members: map[paxos.Address]string{}, Join: true, Log: logger(),
-		InitialMembers: []paxos.Address{1, 2, 3}, Dir: filepath.Join(c.dir, self.String()), Machine: newLedger}
+func (c hostedCluster) start(self paxos.NodeID, hosts map[paxos.NodeID]int, changes ...func(*Options)) *Member {
+	o := Options{Cluster: "test", Self: self, Members: map[paxos.NodeID]string{}, Join: true, Log: logger(),
+		InitialMembers: []paxos.NodeID{1, 2, 3}, Dir: filepath.Join(c.dir, self.String()), Machine: newLedger}
 	for a, host := range hosts {
 		o.Members[a] = fmt.Sprintf("127.0.0.%d:7000", host)
 	}
@@ -45,7 +46,7 @@ func (c hostedCluster) start(self paxos.Address, hosts map[paxos.Address]int, ch
 	return m
 }
 
-func (c hostedCluster) bootstrap(hosts map[paxos.Address]int) (n1, n2, n3 *Member) {
+func (c hostedCluster) bootstrap(hosts map[paxos.NodeID]int) (n1, n2, n3 *Member) {
 	n1, n2, n3 = c.start(1, hosts), c.start(2, hosts), c.start(3, hosts)
 	require.NoError(c.t, n1.Bootstrap(await.Context(c.t)))
 	c.awaitVotes(n1, n2, n3)
@@ -60,7 +61,7 @@ func (c hostedCluster) awaitVotes(members ...*Member) {
 
 func TestMovedNodeIsReachedAndRemembered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, old := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.Address]int{1: 1, 2: 2, 3: 3}
+		c, old := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.NodeID]int{1: 1, 2: 2, 3: 3}
 		n1, n2, n3 := c.bootstrap(old)
 		ctx, stop := context.WithCancel(t.Context())
 		longestGap := make(chan time.Duration)
@@ -78,7 +79,7 @@ func TestMovedNodeIsReachedAndRemembered(t *testing.T) {
 		require.NoError(t, n3.TransferLeadership(ctx, 1))
 		require.NoError(t, n3.Close())
 		time.Sleep(3 * time.Second)
-		n3 = c.start(3, map[paxos.Address]int{1: 1, 2: 2, 3: 13})
+		n3 = c.start(3, map[paxos.NodeID]int{1: 1, 2: 2, 3: 13})
 		time.Sleep(DefaultLeaderTimeout)
 		require.NoError(t, n2.Close())
 		time.Sleep(time.Second)
@@ -89,14 +90,14 @@ func TestMovedNodeIsReachedAndRemembered(t *testing.T) {
 
 		// N2 moves too. Only its data directory knows where N3 is, and N3 cannot know where N2 is.
 		require.NoError(t, n1.Close())
-		n2 = c.start(2, map[paxos.Address]int{1: 1, 2: 12, 3: 3})
+		n2 = c.start(2, map[paxos.NodeID]int{1: 1, 2: 12, 3: 3})
 		_, err := n2.Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 
 		require.NoError(t, n2.Close())
 		damaged := "N3 127.0.0.9:7000\n" + checksumLine("")
 		require.NoError(t, os.WriteFile(filepath.Join(c.dir, "N2", addressesFile), []byte(damaged), 0o600))
-		n2 = c.start(2, map[paxos.Address]int{1: 1, 2: 12, 3: 3})
+		n2 = c.start(2, map[paxos.NodeID]int{1: 1, 2: 12, 3: 3})
 		require.Empty(t, n2.core.savedAddresses, "the file is damaged")
 		c.awaitVotes(n2, n3)
 	})
@@ -105,9 +106,9 @@ func TestMovedNodeIsReachedAndRemembered(t *testing.T) {
 func TestJoiningNodeNeedsOneContact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := hostedCluster{t, memnet.New(), t.TempDir()}
-		n1, _, _ := c.bootstrap(map[paxos.Address]int{1: 1, 2: 2, 3: 3})
+		n1, _, _ := c.bootstrap(map[paxos.NodeID]int{1: 1, 2: 2, 3: 3})
 		require.NoError(t, n1.TransferLeadership(await.Context(t), 1))
-		n4, n5 := c.start(4, map[paxos.Address]int{2: 2, 4: 4}), c.start(5, map[paxos.Address]int{3: 3, 5: 5})
+		n4, n5 := c.start(4, map[paxos.NodeID]int{2: 2, 4: 4}), c.start(5, map[paxos.NodeID]int{3: 3, 5: 5})
 		c.awaitVotes(n4, n5)
 		time.Sleep(DefaultLeaderTimeout)
 		require.NoError(t, n4.TransferLeadership(await.Context(t), 5))
@@ -116,7 +117,7 @@ func TestJoiningNodeNeedsOneContact(t *testing.T) {
 
 func TestForeignNodeCannotTakeAnAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		hosts := map[paxos.Address]int{1: 1, 2: 2, 3: 3}
+		hosts := map[paxos.NodeID]int{1: 1, 2: 2, 3: 3}
 		other := hostedCluster{t, memnet.New(), t.TempDir()}
 		o1, o2, o3 := other.bootstrap(hosts)
 		for _, m := range []*Member{o1, o2, o3} {
@@ -125,13 +126,13 @@ func TestForeignNodeCannotTakeAnAddress(t *testing.T) {
 		c := hostedCluster{t, memnet.New(), t.TempDir()}
 		n1, _, _ := c.bootstrap(hosts)
 		other.network = c.network
-		o3 = other.start(3, map[paxos.Address]int{1: 1, 2: 2, 3: 13})
+		o3 = other.start(3, map[paxos.NodeID]int{1: 1, 2: 2, 3: 13})
 		time.Sleep(10 * time.Second)
 		peer := n1.Status().Peers[1]
 		require.True(t, peer.Connected && peer.Receiving)
 		require.Equal(t, "127.0.0.3:7000", peer.At)
 		require.NoFileExists(t, filepath.Join(c.dir, "N1", addressesFile))
-		reason := otherCluster(n1.Status().ClusterID, o3.Status().ClusterID)
+		reason := identity.OtherCluster(n1.Status().ClusterID, o3.Status().ClusterID)
 		require.Contains(t, o3.Status().Foreign, ForeignPeer{1, reason})
 	})
 }

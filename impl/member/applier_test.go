@@ -22,15 +22,15 @@ import (
 
 // hookedLedger is a ledger that reports each call first.
 type hookedLedger struct {
-	paxos.Machine
+	paxos.StateMachine
 	hook func(method, input string) error
 }
 
 // withHook gives each member a hookedLedger.
-func withHook(hook func(self paxos.Address, method, input string) error) func(*Options) {
+func withHook(hook func(self paxos.NodeID, method, input string) error) func(*Options) {
 	return func(o *Options) {
 		self := o.Self
-		o.Machine = func() paxos.Machine {
+		o.Machine = func() paxos.StateMachine {
 			l := &hookedLedger{newLedger(), func(method, input string) error { return hook(self, method, input) }}
 			_ = l.hook("New", "")
 			return l
@@ -67,7 +67,7 @@ func TestSlowStateMachineCausesNoElection(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(test.method, test.takes), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(t, 3, withHook(func(_ paxos.Address, method, input string) error {
+				c := newCluster(t, 3, withHook(func(_ paxos.NodeID, method, input string) error {
 					if method == test.method && input == "slow" {
 						time.Sleep(test.takes)
 					}
@@ -86,7 +86,7 @@ func TestSlowStateMachineCausesNoElection(t *testing.T) {
 					possible *= 3 // each member serves its own clients
 				}
 				for i := range test.clients {
-					m := c.nodes[paxos.Address(1+(i+int(before.Self))%3)]
+					m := c.nodes[paxos.NodeID(1+(i+int(before.Self))%3)]
 					request := m.Invoke
 					if test.method == "Read" {
 						request = m.Read
@@ -123,7 +123,7 @@ func TestMemberVotesWhileItsStateMachineIsBlocked(t *testing.T) {
 				entered, release := make(chan struct{}), make(chan struct{})
 				c := newCluster(t, 3, func(o *Options) {
 					small(o)
-					withHook(func(self paxos.Address, method, _ string) error {
+					withHook(func(self paxos.NodeID, method, _ string) error {
 						if self == 2 && method == blocked && armed.Swap(false) {
 							close(entered)
 							<-release
@@ -170,7 +170,7 @@ func TestMemberVotesWhileItsStateMachineIsBlocked(t *testing.T) {
 func TestSoleMemberAppliesOnlyDurableCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var applied atomic.Int64
-		c := newCluster(t, 1, withHook(func(_ paxos.Address, method, _ string) error {
+		c := newCluster(t, 1, withHook(func(_ paxos.NodeID, method, _ string) error {
 			if method == "Apply" {
 				applied.Add(1)
 			}
@@ -189,7 +189,7 @@ func TestSoleMemberAppliesOnlyDurableCommands(t *testing.T) {
 func TestHaltStopsOnlyThisMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var failed atomic.Bool
-		c := newCluster(t, 3, withHook(func(self paxos.Address, method, _ string) error {
+		c := newCluster(t, 3, withHook(func(self paxos.NodeID, method, _ string) error {
 			if self == 2 && method == "Apply" && !failed.Swap(true) {
 				return io.ErrShortWrite
 			}
@@ -211,7 +211,7 @@ func TestHaltStopsOnlyThisMember(t *testing.T) {
 func TestRestoreErrorReachesTheCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var broken atomic.Bool
-		c := newCluster(t, 3, withHook(func(_ paxos.Address, method, _ string) error {
+		c := newCluster(t, 3, withHook(func(_ paxos.NodeID, method, _ string) error {
 			if method == "Restore" && broken.Load() {
 				return io.ErrNoProgress
 			}
@@ -235,7 +235,7 @@ func TestEveryInstanceIsClosed(t *testing.T) {
 		var open, peak atomic.Int64
 		c := newCluster(t, 3, func(o *Options) {
 			small(o)
-			withHook(func(self paxos.Address, method, _ string) error {
+			withHook(func(self paxos.NodeID, method, _ string) error {
 				if self != 2 {
 					peak.Store(max(peak.Load(), open.Add(map[string]int64{"New": 1, "Close": -1}[method])))
 				}
@@ -257,12 +257,12 @@ func TestEveryInstanceIsClosed(t *testing.T) {
 
 func TestStartRejectsASharedInstance(t *testing.T) {
 	only := newLedger()
-	c := newCluster(t, 1, func(o *Options) { o.Machine = func() paxos.Machine { return only } })
+	c := newCluster(t, 1, func(o *Options) { o.Machine = func() paxos.StateMachine { return only } })
 	_, err := Start(c.optionsOf(1))
 	require.ErrorIs(t, err, errSharedInstance)
 }
 
-type nearMiss struct{ paxos.Machine }
+type nearMiss struct{ paxos.StateMachine }
 
 func (nearMiss) Versions() (int, int)          { return 1, 2 }
 func (nearMiss) Stream() func(io.Writer) error { return nil }
@@ -285,7 +285,7 @@ func TestReadPanicIsLoggedAndCounted(t *testing.T) {
 		var log shared
 		c := newCluster(t, 1, func(o *Options) {
 			o.Log = slog.New(slog.NewTextHandler(&log, nil))
-			withHook(func(_ paxos.Address, method, _ string) error {
+			withHook(func(_ paxos.NodeID, method, _ string) error {
 				if method == "Read" {
 					panic("a bug in Read")
 				}

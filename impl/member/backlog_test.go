@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/backlog"
+	"multipaxos/internal/member/base"
 )
 
 // Whatever the order of slots and the pace of the state machine, a backlog stays within its limit,
@@ -17,7 +19,7 @@ func TestBacklogAgainstExactCount(t *testing.T) {
 	text := strings.Repeat("x", largest)
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		b, table := newAdmission(testContext()).decisions, paxos.Slots[paxos.Proposal]{}
+		b, table := backlog.NewAdmission(testContext()).decisions, paxos.Slots[paxos.Proposal]{}
 		next, last, refusals := paxos.Slot(1), paxos.Slot(1), 0
 		for range 2000 {
 			if random.IntN(2+int(seed)) == 0 && next < last {
@@ -25,7 +27,7 @@ func TestBacklogAgainstExactCount(t *testing.T) {
 			}
 			used, unapplied := 0, table.From(next+1)
 			for _, p := range unapplied.All() {
-				used += costOf(p)
+				used += base.CostOf(p)
 			}
 			require.Less(t, used, limit+largest+slotOverhead, "seed %d", seed)
 
@@ -48,21 +50,21 @@ func TestBacklogAgainstExactCount(t *testing.T) {
 }
 
 func TestVoteThatFillsAGapIsAdmittedAtTheLimit(t *testing.T) {
-	a := newAdmission(testContext())
-	a.limits.backlogBytes = 1
+	a := backlog.NewAdmission(testContext())
+	a.env.Limits.BacklogBytes = 1
 	node := &paxos.Node{Acceptor: &paxos.Acceptor{}, Replica: &paxos.Replica{Slot: 1}}
 	node.Acceptor.Accepted.Put(100, paxos.Vote{})
 	for slot, want := range map[paxos.Slot]bool{2: true, 64: true, 65: false, 101: false} {
-		require.Equal(t, want, a.admitVote(node, paxos.Accept{Slot: slot}), slot)
+		require.Equal(t, want, a.AdmitVote(node, paxos.Accept{Slot: slot}), slot)
 	}
 }
 
 func TestRequestForAMissingSlotPassesOncePerInterval(t *testing.T) {
-	f := &proposeFilter{nodeContext: testContext()}
-	require.True(t, f.admitRequest(2, 5))
-	require.False(t, f.admitRequest(2, 5))
-	require.True(t, f.admitRequest(3, 5))
-	require.True(t, f.admitRequest(3, 6))
-	f.now = f.now.Add(paxos.CatchupInterval / 2)
-	require.True(t, f.admitRequest(3, 6))
+	f := &backlog.ProposeFilter{env: testContext()}
+	require.True(t, f.AdmitRequest(2, 5))
+	require.False(t, f.AdmitRequest(2, 5))
+	require.True(t, f.AdmitRequest(3, 5))
+	require.True(t, f.AdmitRequest(3, 6))
+	f.env.Now = f.env.Now.Add(paxos.CatchupInterval / 2)
+	require.True(t, f.AdmitRequest(3, 6))
 }

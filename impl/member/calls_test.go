@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -35,32 +37,32 @@ func TestRequestIDsAreNotReused(t *testing.T) {
 }
 
 func TestCallTableMatchesAMap(t *testing.T) {
-	var table callTable
-	model, random := map[uint64]*call{}, rand.New(rand.NewPCG(1, 2))
+	var table call.Table
+	model, random := map[uint64]*call.Call{}, rand.New(rand.NewPCG(1, 2))
 	for range 2000 {
 		id := random.Uint64N(12)
 		c := model[id]
-		require.True(t, table.get(id) == c)
+		require.True(t, table.Get(id) == c)
 		if c == nil {
-			model[id] = &call{id: id}
-			table.add(model[id])
+			model[id] = &call.Call{ID: id}
+			table.Add(model[id])
 		} else {
 			delete(model, id)
-			require.True(t, table.remove(c))
-			require.False(t, table.remove(c))
+			require.True(t, table.Remove(c))
+			require.False(t, table.Remove(c))
 		}
 
 		var ids []uint64
-		var ranges idRanges
-		for _, c := range table.all() {
-			ids = append(ids, c.id)
-			ranges = ranges.with(c.id)
+		var ranges peermsg.IDRanges
+		for _, c := range table.All() {
+			ids = append(ids, c.ID)
+			ranges = ranges.With(c.ID)
 		}
 		require.Equal(t, slices.Sorted(maps.Keys(model)), ids)
 		require.LessOrEqual(t, len(table.entries), 2*len(model))
-		require.True(t, len(ids) == 0 || ids[0] == table.lowestID())
+		require.True(t, len(ids) == 0 || ids[0] == table.LowestID())
 		for id := range uint64(13) {
-			require.Equal(t, model[id] != nil, ranges.has(id))
+			require.Equal(t, model[id] != nil, ranges.Has(id))
 		}
 	}
 }

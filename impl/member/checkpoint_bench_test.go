@@ -23,8 +23,8 @@ func BenchmarkCheckpoint(b *testing.B) {
 
 func benchmarkCheckpoint(b *testing.B, size int) {
 	initial := largeStore(size)
-	m, err := Start(Options{Cluster: "large", Self: 1, Members: map[paxos.Address]string{1: "127.0.0.1:0"},
-		Dir: b.TempDir(), Bootstrap: true, Machine: func() paxos.Machine { return initial.Clone() },
+	m, err := Start(Options{Cluster: "large", Self: 1, Members: map[paxos.NodeID]string{1: "127.0.0.1:0"},
+		Dir: b.TempDir(), Bootstrap: true, Machine: func() paxos.StateMachine { return initial.Clone() },
 		CheckpointBytes: 1, Log: logger()})
 	require.NoError(b, err)
 	var times []time.Duration

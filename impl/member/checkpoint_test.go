@@ -13,13 +13,15 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/checkpoint"
+	"multipaxos/internal/member/timers"
 	"multipaxos/internal/testutil/await"
 )
 
 // tape is a state machine that keeps the end of its inputs.
 type tape struct{ text string }
 
-func newTape() paxos.Machine { return &tape{} }
+func newTape() paxos.StateMachine { return &tape{} }
 
 func (t *tape) Apply(input string) string {
 	t.text = t.text[max(0, len(t.text)-2<<20):] + input
@@ -53,9 +55,9 @@ func invokeMany(t *testing.T, m *Member) {
 // A member responds while a snapshot is being stored, and when it cannot be stored. Without Fork,
 // the snapshot is rebuilt from the last checkpoint.
 func TestCommandsProceedDuringCheckpoint(t *testing.T) {
-	for name, machine := range map[string]func() paxos.Machine{
+	for name, machine := range map[string]func() paxos.StateMachine{
 		"forks":          newTape,
-		"executes again": func() paxos.Machine { return struct{ paxos.Machine }{newTape()} },
+		"executes again": func() paxos.StateMachine { return struct{ paxos.StateMachine }{newTape()} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			held, results := holdSnapshots()
@@ -111,13 +113,13 @@ func TestSkippedCheckpointLeavesNoFile(t *testing.T) {
 	wal, err := disk.Create(files, disk.Identity{Cluster: "test", Address: 1, Disk: 1})
 	require.NoError(t, err)
 	a := newTestApplier()
-	m := &core{nodeContext: a.nodeContext, wal: wal, applier: a,
-		checkpoints: &checkpointer{timers: newTimerQueue(a.nodeContext, 1, 1)}}
+	m := &core{env: a.env, wal: wal, applier: a,
+		checkpoints: &checkpoint.Checkpointer{timers: timers.New(a.env, 1, 1)}}
 
 	for slot := range paxos.Slot(3) {
 		state := paxos.State{Machine: strings.Repeat("x", 1<<20+int(slot))}
 		require.NoError(t, wal.Store(slot+1, state.Machine))
-		m.finishCheckpoint(&storedSnapshot{slot: slot + 1, state: state, err: errors.New("the replay has failed")})
+		m.finishCheckpoint(&checkpoint.Snapshot{Slot: slot + 1, State: state, err: errors.New("the replay has failed")})
 	}
 	require.NoError(t, wal.Store(4, "")) // removes the discarded files
 

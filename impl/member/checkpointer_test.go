@@ -8,13 +8,15 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/checkpoint"
+	"multipaxos/internal/member/timers"
 )
 
-func newTestCheckpointer(t *testing.T, o *Options) *checkpointer {
+func newTestCheckpointer(t *testing.T, o *Options) *checkpoint.Checkpointer {
 	wal, err := disk.Create(&disk.Memory{}, disk.Identity{Address: 1})
 	require.NoError(t, err)
-	ctx := testContext()
-	return newCheckpointer(ctx, o, &paxos.Config{}, wal, newTimerQueue(ctx, 1, 1), nil)
+	env := testContext()
+	return checkpoint.New(env, o, &paxos.Config{}, wal, timers.New(env, 1, 1), nil)
 }
 
 func TestCheckpointIntervalGrowsWithTheState(t *testing.T) {

@@ -6,6 +6,9 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/proposer"
 )
 
 // This file connects the node to the components that bound the log, the sessions and the IDs.
@@ -14,31 +17,31 @@ import (
 func (m *core) hasCaughtUp() bool {
 	r := m.node.Replica
 	// Without the pin, the next checkpoint of a peer may keep no more than its window.
-	nearEnd := max(r.NextSlot, m.applier.held.Last()+1) <= r.Slot+min(maxProposals, m.options.window())
-	return nearEnd && m.leader.isCaughtUp() || m.members.isRemoved()
+	nearEnd := max(r.NextSlot, m.applier.Stats().LastHeld+1) <= r.Slot+min(base.MaxProposals, m.options.window())
+	return nearEnd && m.leader.IsCaughtUp() || m.members.IsRemoved()
 }
 
 // knownNodes returns the members and the nodes of the configuration.
 func (m *core) knownNodes() paxos.Addresses {
-	return m.members.currentAndFuture() | paxos.AddressesOf(m.config.Contacts...)
+	return m.members.CurrentAndFuture() | paxos.AddressesOf(m.config.Contacts...)
 }
 
 // maintainSessions proposes empty batches in place of large outputs, and retries the batches that
 // lost their outputs that way. It scans all sessions, so it runs once per leader timeout.
 func (m *core) maintainSessions() {
 	r := m.node.Replica
-	if r == nil || m.now.Sub(m.sessionsScannedAt) < m.scaled(paxos.LeaderTimeout) {
+	if r == nil || m.env.Since(m.sessionsScannedAt) < m.env.Scaled(paxos.LeaderTimeout) {
 		return
 	}
 
-	m.sessionsScannedAt = m.now
-	m.proposer.takeStranded(r.Sessions, m.retryBatch)
-	awaitsElection := m.leader.isSelf() && !m.canProposeLocally()
-	if m.leader.confirmedLeader() == 0 || m.members.isRemoved() || awaitsElection {
+	m.sessionsScannedAt = m.env.Now
+	m.proposer.TakeStranded(r.Sessions, m.retryBatch)
+	awaitsElection := m.leader.IsSelf() && !m.canProposeLocally()
+	if m.leader.Confirmed() == 0 || m.members.IsRemoved() || awaitsElection {
 		return
 	}
 
-	m.proposer.largeOutputs(r, m.leader.leads(), func(client paxos.ClientID, seq uint64) {
+	m.proposer.LargeOutputs(r, m.leader.Leads(), func(client paxos.ClientID, seq uint64) {
 		m.stepInvoke(client, seq, batch.Encode(nil))
 		// Nobody needs the response. If the proposal is lost, the next scan repeats it.
 		m.stepCancel(client, seq)
@@ -46,17 +49,17 @@ func (m *core) maintainSessions() {
 }
 
 // retryBatch queues the commands and readers of a batch that gets no responses.
-func (m *core) retryBatch(p proposal, calls []*call) {
+func (m *core) retryBatch(p proposer.Batch, calls []*call.Call) {
 	m.cancelProposal(p)
-	m.router.requeue(calls)
+	m.router.Requeue(calls)
 }
 
 // reserveIDs begins a log segment before the request IDs of the current one run out. The next
 // process starts with the IDs of the next segment, and reads and canceled commands use IDs without
 // filling one.
 func (m *core) reserveIDs() {
-	perSegment := m.limits.idsPerSegment
-	used := max(m.reads.id, m.router.nextID) - requestIDBase(m.node.Disk)
+	perSegment := m.env.Limits.IDsPerSegment
+	used := max(m.reads.Stats().LastID, m.router.Stats().NextID) - call.IDBase(m.node.Disk)
 	if end := (m.wal.Segment() + 1) * perSegment; int64(end-used) < int64(perSegment/2) {
 		m.wal.Rotate()
 		m.gate.RequireSync()
@@ -66,10 +69,10 @@ func (m *core) reserveIDs() {
 // checkDirectory stops an idle member whose data directory was removed. A busy one notices at its
 // next fsync.
 func (m *core) checkDirectory() error {
-	if m.now.Sub(m.directoryCheckedAt) < time.Second {
+	if m.env.Since(m.directoryCheckedAt) < time.Second {
 		return nil
 	}
-	m.directoryCheckedAt = m.now
+	m.directoryCheckedAt = m.env.Now
 	if err := m.wal.Check(); err != nil {
 		return fmt.Errorf("%w: %w", ErrDisk, err)
 	}

@@ -17,26 +17,28 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/apply"
+	"multipaxos/internal/member/divergence"
 	"multipaxos/internal/testutil/await"
 )
 
 // upperLedger and upperTape belong to a binary that applies commands differently.
 type (
-	upperLedger struct{ paxos.Machine }
+	upperLedger struct{ paxos.StateMachine }
 	upperTape   struct{ tape }
 )
 
 func (l *upperLedger) Apply(input string) string { return l.Machine.Apply(strings.ToUpper(input)) }
 func (u *upperTape) Apply(input string) string   { return u.tape.Apply(strings.ToUpper(input)) }
 
-func (c *cluster) invoke(a paxos.Address, input string) string {
+func (c *cluster) invoke(a paxos.NodeID, input string) string {
 	c.t.Helper()
 	output, err := c.nodes[a].Invoke(await.Context(c.t), input)
 	require.NoError(c.t, err)
 	return output
 }
 
-func (c *cluster) awaitDiffer(want ...paxos.Address) {
+func (c *cluster) awaitDiffer(want ...paxos.NodeID) {
 	c.t.Helper()
 	for a := range c.nodes {
 		c.await(a, "the divergent members", func(s Status) bool {
@@ -46,9 +48,9 @@ func (c *cluster) awaitDiffer(want ...paxos.Address) {
 }
 
 func TestAllMembersReportTheDivergentOne(t *testing.T) {
-	for name, machines := range map[string][2]func() paxos.Machine{
-		"snapshot": {newLedger, func() paxos.Machine { return &upperLedger{newLedger()} }},
-		"fork":     {newTape, func() paxos.Machine { return &upperTape{} }},
+	for name, machines := range map[string][2]func() paxos.StateMachine{
+		"snapshot": {newLedger, func() paxos.StateMachine { return &upperLedger{newLedger()} }},
+		"fork":     {newTape, func() paxos.StateMachine { return &upperTape{} }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -76,7 +78,7 @@ func flakyCluster(t *testing.T, options func(*Options)) (c *cluster, repair func
 	var repaired atomic.Bool
 	c = newCluster(t, 3, func(o *Options) {
 		options(o)
-		withHook(func(self paxos.Address, method, input string) error {
+		withHook(func(self paxos.NodeID, method, input string) error {
 			if self == 2 && method == "Apply" && input == "flaky" && !repaired.Load() {
 				panic("input/output error")
 			}
@@ -109,11 +111,11 @@ func TestDivergentMemberIsQuarantined(t *testing.T) {
 				c.invoke(1, "anne")
 				time.Sleep(50 * time.Millisecond)
 			}
-			require.NotEqual(t, paxos.Address(2), c.leader())
+			require.NotEqual(t, paxos.NodeID(2), c.leader())
 			c.kill(2)
-			saved, err := c.disks[2].Read(standingFile)
+			saved, err := c.disks[2].Read(divergence.StandingFile)
 			require.NoError(t, err)
-			require.True(t, decodeStanding(string(saved), m.Status().Disk).quarantined)
+			require.True(t, decodeStanding(string(saved), m.Status().Disk).Quarantined)
 			c.start(2)
 		}
 
@@ -162,7 +164,7 @@ func TestRestartedMemberIsComparedInAnIdleCluster(t *testing.T) {
 		c.invoke(1, "anne")
 		time.Sleep(DefaultCompareEvery + time.Second)
 		c.kill(3)
-		c.options = func(o *Options) { o.Machine = func() paxos.Machine { return &upperLedger{newLedger()} } }
+		c.options = func(o *Options) { o.Machine = func() paxos.StateMachine { return &upperLedger{newLedger()} } }
 		c.start(3)
 		c.awaitDiffer(3)
 	})
@@ -200,10 +202,10 @@ func TestChecksumComparisonVerdicts(t *testing.T) {
 		var c comparison
 		var members paxos.Addresses
 		for i := range test.members {
-			members = members.With(paxos.Address(i + 1))
+			members = members.With(paxos.NodeID(i + 1))
 		}
 		for i, r := range test.reports {
-			_, from, parsed, ok := parseReport(formatReport(9, paxos.Address(i+1), r))
+			_, from, parsed, ok := parseReport(formatReport(9, paxos.NodeID(i+1), r))
 			require.True(t, ok)
 			c.add(from, parsed)
 		}
@@ -215,15 +217,15 @@ func TestChecksumComparisonVerdicts(t *testing.T) {
 func TestChecksumsRunOneAtATimeAndErrorsAreNotReported(t *testing.T) {
 	var tasks []func() input
 	var proposed []batch.Command
-	d := newDivergenceDetector(testContext(), &Options{}, 7, standing{},
+	d := divergence.New(testContext(), &Options{}, 7, divergence.Standing{},
 		func(task func() input) { tasks = append(tasks, task) },
 		func(c batch.Command) { proposed = append(proposed, c) })
 	current := &paxos.Replica{Slot: 5, NextSlot: 6}
-	require.False(t, d.wantsState(&paxos.Replica{Slot: 5, NextSlot: 1000}), "the replica is catching up")
+	require.False(t, d.WantsState(&paxos.Replica{Slot: 5, NextSlot: 1000}), "the replica is catching up")
 	for i, err := range []error{errors.New("too many open files"), nil} {
-		require.True(t, d.wantsState(current))
-		d.startChecksum(capturedState{slot: 5, view: emptyView(err)})
-		require.False(t, d.wantsState(current))
+		require.True(t, d.WantsState(current))
+		d.StartChecksum(apply.Capture{Slot: 5, View: emptyView(err)})
+		require.False(t, d.WantsState(current))
 		d.publishChecksum(tasks[i]().event.(stateChecksum))
 		require.Len(t, proposed, i)
 	}
@@ -232,7 +234,7 @@ func TestChecksumsRunOneAtATimeAndErrorsAreNotReported(t *testing.T) {
 // No comparison has confirmed any state yet, and N3 is down.
 func TestBootstrappingMemberIsAWitnessOfAPanic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 3, withHook(func(self paxos.Address, method, _ string) error {
+		c := newCluster(t, 3, withHook(func(self paxos.NodeID, method, _ string) error {
 			if self == 2 && method == "Apply" {
 				panic("input/output error")
 			}
@@ -247,14 +249,14 @@ func TestBootstrappingMemberIsAWitnessOfAPanic(t *testing.T) {
 }
 
 func TestQuarantineFileRoundTrip(t *testing.T) {
-	s := standing{source: 2, slot: 70}
+	s := divergence.Standing{source: 2, slot: 70}
 	text := s.encode(0xabc)
 	require.Equal(t, s, decodeStanding(text, 0xabc))
 	require.Zero(t, decodeStanding(text, 0xabd), "left over from another data directory")
 	for i := range text {
 		damaged := []byte(text)
 		damaged[i] ^= 1
-		require.True(t, decodeStanding(string(damaged), 0xabc).quarantined, "%q", damaged)
+		require.True(t, decodeStanding(string(damaged), 0xabc).Quarantined, "%q", damaged)
 	}
 }
 
@@ -314,7 +316,7 @@ func TestSoleMemberLiftsItsQuarantine(t *testing.T) {
 		c.start(1)
 		c.invoke(1, "anne")
 		c.kill(1)
-		_, err := c.disks[1].Memory.Create(standingFile) // An empty file counts as a quarantine.
+		_, err := c.disks[1].Memory.Create(divergence.StandingFile) // An empty file counts as a quarantine.
 		require.NoError(t, err)
 		c.start(1)
 		c.await(1, "the end of the quarantine", func(s Status) bool { return s.Compared > 0 && !s.Quarantined })
@@ -327,33 +329,33 @@ func TestSoleMemberLiftsItsQuarantine(t *testing.T) {
 func TestOldReportsDoNotJudgeAnInstalledSnapshot(t *testing.T) {
 	const right, wrong = 1, 2
 	for _, quarantined := range []bool{false, true} {
-		var stored standing
+		var stored divergence.Standing
 		if quarantined {
-			stored = standing{quarantined: true, slot: 75}
+			stored = divergence.Standing{Quarantined: true, slot: 75}
 		}
-		d := newDivergenceDetector(testContext(), &Options{}, 7, stored, nil, nil)
-		peers := []paxos.Address{d.self%3 + 1, (d.self+1)%3 + 1}
+		d := divergence.New(testContext(), &Options{}, 7, stored, nil, nil)
+		peers := []paxos.NodeID{d.env.Self%3 + 1, (d.env.Self+1)%3 + 1}
 		compare := func(slot paxos.Slot, own checksumReport) {
 			own.disk = 7
-			d.handleControlEntry(formatReport(slot, d.self, own))
+			d.HandleControlEntry(formatReport(slot, d.env.Self, own))
 			for _, a := range peers {
-				d.handleControlEntry(formatReport(slot, a, checksumReport{sum: right}))
+				d.HandleControlEntry(formatReport(slot, a, checksumReport{sum: right}))
 			}
-			d.evaluate(paxos.AddressesOf(1, 2, 3))
+			d.Evaluate(paxos.AddressesOf(1, 2, 3))
 		}
 
-		d.observeSnapshot(peers[0], 58)
+		d.ObserveSnapshot(peers[0], 58)
 		compare(60, checksumReport{sum: right})
 		compare(75, checksumReport{sum: wrong})
 		require.Equal(t, peers[0], d.standing.source, "the snapshot is not confirmed")
-		require.Equal(t, quarantined, d.isQuarantined())
+		require.Equal(t, quarantined, d.IsQuarantined())
 
 		if quarantined { // the verdict on slot 75 would come into force again
 			compare(70, checksumReport{sum: right, source: peers[0]})
-			require.True(t, d.isQuarantined())
+			require.True(t, d.IsQuarantined())
 		}
 
 		compare(80, checksumReport{sum: right, source: peers[0]})
-		require.Equal(t, standing{slot: 80}, d.standing)
+		require.Equal(t, divergence.Standing{slot: 80}, d.standing)
 	}
 }

@@ -21,12 +21,17 @@ import (
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
+	"multipaxos/internal/member/apply"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/datadir"
+	"multipaxos/internal/member/divergence"
+	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 
 func TestPanicInRestoreStopsTheMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 2, withHook(func(self paxos.Address, method, _ string) error {
+		c := newCluster(t, 2, withHook(func(self paxos.NodeID, method, _ string) error {
 			if self == 2 && method == "Restore" {
 				panic("a bug in Restore")
 			}
@@ -41,7 +46,7 @@ func TestPanicInRestoreStopsTheMember(t *testing.T) {
 func TestCloseReportsTheStateMachinesError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var started atomic.Bool
-		c := newCluster(t, 1, withHook(func(_ paxos.Address, method, _ string) error {
+		c := newCluster(t, 1, withHook(func(_ paxos.NodeID, method, _ string) error {
 			if method == "Close" && started.Load() {
 				return io.ErrShortWrite
 			}
@@ -60,7 +65,7 @@ func TestCloseDuringRestoreClosesBothInstances(t *testing.T) {
 		entered := make(chan struct{})
 		c := ledBy(t, 1, func(o *Options) {
 			small(o)
-			withHook(func(self paxos.Address, method, _ string) error {
+			withHook(func(self paxos.NodeID, method, _ string) error {
 				if self == 2 && method == "Restore" && armed.Swap(false) {
 					close(entered)
 					time.Sleep(time.Minute)
@@ -91,7 +96,7 @@ func TestInstanceDetectsThatTheReplicaIsOutOfStep(t *testing.T) {
 		"an early snapshot": func(i *instance) { require.Empty(t, i.Snapshot()) },
 	} {
 		i := newInstance(newLedger(), logger())
-		(&machineJob{instance: i}).applyBatch(applyStep{input: "anne"}, time.Now)
+		(&apply.Job{instance: i}).applyBatch(applyStep{input: "anne"}, time.Now)
 		step(i)
 		require.ErrorIs(t, i.err(), errOutOfStep, name)
 	}
@@ -113,7 +118,7 @@ func TestMemberStopsIfItCannotStoreItsQuarantine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var armed atomic.Bool
 		failStanding := func(_, name string) error {
-			if armed.Load() && name == standingFile+".new" {
+			if armed.Load() && name == divergence.StandingFile+".new" {
 				return io.ErrShortWrite
 			}
 			return nil
@@ -170,11 +175,11 @@ func TestUpgradeNamesTheMembersThatItWaitsFor(t *testing.T) {
 
 func TestMarkerFilesAreSyncedAndReportEachFailure(t *testing.T) {
 	for _, test := range []struct {
-		write      func(*storage) error
+		write      func(*datadir.Dir) error
 		operations int
 	}{
-		{func(s *storage) error { return s.saveStanding(standing{}) }, 6},
-		{func(s *storage) error { return s.guardRestore(true, true) }, 6},
+		{func(s *datadir.Dir) error { return s.SaveStanding(divergence.Standing{}) }, 6},
+		{func(s *datadir.Dir) error { return s.guardRestore(true, true) }, 6},
 	} {
 		for failing := range test.operations + 1 {
 			left := failing
@@ -184,7 +189,7 @@ func TestMarkerFilesAreSyncedAndReportEachFailure(t *testing.T) {
 				}
 				return nil
 			}
-			err := test.write(&storage{files: hookedFiles{&disk.Memory{}, failOnce}, wal: &disk.Log{}})
+			err := test.write(&datadir.Dir{files: hookedFiles{&disk.Memory{}, failOnce}, wal: &disk.Log{}})
 			require.Equal(t, failing < test.operations, errors.Is(err, io.ErrShortWrite), "operation %d", failing)
 		}
 	}
@@ -198,13 +203,13 @@ func TestCloseDuringASnapshotTransferClosesItsFile(t *testing.T) {
 			return nil
 		}
 		c := newCluster(t, 2, func(o *Options) {
-			o.Machine = func() paxos.Machine { return &blob{text: strings.Repeat("x", 3*transfer.PieceSize)} }
+			o.Machine = func() paxos.StateMachine { return &blob{text: strings.Repeat("x", 3*transfer.PieceSize)} }
 			if connect := o.Connect; o.Self == 2 {
 				o.files = hookedFiles{o.files, countOpen}
-				o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
-					return connect(func(from paxos.Address, frame []byte) {
-						inputs, _ := decodeFrame(from, frame)
-						if chunk, ok := inputs[0].event.(chunkResponse); !ok || chunk.piece.Offset <= transfer.PieceSize {
+				o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
+					return connect(func(from paxos.NodeID, frame []byte) {
+						inputs, _ := peermsg.Decode(from, frame)
+						if chunk, ok := inputs[0].event.(peermsg.ChunkResponse); !ok || chunk.piece.Offset <= transfer.PieceSize {
 							receive(from, frame)
 						}
 					})
@@ -225,7 +230,7 @@ type watchedNetwork struct {
 	watch func(frame []byte)
 }
 
-func (n watchedNetwork) Send(to paxos.Address, frame []byte, bulk bool) bool {
+func (n watchedNetwork) Send(to paxos.NodeID, frame []byte, bulk bool) bool {
 	n.watch(frame)
 	return n.link.Send(to, frame, bulk)
 }
@@ -235,11 +240,11 @@ func (n watchedNetwork) Send(to paxos.Address, frame []byte, bulk bool) bool {
 func TestJournalIsAheadOfTheNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var checked atomic.Int64
-		dir, command := t.TempDir(), "recognizable "+strings.Repeat("x", largeMessage)
+		dir, command := t.TempDir(), "recognizable "+strings.Repeat("x", base.LargeMessage)
 		c := ledBy(t, 1, func(o *Options) {
 			if connect := o.Connect; o.Self == 1 {
 				o.Journal, o.MachineName = dir, "ledger"
-				o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
+				o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
 					n, err := connect(receive)
 					return watchedNetwork{n.(*link), func(frame []byte) {
 						if bytes.Contains(frame, []byte(command)) {

@@ -1,6 +1,8 @@
 package member
 
-import "multipaxos/impl/disk"
+import (
+	"multipaxos/impl/disk"
+)
 
 // A fileHook runs before an operation that changes a directory. The operation is create, rename,
 // remove, write, sync or close. If the hook returns an error, the operation fails without effect.

@@ -11,20 +11,22 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/identity"
+	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 
 func onlyJoin(o *Options) { o.Bootstrap, o.Join = false, true }
 
 // wipe stops nodes, and gives them empty data directories.
-func (c *cluster) wipe(nodes ...paxos.Address) {
+func (c *cluster) wipe(nodes ...paxos.NodeID) {
 	for _, a := range nodes {
 		c.kill(a)
 		delete(c.disks, a)
 	}
 }
 
-func (c *cluster) filesOf(a paxos.Address) map[string]string {
+func (c *cluster) filesOf(a paxos.NodeID) map[string]string {
 	names, err := c.disks[a].List()
 	require.NoError(c.t, err)
 	files := map[string]string{}
@@ -56,9 +58,9 @@ func TestClustersOfDifferentBootstrapsRejectEachOther(t *testing.T) {
 		before := c.filesOf(3)
 		time.Sleep(time.Minute)
 		require.Equal(t, "2", c.invoke(1, "new"))
-		require.Equal(t, []ForeignPeer{{3, otherCluster(oldID, newID)}}, c.nodes[1].Status().Foreign)
+		require.Equal(t, []ForeignPeer{{3, identity.OtherCluster(oldID, newID)}}, c.nodes[1].Status().Foreign)
 		require.Len(t, c.nodes[3].Status().Foreign, 2)
-		require.Contains(t, log.String(), otherCluster(newID, oldID))
+		require.Contains(t, log.String(), identity.OtherCluster(newID, oldID))
 		require.Equal(t, before, c.filesOf(3))
 		_, err := salvage([]disk.Files{c.disks[1], c.disks[3]}, newLedger)
 		require.ErrorContains(t, err, "different clusters")
@@ -73,9 +75,9 @@ func TestClustersOfDifferentBootstrapsRejectEachOther(t *testing.T) {
 // These cases need a peer of an earlier release, or its data directory.
 func TestIdentityGuardWithoutClusterID(t *testing.T) {
 	o, _ := newTestOutbox()
-	g, node, machine := newIdentityGuard(o.nodeContext, o, 7), testNode(), batch.New(newLedger())
+	g, node, machine := identity.NewGuard(o.env, o, 7), testNode(), batch.New(newLedger())
 	require.NoError(t, machine.Bootstrap(1, 0, nil))
-	g.observeState(node, machine)
+	g.ObserveState(node, machine)
 	ours, theirs := node.Replica.Voters, paxos.Voters{{Address: 1, Disk: 77}, {Address: 2, Disk: 78}}
 	welcome := func(v paxos.Voters) paxos.Welcome { return paxos.Welcome{Slot: 9, State: paxos.State{Voters: v}} }
 	for _, test := range []struct {
@@ -85,23 +87,23 @@ func TestIdentityGuardWithoutClusterID(t *testing.T) {
 		{input{message: paxos.Stalled{}}, true},
 		{input{message: welcome(ours)}, true},
 		{input{message: welcome(theirs)}, false},
-		{input{stamp: stamp{stampWithoutID, 7, uint64(ours.DiskOf(2))}}, true},
-		{input{stamp: stamp{stampWithoutID, 7, 0}}, true},
-		{input{stamp: stamp{stampWithoutID, 7, 78}}, false},
+		{input{stamp: peermsg.Stamp{peermsg.StampWithoutID, 7, uint64(ours.DiskOf(2))}}, true},
+		{input{stamp: peermsg.Stamp{peermsg.StampWithoutID, 7, 0}}, true},
+		{input{stamp: peermsg.Stamp{peermsg.StampWithoutID, 7, 78}}, false},
 	} {
 		test.in.from = 2
-		require.Equal(t, test.admitted, g.admit(&test.in, node.Replica), "%+v", test.in)
+		require.Equal(t, test.admitted, g.Admit(&test.in, node.Replica), "%+v", test.in)
 	}
 }
 
 func TestEmptyNodeTakesStateFromOneClusterOnly(t *testing.T) {
 	o, _ := newTestOutbox()
-	g := newIdentityGuard(o.nodeContext, o, 7)
-	first := input{from: 2, message: paxos.Decision{Slot: 1}, stamp: stamp{stampWithID, 7, 1}}
-	second := input{from: 3, message: paxos.Welcome{Slot: 1}, stamp: stamp{stampWithID, 7, 2}}
-	require.True(t, g.admit(&second, nil))
-	g.commitTo(&first)
-	require.False(t, g.admit(&second, nil))
+	g := identity.NewGuard(o.env, o, 7)
+	first := input{from: 2, message: paxos.Decision{Slot: 1}, stamp: peermsg.Stamp{peermsg.StampWithID, 7, 1}}
+	second := input{from: 3, message: paxos.Welcome{Slot: 1}, stamp: peermsg.Stamp{peermsg.StampWithID, 7, 2}}
+	require.True(t, g.Admit(&second, nil))
+	g.CommitTo(&first)
+	require.False(t, g.Admit(&second, nil))
 }
 
 func TestOtherProtocolSettingsAreRejected(t *testing.T) {

@@ -6,12 +6,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/call"
 )
 
 // Any other input wakes the event loop.
 func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
-	b := inbox{limit: defaultLimits.queue, wake: make(chan struct{}, 1)}
-	command := input{event: commandRequest{&call{}}}
+	b := inbox{limit: defaultLimits.Queue, wake: make(chan struct{}, 1)}
+	command := input{event: commandRequest{&call.Call{}}}
 	woken := func() bool {
 		defer func() { _, _ = b.takeAll(nil) }()
 		select {
@@ -41,16 +43,16 @@ func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
 }
 
 func TestInboxLimitCountsOnlyQueuedFrames(t *testing.T) {
-	b := inbox{limit: defaultLimits.queue, wake: make(chan struct{}, 1)}
+	b := inbox{limit: defaultLimits.Queue, wake: make(chan struct{}, 1)}
 	for range 4 {
 		for range 3 {
-			require.NoError(t, b.put(maxInboxBytes/2, input{from: 2, message: paxos.Stalled{}}))
+			require.NoError(t, b.put(base.MaxInboxBytes/2, input{from: 2, message: paxos.Stalled{}}))
 		}
 		items, err := b.takeAll(nil)
 		require.NoError(t, err)
 		require.Len(t, items, 2, "the third has no room")
 	}
-	require.NoError(t, b.put(2*maxInboxBytes, input{from: 2, message: paxos.Stalled{}}))
+	require.NoError(t, b.put(2*base.MaxInboxBytes, input{from: 2, message: paxos.Stalled{}}))
 	require.NoError(t, b.post(stateChecksum{}))
 	items, err := b.takeAll(nil)
 	require.NoError(t, err)

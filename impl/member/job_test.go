@@ -9,15 +9,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/apply"
+	"multipaxos/internal/member/call"
 )
 
-func newTestApplier() *applier {
-	a := &applier{nodeContext: testContext(), live: newInstance(newLedger(), logger()), sessionLimit: 1}
-	a.clock = func() time.Time { return a.now }
+func newTestApplier() *apply.Applier {
+	a := &apply.Applier{env: testContext(), live: newInstance(newLedger(), logger()), sessionLimit: 1}
+	a.clock = func() time.Time { return a.env.Now }
 	return a
 }
 
-func noReaders() readers { return readers{} }
+func noReaders() group { return group{} }
 
 func decisionOf(slot paxos.Slot, client paxos.ClientID, input string) paxos.Decision {
 	return paxos.Decision{Slot: slot, Proposal: paxos.Proposal{Caller: 2, ClientID: client, Seq: 1, Input: input}}
@@ -31,9 +33,9 @@ func TestHeldDecisionsAreBoundedExceptForEssentialOnes(t *testing.T) {
 		}
 		require.Equal(t, limit, a.held.Len())
 		a.holdDecision(r, 2, decisionOf(1, 1, input))
-		a.holdDecision(r, a.self, decisionOf(2, 1, input))
+		a.holdDecision(r, a.env.Self, decisionOf(2, 1, input))
 		require.Equal(t, limit+2, a.held.Len())
-		require.Len(t, a.planJob(r, noReaders).steps, min(limit+2, maxJobDecisions))
+		require.Len(t, a.PlanJob(r, noReaders).steps, min(limit+2, maxJobDecisions))
 
 		r.Slot = paxos.Slot(limit + 2)
 		a.dropKnown(r)
@@ -51,10 +53,10 @@ func TestJobSkipsWhatTheReplicaWould(t *testing.T) {
 	r.Sessions.Put(paxos.Session{ClientID: 7, Seq: 1, Slot: 1})
 	// The session of client 9 evicts those of 7 and 8. A client below them counts as forgotten too.
 	for i, client := range []paxos.ClientID{7, 8, 8, 9, 6, 0, 10} {
-		require.True(t, a.intercept(r, 2, decisionOf(paxos.Slot(2+i), client, "anne")))
+		require.True(t, a.Intercept(r, 2, decisionOf(paxos.Slot(2+i), client, "anne")))
 	}
 	var applies []bool
-	for _, step := range a.planJob(r, noReaders).steps {
+	for _, step := range a.PlanJob(r, noReaders).steps {
 		applies = append(applies, step.applies)
 	}
 	require.Equal(t, []bool{false, true, false, true, false, false, true}, applies)
@@ -63,44 +65,44 @@ func TestJobSkipsWhatTheReplicaWould(t *testing.T) {
 
 func TestReadsAndDecisionsTakeTurns(t *testing.T) {
 	a, r := newTestApplier(), &paxos.Replica{Slot: 1}
-	a.intercept(r, 2, decisionOf(1, 7, ""))
+	a.Intercept(r, 2, decisionOf(1, 7, ""))
 	for _, want := range []string{"Apply", "Read", "Apply"} {
-		require.Equal(t, want, a.planJob(r, func() readers { return readers{queries: []*call{{}}} }).method())
+		require.Equal(t, want, a.PlanJob(r, func() group { return group{queries: []*call.Call{{}}} }).method())
 	}
 }
 
 func TestOnlyTheLatestUsefulSnapshotIsRestored(t *testing.T) {
 	a, r := newTestApplier(), &paxos.Replica{Slot: 5}
-	require.True(t, a.intercept(r, 2, paxos.Welcome{Slot: 5}))
-	require.False(t, a.coveredByRestore(paxos.Join{}))
-	a.intercept(r, 2, paxos.Welcome{Slot: 9})
-	a.startJob(a.planJob(r, noReaders))
-	a.intercept(r, 3, paxos.Welcome{Slot: 9})
+	require.True(t, a.Intercept(r, 2, paxos.Welcome{Slot: 5}))
+	require.False(t, a.CoveredByRestore(paxos.Join{}))
+	a.Intercept(r, 2, paxos.Welcome{Slot: 9})
+	a.StartJob(a.PlanJob(r, noReaders))
+	a.Intercept(r, 3, paxos.Welcome{Slot: 9})
 	require.Nil(t, a.welcome)
-	require.True(t, a.coveredByRestore(paxos.Join{}) && a.coveredByRestore(paxos.Propose{Slot: 8}))
-	require.False(t, a.coveredByRestore(paxos.Propose{Slot: 9}))
+	require.True(t, a.CoveredByRestore(paxos.Join{}) && a.CoveredByRestore(paxos.Propose{Slot: 8}))
+	require.False(t, a.CoveredByRestore(paxos.Propose{Slot: 9}))
 
-	a.intercept(r, 2, paxos.Welcome{Slot: 12})
+	a.Intercept(r, 2, paxos.Welcome{Slot: 12})
 	a.job, r.Slot = nil, 12
-	require.Nil(t, a.planJob(r, noReaders), "the replica has caught up meanwhile")
+	require.Nil(t, a.PlanJob(r, noReaders), "the replica has caught up meanwhile")
 }
 
 func TestSlowJobsAreCountedAndLogged(t *testing.T) {
 	var log strings.Builder
 	a := newTestApplier()
-	a.log = slog.New(slog.NewTextHandler(&log, nil))
+	a.env.Log = slog.New(slog.NewTextHandler(&log, nil))
 	for _, took := range []time.Duration{paxos.LeaderTimeout - 1, paxos.LeaderTimeout, time.Second, 2 * time.Second} {
-		a.recordDuration(&machineJob{duration: took})
+		a.recordDuration(&apply.Job{duration: took})
 	}
 	require.EqualValues(t, 3, a.slowJobs)
 	require.Equal(t, 3, strings.Count(log.String(), "the state machine is slow"))
 
-	require.Equal(t, 2*time.Second, a.recentDelay())
-	a.startJob(&machineJob{})
-	a.now = a.now.Add(3 * time.Second)
-	require.Equal(t, 3*time.Second, a.recentDelay())
+	require.Equal(t, 2*time.Second, a.RecentDelay())
+	a.StartJob(&apply.Job{})
+	a.env.Now = a.env.Now.Add(3 * time.Second)
+	require.Equal(t, 3*time.Second, a.RecentDelay())
 	a.job = nil
-	require.Zero(t, a.recentDelay())
+	require.Zero(t, a.RecentDelay())
 }
 
 // Each call takes a whole time slice. Only the Replica's own decisions must all be applied.
@@ -110,9 +112,9 @@ func TestJobStopsAfterItsTimeSlice(t *testing.T) {
 		now = now.Add(jobTimeSlice)
 		return nil
 	}}
-	j := &machineJob{instance: newInstance(machine, logger()), queries: []string{"a", "b"},
+	j := &apply.Job{instance: newInstance(machine, logger()), queries: []string{"a", "b"},
 		steps: []applyStep{{applies: true, held: true}, {applies: true}, {applies: true, held: true}}}
-	j.run(func() time.Time { return now })
+	j.Run(func() time.Time { return now })
 	require.Len(t, j.steps, 2)
 	require.Len(t, j.responses, 1)
 	require.Equal(t, 3*jobTimeSlice, j.duration)
@@ -123,7 +125,7 @@ func TestCheckpointIsVoidIfOnlyItsReplayPanicked(t *testing.T) {
 	for _, live := range []bool{false, true} {
 		a.livePanicked = live
 		a.replay.Store(&instance{panicked: true})
-		require.Equal(t, !live, a.replayError() != nil)
-		require.NoError(t, a.replayError())
+		require.Equal(t, !live, a.ReplayError() != nil)
+		require.NoError(t, a.ReplayError())
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/snapshot"
 )
 
 // A ballast is a state machine with a constant snapshot, which takes time to write and to restore.
@@ -20,9 +21,9 @@ type ballast struct {
 	restores *atomic.Int32 // may be nil
 }
 
-func (b ballast) newMachine() paxos.Machine { return b }
-func (b ballast) Apply(string) string       { return "" }
-func (b ballast) Fork() func() string       { return b.Snapshot }
+func (b ballast) newMachine() paxos.StateMachine { return b }
+func (b ballast) Apply(string) string            { return "" }
+func (b ballast) Fork() func() string            { return b.Snapshot }
 
 func (b ballast) Snapshot() string {
 	time.Sleep(b.pass)
@@ -38,8 +39,8 @@ func (b ballast) Restore(string) error {
 }
 
 // addNode starts a node with the next ID.
-func (c *cluster) addNode(machine ballast) paxos.Address {
-	a := paxos.Address(len(c.addrs) + 1)
+func (c *cluster) addNode(machine ballast) paxos.NodeID {
+	a := paxos.NodeID(len(c.addrs) + 1)
 	c.addrs[a] = fmt.Sprint("in memory ", a)
 	c.options = func(o *Options) { o.Machine = machine.newMachine }
 	c.start(a)
@@ -93,7 +94,7 @@ func TestLosingANodeThatIsCatchingUpCostsNothing(t *testing.T) {
 			for range 100 {
 				c.invoke(1, strings.Repeat("x", 30_000))
 			}
-			c.slowDown(paxos.Address(size+1), time.Millisecond, 500_000)
+			c.slowDown(paxos.NodeID(size+1), time.Millisecond, 500_000)
 
 			gap := c.longestWrite(1, 0, func() {
 				a := c.addNode(ballast{})
@@ -139,12 +140,12 @@ func TestTransferMovesOnWhenItsSenderIsGone(t *testing.T) {
 			machine := ballast{size: 4_000_000}
 			c := ledBy(t, 2, func(o *Options) { o.Machine = machine.newMachine })
 			var sender atomic.Int32
-			c.setFilter(func(from, _ paxos.Address, frame []byte) bool { // only one chunk arrives
-				return len(frame) > largeSnapshot && sender.Swap(int32(from)) != 0
+			c.setFilter(func(from, _ paxos.NodeID, frame []byte) bool { // only one chunk arrives
+				return len(frame) > snapshot.Large && sender.Swap(int32(from)) != 0
 			})
 			c.addNode(machine)
 			time.Sleep(DefaultLeaderTimeout)
-			c.kill(paxos.Address(sender.Load()))
+			c.kill(paxos.NodeID(sender.Load()))
 			c.setFilter(nil)
 			if restarts {
 				c.startAll()

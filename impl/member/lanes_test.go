@@ -7,6 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/proposer"
 )
 
 func TestLaneIDsNeverRepeatAcrossRestarts(t *testing.T) {
@@ -18,7 +21,7 @@ func TestLaneIDsNeverRepeatAcrossRestarts(t *testing.T) {
 
 	lastSeq := map[paxos.ClientID]uint64{}
 	for _, boot := range []uint64{1, 2, 1<<31 - 1, 1 << 31, 1<<32 - 1, 1 << 32, 1<<32 + 1, 1 << 40} {
-		for lane := range maxProposals {
+		for lane := range base.MaxProposals {
 			client, seq := firstLaneID(disk, lane, boot)
 			if last, used := lastSeq[client]; used {
 				require.Greater(t, seq, last, "boot %d", boot)
@@ -30,9 +33,9 @@ func TestLaneIDsNeverRepeatAcrossRestarts(t *testing.T) {
 
 func TestRenewedLaneIDsAreAcceptedAndDistinct(t *testing.T) {
 	sessions, seen := paxos.Sessions{{ClientID: math.MaxUint64 - 1<<50}}, map[paxos.ClientID]bool{}
-	for _, self := range []paxos.Address{1, paxos.MaxAddress} {
+	for _, self := range []paxos.NodeID{1, paxos.MaxAddress} {
 		for disk := range paxos.DiskID(3) {
-			for lane := range maxProposals {
+			for lane := range base.MaxProposals {
 				client, err := renewedLaneID(sessions, self, disk, lane)
 				require.NoError(t, err)
 				require.False(t, sessions.Forgot(client))
@@ -46,12 +49,12 @@ func TestRenewedLaneIDsAreAcceptedAndDistinct(t *testing.T) {
 }
 
 func TestBatchOvertakenByItsReplacementIsRetried(t *testing.T) {
-	p := newProposer(testContext(), 7, 0)
+	p := proposer.New(testContext(), 7, 0)
 	b, retried := startBatchOf(p, 2), 0
-	retry := func(_ proposal, calls []*call) { retried += len(calls) }
-	p.takeStranded(paxos.Sessions{{ClientID: b.client, Seq: b.seq, Slot: 1}}, retry)
+	retry := func(_ proposer.Batch, calls []*call.Call) { retried += len(calls) }
+	p.TakeStranded(paxos.Sessions{{ClientID: b.Client, Seq: b.Seq, Slot: 1}}, retry)
 	require.Zero(t, retried, "the session still has its output")
-	p.takeStranded(paxos.Sessions{{ClientID: b.client, Seq: b.seq + 1, Slot: 2}}, retry)
+	p.TakeStranded(paxos.Sessions{{ClientID: b.Client, Seq: b.Seq + 1, Slot: 2}}, retry)
 	require.Equal(t, 2, retried)
-	require.Greater(t, startBatchOf(p, 1).seq, b.seq+1)
+	require.Greater(t, startBatchOf(p, 1).Seq, b.Seq+1)
 }

@@ -8,39 +8,42 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/leadership"
+	"multipaxos/internal/member/peermsg"
 )
 
 func TestWindowedMinForgetsOldSamples(t *testing.T) {
-	var w windowedMin
-	require.Zero(t, w.get())
+	var w base.WindowedMin
+	require.Zero(t, w.Get())
 	var got []time.Duration
 	for _, sample := range []time.Duration{5, 3, 4, 9, 8, 7, 9, 0} {
-		w.add(sample, 3)
-		got = append(got, w.get())
+		w.Add(sample, 3)
+		got = append(got, w.Get())
 	}
 	require.Equal(t, []time.Duration{5, 3, 3, 3, 3, 7, 7, 1}, got)
 }
 
 // A latencyTest has the tracker of N1, in a cluster of three.
-type latencyTest struct{ *latencyTracker }
+type latencyTest struct{ *leadership.LatencyTracker }
 
 var threeMembers = paxos.AddressesOf(1, 2, 3)
 
 func newLatencyTest(fsync time.Duration) latencyTest {
 	o, _ := newTestOutbox()
-	l := latencyTest{&latencyTracker{nodeContext: o.nodeContext, peers: newTestMonitor(o)}}
-	l.recordFsync(fsync)
+	l := latencyTest{&leadership.LatencyTracker{env: o.env, peers: newTestMonitor(o)}}
+	l.RecordFsync(fsync)
 	return l
 }
 
 // round compares the latencies, and has the given peers respond after a millisecond.
-func (l latencyTest) round(t *testing.T, leading bool, peers map[paxos.Address]writeLatency) (faster paxos.Address) {
-	l.now = l.now.Add(greetingInterval)
+func (l latencyTest) round(t *testing.T, leading bool, peers map[paxos.NodeID]peermsg.Latency) (faster paxos.NodeID) {
+	l.env.Now = l.env.Now.Add(base.GreetingInterval)
 	faster = l.tick(threeMembers, leading)
-	l.now = l.now.Add(time.Millisecond)
+	l.env.Now = l.env.Now.Add(time.Millisecond)
 	require.Zero(t, l.tick(threeMembers, leading))
 	for from, latency := range peers {
-		l.peers.handlePong(from, l.now.Add(-time.Millisecond), pong{latency: latency})
+		l.peers.HandlePong(from, l.env.Now.Add(-time.Millisecond), peermsg.Pong{latency: latency})
 	}
 	return faster
 }
@@ -49,19 +52,19 @@ func TestCommitLatencyIsThatOfTheFastestMajority(t *testing.T) {
 	const ms = time.Millisecond
 	l := newLatencyTest(5 * ms)
 	for _, test := range []struct {
-		peers   map[paxos.Address]writeLatency
+		peers   map[paxos.NodeID]peermsg.Latency
 		commit  time.Duration
-		fastest paxos.Address
+		fastest paxos.NodeID
 	}{
 		{nil, 0, 0},
-		{map[paxos.Address]writeLatency{2: {20 * ms, 30 * ms}, 3: {10 * ms, 20 * ms}}, 11 * ms, 3},
-		{map[paxos.Address]writeLatency{2: {ms, 0}, 3: {ms, 20 * ms}}, 5 * ms, 3},
-		{map[paxos.Address]writeLatency{2: {20 * ms, 30 * ms}, 3: {10 * ms, 0}}, 11 * ms, 2},
-		{map[paxos.Address]writeLatency{3: {30 * ms, 40 * ms}}, 21 * ms, 2}, // one missed ping is excused
-		{map[paxos.Address]writeLatency{3: {30 * ms, 40 * ms}}, 31 * ms, 3},
+		{map[paxos.NodeID]peermsg.Latency{2: {20 * ms, 30 * ms}, 3: {10 * ms, 20 * ms}}, 11 * ms, 3},
+		{map[paxos.NodeID]peermsg.Latency{2: {ms, 0}, 3: {ms, 20 * ms}}, 5 * ms, 3},
+		{map[paxos.NodeID]peermsg.Latency{2: {20 * ms, 30 * ms}, 3: {10 * ms, 0}}, 11 * ms, 2},
+		{map[paxos.NodeID]peermsg.Latency{3: {30 * ms, 40 * ms}}, 21 * ms, 2}, // one missed ping is excused
+		{map[paxos.NodeID]peermsg.Latency{3: {30 * ms, 40 * ms}}, 31 * ms, 3},
 	} {
 		l.round(t, false, test.peers)
-		require.Equal(t, writeLatency{5 * ms, test.commit}, l.localLatency(threeMembers, 0), test)
+		require.Equal(t, peermsg.Latency{5 * ms, test.commit}, l.LocalLatency(threeMembers, 0), test)
 		require.Equal(t, test.fastest, l.fastestPeer(threeMembers), test)
 	}
 }
@@ -81,7 +84,7 @@ func TestOnlyAPersistentlySlowLeaderStepsAside(t *testing.T) {
 		l := newLatencyTest(test.local)
 		var got []int
 		for round := range 3 * slowLeaderRounds {
-			if l.round(t, test.leading, map[paxos.Address]writeLatency{3: {1, test.remote}}) == 3 {
+			if l.round(t, test.leading, map[paxos.NodeID]peermsg.Latency{3: {1, test.remote}}) == 3 {
 				got = append(got, round)
 			}
 		}

@@ -8,6 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/leader"
+	"multipaxos/internal/member/peers"
 )
 
 // testNode returns N1 of a cluster of three, in which each member's disk has its number.
@@ -18,7 +21,7 @@ func testNode() *paxos.Node {
 		State: paxos.State{Machine: newLedger().Snapshot(), Voters: voters}}, false, &paxos.Out{})
 }
 
-func deliver(t *testing.T, node *paxos.Node, from paxos.Address, m paxos.Message) {
+func deliver(t *testing.T, node *paxos.Node, from paxos.NodeID, m paxos.Message) {
 	require.NoError(t, node.Receive(paxos.Envelope{From: from, To: 1, Message: m}, &paxos.Out{}))
 }
 
@@ -30,73 +33,73 @@ func elect(t *testing.T, node *paxos.Node) {
 	deliver(t, node, 1, paxos.Promise{BallotNum: ballot, Disk: 1})
 	deliver(t, node, 2, paxos.Promise{BallotNum: ballot, Disk: 2})
 	node.Replica.Leader = 1
-	require.True(t, isLeading(node))
+	require.True(t, base.IsLeading(node))
 }
 
 // A slow election ends long after its first promises, which therefore prove no recent contact.
 func TestEvidenceOfAnElectionDatesFromItsStart(t *testing.T) {
 	node, out := testNode(), paxos.Out{}
-	ctx := testContext()
-	tracker := &leaderTracker{nodeContext: ctx, peers: &peerMonitor{nodeContext: ctx}}
-	receive := func(from paxos.Address, m paxos.Message) {
+	env := testContext()
+	tracker := &leader.Tracker{env: env, peers: &peers.Monitor{env: env}}
+	receive := func(from paxos.NodeID, m paxos.Message) {
 		deliver(t, node, from, m)
-		tracker.checkQuorum(node, true)
+		tracker.CheckQuorum(node, true)
 	}
 
 	require.True(t, node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}, &out))
-	began, ballot := ctx.now, node.Leader.BallotNum
+	began, ballot := env.Now, node.Leader.BallotNum
 	receive(1, paxos.Prepare{BallotNum: ballot, Slot: 1})
 	receive(2, paxos.Promise{BallotNum: ballot, Disk: 2})
-	ctx.now = began.Add(paxos.LeaderTimeout)
+	env.Now = began.Add(paxos.LeaderTimeout)
 	receive(1, paxos.Promise{BallotNum: ballot, Disk: 1})
-	require.True(t, tracker.leads())
-	require.Equal(t, began.Add(contactTimeout), tracker.leadsUntil)
+	require.True(t, tracker.Leads())
+	require.Equal(t, began.Add(base.ContactTimeout), tracker.leadsUntil)
 }
 
 // The node's own Acceptor ignores a Prepare for a slot that has been executed meanwhile. In an idle
 // cluster no Accept follows, so its ballot stays below the leader's.
 func TestLeaderThatWonWithoutItsOwnPromiseLeads(t *testing.T) {
-	node, ctx := testNode(), testContext()
-	tracker := &leaderTracker{nodeContext: ctx, peers: &peerMonitor{nodeContext: ctx}}
+	node, env := testNode(), testContext()
+	tracker := &leader.Tracker{env: env, peers: &peers.Monitor{env: env}}
 	require.True(t, node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}, &paxos.Out{}))
 	ballot := node.Leader.BallotNum
 	deliver(t, node, 2, paxos.Promise{BallotNum: ballot, Disk: 2})
 	deliver(t, node, 3, paxos.Promise{BallotNum: ballot, Disk: 3})
-	tracker.checkQuorum(node, true)
-	require.True(t, tracker.leads())
+	tracker.CheckQuorum(node, true)
+	require.True(t, tracker.Leads())
 
 	node.Acceptor.BallotNum = paxos.Ballot{N: ballot.N + 1, Leader: 2}
-	tracker.checkQuorum(node, true)
-	require.False(t, tracker.leads())
+	tracker.CheckQuorum(node, true)
+	require.False(t, tracker.Leads())
 }
 
 func TestLossOfTheLeaderNamesItsCause(t *testing.T) {
-	tracker := &leaderTracker{nodeContext: testContext(), confirmed: 1}
+	tracker := &leader.Tracker{env: testContext(), confirmed: 1}
 	require.Equal(t, "no contact with a majority", tracker.describeLoss())
 	tracker.confirmed = 2
 	require.Equal(t, "no heartbeat from N2", tracker.describeLoss())
 }
 
-func hearHeartbeat(t *testing.T, tracker *leaderTracker, node *paxos.Node, b paxos.Ballot) {
+func hearHeartbeat(t *testing.T, tracker *leader.Tracker, node *paxos.Node, b paxos.Ballot) {
 	m := paxos.Active{BallotNum: b, Slot: node.Replica.Slot}
 	deliver(t, node, b.Leader, m)
-	tracker.observeMessage(node, b.Leader, m)
-	tracker.checkQuorum(node, true)
+	tracker.ObserveMessage(node, b.Leader, m)
+	tracker.CheckQuorum(node, true)
 }
 
 func TestLeaderChangesAndLossesAreCountedAndLoggedOnce(t *testing.T) {
 	var log strings.Builder
-	node, tracker := testNode(), &leaderTracker{nodeContext: testContext()}
-	tracker.log = slog.New(slog.NewTextHandler(&log, nil))
-	for i, leader := range []paxos.Address{2, 2, 3} {
+	node, tracker := testNode(), &leader.Tracker{env: testContext()}
+	tracker.env.Log = slog.New(slog.NewTextHandler(&log, nil))
+	for i, leader := range []paxos.NodeID{2, 2, 3} {
 		for range 2 {
 			hearHeartbeat(t, tracker, node, paxos.Ballot{N: uint64(1 + i), Leader: leader})
 		}
-		require.True(t, tracker.isCaughtUp())
-		for _, want := range []paxos.Address{leader, 0, 0} {
-			tracker.now = tracker.now.Add(contactTimeout / 2)
-			tracker.checkQuorum(node, true)
-			require.Equal(t, want, tracker.confirmedLeader())
+		require.True(t, tracker.IsCaughtUp())
+		for _, want := range []paxos.NodeID{leader, 0, 0} {
+			tracker.env.Now = tracker.env.Now.Add(base.ContactTimeout / 2)
+			tracker.CheckQuorum(node, true)
+			require.Equal(t, want, tracker.Confirmed())
 		}
 	}
 	require.EqualValues(t, 1, tracker.changes)
@@ -105,30 +108,30 @@ func TestLeaderChangesAndLossesAreCountedAndLoggedOnce(t *testing.T) {
 }
 
 func TestCommandsAreResentWhenAPresumedLeaderBeginsToLead(t *testing.T) {
-	node, tracker := testNode(), &leaderTracker{nodeContext: testContext()}
+	node, tracker := testNode(), &leader.Tracker{env: testContext()}
 	node.Replica.Leader = 2
-	tracker.observeTimeout(node.Replica)
-	require.True(t, tracker.update(node))
-	require.False(t, tracker.update(node))
+	tracker.ObserveTimeout(node.Replica)
+	require.True(t, tracker.Update(node))
+	require.False(t, tracker.Update(node))
 	deliver(t, node, 2, paxos.Prepare{BallotNum: paxos.Ballot{N: 1, Leader: 2}, Slot: 1})
-	require.True(t, tracker.update(node))
-	require.False(t, tracker.update(node))
+	require.True(t, tracker.Update(node))
+	require.False(t, tracker.Update(node))
 
 	node.Replica.Leader = 3
-	tracker.observeTimeout(node.Replica)
-	require.True(t, tracker.update(node))
+	tracker.ObserveTimeout(node.Replica)
+	require.True(t, tracker.Update(node))
 	hearHeartbeat(t, tracker, node, paxos.Ballot{N: 2, Leader: 3})
-	require.True(t, tracker.update(node))
+	require.True(t, tracker.Update(node))
 	hearHeartbeat(t, tracker, node, paxos.Ballot{N: 3, Leader: 3})
-	require.False(t, tracker.update(node), "a leader that it has heard from keeps its commands")
+	require.False(t, tracker.Update(node), "a leader that it has heard from keeps its commands")
 }
 
 func TestMemberIsCaughtUpIfNobodyHasLedForAWhile(t *testing.T) {
-	node, tracker := testNode(), &leaderTracker{nodeContext: testContext()}
-	require.False(t, tracker.isCaughtUp())
+	node, tracker := testNode(), &leader.Tracker{env: testContext()}
+	require.False(t, tracker.IsCaughtUp())
 	for _, want := range []bool{false, false, true} {
-		tracker.checkQuorum(node, true)
-		require.Equal(t, want, tracker.isCaughtUp())
-		tracker.now = tracker.now.Add(contactTimeout)
+		tracker.CheckQuorum(node, true)
+		require.Equal(t, want, tracker.IsCaughtUp())
+		tracker.env.Now = tracker.env.Now.Add(base.ContactTimeout)
 	}
 }

@@ -12,6 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/leader"
+	"multipaxos/internal/member/leadership"
+	"multipaxos/internal/member/membership"
+	"multipaxos/internal/member/peermsg"
+	"multipaxos/internal/member/proposer"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -21,8 +27,8 @@ func TestLeadershipTransferUnderLoad(t *testing.T) {
 		c.joined()
 		require.NoError(t, c.load(8, 5, func() {
 			for i := range 6 {
-				to := paxos.Address(1 + i%3)
-				require.NoError(t, c.nodes[paxos.Address(1+i/2)].TransferLeadership(await.Context(t), to))
+				to := paxos.NodeID(1 + i%3)
+				require.NoError(t, c.nodes[paxos.NodeID(1+i/2)].TransferLeadership(await.Context(t), to))
 				c.await(to, "the lead", func(s Status) bool { return s.Leads })
 			}
 			require.NoError(t, c.nodes[3].TransferLeadership(await.Context(t), 0), "the quickest of the others")
@@ -61,7 +67,7 @@ func TestLeadershipTransferErrors(t *testing.T) {
 }
 
 func TestTransferSkipsAPeerThatHasJustStopped(t *testing.T) {
-	for _, stopped := range []paxos.Address{2, 3} {
+	for _, stopped := range []paxos.NodeID{2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			c := ledBy(t, 1, nil)
 			c.kill(stopped)
@@ -79,16 +85,16 @@ func TestTransferReplacesASuccessorThatLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := ledBy(t, 1, nil)
 		var chosen atomic.Uint32
-		c.setFilter(func(from, to paxos.Address, frame []byte) bool {
-			inputs, _ := decodeFrame(from, frame)
-			asksToLead := slices.ContainsFunc(inputs, func(in input) bool { return in.event == leadRequest{to} })
+		c.setFilter(func(from, to paxos.NodeID, frame []byte) bool {
+			inputs, _ := peermsg.Decode(from, frame)
+			asksToLead := slices.ContainsFunc(inputs, func(in input) bool { return in.event == peermsg.LeadRequest{to} })
 			return asksToLead && (chosen.CompareAndSwap(0, uint32(to)) || chosen.Load() == uint32(to))
 		})
 
 		done := make(chan error, 1)
 		go func() { done <- c.nodes[1].TransferLeadership(await.Context(t), 0) }()
 		c.await(1, "the choice of a successor", func(Status) bool { return chosen.Load() != 0 })
-		require.NoError(t, c.nodes[1].Remove(await.Context(t), paxos.Address(chosen.Load())))
+		require.NoError(t, c.nodes[1].Remove(await.Context(t), paxos.NodeID(chosen.Load())))
 		require.NoError(t, <-done)
 		require.False(t, c.nodes[1].Status().Leads)
 	})
@@ -97,7 +103,7 @@ func TestTransferReplacesASuccessorThatLeaves(t *testing.T) {
 func TestTransferWaitsForALaggingTarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
-		c := ledBy(t, 1, withHook(func(self paxos.Address, method, _ string) error {
+		c := ledBy(t, 1, withHook(func(self paxos.NodeID, method, _ string) error {
 			if self == 3 && method == "Apply" {
 				<-release
 			}
@@ -119,29 +125,29 @@ func TestTransferWaitsForALaggingTarget(t *testing.T) {
 
 // An adminTest has the components of N1 that transfer leadership and remove members.
 type adminTest struct {
-	*leadershipTransfer
+	*leadership.Transferer
 	t         *testing.T
 	node      *paxos.Node
 	network   *recordingNetwork
-	remover   *remover
-	own       condition
+	remover   *membership.Remover
+	own       peermsg.Condition
 	campaigns int
 	removals  int     // counts the proposed removals
 	results   []error // holds the result of each finished request
 }
 
 // newAdminTest returns the test for a cluster with the given leader.
-func newAdminTest(t *testing.T, leader paxos.Address) *adminTest {
+func newAdminTest(t *testing.T, leader paxos.NodeID) *adminTest {
 	o, network := newTestOutbox()
-	ctx := o.nodeContext
-	a := &adminTest{t: t, node: testNode(), network: network, own: condition{canLead: true}}
-	peers, local := newTestMonitor(o), func() condition { return a.own }
-	a.leadershipTransfer = &leadershipTransfer{nodeContext: ctx, outbox: o, peers: peers, local: local,
-		latency:  &latencyTracker{nodeContext: ctx, peers: peers},
-		leader:   &leaderTracker{nodeContext: ctx, peers: peers},
-		proposer: newProposer(ctx, 1, 0), campaign: func() { a.campaigns++ }, catchUp: alreadyCaughtUp}
-	a.remover = &remover{nodeContext: ctx, peers: peers, leader: a.leader, transfer: a.leadershipTransfer, local: local,
-		propose: func(paxos.Address) { a.removals++ }, catchUp: alreadyCaughtUp}
+	env := o.env
+	a := &adminTest{t: t, node: testNode(), network: network, own: peermsg.Condition{CanLead: true}}
+	peers, local := newTestMonitor(o), func() peermsg.Condition { return a.own }
+	a.leadershipTransfer = &leadership.Transferer{env: env, outbox: o, peers: peers, local: local,
+		latency:  &leadership.LatencyTracker{env: env, peers: peers},
+		leader:   &leader.Tracker{env: env, peers: peers},
+		proposer: proposer.New(env, 1, 0), campaign: func() { a.campaigns++ }, catchUp: alreadyCaughtUp}
+	a.remover = &membership.Remover{env: env, peers: peers, leader: a.leader, transfer: a.leadershipTransfer, local: local,
+		propose: func(paxos.NodeID) { a.removals++ }, catchUp: alreadyCaughtUp}
 	if leader == 1 {
 		elect(t, a.node)
 	}
@@ -149,33 +155,33 @@ func newAdminTest(t *testing.T, leader paxos.Address) *adminTest {
 	return a
 }
 
-func alreadyCaughtUp(b *readBarrier) bool {
+func alreadyCaughtUp(b *reads.Barrier) bool {
 	b.passed = true
 	return true
 }
 
 func (a *adminTest) done(err error) { a.results = append(a.results, err) }
 
-func (a *adminTest) follow(leader paxos.Address) {
+func (a *adminTest) follow(leader paxos.NodeID) {
 	a.node.Replica.Leader = leader
-	a.leader.confirm(paxos.Ballot{Leader: leader}, a.now.Add(time.Hour))
+	a.leader.confirm(paxos.Ballot{Leader: leader}, a.env.Now.Add(time.Hour))
 }
 
 // hear records a response to a probe that was sent now.
-func (a *adminTest) hear(from paxos.Address, c condition) {
-	c.disk = paxos.DiskID(from)
+func (a *adminTest) hear(from paxos.NodeID, c peermsg.Condition) {
+	c.Disk = paxos.DiskID(from)
 	roundTrip := a.peers.peers[from].roundTrip
-	a.peers.handlePong(from, a.now, pong{condition: &c})
+	a.peers.HandlePong(from, a.env.Now, peermsg.Pong{condition: &c})
 	a.peers.peers[from].roundTrip = roundTrip
 }
 
 // after runs a turn after d, and returns the targets of the lead requests that it sends.
-func (a *adminTest) after(d time.Duration) (targets []paxos.Address) {
-	a.now = a.now.Add(d)
-	a.remover.tick(a.node, false)
-	a.tick(a.node)
+func (a *adminTest) after(d time.Duration) (targets []paxos.NodeID) {
+	a.env.Now = a.env.Now.Add(d)
+	a.remover.Tick(a.node, false)
+	a.Tick(a.node)
 	for _, in := range a.network.drain(a.t, a.outbox) {
-		if r, ok := in.event.(leadRequest); ok {
+		if r, ok := in.event.(peermsg.LeadRequest); ok {
 			targets = append(targets, r.target)
 		}
 	}
@@ -186,18 +192,18 @@ func TestLeaderDrainsItsProposalsBeforeItAsksTheTarget(t *testing.T) {
 	const rtt = 160 * time.Millisecond
 	a := newAdminTest(t, 1)
 	a.peers.peers[2].roundTrip = rtt
-	a.add(&transferRequest{target: 2, done: a.done})
-	a.hear(2, condition{})
+	a.Add(&leadership.Request{Target: 2, Done: a.done})
+	a.hear(2, peermsg.Condition{})
 	require.Empty(t, a.after(0))
-	require.True(t, a.proposer.canPropose(), "the target is catching up")
+	require.True(t, a.proposer.CanPropose(), "the target is catching up")
 	require.Contains(t, *a.requests[0].obstacle.Load(), "catching up")
 
-	a.hear(2, condition{canLead: true})
+	a.hear(2, peermsg.Condition{CanLead: true})
 	require.Empty(t, a.after(0))
-	require.Equal(t, a.now.Add(rtt), a.nextDeadline(a.now.Add(time.Hour)))
+	require.Equal(t, a.env.Now.Add(rtt), a.NextDeadline(a.env.Now.Add(time.Hour)))
 	var paused, asked []int
 	for i := range 8 {
-		if !a.proposer.canPropose() {
+		if !a.proposer.CanPropose() {
 			paused = append(paused, i)
 		}
 		if len(a.after(rtt/2)) > 0 {
@@ -206,7 +212,7 @@ func TestLeaderDrainsItsProposalsBeforeItAsksTheTarget(t *testing.T) {
 	}
 	require.Equal(t, []int{0, 1, 3, 4, 5}, paused, "in half round trips")
 	require.Equal(t, []int{2}, asked)
-	require.Equal(t, []paxos.Address{2}, a.after(paxos.LeaderTimeout))
+	require.Equal(t, []paxos.NodeID{2}, a.after(paxos.LeaderTimeout))
 	a.follow(2)
 	a.after(0)
 	require.Equal(t, []error{nil}, a.results)
@@ -214,39 +220,39 @@ func TestLeaderDrainsItsProposalsBeforeItAsksTheTarget(t *testing.T) {
 
 func TestFollowerAsksTheLeaderFirstAndThenTheTarget(t *testing.T) {
 	a := newAdminTest(t, 2)
-	a.add(&transferRequest{target: 1, done: a.done})
-	require.Equal(t, []paxos.Address{1}, a.after(0))
+	a.Add(&leadership.Request{Target: 1, Done: a.done})
+	require.Equal(t, []paxos.NodeID{1}, a.after(0))
 	a.after(paxos.LeaderTimeout - 1)
 	require.Zero(t, a.campaigns)
 	a.after(1)
-	a.handleLeadRequest(a.node, 2, 1)
+	a.HandleLeadRequest(a.node, 2, 1)
 	require.Equal(t, 2, a.campaigns)
-	a.own.canLead = false
-	a.handleLeadRequest(a.node, 2, 1)
-	a.handleLeadRequest(a.node, 2, 3)
+	a.own.CanLead = false
+	a.HandleLeadRequest(a.node, 2, 1)
+	a.HandleLeadRequest(a.node, 2, 3)
 	require.Equal(t, 2, a.campaigns)
 	require.Len(t, a.requests, 1, "only the leader takes requests for others")
-	a.own.quarantined = true
+	a.own.Quarantined = true
 	a.after(0)
 	require.ErrorIs(t, a.results[0], ErrNoSuccessor)
 }
 
 func TestSuccessorIsTheFastestPeerThatRespondsInTime(t *testing.T) {
-	for wait, want := range map[time.Duration]paxos.Address{probeInterval/2 - 1: 3, probeInterval / 2: 2} {
+	for wait, want := range map[time.Duration]paxos.NodeID{base.ProbeInterval/2 - 1: 3, base.ProbeInterval / 2: 2} {
 		a := newAdminTest(t, 1)
-		a.add(&transferRequest{anyPeer: true, done: a.done})
+		a.Add(&leadership.Request{anyPeer: true, Done: a.done})
 		a.after(0)
-		a.peers.handlePong(2, a.now.Add(-1), pong{latency: writeLatency{commit: 9}})
-		a.peers.handlePong(3, a.now.Add(-1), pong{latency: writeLatency{commit: 1}})
-		a.hear(2, condition{canLead: true})
+		a.peers.HandlePong(2, a.env.Now.Add(-1), peermsg.Pong{latency: peermsg.Latency{Commit: 9}})
+		a.peers.HandlePong(3, a.env.Now.Add(-1), peermsg.Pong{latency: peermsg.Latency{Commit: 1}})
+		a.hear(2, peermsg.Condition{CanLead: true})
 		a.after(wait)
-		a.hear(3, condition{canLead: true})
+		a.hear(3, peermsg.Condition{CanLead: true})
 		a.after(0)
-		require.Equal(t, want, a.requests[0].target)
+		require.Equal(t, want, a.requests[0].Target)
 
 		a.after(successorTimeout + 1) // It has not taken over, and nobody responds any more.
-		require.Zero(t, a.requests[0].target)
-		a.after(contactTimeout)
+		require.Zero(t, a.requests[0].Target)
+		a.after(base.ContactTimeout)
 		require.Empty(t, a.results)
 		a.after(1)
 		require.ErrorIs(t, a.results[0], ErrNoSuccessor)
@@ -255,11 +261,11 @@ func TestSuccessorIsTheFastestPeerThatRespondsInTime(t *testing.T) {
 
 func TestUnattendedTransfersAreMergedAndExpire(t *testing.T) {
 	a := newAdminTest(t, 1)
-	for _, target := range []paxos.Address{2, 2, paxos.MaxAddress + 1} {
-		a.handleLeadRequest(a.node, 3, target)
+	for _, target := range []paxos.NodeID{2, 2, paxos.MaxAddress + 1} {
+		a.HandleLeadRequest(a.node, 3, target)
 	}
 	require.Len(t, a.requests, 1)
-	a.after(unattendedTimeout)
+	a.after(leadership.UnattendedTimeout)
 	require.Len(t, a.requests, 1)
 	a.after(1)
 	require.Empty(t, a.requests)
@@ -269,13 +275,13 @@ func TestUnattendedTransfersAreMergedAndExpire(t *testing.T) {
 // past would make the event loop spin meanwhile.
 func TestTransferToARemovedTargetHasNoPastDeadline(t *testing.T) {
 	a := newAdminTest(t, 1)
-	a.catchUp = func(*readBarrier) bool { return false }
-	a.add(&transferRequest{target: 2, done: a.done})
+	a.catchUp = func(*reads.Barrier) bool { return false }
+	a.Add(&leadership.Request{Target: 2, Done: a.done})
 	a.after(0)
 	require.NotZero(t, a.requests[0].startedAt)
 
 	a.node.Replica.Voters = paxos.Voters{{Address: 1, Disk: 1}, {Address: 3, Disk: 3}}
 	a.after(2 * paxos.LeaderTimeout)
 	require.Empty(t, a.results)
-	require.Greater(t, a.nextDeadline(a.now.Add(time.Hour)), a.now)
+	require.Greater(t, a.NextDeadline(a.env.Now.Add(time.Hour)), a.env.Now)
 }

@@ -15,13 +15,13 @@ import (
 
 // addLearners starts learners with the next node IDs.
 func (c *cluster) addLearners(count int) {
-	first, others := paxos.Address(len(c.addrs)+1), c.options
+	first, others := paxos.NodeID(len(c.addrs)+1), c.options
 	c.options = func(o *Options) {
 		if o.Learner = o.Self >= first; others != nil {
 			others(o)
 		}
 	}
-	for a := first; a < first+paxos.Address(count); a++ {
+	for a := first; a < first+paxos.NodeID(count); a++ {
 		c.addrs[a] = fmt.Sprint("in memory ", a)
 		c.start(a)
 		c.await(a, "a leader", func(s Status) bool { return s.Learner && s.Leader != 0 })
@@ -44,7 +44,7 @@ func TestLearnersServeButChangeNeitherQuorumNorMemory(t *testing.T) {
 		}
 		tookBefore, bytesBefore := run()
 		c.addLearners(3)
-		require.Equal(t, []paxos.Address{4, 5, 6}, c.nodes[1].Status().Learners)
+		require.Equal(t, []paxos.NodeID{4, 5, 6}, c.nodes[1].Status().Learners)
 		time.Sleep(time.Second) // the voters keep their logs until a new node has caught up
 		c.kill(6)
 		took, bytes := run()
@@ -53,7 +53,7 @@ func TestLearnersServeButChangeNeitherQuorumNorMemory(t *testing.T) {
 		// The peak depends on the phase of the checkpoint timer, which has jitter. A checkpoint
 		// follows after at most seven more commands, and then waits for a quarter of its interval.
 		require.LessOrEqual(t, max(bytes, bytesBefore), checkpointBytes*5/4+9*commandBytes)
-		require.Equal(t, []paxos.Address{4, 5}, c.nodes[1].Status().Learners)
+		require.Equal(t, []paxos.NodeID{4, 5}, c.nodes[1].Status().Learners)
 
 		// One voter and two learners run: half of all nodes, but no quorum.
 		c.kill(3)
@@ -109,7 +109,7 @@ func TestRemovedMemberReturnsAsLearner(t *testing.T) {
 		require.Equal(t, "1", c.invoke(1, "anne"))
 		time.Sleep(10 * time.Second)
 		require.True(t, c.nodes[1].Status().Learner)
-		require.Equal(t, []paxos.Address{2, 3}, c.nodes[2].Status().Members)
+		require.Equal(t, []paxos.NodeID{2, 3}, c.nodes[2].Status().Members)
 	})
 }
 
@@ -125,7 +125,7 @@ func TestDivergedLearnerIsQuarantined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := ledBy(t, 1, func(o *Options) {
 			if o.CompareEvery = time.Second; o.Learner {
-				o.Machine = func() paxos.Machine { return offByOne{newLedger().(*ledger)} }
+				o.Machine = func() paxos.StateMachine { return offByOne{newLedger().(*ledger)} }
 			}
 		})
 		c.addLearners(1)

@@ -32,17 +32,17 @@ const longLog = 1 << 30 // a checkpoint threshold that is never reached
 // life is a cluster whose members can be stopped and restarted.
 type life struct {
 	testing.TB
-	addresses map[paxos.Address]string
-	dirs      map[paxos.Address]string
-	members   map[paxos.Address]*Member
+	addresses map[paxos.NodeID]string
+	dirs      map[paxos.NodeID]string
+	members   map[paxos.NodeID]*Member
 	slow      atomic.Int64  // extra latency of each fsync at N1
 	delay     time.Duration // one-way latency between members
 }
 
 func newLife(b testing.TB) *life {
-	l := &life{TB: b, addresses: map[paxos.Address]string{}, dirs: map[paxos.Address]string{},
-		members: map[paxos.Address]*Member{}}
-	for a := paxos.Address(1); a <= 3; a++ {
+	l := &life{TB: b, addresses: map[paxos.NodeID]string{}, dirs: map[paxos.NodeID]string{},
+		members: map[paxos.NodeID]*Member{}}
+	for a := paxos.NodeID(1); a <= 3; a++ {
 		port, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(b, err)
 		defer func() { _ = port.Close() }()
@@ -52,7 +52,7 @@ func newLife(b testing.TB) *life {
 	return l
 }
 
-func (l *life) start(all ...paxos.Address) {
+func (l *life) start(all ...paxos.NodeID) {
 	for _, a := range all {
 		o := Options{Cluster: "life", Self: a, Members: l.addresses, Dir: l.dirs[a], Bootstrap: a == 1, Join: a != 1,
 			Machine: newSized, CheckpointBytes: longLog, minCheckpointBytes: longLog, Log: logger()}
@@ -61,7 +61,7 @@ func (l *life) start(all ...paxos.Address) {
 		}
 		if l.delay > 0 {
 			o.LeaderTimeout = 10 * l.delay
-			o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
+			o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
 				t := o
 				t.Connect = nil
 				c := t.config()
@@ -74,7 +74,7 @@ func (l *life) start(all ...paxos.Address) {
 	}
 }
 
-func (l *life) stop(all ...paxos.Address) {
+func (l *life) stop(all ...paxos.NodeID) {
 	for _, a := range all {
 		if m := l.members[a]; m != nil {
 			_ = m.Close()
@@ -110,7 +110,7 @@ func (l *life) write(bytes, size int) {
 
 // ask sends small commands to a member until meanwhile returns. It returns the throughput and the
 // maximum latency.
-func (l *life) ask(at paxos.Address, meanwhile func()) (rate float64, longest time.Duration) {
+func (l *life) ask(at paxos.NodeID, meanwhile func()) (rate float64, longest time.Duration) {
 	m, over, done := l.members[at], atomic.Bool{}, make(chan struct{})
 	began, count := time.Now(), 0
 	go func() {
@@ -132,12 +132,12 @@ func (l *life) ask(at paxos.Address, meanwhile func()) (rate float64, longest ti
 // late is a frame in flight.
 type late struct {
 	at    time.Time
-	from  paxos.Address
+	from  paxos.NodeID
 	frame []byte
 }
 
 // later delivers frames in order, after the delay.
-func (l *life) later(receive func(paxos.Address, []byte)) func(paxos.Address, []byte) {
+func (l *life) later(receive func(paxos.NodeID, []byte)) func(paxos.NodeID, []byte) {
 	frames, over := make(chan late, 1<<16), l.Context().Done()
 	go func() {
 		for {
@@ -150,7 +150,7 @@ func (l *life) later(receive func(paxos.Address, []byte)) func(paxos.Address, []
 			}
 		}
 	}()
-	return func(from paxos.Address, frame []byte) {
+	return func(from paxos.NodeID, frame []byte) {
 		select {
 		case frames <- late{time.Now().Add(l.delay), from, slices.Clone(frame)}:
 		case <-over:
@@ -331,8 +331,8 @@ func (l *life) answers(clients int, during time.Duration) []time.Duration {
 // that, and returns the median.
 func (l *life) bare() func() time.Duration {
 	back := make(chan struct{})
-	home := l.later(func(paxos.Address, []byte) { back <- struct{}{} })
-	out := l.later(func(paxos.Address, []byte) { home(0, nil) })
+	home := l.later(func(paxos.NodeID, []byte) { back <- struct{}{} })
+	out := l.later(func(paxos.NodeID, []byte) { home(0, nil) })
 	over, median := make(chan struct{}), make(chan time.Duration)
 	go func() {
 		for took := []time.Duration{}; ; {

@@ -50,15 +50,15 @@ func TestToleranceCountsDisksAndNotNodes(t *testing.T) {
 		}
 		s, err := salvage([]disk.Files{c.disks[1], c.disks[2], c.disks[3]}, newLedger)
 		require.NoError(t, err)
-		require.Equal(t, []paxos.Address{2, 3}, s.Lost)
+		require.Equal(t, []paxos.NodeID{2, 3}, s.Lost)
 	})
 }
 
 func TestReplacedProcessDisturbsNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, hosts := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.Address]int{1: 1, 2: 2, 3: 3}
+		c, hosts := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.NodeID]int{1: 1, 2: 2, 3: 3}
 		n1, n2, old := c.bootstrap(hosts)
-		successor := hostedCluster{t, c.network, t.TempDir()}.start(3, map[paxos.Address]int{1: 1, 2: 2, 3: 13})
+		successor := hostedCluster{t, c.network, t.TempDir()}.start(3, map[paxos.NodeID]int{1: 1, 2: 2, 3: 13})
 		time.Sleep(2 * time.Second)
 		require.False(t, successor.Status().Joined, "the voter still runs")
 		require.NoError(t, old.Close())
@@ -84,7 +84,7 @@ func TestNodeMarkedAsRemovedGetsNoVote(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := ledBy(t, 1, func(o *Options) {
 				if marking.Has(o.Self) {
-					o.Removed = []paxos.Address{4}
+					o.Removed = []paxos.NodeID{4}
 				}
 			})
 			c.addrs[4] = "in memory 4"
@@ -210,17 +210,17 @@ func TestFencingTokensGrowAcrossRestores(t *testing.T) {
 func TestRemovedProcessDoesNotBlockItsID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := hostedCluster{t, memnet.New(), t.TempDir()}
-		n1, _, old := c.bootstrap(map[paxos.Address]int{1: 1, 2: 2, 3: 3})
+		n1, _, old := c.bootstrap(map[paxos.NodeID]int{1: 1, 2: 2, 3: 3})
 		require.NoError(t, n1.Remove(await.Context(t), 3))
 		c.dir = t.TempDir()
-		c.awaitVotes(c.start(3, map[paxos.Address]int{1: 1, 2: 2, 3: 13}))
+		c.awaitVotes(c.start(3, map[paxos.NodeID]int{1: 1, 2: 2, 3: 13}))
 		await.Until(t, "the old process to notice", func() bool { return old.Status().Superseded })
 	})
 }
 
 func TestBootstrapAtStartWaitsBrieflyForUnreachableNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, hosts := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.Address]int{1: 1, 2: 2, 3: 3}
+		c, hosts := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.NodeID]int{1: 1, 2: 2, 3: 3}
 		c.start(2, hosts)
 		n1 := c.start(1, hosts, func(o *Options) { o.Bootstrap, o.Join, o.LeaderTimeout = true, false, 2*time.Second })
 		time.Sleep(3 * time.Second)

@@ -14,6 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
+	"multipaxos/internal/member/apply"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/reads"
+	"multipaxos/internal/member/router"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -65,7 +70,7 @@ func TestCanceledRequestsAreReleased(t *testing.T) {
 		}
 		synctest.Wait()
 		held := len(m.core.router.queued) + len(m.core.router.held)
-		m.core.reads.forEachGroup(func(r *readers) { held += len(r.queries) })
+		m.core.reads.forEachGroup(func(r *group) { held += len(r.queries) })
 		assert.Less(t, held, 5)
 		assert.Zero(t, m.core.reads.pending)
 
@@ -87,7 +92,7 @@ func TestProposalsDoNotAccumulateWithoutQuorum(t *testing.T) {
 		}()
 		time.Sleep(5 * time.Minute)
 		s := m.Status()
-		assert.Less(t, int(s.Known-s.Slot), 2*maxProposals)
+		assert.Less(t, int(s.Known-s.Slot), 2*base.MaxProposals)
 		c.set(c.cut, 3, false)
 		healed := time.Now()
 		require.NoError(t, <-done)
@@ -96,13 +101,13 @@ func TestProposalsDoNotAccumulateWithoutQuorum(t *testing.T) {
 }
 
 func TestInboxBoundsCallsWhileTheLoopIsBlocked(t *testing.T) {
-	b := inbox{limit: defaultLimits.queue, wake: make(chan struct{}, 1)}
+	b := inbox{limit: defaultLimits.Queue, wake: make(chan struct{}, 1)}
 	for range 2 {
 		for range maxCalls {
-			require.NoError(t, b.postCall(&call{}))
+			require.NoError(t, b.postCall(&call.Call{}))
 		}
-		require.ErrorIs(t, b.postCall(&call{query: true}), ErrBusy)
-		require.ErrorIs(t, b.postRequest(&backupRequest{}), ErrBusy)
+		require.ErrorIs(t, b.postCall(&call.Call{Query: true}), ErrBusy)
+		require.ErrorIs(t, b.postRequest(&apply.BackupRequest{}), ErrBusy)
 		_, _ = b.takeAll(nil)
 	}
 }
@@ -136,16 +141,16 @@ func TestRequestIDsStayWithinTheirSegment(t *testing.T) {
 	wal, err := disk.Create(&disk.Memory{}, disk.Identity{Cluster: "test", Address: 1, Disk: 1})
 	require.NoError(t, err)
 	o, _ := newTestOutbox()
-	o.limits = lowLimits
-	firstIDOf := func(segment uint64) uint64 { return requestIDBase(1) + segment*lowLimits.idsPerSegment }
+	o.env.Limits = lowLimits
+	firstIDOf := func(segment uint64) uint64 { return call.IDBase(1) + segment*lowLimits.IDsPerSegment }
 	first := firstIDOf(wal.Segment())
-	m := &core{nodeContext: o.nodeContext, wal: wal, node: testNode(), reads: &readQueue{id: first},
-		router: &router{nextID: first + 1}}
-	for range 3 * lowLimits.idsPerSegment {
-		c := &call{}
+	m := &core{env: o.env, wal: wal, node: testNode(), reads: &reads.Queue{id: first},
+		router: &router.Router{nextID: first + 1}}
+	for range 3 * lowLimits.IDsPerSegment {
+		c := &call.Call{}
 		m.router.add(c)
 		m.reserveIDs()
 		require.NoError(t, wal.Sync())
-		require.Less(t, c.id, firstIDOf(wal.Segment()+1))
+		require.Less(t, c.ID, firstIDOf(wal.Segment()+1))
 	}
 }

@@ -10,19 +10,20 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
 	"multipaxos/internal/testutil/await"
 )
 
 // A lockedNetwork delivers each frame within Send, and holds one lock for all members meanwhile.
 type lockedNetwork struct {
-	self      paxos.Address
+	self      paxos.NodeID
 	mu        *sync.Mutex
-	receivers map[paxos.Address]func(paxos.Address, []byte)
+	receivers map[paxos.NodeID]func(paxos.NodeID, []byte)
 }
 
-func (n lockedNetwork) Understands(paxos.Address) int { return FrameVersion }
+func (n lockedNetwork) Understands(paxos.NodeID) int { return FrameVersion }
 
-func (n lockedNetwork) Send(to paxos.Address, frame []byte, _ bool) bool {
+func (n lockedNetwork) Send(to paxos.NodeID, frame []byte, _ bool) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	receive := n.receivers[to]
@@ -41,9 +42,9 @@ func (n lockedNetwork) Close() error {
 
 // If a member responded to an Ask within receive, this test would deadlock.
 func TestApplicationNetworkIsNotReentered(t *testing.T) {
-	mu, receivers := new(sync.Mutex), map[paxos.Address]func(paxos.Address, []byte){}
+	mu, receivers := new(sync.Mutex), map[paxos.NodeID]func(paxos.NodeID, []byte){}
 	c := newCluster(t, 3, func(o *Options) {
-		o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
+		o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
 			mu.Lock()
 			defer mu.Unlock()
 			receivers[o.Self] = receive
@@ -60,9 +61,9 @@ func TestApplicationNetworkIsNotReentered(t *testing.T) {
 // The responses to an Ask are sent beside the event loop. This test gives them to the race
 // detector, with real connections, files and journals.
 func TestLargeWritesAndReadsWithJournals(t *testing.T) {
-	start, padding := tcpStarter(t), strings.Repeat("x", largeMessage)
+	start, padding := tcpStarter(t), strings.Repeat("x", base.LargeMessage)
 	var nodes []*Member
-	for a := range paxos.Address(3) {
+	for a := range paxos.NodeID(3) {
 		m := start(a + 1)
 		t.Cleanup(func() { assert.NoError(t, m.Close()) })
 		nodes = append(nodes, m)

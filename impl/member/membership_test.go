@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/membership"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -20,7 +21,7 @@ func TestAddMembersAndRemoveTheLeader(t *testing.T) {
 			c := newCluster(t, 3, options)
 			c.joined()
 			require.NoError(t, c.load(8, 5, func() {
-				for a := range paxos.Address(2) {
+				for a := range paxos.NodeID(2) {
 					c.mu.Lock()
 					c.addrs[4+a] = "in memory too"
 					c.mu.Unlock()
@@ -58,12 +59,12 @@ func TestRejoinAfterAllInitialMembersAreRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, nil)
 		c.joined()
-		join := func(a paxos.Address) {
+		join := func(a paxos.NodeID) {
 			c.addrs[a] = "in memory too"
 			c.start(a)
 			c.await(a, "a vote", func(s Status) bool { return s.Votes })
 		}
-		for a := range paxos.Address(3) {
+		for a := range paxos.NodeID(3) {
 			join(2 + a)
 		}
 		require.NoError(t, c.nodes[2].Remove(await.Context(t), 1))
@@ -135,9 +136,9 @@ func TestRemovedMemberRejoinsWithANewDataDirectory(t *testing.T) {
 func TestEffectiveVoters(t *testing.T) {
 	all := paxos.Voters{{Address: 1}, {Address: 2, Disk: 5}, {Address: 2, Disk: 6, From: 70}, {Address: 3, Disk: 7},
 		{Address: 3, From: 80}, {Address: 4, Disk: 8, From: 90}}
-	require.Equal(t, all, effectiveVoters(all, 69))
-	require.Equal(t, paxos.Voters{all[0], all[2], all[3], all[4], all[5]}, effectiveVoters(all, 70))
-	require.Equal(t, paxos.Voters{all[0], all[2], all[5]}, effectiveVoters(all, 80))
+	require.Equal(t, all, membership.EffectiveVoters(all, 69))
+	require.Equal(t, paxos.Voters{all[0], all[2], all[3], all[4], all[5]}, membership.EffectiveVoters(all, 70))
+	require.Equal(t, paxos.Voters{all[0], all[2], all[5]}, membership.EffectiveVoters(all, 80))
 }
 
 // It starts only with Join, catches up, and then votes with its new data directory.

@@ -27,12 +27,12 @@ func (s *sink) Create(name string) (disk.File, error) {
 }
 
 // sized counts commands, and does not store them.
-type sized struct{ paxos.Machine }
+type sized struct{ paxos.StateMachine }
 
 func (sized) Apply(string) string  { return "" }
 func (sized) Snapshot() string     { return "" }
 func (sized) Restore(string) error { return nil }
-func newSized() paxos.Machine      { return sized{} }
+func newSized() paxos.StateMachine { return sized{} }
 
 // BenchmarkMemory reports a member's peak live heap for each command size.
 func BenchmarkMemory(b *testing.B) {
@@ -47,7 +47,7 @@ func BenchmarkMemory(b *testing.B) {
 
 // holds executes commands, and returns the peak live heap in MB.
 func holds(t testing.TB, size, commands int) (most float64) {
-	m, err := Start(Options{Cluster: "memory", Self: 1, Members: map[paxos.Address]string{1: "127.0.0.1:0"},
+	m, err := Start(Options{Cluster: "memory", Self: 1, Members: map[paxos.NodeID]string{1: "127.0.0.1:0"},
 		Dir: "none", Bootstrap: true, Machine: newSized, Log: logger(), files: &sink{}})
 	require.NoError(t, err)
 	var s runtime.MemStats

@@ -5,6 +5,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/member/peermsg"
 )
 
 // Network carries frames between members. It may lose, duplicate, delay and reorder them, but must
@@ -16,13 +17,13 @@ import (
 type Network interface {
 	// Send sends or drops a frame without blocking. The caller may reuse the frame when Send
 	// returns. Bulk frames are large, and should not delay the others.
-	Send(to paxos.Address, frame []byte, bulk bool) bool
+	Send(to paxos.NodeID, frame []byte, bulk bool) bool
 	// Close shuts the network down. It does not call receive afterwards.
 	Close() error
 }
 
 // FrameVersion is the newest frame version that this binary understands.
-const FrameVersion int = currentFrameVersion
+const FrameVersion int = peermsg.Version
 
 // VersionedNetwork is an optional interface of a [Network]. Without it, members use the oldest
 // frame version: reads go through the log, leadership cannot be transferred, and a member cannot
@@ -30,17 +31,17 @@ const FrameVersion int = currentFrameVersion
 type VersionedNetwork interface {
 	// Understands returns the FrameVersion of a peer's binary, or 0 while the peer is not
 	// connected. If all members run the same binary, it may always return FrameVersion.
-	Understands(peer paxos.Address) int
+	Understands(peer paxos.NodeID) int
 }
 
 // Links is an optional interface of a [Network]. It lets a member tell a slow link from a failed
 // leader.
 type Links interface {
 	// Connected reports whether frames can be sent to a member.
-	Connected(to paxos.Address) bool
+	Connected(to paxos.NodeID) bool
 	// Received returns the number of bytes of bulk frames received from a member, including
 	// incomplete frames.
-	Received(from paxos.Address) uint64
+	Received(from paxos.NodeID) uint64
 }
 
 // MembershipListener is an optional interface of a [Network] that follows membership changes.
@@ -64,7 +65,7 @@ type AddressNetwork interface {
 	// SetAddress is called when a peer is reported to be at another address, and returns false if
 	// that is invalid. The report may be out of date, so the network should still try the
 	// configured address. It must not block.
-	SetAddress(peer paxos.Address, address string) bool
+	SetAddress(peer paxos.NodeID, address string) bool
 }
 
 var _ interface {

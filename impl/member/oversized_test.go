@@ -14,6 +14,8 @@ import (
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
+	"multipaxos/internal/member/oversized"
+	"multipaxos/internal/member/peermsg"
 )
 
 // limitedNetwork drops large frames, as the transport does.
@@ -22,7 +24,7 @@ type limitedNetwork struct {
 	maxFrame int
 }
 
-func (n limitedNetwork) Send(to paxos.Address, frame []byte, bulk bool) bool {
+func (n limitedNetwork) Send(to paxos.NodeID, frame []byte, bulk bool) bool {
 	return len(frame) <= n.maxFrame && n.link.Send(to, frame, bulk)
 }
 
@@ -34,7 +36,7 @@ func TestElectionWithOversizedPromises(t *testing.T) {
 		c := newCluster(t, 3, func(o *Options) {
 			connect := o.Connect
 			o.Transport.MaxFrame = maxFrame
-			o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
+			o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
 				network, err := connect(receive)
 				return limitedNetwork{network.(*link), maxFrame}, err
 			}
@@ -56,7 +58,7 @@ func TestElectionWithOversizedPromises(t *testing.T) {
 			vote := paxos.Vote{BallotNum: ballot, Proposal: p}
 			writes = append(writes, paxos.Voted{Slot: first + paxos.Slot(i), Vote: vote})
 		}
-		for _, a := range []paxos.Address{2, 3} {
+		for _, a := range []paxos.NodeID{2, 3} {
 			report, err := disk.Inspect(c.disks[a])
 			require.NoError(t, err)
 			wal, err := disk.Open(c.disks[a], report.Identity)
@@ -78,57 +80,57 @@ func TestElectionWithOversizedPromises(t *testing.T) {
 func TestOversizedFrameIsInTransitUntilItsLastChunk(t *testing.T) {
 	senderOutbox, senderNetwork := newTestOutbox()
 	receiverOutbox, receiverNetwork := newTestOutbox()
-	sender := &oversizedFrames{nodeContext: senderOutbox.nodeContext, outbox: senderOutbox}
-	receiver := &oversizedFrames{nodeContext: receiverOutbox.nodeContext, outbox: receiverOutbox}
-	senderOutbox.maxFrame, senderOutbox.oversized = 2<<20, sender.send
+	sender := &oversized.Carrier{env: senderOutbox.env, outbox: senderOutbox}
+	receiver := &oversized.Carrier{env: receiverOutbox.env, outbox: receiverOutbox}
+	senderOutbox.maxFrame, senderOutbox.oversized = 2<<20, sender.Send
 	accept := acceptOfSize(1, 3<<20)
-	senderOutbox.sendMessage(2, accept, nil)
+	senderOutbox.SendMessage(2, accept, nil)
 
 	var delivered []input
 	var senderWasBusy, receiverWasBusy bool
 	for range 100 {
 		for _, in := range senderNetwork.drain(t, senderOutbox) {
 			switch e := in.event.(type) {
-			case snapshotOffer:
-				receiver.handleOffer(1, e.offer)
-			case chunkResponse:
-				delivered = append(delivered, receiver.handleChunk(1, e.piece)...)
-				receiverWasBusy = receiverWasBusy || receiver.inTransit()
+			case peermsg.SnapshotOffer:
+				receiver.HandleOffer(1, e.offer)
+			case peermsg.ChunkResponse:
+				delivered = append(delivered, receiver.HandleChunk(1, e.piece)...)
+				receiverWasBusy = receiverWasBusy || receiver.InTransit()
 			}
 		}
-		receiver.tick()
+		receiver.Tick()
 		for _, in := range receiverNetwork.drain(t, receiverOutbox) {
-			sender.handleChunkRequest(2, in.event.(chunkRequest).want)
-			senderWasBusy = senderWasBusy || sender.inTransit()
+			sender.HandleChunkRequest(2, in.event.(peermsg.ChunkRequest).want)
+			senderWasBusy = senderWasBusy || sender.InTransit()
 		}
 	}
 	require.Len(t, delivered, 1)
 	require.True(t, delivered[0].message == accept)
 	require.True(t, senderWasBusy)
 	require.True(t, receiverWasBusy)
-	require.False(t, sender.inTransit())
-	require.False(t, receiver.inTransit())
+	require.False(t, sender.InTransit())
+	require.False(t, receiver.InTransit())
 }
 
 func TestOversizedFrameHoldsBackRequestsButNotProposals(t *testing.T) {
 	outbox, _ := newTestOutbox()
-	o := &oversizedFrames{nodeContext: outbox.nodeContext, outbox: outbox}
-	o.send(2, []byte("frame"))
+	o := &oversized.Carrier{env: outbox.env, outbox: outbox}
+	o.Send(2, []byte("frame"))
 	r, removal := &paxos.Replica{First: 5}, paxos.Proposal{Caller: 3, Seq: 1}
-	require.True(t, o.interceptRequest(r, 2, paxos.Propose{Slot: 5}))
-	require.True(t, o.interceptRequest(r, 2, paxos.Propose{Slot: 4, Proposal: removal}))
-	require.False(t, o.interceptRequest(r, 2, paxos.Propose{Slot: 5, Proposal: removal}))
+	require.True(t, o.InterceptRequest(r, 2, paxos.Propose{Slot: 5}))
+	require.True(t, o.InterceptRequest(r, 2, paxos.Propose{Slot: 4, Proposal: removal}))
+	require.False(t, o.InterceptRequest(r, 2, paxos.Propose{Slot: 5, Proposal: removal}))
 }
 
 func TestAbandonedOversizedFrameBlocksNoOther(t *testing.T) {
 	outbox, network := newTestOutbox()
-	o := &oversizedFrames{nodeContext: outbox.nodeContext, outbox: outbox}
-	for i, from := range []paxos.Address{2, 3, 2} {
+	o := &oversized.Carrier{env: outbox.env, outbox: outbox}
+	for i, from := range []paxos.NodeID{2, 3, 2} {
 		offer := transfer.NewState(paxos.Welcome{State: paxos.State{Machine: strconv.Itoa(i)}}).Offer
-		o.handleOffer(from, offer)
-		o.tick()
+		o.HandleOffer(from, offer)
+		o.Tick()
 		requests := network.drain(t, outbox)
 		require.Len(t, requests, 1)
-		require.Equal(t, offer.Name(), requests[0].event.(chunkRequest).want.Name)
+		require.Equal(t, offer.Name(), requests[0].event.(peermsg.ChunkRequest).want.Name)
 	}
 }

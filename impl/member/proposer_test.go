@@ -12,15 +12,18 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/proposer"
 )
 
 // On a fast network, small commands wait for the batch in flight, but full batches do not.
 func TestOnlyFullBatchesArePipelined(t *testing.T) {
 	for _, test := range []struct{ size, clients, inFlight int }{
 		{100, 64, 1},
-		{largeMessage / 4, 1 + 3*4, 1 + 3},
-		{largeMessage, 3, 3},
-		{defaultLimits.minWindow / 4, 8, 4},
+		{base.LargeMessage / 4, 1 + 3*4, 1 + 3},
+		{base.LargeMessage, 3, 3},
+		{defaultLimits.MinWindow / 4, 8, 4},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, 3, nil)
@@ -67,66 +70,66 @@ func TestHeldDecisionIsSent(t *testing.T) {
 	}
 }
 
-func startBatchOf(p *proposer, commands int) proposal {
-	return p.startBatch(func(calls []*call, _ int) []*call {
+func startBatchOf(p *proposer.Proposer, commands int) proposer.Batch {
+	return p.StartBatch(func(calls []*call.Call, _ int) []*call.Call {
 		for range commands {
-			calls = append(calls, &call{})
+			calls = append(calls, &call.Call{})
 		}
 		return calls
 	})
 }
 
 // completeAfter applies a batch, and reports whether the proposer was waiting for it.
-func completeAfter(p *proposer, d time.Duration, b proposal) bool {
-	p.now = p.now.Add(d)
-	answer := paxos.Answer{ClientID: b.client, Seq: b.seq, Output: batch.New(newLedger()).Apply(b.input)}
-	_, _, ok := p.completeBatch(answer, func(*call, batch.Answer) {})
+func completeAfter(p *proposer.Proposer, d time.Duration, b proposer.Batch) bool {
+	p.env.Now = p.env.Now.Add(d)
+	answer := paxos.Answer{ClientID: b.Client, Seq: b.Seq, Output: batch.New(newLedger()).Apply(b.Input)}
+	_, _, ok := p.CompleteBatch(answer, func(*call.Call, batch.Answer) {})
 	return ok
 }
 
 func TestBatchesArePacedByTheRoundTrip(t *testing.T) {
-	idle := testContext().now.Add(time.Hour)
+	idle := testContext().Now.Add(time.Hour)
 	for roundTrip, gap := range map[time.Duration]time.Duration{
 		slowRoundTrip - 1: 0, slowRoundTrip: minProposalGap, pipelineDepth * time.Second: time.Second,
 	} {
-		p := newProposer(testContext(), 7, 0)
+		p := proposer.New(testContext(), 7, 0)
 		require.True(t, completeAfter(p, roundTrip, startBatchOf(p, 1)))
-		require.True(t, p.canPropose())
+		require.True(t, p.CanPropose())
 		startBatchOf(p, 1)
-		require.False(t, p.canPropose())
+		require.False(t, p.CanPropose())
 		if gap == 0 {
-			require.Equal(t, idle, p.nextDeadline(idle), "only a completion ends the wait")
+			require.Equal(t, idle, p.NextDeadline(idle), "only a completion ends the wait")
 			continue
 		}
-		for p.inFlight < maxProposals {
-			require.Equal(t, p.now.Add(gap), p.nextDeadline(idle))
-			p.now = p.now.Add(gap)
-			require.True(t, p.canPropose())
+		for p.inFlight < base.MaxProposals {
+			require.Equal(t, p.env.Now.Add(gap), p.NextDeadline(idle))
+			p.env.Now = p.env.Now.Add(gap)
+			require.True(t, p.CanPropose())
 			startBatchOf(p, 1)
 		}
-		require.False(t, p.canProposeFull())
+		require.False(t, p.CanProposeFull())
 	}
 }
 
 func TestNextBatchWaitsForTheClientsOfTheLastAndForPauses(t *testing.T) {
-	p := newProposer(testContext(), 7, 0)
+	p := proposer.New(testContext(), 7, 0)
 	completeAfter(p, time.Millisecond, startBatchOf(p, 2))
-	start, idle := p.now, p.now.Add(time.Hour)
-	require.Equal(t, start.Add(1), p.nextDeadline(idle))
-	p.pauseDuring(interval{start.Add(2), start.Add(4)}, interval{start.Add(5), start.Add(6)})
+	start, idle := p.env.Now, p.env.Now.Add(time.Hour)
+	require.Equal(t, start.Add(1), p.NextDeadline(idle))
+	p.PauseDuring(proposer.Interval{start.Add(2), start.Add(4)}, proposer.Interval{start.Add(5), start.Add(6)})
 	for _, want := range []bool{true, false, false, true, false, true} {
-		p.now = p.now.Add(1)
-		require.Equal(t, want, p.canPropose())
-		require.Equal(t, want, p.canProposeFull())
+		p.env.Now = p.env.Now.Add(1)
+		require.Equal(t, want, p.CanPropose())
+		require.Equal(t, want, p.CanProposeFull())
 	}
 }
 
 func TestAnswerToAnAbandonedBatchIsIgnored(t *testing.T) {
-	p := newProposer(testContext(), 7, 0)
+	p := proposer.New(testContext(), 7, 0)
 	abandoned := startBatchOf(p, 2)
-	var canceled []proposal
-	p.abandonAll(func(b proposal) { canceled = append(canceled, b) })
-	require.Equal(t, []proposal{{client: abandoned.client, seq: abandoned.seq}}, canceled)
+	var canceled []proposer.Batch
+	p.AbandonAll(func(b proposer.Batch) { canceled = append(canceled, b) })
+	require.Equal(t, []proposer.Batch{{Client: abandoned.Client, Seq: abandoned.Seq}}, canceled)
 	next := startBatchOf(p, 1)
 	require.False(t, completeAfter(p, 0, abandoned))
 	require.True(t, completeAfter(p, 0, next))

@@ -11,7 +11,7 @@ import (
 
 	"multipaxos/impl/bank"
 	"multipaxos/impl/paxos"
-	process "multipaxos/internal/system/usage"
+	"multipaxos/internal/system/usage"
 )
 
 // BenchmarkRestartAfterDeposits measures the CPU time from Start to the first response. Deposits
@@ -19,9 +19,9 @@ import (
 func BenchmarkRestartAfterDeposits(b *testing.B) {
 	teller := bank.TellerKey(1)
 	deposit := bank.Deposit(teller, "bob", 1)
-	o := Options{Cluster: "restart", Self: 1, Members: map[paxos.Address]string{1: "127.0.0.1:0"}, Dir: b.TempDir(),
+	o := Options{Cluster: "restart", Self: 1, Members: map[paxos.NodeID]string{1: "127.0.0.1:0"}, Dir: b.TempDir(),
 		Bootstrap: true, Log: logger(),
-		Machine: func() paxos.Machine { return bank.New(teller.Public().(ed25519.PublicKey)) }}
+		Machine: func() paxos.StateMachine { return bank.New(teller.Public().(ed25519.PublicKey)) }}
 	m, err := Start(o)
 	require.NoError(b, err)
 	var slowest time.Duration

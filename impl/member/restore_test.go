@@ -58,7 +58,7 @@ func (s *shop) Stream() func(io.Writer) error {
 }
 
 func shopOptions(o *Options) {
-	o.Machine, o.MachineName = func() paxos.Machine { return &shop{highest: 2} }, "shop"
+	o.Machine, o.MachineName = func() paxos.StateMachine { return &shop{highest: 2} }, "shop"
 }
 
 // upgradedShop returns the backup of a shop at version 2 with the state "101+1;".

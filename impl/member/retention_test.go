@@ -10,6 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/checkpoint"
+	"multipaxos/internal/member/leader"
+	"multipaxos/internal/member/membership"
 )
 
 func TestRetention(t *testing.T) {
@@ -19,10 +23,10 @@ func TestRetention(t *testing.T) {
 		r.Decisions.Put(slot+1, large)
 	}
 	for want, rule := range map[paxos.Slot]retention{
-		3:   {window: 3, pinned: noSlot, maxBytes: all},
-		16:  {window: 1000, pinned: noSlot, maxBytes: all},
-		20:  {missing: 81, missingBytes: all, pinned: noSlot, maxBytes: all},
-		30:  {missingBytes: 30 * MaxCommand, pinned: noSlot, maxBytes: all},
+		3:   {window: 3, pinned: base.NoSlot, maxBytes: all},
+		16:  {window: 1000, pinned: base.NoSlot, maxBytes: all},
+		20:  {missing: 81, missingBytes: all, pinned: base.NoSlot, maxBytes: all},
+		30:  {missingBytes: 30 * MaxCommand, pinned: base.NoSlot, maxBytes: all},
 		40:  {pinned: 61, maxBytes: all},
 		50:  {pinned: 1, maxBytes: 50 * MaxCommand},
 		100: {pinned: 1, maxBytes: all},
@@ -35,10 +39,10 @@ func TestRetention(t *testing.T) {
 
 func TestPinLastsUntilTheWindowCoversTheLag(t *testing.T) {
 	a := newTestApplier()
-	leaderless := &leaderTracker{nodeContext: a.nodeContext, joinedAt: a.now.Add(-time.Hour)}
-	for window, maxLag := range map[paxos.Slot]paxos.Slot{10: 10, DefaultWindow: maxProposals} {
+	leaderless := &leader.Tracker{env: a.env, joinedAt: a.env.Now.Add(-time.Hour)}
+	for window, maxLag := range map[paxos.Slot]paxos.Slot{10: 10, DefaultWindow: base.MaxProposals} {
 		m := &core{options: Options{Window: window}, node: testNode(), applier: a, leader: leaderless,
-			members: &membership{}}
+			members: &membership.Tracker{}}
 		r := m.node.Replica
 
 		r.NextSlot = r.Slot + maxLag
@@ -56,7 +60,7 @@ func TestRollingRestartTransfersNoSnapshot(t *testing.T) {
 			o.CheckpointBytes, o.minCheckpointBytes, o.Window = checkpointBytes, checkpointBytes/8, 1
 			o.Machine = ballast{restores: &restores}.newMachine
 		})
-		for round := range paxos.Address(6) {
+		for round := range paxos.NodeID(6) {
 			a, other := 1+round%3, 1+(round+1)%3
 			stopped := c.nodes[a].Status().Slot
 			c.kill(a)
@@ -92,6 +96,6 @@ func TestFollowersRetainLittleForHealthyPeers(t *testing.T) {
 			most = max(most, c.nodes[2].core.checkpoints.retainedBytes)
 		}
 		require.Positive(t, most)
-		require.Less(t, most, 2*maxWindowBytes)
+		require.Less(t, most, 2*checkpoint.MaxWindowBytes)
 	})
 }

@@ -10,6 +10,10 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/peermsg"
+	"multipaxos/internal/member/router"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -21,15 +25,15 @@ func TestCommandWaitsForANewSessionAfterEviction(t *testing.T) {
 		require.NoError(t, err)
 		var inputs []input
 		for range 2 * batch.MaxSessions {
-			inputs = append(inputs, input{event: commandRequest{&call{internal: true}}})
+			inputs = append(inputs, input{event: commandRequest{&call.Call{Internal: true}}})
 		}
-		wait := make(chan response, 1)
+		wait := make(chan call.Response, 1)
 		inputs = append(inputs, input{event: commandRequest{
-			&call{command: batch.Command{Input: "ben"}, memberSession: true, done: wait}}})
+			&call.Call{Command: batch.Command{Input: "ben"}, MemberSession: true, Done: wait}}})
 		require.NoError(t, m.inbox.put(0, inputs...))
 		r := await.Receive(t, "a response", wait)
 		m.wakeups.done()
-		output, err := r.result()
+		output, err := r.Result()
 		require.NoError(t, err)
 		require.Equal(t, "1", output, "of the only command of its line")
 	})
@@ -56,40 +60,40 @@ func TestFailedFsyncFailsPendingCalls(t *testing.T) {
 
 // A routerTest has the router of N1.
 type routerTest struct {
-	*router
+	*router.Router
 	network   *recordingNetwork
-	delivered []response
+	delivered []call.Response
 }
 
-func newRouterTest(leader paxos.Address, session uint64) *routerTest {
+func newRouterTest(leader paxos.NodeID, session uint64) *routerTest {
 	o, network := newTestOutbox()
 	r := &routerTest{network: network}
-	deliver := func(_ *call, response response) { r.delivered = append(r.delivered, response) }
-	r.router = &router{nodeContext: o.nodeContext, outbox: o, peers: newTestMonitor(o),
-		responses: &responseQueue{deliver: deliver}, nextID: 100}
+	deliver := func(_ *call.Call, response call.Response) { r.delivered = append(r.delivered, response) }
+	r.router = &router.Router{env: o.env, outbox: o, peers: newTestMonitor(o),
+		responses: &call.ResponseQueue{deliver: deliver}, nextID: 100}
 	r.session = session
-	r.redirect(leader)
+	r.Redirect(leader)
 	return r
 }
 
-func (r *routerTest) invoke(input string) *call {
-	c := &call{command: batch.Command{Input: input}, memberSession: true}
-	r.submit(c)
+func (r *routerTest) invoke(input string) *call.Call {
+	c := &call.Call{Command: batch.Command{Input: input}, MemberSession: true}
+	r.Submit(c)
 	return c
 }
 
 func (r *routerTest) batch() (commands []batch.Command) {
-	for _, c := range r.takeBatch(nil, largeMessage) {
-		commands = append(commands, c.command)
+	for _, c := range r.TakeBatch(nil, base.LargeMessage) {
+		commands = append(commands, c.Command)
 	}
 	return commands
 }
 
 func (r *routerTest) forward(t *testing.T) (commands []batch.Command) {
-	r.forwardQueued()
+	r.ForwardQueued()
 	for _, in := range r.network.drain(t, r.outbox) {
 		if e, ok := in.event.(commandRequest); ok {
-			commands = append(commands, e.call.command)
+			commands = append(commands, e.call.Command)
 		}
 	}
 	return commands
@@ -98,12 +102,12 @@ func (r *routerTest) forward(t *testing.T) (commands []batch.Command) {
 func TestCommandsKeepTheirKeyWhenSentAgain(t *testing.T) {
 	r := newRouterTest(2, 5)
 	first, _, canceled := r.invoke("a"), r.invoke("b"), r.invoke("c")
-	r.cancel(canceled)
+	r.Cancel(canceled)
 	require.Equal(t, []batch.Command{{Session: 5, Seq: 100, Low: 100, Input: "a"},
 		{Session: 5, Seq: 101, Low: 100, Input: "b"}}, r.forward(t))
-	r.handleResponse(commandResponse{id: first.id})
-	r.ensureSession(func(uint64) bool { return true })
-	r.redirect(3)
+	r.HandleResponse(peermsg.Response{id: first.ID})
+	r.EnsureSession(func(uint64) bool { return true })
+	r.Redirect(3)
 	require.Equal(t, []batch.Command{{Session: 5, Seq: 101, Low: 101, Input: "b"}, batch.OpenMemberSession()},
 		r.forward(t), "in a new session, b could be executed twice")
 }
@@ -112,14 +116,14 @@ func TestNewCommandsWaitForASessionThatNoClientHasUsed(t *testing.T) {
 	r := newRouterTest(1, 5)
 	withdrawn := r.invoke("a")
 	r.batch()
-	r.complete(withdrawn, batch.Answer{Status: batch.Withdrawn})
+	r.Complete(withdrawn, batch.Answer{Status: batch.Withdrawn})
 	r.invoke("b")
 	for range 2 {
-		r.ensureSession(func(uint64) bool { return false })
+		r.EnsureSession(func(uint64) bool { return false })
 	}
 	require.Equal(t, []batch.Command{batch.OpenMemberSession()}, r.batch())
-	r.complete(r.openSession, batch.Answer{Output: "6"})
-	r.ensureSession(func(uint64) bool { return false })
+	r.Complete(r.openSession, batch.Answer{Output: "6"})
+	r.EnsureSession(func(uint64) bool { return false })
 	require.Equal(t, []batch.Command{{Session: 6, Seq: 101, Low: 101, Input: "b"}}, r.batch())
 	require.Empty(t, r.held)
 	require.Nil(t, r.openSession)
@@ -127,14 +131,14 @@ func TestNewCommandsWaitForASessionThatNoClientHasUsed(t *testing.T) {
 
 func TestCanceledCommandsAreReleasedAndSwept(t *testing.T) {
 	r := newRouterTest(1, 0)
-	var calls []*call
+	var calls []*call.Call
 	for range 8 {
 		calls = append(calls, r.invoke("a"))
 	}
 	var held []int
 	for _, c := range calls {
-		r.cancel(c)
-		require.Empty(t, c.command.Input)
+		r.Cancel(c)
+		require.Empty(t, c.Command.Input)
 		held = append(held, len(r.held))
 	}
 	require.Equal(t, []int{8, 8, 8, 8, 3, 3, 1, 0}, held)
@@ -148,11 +152,11 @@ func TestPendingCallsAreLimitedInNumberAndSize(t *testing.T) {
 			q.add(input, 0)
 		}
 		r.invoke(input)
-		r.responses.flush()
-		require.Equal(t, []response{{err: ErrBusy}}, r.delivered)
-		require.Equal(t, ErrBusy, q.addQuery(&call{command: batch.Command{Input: input}}))
-		r.submitInternal(batch.Mark("a"))
-		require.Equal(t, limit+1, r.pendingCalls(), "clients do not crowd out the member's own")
+		r.responses.Flush()
+		require.Equal(t, []call.Response{{Err: ErrBusy}}, r.delivered)
+		require.Equal(t, ErrBusy, q.AddQuery(&call.Call{Command: batch.Command{Input: input}}))
+		r.SubmitInternal(batch.Mark("a"))
+		require.Equal(t, limit+1, r.PendingCalls(), "clients do not crowd out the member's own")
 	}
 }
 
@@ -161,7 +165,7 @@ func TestLargeCommandIsSentAgainToANewLeader(t *testing.T) {
 	r.invoke(strings.Repeat("x", MaxCommand))
 	for range 2 {
 		require.Len(t, r.forward(t), 1)
-		r.redirect(2)
+		r.Redirect(2)
 	}
 }
 
@@ -170,14 +174,14 @@ func TestOneWaitingCommandDoesNotMakeTheMemberBusy(t *testing.T) {
 	oldest := r.invoke("a")
 	r.batch()
 	for range batch.MaxAhead {
-		r.cancel(r.invoke("b"))
+		r.Cancel(r.invoke("b"))
 	}
 	r.invoke("c")
-	require.True(t, r.responses.isEmpty())
+	require.True(t, r.responses.IsEmpty())
 	require.Empty(t, r.batch(), "the session would reject it")
 
-	r.complete(oldest, batch.Answer{})
-	r.ensureSession(func(uint64) bool { return false })
+	r.Complete(oldest, batch.Answer{})
+	r.EnsureSession(func(uint64) bool { return false })
 	commands := r.batch()
 	require.Len(t, commands, 1)
 	require.NoError(t, commands[0].Validate())
@@ -186,33 +190,33 @@ func TestOneWaitingCommandDoesNotMakeTheMemberBusy(t *testing.T) {
 func TestPendingControlEntryIsNotProposedAgain(t *testing.T) {
 	r := newRouterTest(1, 5)
 	for _, text := range []string{"a", "b", "a"} {
-		r.submitInternal(batch.Mark(text))
+		r.SubmitInternal(batch.Mark(text))
 	}
 	require.Equal(t, []batch.Command{batch.Mark("a"), batch.Mark("b")}, r.batch())
 }
 
 func TestFailedMemberRespondsOnceAndWithoutUnsyncedResults(t *testing.T) {
 	r := newRouterTest(1, 5)
-	completed, busy := r.invoke("a"), &call{}
+	completed, busy := r.invoke("a"), &call.Call{}
 	r.invoke("b")
-	r.submitInternal(batch.Mark("c"))
-	r.complete(completed, batch.Answer{Output: "1"})
-	r.responses.add(busy, response{err: ErrBusy})
-	r.responses.failAll(ErrDisk)
-	r.failAll(ErrDisk)
-	r.responses.sendNow(busy, response{err: ErrDisk})
-	failed := response{err: outcomeUnknown(ErrDisk)}
-	require.Equal(t, []response{failed, {err: ErrBusy}, failed}, r.delivered)
+	r.SubmitInternal(batch.Mark("c"))
+	r.Complete(completed, batch.Answer{Output: "1"})
+	r.responses.Add(busy, call.Response{Err: ErrBusy})
+	r.responses.FailAll(ErrDisk)
+	r.FailAll(ErrDisk)
+	r.responses.SendNow(busy, call.Response{Err: ErrDisk})
+	failed := call.Response{Err: base.OutcomeUnknown(ErrDisk)}
+	require.Equal(t, []call.Response{failed, {Err: ErrBusy}, failed}, r.delivered)
 }
 
 // A quarantine fails all commands, and may be lifted later.
 func TestSessionIsRequestedAgainAfterFailure(t *testing.T) {
 	r := newRouterTest(1, 0)
-	r.ensureSession(nil)
-	r.failAll(ErrDiffers)
-	require.False(t, r.hasQueued())
+	r.EnsureSession(nil)
+	r.FailAll(ErrDiffers)
+	require.False(t, r.HasQueued())
 
-	r.ensureSession(nil)
+	r.EnsureSession(nil)
 	require.Len(t, r.queued, 1)
-	require.Equal(t, batch.OpenMemberSession(), r.queued[0].command)
+	require.Equal(t, batch.OpenMemberSession(), r.queued[0].Command)
 }

@@ -16,6 +16,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/divergence"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -48,10 +49,10 @@ func TestSalvageFromMinority(t *testing.T) {
 					}
 				}()
 			}
-			longest, executed := "", map[paxos.Address]string{}
+			longest, executed := "", map[paxos.NodeID]string{}
 			for _, i := range random.Perm(size) {
 				time.Sleep(time.Duration(random.IntN(30)) * time.Millisecond)
-				a := paxos.Address(i + 1)
+				a := paxos.NodeID(i + 1)
 				m := c.nodes[a]
 				c.kill(a)
 				executed[a] = m.core.node.Replica.Machine.(*instance).Inner().Snapshot()
@@ -62,7 +63,7 @@ func TestSalvageFromMinority(t *testing.T) {
 			close(stop)
 			var left []disk.Files
 			for _, i := range random.Perm(size)[:size/2] {
-				left = append(left, &c.disks[paxos.Address(i+1)].Memory)
+				left = append(left, &c.disks[paxos.NodeID(i+1)].Memory)
 			}
 			s, err := salvage(left, newTape)
 			require.NoError(t, err)
@@ -79,13 +80,13 @@ func TestSalvageFromMinority(t *testing.T) {
 
 // disks returns the data directories of five nodes that have executed nothing. Each later write
 // is in a record of its own.
-func disks(t *testing.T, writes map[paxos.Address][]paxos.Write) (all []disk.Files) {
+func disks(t *testing.T, writes map[paxos.NodeID][]paxos.Write) (all []disk.Files) {
 	t.Helper()
 	state := paxos.State{Machine: batch.New(newTape()).Snapshot()}
-	for a := range paxos.Address(5) {
+	for a := range paxos.NodeID(5) {
 		state.Voters = append(state.Voters, paxos.Voter{Address: a + 1, Disk: paxos.DiskID(a + 11)})
 	}
-	for a := range paxos.Address(5) {
+	for a := range paxos.NodeID(5) {
 		files := &disk.Memory{}
 		log, err := disk.Create(files, disk.Identity{Cluster: "test", Config: 1, Address: a + 1,
 			Disk: paxos.DiskID(a + 11)})
@@ -114,7 +115,7 @@ func voted(slot paxos.Slot, ballot uint64, text string, decided paxos.Slot) paxo
 // 3 before their disks were lost. N1 had voted for the same in ballot 1, so it had nothing to
 // write. The proposal that N2 voted for has a higher ballot, and was never decided.
 func TestSalvageDoesNotTrustSingleVote(t *testing.T) {
-	all := disks(t, map[paxos.Address][]paxos.Write{
+	all := disks(t, map[paxos.NodeID][]paxos.Write{
 		1: {voted(1, 1, "a", 1), voted(2, 1, "b", 2)},
 		2: {voted(1, 1, "a", 1), voted(2, 2, "c", 1)},
 		3: {voted(1, 1, "a", 1), voted(2, 3, "b", 2)},
@@ -127,7 +128,7 @@ func TestSalvageDoesNotTrustSingleVote(t *testing.T) {
 	assert.Equal(t, "a", left.State)
 	assert.Equal(t, "ac", left.Likely, "which is wrong, and nobody can know")
 	require.Len(t, left.Perhaps, 1)
-	assert.Equal(t, []paxos.Address{2}, left.Perhaps[0].Votes)
+	assert.Equal(t, []paxos.NodeID{2}, left.Perhaps[0].Votes)
 	assert.Equal(t, "c", left.Perhaps[0].Commands[0].Input)
 
 	whole, err := salvage(all, newTape)
@@ -146,23 +147,23 @@ func TestSalvageFromPromotedLearner(t *testing.T) {
 	for slot := paxos.Slot(1); slot < last; slot++ {
 		log = append(log, paxos.Voted{Slot: slot, Vote: paxos.Vote{Proposal: decisions[slot]}, Decided: slot + 1})
 	}
-	all := disks(t, map[paxos.Address][]paxos.Write{
+	all := disks(t, map[paxos.NodeID][]paxos.Write{
 		1: append(log, voted(last, 1, "b", last)), 2: {joined, voted(last, 1, "b", 1)}})
 
 	s, err := salvage(all[:2], newTape)
 	require.NoError(t, err)
 	assert.Equal(t, "ab", s.State)
-	assert.Equal(t, []paxos.Address{3}, s.Lost)
+	assert.Equal(t, []paxos.NodeID{3}, s.Lost)
 }
 
 // Below a checkpoint of release 5 or earlier, a vote need not be the decision.
 func TestSalvageUsesOnlyRetainedDecisions(t *testing.T) {
 	for retained, want := range map[bool]string{true: "a", false: ""} {
 		unusable := paxos.Checkpointed{Slot: 2, First: 1, Retained: retained}
-		for a := range paxos.Address(5) {
+		for a := range paxos.NodeID(5) {
 			unusable.State.Voters.Put(a+1, paxos.DiskID(a+11))
 		}
-		all := disks(t, map[paxos.Address][]paxos.Write{1: {voted(1, 1, "a", 1), unusable}})
+		all := disks(t, map[paxos.NodeID][]paxos.Write{1: {voted(1, 1, "a", 1), unusable}})
 		s, err := salvage(all[:2], newTape)
 		require.NoError(t, err)
 		assert.Equal(t, want, s.State)
@@ -180,7 +181,7 @@ func TestSalvageErrors(t *testing.T) {
 	assert.ErrorContains(t, err, "no data directory has an intact snapshot")
 	_, err = salvage(append(disks(t, nil), other), newTape)
 	assert.ErrorContains(t, err, "belong to different clusters")
-	_, err = salvage(disks(t, nil), func() paxos.Machine { return broken{} })
+	_, err = salvage(disks(t, nil), func() paxos.StateMachine { return broken{} })
 	assert.ErrorContains(t, err, "cannot restore the snapshot: another format")
 }
 
@@ -195,7 +196,7 @@ func corrupt(t *testing.T, files disk.Files, name, text string) {
 func TestSalvageCombinesCorruptLogs(t *testing.T) {
 	log := []paxos.Write{voted(1, 1, "aaaa", 1), voted(2, 1, "bbbb", 2), voted(3, 1, "cccc", 3),
 		voted(4, 1, "dddd", 4), voted(5, 1, "eeee", 5), voted(6, 1, "ffff", 6)}
-	all := disks(t, map[paxos.Address][]paxos.Write{1: log, 2: log, 3: log})
+	all := disks(t, map[paxos.NodeID][]paxos.Write{1: log, 2: log, 3: log})
 	corrupt(t, all[0], "log-2", "bbbb")
 	corrupt(t, all[1], "log-2", "dddd")
 	corrupt(t, all[2], "log-2", "test") // the cluster's name, in the first record
@@ -207,7 +208,7 @@ func TestSalvageCombinesCorruptLogs(t *testing.T) {
 
 // TestSalvageDoesNotTrustReplacedVote loses the record in which N1 replaced its vote in slot 1.
 func TestSalvageDoesNotTrustReplacedVote(t *testing.T) {
-	all := disks(t, map[paxos.Address][]paxos.Write{
+	all := disks(t, map[paxos.NodeID][]paxos.Write{
 		1: {voted(1, 1, "aaaa", 1), voted(1, 2, "bbbb", 1), voted(2, 2, "cccc", 2)}})
 	corrupt(t, all[0], "log-2", "bbbb")
 	s, err := salvage(all[:1], newTape)
@@ -221,7 +222,7 @@ func TestSalvageSkipsCorruptSnapshot(t *testing.T) {
 	require.NoError(t, inner.Restore(want))
 	large := paxos.Checkpointed{Slot: 2, First: 2, State: paxos.State{Machine: batch.New(inner).Snapshot(),
 		Voters: paxos.Voters{{Address: 1, Disk: 11}, {Address: 2, Disk: 12}}}}
-	all := disks(t, map[paxos.Address][]paxos.Write{1: {large}, 2: {large}})
+	all := disks(t, map[paxos.NodeID][]paxos.Write{1: {large}, 2: {large}})
 	corrupt(t, all[0], "state-1", "tape")
 	s, err := salvage(all[:2], newTape)
 	require.NoError(t, err)
@@ -234,14 +235,14 @@ func TestSalvageSkipsSnapshotOfQuarantinedMember(t *testing.T) {
 	inner := newTape()
 	require.NoError(t, inner.Restore("diverged"))
 	wrong := paxos.Checkpointed{Slot: 2, First: 1, State: paxos.State{Machine: batch.New(inner).Snapshot()}}
-	for a := range paxos.Address(5) {
+	for a := range paxos.NodeID(5) {
 		wrong.State.Voters.Put(a+1, paxos.DiskID(a+11))
 	}
-	all := disks(t, map[paxos.Address][]paxos.Write{
+	all := disks(t, map[paxos.NodeID][]paxos.Write{
 		1: {voted(1, 1, "a", 1), wrong, voted(2, 1, "b", 3)}, 2: {voted(1, 1, "a", 2)}})
-	f, err := all[0].Create(standingFile)
+	f, err := all[0].Create(divergence.StandingFile)
 	require.NoError(t, err)
-	_, err = f.Write([]byte(standing{quarantined: true}.encode(11)))
+	_, err = f.Write([]byte(divergence.Standing{Quarantined: true}.encode(11)))
 	require.NoError(t, err)
 	s, err := salvage(all[:2], newTape)
 	require.NoError(t, err)
@@ -255,7 +256,7 @@ func TestSalvageSkipsSnapshotOfQuarantinedMember(t *testing.T) {
 func TestSalvageStopsAtUnsupportedVersion(t *testing.T) {
 	upgrade := voted(2, 1, "b", 2).(paxos.Voted)
 	upgrade.Vote.Proposal.Input = batch.Encode([]batch.Command{batch.Upgrade(2)})
-	all := disks(t, map[paxos.Address][]paxos.Write{
+	all := disks(t, map[paxos.NodeID][]paxos.Write{
 		1: {voted(1, 1, "a", 1), upgrade, voted(3, 1, "c", 3), voted(4, 1, "d", 4)}})
 	s, err := salvage(all[:1], newTape)
 	require.ErrorAs(t, err, new(*batch.ErrVersion))
@@ -263,7 +264,7 @@ func TestSalvageStopsAtUnsupportedVersion(t *testing.T) {
 }
 
 func TestSalvageRejectsContradictingDecisions(t *testing.T) {
-	all := disks(t, map[paxos.Address][]paxos.Write{1: {voted(1, 1, "a", 2)}, 2: {voted(1, 1, "b", 2)}})
+	all := disks(t, map[paxos.NodeID][]paxos.Write{1: {voted(1, 1, "a", 2)}, 2: {voted(1, 1, "b", 2)}})
 	_, err := salvage(all[:2], newTape)
 	assert.ErrorContains(t, err, "contradicts another data directory in slot 1")
 }
@@ -277,8 +278,8 @@ func (broken) Apply(string) string  { return "" }
 
 // The state of a machine that has halted within a batch belongs to no slot.
 func TestSalvageFailsIfTheStateMachineHalts(t *testing.T) {
-	files := disks(t, map[paxos.Address][]paxos.Write{1: {voted(1, 1, "a", 2)}})
-	s, err := salvage(files[:1], func() paxos.Machine {
+	files := disks(t, map[paxos.NodeID][]paxos.Write{1: {voted(1, 1, "a", 2)}})
+	s, err := salvage(files[:1], func() paxos.StateMachine {
 		return &hookedLedger{newTape(), func(method, _ string) error {
 			return map[string]error{"Apply": io.ErrShortWrite}[method]
 		}}

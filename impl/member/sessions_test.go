@@ -15,6 +15,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/upgrade"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -79,7 +80,7 @@ func (*mirror) Apply(input string) string { return input }
 
 func TestOutputIsNotMistakenForPanic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 3, func(o *Options) { o.Machine = func() paxos.Machine { return &mirror{} } })
+		c := newCluster(t, 3, func(o *Options) { o.Machine = func() paxos.StateMachine { return &mirror{} } })
 		c.joined()
 		for _, m := range c.nodes {
 			output, err := m.Invoke(await.Context(t), paxos.MachineFailed)
@@ -155,32 +156,32 @@ func TestSessionUpgradeNeedsAllMembersAtOnce(t *testing.T) {
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		var log []batch.Command
-		running, applied := map[paxos.Address]*sessionUpgrader{}, map[paxos.Address]int{}
+		running, applied := map[paxos.NodeID]*upgrade.SessionUpgrader{}, map[paxos.NodeID]int{}
 
 		settle := func() {
 			for range 3 * members.Len() {
 				for i, a := range slices.Sorted(maps.Keys(running)) {
 					u, leading := running[a], i == 0
-					for u.tick(members, leading); applied[a] < len(log); applied[a]++ {
-						u.handleControlEntry(log[applied[a]].Input)
-						u.tick(members, leading)
+					for u.Tick(members, leading); applied[a] < len(log); applied[a]++ {
+						u.HandleControlEntry(log[applied[a]].Input)
+						u.Tick(members, leading)
 					}
 				}
 			}
 		}
-		start := func(a paxos.Address) {
-			running[a] = &sessionUpgrader{nodeContext: newNodeContext(&Options{Self: a, Log: logger()}),
+		start := func(a paxos.NodeID) {
+			running[a] = &upgrade.SessionUpgrader{env: newNodeContext(&Options{Self: a, Log: logger()}),
 				process: fmt.Sprint(a, ".", len(log), "/"), propose: func(c batch.Command) { log = append(log, c) }}
 			applied[a] = 0
 			settle()
 		}
 
 		for range 60 {
-			switch a := paxos.Address(1 + random.IntN(3)); {
+			switch a := paxos.NodeID(1 + random.IntN(3)); {
 			case running[a] == nil && len(running) < 2:
 				start(a)
 			case running[a] != nil && random.IntN(4) != 0: // the leader repeats its poll
-				running[a].now = running[a].now.Add(2 * pollInterval)
+				running[a].env.Now = running[a].env.Now.Add(2 * pollInterval)
 				settle()
 			default:
 				delete(running, a)
@@ -201,7 +202,7 @@ func TestSessionUpgradeNeedsAllMembersAtOnce(t *testing.T) {
 func TestBootstrapOnFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(o *Options) {
-			o.Machine = func() paxos.Machine { return &forkingText{strings.Repeat("x", 2<<20)} }
+			o.Machine = func() paxos.StateMachine { return &forkingText{strings.Repeat("x", 2<<20)} }
 		})
 		m := c.start(1)
 		c.disks[1].set(func() { c.disks[1].full = true })

@@ -21,6 +21,7 @@ import (
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
+	"multipaxos/internal/member/snapshot"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -57,7 +58,7 @@ func (b *forkedBlob) Fork() func() string {
 // pair is a member with a large state, and another one that joins it over real connections.
 type pair struct {
 	t         testing.TB
-	machine   func() paxos.Machine
+	machine   func() paxos.StateMachine
 	first     *Member
 	second    *Member
 	listeners [2]net.Listener
@@ -65,14 +66,14 @@ type pair struct {
 	arrives   func()       // called before a chunk arrives
 }
 
-func newPair(t testing.TB, size int, machine func() paxos.Machine) *pair {
+func newPair(t testing.TB, size int, machine func() paxos.StateMachine) *pair {
 	p := &pair{t: t, machine: machine, arrives: func() {}}
 	for i := range p.listeners {
 		var err error
 		p.listeners[i], err = net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
 	}
-	p.first = p.start(1, map[paxos.Address]string{1: p.listeners[0].Addr().String()})
+	p.first = p.start(1, map[paxos.NodeID]string{1: p.listeners[0].Addr().String()})
 	_, err := p.first.Invoke(await.Context(t), strconv.Itoa(size))
 	require.NoError(t, err)
 	for p.first.Status().Checkpoint <= 2 { // the joiner gets the last checkpoint
@@ -82,16 +83,16 @@ func newPair(t testing.TB, size int, machine func() paxos.Machine) *pair {
 	return p
 }
 
-func (p *pair) start(a paxos.Address, members map[paxos.Address]string) *Member {
-	o := Options{Cluster: "test", Self: a, Members: members, InitialMembers: []paxos.Address{1}, Dir: filepath.Join(
+func (p *pair) start(a paxos.NodeID, members map[paxos.NodeID]string) *Member {
+	o := Options{Cluster: "test", Self: a, Members: members, InitialMembers: []paxos.NodeID{1}, Dir: filepath.Join(
 		p.t.TempDir(), a.String()), Machine: p.machine, Bootstrap: a == 1, Join: a != 1, Log: logger(),
 		CheckpointBytes: 1}
 	o.Transport.Listener = p.listeners[a-1]
 	o.CompareEvery = -1 // a comparison would take snapshots of its own
 	config := o.config().ID
 	network := o
-	o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
-		return network.openNetwork(config, func(from paxos.Address, frame []byte) {
+	o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
+		return network.openNetwork(config, func(from paxos.NodeID, frame []byte) {
 			if frame[1] == tagChunkResponse { // it travels alone
 				p.chunks.Add(1)
 				p.arrives()
@@ -106,7 +107,7 @@ func (p *pair) start(a paxos.Address, members map[paxos.Address]string) *Member 
 
 // join starts the second member with an address, and waits until it has the state.
 func (p *pair) join(at string) {
-	p.second = p.start(2, map[paxos.Address]string{1: p.listeners[0].Addr().String(), 2: at})
+	p.second = p.start(2, map[paxos.NodeID]string{1: p.listeners[0].Addr().String(), 2: at})
 	await.Until(p.t, "a vote of the second member", func() bool { return p.second.Status().Votes })
 }
 
@@ -155,19 +156,19 @@ func newProxy(t testing.TB, to net.Listener, limit int64) *proxy {
 // chunk is fetched twice.
 func TestSnapshotTransferResumesAfterBrokenConnections(t *testing.T) {
 	t.Run("blob", func(t *testing.T) {
-		p := survive(t, func() paxos.Machine { return &blob{} })
+		p := survive(t, func() paxos.StateMachine { return &blob{} })
 		inner := p.first.core.node.Replica.Machine.(*instance).Inner()
 		require.LessOrEqual(t, inner.(*blob).snapshots, 3, "one for the bootstrap, not one for each request")
 	})
 	t.Run("forked blob", func(t *testing.T) {
-		p := survive(t, func() paxos.Machine { return &forkedBlob{} })
+		p := survive(t, func() paxos.StateMachine { return &forkedBlob{} })
 		for _, m := range []*Member{p.first, p.second} {
 			require.Less(t, len(m.core.wal.Durable().State.Machine), 100, "the text is in a file alone")
 		}
 	})
 }
 
-func survive(t *testing.T, machine func() paxos.Machine) *pair {
+func survive(t *testing.T, machine func() paxos.StateMachine) *pair {
 	before := runtime.NumGoroutine()
 	p := newPair(t, 20e6, machine)
 	proxy := newProxy(t, p.listeners[1], 6e6)
@@ -204,46 +205,46 @@ func TestChunkedSnapshotsUnderFaults(t *testing.T) {
 // decisions from slot 10 on, and later when it has truncated them.
 func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
 	o, network := newTestOutbox()
-	s := &snapshotSender{nodeContext: o.nodeContext, wal: &disk.Log{}, outbox: o}
+	s := &snapshot.Sender{env: o.env, wal: &disk.Log{}, outbox: o}
 	r := &paxos.Replica{First: 10}
-	require.False(t, s.interceptCatchUp(r, 2, paxos.Join{}), "there is no offer yet")
+	require.False(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "there is no offer yet")
 	s.offers[2] = &outgoingSnapshot{slot: 12,
 		state: transfer.NewState(paxos.Welcome{Slot: 12, State: paxos.State{Machine: "x"}})}
-	require.True(t, s.interceptCatchUp(r, 2, paxos.Join{}))
+	require.True(t, s.InterceptCatchUp(r, 2, paxos.Join{}))
 	require.Len(t, network.drain(t, o), 1, "the offer is repeated")
-	require.True(t, s.interceptCatchUp(r, 2, paxos.Propose{Slot: 9}))
-	require.True(t, s.interceptCatchUp(r, 2, paxos.Prepare{Slot: 9}))
-	require.True(t, s.interceptCatchUp(r, 2, paxos.Accept{Slot: 9}))
-	require.False(t, s.interceptCatchUp(r, 2, paxos.Accept{Slot: 10}), "the log has that slot")
-	require.False(t, s.interceptCatchUp(r, 2, paxos.Stalled{}))
-	require.False(t, s.interceptCatchUp(r, 3, paxos.Join{}))
+	require.True(t, s.InterceptCatchUp(r, 2, paxos.Propose{Slot: 9}))
+	require.True(t, s.InterceptCatchUp(r, 2, paxos.Prepare{Slot: 9}))
+	require.True(t, s.InterceptCatchUp(r, 2, paxos.Accept{Slot: 9}))
+	require.False(t, s.InterceptCatchUp(r, 2, paxos.Accept{Slot: 10}), "the log has that slot")
+	require.False(t, s.InterceptCatchUp(r, 2, paxos.Stalled{}))
+	require.False(t, s.InterceptCatchUp(r, 3, paxos.Join{}))
 	require.False(t, s.isBeingFetched(s.offers[2]))
 
 	r.First = 13
-	require.False(t, s.interceptCatchUp(r, 2, paxos.Join{}), "a later snapshot is better")
-	s.offers[2].requestedAt = s.now
-	require.True(t, s.interceptCatchUp(r, 2, paxos.Join{}), "unless this one is being fetched")
+	require.False(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "a later snapshot is better")
+	s.offers[2].requestedAt = s.env.Now
+	require.True(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "unless this one is being fetched")
 	require.True(t, s.isBeingFetched(s.offers[2]))
-	s.now = s.now.Add(s.limits.fetchTimeout)
+	s.env.Now = s.env.Now.Add(s.env.Limits.FetchTimeout)
 	require.False(t, s.isBeingFetched(s.offers[2]))
 
-	s.now = s.now.Add(offerTimeout)
-	s.offers[2].requestedAt = s.now.Add(-time.Second)
-	s.expireOffers()
+	s.env.Now = s.env.Now.Add(offerTimeout)
+	s.offers[2].requestedAt = s.env.Now.Add(-time.Second)
+	s.ExpireOffers()
 	require.NotNil(t, s.offers[2], "a transfer may take any time")
-	s.now = s.now.Add(offerTimeout)
-	s.expireOffers()
+	s.env.Now = s.env.Now.Add(offerTimeout)
+	s.ExpireOffers()
 	require.Nil(t, s.offers[2])
 }
 
 func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
-	r := &snapshotReceiver{nodeContext: testContext()}
-	require.False(t, r.coveredBySnapshot(paxos.Join{}))
-	r.handleOffer(2, transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1})
-	require.True(t, r.coveredBySnapshot(paxos.Join{}))
-	require.True(t, r.coveredBySnapshot(paxos.Propose{Slot: 11}))
-	require.False(t, r.coveredBySnapshot(paxos.Propose{Slot: 12}))
-	require.False(t, r.coveredBySnapshot(paxos.Accept{Slot: 11}), "others may still need that slot")
+	r := &snapshot.Receiver{env: testContext()}
+	require.False(t, r.Covers(paxos.Join{}))
+	r.HandleOffer(2, transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1})
+	require.True(t, r.Covers(paxos.Join{}))
+	require.True(t, r.Covers(paxos.Propose{Slot: 11}))
+	require.False(t, r.Covers(paxos.Propose{Slot: 12}))
+	require.False(t, r.Covers(paxos.Accept{Slot: 11}), "others may still need that slot")
 }
 
 // BenchmarkState measures how a member joins with a state of 1 GB: the speed of the chunks, the
@@ -257,7 +258,7 @@ func BenchmarkState(b *testing.B) {
 		return float64(s.HeapAlloc) / 1e6
 	}
 	for range b.N {
-		p := newPair(b, size, func() paxos.Machine { return &forkedBlob{} })
+		p := newPair(b, size, func() paxos.StateMachine { return &forkedBlob{} })
 		runtime.GC()
 		before, live, began, ended := memory(), make(chan float64, 1), make(chan time.Time, 1), make(chan time.Time, 1)
 		p.arrives = func() {
@@ -292,8 +293,8 @@ func BenchmarkState(b *testing.B) {
 }
 
 func TestRestoreAppliesOnlyAtBootstrap(t *testing.T) {
-	o := Options{Cluster: "restored", Self: 1, Members: map[paxos.Address]string{1: "127.0.0.1:0"}, Dir: t.TempDir(),
-		Bootstrap: true, Machine: func() paxos.Machine { return kv.New() }, Restore: "nonsense"}
+	o := Options{Cluster: "restored", Self: 1, Members: map[paxos.NodeID]string{1: "127.0.0.1:0"}, Dir: t.TempDir(),
+		Bootstrap: true, Machine: func() paxos.StateMachine { return kv.New() }, Restore: "nonsense"}
 	_, err := Start(o)
 	require.ErrorContains(t, err, "member: restore: kv snapshot: ")
 	first := kv.New()

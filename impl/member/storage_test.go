@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -19,11 +20,11 @@ type mixedLink struct {
 	old paxos.Addresses
 }
 
-func (l mixedLink) Understands(a paxos.Address) int {
+func (l mixedLink) Understands(a paxos.NodeID) int {
 	if l.old.Has(a) {
-		return currentFrameVersion - 1
+		return peermsg.Version - 1
 	}
-	return currentFrameVersion
+	return peermsg.Version
 }
 
 // TestDataDirectoryKeepsFormatWhileOneMemberIsOld restarts N1 from a checkpoint that does not know
@@ -33,7 +34,7 @@ func TestDataDirectoryKeepsFormatWhileOneMemberIsOld(t *testing.T) {
 		old := paxos.AddressesOf(1, 2, 3, 4)
 		c := legacyCluster(t, 3, func(o *Options) {
 			connect, old := o.Connect, old
-			o.Connect = func(receive func(paxos.Address, []byte)) (Network, error) {
+			o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
 				network, err := connect(receive)
 				return mixedLink{network, old}, err
 			}
@@ -51,7 +52,7 @@ func TestDataDirectoryKeepsFormatWhileOneMemberIsOld(t *testing.T) {
 		delete(c.disks, 2)
 		c.start(2)
 		c.await(2, "a vote", func(s Status) bool { return s.Votes })
-		for _, a := range []paxos.Address{1, 2} {
+		for _, a := range []paxos.NodeID{1, 2} {
 			m := c.nodes[a]
 			_, err := m.Invoke(await.Context(t), "anne")
 			require.NoError(t, err)
@@ -75,9 +76,9 @@ func TestDataDirectoryKeepsFormatWhileOneMemberIsOld(t *testing.T) {
 func TestRejectedSnapshotsDoNotAccumulate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(o *Options) {
-			o.Machine = func() paxos.Machine { return &forkingText{strings.Repeat("x", 1<<20)} }
+			o.Machine = func() paxos.StateMachine { return &forkingText{strings.Repeat("x", 1<<20)} }
 			if o.Self == 3 {
-				o.Machine = func() paxos.Machine { return broken{} }
+				o.Machine = func() paxos.StateMachine { return broken{} }
 			}
 		})
 		c.start(1)
@@ -108,7 +109,7 @@ func TestReplayAtRestartIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var applied atomic.Int64
 		c := newCluster(t, 1, func(o *Options) {
-			o.Machine = func() paxos.Machine { return &costly{ledger{lines: map[string]uint64{}}, &applied} }
+			o.Machine = func() paxos.StateMachine { return &costly{ledger{lines: map[string]uint64{}}, &applied} }
 		})
 		m := c.start(1)
 		for _, commands := range []int{500, 60, 60, 60, 60, 130} {

@@ -11,6 +11,9 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/peermsg"
+	"multipaxos/internal/member/upgrade"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -30,10 +33,10 @@ func (g *growing) Apply(input string) string {
 // version under load.
 func TestStateMachineUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		highest := map[paxos.Address]uint64{1: 1, 2: 1, 3: 1}
+		highest := map[paxos.NodeID]uint64{1: 1, 2: 1, 3: 1}
 		c := newCluster(t, 3, func(o *Options) {
 			highest := highest[o.Self]
-			o.Machine = func() paxos.Machine { return &growing{ledger{lines: map[string]uint64{}}, 0, highest} }
+			o.Machine = func() paxos.StateMachine { return &growing{ledger{lines: map[string]uint64{}}, 0, highest} }
 		})
 		c.joined()
 		invoke := func() {
@@ -42,12 +45,12 @@ func TestStateMachineUpgrade(t *testing.T) {
 				require.NoError(t, err)
 			}
 		}
-		restart := func(a paxos.Address, knows uint64) {
+		restart := func(a paxos.NodeID, knows uint64) {
 			c.kill(a)
 			highest[a] = knows
 			c.start(a)
 		}
-		for a := range paxos.Address(3) {
+		for a := range paxos.NodeID(3) {
 			invoke()
 			_, err := c.nodes[1].Upgrade(await.Context(t))
 			require.ErrorIs(t, err, ErrNoUpgrade)
@@ -87,18 +90,18 @@ func TestStateMachineUpgrade(t *testing.T) {
 // support.
 func TestMemberStopsAtUnsupportedVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		highest := map[paxos.Address]uint64{1: 2, 2: 2, 3: 1}
+		highest := map[paxos.NodeID]uint64{1: 2, 2: 2, 3: 1}
 		c := newCluster(t, 3, func(o *Options) {
 			small(o)
 			highest := highest[o.Self]
-			o.Machine = func() paxos.Machine { return &growing{ledger{lines: map[string]uint64{}}, 0, highest} }
+			o.Machine = func() paxos.StateMachine { return &growing{ledger{lines: map[string]uint64{}}, 0, highest} }
 		})
 		c.joined()
 		_, err := c.nodes[1].Invoke(await.Context(t), "anne") // elects a leader
 		require.NoError(t, err)
 		// A forwarded entry bypasses the poll of the members, as if N3 were rolled back after it.
 		for _, m := range c.nodes {
-			require.NoError(t, m.inbox.post(commandRequest{&call{from: 1 + m.core.self%3, command: batch.Upgrade(2)}}))
+			require.NoError(t, m.inbox.post(commandRequest{&call.Call{From: 1 + m.core.env.Self%3, Command: batch.Upgrade(2)}}))
 		}
 		for range 20 {
 			_, err := c.nodes[1].Invoke(await.Context(t), "anne")
@@ -121,13 +124,13 @@ func (*retired) Versions() (lowest, highest uint64) { return 2, 2 }
 
 func TestUpgradeForcesCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		machine := func() paxos.Machine { return &growing{ledger{lines: map[string]uint64{}}, 0, 2} }
+		machine := func() paxos.StateMachine { return &growing{ledger{lines: map[string]uint64{}}, 0, 2} }
 		c := newCluster(t, 3, func(o *Options) { o.Machine = machine })
 		c.joined()
 		time.Sleep(time.Minute) // for the checkpoints of the last change of voters
 		_, err := c.nodes[1].Upgrade(await.Context(t))
 		require.NoError(t, err)
-		machine = func() paxos.Machine { return &retired{growing{ledger: ledger{lines: map[string]uint64{}}}} }
+		machine = func() paxos.StateMachine { return &retired{growing{ledger: ledger{lines: map[string]uint64{}}}} }
 		c.kill(1)
 		c.start(1)
 		time.Sleep(time.Second)
@@ -143,61 +146,61 @@ func TestUpgradeForcesCheckpoint(t *testing.T) {
 func TestUpgradeRepeatsLostEntriesAndWaitsForTheCheckpoint(t *testing.T) {
 	var proposed []batch.Command
 	var activated []uint64
-	u := &upgrader{nodeContext: testContext(), propose: func(c batch.Command) { proposed = append(proposed, c) },
+	u := &upgrade.Upgrader{env: testContext(), propose: func(c batch.Command) { proposed = append(proposed, c) },
 		catchUp: alreadyCaughtUp}
-	u.handleControlEntry("knows N2 9", 7) // from before the request
-	r := &upgradeRequest{}
-	r.done = func(error) { activated = append(activated, r.activated) }
-	u.add(r)
+	u.HandleControlEntry("knows N2 9", 7) // from before the request
+	r := &upgrade.Request{}
+	r.Done = func(error) { activated = append(activated, r.activated) }
+	u.Add(r)
 	members := threeMembers.List()
 	requireRepeated := func(want batch.Command) {
 		t.Helper()
 		proposed = nil
 		for range 3 {
-			u.tick(1, true, members, 7)
-			u.now = u.now.Add(2 * paxos.InvokeRetransmit)
+			u.Tick(1, true, members, 7)
+			u.env.Now = u.env.Now.Add(2 * paxos.InvokeRetransmit)
 		}
 		require.Equal(t, []batch.Command{want, want}, proposed)
 	}
-	requireRepeated(batch.Mark(versionsEntry))
-	u.handleControlEntry("knows N1 4", 7)
-	u.handleControlEntry("knows N3 5 slot 8", 9)
-	u.handleControlEntry("knows N2 9 slot 7", 9) // a late copy of an earlier answer
+	requireRepeated(batch.Mark(peermsg.VersionsEntry))
+	u.HandleControlEntry("knows N1 4", 7)
+	u.HandleControlEntry("knows N3 5 slot 8", 9)
+	u.HandleControlEntry("knows N2 9 slot 7", 9) // a late copy of an earlier answer
 	s := Status{Joined: true, Members: members}
 	u.fillStatus(&s)
-	require.Equal(t, []paxos.Address{2}, s.Unversioned)
-	u.handleControlEntry("knows N2 3", 7)
+	require.Equal(t, []paxos.NodeID{2}, s.Unversioned)
+	u.HandleControlEntry("knows N2 3", 7)
 	requireRepeated(batch.Upgrade(3))
-	u.tick(3, false, members, 7)
+	u.Tick(3, false, members, 7)
 	require.Empty(t, activated)
-	u.tick(3, true, members, 7)
-	u.tick(3, true, members, 7)
+	u.Tick(3, true, members, 7)
+	u.Tick(3, true, members, 7)
 	require.Equal(t, []uint64{3}, activated)
 }
 
 func TestUpgradeOutlastsThePollOfAnotherUpgrade(t *testing.T) {
 	var activated []uint64
-	newRequest := func() *upgradeRequest {
-		r := &upgradeRequest{}
-		r.done = func(err error) {
+	newRequest := func() *upgrade.Request {
+		r := &upgrade.Request{}
+		r.Done = func(err error) {
 			require.NoError(t, err)
 			activated = append(activated, r.activated)
 		}
 		return r
 	}
-	u := &upgrader{nodeContext: testContext(), propose: func(batch.Command) {}, catchUp: alreadyCaughtUp}
+	u := &upgrade.Upgrader{env: testContext(), propose: func(batch.Command) {}, catchUp: alreadyCaughtUp}
 	members := threeMembers.List()
-	u.add(newRequest())
-	u.tick(1, true, members, 7)
+	u.Add(newRequest())
+	u.Tick(1, true, members, 7)
 	for _, answer := range []string{"knows N1 2", "knows N2 2", "knows N3 2"} {
-		u.handleControlEntry(answer, 7)
+		u.HandleControlEntry(answer, 7)
 	}
-	u.tick(1, true, members, 7) // proposes version 2
+	u.Tick(1, true, members, 7) // proposes version 2
 
-	u.add(newRequest())
-	u.tick(1, true, members, 7) // discards the answers
-	u.tick(1, true, members, 7)
+	u.Add(newRequest())
+	u.Tick(1, true, members, 7) // discards the answers
+	u.Tick(1, true, members, 7)
 	require.Empty(t, activated, "version 1 is still active")
-	u.tick(2, true, members, 7)
+	u.Tick(2, true, members, 7)
 	require.Equal(t, []uint64{2}, activated)
 }

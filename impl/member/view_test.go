@@ -15,6 +15,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/apply"
 )
 
 type failingView struct{ err error }
@@ -23,7 +24,7 @@ func (v failingView) WriteSnapshot(io.Writer) error { return v.err }
 func (failingView) Close() error                    { return nil }
 
 // emptyView returns a view whose passes write nothing, and return err.
-func emptyView(err error) *stateView {
+func emptyView(err error) *apply.View {
 	v := newInstance(newLedger(), logger()).freeze(newLedger())
 	v.View = failingView{err}
 	return v
@@ -38,7 +39,7 @@ type databaseStats struct {
 
 // A database is a batch.Viewer that checks the contract of its views.
 type database struct {
-	paxos.Machine
+	paxos.StateMachine
 	*databaseStats
 	t     *testing.T
 	views atomic.Int32
@@ -92,7 +93,7 @@ func (x *transaction) Close() error {
 
 // A streamedDatabase is a batch.Streamer whose transaction ends when its function first runs.
 type streamedDatabase struct {
-	paxos.Machine
+	paxos.StateMachine
 	d *database
 }
 
@@ -112,7 +113,7 @@ func TestViewsAreClosedOnceAndBeforeTheirStateMachine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stats databaseStats
 		c := ledBy(t, 1, func(o *Options) {
-			o.Machine = func() paxos.Machine { return stats.newDatabase(t) }
+			o.Machine = func() paxos.StateMachine { return stats.newDatabase(t) }
 			o.CheckpointBytes, o.Window, o.CompareEvery = 1, 1, time.Second
 		})
 		stats.passTime.Store(int64(200 * time.Millisecond))
@@ -120,7 +121,7 @@ func TestViewsAreClosedOnceAndBeforeTheirStateMachine(t *testing.T) {
 		var calls sync.WaitGroup
 		random := rand.New(rand.NewPCG(1, 2))
 		for range 200 {
-			id := paxos.Address(1 + random.IntN(3))
+			id := paxos.NodeID(1 + random.IntN(3))
 			m, ctx := c.nodes[id], withinTimeouts(t, time.Duration(1+random.IntN(10)))
 			calls.Go(func() { _, _ = m.Invoke(ctx, "anne") })
 			switch random.IntN(8) {
@@ -151,14 +152,14 @@ func TestViewsAreClosedOnceAndBeforeTheirStateMachine(t *testing.T) {
 }
 
 func TestPassesOverTheStateCanBeInterrupted(t *testing.T) {
-	for _, adapt := range []func(*database) paxos.Machine{
-		func(d *database) paxos.Machine { return d },
-		func(d *database) paxos.Machine { return streamedDatabase{d, d} },
+	for _, adapt := range []func(*database) paxos.StateMachine{
+		func(d *database) paxos.StateMachine { return d },
+		func(d *database) paxos.StateMachine { return streamedDatabase{d, d} },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var stats databaseStats
 			c := newCluster(t, 1, func(o *Options) {
-				o.Machine = func() paxos.Machine { return adapt(stats.newDatabase(t)) }
+				o.Machine = func() paxos.StateMachine { return adapt(stats.newDatabase(t)) }
 			})
 			m := c.start(1)
 			c.invoke(1, "anne")
@@ -184,7 +185,7 @@ func TestComparisonsTakeATenthOfTheSlowestMembersTime(t *testing.T) {
 		var stats [4]databaseStats
 		c := ledBy(t, 1, func(o *Options) {
 			own := &stats[o.Self]
-			o.Machine = func() paxos.Machine { return own.newDatabase(t) }
+			o.Machine = func() paxos.StateMachine { return own.newDatabase(t) }
 			o.CompareEvery = time.Second
 		})
 		time.Sleep(time.Second)

@@ -2,16 +2,11 @@ package member
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/server/sched"
 )
-
-// ErrLeadershipLost is the cause with which WhileLeading cancels its task's context when the member
-// stops leading.
-var ErrLeadershipLost = errors.New("this member is no longer the leader")
 
 // WhileLeading runs task each time this member becomes the leader, and cancels the task's context
 // when Status.Leads becomes false or the ballot changes. A leader that loses contact with its

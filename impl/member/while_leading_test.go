@@ -10,11 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 
 // ledBy returns a running cluster of three with the given leader.
-func ledBy(t *testing.T, leader paxos.Address, options func(*Options)) *cluster {
+func ledBy(t *testing.T, leader paxos.NodeID, options func(*Options)) *cluster {
 	c := newCluster(t, 3, options)
 	c.joined()
 	require.NoError(t, c.nodes[leader].TransferLeadership(await.Context(t), leader))
@@ -67,7 +68,7 @@ func TestWhileLeadingReturnsWhenTheMemberStops(t *testing.T) {
 }
 
 func TestIsolatedMemberReportsNoLeader(t *testing.T) {
-	for _, isolated := range []paxos.Address{1, 2} {
+	for _, isolated := range []paxos.NodeID{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			c := ledBy(t, 1, nil)
 			m := c.nodes[isolated]
@@ -92,12 +93,12 @@ func TestPeerWithHigherPromiseDoesNotCountForQuorum(t *testing.T) {
 		require.NoError(t, node.Close())
 		n, p := node.core.node, node.core.peers
 		respond := func(promised paxos.Ballot) time.Time {
-			p.now = p.now.Add(time.Second)
-			p.handlePong(2, p.now, pong{condition: &condition{disk: n.Replica.Voters.DiskOf(2), promised: promised}})
-			return p.lastQuorum(n)
+			p.env.Now = p.env.Now.Add(time.Second)
+			p.HandlePong(2, p.env.Now, peermsg.Pong{condition: &peermsg.Condition{Disk: n.Replica.Voters.DiskOf(2), Promised: promised}})
+			return p.LastQuorum(n)
 		}
 		supported := respond(n.Leader.BallotNum)
-		require.Equal(t, p.now, supported)
+		require.Equal(t, p.env.Now, supported)
 		require.Equal(t, supported, respond(paxos.Ballot{N: n.Leader.BallotNum.N + 1, Leader: 3}))
 	})
 }

@@ -9,14 +9,17 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/router"
 )
 
 func TestWindowFollowsThroughput(t *testing.T) {
-	w := proposalWindow{nodeContext: &nodeContext{scale: 1, limits: defaultLimits, now: time.Unix(1e9, 0)}}
+	w := proposalWindow{env: &base.Env{Scale: 1, Limits: defaultLimits, Now: time.Unix(1e9, 0)}}
 	// run completes bytes in each of three leader timeouts, in ten parts.
 	run := func(bytes int) {
 		for range 30 {
-			w.now = w.now.Add(paxos.LeaderTimeout / 10)
+			w.env.Now = w.env.Now.Add(paxos.LeaderTimeout / 10)
 			w.recordCompleted(bytes / 10)
 		}
 	}
@@ -29,7 +32,7 @@ func TestWindowFollowsThroughput(t *testing.T) {
 	run(100_000)
 	require.Equal(t, 1<<20, w.bytes(), "after the link has become slow")
 	run(50_000_000)
-	w.now = w.now.Add(2 * paxos.LeaderTimeout)
+	w.env.Now = w.env.Now.Add(2 * paxos.LeaderTimeout)
 	require.Equal(t, 1<<20, w.bytes(), "after a pause")
 }
 
@@ -41,13 +44,13 @@ func TestBatchEndsAtItsLimitOrALargeCommand(t *testing.T) {
 	}{
 		{[]int{30_000, 30_000, 30_000}, 3, false},
 		{[]int{30_000, 30_000, 30_000, 30_000, 30_000}, 4, true},
-		{[]int{100, largeMessage, 100}, 2, true},
+		{[]int{100, base.LargeMessage, 100}, 2, true},
 	} {
-		var r router
+		var r router.Router
 		for _, size := range test.sizes {
-			r.queued = append(r.queued, &call{command: batch.Command{Input: strings.Repeat("x", size)}})
+			r.queued = append(r.queued, &call.Call{Command: batch.Command{Input: strings.Repeat("x", size)}})
 		}
-		n, full := r.nextBatch(100_000)
+		n, full := r.NextBatch(100_000)
 		require.Equal(t, []any{test.n, test.full}, []any{n, full}, test.sizes)
 	}
 }

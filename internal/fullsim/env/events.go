@@ -3,8 +3,8 @@ package env
 import (
 	"log/slog"
 
-	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/peermsg"
 )
 
 // Events are what the environment reports. Subscribers run at once, in the order in which they
@@ -94,7 +94,7 @@ type Frame struct {
 	To    paxos.Address
 	Bytes []byte
 	Bulk  bool
-	Parts []member.Input
+	Parts []peermsg.Part
 	Err   error // why the parts cannot be decoded
 }
 

@@ -87,7 +87,7 @@ func (o *Identity) recordBallots(f env.Frame) {
 		return
 	}
 	for i := range f.Parts {
-		if p, ok := member.MessageOf(&f.Parts[i]).(paxos.Prepare); ok {
+		if p, ok := f.Parts[i].Paxos.(paxos.Prepare); ok {
 			o.foreignBallots[p.BallotNum] = true
 		}
 	}

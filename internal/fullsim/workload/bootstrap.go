@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/fullsim/env"
 	"multipaxos/internal/fullsim/plan"
@@ -27,7 +26,7 @@ func (o *operator) createCluster() {
 	for _, n := range o.Nodes {
 		if o.OldFormat {
 			o.ConvertedAt = env.Never
-			n.Disk.Put(member.LastRelease(n.Options(), n.Disk.ID))
+			n.PutOldLog()
 		}
 		n.Start()
 	}

@@ -9,6 +9,7 @@ import (
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/server/sched"
 )
 
@@ -24,9 +25,9 @@ type Env struct {
 	// the calls of one turn.
 	ManyCalls bool
 
-	// Decode replaces member.ReadFrame, and has its type. It lets the simulator reuse the parts
-	// that it decoded when the frame was sent.
-	Decode any
+	// Decode replaces peermsg.Decode. It lets the simulator reuse the parts that it decoded when
+	// the frame was sent.
+	Decode func(from paxos.NodeID, frame []byte) ([]peermsg.Part, error)
 
 	// Record starts a journal.
 	Record func(journal.Header) (*journal.Recorder, error)
@@ -72,6 +73,7 @@ type Probe interface {
 // Package member sets these when it is initialized. Their types mention its own, so callers assert
 // them.
 var (
-	Start   any // func(member.Options, *Env) (*member.Member, Probe, error)
-	Salvage any // func(_ []disk.Files, _ func() paxos.Machine, lowLimits bool) (*member.Salvaged, error)
+	Start    any // func(member.Options, *Env) (*member.Member, Probe, error)
+	Salvage  any // func(_ []disk.Files, _ func() paxos.Machine, lowLimits bool) (*member.Salvaged, error)
+	ConfigID any // func(member.Options) paxos.ConfigID
 )

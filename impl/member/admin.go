@@ -1,0 +1,124 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/bootstrap"
+	"multipaxos/internal/member/leadership"
+	"multipaxos/internal/member/membership"
+	"multipaxos/internal/member/upgrade"
+	"multipaxos/internal/server/sched"
+)
+
+// Bootstrap creates the cluster. Start all nodes with Options.Join, and call it once, at one of the
+// initial members. It returns when the cluster is durable at this member.
+//
+// Bootstrap first asks every node in Options.Members, and any other from which it has heard. It
+// fails with ErrClusterExists if one of them belongs to a cluster or has begun to restore a backup,
+// and with ErrNoResponse if one is silent for four seconds, or for ten leader timeouts if that is
+// longer. List the nodes that are known not to run yet as absent. A majority of the initial members
+// must run. After an error the member keeps running, and joins a cluster if there is one.
+func (m *Member) Bootstrap(ctx context.Context, absent ...paxos.NodeID) error {
+	r := &bootstrap.Request{}
+	for _, a := range absent {
+		if a == 0 || a > paxos.MaxAddress {
+			return fmt.Errorf("%w: %v is not a valid node ID", ErrNoMember, a)
+		}
+		r.Absent = r.Absent.With(a)
+	}
+	return request(ctx, m, r, &r.Done, m.core.requestBootstrap, m.core.bootstrapper.Cancel, ErrUnknown)
+}
+
+// TransferLeadership makes a member the leader, this one or another, and returns once it leads.
+// Commands are delayed by about two round trips. If the target lags or has no vote yet, the
+// transfer waits for it, and the current leader carries on meanwhile.
+//
+// If to is 0 and this member leads, the fastest peer that responds and has caught up takes over.
+// Before Close, that saves the cluster a leader timeout.
+func (m *Member) TransferLeadership(ctx context.Context, to paxos.NodeID) error {
+	r := &leadership.Request{Target: to}
+	err := request(ctx, m, r, &r.Done, m.core.transfers.Add, m.core.transfers.Cancel, ErrNotYet)
+	if reason := r.Obstacle(); reason != "" && errors.Is(err, ErrNotYet) {
+		return fmt.Errorf("%w: %s", err, reason)
+	}
+	return err
+}
+
+// HandOver is the original name of TransferLeadership.
+//
+// Deprecated: Use [Member.TransferLeadership].
+func (m *Member) HandOver(ctx context.Context, to paxos.NodeID) error {
+	return m.TransferLeadership(ctx, to)
+}
+
+// Promote makes this node, a learner, a voting member. It catches up first, and returns once its
+// vote counts; at a node that votes it does nothing. After an error that wraps ErrUnknown, the node
+// may still become a member.
+func (m *Member) Promote(ctx context.Context) error {
+	r := &membership.Promotion{}
+	return request(ctx, m, r, &r.Done, m.core.promoter.Add, m.core.promoter.Cancel, ErrUnknown)
+}
+
+// Remove removes a member from the cluster, this one or another. It returns once the others no
+// longer need that member, so that its process may exit. If that member leads, leadership is
+// transferred first.
+//
+// Remove first catches up, as Read does. It fails with ErrFewVotes unless a majority of the
+// remaining members responds and has a vote, or if it would leave the quarantined members in the
+// majority. After an error that does not wrap ErrUnknown, this call has not changed the membership.
+//
+// If this member cannot reach the leader, another one relays the removal. Leadership is then not
+// transferred, so the removal of the leader costs a timeout.
+//
+// A member that runs release 2 counts as having a vote. Remove none while such a member joins.
+func (m *Member) Remove(ctx context.Context, a paxos.NodeID) error {
+	r := &membership.Removal{Member: a}
+	return request(ctx, m, r, &r.Done, m.core.remover.Add, m.core.remover.Cancel, ErrUnknown)
+}
+
+// Upgrade activates the highest state machine version that the binaries of all members support,
+// and returns it. It waits for members that are down, or whose binary predates versions. Each
+// member then writes a checkpoint, after which it no longer needs the older versions; Upgrade
+// returns once this member has.
+func (m *Member) Upgrade(ctx context.Context) (version uint64, err error) {
+	r := &upgrade.Request{}
+	if err = request(ctx, m, r, &r.Done, m.core.upgrader.Add, m.core.upgrader.Cancel, ErrUnknown); err == nil {
+		return r.Activated(), nil
+	}
+
+	if silent := r.Silent(); silent != 0 && ctx.Err() != nil {
+		err = fmt.Errorf("%w: %v have not reported their versions", err, silent.List())
+	}
+	return 0, err
+}
+
+// request has the event loop call start with an administrative request, and waits until that calls
+// *done. If ctx ends or the member stops first, the error wraps unfinished.
+func request[R any](ctx context.Context, m *Member, r R, done *func(error), start, cancel func(R),
+	unfinished error) error {
+	result := make(chan error, 1)
+	*done = func(err error) { sched.Respond(result, err) }
+	if err := m.inbox.postRequest(action(func(*core) { start(r) })); err != nil {
+		return err
+	}
+	if err, ok := sched.Receive(ctx, m.sched, result, m.stopped); ok {
+		m.awaitStatus(ctx)
+		return err
+	}
+	_ = m.inbox.post(action(func(*core) { cancel(r) })) // a stopped member has nothing to cancel
+	return fmt.Errorf("%w: %w", unfinished, m.interruption(ctx))
+}
+
+// interruption returns why a wait for the event loop ended early.
+func (m *Member) interruption(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if err := m.Err(); !errors.Is(err, ErrClosed) {
+		return fmt.Errorf("%w: %w", ErrClosed, err)
+	}
+	return ErrClosed
+}

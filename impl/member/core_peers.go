@@ -1,0 +1,85 @@
+package member
+
+import (
+	"fmt"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/outbox"
+	"multipaxos/internal/member/peermsg"
+)
+
+// This file passes each message of a peer to the component that handles it.
+
+func (m *core) handlePart(part *peermsg.Part) {
+	if !m.admit(part) {
+		return
+	}
+
+	switch from := part.From; message := part.Message.(type) {
+	case nil:
+		m.handleMessage(from, part.Paxos)
+	case *peermsg.Command:
+		if m.unavailable() == nil {
+			m.router.Accept(from, message, m.leader.Confirmed())
+		}
+	case *peermsg.Response:
+		m.router.HandleResponse(message)
+	case peermsg.VoteDecided:
+		if d, ok := outbox.ExpandDecision(m.node.Acceptor, message); ok {
+			m.handleMessage(from, d)
+		}
+	case peermsg.LeadRequest:
+		m.transfers.HandleLeadRequest(m.node, from, message.Target)
+	case *peermsg.Greeting:
+		m.handleGreeting(from, message)
+
+	case peermsg.Ping:
+		m.handlePing(from, message.Number)
+	case peermsg.PongLatency:
+		m.peers.HandleLatency(from, message)
+	case peermsg.PongCondition:
+		if m.peers.HandleCondition(from, message) && m.router.HoldsForwarded(from) {
+			m.transfers.ObserveWaitingFollower(m.node, from, message.Condition)
+		}
+	case peermsg.PongHeld:
+		if sentAt, ok := m.peers.SentAt(message.Number); ok {
+			m.router.RepeatLost(from, sentAt, message.Held)
+		}
+
+	case peermsg.SnapshotOffer:
+		if message.Offer.Welcome.Slot > m.applier.RestoringSlot() {
+			m.receiver.HandleOffer(from, message.Offer)
+		}
+	case peermsg.ChunkRequest:
+		m.pins.ObserveWelcome(from, message.Want.Slot) // before release 5, a peer sends no LogRequest
+		m.sender.HandleChunkRequest(from, message.Want)
+	case peermsg.Chunk:
+		m.receiver.HandleChunk(message.Piece)
+	case peermsg.LogRequest:
+		m.pins.HandleRequest(from, message.Slot)
+
+	case peermsg.FrameOffer:
+		m.oversized.HandleOffer(from, message.Offer)
+	case peermsg.FrameChunkRequest:
+		m.oversized.HandleChunkRequest(from, message.Want)
+	case peermsg.FrameChunk:
+		for _, part := range m.oversized.HandleChunk(from, message.Piece) {
+			m.handlePart(&part)
+		}
+
+	default:
+		panic(fmt.Sprintf("member: unhandled message %T", message))
+	}
+}
+
+func (m *core) handlePing(from paxos.NodeID, number uint64) {
+	latency := m.latency.LocalLatency(base.CurrentMembers(m.node), 0)
+	m.outbox.SendUrgent(from, peermsg.PongLatency{Number: number, Latency: latency})
+	if number&peermsg.UrgentPing != 0 {
+		m.outbox.SendUrgent(from, peermsg.PongCondition{Number: number, Condition: m.localCondition()})
+	} else {
+		// If this overtook a large response, the peer would take that command for lost.
+		m.outbox.SendBulk(from, peermsg.PongHeld{Number: number, Held: m.router.HeldFor(from)})
+	}
+}

@@ -1,0 +1,125 @@
+package member
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/peermsg"
+	"multipaxos/internal/member/roster"
+)
+
+// This file builds the Status from the node and from the statistics of the components.
+
+func (m *core) status() Status {
+	s := Status{
+		Cluster: m.options.Cluster, Self: m.env.Self, Members: m.config.Members, Disk: m.node.Disk,
+		LeaderTimeout: m.options.leaderTimeout(), Syncs: m.syncs,
+		Voted: m.wal.Latest(), Checkpoint: m.wal.Durable().Slot, LogBytes: m.wal.Size(),
+		Unrecorded: m.journal == nil && m.options.Journal != "",
+	}
+	if a := m.node.Acceptor; a != nil {
+		s.Ballot = a.BallotNum
+	}
+
+	m.fillStateStatus(&s)
+	m.fillRequestStatus(&s)
+	m.fillClusterStatus(&s)
+	return s
+}
+
+func (m *core) fillStateStatus(s *Status) {
+	applier := m.applier.Stats()
+	s.SlowCalls, s.Panics, s.applyingSince = applier.SlowJobs, applier.Panics, applier.BusySince
+	if r := m.node.Replica; r != nil {
+		s.Joined = true
+		s.Slot = r.Slot
+		s.Known = max(r.Slot, r.NextSlot, applier.LastHeld+1)
+		s.Version, s.SessionProtocol = applier.Version, applier.SessionProtocol
+	}
+
+	comparisons := m.divergence.Stats()
+	s.Compared = comparisons.Compared
+	s.Quarantined = m.divergence.IsQuarantined()
+	if comparisons.Differ != 0 {
+		s.Differ = comparisons.Differ.List()
+	}
+
+	if m.upgrader.Pending() > 0 && s.Joined {
+		s.Unversioned = append(s.Unversioned, m.upgrader.SilentOf(m.members.Current()).List()...)
+	}
+}
+
+func (m *core) fillRequestStatus(s *Status) {
+	proposals, reads := m.proposer.Stats(), m.reads.Stats()
+	s.Waiting = m.router.Stats().Pending.Calls
+	s.Proposals, s.Commands = proposals.Batches, proposals.Commands
+	s.Reads = reads.Served
+
+	s.stalledSince = m.stall.stalledSince()
+	if since := reads.WaitingSince; !since.IsZero() && (s.stalledSince.IsZero() || since.Before(s.stalledSince)) {
+		s.stalledSince = since
+	}
+}
+
+func (m *core) fillClusterStatus(s *Status) {
+	if r := m.node.Replica; r != nil {
+		members := m.members.Stats()
+		s.Members = m.members.Current()
+		s.Voters, s.history = members.Voters, members.History
+		s.Removed = members.Unlisted
+		s.Superseded = m.members.IsSuperseded()
+		s.Votes = !s.Superseded && members.History.Votes(m.env.Self, m.node.Disk, r.Slot)
+		s.Tolerance = m.tolerance
+	}
+
+	leader := m.leader.Stats()
+	s.Leader, s.Leads = m.leader.Confirmed(), m.leader.Leads()
+	s.LeaderChanges, s.leadsUntil = leader.Changes, leader.LeadsUntil
+
+	identity := m.identity.Stats()
+	s.ClusterID, s.Generation = identity.ClusterID, identity.Generation
+	for _, p := range identity.Foreign {
+		s.Foreign = append(s.Foreign, ForeignPeer(p))
+	}
+
+	s.Learner = m.promoter.IsLearner(m.node)
+	if learners := m.roster.Learners(); learners != 0 {
+		s.Learners = append(s.Learners, (learners &^ m.roster.Saying(peermsg.Joining)).List()...)
+	}
+	if !s.Votes && !s.Learner && m.roster.Saying(peermsg.Barred) != 0 {
+		s.Removed = true
+	}
+}
+
+func toleranceOf(failures int, uncounted []roster.Uncounted) *Tolerance {
+	t := &Tolerance{Failures: failures}
+	for _, member := range uncounted {
+		t.Uncounted = append(t.Uncounted, UncountedMember(member))
+	}
+	return t
+}
+
+// stallTracker measures how long clients or slots have waited while nothing was applied.
+type stallTracker struct {
+	slot  paxos.Slot // first unapplied slot at the last update
+	since time.Time  // zero if nothing is waiting
+}
+
+// update is called after each turn. The node is waiting if it has pending clients, or knows of
+// slots that it cannot apply yet.
+func (t *stallTracker) update(now time.Time, clients int, r *paxos.Replica) {
+	waiting := clients > 0
+	if r != nil {
+		waiting = waiting || r.Slot < r.NextSlot
+		if t.slot != r.Slot {
+			t.slot, t.since = r.Slot, time.Time{}
+		}
+	}
+	if !waiting {
+		t.since = time.Time{}
+	} else if t.since.IsZero() {
+		t.since = now
+	}
+}
+
+func (t *stallTracker) stalledSince() time.Time { return t.since }

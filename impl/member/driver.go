@@ -1,0 +1,35 @@
+package member
+
+import (
+	"time"
+
+	"multipaxos/impl/journal"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/call"
+)
+
+// A driver connects a core to a real machine or to a simulator. The network and the file system
+// are supplied separately.
+type driver struct {
+	createJournal func(h journal.Header) (*journal.Recorder, error)
+	respond       func(*call.Call, call.Response) // delivers a response to a local client
+	clock         func() time.Time                // measures durations within a turn
+	background    base.TaskRunner                 // for tasks whose duration grows with the state
+	chunkIO       base.TaskRunner                 // for reading or writing one chunk of a snapshot
+	afterStep     func()                          // for the simulator; may be nil
+	afterTurn     func()                          // for the simulator; may be nil
+}
+
+// realDriver connects a core to this process.
+func (m *Member) realDriver(journalDir string) driver {
+	background := func(task func() (finish func())) {
+		m.tasks.Go(m.sched, func() { _ = m.inbox.post(taskFinished(task())) }) // a stopped member needs no result
+	}
+	return driver{
+		createJournal: func(h journal.Header) (*journal.Recorder, error) { return journal.Create(journalDir, h, 0) },
+		respond:       m.holdResponse,
+		clock:         m.sched.Now,
+		background:    background,
+		chunkIO:       background,
+	}
+}

@@ -1,0 +1,104 @@
+package apply
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"reflect"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+)
+
+// Factory wraps Options.Machine while a member starts, when instances are created only to be
+// inspected. It closes each before it creates the next, so that an instance can own a resource
+// exclusively, and it checks them.
+type Factory struct {
+	create func() paxos.StateMachine
+	log    *slog.Logger
+
+	starting       bool
+	last           paxos.StateMachine // the open instance, while starting
+	highestVersion uint64
+	problem        error
+}
+
+// NewFactory returns a Factory for a member that is starting.
+func NewFactory(create func() paxos.StateMachine, log *slog.Logger) *Factory {
+	return &Factory{create: create, log: log, starting: true}
+}
+
+// HighestVersion returns the highest version that the state machine supports.
+func (f *Factory) HighestVersion() uint64 { return f.highestVersion }
+
+var errSharedInstance = errors.New("Options.Machine returned the same instance twice: it must create a new one")
+
+// NewMachine is safe for concurrent use after FinishStart.
+func (f *Factory) NewMachine() paxos.StateMachine {
+	if !f.starting {
+		return f.create()
+	}
+
+	previous := f.last
+	f.problem = errors.Join(f.problem, closeMachine(previous))
+	f.last = f.create()
+	if previous == nil {
+		_, f.highestVersion = batch.VersionsOf(f.last)
+		warnOfNearMisses(f.log, f.last)
+	} else if isSameInstance(previous, f.last) {
+		f.problem = errSharedInstance
+	}
+	return f.last
+}
+
+// FinishStart returns the first problem with the instances so far, or else failure. If there is an
+// error, it closes the last instance; otherwise that now belongs to the caller.
+func (f *Factory) FinishStart(failure error) error {
+	if f.problem != nil {
+		failure = f.problem
+	}
+	if failure != nil && f.problem != errSharedInstance {
+		failure = errors.Join(failure, closeMachine(f.last))
+	}
+	f.starting, f.last = false, nil
+	return failure
+}
+
+// isSameInstance reports whether a and b refer to the same mutable state.
+func isSameInstance(a, b paxos.StateMachine) bool {
+	x, y := reflect.ValueOf(a), reflect.ValueOf(b)
+	stateful := x.Kind() == reflect.Map || x.Kind() == reflect.Pointer && x.Type().Elem().Size() > 0
+	return stateful && x.Type() == y.Type() && x.Pointer() == y.Pointer()
+}
+
+// optionalInterfaces are those that a member detects on a state machine.
+var optionalInterfaces = []reflect.Type{
+	reflect.TypeFor[paxos.Reader](), reflect.TypeFor[paxos.Forker](), reflect.TypeFor[batch.Streamer](),
+	reflect.TypeFor[batch.Viewer](), reflect.TypeFor[batch.Versioned](), reflect.TypeFor[io.Closer](),
+}
+
+// warnOfNearMisses logs each optional interface that machine does not implement although it has a
+// method of that name. Such a mistake compiles, and the feature would be silently missing.
+func warnOfNearMisses(log *slog.Logger, machine paxos.StateMachine) {
+	t := reflect.TypeOf(machine)
+	has := func(t reflect.Type, name string) bool { _, ok := t.MethodByName(name); return ok }
+	for _, optional := range optionalInterfaces {
+		var required []string
+		attempted := false
+		for m := range optional.Methods() {
+			if has(reflect.TypeFor[paxos.StateMachine](), m.Name) {
+				continue
+			}
+			required = append(required, m.Name+m.Type.String()[len("func"):])
+
+			// Two interfaces have this method. Alone, it suggests a Streamer.
+			meantForOther := m.Name == "RestoreFrom" && (has(optional, "View") || has(t, "View"))
+			declared := has(t, m.Name) || has(reflect.PointerTo(t), m.Name)
+			attempted = attempted || declared && !meantForOther
+		}
+		if attempted && !t.Implements(optional) {
+			log.Warn("state machine almost implements an optional interface, which is not used",
+				"type", t.String(), "interface", optional.String(), "requires", required)
+		}
+	}
+}

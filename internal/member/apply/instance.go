@@ -1,0 +1,164 @@
+package apply
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"runtime/debug"
+	"sync/atomic"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+)
+
+// An instance is one instance of the state machine, as the Replica sees it. The applier applies
+// batches to it ahead of the Replica, whose Apply then returns the recorded output.
+//
+// Only one goroutine uses an instance at a time: the applier's during a job, otherwise the event
+// loop.
+//
+// Invariants:
+//   - machine has applied what the Replica has, followed by ahead. Snapshot fails unless ahead is
+//     empty, because the checkpoint would hold commands beyond its slot.
+//   - Once err reports a failure, Apply, Restore and Snapshot leave the machine alone.
+type instance struct {
+	machine  paxos.StateMachine // a *batch.Machine, except in tests
+	ahead    []appliedBatch     // applied, but not yet by the Replica
+	restored bool               // it already has the state that the Replica is going to restore
+	failure  error
+	log      *slog.Logger
+	views    atomic.Int32 // open views, less one once the instance has been replaced
+
+	// Notifications of the batch machine, until the applier collects them.
+	entries []string
+	panics  []machinePanic
+	// panicked is set once Apply has panicked on this instance.
+	panicked bool
+}
+
+type appliedBatch struct{ input, output string }
+
+func newInstance(machine paxos.StateMachine, log *slog.Logger) *instance {
+	i := &instance{machine: machine, log: log}
+	if b, ok := machine.(*batch.Machine); ok {
+		b.Watch(batch.Watcher{
+			Marked: func(entries []string) { i.entries = append(i.entries, entries...) },
+			Failed: func(input string, reason any) {
+				i.panics = append(i.panics, newMachinePanic(input, reason, len(i.panics)))
+				i.panicked = true
+			},
+		})
+	}
+	return i
+}
+
+// Apply implements paxos.StateMachine. Only the replay of the log at startup finds nothing applied
+// ahead.
+func (i *instance) Apply(input string) (output string) {
+	switch {
+	case i.err() != nil:
+		return ""
+	case len(i.ahead) == 0:
+		return i.machine.Apply(input)
+	}
+	next := i.ahead[0]
+	i.ahead[0], i.ahead = appliedBatch{}, i.ahead[1:]
+	if next.input != input {
+		i.failure = errOutOfStep
+	}
+	return next.output
+}
+
+var errOutOfStep = errors.New("internal error: the state machine and the replica applied different batches")
+
+// Restore implements paxos.StateMachine. The Replica panics on an error, so err reports it instead.
+func (i *instance) Restore(snapshot string) error {
+	if !i.restored && i.err() == nil {
+		if err := i.machine.Restore(snapshot); err != nil {
+			i.failure = fmt.Errorf("cannot restore snapshot: %w", err)
+		}
+	}
+	return nil
+}
+
+// Snapshot implements paxos.StateMachine. The result is void if err reports a failure afterwards.
+func (i *instance) Snapshot() (snapshot string) {
+	defer i.recoverFailure("Snapshot")
+	if len(i.ahead) > 0 && i.failure == nil {
+		i.failure = errOutOfStep
+	}
+	if i.err() != nil {
+		return ""
+	}
+	return i.machine.Snapshot()
+}
+
+// Fork implements paxos.Forker.
+func (i *instance) Fork() (snapshot func() string) {
+	defer i.recoverFailure("Fork")
+	write := paxos.Fork(i.machine) // holds a view until it has run
+	if write == nil {
+		return nil
+	}
+	i.views.Add(1)
+	return func() string {
+		defer i.release()
+		return write()
+	}
+}
+
+// release is called for each view that has been closed, and when the instance is no longer needed.
+// The last of these calls closes the state machine. It is safe for concurrent use.
+func (i *instance) release() {
+	if i.views.Add(-1) >= 0 {
+		return
+	}
+	if err := closeMachine(i.Inner()); err != nil {
+		i.log.Warn("cannot close a state machine instance", "reason", err)
+	}
+}
+
+// recoverFailure, when deferred, turns a panic of the application into a failure of the instance.
+func (i *instance) recoverFailure(method string) {
+	if reason := recover(); reason != nil {
+		i.failure = fmt.Errorf("state machine panicked in %s: %v\n%s", method, reason, debug.Stack())
+	}
+}
+
+// err returns why the instance's state must not be used, or nil.
+func (i *instance) err() error {
+	if b, ok := i.machine.(*batch.Machine); ok && i.failure == nil {
+		return b.Err()
+	}
+	return i.failure
+}
+
+// Inner returns the application's state machine.
+func (i *instance) Inner() paxos.StateMachine {
+	if b, ok := i.machine.(*batch.Machine); ok {
+		return b.Inner()
+	}
+	return i.machine
+}
+
+func closeMachine(machine paxos.StateMachine) error {
+	if c, ok := machine.(io.Closer); ok {
+		if err := c.Close(); err != nil {
+			return fmt.Errorf("closing the state machine: %w", err)
+		}
+	}
+	return nil
+}
+
+// A replayInstance rebuilds an earlier state in the background, for the checkpoint of a large state
+// machine that cannot fork. Taking its snapshot is its last use.
+type replayInstance struct{ *instance }
+
+func (r replayInstance) Snapshot() string {
+	snapshot := r.instance.Snapshot()
+	r.release()
+	r.failure = r.err()
+	r.machine = nil // releases the state
+	return snapshot
+}

@@ -1,0 +1,189 @@
+package apply
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/peermsg"
+)
+
+// A Job is a series of calls to the state machine, which may run outside the event loop. It
+// restores a snapshot and applies the batches after it, or applies batches, or serves readers.
+//
+// Invariants:
+//   - From StartJob to FinishJob, only the goroutine that runs the job changes it.
+//   - A job stops early only before a held decision, between queries, or after a failure. Its time
+//     slice never ends it before the first step or query, so a slow state machine still makes
+//     progress.
+type Job struct {
+	instance  *instance // nil if the job is to create one
+	startedAt time.Time
+
+	welcome     *heldWelcome
+	newInstance func() *instance
+	steps       []applyStep // the job cuts off those that it did not reach
+	checksums   bool        // capture the state at the first request for a comparison
+
+	readers Readers
+	queries []string // inputs of readers.Queries, which the event loop may clear meanwhile
+
+	// Results.
+	duration  time.Duration
+	responses []call.Response // the responses to a prefix of the queries
+	entries   []string        // control entries, in log order
+	panics    []machinePanic
+	captured  Capture
+}
+
+// An applyStep is one slot of a job.
+type applyStep struct {
+	slot    paxos.Slot
+	held    bool // the Replica lacks the decision, so the job may stop before it
+	applies bool // input is for the state machine
+	input   string
+}
+
+// Readers are the requests that the current state is recent enough to serve.
+type Readers struct {
+	Queries []*call.Call
+	Backups []*BackupRequest
+}
+
+func (r *Readers) isEmpty() bool { return len(r.Queries)+len(r.Backups) == 0 }
+
+// A Result is what a job has done. Its slices are valid until the job is recycled.
+type Result struct {
+	Duration     time.Duration
+	AppliedLog   bool         // it has only applied batches
+	RestoredFrom paxos.NodeID // the sender of the snapshot that it has restored, or 0
+	RestoredSlot paxos.Slot
+	Responses    []call.Response // to a prefix of the queries
+	Entries      []string        // control entries, in log order
+	PanickedIn   []paxos.Slot    // the slots in which Apply has panicked
+	Capture      Capture
+}
+
+// A Capture is the state after the slots below Slot, for a comparison.
+type Capture struct {
+	Slot paxos.Slot
+	View *View         // nil if there is none
+	Cost time.Duration // how long opening the view took
+}
+
+// reset empties a finished job, but keeps the memory of its slices.
+func (j *Job) reset() {
+	clear(j.steps)
+	clear(j.queries)
+	clear(j.responses)
+	*j = Job{steps: j.steps[:0], queries: j.queries[:0], responses: j.responses[:0]}
+}
+
+func (j *Job) setReaders(r Readers) {
+	j.readers = r
+	for _, c := range r.Queries {
+		j.queries = append(j.queries, c.Command.Input)
+	}
+}
+
+// StartedAt returns when the job was started.
+func (j *Job) StartedAt() time.Time { return j.startedAt }
+
+// Result may be called once Run has returned.
+func (j *Job) Result() Result {
+	r := Result{Duration: j.duration, Responses: j.responses, Entries: j.entries, Capture: j.captured}
+	if w := j.welcome; w != nil {
+		r.RestoredFrom, r.RestoredSlot = w.from, w.message.Slot
+	} else {
+		r.AppliedLog = j.readers.isEmpty()
+	}
+	for _, p := range j.panics {
+		if p.slot != 0 {
+			r.PanickedIn = append(r.PanickedIn, p.slot)
+		}
+	}
+	return r
+}
+
+// method names the state machine method that the job is about.
+func (j *Job) method() string {
+	switch {
+	case j.welcome != nil:
+		return "Restore"
+	case j.readers.isEmpty():
+		return "Apply"
+	}
+	return "Read"
+}
+
+// Run makes the calls.
+func (j *Job) Run(clock func() time.Time) {
+	start := clock()
+	if j.instance == nil {
+		j.instance = j.newInstance()
+	}
+	defer func() { j.duration = clock().Sub(start) }()
+	defer j.instance.recoverFailure(j.method())
+	expired := func() bool { return clock().Sub(start) >= jobTimeSlice }
+
+	if j.welcome != nil {
+		_ = j.instance.Restore(j.welcome.message.State.Machine) // reported by instance.err
+		j.instance.restored = true
+	}
+	for n, step := range j.steps {
+		mayStop := n > 0 && step.held
+		if j.instance.err() != nil || mayStop && expired() {
+			j.steps = slices.Delete(j.steps, n, len(j.steps))
+			break
+		}
+		if step.applies {
+			j.applyBatch(step, clock)
+		}
+	}
+	serveBackups(j.instance, j.readers.Backups)
+	reader, _ := j.instance.Inner().(paxos.Reader)
+	for n, query := range j.queries {
+		// Reading the clock costs as much as a fast query, so it is read less often as they prove
+		// fast.
+		checksClock := n > 0 && (n&(n-1) == 0 || n%16 == 0)
+		if checksClock && expired() {
+			break
+		}
+		j.responses = append(j.responses, j.executeQuery(reader, query))
+	}
+}
+
+func (j *Job) applyBatch(step applyStep, clock func() time.Time) {
+	i := j.instance
+	i.ahead = append(i.ahead, appliedBatch{step.input, i.machine.Apply(step.input)})
+	if j.checksums && j.captured.View == nil && slices.Contains(i.entries, peermsg.CompareEntry) {
+		start := clock()
+		view := i.freeze(i.machine)
+		j.captured = Capture{step.slot + 1, view, clock().Sub(start)}
+	}
+
+	for _, p := range i.panics {
+		p.slot = step.slot
+		j.panics = append(j.panics, p)
+	}
+
+	j.entries = append(j.entries, i.entries...)
+	i.entries = nil
+	i.panics = nil
+}
+
+func (j *Job) executeQuery(reader paxos.Reader, query string) (r call.Response) {
+	if reader == nil {
+		return call.Response{Err: base.ErrNoReader}
+	}
+	defer func() {
+		if reason := recover(); reason != nil {
+			j.panics = append(j.panics, newMachinePanic(query, reason, len(j.panics)))
+			r = call.Response{Err: base.OutcomeUnknown(base.ErrPanicked)}
+		}
+	}()
+	return call.Response{Answer: batch.Answer{Status: batch.Literal, Output: reader.Read(query)}}
+}

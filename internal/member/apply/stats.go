@@ -1,0 +1,39 @@
+package apply
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// Stats describe an Applier.
+type Stats struct {
+	Held, HeldBytes int        // the decisions that wait for the state machine
+	LastHeld        paxos.Slot // the highest of their slots, or 0
+	DeferredTimers  int
+	BusySince       time.Time // when the running job started; zero if there is none
+	SlowJobs        uint64    // jobs that took at least a leader timeout
+	Panics          uint64
+
+	// These describe the state machine as of the last job.
+	Version         uint64
+	SessionProtocol int
+}
+
+// Stats returns the current statistics.
+func (a *Applier) Stats() Stats {
+	s := Stats{
+		Held: a.held.Len(), HeldBytes: a.heldBytes, LastHeld: a.held.Last(), DeferredTimers: len(a.timers),
+		SlowJobs: a.slowJobs, Panics: a.panics.count, Version: a.version, SessionProtocol: a.sessionProtocol,
+	}
+	if a.job != nil {
+		s.BusySince = a.job.startedAt
+	}
+	return s
+}
+
+// LastDuration returns how long the last job took.
+func (a *Applier) LastDuration() time.Duration { return a.lastDuration }
+
+// Machine returns the application's state machine, which a job may be using.
+func (a *Applier) Machine() paxos.StateMachine { return a.live.Inner() }

@@ -1,0 +1,72 @@
+package base
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+const (
+	// SmallMessage is the size up to which a message never waits behind large ones.
+	SmallMessage = 1 << 10
+	// LargeMessage is the size above which a message, or the frame that it joins, is bulk.
+	LargeMessage = 32 << 10
+	// MaxProposals is how many batches a node may have in flight. It is half of
+	// paxos.Config.Alpha, since other members propose too.
+	MaxProposals = 32
+	// MaxInboxBytes bounds the frames that wait for the event loop.
+	MaxInboxBytes = 64 << 20
+)
+
+// Limits bound what a member retains while it, or a peer, is slow. They are fields and not
+// constants so that the simulator can lower them, and cross each in a short run.
+type Limits struct {
+	// Queue bounds each queue of calls.
+	Queue Usage
+	// BacklogBytes bounds the votes for slots that are not applied here, and so the size of a
+	// Promise. It also bounds the decisions that wait behind a missing one.
+	BacklogBytes int
+	// HeldBytes bounds the decisions that wait for the state machine.
+	HeldBytes int
+	// PinnedLogBytes is how far the log may grow beyond its usual size for a peer that catches up.
+	PinnedLogBytes int
+	// FetchTimeout is how long after a request for a chunk a snapshot counts as being fetched.
+	FetchTimeout time.Duration
+	// IDsPerSegment is the number of request IDs that each log segment reserves.
+	IDsPerSegment uint64
+	// MinWindow and MaxWindow bound the bytes of batches that a node has in flight.
+	MinWindow, MaxWindow int
+	// Sessions is paxos.Config.Sessions. Unlike the others, it must be equal on all members.
+	Sessions int
+}
+
+// FullBatchBytes is the size from which a batch gains nothing from waiting for more commands. Its
+// fixed costs are negligible by then, and its decision can be abbreviated.
+func (l *Limits) FullBatchBytes() int { return l.MinWindow / MaxProposals }
+
+// Usage is the number and size of the calls in a queue.
+type Usage struct{ Calls, Bytes int }
+
+// Fits reports whether the queue stays within limit if it gets another call of the given size.
+func (u Usage) Fits(size int, limit Usage) bool {
+	return u.Calls < limit.Calls && u.Bytes+size <= limit.Bytes
+}
+
+// Add counts a call of the given size.
+func (u *Usage) Add(size int) {
+	u.Calls++
+	u.Bytes += size
+}
+
+// Remove undoes Add.
+func (u *Usage) Remove(size int) {
+	u.Calls--
+	u.Bytes -= size
+}
+
+// slotOverhead is about the memory that a vote or a decision takes besides its batch. Counting it
+// makes a limit in bytes hold for empty batches too.
+const slotOverhead = 256
+
+// CostOf returns about the memory that a vote or a decision for p takes.
+func CostOf(p paxos.Proposal) int { return len(p.Input) + slotOverhead }

@@ -1,0 +1,33 @@
+package base
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// Delays on which the members agree. Like those of package paxos, they are to be scaled.
+const (
+	// ProbeInterval is how often a member pings its peers while it depends on their responses.
+	ProbeInterval = paxos.LeaderTimeout / 2
+	// ContactTimeout is how long a response or a heartbeat counts as a sign of life.
+	ContactTimeout = 5 * paxos.LeaderTimeout / 2
+	// GreetingInterval is how often nodes greet and ping each other in any case.
+	GreetingInterval = 5 * paxos.LeaderTimeout
+)
+
+// Earliest returns the earlier of two times.
+func Earliest(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// Latest returns the later of two times.
+func Latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

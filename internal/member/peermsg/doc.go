@@ -1,0 +1,18 @@
+// Package peermsg declares everything that members send each other besides the messages of package
+// paxos, and encodes it. docs/peer-protocol.md says who sends each message, and when.
+//
+// Members exchange frames. A frame is a version number followed by any number of parts, the last of
+// which is the sender's [Stamp]. A part is a Paxos message as package wire encodes it, or a
+// [Message] of this package.
+//
+//	messages.go  the messages
+//	entries.go   the control entries, which travel through the replicated log
+//	encode.go    their bytes
+//	decode.go    the reverse
+//	legacy.go    all that is there only because older releases must be able to read a frame
+//
+// Guarantees: the bytes of a released message never change. Decode returns parts or an error for
+// any input, and keeps no reference to it.
+//
+// No vote or decision depends on a Message arriving: the network may lose, repeat and reorder them.
+package peermsg

@@ -1,0 +1,134 @@
+package peermsg
+
+import (
+	"encoding/binary"
+
+	"multipaxos/impl/transfer"
+	"multipaxos/impl/wire"
+)
+
+// Version is the newest frame version that this binary understands.
+const Version = wire.Reads
+
+// HeaderSize is the size of a frame without parts.
+const HeaderSize = 1
+
+// AppendHeader begins a frame of Version or OldestVersion.
+func AppendHeader(buffer []byte, version uint64) []byte { return wire.AppendNumber(buffer, version) }
+
+// A message begins with its tag, which is above the kinds of package wire. The messages that have
+// no tag of their own are in legacy.go.
+const (
+	tagCommand byte = 0x80 + iota
+	tagResponse
+	tagSnapshotOffer
+	tagChunkRequest
+	tagChunk
+	tagLeadRequest // this tag and the following ones require frame version 4
+	tagPing
+	tagPongLatency
+	tagVoteDecided
+	tagPongCondition // sent only in response to an urgent ping, which release 3 never sends
+)
+
+// Bits of an encoded Condition.
+const (
+	canLeadBit byte = 1 << iota
+	quarantinedBit
+)
+
+func (m Command) Append(frame []byte) []byte {
+	frame = wire.AppendNumber(append(frame, tagCommand), m.ID)
+	frame = wire.AppendNumber(wire.AppendNumber(frame, m.Command.Session), m.Command.Seq)
+	return wire.AppendText(wire.AppendNumber(frame, m.Command.Low), m.Command.Input)
+}
+
+func (m Response) Append(frame []byte) []byte {
+	frame = append(wire.AppendNumber(append(frame, tagResponse), m.ID), byte(m.Answer.Status))
+	return wire.AppendText(frame, m.Answer.Output)
+}
+
+func (m VoteDecided) Append(frame []byte) []byte {
+	frame = wire.AppendNumber(wire.AppendNumber(append(frame, tagVoteDecided), uint64(m.Slot)), m.Ballot.N)
+	return append(frame, byte(m.Ballot.Leader))
+}
+
+func (m LeadRequest) Append(frame []byte) []byte {
+	return append(frame, tagLeadRequest, byte(m.Target))
+}
+
+func (m SnapshotOffer) Append(frame []byte) []byte {
+	frame = wire.AppendMessage(append(frame, tagSnapshotOffer), m.Offer.Welcome)
+	return wire.AppendNumber(wire.AppendNumber(frame, m.Offer.Size), uint64(m.Offer.Sum))
+}
+
+func (m ChunkRequest) Append(frame []byte) []byte {
+	return appendChunkID(append(frame, tagChunkRequest), m.Want)
+}
+
+func (m Chunk) Append(frame []byte) []byte {
+	return wire.AppendText(appendChunkID(append(frame, tagChunk), m.Piece.Want), m.Piece.Text)
+}
+
+// ChunkFrame returns a frame with the Chunk or FrameChunk that w asks for, without the stamp. It
+// reads the chunk straight into buffer, and returns nil if that fails.
+func ChunkFrame(buffer []byte, s *transfer.State, w transfer.Want) []byte {
+	frame := appendChunkID(append(AppendHeader(buffer[:0], OldestVersion), tagChunk), w)
+	return s.AppendPiece(wire.AppendNumber(frame, w.Answer()), w)
+}
+
+func appendChunkID(frame []byte, w transfer.Want) []byte {
+	frame = wire.AppendNumber(wire.AppendNumber(frame, uint64(w.Slot)), w.Size)
+	return wire.AppendNumber(wire.AppendNumber(frame, uint64(w.Sum)), w.Offset)
+}
+
+func (m Ping) Append(frame []byte) []byte {
+	return wire.AppendNumber(append(frame, tagPing), m.Number)
+}
+
+func (m PongLatency) Append(frame []byte) []byte {
+	frame = wire.AppendNumber(append(frame, tagPongLatency), m.Number)
+	return wire.AppendNumber(wire.AppendNumber(frame, uint64(m.Latency.Fsync)), uint64(m.Latency.Commit))
+}
+
+func (m PongCondition) Append(frame []byte) []byte {
+	c := m.Condition
+	frame = wire.AppendNumber(wire.AppendNumber(append(frame, tagPongCondition), m.Number), uint64(c.Disk))
+	bits := bitsIf(c.CanLead, canLeadBit) | bitsIf(c.Quarantined, quarantinedBit)
+	frame = append(wire.AppendNumber(frame, c.Promised.N), byte(c.Promised.Leader), bits)
+	return wire.AppendNumber(frame, uint64(c.Recoverable))
+}
+
+// Append encodes each bound as the difference from the one before it.
+func (m PongHeld) Append(frame []byte) []byte {
+	body := wire.AppendNumber(wire.AppendNumber(nil, m.Number), uint64(len(m.Held)))
+	var previous uint64
+	for _, bound := range m.Held {
+		body = wire.AppendNumber(body, bound-previous)
+		previous = bound
+	}
+	return appendExtension(frame, extensionPongHeld, body)
+}
+
+func (g Greeting) Append(frame []byte) []byte {
+	body := []byte{byte(g.Flags)}
+	body = wire.AppendNumber(wire.AppendNumber(body, g.Nonce), g.Echo)
+	body = wire.AppendText(wire.AppendNumber(body, uint64(g.Disk)), g.Address)
+	body = append(body, byte(len(g.Others)))
+	for _, h := range g.Others {
+		body = wire.AppendText(append(body, byte(h.Node), bitsIf(h.Current, 1)), h.Address)
+	}
+	return appendExtension(frame, extensionGreeting, wire.AppendNumber(body, uint64(g.LeaderTimeout)))
+}
+
+func (s Stamp) Append(frame []byte) []byte {
+	body := binary.LittleEndian.AppendUint64([]byte{byte(s.State)}, uint64(s.Config))
+	return appendExtension(frame, extensionStamp, binary.LittleEndian.AppendUint64(body, s.Value))
+}
+
+func bitsIf(condition bool, bits byte) byte {
+	if condition {
+		return bits
+	}
+	return 0
+}

@@ -1,0 +1,216 @@
+package peermsg
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
+)
+
+// A Message is a part of a frame that is not a Paxos message.
+type Message interface {
+	// Kind returns the name under which the manual lists the message. It never changes.
+	Kind() Kind
+	// Append appends the encoded message to a frame.
+	Append(frame []byte) []byte
+}
+
+// Kind is the name of a type of Message.
+type Kind string
+
+// Commands and decisions.
+type (
+	// A Command is a client's command, which a follower forwards to the leader.
+	Command struct {
+		ID      uint64 // the follower's request ID
+		Command batch.Command
+	}
+
+	// A Response is the result of a Command.
+	Response struct {
+		ID     uint64
+		Answer batch.Answer
+	}
+
+	// VoteDecided replaces a paxos.Decision whose proposal the receiver has from an Accept. There
+	// is only one proposal for each slot and ballot.
+	VoteDecided struct {
+		Slot   paxos.Slot
+		Ballot paxos.Ballot
+	}
+
+	// A LeadRequest asks the leader to transfer leadership, or the target itself to campaign.
+	LeadRequest struct{ Target paxos.NodeID }
+)
+
+// Snapshots that are too large for a paxos.Welcome. See package transfer.
+type (
+	// A SnapshotOffer replaces such a Welcome. The receiver then requests the snapshot in chunks.
+	SnapshotOffer struct{ Offer transfer.Offer }
+
+	// A ChunkRequest asks for a chunk of the snapshot that was offered.
+	ChunkRequest struct{ Want transfer.Want }
+
+	// A Chunk is the response to a ChunkRequest.
+	Chunk struct{ Piece transfer.Piece }
+
+	// A LogRequest asks the receiver to keep its log from a slot on, because the sender is
+	// installing a snapshot and will need the decisions after it. Slot 0 withdraws the request.
+	LogRequest struct{ Slot paxos.Slot }
+)
+
+// A frame above the network's limit is transferred in the same three steps as a snapshot.
+type (
+	// A FrameOffer replaces such a frame.
+	FrameOffer SnapshotOffer
+
+	// A FrameChunkRequest asks for a chunk of the frame that was offered.
+	FrameChunkRequest ChunkRequest
+
+	// A FrameChunk is the response to a FrameChunkRequest.
+	FrameChunk Chunk
+)
+
+// Members ask about each other with a ping. The response has two parts, which show different things
+// depending on the connection that carried the ping:
+//
+//	urgent  PongLatency and PongCondition: the peer was alive after the ping was sent
+//	bulk    PongLatency and PongHeld: all earlier large messages have arrived or are lost
+type (
+	// A Ping has a number that the response repeats.
+	Ping struct{ Number uint64 }
+
+	// PongLatency says how fast the sender writes.
+	PongLatency struct {
+		Number  uint64
+		Latency Latency
+	}
+
+	// PongCondition describes the sender. It must follow the PongLatency, which erases the last
+	// condition at the receiver.
+	PongCondition struct {
+		Number    uint64
+		Condition Condition
+	}
+
+	// PongHeld lists the receiver's Commands to which the sender is going to respond.
+	PongHeld struct {
+		Number uint64
+		Held   IDRanges
+	}
+)
+
+// UrgentPing is set in the number of a ping on the urgent connection.
+const UrgentPing = 1 << 63
+
+// Latency describes how fast a member writes. Zero means unknown.
+type Latency struct {
+	Fsync  time.Duration
+	Commit time.Duration // the time until a majority has synced one of the member's proposals
+}
+
+// Condition is what a member reports about itself.
+type Condition struct {
+	Disk        paxos.DiskID
+	Promised    paxos.Ballot
+	CanLead     bool // it votes, has caught up and is not quarantined
+	Quarantined bool
+	Recoverable paxos.Slot // after a restart, it would know all decisions below this slot
+}
+
+// IDRanges is a set of request IDs, as the ascending bounds of half-open ranges.
+type IDRanges []uint64
+
+// With adds an ID above all others.
+func (s IDRanges) With(id uint64) IDRanges {
+	if last := len(s) - 1; last > 0 && s[last] == id {
+		s[last]++
+		return s
+	}
+	return append(s, id, id+1)
+}
+
+// Has reports whether the set has an ID.
+func (s IDRanges) Has(id uint64) bool {
+	boundsUpToID, _ := slices.BinarySearch(s, id+1)
+	return boundsUpToID%2 == 1
+}
+
+// A Greeting is what a node says about itself, and about the addresses of the members.
+type Greeting struct {
+	Nonce         uint64 // changes when the sender restarts, or wants a new response
+	Echo          uint64 // the receiver's nonce, as far as the sender knows
+	Disk          paxos.DiskID
+	Flags         Flags
+	LeaderTimeout time.Duration // the sender's option; see MayBeRelease5
+	Address       string        // empty if the network has no addresses
+	Others        []AddressHint
+}
+
+// Has reports whether a flag is set.
+func (g *Greeting) Has(flag Flags) bool { return g.Flags&flag != 0 }
+
+// Flags describe the sender of a Greeting.
+type Flags byte
+
+// Release 5 knows only the first two flags.
+const (
+	Learner       Flags = 1 << iota // it has no vote, and wants a copy of each decision
+	Bootstrapping                   // it is trying to bootstrap the cluster
+	Restoring                       // it has begun to restore a backup
+	Behind                          // it has not caught up, or does not know of its vote
+	Quarantined                     // its state is known to be wrong
+	Barred                          // its Options.Removed lists the receiver
+	Joining                         // it is a learner only until it has caught up
+)
+
+// If returns f if the condition holds, and otherwise no flags.
+func (f Flags) If(condition bool) Flags { return Flags(bitsIf(condition, byte(f))) }
+
+// An AddressHint is the address of a member, as the sender of a Greeting knows it.
+type AddressHint struct {
+	Node    paxos.NodeID
+	Current bool // the sender has recently had it from that node
+	Address string
+}
+
+// A Stamp says to which cluster the sender of a frame belongs.
+type Stamp struct {
+	State  StampState
+	Config paxos.ConfigID
+	Value  uint64
+}
+
+// StampState says what the Value of a Stamp means.
+type StampState byte
+
+// The states of a Stamp.
+const (
+	Unstamped      StampState = iota // the frame has no stamp: the sender runs release 4 or older
+	StampEmpty                       // the sender belongs to no cluster yet
+	StampWithID                      // Value is its cluster ID
+	StampWithoutID                   // it has session protocol 1; Value is its disk if that had a vote, or 0
+)
+
+// Belongs reports whether the sender is known to belong to some cluster.
+func (s Stamp) Belongs() bool { return s.State == StampWithID || s.State == StampWithoutID }
+
+func (Command) Kind() Kind           { return "Command" }
+func (Response) Kind() Kind          { return "Response" }
+func (VoteDecided) Kind() Kind       { return "VoteDecided" }
+func (LeadRequest) Kind() Kind       { return "LeadRequest" }
+func (SnapshotOffer) Kind() Kind     { return "SnapshotOffer" }
+func (ChunkRequest) Kind() Kind      { return "ChunkRequest" }
+func (Chunk) Kind() Kind             { return "Chunk" }
+func (LogRequest) Kind() Kind        { return "LogRequest" }
+func (FrameOffer) Kind() Kind        { return "FrameOffer" }
+func (FrameChunkRequest) Kind() Kind { return "FrameChunkRequest" }
+func (FrameChunk) Kind() Kind        { return "FrameChunk" }
+func (Ping) Kind() Kind              { return "Ping" }
+func (PongLatency) Kind() Kind       { return "PongLatency" }
+func (PongCondition) Kind() Kind     { return "PongCondition" }
+func (PongHeld) Kind() Kind          { return "PongHeld" }
+func (Greeting) Kind() Kind          { return "Greeting" }
+func (Stamp) Kind() Kind             { return "Stamp" }

@@ -1,0 +1,33 @@
+package reads
+
+import (
+	"time"
+
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/call"
+)
+
+// Stats describe a Queue.
+type Stats struct {
+	Pending      base.Usage // the queries whose clients wait
+	Served       uint64     // queries since the process started
+	LastID       uint64     // of the current or last quorum read
+	Reading      bool       // a quorum read is in flight
+	WaitingSince time.Time  // since when queries have waited and none became ready; zero if none waits
+	FreshAsOf    time.Time  // the state includes all commands acknowledged before this time
+}
+
+// Stats returns the current statistics.
+func (q *Queue) Stats() Stats {
+	return Stats{q.pending, q.served, q.id, q.reading, q.waitingSince, q.freshAsOf}
+}
+
+// Len counts the entries in the queue, including canceled ones that have not been swept yet.
+func (q *Queue) Len() int {
+	n := len(q.serving)
+	q.forEachGroup(func(r *group) { n += len(r.queries) + len(r.backups) })
+	return n
+}
+
+// Waiting returns the queries that await the next quorum read. The caller must not keep the slice.
+func (q *Queue) Waiting() []*call.Call { return q.waiting.queries }

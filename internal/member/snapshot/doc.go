@@ -1,0 +1,10 @@
+// Package snapshot transfers a large snapshot, in chunks, to a node that is too far behind to catch
+// up from the log. Package transfer decides which chunks to request; this one adds the files and
+// the messages.
+//
+// Guarantees: the node sees a snapshot only once all of it has passed its checksum and is stored.
+// Neither side holds more than a few chunks of a snapshot file in memory, or reads or writes one in
+// the event loop.
+//
+// The caller must pass each large Welcome to [Sender.Offer] instead of sending it.
+package snapshot

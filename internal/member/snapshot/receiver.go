@@ -1,0 +1,192 @@
+package snapshot
+
+import (
+	"io"
+	"time"
+
+	"multipaxos/impl/disk"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/peermsg"
+)
+
+// Receiver fetches a large snapshot in chunks, and writes it to a file.
+//
+// Invariants:
+//   - One chunk is written at a time, in the order of the snapshot.
+//   - The node sees the Welcome only after the whole snapshot has passed its checksum and is
+//     stored.
+type Receiver struct {
+	env     *base.Env
+	wal     *disk.Log
+	outbox  Outbox
+	ping    func(paxos.NodeID) bool
+	install func(paxos.NodeID, paxos.Welcome) bool
+	chunkIO base.TaskRunner
+
+	startedAt         time.Time // when the first chunk was written, or else offered
+	heardAt, pingedAt time.Time // when the sender last sent anything, and was last pinged
+
+	incoming transfer.Receiver
+	// file is the incomplete snapshot, or nil. While a chunk is being written, only that task uses
+	// it.
+	file *disk.StateWriter
+}
+
+// ReceiverConfig is what a Receiver needs.
+type ReceiverConfig struct {
+	WAL    *disk.Log
+	Outbox Outbox
+
+	// ChunkIO writes the chunks.
+	ChunkIO base.TaskRunner
+	// Ping asks a peer for a sign of life, and reports whether the peer supports that.
+	Ping func(paxos.NodeID) bool
+	// Install takes a Welcome whose snapshot is stored, and reports whether the node needs it.
+	Install func(from paxos.NodeID, w paxos.Welcome) bool
+}
+
+// NewReceiver returns an idle Receiver.
+func NewReceiver(env *base.Env, c ReceiverConfig) *Receiver {
+	return &Receiver{env: env, wal: c.WAL, outbox: c.Outbox, chunkIO: c.ChunkIO, ping: c.Ping, install: c.Install}
+}
+
+// IsFetching reports whether a transfer is in progress.
+func (r *Receiver) IsFetching() bool { return !r.incoming.Idle() }
+
+// Slot returns the slot of the snapshot that is being fetched, or 0.
+func (r *Receiver) Slot() paxos.Slot { return r.incoming.Slot() }
+
+// HandleOffer starts to fetch a snapshot, unless a better one is on its way.
+func (r *Receiver) HandleOffer(from paxos.NodeID, offer transfer.Offer) {
+	if r.incoming.Idle() {
+		r.startedAt = r.env.Now
+	}
+	if err := r.incoming.Offered(from, offer, r.env.Now); err != nil {
+		r.env.Log.Warn("snapshot rejected", "from", from.String(), "reason", err)
+	}
+	r.ObserveInput(from)
+}
+
+// ObserveInput is called for all that a peer sends, which shows that it is alive.
+func (r *Receiver) ObserveInput(from paxos.NodeID) {
+	if from == r.incoming.Sender() {
+		r.heardAt = r.env.Now
+	}
+}
+
+// ObserveWithdrawal is called when a peer is known to have dropped its offers.
+func (r *Receiver) ObserveWithdrawal(from paxos.NodeID) {
+	if from == r.incoming.Sender() {
+		r.incoming.GiveUpSender(r.env.Now)
+	}
+}
+
+// watchSender gives up a sender that has been silent for as long as starting over would take.
+func (r *Receiver) watchSender() {
+	sender, silence := r.incoming.Sender(), r.env.Since(r.heardAt)
+	if r.env.Since(base.Latest(r.heardAt, r.pingedAt)) < r.env.Scaled(base.ProbeInterval) {
+		return
+	}
+	r.pingedAt = r.env.Now
+	shouldRespond := r.ping(sender) || !r.outbox.MayRunOlderBinary(sender)
+	if shouldRespond && silence > max(r.env.Scaled(base.ContactTimeout), r.heardAt.Sub(r.startedAt)) {
+		r.incoming.GiveUpSender(r.env.Now)
+	}
+}
+
+// HandleChunk takes a chunk that was requested.
+func (r *Receiver) HandleChunk(piece transfer.Piece) {
+	if err := r.incoming.Received(piece, r.env.Now); err != nil {
+		r.env.Log.Warn("snapshot rejected", "reason", err)
+	}
+	r.writeNextChunk()
+}
+
+// handleChunkWritten continues with the next chunk. After the last, it installs the snapshot.
+func (r *Receiver) handleChunkWritten(snapshot string, err error) {
+	from, w := r.incoming.Wrote(err == nil)
+	if err == nil && from != 0 {
+		if err = r.wal.Store(w.Slot, snapshot); err == nil {
+			r.env.Log.Info("received snapshot", "from", from.String(), "slot", w.Slot,
+				"bytes", base.SnapshotSize(snapshot))
+			w.State.Machine = snapshot
+			if !r.install(from, w) {
+				// No checkpoint will refer to the file, and it may be as large as the state.
+				r.wal.Discard(snapshot)
+			}
+		}
+	}
+
+	if err != nil {
+		r.env.Log.Warn("cannot store snapshot", "reason", err)
+	}
+	r.writeNextChunk()
+}
+
+// writeNextChunk writes the next chunk in the background, if it has arrived.
+func (r *Receiver) writeNextChunk() {
+	chunk, first, last, err := r.incoming.Next()
+	if err != nil {
+		r.env.Log.Warn("snapshot rejected", "reason", err)
+	}
+	if chunk == "" {
+		return
+	}
+
+	// The file may hold the beginning of a transfer that was given up.
+	if first {
+		r.startedAt = r.env.Now
+		r.DiscardFile()
+	}
+
+	r.chunkIO(func() (finish func()) {
+		if r.file == nil {
+			r.file = r.wal.NewState()
+		}
+		var snapshot string // the complete one, or a reference to its file
+		_, err := io.WriteString(r.file, chunk)
+		if last && err == nil {
+			r.file, snapshot = nil, r.file.Keep(nil)
+		}
+		return func() { r.handleChunkWritten(snapshot, err) }
+	})
+}
+
+// DiscardFile closes the incomplete snapshot. No chunk may be being written.
+func (r *Receiver) DiscardFile() {
+	if r.file != nil {
+		r.file.Drop()
+		r.file = nil
+	}
+}
+
+// Tick asks for missing chunks, unless the replica, which may be nil, has caught up.
+func (r *Receiver) Tick(replica *paxos.Replica) {
+	if replica != nil {
+		r.incoming.Reached(replica.Slot)
+	}
+	if r.incoming.Idle() {
+		r.DiscardFile()
+		return
+	}
+
+	r.watchSender()
+	to, wants := r.incoming.Wants(r.env.Now)
+	for _, w := range wants {
+		r.outbox.SendUrgent(to, peermsg.ChunkRequest{Want: w})
+	}
+}
+
+// Covers reports whether an outgoing message asks for decisions that the incoming
+// snapshot already contains.
+func (r *Receiver) Covers(message paxos.Message) bool {
+	switch message := message.(type) {
+	case paxos.Join:
+		return r.incoming.Brings(0, r.env.Now)
+	case paxos.Propose:
+		return r.incoming.Brings(message.Slot, r.env.Now)
+	}
+	return false
+}
