@@ -39,7 +39,7 @@ func TestMergeJournalsOfRealMembers(t *testing.T) {
 	start := func(a paxos.Address) *member.Member {
 		m, err := member.Start(member.Options{
 			Cluster: "test", Self: a, Members: addresses, Dir: filepath.Join(dir, "disk", a.String()),
-			Found: a == 1, Join: a != 1,
+			Bootstrap: a == 1, Join: a != 1,
 			Machine: func() paxos.Machine {
 				return kv.New()
 			}, MachineName: "kv", Journal: filepath.Join(dir, "journals"),

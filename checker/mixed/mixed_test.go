@@ -200,7 +200,7 @@ func record(t *testing.T, dir string) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
 		m, err := member.Start(member.Options{
-			Cluster: "test", Self: 1, Members: map[paxos.Address]string{1: l.Addr().String()}, Found: true,
+			Cluster: "test", Self: 1, Members: map[paxos.Address]string{1: l.Addr().String()}, Bootstrap: true,
 			Dir: filepath.Join(dir, "disk"), Journal: dir, Log: slog.New(slog.DiscardHandler),
 			Machine: func() paxos.Machine { return kv.New() }, MachineName: "kv",
 			Connect: func(func(paxos.Address, []byte)) (member.Network, error) { return noPeers{l}, nil },

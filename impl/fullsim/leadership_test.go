@@ -50,7 +50,7 @@ func TestLeadershipTransferKeepsServing(t *testing.T) {
 				w.Go(func() {
 					results = append(results, via.Call("HandOver", env.Never, func(c *env.Call) error {
 						c.Target = to.ID
-						return c.Member.HandOver(c.Context, to.ID)
+						return c.Member.TransferLeadership(c.Context, to.ID)
 					}))
 				})
 				w.runUntil(w.Now + 20*delay + time.Duration(i)*time.Millisecond)

@@ -195,8 +195,8 @@ func (l *Load) callInvalidly(n *env.Node) {
 		return
 	}
 	l.removeUnknown(n)
-	l.mustFail(n, "a transfer to a node that is no member", "HandOver", member.ErrNoMember,
-		func(c *env.Call) error { return c.Member.HandOver(c.Context, unknownNode) })
+	l.mustFail(n, "a transfer to a node that is no member", "TransferLeadership", member.ErrNoMember,
+		func(c *env.Call) error { return c.Member.TransferLeadership(c.Context, unknownNode) })
 	if !n.Learner && !n.InMaintenance { // then it does nothing
 		_ = n.Call("Promote", l.Patience, promoting)
 	}
