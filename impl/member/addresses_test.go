@@ -95,8 +95,8 @@ func TestMovedNodeIsReachedAndRemembered(t *testing.T) {
 		require.NoError(t, err)
 
 		require.NoError(t, n2.Close())
-		damaged := "N3 127.0.0.9:7000\n" + checksumLine("")
-		require.NoError(t, os.WriteFile(filepath.Join(c.dir, "N2", addressesFile), []byte(damaged), 0o600))
+		damaged := "N3 127.0.0.9:7000\ncrc 00000000\n"
+		require.NoError(t, os.WriteFile(filepath.Join(c.dir, "N2", "addresses"), []byte(damaged), 0o600))
 		n2 = c.start(2, map[paxos.NodeID]int{1: 1, 2: 12, 3: 3})
 		require.Empty(t, n2.core.savedAddresses, "the file is damaged")
 		c.awaitVotes(n2, n3)
@@ -131,7 +131,7 @@ func TestForeignNodeCannotTakeAnAddress(t *testing.T) {
 		peer := n1.Status().Peers[1]
 		require.True(t, peer.Connected && peer.Receiving)
 		require.Equal(t, "127.0.0.3:7000", peer.At)
-		require.NoFileExists(t, filepath.Join(c.dir, "N1", addressesFile))
+		require.NoFileExists(t, filepath.Join(c.dir, "N1", "addresses"))
 		reason := identity.OtherCluster(n1.Status().ClusterID, o3.Status().ClusterID)
 		require.Contains(t, o3.Status().Foreign, ForeignPeer{1, reason})
 	})

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/peermsg"
 )
 
 func TestAssertionsRejectWhatContradictsTheLog(t *testing.T) {
@@ -56,7 +57,8 @@ func TestCorruptPromiseStopsTheMemberBeforeItVotes(t *testing.T) {
 		before.BallotNum.N++
 		m.core.wal.Append([]paxos.Write{paxos.Promised{BallotNum: before.BallotNum}})
 		require.NoError(t, m.core.wal.Sync())
-		require.NoError(t, m.inbox.put(0, input{from: 1, message: paxos.Accept{Slot: 1000, BallotNum: low}}))
+		accept := peermsg.Part{From: 1, Paxos: paxos.Accept{Slot: 1000, BallotNum: low}}
+		require.NoError(t, m.inbox.putFrame(0, []peermsg.Part{accept}))
 		<-m.Done()
 		require.ErrorContains(t, m.Err(), "broken invariant: Voted slot=1000")
 		after := m.core.wal.Durable()

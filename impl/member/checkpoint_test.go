@@ -13,7 +13,9 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/apply"
 	"multipaxos/internal/member/checkpoint"
+	"multipaxos/internal/member/membertest"
 	"multipaxos/internal/member/timers"
 	"multipaxos/internal/testutil/await"
 )
@@ -35,12 +37,12 @@ func (t *tape) Fork() func() string           { return (&tape{t.text}).Snapshot 
 // Closing the channel releases all writes.
 func holdSnapshots() (files disk.Files, results chan error) {
 	results = make(chan error)
-	return hookedFiles{&disk.Memory{}, func(operation, name string) error {
+	return membertest.HookFiles(&disk.Memory{}, func(operation, name string) error {
 		if operation == "create" && strings.HasPrefix(name, "state-") {
 			return <-results
 		}
 		return nil
-	}}, results
+	}), results
 }
 
 // invokeMany executes more commands than a checkpoint needs. At the first checkpoint,
@@ -112,14 +114,17 @@ func TestSkippedCheckpointLeavesNoFile(t *testing.T) {
 	files := &disk.Memory{}
 	wal, err := disk.Create(files, disk.Identity{Cluster: "test", Address: 1, Disk: 1})
 	require.NoError(t, err)
-	a := newTestApplier()
-	m := &core{env: a.env, wal: wal, applier: a,
-		checkpoints: &checkpoint.Checkpointer{timers: timers.New(a.env, 1, 1)}}
+	env, config := membertest.Env(), &paxos.Config{NewMachine: newLedger}
+	a, err := apply.Open(env, config, paxos.Durable{}, time.Now)
+	require.NoError(t, err)
+	m := &core{env: env, wal: wal, applier: a,
+		checkpoints: checkpoint.New(env, checkpoint.Config{WAL: wal, Schedule: timers.New(env, 1, 1).Schedule})}
 
 	for slot := range paxos.Slot(3) {
 		state := paxos.State{Machine: strings.Repeat("x", 1<<20+int(slot))}
 		require.NoError(t, wal.Store(slot+1, state.Machine))
-		m.finishCheckpoint(&checkpoint.Snapshot{Slot: slot + 1, State: state, err: errors.New("the replay has failed")})
+		_ = config.NewMachine().Restore("damaged") // The replay for this checkpoint fails.
+		m.finishCheckpoint(&checkpoint.Snapshot{Slot: slot + 1, State: state})
 	}
 	require.NoError(t, wal.Store(4, "")) // removes the discarded files
 

@@ -2,7 +2,6 @@ package member
 
 import (
 	"bytes"
-	"errors"
 	"log/slog"
 	"slices"
 	"strings"
@@ -15,9 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/apply"
 	"multipaxos/internal/member/divergence"
 	"multipaxos/internal/testutil/await"
 )
@@ -28,7 +25,7 @@ type (
 	upperTape   struct{ tape }
 )
 
-func (l *upperLedger) Apply(input string) string { return l.Machine.Apply(strings.ToUpper(input)) }
+func (l *upperLedger) Apply(input string) string { return l.StateMachine.Apply(strings.ToUpper(input)) }
 func (u *upperTape) Apply(input string) string   { return u.tape.Apply(strings.ToUpper(input)) }
 
 func (c *cluster) invoke(a paxos.NodeID, input string) string {
@@ -113,9 +110,9 @@ func TestDivergentMemberIsQuarantined(t *testing.T) {
 			}
 			require.NotEqual(t, paxos.NodeID(2), c.leader())
 			c.kill(2)
-			saved, err := c.disks[2].Read(divergence.StandingFile)
+			saved, err := divergence.ReadStanding(c.disks[2], m.Status().Disk)
 			require.NoError(t, err)
-			require.True(t, decodeStanding(string(saved), m.Status().Disk).Quarantined)
+			require.True(t, saved.Quarantined)
 			c.start(2)
 		}
 
@@ -170,67 +167,6 @@ func TestRestartedMemberIsComparedInAnIdleCluster(t *testing.T) {
 	})
 }
 
-func TestChecksumComparisonVerdicts(t *testing.T) {
-	type reports = []checksumReport // of N1, N2, and so on
-	set := paxos.AddressesOf
-	for name, test := range map[string]struct {
-		members int
-		reports reports
-		want    verdict
-	}{
-		"majority":         {3, reports{{sum: 1}, {sum: 2}, {sum: 1}}, verdict{right: set(1, 3), wrong: set(2)}},
-		"too few":          {5, reports{{sum: 1}, {sum: 1}}, verdict{}},
-		"tie":              {3, reports{{sum: 1}, {sum: 2}}, verdict{undecided: set(1, 2)}},
-		"plurality":        {5, reports{{sum: 1}, {sum: 2}, {sum: 2}}, verdict{undecided: set(1, 2, 3)}},
-		"all agree":        {2, reports{{sum: 1}, {sum: 1, source: 1}}, verdict{right: set(1, 2)}},
-		"copy is no vote":  {3, reports{{sum: 1}, {sum: 2}, {sum: 2, source: 2}}, verdict{undecided: set(1, 2, 3)}},
-		"copies of absent": {3, reports{{sum: 1, source: 3}, {sum: 1, source: 3}}, verdict{}},
-		"copy moved on": {3, reports{{sum: 1}, {sum: 2}, {sum: 2, source: 1}},
-			verdict{right: set(2, 3), wrong: set(1)}},
-		"panic has spread": {3, reports{{sum: 1, since: 1}, {sum: 2, since: 1, lastPanic: 5},
-			{sum: 2, source: 2, since: 7}}, verdict{wrong: set(2, 3)}},
-		"convicted earlier": {3, reports{{sum: 1, convicted: true}, {sum: 2}, {sum: 2, source: 2}},
-			verdict{wrong: set(1)}},
-		"both panicked": {2, reports{{sum: 1, since: 1, lastPanic: 5}, {sum: 2, since: 1, lastPanic: 5}},
-			verdict{undecided: set(1, 2)}},
-		"witness since that slot": {2, reports{{sum: 1, since: 5}, {sum: 2, since: 1, lastPanic: 5}},
-			verdict{wrong: set(2)}},
-		"no witness": {2, reports{{sum: 1, since: 6}, {sum: 2, since: 1, lastPanic: 5}}, verdict{undecided: set(1, 2)}},
-		"majority outweighs a panic": {3, reports{{sum: 1, since: 1}, {sum: 2, since: 1, lastPanic: 5},
-			{sum: 2, since: 6}}, verdict{right: set(2, 3), wrong: set(1)}},
-	} {
-		var c comparison
-		var members paxos.Addresses
-		for i := range test.members {
-			members = members.With(paxos.NodeID(i + 1))
-		}
-		for i, r := range test.reports {
-			_, from, parsed, ok := parseReport(formatReport(9, paxos.NodeID(i+1), r))
-			require.True(t, ok)
-			c.add(from, parsed)
-		}
-		got, _ := c.evaluate(members, true)
-		assert.Equal(t, test.want, got, name)
-	}
-}
-
-func TestChecksumsRunOneAtATimeAndErrorsAreNotReported(t *testing.T) {
-	var tasks []func() input
-	var proposed []batch.Command
-	d := divergence.New(testContext(), &Options{}, 7, divergence.Standing{},
-		func(task func() input) { tasks = append(tasks, task) },
-		func(c batch.Command) { proposed = append(proposed, c) })
-	current := &paxos.Replica{Slot: 5, NextSlot: 6}
-	require.False(t, d.WantsState(&paxos.Replica{Slot: 5, NextSlot: 1000}), "the replica is catching up")
-	for i, err := range []error{errors.New("too many open files"), nil} {
-		require.True(t, d.WantsState(current))
-		d.StartChecksum(apply.Capture{Slot: 5, View: emptyView(err)})
-		require.False(t, d.WantsState(current))
-		d.publishChecksum(tasks[i]().event.(stateChecksum))
-		require.Len(t, proposed, i)
-	}
-}
-
 // No comparison has confirmed any state yet, and N3 is down.
 func TestBootstrappingMemberIsAWitnessOfAPanic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -246,18 +182,6 @@ func TestBootstrappingMemberIsAWitnessOfAPanic(t *testing.T) {
 		time.Sleep(DefaultCompareEvery / 2)
 		c.awaitDiffer(2)
 	})
-}
-
-func TestQuarantineFileRoundTrip(t *testing.T) {
-	s := divergence.Standing{source: 2, slot: 70}
-	text := s.encode(0xabc)
-	require.Equal(t, s, decodeStanding(text, 0xabc))
-	require.Zero(t, decodeStanding(text, 0xabd), "left over from another data directory")
-	for i := range text {
-		damaged := []byte(text)
-		damaged[i] ^= 1
-		require.True(t, decodeStanding(string(damaged), 0xabc).Quarantined, "%q", damaged)
-	}
 }
 
 func TestIdleClusterComparesNothing(t *testing.T) {
@@ -322,40 +246,4 @@ func TestSoleMemberLiftsItsQuarantine(t *testing.T) {
 		c.await(1, "the end of the quarantine", func(s Status) bool { return s.Compared > 0 && !s.Quarantined })
 		require.Equal(t, "2", c.invoke(1, "anne"))
 	})
-}
-
-// A member that restarts without its decisions may install a snapshot, and then replay its own
-// checksum reports, which describe the state that the snapshot replaced.
-func TestOldReportsDoNotJudgeAnInstalledSnapshot(t *testing.T) {
-	const right, wrong = 1, 2
-	for _, quarantined := range []bool{false, true} {
-		var stored divergence.Standing
-		if quarantined {
-			stored = divergence.Standing{Quarantined: true, slot: 75}
-		}
-		d := divergence.New(testContext(), &Options{}, 7, stored, nil, nil)
-		peers := []paxos.NodeID{d.env.Self%3 + 1, (d.env.Self+1)%3 + 1}
-		compare := func(slot paxos.Slot, own checksumReport) {
-			own.disk = 7
-			d.HandleControlEntry(formatReport(slot, d.env.Self, own))
-			for _, a := range peers {
-				d.HandleControlEntry(formatReport(slot, a, checksumReport{sum: right}))
-			}
-			d.Evaluate(paxos.AddressesOf(1, 2, 3))
-		}
-
-		d.ObserveSnapshot(peers[0], 58)
-		compare(60, checksumReport{sum: right})
-		compare(75, checksumReport{sum: wrong})
-		require.Equal(t, peers[0], d.standing.source, "the snapshot is not confirmed")
-		require.Equal(t, quarantined, d.IsQuarantined())
-
-		if quarantined { // the verdict on slot 75 would come into force again
-			compare(70, checksumReport{sum: right, source: peers[0]})
-			require.True(t, d.IsQuarantined())
-		}
-
-		compare(80, checksumReport{sum: right, source: peers[0]})
-		require.Equal(t, divergence.Standing{slot: 80}, d.standing)
-	}
 }

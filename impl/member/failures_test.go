@@ -21,10 +21,9 @@ import (
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
-	"multipaxos/internal/member/apply"
 	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/datadir"
 	"multipaxos/internal/member/divergence"
+	"multipaxos/internal/member/membertest"
 	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
@@ -90,18 +89,6 @@ func TestCloseDuringRestoreClosesBothInstances(t *testing.T) {
 	})
 }
 
-func TestInstanceDetectsThatTheReplicaIsOutOfStep(t *testing.T) {
-	for name, step := range map[string]func(*instance){
-		"another batch":     func(i *instance) { i.Apply("bob") },
-		"an early snapshot": func(i *instance) { require.Empty(t, i.Snapshot()) },
-	} {
-		i := newInstance(newLedger(), logger())
-		(&apply.Job{instance: i}).applyBatch(applyStep{input: "anne"}, time.Now)
-		step(i)
-		require.ErrorIs(t, i.err(), errOutOfStep, name)
-	}
-}
-
 func TestPendingRequestReportsWhyTheMemberFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := ledBy(t, 1, nil)
@@ -123,13 +110,19 @@ func TestMemberStopsIfItCannotStoreItsQuarantine(t *testing.T) {
 			}
 			return nil
 		}
-		c, _ := flakyCluster(t, func(o *Options) { o.files = hookedFiles{o.files, failStanding} })
+		c, _ := flakyCluster(t, func(o *Options) { o.files = membertest.HookFiles(o.files, failStanding) })
 		armed.Store(true)
 		_, _ = c.nodes[1].Invoke(await.Context(t), "flaky")
 		await.Receive(t, "the end of N2", c.nodes[2].Done())
 		require.ErrorIs(t, c.nodes[2].Err(), ErrDisk)
 	})
 }
+
+// A silentNetwork reaches no peer.
+type silentNetwork struct{}
+
+func (silentNetwork) Send(paxos.NodeID, []byte, bool) bool { return false }
+func (silentNetwork) Close() error                         { return nil }
 
 type journalFile struct {
 	full   bool
@@ -150,7 +143,7 @@ func TestMemberContinuesWithoutItsJournal(t *testing.T) {
 	var log shared
 	o, file, now := newCluster(t, 1, nil).optionsOf(1), &journalFile{}, time.Unix(1e9, 0)
 	o.Journal, o.MachineName, o.Log = "journals", "ledger", slog.New(slog.NewTextHandler(&log, nil))
-	core, err := Open(o, World{Files: &disk.Memory{}, Disk: 7, Network: &recordingNetwork{},
+	core, err := Open(o, World{Files: &disk.Memory{}, Disk: 7, Network: silentNetwork{},
 		Clock:  func() time.Time { return now },
 		Record: func(h journal.Header) (*journal.Recorder, error) { return journal.New(file, h, 0) }})
 	require.NoError(t, err)
@@ -173,28 +166,6 @@ func TestUpgradeNamesTheMembersThatItWaitsFor(t *testing.T) {
 	})
 }
 
-func TestMarkerFilesAreSyncedAndReportEachFailure(t *testing.T) {
-	for _, test := range []struct {
-		write      func(*datadir.Dir) error
-		operations int
-	}{
-		{func(s *datadir.Dir) error { return s.SaveStanding(divergence.Standing{}) }, 6},
-		{func(s *datadir.Dir) error { return s.guardRestore(true, true) }, 6},
-	} {
-		for failing := range test.operations + 1 {
-			left := failing
-			failOnce := func(_, _ string) error {
-				if left--; left == -1 {
-					return io.ErrShortWrite
-				}
-				return nil
-			}
-			err := test.write(&datadir.Dir{files: hookedFiles{&disk.Memory{}, failOnce}, wal: &disk.Log{}})
-			require.Equal(t, failing < test.operations, errors.Is(err, io.ErrShortWrite), "operation %d", failing)
-		}
-	}
-}
-
 func TestCloseDuringASnapshotTransferClosesItsFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var open atomic.Int64
@@ -205,11 +176,12 @@ func TestCloseDuringASnapshotTransferClosesItsFile(t *testing.T) {
 		c := newCluster(t, 2, func(o *Options) {
 			o.Machine = func() paxos.StateMachine { return &blob{text: strings.Repeat("x", 3*transfer.PieceSize)} }
 			if connect := o.Connect; o.Self == 2 {
-				o.files = hookedFiles{o.files, countOpen}
+				o.files = membertest.HookFiles(o.files, countOpen)
 				o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
 					return connect(func(from paxos.NodeID, frame []byte) {
-						inputs, _ := peermsg.Decode(from, frame)
-						if chunk, ok := inputs[0].event.(peermsg.ChunkResponse); !ok || chunk.piece.Offset <= transfer.PieceSize {
+						parts, _ := peermsg.Decode(from, frame)
+						chunk, ok := parts[0].Message.(peermsg.Chunk)
+						if !ok || chunk.Piece.Offset <= transfer.PieceSize {
 							receive(from, frame)
 						}
 					})

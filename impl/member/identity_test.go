@@ -8,11 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/identity"
-	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -70,40 +68,6 @@ func TestClustersOfDifferentBootstrapsRejectEachOther(t *testing.T) {
 		require.Empty(t, c.nodes[1].Status().Foreign)
 		c.finish()
 	})
-}
-
-// These cases need a peer of an earlier release, or its data directory.
-func TestIdentityGuardWithoutClusterID(t *testing.T) {
-	o, _ := newTestOutbox()
-	g, node, machine := identity.NewGuard(o.env, o, 7), testNode(), batch.New(newLedger())
-	require.NoError(t, machine.Bootstrap(1, 0, nil))
-	g.ObserveState(node, machine)
-	ours, theirs := node.Replica.Voters, paxos.Voters{{Address: 1, Disk: 77}, {Address: 2, Disk: 78}}
-	welcome := func(v paxos.Voters) paxos.Welcome { return paxos.Welcome{Slot: 9, State: paxos.State{Voters: v}} }
-	for _, test := range []struct {
-		in       input
-		admitted bool
-	}{
-		{input{message: paxos.Stalled{}}, true},
-		{input{message: welcome(ours)}, true},
-		{input{message: welcome(theirs)}, false},
-		{input{stamp: peermsg.Stamp{peermsg.StampWithoutID, 7, uint64(ours.DiskOf(2))}}, true},
-		{input{stamp: peermsg.Stamp{peermsg.StampWithoutID, 7, 0}}, true},
-		{input{stamp: peermsg.Stamp{peermsg.StampWithoutID, 7, 78}}, false},
-	} {
-		test.in.from = 2
-		require.Equal(t, test.admitted, g.Admit(&test.in, node.Replica), "%+v", test.in)
-	}
-}
-
-func TestEmptyNodeTakesStateFromOneClusterOnly(t *testing.T) {
-	o, _ := newTestOutbox()
-	g := identity.NewGuard(o.env, o, 7)
-	first := input{from: 2, message: paxos.Decision{Slot: 1}, stamp: peermsg.Stamp{peermsg.StampWithID, 7, 1}}
-	second := input{from: 3, message: paxos.Welcome{Slot: 1}, stamp: peermsg.Stamp{peermsg.StampWithID, 7, 2}}
-	require.True(t, g.Admit(&second, nil))
-	g.CommitTo(&first)
-	require.False(t, g.Admit(&second, nil))
 }
 
 func TestOtherProtocolSettingsAreRejected(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/membertest"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -57,7 +58,7 @@ func (l *life) start(all ...paxos.NodeID) {
 		o := Options{Cluster: "life", Self: a, Members: l.addresses, Dir: l.dirs[a], Bootstrap: a == 1, Join: a != 1,
 			Machine: newSized, CheckpointBytes: longLog, minCheckpointBytes: longLog, Log: logger()}
 		if a == 1 {
-			o.files = hookedFiles{disk.Dir(o.Dir), l.delaySync}
+			o.files = membertest.HookFiles(disk.Dir(o.Dir), l.delaySync)
 		}
 		if l.delay > 0 {
 			o.LeaderTimeout = 10 * l.delay
@@ -158,7 +159,7 @@ func (l *life) later(receive func(paxos.NodeID, []byte)) func(paxos.NodeID, []by
 	}
 }
 
-// delaySync is a fileHook that slows each sync by l.slow.
+// delaySync is a membertest.FileHook that slows each sync by l.slow.
 func (l *life) delaySync(operation, _ string) error {
 	if operation == "sync" {
 		time.Sleep(time.Duration(l.slow.Load()))

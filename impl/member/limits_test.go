@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"errors"
+	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
-	"multipaxos/internal/member/apply"
 	"multipaxos/internal/member/base"
 	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/membertest"
 	"multipaxos/internal/member/reads"
 	"multipaxos/internal/member/router"
 	"multipaxos/internal/testutil/await"
@@ -69,10 +70,9 @@ func TestCanceledRequestsAreReleased(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		held := len(m.core.router.queued) + len(m.core.router.held)
-		m.core.reads.forEachGroup(func(r *group) { held += len(r.queries) })
+		held := m.core.router.Stats().Queued + m.core.reads.Len()
 		assert.Less(t, held, 5)
-		assert.Zero(t, m.core.reads.pending)
+		assert.Zero(t, m.core.reads.Stats().Pending)
 
 		c.set(c.cut, 3, false)
 		_, err := m.Read(await.Context(t), "anne")
@@ -107,7 +107,7 @@ func TestInboxBoundsCallsWhileTheLoopIsBlocked(t *testing.T) {
 			require.NoError(t, b.postCall(&call.Call{}))
 		}
 		require.ErrorIs(t, b.postCall(&call.Call{Query: true}), ErrBusy)
-		require.ErrorIs(t, b.postRequest(&apply.BackupRequest{}), ErrBusy)
+		require.ErrorIs(t, b.postRequest(action(func(*core) {})), ErrBusy)
 		_, _ = b.takeAll(nil)
 	}
 }
@@ -140,15 +140,17 @@ func TestCanceledAdministrativeRequestsAreReleased(t *testing.T) {
 func TestRequestIDsStayWithinTheirSegment(t *testing.T) {
 	wal, err := disk.Create(&disk.Memory{}, disk.Identity{Cluster: "test", Address: 1, Disk: 1})
 	require.NoError(t, err)
-	o, _ := newTestOutbox()
-	o.env.Limits = lowLimits
+	env := membertest.Env()
+	env.Limits = lowLimits
 	firstIDOf := func(segment uint64) uint64 { return call.IDBase(1) + segment*lowLimits.IDsPerSegment }
 	first := firstIDOf(wal.Segment())
-	m := &core{env: o.env, wal: wal, node: testNode(), reads: &reads.Queue{id: first},
-		router: &router.Router{nextID: first + 1}}
+	m := &core{env: env, wal: wal, node: membertest.Node(), reads: reads.NewQueue(env, first),
+		router: router.New(env, nil, nil, nil, first)}
+	env.Limits.Queue.Calls = math.MaxInt // All the commands stay pending.
 	for range 3 * lowLimits.IDsPerSegment {
 		c := &call.Call{}
-		m.router.add(c)
+		m.router.Submit(c)
+		require.True(t, c.Pending)
 		m.reserveIDs()
 		require.NoError(t, wal.Sync())
 		require.Less(t, c.ID, firstIDOf(wal.Segment()+1))

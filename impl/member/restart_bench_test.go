@@ -11,7 +11,7 @@ import (
 
 	"multipaxos/impl/bank"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/system/usage"
+	process "multipaxos/internal/system/usage"
 )
 
 // BenchmarkRestartAfterDeposits measures the CPU time from Start to the first response. Deposits

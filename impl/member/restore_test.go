@@ -140,7 +140,7 @@ func TestBootstrapDoesNotForgetUnfinishedRestore(t *testing.T) {
 		c.kill(1)
 		names, err := c.disks[1].List()
 		require.NoError(t, err)
-		require.NotContains(t, names, restoringFile)
+		require.NotContains(t, names, "restoring")
 		backup = ""
 		output, err := c.start(1).Invoke(await.Context(t), "anne")
 		require.NoError(t, err)

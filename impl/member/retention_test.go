@@ -10,39 +10,24 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/apply"
 	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/checkpoint"
 	"multipaxos/internal/member/leader"
 	"multipaxos/internal/member/membership"
+	"multipaxos/internal/member/membertest"
 )
 
-func TestRetention(t *testing.T) {
-	const checkpoint, all = 101, 1000 * MaxCommand
-	r, large := &paxos.Replica{First: 1}, paxos.Proposal{Input: strings.Repeat("x", MaxCommand)}
-	for slot := range paxos.Slot(checkpoint) {
-		r.Decisions.Put(slot+1, large)
-	}
-	for want, rule := range map[paxos.Slot]retention{
-		3:   {window: 3, pinned: base.NoSlot, maxBytes: all},
-		16:  {window: 1000, pinned: base.NoSlot, maxBytes: all},
-		20:  {missing: 81, missingBytes: all, pinned: base.NoSlot, maxBytes: all},
-		30:  {missingBytes: 30 * MaxCommand, pinned: base.NoSlot, maxBytes: all},
-		40:  {pinned: 61, maxBytes: all},
-		50:  {pinned: 1, maxBytes: 50 * MaxCommand},
-		100: {pinned: 1, maxBytes: all},
-	} {
-		slots, size := rule.apply(r, checkpoint)
-		require.Equal(t, want, slots)
-		require.Equal(t, int(want)*(MaxCommand+recordOverhead), size)
-	}
-}
-
 func TestPinLastsUntilTheWindowCoversTheLag(t *testing.T) {
-	a := newTestApplier()
-	leaderless := &leader.Tracker{env: a.env, joinedAt: a.env.Now.Add(-time.Hour)}
+	env := membertest.Env()
+	a, err := apply.Open(env, &paxos.Config{NewMachine: newLedger}, paxos.Durable{}, time.Now)
+	require.NoError(t, err)
+	leaderless := leader.NewTracker(env, nil)
+	leaderless.CheckQuorum(membertest.Node(), false)
+	env.Now = env.Now.Add(time.Hour)
+
 	for window, maxLag := range map[paxos.Slot]paxos.Slot{10: 10, DefaultWindow: base.MaxProposals} {
-		m := &core{options: Options{Window: window}, node: testNode(), applier: a, leader: leaderless,
-			members: &membership.Tracker{}}
+		m := &core{options: Options{Window: window}, node: membertest.Node(), applier: a, leader: leaderless,
+			members: membership.NewTracker(env, nil)}
 		r := m.node.Replica
 
 		r.NextSlot = r.Slot + maxLag
@@ -84,6 +69,16 @@ func TestRollingRestartTransfersNoSnapshot(t *testing.T) {
 	})
 }
 
+// retainedBytes returns the cost of the decisions that an idle member keeps below its checkpoint.
+func retainedBytes(m *Member) (size int) {
+	r := m.core.node.Replica
+	for slot := r.First; slot < m.Status().Checkpoint; slot++ {
+		p, _ := r.Decisions.Get(slot)
+		size += base.CostOf(p)
+	}
+	return size
+}
+
 func TestFollowersRetainLittleForHealthyPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := ledBy(t, 1, func(*Options) {})
@@ -93,9 +88,9 @@ func TestFollowersRetainLittleForHealthyPeers(t *testing.T) {
 			c.invoke(1, command)
 			time.Sleep(5 * time.Millisecond)
 			synctest.Wait()
-			most = max(most, c.nodes[2].core.checkpoints.retainedBytes)
+			most = max(most, retainedBytes(c.nodes[2]))
 		}
 		require.Positive(t, most)
-		require.Less(t, most, 2*checkpoint.MaxWindowBytes)
+		require.Less(t, most, 4<<20, "twice the limit of the window")
 	})
 }

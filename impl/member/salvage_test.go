@@ -3,6 +3,7 @@ package member
 import (
 	"bytes"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"math/rand/v2"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
 	"multipaxos/internal/member/divergence"
 	"multipaxos/internal/testutil/await"
 )
@@ -55,7 +57,7 @@ func TestSalvageFromMinority(t *testing.T) {
 				a := paxos.NodeID(i + 1)
 				m := c.nodes[a]
 				c.kill(a)
-				executed[a] = m.core.node.Replica.Machine.(*instance).Inner().Snapshot()
+				executed[a] = m.core.applier.Machine().Snapshot()
 				if len(executed[a]) > len(longest) {
 					longest = executed[a]
 				}
@@ -242,7 +244,8 @@ func TestSalvageSkipsSnapshotOfQuarantinedMember(t *testing.T) {
 		1: {voted(1, 1, "a", 1), wrong, voted(2, 1, "b", 3)}, 2: {voted(1, 1, "a", 2)}})
 	f, err := all[0].Create(divergence.StandingFile)
 	require.NoError(t, err)
-	_, err = f.Write([]byte(divergence.Standing{Quarantined: true}.encode(11)))
+	const standing = "disk b quarantined true source 0 slot 0"
+	_, err = fmt.Fprintf(f, "%s crc %08x\n", standing, crc32.Checksum([]byte(standing), base.Castagnoli))
 	require.NoError(t, err)
 	s, err := salvage(all[:2], newTape)
 	require.NoError(t, err)

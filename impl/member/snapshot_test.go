@@ -17,11 +17,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/disk"
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
-	"multipaxos/internal/member/snapshot"
+	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -91,9 +90,10 @@ func (p *pair) start(a paxos.NodeID, members map[paxos.NodeID]string) *Member {
 	o.CompareEvery = -1 // a comparison would take snapshots of its own
 	config := o.config().ID
 	network := o
+	chunkTag := peermsg.Chunk{}.Append(nil)[0]
 	o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
 		return network.openNetwork(config, func(from paxos.NodeID, frame []byte) {
-			if frame[1] == tagChunkResponse { // it travels alone
+			if frame[peermsg.HeaderSize] == chunkTag { // it travels alone
 				p.chunks.Add(1)
 				p.arrives()
 			}
@@ -157,7 +157,7 @@ func newProxy(t testing.TB, to net.Listener, limit int64) *proxy {
 func TestSnapshotTransferResumesAfterBrokenConnections(t *testing.T) {
 	t.Run("blob", func(t *testing.T) {
 		p := survive(t, func() paxos.StateMachine { return &blob{} })
-		inner := p.first.core.node.Replica.Machine.(*instance).Inner()
+		inner := p.first.core.applier.Machine()
 		require.LessOrEqual(t, inner.(*blob).snapshots, 3, "one for the bootstrap, not one for each request")
 	})
 	t.Run("forked blob", func(t *testing.T) {
@@ -175,8 +175,8 @@ func survive(t *testing.T, machine func() paxos.StateMachine) *pair {
 	p.join(proxy.Addr().String())
 	require.GreaterOrEqual(t, proxy.broken.Load(), int64(3))
 	p.close()
-	state := p.first.core.node.Replica.Machine.(*instance).Inner().Snapshot()
-	require.True(t, state == p.second.core.node.Replica.Machine.(*instance).Inner().Snapshot(), "the states are equal")
+	state := p.first.core.applier.Machine().Snapshot()
+	require.True(t, state == p.second.core.applier.Machine().Snapshot(), "the states are equal")
 
 	require.NoError(t, proxy.Close())
 	proxy.wait.Wait()
@@ -199,52 +199,6 @@ func TestChunkedSnapshotsUnderFaults(t *testing.T) {
 		}))
 		c.finish()
 	})
-}
-
-// A peer that has been offered the snapshot of slot 12 asks again, while the sender has the
-// decisions from slot 10 on, and later when it has truncated them.
-func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
-	o, network := newTestOutbox()
-	s := &snapshot.Sender{env: o.env, wal: &disk.Log{}, outbox: o}
-	r := &paxos.Replica{First: 10}
-	require.False(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "there is no offer yet")
-	s.offers[2] = &outgoingSnapshot{slot: 12,
-		state: transfer.NewState(paxos.Welcome{Slot: 12, State: paxos.State{Machine: "x"}})}
-	require.True(t, s.InterceptCatchUp(r, 2, paxos.Join{}))
-	require.Len(t, network.drain(t, o), 1, "the offer is repeated")
-	require.True(t, s.InterceptCatchUp(r, 2, paxos.Propose{Slot: 9}))
-	require.True(t, s.InterceptCatchUp(r, 2, paxos.Prepare{Slot: 9}))
-	require.True(t, s.InterceptCatchUp(r, 2, paxos.Accept{Slot: 9}))
-	require.False(t, s.InterceptCatchUp(r, 2, paxos.Accept{Slot: 10}), "the log has that slot")
-	require.False(t, s.InterceptCatchUp(r, 2, paxos.Stalled{}))
-	require.False(t, s.InterceptCatchUp(r, 3, paxos.Join{}))
-	require.False(t, s.isBeingFetched(s.offers[2]))
-
-	r.First = 13
-	require.False(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "a later snapshot is better")
-	s.offers[2].requestedAt = s.env.Now
-	require.True(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "unless this one is being fetched")
-	require.True(t, s.isBeingFetched(s.offers[2]))
-	s.env.Now = s.env.Now.Add(s.env.Limits.FetchTimeout)
-	require.False(t, s.isBeingFetched(s.offers[2]))
-
-	s.env.Now = s.env.Now.Add(offerTimeout)
-	s.offers[2].requestedAt = s.env.Now.Add(-time.Second)
-	s.ExpireOffers()
-	require.NotNil(t, s.offers[2], "a transfer may take any time")
-	s.env.Now = s.env.Now.Add(offerTimeout)
-	s.ExpireOffers()
-	require.Nil(t, s.offers[2])
-}
-
-func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
-	r := &snapshot.Receiver{env: testContext()}
-	require.False(t, r.Covers(paxos.Join{}))
-	r.HandleOffer(2, transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1})
-	require.True(t, r.Covers(paxos.Join{}))
-	require.True(t, r.Covers(paxos.Propose{Slot: 11}))
-	require.False(t, r.Covers(paxos.Propose{Slot: 12}))
-	require.False(t, r.Covers(paxos.Accept{Slot: 11}), "others may still need that slot")
 }
 
 // BenchmarkState measures how a member joins with a state of 1 GB: the speed of the chunks, the

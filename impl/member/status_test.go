@@ -11,6 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/membertest"
+	"multipaxos/internal/member/proposer"
+	"multipaxos/internal/member/reads"
+	"multipaxos/internal/member/router"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -97,4 +102,34 @@ func TestStatusCoversDeliveredResponses(t *testing.T) {
 		}
 		clients.Wait()
 	})
+}
+
+func TestReadsStallFromTheLastProgress(t *testing.T) {
+	env := membertest.Env()
+	q := reads.NewQueue(env, 0)
+	m := &core{reads: q, proposer: proposer.New(env, 7, 0), router: router.New(env, nil, nil, nil, 0)}
+	addQuery := func() { require.NoError(t, q.AddQuery(&call.Call{Query: true})) }
+	startRead := func() { q.StartQuorumRead(func() bool { return true }, func(uint64) bool { return true }) }
+	stalledSince := func(commands time.Time) time.Time {
+		var s Status
+		m.stall.since = commands
+		q.UpdateStall()
+		m.fillRequestStatus(&s)
+		return s.stalledSince
+	}
+
+	start, none := env.Now, time.Time{}
+	addQuery()
+	require.Equal(t, start, stalledSince(none))
+	env.Now = env.Now.Add(time.Second)
+	startRead()
+	addQuery()
+	require.Equal(t, start, stalledSince(env.Now))
+	require.Equal(t, start.Add(-1), stalledSince(start.Add(-1)))
+
+	q.CompleteQuorumRead(q.Stats().LastID)
+	require.Equal(t, env.Now, stalledSince(none))
+	startRead()
+	q.CompleteQuorumRead(q.Stats().LastID)
+	require.Zero(t, stalledSince(none), "they wait only for the state machine")
 }

@@ -15,20 +15,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/apply"
 )
-
-type failingView struct{ err error }
-
-func (v failingView) WriteSnapshot(io.Writer) error { return v.err }
-func (failingView) Close() error                    { return nil }
-
-// emptyView returns a view whose passes write nothing, and return err.
-func emptyView(err error) *apply.View {
-	v := newInstance(newLedger(), logger()).freeze(newLedger())
-	v.View = failingView{err}
-	return v
-}
 
 // databaseStats are shared by all instances of a database.
 type databaseStats struct {
@@ -47,7 +34,7 @@ type database struct {
 
 func (s *databaseStats) newDatabase(t *testing.T) *database {
 	s.open.Add(1)
-	return &database{Machine: newLedger(), databaseStats: s, t: t}
+	return &database{StateMachine: newLedger(), databaseStats: s, t: t}
 }
 
 func (d *database) View() (batch.View, error) {
@@ -55,7 +42,7 @@ func (d *database) View() (batch.View, error) {
 	return &transaction{database: d, state: d.Snapshot()}, nil
 }
 
-func (d *database) RestoreFrom(r io.Reader) error { return batch.RestoreFrom(d.Machine, r) }
+func (d *database) RestoreFrom(r io.Reader) error { return batch.RestoreFrom(d.StateMachine, r) }
 
 func (d *database) Close() error {
 	assert.Zero(d.t, d.views.Load(), "open views of a closed state machine")

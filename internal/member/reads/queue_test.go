@@ -1,4 +1,4 @@
-package member
+package reads
 
 import (
 	"testing"
@@ -10,16 +10,16 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/apply"
 	"multipaxos/internal/member/call"
-	"multipaxos/internal/member/reads"
+	"multipaxos/internal/member/membertest"
 )
 
 type readQueueTest struct {
-	*reads.Queue
+	*Queue
 	t *testing.T
 }
 
 func newReadQueueTest(t *testing.T) readQueueTest {
-	return readQueueTest{&reads.Queue{env: testContext()}, t}
+	return readQueueTest{NewQueue(membertest.Env(), 0), t}
 }
 
 func (q readQueueTest) add(query string, age time.Duration) *call.Call {
@@ -36,8 +36,8 @@ func (q readQueueTest) startAfter(d time.Duration) bool {
 
 // serve runs up to n ready queries, and returns those whose clients get a response.
 func (q readQueueTest) serve(n int) (queries string) {
-	responses := &call.ResponseQueue{deliver: func(c *call.Call, _ call.Response) { queries += c.Command.Input }}
-	q.FinishServing(make([]call.Response, min(n, len(q.TakeReady().queries))), responses)
+	responses := call.NewResponseQueue(func(c *call.Call, _ call.Response) { queries += c.Command.Input })
+	q.FinishServing(make([]call.Response, min(n, len(q.TakeReady().Queries))), responses)
 	responses.Flush()
 	return queries
 }
@@ -69,7 +69,7 @@ func TestOverdueQuorumReadFallsBackToTheNextBatch(t *testing.T) {
 	require.True(t, q.startAfter(0))
 	q.add("b", 0)
 	require.False(t, q.startAfter(paxos.LeaderTimeout+1))
-	require.False(t, q.hasQuorumRead())
+	require.False(t, q.Stats().Reading)
 	q.add("c", 0)
 	require.False(t, q.StartQuorumRead(func() bool { return true }, func(uint64) bool { return false }))
 
@@ -123,8 +123,8 @@ func TestDrainReturnsEachWantedQueryOnce(t *testing.T) {
 	q.TakeReady()
 	waiting := q.add("b", 0)
 	q.Cancel(q.add("c", 0))
-	require.Equal(t, []*call.Call{waiting, serving}, q.Drain().queries)
-	require.Empty(t, q.Drain().queries)
+	require.Equal(t, []*call.Call{waiting, serving}, q.Drain().Queries)
+	require.Empty(t, q.Drain().Queries)
 }
 
 func TestJobsTakeABoundedNumberOfQueries(t *testing.T) {
@@ -135,26 +135,4 @@ func TestJobsTakeABoundedNumberOfQueries(t *testing.T) {
 	}
 	require.Len(t, q.serve(2*maxJobQueries), maxJobQueries)
 	require.Equal(t, "a", q.serve(9))
-}
-
-func TestReadsStallFromTheLastProgress(t *testing.T) {
-	q := newReadQueueTest(t)
-	stalledSince := func(commands time.Time) time.Time {
-		s := Status{stalledSince: commands}
-		q.UpdateStall()
-		q.fillStatus(&s)
-		return s.stalledSince
-	}
-	start, none := q.env.Now, time.Time{}
-	q.add("a", 0)
-	require.Equal(t, start, stalledSince(none))
-	q.startAfter(time.Second)
-	q.add("b", 0)
-	require.Equal(t, start, stalledSince(q.env.Now))
-	require.Equal(t, start.Add(-1), stalledSince(start.Add(-1)))
-	q.CompleteQuorumRead(q.id)
-	require.Equal(t, q.env.Now, stalledSince(none))
-	q.startAfter(0)
-	q.CompleteQuorumRead(q.id)
-	require.Zero(t, stalledSince(none), "they wait only for the state machine")
 }

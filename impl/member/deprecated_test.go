@@ -1,5 +1,7 @@
 package member_test
 
+//lint:file-ignore SA1019 These tests show that the deprecated names still work.
+
 import (
 	"log/slog"
 	"testing"

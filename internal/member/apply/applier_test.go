@@ -1,4 +1,4 @@
-package member
+package apply
 
 import (
 	"log/slog"
@@ -9,24 +9,25 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/apply"
+	"multipaxos/internal/member/base"
 	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/membertest"
 )
 
-func newTestApplier() *apply.Applier {
-	a := &apply.Applier{env: testContext(), live: newInstance(newLedger(), logger()), sessionLimit: 1}
+func newTestApplier() *Applier {
+	a := &Applier{env: membertest.Env(), live: newInstance(membertest.NewLedger(), slog.New(slog.DiscardHandler)), sessionLimit: 1}
 	a.clock = func() time.Time { return a.env.Now }
 	return a
 }
 
-func noReaders() group { return group{} }
+func noReaders() Readers { return Readers{} }
 
 func decisionOf(slot paxos.Slot, client paxos.ClientID, input string) paxos.Decision {
 	return paxos.Decision{Slot: slot, Proposal: paxos.Proposal{Caller: 2, ClientID: client, Seq: 1, Input: input}}
 }
 
 func TestHeldDecisionsAreBoundedExceptForEssentialOnes(t *testing.T) {
-	for size, limit := range map[int]int{0: 262_144, MaxCommand: 64} {
+	for size, limit := range map[int]int{0: 262_144, membertest.MaxCommand: 64} {
 		a, r, input := newTestApplier(), &paxos.Replica{Slot: 1}, strings.Repeat("x", size)
 		for slot := range paxos.Slot(limit + 1) {
 			a.holdDecision(r, 2, decisionOf(3+slot, 1, input))
@@ -39,7 +40,7 @@ func TestHeldDecisionsAreBoundedExceptForEssentialOnes(t *testing.T) {
 
 		r.Slot = paxos.Slot(limit + 2)
 		a.dropKnown(r)
-		require.Equal(t, []int{1, size + slotOverhead}, []int{a.held.Len(), a.heldBytes})
+		require.Equal(t, []int{1, size + base.CostOf(paxos.Proposal{})}, []int{a.held.Len(), a.heldBytes})
 		require.Panics(t, func() { a.holdDecision(r, 2, decisionOf(r.Slot, 2, input)) }, "another decision")
 
 		r.Decisions.Put(r.Slot, paxos.NoopProposal) // as a Welcome does
@@ -67,7 +68,8 @@ func TestReadsAndDecisionsTakeTurns(t *testing.T) {
 	a, r := newTestApplier(), &paxos.Replica{Slot: 1}
 	a.Intercept(r, 2, decisionOf(1, 7, ""))
 	for _, want := range []string{"Apply", "Read", "Apply"} {
-		require.Equal(t, want, a.PlanJob(r, func() group { return group{queries: []*call.Call{{}}} }).method())
+		j := a.PlanJob(r, func() Readers { return Readers{Queries: []*call.Call{{}}} })
+		require.Equal(t, want, j.method())
 	}
 }
 
@@ -76,7 +78,7 @@ func TestOnlyTheLatestUsefulSnapshotIsRestored(t *testing.T) {
 	require.True(t, a.Intercept(r, 2, paxos.Welcome{Slot: 5}))
 	require.False(t, a.CoveredByRestore(paxos.Join{}))
 	a.Intercept(r, 2, paxos.Welcome{Slot: 9})
-	a.StartJob(a.PlanJob(r, noReaders))
+	a.StartJob(a.PlanJob(r, noReaders), false)
 	a.Intercept(r, 3, paxos.Welcome{Slot: 9})
 	require.Nil(t, a.welcome)
 	require.True(t, a.CoveredByRestore(paxos.Join{}) && a.CoveredByRestore(paxos.Propose{Slot: 8}))
@@ -92,32 +94,17 @@ func TestSlowJobsAreCountedAndLogged(t *testing.T) {
 	a := newTestApplier()
 	a.env.Log = slog.New(slog.NewTextHandler(&log, nil))
 	for _, took := range []time.Duration{paxos.LeaderTimeout - 1, paxos.LeaderTimeout, time.Second, 2 * time.Second} {
-		a.recordDuration(&apply.Job{duration: took})
+		a.recordDuration(&Job{duration: took})
 	}
 	require.EqualValues(t, 3, a.slowJobs)
 	require.Equal(t, 3, strings.Count(log.String(), "the state machine is slow"))
 
 	require.Equal(t, 2*time.Second, a.RecentDelay())
-	a.StartJob(&apply.Job{})
+	a.StartJob(&Job{}, false)
 	a.env.Now = a.env.Now.Add(3 * time.Second)
 	require.Equal(t, 3*time.Second, a.RecentDelay())
 	a.job = nil
 	require.Zero(t, a.RecentDelay())
-}
-
-// Each call takes a whole time slice. Only the Replica's own decisions must all be applied.
-func TestJobStopsAfterItsTimeSlice(t *testing.T) {
-	now := time.Unix(1000, 0)
-	machine := &hookedLedger{newLedger(), func(string, string) error {
-		now = now.Add(jobTimeSlice)
-		return nil
-	}}
-	j := &apply.Job{instance: newInstance(machine, logger()), queries: []string{"a", "b"},
-		steps: []applyStep{{applies: true, held: true}, {applies: true}, {applies: true, held: true}}}
-	j.Run(func() time.Time { return now })
-	require.Len(t, j.steps, 2)
-	require.Len(t, j.responses, 1)
-	require.Equal(t, 3*jobTimeSlice, j.duration)
 }
 
 func TestCheckpointIsVoidIfOnlyItsReplayPanicked(t *testing.T) {

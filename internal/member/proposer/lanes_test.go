@@ -1,4 +1,4 @@
-package member
+package proposer
 
 import (
 	"math"
@@ -9,7 +9,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
 	"multipaxos/internal/member/call"
-	"multipaxos/internal/member/proposer"
+	"multipaxos/internal/member/membertest"
 )
 
 func TestLaneIDsNeverRepeatAcrossRestarts(t *testing.T) {
@@ -49,9 +49,9 @@ func TestRenewedLaneIDsAreAcceptedAndDistinct(t *testing.T) {
 }
 
 func TestBatchOvertakenByItsReplacementIsRetried(t *testing.T) {
-	p := proposer.New(testContext(), 7, 0)
+	p := New(membertest.Env(), 7, 0)
 	b, retried := startBatchOf(p, 2), 0
-	retry := func(_ proposer.Batch, calls []*call.Call) { retried += len(calls) }
+	retry := func(_ Batch, calls []*call.Call) { retried += len(calls) }
 	p.TakeStranded(paxos.Sessions{{ClientID: b.Client, Seq: b.Seq, Slot: 1}}, retry)
 	require.Zero(t, retried, "the session still has its output")
 	p.TakeStranded(paxos.Sessions{{ClientID: b.Client, Seq: b.Seq + 1, Slot: 2}}, retry)

@@ -1,20 +1,20 @@
-package member
+package membertest
 
-import (
-	"multipaxos/impl/disk"
-)
+import "multipaxos/impl/disk"
 
-// A fileHook runs before an operation that changes a directory. The operation is create, rename,
+// A FileHook runs before an operation that changes a directory. The operation is create, rename,
 // remove, write, sync or close. If the hook returns an error, the operation fails without effect.
-type fileHook func(operation, name string) error
+type FileHook func(operation, name string) error
 
-// hookedFiles lets a test fail, delay or count the operations on a directory.
+// HookFiles lets a test fail, delay or count the operations on a directory.
+func HookFiles(files disk.Files, hook FileHook) disk.Files { return hookedFiles{files, hook} }
+
 type hookedFiles struct {
 	disk.Files
-	hook fileHook
+	hook FileHook
 }
 
-func (h fileHook) before(operation, name string, do func() error) error {
+func (h FileHook) before(operation, name string, do func() error) error {
 	if err := h(operation, name); err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (f hookedFiles) Remove(name string) error {
 type hookedFile struct {
 	file disk.File
 	name string
-	hook fileHook
+	hook FileHook
 }
 
 func (f hookedFile) Write(b []byte) (int, error) {

@@ -42,16 +42,16 @@ func (l *hookedLedger) Apply(input string) string {
 	if err := l.hook("Apply", input); err != nil {
 		Halt(err)
 	}
-	return l.Machine.Apply(input)
+	return l.StateMachine.Apply(input)
 }
 
 func (l *hookedLedger) Read(query string) string {
 	_ = l.hook("Read", query)
-	return l.Machine.(paxos.Reader).Read(query)
+	return l.StateMachine.(paxos.Reader).Read(query)
 }
 
 func (l *hookedLedger) Restore(snapshot string) error {
-	return errors.Join(l.hook("Restore", snapshot), l.Machine.Restore(snapshot))
+	return errors.Join(l.hook("Restore", snapshot), l.StateMachine.Restore(snapshot))
 }
 
 func (l *hookedLedger) Close() error { return l.hook("Close", "") }
@@ -259,25 +259,7 @@ func TestStartRejectsASharedInstance(t *testing.T) {
 	only := newLedger()
 	c := newCluster(t, 1, func(o *Options) { o.Machine = func() paxos.StateMachine { return only } })
 	_, err := Start(c.optionsOf(1))
-	require.ErrorIs(t, err, errSharedInstance)
-}
-
-type nearMiss struct{ paxos.StateMachine }
-
-func (nearMiss) Versions() (int, int)          { return 1, 2 }
-func (nearMiss) Stream() func(io.Writer) error { return nil }
-func (*nearMiss) Close() error                 { return nil }
-
-func TestNearMissesOfOptionalInterfacesAreLogged(t *testing.T) {
-	var text strings.Builder
-	log := slog.New(slog.NewTextHandler(&text, nil))
-	warnOfNearMisses(log, newLedger())
-	require.Empty(t, text.String())
-	warnOfNearMisses(log, nearMiss{})
-	require.Equal(t, 3, strings.Count(text.String(), "\n"))
-	for _, want := range []string{"Versions() (uint64, uint64)", "RestoreFrom(io.Reader) error", "io.Closer"} {
-		require.Contains(t, text.String(), want)
-	}
+	require.EqualError(t, err, "Options.Machine returned the same instance twice: it must create a new one")
 }
 
 func TestReadPanicIsLoggedAndCounted(t *testing.T) {

@@ -1,4 +1,4 @@
-package member
+package backlog
 
 import (
 	"math/rand/v2"
@@ -8,18 +8,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/backlog"
 	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/membertest"
 )
 
 // Whatever the order of slots and the pace of the state machine, a backlog stays within its limit,
 // and refuses nothing while more than a sixteenth of that is free.
 func TestBacklogAgainstExactCount(t *testing.T) {
 	const limit, largest = 100_000, 3000
+	slotOverhead := base.CostOf(paxos.Proposal{})
 	text := strings.Repeat("x", largest)
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		b, table := backlog.NewAdmission(testContext()).decisions, paxos.Slots[paxos.Proposal]{}
+		b, table := NewAdmission(membertest.Env()).decisions, paxos.Slots[paxos.Proposal]{}
 		next, last, refusals := paxos.Slot(1), paxos.Slot(1), 0
 		for range 2000 {
 			if random.IntN(2+int(seed)) == 0 && next < last {
@@ -50,21 +51,11 @@ func TestBacklogAgainstExactCount(t *testing.T) {
 }
 
 func TestVoteThatFillsAGapIsAdmittedAtTheLimit(t *testing.T) {
-	a := backlog.NewAdmission(testContext())
+	a := NewAdmission(membertest.Env())
 	a.env.Limits.BacklogBytes = 1
 	node := &paxos.Node{Acceptor: &paxos.Acceptor{}, Replica: &paxos.Replica{Slot: 1}}
 	node.Acceptor.Accepted.Put(100, paxos.Vote{})
 	for slot, want := range map[paxos.Slot]bool{2: true, 64: true, 65: false, 101: false} {
 		require.Equal(t, want, a.AdmitVote(node, paxos.Accept{Slot: slot}), slot)
 	}
-}
-
-func TestRequestForAMissingSlotPassesOncePerInterval(t *testing.T) {
-	f := &backlog.ProposeFilter{env: testContext()}
-	require.True(t, f.AdmitRequest(2, 5))
-	require.False(t, f.AdmitRequest(2, 5))
-	require.True(t, f.AdmitRequest(3, 5))
-	require.True(t, f.AdmitRequest(3, 6))
-	f.env.Now = f.env.Now.Add(paxos.CatchupInterval / 2)
-	require.True(t, f.AdmitRequest(3, 6))
 }

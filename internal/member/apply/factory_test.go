@@ -1,0 +1,31 @@
+package apply
+
+import (
+	"io"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/membertest"
+)
+
+type nearMiss struct{ paxos.StateMachine }
+
+func (nearMiss) Versions() (int, int)          { return 1, 2 }
+func (nearMiss) Stream() func(io.Writer) error { return nil }
+func (*nearMiss) Close() error                 { return nil }
+
+func TestNearMissesOfOptionalInterfacesAreLogged(t *testing.T) {
+	var text strings.Builder
+	log := slog.New(slog.NewTextHandler(&text, nil))
+	warnOfNearMisses(log, membertest.NewLedger())
+	require.Empty(t, text.String())
+	warnOfNearMisses(log, nearMiss{})
+	require.Equal(t, 3, strings.Count(text.String(), "\n"))
+	for _, want := range []string{"Versions() (uint64, uint64)", "RestoreFrom(io.Reader) error", "io.Closer"} {
+		require.Contains(t, text.String(), want)
+	}
+}

@@ -1,0 +1,120 @@
+package snapshot
+
+import (
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/disk"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
+	"multipaxos/internal/member/membertest"
+	"multipaxos/internal/member/outbox"
+	"multipaxos/internal/member/peermsg"
+)
+
+// A senderTest has the snapshot sender of N1, whose background tasks wait for finishTasks.
+type senderTest struct {
+	*Sender
+	sent  func(*testing.T) []peermsg.Part // since the last call
+	tasks []func() (finish func())
+}
+
+func newSenderTest() *senderTest {
+	env, network := membertest.Env(), &membertest.Network{}
+	o := outbox.New(env, outbox.Config{Network: network, MaxFrame: math.MaxInt, Suppressed: func(paxos.NodeID) {}})
+	s := &senderTest{sent: func(t *testing.T) []peermsg.Part { return network.Drain(t, o) }}
+	later := func(task func() (finish func())) { s.tasks = append(s.tasks, task) }
+	s.Sender = NewSender(env, &disk.Log{}, o, later, later)
+	return s
+}
+
+func (s *senderTest) offer(slot paxos.Slot) {
+	s.Offer(2, paxos.Welcome{Slot: slot, State: paxos.State{Machine: strings.Repeat("x", 10)}})
+}
+
+// finishTasks returns what is sent once all tasks have finished.
+func (s *senderTest) finishTasks(t *testing.T) []peermsg.Part {
+	for _, task := range s.tasks {
+		finish := task()
+		finish()
+	}
+	s.tasks = nil
+	return s.sent(t)
+}
+
+func TestOnlyTheLatestOfferIsSentAndServed(t *testing.T) {
+	s := newSenderTest()
+	s.offer(11)
+	s.offer(12)
+	require.True(t, s.InterceptCatchUp(&paxos.Replica{First: 10}, 2, paxos.Join{}), "it is being prepared")
+	sent := s.finishTasks(t)
+	require.Len(t, sent, 1)
+	offer := sent[0].Message.(peermsg.SnapshotOffer).Offer
+	require.EqualValues(t, 12, offer.Welcome.Slot)
+
+	want, outdated := transfer.Want{Name: offer.Name()}, transfer.Want{Name: offer.Name()}
+	outdated.Slot--
+	s.HandleChunkRequest(2, outdated)
+	s.HandleChunkRequest(3, want)
+	require.Empty(t, s.finishTasks(t))
+	for range 2 {
+		for range 100 {
+			s.HandleChunkRequest(2, want)
+		}
+		require.Len(t, s.finishTasks(t), 2*transfer.Ahead, "concurrent reads are bounded")
+	}
+	require.True(t, s.isBeingFetched(s.offers[2]))
+	s.WithdrawAll()
+	s.HandleChunkRequest(2, want)
+	require.Empty(t, s.finishTasks(t))
+}
+
+func TestOfferIsRepeatedAtMostOnceASecond(t *testing.T) {
+	s := newSenderTest()
+	s.offer(12)
+	s.finishTasks(t)
+	for _, want := range []int{0, 1, 0, 1} {
+		s.env.Now = s.env.Now.Add(time.Second)
+		s.InterceptCatchUp(&paxos.Replica{First: 12}, 2, paxos.Join{})
+		require.Len(t, s.finishTasks(t), want)
+	}
+}
+
+// A peer that has been offered the snapshot of slot 12 asks again, while the sender has the
+// decisions from slot 10 on, and later when it has truncated them.
+func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
+	s := newSenderTest()
+	r := &paxos.Replica{First: 10}
+	require.False(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "there is no offer yet")
+	s.offers[2] = &outgoingSnapshot{slot: 12,
+		state: transfer.NewState(paxos.Welcome{Slot: 12, State: paxos.State{Machine: "x"}})}
+	require.True(t, s.InterceptCatchUp(r, 2, paxos.Join{}))
+	require.Len(t, s.sent(t), 1, "the offer is repeated")
+	require.True(t, s.InterceptCatchUp(r, 2, paxos.Propose{Slot: 9}))
+	require.True(t, s.InterceptCatchUp(r, 2, paxos.Prepare{Slot: 9}))
+	require.True(t, s.InterceptCatchUp(r, 2, paxos.Accept{Slot: 9}))
+	require.False(t, s.InterceptCatchUp(r, 2, paxos.Accept{Slot: 10}), "the log has that slot")
+	require.False(t, s.InterceptCatchUp(r, 2, paxos.Stalled{}))
+	require.False(t, s.InterceptCatchUp(r, 3, paxos.Join{}))
+	require.False(t, s.isBeingFetched(s.offers[2]))
+
+	r.First = 13
+	require.False(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "a later snapshot is better")
+	s.offers[2].requestedAt = s.env.Now
+	require.True(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "unless this one is being fetched")
+	require.True(t, s.isBeingFetched(s.offers[2]))
+	s.env.Now = s.env.Now.Add(s.env.Limits.FetchTimeout)
+	require.False(t, s.isBeingFetched(s.offers[2]))
+
+	s.env.Now = s.env.Now.Add(offerTimeout)
+	s.offers[2].requestedAt = s.env.Now.Add(-time.Second)
+	s.ExpireOffers()
+	require.NotNil(t, s.offers[2], "a transfer may take any time")
+	s.env.Now = s.env.Now.Add(offerTimeout)
+	s.ExpireOffers()
+	require.Nil(t, s.offers[2])
+}
