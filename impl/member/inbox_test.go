@@ -8,12 +8,12 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
 	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/peermsg"
 )
 
 // Any other input wakes the event loop.
 func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
 	b := inbox{limit: defaultLimits.Queue, wake: make(chan struct{}, 1)}
-	command := input{event: commandRequest{&call.Call{}}}
 	woken := func() bool {
 		defer func() { _, _ = b.takeAll(nil) }()
 		select {
@@ -23,19 +23,19 @@ func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
 			return false
 		}
 	}
-	put := func(i input) { require.NoError(t, b.put(0, i)) }
+	putCommand := func() { require.NoError(t, b.postCall(&call.Call{})) }
 
-	put(command)
+	putCommand()
 	require.True(t, woken(), "nothing is under way")
 	b.deferCommands(true)
-	put(command)
+	putCommand()
 	require.False(t, woken())
-	put(command)
-	put(input{from: 2, message: paxos.Active{}})
+	putCommand()
+	require.NoError(t, b.putFrame(0, []peermsg.Part{{From: 2, Paxos: paxos.Active{}}}))
 	require.True(t, woken(), "a message came after the command")
-	put(input{event: callCanceled{}})
+	require.NoError(t, b.post(callCanceled{}))
 	require.True(t, woken())
-	put(command)
+	putCommand()
 	b.deferCommands(false)
 	require.True(t, woken(), "the command can be proposed now")
 	b.deferCommands(false)
@@ -44,16 +44,17 @@ func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
 
 func TestInboxLimitCountsOnlyQueuedFrames(t *testing.T) {
 	b := inbox{limit: defaultLimits.Queue, wake: make(chan struct{}, 1)}
+	frame := []peermsg.Part{{From: 2, Paxos: paxos.Stalled{}}}
 	for range 4 {
 		for range 3 {
-			require.NoError(t, b.put(base.MaxInboxBytes/2, input{from: 2, message: paxos.Stalled{}}))
+			require.NoError(t, b.putFrame(base.MaxInboxBytes/2, frame))
 		}
 		items, err := b.takeAll(nil)
 		require.NoError(t, err)
 		require.Len(t, items, 2, "the third has no room")
 	}
-	require.NoError(t, b.put(2*base.MaxInboxBytes, input{from: 2, message: paxos.Stalled{}}))
-	require.NoError(t, b.post(stateChecksum{}))
+	require.NoError(t, b.putFrame(2*base.MaxInboxBytes, frame))
+	require.NoError(t, b.post(taskFinished(func() {})))
 	items, err := b.takeAll(nil)
 	require.NoError(t, err)
 	require.Len(t, items, 2, "what this process says is never lost")

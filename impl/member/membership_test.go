@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/membership"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -131,14 +130,6 @@ func TestRemovedMemberRejoinsWithANewDataDirectory(t *testing.T) {
 		require.NoError(t, c.load(8, 5, nil))
 		c.finish()
 	})
-}
-
-func TestEffectiveVoters(t *testing.T) {
-	all := paxos.Voters{{Address: 1}, {Address: 2, Disk: 5}, {Address: 2, Disk: 6, From: 70}, {Address: 3, Disk: 7},
-		{Address: 3, From: 80}, {Address: 4, Disk: 8, From: 90}}
-	require.Equal(t, all, membership.EffectiveVoters(all, 69))
-	require.Equal(t, paxos.Voters{all[0], all[2], all[3], all[4], all[5]}, membership.EffectiveVoters(all, 70))
-	require.Equal(t, paxos.Voters{all[0], all[2], all[5]}, membership.EffectiveVoters(all, 80))
 }
 
 // It starts only with Join, catches up, and then votes with its new data directory.

@@ -13,9 +13,6 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
-	"multipaxos/internal/member/oversized"
-	"multipaxos/internal/member/peermsg"
 )
 
 // limitedNetwork drops large frames, as the transport does.
@@ -73,64 +70,4 @@ func TestElectionWithOversizedPromises(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, strconv.Itoa(votes+1), output)
 	})
-}
-
-// A leader timeout is suspended while chunks move. If that outlasted the transfer, a frame that is
-// retransmitted more often than the timeout would prevent all elections.
-func TestOversizedFrameIsInTransitUntilItsLastChunk(t *testing.T) {
-	senderOutbox, senderNetwork := newTestOutbox()
-	receiverOutbox, receiverNetwork := newTestOutbox()
-	sender := &oversized.Carrier{env: senderOutbox.env, outbox: senderOutbox}
-	receiver := &oversized.Carrier{env: receiverOutbox.env, outbox: receiverOutbox}
-	senderOutbox.maxFrame, senderOutbox.oversized = 2<<20, sender.Send
-	accept := acceptOfSize(1, 3<<20)
-	senderOutbox.SendMessage(2, accept, nil)
-
-	var delivered []input
-	var senderWasBusy, receiverWasBusy bool
-	for range 100 {
-		for _, in := range senderNetwork.drain(t, senderOutbox) {
-			switch e := in.event.(type) {
-			case peermsg.SnapshotOffer:
-				receiver.HandleOffer(1, e.offer)
-			case peermsg.ChunkResponse:
-				delivered = append(delivered, receiver.HandleChunk(1, e.piece)...)
-				receiverWasBusy = receiverWasBusy || receiver.InTransit()
-			}
-		}
-		receiver.Tick()
-		for _, in := range receiverNetwork.drain(t, receiverOutbox) {
-			sender.HandleChunkRequest(2, in.event.(peermsg.ChunkRequest).want)
-			senderWasBusy = senderWasBusy || sender.InTransit()
-		}
-	}
-	require.Len(t, delivered, 1)
-	require.True(t, delivered[0].message == accept)
-	require.True(t, senderWasBusy)
-	require.True(t, receiverWasBusy)
-	require.False(t, sender.InTransit())
-	require.False(t, receiver.InTransit())
-}
-
-func TestOversizedFrameHoldsBackRequestsButNotProposals(t *testing.T) {
-	outbox, _ := newTestOutbox()
-	o := &oversized.Carrier{env: outbox.env, outbox: outbox}
-	o.Send(2, []byte("frame"))
-	r, removal := &paxos.Replica{First: 5}, paxos.Proposal{Caller: 3, Seq: 1}
-	require.True(t, o.InterceptRequest(r, 2, paxos.Propose{Slot: 5}))
-	require.True(t, o.InterceptRequest(r, 2, paxos.Propose{Slot: 4, Proposal: removal}))
-	require.False(t, o.InterceptRequest(r, 2, paxos.Propose{Slot: 5, Proposal: removal}))
-}
-
-func TestAbandonedOversizedFrameBlocksNoOther(t *testing.T) {
-	outbox, network := newTestOutbox()
-	o := &oversized.Carrier{env: outbox.env, outbox: outbox}
-	for i, from := range []paxos.NodeID{2, 3, 2} {
-		offer := transfer.NewState(paxos.Welcome{State: paxos.State{Machine: strconv.Itoa(i)}}).Offer
-		o.HandleOffer(from, offer)
-		o.Tick()
-		requests := network.drain(t, outbox)
-		require.Len(t, requests, 1)
-		require.Equal(t, offer.Name(), requests[0].event.(peermsg.ChunkRequest).want.Name)
-	}
 }

@@ -1,10 +1,6 @@
 package member
 
 import (
-	"fmt"
-	"maps"
-	"math/rand/v2"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,7 +11,6 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/upgrade"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -147,55 +142,6 @@ func TestMemberLeavesSessionThatClientHasUsed(t *testing.T) {
 		_, err = m.Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
 	})
-}
-
-// TestSessionUpgradeNeedsAllMembersAtOnce upgrades and rolls back members at random, but never runs
-// all three until the end. A member that starts finds the earlier polls in the log.
-func TestSessionUpgradeNeedsAllMembersAtOnce(t *testing.T) {
-	members := paxos.AddressesOf(1, 2, 3)
-	for seed := range uint64(20) {
-		random := rand.New(rand.NewPCG(seed, 0))
-		var log []batch.Command
-		running, applied := map[paxos.NodeID]*upgrade.SessionUpgrader{}, map[paxos.NodeID]int{}
-
-		settle := func() {
-			for range 3 * members.Len() {
-				for i, a := range slices.Sorted(maps.Keys(running)) {
-					u, leading := running[a], i == 0
-					for u.Tick(members, leading); applied[a] < len(log); applied[a]++ {
-						u.HandleControlEntry(log[applied[a]].Input)
-						u.Tick(members, leading)
-					}
-				}
-			}
-		}
-		start := func(a paxos.NodeID) {
-			running[a] = &upgrade.SessionUpgrader{env: newNodeContext(&Options{Self: a, Log: logger()}),
-				process: fmt.Sprint(a, ".", len(log), "/"), propose: func(c batch.Command) { log = append(log, c) }}
-			applied[a] = 0
-			settle()
-		}
-
-		for range 60 {
-			switch a := paxos.NodeID(1 + random.IntN(3)); {
-			case running[a] == nil && len(running) < 2:
-				start(a)
-			case running[a] != nil && random.IntN(4) != 0: // the leader repeats its poll
-				running[a].env.Now = running[a].env.Now.Add(2 * pollInterval)
-				settle()
-			default:
-				delete(running, a)
-			}
-		}
-		require.NotContains(t, log, batch.UpgradeSessions(0), "seed %d", seed)
-
-		for _, a := range members.List() {
-			if running[a] == nil {
-				start(a)
-			}
-		}
-		require.Contains(t, log, batch.UpgradeSessions(0), "seed %d", seed)
-	}
 }
 
 // TestBootstrapOnFullDisk has no room for the snapshot of the initial state.

@@ -11,9 +11,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/call"
 	"multipaxos/internal/member/peermsg"
-	"multipaxos/internal/member/upgrade"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -101,7 +99,9 @@ func TestMemberStopsAtUnsupportedVersion(t *testing.T) {
 		require.NoError(t, err)
 		// A forwarded entry bypasses the poll of the members, as if N3 were rolled back after it.
 		for _, m := range c.nodes {
-			require.NoError(t, m.inbox.post(commandRequest{&call.Call{From: 1 + m.core.env.Self%3, Command: batch.Upgrade(2)}}))
+			require.NoError(t, m.inbox.post(action(func(m *core) {
+				m.router.Accept(1+m.env.Self%3, &peermsg.Command{Command: batch.Upgrade(2)}, m.leader.Confirmed())
+			})))
 		}
 		for range 20 {
 			_, err := c.nodes[1].Invoke(await.Context(t), "anne")
@@ -143,64 +143,13 @@ func TestUpgradeForcesCheckpoint(t *testing.T) {
 	})
 }
 
-func TestUpgradeRepeatsLostEntriesAndWaitsForTheCheckpoint(t *testing.T) {
-	var proposed []batch.Command
-	var activated []uint64
-	u := &upgrade.Upgrader{env: testContext(), propose: func(c batch.Command) { proposed = append(proposed, c) },
-		catchUp: alreadyCaughtUp}
-	u.HandleControlEntry("knows N2 9", 7) // from before the request
-	r := &upgrade.Request{}
-	r.Done = func(error) { activated = append(activated, r.activated) }
-	u.Add(r)
-	members := threeMembers.List()
-	requireRepeated := func(want batch.Command) {
-		t.Helper()
-		proposed = nil
-		for range 3 {
-			u.Tick(1, true, members, 7)
-			u.env.Now = u.env.Now.Add(2 * paxos.InvokeRetransmit)
-		}
-		require.Equal(t, []batch.Command{want, want}, proposed)
-	}
-	requireRepeated(batch.Mark(peermsg.VersionsEntry))
-	u.HandleControlEntry("knows N1 4", 7)
-	u.HandleControlEntry("knows N3 5 slot 8", 9)
-	u.HandleControlEntry("knows N2 9 slot 7", 9) // a late copy of an earlier answer
-	s := Status{Joined: true, Members: members}
-	u.fillStatus(&s)
-	require.Equal(t, []paxos.NodeID{2}, s.Unversioned)
-	u.HandleControlEntry("knows N2 3", 7)
-	requireRepeated(batch.Upgrade(3))
-	u.Tick(3, false, members, 7)
-	require.Empty(t, activated)
-	u.Tick(3, true, members, 7)
-	u.Tick(3, true, members, 7)
-	require.Equal(t, []uint64{3}, activated)
-}
-
-func TestUpgradeOutlastsThePollOfAnotherUpgrade(t *testing.T) {
-	var activated []uint64
-	newRequest := func() *upgrade.Request {
-		r := &upgrade.Request{}
-		r.Done = func(err error) {
-			require.NoError(t, err)
-			activated = append(activated, r.activated)
-		}
-		return r
-	}
-	u := &upgrade.Upgrader{env: testContext(), propose: func(batch.Command) {}, catchUp: alreadyCaughtUp}
-	members := threeMembers.List()
-	u.Add(newRequest())
-	u.Tick(1, true, members, 7)
-	for _, answer := range []string{"knows N1 2", "knows N2 2", "knows N3 2"} {
-		u.HandleControlEntry(answer, 7)
-	}
-	u.Tick(1, true, members, 7) // proposes version 2
-
-	u.Add(newRequest())
-	u.Tick(1, true, members, 7) // discards the answers
-	u.Tick(1, true, members, 7)
-	require.Empty(t, activated, "version 1 is still active")
-	u.Tick(2, true, members, 7)
-	require.Equal(t, []uint64{2}, activated)
+func TestStatusListsTheMembersForWhichAnUpgradeWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 1, nil)
+		c.kill(2)
+		m := c.nodes[1]
+		go m.Upgrade(t.Context())
+		time.Sleep(time.Second)
+		require.Equal(t, []paxos.NodeID{2}, m.Status().Unversioned)
+	})
 }

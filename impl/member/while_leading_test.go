@@ -91,14 +91,15 @@ func TestPeerWithHigherPromiseDoesNotCountForQuorum(t *testing.T) {
 		c := ledBy(t, 1, nil)
 		node := c.nodes[1]
 		require.NoError(t, node.Close())
-		n, p := node.core.node, node.core.peers
+		env, n, p := node.core.env, node.core.node, node.core.peers
 		respond := func(promised paxos.Ballot) time.Time {
-			p.env.Now = p.env.Now.Add(time.Second)
-			p.HandlePong(2, p.env.Now, peermsg.Pong{condition: &peermsg.Condition{Disk: n.Replica.Voters.DiskOf(2), Promised: promised}})
+			env.Now = env.Now.Add(time.Second)
+			p.HandleCondition(2, peermsg.PongCondition{Number: peermsg.UrgentPing | p.PingNumber(),
+				Condition: peermsg.Condition{Disk: n.Replica.Voters.DiskOf(2), Promised: promised}})
 			return p.LastQuorum(n)
 		}
 		supported := respond(n.Leader.BallotNum)
-		require.Equal(t, p.env.Now, supported)
+		require.Equal(t, env.Now, supported)
 		require.Equal(t, supported, respond(paxos.Ballot{N: n.Leader.BallotNum.N + 1, Leader: 3}))
 	})
 }

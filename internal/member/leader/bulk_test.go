@@ -1,20 +1,25 @@
-package member
+package leader
 
 import (
+	"math"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/leader"
+	"multipaxos/internal/member/membertest"
+	"multipaxos/internal/member/outbox"
 	"multipaxos/internal/member/peermsg"
+	"multipaxos/internal/member/peers"
 )
 
-// A bulkTest has the monitor of N1, and acts as its network.
+// A bulkTest has the monitor of N1, and acts as its links.
 type bulkTest struct {
-	*leader.BulkMonitor
-	*recordingNetwork
+	*BulkMonitor
+	outbox        *outbox.Outbox
+	network       membertest.Network
+	peers         *peers.Monitor
 	replica       paxos.Replica
 	down          bool
 	receivedBytes uint64
@@ -22,12 +27,18 @@ type bulkTest struct {
 
 func (b *bulkTest) Connected(paxos.NodeID) bool  { return !b.down }
 func (b *bulkTest) Received(paxos.NodeID) uint64 { return b.receivedBytes }
-func (b *bulkTest) suspended() bool              { return b.InTransit(b, &b.replica) }
+func (b *bulkTest) suspended() bool              { return b.InTransit(&b.replica) }
+
+// pong responds for N2 to a bulk ping.
+func (b *bulkTest) pong(number uint64) { b.peers.HandleLatency(2, peermsg.PongLatency{Number: number}) }
 
 func newBulkTest(t *testing.T, leader paxos.NodeID) *bulkTest {
-	o, network := newTestOutbox()
-	b := &bulkTest{bulkMonitor: &leader.BulkMonitor{env: o.env, outbox: o}, recordingNetwork: network}
-	b.replica.Leader, b.receivedBytes, o.network = leader, 1<<20, b
+	env := membertest.Env()
+	b := &bulkTest{replica: paxos.Replica{Leader: leader}, receivedBytes: 1 << 20}
+	b.outbox = outbox.New(env, outbox.Config{Network: &b.network, MaxFrame: math.MaxInt,
+		Suppressed: func(to paxos.NodeID) { b.peers.PingBulk(to) }})
+	b.peers = peers.NewMonitor(env, b.outbox, 1000)
+	b.BulkMonitor = NewBulkMonitor(env, b.outbox, b)
 	require.False(t, b.suspended())
 	return b
 }
@@ -50,9 +61,9 @@ func TestArrivingBytesSuspendTheTimeoutUpToALimit(t *testing.T) {
 func TestSendingSuspendsTheTimeoutOnlyForALiveLeader(t *testing.T) {
 	b := newBulkTest(t, 2)
 	b.ObserveMessage(2, paxos.Active{})
-	b.outbox.SendMessage(3, acceptOfSize(1, MaxCommand), nil)
+	b.outbox.SendMessage(3, membertest.AcceptOfSize(1, membertest.MaxCommand), nil)
 	require.False(t, b.suspended(), "that is not the leader")
-	b.outbox.SendMessage(2, acceptOfSize(1, MaxCommand), nil)
+	b.outbox.SendMessage(2, membertest.AcceptOfSize(1, membertest.MaxCommand), nil)
 	require.True(t, b.suspended())
 	b.down = true
 	require.False(t, b.suspended())
@@ -63,24 +74,22 @@ func TestSendingSuspendsTheTimeoutOnlyForALiveLeader(t *testing.T) {
 }
 
 func TestLargeMessageIsRepeatedOnceItIsKnownToBeLost(t *testing.T) {
-	for name, reveal := range map[string]func(b *bulkTest, m *core, seq uint64){
-		"pong":    func(_ *bulkTest, m *core, seq uint64) { m.handlePong(2, peermsg.Pong{number: seq}) },
-		"Stalled": func(b *bulkTest, _ *core, _ uint64) { b.ObserveMessage(2, paxos.Stalled{}) },
+	for name, reveal := range map[string]func(b *bulkTest, seq uint64){
+		"pong":    (*bulkTest).pong,
+		"Stalled": func(b *bulkTest, _ uint64) { b.ObserveMessage(2, paxos.Stalled{}) },
 	} {
 		b := newBulkTest(t, 1)
-		m := &core{outbox: b.outbox, pings: newTestMonitor(b.outbox).pings}
-		b.outbox.suppressed = m.pings.PingBulk
-		send := func() []input {
+		send := func() []peermsg.Part {
 			b.env.Now = b.env.Now.Add(time.Millisecond)
-			b.outbox.SendMessage(2, acceptOfSize(1, MaxCommand), nil)
-			return b.drain(t, b.outbox)
+			b.outbox.SendMessage(2, membertest.AcceptOfSize(1, membertest.MaxCommand), nil)
+			return b.network.Drain(t, b.outbox)
 		}
-		require.IsType(t, paxos.Accept{}, send()[0].message)
+		require.IsType(t, paxos.Accept{}, send()[0].Paxos)
 		require.True(t, b.suspended())
-		seq := send()[0].event.(peermsg.Ping).number
-		m.handlePong(2, peermsg.Pong{number: seq - 1})
+		seq := send()[0].Message.(peermsg.Ping).Number
+		b.pong(seq - 1)
 		require.Empty(t, send(), "neither a copy nor another ping")
-		reveal(b, m, seq)
-		require.IsType(t, paxos.Accept{}, send()[0].message, name)
+		reveal(b, seq)
+		require.IsType(t, paxos.Accept{}, send()[0].Paxos, name)
 	}
 }

@@ -1,6 +1,7 @@
-package member
+package peers
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -8,23 +9,22 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/membertest"
 	"multipaxos/internal/member/outbox"
 	"multipaxos/internal/member/peermsg"
-	"multipaxos/internal/member/peers"
-	"multipaxos/internal/member/router"
 )
 
-func newTestMonitor(o *outbox.Outbox) *peers.Monitor {
-	env := o.env
-	return &peers.Monitor{env: env, outbox: o, pings: &peers.Pinger{env: env, outbox: o, first: 1000}}
+func newTestMonitor() (*Monitor, *outbox.Outbox, *membertest.Network) {
+	env, network := membertest.Env(), &membertest.Network{}
+	o := outbox.New(env, outbox.Config{Network: network, MaxFrame: math.MaxInt})
+	return NewMonitor(env, o, 1000), o, network
 }
 
 func TestPeersAreProbedOnlyByTheLeaderOrOnRequest(t *testing.T) {
-	o, network := newTestOutbox()
-	p := newTestMonitor(o)
+	p, o, network := newTestMonitor()
 	probes := func(leading bool) int {
-		p.Tick(threeMembers, leading)
-		return len(network.drain(t, o))
+		p.Tick(membertest.ThreeMembers, leading)
+		return len(network.Drain(t, o))
 	}
 	require.Zero(t, probes(false))
 	require.Equal(t, 2, probes(true))
@@ -39,17 +39,16 @@ func TestPeersAreProbedOnlyByTheLeaderOrOnRequest(t *testing.T) {
 }
 
 func TestResponsesToProbesDateFromWhenTheProbeWasSent(t *testing.T) {
-	o, _ := newTestOutbox()
-	p := newTestMonitor(o)
-	m := &core{pings: p.pings, peers: p, router: &router.Router{}}
-	first, start := peermsg.UrgentPing|p.pings.Number(), p.env.Now
+	p, _, _ := newTestMonitor()
+	first, start := peermsg.UrgentPing|p.PingNumber(), p.env.Now
 	p.env.Now = start.Add(10)
-	second := peermsg.UrgentPing | p.pings.Number()
-	m.handlePong(2, peermsg.Pong{number: second, condition: &peermsg.Condition{CanLead: true}})
-	m.handlePong(2, peermsg.Pong{number: first, condition: &peermsg.Condition{}})
-	m.handlePong(3, peermsg.Pong{number: first})
+	second := peermsg.UrgentPing | p.PingNumber()
+	p.HandleCondition(2, peermsg.PongCondition{Number: second, Condition: peermsg.Condition{CanLead: true}})
+	p.HandleCondition(2, peermsg.PongCondition{Number: first})
+	p.HandleLatency(3, peermsg.PongLatency{Number: first})
 	for _, foreign := range []uint64{first - 1, second + 1} {
-		m.handlePong(4, peermsg.Pong{number: foreign})
+		p.HandleLatency(4, peermsg.PongLatency{Number: foreign})
+		require.False(t, p.HandleCondition(4, peermsg.PongCondition{Number: foreign}))
 	}
 	require.Equal(t, paxos.AddressesOf(2, 3), p.SuccessorsSince(start))
 	require.Equal(t, paxos.AddressesOf(2), p.SuccessorsSince(start.Add(1)))
@@ -64,16 +63,18 @@ func TestResponsesToProbesDateFromWhenTheProbeWasSent(t *testing.T) {
 }
 
 func TestLastQuorumIsTheLatestTimeOfAMajority(t *testing.T) {
-	node, p := testNode(), &peers.Monitor{env: testContext()}
-	elect(t, node)
-	start := p.env.Now
+	p, _, _ := newTestMonitor()
+	node := membertest.Node()
+	membertest.Elect(t, node)
+	first, start := peermsg.UrgentPing|p.PingNumber(), p.env.Now
 	p.env.Now = start.Add(100)
 	for _, test := range []struct {
 		from     paxos.NodeID
 		disk     paxos.DiskID
 		at, want time.Duration
 	}{{2, 2, 10, 10}, {3, 3, 20, 20}, {2, 9, 30, 20}, {2, 2, 40, 40}} {
-		p.HandlePong(test.from, start.Add(test.at), peermsg.Pong{condition: &peermsg.Condition{Disk: test.disk}})
+		p.HandleCondition(test.from,
+			peermsg.PongCondition{Number: first + uint64(test.at), Condition: peermsg.Condition{Disk: test.disk}})
 		require.Equal(t, start.Add(test.want), p.LastQuorum(node), test)
 	}
 }

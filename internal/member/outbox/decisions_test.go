@@ -1,4 +1,4 @@
-package member
+package outbox
 
 import (
 	"strings"
@@ -9,7 +9,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/outbox"
+	"multipaxos/internal/member/membertest"
 	"multipaxos/internal/member/peermsg"
 )
 
@@ -31,16 +31,19 @@ func TestAbbreviatedDecisions(t *testing.T) {
 		"another leader had a different proposal decided")
 	require.False(t, o.abbreviateDecision(3, decision, acceptor), "N3 was not sent the Accept")
 	o.sendAccept(2, accept)
-	network.drain(t, o)
+	network.Drain(t, o)
 	require.True(t, o.abbreviateDecision(2, decision, acceptor))
 	require.False(t, o.abbreviateDecision(2, decision, acceptor), "a peer that asks again lacks the vote")
-	require.Equal(t, []input{{from: 1, event: peermsg.VoteDecided{peermsg.VoteDecided{5, ballot}}}}, network.drain(t, o))
+	id := peermsg.VoteDecided{Slot: 5, Ballot: ballot}
+	require.Equal(t, []peermsg.Part{{From: 1, Message: id}}, network.Drain(t, o))
 
-	for _, id := range []peermsg.VoteDecided{{5, later}, {5, paxos.Ballot{N: 1, Leader: 2}}, {6, ballot}} {
-		_, ok := outbox.ExpandDecision(acceptor, id)
+	for _, id := range []peermsg.VoteDecided{
+		{Slot: 5, Ballot: later}, {Slot: 5, Ballot: paxos.Ballot{N: 1, Leader: 2}}, {Slot: 6, Ballot: ballot},
+	} {
+		_, ok := ExpandDecision(acceptor, id)
 		require.False(t, ok, "%v", id)
 	}
-	got, ok := outbox.ExpandDecision(acceptor, peermsg.VoteDecided{5, ballot})
+	got, ok := ExpandDecision(acceptor, id)
 	require.True(t, ok)
 	require.Equal(t, decision, got)
 }
@@ -57,9 +60,9 @@ func TestAbbreviatedDecisionFollowsItsAccept(t *testing.T) {
 		o.Flush()
 		o.SendMessage(2, paxos.Decision{Slot: 5, Proposal: vote.Proposal}, acceptor)
 		o.Flush()
-		frames := network.urgent
+		frames := network.Urgent
 		if bulk {
-			frames = network.bulk
+			frames = network.Bulk
 		}
 		require.Len(t, frames, 2, "proposal of %d bytes", size)
 		require.Less(t, len(frames[1]), 16)
@@ -70,19 +73,19 @@ func TestTrackedAcceptsAreBoundedAndDistinct(t *testing.T) {
 	o, _ := newTestOutbox()
 	for slot := range paxos.Slot(maxTrackedAccepts + 1) {
 		for range 2 {
-			o.sendAccept(2, acceptOfSize(1+slot, base.SmallMessage+1))
+			o.sendAccept(2, membertest.AcceptOfSize(1+slot, base.SmallMessage+1))
 		}
 		require.Len(t, o.peers[2].accepts, min(int(slot+1), maxTrackedAccepts))
 	}
-	require.EqualValues(t, 2, o.peers[2].accepts[0].Slot)
+	require.EqualValues(t, 2, o.peers[2].accepts[0].vote.Slot)
 }
 
 func TestDecisionSharesItsCommandOnlyWithAnEqualVote(t *testing.T) {
-	vote, acceptor := acceptOfSize(5, 100).Proposal, &paxos.Acceptor{}
+	vote, acceptor := membertest.AcceptOfSize(5, 100).Proposal, &paxos.Acceptor{}
 	acceptor.Accepted.Put(5, paxos.Vote{Proposal: vote})
 	for _, size := range []int{100, 101} {
-		d := paxos.Decision{Slot: 5, Proposal: acceptOfSize(5, size).Proposal}
-		got := outbox.InternDecision(acceptor, d).(paxos.Decision)
+		d := paxos.Decision{Slot: 5, Proposal: membertest.AcceptOfSize(5, size).Proposal}
+		got := InternDecision(acceptor, d).(paxos.Decision)
 		require.Equal(t, d, got)
 		require.Equal(t, size == 100, unsafe.StringData(got.Proposal.Input) == unsafe.StringData(vote.Input))
 	}

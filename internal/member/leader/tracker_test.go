@@ -1,56 +1,39 @@
-package member
+package leader
 
 import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/leader"
+	"multipaxos/internal/member/membertest"
 	"multipaxos/internal/member/peers"
 )
 
-// testNode returns N1 of a cluster of three, in which each member's disk has its number.
-func testNode() *paxos.Node {
-	config := &paxos.Config{Members: threeMembers.List(), NewMachine: newLedger}
-	voters := paxos.Voters{{Address: 1, Disk: 1}, {Address: 2, Disk: 2}, {Address: 3, Disk: 3}}
-	return paxos.NewNode(config, 1, paxos.Durable{Disk: 1, Slot: 1, First: 1,
-		State: paxos.State{Machine: newLedger().Snapshot(), Voters: voters}}, false, &paxos.Out{})
-}
-
-func deliver(t *testing.T, node *paxos.Node, from paxos.NodeID, m paxos.Message) {
-	require.NoError(t, node.Receive(paxos.Envelope{From: from, To: 1, Message: m}, &paxos.Out{}))
-}
-
-// elect makes a testNode the leader.
-func elect(t *testing.T, node *paxos.Node) {
-	node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}, &paxos.Out{})
-	ballot := node.Leader.BallotNum
-	deliver(t, node, 1, paxos.Prepare{BallotNum: ballot, Slot: 1})
-	deliver(t, node, 1, paxos.Promise{BallotNum: ballot, Disk: 1})
-	deliver(t, node, 2, paxos.Promise{BallotNum: ballot, Disk: 2})
-	node.Replica.Leader = 1
-	require.True(t, base.IsLeading(node))
+// newTestTracker returns the Tracker of a node whose probes nobody has answered.
+func newTestTracker() *Tracker {
+	env := membertest.Env()
+	return NewTracker(env, peers.NewMonitor(env, nil, 0).LastQuorum)
 }
 
 // A slow election ends long after its first promises, which therefore prove no recent contact.
 func TestEvidenceOfAnElectionDatesFromItsStart(t *testing.T) {
-	node, out := testNode(), paxos.Out{}
-	env := testContext()
-	tracker := &leader.Tracker{env: env, peers: &peers.Monitor{env: env}}
+	node, out := membertest.Node(), paxos.Out{}
+	tracker := newTestTracker()
 	receive := func(from paxos.NodeID, m paxos.Message) {
-		deliver(t, node, from, m)
+		membertest.Deliver(t, node, from, m)
 		tracker.CheckQuorum(node, true)
 	}
 
 	require.True(t, node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}, &out))
-	began, ballot := env.Now, node.Leader.BallotNum
+	began, ballot := tracker.env.Now, node.Leader.BallotNum
 	receive(1, paxos.Prepare{BallotNum: ballot, Slot: 1})
 	receive(2, paxos.Promise{BallotNum: ballot, Disk: 2})
-	env.Now = began.Add(paxos.LeaderTimeout)
+	tracker.env.Now = began.Add(paxos.LeaderTimeout)
 	receive(1, paxos.Promise{BallotNum: ballot, Disk: 1})
 	require.True(t, tracker.Leads())
 	require.Equal(t, began.Add(base.ContactTimeout), tracker.leadsUntil)
@@ -59,12 +42,11 @@ func TestEvidenceOfAnElectionDatesFromItsStart(t *testing.T) {
 // The node's own Acceptor ignores a Prepare for a slot that has been executed meanwhile. In an idle
 // cluster no Accept follows, so its ballot stays below the leader's.
 func TestLeaderThatWonWithoutItsOwnPromiseLeads(t *testing.T) {
-	node, env := testNode(), testContext()
-	tracker := &leader.Tracker{env: env, peers: &peers.Monitor{env: env}}
+	node, tracker := membertest.Node(), newTestTracker()
 	require.True(t, node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}, &paxos.Out{}))
 	ballot := node.Leader.BallotNum
-	deliver(t, node, 2, paxos.Promise{BallotNum: ballot, Disk: 2})
-	deliver(t, node, 3, paxos.Promise{BallotNum: ballot, Disk: 3})
+	membertest.Deliver(t, node, 2, paxos.Promise{BallotNum: ballot, Disk: 2})
+	membertest.Deliver(t, node, 3, paxos.Promise{BallotNum: ballot, Disk: 3})
 	tracker.CheckQuorum(node, true)
 	require.True(t, tracker.Leads())
 
@@ -74,22 +56,23 @@ func TestLeaderThatWonWithoutItsOwnPromiseLeads(t *testing.T) {
 }
 
 func TestLossOfTheLeaderNamesItsCause(t *testing.T) {
-	tracker := &leader.Tracker{env: testContext(), confirmed: 1}
+	tracker := newTestTracker()
+	tracker.confirmed = 1
 	require.Equal(t, "no contact with a majority", tracker.describeLoss())
 	tracker.confirmed = 2
 	require.Equal(t, "no heartbeat from N2", tracker.describeLoss())
 }
 
-func hearHeartbeat(t *testing.T, tracker *leader.Tracker, node *paxos.Node, b paxos.Ballot) {
+func hearHeartbeat(t *testing.T, tracker *Tracker, node *paxos.Node, b paxos.Ballot) {
 	m := paxos.Active{BallotNum: b, Slot: node.Replica.Slot}
-	deliver(t, node, b.Leader, m)
+	membertest.Deliver(t, node, b.Leader, m)
 	tracker.ObserveMessage(node, b.Leader, m)
 	tracker.CheckQuorum(node, true)
 }
 
 func TestLeaderChangesAndLossesAreCountedAndLoggedOnce(t *testing.T) {
 	var log strings.Builder
-	node, tracker := testNode(), &leader.Tracker{env: testContext()}
+	node, tracker := membertest.Node(), newTestTracker()
 	tracker.env.Log = slog.New(slog.NewTextHandler(&log, nil))
 	for i, leader := range []paxos.NodeID{2, 2, 3} {
 		for range 2 {
@@ -102,18 +85,18 @@ func TestLeaderChangesAndLossesAreCountedAndLoggedOnce(t *testing.T) {
 			require.Equal(t, want, tracker.Confirmed())
 		}
 	}
-	require.EqualValues(t, 1, tracker.changes)
+	require.EqualValues(t, 1, tracker.Stats().Changes)
 	require.Equal(t, 3, strings.Count(log.String(), "leader changed"))
 	require.Equal(t, 3, strings.Count(log.String(), "no leader"))
 }
 
 func TestCommandsAreResentWhenAPresumedLeaderBeginsToLead(t *testing.T) {
-	node, tracker := testNode(), &leader.Tracker{env: testContext()}
+	node, tracker := membertest.Node(), newTestTracker()
 	node.Replica.Leader = 2
 	tracker.ObserveTimeout(node.Replica)
 	require.True(t, tracker.Update(node))
 	require.False(t, tracker.Update(node))
-	deliver(t, node, 2, paxos.Prepare{BallotNum: paxos.Ballot{N: 1, Leader: 2}, Slot: 1})
+	membertest.Deliver(t, node, 2, paxos.Prepare{BallotNum: paxos.Ballot{N: 1, Leader: 2}, Slot: 1})
 	require.True(t, tracker.Update(node))
 	require.False(t, tracker.Update(node))
 
@@ -127,11 +110,30 @@ func TestCommandsAreResentWhenAPresumedLeaderBeginsToLead(t *testing.T) {
 }
 
 func TestMemberIsCaughtUpIfNobodyHasLedForAWhile(t *testing.T) {
-	node, tracker := testNode(), &leader.Tracker{env: testContext()}
+	node, tracker := membertest.Node(), newTestTracker()
 	require.False(t, tracker.IsCaughtUp())
 	for _, want := range []bool{false, false, true} {
 		tracker.CheckQuorum(node, true)
 		require.Equal(t, want, tracker.IsCaughtUp())
 		tracker.env.Now = tracker.env.Now.Add(base.ContactTimeout)
 	}
+}
+
+func TestLagIsTheTimeToReachAHeartbeatsSlot(t *testing.T) {
+	var l lagTracker
+	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }
+	const limit = 5 * time.Second
+	l.observeHeartbeat(at(0), 10)
+	require.False(t, l.isSmall(at(0), limit), "nothing is measured yet")
+	l.observeHeartbeat(at(4), 20)
+	l.observeApplied(at(5), 10)
+	require.False(t, l.isSmall(at(5), limit))
+	l.observeHeartbeat(at(6), 30)
+	l.observeApplied(at(7), 29)
+	require.False(t, l.isSmall(at(7), limit))
+	l.observeApplied(at(8), 30)
+	require.True(t, l.isSmall(at(100), limit))
+	l.observeHeartbeat(at(100), 40)
+	require.True(t, l.isSmall(at(104), limit))
+	require.False(t, l.isSmall(at(105), limit))
 }

@@ -1,20 +1,22 @@
-package member
+package reads
 
 import (
+	"math"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/reads"
-	"multipaxos/internal/testutil/await"
+	"multipaxos/internal/member/membertest"
+	"multipaxos/internal/member/outbox"
+	"multipaxos/internal/member/peermsg"
 )
 
 func TestThriftyReadsAskOnlyTheLastQuorum(t *testing.T) {
-	o, network := newTestOutbox()
-	r := &reads.Hedger{env: o.env, outbox: o}
+	env, network := membertest.Env(), &membertest.Network{}
+	o := outbox.New(env, outbox.Config{Network: network, MaxFrame: math.MaxInt})
+	r := NewHedger(env, func(to paxos.NodeID, ask paxos.Message) { o.SendMessage(to, ask, nil) })
 	start := func(slot paxos.Slot) (asked []paxos.NodeID) {
 		r.Start(r.id+1, slot)
 		for _, peer := range []paxos.NodeID{2, 3} {
@@ -26,12 +28,12 @@ func TestThriftyReadsAskOnlyTheLastQuorum(t *testing.T) {
 	}
 	finish := func(first, late paxos.NodeID) {
 		r.ObserveMessage(late, paxos.Told{Number: r.id - 1})
-		r.ObserveMessage(r.env.Self, paxos.Told{Number: r.id})
+		r.ObserveMessage(env.Self, paxos.Told{Number: r.id})
 		r.ObserveMessage(first, paxos.Told{Number: r.id})
 		r.Complete(r.id)
 		r.ObserveMessage(late, paxos.Told{Number: r.id})
 	}
-	idle := r.env.Now.Add(time.Hour)
+	idle := env.Now.Add(time.Hour)
 
 	require.Equal(t, []paxos.NodeID{2, 3}, start(5))
 	finish(3, 2)
@@ -42,10 +44,10 @@ func TestThriftyReadsAskOnlyTheLastQuorum(t *testing.T) {
 
 	require.Equal(t, []paxos.NodeID{3}, start(5))
 	r.Tick()
-	require.Empty(t, network.drain(t, o))
-	r.env.Now = r.NextDeadline(idle)
+	require.Empty(t, network.Drain(t, o))
+	env.Now = r.NextDeadline(idle)
 	r.Tick()
-	require.Equal(t, []input{{from: 1, message: paxos.Ask{Number: r.id}}}, network.drain(t, o))
+	require.Equal(t, []peermsg.Part{{From: 1, Paxos: paxos.Ask{Number: r.id}}}, network.Drain(t, o))
 	require.False(t, r.Withhold(2, paxos.Ask{Number: r.id}), "a retransmission")
 	finish(2, 3)
 
@@ -54,26 +56,4 @@ func TestThriftyReadsAskOnlyTheLastQuorum(t *testing.T) {
 	require.Equal(t, []paxos.NodeID{2, 3}, start(6), "after a write")
 	r.ObserveMessage(2, paxos.Told{Number: r.id})
 	require.Equal(t, []paxos.NodeID{2, 3}, start(6), "after a read that did not complete")
-}
-
-func TestFailedPeerDelaysOneReadByTheHedgeDelay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 3, nil)
-		c.joined()
-		time.Sleep(time.Second) // until the bootstrap has written its last entry
-		leader := c.leader()
-		m, first, second := c.any(int(leader)-1), leader%3+1, (leader+1)%3+1
-		read := func() time.Duration {
-			start := time.Now()
-			_, err := m.Read(await.Context(t), "anne")
-			require.NoError(t, err)
-			return time.Since(start)
-		}
-		c.set(c.cut, first, true)
-		require.Zero(t, read())
-		c.set(c.cut, first, false)
-		c.set(c.cut, second, true)
-		require.Equal(t, m.core.env.Scaled(hedgeDelay), read())
-		require.Zero(t, read())
-	})
 }

@@ -1,10 +1,10 @@
-package member
+package router
 
 import (
-	"context"
+	"errors"
+	"math"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -12,65 +12,28 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
 	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/membertest"
+	"multipaxos/internal/member/outbox"
 	"multipaxos/internal/member/peermsg"
-	"multipaxos/internal/member/router"
-	"multipaxos/internal/testutil/await"
+	"multipaxos/internal/member/peers"
+	"multipaxos/internal/member/reads"
 )
-
-// Other clients open so many sessions that the cluster evicts the member's own.
-func TestCommandWaitsForANewSessionAfterEviction(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newCluster(t, 1, nil).start(1)
-		_, err := m.Invoke(await.Context(t), "anne")
-		require.NoError(t, err)
-		var inputs []input
-		for range 2 * batch.MaxSessions {
-			inputs = append(inputs, input{event: commandRequest{&call.Call{Internal: true}}})
-		}
-		wait := make(chan call.Response, 1)
-		inputs = append(inputs, input{event: commandRequest{
-			&call.Call{Command: batch.Command{Input: "ben"}, MemberSession: true, Done: wait}}})
-		require.NoError(t, m.inbox.put(0, inputs...))
-		r := await.Receive(t, "a response", wait)
-		m.wakeups.done()
-		output, err := r.Result()
-		require.NoError(t, err)
-		require.Equal(t, "1", output, "of the only command of its line")
-	})
-}
-
-// The client has no deadline, so only the member can end its wait.
-func TestFailedFsyncFailsPendingCalls(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 1, nil)
-		m := c.start(1)
-		_, err := m.Invoke(await.Context(t), "anne")
-		require.NoError(t, err)
-		c.disks[1].set(func() { c.disks[1].full = true })
-		ended := make(chan error, 1)
-		go func() {
-			_, err := m.Invoke(context.Background(), "anne")
-			ended <- err
-		}()
-		err = await.Receive(t, "the call to return", ended)
-		require.ErrorIs(t, err, ErrDisk)
-		require.ErrorIs(t, err, ErrUnknown)
-	})
-}
 
 // A routerTest has the router of N1.
 type routerTest struct {
-	*router.Router
-	network   *recordingNetwork
+	*Router
+	outbox    *outbox.Outbox
+	network   membertest.Network
 	delivered []call.Response
 }
 
 func newRouterTest(leader paxos.NodeID, session uint64) *routerTest {
-	o, network := newTestOutbox()
-	r := &routerTest{network: network}
-	deliver := func(_ *call.Call, response call.Response) { r.delivered = append(r.delivered, response) }
-	r.router = &router.Router{env: o.env, outbox: o, peers: newTestMonitor(o),
-		responses: &call.ResponseQueue{deliver: deliver}, nextID: 100}
+	env, r := membertest.Env(), &routerTest{}
+	r.outbox = outbox.New(env, outbox.Config{Network: &r.network, MaxFrame: math.MaxInt})
+	responses := call.NewResponseQueue(func(_ *call.Call, response call.Response) {
+		r.delivered = append(r.delivered, response)
+	})
+	r.Router = New(env, r.outbox, peers.NewMonitor(env, r.outbox, 1000), responses, 99)
 	r.session = session
 	r.Redirect(leader)
 	return r
@@ -91,9 +54,9 @@ func (r *routerTest) batch() (commands []batch.Command) {
 
 func (r *routerTest) forward(t *testing.T) (commands []batch.Command) {
 	r.ForwardQueued()
-	for _, in := range r.network.drain(t, r.outbox) {
-		if e, ok := in.event.(commandRequest); ok {
-			commands = append(commands, e.call.Command)
+	for _, part := range r.network.Drain(t, r.outbox) {
+		if m, ok := part.Message.(*peermsg.Command); ok {
+			commands = append(commands, m.Command)
 		}
 	}
 	return commands
@@ -105,7 +68,7 @@ func TestCommandsKeepTheirKeyWhenSentAgain(t *testing.T) {
 	r.Cancel(canceled)
 	require.Equal(t, []batch.Command{{Session: 5, Seq: 100, Low: 100, Input: "a"},
 		{Session: 5, Seq: 101, Low: 100, Input: "b"}}, r.forward(t))
-	r.HandleResponse(peermsg.Response{id: first.ID})
+	r.HandleResponse(&peermsg.Response{ID: first.ID})
 	r.EnsureSession(func(uint64) bool { return true })
 	r.Redirect(3)
 	require.Equal(t, []batch.Command{{Session: 5, Seq: 101, Low: 101, Input: "b"}, batch.OpenMemberSession()},
@@ -145,24 +108,25 @@ func TestCanceledCommandsAreReleasedAndSwept(t *testing.T) {
 }
 
 func TestPendingCallsAreLimitedInNumberAndSize(t *testing.T) {
-	for size, limit := range map[int]int{1: maxCalls, MaxCommand: maxPendingBytes / MaxCommand} {
-		r, q, input := newRouterTest(1, 5), newReadQueueTest(t), strings.Repeat("x", size)
+	queue := membertest.Env().Limits.Queue
+	for size, limit := range map[int]int{1: queue.Calls, membertest.MaxCommand: queue.Bytes / membertest.MaxCommand} {
+		r, q, input := newRouterTest(1, 5), reads.NewQueue(membertest.Env(), 0), strings.Repeat("x", size)
 		for range limit {
 			r.invoke(input)
-			q.add(input, 0)
+			require.NoError(t, q.AddQuery(&call.Call{Command: batch.Command{Input: input}, Query: true}))
 		}
 		r.invoke(input)
 		r.responses.Flush()
-		require.Equal(t, []call.Response{{Err: ErrBusy}}, r.delivered)
-		require.Equal(t, ErrBusy, q.AddQuery(&call.Call{Command: batch.Command{Input: input}}))
+		require.Equal(t, []call.Response{{Err: base.ErrBusy}}, r.delivered)
+		require.Equal(t, base.ErrBusy, q.AddQuery(&call.Call{Command: batch.Command{Input: input}}))
 		r.SubmitInternal(batch.Mark("a"))
-		require.Equal(t, limit+1, r.PendingCalls(), "clients do not crowd out the member's own")
+		require.Equal(t, limit+1, r.Stats().Pending.Calls, "clients do not crowd out the member's own")
 	}
 }
 
 func TestLargeCommandIsSentAgainToANewLeader(t *testing.T) {
 	r := newRouterTest(2, 5)
-	r.invoke(strings.Repeat("x", MaxCommand))
+	r.invoke(strings.Repeat("x", membertest.MaxCommand))
 	for range 2 {
 		require.Len(t, r.forward(t), 1)
 		r.Redirect(2)
@@ -177,7 +141,7 @@ func TestOneWaitingCommandDoesNotMakeTheMemberBusy(t *testing.T) {
 		r.Cancel(r.invoke("b"))
 	}
 	r.invoke("c")
-	require.True(t, r.responses.IsEmpty())
+	require.Zero(t, r.responses.Len())
 	require.Empty(t, r.batch(), "the session would reject it")
 
 	r.Complete(oldest, batch.Answer{})
@@ -201,19 +165,19 @@ func TestFailedMemberRespondsOnceAndWithoutUnsyncedResults(t *testing.T) {
 	r.invoke("b")
 	r.SubmitInternal(batch.Mark("c"))
 	r.Complete(completed, batch.Answer{Output: "1"})
-	r.responses.Add(busy, call.Response{Err: ErrBusy})
-	r.responses.FailAll(ErrDisk)
-	r.FailAll(ErrDisk)
-	r.responses.SendNow(busy, call.Response{Err: ErrDisk})
-	failed := call.Response{Err: base.OutcomeUnknown(ErrDisk)}
-	require.Equal(t, []call.Response{failed, {Err: ErrBusy}, failed}, r.delivered)
+	r.responses.Add(busy, call.Response{Err: base.ErrBusy})
+	r.responses.FailAll(base.ErrDisk)
+	r.FailAll(base.ErrDisk)
+	r.responses.SendNow(busy, call.Response{Err: base.ErrDisk})
+	failed := call.Response{Err: base.OutcomeUnknown(base.ErrDisk)}
+	require.Equal(t, []call.Response{failed, {Err: base.ErrBusy}, failed}, r.delivered)
 }
 
 // A quarantine fails all commands, and may be lifted later.
 func TestSessionIsRequestedAgainAfterFailure(t *testing.T) {
 	r := newRouterTest(1, 0)
 	r.EnsureSession(nil)
-	r.FailAll(ErrDiffers)
+	r.FailAll(errors.New("quarantined"))
 	require.False(t, r.HasQueued())
 
 	r.EnsureSession(nil)

@@ -1,0 +1,56 @@
+package member
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
+	"multipaxos/impl/wire"
+	"multipaxos/internal/member/peermsg"
+)
+
+func frameOf(part []byte) []byte { return append(peermsg.AppendHeader(nil, peermsg.Version), part...) }
+
+func TestInvalidFramesAreLoggedAndIgnored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log shared
+		c := ledBy(t, 1, func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
+		s := transfer.NewState(paxos.Welcome{Slot: 1000, State: paxos.State{Machine: "text",
+			Voters: c.nodes[1].Status().Voters}})
+		empty, whole := s.Offer, transfer.Want{Name: s.Offer.Name()}
+		empty.Size = 0
+		short := peermsg.Chunk{Piece: transfer.Piece{Want: whole, Text: "tex"}}.Append(nil)
+		corrupt := peermsg.Chunk{Piece: transfer.Piece{Want: whole, Text: "test"}}.Append(nil)
+		offer := peermsg.SnapshotOffer{Offer: s.Offer}.Append(nil)
+		invalid := peermsg.Command{Command: batch.Command{Session: 1, Seq: 1, Low: 2}}
+		for _, test := range []struct {
+			frame []byte
+			want  string
+		}{
+			{[]byte{peermsg.Version + 1}, "unsupported frame version"},
+			{frameOf(invalid.Append(nil)), "frame rejected"},
+			{frameOf(wire.AppendMessage([]byte{offer[0]}, paxos.Stalled{})), "Stalled instead of a Welcome"},
+			{frameOf(wire.AppendMessage(nil, paxos.Accept{})), "message rejected"},
+			{frameOf(peermsg.SnapshotOffer{Offer: empty}.Append(nil)), "has 0 bytes"},
+			{frameOf(offer), ""}, // valid, so that chunks are expected
+			{frameOf(short), "got 3 bytes, want 4"},
+			{frameOf(corrupt), "snapshot of slot 1000 is corrupt"},
+		} {
+			before := len(log.String())
+			c.receive[1](2, test.frame)
+			synctest.Wait()
+			require.Contains(t, log.String()[before:], test.want)
+		}
+		before := len(log.String())
+		c.receive[1](2, []byte{peermsg.Version + 1})
+		synctest.Wait()
+		require.Empty(t, log.String()[before:], "a warning is not repeated within a minute")
+		require.Equal(t, "1", c.invoke(1, "anne"))
+		c.finish()
+	})
+}

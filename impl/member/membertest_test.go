@@ -1,0 +1,14 @@
+package member
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/member/membertest"
+)
+
+func TestComponentsAreTestedWithTheRealLimits(t *testing.T) {
+	require.Equal(t, defaultLimits, membertest.Env().Limits)
+	require.Equal(t, MaxCommand, membertest.MaxCommand)
+}

@@ -1,0 +1,195 @@
+package leadership
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/leader"
+	"multipaxos/internal/member/membertest"
+	"multipaxos/internal/member/outbox"
+	"multipaxos/internal/member/peermsg"
+	"multipaxos/internal/member/peers"
+	"multipaxos/internal/member/proposer"
+	"multipaxos/internal/member/reads"
+)
+
+// A transferTest has the Transferer of N1, and the components that it needs.
+type transferTest struct {
+	*Transferer
+	t         *testing.T
+	node      *paxos.Node
+	outbox    *outbox.Outbox
+	network   membertest.Network
+	proposer  *proposer.Proposer
+	own       peermsg.Condition
+	roundTrip time.Duration // of the probes to which hear responds
+	campaigns int
+	results   []error // holds the result of each finished request
+}
+
+// newTransferTest returns the test for a cluster with the given leader.
+func newTransferTest(t *testing.T, leaderID paxos.NodeID) *transferTest {
+	env := membertest.Env()
+	a := &transferTest{t: t, node: membertest.Node(), proposer: proposer.New(env, 1, 0)}
+	a.own.CanLead = true
+	a.outbox = outbox.New(env, outbox.Config{Network: &a.network, MaxFrame: math.MaxInt})
+	monitor := peers.NewMonitor(env, a.outbox, 1000)
+	a.Transferer = NewTransferer(env, Config{
+		Outbox:   a.outbox,
+		Latency:  NewLatencyTracker(env, monitor.Health),
+		Leader:   leader.NewTracker(env, func(*paxos.Node) time.Time { return env.Now }),
+		Peers:    monitor,
+		Pause:    a.proposer.PauseDuring,
+		CatchUp:  func(*reads.Barrier) bool { return true },
+		Campaign: func() { a.campaigns++ },
+		Local:    func() peermsg.Condition { return a.own },
+	})
+
+	// The monitor accepts no response to a probe from before its first one.
+	monitor.PingNumber()
+	env.Now = env.Now.Add(paxos.LeaderTimeout)
+
+	if leaderID == 1 {
+		membertest.Elect(t, a.node)
+	}
+	a.follow(leaderID)
+	return a
+}
+
+func (a *transferTest) done(err error) { a.results = append(a.results, err) }
+
+// follow gives the node fresh evidence that a member leads.
+func (a *transferTest) follow(id paxos.NodeID) {
+	a.node.Replica.Leader = id
+	a.leader.ObserveMessage(a.node, id, paxos.Active{BallotNum: paxos.Ballot{N: 9, Leader: id}})
+	a.leader.CheckQuorum(a.node, id == 1)
+	require.Equal(a.t, id, a.leader.Confirmed())
+}
+
+// probeSent returns the number of a probe that was sent some time ago.
+func (a *transferTest) probeSent(ago time.Duration) uint64 {
+	return peermsg.UrgentPing | (a.peers.PingNumber() - uint64(ago))
+}
+
+// hear records a peer's response to a probe.
+func (a *transferTest) hear(from paxos.NodeID, c peermsg.Condition) {
+	c.Disk = paxos.DiskID(from)
+	pong := peermsg.PongCondition{Number: a.probeSent(a.roundTrip), Condition: c}
+	require.True(a.t, a.peers.HandleCondition(from, pong))
+}
+
+// after runs a turn after d, and returns the targets of the lead requests that it sends.
+func (a *transferTest) after(d time.Duration) (targets []paxos.NodeID) {
+	a.env.Now = a.env.Now.Add(d)
+	a.follow(a.node.Replica.Leader)
+	a.Tick(a.node)
+	for _, part := range a.network.Drain(a.t, a.outbox) {
+		if r, ok := part.Message.(peermsg.LeadRequest); ok {
+			targets = append(targets, r.Target)
+		}
+	}
+	return targets
+}
+
+func TestLeaderDrainsItsProposalsBeforeItAsksTheTarget(t *testing.T) {
+	const rtt = 160 * time.Millisecond
+	a := newTransferTest(t, 1)
+	a.roundTrip = rtt
+	a.Add(&Request{Target: 2, Done: a.done})
+	a.hear(2, peermsg.Condition{})
+	require.Empty(t, a.after(0))
+	require.True(t, a.proposer.CanPropose(), "the target is catching up")
+	require.Contains(t, a.requests[0].Obstacle(), "catching up")
+
+	a.hear(2, peermsg.Condition{CanLead: true})
+	require.Empty(t, a.after(0))
+	require.Equal(t, a.env.Now.Add(rtt), a.NextDeadline(a.env.Now.Add(time.Hour)))
+	var paused, asked []int
+	for i := range 8 {
+		if !a.proposer.CanPropose() {
+			paused = append(paused, i)
+		}
+		if len(a.after(rtt/2)) > 0 {
+			asked = append(asked, i+1)
+		}
+	}
+	require.Equal(t, []int{0, 1, 3, 4, 5}, paused, "in half round trips")
+	require.Equal(t, []int{2}, asked)
+	require.Equal(t, []paxos.NodeID{2}, a.after(paxos.LeaderTimeout))
+	a.follow(2)
+	a.after(0)
+	require.Equal(t, []error{nil}, a.results)
+}
+
+func TestFollowerAsksTheLeaderFirstAndThenTheTarget(t *testing.T) {
+	a := newTransferTest(t, 2)
+	a.Add(&Request{Target: 1, Done: a.done})
+	require.Equal(t, []paxos.NodeID{1}, a.after(0))
+	a.after(paxos.LeaderTimeout - 1)
+	require.Zero(t, a.campaigns)
+	a.after(1)
+	a.HandleLeadRequest(a.node, 2, 1)
+	require.Equal(t, 2, a.campaigns)
+	a.own.CanLead = false
+	a.HandleLeadRequest(a.node, 2, 1)
+	a.HandleLeadRequest(a.node, 2, 3)
+	require.Equal(t, 2, a.campaigns)
+	require.Len(t, a.requests, 1, "only the leader takes requests for others")
+	a.own.Quarantined = true
+	a.after(0)
+	require.ErrorIs(t, a.results[0], base.ErrNoSuccessor)
+}
+
+func TestSuccessorIsTheFastestPeerThatRespondsInTime(t *testing.T) {
+	for wait, want := range map[time.Duration]paxos.NodeID{base.ProbeInterval/2 - 1: 3, base.ProbeInterval / 2: 2} {
+		a := newTransferTest(t, 1)
+		a.Add(&Request{Done: a.done})
+		a.after(0)
+		a.peers.HandleLatency(2, peermsg.PongLatency{Number: a.probeSent(1), Latency: peermsg.Latency{Commit: 9}})
+		a.peers.HandleLatency(3, peermsg.PongLatency{Number: a.probeSent(1), Latency: peermsg.Latency{Commit: 1}})
+		a.hear(2, peermsg.Condition{CanLead: true})
+		a.after(wait)
+		a.hear(3, peermsg.Condition{CanLead: true})
+		a.after(0)
+		require.Equal(t, want, a.requests[0].Target)
+
+		a.after(successorTimeout + 1) // It has not taken over, and nobody responds any more.
+		require.Zero(t, a.requests[0].Target)
+		a.after(base.ContactTimeout)
+		require.Empty(t, a.results)
+		a.after(1)
+		require.ErrorIs(t, a.results[0], base.ErrNoSuccessor)
+	}
+}
+
+func TestUnattendedTransfersAreMergedAndExpire(t *testing.T) {
+	a := newTransferTest(t, 1)
+	for _, target := range []paxos.NodeID{2, 2, paxos.MaxAddress + 1} {
+		a.HandleLeadRequest(a.node, 3, target)
+	}
+	require.Len(t, a.requests, 1)
+	a.after(UnattendedTimeout)
+	require.Len(t, a.requests, 1)
+	a.after(1)
+	require.Empty(t, a.requests)
+}
+
+// The request stays until a quorum read has confirmed that the target has left. A deadline in the
+// past would make the event loop spin meanwhile.
+func TestTransferToARemovedTargetHasNoPastDeadline(t *testing.T) {
+	a := newTransferTest(t, 1)
+	a.catchUp = func(*reads.Barrier) bool { return false }
+	a.Add(&Request{Target: 2, Done: a.done})
+	a.after(0)
+	require.NotZero(t, a.requests[0].startedAt)
+
+	a.node.Replica.Voters = paxos.Voters{{Address: 1, Disk: 1}, {Address: 3, Disk: 3}}
+	a.after(2 * paxos.LeaderTimeout)
+	require.Empty(t, a.results)
+	require.Greater(t, a.NextDeadline(a.env.Now.Add(time.Hour)), a.env.Now)
+}

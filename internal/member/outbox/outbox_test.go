@@ -1,0 +1,132 @@
+package outbox
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/membertest"
+	"multipaxos/internal/member/peermsg"
+)
+
+func newTestOutbox() (*Outbox, *membertest.Network) {
+	n := &membertest.Network{}
+	return New(membertest.Env(), Config{Network: n, MaxFrame: math.MaxInt, Suppressed: func(paxos.NodeID) {}}), n
+}
+
+func TestHeartbeatDoesNotWaitBehindLargeMessages(t *testing.T) {
+	o, network := newTestOutbox()
+	slots := func(frames [][]byte) (slots []paxos.Slot) {
+		require.Len(t, frames, 1)
+		parts, err := peermsg.Decode(1, frames[0])
+		require.NoError(t, err)
+		for _, part := range parts {
+			a, _ := part.Paxos.(paxos.Accept)
+			slots = append(slots, a.Slot)
+		}
+		return slots
+	}
+	for range 2 { // the second round reuses the buffers
+		*network, o.env.Now = membertest.Network{}, o.env.Now.Add(time.Hour)
+		for _, m := range []paxos.Message{membertest.AcceptOfSize(1, 2*base.LargeMessage), paxos.Active{},
+			membertest.AcceptOfSize(2, base.LargeMessage), membertest.AcceptOfSize(3, 10)} {
+			o.SendMessage(2, m, nil)
+		}
+		o.Flush()
+		require.Equal(t, []paxos.Slot{1, 2}, slots(network.Bulk))
+		require.Equal(t, []paxos.Slot{0, 3}, slots(network.Urgent))
+	}
+}
+
+func TestLargeMessageIsNotRepeatedWhileInFlight(t *testing.T) {
+	o, network := newTestOutbox()
+	send := func() int {
+		o.SendMessage(2, membertest.AcceptOfSize(1, base.LargeMessage), nil)
+		return len(network.Drain(t, o))
+	}
+	require.Equal(t, 1, send())
+	require.Zero(t, send())
+	o.env.Now = o.env.Now.Add(o.transitTime(2 * base.LargeMessage))
+	require.Equal(t, 1, send())
+	o.ForgetInFlight(2)
+	require.Equal(t, 1, send())
+}
+
+type disconnectedNetwork struct{ membertest.Network }
+
+func (*disconnectedNetwork) Send(paxos.NodeID, []byte, bool) bool { return false }
+
+func TestDroppedFrameIsNotInFlight(t *testing.T) {
+	o := New(membertest.Env(), Config{Network: &disconnectedNetwork{}, MaxFrame: math.MaxInt})
+	o.SendMessage(2, membertest.AcceptOfSize(1, base.LargeMessage), nil)
+	require.True(t, o.HasInFlight(2))
+	o.Flush()
+	require.False(t, o.HasInFlight(2))
+}
+
+func TestOldestMessagesAreAssumedToHaveArrived(t *testing.T) {
+	for size, limit := range map[int]paxos.Slot{2 * dedupMessage: maxInFlightMessages, membertest.MaxCommand: 3} {
+		o, network := newTestOutbox()
+		for slot := range limit + 1 {
+			o.SendMessage(2, membertest.AcceptOfSize(1+slot, size), nil)
+		}
+		require.Len(t, network.Drain(t, o), int(limit+1))
+		o.env.Now = o.env.Now.Add(o.transitTime(size * 3 / 2)) // The second waits behind the first.
+		for slot, want := range []int{0, 1} {
+			o.SendMessage(2, membertest.AcceptOfSize(paxos.Slot(2-slot), size), nil)
+			require.Len(t, network.Drain(t, o), want)
+		}
+	}
+}
+
+func TestOutboxReportsWhatIsQueuedUntilItIsFlushed(t *testing.T) {
+	o, network := newTestOutbox()
+	o.SendMessage(2, paxos.Active{}, nil)
+	require.False(t, o.HasBulk() || o.HasDecision())
+	o.SendMessage(2, membertest.AcceptOfSize(1, base.LargeMessage), nil)
+	o.SendMessage(2, paxos.Decision{Slot: 1}, nil)
+	require.True(t, o.HasBulk() && o.HasDecision())
+	require.Len(t, network.Drain(t, o), 3)
+	require.False(t, o.HasBulk() || o.HasDecision())
+}
+
+func TestProposeIsDroppedIfItsSlotIsDecidedOrItsCommandIsInFlight(t *testing.T) {
+	o, network := newTestOutbox()
+	p := membertest.AcceptOfSize(1, base.LargeMessage).Proposal
+	for slot := range paxos.Slot(3) {
+		o.SendMessage(2, paxos.Propose{Slot: 1 + slot, Proposal: p}, nil)
+	}
+	o.ReleaseProposes(func(p paxos.Propose) bool { return p.Slot == 1 })
+	require.Equal(t, []peermsg.Part{{From: 1, Paxos: paxos.Propose{Slot: 2, Proposal: p}}}, network.Drain(t, o))
+	require.Empty(t, o.proposes)
+}
+
+// A versionNetwork reports one frame version for all peers.
+type versionNetwork struct {
+	Network
+	version int
+}
+
+func (n versionNetwork) Understands(paxos.NodeID) int { return n.version }
+
+// A linksNetwork knows whether its peers are connected.
+type linksNetwork struct {
+	membertest.Network
+	down bool
+}
+
+func (n *linksNetwork) Connected(paxos.NodeID) bool  { return !n.down }
+func (n *linksNetwork) Received(paxos.NodeID) uint64 { return 0 }
+
+func TestOnlyReachablePeersMayRunAnOlderBinary(t *testing.T) {
+	for network, want := range map[Network]bool{
+		struct{ Network }{}: true, versionNetwork{version: 0}: false, versionNetwork{version: 3}: true,
+		&linksNetwork{}: true, &linksNetwork{down: true}: false,
+	} {
+		require.Equal(t, want, New(membertest.Env(), Config{Network: network}).MayRunOlderBinary(2), "%#v", network)
+	}
+}

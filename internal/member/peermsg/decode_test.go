@@ -1,0 +1,84 @@
+package peermsg
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/wire"
+)
+
+func TestMessagesRoundTripAndTruncatedOnesAreRejected(t *testing.T) {
+	for _, s := range samples {
+		t.Run(string(s.message.Kind()), func(t *testing.T) {
+			frame := s.frame(t)
+			for n := HeaderSize + 1; n < len(frame); n++ {
+				_, err := Decode(2, frame[:n])
+				require.Error(t, err, "the first %d bytes", n)
+			}
+
+			want := Part{From: 2, Message: s.message}
+			if stamp, ok := s.message.(Stamp); ok { // it shows only in the other parts
+				want = Part{From: 2, Stamp: stamp, Message: Ping{}}
+				frame = Ping{}.Append(frame)
+			}
+			parts, err := Decode(2, frame)
+			require.NoError(t, err)
+			clear(frame) // the parts must not refer to it
+			require.Equal(t, []Part{want}, parts)
+		})
+	}
+}
+
+func TestPartsOfAFrameKeepTheirOrderAndShareItsStamp(t *testing.T) {
+	stamp, ask := Stamp{StampWithID, 7, 8}, paxos.Ask{Number: 3}
+	frame := wire.AppendMessage(AppendHeader(nil, Version), ask)
+	want := []Part{{From: 2, Stamp: stamp, Paxos: ask}}
+	for range 3 { // commands and responses are allocated together, in slices that grow
+		for _, s := range samples {
+			if _, isStamp := s.message.(Stamp); !isStamp {
+				frame = s.message.Append(frame)
+				want = append(want, Part{From: 2, Stamp: stamp, Message: s.message})
+			}
+		}
+	}
+
+	parts, err := Decode(2, stamp.Append(frame))
+	require.NoError(t, err)
+	require.Equal(t, want, parts)
+}
+
+func TestDecodeNeverPanics(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	var accepted, rejected int
+	for range 50_000 {
+		frame := AppendHeader(nil, Version)
+		for range 1 + random.IntN(3) {
+			frame = samples[random.IntN(len(samples))].message.Append(frame)
+		}
+		for range 1 + random.IntN(3) {
+			switch i := random.IntN(len(frame)); random.IntN(4) {
+			case 0:
+				frame = frame[:i+1]
+			case 1:
+				frame[i] ^= 1 << random.IntN(8)
+			case 2:
+				frame[i] = byte(random.Uint32())
+			default: // a huge length or count
+				frame = append(wire.AppendNumber(frame[:i:i], random.Uint64()), frame[i+1:]...)
+			}
+		}
+
+		require.NotPanics(t, func() {
+			if parts, err := Decode(2, frame); err == nil {
+				accepted++
+			} else {
+				rejected++
+				require.Empty(t, parts)
+			}
+		}, "frame %x", frame)
+	}
+	require.Greater(t, min(accepted, rejected), 1000, "the changes must lead to both outcomes")
+}

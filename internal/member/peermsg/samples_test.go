@@ -1,0 +1,75 @@
+package peermsg
+
+import (
+	"encoding/hex"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
+)
+
+// A sample is a message in the form that Decode returns, with its bytes in hexadecimal.
+type sample struct {
+	message Message
+	golden  string
+}
+
+var (
+	snapshotState = transfer.NewState(paxos.Welcome{Slot: 5, State: paxos.State{Machine: "a large text"}})
+	snapshotWant  = transfer.Want{Name: snapshotState.Offer.Name()}
+	frameState    = transfer.NewState(paxos.Welcome{State: paxos.State{Machine: "a frame"}})
+	frameWant     = transfer.Want{Name: frameState.Offer.Name()}
+	ballot        = paxos.Ballot{N: 4, Leader: 3}
+)
+
+// samples has every type of Message. The bytes come from the encoder of release 6 (ad86d73).
+// Members of different releases run in one cluster, so add samples, but never change these bytes.
+var samples = []sample{
+	{&Command{9, batch.Command{Session: 7, Seq: 6, Low: 5, Input: "anne"}}, "800907060504616e6e65"},
+	{new(Marker(9)), "8089808080808080808001ffffffffffffffffff010101066d61726b6572"},
+	{&Response{9, batch.Answer{Status: batch.Literal, Output: "1"}}, "8109040131"},
+	{VoteDecided{5, ballot}, "88050403"},
+	{LeadRequest{3}, "8503"},
+
+	{SnapshotOffer{snapshotState.Offer}, "820f00000005000c9adaf9fd08"},
+	{ChunkRequest{snapshotWant}, "83050c9adaf9fd0800"},
+	{ChunkRequest{transfer.Want{Name: snapshotWant.Name, Offset: 2}}, "83050c9adaf9fd0802"},
+	{Chunk{transfer.Piece{Want: snapshotWant, Text: "a large text"}}, "84050c9adaf9fd08000c61206c617267652074657874"},
+	{LogRequest{5}, "8305000000"},
+	{LogRequest{0}, "8300000000"},
+
+	{FrameOffer{frameState.Offer}, "820f000000000007f685b38601"},
+	{FrameChunkRequest{frameWant}, "830007f685b3860100"},
+	{FrameChunk{transfer.Piece{Want: frameWant, Text: "a frame"}}, "840007f685b38601000761206672616d65"},
+
+	{Ping{9}, "8609"},
+	{PongLatency{9, Latency{Fsync: 1, Commit: 2}}, "87090102"},
+	{PongCondition{UrgentPing | 9, Condition{Disk: 8, Promised: ballot, CanLead: true}},
+		"89898080808080808080010804030100"},
+	{PongCondition{UrgentPing | 9, Condition{Quarantined: true, Recoverable: 6}}, "89898080808080808080010000000206"},
+	{PongHeld{9, nil}, "810002020900"},
+	{PongHeld{9, IDRanges{3, 5, 700, 701}}, "8100020709040302b70501"},
+
+	{&Greeting{Nonce: 1, Echo: 2, Disk: 3, Flags: Learner, LeaderTimeout: 5, Address: "a:1",
+		Others: []AddressHint{{4, true, "b:2"}}}, "810001100101020303613a3101040103623a3205"},
+	{&Greeting{Flags: Bootstrapping}, "8100010702000000000000"},
+	{&Greeting{Flags: Restoring}, "8100010704000000000000"},
+	{&Greeting{Flags: Behind}, "8100010708000000000000"},
+	{&Greeting{Flags: Quarantined}, "8100010710000000000000"},
+	{&Greeting{Flags: Barred}, "8100010720000000000000"},
+	{&Greeting{Flags: Joining}, "8100010740000000000000"},
+
+	{Stamp{StampEmpty, 7, 0}, "810000110107000000000000000000000000000000"},
+	{Stamp{StampWithID, 7, 8}, "810000110207000000000000000800000000000000"},
+	{Stamp{StampWithoutID, 7, 8}, "810000110307000000000000000800000000000000"},
+}
+
+// frame returns a frame whose only part is the sample's golden bytes.
+func (s sample) frame(t *testing.T) []byte {
+	frame, err := hex.AppendDecode(AppendHeader(nil, Version), []byte(s.golden))
+	require.NoError(t, err)
+	return frame
+}
