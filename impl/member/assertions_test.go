@@ -41,7 +41,8 @@ func TestAssertionsRejectWhatContradictsTheLog(t *testing.T) {
 		{paxos.Told{Slot: 7}, paxos.Told{Slot: 6}},
 	} {
 		require.NoError(t, assertStored(d, []paxos.Envelope{{Message: c.right}}))
-		require.ErrorContains(t, assertStored(d, []paxos.Envelope{{Message: c.wrong}}), "not backed by the log", c.wrong)
+		err := assertStored(d, []paxos.Envelope{{Message: c.wrong}})
+		require.ErrorContains(t, err, "not backed by the log", c.wrong)
 	}
 }
 

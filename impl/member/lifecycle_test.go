@@ -137,7 +137,8 @@ func TestClonesOfAnEmptyDirectoryGetDifferentClusterIDs(t *testing.T) {
 		bootstrapClone := func() string {
 			c := newCluster(t, 1, onlyJoin)
 			o := c.optionsOf(1)
-			wal, err := disk.Create(o.files, disk.Identity{Cluster: o.Cluster, Config: o.config().ID, Address: 1, Disk: 7})
+			id := disk.Identity{Cluster: o.Cluster, Config: o.config().ID, Address: 1, Disk: 7}
+			wal, err := disk.Create(o.files, id)
 			require.NoError(t, err)
 			require.NoError(t, wal.Close())
 			require.NoError(t, c.start(1).Bootstrap(await.Context(t)))

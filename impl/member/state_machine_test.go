@@ -259,7 +259,7 @@ func TestStartRejectsASharedInstance(t *testing.T) {
 	only := newLedger()
 	c := newCluster(t, 1, func(o *Options) { o.Machine = func() paxos.StateMachine { return only } })
 	_, err := Start(c.optionsOf(1))
-	require.EqualError(t, err, "Options.Machine returned the same instance twice: it must create a new one")
+	require.EqualError(t, err, "member: Options.Machine returned the same instance twice: it must create a new one")
 }
 
 func TestReadPanicIsLoggedAndCounted(t *testing.T) {

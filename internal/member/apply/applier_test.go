@@ -15,7 +15,8 @@ import (
 )
 
 func newTestApplier() *Applier {
-	a := &Applier{env: membertest.Env(), live: newInstance(membertest.NewLedger(), slog.New(slog.DiscardHandler)), sessionLimit: 1}
+	env := membertest.Env()
+	a := &Applier{env: env, live: newInstance(membertest.NewLedger(), env.Log), sessionLimit: 1}
 	a.clock = func() time.Time { return a.env.Now }
 	return a
 }
