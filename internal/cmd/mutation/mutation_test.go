@@ -40,8 +40,31 @@ func (s *server) recoverFailure() { s.err = recover() }
 	require.Equal(t, 9, mutations[2].anchor.Line, "coverage attributes a case's condition to its switch")
 }
 
+func TestEachComponentIsASubject(t *testing.T) {
+	root := t.TempDir()
+	for _, name := range []string{"tested/p.go", "tested/p_test.go", "untested/p.go", "membertest/p.go", "README.md"} {
+		file := filepath.Join(root, components, name)
+		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
+		require.NoError(t, os.WriteFile(file, []byte("package p\n"), 0o644))
+	}
+	subjects, err := findSubjects(root)
+	require.NoError(t, err)
+
+	testedBy := map[string][]string{}
+	for _, s := range subjects {
+		testedBy[s.dir] = s.testedBy
+	}
+	memberTests := testedBy["impl/member"]
+	require.NotEmpty(t, memberTests)
+	require.Equal(t, append([]string{"internal/member/tested"}, memberTests...), testedBy["internal/member/tested"])
+	require.Equal(t, memberTests, testedBy["internal/member/untested"])
+	require.NotContains(t, testedBy, "internal/member/membertest")
+}
+
 func TestSampleOfTheServerCode(t *testing.T) {
 	const root = "../../.."
+	subjects, err := findSubjects(root)
+	require.NoError(t, err)
 	all, err := generate(root, subjects)
 	require.NoError(t, err)
 	drawn := sample(all, 1, 100)

@@ -25,7 +25,7 @@ var (
 type workload struct {
 	pkg    string
 	args   []string
-	covers []string // the packages whose mutants it gets
+	covers []string // patterns of the packages whose mutants it gets; see path.Match
 	share  float64  // of the budget; the shares for a package add up to at most 1
 }
 
@@ -36,7 +36,15 @@ var workloads = []workload{
 	{"impl/transport", []string{"-test.run=^TestRandom", "-test.failfast"}, []string{"impl/transport"}, 1},
 	{"impl/transfer", []string{"-test.run=UnderFaults$"}, []string{"impl/transfer"}, 0.125},
 	{"impl/fullsim", []string{"-test.run=^TestSeeds$", "-seeds=1000000", "-shrink=0"},
-		[]string{"impl/member", "impl/batch", "impl/disk", "impl/transfer"}, 0.875},
+		[]string{"impl/member", "internal/member/*", "impl/batch", "impl/disk", "impl/transfer"}, 0.875},
+}
+
+// gets reports whether m is in a package that the workload covers.
+func (w workload) gets(m Mutant) bool {
+	return slices.ContainsFunc(w.covers, func(pattern string) bool {
+		matches, _ := path.Match(pattern, path.Dir(m.Hunks[0].File)) // the patterns are well-formed
+		return matches
+	})
 }
 
 // TestMutantsScore measures how many mutants the random workloads find, each within a budget of CPU
@@ -57,7 +65,7 @@ func TestMutantsScore(t *testing.T) {
 	found := map[string]string{}
 	for _, w := range workloads {
 		left := slices.DeleteFunc(slices.Clone(mutants), func(m Mutant) bool {
-			return found[m.ID] != "" || !slices.Contains(w.covers, path.Dir(m.Hunks[0].File))
+			return found[m.ID] != "" || !w.gets(m)
 		})
 		if len(left) == 0 {
 			continue
