@@ -14,12 +14,17 @@ import (
 //
 //	transfer 6 1 5   ok, or fail    from account 6 to account 1, unless the balance is too small
 //	read             0=95 1=5       every account with a nonzero balance
+//
+// With the suffix "returning success", a transfer responds with true or false.
 type accounts struct {
 	balances table[int64] // without zero balances
 	debts    bool         // balances may be negative
 }
 
 func (s *accounts) Apply(input string) (output string) {
+	if transfer, found := strings.CutSuffix(input, successSuffix); found {
+		return strconv.FormatBool(s.Apply(transfer) == "ok")
+	}
 	words := word.Split(input)
 	switch {
 	case len(words) == 1 && words[0] == "read":
@@ -39,7 +44,7 @@ func (s *accounts) Apply(input string) (output string) {
 }
 
 func knowsTransfer(input string) bool {
-	words := word.Split(input)
+	words := word.Split(strings.TrimSuffix(input, successSuffix))
 	if len(words) != 4 || words[0] != "transfer" {
 		return input == "read"
 	}

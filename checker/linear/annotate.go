@@ -3,8 +3,11 @@ package linear
 import (
 	"fmt"
 	"html"
+	"strings"
 
 	"github.com/anishathalye/porcupine"
+
+	"multipaxos/internal/text/abbrev"
 )
 
 // The rows of annotations. Porcupine sorts rows by name, so each starts with a number.
@@ -13,6 +16,7 @@ const (
 	rowLeader    = "1 leader"
 	rowCrash     = "2 down "
 	rowPartition = "3 partition "
+	rowFault     = "3 latest fault"
 	rowDecided   = "4 decided slot"
 	rowNote      = "5 "
 )
@@ -46,14 +50,24 @@ func (h *History) annotations(first, last int64) []porcupine.Annotation {
 			delete(open, row)
 		}
 	}
+	lastFault := -1
 	for i := range h.Events {
 		e, at := &h.Events[i], int64(i)
 		if e.Kind != Decided && e.Kind != Note {
 			continue
 		}
 		bar := annotation(e, at)
+		if e.Note == NoteFault {
+			bar.Details = html.EscapeString(fmt.Sprintf("%s: %s %s", h.Where(i), e.Text, e.Node))
+			// Jepsen reports each fault twice: when it begins to inject it, and when it has done so.
+			if begun := open[rowFault]; i == lastFault+1 && begun.Description == bar.Description {
+				bar.Start = begun.Start
+				delete(open, rowFault)
+			}
+			lastFault = i
+		}
 		finish(bar.Tag, at)
-		if e.Note == NoteCrash || e.Note == NotePartition || e.Note == NoteLeader {
+		if e.Note == NoteCrash || e.Note == NotePartition || e.Note == NoteLeader || e.Note == NoteFault {
 			open[bar.Tag] = bar
 			rows = append(rows, bar.Tag)
 		} else {
@@ -87,6 +101,9 @@ func annotation(e *Event, at int64) porcupine.Annotation {
 		a.Tag, a.Description, a.BackgroundColor = rowDecided, fmt.Sprint(e.Slot), "#e1f5fe"
 		a.Details = html.EscapeString(fmt.Sprintf("slot %d decided at %v: %v", e.Slot, e.Time,
 			command{e.Client, e.Seq, e.Input}))
+	case e.Note == NoteFault:
+		name, _, _ := strings.Cut(e.Text, " ")
+		a.Tag, a.Description, a.BackgroundColor = rowFault, abbrev.Truncate(name, 40), "#ffe0b2"
 	case e.Note == NoteLeader:
 		a.Tag, a.BackgroundColor = rowLeader, "#d1c4e9"
 	case e.Note == NoteCrash:

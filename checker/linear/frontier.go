@@ -15,6 +15,7 @@ type frontier struct {
 	machine    *automaton
 	operations []Operation
 	inputs     []int32    // by operation: the index of its input in the automaton
+	observers  []bool     // by operation: whether it changes nothing, like a read
 	keys       [][]string // by input; nil unless an operation can use several keys
 	places     []uint8    // by operation: its bit in a set, while it is open
 	free       set        // unused bits
@@ -120,7 +121,8 @@ func newFrontier(machine string, initial state, operations []Operation, left *ef
 	t := traitsOf(machine)
 	f := &frontier{machine: newAutomaton(initial, left.budget), operations: operations, effort: left,
 		inputs: make([]int32, len(operations)), places: make([]uint8, len(operations)),
-		liveness: newKeyLiveness(initial, operations), counter: newRisingCounter(initial, operations)}
+		observers: make([]bool, len(operations)),
+		liveness:  newKeyLiveness(initial, operations), counter: newRisingCounter(initial, operations)}
 	left.budget.spend(len(operations))
 	for i := range f.free {
 		f.free[i] = ^uint64(0)
@@ -139,6 +141,7 @@ func newFrontier(machine string, initial state, operations []Operation, left *ef
 			}
 		}
 		f.inputs[i] = number
+		f.observers[i] = f.machine.reads[number] || t.isRefusal(&operations[i])
 	}
 	f.now.items = []configuration{{}}
 	return f
@@ -185,7 +188,7 @@ func (f *frontier) call(o int32) bool {
 	if f.operations[o].Pending() {
 		f.pending.put(place)
 	}
-	if f.machine.reads[f.inputs[o]] {
+	if f.observers[o] {
 		for i := range f.now.items {
 			f.settle(&f.now.items[i], o)
 		}
@@ -193,8 +196,8 @@ func (f *frontier) call(o int32) bool {
 	return true
 }
 
-// settle linearizes a read if the state gives its response. A read changes nothing, so doing that
-// early loses no order.
+// settle linearizes a read or a refusal if the state gives its response. It changes nothing, so
+// doing that early loses no order.
 func (f *frontier) settle(c *configuration, read int32) {
 	if _, output := f.machine.step(c.state, f.inputs[read]); output == f.operations[read].Output {
 		c.done.put(f.places[read])
@@ -300,7 +303,7 @@ func (f *frontier) effect(c configuration, p int32) (configuration, bool) {
 	if state != c.state {
 		c.state = state
 		for _, r := range f.open {
-			if f.machine.reads[f.inputs[r]] && !c.done.has(f.places[r]) {
+			if f.observers[r] && !c.done.has(f.places[r]) {
 				f.settle(&c, r)
 			}
 		}

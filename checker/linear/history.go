@@ -12,9 +12,9 @@
 //     up.
 //   - [BruteForce] tries all orders of a tiny history.
 //
-// A history without slots is partitioned by key, and first given to faster methods: inference from
-// unique values, and a just-in-time search. The package imports the state machines (packages bank
-// and kv), but not the protocol.
+// A history without slots is partitioned by key, and first given to faster methods: rules that find
+// impossible responses, inference from unique values, and a just-in-time search. The package
+// imports the state machines (packages bank and kv), but not the protocol.
 package linear
 
 import (
@@ -65,13 +65,14 @@ type Event struct {
 }
 
 // The visualization shows these notes as intervals: from crash to restart, from partition to heal,
-// and from leader to leader. All other notes are points.
+// from leader to leader, and from fault to fault. All other notes are points.
 const (
 	NoteCrash     = "crash"
 	NoteRestart   = "restart"
 	NotePartition = "partition"
 	NoteHeal      = "heal"
 	NoteLeader    = "leader"
+	NoteFault     = "fault" // The first word of its text names what another system's test did.
 )
 
 // Header describes a run.
@@ -99,6 +100,15 @@ type History struct {
 type Line struct {
 	File   string // File defaults to the history's name.
 	Number int
+	Column int // Column, if not 0, tells apart the operations of one line.
+}
+
+// String returns the location as file:line or file:line:column.
+func (l Line) String() string {
+	if l.Column > 0 {
+		return fmt.Sprintf("%s:%d:%d", l.File, l.Number, l.Column)
+	}
+	return fmt.Sprintf("%s:%d", l.File, l.Number)
 }
 
 // Where returns the file and line of event i, or of the header if i is -1.
@@ -107,7 +117,8 @@ func (h *History) Where(i int) string {
 	if i >= 0 && i < len(h.Lines) {
 		line = h.Lines[i]
 	}
-	return fmt.Sprintf("%s:%d", cmp.Or(line.File, h.Name, "history"), line.Number)
+	line.File = cmp.Or(line.File, h.Name, "history")
+	return line.String()
 }
 
 // A Recorder collects the history of a live run in memory. It is safe for concurrent use. The order

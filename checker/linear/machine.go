@@ -70,6 +70,8 @@ type traits struct {
 	tied bool
 	// knows reports whether an operation is valid. It is nil if the machine responds to any input.
 	knows func(input string) bool
+	// hasResults is set if the machine knows the suffixes of results.go.
+	hasResults bool
 	// traces returns the values that an operation reads and writes. It may be nil.
 	traces func(input, output string, answered bool) []trace
 	// infer proposes an order without a search, if the responses determine one. It may be nil.
@@ -90,19 +92,20 @@ var machines = map[string]traits{
 	"unordered-queue": storeTraits(byElement),
 	"bag":             storeTraits(inBag),
 	"mutex": {restore: func(s string, _ *bank.Verifier) (state, error) { return restoreStore(lock, s) },
-		readOnly: func(string) bool { return false }, knows: lock.knows},
+		readOnly: func(string) bool { return false }, knows: lock.knows, hasResults: true},
 	"accounts":       accountsTraits(false),
 	"accounts-debts": accountsTraits(true),
 }
 
 func accountsTraits(debts bool) traits {
 	return traits{restore: func(s string, _ *bank.Verifier) (state, error) { return restoreAccounts(s, debts) },
-		readOnly: func(input string) bool { return input == "read" }, knows: knowsTransfer}
+		readOnly: func(input string) bool { return input == "read" }, knows: knowsTransfer, hasResults: true}
 }
 
 func storeTraits(l layout) traits {
 	t := traits{restore: func(s string, _ *bank.Verifier) (state, error) { return restoreStore(l, s) },
-		readOnly: l.readOnly, knows: l.knows, traces: l.traces, infer: l.infer, tied: l == inTransactions}
+		readOnly: l.readOnly, knows: l.knows, traces: l.traces, infer: l.infer, tied: l == inTransactions,
+		hasResults: true}
 	if l.keyed() {
 		t.keys = l.keys
 	}

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"strconv"
+
+	"multipaxos/checker/linear/word"
 )
 
 // This file has the reductions that keep a frontier small on easy histories. None changes a
@@ -89,44 +91,37 @@ func (f *frontier) retirePending() {
 }
 
 // A risingCounter is a part of a history that consists of reads and positive increments of one
-// counter. Increments commute, so one without a response can be delayed until just before the read
-// that sees it. The search need not try it unless an open read returns at least the new value.
+// counter. Increments commute, so one without a response can be delayed until just before the
+// response that shows it. The search need not try it unless an open operation saw at least the new
+// value.
 type risingCounter struct {
 	key   string
-	reads []int64 // the value that each operation read, or math.MinInt64
+	reads []int64 // the value that each operation saw, or math.MinInt64
 }
 
 // newRisingCounter returns nil if the operations are not of that form.
 func newRisingCounter(initial state, operations []Operation) *risingCounter {
 	s, ok := initial.(*store)
-	if !ok || s.layout != oneValue && s.layout != byKey {
+	if !ok {
 		return nil
 	}
-	r := &risingCounter{}
-	for i := range operations {
-		a := s.layout.accesses(operations[i].Input)[0]
-		var err error
-		value := int64(math.MinInt64)
-		switch {
-		case a.verb == "read":
-			value, err = strconv.ParseInt(operations[i].Output, 10, 64)
-		case a.verb == "add":
-			_, err = strconv.ParseUint(a.arguments[0], 10, 31) // Small increments cannot overflow.
-		default:
-			return nil
-		}
-		if err != nil || i > 0 && a.key != r.key {
-			return nil
-		}
-		r.key, r.reads = a.key, append(r.reads, value)
-	}
-	if _, err := strconv.ParseInt(s.value(r.key).text, 10, 62); err != nil {
+	c := parseCounter(s, operations)
+	if c == nil || !c.rising || s.value(c.key).text == word.Nil { // Adding 0 to nil changes it.
 		return nil
+	}
+	// A prefix that explains a violation has unanswered reads. Its search must try all increments, to
+	// list all valid responses.
+	if slices.ContainsFunc(c.unobserved, func(i int) bool { return s.layout.readOnly(operations[i].Input) }) {
+		return nil
+	}
+	r := &risingCounter{c.key, slices.Repeat([]int64{math.MinInt64}, len(operations))}
+	for _, seen := range c.observations {
+		r.reads[seen.operation] = seen.before
 	}
 	return r
 }
 
-// readCouldSee reports whether an open read that has not taken effect returns at least the value
+// readCouldSee reports whether an open operation that has not taken effect saw at least the value
 // of a state.
 func (f *frontier) readCouldSee(c configuration, state int32) bool {
 	value, _ := strconv.ParseInt(f.machine.states[state].(*store).value(f.counter.key).text, 10, 64)

@@ -27,7 +27,7 @@ func newReplayer(initial state, b *budget) *replayer {
 func (r *replayer) apply(input string) string {
 	if s, ok := r.state.(*store); ok && (s.layout == oneValue || s.layout == byKey) {
 		switch a := s.parse(input)[0]; {
-		case a.drain != "":
+		case a.drain != "" || a.returns != "":
 		case (a.verb == "insert" || a.verb == "enqueue" || a.verb == "append") && r.take(s, a):
 			r.items = append(r.items, a.arguments[0])
 			return "ok"
@@ -48,17 +48,18 @@ func (r *replayer) apply(input string) string {
 	return r.state.Apply(input)
 }
 
-// take copies the list that an access changes. It reports false if the value is not a list, or if
-// an insertion would find it unsorted.
+// take copies the list that an access changes. It reports false if the value is not a list, has
+// a version, or if an insertion would find it unsorted.
 func (r *replayer) take(s *store, a access) bool {
 	inserts := a.verb == "insert"
 	if r.taken && r.key == a.key && r.inserted == inserts {
 		return true
 	}
 	r.putBack(s)
-	items := s.value(a.key).items
+	current := s.value(a.key)
+	items := current.items
 	r.budget.spend(copyCost(s))
-	if items == nil || inserts && !isSet(items) {
+	if items == nil || current.nextVersion != 0 || inserts && !isSet(items) {
 		return false
 	}
 	r.taken, r.key, r.items, r.inserted = true, a.key, slices.Clone(items), inserts

@@ -16,6 +16,9 @@ type outcome struct {
 	verdict Verdict
 	judge   string
 	bad     int // the operation at which the search found no linearization, or -1
+
+	impossible *impossibility // set if a rule explains the violation, instead of a search
+	disputed   bool           // a search found an order although a rule is broken
 }
 
 // checkResponses checks a history without slots, one partition at a time.
@@ -48,9 +51,16 @@ func (r *Report) checkResponses(p *parsed, options Options) {
 	case verdicts[Unknown] == 0:
 		r.Verdict = Linearizable
 	}
+	if first != nil && first.impossible != nil {
+		judges = nil // No search contributed to the verdict.
+	}
 	r.add(checkerName(judges), scope, len(operations), start, r.Verdict, searchComments[r.Verdict])
 	brute := r.bruteForce(p, options)
-	if first != nil {
+	switch {
+	case first == nil:
+	case first.impossible != nil:
+		r.explainImpossible(p, initial, first)
+	default:
 		r.explain(p, initial, first, options)
 	}
 	r.conclude(outcomes, brute)
@@ -67,7 +77,10 @@ func checkerName(judges map[string]bool) string {
 
 // end returns the event at which the violation becomes visible, or Infinity if that is unknown.
 func (o *outcome) end() int64 {
-	if o.bad < 0 {
+	switch {
+	case o.impossible != nil:
+		return o.impossible.operation.Return
+	case o.bad < 0:
 		return Infinity
 	}
 	return o.operations[o.bad].Return
@@ -78,20 +91,38 @@ func (o *outcome) end() int64 {
 func checkPartitions(machine string, initial state, parts []part, options Options) []outcome {
 	outcomes, undecided := make([]outcome, len(parts)), make([]int, len(parts))
 	for i := range parts {
-		outcomes[i], undecided[i] = outcome{parts[i], Unknown, "just in time", -1}, i
+		outcomes[i], undecided[i] = outcome{part: parts[i], judge: "just in time", bad: -1}, i
 	}
+	inParallel(len(parts), func(i int) { outcomes[i].impossible = findImpossible(initial, parts[i].operations) })
+
+	// A broken rule settles the verdict. The first round still runs, at a linear cost, because it may
+	// find an earlier invalid response, and all responses that would have been valid.
 	for _, judge := range rounds {
 		inParallel(len(undecided), func(i int) {
 			if o := &outcomes[undecided[i]]; !options.budget.exhausted() {
 				judge(o, machine, initial.only(o.key), options)
 			}
 		})
+		for _, i := range undecided {
+			outcomes[i].applyRules()
+		}
 		if slices.ContainsFunc(outcomes, func(o outcome) bool { return o.verdict == Violation }) {
 			break
 		}
 		undecided = slices.DeleteFunc(undecided, func(i int) bool { return outcomes[i].verdict != Unknown })
 	}
 	return outcomes
+}
+
+// applyRules combines the verdict of a search with that of the rules.
+func (o *outcome) applyRules() {
+	switch {
+	case o.impossible == nil:
+	case o.verdict == Violation && !o.impossible.isClearer:
+		o.impossible = nil
+	default:
+		o.verdict, o.disputed = Violation, o.verdict == Linearizable
+	}
 }
 
 var rounds = []func(o *outcome, machine string, initial state, options Options){
@@ -239,6 +270,9 @@ func (r *Report) conclude(outcomes []outcome, brute Verdict) {
 	if brute != Unknown && r.Verdict != Unknown && brute != r.Verdict {
 		r.Disagreement = fmt.Sprintf("the search says %v, brute force says %v", r.Verdict, brute)
 	}
+	if slices.ContainsFunc(outcomes, func(o outcome) bool { return o.disputed }) {
+		r.Disagreement = "the search finds an order for a response that is impossible by itself"
+	}
 	if r.Reason = searchReasons[r.Verdict]; r.Verdict == Unknown {
 		r.Reason = whyUnknown(outcomes)
 	}
@@ -303,7 +337,11 @@ func (s *Smallest) describe(operation int) string {
 	if !o.Pending() {
 		answer, end = abbreviateList(o.Output), "-"+s.line(o.Return)
 	}
-	return fmt.Sprintf("  line %-11s client %-4d %s -> %s", s.line(o.Call)+end, o.Client,
+	where := "line " + s.line(o.Call) + end
+	if lines := s.history.Lines; int(o.Call) < len(lines) && lines[o.Call].File != "" {
+		where = word.Printable(s.history.Where(int(o.Call)))
+	}
+	return fmt.Sprintf("  %-16s client %-4d %s -> %s", where, o.Client,
 		word.Printable(abbreviateInput(o.Input)), word.Printable(answer))
 }
 

@@ -156,9 +156,9 @@ func (s start) after(operations []Operation) []Operation {
 	return all
 }
 
-// shrink removes operations while the rest stays non-linearizable. It removes only reads and unseen
-// writes: a linearization of all operations would remain valid without them, so the rest proves the
-// violation.
+// shrink removes operations while the rest stays non-linearizable. It removes only reads, refusals
+// and unseen writes: a linearization of all operations would remain valid without them, so the rest
+// proves the violation.
 func shrink(machine string, operations []Operation, initial state, end int64, left *effort) *Smallest {
 	operations, _ = relevant(machine, operations, left.budget)
 	operations = smallConflict(machine, operations, initial, end, left)
@@ -243,7 +243,7 @@ func removable(machine string, operations []Operation, end int64, b *budget) []i
 	t := traitsOf(machine)
 	var all []int
 	for i := range operations {
-		if operations[i].Return != end && t.readOnly(operations[i].Input) {
+		if o := &operations[i]; o.Return != end && (t.readOnly(o.Input) || t.isRefusal(o)) {
 			all = append(all, i)
 		}
 	}

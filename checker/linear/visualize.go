@@ -37,8 +37,11 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	w := h.windowToDraw(report, story.At)
 	first, last := w.bounds()
 	m := model(w.initial)
-	if h.Search != nil {
+	if w.initial == nil {
 		m = orderModel(report.placed)
+	}
+	if len(h.Nodes) == 0 { // The pages of runs that list their nodes have rows for them.
+		m = withNodeNames(m)
 	}
 	info, clients := h.search(m, w, last, report)
 	info.AddAnnotations(violationMarker(report, first, last))
@@ -50,6 +53,18 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	return host.WriteFile(path, func(out io.Writer) error {
 		return frame(out, drawing.String(), banner{Story: story, Report: report, Window: w, Clients: clients})
 	})
+}
+
+// withNodeNames makes a model label each operation with the node that it was sent to.
+func withNodeNames(m porcupine.Model) porcupine.Model {
+	describe := m.DescribeOperation
+	m.DescribeOperation = func(input, output any) string {
+		if node := input.(*call).Node; node != "" {
+			return node + ": " + describe(input, output)
+		}
+		return describe(input, output)
+	}
+	return m
 }
 
 // search runs Porcupine on the window's operations, and also returns the client of each row.
@@ -113,6 +128,9 @@ func blameFirst(orders [][]int, blamed, n int) [][]int {
 func (h *History) windowToDraw(report *Report, at time.Duration) window {
 	if s := report.Smallest; s != nil {
 		return window{initial: s.initial, operations: s.Operations}
+	}
+	if report.neighborhood != nil {
+		return window{operations: report.neighborhood}
 	}
 	p := parse(h)
 	if h.Search != nil {
