@@ -24,13 +24,19 @@ func historyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "history",
 		Usage:     "check whether a history of client operations is linearizable",
-		ArgsUsage: "FILE|DIR",
-		Description: "Reads this project's histories and saved runs, Jepsen and Knossos histories (EDN, JSON, lines or logs),\n" +
-			"reports of etcd's robustness tests, and the directory of a run or of a whole Jepsen store. See docs/histories.md.\n" +
+		ArgsUsage: "FILE...|DIR",
+		Description: "Reads operations with a call time and a return time, from any number of files; dumps of porcupine.Operation;\n" +
+			"Jepsen and Knossos histories (EDN, JSON, lines or logs); reports of etcd's robustness tests; this project's histories\n" +
+			"and saved runs; and the directory of a run or of a whole Jepsen store. See docs/histories.md.\n" +
 			"Exit codes: 0 linearizable, 1 violation, 2 no verdict: invalid input, an unknown field, an unstated assumption,\n" +
-			"or the search gave up.",
-		Flags:  historyFlags(),
-		Action: interruptible(onFile(verifyHistory)),
+			"no successful read, or the search gave up.",
+		Flags: historyFlags(),
+		Action: interruptible(func(ctx context.Context, c *cli.Command) error {
+			if c.Args().Len() > 1 {
+				return verifyFiles(c, c.Args().Slice())
+			}
+			return onFile(verifyHistory)(ctx, c)
+		}),
 	}
 }
 
@@ -39,9 +45,12 @@ func historyFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "model", Usage: histories.ModelNames() + "; by default, the strictest that has all operations"},
 		&cli.StringFlag{Name: "initial", Usage: "the initial state: a value such as 0, or a map such as '{x 0 y 1}'"},
+		&cli.StringFlag{Name: "returns",
+			Usage: "what writes return: new, old or version; or for each operation, as in append=old,put=version"},
+		&cli.StringFlag{Name: "order", Usage: "file or time: which of them gives the real-time order of events"},
 		&cli.StringSliceFlag{Name: "ignore", Usage: "a `FIELD` that does not change what an operation means"},
 		&cli.BoolFlag{Name: "partial",
-			Usage: "give a verdict although the history has parts that the checker cannot check"},
+			Usage: "give a verdict although the history has parts that the checker cannot check, or no successful read"},
 		&cli.StringFlag{Name: "html", Usage: "write Porcupine's visualization to this file"},
 		historyTimeoutFlag(),
 	}
@@ -80,26 +89,34 @@ func afterTimeout(c *cli.Command, grace time.Duration) (context.Context, context
 const softMemoryLimit = 7 << 30
 
 func verifyHistory(_ context.Context, c *cli.Command, path string) error {
-	// The readers' estimate of memory leaves room for garbage only if it is collected in time.
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), softMemoryLimit)))
-	html := c.String("html")
-	if sameFile(html, path) {
-		return fmt.Errorf("history: --html %s would overwrite the history", html)
-	}
 	kind, err := requireKind(path, sniff.History, sniff.OtherHistory, sniff.HistoryFolder, sniff.Histories, sniff.Run,
 		sniff.Journals, sniff.FiledRun, sniff.UnknownFolder)
 	if err != nil {
 		return err
 	}
 	if kind == sniff.Histories {
-		if html != "" {
+		if c.String("html") != "" {
 			return fmt.Errorf("history: --html takes one run, but %s has several", path)
 		}
 		return verifyRuns(c, path)
 	}
+	return verifyFiles(c, []string{path})
+}
+
+// verifyFiles verifies the one history that the files hold together.
+func verifyFiles(c *cli.Command, paths []string) error {
+	html := c.String("html")
+	var arguments []string
+	for _, path := range paths {
+		if sameFile(html, path) {
+			return fmt.Errorf("history: --html %s would overwrite the history", html)
+		}
+		arguments = append(arguments, host.Quoted(path))
+	}
+
 	searching, cancel := afterTimeout(c, searchGrace)
 	defer cancel()
-	history, report, err := checkHistory(searching, c, path)
+	history, report, err := checkHistory(searching, c, paths...)
 	if err != nil {
 		return err
 	}
@@ -114,10 +131,10 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 	case report.Passed():
 		return nil
 	case report.Verdict == linear.Unknown:
-		return fmt.Errorf("%s: no verdict", path)
+		return fmt.Errorf("%s: no verdict", paths[0])
 	case html == "":
 		fmt.Fprintf(stdout, "to visualize it: %s history --html history.html%s %s\n", program(),
-			inputFlags(c), host.Quoted(path))
+			inputFlags(c), strings.Join(arguments, " "))
 	}
 	return errViolated
 }
@@ -154,9 +171,12 @@ func verifyRuns(c *cli.Command, store string) error {
 }
 
 // checkHistory reads and checks one history within --timeout. Its searches end with the context.
-func checkHistory(searching context.Context, c *cli.Command, path string) (*linear.History, *linear.Report, error) {
+func checkHistory(searching context.Context, c *cli.Command, paths ...string) (*linear.History, *linear.Report, error) {
+	// The readers' estimate of memory leaves room for garbage only if it is collected in time.
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), softMemoryLimit)))
+	path := paths[0]
 	options := histories.Options{Model: c.String("model"), Initial: c.String("initial"), Partial: c.Bool("partial"),
-		Ignore: strings.Join(c.StringSlice("ignore"), ",")}
+		Ignore: strings.Join(c.StringSlice("ignore"), ","), Order: c.String("order"), Returns: c.String("returns")}
 	budget := linear.Options{Limit: c.Duration("timeout"), Cancel: searching.Done()}
 	if c.IsSet("timeout") {
 		budget.Timeout = budget.Limit
@@ -167,7 +187,7 @@ func checkHistory(searching context.Context, c *cli.Command, path string) (*line
 	var file *histories.File
 	var report *linear.Report
 	err := untilCanceled(reading, path, func() (err error) {
-		if file, err = histories.Read(path, options); err == nil {
+		if file, err = histories.ReadFiles(paths, options); err == nil {
 			report, err = verifyWithProgress(file, budget)
 		}
 		return err
@@ -199,7 +219,7 @@ func verifyWithProgress(file *histories.File, budget linear.Options) (*linear.Re
 // inputFlags returns the flags on which the verdict depends, as they were given.
 func inputFlags(c *cli.Command) string {
 	flags := ""
-	for _, name := range []string{"model", "initial"} {
+	for _, name := range []string{"model", "initial", "returns", "order"} {
 		if value := c.String(name); value != "" {
 			flags += " --" + name + " " + host.Quoted(value)
 		}

@@ -77,3 +77,27 @@ func TestHistoryReadsAllOfPipe(t *testing.T) {
 	code, _, stderr := check(t, "history", fmt.Sprint("/dev/fd/", r.Fd()))
 	assert.Equal(t, 1, code, stderr)
 }
+
+// The suggested command repeats all files, and the flags that decide.
+func TestHistoryOfSeveralFiles(t *testing.T) {
+	dir := t.TempDir()
+	var paths []string
+	for client := range 2 { // Both increments return the old value 0.
+		const event = `{"process":0,"type":"%s","f":"inc","value":%s,"time":%d}` + "\n"
+		paths = append(paths, filepath.Join(dir, fmt.Sprint(client, ".json")))
+		content := fmt.Sprintf(event+event, "invoke", "null", client, "ok", "0", client+5)
+		require.NoError(t, os.WriteFile(paths[client], []byte(content), 0o644))
+	}
+
+	code, _, stderr := check(t, "history", paths[0], paths[1])
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stderr, "pass --order time")
+	code, stdout, _ := check(t, "history", "--order", "time", "--returns", "old", paths[0], paths[1])
+	assert.Equal(t, 1, code)
+	assert.Contains(t, stdout, "history.html --returns old --order time "+paths[0]+" "+paths[1])
+	code, _, stderr = check(t, "verify", "--order", "time", dir)
+	assert.Equal(t, 1, code, stderr)
+	code, _, stderr = check(t, "history", "--html", paths[1], paths[0], paths[1])
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stderr, "would overwrite the history")
+}

@@ -2,7 +2,6 @@ package histories
 
 import (
 	"cmp"
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -27,42 +26,83 @@ type interpretation struct {
 // Judge checks the history. The verdict is Unknown if it depends on an assumption that neither the
 // file nor the options state, such as an initial value of 0, or on a field that the checker does
 // not understand. The report's reason then names the flag that decides, and its Counterexample is
-// the one that holds without the assumption or the field.
+// the one that holds without the assumption or the field. A history whose reads all failed cannot
+// pass either, unless Options.Partial is set.
 func (f *File) Judge(options linear.Options) (*linear.Report, error) {
-	if f.interpretations == nil {
-		return linear.Check(f.History, options)
-	}
 	report, err := f.judgeInterpretations(options)
 	if err != nil {
 		return nil, err
 	}
-	if bad := report.Counterexample; bad != nil && f.blameFailedWrite != nil {
-		bad.Hint = f.blameFailedWrite(bad.Operation)
+	if bad := report.Counterexample; bad != nil && bad.Hint == "" && f.hint != nil {
+		bad.Hint = f.hint(bad.Operation)
 	}
 
-	withhold := func(reason string) { report.Verdict, report.Reason = linear.Unknown, reason }
-	switch {
-	case report.Disagreement != "":
-	case f.incomplete != "":
-		withhold(f.incomplete)
-	case report.Verdict == linear.Violation && f.keyed != nil && f.mayPassWithKeys(options):
-		withhold(fmt.Sprintf("reads return pairs; if those are [key value], pass --model kv or invoke reads with "+
-			"[key nil], and otherwise pass --model %s", f.Model))
+	if reason := f.doubt(report, options); reason != "" {
+		report.Verdict, report.Reason = linear.Unknown, reason
+	}
+	if f.contradiction != "" && !strings.HasPrefix(report.Reason, f.contradiction) {
+		report.Notes = append(report.Notes, f.contradiction+" (--order time follows the times)")
+	}
+	if report.Passed() && f.caveat != "" {
+		report.Notes = append(report.Notes, f.caveat)
 	}
 	return report, nil
 }
 
-// mayPassWithKeys reports whether the history's other reading is valid, and no violation.
-func (f *File) mayPassWithKeys(options linear.Options) bool {
-	keyed, err := f.keyed()
-	if err != nil {
-		return false
+// doubt returns the reason to withhold the verdict of a report, or "".
+func (f *File) doubt(report *linear.Report, options linear.Options) string {
+	switch {
+	case report.Disagreement != "":
+		return ""
+	case f.incomplete != "":
+		return f.incomplete
+	case report.Verdict == linear.Unknown:
+		return ""
+	case report.Passed() && f.unobserved != "":
+		return f.unobserved
 	}
-	report, err := keyed.Judge(options)
-	return err == nil && report.Verdict != linear.Violation
+
+	if f.byTime != nil && f.dependsOnOrder(report.Verdict, options) {
+		return f.contradiction + ", and the verdict depends on it; pass --order time if they come from " +
+			"one clock, and otherwise --order file"
+	}
+	if report.Verdict != linear.Violation {
+		return ""
+	}
+	for _, e := range f.excuses {
+		if _, other, err := e.read.judge(options); err == nil && other.Verdict != linear.Violation {
+			return e.reason
+		}
+	}
+	return ""
+}
+
+// dependsOnOrder reports whether the times may give another verdict than the order of the file. No
+// system returns a value before it is written, so times that say so come from several clocks.
+func (f *File) dependsOnOrder(verdict linear.Verdict, options linear.Options) bool {
+	byTime, report, err := f.byTime.judge(options)
+	if err != nil {
+		return true
+	}
+	bad := report.Counterexample
+	clocksDiffer := verdict == linear.Linearizable && report.Verdict == linear.Violation && bad != nil &&
+		byTime.readsFuture != nil && byTime.readsFuture(bad.Operation)
+	return report.Verdict != verdict && !clocksDiffer
+}
+
+func (read reading) judge(options linear.Options) (*File, *linear.Report, error) {
+	f, err := read()
+	if err != nil {
+		return nil, nil, err
+	}
+	report, err := f.Judge(options)
+	return f, report, err
 }
 
 func (f *File) judgeInterpretations(options linear.Options) (*linear.Report, error) {
+	if f.interpretations == nil {
+		return linear.Check(f.History, options)
+	}
 	var best, prescribed *linear.Report
 	var chosen interpretation
 	limit := options.Limit
@@ -260,6 +300,9 @@ func (c conversion) accesses(o *operation) iter.Seq[access] {
 			key, v = v.items[0].key(), v.items[1]
 		case c.keyed && isTriple(v):
 			key = v.items[0].key()
+		}
+		if o.returns == returnsOld && !yield(access{"read", key, o.answer}) {
+			return
 		}
 		if n := len(v.items); o.verb == "cas" && n >= 2 {
 			_ = yield(access{"read", key, v.items[n-2]}) && yield(access{"write", key, v.items[n-1]})

@@ -24,7 +24,7 @@ func (c conversion) bankInterpretations(operations []operation) []interpretation
 	}
 	var before []operation
 	for _, o := range operations {
-		if o.verb == "transfer" && o.outcome != "fail" && o.call < operations[first].end {
+		if o.verb == "transfer" && o.outcome != "fail" && !o.isRefused() && o.call < operations[first].end {
 			before = append(before, o)
 		}
 	}

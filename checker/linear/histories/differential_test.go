@@ -26,19 +26,22 @@ func TestGeneratedAgainstBruteForce(t *testing.T) {
 				if o.linearizable(g.lines) {
 					want = linear.Linearizable
 				}
-				text := []func() string{g.edn, g.json, g.tabs}[i%3]()
-				file, err := Parse("f", []byte(text), o.options)
+				w := o.writers()[i%len(o.writers())]
+				file, err := w(g, o)
 				if err != nil {
-					require.ErrorContains(t, err, "every operation of the history failed", text)
+					require.Regexp(t, "every operation of the history failed|empty", err.Error(), g.edn())
 					continue
 				}
 				report, err := file.Judge(linear.Options{})
-				require.NoError(t, err, text)
+				require.NoError(t, err, g.edn())
 				if report.Answered == 0 {
 					continue
 				}
-				require.Empty(t, report.Disagreement, "%v\n%s", report, text)
-				require.Equal(t, want, report.Verdict, "history %d of -seed %d: %v\n%s", i, *seed, report, text)
+				if want == linear.Linearizable && o.lacksEvidence(g.lines) {
+					want = linear.Unknown
+				}
+				require.Empty(t, report.Disagreement, "%v\n%s", report, g.edn())
+				require.Equal(t, want, report.Verdict, "history %d of -seed %d: %v\n%s", i, *seed, report, g.edn())
 				verdicts[want]++
 			}
 			require.Positive(t, verdicts[linear.Linearizable])
@@ -55,6 +58,9 @@ type object struct {
 	keys    []string
 	zero    any // of a key that was not written
 	strings bool
+	signed  bool                              // additions may be negative
+	returns string                            // what writes return
+	dump    func(c *call) (input, output any) // set if the object is one of Porcupine's models
 }
 
 var objects = []object{
@@ -76,6 +82,52 @@ var objects = []object{
 		options: Options{Model: "bank", Initial: "{0 2 1 2}"}},
 	{name: "bank with debts", verbs: []string{"read", "transfer"}, zero: 2,
 		options: Options{Model: "bank-with-debts", Initial: "{0 2 1 2}"}},
+
+	{name: "counter returning new", verbs: []string{"read", "add", "add"}, zero: 0, returns: "new",
+		options: Options{Model: "counter", Returns: "new"}},
+	{name: "keyed counters returning old", verbs: []string{"read", "add", "add"}, zero: 0, keys: keys[:2], returns: "old",
+		options: Options{Model: "counter", Returns: "old"}},
+	{name: "signed counter", verbs: []string{"read", "add"}, zero: 0, signed: true, options: Options{Model: "counter"}},
+	{name: "signed counter returning new", verbs: []string{"read", "add", "add"}, zero: 0, signed: true, returns: "new",
+		options: Options{Model: "counter", Returns: "new"}},
+	{name: "register returning old", verbs: []string{"read", "write", "cas"}, returns: "old",
+		options: Options{Returns: "old"}},
+	{name: "register returning new", verbs: []string{"read", "write", "cas"}, returns: "new",
+		options: Options{Returns: "new"}},
+	{name: "strings returning old", verbs: []string{"get", "put", "append", "delete"}, keys: keys[:2], strings: true,
+		returns: "old", options: Options{Model: "kv", Returns: "old"}},
+	{name: "strings returning new", verbs: []string{"get", "put", "append"}, keys: keys[:1], strings: true,
+		returns: "new", options: Options{Model: "kv", Returns: "new"}},
+	{name: "versions", verbs: []string{"get", "put", "append", "delete"}, keys: keys[:2], strings: true,
+		returns: "version", options: Options{Model: "kv", Returns: "version"}},
+	{name: "refused cas", verbs: []string{"read", "write", "cas", "cas"}, keys: keys[:2], returns: "success",
+		options: Options{Model: "kv"}},
+	{name: "refused lock", verbs: []string{"acquire", "release"}, zero: false, returns: "success"},
+	{name: "refused transfer", verbs: []string{"read", "transfer"}, zero: 2, returns: "success",
+		options: Options{Model: "bank", Initial: "{0 2 1 2}"}},
+
+	{name: "Porcupine's register", verbs: []string{"read", "write"}, zero: 0, dump: dumpRegister},
+	{name: "Porcupine's cas register", verbs: []string{"read", "write", "cas"}, returns: "success",
+		dump: dumpCASRegister},
+	{name: "Porcupine's store", verbs: []string{"get", "put", "append"}, keys: keys[:2], strings: true, zero: "",
+		returns: "append", dump: dumpStore},
+	{name: "versioned store", verbs: []string{"get", "put-if"}, keys: keys[:2], zero: []any{0, ""},
+		dump: dumpVersionedStore},
+}
+
+// lacksEvidence reports whether a history tried to read, and no response depends on the state.
+func (o object) lacksEvidence(lines []historyLine) bool {
+	tried, succeeded := false, false
+	for _, l := range lines {
+		reads := slices.Contains([]string{"read", "get", "dequeue", "drain"}, l.f) ||
+			l.f == "txn" && slices.ContainsFunc(l.value.([]any), func(s any) bool { return s.([]any)[0] == "r" })
+		overwrites := l.f == "write" || l.f == "put"
+		shows := slices.Contains([]string{"cas", "acquire", "release"}, l.f) || l.f == "put-if" && l.result != "maybe" ||
+			o.returns == "old" || o.returns == "new" && !overwrites || o.returns == "append" && l.f == "append"
+		tried = tried || reads && (o.dump == nil || l.outcome != "fail")
+		succeeded = succeeded || l.outcome == "ok" && (reads || shows)
+	}
+	return tried && !succeeded
 }
 
 type world map[string]any
@@ -99,8 +151,38 @@ func (w world) with(key string, v any) world {
 	return w
 }
 
-// step returns the possible effects of one atomic operation. A drain takes one step per element.
+// step returns the possible effects of one atomic operation, with the results that the object gives.
 func (o object) step(w world, c *call) []transition {
+	plain := o.plainStep(w, c)
+	if o.returns == "" || c.f == "read" || c.f == "get" {
+		return plain
+	}
+	next := w
+	if plain != nil {
+		next = plain[0].next
+	}
+	switch {
+	case o.returns == "old" || o.returns == "append" && c.f == "append":
+		return []transition{{next, o.get(w, c.key)}}
+	case o.returns == "new":
+		return []transition{{next, o.get(next, c.key)}}
+	case o.returns == "success" && c.f != "write":
+		return []transition{{next, plain != nil}}
+	case o.returns == "version" && c.outcome != "info":
+		latest, _ := w["version of "+c.key].(int)
+		version, isRecorded := c.result.(int)
+		if !isRecorded {
+			version = latest + 1 + c.process%2
+		} else if version <= latest {
+			return nil
+		}
+		return []transition{{next.with("version of "+c.key, version), version}}
+	}
+	return plain
+}
+
+// plainStep is step for writes that repeat their argument. A drain takes one step per element.
+func (o object) plainStep(w world, c *call) []transition {
 	current := o.get(w, c.key)
 	items, isList := current.([]any)
 	set := func(v any) []transition { return []transition{{w.with(c.key, v), c.value}} }
@@ -121,6 +203,12 @@ func (o object) step(w world, c *call) []transition {
 		if current == c.value.([]any)[0] {
 			return set(c.value.([]any)[1])
 		}
+	case "put-if":
+		next, matches := w, items[0] == c.value.([]any)[0]
+		if matches {
+			next = w.with(c.key, []any{items[0].(int) + 1, c.value.([]any)[1]})
+		}
+		return []transition{{next, matches}, {next, matches}, {next, "maybe"}}
 	case "acquire", "release":
 		if current != (c.f == "acquire") {
 			return set(c.f == "acquire")
@@ -183,7 +271,11 @@ func (o object) invoke(random *rand.Rand, process int, draw func() any) *call {
 	case "write", "put", "append", "add", "remove", "enqueue":
 		if c.value = draw(); o.strings {
 			c.value = fmt.Sprint("s", c.value)
+		} else if o.signed {
+			c.value = c.value.(int) - 2
 		}
+	case "put-if":
+		c.value = []any{random.IntN(3), fmt.Sprint("s", draw())}
 	case "cas":
 		c.value = []any{1 + random.IntN(2), draw()}
 	case "transfer":

@@ -6,16 +6,17 @@ import (
 )
 
 // expandDrains replaces each drain by the dequeues that it consists of, each in a process of its
-// own. It returns the new operations, and the new number of events.
+// own. It renumbers the events.
 //
 // A drain that succeeded dequeued its elements in order, and then found the queue empty. Other
 // operations may take effect between these steps. A drain without a response may have taken any
 // elements that no response names, so it becomes that many dequeues without a response. A drain
 // that failed did not happen, and stays as it is.
-func (r *reader) expandDrains(operations []operation, events int) ([]operation, int) {
+func (p *pairing) expandDrains() {
+	operations, events := p.operations, p.events
 	isDrain := func(o operation) bool { return o.verb == "drain" && o.outcome != "fail" }
 	if !slices.ContainsFunc(operations, isDrain) {
-		return operations, events
+		return
 	}
 	nextProcess, unaccounted := uint64(0), 0
 	for _, o := range operations {
@@ -44,7 +45,7 @@ func (r *reader) expandDrains(operations []operation, events int) ([]operation, 
 			steps, unaccounted = max(unaccounted, 0), 0
 		}
 		start[o.call+1], total = steps, total+steps
-		r.reserve(o.line, 2*steps, 0, 0)
+		p.reserve(o.line, 2*steps, 0, 0)
 	}
 	for i := range events {
 		start[i+1] += start[i]
@@ -60,11 +61,11 @@ func (r *reader) expandDrains(operations []operation, events int) ([]operation, 
 		}
 		var results []value
 		if o.outcome == "ok" {
-			results = r.drainResults(o)
+			results = p.drainResults(o)
 		}
 		for step := range start[o.call+1] - start[o.call] {
 			dequeue := operation{client: nextProcess, verb: "dequeue", outcome: o.outcome, call: start[o.call] + step,
-				end: -1, line: o.line, endLine: o.endLine}
+				end: -1, line: o.line, endLine: o.endLine, node: o.node}
 			if nextProcess++; o.outcome == "ok" {
 				dequeue.answer, dequeue.end = results[step], start[o.end]+step
 				dequeue.suffix = fmt.Sprintf(" step %d of drain-%d", step, o.call)
@@ -72,7 +73,10 @@ func (r *reader) expandDrains(operations []operation, events int) ([]operation, 
 			expanded = append(expanded, dequeue)
 		}
 	}
-	return expanded, start[events]
+	for i := range p.faults {
+		p.faults[i].before = start[p.faults[i].before]
+	}
+	p.operations, p.events = expanded, start[events]
 }
 
 // drainResults returns the results of the dequeues of a successful drain. The last one is nil.

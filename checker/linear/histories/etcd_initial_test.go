@@ -38,6 +38,7 @@ func TestGeneratedEtcdWithInitialState(t *testing.T) {
 		if report.Answered == 0 {
 			continue
 		}
+		disregardEvidence(report)
 		want := etcdVerdict(key, value, calls, w)
 		context := []any{"report %d of -seed %d: %v\n%s%s", i, *seed, report, operations, watches}
 		require.Equal(t, want, report.Verdict, context...)

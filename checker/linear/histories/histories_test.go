@@ -47,7 +47,7 @@ func TestGeneratedHistoriesInEachFormat(t *testing.T) {
 		found := ""
 		for _, format := range []string{"edn", "json", "lines"} {
 			text := map[string]func() string{"edn": g.edn, "json": g.json, "lines": g.tabs}[format]()
-			var options Options
+			options := Options{Partial: true} // A short history may have no successful read.
 			if model == "set" || model == "unordered-queue" || model == "bank-with-debts" {
 				options.Model = model
 			}
@@ -194,7 +194,8 @@ func TestEachRuleIsNeeded(t *testing.T) {
 		require.Equal(t, linear.Linearizable, checkText(t, string(content), Options{}).Verdict, test.file)
 		changed := regexp.MustCompile(test.old).ReplaceAllString(string(content), test.new)
 		require.NotEqual(t, string(content), changed, test.file)
-		require.Equal(t, linear.Violation, checkText(t, changed, Options{}).Verdict, "%s: %s", test.file, changed)
+		report := checkText(t, changed, Options{Order: "file"})
+		require.Equal(t, linear.Violation, report.Verdict, "%s: %s", test.file, changed)
 	}
 }
 
@@ -257,6 +258,7 @@ func TestInvalidInput(t *testing.T) {
 		{invoke + strings.Replace(ok, ":value 1", ":value 2", 1),
 			"f:2: response 2 must be nil or repeat the invocation's 1"},
 		{strings.Replace(invoke, ":process 0", ":process -1", 1), "f:1: invalid process number -1"},
+		{`{"process": "c1", "type": "invoke", "f": "read"}`, "the process of a client must be a number, not c1"},
 		{"{:process :nemesis, :type :info, :f :start}", "f:1: the history has no client operations"},
 		{strings.Replace(invoke, ":write", ":push", 1),
 			"f:1: no model supports the operations push; the models are register (read write"},
@@ -287,8 +289,9 @@ func TestInvalidInput(t *testing.T) {
 		{`{"process": 0, "type": invoke}`, `f:1: invalid JSON value "invoke"`},
 		{`{"ClientId": 1, "Call": 5}`,
 			"f:1: operation has no field Return"},
-		{`{"ClientId": 1, "Call": 5, "Return": "6"}`, `f:1: Return must be an integer, not "6"`},
-		{`{"ClientId": 1, "Call": 5, "Return": 4}`, "f:1: the operation returns at 4, before its call at 5"},
+		{strings.Replace(etcdGet, "6", `"6"`, 1) + `"Output": {}}`, `f:1: Return must be an integer, not "6"`},
+		{strings.Replace(etcdGet, "6", "4", 1) + `"Output": {}}`,
+			"f:1: the operation returns at 4, before its call at 5"},
 		{`{"ClientId": 1, "Call": 5, "Call": 6}`, "f:1: duplicate field Call"},
 		{strings.Replace(invoke, "}", " :value 2}", 1), "f:1: duplicate field value"},
 		{etcdGet + `"Output": {"Revision": 1}}`, "f:1: Output has no field Range"},

@@ -16,6 +16,7 @@ type intake struct {
 	ignored  []string // descriptions such as "the field :fee", each once
 	harmless []string // the fields of Options.Ignore
 	obstacle string   // describes the first ignored thing that prevents a verdict
+	notes    []string // how the files were read
 }
 
 func newIntake(o Options) *intake {
@@ -41,8 +42,12 @@ const (
 func (r *reader) reserve(line int, events, values, bytes int) {
 	r.memory += int64(events)*memoryPerEvent + int64(values)*memoryPerValue + int64(bytes)*memoryPerByte
 	if r.memory > maxMemory {
-		r.fail(line, "the history would need more than the limit of %d GiB of memory: split it by key", maxMemory>>30)
+		r.failTooMuchMemory(line)
 	}
+}
+
+func (r *reader) failTooMuchMemory(line int) {
+	r.fail(line, "the history would need more than the limit of %d GiB of memory: split it by key", maxMemory>>30)
 }
 
 // maxIgnored is the number of ignored things that a report names.
@@ -73,13 +78,14 @@ func (in *intake) noteIgnored(what string) {
 
 func (r *reader) preventVerdict(line int, what, remedy string) {
 	if r.obstacle == "" {
-		r.obstacle = fmt.Sprintf("%s:%d: the checker does not understand %s, which may change what a response "+
-			"means; pass %.200s", r.file, line, what, remedy)
+		r.obstacle = fmt.Sprintf("%s: the checker does not understand %s, which may change what a response "+
+			"means; pass %.200s", r.where(line), what, remedy)
 	}
 }
 
 // applyTo notes in a file what was ignored.
 func (in *intake) applyTo(f *File, o Options) *File {
+	f.History.Notes = append(f.History.Notes, in.notes...)
 	if len(in.ignored) == 0 {
 		return f
 	}

@@ -16,9 +16,10 @@ func TestIgnoredPartsPreventAVerdict(t *testing.T) {
 		return "{:process 0 :type :invoke " + invoke + "}\n{:process 0 :type :ok " + ok + "}\n"
 	}
 	write := pair(":f :write :value 1", ":f :write")
+	read := pair(":f :read", ":f :read :value 1")
 	for _, test := range []struct{ text, ignored string }{
 		{pair(":f :write :value 1 :index 0 :time 5 :node n1 :extra nil", ":f :write :error nil"), ""},
-		{write + "{:process 1 :type :invoke :f :read}{:process 1 :type :info :f :read :retries 3}", ""},
+		{write + "{:process 1 :type :invoke :f :read}{:process 1 :type :info :f :read :retries 3}" + read, ""},
 		{write + "{:process :nemesis :type :info :f :kill :targets [n1]}", ""},
 		{write + pair(":f :read :value 1", ":f :read :value 1"), ""},
 		{write + pair(":f :read :linearizable? false", ":f :read :value 1"), "f:3: the field :linearizable?"},
@@ -29,6 +30,8 @@ func TestIgnoredPartsPreventAVerdict(t *testing.T) {
 		{pair(":f :write :value 1", ":f :write :error :not-leader"), "f:2: the error of an operation that is ok"},
 		{"0\t:invoke\t:write\t1\n0\t:ok\t:write\t1\t:not-leader\n", "f:2: the text after the value of an operation"},
 		{write + pair(":f :read", ":f :read :key y :value 1"), "f:4: a key that only the response names"},
+		{write + "{:process 1 :type :invoke :f :write}{:process 1 :type :info :f :write :value 2}",
+			"f:3: a written value that only the completion names"},
 		{write + pair(":f :read :value y", ":f :read :value 1"), "f:3: the argument of read"},
 		{pair(":f :delete :key x :value 2", ":f :delete"), "f:1: the argument of delete"},
 		{pair(":f :acquire :value lock-1", ":f :acquire"), "f:1: the argument of acquire"},
@@ -102,7 +105,7 @@ func TestMemoryEstimate(t *testing.T) {
 		before := live()
 		r := newReader("f", strings.Clone(s.String()), new(intake))
 		p := r.pair(r.lines)
-		file := r.history(p, Options{})
+		file := p.history(Options{})
 		operations := file.History.Operations()
 		require.Less(t, 2*(live()-before), r.memory, name)
 		runtime.KeepAlive([]any{p, file, operations, &s})

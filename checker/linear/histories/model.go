@@ -26,7 +26,7 @@ var models = []model{
 	{"transactions", "transactions", []string{"txn"}},
 	{"bank", "accounts", []string{"read", "transfer"}},
 	{"bank-with-debts", "accounts-debts", []string{"read", "transfer"}},
-	{"counter", "counter", []string{"read", "add", "inc", "increment", "dec", "decrement"}},
+	{"counter", "counter", []string{"read", "add", "inc", "increment", "dec", "decrement", "incr", "decr"}},
 	{"set", "set", []string{"read", "add", "remove"}},
 	{"queue", "queue", []string{"enqueue", "dequeue", "drain"}},
 	{"unordered-queue", "unordered-queue", []string{"enqueue", "dequeue", "drain"}},
@@ -61,6 +61,7 @@ type conversion struct {
 	keyed bool
 
 	concatenates bool   // append joins strings, not list items
+	presumesNew  bool   // the responses of a counter are taken for new values, though no option says so
 	absent       string // a value that the history uses in place of nil, or ""
 }
 
@@ -180,7 +181,7 @@ func (r *reader) areKeyed(operations []operation, asked string) bool {
 		case o.verb == "cas" && !o.hasKey:
 			cas = cas || isPair(o.value) && isPair(o.value.items[1]) &&
 				o.value.items[0].kind != list || isTriple(o.value)
-		case (o.verb == "add" || o.verb == "append") && !o.hasKey:
+		case (o.counts() || o.verb == "append") && !o.hasKey:
 			cas = cas || isPair(o.value)
 		case o.hasKey || reads && isPair(o.value) && o.value.items[1].kind == nothing:
 			if keyed < 0 {
@@ -198,8 +199,8 @@ func (r *reader) areKeyed(operations []operation, asked string) bool {
 		}
 	}
 	if keyed >= 0 && plain >= 0 {
-		r.fail(operations[max(keyed, plain)].line, "operations with and without keys are mixed: see line %d",
-			operations[min(keyed, plain)].line)
+		r.fail(operations[max(keyed, plain)].line, "operations with and without keys are mixed: see %s",
+			r.lineName(operations[min(keyed, plain)].line))
 	}
 	return keyed >= 0 || plain < 0 && (cas || asked == "kv" && isPair(operations[0].value))
 }
@@ -239,6 +240,14 @@ func takeKeysFromResponses(operations []operation) {
 
 func (o *operation) reads() bool { return o.verb == "read" || o.verb == "get" }
 
+// observes reports whether the purpose of an operation is its response.
+func (o *operation) observes() bool { return o.reads() || o.verb == "dequeue" || o.verb == "drain" }
+
+// counts reports whether an operation adds to a counter, if the model is one.
+func (o *operation) counts() bool {
+	return slices.Contains([]string{"add", "inc", "incr", "increment", "dec", "decr", "decrement"}, o.verb)
+}
+
 // checkArguments notes the parts of an invocation that the model has no use for. They may be a key,
 // a condition or an option. A read may name its result in advance, as Knossos writes it.
 func (c conversion) checkArguments(o *operation) {
@@ -255,7 +264,7 @@ func (c conversion) checkArguments(o *operation) {
 	}
 	switch {
 	case o.outcome == "fail":
-	case o.reads() || o.verb == "dequeue" || o.verb == "drain":
+	case o.observes():
 		checkRead(argument, result)
 	case (c.name == "mutex" || o.verb == "delete") && argument.kind != nothing:
 		c.ignore(o.line, "the argument of %s", o.verb)
@@ -306,6 +315,10 @@ func (c conversion) input(o *operation) string {
 		}
 		words, v = append(words, v.items[0].key()), v.items[1]
 	}
+	if o.ifVersion != "" {
+		words[0] = "put-if"
+		words = append(words, o.ifVersion)
+	}
 	switch o.verb {
 	case "read", "get", "delete", "dequeue":
 		return strings.Join(words, " ")
@@ -352,6 +365,8 @@ func (c conversion) count(o *operation, words []string, v value) string {
 func (c conversion) output(o *operation) string {
 	v := o.answer
 	switch {
+	case o.returns != "":
+		return c.observed(v)
 	case c.name == "transactions":
 		return c.transactionAnswer(o)
 	case c.isBank() && o.verb == "read":
@@ -370,7 +385,8 @@ func (c conversion) output(o *operation) string {
 		}
 		return c.observed(v)
 	case v.kind != nothing && v.word() != o.value.word():
-		c.fail(o.endLine, "response %v must be nil or repeat the invocation's %v", v, o.value)
+		c.fail(o.endLine, "response %v must be nil or repeat the invocation's %v%s", v, o.value,
+			c.returnsAdvice(o))
 	}
 	return "ok"
 }
@@ -408,7 +424,8 @@ func (c conversion) transaction(v value) string {
 
 func (c conversion) transactionAnswer(o *operation) string {
 	if called, answered := c.transaction(o.value), c.transaction(o.answer); called != answered {
-		c.fail(o.endLine, "steps differ from the invocation at line %d: got %s, want %s", o.line, answered, called)
+		c.fail(o.endLine, "steps differ from the invocation at %s: got %s, want %s", c.lineName(o.line), answered,
+			called)
 	}
 	var read []string
 	for _, s := range o.answer.items {

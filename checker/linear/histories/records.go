@@ -1,11 +1,12 @@
 package histories
 
 import (
-	"regexp"
+	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
-	"multipaxos/internal/verify/historyformat"
+	"multipaxos/internal/text/abbrev"
 )
 
 // A record is one line of a history in Jepsen's form: an invocation or its completion.
@@ -17,6 +18,8 @@ type record struct {
 	verb    string
 	key     value // key is set if the record has a separate key field.
 	hasKey  bool
+	node    string
+	time    value
 }
 
 func (c *record) ofClient() bool { return !strings.HasPrefix(c.process, ":") }
@@ -35,12 +38,30 @@ type operation struct {
 	end     int    // the index of the completion, or -1
 	line    int
 	endLine int
-	suffix  string // names the step of a drain that the operation stands for
+	node    string
+
+	suffix    string // names the step of a drain that the operation stands for
+	returns   string // what the answer of a write means, or "" if it is only an acknowledgment
+	ifVersion string // the version that a put requires, or ""
 }
 
-// records reads maps, either one after the other or all in one list. It passes each on as soon as
-// it is read, so that the syntax tree of the whole file is never in memory.
+// A fault is what a process that is no client did, such as Jepsen's nemesis.
+type fault struct {
+	before int // the index of the next event
+	at     instant
+	line   int
+	node   string
+	text   string
+}
+
+// records reads the records of EDN or JSON.
 func (r *reader) records(add func(record)) {
+	r.maps(func(v value) { add(r.record(v)) })
+}
+
+// maps reads maps, either one after the other or all in one list. It passes each on as soon as it
+// is read, so that the syntax tree of the whole file is never in memory.
+func (r *reader) maps(add func(value)) {
 	const mixed = "operations must be either all in one list or all at the top level"
 	var closing byte
 	opened, first := 0, true // opened is the line of the enclosing list
@@ -59,7 +80,12 @@ func (r *reader) records(add func(record)) {
 			r.at++
 		default:
 			r.count, first = 0, false
-			add(r.record(r.value()))
+			r.markColumn()
+			v := r.value()
+			if v.kind != table {
+				r.fail(v.line, "operation %v is not a map", v)
+			}
+			add(v)
 		}
 	}
 	if opened > 0 {
@@ -78,10 +104,7 @@ var recordFields = []string{
 }
 
 func (r *reader) record(v value) record {
-	if v.kind != table {
-		r.fail(v.line, "operation %v is not a map", v)
-	}
-	record := record{line: v.line}
+	record := record{line: v.line, node: v.path("node").text, time: v.path("time")}
 	for _, field := range []struct {
 		name string
 		to   *string
@@ -111,87 +134,18 @@ func (r *reader) record(v value) record {
 	return record
 }
 
-// These match a malformed operation, which must not be skipped like other lines. A log has messages
-// of several lines, such as the test map, so there a lone number or keyword is no sign of damage.
-var (
-	damagedLine    = regexp.MustCompile(`^[ \t]*(?:[0-9]+|:\w+)(?:\t:|\s*$)|\t:(?:invoke|ok|fail|info)(?:\t|\s*$)`)
-	damagedLogLine = regexp.MustCompile(`\S\s+\S+\t:(?:invoke|ok|fail|info)(?:\t|\s*$)`)
-)
-
-// lines reads the text format: process, type, f, value and perhaps an error, separated by tabs.
-// Values and errors may have several lines. A log has other lines between them.
-func (r *reader) lines(add func(record)) {
-	split, damaged := historyformat.SplitLine, damagedLine
-	if r.format == historyformat.Log {
-		split, damaged = historyformat.SplitLogLine, damagedLogLine
-	}
-
-	var last record
-	from := 0 // where the f of the last record ends
-	finish := func(end int) {
-		if last.line > 0 {
-			r.finish(&last, r.text[from:end])
-			add(last)
-		}
-	}
-	start, number := 0, 0
-	for line := range strings.Lines(r.text) {
-		begin := start
-		start, number = start+len(line), number+1
-		next, ok := split(line)
-		if !ok {
-			if damaged.MatchString(line) {
-				r.failLine(number, line)
-			}
-			continue
-		}
-		finish(begin)
-		last = record{line: number, process: next.Process, kind: next.Type, verb: next.F}
-		from = start - len(next.Rest)
-	}
-	finish(len(r.text))
-}
-
-func (r *reader) failLine(line int, found string) {
-	r.fail(line, "malformed line %.60q: expected process, type, f and value, separated by tabs", strings.TrimSpace(found))
-}
-
-// finish reads the value of a record. Text on the same line after it is an error's message.
-func (r *reader) finish(c *record, rest string) {
-	first, _, _ := strings.Cut(rest, "\n")
-	v := reader{file: r.file, text: rest, line: c.line}
-	switch {
-	case !c.ofClient():
-		return
-	case strings.TrimSpace(first) == "":
-		v.at = len(first)
-	case c.kind == "invoke" || c.kind == "ok":
-		c.value = v.value()
-	default: // The value repeats the invocation's, or describes the error.
-		return
-	}
-	beside, after, _ := strings.Cut(v.text[v.at:], "\n")
-	hasError := strings.TrimSpace(beside) != ""
-	if hasError && (c.kind == "invoke" || c.kind == "ok") {
-		r.ignore(v.line, "the text after the value of an operation")
-	}
-	if hasError || r.format == historyformat.Log {
-		return
-	}
-	for i, line := range strings.Split(after, "\n") {
-		if strings.TrimSpace(line) != "" {
-			r.failLine(v.line+1+i, line)
-		}
-	}
-}
-
 // A pairing finds the completion of each invocation.
 type pairing struct {
 	*reader
 	operations []operation
 	open       map[uint64]int // by client: its open operation
 	events     int            // records of clients
-	others     int            // other records, such as faults
+	faults     []fault        // other records
+	stranger   record         // the first record that is neither a client's nor a fault
+	clock      clockCheck
+
+	resultsAreExplicit bool // an answer that equals the invocation is a result nonetheless
+	reread             func(Options) reading
 }
 
 // pair collects the operations of the records that read produces.
@@ -205,9 +159,13 @@ func (r *reader) pair(read func(add func(record))) *pairing {
 
 func (p *pairing) add(c record) {
 	if !c.ofClient() {
-		if p.others++; c.kind != "info" && c.process != ":nemesis" {
+		if c.kind != "info" && c.process != ":nemesis" {
 			p.ignore(c.line, "the operations of process %.60s, which is not a number", c.process)
+			if p.stranger.line == 0 {
+				p.stranger = c
+			}
 		}
+		p.addFault(c)
 		return
 	}
 	client, err := strconv.ParseUint(c.process, 10, 64)
@@ -218,6 +176,7 @@ func (p *pairing) add(c record) {
 		p.fail(v.line, "ambiguous or invalid number %.60q", v.text)
 	}
 	p.reserve(c.line, 1, c.value.nested()+c.key.nested(), 0)
+	p.clock.addRecord(client, c)
 	event := p.events
 	p.events++
 	last, isOpen := p.open[client]
@@ -230,12 +189,12 @@ func (p *pairing) add(c record) {
 	}
 	switch {
 	case c.kind == "invoke" && isOpen:
-		p.fail(c.line, "process %s invokes %s, but its %s of line %d is still open", c.process, c.verb,
-			p.operations[last].verb, p.operations[last].line)
+		p.fail(c.line, "process %s invokes %s, but its %s of %s is still open", c.process, c.verb,
+			p.operations[last].verb, p.lineName(p.operations[last].line))
 	case c.kind == "invoke":
 		p.open[client] = len(p.operations)
 		p.operations = append(p.operations, operation{client: client, verb: c.verb, value: c.value, key: c.key,
-			hasKey: c.hasKey, outcome: "info", call: event, end: -1, line: c.line})
+			hasKey: c.hasKey, outcome: "info", call: event, end: -1, line: c.line, node: c.node})
 		return
 	case c.kind != "ok" && c.kind != "fail" && c.kind != "info":
 		p.fail(c.line, "unknown type %q: must be invoke, ok, fail or info", c.kind)
@@ -244,11 +203,30 @@ func (p *pairing) add(c record) {
 	}
 	o := &p.operations[last]
 	if o.verb != c.verb {
-		p.fail(c.line, "process %s completes %s, but it invoked %s at line %d", c.process, c.verb, o.verb, o.line)
+		p.fail(c.line, "process %s completes %s, but it invoked %s at %s", c.process, c.verb, o.verb,
+			p.lineName(o.line))
 	}
 	if c.kind == "ok" && c.key.kind != nothing && c.key.key() != o.key.key() {
 		p.ignore(c.line, "a key that only the response names")
 	}
+	writesValue := slices.Contains([]string{"write", "put", "append"}, o.verb)
+	if c.kind == "info" && writesValue && o.value.kind == nothing && c.value.kind != nothing && c.value.kind != name {
+		p.ignore(c.line, "a written value that only the completion names")
+	}
 	o.outcome, o.answer, o.end, o.endLine = c.kind, c.value, event, c.line
+	o.node = cmp.Or(c.node, o.node)
 	delete(p.open, client)
+}
+
+// maxFaultText is the number of characters of a fault's value that the page shows.
+const maxFaultText = 300
+
+func (p *pairing) addFault(c record) {
+	p.reserve(c.line, 1, 0, 0)
+	description := cmp.Or(c.verb, c.process[1:])
+	if c.value.kind != nothing {
+		description += " " + abbrev.Truncate(cmp.Or(c.value.text, c.value.word()), maxFaultText)
+	}
+	at, _ := parseInstant(c.time)
+	p.faults = append(p.faults, fault{before: p.events, at: at, line: c.line, node: c.node, text: description})
 }

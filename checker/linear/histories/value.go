@@ -137,12 +137,13 @@ type reader struct {
 
 	format     historyformat.Format
 	unfinished []value // the items of the enclosing collections
+	places     *places // nil if lines are those of the file
 	*intake
 }
 
 // fail aborts parsing. The exported function that started it returns the error.
 func (r *reader) fail(line int, format string, arguments ...any) {
-	rescue.Fail(fmt.Errorf("%s:%d: %s", r.file, line, word.Printable(fmt.Sprintf(format, arguments...))))
+	rescue.Fail(fmt.Errorf("%s: %s", r.where(line), word.Printable(fmt.Sprintf(format, arguments...))))
 }
 
 // skipSpace skips separators: white space, commas and comments.

@@ -1,0 +1,218 @@
+package histories
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file reads the JSON encoding of porcupine.Operation. Its Input and Output are types of the
+// user's, so only their fields tell the model. The reader knows those of Porcupine's own tests and
+// of the labs of MIT 6.5840, which most harnesses copy. Any other field that is set prevents a
+// verdict.
+
+var porcupineFields = []string{"ClientId", "Input", "Call", "Output", "Return", "Metadata"}
+
+// A porcupineModel describes the types of one model.
+type porcupineModel struct {
+	description   string
+	initial       string
+	input, output []string          // their fields
+	verbs         map[string]string // by Op
+	read          func(t *timedReader, o *operation, input, output jsonObject)
+}
+
+const appendReturningOld = "append-old"
+
+var (
+	porcupineRegister = &porcupineModel{
+		description: "Op false is put, true is get",
+		initial:     "0",
+		input:       []string{"Op", "Value"},
+		output:      []string{"Value", "Unknown"},
+		verbs:       map[string]string{"false": "put", "true": "get"},
+		read:        (*timedReader).readRegister,
+	}
+	porcupineCASRegister = &porcupineModel{
+		description: "Op 0 is read, 1 is write, 2 is cas",
+		initial:     "nil",
+		input:       []string{"Op", "Arg1", "Arg2"},
+		output:      []string{"Ok", "Exists", "Value", "Unknown"},
+		verbs:       map[string]string{"0": "read", "1": "write", "2": "cas"},
+		read:        (*timedReader).readCASRegister,
+	}
+	porcupineStore = &porcupineModel{
+		description: "Op 0 is get, 1 is put, 2 is append, 3 is an append that returns the old value",
+		initial:     `""`,
+		input:       []string{"Op", "Key", "Value"},
+		output:      []string{"Value", "Err", "Unknown"},
+		verbs:       map[string]string{"0": "get", "1": "put", "2": "append", "3": appendReturningOld},
+		read:        (*timedReader).readStore,
+	}
+	porcupineVersionedStore = &porcupineModel{
+		description: "Op 0 is get, 1 is a put if the version matches; values are [version value]",
+		initial:     `[0 ""]`,
+		input:       []string{"Op", "Key", "Value", "Version"},
+		output:      []string{"Value", "Version", "Err", "Unknown"},
+		verbs:       map[string]string{"0": "get", "1": "put"},
+		read:        (*timedReader).readVersionedStore,
+	}
+)
+
+// porcupineModelOf recognizes a model by the fields of an input.
+func (t *timedReader) porcupineModelOf(input value) *porcupineModel {
+	normalizeFields(input, []string{"Op", "Key", "Value", "Version", "Arg1", "Arg2"})
+	has := func(field string) bool {
+		_, known := input.get(field)
+		return known
+	}
+	switch {
+	case input.kind == table && len(input.items) == 0:
+		t.fail(input.line, "Input is empty: encoding/json writes only the exported fields of a struct")
+	case !has("Op"):
+	case has("Key") && has("Version"):
+		return porcupineVersionedStore
+	case has("Key"):
+		return porcupineStore
+	case has("Arg1"):
+		return porcupineCASRegister
+	case input.path("Op").kind != number:
+		return porcupineRegister
+	}
+	t.fail(input.line, "Input is not of a known model: it needs Op and Key, Op and Arg1, or an Op that is "+
+		"a boolean or a name; otherwise write f, value and result, as docs/histories.md shows")
+	return nil
+}
+
+func (t *timedReader) readPorcupine(v value) {
+	record := t.reader.open(v, "operation", porcupineFields...)
+	record.require("Call", "Return")
+	call, end := t.instant(v.path("Call"), "Call"), t.instant(v.path("Return"), "Return")
+	record.require("Input")
+	m := t.porcupineModelOf(v.path("Input"))
+	if t.porcupine != nil && t.porcupine != m {
+		t.fail(v.line, "Input has other fields than those of earlier operations: write all fields, even if they are zero")
+	}
+	t.porcupine = m
+
+	o := operation{client: t.client(v.path("ClientId")), outcome: "ok", line: v.line}
+	input := record.object("Input", m.input...)
+	op := strings.ToLower(input.path("Op").text)
+	if o.verb = m.verbs[op]; o.verb == "" && slices.Contains(modelNamed("kv").verbs, op) {
+		o.verb = op
+	}
+	o.key, o.hasKey = input.get("Key")
+	o.node = v.path("Metadata", "node").text
+
+	result := v.path("Output")
+	if result.kind != table && result.kind != nothing { // A bare value stands for the field Value.
+		result = value{kind: table, items: []value{{kind: text, text: "Value"}, result}, line: result.line}
+	}
+	normalizeFields(result, m.output)
+	output := t.reader.open(result, "Output", m.output...)
+	switch {
+	case output.boolean("Unknown") || end == never:
+		o.outcome = "info"
+	case result.kind == nothing && (o.reads() || o.verb == "cas" || m == porcupineVersionedStore):
+		t.fail(v.line, `the %s has no Output: if it timed out, give it the Output {"Unknown": true}`, o.verb)
+	case result.kind == table && len(result.items) == 0 && o.reads():
+		t.fail(v.line, "Output is empty: encoding/json writes only the exported fields of a struct")
+	}
+	m.read(t, &o, input, output)
+	t.add(o, call, end)
+}
+
+func (t *timedReader) failUnknownOp(input jsonObject) {
+	t.fail(input.line, "unknown Op %v: %s", input.path("Op"), t.porcupine.description)
+}
+
+// setValues sets the argument and the response of a read or a write. Unused fields hold zero values,
+// so any other value suggests that the operations are numbered differently.
+func (t *timedReader) setValues(o *operation, argument, result value) {
+	if o.reads() {
+		if o.answer = result; !argument.isZero() {
+			t.ignore(o.line, "the argument of %s", o.verb)
+		}
+		return
+	}
+	o.value = argument
+	switch {
+	case o.outcome != "ok":
+	case o.returns != "" || t.meanings.of(o.verb) != "":
+		o.answer = result
+	case !result.isZero() && result.word() != argument.word():
+		t.ignore(o.line, "the Output of %s, unless --returns says what it is", o.verb)
+	}
+}
+
+func (t *timedReader) readRegister(o *operation, input, output jsonObject) {
+	if !slices.Contains(modelNamed("register").verbs, o.verb) {
+		t.failUnknownOp(input)
+	}
+	t.setValues(o, input.path("Value"), output.path("Value"))
+}
+
+func (t *timedReader) readCASRegister(o *operation, input, output jsonObject) {
+	switch {
+	case !slices.Contains(modelNamed("cas-register").verbs, o.verb):
+		t.failUnknownOp(input)
+	case o.verb == "cas":
+		o.value = value{kind: list, items: []value{input.path("Arg1"), input.path("Arg2")}, line: o.line}
+		o.answer = value{kind: boolean, text: strconv.FormatBool(output.boolean("Ok"))}
+	case o.reads() && !output.boolean("Exists"):
+		t.setValues(o, input.path("Arg1"), value{})
+	default:
+		t.setValues(o, input.path("Arg1"), output.path("Value"))
+	}
+}
+
+func stringValue(s string) value { return value{kind: text, text: s} }
+
+func (t *timedReader) readStore(o *operation, input, output jsonObject) {
+	// Any error but a missing key leaves the outcome unknown.
+	if err := output.string("Err"); err != "" && err != "OK" && (err != "ErrNoKey" || !o.reads()) {
+		o.outcome = "info"
+	}
+	if o.verb == appendReturningOld {
+		if o.verb = "append"; o.outcome == "ok" {
+			o.returns = returnsOld
+		}
+	}
+	if !slices.Contains(modelNamed("register").verbs, o.verb) && o.verb != "append" {
+		t.failUnknownOp(input)
+	}
+	t.setValues(o, stringValue(input.string("Value")), stringValue(output.string("Value")))
+}
+
+// readVersionedStore reads an operation of a store whose keys count their writes. A missing key has
+// version 0.
+func (t *timedReader) readVersionedStore(o *operation, input, output jsonObject) {
+	if o.verb != "get" && o.verb != "put" {
+		t.failUnknownOp(input)
+	}
+	state := func(version int64, s string) value {
+		return value{kind: list, items: []value{{kind: number, text: strconv.FormatInt(version, 10)}, stringValue(s)}}
+	}
+	if o.verb == "put" {
+		o.value, o.ifVersion = stringValue(input.string("Value")), strconv.FormatInt(input.integer("Version"), 10)
+	}
+
+	switch err := output.string("Err"); {
+	case o.outcome != "ok":
+	case o.reads() && (err == "OK" || err == "" || err == "ErrNoKey"):
+		t.setValues(o, input.path("Value"), state(output.integer("Version"), output.string("Value")))
+	case o.reads():
+		o.outcome = "info"
+	case err == "OK" || err == "" || err == "ErrVersion":
+		o.returns, o.answer = returnsSuccess, value{kind: boolean, text: strconv.FormatBool(err != "ErrVersion")}
+	case err == "ErrNoKey" && o.ifVersion == "0":
+		t.ignore(o.line, "ErrNoKey for a put that creates its key")
+		o.outcome = "info"
+	case err == "ErrNoKey":
+		o.returns, o.answer = returnsOld, state(0, "")
+	case err == "ErrMaybe": // A repeated request was refused, so the first one is no longer under way.
+		o.returns, o.answer = returnsNothing, value{kind: name, text: unknownOutcome}
+	default:
+		o.outcome = "info"
+	}
+}
