@@ -55,6 +55,14 @@ func TestErrorMessages(t *testing.T) {
 		{true, "cluster 3\nquietly found\ninject N1->N2 Propose slot=2 c1",
 			`invalid proposal c1: write it like c1#1@N2 "add x 5"`},
 		{true, "x times settle", `invalid count "x": must be a positive integer`},
+		{true, "cluster 3\ncut N1 N1", "a link needs two different nodes"},
+		{true, "cluster 3\nquietly found\ncampaign N2 soon", `only "now" may follow`},
+		{true, "cluster 3\nstart N2\ndrop Join nth=x", "invalid nth=x: must be a positive integer"},
+		{false, "cluster 3\nstart N2\ndrop Join nth=2", "no message matches"},
+		{false, "cluster 3\ncut N1 N2\ncut N2 N1", "the link is already cut"},
+		{false, "cluster 3\nheal N1 N2", "the link is not cut"},
+		{false, "cluster 3\nstart N2\ncampaign N2 now", "N2 cannot lead: it has no vote"},
+		{false, "cluster 3\nstart N2\n99 times duplicate all", "exceeds the limit of 5000 steps"},
 		{false, "cluster 3\ncrash N1", "N1 is down"},
 		{false, "cluster 3\nstart N1\nstart N1", "N1 is already running"},
 		{false, "cluster 3\ndeliver all", "no message matches; none is in flight"},
@@ -74,6 +82,29 @@ func TestErrorMessages(t *testing.T) {
 		assert.Contains(t, first.Error(), c.want, c.commands)
 		assert.Equal(t, c.misread, first.Misread(), c.commands)
 	}
+}
+
+// A cut link loses messages in both directions until it is healed, and nth selects one message.
+func TestCutLinkAndNth(t *testing.T) {
+	played, problems := Play(`# Links.
+
+cluster 3
+quietly bootstrap
+cut N2 N1
+quietly invoke N2 c1#1 "add x 1"
+quietly 2 times duplicate Propose nth=1
+deliver Propose nth=3
+heal N1 N2
+drop Propose nth=1
+quietly settle
+expect answer c1#1 slot=2 "x=1"
+----
+`)
+	require.Empty(t, problems)
+	require.Contains(t, played, `----
+N2->N1 Propose slot=2 c1#1@N2 "add x 1" is lost: the link is cut
+N2->N1 Propose slot=2 c1#1@N2 "add x 1" dropped
+`)
 }
 
 // Play returns the effects before a syntax error, and runs nothing after it.

@@ -83,7 +83,6 @@ func (t *teller) tell(b block) (ended bool) {
 		if ended = c.line == t.violation.Line; ended {
 			c.text = strings.TrimPrefix(c.text, "quietly ") // show the steps that lead to the violation
 		}
-		t.world.steps = 0
 		before := t.world.printedBytes()
 		err := t.world.Command(c.text)
 		e, _ := errors.AsType[expectationError](err)

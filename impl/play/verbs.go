@@ -2,6 +2,7 @@ package play
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -32,7 +33,7 @@ func Verbs() []Verb {
 			3, more, (*World).doInvoke},
 		{"read", `read N2 "get x"`, "start a linearizable read at N2",
 			2, more, (*World).doRead},
-		{"deliver", "deliver Propose N2->N1", "deliver the messages in flight that have all these words",
+		{"deliver", "deliver Propose N2->N1", "deliver the messages in flight that have all these words; a last word nth=2 selects only the second",
 			1, more, (*World).doDeliver},
 		{"drop", "drop Accept *->N3", "drop these messages; * is any node", 1, more, (*World).doDrop},
 		{"duplicate", "duplicate slot=2 N1->N2", "add a copy of these messages", 1, more, (*World).doDuplicate},
@@ -49,8 +50,12 @@ func Verbs() []Verb {
 		{"start", "start N3", `start a node; "start N1 seed" bootstraps a cluster`, 1, 2, (*World).doStart},
 		{"fire", "fire N3 Replica CatchupTimeout", "fire the timers that have these words",
 			1, more, (*World).doFire},
-		{"campaign", "campaign N2", "a majority reports Stalled to N2, so that N2 tries to lead", 1,
-			1, (*World).doCampaign},
+		{"campaign", "campaign N2",
+			`a majority reports Stalled to N2, so that N2 tries to lead; "campaign N2 now" needs no majority`,
+			1, 2, (*World).doCampaign},
+		{"cut", "cut N1 N3", "cut a link: messages between these nodes are lost when they are delivered",
+			2, 2, (*World).doCut},
+		{"heal", "heal N1 N3", "restore a link", 2, 2, (*World).doHeal},
 		{"inject", "inject N3->N2 Prepare bal=(7,N3) slot=1", "deliver a message that no node has sent",
 			2, more, (*World).doInject},
 		{"wipe", "wipe N3", "crash a node, and replace its disk with an empty one", 1, 1, (*World).doWipe},
@@ -66,20 +71,28 @@ func Verbs() []Verb {
 
 // Command runs one line of a scenario.
 func (w *World) Command(line string) error {
+	w.steps = 0
+	return w.command(line)
+}
+
+func (w *World) command(line string) error {
 	if w.printed == nil {
 		w.printed = &strings.Builder{}
 	}
 	words := strings.Fields(line)
+	if len(words) == 0 {
+		return errors.New("the command is empty")
+	}
 	if len(words) > 2 && words[1] == "times" {
 		return w.repeat(words[0], strings.Join(words[2:], " "))
 	}
-	if len(words) > 0 && words[0] == "found" {
+	if words[0] == "found" {
 		words[0] = "bootstrap"
 	}
 	var known []string
 	for _, v := range Verbs() {
 		switch n := len(words) - 1; {
-		case n < 0 || words[0] != v.Name || v.run == nil:
+		case words[0] != v.Name || v.run == nil:
 			if len(known) == 0 || known[len(known)-1] != v.Name {
 				known = append(known, v.Name)
 			}
@@ -102,7 +115,7 @@ func (w *World) repeat(times, line string) error {
 	}
 	for ; err == nil && n > 0; n-- {
 		if err = w.countStep(); err == nil {
-			err = w.Command(line)
+			err = w.command(line)
 		}
 	}
 	return err
@@ -111,5 +124,5 @@ func (w *World) repeat(times, line string) error {
 func (w *World) doQuietly(words []string) error {
 	defer func(quiet bool) { w.quiet = quiet }(w.quiet)
 	w.quiet = true
-	return w.Command(strings.Join(words, " "))
+	return w.command(strings.Join(words, " "))
 }

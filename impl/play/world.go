@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/stall"
 )
 
@@ -25,9 +26,11 @@ type World struct {
 	unsafe   error                         // the first failure of checkState or checkPromise in the current command
 	quiet    bool
 	steps    int
-	reads    uint64      // the number of the last read
-	reached  paxos.Slot  // some node has executed all slots below this one
-	watch    stall.Watch // how long a step may take
+	reads    uint64       // the number of the last read
+	reached  paxos.Slot   // some node has executed all slots below this one
+	watch    stall.Watch  // how long a step may take
+	cuts     []trace.Link // the links that are cut, each from its lower node
+	observation
 }
 
 // Member is a member's disk, and its node while that is up.
@@ -112,6 +115,11 @@ func (w *World) countStep() error {
 
 // Step runs one step of m and carries out its effects: writes, timers, responses and messages.
 func (w *World) Step(m *Member, run func(out *paxos.Out)) (err error) {
+	return w.step(m, &trace.Cause{}, run)
+}
+
+// step is Step with the cause for the trace. If cause has no action after run, there is no event.
+func (w *World) step(m *Member, cause *trace.Cause, run func(out *paxos.Out)) error {
 	if err := w.countStep(); err != nil {
 		return err
 	}
@@ -119,14 +127,30 @@ func (w *World) Step(m *Member, run func(out *paxos.Out)) (err error) {
 	if err := w.runGuarded(m, run, &out); err != nil {
 		return err
 	}
+	w.recordStep(m, *cause, &out)
+
 	for _, write := range out.Writes {
 		m.Disk.Apply(write)
 		w.print("  write %v", write)
 	}
+	m.Alarms = slices.DeleteFunc(m.Alarms, m.isVoid)
 	for _, a := range out.Alarms {
 		m.Alarms = append(m.Alarms, a.Timer)
 	}
-	for _, a := range out.Answers {
+	stale := w.respond(m, out.Answers)
+	if r := m.Node.Replica; r != nil {
+		w.reached = max(w.reached, r.Slot)
+	}
+
+	// These two do not interrupt the command, so that a scenario can go on to show the
+	// consequences.
+	w.unsafe = cmp.Or(w.unsafe, w.checkState(m), w.checkPromise(m))
+	return cmp.Or(stale, w.send(out.Messages))
+}
+
+// respond notes the responses of a step. It fails if a read misses a slot that was executed before.
+func (w *World) respond(m *Member, answers []paxos.Answer) (err error) {
+	for _, a := range answers {
 		answer := fmt.Sprintf("c%d#%d slot=%d %q", a.ClientID, a.Seq, a.Slot, a.Output)
 		if a.ClientID == 0 {
 			a.Output, _ = paxos.Query(m.Node.Replica.Machine, m.query)
@@ -135,17 +159,12 @@ func (w *World) Step(m *Member, run func(out *paxos.Out)) (err error) {
 		w.print("  answer %s", answer)
 		w.answers = append(w.answers, answer)
 		if a.ClientID == 0 && a.Slot < m.reached {
-			return failf("%v reads the state before slot %d, though slot %d was executed before the read began",
+			err = w.violatef("FreshReads",
+				"%v reads the state before slot %d, though slot %d was executed before the read began",
 				m.Address, a.Slot, m.reached-1)
 		}
 	}
-	if r := m.Node.Replica; r != nil {
-		w.reached = max(w.reached, r.Slot)
-	}
-	// These two do not interrupt the command, so that a scenario can go on to show the
-	// consequences.
-	w.unsafe = cmp.Or(w.unsafe, w.checkState(m), w.checkPromise(m))
-	return w.send(out.Messages)
+	return err
 }
 
 // checkState fails if m has executed the same slots as another node, with a different result.
@@ -161,7 +180,7 @@ func (w *World) checkState(m *Member) error {
 	first, seen := w.states[r.Slot]
 	w.states[r.Slot] = state // report each difference once
 	if seen && first != state {
-		return failf("replicas diverge after slot %d: one had the state %q, and %v has %q",
+		return w.violatef("SameState", "replicas diverge after slot %d: one had the state %q, and %v has %q",
 			r.Slot-1, first, m.Address, state)
 	}
 	return nil
@@ -179,7 +198,8 @@ func (w *World) checkPromise(m *Member) error {
 	promised := w.promises[m.Disk.Disk]
 	w.promises[m.Disk.Disk] = a.BallotNum
 	if a.BallotNum.Less(promised) {
-		return failf("%v breaks its promise: it promised %v, and is back at %v", m.Address, promised, a.BallotNum)
+		return w.violatef("PromisesNeverFall", "%v breaks its promise: it promised %v, and is back at %v",
+			m.Address, promised, a.BallotNum)
 	}
 	return nil
 }
@@ -193,21 +213,30 @@ func (w *World) runGuarded(m *Member, run func(out *paxos.Out), out *paxos.Out) 
 	})
 	switch {
 	case err != nil:
-		err = failf("%v: %v", m.Address, err)
+		err = w.violatef("Termination", "%v: %v", m.Address, err)
 	case panicked != nil:
-		err = failf("%v panicked: %v", m.Address, panicked)
+		err = w.violatef("NoPanic", "%v panicked: %v", m.Address, panicked)
 	default:
 		return nil
 	}
-	m.Node, m.Alarms = nil, nil
+	w.crash(m)
 	return err
+}
+
+// crash stops m, if it is up.
+func (w *World) crash(m *Member) {
+	if m.Node != nil {
+		m.Node, m.Alarms = nil, nil
+		w.record(func(r *trace.Recorder) { r.Crash(0, m.Address, "") })
+	}
 }
 
 // send puts messages in flight. It fails if two Decisions for a slot differ.
 func (w *World) send(messages []paxos.Envelope) error {
 	for _, e := range messages {
 		w.print("  %v", e)
-		w.Flight = append(w.Flight, e)
+		w.lastID++
+		w.launch(e, w.lastID)
 	}
 	for _, e := range messages {
 		d, ok := e.Message.(paxos.Decision)
@@ -215,7 +244,7 @@ func (w *World) send(messages []paxos.Envelope) error {
 			continue
 		}
 		if chosen, ok := w.chosen.Get(d.Slot); ok && chosen != d.Proposal {
-			return failf("slot %d is decided twice: %v, then %v", d.Slot, chosen, d.Proposal)
+			return w.violatef("Agreement", "slot %d is decided twice: %v, then %v", d.Slot, chosen, d.Proposal)
 		}
 		w.chosen.Put(d.Slot, d.Proposal)
 	}
@@ -226,8 +255,14 @@ func (w *World) start(m *Member, seed bool) error {
 	if m.Node != nil {
 		return failf("%v is already running", m.Address)
 	}
+	if seed {
+		w.move("start %v seed", m.Address)
+	} else {
+		w.move("start %v", m.Address)
+	}
 	w.print("%v starts", m.Address)
-	return w.Step(m, func(out *paxos.Out) { m.Node = paxos.NewNode(&w.config, m.Address, m.Disk, seed, out) })
+	cause := trace.Cause{Action: trace.Start, Durable: &m.Disk}
+	return w.step(m, &cause, func(out *paxos.Out) { m.Node = paxos.NewNode(&w.config, m.Address, m.Disk, seed, out) })
 }
 
 // initialMembers returns the members that bootstrap the cluster.
@@ -263,71 +298,12 @@ func (w *World) bootstrap() error {
 	return nil
 }
 
-// receive delivers e, which is no longer in flight.
-func (w *World) receive(e paxos.Envelope) error {
-	m, err := w.runningMember(e.To.String())
+// fire fires the pending timers of m that have all words.
+func (w *World) fire(m *Member, words []string) error {
+	due, err := selectNth(words, m.matchingTimers)
 	if err != nil {
 		return err
 	}
-	w.print("%v", e)
-	return w.Step(m, func(out *paxos.Out) {
-		if err := m.Node.Receive(e, out); err != nil {
-			w.print("  refused: %v", err)
-		}
-	})
-}
-
-// settle delivers among the given nodes until nothing is in flight between any two that are up.
-func (w *World) settle(among []paxos.Address) error {
-	for {
-		i := slices.IndexFunc(w.Flight, func(e paxos.Envelope) bool {
-			return slices.Contains(among, e.From) && slices.Contains(among, e.To) && w.Members[e.To-1].Node != nil
-		})
-		if i < 0 {
-			return nil
-		}
-		e := w.Flight[i]
-		w.Flight = slices.Delete(w.Flight, i, i+1)
-		if err := w.receive(e); err != nil {
-			return err
-		}
-	}
-}
-
-// takeMessages removes and returns the messages in flight that have all words. It is an error if
-// there are none.
-func (w *World) takeMessages(words []string) (taken []paxos.Envelope, err error) {
-	w.Flight = slices.DeleteFunc(w.Flight, func(e paxos.Envelope) bool {
-		if !matches(e, words) {
-			return false
-		}
-		taken = append(taken, e)
-		return true
-	})
-	if len(taken) == 0 {
-		return nil, w.noSuchMessage()
-	}
-	return taken, nil
-}
-
-func (w *World) noSuchMessage() error {
-	if len(w.Flight) == 0 {
-		return failf("no message matches; none is in flight")
-	}
-	return failf("no message matches; in flight are:\n%s", w.inFlight())
-}
-
-func (w *World) inFlight() string {
-	var lines []string
-	for _, e := range w.Flight {
-		lines = append(lines, fmt.Sprintf("  %v", e))
-	}
-	return strings.Join(lines, "\n")
-}
-
-// fire fires the pending timers of m that have all words.
-func (w *World) fire(m *Member, words []string) error {
-	due := m.matchingTimers(words)
 	if len(due) == 0 {
 		return failf("no timer matches; pending are %s", m.describeTimers())
 	}
@@ -336,14 +312,28 @@ func (w *World) fire(m *Member, words []string) error {
 		if !ok {
 			continue // its role has stopped since
 		}
+		if w.reportsMoves() {
+			w.move("fire %s", w.SelectTimer(m, timer))
+		}
 		i := slices.Index(m.Alarms, timer)
 		m.Alarms = slices.Delete(m.Alarms, i, i+1)
 		w.print("%v %s %v", m.Address, role, timer.Kind)
-		if err := w.Step(m, func(out *paxos.Out) { m.Node.Fire(timer, out) }); err != nil {
+		if err := w.expire(m, timer); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// expire runs the step of a timer.
+func (w *World) expire(m *Member, timer paxos.Timer) error {
+	action, fired := trace.TimerAction(m.Node, timer)
+	return w.step(m, &trace.Cause{Action: action, Timer: &fired}, func(out *paxos.Out) { m.Node.Fire(timer, out) })
+}
+
+// isVoid reports whether the role of a timer has stopped.
+func (m *Member) isVoid(t paxos.Timer) bool {
+	return !slices.ContainsFunc(m.Node.Roles(), func(r paxos.Role) bool { return r.ID() == t.Role })
 }
 
 // matchingTimers returns the pending timers of m that have all words, in the role's name or as the

@@ -24,6 +24,9 @@ func (r Registers) Apply(input string) string {
 		if err != nil {
 			return "error not a number"
 		}
+		if strings.ContainsAny(words[1], ",=") {
+			return "error a name has no , or =" // Restore could not read the snapshot
+		}
 		r[words[1]] += n
 	case len(words) != 2 || words[0] != "get":
 		return "error unknown command: use add, get or boom"

@@ -1,0 +1,187 @@
+package play
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
+)
+
+// This file has the messages in flight, and the links that are cut.
+
+// launch puts a message in flight.
+func (w *World) launch(e paxos.Envelope, id uint64) {
+	w.Flight = append(w.Flight, e)
+	if w.observer != nil {
+		w.ids = append(w.ids, id)
+	}
+}
+
+// take begins the move that applies a verb to the message at index i, and removes the message.
+func (w *World) take(verb string, i int) (e paxos.Envelope, id uint64) {
+	if w.reportsMoves() {
+		w.move("%s %s", verb, w.selectMessageAt(i))
+	}
+	e = w.Flight[i]
+	w.Flight = slices.Delete(w.Flight, i, i+1)
+	if w.observer != nil {
+		id = w.ids[i]
+		w.ids = slices.Delete(w.ids, i, i+1)
+	}
+	return e, id
+}
+
+// lose removes the message at index i, and returns it.
+func (w *World) lose(i int) paxos.Envelope {
+	e, id := w.take("drop", i)
+	reason := trace.Lost
+	if w.isCut(e.From, e.To) {
+		reason = trace.CutOff
+	} else if _, err := w.runningMember(e.To.String()); err != nil {
+		reason = trace.Crashed
+	}
+	w.record(func(r *trace.Recorder) { r.Lose(0, id, reason) })
+	return e
+}
+
+// deliver delivers the message at index i. It is lost if its link is cut or its receiver is down;
+// the latter is an error.
+func (w *World) deliver(i int) error {
+	e := w.Flight[i]
+	if w.isCut(e.From, e.To) {
+		w.print("%v is lost: the link is cut", w.lose(i))
+		return nil
+	}
+	if _, err := w.runningMember(e.To.String()); err != nil {
+		w.lose(i)
+		return err
+	}
+	_, id := w.take("deliver", i)
+	return w.receive(e, trace.Cause{Action: trace.ReceiveAction(e.Message), ID: id, Message: &e})
+}
+
+// receive hands e, which is not in flight, to its receiver.
+func (w *World) receive(e paxos.Envelope, cause trace.Cause) error {
+	m, err := w.runningMember(e.To.String())
+	if err != nil {
+		return err
+	}
+	w.print("%v", e)
+	return w.step(m, &cause, func(out *paxos.Out) {
+		if err := m.Node.Receive(e, out); err != nil {
+			w.print("  refused: %v", err)
+			w.record(func(r *trace.Recorder) { r.Lose(0, cause.ID, trace.Refused) })
+			cause.Action = ""
+		}
+	})
+}
+
+// duplicate adds a copy of the message at index i.
+func (w *World) duplicate(i int) {
+	var id uint64
+	if w.observer != nil {
+		w.move("duplicate %s", w.selectMessageAt(i))
+		id = w.ids[i]
+	}
+	w.launch(w.Flight[i], id)
+	w.record(func(r *trace.Recorder) { r.Duplicate(0, id) })
+	w.print("%v duplicated", w.Flight[i])
+}
+
+// settle delivers among the given nodes until nothing is in flight between any two that are up.
+func (w *World) settle(among []paxos.Address) error {
+	for {
+		i := slices.IndexFunc(w.Flight, func(e paxos.Envelope) bool {
+			return slices.Contains(among, e.From) && slices.Contains(among, e.To) && w.Members[e.To-1].Node != nil
+		})
+		if i < 0 {
+			return nil
+		}
+		if err := w.deliver(i); err != nil {
+			return err
+		}
+	}
+}
+
+// matchingMessages returns the indices of the messages in flight that have all words.
+func (w *World) matchingMessages(words []string) (indices []int) {
+	for i, e := range w.Flight {
+		if matches(e, words) {
+			indices = append(indices, i)
+		}
+	}
+	return indices
+}
+
+// selectMessages returns the indices of the messages that a command selects. It is an error if
+// there are none.
+func (w *World) selectMessages(words []string) ([]int, error) {
+	indices, err := selectNth(words, w.matchingMessages)
+	switch {
+	case err != nil || len(indices) > 0:
+		return indices, err
+	case len(w.Flight) == 0:
+		return nil, failf("no message matches; none is in flight")
+	}
+	return nil, failf("no message matches; in flight are:\n%s", w.inFlight())
+}
+
+// selectNth returns what matches the words. A last word such as nth=2 selects only that match.
+func selectNth[T any](words []string, matching func(words []string) []T) ([]T, error) {
+	last := len(words) - 1
+	if last < 0 || !strings.HasPrefix(words[last], "nth=") {
+		return matching(words), nil
+	}
+	n, err := strconv.Atoi(strings.TrimPrefix(words[last], "nth="))
+	if err != nil || n < 1 {
+		return nil, fmt.Errorf("invalid %s: must be a positive integer", truncate(words[last]))
+	}
+	if all := matching(words[:last]); n <= len(all) {
+		return all[n-1 : n], nil
+	}
+	return nil, nil
+}
+
+func (w *World) inFlight() string {
+	var lines []string
+	for _, e := range w.Flight {
+		lines = append(lines, fmt.Sprintf("  %v", e))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func linkBetween(a, b paxos.Address) trace.Link { return trace.Link{From: min(a, b), To: max(a, b)} }
+
+func (w *World) isCut(a, b paxos.Address) bool { return slices.Contains(w.cuts, linkBetween(a, b)) }
+
+// setLink cuts or heals the link between two nodes, in both directions.
+func (w *World) setLink(verb string, names []string) error {
+	a, err := w.member(names[0])
+	if err != nil {
+		return err
+	}
+	b, err := w.member(names[1])
+	if err != nil {
+		return err
+	}
+	if a == b {
+		return fmt.Errorf("a link needs two different nodes, not %v twice", a.Address)
+	}
+
+	link := linkBetween(a.Address, b.Address)
+	switch i := slices.Index(w.cuts, link); {
+	case verb == "cut" && i < 0:
+		w.cuts = append(w.cuts, link)
+	case verb == "heal" && i >= 0:
+		w.cuts = slices.Delete(w.cuts, i, i+1)
+	case verb == "cut":
+		return failf("the link is already cut")
+	default:
+		return failf("the link is not cut")
+	}
+	w.move("%s %v %v", verb, link.From, link.To)
+	return nil
+}
