@@ -6,18 +6,13 @@
 package page
 
 import (
-	"bytes"
-	"compress/gzip"
-	"crypto/sha256"
 	"embed"
-	"encoding/base64"
-	"fmt"
 	"html/template"
 	"io"
 	"path/filepath"
-	"strings"
 
 	"multipaxos/checker/host"
+	"multipaxos/internal/text/webpage"
 )
 
 // Run is the content of a page.
@@ -70,7 +65,7 @@ type content struct {
 }
 
 func (r Run) build() (*content, error) {
-	c := &content{Title: r.Verdict.Title, Style: template.CSS(asset("page.css"))}
+	c := &content{Title: r.Verdict.Title, Style: template.CSS(webpage.Theme + asset("page.css"))}
 	for _, name := range scripts {
 		c.Scripts = append(c.Scripts, template.JS(asset(name)))
 	}
@@ -78,7 +73,7 @@ func (r Run) build() (*content, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.Start, c.Trace = w.start, pack(w.lines)
+	c.Start, c.Trace = w.start, webpage.Pack(w.lines)
 	c.Verdict = struct {
 		Verdict
 		Events int    `json:"events"` // Events counts the whole trace.
@@ -89,7 +84,7 @@ func (r Run) build() (*content, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.History = pack(calls)
+		c.History = webpage.Pack(calls)
 	}
 	return c, nil
 }
@@ -104,24 +99,8 @@ func asset(name string) string {
 
 var layout = template.Must(template.New("page").Parse(asset("page.html")))
 
-// write fills in the template. The policy allows these scripts only, even if a trace contains
-// others.
+// write fills in the template.
 func (c *content) write(w io.Writer) error {
-	var sums strings.Builder
-	for _, script := range c.Scripts {
-		sum := sha256.Sum256([]byte(script))
-		fmt.Fprintf(&sums, " 'sha256-%s'", base64.StdEncoding.EncodeToString(sum[:]))
-	}
-	c.Policy = "default-src 'none'; style-src 'unsafe-inline'; script-src" + sums.String()
+	c.Policy = webpage.Policy(c.Scripts...)
 	return layout.Execute(w, c)
-}
-
-// pack compresses text and encodes it in base64.
-func pack(text []byte) template.HTML {
-	var b bytes.Buffer
-	w := gzip.NewWriter(&b)
-	// Writing to a bytes.Buffer cannot fail.
-	_, _ = w.Write(text)
-	_ = w.Close()
-	return template.HTML(base64.StdEncoding.EncodeToString(b.Bytes()))
 }

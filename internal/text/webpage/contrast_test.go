@@ -1,4 +1,4 @@
-package page
+package webpage
 
 import (
 	"math"
@@ -14,8 +14,7 @@ import (
 // In both themes, each text colour must have a contrast of at least 4.5 with its backgrounds, as
 // WCAG requires for small text.
 func TestTextContrast(t *testing.T) {
-	style := asset("page.css")
-	light, dark, found := strings.Cut(style, "prefers-color-scheme: dark")
+	light, dark, found := strings.Cut(Theme, "prefers-color-scheme: dark")
 	require.True(t, found)
 	nodes := []string{"n0", "n1", "n2", "n3", "n4", "n5", "n6", "n7"}
 	texts := map[string][]string{
