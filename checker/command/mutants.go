@@ -1,15 +1,51 @@
 package command
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/text/progress"
 )
+
+var errNoSource = errors.New("mutants are built from source; run this in the project's root directory")
+
+// mutantPlayer compiles a player of scenarios with a mutant, into dir.
+func mutantPlayer(ctx context.Context, b zoo.Bug, dir string) (player, error) {
+	if !isFile("go.mod") {
+		return nil, errNoSource
+	}
+	var path string
+	err := progress.During("compiling the protocol with bug "+b.ID, func() (err error) {
+		path, err = b.Build(ctx, ".", dir, "./internal/cmd/playmutant")
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	return func(q playback.Request) (result playback.Result, err error) {
+		input, err := json.Marshal(q)
+		if err != nil {
+			return result, err
+		}
+		cmd := exec.CommandContext(ctx, path)
+		cmd.Stdin, cmd.Stderr = bytes.NewReader(input), os.Stderr
+		output, err := cmd.Output()
+		if err != nil {
+			return result, fmt.Errorf("playing with bug %s: %w", b.ID, cmp.Or(ctx.Err(), err))
+		}
+		err = json.Unmarshal(output, &result)
+		return result, err
+	}, nil
+}
 
 // mutantProgram is this program, built with all mutants. It is built on first use, and removed when
 // the command ends.
@@ -42,7 +78,7 @@ func (p *mutantBuild) build(ctx context.Context) (err error) {
 		return nil
 	}
 	if !isFile("go.mod") {
-		return errors.New("mutants are built from source; run this in the project's root directory")
+		return errNoSource
 	}
 	if p.dir, err = os.MkdirTemp("", "planted"); err == nil {
 		fmt.Fprintln(os.Stderr, "compiling the program with the injected bug; the first time takes a minute or two")

@@ -1,0 +1,41 @@
+// Package playback plays a scenario in this process or, by way of JSON, in internal/cmd/playmutant.
+// That program has only the protocol and package play, so it compiles with a mutant in seconds.
+package playback
+
+import "multipaxos/impl/play"
+
+// A Request asks for a scenario to be played.
+type Request struct {
+	Scenario string
+
+	// If Shows is set, the result is the story of the first problem that contains it, and has no
+	// other problem. See [play.Story].
+	Shows string
+}
+
+// A Result is the output of a scenario, and its problems.
+type Result struct {
+	Output   string
+	Problems []Problem
+}
+
+// A Problem is a [play.Problem] in words.
+type Problem struct {
+	Line    int
+	Text    string
+	Misread bool
+}
+
+// Play carries out a request with the protocol that this program was built with.
+func Play(q Request) (r Result) {
+	var problems []play.Problem
+	if q.Shows == "" {
+		r.Output, problems = play.Play(q.Scenario)
+	} else if story, violation, ok := play.Story(q.Scenario, q.Shows); ok {
+		r.Output, problems = story, []play.Problem{violation}
+	}
+	for _, p := range problems {
+		r.Problems = append(r.Problems, Problem{p.Line, p.Text(), p.Misread()})
+	}
+	return r
+}
