@@ -28,6 +28,19 @@ func optionalProgram(name string) *tool {
 	}}
 }
 
+// findOrInstallInCI looks for a program whose Debian package has the same name. Such a package is
+// too large to install on a developer's machine without asking.
+func findOrInstallInCI(ctx context.Context, name, what string) error {
+	if os.Getenv("CI") != "" {
+		_, err := host.ThisMachine("check", os.Stderr).Command(ctx, name, name, what)
+		return err
+	}
+	if _, err := exec.LookPath(name); err != nil {
+		return fmt.Errorf("%s not found: install %s and put it on PATH", name, what)
+	}
+	return nil
+}
+
 var (
 	java = &tool{find: func(ctx context.Context) error {
 		_, err := tlc.Find(ctx, os.Stderr)
@@ -42,6 +55,20 @@ var (
 	python = &tool{optional: true, find: func(ctx context.Context) error {
 		if exec.CommandContext(ctx, "python3", "-c", "import ensurepip").Run() != nil {
 			return errors.New("python3 with its venv module not found")
+		}
+		return nil
+	}}
+
+	chromium = &tool{optional: true, find: func(ctx context.Context) error {
+		return findOrInstallInCI(ctx, "chromium", "Chromium")
+	}}
+
+	node = &tool{optional: true, find: func(ctx context.Context) error {
+		if err := findOrInstallInCI(ctx, "npm", "Node.js 20 or newer, with npm"); err != nil {
+			return err
+		}
+		if exec.CommandContext(ctx, "node", "-e", "process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)").Run() != nil {
+			return errors.New("node is older than version 20: install a newer Node.js and put it on PATH")
 		}
 		return nil
 	}}

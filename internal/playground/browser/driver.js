@@ -1,0 +1,128 @@
+// Opens the page in Chromium, and operates it as a reader does. The script "check" has put the page
+// and the check program into the working directory.
+import assert from 'node:assert/strict';
+import { pathToFileURL } from 'node:url';
+import { chromium } from 'playwright-core';
+
+export const pageURL = pathToFileURL('page.html').href;
+
+export const browser = await chromium.launch({
+  executablePath: process.env.CHROMIUM,
+  args: ['--disable-gpu', '--disable-quic'],
+});
+
+/** Opens a tab for a test, which fails if the page reports an error or makes a request. */
+export async function openTab(t, fragment, options = {}) {
+  const context = await browser.newContext({
+    viewport: { width: 1360, height: 820 }, reducedMotion: 'reduce', offline: true, ...options,
+  });
+  context.setDefaultTimeout(180_000);
+  const page = await context.newPage();
+  const complaints = [];
+  page.on('pageerror', error => complaints.push(error.stack));
+  page.on('console', message => complaints.push(message.text()));
+  page.on('request', request => /^(file|blob):/.test(request.url()) || complaints.push(request.url()));
+  t.after(async () => {
+    await context.close();
+    assert.deepEqual(complaints, []);
+  });
+
+  await page.goto(pageURL + fragment);
+  await idle(page);
+  return page;
+}
+
+export async function cpuMillis() {
+  const { processInfo } = await (await browser.newBrowserCDPSession()).send('SystemInfo.getProcessInfo');
+  return 1000 * processInfo.reduce((sum, { cpuTime }) => sum + cpuTime, 0);
+}
+
+export function idle(page) {
+  return page.waitForSelector('body[aria-busy=false]', { state: 'attached' });
+}
+
+export async function click(page, selector) {
+  await page.locator(selector).first().click();
+  await idle(page);
+}
+
+/** Follows a link within the page. */
+export async function visit(page, fragment) {
+  await page.evaluate(fragment => new Promise(resolve => {
+    history.replaceState(null, '', '#elsewhere');
+    addEventListener('hashchange', resolve, { once: true });
+    location.hash = fragment;
+  }), fragment);
+  await idle(page);
+}
+
+export async function chooseInMenu(page, node, label) {
+  await page.click(`[data-node=${node}]`);
+  await click(page, `#menu button:has-text("${label}")`);
+}
+
+export async function textOf(page, selector) {
+  return (await page.locator(selector).allTextContents()).join('\n');
+}
+
+/** Presses the guide's main button until the guide reports success, and returns how often. */
+export async function clickThrough(page, afterEach = async () => {}) {
+  let clicks = 0;
+  for (; await page.locator('#guide .success').count() === 0; clicks++) {
+    assert.equal(await page.locator('#guide .progress').count(), 1, await textOf(page, '#guide'));
+    await click(page, '#guide .primary');
+    assert.equal(await textOf(page, '#notice-text'), '');
+    await afterEach();
+  }
+  return clicks;
+}
+
+/**
+ * Runs in the page. It clicks on random controls until each of count clicks has made one move, and
+ * returns the milliseconds from each click until the page was laid out again.
+ */
+export async function makeRandomMoves({ seed, count }) {
+  const random = n => {
+    seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0;
+    return Math.floor(seed / 2 ** 32 * n);
+  };
+  const all = selector => [...document.querySelectorAll(selector)];
+  const pick = list => list[random(list.length)];
+  const pickItem = (opener, pattern) => {
+    opener.click();
+    return pick(all('#menu button').filter(item => pattern.test(item.textContent)));
+  };
+  const pickControl = () => {
+    const deliverable = all('#messages [data-key=deliver]:enabled');
+    const pills = all('.pill:not([hidden])');
+    const dice = random(100);
+    if (all('#messages li').length > 25) return pick(deliverable) ?? pick(all('#messages [data-key=drop]'));
+    if (dice < 62 && deliverable.length > 0) return pick(deliverable);
+    if (dice < 68 && pills.length > 0) return pickItem(pick(pills), /./);
+    if (dice < 74) return pick(all('.switch.cut'));
+    if (dice < 82) return pickItem(pick(all('.node')), /Restart|Send “|Read x|Retry/);
+    if (dice < 92) return pickItem(pick(all('.node')), /Restart|Repeat|Ask|Check on|heartbeat/);
+    return pickItem(pick(all('.node')), dice < 99 ? /^(?!.*lose the disk)/ : /./);
+  };
+
+  const times = [];
+  while (times.length < count) {
+    const control = pickControl();
+    if (control) {
+      const done = new Promise(resolve => {
+        const observer = new MutationObserver(() => {
+          if (document.body.ariaBusy === 'false') resolve(observer.disconnect());
+        });
+        observer.observe(document.body, { attributeFilter: ['aria-busy'] });
+      });
+      const start = performance.now();
+      control.click();
+      await done;
+      document.body.getBoundingClientRect();
+      times.push(performance.now() - start);
+      if (!document.getElementById('notice').hidden) throw new Error(document.getElementById('notice').textContent);
+    }
+    document.querySelector('#menu:popover-open')?.hidePopover();
+  }
+  return times;
+}

@@ -1,0 +1,65 @@
+// Playground writes the playground: one HTML file in which the handlers of impl/paxos run in a
+// browser. Run it in the module's root, from which it takes all sources:
+//
+//	go run ./internal/playground PAGE.html
+//
+// It is a program of its own, and imports no part of the protocol, so that an edited handler
+// reaches the page without compiling anything else. Its directories:
+//
+//	session     the cluster and its checkers, as the page sees them
+//	wasm        package session as a WebAssembly program
+//	web         the page: it draws and keeps time, but knows no rule of the protocol
+//	challenges  the challenges, as scenarios
+//	browser     tests that click through the page; the script "check" runs them and the linters
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+
+	"multipaxos/internal/system/atomicfile"
+	"multipaxos/internal/text/progress"
+)
+
+func main() {
+	if len(os.Args) != 2 {
+		fmt.Fprintln(os.Stderr, "usage: go run ./internal/playground PAGE.html")
+		os.Exit(2)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := writePage(ctx, os.Args[1])
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "playground:", err)
+		os.Exit(2)
+	}
+}
+
+func writePage(ctx context.Context, path string) error {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+
+	var p *page
+	err = progress.During("compiling the protocol to WebAssembly", func() (err error) {
+		p, err = buildPage(ctx, ".", os.Stderr)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := atomicfile.Write(path, 0o644, func(w io.Writer) error { return layout.Execute(w, p) }); err != nil {
+		return err
+	}
+	fmt.Printf("Open this page in a browser: %s\n", path)
+	return nil
+}

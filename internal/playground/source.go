@@ -1,0 +1,125 @@
+package main
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"multipaxos/internal/system/glob"
+	"multipaxos/internal/verify/tlamodule"
+)
+
+// A handler is a function of impl/paxos, and its operator in the specification.
+type handler struct {
+	Go  excerpt  `json:"go"`
+	TLA *excerpt `json:"tla"` // nil if the specification omits the handler
+}
+
+// An excerpt is a definition with its comment.
+type excerpt struct {
+	Name string `json:"name"`
+	File string `json:"file"`
+	Line int    `json:"line"`
+	Text string `json:"text"`
+}
+
+// specComment matches the line by which a function names its operator.
+var specComment = regexp.MustCompile(`(?m)^Spec: (\w+)`)
+
+// unannotated has the operators of the handlers that have no such line.
+var unannotated = map[string]string{"NewNode": "StartedNode", "Replica.HandleStalled": ""}
+
+// readHandlers returns the handlers of the checkout, by names such as "Acceptor.HandlePrepare".
+func readHandlers(root string) (map[string]handler, error) {
+	modules, err := tlamodule.Read(filepath.Join(root, "spec", "MultiPaxos.tla"))
+	if err != nil {
+		return nil, err
+	}
+	paths, err := glob.In(filepath.Join(root, "impl", "paxos"), "*.go")
+	if err != nil {
+		return nil, err
+	}
+
+	handlers := map[string]handler{}
+	for _, path := range paths {
+		if strings.HasSuffix(path, "_test.go") {
+			continue
+		}
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		positions := token.NewFileSet()
+		file, err := parser.ParseFile(positions, path, text, parser.ParseComments|parser.SkipObjectResolution)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, declaration := range file.Decls {
+			f, ok := declaration.(*ast.FuncDecl)
+			if !ok {
+				continue
+			}
+			name := functionName(f)
+			operator, isHandler := unannotated[name]
+			if m := specComment.FindStringSubmatch(f.Doc.Text()); m != nil {
+				operator, isHandler = m[1], true
+			}
+			if !isHandler {
+				continue
+			}
+
+			start := f.Pos()
+			if f.Doc != nil {
+				start = f.Doc.Pos()
+			}
+			from, to := positions.Position(start), positions.Position(f.End())
+			handlers[name] = handler{
+				Go:  excerpt{name, "impl/paxos/" + filepath.Base(path), from.Line, string(text[from.Offset:to.Offset])},
+				TLA: findOperator(modules, operator),
+			}
+		}
+	}
+	return handlers, nil
+}
+
+func functionName(f *ast.FuncDecl) string {
+	if f.Recv == nil {
+		return f.Name.Name
+	}
+	receiver := f.Recv.List[0].Type
+	if pointer, ok := receiver.(*ast.StarExpr); ok {
+		receiver = pointer.X
+	}
+	return fmt.Sprintf("%v.%s", receiver, f.Name.Name)
+}
+
+// findOperator returns the definition of an operator: its first line, the indented ones after it,
+// and the comment before it. It returns nil if there is none.
+func findOperator(modules []tlamodule.Module, name string) *excerpt {
+	if name == "" {
+		return nil
+	}
+	for _, module := range modules {
+		lines := strings.Split(module.Text, "\n")
+		for i, line := range lines {
+			if !strings.HasPrefix(line, name+"(") {
+				continue
+			}
+			first, end := i, i+1
+			for first > 0 && strings.HasPrefix(lines[first-1], `\*`) {
+				first--
+			}
+			for end < len(lines) && strings.HasPrefix(lines[end], " ") {
+				end++
+			}
+			return &excerpt{name, "spec/" + module.File, first + 1, strings.Join(lines[first:end], "\n")}
+		}
+	}
+	return nil
+}

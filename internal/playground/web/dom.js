@@ -1,0 +1,114 @@
+// Helpers for building the page. All text enters it as text nodes, never as HTML.
+
+/** @typedef {Node | string | false | undefined} Child */
+/** @typedef {Record<string, string | boolean | undefined | ((event: Event) => unknown)>} Attributes */
+
+/** @param {string} id */
+export function byId(id) {
+  return /** @type {HTMLElement} */ (document.getElementById(id));
+}
+
+/** @param {string} id */
+export function inputById(id) {
+  return /** @type {HTMLInputElement} */ (byId(id));
+}
+
+/** @type {Content} */
+export const content = JSON.parse(byId('content').textContent ?? '');
+
+/**
+ * Makes an element. An attribute whose value is a function is the listener of that event.
+ * @param {string} tag the tag and its classes, such as "p.dim"
+ * @param {Attributes} attributes
+ * @param {...Child} children
+ */
+export function element(tag, attributes = {}, ...children) {
+  const [name, ...classes] = tag.split('.');
+  const made = document.createElement(name);
+  made.classList.add(...classes.filter(Boolean));
+  for (const [key, value] of Object.entries(attributes)) {
+    if (typeof value === 'function') made.addEventListener(key, value);
+    else if (value !== false && value !== undefined) made.setAttribute(key, value === true ? '' : value);
+  }
+  made.append(...children.filter(child => child !== false && child !== undefined));
+  return made;
+}
+
+/**
+ * @param {string} label
+ * @param {(event: Event) => unknown} click
+ * @param {Attributes} attributes
+ */
+export function button(label, click, attributes = {}) {
+  return element('button', { type: 'button', click, ...attributes }, label);
+}
+
+/**
+ * Replaces the children of a container. Those that have not changed stay in place, so a listener
+ * may only depend on what its element shows. If the focused control goes, the focus moves to the
+ * one with the same data-key, or else to the first.
+ * @param {HTMLElement} container
+ * @param {...(HTMLElement | false | undefined)} children
+ */
+export function fill(container, ...children) {
+  const focused = container.contains(document.activeElement) ? document.activeElement : null;
+  const old = Map.groupBy(container.children, child => child.outerHTML);
+  const wanted = children.flatMap(child => child ? [old.get(child.outerHTML)?.shift() ?? child] : []);
+  for (const unused of old.values()) unused.forEach(child => child.remove());
+  wanted.forEach((child, i) => {
+    if (container.children[i] !== child) container.insertBefore(child, container.children[i] ?? null);
+  });
+
+  if (focused instanceof HTMLElement && focused !== document.activeElement) {
+    /** @type {HTMLElement[]} */
+    const controls = Array.from(container.querySelectorAll('button:enabled, a, select'));
+    const same = controls.find(control => focused.dataset.key && control.dataset.key === focused.dataset.key);
+    (same ?? controls[0] ?? container).focus({ preventScroll: true });
+  }
+}
+
+/**
+ * Returns the class that has a node's color, which is the same as on the trace page.
+ * @param {string} node such as "N2"
+ */
+export function colorOf(node) {
+  return `n${1 + (Number(node.slice(1)) - 1) % 7}`;
+}
+
+/**
+ * Returns a text in which each ballot has the color of its owner.
+ * @param {string} text
+ * @returns {Child[]}
+ */
+export function withBallots(text) {
+  return text.split(/(\(\d+,N\d+\))/).map((part, i) =>
+    i % 2 ? element(`span.ballot.${colorOf(part.slice(part.indexOf('N'), -1))}`, {}, part) : part);
+}
+
+/**
+ * @param {number} count
+ * @param {string} noun
+ */
+export function counted(count, noun) {
+  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+export function animates() {
+  return !matchMedia('(prefers-reduced-motion: reduce)').matches;
+}
+
+/**
+ * Shows a notice until the next move. Without a text, it hides the notice.
+ * @param {string} text
+ * @param {'info' | 'error'} kind
+ */
+export function notify(text = '', kind = 'info') {
+  byId('notice').hidden = !text;
+  byId('notice').dataset.kind = kind;
+  byId('notice-text').textContent = text.length > 400 ? `${text.slice(0, 400)}…` : text;
+}
+
+/** @param {unknown} error */
+export function messageOf(error) {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,85 @@
+// A place as the fragment of a URL, such as #challenge=S2&run=…. The run is its list of moves,
+// deflated and in base64url.
+import { content } from './dom.js';
+
+const MAX_LINK_LENGTH = 200_000;
+export const MAX_SCENARIO_BYTES = 4_000_000;
+
+/** @param {Place} place */
+export async function fragmentOf({ lesson, challenge, bug, run }) {
+  const fields = [lesson ? `lesson=${lesson.id}` : challenge ? `challenge=${challenge.id}` : 'sandbox'];
+  if (challenge && !bug) fields.push('bug=none');
+  if (!challenge && bug) fields.push(`bug=${bug.id}`);
+  if (run) fields.push(`run=${await packRun(run)}`);
+  return `#${fields.join('&')}`;
+}
+
+/**
+ * Rejects if the fragment is malformed. An empty one is the first lesson.
+ * @param {string} fragment
+ * @returns {Promise<Place>}
+ */
+export async function placeOf(fragment) {
+  if (fragment.length > MAX_LINK_LENGTH) {
+    throw new Error(`it is longer than ${MAX_LINK_LENGTH.toLocaleString('en')} characters`);
+  }
+  const fields = new URLSearchParams(fragment.slice(1));
+  if (fields.size === 0) return { lesson: content.lessons[0] };
+  if (['lesson', 'challenge', 'sandbox'].filter(key => fields.has(key)).length !== 1) {
+    throw new Error('it must name one lesson, one challenge or the sandbox');
+  }
+
+  const lesson = findNamed(content.lessons, 'lesson', fields.get('lesson'));
+  const challenge = findNamed(content.challenges, 'challenge', fields.get('challenge'));
+  const bugless = lesson || fields.get('bug') === 'none';
+  const bug = bugless ? undefined : findBug(challenge?.id ?? fields.get('bug'));
+  const packed = fields.get('run');
+  return { lesson, challenge, bug, run: packed === null ? undefined : await unpackRun(packed) };
+}
+
+/** @param {string | null | undefined} id */
+export function findBug(id) {
+  return findNamed(content.bugs ?? [], 'bug', id);
+}
+
+/**
+ * @template {{id: string}} T
+ * @param {T[]} list
+ * @param {string} kind
+ * @param {string | null | undefined} id
+ */
+function findNamed(list, kind, id) {
+  if (id === null || id === undefined) return undefined;
+  const found = list.find(item => item.id === id);
+  if (!found) throw new Error(`this page has no ${kind} “${id.slice(0, 40)}”`);
+  return found;
+}
+
+/** @param {string} run */
+async function packRun(run) {
+  const deflated = new Blob([run]).stream().pipeThrough(new CompressionStream('deflate'));
+  const bytes = new Uint8Array(await new Response(deflated).arrayBuffer());
+  const base64 = btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
+  return base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+}
+
+/** @param {string} packed */
+async function unpackRun(packed) {
+  let run = '';
+  try {
+    const bytes = Uint8Array.from(atob(packed.replaceAll('-', '+').replaceAll('_', '/')), c => c.charCodeAt(0));
+    const inflated = new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate'));
+    const reader = inflated.pipeThrough(new TextDecoderStream()).getReader();
+
+    // A short link can inflate to gigabytes, so it is read piece by piece.
+    while (run.length <= MAX_SCENARIO_BYTES) {
+      const { done, value } = await reader.read();
+      if (done) return run;
+      run += value;
+    }
+    await reader.cancel();
+  } catch {
+    throw new Error('its run is damaged or cut off');
+  }
+  throw new Error(`its run is larger than ${MAX_SCENARIO_BYTES / 1e6} MB`);
+}

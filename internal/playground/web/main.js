@@ -1,0 +1,140 @@
+// Connects the fixed controls, and opens the place that the address names.
+import { advance, app, command, nextAction, open, redo, saveScenario, seek, sendCommand, shows, undo } from './app.js';
+import { keepTime, setRunning } from './clock.js';
+import { drawCode } from './code.js';
+import { byId, content, element, inputById, notify } from './dom.js';
+import { drawGuide } from './guide.js';
+import { MAX_SCENARIO_BYTES, findBug, fragmentOf, placeOf } from './link.js';
+import { drawPanels } from './panels.js';
+import { drawStage, moveMessages } from './stage.js';
+
+const CONTROLS_WITH_ARROW_KEYS = 'input, select, pre, .scroller, #menu, dialog';
+
+let addressTimer = 0;
+
+app.draw = () => {
+  document.body.classList.remove('loading');
+  for (const part of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll('[data-needs]'))) {
+    part.hidden = !shows(part.dataset.needs ?? '');
+  }
+  drawGuide();
+  drawPanels();
+  drawStage();
+  drawCode();
+  if (app.running) void keepTime(moveMessages);
+
+  // Browsers limit how often a page may change its address.
+  clearTimeout(addressTimer);
+  addressTimer = setTimeout(updateAddress, 400);
+};
+
+/** Makes the address a link to the current run. */
+async function updateAddress() {
+  const { place, view } = app;
+  const isUntouched = place.run === undefined && view.position === view.start;
+  const address = location.href;
+  const fragment = await fragmentOf({ ...place, run: isUntouched ? undefined : view.run });
+  const isCurrent = view === app.view && address === location.href && document.body.ariaBusy !== 'true';
+  if (isCurrent) history.replaceState(null, '', fragment);
+}
+
+async function openAddress() {
+  clearTimeout(addressTimer);
+  const opened = await open(placeOf(location.hash), 'This link cannot be opened');
+  if (!opened && app.visit === 0) {
+    const reason = byId('notice-text').textContent ?? '';
+    if (await open({ lesson: content.lessons[0] }, 'The playground cannot start')) notify(reason, 'error');
+  }
+  scrollTo(0, 0);
+}
+
+async function copyLink() {
+  await updateAddress();
+  try {
+    await navigator.clipboard.writeText(location.href);
+    notify('A link to this run is in your clipboard.');
+  } catch {
+    notify('The address of this page is a link to this run. Copy it from the address bar.');
+  }
+}
+
+async function saveFile() {
+  const scenario = await saveScenario();
+  if (!scenario) return;
+  const href = URL.createObjectURL(new Blob([scenario], { type: 'text/plain' }));
+  element('a', { href, download: 'run.txt' }).click();
+  notify(`Saved as a scenario. Play it with: check play ${app.place.bug ? `--bug ${app.place.bug.id} ` : ''}run.txt`);
+}
+
+/**
+ * @param {File} file
+ * @returns {Promise<Place>}
+ */
+async function placeInFile(file) {
+  if (file.size > MAX_SCENARIO_BYTES) throw new Error(`it is larger than ${MAX_SCENARIO_BYTES / 1e6} MB`);
+  const run = await file.text();
+  return { run, bug: findBug(/^#.* check play --bug (\S+)/.exec(run)?.[1]) };
+}
+
+function loadFile() {
+  const [file] = inputById('file').files ?? [];
+  if (file) void open(placeInFile(file), `${file.name} cannot be loaded`);
+  inputById('file').value = '';
+}
+
+/** @param {boolean} visible */
+function showCode(visible) {
+  byId('code').hidden = !visible;
+  byId('show-code').ariaExpanded = String(visible);
+  drawCode();
+  if (!visible) byId('show-code').focus({ preventScroll: true });
+}
+
+/** @param {KeyboardEvent} event */
+function handleKey(event) {
+  const usesArrows = event.target instanceof Element && event.target.closest(CONTROLS_WITH_ARROW_KEYS);
+  if (usesArrows || event.altKey || event.ctrlKey || event.metaKey || app.visit === 0) return;
+  if (event.key === 'ArrowLeft') void undo();
+  if (event.key === 'ArrowRight') void (nextAction() ? advance() : redo());
+}
+
+/** @type {Record<string, () => unknown>} */
+const clicks = {
+  'undo': undo,
+  'redo': redo,
+  'run': () => setRunning(!app.running),
+  'settle': () => command('settle'),
+  'read': () => command(`read ${inputById('target').value} "get x"`),
+  'show-code': () => showCode(Boolean(byId('code').hidden)),
+  'hide-code': () => showCode(false),
+  'copy-link': copyLink,
+  'save': saveFile,
+  'load': () => byId('file').click(),
+  'show-about': () => /** @type {HTMLDialogElement} */ (byId('about')).showModal(),
+  'dismiss': () => notify(),
+};
+for (const [id, click] of Object.entries(clicks)) byId(id).addEventListener('click', click);
+
+byId('client').addEventListener('submit', event => {
+  event.preventDefault();
+  const input = inputById('input');
+  void sendCommand(inputById('target').value, input.value.trim() || input.placeholder);
+  input.value = '';
+});
+
+// Dragging the slider asks for more positions than can be replayed. Each task takes the latest.
+let sliderIsQueued = false;
+byId('position').addEventListener('input', () => {
+  if (sliderIsQueued) return;
+  sliderIsQueued = true;
+  void seek(() => {
+    sliderIsQueued = false;
+    return inputById('position').valueAsNumber;
+  });
+});
+
+byId('file').addEventListener('change', loadFile);
+addEventListener('keydown', handleKey);
+addEventListener('hashchange', openAddress);
+new ResizeObserver(() => app.visit > 0 && drawStage()).observe(byId('stage'));
+void openAddress();
