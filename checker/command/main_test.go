@@ -157,7 +157,7 @@ func TestInvalidFlagsPrintOneLine(t *testing.T) {
 		"replay no-such-file":                         "no-such-file: no such file or directory",
 		"replay main_test.go":                         "main_test.go is a file of an unknown kind: expected a trace, history",
 		"history no-such-file":                        "no-such-file: no such file or directory",
-		"history one two":                             "expected one file, got 2 arguments",
+		"history":                                     "expected one file, got 0 arguments",
 		"play no-such-file":                           "no-such-file: no such file or directory",
 		"play --bug B0":                               `unknown bug "B0"`,
 		"play --bug S99 f":                            `unknown bug "S99"`,

@@ -74,6 +74,6 @@ func describe(function any) string {
 	if i := strings.LastIndex(file, "impl/paxos/"); i >= 0 {
 		file = file[i:]
 	}
-	_, name, _ := strings.Cut(f.Name(), "paxos.")
+	_, name, _ := strings.Cut(f.Name(), "/impl/paxos.")
 	return fmt.Sprintf("%s (%s:%d)", name, file, line)
 }

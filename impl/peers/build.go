@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"strings"
 )
@@ -35,7 +36,7 @@ func checkOut(ctx context.Context, commit, dir string) (modfile string, err erro
 		{"git", "-C", "../..", "archive", "--prefix=source/", "-o", archive, "--end-of-options", commit},
 		{"tar", "-xf", archive, "-C", dir},
 		{"cp", "go.mod", "go.sum", dir},
-		{"go", "mod", "edit", "-replace", library + "=" + filepath.Join(dir, "source"), modfile},
+		{"go", "mod", "edit", "-replace", path.Dir("multipaxos/impl") + "=" + filepath.Join(dir, "source"), modfile},
 	} {
 		if err := runTool(ctx, command[0], command[1:]...); err != nil {
 			return "", err
