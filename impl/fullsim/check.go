@@ -1,9 +1,14 @@
 package fullsim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
 	"multipaxos/internal/fullsim/plan"
@@ -13,25 +18,60 @@ import (
 // returns the first violation, shrunk. The workload needs NewMachine and Next; if the machine is a
 // paxos.Reader, Read is its query.
 //
-// The machine runs on the production path, with whichever of Fork, Stream, View and
-// Versions it has. Each
-// run restarts nodes, replaces a data directory, upgrades to the machine's highest version, takes
-// backups and restores one, besides the faults that the seed draws. Replicas must return the same
-// outputs and have the same Snapshot after the same commands, however they got their state.
+// The machine runs on the production path, with whichever of Fork, Stream, View and Versions it
+// has. Each run restarts nodes, replaces a data directory, upgrades to the machine's highest
+// version, takes backups and restores one, besides the faults that the seed draws. Replicas must
+// return the same outputs and have the same Snapshot after the same commands, however they got
+// their state.
+//
+// The simulator also holds the server to bounds on its time, memory and files. If only one of
+// those is broken, the error says that the machine is not at fault.
 //
 // To repeat a failure, pass the Options of the [Violation] to [Run].
 func Check(w workload.Workload, seeds int) error {
 	if w.NewMachine == nil || w.Next == nil || seeds < 1 {
 		return errors.New("whole: Check needs a workload with NewMachine and Next, and at least one seed")
 	}
+	if sharesState(&w) {
+		return errors.New("whole: the machines from NewMachine share their state, but all simulated nodes run in one " +
+			"process: give each machine a new state, and set SharedState if the application has only one")
+	}
+
+	var serverFailure error
 	for seed := range uint64(seeds) {
 		_, err := Run(plan.DrawFor(&w, sim.Seeded(seed), seed))
-		if v := new(Violation); errors.As(err, &v) {
-			err = Shrink(v, 12)
-		}
-		if err != nil {
+		v := new(Violation)
+		switch isViolation := errors.As(err, &v); {
+		case isViolation && slices.Contains(serverBounds, v.Property):
+			serverFailure = cmp.Or(serverFailure, fmt.Errorf("seed %d: no fault was found in the state machine, "+
+				"but the server has exceeded one of its own bounds: %w", seed, v))
+		case isViolation:
+			return fmt.Errorf("seed %d: %w", seed, Shrink(v, 12))
+		case err != nil:
 			return fmt.Errorf("seed %d: %w", seed, err)
 		}
 	}
-	return nil
+	return serverFailure
+}
+
+// serverBounds are the properties that limit the server's resources and delays.
+var serverBounds = []string{"Bounded", "CatchUp", "Files", "Frames", "Memory", "Progress", "Quiescence", "Quiet"}
+
+// sharesState reports whether the commands of one machine show in another's snapshot.
+func sharesState(w *workload.Workload) (shared bool) {
+	defer func() { _ = recover() }() // the runs report a machine that panics
+
+	used, idle := batch.New(w.NewMachine()).Inner(), batch.New(w.NewMachine()).Inner()
+	for _, machine := range []paxos.StateMachine{used, idle} {
+		if c, ok := machine.(io.Closer); ok {
+			defer c.Close()
+		}
+	}
+
+	before, chooser := idle.Snapshot(), sim.Seeded(0)
+	for client := range 10 {
+		used.Apply(w.Next(chooser, client))
+	}
+	after := idle.Snapshot()
+	return after != before && after == used.Snapshot()
 }

@@ -1,9 +1,12 @@
 package fullsim_test
 
 import (
+	"encoding/gob"
+	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -103,4 +106,99 @@ func TestCheckPassesBankAndStore(t *testing.T) {
 		require.NoError(t, fullsim.Check(w, 2), name)
 	}
 	require.ErrorContains(t, fullsim.Check(workload.Workload{}, 1), "needs a workload")
+}
+
+// A directory is a map that makes one mistake. Its commands are "+NAME" and "-NAME".
+type directory struct {
+	names   map[string]int
+	mistake string
+}
+
+func (d *directory) Apply(input string) string {
+	if name, ok := strings.CutPrefix(input, "-"); ok {
+		delete(d.names, name)
+	} else {
+		d.names[input[1:]]++
+	}
+	if d.mistake == "panic" && input == "+7" {
+		panic("no seventh name")
+	}
+	if d.mistake == "map order" {
+		for name := range d.names {
+			return name
+		}
+	}
+	return ""
+}
+
+func (d *directory) Read(name string) string {
+	if d.mistake == "Read writes" {
+		d.names[name]++
+	}
+	return strconv.Itoa(d.names[name])
+}
+
+func (d *directory) Snapshot() string {
+	var b strings.Builder
+	if d.mistake == "gob" {
+		_ = gob.NewEncoder(&b).Encode(d.names)
+	} else {
+		_ = json.NewEncoder(&b).Encode(d.names)
+	}
+	return b.String()
+}
+
+func (d *directory) Restore(snapshot string) error {
+	if d.mistake != "Restore merges" {
+		clear(d.names)
+	}
+	if d.mistake == "gob" {
+		return gob.NewDecoder(strings.NewReader(snapshot)).Decode(&d.names)
+	}
+	return json.Unmarshal([]byte(snapshot), &d.names)
+}
+
+func directories(mistake string, sharedState bool) workload.Workload {
+	return workload.Workload{
+		NewMachine:  func() paxos.StateMachine { return &directory{map[string]int{}, mistake} },
+		Next:        func(c sim.Chooser, _ int) string { return fmt.Sprintf("%c%d", "+-"[c.Choose(2)], c.Choose(8)) },
+		Read:        "1",
+		SharedState: sharedState,
+	}
+}
+
+func TestCheckNamesTheMistake(t *testing.T) {
+	for mistake, want := range map[string]string{
+		"gob":            "which encoding/gob does not",
+		"map order":      "the order of a map",
+		"Read writes":    "Read must not change the state",
+		"Restore merges": "Restore must discard the old state",
+	} {
+		require.ErrorContains(t, fullsim.Check(directories(mistake, true), 20), want, mistake)
+	}
+	require.NoError(t, fullsim.Check(directories("", true), 2))
+	require.NoError(t, fullsim.Check(directories("panic", true), 2), "all replicas panic alike")
+	require.NoError(t, fullsim.Check(directories("Restore merges", false), 2), "a new instance has nothing to discard")
+
+	w, one := directories("", true), map[string]int{}
+	w.NewMachine = func() paxos.StateMachine { return &directory{names: one} }
+	require.ErrorContains(t, fullsim.Check(w, 1), "give each machine a new state")
+}
+
+// A diary keeps every command, so its snapshots grow far beyond those of the built-in machine.
+type diary struct{ text string }
+
+func (d *diary) Apply(input string) string { d.text += input; return "" }
+func (d *diary) Snapshot() string          { return d.text }
+
+func (d *diary) Restore(snapshot string) error {
+	d.text = snapshot
+	return nil
+}
+
+func TestLongCheckAllowsForTheSizeOfTheState(t *testing.T) {
+	require.NoError(t, fullsim.Check(workload.Workload{
+		NewMachine: func() paxos.StateMachine { return &diary{} },
+		Next:       func(sim.Chooser, int) string { return strings.Repeat("x", 2001) },
+	}, 8))
 }

@@ -15,6 +15,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/apply"
 	"multipaxos/internal/member/checkpoint"
+	"multipaxos/internal/member/divergence"
 	"multipaxos/internal/member/membertest"
 	"multipaxos/internal/member/timers"
 	"multipaxos/internal/testutil/await"
@@ -118,12 +119,12 @@ func TestSkippedCheckpointLeavesNoFile(t *testing.T) {
 	a, err := apply.Open(env, config, paxos.Durable{}, time.Now)
 	require.NoError(t, err)
 	m := &core{env: env, wal: wal, applier: a,
-		checkpoints: checkpoint.New(env, checkpoint.Config{WAL: wal, Schedule: timers.New(env, 1, 1).Schedule})}
+		checkpoints: checkpoint.New(env, checkpoint.Config{WAL: wal, Schedule: timers.New(env, 1, 1).Schedule}),
+		divergence:  divergence.New(env, divergence.Config{Standing: divergence.Standing{Quarantined: true}})}
 
 	for slot := range paxos.Slot(3) {
 		state := paxos.State{Machine: strings.Repeat("x", 1<<20+int(slot))}
 		require.NoError(t, wal.Store(slot+1, state.Machine))
-		_ = config.NewMachine().Restore("damaged") // The replay for this checkpoint fails.
 		m.finishCheckpoint(&checkpoint.Snapshot{Slot: slot + 1, State: state})
 	}
 	require.NoError(t, wal.Store(4, "")) // removes the discarded files

@@ -57,7 +57,7 @@ func TestCloseReportsTheStateMachinesError(t *testing.T) {
 	})
 }
 
-func TestCloseDuringRestoreClosesBothInstances(t *testing.T) {
+func TestCloseDuringRestoreClosesTheNewInstance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var open atomic.Int64
 		var armed atomic.Bool
@@ -83,7 +83,7 @@ func TestCloseDuringRestoreClosesBothInstances(t *testing.T) {
 		c.set(c.cut, 2, false)
 		await.Receive(t, "a snapshot", entered)
 		time.Sleep(time.Second)
-		require.EqualValues(t, 2, open.Load())
+		require.EqualValues(t, 1, open.Load(), "the old instance is closed first")
 		require.NoError(t, c.nodes[2].Close())
 		require.Zero(t, open.Load())
 	})

@@ -232,10 +232,14 @@ func TestRestoreErrorReachesTheCaller(t *testing.T) {
 // An instance may own a resource: at most one is open, except while a snapshot replaces the state.
 func TestEveryInstanceIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var open, peak atomic.Int64
+		var open, peak, installs atomic.Int64
+		var running atomic.Bool
 		c := newCluster(t, 3, func(o *Options) {
 			small(o)
 			withHook(func(self paxos.NodeID, method, _ string) error {
+				if self == 3 && method == "New" && running.Load() {
+					installs.Add(1)
+				}
 				if self != 2 {
 					peak.Store(max(peak.Load(), open.Add(map[string]int64{"New": 1, "Close": -1}[method])))
 				}
@@ -248,18 +252,15 @@ func TestEveryInstanceIsClosed(t *testing.T) {
 		c.kill(3)
 		require.NoError(t, c.load(4, 200, func() { time.Sleep(3 * time.Second) }))
 		require.EqualValues(t, 2, peak.Load(), "one each for N1 and N3")
+		c.set(c.cut, 3, true)
 		c.start(3)
+		running.Store(true)
+		c.set(c.cut, 3, false)
 		c.finish()
-		require.EqualValues(t, 3, peak.Load(), "N3 has installed a snapshot")
+		require.NotZero(t, installs.Load(), "N3 has installed a snapshot")
+		require.EqualValues(t, 2, peak.Load(), "it has closed its instance before it created the next")
 		require.Zero(t, open.Load())
 	})
-}
-
-func TestStartRejectsASharedInstance(t *testing.T) {
-	only := newLedger()
-	c := newCluster(t, 1, func(o *Options) { o.Machine = func() paxos.StateMachine { return only } })
-	_, err := Start(c.optionsOf(1))
-	require.EqualError(t, err, "member: Options.Machine returned the same instance twice: it must create a new one")
 }
 
 func TestReadPanicIsLoggedAndCounted(t *testing.T) {

@@ -247,6 +247,7 @@ func (m *Machine) restore(snapshot io.Reader, restoreInner func(io.Reader) error
 		return errors.Join(errors.New("snapshot does not end after its padding"), err)
 	}
 
+	next.OpenViews = m.OpenViews // those of a shared state may have been closed meanwhile
 	*m = next
 	if m.w != nil {
 		m.State = m.restored(intact)

@@ -13,6 +13,7 @@ type determinism struct {
 	checker
 	outputs   map[*env.State]string
 	snapshots map[versionedState]fingerprint
+	load      *load
 }
 
 // A versionedState includes the version, since Begin may migrate the state.
@@ -27,8 +28,8 @@ type fingerprint struct {
 	after   string // the method that had just been called
 }
 
-func newDeterminism(c checker) {
-	o := determinism{c, map[*env.State]string{}, map[versionedState]fingerprint{}}
+func newDeterminism(c checker, load *load) {
+	o := determinism{c, map[*env.State]string{}, map[versionedState]fingerprint{}, load}
 	c.On.InnerReturned.Do(o.checkOutput, o.checkSnapshot)
 }
 
@@ -38,19 +39,44 @@ func (o determinism) checkOutput(m env.MachineCall) {
 	}
 	if want, seen := o.outputs[m.State]; seen && m.Output != want {
 		o.violate(propertyMachine, "after the same %d commands, Apply(%.80q) returns %.80q on one replica and %.80q "+
-			"on another", m.Count-1, m.Input, want, m.Output)
+			"on another: %s", m.Count-1, m.Input, want, m.Output, notDeterministic)
 	}
 	o.outputs[m.State] = m.Output
 }
 
 func (o determinism) checkSnapshot(m env.MachineCall) {
 	snapshot := m.Inner.Snapshot()
+	o.load.largestInnerState = max(o.load.largestInnerState, len(snapshot))
 	key := versionedState{m.State, m.Version}
 	got := fingerprint{crc32.ChecksumIEEE([]byte(snapshot)), fmt.Sprintf("%.200q", snapshot), m.Method}
 	if want, seen := o.snapshots[key]; !seen {
 		o.snapshots[key] = got
 	} else if got.sum != want.sum {
 		o.violate(propertyMachine, "after the same %d commands, in version %d, Snapshot returns %s after %s, but %s "+
-			"after %s on another replica", m.Count, m.Version, got.excerpt, got.after, want.excerpt, want.after)
+			"after %s on another replica: %s", m.Count, m.Version, got.excerpt, got.after, want.excerpt, want.after,
+			o.causeOfMismatch(m, snapshot))
 	}
 }
+
+// causeOfMismatch names the mistake that explains why a snapshot differs from another replica's.
+func (o determinism) causeOfMismatch(m env.MachineCall, snapshot string) string {
+	for range 100 {
+		if m.Inner.Snapshot() != snapshot {
+			return "Snapshot returns different bytes for one state; write maps in the order of their keys, " +
+				"which encoding/gob does not"
+		}
+	}
+
+	switch {
+	case m.Method == "Read":
+		return "Read must not change the state"
+	case m.Method == "Restore" && o.SharedState:
+		return "Restore must discard the old state and read every field, and a fork or a view must not see later commands"
+	case m.Method == "Restore":
+		return "Restore must read every field, and a fork or a view must not see later commands"
+	}
+	return notDeterministic
+}
+
+const notDeterministic = "Apply must depend only on the command and on what Snapshot writes, " +
+	"and not on a clock, random numbers or the order of a map"

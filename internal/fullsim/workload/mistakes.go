@@ -92,6 +92,7 @@ func (l *Load) callUnavailable(n *env.Node, want error) {
 	try("Invoke", invoking(l.doomed("invalid", 10).Input()))
 	try("Execute", executing(batch.Command{}))
 	try("Read", reading("q"))
+	try("Barrier", func(c *env.Call) error { return c.Member.Barrier(c.Context) })
 	try("ReadWithin", func(c *env.Call) error { return errorOf(c.Member.ReadWithin(c.Context, "q", time.Hour)) })
 	try("Stream", func(c *env.Call) error { return errorOf(c.Member.Stream(c.Context)) })
 	try("Snapshot", func(c *env.Call) error { return errorOf(c.Member.Snapshot(c.Context)) })

@@ -36,6 +36,10 @@ func (l *Load) AddReader(n *env.Node) {
 // read makes one query, whose result may be as old as age.
 func (l *Load) read(n *env.Node, age, timeout time.Duration) error {
 	l.queries++
+	if age == 0 && l.queries%4 == 0 {
+		return l.barrier(n, timeout)
+	}
+
 	name := "q" + strconv.Itoa(l.queries)
 	input := name
 	if l.Workload != nil {
@@ -64,6 +68,18 @@ func (l *Load) read(n *env.Node, age, timeout time.Duration) error {
 		return nil
 	}
 	return err
+}
+
+// barrier reads as an application does that looks at its own state.
+func (l *Load) barrier(n *env.Node, timeout time.Duration) error {
+	return n.Call("Barrier", timeout, func(c *env.Call) error {
+		passed := l.check.Reads.BeginBarrier(c)
+		err := c.Member.Barrier(c.Context)
+		if err == nil {
+			passed()
+		}
+		return err
+	})
 }
 
 // addObservers calls Watch and WhileLeading at a server that has started. Their contexts end a few

@@ -2,10 +2,8 @@ package apply
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"multipaxos/impl/batch"
@@ -38,16 +36,17 @@ import (
 //     copied after the last one.
 //   - heldBytes is the cost of held. Once it reaches its limit, only the node's own decisions and
 //     that of the next slot are added.
+//   - Only the live instance is ever restored or given a command, so the application's instances may
+//     share one state.
 type Applier struct {
 	env          *base.Env
 	newMachine   func() paxos.StateMachine // safe for concurrent use
 	sessionLimit int
 	clock        func() time.Time
 
-	live   *instance                // the Replica's, or the one that it will start with
-	job    *Job                     // nil while idle
-	spare  *Job                     // a finished job, for reuse
-	replay atomic.Pointer[instance] // rebuilds the state for the checkpoint in progress, if it needs that
+	live  *instance // the Replica's, or the one that it will start with
+	job   *Job      // nil while idle
+	spare *Job      // a finished job, for reuse
 
 	held      paxos.Slots[heldDecision]
 	heldBytes int
@@ -62,7 +61,6 @@ type Applier struct {
 	panics       panicLog
 
 	// Facts about the live instance as of the last job.
-	livePanicked    bool
 	version         uint64
 	sessionProtocol int
 }
@@ -83,27 +81,16 @@ const (
 )
 
 // Open creates the state machine instance with which the node starts, and restores the
-// checkpoint if there is one. It redirects config.NewMachine to instances for replays.
+// checkpoint if there is one. From then on, config.NewMachine returns the live instance, which a
+// job has restored before the node asks for it.
 func Open(env *base.Env, config *paxos.Config, d paxos.Durable, clock func() time.Time) (*Applier, error) {
 	a := &Applier{env: env, newMachine: config.NewMachine, clock: clock, panics: panicLog{log: env.Log},
 		sessionLimit: cmp.Or(config.Sessions, paxos.DefaultSessions), live: newInstance(config.NewMachine(), env.Log)}
 	if d.Slot != 0 {
-		_ = a.live.Restore(d.State.Machine) // reported by err
-		a.live.restored = true
+		a.live.restore(d.State.Machine)
 	}
-	config.NewMachine = func() paxos.StateMachine {
-		i := a.newInstance()
-		a.replay.Store(i)
-		return replayInstance{i}
-	}
-	return a, a.live.err()
-}
-
-// LiveConfig returns a copy of config with which the node gets the live instance. It is for the
-// steps that create the Replica or replace its state.
-func (a *Applier) LiveConfig(config paxos.Config) *paxos.Config {
 	config.NewMachine = func() paxos.StateMachine { return a.live }
-	return &config
+	return a, a.live.err()
 }
 
 func (a *Applier) newInstance() *instance { return newInstance(a.newMachine(), a.env.Log) }
@@ -217,6 +204,16 @@ func (a *Applier) TakeTimers() (timers []paxos.Timer) {
 	return timers
 }
 
+// AfterFork calls f once the function may be used that the node has just got from Fork. That is at
+// once, unless the state machine cannot be frozen and a job must take its snapshot first.
+func (a *Applier) AfterFork(f func()) {
+	if s := a.live.forked; s != nil {
+		s.taken = f
+	} else {
+		f()
+	}
+}
+
 // CanApply reports whether a job could apply the Replica's next slot now.
 func (a *Applier) CanApply(r *paxos.Replica) bool {
 	return a.IsIdle() && !a.suspended && r != nil && a.held.Has(r.Slot)
@@ -241,6 +238,11 @@ func (a *Applier) ReleaseGapped(r *paxos.Replica, deliver func(paxos.NodeID, pax
 func (a *Applier) PlanJob(r *paxos.Replica, takeReaders func() Readers) *Job {
 	if !a.IsIdle() {
 		return nil
+	}
+	if s := a.live.takeForked(); s != nil {
+		j := a.newJob(a.live)
+		j.snapshot = s
+		return j
 	}
 	if w := a.welcome; w != nil {
 		// The Replica may have reached the snapshot's slot while the Welcome waited. Restoring it
@@ -298,9 +300,9 @@ func (a *Applier) Recycle(j *Job) {
 // planRestore plans the step of a Welcome: the node restores it, and applies all decisions that
 // follow without a gap, from the message or from the Replica.
 func (a *Applier) planRestore(r *paxos.Replica, w *heldWelcome) *Job {
-	j := &Job{welcome: w, newInstance: a.newInstance}
-	if r == nil {
-		j.instance = a.live // still unused
+	j := &Job{welcome: w, instance: a.live}
+	if r != nil { // otherwise the instance is still unused
+		j.newInstance = a.newInstance
 	}
 	a.planSteps(j, w.message.Slot, w.message.State.Sessions, func(slot paxos.Slot) (p paxos.Proposal, _, ok bool) {
 		if p, ok = w.message.Decisions.Get(slot); !ok && r != nil {
@@ -354,12 +356,13 @@ func (a *Applier) FinishJob(node *paxos.Node, j *Job, deliver func(paxos.NodeID,
 	a.job = nil
 	a.recordDuration(j)
 	a.panics.record(j.panics)
-	if j.instance != a.live {
-		a.live.release()
-		a.live = j.instance
-	}
+	a.live = j.instance
 	if err := a.live.err(); err != nil {
 		return err
+	}
+
+	if j.snapshot != nil {
+		j.snapshot.taken()
 	}
 
 	if j.welcome != nil {
@@ -430,28 +433,12 @@ func (a *Applier) TakeRecovered() (entries []string) {
 	return entries
 }
 
-// ReplayError returns why the snapshot of the checkpoint that has just been written is void, or
-// nil.
-func (a *Applier) ReplayError() error {
-	i := a.replay.Swap(nil)
-	switch {
-	case i == nil:
-		return nil
-	case i.failure == nil && i.panicked && !a.livePanicked:
-		// The replay took another course than the live instance, so its state may be wrong.
-		return errors.New("the state machine panicked while the log was replayed for the checkpoint")
-	}
-	return i.failure
-}
-
-// Close closes the instances. No job or background task may be running.
+// Close closes the state machine. No job or background task may be running.
 func (a *Applier) Close() error {
 	// If the member stopped before it took the result of a job, nobody else knows what that opened.
 	if j := a.job; j != nil {
 		j.captured.View.Release()
-		if j.instance != nil && j.instance != a.live {
-			j.instance.release()
-		}
+		a.live = j.instance
 	}
 	return closeMachine(a.live.Inner())
 }
@@ -459,7 +446,6 @@ func (a *Applier) Close() error {
 // RefreshFacts copies what Stats reports about the state machine. FinishJob calls it, and so must
 // whoever else has changed that machine.
 func (a *Applier) RefreshFacts() {
-	a.livePanicked = a.live.panicked
 	if machine, ok := a.IdleMachine(); ok {
 		a.version = machine.Version()
 		a.sessionProtocol = machine.SessionProtocol()

@@ -107,13 +107,3 @@ func TestSlowJobsAreCountedAndLogged(t *testing.T) {
 	a.job = nil
 	require.Zero(t, a.RecentDelay())
 }
-
-func TestCheckpointIsVoidIfOnlyItsReplayPanicked(t *testing.T) {
-	a := newTestApplier()
-	for _, live := range []bool{false, true} {
-		a.livePanicked = live
-		a.replay.Store(&instance{panicked: true})
-		require.Equal(t, !live, a.ReplayError() != nil)
-		require.NoError(t, a.ReplayError())
-	}
-}

@@ -2,7 +2,8 @@
 // heartbeats nor votes.
 //
 // Guarantees: the state machine sees only decided batches, in slot order, and one call at a time.
-// Each instance is closed once, after all its views. A panic in Apply or Read is contained and
+// Each instance is closed once, after all its views, and gets no other call once the next one has
+// been created. A panic in Apply or Read is contained and
 // counted.
 //
 // The caller must pass each Paxos message to [Applier.Intercept] first, and must run each [Job],

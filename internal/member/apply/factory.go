@@ -11,8 +11,8 @@ import (
 )
 
 // Factory wraps Options.Machine while a member starts, when instances are created only to be
-// inspected. It closes each before it creates the next, so that an instance can own a resource
-// exclusively, and it checks them.
+// inspected. It closes each before it creates the next, as the installation of a snapshot does
+// later. A state machine that cannot bear that therefore fails at the first start.
 type Factory struct {
 	create func() paxos.StateMachine
 	log    *slog.Logger
@@ -31,7 +31,8 @@ func NewFactory(create func() paxos.StateMachine, log *slog.Logger) *Factory {
 // HighestVersion returns the highest version that the state machine supports.
 func (f *Factory) HighestVersion() uint64 { return f.highestVersion }
 
-var errSharedInstance = errors.New("Options.Machine returned the same instance twice: it must create a new one")
+var errClosedInstance = errors.New("Options.Machine returned an instance that the member has closed: " +
+	"open a new one each time, or return a wrapper without a Close method and close the state yourself")
 
 // NewMachine is safe for concurrent use after FinishStart.
 func (f *Factory) NewMachine() paxos.StateMachine {
@@ -45,8 +46,8 @@ func (f *Factory) NewMachine() paxos.StateMachine {
 	if previous == nil {
 		_, f.highestVersion = batch.VersionsOf(f.last)
 		warnOfNearMisses(f.log, f.last)
-	} else if isSameInstance(previous, f.last) {
-		f.problem = errSharedInstance
+	} else if _, wasClosed := previous.(io.Closer); wasClosed && isSameInstance(previous, f.last) {
+		f.problem = errClosedInstance
 	}
 	return f.last
 }
@@ -57,7 +58,7 @@ func (f *Factory) FinishStart(failure error) error {
 	if f.problem != nil {
 		failure = f.problem
 	}
-	if failure != nil && f.problem != errSharedInstance {
+	if failure != nil && f.problem != errClosedInstance {
 		failure = errors.Join(failure, closeMachine(f.last))
 	}
 	f.starting, f.last = false, nil

@@ -28,16 +28,23 @@ type instance struct {
 	restored bool               // it already has the state that the Replica is going to restore
 	failure  error
 	log      *slog.Logger
-	views    atomic.Int32 // open views, less one once the instance has been replaced
+	views    atomic.Int32     // open views, less one once the instance has been replaced
+	forked   *pendingSnapshot // from Fork until a job takes it
+	checker  snapshotChecker
 
 	// Notifications of the batch machine, until the applier collects them.
 	entries []string
 	panics  []machinePanic
-	// panicked is set once Apply has panicked on this instance.
-	panicked bool
 }
 
 type appliedBatch struct{ input, output string }
+
+// A pendingSnapshot stands in for the fork of a state machine that cannot be frozen. The next job
+// takes the snapshot, before anything else is applied.
+type pendingSnapshot struct {
+	text  string
+	taken func() // see Applier.AfterFork
+}
 
 func newInstance(machine paxos.StateMachine, log *slog.Logger) *instance {
 	i := &instance{machine: machine, log: log}
@@ -46,7 +53,6 @@ func newInstance(machine paxos.StateMachine, log *slog.Logger) *instance {
 			Marked: func(entries []string) { i.entries = append(i.entries, entries...) },
 			Failed: func(input string, reason any) {
 				i.panics = append(i.panics, newMachinePanic(input, reason, len(i.panics)))
-				i.panicked = true
 			},
 		})
 	}
@@ -82,6 +88,13 @@ func (i *instance) Restore(snapshot string) error {
 	return nil
 }
 
+// restore gives a new instance the state that the Replica is going to restore.
+func (i *instance) restore(snapshot string) {
+	_ = i.Restore(snapshot) // reported by err
+	i.restored = true
+	i.checkRestored(snapshot)
+}
+
 // Snapshot implements paxos.StateMachine. The result is void if err reports a failure afterwards.
 func (i *instance) Snapshot() (snapshot string) {
 	defer i.recoverFailure("Snapshot")
@@ -94,18 +107,26 @@ func (i *instance) Snapshot() (snapshot string) {
 	return i.machine.Snapshot()
 }
 
-// Fork implements paxos.Forker.
+// Fork implements paxos.Forker. It never returns nil, because the node would then take the snapshot
+// within the event loop, or rebuild a large state in a second instance.
 func (i *instance) Fork() (snapshot func() string) {
 	defer i.recoverFailure("Fork")
 	write := paxos.Fork(i.machine) // holds a view until it has run
 	if write == nil {
-		return nil
+		s := new(pendingSnapshot)
+		i.forked = s
+		return func() string { return s.text }
 	}
 	i.views.Add(1)
 	return func() string {
 		defer i.release()
 		return write()
 	}
+}
+
+func (i *instance) takeForked() (s *pendingSnapshot) {
+	s, i.forked = i.forked, nil
+	return s
 }
 
 // release is called for each view that has been closed, and when the instance is no longer needed.
@@ -149,16 +170,4 @@ func closeMachine(machine paxos.StateMachine) error {
 		}
 	}
 	return nil
-}
-
-// A replayInstance rebuilds an earlier state in the background, for the checkpoint of a large state
-// machine that cannot fork. Taking its snapshot is its last use.
-type replayInstance struct{ *instance }
-
-func (r replayInstance) Snapshot() string {
-	snapshot := r.instance.Snapshot()
-	r.release()
-	r.failure = r.err()
-	r.machine = nil // releases the state
-	return snapshot
 }

@@ -12,7 +12,8 @@ import (
 )
 
 // A Job is a series of calls to the state machine, which may run outside the event loop. It
-// restores a snapshot and applies the batches after it, or applies batches, or serves readers.
+// restores a snapshot and applies the batches after it, applies batches, serves readers, or takes a
+// snapshot.
 //
 // Invariants:
 //   - From StartJob to FinishJob, only the goroutine that runs the job changes it.
@@ -20,11 +21,12 @@ import (
 //     slice never ends it before the first step or query, so a slow state machine still makes
 //     progress.
 type Job struct {
-	instance  *instance // nil if the job is to create one
+	instance  *instance
 	startedAt time.Time
 
 	welcome     *heldWelcome
-	newInstance func() *instance
+	newInstance func() *instance // replaces instance before the Welcome is restored, unless it is nil
+	snapshot    *pendingSnapshot
 	steps       []applyStep // the job cuts off those that it did not reach
 	checksums   bool        // capture the state at the first request for a comparison
 
@@ -98,7 +100,7 @@ func (j *Job) Result() Result {
 	if w := j.welcome; w != nil {
 		r.RestoredFrom, r.RestoredSlot = w.from, w.message.Slot
 	} else {
-		r.AppliedLog = j.readers.isEmpty()
+		r.AppliedLog = j.readers.isEmpty() && j.snapshot == nil
 	}
 	for _, p := range j.panics {
 		if p.slot != 0 {
@@ -113,6 +115,8 @@ func (j *Job) method() string {
 	switch {
 	case j.welcome != nil:
 		return "Restore"
+	case j.snapshot != nil:
+		return "Snapshot"
 	case j.readers.isEmpty():
 		return "Apply"
 	}
@@ -122,7 +126,9 @@ func (j *Job) method() string {
 // Run makes the calls.
 func (j *Job) Run(clock func() time.Time) {
 	start := clock()
-	if j.instance == nil {
+	if j.newInstance != nil {
+		// The old instance goes first, because the new one may need its memory or its files.
+		j.instance.release()
 		j.instance = j.newInstance()
 	}
 	defer func() { j.duration = clock().Sub(start) }()
@@ -130,8 +136,10 @@ func (j *Job) Run(clock func() time.Time) {
 	expired := func() bool { return clock().Sub(start) >= jobTimeSlice }
 
 	if j.welcome != nil {
-		_ = j.instance.Restore(j.welcome.message.State.Machine) // reported by instance.err
-		j.instance.restored = true
+		j.instance.restore(j.welcome.message.State.Machine)
+	}
+	if j.snapshot != nil {
+		j.snapshot.text = j.instance.Snapshot()
 	}
 	for n, step := range j.steps {
 		mayStop := n > 0 && step.held
@@ -152,13 +160,14 @@ func (j *Job) Run(clock func() time.Time) {
 		if checksClock && expired() {
 			break
 		}
-		j.responses = append(j.responses, j.executeQuery(reader, query))
+		j.responses = append(j.responses, j.executeQuery(reader, query, j.readers.Queries[n].Barrier))
 	}
 }
 
 func (j *Job) applyBatch(step applyStep, clock func() time.Time) {
 	i := j.instance
 	i.ahead = append(i.ahead, appliedBatch{step.input, i.machine.Apply(step.input)})
+	i.checkFirstBatches()
 	if j.checksums && j.captured.View == nil && slices.Contains(i.entries, peermsg.CompareEntry) {
 		start := clock()
 		view := i.freeze(i.machine)
@@ -175,7 +184,10 @@ func (j *Job) applyBatch(step applyStep, clock func() time.Time) {
 	i.panics = nil
 }
 
-func (j *Job) executeQuery(reader paxos.Reader, query string) (r call.Response) {
+func (j *Job) executeQuery(reader paxos.Reader, query string, isBarrier bool) (r call.Response) {
+	if isBarrier {
+		return r
+	}
 	if reader == nil {
 		return call.Response{Err: base.ErrNoReader}
 	}

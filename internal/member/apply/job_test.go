@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/call"
 	"multipaxos/internal/member/membertest"
 )
 
@@ -25,7 +26,8 @@ func TestJobStopsAfterItsTimeSlice(t *testing.T) {
 	now := time.Unix(1000, 0)
 	machine := slowMachine{membertest.NewLedger(), func() { now = now.Add(jobTimeSlice) }}
 	j := &Job{instance: newInstance(machine, slog.New(slog.DiscardHandler)), queries: []string{"a", "b"},
-		steps: []applyStep{{applies: true, held: true}, {applies: true}, {applies: true, held: true}}}
+		readers: Readers{Queries: []*call.Call{{}, {}}},
+		steps:   []applyStep{{applies: true, held: true}, {applies: true}, {applies: true, held: true}}}
 	j.Run(func() time.Time { return now })
 	require.Len(t, j.steps, 2)
 	require.Len(t, j.responses, 1)

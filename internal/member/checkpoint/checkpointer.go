@@ -151,14 +151,13 @@ func (c *Checkpointer) StartIfDue(node *paxos.Node, t paxos.Timer) bool {
 // IsWriting reports whether a snapshot is being written.
 func (c *Checkpointer) IsWriting() bool { return c.writing }
 
-// Finish ends the writing of a snapshot, and reports whether it can be used. void is why its state
-// is wrong, or nil. After a failure the log keeps growing, until IsOverdue: without the file, the
-// event loop itself would have to write the snapshot.
-func (c *Checkpointer) Finish(s *Snapshot, void error) (ok bool) {
-	err := cmp.Or(void, s.err)
-	c.writing, c.failed = false, err != nil
+// Finish ends the writing of a snapshot, and reports whether it is stored. After a failure the log
+// keeps growing, until IsOverdue: without the file, the event loop itself would have to write the
+// snapshot.
+func (c *Checkpointer) Finish(s *Snapshot) (ok bool) {
+	c.writing, c.failed = false, s.err != nil
 	if c.failed {
-		c.env.Log.Warn("checkpoint skipped: cannot write the snapshot", "reason", err)
+		c.env.Log.Warn("checkpoint skipped: cannot write the snapshot", "reason", s.err)
 	}
 	return !c.failed
 }

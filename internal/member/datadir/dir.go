@@ -47,6 +47,9 @@ type Config struct {
 	NewMachine func() paxos.StateMachine
 
 	Bootstrap, Join bool
+	// CannotBootstrap is why this node must not create the cluster, or nil. That matters only if it
+	// has not joined one.
+	CannotBootstrap error
 	// Backup is the state with which to bootstrap the cluster, or nil. The other two fields are
 	// Options.RestoreVersion and Options.MachineName.
 	Backup        io.Reader
@@ -99,6 +102,8 @@ func (s *Dir) openWAL(c *Config, open func(disk.Files, disk.Identity) (*disk.Log
 	s.created = errors.Is(err, fs.ErrNotExist)
 	neverJoined := err == nil && wal.Durable().Slot == 0
 	switch {
+	case (s.created || neverJoined) && c.Bootstrap && c.CannotBootstrap != nil:
+		err = c.CannotBootstrap
 	case s.created && c.Bootstrap:
 		return disk.Create(s.files, c.Identity)
 	case s.created && c.Join:
@@ -106,9 +111,9 @@ func (s *Dir) openWAL(c *Config, open func(disk.Files, disk.Identity) (*disk.Log
 	case s.created || neverJoined && !c.Bootstrap && !c.Join:
 		err = fmt.Errorf("%v: data directory is not initialized: bootstrap the cluster on one member, once, "+
 			"and let the others join; a member that has lost its data joins", s.files)
-		if wal != nil {
-			err = errors.Join(err, wal.Close())
-		}
+	}
+	if err != nil && wal != nil {
+		err = errors.Join(err, wal.Close())
 	}
 	return wal, err
 }

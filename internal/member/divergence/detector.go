@@ -284,9 +284,15 @@ func (d *Detector) Evaluate(members paxos.Addresses) {
 	// The lists shrink one report at a time after a repair, which is no reason for another error.
 	if d.divergent&^wasDivergent != 0 || d.disputed&^wasListed != 0 {
 		d.env.Log.Error("members hold different states: check for different binaries, nondeterminism or bad memory",
-			"slot", d.comparedSlot(), "differ", d.divergent.String(), "undecided", d.disputed.String())
+			"slot", d.comparedSlot(), "differ", d.divergent.String(), "undecided", d.disputed.String(),
+			"usual_causes", usualCauses)
 	}
 }
+
+// usualCauses lists the mistakes in a state machine that a comparison cannot tell apart.
+const usualCauses = "Snapshot writes a map in random order, as encoding/gob does; " +
+	"Restore keeps old entries or loses a field; Apply depends on a clock, random numbers or the order of a map; " +
+	"Read or the application changes the state; a fork or a view sees later commands"
 
 func (d *Detector) applyVerdict(c *comparison, v verdict, members paxos.Addresses) {
 	for _, a := range (v.right | v.wrong | v.undecided).List() {

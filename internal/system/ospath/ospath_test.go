@@ -101,7 +101,8 @@ func TestDataDirFindsTheDataOfEarlierReleases(t *testing.T) {
 func TestServerDoesNotCleanPathsAsText(t *testing.T) {
 	textual := regexp.MustCompile(`filepath\.(Abs|Clean|Dir|Join)\(.*`)
 	for _, dir := range []string{
-		"impl/cmd/*", "impl/command", "impl/disk", "impl/httpapi", "impl/journal", "impl/transport", "internal/server/*",
+		"impl/cmd/*", "impl/command", "impl/disk", "impl/httpapi", "impl/journal", "impl/member", "impl/transport",
+		"internal/member/*", "internal/server/*",
 	} {
 		files, _ := filepath.Glob("../../../" + dir + "/*.go")
 		require.NotEmpty(t, files, dir)
