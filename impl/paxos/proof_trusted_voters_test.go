@@ -81,6 +81,34 @@ func areInitial(v Voters) bool {
 	return isSorted(v) && forall(func(i int) bool { return i < 0 || i >= len(v) || v[i].From == 0 })
 }
 
+// addresses is the number of values of an Address.
+const addresses = 256
+
+// weightOf is 0 for an address that has no seat in a slot. It is +1 if the set has the address, and
+// its latest disk has the seat, and otherwise -1.
+func weightOf(v Voters, set Addresses, s Slot, a Address) int {
+	switch i := entryAt(v, a, s); {
+	case i < 0 || a == 0 || v[i].Disk == 0 && v[i].From != 0:
+		return 0
+	case set.Has(a) && v[i].Disk != 0 && v[i].Disk == v.DiskOf(a):
+		return +1
+	}
+	return -1
+}
+
+// marginBelow adds up the weights of the addresses below n.
+//
+//proof:define
+func marginBelow(v Voters, set Addresses, s Slot, n int) int {
+	if n <= 0 {
+		return 0
+	}
+	return marginBelow(v, set, s, n-1) + weightOf(v, set, s, Address(n-1))
+}
+
+// isMajorityOf reports whether a set fills more than half of the seats of a slot.
+func isMajorityOf(v Voters, set Addresses, s Slot) bool { return marginBelow(v, set, s, addresses) > 0 }
+
 // isListed reports whether a table has an entry for a member.
 //
 //proof:define

@@ -325,7 +325,10 @@ func (x *executor) inline(c *closure, typeArgs []types.Type, args []value, goal 
 		depth++
 	}
 	x.require(depth < 100, "the recursion of %s", c.function.name)
-	if !x.ghost && x.isUntrusted(body.Pos()) {
+	if !x.progress && x.isProgress(body.Pos()) {
+		defer set(&x.progress, true)()
+	}
+	if !x.ghost && (x.progress || x.isUntrusted(body.Pos())) {
 		defer set(&x.ghost, true)() // as code, it could assign to the node or never return
 	}
 	if !x.ghost && !x.dry {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -83,8 +84,7 @@ func (c *checker) check(ctx context.Context) (_ proof.Outcome, err error) {
 	if c.Package == Protocol {
 		goal = Protocol + " refines " + proof.DefaultSource
 	}
-	c.printf("to prove: %s\nz3 %s\n\n", goal, c.z3.version)
-	c.printf("%-30s %6s %12s\n", "theorem", "cases", "obligations")
+	c.printf("to prove: %s\nz3 %s\n", goal, c.z3.version)
 	runs, outcome, err := c.proveAll(ctx, theorems)
 	if outcome != proof.OK || err != nil {
 		return outcome, err
@@ -131,8 +131,26 @@ func (t *theorem) rank() int {
 	return 1 + slices.Index([]string{"contract", "lemma", "define", "opaque"}, t.spec.kind)
 }
 
-// proveAll solves the cases of the theorems in parallel, and reports them in order.
+// proveAll proves the rules of safety of all theorems, and then those of progress. So a change that
+// breaks both is reported as unsafe.
 func (c *checker) proveAll(ctx context.Context, theorems []*theorem) ([]*run, proof.Outcome, error) {
+	runs, outcome, err := c.proveRuns(ctx, c.program.cases(theorems), safety)
+	if outcome != proof.OK || err != nil {
+		return nil, outcome, err
+	}
+	again := func(yield func(*run, error) bool) {
+		for _, r := range runs {
+			if !yield(r, nil) {
+				return
+			}
+		}
+	}
+	return c.proveRuns(ctx, again, progress)
+}
+
+// proveRuns solves one part of each run, in parallel, and reports the theorems in order.
+func (c *checker) proveRuns(ctx context.Context, cases iter.Seq2[*run, error],
+	part part) ([]*run, proof.Outcome, error) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	solving, cancel := context.WithCancel(ctx)
@@ -140,10 +158,12 @@ func (c *checker) proveAll(ctx context.Context, theorems []*theorem) ([]*run, pr
 	jobs := make(chan *job, runtime.NumCPU()-1)
 	workers.Go(func() {
 		defer close(jobs)
-		c.startJobs(solving, theorems, jobs, &workers)
+		c.startJobs(solving, cases, part, jobs, &workers)
 	})
+
+	heading := fmt.Sprintf("\n%-30s %6s %12s\n", part.heading(), "cases", "obligations")
 	var runs []*run
-	cases, obligations := 0, 0
+	count, obligations := 0, 0
 	for j := range jobs {
 		<-j.done
 		if j.err != nil {
@@ -154,63 +174,65 @@ func (c *checker) proveAll(ctx context.Context, theorems []*theorem) ([]*run, pr
 			outcome, err := c.reportFailure(ctx, j)
 			return nil, outcome, err
 		}
-		runs, cases, obligations = append(runs, j.run), cases+1, obligations+len(j.run.obligations)
+		runs, count, obligations = append(runs, j.run), count+1, obligations+len(j.run.part(part))
 		if j.run.nextCase() == nil {
 			if obligations > 0 {
-				c.printf("%-30s %6d %12d\n", j.run.theorem.name, cases, obligations)
+				c.printf("%s%-30s %6d %12d\n", heading, j.run.theorem.name, count, obligations)
+				heading = ""
 			}
-			cases, obligations = 0, 0
+			count, obligations = 0, 0
 		}
 	}
 	return runs, proof.OK, context.Cause(ctx)
 }
 
-// startJobs executes each case, and starts a solver for it.
-func (c *checker) startJobs(ctx context.Context, theorems []*theorem, jobs chan<- *job, workers *sync.WaitGroup) {
-	for _, t := range theorems {
-		for choices := []int{}; choices != nil; {
-			j := &job{done: make(chan struct{})}
-			j.run, j.err = c.program.execute(t, choices)
-			failed := j.err != nil
-			select {
-			case jobs <- j:
-			case <-ctx.Done():
-				return
-			}
-			if failed {
-				close(j.done)
-				return
-			}
-			choices = j.run.nextCase()
-			workers.Go(func() {
-				defer close(j.done)
-				j.failed, j.err = c.solve(ctx, j.run)
-			})
+// startJobs starts a solver for each run.
+func (c *checker) startJobs(ctx context.Context, runs iter.Seq2[*run, error], part part, jobs chan<- *job,
+	workers *sync.WaitGroup) {
+	for r, err := range runs {
+		j := &job{run: r, err: err, done: make(chan struct{})}
+		select {
+		case jobs <- j:
+		case <-ctx.Done():
+			return
 		}
+		if err != nil {
+			close(j.done)
+			return
+		}
+		workers.Go(func() {
+			defer close(j.done)
+			j.failed, j.err = c.solve(ctx, r, part)
+		})
 	}
 }
 
-// solve returns the first obligation of a run that z3 does not prove, or nil.
-func (c *checker) solve(ctx context.Context, r *run) (*obligation, error) {
-	if len(r.obligations) == 0 {
+// solve returns the first obligation in a part of a run that z3 does not prove, or nil.
+func (c *checker) solve(ctx context.Context, r *run, part part) (*obligation, error) {
+	obligations := r.part(part)
+	if len(obligations) == 0 {
 		return nil, nil
 	}
-	script := r.script(resourceLimit)
+	script := r.script(obligations, resourceLimit)
 	if c.Keep != "" {
-		name := "code-" + strings.Join(append([]string{r.theorem.name}, r.labels...), "-") + ".smt2"
+		words := slices.Concat([]string{"code", r.theorem.name}, r.labels)
+		if part == progress {
+			words = append(words, "progress")
+		}
 		if err := os.MkdirAll(c.Keep, 0o755); err != nil {
 			return nil, err
 		}
+		name := strings.Join(words, "-") + ".smt2"
 		if err := os.WriteFile(filepath.Join(c.Keep, name), []byte(script), 0o644); err != nil {
 			return nil, err
 		}
 	}
-	answers, err := c.z3.answers(ctx, script, len(r.obligations), proof.Unsat)
+	answers, err := c.z3.answers(ctx, script, len(obligations), proof.Unsat)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", r.name(), err)
 	}
 	if last := len(answers) - 1; answers[last] != proof.Unsat {
-		return r.obligations[last], nil
+		return obligations[last], nil
 	}
 	return nil, nil
 }

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,9 +47,10 @@ func TestSecondSolver(t *testing.T) {
 	}
 	for _, dir := range packages {
 		for _, r := range realRuns(t, dir) {
-			answers := askCVC5(t, r.script(0))
-			require.Len(t, answers, len(r.obligations), r.name())
-			for i, o := range r.obligations {
+			obligations := slices.Concat(r.part(safety), r.part(progress))
+			answers := askCVC5(t, r.script(obligations, 0))
+			require.Len(t, answers, len(obligations), r.name())
+			for i, o := range obligations {
 				alone := newScript(r.builder)
 				if answers[i] == proof.Unknown {
 					alone.ask(o, 0)

@@ -20,6 +20,7 @@
 //	define              is an unknown function, except in its own file; see topicOf
 //	invariant F loop N  holds before each iteration of the Nth loop of F
 //	inside F loop N     runs at the start of each iteration
+//	ends F loop N       returns a counter, and the bound that each iteration brings it closer to
 //	before F            runs before F, with its arguments
 //	after F [loop N]    runs after F, with its arguments and results, or after that loop
 //	assign T.Field      runs after each assignment to the field, with the old and the new value
@@ -39,6 +40,8 @@
 //	unbounded T-or-F...         assumes that additions do not overflow; see arithmetic.go
 //	owned T.Field...            allows slices to be modified in place; see aliases.go
 //	total                       adds the obligations that no step panics; see panics.go
+//	terminates                  adds the obligations that all loops end; see progress.go
+//	progress                    keeps what this file states out of the queries for safety
 //	constant V...               assumes that no other package assigns to these variables
 //	axiom F...                  lets all files use trusted functions that assume; see boundary.go
 //	input A...                  reserves actions of the core for trusted files
@@ -52,6 +55,7 @@
 //   - state, places, aliases: the symbolic state, and the rules that make slices values
 //   - expressions, arithmetic, statements, loops, calls, builtins: the meaning of Go
 //   - contracts, language, core: the meaning of the proof files
-//   - theorems, panics, classify, boundary: what must be proved, and that this covers the package
+//   - theorems, panics, progress, classify, boundary: what must be proved, and that this covers
+//     the package
 //   - check, solver, explain, gaps: running z3, and describing a failure
 package codeproof

@@ -97,10 +97,12 @@ func verify(t *testing.T, code, trusted, untrusted string) string {
 	}
 	c := newChecker(t, p)
 	for _, r := range runs {
-		failed, err := c.solve(t.Context(), r)
-		require.NoError(t, err)
-		if failed != nil {
-			return "fails: " + failed.rule
+		for _, part := range parts {
+			failed, err := c.solve(t.Context(), r, part)
+			require.NoError(t, err)
+			if failed != nil {
+				return "fails: " + failed.rule
+			}
 		}
 	}
 	return "proved"
@@ -424,12 +426,12 @@ func TestOtherAnswersProveNothing(t *testing.T) {
 		z3 := c.z3.path
 		c.z3.cache, c.z3.path = t.TempDir(), filepath.Join(t.TempDir(), "z3")
 		require.NoError(t, os.WriteFile(c.z3.path, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
-		failed, err := c.solve(t.Context(), runs[0])
+		failed, err := c.solve(t.Context(), runs[0], safety)
 		require.True(t, failed != nil || err != nil, script)
 
 		c.z3.path = z3
 		for cached := range int64(2) {
-			failed, err = c.solve(t.Context(), runs[0])
+			failed, err = c.solve(t.Context(), runs[0], safety)
 			require.True(t, failed == nil && err == nil, script)
 			require.Equal(t, cached, c.z3.cached.Load(), script)
 		}

@@ -26,6 +26,7 @@ type event struct {
 	result   *term    // of a condition or a return statement
 	values   []shown
 	assigned string // the global that was assigned to
+	progress bool   // only the rules of progress show this input
 }
 
 // A shown is a value with its name or its source.
@@ -48,7 +49,8 @@ func (x *executor) addEvent(e event) {
 
 func (x *executor) noteInput(name string, v value) value {
 	if !x.dry {
-		x.events = append(x.events, event{path: x.st.path, values: []shown{{name: name, value: v}}})
+		input := event{path: x.st.path, values: []shown{{name: name, value: v}}, progress: x.progress}
+		x.events = append(x.events, input)
 	}
 	return v
 }
@@ -172,6 +174,9 @@ func (e *explanation) formatAll(list []shown) (lines []string) {
 // taken returns the events on the path of the model.
 func (e *explanation) taken() (list []event) {
 	for _, ev := range e.failed.events {
+		if ev.progress && !e.failed.progress {
+			continue
+		}
 		onPath := true
 		for _, cond := range ev.path {
 			onPath = e.valueOf(cond) != "false" && onPath
@@ -319,7 +324,7 @@ func (e *explanation) search(ctx context.Context, z3 *solver, how search) (proof
 	for range 8 {
 		s := newScript(b)
 		fmt.Fprintf(&s.header, "(set-option :produce-unsat-cores true)\n(set-option :smt.mbqi %t)\n", how.complete)
-		s.assume(e.failed.facts)
+		s.assume(e.failed.usable(e.failed.facts))
 		s.assert(e.failed.query)
 		for i, t := range e.wanted {
 			s.printf("(declare-const v%d %s) (assert (= v%[1]d %[3]s))", i, t.sort.name, s.text(t))

@@ -198,7 +198,7 @@ func TestGeneratedPrograms(t *testing.T) {
 		f := p.functions[fmt.Sprint("f", i)].decl
 		// With triggers alone, z3 stops at a model that it cannot check against the axioms of
 		// slices.
-		answers, err := c.z3.run(t.Context(), "(set-option :smt.mbqi false)\n"+r.script(resourceLimit),
+		answers, err := c.z3.run(t.Context(), "(set-option :smt.mbqi false)\n"+r.script(r.obligations, resourceLimit),
 			func(string) bool { return false })
 		require.NoError(t, err)
 		allowed := 0

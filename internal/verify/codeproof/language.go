@@ -77,6 +77,7 @@ func (x *executor) language(name string, e *ast.CallExpr, goal bool) value {
 		x.assume(x.uninterpreted("mention", types.Typ[types.Bool], v).term)
 	case "show":
 		x.noteInput(text(0), arg(1))
+	case "example": // it is for a test
 	case "split":
 		x.split(arg(0).term, text(1), text(2))
 	case "splitByType":

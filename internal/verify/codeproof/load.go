@@ -46,6 +46,8 @@ type program struct {
 	specs        map[string]*spec
 	hooks        map[hookKey][]*function
 	marks        map[string]bool // such as "object Node"
+
+	progressFiles map[*token.File]bool // those with the directive "progress"
 }
 
 // A function is a declared function or method.
@@ -96,7 +98,7 @@ func load(texts map[string]string, core *proof.Source) (_ *program, err error) {
 	p := &program{
 		fset: token.NewFileSet(), core: core, texts: texts, functions: map[string]*function{},
 		initializers: map[types.Object]ast.Expr{}, specs: map[string]*spec{}, hooks: map[hookKey][]*function{},
-		marks: map[string]bool{},
+		marks: map[string]bool{}, progressFiles: map[*token.File]bool{},
 		info: &types.Info{
 			Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
 			Uses: map[*ast.Ident]types.Object{}, Implicits: map[ast.Node]types.Object{},
@@ -166,7 +168,7 @@ func (p *program) readDirectives(file *ast.File) {
 // trustedDirectives can make the proof wrong.
 var trustedDirectives = []string{
 	"theorem", "trusted", "model", "iterator", "unknown", "abstract", "unbounded", "axiom", "constant", "total",
-	"input", "settings", "scope",
+	"input", "settings", "scope", "terminates",
 }
 
 // listDirectives mark the names that follow them.
@@ -180,7 +182,9 @@ func (p *program) readDirective(pos token.Pos, f *function, kind string, args []
 		p.failAt(pos, "//proof:%s is allowed in proof_trusted_*_test.go only", kind)
 	}
 	switch {
-	case kind == "total" || slices.Contains(listDirectives, kind):
+	case kind == "progress":
+		p.progressFiles[p.fset.File(pos)] = true
+	case kind == "total" || kind == "terminates" || slices.Contains(listDirectives, kind):
 		p.marks[kind] = true
 		for _, name := range args {
 			p.marks[kind+" "+name] = true
@@ -222,7 +226,7 @@ func (p *program) addHook(pos token.Pos, f *function, kind string, args []string
 		}
 	case "before", "iterator":
 		p.target(pos, strings.Join(args, " "))
-	case "after", "inside", "invariant":
+	case "after", "inside", "invariant", "ends":
 		loops := len(loopsOf(p.target(pos, key.target).decl))
 		if len(args) == 1 && kind == "after" {
 			break

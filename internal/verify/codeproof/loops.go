@@ -89,9 +89,11 @@ func (x *executor) loop(s ast.Stmt, body *ast.BlockStmt, cursor *place, cond fun
 			x.st.dead = true // the test's input does not take these paths
 		}
 		hook("inside", false, "")
+		distance := x.distanceToEnd(s)
 		x.exec(body)
 		if x.rejoin(continues); !x.st.dead {
 			post()
+			x.checkAdvance(s, distance)
 		}
 		return done, start
 	}
@@ -131,8 +133,9 @@ func (x *executor) induce(loop ast.Stmt, cursor *place, hook func(string, bool, 
 	defer set(&x.entries, append(slices.Clip(x.entries), entry))()
 	hook("invariant", false, "on entry to the loop")
 	noteBare := func(first, last int) {
-		if len(x.loopHooks("invariant", loop)) == 0 {
-			x.bareLoops = append(x.bareLoops, bareLoop{loop.Pos(), first, last})
+		invariants := x.loopHooks("invariant", loop)
+		if all(invariants, func(f *function) bool { return x.isProgress(f.decl.Pos()) }) {
+			x.bareLoops = append(x.bareLoops, bareLoop{loop.Pos(), first, last, len(invariants) > 0})
 		}
 	}
 	var changed changes
@@ -151,12 +154,14 @@ func (x *executor) induce(loop ast.Stmt, cursor *place, hook func(string, bool, 
 		done, body := iterate()
 		if x.st.dead || !x.findChanges(&changed, head, x.stores[stores:], symbols) {
 			hook("invariant", false, "after an iteration of the loop")
+			end := x.st
 			x.st = done
 			if len(*breaks) == 0 && len(x.frame.returns) == returns {
 				x.rollback(body) // nothing after the loop depends on its body
 			} else if cursor != nil {
 				noteBare(first, first)
 			}
+			x.summarizeFlags(entry, head, end, cursor)
 			return
 		}
 		x.rollback(start)
@@ -270,11 +275,12 @@ func (x *executor) loopHooks(kind string, loop ast.Node) []*function {
 	return x.hooks[hookKey{kind, f.name, 1 + slices.Index(loopsOf(f.decl), loop)}]
 }
 
-// loopHook runs the proof's functions for a loop, with the variables that their parameters name.
+// loopHook runs the proof's functions for a loop, with the variables that their parameters name. It
+// returns the result of the last one.
 func (x *executor) loopHook(kind string, loop ast.Stmt, body *ast.BlockStmt, cursor *place, assuming bool,
-	stage string) {
+	stage string) (result value) {
 	if x.st.dead || x.oracle != nil || x.dry && kind == "invariant" && !assuming {
-		return
+		return value{}
 	}
 	x.begin(loop)
 	defer set(&x.mode, mode{ghost: true, assuming: assuming, dry: x.dry})()
@@ -294,9 +300,10 @@ func (x *executor) loopHook(kind string, loop ast.Stmt, body *ast.BlockStmt, cur
 			}
 		}
 		if len(args) == len(params) {
-			x.inline(&closure{function: h}, x.frame.typeArgs, args, false)
+			result = x.inline(&closure{function: h}, x.frame.typeArgs, args, false)
 		}
 	}
+	return result
 }
 
 // matchVariable returns the variable that a parameter of a loop's hook stands for: the one with its

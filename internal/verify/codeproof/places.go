@@ -3,6 +3,7 @@ package codeproof
 import (
 	"go/ast"
 	"go/types"
+	"path"
 )
 
 // A place is a variable, or a part of one.
@@ -33,7 +34,7 @@ func (x *executor) declareGlobals() {
 				x.assume(x.less(x.int(0), x.load(x.packageCells["next."+name]).term))
 			}
 		case *types.Var:
-			if x.inProof(o.Pos()) && name != "core" && name != "samples" {
+			if x.inProof(o.Pos()) && name != "core" && path.Base(x.fileOf(o.Pos())) != languageFile {
 				x.declarePackageCell(name, o.Type())
 			}
 		}
@@ -193,8 +194,8 @@ func (x *executor) deref(p value) place {
 	return x.readOnly(value{typ: pointee(p.typ), term: x.field(some, 0, x.termOf(p))})
 }
 
-func (x *executor) fields(p place, path []int) place {
-	for _, i := range path {
+func (x *executor) fields(p place, indexes []int) place {
+	for _, i := range indexes {
 		p = x.fieldPlace(p, i)
 	}
 	return p

@@ -31,7 +31,7 @@ func TestProof(t *testing.T) {
 	}
 }
 
-// TestContracts executes the contracts that the proof trusts.
+// TestContracts executes the contracts that the proof trusts, and the rules of progress.
 func TestContracts(t *testing.T) {
 	const batch = "impl/batch"
 	temp, added := t.TempDir(), map[string]string{}
@@ -52,6 +52,7 @@ func TestContracts(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "--- PASS: TestContractsOfSlots")
 	require.Contains(t, string(out), "--- PASS: TestContractsOfSessionList")
+	require.Contains(t, string(out), "--- PASS: TestContractsOfProgress")
 }
 
 // The tests run one after the other, and share what they have computed for each package.
@@ -80,14 +81,11 @@ func realRuns(t *testing.T, dir string) []*run {
 }
 
 func executeAll(p *program) (runs []*run, _ error) {
-	for _, t := range p.theorems {
-		for choices := []int{}; choices != nil; {
-			r, err := p.execute(t, choices)
-			if err != nil {
-				return nil, err
-			}
-			runs, choices = append(runs, r), r.nextCase()
+	for r, err := range p.cases(p.theorems) {
+		if err != nil {
+			return nil, err
 		}
+		runs = append(runs, r)
 	}
 	return runs, nil
 }

@@ -69,8 +69,8 @@ func (s *script) checkSat(limit int) {
 
 // ask adds a query for an obligation.
 func (s *script) ask(o *obligation, limit int) {
-	s.assume(o.facts[:o.shared])
-	s.assume(o.facts)
+	s.assume(o.usable(o.facts[:o.shared]))
+	s.assume(o.usable(o.facts))
 	s.push()
 	s.printf("; %s", o.rule)
 	s.assert(o.query)

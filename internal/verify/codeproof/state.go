@@ -75,6 +75,8 @@ type fact struct {
 	path   []*term
 	cond   *term
 	silent bool // it only marks that a contract was instantiated
+
+	progress bool // only obligations of progress may use it
 }
 
 // A mode says what the running code may do.
@@ -107,6 +109,7 @@ type executor struct {
 	stage     string   // describes the obligations of an invariant or a contract
 	cuts      int      // the number of paths that have ended in a panic or at the end of a loop body
 	measure   *term    // the last parameter of the definition that is being checked
+	progress  bool     // the running statement is about progress; see progress.go
 	rewriting bool     // an assignment stores what the place is known to hold
 
 	globalList   []*global
@@ -174,7 +177,7 @@ func (x *executor) assume(cond *term) {
 }
 
 func (x *executor) addFact(cond *term) *fact {
-	f := &fact{index: len(x.facts), path: x.st.path, cond: cond}
+	f := &fact{index: len(x.facts), path: x.st.path, cond: cond, progress: x.progress}
 	x.facts, x.factsOn[cond] = append(x.facts, f), append(x.factsOn[cond], f)
 	return f
 }
@@ -192,7 +195,7 @@ func (x *executor) follows(cond *term, effort int) bool {
 	holds := func(t *term) bool { return x.follows(t, effort-1) }
 	fails := func(t *term) bool { return x.follows(x.not(t), effort-1) }
 	for _, f := range x.factsOn[cond] {
-		if f.index < len(x.facts) && x.facts[f.index] == f && all(f.path, holds) {
+		if f.index < len(x.facts) && x.facts[f.index] == f && (x.progress || !f.progress) && all(f.path, holds) {
 			return true
 		}
 	}

@@ -3,6 +3,7 @@ package codeproof
 import (
 	"go/token"
 	"go/types"
+	"iter"
 	"slices"
 	"strings"
 
@@ -33,6 +34,8 @@ type run struct {
 	end         *obligation              // a model of it is a complete path
 	actions     map[string][]*obligation // a model of one is a path that takes the action
 
+	summarized map[*term]bool // the flags whose values after a loop are known without an invariant
+
 	executed map[string]bool // the functions that ran as code
 	touched  map[string]bool // those that ran at all
 	entered  map[string]bool // those that the theorem itself called
@@ -46,6 +49,8 @@ type obligation struct {
 	facts  []*fact
 	shared int   // the number of facts that the next obligation is likely to have too
 	query  *term // the obligation holds if the facts contradict it
+
+	progress bool // it is a rule of progress, and not of safety
 
 	rulePos token.Pos
 	stack   []call
@@ -86,6 +91,7 @@ func (p *program) newExecutor(t *theorem, choices []int) *executor {
 			theorem: t, choices: slices.Clone(choices), builder: b, strings: []string{""},
 			actions: map[string][]*obligation{}, executed: map[string]bool{}, touched: map[string]bool{},
 			entered: map[string]bool{}, used: map[string]bool{}, omitted: map[string]bool{},
+			summarized: map[*term]bool{},
 		},
 		factsOn: map[*term][]*fact{}, globalNamed: map[string]*global{}, packageCells: map[string]*cell{},
 		sorts: map[types.Type]*sort{}, sortNames: map[string]int{}, implementers: map[types.Type][]types.Type{},
@@ -93,6 +99,21 @@ func (p *program) newExecutor(t *theorem, choices []int) *executor {
 	}
 	x.declareGlobals()
 	return x
+}
+
+// cases executes each case of the theorems, up to the first error.
+func (p *program) cases(theorems []*theorem) iter.Seq2[*run, error] {
+	return func(yield func(*run, error) bool) {
+		for _, t := range theorems {
+			for choices := []int{}; choices != nil; {
+				r, err := p.execute(t, choices)
+				if !yield(r, err) || err != nil {
+					return
+				}
+				choices = r.nextCase()
+			}
+		}
+	}
 }
 
 // execute executes one case of a theorem. Splits beyond the given choices take their first case.
@@ -105,13 +126,19 @@ func (p *program) execute(t *theorem, choices []int) (_ *run, err error) {
 		x.inline(&closure{function: t.text}, nil, x.arbitraryArguments(t.text, nil), false)
 	}
 	x.end = x.newObligation("the end", x.bool(!x.st.dead))
+
+	// All facts that some obligation may use must be consistent.
+	x.end.progress = len(x.part(progress)) > 0
+	if x.hypotheses != nil {
+		x.hypotheses.progress = x.end.progress
+	}
 	return x.run, nil
 }
 
 // newObligation returns a query for the current paths.
 func (x *executor) newObligation(rule string, cond *term) *obligation {
 	o := &obligation{rule: rule, stage: x.stage, facts: x.facts, shared: len(x.facts), rulePos: x.pos, events: x.events,
-		query: x.and(append(slices.Clip(x.st.path), cond)...), bareLoops: x.bareLoops}
+		query: x.and(append(slices.Clip(x.st.path), cond)...), bareLoops: x.bareLoops, progress: x.progress}
 	for f := x.frame; f != nil && f.function != nil; f = f.caller {
 		if !x.inProof(f.pos) {
 			o.stack = append(o.stack, call{f.function, f.pos})
@@ -146,10 +173,22 @@ func (x *executor) noteAction(name string) {
 	}
 }
 
-// script returns the obligations of a run in SMT-LIB.
-func (r *run) script(limit int) string {
+// options selects z3's older solver for linear arithmetic if a run is large. Such a run is a step,
+// with many facts and little arithmetic, and takes less time that way. The lemmas that count take
+// more.
+func (r *run) options() string {
+	const large = 30
+	if len(r.obligations) < large {
+		return ""
+	}
+	return "(set-option :smt.arith.solver 2)\n"
+}
+
+// script returns obligations of a run in SMT-LIB.
+func (r *run) script(obligations []*obligation, limit int) string {
 	s := newScript(r.builder)
-	for _, o := range r.obligations {
+	s.header.WriteString(r.options())
+	for _, o := range obligations {
 		s.ask(o, limit)
 	}
 	return s.String()
