@@ -22,7 +22,7 @@ import (
 // has. Each run restarts nodes, replaces a data directory, upgrades to the machine's highest
 // version, takes backups and restores one, besides the faults that the seed draws. Replicas must
 // return the same outputs and have the same Snapshot after the same commands, however they got
-// their state.
+// their state. A call that blocks is reported after 30 seconds.
 //
 // The simulator also holds the server to bounds on its time, memory and files. If only one of
 // those is broken, the error says that the machine is not at fault.
@@ -32,14 +32,16 @@ func Check(w workload.Workload, seeds int) error {
 	if w.NewMachine == nil || w.Next == nil || seeds < 1 {
 		return errors.New("whole: Check needs a workload with NewMachine and Next, and at least one seed")
 	}
-	if sharesState(&w) {
-		return errors.New("whole: the machines from NewMachine share their state, but all simulated nodes run in one " +
-			"process: give each machine a new state, and set SharedState if the application has only one")
+	if err := unlessBlocked(func(p *progress) error { return checkIndependent(&w, p) }); err != nil {
+		return fmt.Errorf("whole: %w", err)
 	}
 
 	var serverFailure error
 	for seed := range uint64(seeds) {
-		_, err := Run(plan.DrawFor(&w, sim.Seeded(seed), seed))
+		err := unlessBlocked(func(p *progress) error {
+			_, err := run(plan.DrawFor(&w, sim.Seeded(seed), seed), p.follow)
+			return err
+		})
 		v := new(Violation)
 		switch isViolation := errors.As(err, &v); {
 		case isViolation && slices.Contains(serverBounds, v.Property):
@@ -57,8 +59,8 @@ func Check(w workload.Workload, seeds int) error {
 // serverBounds are the properties that limit the server's resources and delays.
 var serverBounds = []string{"Bounded", "CatchUp", "Files", "Frames", "Memory", "Progress", "Quiescence", "Quiet"}
 
-// sharesState reports whether the commands of one machine show in another's snapshot.
-func sharesState(w *workload.Workload) (shared bool) {
+// checkIndependent fails if the commands of one machine show in another's snapshot.
+func checkIndependent(w *workload.Workload, p *progress) error {
 	defer func() { _ = recover() }() // the runs report a machine that panics
 
 	used, idle := batch.New(w.NewMachine()).Inner(), batch.New(w.NewMachine()).Inner()
@@ -68,10 +70,17 @@ func sharesState(w *workload.Workload) (shared bool) {
 		}
 	}
 
+	p.call("Snapshot")
 	before, chooser := idle.Snapshot(), sim.Seeded(0)
 	for client := range 10 {
+		p.call("Apply")
 		used.Apply(w.Next(chooser, client))
 	}
-	after := idle.Snapshot()
-	return after != before && after == used.Snapshot()
+
+	p.call("Snapshot")
+	if after := idle.Snapshot(); after != before && after == used.Snapshot() {
+		return errors.New("the machines from NewMachine share their state, but all simulated nodes run in one " +
+			"process: give each machine a new state, and set SharedState if the application has only one")
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -201,4 +202,39 @@ func TestLongCheckAllowsForTheSizeOfTheState(t *testing.T) {
 		NewMachine: func() paxos.StateMachine { return &diary{} },
 		Next:       func(sim.Chooser, int) string { return strings.Repeat("x", 2001) },
 	}, 8))
+}
+
+// A waiter waits for a channel in one method.
+type waiter struct {
+	diary
+	method   string
+	released chan struct{}
+}
+
+func (w *waiter) Apply(string) string {
+	if w.method == "Apply" {
+		<-w.released
+	}
+	return ""
+}
+
+func (w *waiter) Restore(string) error {
+	if w.method == "Restore" {
+		<-w.released
+	}
+	return nil
+}
+
+func TestCheckReportsACallThatBlocks(t *testing.T) {
+	for _, method := range []string{"Apply", "Restore"} {
+		synctest.Test(t, func(t *testing.T) {
+			released := make(chan struct{})
+			defer close(released)
+			err := fullsim.Check(workload.Workload{
+				NewMachine: func() paxos.StateMachine { return &waiter{method: method, released: released} },
+				Next:       func(sim.Chooser, int) string { return "x" },
+			}, 1)
+			require.ErrorContains(t, err, "since "+method+" was called: a state machine must not loop, or wait")
+		})
+	}
 }

@@ -13,7 +13,10 @@ import (
 // Run runs a cluster until all commands have responses, all faults have ended and the nodes have
 // converged. The error is a *Violation if the run breaks a property; any other error is about the
 // options or the journals.
-func Run(o Options) (Result, error) {
+func Run(o Options) (Result, error) { return run(o, func(*env.World) {}) }
+
+// run is Run with a function that may subscribe to the events of the world.
+func run(o Options, subscribe func(*env.World)) (Result, error) {
 	o = plan.WithDefaults(o)
 	if err := plan.Validate(o); err != nil {
 		return Result{}, fmt.Errorf("whole: %w", err)
@@ -22,7 +25,9 @@ func Run(o Options) (Result, error) {
 		o = plan.MakeTraceable(o)
 	}
 
-	s := start(env.New(o))
+	world := env.New(o)
+	subscribe(world)
+	s := start(world)
 	s.Go(s.Finish)
 	s.runUntil(env.Never)
 	s.End()
