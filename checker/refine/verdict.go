@@ -39,7 +39,7 @@ type Verdict struct {
 	Field    string        // the field, or the guard
 	Expected string
 	Found    string
-	Methods  []string // the methods of impl/paxos that take the step, likeliest culprit first
+	Methods  []string // the methods of impl/paxos that can take part in the step
 }
 
 func (v *Verdict) Error() string {

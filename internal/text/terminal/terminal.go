@@ -4,15 +4,23 @@ package terminal
 import (
 	"io"
 	"os"
-
-	"golang.org/x/term"
 )
 
 // EraseLine is the ANSI sequence that returns to the start of the line and erases it.
 const EraseLine = "\r\x1b[K"
 
-// Is reports whether a line written to w can be overwritten, unlike in a CI log.
+// Is reports whether a line written to w can be overwritten, unlike in a CI log. Any character
+// device counts, since an exact test would make the fuzzer compile golang.org/x/sys.
 func Is(w io.Writer) bool {
 	f, ok := w.(interface{ Fd() uintptr })
-	return ok && os.Getenv("CI") == "" && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(f.Fd()))
+	if !ok || os.Getenv("CI") != "" || os.Getenv("TERM") == "dumb" {
+		return false
+	}
+	for _, stream := range []*os.File{os.Stdout, os.Stderr} {
+		if stream.Fd() == f.Fd() {
+			info, err := stream.Stat()
+			return err == nil && info.Mode()&os.ModeCharDevice != 0
+		}
+	}
+	return false
 }
