@@ -152,6 +152,10 @@ func (x *nameIndex) isStale(span string) bool {
 	return false
 }
 
+// hashicorpNames are the names of hashicorp/raft that the guide for its users mentions.
+var hashicorpNames = strings.Fields(`AddNonvoter AddVoter AppendedAt AppliedIndex DemoteVoter GetConfiguration
+	LastContact LeaderWithID Log.Index NoSnapshotRestoreOnStart RecoverCluster ReloadConfig RemoveServer StreamLayer`)
+
 func TestGoNamesExist(t *testing.T) {
 	x := indexNames(t)
 	for _, span := range []string{"member.Start", "Member.Invoke(ctx, input)", "paxos.Acceptor.BallotNum", "scout.go"} {
@@ -166,7 +170,7 @@ func TestGoNamesExist(t *testing.T) {
 			continue // These describe other projects' code.
 		}
 		for _, m := range codeSpan.FindAllStringSubmatch(fence.ReplaceAllString(read(t, path), ""), -1) {
-			if x.isStale(m[1]) {
+			if x.isStale(m[1]) && !slices.Contains(hashicorpNames, m[1]) {
 				t.Errorf("%s names %s, which the source does not have", path, m[1])
 			}
 		}
