@@ -19,6 +19,8 @@ const (
 	lookPeriod   = time.Second
 )
 
+var errBlocked = errors.New("a state machine must not loop, or wait for a lock, a channel or a member")
+
 // A progress is what work that calls a state machine has done so far.
 type progress struct {
 	steps  atomic.Uint64
@@ -62,6 +64,6 @@ func unlessBlocked(work func(*progress) error) error {
 			seen, still = steps, -1
 		}
 	}
-	return fmt.Errorf("the run has stood still for %v since %s was called: a state machine must not loop, "+
-		"or wait for a lock, a channel or a member", blockedLooks*lookPeriod, p.method.Load())
+	return fmt.Errorf("the run has stood still for %v since %s was called: %w",
+		blockedLooks*lookPeriod, p.method.Load(), errBlocked)
 }

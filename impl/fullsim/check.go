@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
@@ -32,14 +33,19 @@ func Check(w workload.Workload, seeds int) error {
 	if w.NewMachine == nil || w.Next == nil || seeds < 1 {
 		return errors.New("whole: Check needs a workload with NewMachine and Next, and at least one seed")
 	}
-	if err := unlessBlocked(func(p *progress) error { return checkIndependent(&w, p) }); err != nil {
-		return fmt.Errorf("whole: %w", err)
-	}
 
+	cause := unlessBlocked(func(p *progress) error { return checkIndependent(&w, p) })
+	if errors.Is(cause, errBlocked) {
+		return cause
+	}
+	return errors.Join(cause, checkSeeds(&w, seeds))
+}
+
+func checkSeeds(w *workload.Workload, seeds int) error {
 	var serverFailure error
 	for seed := range uint64(seeds) {
 		err := unlessBlocked(func(p *progress) error {
-			_, err := run(plan.DrawFor(&w, sim.Seeded(seed), seed), p.follow)
+			_, err := run(plan.DrawFor(w, sim.Seeded(seed), seed), p.follow)
 			return err
 		})
 		v := new(Violation)
@@ -59,7 +65,8 @@ func Check(w workload.Workload, seeds int) error {
 // serverBounds are the properties that limit the server's resources and delays.
 var serverBounds = []string{"Bounded", "CatchUp", "Files", "Frames", "Memory", "Progress", "Quiescence", "Quiet"}
 
-// checkIndependent fails if the commands of one machine show in another's snapshot.
+// checkIndependent fails if the commands of one machine show in another, or in a state that it has
+// frozen before. A run finds the effects of either, but cannot name the cause.
 func checkIndependent(w *workload.Workload, p *progress) error {
 	defer func() { _ = recover() }() // the runs report a machine that panics
 
@@ -71,16 +78,31 @@ func checkIndependent(w *workload.Workload, p *progress) error {
 	}
 
 	p.call("Snapshot")
-	before, chooser := idle.Snapshot(), sim.Seeded(0)
+	before := idle.Snapshot()
+	p.call("View, Stream or Fork")
+	view := batch.Freeze(used)
+	if view != nil {
+		defer view.Close()
+	}
+
+	chooser := sim.Seeded(0)
 	for client := range 10 {
 		p.call("Apply")
 		used.Apply(w.Next(chooser, client))
 	}
 
 	p.call("Snapshot")
-	if after := idle.Snapshot(); after != before && after == used.Snapshot() {
+	after := used.Snapshot()
+	var frozen strings.Builder
+	switch {
+	case after == before:
+		return nil
+	case after == idle.Snapshot():
 		return errors.New("the machines from NewMachine share their state, but all simulated nodes run in one " +
 			"process: give each machine a new state, and set SharedState if the application has only one")
+	case view != nil && view.WriteSnapshot(&frozen) == nil && frozen.String() == after:
+		return errors.New("a state from View, Stream or Fork has commands that were applied later: " +
+			"it must be a copy, and not point to the state that Apply changes")
 	}
 	return nil
 }

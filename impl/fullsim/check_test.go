@@ -238,3 +238,16 @@ func TestCheckReportsACallThatBlocks(t *testing.T) {
 		})
 	}
 }
+
+// A liveFork's fork points to the state that Apply changes.
+type liveFork struct{ diary }
+
+func (f *liveFork) Fork() func() string { return f.Snapshot }
+
+func TestCheckReportsAForkThatIsNotFrozen(t *testing.T) {
+	err := fullsim.Check(workload.Workload{
+		NewMachine: func() paxos.StateMachine { return &liveFork{} },
+		Next:       func(sim.Chooser, int) string { return "x" },
+	}, 1)
+	require.ErrorContains(t, err, "it must be a copy")
+}

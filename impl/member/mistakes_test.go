@@ -345,3 +345,43 @@ func TestBootstrapDoesNotDropABackup(t *testing.T) {
 		require.Zero(t, m.Status().Slot)
 	})
 }
+
+// A liveFork's fork points to the state that Apply changes, and is written a little later.
+type liveFork struct {
+	*store
+	delay time.Duration
+}
+
+func (f liveFork) Fork() func() string {
+	return func() string {
+		time.Sleep(f.delay)
+		return f.Snapshot()
+	}
+}
+
+func TestForkThatIsNotFrozenIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log shared
+		stores := threeStores(0, "")
+		wrap := func(s *store) paxos.StateMachine {
+			if s == stores[3] {
+				return liveFork{s, 100 * time.Millisecond}
+			}
+			return liveFork{s, 0}
+		}
+		c := newCluster(t, 3, func(o *Options) {
+			withStores(stores, &log, wrap)(o)
+			o.CompareEvery = time.Second
+		})
+		c.joined()
+
+		for range 100 {
+			_, err := c.nodes[1].Invoke(t.Context(), "a")
+			if err != nil {
+				require.ErrorIs(t, err, ErrDiffers)
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+		require.Contains(t, log.String(), "a fork or a view sees later commands")
+	})
+}

@@ -293,11 +293,9 @@ func (n *Node) Options() member.Options {
 
 	// Some nodes use the names of earlier releases.
 	if n.ID%2 == 0 {
-		//lint:ignore SA1019 released names must keep working
 		o.InitialMembers, o.Founders = nil, o.InitialMembers
 	}
 	if w.Seed%2 == 1 {
-		//lint:ignore SA1019 likewise
 		o.Bootstrap, o.Found = false, o.Bootstrap
 	}
 

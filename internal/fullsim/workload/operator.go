@@ -222,7 +222,7 @@ func (o *operator) transferLeadership(n *env.Node, timeout time.Duration) {
 func (o *operator) transfer(via *env.Node, to paxos.Address, timeout time.Duration) {
 	name, method := "TransferLeadership", (*member.Member).TransferLeadership
 	if o.OneIn(4) {
-		//lint:ignore SA1019 released names must keep working
+		// Released names must keep working.
 		name, method = "HandOver", (*member.Member).HandOver
 	}
 	_ = via.Call(name, min(timeout, o.Patience), func(c *env.Call) error {
@@ -276,13 +276,12 @@ var wrongOptions = []struct {
 	}},
 	{"a new member among the initial ones", func(o *member.Options) {
 		o.InitialMembers = nil
-		//lint:ignore SA1019 some nodes use it; see env.Node.Options
-		o.Founders = nil
+		o.Founders = nil // some nodes use this name
 		o.Members[paxos.MaxAddress] = "new"
 	}},
 	{"contradictory initial members", func(o *member.Options) {
 		o.InitialMembers = []paxos.Address{1}
-		//lint:ignore SA1019 only the old name can contradict the new one
+		// Only the old name can contradict the new one.
 		o.Founders = []paxos.Address{2}
 	}},
 	{"an ID that is not among the members", func(o *member.Options) { delete(o.Members, o.Self) }},

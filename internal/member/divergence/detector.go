@@ -340,8 +340,8 @@ func (d *Detector) setStanding(slot paxos.Slot, wrong bool) {
 	switch {
 	case wrong && !s.Quarantined:
 		d.env.Log.Error("quarantined: this member votes, but serves no requests, does not lead and sends no "+
-			"snapshots; restart it, and if that does not help, remove it from the cluster, and only then have it "+
-			"join with an empty data directory", "slot", slot-1)
+			"snapshots; rule out a mistake in the state machine, then restart it, and if that does not help, remove it "+
+			"from the cluster, and only then have it join with an empty data directory", "slot", slot-1)
 		s.Quarantined = true
 		s.slot = slot
 		d.unsaved = true

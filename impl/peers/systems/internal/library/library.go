@@ -52,6 +52,7 @@ func Start(o cluster.Options, tls *transport.Files) (cluster.Node, error) {
 	for i, address := range o.Peers {
 		members[paxos.Address(i+1)] = address
 	}
+	// The old names let this file compile with earlier releases, for multipaxos@COMMIT.
 	m, err := member.Start(member.Options{
 		Cluster: ClusterName, Self: paxos.Address(o.ID), Members: members, Dir: o.Dir,
 		Found: o.ID == 1, Join: o.ID != 1, Transport: transport.Options{TLS: tls},
