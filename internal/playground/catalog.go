@@ -61,6 +61,8 @@ var challenges = []challenge{
 	{ID: "lowest-vote", Title: "The lowest vote", Level: "medium", Goal: "Agreement"},
 	{ID: "S2-wiped", Title: "The blank disk", Level: "medium", Goal: "Agreement"},
 	{ID: "L6", Title: "A hole in the log", Level: "medium", Goal: "Progress"},
+	{ID: "L10", Title: "The unanswered retry", Level: "medium", Goal: "Progress"},
+	{ID: "L1", Title: "Adopted and forgotten", Level: "medium", Goal: "Progress"},
 	{ID: "D", Title: "The stubborn leader", Level: "hard", Goal: "Agreement"},
 	{ID: "S3", Title: "One ballot, used twice", Level: "hard", Goal: "Agreement"},
 	{ID: "B", Title: "The refusal that counts", Level: "hard", Goal: "Agreement"},

@@ -67,7 +67,7 @@ test('a lesson can be left, resumed and undone', async t => {
 test('every solution breaks the code with its bug, and not the correct code', async t => {
   const page = await openTab(t, '#challenge=S2');
   const challenges = await catalogOf(page);
-  assert.equal(challenges.length, 15);
+  assert.equal(challenges.length, 17);
   for (const challenge of challenges) {
     await t.test(challenge, async () => {
       await visit(page, challenge);
@@ -86,7 +86,9 @@ test('every solution breaks the code with its bug, and not the correct code', as
 
 test('a challenge can be won through the menus, and the page says what a client lost', async t => {
   const page = await openTab(t, '#challenge=votes-ignored');
+  await page.click('.diff summary');
   await chooseInMenu(page, 'N1', 'Crash');
+  assert.ok(await page.isVisible('.diff pre'));
   await chooseInMenu(page, 'N2', 'Try to lead');
   await click(page, '#settle');
   assert.match(await textOf(page, '#checks .failed'), /TLA\+ validator.*ReceivePromise/);

@@ -72,8 +72,11 @@ func explainVerdict(v *refine.Verdict) string {
 func (r *run) findings() (list []Finding) {
 	for _, v := range r.violations {
 		f := Finding{Rule: v.rule, Text: sentence(v.text), Position: v.move}
-		if v.rule == agreement {
+		switch v.rule {
+		case agreement:
 			r.explainConflict(&f)
+		case "NoPanic":
+			f.Loss = "The node is down, so its clients get no response."
 		}
 		list = append(list, f)
 	}
@@ -145,6 +148,10 @@ const recoveryRounds = 40
 // checkProgress ends all faults in a copy of the run, and reports a client that stays without a
 // response.
 func (r *run) checkProgress() (f Finding, stuck bool) {
+	if _, q := waitingClient(&r.world); q == nil {
+		return Finding{}, false
+	}
+
 	var w play.World
 	try := func(format string, args ...any) {
 		_ = w.Command("quietly " + fmt.Sprintf(format, args...)) // only the outcome matters

@@ -28,7 +28,7 @@ func (c *call) isRead() bool { return c.request.Client == 0 }
 
 func (c *call) caller() string {
 	if c.isRead() {
-		return "the reader at " + c.node.String()
+		return "the reading client at " + c.node.String()
 	}
 	return fmt.Sprintf("client c%d", c.request.Client)
 }

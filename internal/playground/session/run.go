@@ -17,7 +17,7 @@ import (
 // The limits keep the page responsive, and its picture legible.
 const (
 	maxMoves  = 5000
-	maxFlight = 200 // with more messages in flight, the only moves are to deliver and to drop them
+	maxFlight = 200 // with this many messages in flight, the only moves are to deliver and to drop them
 	maxNodes  = 7
 )
 

@@ -96,9 +96,14 @@ function listing(lines, tokens) {
       part && kinds[i % 4] ? element(`span.${kinds[i % 4]}`, {}, part) : part))));
 }
 
+/** @type {Map<Bug, HTMLElement>} A diff is made once, so that it stays open from move to move. */
+const diffs = new Map();
+
 /** @param {Bug} bug */
 export function bugDiff(bug) {
-  return element('details.diff', {}, element('summary', {}, 'The bug in the Go code'),
+  const diff = diffs.get(bug) ?? element('details.diff', {}, element('summary', {}, 'The bug in the Go code'),
     ...bug.hunks.flatMap(hunk => [element('small.dim', {}, hunk.file), listing(linesOfHunk(hunk), GO_TOKENS)]),
     element('small.dim', {}, `Source: ${bug.source}`));
+  diffs.set(bug, diff);
+  return diff;
 }

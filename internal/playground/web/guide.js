@@ -149,6 +149,8 @@ function lessonGuide(lesson) {
       `says: ${counted(script.skipped, 'line')} of its scenario failed.`),
     ...app.view.findings.map(findingCard),
     ...walkThrough(script, 'lesson') ?? lessonEnd(lesson, script, content.lessons[index + 1]),
+    index === 0 && !hasBegun && element('p.dim', {}, 'These nodes run the real Go code of a Paxos implementation. ' +
+      'Press the button, or click what has a dotted outline in the picture.'),
   ];
 }
 

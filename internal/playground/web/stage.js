@@ -118,7 +118,7 @@ function drawMessages(taken, animated) {
 
   let arrivals = 0;
   for (const [key, { pill, message }] of pills) {
-    if (messages.get(key)?.contents === message.contents && messages.get(key)?.to === message.to) continue;
+    if (JSON.stringify(messages.get(key)) === JSON.stringify(message)) continue; // after an undo, IDs are used again
     pills.delete(key);
     if (animated) arrivals += animateDeparture(pill, message);
     else pill.remove();
