@@ -21,8 +21,8 @@ func playgroundCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "playground",
 		Usage: "write the playground: a page with lessons and challenges, in which the protocol runs",
-		Description: "The page is one file, which works offline and on any static host. It is compiled from the checkout, with\n" +
-			"your edits, so run this in the project's root directory.",
+		Description: "The page is one file, which works offline and on any static host. It is compiled from the\n" +
+			"checkout, with your edits, so run this in the project's root directory.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "o", Value: ".bin/playground.html", Usage: "write the page to this `FILE`"},
 		},
@@ -38,7 +38,8 @@ func playgroundCommand() *cli.Command {
 
 			// With go run, the program's exit code would be lost.
 			writer := filepath.Join(dir, "playground")
-			if log, err := exec.CommandContext(ctx, "go", "build", "-o", writer, playgroundProgram).CombinedOutput(); err != nil {
+			build := exec.CommandContext(ctx, "go", "build", "-o", writer, playgroundProgram)
+			if log, err := build.CombinedOutput(); err != nil {
 				return fmt.Errorf("playground: go build: %w %s", err, host.LastLine(log))
 			}
 			return delegate(ctx, exec.CommandContext(ctx, writer, c.String("o")))

@@ -67,7 +67,8 @@ var (
 		if err := findOrInstallInCI(ctx, "npm", "Node.js 20 or newer, with npm"); err != nil {
 			return err
 		}
-		if exec.CommandContext(ctx, "node", "-e", "process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)").Run() != nil {
+		const failIfOld = "process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)"
+		if exec.CommandContext(ctx, "node", "-e", failIfOld).Run() != nil {
 			return errors.New("node is older than version 20: install a newer Node.js and put it on PATH")
 		}
 		return nil

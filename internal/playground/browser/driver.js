@@ -1,5 +1,5 @@
-// Opens the page in Chromium, and operates it as a reader does. The script "check" has put the page
-// and the check program into the working directory.
+// Opens the page in Chromium, and operates it as a reader does. The script "check" has put the page,
+// the check program and the scenarios into the working directory.
 import assert from 'node:assert/strict';
 import { pathToFileURL } from 'node:url';
 import { chromium } from 'playwright-core';

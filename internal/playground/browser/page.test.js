@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { deflateSync } from 'node:zlib';
 import {
@@ -127,6 +127,17 @@ test('1,000 random moves give the states of check play, and survive a link and a
   await visit(page, '#sandbox');
   await load(page, 'random.txt');
   assert.equal(await pictureOf(page), picture);
+});
+
+test('every scenario of the project loads', async t => {
+  const page = await openTab(t, '#sandbox');
+  const names = readdirSync('scenarios').filter(name => name.endsWith('.txt'));
+  assert.ok(names.length > 40);
+  for (const name of names) {
+    await load(page, `scenarios/${name}`);
+    assert.equal(await textOf(page, '#notice-text, #checks .failed'), '', name);
+    assert.match(await textOf(page, '#sentence'), /^Step /, name);
+  }
 });
 
 // It asserts nothing about the times, which depend on the machine.

@@ -101,7 +101,7 @@ func (r *run) explainConflict(f *Finding) {
 		}
 		first, second := r.chosen[slot][0], r.chosen[slot][1]
 		f.Text = fmt.Sprintf("Slot %d was decided as %s, and then as %s.", slot, value(first), value(second))
-		f.Loss = "Nodes can now execute different commands in this slot, and give their clients conflicting responses."
+		f.Loss = "Nodes can now execute different commands in this slot, and give conflicting responses."
 
 		c := r.history.byRequest[trace.Request{Client: first.ClientID, Seq: first.Seq}]
 		if c != nil && !c.isRead() && c.ended != 0 {
@@ -176,7 +176,8 @@ func (r *run) checkProgress() (f Finding, stuck bool) {
 			return Finding{Rule: progress, Position: len(r.moves),
 				Text: fmt.Sprintf("From here, the cluster does not recover, even if all nodes are up, "+
 					"no message is lost, and every timer fires %d times.", recoveryRounds),
-				Loss: fmt.Sprintf("Client c%d still waits at %v for a response to %s.", q.ClientID, node, quote(q.Input)),
+				Loss: fmt.Sprintf("Client c%d still waits at %v for a response to %s.",
+					q.ClientID, node, quote(q.Input)),
 			}, true
 		}
 		for _, m := range w.Members {

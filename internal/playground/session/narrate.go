@@ -55,7 +55,8 @@ func narrateMove(words []string) string {
 func (r *run) narrate(step *Step, e *trace.Event, about paxos.Envelope, answered []*call) {
 	switch verb := verbOf(r.moves[len(r.moves)-1]); {
 	case e.Action == trace.Lose:
-		step.Text = fmt.Sprintf("The %s from %v to %v is %s.", typeOf(about.Message), about.From, about.To, fates[e.Text])
+		step.Text = fmt.Sprintf("The %s from %v to %v is %s.",
+			typeOf(about.Message), about.From, about.To, fates[e.Text])
 		if about.Message == nil {
 			step.Text = "The injected message is refused."
 		}
@@ -258,7 +259,8 @@ func (n narrator) promise(from paxos.Address, m paxos.Promise) string {
 
 func (n narrator) accept(from paxos.Address, m paxos.Accept) string {
 	if rejection, ok := sent[paxos.Preempted](n); ok {
-		return fmt.Sprintf("refuses to vote in ballot %v, because it has promised %v", m.BallotNum, rejection.PreemptedBy)
+		return fmt.Sprintf("refuses to vote in ballot %v, because it has promised %v",
+			m.BallotNum, rejection.PreemptedBy)
 	}
 	switch confirms := sends[paxos.Accepted](n); {
 	case confirms && !hasVoted(&n.e.State, m):

@@ -82,8 +82,8 @@ func randomMove(random *rand.Rand, v *View) Request {
 	}
 	switch n := random.IntN(100); {
 	case len(v.Messages) > 30 || len(v.Messages) > 0 && n < 60:
-		verbs := []string{"drop", "duplicate", "deliver"}
-		return Request{Op: "message", Verb: verbs[min(random.IntN(16), 2)], ID: v.Messages[random.IntN(len(v.Messages))].ID}
+		verb := []string{"drop", "duplicate", "deliver"}[min(random.IntN(16), 2)]
+		return Request{Op: "message", Verb: verb, ID: v.Messages[random.IntN(len(v.Messages))].ID}
 	case node.Role == "down":
 		return command("start %s", node.Name)
 	case n < 66:

@@ -285,7 +285,7 @@ func (r *run) call(c *call) Call {
 		v.Client = fmt.Sprintf("c%d", c.request.Client)
 	}
 	if !c.isRead() && c.ended == 0 {
-		// A command's words are joined by single spaces, so its own must be escaped to stay the same.
+		// A command's words are joined by single spaces, so a run of spaces needs escapes.
 		input := strings.ReplaceAll(fmt.Sprintf("%q", c.input), "  ", ` \x20`)
 		v.Retry = fmt.Sprintf("%s#%d %s", v.Client, c.request.Seq, input)
 	}

@@ -128,7 +128,8 @@ function drawMessages(taken, animated) {
   let hidden = 0;
   for (const [key, message] of messages) {
     const isNew = !pills.has(key);
-    if (isNew && pills.size >= MAX_PILLS) {
+    const isOutside = !cards.has(message.to); // a scenario may inject a message from any node, and get a response
+    if (isOutside || isNew && pills.size >= MAX_PILLS) {
       hidden++;
       continue;
     }
