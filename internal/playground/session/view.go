@@ -254,7 +254,9 @@ func (r *run) slots() (slots []Slot) {
 		last = max(last, tables[i].Last())
 	}
 	for _, e := range r.world.Flight {
-		last = max(last, slotOf(e.Message))
+		if accept, ok := e.Message.(paxos.Accept); ok {
+			last = max(last, accept.Slot)
+		}
 	}
 	for len(r.chosen[last+1]) > 0 { // with a bug, all its votes may be gone
 		last++

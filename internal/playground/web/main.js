@@ -15,11 +15,11 @@ let addressTimer = 0;
 app.draw = () => {
   document.body.classList.remove('loading');
   for (const part of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll('[data-needs]'))) {
-    part.hidden = !shows(part.dataset.needs ?? '');
+    part.toggleAttribute('hidden', !shows(part.dataset.needs ?? ''));
   }
+  drawStage(); // first, because it measures the page, which is slow after a change
   drawGuide();
   drawPanels();
-  drawStage();
   drawCode();
   if (app.running) void keepTime(moveMessages);
 

@@ -31,9 +31,11 @@ function drawStep() {
     number > 0 && element('span.number', {}, `Step ${number} `), ...withBallots(step.text)));
 
   const isValidated = spec.state === 'passed' || spec.state === 'failed' && step.position < spec.position;
+  const hasDeparted = spec.state === 'failed' && step.position > spec.position;
   fill(byId('verdict'),
     number > 0 && isValidated && element('span.passed', {}, '✓ allowed by the specification'),
-    step.wrong && element('span.failed', {}, '✗ not allowed by the specification'));
+    step.wrong && element('span.failed', {}, '✗ not allowed by the specification'),
+    hasDeparted && element('span.failed', {}, `✗ the code has left the specification at ${stepName(spec.position)}`));
 }
 
 function drawControls() {
@@ -49,22 +51,11 @@ function drawControls() {
   if (document.body.ariaBusy !== 'true') slider.valueAsNumber = position;
 }
 
-/**
- * Fills a container that scrolls sideways, and keeps its right end in view if it was.
- * @param {HTMLElement} container
- * @param {HTMLElement} child
- */
-function fillScrolling(container, child) {
-  const wasAtEnd = container.scrollLeft + container.clientWidth >= container.scrollWidth - 8;
-  fill(container, child);
-  if (wasAtEnd) container.scrollLeft = container.scrollWidth;
-}
-
 function drawVotes() {
   const { nodes, slots } = app.view;
   const nodeRows = nodes.map(({ name }, i) => element('tr', {},
     element(`th.${colorOf(name)}`, { scope: 'row' }, name), ...slots.map(slot => voteCell(slot.votes[i]))));
-  fillScrolling(byId('votes'), element('table', {},
+  fill(byId('votes'), element('table', {},
     element('tr', {}, element('th', { scope: 'row' }, 'Slot'),
       ...slots.map(slot => element('th', { scope: 'col' }, String(slot.number)))),
     ...nodeRows,
@@ -143,7 +134,7 @@ function drawTimeline() {
       element('span', {}, element('small', {}, `${call.client || 'read'} at ${call.node} `), call.input),
       element('b', {}, call.ended ? ` → ${call.output}${call.unexplained ? ' ✗' : ''}` : ' waiting…'));
   });
-  fillScrolling(byId('timeline'),
+  fill(byId('timeline'),
     bars.length ? element('ol', {}, ...bars) : element('p.dim', {}, 'No client has called yet.'));
 }
 
