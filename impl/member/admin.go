@@ -64,7 +64,7 @@ func (m *Member) Promote(ctx context.Context) error {
 
 // Remove removes a member from the cluster, this one or another. It returns once the others no
 // longer need that member, so that its process may exit. If that member leads, leadership is
-// transferred first.
+// transferred first, provided that another member has caught up.
 //
 // Remove first catches up, as Read does. It fails with ErrFewVotes unless a majority of the
 // remaining members responds and has a vote, or if it would leave the quarantined members in the
