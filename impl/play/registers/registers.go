@@ -24,9 +24,6 @@ func (r Registers) Apply(input string) string {
 		if err != nil {
 			return "error not a number"
 		}
-		if strings.ContainsAny(words[1], ",=") {
-			return "error a name has no , or =" // Restore could not read the snapshot
-		}
 		r[words[1]] += n
 	case len(words) != 2 || words[0] != "get":
 		return "error unknown command: use add, get or boom"
@@ -42,11 +39,17 @@ func (r Registers) Read(query string) string {
 	return r.Apply(query)
 }
 
+// A name may contain the separators of a snapshot, but never a space.
+var (
+	escape   = strings.NewReplacer(",", " comma ", "=", " equals ")
+	unescape = strings.NewReplacer(" comma ", ",", " equals ", "=")
+)
+
 // Snapshot lists the registers by name.
 func (r Registers) Snapshot() string {
 	var parts []string
 	for name, n := range r {
-		parts = append(parts, fmt.Sprintf("%s=%d", name, n))
+		parts = append(parts, fmt.Sprintf("%s=%d", escape.Replace(name), n))
 	}
 	slices.Sort(parts)
 	return strings.Join(parts, ",")
@@ -64,7 +67,7 @@ func (r Registers) Restore(snapshot string) error {
 		if err != nil {
 			return fmt.Errorf("%q is not name=number", part)
 		}
-		r[name] = n
+		r[unescape.Replace(name)] = n
 	}
 	return nil
 }
