@@ -96,6 +96,9 @@ test('a challenge can be won through the menus, and the page says what a client 
   await click(page, '#show-code');
   assert.match(await textOf(page, '#sources del'), /m\.AcceptedProposals\.Get\(slot\)/);
   await click(page, '#hide-code');
+  await click(page, '#show-code');
+  await page.keyboard.press('Escape');
+  assert.ok(await page.evaluate(() => document.getElementById('code').hidden));
 
   await chooseInMenu(page, 'N2', 'Send “add x 10”');
   await click(page, '#settle');

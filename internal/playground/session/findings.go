@@ -138,7 +138,7 @@ func (r *run) historyCheck() Check {
 	case len(h.undecided) > 0:
 		return Check{State: Unknown, Text: "Too many calls are open at once to search all their orders."}
 	}
-	return Check{State: Passed, Text: "A single machine could have given the same responses."}
+	return Check{State: Passed, Text: "So far, a single machine could have given the same responses."}
 }
 
 // recoveryRounds is how often each timer may fire before a client counts as stuck. An election

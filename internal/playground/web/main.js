@@ -92,6 +92,8 @@ function showCode(visible) {
 
 /** @param {KeyboardEvent} event */
 function handleKey(event) {
+  if (event.key === 'Escape' && !byId('code').hidden) showCode(false);
+
   const usesArrows = event.target instanceof Element && event.target.closest(CONTROLS_WITH_ARROW_KEYS);
   if (usesArrows || event.altKey || event.ctrlKey || event.metaKey || app.visit === 0) return;
   if (event.key === 'ArrowLeft') void undo();

@@ -104,7 +104,10 @@ function messageRow(message) {
 }
 
 function drawChecks() {
-  const { spec, safety, history } = app.view;
+  const { spec, safety, history, base } = app.view;
+  const explain = (/** @type {Check['state']} */ state, /** @type {number} */ position) =>
+    state === 'failed' && position <= base && app.place.bug
+      ? 'That is expected: the bug was already on. Now make it do harm. ' : '';
   /** @type {[string, Check][]} */
   const checks = [['TLA+ validator', spec], ['Safety rules', safety], ['Porcupine', history]];
   fill(byId('checks'), ...checks.map(([name, { state, text, position }]) => element(`li.${state}`, {},
@@ -112,7 +115,7 @@ function drawChecks() {
     state === 'failed' && ' at ',
     state === 'failed' && button(stepName(position), () => seek(() => position),
       { class: 'link', 'data-key': `${name} ${position}`, title: 'Go back to that step' }),
-    element('small', {}, ...withBallots(text)))));
+    element('small', {}, ...withBallots(explain(state, position) + text)))));
 }
 
 /** Draws each call as a bar from its beginning to its response. Time is the order of these events. */
