@@ -66,9 +66,7 @@ func (c *watchedCluster) takeStep(number uint64) {
 	n, choice := c.nodes[c.rand.IntN(len(c.nodes))], c.rand.IntN(100)
 	var e Envelope
 	if choice < 80 && len(c.messages) > 0 || len(c.messages) > 10 {
-		i := c.rand.IntN(len(c.messages))
-		e = c.messages[i]
-		c.messages = slices.Delete(c.messages, i, i+1)
+		e = c.takeMessage()
 		n = c.nodes[e.To-1]
 	}
 
@@ -101,13 +99,24 @@ func (c *watchedCluster) takeStep(number uint64) {
 		return
 	}
 	c.carryOut(n, &out)
+	n.checkDuty(duty, &out, func() { testSubject = c.randomSubject(before, timer, number, &out) })
+}
 
+func (c *watchedCluster) takeMessage() Envelope {
+	i := c.rand.IntN(len(c.messages))
+	e := c.messages[i]
+	c.messages = slices.Delete(c.messages, i, i+1)
+	return e
+}
+
+// checkDuty checks the step that has produced out, for several subjects.
+func (n *watchedNode) checkDuty(duty func() milestones, out *Out, drawSubject func()) {
 	me = nodeID{n.Self, n.Disk}
 	for range 20 {
-		testSubject = c.randomSubject(before, timer, number, &out)
+		drawSubject()
 		messageSent, responded = false, false
 		due := duty()
-		n.observe(&out)
+		n.observe(out)
 		fulfilled(due, reached(n.Node))
 		awake(n.Node)
 	}
