@@ -61,7 +61,10 @@ func referred(machine string) (s stateFile, ok bool) {
 
 // stateFiles is shared by the log's goroutine and the goroutines that store states.
 type stateFiles struct {
-	running sync.RWMutex // a goroutine that stores a state holds it for reading
+	// running counts the calls of whileOpen. Unlike a lock, it lets the clock of testing/synctest
+	// advance while Close waits. closing orders its increments before that wait.
+	running sync.WaitGroup
+	closing sync.Mutex
 	closed  atomic.Bool
 
 	mutex sync.Mutex
@@ -147,11 +150,15 @@ func (l *Log) Discard(machine string) {
 
 // whileOpen calls work, which may use the directory, unless the log is closed. Close waits for it.
 func (l *Log) whileOpen(work func() error) error {
-	l.states.running.RLock()
-	defer l.states.running.RUnlock()
+	l.states.closing.Lock()
 	if l.states.closed.Load() {
+		l.states.closing.Unlock()
 		return fs.ErrClosed
 	}
+	l.states.running.Add(1)
+	l.states.closing.Unlock()
+
+	defer l.states.running.Done()
 	return work()
 }
 

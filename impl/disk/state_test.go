@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -202,6 +203,39 @@ func TestLogSurvivesFullDiskDuringSnapshot(t *testing.T) {
 	requireFiles(t, files, "log-1")
 	log.Append(vote(1))
 	require.NoError(t, log.Sync())
+}
+
+// slow is a directory in which a write to a snapshot takes a second.
+type slow struct{ Memory }
+
+func (s *slow) Create(name string) (File, error) {
+	file, err := s.Memory.Create(name)
+	if strings.HasPrefix(name, statePrefix) {
+		file = slowFile{file}
+	}
+	return file, err
+}
+
+type slowFile struct{ File }
+
+func (f slowFile) Write(b []byte) (int, error) {
+	time.Sleep(time.Second)
+	return f.File.Write(b)
+}
+
+func TestCloseWaitsForAWriteToASnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, err := Create(&slow{}, node)
+		require.NoError(t, err)
+		stored := make(chan error)
+		go func() { stored <- log.Store(10, strings.Repeat("x", 4<<20)) }()
+		synctest.Wait()
+
+		start := time.Now()
+		require.NoError(t, log.Close())
+		require.Equal(t, time.Second, time.Since(start))
+		require.ErrorIs(t, <-stored, fs.ErrClosed)
+	})
 }
 
 // A reference from Keep stands for a large snapshot, also after a restart, and for as long as a
