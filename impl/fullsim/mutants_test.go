@@ -19,8 +19,8 @@ var quickMutants = []string{"send-before-sync", "never-syncs", "snapshot-unsynce
 	"votes-pile-up", "large-outputs-stay", "log-not-kept-for-restore", "own-vote-counts-early",
 	"learner-stores-nothing", "restart-drops-retained-log", "vote-before-catching-up"}
 
-// mutantSeeds take about two minutes of CPU if none of them fails.
-const mutantSeeds = "800"
+// mutantSeeds take about four minutes of CPU if none of them fails.
+const mutantSeeds = "1600"
 
 // TestMutants checks that the default random workload detects each mutant of the server code, by
 // one of the properties or clauses that its killed-by header names. Seeds that violate another are
