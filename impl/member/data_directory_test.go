@@ -109,7 +109,7 @@ func TestReplayAtRestartIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var applied atomic.Int64
 		c := newCluster(t, 1, func(o *Options) {
-			o.Machine = func() paxos.StateMachine { return &costly{ledger{lines: map[string]uint64{}}, &applied} }
+			o.Machine = func() paxos.StateMachine { return &costly{ledger{}, &applied} }
 		})
 		m := c.start(1)
 		for _, commands := range []int{500, 60, 60, 60, 60, 130} {

@@ -230,7 +230,7 @@ func TestRepeatedPanicIsLoggedOnce(t *testing.T) {
 		assert.Equal(t, uint64(3), m.Status().Panics)
 		require.NoError(t, m.Close())
 		assert.Equal(t, 1, strings.Count(log.String(), "the state machine panicked"))
-		assert.Contains(t, log.String(), "(*ledger).Apply", "the stack says where")
+		assert.Contains(t, log.String(), "(*Ledger).Apply", "the stack says where")
 	})
 }
 

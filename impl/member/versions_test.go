@@ -34,7 +34,7 @@ func TestStateMachineUpgrade(t *testing.T) {
 		highest := map[paxos.NodeID]uint64{1: 1, 2: 1, 3: 1}
 		c := newCluster(t, 3, func(o *Options) {
 			highest := highest[o.Self]
-			o.Machine = func() paxos.StateMachine { return &growing{ledger{lines: map[string]uint64{}}, 0, highest} }
+			o.Machine = func() paxos.StateMachine { return &growing{ledger{}, 0, highest} }
 		})
 		c.joined()
 		invoke := func() {
@@ -92,7 +92,7 @@ func TestMemberStopsAtUnsupportedVersion(t *testing.T) {
 		c := newCluster(t, 3, func(o *Options) {
 			small(o)
 			highest := highest[o.Self]
-			o.Machine = func() paxos.StateMachine { return &growing{ledger{lines: map[string]uint64{}}, 0, highest} }
+			o.Machine = func() paxos.StateMachine { return &growing{ledger{}, 0, highest} }
 		})
 		c.joined()
 		_, err := c.nodes[1].Invoke(await.Context(t), "anne") // elects a leader
@@ -124,13 +124,13 @@ func (*retired) Versions() (lowest, highest uint64) { return 2, 2 }
 
 func TestUpgradeForcesCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		machine := func() paxos.StateMachine { return &growing{ledger{lines: map[string]uint64{}}, 0, 2} }
+		machine := func() paxos.StateMachine { return &growing{ledger{}, 0, 2} }
 		c := newCluster(t, 3, func(o *Options) { o.Machine = machine })
 		c.joined()
 		time.Sleep(time.Minute) // for the checkpoints of the last change of voters
 		_, err := c.nodes[1].Upgrade(await.Context(t))
 		require.NoError(t, err)
-		machine = func() paxos.StateMachine { return &retired{growing{ledger: ledger{lines: map[string]uint64{}}}} }
+		machine = func() paxos.StateMachine { return &retired{growing{ledger: ledger{}}} }
 		c.kill(1)
 		c.start(1)
 		time.Sleep(time.Second)
