@@ -100,7 +100,7 @@ func (p *program) normalize(f *function) string {
 			literal = o.Val().ExactString()
 		case *types.Var:
 			if o.IsField() || o.Parent() == p.pkg.Scope() {
-				literal += " " + p.typeString(o.Type())
+				literal += " " + types.TypeString(o.Type(), p.packageName)
 				break
 			}
 			if !slices.Contains(locals, types.Object(o)) {
@@ -111,6 +111,15 @@ func (p *program) normalize(f *function) string {
 		words = append(words, tok.String(), strings.TrimSpace(literal))
 	}
 	return strings.Join(words, " ")
+}
+
+// packageName qualifies another package by its name, so that a digest also holds in a copy of the
+// module under another path.
+func (p *program) packageName(other *types.Package) string {
+	if other == p.pkg {
+		return ""
+	}
+	return other.Name()
 }
 
 // classify checks that each function is proved, trusted or read-only, and counts them.
