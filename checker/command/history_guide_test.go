@@ -60,7 +60,7 @@ type guideShell struct {
 	*testing.T
 	root     string
 	ports    map[string]string
-	standIns map[string]*redisStandIn // by port
+	standIns map[string]*redisStandIn // the stand-in that listens on each port
 }
 
 var (

@@ -18,7 +18,7 @@ type porcupineModel struct {
 	description   string
 	initial       string
 	input, output []string          // their fields
-	verbs         map[string]string // by Op
+	verbs         map[string]string // the verb for each value of Op
 	read          func(t *timedReader, o *operation, input, output jsonObject)
 }
 

@@ -27,7 +27,7 @@ type transferTest struct {
 	network   membertest.Network
 	proposer  *proposer.Proposer
 	own       peermsg.Condition
-	roundTrip time.Duration // of the probes to which hear responds
+	roundTrip time.Duration // how long the response to a probe takes
 	campaigns int
 	results   []error // holds the result of each finished request
 }

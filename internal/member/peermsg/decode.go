@@ -15,7 +15,7 @@ import (
 // A Part is a decoded part of a frame. It has either a Paxos message or another one.
 type Part struct {
 	From    paxos.NodeID
-	Stamp   Stamp // of the frame in which it arrived
+	Stamp   Stamp // the stamp of the frame in which the part arrived
 	Paxos   paxos.Message
 	Message Message // a pointer if it is a Command, a Response or a Greeting
 }
