@@ -164,6 +164,9 @@ func decodeGreeting(body string) (*Greeting, error) {
 	if r.Len() > 0 { // see MayBeRelease5
 		g.LeaderTimeout = time.Duration(r.Number())
 	}
+	if r.Len() > 0 {
+		g.Priority = int(r.Number())
+	}
 	return g, r.Err()
 }
 

@@ -118,7 +118,11 @@ func (g Greeting) Append(frame []byte) []byte {
 	for _, h := range g.Others {
 		body = wire.AppendText(append(body, byte(h.Node), bitsIf(h.Current, 1)), h.Address)
 	}
-	return appendExtension(frame, extensionGreeting, wire.AppendNumber(body, uint64(g.LeaderTimeout)))
+	body = wire.AppendNumber(body, uint64(g.LeaderTimeout))
+	if g.Priority != 0 {
+		body = wire.AppendNumber(body, uint64(g.Priority))
+	}
+	return appendExtension(frame, extensionGreeting, body)
 }
 
 func (s Stamp) Append(frame []byte) []byte {

@@ -145,6 +145,7 @@ type Greeting struct {
 	Disk          paxos.DiskID
 	Flags         Flags
 	LeaderTimeout time.Duration // the sender's option; see MayBeRelease5
+	Priority      int           // the sender's claim to lead; 0 from release 6 and older
 	Address       string        // empty if the network has no addresses
 	Others        []AddressHint
 }

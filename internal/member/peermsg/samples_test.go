@@ -25,8 +25,9 @@ var (
 	ballot        = paxos.Ballot{N: 4, Leader: 3}
 )
 
-// samples has every type of Message. The bytes come from the encoder of release 6 (ad86d73).
-// Members of different releases run in one cluster, so add samples, but never change these bytes.
+// samples has every type of Message. The bytes of what release 6 (ad86d73) knows come from its
+// encoder. Members of different releases run in one cluster, so add samples, but never change these
+// bytes.
 var samples = []sample{
 	{&Command{9, batch.Command{Session: 7, Seq: 6, Low: 5, Input: "anne"}}, "800907060504616e6e65"},
 	{new(Marker(9)), "8089808080808080808001ffffffffffffffffff010101066d61726b6572"},
@@ -61,6 +62,8 @@ var samples = []sample{
 	{&Greeting{Flags: Quarantined}, "8100010710000000000000"},
 	{&Greeting{Flags: Barred}, "8100010720000000000000"},
 	{&Greeting{Flags: Joining}, "8100010740000000000000"},
+	{&Greeting{LeaderTimeout: 5, Priority: 9}, "810001080000000000000509"},
+	{&Greeting{LeaderTimeout: 5, Priority: -1}, "8100011100000000000005ffffffffffffffffff01"},
 
 	{Stamp{StampEmpty, 7, 0}, "810000110107000000000000000000000000000000"},
 	{Stamp{StampWithID, 7, 8}, "810000110207000000000000000800000000000000"},
