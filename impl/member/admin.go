@@ -36,11 +36,16 @@ func (m *Member) Bootstrap(ctx context.Context, absent ...paxos.NodeID) error {
 // Commands are delayed by about two round trips. If the target lags or has no vote yet, the
 // transfer waits for it, and the current leader carries on meanwhile.
 //
-// If to is 0 and this member leads, the fastest peer that responds and has caught up takes over.
-// Before Close, that saves the cluster a leader timeout.
+// If to is 0 and this member leads, a peer that responds and has caught up takes over: the fastest
+// of those with the highest [Options.Priority]. Before Close, that saves the cluster a leader
+// timeout.
+//
+// A transfer overrides the priorities for 300 leader timeouts. The target does not hand leadership
+// to a member of higher priority during that time, unless that member restarts. If to is 0, this
+// member counts as having priority 0 for as long, whether or not it has led.
 func (m *Member) TransferLeadership(ctx context.Context, to paxos.NodeID) error {
 	r := &leadership.Request{Target: to}
-	err := request(ctx, m, r, &r.Done, m.core.transfers.Add, m.core.transfers.Cancel, ErrNotYet)
+	err := request(ctx, m, r, &r.Done, m.core.requestTransfer, m.core.transfers.Cancel, ErrNotYet)
 	if reason := r.Obstacle(); reason != "" && errors.Is(err, ErrNotYet) {
 		return fmt.Errorf("%w: %s", err, reason)
 	}

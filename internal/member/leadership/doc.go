@@ -1,8 +1,11 @@
-// Package leadership moves leadership to another member: on request, or because the leader's disk,
-// link or state machine is much slower than a follower's.
+// Package leadership decides who should lead, and moves leadership there: on request, to a member
+// of higher priority, or away from a leader whose disk, link or state machine is much slower than a
+// follower's. docs/leadership.md describes the rule.
 //
 // Guarantees: a transfer only delays proposals and starts elections, so no outcome affects safety.
-// A member that is known to lag, to have no vote or to be quarantined is not asked to lead.
+// A member that is known to lag, to have no vote or to be quarantined is not asked to lead. Once
+// faults and requests end, the eligible member with the highest priority leads after at most two
+// transfers.
 //
 // It needs to know who leads (package leader) and what the peers report (package peers).
 package leadership

@@ -30,6 +30,9 @@ const (
 	slowLeaderFloor  = paxos.LeaderTimeout / 20
 	slowLeaderFactor = 4
 	slowLeaderRounds = 5
+
+	// responseTimeout is how long a follower relies on a response. One lost ping is excused.
+	responseTimeout = 2 * base.GreetingInterval
 )
 
 // NewLatencyTracker returns a LatencyTracker. health returns what is known of a peer.
@@ -65,16 +68,18 @@ func (t *LatencyTracker) LocalLatency(members paxos.Addresses, waits time.Durati
 	return l
 }
 
-// tick returns a peer that has been much faster than this leader for several rounds, or 0.
-func (t *LatencyTracker) tick(members paxos.Addresses, leading bool) (faster paxos.NodeID) {
-	// The followers' estimates change no more often than this.
-	if t.env.Since(t.comparedAt) < t.env.Scaled(base.GreetingInterval) {
-		return 0
-	}
+// isComparisonDue reports whether the followers' estimates may have changed since the last round.
+func (t *LatencyTracker) isComparisonDue() bool {
+	return t.env.Since(t.comparedAt) >= t.env.Scaled(base.GreetingInterval)
+}
+
+// compare runs one round. It returns a candidate that has been much faster than this leader for
+// several rounds, or 0.
+func (t *LatencyTracker) compare(members, candidates paxos.Addresses, leading bool) (faster paxos.NodeID) {
 	t.comparedAt = t.env.Now
 
 	// The leader is busiest, so it compares its best case with the worst case that peers report.
-	best := t.fastestPeer(members)
+	best := t.fastestPeer(candidates)
 	local, remote := t.LocalLatency(members, 2).Commit, t.commitLatency(best)
 	muchSlower := remote > 0 && local >= max(t.env.Scaled(slowLeaderFloor), slowLeaderFactor*remote)
 	t.slowRounds++
@@ -106,7 +111,7 @@ func (t *LatencyTracker) fastestPeer(candidates paxos.Addresses) (best paxos.Nod
 	return best
 }
 
-// isResponsive reports whether a peer's figures are recent. One lost probe is excused.
+// isResponsive reports whether a peer's figures are recent.
 func (t *LatencyTracker) isResponsive(peer paxos.NodeID) bool {
-	return t.env.Since(t.health(peer).AliveAt) < t.env.Scaled(2*base.GreetingInterval)
+	return t.env.Since(t.health(peer).AliveAt) < t.env.Scaled(responseTimeout)
 }

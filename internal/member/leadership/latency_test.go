@@ -37,10 +37,11 @@ func newLatencyTest(fsync time.Duration) latencyTest {
 // round compares the latencies, and has the given peers respond after a millisecond.
 func (l latencyTest) round(t *testing.T, leading bool, responses latencies) paxos.NodeID {
 	l.env.Now = l.env.Now.Add(base.GreetingInterval)
-	faster := l.tick(membertest.ThreeMembers, leading)
+	require.True(t, l.isComparisonDue())
+	faster := l.compare(membertest.ThreeMembers, membertest.ThreeMembers, leading)
 	ping := peermsg.UrgentPing | l.peers.PingNumber()
 	l.env.Now = l.env.Now.Add(time.Millisecond)
-	require.Zero(t, l.tick(membertest.ThreeMembers, leading))
+	require.False(t, l.isComparisonDue())
 	for from, reported := range responses {
 		l.peers.HandleLatency(from, peermsg.PongLatency{Number: ping, Latency: reported})
 	}

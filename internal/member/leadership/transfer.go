@@ -28,10 +28,12 @@ import (
 //   - A transfer only delays proposals and starts elections, so no outcome affects safety.
 //   - A target that is known to lag, to have no vote or to be quarantined is not asked.
 //   - A request without a caller has a deadline, and there is at most one for each target.
+//   - A transfer for the sake of a priority gives way to any other request.
 type Transferer struct {
+	Chooser Chooser
+
 	env      *base.Env
 	outbox   Outbox
-	latency  *LatencyTracker
 	leader   *leader.Tracker
 	peers    *peers.Monitor
 	pause    func(first, second proposer.Interval)
@@ -43,6 +45,7 @@ type Transferer struct {
 
 	followerSlot paxos.Slot // a follower had applied the slots below this one at followerAt
 	followerAt   time.Time
+	committingAt time.Time // when the store's running commit began, or zero
 }
 
 // Outbox sends the messages that not all releases understand.
@@ -58,6 +61,8 @@ type Config struct {
 	Leader  *leader.Tracker
 	Peers   *peers.Monitor
 
+	// Priority is Options.Priority.
+	Priority int
 	// Pause holds back this node's proposals.
 	Pause func(first, second proposer.Interval)
 	// CatchUp is reads.Queue.CatchUp.
@@ -70,8 +75,9 @@ type Config struct {
 
 // NewTransferer returns a Transferer without requests.
 func NewTransferer(env *base.Env, c Config) *Transferer {
-	return &Transferer{env: env, outbox: c.Outbox, latency: c.Latency, leader: c.Leader, peers: c.Peers,
-		pause: c.Pause, catchUp: c.CatchUp, campaign: c.Campaign, local: c.Local}
+	return &Transferer{env: env, outbox: c.Outbox, leader: c.Leader, peers: c.Peers,
+		Chooser: Chooser{env: env, peers: c.Peers, latency: c.Latency, priority: c.Priority},
+		pause:   c.Pause, catchUp: c.CatchUp, campaign: c.Campaign, local: c.Local}
 }
 
 // A Request asks that a member become the leader.
@@ -79,9 +85,10 @@ type Request struct {
 	Target paxos.NodeID // 0 leaves the choice to the leader, which then sets it
 	Done   func(err error)
 
-	anyPeer  bool      // the target is for the leader to choose
-	deadline time.Time // zero if a caller is waiting
-	obstacle atomic.Pointer[string]
+	anyPeer    bool      // the target is for the leader to choose
+	byPriority bool      // the Chooser has named the target for its priority
+	deadline   time.Time // zero if a caller is waiting
+	obstacle   atomic.Pointer[string]
 
 	barrier   reads.Barrier
 	probedAt  time.Time // when the peers were asked whether they can lead
@@ -93,6 +100,9 @@ const (
 	// UnattendedTimeout ends a transfer for which no caller waits.
 	UnattendedTimeout = 4 * paxos.LeaderTimeout
 	successorTimeout  = 2 * paxos.LeaderTimeout // after which the leader chooses another successor
+
+	// commitTimeout is how long a store's commit may take before the store counts as stuck.
+	commitTimeout = 50 * paxos.LeaderTimeout
 )
 
 // Obstacle says why the transfer is taking long, or is empty. It is safe for concurrent use.
@@ -103,8 +113,16 @@ func (r *Request) Obstacle() string {
 	return ""
 }
 
-// Add starts a transfer.
+// Add starts a transfer for which a caller waits.
 func (t *Transferer) Add(r *Request) {
+	switch r.Target {
+	case 0:
+		t.Chooser.resign()
+	case t.env.Self: // it may lead already, and would then not be asked
+		t.Chooser.observeRequestToLead()
+	}
+
+	t.cancelByPriority()
 	r.anyPeer = r.Target == 0
 	t.requests = append(t.requests, r)
 }
@@ -117,17 +135,48 @@ func (t *Transferer) Pending() int { return len(t.requests) }
 
 // AddUnattended starts a transfer for which no local caller waits. Target 0 means any peer.
 func (t *Transferer) AddUnattended(target paxos.NodeID) {
+	t.cancelByPriority()
 	if !slices.ContainsFunc(t.requests, func(r *Request) bool { return r.Target == target }) {
-		t.Add(&Request{Target: target, deadline: t.env.Now.Add(t.env.Scaled(UnattendedTimeout)),
-			Done: func(error) {}})
+		t.requests = append(t.requests, t.newUnattended(target))
 	}
+}
+
+func (t *Transferer) newUnattended(target paxos.NodeID) *Request {
+	return &Request{Target: target, anyPeer: target == 0, Done: func(error) {},
+		deadline: t.env.Now.Add(t.env.Scaled(UnattendedTimeout))}
+}
+
+// followChooser starts the transfer that the Chooser recommends, if any.
+func (t *Transferer) followChooser(node *paxos.Node) {
+	t.Chooser.observeLeader(t.leader.LastConfirmed())
+	switch target, byPriority := t.Chooser.choose(base.CurrentMembers(node), base.IsLeading(node)); {
+	case target == 0:
+	case !byPriority:
+		t.AddUnattended(target)
+	case len(t.requests) == 0:
+		t.env.Log.Info("transferring leadership to a member of higher priority", "to", target.String())
+		r := t.newUnattended(target)
+		r.byPriority = true
+		r.Done = func(error) {
+			if t.leader.LastConfirmed() != target {
+				t.Chooser.observeFailure(target)
+			}
+		}
+		t.requests = append(t.requests, r)
+	}
+}
+
+// cancelByPriority forgets a transfer for the sake of a priority. It would keep asking its target,
+// and so undo another transfer.
+func (t *Transferer) cancelByPriority() {
+	t.requests = slices.DeleteFunc(t.requests, func(r *Request) bool { return r.byPriority })
 }
 
 // ReplaceLeader starts a transfer from another member to a third one, or else to this one. It
 // reports whether any of them can lead.
 func (t *Transferer) ReplaceLeader(node *paxos.Node) bool {
 	others := base.CurrentMembers(node) &^ paxos.AddressesOf(t.leader.LastConfirmed())
-	switch third := t.latency.fastestPeer(t.peers.SuccessorsSince(t.peers.Recent()) & others); {
+	switch third := t.Chooser.bestOf(t.peers.SuccessorsSince(t.peers.Recent()) & others); {
 	case third != 0:
 		t.AddUnattended(third)
 	case t.local().CanLead:
@@ -151,9 +200,10 @@ func (t *Transferer) HandleLeadRequest(node *paxos.Node, from, target paxos.Node
 // ObserveWaitingFollower takes the condition of a follower whose commands this member holds. Only
 // the leader responds to commands, so if its state machine alone is stuck, it must make way.
 func (t *Transferer) ObserveWaitingFollower(node *paxos.Node, from paxos.NodeID, c peermsg.Condition) {
+	committing := !t.committingAt.IsZero() && t.env.Since(t.committingAt) < t.env.Scaled(commitTimeout)
 	switch {
 	case !base.IsLeading(node) || !c.CanLead:
-	case node.Replica.Slot >= t.followerSlot:
+	case node.Replica.Slot >= t.followerSlot, committing:
 		t.followerSlot, t.followerAt = c.Recoverable, t.env.Now
 	case c.Recoverable >= t.followerSlot && t.env.Since(t.followerAt) > t.env.Scaled(base.ContactTimeout):
 		t.env.Log.Info("transferring leadership: the state machine lags behind that of a follower", "to", from.String())
@@ -162,14 +212,21 @@ func (t *Transferer) ObserveWaitingFollower(node *paxos.Node, from paxos.NodeID,
 	}
 }
 
+// SetCommitting is called when a commit of this member's store begins and when it ends. A commit
+// pauses the state machine, but is no reason to make way: the next leader's store commits too.
+func (t *Transferer) SetCommitting(committing bool) {
+	t.committingAt = time.Time{}
+	if committing {
+		t.committingAt = t.env.Now
+	}
+}
+
 // Tick advances all transfers.
 func (t *Transferer) Tick(node *paxos.Node) {
 	if node.Replica == nil {
 		return
 	}
-	if faster := t.latency.tick(base.CurrentMembers(node), base.IsLeading(node)); faster != 0 {
-		t.AddUnattended(faster)
-	}
+	t.followChooser(node)
 
 	t.CompleteRequests(node)
 	for _, r := range t.requests {
@@ -177,6 +234,7 @@ func (t *Transferer) Tick(node *paxos.Node) {
 		overdue := !r.startedAt.IsZero() && t.env.Since(r.startedAt) > t.env.Scaled(successorTimeout)
 		hasLeft := r.Target != 0 && !base.CurrentMembers(node).Has(r.Target)
 		if r.anyPeer && (overdue || hasLeft) {
+			t.Chooser.observeFailure(r.Target)
 			r.Target = 0
 			r.probedAt = time.Time{}
 			r.startedAt = time.Time{}
@@ -202,7 +260,7 @@ func (t *Transferer) Tick(node *paxos.Node) {
 }
 
 // chooseSuccessor picks a peer that has just confirmed that it can lead. It waits a little for the
-// fastest one.
+// best one.
 func (t *Transferer) chooseSuccessor(r *Request, members paxos.Addresses) {
 	if r.probedAt.IsZero() {
 		r.probedAt = t.peers.ProbeNow()
@@ -213,11 +271,11 @@ func (t *Transferer) chooseSuccessor(r *Request, members paxos.Addresses) {
 		return
 	}
 
-	best, fastest := t.latency.fastestPeer(ready), t.latency.fastestPeer(members)
+	best, ideal := t.Chooser.bestOf(ready), t.Chooser.bestOf(members)
 	if best == 0 {
 		best = ready.List()[0]
 	}
-	if fastest == 0 || fastest == best || t.env.Since(r.probedAt) >= t.env.Scaled(base.ProbeInterval/2) {
+	if ideal == 0 || ideal == best || t.env.Since(r.probedAt) >= t.env.Scaled(base.ProbeInterval/2) {
 		r.Target = best
 	}
 }
@@ -280,9 +338,12 @@ func (t *Transferer) checkOutcome(node *paxos.Node, r *Request) (finished bool, 
 	probeExpired := !r.probedAt.IsZero() && t.env.Since(r.probedAt) > t.env.Scaled(base.ContactTimeout)
 	// A leader campaigns again after a change of the membership. That is no transfer.
 	keepsLeading := base.IsLeading(node) || t.leader.IsSelf() && t.leader.Confirmed() == t.env.Self
+	thirdLeads := t.leader.LastConfirmed() != t.env.Self && t.leader.LastConfirmed() != r.Target
 	switch {
 	case node.Replica == nil:
 		return false, nil
+	case r.byPriority && (thirdLeads || !t.Chooser.isOutrankedBy(r.Target)):
+		return true, nil
 	case !r.deadline.IsZero() && t.env.Now.After(r.deadline), r.Target == 0 && !keepsLeading:
 		return true, nil
 	case r.Target == 0 && members.Len() == 1:
@@ -316,6 +377,7 @@ func (t *Transferer) sendLeadRequest(to, target paxos.NodeID) bool {
 		return t.outbox.SendIfSupported(to, peermsg.LeadRequest{Target: target})
 	}
 	if t.local().CanLead {
+		t.Chooser.observeRequestToLead()
 		t.campaign()
 	}
 	return true
