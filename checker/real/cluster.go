@@ -1,9 +1,10 @@
 // Package real is an implementation detail of "check cluster". It runs clusters of real processes
-// on this machine under load, kills and upgrades their nodes, and records the clients' history and
-// the nodes' journals for the checkers.
+// on this machine under load, kills and upgrades their nodes, cuts their links, and records the
+// clients' history and the nodes' journals for the checkers.
 package real
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -23,6 +24,7 @@ import (
 	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/system/netns"
 	"multipaxos/internal/testutil/freeport"
 )
 
@@ -45,6 +47,8 @@ type Cluster struct {
 	names []string // the names of all nodes that were ever members
 	urls  []string // the URLs of the initial members
 	http  *http.Client
+
+	network *netns.Network // nil if the nodes use this machine's loopback interface
 }
 
 // A Node is a member of a Cluster. Its process may be down.
@@ -55,6 +59,8 @@ type Node struct {
 	url     string
 	process *exec.Cmd     // nil while the node is down
 	exited  chan struct{} // closed when the process has exited
+
+	namespace *netns.Namespace // nil unless the cluster has a network
 }
 
 // Program returns the path of the cluster binary, which must be next to this one or on the PATH.
@@ -75,10 +81,10 @@ func Program() (string, error) {
 
 // New writes the configuration and the keys of a three-node cluster into a new directory.
 func New(ctx context.Context, program, dir string) (c *Cluster, err error) {
-	if err := cmp.Or(os.MkdirAll(filepath.Dir(dir), 0o755), os.Mkdir(dir, 0o755)); err != nil {
+	c = &Cluster{Dir: dir, Program: program, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}}}
+	if err := c.createDir(); err != nil {
 		return nil, err
 	}
-	c = &Cluster{Dir: dir, Program: program, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}}}
 	config, err := c.Command(ctx, "example")
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a working cluster binary: %w", program, err)
@@ -88,24 +94,36 @@ func New(ctx context.Context, program, dir string) (c *Cluster, err error) {
 		return nil, err
 	}
 	for i := range 3 {
-		c.urls = append(c.urls, c.newNode(ports[i]).url)
+		c.urls = append(c.urls, c.newNode("127.0.0.1:"+ports[i]).url)
 		config = strings.Replace(config, fmt.Sprintf(":800%d", i+1), ":"+ports[i], 1)
 		config = strings.Replace(config, fmt.Sprintf(":700%d", i+1), ":"+ports[i+3], 1)
 	}
 	config = strings.Replace(config, "\n[nodes",
 		fmt.Sprintf("\n# Small, so that a short run has many checkpoints.\ncheckpoint_bytes = %d\n\n[nodes",
 			checkpointBytes), 1)
+	return c, c.configure(ctx, config)
+}
+
+// createDir fails if the directory exists, because it would hold the files of another run.
+func (c *Cluster) createDir() error {
+	return cmp.Or(os.MkdirAll(filepath.Dir(c.Dir), 0o755), os.Mkdir(c.Dir, 0o755))
+}
+
+// configure writes the configuration, and creates the keys.
+func (c *Cluster) configure(ctx context.Context, config string) error {
 	if err := os.WriteFile(c.configPath(), []byte(config), 0o644); err != nil {
-		return nil, err
+		return err
 	}
-	_, err = c.Command(ctx, "keys")
-	return c, err
+	_, err := c.Command(ctx, "keys")
+	return err
 }
 
 func (c *Cluster) configPath() string { return filepath.Join(c.Dir, "cluster.toml") }
 
-func (c *Cluster) newNode(httpPort string) *Node {
-	n := &Node{Name: fmt.Sprintf("N%d", len(c.names)+1), cluster: c, binary: c.Program, url: "http://127.0.0.1:" + httpPort}
+func nodeName(index int) string { return fmt.Sprintf("N%d", index+1) }
+
+func (c *Cluster) newNode(httpAddress string) *Node {
+	n := &Node{Name: nodeName(len(c.names)), cluster: c, binary: c.Program, url: "http://" + httpAddress}
 	c.Nodes, c.names = append(c.Nodes, n), append(c.names, n.Name)
 	return n
 }
@@ -122,7 +140,7 @@ func (c *Cluster) add(key string) (n *Node, section string, err error) {
 	if err != nil {
 		return nil, "", err
 	}
-	n = c.newNode(ports[0])
+	n = c.newNode("127.0.0.1:" + ports[0])
 	section = fmt.Sprintf("[nodes.%s]\naddress = \"127.0.0.1:%s\"\nhttp = \"127.0.0.1:%s\"\n%s = true\n", n.Name,
 		ports[1], ports[0], key)
 	_, err = file.WriteString("\n" + section)
@@ -131,13 +149,29 @@ func (c *Cluster) add(key string) (n *Node, section string, err error) {
 
 // Command runs Program in the cluster's directory and returns its standard output.
 func (c *Cluster) Command(ctx context.Context, args ...string) (output string, err error) {
+	var stdout, stderr bytes.Buffer
 	command := exec.CommandContext(ctx, c.Program, args...)
-	command.Dir = c.Dir
-	stdout, err := command.Output()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		err = fmt.Errorf("exit code %d: %s", exit.ExitCode(), strings.TrimSpace(string(exit.Stderr)))
+	command.Dir, command.Stdout, command.Stderr = c.Dir, &stdout, &stderr
+	var hub *netns.Namespace
+	if c.network != nil {
+		hub = c.network.Hub
 	}
-	return string(stdout), err
+	if err := startIn(hub, command); err != nil {
+		return "", err
+	}
+	err = command.Wait()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = fmt.Errorf("exit code %d: %s", exit.ExitCode(), strings.TrimSpace(stderr.String()))
+	}
+	return stdout.String(), err
+}
+
+// startIn starts a process in a network namespace, or in that of this process if it is nil.
+func startIn(namespace *netns.Namespace, process *exec.Cmd) error {
+	if namespace == nil {
+		return process.Start()
+	}
+	return namespace.Start(process)
 }
 
 // hasInit reports whether Program has the command "init", which releases before 5 lack.
@@ -186,7 +220,7 @@ func (n *Node) run(command string, flags ...string) error {
 	if _, err := process.StdinPipe(); err != nil {
 		return err
 	}
-	if err := process.Start(); err != nil {
+	if err := startIn(n.namespace, process); err != nil {
 		return err
 	}
 	exited := make(chan struct{})
@@ -225,8 +259,13 @@ func (c *Cluster) Stop(signal os.Signal) {
 	c.http.CloseIdleConnections()
 }
 
-// Close kills the nodes that are still running.
-func (c *Cluster) Close() { c.Stop(syscall.SIGKILL) }
+// Close kills the nodes that are still running, and releases their network namespaces, if any.
+func (c *Cluster) Close() {
+	c.Stop(syscall.SIGKILL)
+	if c.network != nil {
+		c.network.Close()
+	}
+}
 
 // checkRunning returns an error with the last log line if the process has exited by itself.
 func (n *Node) checkRunning() error {

@@ -82,7 +82,7 @@ func (c *Cluster) snapshot(ctx context.Context) (string, error) {
 func (l *load) runClient(ctx context.Context, id int) {
 	c := &httpapi.Client{Endpoints: slices.Concat(l.cluster.urls[id%3:], l.cluster.urls[:id%3]), HTTP: l.cluster.http}
 	for seq := uint64(1); ; seq++ {
-		if err := l.execute(ctx, c, uint64(id+1), seq, l.nextOperation(id)); err != nil {
+		if err := l.call(ctx, c.Execute, uint64(id+1), seq, l.nextOperation(id)); err != nil {
 			l.mu.Lock()
 			l.err = fmt.Errorf("client %d: %w", id+1, err)
 			l.mu.Unlock()
@@ -103,21 +103,29 @@ func (l *load) nextOperation(id int) string {
 	if id == 0 && l.large.Add(-1) >= 0 {
 		return strings.Repeat("x", largeCommand)
 	}
-	switch rand.IntN(4) {
-	case 0:
-		return bank.Deposit(l.teller, account(id), int64(1+rand.IntN(100)))
-	case 1:
+	if rand.IntN(4) == 0 {
 		return bank.GetBalance(account(rand.IntN(accounts)))
+	}
+	return l.nextWrite(id)
+}
+
+// nextWrite returns a deposit to the client's account, or a transfer from it.
+func (l *load) nextWrite(id int) string {
+	if rand.IntN(3) == 0 {
+		return bank.Deposit(l.teller, account(id), int64(1+rand.IntN(100)))
 	}
 	return bank.Transfer(account(id), account(id+1+rand.IntN(accounts-1)), int64(1+rand.IntN(50)))
 }
 
-// execute runs an operation and records it in the history.
-func (l *load) execute(ctx context.Context, c *httpapi.Client, client, seq uint64, input string) error {
+// A sendFunc is the Execute or Read method of a client.
+type sendFunc func(ctx context.Context, input string) (output string, err error)
+
+// call runs an operation and records it in the history.
+func (l *load) call(ctx context.Context, send sendFunc, client, seq uint64, input string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*waitTimeout)
 	defer cancel()
 	l.record(func(at time.Duration) { l.history.Call(at, client, seq, "", input) })
-	output, err := c.Execute(ctx, input)
+	output, err := send(ctx, input)
 	l.record(func(at time.Duration) {
 		if err != nil {
 			l.history.Abandon(at, client, seq)
@@ -176,7 +184,7 @@ func (l *load) stopAndVerify(ctx context.Context) error {
 	l.clients.Wait()
 	c := &httpapi.Client{Endpoints: l.cluster.urls, HTTP: l.cluster.http}
 	for i := range accounts {
-		if err := l.execute(ctx, c, finalReader, uint64(i+1), bank.GetBalance(account(i))); err != nil {
+		if err := l.call(ctx, c.Execute, finalReader, uint64(i+1), bank.GetBalance(account(i))); err != nil {
 			return errors.Join(l.err, err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/system/netns"
 	smt "multipaxos/internal/verify/z3"
 )
 
@@ -76,6 +77,8 @@ var (
 
 	cargo = optionalProgram("cargo")
 	cvc5  = optionalProgram("cvc5")
+
+	namespaces = &tool{optional: true, find: netns.Available}
 
 	lastRelease = &tool{find: func(ctx context.Context) error {
 		commit := cmp.Or(os.Getenv("BASE"), "ad86d73")
