@@ -43,21 +43,6 @@ func completedCalls(h *linear.History) iter.Seq2[*linear.Event, *linear.Event] {
 	}
 }
 
-// longestWait returns the highest latency of a call made after the first response. Earlier calls
-// wait for bootstrap.
-func longestWait(h *linear.History) (longest time.Duration) {
-	var first *linear.Event
-	for called, answered := range completedCalls(h) {
-		if first == nil {
-			first = answered
-		}
-		if called.Time >= first.Time {
-			longest = max(longest, answered.Time-called.Time)
-		}
-	}
-	return longest
-}
-
 // String returns the median, 99th percentile and maximum latency of each node.
 func (w Waits) String() string {
 	var parts []string

@@ -22,7 +22,9 @@ const (
 	recoveryBound = 6 * time.Second
 	joiningBound  = 8 * time.Second // replaces recoveryBound if members leave and join
 
-	// fairnessBound is five times the longest wait in 300 runs without faults.
+	// fairnessBound covers a call that reaches a node before it has joined: the node proposes it at
+	// the next retransmission, up to half a second after joining. The longest wait in 2,000 runs
+	// without faults was 0.66 s.
 	fairnessBound = time.Second
 
 	// These bound the time without any response while a client waits at a node that reaches a
@@ -71,11 +73,9 @@ func (o *Outcome) checkTiming(scheduled bool, last uint64) *sim.Violation {
 	case o.Faults != sim.Faults{}:
 	case o.Elections > 1:
 		return broken(OneElection, "%d elections in a run without faults", o.Elections)
-	default:
-		if wait := longestWait(o.History); wait > fairnessBound {
-			return broken(Fairness, "a client waited for %.1f s in a run without faults, want at most %v",
-				wait.Seconds(), fairnessBound)
-		}
+	case o.LongestCall > fairnessBound:
+		return broken(Fairness, "a client waited for %.1f s in a run without faults, want at most %v",
+			o.LongestCall.Seconds(), fairnessBound)
 	}
 	return nil
 }

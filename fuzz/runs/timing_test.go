@@ -72,6 +72,53 @@ func (b badReplica) Fire(out *paxos.Out, kind paxos.TimerKind) {
 	b.corrupt(out, since)
 }
 
+// A majority can respond before the other nodes have joined. In a short run, the probing clients
+// call at those nodes, and wait for a Join to be retransmitted.
+func TestFairnessIgnoresTimeBeforeNodeJoins(t *testing.T) {
+	slowCalls := 0
+	for nodes := 3; nodes <= smallNodes; nodes++ {
+		for seed := uint64(1); seed <= 10; seed++ {
+			s := Scenario{Machine: "kv", Nodes: nodes, Clients: 1, Operations: 2, Seed: seed, Unrefined: true}
+			o, err := s.Run(nil, nil)
+			require.NoError(t, err)
+			assert.Empty(t, o.Failure(), s.Command())
+
+			for call, response := range completedCalls(o.History) {
+				if call.Client > 1 && response.Time-call.Time > fairnessBound {
+					slowCalls++
+				}
+			}
+		}
+	}
+	assert.Positive(t, slowCalls, "no call waited long for its node to join")
+}
+
+// The first call at a node that has joined is not excused.
+func TestFairnessFailsIfLeaderIgnoresOneNode(t *testing.T) {
+	s := Scenario{Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Seed: 1, Unrefined: true}
+	s.Roles = paxos.DefaultRoles()
+	s.Roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
+		return &unfairLeader{Leader: paxos.NewLeader(n, d), ignores: 6}
+	}
+	o, err := s.Run(nil, nil)
+	require.NoError(t, err)
+	assert.Equal(t, Fairness, o.Property(), o.Failure())
+}
+
+// An unfairLeader ignores the first commands that N3 proposes.
+type unfairLeader struct {
+	*paxos.Leader
+	ignores int
+}
+
+func (u *unfairLeader) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
+	if p, ok := m.(paxos.Propose); ok && p.Proposal.Caller == 3 && p.Proposal.ClientID != 0 && u.ignores > 0 {
+		u.ignores--
+		return
+	}
+	u.Leader.Deliver(out, from, m)
+}
+
 // A large cluster, or one with many clients, may take longer.
 func TestTimingIsCheckedInSmallClustersOnly(t *testing.T) {
 	for nodes, want := range map[int]bool{smallNodes: true, smallNodes + 1: false} {
