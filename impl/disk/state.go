@@ -148,6 +148,10 @@ func (l *Log) Discard(machine string) {
 	})
 }
 
+// RemoveObsolete removes the files that the log no longer needs, without waiting for the next Keep,
+// Store or checkpoint. Any goroutine may call it.
+func (l *Log) RemoveObsolete() error { return l.whileOpen(l.clean) }
+
 // whileOpen calls work, which may use the directory, unless the log is closed. Close waits for it.
 func (l *Log) whileOpen(work func() error) error {
 	l.states.closing.Lock()

@@ -9,6 +9,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/store"
 )
 
 // Applier runs the application's state machine outside the protocol's steps, so that heartbeats,
@@ -54,6 +55,12 @@ type Applier struct {
 	readsNext bool         // reads and decisions take turns
 	timers    []paxos.Timer
 	suspended bool // no decision is applied until a checkpoint has truncated the log
+	paused    bool // no decision is applied until a checkpoint is written
+
+	// These are for a store; see commit.go.
+	pacer     *store.Pacer
+	compareAt paxos.Slot          // as in the last job
+	pending   *paxos.Checkpointed // see PendingCheckpoint
 
 	lastFinished time.Time
 	lastDuration time.Duration
@@ -63,6 +70,7 @@ type Applier struct {
 	// Facts about the live instance as of the last job.
 	version         uint64
 	sessionProtocol int
+	markSize        int
 }
 
 type heldDecision struct {
@@ -86,7 +94,10 @@ const (
 func Open(env *base.Env, config *paxos.Config, d paxos.Durable, clock func() time.Time) (*Applier, error) {
 	a := &Applier{env: env, newMachine: config.NewMachine, clock: clock, panics: panicLog{log: env.Log},
 		sessionLimit: cmp.Or(config.Sessions, paxos.DefaultSessions), live: newInstance(config.NewMachine(), env.Log)}
-	if d.Slot != 0 {
+	a.pacer = store.NewPacer(config.CheckpointBytes)
+	if d.Slot != 0 && a.live.store != nil {
+		a.pending = a.live.resume(&d)
+	} else if d.Slot != 0 {
 		a.live.restore(d.State.Machine)
 	}
 	config.NewMachine = func() paxos.StateMachine { return a.live }
@@ -165,6 +176,9 @@ func (a *Applier) Suspend(suspended bool) {
 	a.suspended = suspended
 }
 
+// Pause is like Suspend, for a short wait that needs no warning.
+func (a *Applier) Pause(paused bool) { a.paused = paused }
+
 // Holds reports whether the decision of a slot waits for the state machine.
 func (a *Applier) Holds(slot paxos.Slot) bool { return a.held.Has(slot) }
 
@@ -216,7 +230,7 @@ func (a *Applier) AfterFork(f func()) {
 
 // CanApply reports whether a job could apply the Replica's next slot now.
 func (a *Applier) CanApply(r *paxos.Replica) bool {
-	return a.IsIdle() && !a.suspended && r != nil && a.held.Has(r.Slot)
+	return a.IsIdle() && !a.suspended && !a.paused && r != nil && a.held.Has(r.Slot)
 }
 
 // ReleaseGapped passes the held decisions to deliver if the Replica's next slot is missing. It
@@ -238,6 +252,9 @@ func (a *Applier) ReleaseGapped(r *paxos.Replica, deliver func(paxos.NodeID, pax
 func (a *Applier) PlanJob(r *paxos.Replica, takeReaders func() Readers) *Job {
 	if !a.IsIdle() {
 		return nil
+	}
+	if j := a.planCommit(r); j != nil {
+		return j
 	}
 	if s := a.live.takeForked(); s != nil {
 		j := a.newJob(a.live)
@@ -261,6 +278,9 @@ func (a *Applier) PlanJob(r *paxos.Replica, takeReaders func() Readers) *Job {
 			a.readsNext = false
 			j := a.newJob(a.live)
 			j.setReaders(ready)
+			if len(ready.Backups) > 0 {
+				j.commitAt(r)
+			}
 			return j
 		}
 	}
@@ -348,6 +368,7 @@ func (a *Applier) planSteps(j *Job, first paxos.Slot, sessions paxos.Sessions,
 func (a *Applier) StartJob(j *Job, checksums bool) {
 	a.job = j
 	j.checksums = checksums
+	j.budget = a.pacer.Budget()
 	j.startedAt = a.clock()
 }
 
@@ -356,6 +377,7 @@ func (a *Applier) FinishJob(node *paxos.Node, j *Job, deliver func(paxos.NodeID,
 	a.job = nil
 	a.recordDuration(j)
 	a.panics.record(j.panics)
+	a.observeStore(j)
 	a.live = j.instance
 	if err := a.live.err(); err != nil {
 		return err
@@ -366,6 +388,9 @@ func (a *Applier) FinishJob(node *paxos.Node, j *Job, deliver func(paxos.NodeID,
 	}
 
 	if j.welcome != nil {
+		if s := a.live.store; s != nil {
+			j.welcome.message.State.Machine = s.Reference()
+		}
 		deliver(j.welcome.from, j.welcome.message)
 		r := node.Replica
 		if r == nil || r.Machine != paxos.StateMachine(a.live) {
@@ -449,5 +474,8 @@ func (a *Applier) RefreshFacts() {
 	if machine, ok := a.IdleMachine(); ok {
 		a.version = machine.Version()
 		a.sessionProtocol = machine.SessionProtocol()
+		if s := a.live.store; s != nil {
+			a.markSize = s.MarkSize()
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/store"
 )
 
 // Factory wraps Options.Machine while a member starts, when instances are created only to be
@@ -78,12 +79,19 @@ var optionalInterfaces = []reflect.Type{
 	reflect.TypeFor[batch.Viewer](), reflect.TypeFor[batch.Versioned](), reflect.TypeFor[io.Closer](),
 }
 
+// optionalStoreInterfaces are those that it detects on a store.
+var optionalStoreInterfaces = []reflect.Type{reflect.TypeFor[paxos.Reader](), reflect.TypeFor[store.Versioned]()}
+
 // warnOfNearMisses logs each optional interface that machine does not implement although it has a
 // method of that name. Such a mistake compiles, and the feature would be silently missing.
 func warnOfNearMisses(log *slog.Logger, machine paxos.StateMachine) {
-	t := reflect.TypeOf(machine)
+	t, interfaces := reflect.TypeOf(machine), optionalInterfaces
+	if s, ok := store.Unwrap(machine); ok {
+		t, interfaces = reflect.TypeOf(s), optionalStoreInterfaces
+	}
+
 	has := func(t reflect.Type, name string) bool { _, ok := t.MethodByName(name); return ok }
-	for _, optional := range optionalInterfaces {
+	for _, optional := range interfaces {
 		var required []string
 		attempted := false
 		for m := range optional.Methods() {

@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/store"
 )
 
 // An instance is one instance of the state machine, as the Replica sees it. The applier applies
@@ -24,6 +25,7 @@ import (
 //   - Once err reports a failure, Apply, Restore and Snapshot leave the machine alone.
 type instance struct {
 	machine  paxos.StateMachine // a *batch.Machine, except in tests
+	store    *store.Machine     // the inner machine, if that is a store
 	ahead    []appliedBatch     // applied, but not yet by the Replica
 	restored bool               // it already has the state that the Replica is going to restore
 	failure  error
@@ -40,7 +42,7 @@ type instance struct {
 type appliedBatch struct{ input, output string }
 
 // A pendingSnapshot stands in for the fork of a state machine that cannot be frozen. The next job
-// takes the snapshot, before anything else is applied.
+// takes the snapshot, or commits the store, before anything else is applied.
 type pendingSnapshot struct {
 	text  string
 	taken func() // see Applier.AfterFork
@@ -48,6 +50,7 @@ type pendingSnapshot struct {
 
 func newInstance(machine paxos.StateMachine, log *slog.Logger) *instance {
 	i := &instance{machine: machine, log: log}
+	i.store = store.Of(i.Inner())
 	if b, ok := machine.(*batch.Machine); ok {
 		b.Watch(batch.Watcher{
 			Marked: func(entries []string) { i.entries = append(i.entries, entries...) },
@@ -104,6 +107,9 @@ func (i *instance) Snapshot() (snapshot string) {
 	if i.err() != nil {
 		return ""
 	}
+	if i.store != nil {
+		return i.commitInitialState()
+	}
 	return i.machine.Snapshot()
 }
 
@@ -111,7 +117,10 @@ func (i *instance) Snapshot() (snapshot string) {
 // within the event loop, or rebuild a large state in a second instance.
 func (i *instance) Fork() (snapshot func() string) {
 	defer i.recoverFailure("Fork")
-	write := paxos.Fork(i.machine) // holds a view until it has run
+	var write func() string
+	if i.store == nil {
+		write = paxos.Fork(i.machine) // holds a view until it has run
+	}
 	if write == nil {
 		s := new(pendingSnapshot)
 		i.forked = s
@@ -149,6 +158,9 @@ func (i *instance) recoverFailure(method string) {
 
 // err returns why the instance's state must not be used, or nil.
 func (i *instance) err() error {
+	if i.store != nil && i.store.Err() != nil {
+		return i.store.Err()
+	}
 	if b, ok := i.machine.(*batch.Machine); ok && i.failure == nil {
 		return b.Err()
 	}

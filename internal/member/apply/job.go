@@ -9,11 +9,12 @@ import (
 	"multipaxos/internal/member/base"
 	"multipaxos/internal/member/call"
 	"multipaxos/internal/member/peermsg"
+	"multipaxos/internal/member/store"
 )
 
 // A Job is a series of calls to the state machine, which may run outside the event loop. It
-// restores a snapshot and applies the batches after it, applies batches, serves readers, or takes a
-// snapshot.
+// restores a snapshot and applies the batches after it, applies batches, serves readers, takes a
+// snapshot, or commits a store.
 //
 // Invariants:
 //   - From StartJob to FinishJob, only the goroutine that runs the job changes it.
@@ -30,6 +31,11 @@ type Job struct {
 	steps       []applyStep // the job cuts off those that it did not reach
 	checksums   bool        // capture the state at the first request for a comparison
 
+	// These are for a store.
+	commit   *position // precedes all else, unless it is nil
+	captures bool      // capture the committed state for a comparison
+	budget   int       // the cost of a full transaction
+
 	readers Readers
 	queries []string // inputs of readers.Queries, which the event loop may clear meanwhile
 
@@ -39,6 +45,8 @@ type Job struct {
 	entries   []string        // control entries, in log order
 	panics    []machinePanic
 	captured  Capture
+	compareAt paxos.Slot   // a comparison has asked for the state of a store below this slot
+	measured  store.Commit // zero unless the job has committed commands
 }
 
 // An applyStep is one slot of a job.
@@ -100,7 +108,7 @@ func (j *Job) Result() Result {
 	if w := j.welcome; w != nil {
 		r.RestoredFrom, r.RestoredSlot = w.from, w.message.Slot
 	} else {
-		r.AppliedLog = j.readers.isEmpty() && j.snapshot == nil
+		r.AppliedLog = j.readers.isEmpty() && j.snapshot == nil && j.commit == nil
 	}
 	for _, p := range j.panics {
 		if p.slot != 0 {
@@ -115,6 +123,8 @@ func (j *Job) method() string {
 	switch {
 	case j.welcome != nil:
 		return "Restore"
+	case j.commit != nil:
+		return "Commit"
 	case j.snapshot != nil:
 		return "Snapshot"
 	case j.readers.isEmpty():
@@ -136,14 +146,16 @@ func (j *Job) Run(clock func() time.Time) {
 	expired := func() bool { return clock().Sub(start) >= jobTimeSlice }
 
 	if j.welcome != nil {
-		j.instance.restore(j.welcome.message.State.Machine)
+		j.restoreWelcome()
 	}
-	if j.snapshot != nil {
+	if j.commit != nil {
+		j.runCommit(clock)
+	} else if j.snapshot != nil {
 		j.snapshot.text = j.instance.Snapshot()
 	}
 	for n, step := range j.steps {
 		mayStop := n > 0 && step.held
-		if j.instance.err() != nil || mayStop && expired() {
+		if j.instance.err() != nil || mayStop && (j.mustCommit(step.slot) || expired()) {
 			j.steps = slices.Delete(j.steps, n, len(j.steps))
 			break
 		}
@@ -151,6 +163,10 @@ func (j *Job) Run(clock func() time.Time) {
 			j.applyBatch(step, clock)
 		}
 	}
+	if j.instance.err() != nil {
+		return
+	}
+
 	serveBackups(j.instance, j.readers.Backups)
 	reader, _ := j.instance.Inner().(paxos.Reader)
 	for n, query := range j.queries {
@@ -164,11 +180,24 @@ func (j *Job) Run(clock func() time.Time) {
 	}
 }
 
+// restoreWelcome restores a peer's snapshot. A store is committed at once, because the step of the
+// Welcome writes a checkpoint.
+func (j *Job) restoreWelcome() {
+	w := &j.welcome.message
+	j.instance.restore(w.State.Machine)
+	if j.instance.store != nil {
+		j.instance.commit(position{w.Slot, w.State})
+	}
+}
+
 func (j *Job) applyBatch(step applyStep, clock func() time.Time) {
 	i := j.instance
 	i.ahead = append(i.ahead, appliedBatch{step.input, i.machine.Apply(step.input)})
 	i.checkFirstBatches()
-	if j.checksums && j.captured.View == nil && slices.Contains(i.entries, peermsg.CompareEntry) {
+	compares := j.checksums && j.captured.View == nil && slices.Contains(i.entries, peermsg.CompareEntry)
+	if compares && i.store != nil {
+		j.compareAt = step.slot + 1 // a view needs a commit, and its mark the Replica's state
+	} else if compares {
 		start := clock()
 		view := i.freeze(i.machine)
 		j.captured = Capture{step.slot + 1, view, clock().Sub(start)}

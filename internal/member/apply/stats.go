@@ -32,6 +32,12 @@ func (a *Applier) Stats() Stats {
 	return s
 }
 
+// IsCommitting reports whether the running job commits a store.
+func (a *Applier) IsCommitting() bool { return a.job != nil && a.job.Commits() }
+
+// MarkSize returns the size of a store's last mark as of the last job, or 0.
+func (a *Applier) MarkSize() int { return a.markSize }
+
 // LastDuration returns how long the last job took.
 func (a *Applier) LastDuration() time.Duration { return a.lastDuration }
 

@@ -17,6 +17,8 @@ import (
 //	background   write the snapshot to a file
 //	event loop   write the checkpoint record, which refers to that file
 //
+// For a store, a commit takes the place of the fork, and the record refers to the store.
+//
 // Only one is in progress at a time, because the last step sets the next CheckpointTimeout.
 //
 // Invariants:
@@ -39,6 +41,8 @@ type Checkpointer struct {
 	failed             bool // the last one could not be written
 
 	replayTime time.Duration // time spent applying commands since the last checkpoint
+	markBytes  int           // what a checkpoint of a store writes besides the changes
+	waiters    []func()      // see Await
 
 	upgrades      uint64     // batch.Machine.Upgrades at the last observation
 	upgradedBelow paxos.Slot // the last upgrade is in a slot below this one
@@ -91,8 +95,12 @@ func New(env *base.Env, c Config) *Checkpointer {
 // intervalBytes returns the bytes of commands between two checkpoints. While the state is small, a
 // checkpoint is cheaper than the commands that it removes from memory and disk.
 func (c *Checkpointer) intervalBytes() int {
-	return min(c.maxBytes, max(c.minBytes, 8*base.SnapshotSize(c.wal.Durable().State.Machine)))
+	written := base.SnapshotSize(c.wal.Durable().State.Machine) + c.markBytes
+	return min(c.maxBytes, max(c.minBytes, 8*written))
 }
+
+// ObserveMark takes the size of a store's last mark.
+func (c *Checkpointer) ObserveMark(bytes int) { c.markBytes = bytes }
 
 // maxPinnedBytes returns the most that a checkpoint keeps of the log before it. A larger
 // state takes longer to restore, and makes another snapshot dearer.
@@ -118,7 +126,7 @@ func (c *Checkpointer) StartIfDue(node *paxos.Node, t paxos.Timer) bool {
 	// The node decides whether a checkpoint is due. With a threshold of 0, it does not wait for
 	// more bytes of commands.
 	node.Config.CheckpointBytes = c.intervalBytes()
-	if c.isUrgent(node.Replica) {
+	if c.isUrgent(node.Replica) || len(c.waiters) > 0 {
 		node.Config.CheckpointBytes = 0
 	}
 

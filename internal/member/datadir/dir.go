@@ -15,6 +15,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
 	"multipaxos/internal/member/identity"
+	"multipaxos/internal/member/store"
 )
 
 // Dir is a member's open data directory.
@@ -37,6 +38,10 @@ type Dir struct {
 	byReference    bool       // the roles hold references to snapshot files instead of their contents
 	recoverable    paxos.Slot // see RecoverableSlot
 	releaseInitial func()     // non-nil until this node has bootstrapped the cluster
+
+	stores           *store.Set // nil without Options.Store
+	syncedStore      uint64     // the store to which the synced log refers, or 0
+	hasObsoleteFiles bool       // see RemoveObsolete
 }
 
 // Config says which directory to open, and what an empty one is for.
@@ -45,6 +50,9 @@ type Config struct {
 	Identity disk.Identity // its Disk is for a new directory; 0 draws one
 	// NewMachine returns a new *batch.Machine, except in tests.
 	NewMachine func() paxos.StateMachine
+	// Stores are those that NewMachine returns, or nil. Open opens them, and the caller closes them,
+	// even after an error.
+	Stores *store.Set
 
 	Bootstrap, Join bool
 	// CannotBootstrap is why this node must not create the cluster, or nil. That matters only if it
@@ -59,9 +67,11 @@ type Config struct {
 
 // Open opens the data directory.
 func Open(c Config, log *slog.Logger) (_ *Dir, err error) {
-	s := &Dir{log: log, files: c.Files, bootstraps: c.Bootstrap}
+	s := &Dir{log: log, files: c.Files, bootstraps: c.Bootstrap, stores: c.Stores}
 	open := disk.Open
-	if trial := batch.Freeze(c.NewMachine()); trial != nil {
+	if c.Stores != nil {
+		s.byReference, open = true, disk.OpenKept
+	} else if trial := batch.Freeze(c.NewMachine()); trial != nil {
 		if err := trial.Close(); err != nil {
 			return nil, fmt.Errorf("closing a view of the state: %w", err)
 		}
@@ -71,11 +81,16 @@ func Open(c Config, log *slog.Logger) (_ *Dir, err error) {
 		return nil, err
 	}
 
+	if err := s.openStores(); err != nil {
+		return nil, errors.Join(err, s.wal.Close())
+	}
+
 	s.seed = identity.DrawSeed(c.Identity.Disk, s.wal.Segment())
 	if s.newMachine, err = s.prepareBootstrap(&c, c.NewMachine); err != nil {
 		return nil, errors.Join(err, s.wal.Close())
 	}
 	s.noteRecoverable()
+	s.syncedStore, _ = store.Referred(s.wal.Durable().State.Machine)
 	return s, nil
 }
 
@@ -100,6 +115,12 @@ func (s *Dir) NewMachine() paxos.StateMachine {
 func (s *Dir) openWAL(c *Config, open func(disk.Files, disk.Identity) (*disk.Log, error)) (*disk.Log, error) {
 	wal, err := open(s.files, c.Identity)
 	s.created = errors.Is(err, fs.ErrNotExist)
+	if s.created && s.stores != nil {
+		if err := s.stores.CheckEmpty(); err != nil {
+			return nil, err
+		}
+	}
+
 	neverJoined := err == nil && wal.Durable().Slot == 0
 	switch {
 	case (s.created || neverJoined) && c.Bootstrap && c.CannotBootstrap != nil:
@@ -205,6 +226,7 @@ func (s *Dir) RecoveredState(initialMembers []paxos.NodeID) paxos.Durable {
 // HandleSynced is called after each fsync of the log.
 func (s *Dir) HandleSynced() {
 	s.noteRecoverable()
+	s.noteSyncedStore()
 	s.finishRestore()
 }
 

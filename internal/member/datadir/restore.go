@@ -34,6 +34,9 @@ func (s *Dir) restoreBackup(c *Config, newMachine func() paxos.StateMachine) (*b
 	machine := newMachine().(*batch.Machine)
 	version := cmp.Or(r.Version, c.BackupVersion)
 	if lowest, highest := batch.VersionsOf(machine.Inner()); version == 0 && lowest < highest {
+		if s.stores != nil { // trying each version would restore the whole state each time
+			return nil, errors.New("the backup has no version: set RestoreVersion (--machine-version)")
+		}
 		return s.restoreUnversioned(r, machine, newMachine)
 	}
 	err = machine.Bootstrap(s.seed, cmp.Or(version, machine.Version()), r)

@@ -1,0 +1,29 @@
+package checkpoint
+
+import "multipaxos/impl/paxos"
+
+// A Welcome holds the last checkpoint, but a store has a view only of its current state. To send its
+// state to a peer, a member therefore needs a moment at which the two are the same. It writes a
+// checkpoint without waiting for more commands, and applies nothing until the record is appended.
+//
+// Invariant: commands wait for that only while a checkpoint is being written, so they go on if the
+// checkpoint fails.
+
+// Await makes ServeWaiters call f once nothing has been applied since the last checkpoint.
+func (c *Checkpointer) Await(f func()) { c.waiters = append(c.waiters, f) }
+
+// HoldsCommands reports whether no command may be applied, because that would outdate the
+// checkpoint for which somebody waits.
+func (c *Checkpointer) HoldsCommands() bool { return c.writing && len(c.waiters) > 0 }
+
+// ServeWaiters must be called before each job of the state machine, while none is running.
+func (c *Checkpointer) ServeWaiters(r *paxos.Replica) {
+	if len(c.waiters) == 0 || r == nil || r.Slot != c.wal.Durable().Slot {
+		return
+	}
+	waiters := c.waiters
+	c.waiters = nil
+	for _, f := range waiters {
+		f()
+	}
+}
