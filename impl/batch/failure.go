@@ -16,6 +16,9 @@ type halt struct{ cause error }
 func (h halt) Error() string { return fmt.Sprintf("state machine halted: %v", h.cause) }
 func (h halt) Unwrap() error { return h.cause }
 
+// Halts lets the callers of a machine's other methods, such as Read, tell Halt from a panic.
+func (halt) Halts() {}
+
 // Err returns why the machine has stopped, or nil: the inner machine called [Halt], its Begin
 // panicked, or the log started an unsupported version ([*ErrVersion]). The state of a stopped
 // machine does not correspond to a slot. The caller must not store it, send it, or use the output

@@ -23,9 +23,9 @@ import (
 // Each test in this file runs an application that makes a natural mistake. The mistake must either
 // do no harm, or be reported with its cause.
 
-// A store is an application's own state, which it reads directly. It counts the commands of each
-// client, like a ledger, and "drop NAME" deletes a count.
-type store struct {
+// A sharedState is an application's own state, which it reads directly. It counts the commands of
+// each client, like a ledger, and "drop NAME" deletes a count.
+type sharedState struct {
 	mu       sync.Mutex
 	counts   map[string]int
 	padding  int // bytes at the end of each snapshot
@@ -33,9 +33,9 @@ type store struct {
 	mistake  string
 }
 
-func newStore() *store { return &store{counts: map[string]int{}} }
+func newStore() *sharedState { return &sharedState{counts: map[string]int{}} }
 
-func (s *store) Apply(input string) string {
+func (s *sharedState) Apply(input string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if name, ok := strings.CutPrefix(input, "drop "); ok {
@@ -46,7 +46,7 @@ func (s *store) Apply(input string) string {
 	return strconv.Itoa(s.counts[input])
 }
 
-func (s *store) Snapshot() string {
+func (s *sharedState) Snapshot() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var b strings.Builder
@@ -58,7 +58,7 @@ func (s *store) Snapshot() string {
 	return b.String() + strings.Repeat(" ", s.padding)
 }
 
-func (s *store) Restore(snapshot string) error {
+func (s *sharedState) Restore(snapshot string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.restores++
@@ -74,14 +74,15 @@ func (s *store) Restore(snapshot string) error {
 	return json.Unmarshal([]byte(snapshot), &s.counts)
 }
 
-func (s *store) count(name string) (count, restores int) {
+func (s *sharedState) count(name string) (count, restores int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.counts[name], s.restores
 }
 
 // withStores gives each member one store for all its instances, which wrap makes of it.
-func withStores(stores map[paxos.NodeID]*store, log io.Writer, wrap func(*store) paxos.StateMachine) func(*Options) {
+func withStores(stores map[paxos.NodeID]*sharedState, log io.Writer,
+	wrap func(*sharedState) paxos.StateMachine) func(*Options) {
 	return func(o *Options) {
 		small(o)
 		s := stores[o.Self]
@@ -90,19 +91,19 @@ func withStores(stores map[paxos.NodeID]*store, log io.Writer, wrap func(*store)
 	}
 }
 
-func threeStores(padding int, mistake string) map[paxos.NodeID]*store {
-	stores := map[paxos.NodeID]*store{}
+func threeStores(padding int, mistake string) map[paxos.NodeID]*sharedState {
+	stores := map[paxos.NodeID]*sharedState{}
 	for a := range paxos.NodeID(3) {
-		stores[a+1] = &store{counts: map[string]int{}, padding: padding, mistake: mistake}
+		stores[a+1] = &sharedState{counts: map[string]int{}, padding: padding, mistake: mistake}
 	}
 	return stores
 }
 
-func itself(s *store) paxos.StateMachine  { return s }
-func wrapped(s *store) paxos.StateMachine { return &struct{ *store }{s} }
+func itself(s *sharedState) paxos.StateMachine  { return s }
+func wrapped(s *sharedState) paxos.StateMachine { return &struct{ *sharedState }{s} }
 
 // forceSnapshot makes N3 miss so many commands that it needs a snapshot.
-func forceSnapshot(t *testing.T, c *cluster, s *store, meanwhile func()) {
+func forceSnapshot(t *testing.T, c *cluster, s *sharedState, meanwhile func()) {
 	_, before := s.count("")
 	c.set(c.cut, 3, true)
 	meanwhile()
@@ -119,7 +120,7 @@ func forceSnapshot(t *testing.T, c *cluster, s *store, meanwhile func()) {
 }
 
 func TestInstancesMayShareTheirState(t *testing.T) {
-	for name, wrap := range map[string]func(*store) paxos.StateMachine{"itself": itself, "wrapped": wrapped} {
+	for name, wrap := range map[string]func(*sharedState) paxos.StateMachine{"itself": itself, "wrapped": wrapped} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				stores := threeStores(1<<20, "")
@@ -141,7 +142,7 @@ func TestInstancesMayShareTheirState(t *testing.T) {
 	}
 }
 
-type closingStore struct{ *store }
+type closingStore struct{ *sharedState }
 
 func (*closingStore) Close() error { return nil }
 
@@ -221,14 +222,14 @@ func TestRestoreThatDoesNotReplaceTheStateIsReported(t *testing.T) {
 }
 
 // A greedyReader changes its state in Read.
-type greedyReader struct{ *store }
+type greedyReader struct{ *sharedState }
 
 func (r greedyReader) Read(query string) string { return r.Apply(query) }
 
 func TestStateThatChangesOutsideApplyIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log shared
-		wrap := func(s *store) paxos.StateMachine { return greedyReader{s} }
+		wrap := func(s *sharedState) paxos.StateMachine { return greedyReader{s} }
 		c := newCluster(t, 3, withStores(threeStores(0, ""), &log, wrap))
 		c.joined()
 		_, err := c.nodes[3].Read(t.Context(), "a")
@@ -244,13 +245,13 @@ func TestStateThatChangesOutsideApplyIsReported(t *testing.T) {
 
 // A waitingStore calls wait in Apply or in Fork.
 type waitingStore struct {
-	*store
+	*sharedState
 	wait func(method string)
 }
 
 func (s waitingStore) Apply(input string) string {
 	s.wait("Apply")
-	return s.store.Apply(input)
+	return s.sharedState.Apply(input)
 }
 
 func (s waitingStore) Fork() func() string {
@@ -280,7 +281,7 @@ func TestBlockedStateMachineIsReported(t *testing.T) {
 					time.Sleep(c.blocks)
 				}
 			}
-			wrap := func(s *store) paxos.StateMachine { return waitingStore{s, wait} }
+			wrap := func(s *sharedState) paxos.StateMachine { return waitingStore{s, wait} }
 			m := newCluster(t, 1, withStores(threeStores(0, ""), &log, wrap)).start(1)
 			_, err := m.Invoke(t.Context(), "a")
 			require.NoError(t, err)
@@ -348,7 +349,7 @@ func TestBootstrapDoesNotDropABackup(t *testing.T) {
 
 // A liveFork's fork points to the state that Apply changes, and is written a little later.
 type liveFork struct {
-	*store
+	*sharedState
 	delay time.Duration
 }
 
@@ -363,7 +364,7 @@ func TestForkThatIsNotFrozenIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log shared
 		stores := threeStores(0, "")
-		wrap := func(s *store) paxos.StateMachine {
+		wrap := func(s *sharedState) paxos.StateMachine {
 			if s == stores[3] {
 				return liveFork{s, 100 * time.Millisecond}
 			}

@@ -368,7 +368,9 @@ func (a *Applier) planSteps(j *Job, first paxos.Slot, sessions paxos.Sessions,
 func (a *Applier) StartJob(j *Job, checksums bool) {
 	a.job = j
 	j.checksums = checksums
-	j.budget = a.pacer.Budget()
+	if a.live.store != nil {
+		j.budget = a.pacer.Budget()
+	}
 	j.startedAt = a.clock()
 }
 

@@ -173,7 +173,7 @@ func (j *Job) Run(clock func() time.Time) {
 		// Reading the clock costs as much as a fast query, so it is read less often as they prove
 		// fast.
 		checksClock := n > 0 && (n&(n-1) == 0 || n%16 == 0)
-		if checksClock && expired() {
+		if j.instance.failure != nil || checksClock && expired() {
 			break
 		}
 		j.responses = append(j.responses, j.executeQuery(reader, query, j.readers.Queries[n].Barrier))
@@ -213,6 +213,12 @@ func (j *Job) applyBatch(step applyStep, clock func() time.Time) {
 	i.panics = nil
 }
 
+// halt matches the panic value of batch.Halt.
+type halt interface {
+	error
+	Halts()
+}
+
 func (j *Job) executeQuery(reader paxos.Reader, query string, isBarrier bool) (r call.Response) {
 	if isBarrier {
 		return r
@@ -221,7 +227,11 @@ func (j *Job) executeQuery(reader paxos.Reader, query string, isBarrier bool) (r
 		return call.Response{Err: base.ErrNoReader}
 	}
 	defer func() {
-		if reason := recover(); reason != nil {
+		switch reason := recover().(type) {
+		case nil:
+		case halt:
+			j.instance.failure = reason // the member stops, and no response of this job is used
+		default:
 			j.panics = append(j.panics, newMachinePanic(query, reason, len(j.panics)))
 			r = call.Response{Err: base.OutcomeUnknown(base.ErrPanicked)}
 		}
