@@ -9,6 +9,7 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/httpapi"
+	"multipaxos/internal/member/store"
 )
 
 func inspectCommand() *cli.Command {
@@ -31,6 +32,11 @@ func runInspect(_ context.Context, c *cli.Command) error {
 	if found.Identity.Address != 0 {
 		printDisk(out, &found)
 	}
+	if number, ok := store.Referred(found.Durable.State.Machine); ok {
+		if err := printStore(out, store.DirsIn(c.Args().First()), number); err != nil {
+			found.Damage = append(found.Damage, err)
+		}
+	}
 	for _, err := range found.Damage {
 		fmt.Fprintf(out, "damaged     %v\n", err)
 	}
@@ -38,6 +44,20 @@ func runInspect(_ context.Context, c *cli.Command) error {
 		return errBroken
 	}
 	fmt.Fprintln(out, "damaged     nothing")
+	return nil
+}
+
+// printStore describes a store from outside, since only the application can open its database.
+func printStore(out io.Writer, dirs store.Dirs, number uint64) error {
+	bytes, err := dirs.Size(number)
+	if err != nil {
+		return fmt.Errorf("the store cannot be read: %w", err)
+	}
+	if bytes == 0 {
+		return fmt.Errorf("the store %s is empty", dirs.Path(number))
+	}
+	fmt.Fprintf(out, "store       %s, %s. Its contents are not checked, and may be later than the checkpoint\n",
+		dirs.Path(number), size(int(bytes)))
 	return nil
 }
 
@@ -50,7 +70,9 @@ func printDisk(out io.Writer, r *disk.Report) {
 		fmt.Fprintln(out, "checkpoint  none: the node was never part of the cluster")
 	} else {
 		snapshot := "unreadable"
-		if d.State.Machine != "" {
+		if _, hasStore := store.Referred(d.State.Machine); hasStore {
+			snapshot = "in a store"
+		} else if d.State.Machine != "" {
 			snapshot = size(len(d.State.Machine))
 		}
 		fmt.Fprintf(out, "checkpoint  the state after slot %d, %s\n", d.Slot-1, snapshot)
