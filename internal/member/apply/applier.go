@@ -70,6 +70,7 @@ type Applier struct {
 	// Facts about the live instance as of the last job.
 	version         uint64
 	sessionProtocol int
+	committed       paxos.Slot
 	markSize        int
 }
 
@@ -477,7 +478,7 @@ func (a *Applier) RefreshFacts() {
 		a.version = machine.Version()
 		a.sessionProtocol = machine.SessionProtocol()
 		if s := a.live.store; s != nil {
-			a.markSize = s.MarkSize()
+			a.committed, a.markSize = s.Slot(), s.MarkSize()
 		}
 	}
 }

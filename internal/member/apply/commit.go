@@ -68,6 +68,7 @@ func (i *instance) resume(d *paxos.Durable) *paxos.Checkpointed {
 	// mark that a power failure could still undo, after the log has come to rely on it.
 	i.commit(position{mark.Slot, mark.State})
 	c := store.Resume(d, mark)
+	i.log.Info("continuing from the store's last commit", "slot", c.Slot, "checkpoint", d.Slot, "first", c.First)
 	return &c
 }
 

@@ -35,8 +35,8 @@ func (a *Applier) Stats() Stats {
 // IsCommitting reports whether the running job commits a store.
 func (a *Applier) IsCommitting() bool { return a.job != nil && a.job.Commits() }
 
-// MarkSize returns the size of a store's last mark as of the last job, or 0.
-func (a *Applier) MarkSize() int { return a.markSize }
+// LastCommit returns the slot and the size of a store's mark as of the last job, or zeros.
+func (a *Applier) LastCommit() (slot paxos.Slot, markSize int) { return a.committed, a.markSize }
 
 // LastDuration returns how long the last job took.
 func (a *Applier) LastDuration() time.Duration { return a.lastDuration }

@@ -41,8 +41,11 @@ type Checkpointer struct {
 	failed             bool // the last one could not be written
 
 	replayTime time.Duration // time spent applying commands since the last checkpoint
-	markBytes  int           // what a checkpoint of a store writes besides the changes
-	waiters    []func()      // see Await
+
+	// These are for a store; see store.go.
+	committed paxos.Slot // of its last commit
+	markBytes int        // what a commit writes besides the changes
+	waiters   []func()
 
 	upgrades      uint64     // batch.Machine.Upgrades at the last observation
 	upgradedBelow paxos.Slot // the last upgrade is in a slot below this one
@@ -99,9 +102,6 @@ func (c *Checkpointer) intervalBytes() int {
 	return min(c.maxBytes, max(c.minBytes, 8*written))
 }
 
-// ObserveMark takes the size of a store's last mark.
-func (c *Checkpointer) ObserveMark(bytes int) { c.markBytes = bytes }
-
 // maxPinnedBytes returns the most that a checkpoint keeps of the log before it. A larger
 // state takes longer to restore, and makes another snapshot dearer.
 func (c *Checkpointer) maxPinnedBytes() int {
@@ -126,7 +126,7 @@ func (c *Checkpointer) StartIfDue(node *paxos.Node, t paxos.Timer) bool {
 	// The node decides whether a checkpoint is due. With a threshold of 0, it does not wait for
 	// more bytes of commands.
 	node.Config.CheckpointBytes = c.intervalBytes()
-	if c.isUrgent(node.Replica) || len(c.waiters) > 0 {
+	if c.isUrgent(node.Replica) || c.isUrgentForStore() {
 		node.Config.CheckpointBytes = 0
 	}
 

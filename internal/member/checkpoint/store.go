@@ -9,6 +9,20 @@ import "multipaxos/impl/paxos"
 // Invariant: commands wait for that only while a checkpoint is being written, so they go on if the
 // checkpoint fails.
 
+// ObserveCommit takes the slot of a store's last commit, and the size of its mark.
+func (c *Checkpointer) ObserveCommit(slot paxos.Slot, markBytes int) {
+	c.committed, c.markBytes = slot, markBytes
+}
+
+// isUrgentForStore reports whether a store needs a checkpoint, however short the log is.
+func (c *Checkpointer) isUrgentForStore() bool {
+	// The log records a decision only with the next vote, which an idle node does not cast. A start
+	// with a commit beyond those decisions drops the retained log, which peers may still need.
+	d := c.wal.Durable()
+	isAheadOfLog := c.committed > max(d.Slot, d.Decided)
+	return isAheadOfLog || len(c.waiters) > 0
+}
+
 // Await makes ServeWaiters call f once nothing has been applied since the last checkpoint.
 func (c *Checkpointer) Await(f func()) { c.waiters = append(c.waiters, f) }
 
