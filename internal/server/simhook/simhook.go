@@ -10,6 +10,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
 	"multipaxos/internal/member/peermsg"
+	"multipaxos/internal/member/store"
 	"multipaxos/internal/server/sched"
 )
 
@@ -17,6 +18,7 @@ import (
 type Env struct {
 	Simulator sched.Simulator
 	Files     disk.Files
+	Stores    store.Dirs   // the directories for Options.Store
 	Disk      paxos.DiskID // the ID that a new data directory gets
 	// LowLimits lowers the member's limits, so that a short run crosses them: see member's
 	// lowLimits.
