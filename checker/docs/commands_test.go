@@ -54,6 +54,46 @@ func TestPatternsSelectTests(t *testing.T) {
 	}
 }
 
+var (
+	invocation = regexp.MustCompile("(?m)(?:^|`|&& )(?:\\.bin/)?(check|cluster|make) ((?:dev )?[a-z][a-z-]*)([^`#&;|\n]*)")
+	longFlag   = regexp.MustCompile(` (--[a-z-]+)`)
+)
+
+// The guides run their blocks of commands. Any other command in the manual must at least exist,
+// with its flags.
+func TestLongCommandsAndFlagsExist(t *testing.T) {
+	output, err := exec.Command("make", "-C", root, "build").CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	makefile := read(t, filepath.Join(root, "Makefile"))
+	messages := []string{"cluster name", "check the"} // These begin errors that the manual quotes.
+
+	helps := map[string]string{}
+	for _, path := range files(t, ".md") {
+		text := read(t, path)
+		code := slices.Concat(fence.FindAllString(text, -1), codeSpan.FindAllString(fence.ReplaceAllString(text, ""), -1))
+		for _, m := range invocation.FindAllStringSubmatch(strings.Join(code, "\n"), -1) {
+			program, name, command := m[1], m[2], m[1]+" "+m[2]
+			if program == "make" {
+				assert.Regexp(t, `(?m)^([a-z-]+ )*`+name+`[ :]`, makefile, "%s: %s", path, command)
+				continue
+			}
+			if slices.Contains(messages, command) {
+				continue
+			}
+			if helps[command] == "" {
+				help := exec.Command(filepath.Join(root, ".bin", program), append(strings.Fields(name), "--help")...)
+				output, err := help.CombinedOutput()
+				assert.NoError(t, err, "%s: %s", path, command)
+				helps[command] = string(output)
+			}
+			for _, flag := range longFlag.FindAllStringSubmatch(m[3], -1) {
+				assert.True(t, strings.Contains(helps[command], flag[1][1:]), "%s: %s has no %s", path, command, flag[1])
+			}
+		}
+	}
+	assert.Greater(t, len(helps), 20)
+}
+
 // alternatives expands a pattern such as a|b(c|d) to a, bc and bd. Groups must not be nested.
 func alternatives(pattern string) (all []string) {
 	groups := regexp.MustCompile(`\([^)]*\)`)

@@ -2,7 +2,8 @@ package docs
 
 // The guides are transcripts. A block marked sh holds commands, and a block marked text that follows
 // it holds all that they print, with … for any part that is left out. A block marked diff is an edit
-// that the reader makes. These tests follow each guide from top to bottom, in one shell.
+// that the reader makes, and a block after "as `NAME`:" a file to save. These tests follow each
+// guide from top to bottom, in one shell.
 
 import (
 	"bufio"
@@ -34,6 +35,10 @@ func TestLongOperatorGuide(t *testing.T) {
 
 func TestLongLearnerGuide(t *testing.T) {
 	newReader(t, root).follow("learning.md")
+}
+
+func TestLongEmbedderGuide(t *testing.T) {
+	newReader(t, root).follow("library.md")
 }
 
 // The contributor edits files, and so gets a copy of the repository.
@@ -95,7 +100,7 @@ func newReader(t *testing.T, clone string) *reader {
 
 	shell := exec.Command("bash", "-c", readerShell, "bash", filepath.Join(r.home, "script"))
 	shell.Dir, shell.Stderr = clone, t.Output()
-	shell.Env = append(os.Environ(), "MAKEFLAGS=", "MAKELEVEL=", "no_proxy=127.0.0.1")
+	shell.Env = append(os.Environ(), "MAKEFLAGS=", "MAKELEVEL=", "GOWORK=off", "GOSUMDB=off", "no_proxy=127.0.0.1")
 	scripts, err := shell.StdinPipe()
 	require.NoError(t, err)
 	codes, err := shell.StdoutPipe()
@@ -110,7 +115,8 @@ func newReader(t *testing.T, clone string) *reader {
 }
 
 var (
-	guideStep = regexp.MustCompile("(?ms)^```(sh|diff)\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?")
+	guideStep = regexp.MustCompile("(?ms)(?:^```(sh|diff)| as `(\\S+)`:\n\n```go)\n(.*?)^```\n" +
+		"(?:\n```text\n(.*?)^```\n)?")
 	// The reader repeats these commands until the cluster has settled.
 	observation = regexp.MustCompile(`^(cluster status|curl .*/(metrics|accounts).*)\n$`)
 	// These commands wait for the cluster, which takes longer on a busy machine.
@@ -121,10 +127,13 @@ func (r *reader) follow(page string) {
 	steps := guideStep.FindAllStringSubmatch(read(r.t, filepath.Join(root, "docs", page)), -1)
 	require.NotEmpty(r.t, steps)
 	for _, step := range steps {
-		kind, code, want := step[1], step[2], step[3]
+		kind, file, code, want := step[1], step[2], step[3], step[4]
 		if kind == "diff" {
 			r.edit(code)
 			continue
+		}
+		if file != "" {
+			code = fmt.Sprintf("cat > %s <<'EOF'\n%sEOF\n", file, code)
 		}
 
 		output, ok := r.run(code)
