@@ -17,6 +17,7 @@ var defaultLimits = base.Limits{
 	IDsPerSegment:  1 << 32,
 	MinWindow:      base.MaxProposals * base.LargeMessage,
 	MaxWindow:      4 << 20,
+	Proposals:      base.MaxProposals,
 	Sessions:       paxos.DefaultSessions,
 }
 
@@ -30,7 +31,8 @@ var lowLimits = base.Limits{
 	IDsPerSegment:  64,
 	MinWindow:      64 << 10,
 	MaxWindow:      128 << 10,
-	Sessions:       4,
+	Proposals:      4,
+	Sessions:       5,
 }
 
 func (o *Options) limits() base.Limits {

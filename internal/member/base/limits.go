@@ -36,13 +36,16 @@ type Limits struct {
 	IDsPerSegment uint64
 	// MinWindow and MaxWindow bound the bytes of batches that a node has in flight.
 	MinWindow, MaxWindow int
-	// Sessions is paxos.Config.Sessions. Unlike the others, it must be equal on all members.
+	// Proposals is how many batches a node has in flight, up to MaxProposals.
+	Proposals int
+	// Sessions is paxos.Config.Sessions. Unlike the others, it must be equal on all members. Each
+	// batch in flight has a session, so below Proposals a leader's batches would evict each other's.
 	Sessions int
 }
 
 // FullBatchBytes is the size from which a batch gains nothing from waiting for more commands. Its
 // fixed costs are negligible by then, and its decision can be abbreviated.
-func (l *Limits) FullBatchBytes() int { return l.MinWindow / MaxProposals }
+func (l *Limits) FullBatchBytes() int { return l.MinWindow / l.Proposals }
 
 // Usage is the number and size of the calls in a queue.
 type Usage struct{ Calls, Bytes int }

@@ -103,7 +103,7 @@ func (p *Proposer) nextOpening() (at time.Time, ok bool) {
 }
 
 func (p *Proposer) hasRoom() bool {
-	return p.inFlight < base.MaxProposals && p.inFlightBytes < p.window.bytes()
+	return p.inFlight < p.env.Limits.Proposals && p.inFlightBytes < p.window.bytes()
 }
 
 // afterPauses returns the first time from at on that is not in a pause.

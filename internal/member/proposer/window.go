@@ -31,7 +31,7 @@ func (w *proposalWindow) bytes() int {
 }
 
 // batchBytes returns the size at which a batch ends, so that the lanes can fill the window.
-func (w *proposalWindow) batchBytes() int { return w.bytes() / base.MaxProposals }
+func (w *proposalWindow) batchBytes() int { return w.bytes() / w.env.Limits.Proposals }
 
 func (w *proposalWindow) advance() {
 	period := w.env.Scaled(paxos.LeaderTimeout)

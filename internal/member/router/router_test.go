@@ -62,6 +62,18 @@ func (r *routerTest) forward(t *testing.T) (commands []batch.Command) {
 	return commands
 }
 
+func TestRequeuedCommandsGoFirst(t *testing.T) {
+	r := newRouterTest(1, 5)
+	r.invoke("refused")
+	refused := r.TakeBatch(nil, base.LargeMessage)
+	r.invoke("later")
+
+	r.Requeue(refused)
+	commands := r.batch()
+	require.Len(t, commands, 2)
+	require.Equal(t, "refused", commands[0].Input)
+}
+
 func TestCommandsKeepTheirKeyWhenSentAgain(t *testing.T) {
 	r := newRouterTest(2, 5)
 	first, _, canceled := r.invoke("a"), r.invoke("b"), r.invoke("c")
