@@ -17,8 +17,14 @@ import (
 //   - A commit's mark describes the slots that the store has applied, no more and no fewer.
 //   - A state machine that has failed, perhaps in the middle of a batch, is not committed.
 
-// commitTarget is how long a commit should take, so that no client suspects the member meanwhile.
-const commitTarget = paxos.LeaderTimeout / 4
+// maxCommitTarget is how long a commit should take. Shorter ones would lower the tail latency
+// further, but write the inner pages of a B-tree more often.
+const maxCommitTarget = 50 * time.Millisecond
+
+// commitTarget also stays well below the time after which a follower repeats its commands.
+func (a *Applier) commitTarget() time.Duration {
+	return min(maxCommitTarget, a.env.Scaled(paxos.LeaderTimeout/4))
+}
 
 // A position is what a mark holds of the Replica.
 type position struct {
@@ -146,7 +152,7 @@ func (a *Applier) observeStore(j *Job) {
 		old.Retire()
 	}
 	if j.measured.MarkSize != 0 {
-		a.pacer.Observe(j.measured, a.env.Scaled(commitTarget))
+		a.pacer.Observe(j.measured, a.commitTarget())
 	}
 	a.compareAt = j.compareAt
 }
