@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/membertest"
+	"multipaxos/internal/member/store"
 )
 
 type nearMiss struct{ paxos.StateMachine }
@@ -28,4 +29,24 @@ func TestNearMissesOfOptionalInterfacesAreLogged(t *testing.T) {
 	for _, want := range []string{"Versions() (uint64, uint64)", "RestoreFrom(io.Reader) error", "io.Closer"} {
 		require.Contains(t, text.String(), want)
 	}
+}
+
+type nearMissStore struct{ *membertest.FileStore }
+
+func (nearMissStore) Read(string) (string, error) { return "", nil }
+func (nearMissStore) Begin(uint64)                {}
+
+func TestNearMissesOfAStoreAreLogged(t *testing.T) {
+	stores := store.NewSet(store.DirsIn(t.TempDir()), func(dir string) (store.Store, error) {
+		s, err := membertest.OpenFileStore(dir, membertest.NewLedger())
+		return nearMissStore{s}, err
+	})
+	require.NoError(t, stores.Open(&paxos.Durable{}))
+	defer stores.Close()
+
+	var text strings.Builder
+	warnOfNearMisses(slog.New(slog.NewTextHandler(&text, nil)), stores.NewMachine())
+	require.Equal(t, 2, strings.Count(text.String(), "\n"))
+	require.Contains(t, text.String(), "Read(string) string")
+	require.Contains(t, text.String(), "Versions() (uint64, uint64)")
 }
