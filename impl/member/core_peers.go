@@ -15,10 +15,13 @@ func (m *core) handlePart(part *peermsg.Part) {
 	if !m.admit(part) {
 		return
 	}
+	m.outbox.ObserveVersion(part)
 
 	switch from := part.From; message := part.Message.(type) {
 	case nil:
-		m.handleMessage(from, part.Paxos)
+		if !m.outbox.InterceptCatchUp(from, part.Paxos) {
+			m.handleMessage(from, part.Paxos)
+		}
 	case *peermsg.Command:
 		if m.unavailable() == nil {
 			m.router.Accept(from, message, m.leader.Confirmed())
@@ -39,6 +42,7 @@ func (m *core) handlePart(part *peermsg.Part) {
 	case peermsg.PongLatency:
 		m.peers.HandleLatency(from, message)
 	case peermsg.PongCondition:
+		m.sender.ObserveStored(from, message.Condition.Recoverable)
 		if m.peers.HandleCondition(from, message) && m.router.HoldsForwarded(from) {
 			m.transfers.ObserveWaitingFollower(m.node, from, message.Condition)
 		}
@@ -47,6 +51,8 @@ func (m *core) handlePart(part *peermsg.Part) {
 			m.router.RepeatLost(from, sentAt, message.Held)
 		}
 
+	case peermsg.SnapshotPreparing:
+		m.receiver.HandlePreparing(message.Slot)
 	case peermsg.SnapshotOffer:
 		if message.Offer.Welcome.Slot > m.applier.RestoringSlot() {
 			m.receiver.HandleOffer(from, message.Offer)
@@ -56,6 +62,12 @@ func (m *core) handlePart(part *peermsg.Part) {
 		m.sender.HandleChunkRequest(from, message.Want)
 	case peermsg.Chunk:
 		m.receiver.HandleChunk(message.Piece)
+	case peermsg.ChunkInFlight:
+		if message.Slot == 0 {
+			m.oversized.HandleChunkInFlight(from)
+		} else {
+			m.receiver.HandleChunkInFlight(from, message.Slot)
+		}
 	case peermsg.LogRequest:
 		m.pins.HandleRequest(from, message.Slot)
 

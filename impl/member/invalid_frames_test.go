@@ -36,7 +36,7 @@ func TestInvalidFramesAreLoggedAndIgnored(t *testing.T) {
 			{frameOf(invalid.Append(nil)), "frame rejected"},
 			{frameOf(wire.AppendMessage([]byte{offer[0]}, paxos.Stalled{})), "Stalled instead of a Welcome"},
 			{frameOf(wire.AppendMessage(nil, paxos.Accept{})), "message rejected"},
-			{frameOf(peermsg.SnapshotOffer{Offer: empty}.Append(nil)), "has 0 bytes"},
+			{frameOf(peermsg.SnapshotOffer{Offer: empty}.Append(nil)), "size of 0 bytes"},
 			{frameOf(offer), ""}, // valid, so that chunks are expected
 			{frameOf(short), "got 3 bytes, want 4"},
 			{frameOf(corrupt), "snapshot of slot 1000 is corrupt"},

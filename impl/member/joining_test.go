@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/snapshot"
 )
 
 // A ballast is a state machine with a constant snapshot, which takes time to write and to restore.
@@ -141,7 +140,7 @@ func TestTransferMovesOnWhenItsSenderIsGone(t *testing.T) {
 			c := ledBy(t, 2, func(o *Options) { o.Machine = machine.newMachine })
 			var sender atomic.Int32
 			c.setFilter(func(from, _ paxos.NodeID, frame []byte) bool { // only one chunk arrives
-				return len(frame) > snapshot.Large && sender.Swap(int32(from)) != 0
+				return len(frame) > 30_000 && sender.Swap(int32(from)) != 0
 			})
 			c.addNode(machine)
 			time.Sleep(DefaultLeaderTimeout)

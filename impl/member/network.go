@@ -25,9 +25,10 @@ type Network interface {
 // FrameVersion is the newest frame version that this binary understands.
 const FrameVersion int = peermsg.Version
 
-// VersionedNetwork is an optional interface of a [Network]. Without it, members use the oldest
-// frame version: reads go through the log, leadership cannot be transferred, and a member cannot
-// tell whether its peers are alive, which Status.Leads and Member.Remove depend on.
+// VersionedNetwork is an optional interface of a [Network]. Without it, members learn each other's
+// versions from their greetings. A peer of release 6 or older then counts as the oldest release:
+// reads that need it go through the log, it cannot be given leadership, and it is assumed to be
+// alive, which Status.Leads and Member.Remove depend on.
 type VersionedNetwork interface {
 	// Understands returns the FrameVersion of a peer's binary, or 0 while the peer is not
 	// connected. If all members run the same binary, it may always return FrameVersion.
@@ -86,7 +87,7 @@ func warnOfMissingInterfaces(log *slog.Logger, n Network) {
 	}
 
 	check(implements[VersionedNetwork](n), "VersionedNetwork",
-		"no leadership transfer, no quorum reads, and no check whether peers are alive")
+		"with peers of release 6 or older, no leadership transfer, no quorum reads, and no check whether they are alive")
 	check(implements[Links](n), "Links", "a large command on a slow link may cause an election")
 	check(implements[MembershipListener](n), "MembershipListener", "it is not told of membership changes")
 	check(implements[PeerReporter](n), "PeerReporter", "Status.Peers is empty")

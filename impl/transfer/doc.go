@@ -10,6 +10,10 @@
 //	receiver  Want   a request for the chunk at an offset; up to Ahead are in flight
 //	sender    Piece  the chunk
 //
+// The receiver fits the length of the chunks to the link, so that a slower link only makes the
+// transfer slower. It repeats its requests when no chunk arrives for a moment. The sender must
+// ignore those whose chunks are still in flight, and say so; see [Receiver.KeepWaiting].
+//
 // When the receiver has all chunks, its node gets the Welcome as if it had just arrived. To the
 // nodes this is a network that may lose, duplicate and delay a Welcome, but never changes one;
 // spec/Transfer.tla shows it.

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"hash/crc32"
 	"io"
 	"slices"
@@ -10,9 +11,12 @@ import (
 )
 
 const (
-	PieceSize = 1_000_000 // bytes of each chunk but the last; frames below 1 MiB reuse their buffers
+	PieceSize = 1_000_000 // bytes of the largest chunk; frames below 1 MiB reuse their buffers
 	Ahead     = 8         // chunk requests that a receiver has in flight
-	MaxSize   = 16 << 30  // bytes of the largest snapshot
+
+	// MaxSize is the size in bytes of the largest snapshot that release 6 and older accept. A
+	// Receiver has no such limit.
+	MaxSize = 16 << 30
 )
 
 // Name identifies a snapshot. A cluster has one state per slot; the checksum is for state machines
@@ -28,6 +32,10 @@ type Offer struct {
 	Welcome paxos.Welcome // its State.Machine is empty
 	Size    uint64        // Size is the snapshot's length in bytes.
 	Sum     uint32        // its CRC-32C
+
+	// Flexible says that the sender serves chunks of any length, and sends none again while it is
+	// in flight. Other senders respond to every request, with PieceSize bytes.
+	Flexible bool
 }
 
 // Name returns the name of the snapshot.
@@ -37,6 +45,7 @@ func (o *Offer) Name() Name { return Name{o.Welcome.Slot, o.Size, o.Sum} }
 type Want struct {
 	Name
 	Offset uint64
+	Length uint32 // only for a Flexible offer; 0 stands for PieceSize
 }
 
 // Piece is the response to a Want.
@@ -91,7 +100,9 @@ func (s *State) AppendPiece(b []byte, w Want) []byte {
 }
 
 // Answer returns the size of the requested chunk.
-func (w Want) Answer() uint64 { return min(PieceSize, w.Size-w.Offset) }
+func (w Want) Answer() uint64 {
+	return min(cmp.Or(uint64(w.Length), PieceSize), PieceSize, w.Size-w.Offset)
+}
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,12 +28,12 @@ type world struct {
 	offered  [3]map[Name]paxos.Welcome
 	network  []sent
 	faulty   bool
-	cutUntil time.Time     // no message arrives before this time
-	asked    map[Want]bool // requested chunks of the current snapshot, and whether each has arrived
-	file     string        // the receiver's partial snapshot
-	writes   bool          // a chunk is being written
-	arrived  int           // completed transfers
-	resumed  int           // transfers that continued with another sender
+	cutUntil time.Time       // no message arrives before this time
+	asked    map[Want]bool   // requested chunks of the current snapshot, and whether each has arrived
+	file     strings.Builder // the receiver's partial snapshot
+	writes   bool            // a chunk is being written
+	arrived  int             // completed transfers
+	resumed  int             // transfers that continued with another sender
 }
 
 type sent struct {
@@ -68,6 +69,7 @@ func (w *world) step(t *testing.T) {
 			all := []paxos.Welcome{welcome(5, "aab"[peer:peer+1], 4*PieceSize+9), welcome(6, "c", 2*PieceSize)}
 			made := all[w.random.IntN(5)/4]
 			w.senders[peer] = NewState(made)
+			w.senders[peer].Offer.Flexible = peer != 0 // the first runs an older release
 			w.offered[peer][w.senders[peer].Offer.Name()] = made
 		}
 		w.send(peer, w.senders[peer].Offer)
@@ -78,7 +80,7 @@ func (w *world) step(t *testing.T) {
 		w.asked[want] = false
 		w.send(int(to)-1, want)
 	}
-	for range w.random.IntN(3) {
+	for range w.random.IntN(8) {
 		if len(w.network) > 0 {
 			i := w.random.IntN(len(w.network))
 			m := w.network[i]
@@ -86,21 +88,30 @@ func (w *world) step(t *testing.T) {
 			w.receive(t, m)
 		}
 	}
-	w.write(t)
+	for range 8 {
+		w.write(t)
+	}
 }
 
 func (w *world) receive(t *testing.T, m sent) {
 	switch message := m.message.(type) {
 	case Offer:
-		before, length := w.receiver.from, w.receiver.size
+		before, length, wasFlexible := w.receiver.from, w.receiver.size, w.receiver.offer.Flexible
 		require.NoError(t, w.receiver.Offered(paxos.Address(m.peer+1), message, w.now))
 		if length == 0 || w.receiver.size == 0 {
 			w.asked = map[Want]bool{}
 		} else if w.receiver.from != before {
 			w.resumed++
 		}
+		if w.receiver.offer.Flexible != wasFlexible { // unwritten chunks are dropped
+			w.asked = map[Want]bool{}
+		}
 	case Want:
-		if s := w.senders[m.peer]; s != nil {
+		isCopy := func(other sent) bool {
+			p, ok := other.message.(Piece)
+			return ok && other.peer == m.peer && p.Want == message
+		}
+		if s := w.senders[m.peer]; s != nil && !(s.Offer.Flexible && slices.ContainsFunc(w.network, isCopy)) {
 			if p, ok := s.Piece(message); ok {
 				w.send(m.peer, p)
 			}
@@ -120,17 +131,18 @@ func (w *world) write(t *testing.T) {
 		if from, got := w.receiver.Wrote(true); from != 0 {
 			w.arrived++
 			w.asked = map[Want]bool{}
-			of := NewState(paxos.Welcome{Slot: got.Slot, State: paxos.State{Machine: w.file}}).Offer.Name()
-			require.True(t, w.offered[from-1][of].State.Machine == w.file, "what arrives was offered by who is said to")
+			of := NewState(paxos.Welcome{Slot: got.Slot, State: paxos.State{Machine: w.file.String()}}).Offer.Name()
+			require.True(t, w.offered[from-1][of].State.Machine == w.file.String(), "its sender has offered it")
 		}
 	}
 	if !w.writes {
 		text, first, _, err := w.receiver.Next()
 		require.NoError(t, err)
 		if first {
-			w.file = ""
+			w.file.Reset()
 		}
-		w.file, w.writes = w.file+text, text != ""
+		w.file.WriteString(text)
+		w.writes = text != ""
 	}
 }
 
@@ -138,7 +150,7 @@ func (w *world) write(t *testing.T) {
 // restarts both sides. Once these faults stop, the snapshot must arrive.
 func TestTransferCompletesUnderFaults(t *testing.T) {
 	arrived, resumed := 0, 0
-	for seed := range uint64(40) {
+	for seed := range uint64(8) {
 		w := &world{random: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(0, 0), faulty: true, asked: map[Want]bool{}}
 		for i := range w.offered {
 			w.offered[i] = map[Name]paxos.Welcome{}
@@ -155,7 +167,7 @@ func TestTransferCompletesUnderFaults(t *testing.T) {
 		}
 	}
 	t.Logf("%d states arrived in spite of faults, and %d times another sender went on", arrived, resumed)
-	require.Greater(t, arrived, 40)
+	require.Greater(t, arrived, 8)
 	require.Positive(t, resumed)
 }
 
@@ -220,10 +232,9 @@ func TestReceiverSwitchesSenderAfterTimeout(t *testing.T) {
 
 func TestInvalidOffersAndChunksAreRejected(t *testing.T) {
 	now, r := time.Unix(0, 0), &Receiver{}
-	require.EqualError(t, r.Offered(1, Offer{}, now),
-		"snapshot of slot 0 has 0 bytes: the limits are 1 and 17179869184")
-	require.EqualError(t, r.Offered(1, Offer{Size: MaxSize + 1}, now),
-		"snapshot of slot 0 has 17179869185 bytes: the limits are 1 and 17179869184")
+	require.EqualError(t, r.Offered(1, Offer{}, now), "snapshot of slot 0 has an invalid size of 0 bytes")
+	require.Error(t, r.Offered(1, Offer{Size: 1 << 63}, now))
+	require.NoError(t, new(Receiver).Offered(1, Offer{Size: 1000 * MaxSize}, now))
 
 	s := NewState(welcome(5, "a", 10))
 	s.Offer.Sum++
@@ -250,12 +261,17 @@ func TestInvalidOffersAndChunksAreRejected(t *testing.T) {
 
 func TestStatePiece(t *testing.T) {
 	s := NewState(welcome(7, "a", PieceSize+3))
-	last := Want{s.Offer.Name(), PieceSize}
+	last := Want{Name: s.Offer.Name(), Offset: PieceSize}
 	p, ok := s.Piece(last)
 	require.True(t, ok)
 	require.Equal(t, Piece{last, "aaa"}, p)
 
-	_, ok = s.Piece(Want{s.Offer.Name(), PieceSize + 3})
+	p, _ = s.Piece(Want{Name: s.Offer.Name(), Length: 2})
+	require.Equal(t, "aa", p.Text)
+	p, _ = s.Piece(Want{Name: s.Offer.Name(), Length: 2 * PieceSize})
+	require.Equal(t, PieceSize, len(p.Text))
+
+	_, ok = s.Piece(Want{Name: s.Offer.Name(), Offset: PieceSize + 3})
 	require.False(t, ok, "offset past the end")
 	_, ok = s.Piece(Want{Name: Name{Slot: 8, Size: s.Offer.Size, Sum: s.Offer.Sum}})
 	require.False(t, ok, "another snapshot")

@@ -19,6 +19,7 @@ import (
 type BulkMonitor struct {
 	env    *base.Env
 	outbox Outbox
+	peers  Peers
 	links  Links
 
 	leader   paxos.NodeID
@@ -26,14 +27,15 @@ type BulkMonitor struct {
 	received uint64     // bytes received from the leader at the last check
 	excused  int        // bytes for which the timeout has been suspended in this slot
 
-	activeAt [paxos.MaxAddress + 1]time.Time // when each peer last acted as a leader or candidate
+	activeAt  [paxos.MaxAddress + 1]time.Time // when each peer last acted as a leader or candidate
+	stalledAt [paxos.MaxAddress + 1]time.Time // when each peer last reported a stall
 }
 
-// Outbox knows which large messages this node has sent.
-type Outbox interface {
-	HasInFlight(to paxos.NodeID) bool
-	ForgetInFlight(to paxos.NodeID)
-}
+// Outbox has sent this node's large messages.
+type Outbox interface{ SuspectLoss(to paxos.NodeID) }
+
+// Peers knows which of them are still on their way.
+type Peers interface{ IsSendingTo(peer paxos.NodeID) bool }
 
 // Links is member.Links.
 type Links interface {
@@ -42,8 +44,8 @@ type Links interface {
 }
 
 // NewBulkMonitor returns a BulkMonitor. If links is nil, it never suspends the timeout.
-func NewBulkMonitor(env *base.Env, outbox Outbox, links Links) *BulkMonitor {
-	return &BulkMonitor{env: env, outbox: outbox, links: links}
+func NewBulkMonitor(env *base.Env, outbox Outbox, peers Peers, links Links) *BulkMonitor {
+	return &BulkMonitor{env: env, outbox: outbox, peers: peers, links: links}
 }
 
 const (
@@ -57,10 +59,11 @@ func (b *BulkMonitor) ObserveMessage(from paxos.NodeID, message paxos.Message) {
 	case paxos.Active, paxos.Prepare:
 		b.activeAt[from] = b.env.Now
 	case paxos.Stalled:
-		// A follower does not stall while bytes arrive, so what seems to be in flight was lost: the
-		// follower has restarted, or had not joined yet.
+		// A follower does not stall while bytes arrive, so what seems to be in flight is probably lost
+		// or stuck: the follower has restarted, or the bulk connection has failed.
 		if b.links != nil && b.leader == b.env.Self {
-			b.outbox.ForgetInFlight(from)
+			b.stalledAt[from] = b.env.Now
+			b.outbox.SuspectLoss(from)
 		}
 	}
 }
@@ -99,7 +102,8 @@ func (b *BulkMonitor) isSending() bool {
 	for a := range int(paxos.MaxAddress) + 1 {
 		to := paxos.NodeID(a)
 		involvesLeader := to == b.leader || b.leader == b.env.Self
-		if involvesLeader && b.outbox.HasInFlight(to) && b.links.Connected(to) {
+		isStalled := b.env.Since(b.stalledAt[to]) <= b.env.Scaled(2*paxos.FollowInterval)
+		if involvesLeader && !isStalled && b.peers.IsSendingTo(to) && b.links.Connected(to) {
 			return true
 		}
 	}

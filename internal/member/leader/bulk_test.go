@@ -29,16 +29,24 @@ func (b *bulkTest) Connected(paxos.NodeID) bool  { return !b.down }
 func (b *bulkTest) Received(paxos.NodeID) uint64 { return b.receivedBytes }
 func (b *bulkTest) suspended() bool              { return b.InTransit(&b.replica) }
 
-// pong responds for N2 to a bulk ping.
-func (b *bulkTest) pong(number uint64) { b.peers.HandleLatency(2, peermsg.PongLatency{Number: number}) }
+// send sends a large message.
+func (b *bulkTest) send(to paxos.NodeID) {
+	b.outbox.SendMessage(to, membertest.AcceptOfSize(1, membertest.MaxCommand), nil)
+	b.outbox.Flush()
+}
+
+// pong responds for N2 to a ping that is sent now. kind is 0 or peermsg.UrgentPing.
+func (b *bulkTest) pong(kind uint64) {
+	b.peers.HandleLatency(2, peermsg.PongLatency{Number: kind | b.peers.PingNumber()})
+}
 
 func newBulkTest(t *testing.T, leader paxos.NodeID) *bulkTest {
 	env := membertest.Env()
 	b := &bulkTest{replica: paxos.Replica{Leader: leader}, receivedBytes: 1 << 20}
 	b.outbox = outbox.New(env, outbox.Config{Network: &b.network, MaxFrame: math.MaxInt,
-		Suppressed: func(to paxos.NodeID) { b.peers.PingBulk(to) }})
+		Suppressed: func(to paxos.NodeID) { b.peers.PingInFlight(to) }})
 	b.peers = peers.NewMonitor(env, b.outbox, 1000)
-	b.BulkMonitor = NewBulkMonitor(env, b.outbox, b)
+	b.BulkMonitor = NewBulkMonitor(env, b.outbox, b.peers, b)
 	require.False(t, b.suspended())
 	return b
 }
@@ -61,35 +69,32 @@ func TestArrivingBytesSuspendTheTimeoutUpToALimit(t *testing.T) {
 func TestSendingSuspendsTheTimeoutOnlyForALiveLeader(t *testing.T) {
 	b := newBulkTest(t, 2)
 	b.ObserveMessage(2, paxos.Active{})
-	b.outbox.SendMessage(3, membertest.AcceptOfSize(1, membertest.MaxCommand), nil)
+	b.send(3)
 	require.False(t, b.suspended(), "that is not the leader")
-	b.outbox.SendMessage(2, membertest.AcceptOfSize(1, membertest.MaxCommand), nil)
+	b.send(2)
 	require.True(t, b.suspended())
 	b.down = true
 	require.False(t, b.suspended())
 	b.down, b.env.Now = false, b.env.Now.Add(3*paxos.LeaderTimeout)
+	b.pong(peermsg.UrgentPing)
 	require.False(t, b.suspended())
 	b.ObserveMessage(2, paxos.Prepare{})
 	require.True(t, b.suspended())
 }
 
-func TestLargeMessageIsRepeatedOnceItIsKnownToBeLost(t *testing.T) {
-	for name, reveal := range map[string]func(b *bulkTest, seq uint64){
-		"pong":    (*bulkTest).pong,
-		"Stalled": func(b *bulkTest, _ uint64) { b.ObserveMessage(2, paxos.Stalled{}) },
+func TestSendingSuspendsTheTimeoutUntilTheMessageIsKnownNotToMove(t *testing.T) {
+	for name, end := range map[string]func(b *bulkTest){
+		"the link has drained": func(b *bulkTest) { b.pong(0) },
+		"the peer is stalled":  func(b *bulkTest) { b.ObserveMessage(2, paxos.Stalled{}) },
+		"the peer is silent":   func(b *bulkTest) { b.env.Now = b.env.Now.Add(3 * paxos.LeaderTimeout) },
 	} {
 		b := newBulkTest(t, 1)
-		send := func() []peermsg.Part {
-			b.env.Now = b.env.Now.Add(time.Millisecond)
-			b.outbox.SendMessage(2, membertest.AcceptOfSize(1, membertest.MaxCommand), nil)
-			return b.network.Drain(t, b.outbox)
-		}
-		require.IsType(t, paxos.Accept{}, send()[0].Paxos)
+		b.send(2)
 		require.True(t, b.suspended())
-		seq := send()[0].Message.(peermsg.Ping).Number
-		b.pong(seq - 1)
-		require.Empty(t, send(), "neither a copy nor another ping")
-		reveal(b, seq)
-		require.IsType(t, paxos.Accept{}, send()[0].Paxos, name)
+		b.env.Now = b.env.Now.Add(time.Minute)
+		b.pong(peermsg.UrgentPing)
+		require.True(t, b.suspended(), "a link may be arbitrarily slow")
+		end(b)
+		require.False(t, b.suspended(), name)
 	}
 }

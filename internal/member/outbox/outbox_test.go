@@ -3,7 +3,6 @@ package outbox
 import (
 	"math"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -31,7 +30,8 @@ func TestHeartbeatDoesNotWaitBehindLargeMessages(t *testing.T) {
 		return slots
 	}
 	for range 2 { // the second round reuses the buffers
-		*network, o.env.Now = membertest.Network{}, o.env.Now.Add(time.Hour)
+		*network = membertest.Network{}
+		o.ForgetInFlight(2)
 		for _, m := range []paxos.Message{membertest.AcceptOfSize(1, 2*base.LargeMessage), paxos.Active{},
 			membertest.AcceptOfSize(2, base.LargeMessage), membertest.AcceptOfSize(3, 10)} {
 			o.SendMessage(2, m, nil)
@@ -39,47 +39,6 @@ func TestHeartbeatDoesNotWaitBehindLargeMessages(t *testing.T) {
 		o.Flush()
 		require.Equal(t, []paxos.Slot{1, 2}, slots(network.Bulk))
 		require.Equal(t, []paxos.Slot{0, 3}, slots(network.Urgent))
-	}
-}
-
-func TestLargeMessageIsNotRepeatedWhileInFlight(t *testing.T) {
-	o, network := newTestOutbox()
-	send := func() int {
-		o.SendMessage(2, membertest.AcceptOfSize(1, base.LargeMessage), nil)
-		return len(network.Drain(t, o))
-	}
-	require.Equal(t, 1, send())
-	require.Zero(t, send())
-	o.env.Now = o.env.Now.Add(o.transitTime(2 * base.LargeMessage))
-	require.Equal(t, 1, send())
-	o.ForgetInFlight(2)
-	require.Equal(t, 1, send())
-}
-
-type disconnectedNetwork struct{ membertest.Network }
-
-func (*disconnectedNetwork) Send(paxos.NodeID, []byte, bool) bool { return false }
-
-func TestDroppedFrameIsNotInFlight(t *testing.T) {
-	o := New(membertest.Env(), Config{Network: &disconnectedNetwork{}, MaxFrame: math.MaxInt})
-	o.SendMessage(2, membertest.AcceptOfSize(1, base.LargeMessage), nil)
-	require.True(t, o.HasInFlight(2))
-	o.Flush()
-	require.False(t, o.HasInFlight(2))
-}
-
-func TestOldestMessagesAreAssumedToHaveArrived(t *testing.T) {
-	for size, limit := range map[int]paxos.Slot{2 * dedupMessage: maxInFlightMessages, membertest.MaxCommand: 3} {
-		o, network := newTestOutbox()
-		for slot := range limit + 1 {
-			o.SendMessage(2, membertest.AcceptOfSize(1+slot, size), nil)
-		}
-		require.Len(t, network.Drain(t, o), int(limit+1))
-		o.env.Now = o.env.Now.Add(o.transitTime(size * 3 / 2)) // The second waits behind the first.
-		for slot, want := range []int{0, 1} {
-			o.SendMessage(2, membertest.AcceptOfSize(paxos.Slot(2-slot), size), nil)
-			require.Len(t, network.Drain(t, o), want)
-		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package oversized
 
 import (
+	"fmt"
 	"time"
 
 	"multipaxos/impl/paxos"
@@ -30,10 +31,17 @@ type Carrier struct {
 	chunkAt  time.Time // when the last chunk was sent or received
 }
 
+// maxFrame bounds a frame, which is assembled in memory.
+const maxFrame uint64 = 16 << 30
+
 // Outbox sends the messages of a transfer.
 type Outbox interface {
 	SendUrgent(to paxos.NodeID, m peermsg.Message)
 	SendBulkNow(to paxos.NodeID, frame []byte)
+	SendChunk(to paxos.NodeID, w transfer.Want, frame []byte)
+	InterceptChunkRequest(from paxos.NodeID, w transfer.Want) bool
+	IsSendingFrameChunks(to paxos.NodeID) bool
+	SupportsCurrentVersion(peer paxos.NodeID) bool
 }
 
 // New returns a Carrier without frames.
@@ -55,11 +63,12 @@ type outgoingFrame struct {
 // Send offers a frame, unless the peer is still busy with another.
 func (o *Carrier) Send(to paxos.NodeID, frame []byte) {
 	// If each retransmission replaced the frame, a transfer that takes longer would never finish.
-	if f := o.outgoing[to]; f != nil && !f.fetched && o.isSendingTo(to) {
+	if f := o.outgoing[to]; f != nil && !f.fetched && o.isSendingTo(to) || o.hasChunksInFlight(to) {
 		return
 	}
 	o.env.Log.Warn("sending an oversized frame in chunks", "to", to.String(), "bytes", len(frame))
 	state := transfer.NewState(paxos.Welcome{State: paxos.State{Machine: string(frame)}})
+	state.Offer.Flexible = o.outbox.SupportsCurrentVersion(to)
 	o.outgoing[to] = &outgoingFrame{state: state, activeAt: o.env.Now}
 	o.offer(to)
 }
@@ -72,6 +81,13 @@ func (o *Carrier) offer(to paxos.NodeID) {
 	o.outbox.SendBulkNow(to, peermsg.FrameOffer{Offer: f.state.Offer}.Append(header))
 }
 
+// hasChunksInFlight reports whether the last chunks of a peer's frame may still be on the link.
+func (o *Carrier) hasChunksInFlight(peer paxos.NodeID) bool {
+	// A peer that waits for chunks keeps asking for them.
+	f := o.outgoing[peer]
+	return f != nil && o.env.Since(f.activeAt) < transfer.Patience && o.outbox.IsSendingFrameChunks(peer)
+}
+
 // isSendingTo reports whether a frame may be on its way to a peer.
 func (o *Carrier) isSendingTo(peer paxos.NodeID) bool {
 	f := o.outgoing[peer]
@@ -79,7 +95,7 @@ func (o *Carrier) isSendingTo(peer paxos.NodeID) bool {
 	case f == nil:
 		return false
 	case f.fetched:
-		return o.env.Since(f.activeAt) < o.env.Scaled(paxos.LeaderTimeout)
+		return o.env.Since(f.activeAt) < o.env.Scaled(paxos.LeaderTimeout) || o.hasChunksInFlight(peer)
 	}
 	return o.env.Since(f.activeAt) < transfer.Patience
 }
@@ -107,21 +123,39 @@ func (o *Carrier) InTransit() bool {
 
 // HandleChunkRequest sends a chunk of the frame that was offered to a peer.
 func (o *Carrier) HandleChunkRequest(from paxos.NodeID, w transfer.Want) {
-	if f := o.outgoing[from]; f != nil && f.state.Has(w) {
-		f.activeAt, o.chunkAt = o.env.Now, o.env.Now
-		f.fetched = f.fetched || w.Offset+w.Answer() == w.Size
-		if f.fetched {
-			o.chunkAt = time.Time{}
-		}
-		// The frame was flushed only after the fsync that it depends on, so its chunks need not
-		// wait.
-		o.outbox.SendBulkNow(from, peermsg.ChunkFrame(nil, f.state, w))
+	f := o.outgoing[from]
+	if f == nil || !f.state.Has(w) {
+		return
+	}
+	f.activeAt = o.env.Now
+	if o.outbox.InterceptChunkRequest(from, w) {
+		return
+	}
+
+	o.chunkAt = o.env.Now
+	f.fetched = f.fetched || w.Offset+w.Answer() == w.Size
+	if f.fetched {
+		o.chunkAt = time.Time{}
+	}
+	// The frame was flushed only after the fsync that it depends on, so its chunks need not wait.
+	o.outbox.SendChunk(from, w, peermsg.ChunkFrame(nil, f.state, w))
+}
+
+// HandleChunkInFlight keeps a transfer from being given up while the link is slow.
+func (o *Carrier) HandleChunkInFlight(from paxos.NodeID) {
+	if f := o.incoming[from]; f != nil {
+		f.KeepWaiting(o.env.Now)
 	}
 }
 
 // HandleOffer starts to fetch a frame. A peer holds only one for this member, so it has dropped any
 // other.
 func (o *Carrier) HandleOffer(from paxos.NodeID, offer transfer.Offer) {
+	if offer.Size > maxFrame {
+		o.env.Log.Warn("frame rejected", "from", from.String(), "reason",
+			fmt.Errorf("frame of %d bytes exceeds the limit of %d", offer.Size, maxFrame))
+		return
+	}
 	if f := o.incoming[from]; f == nil || f.name != offer.Name() {
 		o.incoming[from] = &incomingFrame{name: offer.Name()}
 	}

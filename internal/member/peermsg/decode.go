@@ -102,7 +102,10 @@ func (d *decoder) readMessage(r *wire.Reader) (Message, error) {
 		if !ok {
 			return nil, fmt.Errorf("snapshot offer contains %v instead of a Welcome", message)
 		}
-		return SnapshotOffer{transfer.Offer{Welcome: w, Size: r.Number(), Sum: uint32(r.Number())}}.resolve(), nil
+		size := r.Number()
+		sum, flags := readSum(r)
+		offer := transfer.Offer{Welcome: w, Size: size, Sum: sum, Flexible: flags&flexibleBit != 0}
+		return SnapshotOffer{offer}.resolve(), nil
 	case tagChunkRequest:
 		return ChunkRequest{readChunkID(r)}.resolve(), nil
 	case tagChunk:
@@ -125,8 +128,10 @@ func readBallot(r *wire.Reader) paxos.Ballot {
 }
 
 func readChunkID(r *wire.Reader) transfer.Want {
-	name := transfer.Name{Slot: paxos.Slot(r.Number()), Size: r.Number(), Sum: uint32(r.Number())}
-	return transfer.Want{Name: name, Offset: r.Number()}
+	name := transfer.Name{Slot: paxos.Slot(r.Number()), Size: r.Number()}
+	var length uint32
+	name.Sum, length = readSum(r)
+	return transfer.Want{Name: name, Offset: r.Number(), Length: length}
 }
 
 func readCondition(r *wire.Reader) Condition {
@@ -136,6 +141,12 @@ func readCondition(r *wire.Reader) Condition {
 	c.Quarantined = bits&quarantinedBit != 0
 	c.Recoverable = paxos.Slot(r.Number())
 	return c
+}
+
+func decodeSlot(body string) (paxos.Slot, error) {
+	r := wire.NewReader([]byte(body))
+	slot := paxos.Slot(r.Number())
+	return slot, r.Err()
 }
 
 func decodePongHeld(body string) (PongHeld, error) {
@@ -166,6 +177,9 @@ func decodeGreeting(body string) (*Greeting, error) {
 	}
 	if r.Len() > 0 {
 		g.Priority = int(r.Number())
+	}
+	if r.Len() > 0 {
+		g.Version = int(r.Number())
 	}
 	return g, r.Err()
 }

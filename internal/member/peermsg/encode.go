@@ -37,6 +37,9 @@ const (
 	quarantinedBit
 )
 
+// flexibleBit is a flag of an encoded offer.
+const flexibleBit = 1
+
 func (m Command) Append(frame []byte) []byte {
 	frame = wire.AppendNumber(append(frame, tagCommand), m.ID)
 	frame = wire.AppendNumber(wire.AppendNumber(frame, m.Command.Session), m.Command.Seq)
@@ -57,9 +60,14 @@ func (m LeadRequest) Append(frame []byte) []byte {
 	return append(frame, tagLeadRequest, byte(m.Target))
 }
 
+func (m SnapshotPreparing) Append(frame []byte) []byte {
+	return appendExtension(frame, extensionSnapshotPreparing, wire.AppendNumber(nil, uint64(m.Slot)))
+}
+
 func (m SnapshotOffer) Append(frame []byte) []byte {
 	frame = wire.AppendMessage(append(frame, tagSnapshotOffer), m.Offer.Welcome)
-	return wire.AppendNumber(wire.AppendNumber(frame, m.Offer.Size), uint64(m.Offer.Sum))
+	flags := uint32(bitsIf(m.Offer.Flexible, flexibleBit))
+	return appendSum(wire.AppendNumber(frame, m.Offer.Size), m.Offer.Sum, flags)
 }
 
 func (m ChunkRequest) Append(frame []byte) []byte {
@@ -79,7 +87,11 @@ func ChunkFrame(buffer []byte, s *transfer.State, w transfer.Want) []byte {
 
 func appendChunkID(frame []byte, w transfer.Want) []byte {
 	frame = wire.AppendNumber(wire.AppendNumber(frame, uint64(w.Slot)), w.Size)
-	return wire.AppendNumber(wire.AppendNumber(frame, uint64(w.Sum)), w.Offset)
+	return wire.AppendNumber(appendSum(frame, w.Sum, w.Length), w.Offset)
+}
+
+func (m ChunkInFlight) Append(frame []byte) []byte {
+	return appendExtension(frame, extensionChunkInFlight, wire.AppendNumber(nil, uint64(m.Slot)))
 }
 
 func (m Ping) Append(frame []byte) []byte {
@@ -119,8 +131,11 @@ func (g Greeting) Append(frame []byte) []byte {
 		body = wire.AppendText(append(body, byte(h.Node), bitsIf(h.Current, 1)), h.Address)
 	}
 	body = wire.AppendNumber(body, uint64(g.LeaderTimeout))
-	if g.Priority != 0 {
+	if g.Priority != 0 || g.Version != 0 {
 		body = wire.AppendNumber(body, uint64(g.Priority))
+	}
+	if g.Version != 0 {
+		body = wire.AppendNumber(body, uint64(g.Version))
 	}
 	return appendExtension(frame, extensionGreeting, body)
 }

@@ -14,9 +14,9 @@ import (
 // release 5, a new message is encoded as an old one with a value that no node had used, and that an
 // older node ignores:
 //
-//	Stamp, Greeting, PongHeld                  a Response to request 0; see appendExtension
 //	LogRequest                                 a ChunkRequest for a snapshot of size 0
 //	FrameOffer, FrameChunkRequest, FrameChunk  the same messages for the snapshot of slot 0
+//	all others                                 a Response to request 0; see appendExtension
 //
 // Older releases also send only some parts of the response to a ping, so each is optional. Release
 // 2 rejects pings, release 3 reports only its latency, and releases 4 and 5 respond to an urgent
@@ -30,9 +30,11 @@ const OldestVersion = wire.Messages
 const (
 	extensionID = 0
 
-	extensionStamp    batch.Status = 0
-	extensionGreeting batch.Status = 1
-	extensionPongHeld batch.Status = 2
+	extensionStamp             batch.Status = 0
+	extensionGreeting          batch.Status = 1
+	extensionPongHeld          batch.Status = 2
+	extensionChunkInFlight     batch.Status = 3
+	extensionSnapshotPreparing batch.Status = 4
 )
 
 func appendExtension(frame []byte, kind batch.Status, body []byte) []byte {
@@ -48,8 +50,25 @@ func (d *decoder) decodeExtension(kind batch.Status, body string) (m Message, er
 		m, err = decodeGreeting(body)
 	case extensionPongHeld:
 		m, err = decodePongHeld(body)
+	case extensionChunkInFlight:
+		slot, err := decodeSlot(body)
+		return ChunkInFlight{slot}, err
+	case extensionSnapshotPreparing:
+		slot, err := decodeSlot(body)
+		return SnapshotPreparing{slot}, err
 	}
 	return m, err
+}
+
+// appendSum appends a checksum, with a field that release 7 has added in the upper half of the
+// number. Older releases drop that half.
+func appendSum(frame []byte, sum, added uint32) []byte {
+	return wire.AppendNumber(frame, uint64(added)<<32|uint64(sum))
+}
+
+func readSum(r *wire.Reader) (sum, added uint32) {
+	n := r.Number()
+	return uint32(n), uint32(n >> 32)
 }
 
 func (m LogRequest) Append(frame []byte) []byte {

@@ -47,7 +47,11 @@ type (
 
 // Snapshots that are too large for a paxos.Welcome. See package transfer.
 type (
-	// A SnapshotOffer replaces such a Welcome. The receiver then requests the snapshot in chunks.
+	// SnapshotPreparing says that a store is being exported for the receiver, who should wait for
+	// the offer. That will be of Slot or a later one.
+	SnapshotPreparing struct{ Slot paxos.Slot }
+
+	// A SnapshotOffer replaces a large Welcome. The receiver then requests the snapshot in chunks.
 	SnapshotOffer struct{ Offer transfer.Offer }
 
 	// A ChunkRequest asks for a chunk of the snapshot that was offered.
@@ -55,6 +59,10 @@ type (
 
 	// A Chunk is the response to a ChunkRequest.
 	Chunk struct{ Piece transfer.Piece }
+
+	// ChunkInFlight is the response to a repeated request for a chunk that may still be on the link.
+	// Slot is that of the snapshot, or 0 for an oversized frame.
+	ChunkInFlight struct{ Slot paxos.Slot }
 
 	// A LogRequest asks the receiver to keep its log from a slot on, because the sender is
 	// installing a snapshot and will need the decisions after it. Slot 0 withdraws the request.
@@ -146,6 +154,7 @@ type Greeting struct {
 	Flags         Flags
 	LeaderTimeout time.Duration // the sender's option; see MayBeRelease5
 	Priority      int           // the sender's claim to lead; 0 from release 6 and older
+	Version       int           // the sender's newest frame version; 0 from release 6 and older
 	Address       string        // empty if the network has no addresses
 	Others        []AddressHint
 }
@@ -202,9 +211,11 @@ func (Command) Kind() Kind           { return "Command" }
 func (Response) Kind() Kind          { return "Response" }
 func (VoteDecided) Kind() Kind       { return "VoteDecided" }
 func (LeadRequest) Kind() Kind       { return "LeadRequest" }
+func (SnapshotPreparing) Kind() Kind { return "SnapshotPreparing" }
 func (SnapshotOffer) Kind() Kind     { return "SnapshotOffer" }
 func (ChunkRequest) Kind() Kind      { return "ChunkRequest" }
 func (Chunk) Kind() Kind             { return "Chunk" }
+func (ChunkInFlight) Kind() Kind     { return "ChunkInFlight" }
 func (LogRequest) Kind() Kind        { return "LogRequest" }
 func (FrameOffer) Kind() Kind        { return "FrameOffer" }
 func (FrameChunkRequest) Kind() Kind { return "FrameChunkRequest" }

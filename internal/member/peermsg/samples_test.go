@@ -39,6 +39,11 @@ var samples = []sample{
 	{ChunkRequest{snapshotWant}, "83050c9adaf9fd0800"},
 	{ChunkRequest{transfer.Want{Name: snapshotWant.Name, Offset: 2}}, "83050c9adaf9fd0802"},
 	{Chunk{transfer.Piece{Want: snapshotWant, Text: "a large text"}}, "84050c9adaf9fd08000c61206c617267652074657874"},
+	{SnapshotOffer{transfer.Offer{Welcome: paxos.Welcome{Slot: 5}, Size: 12, Sum: snapshotWant.Sum, Flexible: true}},
+		"820f00000005000c9adaf9fd18"},
+	{ChunkRequest{transfer.Want{Name: snapshotWant.Name, Offset: 2, Length: 3}}, "83050c9adaf9fd3802"},
+	{SnapshotPreparing{5}, "8100040105"},
+	{ChunkInFlight{5}, "8100030105"},
 	{LogRequest{5}, "8305000000"},
 	{LogRequest{0}, "8300000000"},
 
@@ -64,6 +69,7 @@ var samples = []sample{
 	{&Greeting{Flags: Joining}, "8100010740000000000000"},
 	{&Greeting{LeaderTimeout: 5, Priority: 9}, "810001080000000000000509"},
 	{&Greeting{LeaderTimeout: 5, Priority: -1}, "8100011100000000000005ffffffffffffffffff01"},
+	{&Greeting{LeaderTimeout: 5, Version: 4}, "81000109000000000000050004"},
 
 	{Stamp{StampEmpty, 7, 0}, "810000110107000000000000000000000000000000"},
 	{Stamp{StampWithID, 7, 8}, "810000110207000000000000000800000000000000"},

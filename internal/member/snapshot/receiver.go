@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"io"
 	"time"
 
@@ -24,9 +25,15 @@ type Receiver struct {
 	ping    func(paxos.NodeID) bool
 	install func(paxos.NodeID, paxos.Welcome) bool
 	chunkIO base.TaskRunner
+	copies  uint64 // how often the snapshot must fit on the disk
 
 	startedAt         time.Time // when the first chunk was written, or else offered
 	heardAt, pingedAt time.Time // when the sender last sent anything, and was last pinged
+	loggedAt          time.Time // when the transfer was last reported
+	link              linkWatch
+
+	announced   paxos.Slot // of the snapshot that a peer is preparing for this node
+	announcedAt time.Time
 
 	incoming transfer.Receiver
 	// file is the incomplete snapshot, or nil. While a chunk is being written, only that task uses
@@ -39,6 +46,8 @@ type ReceiverConfig struct {
 	WAL    *disk.Log
 	Outbox Outbox
 
+	// HasStore says that a restore writes a second copy of the snapshot.
+	HasStore bool
 	// ChunkIO writes the chunks.
 	ChunkIO base.TaskRunner
 	// Ping asks a peer for a sign of life, and reports whether the peer supports that.
@@ -49,24 +58,58 @@ type ReceiverConfig struct {
 
 // NewReceiver returns an idle Receiver.
 func NewReceiver(env *base.Env, c ReceiverConfig) *Receiver {
-	return &Receiver{env: env, wal: c.WAL, outbox: c.Outbox, chunkIO: c.ChunkIO, ping: c.Ping, install: c.Install}
+	r := &Receiver{env: env, wal: c.WAL, outbox: c.Outbox, chunkIO: c.ChunkIO, ping: c.Ping, install: c.Install}
+	r.copies = 1
+	if c.HasStore {
+		r.copies = 2
+	}
+	return r
 }
 
 // IsFetching reports whether a transfer is in progress.
 func (r *Receiver) IsFetching() bool { return !r.incoming.Idle() }
 
-// Slot returns the slot of the snapshot that is being fetched, or 0.
-func (r *Receiver) Slot() paxos.Slot { return r.incoming.Slot() }
+// Slot returns the slot of the snapshot that is being fetched or prepared, or 0.
+func (r *Receiver) Slot() paxos.Slot { return cmp.Or(r.incoming.Slot(), r.announcedSlot()) }
+
+// HandlePreparing takes a peer's word that it is going to offer a snapshot.
+func (r *Receiver) HandlePreparing(slot paxos.Slot) { r.announced, r.announcedAt = slot, r.env.Now }
+
+// announcedSlot returns the slot of a recent announcement, or 0.
+func (r *Receiver) announcedSlot() paxos.Slot {
+	if r.env.Since(r.announcedAt) > r.env.Scaled(base.ContactTimeout) {
+		return 0
+	}
+	return r.announced
+}
 
 // HandleOffer starts to fetch a snapshot, unless a better one is on its way.
 func (r *Receiver) HandleOffer(from paxos.NodeID, offer transfer.Offer) {
+	r.announced = 0
 	if r.incoming.Idle() {
 		r.startedAt = r.env.Now
 	}
+	previous, _ := r.incoming.Progress()
+	previousSender := r.incoming.Sender()
 	if err := r.incoming.Offered(from, offer, r.env.Now); err != nil {
 		r.env.Log.Warn("snapshot rejected", "from", from.String(), "reason", err)
 	}
 	r.ObserveInput(from)
+
+	if current, _ := r.incoming.Progress(); current.Name() != previous.Name() || r.incoming.Sender() != previousSender {
+		r.resetLinkWatch()
+		r.logProgress()
+	}
+}
+
+// logInterval is how often a long transfer reports its progress.
+const logInterval = 10 * time.Second
+
+func (r *Receiver) logProgress() {
+	r.loggedAt = r.env.Now
+	offer, written := r.incoming.Progress()
+	r.env.Log.Info("fetching snapshot", "from", r.incoming.Sender().String(), "slot", offer.Welcome.Slot,
+		"bytes", offer.Size, "received", written)
 }
 
 // ObserveInput is called for all that a peer sends, which shows that it is alive.
@@ -101,6 +144,9 @@ func (r *Receiver) HandleChunk(piece transfer.Piece) {
 	if err := r.incoming.Received(piece, r.env.Now); err != nil {
 		r.env.Log.Warn("snapshot rejected", "reason", err)
 	}
+	if offer, _ := r.incoming.Progress(); piece.Name == offer.Name() {
+		r.resetLinkWatch()
+	}
 	r.writeNextChunk()
 }
 
@@ -110,11 +156,12 @@ func (r *Receiver) handleChunkWritten(snapshot string, err error) {
 	if err == nil && from != 0 {
 		if err = r.wal.Store(w.Slot, snapshot); err == nil {
 			r.env.Log.Info("received snapshot", "from", from.String(), "slot", w.Slot,
-				"bytes", base.SnapshotSize(snapshot))
+				"bytes", base.SnapshotSize(snapshot), "took", r.env.Since(r.startedAt))
 			w.State.Machine = snapshot
 			if !r.install(from, w) {
 				// No checkpoint will refer to the file, and it may be as large as the state.
 				r.wal.Discard(snapshot)
+				r.chunkIO(removeDiscarded(r.wal))
 			}
 		}
 	}
@@ -141,10 +188,15 @@ func (r *Receiver) writeNextChunk() {
 		r.DiscardFile()
 	}
 
+	offer, _ := r.incoming.Progress()
 	r.chunkIO(func() (finish func()) {
 		if r.file == nil {
-			r.file = r.wal.NewState()
+			r.file = r.wal.NewState() // removes discarded files, so the check comes second
+			if err := checkSpace(r.wal, r.copies*offer.Size+reserveFor(offer.Size)); err != nil {
+				return func() { r.handleChunkWritten("", err) }
+			}
 		}
+
 		var snapshot string // the complete one, or a reference to its file
 		_, err := io.WriteString(r.file, chunk)
 		if last && err == nil {
@@ -168,11 +220,19 @@ func (r *Receiver) Tick(replica *paxos.Replica) {
 		r.incoming.Reached(replica.Slot)
 	}
 	if r.incoming.Idle() {
-		r.DiscardFile()
+		if r.file != nil {
+			r.DiscardFile()
+			r.chunkIO(removeDiscarded(r.wal))
+		}
 		return
 	}
 
 	r.watchSender()
+	r.watchOlderSender()
+	if r.env.Since(r.loggedAt) >= logInterval && r.incoming.Brings(0, r.env.Now) {
+		r.logProgress()
+	}
+
 	to, wants := r.incoming.Wants(r.env.Now)
 	for _, w := range wants {
 		r.outbox.SendUrgent(to, peermsg.ChunkRequest{Want: w})
@@ -182,11 +242,13 @@ func (r *Receiver) Tick(replica *paxos.Replica) {
 // Covers reports whether an outgoing message asks for decisions that the incoming
 // snapshot already contains.
 func (r *Receiver) Covers(message paxos.Message) bool {
+	var missing paxos.Slot
 	switch message := message.(type) {
 	case paxos.Join:
-		return r.incoming.Brings(0, r.env.Now)
 	case paxos.Propose:
-		return r.incoming.Brings(message.Slot, r.env.Now)
+		missing = message.Slot
+	default:
+		return false
 	}
-	return false
+	return r.incoming.Brings(missing, r.env.Now) || missing < r.announcedSlot()
 }

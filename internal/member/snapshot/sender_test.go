@@ -28,21 +28,22 @@ func newSenderTest() *senderTest {
 	o := outbox.New(env, outbox.Config{Network: network, MaxFrame: math.MaxInt, Suppressed: func(paxos.NodeID) {}})
 	s := &senderTest{sent: func(t *testing.T) []peermsg.Part { return network.Drain(t, o) }}
 	later := func(task func() (finish func())) { s.tasks = append(s.tasks, task) }
-	s.Sender = NewSender(env, &disk.Log{}, o, later, later)
+	s.Sender = NewSender(env, SenderConfig{WAL: &disk.Log{}, Outbox: o, Background: later, ChunkIO: later})
 	return s
 }
 
 func (s *senderTest) offer(slot paxos.Slot) {
-	s.Offer(2, paxos.Welcome{Slot: slot, State: paxos.State{Machine: strings.Repeat("x", 10)}})
+	s.Offer(2, paxos.Welcome{Slot: slot, State: paxos.State{Machine: strings.Repeat("x", 100)}})
 }
 
 // finishTasks returns what is sent once all tasks have finished.
 func (s *senderTest) finishTasks(t *testing.T) []peermsg.Part {
-	for _, task := range s.tasks {
+	for len(s.tasks) > 0 {
+		task := s.tasks[0]
+		s.tasks = s.tasks[1:]
 		finish := task()
 		finish()
 	}
-	s.tasks = nil
 	return s.sent(t)
 }
 
@@ -61,9 +62,9 @@ func TestOnlyTheLatestOfferIsSentAndServed(t *testing.T) {
 	s.HandleChunkRequest(2, outdated)
 	s.HandleChunkRequest(3, want)
 	require.Empty(t, s.finishTasks(t))
-	for range 2 {
-		for range 100 {
-			s.HandleChunkRequest(2, want)
+	for length := range uint32(2) {
+		for offset := range uint64(100) {
+			s.HandleChunkRequest(2, transfer.Want{Name: want.Name, Offset: offset, Length: 1 + length})
 		}
 		require.Len(t, s.finishTasks(t), 2*transfer.Ahead, "concurrent reads are bounded")
 	}
@@ -71,6 +72,28 @@ func TestOnlyTheLatestOfferIsSentAndServed(t *testing.T) {
 	s.WithdrawAll()
 	s.HandleChunkRequest(2, want)
 	require.Empty(t, s.finishTasks(t))
+}
+
+func TestChunkIsNotSentAgainWhileItIsReadOrInFlight(t *testing.T) {
+	s := newSenderTest()
+	s.offer(12)
+	offer := s.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
+	require.True(t, offer.Flexible)
+	request := func() peermsg.Message {
+		s.HandleChunkRequest(2, transfer.Want{Name: offer.Name()})
+		if len(s.tasks) > 0 {
+			s.HandleChunkRequest(2, transfer.Want{Name: offer.Name()})
+		}
+		sent := s.finishTasks(t)
+		require.Len(t, sent, 1)
+		return sent[0].Message
+	}
+
+	require.IsType(t, peermsg.Chunk{}, request())
+	s.env.Now = s.env.Now.Add(time.Hour)
+	require.Equal(t, peermsg.ChunkInFlight{Slot: 12}, request())
+	s.outbox.(*outbox.Outbox).MarkDrained(2, true, s.env.Now)
+	require.IsType(t, peermsg.Chunk{}, request())
 }
 
 func TestOfferIsRepeatedAtMostOnceASecond(t *testing.T) {
@@ -112,9 +135,9 @@ func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
 
 	s.env.Now = s.env.Now.Add(offerTimeout)
 	s.offers[2].requestedAt = s.env.Now.Add(-time.Second)
-	s.ExpireOffers()
+	s.Tick()
 	require.NotNil(t, s.offers[2], "a transfer may take any time")
 	s.env.Now = s.env.Now.Add(offerTimeout)
-	s.ExpireOffers()
+	s.Tick()
 	require.Nil(t, s.offers[2])
 }

@@ -1,0 +1,140 @@
+package member
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
+)
+
+// A slowLink describes how a node is connected to each of the others.
+type slowLink struct {
+	rate      int // bytes per second
+	roundTrip time.Duration
+	bare      bool // the network has no optional interface, and one queue for all frames
+}
+
+func (l slowLink) String() string {
+	return fmt.Sprintf("%d kB per s, %v, bare=%t", l.rate/1000, l.roundTrip, l.bare)
+}
+
+func (l slowLink) timeFor(bytes int) time.Duration {
+	return time.Duration(bytes) * time.Second / time.Duration(l.rate)
+}
+
+// options hides the optional interfaces of the network, if it is bare.
+func (l slowLink) options(o *Options) {
+	if connect := o.Connect; l.bare {
+		o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
+			n, err := connect(receive)
+			return struct{ Network }{n}, err
+		}
+	}
+}
+
+// attach puts a node behind the link. The result counts the bytes that are sent to the node.
+func (l slowLink) attach(c *cluster, a paxos.NodeID) *atomic.Int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var sent atomic.Int64
+	idleAt := map[[3]any]time.Time{}
+	c.transit = func(from, to paxos.NodeID, size int, bulk bool) time.Duration {
+		if from != a && to != a {
+			return 0
+		}
+		if to == a {
+			sent.Add(int64(size))
+		}
+		queue := [3]any{from, to, bulk && !l.bare}
+		idleAt[queue] = base.Latest(idleAt[queue], time.Now()).Add(max(l.timeFor(size), time.Nanosecond))
+		return time.Until(idleAt[queue]) + l.roundTrip/2
+	}
+	return &sent
+}
+
+// requireLinkSpeed waits until done reports that size bytes have crossed the link. That may take
+// 1.3 times as long as the link needs, plus five leader timeouts, and 1.2 times the bytes.
+func (l slowLink) requireLinkSpeed(t *testing.T, size int, sent *atomic.Int64, done func() bool) {
+	start, allowed := time.Now(), l.timeFor(size)*13/10+5*DefaultLeaderTimeout
+	for !done() {
+		require.Less(t, time.Since(start), allowed, "%d bytes were sent", sent.Load())
+		time.Sleep(10 * time.Millisecond)
+	}
+
+	ratio := float64(sent.Load()) / float64(size)
+	t.Logf("%v of %v allowed, %.3f times the bytes", time.Since(start), allowed, ratio)
+	require.Less(t, ratio, 1.2)
+}
+
+func TestSnapshotMovesAtTheSpeedOfTheLink(t *testing.T) {
+	for _, test := range []struct {
+		slowLink
+		size int
+	}{
+		{slowLink{10_000, 10 * time.Millisecond, false}, 400_000},
+		{slowLink{100_000, time.Millisecond, false}, 3_000_000},
+		{slowLink{100_000, 80 * time.Millisecond, true}, 3_000_000},
+		{slowLink{100_000, 80 * time.Millisecond, true}, 500_000},
+		{slowLink{250_000, 150 * time.Millisecond, false}, 3_000_000},
+		{slowLink{2_000_000, 80 * time.Millisecond, true}, 6_000_000},
+		{slowLink{50_000_000, 80 * time.Millisecond, false}, 12_000_000},
+	} {
+		t.Run(test.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := ledBy(t, 1, func(o *Options) {
+					o.Machine = ballast{size: test.size}.newMachine
+					test.options(o)
+				})
+				c.addrs[4] = "in memory 4"
+				sent := test.attach(c, 4)
+				m := c.start(4)
+				test.requireLinkSpeed(t, test.size, sent, func() bool { return m.Status().Joined })
+			})
+		})
+	}
+}
+
+func TestMissedDecisionsMoveAtTheSpeedOfTheLink(t *testing.T) {
+	const slots, size = 600, 2000
+	for _, link := range []slowLink{
+		{100_000, 80 * time.Millisecond, false},
+		{100_000, 80 * time.Millisecond, true},
+		{2_000_000, 20 * time.Millisecond, true},
+	} {
+		t.Run(link.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := ledBy(t, 1, func(o *Options) {
+					o.Machine = ballast{}.newMachine
+					link.options(o)
+				})
+				c.set(c.cut, 3, true)
+				for range slots {
+					c.invoke(1, strings.Repeat("x", size))
+				}
+
+				sent, end := link.attach(c, 3), c.nodes[1].Status().Slot
+				c.set(c.cut, 3, false)
+				link.requireLinkSpeed(t, slots*size, sent, func() bool { return c.nodes[3].Status().Slot >= end })
+			})
+		})
+	}
+}
+
+func TestLostLargeFrameIsSoonSentAgainOnABareNetwork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 1, slowLink{bare: true}.options)
+		start := time.Now()
+		c.setFilter(func(_, _ paxos.NodeID, frame []byte) bool {
+			return len(frame) > base.LargeMessage && time.Since(start) < 80*time.Millisecond
+		})
+		c.invoke(1, strings.Repeat("x", 900_000))
+		require.Less(t, time.Since(start), 2*DefaultLeaderTimeout)
+	})
+}

@@ -1,0 +1,65 @@
+package snapshot
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
+)
+
+// A requested chunk may wait for long behind other bulk frames. The receiver must not turn to
+// another member then, and start over. But it must if the bulk connection has failed, although the
+// sender still responds on the other one. This file tells the two cases apart.
+
+const (
+	// minArriving is the number of bytes that show a connection to carry more than pings.
+	minArriving = 4 << 10
+	// maxBlindWait is how long a sender is believed if the network does not count bytes.
+	maxBlindWait = time.Minute
+	// maxWaitedBytes bounds the bytes that watchOlderSender takes for parts of one chunk.
+	maxWaitedBytes = 4 * transfer.PieceSize
+)
+
+// A linkWatch follows the bulk connection from the sender since the last chunk, or the offer.
+type linkWatch struct {
+	since    time.Time
+	first    uint64 // the bytes received by then
+	received uint64 // the bytes received when they were last seen to arrive
+}
+
+func (r *Receiver) resetLinkWatch() {
+	received, _ := r.outbox.BulkReceived(r.incoming.Sender())
+	r.link = linkWatch{since: r.env.Now, first: received, received: received}
+}
+
+// areBytesArriving reports whether bulk data has come from the sender since it last said so. known
+// is false if the network cannot tell.
+func (r *Receiver) areBytesArriving() (arriving, known bool) {
+	received, known := r.outbox.BulkReceived(r.incoming.Sender())
+	if received-r.link.received < minArriving {
+		return false, known
+	}
+	r.link.received = received
+	return true, true
+}
+
+// HandleChunkInFlight takes the sender's word that a chunk is on its way.
+func (r *Receiver) HandleChunkInFlight(from paxos.NodeID, slot paxos.Slot) {
+	if from != r.incoming.Sender() || slot != r.incoming.Slot() {
+		return
+	}
+	if arriving, known := r.areBytesArriving(); arriving || !known && r.env.Since(r.link.since) < maxBlindWait {
+		r.incoming.KeepWaiting(r.env.Now)
+	}
+}
+
+// watchOlderSender is for a sender of release 6 or older, which would respond to each repeated
+// request with another copy. Requests are therefore not repeated while bytes arrive.
+func (r *Receiver) watchOlderSender() {
+	if offer, _ := r.incoming.Progress(); offer.Flexible {
+		return
+	}
+	if arriving, _ := r.areBytesArriving(); arriving && r.link.received-r.link.first < maxWaitedBytes {
+		r.incoming.KeepWaiting(r.env.Now)
+	}
+}

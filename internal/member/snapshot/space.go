@@ -1,0 +1,33 @@
+package snapshot
+
+import (
+	"fmt"
+
+	"multipaxos/impl/disk"
+)
+
+// A snapshot that fills the disk would stop the member at the next write to its log. Its peer would
+// then turn to the next member, and stop that too. So neither side begins a file that does not fit.
+
+// maxReserve is the space that is left for the log. A smaller snapshot leaves its own size.
+const maxReserve = 64 << 20
+
+func reserveFor(size uint64) uint64 { return min(size, maxReserve) }
+
+// checkSpace returns an error if the data directory is known to have fewer bytes free than needed.
+func checkSpace(wal *disk.Log, needed uint64) error {
+	if free, err := wal.FreeSpace(); err == nil && free < needed {
+		return fmt.Errorf("not enough free space in the data directory: %d bytes are needed, and %d are free",
+			needed, free)
+	}
+	return nil
+}
+
+// removeDiscarded frees the space of discarded files now, since an idle node writes no checkpoint
+// that would.
+func removeDiscarded(wal *disk.Log) func() (finish func()) {
+	return func() (finish func()) {
+		_ = wal.RemoveObsolete() // the next checkpoint tries again
+		return func() {}
+	}
+}
