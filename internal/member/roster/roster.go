@@ -133,6 +133,7 @@ func (r *Roster) greetingFor(to paxos.NodeID) *peermsg.Greeting {
 	g := r.own
 	g.Echo = r.peers[to].Nonce
 	g.Address = r.addresses.own()
+	g.Version = peermsg.Version
 	g.Flags |= peermsg.Barred.If(slices.Contains(r.barred, to))
 	for _, a := range (r.members &^ paxos.AddressesOf(r.env.Self, to)).List() {
 		if address := r.addresses.of(a); address != "" {
