@@ -18,7 +18,9 @@ func leadCommand() *cli.Command {
 		Usage:     "transfer leadership to a node",
 		ArgsUsage: "NODE",
 		Description: `The node must be running and caught up. A leader also transfers leadership by itself when it is
-shut down, or when it has been much slower than another node for some time.`,
+shut down, when a node of higher priority is eligible, or when it has been much slower than another
+node for some time. This command overrides the priorities for 300 leader timeouts, by default a
+minute.`,
 		Flags: clientFlags(defaultTimeout),
 		Action: clientAction(func(ctx context.Context, c *cli.Command, _ *config, client *httpapi.Client) error {
 			a, err := nodeArgument(c)

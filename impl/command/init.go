@@ -1,10 +1,12 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -20,7 +22,9 @@ func initCommand() *cli.Command {
 		Usage: "create the cluster, once",
 		Description: `First start every node with 'cluster serve --join'. The command waits for all configured nodes, and
 fails if one of them already belongs to a cluster. Run it by hand, and never at every start: nodes
-that have all lost their data, or whose volumes are not mounted, look like new ones.`,
+that have all lost their data, or whose volumes are not mounted, look like new ones.
+It returns when the nodes have elected a leader and caught up, or ten leader timeouts after it has
+created the cluster.`,
 		Flags: clientFlags(30*time.Second, &cli.StringSliceFlag{Name: "absent",
 			Usage: "do not wait for this node, which has never run; a majority of the initial members must run"}),
 		Action: clientAction(runInit),
@@ -59,7 +63,29 @@ func runInit(ctx context.Context, c *cli.Command, config *config, client *httpap
 		return err
 	}
 	_, err = fmt.Fprintf(c.Root().Writer, "created cluster %q with ID %s\n", config.Cluster, id)
+	awaitMembers(ctx, config, client, absent)
 	return err
+}
+
+// awaitMembers gives a new cluster time to start. A bootstrap ends when one node has stored the
+// cluster. The others then have yet to join and to elect a leader, so 'cluster status' would show a
+// cluster without a quorum. The cluster exists in any case, so giving up is no error.
+func awaitMembers(ctx context.Context, config *config, client *httpapi.Client, absent []paxos.Address) {
+	timeout := cmp.Or(time.Duration(config.LeaderTimeout), member.DefaultLeaderTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 10*timeout)
+	defer cancel()
+
+	isExpected := func(m member.UncountedMember) bool { return !slices.Contains(absent, m.Node) }
+	for ctx.Err() == nil {
+		t := tolerance(fetchReports(ctx, config, client, absent...))
+		if t == nil || !slices.ContainsFunc(t.Uncounted, isExpected) {
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(timeout / 4):
+		}
+	}
 }
 
 // checkNew returns an error unless the configuration suits a new cluster. Removed nodes would count

@@ -17,6 +17,7 @@ import (
 
 	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/memnet"
 )
 
@@ -73,13 +74,7 @@ func TestCommandsGetPastASilentFirstNode(t *testing.T) {
 	succeed(t, path, "keys")
 
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
-		dial = network.Dialer("127.0.1.1")
-		t.Cleanup(func() {
-			dial = nil
-			time.Sleep(time.Minute) // Idle connections close.
-		})
-		startAllButN1(t, network, path)
+		startInMemory(t, path, 1)
 
 		for _, step := range silentNodeSteps {
 			time.Sleep(5 * time.Second) // The last step has reached all nodes.
@@ -90,8 +85,16 @@ func TestCommandsGetPastASilentFirstNode(t *testing.T) {
 	})
 }
 
-// startAllButN1 listens on the addresses of all nodes, but leaves N1's connections unanswered.
-func startAllButN1(t *testing.T, network *memnet.Network, path string) {
+// startInMemory starts the nodes on an in-memory network, which the commands then use too. The
+// connections of the silent node, if there is one, are accepted but not answered.
+func startInMemory(t *testing.T, path string, silent paxos.NodeID) {
+	network := memnet.New()
+	dial = network.Dialer("127.0.1.1")
+	t.Cleanup(func() {
+		dial = nil
+		time.Sleep(time.Minute) // Idle connections close.
+	})
+
 	config, err := readConfig(path)
 	require.NoError(t, err)
 	for id, node := range config.Nodes {
@@ -99,7 +102,7 @@ func startAllButN1(t *testing.T, network *memnet.Network, path string) {
 		require.NoError(t, err)
 		clients, err := network.Listen(node.HTTP)
 		require.NoError(t, err)
-		if id == 1 {
+		if id == silent {
 			t.Cleanup(func() {
 				peers.Close()
 				clients.Close()

@@ -63,13 +63,16 @@ type report struct {
 	learner bool // according to the configuration
 }
 
-// fetchReports asks all nodes for their status concurrently.
-func fetchReports(ctx context.Context, c *config, client *httpapi.Client) []report {
+// fetchReports asks all nodes, except the absent ones, for their status concurrently.
+func fetchReports(ctx context.Context, c *config, client *httpapi.Client, absent ...paxos.Address) []report {
 	reports := make([]report, len(c.Nodes))
 	var wg sync.WaitGroup
 	for i, a := range c.nodes() {
 		wg.Go(func() {
 			reports[i].Node, reports[i].learner = a, c.Nodes[a].Learner
+			if slices.Contains(absent, a) {
+				return
+			}
 			var received httpapi.Status
 			if err := client.Send(ctx, client.Endpoints[i], http.MethodGet, "/status", "", nil, &received); err != nil {
 				reports[i].Error = err.Error()
@@ -128,7 +131,7 @@ func latest(reports []report) (s member.Status) {
 func printStatus(out io.Writer, reports []report) error {
 	id, own := mainClusterID(reports), ofMainCluster(reports)
 	members := latest(own).Members
-	var lines []string
+	lines := priorityLines(own)
 	if timeouts := leaderTimeouts(own); len(timeouts) > 1 {
 		lines = append(lines, fmt.Sprint("leader timeouts differ: ", timeouts))
 	}
@@ -199,6 +202,26 @@ func tolerance(reports []report) *member.Tolerance {
 		}
 	}
 	return best.Tolerance
+}
+
+// priorityLines lists the priorities of the running nodes, and the transfer that they are going to
+// cause. A cluster without priorities has no such lines.
+func priorityLines(reports []report) (lines []string) {
+	var priorities []string
+	for _, r := range reports {
+		s := r.Status
+		if s != nil && s.Priority != 0 {
+			priorities = append(priorities, fmt.Sprintf("%v=%d", r.Node, s.Priority))
+		}
+		if s != nil && s.Leads && s.Successor != 0 {
+			wait := (s.SuccessorIn + time.Second - 1).Truncate(time.Second)
+			lines = append(lines, fmt.Sprintf("next leader: %v in %v", s.Successor, wait))
+		}
+	}
+	if len(priorities) > 0 {
+		lines = slices.Insert(lines, 0, "priorities: "+strings.Join(priorities, " "))
+	}
+	return lines
 }
 
 // leaderTimeouts returns the distinct values among the nodes.
