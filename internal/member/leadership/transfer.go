@@ -117,6 +117,7 @@ func (r *Request) Obstacle() string {
 func (t *Transferer) Add(r *Request) {
 	switch r.Target {
 	case 0:
+		t.Chooser.observeLeader(t.leader.LastConfirmed()) // while this member still outranks its predecessor
 		t.Chooser.resign()
 	case t.env.Self: // it may lead already, and would then not be asked
 		t.Chooser.observeRequestToLead()

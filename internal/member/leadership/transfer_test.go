@@ -193,3 +193,18 @@ func TestTransferToARemovedTargetHasNoPastDeadline(t *testing.T) {
 	require.Empty(t, a.results)
 	require.Greater(t, a.NextDeadline(a.env.Now.Add(time.Hour)), a.env.Now)
 }
+
+func TestLeaderMakesWayForAStuckStateMachineButNotForACommit(t *testing.T) {
+	for committing, want := range map[bool]time.Duration{false: base.ContactTimeout, true: commitTimeout} {
+		a := newTransferTest(t, 1)
+		a.SetCommitting(committing)
+		ahead := peermsg.Condition{CanLead: true, Recoverable: a.node.Replica.Slot + 1}
+		start := a.env.Now
+		for a.Pending() == 0 {
+			a.ObserveWaitingFollower(a.node, 2, ahead)
+			a.after(base.ProbeInterval)
+		}
+		require.InDelta(t, want, a.env.Since(start), float64(base.ContactTimeout+base.ProbeInterval))
+		require.Greater(t, a.env.Since(start), want)
+	}
+}
