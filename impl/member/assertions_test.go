@@ -52,12 +52,15 @@ func TestCorruptPromiseStopsTheMemberBeforeItVotes(t *testing.T) {
 		c.joined()
 		m := c.nodes[c.leader()]
 		synctest.Wait() // the event loop is blocked
+		m.coreMu.Lock()
 		before := m.core.wal.Durable()
 		m.core.node.Acceptor.BallotNum = paxos.NullBallot
 		low := paxos.Ballot{N: before.BallotNum.N, Leader: 1}
 		before.BallotNum.N++
 		m.core.wal.Append([]paxos.Write{paxos.Promised{BallotNum: before.BallotNum}})
-		require.NoError(t, m.core.wal.Sync())
+		err := m.core.wal.Sync()
+		m.coreMu.Unlock()
+		require.NoError(t, err)
 		accept := peermsg.Part{From: 1, Paxos: paxos.Accept{Slot: 1000, BallotNum: low}}
 		require.NoError(t, m.inbox.putFrame(0, []peermsg.Part{accept}))
 		<-m.Done()

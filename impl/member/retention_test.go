@@ -70,13 +70,15 @@ func TestRollingRestartTransfersNoSnapshot(t *testing.T) {
 }
 
 // retainedBytes returns the cost of the decisions that an idle member keeps below its checkpoint.
-func retainedBytes(m *Member) (size int) {
-	r := m.core.node.Replica
-	for slot := r.First; slot < m.Status().Checkpoint; slot++ {
-		p, _ := r.Decisions.Get(slot)
-		size += base.CostOf(p)
-	}
-	return size
+func retainedBytes(m *Member) int {
+	return inspect(m, func(c *core) (size int) {
+		r := c.node.Replica
+		for slot := r.First; slot < c.wal.Durable().Slot; slot++ {
+			p, _ := r.Decisions.Get(slot)
+			size += base.CostOf(p)
+		}
+		return size
+	})
 }
 
 func TestFollowersRetainLittleForHealthyPeers(t *testing.T) {
