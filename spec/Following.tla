@@ -1,8 +1,9 @@
 ----------------------------- MODULE Following ------------------------------
 (***************************************************************************)
-(* Which node a Replica believes to be the leader, and so sends its        *)
-(* proposals to. A wrong belief only costs time: safety depends on ballots *)
-(* alone.                                                                  *)
+(* Where a Replica sends its proposals: replica.leader. That is the node   *)
+(* that it believes to lead or, if it cannot reach that one, a node that   *)
+(* may forward them. A wrong choice only costs time: safety depends on     *)
+(* ballots alone.                                                          *)
 (***************************************************************************)
 EXTENDS Ballots
 
@@ -19,6 +20,14 @@ ReplicaHandleAccepting(x, m) == ReplicaFollow(x, m.leader)
 ReplicaHandleActive(x, m) ==
     LET y == [x EXCEPT !.replica.nextSlot = Max(@, m.slot)] IN
     IF x.acceptor # None /\ Less(m.ballotNum, x.acceptor.ballotNum) THEN y ELSE ReplicaFollow(y, m.from)
+
+\* The node has a Replica that lacks a decision.
+ReplicaWaits(x) == x.replica # None /\ x.replica.slot < x.replica.nextSlot
+
+\* A heartbeat shows that the leader reaches this node, but not that this node reaches the leader.
+\* So a Replica that has waited for that leader in vain keeps the route that it had in x. y is the
+\* node after the heartbeat.
+ReplicaKeepRoute(x, y) == ReplicaFollow(y, x.replica.leader)
 
 \* The nodes that take x for a member, and so send it Stalled while they have no leader.
 StalledSenders(x) == {a \in Nodes : replica[a] # None /\ x.self \in Peers(Node(a))}

@@ -56,7 +56,7 @@ CONSTANTS
     Candidates,
     Heartbeats,      \* whether a leader sends Active
     AnyPeer,         \* whether a node may turn to any other node, or only to the next one in order
-    BatchSizes,      \* how many slots a catch-up response may cover; Go sends fewer if commands are large
+    BatchSizes,      \* how many slots a catch-up response may cover; in Go, their size decides
 
     \* Faults.
     MaxCrashes,      \* the total number of restarts
@@ -112,7 +112,7 @@ VoterProposal(n, d, turn) == [caller |-> n, clientID |-> 0, seq |-> turn, disk |
 -----------------------------------------------------------------------------
 (* A node: what its handlers read and write, and what they send            *)
 
-\* The most slots that a catch-up response covers: CatchupBatch in Go.
+\* How many slots a catch-up response covers where no step chooses: CatchupBatch in Go.
 LongestAnswer == 64
 
 Node(n) == [self |-> n, acceptor |-> acceptor[n], replica |-> replica[n], leader |-> leader[n], scout |-> scout[n],

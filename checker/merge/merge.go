@@ -132,13 +132,14 @@ func newMerger(all *journals, w io.Writer, o Options) (*merger, error) {
 	}
 	m := &merger{Options: o, flights: flights{}, unsent: map[key]bool{},
 		config: paxos.Config{ID: h.Config, Members: h.Members, NewMachine: machine, CheckpointEvery: h.CheckpointEvery,
-			CheckpointBytes: h.CheckpointBytes, Window: h.Window, Alpha: h.Alpha}}
+			CheckpointBytes: h.CheckpointBytes, Window: h.Window, Alpha: h.Alpha, CatchupWindow: h.CatchupWindow}}
 	if err := m.config.Validate(); err != nil {
 		return nil, err
 	}
 	m.result = Result{Files: all.files, Header: trace.Header{Nodes: all.nodes(), Quorum: m.config.Quorum(),
 		Machine: h.Machine, Config: h.Config, CheckpointEvery: cmp.Or(h.CheckpointEvery, paxos.DefaultWindow),
-		Window: cmp.Or(h.Window, paxos.DefaultWindow), Alpha: h.Alpha, Run: map[string]string{"cluster": h.Cluster}}}
+		Window: cmp.Or(h.Window, paxos.DefaultWindow), Alpha: h.Alpha, CatchupWindow: h.CatchupWindow,
+		Run: map[string]string{"cluster": h.Cluster}}}
 	if len(m.result.Header.Nodes) > len(h.Members) {
 		m.result.Header.Founders = h.Members
 	}

@@ -44,6 +44,7 @@ var methods = map[string][]method{
 	"ReplicaAskMissing":      {{Replica, (*paxos.Replica).AskMissing}},
 	"ReplicaWriteCheckpoint": {{Replica, (*paxos.Replica).WriteCheckpoint}, {"", (*paxos.Replica).WriteState}},
 	"LeaderSendActive":       {{Leader, (*paxos.Leader).SendActive}},
+	"LeaderRepeatDecisions":  {{Leader, (*paxos.Leader).RepeatDecisions}},
 	"ScoutSendPrepare":       {{Scout, (*paxos.Scout).SendPrepare}},
 	"CommanderSendAccept":    {{Commanders, (*paxos.Commander).SendAccept}},
 	"BootstrapSendJoin":      {{Bootstrap, (*paxos.Bootstrap).SendJoin}},

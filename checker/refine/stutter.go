@@ -18,4 +18,5 @@ var Stutters = map[string]string{
 	"ReplicaWriteCheckpoint": "until CheckpointEvery slots were executed since the last checkpoint",
 	"ReplicaSendAsk":         "if the read completed after the timer was set",
 	"LeaderSendActive":       "while the Leader is not active",
+	"LeaderRepeatDecisions":  "the specification keeps every message that was ever sent",
 }

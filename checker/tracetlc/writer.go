@@ -20,6 +20,9 @@ type writer struct {
 	low      paxos.Slot    // the first slot of the log that the segment refers to
 
 	maxWindow paxos.Slot // the longest retained log that a driver has chosen
+
+	catchupWindow int    // as in the header
+	maxBatch      uint64 // the most slots that a catch-up response may have covered
 }
 
 // decisions and votes write tables by slot. They refer to the log where they can: a segment starts
@@ -169,9 +172,36 @@ func (w *writer) sent(r *record, e *trace.Event) {
 		r.add("unsent", table(pairs[left:]))
 	}
 	r.add("last", w.number(lastID(e)))
-	if n := catchupLength(e.Sent); n > 0 {
+	if n := w.batchSize(e); n > 0 {
+		w.maxBatch = max(w.maxBatch, n)
 		r.add("batch", w.number(n))
 	}
+}
+
+// batchSize returns how many slots the catch-up response of a step may cover, or 0 for the
+// specification's default.
+func (w *writer) batchSize(e *trace.Event) uint64 {
+	isResponse := e.Action == "ReceivePropose" || e.Action == "ReceivePrepare"
+	if w.catchupWindow <= 0 || !isResponse || slices.ContainsFunc(e.Sent, isWelcome) {
+		return catchupLength(e.Sent)
+	}
+
+	const decisionCost = 256 // see paxos.Config.CatchupWindow
+	count, size := uint64(0), 0
+	for _, m := range e.Sent {
+		if d, ok := m.Message.(paxos.Decision); ok && size < w.catchupWindow {
+			count, size = count+1, size+len(d.Proposal.Input)+decisionCost
+		}
+	}
+	if count > 0 && size < w.catchupWindow {
+		return count + 1 // there was room for another, so the node must not have known one
+	}
+	return count
+}
+
+func isWelcome(m trace.Message) bool {
+	_, ok := m.Message.(paxos.Welcome)
+	return ok
 }
 
 // catchupLength returns how many slots a catch-up response covers if its size limit ended it early,

@@ -124,6 +124,9 @@ func readHeader(b *wire.Reader, h *Header) {
 	if b.Len() > 0 {
 		h.Roles = b.Number()
 	}
+	if b.Len() > 0 {
+		h.CatchupWindow = int(b.Number())
+	}
 }
 
 func readAddresses(b *wire.Reader) (list []paxos.Address) {

@@ -8,6 +8,7 @@ package paxos
 //
 //	timer               role        job
 //	Retransmit          several     repeat the role's request: Prepare, Accept, Invoke, Join or Ask
+//	                    Leader      repeat a Decision to its own node
 //	EarlyRetransmit     Scout       repeat Prepare once, before the periodic timer would
 //	                    Replica     the same for the request of a missing decision
 //	CatchupTimeout      Replica     request a missing decision
@@ -44,12 +45,27 @@ func (c *Commander) Fire(out *Out, _ TimerKind) {
 	}
 }
 
-// Fire sends the heartbeat.
+// Fire sends the heartbeat, or repeats Decisions to the Leader's own node.
 func (l *Leader) Fire(out *Out, kind TimerKind) {
+	if kind == Retransmit {
+		l.RepeatDecisions(out)
+		return
+	}
 	if kind == Heartbeat && l.Active {
 		l.SendActive(out)
 	}
 	out.After(LeaderTimeout/2, Heartbeat)
+
+	// A Decision that is missing at two heartbeats in a row is probably lost.
+	switch slot := l.node.Replica.Slot; {
+	case !l.lacksDecision(slot):
+		l.lacked = 0
+	case l.lacked != slot:
+		l.lacked = slot
+	default:
+		l.lacked = 0
+		out.After(0, Retransmit)
+	}
 }
 
 // Fire starts the Replica's periodic timers, or does the job of one that has expired.

@@ -222,6 +222,7 @@ func ballotText(b paxos.Ballot) string {
 // timerLabels says what the timer of each action is for.
 var timerLabels = map[string]string{
 	"BootstrapSendJoin":      "Ask to join",
+	"LeaderRepeatDecisions":  "Repeat a decision to itself",
 	"LeaderSendActive":       "Send a heartbeat, if leading",
 	"ReplicaAskMissing":      "Ask for a missed decision",
 	"ReplicaCampaign":        "Start an election",
