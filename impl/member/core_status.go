@@ -50,14 +50,15 @@ func (m *core) fillStateStatus(s *Status) {
 }
 
 func (m *core) fillRequestStatus(s *Status) {
-	proposals, reads := m.proposer.Stats(), m.reads.Stats()
-	s.Waiting = m.router.Stats().Pending.Calls
+	commands, proposals, reads := m.router.Stats(), m.proposer.Stats(), m.reads.Stats()
+	s.Waiting = commands.Pending.Calls
 	s.Proposals, s.Commands = proposals.Batches, proposals.Commands
 	s.Reads = reads.Served
 
-	s.stalledSince = m.stall.stalledSince()
-	if since := reads.WaitingSince; !since.IsZero() && (s.stalledSince.IsZero() || since.Before(s.stalledSince)) {
-		s.stalledSince = since
+	for _, since := range []time.Time{commands.WaitingSince, reads.WaitingSince, m.stall.since} {
+		if !since.IsZero() && (s.stalledSince.IsZero() || since.Before(s.stalledSince)) {
+			s.stalledSince = since
+		}
 	}
 }
 
@@ -101,27 +102,25 @@ func toleranceOf(failures int, uncounted []roster.Uncounted) *Tolerance {
 	return t
 }
 
-// stallTracker measures how long clients or slots have waited while nothing was applied.
+// stallTracker measures how long slots have waited while nothing was applied.
 type stallTracker struct {
-	slot  paxos.Slot // first unapplied slot at the last update
-	since time.Time  // zero if nothing is waiting
+	slot      paxos.Slot // the first unapplied slot
+	appliedAt time.Time  // when the slot before it was applied
+	since     time.Time  // zero if nothing is waiting
 }
 
-// update is called after each turn. The node is waiting if it has pending clients, or knows of
-// slots that it cannot apply yet.
-func (t *stallTracker) update(now time.Time, clients int, r *paxos.Replica) {
-	waiting := clients > 0
-	if r != nil {
-		waiting = waiting || r.Slot < r.NextSlot
-		if t.slot != r.Slot {
-			t.slot, t.since = r.Slot, time.Time{}
-		}
+// update is called after each turn.
+func (t *stallTracker) update(now time.Time, r *paxos.Replica) {
+	if r == nil {
+		return
 	}
-	if !waiting {
+	if t.slot != r.Slot {
+		t.slot, t.appliedAt, t.since = r.Slot, now, time.Time{}
+	}
+
+	if r.Slot >= r.NextSlot {
 		t.since = time.Time{}
 	} else if t.since.IsZero() {
 		t.since = now
 	}
 }
-
-func (t *stallTracker) stalledSince() time.Time { return t.since }

@@ -17,6 +17,7 @@ var defaultLimits = base.Limits{
 	IDsPerSegment:  1 << 32,
 	MinWindow:      base.MaxProposals * base.LargeMessage,
 	MaxWindow:      4 << 20,
+	CatchupWindow:  4 << 20,
 	Proposals:      base.MaxProposals,
 	Sessions:       paxos.DefaultSessions,
 }
@@ -31,6 +32,7 @@ var lowLimits = base.Limits{
 	IDsPerSegment:  64,
 	MinWindow:      64 << 10,
 	MaxWindow:      128 << 10,
+	CatchupWindow:  32 << 10,
 	Proposals:      4,
 	Sessions:       5,
 }

@@ -42,27 +42,21 @@ func TestStatusReportsAHungDisk(t *testing.T) {
 func TestStallTracker(t *testing.T) {
 	p, began := stallTracker{}, time.Unix(100, 0)
 	for second, now := range []struct {
-		clients    int
 		slot, next paxos.Slot
 		stalled    int // since this second; -1: not at all
 	}{
-		{0, 3, 3, -1},
-		{1, 3, 3, 1},
-		{2, 3, 3, 1},
-		{2, 4, 4, 3}, // a slot was executed, and a client still waits
-		{1, 4, 4, 3},
-		{0, 4, 4, -1},
-		{0, 4, 9, 6}, // the node is behind, and learns nothing
-		{0, 4, 9, 6},
-		{0, 9, 9, -1},
+		{3, 3, -1},
+		{3, 9, 1}, // the node is behind, and learns nothing
+		{3, 9, 1},
+		{4, 9, 3},
+		{9, 9, -1},
 	} {
-		p.update(began.Add(time.Duration(second)*time.Second), now.clients,
-			&paxos.Replica{Slot: now.slot, NextSlot: now.next})
+		p.update(began.Add(time.Duration(second)*time.Second), &paxos.Replica{Slot: now.slot, NextSlot: now.next})
 		want := time.Time{}
 		if now.stalled >= 0 {
 			want = began.Add(time.Duration(now.stalled) * time.Second)
 		}
-		require.Equal(t, want, p.stalledSince(), "second %d", second)
+		require.Equal(t, want, p.since, "second %d", second)
 	}
 }
 

@@ -36,6 +36,8 @@ type Limits struct {
 	IDsPerSegment uint64
 	// MinWindow and MaxWindow bound the bytes of batches that a node has in flight.
 	MinWindow, MaxWindow int
+	// CatchupWindow is paxos.Config.CatchupWindow.
+	CatchupWindow int
 	// Proposals is how many batches a node has in flight, up to MaxProposals.
 	Proposals int
 	// Sessions is paxos.Config.Sessions. Unlike the others, it must be equal on all members. Each

@@ -93,20 +93,26 @@ func TestLeaderChangesAndLossesAreCountedAndLoggedOnce(t *testing.T) {
 func TestCommandsAreResentWhenAPresumedLeaderBeginsToLead(t *testing.T) {
 	node, tracker := membertest.Node(), newTestTracker()
 	node.Replica.Leader = 2
-	tracker.ObserveTimeout(node.Replica)
 	require.True(t, tracker.Update(node))
 	require.False(t, tracker.Update(node))
 	membertest.Deliver(t, node, 2, paxos.Prepare{BallotNum: paxos.Ballot{N: 1, Leader: 2}, Slot: 1})
 	require.True(t, tracker.Update(node))
 	require.False(t, tracker.Update(node))
 
-	node.Replica.Leader = 3
-	tracker.ObserveTimeout(node.Replica)
-	require.True(t, tracker.Update(node))
 	hearHeartbeat(t, tracker, node, paxos.Ballot{N: 2, Leader: 3})
 	require.True(t, tracker.Update(node))
 	hearHeartbeat(t, tracker, node, paxos.Ballot{N: 3, Leader: 3})
 	require.False(t, tracker.Update(node), "a leader that it has heard from keeps its commands")
+}
+
+func TestRouteOfTheReplicaDoesNotSayWhoLeads(t *testing.T) {
+	node, tracker := membertest.Node(), newTestTracker()
+	hearHeartbeat(t, tracker, node, paxos.Ballot{N: 1, Leader: 2})
+	require.True(t, tracker.Update(node))
+
+	node.Replica.Leader = 3
+	require.False(t, tracker.Update(node))
+	require.EqualValues(t, 2, tracker.Presumed())
 }
 
 func TestMemberIsCaughtUpIfNobodyHasLedForAWhile(t *testing.T) {

@@ -13,13 +13,17 @@ type Stats struct {
 	Served       uint64     // queries since the process started
 	LastID       uint64     // of the current or last quorum read
 	Reading      bool       // a quorum read is in flight
-	WaitingSince time.Time  // since when queries have waited and none became ready; zero if none waits
+	WaitingSince time.Time  // as in router.Stats, for queries
 	FreshAsOf    time.Time  // the state includes all commands acknowledged before this time
 }
 
 // Stats returns the current statistics.
 func (q *Queue) Stats() Stats {
-	return Stats{q.pending, q.served, q.id, q.reading, q.waitingSince, q.freshAsOf}
+	since := q.waitingSince
+	if len(q.arrivals) > 0 && (since.IsZero() || q.arrivals[0].ArrivedAt.Before(since)) {
+		since = q.arrivals[0].ArrivedAt
+	}
+	return Stats{q.pending, q.served, q.id, q.reading, since, q.freshAsOf}
 }
 
 // Len counts the entries in the queue, including canceled ones that have not been swept yet.
