@@ -62,6 +62,9 @@ var (
 // The guides run their blocks of commands. Any other command in the manual must at least exist,
 // with its flags.
 func TestLongCommandsAndFlagsExist(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds both programs")
+	}
 	output, err := exec.Command("make", "-C", root, "build").CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	makefile := read(t, filepath.Join(root, "Makefile"))

@@ -85,6 +85,9 @@ while read -r; do
 done`
 
 func newReader(t *testing.T, clone string) *reader {
+	if testing.Short() {
+		t.Skip("the guides compile programs")
+	}
 	r := &reader{t: t, clone: clone, home: t.TempDir()}
 	var toFree, toGuide []string
 	example := "cluster example | sed"
