@@ -58,7 +58,8 @@ func runCuts(ctx context.Context, c *cli.Command) error {
 	}
 
 	if len(failed) > 0 {
-		fmt.Fprintf(stdout, "FAILED: %d of %d cuts. To repeat:\n  %s\n", len(failed), len(cuts), strings.Join(failed, "\n  "))
+		fmt.Fprintf(stdout, "FAILED: %d of %d cuts. To repeat:\n  %s\n",
+			len(failed), len(cuts), strings.Join(failed, "\n  "))
 		return errViolated
 	}
 	fmt.Fprintf(stdout, "%d of %d cuts passed\n", len(cuts), len(cuts))

@@ -20,7 +20,7 @@ func TestClusterNetworkRefusals(t *testing.T) {
 	}{
 		{[]string{"--network", "all"}, `^check: cluster: network faults skipped: [^\n]+\n$`},
 		{[]string{"--network", "chains"}, `^check: cluster: unknown cut "chains": `},
-		{[]string{"--network", "chain", "--kills", "1"}, `^check: cluster: --network and --kills are mutually exclusive\n$`},
+		{[]string{"--network", "chain", "--kills", "1"}, `^check: cluster: --network and --kills are mutually `},
 	} {
 		code, stdout, stderr := check(t, append([]string{"cluster"}, c.args...)...)
 		assert.Equal(t, 2, code)

@@ -78,7 +78,8 @@ func (c *Cluster) RunCut(ctx context.Context, out io.Writer, cut Cut) (err error
 	}
 	defer func() { err = errors.Join(err, l.close()) }()
 
-	fmt.Fprintf(out, "The longest call at each node, in leader timeouts of %v. The bound is %d, except in parentheses.\n",
+	fmt.Fprintf(out,
+		"The longest call at each node, in leader timeouts of %v. The bound is %d, except in parentheses.\n",
 		isolatedLeaderTimeout, callBound/isolatedLeaderTimeout)
 	var late []error
 	for _, r := range cut.rounds() {
@@ -124,7 +125,8 @@ func (c Cut) rounds() []*round {
 	rounds := []*round{everywhere}
 	for _, node := range c.connected() {
 		writer := newClient(node, false)
-		rounds = append(rounds, &round{name: "one writer at " + nodeName(node), cut: c, clients: []*pinnedClient{writer}})
+		rounds = append(rounds, &round{name: "one writer at " + nodeName(node), cut: c,
+			clients: []*pinnedClient{writer}})
 	}
 	return rounds
 }
