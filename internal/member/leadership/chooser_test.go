@@ -13,8 +13,8 @@ import (
 
 var caughtUp = peermsg.Condition{CanLead: true}
 
-// timeoutsUntilAsked lets N2 respond to each probe, and returns after how many leader timeouts it is
-// asked to lead, or -1 if that does not happen within the limit.
+// timeoutsUntilAsked lets N2 respond to each probe, and returns after how many leader timeouts it
+// is asked to lead, or -1 if that does not happen within the limit.
 func (a *transferTest) timeoutsUntilAsked(limit int, c peermsg.Condition) int {
 	for i := range 2 * limit {
 		a.hear(2, c)

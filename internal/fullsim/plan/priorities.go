@@ -1,0 +1,30 @@
+package plan
+
+import (
+	"slices"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+)
+
+// PriorityOf returns the member.Options.Priority of a node.
+func (o *Options) PriorityOf(id paxos.Address) int {
+	if id == 0 || int(id) > len(o.Priorities) {
+		return 0
+	}
+	return o.Priorities[id-1]
+}
+
+// drawPriorities gives priorities to the nodes of some runs, including two that may join later. It
+// has its own source of choices, so that the rest of a run does not depend on it.
+func (o *Options) drawPriorities() {
+	d := dice{sim.Seeded(^o.Seed)}
+	// The previous release has no priorities, and cannot be asked to lead.
+	staysOld := o.OldFormat && !slices.ContainsFunc(o.Faults, func(f Fault) bool { return f.Kind == Convert })
+	if !d.oneIn(5) || staysOld {
+		return
+	}
+	for range o.Nodes + 2 {
+		o.Priorities = append(o.Priorities, d.Choose(4))
+	}
+}
