@@ -77,6 +77,7 @@ func (w *Workload) Finish() {
 		n.Disarm()
 	}
 	w.WaitFor(w.converged)
+	w.exercisePriorities()
 	if w.Drill {
 		w.drill()
 		w.WaitFor(w.converged)
