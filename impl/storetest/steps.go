@@ -109,7 +109,7 @@ func (c *checker) openEmpty() (dir string, s member.Store, err error) {
 		return "", nil, err
 	}
 	if s, err = c.Open(dir); err != nil {
-		return "", nil, fmt.Errorf("Open, in a new directory: %w", err)
+		return "", nil, fmt.Errorf("Open: %w", err)
 	}
 	if v, ok := s.(versioned); ok {
 		lowest, _ := v.Versions()
