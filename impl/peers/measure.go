@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -21,34 +20,64 @@ import (
 
 // A trial is one run of a system's program: a new cluster, measured with each number of clients.
 type trial struct {
-	system, over, op string
-	size             int
+	round  int // from 1
+	system string
+	workload
+}
+
+// overwriteSize is the number of bytes of an overwrite.
+const overwriteSize = 1000
+
+// program returns the name by which buildSystem knows the trial's program, or "" if the system
+// does not have the operation.
+func (t trial) program() string {
+	if t.op != "overwrite" || t.system == "dragonboat" || t.system == "etcd" {
+		return t.system
+	}
+	if atCommit, isLibrary := strings.CutPrefix(t.system, library); isLibrary {
+		return "store" + atCommit // Earlier releases could not compile it.
+	}
+	return ""
 }
 
 // planTrials returns the trials of all rounds. Trials that are compared follow each other, so they
 // meet the same conditions, and each round starts with another system.
 func planTrials(o options) (trials []trial) {
 	for round := range o.rounds {
-		first := round % len(o.systems)
-		order := slices.Concat(o.systems[first:], o.systems[:first])
-		for _, over := range o.over {
-			for _, op := range o.ops {
-				sizes := o.sizes
-				if op == "read" {
-					sizes = sizes[:1]
+		for _, w := range planWorkloads(o) {
+			var turns []trial
+			for _, system := range o.systems {
+				if t := (trial{round + 1, system, w}); t.program() != "" {
+					turns = append(turns, t)
 				}
-				for _, size := range sizes {
-					for _, system := range order {
-						trials = append(trials, trial{system, over, op, size})
-					}
-				}
+			}
+			for i := range turns {
+				trials = append(trials, turns[(round+i)%len(turns)])
 			}
 		}
 	}
 	return trials
 }
 
-// measureAll builds the systems and runs all trials. It goes on after a trial has failed.
+func planWorkloads(o options) (workloads []workload) {
+	for _, over := range o.over {
+		for _, op := range o.ops {
+			switch op {
+			case "read":
+				workloads = append(workloads, workload{op: op, size: o.sizes[0], over: over})
+			case "overwrite":
+				workloads = append(workloads, workload{op: op, size: overwriteSize, keys: o.keys, over: over})
+			default:
+				for _, size := range o.sizes {
+					workloads = append(workloads, workload{op: op, size: size, over: over})
+				}
+			}
+		}
+	}
+	return workloads
+}
+
+// measureAll builds the systems and runs all trials.
 func measureAll(ctx context.Context, o options, results *results) error {
 	scratch, err := os.MkdirTemp(o.dir, "peers-")
 	if err != nil {
@@ -58,37 +87,81 @@ func measureAll(ctx context.Context, o options, results *results) error {
 	if scratch, err = filepath.Abs(scratch); err != nil {
 		return err
 	}
+
 	programs := map[string]string{}
-	for _, name := range o.systems {
-		fmt.Fprintf(os.Stderr, "building %s\n", name)
-		if programs[name], err = buildSystem(ctx, name, scratch); err != nil {
-			return err
+	for _, t := range planTrials(o) {
+		if name := t.program(); programs[name] == "" {
+			fmt.Fprintf(os.Stderr, "building %s\n", name)
+			if programs[name], err = buildSystem(ctx, name, scratch); err != nil {
+				return err
+			}
 		}
 	}
+	return runTrials(ctx, o, programs, filepath.Join(scratch, "data"), results)
+}
+
+// runTrials goes on after a trial has failed. A failure of another system is reported, but is an
+// error only if that system fails at a workload in all rounds, and so leaves a gap in the tables.
+func runTrials(ctx context.Context, o options, programs map[string]string, dir string, results *results) error {
 	trials, start := planTrials(o), time.Now()
+	earlierRounds := results.lastRound()
+	failedRounds := map[trial]int{}
 	var failures error
 	for i, t := range trials {
 		fmt.Fprintf(os.Stderr, "[%d/%d, %v] %s: %v\n", i+1, len(trials), time.Since(start).Round(time.Second), t.system,
-			workload{t.op, t.size, t.over})
-		rows, err := runTrial(ctx, o, t, programs[t.system], filepath.Join(scratch, "data"))
+			t.workload)
+		rows, err := runTrial(ctx, o, t, programs[t.program()], dir)
+		for i := range rows {
+			rows[i].Round = earlierRounds + t.round
+		}
 		if err := errors.Join(results.add(rows), ctx.Err()); err != nil {
 			return errors.Join(failures, err)
 		}
-		if err != nil {
-			failures = errors.Join(failures, fmt.Errorf("%w; reproduce with: go run . -rounds 1 -over %s -ops %s "+
-				"-sizes %d -clients %s %s", err, t.over, t.op, t.size, o.clients, t.system))
+		if err == nil {
+			continue
+		}
+
+		err = fmt.Errorf("%s has failed in round %d: %w; reproduce with: %s", t.system, t.round, err, t.command(o))
+		anyRound := trial{0, t.system, t.workload}
+		failedRounds[anyRound]++
+		isOurs := t.system == "tls" || strings.HasPrefix(t.system, library)
+		if isOurs || failedRounds[anyRound] == o.rounds {
+			failures = errors.Join(failures, err)
+		} else {
+			results.tolerated = append(results.tolerated, err)
 		}
 	}
 	return failures
 }
 
-// runTrial returns the measurements that succeeded, and leaves no files in dir.
+// command returns the command line that runs only this trial.
+func (t trial) command(o options) string {
+	amount := fmt.Sprint("-sizes ", t.size)
+	if t.op == "overwrite" {
+		amount = fmt.Sprint("-keys ", t.keys)
+	}
+	return fmt.Sprintf("go run . -rounds 1 -over %s -ops %s %s -clients %s %s",
+		t.over, t.op, amount, o.clients, t.system)
+}
+
+// runTrial returns the measurements that succeeded, and leaves no processes, and no files in dir.
 func runTrial(ctx context.Context, o options, t trial, program, dir string) ([]cluster.Row, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.trialTimeout(t))
+	defer cancel()
 	c := exec.CommandContext(ctx, program, "-dir", dir, "-over", t.over, "-ops", t.op, "-size", strconv.Itoa(t.size),
-		"-clients", o.clients, "-for", o.window.String(), "-limit", o.limit.String())
-	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // lets it stop its nodes
+		"-keys", strconv.Itoa(t.keys), "-clients", o.clients, "-for", o.window.String(), "-limit", o.limit.String())
+	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	killGroup := func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
+	c.Cancel = killGroup
 	c.Stderr = os.Stderr
+
 	output, runErr := c.Output()
+	if runErr != nil && c.Process != nil {
+		_ = killGroup() // Nodes may have outlived the program.
+	}
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		runErr = fmt.Errorf("it has not finished in %v", o.trialTimeout(t))
+	}
 	rows, err := decodeRows(bytes.NewReader(output))
 	if _, commit, pinned := strings.Cut(t.system, "@"); pinned {
 		for i := range rows {
@@ -96,8 +169,22 @@ func runTrial(ctx context.Context, o options, t trial, program, dir string) ([]c
 		}
 	}
 	err = errors.Join(runErr, err, os.RemoveAll(dir))
-	syscall.Sync() // the next system must not pay for this one's dirty pages and deletions
+	syncDisks() // the next system must not pay for this one's dirty pages and deletions
 	return rows, err
+}
+
+// Tests replace these.
+var (
+	syncDisks = func() { syscall.Sync() }
+	// trialSlack is the time that a trial may take to start, and to stop its clients.
+	trialSlack = 5 * time.Minute
+)
+
+// trialTimeout is more than a trial takes unless it hangs. Each number of clients has a warm-up and
+// a measurement, and any system writes a key in a millisecond.
+func (o options) trialTimeout(t trial) time.Duration {
+	phases := 2 * (1 + strings.Count(o.clients, ","))
+	return trialSlack + time.Duration(phases)*max(o.window, o.limit) + time.Duration(t.keys)*time.Millisecond
 }
 
 func decodeRows(r io.Reader) (rows []cluster.Row, err error) {
@@ -114,8 +201,9 @@ func decodeRows(r io.Reader) (rows []cluster.Row, err error) {
 
 // results collects measurements, and saves them if it has a file.
 type results struct {
-	rows []cluster.Row
-	file *os.File
+	rows      []cluster.Row
+	tolerated []error // the failures of other systems
+	file      *os.File
 }
 
 // openResults reads the rows that the named file already holds. The name may be empty.
@@ -130,6 +218,13 @@ func openResults(name string) (r *results, err error) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", name, err), r.close())
 	}
 	return r, nil
+}
+
+func (r *results) lastRound() (round int) {
+	for _, row := range r.rows {
+		round = max(round, row.Round)
+	}
+	return round
 }
 
 func (r *results) add(rows []cluster.Row) error {

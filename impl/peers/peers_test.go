@@ -82,21 +82,91 @@ func TestRowsFileAccumulates(t *testing.T) {
 func TestSystemsTakeTurns(t *testing.T) {
 	o, err := parseOptions(strings.Fields("-rounds 2 -sizes 100,200 -ops read etcd multipaxos@ec2802d"))
 	require.NoError(t, err)
-	a, b := trial{"etcd", "leader", "read", 100}, trial{"multipaxos@ec2802d", "leader", "read", 100}
-	require.Equal(t, []trial{a, b, b, a}, planTrials(o))
+	a, b, w := "etcd", "multipaxos@ec2802d", workload{op: "read", size: 100, over: "leader"}
+	require.Equal(t, []trial{{1, a, w}, {1, b, w}, {2, b, w}, {2, a, w}}, planTrials(o))
+}
+
+func TestOverwritesUseStatesOnDisk(t *testing.T) {
+	o, err := parseOptions(strings.Fields("-rounds 2 -ops overwrite"))
+	require.NoError(t, err)
+	var programs []string
+	for _, trial := range planTrials(o) {
+		programs = append(programs, trial.program())
+		require.Equal(t, "1 kB overwrites of 100 MB", trial.workload.String())
+	}
+	require.Equal(t, strings.Fields("store dragonboat etcd dragonboat etcd store"), programs)
+}
+
+// runScripts runs the trials with a shell script in place of each system's program.
+func runScripts(t *testing.T, args string, scripts map[string]string) (*results, error) {
+	sync := syncDisks
+	syncDisks = func() {}
+	t.Cleanup(func() { syncDisks = sync })
+
+	o, err := parseOptions(strings.Fields("-ops read -clients 1 " + args))
+	require.NoError(t, err)
+	dir, programs := t.TempDir(), map[string]string{}
+	for name, script := range scripts {
+		programs[name] = filepath.Join(dir, name)
+		require.NoError(t, os.WriteFile(programs[name], []byte("#!/bin/sh\n"+script), 0o700))
+	}
+	r := new(results)
+	return r, runTrials(t.Context(), o, programs, filepath.Join(dir, "data"), r)
+}
+
+// scriptWithRates returns a script that reports the next rate at each run, or crashes at a zero.
+func scriptWithRates(system, rates string) string {
+	return `echo >>"$0.runs"; rate=$(echo ` + rates + ` | cut -d ' ' -f $(wc -l <"$0.runs"))
+		[ $rate != 0 ] || kill -KILL $$
+		echo '{"System": "` + system + `", "Over": "leader", "Op": "read", "Clients": 1, "Rate": '$rate'}'`
+}
+
+func TestOneCrashOfAnotherSystemCostsOnlyItsRound(t *testing.T) {
+	r, err := runScripts(t, "multipaxos etcd", map[string]string{
+		library: scriptWithRates(library, "100 200 400"),
+		"etcd":  scriptWithRates("etcd", "100 0 100"),
+	})
+	require.NoError(t, err)
+	require.Len(t, r.tolerated, 1)
+	require.ErrorContains(t, r.tolerated[0], "etcd has failed in round 2: signal: killed; reproduce with: go run .")
+
+	var b strings.Builder
+	printTables(&b, summarize(r.rows))
+	require.Contains(t, b.String(), "| reads | 1 |  | 2.50 (1.00 to 4.00) |\n")
+}
+
+func TestOwnCrashesAndMissingResultsAreErrors(t *testing.T) {
+	r, err := runScripts(t, "multipaxos etcd", map[string]string{
+		library: scriptWithRates(library, "0 100 100"),
+		"etcd":  scriptWithRates("etcd", "0 0 0"),
+	})
+	require.ErrorContains(t, err, "multipaxos has failed in round 1")
+	require.ErrorContains(t, err, "etcd has failed in round 3")
+	require.Len(t, r.rows, 2)
+}
+
+func TestHangingTrialIsKilledWithItsNodes(t *testing.T) {
+	slack := trialSlack
+	trialSlack = 0
+	defer func() { trialSlack = slack }()
+	// The background process holds the output open, so the trial ends only if that is killed too.
+	_, err := runScripts(t, "-rounds 1 -for 50ms -limit 50ms etcd", map[string]string{"etcd": "sleep 3600 & wait"})
+	require.ErrorContains(t, err, "etcd has failed in round 1: it has not finished in 100ms")
 }
 
 func TestInvalidOptions(t *testing.T) {
 	for args, problem := range map[string]string{
-		"zookeeper":      `unknown system "zookeeper"`,
-		"etcd@v3":        `unknown system "etcd@v3"`,
-		"-sizes 4k":      `"4k" is not a number`,
-		"-sizes 2000000": "command size 2000000 is not between",
-		"-clients 1,0":   `number of clients "0"`,
-		"-ops scan":      `unknown operation "scan"`,
-		"-over udp":      `unknown value "udp"`,
-		"-for 0s":        "-for 0s is not positive",
-		"-rounds 0":      "-rounds must be positive",
+		"zookeeper":              `unknown system "zookeeper"`,
+		"etcd@v3":                `unknown system "etcd@v3"`,
+		"-sizes 4k":              `"4k" is not a number`,
+		"-sizes 2000000":         "command size 2000000 is not between",
+		"-clients 1,0":           `number of clients "0"`,
+		"-ops scan":              `unknown operation "scan"`,
+		"-over udp":              `unknown value "udp"`,
+		"-for 0s":                "-for 0s is not positive",
+		"-ops overwrite -keys 0": "number of keys 0 is not between",
+		"-ops overwrite bare":    "can measure overwrites",
+		"-rounds 0":              "-rounds must be positive",
 	} {
 		_, err := parseOptions(strings.Fields(args))
 		require.ErrorContains(t, err, problem, args)
@@ -119,6 +189,15 @@ func TestMeasuresRealClusters(t *testing.T) {
 		require.Zero(t, row.Errors, "%+v", row)
 		require.Equal(t, row.Op == "write", row.Compacted, "%+v", row)
 	}
+
+	o, err = parseOptions(append([]string{"-dir", dir},
+		strings.Fields("-rounds 1 -for 100ms -ops overwrite -keys 1000 -clients 64 multipaxos")...))
+	require.NoError(t, err)
+	require.NoError(t, measureAll(t.Context(), o, &r))
+	require.Len(t, r.rows, 13)
+	require.Positive(t, r.rows[12].Rate)
+	require.Zero(t, r.rows[12].Errors)
+
 	left, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Empty(t, left)

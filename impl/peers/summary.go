@@ -14,15 +14,19 @@ import (
 type workload struct {
 	op   string
 	size int
+	keys int // of overwrites
 	over string
 }
 
 func (w workload) String() string {
 	text := "reads"
-	if w.op == "write" && w.size%1000 == 0 {
-		text = fmt.Sprintf("%d kB writes", w.size/1000)
-	} else if w.op == "write" {
-		text = fmt.Sprintf("%d B writes", w.size)
+	if w.op != "read" && w.size%1000 == 0 {
+		text = fmt.Sprintf("%d kB %ss", w.size/1000, w.op)
+	} else if w.op != "read" {
+		text = fmt.Sprintf("%d B %ss", w.size, w.op)
+	}
+	if w.op == "overwrite" {
+		text += fmt.Sprintf(" of %s MB", formatNumber(float64(w.keys)*float64(w.size)/1e6))
 	}
 	switch w.over {
 	case "tcp":
@@ -47,9 +51,8 @@ type cell struct {
 	rounds           int
 	minRate, maxRate float64
 
-	rates []float64 // of each round
-	// ratios has this library's rate divided by this system's, for each round. It is nil unless
-	// both have the same number of rounds, because only those of one round met the same conditions.
+	// ratios has this library's rate divided by this system's, for each round in which both have a
+	// result. Only the measurements of one round met the same conditions.
 	ratios []float64
 }
 
@@ -65,26 +68,42 @@ func summarize(rows []cluster.Row) summary {
 	s := summary{cells: map[cellKey]cell{}}
 	rounds := map[cellKey][]cluster.Row{}
 	for _, r := range rows {
-		key := cellKey{workload{r.Op, r.Size, r.Over}, r.Clients, systemLabel(r)}
+		key := cellKey{workload{r.Op, r.Size, r.Keys, r.Over}, r.Clients, systemLabel(r)}
 		rounds[key] = append(rounds[key], r)
 		s.workloads = appendIfNew(s.workloads, key.workload)
 		s.clients = appendIfNew(s.clients, key.clients)
 		s.systems = appendIfNew(s.systems, key.system)
 	}
 	for key, rows := range rounds {
-		s.cells[key] = newCell(rows)
-	}
-	for key, c := range s.cells {
-		ours := s.cells[cellKey{key.workload, key.clients, library}]
-		if key.system == library || ours.rounds != c.rounds {
-			continue
-		}
-		for i, rate := range c.rates {
-			c.ratios = append(c.ratios, ours.rates[i]/rate)
+		c := newCell(rows)
+		if key.system != library {
+			c.ratios = ratios(rounds[cellKey{key.workload, key.clients, library}], rows)
 		}
 		s.cells[key] = c
 	}
 	return s
+}
+
+// ratios divides the rates of equal rounds. Files of earlier releases do not number the rounds, so
+// their rows are paired in order, and only if none is missing.
+func ratios(ours, theirs []cluster.Row) (ratios []float64) {
+	byRound := func(rows []cluster.Row) map[int][]float64 {
+		rates := map[int][]float64{}
+		for _, r := range rows {
+			rates[r.Round] = append(rates[r.Round], r.Rate)
+		}
+		return rates
+	}
+	ourRates := byRound(ours)
+	for round, theirRates := range byRound(theirs) {
+		if len(ourRates[round]) != len(theirRates) {
+			continue
+		}
+		for i, rate := range theirRates {
+			ratios = append(ratios, ourRates[round][i]/rate)
+		}
+	}
+	return ratios
 }
 
 // systemLabel returns a system's name and version, without the time and hash of a pseudo-version.
@@ -102,7 +121,6 @@ func newCell(rounds []cluster.Row) cell {
 	for _, r := range rounds {
 		c.Errors, c.Compacted = c.Errors+r.Errors, c.Compacted && r.Compacted
 		c.minRate, c.maxRate = min(c.minRate, r.Rate), max(c.maxRate, r.Rate)
-		c.rates = append(c.rates, r.Rate)
 	}
 	c.Rate = median(rounds, func(r cluster.Row) float64 { return r.Rate })
 	c.Median = median(rounds, func(r cluster.Row) float64 { return r.Median })

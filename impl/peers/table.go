@@ -40,7 +40,7 @@ var tables = []table{
 
 func formatRate(c cell) string {
 	text := formatNumber(c.Rate)
-	if c.Op == "write" && !c.Compacted {
+	if c.Op != "read" && !c.Compacted {
 		text += "†"
 	}
 	if c.Errors > 0 {

@@ -14,6 +14,8 @@ type Load struct {
 	Op      string
 	Clients int
 	Size    int           // bytes of a command
+	Keys    int           // that overwrites choose from
+	Fill    bool          // overwrites take the keys in order
 	For     time.Duration // minimum length
 	Limit   time.Duration // how long it may go on until the log is compacted
 }
@@ -21,6 +23,12 @@ type Load struct {
 const (
 	minSize, maxSize = 8, 1 << 20 // a command starts with its number
 	maxClients       = 10_000
+
+	// KeySize is the number of bytes at the start of a command that an overwrite takes as its key.
+	KeySize = 3
+	// DefaultKeys is the number of keys for overwrites.
+	DefaultKeys = 100_000
+	maxKeys     = 1 << (8 * KeySize)
 )
 
 // Times summarizes the latencies of a measurement.
@@ -51,27 +59,33 @@ type clientState struct {
 // startGenerator starts the clients. Their latencies count once recording is set.
 func startGenerator(l Load, clients []Client) *generator {
 	g := &generator{clients: make([]clientState, len(clients))}
+	var filled atomic.Int64
 	for i, c := range clients {
 		request := c.Read
-		if l.Op == "write" {
-			request = newWriter(c, i, l.Size)
+		switch {
+		case l.Op == "write":
+			request = newWriter(c, l.Size, func() int { return i })
+		case l.Fill:
+			request = newWriter(c, l.Size, func() int { return int(filled.Add(1)) % l.Keys })
+		case l.Op == "overwrite":
+			request = newWriter(c, l.Size, func() int { return rand.IntN(l.Keys) })
 		}
 		g.running.Go(func() { g.runClient(&g.clients[i], request) })
 	}
 	return g
 }
 
-// newWriter returns a function that writes the client's next command: a unique number, followed by
-// random bytes, which no system or disk can compress.
-func newWriter(c Client, client, size int) func() error {
+// newWriter returns a function that writes the client's next command: a key and a serial number,
+// followed by random bytes, which no system or disk can compress.
+func newWriter(c Client, size int, nextKey func() int) func() error {
 	var seed [32]byte
 	binary.BigEndian.PutUint64(seed[:], rand.Uint64())
 	command := make([]byte, size)
 	_, _ = rand.NewChaCha8(seed).Read(command) // never fails
-	number := uint64(client) << 40
+	var number uint64
 	return func() error {
 		number++
-		binary.BigEndian.PutUint64(command, number)
+		binary.BigEndian.PutUint64(command, uint64(nextKey())<<(64-8*KeySize)|number)
 		return c.Write(command)
 	}
 }

@@ -48,15 +48,25 @@ func (n node) Read() error {
 
 // Start starts a member with default options. If tls is nil, its connections are not encrypted.
 func Start(o cluster.Options, tls *transport.Files) (cluster.Node, error) {
+	options := Options(o)
+	options.Transport.TLS = tls
+	options.Machine = func() paxos.Machine { return new(counter) }
+	return StartMember(options)
+}
+
+// Options returns a member's options, without a state machine.
+func Options(o cluster.Options) member.Options {
 	members := map[paxos.Address]string{}
 	for i, address := range o.Peers {
 		members[paxos.Address(i+1)] = address
 	}
 	// The old names let this file compile with earlier releases, for multipaxos@COMMIT.
-	m, err := member.Start(member.Options{
-		Cluster: ClusterName, Self: paxos.Address(o.ID), Members: members, Dir: o.Dir,
-		Found: o.ID == 1, Join: o.ID != 1, Transport: transport.Options{TLS: tls},
-		Machine: func() paxos.Machine { return new(counter) },
-	})
+	return member.Options{Cluster: ClusterName, Self: paxos.Address(o.ID), Members: members, Dir: o.Dir,
+		Found: o.ID == 1, Join: o.ID != 1}
+}
+
+// StartMember starts a member as a node.
+func StartMember(o member.Options) (cluster.Node, error) {
+	m, err := member.Start(o)
 	return node{m}, err
 }
