@@ -1,0 +1,80 @@
+package main
+
+import (
+	"crypto/ed25519"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/bank"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/storetest"
+)
+
+func TestStore(t *testing.T) {
+	teller := bank.TellerKey(1)
+	newBank := func() paxos.StateMachine { return bank.New(teller.Public().(ed25519.PublicKey)) }
+	account := func(r *rand.Rand) string { return fmt.Sprint("a", r.IntN(50)) }
+
+	storetest.Check(t, storetest.Options{
+		Open:    openStore,
+		Machine: newBank,
+		Restore: newBank().Snapshot(),
+		Query:   func(r *rand.Rand) string { return bank.GetBalance(account(r)) },
+		Command: func(r *rand.Rand) string {
+			switch r.IntN(10) {
+			case 0:
+				return "transfer everything"
+			case 1, 2:
+				return bank.Deposit(teller, account(r), r.Int64N(100))
+			}
+			return bank.Transfer(account(r), account(r), r.Int64N(100))
+		},
+	})
+}
+
+func TestRestoreRefusesInvalidSnapshots(t *testing.T) {
+	header := new(bank.Bank).Snapshot()
+	invalid := []string{"", "kv 1", "bank 1 short", header + " a", header + " a=-1", header + " a=1 a=2"}
+	for _, snapshot := range invalid {
+		s, err := openStore(t.TempDir())
+		require.NoError(t, err)
+		assert.Error(t, s.RestoreFrom(strings.NewReader(snapshot)), snapshot)
+		require.NoError(t, s.Close())
+	}
+}
+
+func TestDirectoryNameIsNotParsedAsURI(t *testing.T) {
+	dir := t.TempDir() + "/a b?c#%41"
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	s, err := openStore(dir)
+	require.NoError(t, err)
+	require.NoError(t, s.Commit("mark"))
+	require.NoError(t, s.Close())
+	require.FileExists(t, dir+"/bank.db")
+}
+
+func TestRestoreSpansSeveralTransactions(t *testing.T) {
+	var snapshot strings.Builder
+	snapshot.WriteString(new(bank.Bank).Snapshot())
+	for i := range restoreBatch + 1 {
+		fmt.Fprintf(&snapshot, " a%06d=%d", i, i)
+	}
+	s, err := openStore(t.TempDir())
+	require.NoError(t, err)
+	defer s.Close()
+	require.NoError(t, s.RestoreFrom(strings.NewReader(snapshot.String())))
+	require.NoError(t, s.Commit("mark"))
+
+	v, err := s.View()
+	require.NoError(t, err)
+	defer v.Close()
+	var written strings.Builder
+	require.NoError(t, v.WriteSnapshot(&written))
+	require.True(t, written.String() == snapshot.String(), "the snapshots differ")
+}

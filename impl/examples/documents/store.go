@@ -1,0 +1,199 @@
+package main
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	bolt "go.etcd.io/bbolt"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/member"
+)
+
+// A store keeps documents in bbolt. The member never calls two of its methods at once, so it needs
+// no lock.
+type store struct {
+	db *bolt.DB
+	tx *bolt.Tx // the open transaction
+}
+
+var (
+	documentsBucket = []byte("documents")
+	metaBucket      = []byte("meta")
+	markKey         = []byte("mark")
+)
+
+const (
+	maxKeySize = 1024
+	// mapSize must exceed the size of the file. To enlarge its memory map, bbolt waits for all
+	// readers, and a view may stay open for minutes. The map takes only address space.
+	mapSize = 256 << 30
+	// restoreBatch bounds the bytes of one transaction of a restore, which bbolt holds in memory.
+	restoreBatch = 4 << 20
+)
+
+func openStore(dir string) (member.Store, error) {
+	db, err := bolt.Open(dir+"/documents.db", 0o600,
+		&bolt.Options{InitialMmapSize: mapSize, FreelistType: bolt.FreelistMapType, Timeout: time.Second})
+	if err != nil {
+		return nil, err
+	}
+	s := &store{db: db}
+	s.tx, err = db.Begin(true)
+	for _, name := range [][]byte{documentsBucket, metaBucket} {
+		if err == nil {
+			_, err = s.tx.CreateBucketIfNotExists(name)
+		}
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (s *store) Close() error {
+	if s.tx != nil {
+		_ = s.tx.Rollback() // After a failure, the transaction may have ended already.
+	}
+	return s.db.Close()
+}
+
+// Apply executes "put KEY DOCUMENT", "delete KEY" or a query.
+func (s *store) Apply(input string) (output string) {
+	verb, rest, _ := strings.Cut(input, " ")
+	key, document, _ := strings.Cut(rest, " ")
+	if key == "" || len(key) > maxKeySize {
+		// bbolt would return an error, and one such command would halt every member.
+		return fmt.Sprintf("error a key has 1 to %d bytes", maxKeySize)
+	}
+
+	var err error
+	switch verb {
+	case "put":
+		err = s.tx.Bucket(documentsBucket).Put([]byte(key), []byte(document))
+	case "delete":
+		err = s.tx.Bucket(documentsBucket).Delete([]byte(key))
+	default:
+		return s.Read(input)
+	}
+	if err != nil {
+		member.Halt(err)
+	}
+	return "ok"
+}
+
+// Read answers "get KEY" in the open transaction. Another would see only the last commit.
+func (s *store) Read(query string) (output string) {
+	key, isGet := strings.CutPrefix(query, "get ")
+	if !isGet {
+		return "error expected the query get, or the command put or delete"
+	}
+	// Get would not tell an empty document from none.
+	found, document := s.tx.Bucket(documentsBucket).Cursor().Seek([]byte(key))
+	if found == nil || string(found) != key {
+		return "refused unknown-key"
+	}
+	return "ok " + string(document)
+}
+
+func (s *store) Commit(mark string) error {
+	if err := s.tx.Bucket(metaBucket).Put(markKey, []byte(mark)); err != nil {
+		return err
+	}
+	return s.commitAndBegin()
+}
+
+func (s *store) commitAndBegin() (err error) {
+	if err = s.tx.Commit(); err == nil {
+		s.tx, err = s.db.Begin(true)
+	}
+	return err
+}
+
+func (s *store) Mark() (string, error) { return string(s.tx.Bucket(metaBucket).Get(markKey)), nil }
+
+// A view is a read transaction.
+type view struct{ tx *bolt.Tx }
+
+func (s *store) View() (batch.View, error) {
+	tx, err := s.db.Begin(false)
+	if err != nil {
+		return nil, err
+	}
+	return view{tx}, nil
+}
+
+func (v view) Close() error { return v.tx.Rollback() }
+
+// WriteSnapshot writes each key and its document, in the order of the keys. Tx.WriteTo would not
+// do: equal states have different pages, and the file includes the mark.
+func (v view) WriteSnapshot(w io.Writer) error {
+	out := bufio.NewWriterSize(w, 64<<10)
+	err := v.tx.Bucket(documentsBucket).ForEach(func(key, document []byte) error {
+		return errors.Join(writeField(out, key), writeField(out, document))
+	})
+	if err != nil {
+		return err
+	}
+	return out.Flush()
+}
+
+func (s *store) RestoreFrom(snapshot io.Reader) error {
+	in := bufio.NewReaderSize(snapshot, 64<<10)
+	uncommitted := 0
+	for {
+		if _, err := in.Peek(1); err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		key, err := readField(in)
+		if err != nil {
+			return err
+		}
+		document, err := readField(in)
+		if err != nil {
+			return err
+		}
+
+		documents := s.tx.Bucket(documentsBucket)
+		documents.FillPercent = 1 // The keys are sorted, so no page needs room for later ones.
+		if err := documents.Put(key, document); err != nil {
+			return err
+		}
+		if uncommitted += len(key) + len(document); uncommitted >= restoreBatch {
+			uncommitted = 0
+			if err := s.commitAndBegin(); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// writeField writes a length and as many bytes.
+func writeField(out *bufio.Writer, field []byte) error {
+	length := binary.AppendUvarint(out.AvailableBuffer(), uint64(len(field)))
+	_, _ = out.Write(length) // The next write repeats an error.
+	_, err := out.Write(field)
+	return err
+}
+
+func readField(in *bufio.Reader) ([]byte, error) {
+	size, err := binary.ReadUvarint(in)
+	if err != nil {
+		return nil, fmt.Errorf("reading the snapshot: %w", err)
+	}
+	if size > member.MaxCommand {
+		return nil, fmt.Errorf("the snapshot has a field of %d bytes, which no command can have written", size)
+	}
+	field := make([]byte, size)
+	if _, err := io.ReadFull(in, field); err != nil {
+		return nil, fmt.Errorf("reading the snapshot: %w", err)
+	}
+	return field, nil
+}
