@@ -34,7 +34,7 @@ type reader interface {
 func reopen(open func(string) (member.Store, error), dir string, version uint64) (member.Store, error) {
 	s, err := open(dir)
 	if err != nil {
-		return nil, fmt.Errorf("Open: %w", err)
+		return nil, fmt.Errorf("opening the store: %w", err)
 	}
 	if v, ok := s.(versioned); ok {
 		v.Begin(version)
@@ -76,7 +76,7 @@ func expectOutput(m interface{ Apply(string) string }, input, want string) error
 func snapshotOf(s member.Store) (string, error) {
 	v, err := s.View()
 	if err != nil {
-		return "", fmt.Errorf("View: %w", err)
+		return "", fmt.Errorf("opening a View: %w", err)
 	}
 	return readAndClose(v)
 }
@@ -92,7 +92,7 @@ func readAndClose(v batch.View) (string, error) {
 	case closeErr != nil:
 		return "", fmt.Errorf("closing a View: %w", closeErr)
 	case first.String() != second.String():
-		return "", fmt.Errorf("one View writes two different snapshots: %s", difference(second.String(), first.String()))
+		return "", fmt.Errorf("a View writes two different snapshots: %s", difference(second.String(), first.String()))
 	}
 	return first.String(), nil
 }
@@ -112,10 +112,10 @@ func expectCommit(s member.Store, want commit) error {
 func expectMark(s member.Store, want string) error {
 	got, err := s.Mark()
 	if err != nil {
-		return fmt.Errorf("Mark: %w", err)
+		return fmt.Errorf("reading the mark: %w", err)
 	}
 	if got != want {
-		return fmt.Errorf("Mark does not return the bytes of the last Commit: %s", difference(got, want))
+		return fmt.Errorf("the mark is not that of the last Commit: %s", difference(got, want))
 	}
 	return nil
 }

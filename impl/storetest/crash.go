@@ -187,10 +187,8 @@ func startChild(root string, s script) (*child, error) {
 	if p.pauser, err = newPauser(s); err != nil {
 		return nil, err
 	}
-	attributes := &os.ProcAttr{
-		Env:   append([]string{scriptVariable + "=" + scriptPath, "TMPDIR=" + root, "GOTMPDIR=" + root}, os.Environ()...),
-		Files: []*os.File{nil, output, output},
-	}
+	overrides := []string{scriptVariable + "=" + scriptPath, "TMPDIR=" + root, "GOTMPDIR=" + root}
+	attributes := &os.ProcAttr{Env: append(overrides, os.Environ()...), Files: []*os.File{nil, output, output}}
 	p.pauser.configure(attributes)
 	p.process, err = os.StartProcess(program, []string{program, "-test.run=" + runPattern(s.Test)}, attributes)
 	if err != nil {

@@ -76,7 +76,8 @@ func acceptPauses() error {
 	runtime.LockOSThread()
 	const ownerIsThread = 0 // F_OWNER_TID
 	owner := struct{ kind, id int32 }{ownerIsThread, int32(syscall.Gettid())}
-	_, _, errno := syscall.Syscall(syscall.SYS_FCNTL, eventsDescriptor, syscall.F_SETOWN_EX, uintptr(unsafe.Pointer(&owner)))
+	_, _, errno := syscall.Syscall(syscall.SYS_FCNTL, eventsDescriptor, syscall.F_SETOWN_EX,
+		uintptr(unsafe.Pointer(&owner)))
 	if errno == 0 {
 		_, _, errno = syscall.Syscall(syscall.SYS_FCNTL, eventsDescriptor, syscall.F_SETSIG, uintptr(syscall.SIGSTOP))
 	}

@@ -109,7 +109,7 @@ func (c *checker) openEmpty() (dir string, s member.Store, err error) {
 		return "", nil, err
 	}
 	if s, err = c.Open(dir); err != nil {
-		return "", nil, fmt.Errorf("Open: %w", err)
+		return "", nil, fmt.Errorf("opening the store: %w", err)
 	}
 	if v, ok := s.(versioned); ok {
 		lowest, _ := v.Versions()
@@ -272,7 +272,8 @@ func (c *checker) query() error {
 				"it must use the open transaction", q.input, q.output, got)
 		}
 		if m, ok := c.machine.(reader); ok && m.Read(q.input) != q.output {
-			return fmt.Errorf("Read(%.80q) returns %.80q, but %.80q in Options.Machine", q.input, q.output, m.Read(q.input))
+			return fmt.Errorf("Read(%.80q) returns %.80q, but %.80q in Options.Machine",
+				q.input, q.output, m.Read(q.input))
 		}
 	}
 	return nil
@@ -285,7 +286,7 @@ func (c *checker) openView() error {
 	}
 	v, err := c.store.View()
 	if err != nil {
-		return fmt.Errorf("View: %w", err)
+		return fmt.Errorf("opening a View: %w", err)
 	}
 	c.views = append(c.views, openView{v, c.committed.snapshot})
 	return nil
@@ -452,7 +453,7 @@ func (c *checker) commitLargestMark() error {
 		}
 		v, err := s.View()
 		if err != nil {
-			return fmt.Errorf("View: %w", err)
+			return fmt.Errorf("opening a View: %w", err)
 		}
 		mark = strings.Repeat(mark, largestMark/len(mark))
 		return cmp.Or(commitStore(s, mark), expectMark(s, mark), v.Close())
@@ -483,14 +484,14 @@ func (c *checker) closeAll() error {
 
 func commitStore(s member.Store, mark string) error {
 	if err := s.Commit(mark); err != nil {
-		return fmt.Errorf("Commit of a mark of %d bytes: %w", len(mark), err)
+		return fmt.Errorf("committing a mark of %d bytes: %w", len(mark), err)
 	}
 	return nil
 }
 
 func closeStore(s member.Store) error {
 	if err := s.Close(); err != nil {
-		return fmt.Errorf("Close: %w", err)
+		return fmt.Errorf("closing the store: %w", err)
 	}
 	return nil
 }
