@@ -1,6 +1,7 @@
 package leadership
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
 	"multipaxos/internal/member/membertest"
+	"multipaxos/internal/member/outbox"
 	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/member/peers"
 )
@@ -28,7 +30,8 @@ func latency(fsync, commit time.Duration) peermsg.Latency {
 
 func newLatencyTest(fsync time.Duration) latencyTest {
 	env := membertest.Env()
-	monitor := peers.NewMonitor(env, nil, 1000)
+	out := outbox.New(env, outbox.Config{Network: new(membertest.Network), MaxFrame: math.MaxInt})
+	monitor := peers.NewMonitor(env, out, 1000)
 	l := latencyTest{NewLatencyTracker(env, monitor.Health), monitor}
 	l.RecordFsync(fsync)
 	return l
