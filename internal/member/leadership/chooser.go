@@ -234,6 +234,18 @@ func (c *Chooser) observeLeader(leader paxos.NodeID) {
 	case last.crashed || lostEarly:
 		c.observeFailure(last.leader)
 	}
+
+	// A candidate that reaches only the leader deposes it, and the others never see its campaign. So
+	// they suspect any running member that might have been asked to lead, but has not taken over.
+	if last.leader == 0 || c.env.Since(last.since) < c.env.Scaled(minProbation) {
+		return
+	}
+	for i := range c.candidates {
+		a := paxos.NodeID(i)
+		if c.priorityOf(a) > max(priority, c.priorityOf(leader)) && c.latency.isResponsive(a) {
+			c.observeFailure(a)
+		}
+	}
 }
 
 // observeFailure starts a longer probation for a member that has not taken over, or not for long.

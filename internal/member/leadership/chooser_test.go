@@ -63,6 +63,17 @@ func TestOnlyAShortTenureCountsAsAFailure(t *testing.T) {
 	}
 }
 
+func TestMemberThatMayHaveDeposedTheLeaderCountsAsFailed(t *testing.T) {
+	for tenure, want := range map[time.Duration]int{minProbation - 1: 0, minProbation: 1} {
+		a := newPriorityTest(t)
+		a.Chooser.observeLeader(3)
+		a.env.Now = a.env.Now.Add(tenure)
+		a.hear(2, caughtUp)
+		a.Chooser.observeLeader(1)
+		require.Equal(t, want, a.Chooser.candidates[2].failures)
+	}
+}
+
 func TestProbationBeginsAgainAfterALapse(t *testing.T) {
 	for name, test := range map[string]struct {
 		lapse func(a *transferTest)

@@ -159,7 +159,7 @@ func (t *Transferer) followChooser(node *paxos.Node) {
 		r := t.newUnattended(target)
 		r.byPriority = true
 		r.Done = func(error) {
-			if t.leader.LastConfirmed() != target {
+			if t.leader.LastConfirmed() == t.env.Self { // otherwise observeLeader judges the target
 				t.Chooser.observeFailure(target)
 			}
 		}
