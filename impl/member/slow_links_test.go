@@ -101,6 +101,61 @@ func TestSnapshotMovesAtTheSpeedOfTheLink(t *testing.T) {
 	}
 }
 
+// An offer has the first decisions after the snapshot, and may itself take seconds.
+func TestOnlyOneMemberSendsItsOfferOverASlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size, commands, commandSize = 300_000, 10, 20_000
+		c := ledBy(t, 1, func(o *Options) { o.Machine = ballast{size: size}.newMachine })
+		for range commands {
+			c.invoke(1, strings.Repeat("x", commandSize))
+		}
+
+		link := slowLink{rate: 100_000, roundTrip: 20 * time.Millisecond}
+		c.addrs[4] = "in memory 4"
+		sent := link.attach(c, 4)
+		m := c.start(4)
+		link.requireLinkSpeed(t, size+commands*commandSize, sent, func() bool { return m.Status().Joined })
+	})
+}
+
+// busyLinks implements Links for a network on which bulk bytes arrive all the time.
+type busyLinks struct {
+	*link
+	start time.Time
+	rate  int
+}
+
+func (busyLinks) Connected(paxos.NodeID) bool { return true }
+func (n busyLinks) Received(paxos.NodeID) uint64 {
+	return uint64(time.Since(n.start).Seconds() * float64(n.rate))
+}
+
+func TestOversizedFrameMovesAtTheSpeedOfTheLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 900_000
+		slow := slowLink{rate: 100_000, roundTrip: 20 * time.Millisecond}
+		c := newCluster(t, 2, func(o *Options) {
+			o.Machine, o.Transport.MaxFrame = ballast{}.newMachine, size/2
+			connect, rate := o.Connect, map[paxos.NodeID]int{2: slow.rate}[o.Self]
+			o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
+				n, err := connect(receive)
+				return busyLinks{n.(*link), time.Now(), rate}, err
+			}
+		})
+		sent := slow.attach(c, 2)
+		c.joined()
+		require.NoError(t, c.nodes[1].TransferLeadership(t.Context(), 1))
+		time.Sleep(2 * time.Second)
+
+		var done atomic.Bool
+		go func() {
+			_, err := c.nodes[1].Invoke(t.Context(), strings.Repeat("x", size))
+			done.Store(err == nil)
+		}()
+		slow.requireLinkSpeed(t, size, sent, done.Load)
+	})
+}
+
 func TestMissedDecisionsMoveAtTheSpeedOfTheLink(t *testing.T) {
 	const slots, size = 600, 2000
 	for _, link := range []slowLink{

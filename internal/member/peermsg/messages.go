@@ -47,8 +47,8 @@ type (
 
 // Snapshots that are too large for a paxos.Welcome. See package transfer.
 type (
-	// SnapshotPreparing says that a store is being exported for the receiver, who should wait for
-	// the offer. That will be of Slot or a later one.
+	// SnapshotPreparing says that the receiver should wait for an offer, because a store is being
+	// exported or the offer is large. It will be of Slot or a later one.
 	SnapshotPreparing struct{ Slot paxos.Slot }
 
 	// A SnapshotOffer replaces a large Welcome. The receiver then requests the snapshot in chunks.

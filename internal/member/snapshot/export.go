@@ -9,7 +9,6 @@ import (
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/peermsg"
 )
 
 // The checkpoint of a store is a commit of its database, and has no file that could be sent. The
@@ -50,10 +49,9 @@ type export struct {
 	interrupt func()        // nil until the writing begins
 	written   atomic.Uint64 // bytes; the only field that the background task uses
 
-	observed    uint64 // written, as of progressAt
-	progressAt  time.Time
-	announcedAt time.Time
-	retryAt     time.Time // set if it has failed
+	observed   uint64 // written, as of progressAt
+	progressAt time.Time
+	retryAt    time.Time // set if it has failed
 }
 
 // A request is a peer's message to which the node may respond with a Welcome.
@@ -159,10 +157,8 @@ func (s *Sender) tickExport(to paxos.NodeID, o *outgoingSnapshot) {
 	if written := e.written.Load(); written != e.observed {
 		e.observed, e.progressAt = written, s.env.Now
 	}
-	hangs := s.env.Since(e.progressAt) > s.env.Limits.FetchTimeout
-	if !hangs && s.env.Since(e.announcedAt) >= s.env.Scaled(base.ProbeInterval) {
-		e.announcedAt = s.env.Now
-		s.outbox.SendUrgent(to, peermsg.SnapshotPreparing{Slot: o.slot})
+	if hangs := s.env.Since(e.progressAt) > s.env.Limits.FetchTimeout; !hangs {
+		s.announce(to, o)
 	}
 }
 

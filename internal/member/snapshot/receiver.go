@@ -29,6 +29,7 @@ type Receiver struct {
 
 	startedAt         time.Time // when the first chunk was written, or else offered
 	heardAt, pingedAt time.Time // when the sender last sent anything, and was last pinged
+	offeredAt         time.Time // when the snapshot was first offered
 	loggedAt          time.Time // when the transfer was last reported
 	link              linkWatch
 
@@ -96,7 +97,12 @@ func (r *Receiver) HandleOffer(from paxos.NodeID, offer transfer.Offer) {
 	}
 	r.ObserveInput(from)
 
-	if current, _ := r.incoming.Progress(); current.Name() != previous.Name() || r.incoming.Sender() != previousSender {
+	current, _ := r.incoming.Progress()
+	isNew := current.Name() != previous.Name()
+	if isNew {
+		r.offeredAt = r.env.Now
+	}
+	if isNew || r.incoming.Sender() != previousSender {
 		r.resetLinkWatch()
 		r.logProgress()
 	}
@@ -156,7 +162,7 @@ func (r *Receiver) handleChunkWritten(snapshot string, err error) {
 	if err == nil && from != 0 {
 		if err = r.wal.Store(w.Slot, snapshot); err == nil {
 			r.env.Log.Info("received snapshot", "from", from.String(), "slot", w.Slot,
-				"bytes", base.SnapshotSize(snapshot), "took", r.env.Since(r.startedAt))
+				"bytes", base.SnapshotSize(snapshot), "took", r.env.Since(r.offeredAt))
 			w.State.Machine = snapshot
 			if !r.install(from, w) {
 				// No checkpoint will refer to the file, and it may be as large as the state.

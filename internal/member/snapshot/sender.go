@@ -41,7 +41,8 @@ type Sender struct {
 // Outbox sends the messages of a transfer.
 type Outbox interface {
 	SendUrgent(to paxos.NodeID, m peermsg.Message)
-	SendOnce(to paxos.NodeID, m peermsg.Message)
+	SendOffer(to paxos.NodeID, m peermsg.SnapshotOffer)
+	IsSendingWelcome(to paxos.NodeID) bool
 	SendChunk(to paxos.NodeID, w transfer.Want, frame []byte)
 	InterceptChunkRequest(from paxos.NodeID, w transfer.Want) bool
 	BulkReceived(from paxos.NodeID) (bytes uint64, known bool)
@@ -75,16 +76,20 @@ func (s *Sender) inBackground(task func()) {
 
 // An outgoingSnapshot is a snapshot offered to a peer.
 type outgoingSnapshot struct {
-	slot        paxos.Slot
-	export      *export         // nil unless a store is being exported
-	state       *transfer.State // nil until the checksum is known
-	file        io.Closer       // nil if the snapshot is in memory
+	slot   paxos.Slot
+	export *export         // nil unless a store is being exported
+	state  *transfer.State // nil until the checksum is known
+	file   io.Closer       // nil if the snapshot is in memory
+
+	createdAt   time.Time
+	announcedAt time.Time
 	offeredAt   time.Time
-	requestedAt time.Time       // when the last chunk was requested
-	startedAt   time.Time       // when the first one was
-	sentAll     bool            // the last chunk has been sent
-	reading     []transfer.Want // chunks being read
-	buffers     [][]byte        // reused for chunks, whose garbage would add up to the size of the state
+	startedAt   time.Time // when the first chunk was requested
+	requestedAt time.Time // when the last one was
+
+	sentAll bool            // the last chunk has been sent
+	reading []transfer.Want // chunks being read
+	buffers [][]byte        // reused for chunks, whose garbage would add up to the size of the state
 }
 
 // Offer offers w to a peer, replacing any earlier offer. The checksum is computed in the
@@ -102,7 +107,7 @@ func (s *Sender) offer(to paxos.NodeID, w paxos.Welcome) error {
 	}
 
 	s.withdrawSnapshot(to)
-	o := &outgoingSnapshot{slot: w.Slot, offeredAt: s.env.Now}
+	o := &outgoingSnapshot{slot: w.Slot, createdAt: s.env.Now, offeredAt: s.env.Now}
 	s.offers[to] = o
 	prepare := func() *transfer.State { return transfer.NewState(w) }
 	if file != nil {
@@ -130,7 +135,7 @@ func (s *Sender) sendOffer(to paxos.NodeID) {
 	o.offeredAt = s.env.Now
 	offer := o.state.Offer
 	offer.Flexible = s.outbox.SupportsCurrentVersion(to) // only pings show what is in flight
-	s.outbox.SendOnce(to, peermsg.SnapshotOffer{Offer: offer})
+	s.outbox.SendOffer(to, peermsg.SnapshotOffer{Offer: offer})
 }
 
 func (s *Sender) withdrawSnapshot(peer paxos.NodeID) {
@@ -152,7 +157,8 @@ func (s *Sender) WithdrawAll() {
 	}
 }
 
-// Tick announces the exports, and withdraws the offers that have been unused for offerTimeout.
+// Tick announces the offers that are late, and withdraws those that have been unused for
+// offerTimeout.
 func (s *Sender) Tick() {
 	s.request = request{}
 	for peer, o := range &s.offers {
@@ -162,7 +168,24 @@ func (s *Sender) Tick() {
 			s.tickExport(paxos.NodeID(peer), o)
 		case s.env.Since(base.Latest(o.offeredAt, o.requestedAt)) > offerTimeout:
 			s.withdrawSnapshot(paxos.NodeID(peer))
+		case s.isOfferOnItsWay(paxos.NodeID(peer), o):
+			s.announce(paxos.NodeID(peer), o)
 		}
+	}
+}
+
+// isOfferOnItsWay reports whether an offer is held up by the link. With its sessions and decisions
+// it may have hundreds of kilobytes. The limit of time is for a bulk connection that has failed.
+func (s *Sender) isOfferOnItsWay(to paxos.NodeID, o *outgoingSnapshot) bool {
+	isNew := o.startedAt.IsZero() && s.env.Since(o.createdAt) < s.env.Limits.FetchTimeout
+	return isNew && s.outbox.IsSendingWelcome(to)
+}
+
+// announce tells a peer, at intervals, to wait for an offer and to ask no other member.
+func (s *Sender) announce(to paxos.NodeID, o *outgoingSnapshot) {
+	if s.env.Since(o.announcedAt) >= s.env.Scaled(base.ProbeInterval) {
+		o.announcedAt = s.env.Now
+		s.outbox.SendUrgent(to, peermsg.SnapshotPreparing{Slot: o.slot})
 	}
 }
 
