@@ -190,6 +190,6 @@ func TestLostLargeFrameIsSoonSentAgainOnABareNetwork(t *testing.T) {
 			return len(frame) > base.LargeMessage && time.Since(start) < 80*time.Millisecond
 		})
 		c.invoke(1, strings.Repeat("x", 900_000))
-		require.Less(t, time.Since(start), 2*DefaultLeaderTimeout)
+		require.Less(t, time.Since(start), DefaultLeaderTimeout, "no election is needed")
 	})
 }
