@@ -240,8 +240,8 @@ func (h *harness) encode(message any) []byte {
 // order.
 func (c dialerTap) checkFrames(b []byte) {
 	l := c.l
-	c.h.check(len(b) <= 1<<20, "%d bytes share one write timeout", len(b))
-	c.checkWait("a write", time.Until(c.end.writeBy), exactly(10*time.Second))
+	c.h.check(len(b) <= 256<<10, "%d bytes share one write timeout", len(b))
+	c.checkWait("a write", time.Until(c.end.writeBy), exactly(time.Minute))
 	if l.heartbeats++; len(b) != frameHeaderSize || len(l.rest) > 0 {
 		l.heartbeats = 0
 	}
