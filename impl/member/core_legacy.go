@@ -5,8 +5,8 @@ import (
 	"multipaxos/internal/member/base"
 )
 
-// This file is needed only while a peer runs release 2, or runs release 6 or older on a Network that
-// reports no versions.
+// This file is needed only while a peer runs release 2, or runs release 6 or older on a Network
+// that reports no versions.
 
 // upgradedMembers returns those of members that support the current frame version.
 func (m *core) upgradedMembers(members paxos.Addresses) (upgraded paxos.Addresses) {

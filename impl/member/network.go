@@ -87,7 +87,7 @@ func warnOfMissingInterfaces(log *slog.Logger, n Network) {
 	}
 
 	check(implements[VersionedNetwork](n), "VersionedNetwork",
-		"with peers of release 6 or older, no leadership transfer, no quorum reads, and no check whether they are alive")
+		"no leadership transfer, quorum reads or checks of liveness with peers of release 6 or older")
 	check(implements[Links](n), "Links", "a large command on a slow link may cause an election")
 	check(implements[MembershipListener](n), "MembershipListener", "it is not told of membership changes")
 	check(implements[PeerReporter](n), "PeerReporter", "Status.Peers is empty")

@@ -185,10 +185,13 @@ func TestMissedDecisionsMoveAtTheSpeedOfTheLink(t *testing.T) {
 func TestLostLargeFrameIsSoonSentAgainOnABareNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := ledBy(t, 1, slowLink{bare: true}.options)
-		start := time.Now()
-		c.setFilter(func(_, _ paxos.NodeID, frame []byte) bool {
-			return len(frame) > base.LargeMessage && time.Since(start) < 80*time.Millisecond
+		hasLost := map[paxos.NodeID]bool{}
+		c.setFilter(func(_, to paxos.NodeID, frame []byte) bool {
+			isFirst := len(frame) > base.LargeMessage && !hasLost[to]
+			hasLost[to] = hasLost[to] || isFirst
+			return isFirst
 		})
+		start := time.Now()
 		c.invoke(1, strings.Repeat("x", 900_000))
 		require.Less(t, time.Since(start), DefaultLeaderTimeout, "no election is needed")
 	})

@@ -59,8 +59,8 @@ func (b *BulkMonitor) ObserveMessage(from paxos.NodeID, message paxos.Message) {
 	case paxos.Active, paxos.Prepare:
 		b.activeAt[from] = b.env.Now
 	case paxos.Stalled:
-		// A follower does not stall while bytes arrive, so what seems to be in flight is probably lost
-		// or stuck: the follower has restarted, or the bulk connection has failed.
+		// A follower does not stall while bytes arrive, so what seems to be in flight is probably
+		// lost or stuck: the follower has restarted, or the bulk connection has failed.
 		if b.links != nil && b.leader == b.env.Self {
 			b.stalledAt[from] = b.env.Now
 			b.outbox.SuspectLoss(from)

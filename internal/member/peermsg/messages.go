@@ -60,8 +60,8 @@ type (
 	// A Chunk is the response to a ChunkRequest.
 	Chunk struct{ Piece transfer.Piece }
 
-	// ChunkInFlight is the response to a repeated request for a chunk that may still be on the link.
-	// Slot is that of the snapshot, or 0 for an oversized frame.
+	// ChunkInFlight is the response to a repeated request for a chunk that may still be on the
+	// link. Slot is that of the snapshot, or 0 for an oversized frame.
 	ChunkInFlight struct{ Slot paxos.Slot }
 
 	// A LogRequest asks the receiver to keep its log from a slot on, because the sender is

@@ -28,7 +28,8 @@ import (
 
 // Store is what a Sender needs if the state machine is a store.
 type Store struct {
-	// ViewCheckpoint calls done between two steps, once the store is in the state of the checkpoint.
+	// ViewCheckpoint calls done between two steps, once the store is in the state of the
+	// checkpoint.
 	ViewCheckpoint func(done func(slot paxos.Slot, view View))
 	// Size returns the bytes of the store's files. It is called in the background.
 	Size func() (int64, error)
@@ -118,7 +119,8 @@ func (s *Sender) startExport(to paxos.NodeID, w paxos.Welcome, view View) {
 	})
 }
 
-// writeExport returns the snapshot of a view, or a reference to its file. It runs in the background.
+// writeExport returns the snapshot of a view, or a reference to its file. It runs in the
+// background.
 func (s *Sender) writeExport(ctx context.Context, view View, written *atomic.Uint64) (string, error) {
 	estimate, _ := s.store.Size() // without one, the exportWriter still checks the space
 	reserve := reserveFor(uint64(estimate))
