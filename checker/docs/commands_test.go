@@ -55,8 +55,9 @@ func TestPatternsSelectTests(t *testing.T) {
 }
 
 var (
-	invocation = regexp.MustCompile("(?m)(?:^|`|&& )(?:\\.bin/)?(check|cluster|make) ((?:dev )?[a-z][a-z-]*)([^`#&;|\n]*)")
-	longFlag   = regexp.MustCompile(` (--[a-z-]+)`)
+	invocation = regexp.MustCompile("(?m)(?:^|`|&& )(?:\\.bin/)?" +
+		"(check|cluster|make) ((?:dev )?[a-z][a-z-]*)([^`#&;|\n]*)")
+	longFlag = regexp.MustCompile(` (--[a-z-]+)`)
 )
 
 // The guides run their blocks of commands. Any other command in the manual must at least exist,
@@ -73,11 +74,13 @@ func TestLongCommandsAndFlagsExist(t *testing.T) {
 	helps := map[string]string{}
 	for _, path := range files(t, ".md") {
 		text := read(t, path)
-		code := slices.Concat(fence.FindAllString(text, -1), codeSpan.FindAllString(fence.ReplaceAllString(text, ""), -1))
+		spans := codeSpan.FindAllString(fence.ReplaceAllString(text, ""), -1)
+		code := slices.Concat(fence.FindAllString(text, -1), spans)
 		for _, m := range invocation.FindAllStringSubmatch(strings.Join(code, "\n"), -1) {
 			program, name, command := m[1], m[2], m[1]+" "+m[2]
 			if program == "make" {
-				assert.Regexp(t, `(?m)^([a-z-]+ )*`+name+`[ :]`, makefile, "%s: %s", path, command)
+				rule := regexp.MustCompile(`(?m)^([a-z-]+ )*` + name + `[ :]`)
+				assert.True(t, rule.MatchString(makefile), "%s: the Makefile has no target %s", path, name)
 				continue
 			}
 			if slices.Contains(messages, command) {
@@ -90,7 +93,8 @@ func TestLongCommandsAndFlagsExist(t *testing.T) {
 				helps[command] = string(output)
 			}
 			for _, flag := range longFlag.FindAllStringSubmatch(m[3], -1) {
-				assert.True(t, strings.Contains(helps[command], flag[1][1:]), "%s: %s has no %s", path, command, flag[1])
+				exists := strings.Contains(helps[command], flag[1][1:]) // check nodes lists flags with one dash.
+				assert.True(t, exists, "%s: %s has no %s", path, command, flag[1])
 			}
 		}
 	}
