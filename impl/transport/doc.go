@@ -19,7 +19,8 @@
 // The dialer then sends frames, each as length, CRC32C and payload. A listener that rejects a
 // dialer or a frame sends the reason, and both sides log it. Both sides send heartbeats: the dialer
 // an empty frame, the listener its handshake reply. A dialer that receives nothing for
-// Options.Silence reconnects, and the listener keeps only the newest connection.
+// Options.Silence reconnects, and the listener keeps only the newest connection. On Linux, it also
+// reconnects if small frames stay unacknowledged for that long.
 //
 // A node may join without being listed in the options of the running members. A transport accepts
 // any node whose handshake names the cluster, and dials the address given in that handshake. A node

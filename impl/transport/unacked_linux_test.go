@@ -1,0 +1,52 @@
+package transport
+
+import (
+	"context"
+	"net"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/await"
+)
+
+func TestDialerLimitsUnacknowledgedData(t *testing.T) {
+	const silence = time.Minute
+	members, listeners := map[paxos.Address]string{}, map[paxos.Address]net.Listener{}
+	for _, a := range []paxos.Address{1, 2} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		members[a], listeners[a] = l.Addr().String(), l
+	}
+	var dialed sync.Map
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err == nil {
+			dialed.Store(c, nil)
+		}
+		return c, err
+	}
+	for a, l := range listeners {
+		startNode(t, Options{Cluster: "test", Self: a, Members: members, Listener: l, Dial: dial, Silence: silence})
+	}
+
+	await.Until(t, "a limit on each node's connection for small frames", func() bool {
+		limited := 0
+		for c := range dialed.Range {
+			raw, err := c.(*net.TCPConn).SyscallConn()
+			require.NoError(t, err)
+			_ = raw.Control(func(fd uintptr) { // This fails if the connection has been replaced.
+				ms, err := syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout)
+				require.NoError(t, err)
+				if time.Duration(ms)*time.Millisecond == silence {
+					limited++
+				}
+			})
+		}
+		return limited == len(members)
+	})
+}
