@@ -51,8 +51,9 @@ func Cuts() []Cut {
 			5, partition(group{n1}, group{n3, n4, n5})},
 		{"leader-reaches-two", "of its four followers, the leader reaches only N4 and N5",
 			5, partition(group{n1}, group{n2, n3})},
-		{"bridge", "the leader and N2 reach N4 and N5 only through N3",
-			5, partition(group{n1, n2}, group{n4, n5})},
+		// Nodes look for another route in the order of the names, so N5 is the hardest to find.
+		{"bridge", "the leader and N2 reach N3 and N4 only through N5",
+			5, partition(group{n1, n2}, group{n3, n4})},
 	}
 }
 

@@ -25,8 +25,11 @@ const (
 
 	// isolatedLeaderTimeout is long, so that the delays of a busy machine are small beside it.
 	isolatedLeaderTimeout = time.Second
-	// callBound limits each call at a node of a connected majority.
-	callBound = 6 * isolatedLeaderTimeout
+	// writeBound limits each write at a node of a connected majority.
+	writeBound = 6 * isolatedLeaderTimeout
+	// readBound is longer, because a read also needs the decisions that its node has missed. The
+	// node asks each of up to four others in turn, for two leader timeouts.
+	readBound = 10 * isolatedLeaderTimeout
 	// cutDuration is long enough for the nodes to give up their connections and dial again.
 	cutDuration = 15 * isolatedLeaderTimeout
 	// pinnedThinkTime is so short that the log never rests for a leader timeout.
@@ -65,8 +68,9 @@ func NewIsolated(ctx context.Context, program, dir string, cut Cut) (*Cluster, e
 // for each node of a connected majority with a single writer there. Both are needed: the commands
 // of other nodes can hide that one node is stuck, and idle nodes may see no reason for an election.
 //
-// No call may wait for more than six leader timeouts at a node of a connected majority, nor at any
-// node after the cut has healed. RunCut prints the longest waits, and stops the nodes afterwards.
+// At a node of a connected majority, and at any node after the cut has healed, a write must end
+// within six leader timeouts, and a read within ten. RunCut prints the longest waits, and stops the
+// nodes afterwards.
 func (c *Cluster) RunCut(ctx context.Context, out io.Writer, cut Cut) (err error) {
 	defer c.Close()
 	if err := c.bootstrap(ctx); err != nil {
@@ -78,15 +82,18 @@ func (c *Cluster) RunCut(ctx context.Context, out io.Writer, cut Cut) (err error
 	}
 	defer func() { err = errors.Join(err, l.close()) }()
 
-	fmt.Fprintf(out,
-		"The longest call at each node, in leader timeouts of %v. The bound is %d, except in parentheses.\n",
-		isolatedLeaderTimeout, callBound/isolatedLeaderTimeout)
+	fmt.Fprintf(out, "The longest wait at each node, in leader timeouts of %v. A write may take %d, and a read %d.\n"+
+		"Parentheses mark a node outside every connected majority, which may wait until the cut heals.\n",
+		isolatedLeaderTimeout, writeBound/isolatedLeaderTimeout, readBound/isolatedLeaderTimeout)
 	var late []error
 	for _, r := range cut.rounds() {
 		if err := r.run(ctx, l); err != nil {
 			return errors.Join(append(late, fmt.Errorf("%s: %w", r.name, err))...)
 		}
-		fmt.Fprintf(out, "   %-22s %s\n", r.name+":", r.summary())
+		fmt.Fprintf(out, "   %-22s %s\n", r.name+":", r.summary(false))
+		if reads := r.summary(true); reads != "" {
+			fmt.Fprintf(out, "   %-22s %s\n", "  their reads:", reads)
+		}
 		late = append(late, r.check())
 	}
 	return errors.Join(append(late, c.finish(ctx, l))...)
@@ -234,34 +241,22 @@ func (p *pinnedClient) run(ctx context.Context, l *load, stop <-chan struct{}) e
 	}
 }
 
-// The waits of a node are the longest times that one of its calls spent in each phase of a round.
-type waits struct {
-	node          int
-	during, after time.Duration
-	connected     bool // the bound applies during the cut too
+// bound returns how long a call may wait at a node of a connected majority.
+func (p *pinnedClient) bound() time.Duration {
+	if p.reads {
+		return readBound
+	}
+	return writeBound
 }
 
-// waits returns the waits of the nodes that have clients.
-func (r *round) waits() (all []waits) {
-	for node := range r.cut.nodes {
-		var calls []interval
-		for _, client := range r.clients {
-			if client.node == node {
-				calls = append(calls, client.calls...)
-			}
-		}
-		if len(calls) == 0 {
-			continue
-		}
-
-		w := waits{node: node, connected: slices.Contains(r.cut.connected(), node)}
-		for _, call := range calls {
-			w.during = max(w.during, call.overlap(interval{r.cutAt, r.healedAt}))
-			w.after = max(w.after, call.overlap(interval{r.healedAt, call.end}))
-		}
-		all = append(all, w)
+// longestWaits returns the longest time that one of the client's calls waited during the cut, and
+// after it.
+func (r *round) longestWaits(client *pinnedClient) (during, after time.Duration) {
+	for _, call := range client.calls {
+		during = max(during, call.overlap(interval{r.cutAt, r.healedAt}))
+		after = max(after, call.overlap(interval{r.healedAt, call.end}))
 	}
-	return all
+	return during, after
 }
 
 // overlap returns the time that two intervals have in common.
@@ -270,36 +265,50 @@ func (a interval) overlap(b interval) time.Duration {
 	return max(0, min(a.end.Sub(a.start), a.end.Sub(b.start), b.end.Sub(a.start), b.end.Sub(b.start)))
 }
 
-// check returns an error for each wait that exceeds the bound.
+// check returns an error for each wait that exceeds its bound.
 func (r *round) check() error {
 	var late []error
-	report := func(node int, wait time.Duration, when string) {
-		late = append(late, fmt.Errorf("%s: a call at %s waited for %.1f s %s, want at most %v",
-			r.name, nodeName(node), wait.Seconds(), when, callBound))
-	}
-	for _, w := range r.waits() {
-		if w.connected && w.during > callBound {
-			report(w.node, w.during, "in a majority whose links all work")
+	for _, client := range r.clients {
+		kind := "write"
+		if client.reads {
+			kind = "read"
 		}
-		if w.after > callBound {
-			report(w.node, w.after, "after the cut had healed")
+		report := func(wait time.Duration, when string) {
+			late = append(late, fmt.Errorf("%s: a %s at %s waited for %.1f s %s, want at most %v",
+				r.name, kind, nodeName(client.node), wait.Seconds(), when, client.bound()))
+		}
+
+		during, after := r.longestWaits(client)
+		if during > client.bound() && slices.Contains(r.cut.connected(), client.node) {
+			report(during, "in a majority whose links all work")
+		}
+		if after > client.bound() {
+			report(after, "after the cut had healed")
 		}
 	}
 	return errors.Join(late...)
 }
 
-// summary returns a line such as "N1 (15.0), N2 1.2, N3 1.1; after healing 0.4".
-func (r *round) summary() string {
+// summary describes the waits of the readers or the writers, as in "N1 (15.0), N2 1.2, N3 1.1;
+// after healing 0.4". It is empty if there are no such clients.
+func (r *round) summary(reads bool) string {
 	inTimeouts := func(d time.Duration) float64 { return d.Seconds() / isolatedLeaderTimeout.Seconds() }
 	var nodes []string
-	var after time.Duration
-	for _, w := range r.waits() {
-		during := fmt.Sprintf("%.1f", inTimeouts(w.during))
-		if !w.connected {
-			during = "(" + during + ")"
+	var longestAfter time.Duration
+	for _, client := range r.clients {
+		if client.reads != reads {
+			continue
 		}
-		nodes = append(nodes, nodeName(w.node)+" "+during)
-		after = max(after, w.after)
+		during, after := r.longestWaits(client)
+		wait := fmt.Sprintf("%.1f", inTimeouts(during))
+		if !slices.Contains(r.cut.connected(), client.node) {
+			wait = "(" + wait + ")"
+		}
+		nodes = append(nodes, nodeName(client.node)+" "+wait)
+		longestAfter = max(longestAfter, after)
 	}
-	return fmt.Sprintf("%s; after healing %.1f", strings.Join(nodes, ", "), inTimeouts(after))
+	if len(nodes) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s; after healing %.1f", strings.Join(nodes, ", "), inTimeouts(longestAfter))
 }

@@ -42,15 +42,16 @@ func TestRoundChecksWaits(t *testing.T) {
 		{"before the cut", n2, 0, 11, "N2 1.0; after healing 0.0", ""},
 		{"in the minority", n1, 10, 27, "N1 (15.0); after healing 2.0", ""},
 		{"answered only after healing", n3, 18, 26, "N3 7.0; after healing 1.0",
-			"round: a call at N3 waited for 7.0 s in a majority whose links all work, want at most 6s"},
+			"round: a write at N3 waited for 7.0 s in a majority whose links all work, want at most 6s"},
 		{"slow to recover", n1, 10, 32, "N1 (15.0); after healing 7.0",
-			"round: a call at N1 waited for 7.0 s after the cut had healed, want at most 6s"},
+			"round: a write at N1 waited for 7.0 s after the cut had healed, want at most 6s"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := round{name: "round", cut: Cut{nodes: 3, drops: partition(group{n1}, group{n2, n3})},
 				clients: []*pinnedClient{{node: c.node, calls: []interval{{at(c.start), at(c.end)}}}},
 				cutAt:   at(10), healedAt: at(25)}
-			assert.Equal(t, c.summary, r.summary())
+			assert.Equal(t, c.summary, r.summary(false))
+			assert.Empty(t, r.summary(true))
 			if c.failure == "" {
 				assert.NoError(t, r.check())
 			} else {
@@ -58,4 +59,15 @@ func TestRoundChecksWaits(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRoundGivesReadsTheirOwnBound(t *testing.T) {
+	start := time.Unix(0, 0)
+	reader := &pinnedClient{node: n2, reads: true, calls: []interval{{start, start.Add(readBound)}}}
+	r := round{name: "round", cut: Cut{nodes: 3}, clients: []*pinnedClient{reader},
+		cutAt: start, healedAt: start.Add(cutDuration)}
+	assert.NoError(t, r.check())
+
+	reader.calls[0].end = start.Add(readBound + time.Second)
+	assert.ErrorContains(t, r.check(), "a read at N2 waited for 11.0 s")
 }
