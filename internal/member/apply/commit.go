@@ -19,11 +19,11 @@ import (
 
 // maxCommitTarget is how long a commit should take. Shorter ones would lower the tail latency
 // further, but write the inner pages of a B-tree more often.
-const maxCommitTarget = 50 * time.Millisecond
+const maxCommitTarget = 75 * time.Millisecond
 
-// commitTarget also stays well below the time after which a follower repeats its commands.
+// commitTarget also stays below the time after which a follower repeats its commands.
 func (a *Applier) commitTarget() time.Duration {
-	return min(maxCommitTarget, a.env.Scaled(paxos.LeaderTimeout/4))
+	return min(maxCommitTarget, a.env.Scaled(paxos.LeaderTimeout/8*3))
 }
 
 // A position is what a mark holds of the Replica.
