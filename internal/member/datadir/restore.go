@@ -45,6 +45,9 @@ func (s *Dir) restoreBackup(c *Config, newMachine func() paxos.StateMachine) (*b
 	if _, corrupt := io.Copy(io.Discard, r); corrupt != nil {
 		return nil, corrupt
 	}
+	if err != nil && s.stores != nil && r.Bare { // a store cannot say whether its input or its disk is at fault
+		return nil, fmt.Errorf("the input has no backup header, and may not be a snapshot of this store: %w", err)
+	}
 	return machine, err
 }
 
