@@ -231,6 +231,7 @@ func TestOptionsRoundTrip(t *testing.T) {
 		`{} {}`:                        "text follows",
 		`{"nodes":99}`:                 "nodes must be from 1 to 9, not 99",
 		`{"largest":9999999}`:          "bytes, not 9999999",
+		`{"clients_at":"N4"}`:          "no node N4 in a cluster of 3",
 		`{"state":-1}`:                 "must not be negative",
 		`{"cancel":1}`:                 "cancel must not be 1",
 		`{"rate":-1}`:                  "must be positive",

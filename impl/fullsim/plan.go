@@ -56,6 +56,7 @@ const (
 	Deaf          = plan.Deaf
 	Mute          = plan.Mute
 	Sever         = plan.Sever
+	OneWay        = plan.OneWay
 	Partition     = plan.Partition
 	Lossy         = plan.Lossy
 	Filter        = plan.Filter

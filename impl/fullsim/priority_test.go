@@ -132,10 +132,12 @@ var failures = []failure{
 // leaveOneLink severs the links of N1 for d, except that to the leader or, if it leads, to N2.
 func (w simulation) leaveOneLink(n *env.Node, d time.Duration) {
 	for _, peer := range w.Voters(n, w.Node(max(2, w.Ballot.Leader))) {
-		n.Severed[peer.ID]++
+		n.CutTo[peer.ID]++
+		n.CutFrom[peer.ID]++
 	}
 	w.Disturb(d)
-	clear(n.Severed[:])
+	clear(n.CutTo[:])
+	clear(n.CutFrom[:])
 }
 
 // TestLongFailingPreferredMemberCostsLittle is the worst case for priorities: the preferred member

@@ -52,7 +52,7 @@ func Shrink(v *Violation, runs int) *Violation {
 // have changed it.
 func simplifications(o *Options) []func() bool {
 	threeNodes := func() bool {
-		if o.Nodes < 4 || slices.ContainsFunc(o.Faults, func(f Fault) bool { return f.Node > 3 }) {
+		if o.Nodes < 4 || o.ClientsAt > 3 || slices.ContainsFunc(o.Faults, func(f Fault) bool { return f.Node > 3 }) {
 			return false
 		}
 		o.Nodes = 3
@@ -63,6 +63,7 @@ func simplifications(o *Options) []func() bool {
 		reset(&o.OldFormat), reset(&o.Versions), reset(&o.Snapshots), reset(&o.Minimal), reset(&o.Cancel),
 		reset(&o.Stale), reset(&o.Patient), reset(&o.MixedTimeouts), reset(&o.Watchers), reset(&o.Away),
 		reset(&o.StateTime), reset(&o.ApplyTime), reset(&o.Sustain), reset(&o.Drill), reset(&o.Hasty),
+		reset(&o.ClientsAt), reset(&o.Unversioned),
 		halve(&o.Largest, 10), halve(&o.Commands, 1), halve(&o.Clients, 1), halve(&o.Pause, 0), threeNodes,
 	}
 }

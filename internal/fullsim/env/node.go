@@ -51,9 +51,9 @@ type Node struct {
 
 	// Faults of its links and its process. The numbers count the active faults of a kind.
 	Cut, Deaf, Mute, Lossy, Paused int
-	Repeating                      int // see Fault.Repeat
-	Severed                        [paxos.MaxAddress + 1]int
-	Filters                        []uint32 // see isFiltered
+	Repeating                      int                       // see Fault.Repeat
+	CutTo, CutFrom                 [paxos.MaxAddress + 1]int // by peer
+	Filters                        []uint32                  // see isFiltered
 	ExtraDelay                     time.Duration
 	ResumedAt                      time.Duration // when the last pause ended
 	FaultEndedAt                   time.Duration // likewise for any harmful fault, which may be shorter than a tick
@@ -162,12 +162,6 @@ func (n *Node) ReplaceDisk(mode StartMode) {
 	n.Disk = n.w.newDisk(n)
 	n.Mode = mode
 	n.Refused = false
-
-	// A node that lists only itself sends Join to itself until a peer calls. That is harmless, but
-	// the specification has no such step.
-	if len(n.Listed) == 1 && n.w.Traceable() {
-		n.Listed = AddressesOf(n.w.Nodes)
-	}
 }
 
 // Unpause ends one Pause fault.
@@ -197,9 +191,6 @@ func (n *Node) Disarm() {
 // Up reports whether the node has a member that has started and is not shutting down.
 func (n *Node) Up() bool { return n.Server != nil && n.Server.Member != nil && !n.Server.Stopping }
 
-// Healthy reports whether the node runs without a fault.
-func (n *Node) Healthy() bool { return n.Up() && !n.InMaintenance && !n.Faulty() }
-
 // Replica returns the node's Replica, or nil if it has none.
 func (n *Node) Replica() *paxos.Replica {
 	if n.Server == nil || n.Server.Probe == nil || n.Server.Probe.Node() == nil {
@@ -221,12 +212,14 @@ func (n *Node) Joined() bool { return n.Up() && n.Replica() != nil }
 func (n *Node) Initialized() bool { return n.Disk.Synced.Slot != 0 }
 
 // Faulty reports whether a fault affects the node's links, process, disk or state machine.
-func (n *Node) Faulty() bool {
-	losesFrames := n.Cut+n.Deaf+n.Mute+n.Lossy+len(n.Filters) > 0 || n.Severed != [len(n.Severed)]int{}
+func (n *Node) Faulty() bool { return n.hasLinkFault() || n.HasHostFault() }
+
+// HasHostFault reports whether a fault affects the node itself, and not only its links.
+func (n *Node) HasHostFault() bool {
 	delayed := n.Paused > 0 || n.ExtraDelay > 0 || n.heldUp != nil
 	diskUntil := max(n.Disk.SlowUntil, n.Disk.HungUntil, n.Disk.FullUntil)
 	machineUntil := max(n.StalledUntil, n.RestoringUntil, n.SnapshotsStalledUntil)
-	return losesFrames || delayed || n.Repeating > 0 || n.w.Now < max(diskUntil, machineUntil)
+	return delayed || n.Repeating > 0 || n.w.Now < max(diskUntil, machineUntil)
 }
 
 // Unstable reports whether the node keeps the cluster from being [World.Stable].

@@ -75,6 +75,7 @@ const (
 	Deaf          Kind = "deaf"           // the links to the node lose all frames
 	Mute          Kind = "mute"           // the links from the node lose all frames
 	Sever         Kind = "sever"          // the links between the node and the next one lose all frames
+	OneWay        Kind = "one-way"        // some of the links from the node, or some of those to it, lose all frames
 	Partition     Kind = "partition"      // a random half of all links lose all frames
 	Lossy         Kind = "lossy"          // the node's links lose, duplicate and reorder frames
 	Filter        Kind = "filter"         // the node's links lose all frames with some types of messages
@@ -158,6 +159,7 @@ const (
 	Harmless                      // a quiet cluster stays quiet
 	Adds                          // it adds a node or a vote
 	Shared                        // nodes may be added meanwhile: see Options.Hasty
+	Link                          // it affects only links
 )
 
 // Of reports whether a kind has the trait.
@@ -189,13 +191,14 @@ var behaviors = []behavior{
 	{Race, 4, AnyLength | MayNotOccur},
 	{Pause, 2, AnyLength},
 	{Freeze, 0, Untraceable},
-	{Cut, 4, AnyLength},
-	{Deaf, 2, AnyLength},
-	{Mute, 2, AnyLength},
-	{Sever, 1, AnyLength},
-	{Partition, 2, 0},
-	{Lossy, 2, AnyLength | Untraceable},
-	{Filter, 4, AnyLength},
+	{Cut, 4, AnyLength | Link},
+	{Deaf, 2, AnyLength | Link},
+	{Mute, 2, AnyLength | Link},
+	{Sever, 1, AnyLength | Link},
+	{OneWay, 2, AnyLength | Link},
+	{Partition, 2, Link},
+	{Lossy, 2, AnyLength | Link | Untraceable},
+	{Filter, 4, AnyLength | Link},
 	{Strand, 1, 0},
 	{Slow, 1, AnyLength},
 	{Hang, 1, AnyLength},

@@ -10,6 +10,9 @@ import (
 // This file has the scenarios. Each aims at a situation that independent faults seldom produce.
 
 func (d dice) swarm(o *Options) {
+	if d.oneIn(3) { // with three nodes, few cuts leave a majority
+		o.Nodes = 5
+	}
 	d.addFaults(o, d.kinds(o), oneOf(d, 3, 10, 10, 20))
 }
 
@@ -237,24 +240,29 @@ func (d dice) rollingOutage(o *Options) {
 	o.inject(d.tenths(100), Upgrade, d.node(o), 100*ms)
 }
 
-// slowLink transfers snapshots at the lowest rate that the manual allows, while their sender goes
-// on writing checkpoints.
+// slowLink has members join and catch up over links that need many timeouts for a snapshot or a
+// large command, while the sender goes on writing checkpoints.
 func (d dice) slowLink(o *Options) {
 	o.Nodes = 3
-	o.Clients = 1
-	o.Commands = 50
-	o.Largest = 100
-	o.Sustain = time.Second
+	o.Rate = oneOf(d, 500e3, 100e3, 100e3, 250e3, 2e6)
+	o.State = oneOf(d, 1000, 300_000, 1_100_000, 2_100_000)
+	o.limitStateTime()
 	o.LowLimits = false
 	o.CompareEvery = 0
-	o.Silence = 30 * time.Second
+	o.CheckpointBytes = oneOf(d, 1, 10_000, 0)
+	o.Window = oneOf[paxos.Slot](d, 1, 1000)
 
-	o.State = 2_100_000
-	o.limitStateTime()
-	o.Rate = 500e3
-	o.CheckpointBytes = 1
-	o.Window = 1
-	o.inject(10*time.Second, oneOf(d, Cut, Kill), d.node(o), 3*time.Second)
+	o.Clients = 1
+	o.Commands = 50
+	o.Largest = oneOf(d, 100, 5000, 100_000)
+	o.Seldom = 10
+	o.Sustain = time.Second
+
+	joined := 2*time.Second + 2*time.Duration(float64(o.State+5*o.Largest)/o.Rate*1e9)
+	o.Silence = 20*time.Second + joined
+	o.Patience = max(o.Patience, joined)
+	d.addFaults(o, d.kinds(o, Diverge, Crowd, Hoard, Burst, Saturate, Misuse), oneOf(d, 0, 3))
+	o.inject(joined, oneOf(d, Cut, Kill, Lose), d.node(o), 3*time.Second)
 }
 
 // lifeCycle upgrades, backs up, salvages and restores a cluster, in any order.
@@ -688,28 +696,10 @@ func (d dice) liveness(o *Options) {
 	if d.oneIn(2) {
 		f.When = Leading
 		f.Follow = true
-		if d.oneIn(3) { // the leader goes on leading, but a member of the majority cannot reach it
-			f.Kind = Sever
-			o.Patient = true
-		}
 	} else {
 		f.Node = max(during.Node, 1)
 	}
 	o.schedule(f)
-}
-
-// cutOffMember has operations while one member cannot reach the leader, which the others can.
-func (d dice) cutOffMember(o *Options) {
-	d.lighten(o)
-	o.Patient = true
-	o.Sustain = 200 * ms
-
-	for i := range time.Duration(2) {
-		at := 2*time.Second + i*7*time.Second
-		o.schedule(Fault{At: at, Kind: Sever, Node: 1, For: 6 * time.Second, When: Leading, Follow: true})
-		kind := oneOf(d, Leave, Leave, Leave, Leave, Promote, Backup, Upgrade)
-		o.inject(at+d.tenths(10), kind, d.node(o), 100*ms)
-	}
 }
 
 // abortedUpgrade rolls a node back while Upgrade waits for it, or removes the member at which it

@@ -24,15 +24,19 @@ type Load struct {
 }
 
 func (l *Load) start() {
+	nodes := l.Nodes
+	if l.ClientsAt != 0 {
+		nodes = []*env.Node{l.Node(l.ClientsAt)}
+	}
 	for i := range l.Options.Clients {
-		l.addClient(l.Nodes[i%len(l.Nodes)], false, l.Pause)
+		l.addClient(nodes[i%len(nodes)], false, l.Pause)
 	}
 
 	invokePause := max(10*l.Pause, time.Second)
 	if l.BusyInvokers {
 		invokePause = l.Pause
 	}
-	for _, n := range l.Nodes {
+	for _, n := range nodes {
 		for range 3 {
 			l.addClient(n, true, invokePause)
 		}
@@ -202,7 +206,7 @@ func (l *Load) backOff(c *env.Client, err error) {
 		l.Stats.Refused++
 		l.Wait(l.Patience / 8)
 	}
-	if !c.Invokes {
+	if !c.Invokes && l.ClientsAt == 0 {
 		c.Node = l.NodeAfter(c.Node)
 	}
 }

@@ -74,14 +74,17 @@ func (w *Workload) repeat(n *env.Node, f plan.Fault) {
 	until := w.Now + f.Repeat
 	w.inject(n, f)
 
-	n.Repeating++
+	// A link that flaps is no excuse for the node's other links.
+	if !plan.Link.Of(f.Kind) {
+		n.Repeating++
+		defer func() { n.Repeating-- }()
+	}
 	for w.Now < until {
 		w.ActiveFaults++
 		w.Wait(time.Millisecond + w.UpTo(f.Repeat/25))
 		w.ActiveFaults--
 		w.inject(n, f)
 	}
-	n.Repeating--
 }
 
 // inject runs a fault until it ends.
@@ -109,7 +112,9 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 	case plan.Mute:
 		w.raise(&n.Mute, f.For)
 	case plan.Sever:
-		w.raise(&n.Severed[w.NodeAfter(n).ID], f.For)
+		w.sever(n, w.NodeAfter(n), f.For)
+	case plan.OneWay:
+		w.cutOneWay(n, f.For)
 	case plan.Partition:
 		w.partition(f.For)
 	case plan.Lossy:
@@ -232,24 +237,4 @@ func (w *Workload) fillDisk(d *env.Disk, lasts time.Duration) {
 	}
 	d.Fill()
 	w.Disturb(d.FullUntil - w.Now)
-}
-
-// filterLinks makes a node's links lose about a third of the types of messages. Random loss seldom
-// takes every Accept but spares the Decision, or lets an election pass and nothing else.
-func (w *Workload) filterLinks(n *env.Node, d time.Duration) {
-	filter := w.Random.Uint32()
-	n.Filters = append(n.Filters, filter)
-	w.Disturb(d)
-	n.Filters = slices.DeleteFunc(n.Filters, func(other uint32) bool { return other == filter })
-}
-
-// partition severs each link with a probability of one half.
-func (w *Workload) partition(d time.Duration) {
-	for i, n := range w.Nodes {
-		for _, peer := range w.Nodes[:i] {
-			if w.OneIn(2) {
-				w.beside(func() { w.raise(&n.Severed[peer.ID], d) })
-			}
-		}
-	}
 }

@@ -1,0 +1,86 @@
+package oracle
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/fullsim/env"
+)
+
+// missedDecisions checks that a response to a member that lags is bounded in bytes, not in slots.
+// Otherwise that member would need a round trip for every few commands. The simulated links are too
+// short for the deadlines of Progress to notice that.
+//
+// It checks only the first response after a pause. Later ones omit what is still in flight.
+type missedDecisions struct {
+	checker
+	ledger    *ledger
+	responses map[link]*catchUpResponse
+}
+
+type link struct{ from, to paxos.Address }
+
+type catchUpResponse struct {
+	sentAt, lastAt time.Duration // when it was sent, and when the last of its successors was
+	first, end     paxos.Slot
+	available      paxos.Slot // the end of the sender's log, or 0 once the response is checked
+}
+
+const (
+	// minResponse is how many bytes a response has at least, unless the log ends first. Each
+	// decision counts decisionOverhead besides its batch.
+	minResponse      = 30 << 10
+	decisionOverhead = 256
+)
+
+func newMissedDecisions(c checker, ledger *ledger) {
+	o := &missedDecisions{c, ledger, map[link]*catchUpResponse{}}
+	c.On.Sent.Do(o.sent)
+	c.On.Tick.Do(func() {
+		for _, from := range c.Nodes {
+			for _, to := range c.Nodes {
+				if r := o.responses[link{from.ID, to.ID}]; r != nil && r.available != 0 {
+					o.check(from, to, r)
+				}
+			}
+		}
+	})
+	c.On.NewCluster.Do(func() { clear(o.responses) })
+}
+
+func (o *missedDecisions) sent(f env.Frame) {
+	available := f.From.PreviousStatus.Slot // the frame may date from the last turn
+	for i := range f.Parts {
+		d, ok := f.Parts[i].Paxos.(paxos.Decision)
+		if !ok || d.Slot >= available || f.From.Node.Foreign {
+			continue
+		}
+
+		l := link{f.From.Node.ID, f.To}
+		r := o.responses[l]
+		if r == nil || o.Now-r.lastAt > settleTimeouts*o.Timeout() {
+			r = &catchUpResponse{sentAt: o.Now, first: d.Slot, end: d.Slot, available: available}
+			o.responses[l] = r
+		}
+		r.lastAt = o.Now
+		if r.sentAt == o.Now && d.Slot == r.end {
+			r.end++
+		}
+	}
+}
+
+func (o *missedDecisions) check(from, to *env.Node, r *catchUpResponse) {
+	const recent = 32 // slots, which may be in flight already
+	count, isComplete := int(r.end-r.first), r.end+recent >= r.available
+	r.available = 0
+	// A few old decisions are no response: a new leader may have decided those slots again.
+	if count < paxos.CatchupBatch || r.end > o.ledger.firstOpen() || !o.enforced(clauseResponse) {
+		return
+	}
+
+	size := o.ledger.bytesBelow(r.end) - o.ledger.bytesBelow(r.first) + count*decisionOverhead
+	if !isComplete && size < minResponse {
+		o.violate(clauseResponse, "%v has sent %v only %d missed decisions from slot %d on, which are %d bytes", from, to,
+			count, r.first, size)
+	}
+}
