@@ -75,10 +75,14 @@ func (b *BulkMonitor) InTransit(r *paxos.Replica) bool {
 	}
 
 	received := b.links.Received(r.Leader)
+	if r.Leader != b.leader {
+		b.received = received
+	}
+	// Bytes count even if a slot was applied meanwhile. On a full link the Replica's own proposals
+	// wait behind many others, and it would otherwise leave a route that works.
 	if r.Leader != b.leader || r.Slot != b.slot {
 		b.leader = r.Leader
 		b.slot = r.Slot
-		b.received = received
 		b.excused = 0
 	}
 
