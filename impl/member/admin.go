@@ -105,7 +105,8 @@ func (m *Member) Upgrade(ctx context.Context) (version uint64, err error) {
 func request[R any](ctx context.Context, m *Member, r R, done *func(error), start, cancel func(R),
 	unfinished error) error {
 	result := make(chan error, 1)
-	*done = func(err error) { sched.Respond(result, err) }
+	deliver := func(err error) { sched.Respond(result, err) }
+	*done = func(err error) { m.core.complete(deliver, err) }
 	if err := m.inbox.postRequest(action(func(*core) { start(r) })); err != nil {
 		return err
 	}

@@ -80,11 +80,3 @@ func assertStored(d *paxos.Durable, messages []paxos.Envelope) error {
 	}
 	return nil
 }
-
-// assertSynced stops the member if it is about to send output that may depend on an unsynced write.
-func (m *core) assertSynced() (ok bool) {
-	if !m.gate.IsOpen() || m.wal.Unsynced() > 0 {
-		m.fail(brokenInvariant("output would leave before the log is synced"))
-	}
-	return m.fatal == nil
-}

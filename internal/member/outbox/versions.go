@@ -27,7 +27,7 @@ func (o *Outbox) ObserveVersion(part *peermsg.Part) {
 // Until then it may run an older binary. A network that reports versions knows of a downgrade
 // before the next greeting does, so its word counts.
 func (o *Outbox) SupportsCurrentVersion(peer paxos.NodeID) bool {
-	if n, ok := o.network.(versionedNetwork); ok {
+	if n, ok := o.reporter.(versionedNetwork); ok {
 		return n.Understands(peer) >= peermsg.Version
 	}
 	return o.peers[peer].version >= peermsg.Version
@@ -36,23 +36,23 @@ func (o *Outbox) SupportsCurrentVersion(peer paxos.NodeID) bool {
 // MayRunOlderBinary reports whether a peer that does not support the current version is reachable,
 // as far as the network can tell.
 func (o *Outbox) MayRunOlderBinary(peer paxos.NodeID) bool {
-	if links, ok := o.network.(linkedNetwork); ok {
+	if links, ok := o.reporter.(linkedNetwork); ok {
 		return links.Connected(peer)
 	}
-	n, ok := o.network.(versionedNetwork)
+	n, ok := o.reporter.(versionedNetwork)
 	return !ok || n.Understands(peer) > 0
 }
 
 // IsDisconnected reports whether the network knows that it cannot send to a peer.
 func (o *Outbox) IsDisconnected(peer paxos.NodeID) bool {
-	links, ok := o.network.(linkedNetwork)
+	links, ok := o.reporter.(linkedNetwork)
 	return ok && !links.Connected(peer)
 }
 
 // BulkReceived returns the bytes of bulk frames that have come from a peer, including incomplete
 // frames. known is false if the network does not count them.
 func (o *Outbox) BulkReceived(from paxos.NodeID) (bytes uint64, known bool) {
-	if links, ok := o.network.(linkedNetwork); ok {
+	if links, ok := o.reporter.(linkedNetwork); ok {
 		return links.Received(from), true
 	}
 	return 0, false

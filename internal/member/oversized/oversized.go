@@ -137,7 +137,6 @@ func (o *Carrier) HandleChunkRequest(from paxos.NodeID, w transfer.Want) {
 	if f.fetched {
 		o.chunkAt = time.Time{}
 	}
-	// The frame was flushed only after the fsync that it depends on, so its chunks need not wait.
 	o.outbox.SendChunk(from, w, peermsg.ChunkFrame(nil, f.state, w))
 }
 
