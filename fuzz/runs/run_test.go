@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -65,6 +66,21 @@ func TestSoakPassesWithLearners(t *testing.T) {
 	require.Empty(t, result.Failures)
 	assert.Positive(t, result.Total.Deferred)
 	assert.Positive(t, result.Total.Copied)
+}
+
+// No seed of the soak loses a node's messages to itself, so this adds that to its runs with loss.
+func TestSoakPassesWithLoopbackLoss(t *testing.T) {
+	repeated := 0
+	for seed := range uint64(12) {
+		s := SoakScenario(10 * seed)
+		s.Faults.Loopback, s.Swarm, s.Operations = true, false, 60
+		var recorded bytes.Buffer
+		outcome, err := s.Run(&recorded, nil)
+		require.NoError(t, err)
+		require.Empty(t, outcome.Violations, "seed %d", s.Seed)
+		repeated += strings.Count(recorded.String(), `"action":"LeaderRepeatDecisions"`)
+	}
+	require.Positive(t, repeated)
 }
 
 // A soak covers clusters of one to five nodes, each with both state machines.

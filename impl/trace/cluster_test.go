@@ -167,7 +167,8 @@ func (c *cluster) deliver(d delivery) {
 		c.rec.Lose(c.now, d.id, CutOff)
 		return
 	}
-	if c.faults && d.message.From != d.message.To {
+	_, isDecision := d.message.Message.(paxos.Decision)
+	if c.faults && (d.message.From != d.message.To || isDecision) {
 		if c.rand.IntN(20) == 0 {
 			c.rec.Lose(c.now, d.id, "loss")
 			return

@@ -110,6 +110,7 @@ func TestTimerAction(t *testing.T) {
 		"*paxos.Replica CheckpointTimeout": "ReplicaWriteCheckpoint",
 		"*paxos.Replica Retransmit":        "ReplicaSendAsk",
 		"*paxos.Leader Heartbeat":          "LeaderSendActive",
+		"*paxos.Leader Retransmit":         "LeaderRepeatDecisions",
 		"*paxos.Scout Retransmit":          "ScoutSendPrepare",
 		"*paxos.Scout AskTimeout":          "ScoutSendPrepare",
 		"*paxos.Commander Retransmit":      "CommanderSendAccept",
