@@ -51,16 +51,13 @@ func TestCorruptPromiseStopsTheMemberBeforeItVotes(t *testing.T) {
 		c := newCluster(t, 1, nil)
 		c.joined()
 		m := c.nodes[c.leader()]
-		synctest.Wait() // the event loop is blocked
-		m.coreMu.Lock()
-		before := m.core.wal.Durable()
-		m.core.node.Acceptor.BallotNum = paxos.NullBallot
-		low := paxos.Ballot{N: before.BallotNum.N, Leader: 1}
-		before.BallotNum.N++
-		m.core.wal.Append([]paxos.Write{paxos.Promised{BallotNum: before.BallotNum}})
-		err := m.core.wal.Sync()
-		m.coreMu.Unlock()
-		require.NoError(t, err)
+		low := inspect(t, m, func(c *core) paxos.Ballot {
+			promised := c.wal.Durable().BallotNum
+			c.node.Acceptor.BallotNum = paxos.NullBallot
+			c.wal.Append([]paxos.Write{paxos.Promised{BallotNum: paxos.Ballot{N: promised.N + 1, Leader: 1}}})
+			c.gate.RequireSync()
+			return promised
+		})
 		accept := peermsg.Part{From: 1, Paxos: paxos.Accept{Slot: 1000, BallotNum: low}}
 		require.NoError(t, m.inbox.putFrame(0, []peermsg.Part{accept}))
 		<-m.Done()

@@ -29,7 +29,7 @@ func TestFailedPeerDelaysOneReadByTheHedgeDelay(t *testing.T) {
 		require.Zero(t, read())
 		c.set(c.cut, first, false)
 		c.set(c.cut, second, true)
-		require.Equal(t, inspect(m, func(c *core) time.Duration { return c.env.Scaled(hedgeDelay) }), read())
+		require.Equal(t, inspect(t, m, func(c *core) time.Duration { return c.env.Scaled(hedgeDelay) }), read())
 		require.Zero(t, read())
 	})
 }

@@ -69,9 +69,9 @@ func TestCanceledRequestsAreReleased(t *testing.T) {
 				require.ErrorIs(t, err, context.DeadlineExceeded)
 			}
 		}
-		held := inspect(m, func(c *core) int { return c.router.Stats().Queued + c.reads.Len() })
+		held := inspect(t, m, func(c *core) int { return c.router.Stats().Queued + c.reads.Len() })
 		assert.Less(t, held, 5)
-		assert.Zero(t, inspect(m, func(c *core) base.Usage { return c.reads.Stats().Pending }))
+		assert.Zero(t, inspect(t, m, func(c *core) base.Usage { return c.reads.Stats().Pending }))
 
 		c.set(c.cut, 3, false)
 		_, err := m.Read(await.Context(t), "anne")

@@ -70,8 +70,8 @@ func TestRollingRestartTransfersNoSnapshot(t *testing.T) {
 }
 
 // retainedBytes returns the cost of the decisions that an idle member keeps below its checkpoint.
-func retainedBytes(m *Member) int {
-	return inspect(m, func(c *core) (size int) {
+func retainedBytes(t *testing.T, m *Member) int {
+	return inspect(t, m, func(c *core) (size int) {
 		r := c.node.Replica
 		for slot := r.First; slot < c.wal.Durable().Slot; slot++ {
 			p, _ := r.Decisions.Get(slot)
@@ -90,7 +90,7 @@ func TestFollowersRetainLittleForHealthyPeers(t *testing.T) {
 			c.invoke(1, command)
 			time.Sleep(5 * time.Millisecond)
 			synctest.Wait()
-			most = max(most, retainedBytes(c.nodes[2]))
+			most = max(most, retainedBytes(t, c.nodes[2]))
 		}
 		require.Positive(t, most)
 		require.Less(t, most, 4<<20, "twice the limit of the window")

@@ -27,6 +27,7 @@ func Env() *base.Env {
 			PinnedLogBytes: 128 << 20,
 			FetchTimeout:   10 * time.Second,
 			IDsPerSegment:  1 << 32,
+			CatchupWindow:  4 << 20,
 			Proposals:      base.MaxProposals,
 			MinWindow:      base.MaxProposals * base.LargeMessage,
 			MaxWindow:      4 << 20,
