@@ -98,7 +98,7 @@ func TestStatusCoversDeliveredResponses(t *testing.T) {
 	})
 }
 
-func TestReadsStallFromTheLastProgress(t *testing.T) {
+func TestReadsStallFromTheOldestQuery(t *testing.T) {
 	env := membertest.Env()
 	q := reads.NewQueue(env, 0)
 	m := &core{reads: q, proposer: proposer.New(env, 7, 0), router: router.New(env, nil, nil, nil, 0)}
@@ -121,9 +121,16 @@ func TestReadsStallFromTheLastProgress(t *testing.T) {
 	require.Equal(t, start, stalledSince(env.Now))
 	require.Equal(t, start.Add(-1), stalledSince(start.Add(-1)))
 
+	serve := func() {
+		results := make([]call.Response, len(q.TakeReady().Queries))
+		q.FinishServing(results, call.NewResponseQueue(nil))
+	}
 	q.CompleteQuorumRead(q.Stats().LastID)
+	require.Equal(t, start, stalledSince(none), "the first query waits for the state machine")
+	serve()
 	require.Equal(t, env.Now, stalledSince(none))
 	startRead()
 	q.CompleteQuorumRead(q.Stats().LastID)
-	require.Zero(t, stalledSince(none), "they wait only for the state machine")
+	serve()
+	require.Zero(t, stalledSince(none))
 }
