@@ -267,3 +267,18 @@ func TestRetryAfterACrashOfAllNodesIsExecutedOnce(t *testing.T) {
 	require.Equal(t, response, term.retry(term.url(2)+"/transfers", transfer, key))
 	require.JSONEq(t, `{"balance": 105}`, term.retry(term.url(3)+"/accounts/bob", "", ""))
 }
+
+func TestBankStartsFromABackup(t *testing.T) {
+	term := newTerminal(t, "bank")
+	term.startBank("-init")
+	term.retry(term.url(1)+"/transfers", `{"from": "alice", "to": "bob", "amount": 7}`, term.newKey())
+	state, err := (&httpapi.Client{Endpoints: []string{term.url(2)}}).OpenBackup(await.Context(t))
+	require.NoError(t, err)
+	defer state.Close()
+	backup, err := io.ReadAll(state)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(term.dir, "backup"), backup, 0o600))
+
+	term.startBank("-init", "-restore", "backup", "-dir", "restored")
+	require.JSONEq(t, `{"balance": 107}`, term.retry(term.url(3)+"/accounts/bob", "", ""))
+}

@@ -39,7 +39,7 @@ import (
 var (
 	nodeFlag    = flag.Int("node", 0, "run only this node, counted from 1 (default: all, each in its own process)")
 	initFlag    = flag.Bool("init", false, "let N1 create the cluster; pass it at the first start only")
-	restoreFlag = flag.String("restore", "", "with -init, start from this backup `file` of a bank")
+	restoreFlag = flag.String("restore", "", "with -init, start from this `file`: an uncompressed backup of a bank")
 	dirFlag     = flag.String("dir", "bank-data", "the directory for the nodes' data")
 	peersFlag   = flag.String("peers", "127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003", "the addresses for peers")
 	httpFlag    = flag.String("http", "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003", "the addresses for clients")
@@ -116,6 +116,8 @@ func startMember(self paxos.NodeID, peers []string) (*member.Member, error) {
 		Dir:     *dirFlag + "/" + self.String(),
 		Store:   openStore,
 		Join:    true, // A node without data waits for a cluster, and never creates one by accident.
+
+		MachineName: "bank", // Backups carry this name.
 	}
 	for i, address := range peers {
 		o.Members[paxos.NodeID(i+1)] = address
@@ -151,23 +153,29 @@ func runProcesses(ctx context.Context, httpAddresses []string) error {
 	var args []string
 	flag.Visit(func(f *flag.Flag) { args = append(args, "-"+f.Name+"="+f.Value.String()) })
 
-	exits := make(chan error)
+	exits := make(chan error, len(httpAddresses))
 	for i, address := range httpAddresses {
 		node := exec.CommandContext(ctx, program, append(args, "-node="+strconv.Itoa(i+1))...)
 		node.Stderr = os.Stderr
 		node.Cancel = func() error { return node.Process.Signal(syscall.SIGTERM) }
 		if err := node.Start(); err != nil {
-			go func() { exits <- err }()
+			log.Printf("N%d cannot start: %v", i+1, err)
+			exits <- err
 			continue
 		}
 		fmt.Printf("N%d is process %d, at http://%s\n", i+1, node.Process.Pid, address)
-		go func() { exits <- node.Wait() }()
+		go func() {
+			err := node.Wait()
+			if err != nil && ctx.Err() == nil {
+				log.Printf("N%d has exited: %v", i+1, err)
+			}
+			exits <- err
+		}()
 	}
 
 	var failure error
 	for range httpAddresses {
-		if err := <-exits; err != nil && ctx.Err() == nil {
-			slog.Error("a node has exited", "error", err)
+		if <-exits != nil {
 			failure = errors.New("all nodes have exited")
 		}
 	}
