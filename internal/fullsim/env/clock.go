@@ -110,6 +110,7 @@ type Process struct {
 	Dead   bool
 
 	SnapshotTask bool // it is a member's goroutine for a whole snapshot
+	owesPassTime bool // see Server.beforeSnapshotTask
 
 	Owner *Server     // the server whose goroutine it is; nil for clients and operators
 	Call  *Call       // the call to a member that it is in, or nil

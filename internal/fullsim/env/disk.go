@@ -22,6 +22,7 @@ type Disk struct {
 	random *rand.Rand
 	ID     paxos.DiskID
 	files  []*file
+	stores []*StoreDir
 
 	idleAt    time.Duration // when it has finished all operations
 	BusyUntil time.Duration // likewise, with those that only read
@@ -50,6 +51,7 @@ type Disk struct {
 	Damaged   bool                    // a fault has changed or removed synced data
 
 	WasOldFormat bool
+	HadStore     bool // a member has made a directory for one
 
 	// Steps counts the steps of the protocol on this directory. The writes of the first SyncedSteps
 	// are durable.
@@ -96,10 +98,10 @@ func (d *Disk) Copy() *Disk {
 	return c
 }
 
-// Clone returns the data directory as it is, for reading without time passing or faults.
+// Clone returns the files of the data directory, for reading without time passing or faults.
 func (d *Disk) Clone() *Disk {
 	c := &Disk{w: d.w, ID: d.ID, random: d.w.Random, Synced: d.Synced, OldFormat: d.OldFormat,
-		Returned: d.Returned, Renaming: d.Renaming, Reported: d.Reported, Damaged: d.Damaged}
+		Returned: d.Returned, Renaming: d.Renaming, Reported: d.Reported, Damaged: d.Damaged, HadStore: d.HadStore}
 	for _, f := range d.files {
 		g := *f
 		g.disk = c
@@ -141,8 +143,7 @@ func (d *Disk) operate(took time.Duration) error {
 		if d.racing {
 			w.Stats.Did[plan.Race]++
 		}
-		w.At(w.Now, d.Node.PowerCycle)
-		w.waitUntil(Never)
+		d.failPower()
 	}
 
 	if w.Now < d.SlowUntil {
@@ -151,6 +152,12 @@ func (d *Disk) operate(took time.Duration) error {
 	d.idleAt = max(d.idleAt, w.Now, d.HungUntil) + took
 	d.suspend(d.idleAt - w.Now)
 	return nil
+}
+
+// failPower cuts the power within the running operation. It does not return.
+func (d *Disk) failPower() {
+	d.w.At(d.w.Now, d.Node.PowerCycle)
+	d.w.waitUntil(Never)
 }
 
 // injectError returns errIO if the running operation is to fail.
@@ -389,6 +396,9 @@ func (f *file) Write(b []byte) (int, error) {
 	if isSmall := !strings.Contains(f.name, "-"); isSmall { // the others have a number
 		s.IOFault.observe(SmallFileWrite)
 		s.PowerFault.observe(SmallFileWrite)
+	}
+	if s.HadStore && strings.HasPrefix(f.name, "state-") {
+		s.enterPhase(s.snapshotPhase())
 	}
 	if err := s.injectError(); err != nil {
 		return 0, err

@@ -65,6 +65,7 @@ func (t *Trigger) fires() bool {
 // Erase deletes the data directory.
 func (d *Disk) Erase() {
 	d.files = nil
+	d.stores = nil
 	d.Erased = true
 	d.Damaged = true
 }
@@ -108,6 +109,7 @@ func (d *Disk) losePower() {
 		f.durable = f.size
 	}
 	d.files = slices.DeleteFunc(d.files, func(f *file) bool { return f.removed })
+	d.loseStorePower()
 	d.idleAt = 0
 	d.BusyUntil = 0
 	d.PowerFault = nil

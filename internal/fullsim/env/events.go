@@ -48,6 +48,12 @@ type Events struct {
 	ViewUsed        Event[*View]
 	Executed        Event[*State]
 	Restoring       Event[*Server] // a running member begins to restore a peer's snapshot
+
+	// Stores. Their calls are those of state machines.
+	StoreOpened  Event[*Store]
+	Committing   Event[Commit]    // before the commit has any effect
+	StoreRemoved Event[*StoreDir] // before the removal has any effect
+	PhaseStruck  Event[PhaseFault]
 }
 
 // An Event is a list of subscribers.
@@ -104,4 +110,10 @@ type MachineCall struct {
 	Method string
 	Input  string // the argument of Apply, Read or Restore
 	Output string
+}
+
+// A Commit is a call of Commit on the machine's store.
+type Commit struct {
+	*Machine
+	Slot paxos.Slot // of its mark
 }

@@ -12,7 +12,7 @@ func (n *Node) ReplaceHost() (old *Node) {
 	old = &Node{
 		w: n.w, ID: n.ID, Disk: n.Disk, Server: n.Server, Starts: n.Starts, ResumedAt: n.ResumedAt,
 		Address: n.Address, Listed: n.Listed, StartsAsLearner: n.StartsAsLearner, Binary: n.Binary, frozen: n.frozen,
-		Removed: true, InMaintenance: true, MayBeOutdated: true,
+		HasStore: n.HasStore, Removed: true, InMaintenance: true, MayBeOutdated: true,
 	}
 	old.Disk.Node = old
 	old.Server.Node = old

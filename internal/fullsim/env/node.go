@@ -1,6 +1,7 @@
 package env
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,6 +32,7 @@ type Node struct {
 	Address         string
 	Listed          map[paxos.Address]string // its Options.Members, which may be out of date
 	StartsAsLearner bool
+	HasStore        bool                  // it sets Options.Store in place of Options.Machine
 	Backup          *Backup               // from which it bootstraps, or nil
 	Binary          uint64                // how many versions of the state machine its binary knows
 	Oldest          uint64                // the lowest of them that it still supports, or 0
@@ -64,6 +66,7 @@ type Node struct {
 	SlowRestores          int
 	RestoringUntil        time.Duration
 	SnapshotsStalledUntil time.Duration
+	PhaseFault            *PhaseFault // nil once it has struck
 
 	lanes  [paxos.MaxAddress + 1][2]lane
 	frozen []*Process // would have run during the pause
@@ -182,6 +185,7 @@ func (n *Node) Unpause() {
 // Disarm cancels the faults that still wait for their moment.
 func (n *Node) Disarm() {
 	n.SlowRestores = 0
+	n.PhaseFault = nil
 	n.MachineFaults = MachineFaults{}
 	n.Disk.PowerFault = nil
 	n.Disk.IOFault = nil
@@ -301,6 +305,9 @@ func (n *Node) Options() member.Options {
 		}
 		if !b.Sealed {
 			o.RestoreVersion = b.Version
+		}
+		if !b.Sealed && n.HasStore { // a member does not try each version on a store
+			o.RestoreVersion = cmp.Or(b.Version, b.SnapshotVersion)
 		}
 	}
 	return o

@@ -83,8 +83,13 @@ func (m *Machine) Snapshot() string {
 }
 
 func (m *Machine) beginPass() {
-	if m.Server != nil {
-		m.w.On.Serializing.emit(m)
+	if m.Server == nil {
+		return
+	}
+	m.w.On.Serializing.emit(m)
+	if p := m.w.Running; p.owesPassTime {
+		p.owesPassTime = false
+		m.Server.takePassTime()
 	}
 }
 

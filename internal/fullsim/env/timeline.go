@@ -45,11 +45,16 @@ func (w *World) IdleTime() time.Duration { return w.idleTotal + max(0, w.Now-w.b
 
 // noteWork records that something is in progress until a time.
 func (w *World) noteWork(until time.Duration) {
-	w.idleTotal = w.IdleTime()
-	w.busyUntil = max(w.busyUntil, until)
+	w.noteBusy(until)
 	if until-w.Now > w.ShortestTimeout()/4 {
 		w.SlowUntil = max(w.SlowUntil, until)
 	}
+}
+
+// noteBusy is like noteWork, for work that excuses no timeout however long it takes.
+func (w *World) noteBusy(until time.Duration) {
+	w.idleTotal = w.IdleTime()
+	w.busyUntil = max(w.busyUntil, until)
 }
 
 // work suspends the running process for d, which is not idle time.

@@ -78,6 +78,7 @@ func (w *World) AddNode() *Node {
 	n := &Node{w: w, ID: paxos.Address(len(w.Nodes) + 1), Binary: w.NewestBinary}
 	n.Disk = w.newDisk(n)
 	n.Address = n.ID.String()
+	n.HasStore = slices.Contains(w.Stores, n.ID)
 	w.Nodes = append(w.Nodes, n)
 	n.Listed = AddressesOf(w.Nodes)
 	return n

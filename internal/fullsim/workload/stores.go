@@ -1,0 +1,155 @@
+package workload
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/member"
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// This file has the faults of stores, and the operator's work with them.
+
+// strikePhase lets a fault wait for a phase of a store's work, and brings that phase about.
+func (o *operator) strikePhase(n *env.Node, f plan.Fault) {
+	if !n.HasStore {
+		return
+	}
+	phases := []env.Phase{env.CommitPhase, env.CommitPhase, env.RestorePhase}
+	if o.State >= plan.LargeState {
+		phases = []env.Phase{env.CommitPhase, env.ExportPhase, env.TransferPhase, env.RestorePhase}
+	}
+	fault := &env.PhaseFault{Kind: f.Kind, Phase: pick(o.World, phases...), For: f.For}
+
+	switch fault.Phase {
+	case env.CommitPhase:
+		if f.Kind == plan.StoreCrash && o.OneIn(2) {
+			o.overtakeLog(n, fault)
+			return
+		}
+		o.load.invoke(n, "c", 10, o.Patience)
+		o.beside(func() { o.backUp(n, o.Patience) }) // a view needs a commit
+	case env.ExportPhase:
+		o.beside(func() { o.maintain(o.NodeAfter(n), plan.Fault{Kind: plan.Lose}) })
+	default:
+		o.beside(func() { o.maintain(n, plan.Fault{Kind: plan.Lose}) })
+	}
+
+	n.PhaseFault = fault
+	for until := o.Now + stagePatience; n.PhaseFault == fault && o.Now < until; {
+		o.Disturb(10 * time.Millisecond)
+	}
+	n.PhaseFault = nil
+	o.Disturb(n.Disk.FullUntil - o.Now)
+}
+
+// overtakeLog has commands decided without a node, so that its log does not even have votes for
+// them. The power fails once its store has committed them, while the log is still storing them.
+func (o *operator) overtakeLog(n *env.Node, fault *env.PhaseFault) {
+	fault.Overtakes = true
+	for range 3 {
+		o.beside(func() { o.load.invoke(o.NodeAfter(n), "c", 10, o.Patience) })
+		o.raise(&n.Deaf, o.Timeout()/2)
+
+		n.PhaseFault = fault
+		o.beside(func() { o.backUp(n, o.Patience) })
+		o.Disturb(o.Timeout())
+		n.PhaseFault = nil
+		o.Disturb(o.Timeout())
+	}
+}
+
+// damageStore replaces the store of a node that is down. If the node refuses to start, the operator
+// brings the right store back, or follows the advice of the error.
+func (o *operator) damageStore(n *env.Node, f plan.Fault) {
+	image, ok := o.wrongImage(n, f)
+	if !ok || !n.Disk.RefersToStore() {
+		return
+	}
+	o.Stats.Did[f.Kind]++
+	mayLoseDisk := o.canLoseNode()
+	n.InMaintenance = true
+
+	n.Crash(true)
+	undo := n.Disk.OverwriteStores(image)
+	tried := o.check.Stores.Overwritten(n, image)
+	started := o.tryStart(n)
+	tried()
+
+	switch {
+	case started:
+	case mayLoseDisk && o.OneIn(2):
+		joinEmpty(n)
+	default:
+		undo()
+		n.Refused = false
+		n.Start()
+	}
+}
+
+// wrongImage returns what a fault puts in the place of a node's store, or nil for nothing.
+func (o *operator) wrongImage(n *env.Node, f plan.Fault) (_ *env.StoreImage, ok bool) {
+	if f.Kind == plan.EmptyStore {
+		return pick(o.World, &env.StoreImage{}, nil), true
+	}
+
+	source := n
+	if f.Kind == plan.SwapStore {
+		source = o.NodeAfter(n)
+	}
+	dir := source.Disk.SyncedStore()
+	if dir == nil {
+		return nil, false
+	}
+
+	image := dir.Durable
+	if f.Kind == plan.SetBack {
+		o.load.invoke(n, "c", 10, o.Patience)
+		o.Hold(f.For)
+	}
+	return &image, true
+}
+
+// moveToStore restarts a node with a store. The move may be interrupted, and is then repeated.
+func (o *operator) moveToStore(n *env.Node, d time.Duration) {
+	if n.HasStore {
+		return
+	}
+	o.Stats.Did[plan.MoveToStore]++
+	n.HasStore = true
+	if o.OneIn(3) {
+		n.PhaseFault = &env.PhaseFault{
+			Kind:  pick(o.World, plan.StoreCrash, plan.StoreError),
+			Phase: pick(o.World, env.RestorePhase, env.CommitPhase),
+		}
+	}
+
+	if o.OneIn(2) {
+		o.takeDown(n, true, d)
+	} else {
+		o.shutDown(n, d)
+	}
+}
+
+// abandonStore starts a node that has a store with Options.Machine again. It must refuse.
+func (o *operator) abandonStore(n *env.Node) {
+	if !n.Disk.RefersToStore() {
+		return
+	}
+	n.Mistake = func(options *member.Options) { options.Store, options.Machine = nil, env.DetachedMachine }
+	o.tryStart(n)
+	o.check.Rejects.InvalidStart(n, "Options.Machine, although its state is in a store")
+	n.Refused = false
+}
+
+// withoutStores checks that a salvage refuses the copies of data directories with a store, and
+// returns the others.
+func (r *recovery) withoutStores(copies []*env.Disk) []*env.Disk {
+	return slices.DeleteFunc(copies, func(d *env.Disk) bool {
+		if d.RefersToStore() {
+			r.check.Stores.Salvaged(r.Salvage(r.NewestBinary, d))
+		}
+		return d.HadStore
+	})
+}
