@@ -109,6 +109,13 @@ const (
 	ForgeKey      = plan.ForgeKey
 	ReuseKey      = plan.ReuseKey
 	Misuse        = plan.Misuse
+	StoreCrash    = plan.StoreCrash
+	StoreError    = plan.StoreError
+	StoreFull     = plan.StoreFull
+	SetBack       = plan.SetBack
+	EmptyStore    = plan.EmptyStore
+	SwapStore     = plan.SwapStore
+	MoveToStore   = plan.MoveToStore
 )
 
 // The stages.
@@ -133,4 +140,5 @@ const (
 	Applying        = plan.Applying
 	Quarantined     = plan.Quarantined
 	Learning        = plan.Learning
+	Committing      = plan.Committing
 )

@@ -58,12 +58,17 @@ func simplifications(o *Options) []func() bool {
 		o.Nodes = 3
 		return true
 	}
+	noStores := func() bool {
+		changed := len(o.Stores) > 0
+		o.Stores = nil
+		return changed
+	}
 	return []func() bool{
 		reset(&o.State), reset(&o.Echo), reset(&o.Late), reset(&o.LowLimits), reset(&o.Zeros),
 		reset(&o.OldFormat), reset(&o.Versions), reset(&o.Snapshots), reset(&o.Minimal), reset(&o.Cancel),
 		reset(&o.Stale), reset(&o.Patient), reset(&o.MixedTimeouts), reset(&o.Watchers), reset(&o.Away),
 		reset(&o.StateTime), reset(&o.ApplyTime), reset(&o.Sustain), reset(&o.Drill), reset(&o.Hasty),
-		reset(&o.ClientsAt), reset(&o.Unversioned),
+		reset(&o.ClientsAt), reset(&o.Unversioned), reset(&o.CommitTime), noStores,
 		halve(&o.Largest, 10), halve(&o.Commands, 1), halve(&o.Clients, 1), halve(&o.Pause, 0), threeNodes,
 	}
 }

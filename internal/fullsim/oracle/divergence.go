@@ -153,10 +153,11 @@ func (d *Divergence) checkStored(s *env.Server) {
 }
 
 // checkKeepsCheckpoint checks that a quarantined member writes no checkpoint of its diverged state
-// while its log has room. A restart needs the previous checkpoint to repair the member.
+// while its log has room. A restart needs the previous checkpoint to repair the member. A store
+// cannot keep that, since its transaction has to stay bounded.
 func (d *Divergence) checkKeepsCheckpoint(s *env.Server) {
 	n := s.Node
-	if n.Disk != d.DivergedDisk {
+	if n.Disk != d.DivergedDisk || s.HasStore {
 		return
 	}
 	replaced := n.Disk.Synced.Slot > d.checkpoint

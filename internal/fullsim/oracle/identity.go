@@ -114,7 +114,8 @@ func (o *Identity) checkStranger(s *env.Server) {
 
 // SalvagedBoth checks a salvage of a member's data directory and a stranger's.
 func (o *Identity) SalvagedBoth(s *env.Salvage) {
-	if !s.Copies[0].Damaged && !strings.Contains(fmt.Sprint(s.Err), "different clusters") {
+	first := s.Copies[0]
+	if !first.Damaged && !first.HadStore && !strings.Contains(fmt.Sprint(s.Err), "different clusters") {
 		o.violate(propertyIdentity, "a salvage of two clusters does not tell them apart: %v", s.Err)
 	}
 }

@@ -160,6 +160,7 @@ const (
 	Adds                          // it adds a node or a vote
 	Shared                        // nodes may be added meanwhile: see Options.Hasty
 	Link                          // it affects only links
+	OfStores                      // only addStores draws it
 )
 
 // Of reports whether a kind has the trait.
@@ -250,4 +251,12 @@ var behaviors = []behavior{
 	{ForgeKey, 1, Harmless},
 	{ReuseKey, 1, Harmless},
 	{Misuse, 3, Untraceable | Harmless},
+
+	{StoreCrash, 0, OfStores | MayNotOccur | Untraceable},
+	{StoreError, 0, OfStores | MayNotOccur | Untraceable},
+	{StoreFull, 0, OfStores | MayNotOccur | Untraceable},
+	{SetBack, 0, OfStores | MayNotOccur | Untraceable},
+	{EmptyStore, 0, OfStores | MayNotOccur | Untraceable},
+	{SwapStore, 0, OfStores | MayNotOccur | Untraceable},
+	{MoveToStore, 0, OfStores | MayNotOccur | Untraceable},
 }

@@ -154,7 +154,7 @@ func (d dice) staged(o *Options) {
 	o.Versions = 2
 
 	d.addFaults(o, []Kind{Leave, Transfer, Upgrade, Lose, Cut, Kill}, 6)
-	d.addStagedFaults(o, Stages, 300*ms, 8)
+	d.addStagedFaults(o, commonStages, 300*ms, 8)
 }
 
 // interruptedOperations has a node fail in the middle of each operation of the leader, for longer

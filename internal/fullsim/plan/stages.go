@@ -1,5 +1,7 @@
 package plan
 
+import "slices"
+
 // Faults at independent times seldom hit a short stage of a long operation. A fault with Fault.When
 // therefore waits for its stage, and often for up to three more round trips. Result.Overlaps shows
 // which combinations a run has had.
@@ -29,10 +31,14 @@ const (
 	Applying        Stage = "applying"         // its state machine runs in the background
 	Quarantined     Stage = "quarantined"      // it knows that its state differs
 	Learning        Stage = "learning"         // it has joined, and has never had a vote
+	Committing      Stage = "committing"       // its store commits
 )
 
 // Stages lists the stages that occur.
-var Stages = []Stage{Fetching, Restoring, CatchingUp, Pinned, Checkpointing, RefusingVotes,
+var Stages = slices.Concat(commonStages, []Stage{Committing})
+
+// commonStages are those that need no store.
+var commonStages = []Stage{Fetching, Restoring, CatchingUp, Pinned, Checkpointing, RefusingVotes,
 	Campaigning, Reconfiguring, Comparing, Reading, Removing, Transferring, Upgrading, Flushing, Streaming, Leading,
 	Applying, Quarantined, Learning}
 

@@ -53,6 +53,10 @@ func (o *operator) perform(n *env.Node, f plan.Fault) {
 		o.recovery.rehearseSalvage(f.For)
 	case plan.Inspect:
 		o.recovery.inspectCopies(n, f.For)
+	case plan.StoreCrash, plan.StoreError, plan.StoreFull:
+		o.strikePhase(n, f)
+	case plan.MoveToStore:
+		o.moveToStore(n, f.For)
 	default:
 		o.maintain(n, f)
 	}
@@ -94,6 +98,8 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 		o.recovery.restore(n, f.For)
 	case plan.Rebuild:
 		o.recovery.rebuild()
+	case plan.SetBack, plan.EmptyStore, plan.SwapStore:
+		o.damageStore(n, f)
 	default:
 		if o.canLoseNode() {
 			o.breakDisk(n, f)
@@ -260,6 +266,7 @@ func (o *operator) misconfigure(n *env.Node) {
 		o.check.Rejects.InvalidStart(n, mistake.name)
 		n.Refused = false
 	}
+	o.abandonStore(n)
 
 	n.Mistake = nil
 	n.Start()
@@ -287,7 +294,7 @@ var wrongOptions = []struct {
 	{"an ID that is not among the members", func(o *member.Options) { delete(o.Members, o.Self) }},
 	{"both Bootstrap and Join", func(o *member.Options) { o.Bootstrap, o.Join = true, true }},
 	{"a leader timeout of 200 ns", func(o *member.Options) { o.LeaderTimeout = 200 }},
-	{"no state machine", func(o *member.Options) { o.Machine = nil }},
+	{"no state machine", func(o *member.Options) { o.Machine, o.Store = nil, nil }},
 	{"a single instance of the state machine", func(o *member.Options) {
 		shared := env.DetachedMachine()
 		o.Machine = func() paxos.Machine { return shared }
