@@ -39,6 +39,6 @@
 //
 // The header begins with the version of package wire. Journals of versions before 3 can be read but
 // not replayed, because their votes name no disk. The header also has the node's boot count,
-// because its clock may be set back between two runs. Journals of release 02fc80b and earlier lack
+// because its clock may be set back between two runs. Journals of release 2 and earlier lack
 // it.
 package journal

@@ -85,7 +85,7 @@ func TestOutputIsNotMistakenForPanic(t *testing.T) {
 	})
 }
 
-// legacyCluster returns a cluster, not yet started, that release 02fc80b has set out to bootstrap.
+// legacyCluster returns a cluster, not yet started, that release 2 has set out to bootstrap.
 func legacyCluster(t *testing.T, size int, options func(*Options)) *cluster {
 	c := newCluster(t, size, options)
 	name, data := LastRelease(c.optionsOf(1), 7)

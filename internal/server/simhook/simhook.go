@@ -47,7 +47,7 @@ type Probe interface {
 	Node() *paxos.Node
 	// Durable returns the state of the write-ahead log, including writes that are not synced yet.
 	Durable() paxos.Durable
-	// OldFormat reports whether the write-ahead log still has the format of release 02fc80b.
+	// OldFormat reports whether the write-ahead log still has the format of release 2.
 	OldFormat() bool
 	// Votes returns what the transport reports to peers about the write-ahead log.
 	Votes() transport.Votes
