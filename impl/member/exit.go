@@ -7,8 +7,8 @@ import (
 )
 
 // All output of the core leaves through this file: frames, responses to clients, and the results
-// of administrative calls and backups. No component holds the network's Send, or a caller's
-// channel.
+// of administrative calls. No component holds the network's Send, or a caller's channel. Only a
+// backup goes from its job straight to its caller: it holds chosen commands, and reports no write.
 //
 // Invariant: whatever may report a write passes assertSynced as it leaves. A component that sends
 // too early therefore stops the member, and cannot break a promise. An error reports no write, and
@@ -43,8 +43,8 @@ func (m *core) respond(c *call.Call, r call.Response) {
 	m.driver.respond(c, r)
 }
 
-// complete passes the result of an administrative call or a backup to deliver. A success waits for
-// the turn's writes, and becomes an error if the member stops first.
+// complete passes the result of an administrative call to deliver. A success waits for the turn's
+// writes, and becomes an error if the member stops first.
 func (m *core) complete(deliver func(error), err error) {
 	if err != nil {
 		deliver(err)
