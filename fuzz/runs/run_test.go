@@ -77,7 +77,7 @@ func TestSoakPassesWithLoopbackLoss(t *testing.T) {
 		var recorded bytes.Buffer
 		outcome, err := s.Run(&recorded, nil)
 		require.NoError(t, err)
-		require.Empty(t, outcome.Violations, "seed %d", s.Seed)
+		require.Empty(t, outcome.Failure(), "seed %d", s.Seed)
 		repeated += strings.Count(recorded.String(), `"action":"LeaderRepeatDecisions"`)
 	}
 	require.Positive(t, repeated)
