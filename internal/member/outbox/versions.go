@@ -17,9 +17,9 @@ type linkedNetwork interface {
 // ObserveVersion takes a part from a peer, which may show the peer's frame version.
 func (o *Outbox) ObserveVersion(part *peermsg.Part) {
 	if g, ok := part.Message.(*peermsg.Greeting); ok {
-		o.peers[part.From].version = g.Version
+		o.peers[part.From].version, o.peers[part.From].knowsVersion = g.Version, true
 	} else if part.Stamp.State == peermsg.Unstamped { // the peer runs a release without greetings
-		o.peers[part.From].version = 0
+		o.peers[part.From].version, o.peers[part.From].knowsVersion = 0, true
 	}
 }
 
@@ -41,6 +41,12 @@ func (o *Outbox) MayRunOlderBinary(peer paxos.NodeID) bool {
 	}
 	n, ok := o.reporter.(versionedNetwork)
 	return !ok || n.Understands(peer) > 0
+}
+
+// KnowsVersion reports whether the network, or a frame of the peer, has said which version it has.
+func (o *Outbox) KnowsVersion(peer paxos.NodeID) bool {
+	_, reportsVersions := o.reporter.(versionedNetwork)
+	return reportsVersions || o.peers[peer].knowsVersion
 }
 
 // IsDisconnected reports whether the network knows that it cannot send to a peer.
