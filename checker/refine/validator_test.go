@@ -46,7 +46,7 @@ func TestRunsAreAccepted(t *testing.T) {
 	events, stutters := map[string]int{}, map[string]int{}
 	for seed := range uint64(60) {
 		o, h := simOptions(t, seed, 40)
-		o.Faults.Loopback = seed%4 == 0
+		o.Faults.Loopback = seed%5 == 2
 		v, err := New(h)
 		require.NoError(t, err)
 		observe(t, seed, v, o, h, func(e *trace.Event, before []model.Node) {

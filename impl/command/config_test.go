@@ -118,7 +118,7 @@ func TestAccountsInEveryTOMLNotation(t *testing.T) {
 		assert.Equal(t, want == nil, err != nil, "%s: %v", text, err)
 	}
 	_, err := read("[accounts]\na = 1\nb = 1.5\n")
-	assert.ErrorContains(t, err, ":31: accounts.b: ")
+	assert.ErrorContains(t, err, ":32: accounts.b: ")
 
 	const many = 100_000 // the decoder alone takes minutes
 	var text strings.Builder

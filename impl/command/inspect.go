@@ -10,6 +10,7 @@ import (
 	"multipaxos/impl/disk"
 	"multipaxos/impl/httpapi"
 	"multipaxos/internal/member/store"
+	"multipaxos/internal/server/storedirs"
 )
 
 func inspectCommand() *cli.Command {
@@ -33,7 +34,7 @@ func runInspect(_ context.Context, c *cli.Command) error {
 		printDisk(out, &found)
 	}
 	if number, ok := store.Referred(found.Durable.State.Machine); ok {
-		if err := printStore(out, store.DirsIn(c.Args().First()), number); err != nil {
+		if err := printStore(out, storedirs.In(c.Args().First()), number); err != nil {
 			found.Damage = append(found.Damage, err)
 		}
 	}

@@ -77,7 +77,7 @@ func (m *core) fillClusterStatus(s *Status) {
 	s.Leader, s.Leads = m.leader.Confirmed(), m.leader.Leads()
 	s.LeaderChanges, s.leadsUntil = leader.Changes, leader.LeadsUntil
 	s.Priority = m.options.Priority
-	s.Successor, s.SuccessorIn = m.transfers.Chooser.Preferred()
+	s.Successor, s.SuccessorIn = m.transfers.Chooser().Preferred()
 
 	identity := m.identity.Stats()
 	s.ClusterID, s.Generation = identity.ClusterID, identity.Generation

@@ -6,6 +6,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/apply"
 	"multipaxos/internal/member/store"
+	"multipaxos/internal/server/storedirs"
 )
 
 // This file gives the rest of the core what it needs of a Store. Package apply commits the store,
@@ -18,7 +19,7 @@ func (o *Options) newStores() *store.Set {
 	}
 	dirs := o.storeDirs
 	if dirs == nil {
-		dirs = store.DirsIn(o.Dir)
+		dirs = storedirs.In(o.Dir)
 	}
 	open := o.Store
 	return store.NewSet(dirs, func(dir string) (store.Store, error) { return open(dir) })

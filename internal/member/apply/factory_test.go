@@ -11,6 +11,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/membertest"
 	"multipaxos/internal/member/store"
+	"multipaxos/internal/server/storedirs"
 )
 
 type nearMiss struct{ paxos.StateMachine }
@@ -37,7 +38,7 @@ func (nearMissStore) Read(string) (string, error) { return "", nil }
 func (nearMissStore) Begin(uint64)                {}
 
 func TestNearMissesOfAStoreAreLogged(t *testing.T) {
-	stores := store.NewSet(store.DirsIn(t.TempDir()), func(dir string) (store.Store, error) {
+	stores := store.NewSet(storedirs.In(t.TempDir()), func(dir string) (store.Store, error) {
 		s, err := membertest.OpenFileStore(dir, membertest.NewLedger())
 		return nearMissStore{s}, err
 	})

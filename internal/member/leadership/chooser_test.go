@@ -27,7 +27,7 @@ func (a *transferTest) timeoutsUntilAsked(limit int, c peermsg.Condition) int {
 
 func newPriorityTest(t *testing.T) *transferTest {
 	a := newTransferTest(t, 1)
-	a.Chooser.ObserveGreeting(2, 1, false)
+	a.chooser.ObserveGreeting(2, 1, false)
 	return a
 }
 
@@ -53,7 +53,7 @@ func TestOnlyAShortTenureCountsAsAFailure(t *testing.T) {
 		"crashed":  {0, func(c *Chooser) { c.ObserveGreeting(2, 0, true) }, 2},
 		"made way": {0, func(c *Chooser) { c.ObserveGreeting(3, 2, false) }, 1},
 	} {
-		c := &newPriorityTest(t).Chooser
+		c := &newPriorityTest(t).chooser
 		c.observeFailure(2)
 		c.observeLeader(2)
 		c.env.Now = c.env.Now.Add(test.tenure)
@@ -66,11 +66,11 @@ func TestOnlyAShortTenureCountsAsAFailure(t *testing.T) {
 func TestMemberThatMayHaveDeposedTheLeaderCountsAsFailed(t *testing.T) {
 	for tenure, want := range map[time.Duration]int{minProbation - 1: 0, minProbation: 1} {
 		a := newPriorityTest(t)
-		a.Chooser.observeLeader(3)
+		a.chooser.observeLeader(3)
 		a.env.Now = a.env.Now.Add(tenure)
 		a.hear(2, caughtUp)
-		a.Chooser.observeLeader(1)
-		require.Equal(t, want, a.Chooser.candidates[2].failures)
+		a.chooser.observeLeader(1)
+		require.Equal(t, want, a.chooser.candidates[2].failures)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestProbationBeginsAgainAfterALapse(t *testing.T) {
 		"long lag":   {func(a *transferTest) { a.timeoutsUntilAsked(26, peermsg.Condition{}) }, 25},
 		"silence":    {func(a *transferTest) { a.after(base.ContactTimeout) }, 25},
 		"quarantine": {func(a *transferTest) { a.timeoutsUntilAsked(1, peermsg.Condition{Quarantined: true}) }, 25},
-		"restart":    {func(a *transferTest) { a.Chooser.ObserveGreeting(2, 1, true) }, 25},
+		"restart":    {func(a *transferTest) { a.chooser.ObserveGreeting(2, 1, true) }, 25},
 	} {
 		a := newPriorityTest(t)
 		require.Equal(t, -1, a.timeoutsUntilAsked(10, caughtUp))
@@ -94,12 +94,12 @@ func TestProbationBeginsAgainAfterALapse(t *testing.T) {
 
 func TestPriorityIsClaimedOnlyWithAMajority(t *testing.T) {
 	a := newTransferTest(t, 2)
-	a.Chooser.priority = 5
-	require.Zero(t, a.Chooser.Claim(a.node))
+	a.chooser.priority = 5
+	require.Zero(t, a.chooser.Claim(a.node))
 	a.hear(3, caughtUp)
-	require.Equal(t, 5, a.Chooser.Claim(a.node))
+	require.Equal(t, 5, a.chooser.Claim(a.node))
 	a.after(responseTimeout + 1)
-	require.Zero(t, a.Chooser.Claim(a.node))
+	require.Zero(t, a.chooser.Claim(a.node))
 }
 
 func TestRequestedTransferReplacesOneByPriority(t *testing.T) {
@@ -116,10 +116,10 @@ func TestRequestedTransferReplacesOneByPriority(t *testing.T) {
 
 func TestSuccessorHasTheHighestPriorityUnlessItHasFailed(t *testing.T) {
 	a := newPriorityTest(t)
-	a.Chooser.ObserveGreeting(3, 2, false)
+	a.chooser.ObserveGreeting(3, 2, false)
 	a.hear(2, caughtUp)
 	a.hear(3, caughtUp)
-	require.EqualValues(t, 3, a.Chooser.bestOf(paxos.AddressesOf(2, 3)))
-	a.Chooser.observeFailure(3)
-	require.EqualValues(t, 2, a.Chooser.bestOf(paxos.AddressesOf(2, 3)))
+	require.EqualValues(t, 3, a.chooser.bestOf(paxos.AddressesOf(2, 3)))
+	a.chooser.observeFailure(3)
+	require.EqualValues(t, 2, a.chooser.bestOf(paxos.AddressesOf(2, 3)))
 }

@@ -30,7 +30,7 @@ import (
 //   - A request without a caller has a deadline, and there is at most one for each target.
 //   - A transfer for the sake of a priority gives way to any other request.
 type Transferer struct {
-	Chooser Chooser
+	chooser Chooser
 
 	env      *base.Env
 	outbox   Outbox
@@ -76,7 +76,7 @@ type Config struct {
 // NewTransferer returns a Transferer without requests.
 func NewTransferer(env *base.Env, c Config) *Transferer {
 	return &Transferer{env: env, outbox: c.Outbox, leader: c.Leader, peers: c.Peers,
-		Chooser: Chooser{env: env, peers: c.Peers, latency: c.Latency, priority: c.Priority},
+		chooser: Chooser{env: env, peers: c.Peers, latency: c.Latency, priority: c.Priority},
 		pause:   c.Pause, catchUp: c.CatchUp, campaign: c.Campaign, local: c.Local}
 }
 
@@ -113,14 +113,17 @@ func (r *Request) Obstacle() string {
 	return ""
 }
 
+// Chooser returns the component that decides who should lead.
+func (t *Transferer) Chooser() *Chooser { return &t.chooser }
+
 // Add starts a transfer for which a caller waits.
 func (t *Transferer) Add(r *Request) {
 	switch r.Target {
 	case 0:
-		t.Chooser.observeLeader(t.leader.LastConfirmed()) // while this member still outranks its predecessor
-		t.Chooser.resign()
+		t.chooser.observeLeader(t.leader.LastConfirmed()) // while this member still outranks its predecessor
+		t.chooser.resign()
 	case t.env.Self: // it may lead already, and would then not be asked
-		t.Chooser.observeRequestToLead()
+		t.chooser.observeRequestToLead()
 	}
 
 	t.cancelByPriority()
@@ -149,8 +152,8 @@ func (t *Transferer) newUnattended(target paxos.NodeID) *Request {
 
 // followChooser starts the transfer that the Chooser recommends, if any.
 func (t *Transferer) followChooser(node *paxos.Node) {
-	t.Chooser.observeLeader(t.leader.LastConfirmed())
-	switch target, byPriority := t.Chooser.choose(base.CurrentMembers(node), base.IsLeading(node)); {
+	t.chooser.observeLeader(t.leader.LastConfirmed())
+	switch target, byPriority := t.chooser.choose(base.CurrentMembers(node), base.IsLeading(node)); {
 	case target == 0:
 	case !byPriority:
 		t.AddUnattended(target)
@@ -160,7 +163,7 @@ func (t *Transferer) followChooser(node *paxos.Node) {
 		r.byPriority = true
 		r.Done = func(error) {
 			if t.leader.LastConfirmed() == t.env.Self { // otherwise observeLeader judges the target
-				t.Chooser.observeFailure(target)
+				t.chooser.observeFailure(target)
 			}
 		}
 		t.requests = append(t.requests, r)
@@ -177,7 +180,7 @@ func (t *Transferer) cancelByPriority() {
 // reports whether any of them can lead.
 func (t *Transferer) ReplaceLeader(node *paxos.Node) bool {
 	others := base.CurrentMembers(node) &^ paxos.AddressesOf(t.leader.LastConfirmed())
-	switch third := t.Chooser.bestOf(t.peers.SuccessorsSince(t.peers.Recent()) & others); {
+	switch third := t.chooser.bestOf(t.peers.SuccessorsSince(t.peers.Recent()) & others); {
 	case third != 0:
 		t.AddUnattended(third)
 	case t.local().CanLead:
@@ -235,7 +238,7 @@ func (t *Transferer) Tick(node *paxos.Node) {
 		overdue := !r.startedAt.IsZero() && t.env.Since(r.startedAt) > t.env.Scaled(successorTimeout)
 		hasLeft := r.Target != 0 && !base.CurrentMembers(node).Has(r.Target)
 		if r.anyPeer && (overdue || hasLeft) {
-			t.Chooser.observeFailure(r.Target)
+			t.chooser.observeFailure(r.Target)
 			r.Target = 0
 			r.probedAt = time.Time{}
 			r.startedAt = time.Time{}
@@ -272,7 +275,7 @@ func (t *Transferer) chooseSuccessor(r *Request, members paxos.Addresses) {
 		return
 	}
 
-	best, ideal := t.Chooser.bestOf(ready), t.Chooser.bestOf(members)
+	best, ideal := t.chooser.bestOf(ready), t.chooser.bestOf(members)
 	if best == 0 {
 		best = ready.List()[0]
 	}
@@ -343,7 +346,7 @@ func (t *Transferer) checkOutcome(node *paxos.Node, r *Request) (finished bool, 
 	switch {
 	case node.Replica == nil:
 		return false, nil
-	case r.byPriority && (thirdLeads || !t.Chooser.isOutrankedBy(r.Target)):
+	case r.byPriority && (thirdLeads || !t.chooser.isOutrankedBy(r.Target)):
 		return true, nil
 	case !r.deadline.IsZero() && t.env.Now.After(r.deadline), r.Target == 0 && !keepsLeading:
 		return true, nil
@@ -378,7 +381,7 @@ func (t *Transferer) sendLeadRequest(to, target paxos.NodeID) bool {
 		return t.outbox.SendIfSupported(to, peermsg.LeadRequest{Target: target})
 	}
 	if t.local().CanLead {
-		t.Chooser.observeRequestToLead()
+		t.chooser.observeRequestToLead()
 		t.campaign()
 	}
 	return true

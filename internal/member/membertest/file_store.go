@@ -5,13 +5,13 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync/atomic"
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/system/ospath"
 )
 
 // FileStore makes a member.Store of a state machine in memory. Each commit rewrites one file.
@@ -23,7 +23,7 @@ type FileStore struct {
 
 // OpenFileStore opens the store in dir, and restores machine from it.
 func OpenFileStore(dir string, machine paxos.StateMachine) (*FileStore, error) {
-	s := &FileStore{StateMachine: machine, path: filepath.Join(dir, "state")}
+	s := &FileStore{StateMachine: machine, path: ospath.Join(dir, "state")}
 	mark, snapshot, err := s.committed()
 	if err != nil || mark == "" {
 		return s, err

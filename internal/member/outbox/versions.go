@@ -17,9 +17,11 @@ type linkedNetwork interface {
 // ObserveVersion takes a part from a peer, which may show the peer's frame version.
 func (o *Outbox) ObserveVersion(part *peermsg.Part) {
 	if g, ok := part.Message.(*peermsg.Greeting); ok {
-		o.peers[part.From].version, o.peers[part.From].knowsVersion = g.Version, true
+		o.peers[part.From].version = g.Version
+		o.peers[part.From].knowsVersion = true
 	} else if part.Stamp.State == peermsg.Unstamped { // the peer runs a release without greetings
-		o.peers[part.From].version, o.peers[part.From].knowsVersion = 0, true
+		o.peers[part.From].version = 0
+		o.peers[part.From].knowsVersion = true
 	}
 }
 

@@ -18,7 +18,7 @@ func (r *Router) sendMarkerIfUnlisted(oldest time.Time, timeout time.Duration) {
 	unlisted := r.env.Since(base.Latest(oldest, r.listedAt)) > 2*timeout
 	if unlisted && r.env.Since(r.markedAt) > timeout {
 		r.markedAt = r.env.Now
-		r.outbox.SendBulk(r.hop, peermsg.Marker(r.peers.PingNumber()))
+		r.outbox.SendBulk(r.route.hop, peermsg.Marker(r.peers.PingNumber()))
 	}
 }
 

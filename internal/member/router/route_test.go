@@ -23,7 +23,7 @@ func newRouteTest(reachable, holding paxos.Addresses) *routeTest {
 
 // run lets time pass, and returns the next hops in order.
 func (r *routeTest) run(t *testing.T, d time.Duration) (hops []paxos.NodeID) {
-	hops = append(hops, r.hop)
+	hops = append(hops, r.route.hop)
 	for end := r.env.Now.Add(d); r.env.Now.Before(end); r.env.Now = r.env.Now.Add(paxos.FollowInterval) {
 		number := peermsg.UrgentPing | r.peers.PingNumber()
 		for _, a := range r.reachable.List() {
@@ -31,19 +31,19 @@ func (r *routeTest) run(t *testing.T, d time.Duration) (hops []paxos.NodeID) {
 		}
 		var held peermsg.IDRanges
 		for _, c := range r.Calls() {
-			if r.holding.Has(r.hop) {
+			if r.holding.Has(r.route.hop) {
 				held = held.With(c.ID)
 			}
 		}
-		if r.reachable.Has(r.hop) {
-			r.RepeatLost(r.hop, r.env.Now, held)
+		if r.reachable.Has(r.route.hop) {
+			r.RepeatLost(r.route.hop, r.env.Now, held)
 		}
 		r.forward(t)
 
 		r.WatchForwarded(func() paxos.Addresses { return paxos.AddressesOf(1, 2, 3, 4, 5) }, 0)
 		r.forward(t)
-		if r.hop != hops[len(hops)-1] {
-			hops = append(hops, r.hop)
+		if r.route.hop != hops[len(hops)-1] {
+			hops = append(hops, r.route.hop)
 		}
 	}
 	return hops
@@ -74,7 +74,7 @@ func TestClientsWithShortTimeoutsFindARoute(t *testing.T) {
 		r.run(t, paxos.InvokeRetransmit)
 		r.Cancel(c)
 	}
-	require.EqualValues(t, 3, r.hop)
+	require.EqualValues(t, 3, r.route.hop)
 }
 
 func TestLeaderIsSuspectedOnceEveryRouteHasFailed(t *testing.T) {

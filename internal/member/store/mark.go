@@ -11,6 +11,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/wire"
 	"multipaxos/internal/member/base"
+	"multipaxos/internal/server/storedirs"
 )
 
 // referencePrefix begins with a byte that begins no snapshot. Releases that know no stores therefore
@@ -26,7 +27,7 @@ func Referred(snapshot string) (number uint64, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	return parseNumber(text)
+	return storedirs.ParseNumber(text)
 }
 
 // A Mark is what a commit stores besides the application's changes: a checkpoint without the
