@@ -245,6 +245,9 @@ func (d dice) rollingOutage(o *Options) {
 func (d dice) slowLink(o *Options) {
 	o.Nodes = 3
 	o.Rate = oneOf(d, 500e3, 100e3, 100e3, 250e3, 2e6)
+	if o.OldFormat {
+		o.Rate = max(o.Rate, 500e3) // release 2 answers no pings, so its peers must assume this rate
+	}
 	o.State = oneOf(d, 1000, 300_000, 1_100_000, 2_100_000)
 	o.limitStateTime()
 	o.LowLimits = false
