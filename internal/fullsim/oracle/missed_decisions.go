@@ -74,11 +74,12 @@ func (o *missedDecisions) check(from, to *env.Node, r *catchUpResponse) {
 	count, isComplete := int(r.end-r.first), r.end+recent >= r.available
 	r.available = 0
 	// A few old decisions are no response: a new leader may have decided those slots again.
-	if count < paxos.CatchupBatch || r.end > o.ledger.firstOpen() || !o.enforced(clauseResponse) {
+	if count < paxos.CatchupBatch || r.end >= o.ledger.firstOpen() || !o.enforced(clauseResponse) {
 		return
 	}
 
-	size := o.ledger.bytesBelow(r.end) - o.ledger.bytesBelow(r.first) + count*decisionOverhead
+	// The next decision counts too: if it is large, it may have left in chunks.
+	size := o.ledger.bytesBelow(r.end+1) - o.ledger.bytesBelow(r.first) + count*decisionOverhead
 	if !isComplete && size < minResponse {
 		o.violate(clauseResponse, "%v has sent %v only %d missed decisions from slot %d on, which are %d bytes", from, to,
 			count, r.first, size)
