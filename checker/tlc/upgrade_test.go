@@ -16,8 +16,8 @@ import (
 const release3 = "testdata/release3"
 
 // The directories hold configurations of earlier releases, with the verdicts that they had there.
-// The counts are theirs too, except where the specification has changed: in log-alone, and in
-// models with a learner or a restart from a checkpoint.
+// The counts are theirs too, except where the specification has changed: in log-alone, in models
+// with a learner, a restart from a checkpoint or AnyPeer, and in those of liveness.
 func TestLongReleasedConfigurationsKeepTheirResults(t *testing.T) {
 	t.Setenv(ResultsVariable, results)
 	for _, dir := range []string{release3, "testdata/release4", "testdata/release5", "testdata/release6"} {
