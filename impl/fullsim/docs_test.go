@@ -1,6 +1,7 @@
 package fullsim
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -56,12 +57,14 @@ func TestGuaranteesPage(t *testing.T) {
 	require.NotEmpty(t, properties)
 	assert.ElementsMatch(t, properties, matches(`(?m)^\| ([A-Z]\w+) \|`, definitions), "the table of properties")
 
-	rows := matches(`(?m)^\|.*\| (.*) \|$`, guarantees)
+	tableHeader := regexp.MustCompile(`(?m)^\|.*\n\|-.*\n`)
+	bodies := strings.ReplaceAll(tableHeader.ReplaceAllString(guarantees, ""), "`", "")
+	rows := matches(`(?m)^\| (.*?) \|`, bodies)
 	require.NotEmpty(t, rows)
-	for _, cited := range rows {
-		if cited != "checked by" {
-			assert.Subset(t, properties, strings.Split(cited, ", "), "a guarantee names an unknown property")
-		}
+	assert.ElementsMatch(t, rows, slices.Collect(maps.Keys(checkedBy)), "checkedBy must have one entry for each guarantee")
+	for guarantee, cited := range checkedBy {
+		assert.NotEmpty(t, cited, "no property checks %q", guarantee)
+		assert.Subset(t, properties, cited, "%q names an unknown property", guarantee)
 	}
 
 	for m := range reflect.TypeFor[*member.Member]().Methods() {
