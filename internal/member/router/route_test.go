@@ -67,6 +67,17 @@ func TestSlowLeaderKeepsItsCommands(t *testing.T) {
 	require.Equal(t, []paxos.NodeID{2}, r.run(t, 100*paxos.LeaderTimeout))
 }
 
+func TestLeaderThatAnswersPingsLateKeepsItsCommands(t *testing.T) {
+	r := newRouteTest(paxos.AddressesOf(3), paxos.AddressesOf(2))
+	r.invoke("anne")
+	var pings []uint64
+	for i := range 20 {
+		pings = append(pings, peermsg.UrgentPing|r.peers.PingNumber())
+		r.peers.HandleCondition(2, peermsg.PongCondition{Number: pings[max(0, i-3)]})
+		require.Equal(t, []paxos.NodeID{2}, r.run(t, paxos.LeaderTimeout))
+	}
+}
+
 func TestClientsWithShortTimeoutsFindARoute(t *testing.T) {
 	r := newRouteTest(paxos.AddressesOf(3), paxos.AddressesOf(3))
 	for range 4 {
