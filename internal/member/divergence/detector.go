@@ -353,8 +353,8 @@ func (d *Detector) setStanding(slot paxos.Slot, wrong bool) {
 	}
 
 	// The state was right after the last panic, so that panic must not be blamed for a later
-	// difference.
-	if !wrong && d.lastPanic < slot {
+	// difference. A member without a panic remains a witness against a peer that had one.
+	if !wrong && d.lastPanic != 0 && d.lastPanic < slot {
 		d.since = max(d.since, slot)
 		d.lastPanic = 0
 	}

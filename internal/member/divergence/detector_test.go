@@ -116,7 +116,7 @@ func TestInstalledSnapshotIsDoubtedUntilConfirmed(t *testing.T) {
 	d.peersReport(11, 0, 0)
 	d.requireUnsaved(t, Standing{slot: 11})
 	require.Empty(t, d.requests(false))
-	require.Equal(t, checksumReport{disk: 7, since: 11}, d.report(12, 0))
+	require.Equal(t, checksumReport{disk: 7, since: 10}, d.report(12, 0))
 	d.ObserveRestart(12)
 	require.Equal(t, backedOffRequests, d.requests(false), "the backoff starts anew")
 }
@@ -132,6 +132,13 @@ func TestPanicIsReportedUntilALaterStateIsConfirmed(t *testing.T) {
 	}
 	require.Empty(t, d.requests(false))
 	require.Equal(t, checksumReport{disk: 7, since: 6}, d.report(7, 0))
+}
+
+func TestConfirmedMemberStillTestifiesThatItHadNoPanic(t *testing.T) {
+	d := newDetectorTest(0, Standing{})
+	d.report(20, 0)
+	d.peersReport(20, 0)
+	require.EqualValues(t, 1, d.report(30, 0).since, "N3 has not reported, and may have panicked before slot 20")
 }
 
 func TestOnlyALeaderWithNewCommandsComparesPeriodically(t *testing.T) {
