@@ -68,6 +68,8 @@ func (m *core) handlePart(part *peermsg.Part) {
 		} else {
 			m.receiver.HandleChunkInFlight(from, message.Slot)
 		}
+	case peermsg.SnapshotWithdrawn:
+		m.receiver.HandleWithdrawn(from, message.Slot)
 	case peermsg.LogRequest:
 		m.pins.HandleRequest(from, message.Slot)
 

@@ -94,6 +94,10 @@ func (m ChunkInFlight) Append(frame []byte) []byte {
 	return appendExtension(frame, extensionChunkInFlight, wire.AppendNumber(nil, uint64(m.Slot)))
 }
 
+func (m SnapshotWithdrawn) Append(frame []byte) []byte {
+	return appendExtension(frame, extensionSnapshotWithdrawn, wire.AppendNumber(nil, uint64(m.Slot)))
+}
+
 func (m Ping) Append(frame []byte) []byte {
 	return wire.AppendNumber(append(frame, tagPing), m.Number)
 }

@@ -35,6 +35,7 @@ const (
 	extensionPongHeld          batch.Status = 2
 	extensionChunkInFlight     batch.Status = 3
 	extensionSnapshotPreparing batch.Status = 4
+	extensionSnapshotWithdrawn batch.Status = 5
 )
 
 func appendExtension(frame []byte, kind batch.Status, body []byte) []byte {
@@ -56,6 +57,9 @@ func (d *decoder) decodeExtension(kind batch.Status, body string) (m Message, er
 	case extensionSnapshotPreparing:
 		slot, err := decodeSlot(body)
 		return SnapshotPreparing{slot}, err
+	case extensionSnapshotWithdrawn:
+		slot, err := decodeSlot(body)
+		return SnapshotWithdrawn{slot}, err
 	}
 	return m, err
 }

@@ -64,6 +64,9 @@ type (
 	// link. Slot is that of the snapshot, or 0 for an oversized frame.
 	ChunkInFlight struct{ Slot paxos.Slot }
 
+	// SnapshotWithdrawn is the response to a request for a snapshot that is no longer on offer.
+	SnapshotWithdrawn struct{ Slot paxos.Slot }
+
 	// A LogRequest asks the receiver to keep its log from a slot on, because the sender is
 	// installing a snapshot and will need the decisions after it. Slot 0 withdraws the request.
 	LogRequest struct{ Slot paxos.Slot }
@@ -216,6 +219,7 @@ func (SnapshotOffer) Kind() Kind     { return "SnapshotOffer" }
 func (ChunkRequest) Kind() Kind      { return "ChunkRequest" }
 func (Chunk) Kind() Kind             { return "Chunk" }
 func (ChunkInFlight) Kind() Kind     { return "ChunkInFlight" }
+func (SnapshotWithdrawn) Kind() Kind { return "SnapshotWithdrawn" }
 func (LogRequest) Kind() Kind        { return "LogRequest" }
 func (FrameOffer) Kind() Kind        { return "FrameOffer" }
 func (FrameChunkRequest) Kind() Kind { return "FrameChunkRequest" }

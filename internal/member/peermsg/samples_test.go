@@ -44,6 +44,7 @@ var samples = []sample{
 	{ChunkRequest{transfer.Want{Name: snapshotWant.Name, Offset: 2, Length: 3}}, "83050c9adaf9fd3802"},
 	{SnapshotPreparing{5}, "8100040105"},
 	{ChunkInFlight{5}, "8100030105"},
+	{SnapshotWithdrawn{5}, "8100050105"},
 	{LogRequest{5}, "8305000000"},
 	{LogRequest{0}, "8300000000"},
 

@@ -132,6 +132,13 @@ func (r *Receiver) ObserveWithdrawal(from paxos.NodeID) {
 	}
 }
 
+// HandleWithdrawn takes a peer's word that it no longer offers the snapshot of a slot.
+func (r *Receiver) HandleWithdrawn(from paxos.NodeID, slot paxos.Slot) {
+	if slot == r.incoming.Slot() {
+		r.ObserveWithdrawal(from)
+	}
+}
+
 // watchSender gives up a sender that has been silent for as long as starting over would take.
 func (r *Receiver) watchSender() {
 	sender, silence := r.incoming.Sender(), r.env.Since(r.heardAt)

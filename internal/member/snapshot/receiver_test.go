@@ -63,6 +63,19 @@ func TestSenderIsBelievedThatAChunkIsInFlightUnlessNoBytesArrive(t *testing.T) {
 	require.Equal(t, 62, secondsWaited(&membertest.Network{}, func() {}))
 }
 
+func TestWithdrawnSnapshotIsNotAwaited(t *testing.T) {
+	r := newReceiverTest(&membertest.Network{})
+	r.HandleOffer(2, transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1, Flexible: true})
+	r.HandleWithdrawn(3, 12)
+	r.HandleWithdrawn(2, 11)
+	require.True(t, r.Covers(paxos.Join{}), "those were other offers")
+
+	r.HandleWithdrawn(2, 12)
+	require.False(t, r.Covers(paxos.Join{}))
+	r.HandleOffer(3, transfer.Offer{Welcome: paxos.Welcome{Slot: 13}, Size: 1, Flexible: true})
+	require.EqualValues(t, 13, r.Slot())
+}
+
 func TestRequestToAnOlderSenderIsNotRepeatedWhileBytesArrive(t *testing.T) {
 	network := &countingNetwork{}
 	r := newReceiverTest(network)

@@ -202,6 +202,8 @@ func (s *Sender) ObserveStored(peer paxos.NodeID, slot paxos.Slot) {
 func (s *Sender) HandleChunkRequest(from paxos.NodeID, w transfer.Want) {
 	o := s.offers[from]
 	if o == nil || o.state == nil || !o.state.Has(w) {
+		// The peer would otherwise wait for seconds, since this member still answers its pings.
+		s.outbox.SendUrgent(from, peermsg.SnapshotWithdrawn{Slot: w.Slot})
 		return
 	}
 
@@ -277,7 +279,8 @@ func (s *Sender) InterceptCatchUp(r *paxos.Replica, from paxos.NodeID, message p
 		return false
 	}
 
-	if o.state != nil && s.env.Since(o.offeredAt) > time.Second {
+	// A peer that has restarted must get the offer again before its pin on the log expires.
+	if o.state != nil && s.env.Since(o.offeredAt) > s.env.Scaled(paxos.LeaderTimeout) {
 		s.sendOffer(from)
 	}
 	return true

@@ -60,8 +60,14 @@ func TestOnlyTheLatestOfferIsSentAndServed(t *testing.T) {
 	want, outdated := transfer.Want{Name: offer.Name()}, transfer.Want{Name: offer.Name()}
 	outdated.Slot--
 	s.HandleChunkRequest(2, outdated)
+	requireWithdrawn := func(slot paxos.Slot) {
+		sent := s.finishTasks(t)
+		require.Len(t, sent, 1)
+		require.Equal(t, peermsg.SnapshotWithdrawn{Slot: slot}, sent[0].Message)
+	}
+	requireWithdrawn(11)
 	s.HandleChunkRequest(3, want)
-	require.Empty(t, s.finishTasks(t))
+	requireWithdrawn(12)
 	for length := range uint32(2) {
 		for offset := range uint64(100) {
 			s.HandleChunkRequest(2, transfer.Want{Name: want.Name, Offset: offset, Length: 1 + length})
@@ -71,7 +77,7 @@ func TestOnlyTheLatestOfferIsSentAndServed(t *testing.T) {
 	require.True(t, s.isBeingFetched(s.offers[2]))
 	s.WithdrawAll()
 	s.HandleChunkRequest(2, want)
-	require.Empty(t, s.finishTasks(t))
+	requireWithdrawn(12)
 }
 
 func TestChunkIsNotSentAgainWhileItIsReadOrInFlight(t *testing.T) {
@@ -96,12 +102,13 @@ func TestChunkIsNotSentAgainWhileItIsReadOrInFlight(t *testing.T) {
 	require.IsType(t, peermsg.Chunk{}, request())
 }
 
-func TestOfferIsRepeatedAtMostOnceASecond(t *testing.T) {
+func TestOfferIsRepeatedAtMostOncePerLeaderTimeout(t *testing.T) {
 	s := newSenderTest()
+	s.env.Scale = 0.25
 	s.offer(12)
 	s.finishTasks(t)
 	for _, want := range []int{0, 1, 0, 1} {
-		s.env.Now = s.env.Now.Add(time.Second)
+		s.env.Now = s.env.Now.Add(s.env.Scaled(paxos.LeaderTimeout))
 		s.InterceptCatchUp(&paxos.Replica{First: 12}, 2, paxos.Join{})
 		require.Len(t, s.finishTasks(t), want)
 	}
