@@ -62,7 +62,8 @@ func (d *Divergence) KnowsItDiffers(n *env.Node) bool {
 
 // Awaited is called while commands are submitted so that the divergence is detected.
 func (d *Divergence) Awaited() {
-	interval := max(d.CompareInterval(), 10*d.StateTime) // comparisons take a tenth of the time at most
+	// Comparisons take a tenth of the time at most. With a store, each begins with a commit.
+	interval := max(d.CompareInterval(), 10*(d.StateTime+d.CommitTime))
 	since := d.Now - 3*interval - d.Silence
 	if d.injectedAt >= since || !d.CalmSince(since) {
 		return

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/member/peermsg"
 )
 
 // Identity checks that a cluster is bootstrapped once, and stays apart from a second one of the
@@ -18,17 +20,18 @@ type Identity struct {
 	bootstrapped   bool                           // a call of Bootstrap has succeeded
 	foreignBallots map[paxos.Ballot]bool          // those with which strangers have campaigned
 	foreignDisks   map[paxos.DiskID]paxos.Address // the stranger that has run on each
+	greetedAt      map[link]time.Duration         // when a greeting was last sent to a node that listens
 }
 
 func newIdentity(c checker) *Identity {
 	o := &Identity{}
 	c.On.NewCluster.Do(func() {
 		*o = Identity{checker: c, foreignBallots: map[paxos.Ballot]bool{},
-			foreignDisks: map[paxos.DiskID]paxos.Address{}}
+			foreignDisks: map[paxos.DiskID]paxos.Address{}, greetedAt: map[link]time.Duration{}}
 	})
 	c.On.CallEnded.Do(o.checkBootstrap)
 	c.On.Sampled.Do(o.checkStatus)
-	c.On.Sent.Do(o.recordBallots)
+	c.On.Sent.Do(o.recordBallots, o.recordGreetings)
 	c.On.StrangerTurn.Do(o.checkStranger)
 	return o
 }
@@ -47,7 +50,8 @@ func (o *Identity) checkBootstrap(c *env.Call) {
 		wasDown := peer.Server == nil && peer.DownAt <= c.CalledAt
 		_, isListed := c.Server.Configured[peer.ID]
 		heardAt := c.Server.HeardAt[peer.ID]
-		isKnown := isListed || heardAt != 0 && o.Now < heardAt+5*o.Timeout()
+		hasGreeted := o.greetedAt[link{peer.ID, c.Node.ID}] > c.Server.StartedAt
+		isKnown := isListed || hasGreeted && heardAt != 0 && o.Now < heardAt+5*o.Timeout()
 		if wasDown && isKnown && !c.Absent.Has(peer.ID) {
 			o.violate(propertyIdentity, "Bootstrap succeeds at %v, although %v cannot have responded", c.Node, peer)
 		}
@@ -79,6 +83,17 @@ func (o *Identity) checkStatus(s *env.Server) {
 	}
 	if len(status.Foreign) > 0 && o.Strangers == nil {
 		o.violate(propertyIdentity, "%v rejects %v, although there is only one cluster", s.Node, status.Foreign)
+	}
+}
+
+func (o *Identity) recordGreetings(f env.Frame) {
+	if to := o.Node(f.To); to == nil || to.Server == nil || !to.Server.Listens() {
+		return
+	}
+	for i := range f.Parts {
+		if _, ok := f.Parts[i].Message.(*peermsg.Greeting); ok {
+			o.greetedAt[link{f.From.Node.ID, f.To}] = o.Now
+		}
 	}
 }
 

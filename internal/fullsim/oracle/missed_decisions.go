@@ -74,7 +74,10 @@ func (o *missedDecisions) check(from, to *env.Node, r *catchUpResponse) {
 	count, isComplete := int(r.end-r.first), r.end+recent >= r.available
 	r.available = 0
 	// A few old decisions are no response: a new leader may have decided those slots again.
-	if count < paxos.CatchupBatch || r.end >= o.ledger.firstOpen() || !o.enforced(clauseResponse) {
+	if count < paxos.CatchupBatch || r.end >= o.ledger.firstOpen() {
+		return
+	}
+	if !o.enforced(clauseResponse, unless{o.ChangedAt >= r.sentAt, "the network has refused a frame"}) {
 		return
 	}
 
