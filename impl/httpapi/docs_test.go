@@ -37,7 +37,7 @@ func TestDocs(t *testing.T) {
 				strings.Join(labels, ", "), f.GetHelp())
 		}
 	}
-	require.NoError(t, docs.Check("metrics.md", "metrics", table, *update))
+	require.NoError(t, docs.Check("../../docs/metrics.md", "metrics", table, *update))
 }
 
 func TestHTTPReferenceMatchesCode(t *testing.T) {

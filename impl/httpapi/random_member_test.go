@@ -230,7 +230,7 @@ func livenessCode(s member.Status) int {
 	return http.StatusOK
 }
 
-// statusMetrics repeats metrics.md.
+// statusMetrics repeats docs/metrics.md.
 func statusMetrics(s member.Status) map[string]any {
 	values := map[string]any{
 		"votes": s.Votes, "learner": s.Learner, "leads": s.Leads, "quarantined": s.Quarantined,

@@ -10,7 +10,7 @@ import (
 func (w *Workload) drill() {
 	w.check.Progress.Milestone()
 	w.WaitFor(w.check.Health.IsQuiet)
-	w.Logf("the drill begins")
+	w.Logf("the cluster is quiet: the final calls begin")
 
 	w.InParallel(2*len(w.Nodes), func(i int) {
 		n := w.Nodes[i/2]
