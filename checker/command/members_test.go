@@ -33,6 +33,30 @@ func TestFullNodeSimulationCommands(t *testing.T) {
 	}
 }
 
+func TestMembersInterruptions(t *testing.T) {
+	out := t.TempDir()
+	run := []string{"run", "--members", "--out", out, "--options"}
+	const closesLeader = `{"nodes":1,"commands":5,"interruption":{"kind":"close","when":"leading"}}`
+	for _, c := range []struct {
+		args []string
+		code int
+		want string
+	}{
+		{append(run, `{"nodes":1,"commands":5}`, "--interruptions", "3"), 0, "all 3 interrupted runs passed"},
+		{[]string{"soak", "--members", "--seeds", "1", "--interruptions", "2"}, 0, "all 2 interrupted runs passed"},
+		{append(run, closesLeader), 0, " 1 crashes"},
+		{append(run, closesLeader, "--interruptions", "1"), 2, "cannot be combined"},
+		{append(run, `{"nodes":1,"interruption":{"kind":"close","when":"fetching"}}`), 2,
+			`offers no close in the situation "fetching"`},
+		{[]string{"run", "--interruptions", "1"}, 2, "--interruptions needs --members"},
+		{[]string{"soak", "--interruptions", "1"}, 2, "--interruptions needs --members"},
+	} {
+		code, stdout, stderr := check(t, c.args...)
+		assert.Equal(t, c.code, code, c.args)
+		assert.Contains(t, stdout+stderr, c.want, c.args)
+	}
+}
+
 // A violation is shrunk, and comes with the command that reproduces it.
 func TestMembersViolationIsShrunk(t *testing.T) {
 	o := fullsim.Options{Commands: 20, Silence: 1}

@@ -239,6 +239,10 @@ func TestOptionsRoundTrip(t *testing.T) {
 		`{"snapshots":"fast"}`:         `unknown mode "fast"`,
 		`{"faults":[{"kind":"rain"}]}`: `faults[0]: unknown kind "rain"`,
 		`{"faults":[{"kind":"kill","node":"N4"}]}`: "no node N4 in a cluster of 3",
+
+		`{"interruption":{"kind":"rain","when":"idle"}}`:              `interruption: unknown kind "rain"`,
+		`{"interruption":{"kind":"close"}}`:                           "when must name a situation",
+		`{"interruption":{"kind":"close","when":"leading,flushing"}}`: `write when as "flushing, leading"`,
 	} {
 		_, err := Parse(text)
 		require.ErrorContains(t, err, want, text)

@@ -15,6 +15,7 @@ type (
 	Fault        = plan.Fault        // a failure, an operator's action or a mistake
 	Kind         = plan.Kind         // the kind of a Fault
 	Stage        = plan.Stage        // a part of a long operation at one member
+	Interruption = plan.Interruption // a fault that waits for a combination of stages and queues
 	Result       = plan.Result       // the statistics of a run
 	Overlap      = plan.Overlap      // a fault that began during a stage
 	Pair         = plan.Pair         // two stages that were in progress at once

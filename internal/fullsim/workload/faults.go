@@ -8,12 +8,19 @@ import (
 	"multipaxos/internal/fullsim/plan"
 )
 
+// A scheduledFault is a fault at one node, with the timer that begins it.
+type scheduledFault struct {
+	plan.Fault
+	timer *env.Timer
+}
+
 // schedule starts a process for each node that a fault affects.
 func (w *Workload) schedule(f plan.Fault) {
 	for _, n := range w.Nodes {
 		if f.Node == 0 || f.Node == n.ID {
 			w.PendingFaults++
-			w.At(f.At, func() { w.Go(func() { w.runFault(n, f) }) })
+			timer := w.At(f.At, func() { w.Go(func() { w.runFault(n, f) }) })
+			w.scheduled = append(w.scheduled, scheduledFault{f, timer})
 		}
 	}
 }
@@ -34,7 +41,11 @@ func (w *Workload) runFault(n *env.Node, f plan.Fault) {
 			w.Hold(w.UpTo(6 * w.Delay))
 		}
 	}
+	w.strike(n, f, w.repeat)
+}
 
+// strike runs a pending fault with inject, and tells the oracles when it begins and ends.
+func (w *Workload) strike(n *env.Node, f plan.Fault, inject func(*env.Node, plan.Fault)) {
 	w.Logf("%v", f)
 	w.countOverlaps(f.Kind, n)
 	if !plan.MayNotOccur.Of(f.Kind) {
@@ -48,7 +59,7 @@ func (w *Workload) runFault(n *env.Node, f plan.Fault) {
 
 	active := &activeFault{w.orLearner(n, f), f.Kind}
 	w.active = append(w.active, active)
-	w.repeat(active.node, f)
+	inject(active.node, f)
 	w.active = slices.DeleteFunc(w.active, func(other *activeFault) bool { return other == active })
 
 	w.PendingFaults--

@@ -65,7 +65,7 @@ func (o *operator) perform(n *env.Node, f plan.Fault) {
 // maintain runs a procedure that may change the membership or cost a data directory. The manual
 // allows one at a time: the next starts when all members vote, and each has stored that.
 func (o *operator) maintain(n *env.Node, f plan.Fault) {
-	o.WaitFor(func() bool { return !o.Maintenance || o.mayOverlap(n, f.Kind) })
+	o.WaitFor(func() bool { return o.mayBegin(n, f.Kind) })
 	if isReplacedHost := o.Node(n.ID) != n; isReplacedHost || n.Learner {
 		return // the fault has followed a stage there
 	}
@@ -111,6 +111,11 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 		o.procedures = nil
 		o.finishMaintenance()
 	}
+}
+
+// mayBegin reports whether maintain would begin a procedure now.
+func (o *operator) mayBegin(n *env.Node, kind plan.Kind) bool {
+	return !o.Maintenance || o.mayOverlap(n, kind)
 }
 
 // mayOverlap reports whether a hasty operator begins a procedure beside the running ones. Adding
@@ -243,6 +248,11 @@ func (o *operator) shutDown(n *env.Node, d time.Duration) {
 	if o.OneIn(2) {
 		o.transfer(n, 0, 3*o.Timeout())
 	}
+	o.closeMember(n, d)
+}
+
+// closeMember closes a node's member, and keeps the node down for d.
+func (o *operator) closeMember(n *env.Node, d time.Duration) {
 	s := n.Server
 	if s == nil {
 		return

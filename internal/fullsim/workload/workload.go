@@ -47,8 +47,10 @@ type Workload struct {
 
 	operator    *operator
 	recovery    *recovery
+	scheduled   []scheduledFault
 	active      []*activeFault
 	frozenUntil time.Duration
+	drained     bool // the load and the faults are over
 }
 
 // Start bootstraps the cluster, and starts the clients and the faults.
@@ -60,6 +62,12 @@ func Start(world *env.World, check *oracle.Set) *Workload {
 	w.On.Started.Do(w.Load.addObservers)
 	w.On.Exited.Do(w.operator.repair)
 	w.On.TurnEnded.Do(w.wakeWaiters, w.countPairs)
+	if w.Survey {
+		w.survey()
+	}
+	if w.Interruption.Kind != "" {
+		w.awaitSituation(w.Interruption)
+	}
 
 	w.operator.createCluster()
 	w.Load.start()
@@ -73,6 +81,7 @@ func Start(world *env.World, check *oracle.Set) *Workload {
 // Finish waits until the cluster is at rest, and shuts it down.
 func (w *Workload) Finish() {
 	w.WaitFor(w.Load.drained)
+	w.drained = true
 	for _, n := range w.Nodes {
 		n.Disarm()
 	}

@@ -1,0 +1,80 @@
+package fullsim
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/fullsim/plan"
+)
+
+// interruptedRuns surveys runs, and returns their repetitions with an interruption.
+func interruptedRuns(t *testing.T, surveyed ...Options) []Options {
+	var all plan.Enumeration
+	for _, o := range surveyed {
+		o.Survey = true
+		all.Add(o, requirePasses(t, o))
+	}
+	return all.Runs()
+}
+
+// smallRun has a fault that an early interruption drops.
+var smallRun = Options{Seed: 1, Clients: 2, Commands: 40, Pause: 50 * ms,
+	Faults: []Fault{{At: 2000 * ms, Kind: Pause, Node: 2, For: ms}}}
+
+func TestSurveyDoesNotChangeTheRun(t *testing.T) {
+	o := smallRun
+	o.Survey = true
+	surveyed := requirePasses(t, o)
+	require.NotEmpty(t, surveyed.Interruptions)
+
+	surveyed.Interruptions = nil
+	require.Equal(t, requirePasses(t, smallRun), surveyed)
+}
+
+// TestEachInterruptionHasItsEffect interrupts a leader that has proposals in flight.
+func TestEachInterruptionHasItsEffect(t *testing.T) {
+	runs := interruptedRuns(t, smallRun)
+	faults := map[plan.InterruptionKind]Kind{plan.ByClose: Stop, plan.ByDiskError: IOError, plan.ByRemoval: Leave,
+		plan.ByTransfer: Transfer, plan.ByFailover: Cut}
+	for _, kind := range plan.InterruptionKinds {
+		t.Run(string(kind), func(t *testing.T) {
+			i := slices.IndexFunc(runs, func(o Options) bool {
+				return o.Interruption.Kind == kind && slices.Contains(o.Interruption.When.Names(), string(Flushing))
+			})
+			require.GreaterOrEqual(t, i, 0)
+			o, err := Parse(runs[i].String())
+			require.NoError(t, err)
+
+			result := requirePasses(t, o)
+			require.True(t, result.Interrupted)
+			require.Equal(t, map[Kind]int{faults[kind]: 1}, result.Did)
+			require.Equal(t, 1, result.Overlaps[Overlap{Kind: faults[kind], Stage: Flushing, SameNode: true}])
+			require.Greater(t, result.Leaders, 1, "the leader has not changed")
+		})
+	}
+}
+
+func TestShrinkDropsAnIrrelevantInterruption(t *testing.T) {
+	o := Options{Commands: 20, Silence: 1, Interruption: Interruption{Kind: plan.ByClose, When: "fetching"}}
+	_, err := Run(o)
+	v := new(Violation)
+	require.ErrorAs(t, err, &v)
+	require.Contains(t, v.Again(), `"interruption":{"kind":"close","when":"fetching"}`)
+	require.Zero(t, Shrink(v, 2).Options.Interruption)
+}
+
+// TestLongInterruptions interrupts the default workload. Each interruption that a survey has listed
+// must strike.
+func TestLongInterruptions(t *testing.T) {
+	var surveyed []Options
+	for seed := range uint64(15) {
+		surveyed = append(surveyed, Random(seed))
+	}
+	runs := interruptedRuns(t, surveyed...)
+	require.Greater(t, len(runs), 60)
+	for _, o := range runs[:60] {
+		require.True(t, requirePasses(t, o).Interrupted, "seed %d: %v", o.Seed, o.Interruption)
+	}
+}

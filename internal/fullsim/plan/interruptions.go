@@ -1,0 +1,76 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A Situation is what a member is doing after an iteration of its event loop: the names of its
+// stages and of its queues that are not empty, such as "flushing, leading, pending commands".
+// It also says whether the member is "joining" or "removed", and whether it has a "store".
+type Situation string
+
+// Idle is the situation of a member that has no stage, and only empty queues.
+const Idle Situation = "idle"
+
+// SituationOf returns the situation that consists of the names. It reorders them.
+func SituationOf(names []string) Situation {
+	slices.Sort(names)
+	return cmp.Or(Situation(strings.Join(slices.Compact(names), ", ")), Idle)
+}
+
+// Names returns the names that the situation consists of.
+func (s Situation) Names() []string {
+	names := strings.Split(string(s), ",")
+	for i, name := range names {
+		names[i] = strings.TrimSpace(name)
+	}
+	return names
+}
+
+// An Interruption strikes the first member that is in exactly the given situation, at a moment when
+// its kind is possible. It names no turn, so it keeps its aim while a failure is shrunk.
+//
+// The run then winds down: the faults that are not due yet are dropped, and the clients submit only
+// a few more commands. That is cheaper, and a later restart would hide what the interruption leaks.
+type Interruption struct {
+	Kind InterruptionKind `json:"kind"`
+	When Situation        `json:"when"`
+}
+
+func (i Interruption) String() string {
+	return fmt.Sprintf("%s in the situation %q", i.Kind, i.When)
+}
+
+// InterruptionKind is the kind of an Interruption.
+type InterruptionKind string
+
+// The kinds of interruption.
+const (
+	ByClose     InterruptionKind = "close"      // the member is closed, without a leadership transfer
+	ByDiskError InterruptionKind = "disk-error" // its next file operation fails
+	ByRemoval   InterruptionKind = "removal"    // the operator removes it, and later has it join again
+	ByTransfer  InterruptionKind = "transfer"   // the leadership is transferred from it, or to it
+	ByFailover  InterruptionKind = "failover"   // the leader is cut off for long enough to be replaced
+)
+
+// InterruptionKinds lists all kinds of interruption.
+var InterruptionKinds = []InterruptionKind{ByClose, ByDiskError, ByRemoval, ByTransfer, ByFailover}
+
+func (i Interruption) validate() error {
+	switch {
+	case i == Interruption{}:
+		return nil
+	case !slices.Contains(InterruptionKinds, i.Kind):
+		return fmt.Errorf("interruption: unknown kind %q; the kinds are %v", i.Kind, InterruptionKinds)
+	case i.When == "":
+		return fmt.Errorf("interruption: when must name a situation, such as %q or %q", Idle, "flushing, leading")
+	}
+
+	if canonical := SituationOf(i.When.Names()); canonical != i.When {
+		return fmt.Errorf("interruption: write when as %q", canonical)
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package workload
+
+import (
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+// Until an interruption strikes, nothing here may draw a number, set a timer or count as a pending
+// fault. The run must be the one that was surveyed, or the situation might not come about.
+
+// commandsAfterInterruption is the most commands that are left once an interruption has struck.
+const commandsAfterInterruption = 30
+
+// survey records each interruption that is possible in the run.
+func (w *Workload) survey() {
+	missing := map[plan.Situation][]plan.InterruptionKind{}
+	w.On.TurnEnded.Do(func(s *env.Server) {
+		if !w.isInterruptible(s) {
+			return
+		}
+		situation := s.Situation()
+		kinds, seen := missing[situation]
+		if !seen {
+			kinds = plan.InterruptionKinds
+		}
+
+		var impossible []plan.InterruptionKind
+		for _, kind := range kinds {
+			if w.isPossible(kind, s.Node) {
+				w.Stats.Interruptions = append(w.Stats.Interruptions, plan.Interruption{Kind: kind, When: situation})
+			} else {
+				impossible = append(impossible, kind)
+			}
+		}
+		missing[situation] = impossible
+	})
+}
+
+// awaitSituation strikes at the turn at which a survey would record the interruption.
+func (w *Workload) awaitSituation(i plan.Interruption) {
+	stages := env.StagesOf(i.When)
+	w.On.TurnEnded.Do(func(s *env.Server) {
+		if w.Stats.Interrupted || s.Stages != stages { // most turns end here, which is cheap
+			return
+		}
+		if !w.isInterruptible(s) || !w.isPossible(i.Kind, s.Node) || s.Situation() != i.When {
+			return
+		}
+
+		w.Stats.Interrupted = true
+		w.Logf("interrupting %v: %v", s.Node, i)
+		w.windDown()
+		w.interrupt(i.Kind, s.Node)
+	})
+}
+
+// isInterruptible reports whether a fault may begin at a server.
+func (w *Workload) isInterruptible(s *env.Server) bool {
+	isReplacedHost := w.Node(s.Node.ID) != s.Node
+	return !w.drained && w.Now >= w.frozenUntil && !isReplacedHost && s.Node.Up()
+}
+
+// isPossible reports whether an interruption of a node would begin at once.
+func (w *Workload) isPossible(kind plan.InterruptionKind, n *env.Node) bool {
+	leader := w.Node(w.Ballot.Leader)
+	hasLeader := leader != nil && leader.Up() && leader.Server.Status.Leads
+	switch kind {
+	case plan.ByRemoval:
+		return w.operator.mayBegin(n, plan.Leave) && !n.Learner && w.voterCount() >= 2
+	case plan.ByTransfer:
+		return hasLeader && w.voterCount() >= 2
+	case plan.ByFailover:
+		return hasLeader && w.voterCount() >= 3
+	}
+	return true
+}
+
+func (w *Workload) voterCount() int { return len(w.Nodes) - len(w.Learners()) }
+
+// windDown drops the faults that are not due yet, and most of the remaining commands.
+func (w *Workload) windDown() {
+	for _, f := range w.scheduled {
+		// Priorities are drawn on the assumption that the previous release will be replaced.
+		if f.At > w.Now && f.Kind != plan.Convert {
+			w.Unschedule(f.timer)
+			w.PendingFaults--
+		}
+	}
+	w.Load.commandsLeft = min(w.Load.commandsLeft, commandsAfterInterruption)
+}
+
+// interrupt begins the fault that stands for an interruption.
+func (w *Workload) interrupt(kind plan.InterruptionKind, n *env.Node) {
+	f := plan.Fault{At: w.Now, Follow: true, For: w.UpTo(3 * w.Timeout())}
+	inject := w.inject
+	switch leader := w.Node(w.Ballot.Leader); kind {
+	case plan.ByClose:
+		f.Kind = plan.Stop
+		inject = func(n *env.Node, f plan.Fault) { w.operator.closeMember(n, f.For) }
+	case plan.ByDiskError:
+		f.Kind, f.For = plan.IOError, 0
+		inject = func(n *env.Node, _ plan.Fault) { n.Disk.IOFault = &env.Trigger{} }
+	case plan.ByRemoval:
+		f.Kind = plan.Leave
+	case plan.ByTransfer:
+		f.Kind, f.For = plan.Transfer, w.Patience
+		successor := n.ID
+		if n == leader || n.Learner {
+			successor = 0 // the leader chooses
+		}
+		inject = func(_ *env.Node, f plan.Fault) { w.operator.transfer(leader, successor, f.For) }
+	case plan.ByFailover:
+		f.Kind, f.For = plan.Cut, f.For+3*w.Timeout()
+		n = leader
+	}
+	f.Node = n.ID
+
+	w.PendingFaults++
+	w.Go(func() { w.strike(n, f, inject) })
+}
