@@ -1,0 +1,55 @@
+// Package toggle switches mechanical mutants on in an executable that contains many of them.
+// Command mutation puts a call to this package at the place of each mutant.
+//
+// A call is made only where the mutant would behave differently: an error check that is dropped
+// calls only for an error, and a boundary that is moved only for equal operands. A deterministic
+// run without such a call is the same with the mutant, so it need not be repeated.
+package toggle
+
+import (
+	"cmp"
+	"os"
+	"slices"
+	"sync"
+)
+
+// Variable is the environment variable that names the active mutant, if there is one.
+const Variable = "TOGGLED_MUTANT"
+
+var (
+	active = os.Getenv(Variable)
+
+	mu      sync.Mutex
+	reached = map[string]bool{}
+)
+
+// On reports whether a mutant is active. It is called where the mutant would make a difference.
+func On(id string) bool {
+	if active != "" {
+		return id == active
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	reached[id] = true
+	return false
+}
+
+// Compare is like cmp.Compare, but returns tie for equal operands if the mutant is active.
+func Compare[T cmp.Ordered](id string, tie int, a, b T) int {
+	order := cmp.Compare(a, b)
+	if order == 0 && On(id) {
+		return tie
+	}
+	return order
+}
+
+// Reached returns the mutants that would have made a difference so far, if none is active.
+func Reached() (ids []string) {
+	mu.Lock()
+	defer mu.Unlock()
+	for id := range reached {
+		ids = append(ids, id)
+	}
+	slices.Sort(ids)
+	return ids
+}
