@@ -20,7 +20,7 @@ import (
 
 // A trial is one run of a system's program: a new cluster, measured with each number of clients.
 type trial struct {
-	round  int // from 1
+	round  int // the first round is 1
 	system string
 	workload
 }

@@ -196,6 +196,7 @@ func TestMeasuresRealClusters(t *testing.T) {
 	require.NoError(t, measureAll(t.Context(), o, &r))
 	require.Len(t, r.rows, 13)
 	require.Positive(t, r.rows[12].Rate)
+	require.GreaterOrEqual(t, r.rows[12].Longest, r.rows[12].P99)
 	require.Zero(t, r.rows[12].Errors)
 
 	left, err := os.ReadDir(dir)

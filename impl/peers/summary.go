@@ -14,7 +14,7 @@ import (
 type workload struct {
 	op   string
 	size int
-	keys int // of overwrites
+	keys int // the number of keys that overwrites choose from
 	over string
 }
 
@@ -41,7 +41,7 @@ func (w workload) String() string {
 type cellKey struct {
 	workload
 	clients int
-	system  string // with its version
+	system  string // the system's name and version
 }
 
 // A cell holds the medians of all rounds. Compacted is set if it is in every round, and Errors is
@@ -125,6 +125,7 @@ func newCell(rounds []cluster.Row) cell {
 	c.Rate = median(rounds, func(r cluster.Row) float64 { return r.Rate })
 	c.Median = median(rounds, func(r cluster.Row) float64 { return r.Median })
 	c.P99 = median(rounds, func(r cluster.Row) float64 { return r.P99 })
+	c.Longest = median(rounds, func(r cluster.Row) float64 { return r.Longest })
 	c.CPU = median(rounds, func(r cluster.Row) float64 { return r.CPU })
 	c.Disk = median(rounds, func(r cluster.Row) float64 { return r.Disk })
 	c.Memory = median(rounds, func(r cluster.Row) float64 { return r.Memory })

@@ -28,6 +28,12 @@ var tables = []table{
 	{"Latency in ms: median and 99th percentile.", func(c cell) string {
 		return formatNumber(c.Median) + " / " + formatNumber(c.P99)
 	}},
+	{"Longest latency in ms.", func(c cell) string {
+		if c.Longest == 0 {
+			return ""
+		}
+		return formatNumber(c.Longest)
+	}},
 	{"CPU time of all processes per operation, in µs.", func(c cell) string { return formatNumber(c.CPU) }},
 	{"Bytes that a node writes to disk per byte of commands.", func(c cell) string {
 		if c.Disk == 0 {

@@ -14,7 +14,7 @@ type Load struct {
 	Op      string
 	Clients int
 	Size    int           // bytes of a command
-	Keys    int           // that overwrites choose from
+	Keys    int           // the number of keys that overwrites choose from
 	Fill    bool          // overwrites take the keys in order
 	For     time.Duration // minimum length
 	Limit   time.Duration // how long it may go on until the log is compacted
@@ -35,6 +35,7 @@ const (
 type Times struct {
 	Answers     int // successful operations
 	Median, P99 time.Duration
+	Longest     time.Duration
 	Errors      int64
 	FirstError  string
 }
@@ -133,6 +134,7 @@ func (g *generator) stop() Times {
 	}
 	if slices.Sort(all); len(all) > 0 {
 		t.Median, t.P99 = all[len(all)/2], all[len(all)*99/100]
+		t.Longest = all[len(all)-1]
 	}
 	return t
 }
