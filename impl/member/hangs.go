@@ -36,10 +36,12 @@ func (h *hangReporter) stop(m *Member) {
 }
 
 // reportHangs warns once of each call to the state machine, and of each turn, that it sees twice. A
-// process that was suspended therefore gets the time to finish them.
+// process that was suspended therefore gets the time to finish them. A restore that has read more
+// of its snapshot counts as a new call.
 func (m *Member) reportHangs(closed <-chan struct{}) {
 	var timer sched.Timer
 	var job, turn sighting
+	var restored uint64
 	period := hangTimeouts * m.core.options.leaderTimeout()
 	for !timer.Sleep(m.sched, closed, m.sched.Now().Add(period)) {
 		m.mu.Lock()
@@ -48,6 +50,9 @@ func (m *Member) reportHangs(closed <-chan struct{}) {
 
 		if hasStopped && !m.runsJob.Load() {
 			return
+		}
+		if total := m.core.dir.RestoredBytes(); total != restored {
+			restored, job = total, sighting{}
 		}
 		if job.isSecond(jobStart) && m.runsJob.Load() {
 			m.warnOfHang("a call to the state machine has not returned: it may be waiting for a lock, or for this member",

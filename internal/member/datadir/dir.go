@@ -33,11 +33,12 @@ type Dir struct {
 	seed           uint64 // see identity.DrawSeed
 	newMachine     func() paxos.StateMachine
 	bootstraps     bool       // Config.Bootstrap
-	created        bool       // this process created the log
+	mayRollBack    bool       // release 2 could have run on the state with which the node started
 	restoring      bool       // restoringFile exists
 	byReference    bool       // the roles hold references to snapshot files instead of their contents
 	recoverable    paxos.Slot // see RecoverableSlot
 	releaseInitial func()     // non-nil until this node has bootstrapped the cluster
+	restoredBytes  atomic.Uint64
 
 	stores           *store.Set // nil without Options.Store
 	syncedStore      uint64     // the store to which the synced log refers, or 0
@@ -105,7 +106,7 @@ func (s *Dir) Seed() uint64 { return s.seed }
 func (s *Dir) NewMachine() paxos.StateMachine {
 	machine := s.newMachine()
 	if s.byReference {
-		machine.(*batch.Machine).KeepIn(s.wal)
+		machine.(*batch.Machine).KeepIn(countingKeeper{s.wal, &s.restoredBytes})
 	}
 	return machine
 }
@@ -114,8 +115,8 @@ func (s *Dir) NewMachine() paxos.StateMachine {
 // a node that has lost its data.
 func (s *Dir) openWAL(c *Config, open func(disk.Files, disk.Identity) (*disk.Log, error)) (*disk.Log, error) {
 	wal, err := open(s.files, c.Identity)
-	s.created = errors.Is(err, fs.ErrNotExist)
-	if s.created && s.stores != nil {
+	isEmpty := errors.Is(err, fs.ErrNotExist)
+	if isEmpty && s.stores != nil {
 		if err := s.stores.CheckEmpty(); err != nil {
 			return nil, err
 		}
@@ -123,13 +124,13 @@ func (s *Dir) openWAL(c *Config, open func(disk.Files, disk.Identity) (*disk.Log
 
 	neverJoined := err == nil && wal.Durable().Slot == 0
 	switch {
-	case (s.created || neverJoined) && c.Bootstrap && c.CannotBootstrap != nil:
+	case (isEmpty || neverJoined) && c.Bootstrap && c.CannotBootstrap != nil:
 		err = c.CannotBootstrap
-	case s.created && c.Bootstrap:
+	case isEmpty && c.Bootstrap:
 		return disk.Create(s.files, c.Identity)
-	case s.created && c.Join:
+	case isEmpty && c.Join:
 		return disk.CreateAged(s.files, c.Identity) // the other members may not be upgraded
-	case s.created || neverJoined && !c.Bootstrap && !c.Join:
+	case isEmpty || neverJoined && !c.Bootstrap && !c.Join:
 		err = fmt.Errorf("%v: data directory is not initialized: bootstrap the cluster on one member, once, "+
 			"and let the others join; a member that has lost its data joins", s.files)
 	}

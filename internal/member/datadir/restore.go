@@ -11,6 +11,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/identity"
+	"multipaxos/internal/member/store"
 	"multipaxos/internal/server/backup"
 )
 
@@ -45,8 +46,12 @@ func (s *Dir) restoreBackup(c *Config, newMachine func() paxos.StateMachine) (*b
 	if _, corrupt := io.Copy(io.Discard, r); corrupt != nil {
 		return nil, corrupt
 	}
-	if err != nil && s.stores != nil && r.Bare { // a store cannot say whether its input or its disk is at fault
-		return nil, fmt.Errorf("the input has no backup header, and may not be a snapshot of this store: %w", err)
+	if m := store.Of(machine.Inner()); m != nil && m.Rejection() != nil {
+		if r.Bare {
+			return nil, fmt.Errorf("the input has no backup header, and may not be a snapshot of this store: %w",
+				m.Rejection())
+		}
+		return nil, fmt.Errorf("the store cannot load the backup: %w", m.Rejection())
 	}
 	return machine, err
 }

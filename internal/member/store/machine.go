@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync/atomic"
+	"syscall"
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
@@ -44,15 +45,17 @@ type Machine struct {
 	store  Store // nil if it could not be opened
 	err    error
 
+	rejection error // see Rejection
+
 	// recovered is the mark that the store had when it was opened, until Restore has been given its
 	// head. Meanwhile the store already has the state that the batch machine is restoring.
 	recovered *Mark
-	version   uint64 // of the last Begin that was held back meanwhile
+	version   uint64 // the argument of the last Begin that was held back meanwhile
 
-	slot     paxos.Slot // of the last commit, or 0
+	slot     paxos.Slot // the slot of the last commit, or 0
 	commits  uint64
 	markSize int
-	cost     int // of the commands since then
+	cost     int // the estimated size of the open transaction
 
 	closed atomic.Bool
 }
@@ -174,9 +177,19 @@ func (m *Machine) Restore(snapshot string) error {
 
 // RestoreFrom implements batch.Viewer.
 func (m *Machine) RestoreFrom(snapshot io.Reader) error {
-	m.call("RestoreFrom", func() error { return m.store.RestoreFrom(snapshot) })
+	m.call("RestoreFrom", func() error {
+		err := protect(func() error { return m.store.RestoreFrom(snapshot) })
+		if _, isSystemError := errors.AsType[syscall.Errno](err); !isSystemError {
+			m.rejection = err
+		}
+		return err
+	})
 	return m.err
 }
+
+// Rejection returns the error of the store's RestoreFrom, unless that came from the operating
+// system. Err blames the disk, which is right for a peer's snapshot, but not for a user's input.
+func (m *Machine) Rejection() error { return m.rejection }
 
 // Versions implements batch.Versioned.
 func (m *Machine) Versions() (lowest, highest uint64) {
