@@ -59,9 +59,9 @@ type terminal struct {
 	*testing.T
 	program string
 	dir     string
-	ports   []string // for the bank's peers and then its clients
+	ports   []string // the bank's ports for peers, followed by those for clients
 
-	pids    [3]int      // of the bank's nodes
+	pids    [3]int      // the process IDs of the bank's nodes
 	servers []*exec.Cmd // the commands that are running
 }
 

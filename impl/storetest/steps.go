@@ -30,16 +30,16 @@ type checker struct {
 	Options
 	random *rand.Rand
 	root   string // holds all directories
-	dirs   int    // how many it has created
+	dirs   int    // the number of directories created so far
 
 	dir       string
-	store     member.Store       // in dir; nil while it is closed
+	store     member.Store       // the store in dir, or nil while it is closed
 	reference member.Store       // is never reopened, and never asked a query
 	machine   paxos.StateMachine // nil without Options.Machine
 	version   uint64
 
 	committed commit
-	pending   []command // applied since then
+	pending   []command // the commands applied since the last commit
 	views     []openView
 }
 

@@ -80,8 +80,8 @@ type fileStore struct {
 	committed counters
 	mark      string
 
-	applied   int           // since it was opened
-	views     int           // that are open
+	applied   int           // the number of commands since the store was opened
+	views     int           // the number of open views
 	unblocked chan struct{} // is closed when the test ends
 }
 

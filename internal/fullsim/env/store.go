@@ -17,8 +17,8 @@ type Store struct {
 	Dir *StoreDir
 
 	// How it has been called.
-	Commands, Bytes int  // applied since the last commit
-	Commits         int  // by this instance
+	Commands, Bytes int  // the number and size of the commands since the last commit
+	Commits         int  // how often this instance has committed
 	Reopened        bool // its directory had a mark
 	Restored        bool // RestoreFrom has been called
 	Failed          bool // a method has returned an error, or has called Halt

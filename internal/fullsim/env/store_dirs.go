@@ -27,7 +27,7 @@ type StoreDir struct {
 // A StoreImage is the contents of a store's directory. The zero value is empty.
 type StoreImage struct {
 	Mark  string
-	Slot  paxos.Slot // the mark's, or 0 if that is invalid
+	Slot  paxos.Slot // the slot in the mark, or 0 if the mark is invalid
 	State *State
 
 	sum     uint32

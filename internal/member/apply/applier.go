@@ -59,7 +59,7 @@ type Applier struct {
 
 	// These are for a store; see commit.go.
 	pacer     *store.Pacer
-	compareAt paxos.Slot          // as in the last job
+	compareAt paxos.Slot          // Job.compareAt of the last job
 	pending   *paxos.Checkpointed // see PendingCheckpoint
 
 	lastFinished time.Time

@@ -29,7 +29,7 @@ func (a *Applier) commitTarget() time.Duration {
 // A position is what a mark holds of the Replica.
 type position struct {
 	slot  paxos.Slot
-	state paxos.State // without Machine
+	state paxos.State // the replicated state, without its field Machine
 }
 
 // commit makes the state of a store durable. err reports a failure.

@@ -31,7 +31,7 @@ type instance struct {
 	failure  error
 	log      *slog.Logger
 	views    atomic.Int32     // open views, less one once the instance has been replaced
-	forked   *pendingSnapshot // from Fork until a job takes it
+	forked   *pendingSnapshot // set by Fork, until a job takes it
 	checker  snapshotChecker
 
 	// Notifications of the batch machine, until the applier collects them.

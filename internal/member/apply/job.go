@@ -71,7 +71,7 @@ type Result struct {
 	AppliedLog   bool         // it has only applied batches
 	RestoredFrom paxos.NodeID // the sender of the snapshot that it has restored, or 0
 	RestoredSlot paxos.Slot
-	Responses    []call.Response // to a prefix of the queries
+	Responses    []call.Response // the responses to a prefix of the queries
 	Entries      []string        // control entries, in log order
 	PanickedIn   []paxos.Slot    // the slots in which Apply has panicked
 	Capture      Capture

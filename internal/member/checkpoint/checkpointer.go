@@ -43,8 +43,8 @@ type Checkpointer struct {
 	replayTime time.Duration // time spent applying commands since the last checkpoint
 
 	// These are for a store; see store.go.
-	committed paxos.Slot // of its last commit
-	markBytes int        // what a commit writes besides the changes
+	committed paxos.Slot // the slot of the store's last commit
+	markBytes int        // the size of the mark, which each commit writes
 	waiters   []func()
 
 	upgrades      uint64     // batch.Machine.Upgrades at the last observation

@@ -28,7 +28,7 @@ type Pins struct {
 	send func(paxos.NodeID, peermsg.Message)
 	pins [paxos.MaxAddress + 1]logPin
 
-	active      bool       // from the offer of a snapshot until the member has caught up
+	active      bool       // true from the offer of a snapshot until the member has caught up
 	snapshot    paxos.Slot // the latest snapshot since then
 	restores    int        // how many it has restored since then
 	requestedAt time.Time

@@ -33,8 +33,8 @@ func Referred(snapshot string) (number uint64, ok bool) {
 // A Mark is what a commit stores besides the application's changes: a checkpoint without the
 // application's state, and whose store this is.
 type Mark struct {
-	Disk   paxos.DiskID // of the log
-	Number uint64       // of the store's directory
+	Disk   paxos.DiskID // the ID of the log that the store belongs to
+	Number uint64       // the number of the store's directory
 	// Commits counts the store's commits. It makes each mark differ from the last, so that no
 	// database can skip the commit, and with it the fsync.
 	Commits uint64
