@@ -120,7 +120,8 @@ func TestSkippedCheckpointLeavesNoFile(t *testing.T) {
 	require.NoError(t, err)
 	m := &core{env: env, wal: wal, applier: a,
 		checkpoints: checkpoint.New(env, checkpoint.Config{WAL: wal, Schedule: timers.New(env, 1, 1).Schedule}),
-		divergence:  divergence.New(env, divergence.Config{Standing: divergence.Standing{Quarantined: true}})}
+		divergence: divergence.New(env, divergence.Config{
+			QuarantineState: divergence.QuarantineState{Quarantined: true}})}
 
 	for slot := range paxos.Slot(3) {
 		state := paxos.State{Machine: strings.Repeat("x", 1<<20+int(slot))}

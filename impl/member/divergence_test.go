@@ -110,7 +110,7 @@ func TestDivergentMemberIsQuarantined(t *testing.T) {
 			}
 			require.NotEqual(t, paxos.NodeID(2), c.leader())
 			c.kill(2)
-			saved, err := divergence.ReadStanding(c.disks[2], m.Status().Disk)
+			saved, err := divergence.ReadQuarantineState(c.disks[2], m.Status().Disk)
 			require.NoError(t, err)
 			require.True(t, saved.Quarantined)
 			c.start(2)
@@ -240,7 +240,7 @@ func TestSoleMemberLiftsItsQuarantine(t *testing.T) {
 		c.start(1)
 		c.invoke(1, "anne")
 		c.kill(1)
-		_, err := c.disks[1].Memory.Create(divergence.StandingFile) // An empty file counts as a quarantine.
+		_, err := c.disks[1].Memory.Create(divergence.QuarantineStateFile) // An empty file counts as a quarantine.
 		require.NoError(t, err)
 		c.start(1)
 		c.await(1, "the end of the quarantine", func(s Status) bool { return s.Compared > 0 && !s.Quarantined })

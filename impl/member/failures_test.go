@@ -104,13 +104,13 @@ func TestPendingRequestReportsWhyTheMemberFailed(t *testing.T) {
 func TestMemberStopsIfItCannotStoreItsQuarantine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var armed atomic.Bool
-		failStanding := func(_, name string) error {
-			if armed.Load() && name == divergence.StandingFile+".new" {
+		failQuarantineState := func(_, name string) error {
+			if armed.Load() && name == divergence.QuarantineStateFile+".new" {
 				return io.ErrShortWrite
 			}
 			return nil
 		}
-		c, _ := flakyCluster(t, func(o *Options) { o.files = membertest.HookFiles(o.files, failStanding) })
+		c, _ := flakyCluster(t, func(o *Options) { o.files = membertest.HookFiles(o.files, failQuarantineState) })
 		armed.Store(true)
 		_, _ = c.nodes[1].Invoke(await.Context(t), "flaky")
 		await.Receive(t, "the end of N2", c.nodes[2].Done())

@@ -242,10 +242,10 @@ func TestSalvageSkipsSnapshotOfQuarantinedMember(t *testing.T) {
 	}
 	all := disks(t, map[paxos.NodeID][]paxos.Write{
 		1: {voted(1, 1, "a", 1), wrong, voted(2, 1, "b", 3)}, 2: {voted(1, 1, "a", 2)}})
-	f, err := all[0].Create(divergence.StandingFile)
+	f, err := all[0].Create(divergence.QuarantineStateFile)
 	require.NoError(t, err)
-	const standing = "disk b quarantined true source 0 slot 0"
-	_, err = fmt.Fprintf(f, "%s crc %08x\n", standing, crc32.Checksum([]byte(standing), base.Castagnoli))
+	const quarantine = "disk b quarantined true source 0 slot 0"
+	_, err = fmt.Fprintf(f, "%s crc %08x\n", quarantine, crc32.Checksum([]byte(quarantine), base.Castagnoli))
 	require.NoError(t, err)
 	s, err := salvage(all[:2], newTape)
 	require.NoError(t, err)

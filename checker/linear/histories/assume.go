@@ -69,7 +69,7 @@ func (f *File) doubt(report *linear.Report, options linear.Options) string {
 	if report.Verdict != linear.Violation {
 		return ""
 	}
-	for _, e := range f.excuses {
+	for _, e := range f.alternatives {
 		if _, other, err := e.read.judge(options); err == nil && other.Verdict != linear.Violation {
 			return e.reason
 		}

@@ -56,7 +56,7 @@ func TestIgnoredPartsPreventAVerdict(t *testing.T) {
 
 	stale := write + pair(":f :read :serializable true", ":f :read :value nil")
 	report := checkText(t, stale, Options{})
-	require.Equal(t, linear.Unknown, report.Verdict, "the field may excuse the violation")
+	require.Equal(t, linear.Unknown, report.Verdict, "the field may explain the violation")
 	require.Contains(t, report.String(), "--ignore serializable\nthis may be a violation:\nf:4: no order explains")
 	require.Equal(t, linear.Unknown, checkText(t, stale, Options{Ignore: "host"}).Verdict)
 	require.Equal(t, linear.Violation, checkText(t, stale, Options{Ignore: "host, :serializable"}).Verdict)

@@ -87,8 +87,8 @@ func (d *Divergence) Awaited() {
 // holdsCopy reports whether the node's data directory says that its state comes from a peer's
 // snapshot, and that no comparison has confirmed it.
 func holdsCopy(n *env.Node) bool {
-	standing := n.Disk.Text("standing")
-	return standing != "" && !strings.Contains(standing, " source 0 ")
+	quarantine := n.Disk.Text("standing")
+	return quarantine != "" && !strings.Contains(quarantine, " source 0 ")
 }
 
 func storesQuarantine(d *env.Disk) bool {

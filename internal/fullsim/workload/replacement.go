@@ -153,8 +153,8 @@ func (o *operator) damageDisk(n *env.Node, f plan.Fault) {
 		joinEmpty(n)
 	}
 
-	// The member takes damage to its standing for a quarantine. A comparison lifts that, but the
-	// next may be far off.
+	// The member takes damage to its quarantine state for a quarantine. A comparison lifts that,
+	// but the next may be far off.
 	o.WaitFor(func() bool { return n.Up() && n.Server.Turns > 0 })
 	if n.Server.Status.Quarantined {
 		joinEmpty(n)

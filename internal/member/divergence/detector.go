@@ -41,8 +41,8 @@ type Detector struct {
 	propose    func(batch.Command)
 	writeFile  func(name, text string) error
 
-	standing      Standing
-	unsaved       bool       // standing has changed since Save
+	quarantine    QuarantineState
+	unsaved       bool       // quarantine has changed since Save
 	since         paxos.Slot // see checksumReport
 	lastPanic     paxos.Slot // see checksumReport
 	instanceFrom  paxos.Slot // where the current instance of the state machine was restored or recovered to
@@ -88,9 +88,9 @@ const (
 
 // Config is what a Detector needs.
 type Config struct {
-	Interval time.Duration // Options.CompareEvery
-	Disk     paxos.DiskID
-	Standing Standing // from ReadStanding
+	Interval        time.Duration // Options.CompareEvery
+	Disk            paxos.DiskID
+	QuarantineState QuarantineState // from ReadQuarantineState
 
 	// Background computes the checksums.
 	Background base.TaskRunner
@@ -100,13 +100,13 @@ type Config struct {
 	WriteFile func(name, text string) error
 }
 
-// New returns a Detector that goes on from the saved standing.
+// New returns a Detector that goes on from the saved quarantine state.
 func New(env *base.Env, c Config) *Detector {
-	s := c.Standing
-	d := &Detector{env: env, interval: cmp.Or(c.Interval, DefaultInterval), disk: c.Disk, standing: s,
+	s := c.QuarantineState
+	d := &Detector{env: env, interval: cmp.Or(c.Interval, DefaultInterval), disk: c.Disk, quarantine: s,
 		background: c.Background, propose: c.Propose, writeFile: c.WriteFile, interrupt: func() {}}
 	d.since = 1 // the node that bootstraps the cluster applies all slots itself
-	// A restart replays old reports from the log. They must not undo the saved standing.
+	// A restart replays old reports from the log. They must not undo the saved quarantine state.
 	d.judgedAt[d.env.Self] = s.slot
 	if s.Quarantined {
 		d.divergent = paxos.AddressesOf(d.env.Self)
@@ -115,15 +115,15 @@ func New(env *base.Env, c Config) *Detector {
 }
 
 // IsQuarantined reports whether this member's state is known to be wrong.
-func (d *Detector) IsQuarantined() bool { return d.standing.Quarantined }
+func (d *Detector) IsQuarantined() bool { return d.quarantine.Quarantined }
 
-// Save makes the member's standing durable, if it has changed.
+// Save makes the member's quarantine state durable, if it has changed.
 func (d *Detector) Save() error {
 	if !d.unsaved {
 		return nil
 	}
 	d.unsaved = false
-	return d.writeFile(StandingFile, d.standing.encode(d.disk))
+	return d.writeFile(QuarantineStateFile, d.quarantine.encode(d.disk))
 }
 
 // ObserveRestart is called when the node has recovered the state below slot from its own log.
@@ -140,10 +140,10 @@ func (d *Detector) ObserveSnapshot(from paxos.NodeID, slot paxos.Slot) {
 	d.lastApplied = 0
 	d.instanceFrom, d.convicted = slot, false
 	if slot > 1 { // otherwise it is the cluster's initial state, which is right by definition
-		d.standing.source = from
+		d.quarantine.source = from
 		// After a restart, the snapshot may be older than the last verdict.
-		d.standing.slot = max(d.standing.slot, slot)
-		d.judgedAt[d.env.Self] = d.standing.slot
+		d.quarantine.slot = max(d.quarantine.slot, slot)
+		d.judgedAt[d.env.Self] = d.quarantine.slot
 		d.unsaved = true
 		d.doubt(slot)
 	}
@@ -187,7 +187,7 @@ func (d *Detector) StartChecksum(slot paxos.Slot, view View, cost time.Duration)
 
 	// These fields are copied now, because a snapshot or a panic may change them before the
 	// checksum is ready.
-	report := checksumReport{disk: d.disk, source: d.standing.source, since: d.since, lastPanic: d.lastPanic,
+	report := checksumReport{disk: d.disk, source: d.quarantine.source, since: d.since, lastPanic: d.lastPanic,
 		convicted: d.convicted}
 	ctx, interrupt := context.WithCancel(context.Background())
 	d.interrupt = interrupt
@@ -246,7 +246,7 @@ func (d *Detector) RequestComparison(leading bool) {
 	}
 
 	periodElapsed := d.interval > 0 && d.env.Since(d.startedAt) >= d.interval
-	inDoubt := d.doubtSlot != 0 || d.standing.Quarantined
+	inDoubt := d.doubtSlot != 0 || d.quarantine.Quarantined
 	switch {
 	case d.checksumming, d.env.Now.Before(base.Latest(d.restUntil, d.allRestedAt)):
 	case leading && periodElapsed && d.applied != d.lastApplied:
@@ -306,16 +306,16 @@ func (d *Detector) applyVerdict(c *comparison, v verdict, members paxos.Addresse
 			d.divergent = d.divergent&^one | v.wrong&one
 		}
 		if a == d.env.Self && !v.undecided.Has(a) {
-			d.setStanding(c.slot, v.wrong.Has(a))
+			d.setQuarantineState(c.slot, v.wrong.Has(a))
 		}
 	}
 
 	tookPart := c.reportOf(d.env.Self).disk == d.disk && c.slot >= d.doubtSlot
 	// The doubt remains until a majority has compared a state that is recent enough, and until a
 	// state from a peer's snapshot is confirmed. Until then the member keeps asking.
-	if tookPart && 2*(c.reported&members).Len() > members.Len() && d.standing.source == 0 {
+	if tookPart && 2*(c.reported&members).Len() > members.Len() && d.quarantine.source == 0 {
 		d.doubtSlot = 0
-		if !d.standing.Quarantined {
+		if !d.quarantine.Quarantined {
 			d.requestPeriod = 0
 		}
 	}
@@ -326,13 +326,13 @@ func (d *Detector) applyVerdict(c *comparison, v verdict, members paxos.Addresse
 // reports, and then finds them in the log.
 func (d *Detector) isAboutFormerState(c *comparison) bool {
 	report := c.reportOf(d.env.Self)
-	predatesSnapshot := d.standing.source != 0 && report.source != d.standing.source
-	return report.disk != d.disk || c.slot < d.standing.slot || predatesSnapshot
+	predatesSnapshot := d.quarantine.source != 0 && report.source != d.quarantine.source
+	return report.disk != d.disk || c.slot < d.quarantine.slot || predatesSnapshot
 }
 
-// setStanding records whether this member's state below slot was found to be wrong.
-func (d *Detector) setStanding(slot paxos.Slot, wrong bool) {
-	s := &d.standing
+// setQuarantineState records whether this member's state below slot was found to be wrong.
+func (d *Detector) setQuarantineState(slot paxos.Slot, wrong bool) {
+	s := &d.quarantine
 	// A verdict on a state from before the last restart or snapshot says nothing about this
 	// instance, which may have got it right.
 	d.convicted = wrong && slot > d.instanceFrom
@@ -349,7 +349,7 @@ func (d *Detector) setStanding(slot paxos.Slot, wrong bool) {
 		if s.Quarantined {
 			d.env.Log.Info("quarantine lifted: this member's state matches the other replicas", "slot", slot-1)
 		}
-		*s, d.unsaved = Standing{slot: slot}, true
+		*s, d.unsaved = QuarantineState{slot: slot}, true
 	}
 
 	// The state was right after the last panic, so that panic must not be blamed for a later

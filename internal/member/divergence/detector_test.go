@@ -25,17 +25,17 @@ type detectorTest struct {
 	*Detector
 	task     func() (finish func())
 	proposed []string
-	written  []string // the contents of StandingFile, for each write
+	written  []string // the contents of QuarantineStateFile, for each write
 }
 
-func newDetectorTest(interval time.Duration, s Standing) *detectorTest {
+func newDetectorTest(interval time.Duration, s QuarantineState) *detectorTest {
 	d := &detectorTest{}
 	d.Detector = New(membertest.Env(), Config{
-		Interval:   interval,
-		Disk:       7,
-		Standing:   s,
-		Background: func(task func() (finish func())) { d.task = task },
-		Propose:    func(c batch.Command) { d.proposed = append(d.proposed, c.Input) },
+		Interval:        interval,
+		Disk:            7,
+		QuarantineState: s,
+		Background:      func(task func() (finish func())) { d.task = task },
+		Propose:         func(c batch.Command) { d.proposed = append(d.proposed, c.Input) },
 		WriteFile: func(_, text string) error {
 			d.written = append(d.written, text)
 			return nil
@@ -88,33 +88,33 @@ func (d *detectorTest) status() status {
 	return status{stats.Compared, d.IsQuarantined(), append([]paxos.NodeID(nil), stats.Differ.List()...)}
 }
 
-// requireUnsaved checks that the next Save writes a standing, and the one after it nothing.
-func (d *detectorTest) requireUnsaved(t *testing.T, want Standing) {
+// requireUnsaved checks that the next Save writes a quarantine state, and the one after it nothing.
+func (d *detectorTest) requireUnsaved(t *testing.T, want QuarantineState) {
 	t.Helper()
 	d.written = nil
 	for range 2 {
 		require.NoError(t, d.Save())
 		require.Len(t, d.written, 1)
 	}
-	require.Equal(t, want, decodeStanding(d.written[0], d.disk))
+	require.Equal(t, want, decodeQuarantineState(d.written[0], d.disk))
 }
 
 var backedOffRequests = []int{0, 5, 15, 35, 65, 95}
 
 func TestInstalledSnapshotIsDoubtedUntilConfirmed(t *testing.T) {
-	d := newDetectorTest(0, Standing{})
+	d := newDetectorTest(0, QuarantineState{})
 	d.ObserveSnapshot(2, 1)
 	require.Empty(t, d.requests(false), "the initial state is right by definition")
 
 	d.lastPanic, d.convicted = 4, true
 	d.ObserveSnapshot(2, 10)
-	d.requireUnsaved(t, Standing{source: 2, slot: 10})
+	d.requireUnsaved(t, QuarantineState{source: 2, slot: 10})
 	require.Equal(t, checksumReport{disk: 7, source: 2, since: 10}, d.report(11, 0))
 	d.peersReport(11, 0)
 	require.Equal(t, backedOffRequests, d.requests(false), "agreeing with the source proves nothing")
 
 	d.peersReport(11, 0, 0)
-	d.requireUnsaved(t, Standing{slot: 11})
+	d.requireUnsaved(t, QuarantineState{slot: 11})
 	require.Empty(t, d.requests(false))
 	require.Equal(t, checksumReport{disk: 7, since: 10}, d.report(12, 0))
 	d.ObserveRestart(12)
@@ -122,7 +122,7 @@ func TestInstalledSnapshotIsDoubtedUntilConfirmed(t *testing.T) {
 }
 
 func TestPanicIsReportedUntilALaterStateIsConfirmed(t *testing.T) {
-	d := newDetectorTest(0, Standing{})
+	d := newDetectorTest(0, QuarantineState{})
 	d.ObserveRestart(3)
 	d.ObservePanic(5)
 	for _, slot := range []paxos.Slot{5, 6} {
@@ -135,14 +135,14 @@ func TestPanicIsReportedUntilALaterStateIsConfirmed(t *testing.T) {
 }
 
 func TestConfirmedMemberStillTestifiesThatItHadNoPanic(t *testing.T) {
-	d := newDetectorTest(0, Standing{})
+	d := newDetectorTest(0, QuarantineState{})
 	d.report(20, 0)
 	d.peersReport(20, 0)
 	require.EqualValues(t, 1, d.report(30, 0).since, "N3 has not reported, and may have panicked before slot 20")
 }
 
 func TestOnlyALeaderWithNewCommandsComparesPeriodically(t *testing.T) {
-	d := newDetectorTest(0, Standing{})
+	d := newDetectorTest(0, QuarantineState{})
 	d.ObserveApplied(1)
 	require.Equal(t, []int{30, 60, 90}, d.requests(true))
 	require.Empty(t, d.requests(false))
@@ -151,28 +151,28 @@ func TestOnlyALeaderWithNewCommandsComparesPeriodically(t *testing.T) {
 }
 
 func TestSlowChecksumsAreRequestedLessOften(t *testing.T) {
-	d := newDetectorTest(0, Standing{})
+	d := newDetectorTest(0, QuarantineState{})
 	d.ObserveRestart(3)
 	d.report(3, 9*time.Second)
 	require.Equal(t, []int{90, 95}, d.requests(false))
 }
 
 func TestOnlyAQuarantineComparesIfComparisonsAreOff(t *testing.T) {
-	d := newDetectorTest(-1, Standing{})
+	d := newDetectorTest(-1, QuarantineState{})
 	d.ObserveRestart(3)
 	d.ObserveApplied(1)
 	require.Empty(t, d.requests(true))
-	d = newDetectorTest(-1, Standing{Quarantined: true})
+	d = newDetectorTest(-1, QuarantineState{Quarantined: true})
 	require.Equal(t, []paxos.NodeID{1}, d.status().Differ)
 	require.Equal(t, backedOffRequests, d.requests(false))
 }
 
 func TestVerdictsAboutEarlierStatesAreIgnored(t *testing.T) {
-	d := newDetectorTest(0, Standing{})
+	d := newDetectorTest(0, QuarantineState{})
 	d.report(8, 0)
 	d.report(9, 0)
 	d.peersReport(9, 1, 1)
-	d.requireUnsaved(t, Standing{Quarantined: true, slot: 9})
+	d.requireUnsaved(t, QuarantineState{Quarantined: true, slot: 9})
 	require.True(t, d.report(10, 0).convicted)
 	d.peersReport(8, 0, 1)
 	d.HandleControlEntry(formatReport(11, 1, checksumReport{disk: 6})) // Disk 6 is its previous data directory.
@@ -180,13 +180,13 @@ func TestVerdictsAboutEarlierStatesAreIgnored(t *testing.T) {
 	require.Equal(t, status{Compared: 10, Quarantined: true, Differ: []paxos.NodeID{1}}, d.status())
 
 	d.peersReport(10, 0, 0)
-	d.requireUnsaved(t, Standing{slot: 10})
+	d.requireUnsaved(t, QuarantineState{slot: 10})
 	require.Equal(t, status{Compared: 10}, d.status())
 }
 
 // The instance has executed nothing yet, so the fault is not its own.
 func TestRestoredStateIsNotConvicted(t *testing.T) {
-	d := newDetectorTest(0, Standing{})
+	d := newDetectorTest(0, QuarantineState{})
 	d.ObserveSnapshot(2, 9)
 	d.report(9, 0)
 	d.peersReport(9, 1, 1)
@@ -195,7 +195,7 @@ func TestRestoredStateIsNotConvicted(t *testing.T) {
 }
 
 func TestDisputeIsReportedAfterAWaitForTheLastMember(t *testing.T) {
-	d := newDetectorTest(0, Standing{})
+	d := newDetectorTest(0, QuarantineState{})
 	d.report(9, 0)
 	d.env.Now = d.env.Now.Add(DefaultInterval / 3)
 	d.peersReport(9, 1)
@@ -209,7 +209,7 @@ func TestDisputeIsReportedAfterAWaitForTheLastMember(t *testing.T) {
 
 func TestOnlyRecentComparisonsTakeLateReports(t *testing.T) {
 	for later, want := range map[paxos.Slot][]paxos.NodeID{maxComparisons - 1: {2}, maxComparisons: nil} {
-		d := newDetectorTest(0, Standing{})
+		d := newDetectorTest(0, QuarantineState{})
 		for slot := range 1 + later {
 			d.report(5+slot, 0)
 		}
@@ -221,7 +221,7 @@ func TestOnlyRecentComparisonsTakeLateReports(t *testing.T) {
 }
 
 func TestSuspendedPeerDelaysComparisonsByOneInterval(t *testing.T) {
-	d := newDetectorTest(time.Minute, Standing{Quarantined: true})
+	d := newDetectorTest(time.Minute, QuarantineState{Quarantined: true})
 	d.HandleControlEntry(formatReport(5, 2, checksumReport{took: time.Hour}))
 	d.RequestComparison(false)
 	require.Empty(t, d.proposed)
@@ -232,7 +232,7 @@ func TestSuspendedPeerDelaysComparisonsByOneInterval(t *testing.T) {
 }
 
 func TestChecksumsRunOneAtATimeAndErrorsAreNotReported(t *testing.T) {
-	d := newDetectorTest(0, Standing{})
+	d := newDetectorTest(0, QuarantineState{})
 	current := &paxos.Replica{Slot: 5, NextSlot: 6}
 	require.False(t, d.WantsState(&paxos.Replica{Slot: 5, NextSlot: 1000}), "the replica is catching up")
 	for i, err := range []error{errors.New("too many open files"), nil} {
@@ -250,9 +250,9 @@ func TestChecksumsRunOneAtATimeAndErrorsAreNotReported(t *testing.T) {
 func TestOldReportsDoNotJudgeAnInstalledSnapshot(t *testing.T) {
 	const right, wrong = 1, 2
 	for _, quarantined := range []bool{false, true} {
-		var stored Standing
+		var stored QuarantineState
 		if quarantined {
-			stored = Standing{Quarantined: true, slot: 75}
+			stored = QuarantineState{Quarantined: true, slot: 75}
 		}
 		d := newDetectorTest(0, stored)
 		peers := []paxos.NodeID{d.env.Self%3 + 1, (d.env.Self+1)%3 + 1}
@@ -268,7 +268,7 @@ func TestOldReportsDoNotJudgeAnInstalledSnapshot(t *testing.T) {
 		d.ObserveSnapshot(peers[0], 58)
 		compare(60, checksumReport{sum: right})
 		compare(75, checksumReport{sum: wrong})
-		require.Equal(t, peers[0], d.standing.source, "the snapshot is not confirmed")
+		require.Equal(t, peers[0], d.quarantine.source, "the snapshot is not confirmed")
 		require.Equal(t, quarantined, d.IsQuarantined())
 
 		if quarantined { // the verdict on slot 75 would come into force again
@@ -277,6 +277,6 @@ func TestOldReportsDoNotJudgeAnInstalledSnapshot(t *testing.T) {
 		}
 
 		compare(80, checksumReport{sum: right, source: peers[0]})
-		require.Equal(t, Standing{slot: 80}, d.standing)
+		require.Equal(t, QuarantineState{slot: 80}, d.quarantine)
 	}
 }

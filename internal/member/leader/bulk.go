@@ -14,7 +14,7 @@ import (
 // the same command from the start.
 //
 // Invariant: the timeout is suspended for a bounded time per leader and slot. Each suspension adds
-// at least minBulkProgress to excused, so a leader that sends data but decides nothing is still
+// at least minBulkProgress to credited, so a leader that sends data but decides nothing is still
 // replaced.
 type BulkMonitor struct {
 	env    *base.Env
@@ -25,7 +25,7 @@ type BulkMonitor struct {
 	leader   paxos.NodeID
 	slot     paxos.Slot // first unapplied slot at the last check
 	received uint64     // bytes received from the leader at the last check
-	excused  int        // bytes for which the timeout has been suspended in this slot
+	credited int        // bytes for which the timeout has been suspended in this slot
 
 	activeAt  [paxos.MaxAddress + 1]time.Time // when each peer last acted as a leader or candidate
 	stalledAt [paxos.MaxAddress + 1]time.Time // when each peer last reported a stall
@@ -49,8 +49,8 @@ func NewBulkMonitor(env *base.Env, outbox Outbox, peers Peers, links Links) *Bul
 }
 
 const (
-	minBulkProgress = 4 << 10 // bytes per FollowInterval that indicate a large message
-	maxExcusedBytes = 4 << 20 // per slot; several times MaxCommand
+	minBulkProgress  = 4 << 10 // bytes per FollowInterval that indicate a large message
+	maxCreditedBytes = 4 << 20 // per slot; several times MaxCommand
 )
 
 // ObserveMessage is called for each protocol message.
@@ -83,16 +83,16 @@ func (b *BulkMonitor) InTransit(r *paxos.Replica) bool {
 	if r.Leader != b.leader || r.Slot != b.slot {
 		b.leader = r.Leader
 		b.slot = r.Slot
-		b.excused = 0
+		b.credited = 0
 	}
 
 	progress := int(received - b.received)
 	b.received = received
 	idle := progress < minBulkProgress && !b.isSending()
-	if idle || b.excused >= maxExcusedBytes {
+	if idle || b.credited >= maxCreditedBytes {
 		return false
 	}
-	b.excused += max(progress, minBulkProgress)
+	b.credited += max(progress, minBulkProgress)
 	return true
 }
 

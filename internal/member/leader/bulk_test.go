@@ -60,7 +60,7 @@ func TestArrivingBytesSuspendTheTimeoutUpToALimit(t *testing.T) {
 		for b.receivedBytes += minBulkProgress; b.suspended(); b.receivedBytes += minBulkProgress {
 			checks++
 		}
-		require.Equal(t, maxExcusedBytes/minBulkProgress, checks)
+		require.Equal(t, maxCreditedBytes/minBulkProgress, checks)
 		b.replica.Slot++
 		require.False(t, b.suspended())
 	}
