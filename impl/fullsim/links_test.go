@@ -30,6 +30,13 @@ func TestLargeCommandsOnSlowLinks(t *testing.T) {
 	}
 }
 
+// A command of 30 kB occupies this link for longer than a leader timeout.
+func TestMediumCommandsOnTheSlowestLinkCauseNoElection(t *testing.T) {
+	result := requirePasses(t, Options{Clients: 3, Commands: 30, Largest: 30_000, Seldom: 2, Rate: 100e3,
+		Patience: time.Minute})
+	require.Equal(t, 1, result.Leaders)
+}
+
 // TestBusyClientsOnSlowLinks runs clients that need more than the rate of the links.
 func TestBusyClientsOnSlowLinks(t *testing.T) {
 	result, err := Run(Options{Clients: 100, Commands: 1000, Largest: 4000, Seldom: 1, Rate: 500e3,

@@ -13,7 +13,7 @@ import (
 type frames struct{ checker }
 
 // largeMessage is the size from which a message must not delay heartbeats.
-const largeMessage = 32 << 10
+const largeMessage = 4 << 10
 
 func newFrames(c checker) { c.On.Sent.Do(frames{c}.check) }
 

@@ -9,7 +9,7 @@ import (
 const (
 	// SmallMessage is the size up to which a message never waits behind large ones.
 	SmallMessage = 1 << 10
-	// LargeMessage is the size above which a message, or the frame that it joins, is bulk.
+	// LargeMessage is the size from which a command ends its batch, and a frame is sent early.
 	LargeMessage = 32 << 10
 	// MaxProposals is how many batches a node may have in flight. It is half of
 	// paxos.Config.Alpha, since other members propose too.

@@ -3,6 +3,7 @@ package outbox
 import (
 	"strings"
 	"testing"
+	"time"
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
@@ -67,6 +68,25 @@ func TestAbbreviatedDecisionFollowsItsAccept(t *testing.T) {
 		require.Len(t, frames, 2, "proposal of %d bytes", size)
 		require.Less(t, len(frames[1]), 16)
 	}
+}
+
+func TestDecisionIsNotSentWhileItsAbbreviationIsInFlight(t *testing.T) {
+	accept := membertest.AcceptOfSize(5, base.LargeMessage)
+	decision := paxos.Decision{Slot: 5, Proposal: accept.Proposal}
+	acceptor := &paxos.Acceptor{}
+	acceptor.Accepted.Put(5, paxos.Vote{BallotNum: accept.BallotNum, Proposal: accept.Proposal})
+	o, network := newTestOutbox()
+	o.SendMessage(2, accept, acceptor)
+	o.SendMessage(2, decision, acceptor)
+	require.Len(t, network.Drain(t, o), 2)
+
+	o.SendMissedDecision(2, decision)
+	require.Empty(t, network.Drain(t, o))
+
+	o.env.Now = o.env.Now.Add(time.Second)
+	o.MarkDrained(2, true, o.env.Now)
+	o.SendMissedDecision(2, decision)
+	require.Len(t, network.Drain(t, o), 1, "the peer has lost its vote")
 }
 
 func TestTrackedAcceptsAreBoundedAndDistinct(t *testing.T) {

@@ -15,7 +15,8 @@ import (
 )
 
 func TestLargeMessageIsRepeatedOnlyWhenItsConnectionHasDrained(t *testing.T) {
-	for size, bulk := range map[int]bool{2 * dedupMessage: false, 2 * base.LargeMessage: true} {
+	const bulk = true
+	for _, size := range []int{dedupMessage + 1, 2 * base.LargeMessage} {
 		o, network := newTestOutbox()
 		send := func() int {
 			o.SendMessage(2, membertest.AcceptOfSize(1, size), nil)

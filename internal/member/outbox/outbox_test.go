@@ -33,7 +33,7 @@ func TestHeartbeatDoesNotWaitBehindLargeMessages(t *testing.T) {
 		*network = membertest.Network{}
 		o.ForgetInFlight(2)
 		for _, m := range []paxos.Message{membertest.AcceptOfSize(1, 2*base.LargeMessage), paxos.Active{},
-			membertest.AcceptOfSize(2, base.LargeMessage), membertest.AcceptOfSize(3, 10)} {
+			membertest.AcceptOfSize(2, 5000), membertest.AcceptOfSize(3, 10)} {
 			o.SendMessage(2, m, nil)
 		}
 		o.Flush()
