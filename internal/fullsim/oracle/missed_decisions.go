@@ -26,12 +26,9 @@ type catchUpResponse struct {
 	available      paxos.Slot // the end of the sender's log, or 0 once the response is checked
 }
 
-const (
-	// minResponse is how many bytes a response has at least, unless the log ends first. Each
-	// decision counts decisionOverhead besides its batch.
-	minResponse      = 30 << 10
-	decisionOverhead = 256
-)
+// minResponse is how many bytes a response has at least, unless the log ends first. Each decision
+// counts slotOverhead besides its batch.
+const minResponse = 30 << 10
 
 func newMissedDecisions(c checker, ledger *ledger) {
 	o := &missedDecisions{c, ledger, map[link]*catchUpResponse{}}
@@ -82,7 +79,7 @@ func (o *missedDecisions) check(from, to *env.Node, r *catchUpResponse) {
 	}
 
 	// The next decision counts too: if it is large, it may have left in chunks.
-	size := o.ledger.bytesBelow(r.end+1) - o.ledger.bytesBelow(r.first) + count*decisionOverhead
+	size := o.ledger.bytesBelow(r.end+1) - o.ledger.bytesBelow(r.first) + count*slotOverhead
 	if !isComplete && size < minResponse {
 		o.violate(clauseResponse, "%v has sent %v only %d missed decisions from slot %d on, which are %d bytes", from, to,
 			count, r.first, size)
