@@ -46,7 +46,9 @@ func (w *world) describeViolation(c *cluster, property string, before *world) st
 }
 
 // optionalTimers are the timers that a model may disable. See Quiet in Flaws.tla.
-var optionalTimers = []string{"FireReplicaAskMissing", "FireReplicaFollowNext", "FireReplicaCampaign"}
+var optionalTimers = []string{
+	"FireReplicaAskMissing", "FireReplicaFollowNext", "FireReplicaCampaign", "FireLeaderRepeatDecisions",
+}
 
 // isQuiescent reports whether no message and no timer can change the state. Clients are not part of
 // the system, so their actions do not count.
