@@ -261,7 +261,8 @@ func (c *Chooser) observeFailure(a paxos.NodeID) {
 func (c *Chooser) observeRequestToLead() {
 	c.resignedUntil = time.Time{}
 	for i := range c.candidates {
-		if a := paxos.NodeID(i); c.isOutrankedBy(a) && c.latency.isResponsive(a) {
+		// Its present priority does not matter: a member that has resigned will claim it again.
+		if a := paxos.NodeID(i); c.latency.isResponsive(a) {
 			c.candidates[a].passedOverUntil = c.env.Now.Add(c.env.Scaled(maxDelay))
 		}
 	}

@@ -114,6 +114,14 @@ func TestRequestedTransferReplacesOneByPriority(t *testing.T) {
 	require.Equal(t, []paxos.NodeID{3, 3}, asked)
 }
 
+func TestMemberThatReclaimsItsPriorityDoesNotUndoATransfer(t *testing.T) {
+	a := newTransferTest(t, 1)
+	a.hear(2, caughtUp)
+	a.chooser.observeRequestToLead()
+	a.chooser.ObserveGreeting(2, 1, false)
+	require.Equal(t, 300, a.timeoutsUntilAsked(400, caughtUp))
+}
+
 func TestSuccessorHasTheHighestPriorityUnlessItHasFailed(t *testing.T) {
 	a := newPriorityTest(t)
 	a.chooser.ObserveGreeting(3, 2, false)
