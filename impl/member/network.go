@@ -27,8 +27,8 @@ const FrameVersion int = peermsg.Version
 
 // VersionedNetwork is an optional interface of a [Network]. Without it, members learn each other's
 // versions from their greetings. A peer of release 6 or older then counts as the oldest release:
-// reads that need it go through the log, it cannot be given leadership, and it is assumed to be
-// alive, which Status.Leads and Member.Remove depend on.
+// reads that need it go through the log, it cannot be given leadership, and once it has been heard
+// it is assumed to be alive, which Status.Leads and Member.Remove depend on.
 type VersionedNetwork interface {
 	// Understands returns the FrameVersion of a peer's binary, or 0 while the peer is not
 	// connected. If all members run the same binary, it may always return FrameVersion.

@@ -38,6 +38,18 @@ func TestPeersAreProbedOnlyByTheLeaderOrOnRequest(t *testing.T) {
 	require.Equal(t, 2, probes(false))
 }
 
+func TestUnheardPeerDoesNotPassForAnOlderBinary(t *testing.T) {
+	env := membertest.Env()
+	withoutVersions := struct{ outbox.Network }{&membertest.Network{}}
+	o := outbox.New(env, outbox.Config{Network: withoutVersions, MaxFrame: math.MaxInt})
+	p := NewMonitor(env, o, 1000)
+	o.ObserveVersion(&peermsg.Part{From: 2, Message: &peermsg.Greeting{}})
+
+	since := p.ProbeNow()
+	p.Tick(membertest.ThreeMembers, false)
+	require.Equal(t, paxos.AddressesOf(2), p.OlderBinariesSince(since))
+}
+
 func TestResponsesToProbesDateFromWhenTheProbeWasSent(t *testing.T) {
 	p, _, _ := newTestMonitor()
 	first, start := peermsg.UrgentPing|p.PingNumber(), p.env.Now
