@@ -214,7 +214,11 @@ func Resume(log *paxos.Durable, mark Mark) paxos.Checkpointed {
 	mark.State.Machine = Reference(mark.Number)
 	if mark.Slot <= log.Decided {
 		// The log has all decisions up to the mark, so a replay and a compaction would write this.
-		return paxos.Checkpointed{Slot: mark.Slot, First: log.First, State: mark.State, Retained: log.Retained}
+		first := log.Slot
+		if log.Retained {
+			first = log.First
+		}
+		return paxos.Checkpointed{Slot: mark.Slot, First: first, State: mark.State, Retained: true}
 	}
 
 	// The log may lack decisions that the store has applied. If it kept those slots, the node would
