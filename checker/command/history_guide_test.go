@@ -19,7 +19,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var guideExample = regexp.MustCompile("(?s)```sh\n(.*?)```\n\n```text\n(.*?)```")
+var (
+	guideExample   = regexp.MustCompile("(?s)```sh\n(.*?)```\n\n```text\n(.*?)```")
+	guideReference = regexp.MustCompile("`go (doc [^`]+)`")
+)
 
 // TestHistoryGuide follows docs/histories.md. Each block of commands must print the block after it.
 func TestHistoryGuide(t *testing.T) {
@@ -36,6 +39,7 @@ func TestHistoryGuide(t *testing.T) {
 	examples := guideExample.FindAllStringSubmatch(guide, -1)
 	require.Len(t, examples, strings.Count(guide, "```sh"))
 
+	exitCodes := map[string]int{"LINEARIZABLE": 0, "VIOLATION": 1, "UNKNOWN": 2}
 	t.Chdir(t.TempDir())
 	s := &guideShell{T: t, root: root, ports: map[string]string{}, standIns: map[string]*redisStandIn{}}
 	for _, example := range examples {
@@ -47,8 +51,15 @@ func TestHistoryGuide(t *testing.T) {
 		if strings.Contains(commands, "127.0.0.1") { // The details of a recording differ from run to run.
 			want, _, _ = strings.Cut(want, "\n")
 		}
-		output := s.run(commands)
+		code, output := s.run(commands)
 		require.True(t, strings.HasPrefix(output, want), "%s\n%s", commands, output)
+		verdict, _, _ := strings.Cut(want, ":")
+		require.Equal(t, exitCodes[verdict], code, commands)
+	}
+	references := guideReference.FindAllStringSubmatch(guide, -1)
+	require.NotEmpty(t, references)
+	for _, reference := range references {
+		s.execute("go", append([]string{"-C", root}, strings.Fields(reference[1])...))
 	}
 	page, err := os.ReadFile("counter.html")
 	require.NoError(t, err)
@@ -68,8 +79,8 @@ var (
 	guidePort    = regexp.MustCompile(`\b700\d\b`)
 )
 
-// run returns the output of the last check.
-func (s *guideShell) run(commands string) (output string) {
+// run returns the exit code and the output of the last check.
+func (s *guideShell) run(commands string) (code int, output string) {
 	if m := hereDocument.FindStringSubmatch(commands); m != nil {
 		require.NoError(s, os.WriteFile(m[1], []byte(m[2]), 0o644))
 		commands = m[3]
@@ -81,7 +92,7 @@ func (s *guideShell) run(commands string) (output string) {
 		}
 		switch words := s.words(line); words[0] {
 		case "check":
-			_, output, _ = check(s.T, words[1:]...)
+			code, output, _ = check(s.T, words[1:]...)
 		case "go":
 			arguments, file := words[1:len(words)-2], words[len(words)-1]
 			history := s.execute("go", append([]string{"-C", s.root}, arguments...))
@@ -99,13 +110,15 @@ func (s *guideShell) run(commands string) (output string) {
 			s.Fatalf("unknown command %q", line)
 		}
 	}
-	return output
+	return code, output
 }
 
 func (s *guideShell) words(line string) []string {
+	const freshDirectory = "DIRECTORY"
+	line = strings.ReplaceAll(line, `"$(mktemp -d)"`, freshDirectory)
 	words := strings.Fields(guidePort.ReplaceAllStringFunc(line, func(port string) string { return s.ports[port] }))
 	for i, word := range words {
-		if words[i] = strings.Trim(word, "'"); word == "/tmp" {
+		if words[i] = strings.Trim(word, "'"); word == freshDirectory {
 			words[i] = s.TempDir()
 		}
 	}

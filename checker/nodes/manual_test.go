@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -12,11 +13,15 @@ import (
 	"multipaxos/checker/nodes"
 )
 
-// codeBlocks returns the code blocks in a section of docs/your-protocol.md.
-func codeBlocks(t *testing.T, section string) (blocks []string) {
+func readManual(t *testing.T) string {
 	page, err := os.ReadFile("../../docs/your-protocol.md")
 	require.NoError(t, err)
-	_, text, _ := strings.Cut(string(page), "\n## "+section+"\n")
+	return string(page)
+}
+
+// codeBlocks returns the code blocks in a section of docs/your-protocol.md.
+func codeBlocks(t *testing.T, section string) (blocks []string) {
+	_, text, _ := strings.Cut(readManual(t), "\n## "+section+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	for i, part := range strings.Split(text, "```") {
 		if i%2 == 1 {
@@ -64,15 +69,27 @@ func TestLongManualInGo(t *testing.T) {
 	requireExcerpt(run("run", ".", "-pages", dir), first[2])
 
 	program = replace(program, "id: n.id, voted:", "id: n.id, promised: n.promised, voted:")
-	properties := codeBlocks(t, "Your own properties")
-	program = replace(program, "nodes.Main(paxos)", "nodes.Main(paxos, progress)") + properties[0]
+	for _, section := range []string{"The rules", "Your own properties", "Goroutines and timers"} {
+		program += codeBlocks(t, section)[0]
+	}
+	program = replace(program, "nodes.Main(paxos)", "nodes.Main(paxos, staleBackup, progress, election)")
+	program = replace(program, `"strings"`, `"strings"; "sync/atomic"; "time"`)
 	write("main.go", program)
-	output := run("run", ".")
+	output := run("run", ".", "paxos", "progress", "election")
 	requireExcerpt(output, first[3])
 	require.Contains(t, output, `eventually "a value is decided"`)
+	require.Equal(t, 3, strings.Count(output, "Complete: no run"), output)
 	require.NotContains(t, output, "exit status")
+	require.Contains(t, run("run", ".", "-pages", dir, "stale-backup"), `"read b" returns ""`)
+	require.Contains(t, run("run", ".", "-help"), "-checkpoint")
 
-	write("main.go", replace(program, "Once: true,", "Once: true, Crashes: 1,"))
+	references := regexp.MustCompile("`go (doc [^`]+)`").FindAllStringSubmatch(readManual(t), -1)
+	require.NotEmpty(t, references)
+	for _, reference := range references {
+		require.Regexp(t, `^package \w+ // import`, run(strings.Fields(reference[1])...))
+	}
+
+	write("main.go", replace(program, "newNode, Once: true,", "newNode, Once: true, Crashes: 1,"))
 	require.Contains(t, run("run", ".", "-pages", dir, "progress"), `progress: "a value is decided"`)
 }
 
