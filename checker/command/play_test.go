@@ -73,16 +73,21 @@ func TestIntroductoryScenariosMatchDocs(t *testing.T) {
 	}
 }
 
-// TestScenarioTemplateInDocsPlays plays the scenario that the guided tour offers as a template.
+// TestScenarioTemplateInDocsPlays plays the scenario that the guided tour offers as a template,
+// with the indentation that it has there.
 func TestScenarioTemplateInDocsPlays(t *testing.T) {
 	page, err := os.ReadFile("../../docs/learning.md")
 	require.NoError(t, err)
 	_, rest, _ := strings.Cut(string(page), "   ```\n   # ")
 	scenario, _, found := strings.Cut(rest, "   ```\n")
 	require.True(t, found, "docs/learning.md has no scenario")
-	played, problems := play.Play("# " + strings.ReplaceAll(scenario, "\n   ", "\n"))
-	require.Empty(t, problems)
-	require.Contains(t, played, "answer c1#1")
+	path := filepath.Join(t.TempDir(), "mine.txt")
+	require.NoError(t, os.WriteFile(path, []byte("   # "+scenario), 0o644))
+
+	code, stdout, stderr := check(t, "play", path)
+	require.Equal(t, 0, code, stderr)
+	require.Contains(t, stdout, "\n----\nN2 invokes c1#1")
+	require.Contains(t, stdout, "\n  answer c1#1 slot=2 \"x=5\"\n")
 }
 
 // TestMutantsPlayShowsBugS1 plays the first bug that the README shows.
