@@ -22,7 +22,7 @@ shut down, when a node of higher priority is eligible, or when it has been much 
 node for some time. This command overrides the priorities for 300 leader timeouts, by default a
 minute.`,
 		Flags: clientFlags(defaultTimeout),
-		Action: clientAction(func(ctx context.Context, c *cli.Command, _ *config, client *httpapi.Client) error {
+		Action: quorumAction(func(ctx context.Context, c *cli.Command, _ *config, client *httpapi.Client) error {
 			a, err := nodeArgument(c)
 			if err != nil {
 				return err
@@ -43,7 +43,7 @@ func promoteCommand() *cli.Command {
 		ArgsUsage:   "NODE",
 		Description: "The learner must be running. It catches up first, and keeps its vote until it is removed.",
 		Flags:       clientFlags(30 * time.Second),
-		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {
+		Action: quorumAction(func(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {
 			a, err := config.namedNode(c.Args().First())
 			if err != nil {
 				return err
@@ -67,7 +67,7 @@ func upgradeCommand() *cli.Command {
 command then switches all nodes, at the same slot, to the highest version that all of them support.
 It is for your own state machines: the bank and the store have only one version.`,
 		Flags: clientFlags(defaultTimeout),
-		Action: clientAction(func(ctx context.Context, c *cli.Command, _ *config, client *httpapi.Client) error {
+		Action: quorumAction(func(ctx context.Context, c *cli.Command, _ *config, client *httpapi.Client) error {
 			version, err := client.Upgrade(ctx)
 			if err != nil {
 				return err
@@ -89,7 +89,7 @@ addresses in the configuration, and restart the members. Never delete the sectio
 member. A learner is not a member, so just stop it.`,
 		Flags: clientFlags(30*time.Second, &cli.BoolFlag{Name: "force",
 			Usage: "skip this command's check that a quorum remains; the server still makes its own"}),
-		Action: clientAction(func(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {
+		Action: quorumAction(func(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {
 			a, err := nodeArgument(c)
 			if err != nil {
 				return err

@@ -129,7 +129,7 @@ func bankAction(
 		defer cancel()
 		output, err := readOrExecute(ctx, client, input, c.Duration("stale"))
 		if err != nil {
-			return err
+			return explainTimeout(ctx, c, err)
 		}
 		balances := strings.Fields(output)
 		if len(balances) != len(accounts)+1 || balances[0] != "ok" {

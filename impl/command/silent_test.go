@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,17 +63,22 @@ func TestEveryClientCommandMeetsASilentNode(t *testing.T) {
 	}
 }
 
-// The commands run with their default timeouts, on an in-memory network and a virtual clock. The
-// test sets dial, so it must not be parallel.
-func TestCommandsGetPastASilentFirstNode(t *testing.T) {
+// configureWithLearner configures the nodes of silentNodeSteps for startInMemory.
+func configureWithLearner(t *testing.T) (path string) {
 	text := "cluster = 'test'\nleader_timeout = '1s'\n" + twoAccounts
 	for i := 1; i <= 4; i++ {
 		text += fmt.Sprintf("[nodes.N%d]\naddress = '127.0.0.%[1]d:7000'\nhttp = '127.0.0.%[1]d:8000'\n", i)
 	}
-	path := filepath.Join(t.TempDir(), "cluster.toml")
+	path = filepath.Join(t.TempDir(), "cluster.toml")
 	writeFile(t, path, text+"learner = true\n")
 	succeed(t, path, "keys")
+	return path
+}
 
+// The commands run with their default timeouts, on an in-memory network and a virtual clock. The
+// test sets dial, so it must not be parallel.
+func TestCommandsGetPastASilentFirstNode(t *testing.T) {
+	path := configureWithLearner(t)
 	synctest.Test(t, func(t *testing.T) {
 		startInMemory(t, path, 1)
 
@@ -85,9 +91,37 @@ func TestCommandsGetPastASilentFirstNode(t *testing.T) {
 	})
 }
 
+// Whichever node a command has tried last, its error says that the quorum is lost.
+func TestCommandsReportLostQuorum(t *testing.T) {
+	path := configureWithLearner(t)
+	synctest.Test(t, func(t *testing.T) {
+		stop := startInMemory(t, path, 0)
+		succeed(t, path, "init")
+		time.Sleep(10 * time.Second) // All nodes have joined.
+		stop[1]()
+		stop[3]()
+
+		for _, step := range silentNodeSteps {
+			want := "N2 is not ready: no quorum: the node reaches 1 of 3 members, and needs 2; no response in time: "
+			switch name := step.args[0]; {
+			case name == "init", name == "status", slices.Contains(step.args, "--local"): // These need no quorum.
+				continue
+			case name == "remove":
+				want = "the cluster would lose its quorum"
+			}
+			args := slices.Insert(slices.Clone(step.args), 1, "--config", path, "--timeout", "2s")
+			code, _, stderr := cluster(t, args...)
+			assert.Equal(t, 2, code, step.args)
+			assert.Contains(t, stderr, want, step.args)
+		}
+	})
+}
+
 // startInMemory starts the nodes on an in-memory network, which the commands then use too. The
-// connections of the silent node, if there is one, are accepted but not answered.
-func startInMemory(t *testing.T, path string, silent paxos.NodeID) {
+// connections of the silent node, if there is one, are accepted but not answered. It returns the
+// stop functions of the other nodes.
+func startInMemory(t *testing.T, path string, silent paxos.NodeID) (stop map[paxos.NodeID]func()) {
+	stop = map[paxos.NodeID]func(){}
 	network := memnet.New()
 	dial = network.Dialer("127.0.1.1")
 	t.Cleanup(func() {
@@ -117,9 +151,13 @@ func startInMemory(t *testing.T, path string, silent paxos.NodeID) {
 		o.Transport.Listener, o.Transport.Dial = peers, network.Dialer(host)
 		m, err := member.Start(o)
 		require.NoError(t, err)
-		t.Cleanup(func() { assert.NoError(t, m.Close()) })
 		server, err := httpapi.Open(httpapi.Options{Listener: clients, Log: o.Log}, m)
 		require.NoError(t, err)
-		t.Cleanup(func() { assert.NoError(t, server.Close(context.Background())) })
+		stop[id] = sync.OnceFunc(func() {
+			assert.NoError(t, server.Close(context.Background()))
+			assert.NoError(t, m.Close())
+		})
+		t.Cleanup(stop[id])
 	}
+	return stop
 }
