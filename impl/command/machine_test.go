@@ -3,7 +3,6 @@ package command
 import (
 	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -59,7 +58,13 @@ func TestConfigSelectsMachine(t *testing.T) {
 	assert.ErrorContains(t, err, "has accounts")
 	_, err = readConfig(writeConfig(t, "machine = \"cards\"\n"+example))
 	assert.ErrorContains(t, err, `"cards"`)
-	c, err := readConfig(writeConfig(t, "machine = \"kv\"\n"+strings.Split(example, "# The initial balances")[0]))
+	code, _, stderr := cluster(t, "example", "--machine", "cards")
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stderr, `unknown state machine "cards"`)
+
+	_, stdout, _ := cluster(t, "example", "--machine", "kv")
+	assert.NotContains(t, stdout, "bank")
+	c, err := readConfig(writeConfig(t, stdout))
 	require.NoError(t, err)
 	machine, err := c.machine()
 	require.NoError(t, err)
