@@ -7,13 +7,16 @@ package docs
 
 import (
 	"bufio"
+	"flag"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -24,32 +27,112 @@ import (
 	"multipaxos/internal/testutil/freeport"
 )
 
+var full = flag.Bool("full", false, "also build the programs with the learner's edit, and again without it")
+
 func TestLongOperatorGuide(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("curl is not installed")
 	}
 	r := newReader(t, root)
-	r.follow("running-a-cluster.md")
-	r.follow("security.md")
+	r.follow(guide(t, "running-a-cluster.md"))
+	r.follow(guide(t, "security.md"))
 }
 
+// This follows the tour up to its experiments, whose blocks are indented.
 func TestLongLearnerGuide(t *testing.T) {
-	newReader(t, root).follow("learning.md")
+	newReader(t, root).follow(guide(t, "learning.md"))
+}
+
+func TestLongLearnerChangesProtocol(t *testing.T) {
+	r := newReaderOfCopy(t)
+	_, experiments := cutAt(t, guide(t, "learning.md"), "## Experiments")
+	experiments = strings.ReplaceAll(experiments, "\n   ", "\n")
+	if !*full {
+		soak := regexp.MustCompile("(?s)```sh\nmake build && check soak.*?```text.*?```\n")
+		experiments = strings.ReplaceAll(soak.ReplaceAllString(experiments, ""), "make build ", "make ")
+	}
+
+	r.mustRun("export PATH=$PWD/.bin:$PATH")
+	r.follow(experiments)
+	assert.Empty(t, r.mustRun("git status --porcelain"))
 }
 
 func TestLongEmbedderGuide(t *testing.T) {
-	newReader(t, root).follow("library.md")
+	r := newReader(t, root)
+	programs, publishing := cutAt(t, guide(t, "library.md"), "## Depend on the module")
+	r.follow(programs)
+	for _, reference := range regexp.MustCompile("`(go doc [^`]+)`").FindAllStringSubmatch(programs, -1) {
+		assert.Regexp(t, `^package \w+ // import`, r.mustRun(reference[1]))
+	}
+
+	// A copy stands in for the git server. Each run fetches another commit from it, which must not
+	// stay in the user's module cache.
+	server := "file://" + newReaderOfCopy(t).clone
+	r.mustRun(`git config --file "$GIT_CONFIG_GLOBAL" 'url.` + server + `.insteadOf' https://example.org/clone
+		export GOPRIVATE=example.org GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"
+		export GOMODCACHE=~/modules GOFLAGS="$(go env GOFLAGS) -modcacherw"`)
+	r.follow(strings.NewReplacer("HOST/PATH", "example.org/clone", "BRANCH", "main").Replace(publishing))
+
+	assert.Regexp(t, `=> example.org/clone.git v0.0.0-\d+-`, r.mustRun("cat ~/counter/go.mod"))
+	assert.Regexp(t, `/cmd/check\b.*\n.*/cmd/cluster\b`, r.mustRun("go -C ~/counter tool"))
+	assert.Contains(t, r.mustRun("git show v1.0.0:go.mod"), "module example.org/team/paxos\n")
 }
 
-// The contributor edits files, and so gets a copy of the repository.
-func TestLongContributorGuide(t *testing.T) {
-	clone := t.TempDir()
-	for _, path := range files(t, "") {
-		target := filepath.Join(clone, strings.TrimPrefix(path, root))
-		require.NoError(t, os.MkdirAll(filepath.Dir(target), 0o755))
-		require.NoError(t, os.WriteFile(target, []byte(read(t, path)), 0o644))
+// The command that starts the example service is not in a block, because it runs until Ctrl-C.
+func TestLongEmbedderRunsService(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the service")
 	}
-	newReader(t, clone).follow("contributing.md")
+	command := regexp.MustCompile("`go (run ./impl/cmd/kvstore[^`]*)`").FindStringSubmatch(guide(t, "library.md"))
+	require.NotNil(t, command)
+	ports, err := freeport.Take(6)
+	require.NoError(t, err)
+	addresses := func(ports []string) string { return "127.0.0.1:" + strings.Join(ports, ",127.0.0.1:") }
+	flags := []string{"-dir", t.TempDir(), "-peers", addresses(ports[:3]), "-http", addresses(ports[3:])}
+
+	service := exec.Command("go", append(strings.Fields(command[1]), flags...)...)
+	service.Dir, service.Stderr = root, t.Output()
+	service.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	stdout, err := service.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, service.Start())
+	defer func() {
+		// Ctrl-C signals the whole group. Wait outlasts all of its processes, because they share
+		// Stderr. Whether go run reports the signal as a failure varies.
+		assert.NoError(t, syscall.Kill(-service.Process.Pid, syscall.SIGINT))
+		_ = service.Wait()
+	}()
+
+	lines := bufio.NewReader(stdout)
+	var url string
+	for range 3 {
+		_, err := fmt.Fscanf(lines, "N%d is process %d, at %s\n", new(int), new(int), &url)
+		require.NoError(t, err)
+	}
+	await.Until(t, "the service to accept a write", func() bool {
+		request, err := http.NewRequestWithContext(await.Context(t), http.MethodPut, url+"/keys/color", nil)
+		require.NoError(t, err)
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			return false
+		}
+		defer response.Body.Close()
+		return response.StatusCode == http.StatusNoContent
+	})
+}
+
+func TestLongContributorGuide(t *testing.T) {
+	r := newReaderOfCopy(t)
+	r.follow(guide(t, "contributing.md"))
+	assert.Empty(t, r.mustRun("git status --porcelain"))
+}
+
+func guide(t *testing.T, page string) string { return read(t, filepath.Join(root, "docs", page)) }
+
+func cutAt(t *testing.T, text, heading string) (before, after string) {
+	before, after, found := strings.Cut(text, "\n"+heading+"\n")
+	require.True(t, found, heading)
+	return before, after
 }
 
 func TestOutputMustMatchTranscript(t *testing.T) {
@@ -75,7 +158,25 @@ type reader struct {
 
 // readerShell runs the script $1 for each line of its input, and prints the last exit code that was
 // not 0. When the input ends, also because the test has died, it stops the servers that it started.
+// Git gets a configuration of its own, and forgets the repository of a hook that runs the tests.
 const readerShell = `
+unset $(git rev-parse --local-env-vars)
+export GIT_CONFIG_GLOBAL=$1.gitconfig
+cat > "$GIT_CONFIG_GLOBAL" <<EOF
+[user]
+	name = Reader
+	email = reader@example.org
+[safe]
+	directory = *
+[gc]
+	auto = 0
+[maintenance]
+	auto = false
+[protocol]
+	allow = never
+[protocol "file"]
+	allow = always
+EOF
 trap 'kill $(jobs -pr) 2> /dev/null; wait' EXIT
 trap 'code=$?' ERR
 while read -r; do
@@ -90,15 +191,15 @@ func newReader(t *testing.T, clone string) *reader {
 	}
 	r := &reader{t: t, clone: clone, home: t.TempDir()}
 	var toFree, toGuide []string
-	example := "cluster example | sed"
+	rewritePorts := " | sed"
 	for _, port := range strings.Fields("7001 7002 7003 7004 8001 8002 8003 8004") {
 		free, err := freeport.Take(1)
 		require.NoError(t, err)
 		toFree = append(toFree, ":"+port, ":"+free[0], "localhost:"+port, "127.0.0.1:"+free[0])
 		toGuide = append(toGuide, ":"+free[0], ":"+port)
-		example += fmt.Sprintf(" -e s/:%s/:%s/", port, free[0])
+		rewritePorts += fmt.Sprintf(" -e s/:%s/:%s/", port, free[0])
 	}
-	toFree = append(toFree, "cluster example", example)
+	toFree = append(toFree, " > cluster.toml", rewritePorts+" > cluster.toml")
 	r.toFreePorts, r.toGuidePorts = strings.NewReplacer(toFree...), strings.NewReplacer(toGuide...)
 
 	shell := exec.Command("bash", "-c", readerShell, "bash", filepath.Join(r.home, "script"))
@@ -117,17 +218,39 @@ func newReader(t *testing.T, clone string) *reader {
 	return r
 }
 
+// newReaderOfCopy returns a reader who may edit files. Its clone is a new git repository, with all
+// files committed to the branch main.
+func newReaderOfCopy(t *testing.T) *reader {
+	r := newReader(t, t.TempDir())
+
+	// Ignored files stay out, because other checks may be writing them.
+	names := newReader(t, root).mustRun("git ls-files -z --cached --others --exclude-standard")
+	for name := range strings.SplitSeq(strings.TrimSuffix(names, "\x00"), "\x00") {
+		content, err := os.ReadFile(filepath.Join(root, name))
+		if os.IsNotExist(err) { // The file is tracked, but deleted.
+			continue
+		}
+		require.NoError(t, err)
+		target := filepath.Join(r.clone, name)
+		require.NoError(t, os.MkdirAll(filepath.Dir(target), 0o755))
+		require.NoError(t, os.WriteFile(target, content, 0o644))
+	}
+
+	r.mustRun("git init -b main && git add --force . && git commit -m Copy")
+	return r
+}
+
 var (
 	guideStep = regexp.MustCompile("(?ms)(?:^```(sh|diff)| as `(\\S+)`:\n\n```go)\n(.*?)^```\n" +
 		"(?:\n```text\n(.*?)^```\n)?")
 	// The reader repeats these commands until the cluster has settled.
 	observation = regexp.MustCompile(`^(cluster status|curl .*/(metrics|accounts).*)\n$`)
 	// These commands wait for the cluster, which takes longer on a busy machine.
-	clientCommand = regexp.MustCompile(`(?m)^cluster (init|transfer|balance|backup|remove|lead)\b`)
+	clientCommand = regexp.MustCompile(`(?m)^cluster (init|transfer|balance|execute|backup|remove|lead)\b`)
 )
 
-func (r *reader) follow(page string) {
-	steps := guideStep.FindAllStringSubmatch(read(r.t, filepath.Join(root, "docs", page)), -1)
+func (r *reader) follow(guide string) {
+	steps := guideStep.FindAllStringSubmatch(guide, -1)
 	require.NotEmpty(r.t, steps)
 	for _, step := range steps {
 		kind, file, code, want := step[1], step[2], step[3], step[4]
@@ -148,13 +271,13 @@ func (r *reader) follow(page string) {
 		if want != "" {
 			ok = matches(want, output)
 		}
-		require.True(r.t, ok, "%s:\n%s\nprints:\n%s\nbut the guide has:\n%s", page, code, output, want)
+		require.True(r.t, ok, "%s\nprints:\n%s\nbut the guide has:\n%s", code, output, want)
 	}
 }
 
 // run runs commands on free ports, and reports whether all succeeded.
 func (r *reader) run(commands string) (output string, ok bool) {
-	commands = strings.ReplaceAll(r.toFreePorts.Replace(commands), "~/", r.home+"/")
+	commands = strings.NewReplacer("~/", r.home+"/", "$HOME/", r.home+"/").Replace(r.toFreePorts.Replace(commands))
 	commands = clientCommand.ReplaceAllString(commands, "$0 --timeout "+await.Limit.String())
 	script := filepath.Join(r.home, "script")
 	require.NoError(r.t, os.WriteFile(script, []byte(commands), 0o644))
@@ -163,6 +286,12 @@ func (r *reader) run(commands string) (output string, ok bool) {
 	require.True(r.t, r.codes.Scan(), "the shell has ended in:\n%s", commands)
 
 	return r.toGuidePorts.Replace(read(r.t, script+".out")), r.codes.Text() == "0"
+}
+
+func (r *reader) mustRun(commands string) (output string) {
+	output, ok := r.run(commands)
+	require.True(r.t, ok, "%s\nprints:\n%s", commands, output)
+	return output
 }
 
 // edit applies a diff of the form "--- FILE", then lines to remove, then lines to put in their place.
