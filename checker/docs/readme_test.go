@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/overlay"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated part of README.md")
@@ -28,15 +30,63 @@ func TestDocs(t *testing.T) {
 	require.NoError(t, Check(root+"/README.md", "handler", quote, *update))
 }
 
+// An exercise is the README's instruction to delete a line of the protocol.
+type exercise struct {
+	line                      int
+	file, statement, function string
+}
+
+func readExercise(t *testing.T) exercise {
+	match := regexp.MustCompile("delete line (\\d+) of `(\\S+)`, which is\\s`(.*?)` in `(\\w+)`").
+		FindStringSubmatch(read(t, root+"/README.md"))
+	require.NotNil(t, match)
+	line, err := strconv.Atoi(match[1])
+	require.NoError(t, err)
+	return exercise{line: line, file: match[2], statement: match[3], function: match[4]}
+}
+
 // The README's exercise names a line by its number, because the statement occurs twice in its file.
 func TestReadmeExerciseNamesItsLine(t *testing.T) {
-	exercise := regexp.MustCompile("delete line (\\d+) of `(\\S+)`, which is\\s`(.*?)` in `(\\w+)`").
-		FindStringSubmatch(read(t, root+"/README.md"))
-	require.NotNil(t, exercise)
-	line, source, statement, function := exercise[1], read(t, root+"/"+exercise[2]), exercise[3], exercise[4]
-	before := regexp.MustCompile(`(?s)^.*?\) ` + function + `\(.*?` + regexp.QuoteMeta(statement)).FindString(source)
+	e := readExercise(t)
+	before := regexp.MustCompile(`(?s)^.*?\) ` + e.function + `\(.*?` + regexp.QuoteMeta(e.statement)).
+		FindString(read(t, root+"/"+e.file))
 	require.NotEmpty(t, before)
-	require.Equal(t, strconv.Itoa(1+strings.Count(before, "\n")), line, "correct the line number in README.md")
+	require.Equal(t, 1+strings.Count(before, "\n"), e.line, "correct the line number in README.md")
+}
+
+// Without the README's line, the fuzzer's corpus fails, and the report names the handler and both
+// pages. Like go test -fuzz, the test stops at the first input that fails. It leaves out the
+// instrumentation and the mutated inputs, so it is cheaper and deterministic.
+func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
+	e := readExercise(t)
+	lines := strings.SplitAfter(read(t, root+"/"+e.file), "\n")
+	edited := strings.Join(slices.Delete(lines, e.line-1, e.line), "")
+	dir := t.TempDir()
+	files, err := overlay.Write(root, dir, "exercise", map[string]string{e.file: edited})
+	require.NoError(t, err)
+
+	binary := filepath.Join(dir, "fuzz.test")
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay", files, "-o", binary, "./fuzz")
+	build.Dir = root
+	output, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", output)
+
+	// The pages are saved below the nearest directory with a go.mod.
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), nil, 0o644))
+	run := exec.CommandContext(t.Context(), binary, "-test.run", "^FuzzSchedule$", "-test.failfast")
+	run.Dir = dir
+	output, err = run.CombinedOutput()
+	require.EqualError(t, err, "exit status 1", "%s", output)
+
+	_, report, isShrunk := strings.Cut(string(output), "\nthe same bug in a short run")
+	require.True(t, isShrunk, "%s", output)
+	require.Contains(t, report, "\nthen Linearizability: ")
+	require.Regexp(t, `\ncode: +\S+\.`+e.function+` \(`+regexp.QuoteMeta(e.file), report)
+	for _, label := range []string{"trace page", "Porcupine page"} {
+		page := regexp.MustCompile(`\n` + label + `: +(.+\.html)\n`).FindStringSubmatch(report)
+		require.NotNil(t, page, "the report names no %s:%s", label, report)
+		require.Contains(t, read(t, page[1]), "</html>")
+	}
 }
 
 // The README's sizes are rounded, so they may be off by a fifth.
