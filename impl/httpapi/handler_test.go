@@ -301,7 +301,7 @@ func TestHealthChecks(t *testing.T) {
 		"no peer has connected to it": func(s *member.Status) {
 			s.Joined, s.Peers = false, []transport.Peer{{Connected: true}, {}}
 		},
-		"if the cluster has never existed, run 'cluster init'": func(s *member.Status) {
+		"run 'cluster init'; to restore a backup, run 'cluster restore'": func(s *member.Status) {
 			s.Joined, s.Peers = false, []transport.Peer{{Connected: true, Receiving: true}}
 		},
 		"receiving the cluster's state": func(s *member.Status) { s.Joined, s.ClusterID = false, "12ab" },

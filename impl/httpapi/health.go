@@ -169,7 +169,8 @@ func joiningReason(s member.Status) string {
 		return "it is receiving the cluster's state"
 	}
 	return "it waits for a cluster with a leader; start a majority of the members on their own data directories " +
-		"or, if the cluster has never existed, run 'cluster init'"
+		"or, if the cluster has never existed, run 'cluster init'; " +
+		"to restore a backup, run 'cluster restore' on one node instead"
 }
 
 // unreachablePeers describes each peer to which the node has no connection.
