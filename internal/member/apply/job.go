@@ -41,6 +41,7 @@ type Job struct {
 
 	// Results.
 	duration  time.Duration
+	applyTime time.Duration   // the part of duration that the steps took
 	responses []call.Response // the responses to a prefix of the queries
 	entries   []string        // control entries, in log order
 	panics    []machinePanic
@@ -68,8 +69,8 @@ func (r *Readers) isEmpty() bool { return len(r.Queries)+len(r.Backups) == 0 }
 // A Result is what a job has done. Its slices are valid until the job is recycled.
 type Result struct {
 	Duration     time.Duration
-	AppliedLog   bool         // it has only applied batches
-	RestoredFrom paxos.NodeID // the sender of the snapshot that it has restored, or 0
+	ApplyTime    time.Duration // the part of Duration that a restart would spend again on its batches
+	RestoredFrom paxos.NodeID  // the sender of the snapshot that it has restored, or 0
 	RestoredSlot paxos.Slot
 	Responses    []call.Response // the responses to a prefix of the queries
 	Entries      []string        // control entries, in log order
@@ -104,11 +105,10 @@ func (j *Job) StartedAt() time.Time { return j.startedAt }
 
 // Result may be called once Run has returned.
 func (j *Job) Result() Result {
-	r := Result{Duration: j.duration, Responses: j.responses, Entries: j.entries, Capture: j.captured}
+	r := Result{Duration: j.duration, ApplyTime: j.applyTime, Responses: j.responses, Entries: j.entries,
+		Capture: j.captured}
 	if w := j.welcome; w != nil {
 		r.RestoredFrom, r.RestoredSlot = w.from, w.message.Slot
-	} else {
-		r.AppliedLog = j.readers.isEmpty() && j.snapshot == nil && j.commit == nil
 	}
 	for _, p := range j.panics {
 		if p.slot != 0 {
@@ -153,15 +153,8 @@ func (j *Job) Run(clock func() time.Time) {
 	} else if j.snapshot != nil {
 		j.snapshot.text = j.instance.Snapshot()
 	}
-	for n, step := range j.steps {
-		mayStop := n > 0 && step.held
-		if j.instance.err() != nil || mayStop && (j.mustCommit(step.slot) || expired()) {
-			j.steps = slices.Delete(j.steps, n, len(j.steps))
-			break
-		}
-		if step.applies {
-			j.applyBatch(step, clock)
-		}
+	if len(j.steps) > 0 {
+		j.applySteps(clock, expired)
 	}
 	if j.instance.err() != nil {
 		return
@@ -188,6 +181,22 @@ func (j *Job) restoreWelcome() {
 	if j.instance.store != nil {
 		j.instance.commit(position{w.Slot, w.State})
 	}
+}
+
+// applySteps applies the batches of the steps, and cuts off those that it does not reach.
+func (j *Job) applySteps(clock func() time.Time, expired func() bool) {
+	start := clock()
+	for n, step := range j.steps {
+		mayStop := n > 0 && step.held
+		if j.instance.err() != nil || mayStop && (j.mustCommit(step.slot) || expired()) {
+			j.steps = slices.Delete(j.steps, n, len(j.steps))
+			break
+		}
+		if step.applies {
+			j.applyBatch(step, clock)
+		}
+	}
+	j.applyTime = clock().Sub(start)
 }
 
 func (j *Job) applyBatch(step applyStep, clock func() time.Time) {

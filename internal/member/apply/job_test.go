@@ -31,5 +31,6 @@ func TestJobStopsAfterItsTimeSlice(t *testing.T) {
 	j.Run(func() time.Time { return now })
 	require.Len(t, j.steps, 2)
 	require.Len(t, j.responses, 1)
-	require.Equal(t, 3*jobTimeSlice, j.duration)
+	require.Equal(t, 3*jobTimeSlice, j.Result().Duration)
+	require.Equal(t, 2*jobTimeSlice, j.Result().ApplyTime, "a restart repeats the batches, but not the query")
 }
