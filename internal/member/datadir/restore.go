@@ -119,6 +119,8 @@ func (s *Dir) IsRestoring() bool { return s.restoring }
 func (s *Dir) finishRestore() {
 	if s.restoring && s.wal.Durable().Slot != 0 {
 		s.restoring = false
-		_ = s.files.Remove(restoringFile) // it has no effect any more
+		if err := s.files.Remove(restoringFile); err != nil {
+			s.log.Warn("cannot remove a file that has no effect any more", "file", restoringFile, "reason", err)
+		}
 	}
 }

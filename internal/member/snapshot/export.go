@@ -114,7 +114,7 @@ func (s *Sender) startExport(to paxos.NodeID, w paxos.Welcome, view View) {
 				s.finishExport(to, w, err, s.env.Since(start))
 			}
 			s.wal.Discard(w.State.Machine)
-			s.background(removeDiscarded(s.wal))
+			s.background(removeDiscarded(s.wal, s.env.Log))
 		}
 	})
 }

@@ -174,7 +174,7 @@ func (r *Receiver) handleChunkWritten(snapshot string, err error) {
 			if !r.install(from, w) {
 				// No checkpoint will refer to the file, and it may be as large as the state.
 				r.wal.Discard(snapshot)
-				r.chunkIO(removeDiscarded(r.wal))
+				r.chunkIO(removeDiscarded(r.wal, r.env.Log))
 			}
 		}
 	}
@@ -235,7 +235,7 @@ func (r *Receiver) Tick(replica *paxos.Replica) {
 	if r.incoming.Idle() {
 		if r.file != nil {
 			r.DiscardFile()
-			r.chunkIO(removeDiscarded(r.wal))
+			r.chunkIO(removeDiscarded(r.wal, r.env.Log))
 		}
 		return
 	}

@@ -226,8 +226,11 @@ func (s *Sender) HandleChunkRequest(from paxos.NodeID, w transfer.Want) {
 		frame := peermsg.ChunkFrame(buffer, o.state, w)
 		return func() {
 			o.reading = slices.DeleteFunc(o.reading, func(other transfer.Want) bool { return other == w })
-			if frame != nil { // otherwise the file was closed meanwhile, or cannot be read
+			if frame != nil {
 				s.sendChunk(from, o, w, frame)
+			} else if s.offers[from] == o { // otherwise the file was closed meanwhile
+				s.env.Log.Warn("cannot read the snapshot that a peer fetches", "to", from.String(), "slot", o.slot,
+					"offset", w.Offset)
 			}
 		}
 	})

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"fmt"
+	"log/slog"
 
 	"multipaxos/impl/disk"
 )
@@ -25,9 +26,13 @@ func checkSpace(wal *disk.Log, needed uint64) error {
 
 // removeDiscarded frees the space of discarded files now, since an idle node writes no checkpoint
 // that would.
-func removeDiscarded(wal *disk.Log) func() (finish func()) {
+func removeDiscarded(wal *disk.Log, log *slog.Logger) func() (finish func()) {
 	return func() (finish func()) {
-		_ = wal.RemoveObsolete() // the next checkpoint tries again
-		return func() {}
+		err := wal.RemoveObsolete()
+		return func() {
+			if err != nil {
+				log.Warn("cannot remove obsolete files: the next checkpoint tries again", "reason", err)
+			}
+		}
 	}
 }
