@@ -4,6 +4,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -19,8 +20,8 @@ var quickMutants = []string{"send-before-sync", "never-syncs", "snapshot-unsynce
 	"votes-pile-up", "large-outputs-stay", "log-not-kept-for-restore", "own-vote-counts-early",
 	"learner-stores-nothing", "restart-drops-retained-log", "vote-before-catching-up"}
 
-// mutantSeeds take about four minutes of CPU if none of them fails.
-const mutantSeeds = "1600"
+// mutantSeeds take about eight minutes of CPU if none of them fails.
+const mutantSeeds = 1600
 
 // TestMutants checks that the default random workload detects each mutant of the server code, by
 // one of the properties or clauses that its killed-by header names. Seeds that violate another are
@@ -37,17 +38,40 @@ func TestMutants(t *testing.T) {
 			continue
 		}
 		t.Run(m.ID, func(t *testing.T) {
-			cmd, err := binary.Command(t.Context(), m.ID, "-test.run", "^TestSeeds$", "-test.timeout", "20m", "-test.v",
-				"-seeds", mutantSeeds, "-only", m.Header["killed-by"])
-			require.NoError(t, err)
-			output, err := cmd.CombinedOutput()
-			require.Error(t, err, "%s survived: %.1000s", m.Path, output)
 			require.NotEmpty(t, m.Header["killed-by"])
-			violation := regexp.MustCompile(`seed \d+: \w+ is broken.*`).Find(output)
-			require.NotNil(t, violation, "%s fails in another way: %.2000s", m.Path, output)
-			t.Logf("%v of CPU: %.400s", cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), violation)
+			for first := 0; ; {
+				seed, violation := findViolation(t, binary, m.ID, m.Header["killed-by"], first, mutantSeeds-first)
+				require.NotEmpty(t, violation, "%s survived", m.Path)
+
+				// A seed that also fails without the mutant says nothing about it.
+				if _, control := findViolation(t, binary, mutant.None, m.Header["killed-by"], seed, 1); control == "" {
+					t.Logf("%.400s", violation)
+					return
+				}
+				first = seed + 1
+			}
 		})
 	}
+}
+
+var violationLine = regexp.MustCompile(`seed (\d+): \w+ is broken.*`)
+
+// findViolation runs count seeds with a mutant, and returns one that violates one of the properties.
+// The violation is "" if all pass.
+func findViolation(t *testing.T, binary *mutant.Binary, id, properties string, first, count int) (int, string) {
+	cmd, err := binary.Command(t.Context(), id, "-test.run", "^TestSeeds$", "-test.timeout", "20m",
+		"-seed", strconv.Itoa(first), "-seeds", strconv.Itoa(count), "-only", properties)
+	require.NoError(t, err)
+	output, err := cmd.CombinedOutput()
+	if err == nil {
+		return 0, ""
+	}
+
+	match := violationLine.FindStringSubmatch(string(output))
+	require.NotNil(t, match, "%s fails in another way: %.2000s", id, output)
+	seed, err := strconv.Atoi(match[1])
+	require.NoError(t, err)
+	return seed, match[0]
 }
 
 // TestEachClauseHasAMutant checks that TestMutants, with -full, sees each property and clause fail.
