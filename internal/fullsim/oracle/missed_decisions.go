@@ -60,8 +60,8 @@ func (o *missedDecisions) sent(f env.Frame) {
 			o.responses[l] = r
 		}
 		r.lastAt = o.Now
-		if r.sentAt == o.Now && d.Slot == r.end {
-			r.end++
+		if r.sentAt == o.Now && d.Slot >= r.end { // it may skip slots that count as in flight
+			r.end = d.Slot + 1
 		}
 	}
 }
