@@ -13,8 +13,9 @@
 // led to it. So the simulator knows whose response a client got, and what a replica, a backup or a
 // salvage holds. README.md lists the properties that it checks.
 //
-// An [Interruption] strikes when a member has one combination of stages and queues. A run with
-// Options.Survey lists those that are possible, so that it can be repeated with each.
+// An [Interruption] strikes when a member has one combination of stages and queues, or makes a file
+// operation from one place. A run with Options.Survey lists those that are possible, so that it can
+// be repeated with each.
 //
 // The same [Options] give the same run, byte for byte. [Shrink] makes a failing run smaller.
 // With Options.Journal, the nodes record their steps, and package merge turns these into a trace

@@ -1,6 +1,8 @@
 package fullsim
 
 import (
+	"maps"
+	"path"
 	"slices"
 	"testing"
 
@@ -38,7 +40,7 @@ func TestEachInterruptionHasItsEffect(t *testing.T) {
 	runs := interruptedRuns(t, smallRun)
 	faults := map[plan.InterruptionKind]Kind{plan.ByClose: Stop, plan.ByDiskError: IOError, plan.ByRemoval: Leave,
 		plan.ByTransfer: Transfer, plan.ByFailover: Cut}
-	for _, kind := range plan.InterruptionKinds {
+	for _, kind := range plan.TurnInterruptions {
 		t.Run(string(kind), func(t *testing.T) {
 			i := slices.IndexFunc(runs, func(o Options) bool {
 				return o.Interruption.Kind == kind && slices.Contains(o.Interruption.When.Names(), string(Flushing))
@@ -54,6 +56,24 @@ func TestEachInterruptionHasItsEffect(t *testing.T) {
 			require.Greater(t, result.Leaders, 1, "the leader has not changed")
 		})
 	}
+}
+
+// TestFileErrorsStrikeTheirCallPaths fails each file operation of a small run in turn.
+func TestFileErrorsStrikeTheirCallPaths(t *testing.T) {
+	operations := map[string]bool{}
+	for _, o := range interruptedRuns(t, smallRun) {
+		if o.Interruption.Kind != plan.ByFileError {
+			continue
+		}
+		o, err := Parse(o.String())
+		require.NoError(t, err)
+
+		result := requirePasses(t, o)
+		require.True(t, result.Interrupted, o.Interruption)
+		require.Equal(t, map[Kind]int{IOError: 1}, result.Did)
+		operations[path.Ext(string(o.Interruption.When))] = true
+	}
+	require.Subset(t, slices.Collect(maps.Keys(operations)), []string{".Lock", ".Create", ".Write", ".Sync", ".Close"})
 }
 
 func TestShrinkDropsAnIrrelevantInterruption(t *testing.T) {

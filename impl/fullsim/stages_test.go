@@ -9,8 +9,9 @@ import (
 	"multipaxos/internal/fullsim/plan"
 )
 
-// TestLongStagesMeetFaults checks that the default workload ends a process in every stage, and
-// disturbs another node in each. It runs only the seeds that aim at a missing combination.
+// TestLongStagesMeetFaults checks that the default workload or its interruptions end a process in
+// every stage, and disturb another node in each. It runs only the seeds that aim at a missing
+// combination, and then interrupts others for the rest.
 func TestLongStagesMeetFaults(t *testing.T) {
 	type pair struct {
 		stage    Stage
@@ -34,6 +35,17 @@ func TestLongStagesMeetFaults(t *testing.T) {
 		for overlap := range requirePasses(t, o).Overlaps {
 			if !overlap.SameNode || slices.Contains(endsProcess, overlap.Kind) {
 				delete(missing, pair{overlap.Stage, overlap.SameNode})
+			}
+		}
+	}
+
+	for seed := uint64(0); len(missing) > 0 && seed < 200; seed++ {
+		for _, o := range interruptedRuns(t, Random(seed)) {
+			for _, name := range o.Interruption.When.Names() {
+				if wanted := (pair{Stage(name), true}); missing[wanted] && o.Interruption.Kind == plan.ByClose {
+					require.True(t, requirePasses(t, o).Interrupted)
+					delete(missing, wanted)
+				}
 			}
 		}
 	}

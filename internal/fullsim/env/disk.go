@@ -163,13 +163,44 @@ func (d *Disk) failPower() {
 // injectError returns errIO if the running operation is to fail.
 func (d *Disk) injectError() error {
 	d.w.alive()
+	if err := d.interrupt(); err != nil {
+		return err
+	}
 	if d.Node == nil || !d.IOFault.fires() {
 		return nil
 	}
 	if d.w.Now >= d.IOFault.RepeatsUntil {
 		d.IOFault = nil
 	}
+	return d.failIO()
+}
+
+// interrupt returns errIO if an interruption aims at the running operation. Random faults leave the
+// operations that call only this one alone.
+func (d *Disk) interrupt() error {
+	if len(d.w.On.FileOperation) == 0 || !d.isUsedByServer() {
+		return nil
+	}
+	op := &FileOperation{Server: d.Node.Server}
+	d.w.On.FileOperation.emit(op)
+	if !op.Fail {
+		return nil
+	}
+	return d.failIO()
+}
+
+// isUsedByServer reports whether the running process belongs to the node's server, and not to an
+// operator or a client.
+func (d *Disk) isUsedByServer() bool {
+	p := d.w.Running
+	return d.Node != nil && p != nil && !p.Dead && p.Owner != nil && p.Owner == d.Node.Server
+}
+
+func (d *Disk) failIO() error {
 	d.w.Stats.Did[plan.IOError]++
+	if d.isUsedByServer() {
+		d.w.On.FileFailed.emit(d.Node.Server)
+	}
 	return d.fail(errIO)
 }
 
@@ -213,9 +244,15 @@ func (d *Disk) Fill() {
 	}
 }
 
-func (d *Disk) String() string           { return "simulated disk" }
-func (d *Disk) Make() error              { return nil }
-func (d *Disk) Lock() (io.Closer, error) { return d.newHandle(), nil }
+func (d *Disk) String() string { return "simulated disk" }
+func (d *Disk) Make() error    { return d.interrupt() }
+
+func (d *Disk) Lock() (io.Closer, error) {
+	if err := d.interrupt(); err != nil {
+		return nil, err
+	}
+	return d.newHandle(), nil
+}
 
 // A handle counts an open file of a server.
 type handle struct {
@@ -337,10 +374,20 @@ func (d *Disk) Create(name string) (disk.File, error) {
 	}
 	f := &file{disk: d, name: name}
 	d.files = append(d.files, f)
-	return struct {
-		*file
-		*handle
-	}{f, d.newHandle()}, nil
+	return writableFile{f, d.newHandle()}, nil
+}
+
+// A writableFile may fail to close, as one on a network file system does.
+type writableFile struct {
+	*file
+	handle *handle
+}
+
+func (f writableFile) Close() error {
+	if err := f.handle.Close(); err != nil {
+		return err
+	}
+	return f.disk.interrupt()
 }
 
 func (d *Disk) Rename(from, to string) error {

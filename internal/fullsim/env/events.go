@@ -34,6 +34,9 @@ type Events struct {
 	Synced   Event[*Disk] // an fsync of the write-ahead log has ended
 	Reported Event[*Disk] // Disk.Reported has risen
 
+	FileOperation Event[*FileOperation] // before it has any effect
+	FileFailed    Event[*Server]        // the running operation is to return an injected error
+
 	CallBegan   Event[*Call]
 	Submitted   Event[string] // the input of a call
 	CallBlocked Event[*Call]

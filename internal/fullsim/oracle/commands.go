@@ -69,6 +69,13 @@ func (o *Commands) checkResponse(c *env.Call, cmd *Command, output string) {
 		}
 		return
 	}
+	if strings.HasPrefix(cmd.Name, env.Blank) && output == "" {
+		return
+	}
+	if strings.HasPrefix(cmd.Name, env.Echoed) {
+		output = strings.TrimPrefix(output, cmd.Input())
+	}
+
 	count, ok := parseOutput(o.divergence, c, cmd.Name, output)
 	if !ok {
 		return

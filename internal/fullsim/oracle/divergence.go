@@ -141,14 +141,15 @@ func (d *Divergence) checkNotOutvoted(n *env.Node) {
 // a snapshot does not end it before a comparison has confirmed that.
 func (d *Divergence) checkStored(s *env.Server) {
 	quarantined := s.Status.Quarantined
-	if quarantined == s.PreviousStatus.Quarantined || s.Node.Disk.Damaged {
+	hasChanged := quarantined != s.PreviousStatus.Quarantined
+	if !hasChanged && s.Node.Disk != d.DivergedDisk || s.Node.Disk.Damaged {
 		return
 	}
 	if quarantined != storesQuarantine(s.Node.Disk) {
 		d.violate(propertyDivergence, "%v has Quarantined=%t, but has not stored that", s.Node, quarantined)
 	}
 	installedSnapshot := s.RestoredAt >= s.TurnAt || s.Left().Has(plan.Restoring)
-	if !quarantined && installedSnapshot {
+	if hasChanged && !quarantined && installedSnapshot {
 		d.violate(propertyDivergence, "%v ends its quarantine with a snapshot that was not compared", s.Node)
 	}
 }

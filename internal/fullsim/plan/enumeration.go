@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -41,7 +42,8 @@ func (e *Enumeration) Add(o Options, r Result) {
 
 // Runs returns a run for each interruption. There are thousands, and most differ only in their
 // routine work, so the order matters to a caller that makes only some. The first runs combine each
-// kind with each name in a situation, and the next ones with each pair of names.
+// kind with each name in a situation, and pass an error through each call of a call path. The next
+// ones combine each kind with each pair of names.
 func (e *Enumeration) Runs() (runs []Options) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -91,6 +93,15 @@ type combination struct {
 }
 
 func combinationsOf(i Interruption) (all []combination) {
+	if i.Kind == ByFileError { // each call is a place where the error may get lost
+		functions := strings.Split(string(i.When), callSeparator)
+		for at, callee := range functions[1:] {
+			call := functions[at] + callSeparator + callee
+			all = append(all, combination{i.Kind, call, call})
+		}
+		return all
+	}
+
 	names := i.When.Names()
 	for at, first := range names {
 		for _, second := range names[at:] {

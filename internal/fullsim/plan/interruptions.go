@@ -10,6 +10,9 @@ import (
 // A Situation is what a member is doing after an iteration of its event loop: the names of its
 // stages and of its queues that are not empty, such as "flushing, leading, pending commands".
 // It also says whether the member is "joining" or "removed", and whether it has a "store".
+//
+// For ByFileError it is a call path instead: the functions that lead to a file operation, such as
+// "disk.Log.Sync > env.file.Write".
 type Situation string
 
 // Idle is the situation of a member that has no stage, and only empty queues.
@@ -19,6 +22,13 @@ const Idle Situation = "idle"
 func SituationOf(names []string) Situation {
 	slices.Sort(names)
 	return cmp.Or(Situation(strings.Join(slices.Compact(names), ", ")), Idle)
+}
+
+const callSeparator = " > "
+
+// CallPathOf returns the situation of a member that is in the functions, from the outermost on.
+func CallPathOf(functions []string) Situation {
+	return Situation(strings.Join(functions, callSeparator))
 }
 
 // Names returns the names that the situation consists of.
@@ -51,13 +61,19 @@ type InterruptionKind string
 const (
 	ByClose     InterruptionKind = "close"      // the member is closed, without a leadership transfer
 	ByDiskError InterruptionKind = "disk-error" // its next file operation fails
+	ByFileError InterruptionKind = "file-error" // the first file operation with a call path fails
 	ByRemoval   InterruptionKind = "removal"    // the operator removes it, and later has it join again
 	ByTransfer  InterruptionKind = "transfer"   // the leadership is transferred from it, or to it
 	ByFailover  InterruptionKind = "failover"   // the leader is cut off for long enough to be replaced
 )
 
+// TurnInterruptions lists the kinds of interruption that strike at the end of a turn.
+var TurnInterruptions = []InterruptionKind{ByClose, ByDiskError, ByRemoval, ByTransfer, ByFailover}
+
 // InterruptionKinds lists all kinds of interruption.
-var InterruptionKinds = []InterruptionKind{ByClose, ByDiskError, ByRemoval, ByTransfer, ByFailover}
+var InterruptionKinds = append(slices.Clone(TurnInterruptions), ByFileError)
+
+func (k InterruptionKind) isIOError() bool { return k == ByDiskError || k == ByFileError }
 
 func (i Interruption) validate() error {
 	switch {

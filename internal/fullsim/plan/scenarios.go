@@ -13,6 +13,11 @@ func (d dice) swarm(o *Options) {
 	if d.oneIn(3) { // with three nodes, few cuts leave a majority
 		o.Nodes = 5
 	}
+	if d.oneIn(6) { // a restart forgets what a process has accumulated, so these live through many operations
+		d.lighten(o)
+		d.addFaults(o, []Kind{Transfer, Transfer, Transfer, Cut, Deaf, Pause, Backup, ReuseKey}, 60)
+		return
+	}
 	d.addFaults(o, d.kinds(o), oneOf(d, 3, 10, 10, 20))
 }
 
@@ -20,7 +25,7 @@ func (d dice) swarm(o *Options) {
 // upgrade of the session protocol replaces those sessions.
 func (d dice) busyInvokers(o *Options) {
 	o.BusyInvokers = true
-	o.OldFormat = !d.oneIn(4)
+	o.OldFormat = d.oneIn(2)
 	o.Clients = 1
 	o.Commands = 1000
 	o.Largest = min(o.Largest, 100)
@@ -92,21 +97,6 @@ func (d dice) quarantine(o *Options) {
 	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
 }
 
-// lostQuarantine has a member that fails to store its quarantine, and meets the verdict again after
-// a restart.
-func (d dice) lostQuarantine(o *Options) {
-	o.CheckpointBytes = 0 // so that the restart repairs its state
-	o.OldFormat = false
-	o.limitStateTime()
-	// Its first requests are still in flight when the verdict comes.
-	o.Delay = 5 * ms
-	o.SyncTime = 10 * ms
-	o.MixedTimeouts = false
-
-	d.diverge(o)
-	d.loseQuarantine(o)
-}
-
 // diverge makes a divergence the first fault.
 func (d dice) diverge(o *Options) {
 	d.lighten(o)
@@ -141,20 +131,6 @@ func (d dice) failingSnapshots(o *Options) {
 		o.schedule(d.fault(o, kind, 2*time.Second+i*700*ms))
 	}
 	o.schedule(d.fault(o, Kill, 5*time.Second))
-}
-
-// staged has faults that wait for the stages of other operations.
-func (d dice) staged(o *Options) {
-	d.lighten(o)
-	o.Sustain = 100 * ms
-	o.CheckpointBytes = 1
-	o.Window = 1
-	o.CompareEvery = time.Second
-	o.StateTime = 20 * ms
-	o.Versions = 2
-
-	d.addFaults(o, []Kind{Leave, Transfer, Upgrade, Lose, Cut, Kill}, 6)
-	d.addStagedFaults(o, commonStages, 300*ms, 8)
 }
 
 // interruptedOperations has a node fail in the middle of each operation of the leader, for longer
@@ -430,9 +406,6 @@ func (d dice) untidyOperator(o *Options) {
 	d.addFaults(o, d.kinds(o, Diverge), oneOf(d, 0, 3))
 }
 
-// fullSessionTable has too many sessions, or too many bytes of responses in them.
-func (d dice) fullSessionTable(o *Options) { oneOf(d, d.crowds, d.crowds, d.hoarding)(o) }
-
 // hoarding evicts responses, and restarts a node meanwhile.
 func (d dice) hoarding(o *Options) {
 	o.Nodes = min(o.Nodes, 3)
@@ -676,7 +649,7 @@ func (d dice) saturation(o *Options) {
 	o.CompareEvery = 0 // a comparison makes a gap in the load
 	o.LowLimits = d.oneIn(2)
 	if !o.LowLimits && !o.MixedTimeouts {
-		o.OldFormat = !d.oneIn(3) // then followers propose for their reads
+		o.OldFormat = d.oneIn(3) // then followers propose for their reads
 	}
 	o.limitStateTime()
 

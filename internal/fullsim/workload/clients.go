@@ -106,6 +106,20 @@ func (l *Load) nextSize() int {
 	return 1 + l.Random.IntN(l.Largest)
 }
 
+// nextPrefix returns the prefix of the next command's name, which determines its output.
+func (l *Load) nextPrefix(size int) string {
+	const largestEchoed = 5000 // the bounds on memory and time allow for no larger responses
+	switch {
+	case !l.VariedOutputs || !l.OneIn(4):
+		return "c"
+	case l.OneIn(10):
+		return env.Empty
+	case size <= largestEchoed && l.OneIn(2):
+		return env.Echoed
+	}
+	return env.Blank
+}
+
 // submit submits a new command, and reports whether it got a response.
 func (l *Load) submit(c *env.Client, size int) bool {
 	for !c.Invokes && c.Session == 0 {
@@ -113,8 +127,9 @@ func (l *Load) submit(c *env.Client, size int) bool {
 			l.backOff(c, err)
 		}
 	}
+	c.Seq = max(c.Seq, l.FirstSeq)
 
-	cmd := l.newCommand(c, "c", size)
+	cmd := l.newCommand(c, l.nextPrefix(size), size)
 	for {
 		timeout := l.timeoutOrNone()
 		err := l.attempt(c, cmd, timeout)

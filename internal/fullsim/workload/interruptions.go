@@ -21,7 +21,7 @@ func (w *Workload) survey() {
 		situation := s.Situation()
 		kinds, seen := missing[situation]
 		if !seen {
-			kinds = plan.InterruptionKinds
+			kinds = plan.TurnInterruptions
 		}
 
 		var impossible []plan.InterruptionKind
@@ -34,6 +34,35 @@ func (w *Workload) survey() {
 		}
 		missing[situation] = impossible
 	})
+
+	seen := map[plan.Situation]bool{}
+	w.onFileOperation(func(_ *env.FileOperation, path plan.Situation) {
+		if !seen[path] {
+			seen[path] = true
+			w.Stats.Interruptions = append(w.Stats.Interruptions, plan.Interruption{Kind: plan.ByFileError, When: path})
+		}
+	})
+}
+
+// onFileOperation subscribes to the file operations that may be interrupted. Those of a start are
+// among them, but not if the operator expects it to fail in another way.
+func (w *Workload) onFileOperation(f func(*env.FileOperation, plan.Situation)) {
+	paths := env.CallPaths{}
+	w.On.FileOperation.Do(func(op *env.FileOperation) {
+		if !w.Stats.Interrupted && w.mayStrike(op.Node) && op.Node.Mistake == nil {
+			f(op, paths.Current())
+		}
+	})
+}
+
+// awaitCallPath fails the operation at which a survey would record the interruption.
+func (w *Workload) awaitCallPath(i plan.Interruption) {
+	w.onFileOperation(func(op *env.FileOperation, path plan.Situation) {
+		if path == i.When {
+			op.Fail = true
+			w.interrupt(i, op.Node)
+		}
+	})
 }
 
 // awaitSituation strikes at the turn at which a survey would record the interruption.
@@ -43,22 +72,19 @@ func (w *Workload) awaitSituation(i plan.Interruption) {
 		if w.Stats.Interrupted || s.Stages != stages { // most turns end here, which is cheap
 			return
 		}
-		if !w.isInterruptible(s) || !w.isPossible(i.Kind, s.Node) || s.Situation() != i.When {
-			return
+		if w.isInterruptible(s) && w.isPossible(i.Kind, s.Node) && s.Situation() == i.When {
+			w.interrupt(i, s.Node)
 		}
-
-		w.Stats.Interrupted = true
-		w.Logf("interrupting %v: %v", s.Node, i)
-		w.windDown()
-		w.interrupt(i.Kind, s.Node)
 	})
 }
 
-// isInterruptible reports whether a fault may begin at a server.
-func (w *Workload) isInterruptible(s *env.Server) bool {
-	isReplacedHost := w.Node(s.Node.ID) != s.Node
-	return !w.drained && w.Now >= w.frozenUntil && !isReplacedHost && s.Node.Up()
+// mayStrike reports whether a fault may begin at a node.
+func (w *Workload) mayStrike(n *env.Node) bool {
+	isReplacedHost := w.Node(n.ID) != n
+	return !w.drained && w.Now >= w.frozenUntil && !isReplacedHost
 }
+
+func (w *Workload) isInterruptible(s *env.Server) bool { return w.mayStrike(s.Node) && s.Node.Up() }
 
 // isPossible reports whether an interruption of a node would begin at once.
 func (w *Workload) isPossible(kind plan.InterruptionKind, n *env.Node) bool {
@@ -90,16 +116,23 @@ func (w *Workload) windDown() {
 }
 
 // interrupt begins the fault that stands for an interruption.
-func (w *Workload) interrupt(kind plan.InterruptionKind, n *env.Node) {
+func (w *Workload) interrupt(i plan.Interruption, n *env.Node) {
+	w.Stats.Interrupted = true
+	w.Logf("interrupting %v: %v", n, i)
+	w.windDown()
+
 	f := plan.Fault{At: w.Now, Follow: true, For: w.UpTo(3 * w.Timeout())}
 	inject := w.inject
-	switch leader := w.Node(w.Ballot.Leader); kind {
+	switch leader := w.Node(w.Ballot.Leader); i.Kind {
 	case plan.ByClose:
 		f.Kind = plan.Stop
 		inject = func(n *env.Node, f plan.Fault) { w.operator.closeMember(n, f.For) }
 	case plan.ByDiskError:
 		f.Kind, f.For = plan.IOError, 0
 		inject = func(n *env.Node, _ plan.Fault) { n.Disk.IOFault = &env.Trigger{} }
+	case plan.ByFileError:
+		f.Kind, f.For = plan.IOError, 0
+		inject = func(*env.Node, plan.Fault) {} // the operation has failed already
 	case plan.ByRemoval:
 		f.Kind = plan.Leave
 	case plan.ByTransfer:

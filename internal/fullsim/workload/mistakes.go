@@ -117,7 +117,7 @@ func (l *Load) reuseKey(n *env.Node) {
 		return l.attempt(c, cmd, l.Patience-1) == nil
 	}
 
-	first := l.newCommand(c, "c", 10)
+	first := l.newCommand(c, "c", pick(l.World, 0, 10, 100, 5000))
 	for range 2 {
 		if !succeeds(first) {
 			return
@@ -129,10 +129,26 @@ func (l *Load) reuseKey(n *env.Node) {
 		other.Seq = first.Seq
 		other.Low = first.Low
 		succeeds(other)
+
+		nearlyEqual := batch.Command{Session: first.Session, Seq: first.Seq, Low: first.Low,
+			Input: l.changeOneByte(first.Input())}
+		l.mustFail(l.randomNode(), "a key that is reused for a nearly equal command", "Execute", nil,
+			executing(nearlyEqual))
 	}
 	if succeeds(l.newCommand(c, "c", 10)) {
 		succeeds(first)
 	}
+}
+
+// changeOneByte changes the first, a middle or the last byte of an input, or appends a zero.
+func (l *Load) changeOneByte(input string) string {
+	changed := []byte(input)
+	at := pick(l.World, 0, len(input)/2, len(input)-1, len(input))
+	if at == len(input) {
+		return input + "\x00"
+	}
+	changed[at] ^= 1
+	return string(changed)
 }
 
 var largeQuery = "large " + env.Padding

@@ -208,8 +208,11 @@ func (o *operator) repair(s *env.Server) {
 }
 
 // adminNode returns the node for an administrative call. It is often that of the last one, so that
-// whatever a call leaves behind meets the next, or one that lags.
+// whatever a call leaves behind meets the next, or one that lags or needs a relay.
 func (o *operator) adminNode() *env.Node {
+	if indirect := o.Select(o.needsRelay); len(indirect) > 0 && o.OneIn(2) {
+		return pick(o.World, indirect...)
+	}
 	lagging := o.Select(func(n *env.Node) bool { return n.Joined() && n.Replica().Slot+1 < o.Slot })
 	if len(lagging) > 0 && o.OneIn(2) {
 		return pick(o.World, lagging...)
@@ -219,6 +222,15 @@ func (o *operator) adminNode() *env.Node {
 		o.lastVia = o.randomNode()
 	}
 	return o.lastVia
+}
+
+// needsRelay reports whether a node reaches the leader only through another.
+func (o *operator) needsRelay(n *env.Node) bool {
+	leader := o.Node(o.Ballot.Leader)
+	if leader == nil || n == leader || n.IsLinkedTo(leader) {
+		return false
+	}
+	return o.AnyNode(func(via *env.Node) bool { return n.IsLinkedTo(via) && via.IsLinkedTo(leader) })
 }
 
 // transferLeadership asks a random node to make n the leader, or n to pass the leadership on.

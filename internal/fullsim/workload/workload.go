@@ -9,6 +9,7 @@ import (
 	"multipaxos/impl/sim"
 	"multipaxos/internal/fullsim/env"
 	"multipaxos/internal/fullsim/oracle"
+	"multipaxos/internal/fullsim/plan"
 )
 
 // An actor is the part that clients, operator and faults have in common.
@@ -65,7 +66,9 @@ func Start(world *env.World, check *oracle.Set) *Workload {
 	if w.Survey {
 		w.survey()
 	}
-	if w.Interruption.Kind != "" {
+	if w.Interruption.Kind == plan.ByFileError {
+		w.awaitCallPath(w.Interruption)
+	} else if w.Interruption.Kind != "" {
 		w.awaitSituation(w.Interruption)
 	}
 
@@ -97,7 +100,11 @@ func (w *Workload) Finish() {
 			w.Wait(env.TickEvery)
 		}
 	}
-	for lastCall := w.Now; !w.check.Quiescence.AtRest(lastCall); {
+	lastCall := w.Now
+	for w.Drill && !w.check.Idle.Observe(lastCall, w.Wait) {
+		w.check.Progress.Milestone()
+	}
+	for !w.check.Quiescence.AtRest(lastCall) {
 		w.Wait(env.TickEvery / 3)
 	}
 	w.Stats.Slots = w.Nodes[0].Replica().Slot
