@@ -143,6 +143,7 @@ func simulatedCalls(t *testing.T, seed uint64) *recorded {
 	o := fullsim.Random(seed) // every tenth is small and traceable
 	o.Journal = filepath.Join(t.TempDir(), "journals")
 	o.Commands, o.Sustain = min(o.Commands, 60), 0
+	o.VariedOutputs = false // serviceEvents needs the position and the name in each output
 	o.Faults = slices.DeleteFunc(o.Faults, func(f fullsim.Fault) bool {
 		return f.Kind == fullsim.Flood || f.Kind == fullsim.Restore // see TestLongOperationsRefineService
 	})
