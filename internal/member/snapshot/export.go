@@ -122,14 +122,17 @@ func (s *Sender) startExport(to paxos.NodeID, w paxos.Welcome, view View) {
 // writeExport returns the snapshot of a view, or a reference to its file. It runs in the
 // background.
 func (s *Sender) writeExport(ctx context.Context, view View, written *atomic.Uint64) (string, error) {
-	estimate, _ := s.store.Size() // without one, the exportWriter still checks the space
+	estimate, err := s.store.Size()
+	if err != nil { // without an estimate, the exportWriter still checks the space
+		s.env.Log.Warn("cannot measure the store", "reason", err)
+	}
 	reserve := reserveFor(uint64(estimate))
 	if err := checkSpace(s.wal, uint64(estimate)+reserve); err != nil {
 		return "", err
 	}
 
 	file := s.wal.NewState()
-	err := base.Interruptible(ctx, view.WriteSnapshot)(&exportWriter{file, s.wal, reserve, written})
+	err = base.Interruptible(ctx, view.WriteSnapshot)(&exportWriter{file, s.wal, reserve, written})
 	return file.Keep(err), err
 }
 
