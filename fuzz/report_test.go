@@ -42,7 +42,7 @@ func listTree(t *testing.T, root string) (list []string) {
 
 // Failures are saved below histories/out. Nothing is written elsewhere: not beside the tests, among
 // temporary files, or at home. A run that passes writes nothing.
-func TestReportWritesOnlyBelowHistoriesOut(t *testing.T) {
+func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	root := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))
 	for _, dir := range []string{"fuzz", "tmp", "home"} {

@@ -139,9 +139,9 @@ func TestSilentLeaderIsReplacedAmidLargeCommands(t *testing.T) {
 	}))
 }
 
-// TestLargeCommandIsResentAfterRestart restarts the only follower while large commands travel to
-// it. The leader must not hold back their retransmission as duplicates for long.
-func TestLargeCommandIsResentAfterRestart(t *testing.T) {
+// TestLongLargeCommandIsResentAfterRestart restarts the only follower while large commands travel
+// to it. The leader must not hold back their retransmission as duplicates for long.
+func TestLongLargeCommandIsResentAfterRestart(t *testing.T) {
 	w := startUnderLoad(Options{Nodes: 2, Clients: 2, Largest: plan.MaxPayload, Seldom: 1, Rate: 12.5e6,
 		Silence: 2 * time.Second})
 	defer w.End()
@@ -153,9 +153,9 @@ func TestLargeCommandIsResentAfterRestart(t *testing.T) {
 	}
 }
 
-// TestLostLargeCommandIsResent loses frames silently, as a connection does that breaks and is
+// TestLongLostLargeCommandIsResent loses frames silently, as a connection does that breaks and is
 // replaced at once. Both nodes have large messages in flight, so neither times out.
-func TestLostLargeCommandIsResent(t *testing.T) {
+func TestLongLostLargeCommandIsResent(t *testing.T) {
 	w := startUnderLoad(Options{Nodes: 2, Clients: 6, Largest: plan.MaxPayload / 2, Seldom: 1, Silence: 3 * time.Second})
 	defer w.End()
 	follower := w.NodeAfter(w.leader())

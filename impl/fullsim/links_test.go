@@ -49,7 +49,7 @@ func TestBusyClientsOnSlowLinks(t *testing.T) {
 }
 
 // A node that waits for minutes to join does not spin, although its timers add up to many turns.
-func TestNodeJoinsAfterLongCut(t *testing.T) {
+func TestLongNodeJoinsAfterLongCut(t *testing.T) {
 	result := requirePasses(t, Options{Seed: 20069, Nodes: 3, Clients: 1, Commands: 1, MixedTimeouts: true,
 		Faults: []Fault{{Kind: Cut, Node: 2, For: 6 * time.Minute}}})
 	require.Greater(t, result.Time, 6*time.Minute)

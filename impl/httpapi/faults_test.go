@@ -43,7 +43,7 @@ var (
 func TestRandomFaults(t *testing.T) {
 	count := *seeds
 	if testing.Short() {
-		count = min(count, 2)
+		count = min(count, 1)
 	}
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -14,9 +14,10 @@ import (
 	"multipaxos/checker/linear"
 )
 
-// TestGeneratedEtcdWithInitialState compares verdicts with the oracle's on reports that begin with
-// one key. Every fourth report omits the revisions of the store, or the results of transactions.
-func TestGeneratedEtcdWithInitialState(t *testing.T) {
+// TestLongGeneratedEtcdWithInitialState compares verdicts with the oracle's on reports that begin
+// with one key. Every fourth report omits the revisions of the store, or the results of
+// transactions.
+func TestLongGeneratedEtcdWithInitialState(t *testing.T) {
 	random, dir := rand.New(rand.NewPCG(*seed, 6)), t.TempDir()
 	verdicts := map[linear.Verdict]int{}
 	for i := range shortened(*generated) {

@@ -204,9 +204,9 @@ func checkPathWith(t *testing.T, path string, o Options) *linear.Report {
 	return report
 }
 
-// TestGeneratedEtcdAgainstBruteForce compares verdicts with the oracle's, on reports of a correct
-// etcd, of a faulty one, and of a correct one with one changed value.
-func TestGeneratedEtcdAgainstBruteForce(t *testing.T) {
+// TestLongGeneratedEtcdAgainstBruteForce compares verdicts with the oracle's, on reports of a
+// correct etcd, of a faulty one, and of a correct one with one changed value.
+func TestLongGeneratedEtcdAgainstBruteForce(t *testing.T) {
 	random, dir := rand.New(rand.NewPCG(*seed, 4)), t.TempDir()
 	verdicts := map[linear.Verdict]int{}
 	for i := range 2 * *generated {

@@ -465,7 +465,7 @@ func TestReportNamesFailedWrite(t *testing.T) {
 	require.Contains(t, checkText(t, s.String(), Options{}).String(), "failed at line 4; it began after")
 }
 
-func TestReportShowsShortestCycle(t *testing.T) {
+func TestLongReportShowsShortestCycle(t *testing.T) {
 	var s script
 	items := ""
 	for i := range 40 { // The last two transactions depend on all of these.
