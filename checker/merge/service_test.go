@@ -27,6 +27,7 @@ type serviceTrace struct {
 	numbers  []uint64          // all request IDs and sequence numbers, sorted; TLC has 32-bit integers
 	sessions map[uint64]int    // in order of opening
 	opener   map[uint64]string // the input that stands for the call that opened a session
+	inputs   map[string]string // the first one with each name
 }
 
 func (s *serviceTrace) add(action, format string, args ...any) {
@@ -47,6 +48,11 @@ func (s *serviceTrace) command(session, seq uint64, input string) string {
 		return fmt.Sprintf("[session |-> NoSession, seq |-> 0, input |-> %q]", input)
 	}
 	name, _, _ := strings.Cut(input, " ")
+	if first, ok := s.inputs[name]; !ok {
+		s.inputs[name] = input
+	} else if input != first { // a key is reused for a nearly equal command
+		name += " changed"
+	}
 	return fmt.Sprintf("[session |-> %s, seq |-> %d, input |-> %q]", s.session(session), s.number(seq), name)
 }
 
@@ -55,7 +61,8 @@ func (s *serviceTrace) command(session, seq uint64, input string) string {
 func serviceEvents(t *testing.T, r *recorded) (events []string, responses int) {
 	log, err := r.replayLog(r.newMachine().(*batch.Machine), func(paxos.Slot) {})
 	require.NoError(t, err)
-	s := &serviceTrace{numbers: []uint64{0}, sessions: map[uint64]int{}, opener: map[uint64]string{}}
+	s := &serviceTrace{numbers: []uint64{0}, sessions: map[uint64]int{}, opener: map[uint64]string{},
+		inputs: map[string]string{}}
 	for _, e := range log {
 		s.numbers = append(s.numbers, e.Seq, e.Low)
 		if id, _ := strconv.ParseUint(e.Output, 10, 64); e.Session == 0 {
