@@ -106,7 +106,7 @@ func (s *toggledSimulator) execute(ctx context.Context, o plan.Options, id strin
 	case err != nil:
 	case process.Passed:
 		result, err = readOutcome(report)
-	case process.TimedOut || process.CPU > cpu*9/10:
+	case process.TimedOut || process.CPU > cpu/2: // on a busy machine, the limit may strike well before cpu
 		result.Failure = "a hang"
 	case crashLine.Match(process.Output):
 		result.Failure = "a crash"
