@@ -9,8 +9,8 @@ import (
 )
 
 // Idle checks that a cluster without calls becomes idle: it decides no slot, and its members only
-// show each other that they are alive. Work that repeats for ever delays no call, so no deadline can
-// see it.
+// show each other that they are alive. Work that repeats for ever delays no call, so no deadline
+// can see it.
 type Idle struct {
 	checker
 	messages map[link]int // sent in the current period; nil outside one
@@ -37,8 +37,8 @@ func newIdle(c checker) *Idle {
 	return o
 }
 
-// Observe reports whether the cluster is idle for a period, which it passes to wait. A comparison or
-// a change of leader may still be due, but not for long after the last call.
+// Observe reports whether the cluster is idle for a period, which it passes to wait. A comparison
+// or a change of leader may still be due, but not for long after the last call.
 func (o *Idle) Observe(lastCall time.Duration, wait func(time.Duration)) bool {
 	// Members that rest after a slow checksum miss each other's comparisons, and so ask for more.
 	if 10*(o.StateTime+o.CommitTime) > o.CompareInterval() {

@@ -9,8 +9,8 @@ import (
 	"multipaxos/internal/fullsim/env"
 )
 
-// snapshotFiles checks that a checkpoint refers to the file with its own state. A restart would find
-// that out too, but the next checkpoint usually comes first.
+// snapshotFiles checks that a checkpoint refers to the file with its own state. A restart would
+// find that out too, but the next checkpoint usually comes first.
 type snapshotFiles struct {
 	checker
 	inspections int
