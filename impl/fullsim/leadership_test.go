@@ -140,7 +140,7 @@ func TestSilentLeaderIsReplacedAmidLargeCommands(t *testing.T) {
 }
 
 // TestLongLargeCommandIsResentAfterRestart restarts the only follower while large commands travel
-// to it. The leader must not hold back their retransmission as duplicates for long.
+// to it. The leader must soon resend them, and not suppress the copies as duplicates.
 func TestLongLargeCommandIsResentAfterRestart(t *testing.T) {
 	w := startUnderLoad(Options{Nodes: 2, Clients: 2, Largest: plan.MaxPayload, Seldom: 1, Rate: 12.5e6,
 		Silence: 2 * time.Second})
