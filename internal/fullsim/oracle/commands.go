@@ -9,6 +9,7 @@ import (
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
 )
 
 // Commands checks the results of Invoke and Execute. A response names the command's place in the
@@ -69,11 +70,16 @@ func (o *Commands) checkResponse(c *env.Call, cmd *Command, output string) {
 		}
 		return
 	}
-	if strings.HasPrefix(cmd.Name, env.Blank) && output == "" {
+	mayHaveRun := cmd.applied != nil || o.Stats.Did[plan.Diverge] > 0 // a diverged state records nothing
+	if strings.HasPrefix(cmd.Name, env.Blank) && output == "" && mayHaveRun {
 		return
 	}
 	if strings.HasPrefix(cmd.Name, env.Echoed) {
-		output = strings.TrimPrefix(output, cmd.Input())
+		var isEchoed bool
+		output, isEchoed = strings.CutPrefix(output, cmd.Input())
+		if !isEchoed && !strings.HasSuffix(output, env.DivergedSuffix) {
+			o.violate(propertyLinearizable, "%v responds %.40q, without the input of %s", c.Node, output, cmd.Name)
+		}
 	}
 
 	count, ok := parseOutput(o.divergence, c, cmd.Name, output)
