@@ -55,7 +55,7 @@ func splitBlocks(scenario string) (blocks []block) {
 	for i := 0; i < len(lines); i++ {
 		switch line := strings.TrimSpace(lines[i]); {
 		case line == "----":
-			end := skipOutput(lines, i)
+			end, _ := SkipOutput(lines, i) // Play has read all blocks up to the violation
 			b.output = lines[i+1 : end+1]
 			blocks = append(blocks, b)
 			b, i = block{}, end+1
