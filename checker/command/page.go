@@ -143,8 +143,8 @@ func drawSavedRun(ctx context.Context, path, out string) error {
 	if err != nil {
 		return err
 	}
-	if err := outdatedError(f, path); err != nil {
-		return err // the page would show another run
+	if isOutdated(f, f.Bug == "") {
+		return outdatedError(f, path) // the page would show another run
 	}
 	if f.Bug == "" {
 		r, err := f.Replay()

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"os/exec"
@@ -110,12 +111,40 @@ func TestOutdatedSavedRunHasNoVerdict(t *testing.T) {
 	assert.Contains(t, stderr, "no longer violates the same properties")
 }
 
+// A new version of the protocol leaves most runs as they were. Of a long trace, the file has only
+// the beginning and a digest.
+func TestSavedRunOfEarlierVersionReplaysIfUnchanged(t *testing.T) {
+	for _, operations := range []int{1, 30} {
+		repro := runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: operations}}
+		f, err := filed.New("no faults", "", "", repro)
+		require.NoError(t, err)
+		var whole strings.Builder
+		_, err = repro.Run(&whole)
+		require.NoError(t, err)
+		require.Equal(t, operations > 1, len(f.Trace) < whole.Len())
+
+		older := strings.NewReplacer(fmt.Sprint(`"version":`, f.TraceVersion), fmt.Sprint(`"version":`, f.TraceVersion-1))
+		f.TraceVersion--
+		f.Trace = older.Replace(f.Trace)
+		path := filepath.Join(t.TempDir(), "run.txtar")
+		for lastEvent, want := range map[string]int{"": 0, "{}\n": 2} {
+			f.TraceSHA256 = fmt.Sprintf("%x", sha256.Sum256([]byte(older.Replace(whole.String())+lastEvent)))
+			require.NoError(t, os.WriteFile(path, []byte(f.String()), 0o644))
+			for _, args := range [][]string{{"replay"}, {"page", "-o", path + ".html"}, {"dev", "schedule"}} {
+				code, _, stderr := check(t, append(args, path)...)
+				assert.Equal(t, want, code, "%v: %s", args, stderr)
+			}
+		}
+	}
+}
+
 // A violation by today's protocol is reported, however old the schedule is.
 func TestOutdatedSavedRunThatStillFails(t *testing.T) {
 	f, path := savedRun(t)
 	f.TraceVersion, f.Repro.Schedule.Roles = 1, testkit.Plants["forgetful"]
-	stdout := capture(t, &os.Stdout, func() { assert.ErrorIs(t, checkOutdated(f, path), errViolated) })
+	stdout := capture(t, &os.Stdout, func() { assert.ErrorIs(t, checkOutdated(f, path, false), errViolated) })
 	assert.Contains(t, stdout, "its schedule now FAILS: Refinement: ")
+	assert.ErrorContains(t, checkOutdated(f, path, true), "cannot replay", "a mutant's violation is not today's")
 }
 
 func TestDelegateAdoptsExitCode(t *testing.T) {

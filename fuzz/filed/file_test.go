@@ -195,7 +195,7 @@ func requireExactReplay(t *testing.T, paths []string) {
 		require.NoError(t, err)
 		assert.Empty(t, r.Differences, "%s is stale; run: go run ./checker/cmd/check dev gallery", path)
 		assert.False(t, r.RolesChanged() && filepath.Dir(path) == gallery,
-			"%s has an old trace version; run: go run ./checker/cmd/check dev gallery", path)
+			"%s has other events now; run: go run ./checker/cmd/check dev gallery", path)
 		t.Logf("%s: %s, compared byte for byte", path, r.Again.Failure)
 	}
 }
