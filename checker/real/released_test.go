@@ -50,6 +50,7 @@ type sample struct {
 		Total    int   `json:"accounts_total"`
 		Sum      int64 `json:"accounts_sum"`
 		Queries  map[string]string
+		Backup   map[string]string // like Queries, if the backup is older than the data
 		Judge    []string
 		ID       string // the line of cluster status
 		Retry    struct {
@@ -63,11 +64,11 @@ type sample struct {
 // releases.
 func TestReleasedData(t *testing.T) {
 	banks := []string{"02fc80b/small"}
-	samples := []string{"ec2802d/bank", "ad86d73/bank"}
+	samples := []string{"ec2802d/bank", "efd68b9/bank"}
 	if !testing.Short() {
 		banks = append(banks, "02fc80b/large")
 		samples = append(samples, "ec2802d/kv", "cb8ad01/bank", "cb8ad01/kv", "d858aef/bank", "d858aef/kv",
-			"ad86d73/kv")
+			"ad86d73/bank", "ad86d73/kv", "efd68b9/kv")
 	}
 	for _, name := range banks {
 		t.Run(name, func(t *testing.T) {
@@ -93,9 +94,7 @@ func TestReleasedData(t *testing.T) {
 	}
 	for _, name := range samples {
 		check := func(s *sample) {
-			for query, output := range s.expected.Queries {
-				assert.Equal(s.t, output, s.run("execute", query), query)
-			}
+			s.checkQueries(s.expected.Queries)
 			if strings.HasSuffix(name, "/bank") {
 				assert.Equal(s.t, 30002, len(s.accounts()))
 			}
@@ -106,7 +105,7 @@ func TestReleasedData(t *testing.T) {
 			s.checkRecordings(strings.HasSuffix(name, "/kv"))
 			s.start("serve", "--node", "N1")
 			s.start("serve", "--node", "N3")
-			if name == "d858aef/bank" || name == "ad86d73/bank" { // N2 has moved, and N4 is a learner.
+			if _, err := os.Stat(filepath.Join(s.Dir, "moved.toml")); err == nil { // N2 has moved, and N4 is a learner.
 				s.start("serve", "--node", "N2", "--config", "moved.toml")
 				s.start("serve", "--node", "N4")
 				s.awaitStatus(`(?m)^learners:.*N4`)
@@ -116,6 +115,9 @@ func TestReleasedData(t *testing.T) {
 			check(s)
 			if s.expected.ID != "" {
 				s.awaitStatus(s.expected.ID)
+			}
+			if strings.Contains(s.config(), "priority") {
+				s.awaitStatus("priorities: N2=1 N3=2")
 			}
 			s.checkRetry()
 			check(s) // The retry must not have been executed again.
@@ -132,8 +134,8 @@ func TestReleasedData(t *testing.T) {
 	}
 }
 
-// unpack extracts a sample into a temporary directory and moves its nodes to free ports.
-func unpack(t *testing.T, name string) *sample {
+// extract extracts a sample into a temporary directory.
+func extract(t *testing.T, name string) *sample {
 	file, err := os.Open(filepath.Join("testdata", name+".tar.bz2"))
 	require.NoError(t, err)
 	defer file.Close()
@@ -153,10 +155,13 @@ func unpack(t *testing.T, name string) *sample {
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(path, data, 0o600))
 	}
-	s := &sample{t: t, Cluster: &Cluster{Dir: filepath.Join(root, filepath.Base(name)), Program: binary(t, "cluster")}}
-	data, err := os.ReadFile(filepath.Join(s.Dir, "expected.json"))
-	require.NoError(t, err)
-	require.NoError(t, json.Unmarshal(data, &s.expected))
+	return &sample{t: t, Cluster: &Cluster{Dir: filepath.Join(root, filepath.Base(name)), Program: binary(t, "cluster")}}
+}
+
+// unpack extracts the sample of a cluster, and moves its nodes to free ports.
+func unpack(t *testing.T, name string) *sample {
+	s := extract(t, name)
+	require.NoError(t, json.Unmarshal([]byte(s.readFile("expected.json")), &s.expected))
 	require.NotZero(t, len(s.expected.Accounts)+len(s.expected.Queries))
 	s.moveToFreePorts()
 	return s
@@ -187,8 +192,10 @@ func (s *sample) moveToFreePorts() {
 	}
 }
 
-func (s *sample) config() string {
-	data, err := os.ReadFile(filepath.Join(s.Dir, "cluster.toml"))
+func (s *sample) config() string { return s.readFile("cluster.toml") }
+
+func (s *sample) readFile(name string) string {
+	data, err := os.ReadFile(filepath.Join(s.Dir, name))
 	require.NoError(s.t, err)
 	return string(data)
 }
@@ -200,7 +207,10 @@ func (s *sample) editConfig(pattern string, replace func(string) string) {
 
 // start runs a node until the test ends, and then requires a clean exit.
 func (s *sample) start(command string, args ...string) {
-	node := exec.Command(s.Program, append([]string{command, "--until-eof"}, args...)...)
+	s.startProcess(exec.Command(s.Program, append([]string{command, "--until-eof"}, args...)...))
+}
+
+func (s *sample) startProcess(node *exec.Cmd) {
 	var log strings.Builder
 	node.Dir, node.Stderr = s.Dir, &log
 	_, err := node.StdinPipe()
@@ -209,7 +219,7 @@ func (s *sample) start(command string, args ...string) {
 	s.t.Cleanup(func() {
 		assert.NoError(s.t, node.Process.Signal(syscall.SIGTERM))
 		if assert.NoError(s.t, node.Wait()); s.t.Failed() {
-			s.t.Logf("log of %v:\n%s", args, &log)
+			s.t.Logf("log of %v:\n%s", node.Args[1:], &log)
 		}
 	})
 }
@@ -220,6 +230,21 @@ func (s *sample) run(command string, args ...string) string {
 	output, err := s.Command(s.t.Context(), append([]string{command, "--timeout", await.Limit.String()}, args...)...)
 	require.NoError(s.t, err)
 	return output
+}
+
+// check runs a command of the checker.
+func (s *sample) check(args ...string) (exitCode int, output string) {
+	command := exec.Command(binary(s.t, "check"), args...)
+	command.Dir = s.Dir
+	text, _ := command.CombinedOutput()
+	return command.ProcessState.ExitCode(), string(text)
+}
+
+func (s *sample) checkQueries(outputs map[string]string) {
+	require.NotEmpty(s.t, outputs)
+	for query, output := range outputs {
+		assert.Equal(s.t, output, s.run("execute", query), query)
+	}
 }
 
 func (s *sample) accounts() map[string]int64 {
@@ -282,21 +307,15 @@ func (s *sample) checkRecordings(present bool) {
 		require.NoDirExists(s.t, filepath.Join(s.Dir, "run"))
 		return
 	}
-	check := func(args ...string) (exitCode int, output string) {
-		command := exec.Command(binary(s.t, "check"), args...)
-		command.Dir = s.Dir
-		text, _ := command.CombinedOutput()
-		return command.ProcessState.ExitCode(), string(text)
-	}
-	code, output := check("trace", "run/trace.ndjson")
+	code, output := s.check("trace", "run/trace.ndjson")
 	assert.Zero(s.t, code, output)
 	if len(s.expected.Judge) > 0 {
-		code, output = check("history", "run/history.ndjson")
+		code, output = s.check("history", "run/history.ndjson")
 		assert.Zero(s.t, code, output)
 	}
 	// Journals hold inputs, which today's roles replay. If the roles have changed, the checker must
 	// say so and must not report a violation.
-	if code, output = check("judge", "run"); code != 0 {
+	if code, output = s.check("judge", "run"); code != 0 {
 		assert.Equal(s.t, 2, code, output)
 		assert.Contains(s.t, output, "version")
 	}

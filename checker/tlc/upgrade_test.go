@@ -20,7 +20,9 @@ const release3 = "testdata/release3"
 // with a learner, a restart from a checkpoint or AnyPeer, and in those of liveness.
 func TestLongReleasedConfigurationsKeepTheirResults(t *testing.T) {
 	t.Setenv(ResultsVariable, results)
-	for _, dir := range []string{release3, "testdata/release4", "testdata/release5", "testdata/release6"} {
+	for _, dir := range []string{
+		release3, "testdata/release4", "testdata/release5", "testdata/release6", "testdata/release7",
+	} {
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			var out bytes.Buffer
 			entries, err := ReadModels(filepath.Join(dir, ModelsFile))

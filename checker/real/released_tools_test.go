@@ -1,0 +1,101 @@
+package real
+
+import (
+	"bytes"
+	"compress/gzip"
+	"compress/zlib"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// TestLongReleasedStore runs today's SQLite bank on the data directories and the backup of an
+// earlier one.
+func TestLongReleasedStore(t *testing.T) {
+	bank := filepath.Join(t.TempDir(), "bank")
+	output, err := exec.Command("go", "-C", "../../impl/examples", "build", "-o", bank, "./bank").CombinedOutput()
+	require.NoError(t, err, "%s", output)
+
+	// Two nodes are a majority only if both open their directories.
+	for _, other := range []int{2, 3} {
+		t.Run(fmt.Sprint("N1 and N", other), func(t *testing.T) {
+			s := unpack(t, "efd68b9/store")
+			s.startBank(bank, []int{1, other}, "-dir=data")
+			s.checkRetry()
+			s.checkQueries(s.expected.Queries)
+			s.awaitStatus(s.expected.ID)
+			assert.Equal(t, 30002, len(s.accounts()))
+		})
+	}
+	t.Run("backup", func(t *testing.T) {
+		s := unpack(t, "efd68b9/store")
+		backup, err := gzip.NewReader(strings.NewReader(s.readFile("state.backup")))
+		require.NoError(t, err)
+		s.writeFile("plain.backup", backup)
+		s.startBank(bank, []int{1, 2, 3}, "-dir=restored", "-init", "-restore=plain.backup")
+		s.checkQueries(s.expected.Backup)
+		assert.Equal(t, 30002, len(s.accounts()))
+	})
+}
+
+// startBank runs nodes of the example at the addresses of the sample's configuration.
+func (s *sample) startBank(program string, nodes []int, args ...string) {
+	for flag, key := range map[string]string{"-peers=": "address", "-http=": "http"} {
+		var addresses []string
+		for _, match := range regexp.MustCompile(key+` = "(.*)"`).FindAllStringSubmatch(s.config(), -1) {
+			addresses = append(addresses, match[1])
+		}
+		args = append(args, flag+strings.Join(addresses, ","))
+	}
+	for _, n := range nodes {
+		s.startProcess(exec.Command(program, append(args, fmt.Sprint("-node=", n))...))
+	}
+}
+
+// TestReleasedToolFiles reads what the playground and the fuzzer of an earlier release have saved.
+func TestReleasedToolFiles(t *testing.T) {
+	s := extract(t, "efd68b9/tools")
+	effects := regexp.MustCompile(`(?m)^  (write|answer) .*`)
+	for _, name := range []string{"sandbox", "lesson"} {
+		saved := s.readFile(name + ".txt")
+		want := effects.FindAllString(saved, -1)
+		require.NotEmpty(t, want)
+
+		_, run, _ := strings.Cut(strings.TrimSpace(s.readFile(name+".link")), "run=")
+		packed, err := base64.RawURLEncoding.DecodeString(run)
+		require.NoError(t, err)
+		moves, err := zlib.NewReader(bytes.NewReader(packed))
+		require.NoError(t, err)
+		end := "\n----\n"
+		if strings.Contains(saved, "leave all") {
+			end = "\nleave all" + end
+		}
+		s.writeFile("link.txt", io.MultiReader(strings.NewReader("# A link.\n\n"), moves, strings.NewReader(end)))
+
+		for _, file := range []string{name + ".txt", "link.txt"} {
+			code, output := s.check("play", file)
+			assert.Zero(t, code, output)
+			assert.Equal(t, want, effects.FindAllString(output, -1), "%s of %s", file, name)
+		}
+	}
+
+	code, output := s.check("history", "S1.txtar")
+	assert.Equal(t, 1, code, output)
+	code, output = s.check("replay", "walk.schedule")
+	assert.Zero(t, code, output)
+}
+
+func (s *sample) writeFile(name string, r io.Reader) {
+	data, err := io.ReadAll(r)
+	require.NoError(s.t, err)
+	require.NoError(s.t, os.WriteFile(filepath.Join(s.Dir, name), data, 0o600))
+}
