@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/examples/internal/pairs"
 	"multipaxos/impl/member"
 )
 
@@ -135,7 +135,7 @@ func (v view) Close() error { return v.tx.Rollback() }
 func (v view) WriteSnapshot(w io.Writer) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	err := v.tx.Bucket(documentsBucket).ForEach(func(key, document []byte) error {
-		return errors.Join(writeField(out, key), writeField(out, document))
+		return pairs.Write(out, key, document)
 	})
 	if err != nil {
 		return err
@@ -144,56 +144,17 @@ func (v view) WriteSnapshot(w io.Writer) error {
 }
 
 func (s *store) RestoreFrom(snapshot io.Reader) error {
-	in := bufio.NewReaderSize(snapshot, 64<<10)
 	uncommitted := 0
-	for {
-		if _, err := in.Peek(1); err == io.EOF {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		key, err := readField(in)
-		if err != nil {
-			return err
-		}
-		document, err := readField(in)
-		if err != nil {
-			return err
-		}
-
+	return pairs.ForEach(snapshot, func(key, document []byte) error {
 		documents := s.tx.Bucket(documentsBucket)
 		documents.FillPercent = 1 // The keys are sorted, so no page needs room for later ones.
 		if err := documents.Put(key, document); err != nil {
 			return err
 		}
-		if uncommitted += len(key) + len(document); uncommitted >= restoreBatch {
-			uncommitted = 0
-			if err := s.commitAndBegin(); err != nil {
-				return err
-			}
+		if uncommitted += len(key) + len(document); uncommitted < restoreBatch {
+			return nil
 		}
-	}
-}
-
-// writeField writes a length and as many bytes.
-func writeField(out *bufio.Writer, field []byte) error {
-	length := binary.AppendUvarint(out.AvailableBuffer(), uint64(len(field)))
-	_, _ = out.Write(length) // The next write repeats an error.
-	_, err := out.Write(field)
-	return err
-}
-
-func readField(in *bufio.Reader) ([]byte, error) {
-	size, err := binary.ReadUvarint(in)
-	if err != nil {
-		return nil, fmt.Errorf("reading the snapshot: %w", err)
-	}
-	if size > member.MaxCommand {
-		return nil, fmt.Errorf("the snapshot has a field of %d bytes, which no command can have written", size)
-	}
-	field := make([]byte, size)
-	if _, err := io.ReadFull(in, field); err != nil {
-		return nil, fmt.Errorf("reading the snapshot: %w", err)
-	}
-	return field, nil
+		uncommitted = 0
+		return s.commitAndBegin()
+	})
 }
