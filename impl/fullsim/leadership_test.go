@@ -32,8 +32,9 @@ func (w simulation) leader() *env.Node {
 }
 
 // TestLeadershipTransferKeepsServing makes each node the leader in turn. Some client must get a
-// response within any 2.5 round trips, even while clients read: a read can wait for slots in which
-// only the previous leader has voted.
+// response within any three round trips and a few fsyncs: half a round trip for the request, one for
+// each phase, and half for the response to a follower. That also holds while clients read, although
+// a read can wait for slots in which only the previous leader has voted.
 func TestLeadershipTransferKeepsServing(t *testing.T) {
 	for _, delay := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond} {
 		for _, readers := range []int{0, 3} {
@@ -60,7 +61,7 @@ func TestLeadershipTransferKeepsServing(t *testing.T) {
 			}
 			t.Logf("%v one way, %d readers a node: the longest time without a response was %v", delay,
 				readers, w.Stats.Silence)
-			require.Less(t, w.Stats.Silence, 5*delay)
+			require.Less(t, w.Stats.Silence, 6*delay+ms)
 			w.End()
 		}
 	}

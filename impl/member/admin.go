@@ -33,8 +33,9 @@ func (m *Member) Bootstrap(ctx context.Context, absent ...paxos.NodeID) error {
 }
 
 // TransferLeadership makes a member the leader, this one or another, and returns once it leads.
-// Commands are delayed by about two round trips. If the target lags or has no vote yet, the
-// transfer waits for it, and the current leader carries on meanwhile.
+// The leader first finishes the commands in flight. New ones wait for that, and for two or three
+// round trips. If the target is far behind or has no vote yet, the transfer waits for it, and the
+// current leader carries on meanwhile.
 //
 // If to is 0 and this member leads, a peer that responds and has caught up takes over: the fastest
 // of those with the highest [Options.Priority]. Before Close, that saves the cluster a leader

@@ -5,6 +5,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
+	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/member/peers"
 )
 
@@ -28,6 +29,7 @@ type Chooser struct {
 	candidates [paxos.MaxAddress + 1]candidate
 	tenure     tenure
 	reviewedAt time.Time
+	pacedAt    time.Time    // see observePace
 	preferred  paxos.NodeID // the best eligible member that outranks this leader, or 0
 }
 
@@ -40,6 +42,9 @@ type candidate struct {
 	eligibleSince   time.Time // zero unless this member leads
 	caughtUpAt      time.Time
 	passedOverUntil time.Time // see observeRequestToLead
+
+	slot       paxos.Slot // the last that it has reported as recoverable
+	keptPaceAt time.Time  // when that last advanced to within maxPipelineLag of this leader
 }
 
 // A tenure is the time for which one member has led.
@@ -57,6 +62,10 @@ const (
 	// and the tenure after which a member's failures are forgotten.
 	maxDelay    = 300 * paxos.LeaderTimeout
 	maxFailures = 4 // with so many, the probation is maxDelay
+
+	// maxPipelineLag is the lag, in slots, that load alone explains. On a full link, a decision
+	// waits behind the Accept messages of all lanes, and the follower stores it with a later vote.
+	maxPipelineLag = 2 * base.MaxProposals
 )
 
 // Claim returns the priority that this member announces. That is 0 unless it reaches a majority,
@@ -114,11 +123,39 @@ func (c *Chooser) choose(members paxos.Addresses, leading bool) (successor paxos
 	}
 
 	if preferred, in := c.Preferred(); preferred != 0 && in == 0 {
-		if condition, known := c.peers.ConditionOf(preferred); known && condition.CanLead {
+		if condition, known := c.peers.ConditionOf(preferred); known && c.keepsUp(preferred, condition) {
 			return preferred, true
 		}
 	}
 	return 0, false
+}
+
+// observePace notes which voters advance close behind this leader.
+func (c *Chooser) observePace(node *paxos.Node) {
+	if !base.IsLeading(node) || c.env.Since(c.pacedAt) < c.env.Scaled(paxos.FollowInterval) {
+		return
+	}
+	c.pacedAt = c.env.Now
+
+	r := node.Replica
+	for _, a := range base.CurrentMembers(node).List() {
+		p := &c.candidates[a]
+		condition, responds := c.peers.ConditionOf(a)
+		votes := responds && condition.Disk == r.Voters.DiskOf(a) && r.Voters.Votes(a, condition.Disk, r.Slot)
+		advanced := p.slot != 0 && condition.Recoverable > p.slot
+		switch {
+		case !votes || condition.Recoverable+maxPipelineLag < r.Slot:
+			p.keptPaceAt = time.Time{}
+		case advanced:
+			p.keptPaceAt = c.env.Now
+		}
+		p.slot = condition.Recoverable
+	}
+}
+
+// keepsUp reports whether a peer can lead, or lacks only what a pause would let it catch up on.
+func (c *Chooser) keepsUp(a paxos.NodeID, condition peermsg.Condition) bool {
+	return condition.CanLead || !condition.Quarantined && c.candidates[a].keptPaceAt.After(c.peers.Recent())
 }
 
 // review updates which peers are eligible, and which of them is preferred.
@@ -135,7 +172,7 @@ func (c *Chooser) review(members paxos.Addresses, leading bool) {
 		switch condition, responds := c.peers.ConditionOf(a); {
 		case !leading || !members.Has(a) || !responds || condition.Quarantined:
 			p.eligibleSince = time.Time{}
-		case condition.CanLead:
+		case c.keepsUp(a, condition):
 			p.caughtUpAt = c.env.Now
 			if p.eligibleSince.IsZero() {
 				p.eligibleSince = c.env.Now

@@ -19,7 +19,7 @@ func (a *transferTest) timeoutsUntilAsked(limit int, c peermsg.Condition) int {
 	for i := range 2 * limit {
 		a.hear(2, c)
 		if len(a.after(base.ProbeInterval)) > 0 {
-			return i / 2
+			return (i + 1) / 2
 		}
 	}
 	return -1
@@ -111,7 +111,7 @@ func TestRequestedTransferReplacesOneByPriority(t *testing.T) {
 		a.hear(2, caughtUp)
 		asked = append(asked, a.after(paxos.LeaderTimeout)...)
 	}
-	require.Equal(t, []paxos.NodeID{3, 3}, asked)
+	require.Equal(t, []paxos.NodeID{3, 3, 3}, asked)
 }
 
 func TestMemberThatReclaimsItsPriorityDoesNotUndoATransfer(t *testing.T) {

@@ -11,47 +11,46 @@ import (
 	"multipaxos/internal/member/leader"
 	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/member/peers"
-	"multipaxos/internal/member/proposer"
 	"multipaxos/internal/member/reads"
 )
 
 // Transferer moves leadership to another member. Any node may campaign at any time, so the
 // leader merely asks the target to do so.
 //
-// Acceptors make no promise to a candidate that lacks decisions, so the leader asks when none is in
-// flight: one round trip earlier, it pauses proposals for a little over half a round trip. Half a
-// round trip after asking, its proposals would be rejected, because the acceptors have promised the
-// target's ballot. Reads would still learn of those slots and wait until the new leader has filled
-// them one by one, so the old leader pauses a second time.
+// The leader pauses its proposals first, and asks once the target has caught up; see pause. Other
+// members pass their requests to the leader, and ask the target themselves if that has no effect.
 //
 // Invariants:
 //   - A transfer only delays proposals and starts elections, so no outcome affects safety.
 //   - A target that is known to lag, to have no vote or to be quarantined is not asked.
+//   - Proposals are paused only for a target that responds and keeps up.
 //   - A request without a caller has a deadline, and there is at most one for each target.
 //   - A transfer for the sake of a priority gives way to any other request.
 type Transferer struct {
 	chooser Chooser
+	pause   pause
 
 	env      *base.Env
 	outbox   Outbox
 	leader   *leader.Tracker
 	peers    *peers.Monitor
-	pause    func(first, second proposer.Interval)
 	catchUp  func(*reads.Barrier) bool
 	campaign func()
 	local    func() peermsg.Condition
 
 	requests []*Request
+	tickDue  bool // the pause has changed since the last Tick
 
 	followerSlot paxos.Slot // a follower had applied the slots below this one at followerAt
 	followerAt   time.Time
-	committingAt time.Time // when the store's running commit began, or zero
+	checkpointAt time.Time // when the running Snapshot or Commit began, or zero
 }
 
 // Outbox sends the messages that not all releases understand.
 type Outbox interface {
 	SupportsCurrentVersion(paxos.NodeID) bool
 	SendIfSupported(paxos.NodeID, peermsg.Message) bool
+	SendAfterDecisions(paxos.NodeID, peermsg.Message)
 }
 
 // Config is what a Transferer needs.
@@ -63,8 +62,8 @@ type Config struct {
 
 	// Priority is Options.Priority.
 	Priority int
-	// Pause holds back this node's proposals.
-	Pause func(first, second proposer.Interval)
+	// Pause holds back this node's proposals until a time. Each call replaces the last.
+	Pause func(until time.Time)
 	// CatchUp is reads.Queue.CatchUp.
 	CatchUp func(*reads.Barrier) bool
 	// Campaign starts an election on this node.
@@ -77,7 +76,8 @@ type Config struct {
 func NewTransferer(env *base.Env, c Config) *Transferer {
 	return &Transferer{env: env, outbox: c.Outbox, leader: c.Leader, peers: c.Peers,
 		chooser: Chooser{env: env, peers: c.Peers, latency: c.Latency, priority: c.Priority},
-		pause:   c.Pause, catchUp: c.CatchUp, campaign: c.Campaign, local: c.Local}
+		pause:   pause{env: env, hold: c.Pause},
+		catchUp: c.CatchUp, campaign: c.Campaign, local: c.Local}
 }
 
 // A Request asks that a member become the leader.
@@ -92,17 +92,17 @@ type Request struct {
 
 	barrier   reads.Barrier
 	probedAt  time.Time // when the peers were asked whether they can lead
-	startedAt time.Time // zero until the target is ready
+	startedAt time.Time // when the target's time to take over began, or zero
 	askAt     time.Time // when to ask the target next
 }
 
 const (
-	// UnattendedTimeout ends a transfer for which no caller waits.
+	// UnattendedTimeout ends a transfer for which no caller waits. The drain does not count.
 	UnattendedTimeout = 4 * paxos.LeaderTimeout
-	successorTimeout  = 2 * paxos.LeaderTimeout // after which the leader chooses another successor
+	// SuccessorTimeout is how long a successor has to take over, before another is chosen.
+	SuccessorTimeout = 2 * paxos.LeaderTimeout
 
-	// commitTimeout is how long a store's commit may take before the store counts as stuck.
-	commitTimeout = 50 * paxos.LeaderTimeout
+	catchUpInterval = paxos.LeaderTimeout / 8 // between the probes of a target for which clients wait
 )
 
 // Obstacle says why the transfer is taking long, or is empty. It is safe for concurrent use.
@@ -140,7 +140,8 @@ func (t *Transferer) Pending() int { return len(t.requests) }
 // AddUnattended starts a transfer for which no local caller waits. Target 0 means any peer.
 func (t *Transferer) AddUnattended(target paxos.NodeID) {
 	t.cancelByPriority()
-	if !slices.ContainsFunc(t.requests, func(r *Request) bool { return r.Target == target }) {
+	isSame := func(r *Request) bool { return r.Target == target || target == 0 && r.anyPeer }
+	if !slices.ContainsFunc(t.requests, isSame) {
 		t.requests = append(t.requests, t.newUnattended(target))
 	}
 }
@@ -153,6 +154,7 @@ func (t *Transferer) newUnattended(target paxos.NodeID) *Request {
 // followChooser starts the transfer that the Chooser recommends, if any.
 func (t *Transferer) followChooser(node *paxos.Node) {
 	t.chooser.observeLeader(t.leader.LastConfirmed())
+	t.chooser.observePace(node)
 	switch target, byPriority := t.chooser.choose(base.CurrentMembers(node), base.IsLeading(node)); {
 	case target == 0:
 	case !byPriority:
@@ -176,52 +178,13 @@ func (t *Transferer) cancelByPriority() {
 	t.requests = slices.DeleteFunc(t.requests, func(r *Request) bool { return r.byPriority })
 }
 
-// ReplaceLeader starts a transfer from another member to a third one, or else to this one. It
-// reports whether any of them can lead.
-func (t *Transferer) ReplaceLeader(node *paxos.Node) bool {
-	others := base.CurrentMembers(node) &^ paxos.AddressesOf(t.leader.LastConfirmed())
-	switch third := t.chooser.bestOf(t.peers.SuccessorsSince(t.peers.Recent()) & others); {
-	case third != 0:
-		t.AddUnattended(third)
-	case t.local().CanLead:
-		t.AddUnattended(t.env.Self)
-	default:
-		return false
-	}
-	return true
-}
-
-// HandleLeadRequest takes a peer's request that target should lead.
+// HandleLeadRequest takes a peer's request that target should lead. Target 0 means any peer.
 func (t *Transferer) HandleLeadRequest(node *paxos.Node, from, target paxos.NodeID) {
 	t.env.Log.Info("leadership transfer requested", "by", from.String(), "to", target.String())
 	if target == t.env.Self {
 		t.sendLeadRequest(target, target)
 	} else if base.IsLeading(node) && target <= paxos.MaxAddress {
 		t.AddUnattended(target)
-	}
-}
-
-// ObserveWaitingFollower takes the condition of a follower whose commands this member holds. Only
-// the leader responds to commands, so if its state machine alone is stuck, it must make way.
-func (t *Transferer) ObserveWaitingFollower(node *paxos.Node, from paxos.NodeID, c peermsg.Condition) {
-	committing := !t.committingAt.IsZero() && t.env.Since(t.committingAt) < t.env.Scaled(commitTimeout)
-	switch {
-	case !base.IsLeading(node) || !c.CanLead:
-	case node.Replica.Slot >= t.followerSlot, committing:
-		t.followerSlot, t.followerAt = c.Recoverable, t.env.Now
-	case c.Recoverable >= t.followerSlot && t.env.Since(t.followerAt) > t.env.Scaled(base.ContactTimeout):
-		t.env.Log.Info("transferring leadership: the state machine lags behind that of a follower", "to", from.String())
-		t.followerAt = t.env.Now
-		t.AddUnattended(from)
-	}
-}
-
-// SetCommitting is called when a commit of this member's store begins and when it ends. A commit
-// pauses the state machine, but is no reason to make way: the next leader's store commits too.
-func (t *Transferer) SetCommitting(committing bool) {
-	t.committingAt = time.Time{}
-	if committing {
-		t.committingAt = t.env.Now
 	}
 }
 
@@ -233,11 +196,20 @@ func (t *Transferer) Tick(node *paxos.Node) {
 	t.followChooser(node)
 
 	t.CompleteRequests(node)
+	t.tickDue = false
 	for _, r := range t.requests {
 		t.peers.KeepProbing()
-		overdue := !r.startedAt.IsZero() && t.env.Since(r.startedAt) > t.env.Scaled(successorTimeout)
+		if t.pause.draining {
+			t.restartTimeouts(r)
+			continue
+		}
+
+		overdue := !r.startedAt.IsZero() && t.env.Since(r.startedAt) > t.env.Scaled(SuccessorTimeout)
 		hasLeft := r.Target != 0 && !base.CurrentMembers(node).Has(r.Target)
 		if r.anyPeer && (overdue || hasLeft) {
+			if t.pause.request == r {
+				t.pause.end()
+			}
 			t.chooser.observeFailure(r.Target)
 			r.Target = 0
 			r.probedAt = time.Time{}
@@ -250,37 +222,72 @@ func (t *Transferer) Tick(node *paxos.Node) {
 		case r.Target == 0, r.Target > paxos.MaxAddress, !base.CurrentMembers(node).Has(r.Target):
 			// The target may have left meanwhile. A deadline in the past would make the loop spin.
 			r.askAt = t.env.Now.Add(t.env.Scaled(paxos.LeaderTimeout))
-		case r.startedAt.IsZero():
-			if t.isReady(r) {
-				t.startTransfer(node.Replica.Leader, r)
-			}
-		case !t.env.Now.Before(r.askAt):
-			r.askAt = t.env.Now.Add(t.env.Scaled(paxos.LeaderTimeout))
-			if t.isReady(r) {
-				t.sendLeadRequest(r.Target, r.Target)
-			}
+		case base.IsLeading(node) && r.Target != t.env.Self:
+			t.advanceAsLeader(node, r)
+		case r.startedAt.IsZero() || !t.env.Now.Before(r.askAt):
+			t.advanceAsFollower(node.Replica.Leader, r)
 		}
 	}
 }
 
-// chooseSuccessor picks a peer that has just confirmed that it can lead. It waits a little for the
-// best one.
-func (t *Transferer) chooseSuccessor(r *Request, members paxos.Addresses) {
-	if r.probedAt.IsZero() {
-		r.probedAt = t.peers.ProbeNow()
+// restartTimeouts keeps a request from expiring while it waits for the leader's own slots.
+func (t *Transferer) restartTimeouts(r *Request) {
+	if !r.startedAt.IsZero() {
+		r.startedAt = t.env.Now
+	}
+	if !r.deadline.IsZero() {
+		r.deadline = t.env.Now.Add(t.env.Scaled(UnattendedTimeout))
+	}
+	r.probedAt = time.Time{}
+}
+
+// advanceAsLeader pauses if the target can use that, and asks the target once it is ready.
+func (t *Transferer) advanceAsLeader(node *paxos.Node, r *Request) {
+	if r.startedAt.IsZero() {
+		r.startedAt, r.askAt = t.env.Now, t.env.Now
+	}
+	if t.pause.canBegin(r.Target) && t.successorsSince(t.peers.Recent()).Has(r.Target) {
+		t.pause.begin(node, r, t.peers.Health(r.Target).RoundTrip, !t.local().Quarantined)
+		r.askAt = t.env.Now
 	}
 
-	ready := t.peers.SuccessorsSince(r.probedAt) & members
-	if ready == 0 {
+	ready, paused := t.isReady(r), t.pause.request == r
+	if t.pause.draining || t.env.Now.Before(r.askAt) {
+		return
+	}
+	if !ready {
+		r.askAt = t.env.Now.Add(t.env.Scaled(catchUpInterval))
+		if paused {
+			t.peers.ProbeNow()
+		}
 		return
 	}
 
-	best, ideal := t.chooser.bestOf(ready), t.chooser.bestOf(members)
-	if best == 0 {
-		best = ready.List()[0]
+	r.askAt = t.env.Now.Add(t.env.Scaled(paxos.LeaderTimeout))
+	if paused && t.outbox.SupportsCurrentVersion(r.Target) {
+		// The request follows the last decision on its connection. That saves the round trip in
+		// which the target would confirm that decision.
+		t.outbox.SendAfterDecisions(r.Target, peermsg.LeadRequest{Target: r.Target})
+	} else {
+		t.sendLeadRequest(r.Target, r.Target)
 	}
-	if ideal == 0 || ideal == best || t.env.Since(r.probedAt) >= t.env.Scaled(base.ProbeInterval/2) {
-		r.Target = best
+}
+
+// advanceAsFollower passes a request to the leader, even if the target lags: only the leader's
+// pause may end that. From the second time on, it also asks the target.
+func (t *Transferer) advanceAsFollower(leader paxos.NodeID, r *Request) {
+	first := r.startedAt.IsZero()
+	if first {
+		r.startedAt = t.env.Now
+	}
+	r.askAt = t.env.Now.Add(t.env.Scaled(paxos.LeaderTimeout))
+
+	// If unattended requests were repeated, successive leaders could keep each other's alive.
+	hasCaller := r.deadline.IsZero()
+	thirdLeads := leader != t.env.Self && leader != r.Target
+	passed := (first || hasCaller) && thirdLeads && t.sendLeadRequest(leader, r.Target)
+	if t.isReady(r) && !(first && passed) {
+		t.sendLeadRequest(r.Target, r.Target)
 	}
 }
 
@@ -308,24 +315,7 @@ func (t *Transferer) conditionOf(a paxos.NodeID) (c peermsg.Condition, known boo
 	return t.peers.ConditionOf(a)
 }
 
-// startTransfer pauses proposals if this node leads, and otherwise passes the request to the
-// leader.
-func (t *Transferer) startTransfer(leader paxos.NodeID, r *Request) {
-	r.startedAt = t.env.Now
-	switch {
-	case leader == t.env.Self && r.Target != leader:
-		rtt := min(t.peers.Health(r.Target).RoundTrip, t.env.Scaled(paxos.LeaderTimeout/2))
-		r.askAt = t.env.Now.Add(rtt)
-		t.pause(proposer.Interval{From: t.env.Now, Until: t.env.Now.Add(rtt * 9 / 16)},
-			proposer.Interval{From: r.askAt.Add(rtt / 2), Until: r.askAt.Add(2 * rtt)})
-	case leader != r.Target && t.sendLeadRequest(leader, r.Target):
-		r.askAt = t.env.Now.Add(t.env.Scaled(paxos.LeaderTimeout))
-	default:
-		r.askAt = t.env.Now
-	}
-}
-
-// CompleteRequests completes the transfers that have succeeded, or cannot.
+// CompleteRequests completes the transfers that have succeeded, or cannot, and updates the pause.
 func (t *Transferer) CompleteRequests(node *paxos.Node) {
 	t.requests = slices.DeleteFunc(t.requests, func(r *Request) bool {
 		finished, err := t.checkOutcome(node, r)
@@ -334,6 +324,14 @@ func (t *Transferer) CompleteRequests(node *paxos.Node) {
 		}
 		return finished
 	})
+
+	if node.Replica != nil && t.pause.update(node) {
+		t.tickDue = true
+	}
+	if r := t.pause.request; r != nil && !slices.Contains(t.requests, r) {
+		t.pause.end()
+		t.tickDue = true
+	}
 }
 
 // checkOutcome reports whether a transfer has finished, and the error if it failed.
@@ -390,6 +388,12 @@ func (t *Transferer) sendLeadRequest(to, target paxos.NodeID) bool {
 // NextDeadline returns when Tick must be called, if that is before next. Requests that have not
 // started wait for a probe's response, or for the node's next timer.
 func (t *Transferer) NextDeadline(next time.Time) time.Time {
+	switch {
+	case t.tickDue:
+		return t.env.Now
+	case t.pause.draining:
+		return next
+	}
 	for _, r := range t.requests {
 		if !r.startedAt.IsZero() {
 			next = base.Earliest(next, r.askAt)

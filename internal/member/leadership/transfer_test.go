@@ -44,7 +44,7 @@ func newTransferTest(t *testing.T, leaderID paxos.NodeID) *transferTest {
 		Latency:  NewLatencyTracker(env, monitor.Health),
 		Leader:   leader.NewTracker(env, func(*paxos.Node) time.Time { return env.Now }),
 		Peers:    monitor,
-		Pause:    a.proposer.PauseDuring,
+		Pause:    a.proposer.PauseUntil,
 		CatchUp:  func(*reads.Barrier) bool { return true },
 		Campaign: func() { a.campaigns++ },
 		Local:    func() peermsg.Condition { return a.own },
@@ -96,34 +96,105 @@ func (a *transferTest) after(d time.Duration) (targets []paxos.NodeID) {
 	return targets
 }
 
-func TestLeaderDrainsItsProposalsBeforeItAsksTheTarget(t *testing.T) {
-	const rtt = 160 * time.Millisecond
-	a := newTransferTest(t, 1)
-	a.roundTrip = rtt
-	a.Add(&Request{Target: 2, Done: a.done})
-	a.hear(2, peermsg.Condition{})
-	require.Empty(t, a.after(0))
-	require.True(t, a.proposer.CanPropose(), "the target is catching up")
-	require.Contains(t, a.requests[0].Obstacle(), "catching up")
-
-	a.hear(2, peermsg.Condition{CanLead: true})
-	require.Empty(t, a.after(0))
-	require.Equal(t, a.env.Now.Add(rtt), a.NextDeadline(a.env.Now.Add(time.Hour)))
-	var paused, asked []int
-	for i := range 8 {
-		if !a.proposer.CanPropose() {
-			paused = append(paused, i)
-		}
-		if len(a.after(rtt/2)) > 0 {
-			asked = append(asked, i+1)
-		}
+// keepPace lets N2 report that it lags, but advances close behind the leader.
+func (a *transferTest) keepPace() {
+	for range 2 {
+		a.node.Replica.Slot++
+		a.hear(2, peermsg.Condition{Recoverable: a.node.Replica.Slot - 1})
+		require.Empty(a.t, a.after(paxos.FollowInterval))
 	}
-	require.Equal(t, []int{0, 1, 3, 4, 5}, paused, "in half round trips")
-	require.Equal(t, []int{2}, asked)
-	require.Equal(t, []paxos.NodeID{2}, a.after(paxos.LeaderTimeout))
+}
+
+func TestLeaderPausesAndDrainsBeforeItAsksTheTarget(t *testing.T) {
+	a := newTransferTest(t, 1)
+	a.keepPace()
+	last := a.node.Replica.Slot + 20
+	a.node.Leader.Proposals.Put(last, paxos.NoopProposal)
+	a.AddUnattended(2)
+	require.Empty(t, a.after(0))
+
+	// The drain outlasts all timeouts of the request.
+	for a.node.Replica.Slot < last {
+		require.False(t, a.proposer.CanPropose())
+		a.node.Replica.Slot++
+		a.hear(2, peermsg.Condition{CanLead: true})
+		require.Empty(t, a.after(paxos.LeaderTimeout/2))
+	}
+
+	a.node.Replica.Slot++
+	a.hear(2, peermsg.Condition{})
+	require.Empty(t, a.after(0), "the target has not caught up")
+	a.hear(2, peermsg.Condition{CanLead: true})
+	require.Equal(t, []paxos.NodeID{2}, a.after(catchUpInterval))
+	require.False(t, a.proposer.CanPropose())
+
 	a.follow(2)
 	a.after(0)
-	require.Equal(t, []error{nil}, a.results)
+	require.Zero(t, a.Pending())
+	require.True(t, a.proposer.CanPropose())
+}
+
+func TestNoPauseForATargetThatCannotCatchUp(t *testing.T) {
+	for name, report := range map[string]func(*transferTest, paxos.Slot){
+		"silent":     func(*transferTest, paxos.Slot) {},
+		"stuck":      func(a *transferTest, _ paxos.Slot) { a.hear(2, peermsg.Condition{Recoverable: 999}) },
+		"far behind": func(a *transferTest, i paxos.Slot) { a.hear(2, peermsg.Condition{Recoverable: i}) },
+	} {
+		a := newTransferTest(t, 1)
+		a.node.Replica.Slot = 1000
+		a.Add(&Request{Target: 2, Done: a.done})
+		for i := range paxos.Slot(10) {
+			report(a, i)
+			a.after(base.ProbeInterval)
+			require.True(t, a.proposer.CanPropose(), name)
+		}
+	}
+}
+
+func TestTargetThatNeverTakesOverCostsLittle(t *testing.T) {
+	a := newTransferTest(t, 1)
+	a.roundTrip = paxos.LeaderTimeout
+	a.Add(&Request{Target: 2, Done: a.done})
+	const turns = 1000
+	paused := 0
+	for range turns {
+		a.hear(2, peermsg.Condition{CanLead: true})
+		a.after(paxos.FollowInterval)
+		if !a.proposer.CanPropose() {
+			paused++
+		}
+	}
+	require.Positive(t, paused)
+	require.Less(t, paused, turns/10)
+}
+
+func TestCanceledTransferEndsThePause(t *testing.T) {
+	a := newTransferTest(t, 1)
+	r := &Request{Target: 2, Done: a.done}
+	a.Add(r)
+	a.keepPace()
+	require.False(t, a.proposer.CanPropose())
+	require.Contains(t, r.Obstacle(), "catching up")
+	a.Cancel(r)
+	a.after(0)
+	require.True(t, a.proposer.CanPropose())
+}
+
+func TestStuckLeaderMakesWayForTheHighestPriorityThatIsAhead(t *testing.T) {
+	for slotOfN3, want := range map[paxos.Slot]paxos.NodeID{0: 2, 100: 3} {
+		a := newTransferTest(t, 1)
+		a.node.Leader.Proposals.Put(a.node.Replica.Slot, paxos.NoopProposal)
+		a.chooser.ObserveGreeting(3, 1, false)
+		ahead := peermsg.Condition{CanLead: true, Recoverable: 100}
+		var asked []paxos.NodeID
+		for a.Pending() == 0 {
+			a.hear(2, ahead)
+			a.hear(3, peermsg.Condition{CanLead: true, Recoverable: slotOfN3})
+			a.ObserveWaitingFollower(a.node, 2, ahead)
+			asked = a.after(base.ProbeInterval)
+		}
+		require.Equal(t, []paxos.NodeID{want}, asked)
+	}
 }
 
 func TestFollowerAsksTheLeaderFirstAndThenTheTarget(t *testing.T) {
@@ -158,7 +229,7 @@ func TestSuccessorIsTheFastestPeerThatRespondsInTime(t *testing.T) {
 		a.after(0)
 		require.Equal(t, want, a.requests[0].Target)
 
-		a.after(successorTimeout + 1) // It has not taken over, and nobody responds any more.
+		a.after(SuccessorTimeout + 1) // It has not taken over, and nobody responds any more.
 		require.Zero(t, a.requests[0].Target)
 		a.after(base.ContactTimeout)
 		require.Empty(t, a.results)
@@ -195,9 +266,9 @@ func TestTransferToARemovedTargetHasNoPastDeadline(t *testing.T) {
 }
 
 func TestLeaderMakesWayForAStuckStateMachineButNotForACommit(t *testing.T) {
-	for committing, want := range map[bool]time.Duration{false: base.ContactTimeout, true: commitTimeout} {
+	for committing, want := range map[bool]time.Duration{false: base.ContactTimeout, true: checkpointTimeout} {
 		a := newTransferTest(t, 1)
-		a.SetCommitting(committing)
+		a.SetCheckpointing(committing)
 		ahead := peermsg.Condition{CanLead: true, Recoverable: a.node.Replica.Slot + 1}
 		start := a.env.Now
 		for a.Pending() == 0 {

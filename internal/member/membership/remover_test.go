@@ -15,7 +15,6 @@ import (
 	"multipaxos/internal/member/outbox"
 	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/member/peers"
-	"multipaxos/internal/member/proposer"
 	"multipaxos/internal/member/reads"
 )
 
@@ -59,7 +58,7 @@ func newRemovalTest(t *testing.T, leaderID paxos.NodeID) *removalTest {
 		Latency:  leadership.NewLatencyTracker(env, a.peers.Health),
 		Leader:   tracker,
 		Peers:    a.peers,
-		Pause:    func(_, _ proposer.Interval) {},
+		Pause:    func(time.Time) {},
 		CatchUp:  a.catchUpAtOnce,
 		Campaign: func() {},
 		Local:    local,
@@ -138,18 +137,18 @@ func TestRemovalOfTheLeaderWaitsForASuccessorForAWhile(t *testing.T) {
 	for _, test := range []struct {
 		own, other bool // who can lead
 		successors []paxos.NodeID
-	}{{true, true, []paxos.NodeID{1}}, {false, true, []paxos.NodeID{3}}, {false, false, nil}} {
+	}{{true, false, []paxos.NodeID{1}}, {true, true, []paxos.NodeID{3}}, {false, false, nil}} {
 		a := newRemovalTest(t, 2)
 		a.own.CanLead = test.own
 		a.remover.Add(&Removal{Member: 2, Done: a.done})
 		a.after(0)
 		a.hear(2, peermsg.Condition{CanLead: true})
 		a.hear(3, peermsg.Condition{CanLead: test.other})
-		require.Equal(t, test.successors, a.after(0))
-		require.Equal(t, test.successors == nil, a.removals == 1)
-		before := a.removals
+		require.Equal(t, []paxos.NodeID{0}, a.after(0), "the leader is asked to choose")
+		require.Equal(t, test.successors, a.after(leadership.SuccessorTimeout))
+		require.Zero(t, a.removals)
 		a.after(leadership.UnattendedTimeout)
-		require.Equal(t, before+1, a.removals)
+		require.Equal(t, 1, a.removals)
 	}
 }
 

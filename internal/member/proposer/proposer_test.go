@@ -59,8 +59,8 @@ func TestNextBatchWaitsForTheClientsOfTheLastAndForPauses(t *testing.T) {
 	completeAfter(p, time.Millisecond, startBatchOf(p, 2))
 	start, idle := p.env.Now, p.env.Now.Add(time.Hour)
 	require.Equal(t, start.Add(1), p.NextDeadline(idle))
-	p.PauseDuring(Interval{start.Add(2), start.Add(4)}, Interval{start.Add(5), start.Add(6)})
-	for _, want := range []bool{true, false, false, true, false, true} {
+	p.PauseUntil(start.Add(3))
+	for _, want := range []bool{false, false, true} {
 		p.env.Now = p.env.Now.Add(1)
 		require.Equal(t, want, p.CanPropose())
 		require.Equal(t, want, p.CanProposeFull())
