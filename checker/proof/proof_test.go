@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/host"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestProof runs the real proof with z3, and shows that each action is enabled in some state.
@@ -24,6 +25,7 @@ func TestProof(t *testing.T) { checkRealProof(t, Init, Step, Goal, Can) }
 func TestMutantsOfProof(t *testing.T) { checkRealProof(t, Drop, Mistake) }
 
 func checkRealProof(t *testing.T, kinds ...Kind) {
+	testenv.NeedZ3(t)
 	o := Options{Source: realProof}
 	for _, kind := range kinds {
 		o.Only = append(o.Only, string(kind))
@@ -38,6 +40,7 @@ var times = regexp.MustCompile(` +\d+\.\d s`)
 
 // The report for a small source must match the golden file, except for the times.
 func TestReportMatchesGolden(t *testing.T) {
+	testenv.NeedZ3(t)
 	var out bytes.Buffer
 	require.Equal(t, OK, Check(t.Context(), &out, Options{Source: lockProof, Workers: 2}), "%s", &out)
 	text := times.ReplaceAllString(out.String(), " _ s")
@@ -46,6 +49,7 @@ func TestReportMatchesGolden(t *testing.T) {
 
 // A false claim is refuted with a counterexample.
 func TestMutantsOfAClaimAreRefuted(t *testing.T) {
+	testenv.NeedZ3(t)
 	for _, c := range []struct{ old, new, want string }{
 		{"guard Free free", "guard Free true", "FAIL step Acquire OneHolds: got sat, want unsat\n    boss"},
 		{"(= (holds n) (= n boss))", "(holds n)", "FAIL init OneHolds: got sat, want unsat"},
@@ -111,6 +115,15 @@ func TestMutantsOfTheSolverNeverPass(t *testing.T) {
 	}
 }
 
+func TestUnknownIsRetriedWithOtherSeeds(t *testing.T) {
+	for seed, want := range map[int]Outcome{attempts[len(attempts)-1].Seed: OK, 99: BadInput} {
+		fakeZ3(t, fmt.Sprintf(`read -r line <"$4"; case $line in *"seed %d)") echo unsat;; *) echo unknown;; esac`, seed))
+		t.Setenv("TLC_RESULTS", "")
+		var out bytes.Buffer
+		require.Equal(t, want, Check(t.Context(), &out, Options{Source: lockProof, Only: []string{"step"}}), "%s", &out)
+	}
+}
+
 func TestNoSolver(t *testing.T) {
 	for _, c := range []struct{ name, script, want string }{
 		{"other program", "echo hello", `--version: unexpected output "hello"`},
@@ -171,6 +184,7 @@ func fileExists(path string) bool {
 
 // With Keep, each obligation gets its own file and its own z3 process.
 func TestKeepLeavesQueryFiles(t *testing.T) {
+	testenv.NeedZ3(t)
 	dir := filepath.Join(t.TempDir(), "smt")
 	var out bytes.Buffer
 	require.Equal(t, OK, Check(t.Context(), &out, Options{Source: lockProof, Keep: dir, Show: true}), "%s", &out)

@@ -12,13 +12,15 @@ import (
 	"multipaxos/internal/verify/z3"
 )
 
-// solver is a working z3.
-type solver struct{ path string }
+// solver is a working z3, with the resource limit for each of its queries.
+type solver struct {
+	path  string
+	limit int
+}
 
-// resourceLimit bounds the work of z3 on one obligation. Unlike a timeout, it does not depend on
-// the speed or the load of the machine. It is about ten times what the hardest obligation needs
-// with z3 4.8.12, as "z3 -st" reports it (rlimit-count), which leaves room for other versions.
-const resourceLimit = 30_000_000
+// attempts bound the work of z3 on one obligation. The largest limit is about ten times what the
+// hardest obligation needs with z3 4.8.12, as "z3 -st" reports it (rlimit-count).
+var attempts = z3.Attempts(30_000_000)
 
 // outputLimit exceeds the size of any answer.
 const outputLimit = 4 << 20
@@ -52,7 +54,7 @@ func (s solver) ask(ctx context.Context, file string, timeout time.Duration) (An
 // run returns z3's output for a file. The timeout applies to each query in it.
 func (s solver) run(ctx context.Context, file string, timeout time.Duration) (string, error) {
 	cmd := exec.CommandContext(ctx, s.path, "-smt2", fmt.Sprintf("-t:%d", timeout.Milliseconds()),
-		fmt.Sprintf("rlimit=%d", resourceLimit), file)
+		fmt.Sprintf("rlimit=%d", s.limit), file)
 	out := &limitedBuffer{}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.WaitDelay = time.Second

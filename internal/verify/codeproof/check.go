@@ -227,14 +227,11 @@ func (c *checker) solve(ctx context.Context, r *run, part part) (*obligation, er
 			return nil, err
 		}
 	}
-	answers, err := c.z3.answers(ctx, script, len(obligations), proof.Unsat)
+	failed, err := c.z3.firstUnproved(ctx, r, obligations, script)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", r.name(), err)
 	}
-	if last := len(answers) - 1; answers[last] != proof.Unsat {
-		return obligations[last], nil
-	}
-	return nil, nil
+	return failed, nil
 }
 
 func (c *checker) reportFailure(ctx context.Context, j *job) (proof.Outcome, error) {
