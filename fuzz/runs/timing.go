@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 )
 
@@ -11,7 +12,7 @@ import (
 // are admitted one at a time, and not for schedules, which may delay messages arbitrarily.
 const (
 	Recovery    = "Recovery"    // the cluster recovers soon after the faults end
-	OneElection = "OneElection" // without faults, the first leader stays leader
+	OneElection = "OneElection" // without faults, the leader that the bootstrap yields stays leader
 	Fairness    = "Fairness"    // without faults, or with one one-way partition, no client starves
 )
 
@@ -26,6 +27,11 @@ const (
 	// the next retransmission, up to half a second after joining. The longest wait in 2,000 runs
 	// without faults was 0.66 s.
 	fairnessBound = time.Second
+
+	// electionBound covers the rivals of the first leader. Members that wait for the others to join
+	// time out, so several may campaign. Once one has won, a majority has joined, and each other
+	// campaign ends with the responses to its next Prepare. That takes a round trip of 100 ms.
+	electionBound = paxos.PrepareRetransmit + 100*time.Millisecond
 
 	// These bound the time without any response while a client waits at a node that reaches a
 	// majority. progressBound is twice the maximum in 9,000 seeds. lastingBound is twice the
@@ -71,7 +77,7 @@ func (o *Outcome) checkTiming(scheduled bool, last uint64) *sim.Violation {
 				o.Waited.Seconds(), lastingBound)
 		}
 	case o.Faults != sim.Faults{}:
-	case o.Elections > 1:
+	case o.ElectionSpan > electionBound:
 		return broken(OneElection, "%d elections in a run without faults", o.Elections)
 	case o.LongestCall > fairnessBound:
 		return broken(Fairness, "a client waited for %.1f s in a run without faults, want at most %v",

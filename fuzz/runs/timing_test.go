@@ -27,7 +27,7 @@ func TestBadTimersFailTheRun(t *testing.T) {
 		property string
 		corrupt  func(out *paxos.Out, since int)
 	}{
-		{OneElection, scaled(paxos.FollowTimeout, 0.2)},
+		{OneElection, scaled(paxos.FollowTimeout, 0.05)},
 		{sim.Progress, scaled(paxos.FollowTimeout, 30)},
 		{"OneAlarmOfAKind", twice},
 	} {
@@ -70,6 +70,20 @@ func (b badReplica) Fire(out *paxos.Out, kind paxos.TimerKind) {
 	since := len(out.Alarms)
 	b.Replica.Fire(out, kind)
 	b.corrupt(out, since)
+}
+
+// Two members may campaign while the others join, and win one after the other.
+func TestLongOneElectionAllowsRivalsDuringBootstrap(t *testing.T) {
+	for seed := range uint64(20_000) {
+		s := Scenario{Machine: "kv", Nodes: 4, Clients: 2, Operations: 20, Seed: seed, Unrefined: true, Unjudged: true}
+		o, err := s.Run(nil, nil)
+		require.NoError(t, err)
+		require.Empty(t, o.Failure(), s.Command())
+		if o.Elections > 1 {
+			return
+		}
+	}
+	t.Fatal("no run had a second election")
 }
 
 // A majority can respond before the other nodes have joined. In a short run, the probing clients
