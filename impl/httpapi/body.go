@@ -93,6 +93,22 @@ func (b *requestBody) reserve(size int64) bool {
 
 func (b *requestBody) release() { b.inFlight.Add(-b.reserved) }
 
+// withoutBody serves a route that waits for the cluster, and has no use for a body.
+func withoutBody(serve jsonFunc) jsonFunc {
+	return func(r *http.Request) (any, error) {
+		discardBody(r)
+		return serve(r)
+	}
+}
+
+// discardBody reads a small body, such as the null that a Client sends. Until a body has been read
+// to its end, net/http does not notice that the client has hung up.
+func discardBody(r *http.Request) {
+	if r.ContentLength != 0 && r.ContentLength <= smallBodySize {
+		_, _ = io.CopyN(io.Discard, r.Body, smallBodySize+1)
+	}
+}
+
 // A fillingReader fills the whole buffer in each Read. A json.Decoder scans pending white space
 // again after each Read, which takes quadratic time if the reads are short.
 type fillingReader struct{ io.Reader }

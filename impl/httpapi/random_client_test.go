@@ -32,6 +32,7 @@ func TestRandomClient(t *testing.T) {
 	seeded.Test{First: *firstSeed, Seeds: 40, Short: 8, Situations: []string{
 		"success after a retry", "refusal after an unknown outcome", "deadline", "longest timeout", "session expired",
 		"slow snapshot", "silent server", "stalled download", "slow consumer", "silent before a bootstrap",
+		"slow server",
 	}}.Run(t, func(t *testing.T, r *seeded.Run) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &clientTest{t: t, Run: r, endpoints: []string{"http://a", "http://b", "http://c"}[:1+r.IntN(3)]}
@@ -63,6 +64,7 @@ type clientTest struct {
 
 	mu         sync.Mutex
 	openBodies int
+	working    bool // the server of the attempt that hangs reports that it works
 	progress   int
 	lastSign   time.Time // of life, during a download
 	aliveUntil time.Time // the server responds to probes
@@ -235,6 +237,9 @@ func (s *clientTest) respond(code int, header http.Header, body io.Reader) *http
 
 // RoundTrip checks an attempt, and draws its outcome.
 func (s *clientTest) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/status" {
+		return s.answerStatus()
+	}
 	if r.URL.Path == "/healthz/live" && s.bootstrapping {
 		return s.answerBootstrapProbe(s.calls[0], r)
 	}
@@ -326,15 +331,46 @@ func (s *clientTest) checkAttempt(call *expectedCall, r *http.Request) {
 		if timeout == 10*time.Second {
 			s.Reach("longest timeout")
 		}
-		want = slices.MinFunc([]time.Time{want, time.Now().Add(max(timeout, call.minTimeout))}, time.Time.Compare)
+		want = slices.MinFunc([]time.Time{want, time.Now().Add(max(10*time.Second, call.minTimeout))}, time.Time.Compare)
 	}
 	require.Equal(t, time.Until(want), time.Until(got), "the timeout of attempt %d", call.attempts)
+}
+
+// hang waits until the client leaves, which depends on whether the server shows that it works.
+func (s *clientTest) hang(call *expectedCall, r *http.Request) {
+	start, working := time.Now(), s.IntN(4) == 0
+	want := max(s.attemptTimeout(call.attempts-1), call.minTimeout)
+	if working {
+		s.Reach("slow server")
+		want = max(want, 10*time.Second)
+	}
+
+	s.update(func() { s.working = working })
+	<-r.Context().Done()
+	require.LessOrEqual(s.t, time.Since(start), want)
+	if s.ctx.Err() == nil {
+		require.Equal(s.t, want, time.Since(start))
+	}
+}
+
+// answerStatus is called by another goroutine.
+func (s *clientTest) answerStatus() (*http.Response, error) {
+	status := member.Status{Self: 1, Joined: true, LeaderTimeout: time.Second, Stalled: time.Millisecond}
+	s.update(func() {
+		if s.working {
+			status.Leader = 1
+		}
+	})
+	body, err := json.Marshal(StatusOf(status))
+	return s.respond(http.StatusOK, nil, strings.NewReader(string(body))), err
 }
 
 // connect reports to the client's trace that the request was written to some connections.
 func connect(r *http.Request, connections int) {
 	if trace := httptrace.ContextClientTrace(r.Context()); trace != nil {
-		trace.GetConn(r.URL.Host)
+		if trace.GetConn != nil {
+			trace.GetConn(r.URL.Host)
+		}
 		for range connections {
 			trace.GotConn(httptrace.GotConnInfo{})
 		}
@@ -360,7 +396,7 @@ func (s *clientTest) fail(call *expectedCall, r *http.Request) (*http.Response, 
 	case n < 6 && !download: // The dial or the connection fails, or hangs.
 		connections := s.IntN(2)
 		if connect(r, connections); s.IntN(2) == 0 {
-			if <-r.Context().Done(); s.ctx.Err() != nil && call.attempts > 0 {
+			if s.hang(call, r); s.ctx.Err() != nil && call.attempts > 0 {
 				call.reason = previous
 			}
 		}

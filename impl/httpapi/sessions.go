@@ -25,25 +25,19 @@ type session struct {
 
 // A sessionPool lends each call of Client.Execute a session.
 type sessionPool struct {
-	lent chan struct{} // has an element for each session in use
+	calls callLimiter
 
 	mu   sync.Mutex
 	idle []*session // in the order of their release
 }
 
-func newSessionPool() *sessionPool { return &sessionPool{lent: make(chan struct{}, maxSessions)} }
+func newSessionPool() *sessionPool { return &sessionPool{calls: callLimiter{free: maxSessions}} }
 
 // acquire returns the most recently used idle session, or one that is yet to be opened.
 func (p *sessionPool) acquire(ctx context.Context) (*session, error) {
-	select {
-	case p.lent <- struct{}{}: // Only a call that has to wait may blame the limit.
-	default:
-		select {
-		case p.lent <- struct{}{}:
-		case <-ctx.Done():
-			waiting := fmt.Errorf("the client already has %d commands in flight", maxSessions)
-			return nil, &clientError{last: waiting, ctxErr: ctx.Err()}
-		}
+	if !p.calls.enter(ctx) {
+		waiting := fmt.Errorf("the client already has %d commands in flight", maxSessions)
+		return nil, &clientError{last: waiting, ctxErr: ctx.Err()}
 	}
 
 	p.mu.Lock()
@@ -68,7 +62,7 @@ func (p *sessionPool) release(s *session) {
 		s.released = time.Now()
 		p.idle = append(p.idle, s)
 	}
-	<-p.lent
+	p.calls.leave()
 }
 
 // expire discards a session that the cluster has forgotten. It also discards the idle ones, which
