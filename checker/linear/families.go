@@ -13,6 +13,8 @@ type family struct {
 	members     []int // the write and the reads, in order of invocation
 	first, last int   // the member that returned first and the one invoked last, or -1
 	end, begin  int64 // the times of these two events
+	position    int64 // the time at which the write takes effect
+	version     int64 // orders the writes at one position
 }
 
 // orderFamilies orders a register's operations family by family. It requires plain reads and
@@ -25,7 +27,14 @@ func orderFamilies(t *traits, initial state, operations []Operation, _ *budget) 
 	if families == nil {
 		return inference{}
 	}
-	if a, b := overlap(families); a != nil {
+	for _, f := range families {
+		f.position = min(f.begin, f.end)
+	}
+	a, b := overlap(families)
+	if a == nil {
+		a, b = followVersions(families, recordedVersions(initial, operations))
+	}
+	if a != nil {
 		var some []int
 		for _, f := range []*family{a, b} {
 			some = append(some, f.first, f.last, f.write)
@@ -39,10 +48,12 @@ func orderFamilies(t *traits, initial state, operations []Operation, _ *budget) 
 		}
 		return inference{conflict: conflict, initial: initial}
 	}
-	slices.SortFunc(families, func(a, b *family) int { return cmp.Compare(min(a.begin, a.end), min(b.begin, b.end)) })
+	slices.SortFunc(families, func(a, b *family) int {
+		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.version, b.version))
+	})
 	order := make([]int, 0, len(operations))
 	for _, f := range families {
-		if f.write >= 0 {
+		if f.write >= 0 && f.end != Infinity { // Without a response or a reader, it need not happen.
 			order = append(order, f.write)
 		}
 		for _, i := range f.members {

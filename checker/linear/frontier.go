@@ -28,6 +28,7 @@ type frontier struct {
 	progress   func(operations int) // called with the number read since the last call; may be nil
 	liveness   *keyLiveness         // may be nil
 	counter    *risingCounter       // may be nil
+	versions   []int64              // by operation; may be nil
 
 	// An optimistic frontier applies operations without a response only when it has to, and then as
 	// few as possible. It can find an order quickly, but its Violation proves nothing.
@@ -121,8 +122,8 @@ func newFrontier(machine string, initial state, operations []Operation, left *ef
 	t := traitsOf(machine)
 	f := &frontier{machine: newAutomaton(initial, left.budget), operations: operations, effort: left,
 		inputs: make([]int32, len(operations)), places: make([]uint8, len(operations)),
-		observers: make([]bool, len(operations)),
-		liveness:  newKeyLiveness(initial, operations), counter: newRisingCounter(initial, operations)}
+		observers: make([]bool, len(operations)), versions: recordedVersions(initial, operations),
+		liveness: newKeyLiveness(initial, operations), counter: newRisingCounter(initial, operations)}
 	left.budget.spend(len(operations))
 	for i := range f.free {
 		f.free[i] = ^uint64(0)
@@ -249,7 +250,11 @@ func (f *frontier) explore(o int32, candidates []int32, enough int) bool {
 		if i+len(f.next.items) > maxConfigurations || f.machine.bytes > maxStateBytes || !f.effort.spend(cost) {
 			return false
 		}
+		nextVersion := f.nextVersion(c)
 		for _, p := range candidates {
+			if f.versions != nil && f.versions[p] > nextVersion {
+				continue
+			}
 			if after, ok := f.effect(c, p); ok {
 				f.sort(after, place)
 			}

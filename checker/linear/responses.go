@@ -147,6 +147,19 @@ var rounds = []func(o *outcome, machine string, initial state, options Options){
 			o.verdict = verdict
 		}
 	},
+	// Refusals have made the other searches too wide.
+	func(o *outcome, machine string, initial state, options Options) {
+		t := traitsOf(machine)
+		refuses := slices.ContainsFunc(o.operations, func(o Operation) bool { return t.isRefusal(&o) })
+		if !refuses || len(o.operations) > maxDescent {
+			return
+		}
+		left := options.budget.effort(quickSteps(o.operations) + stepsIn(options.Timeout/2))
+		order := findOrderByDescent(machine, initial, o.operations, left)
+		if order != nil && explains(initial, o.operations, order, options.budget) {
+			o.verdict = Linearizable
+		}
+	},
 	// Porcupine searches depth first, which is fast when most orders are valid.
 	func(o *outcome, machine string, initial state, options Options) {
 		if len(o.operations) > options.MaxPartition {

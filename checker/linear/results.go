@@ -103,6 +103,8 @@ func resultTraces(a access, output string, answered bool) (traces []trace, diffe
 	switch {
 	case !answered || a.returns == "" || a.returns == writeVersion || a.returns == success && output == "true":
 		return nil, false
+	case a.returns == newValue && a.verb == "write" && output == a.arguments[0]:
+		return nil, false
 	case a.returns == oldValue && a.verb == "write":
 		return []trace{{saw, a.key, output}, {left, a.key, a.arguments[0]}}, true
 	case a.returns == oldValue && (a.verb == "append" || a.verb == "concat"):

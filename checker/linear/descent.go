@@ -1,0 +1,125 @@
+package linear
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+)
+
+// A descent searches depth first for an order of a history with refusals. A refusal fits nearly
+// every state, so each open one doubles the work of the other searches. A descent places reads and
+// refusals as soon as they fit, and branches only on writes. It skips some uses of operations without
+// a response, so it can find an order, but never prove a violation.
+type descent struct {
+	*frontier
+	answered []int // in order of response
+	order    []int
+	placed   []bool
+
+	// The operations that are not placed form a ring in order of invocation. Its head is the index
+	// after the last operation.
+	before, after []int
+
+	tokens  []uint64 // by operation: random, or 0 if it has no response
+	hash    uint64   // of the tokens in order
+	visited map[visit]bool
+}
+
+type visit struct {
+	hash  uint64
+	state int32
+}
+
+// maxDescent is the number of operations up to which the stack and the tables stay small.
+const maxDescent = 1 << 19
+
+// findOrderByDescent returns an order that may explain the operations, or nil.
+func findOrderByDescent(machine string, initial state, operations []Operation, left *effort) []int {
+	n, random := len(operations), rand.NewPCG(1, 1)
+	d := &descent{frontier: newFrontier(machine, initial, operations, left), answered: answeredInTime(operations),
+		placed: make([]bool, n), before: make([]int, n+1), after: make([]int, n+1), tokens: make([]uint64, n),
+		visited: map[visit]bool{}}
+	for i := range n + 1 {
+		d.before[i], d.after[i] = (i+n)%(n+1), (i+1)%(n+1)
+	}
+	for _, o := range d.answered {
+		d.tokens[o] = random.Uint64()
+	}
+	if !d.extend(0, 0) {
+		return nil
+	}
+	return d.order
+}
+
+// extend completes the order from a state. All operations before answered[due] are placed.
+func (d *descent) extend(state int32, due int) bool {
+	var writes, blocked []int
+	for o := d.after[len(d.operations)]; ; o = d.after[o] {
+		for due < len(d.answered) && d.placed[d.answered[due]] {
+			due++
+		}
+		if due == len(d.answered) {
+			return true
+		}
+		if o == len(d.operations) || d.operations[o].Call > d.operations[d.answered[due]].Return {
+			break
+		}
+		switch {
+		case !d.operations[o].Pending() && !d.fits(state, o):
+			blocked = append(blocked, o)
+		case d.observers[o]:
+			d.place(o)
+		default:
+			writes = append(writes, o)
+		}
+	}
+
+	here, length := visit{d.hash, state}, len(d.order)
+	if !d.effort.spend(transitionCost+len(writes)) || d.visited[here] {
+		return false
+	}
+	d.visited[here] = true
+
+	slices.SortStableFunc(writes, func(a, b int) int {
+		return cmp.Compare(d.operations[a].Return, d.operations[b].Return)
+	})
+	for _, o := range writes {
+		isFull := d.machine.bytes > maxStateBytes || len(d.visited)+len(d.machine.steps) > 8*maxDescent
+		if isFull || d.effort.exhausted() {
+			return false
+		}
+		next, _ := d.machine.step(state, d.inputs[o])
+		unblocks := func(b int) bool { return d.fits(next, b) }
+		if d.operations[o].Pending() && (next == state || !slices.ContainsFunc(blocked, unblocks)) {
+			continue
+		}
+		if d.place(o); d.extend(next, due) {
+			return true
+		}
+		d.truncate(length)
+	}
+	return false
+}
+
+// fits reports whether a state gives the response of an operation.
+func (d *descent) fits(state int32, o int) bool {
+	d.effort.spend(1)
+	_, output := d.machine.step(state, d.inputs[o])
+	return output == d.operations[o].Output
+}
+
+// place appends an operation to the order. It keeps its own links, so that truncate can put it back.
+func (d *descent) place(o int) {
+	d.after[d.before[o]], d.before[d.after[o]] = d.after[o], d.before[o]
+	d.order, d.placed[o] = append(d.order, o), true
+	d.hash ^= d.tokens[o]
+}
+
+func (d *descent) truncate(length int) {
+	for _, o := range slices.Backward(d.order[length:]) {
+		d.after[d.before[o]], d.before[d.after[o]] = o, o
+		d.placed[o] = false
+		d.hash ^= d.tokens[o]
+	}
+	d.order = d.order[:length]
+}
