@@ -117,10 +117,30 @@ func dataVariants(all map[string]variant) {
 		}
 		return records
 	}
+	operations := func(read int) (records []pairs) {
+		for i, o := range []pairs{
+			{"f", "write", "value", 1}, {"f", "cas", "value", []any{3, 4}, "result", false},
+			{"f", "cas", "value", []any{1, 2}, "result", true}, {"f", "read", "error", "timeout"},
+			{"f", "read", "result", read},
+		} {
+			records = append(records, append(o, "call", 2*i, "return", 2*i+1))
+		}
+		return records
+	}
+	dump := func(read int) (records []pairs) {
+		for i, o := range [][3]any{{1, "", ""}, {2, "a", ""}, {2, "b", ""}, {0, "", "ab"[:read]}} {
+			records = append(records, pairs{"ClientId", 0, "Input", pairs{"Op", o[0], "Key", "k", "Value", o[1]},
+				"Call", 2 * i, "Output", pairs{"Value", o[2]}, "Return", 2*i + 1})
+		}
+		return records
+	}
 	syntaxes := map[string]struct {
 		records func(read int) []pairs
 		format  func(any) string
-	}{"EDN": {jepsen, edn}, "JSON": {jepsen, jsonText}, "etcd": {etcd, jsonText}, "own": {own, jsonText}}
+	}{
+		"EDN": {jepsen, edn}, "JSON": {jepsen, jsonText}, "etcd": {etcd, jsonText}, "own": {own, jsonText},
+		"operations": {operations, jsonText}, "operations in EDN": {operations, edn}, "dump": {dump, jsonText},
+	}
 
 	spaceOut := strings.NewReplacer(`":`, `" : `, ",", ",\n  ", " :f", ",\n\t:f", "{", "{ ").Replace
 	layouts := map[string]func([]string) string{
