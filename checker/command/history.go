@@ -15,6 +15,7 @@ import (
 	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/histories"
+	"multipaxos/checker/linear/word"
 	"multipaxos/checker/sniff"
 	"multipaxos/impl/cmd/flags"
 	"multipaxos/internal/text/progress"
@@ -29,7 +30,7 @@ func historyCommand() *cli.Command {
 			"Jepsen and Knossos histories (EDN, JSON, lines or logs); reports of etcd's robustness tests; this project's histories\n" +
 			"and saved runs; and the directory of a run or of a whole Jepsen store. See docs/histories.md.\n" +
 			"Exit codes: 0 linearizable, 1 violation, 2 no verdict: invalid input, an unknown field, an unstated assumption,\n" +
-			"no successful read, or the search gave up.",
+			"no successful read after a write, or the search gave up.",
 		Flags: historyFlags(),
 		Action: interruptible(func(ctx context.Context, c *cli.Command) error {
 			if c.Args().Len() > 1 {
@@ -48,6 +49,12 @@ func historyFlags() []cli.Flag {
 		&cli.StringFlag{Name: "returns",
 			Usage: "what writes return: new, old or version; or for each operation, as in append=old,put=version"},
 		&cli.StringFlag{Name: "order", Usage: "file or time: which of them gives the real-time order of events"},
+		&cli.StringFlag{Name: "ops", Usage: "what Op means in a dump of porcupine.Operation, as in 0=put,1=get,2=delete"},
+		&cli.StringFlag{Name: "errors",
+			Usage: "what errors say about the state: missing, exists, refused or nothing, as in 'not found=missing'"},
+		&cli.StringFlag{Name: "omitted",
+			Usage: "what an absent field means: true or false for a conditional write, nil or zero for a value"},
+		&cli.StringFlag{Name: "layout", Usage: "clients or runs: what the subdirectories of a directory hold"},
 		&cli.StringSliceFlag{Name: "ignore", Usage: "a `FIELD` that does not change what an operation means"},
 		&cli.BoolFlag{Name: "partial",
 			Usage: "give a verdict although the history has parts that the checker cannot check, or no successful read"},
@@ -94,7 +101,7 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	if kind == sniff.Histories {
+	if kind == sniff.Histories && c.String("layout") != "clients" {
 		if c.String("html") != "" {
 			return fmt.Errorf("history: --html takes one run, but %s has several", path)
 		}
@@ -116,13 +123,13 @@ func verifyFiles(c *cli.Command, paths []string) error {
 
 	searching, cancel := afterTimeout(c, searchGrace)
 	defer cancel()
-	history, report, err := checkHistory(searching, c, paths...)
+	file, report, err := checkHistory(searching, c, historyOptions(c), paths...)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintln(stdout, report)
 	if html != "" {
-		if err := linear.Visualize(history, report, html); err != nil {
+		if err := linear.Visualize(file.History, report, html); err != nil {
 			return err
 		}
 		fmt.Fprintf(stdout, "open %s in a browser\n", html)
@@ -141,42 +148,55 @@ func verifyFiles(c *cli.Command, paths []string) error {
 
 // verifyRuns verifies each run of a store, and prints a line for each.
 func verifyRuns(c *cli.Command, store string) error {
-	runs, err := histories.Runs(store)
+	judge := func(dir string, o histories.Options) (*histories.File, *linear.Report, error) {
+		searching, cancel := afterTimeout(c, searchGrace)
+		defer cancel()
+		return checkHistory(searching, c, o, dir)
+	}
+	runs, verdicts := 0, map[linear.Verdict]int{}
+	err := histories.JudgeRuns(store, historyOptions(c), judge, func(run histories.RunResult) {
+		runs++
+		if run.Err != nil {
+			verdicts[linear.Unknown]++
+			fmt.Fprintf(stdout, "%-12s  %v\n", "NO VERDICT", run.Err)
+			return
+		}
+		report := run.Report
+		verdicts[report.Verdict]++
+		reason := report.Reason
+		if len(report.Assumptions) > 0 {
+			reason += ", assuming that " + strings.Join(report.Assumptions, ", and that ")
+		}
+		fmt.Fprintf(stdout, "%-12s  %s: %s\n", strings.ToUpper(report.Verdict.String()), run.Dir, word.Printable(reason))
+	})
 	if err != nil {
 		return err
 	}
-	verdicts := map[linear.Verdict]int{}
-	for _, run := range runs {
-		searching, cancel := afterTimeout(c, searchGrace)
-		_, report, err := checkHistory(searching, c, run)
-		cancel()
-		if err != nil {
-			verdicts[linear.Unknown]++
-			fmt.Fprintf(stdout, "%-12s  %v\n", "NO VERDICT", err)
-			continue
-		}
-		verdicts[report.Verdict]++
-		fmt.Fprintf(stdout, "%-12s  %s: %s\n", strings.ToUpper(report.Verdict.String()), run, report.Reason)
-	}
-	fmt.Fprintf(stdout, "%d runs: %d linearizable, %d violations, %d without a verdict\n", len(runs),
+
+	fmt.Fprintf(stdout, "%d runs: %d linearizable, %d violations, %d without a verdict\n", runs,
 		verdicts[linear.Linearizable], verdicts[linear.Violation], verdicts[linear.Unknown])
 	switch {
 	case verdicts[linear.Violation] > 0:
 		fmt.Fprintf(stdout, "to see why: %s history DIR, with the directory of one run\n", program())
 		return errViolated
 	case verdicts[linear.Unknown] > 0:
-		return fmt.Errorf("%s: %d of %d runs have no verdict", store, verdicts[linear.Unknown], len(runs))
+		return fmt.Errorf("%s: %d of %d runs have no verdict", store, verdicts[linear.Unknown], runs)
 	}
 	return nil
 }
 
+func historyOptions(c *cli.Command) histories.Options {
+	return histories.Options{Model: c.String("model"), Initial: c.String("initial"), Partial: c.Bool("partial"),
+		Ignore: strings.Join(c.StringSlice("ignore"), ","), Order: c.String("order"), Returns: c.String("returns"),
+		Ops: c.String("ops"), Errors: c.String("errors"), Omitted: c.String("omitted"), Layout: c.String("layout")}
+}
+
 // checkHistory reads and checks one history within --timeout. Its searches end with the context.
-func checkHistory(searching context.Context, c *cli.Command, paths ...string) (*linear.History, *linear.Report, error) {
+func checkHistory(searching context.Context, c *cli.Command, options histories.Options,
+	paths ...string) (*histories.File, *linear.Report, error) {
 	// The readers' estimate of memory leaves room for garbage only if it is collected in time.
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), softMemoryLimit)))
 	path := paths[0]
-	options := histories.Options{Model: c.String("model"), Initial: c.String("initial"), Partial: c.Bool("partial"),
-		Ignore: strings.Join(c.StringSlice("ignore"), ","), Order: c.String("order"), Returns: c.String("returns")}
 	budget := linear.Options{Limit: c.Duration("timeout"), Cancel: searching.Done()}
 	if c.IsSet("timeout") {
 		budget.Timeout = budget.Limit
@@ -198,7 +218,7 @@ func checkHistory(searching context.Context, c *cli.Command, paths ...string) (*
 	if err != nil {
 		return nil, nil, err
 	}
-	return file.History, report, nil
+	return file, report, nil
 }
 
 // verifyWithProgress shows how many operations the searches have read.
@@ -219,7 +239,7 @@ func verifyWithProgress(file *histories.File, budget linear.Options) (*linear.Re
 // inputFlags returns the flags on which the verdict depends, as they were given.
 func inputFlags(c *cli.Command) string {
 	flags := ""
-	for _, name := range []string{"model", "initial", "returns", "order"} {
+	for _, name := range []string{"model", "initial", "returns", "order", "ops", "errors", "omitted", "layout"} {
 		if value := c.String(name); value != "" {
 			flags += " --" + name + " " + host.Quoted(value)
 		}

@@ -12,6 +12,9 @@ import (
 func (r *Report) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(r.Verdict.String()), word.Printable(r.Reason))
+	for _, assumption := range r.Assumptions {
+		fmt.Fprintf(&b, "  assuming that %s\n", word.Printable(assumption))
+	}
 	if r.Disagreement != "" {
 		fmt.Fprintf(&b, "DISAGREEMENT: %s\n", r.Disagreement)
 	}

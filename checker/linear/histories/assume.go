@@ -23,82 +23,6 @@ type interpretation struct {
 	flags string
 }
 
-// Judge checks the history. The verdict is Unknown if it depends on an assumption that neither the
-// file nor the options state, such as an initial value of 0, or on a field that the checker does
-// not understand. The report's reason then names the flag that decides, and its Counterexample is
-// the one that holds without the assumption or the field. A history whose reads all failed cannot
-// pass either, unless Options.Partial is set.
-func (f *File) Judge(options linear.Options) (*linear.Report, error) {
-	report, err := f.judgeInterpretations(options)
-	if err != nil {
-		return nil, err
-	}
-	if bad := report.Counterexample; bad != nil && bad.Hint == "" && f.hint != nil {
-		bad.Hint = f.hint(bad.Operation)
-	}
-
-	if reason := f.doubt(report, options); reason != "" {
-		report.Verdict, report.Reason = linear.Unknown, reason
-	}
-	if f.contradiction != "" && !strings.HasPrefix(report.Reason, f.contradiction) {
-		report.Notes = append(report.Notes, f.contradiction+" (--order time follows the times)")
-	}
-	if report.Passed() && f.caveat != "" {
-		report.Notes = append(report.Notes, f.caveat)
-	}
-	return report, nil
-}
-
-// doubt returns the reason to withhold the verdict of a report, or "".
-func (f *File) doubt(report *linear.Report, options linear.Options) string {
-	switch {
-	case report.Disagreement != "":
-		return ""
-	case f.incomplete != "":
-		return f.incomplete
-	case report.Verdict == linear.Unknown:
-		return ""
-	case report.Passed() && f.unobserved != "":
-		return f.unobserved
-	}
-
-	if f.byTime != nil && f.dependsOnOrder(report.Verdict, options) {
-		return f.contradiction + ", and the verdict depends on it; pass --order time if they come from " +
-			"one clock, and otherwise --order file"
-	}
-	if report.Verdict != linear.Violation {
-		return ""
-	}
-	for _, e := range f.alternatives {
-		if _, other, err := e.read.judge(options); err == nil && other.Verdict != linear.Violation {
-			return e.reason
-		}
-	}
-	return ""
-}
-
-// dependsOnOrder reports whether the times may give another verdict than the order of the file. No
-// system returns a value before it is written, so times that say so come from several clocks.
-func (f *File) dependsOnOrder(verdict linear.Verdict, options linear.Options) bool {
-	byTime, report, err := f.byTime.judge(options)
-	if err != nil {
-		return true
-	}
-	bad := report.Counterexample
-	clocksDiffer := verdict == linear.Linearizable && report.Verdict == linear.Violation && bad != nil &&
-		byTime.readsFuture != nil && byTime.readsFuture(bad.Operation)
-	return report.Verdict != verdict && !clocksDiffer
-}
-
-func (read reading) judge(options linear.Options) (*File, *linear.Report, error) {
-	f, err := read()
-	if err != nil {
-		return nil, nil, err
-	}
-	report, err := f.Judge(options)
-	return f, report, err
-}
-
 func (f *File) judgeInterpretations(options linear.Options) (*linear.Report, error) {
 	if f.interpretations == nil {
 		return linear.Check(f.History, options)
@@ -139,6 +63,10 @@ func (f *File) judgeInterpretations(options linear.Options) (*linear.Report, err
 			best.Counterexample, best.Smallest = prescribed.Counterexample, prescribed.Smallest
 		}
 	}
+	if f.assumesInitial {
+		best.Assumptions = []string{
+			"the initial state is " + cmp.Or(chosen.initial, "empty") + " (--initial sets another)"}
+	}
 	return best, nil
 }
 
@@ -157,6 +85,8 @@ func (c conversion) interpretations(operations []operation, o Options) []interpr
 	switch {
 	case o.Initial != "":
 		all = []interpretation{{model: c.model, initial: c.parseInitial(o.Initial)}}
+	case o.dump != nil:
+		all = c.dumpInterpretations(operations, o.dump)
 	case c.isBank():
 		all = c.bankInterpretations(operations)
 	case c.name == "mutex":
@@ -225,7 +155,74 @@ func (c conversion) valueInterpretations(operations []operation) []interpretatio
 	return all
 }
 
-var zeroValues = []string{word.Nil, "0", `""`, "[]"}
+var zeroValues = []string{word.Nil, "0", `""`, "[]", "false"}
+
+// emptyValues has the value of an unwritten key, for the models in which that is not nil.
+var emptyValues = map[string]string{"counter": "0", "set": "[]", "queue": "[]"}
+
+// dumpInterpretations returns the initial state of a dump's model. A register of other values than
+// integers is not that model, so it may begin with any value that is read before it is written.
+func (c conversion) dumpInterpretations(operations []operation, m *porcupineModel) []interpretation {
+	all := []interpretation{{model: c.model, initial: c.parseInitial(m.initial)}}
+	if m != porcupineRegister {
+		return all
+	}
+	var first *operation // the first read to return
+	fits := true
+	for i := range operations {
+		o := &operations[i]
+		if !o.reads() {
+			fits = fits && o.value.kind == number
+		} else if o.outcome == "ok" {
+			fits = fits && o.answer.kind == number
+			if first == nil || o.end < first.end {
+				first = o
+			}
+		}
+	}
+	if fits || first == nil {
+		return all
+	}
+
+	written := map[string]bool{}
+	for _, o := range operations {
+		if !o.reads() {
+			written[o.value.word()] = true
+		}
+	}
+	for i := range operations {
+		o := &operations[i]
+		isCandidate := o == first || o.reads() && o.outcome == "ok" && (o.answer.isZero() || !written[o.answer.word()])
+		w := c.observed(o.answer)
+		isNew := !slices.ContainsFunc(all, func(i interpretation) bool { return i.initial == w })
+		if isCandidate && isNew && len(all) <= len(zeroValues) {
+			all = append(all, interpretation{model: c.model, initial: w, flags: initialFlag(w)})
+		}
+	}
+	return all
+}
+
+// mayShowInitialState reports whether some response may depend on the initial state, because its
+// operation began before its key was overwritten.
+func (c conversion) mayShowInitialState(operations []operation) bool {
+	overwritten := map[string]int{} // by key: the first acknowledgment
+	for i := range operations {
+		o := &operations[i]
+		if o.outcome == "fail" || o.outcome != "ok" && o.reads() {
+			continue
+		}
+		isBlind := o.overwrites() && o.ifVersion == "" && o.returns != returnsOld
+		for a := range c.accesses(o) {
+			switch end, known := overwritten[a.key]; {
+			case !isBlind && (!known || o.call < end):
+				return true
+			case isBlind && o.outcome == "ok" && (!known || o.end < end):
+				overwritten[a.key] = o.end
+			}
+		}
+	}
+	return false
+}
 
 func initialFlag(value string) string {
 	if value == "0" || value == word.Nil {
@@ -252,7 +249,7 @@ func (c *conversion) chooseSpellings(operations []operation, initial string) {
 	}
 	c.concatenates = c.name == "kv" && onlyStrings && !strings.Contains(initial, "[")
 	switch {
-	case initial != "":
+	case initial != "" || c.zeroIsNil:
 	case c.concatenates && !written[`""`]:
 		c.absent = `""`
 	case appends && !c.concatenates && !written["[]"]:
@@ -336,11 +333,11 @@ func (c conversion) parseInitial(asked string) string {
 	case c.machine == "unordered-queue" && (v.kind == list || v.kind == set):
 		return elementCounts(v.items)
 	case v.kind != table || c.machine != "store" && c.machine != "transactions":
-		return v.word()
+		return c.written(v)
 	}
-	words := []string{cmp.Or(map[string]string{"counter": "0", "set": "[]", "queue": "[]"}[c.name], word.Nil)}
+	words := []string{cmp.Or(emptyValues[c.name], word.Nil)}
 	for i := 0; i < len(v.items); i += 2 {
-		words = append(words, word.List(v.items[i].key(), v.items[i+1].word()))
+		words = append(words, word.List(v.items[i].key(), c.written(v.items[i+1])))
 	}
 	return strings.Join(words, " ")
 }

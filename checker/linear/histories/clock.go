@@ -201,7 +201,7 @@ func pairByTime(name string, readers []*reader) *pairing {
 	for i := range p.operations {
 		o := &p.operations[i]
 		intervals[i] = interval{o.client, times[o.call], times[o.call]}
-		if o.outcome == "ok" {
+		if o.outcome == "ok" || o.failure != nil {
 			intervals[i].end = times[o.end]
 		}
 		o.endLine = cmp.Or(o.endLine, o.line)

@@ -115,19 +115,60 @@ var objects = []object{
 		dump: dumpVersionedStore},
 }
 
-// lacksEvidence reports whether a history tried to read, and no response depends on the state.
+// lacksEvidence reports whether failures have left a history without a response that shows the state
+// after a write.
 func (o object) lacksEvidence(lines []historyLine) bool {
-	tried, succeeded := false, false
+	written, follows := map[string]bool{}, map[*call]bool{}
+	var writes, observes, writeFailed, failuresMatter bool
 	for _, l := range lines {
-		reads := slices.Contains([]string{"read", "get", "dequeue", "drain"}, l.f) ||
-			l.f == "txn" && slices.ContainsFunc(l.value.([]any), func(s any) bool { return s.([]any)[0] == "r" })
+		read, changed := l.accessedKeys()
+		if l.outcome == "ok" && l.result == false {
+			changed = nil
+		}
 		overwrites := l.f == "write" || l.f == "put"
-		shows := slices.Contains([]string{"cas", "acquire", "release"}, l.f) || l.f == "put-if" && l.result != "maybe" ||
-			o.returns == "old" || o.returns == "new" && !overwrites || o.returns == "append" && l.f == "append"
-		tried = tried || reads && (o.dump == nil || l.outcome != "fail")
-		succeeded = succeeded || l.outcome == "ok" && (reads || shows)
+		returnsSum := o.returns == "new" && (l.f == "add" || l.f == "append")
+		shown := read
+		if slices.Contains([]string{"cas", "acquire", "release"}, l.f) || l.f == "put-if" && l.result != "maybe" ||
+			o.returns == "old" || o.returns == "new" && !overwrites || o.returns == "append" && l.f == "append" {
+			shown = []string{l.key}
+		}
+
+		switch writes = writes || changed != nil; {
+		case l.outcome != "ok":
+			failuresMatter, writeFailed = failuresMatter || read != nil, writeFailed || changed != nil
+			continue
+		case l.begins:
+			follows[l.call] = slices.ContainsFunc(shown, func(key string) bool { return written[key] })
+			continue
+		case shown != nil:
+			needsWrite := !o.linearizable([]historyLine{{l.call, true}, l})
+			if follows[l.call] || needsWrite || returnsSum || l.f == "acquire" {
+				return false
+			}
+			observes, failuresMatter = true, failuresMatter || writeFailed
+		}
+		for _, key := range changed {
+			written[key] = true
+		}
 	}
-	return tried && !succeeded
+	return failuresMatter && (writes || !observes)
+}
+
+func (c *call) accessedKeys() (read, changed []string) {
+	switch c.f {
+	case "read", "get", "dequeue", "drain":
+		return []string{c.key}, nil
+	case "txn":
+		for _, s := range c.value.([]any) {
+			if step := s.([]any); step[0] == "r" {
+				read = append(read, step[1].(string))
+			} else {
+				changed = append(changed, step[1].(string))
+			}
+		}
+		return read, changed
+	}
+	return nil, []string{c.key}
 }
 
 type world map[string]any

@@ -2,6 +2,8 @@ package histories
 
 import (
 	"fmt"
+	"iter"
+	"math"
 	"slices"
 	"strings"
 
@@ -9,85 +11,164 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
-// A system that acknowledges every write and then loses it has a linearizable history, as long as
-// no response shows its state. If the test tried to read and never succeeded, it has not tested what
-// it meant to, and must not pass.
+// A system that loses every write has a linearizable history, as long as nobody looks. So a pass
+// needs evidence: a response that shows the state after a write that is known to have happened. If
+// failed operations have cost a history its evidence, it has not tested what it meant to, and gets no
+// verdict. If it never asked for any, it passes with a note.
 
-// evidence says how much the responses of a history show of the state.
-type evidence struct {
-	reads        int  // attempts to read, successful or not
-	observed     bool // some response depends on the state
-	observedLate bool // one of them follows the call of the first write, or there is no write
+// A probe is an operation, as far as evidence is concerned.
+type probe struct {
+	call, end int64
+	answered  bool
+	reads     bool     // it asks for the state
+	written   []string // the keys that it tries to write, unless it was refused
+	shown     []string // the keys whose state its response depends on
+
+	// showsWrite reports whether the response itself proves that some write has happened.
+	showsWrite func() bool
 }
 
-func gatherEvidence(h *linear.History) (e evidence) {
-	open := map[uint64]string{} // by client: the input of its latest call
-	hasWritten := false
-	for i := range h.Events {
-		switch event := &h.Events[i]; event.Kind {
-		case linear.Call:
-			open[event.Client] = event.Input
-			if isRead(event.Input) {
-				e.reads++
-			} else {
-				hasWritten = true
+// weighEvidence returns what a history lacks, or "", and whether failed operations are the cause.
+// The answered probes must be in the order of their calls.
+func weighEvidence(probes iter.Seq[probe]) (lack string, dueToFailures bool) {
+	acknowledged := map[string]int64{} // by key: the end of its first successful write
+	firstFailedWrite, lastObservation := int64(math.MaxInt64), int64(math.MinInt64)
+	writes, observes, failedReads := false, false, 0
+	for p := range probes {
+		for _, key := range p.shown {
+			if end, known := acknowledged[key]; known && end < p.call {
+				return "", false
 			}
-		case linear.Return:
-			if showsState(open[event.Client], event.Output) {
-				e.observed, e.observedLate = true, hasWritten
+			observes, lastObservation = true, max(lastObservation, p.end)
+		}
+		for _, key := range p.written {
+			writes = true
+			if first, known := acknowledged[key]; !p.answered {
+				firstFailedWrite = min(firstFailedWrite, p.call)
+			} else if !known || p.end < first {
+				acknowledged[key] = p.end
 			}
 		}
-		if e.observedLate {
-			return e // Nothing else matters.
+		if p.reads && !p.answered {
+			failedReads++
 		}
 	}
-	e.observedLate = e.observed && !hasWritten
-	return e
-}
-
-func verbOf(input string) string {
-	verb, _, _ := strings.Cut(strings.TrimPrefix(input, "["), " ")
-	return verb
-}
-
-// isRead reports whether the input of a machine asks for the state.
-func isRead(input string) bool {
-	steps := []string{input}
-	if strings.HasPrefix(input, "[") { // a transaction
-		steps = word.Split(input)
+	for p := range probes {
+		if p.shown != nil && (!writes || p.showsWrite()) {
+			return "", false
+		}
 	}
-	return slices.ContainsFunc(steps, func(step string) bool {
-		return slices.Contains([]string{"read", "get", "r", "dequeue"}, verbOf(step))
-	})
+
+	switch {
+	case observes:
+		lack = "no read succeeded after a write that is known to have happened"
+	case failedReads > 0:
+		lack = "no read succeeded in " + word.Count(failedReads, "attempt")
+	default:
+		lack = "no operation reads the state"
+	}
+	return lack, failedReads > 0 || firstFailedWrite < lastObservation
 }
 
-// showsState reports whether a response depends on what earlier operations wrote.
-func showsState(input, output string) bool {
-	switch verbOf(input) {
+// requireEvidence withholds a pass that lacks evidence, or adds a note to it.
+func (f *File) requireEvidence(report *linear.Report) {
+	if !report.Passed() || f.probes == nil {
+		return
+	}
+	const consequence = ", so a system that loses every write gives the same history"
+	switch lack, dueToFailures := weighEvidence(f.probes); {
+	case lack == "":
+	case dueToFailures && !f.partial:
+		report.Verdict = linear.Unknown
+		report.Reason = fmt.Sprintf("%s%s; retry reads until one does, or pass --partial", lack, consequence)
+	default:
+		report.Notes = append(report.Notes, lack+consequence)
+	}
+}
+
+// probesOf describes the operations of a valid history, and then those that it leaves out.
+func probesOf(h *linear.History, leftOut []probe) iter.Seq[probe] {
+	return func(yield func(probe) bool) {
+		operations := h.Operations()
+		for i := range operations {
+			if !yield(probeOf(h, &operations[i])) {
+				return
+			}
+		}
+		slices.Values(leftOut)(yield)
+	}
+}
+
+func probeOf(h *linear.History, o *linear.Operation) probe {
+	p := probe{call: o.Call, end: o.Return, answered: !o.Pending()}
+	for _, step := range stepsOf(h.Machine, o.Input) {
+		verb, key := step[0], ""
+		if len(step) > 1 && slices.Contains([]string{"store", "transactions", "kv"}, h.Machine) {
+			key = step[1]
+		}
+		reads := slices.Contains([]string{"read", "get", "r", "dequeue"}, verb)
+		isRefused := o.Output == "false" && strings.HasSuffix(o.Input, " returning "+returnsSuccess)
+		p.reads = p.reads || reads
+		if !reads && !isRefused {
+			p.written = append(p.written, key)
+		}
+		if p.answered && (reads || h.Machine != "transactions" && writeShowsState(verb, o)) {
+			p.shown = append(p.shown, key)
+		}
+	}
+	p.showsWrite = func() bool { return showsOwnEffect(o) || !fitsInitialState(h, o) }
+	return p
+}
+
+// stepsOf returns the words of each step of an input. Only a transaction has several.
+func stepsOf(machine, input string) [][]string {
+	steps := [][]string{word.Split(input)}
+	if machine == "transactions" {
+		lists := steps[0]
+		steps = make([][]string, len(lists))
+		for i := range lists {
+			steps[i], _ = word.Items(lists[i])
+		}
+	}
+	return slices.DeleteFunc(steps, func(words []string) bool { return len(words) == 0 })
+}
+
+// writeShowsState reports whether the response of a write depends on what earlier operations wrote.
+func writeShowsState(verb string, o *linear.Operation) bool {
+	switch verb {
 	case "cas", "acquire", "release", "unset", "differs":
 		return true
-	case "write", "put", "w": // A version or the new value says nothing about earlier values.
-		if !strings.HasPrefix(input, "[") {
-			return strings.HasSuffix(input, " returning "+returnsOld)
-		}
+	case "write", "put", "w", "delete": // A version or the new value says nothing about earlier values.
+		return strings.HasSuffix(o.Input, " returning "+returnsOld) ||
+			verb == "delete" && o.Output != "ok" && !strings.Contains(o.Input, " returning ")
+	case "transfer":
+		return false
 	}
-	isAcknowledgment := output == "ok" || output == unknownOutcome || strings.HasSuffix(input, " version "+output)
-	isTransfer := verbOf(input) == "transfer"
-	return isRead(input) || !isAcknowledgment && !isTransfer
+	return o.Output != "ok" && o.Output != unknownOutcome && !strings.HasSuffix(o.Input, " version "+o.Output)
 }
 
-func (e evidence) applyTo(f *File, o Options) {
-	const consequence = ", so a system that loses every write gives the same history"
-	switch {
-	case e.observedLate:
-	case e.observed:
-		f.caveat = "no read succeeded after the first write" + consequence
-	case e.reads == 0:
-		f.caveat = "no operation reads the state" + consequence
-	case o.Partial:
-		f.caveat = "no read succeeded" + consequence
-	default:
-		f.unobserved = fmt.Sprintf("no read succeeded in %s%s; retry reads until one does, or pass --partial",
-			word.Count(e.reads, "attempt"), consequence)
+// showsOwnEffect reports whether a write responds with the state that it leaves.
+func showsOwnEffect(o *linear.Operation) bool {
+	isSum := strings.HasSuffix(o.Input, " returning "+returnsNew) && !strings.HasPrefix(o.Input, "cas ")
+	return isSum || strings.HasPrefix(o.Input, "acquire") && o.Output != "false"
+}
+
+// fitsInitialState reports whether an operation would get the same response if it were the only one.
+func fitsInitialState(h *linear.History, o *linear.Operation) bool {
+	alone := linear.History{Header: h.Header, Events: []linear.Event{h.Events[o.Call], h.Events[o.Return]}}
+	return linear.BruteForce(&alone, linear.Options{}) != linear.Violation
+}
+
+// failedProbe describes an operation that is left out, and was called before the given event.
+func failedProbe(o *operation, nextEvent int) probe {
+	p := probe{call: int64(nextEvent) - 1, reads: o.observes()}
+	writes := !p.reads
+	if o.verb == "txn" {
+		p.reads = slices.ContainsFunc(o.value.items, isReadStep)
+		writes = slices.ContainsFunc(o.value.items, func(step value) bool { return !isReadStep(step) })
 	}
+	if writes {
+		p.written = []string{""}
+	}
+	return p
 }

@@ -11,10 +11,13 @@ import (
 // or returns "". The commonest mistakes are to record a timeout as a failure, and to write numbers
 // but read them as strings.
 func (c conversion) blameHarness(operations []operation, invalid *linear.Operation) string {
+	read := find(operations, invalid)
+	if f := read.failure; f != nil {
+		return fmt.Sprintf("this response stands for the error %.80q (--errors sets its meaning)", f.text)
+	}
 	if c.name == "counter" || c.isBank() { // Reads show sums, not written values.
 		return ""
 	}
-	read := find(operations, invalid)
 
 	type keyValue struct{ key, value string }
 	lastWriter := map[keyValue]*operation{}

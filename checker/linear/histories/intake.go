@@ -17,10 +17,17 @@ type intake struct {
 	harmless []string // the fields of Options.Ignore
 	obstacle string   // describes the first ignored thing that prevents a verdict
 	notes    []string // how the files were read
+	errors   errorLog
+	hasJSON  bool
+	clients  map[uint64]bool // the numbers that the files give their clients
+
+	assumptions  []string
+	alternatives []alternativeReading
+	reread       func(Options) (*File, error)
 }
 
 func newIntake(o Options) *intake {
-	in := new(intake)
+	in := &intake{errors: errorLog{rules: parseErrorRules(o.Errors), trustsPhrases: o.trustsPhrases}}
 	for field := range strings.SplitSeq(o.Ignore, ",") {
 		in.harmless = append(in.harmless, strings.TrimPrefix(strings.TrimSpace(field), ":"))
 	}
@@ -48,6 +55,13 @@ func (r *reader) reserve(line int, events, values, bytes int) {
 
 func (r *reader) failTooMuchMemory(line int) {
 	r.fail(line, "the history would need more than the limit of %d GiB of memory: split it by key", maxMemory>>30)
+}
+
+func (in *intake) addClient(client uint64) {
+	if in.clients == nil {
+		in.clients = map[uint64]bool{}
+	}
+	in.clients[client] = true
 }
 
 // maxIgnored is the number of ignored things that a report names.
@@ -83,9 +97,12 @@ func (r *reader) preventVerdict(line int, what, remedy string) {
 	}
 }
 
-// applyTo notes in a file what was ignored.
+// applyTo notes in a file what was ignored or assumed.
 func (in *intake) applyTo(f *File, o Options) *File {
-	f.History.Notes = append(f.History.Notes, in.notes...)
+	f.History.Notes = slices.Concat(f.History.Notes, in.notes, in.errors.note())
+	f.assumptions, f.alternatives = in.assumptions, in.alternatives
+	f.clients = in.clients
+	f.partial, f.hasUncheckedErrors = o.Partial, in.errors.undecided
 	if len(in.ignored) == 0 {
 		return f
 	}

@@ -63,6 +63,7 @@ type conversion struct {
 	concatenates bool   // append joins strings, not list items
 	presumesNew  bool   // the responses of a counter are taken for new values, though no option says so
 	absent       string // a value that the history uses in place of nil, or ""
+	zeroIsNil    bool   // that value is also written as nil
 }
 
 // convert selects the model: the given one, or the strictest that has all operations. Responses
@@ -84,6 +85,10 @@ func (r *reader) convert(operations []operation, asked string) conversion {
 		if c.keyed && (o.verb == "drain" || c.name == "unordered-queue" || c.name == "mutex" || c.isBank() ||
 			c.name == "transactions") {
 			r.fail(o.line, "model %s does not support %s with a key: split the history by key", c.name, o.verb)
+		}
+		if asked == "" && c.name == "set" && o.reads() && o.outcome == "ok" && c.result(&o).text != "" {
+			r.fail(o.endLine, "the read returns %v, which is no set, but other operations do not fit a counter: "+
+				"pass --model counter or --model set", c.result(&o))
 		}
 		if c.name == "unordered-queue" && o.verb != "enqueue" && o.outcome != "fail" &&
 			(o.verb == "drain" || o.outcome == "ok" && o.answer.kind == nothing) {
@@ -126,7 +131,7 @@ func inferModel(operations []operation, keyed bool) string {
 			if keyed && !o.hasKey && isPair(v) {
 				v = v.items[1]
 			}
-			elements = elements || v.kind != number
+			elements = elements || v.kind != number && !o.omitsValue
 		}
 		if o.verb != "read" || o.outcome != "ok" {
 			continue
@@ -240,6 +245,10 @@ func takeKeysFromResponses(operations []operation) {
 
 func (o *operation) reads() bool { return o.verb == "read" || o.verb == "get" }
 
+func (o *operation) overwrites() bool {
+	return o.verb == "write" || o.verb == "put" || o.verb == "delete"
+}
+
 // observes reports whether the purpose of an operation is its response.
 func (o *operation) observes() bool { return o.reads() || o.verb == "dequeue" || o.verb == "drain" }
 
@@ -334,7 +343,9 @@ func (c conversion) input(o *operation) string {
 		if !isPair(v) {
 			c.fail(o.line, "cas requires [old new], not %v", v)
 		}
-		return strings.Join(append(words, c.observed(v.items[0]), v.items[1].word()), " ")
+		return strings.Join(append(words, c.observed(v.items[0]), c.written(v.items[1])), " ")
+	case "write", "put":
+		return strings.Join(append(words, c.written(v)), " ")
 	}
 	switch c.name {
 	case "counter":
@@ -347,6 +358,9 @@ func (c conversion) input(o *operation) string {
 
 // count returns the operation that adds to a counter.
 func (c conversion) count(o *operation, words []string, v value) string {
+	if v.kind == nothing && o.verb == "add" && o.omitsValue {
+		c.fail(o.line, "add requires an integer: pass --omitted zero if the harness omits 0")
+	}
 	if v.kind == nothing && o.verb != "add" {
 		v = value{kind: number, text: "1"}
 	}
@@ -365,6 +379,8 @@ func (c conversion) count(o *operation, words []string, v value) string {
 func (c conversion) output(o *operation) string {
 	v := o.answer
 	switch {
+	case o.returns == returnsSuccess || o.returns == returnsVersion:
+		return v.word()
 	case o.returns != "":
 		return c.observed(v)
 	case c.name == "transactions":
@@ -397,6 +413,14 @@ func (c conversion) observed(v value) string {
 		return w
 	}
 	return word.Nil
+}
+
+// written returns the word for a value that a key holds.
+func (c conversion) written(v value) string {
+	if c.zeroIsNil {
+		return c.observed(v)
+	}
+	return v.word()
 }
 
 // transaction returns the steps of a transaction, without the values of reads.

@@ -11,11 +11,13 @@ import (
 // ownFile applies the options to a history in this project's format. If the history names slots,
 // those give the order, and are the evidence of what the system did.
 func ownFile(h *linear.History, o Options) *File {
-	f := &File{History: h}
+	f := &File{History: h, partial: o.Partial}
 	hasSlots := slices.ContainsFunc(h.Events, func(e linear.Event) bool { return e.Slot != 0 || e.Before != 0 })
 	switch {
 	case o.Returns != "":
 		rescue.Fail(fmt.Errorf("%s: --returns does not apply: the header names the machine", h.Where(-1)))
+	case o.Ops+o.Errors+o.Omitted != "":
+		rescue.Fail(fmt.Errorf("%s: --ops, --errors and --omitted do not apply to this format", h.Where(-1)))
 	case hasSlots && o.Order == "time":
 		rescue.Fail(fmt.Errorf("%s: --order time does not apply to a history with slots", h.Where(-1)))
 	case hasSlots:
@@ -36,7 +38,7 @@ func ownFile(h *linear.History, o Options) *File {
 
 	// The responses of a user's machine may mean anything.
 	if h.Machine == "kv" || slices.ContainsFunc(models, func(m model) bool { return m.machine == h.Machine }) {
-		gatherEvidence(h).applyTo(f, o)
+		f.probes = probesOf(f.History, nil)
 	}
 	return f
 }

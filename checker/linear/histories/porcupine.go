@@ -1,21 +1,18 @@
 package histories
 
-import (
-	"slices"
-	"strconv"
-	"strings"
-)
+import "strconv"
 
 // This file reads the JSON encoding of porcupine.Operation. Its Input and Output are types of the
 // user's, so only their fields tell the model. The reader knows those of Porcupine's own tests and
 // of the labs of MIT 6.5840, which most harnesses copy. Any other field that is set prevents a
-// verdict.
+// verdict, and so do values that the model would not have: see finishDump.
 
 var porcupineFields = []string{"ClientId", "Input", "Call", "Output", "Return", "Metadata"}
 
 // A porcupineModel describes the types of one model.
 type porcupineModel struct {
 	description   string
+	supported     []string // the verbs that Op or Options.Ops may name
 	initial       string
 	input, output []string          // their fields
 	verbs         map[string]string // the verb for each value of Op
@@ -24,9 +21,13 @@ type porcupineModel struct {
 
 const appendReturningOld = "append-old"
 
+// writeOperations is the remedy for a dump of an unknown model.
+const writeOperations = "write f, value and result with the loop in docs/histories.md#other-types"
+
 var (
 	porcupineRegister = &porcupineModel{
 		description: "Op false is put, true is get",
+		supported:   []string{"get", "read", "put", "write"},
 		initial:     "0",
 		input:       []string{"Op", "Value"},
 		output:      []string{"Value", "Unknown"},
@@ -35,6 +36,7 @@ var (
 	}
 	porcupineCASRegister = &porcupineModel{
 		description: "Op 0 is read, 1 is write, 2 is cas",
+		supported:   []string{"get", "read", "put", "write", "cas"},
 		initial:     "nil",
 		input:       []string{"Op", "Arg1", "Arg2"},
 		output:      []string{"Ok", "Exists", "Value", "Unknown"},
@@ -43,6 +45,7 @@ var (
 	}
 	porcupineStore = &porcupineModel{
 		description: "Op 0 is get, 1 is put, 2 is append, 3 is an append that returns the old value",
+		supported:   []string{"get", "read", "put", "write", "append", appendReturningOld, "delete"},
 		initial:     `""`,
 		input:       []string{"Op", "Key", "Value"},
 		output:      []string{"Value", "Err", "Unknown"},
@@ -51,6 +54,7 @@ var (
 	}
 	porcupineVersionedStore = &porcupineModel{
 		description: "Op 0 is get, 1 is a put if the version matches; values are [version value]",
+		supported:   []string{"get", "put"},
 		initial:     `[0 ""]`,
 		input:       []string{"Op", "Key", "Value", "Version"},
 		output:      []string{"Value", "Version", "Err", "Unknown"},
@@ -62,25 +66,22 @@ var (
 // porcupineModelOf recognizes a model by the fields of an input.
 func (t *timedReader) porcupineModelOf(input value) *porcupineModel {
 	normalizeFields(input, []string{"Op", "Key", "Value", "Version", "Arg1", "Arg2"})
-	has := func(field string) bool {
-		_, known := input.get(field)
-		return known
-	}
 	switch {
 	case input.kind == table && len(input.items) == 0:
-		t.fail(input.line, "Input is empty: encoding/json writes only the exported fields of a struct")
-	case !has("Op"):
-	case has("Key") && has("Version"):
+		t.fail(input.line, "Input is empty: encoding/json writes only the exported fields of a struct; "+
+			"export them, or "+writeOperations)
+	case !input.has("Op"):
+	case input.has("Key") && input.has("Version"):
 		return porcupineVersionedStore
-	case has("Key"):
+	case input.has("Key"):
 		return porcupineStore
-	case has("Arg1"):
+	case input.has("Arg1"):
 		return porcupineCASRegister
-	case input.path("Op").kind != number:
+	case input.path("Op").kind != number || len(t.numbering) > 0:
 		return porcupineRegister
 	}
 	t.fail(input.line, "Input is not of a known model: it needs Op and Key, Op and Arg1, or an Op that is "+
-		"a boolean or a name; otherwise write f, value and result, as docs/histories.md shows")
+		"a boolean or a name; otherwise "+writeOperations)
 	return nil
 }
 
@@ -91,16 +92,14 @@ func (t *timedReader) readPorcupine(v value) {
 	record.require("Input")
 	m := t.porcupineModelOf(v.path("Input"))
 	if t.porcupine != nil && t.porcupine != m {
-		t.fail(v.line, "Input has other fields than those of earlier operations: write all fields, even if they are zero")
+		t.fail(v.line, "Input has other fields than those of earlier operations: write all fields, even if "+
+			"they are zero, or "+writeOperations)
 	}
 	t.porcupine = m
 
 	o := operation{client: t.client(v.path("ClientId")), outcome: "ok", line: v.line}
 	input := record.object("Input", m.input...)
-	op := strings.ToLower(input.path("Op").text)
-	if o.verb = m.verbs[op]; o.verb == "" && slices.Contains(modelNamed("kv").verbs, op) {
-		o.verb = op
-	}
+	o.verb = t.verbOf(input)
 	o.key, o.hasKey = input.get("Key")
 	o.node = v.path("Metadata", "node").text
 
@@ -119,11 +118,11 @@ func (t *timedReader) readPorcupine(v value) {
 		t.fail(v.line, "Output is empty: encoding/json writes only the exported fields of a struct")
 	}
 	m.read(t, &o, input, output)
-	t.add(o, call, end)
-}
-
-func (t *timedReader) failUnknownOp(input jsonObject) {
-	t.fail(input.line, "unknown Op %v: %s", input.path("Op"), t.porcupine.description)
+	failure := ""
+	if err := output.path("Err"); err.text != "OK" && end != never && !output.boolean("Unknown") {
+		failure = errorText(err)
+	}
+	t.add(o, call, end, failure)
 }
 
 // setValues sets the argument and the response of a read or a write. Unused fields hold zero values,
@@ -131,7 +130,7 @@ func (t *timedReader) failUnknownOp(input jsonObject) {
 func (t *timedReader) setValues(o *operation, argument, result value) {
 	if o.reads() {
 		if o.answer = result; !argument.isZero() {
-			t.ignore(o.line, "the argument of %s", o.verb)
+			t.ignoreInDump(o.line, "the argument of "+o.verb)
 		}
 		return
 	}
@@ -141,35 +140,38 @@ func (t *timedReader) setValues(o *operation, argument, result value) {
 	case o.returns != "" || t.meanings.of(o.verb) != "":
 		o.answer = result
 	case !result.isZero() && result.word() != argument.word():
-		t.ignore(o.line, "the Output of %s, unless --returns says what it is", o.verb)
+		t.ignoreInDump(o.line, "the Output of "+o.verb+", unless --returns says what it is")
 	}
 }
 
 func (t *timedReader) readRegister(o *operation, input, output jsonObject) {
-	if !slices.Contains(modelNamed("register").verbs, o.verb) {
-		t.failUnknownOp(input)
-	}
+	o.omitsValue, o.omitsResult = !input.has("Value"), !output.has("Value")
 	t.setValues(o, input.path("Value"), output.path("Value"))
 }
 
 func (t *timedReader) readCASRegister(o *operation, input, output jsonObject) {
+	first := input.path("Arg1")
+	orZero := func(v jsonObject, field string) value { // Arg1 is never absent, and shows the type.
+		if v.has(field) {
+			return v.path(field)
+		}
+		return zeroOf(first.kind)
+	}
+	t.surveyCASOutput(o, output)
+
 	switch {
-	case !slices.Contains(modelNamed("cas-register").verbs, o.verb):
-		t.failUnknownOp(input)
 	case o.verb == "cas":
-		o.value = value{kind: list, items: []value{input.path("Arg1"), input.path("Arg2")}, line: o.line}
-		o.answer = value{kind: boolean, text: strconv.FormatBool(output.boolean("Ok"))}
+		o.value = listOf(first, orZero(input, "Arg2"))
+		o.answer = booleanValue(output.boolean("Ok"))
 	case o.reads() && !output.boolean("Exists"):
-		t.setValues(o, input.path("Arg1"), value{})
+		t.setValues(o, first, value{})
 	default:
-		t.setValues(o, input.path("Arg1"), output.path("Value"))
+		t.setValues(o, first, orZero(output, "Value"))
 	}
 }
 
-func stringValue(s string) value { return value{kind: text, text: s} }
-
 func (t *timedReader) readStore(o *operation, input, output jsonObject) {
-	// Any error but a missing key leaves the outcome unknown.
+	// Other errors leave the outcome unknown, unless Options.Errors gives them a meaning.
 	if err := output.string("Err"); err != "" && err != "OK" && (err != "ErrNoKey" || !o.reads()) {
 		o.outcome = "info"
 	}
@@ -178,17 +180,18 @@ func (t *timedReader) readStore(o *operation, input, output jsonObject) {
 			o.returns = returnsOld
 		}
 	}
-	if !slices.Contains(modelNamed("register").verbs, o.verb) && o.verb != "append" {
-		t.failUnknownOp(input)
+	argument := stringValue(input.string("Value"))
+	if o.verb == "delete" { // In this model, a missing key reads as "".
+		o.verb, argument = "put", stringValue("")
 	}
-	t.setValues(o, stringValue(input.string("Value")), stringValue(output.string("Value")))
+	t.setValues(o, argument, stringValue(output.string("Value")))
 }
 
 // readVersionedStore reads an operation of a store whose keys count their writes. A missing key has
 // version 0.
 func (t *timedReader) readVersionedStore(o *operation, input, output jsonObject) {
-	if o.verb != "get" && o.verb != "put" {
-		t.failUnknownOp(input)
+	if o.reads() && output.string("Value") != "" && !output.has("Version") {
+		t.fail(o.line, "the Output of the get has no Version: add it, or "+writeOperations)
 	}
 	state := func(version int64, s string) value {
 		return value{kind: list, items: []value{{kind: number, text: strconv.FormatInt(version, 10)}, stringValue(s)}}
@@ -204,7 +207,7 @@ func (t *timedReader) readVersionedStore(o *operation, input, output jsonObject)
 	case o.reads():
 		o.outcome = "info"
 	case err == "OK" || err == "" || err == "ErrVersion":
-		o.returns, o.answer = returnsSuccess, value{kind: boolean, text: strconv.FormatBool(err != "ErrVersion")}
+		o.returns, o.answer = returnsSuccess, booleanValue(err != "ErrVersion")
 	case err == "ErrNoKey" && o.ifVersion == "0":
 		t.ignore(o.line, "ErrNoKey for a put that creates its key")
 		o.outcome = "info"

@@ -20,6 +20,9 @@ type record struct {
 	hasKey  bool
 	node    string
 	time    value
+	failure string // the text of the error
+
+	omitsValue bool
 }
 
 func (c *record) ofClient() bool { return !strings.HasPrefix(c.process, ":") }
@@ -40,9 +43,13 @@ type operation struct {
 	endLine int
 	node    string
 
-	suffix    string // names the step of a drain that the operation stands for
-	returns   string // what the answer of a write means, or "" if it is only an acknowledgment
-	ifVersion string // the version that a put requires, or ""
+	suffix    string   // names the step of a drain that the operation stands for
+	returns   string   // what the answer of a write means, or "" if it is only an acknowledgment
+	ifVersion string   // the version that a put requires, or ""
+	failure   *failure // set if its error is a result
+
+	omitsValue, omitsResult bool // the field is absent, and not merely nil
+	saidOK                  bool // the result was "ok", which answer does not keep
 }
 
 // A fault is what a process that is no client did, such as Jepsen's nemesis.
@@ -123,6 +130,8 @@ func (r *reader) record(v value) record {
 	if !record.ofClient() {
 		return record
 	}
+	record.failure = errorText(v.path("error"))
+	record.omitsValue = r.json && !v.has("value") // In EDN, an absent field is nil by definition.
 	r.checkFields(v, recordFields, func(field, member value) {
 		if member.kind != nothing && record.kind != "info" { // Nothing can make an outcome less certain than info.
 			r.ignoreField(field.line, field.text, field.String())
@@ -145,7 +154,6 @@ type pairing struct {
 	clock      clockCheck
 
 	resultsAreExplicit bool // an answer that equals the invocation is a result nonetheless
-	reread             func(Options) reading
 }
 
 // pair collects the operations of the records that read produces.
@@ -192,9 +200,11 @@ func (p *pairing) add(c record) {
 		p.fail(c.line, "process %s invokes %s, but its %s of %s is still open", c.process, c.verb,
 			p.operations[last].verb, p.lineName(p.operations[last].line))
 	case c.kind == "invoke":
+		p.addClient(client)
 		p.open[client] = len(p.operations)
 		p.operations = append(p.operations, operation{client: client, verb: c.verb, value: c.value, key: c.key,
-			hasKey: c.hasKey, outcome: "info", call: event, end: -1, line: c.line, node: c.node})
+			hasKey: c.hasKey, outcome: "info", call: event, end: -1, line: c.line, node: c.node,
+			omitsValue: c.omitsValue})
 		return
 	case c.kind != "ok" && c.kind != "fail" && c.kind != "info":
 		p.fail(c.line, "unknown type %q: must be invoke, ok, fail or info", c.kind)
@@ -214,7 +224,13 @@ func (p *pairing) add(c record) {
 		p.ignore(c.line, "a written value that only the completion names")
 	}
 	o.outcome, o.answer, o.end, o.endLine = c.kind, c.value, event, c.line
-	o.node = cmp.Or(c.node, o.node)
+	o.node, o.omitsResult = cmp.Or(c.node, o.node), c.omitsValue
+	if c.kind != "ok" {
+		if c.failure == "" && c.value.kind == name && c.value.text != o.value.text { // as in :value :timed-out
+			c.failure = c.value.text
+		}
+		p.errors.setError(o, c.failure, c.line)
+	}
 	delete(p.open, client)
 }
 

@@ -119,6 +119,24 @@ func (c conversion) chooseResult(o *operation, meaning string) {
 	o.returns, o.answer = meaning, result
 }
 
+// hasOptionalResult reports whether a write is still fully described without its result.
+func (o *operation) hasOptionalResult() bool {
+	return o.isRefused() || o.returns == returnsVersion || o.returns != "" && !o.isConditional() && o.ifVersion == ""
+}
+
+// dropResults reduces the responses of writes to acknowledgments, and refusals to failures.
+func (c conversion) dropResults(operations []operation) {
+	for i := range operations {
+		if o := &operations[i]; o.hasOptionalResult() {
+			if o.isRefused() {
+				o.outcome = "fail"
+			}
+			o.returns, o.answer = "", value{}
+		}
+	}
+	c.notes = append(c.notes, "left out: the results of writes, because the search gave up with them")
+}
+
 // result returns the response of a write, which may have the form [key result].
 func (c conversion) result(o *operation) value {
 	namesKey := c.keyed && !o.hasKey && isPair(o.answer) && len(o.value.items) > 0

@@ -99,8 +99,16 @@ func TestNoPassWithoutEvidence(t *testing.T) {
 	require.Contains(t, outcomeOf(sequential("transfer {:from a :to b :amount 1}; read -> info"),
 		Options{Initial: "{a 1}"}), withheld)
 
+	for _, operations := range []string{
+		"read; write 1; read -> info", "write 1 -> info; read", "write 1 -> fail; read",
+		"cas [nil 1]; write 2; read -> info", "write [x 1]; read [y nil] -> [y nil]; read [x nil] -> info",
+	} {
+		require.Contains(t, outcomeOf(sequential(operations), Options{}), "UNKNOWN: no read succeeded after a write")
+	}
+
 	for operations, isNoted := range map[string]bool{
-		"write 1; write 2": true, "read; write 1; read -> info": true, "write 1; read -> 1; read -> info": false,
+		"write 1; write 2": true, "read; write 1": true, "write 1 -> info; read -> 1": false,
+		"write 1; read -> 1; read -> info": false,
 		"write 1; cas [1 2]; read -> fail": false, "inc -> 1; read -> fail": false, "acquire": false, "read": false,
 	} {
 		report := checkText(t, sequential(operations), Options{})

@@ -1,7 +1,6 @@
 package histories
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +24,7 @@ type timedReader struct {
 	*pairing
 	intervals []interval
 	meanings  meanings
-	porcupine *porcupineModel // set if the files are dumps
+	dump
 }
 
 // readTimed reads operations with times. It returns the options that their format implies.
@@ -34,18 +33,18 @@ func readTimed(name string, readers []*reader, o Options) (*pairing, Options) {
 		readers[0].fail(1, "--order file does not apply: operations with call times are ordered by their times")
 	}
 	t := timedReader{pairing: &pairing{resultsAreExplicit: true}, meanings: parseReturns(o.Returns)}
+	t.numbering = parseNumbering(o.Ops)
 	t.reader = inSequence(name, readers, func(r *reader) {
 		t.reader = r
 		r.maps(t.read)
 	})
+	if o.dump = t.porcupine; o.dump != nil {
+		t.finishDump(o)
+	}
 	t.sortByTime(t.intervals)
 
 	if len(readers) > 1 {
 		t.notes = append(t.notes, "operations of "+word.Count(len(readers), "file")+", ordered by their times")
-	}
-	if m := t.porcupine; m != nil {
-		t.notes = append(t.notes, "a dump of porcupine.Operation: "+m.description)
-		o.Initial = cmp.Or(o.Initial, m.initial)
 	}
 	return t.pairing, o
 }
@@ -77,7 +76,7 @@ func (t *timedReader) read(v value) {
 
 	normalizeFields(v, porcupineFields)
 	if _, hasInput := v.get("Input"); !hasInput && v.path("ClientId").kind == nothing {
-		t.fail(v.line, "operation has no f")
+		t.fail(v.line, "operation has no f; "+writeOperations)
 	}
 	if _, isEvent := v.get("Kind"); isEvent && v.path("Id").kind == number {
 		t.fail(v.line, "this is a porcupine.Event: record porcupine.Operation, which has times")
@@ -115,6 +114,7 @@ func (t *timedReader) readOperation(v value) {
 		end = t.instant(returned, "return")
 	}
 	o.outcome = t.outcome(v, end != never)
+	o.omitsValue, o.omitsResult = !v.has("value"), !v.has("result")
 
 	isAcknowledgment := strings.EqualFold(o.answer.text, "ok") || o.answer.text == "true" && !o.isConditional()
 	switch {
@@ -123,9 +123,9 @@ func (t *timedReader) readOperation(v value) {
 	case o.verb == "txn" && o.answer.kind == nothing:
 		o.answer = o.value
 	case !o.observes() && isAcknowledgment && t.meanings.of(o.verb) == "":
-		o.answer = value{}
+		o.answer, o.saidOK = value{}, true
 	}
-	t.add(o, call, end)
+	t.add(o, call, end, errorText(v.path("error")))
 }
 
 // outcome returns the type of an operation. An error leaves it unknown whether a write happened.
@@ -156,14 +156,21 @@ func (t *timedReader) client(v value) uint64 {
 	return client
 }
 
-func (t *timedReader) add(o operation, call, end instant) {
+func (t *timedReader) add(o operation, call, end instant, failure string) {
 	if o.outcome != "ok" {
+		t.errors.setError(&o, failure, o.line)
+	}
+	if o.failure != nil && end.before(call) { // The time of the error was not recorded.
+		end = never
+	}
+	if o.outcome != "ok" && o.failure == nil {
 		end = call // Its client is free again; the time at which it gave up means nothing.
 	}
 	if end.before(call) {
 		t.fail(o.line, "the operation returns at %v, before its call at %v", end, call)
 	}
 	t.reserve(o.line, 2, o.value.nested()+o.answer.nested()+o.key.nested(), 0)
+	t.addClient(o.client)
 	o.endLine = o.line
 	t.operations, t.intervals = append(t.operations, o), append(t.intervals, interval{o.client, call, end})
 }

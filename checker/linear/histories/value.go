@@ -39,6 +39,16 @@ type value struct {
 	line  int
 }
 
+func stringValue(s string) value  { return value{kind: text, text: s} }
+func booleanValue(b bool) value   { return value{kind: boolean, text: strconv.FormatBool(b)} }
+func listOf(items ...value) value { return value{kind: list, items: items} }
+
+// has reports whether a table has a field, even one that is nil.
+func (v value) has(key string) bool {
+	_, known := v.get(key)
+	return known
+}
+
 // get returns a member of a table. A keyword and a text are the same key.
 func (v value) get(key string) (member value, known bool) {
 	if v.kind == table {
@@ -192,6 +202,12 @@ func (r *reader) value() value {
 	v := r.parseValue()
 	r.depth--
 	return v
+}
+
+// tryValue is like value, but returns a syntax error instead of aborting.
+func (r *reader) tryValue() (v value, err error) {
+	defer rescue.Caught(&err)
+	return r.value(), nil
 }
 
 func (r *reader) parseValue() value {

@@ -21,6 +21,11 @@ var (
 // HasCallTimes reports whether a text is JSON or EDN with a field for the time of a call.
 func HasCallTimes(start string) bool { return isData(start) && callField.MatchString(start) }
 
+// HasOperations reports whether a text holds operations or events with times.
+func HasOperations(start string) bool {
+	return HasCallTimes(start) || isData(start) && isEvent.MatchString(start) && timeField.MatchString(start)
+}
+
 func isData(start string) bool {
 	start = strings.TrimSpace(start)
 	return jsonStart.MatchString(start) || ednStart.MatchString(start)
@@ -39,7 +44,7 @@ func Start(path string) (string, error) {
 
 // OperationFiles returns the paths of the files in a directory that hold operations or events with
 // times, and the names of its other files. If it finds any, it also returns every file with the
-// same extension, so that a damaged file is rejected instead of left out.
+// same extension, so that a damaged or compressed file is rejected instead of left out.
 func OperationFiles(dir string) (paths, others []string, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -57,13 +62,15 @@ func OperationFiles(dir string) (paths, others []string, err error) {
 			return nil, nil, err
 		}
 		names = append(names, entry.Name())
-		if HasCallTimes(start) || isData(start) && isEvent.MatchString(start) && timeField.MatchString(start) {
+		if HasOperations(start) {
 			extensions = append(extensions, filepath.Ext(path))
 		}
 	}
 
 	for _, name := range names {
-		if slices.Contains(extensions, filepath.Ext(name)) {
+		unpacked, isPacked := strings.CutSuffix(name, ".gz")
+		isCopy := isPacked && slices.Contains(names, unpacked)
+		if slices.Contains(extensions, filepath.Ext(unpacked)) && !isCopy {
 			paths = append(paths, filepath.Join(dir, name))
 		} else {
 			others = append(others, name)

@@ -1,0 +1,214 @@
+package histories
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"multipaxos/checker/linear/word"
+	"multipaxos/internal/failure/rescue"
+	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/verify/historyformat"
+)
+
+// This file decides which files form a history. Jepsen and etcd define that for their directories.
+// In any other, a subdirectory may hold another run, or another client of the same one. A client
+// that is checked alone hides its stale reads, and runs that are mixed contradict each other.
+
+// The values of Options.Layout.
+const (
+	layoutClients = "clients"
+	layoutRuns    = "runs"
+)
+
+const chooseLayout = "pass --layout clients if all files are of one run, and otherwise --layout runs"
+
+// readDir reads the history in the directory of a run, a Jepsen test or an etcd report.
+func readDir(dir string, o Options) (*File, error) {
+	switch {
+	case isEtcdReport(dir):
+		return readEtcd(dir, o), nil
+	case o.Layout == layoutClients && !definesLayout(dir):
+		return readTree(dir, o)
+	}
+
+	var f *File
+	files, others := filesOfRun(dir)
+	switch {
+	case len(files) == 0:
+		if below := filesBelow(dir); len(below) > 0 {
+			return nil, fmt.Errorf("%s: only subdirectories have operations, such as %s: pass --layout clients "+
+				"if all are of one run, and otherwise give the directory of one", dir, below[0])
+		}
+		return nil, errNoHistory(dir)
+	case files[0] == completeHistoryIn(dir):
+		f = rescue.Must(Read(files[0], o))
+	default:
+		f = rescue.Must(readFiles(dir, files, o))
+	}
+	f.noteLeftOut(others, " without operations: ")
+	if definesLayout(dir) {
+		return f, nil
+	}
+
+	further := without(filesBelow(dir), files)
+	f.noteLeftOut(further, " with further operations: ")
+	if len(further) > 0 && o.Layout == "" {
+		f.alternatives = append(f.alternatives, alternativeReading{read: together(dir, o), overturns: anyVerdict,
+			reason: further[0] + " has operations too, and the verdict may depend on them; " + chooseLayout})
+	}
+	return f, nil
+}
+
+func errNoHistory(dir string) error {
+	return fmt.Errorf("%s: directory has no client-*/operations.json, history.ndjson, history.edn "+
+		"or operations with call times", dir)
+}
+
+func (f *File) noteLeftOut(files []string, why string) {
+	names := abbrev.Truncate(strings.Join(files, ", "), 200)
+	f.History.Notes = append(f.History.Notes, word.LeftOut(len(files), "file", why+names)...)
+}
+
+// readTree reads all files below a directory as one history.
+func readTree(dir string, o Options) (f *File, err error) {
+	defer rescue.Caught(&err)
+	files := filesBelow(dir)
+	if len(files) == 0 {
+		return nil, errNoHistory(dir)
+	}
+	return readFiles(dir, files, o)
+}
+
+// together is the reading in which all files below a directory are of one run.
+func together(dir string, o Options) reading {
+	o.Order = "time"
+	return func() (*File, error) { return readTree(dir, o) }
+}
+
+// filesOfRun returns the files of a directory's own history, and the names of those that it skips.
+func filesOfRun(dir string) (files, others []string) {
+	if files := etcdFiles(dir); len(files) > 0 {
+		return files, nil
+	}
+	if path := completeHistoryIn(dir); path != "" {
+		return []string{path}, nil
+	}
+	files, others, err := historyformat.OperationFiles(dir)
+	rescue.Check(err)
+	return files, others
+}
+
+// completeHistoryIn is historyIn, except that a file of operations may be one client's, whatever its
+// name.
+func completeHistoryIn(dir string) string {
+	if path := historyIn(dir); path != "" && !holdsTimedOperations(path) {
+		return path
+	}
+	return ""
+}
+
+// filesBelow returns the files with operations in and below a directory, except in hidden ones. It
+// follows links last, so that a link such as Jepsen's "latest" does not rename a directory.
+func filesBelow(root string) (files []string) {
+	visited, links := map[string]bool{}, []string{root}
+	var visit func(dir string)
+	visit = func(dir string) {
+		real := rescue.Must(filepath.EvalSymlinks(rescue.Must(filepath.Abs(dir))))
+		if visited[real] {
+			return
+		}
+		visited[real] = true
+		files = append(files, filesIn(dir)...)
+		if definesLayout(dir) {
+			return
+		}
+
+		for _, entry := range rescue.Must(os.ReadDir(dir)) {
+			path := filepath.Join(dir, entry.Name())
+			repeatsKeys := entry.Name() == "independent" && completeHistoryIn(dir) != ""
+			switch info, err := os.Stat(path); {
+			case err != nil || !info.IsDir() || entry.Name()[0] == '.' || repeatsKeys:
+			case entry.IsDir():
+				visit(path)
+			default:
+				links = append(links, path)
+			}
+		}
+	}
+	for i := 0; i < len(links); i++ {
+		visit(links[i])
+	}
+	return files
+}
+
+// filesIn returns the files with operations in one directory, without copies in other formats.
+func filesIn(dir string) []string {
+	if definesLayout(dir) {
+		files, _ := filesOfRun(dir)
+		return files
+	}
+	files, _, err := historyformat.OperationFiles(dir)
+	rescue.Check(err)
+	complete := completeHistoryIn(dir)
+	if complete == "" {
+		return files
+	}
+	return append(slices.DeleteFunc(files, func(path string) bool {
+		isCopy := slices.Contains(historyNames, filepath.Base(path))
+		return isCopy || !historyformat.HasOperations(rescue.Must(historyformat.Start(path)))
+	}), complete)
+}
+
+// without returns the paths that are not among the others.
+func without(paths, others []string) []string {
+	sorted := slices.Sorted(slices.Values(others))
+	return slices.DeleteFunc(paths, func(path string) bool {
+		_, found := slices.BinarySearch(sorted, path)
+		return found
+	})
+}
+
+// definesLayout reports whether Jepsen, etcd or this project wrote a directory, which is one run then.
+func definesLayout(dir string) bool {
+	path := completeHistoryIn(dir)
+	if path == "" {
+		return isEtcdReport(dir)
+	}
+	exists := func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil
+	}
+	return slices.ContainsFunc([]string{"jepsen.log", "results.edn", "test.jepsen", "test.fressian"}, exists) ||
+		isOwn([]byte(rescue.Must(historyformat.Start(path))))
+}
+
+func isEtcdReport(dir string) bool {
+	files := etcdFiles(dir)
+	return len(files) > 0 &&
+		(slices.ContainsFunc(files, holdsEtcdRequests) || !slices.ContainsFunc(files, holdsTimedOperations))
+}
+
+func holdsTimedOperations(path string) bool { return shapeOfFile(path) == timedOperations }
+func holdsEtcdRequests(path string) bool    { return shapeOfFile(path) == etcdRequests }
+
+func shapeOfFile(path string) shape {
+	start := rescue.Must(historyformat.Start(path))
+	return (&reader{text: start, format: historyformat.Detect(start)}).shape()
+}
+
+var historyNames = []string{"history.ndjson", "history.edn", "history.txt", "history.json", "jepsen.log"}
+
+// historyIn returns the history file in a directory, or "". Jepsen writes each history in several
+// formats.
+func historyIn(dir string) string {
+	for _, name := range historyNames {
+		path := filepath.Join(dir, name)
+		if info, err := os.Stat(path); err == nil && info.Size() > 0 {
+			return path
+		}
+	}
+	return ""
+}
