@@ -100,6 +100,8 @@ var objects = []object{
 		returns: "new", options: Options{Model: "kv", Returns: "new"}},
 	{name: "versions", verbs: []string{"get", "put", "append", "delete"}, keys: keys[:2], strings: true,
 		returns: "version", options: Options{Model: "kv", Returns: "version"}},
+	{name: "register returning versions", verbs: []string{"read", "write"}, returns: "version",
+		options: Options{Returns: "version"}},
 	{name: "refused cas", verbs: []string{"read", "write", "cas", "cas"}, keys: keys[:2], returns: "success",
 		options: Options{Model: "kv"}},
 	{name: "refused lock", verbs: []string{"acquire", "release"}, zero: false, returns: "success"},

@@ -47,7 +47,8 @@ func TestErrorsThatAreResults(t *testing.T) {
 			maps += fmt.Sprintf("{:process 0 :type :%s :f :%s :value %s :error %s}\n", e...)
 			lines += fmt.Sprintf("0\t:%s\t:%s\t%s\t%s\n", e...)
 		}
-		for _, text := range []string{strings.ReplaceAll(maps, ":error }", "}"), lines, strings.ReplaceAll(lines, "\t", " ")} {
+		maps = strings.ReplaceAll(maps, ":error }", "}")
+		for _, text := range []string{maps, lines, strings.ReplaceAll(lines, "\t", " ")} {
 			assert.Regexp(t, test.want, outcomeOf(text, Options{Errors: test.rules}), text)
 		}
 	}
@@ -59,7 +60,8 @@ func TestFlagDecidesReading(t *testing.T) {
 		operations, withheld string
 		passes, fails        Options
 	}{
-		{put + ":Input {:Op 2 :Key k}; " + get + `""`, "--ops 2=delete", Options{Ops: "2=delete"}, Options{Ops: "2=append"}},
+		{put + ":Input {:Op 2 :Key k}; " + get + `""`, "--ops 2=delete",
+			Options{Ops: "2=delete"}, Options{Ops: "2=append"}},
 		{put + get + `"a"; ` + get + `{:Err "ErrNotFound"}`, "notfound=missing",
 			Options{Errors: "notfound=nothing"}, Options{Errors: "notfound=missing"}},
 		{`:Input {:Op true} :Output "start"`, "--initial 'start'", Options{Initial: "start"}, Options{Initial: "0"}},
