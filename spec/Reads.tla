@@ -28,7 +28,7 @@ AcceptorHandleAsk(x, m) ==
 \* The Replica's next slot was undecided when the read began.
 ReplicaCurrent(r) ==
     LET open == {n \in DOMAIN r.told : r.told[n].slot <= r.slot /\ r.told[n].disk = LatestDisk(r.voters, n)}
-    IN  Decide(r.voters, open, r.slot)
+    IN  HasReadQuorum(r.voters, open, r.slot)
 
 \* Completes the read once the state is recent enough.
 ReplicaAnswerRead(x) ==

@@ -18,13 +18,29 @@ ReplicaSendPropose(x, slot, p) ==
     SendAll(x, {[type |-> "Propose", from |-> x.self, to |-> a, slot |-> slot, proposal |-> p]
                 : a \in IF Follow THEN {x.replica.leader} ELSE Candidates})
 
-\* Proposes p to the leader, for the slot that it was last proposed for, or else for the next slot
-\* that seems unused.
+\* The slot after all that the node knows to be in use. The Replica and the Leader both allocate
+\* here, so that the Replica does not choose a slot that the Leader has given away.
+ReplicaFreeSlot(x) ==
+    IF x.leader # None /\ x.leader.active THEN Max(x.replica.nextSlot, Last(x.leader.proposals) + 1)
+    ELSE x.replica.nextSlot
+
+\* The same request already has a slot, possibly through another node.
+LeaderCommands(x, p) ==
+    LET decided == From(x.replica.decisions, x.replica.slot)
+        Has(table) == \E s \in DOMAIN table : (IF p.clientID = 0 THEN table[s] ELSE [table[s] EXCEPT !.caller = p.caller]) = p
+    IN  Has(x.leader.proposals) \/ Has(decided)
+
+\* The slot for a new proposal. A request that the Leader already has skips no slots, because the
+\* Leader recognizes a copy only if its slot is taken.
+ReplicaSlotFor(x, p) ==
+    IF ReplicaFreeSlot(x) > x.replica.nextSlot /\ LeaderCommands(x, p) THEN x.replica.nextSlot ELSE ReplicaFreeSlot(x)
+
+\* Proposes p to the leader, for the slot that it was last proposed for, or else for a new one.
 ReplicaPropose(x, p) ==
     LET mine == {s \in DOMAIN x.replica.proposals : x.replica.proposals[s] = p} IN
     IF mine # {}
     THEN ReplicaSendPropose(x, Lowest(mine), p)
-    ELSE LET slot == x.replica.nextSlot IN
+    ELSE LET slot == ReplicaSlotFor(x, p) IN
          ReplicaSendPropose([x EXCEPT !.replica.proposals = Put(@, slot, p), !.replica.nextSlot = slot + 1], slot, p)
 
 \* Proposes p, or responds to it if it was already executed.

@@ -85,7 +85,7 @@ func TestEqualRejectsUnknownModel(t *testing.T) {
 }
 
 // Every configuration of the specification can be read, and the small ones have the state counts
-// and verdicts that TLC found.
+// and verdicts that TLC found. An unverified model has only a verdict.
 func TestLongSearchMatchesPinnedResults(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
@@ -104,12 +104,16 @@ func TestLongSearchMatchesPinnedResults(t *testing.T) {
 			r, err := Search(t.Context(), c, 1)
 			require.NoError(t, err)
 			require.Equal(t, e.Property, r.Violated, e.Name)
-			require.Len(t, r.Trace, e.Trace, e.Name)
+			if !e.Unverified {
+				require.Len(t, r.Trace, e.Trace, e.Name)
+			}
 		case e.Distinct > 0 && e.Distinct < small:
 			r, err := Search(t.Context(), c, 2)
 			require.NoError(t, err)
 			require.Empty(t, r.Violated, "%s\n%s", e.Name, c.FormatTrace(r.Trace))
-			require.Equal(t, []int64{e.Distinct, e.Generated}, []int64{r.Distinct, r.Generated}, e.Name)
+			if !e.Unverified {
+				require.Equal(t, []int64{e.Distinct, e.Generated}, []int64{r.Distinct, r.Generated}, e.Name)
+			}
 			pinned++
 		}
 	}

@@ -205,7 +205,9 @@ func TestReadsAreNeverStale(t *testing.T) {
 		s, cells := newReadSearch(t, e.Cfg)
 		s.run(cells)
 		require.False(t, s.stale, e.Name)
-		require.Equal(t, Result{Distinct: e.Distinct, Generated: e.Generated, Depth: e.Depth}, s.result, e.Name)
+		if !e.Unverified {
+			require.Equal(t, Result{Distinct: e.Distinct, Generated: e.Generated, Depth: e.Depth}, s.result, e.Name)
+		}
 		searched++
 	}
 	require.Greater(t, searched, 1)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"sync"
 	"testing"
 
@@ -18,18 +19,29 @@ import (
 
 var traces = flag.Int("traces", 20, "number of traces that TestCorruptTracesAreRejected corrupts")
 
+// spareTraces limits the further traces for corruptions that need a rare event, such as a removal.
+const spareTraces = 100
+
 // Recorded traces are corrupted in every way that package corrupt knows, each at a random place.
 // The validator must reject a corruption at the right event, unless the result is a possible run.
 func TestCorruptTracesAreRejected(t *testing.T) {
 	type count struct{ rejected, later, equivalent, impossible int }
 	counts := map[string]*count{}
-	for seed := range uint64(*traces) {
+	isUntested := func(c corrupt.Corruption) bool { return counts[c.Name].rejected == 0 }
+	for seed := range uint64(*traces) + spareTraces {
+		isSpare := seed >= uint64(*traces)
+		if isSpare && !slices.ContainsFunc(corrupt.All, isUntested) {
+			break
+		}
 		h, events := recordTrace(t, seed, 40)
 		require.Nil(t, validate(t, h, events), "seed %d", seed)
 		tells := sync.OnceValue(func() map[string][]*trace.Event { return behaviorOf(events) })
 		for i, c := range corrupt.All {
 			if counts[c.Name] == nil {
 				counts[c.Name] = &count{}
+			}
+			if isSpare && !isUntested(c) {
+				continue
 			}
 			n := counts[c.Name]
 			made := corrupt.Apply(c, h, events, rand.New(rand.NewPCG(seed, uint64(i))))

@@ -51,7 +51,7 @@ func replaySchedule(h Header, b *Behaviour) (Outcome, string) {
 	switch {
 	case diverged && h.Refuses > 0 && m.Step == h.Refuses: // Refuses 0 does not mean the initial state
 		return Fine, fmt.Sprintf("the code rejects step %d of %d, as expected\n%v", m.Step, h.Steps, err)
-	case diverged && h.Model.predatesLearnerLogs:
+	case diverged && h.Model.hasEarlierRoles:
 		return BadInput, fmt.Sprintf(
 			"the schedule was written by an earlier release, whose roles took step %d differently\n%v", m.Step, err)
 	case diverged:

@@ -52,6 +52,7 @@ type Model struct {
 
 	predatesStoredDecisions bool // the schedule predates decisions on disk
 	predatesLearnerLogs     bool // the schedule predates disk.log
+	hasEarlierRoles         bool // the protocol has changed since the schedule was written
 }
 
 // ReadModel reads the constants of a TLC configuration in a subdirectory of the specification.

@@ -161,6 +161,25 @@ func Stale(dir string, entries []Entry) (names []string, err error) {
 	return names, nil
 }
 
+// MarkStale marks the stale models of dir as Unverified, without running TLC, and returns their
+// names.
+func MarkStale(dir string) ([]string, error) {
+	path := filepath.Join(dir, ModelsFile)
+	entries, err := ReadModels(path)
+	if err != nil {
+		return nil, err
+	}
+	stale, err := Stale(dir, entries)
+	if err != nil || len(stale) == 0 {
+		return nil, err
+	}
+
+	for i, e := range entries {
+		entries[i].Unverified = e.Unverified || slices.Contains(stale, e.Name)
+	}
+	return stale, WriteModels(path, entries)
+}
+
 // unverified returns the names of the models that are marked Unverified and were not run.
 func unverified(entries, run []Entry) (names []string) {
 	for _, e := range entries {

@@ -16,7 +16,8 @@ func TestPinsAreCurrent(t *testing.T) {
 	stale, err := Stale(protocolSpec, entries)
 	require.NoError(t, err)
 	require.Empty(t, stale, "TLC has not run these models since their inputs changed:\n"+
-		"go run ./checker/cmd/check spec --repin %s", strings.Join(stale, " "))
+		"go run ./checker/cmd/check spec --repin %s\n"+
+		"To put that off: go run ./checker/cmd/check spec --mark-stale", strings.Join(stale, " "))
 	if names := unverified(entries, nil); len(names) > 0 {
 		t.Logf("unverified models: %s", strings.Join(names, " "))
 	}
@@ -59,4 +60,36 @@ func TestRepinRecordsOnlyModelsThatRanAsExpected(t *testing.T) {
 		{Entry: entries[1], digest: "new", Failures: []string{"expected pass"}}}, Reached{})
 	require.Equal(t, []Entry{{Name: "ran", Digest: "new"}, {Name: "failed", Digest: "old"},
 		{Name: "idle", Unverified: true}}, entries)
+}
+
+func TestMarkStaleMarksOnlyChangedModels(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "M.tla"), []byte("Init == TRUE\n"), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "M.cfg"), []byte("INIT Init\n"), 0o644))
+	stale := Entry{Name: "stale", Module: "M.tla", Cfg: "M.cfg", Purpose: "p", Tier: Quick, Expect: ExpectPass}
+	current := stale
+	digest, err := current.Inputs(dir)
+	require.NoError(t, err)
+	current.Name, current.Digest = "current", digest
+	require.NoError(t, WriteModels(filepath.Join(dir, ModelsFile), []Entry{stale, current}))
+
+	names, err := MarkStale(dir)
+	require.NoError(t, err)
+	require.Equal(t, []string{"stale"}, names)
+	entries, err := ReadModels(filepath.Join(dir, ModelsFile))
+	require.NoError(t, err)
+	stale.Unverified = true
+	require.Equal(t, []Entry{stale, current}, entries)
+}
+
+func TestUnverifiedModelNeedsItsVerdictButNotItsCounts(t *testing.T) {
+	e := Entry{Expect: ExpectPass, Distinct: 5, Unverified: true}
+	r := Result{Verdict: Passed, Distinct: 6, Coverage: []ActionCoverage{{Generated: 1}}}
+	c := compare(e, 1, r)
+	require.Empty(t, c.Failures)
+	require.Equal(t, []string{"distinct: pinned 5, found 6"}, c.Notes)
+	require.Equal(t, "ok, but its counts are not pinned", c.summary(false))
+
+	e.Expect = ExpectViolates
+	require.NotEmpty(t, compare(e, 1, r).Failures)
 }

@@ -87,6 +87,10 @@ func (e Entry) upgradeConfig(dir string) (upgraded string, notes []string, err e
 		notes = append(notes, fmt.Sprintf("%s is a configuration of release 3, and ran with: %s",
 			path, strings.Join(u.changes, "; ")))
 	}
+	if added := u.quorumOverrides(); len(added) > 0 {
+		upgraded = cmp.Or(upgraded, u.text) + "\nCONSTANTS " + strings.Join(added, " ") + "\n"
+		notes = append(notes, fmt.Sprintf("%s overrides Decide, and so ran with: %s", path, strings.Join(added, "; ")))
+	}
 	for _, a := range assignments(cmp.Or(upgraded, u.text)) {
 		// "c = c" only introduces a model value.
 		if name := a.name.Text; isLetter(rune(name[0])) && !a.override && a.value != name && !in.has(name) {
@@ -107,6 +111,18 @@ type upgrader struct {
 
 func (u *upgrader) assigns(name string) bool {
 	return slices.ContainsFunc(u.assigned, func(a assignment) bool { return a.name.Text == name })
+}
+
+// quorumOverrides extends an override of Decide to the three kinds of quorum. Up to release 7, that
+// operator stood for all of them.
+func (u *upgrader) quorumOverrides() (settings []string) {
+	i := slices.IndexFunc(u.assigned, func(a assignment) bool { return a.override && a.name.Text == "Decide" })
+	for _, name := range []string{"HasPhase1Quorum", "HasPhase2Quorum", "HasReadQuorum"} {
+		if i >= 0 && u.in.has(name) && !u.assigns(name) {
+			settings = append(settings, name+" <- "+u.assigned[i].value)
+		}
+	}
+	return settings
 }
 
 // upgrade returns the rewritten configuration. Lines keep their numbers, for TLC's error messages.

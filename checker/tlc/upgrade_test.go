@@ -100,6 +100,12 @@ func TestUpgradeConfig(t *testing.T) {
 			settingsOf(text))
 		require.Equal(t, "INIT Init", strings.Split(text, "\n")[3])
 	})
+	t.Run("applies an override of Decide to each kind of quorum", func(t *testing.T) {
+		text, _, err := upgrade("EXTENDS MC\n", "CONSTANTS Decide <- Any HasReadQuorum <- All")
+		require.NoError(t, err)
+		require.Equal(t, []string{"Decide <- Any", "HasPhase1Quorum <- Any", "HasPhase2Quorum <- Any",
+			"HasReadQuorum <- All"}, settingsOf(text))
+	})
 	t.Run("leaves another specification alone", func(t *testing.T) {
 		text, notes, err := upgrade("CONSTANTS Nodes, Reduced\n", "CONSTANTS Nodes = {1} Reduced = TRUE")
 		require.NoError(t, err)

@@ -25,7 +25,7 @@
 //	replica.go     proposes commands, and executes decisions in slot order
 //
 // On a first reading, assume a fixed membership and a log that is never discarded. Then peers is
-// every node, IsQuorum and IsQuorumFrom test for a majority, knowsVoters, voteCounts and hasVote
+// every node, each quorum in quorum.go is a majority of them, knowsVoters, voteCounts and hasVote
 // are true, and fenced is false. Each extension solves one problem:
 //
 //	follow.go                  the leader fails: heartbeats and elections

@@ -1,0 +1,48 @@
+package model
+
+// This file defines the quorums, like Voters.tla.
+
+// IsQuorum reports whether the set is a majority of the members.
+func IsQuorum(set, members Nodes) bool { return 2*set.Len() > members.Len() }
+
+// IsPhase1Quorum reports whether the promises of the set let a ballot lead.
+func IsPhase1Quorum(set, members Nodes) bool { return IsQuorum(set, members) }
+
+// IsPhase2Quorum reports whether the votes of the set decide a slot.
+func IsPhase2Quorum(set, members Nodes) bool { return IsQuorum(set, members) }
+
+// IsReadQuorum reports whether the responses of the set complete a read.
+func IsReadQuorum(set, members Nodes) bool { return IsQuorum(set, members) }
+
+// Decide reports whether a set of members, each with its latest disk, is a majority in slot.
+func Decide(votes Votes, set Nodes, slot int) bool { return IsQuorum(tally(votes, set, slot)) }
+
+// HasPhase1Quorum is like Decide, for IsPhase1Quorum.
+func HasPhase1Quorum(votes Votes, set Nodes, slot int) bool {
+	return IsPhase1Quorum(tally(votes, set, slot))
+}
+
+// HasPhase2Quorum is like Decide, for IsPhase2Quorum.
+func HasPhase2Quorum(votes Votes, set Nodes, slot int) bool {
+	return IsPhase2Quorum(tally(votes, set, slot))
+}
+
+// HasReadQuorum is like Decide, for IsReadQuorum.
+func HasReadQuorum(votes Votes, set Nodes, slot int) bool {
+	return IsReadQuorum(tally(votes, set, slot))
+}
+
+// tally returns the members in set whose latest disk votes in slot, and all members of that slot.
+func tally(votes Votes, set Nodes, slot int) (counted, seats Nodes) {
+	for _, e := range votes {
+		disk, ok := seated(e.Value, slot)
+		if !ok {
+			continue
+		}
+		seats = seats.With(e.Slot)
+		if set.Has(e.Slot) && disk != 0 && disk == latest(e.Value) {
+			counted = counted.With(e.Slot)
+		}
+	}
+	return counted, seats
+}
