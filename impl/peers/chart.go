@@ -24,12 +24,8 @@ func renderChart(s summary) []byte {
 	width := 2*margin + labelWidth + panelWidth*max(len(s.clients), 2)
 	height := headerSpace + rowHeight*len(s.workloads) + margin
 	var b bytes.Buffer
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" `+
-		`font-family="sans-serif" font-size="12" fill="#222">`+"\n", width, height)
-	fmt.Fprintln(&b, `<rect width="100%" height="100%" fill="#fff"/>`)
-	writeText(&b, margin, 26, `font-size="16" font-weight="bold"`, "Operations per second")
-	writeText(&b, margin, 44, `fill="#555"`, "Three nodes on one machine; "+describeRounds(s)+
-		". Lines span the rounds. Each panel has its own scale.")
+	beginChart(&b, width, height, "Operations per second",
+		"Three nodes on one machine; "+describeRounds(s)+". Lines span the rounds. Each panel has its own scale.")
 	for column, clients := range s.clients {
 		title := fmt.Sprintf("%d clients", clients)
 		if clients == 1 {
@@ -50,6 +46,14 @@ func renderChart(s summary) []byte {
 	}
 	fmt.Fprintln(&b, "</svg>")
 	return b.Bytes()
+}
+
+func beginChart(b *bytes.Buffer, width, height int, title, subtitle string) {
+	fmt.Fprintf(b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" `+
+		`font-family="sans-serif" font-size="12" fill="#222">`+"\n", width, height)
+	fmt.Fprintln(b, `<rect width="100%" height="100%" fill="#fff"/>`)
+	writeText(b, margin, 26, `font-size="16" font-weight="bold"`, title)
+	writeText(b, margin, 44, `fill="#555"`, subtitle)
 }
 
 func writePanel(b *bytes.Buffer, s summary, w workload, clients, left, top int) {
@@ -74,7 +78,7 @@ func writePanel(b *bytes.Buffer, s summary, w workload, clients, left, top int) 
 
 func barColor(system string) string {
 	switch system {
-	case library, library + " with TLS":
+	case library, library + " with TLS", library + " over HTTP":
 		return "#2f7ed8"
 	case reference:
 		return "#d0d0d0"

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,11 +32,14 @@ const overwriteSize = 1000
 // program returns the name by which buildSystem knows the trial's program, or "" if the system
 // does not have the operation.
 func (t trial) program() string {
+	if t.database != "" && t.system == "etcd" {
+		return ""
+	}
 	if t.op != "overwrite" || t.system == "dragonboat" || t.system == "etcd" {
 		return t.system
 	}
 	if atCommit, isLibrary := strings.CutPrefix(t.system, library); isLibrary {
-		return "store" + atCommit // Earlier releases could not compile it.
+		return cmp.Or(t.database, "store") + atCommit // Earlier releases could not compile it.
 	}
 	return ""
 }
@@ -66,7 +70,12 @@ func planWorkloads(o options) (workloads []workload) {
 			case "read":
 				workloads = append(workloads, workload{op: op, size: o.sizes[0], over: over})
 			case "overwrite":
-				workloads = append(workloads, workload{op: op, size: overwriteSize, keys: o.keys, over: over})
+				workloads = append(workloads,
+					workload{op: op, size: overwriteSize, keys: o.keys, over: over, database: o.database})
+			case "overload":
+				for _, apply := range o.applies {
+					workloads = append(workloads, workload{op: op, size: o.sizes[0], over: over, apply: apply})
+				}
 			default:
 				for _, size := range o.sizes {
 					workloads = append(workloads, workload{op: op, size: size, over: over})
@@ -124,7 +133,7 @@ func runTrials(ctx context.Context, o options, programs map[string]string, dir s
 		err = fmt.Errorf("%s has failed in round %d: %w; reproduce with: %s", t.system, t.round, err, t.command(o))
 		anyRound := trial{0, t.system, t.workload}
 		failedRounds[anyRound]++
-		isOurs := t.system == "tls" || strings.HasPrefix(t.system, library)
+		isOurs := t.system == "tls" || t.system == "http" || strings.HasPrefix(t.system, library)
 		if isOurs || failedRounds[anyRound] == o.rounds {
 			failures = errors.Join(failures, err)
 		} else {
@@ -140,6 +149,12 @@ func (t trial) command(o options) string {
 	if t.op == "overwrite" {
 		amount = fmt.Sprint("-keys ", t.keys)
 	}
+	if t.database != "" {
+		amount += " -database " + t.database
+	}
+	if t.op == "overload" {
+		amount += fmt.Sprintf(" -apply %v -offer %s", t.apply, o.offers)
+	}
 	return fmt.Sprintf("go run . -rounds 1 -over %s -ops %s %s -clients %s %s",
 		t.over, t.op, amount, o.clients, t.system)
 }
@@ -149,7 +164,8 @@ func runTrial(ctx context.Context, o options, t trial, program, dir string) ([]c
 	ctx, cancel := context.WithTimeout(ctx, o.trialTimeout(t))
 	defer cancel()
 	c := exec.CommandContext(ctx, program, "-dir", dir, "-over", t.over, "-ops", t.op, "-size", strconv.Itoa(t.size),
-		"-keys", strconv.Itoa(t.keys), "-clients", o.clients, "-for", o.window.String(), "-limit", o.limit.String())
+		"-keys", strconv.Itoa(t.keys), "-clients", o.clients, "-for", o.window.String(), "-limit", o.limit.String(),
+		"-database", t.database, "-apply", t.apply.String(), "-offer", o.offers)
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	killGroup := func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
 	c.Cancel = killGroup
@@ -184,6 +200,9 @@ var (
 // a measurement, and any system writes a key in a millisecond.
 func (o options) trialTimeout(t trial) time.Duration {
 	phases := 2 * (1 + strings.Count(o.clients, ","))
+	if t.op == "overload" {
+		phases = 2 * (3 + strings.Count(o.offers, ","))
+	}
 	return trialSlack + time.Duration(phases)*max(o.window, o.limit) + time.Duration(t.keys)*time.Millisecond
 }
 

@@ -49,6 +49,36 @@ func TestRatiosCompareEqualRounds(t *testing.T) {
 	require.Contains(t, b.String(), "| reads | 1 |  | 2.00 (0.25 to 4.00) |  |\n")
 }
 
+func TestGeometricMeanOfTheRatios(t *testing.T) {
+	var rows []cluster.Row
+	for clients, rate := range []float64{50, 800} {
+		rows = append(rows, cluster.Row{System: library, Clients: clients, Rate: rate},
+			cluster.Row{System: "other", Clients: clients, Rate: 100})
+	}
+	var b strings.Builder
+	printTables(&b, summarize(rows))
+	require.Contains(t, b.String(), "Against other, the geometric mean of 2 ratios is 2.000, and the lowest is 0.50.")
+}
+
+func TestGoodputIsRelativeToTheCapacity(t *testing.T) {
+	row := func(offer, rate float64, recovery bool) cluster.Row {
+		return cluster.Row{System: "<a>", Op: "overload", Capacity: 200, Offer: offer, Rate: rate, Recovery: recovery}
+	}
+	g, others := splitGoodput(append(sampleRows(), row(0.5, 100, false), row(2, 0, false), row(0.5, 20, true)))
+	require.Equal(t, sampleRows(), others)
+	var b strings.Builder
+	g.printTables(&b)
+	require.Contains(t, b.String(), "| <a> | 200 | 50 | 0 | 10 |")
+
+	var chart struct {
+		Line struct {
+			Points string `xml:"points,attr"`
+		} `xml:"polyline"`
+	}
+	require.NoError(t, xml.Unmarshal(g.renderChart(), &chart))
+	require.Equal(t, "165,178 480,268", chart.Line.Points)
+}
+
 func TestChartHasProportionalBars(t *testing.T) {
 	var chart struct {
 		Rects []struct {
@@ -95,6 +125,17 @@ func TestOverwritesUseStatesOnDisk(t *testing.T) {
 		require.Equal(t, "1 kB overwrites of 100 MB", trial.workload.String())
 	}
 	require.Equal(t, strings.Fields("store dragonboat etcd dragonboat etcd store"), programs)
+}
+
+func TestOnlyTwoSystemsRunOnPebble(t *testing.T) {
+	o, err := parseOptions(strings.Fields("-rounds 1 -ops overwrite -database pebble"))
+	require.NoError(t, err)
+	var programs []string
+	for _, trial := range planTrials(o) {
+		programs = append(programs, trial.program())
+		require.Contains(t, trial.command(o), "-database pebble")
+	}
+	require.Equal(t, []string{"pebble", "dragonboat"}, programs)
 }
 
 // runScripts runs the trials with a shell script in place of each system's program.
@@ -156,17 +197,22 @@ func TestHangingTrialIsKilledWithItsNodes(t *testing.T) {
 
 func TestInvalidOptions(t *testing.T) {
 	for args, problem := range map[string]string{
-		"zookeeper":              `unknown system "zookeeper"`,
-		"etcd@v3":                `unknown system "etcd@v3"`,
-		"-sizes 4k":              `"4k" is not a number`,
-		"-sizes 2000000":         "command size 2000000 is not between",
-		"-clients 1,0":           `number of clients "0"`,
-		"-ops scan":              `unknown operation "scan"`,
-		"-over udp":              `unknown value "udp"`,
-		"-for 0s":                "-for 0s is not positive",
-		"-ops overwrite -keys 0": "number of keys 0 is not between",
-		"-ops overwrite bare":    "can measure overwrites",
-		"-rounds 0":              "-rounds must be positive",
+		"zookeeper":               `unknown system "zookeeper"`,
+		"etcd@v3":                 `unknown system "etcd@v3"`,
+		"-sizes 4k":               `"4k" is not a number`,
+		"-sizes 2000000":          "command size 2000000 is not between",
+		"-clients 1,0":            `number of clients "0"`,
+		"-ops scan":               `unknown operation "scan"`,
+		"-over udp":               `unknown value "udp"`,
+		"-for 0s":                 "-for 0s is not positive",
+		"-ops overwrite -keys 0":  "number of keys 0 is not between",
+		"-ops overwrite bare":     "can measure overwrites",
+		"-database sqlite":        `unknown database "sqlite"`,
+		"-apply 1s":               `-apply "1s" is not a duration between`,
+		"-offer 1,NaN":            `offered load "NaN"`,
+		"-ops overload,read":      "pass only -ops overload",
+		"-ops overload -over tcp": "have no deadlines",
+		"-rounds 0":               "-rounds must be positive",
 	} {
 		_, err := parseOptions(strings.Fields(args))
 		require.ErrorContains(t, err, problem, args)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"multipaxos/impl/peers/cluster"
 )
@@ -16,9 +17,20 @@ type workload struct {
 	size int
 	keys int // the number of keys that overwrites choose from
 	over string
+
+	database string        // for overwrites: "pebble", or empty for bbolt
+	apply    time.Duration // for overload
+}
+
+func workloadOf(r cluster.Row) workload {
+	return workload{r.Op, r.Size, r.Keys, r.Over, r.Database, r.Apply}
 }
 
 func (w workload) String() string {
+	if w.op == "overload" {
+		return fmt.Sprintf("%v with an Apply of %v", workload{op: "write", size: w.size, over: w.over}, w.apply)
+	}
+
 	text := "reads"
 	if w.op != "read" && w.size%1000 == 0 {
 		text = fmt.Sprintf("%d kB %ss", w.size/1000, w.op)
@@ -27,6 +39,9 @@ func (w workload) String() string {
 	}
 	if w.op == "overwrite" {
 		text += fmt.Sprintf(" of %s MB", formatNumber(float64(w.keys)*float64(w.size)/1e6))
+	}
+	if w.database != "" {
+		text += " in Pebble"
 	}
 	switch w.over {
 	case "tcp":
@@ -68,7 +83,7 @@ func summarize(rows []cluster.Row) summary {
 	s := summary{cells: map[cellKey]cell{}}
 	rounds := map[cellKey][]cluster.Row{}
 	for _, r := range rows {
-		key := cellKey{workload{r.Op, r.Size, r.Keys, r.Over}, r.Clients, systemLabel(r)}
+		key := cellKey{workloadOf(r), r.Clients, systemLabel(r)}
 		rounds[key] = append(rounds[key], r)
 		s.workloads = appendIfNew(s.workloads, key.workload)
 		s.clients = appendIfNew(s.clients, key.clients)

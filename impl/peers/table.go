@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 
@@ -76,6 +77,27 @@ func printTables(w io.Writer, s summary) {
 		if lines := t.lines(s); lines != "" {
 			fmt.Fprintf(w, "\n%s\n\n%s%s", t.title, markdown.Header("", columns), lines)
 		}
+	}
+	for _, system := range s.systems {
+		printMeanRatio(w, s, system)
+	}
+}
+
+// printMeanRatio sums up a system's column of ratios, if that has several cells.
+func printMeanRatio(w io.Writer, s summary, system string) {
+	var cells, logSum float64
+	lowest := math.Inf(1)
+	for key, c := range s.cells {
+		if key.system == system && len(c.ratios) > 0 {
+			ratio := median(c.ratios, func(ratio float64) float64 { return ratio })
+			cells++
+			logSum += math.Log(ratio)
+			lowest = min(lowest, ratio)
+		}
+	}
+	if cells > 1 {
+		fmt.Fprintf(w, "\nAgainst %s, the geometric mean of %v ratios is %.3f, and the lowest is %.2f.\n", system, cells,
+			math.Exp(logSum/cells), lowest)
 	}
 }
 

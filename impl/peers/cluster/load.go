@@ -18,6 +18,10 @@ type Load struct {
 	Fill    bool          // overwrites take the keys in order
 	For     time.Duration // minimum length
 	Limit   time.Duration // how long it may go on until the log is compacted
+
+	Database  string        // see Options
+	Apply     time.Duration // see Options
+	PerSecond float64       // the arrivals under overload
 }
 
 const (
@@ -137,18 +141,4 @@ func (g *generator) stop() Times {
 		t.Longest = all[len(all)-1]
 	}
 	return t
-}
-
-// Retry calls try, and again with exponential backoff while busy reports that the system has
-// rejected the request because of overload. It gives up after about ten seconds.
-func Retry(try func() error, busy func(error) bool) error {
-	const maxAttempts, maxBackoff = 100, 100 * time.Millisecond
-	backoff := time.Millisecond
-	for attempt := 1; ; attempt++ {
-		if err := try(); err == nil || !busy(err) || attempt == maxAttempts {
-			return err
-		}
-		time.Sleep(backoff/2 + rand.N(backoff))
-		backoff = min(2*backoff, maxBackoff)
-	}
 }

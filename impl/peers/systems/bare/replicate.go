@@ -81,6 +81,7 @@ func (n *node) lead(followers []string) {
 		}
 		local <- frame
 		p.awaitMajority(sent)
+		n.work.Do(len(batch))
 		respond(batch)
 	}
 }

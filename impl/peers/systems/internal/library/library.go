@@ -16,10 +16,13 @@ import (
 // ClusterName is the name that the members' certificates must contain.
 const ClusterName = "peers"
 
+// work is the cost of this process's state machine.
+var work cluster.Work
+
 // counter is a state machine that counts commands.
 type counter uint64
 
-func (c *counter) Apply(string) string { *c++; return "" }
+func (c *counter) Apply(string) string { work.Do(1); *c++; return "" }
 func (c *counter) Read(string) string  { return "" }
 func (c *counter) Snapshot() string    { return strconv.FormatUint(uint64(*c), 10) }
 func (c *counter) Restore(snapshot string) error {
@@ -41,6 +44,11 @@ func (n node) Write(command []byte) error {
 	}, func(err error) bool { return errors.Is(err, member.ErrBusy) })
 }
 
+func (n node) TryWrite(ctx context.Context, command []byte) error {
+	_, err := n.Invoke(ctx, string(command))
+	return err
+}
+
 func (n node) Read() error {
 	_, err := n.Member.Read(context.Background(), "")
 	return err
@@ -48,10 +56,17 @@ func (n node) Read() error {
 
 // Start starts a member with default options. If tls is nil, its connections are not encrypted.
 func Start(o cluster.Options, tls *transport.Files) (cluster.Node, error) {
-	options := Options(o)
+	options := CounterOptions(o)
 	options.Transport.TLS = tls
-	options.Machine = func() paxos.Machine { return new(counter) }
 	return StartMember(options)
+}
+
+// CounterOptions returns the options of a member whose state machine counts commands.
+func CounterOptions(o cluster.Options) member.Options {
+	work.PerCommand = o.Apply
+	options := Options(o)
+	options.Machine = func() paxos.Machine { return new(counter) }
+	return options
 }
 
 // Options returns a member's options, without a state machine.

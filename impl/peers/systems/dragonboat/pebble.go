@@ -1,0 +1,61 @@
+package main
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/lni/dragonboat/v4/statemachine"
+
+	"multipaxos/impl/peers/systems/internal/lsm"
+)
+
+// onPebble is the state machine for overwrites in Pebble. Each update is one batch with its index,
+// so a crash leaves a prefix of the log. Pebble's own log is off, and Sync, which dragonboat calls
+// for each snapshot, flushes the memtable.
+type onPebble struct {
+	dir string
+	db  *pebble.DB
+}
+
+func (m *onPebble) Open(<-chan struct{}) (applied uint64, err error) {
+	m.db, err = lsm.Open(m.dir, false)
+	return 0, err // Each trial starts with an empty directory.
+}
+
+func (m *onPebble) Update(entries []statemachine.Entry) ([]statemachine.Entry, error) {
+	b := m.db.NewBatch()
+	defer b.Close()
+	for _, e := range entries {
+		if err := lsm.Put(b, e.Cmd); err != nil {
+			return nil, err
+		}
+	}
+	if err := b.Set(lsm.MarkKey, binary.AppendUvarint(nil, entries[len(entries)-1].Index), nil); err != nil {
+		return nil, err
+	}
+	return entries, b.Commit(pebble.NoSync)
+}
+
+func (m *onPebble) Lookup(any) (any, error) { return nil, errors.ErrUnsupported }
+func (m *onPebble) Sync() error             { return m.db.Flush() }
+func (m *onPebble) Close() error            { return m.db.Close() }
+
+// PrepareSnapshot is called only if a follower needs the state.
+func (m *onPebble) PrepareSnapshot() (any, error) { return lsm.View{Snapshot: m.db.NewSnapshot()}, nil }
+
+func (m *onPebble) SaveSnapshot(prepared any, w io.Writer, _ <-chan struct{}) error {
+	view := prepared.(lsm.View)
+	defer view.Close()
+	return view.WriteSnapshot(w)
+}
+
+func (m *onPebble) RecoverFromSnapshot(r io.Reader, _ <-chan struct{}) error {
+	b := m.db.NewBatch()
+	defer b.Close()
+	if err := lsm.Restore(b, r); err != nil {
+		return err
+	}
+	return b.Commit(pebble.NoSync)
+}
