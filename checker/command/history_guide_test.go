@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 var (
@@ -45,7 +47,7 @@ func TestHistoryGuide(t *testing.T) {
 	for _, example := range examples {
 		commands, want := example[1], example[2]
 		if _, err := exec.LookPath("python3"); err != nil && strings.Contains(commands, "python3") {
-			t.Run("python", func(t *testing.T) { t.Skip("python3 is not installed") })
+			t.Run("python", func(t *testing.T) { testenv.NeedProgram(t, "python3") })
 			continue
 		}
 		if strings.Contains(commands, "127.0.0.1") { // The details of a recording differ from run to run.

@@ -2,19 +2,18 @@ package command
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/proof"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // The core needs only z3. A small system stands in for it.
 func TestProofWithoutGo(t *testing.T) {
-	z3, err := exec.LookPath("z3")
-	require.NoError(t, err)
+	z3 := testenv.NeedProgram(t, "z3")
 	source, err := os.ReadFile("../proof/testdata/lock.proof")
 	require.NoError(t, err)
 	dir := t.TempDir()

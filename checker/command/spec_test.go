@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/checker/replay"
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // bigSpec counts up to a bound. With Grow its states exhaust the heap. Bad cannot be evaluated.
@@ -74,6 +75,10 @@ var withoutVerdict = []struct {
 		prepare: func(t *testing.T) {
 			cache := t.TempDir()
 			t.Setenv("XDG_CACHE_HOME", cache)
+			t.Setenv("HOME", cache) // for macOS
+			t.Setenv(tlc.JarVariable, "")
+			cache, err := os.UserCacheDir()
+			require.NoError(t, err)
 			require.NoError(t, os.MkdirAll(filepath.Join(cache, "multipaxos"), 0o755))
 			require.NoError(t,
 				os.WriteFile(filepath.Join(cache, "multipaxos", "tlatools-1.1.0.jar"), []byte("x"), 0o644))
@@ -100,6 +105,7 @@ func TestSpecWithoutVerdict(t *testing.T) { testSpecWithoutVerdict(t, false) }
 func TestLongSpecWithoutVerdict(t *testing.T) { testSpecWithoutVerdict(t, true) }
 
 func testSpecWithoutVerdict(t *testing.T, slow bool) {
+	testenv.NeedTLC(t)
 	for _, c := range withoutVerdict {
 		if c.slow != slow {
 			continue
@@ -121,6 +127,7 @@ func testSpecWithoutVerdict(t *testing.T, slow bool) {
 // A counterexample of TLC is saved as a schedule. The code can take all its steps, unless the model
 // has an injected flaw.
 func TestLongSpecWritesSchedules(t *testing.T) {
+	testenv.NeedTLC(t)
 	out := t.TempDir()
 	code, stdout, stderr := check(t, "spec", "--dir", "../../spec", "--out", out, "sometimes-nobodywelcomed", "flaw-l9",
 		"versions-own")
@@ -159,6 +166,7 @@ func TestSpecFlags(t *testing.T) {
 }
 
 func TestLongSpecReplaysCounterexampleOfRelease3(t *testing.T) {
+	testenv.NeedTLC(t)
 	out := t.TempDir()
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("../../spec")))

@@ -51,7 +51,7 @@ func Collect(ctx context.Context, o Options) (map[string]Profile, error) {
 	all := map[string]Profile{}
 	for name, args := range map[string][]string{
 		"fuzz":  {"-run", "^Fuzz", "./fuzz"},
-		"tests": {"-skip", "^Test(Mutants|Long)", "./impl/paxos"},
+		"tests": {"-short=false", "-skip", "^Test(Mutants|Long)", "./impl/paxos"},
 	} {
 		if all[name], err = c.profileTests(ctx, name, args); err != nil {
 			return nil, err

@@ -25,14 +25,13 @@ import (
 
 	"multipaxos/internal/testutil/await"
 	"multipaxos/internal/testutil/freeport"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var full = flag.Bool("full", false, "also build the programs with the learner's edit, and again without it")
 
 func TestLongOperatorGuide(t *testing.T) {
-	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip("curl is not installed")
-	}
+	testenv.NeedProgram(t, "curl")
 	r := newReader(t, root)
 	r.follow(guide(t, "running-a-cluster.md"))
 	r.follow(guide(t, "security.md"))

@@ -9,6 +9,8 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+
+	"multipaxos/internal/system/toolcache"
 )
 
 // A MissingToolError names a missing program and says how to install it.
@@ -22,11 +24,15 @@ type Machine struct {
 	Log       io.Writer // Log receives a line for each package that is installed.
 	OSRelease string    // OSRelease is the path of os-release(5).
 	UID       int
+
+	noInstall bool
 }
 
-// ThisMachine returns the real host.
+// ThisMachine returns the real host. If make check has installed tools in the user's cache, it adds
+// them to PATH. With MULTIPAXOS_NO_INSTALL in the environment, the machine installs nothing.
 func ThisMachine(who string, log io.Writer) Machine {
-	return Machine{For: who, Log: log, OSRelease: "/etc/os-release", UID: os.Getuid()}
+	toolcache.Use()
+	return Machine{For: who, Log: log, OSRelease: "/etc/os-release", UID: os.Getuid(), noInstall: !toolcache.MayInstall()}
 }
 
 // Command returns the path of a program. As root on Debian and its derivatives, it installs
@@ -40,7 +46,7 @@ func (m Machine) Command(ctx context.Context, name, debianPackage, what string) 
 	if !m.isDebian() {
 		return "", missing
 	}
-	if m.UID != 0 {
+	if m.UID != 0 || m.noInstall {
 		missing.Hint = fmt.Sprintf("not found: install %s (as root: apt-get install %s)", what, debianPackage)
 		return "", missing
 	}

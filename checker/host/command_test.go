@@ -40,6 +40,16 @@ func TestCommandInstallsWithoutUpdate(t *testing.T) {
 	require.NoError(t, err)
 }
 
+func TestCommandObeysNoInstall(t *testing.T) {
+	fake, log := machine(t, "ID=debian\n", 0, installs)
+	t.Setenv("MULTIPAXOS_NO_INSTALL", "1")
+	h := ThisMachine("test", log)
+	h.OSRelease, h.UID = fake.OSRelease, 0
+	_, err := h.Command(t.Context(), "tool", "tool-package", "the tool")
+	require.ErrorContains(t, err, "tool: not found")
+	require.Empty(t, log.String())
+}
+
 func TestCommandMissing(t *testing.T) {
 	for _, c := range []struct {
 		name, release string

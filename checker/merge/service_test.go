@@ -18,6 +18,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/fullsim"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // serviceTrace translates a run of the full-node simulator into events of
@@ -127,6 +128,7 @@ func serviceEvents(t *testing.T, r *recorded) (events []string, responses int) {
 
 // acceptedEvents returns how many of the events are steps of spec/service/Service.tla.
 func acceptedEvents(t *testing.T, events []string) int {
+	testenv.NeedTLC(t)
 	dir := t.TempDir()
 	module, config := filepath.Join(dir, "Run.tla"), filepath.Join(dir, "Run.cfg")
 	require.NoError(t, os.WriteFile(module, fmt.Appendf(nil,

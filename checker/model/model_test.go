@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const spec = "../../spec"
@@ -42,6 +43,7 @@ func quickModels(t *testing.T) []tlc.Entry {
 // graphFile returns the path of TLC's state graph for a model of testdata/models.json. On first use
 // it runs TLC, and requires that the Go model has the same graph.
 func graphFile(t *testing.T, name string) string {
+	testenv.NeedTLC(t)
 	path := filepath.Join(graphDir, name+".dot")
 	if _, err := os.Stat(path); err != nil {
 		var out bytes.Buffer
@@ -63,6 +65,7 @@ func TestLongStateGraphsEqualTLCs(t *testing.T) {
 }
 
 func TestLongEqualComparesCountsOfLargeModels(t *testing.T) {
+	testenv.NeedTLC(t)
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"cancel"}, GraphUpTo: 1})
 	require.Equal(t, tlc.OK, outcome, out.String())
@@ -70,6 +73,7 @@ func TestLongEqualComparesCountsOfLargeModels(t *testing.T) {
 }
 
 func TestLongEqualComparesCounterexamples(t *testing.T) {
+	testenv.NeedTLC(t)
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"sometimes-nobodywelcomed"}})
 	require.Equal(t, tlc.OK, outcome, out.String())
@@ -196,7 +200,7 @@ func TestNoImportOfImpl(t *testing.T) {
 			if strings.HasPrefix(path, "multipaxos/") {
 				require.Contains(t, []string{"multipaxos/internal/mutation/mutant", "multipaxos/checker/tlc",
 					"multipaxos/checker/host", "multipaxos/checker/table", "multipaxos/internal/verify/tlamodule",
-					"multipaxos/internal/system/parallel"},
+					"multipaxos/internal/system/parallel", "multipaxos/internal/testutil/testenv"},
 					path, file)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/tlamodule"
 )
 
@@ -100,6 +101,7 @@ func TestMutantsOfSpec(t *testing.T) {
 
 // compareEdited compares the Go model with TLC's state graph of the edited specification.
 func compareEdited(t *testing.T, edited map[string]string, model string) string {
+	testenv.NeedTLC(t)
 	dir := t.TempDir()
 	modules, err := tlamodule.Read(filepath.Join(spec, "MC.tla"))
 	require.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const sample = `---- MODULE M ----
@@ -81,6 +82,7 @@ Next == Grow
 `
 
 func TestLongRunReportsSurvivingMutant(t *testing.T) {
+	testenv.NeedTLC(t)
 	dir := t.TempDir()
 	for name, text := range map[string]string{"MultiPaxos.tla": tiny, "M.cfg": "INIT Init\nNEXT Next\n"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/nodes"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func readManual(t *testing.T) string {
@@ -100,9 +101,7 @@ func TestManualShowsPythonExample(t *testing.T) {
 }
 
 func TestLongManualInPython(t *testing.T) {
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
+	testenv.NeedProgram(t, "python3")
 	var stdout, stderr strings.Builder
 	dir := t.TempDir()
 	code := nodes.CheckFile(t.Context(), &stdout, &stderr, "check nodes",

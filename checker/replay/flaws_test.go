@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/tlamodule"
 )
 
@@ -29,6 +30,7 @@ func flawFile(id string) string { return filepath.Join(flawsDir, id+".ndjson") }
 
 // TLC must find the stored counterexamples again. With -update they are rewritten.
 func TestLongCounterexamplesAreCurrent(t *testing.T) {
+	testenv.NeedTLC(t)
 	if !*full && !*update {
 		t.Skip("takes minutes: make check-long runs it")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/checker/tlc"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const moduleRoot = "../.."
@@ -36,6 +37,7 @@ func play(t *testing.T, player *zoo.Together, id string, files ...string) (strin
 
 // recordWalks writes a schedule for each of TLC's random walks through a model.
 func recordWalks(t *testing.T, dir string, e tlc.Entry, s tlc.Simulation) []string {
+	testenv.NeedTLC(t)
 	files, err := Record(t.Context(), dir, specDir, e, s)
 	require.NoError(t, err)
 	return files

@@ -9,6 +9,7 @@ import (
 
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // These tests run TLC. Without Java or Maven they fail with a line that says what to install.
@@ -30,6 +31,7 @@ func modelEntry(t *testing.T, name string) tlc.Entry {
 }
 
 func TestLongReplayAllModels(t *testing.T) {
+	testenv.NeedTLC(t)
 	if !*full {
 		t.Skip("takes minutes: make check-long runs it")
 	}
@@ -37,6 +39,7 @@ func TestLongReplayAllModels(t *testing.T) {
 }
 
 func TestReplayEveryEdge(t *testing.T) {
+	testenv.NeedTLC(t)
 	c, err := Graph(t.Context(), specDir, modelEntry(t, "learnreduced"))
 	require.NoError(t, err)
 	require.Greater(t, c.Total(), 500)
@@ -53,6 +56,7 @@ func TestLongReplayEveryEdgeOfJoins(t *testing.T) {
 }
 
 func TestLongReplayEveryEdgeOfLearner(t *testing.T) {
+	testenv.NeedTLC(t)
 	e := tlc.Entry{Name: "learner", Module: "MC.tla", Cfg: "../checker/model/testdata/learner.cfg",
 		Cover: []string{"ReceiveDecision", "FireReplicaAskMissing", "CrashRestart"}}
 	c, err := Graph(t.Context(), specDir, e)
@@ -63,6 +67,7 @@ func TestLongReplayEveryEdgeOfLearner(t *testing.T) {
 // replayJoins replays every edge of a model in which a node is welcomed, and takes the given
 // action.
 func replayJoins(t *testing.T, name, action string) {
+	testenv.NeedTLC(t)
 	c, err := Graph(t.Context(), specDir, modelEntry(t, name))
 	require.NoError(t, err)
 	require.Positive(t, c.Changes[action], name)
@@ -71,6 +76,7 @@ func replayJoins(t *testing.T, name, action string) {
 
 // Random walks are replayed. A required action that no walk takes is an error.
 func TestReplayRandomWalks(t *testing.T) {
+	testenv.NeedTLC(t)
 	e := Everything
 	e.Cover = []string{"Invoke", "ReceivePropose", "ReceivePrepare", "ReceivePromise",
 		"FireReplicaFollowNext", "CrashRestart", "Remove"}

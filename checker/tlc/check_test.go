@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 func cpuBlanked(s string) string {
@@ -28,6 +30,7 @@ func inOrder(s string) string {
 }
 
 func TestCheckSpecPasses(t *testing.T) {
+	testenv.NeedTLC(t)
 	var out bytes.Buffer
 	outcome, err := CheckSpec(t.Context(), &out, Options{Dir: specs, Tier: Full})
 	require.NoError(t, err)
@@ -37,6 +40,7 @@ func TestCheckSpecPasses(t *testing.T) {
 
 // TestLongCheckSpecFails shows that each kind of change is noticed.
 func TestLongCheckSpecFails(t *testing.T) {
+	testenv.NeedTLC(t)
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(specs)))
 	path := filepath.Join(dir, ModelsFile)

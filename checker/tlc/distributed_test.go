@@ -15,10 +15,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // A server and a worker check a small model, whose pin is deliberately off by one.
 func TestLongDistributedComparesStateCount(t *testing.T) {
+	testenv.NeedTLC(t)
 	t.Parallel()
 	e := Entry{Name: "alone", Module: "MCLogAlone.tla", Cfg: "models/MCLogAlone.cfg", Expect: ExpectPass, HeapMB: 256,
 		Distinct: 2369}
@@ -32,6 +35,7 @@ func TestLongDistributedComparesStateCount(t *testing.T) {
 
 // The server listens only on the loopback interface. The worker waits until the test has seen that.
 func TestLongDistributedServerListensOnLoopback(t *testing.T) {
+	testenv.NeedTLC(t)
 	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("reads /proc")

@@ -9,12 +9,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/tlamodule"
 )
 
 // TestMutantsOfInvariants removes each conjunct of the invariants and action properties in turn.
 // Each removal must change what some step of the violating model breaks.
 func TestMutantsOfInvariants(t *testing.T) {
+	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, results) // This test checks the specification, so cached results are fine.
 	for _, j := range []invariantModule{
 		{"Invariants.tla", "(* What holds in every state", "(* Negated reachability", "MCInvariants"},

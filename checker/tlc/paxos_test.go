@@ -7,10 +7,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // Each rule of Paxos.tla that docs/paxos.md argues from must be needed for Agreement.
 func TestMutantsOfPaxos(t *testing.T) {
+	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, results)
 	text, err := os.ReadFile(filepath.Join(protocolSpec, "Paxos.tla"))
 	require.NoError(t, err)

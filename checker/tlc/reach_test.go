@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 func TestTokenizeTLA(t *testing.T) {
@@ -79,6 +81,7 @@ Sort: CASE OTHER - unused
 `
 
 func TestLongReachReportsMissedBranches(t *testing.T) {
+	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, t.TempDir()) // Most runs below have the same inputs.
 	dir, entries := reachDir(t, allUnreached+"Gone: IF x - unused\nGrow: Step - never so\n")
 	flaw := entries[0]
@@ -119,6 +122,7 @@ func TestLongReachReportsMissedBranches(t *testing.T) {
 // Coverage recorded during the checks must match that of the instrumented copy. If a branch is
 // missing, the copy must be consulted.
 func TestBranchCoverageFromModelRuns(t *testing.T) {
+	testenv.NeedTLC(t)
 	dir, entries := reachDir(t, allUnreached+"Small: IF a < 5 ELSE - x stays small\nNever: Step - so is this\n")
 	checks, err := CheckModels(t.Context(), dir, entries, 1, Reporter{})
 	require.NoError(t, err)
@@ -144,6 +148,7 @@ func TestBranchCoverageFromModelRuns(t *testing.T) {
 // Models that added coverage last time run first, and running models are cancelled once all
 // branches are taken.
 func TestReachEndsWhenAllIsTaken(t *testing.T) {
+	testenv.NeedTLC(t)
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"MultiPaxos.tla": "---- MODULE MultiPaxos ----\nEXTENDS Integers\nVARIABLE x\nStep(n, node) == x' = node\nMore == Step(1, x + 1)\nInit == x = 0\n" +

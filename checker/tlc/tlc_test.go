@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // The tests in this file run TLC. Without Java or Maven they fail with the one line that
@@ -25,6 +27,7 @@ func spec(module, cfg string) Model {
 }
 
 func TestLongRunInputErrors(t *testing.T) {
+	testenv.NeedTLC(t)
 	for _, c := range []struct{ module, cfg, want string }{
 		{"Broken", "Spec", specs + "/Broken.tla:5:14: Encountered"},
 		{"Unknown", "Spec", specs + "/Unknown.tla:5:18: Unknown operator: `y'."},
@@ -45,6 +48,7 @@ func TestLongRunInputErrors(t *testing.T) {
 }
 
 func TestLongRunCutOff(t *testing.T) {
+	testenv.NeedTLC(t)
 	endless, huge := spec("Big", "Endless"), spec("Big", "Huge")
 	endless.MaxWall = 2 * time.Second
 	huge.HeapMB = 48
@@ -66,6 +70,7 @@ func TestLongRunCutOff(t *testing.T) {
 }
 
 func TestRunWritesGraph(t *testing.T) {
+	testenv.NeedTLC(t)
 	m := spec("Counter", "Counter")
 	m.DotFile = filepath.Join(t.TempDir(), "graph.dot")
 	var last Progress
@@ -81,6 +86,7 @@ func TestRunWritesGraph(t *testing.T) {
 }
 
 func TestLongRunSimulates(t *testing.T) {
+	testenv.NeedTLC(t)
 	m := spec("Counter", "NeverThree")
 	m.Simulate = &Simulation{Traces: 5, Depth: 10, Seed: 7}
 	r, err := Run(t.Context(), m)
@@ -96,6 +102,7 @@ func TestLongRunSimulates(t *testing.T) {
 }
 
 func TestRunReportsWhyJavaCannotStart(t *testing.T) {
+	testenv.NeedTLC(t)
 	m := spec("Counter", "Counter")
 	toolbox, err := Find(t.Context(), os.Stderr)
 	require.NoError(t, err)
@@ -106,6 +113,7 @@ func TestRunReportsWhyJavaCannotStart(t *testing.T) {
 }
 
 func TestRunWrongJar(t *testing.T) {
+	testenv.NeedTLC(t)
 	jar := filepath.Join(t.TempDir(), "empty.jar")
 	require.NoError(t, os.WriteFile(jar, nil, 0o644))
 	t.Setenv(JarVariable, jar)
@@ -116,6 +124,7 @@ func TestRunWrongJar(t *testing.T) {
 }
 
 func TestRunCancelled(t *testing.T) {
+	testenv.NeedTLC(t)
 	toolbox, err := Find(t.Context(), os.Stderr)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())

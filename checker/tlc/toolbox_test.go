@@ -98,6 +98,13 @@ func TestFindFetchesOnce(t *testing.T) {
 	require.ErrorAs(t, err, &sum)
 }
 
+func TestFindFetchesWithoutHomeDirectory(t *testing.T) {
+	const homeless = `case $1 in -Dmaven.repo.local=*) ;; *) echo Could not create local repository; exit 1;; esac; `
+	h, _ := fakeMachine(t, otherRelease, 0, map[string]string{"java": java17, "mvn": homeless + mavenWorks})
+	_, err := h.find(t.Context())
+	require.NoError(t, err)
+}
+
 func TestFindInstallsOnDebian(t *testing.T) {
 	h, log := fakeMachine(t, debianRelease, 0, map[string]string{
 		"apt-get": `if [ "$1" = install ]; then printf '#!/bin/sh\n%s\n' "echo 'version \"17\"'" >"$FAKE/java"; /bin/chmod +x "$FAKE/java"; fi`,

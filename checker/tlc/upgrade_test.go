@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // release3 holds configurations as that release shipped them.
@@ -19,6 +21,7 @@ const release3 = "testdata/release3"
 // The counts are theirs too, except where the specification has changed: in log-alone, in models
 // with a learner, a restart from a checkpoint or AnyPeer, and in those of liveness.
 func TestLongReleasedConfigurationsKeepTheirResults(t *testing.T) {
+	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, results)
 	for _, dir := range []string{
 		release3, "testdata/release4", "testdata/release5", "testdata/release6", "testdata/release7",

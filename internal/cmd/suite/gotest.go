@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // slowTest is the duration, in seconds, from which a test is named in the output.
@@ -109,6 +111,11 @@ func (l *testLog) checkRan() error {
 		return errors.New("no test ran")
 	}
 	return nil
+}
+
+// lacksTool reports whether a test was skipped for want of a tool.
+func (l *testLog) lacksTool() bool {
+	return slices.ContainsFunc(l.skipped, func(line string) bool { return strings.Contains(line, testenv.MissingTool) })
 }
 
 // skipReason returns the message of t.Skip, which is the last line before "--- SKIP".

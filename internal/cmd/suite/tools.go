@@ -7,51 +7,50 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
+	"strings"
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/system/netns"
+	"multipaxos/internal/system/toolcache"
 	smt "multipaxos/internal/verify/z3"
 )
 
 // A tool is a prerequisite of some parts.
 type tool struct {
-	find func(context.Context) error // installs the tool where that is possible
+	programs []*program                  // are installed if they are missing
+	find     func(context.Context) error // checks whatever else the tool needs; may be nil
 
-	// If an optional tool is missing, its parts are skipped. In CI, no tool is optional.
+	// An optional tool is too large to install unasked, and a suite can pass without it. In CI, no
+	// tool is optional.
 	optional bool
 }
 
-func optionalProgram(name string) *tool {
-	return &tool{optional: true, find: func(context.Context) error {
-		_, err := exec.LookPath(name)
-		return err
-	}}
-}
+var (
+	// Java 8, which is too old, lacks the flag --version.
+	javaProgram = &program{name: "java", apt: "default-jre-headless", brew: "openjdk", conda: "openjdk=17",
+		works: func(ctx context.Context) bool { return exec.CommandContext(ctx, "java", "--version").Run() == nil }}
 
-// findOrInstallInCI looks for a program whose Debian package has the same name. Such a package is
-// too large to install on a developer's machine without asking.
-func findOrInstallInCI(ctx context.Context, name, what string) error {
-	if os.Getenv("CI") != "" {
-		_, err := host.ThisMachine("check", os.Stderr).Command(ctx, name, name, what)
-		return err
-	}
-	if _, err := exec.LookPath(name); err != nil {
-		return fmt.Errorf("%s not found: install %s and put it on PATH", name, what)
-	}
-	return nil
-}
+	// Maven only fetches TLC.
+	mavenProgram = &program{name: "mvn", apt: "maven", brew: "maven", conda: "maven",
+		works: func(context.Context) bool { return toolcache.HasJar() || onPath("mvn") }}
+
+	// This is z3's own wheel. The latest need a newer C library.
+	z3Program = &program{name: "z3", apt: "z3", brew: "z3", pip: "z3-solver==4.13.3.0",
+		works: func(ctx context.Context) bool {
+			_, _, err := smt.Find(ctx, host.Machine{}) // This machine installs nothing.
+			return err == nil
+		}}
+)
 
 var (
-	java = &tool{find: func(ctx context.Context) error {
+	java = &tool{programs: []*program{javaProgram, mavenProgram}, find: func(ctx context.Context) error {
 		_, err := tlc.Find(ctx, os.Stderr)
 		return err
 	}}
 
-	z3 = &tool{find: func(ctx context.Context) error {
-		_, _, err := smt.Find(ctx, host.ThisMachine("check", os.Stderr))
-		return err
-	}}
+	z3 = &tool{programs: []*program{z3Program}}
 
 	python = &tool{optional: true, find: func(ctx context.Context) error {
 		if exec.CommandContext(ctx, "python3", "-c", "import ensurepip").Run() != nil {
@@ -60,23 +59,21 @@ var (
 		return nil
 	}}
 
-	chromium = &tool{optional: true, find: func(ctx context.Context) error {
-		return findOrInstallInCI(ctx, "chromium", "Chromium")
-	}}
+	node = &tool{optional: true, programs: []*program{{name: "npm", apt: "npm", brew: "node"}},
+		find: func(ctx context.Context) error {
+			const failIfOld = "process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)"
+			if exec.CommandContext(ctx, "node", "-e", failIfOld).Run() != nil {
+				return errors.New("node is older than version 20: install a newer Node.js and put it on PATH")
+			}
+			return nil
+		}}
 
-	node = &tool{optional: true, find: func(ctx context.Context) error {
-		if err := findOrInstallInCI(ctx, "npm", "Node.js 20 or newer, with npm"); err != nil {
-			return err
-		}
-		const failIfOld = "process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)"
-		if exec.CommandContext(ctx, "node", "-e", failIfOld).Run() != nil {
-			return errors.New("node is older than version 20: install a newer Node.js and put it on PATH")
-		}
-		return nil
-	}}
+	chromium = optionalProgram("chromium", "chromium")
+	curl     = optionalProgram("curl", "curl")
+	cargo    = optionalProgram("cargo", "rust")
+	cvc5     = optionalProgram("cvc5", "")
 
-	cargo = optionalProgram("cargo")
-	cvc5  = optionalProgram("cvc5")
+	systemd = &tool{optional: true, programs: []*program{{name: "systemd-analyze", apt: "systemd"}}}
 
 	namespaces = &tool{optional: true, find: netns.Available}
 
@@ -88,3 +85,64 @@ var (
 		return nil
 	}}
 )
+
+// optionalProgram returns a program whose Debian package has the same name.
+func optionalProgram(name, formula string) *tool {
+	return &tool{optional: true, programs: []*program{{name: name, apt: name, brew: formula}}}
+}
+
+// check returns why the tool cannot be used, or nil.
+func (t *tool) check(ctx context.Context) error {
+	if missing := absent(ctx, t.programs); len(missing) > 0 {
+		return fmt.Errorf("%s not found", strings.Join(namesOf(missing), ", "))
+	}
+	if t.find == nil {
+		return nil
+	}
+	return t.find(ctx)
+}
+
+func (r *runner) requires(t *tool) bool { return !t.optional || r.requireAll }
+
+// provideTools installs what the parts require, all at once, and marks those that lack a tool. It
+// returns the required programs that could not be installed.
+func (r *runner) provideTools(ctx context.Context, results []result) (missing []*program) {
+	var tools []*tool
+	for _, res := range results {
+		for _, t := range slices.Concat(res.part.needs, res.part.uses) {
+			if !slices.Contains(tools, t) {
+				tools = append(tools, t)
+			}
+		}
+	}
+	for _, t := range tools {
+		if r.requires(t) {
+			missing = append(missing, absent(ctx, t.programs)...)
+		}
+	}
+	if len(missing) > 0 && r.installer != nil {
+		r.printf("check: missing tools: %s", strings.Join(namesOf(missing), ", "))
+		missing = r.installer.provide(ctx, missing)
+	}
+
+	for _, t := range tools {
+		err := t.check(ctx)
+		if err == nil {
+			continue
+		}
+		if r.requires(t) {
+			r.printf("check: %v; running everything else", err)
+		}
+		for i := range results {
+			res := &results[i]
+			needs, uses := slices.Contains(res.part.needs, t), slices.Contains(res.part.uses, t)
+			if needs {
+				res.skipped = err.Error()
+			}
+			if (needs || uses) && r.requires(t) {
+				res.lacks = append(res.lacks, err.Error())
+			}
+		}
+	}
+	return missing
+}

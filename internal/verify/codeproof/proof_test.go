@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/proof"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const root = "../../.."
@@ -21,6 +22,7 @@ var packages = append([]string{Protocol}, Server...)
 
 // TestProof proves all theorems, and checks that they cover their packages.
 func TestProof(t *testing.T) {
+	testenv.NeedZ3(t)
 	for _, dir := range packages {
 		t.Run(path.Base(dir), func(t *testing.T) {
 			var out bytes.Buffer
@@ -91,6 +93,7 @@ func executeAll(p *program) (runs []*run, _ error) {
 }
 
 func newChecker(t *testing.T, p *program) *checker {
+	testenv.NeedZ3(t)
 	z3, err := findSolver(t.Context(), t.Output())
 	require.NoError(t, err)
 	return &checker{program: p, z3: z3, w: t.Output()}

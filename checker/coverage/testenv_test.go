@@ -1,0 +1,3 @@
+package coverage
+
+import _ "multipaxos/internal/testutil/testenv" // keeps a plain go test short

@@ -1,0 +1,3 @@
+package refine
+
+import _ "multipaxos/internal/testutil/testenv" // keeps a plain go test short

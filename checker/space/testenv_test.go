@@ -1,0 +1,3 @@
+package space
+
+import _ "multipaxos/internal/testutil/testenv" // keeps a plain go test short
