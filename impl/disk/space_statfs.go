@@ -18,5 +18,5 @@ func (d Dir) FreeSpace() (bytes uint64, err error) {
 		return 0, errors.ErrUnsupported
 	}
 	// On FreeBSD, the count is negative while the reserved blocks are in use.
-	return uint64(max(int64(s.Bavail), 0)) * uint64(s.Bsize), nil
+	return uint64(max(int64(s.Bavail), 0)) * blockSize(&s), nil
 }
