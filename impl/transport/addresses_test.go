@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
 )
 
@@ -96,7 +97,7 @@ func TestNoFlippedBitChangesASavedReport(t *testing.T) {
 			require.NoError(t, os.WriteFile(path, data, 0o600))
 			return m.loadVotes()
 		}
-		require.NoError(t, writeVotes(path, want))
+		require.NoError(t, writeVotes(disk.Dir(filepath.Dir(path)), "peers", want))
 		data, err := os.ReadFile(path)
 		require.NoError(t, err)
 		require.Equal(t, want, load(data))

@@ -90,12 +90,12 @@ func TestLatestCopyIsAdmittedAtOnce(t *testing.T) {
 func TestVotesAreSavedOnlyWhenTheyChange(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		path := filepath.Join(t.TempDir(), "peers")
-		require.NoError(t, os.Mkdir(path+".tmp", 0o700)) // makes the write fail
+		require.NoError(t, os.MkdirAll(path+".new/full", 0o700)) // makes the write fail
 		one := n.start(1, 2, func(o *Options) { o.VotesFile = path })
 		n.start(2, 2, reporting(Votes{7, 150}))
 		settle()
 		require.Contains(t, one.log.String(), "cannot save the vote reports")
-		require.NoError(t, os.Remove(path+".tmp"))
+		require.NoError(t, os.RemoveAll(path+".new"))
 		settle()
 		require.NoError(t, os.Remove(path), "a failed write is repeated")
 		settle()

@@ -1,11 +1,10 @@
 package datadir
 
 import (
-	"errors"
-	"io"
 	"slices"
 
 	"multipaxos/impl/disk"
+	"multipaxos/internal/server/smallfile"
 )
 
 // Besides the log and the snapshots, a data directory has a few small files of text.
@@ -20,22 +19,4 @@ func ReadFile(files disk.Files, name string) (text string, exists bool, err erro
 }
 
 // ReplaceFile replaces a small file atomically and durably.
-func (s *Dir) ReplaceFile(name, text string) error {
-	temporary := name + ".new"
-	if err := s.files.Remove(temporary); err != nil {
-		return err
-	}
-
-	f, err := s.files.Create(temporary)
-	if err != nil {
-		return err
-	}
-	if _, err = io.WriteString(f, text); err == nil {
-		err = f.Sync()
-	}
-
-	if err := errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	return s.files.Rename(temporary, name)
-}
+func (s *Dir) ReplaceFile(name, text string) error { return smallfile.Replace(s.files, name, text) }
