@@ -25,6 +25,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -98,7 +99,15 @@ func (s service) routes() http.Handler {
 	mux.HandleFunc("PUT /keys/{key...}", s.write)
 	mux.HandleFunc("DELETE /keys/{key...}", s.write)
 	mux.HandleFunc("GET /status", s.status)
-	return mux
+
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// The mux would redirect a//b to a/b, which is another key.
+		if key, isKey := strings.CutPrefix(r.URL.Path, "/keys/"); isKey {
+			r = r.Clone(r.Context())
+			r.URL.RawPath = "/keys/" + strings.ReplaceAll(url.PathEscape(key), ".", "%2E")
+		}
+		mux.ServeHTTP(w, r)
+	})
 }
 
 func (s service) get(w http.ResponseWriter, r *http.Request) {

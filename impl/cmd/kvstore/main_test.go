@@ -111,6 +111,10 @@ func TestServiceSurvivesTheDeathOfItsLeader(t *testing.T) {
 	i := awaitLeader(t, nodes)
 	leader, second, third := nodes[i], nodes[(i+1)%3], nodes[(i+2)%3]
 	leader.expect(t, "PUT", "a/b", "binary \xff", http.StatusNoContent)
+	for _, key := range []string{"a//b", "a/./b", "c/../a/b", "/a/b", "a/b/", "..", "/", ""} {
+		leader.expect(t, "PUT", key, key, http.StatusNoContent)
+		leader.expectValue(t, key, key)
+	}
 	leader.expect(t, "PUT", "empty", "", http.StatusNoContent)
 	leader.expect(t, "PUT", "%ff", "", http.StatusBadRequest)
 	leader.expect(t, "PUT", "large", strings.Repeat("x", maxValueSize+1), http.StatusRequestEntityTooLarge)
