@@ -75,10 +75,11 @@ func (c counters) Restore(snapshot string) (err error) {
 // Unless its mistake is empty, it breaks one rule.
 type fileStore struct {
 	counters
-	mistake   string
-	path      string
-	committed counters
-	mark      string
+	mistake    string
+	path       string
+	committed  counters
+	mark       string
+	unresolved bool // the last command was invalid
 
 	applied   int           // the number of commands since the store was opened
 	views     int           // the number of open views
@@ -114,11 +115,17 @@ func (s *fileStore) Apply(input string) string {
 	if s.mistake == "halts on an invalid command" && !strings.HasPrefix(input, "add ") {
 		member.Halt(errors.New("invalid command"))
 	}
+	if s.mistake == "refusal undoes earlier commands" && input == "invalid" {
+		s.counters = maps.Clone(s.committed)
+	}
+	s.unresolved = input == "invalid"
 	output := s.counters.Apply(input)
 	s.applied++
 	switch {
 	case s.mistake == "commits by itself" && s.applied%20 == 0:
 		_ = s.write(s.counters, s.mark)
+	case s.mistake == "command reads the last commit":
+		output += s.committed.Read("k1")
 	case s.mistake == "state in a field":
 		output += strconv.Itoa(s.applied)
 	case s.mistake == "stores a random number" && s.applied%50 == 0:
@@ -134,6 +141,8 @@ func (s *fileStore) Read(key string) string {
 	switch s.mistake {
 	case "reads the last commit":
 		return s.committed.Read(key)
+	case "read uses a field":
+		return strconv.Itoa(s.applied)
 	case "read changes the state":
 		s.counters["reads"]++
 	}
@@ -149,6 +158,12 @@ func (s *fileStore) Begin(version uint64) {
 
 func (s *fileStore) Commit(mark string) (err error) {
 	switch s.mistake {
+	case "mark in the snapshot":
+		s.counters["mark"] = len(mark)
+	case "deferred constraint":
+		if s.unresolved {
+			return errors.New("constraint failed")
+		}
 	case "mark as text":
 		mark = strings.ToValidUTF8(mark, "?")
 	case "mark of at most 1 MiB":
@@ -271,6 +286,11 @@ func TestCorrectStorePasses(t *testing.T) {
 func TestPlantedMistakesAreFound(t *testing.T) {
 	const notAtomic = "after a crash during Commit: .*must be written in one transaction"
 	for _, test := range []struct{ mistake, report string }{
+		{"refusal undoes earlier commands", "must not undo earlier commands"},
+		{"command reads the last commit", "must read the open transaction"},
+		{"mark in the snapshot", "must not include the mark"},
+		{"deferred constraint", "or make Commit fail"},
+		{"read uses a field", "before and .* afterwards"},
 		{"commits by itself", "restart.*nothing else may store any"},
 		{"commits in Close", "restart.*nothing else may store any"},
 		{"state in a field", "must be deterministic"},
@@ -278,7 +298,7 @@ func TestPlantedMistakesAreFound(t *testing.T) {
 		{"table outside the snapshot", "depend only on what a snapshot holds"},
 		{"halts on an invalid command", "Halt is only for a failure of the database"},
 		{"reads the last commit", "must use the open transaction"},
-		{"read changes the state", "queries.*the snapshot is not the reference's"},
+		{"read changes the state", "the snapshot is not the reference's.*Read must not change"},
 		{"migrates at each start", "each start repeats Begin"},
 		{"mark as text", "the mark is not that of the last Commit"},
 		{"mark of at most 1 MiB", "largest mark.*the mark is not"},
@@ -288,7 +308,7 @@ func TestPlantedMistakesAreFound(t *testing.T) {
 		{"view freezes at its first read", "must be frozen when it is opened"},
 		{"snapshot in map order", "two different snapshots|the snapshot is not the reference's"},
 		{"ignores write errors", "WriteSnapshot returns nil although its writer has failed"},
-		{"no flush", "must be deterministic|WriteSnapshot must write it"},
+		{"no flush", "only on what a snapshot holds|WriteSnapshot must write it"},
 		{"one fixed path", "must be in its directory"},
 		{"stale lock file", "after a crash.*opening the store: mkdir"},
 		{"writes only in Close", "after a crash.*the mark is not"},
