@@ -141,3 +141,74 @@ func TestSimulated(t *testing.T) {
 		SharedState: true,
 	}, 3))
 }
+
+// scripted is an FSM with a given Apply.
+type scripted struct {
+	*counters
+	apply func(*raft.Log) any
+}
+
+func (s scripted) Apply(l *raft.Log) any { return s.apply(l) }
+
+func TestResponsesArriveOrFail(t *testing.T) {
+	type granted struct{ Owner string }
+	sentinels = []error{io.EOF, os.ErrExist}
+	lossy := []any{&struct{ err error }{io.EOF}, struct{ Err error }{io.EOF}, []any{1}, "\xff", make(chan int)}
+	responses := append(lossy, &granted{"a"}, struct{ Refusal string }{"no"}, errors.New(""),
+		fmt.Errorf("lock: %w", os.ErrExist))
+	fsm := scripted{newCounters(), func(*raft.Log) (next any) {
+		next, responses = responses[0], responses[1:]
+		return next
+	}}
+	m, err := start(fsm, 1, map[paxos.NodeID]string{1: freeAddress(t)}, t.TempDir())
+	require.NoError(t, err)
+	defer m.Close()
+	require.NoError(t, m.Bootstrap(t.Context()))
+	var got granted
+	next := func() error { return apply(t.Context(), m, []byte("next"), &got) }
+
+	for range lossy {
+		require.ErrorContains(t, next(), "JSON cannot carry")
+	}
+	require.NoError(t, next())
+	require.Equal(t, "a", got.Owner)
+	require.ErrorContains(t, next(), "Refusal")
+	require.EqualError(t, next(), "")
+	err = next()
+	require.ErrorIs(t, err, os.ErrExist)
+	require.NotErrorIs(t, err, io.EOF)
+
+	require.ErrorContains(t, next(), "the FSM panicked")
+	<-m.Done()
+}
+
+type persistFunc func(raft.SnapshotSink) error
+
+func (f persistFunc) Persist(s raft.SnapshotSink) error { return f(s) }
+func (persistFunc) Release()                            {}
+
+func TestIncompleteSnapshotFails(t *testing.T) {
+	_, closed := io.Pipe()
+	closed.Close()
+	persist := func(f persistFunc) error { return fsmView{f}.WriteSnapshot(closed) }
+	require.Error(t, persist(raft.SnapshotSink.Cancel))
+	require.Error(t, persist(func(s raft.SnapshotSink) error { fmt.Fprint(s, "state"); return nil }))
+	require.NoError(t, persist(func(s raft.SnapshotSink) error { defer s.Cancel(); return s.Close() }))
+}
+
+type extended struct{ *counters }
+
+func (extended) ApplyBatch([]*raft.Log) []any                  { return []any{"batched"} }
+func (extended) StoreConfiguration(uint64, raft.Configuration) {}
+
+func TestOptionalInterfaces(t *testing.T) {
+	require.Equal(t, `{"Value":"batched"}`, fsmMachine{extended{}}.Apply("a"))
+	_, err := start(extended{}, 1, nil, t.TempDir())
+	require.ErrorContains(t, err, "StoreConfiguration")
+}
+
+func TestUseOfTheIndexIsFound(t *testing.T) {
+	require.NoError(t, checkUsesOnlyData(func() raft.FSM { return newCounters() }, "a", "", "a"))
+	fencing := scripted{newCounters(), func(l *raft.Log) any { return l.Index }}
+	require.Error(t, checkUsesOnlyData(func() raft.FSM { return fencing }, "a"))
+}
