@@ -49,7 +49,7 @@ func runInspect(_ context.Context, c *cli.Command) error {
 }
 
 // printStore describes a store from outside, since only the application can open its database.
-func printStore(out io.Writer, dirs store.Dirs, number uint64) error {
+func printStore(out io.Writer, dirs storedirs.Dirs, number uint64) error {
 	bytes, err := dirs.Size(number)
 	if err != nil {
 		return fmt.Errorf("the store cannot be read: %w", err)

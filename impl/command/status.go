@@ -274,6 +274,9 @@ func membershipLines(reports []report) []string {
 		if r.Status == nil {
 			continue
 		}
+		if r.Status.Unreadable != "" {
+			add("UNREADABLE STATE at %v: %q", r.Node, r.Status.Unreadable)
+		}
 		if r.Status.Compared > compared.Compared {
 			compared = r.Status.Status
 		}

@@ -22,6 +22,7 @@ func TestRegisteredStoreIsServedRestoredAndInspected(t *testing.T) {
 	stop := startNode(t, path, "N1", true)
 	assert.Equal(t, "1\n", succeed(t, path, "execute", "take"))
 	succeed(t, path, "backup", "--to", backup)
+	assert.Equal(t, "2\n", succeed(t, path, "execute", "take")) // The store has not committed this one.
 	stop()
 
 	next := configure()
@@ -33,10 +34,19 @@ func TestRegisteredStoreIsServedRestoredAndInspected(t *testing.T) {
 	require.Equal(t, 0, code, stderr)
 	assert.Regexp(t, `(?s), in a store\n.*\nstore       \S+/stores/1, 1 kB.*\ndamaged     nothing\n$`, stdout)
 
-	for _, args := range [][]string{{"salvage", dir}, {"salvage", "--machine", "stored-tickets", dir}} {
-		code, _, stderr = cluster(t, args...)
-		assert.Equal(t, 2, code)
-		assert.Contains(t, stderr, "backup --local")
+	code, _, stderr = cluster(t, "salvage", dir)
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stderr, "salvage --machine")
+	code, _, stderr = cluster(t, "salvage", "--machine", "stored-tickets", filepath.Join(filepath.Dir(next), "data", "N1"))
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stderr, "stop its node first")
+
+	for _, perhaps := range []string{"--perhaps=false", "--perhaps"} {
+		code, _, stderr = cluster(t, "salvage", "--machine", "stored-tickets", perhaps, "--to", backup, dir)
+		require.Equal(t, 0, code, stderr)
+		salvaged := configure()
+		startRestored(t, salvaged, backup)
+		assert.Equal(t, "3\n", succeed(t, salvaged, "execute", "take"))
 	}
 
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "stores", "1")))

@@ -117,6 +117,8 @@ const (
 	EmptyStore    = plan.EmptyStore
 	SwapStore     = plan.SwapStore
 	MoveToStore   = plan.MoveToStore
+
+	UnreadableStore = plan.UnreadableStore
 )
 
 // The stages.

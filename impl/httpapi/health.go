@@ -122,6 +122,8 @@ func Unready(s member.Status) string {
 		return member.ErrRemoved.Error()
 	case s.Superseded:
 		return "the node's vote was given to a later data directory: stop it, or start it on that one or an empty one"
+	case s.Quarantined && s.Unreadable != "":
+		return s.Unreadable
 	case s.Quarantined:
 		return member.ErrDiffers.Error()
 	case !s.Joined:

@@ -14,6 +14,9 @@ import (
 // NewCollector returns a member's metrics for the application's own registry. It needs no Server.
 // The metrics have the labels cluster and node, so one registry can hold those of several members.
 // Unregister the collector before you register that of a restarted member.
+//
+// It knows no server, so unlike /healthz, its multipaxos_ready ignores an expired certificate of
+// the HTTP API. [Server.Collector] reports that expiry.
 func NewCollector(m Member) prometheus.Collector {
 	return withMemberLabels(m, statusCollector(func() Status { return StatusOf(m.Status()) }))
 }

@@ -50,7 +50,7 @@ var (
 	// directory is superseded.
 	ErrRemoved = base.ErrRemoved
 	// ErrDiffers means that this member is quarantined, because its state differs from that of the
-	// other replicas. See Status.Quarantined.
+	// other replicas, or cannot be read. See Status.Quarantined and Status.Unreadable.
 	ErrDiffers = errors.New("this member's state differs from the other replicas: ask another member")
 )
 

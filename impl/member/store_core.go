@@ -32,9 +32,6 @@ func (m *core) viewCheckpoint(done func(slot paxos.Slot, view *apply.View)) {
 	m.checkpoints.Await(func() { done(m.node.Replica.Slot, m.applier.CommittedView()) })
 }
 
-// storeSize returns the bytes of the store's files. It is safe for concurrent use.
-func (m *core) storeSize() (int64, error) { return m.dir.Stores().Size() }
-
 // closeState closes the state machine. No job or background task may be running.
 func (m *core) closeState() error {
 	return errors.Join(m.applier.Close(), m.dir.Stores().Close())

@@ -53,6 +53,8 @@ type Disk struct {
 	WasOldFormat bool
 	HadStore     bool // a member has made a directory for one
 
+	SnapshotErrors int // how many faults of that kind have struck its members
+
 	// Steps counts the steps of the protocol on this directory. The writes of the first SyncedSteps
 	// are durable.
 	Steps, SyncedSteps int
@@ -107,6 +109,11 @@ func (d *Disk) Clone() *Disk {
 		g.disk = c
 		g.contents = f.prefix(f.size)
 		c.files = append(c.files, &g)
+	}
+	for _, dir := range d.stores {
+		copied := *dir
+		copied.Disk, copied.User = c, nil
+		c.stores = append(c.stores, &copied)
 	}
 	return c
 }

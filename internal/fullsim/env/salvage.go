@@ -1,13 +1,20 @@
 package env
 
 import (
+	"slices"
+	"strings"
+
 	"multipaxos/impl/disk"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/store"
 	"multipaxos/internal/server/simhook"
 )
 
 var salvageDisks = simhook.Salvage.(func([]disk.Files, func() paxos.Machine, bool) (*member.Salvaged, error))
+
+var salvageStores = simhook.SalvageStores.(func([]disk.Files, []store.Source, member.SalvageOptions,
+	bool) (*member.Salvaged, error))
 
 // A Salvage is one run of the salvage tool.
 type Salvage struct {
@@ -25,10 +32,31 @@ func (w *World) Salvage(binary uint64, copies ...*Disk) *Salvage {
 		files = append(files, d)
 	}
 	s := &Salvage{Copies: copies, Binary: binary}
+	if slices.ContainsFunc(copies, func(d *Disk) bool { return d.HadStore }) {
+		s.runWithStores(files, w.LowLimits)
+		return s
+	}
 	s.Salvaged, s.Err = salvageDisks(files, func() paxos.Machine {
 		machine := w.NewMachine(nil, binary)
 		s.Machines = append(s.Machines, Unwrap(machine))
 		return machine
 	}, w.LowLimits)
 	return s
+}
+
+func (s *Salvage) runWithStores(files []disk.Files, lowLimits bool) {
+	var sources []store.Source
+	for _, d := range s.Copies {
+		sources = append(sources, storeSource{d, s})
+	}
+	var state, likely strings.Builder
+	s.Salvaged, s.Err = salvageStores(files, sources, member.SalvageOptions{State: &state, Likely: &likely}, lowLimits)
+	if s.Salvaged != nil {
+		s.State, s.Likely = state.String(), likely.String()
+	}
+}
+
+// StoresQuarantine reports whether the data directory says that its member is quarantined.
+func (d *Disk) StoresQuarantine() bool {
+	return strings.Contains(d.Text("standing"), " quarantined true ")
 }

@@ -52,6 +52,7 @@ func (m *Machine) injectSnapshotFault() error {
 		return nil
 	}
 	m.Server.Node.FailSnapshot = false
+	m.Server.Node.Disk.SnapshotErrors++
 	m.Server.noteFailure()
 	m.w.Stats.Did[plan.SnapshotError]++
 	switch m.w.Random.IntN(4) {
@@ -143,6 +144,10 @@ func (m *Machine) writer(inner func(io.Writer) error) func(io.Writer) error {
 		}
 		if err := m.injectSnapshotFault(); err != nil {
 			return err
+		}
+		if m.Store != nil && m.Store.Dir.Unreadable {
+			m.Server.Failures++
+			return ErrMachine
 		}
 		if err := batch.WriteText(w, pad(size)); err != nil {
 			return err

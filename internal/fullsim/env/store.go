@@ -50,9 +50,7 @@ func (s *Server) openStore(path string) (member.Store, error) {
 	m := w.newMachine(s, s.Binary)
 	opened := &Store{m: m, Dir: dir, Reopened: dir.Current.Mark != ""}
 	m.Store = opened
-	if image := dir.Current; image.State != nil {
-		m.Count, m.sum, m.Coupons, m.State = image.State.Count, image.sum, image.coupons, image.State
-	}
+	m.load(dir.Current)
 	s.OpenMachines++
 	w.On.StoreOpened.emit(opened)
 	dir.User = s
@@ -64,6 +62,12 @@ func (s *Server) openStore(path string) (member.Store, error) {
 		return &versionedStore{readableStore{opened}, versioner{m}}, nil
 	}
 	return readableStore{opened}, nil
+}
+
+func (m *Machine) load(image StoreImage) {
+	if image.State != nil {
+		m.Count, m.sum, m.Coupons, m.State = image.State.Count, image.sum, image.coupons, image.State
+	}
 }
 
 // Apply implements member.Store.

@@ -22,6 +22,8 @@ type StoreDir struct {
 	Durable StoreImage // what a power failure may fall back to
 	Synced  bool       // its name is durable, and so are the names of its files
 	Removed bool       // a power failure may undo the removal
+
+	Unreadable bool // a page that no command touches is damaged, so each pass over a view fails
 }
 
 // A StoreImage is the contents of a store's directory. The zero value is empty.
@@ -123,12 +125,7 @@ func (s storeDirs) Sync(number uint64) error {
 	return nil
 }
 
-func (s storeDirs) Size(number uint64) (int64, error) {
-	if _, err := s.d.lookUpStore(s.Path(number)); err != nil {
-		return 0, err
-	}
-	return int64(s.d.w.State + sector), nil
-}
+func (s storeDirs) Missing(number uint64) bool { return s.d.StoreDir(number) == nil }
 
 func (s storeDirs) Remove(number uint64) error {
 	d := s.d

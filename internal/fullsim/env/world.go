@@ -35,7 +35,7 @@ type World struct {
 	ConvertedAt  time.Duration   // see Options.OldFormat
 	Maintenance  bool            // a change of the membership or a bootstrap is in progress
 	Barred       []paxos.Address // the Options.Removed of all other nodes
-	DivergedDisk *Disk           // the target of the latest Diverge fault, or nil
+	DivergedDisk *Disk           // the target of the latest Diverge or UnreadableStore fault, or nil
 
 	// These fields start afresh when a restored cluster replaces the old one.
 	Cluster        int

@@ -258,5 +258,6 @@ var behaviors = []behavior{
 	{SetBack, 0, OfStores | MayNotOccur | Untraceable},
 	{EmptyStore, 0, OfStores | MayNotOccur | Untraceable},
 	{SwapStore, 0, OfStores | MayNotOccur | Untraceable},
+	{UnreadableStore, 0, OfStores | MayNotOccur | Untraceable},
 	{MoveToStore, 0, OfStores | MayNotOccur | Untraceable},
 }

@@ -268,11 +268,13 @@ func (r *recovery) rehearseSalvage(d time.Duration) {
 // salvageCopies salvages copies of some data directories, as a power failure would leave them now.
 // The operator may also find an older copy, and use a binary that is too old.
 func (r *recovery) salvageCopies() *env.Backup {
-	current := r.withoutStores(r.copyDisks())
+	current := r.copyDisks()
 	intact := 0
 	for _, d := range current {
 		ofLearner := r.AnyNode(func(n *env.Node) bool { return n.Learner && n.Disk.ID == d.ID })
-		if !d.Damaged && !ofLearner {
+		isUnreadable := d.SyncedStore() != nil && d.SyncedStore().Unreadable ||
+			d.SnapshotErrors > 1 && d.StoresQuarantine()
+		if !d.Damaged && !isUnreadable && !ofLearner {
 			intact++
 		}
 	}

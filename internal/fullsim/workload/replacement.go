@@ -23,6 +23,8 @@ func (o *operator) breakDisk(n *env.Node, f plan.Fault) {
 		o.eraseDisk(n, f.For)
 	case plan.Diverge:
 		o.diverge(n, f.For)
+	case plan.UnreadableStore:
+		o.makeUnreadable(n, f.For)
 	default:
 		panic("no procedure for the fault " + f.Kind)
 	}

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"slices"
 	"time"
 
 	"multipaxos/impl/member"
@@ -143,13 +142,31 @@ func (o *operator) abandonStore(n *env.Node) {
 	n.Refused = false
 }
 
-// withoutStores checks that a salvage refuses the copies of data directories with a store, and
-// returns the others.
-func (r *recovery) withoutStores(copies []*env.Disk) []*env.Disk {
-	return slices.DeleteFunc(copies, func(d *env.Disk) bool {
-		if d.RefersToStore() {
-			r.check.Stores.Salvaged(r.Salvage(r.NewestBinary, d))
-		}
-		return d.HadStore
-	})
+// makeUnreadable lets all views of a node's store fail, and waits until the node leaves service.
+// Then either the cause is repaired, or the node joins with an empty data directory.
+func (o *operator) makeUnreadable(n *env.Node, d time.Duration) {
+	dir := n.Disk.SyncedStore()
+	if dir == nil || o.CompareEvery < 0 || o.check.Abandoned {
+		return
+	}
+	o.Stats.Did[plan.UnreadableStore]++
+	n.InMaintenance = true
+	dir.Unreadable = true
+	o.DivergedDisk = n.Disk
+	o.check.Divergence.Injected()
+
+	// A peer's snapshot may replace the store meanwhile.
+	for n.Disk.SyncedStore() == dir && !o.check.Divergence.LeftService(n) {
+		o.load.invoke(o.randomNode(), "c", 10, o.Patience-1) // replicas compare states only after commands
+		o.Hold(o.CompareInterval() / 4)
+	}
+	o.recovery.salvageCopies()
+	o.Hold(d)
+
+	if o.OneIn(2) {
+		joinEmpty(n)
+		return
+	}
+	dir.Unreadable = false
+	o.WaitFor(func() bool { return n.Joined() && n.Server.Turns > 0 && !n.Server.Status.Quarantined })
 }

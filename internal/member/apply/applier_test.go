@@ -16,7 +16,7 @@ import (
 
 func newTestApplier() *Applier {
 	env := membertest.Env()
-	a := &Applier{env: env, live: newInstance(membertest.NewLedger(), env.Log), sessionLimit: 1}
+	a := &Applier{env: env, live: newInstance(membertest.NewLedger(), env.Log, time.Now), sessionLimit: 1}
 	a.clock = func() time.Time { return a.env.Now }
 	return a
 }

@@ -3,6 +3,7 @@ package apply
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
@@ -14,7 +15,10 @@ import (
 // reproduce its snapshot. This file looks for both while the state is small, so that the first test
 // of an application reports them.
 //
-// Invariant: a check only logs. It changes no state, and stops no member.
+// Invariants:
+//   - A check only logs. It changes no state, and stops no member.
+//   - Commands wait for the checks, so those of an instance take maxCheckTime and one more Snapshot
+//     at most.
 
 const (
 	// maxCheckedBytes is the size of the largest snapshot that is checked.
@@ -24,12 +28,23 @@ const (
 	// checkedSnapshots is how often a snapshot is repeated. Go visits the two keys of a map in the
 	// same order seven times out of eight.
 	checkedSnapshots = 32
+	// maxCheckTime is the time after which the checks call Snapshot no more.
+	maxCheckTime = 20 * time.Millisecond
 )
 
 // snapshotChecker is the state of these checks for one instance.
 type snapshotChecker struct {
+	clock   func() time.Time
+	spent   time.Duration
 	batches int  // applied so far
 	done    bool // the state is too large, or a mistake has been reported
+}
+
+func (c *snapshotChecker) timeSnapshot(machine paxos.StateMachine) string {
+	start := c.clock()
+	snapshot := machine.Snapshot()
+	c.spent += c.clock().Sub(start)
+	return snapshot
 }
 
 // isCheckable reports whether taking a snapshot is cheap, and the member would call Snapshot in any
@@ -39,7 +54,7 @@ func (i *instance) isCheckable() bool {
 	case paxos.Forker, batch.Streamer, batch.Viewer:
 		return false
 	}
-	return !i.checker.done && i.err() == nil
+	return !i.checker.done && i.checker.spent < maxCheckTime && i.err() == nil
 }
 
 // checkFirstBatches checks the snapshot after the batches 1, 2, 4, 8 and so on.
@@ -61,12 +76,15 @@ func (i *instance) checkRepeatable() (snapshot string, ok bool) {
 	}()
 
 	machine := i.Inner()
-	snapshot = machine.Snapshot()
+	snapshot = i.checker.timeSnapshot(machine)
 	if len(snapshot) > maxCheckedBytes {
 		return "", false
 	}
 	for range checkedSnapshots {
-		if again := machine.Snapshot(); again != snapshot {
+		if i.checker.spent >= maxCheckTime {
+			break
+		}
+		if again := i.checker.timeSnapshot(machine); again != snapshot {
 			i.log.Error("Snapshot returns different bytes for the same state, so members will seem to differ: "+
 				"write maps in the order of their keys, as encoding/json does and encoding/gob does not",
 				"first", excerpt(snapshot), "second", excerpt(again))

@@ -15,7 +15,7 @@ func TestInstanceDetectsThatTheReplicaIsOutOfStep(t *testing.T) {
 		"another batch":     func(i *instance) { i.Apply("bob") },
 		"an early snapshot": func(i *instance) { require.Empty(t, i.Snapshot()) },
 	} {
-		i := newInstance(membertest.NewLedger(), slog.New(slog.DiscardHandler))
+		i := newInstance(membertest.NewLedger(), slog.New(slog.DiscardHandler), time.Now)
 		(&Job{instance: i}).applyBatch(applyStep{input: "anne"}, time.Now)
 		step(i)
 		require.ErrorIs(t, i.err(), errOutOfStep, name)

@@ -25,7 +25,7 @@ func (m slowMachine) Read(string) string  { m.wait(); return "" }
 func TestJobStopsAfterItsTimeSlice(t *testing.T) {
 	now := time.Unix(1000, 0)
 	machine := slowMachine{membertest.NewLedger(), func() { now = now.Add(jobTimeSlice) }}
-	j := &Job{instance: newInstance(machine, slog.New(slog.DiscardHandler)), queries: []string{"a", "b"},
+	j := &Job{instance: newInstance(machine, slog.New(slog.DiscardHandler), time.Now), queries: []string{"a", "b"},
 		readers: Readers{Queries: []*call.Call{{}, {}}},
 		steps:   []applyStep{{applies: true, held: true}, {applies: true}, {applies: true, held: true}}}
 	j.Run(func() time.Time { return now })

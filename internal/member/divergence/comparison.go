@@ -26,11 +26,20 @@ type checksumReport struct {
 	convicted bool
 	// took is how long the member needed for the checksum.
 	took time.Duration
+	// quarantined says that the member is out of service.
+	quarantined bool
 }
 
+// quarantinedSuffix may follow peermsg.ReportFormat. Releases up to 7 ignore it.
+const quarantinedSuffix = " quarantined"
+
 func formatReport(slot paxos.Slot, from paxos.NodeID, r checksumReport) string {
-	return fmt.Sprintf(peermsg.ReportFormat, uint64(slot), uint8(from), r.sum, uint64(r.disk), uint8(r.source),
+	text := fmt.Sprintf(peermsg.ReportFormat, uint64(slot), uint8(from), r.sum, uint64(r.disk), uint8(r.source),
 		uint64(r.since), uint64(r.lastPanic), r.convicted, int64(r.took))
+	if r.quarantined {
+		text += quarantinedSuffix
+	}
+	return text
 }
 
 func parseReport(text string) (slot paxos.Slot, from paxos.NodeID, r checksumReport, ok bool) {
@@ -39,6 +48,7 @@ func parseReport(text string) (slot paxos.Slot, from paxos.NodeID, r checksumRep
 	}
 	n, _ := fmt.Sscanf(text, peermsg.ReportFormat, &slot, &from, &r.sum, &r.disk, &r.source, &r.since, &r.lastPanic,
 		&r.convicted, &r.took)
+	r.quarantined = strings.Contains(text, quarantinedSuffix)
 	validNodes := from > 0 && max(from, r.source) <= paxos.MaxAddress
 	return slot, from, r, n >= 3 && slot > 0 && validNodes
 }

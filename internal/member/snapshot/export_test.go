@@ -40,13 +40,12 @@ type exportTest struct {
 	disk      smallDisk
 	log       bytes.Buffer
 	replica   paxos.Replica // its Slot is that of the checkpoint
-	estimate  int64
 	committed func(paxos.Slot, View)
 	released  int
 }
 
-func newExportTest(t *testing.T, capacity uint64, estimate int64) *exportTest {
-	e := &exportTest{senderTest: newSenderTest(), replica: paxos.Replica{Slot: 10, First: 10}, estimate: estimate}
+func newExportTest(t *testing.T, capacity uint64) *exportTest {
+	e := &exportTest{senderTest: newSenderTest(), replica: paxos.Replica{Slot: 10, First: 10}}
 	e.disk.capacity = capacity
 	e.env.Log = slog.New(slog.NewTextHandler(&e.log, nil))
 
@@ -57,7 +56,6 @@ func newExportTest(t *testing.T, capacity uint64, estimate int64) *exportTest {
 
 	e.store = Store{
 		ViewCheckpoint: func(done func(paxos.Slot, View)) { e.committed = done },
-		Size:           func() (int64, error) { return e.estimate, nil },
 		Repeat:         e.handle,
 		Pin:            func(paxos.NodeID, paxos.Slot) {},
 	}
@@ -101,7 +99,7 @@ func (e *exportTest) requireNothingLeft(t *testing.T, views int) {
 }
 
 func TestStoreIsExportedFromItsNextCommit(t *testing.T) {
-	e := newExportTest(t, 1<<30, exportSize)
+	e := newExportTest(t, 1<<30)
 	require.Equal(t, peermsg.SnapshotPreparing{Slot: 10}, e.tickAfter(t, 0)[0].Message)
 	e.commit()
 	require.Equal(t, peermsg.SnapshotPreparing{Slot: 11}, e.tickAfter(t, 0)[0].Message)
@@ -127,7 +125,7 @@ func TestWithdrawnExportLeavesNothing(t *testing.T) {
 		"reserved":  func(e *exportTest) { e.WithdrawAll(); e.commit() },
 		"exporting": func(e *exportTest) { e.commit(); e.WithdrawAll() },
 	} {
-		e := newExportTest(t, 1<<30, exportSize)
+		e := newExportTest(t, 1<<30)
 		steps(e)
 		require.Empty(t, e.finishTasks(t), name)
 		require.NotContains(t, e.log.String(), "WARN")
@@ -136,7 +134,7 @@ func TestWithdrawnExportLeavesNothing(t *testing.T) {
 }
 
 func TestExportThatHangsIsNotAnnounced(t *testing.T) {
-	e := newExportTest(t, 1<<30, exportSize)
+	e := newExportTest(t, 1<<30)
 	e.commit()
 	require.Len(t, e.tickAfter(t, e.env.Limits.FetchTimeout), 1)
 	require.Empty(t, e.tickAfter(t, time.Hour))
@@ -145,8 +143,8 @@ func TestExportThatHangsIsNotAnnounced(t *testing.T) {
 }
 
 func TestExportDoesNotFillTheDisk(t *testing.T) {
-	for name, estimate := range map[string]int64{"refused": exportSize, "underestimated": exportSize / 3} {
-		e := newExportTest(t, exportSize, estimate)
+	for name, capacity := range map[string]uint64{"no reserve": exportSize, "no room": exportSize / 2} {
+		e := newExportTest(t, capacity)
 		e.commit()
 		require.Empty(t, e.finishTasks(t), name)
 		require.Regexp(t, `cannot export snapshot.*not enough free space.*: \d+ bytes are needed`, e.log.String())

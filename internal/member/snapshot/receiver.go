@@ -25,7 +25,6 @@ type Receiver struct {
 	ping    func(paxos.NodeID) bool
 	install func(paxos.NodeID, paxos.Welcome) bool
 	chunkIO base.TaskRunner
-	copies  uint64 // how often the snapshot must fit on the disk
 
 	startedAt         time.Time // when the first chunk was written, or else offered
 	heardAt, pingedAt time.Time // when the sender last sent anything, and was last pinged
@@ -47,8 +46,6 @@ type ReceiverConfig struct {
 	WAL    *disk.Log
 	Outbox Outbox
 
-	// HasStore says that a restore writes a second copy of the snapshot.
-	HasStore bool
 	// ChunkIO writes the chunks.
 	ChunkIO base.TaskRunner
 	// Ping asks a peer for a sign of life, and reports whether the peer supports that.
@@ -60,10 +57,6 @@ type ReceiverConfig struct {
 // NewReceiver returns an idle Receiver.
 func NewReceiver(env *base.Env, c ReceiverConfig) *Receiver {
 	r := &Receiver{env: env, wal: c.WAL, outbox: c.Outbox, chunkIO: c.ChunkIO, ping: c.Ping, install: c.Install}
-	r.copies = 1
-	if c.HasStore {
-		r.copies = 2
-	}
 	return r
 }
 
@@ -205,7 +198,7 @@ func (r *Receiver) writeNextChunk() {
 	r.chunkIO(func() (finish func()) {
 		if r.file == nil {
 			r.file = r.wal.NewState() // removes discarded files, so the check comes second
-			if err := checkSpace(r.wal, r.copies*offer.Size+reserveFor(offer.Size)); err != nil {
+			if err := checkSpace(r.wal, offer.Size+reserveFor(offer.Size)); err != nil {
 				return func() { r.handleChunkWritten("", err) }
 			}
 		}

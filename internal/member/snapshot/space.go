@@ -8,7 +8,8 @@ import (
 )
 
 // A snapshot that fills the disk would stop the member at the next write to its log. Its peer would
-// then turn to the next member, and stop that too. So neither side begins a file that does not fit.
+// then turn to the next member, and stop that too. So both sides leave room for the log. They go
+// only by known sizes, since an estimate that is too high would prevent a repair for good.
 
 // maxReserve is the space that is left for the log. A smaller snapshot leaves its own size.
 const maxReserve = 64 << 20

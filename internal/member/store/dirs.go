@@ -16,8 +16,8 @@ type Dirs interface {
 	Make(number uint64) error
 	// Sync makes the name of a directory durable, and the names within it.
 	Sync(number uint64) error
-	// Size returns the bytes of the files in a directory.
-	Size(number uint64) (int64, error)
+	// Missing reports whether a directory is known not to exist.
+	Missing(number uint64) bool
 	// Remove removes a directory with its contents. A crash may undo that, in whole or in part.
 	Remove(number uint64) error
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync/atomic"
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
@@ -31,7 +30,6 @@ type Set struct {
 	// Only NewMachine changes these afterwards.
 	first   *Machine // opened by Open, until NewMachine returns it
 	highest uint64   // the highest number so far
-	current atomic.Uint64
 
 	retired []*Machine // owned by the event loop
 }
@@ -44,6 +42,9 @@ func NewSet(dirs Dirs, open func(dir string) (Store, error)) *Set {
 // remedy is what an operator can do about a store that cannot be used.
 const remedy = "move the data directory aside; then join with an empty one if the other members are a majority, " +
 	"and otherwise restore a backup"
+
+// WithRemedy adds advice to a failure of a store's database.
+func WithRemedy(err error) error { return fmt.Errorf("%w; if the store is damaged, %s", err, remedy) }
 
 // CheckEmpty returns an error if there is a store. It must precede the creation of a log, after
 // which Open would remove what may be the only copy of the state.
@@ -97,7 +98,7 @@ func (s *Set) Open(log *paxos.Durable) (err error) {
 
 // reopen opens the store of the log's checkpoint, and checks its mark.
 func (s *Set) reopen(checkpoint paxos.Slot) error {
-	m := &Machine{set: s, number: s.referred}
+	m := s.machineFor(s.referred)
 	s.first = m
 	s.openStore(m)
 	var text string
@@ -106,7 +107,7 @@ func (s *Set) reopen(checkpoint paxos.Slot) error {
 		return err
 	})
 	if m.err != nil {
-		return fmt.Errorf("%w; if the store is damaged, %s", m.err, remedy)
+		return WithRemedy(m.err)
 	}
 
 	mark, err := DecodeMark(text)
@@ -130,25 +131,18 @@ func (s *Set) reopen(checkpoint paxos.Slot) error {
 // create opens a store in a new directory. The result's Err reports a failure.
 func (s *Set) create() *Machine {
 	s.highest++
-	m := &Machine{set: s, number: s.highest}
+	m := s.machineFor(s.highest)
 	m.call("create", func() error { return s.dirs.Make(m.number) })
 	s.openStore(m)
 	return m
 }
 
 func (s *Set) openStore(m *Machine) {
-	s.current.Store(m.number)
-	m.call("open", func() error {
-		store, err := s.open(s.dirs.Path(m.number))
-		switch {
-		case err != nil:
-			return err // store may be a nil pointer, which cannot be closed
-		case store == nil:
-			return errors.New("Options.Store returned neither a store nor an error")
-		}
-		m.store = store
-		return nil
-	})
+	m.open(func() (Store, error) { return s.open(m.path) })
+}
+
+func (s *Set) machineFor(number uint64) *Machine {
+	return &Machine{set: s, disk: s.disk, number: number, path: s.dirs.Path(number)}
 }
 
 func (s *Set) wasReferred(number uint64) bool { return number == s.referred }
@@ -166,9 +160,6 @@ func (s *Set) NewMachine() paxos.StateMachine {
 	}
 	return m
 }
-
-// Size returns the bytes of the files of the store in use. It is safe for concurrent use.
-func (s *Set) Size() (int64, error) { return s.dirs.Size(s.current.Load()) }
 
 // Retire says that a peer's snapshot has replaced a store. Only the event loop may call it.
 func (m *Machine) Retire() { m.set.retired = append(m.set.retired, m) }

@@ -78,4 +78,6 @@ var (
 	Start    any // func(member.Options, *Env) (*member.Member, Probe, error)
 	Salvage  any // func(_ []disk.Files, _ func() paxos.Machine, lowLimits bool) (*member.Salvaged, error)
 	ConfigID any // func(member.Options) paxos.ConfigID
+
+	SalvageStores any // like Salvage, with []store.Source and member.SalvageOptions for the machine
 )

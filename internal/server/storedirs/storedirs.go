@@ -65,6 +65,9 @@ func syncDir(path string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
+func (d Dirs) Missing(number uint64) bool { return disk.Dir(d).Missing(strconv.FormatUint(number, 10)) }
+
+// Size returns the bytes of the files in a directory.
 func (d Dirs) Size(number uint64) (size int64, err error) {
 	err = filepath.WalkDir(d.Path(number), func(_ string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {

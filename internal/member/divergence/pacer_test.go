@@ -1,0 +1,52 @@
+package divergence
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestRestingMemberTakesPart(t *testing.T) {
+	d := newDetectorTest(0, QuarantineState{Quarantined: true})
+	d.report(5, time.Minute)
+	require.True(t, d.WantsState(nil))
+	require.Empty(t, d.requests(true))
+}
+
+// A member of release 7 or older skips a comparison that comes sooner.
+func TestRequesterWaitsOnlyForASlowMajority(t *testing.T) {
+	d := newDetectorTest(time.Second, QuarantineState{Quarantined: true})
+	d.peersReport(5)
+	d.HandleControlEntry(formatReport(5, 2, checksumReport{took: 5 * time.Second}))
+	require.Equal(t, 1, d.requests(false)[0])
+	d.HandleControlEntry(formatReport(5, 3, checksumReport{took: 5 * time.Second}))
+	require.Equal(t, 50, d.requests(false)[0])
+}
+
+func TestSlowLeaderDoesNotStopComparisons(t *testing.T) {
+	d := newDetectorTest(time.Second, QuarantineState{})
+	d.peersReport(5)
+	d.HandleControlEntry(formatReport(5, 2, checksumReport{took: time.Millisecond}))
+	d.HandleControlEntry(formatReport(5, 3, checksumReport{took: time.Millisecond}))
+	for range 2 * maxBurst {
+		require.True(t, d.WantsState(nil))
+		d.report(5, 3*time.Second)
+	}
+	d.ObserveApplied(1)
+	require.Equal(t, 1, d.requests(true)[0])
+}
+
+func TestRequestsWithoutARestTakeATenthOfTheTime(t *testing.T) {
+	d := newDetectorTest(0, QuarantineState{})
+	checksums := 0
+	for range 1000 {
+		if d.WantsState(nil) {
+			d.report(5, time.Second)
+			checksums++
+		} else {
+			d.env.Now = d.env.Now.Add(time.Second)
+		}
+	}
+	require.InDelta(t, 100, checksums, maxBurst)
+}

@@ -1,0 +1,63 @@
+package divergence
+
+import (
+	"io"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+)
+
+func (d *detectorTest) fail(err error, slots ...paxos.Slot) {
+	for _, slot := range slots {
+		d.StartChecksum(slot, emptyView{err}, 0)
+		finish := d.task()
+		finish()
+	}
+}
+
+func TestWitnessIsAMemberInServiceThatHasReadTheSameSlot(t *testing.T) {
+	for report, isWitness := range map[string]bool{
+		formatReport(6, 2, checksumReport{}):                  true,
+		"state 6 N2 1f":                                       true, // from release 3
+		formatReport(5, 2, checksumReport{}):                  false,
+		formatReport(6, 4, checksumReport{}):                  false,
+		formatReport(6, 2, checksumReport{quarantined: true}): false,
+	} {
+		d := newDetectorTest(0, QuarantineState{})
+		d.fail(io.ErrUnexpectedEOF, 5, 6)
+		d.HandleControlEntry(report)
+		d.peersReport(6)
+		require.Equal(t, isWitness, d.IsQuarantined(), report)
+	}
+}
+
+func TestFailuresCountOnlyInARowAndForOneInstance(t *testing.T) {
+	for _, between := range []func(*detectorTest){
+		func(d *detectorTest) { d.report(6, 0) },
+		func(d *detectorTest) { d.ObserveSnapshot(2, 7); d.fail(io.ErrUnexpectedEOF, 6) },
+	} {
+		d := newDetectorTest(0, QuarantineState{})
+		d.fail(io.ErrUnexpectedEOF, 5)
+		between(d)
+		d.fail(io.ErrUnexpectedEOF, 8)
+		d.peersReport(8, 0, 0)
+		require.False(t, d.IsQuarantined())
+	}
+}
+
+func TestSoleMemberWithoutAStoreLeavesOnlyAfterHalt(t *testing.T) {
+	var halted error
+	func() {
+		defer func() { halted = recover().(error) }()
+		batch.Halt(io.ErrUnexpectedEOF)
+	}()
+	for err, leaves := range map[error]bool{io.ErrUnexpectedEOF: false, halted: true} {
+		d := newDetectorTest(0, QuarantineState{})
+		d.fail(err, 5, 6)
+		d.Evaluate(paxos.AddressesOf(1))
+		require.Equal(t, leaves, d.IsQuarantined(), err)
+	}
+}
