@@ -229,12 +229,21 @@ func TestManualRunsTheBank(t *testing.T) {
 }
 
 func TestManualRunsTheDocumentStore(t *testing.T) {
-	term := newTerminal(t, "documents")
-	freePorts := strings.NewReplacer("7011", term.ports[0], "8011", term.ports[1])
-	config := freePorts.Replace(readFile(t, "documents/cluster.toml"))
+	dir := runClusterCommand(t, "documents", "A store in the `cluster` command")
+	require.FileExists(t, filepath.Join(dir, "documents.backup"))
+}
+
+func TestManualRunsThePebbleStore(t *testing.T) { runClusterCommand(t, "pebblekv", "Heavy writing") }
+
+// runClusterCommand runs a section of the manual about an example that is the cluster command.
+func runClusterCommand(t *testing.T, example, section string) (dir string) {
+	term := newTerminal(t, example)
+	peer, client := term.ports[0], term.ports[1]
+	freePorts := strings.NewReplacer("7011", peer, "8011", client, "7021", peer, "8021", client)
+	config := freePorts.Replace(readFile(t, example+"/cluster.toml"))
 	require.NoError(t, os.WriteFile(filepath.Join(term.dir, "cluster.toml"), []byte(config), 0o600))
 
-	term.runSection("A store in the `cluster` command", func(words []string) string {
+	term.runSection(section, func(words []string) string {
 		require.Equal(t, []string{"go", "run", "."}, words[:3])
 		if words[3] == "serve" {
 			term.serve(words[3:]...)
@@ -244,7 +253,7 @@ func TestManualRunsTheDocumentStore(t *testing.T) {
 		require.NoError(t, err)
 		return string(output)
 	})
-	require.FileExists(t, filepath.Join(term.dir, "documents.backup"))
+	return term.dir
 }
 
 // A snapshot makes a node commit, so that only the mark remembers the session.

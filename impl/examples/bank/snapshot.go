@@ -24,13 +24,13 @@ type view struct {
 }
 
 func (s *store) View() (batch.View, error) {
-	tx, err := s.db.Begin()
+	tx, err := s.pool.Begin()
 	if err != nil {
 		return nil, err
 	}
 	// SQLite freezes a transaction at its first read, so that must not wait for WriteSnapshot.
-	teller, err := readMeta(tx, "teller")
-	if err != nil {
+	var teller []byte
+	if err := tx.QueryRow(`SELECT value FROM meta WHERE name = 'teller'`).Scan(&teller); err != nil {
 		return nil, errors.Join(err, tx.Rollback())
 	}
 	return view{tx, teller}, nil
@@ -39,7 +39,10 @@ func (s *store) View() (batch.View, error) {
 func (v view) Close() error { return v.tx.Rollback() }
 
 func (v view) WriteSnapshot(w io.Writer) error {
-	rows, err := v.tx.Query(`SELECT name, balance FROM accounts ORDER BY name`)
+	// Each account is looked up as a command would. A scan alone would miss damage that misleads a
+	// search.
+	rows, err := v.tx.Query(`SELECT name, (SELECT balance FROM accounts WHERE name = listed.name)
+		FROM accounts AS listed ORDER BY name`)
 	if err != nil {
 		return err
 	}
@@ -60,7 +63,7 @@ func (v view) WriteSnapshot(w io.Writer) error {
 	return cmp.Or(rows.Err(), out.Flush())
 }
 
-// restoreBatch is the number of accounts in one transaction. It bounds SQLite's own log.
+// restoreBatch is the number of accounts in one transaction. SQLite holds that in memory.
 const restoreBatch = 100_000
 
 func (s *store) RestoreFrom(snapshot io.Reader) error {
@@ -76,7 +79,8 @@ func (s *store) RestoreFrom(snapshot io.Reader) error {
 	if name != "bank" || version != "1" || err != nil || len(teller) != ed25519.PublicKeySize {
 		return cmp.Or(fields.Err(), errors.New(`the snapshot does not start with "bank 1" and the teller's key`))
 	}
-	if err := writeMeta(s.tx, "teller", teller); err != nil {
+	s.teller = teller
+	if err := s.writeMeta("teller", teller); err != nil {
 		return err
 	}
 
@@ -97,7 +101,7 @@ func (s *store) restoreAccount(field string) error {
 	name, amount, _ := strings.Cut(field, "=")
 	balance, err := strconv.ParseInt(amount, 10, 64)
 	if err == nil {
-		_, err = s.tx.Exec(`INSERT INTO accounts VALUES (?, ?)`, name, balance)
+		err = s.exec(`INSERT INTO accounts VALUES (?, ?)`, name, balance)
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/bank"
+	"multipaxos/impl/examples/internal/damagetest"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/storetest"
 )
@@ -77,4 +78,15 @@ func TestRestoreSpansSeveralTransactions(t *testing.T) {
 	var written strings.Builder
 	require.NoError(t, v.WriteSnapshot(&written))
 	require.True(t, written.String() == snapshot.String(), "the snapshots differ")
+}
+
+func TestLongDamagedFiles(t *testing.T) {
+	teller := bank.TellerKey(1)
+	account := func(key int) string { return fmt.Sprintf("a%031d", key) }
+	damagetest.Check(t, damagetest.Example{
+		Open:    openStore,
+		Restore: bank.New(teller.Public().(ed25519.PublicKey)).Snapshot(),
+		Write:   func(key, value int) string { return bank.Deposit(teller, account(key), int64(value)) },
+		Read:    func(key int) string { return bank.GetBalance(account(key)) },
+	})
 }

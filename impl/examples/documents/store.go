@@ -2,9 +2,11 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -37,19 +39,34 @@ const (
 	restoreBatch = 4 << 20
 )
 
-func openStore(dir string) (member.Store, error) {
-	db, err := bolt.Open(dir+"/documents.db", 0o600,
-		&bolt.Options{InitialMmapSize: mapSize, FreelistType: bolt.FreelistMapType, Timeout: time.Second})
-	if err != nil {
-		return nil, err
-	}
-	s := &store{db: db}
-	s.tx, err = db.Begin(true)
-	for _, name := range [][]byte{documentsBucket, metaBucket} {
-		if err == nil {
-			_, err = s.tx.CreateBucketIfNotExists(name)
+// guard runs a function that uses the database. bbolt reports a damaged page by a panic, and a
+// truncated file by a fault in its memory map. In Apply, the member would take a panic for the
+// command's fault, and go on.
+func guard(use func() error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if reason := recover(); reason != nil {
+			err = fmt.Errorf("bbolt cannot read its file: %v", reason)
 		}
-	}
+	}()
+	return use()
+}
+
+func openStore(dir string) (member.Store, error) {
+	s := &store{}
+	err := guard(func() (err error) {
+		s.db, err = bolt.Open(dir+"/documents.db", 0o600,
+			&bolt.Options{InitialMmapSize: mapSize, FreelistType: bolt.FreelistMapType, Timeout: time.Second})
+		if err == nil {
+			s.tx, err = s.db.Begin(true)
+		}
+		for _, name := range [][]byte{documentsBucket, metaBucket} {
+			if err == nil {
+				_, err = s.tx.CreateBucketIfNotExists(name)
+			}
+		}
+		return err
+	})
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -57,6 +74,9 @@ func openStore(dir string) (member.Store, error) {
 }
 
 func (s *store) Close() error {
+	if s.db == nil {
+		return nil
+	}
 	if s.tx != nil {
 		_ = s.tx.Rollback() // After a failure, the transaction may have ended already.
 	}
@@ -75,9 +95,9 @@ func (s *store) Apply(input string) (output string) {
 	var err error
 	switch verb {
 	case "put":
-		err = s.tx.Bucket(documentsBucket).Put([]byte(key), []byte(document))
+		err = guard(func() error { return s.tx.Bucket(documentsBucket).Put([]byte(key), []byte(document)) })
 	case "delete":
-		err = s.tx.Bucket(documentsBucket).Delete([]byte(key))
+		err = guard(func() error { return s.tx.Bucket(documentsBucket).Delete([]byte(key)) })
 	default:
 		return s.Read(input)
 	}
@@ -93,19 +113,28 @@ func (s *store) Read(query string) (output string) {
 	if !isGet {
 		return "error expected the query get, or the command put or delete"
 	}
-	// Get would not tell an empty document from none.
-	found, document := s.tx.Bucket(documentsBucket).Cursor().Seek([]byte(key))
-	if found == nil || string(found) != key {
-		return "refused unknown-key"
+	output = "refused unknown-key"
+	err := guard(func() error {
+		// Get would not tell an empty document from none.
+		found, document := s.tx.Bucket(documentsBucket).Cursor().Seek([]byte(key))
+		if found != nil && string(found) == key {
+			output = "ok " + string(document)
+		}
+		return nil
+	})
+	if err != nil {
+		member.Halt(err)
 	}
-	return "ok " + string(document)
+	return output
 }
 
 func (s *store) Commit(mark string) error {
-	if err := s.tx.Bucket(metaBucket).Put(markKey, []byte(mark)); err != nil {
-		return err
-	}
-	return s.commitAndBegin()
+	return guard(func() error {
+		if err := s.tx.Bucket(metaBucket).Put(markKey, []byte(mark)); err != nil {
+			return err
+		}
+		return s.commitAndBegin()
+	})
 }
 
 func (s *store) commitAndBegin() (err error) {
@@ -115,7 +144,13 @@ func (s *store) commitAndBegin() (err error) {
 	return err
 }
 
-func (s *store) Mark() (string, error) { return string(s.tx.Bucket(metaBucket).Get(markKey)), nil }
+func (s *store) Mark() (mark string, err error) {
+	err = guard(func() error {
+		mark = string(s.tx.Bucket(metaBucket).Get(markKey))
+		return nil
+	})
+	return mark, err
+}
 
 // A view is a read transaction.
 type view struct{ tx *bolt.Tx }
@@ -134,8 +169,16 @@ func (v view) Close() error { return v.tx.Rollback() }
 // do: equal states have different pages, and the file includes the mark.
 func (v view) WriteSnapshot(w io.Writer) error {
 	out := bufio.NewWriterSize(w, 64<<10)
-	err := v.tx.Bucket(documentsBucket).ForEach(func(key, document []byte) error {
-		return pairs.Write(out, key, document)
+	err := guard(func() error {
+		documents := v.tx.Bucket(documentsBucket)
+		search := documents.Cursor()
+		return documents.ForEach(func(key, document []byte) error {
+			// A scan ignores the keys of the inner pages, so it would miss damage that misleads Read.
+			if found, _ := search.Seek(key); !bytes.Equal(found, key) {
+				return errors.New("bbolt lists a key that it cannot find")
+			}
+			return pairs.Write(out, key, document)
+		})
 	})
 	if err != nil {
 		return err

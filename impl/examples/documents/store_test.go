@@ -3,12 +3,14 @@ package main
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/examples/internal/damagetest"
 	"multipaxos/impl/storetest"
 )
 
@@ -60,4 +62,24 @@ func TestRestoreRefusesInvalidSnapshots(t *testing.T) {
 		assert.Error(t, s.RestoreFrom(strings.NewReader(snapshot)), "%q", snapshot)
 		require.NoError(t, s.Close())
 	}
+}
+
+func TestLongDamagedFiles(t *testing.T) {
+	damagetest.Check(t, damagetest.Example{
+		Open:  openStore,
+		Write: func(key, value int) string { return fmt.Sprintf("put k%d %0300d", key, value) },
+		Read:  func(key int) string { return fmt.Sprint("get k", key) },
+	})
+}
+
+func TestTruncationOfAnOpenFileHalts(t *testing.T) {
+	dir := t.TempDir()
+	s, err := openStore(dir)
+	require.NoError(t, err)
+	defer s.Close()
+	require.NoError(t, s.Commit("mark"))
+	require.NoError(t, os.Truncate(dir+"/documents.db", 0))
+
+	defer func() { require.Regexp(t, "halted: bbolt cannot read", recover()) }()
+	s.Apply("put a b")
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/examples/internal/damagetest"
 	"multipaxos/impl/storetest"
 )
 
@@ -60,4 +61,12 @@ func TestRestoreSpansSeveralTransactions(t *testing.T) {
 	var written strings.Builder
 	require.NoError(t, v.WriteSnapshot(&written))
 	require.True(t, written.String() == snapshot.String(), "the snapshots differ")
+}
+
+func TestLongDamagedFiles(t *testing.T) {
+	damagetest.Check(t, damagetest.Example{
+		Open:  openStore,
+		Write: func(key, value int) string { return fmt.Sprintf("put k%d %0300d", key, value) },
+		Read:  func(key int) string { return fmt.Sprint("get k", key) },
+	})
 }
