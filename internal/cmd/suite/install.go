@@ -181,15 +181,38 @@ func (in *installer) runPip(ctx context.Context, command string, programs []*pro
 }
 
 func (in *installer) runConda(ctx context.Context, command string, programs []*program, packages []string) error {
-	return in.installInCache(ctx, programs, packages, command, "create", "--yes", "--override-channels",
+	err := in.installInCache(ctx, programs, packages, command, "create", "--yes", "--override-channels",
 		"--channel", "conda-forge", "--prefix")
+	if err != nil {
+		return err
+	}
+	dir, err := cacheDirOf(programs)
+	if err != nil {
+		return err
+	}
+	return useSystemTrustStore(filepath.Join(dir, "lib/jvm/lib/security/cacerts"))
+}
+
+// useSystemTrustStore replaces a Java's own list of certificate authorities by that of the system,
+// if there is one. Distributions do the same, and Maven needs it behind a company's proxy.
+func useSystemTrustStore(own string) error {
+	for _, system := range []string{"/etc/ssl/certs/java/cacerts", "/etc/pki/java/cacerts"} {
+		if _, err := os.Stat(system); err == nil && os.Remove(own) == nil {
+			return os.Symlink(system, own)
+		}
+	}
+	return nil
+}
+
+func cacheDirOf(programs []*program) (string, error) {
+	return toolcache.Path(strings.Join(namesOf(programs), "-"))
 }
 
 // installInCache runs a command that takes a directory and packages. The programs are linked last,
 // so an interrupted installation is never used.
 func (in *installer) installInCache(ctx context.Context, programs []*program, packages []string,
 	command ...string) error {
-	dir, err := toolcache.Path(strings.Join(namesOf(programs), "-"))
+	dir, err := cacheDirOf(programs)
 	if err != nil {
 		return err
 	}
