@@ -1,6 +1,6 @@
 // Package conform checks that the role code conforms to the specification: in every state of a
 // small model, both have the same steps. Package explore runs the code. It is an implementation
-// detail. See docs/exploring.md.
+// detail. See checker/README.md.
 package conform
 
 import (
