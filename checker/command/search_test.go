@@ -33,7 +33,7 @@ func TestSearchCommand(t *testing.T) {
 		code, stdout, stderr = check(t, command, "--method", "luck", "S1")
 		assert.Equal(t, 2, code)
 		assert.Empty(t, stdout)
-		assert.Equal(t, "check: unknown method \"luck\"; use one of [uniform pct pos guided]\n", stderr, command)
+		assert.Equal(t, "check: unknown method \"luck\"; use one of [uniform pct pos guided], or mixed\n", stderr, command)
 	}
 	code, _, stderr = check(t, "methods", "--runs", "0", "S1")
 	assert.Equal(t, 2, code)

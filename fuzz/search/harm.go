@@ -97,7 +97,7 @@ var mutationShare = [stages]int{wrongStep: 33, brokenInvariant: 33, unsafeState:
 func (h *harmSearch) nextPlan(prefixes []runs.Schedule) (p episode.Plan) {
 	for stage := stages - 1; stage >= 0; stage-- {
 		if population := &h.populations[stage]; len(population.niches) > 0 && h.r.IntN(100) < mutationShare[stage] {
-			return h.mutate(population.pick(h.r))
+			return population.pick(h.r).mutate(h.r)
 		}
 	}
 	if h.r.IntN(10) == 0 {
@@ -132,20 +132,6 @@ func (h *harmSearch) newPlan(prefixes []runs.Schedule) episode.Plan {
 	p.Cluster.Learners = h.origin.Cluster().Learners
 	p.Cluster = h.adapt(p.Cluster)
 	return p
-}
-
-// mutate changes what follows the episode in which a plan reached its niche, or what leads up to
-// it. A wrong step does harm only if something was at stake before it.
-func (h *harmSearch) mutate(n *niche) episode.Plan {
-	p, more := n.plan, 2+h.r.IntN(4)
-	p.Brief = true
-	if p.Challenge != 0 {
-		p.Challenge, more = 1|h.r.Uint32(), h.r.IntN(3)
-	}
-	if h.r.IntN(2) == 0 {
-		return p.Extend(h.r, n.at+1, more)
-	}
-	return p.Extend(h.r, n.at+1, more/2).Mutate(h.r, h.r.IntN(n.at+1))
 }
 
 // adapt returns the cluster with the origin's roles and, unless that is a built-in one, its

@@ -59,3 +59,17 @@ func (p *population) pick(r *rand.Rand) (best *niche) {
 }
 
 func (n *niche) spent() uint64 { return uint64(n.visits) * n.events }
+
+// mutate changes what follows the episode in which a plan reached its niche, or what leads up to
+// it. A wrong step does harm only if something was at stake before it.
+func (n *niche) mutate(r *rand.Rand) episode.Plan {
+	p, more := n.plan, 2+r.IntN(4)
+	p.Brief = true
+	if p.Challenge != 0 {
+		p.Challenge, more = 1|r.Uint32(), r.IntN(3)
+	}
+	if r.IntN(2) == 0 {
+		return p.Extend(r, n.at+1, more)
+	}
+	return p.Extend(r, n.at+1, more/2).Mutate(r, r.IntN(n.at+1))
+}

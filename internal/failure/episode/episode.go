@@ -40,6 +40,9 @@ func (p *player) play(yield func(sim.Act) bool) {
 		p.bootstrap()
 	}
 	playEpisode := p.playEpisode
+	if p.plan.Split {
+		playEpisode = p.playSplit
+	}
 	if p.plan.Challenge != 0 {
 		p.chooseAdversary()
 		playEpisode = p.playAdversary

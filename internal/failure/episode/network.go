@@ -13,10 +13,10 @@ func allBut(a paxos.Address) paxos.Addresses { return ^paxos.AddressesOf(a) }
 // scans all of them.
 const maxPending = 48
 
-// isCrowded reports whether there are too many pending events. An adversary needs more, because it
-// keeps late messages.
+// isCrowded reports whether there are too many pending events. An adversary and a split plan need
+// more, because they keep late messages.
 func (p *player) isCrowded() bool {
-	if p.adversary != nil {
+	if p.adversary != nil || p.plan.Split {
 		return p.view.Len() > 3*maxPending
 	}
 	return p.view.Len() > maxPending

@@ -11,7 +11,7 @@
 //
 // Ordinary plans aim at variety, to find a first wrong step. Adversarial plans keep a slot
 // contested and then challenge its decision, to turn a wrong step into a response that a client can
-// see.
+// see. Split plans have the same aim, with partitions in which both sides go on working.
 //
 // A plan plays one episode after another, so a read, a snapshot, a membership change and an
 // election seldom overlap. A [Walk] has no episodes, and makes them overlap all the time.
@@ -34,6 +34,9 @@ type Plan struct {
 	Style    uint32        // selects the kinds of faults, and how the cluster bootstraps
 	Episodes []uint32
 	Brief    bool // the run ends with the last episode, so its recovery is not checked
+	Split    bool // each episode is a partition: see NewSplit
+
+	MaxOperations int // limits the clients' calls, unless it is 0
 
 	// Unobserved saves the time for Run.Ends, which is then empty.
 	Unobserved bool
@@ -152,6 +155,9 @@ func (p Plan) Run() (*Run, error) {
 	s.Operations = min(runs.MaxOperations, s.Operations+1+len(p.Episodes)*5/4)
 	if p.Brief {
 		s.Operations = min(runs.MaxOperations, s.Operations+spareCalls)
+	}
+	if p.MaxOperations != 0 {
+		s.Operations = min(s.Operations, p.MaxOperations)
 	}
 	player := &player{plan: p}
 	var stop func()

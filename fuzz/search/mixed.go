@@ -1,0 +1,149 @@
+package search
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"multipaxos/fuzz/runs"
+	"multipaxos/internal/failure/episode"
+)
+
+// Mixed is the method for a search without trace validation. A wrong step then goes unnoticed, so a
+// run must take it all the way to harm. No one kind of run does that for all mistakes, so this
+// method takes turns among several. It is not one of Methods, which schedule single events.
+const Mixed = "mixed"
+
+// A strategy is one kind of run of a mixed search.
+type strategy struct {
+	name  string
+	share int // of the steps
+	run   func() (*runs.Outcome, error)
+
+	runs, steps int
+}
+
+// mixed is the state of the method Mixed.
+type mixed struct {
+	options    Options
+	r          *rand.Rand
+	strategies []*strategy
+
+	// The adversarial plans that have reached each state of a slot, and each that seems unsafe.
+	// That guess assumes majorities, but only guides the search, and fails no run.
+	reached, unsafe population
+}
+
+func newMixed(o Options, r *rand.Rand) *mixed {
+	m := &mixed{options: o, r: r}
+	sampler := newMethod("pos", r)
+	m.strategies = []*strategy{
+		{name: "adversarial plans", share: 6, run: m.newAdversary},
+		{name: "variations of them", share: 6, run: m.variedAdversary},
+		{name: "plans", share: 1, run: m.plan},
+		{name: "split plans", share: 3, run: m.splitPlan},
+		{name: "walks", share: 3, run: m.walk},
+		{name: "random schedules", share: 1, run: func() (*runs.Outcome, error) { return o.runNext(sampler) }},
+	}
+	return m
+}
+
+// runNext runs the strategy that is furthest behind its share.
+func (m *mixed) runNext() (*runs.Outcome, error) {
+	s := slices.MinFunc(m.strategies, func(a, b *strategy) int { return cmp.Compare(a.steps*b.share, b.steps*a.share) })
+	o, err := s.run()
+	if err != nil {
+		return nil, err
+	}
+	s.runs++
+	s.steps += o.Steps
+	return o, nil
+}
+
+// String counts the runs of each kind.
+func (m *mixed) String() string {
+	var counts []string
+	for _, s := range m.strategies {
+		counts = append(counts, fmt.Sprintf("%s %s", runs.Thousands(s.runs), s.name))
+	}
+	return strings.Join(counts, ", ")
+}
+
+func (m *mixed) walk() (*runs.Outcome, error) {
+	return episode.Walk{Seed: uint64(m.r.Uint32()), Adapt: m.adapt}.Run()
+}
+
+func (m *mixed) plan() (*runs.Outcome, error) { return m.runToEnd(m.newPlan(4 + m.r.IntN(12))) }
+
+func (m *mixed) splitPlan() (*runs.Outcome, error) {
+	return m.runToEnd(m.adaptPlan(episode.NewSplit(m.r.Uint64(), 1+m.r.IntN(3))))
+}
+
+// runToEnd runs a plan with its recovery, which shows a lost write or a call that never ends.
+func (m *mixed) runToEnd(p episode.Plan) (*runs.Outcome, error) {
+	p.Unobserved = true
+	r, err := p.Run()
+	if err != nil {
+		return nil, err
+	}
+	return r.Outcome, nil
+}
+
+func (m *mixed) newPlan(episodes int) episode.Plan {
+	return m.adaptPlan(episode.New(m.r.Uint32()).Extend(m.r, 0, episodes))
+}
+
+func (m *mixed) adaptPlan(p episode.Plan) episode.Plan {
+	p.Cluster, p.MaxOperations = m.adapt(p.Cluster), m.options.Small.Operations
+	return p
+}
+
+func (m *mixed) newAdversary() (*runs.Outcome, error) {
+	p := m.newPlan(2 + m.r.IntN(7))
+	p.Challenge, p.Brief = 1|m.r.Uint32(), true
+	p.Cluster.Unjudged = true // a brief run may have no response, and its history no verdict
+	return m.runAdversary(p)
+}
+
+// variedAdversary goes on from a rare state in another way.
+func (m *mixed) variedAdversary() (*runs.Outcome, error) {
+	from := &m.reached
+	if len(m.unsafe.niches) > 0 && m.r.IntN(3) == 0 {
+		from = &m.unsafe
+	}
+	if len(from.niches) == 0 {
+		return m.newAdversary()
+	}
+	return m.runAdversary(from.pick(m.r).mutate(m.r))
+}
+
+func (m *mixed) runAdversary(p episode.Plan) (*runs.Outcome, error) {
+	r, err := p.Run()
+	if err != nil {
+		return nil, err
+	}
+	for at, end := range r.Ends[:min(len(r.Ends), harmEpisodes)] {
+		for _, state := range end.Slots {
+			into := &m.reached
+			if state.Unsafe() {
+				into = &m.unsafe
+			}
+			into.add(m.r, state, niche{plan: p, at: at, events: uint64(1 + at)})
+		}
+	}
+	return r.Outcome, nil
+}
+
+// adapt applies the options to a cluster with scripted clients.
+func (m *mixed) adapt(s runs.Schedule) runs.Schedule {
+	small := m.options.Small
+	if small.Nodes > 0 {
+		s = episode.Resize(s, small.Nodes)
+	}
+	if small.Machine != "" && small.Machine != s.Machine {
+		s.Calls, s.Seed = nil, uint16(m.r.Uint32())
+	}
+	return m.options.apply(s)
+}

@@ -1,0 +1,27 @@
+package episode
+
+import (
+	"fmt"
+	"hash/crc32"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// A saved input of the fuzzer names a split plan by its seed, so the seed must keep its run. Only a
+// change of the protocol may change the checksum.
+func TestSplitPlansPassAndKeepTheirRuns(t *testing.T) {
+	sum, contested := crc32.NewIEEE(), 0
+	for seed := range uint64(20) {
+		r, err := NewSplit(seed, 2).Run()
+		require.NoError(t, err)
+		require.Empty(t, r.Failure(), "seed %d", seed)
+		fmt.Fprint(sum, r.Schedule.Acts)
+		if r.Elections > 1 {
+			contested++
+		}
+	}
+	assert.Greater(t, contested, 5, "the other side should often elect a leader")
+	assert.Equal(t, "187220af", fmt.Sprintf("%08x", sum.Sum32()))
+}
