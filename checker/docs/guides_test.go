@@ -126,6 +126,16 @@ func TestLongContributorGuide(t *testing.T) {
 	assert.Empty(t, r.mustRun("git status --porcelain"))
 }
 
+// This applies, tries and proves Flexible Paxos and the commit index.
+func TestLongProtocolChangesAreTriedAndProved(t *testing.T) {
+	testenv.NeedZ3(t)
+	r := newReaderOfCopy(t)
+	r.mustRun("export SEED=1 LIMIT=0 RUNS=4000") // so that the search does not depend on the machine's speed
+	examples, _ := cutAt(t, guide(t, "changing-the-protocol.md"), "## Merge")
+	r.follow(examples)
+	assert.Empty(t, r.mustRun("git status --porcelain"))
+}
+
 func guide(t *testing.T, page string) string { return read(t, filepath.Join(root, "docs", page)) }
 
 func cutAt(t *testing.T, text, heading string) (before, after string) {

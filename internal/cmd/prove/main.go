@@ -1,0 +1,29 @@
+// Prove is 'check proof' without the rest of that program. The prover reads the protocol's source
+// and does not import it, so an edit there needs no new build. make proof runs it.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"multipaxos/checker/proof"
+	"multipaxos/checker/tlc"
+	"multipaxos/internal/verify/codeproof"
+)
+
+func main() { os.Exit(int(prove())) }
+
+func prove() proof.Outcome {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	for _, dir := range append([]string{codeproof.Protocol}, codeproof.Server...) {
+		if outcome := codeproof.Check(ctx, os.Stdout, codeproof.Options{Root: ".", Package: dir}); outcome != proof.OK {
+			return outcome
+		}
+		fmt.Println()
+	}
+	return proof.Check(ctx, os.Stdout, proof.Options{Cache: os.Getenv(tlc.ResultsVariable)})
+}
