@@ -39,7 +39,7 @@ func TestPlayExitCodes(t *testing.T) {
 		want    string
 	}{
 		"expect": {"expect N1 Replica slot=9", 1, `:5: expect N1 Replica slot=9: no role matches; the node has Replica slot=2 `},
-		"verb":   {"recover N1", 2, ":5: recover N1: unknown command \"recover\": must be one of cluster, bootstrap, "},
+		"verb":   {"revive N1", 2, ":5: revive N1: unknown command \"revive\": must be one of cluster, machine, "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "mine.txt")

@@ -109,7 +109,7 @@ func (w *World) settle(among []paxos.Address) error {
 // matchingMessages returns the indices of the messages in flight that have all words.
 func (w *World) matchingMessages(words []string) (indices []int) {
 	for i, e := range w.Flight {
-		if matches(e, words) {
+		if Matches(e, words) {
 			indices = append(indices, i)
 		}
 	}

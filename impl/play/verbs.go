@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -25,10 +26,14 @@ func Verbs() []Verb {
 	return []Verb{
 		{"cluster", "cluster 3",
 			"define a cluster, with all nodes down; options: checkpoint=2 window=1 (log compaction), " +
-				"alpha=2 (delay of membership changes), founders=2 (initial members)",
-			1, 5, (*World).doCluster},
-		{"bootstrap", "bootstrap", "bootstrap the cluster without faults: N1 leads, all vote; its older name is found",
-			0, 0, (*World).doBootstrap},
+				"alpha=2 (delay of membership changes), founders=2 (initial members), " +
+				"sessions=2 (clients remembered), catchup=512 (bytes of missed decisions in a response)",
+			1, 7, (*World).doCluster},
+		{"machine", `machine registers ""`, "select registers, bank or kv, and the snapshot of its first state",
+			2, more, (*World).doMachine},
+		{"bootstrap", "bootstrap", "bootstrap the cluster without faults: N1 leads, all vote; its older name is found; " +
+			`after "bootstrap clean", all vote, but no ballot or slot has been used`,
+			0, 1, (*World).doBootstrap},
 		{"invoke", `invoke N2 c1#1 "add x 5"`, `submit command 1 of client 1: "add x 5" or "get x"`,
 			3, more, (*World).doInvoke},
 		{"read", `read N2 "get x"`, "start a linearizable read at N2",
@@ -46,8 +51,14 @@ func Verbs() []Verb {
 			more, (*World).doExpect},
 		{"expect", "expect N1 no Commander", "fail if there is such a role or timer", 2, more, (*World).doExpect},
 		{"expect", "expect no Accept", "fail if such a message is in flight", 2, more, (*World).doExpect},
+		{"expect", "expect sent N2->N1 Accepted", "fail unless such a message was ever sent", 2, more, (*World).doExpect},
+		{"expect", `expect chosen slot=2 "add x 5"`, "fail unless a majority has voted for this in one ballot",
+			2, more, (*World).doExpect},
+		{"compact", "compact N1 slot=3 window=1", "write a checkpoint before this slot, and keep so many slots below it",
+			3, 3, (*World).doCompact},
 		{"status", "status N1 Leader", "print the state of one role of a node, or of all", 1, more, (*World).doStatus},
 		{"crash", "crash N3", "crash a node; its disk survives", 1, 1, (*World).doCrash},
+		{"expect", "expect down N3", "fail if the node is running", 2, more, (*World).doExpect},
 		{"start", "start N3", `start a node; "start N1 seed" bootstraps a cluster`, 1, 2, (*World).doStart},
 		{"fire", "fire N3 Replica CatchupTimeout", "fire the timers that have these words",
 			1, more, (*World).doFire},
@@ -57,10 +68,14 @@ func Verbs() []Verb {
 		{"cut", "cut N1 N3", "cut a link: messages between these nodes are lost when they are delivered",
 			2, 2, (*World).doCut},
 		{"heal", "heal N1 N3", "restore a link", 2, 2, (*World).doHeal},
+		{"recover", "recover", "end all faults, and fire timers until no client waits; fail if one still does",
+			0, 0, (*World).doRecover},
+		{"defer", "defer N3 on", `keep a learner from asking for a vote, until "off" or a crash`, 2, 2, (*World).doDefer},
 		{"inject", "inject N3->N2 Prepare bal=(7,N3) slot=1", "deliver a message that no node has sent",
 			2, more, (*World).doInject},
-		{"wipe", "wipe N3", "crash a node, and replace its disk with an empty one", 1, 1, (*World).doWipe},
-		{"swap", "swap N3", "crash a node if it is up, and restore its previous disk", 1, 1, (*World).doSwap},
+		{"wipe", "wipe N3", "crash a node if it is up, and replace its disk with an empty one", 1, 1, (*World).doWipe},
+		{"swap", "swap N3", "crash a node if it is up, and restore its previous disk, or one such as disk=31",
+			1, 2, (*World).doSwap},
 		{"remove", "remove N1 N3", "an operator tells N1 to remove N3 from the cluster", 2, 2, (*World).doRemove},
 		{"abandon", "abandon N2 c1#1", "the client stops waiting", 2, 2, (*World).doAbandon},
 		{"quietly", "quietly settle", "run a command without printing the effects", 1, more, (*World).doQuietly},
@@ -94,7 +109,7 @@ func (w *World) command(line string) error {
 	for _, v := range Verbs() {
 		switch n := len(words) - 1; {
 		case words[0] != v.Name || v.run == nil:
-			if len(known) == 0 || known[len(known)-1] != v.Name {
+			if !slices.Contains(known, v.Name) {
 				known = append(known, v.Name)
 			}
 		case n < v.minArgs || n > v.maxArgs:

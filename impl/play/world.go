@@ -18,18 +18,21 @@ type World struct {
 	Flight  []paxos.Envelope // Flight holds the messages in flight, in the order in which they were sent.
 
 	config   paxos.Config
-	chosen   paxos.Slots[paxos.Proposal]
+	sent     []paxos.Envelope              // all messages so far
 	states   map[paxos.Slot]string         // the first state machine seen before each slot
-	promises map[paxos.DiskID]paxos.Ballot // the highest promise of each disk
+	promises map[paxos.DiskID]paxos.Ballot // the promise of each disk after its last step
 	answers  []string                      // responses so far, such as `c1#1 slot=2 "x=1"`
 	printed  *strings.Builder              // output of the current block; nil between blocks
-	unsafe   error                         // the first failure of checkState or checkPromise in the current command
+	unsafe   error                         // the first violation that has not interrupted the current command
 	quiet    bool
+	started  bool // some node has run
 	steps    int
 	reads    uint64       // the number of the last read
 	reached  paxos.Slot   // some node has executed all slots below this one
 	watch    stall.Watch  // how long a step may take
 	cuts     []trace.Link // the links that are cut, each from its lower node
+	ballotRecord
+	history
 	observation
 }
 
@@ -40,10 +43,10 @@ type Member struct {
 	Node    *paxos.Node
 	Alarms  []paxos.Timer
 
-	previous paxos.Durable // the disk before the last wipe or swap
-	disks    int           // number of disks that the member has had
-	query    string        // the query of its last read
-	reached  paxos.Slot    // World.reached when that read began
+	shelved []paxos.Durable // its other disks; the one that it had last is at the end
+	disks   int             // number of disks that the member has had
+	read    *Call           // its last read
+	reached paxos.Slot      // World.reached when that read began
 }
 
 // maxSteps limits each line of a scenario, in case its messages never settle.
@@ -67,6 +70,7 @@ func (w *World) Output() string {
 // createCluster sets up n nodes with empty disks. The first founders nodes are the initial members,
 // or all nodes if founders is 0.
 func (w *World) createCluster(n, founders int) error {
+	w.ballotRecord = newBallotRecord()
 	for a := paxos.Address(1); a <= paxos.Address(n); a++ {
 		w.config.Contacts = append(w.config.Contacts, a)
 		m := &Member{Address: a}
@@ -137,24 +141,45 @@ func (w *World) step(m *Member, cause *trace.Cause, run func(out *paxos.Out)) er
 	for _, a := range out.Alarms {
 		m.Alarms = append(m.Alarms, a.Timer)
 	}
-	stale := w.respond(m, out.Answers)
-	if r := m.Node.Replica; r != nil {
-		w.reached = max(w.reached, r.Slot)
-	}
+	w.noteExecuted(m)
 
-	// These two do not interrupt the command, so that a scenario can go on to show the
-	// consequences.
-	w.unsafe = cmp.Or(w.unsafe, w.checkState(m), w.checkPromise(m))
-	return cmp.Or(stale, w.send(out.Messages))
+	var received paxos.Message
+	if cause.Message != nil {
+		received = cause.Message.Message
+	}
+	w.noteUnsafe(w.checkState(m))
+	w.noteUnsafe(w.checkPromise(m))
+	conflict := w.recordBallots(m, received, out.Messages)
+	stale := w.respond(m, out.Answers)
+	w.send(out.Messages)
+	return cmp.Or(stale, conflict)
+}
+
+// noteUnsafe keeps a violation for the end of the command, so that a scenario can go on to show the
+// consequences.
+func (w *World) noteUnsafe(err error) { w.unsafe = cmp.Or(w.unsafe, err) }
+
+// noteExecuted follows m, if it has executed more slots than any node before.
+func (w *World) noteExecuted(m *Member) {
+	r := m.Node.Replica
+	if r == nil || r.Slot <= w.reached {
+		return
+	}
+	for slot := max(w.reached, r.First); slot < r.Slot; slot++ {
+		p, _ := r.Decisions.Get(slot)
+		w.witnessDecision(slot, p)
+	}
+	w.reached, w.voters = r.Slot, slices.Clone(r.Voters)
 }
 
 // respond notes the responses of a step. It fails if a read misses a slot that was executed before.
 func (w *World) respond(m *Member, answers []paxos.Answer) (err error) {
 	for _, a := range answers {
 		answer := fmt.Sprintf("c%d#%d slot=%d %q", a.ClientID, a.Seq, a.Slot, a.Output)
-		if a.ClientID == 0 {
-			a.Output, _ = paxos.Query(m.Node.Replica.Machine, m.query)
+		if a.ClientID == 0 && m.read != nil {
+			a.Output = m.read.applyTo(m.Node.Replica.Machine)
 			answer = fmt.Sprintf("read %d slot=%d %q", a.Seq, a.Slot, a.Output)
+			a.Seq = m.read.Request.Seq // a faulty node may have given the read another number
 		}
 		w.print("  answer %s", answer)
 		w.answers = append(w.answers, answer)
@@ -163,6 +188,7 @@ func (w *World) respond(m *Member, answers []paxos.Answer) (err error) {
 				"%v reads the state before slot %d, though slot %d was executed before the read began",
 				m.Address, a.Slot, m.reached-1)
 		}
+		w.noteUnsafe(w.endCall(a))
 	}
 	return err
 }
@@ -227,28 +253,21 @@ func (w *World) runGuarded(m *Member, run func(out *paxos.Out), out *paxos.Out) 
 func (w *World) crash(m *Member) {
 	if m.Node != nil {
 		m.Node, m.Alarms = nil, nil
+		for _, c := range w.calls {
+			c.waitsAt &^= paxos.AddressesOf(m.Address)
+		}
 		w.record(func(r *trace.Recorder) { r.Crash(0, m.Address, "") })
 	}
 }
 
-// send puts messages in flight. It fails if two Decisions for a slot differ.
-func (w *World) send(messages []paxos.Envelope) error {
+// send puts messages in flight.
+func (w *World) send(messages []paxos.Envelope) {
+	w.sent = append(w.sent, messages...)
 	for _, e := range messages {
 		w.print("  %v", e)
 		w.lastID++
 		w.launch(e, w.lastID)
 	}
-	for _, e := range messages {
-		d, ok := e.Message.(paxos.Decision)
-		if !ok {
-			continue
-		}
-		if chosen, ok := w.chosen.Get(d.Slot); ok && chosen != d.Proposal {
-			return w.violatef("Agreement", "slot %d is decided twice: %v, then %v", d.Slot, chosen, d.Proposal)
-		}
-		w.chosen.Put(d.Slot, d.Proposal)
-	}
-	return nil
 }
 
 func (w *World) start(m *Member, seed bool) error {
@@ -260,6 +279,7 @@ func (w *World) start(m *Member, seed bool) error {
 	} else {
 		w.move("start %v", m.Address)
 	}
+	w.started = true
 	w.print("%v starts", m.Address)
 	cause := trace.Cause{Action: trace.Start, Durable: &m.Disk}
 	return w.step(m, &cause, func(out *paxos.Out) { m.Node = paxos.NewNode(&w.config, m.Address, m.Disk, seed, out) })
