@@ -95,7 +95,7 @@ details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { 
 	frameTop = template.Must(template.New("top").Parse(`
 <header id="story" class="{{.Class}}">
 <h1>{{if .Failure}}FAILED {{.Failure}}{{else if eq .Class "good"}}passed{{else if eq .Class "bad"}}FAILED Linearizability{{else}}no verdict{{end}}</h1>
-{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
+{{.Explanation}}{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
 <p>{{if .Event}}The failure is event {{.Event}} of the trace. {{end}}The history alone: {{.Report.Verdict}}, {{.Report.Reason}}. {{.Shown}}.
 {{if .Page}}<a href="{{.Page}}">The run, event by event</a>{{end}}</p>
 {{with .Initial}}<p>State before these operations: <code>{{.}}</code></p>{{end}}

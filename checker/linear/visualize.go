@@ -2,6 +2,7 @@ package linear
 
 import (
 	"bytes"
+	"html/template"
 	"io"
 	"slices"
 	"time"
@@ -25,6 +26,9 @@ type Story struct {
 	At      time.Duration // At is the time to show; 0 means the violation, or else the start.
 	Command string        // Command reproduces the run.
 	Page    string        // Page is the trace page, in the same directory.
+
+	// Explanation follows the headline as it is, so its writer must have escaped all text in it.
+	Explanation template.HTML
 }
 
 // Visualize is Draw without a Story.

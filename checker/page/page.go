@@ -2,7 +2,8 @@
 // nodes did, their state, and the first wrong step. It is an implementation detail.
 //
 // The page embeds the trace, and its content security policy forbids requests. The scripts in web
-// parse the trace itself, so there is no second format to maintain.
+// parse the trace itself, so there is no second format to maintain. The sentences are those of
+// package narrate, and the diagram of time is that of package webpage, as in the playground.
 package page
 
 import (
@@ -41,7 +42,7 @@ func Operations(drawing string) []Link {
 var web embed.FS
 
 // scripts are in the order in which the page runs them.
-var scripts = []string{"data.js", "words.js", "map.js", "list.js", "state.js", "page.js"}
+var scripts = []string{"data.js", "words.js", "list.js", "state.js", "page.js"}
 
 // Write writes the page of a run.
 func Write(path string, r Run) error {
@@ -61,11 +62,13 @@ type content struct {
 	Start   *start
 	Trace   template.HTML // Trace is gzipped and base64-encoded, so it needs no escaping.
 	History template.HTML
+	Words   template.HTML
 	Scripts []template.JS
 }
 
 func (r Run) build() (*content, error) {
 	c := &content{Title: r.Verdict.Title, Style: template.CSS(webpage.Theme + asset("page.css"))}
+	c.Scripts = []template.JS{template.JS(webpage.Diagram)}
 	for _, name := range scripts {
 		c.Scripts = append(c.Scripts, template.JS(asset(name)))
 	}
@@ -74,6 +77,11 @@ func (r Run) build() (*content, error) {
 		return nil, err
 	}
 	c.Start, c.Trace = w.start, webpage.Pack(w.lines)
+	sentences, err := w.sentences(r.Trace)
+	if err != nil {
+		return nil, err
+	}
+	c.Words = webpage.Pack(sentences)
 	c.Verdict = struct {
 		Verdict
 		Events int    `json:"events"` // Events counts the whole trace.

@@ -28,6 +28,7 @@ type window struct {
 	lines      []byte // lines holds the header and the events.
 	start      *start // start is nil if the window begins at the first event.
 	events     int    // events counts the whole trace.
+	from, to   int    // from and to are the number of the first event, and the one after the last.
 	begin, end int64  // begin and end are the times of the first and last event.
 }
 
@@ -78,6 +79,7 @@ func (r *Run) readWindow() (*window, error) {
 		return nil, err
 	}
 	w := &window{lines: append(header, events...), events: len(ends) - 1, begin: timeOf(events), end: lastTime(events)}
+	w.from, w.to = from, to
 	if from > 1 {
 		w.start, err = startOf(r.Trace, uint64(from))
 	}

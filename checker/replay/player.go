@@ -124,3 +124,20 @@ func (p *player) mismatch(want Event, outcomes []outcome, state *world) *Mismatc
 	}
 	return best
 }
+
+// Events returns the events of a behavior. TLC may name only their actions, so the code supplies
+// the parameters, up to the first step that it does not take.
+func (b *Behaviour) Events(m *Model) (events []Event) {
+	p, err := newPlayer(m, b.Name, &b.First)
+	for i := range b.Steps {
+		step := &b.Steps[i]
+		e := step.Event
+		if err == nil {
+			if e, err = p.play(e, &step.State); err != nil {
+				e = step.Event
+			}
+		}
+		events = append(events, e)
+	}
+	return events
+}

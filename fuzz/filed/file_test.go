@@ -96,6 +96,9 @@ func TestGalleryHasNonLinearizableHistories(t *testing.T) {
 		if anomaly {
 			anomalies = append(anomalies, names[i])
 			assert.LessOrEqual(t, len(h.Operations()), 8, names[i])
+			if len(h.Nodes) == 1 {
+				assert.NotRegexp(t, "quorum|majority", f.Title, "%s needs a script with more nodes", names[i])
+			}
 		} else if slices.Equal(f.Properties(), []string{runs.Refinement}) {
 			assert.Regexp(t, `^The (bug|read) `, f.Note, "%s shows only a wrong step; see harmless in fuzz/hunt", names[i])
 		}
@@ -117,12 +120,22 @@ func TestDrawKeepsStandalonePage(t *testing.T) {
 	require.NoFileExists(t, trace)
 	before, err := os.ReadFile(history)
 	require.NoError(t, err)
-	assert.NotContains(t, string(before), "lost.html")
+	assert.NotContains(t, string(before), `href="lost.html`)
+	assert.Contains(t, string(before), "It is as if “deposit alice 10” had never happened")
+	assert.Contains(t, string(before), `href="playground.html#sandbox`)
 	require.NoError(t, f.Draw(trace, path))
 	assert.FileExists(t, trace)
 	after, err := os.ReadFile(history)
 	require.NoError(t, err)
 	assert.True(t, bytes.Equal(before, after))
+}
+
+func TestUnplayableRunSaysWhy(t *testing.T) {
+	f, err := Read(filepath.Join(gallery, showcase+".txtar"))
+	require.NoError(t, err)
+	f.Trace = strings.Replace(f.Trace, `"machine":"bank"`, `"machine":"locks"`, 1)
+	_, err = f.PlaygroundLink("run.txtar")
+	assert.EqualError(t, err, "the playground does not have its state machine, locks")
 }
 
 // lostDeposit returns a run in which a node that writes no votes acknowledges a deposit and

@@ -64,7 +64,7 @@ func FileBug(ctx context.Context, w io.Writer, dir string, bug zoo.Bug, limit ti
 	if err != nil {
 		return err
 	}
-	if file == nil {
+	if file == nil || isAboutQuorums(bug) && file.Repro.Schedule != nil && file.Repro.Schedule.Nodes == 1 {
 		if file, err = findRun(ctx, bug, stale, limit); err != nil {
 			return err
 		}
@@ -80,6 +80,11 @@ func FileBug(ctx context.Context, w io.Writer, dir string, bug zoo.Bug, limit ti
 	path, err := file.SaveToGallery(dir, bug.ID)
 	fmt.Fprintf(w, "%s: %s, %d steps\n", path, strings.Join(file.Properties(), ", "), file.Steps)
 	return err
+}
+
+// isAboutQuorums reports whether a run of a single node would hide the point of a bug.
+func isAboutQuorums(bug zoo.Bug) bool {
+	return strings.Contains(bug.Title, "quorum") || strings.Contains(bug.Title, "majority")
 }
 
 // replaySaved replays the run at path. It returns the new recording if that has the saved result.
@@ -108,6 +113,15 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 	if err != nil {
 		return nil, err
 	}
+	if script != nil && isAboutQuorums(bug) {
+		// Shrinking could leave one node, so a script that misleads a client is saved as it is.
+		whole := *script
+		whole.KeepGoing = true
+		file, err := filed.New(bug.Title, bug.ID, galleryCommand+bug.ID, runs.Repro{Schedule: &whole})
+		if err != nil || file.Harm != "" {
+			return file, err
+		}
+	}
 	for _, s := range []*runs.Schedule{script, stale} {
 		if s == nil {
 			continue
@@ -132,8 +146,10 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 	return nil, nil
 }
 
+const galleryCommand = "go run ./checker/cmd/check dev gallery "
+
 func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outcome) (*filed.File, error) {
-	o.Again = "go run ./checker/cmd/check dev gallery " + bug.ID
+	o.Again = galleryCommand + bug.ID
 	failure := triage.Failure{Outcome: o, Bug: bug.ID, Schedule: &s, Scripted: true, ShrinkBudget: shrink.Budget / 16}
 	failure.NewBar = func(name string, total int) triage.Bar { return progress.New(name, total) }
 	if strings.HasPrefix(bug.Breaks, "liveness") || harmless[bug.ID] != "" {

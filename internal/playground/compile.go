@@ -37,6 +37,12 @@ func compile(ctx context.Context, root string, log io.Writer) (module []byte, bu
 	if err != nil {
 		return nil, nil, err
 	}
+	taught, err := mutant.Load(os.DirFS(root), lessonDir)
+	if err != nil {
+		return nil, nil, err
+	}
+	mutants = append(mutants, taught...)
+
 	var stale []string
 	mutants = slices.DeleteFunc(mutants, func(m mutant.Mutant) bool {
 		_, err := m.Apply(root)

@@ -14,5 +14,9 @@ export default [
   },
   { files: ['web/*.js'], languageOptions: { globals: globals.browser } },
   { files: ['web/worker.js'], languageOptions: { globals: { Go: 'readonly', handleRequest: 'readonly' } } },
+  {
+    files: ['web/time.js'],
+    languageOptions: { globals: { FATES: 'readonly', followLane: 'readonly', newDiagram: 'readonly' } },
+  },
   { files: ['browser/*.js'], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
 ];

@@ -1,7 +1,9 @@
 // Playground writes the playground: one HTML file in which the handlers of impl/paxos run in a
 // browser. Run it in the module's root, from which it takes all sources:
 //
-//	go run ./internal/playground PAGE.html
+//	go run ./internal/playground PAGE.html [LINK]
+//
+// LINK is a file with the fragment of a link. The page opens there if its address has none.
 //
 // It is a program of its own, and imports no part of the protocol, so that an edited handler
 // reaches the page without compiling anything else. Its directories:
@@ -9,7 +11,10 @@
 //	session     the cluster and its checkers, as the page sees them
 //	wasm        package session as a WebAssembly program
 //	web         the page: it draws and keeps time, but knows no rule of the protocol
-//	challenges  the challenges, as scenarios
+//	lessons     the lessons, as scripts
+//	challenges  the challenges, as scripts
+//	recorded    saved runs, as moves for the page
+//	behavior    counterexamples of TLC, as moves for the page
 //	browser     tests that click through the page; the script "check" runs them and the linters
 package main
 
@@ -27,12 +32,12 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: go run ./internal/playground PAGE.html")
+	if len(os.Args) != 2 && len(os.Args) != 3 {
+		fmt.Fprintln(os.Stderr, "usage: go run ./internal/playground PAGE.html [LINK]")
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := writePage(ctx, os.Args[1])
+	err := writePage(ctx, os.Args[1], os.Args[2:])
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "playground:", err)
@@ -40,7 +45,7 @@ func main() {
 	}
 }
 
-func writePage(ctx context.Context, path string) error {
+func writePage(ctx context.Context, path string, link []string) error {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return err
@@ -56,6 +61,13 @@ func writePage(ctx context.Context, path string) error {
 	})
 	if err != nil {
 		return err
+	}
+	if len(link) > 0 {
+		home, err := os.ReadFile(link[0])
+		if err != nil {
+			return err
+		}
+		p.Content.Home = string(home)
 	}
 	if err := atomicfile.Write(path, 0o644, func(w io.Writer) error { return layout.Execute(w, p) }); err != nil {
 		return err

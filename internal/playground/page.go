@@ -24,10 +24,10 @@ var layout = template.Must(template.New("page").Parse(asset("page.html")))
 // their top-level names must differ.
 var modules = []string{
 	"dom.js", "engine.js", "link.js", "app.js", "clock.js", "menus.js", "layout.js", "stage.js", "panels.js",
-	"code.js", "guide.js", "main.js",
+	"ballots.js", "time.js", "code.js", "sections.js", "lesson.js", "challenge.js", "sandbox.js", "guide.js", "main.js",
 }
 
-var importLine = regexp.MustCompile(`(?m)^import .*;\n`)
+var importLine = regexp.MustCompile(`(?m)^import [^;]*;\n`)
 
 // page has the fields of the template.
 type page struct {
@@ -36,6 +36,7 @@ type page struct {
 	Script   template.JS
 	Module   template.HTML // the WebAssembly
 	Content  content
+	Article  template.HTML // docs/paxos.md
 	Licenses map[string]string
 }
 
@@ -47,6 +48,7 @@ type content struct {
 	Handlers   map[string]handler `json:"handlers"`
 	Worker     string             `json:"worker"`    // the script that runs the module
 	BugSwitch  string             `json:"bugSwitch"` // the environment variable that selects a bug
+	Home       string             `json:"home"`      // the fragment that an address without one stands for
 }
 
 // buildPage builds the page from the checkout at root. It tells log which bugs it leaves out.
@@ -71,9 +73,14 @@ func buildPage(ctx context.Context, root string, log io.Writer) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
+	article, err := renderArticle(filepath.Join(root, "docs", "paxos.md"))
+	if err != nil {
+		return nil, err
+	}
 	c.Bugs, c.Worker = bugs, runtime+asset("worker.js")
 
 	var script strings.Builder
+	script.WriteString(webpage.Diagram)
 	for _, name := range modules {
 		script.WriteString(importLine.ReplaceAllString(asset(name), ""))
 	}
@@ -82,6 +89,7 @@ func buildPage(ctx context.Context, root string, log io.Writer) (*page, error) {
 		Script:   template.JS(script.String()),
 		Module:   webpage.Pack(module),
 		Content:  c,
+		Article:  article,
 		Licenses: map[string]string{"Multi-Paxos": string(ownLicense), "Go": goLicense, "Porcupine": license.Porcupine},
 	}
 	p.Policy = webpage.Policy(p.Script) + " 'wasm-unsafe-eval'; worker-src blob:"

@@ -5,9 +5,9 @@ const $ = selector => document.querySelector(selector);
 // the page; the event's number is position + first.
 const run = {
   first: 1, nodes: [], row: {}, version: 1,
-  lines: [], time: [], node: [], action: [], words: [], effect: [], matters: [],
+  lines: [], time: [], node: [], action: [], words: [], matters: [],
   copies: [], // each copy of a message, and how it ended: {message, end, fate}
-  bands: [], // per node, the intervals drawn in its lane: {kind, from, to, ballot}
+  bands: [], // per node, the intervals drawn in its lane: {kind, from, to, text}
   calls: [], // the clients' operations: {name, input, output, from, to, left}
   decided: [], // {at, slot}
   cuts: [],    // {node, from, to, text, slow}
@@ -70,36 +70,21 @@ function statesAfter(place) {
 function laneOf(state) {
   if (state.idle) return {};
   if (state.down) return { down: 'down' };
-  const lane = { next: state.leader && state.leader.ballot_num, slot: state.replica && state.replica.slot, follows: state.replica && state.replica.leader };
-  if (state.leader && state.leader.active) lane.leads = state.leader.ballot_num;
-  if (state.scout) lane.asks = state.scout.ballot_num;
-  if (state.acceptor) lane.promised = state.acceptor.ballot_num;
+  const lane = {};
+  if (state.leader && state.leader.active) lane.leads = ballot(state.leader.ballot_num);
+  if (state.scout) lane.asks = ballot(state.scout.ballot_num);
+  if (state.acceptor) lane.promised = state.acceptor.ballot_num?.leader && ballot(state.acceptor.ballot_num);
   else lane.silent = state.replica ? 'does not vote: its disk is new' : 'not yet a member';
   return lane;
 }
 
-const BANDS = ['silent', 'promised', 'asks', 'leads', 'down'];
-const same = (a, b) => a === b || !!a && !!b && a.n === b.n && a.leader === b.leader && a.n !== undefined;
-
-function followLane(n, was, is, at) {
-  for (const kind of BANDS) {
-    if (same(was[kind], is[kind])) continue;
-    const open = run.bands[n].findLast(b => b.kind === kind && b.to < 0);
-    if (open) open.to = at;
-    const what = is[kind];
-    if (what && what.leader !== '') run.bands[n].push({ kind, from: at, to: -1, ballot: typeof what === 'object' ? what : null, text: typeof what === 'object' ? '' : what });
-  }
-}
-
 // ---- messages
-
-const FATES = { loss: 'lost', partition: 'dropped by a partition', crashed: 'the receiver was down', refused: 'rejected' };
 
 function followMessages(e, at) {
   let left = e.left ?? Infinity;
   for (const group of e.sent || []) {
     group.to.forEach((to, i) => {
-      const message = { id: group.id + i, from: e.node, to, type: group.type, sent: at, copies: 1 };
+      const message = { id: group.id + i, from: e.node, to, type: group.type, slot: group.fields?.slot, sent: at, copies: 1 };
       messages.set(message.id, message);
       if (left-- <= 0) run.copies.push({ message, end: at, fate: 'never left: the node crashed' });
     });
@@ -187,7 +172,7 @@ function readHeader(line) {
   for (const e of start.nodes) {
     const n = run.row[e.node];
     states[n] = {}; changeState(states[n], e);
-    lanes[n] = laneOf(states[n]); followLane(n, {}, lanes[n], 0);
+    lanes[n] = laneOf(states[n]); followLane(run.bands[n], {}, lanes[n], 0);
   }
   followFaults({ cut: start.cut }, 0);
 }
@@ -199,20 +184,11 @@ function readEvent(line) {
   if (n >= 0) {
     changeState(states[n], e);
     lanes[n] = laneOf(states[n]);
-    followLane(n, was, lanes[n], at);
+    followLane(run.bands[n], was, lanes[n], at);
   }
-  const slots = run.decided.length;
   followMessages(e, at); followClients(e, at); followSlots(e, at); followFaults(e, at);
-  run.words.push(sentence(e));
-  run.effect.push(effects(e, was, lanes[n] || {}, run.decided.slice(slots)).join(', '));
+  run.words[at] ??= `${e.node || ''} ${e.action}`;
   run.matters.push(!!(e.state || e.writes || e.answers || ['Crash', 'Start', 'Wipe', 'Fault', 'End'].includes(e.action)));
-}
-
-// firstAt returns the index of the first of the ascending values that is at least value.
-function firstAt(values, value) {
-  let from = 0, to = values.length;
-  while (from < to) { const middle = (from + to) >> 1; if (values[middle] < value) from = middle + 1; else to = middle; }
-  return from;
 }
 
 // readHistory replaces the calls seen by nodes with those of the clients' history, which also shows
@@ -254,6 +230,7 @@ async function readAll(id, use) {
 }
 
 async function readRun(progress) {
+  await readAll('#words-data', lines => lines.forEach(line => run.words.push(line)));
   await readAll('#trace-data', lines => {
     if (!run.nodes.length && lines.length) readHeader(lines.shift());
     lines.forEach(readEvent);

@@ -18,7 +18,7 @@ function drawList(rowsToShow) {
   $('#height').style.height = listed() * ROW + 'px';
   const from = Math.max(0, Math.floor(list.scrollTop / ROW) - 3), to = Math.min(listed(), from + (rowsToShow || Math.ceil(list.clientHeight / ROW) + 6));
   const family = new Set(related(selected).flatMap(c => [c.message.sent, c.end])), wrong = new Set(findings.map(f => f.at));
-  const lane = run.nodes.length > 9 ? 0 : Math.min(46, list.clientWidth * .36 / run.nodes.length);
+  const lane = run.nodes.length > 9 ? 0 : Math.min(30, list.clientWidth * .2 / run.nodes.length);
   list.style.setProperty('--lanes', lane * run.nodes.length + 'px');
   list.style.setProperty('--digits', `${2 + .62 * count(last() + run.first).length}em`);
   let html = '';
@@ -27,7 +27,7 @@ function drawList(rowsToShow) {
     html += `<div class="event${family.has(at) && at !== selected ? ' related' : ''}${wrong.has(at) ? ' wrong' : ''}" role="option" id="event-${at}"` +
       ` aria-selected="${at === selected}" data-event="${at}" style="top:${row * ROW}px"><span class="number">${count(at + run.first)}</span>` +
       `<span class="number">${seconds(run.time[at])}</span>${lane ? laneSigns(at, lane) : '<span></span>'}` +
-      `<span class="words">${rich(run.words[at])}${run.effect[at] ? ` <b>— ${rich(run.effect[at])}</b>` : ''}</span></div>`;
+      `<span class="words">${rich(run.words[at])}</span></div>`;
   }
   list.querySelectorAll('.event').forEach(row => row.remove());
   list.insertAdjacentHTML('beforeend', html);
@@ -72,10 +72,11 @@ function scrollToSelected() {
 // select shows an event in the list, the timeline, the state panel and the URL.
 function select(at, keepList) {
   selected = Math.max(0, Math.min(last(), at));
+  if (only && !rows.includes(selected)) endWelcome();
   if (!keepList) scrollToSelected();
   const number = selected + run.first;
   $('#where').textContent = `event ${count(number)} of ${count(verdict.events || last() + run.first)}, ${seconds(run.time[selected])} s`;
-  $('#spoken').textContent = `Event ${number}: ${brief(run.words[selected])}. ${brief(run.effect[selected])}`;
+  $('#spoken').textContent = `Event ${number}: ${brief(run.words[selected])}`;
   document.querySelectorAll('.finding').forEach((button, i) => button.setAttribute('aria-current', allFindings[i].at === selected));
   drawList(); drawState(); reveal();
   history.replaceState(null, '', '#event=' + number);
@@ -90,19 +91,23 @@ function step(way, sameNode) {
   if (row >= 0 && row < listed()) select(at(row));
 }
 
-function listChanges(only) {
+function listChanges(isFiltered) {
+  endWelcome();
   rows = null;
-  if (only) rows = run.lines.map((_, at) => at).filter(at => run.matters[at]);
+  if (isFiltered) rows = run.lines.map((_, at) => at).filter(at => run.matters[at]);
   select(selected);
 }
 
+// joinSlots makes one word of a slot and its number, which does not match a longer number.
+const joinSlots = text => text.replace(/slot[ =](\d+)/g, 'slot=$1;');
+
 // find searches for events that contain all the words.
 function find(text) {
-  const words = text.toLowerCase().split(/\s+/).filter(word => word);
+  const words = joinSlots(text.toLowerCase()).split(/\s+/).filter(word => word);
   search.hits = [];
   if (words.length) {
     run.words.forEach((sentence, at) => {
-      const line = `${sentence} ${run.effect[at]}`.toLowerCase();
+      const line = joinSlots(`${sentence} ${run.action[at]}`.toLowerCase());
       if (words.every(word => line.includes(word))) search.hits.push(at);
     });
   }

@@ -5,6 +5,57 @@ const verdict = JSON.parse($('#verdict-data').textContent);
 let allFindings = []; // all findings of the checkers
 let findings = []; // those whose event is on this page, with its position
 let named = []; // the ballots that are involved in a violation
+let only; // the copies and calls of one command, while the page shows nothing else
+
+const canvas = $('canvas');
+const { view, position, scale, x, y, axisAt, overviewAt, callEnd, readColours, layOut, draw, show, showAll, zoom, reveal, setAxis, eventUnder } =
+  newDiagram(canvas, run, () => ({ selected, related: related(selected), findings, named, hits: search.hits, only }));
+
+function switchAxis(axis) {
+  $('#axis').value = axis;
+  setAxis(axis);
+}
+
+// simplestCommand returns the client's command with the fewest events from the leader's request for
+// votes to its decision, or nothing.
+function simplestCommand() {
+  let best;
+  for (const { at, slot } of run.decided) {
+    for (let from = at - 1; from >= Math.max(0, at - (best ? best.to - best.from - 1 : 100)); from--) {
+      if (!run.words[from].includes('asks all nodes to vote') || !run.words[from].includes(` in slot ${slot},`)) continue;
+      const { proposal } = parse(run.lines[from]).message.fields;
+      if (proposal?.client_id) best = { from, to: at, slot, name: request(proposal) };
+    }
+  }
+  return best;
+}
+
+// welcome shows only one command of a long run that has no finding, because the whole run is a blur.
+function welcome({ from, to, slot, name }) {
+  const isOfSlot = ({ message: m, end }) => m.slot === slot && /^(Accept|Decision)/.test(m.type) && m.sent >= from && end <= to + 30;
+  only = { copies: run.copies.filter(isOfSlot), calls: run.calls.filter(call => call.name === name) };
+  rows = [...new Set([from, ...only.copies.map(copy => copy.end)])];
+  selected = from;
+  view.axis = $('#axis').value = 'order';
+  layOut();
+  show(from - 2, rows.at(-1) + 2);
+  $('#welcome').hidden = false;
+  $('#welcome').innerHTML = `<b>This is one command of the run.</b> Each lane is a node, and each arrow a message. At ${eventLink(from)}, the leader asks ` +
+    `for votes in slot ${slot}. At ${eventLink(to)}, it has a majority. Press <kbd>→</kbd> to follow that, and <b>whole run</b> to see all the rest.`;
+}
+
+function endWelcome() {
+  if (!only) return;
+  only = undefined; rows = null;
+  $('#welcome').hidden = true;
+  layOut();
+}
+
+function showWholeRun() {
+  endWelcome();
+  select(selected);
+  showAll();
+}
 
 function drawVerdict() {
   const [words, look] = { passed: ['✔ passed:', 'good'], failed: ['✘ FAILED:', 'bad'] }[verdict.outcome] || ['? no verdict:', ''];
@@ -53,6 +104,7 @@ function begin() {
   const asked = +(location.hash.match(/event=(\d+)/) || [])[1];
   selected = Math.max(0, Math.min(last(), asked ? asked - run.first : findings.length ? findings[0].at : 0));
   if (run.lines.length > 120 && (asked || findings.length)) show(position(Math.max(0, selected - 40)), position(Math.min(last(), selected + 30)));
+  else if (run.lines.length > 400 && simplestCommand()) welcome(simplestCommand());
   else showAll();
   select(selected);
   canvas.setAttribute('aria-label', `${run.nodes.length} nodes and ${run.lines.length} events. The list of events says the same in words.`);
@@ -73,7 +125,7 @@ const SHORTCUTS = {
   k: () => step(-1), j: () => step(1), K: () => step(-1, true), J: () => step(1, true), PageUp: () => select(selected - 20), PageDown: () => select(selected + 20),
   Home: () => select(0), End: () => select(last()), v: nextFinding, c: toCause,
   '/': () => $('#query').focus(), n: () => nextHit(1), N: () => nextHit(-1),
-  '+': () => zoom(.5), '=': () => zoom(.5), '-': () => zoom(2), 0: showAll,
+  '+': () => zoom(.5), '=': () => zoom(.5), '-': () => zoom(2), 0: showWholeRun,
   o: () => switchAxis(view.axis === 'time' ? 'order' : 'time'), '?': () => $('#keys').showModal(),
 };
 
@@ -97,7 +149,7 @@ document.addEventListener('click', e => {
 });
 
 for (const [id, act] of Object.entries({
-  previous: () => step(-1), next: () => step(1), closer: () => zoom(.5), farther: () => zoom(2), whole: showAll, help: () => $('#keys').showModal(),
+  previous: () => step(-1), next: () => step(1), closer: () => zoom(.5), farther: () => zoom(2), whole: showWholeRun, help: () => $('#keys').showModal(),
 })) $('#' + id).addEventListener('click', act);
 $('#axis').addEventListener('change', e => switchAxis(e.target.value));
 $('#changes').addEventListener('change', e => listChanges(e.target.checked));
@@ -114,7 +166,7 @@ $('#query').addEventListener('keydown', e => {
 
 let drag = null;
 function jump(pointer) {
-  const width = view.to - view.from, at = (pointer.offsetX - LEFT) / (size.width - LEFT - RIGHT) * position(last());
+  const width = view.to - view.from, at = overviewAt(pointer.offsetX);
   show(at - width / 2, at + width / 2);
 }
 canvas.addEventListener('wheel', e => {
@@ -137,7 +189,7 @@ canvas.addEventListener('pointermove', e => {
   const at = eventUnder(e), tip = $('#tip');
   tip.style.display = at < 0 ? 'none' : 'block';
   if (at < 0) return;
-  tip.textContent = `${count(at + run.first)} · ${brief(run.words[at])}${run.effect[at] ? ' — ' + brief(run.effect[at]) : ''}`;
+  tip.textContent = `${count(at + run.first)} · ${brief(run.words[at])}`;
   tip.style.left = Math.max(4, Math.min(e.clientX + 12, innerWidth - tip.offsetWidth - 8)) + 'px';
   tip.style.top = e.clientY + 16 + 'px';
 });

@@ -49,8 +49,8 @@ function reasons(f) {
 function consequences() {
   const list = [];
   for (let at = selected + 1; at <= last() && list.length < 3; at++) {
-    if (run.node[at] === run.node[selected] && (/lead|deposed|campaigns/.test(run.effect[at]) || run.action[at] === 'Crash')) {
-      list.push(`${eventLink(at)} ${rich(run.words[at])}${run.effect[at] ? ` — <b>${rich(run.effect[at])}</b>` : ''}`);
+    if (run.node[at] === run.node[selected] && (/now leads|to promise ballot|gives up|steps down/.test(run.words[at]) || run.action[at] === 'Crash')) {
+      list.push(`${eventLink(at)} ${rich(run.words[at])}`);
     }
   }
   return list.join('<br>');
@@ -101,7 +101,7 @@ function messageLists(e) {
   const cause = ({ message }) => message.sent < 0 ? `${escaped(message.type)} was sent before the first event of this page`
     : `${escaped(message.type)} was sent at ${eventLink(message.sent)}: ${rich(run.words[message.sent])}`;
   const sent = ({ message, end, fate }) => `${escaped(message.type)} to ${message.to}: ${escaped(fate)}${end === selected ? '' : ', ' + eventLink(end)}` +
-    (fate === 'arrived' && run.effect[end] ? ` — ${rich(run.effect[end])}` : '');
+    (fate === 'arrived' ? ` — ${rich(run.words[end])}` : '');
   return part('Cause', came.length < 9 ? came.map(cause) : []) +
     part('Sent', went.map(sent)) +
     part('Written to disk first', (e.writes || []).map(w => `${escaped(w.type)} ${rich(fieldsOf(w.fields))}`));

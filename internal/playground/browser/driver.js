@@ -1,10 +1,16 @@
 // Opens the page in Chromium, and operates it as a reader does. The script "check" has put the page,
-// the check program and the scenarios into the working directory.
+// the check program, the scenarios and the gallery's pages into the working directory.
 import assert from 'node:assert/strict';
 import { pathToFileURL } from 'node:url';
+import { deflateSync } from 'node:zlib';
 import { chromium } from 'playwright-core';
 
-export const pageURL = pathToFileURL('page.html').href;
+export const pageURL = pathToFileURL('playground.html').href;
+
+export const SETUP = 'cluster 3 alpha=4\nbootstrap\n';
+export const linkTo = (run, place = 'sandbox') => `#${place}&run=${deflateSync(run).toString('base64url')}`;
+export const catalogOf = page => page.locator('#catalog a').evaluateAll(links => links.map(link => link.hash));
+export const pictureOf = page => textOf(page, '#nodes, #sentence, #votes, #messages, #calls, #checks');
 
 export const browser = await chromium.launch({
   executablePath: process.env.CHROMIUM,
@@ -27,7 +33,7 @@ export async function openTab(t, fragment, options = {}) {
     assert.deepEqual(complaints, []);
   });
 
-  await page.goto(pageURL + fragment);
+  await page.goto(new URL(fragment, pageURL).href);
   await idle(page);
   return page;
 }
@@ -65,12 +71,13 @@ export async function textOf(page, selector) {
   return (await page.locator(selector).allTextContents()).join('\n');
 }
 
-/** Presses the guide's main button until the guide reports success, and returns how often. */
+/** Presses the guide's main button, or its first answer, until it reports success. Returns how often. */
 export async function clickThrough(page, afterEach = async () => {}) {
   let clicks = 0;
   for (; await page.locator('#guide .success').count() === 0; clicks++) {
     assert.equal(await page.locator('#guide .progress').count(), 1, await textOf(page, '#guide'));
-    await click(page, '#guide .primary');
+    assert.ok(clicks < 60, 'the guide does not end');
+    await click(page, '#guide .primary, #guide .choice');
     assert.equal(await textOf(page, '#notice-text'), '');
     await afterEach();
   }
@@ -100,7 +107,7 @@ export async function makeRandomMoves({ seed, count }) {
     if (dice < 62 && deliverable.length > 0) return pick(deliverable);
     if (dice < 68 && pills.length > 0) return pickItem(pick(pills), /./);
     if (dice < 74) return pick(all('.switch.cut'));
-    if (dice < 82) return pickItem(pick(all('.node')), /Restart|Send “|Read x|Retry/);
+    if (dice < 82) return pickItem(pick(all('.node')), /Restart|Send “|Read|Retry/);
     if (dice < 92) return pickItem(pick(all('.node')), /Restart|Repeat|Ask|Check on|heartbeat/);
     return pickItem(pick(all('.node')), dice < 99 ? /^(?!.*lose the disk)/ : /./);
   };

@@ -2,17 +2,12 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { deflateSync } from 'node:zlib';
 import {
-  browser, chooseInMenu, click, clickThrough, cpuMillis, idle, makeRandomMoves, openTab, textOf, visit,
+  SETUP, browser, catalogOf, chooseInMenu, click, clickThrough, cpuMillis, idle, linkTo, makeRandomMoves, openTab,
+  pictureOf, textOf, visit,
 } from './driver.js';
 
 after(() => browser.close());
-
-const SETUP = 'cluster 3 alpha=4\nbootstrap\n';
-const linkTo = run => `#sandbox&run=${deflateSync(run).toString('base64url')}`;
-const catalogOf = page => page.locator('#catalog a').evaluateAll(links => links.map(link => link.hash));
-const pictureOf = page => textOf(page, '#nodes, #sentence, #votes, #messages, #timeline, #checks');
 
 async function save(page, path) {
   const [download] = await Promise.all([page.waitForEvent('download'), page.click('#save')]);
@@ -26,56 +21,24 @@ async function load(page, path) {
 }
 
 test('the page has at most 5 MB', () => {
-  assert.ok(statSync('page.html').size <= 5e6);
-});
-
-test('every lesson plays to its end, with valid steps and their code', async t => {
-  const page = await openTab(t, '');
-  const lessons = await catalogOf(page);
-  assert.equal(lessons.length, 8);
-  await click(page, '#show-code');
-  for (const lesson of lessons) {
-    await t.test(lesson, async () => {
-      await visit(page, lesson);
-      const clicks = await clickThrough(page, async () => {
-        assert.equal(await textOf(page, '#verdict, .finding'), '✓ allowed by the specification');
-        assert.match(await textOf(page, '#sources'), /Go: .*func .*(TLA\+: .* ==|no operator)|No handler runs/s);
-      });
-      assert.ok(clicks >= 8, `${clicks} clicks`);
-    });
-  }
-});
-
-test('a lesson can be left, resumed and undone', async t => {
-  const page = await openTab(t, '#lesson=command');
-  const start = await pictureOf(page);
-  await click(page, '.node.suggested');
-  await click(page, '.pill.suggested');
-  const before = await pictureOf(page);
-
-  await page.click('.pill[aria-label^="Accept from N1 to N3"]');
-  await click(page, '#menu button:has-text("Drop")');
-  assert.match(await textOf(page, '#guide'), /You have left the lesson/);
-  await click(page, '#guide .primary');
-  assert.equal(await pictureOf(page), before);
-
-  await click(page, '#guide button:text-is("Back")');
-  await click(page, '#guide button:text-is("Back")');
-  assert.equal(await pictureOf(page), start);
+  assert.ok(statSync('playground.html').size <= 5e6);
 });
 
 test('every solution breaks the code with its bug, and not the correct code', async t => {
   const page = await openTab(t, '#challenge=S2');
   const challenges = await catalogOf(page);
-  assert.equal(challenges.length, 17);
+  assert.equal(challenges.length, 18);
   for (const challenge of challenges) {
     await t.test(challenge, async () => {
       await visit(page, challenge);
+      assert.equal(await page.locator('#checks .passed').count(), 3);
       await click(page, '#guide button:has-text("Hint 1")');
       assert.equal(await page.locator('.hints li').count(), 1);
       await click(page, '#guide button:has-text("Show the solution")');
       assert.ok(await clickThrough(page) > 0);
       assert.match(await textOf(page, '.finding'), /is broken at step \d+The rule: \w/);
+      const [faulty, correct] = await page.locator('.difference p > span').allTextContents();
+      assert.notEqual(faulty, correct);
 
       await click(page, '#guide .primary');
       assert.match(await textOf(page, '#guide'), /The correct code holds/);
@@ -102,14 +65,51 @@ test('a challenge can be won through the menus, and the page says what a client 
 
   await chooseInMenu(page, 'N2', 'Send “add x 10”');
   await click(page, '#settle');
-  assert.match(await textOf(page, '#guide'), /You broke it.*Client c1 was told that “add x 1” succeeded/);
+  assert.match(await textOf(page, '#guide'), /You broke it.*Client c1 was told that add x 1 succeeded/);
   assert.match(await save(page, 'won.txt'), /check play --bug votes-ignored/);
   await load(page, 'won.txt');
   assert.match(await textOf(page, '#guide'), /Sandbox.*Agreement is broken/);
 });
 
+test('a run that is replaced can be restored', async t => {
+  const page = await openTab(t, linkTo(`${SETUP}invoke N1 c1#1 "add x 1"\nsettle`));
+  const picture = await pictureOf(page);
+  for (const bug of ['quorum-half', '']) {
+    await page.selectOption('#bug', bug);
+    await idle(page);
+  }
+  assert.equal(await pictureOf(page), picture);
+
+  for (const replace of [() => click(page, '[data-key=size]'), () => visit(page, '#lesson=duel')]) {
+    await replace();
+    await click(page, '#restore');
+    assert.equal(await pictureOf(page), picture);
+  }
+
+  await click(page, '#undo');
+  await chooseInMenu(page, 'N2', 'Crash');
+  await click(page, '#restore');
+  await click(page, '#redo');
+  assert.equal(await pictureOf(page), picture);
+});
+
+test('a challenge is not won by moves that also break the correct code', async t => {
+  const forged = ['N1', 'N2'].map(node => `inject N3->${node} Accept slot=2 bal=(1,N3) noop`).join('\n');
+  const run = `${SETUP}invoke N1 c1#1 "add x 1"\ndeliver Propose\ndeliver Accept\n${forged}`;
+  const page = await openTab(t, linkTo(run, 'challenge=lowest-vote'));
+  assert.match(await textOf(page, '#guide .finding, #guide .success'), /^That does not count/);
+});
+
+test('a link of release 7 keeps the slots that its leader picked', async t => {
+  const page = await openTab(t, linkTo(`${SETUP}invoke N2 c1#1 "add x 1"\ndeliver N2->N1 Propose slot=2\n` +
+    'invoke N1 c2#1 "add x 10"\ndeliver N1->N1 Propose slot=2'));
+  assert.match(await textOf(page, '#notice-text'), /played as it was/);
+  assert.match(await textOf(page, '#sentence'), /vote for add x 10 in slot 3/);
+});
+
 test('1,000 random moves give the states of check play, and survive a link and a file', async t => {
   const page = await openTab(t, '#sandbox');
+  await click(page, '#own');
   await page.evaluate(makeRandomMoves, { seed: 1, count: 1000 });
   assert.match(await textOf(page, '#sentence'), /^Step 1000 /);
   assert.equal(await page.locator('#checks .passed').count(), 3);
@@ -122,6 +122,7 @@ test('1,000 random moves give the states of check play, and survive a link and a
   assert.ok(replicas.length > 0);
   for (const [, node, state] of replicas) assert.equal(await textOf(page, `[data-node=${node}] .state`), state);
 
+  await click(page, '#own');
   const picture = await pictureOf(page);
   await page.waitForURL(/run=/);
   await page.click('#copy-link');
@@ -139,13 +140,14 @@ test('every scenario of the project loads', async t => {
   for (const name of names) {
     await load(page, `scenarios/${name}`);
     assert.equal(await textOf(page, '#notice-text, #checks .failed'), '', name);
-    assert.match(await textOf(page, '#sentence'), /^Step /, name);
+    assert.match(await textOf(page, '#sentence'), /^Steps? /, name);
   }
 });
 
 // It asserts nothing about the times, which depend on the machine.
 test('benchmark: a move after 1,000 moves', async t => {
   const page = await openTab(t, '#sandbox');
+  await click(page, '#own');
   await page.evaluate(makeRandomMoves, { seed: 2, count: 1000 });
   const cpuBefore = await cpuMillis();
   const times = (await page.evaluate(makeRandomMoves, { seed: 3, count: 200 })).sort((a, b) => a - b);
@@ -179,7 +181,7 @@ test('a malformed or huge link gets a clear message', async t => {
     assert.match(await textOf(page, '#notice:visible'), message);
   }
   await click(page, '#guide .primary');
-  assert.match(await textOf(page, '#sentence'), /^Step 1 N2 takes/);
+  assert.match(await textOf(page, '#sentence'), /^Steps 1–4 N1 takes/);
 });
 
 test('the text of a command stays text', async t => {
@@ -191,7 +193,7 @@ test('the text of a command stays text', async t => {
     assert.ok((await textOf(page, '#sentence')).includes(input));
     await click(page, '#settle');
   }
-  for (const part of ['#votes', '#timeline', '#log']) assert.ok((await textOf(page, part)).includes(markup), part);
+  for (const part of ['#votes', '#calls', '#log']) assert.ok((await textOf(page, part)).includes(markup), part);
   assert.equal(await textOf(page, '[data-node=N2] .state'), '<b>"\\</b>=1');
 
   writeFileSync('markup.txt', `# ${markup}\n\ncluster 3\n${markup}\n----\n`);
@@ -204,7 +206,7 @@ test('the cluster runs by itself, and replaces a leader that crashes', async t =
   const page = await openTab(t, '#sandbox', { reducedMotion: 'no-preference' });
   await page.locator('#speed').press('End');
   await page.click('#run');
-  await page.waitForSelector('#timeline .answered');
+  await page.waitForSelector('#calls .answered');
   await chooseInMenu(page, 'N1', 'Crash');
   await page.waitForSelector('.node[data-role=leader]:not([data-node=N1])');
   const state = await textOf(page, '[data-node=N2] .state');
@@ -250,14 +252,14 @@ test('the keyboard alone suffices', async t => {
   await tabTo('[data-node=N2]');
   await press('Enter');
   await press('Enter');
-  assert.match(await textOf(page, '#sentence'), /N2 takes “add x 1”/);
+  assert.match(await textOf(page, '#sentence'), /N2 takes add x 1/);
   await tabTo('.pill');
   for (let i = 0; i < 4; i++) await press('Enter');
-  assert.match(await textOf(page, '#sentence'), /^Step 3 N1 votes/);
+  assert.match(await textOf(page, '#sentence'), /^Step 5 N2 promises/);
   await press('ArrowLeft');
-  assert.match(await textOf(page, '#sentence'), /^Step 2 /);
+  assert.match(await textOf(page, '#sentence'), /^Steps 2–4 /);
   await press('ArrowRight');
-  assert.match(await textOf(page, '#sentence'), /^Step 3 /);
+  assert.match(await textOf(page, '#sentence'), /^Step 5 /);
 });
 
 test('at the width of a phone, nothing sticks out and no message covers a node', async t => {

@@ -4,216 +4,233 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/play"
+	"multipaxos/internal/text/narrate"
 )
 
-// A Script is a scenario, divided into moves.
+// A Script is a lesson, or the solution of a challenge. docs/playground.md has its notation.
 type Script struct {
-	Intro   string `json:"intro"`   // the prose before the first block
-	Setup   int    `json:"setup"`   // the number of moves of the first block
-	Parts   []Part `json:"parts"`   // the other blocks
-	Outro   string `json:"outro"`   // the prose after the last block
-	Skipped int    `json:"skipped"` // the commands that did not apply, and the expectations that failed
+	Intro string `json:"intro"` // the prose before the first block
+	Parts []Part `json:"parts"` // the blocks after the first
+	Outro string `json:"outro"` // the prose after the last block
 
-	moves []string
+	// Own says that a node's messages to itself arrive at once.
+	Own bool `json:"own"`
+
+	// Broken says that the script's own moves do not reach its goals, because the code was edited.
+	Broken bool `json:"broken"`
+
+	setup   []string // the moves of the first block
+	moves   []string // all moves, with those of the setup
+	network network
 }
 
-// A Part is a block of a scenario, with the prose before it.
+// A Part is a block of a script. In a lesson, it ends when its goals hold.
 type Part struct {
-	Prose   string   `json:"prose"`
-	Actions []Action `json:"actions"`
+	Prose    string   `json:"prose"`
+	Question string   `json:"question"`
+	Choices  []Choice `json:"choices"`
+	Outcome  string   `json:"outcome"` // what the part has shown
+
+	actions []action
+	goals   []string // expect commands
 }
 
-// An Action is a command of a scenario, with the quiet ones before it.
-type Action struct {
-	Label    string   `json:"label"`
-	End      int      `json:"end"`      // the number of moves after it
-	Messages []uint64 `json:"messages"` // the messages in flight that its command delivers or drops
-	Node     string   `json:"node"`     // the node that its command names, if it is not about messages
+// A Choice is an answer to a Part's question.
+type Choice struct {
+	Text   string `json:"text"`
+	Right  bool   `json:"right"`
+	Reason string `json:"reason"`
 }
 
-// maxLines limits a scenario. A saved one has a few lines of output for each move.
-const maxLines = 40 * maxMoves
+// An action is a command of a script. It takes one press of a button.
+type action struct {
+	command string
+	end     int // the number of the script's moves after it
 
-// load plays a scenario, or only its commands. It skips the commands that do not apply, so that it
-// can play the moves of one bug with another.
-func load(scenario string) (*Script, *run, error) {
-	lines := strings.Split(scenario, "\n")
-	if len(lines) > maxLines {
-		return nil, nil, fmt.Errorf("a scenario has at most %d lines", maxLines)
-	}
-	l := loader{run: newRun()}
-	for i := 0; i < len(lines); i++ {
-		switch line := strings.TrimSpace(lines[i]); {
-		case line == "", strings.HasPrefix(line, "##"): // a note on the file's notation
-		case strings.HasPrefix(line, "#"):
-			l.block.Prose = strings.TrimSpace(l.block.Prose + " " + strings.TrimSpace(line[1:]))
-		case line == "----":
-			l.endBlock()
-			for i+1 < len(lines) && strings.TrimSpace(lines[i+1]) != "" {
-				i++
+	// An action that is not about messages is done once the run has made move this many times.
+	move  string
+	times int
+}
+
+// readScript parses a script, and plays it once to learn its moves.
+func readScript(text string) (*Script, error) {
+	s := &Script{network: network{deliversOwn: true}}
+	var blocks []Part
+	var b Part
+	prose := &b.Prose // the text that a plain comment continues
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		switch mark, rest, _ := strings.Cut(line, " "); mark {
+		case "":
+		case "#":
+			*prose = strings.TrimSpace(*prose + " " + strings.TrimSpace(rest))
+		case "#?":
+			b.Question, prose = rest, &b.Question
+		case "#+", "#-":
+			b.Choices = append(b.Choices, Choice{Text: rest, Right: mark == "#+"})
+			prose = &b.Choices[len(b.Choices)-1].Reason
+		case "#=":
+			b.Outcome, prose = rest, &b.Outcome
+		case "#!":
+			if err := s.network.set(rest); err != nil {
+				return nil, err
 			}
+		case "expect":
+			b.goals = append(b.goals, line)
+		case "----":
+			blocks, b, prose = append(blocks, b), Part{}, &b.Prose
 		default:
-			if err := l.command(line); err != nil {
-				return nil, nil, fmt.Errorf("line %d: %w", i+1, err)
+			b.actions = append(b.actions, action{command: line})
+		}
+	}
+	if len(blocks) < 2 {
+		return nil, errors.New("a script needs a block for the setup, and at least one more")
+	}
+
+	s.Intro, s.Parts, s.Outro, s.Own = blocks[0].Prose, blocks[1:], b.Prose, s.network.deliversOwn
+	s.network.dropsBlocked = s.isLesson()
+	s.rehearse(blocks[0].actions)
+	return s, nil
+}
+
+func (s *Script) isLesson() bool { return s != nil && len(s.Parts[0].goals) > 0 }
+
+// rehearse plays the script.
+func (s *Script) rehearse(setup []action) {
+	r := newDraft()
+	for _, a := range setup {
+		s.Broken = r.command(a.command) != nil || s.Broken
+	}
+	r.tidy(s.network)
+	s.setup = slices.Clone(r.moves)
+
+	for _, p := range s.Parts {
+		for i := range p.actions {
+			a, before := &p.actions[i], len(r.moves)
+			if !a.isAboutMessages() {
+				_ = r.command(a.command) // a lesson may show a violation
+				if len(r.moves) > before {
+					a.move, a.times = r.moves[before], r.count(r.moves[before])
+				}
+				r.tidy(s.network)
 			}
+			for r.advance(*a, s.network) {
+			}
+			a.end = len(r.moves)
+			s.Broken = s.Broken || a.end == before
+		}
+		s.Broken = s.Broken || !r.holds(p.goals)
+	}
+	s.moves = r.moves
+}
+
+func (a action) isAboutMessages() bool {
+	return slices.Contains([]string{"deliver", "drop", "settle"}, verbOf(a.command))
+}
+
+// messagesOf returns the messages in flight to which an action applies.
+func (r *run) messagesOf(a action) (ids []uint64, envelopes []paxos.Envelope) {
+	words := strings.Fields(a.command)
+	verb, words := words[0], words[1:]
+	for id, e := range r.messages.All() {
+		applies := false
+		switch verb {
+		case "deliver", "drop":
+			applies = play.Matches(e, words)
+		case "settle":
+			isAmong := slices.Contains(words, e.From.String()) && slices.Contains(words, e.To.String())
+			applies = (len(words) == 0 || isAmong) && r.isUp(e.To)
+		}
+		if applies {
+			ids, envelopes = append(ids, id), append(envelopes, e)
 		}
 	}
-	if len(l.run.moves) == 0 {
-		return nil, nil, errors.New(`there is no cluster: a scenario begins with a command such as "cluster 3"`)
-	}
-	l.script.Outro, l.script.moves = l.block.Prose, slices.Clone(l.run.moves)
-	return &l.script, l.run, nil
+	return ids, envelopes
 }
 
-// A loader builds a Script, line by line.
-type loader struct {
-	run      *run
-	script   Script
-	block    Part
-	commands int
-	leave    string // a command "leave" that is played only if another one follows
+// nextMove returns the command for an action's next move, or "" if nothing of it is left to do.
+func (r *run) nextMove(a action) string {
+	if ids, _ := r.messagesOf(a); len(ids) > 0 {
+		return a.verb() + " " + r.world.SelectMessage(ids[0])
+	}
+	if r.count(a.move) < a.times {
+		return a.move
+	}
+	return ""
 }
 
-func (l *loader) endBlock() {
-	switch {
-	case l.script.Setup == 0:
-		l.script.Intro, l.script.Setup = l.block.Prose, len(l.run.moves)
-	case len(l.block.Actions) > 0:
-		l.script.Parts = append(l.script.Parts, l.block)
+func (a action) verb() string { return strings.Replace(verbOf(a.command), "settle", "deliver", 1) }
+
+// advance makes an action's next move, and reports whether there was one.
+func (r *run) advance(a action, n network) bool {
+	before := len(r.moves)
+	if move := r.nextMove(a); move != "" {
+		_ = r.command(move) // the run records a violation
 	}
-	l.block = Part{}
+	if len(r.moves) == before {
+		return false
+	}
+	r.tidy(n)
+	return true
 }
 
-func (l *loader) command(line string) error {
-	if l.commands++; l.commands > 2*maxMoves {
-		return fmt.Errorf("a scenario has at most %d commands", 2*maxMoves)
-	}
-
-	// At the end of a scenario, the messages that it leaves in flight are the reader's to play.
-	if l.leave != "" {
-		if err := l.play(l.leave); err != nil {
-			return err
+func (r *run) count(move string) (n int) {
+	for _, m := range r.moves {
+		if m == move {
+			n++
 		}
-		l.leave = ""
 	}
-	if verbOf(line) == "leave" {
-		l.leave = line
-		return nil
-	}
-	return l.play(line)
+	return n
 }
 
-// play plays a command, and adds it to the actions of the block.
-func (l *loader) play(line string) error {
-	r := l.run
-	before, flight := len(r.moves), r.messages.InFlight()
-	err := r.command(line)
-	moves := r.moves[before:]
-	switch {
-	case err != nil && play.Problem{Err: err}.Misread():
-		return err
-	case err != nil && len(moves) == 0:
-		l.script.Skipped++
-	}
-	if len(moves) == 0 || verbOf(line) == "quietly" {
-		return nil
-	}
-
-	action := Action{Label: labelOf(line, moves), End: len(r.moves)}
-	if words := strings.Fields(moves[0]); words[0] == "deliver" || words[0] == "drop" {
-		left := r.messages.InFlight()
-		action.Messages = slices.DeleteFunc(flight, func(id uint64) bool {
-			_, found := slices.BinarySearch(left, id)
-			return found
-		})
-	} else if len(words) > 1 {
-		action.Node = words[1]
-	}
-	l.block.Actions = append(l.block.Actions, action)
-	return nil
+func (r *run) holds(goals []string) bool {
+	return !slices.ContainsFunc(goals, func(goal string) bool { return r.command(goal) != nil })
 }
 
-// labelOf returns the text of the button that plays a command, which has made the given moves.
-func labelOf(command string, moves []string) string {
-	if words := strings.Fields(command); words[0] == "settle" {
-		if len(words) == 1 {
-			return "Deliver everything"
-		}
+// labelOf returns the text of the button that plays an action on these messages.
+func labelOf(a action, messages []paxos.Envelope) string {
+	switch words := strings.Fields(a.command); {
+	case a.command == "settle":
+		return "Deliver everything"
+	case words[0] == "settle" && len(words) == 2:
+		return fmt.Sprintf("Deliver %s’s messages to itself", words[1])
+	case words[0] == "settle":
 		return "Deliver everything between " + strings.Join(words[1:], " and ")
+	case words[0] == "deliver":
+		return "Deliver " + describeMessages(messages)
+	case words[0] == "drop":
+		return "Drop " + describeMessages(messages)
+	case words[1] == "times":
+		return fmt.Sprintf("Fire %s’s timer %s times", words[3], words[0])
+	case words[0] == "invoke":
+		input, _ := strconv.Unquote(strings.Join(words[3:], " "))
+		return fmt.Sprintf("Send %s to %s", narrate.Quote(input), words[1])
+	case nodeLabels[words[0]] != "":
+		return fmt.Sprintf(nodeLabels[words[0]], words[1])
 	}
-
-	switch words := strings.Fields(moves[0]); words[0] {
-	case "deliver":
-		return "Deliver " + messagesOf(moves)
-	case "drop":
-		return "Drop " + messagesOf(moves)
-	case "duplicate":
-		return "Duplicate " + messagesOf(moves)
-	case "invoke":
-		return fmt.Sprintf("Send %s to %s", quote(strings.Trim(strings.Join(words[3:], " "), `"`)), words[1])
-	case "read":
-		return "Read at " + words[1]
-	case "fire":
-		if len(moves) > 1 {
-			return fmt.Sprintf("Fire %s’s timer %d times", words[1], len(moves))
-		}
-		return fmt.Sprintf("Fire %s’s timer", words[1])
-	case "campaign":
-		return fmt.Sprintf("Make %s try to lead", words[1])
-	case "crash":
-		return "Crash " + words[1]
-	case "start":
-		return "Restart " + words[1]
-	case "wipe":
-		return fmt.Sprintf("Destroy %s’s disk", words[1])
-	}
-	return command
+	return a.command
 }
 
-// messagesOf describes the messages of moves such as "deliver N1->N2 Accept slot=2".
-func messagesOf(moves []string) string {
-	words := strings.Fields(moves[0])
-	if len(moves) == 1 {
-		from, to, _ := strings.Cut(words[1], "->")
-		if from == to {
-			to = "itself"
-		}
-		return fmt.Sprintf("%s’s %s to %s", from, words[2], to)
-	}
-	if slices.ContainsFunc(moves, func(move string) bool { return strings.Fields(move)[2] != words[2] }) {
-		return fmt.Sprintf("%d messages", len(moves))
-	}
-	return fmt.Sprintf("%d %s messages", len(moves), words[2])
+var nodeLabels = map[string]string{
+	"read": "Read at %s", "fire": "Fire %s’s timer", "campaign": "Make %s try to lead",
+	"crash": "Crash %s", "start": "Restart %s", "wipe": "Destroy %s’s disk",
 }
 
-// save returns a scenario for check play. It has the effects of each move, and the final state of
-// each node.
-func save(moves []string, bug string) string {
-	var text strings.Builder
-	text.WriteString("# A run from the playground. Play it with: check play ")
-	if bug != "" {
-		text.WriteString("--bug " + bug + " ")
+func describeMessages(messages []paxos.Envelope) string {
+	first := messages[0]
+	kind := narrate.TypeOf(first.Message)
+	switch {
+	case len(messages) == 1 && first.From == first.To:
+		return fmt.Sprintf("%v’s %s to itself", first.From, kind)
+	case len(messages) == 1:
+		return fmt.Sprintf("%v’s %s to %v", first.From, kind, first.To)
+	case slices.ContainsFunc(messages, func(e paxos.Envelope) bool { return narrate.TypeOf(e.Message) != kind }):
+		return fmt.Sprintf("%d messages", len(messages))
 	}
-	text.WriteString("FILE\n")
-
-	var w play.World
-	block := func(command string) {
-		_ = w.Command(command) // check play reports a violation itself
-		fmt.Fprintf(&text, "\n%s\n----\n%s", command, w.Output())
-	}
-	for _, move := range moves {
-		block(move)
-	}
-	for _, m := range w.Members {
-		if m.Node != nil {
-			block("status " + m.Address.String())
-		}
-	}
-	if len(w.Flight) > 0 {
-		block("leave all")
-	}
-	return text.String()
+	return fmt.Sprintf("%d %s messages", len(messages), kind)
 }

@@ -1,14 +1,18 @@
 // Package session is the playground without its page: a cluster of package play that the reader
-// changes move by move, under the eyes of the trace validator and Porcupine.
+// changes move by move, under the eyes of its rules and of the trace validator.
 //
 // A run is nothing but its list of moves, each a command of the scenario language. Undo replays a
 // prefix of the list, and a link or a saved scenario contains it. The files, from the bottom up:
 //
-//	history.go   the clients' calls, and Porcupine's verdict on them
-//	narrate.go   one sentence for each move
-//	run.go       a cluster and its checkers
-//	findings.go  what the checkers found, in words
-//	script.go    reading and writing scenarios
+//	run.go       a cluster and its validator
+//	network.go   the moves that happen by themselves
+//	steps.go     what each move has done
+//	findings.go  the verdicts, in words
+//	scenario.go  reading and writing scenarios
+//	script.go    lessons and solutions
+//	guide.go     the reader's place in them
+//	compare.go   the same moves without the bug
+//	ballots.go   the table of a slot
 //	view.go      what the page draws
 //	session.go   the page's requests
 package session
@@ -28,37 +32,49 @@ type Request struct {
 	//	command  play Line
 	//	message  apply Verb to the message ID
 	//	timer    fire the timer ID
-	//	follow   make the script's next move
+	//	follow   make the next move of the script's Action
+	//	own      set whether a node's messages to itself arrive at once, to Own
+	//	outline  return the run's Effects
+	//	compare  play Effects, of which the reader has made Position moves; it needs no open run
+	//	redo     go forward by one move of the reader
 	//	seek     go back or forward to Position
 	//	save     return the run as a scenario, for the bug Bug
 	Op string `json:"op"`
 
-	Script   string `json:"script"` // the scenario of a lesson or a challenge, if any
-	Run      string `json:"run"`    // a scenario, or only its commands; empty for the script's setup
-	Goal     string `json:"goal"`   // the rule that a challenge is about
-	Line     string `json:"line"`
-	Verb     string `json:"verb"`
-	ID       uint64 `json:"id"`
-	Position int    `json:"position"`
-	Bug      string `json:"bug"`
+	Script   string   `json:"script"` // the scenario of a lesson or a challenge, if any
+	Run      string   `json:"run"`    // a scenario, or only its commands; empty for the script's setup
+	Goal     string   `json:"goal"`   // the rule that a challenge is about
+	Line     string   `json:"line"`
+	Verb     string   `json:"verb"`
+	ID       uint64   `json:"id"`
+	Position int      `json:"position"`
+	Bug      string   `json:"bug"`
+	Action   [2]int   `json:"action"`
+	Own      bool     `json:"own"`
+	Effects  []Effect `json:"effects"`
 }
 
-// A Response answers a Request. It has a View whenever a run is open, also after an error.
+// A Response answers a Request. Except after outline, it has a View whenever a run is open.
 type Response struct {
 	Error    string  `json:"error,omitempty"`
 	View     *View   `json:"view,omitempty"`
 	Script   *Script `json:"script,omitempty"`   // after open
 	Skipped  int     `json:"skipped,omitempty"`  // after open: the commands of Run that did not apply
 	Scenario string  `json:"scenario,omitempty"` // after save
+
+	More       bool        `json:"more,omitempty"` // after follow: the action has further moves
+	Effects    []Effect    `json:"effects,omitempty"`
+	Comparison *Comparison `json:"comparison,omitempty"`
 }
 
 // A Session is one reader's run. The zero value awaits the request "open".
 type Session struct {
-	run    *run
-	undone []string // the moves after those of run, for redo
-	script *Script
-	start  int // the number of moves that set up the run, and cannot be undone
-	goal   string
+	run     *run
+	undone  []string // the moves after those of run, for redo
+	script  *Script
+	start   int // the number of moves that set up the run, and cannot be undone
+	goal    string
+	network network
 }
 
 // Handle carries out a request.
@@ -70,6 +86,8 @@ func (s *Session) Handle(q Request) Response {
 		if resp.Skipped, err = s.open(q); err == nil {
 			resp.Script = s.script
 		}
+	case q.Op == "compare":
+		resp.Comparison = compare(q.Effects, q.Position)
 	case s.run == nil:
 		err = errors.New("no run is open")
 	case q.Op == "command":
@@ -79,11 +97,17 @@ func (s *Session) Handle(q Request) Response {
 	case q.Op == "timer":
 		err = s.fire(q.ID)
 	case q.Op == "follow":
-		err = s.follow()
+		resp.More, err = s.follow(q.Action[0], q.Action[1])
+	case q.Op == "own":
+		s.network.deliversOwn = q.Own
+	case q.Op == "outline":
+		return Response{Effects: outline(s.run.moves)}
+	case q.Op == "redo":
+		s.redo()
 	case q.Op == "seek":
 		s.seek(q.Position)
 	case q.Op == "save":
-		resp.Scenario = save(s.run.moves, q.Bug)
+		resp.Scenario = save(s.run.moves, q.Bug, s.goal)
 	default:
 		err = fmt.Errorf("unknown request %q", q.Op)
 	}
@@ -99,24 +123,24 @@ func (s *Session) Handle(q Request) Response {
 
 // open replaces the session. After an error, the old one remains.
 func (s *Session) open(q Request) (skipped int, err error) {
-	next := Session{goal: q.Goal}
+	next := Session{goal: q.Goal, network: network{deliversOwn: true}}
+	var setup []string
 	if q.Script != "" {
-		if next.script, _, err = load(q.Script); err != nil {
+		if next.script, err = readScript(q.Script); err != nil {
 			return 0, err
 		}
-		next.start = next.script.Setup
+		setup, next.network = next.script.setup, next.script.network
 	}
 
 	if q.Run == "" && next.script != nil {
-		next.run = replay(next.script.moves[:next.start])
-	} else {
-		loaded, r, err := load(q.Run)
-		if err != nil {
-			return 0, err
-		}
-		next.run, skipped = r, loaded.Skipped
+		next.run = replay(setup)
+	} else if next.run, skipped, err = load(q.Run); err != nil {
+		return 0, err
 	}
-	next.start = max(min(next.start, next.followed()), next.run.base())
+	next.start = next.run.base()
+	if commonPrefix(next.run.moves, setup) == len(setup) {
+		next.start = max(next.start, len(setup))
+	}
 	*s = next
 	return skipped, nil
 }
@@ -132,6 +156,7 @@ func (s *Session) play(line string) error {
 	if len(s.run.moves) == before {
 		return err
 	}
+	s.run.tidy(s.network)
 	s.undone = nil
 	return nil
 }
@@ -155,23 +180,26 @@ func (s *Session) fire(id uint64) error {
 	return errors.New("that timer is no longer set")
 }
 
-// followed returns the number of moves with which both the run and the script begin.
-func (s *Session) followed() (n int) {
-	if s.script == nil {
-		return 0
+// follow makes the next move of an action, and reports whether it has more.
+func (s *Session) follow(part, index int) (more bool, err error) {
+	if s.script == nil || uint(part) >= uint(len(s.script.Parts)) || uint(index) >= uint(len(s.script.Parts[part].actions)) {
+		return false, errors.New("the script has no such action")
 	}
-	for n < len(s.run.moves) && n < len(s.script.moves) && s.run.moves[n] == s.script.moves[n] {
-		n++
+	a := s.script.Parts[part].actions[index]
+	s.network, s.undone = s.script.network, nil
+	s.run.tidy(s.network) // the reader may have gone back to the middle of the network's moves
+	if !s.run.advance(a, s.network) {
+		return false, errors.New("the script has no next move from here")
 	}
-	return n
+	return s.run.nextMove(a) != "", nil
 }
 
-func (s *Session) follow() error {
-	n := s.followed()
-	if s.script == nil || n < len(s.run.moves) || n == len(s.script.moves) {
-		return errors.New("the script has no next move from here")
+// redo makes the next undone move again, and those of the network after it.
+func (s *Session) redo() {
+	s.seek(len(s.run.moves) + 1)
+	for len(s.undone) > 0 && s.undone[0] == s.run.nextTidyMove(s.network) {
+		s.seek(len(s.run.moves) + 1)
 	}
-	return s.play(s.script.moves[n])
 }
 
 // seek undoes or redoes moves, until the given number of them is done.

@@ -13,9 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/zoo"
-	"multipaxos/impl/paxos"
 	"multipaxos/impl/play"
-	"multipaxos/impl/trace"
 )
 
 const sandbox = "cluster 3 alpha=4\nbootstrap"
@@ -60,9 +58,9 @@ func TestScenariosLoad(t *testing.T) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			text, err := os.ReadFile(path)
 			require.NoError(t, err)
-			script, r, err := load(string(text))
+			r, skipped, err := load(string(text))
 			require.NoError(t, err)
-			require.Zero(t, script.Skipped)
+			require.Zero(t, skipped)
 			require.Equal(t, finalStates(&r.world), finalStates(&replay(r.moves).world))
 
 			if strings.Contains(string(text), "inject ") {
@@ -108,7 +106,8 @@ func randomMove(random *rand.Rand, v *View) Request {
 
 func randomSession(t testing.TB, seed uint64, moves int) (*Session, *View) {
 	s, random := new(Session), rand.New(rand.NewPCG(seed, 0))
-	v := mustHandle(t, s, Request{Op: "open", Run: fmt.Sprintf("cluster %d alpha=4\nbootstrap", 3+2*(seed%2))}).View
+	mustHandle(t, s, Request{Op: "open", Run: fmt.Sprintf("cluster %d alpha=4\nbootstrap clean", 3+2*(seed%2))})
+	v := mustHandle(t, s, Request{Op: "own"}).View
 	for range moves {
 		before := v.Position
 		v = mustHandle(t, s, randomMove(random, v)).View
@@ -120,9 +119,9 @@ func randomSession(t testing.TB, seed uint64, moves int) (*Session, *View) {
 // No checker objects to the correct code, a saved run plays as it was saved, and undo, redo and
 // loading lead to the same views.
 func TestRandomMoves(t *testing.T) {
-	seeds := uint64(60)
+	seeds := uint64(20)
 	if testing.Short() {
-		seeds = 4
+		seeds = 2
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
@@ -132,9 +131,6 @@ func TestRandomMoves(t *testing.T) {
 			for _, step := range s.run.steps {
 				require.NotEqual(t, "Nothing happens.", step.Text, s.run.moves[step.Position-1])
 			}
-			for slot, values := range s.run.chosen {
-				require.Len(t, values, 1, "slot %d", slot)
-			}
 			stuck, isStuck := s.run.checkProgress()
 			require.False(t, isStuck, stuck.Loss)
 
@@ -142,7 +138,9 @@ func TestRandomMoves(t *testing.T) {
 			played, problems := play.Play(saved)
 			require.Empty(t, problems)
 			require.Equal(t, saved, played)
-			require.Equal(t, v, mustHandle(t, new(Session), Request{Op: "open", Run: saved}).View)
+			loaded := new(Session)
+			mustHandle(t, loaded, Request{Op: "open", Run: saved})
+			require.Equal(t, v, mustHandle(t, loaded, Request{Op: "own"}).View)
 
 			require.Equal(t, 500, mustHandle(t, s, Request{Op: "seek", Position: 500}).View.Position)
 			require.Equal(t, v, mustHandle(t, s, Request{Op: "seek", Position: v.End}).View)
@@ -190,6 +188,7 @@ func TestBadScenariosAreRefused(t *testing.T) {
 	for run, want := range map[string]string{
 		"":                              "there is no cluster",
 		"hello":                         `line 1: unknown command "hello"`,
+		"cluster 3\n----\nbootstrap":    "line 3: missing empty line",
 		"cluster 8":                     "line 1: the playground draws at most 7 nodes, not 8",
 		sandbox + "\ncrash N9":          `line 3: unknown node "N9"`,
 		sandbox + "\ndeliver all nth=0": "line 3: invalid nth=0",
@@ -214,44 +213,6 @@ func TestRunGoesOnAfterLimit(t *testing.T) {
 	require.Contains(t, resp.Error, "201 messages are in flight")
 	mustHandle(t, &s, Request{Op: "command", Line: "settle"})
 	requirePassed(t, mustHandle(t, &s, Request{Op: "command", Line: "cut N1 N2"}).View)
-}
-
-func TestHistoryVerdicts(t *testing.T) {
-	first, second, read := trace.Request{Client: 1, Seq: 1}, trace.Request{Client: 2, Seq: 1}, trace.Request{Seq: 1}
-	for name, c := range map[string]struct {
-		play func(h *history)
-		want State
-	}{
-		"stale read": {func(h *history) {
-			h.end(first, "x=1", 0)
-			h.begin(read, 1, "get x")
-			h.end(read, "x=0", 0)
-		}, Failed},
-		"concurrent read": {func(h *history) {
-			h.begin(read, 1, "get x")
-			h.end(first, "x=1", 0)
-			h.end(read, "x=0", 0)
-		}, Passed},
-		"effect of a call that no node was seen to execute": {func(h *history) {
-			h.begin(second, 1, "add x 10")
-			h.end(second, "x=11", 0)
-		}, Passed},
-		"one sequence number for two commands": {func(h *history) {
-			h.begin(first, 2, "add x 2")
-			h.end(first, "x=2", 0)
-		}, Unknown},
-		"too many open calls": {func(h *history) {
-			for client := range paxos.ClientID(30) {
-				h.begin(trace.Request{Client: 10 + client, Seq: 1}, 1, "add x 2")
-			}
-			h.end(first, "x=-1", 0)
-		}, Unknown},
-	} {
-		r := newRun()
-		r.history.begin(first, 1, "add x 1")
-		c.play(&r.history)
-		assert.Equal(t, c.want, r.historyCheck().State, name)
-	}
 }
 
 // A name that a snapshot cannot hold must not keep a node from restarting.

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,23 +9,27 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/play"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/text/narrate"
 )
 
 // A View is all that the page draws. web/types.d.ts repeats these types for the scripts.
 type View struct {
 	Run      string `json:"run"`      // the moves, one in each line
-	Base     int    `json:"base"`     // the number of moves before the one that the page calls step 1
-	Start    int    `json:"start"`    // the lowest Position
+	Start    int    `json:"start"`    // the lowest Position; the page calls the next move step 1
 	Position int    `json:"position"` // the number of moves
 	End      int    `json:"end"`      // the highest Position, after all that was undone
-	Followed int    `json:"followed"` // the number of moves that agree with the script
+	Previous int    `json:"previous"` // the Position before the reader's last move
+	Whole    string `json:"whole"`    // Run, and the moves that were undone
+	Own      bool   `json:"own"`      // a node's messages to itself arrive at once
+	Guide    Guide  `json:"guide"`
+	Machine  string `json:"machine"` // registers, bank or kv
 
 	Nodes       []Node      `json:"nodes"`
 	Messages    []Message   `json:"messages"`
 	Cuts        [][2]string `json:"cuts"`
 	Slots       []Slot      `json:"slots"`
 	Calls       []Call      `json:"calls"`
-	NextRequest string      `json:"nextRequest"` // for a new command, such as "c1#2"
+	NextRequest string      `json:"nextRequest"` // for a new command, such as "c2#1"
 	Commands    int         `json:"commands"`    // the number of commands so far
 	Steps       []Step      `json:"steps"`
 
@@ -36,22 +41,22 @@ type View struct {
 
 // A view has only the latest slots, calls and steps, so that its size does not grow with the run.
 const (
-	shownSlots = 12
-	shownCalls = 24
-	shownSteps = 50
+	shownSlots  = 8
+	shownRounds = 6
+	shownCalls  = 24
+	shownSteps  = 50
 )
 
 // A Node is a member of the cluster.
 type Node struct {
 	Name     string  `json:"name"`
-	Role     string  `json:"role"`     // down, joining, learner, follower, candidate or leader
+	Role     string  `json:"role"`     // down, joining, learner, follower, candidate, leader or deposed
 	Ballot   string  `json:"ballot"`   // that of a candidate or leader
 	Promised string  `json:"promised"` // empty if the node has promised nothing
 	Promises int     `json:"promises"` // the number that a candidate has
 	Majority int     `json:"majority"` // the number that it needs
 	Follows  string  `json:"follows"`
-	State    string  `json:"state"`    // the snapshot of the state machine
-	Executed uint64  `json:"executed"` // the last slot that it has executed
+	State    string  `json:"state"` // that of the state machine
 	CanLead  bool    `json:"canLead"`
 	CanRead  bool    `json:"canRead"`
 	Timers   []Timer `json:"timers"`
@@ -72,67 +77,50 @@ type Message struct {
 	Type     string `json:"type"`
 	Slot     uint64 `json:"slot"` // 0 unless it is about one slot
 	Contents string `json:"contents"`
+	Ballot   string `json:"ballot"`
+	Value    string `json:"value"`
+	Votes    []Vote `json:"votes"` // those that a Promise reports
+	Sent     int    `json:"sent"`  // the position of the step that sent it
 }
 
-// A Slot is a column of the grid.
-type Slot struct {
-	Number uint64   `json:"number"`
-	Votes  []Vote   `json:"votes"`  // one for each node
-	Chosen []string `json:"chosen"` // more than one only with a bug
-}
-
-// A Vote is what a node holds for a slot.
-type Vote struct {
-	Value    string `json:"value"`  // empty if it holds nothing
-	Ballot   string `json:"ballot"` // empty if it has stored a decision without voting
-	Chosen   bool   `json:"chosen"`
-	Executed bool   `json:"executed"`
-}
-
-// A Call is a bar of the timeline.
+// A Call is a client's command or read. Its times are positions.
 type Call struct {
 	Client      string `json:"client"` // empty for a read
 	Node        string `json:"node"`
 	Input       string `json:"input"`
 	Output      string `json:"output"`
-	Began       int64  `json:"began"`
-	Ended       int64  `json:"ended"` // 0 while there is no response
+	Began       int    `json:"began"`
+	Ended       int    `json:"ended"` // 0 while there is no response
 	Retry       string `json:"retry"` // the arguments with which "invoke NODE" repeats a waiting command
 	Unexplained bool   `json:"unexplained"`
 }
 
-// A Step describes a move.
-type Step struct {
-	Position int      `json:"position"`
-	Text     string   `json:"text"`
-	Node     string   `json:"node"`
-	Handlers []string `json:"handlers"`
-	Idle     bool     `json:"idle"`  // a timer fired, and nothing was sent
-	Wrong    bool     `json:"wrong"` // the validator rejects it
-}
-
 func (s *Session) view() *View {
 	r := s.run
-	next := r.history.nextRequest()
+	calls, _ := r.world.Calls()
+	next := nextRequest(calls)
 	v := &View{
-		Run: strings.Join(r.moves, "\n"), Base: r.base(), Start: s.start, Position: len(r.moves),
-		End: len(r.moves) + len(s.undone), Followed: s.followed(),
-		Cuts: slices.Clone(r.cuts), Slots: r.slots(), Steps: r.latestSteps(),
+		Run: strings.Join(r.moves, "\n"), Start: s.start, Position: len(r.moves),
+		End: len(r.moves) + len(s.undone), Previous: r.previousChoice(s.network),
+		Whole: strings.Join(slices.Concat(r.moves, s.undone), "\n"), Own: s.network.deliversOwn, Machine: r.machine,
+		Cuts: slices.Clone(r.cuts), Slots: r.slots(), Steps: r.latestSteps(s.network),
 		NextRequest: fmt.Sprintf("c%d#%d", next.Client, next.Seq),
 		Spec:        r.specCheck(), Safety: r.safetyCheck(), History: r.historyCheck(), Findings: r.findings(),
+	}
+	if s.script != nil {
+		v.Guide = s.script.guide(r)
 	}
 	for _, m := range r.world.Members {
 		v.Nodes = append(v.Nodes, r.node(m))
 	}
 	for id, e := range r.messages.All() {
-		v.Messages = append(v.Messages, Message{ID: id, From: e.From.String(), To: e.To.String(),
-			Type: typeOf(e.Message), Slot: uint64(slotOf(e.Message)), Contents: contents(e.Message)})
+		v.Messages = append(v.Messages, r.message(id, e))
 	}
-	for i, c := range r.history.calls {
-		if !c.isRead() {
+	for i, c := range calls {
+		if !c.IsRead() {
 			v.Commands++
 		}
-		if i >= len(r.history.calls)-shownCalls {
+		if i >= len(calls)-shownCalls {
 			v.Calls = append(v.Calls, r.call(c))
 		}
 	}
@@ -162,18 +150,53 @@ func slotOf(message paxos.Message) paxos.Slot {
 	return 0
 }
 
-// latestSteps returns the last step, and those before it that are not idle.
-func (r *run) latestSteps() (steps []Step) {
-	for _, step := range slices.Backward(r.steps[r.base()-1:]) {
-		if len(steps) == shownSteps {
-			break
+func (r *run) message(id uint64, e paxos.Envelope) Message {
+	v := Message{ID: id, From: e.From.String(), To: e.To.String(), Type: narrate.TypeOf(e.Message),
+		Slot: uint64(slotOf(e.Message)), Contents: narrate.Contents(e.Message), Sent: r.sentAt[id]}
+	switch m := e.Message.(type) {
+	case paxos.Propose:
+		v.Value = narrate.Label(m.Proposal)
+	case paxos.Prepare:
+		v.Ballot = ballotText(m.BallotNum)
+	case paxos.Promise:
+		v.Ballot = ballotText(m.BallotNum)
+		for slot, vote := range m.AcceptedProposals.All() {
+			v.Votes = append(v.Votes, voteOf(slot, vote))
 		}
-		if len(steps) == 0 || !step.Idle || step.Wrong {
-			steps = append(steps, step)
+	case paxos.Accept:
+		v.Ballot, v.Value = ballotText(m.BallotNum), narrate.Label(m.Proposal)
+	case paxos.Accepted:
+		v.Ballot = ballotText(m.BallotNum)
+	case paxos.Preempted:
+		v.Ballot = ballotText(m.PreemptedBy)
+	case paxos.Decision:
+		v.Value = narrate.Label(m.Proposal)
+	case paxos.Active:
+		v.Ballot = ballotText(m.BallotNum)
+	}
+	return v
+}
+
+// describeState returns a state machine's entries. Of the bank and the key-value store, it returns
+// only those that some call has named, or else the first.
+func (r *run) describeState(m paxos.Machine) string {
+	if r.machine == "registers" {
+		return cmp.Or(m.Snapshot(), "x=0")
+	}
+	calls, _ := r.world.Calls()
+	var first string
+	var named []string
+	for entry := range strings.FieldsSeq(m.Snapshot()) {
+		key, _, isEntry := strings.Cut(entry, "=")
+		if !isEntry {
+			continue
+		}
+		first = cmp.Or(first, entry)
+		if slices.ContainsFunc(calls, func(c *play.Call) bool { return slices.Contains(strings.Fields(c.Input), key) }) {
+			named = append(named, entry)
 		}
 	}
-	slices.Reverse(steps)
-	return steps
+	return cmp.Or(strings.Join(named, " "), first, "empty")
 }
 
 func (r *run) node(m *play.Member) Node {
@@ -184,6 +207,9 @@ func (r *run) node(m *play.Member) Node {
 	}
 
 	for _, t := range m.Alarms {
+		if action, _ := trace.TimerAction(n, t); action == "" {
+			continue // its role has stopped
+		}
 		a := r.alarms[nodeTimer{m.Address, t}]
 		v.Timers = append(v.Timers, Timer{a.id, timerLabel(n, t), a.after.Milliseconds()})
 	}
@@ -192,8 +218,8 @@ func (r *run) node(m *play.Member) Node {
 		return v
 	}
 
-	v.Follows, v.State = n.Replica.Leader.String(), n.Replica.Machine.Snapshot()
-	v.Executed, v.CanRead = uint64(n.Replica.Slot-1), n.Replica.Reading == 0
+	v.Follows, v.State = n.Replica.Leader.String(), r.describeState(n.Replica.Machine)
+	v.CanRead = n.Replica.Reading == 0
 	if n.Acceptor == nil {
 		v.Role = "learner"
 		return v
@@ -201,11 +227,13 @@ func (r *run) node(m *play.Member) Node {
 
 	v.Promised, v.CanLead = ballotText(n.Acceptor.BallotNum), !n.Leader.Leads()
 	switch {
+	case n.Leader.Active && !n.Leader.Leads():
+		v.Role = "deposed"
 	case n.Leader.Active:
 		v.Role, v.Ballot = "leader", ballotText(n.Leader.BallotNum)
 	case n.Leader.Scout != nil:
 		v.Role, v.Ballot = "candidate", ballotText(n.Leader.Scout.BallotNum)
-		v.Promises, v.Majority = n.Leader.Scout.Promised.Len(), r.majority(n.Replica.Slot)
+		v.Promises, v.Majority = n.Leader.Scout.Promised.Len(), r.world.Majority(n.Replica.Slot)
 	default:
 		v.Role = "follower"
 	}
@@ -240,57 +268,28 @@ func timerLabel(n *paxos.Node, t paxos.Timer) string {
 	case "RequesterSendInvoke":
 		return fmt.Sprintf("Repeat the command of client c%d", timer.Request.Client)
 	}
-	return timerLabels[action]
+	return cmp.Or(timerLabels[action], t.Kind.String())
 }
 
-// slots returns the latest slots that are in use, or the first one if none is.
-func (r *run) slots() (slots []Slot) {
-	tables := make([]*paxos.Slots[paxos.Vote], len(r.world.Members))
-	last := max(r.firstSlot+1, r.frontier) - 1
-	for i, m := range r.world.Members {
-		tables[i] = &m.Disk.Accepted
-		if m.Node != nil && m.Node.Acceptor != nil {
-			tables[i] = &m.Node.Acceptor.Accepted // with a bug, it may differ from the disk
-		}
-		last = max(last, tables[i].Last())
+func (r *run) call(c *play.Call) Call {
+	v := Call{Node: c.Node.String(), Input: narrate.Shorten(c.Input), Output: narrate.Shorten(c.Output),
+		Began: r.calledAt[c.Request], Ended: r.answeredAt[c.Request], Unexplained: c.Unexplained}
+	if !c.IsRead() {
+		v.Client = fmt.Sprintf("c%d", c.Request.Client)
 	}
-	for _, e := range r.world.Flight {
-		if accept, ok := e.Message.(paxos.Accept); ok {
-			last = max(last, accept.Slot)
-		}
-	}
-	for len(r.chosen[last+1]) > 0 { // with a bug, all its votes may be gone
-		last++
-	}
-
-	for slot := max(r.firstSlot, last+1-min(last, shownSlots)); slot <= last; slot++ {
-		column := Slot{Number: uint64(slot)}
-		for _, p := range r.chosen[slot] {
-			column.Chosen = append(column.Chosen, label(p))
-		}
-		for i, m := range r.world.Members {
-			v := Vote{Executed: m.Node != nil && m.Node.Replica != nil && slot < m.Node.Replica.Slot}
-			if vote, ok := tables[i].Get(slot); ok {
-				v.Value, v.Ballot = label(vote.Proposal), ballotText(vote.BallotNum)
-				v.Chosen = slices.Contains(r.chosen[slot], vote.Proposal)
-			}
-			column.Votes = append(column.Votes, v)
-		}
-		slots = append(slots, column)
-	}
-	return slots
-}
-
-func (r *run) call(c *call) Call {
-	v := Call{Node: c.node.String(), Input: shorten(c.input), Output: shorten(c.output), Began: c.began, Ended: c.ended,
-		Unexplained: c == r.history.unexplained}
-	if !c.isRead() {
-		v.Client = fmt.Sprintf("c%d", c.request.Client)
-	}
-	if !c.isRead() && c.ended == 0 {
+	if !c.IsRead() && !c.Answered {
 		// A command's words are joined by single spaces, so a run of spaces needs escapes.
-		input := strings.ReplaceAll(fmt.Sprintf("%q", c.input), "  ", ` \x20`)
-		v.Retry = fmt.Sprintf("%s#%d %s", v.Client, c.request.Seq, input)
+		input := strings.ReplaceAll(fmt.Sprintf("%q", c.Input), "  ", ` \x20`)
+		v.Retry = fmt.Sprintf("%s#%d %s", v.Client, c.Request.Seq, input)
 	}
 	return v
+}
+
+// nextRequest returns the first request of a new client, so that it supersedes no other.
+func nextRequest(calls []*play.Call) trace.Request {
+	next := trace.Request{Client: 1, Seq: 1}
+	for _, c := range calls {
+		next.Client = max(next.Client, c.Request.Client+1)
+	}
+	return next
 }

@@ -7,6 +7,14 @@ export const app = {
   /** @type {Place} The run of the place is the one with which it was opened. */
   place: {},
   view: /** @type {View} */ ({}),
+  /** The view at the end of the place's run. */
+  opened: /** @type {View} */ ({}),
+  /** @type {Comparison | undefined} What the correct code makes of a run that meets a challenge's goal. */
+  comparison: undefined,
+  /** @type {Map<number, Choice>} The reader's predictions, by the lesson's part. */
+  answers: new Map(),
+  /** @type {Place[]} The runs that others have replaced, the latest last. */
+  replaced: [],
   /** @type {Script | undefined} */
   script: undefined,
   /** The number of commands of the place's run that did not apply. */
@@ -34,7 +42,7 @@ let pendingTasks = 0;
  */
 function enqueue(task, failure) {
   document.body.ariaBusy = String(++pendingTasks > 0);
-  queue = queue.then(task).then(() => true, error => {
+  queue = queue.then(task).then(compareWithCorrectCode).then(() => true, error => {
     app.running = false;
     notify(`${failure}: ${messageOf(error)}.`, 'error');
     return false;
@@ -51,16 +59,72 @@ function enqueue(task, failure) {
  * @returns {string} the moves that set up a sandbox
  */
 export function newCluster(nodes) {
-  return `cluster ${nodes} alpha=4\nbootstrap`;
+  return `cluster ${nodes} alpha=4\nbootstrap clean`;
 }
 
 /**
  * @param {Place} place
  * @returns {EngineRequest}
  */
-function openRequest({ lesson, challenge, bug, run }) {
-  const script = lesson?.scenario ?? (bug && challenge?.scenario);
-  return { op: 'open', script, run: run ?? (script ? '' : newCluster(3)), goal: challenge?.goal };
+function openRequest({ lesson, challenge, run, failure }) {
+  const script = lesson?.scenario ?? challenge?.scenario;
+  const goal = challenge?.goal ?? failure?.breaks.find(rule => rule === 'Progress');
+  return { op: 'open', script, run: run ?? (script ? '' : newCluster(3)), goal };
+}
+
+/** @type {Engine | undefined} */
+let correctEngine;
+
+/** @type {View | undefined} The view that app.comparison is about. */
+let comparedView;
+
+/** A challenge is won only if the correct code survives the same moves. */
+async function compareWithCorrectCode() {
+  const { place: { challenge, bug }, view } = app;
+  if (view === comparedView) return;
+  [comparedView, app.comparison] = [view, undefined];
+  if (!bug || !view.findings.some(({ rule }) => rule === challenge?.goal)) return;
+
+  const { effects } = await ask({ op: 'outline' });
+  if (!correctEngine || correctEngine.stopped) correctEngine = new Engine(undefined);
+  app.comparison = (await correctEngine.ask({ op: 'compare', effects, position: view.position })).comparison;
+}
+
+/** Returns the place that opens the run as it is now, with the moves that were undone. */
+export function currentPlace() {
+  const { place, view, opened } = app;
+  const at = view.position < view.end ? String(view.position) : undefined;
+  if (view.whole !== opened.whole) return { ...place, at, run: view.whole, failure: undefined, original: undefined };
+  return { ...place, at };
+}
+
+const MAX_REPLACED_RUNS = 50;
+
+/** Keeps the run, which is about to be replaced. */
+function keepRun() {
+  if (app.view.end > app.view.start) app.replaced = [...app.replaced, currentPlace()].slice(-MAX_REPLACED_RUNS);
+}
+
+/** Goes back to the run that was replaced last. The current one becomes the oldest, so none is lost. */
+export async function restoreRun() {
+  const place = app.replaced.at(-1);
+  if (!place || !await open(place)) return;
+  const at = app.replaced.indexOf(place);
+  app.replaced = [...app.replaced.slice(at + 1), ...app.replaced.slice(0, at)];
+  app.draw();
+}
+
+/** Begins the lesson or challenge again. */
+export function restart() {
+  const { lesson, challenge, bug } = app.place;
+  return open({ lesson, challenge, bug });
+}
+
+/** @param {string | undefined} at a number of moves, "cause" or "response"; otherwise the end of the run */
+export function positionOf(at) {
+  const { spec, history, end } = app.opened;
+  const position = at === 'cause' ? spec.position : at === 'response' ? history.position : Number(at);
+  return Number.isSafeInteger(position) && position > 0 ? position : end;
 }
 
 /**
@@ -83,9 +147,15 @@ export function open(destination, failure = 'That cannot be opened') {
     if (next !== engine) engine?.stop();
     engine = next;
     gesture = undefined;
-    Object.assign(app, { place, view, script, skipped, hints: 0, guided: Boolean(place.lesson), visit: app.visit + 1 });
-    const inSandbox = !place.lesson && !place.challenge;
-    notify(inSandbox && skipped ? `Skipped ${counted(skipped, 'command')} that did not apply to this run.` : '');
+    keepRun();
+    Object.assign(app, {
+      place, view, script, skipped, opened: view,
+      hints: 0, answers: new Map(), guided: Boolean(place.lesson), visit: app.visit + 1,
+    });
+    if (place.failure) await ask({ op: 'own', own: false }); // a recording has its own order for these
+    if (place.at) await ask({ op: 'seek', position: positionOf(place.at) });
+    const guideTells = place.failure || place.challenge && !place.bug;
+    notify(skipped && !guideTells ? `Skipped ${counted(skipped, 'command')} that did not apply to this run.` : '');
   }, failure);
 }
 
@@ -98,8 +168,10 @@ async function ask(request) {
   if (!engine || engine.stopped) {
     engine = new Engine(app.place.bug);
     await engine.ask(openRequest({ ...app.place, run: app.view.run }));
+    await engine.ask({ op: 'own', own: app.view.own });
   }
   const response = await engine.ask(request);
+  if (response.view && !response.view.whole.startsWith(app.view.whole)) keepRun();
   app.view = response.view ?? app.view;
   if (response.error) throw new Error(response.error);
   return response;
@@ -130,7 +202,13 @@ export function command(line) {
 /** The input that the page suggests for the next command. Sums of these show which were executed. */
 export function suggestedInput() {
   const count = app.view.commands;
+  if (app.view.machine === 'bank') return `transfer alice bob ${1 + count}`;
+  if (app.view.machine === 'kv') return `put x ${1 + count}`;
   return `add x ${10 ** (count % 3) * (1 + Math.floor(count / 3) % 9)}`;
+}
+
+export function suggestedQuery() {
+  return app.view.machine === 'bank' ? 'get-balance alice' : 'get x';
 }
 
 /**
@@ -152,17 +230,17 @@ export function seek(position) {
 
 export function undo() {
   return seek(() => {
-    const { position, steps } = app.view;
-    if (app.guided && followsScript()) {
-      return scriptActions().findLast(action => action.end < position)?.end ?? 0;
-    }
-    if (steps.at(-1)?.idle) return steps.at(-2)?.position ?? 0;
-    return gesture?.to === position ? Math.min(gesture.from, position - 1) : position - 1;
+    const { position, previous, steps } = app.view;
+    if (gesture?.to === position) return Math.min(gesture.from, previous);
+    const last = steps[steps.length - 1];
+    return last.idle && !last.message ? steps.at(-2)?.position ?? 0 : previous;
   });
 }
 
 export function redo() {
-  return seek(() => gesture?.from === app.view.position ? gesture.to : app.view.position + 1);
+  interrupt();
+  return enqueue(() => ask(gesture?.from === app.view.position && gesture.to > gesture.from
+    ? { op: 'seek', position: gesture.to } : { op: 'redo' }), 'That step cannot be reached');
 }
 
 /** Returns the run as a scenario, or nothing after a failure. */
@@ -174,17 +252,15 @@ export async function saveScenario() {
   return text;
 }
 
-export function followsScript() {
-  return app.view.followed === app.view.position;
-}
-
-function scriptActions() {
-  return app.script?.parts.flatMap(part => part.actions) ?? [];
+/** Reports whether the lesson waits for a prediction. */
+export function openQuestion() {
+  const { part, label } = app.view.guide;
+  return label !== '' && Boolean(app.script?.parts[part]?.question) && !app.answers.has(part);
 }
 
 /** Returns the action that the page suggests, if it leads the reader. */
 export function nextAction() {
-  return app.guided && followsScript() ? scriptActions().find(action => action.end > app.view.position) : undefined;
+  return app.guided && app.view.guide.label && !openQuestion() ? app.view.guide : undefined;
 }
 
 /** The reader has asked for something else, so an action ends without pauses. */
@@ -200,16 +276,13 @@ export function advance() {
   interrupt();
   return enqueue(async () => {
     hurried = pendingTasks > 1;
-    const end = nextAction()?.end ?? 0;
-    const pause = end - app.view.position > 6 ? 380 : 750;
-    while (app.view.position < end) {
-      await ask({ op: 'follow' });
-      if (app.view.position < end && !hurried && animates()) {
-        app.draw();
-        await new Promise(resolve => setTimeout(resolve, pause));
-      }
+    const [action, from] = [nextAction()?.action, app.view.position];
+    for (let moves = 1; action && (await ask({ op: 'follow', action })).more; moves++) {
+      if (hurried || !animates()) continue;
+      app.draw();
+      await new Promise(resolve => setTimeout(resolve, moves > 3 ? 450 : 900));
     }
-    gesture = undefined;
+    gesture = { from, to: app.view.position };
     notify();
   }, 'The next step is not possible');
 }
@@ -219,13 +292,17 @@ export function advance() {
  * @param {string} part one that a lesson can list, or "all" for those that no lesson needs
  */
 export function shows(part) {
-  return !app.place.lesson || (app.place.lesson.shows ?? []).includes(part);
+  return !app.place.lesson || app.view.guide.foreign || (app.place.lesson.shows ?? []).includes(part);
 }
 
-/** Returns the step that the page explains. While the cluster runs, that skips idle timers. */
-export function currentStep() {
+/**
+ * Returns the steps that the page explains: the reader's last move, and what the network then did by
+ * itself. While the cluster runs, that skips idle timers.
+ */
+export function currentSteps() {
   const { steps } = app.view;
-  return (app.running && steps.findLast(step => !step.idle)) || steps[steps.length - 1];
+  const first = steps.findLastIndex(step => !step.minor && !(app.running && step.idle));
+  return steps.slice(first).filter((step, i) => i === 0 || !step.idle && step.fate === 'arrived');
 }
 
 /**

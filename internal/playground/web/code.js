@@ -1,5 +1,5 @@
 // The drawer with the Go handler of the current step beside its TLA+ operator, and the diff of a bug.
-import { app, currentStep } from './app.js';
+import { app, currentSteps } from './app.js';
 import { button, byId, content, element, fill } from './dom.js';
 
 /** @typedef {{text: string, change?: 'added' | 'removed'}} Line */
@@ -11,9 +11,18 @@ const TLA_TOKENS = /(\\\*.*)|("[^"]*")|\b(LET|IN|IF|THEN|ELSE|CASE|OTHER|EXCEPT|
 /** The handler that the reader has picked. It stays while later steps have it, too. */
 let pickedHandler = '';
 
+/** @param {boolean} visible */
+export function showCode(visible) {
+  if (!visible && byId('code').contains(document.activeElement)) byId('show-code').focus({ preventScroll: true });
+  byId('code').hidden = !visible;
+  byId('show-code').ariaExpanded = String(visible);
+  drawCode();
+}
+
 export function drawCode() {
   if (byId('code').hidden) return;
-  const names = currentStep().handlers.filter(name => content.handlers[name]);
+  const steps = currentSteps().toSorted((a, b) => Number(b.wrong) - Number(a.wrong));
+  const names = [...new Set(steps.flatMap(step => step.handlers))].filter(name => content.handlers[name]);
   const name = names.includes(pickedHandler) ? pickedHandler : names.find(hasBug) ?? names[0];
   fill(byId('handlers'), ...names.map(other => button(other, () => {
     pickedHandler = other;
@@ -30,6 +39,9 @@ export function drawCode() {
     sourcePane('Go', go, linesWithBug(go), GO_TOKENS),
     tla ? sourcePane('TLA+', tla, tla.text.split('\n').map(text => ({ text })), TLA_TOKENS)
       : element('p.dim', {}, 'The specification has no operator for this handler, which only affects timing.'));
+
+  const change = /** @type {HTMLElement | null} */ (byId('sources').querySelector('ins, del'));
+  change?.parentElement?.scrollTo(0, change.offsetTop - 50);
 }
 
 /** @param {string} name */

@@ -75,14 +75,30 @@ export function colorOf(node) {
   return `n${1 + (Number(node.slice(1)) - 1) % 7}`;
 }
 
+/** The color of each command, in the order in which the page has first shown them. */
+const commandColors = new Map(['add x 1', 'add x 10', 'add x 100'].map((command, i) => [command, i]));
+
 /**
- * Returns a text in which each ballot has the color of its owner.
+ * Returns a command as a label, which has the same color wherever it appears.
+ * @param {string} command
+ */
+export function chip(command) {
+  if (command === 'no-op') return element('span.chip', {}, command);
+  if (!commandColors.has(command)) commandColors.set(command, commandColors.size % 6);
+  return element(`span.chip.v${commandColors.get(command)}`, {}, command);
+}
+
+/**
+ * Returns a text in which each ballot has the color of its owner, and each command its own.
  * @param {string} text
  * @returns {Child[]}
  */
 export function withBallots(text) {
-  return text.split(/(\(\d+,N\d+\))/).map((part, i) =>
-    i % 2 ? element(`span.ballot.${colorOf(part.slice(part.indexOf('N'), -1))}`, {}, part) : part);
+  return text.split(/(\(\d+,N\d+\)|“(?:add|get|put|deposit|transfer)[^”]*”)/).map((part, i) => {
+    if (i % 2 === 0) return part;
+    if (part.startsWith('“')) return chip(part.slice(1, -1));
+    return element(`span.ballot.${colorOf(part.slice(part.indexOf('N'), -1))}`, {}, part);
+  });
 }
 
 /**

@@ -1,16 +1,24 @@
 // Connects the fixed controls, and opens the place that the address names.
-import { advance, app, command, nextAction, open, redo, saveScenario, seek, sendCommand, shows, undo } from './app.js';
+import {
+  advance, app, command, currentPlace, move, nextAction, open, redo, restoreRun, saveScenario, seek, sendCommand, shows,
+  suggestedQuery, undo,
+} from './app.js';
+import { drawSlots } from './ballots.js';
 import { keepTime, setRunning } from './clock.js';
-import { drawCode } from './code.js';
+import { drawCode, showCode } from './code.js';
 import { byId, content, element, inputById, notify } from './dom.js';
 import { drawGuide } from './guide.js';
 import { MAX_SCENARIO_BYTES, findBug, fragmentOf, placeOf } from './link.js';
 import { drawPanels } from './panels.js';
 import { drawStage, moveMessages } from './stage.js';
+import { drawTime } from './time.js';
 
 const CONTROLS_WITH_ARROW_KEYS = 'input, select, pre, .scroller, #menu, dialog';
 
 let addressTimer = 0;
+
+/** The fragment that the page has last opened or written. */
+let shownFragment = '';
 
 app.draw = () => {
   document.body.classList.remove('loading');
@@ -18,29 +26,55 @@ app.draw = () => {
     part.toggleAttribute('hidden', !shows(part.dataset.needs ?? ''));
   }
   drawStage(); // first, because it measures the page, which is slow after a change
+  drawTime();
   drawGuide();
+  drawSlots();
   drawPanels();
   drawCode();
   if (app.running) void keepTime(moveMessages);
 
   // Browsers limit how often a page may change its address.
-  clearTimeout(addressTimer);
-  addressTimer = setTimeout(updateAddress, 400);
+  addressTimer ||= setTimeout(updateAddress, 400);
 };
 
 /** Makes the address a link to the current run. */
 async function updateAddress() {
-  const { place, view } = app;
-  const isUntouched = place.run === undefined && view.position === view.start;
-  const address = location.href;
-  const fragment = await fragmentOf({ ...place, run: isUntouched ? undefined : view.run });
-  const isCurrent = view === app.view && address === location.href && document.body.ariaBusy !== 'true';
-  if (isCurrent) history.replaceState(null, '', fragment);
+  addressTimer = 0;
+  const visit = app.visit;
+  const fragment = await fragmentOf(currentPlace());
+  if (visit !== app.visit || location.hash !== shownFragment) return; // the reader is on the way elsewhere
+  history.replaceState(null, '', fragment);
+  shownFragment = location.hash;
+}
+
+/**
+ * Opens a link or a file. Up to release 7, a leader picked other slots for its own clients, and moves
+ * name slots. That rule is now a known bug, so a run that needs it is played with it.
+ * @param {Promise<Place>} place
+ * @param {string} failure
+ */
+async function openShared(place, failure) {
+  if (!await open(place, failure)) return false;
+  const { place: asked, replaced } = app;
+  const bug = content.bugs?.find(({ id }) => id === 'two-allocators');
+  const mayBeOld = !asked.bug && !asked.challenge && /^bootstrap$/m.test(app.view.whole);
+  if (app.skipped === 0 || !mayBeOld || !bug) return true;
+
+  if (await open({ bug, run: asked.run }) && app.skipped === 0) {
+    notify('This run needs the choice of slots of release 7. It is played as it was, with the bug two-allocators.');
+  } else {
+    await open(asked);
+  }
+  app.replaced = replaced;
+  app.draw();
+  return true;
 }
 
 async function openAddress() {
-  clearTimeout(addressTimer);
-  const opened = await open(placeOf(location.hash), 'This link cannot be opened');
+  const fragment = location.hash;
+  const opened = await openShared(placeOf(fragment || content.home), 'This link cannot be opened');
+  shownFragment = fragment;
+  if (opened && app.place.at === 'cause') showCode(true);
   if (!opened && app.visit === 0) {
     const reason = byId('notice-text').textContent ?? '';
     if (await open({ lesson: content.lessons[0] }, 'The playground cannot start')) notify(reason, 'error');
@@ -59,6 +93,10 @@ async function copyLink() {
 }
 
 async function saveFile() {
+  if (app.place.lesson?.bug) {
+    notify('Only this page has the code of this lesson, so check play could not play the file. Use Link instead.');
+    return;
+  }
   const scenario = await saveScenario();
   if (!scenario) return;
   const href = URL.createObjectURL(new Blob([scenario], { type: 'text/plain' }));
@@ -73,21 +111,14 @@ async function saveFile() {
 async function placeInFile(file) {
   if (file.size > MAX_SCENARIO_BYTES) throw new Error(`it is larger than ${MAX_SCENARIO_BYTES / 1e6} MB`);
   const run = await file.text();
+  if (/^-- meta\.json --|^\{/m.test(run)) throw new Error(`open a recording with “check playground ${file.name}”`);
   return { run, bug: findBug(/^#.* check play --bug (\S+)/.exec(run)?.[1]) };
 }
 
 function loadFile() {
   const [file] = inputById('file').files ?? [];
-  if (file) void open(placeInFile(file), `${file.name} cannot be loaded`);
+  if (file) void openShared(placeInFile(file), `${file.name} cannot be loaded`);
   inputById('file').value = '';
-}
-
-/** @param {boolean} visible */
-function showCode(visible) {
-  byId('code').hidden = !visible;
-  byId('show-code').ariaExpanded = String(visible);
-  drawCode();
-  if (!visible) byId('show-code').focus({ preventScroll: true });
 }
 
 /** @param {KeyboardEvent} event */
@@ -96,8 +127,12 @@ function handleKey(event) {
 
   const usesArrows = event.target instanceof Element && event.target.closest(CONTROLS_WITH_ARROW_KEYS);
   if (usesArrows || event.altKey || event.ctrlKey || event.metaKey || app.visit === 0) return;
-  if (event.key === 'ArrowLeft') void undo();
-  if (event.key === 'ArrowRight') void (nextAction() ? advance() : redo());
+
+  // A presenter's remote sends PageUp and PageDown.
+  const key = app.guided ? { PageUp: 'ArrowLeft', PageDown: 'ArrowRight' }[event.key] ?? event.key : event.key;
+  if (key !== event.key) event.preventDefault();
+  if (key === 'ArrowLeft') void undo();
+  if (key === 'ArrowRight') void (nextAction() ? advance() : redo());
 }
 
 /** @type {Record<string, () => unknown>} */
@@ -106,7 +141,10 @@ const clicks = {
   'redo': redo,
   'run': () => setRunning(!app.running),
   'settle': () => command('settle'),
-  'read': () => command(`read ${inputById('target').value} "get x"`),
+  'read': () => command(`read ${inputById('target').value} "${suggestedQuery()}"`),
+  'own': () => move({ op: 'own', own: inputById('own').checked }),
+  'restore': restoreRun,
+  'show-article': () => /** @type {HTMLDialogElement} */ (byId('article')).showModal(),
   'show-code': () => showCode(Boolean(byId('code').hidden)),
   'hide-code': () => showCode(false),
   'copy-link': copyLink,
@@ -138,5 +176,5 @@ byId('position').addEventListener('input', () => {
 byId('file').addEventListener('change', loadFile);
 addEventListener('keydown', handleKey);
 addEventListener('hashchange', openAddress);
-new ResizeObserver(() => app.visit > 0 && drawStage()).observe(byId('stage'));
+new ResizeObserver(() => app.visit > 0 && requestAnimationFrame(app.draw)).observe(byId('stage'));
 void openAddress();

@@ -1,5 +1,5 @@
 // The menus of a node and of a message.
-import { app, command, isCut, move, obstacleOf, sendCommand, shows, suggestedInput } from './app.js';
+import { app, command, isCut, move, obstacleOf, sendCommand, shows, suggestedInput, suggestedQuery } from './app.js';
 import { button, byId, colorOf, element, withBallots } from './dom.js';
 
 const MESSAGE_MEANINGS = /** @type {Record<string, string | undefined>} */ ({
@@ -92,16 +92,17 @@ export function openNodeMenu(anchor, node) {
   const input = suggestedInput();
   const retries = app.view.calls.filter(call => call.retry && call.node !== name).slice(-3);
   const others = app.view.nodes.map(other => other.name).filter(other => other !== name);
-  const timers = node.timers.toSorted((a, b) => a.label.localeCompare(b.label));
+  const timers = [...new Map(node.timers.map(timer => [timer.label, timer])).values()]
+    .sort((a, b) => a.label.localeCompare(b.label));
   const mayWipe = app.place.challenge ? app.place.challenge.id === 'S2-wiped' : shows('disks');
   openMenu(anchor, title,
     node.follows !== '' && node.follows !== name && element('p.dim', {}, `It believes that ${node.follows} leads.`),
     group('Clients',
       item(`Send “${input}”`, () => sendCommand(name, input)),
-      shows('clients') && node.canRead && play('Read x', `read ${name} "get x"`),
+      shows('reads') && node.canRead && play(`Read “${suggestedQuery()}”`, `read ${name} "${suggestedQuery()}"`),
       ...retries.map(call => play(`Retry ${call.client}’s “${call.input}” here`, `invoke ${name} ${call.retry}`))),
-    shows('ballots') && group('Leadership', node.canLead && play('Try to lead', `campaign ${name} now`)),
-    shows('crashes') && group('Faults',
+    group('Leadership', node.canLead && play('Try to lead', `campaign ${name} now`)),
+    group('Faults',
       play('Crash', `crash ${name}`),
       mayWipe && play('Crash and lose the disk', `wipe ${name}`),
       ...others.map(other => shows('all') && (isCut(name, other)

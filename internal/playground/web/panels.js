@@ -1,41 +1,43 @@
-// The panels around the picture: the last step, the votes, the messages, the checks, the clients
-// and the log.
-import { app, currentStep, move, obstacleOf, seek, shows, suggestedInput } from './app.js';
-import { button, byId, colorOf, element, fill, inputById, withBallots } from './dom.js';
+// The panels around the picture: the last step, the messages, the checks, the clients and the steps.
+import { app, currentSteps, move, obstacleOf, seek, suggestedInput } from './app.js';
+import { button, byId, chip, colorOf, element, fill, inputById, withBallots } from './dom.js';
 
 const MAX_LISTED_MESSAGES = 60;
 const STATE_SIGNS = { passed: '✓', failed: '✗', unknown: '?' };
 
 /** @param {number} position */
 export function stepName(position) {
-  return position > app.view.base ? `step ${position - app.view.base}` : 'the setup';
+  return position > app.view.start ? `step ${position - app.view.start}` : 'the setup';
 }
 
 export function drawPanels() {
   drawStep();
   drawControls();
-  drawVotes();
   drawMessageList();
   drawChecks();
-  drawTimeline();
+  drawCalls();
   drawClientForm();
   drawLog();
 }
 
 function drawStep() {
-  const step = currentStep();
-  const { spec, base } = app.view;
-  const number = step.position - base;
+  const [step, ...following] = currentSteps();
+  const { spec, start, position } = app.view;
+  const [first, last] = [Math.max(1, step.position - start), (app.running ? step.position : position) - start];
+  const continued = following.map(({ text, node }) => node === step.node ? text.replace(node, 'It') : text);
+  const hasBegun = position > start;
   byId('sentence').ariaLive = app.running ? 'off' : 'polite';
-  fill(byId('sentence'), element('span', {},
-    number > 0 && element('span.number', {}, `Step ${number} `), ...withBallots(step.text)));
+  fill(byId('sentence'), hasBegun
+    ? element('span', {}, element('span.number', {}, first < last ? `Steps ${first}–${last} ` : `Step ${last} `),
+      ...withBallots([step.text, ...continued].join(' ')))
+    : element('span.dim', {}, 'The cluster waits for your first move.'));
 
-  const isValidated = spec.state === 'passed' || spec.state === 'failed' && step.position < spec.position;
-  const hasDeparted = spec.state === 'failed' && step.position > spec.position;
-  fill(byId('verdict'),
-    number > 0 && isValidated && element('span.passed', {}, '✓ allowed by the specification'),
-    step.wrong && element('span.failed', {}, '✗ not allowed by the specification'),
-    hasDeparted && element('span.failed', {}, `✗ the code has left the specification at ${stepName(spec.position)}`));
+  const isWrong = spec.state === 'failed' && spec.position >= step.position;
+  fill(byId('verdict'), hasBegun && !app.place.lesson?.bug && element(`span.${spec.state}`, {}, {
+    passed: '✓ allowed by the specification',
+    failed: isWrong ? '✗ not allowed by the specification' : `✗ left the specification at ${stepName(spec.position)}`,
+    unknown: '',
+  }[spec.state]));
 }
 
 function drawControls() {
@@ -44,38 +46,13 @@ function drawControls() {
   byId('redo').ariaDisabled = String(position >= end);
   byId('run').textContent = app.running ? 'Pause' : 'Run';
   byId('run').dataset.running = String(app.running);
+  byId('restore').hidden = app.replaced.length === 0;
+  inputById('own').checked = app.view.own;
   byId('busy-clients-label').hidden = Boolean(app.place.challenge);
 
   const slider = inputById('position');
   Object.assign(slider, { min: start, max: end, disabled: start === end, ariaValueText: stepName(position) });
   if (document.body.ariaBusy !== 'true') slider.valueAsNumber = position;
-}
-
-function drawVotes() {
-  const { nodes, slots } = app.view;
-  const nodeRows = nodes.map(({ name }, i) => element('tr', {},
-    element(`th.${colorOf(name)}`, { scope: 'row' }, name), ...slots.map(slot => voteCell(slot.votes[i]))));
-  fill(byId('votes'), element('table', {},
-    element('tr', {}, element('th', { scope: 'row' }, 'Slot'),
-      ...slots.map(slot => element('th', { scope: 'col' }, String(slot.number)))),
-    ...nodeRows,
-    element('tr.outcome', {}, element('th', { scope: 'row' }, 'Chosen'), ...slots.map(chosenCell))));
-}
-
-/** @param {Vote} vote */
-function voteCell({ value, ballot, chosen, executed }) {
-  const note = !ballot ? ['learned'] : shows('ballots') ? withBallots(ballot) : ['voted'];
-  const kind = !value ? 'empty' : chosen ? 'chosen' : 'open';
-  return element(`td.${kind}`, { title: value },
-    value !== '' && element('b', {}, value),
-    element('small', {}, ...(value ? note : []), executed && element('span.done', { title: 'executed' }, ' ✓')));
-}
-
-/** @param {Slot} slot */
-function chosenCell({ chosen }) {
-  const kind = ['empty', 'chosen'][chosen.length] ?? 'conflict';
-  return element(`td.${kind}`, {}, ...chosen.map(value => element('b', { title: value }, value)),
-    chosen.length > 1 && element('small', {}, '✗ both!'));
 }
 
 function drawMessageList() {
@@ -100,16 +77,16 @@ function messageRow(message) {
       element(`b.${colorOf(from)}`, {}, type), ` ${from} → ${to}`,
       obstacle !== '' && element('em', {}, ` (${obstacle})`),
       element('small', {}, ...withBallots(contents))),
-    shows('all') && element('span.row', {}, action('deliver', 'Deliver', obstacle !== ''), action('drop', 'Drop')));
+    element('span.row', {}, action('deliver', 'Deliver', obstacle !== ''), action('drop', 'Drop')));
 }
 
 function drawChecks() {
-  const { spec, safety, history, base } = app.view;
+  const { spec, safety, history, start } = app.view;
   const explain = (/** @type {Check['state']} */ state, /** @type {number} */ position) =>
-    state === 'failed' && position <= base && app.place.bug
+    state === 'failed' && position <= start && app.place.bug
       ? 'That is expected: the bug was already on. Now make it do harm. ' : '';
   /** @type {[string, Check][]} */
-  const checks = [['TLA+ validator', spec], ['Safety rules', safety], ['Porcupine', history]];
+  const checks = [['TLA+ validator', spec], ['Safety rules', safety], ['Linearizability', history]];
   fill(byId('checks'), ...checks.map(([name, { state, text, position }]) => element(`li.${state}`, {},
     element('b', {}, `${STATE_SIGNS[state]} ${name}`),
     state === 'failed' && ' at ',
@@ -118,27 +95,12 @@ function drawChecks() {
     element('small', {}, ...withBallots(explain(state, position) + text)))));
 }
 
-/** Draws each call as a bar from its beginning to its response. Time is the order of these events. */
-function drawTimeline() {
-  const { calls } = app.view;
-  const times = calls.flatMap(call => call.ended ? [call.began, call.ended] : [call.began]).sort((a, b) => a - b);
-  const columnOf = (/** @type {number} */ time) => time ? times.indexOf(time) + 1 : times.length + 1;
-
-  /** @type {number[]} The last column that is taken in each row. */
-  const rows = [];
-  const bars = calls.map(call => {
-    const [first, last] = [columnOf(call.began), columnOf(call.ended)];
-    const free = rows.findIndex(taken => taken < first);
-    const row = free < 0 ? rows.length : free;
-    rows[row] = last;
-
-    const kind = call.unexplained ? 'failed' : call.ended ? 'answered' : 'waiting';
-    return element(`li.${kind}`, { style: `grid-area: ${row + 1} / ${first} / auto / ${last + 1}` },
-      element('span', {}, element('small', {}, `${call.client || 'read'} at ${call.node} `), call.input),
-      element('b', {}, call.ended ? ` → ${call.output}${call.unexplained ? ' ✗' : ''}` : ' waiting…'));
-  });
-  fill(byId('timeline'),
-    bars.length ? element('ol', {}, ...bars) : element('p.dim', {}, 'No client has called yet.'));
+function drawCalls() {
+  const rows = app.view.calls.toReversed().map(({ client, node, input, output, ended, unexplained }) =>
+    element(`li.${unexplained ? 'failed' : ended ? 'answered' : 'waiting'}`, {},
+      element('span', {}, element('small', {}, `${client || 'read'} at ${node} `), chip(input)),
+      element('b', {}, ended ? ` → ${output}${unexplained ? ' ✗' : ''}` : ' no response yet')));
+  fill(byId('calls'), ...rows, rows.length === 0 && element('li.dim', {}, 'No client has called yet.'));
 }
 
 function drawClientForm() {
@@ -147,10 +109,11 @@ function drawClientForm() {
 }
 
 function drawLog() {
-  const { steps, base, start } = app.view;
-  fill(byId('log'), ...steps.filter(step => step.position > base).reverse().map(({ position, text, wrong }) =>
+  const { steps, start } = app.view;
+  const isListed = (/** @type {Step} */ step) => step.position > start && !(step.minor && step.idle);
+  fill(byId('log'), ...steps.filter(isListed).reverse().map(({ position, text, wrong }) =>
     element(wrong ? 'li.failed' : 'li', {}, element('button', {
       type: 'button', title: 'Go back to this step', disabled: position < start, click: () => seek(() => position),
-    }, element('span.number', {}, `${position - base}${wrong ? ' ✗' : ''} `),
+    }, element('span.number', {}, `${position - start}${wrong ? ' ✗' : ''} `),
     element('span', {}, ...withBallots(text))))));
 }

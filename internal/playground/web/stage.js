@@ -1,13 +1,16 @@
 // The picture of the cluster: nodes, links, and the messages between them. All of them are buttons.
-import { advance, app, command, currentStep, isCut, keyedMessages, nextAction, obstacleOf, shows } from './app.js';
+import {
+  advance, app, command, currentSteps, isCut, keyedMessages, move, nextAction, obstacleOf, shows,
+} from './app.js';
 import { progressOf } from './clock.js';
-import { animates, byId, colorOf, counted, element, fill, withBallots } from './dom.js';
+import { animates, byId, chip, colorOf, counted, element, fill, withBallots } from './dom.js';
 import { findFreePlace, placeNodes, pointOnWay } from './layout.js';
 import { openMessageMenu, openNodeMenu } from './menus.js';
 
 const MAX_PILLS = 36;
+const MAX_FAILED_SEARCHES = 2; // for a free place; the picture is full by then
 const TRAVEL_MILLIS = 340;
-const ROLE_SIGNS = { down: '✕ ', joining: '… ', learner: '', follower: '', candidate: '☆ ', leader: '★ ' };
+const ROLE_SIGNS = { down: '✕ ', joining: '… ', learner: '', follower: '', deposed: '', candidate: '☆ ', leader: '★ ' };
 
 /** @type {Map<string, {card: HTMLElement, box: Box}>} By the node's name. */
 const cards = new Map();
@@ -31,7 +34,7 @@ function translation({ x, y }) {
 export function drawStage() {
   const { clientWidth: width, clientHeight: height } = byId('stage');
   const isNewLayout = drawn.visit !== app.visit || drawn.width !== width || drawn.height !== height;
-  const isNextMove = !isNewLayout && app.view.position === drawn.position + 1;
+  const isNextMove = !isNewLayout && app.view.previous === drawn.position;
   drawn = { visit: app.visit, position: app.view.position, width, height };
 
   if (isNewLayout) layOut();
@@ -43,8 +46,8 @@ export function drawStage() {
 function layOut() {
   const { width, height } = drawn;
   const { nodes } = app.view;
-  const isSmall = width < 480 || nodes.length > 3;
-  const size = isSmall ? { width: 104, height: 72 } : { width: 132, height: 84 };
+  const isSmall = width < 480 || height < 280 || nodes.length > 3;
+  const size = isSmall ? { width: 112, height: 72 } : { width: 136, height: 84 };
   const margin = { x: size.width / 2 + Math.max(8, (width - 460) / 3), y: size.height / 2 + 14 };
   byId('stage').classList.toggle('small', isSmall);
 
@@ -67,18 +70,18 @@ function drawNode(node) {
   const { card } = /** @type {{card: HTMLElement}} */ (cards.get(node.name));
   card.dataset.role = node.role;
   card.classList.toggle('suggested', nextAction()?.node === node.name);
-  card.classList.toggle('acting', currentStep().node === node.name);
+  card.classList.toggle('acting', app.view.position > app.view.start && currentSteps()[0].node === node.name);
 
   const promise = node.promised ? `promised ${node.promised}` : 'no promise';
   const tally = '●'.repeat(node.promises).padEnd(node.majority, '○');
-  const ballot = tally ? `${node.ballot} ${tally}` : node.ballot ? `ballot ${node.ballot}` : promise;
   card.title = tally ? `${node.promises} of the ${node.majority} promises that it needs` : '';
   const hasState = node.role !== 'down' && node.role !== 'joining';
   fill(card,
     element('span.head', {},
       element('b', {}, node.name), ' ', element('span.role', {}, ROLE_SIGNS[node.role] + node.role)),
-    element('span.state', {}, hasState ? node.state || 'x=0' : '–'),
-    shows('ballots') && element('span.promise', {}, ...withBallots(ballot)));
+    node.ballot !== '' && element('span.own', {}, ...withBallots(`ballot ${node.ballot} ${tally}`)),
+    shows('promises') && element('span.promise', {}, ...withBallots(promise)),
+    hasState && element('span.state', { title: node.state }, node.state));
 }
 
 /** Draws the links, and returns the places of their buttons. */
@@ -98,7 +101,7 @@ function drawLinks() {
   // A large cluster has too many links for a button on each. The nodes' menus have them all.
   const switchable = links.filter(({ cut }) => cut || shows('all') && names.length <= 3);
   fill(byId('switches'), ...switchable.map(({ a, b, middle, cut }) => {
-    const label = `${cut ? 'Heal' : 'Cut'} the link between ${a} and ${b}`;
+    const label = `${cut ? 'Undo the cut of' : 'Cut'} the link between ${a} and ${b}`;
     return element(cut ? 'button.switch.cut' : 'button.switch', {
       type: 'button', title: label, 'aria-label': label, 'data-key': a + b, style: `transform: ${translation(middle)}`,
       click: () => command(`${cut ? 'heal' : 'cut'} ${a} ${b}`),
@@ -139,7 +142,7 @@ function drawMessages(taken, animated) {
     shown.pill.classList.toggle('blocked', obstacleOf(message) !== '');
     if (app.running) continue;
 
-    if (!shown.rest) {
+    if (!shown.rest && hidden < MAX_FAILED_SEARCHES) {
       shown.rest = findRest(message, taken);
       if (shown.rest) taken.push(shown.rest);
     }
@@ -168,22 +171,38 @@ function drawMessages(taken, animated) {
  * @param {Box[]} taken
  */
 function findRest({ from, to }, taken) {
-  const size = byId('stage').classList.contains('small') ? { width: 80, height: 32 } : { width: 94, height: 36 };
+  const size = byId('stage').classList.contains('small') ? { width: 108, height: 44 } : { width: 122, height: 48 };
   const point = pointOnWay(boxOf(from), boxOf(to), from === to ? 0.5 : 0.56, drawn.width / 2);
   return findFreePlace({ ...point, ...size }, taken, drawn.width, drawn.height);
+}
+
+/**
+ * Returns the command that a message carries, or the votes that it reports.
+ * @param {Message} message
+ */
+function cargoOf({ type, value, votes }) {
+  if (value) return [chip(value)];
+  if (type !== 'Promise') return [];
+  if (votes.length === 1) return [chip(votes[0].value), ' ', ...withBallots(votes[0].ballot)];
+  return [votes.length > 0 ? `votes in slots ${votes.map(vote => vote.slot).join(', ')}` : 'no votes'];
 }
 
 /** @param {Message} message */
 function newPill(message) {
   const { id, type, from, to, slot, contents } = message;
   const angle = Math.atan2(boxOf(to).y - boxOf(from).y, boxOf(to).x - boxOf(from).x);
-  const pill = element(`button.pill.${colorOf(from)}`, {
-    type: 'button', title: contents, 'aria-label': `${type} from ${from} to ${to}: ${contents}`,
-    click: () => nextAction()?.messages.includes(id) ? advance() : openMessageMenu(pill, message),
-  },
-  element('b', {}, type),
-  element('span', {}, slot > 0 && `slot ${slot} `, from === to ? 'to itself' : `to ${to} `,
-    from !== to && element('i.arrow', { style: `rotate: ${angle}rad` })));
+  const click = () => {
+    const action = nextAction();
+    return action?.messages.includes(id) ? move({ op: 'message', verb: action.verb, id })
+      : openMessageMenu(pill, message);
+  };
+  const title = `${type} from ${from} to ${to}: ${contents}`;
+  const pill = element(`button.pill.${colorOf(from)}`, { type: 'button', title, click },
+    element('b', {}, `${type} `, ...withBallots(message.ballot)),
+    element('span.cargo', {}, ...cargoOf(message)),
+    element('span', {}, slot > 0 && (shows('slots') || slot > 1) && ` slot ${slot} ·`,
+      from === to ? ' to itself' : ` ${from} to ${to} `,
+      from !== to && element('i.arrow', { style: `rotate: ${angle}rad` })));
   byId('pills').append(pill);
   return pill;
 }
@@ -194,7 +213,7 @@ function newPill(message) {
  * @param {Message} message
  */
 function animateDeparture(pill, message) {
-  const arrived = currentStep().node === message.to;
+  const arrived = currentSteps()[0].node === message.to;
   const transform = arrived ? `${translation(boxOf(message.to))} scale(.4)` : `${pill.style.transform} scale(1.5)`;
   pill.inert = true;
   const departure = pill.animate([{ transform, opacity: 0 }], { duration: TRAVEL_MILLIS, easing: 'ease-in' });

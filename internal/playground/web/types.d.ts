@@ -3,7 +3,7 @@
 // From package session.
 
 interface EngineRequest {
-  op: 'open' | 'command' | 'message' | 'timer' | 'follow' | 'seek' | 'save';
+  op: 'open' | 'command' | 'message' | 'timer' | 'follow' | 'seek' | 'redo' | 'save' | 'own' | 'outline' | 'compare';
   script?: string;
   run?: string;
   goal?: string;
@@ -12,17 +12,34 @@ interface EngineRequest {
   id?: number;
   position?: number;
   bug?: string;
+  action?: [number, number];
+  own?: boolean;
+  effects?: unknown[];
 }
 
-interface EngineResponse { error?: string; view?: View; script?: Script; skipped?: number; scenario?: string }
+interface EngineResponse {
+  error?: string;
+  view?: View;
+  script?: Script;
+  skipped?: number;
+  scenario?: string;
+  more?: boolean;
+  effects?: unknown[];
+  comparison?: Comparison;
+}
+
+interface Comparison { survives: boolean; position: number; with: string; without: string }
 
 interface View {
   run: string;
-  base: number;
   start: number;
   position: number;
   end: number;
-  followed: number;
+  previous: number;
+  whole: string;
+  own: boolean;
+  guide: Guide;
+  machine: string;
   nodes: ClusterNode[];
   messages: Message[];
   cuts: [string, string][];
@@ -40,24 +57,56 @@ interface View {
 /** Node in Go. */
 interface ClusterNode {
   name: string;
-  role: 'down' | 'joining' | 'learner' | 'follower' | 'candidate' | 'leader';
+  role: 'down' | 'joining' | 'learner' | 'follower' | 'candidate' | 'leader' | 'deposed';
   ballot: string;
   promised: string;
   promises: number;
   majority: number;
   follows: string;
   state: string;
-  executed: number;
   canLead: boolean;
   canRead: boolean;
   timers: Timer[];
 }
 
 interface Timer { id: number; label: string; millis: number }
-interface Message { id: number; from: string; to: string; type: string; slot: number; contents: string }
-interface Slot { number: number; votes: Vote[]; chosen: string[] }
-interface Vote { value: string; ballot: string; chosen: boolean; executed: boolean }
-interface Step { position: number; text: string; node: string; handlers: string[]; idle: boolean; wrong: boolean }
+
+interface Message {
+  id: number;
+  from: string;
+  to: string;
+  type: string;
+  slot: number;
+  contents: string;
+  ballot: string;
+  value: string;
+  votes: Vote[];
+  sent: number;
+}
+
+interface Slot { number: number; majority: number; rounds: Round[]; omitted: number; decided: string[]; nodes: Known[] }
+interface Round { ballot: string; value: string; cells: Cell[]; votes: number; chosen: boolean; announced: boolean }
+interface Cell { promised: boolean; reported: Vote; voted: boolean; uncounted: boolean; refused: boolean }
+interface Vote { slot: number; value: string; ballot: string }
+interface Known { vote: Vote; decision: string; executed: boolean }
+
+interface Step {
+  position: number;
+  text: string;
+  node: string;
+  action: string;
+  slot: number;
+  handlers: string[];
+  wrong: boolean;
+  minor: boolean;
+  idle: boolean;
+  lanes: Lane[];
+  message?: Message;
+  fate: string;
+  vote: string;
+}
+
+interface Lane { down: boolean; votes: boolean; asks: string; leads: string }
 interface Check { state: 'passed' | 'failed' | 'unknown'; text: string; position: number }
 interface Finding { rule: string; demands: string; text: string; loss: string; position: number }
 
@@ -72,9 +121,20 @@ interface Call {
   unexplained: boolean;
 }
 
-interface Script { intro: string; setup: number; parts: Part[]; outro: string; skipped: number }
-interface Part { prose: string; actions: Action[] }
-interface Action { label: string; end: number; messages: number[]; node: string }
+interface Script { intro: string; parts: Part[]; outro: string; own: boolean; broken: boolean }
+interface Part { prose: string; question: string; choices: Choice[]; outcome: string }
+interface Choice { text: string; right: boolean; reason: string }
+
+interface Guide {
+  part: number;
+  label: string;
+  action: [number, number];
+  verb: string;
+  messages: number[];
+  node: string;
+  resume: number;
+  foreign: boolean;
+}
 
 // From the program that writes the page.
 
@@ -85,10 +145,12 @@ interface Content {
   handlers: Record<string, Handler | undefined>;
   worker: string;
   bugSwitch: string;
+  home: string;
 }
 
-interface Lesson { id: string; title: string; shows?: string[]; challenge: string; scenario: string }
-interface Challenge { id: string; title: string; level: string; goal: string; scenario: string }
+interface Entry { id: string; title: string; group: string; scenario: string }
+interface Lesson extends Entry { bug: string; shows?: string[]; challenge: string }
+interface Challenge extends Entry { level: string; goal: string }
 interface Bug { id: string; title: string; source: string; hunks: Hunk[] }
 interface Hunk { file: string; old: string[]; new: string[] | null }
 interface Handler { go: Excerpt; tla: Excerpt | null }
@@ -103,12 +165,60 @@ interface Place {
   /** The bug that is on. A challenge without its bug shows the reader's moves on the correct code. */
   bug?: Bug;
   run?: string;
+  /** Where in the run to open it: see positionOf. */
+  at?: string;
+  failure?: Failure;
+  /** In a challenge without its bug, the run that won it. */
+  original?: { run: string; comparison?: Comparison };
 }
+
+/** A run that another tool has recorded: its file, its trace page, and the rules that it breaks. */
+interface Failure { name: string; trace: string; breaks: string[]; unchecked: string[] }
+
+type Section = HTMLElement | false | undefined;
 
 interface Point { x: number; y: number }
 
 /** A rectangle around a point. */
 interface Box extends Point { width: number; height: number }
+
+// From diagram.js of package webpage. Its times are indices of the lists node, action and number.
+
+interface DiagramRun {
+  nodes: string[];
+  /** The index of each node. */
+  row: Record<string, number>;
+  /** The number of the first event, unless number has a label for each. */
+  first: number;
+  number?: (number | string)[];
+  node: number[];
+  action: string[];
+  bands: Band[][];
+  copies: MessageCopy[];
+  votes?: { at: number; node: string; text: string; fill: string }[];
+  calls: { name: string; input: string; output: string; from: number; to: number; left: number }[];
+  decided: { at: number; slot: number }[];
+  cuts: { node: number; from: number; to: number; text: string }[];
+}
+
+interface Band { kind: string; from: number; to: number; text: string }
+
+interface MessageCopy {
+  message: { from: string; to: string; type: string; sent: number; copies: number };
+  end: number;
+  fate: string;
+}
+
+interface Marks { selected: number; related: MessageCopy[]; findings: { at: number }[]; named: string[]; hits: number[] }
+
+declare const FATES: Record<string, string | undefined>;
+declare function followLane(bands: Band[], was: Record<string, string>, is: Record<string, string>, at: number): void;
+declare function newDiagram(canvas: HTMLCanvasElement, run: DiagramRun, marks: () => Marks, isSmall: boolean): {
+  readColours(): void;
+  layOut(): void;
+  show(from: number, to: number): void;
+  eventUnder(pointer: MouseEvent): number;
+};
 
 // In the worker, from Go's wasm_exec.js and from the module.
 

@@ -1,5 +1,5 @@
-// Package webpage has what the trace page and the playground share: their colors, and the means to
-// put scripts and data into one file that makes no requests.
+// Package webpage has what the trace page and the playground share: their colors, their diagram of
+// time, and the means to put scripts and data into one file that makes no requests.
 package webpage
 
 import (
@@ -15,6 +15,11 @@ import (
 //
 //go:embed theme.css
 var Theme string
+
+// Diagram is the script that draws the diagram of time. It defines newDiagram and followLane.
+//
+//go:embed diagram.js
+var Diagram string
 
 // Policy returns a content security policy that forbids requests, and allows only the given
 // scripts, even if the page's data contains others. It ends with the directive script-src.

@@ -1,0 +1,25 @@
+package refine
+
+import (
+	"multipaxos/checker/model"
+	"multipaxos/checker/project"
+	"multipaxos/impl/paxos"
+)
+
+// AssumeFormed lets a run begin as the specification does without a founder: each of the voters has
+// a disk with the state before slot 1, and has promised nothing. Call it before the first Step.
+func (v *Validator) AssumeFormed(first paxos.State) {
+	for _, voter := range first.Voters {
+		n := v.nodes[voter.Address]
+		n.Started, n.firstDisk = true, voter.Disk
+		v.disks[voter.Disk] = voter.Address
+
+		n.disk = disk{Durable: paxos.Durable{Disk: voter.Disk}, saved: first.Machine}
+		n.disk.Apply(paxos.Checkpointed{Slot: 1, First: 1, State: first, Retained: true})
+
+		d := model.Disk{Disk: int(voter.Disk), Slot: 1}
+		d.State.SetVotes(project.Votes(first.Voters))
+		n.model = v.config.StartedNode(n.model.Self, d, model.FormattedAcceptor, false)
+	}
+	_ = v.history.admit(1, project.Votes(first.Voters)) // there are no earlier voters to contradict
+}

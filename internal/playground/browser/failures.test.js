@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import { readFileSync, readdirSync } from 'node:fs';
+import { after, test } from 'node:test';
+import { browser, chooseInMenu, click, idle, openTab, pageURL, textOf, visit } from './driver.js';
+
+after(() => browser.close());
+
+/** Returns the links of a Porcupine page to steps of the playground, with the steps' sentences. */
+function stagesOf(page, name) {
+  return page.evaluate(html => {
+    const links = new DOMParser().parseFromString(html, 'text/html').querySelectorAll('#stages a[href^=playground]');
+    return Array.from(links, link => ({ fragment: link.hash, sentence: link.closest('li').children[1].textContent }));
+  }, /<ol id="stages">.*?<\/ol>/s.exec(readFileSync(name, 'utf8'))[0]);
+}
+
+test('a reader gets from Porcupine’s page to the faulty handler, and tries another move', async t => {
+  const page = await openTab(t, '');
+  await page.goto(new URL('lowest-vote.history.html', pageURL).href);
+  assert.match(await textOf(page, '#story .loss'), /^It is as if “.*” had never happened/);
+  await page.click('#stages li:has-text("First wrong step") a');
+  await idle(page);
+  assert.equal(await textOf(page, '#verdict'), '✗ not allowed by the specification');
+  assert.match(await textOf(page, '#sources figcaption'), /^Go: Scout\.HandlePromise/);
+  assert.match(await textOf(page, '#sources ins'), /BallotNum\.Less/);
+  assert.match(await textOf(page, '#nodes'), /alice=\d+/);
+
+  await click(page, '#hide-code');
+  await click(page, '#undo');
+  await chooseInMenu(page, 'N1', 'Crash');
+  assert.equal(await page.locator('#checks .passed').count(), 3);
+  await click(page, 'button:has-text("Back to the recording")');
+  await click(page, '.chain button:has-text("Linearizability")');
+  assert.equal(await page.locator('#calls .failed').count(), 1);
+});
+
+test('every history of the gallery has the same wrong step and the same wrong response', async t => {
+  const page = await openTab(t, '');
+  const names = readdirSync('.').filter(name => name.endsWith('.history.html'));
+  assert.ok(names.length >= 21);
+  for (const name of names) {
+    await t.test(name, async () => {
+      for (const { fragment, sentence } of await stagesOf(page, name)) {
+        await visit(page, fragment);
+        assert.equal(await textOf(page, '#notice-text'), '');
+        assert.equal(await textOf(page, '.mismatch'), '');
+        const plain = text => text.replace(/^Step \d+ |[“”]|the reading client.*/g, '');
+        assert.equal(plain(await textOf(page, '#sentence')), plain(sentence));
+      }
+      const [, output, input] = /<h1>.*? got “(.*?)” for “(.*?)”/.exec(readFileSync(name, 'utf8'));
+      assert.match(await textOf(page, '#calls .failed'), new RegExp(`${input} → ${output} ✗`));
+    });
+  }
+});
+
+test('a counterexample of TLC breaks the same rule', async t => {
+  const page = await openTab(t, 'counterexample.html');
+  assert.equal(await textOf(page, '.mismatch'), '');
+  assert.match(await textOf(page, '.chain'), /First wrong step.*Agreement is broken/);
+});
+
+test('a recording that the page’s code does not repeat names the trace page', async t => {
+  const page = await openTab(t, '');
+  const [{ fragment }] = await stagesOf(page, 'S1.history.html');
+  await visit(page, fragment.replace('bug=S1', 'bug=none'));
+  assert.match(await textOf(page, '.mismatch'), /do not break Refinement.*trace page S1\.html/);
+});

@@ -1,0 +1,91 @@
+// Package recorded turns a failure that another tool has found into a run for the playground.
+//
+// It only reads the recording, and runs no handler, so it works in a program that lacks the bug.
+// The page plays the result, and says so if that does not show the same violation.
+package recorded
+
+import (
+	"bytes"
+	"compress/zlib"
+	"encoding/base64"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// The playground's limits.
+const (
+	MaxNodes = 7
+	MaxMoves = 5000
+)
+
+// PageName is the name of the playground beside a saved run. Porcupine's pages link to it.
+const PageName = "playground.html"
+
+// A Run is a failure in the scenario language.
+type Run struct {
+	Moves      []string
+	Bug        string   // the known bug that must be on, if any
+	Properties []string // what the run violates, by the names of the tool that found it
+	Name       string   // the name of its file
+	TracePage  string   // the name of its trace page, if it can have one
+}
+
+// rules has the playground's name for each property that it checks.
+var rules = map[string]string{
+	"Refinement": "Refinement", "Agreement": "Agreement", "Linearizability": "Linearizability",
+	"ReadsSeeAll": "FreshReads", "NoCallStuck": "Progress",
+}
+
+// Fragment returns the part of a link, from the # on, that opens the run.
+func (r *Run) Fragment() string {
+	var packed bytes.Buffer
+	w := zlib.NewWriter(&packed)
+	// Writing to a bytes.Buffer cannot fail.
+	_, _ = w.Write([]byte(strings.Join(r.Moves, "\n")))
+	_ = w.Close()
+
+	fields := url.Values{"failure": {r.Name}, "run": {base64.RawURLEncoding.EncodeToString(packed.Bytes())}}
+	for _, property := range r.Properties {
+		if rule, ok := rules[property]; ok {
+			fields.Add("breaks", rule)
+		} else {
+			fields.Add("unchecked", property)
+		}
+	}
+	if r.Bug != "" {
+		fields.Set("bug", r.Bug)
+	}
+	if r.TracePage != "" {
+		fields.Set("trace", r.TracePage)
+	}
+	return "#sandbox&" + fields.Encode()
+}
+
+// moves is a list of commands.
+type moves []string
+
+func (m *moves) add(format string, args ...any) { *m = append(*m, fmt.Sprintf(format, args...)) }
+
+func checkLimits(nodes, moves int) error {
+	switch {
+	case nodes > MaxNodes:
+		return fmt.Errorf("it has %d nodes, and the playground draws at most %d", nodes, MaxNodes)
+	case moves > MaxMoves:
+		return fmt.Errorf("it has more than %d steps", MaxMoves)
+	}
+	return nil
+}
+
+// quote quotes a text for a command, whose words are joined by single spaces.
+func quote(text string) string { return strings.ReplaceAll(fmt.Sprintf("%q", text), "  ", ` \x20`) }
+
+// roleOf returns the role with which the name of a timer's action begins.
+func roleOf(action string) string {
+	roles := []string{"Replica", "Leader", "Scout", "Commander", "Requester", "Bootstrap"}
+	if i := slices.IndexFunc(roles, func(role string) bool { return strings.HasPrefix(action, role) }); i >= 0 {
+		return roles[i]
+	}
+	return action
+}

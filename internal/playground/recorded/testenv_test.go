@@ -1,0 +1,3 @@
+package recorded_test
+
+import _ "multipaxos/internal/testutil/testenv" // keeps a plain go test short

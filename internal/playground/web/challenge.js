@@ -1,0 +1,119 @@
+// The guide of a challenge, and that of the same moves without its bug.
+import { app, open, restart, seek } from './app.js';
+import { bugDiff } from './code.js';
+import { button, counted, element } from './dom.js';
+import { findBug } from './link.js';
+import { stepName } from './panels.js';
+import {
+  actionBar, findingCard, heading, markCompleted, nextButton, playableChallenges, primary, progressBar, prose,
+} from './sections.js';
+
+/**
+ * @param {Challenge} challenge
+ * @param {Bug} bug
+ * @returns {Section[]}
+ */
+export function challengeGuide(challenge, bug) {
+  const script = /** @type {Script} */ (app.script);
+  const { findings, guide } = app.view;
+  const goal = findings.find(finding => finding.rule === challenge.goal);
+  const isWon = goal && app.comparison?.survives;
+  const [, flaw = '', task = script.intro] = /^(.*\.) ([^.]*\.)$/.exec(script.intro) ?? [];
+  const top = [
+    heading(`Challenge · ${challenge.level} · bug ${bug.id}`, challenge.title),
+    prose('p', flaw),
+    !isWon && element('p.task', {}, element('b', {}, 'Your goal: '), task),
+    goal && app.comparison && !isWon &&
+      element('p.finding', {}, 'That does not count: the same moves also fail without the bug.'),
+  ];
+  if (isWon) return [...top, ...challengeEnd(challenge, goal), bugDiff(bug)];
+
+  if (!app.guided || guide.part === script.parts.length) return [...top, ...hints(script), bugDiff(bug)];
+  return [...top, progressBar(script), guide.label !== '' && prose('p.part', script.parts[guide.part].prose),
+    ...actionBar('solution'), button('Hide the solution, and go on by myself', hideSolution), bugDiff(bug)];
+}
+
+function hideSolution() {
+  app.guided = false;
+  app.draw();
+}
+
+/**
+ * @param {Script} script
+ * @returns {Section[]}
+ */
+function hints({ parts, own }) {
+  const showHint = () => {
+    app.hints++;
+    app.draw();
+  };
+  const showSolution = async () => {
+    app.guided = await restart();
+    app.draw();
+  };
+  return [
+    app.hints === 0 && element('p.dim', {},
+      'You are the network. Click a node to send it a command, crash it or make it lead. ' +
+      'Messages wait until you deliver them, in any order, or drop them.'),
+    !own && element('p.dim', {}, 'Here, even a node’s messages to itself wait for you.'),
+    app.hints > 0 && element('ol.hints', {}, ...parts.slice(0, app.hints).map(part => prose('li', part.prose))),
+    element('div.row', {},
+      app.hints < parts.length && button(`Hint ${app.hints + 1} of ${parts.length}`, showHint, { 'data-key': 'hint' }),
+      button('Show the solution', showSolution),
+      button('Start over', restart)),
+  ];
+}
+
+/**
+ * @param {Challenge} challenge
+ * @param {Finding} goal
+ * @returns {Section[]}
+ */
+function challengeEnd(challenge, goal) {
+  if (!app.guided) markCompleted(`#challenge=${challenge.id}`);
+  return [
+    element('div.success', {}, element('h3', {}, app.guided ? '✓ That breaks it' : '✓ You broke it')),
+    findingCard(goal),
+    element('div.advance', {}, primary('Same moves, without the bug', () => open({
+      challenge, run: `${app.view.run}\nrecover`, original: { run: app.view.run, comparison: app.comparison },
+    }))),
+    app.comparison && differenceCard(app.comparison, app.view.position),
+  ];
+}
+
+/**
+ * @param {Comparison} comparison
+ * @param {number} moves the number of moves before the recovery
+ */
+function differenceCard({ position, with: faulty, without }, moves) {
+  return position > 0 && element('div.difference', {},
+    element('h3', {}, 'The two runs first differ ', position > moves ? 'after the faults end'
+      : button(`at ${stepName(position)}`, () => seek(() => position), { class: 'link' })),
+    element('p', {}, element('b.failed', {}, 'With the bug: '), prose('span', faulty)),
+    element('p', {}, element('b.passed', {}, 'Without it: '), prose('span', without)));
+}
+
+/**
+ * The reader's moves on the code without the bug.
+ * @param {Challenge} challenge
+ * @returns {Section[]}
+ */
+export function comparisonGuide(challenge) {
+  const { findings, spec, history } = app.view;
+  const next = playableChallenges[playableChallenges.indexOf(challenge) + 1];
+  const holds = findings.length === 0 && spec.state === 'passed' && history.state === 'passed';
+  const { original } = app.place;
+  const skipped = app.skipped > 0
+    ? ` ${counted(app.skipped, 'step')} needed a message or timer that only the bug brings about.` : '';
+  const recovery = original ? ' After them, all faults end, and every waiting client gets a response.' : '';
+  const withBug = () => open({ challenge, bug: findBug(challenge.id), run: app.place.original?.run ?? app.place.run });
+  return [
+    heading('Challenge · the bug is off', challenge.title),
+    holds && element('div.success', {}, element('h3', {}, '✓ The correct code holds'),
+      element('p', {}, `The same moves break no rule.${recovery}${skipped}`)),
+    ...findings.map(findingCard),
+    original?.comparison && differenceCard(original.comparison, original.run.split('\n').length),
+    element('div.advance', {}, nextButton('challenge', next)),
+    button('Switch the bug on again', withBug),
+  ];
+}

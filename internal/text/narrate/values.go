@@ -1,0 +1,126 @@
+package narrate
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/text/abbrev"
+)
+
+// TypeOf returns the name of a message's type.
+func TypeOf(m paxos.Message) string { return strings.TrimPrefix(fmt.Sprintf("%T", m), "paxos.") }
+
+// maxLabel is the number of characters of a client's text that a page shows.
+const maxLabel = 100
+
+// signature matches the signature of a deposit, which would bury its amount.
+var signature = regexp.MustCompile(` [\w-]{86}$`)
+
+// Shorten returns a client's text as a page shows it.
+func Shorten(text string) string {
+	if strings.HasPrefix(text, "deposit ") {
+		text = signature.ReplaceAllString(text, "")
+	}
+	return abbrev.Truncate(text, maxLabel)
+}
+
+// Quote returns a client's text for a sentence.
+func Quote(text string) string { return "“" + Shorten(text) + "”" }
+
+// printedCommand matches a command as the tools print it, with or without its request.
+var printedCommand = regexp.MustCompile(`(?:c\d+#\d+@N\d+ )?"([^"]*)"`)
+
+// Plain rewrites a checker's text in the notation of the sentences.
+func Plain(text string) string {
+	text = printedCommand.ReplaceAllStringFunc(text, func(command string) string {
+		return Quote(printedCommand.FindStringSubmatch(command)[1])
+	})
+	return abbrev.Tokens(strings.ReplaceAll(text, "(-)", "no ballot"))
+}
+
+// Difference says how a field differs from the specification.
+func Difference(field, expected, found string) string {
+	if Plain(expected) != Plain(found) { // otherwise they differ in what Plain omits
+		expected, found = Plain(expected), Plain(found)
+	}
+	return abbrev.Tokens(fmt.Sprintf("For %s, the specification has %s, but the code has %s.", field, expected, found))
+}
+
+// Label names a proposal in a table.
+func Label(p paxos.Proposal) string {
+	switch {
+	case p.ClientID != 0:
+		return Shorten(p.Input)
+	case p == paxos.NoopProposal:
+		return "no-op"
+	case p.Disk == 0:
+		return fmt.Sprintf("remove %v", p.Caller)
+	}
+	return fmt.Sprintf("admit %v", p.Caller)
+}
+
+// Value names a proposal in a sentence.
+func Value(p paxos.Proposal) string {
+	if p == paxos.NoopProposal {
+		return "a no-op"
+	}
+	return Quote(Label(p))
+}
+
+func votesIn(m paxos.Promise) string {
+	var votes []string
+	for slot, vote := range m.AcceptedProposals.All() {
+		votes = append(votes, fmt.Sprintf("for %s in slot %d from ballot %v", Value(vote.Proposal), slot, vote.BallotNum))
+	}
+	switch len(votes) {
+	case 0:
+		return "no votes"
+	case 1:
+		return "a vote " + votes[0]
+	}
+	return "votes " + enumerate(votes)
+}
+
+// enumerate joins one or more items, and only counts those after the first few.
+func enumerate(items []string) string {
+	const listed = 3
+	switch last := len(items) - 1; {
+	case last == 0:
+		return items[0]
+	case last > listed:
+		return fmt.Sprintf("%s, and %d more", strings.Join(items[:listed], ", "), len(items)-listed)
+	default:
+		return strings.Join(items[:last], ", ") + ", and " + items[last]
+	}
+}
+
+// Contents describes what a message carries.
+func Contents(message paxos.Message) string {
+	switch m := message.(type) {
+	case paxos.Propose:
+		return fmt.Sprintf("%s for slot %d", Value(m.Proposal), m.Slot)
+	case paxos.Prepare:
+		return fmt.Sprintf("ballot %v", m.BallotNum)
+	case paxos.Promise:
+		return fmt.Sprintf("ballot %v, with %s", m.BallotNum, votesIn(m))
+	case paxos.Accept:
+		return fmt.Sprintf("%s in slot %d, ballot %v", Value(m.Proposal), m.Slot, m.BallotNum)
+	case paxos.Accepted:
+		return fmt.Sprintf("slot %d, ballot %v", m.Slot, m.BallotNum)
+	case paxos.Preempted:
+		return fmt.Sprintf("by ballot %v", m.PreemptedBy)
+	case paxos.Decision:
+		return fmt.Sprintf("slot %d is %s", m.Slot, Value(m.Proposal))
+	case paxos.Active:
+		return fmt.Sprintf("ballot %v, executed up to slot %d", m.BallotNum, m.Slot-1)
+	case paxos.Welcome:
+		return fmt.Sprintf("the state after slot %d", m.Slot-1)
+	case paxos.Ask:
+		return fmt.Sprintf("read %d", m.Number)
+	case paxos.Told:
+		return fmt.Sprintf("read %d, no votes from slot %d on", m.Number, m.Slot)
+	}
+	return ""
+}
