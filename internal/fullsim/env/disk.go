@@ -103,7 +103,8 @@ func (d *Disk) Copy() *Disk {
 // Clone returns the files of the data directory, for reading without time passing or faults.
 func (d *Disk) Clone() *Disk {
 	c := &Disk{w: d.w, ID: d.ID, random: d.w.Random, Synced: d.Synced, OldFormat: d.OldFormat,
-		Returned: d.Returned, Renaming: d.Renaming, Reported: d.Reported, Damaged: d.Damaged, HadStore: d.HadStore}
+		Returned: d.Returned, Renaming: d.Renaming, Reported: d.Reported, Damaged: d.Damaged, HadStore: d.HadStore,
+		SnapshotErrors: d.SnapshotErrors}
 	for _, f := range d.files {
 		g := *f
 		g.disk = c

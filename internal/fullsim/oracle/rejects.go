@@ -18,6 +18,7 @@ func (o *Rejects) InvalidCall(c *env.Call, what string, err, want error) {
 	enforced := want != nil && o.enforced(clauseDocumented,
 		unless{c.IsDone() || c.Stopping, "stopped member"},
 		unless{c.Node.InMaintenance, "member in maintenance"},
+		unless{c.Node.Disk.SnapshotErrors > 1 && errors.Is(err, member.ErrDiffers), "two checksums have failed"},
 		unless{env.TimedOut(err) || errors.Is(err, member.ErrBusy), "timeout or ErrBusy"})
 	if enforced && !errors.Is(err, want) {
 		o.violate(clauseDocumented, "%s at %v fails with %q, which does not wrap %q", what, c.Node, err, want)

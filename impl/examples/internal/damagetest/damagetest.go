@@ -64,7 +64,9 @@ func Check(t *testing.T, e Example) {
 			for range 1 + r.IntN(3) {
 				c.damage(r)
 			}
-			outcomes[c.observe(r)]++
+			outcome := c.observe(r)
+			t.Log(outcome)
+			outcomes[outcome]++
 		})
 	}
 	t.Log("outcomes:", outcomes)
@@ -248,6 +250,6 @@ func (v watchedView) WriteSnapshot(w io.Writer) error {
 
 func (c *cluster) countChecksum(err error) error {
 	c.failed.Store(err != nil)
-	c.checksums.Add(1)
+	c.Logf("checksum %d: error %v", c.checksums.Add(1), err)
 	return err
 }
