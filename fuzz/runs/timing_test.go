@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"flag"
 	"testing"
 	"time"
 
@@ -72,18 +73,42 @@ func (b badReplica) Fire(out *paxos.Out, kind paxos.TimerKind) {
 	b.corrupt(out, since)
 }
 
-// Two members may campaign while the others join, and win one after the other.
-func TestLongOneElectionAllowsRivalsDuringBootstrap(t *testing.T) {
+var (
+	faultless     = flag.Uint64("faultless", 500, "number of seeds for TestLongRunsWithoutFaultsPass")
+	faultlessFrom = flag.Uint64("faultless-from", 0, "the first of them")
+)
+
+func TestLongRunsWithoutFaultsPass(t *testing.T) {
+	var span, call time.Duration
+	for i := range int(*faultless) {
+		s := Scenario{Machine: []string{"kv", "bank"}[i/70%2], Nodes: 1 + i%smallNodes, Clients: 1 + i%smallClients,
+			Operations: 20, Reads: i%3 == 0, Seed: *faultlessFrom + uint64(i)}
+		o, err := s.Run(nil, nil)
+		require.NoError(t, err)
+		assert.Empty(t, o.Failure(), s.Command())
+		span, call = max(span, o.ElectionSpan), max(call, o.LongestCall)
+	}
+	t.Logf("elections spanned at most %v, and a call took at most %v", span, call)
+}
+
+// The first Prepare may reach a node that has yet to join. Until it is repeated, reads get responses
+// while commands wait, and other members begin to campaign.
+func TestLongSlowFirstElectionIsNoViolation(t *testing.T) {
 	for seed := range uint64(20_000) {
-		s := Scenario{Machine: "kv", Nodes: 4, Clients: 2, Operations: 20, Seed: seed, Unrefined: true, Unjudged: true}
+		s := Scenario{Machine: "kv", Nodes: 6, Clients: 6, Operations: 12, Reads: true, Seed: seed,
+			Unrefined: true, Unjudged: true}
 		o, err := s.Run(nil, nil)
 		require.NoError(t, err)
 		require.Empty(t, o.Failure(), s.Command())
-		if o.Elections > 1 {
-			return
+
+		for call, response := range completedCalls(o.History) {
+			followsResponse := call.Seq > 1
+			if o.Elections > 1 && followsResponse && response.Time-call.Time > fairnessBound {
+				return
+			}
 		}
 	}
-	t.Fatal("no run had a second election")
+	t.Fatal("no run had both a slow call and a second election")
 }
 
 // A majority can respond before the other nodes have joined. In a short run, the probing clients
