@@ -75,8 +75,10 @@ func TestGuaranteesPage(t *testing.T) {
 	for _, name := range errs {
 		assert.True(t, strings.Contains(model+guarantees, "`"+name+"`"), "no guarantee for member.%s", name)
 	}
+	_, faults, _ := strings.Cut(string(readme), "\n## Faults\n")
+	faults, _, _ = strings.Cut(faults, "\n## ")
 	for _, kind := range plan.Kinds() {
-		assert.True(t, strings.Contains(model, "`"+string(kind)+"`"), "the fault model omits %s", kind)
+		assert.True(t, strings.Contains(faults, "`"+string(kind)+"`"), "the table of faults in README.md omits %s", kind)
 	}
 }
 

@@ -38,15 +38,15 @@ var checkedBy = map[string][]string{
 	"Upgrade":                      {"Versions", "SameState", "Ended"},
 
 	// Resources.
-	"votes that are not applied":                              {"Memory"},
-	"decisions that are not applied":                          {"Memory"},
-	"log kept before a checkpoint":                            {"CatchUp"},
-	"the same, with that for a peer that restores a snapshot": {"CatchUp"},
-	"log while a snapshot is slow or fails":                   {"Memory", "Files"},
-	"pending commands, and queries":                           {"Bounded", "Refusals"},
-	"cached responses":                                        {"Bounded", "Quiescence"},
-	"the open transaction of a store":                         {"Stores"},
-	"a frame":                                                 {"Frames"},
+	"votes that are not applied":                {"Memory"},
+	"decisions that are not applied":            {"Memory"},
+	"log kept before a checkpoint":              {"CatchUp"},
+	"log kept while a peer restores a snapshot": {"CatchUp"},
+	"log while a snapshot is slow or fails":     {"Memory", "Files"},
+	"pending commands, and queries":             {"Bounded", "Refusals"},
+	"cached responses":                          {"Bounded", "Quiescence"},
+	"the open transaction of a store":           {"Stores"},
+	"a frame":                                   {"Frames"},
 
 	// Life cycle and status.
 	"Start":                  {"Durability", "Rejects", "Shutdown"},

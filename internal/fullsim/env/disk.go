@@ -46,7 +46,7 @@ type Disk struct {
 	Returned  paxos.Durable           // Synced, as of the last iteration of the event loop that has ended
 	Renaming  paxos.Slots[paxos.Vote] // the votes of the last segment that was renamed, perhaps not durably
 	Reported  paxos.Slot              // the highest vote that was reported to peers
-	OldFormat bool                    // the format is that of the previous release
+	OldFormat bool                    // the format is that of release 2
 	Erased    bool                    // the directory was deleted
 	Damaged   bool                    // a fault has changed or removed synced data
 

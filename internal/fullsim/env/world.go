@@ -253,10 +253,10 @@ func (w *World) CompareInterval() time.Duration {
 	return cmp.Or(w.CompareEvery, member.DefaultCompareEvery)
 }
 
-// BeganInOldFormat reports whether the current cluster was created by the previous release.
+// BeganInOldFormat reports whether the current cluster was created by release 2.
 func (w *World) BeganInOldFormat() bool { return w.OldFormat && w.Cluster == 1 }
 
-// OldReleaseUntil returns until when a node appears to run the previous release, as far as that is
+// OldReleaseUntil returns until when a node appears to run release 2, as far as that is
 // known now: see Options.OldFormat.
 func (w *World) OldReleaseUntil(id paxos.Address) time.Duration {
 	if id > 2 {

@@ -53,7 +53,7 @@ func (w *Workload) drill() {
 
 // measureTraffic submits large commands, one at a time.
 func (w *Workload) measureTraffic(n *env.Node) {
-	// The previous release needs the command in the decision too. A slow fsync or link outlasts the
+	// Release 2 needs the command in the decision too. A slow fsync or link outlasts the
 	// first retransmissions.
 	repeatsCommands := w.OldReleaseUntil(1) > w.Now || w.Delay+w.SyncTime > w.ShortestTimeout()/25
 	if w.Workload != nil || repeatsCommands {

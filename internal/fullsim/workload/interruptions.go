@@ -106,7 +106,7 @@ func (w *Workload) voterCount() int { return len(w.Nodes) - len(w.Learners()) }
 // windDown drops the faults that are not due yet, and most of the remaining commands.
 func (w *Workload) windDown() {
 	for _, f := range w.scheduled {
-		// Priorities are drawn on the assumption that the previous release will be replaced.
+		// Priorities are drawn on the assumption that release 2 will be replaced.
 		if f.At > w.Now && f.Kind != plan.Convert {
 			w.Unschedule(f.timer)
 			w.PendingFaults--

@@ -56,7 +56,7 @@ func (l *Load) doomed(prefix string, size int) *oracle.Command {
 func (l *Load) forgeKeys(n *env.Node) {
 	sessions := []uint64{math.MaxUint64, math.MaxUint64 - 1, math.MaxUint64 - 2, 1 << 63, 1 << 62, 1<<62 + 1, 1 << 32,
 		l.Random.Uint64()}
-	if !l.OldFormat { // the previous release numbers sessions from 1
+	if !l.OldFormat { // release 2 numbers sessions from 1
 		sessions = append(sessions, 1, 2, 3)
 	}
 
@@ -123,7 +123,7 @@ func (l *Load) reuseKey(n *env.Node) {
 			return
 		}
 	}
-	if !l.OldFormat { // the previous release does not store a digest of the request
+	if !l.OldFormat { // release 2 does not store a digest of the request
 		other := l.doomed("reused", 10)
 		other.Session = first.Session
 		other.Seq = first.Seq

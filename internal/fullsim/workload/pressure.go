@@ -60,7 +60,7 @@ func (l *Load) crowd(n *env.Node, d time.Duration) {
 // in the same sessions.
 func (l *Load) hoardResponses(n *env.Node) {
 	if l.OldFormat || l.Workload != nil {
-		return // the previous release has no limit
+		return // release 2 has no limit
 	}
 	var clients []*env.Client
 	var commands []*oracle.Command

@@ -54,7 +54,7 @@ func (o *operator) loseDisk(n *env.Node, f plan.Fault) {
 	n.HoldDown(f.For)
 	o.Hold(f.For)
 
-	// The previous release does not report its data directory, so Remove must assume that it votes.
+	// Release 2 does not report its data directory, so Remove must assume that it votes.
 	if isAlone := len(o.procedures) == 1; isAlone && o.OneIn(4) && !o.OldFormat {
 		o.removeBesideJoining(n)
 	}
