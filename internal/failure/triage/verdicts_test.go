@@ -1,23 +1,29 @@
 package triage
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/refine"
+	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/testkit"
 )
 
 func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
-	for properties, want := range map[string]string{
-		"Refinement":           `the code differs.*\nharm: +none in this run\nnext: .*make try`,
-		"Refinement Agreement": `the code differs.*\nharm: +found: Agreement\nnext: +fix the code`,
-		"Agreement":            `no step .*\nharm: +found: Agreement\nnext: .*same mistake`,
+	refinement := func(conjunct string) string {
+		return runs.Refinement + ": " + (&refine.Verdict{Action: "ReceiveAccept", Conjunct: conjunct}).Error()
+	}
+	for _, c := range []struct{ failure, then, want string }{
+		{refinement(refine.Messages), "", `the code differs.*\nharm: +none in this run\nnext: .*make try`},
+		{refinement(refine.Messages), "Agreement: x", `the code differs.*\nharm: +found: Agreement\nnext: +fix`},
+		{refinement("DecidedChosen"), "", `no step .*\nharm: +found: DecidedChosen\nnext: .*same mistake`},
+		{"Agreement: x", "", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
 	} {
-		assert.Regexp(t, want, verdicts(strings.Fields(properties)))
+		assert.Regexp(t, c.want, verdicts(&filed.File{Meta: filed.Meta{Failure: c.failure, Then: c.then}}))
 	}
 }
 
