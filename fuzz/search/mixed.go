@@ -40,10 +40,10 @@ func newMixed(o Options, r *rand.Rand) *mixed {
 	m := &mixed{options: o, r: r}
 	sampler := newMethod("pos", r)
 	m.strategies = []*strategy{
-		{name: "adversarial plans", share: 6, run: m.newAdversary},
-		{name: "variations of them", share: 6, run: m.variedAdversary},
+		{name: "adversarial plans", share: 5, run: m.newAdversary},
+		{name: "variations of them", share: 16, run: m.variedAdversary},
 		{name: "plans", share: 1, run: m.plan},
-		{name: "split plans", share: 3, run: m.splitPlan},
+		{name: "split plans", share: 4, run: m.splitPlan},
 		{name: "walks", share: 3, run: m.walk},
 		{name: "random schedules", share: 1, run: func() (*runs.Outcome, error) { return o.runNext(sampler) }},
 	}
@@ -110,7 +110,7 @@ func (m *mixed) newAdversary() (*runs.Outcome, error) {
 // variedAdversary goes on from a rare state in another way.
 func (m *mixed) variedAdversary() (*runs.Outcome, error) {
 	from := &m.reached
-	if len(m.unsafe.niches) > 0 && m.r.IntN(3) == 0 {
+	if len(m.unsafe.niches) > 0 && m.r.IntN(2) == 0 {
 		from = &m.unsafe
 	}
 	if len(from.niches) == 0 {
@@ -127,7 +127,7 @@ func (m *mixed) runAdversary(p episode.Plan) (*runs.Outcome, error) {
 	for at, end := range r.Ends[:min(len(r.Ends), harmEpisodes)] {
 		for _, state := range end.Slots {
 			into := &m.reached
-			if state.Unsafe() {
+			if state.Unsafe() || end.Unpromised {
 				into = &m.unsafe
 			}
 			into.add(m.r, state, niche{plan: p, at: at, events: uint64(1 + at)})

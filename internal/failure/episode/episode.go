@@ -58,7 +58,7 @@ func (p *player) play(yield func(sim.Act) bool) {
 		}
 		playEpisode()
 		if !p.plan.Unobserved {
-			p.ends = append(p.ends, End{Event: p.view.Events(), Slots: p.slotStates()})
+			p.ends = append(p.ends, End{Event: p.view.Events(), Slots: p.slotStates(), Unpromised: p.leadsUnpromised()})
 		}
 	}
 	if p.adversary != nil {

@@ -141,6 +141,9 @@ type Run struct {
 type End struct {
 	Event uint64 // the last event of the trace
 	Slots []SlotState
+
+	// Unpromised says that a node leads although a majority could still vote in a lower ballot.
+	Unpromised bool
 }
 
 // EpisodeOf returns the index of the episode in which an event of the trace happened. After the end

@@ -51,6 +51,27 @@ func (p *player) slotStates() (states []SlotState) {
 	return states
 }
 
+// leadsUnpromised computes End.Unpromised, for the first and the last slot that a leader may use.
+func (p *player) leadsUnpromised() bool {
+	return slices.ContainsFunc(p.nodes, func(leader paxos.Address) bool {
+		n := p.view.Node(leader)
+		if n == nil || n.Leader == nil || !n.Leader.Active {
+			return false
+		}
+
+		var below paxos.Addresses
+		for _, a := range p.nodes {
+			other := p.view.Node(a)
+			isKnown := other != nil && other.Disk == n.Replica.Voters.DiskOf(a)
+			if isKnown && (other.Acceptor == nil || other.Acceptor.BallotNum.Less(n.Leader.BallotNum)) {
+				below = below.With(a)
+			}
+		}
+		last := n.Replica.Slot + cmp.Or(n.Config.Alpha, paxos.DefaultWindow) - 1
+		return n.Replica.Voters.IsQuorum(below, n.Replica.Slot) || n.Replica.Voters.IsQuorum(below, last)
+	})
+}
+
 // A voter is a node whose vote would count in the slot, and that has not executed it.
 type voter struct {
 	address  paxos.Address
