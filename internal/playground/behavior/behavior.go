@@ -101,7 +101,7 @@ func (c *converter) convert(i int, e replay.Event) error {
 	case e.Action == "Remove" && e.Member != 0:
 		c.add("remove N%d N%d", e.Node, e.Member)
 	default:
-		return errors.New("the playground has no such move")
+		return errors.New("the playground has no such move, or TLC has not named its parameters")
 	}
 	return nil
 }

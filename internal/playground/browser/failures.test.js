@@ -55,7 +55,7 @@ test('every history of the gallery has the same wrong step and the same wrong re
 test('a counterexample of TLC breaks the same rule', async t => {
   const page = await openTab(t, 'counterexample.html');
   assert.equal(await textOf(page, '.mismatch'), '');
-  assert.match(await textOf(page, '.chain'), /First wrong step.*Agreement is broken/);
+  assert.match(await textOf(page, '.chain'), /first goes wrong.*Agreement is broken/);
 });
 
 test('a recording that the page’s code does not repeat names the trace page', async t => {

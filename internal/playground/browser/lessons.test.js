@@ -49,14 +49,14 @@ test('a lesson explains a wrong prediction, and leads back from a dead end', asy
   await page.keyboard.press('PageDown');
   await idle(page);
   await click(page, '.choice:has-text("both")');
-  assert.match(await textOf(page, '.feedback.wrong'), /One more vote.*one dead node/);
-  const before = await pictureOf(page);
+  assert.match(await textOf(page, '.feedback.wrong'), /You said.*one dead node.*One more vote/);
 
   await click(page, '[aria-label="Drop Accept from N1 to N2"]');
+  const before = await pictureOf(page);
   await click(page, '[aria-label="Drop Accept from N1 to N3"]');
   await click(page, '#guide .primary:has-text("Back to the lesson")');
   assert.equal(await pictureOf(page), before);
-  await click(page, '#guide button:text-is("Back")');
+  for (let i = 0; i < 2; i++) await click(page, '#guide button:text-is("Back")');
   assert.equal(await pictureOf(page), start);
 });
 
@@ -67,7 +67,7 @@ test('the lesson without phase 1 ends in another order', async t => {
   await click(page, '.pill.suggested');
   await click(page, '.pill.suggested');
   await chooseInMenu(page, 'N1', 'Crash');
-  assert.equal(await clickThrough(page), 4);
+  assert.equal(await clickThrough(page), 5);
   assert.match(await textOf(page, '#votes'), /Two commands in one slot/);
 });
 

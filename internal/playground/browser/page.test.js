@@ -207,7 +207,8 @@ test('the cluster runs by itself, and replaces a leader that crashes', async t =
   await page.locator('#speed').press('End');
   await page.click('#run');
   await page.waitForSelector('#calls .answered');
-  await chooseInMenu(page, 'N1', 'Crash');
+  await page.click('[data-node=N1]');
+  await page.click('#menu button:text-is("Crash")'); // a slow machine is never idle while the cluster runs
   await page.waitForSelector('.node[data-role=leader]:not([data-node=N1])');
   const state = await textOf(page, '[data-node=N2] .state');
   await page.waitForSelector(`[data-node=N2] .state:not(:text-is("${state}"))`);

@@ -111,6 +111,9 @@ func (s *Script) rehearse(setup []action) {
 
 	for _, p := range s.Parts {
 		for i := range p.actions {
+			if len(p.goals) > 0 && r.holds(p.goals) {
+				break // the remaining actions are for a reader who has lost the messages of the first ones
+			}
 			a, before := &p.actions[i], len(r.moves)
 			if !a.isAboutMessages() {
 				_ = r.command(a.command) // a lesson may show a violation

@@ -45,7 +45,7 @@ func TestLessonsEndByAnyRoute(t *testing.T) {
 			s, v := openScript(t, path)
 			require.Zero(t, v.Guide.Part)
 			requirePassed(t, followToEnd(t, s, v))
-			require.Equal(t, s.script.moves, s.run.moves, "a part's goals hold before its last action")
+			require.Equal(t, s.script.moves, s.run.moves)
 			requireQuestions(t, s.script)
 			require.True(t, endsInOtherOrder(t, s))
 		})
@@ -92,11 +92,14 @@ func endsInOtherOrder(t *testing.T, s *Session) bool {
 func TestLessonLeadsBackFromDeadEnd(t *testing.T) {
 	s, v := openScript(t, "../lessons/command.txt")
 	v = mustHandle(t, s, Request{Op: "follow", Action: v.Guide.Action}).View
-	lost := mustHandle(t, s, Request{Op: "command", Line: "drop Accept N1->N2"}).View
+	require.Equal(t, "Deliver N1’s Accept to N2", v.Guide.Label)
+	v = mustHandle(t, s, Request{Op: "command", Line: "drop Accept N1->N2"}).View
+	require.Equal(t, "Deliver N1’s Accept to N3", v.Guide.Label)
+	lost := mustHandle(t, s, Request{Op: "command", Line: "drop Accept N1->N3"}).View
 	require.Equal(t, Guide{Part: 1, Resume: v.Position}, lost.Guide)
 
-	// The goal can still be reached without the guide.
-	followToEnd(t, s, mustHandle(t, s, Request{Op: "command", Line: "deliver Accept N1->N3"}).View)
+	// The goal can still be reached, by a move that the script does not have.
+	followToEnd(t, s, mustHandle(t, s, Request{Op: "command", Line: "fire N1 Commander"}).View)
 }
 
 // A link of an earlier release has another setup than today's lesson. Its run opens as it was.

@@ -9,7 +9,8 @@ function shownSlot() {
   const { slots, steps, run } = app.view;
   const numbered = (/** @type {number | undefined} */ number) => slots.find(slot => slot.number === number);
   if (!shows('slots')) return slots[0];
-  return (pickedSlot.run === run ? numbered(pickedSlot.number) : undefined) ??
+  const asked = /slot (\d+)/.exec(app.script?.parts[app.view.guide.part]?.question ?? '')?.[1];
+  return (pickedSlot.run === run ? numbered(pickedSlot.number) : undefined) ?? numbered(Number(asked)) ??
     slots.find(slot => slot.decided.length > 1) ??
     numbered(steps.findLast(step => numbered(step.slot))?.slot) ?? slots[slots.length - 1];
 }
@@ -51,7 +52,8 @@ function acceptorCell({ promised, reported, voted, uncounted, refused }, { value
   return element(`td.${kind}`, {},
     showsPromise && element('small', {}, 'promised'),
     showsPromise && reported.value !== '' &&
-      element('small.report', {}, 'reported ', element('b', {}, reported.value), ' ', ...withBallots(reported.ballot)),
+      element('small.report', {}, 'reports its vote ', element('b', {}, reported.value),
+        ' from ', ...withBallots(reported.ballot)),
     voted && !showsPromise && shows('promises') && element('small', {}, 'no promise'),
     voted && element('span.vote', {}, element('small', {}, 'voted '), chip(value)),
     uncounted && element('small.failed', {}, 'with a disk that has no vote'),
@@ -68,7 +70,8 @@ function tallyCell({ value, votes, chosen, announced }, { majority, decided }) {
   const isWrong = chosen ? decided.length > 1 : announced;
   return element(`td.tally.${isWrong ? 'conflict' : chosen ? 'won' : ''}`, {},
     element('b', {}, chosen ? 'chosen' : `${votes} of ${majority}`),
-    element('small', {}, chosen ? counted(votes, 'vote') : announced ? 'yet declared chosen' : 'needed'));
+    element('small', {}, chosen ? counted(votes, 'vote')
+      : announced ? 'too few, but the leader says chosen' : 'needed'));
 }
 
 /** @param {Slot} slot */

@@ -23,6 +23,8 @@ export function challengeGuide(challenge, bug) {
     heading(`Challenge · ${challenge.level} · bug ${bug.id}`, challenge.title),
     prose('p', flaw),
     !isWon && element('p.task', {}, element('b', {}, 'Your goal: '), task),
+    !isWon && challenge.goal === 'Agreement' &&
+      element('p.dim', {}, 'A command counts as decided once it is chosen, or a leader announces that it is.'),
     goal && app.comparison && !isWon &&
       element('p.finding', {}, 'That does not count: the same moves also fail without the bug.'),
   ];

@@ -37,6 +37,8 @@ function drawCatalog() {
   byId('catalog-title').textContent = lesson ? 'Lessons' : 'Challenges';
   fill(byId('catalog-list'), ...entries);
 
+  const unfinished = playableLessons.find(({ id }) => !completed.has(`#lesson=${id}`)) ?? playableLessons[0];
+  byId('tab-lessons').setAttribute('href', `#lesson=${unfinished.id}`);
   byId('tab-lessons').ariaCurrent = lesson ? 'page' : null;
   byId('tab-challenges').ariaCurrent = challenge ? 'page' : null;
   byId('tab-challenges').hidden = playableChallenges.length === 0;

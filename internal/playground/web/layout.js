@@ -51,8 +51,8 @@ function overlap(a, b) {
 }
 
 /** Offsets from a point, the nearest first. */
-const OFFSETS = Array.from({ length: 55 * 55 }, (_, i) =>
-  ({ x: 9 * (i % 55 - 27), y: 9 * (Math.floor(i / 55) - 27) }))
+const OFFSETS = Array.from({ length: 37 * 37 }, (_, i) =>
+  ({ x: 9 * (i % 37 - 18), y: 9 * (Math.floor(i / 37) - 18) }))
   .sort((a, b) => Math.hypot(a.x, a.y) - Math.hypot(b.x, b.y));
 
 /**

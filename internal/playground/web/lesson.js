@@ -43,8 +43,9 @@ function lessonPart({ intro, parts }) {
     part.prose !== '' && prose('p.part', part.prose),
     answer && prose('p.asked', part.question),
     answer && element(`div.feedback.${answer.right ? 'right' : 'wrong'}`, { role: 'status' },
-      prose('b', answer.right ? `✓ Right. ${answer.text}.` : `✗ Not quite. ${rightAnswer(part)}`),
-      prose('p', answer.reason)),
+      prose('b', answer.right ? `✓ Right. ${answer.text}.` : `✗ You said: ${answer.text}.`),
+      prose('p', answer.reason),
+      !answer.right && prose('b', rightAnswer(part))),
     ...openQuestion() ? [questionBar(part)] : actionBar('lesson'),
     app.place.lesson === content.lessons[0] && position === start && element('p.dim.aside', {},
       'Press the button, or click what has a dotted outline in the picture. Any other route to the goal counts too. ' +
@@ -54,7 +55,7 @@ function lessonPart({ intro, parts }) {
 
 /** @param {Part} part */
 function rightAnswer({ choices }) {
-  return `The answer is: ${choices.find(choice => choice.right)?.text}.`;
+  return `The right answer: ${choices.find(choice => choice.right)?.text}.`;
 }
 
 /** @param {Part} part */

@@ -22,6 +22,7 @@ let shownFragment = '';
 
 app.draw = () => {
   document.body.classList.remove('loading');
+  document.body.classList.toggle('lesson', Boolean(app.place.lesson));
   for (const part of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll('[data-needs]'))) {
     part.toggleAttribute('hidden', !shows(part.dataset.needs ?? ''));
   }

@@ -33,9 +33,12 @@ function drawStep() {
     : element('span.dim', {}, 'The cluster waits for your first move.'));
 
   const isWrong = spec.state === 'failed' && spec.position >= step.position;
+  const departure = app.place.challenge && app.place.bug
+    ? `The bug has struck, ${isWrong ? 'in this step' : `at ${stepName(spec.position)}`}.`
+    : isWrong ? '✗ not allowed by the specification' : `✗ left the specification at ${stepName(spec.position)}`;
   fill(byId('verdict'), hasBegun && !app.place.lesson?.bug && element(`span.${spec.state}`, {}, {
-    passed: '✓ allowed by the specification',
-    failed: isWrong ? '✗ not allowed by the specification' : `✗ left the specification at ${stepName(spec.position)}`,
+    passed: app.place.lesson ? '' : '✓ allowed by the specification',
+    failed: departure,
     unknown: '',
   }[spec.state]));
 }

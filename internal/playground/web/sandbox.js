@@ -52,7 +52,7 @@ export function sandboxGuide() {
 export function failureGuide(failure) {
   const { bug } = app.place;
   const top = [
-    heading('A recorded failure', failure.name),
+    heading(failure.name, 'A recorded failure'),
     bug && element('p', {}, element('b', {}, `With the bug ${bug.id}, `), `${bug.title}.`),
   ];
   if (app.view.whole !== app.opened.whole) {
@@ -62,7 +62,7 @@ export function failureGuide(failure) {
   }
   return [...top, mismatchCard(failure), element('ol.chain', {}, ...chainOfCauses()),
     failure.unchecked.length > 0 &&
-      element('p.dim', {}, `The recording breaks ${failure.unchecked.join(' and ')}, which this page does not check.`),
+      element('p.dim', {}, `The tool that found this run reports ${failure.unchecked.join(' and ')} as broken.`),
     element('p.dim', {}, 'Go back with Undo or ←, and click a message or a node to try another move.'),
     bug && button('Same moves, without the bug', () => open({ run: app.view.whole })),
     bug && bugDiff(bug)];
@@ -79,7 +79,7 @@ function chainOfCauses() {
     }, { class: 'link', 'data-key': title }),
     element('p', {}, ...withBallots(text)));
   return [
-    spec.state === 'failed' && stage('First wrong step', spec.position, spec.text),
+    spec.state === 'failed' && stage('The code first goes wrong', spec.position, spec.text),
     ...findings.map(({ rule, position, text, loss }) =>
       stage(`${rule} is broken`, position, rule === 'Agreement' ? text : `${loss} ${text}`)),
   ];
@@ -97,7 +97,8 @@ function mismatchCard({ name, breaks, trace }) {
     element('h3', {}, 'This is not the recorded run'),
     element('p', {}, app.skipped > 0 && `${counted(app.skipped, 'move')} did not apply. `,
       missing.length > 0 && `The moves do not break ${missing.join(' or ')}. `,
-      'Perhaps this page was built from other code than the run.'),
+      'Perhaps this page was built from other code than the run.',
+      !trace && ' A model may also begin in a state, or keep a fault, that a real cluster does not.'),
     element('p', {}, trace ? `The trace page ${trace} shows the recording; “check page ${name}” writes it.`
       : `“check replay ${name}” runs the recording against the code.`));
 }

@@ -3,12 +3,14 @@ import {
   advance, app, command, currentSteps, isCut, keyedMessages, move, nextAction, obstacleOf, shows,
 } from './app.js';
 import { progressOf } from './clock.js';
-import { animates, byId, chip, colorOf, counted, element, fill, withBallots } from './dom.js';
+import { animates, byId, chip, colorOf, element, fill, withBallots } from './dom.js';
 import { findFreePlace, placeNodes, pointOnWay } from './layout.js';
 import { openMessageMenu, openNodeMenu } from './menus.js';
 
 const MAX_PILLS = 36;
 const MAX_FAILED_SEARCHES = 2; // for a free place; the picture is full by then
+const CROWD = 5;
+const OVERFLOW_NOTE = { x: 60, y: 26, width: 110, height: 44 };
 const TRAVEL_MILLIS = 340;
 const ROLE_SIGNS = { down: '✕ ', joining: '… ', learner: '', follower: '', deposed: '', candidate: '☆ ', leader: '★ ' };
 
@@ -73,13 +75,13 @@ function drawNode(node) {
   card.classList.toggle('acting', app.view.position > app.view.start && currentSteps()[0].node === node.name);
 
   const promise = node.promised ? `promised ${node.promised}` : 'no promise';
-  const tally = '●'.repeat(node.promises).padEnd(node.majority, '○');
-  card.title = tally ? `${node.promises} of the ${node.majority} promises that it needs` : '';
+  const own = node.role === 'candidate' ? `${node.promises} of ${node.majority} promises` : `ballot ${node.ballot}`;
+  card.title = node.ballot && `Its own ballot is ${node.ballot}`;
   const hasState = node.role !== 'down' && node.role !== 'joining';
   fill(card,
     element('span.head', {},
       element('b', {}, node.name), ' ', element('span.role', {}, ROLE_SIGNS[node.role] + node.role)),
-    node.ballot !== '' && element('span.own', {}, ...withBallots(`ballot ${node.ballot} ${tally}`)),
+    node.ballot !== '' && element('span.own', {}, ...withBallots(own)),
     shows('promises') && element('span.promise', {}, ...withBallots(promise)),
     hasState && element('span.state', { title: node.state }, node.state));
 }
@@ -127,9 +129,15 @@ function drawMessages(taken, animated) {
     else pill.remove();
   }
 
+  // In a crowd, the latest messages get the best places, and the others are only in the list.
+  const isCrowded = messages.size > CROWD && !app.running;
+  if (isCrowded) {
+    for (const shown of pills.values()) shown.rest = undefined;
+    taken.push(OVERFLOW_NOTE);
+  }
   taken.push(...Array.from(pills.values()).flatMap(({ rest }) => rest ?? []));
   let hidden = 0;
-  for (const [key, message] of messages) {
+  for (const [key, message] of isCrowded ? [...messages].reverse() : messages) {
     const isNew = !pills.has(key);
     const isOutside = !cards.has(message.to); // a scenario may inject a message from any node, and get a response
     if (isOutside || isNew && pills.size >= MAX_PILLS) {
@@ -159,7 +167,7 @@ function drawMessages(taken, animated) {
   }
 
   moveMessages();
-  byId('overflow').textContent = hidden ? `${counted(hidden, 'more message')} in the list` : '';
+  byId('overflow').textContent = hidden ? `${hidden} more in the list` : '';
   byId('stage').classList.toggle('running', app.running);
   if (hadFocus && !document.activeElement?.matches('.pill:not([inert])')) {
     ([...pills.values()].find(({ pill }) => !pill.hidden)?.pill ?? byId('stage')).focus({ preventScroll: true });

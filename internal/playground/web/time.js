@@ -82,7 +82,15 @@ export function drawTime() {
   });
 }
 
+/** On a low screen, a lesson has no room for the diagram below the picture, but some below its tables. */
+function placeDiagram() {
+  const isLow = app.place.lesson && matchMedia('(min-width: 1081px) and (max-height: 740px)').matches;
+  const above = byId(isLow ? 'slot-log' : 'cluster');
+  if (above.nextElementSibling !== byId('time')) above.after(byId('time'));
+}
+
 function paintTime() {
+  placeDiagram();
   const { nodes, messages, calls, start } = app.view;
   columns = groupSteps();
   const row = Object.fromEntries(nodes.map(({ name }, i) => [name, i]));
@@ -99,7 +107,7 @@ function paintTime() {
     nodes: Object.keys(row), row, first: 0, decided: [], cuts: [],
     node: padded.map(step => row[step?.node ?? ''] ?? -1),
     action: padded.map(step => step?.action ?? ''),
-    number: padded.map(step => step && step.position > start ? step.position - start : ''),
+    number: padded.map(step => step && step.position > start && !app.place.lesson ? step.position - start : ''),
     bands: nodes.map((_, i) => bandsOf(i, columns.length - 0.4)),
     copies: [
       ...steps.flatMap(({ message, at, fate, minor }) => message && !minor ? copyOf(message, at, fate) : []),
