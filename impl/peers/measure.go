@@ -32,7 +32,10 @@ const overwriteSize = 1000
 // program returns the name by which buildSystem knows the trial's program, or "" if the system
 // does not have the operation.
 func (t trial) program() string {
-	if t.database != "" && t.system == "etcd" {
+	if t.database != "" && t.system == withWAL {
+		return "dragonboat"
+	}
+	if t.database != "" && t.system == "etcd" || t.system == withWAL {
 		return ""
 	}
 	if t.op != "overwrite" || t.system == "dragonboat" || t.system == "etcd" {
@@ -166,6 +169,9 @@ func runTrial(ctx context.Context, o options, t trial, program, dir string) ([]c
 	c := exec.CommandContext(ctx, program, "-dir", dir, "-over", t.over, "-ops", t.op, "-size", strconv.Itoa(t.size),
 		"-keys", strconv.Itoa(t.keys), "-clients", o.clients, "-for", o.window.String(), "-limit", o.limit.String(),
 		"-database", t.database, "-apply", t.apply.String(), "-offer", o.offers)
+	if t.system == withWAL {
+		c.Env = append(os.Environ(), "PEERS_PEBBLE_WAL=1") // The nodes inherit it.
+	}
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	killGroup := func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
 	c.Cancel = killGroup

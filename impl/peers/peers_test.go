@@ -135,7 +135,7 @@ func TestOnlyTwoSystemsRunOnPebble(t *testing.T) {
 		programs = append(programs, trial.program())
 		require.Contains(t, trial.command(o), "-database pebble")
 	}
-	require.Equal(t, []string{"pebble", "dragonboat"}, programs)
+	require.Equal(t, []string{"pebble", "dragonboat", "dragonboat"}, programs)
 }
 
 // runScripts runs the trials with a shell script in place of each system's program.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"os"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/lni/dragonboat/v4/statemachine"
@@ -11,16 +12,19 @@ import (
 	"multipaxos/impl/peers/systems/internal/lsm"
 )
 
+// withWAL makes Sync rely on Pebble's write-ahead log, instead of flushing the memtable.
+var withWAL = os.Getenv("PEERS_PEBBLE_WAL") != ""
+
 // onPebble is the state machine for overwrites in Pebble. Each update is one batch with its index,
-// so a crash leaves a prefix of the log. Pebble's own log is off, and Sync, which dragonboat calls
-// for each snapshot, flushes the memtable.
+// so a crash leaves a prefix of the log. Nothing is synced but in Sync, which dragonboat calls for
+// each snapshot.
 type onPebble struct {
 	dir string
 	db  *pebble.DB
 }
 
 func (m *onPebble) Open(<-chan struct{}) (applied uint64, err error) {
-	m.db, err = lsm.Open(m.dir, false)
+	m.db, err = lsm.Open(m.dir, withWAL)
 	return 0, err // Each trial starts with an empty directory.
 }
 
@@ -39,8 +43,14 @@ func (m *onPebble) Update(entries []statemachine.Entry) ([]statemachine.Entry, e
 }
 
 func (m *onPebble) Lookup(any) (any, error) { return nil, errors.ErrUnsupported }
-func (m *onPebble) Sync() error             { return m.db.Flush() }
 func (m *onPebble) Close() error            { return m.db.Close() }
+
+func (m *onPebble) Sync() error {
+	if withWAL {
+		return m.db.LogData(nil, pebble.Sync)
+	}
+	return m.db.Flush()
+}
 
 // PrepareSnapshot is called only if a follower needs the state.
 func (m *onPebble) PrepareSnapshot() (any, error) { return lsm.View{Snapshot: m.db.NewSnapshot()}, nil }
