@@ -131,7 +131,7 @@ func latest(reports []report) (s member.Status) {
 func printStatus(out io.Writer, reports []report) error {
 	id, own := mainClusterID(reports), ofMainCluster(reports)
 	members := latest(own).Members
-	lines := priorityLines(own)
+	lines := append(overloadLines(own), priorityLines(own)...)
 	if timeouts := leaderTimeouts(own); len(timeouts) > 1 {
 		lines = append(lines, fmt.Sprint("leader timeouts differ: ", timeouts))
 	}
@@ -202,6 +202,17 @@ func tolerance(reports []report) *member.Tolerance {
 		}
 	}
 	return best.Tolerance
+}
+
+// overloadLines names the nodes that serve calls, but get more than the cluster can take.
+func overloadLines(reports []report) (lines []string) {
+	for _, r := range reports {
+		if s := r.Status; s != nil && s.Unready == "" && s.Queued > s.Stalled+s.LeaderTimeout {
+			lines = append(lines, fmt.Sprintf("%v is overloaded: it serves calls, but they wait for up to %v",
+				r.Node, s.Queued.Round(time.Millisecond)))
+		}
+	}
+	return lines
 }
 
 // priorityLines lists the priorities of the running nodes, and the transfer that they are going to

@@ -125,3 +125,12 @@ func TestStatusShowsTheToleranceOfTheLeader(t *testing.T) {
 	follower.Tolerance = nil
 	assert.Nil(t, tolerance(reportsOf(follower, leader)), "an earlier release")
 }
+
+func TestStatusTellsOverloadFromFailure(t *testing.T) {
+	idle := member.Status{Joined: true, Leader: 1, LeaderTimeout: time.Second}
+	overloaded, stalled := idle, idle
+	overloaded.Queued = 8 * time.Second
+	stalled.Queued, stalled.Stalled = 4*time.Second, 4*time.Second
+	assert.Equal(t, []string{"N2 is overloaded: it serves calls, but they wait for up to 8s"},
+		overloadLines(reportsOf(idle, overloaded, stalled)))
+}

@@ -174,7 +174,7 @@ func randomStatus(r *seeded.Run) member.Status {
 		func() { s.Foreign = []member.ForeignPeer{{Node: 2, Reason: "another cluster"}} },
 		func() { s.Turn = duration() },
 		func() { s.Stalled = duration() },
-		func() { s.Applying = duration() },
+		func() { s.Applying, s.Queued, s.Canceled = duration(), 3*time.Second, 17 },
 	}
 	for range r.IntN(4) {
 		pick(r, changes...)()
@@ -236,6 +236,7 @@ func statusMetrics(s member.Status) map[string]any {
 		"votes": s.Votes, "learner": s.Learner, "leads": s.Leads, "quarantined": s.Quarantined,
 		"foreign_peers": len(s.Foreign), "states_differing": len(s.Differ), "ballot": s.Ballot.N,
 		"slot": uint64(s.Slot), "known_slot": uint64(s.Known), "waiting_commands": s.Waiting, "log_bytes": s.LogBytes,
+		"queued_seconds": s.Queued.Seconds(), "canceled_calls_total": float64(s.Canceled),
 		"stalled_seconds": s.Stalled.Seconds(), "turn_seconds": s.Turn.Seconds(),
 		"machine_call_seconds": s.Applying.Seconds(), "machine_slow_calls_total": s.SlowCalls,
 		"leader_changes_total": s.LeaderChanges, "machine_panics_total": s.Panics, "proposals_total": s.Proposals,

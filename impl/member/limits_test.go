@@ -3,7 +3,6 @@ package member
 import (
 	"context"
 	"errors"
-	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -144,12 +143,12 @@ func TestRequestIDsStayWithinTheirSegment(t *testing.T) {
 	firstIDOf := func(segment uint64) uint64 { return call.IDBase(1) + segment*lowLimits.IDsPerSegment }
 	first := firstIDOf(wal.Segment())
 	m := &core{env: env, wal: wal, node: membertest.Node(), reads: reads.NewQueue(env, first),
-		router: router.New(env, nil, nil, nil, first)}
-	env.Limits.Queue.Calls = math.MaxInt // All the commands stay pending.
+		router: router.New(env, router.Config{LastID: first, Admitted: func(*call.Call) {}})}
 	for range 3 * lowLimits.IDsPerSegment {
 		c := &call.Call{}
 		m.router.Submit(c)
-		require.True(t, c.Pending)
+		require.NotZero(t, c.ID)
+		m.router.Cancel(c)
 		m.reserveIDs()
 		require.NoError(t, wal.Sync())
 		require.Less(t, c.ID, firstIDOf(wal.Segment()+1))

@@ -16,7 +16,8 @@ import (
 // that are missing.
 type Network interface {
 	// Send sends or drops a frame without blocking. The caller may reuse the frame when Send
-	// returns. Bulk frames are large, and should not delay the others.
+	// returns. Bulk frames carry commands, outputs and states. They should keep their order, and should
+	// not delay the others.
 	Send(to paxos.NodeID, frame []byte, bulk bool) bool
 	// Close shuts the network down. It does not call receive afterwards.
 	Close() error

@@ -9,6 +9,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/internal/member/call"
+	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -18,14 +19,13 @@ func TestCommandWaitsForANewSessionAfterEviction(t *testing.T) {
 		m := newCluster(t, 1, nil).start(1)
 		_, err := m.Invoke(await.Context(t), "anne")
 		require.NoError(t, err)
-		var inputs []input
-		for range 2 * batch.MaxSessions {
-			inputs = append(inputs, input{event: commandRequest{&call.Call{Internal: true}}})
-		}
 		wait := make(chan call.Response, 1)
-		inputs = append(inputs, input{event: commandRequest{
-			&call.Call{Command: batch.Command{Input: "ben"}, MemberSession: true, Done: wait}}})
-		inOneTurn := action(func(c *core) { c.handleInputs(inputs) })
+		inOneTurn := action(func(c *core) {
+			for id := range uint64(2 * batch.MaxSessions) {
+				c.router.Accept(2, &peermsg.Command{ID: id}, 1)
+			}
+			c.submitCommand(&call.Call{Command: batch.Command{Input: "ben"}, MemberSession: true, Done: wait})
+		})
 		require.NoError(t, m.inbox.post(inOneTurn))
 		r := await.Receive(t, "a response", wait)
 		m.wakeups.done()

@@ -98,16 +98,17 @@ func TestStatusCoversDeliveredResponses(t *testing.T) {
 	})
 }
 
-func TestReadsStallFromTheOldestQuery(t *testing.T) {
+func TestReadsStallUntilOneIsServed(t *testing.T) {
 	env := membertest.Env()
 	q := reads.NewQueue(env, 0)
-	m := &core{reads: q, proposer: proposer.New(env, 7, 0), router: router.New(env, nil, nil, nil, 0)}
+	m := &core{env: env, reads: q, proposer: proposer.New(env, 7, 0), router: router.New(env, router.Config{})}
 	addQuery := func() { require.NoError(t, q.AddQuery(&call.Call{Query: true})) }
-	startRead := func() { q.StartQuorumRead(func() bool { return true }, func(uint64) bool { return true }) }
+	startRead := func() {
+		q.StartQuorumRead(func(overdue bool) bool { return overdue }, func(uint64) bool { return true })
+	}
 	stalledSince := func(commands time.Time) time.Time {
 		var s Status
 		m.stall.since = commands
-		q.UpdateStall()
 		m.fillRequestStatus(&s)
 		return s.stalledSince
 	}

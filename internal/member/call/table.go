@@ -47,14 +47,10 @@ func (t *Table) Get(id uint64) *Call {
 // LowestID requires a pending call.
 func (t *Table) LowestID() uint64 { return t.entries[0].id }
 
-// First returns the pending call with the lowest ID that meets a condition, or nil.
-func (t *Table) First(meets func(*Call) bool) *Call {
-	for _, e := range t.entries {
-		if e.call != nil && meets(e.call) {
-			return e.call
-		}
-	}
-	return nil
+// DropInput releases the input of a pending call.
+func (t *Table) DropInput(c *Call) {
+	t.pending.Bytes -= c.Size()
+	c.Command.Input = ""
 }
 
 // Usage returns the number and size of the pending calls.

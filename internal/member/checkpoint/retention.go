@@ -2,7 +2,6 @@ package checkpoint
 
 import (
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
 )
 
 // A retention says which decisions before a checkpoint stay in the log, so that peers can catch up
@@ -20,8 +19,9 @@ const (
 
 	// Beyond its first slots, the window is limited in bytes. Retained commands take memory whether
 	// or not a peer needs them, and fresh memory is a large part of the cost of a write.
-	minWindowSlots = 16
-	maxWindowBytes = 2 << 20 // plus base.SmallMessage for each slot
+	minWindowSlots  = 16
+	maxWindowBytes  = 2 << 20 // plus windowSlotBytes for each slot
+	windowSlotBytes = 1 << 10
 )
 
 func (c *Checkpointer) retention(missing, pinned paxos.Slot) retention {
@@ -40,7 +40,7 @@ func (t retention) apply(r *paxos.Replica, checkpoint paxos.Slot) (slots paxos.S
 	inputBytes := 0
 	for ; checkpoint-slots > r.First && size < t.maxBytes; slots++ {
 		slot := checkpoint - slots - 1
-		isCheap := slots < minWindowSlots || inputBytes < maxWindowBytes+int(slots)*base.SmallMessage
+		isCheap := slots < minWindowSlots || inputBytes < maxWindowBytes+int(slots)*windowSlotBytes
 		inWindow := slots < t.window && isCheap
 		isMissed := slot >= t.missing && inputBytes < t.missingBytes
 		if !inWindow && !isMissed && slot < t.pinned {

@@ -71,16 +71,28 @@ func (t *Transferer) ReplaceLeader(node *paxos.Node) bool {
 // ObserveWaitingFollower takes the condition of a follower whose commands this member holds. Only
 // the leader responds to commands, so if its state machine alone is stuck, it must make way.
 func (t *Transferer) ObserveWaitingFollower(node *paxos.Node, from paxos.NodeID, c peermsg.Condition) {
+	if !base.IsLeading(node) || !c.CanLead {
+		return
+	}
+
+	// A decision is stored only with the next vote, so Recoverable may omit the last one.
+	applied := func(c peermsg.Condition) paxos.Slot {
+		if c.Ahead {
+			return max(c.Recoverable, node.Replica.Slot+1)
+		}
+		return c.Recoverable
+	}
+	// The others may be stuck at the same command.
+	ahead := t.peers.AliveSince(t.peers.Recent(), func(_ paxos.NodeID, c peermsg.Condition) bool {
+		return c.CanLead && applied(c) >= t.followerSlot
+	})
+	isRefuted := ahead == 0 && applied(c) < t.followerSlot // Ahead referred to an older heartbeat
 	excused := !t.checkpointAt.IsZero() && t.env.Since(t.checkpointAt) < t.env.Scaled(checkpointTimeout)
+
 	switch {
-	case !base.IsLeading(node) || !c.CanLead:
-	case node.Replica.Slot >= t.followerSlot, excused:
-		t.followerSlot, t.followerAt = c.Recoverable, t.env.Now
-	case c.Recoverable >= t.followerSlot && t.env.Since(t.followerAt) > t.env.Scaled(base.ContactTimeout):
-		// The others may be stuck at the same command.
-		ahead := t.peers.AliveSince(t.peers.Recent(), func(_ paxos.NodeID, c peermsg.Condition) bool {
-			return c.CanLead && c.Recoverable >= t.followerSlot
-		})
+	case node.Replica.Slot >= t.followerSlot, isRefuted, excused:
+		t.followerSlot, t.followerAt = applied(c), t.env.Now
+	case applied(c) >= t.followerSlot && t.env.Since(t.followerAt) > t.env.Scaled(base.ContactTimeout):
 		to := cmp.Or(t.chooser.bestOf(ahead&base.CurrentMembers(node)), from)
 
 		t.env.Log.Info("transferring leadership: the state machine lags behind that of a follower", "to", to.String())

@@ -50,7 +50,7 @@ type Transferer struct {
 type Outbox interface {
 	SupportsCurrentVersion(paxos.NodeID) bool
 	SendIfSupported(paxos.NodeID, peermsg.Message) bool
-	SendAfterDecisions(paxos.NodeID, peermsg.Message)
+	SendBulk(paxos.NodeID, peermsg.Message)
 }
 
 // Config is what a Transferer needs.
@@ -267,7 +267,7 @@ func (t *Transferer) advanceAsLeader(node *paxos.Node, r *Request) {
 	if paused && t.outbox.SupportsCurrentVersion(r.Target) {
 		// The request follows the last decision on its connection. That saves the round trip in
 		// which the target would confirm that decision.
-		t.outbox.SendAfterDecisions(r.Target, peermsg.LeadRequest{Target: r.Target})
+		t.outbox.SendBulk(r.Target, peermsg.LeadRequest{Target: r.Target})
 	} else {
 		t.sendLeadRequest(r.Target, r.Target)
 	}

@@ -77,7 +77,7 @@ func newRemovalTest(t *testing.T, leaderID paxos.NodeID) *removalTest {
 // catchUpAtOnce passes a barrier with a quorum read that takes no time.
 func (a *removalTest) catchUpAtOnce(b *reads.Barrier) bool {
 	if !a.reads.CatchUp(b) {
-		a.reads.StartQuorumRead(func() bool { return true }, func(uint64) bool { return true })
+		a.reads.StartQuorumRead(func(overdue bool) bool { return overdue }, func(uint64) bool { return true })
 		a.reads.CompleteQuorumRead(a.reads.Stats().LastID)
 	}
 	require.True(a.t, a.reads.CatchUp(b))

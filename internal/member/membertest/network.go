@@ -12,11 +12,21 @@ import (
 )
 
 // Network keeps the frames that it is given, for whichever peer. The zero value is ready for use.
-type Network struct{ Urgent, Bulk [][]byte }
+type Network struct {
+	Urgent, Bulk [][]byte
+	Pings        int // the frames with a bulk ping, which are only counted
+}
+
+// PingNumber numbers the bulk pings of an outbox, for a test that calls MarkDrained itself.
+func PingNumber() uint64 { return 0 }
+
+var bulkPing = peermsg.Ping{Number: PingNumber()}.Append(peermsg.AppendHeader(nil, peermsg.Version))
 
 // Send records a frame.
 func (n *Network) Send(_ paxos.NodeID, frame []byte, bulk bool) bool {
-	if bulk {
+	if slices.Equal(frame, bulkPing) {
+		n.Pings++
+	} else if bulk {
 		n.Bulk = append(n.Bulk, slices.Clone(frame))
 	} else {
 		n.Urgent = append(n.Urgent, slices.Clone(frame))
@@ -37,7 +47,7 @@ func (n *Network) Drain(t testing.TB, outbox interface{ Flush() }) (all []peerms
 		require.NoError(t, err)
 		all = append(all, parts...)
 	}
-	*n = Network{}
+	n.Urgent, n.Bulk = nil, nil
 	return all
 }
 

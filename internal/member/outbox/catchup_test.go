@@ -36,17 +36,11 @@ func slotsOf(parts []peermsg.Part) (slots []paxos.Slot) {
 
 func TestLargeResponseIsPackedIntoBulkFrames(t *testing.T) {
 	o, network := newTestOutbox()
-	respond(o, 1, 11, 100)
-	o.Flush()
-	require.Len(t, network.Urgent, 1, "a short response need not wait behind bulk data")
-	require.Empty(t, network.Bulk)
-	network.Drain(t, o)
-
 	respond(o, 11, 10_011, 100)
 	o.Flush()
 	require.Empty(t, network.Urgent)
 	for _, frame := range network.Bulk[:len(network.Bulk)-1] {
-		require.InDelta(t, runBytes-200, len(frame), 200)
+		require.InDelta(t, catchUpFrame-200, len(frame), 200)
 	}
 	require.Len(t, network.Drain(t, o), 10_000)
 }
@@ -71,8 +65,7 @@ func TestEachMissedDecisionIsSentOnceUntilTheLinkHasDrained(t *testing.T) {
 
 		o.env.Now = o.env.Now.Add(time.Hour)
 		if random.IntN(10) == 0 {
-			o.MarkDrained(2, false, o.env.Now)
-			o.MarkDrained(2, true, o.env.Now)
+			o.MarkDrained(2, o.env.Now)
 			clear(inFlight)
 		}
 	}
@@ -93,10 +86,10 @@ func TestResponsesGrowWhileThePeerFollowsThem(t *testing.T) {
 
 func TestResponseContinuesWhereTheQueueWasFull(t *testing.T) {
 	o, network := newLimitedOutbox(2)
-	respond(o, 1, 6, runBytes)
+	respond(o, 1, 6, catchUpFrame)
 	require.Equal(t, []paxos.Slot{1, 2}, slotsOf(network.Drain(t, o)))
 	network.room = math.MaxInt
-	respond(o, 1, 6, runBytes)
+	respond(o, 1, 6, catchUpFrame)
 	require.Equal(t, []paxos.Slot{3, 4, 5}, slotsOf(network.Drain(t, o)))
 }
 
@@ -116,6 +109,6 @@ func TestRequestIsInterceptedUntilHalfOfTheResponseHasArrived(t *testing.T) {
 	o.Flush()
 	require.True(t, intercepts(1501))
 
-	o.MarkDrained(2, true, o.env.Now.Add(time.Second))
+	o.MarkDrained(2, o.env.Now.Add(time.Second))
 	require.False(t, intercepts(1501), "it was lost")
 }

@@ -27,16 +27,19 @@ func TestAbbreviatedDecisions(t *testing.T) {
 	acceptor.Accepted.Put(5, paxos.Vote{BallotNum: ballot, Proposal: large})
 	o, network := newTestOutbox()
 
-	o.sendAccept(2, accept)
-	require.False(t, o.abbreviateDecision(2, paxos.Decision{Slot: 5, Proposal: other}, acceptor),
-		"another leader had a different proposal decided")
-	require.False(t, o.abbreviateDecision(3, decision, acceptor), "N3 was not sent the Accept")
-	o.sendAccept(2, accept)
-	network.Drain(t, o)
-	require.True(t, o.abbreviateDecision(2, decision, acceptor))
-	require.False(t, o.abbreviateDecision(2, decision, acceptor), "a peer that asks again lacks the vote")
 	id := peermsg.VoteDecided{Slot: 5, Ballot: ballot}
-	require.Equal(t, []peermsg.Part{{From: 1, Message: id}}, network.Drain(t, o))
+	abbreviates := func(to paxos.NodeID, d paxos.Decision) bool {
+		drainLink(t, o, network)
+		o.SendMessage(to, d, acceptor)
+		return network.Drain(t, o)[0].Message == id
+	}
+	o.sendAccept(2, accept)
+	require.False(t, abbreviates(2, paxos.Decision{Slot: 5, Proposal: other}),
+		"another leader had a different proposal decided")
+	require.False(t, abbreviates(3, decision), "N3 was not sent the Accept")
+	o.sendAccept(2, accept)
+	require.True(t, abbreviates(2, decision))
+	require.False(t, abbreviates(2, decision), "a peer that asks again lacks the vote")
 
 	for _, id := range []peermsg.VoteDecided{
 		{Slot: 5, Ballot: later}, {Slot: 5, Ballot: paxos.Ballot{N: 1, Leader: 2}}, {Slot: 6, Ballot: ballot},
@@ -51,7 +54,7 @@ func TestAbbreviatedDecisions(t *testing.T) {
 
 // Bulk frames and the others travel on separate connections, which may overtake each other.
 func TestAbbreviatedDecisionFollowsItsAccept(t *testing.T) {
-	for size, bulk := range map[int]bool{2 * base.SmallMessage: false, 2 * base.LargeMessage: true} {
+	for _, size := range []int{20, 2 * base.LargeMessage} {
 		vote := paxos.Vote{BallotNum: paxos.Ballot{N: 1, Leader: 1},
 			Proposal: paxos.Proposal{Caller: 1, ClientID: 7, Seq: 1, Input: strings.Repeat("x", size)}}
 		acceptor := &paxos.Acceptor{}
@@ -61,10 +64,7 @@ func TestAbbreviatedDecisionFollowsItsAccept(t *testing.T) {
 		o.Flush()
 		o.SendMessage(2, paxos.Decision{Slot: 5, Proposal: vote.Proposal}, acceptor)
 		o.Flush()
-		frames := network.Urgent
-		if bulk {
-			frames = network.Bulk
-		}
+		frames := network.Bulk
 		require.Len(t, frames, 2, "proposal of %d bytes", size)
 		require.Less(t, len(frames[1]), 16)
 	}
@@ -84,20 +84,9 @@ func TestDecisionIsNotSentWhileItsAbbreviationIsInFlight(t *testing.T) {
 	require.Empty(t, network.Drain(t, o))
 
 	o.env.Now = o.env.Now.Add(time.Second)
-	o.MarkDrained(2, true, o.env.Now)
+	o.MarkDrained(2, o.env.Now)
 	o.SendMissedDecision(2, decision)
 	require.Len(t, network.Drain(t, o), 1, "the peer has lost its vote")
-}
-
-func TestTrackedAcceptsAreBoundedAndDistinct(t *testing.T) {
-	o, _ := newTestOutbox()
-	for slot := range paxos.Slot(maxTrackedAccepts + 1) {
-		for range 2 {
-			o.sendAccept(2, membertest.AcceptOfSize(1+slot, base.SmallMessage+1))
-		}
-		require.Len(t, o.peers[2].accepts, min(int(slot+1), maxTrackedAccepts))
-	}
-	require.EqualValues(t, 2, o.peers[2].accepts[0].vote.Slot)
 }
 
 func TestDecisionSharesItsCommandOnlyWithAnEqualVote(t *testing.T) {

@@ -13,27 +13,31 @@ import (
 const (
 	assumedBytesPerTimeout = 50 << 10 // what the slowest link carries in a leader timeout
 	maxAssumedQueue        = 8 << 20  // above Limits.MaxWindow
+	minEstimated           = 4 << 10  // less has left that link before any role repeats it
 )
 
-// estimateArrival returns when all that has left for a peer should have arrived. For a peer that
-// answers pings it returns the zero time, so that a flight ends if the peer is downgraded.
-func (o *Outbox) estimateArrival(to paxos.NodeID) time.Time {
-	if o.SupportsCurrentVersion(to) {
-		return time.Time{}
+// estimateFlight records data until all that has left for its peer should have arrived. Other flights
+// have no deadline, so they end if their peer is downgraded.
+func (o *Outbox) estimateFlight(to paxos.NodeID, f flight) {
+	// Package oversized knows better when a frame above the network's limit has arrived.
+	if f.size <= minEstimated || f.size > o.maxFrame {
+		return
 	}
 
-	queued := 0
-	for f := range o.peers[to].flights {
-		queued += f.size
-	}
+	p := &o.peers[to]
 	perByte := paxos.LeaderTimeout / assumedBytesPerTimeout
-	return o.env.Now.Add(o.env.Scaled(perByte * time.Duration(min(queued, maxAssumedQueue))))
+	f.deadline = o.env.Now.Add(o.env.Scaled(perByte * time.Duration(min(p.bytes+f.size, maxAssumedQueue))))
+	if len(p.flights) >= maxFlights {
+		oldest := p.flights[0].sentAt
+		p.forget(func(f flight) bool { return f.sentAt.Equal(oldest) })
+	}
+	p.add(f)
 }
 
 // expireEstimates forgets what should have arrived by now. It does its work once in a turn.
 func (o *Outbox) expireEstimates(to paxos.NodeID) {
 	p := &o.peers[to]
-	if len(p.inFlight)+len(p.runs) == 0 || p.expiredAt.Equal(o.env.Now) {
+	if len(p.flights) == 0 || p.expiredAt.Equal(o.env.Now) {
 		return
 	}
 	p.expiredAt = o.env.Now

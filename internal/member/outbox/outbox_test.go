@@ -14,10 +14,11 @@ import (
 
 func newTestOutbox() (*Outbox, *membertest.Network) {
 	n := &membertest.Network{}
-	return New(membertest.Env(), Config{Network: n, MaxFrame: math.MaxInt, Suppressed: func(paxos.NodeID) {}}), n
+	return New(membertest.Env(), Config{Network: n, MaxFrame: math.MaxInt,
+		PingNumber: membertest.PingNumber}), n
 }
 
-func TestHeartbeatDoesNotWaitBehindLargeMessages(t *testing.T) {
+func TestHeartbeatDoesNotWaitBehindData(t *testing.T) {
 	o, network := newTestOutbox()
 	slots := func(frames [][]byte) (slots []paxos.Slot) {
 		require.Len(t, frames, 1)
@@ -30,15 +31,14 @@ func TestHeartbeatDoesNotWaitBehindLargeMessages(t *testing.T) {
 		return slots
 	}
 	for range 2 { // the second round reuses the buffers
-		*network = membertest.Network{}
-		o.ForgetInFlight(2)
+		drainLink(t, o, network)
 		for _, m := range []paxos.Message{membertest.AcceptOfSize(1, 2*base.LargeMessage), paxos.Active{},
 			membertest.AcceptOfSize(2, 5000), membertest.AcceptOfSize(3, 10)} {
 			o.SendMessage(2, m, nil)
 		}
 		o.Flush()
-		require.Equal(t, []paxos.Slot{1, 2}, slots(network.Bulk))
-		require.Equal(t, []paxos.Slot{0, 3}, slots(network.Urgent))
+		require.Equal(t, []paxos.Slot{1, 2, 3}, slots(network.Bulk))
+		require.Equal(t, []paxos.Slot{0}, slots(network.Urgent))
 	}
 }
 

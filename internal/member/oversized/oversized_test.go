@@ -18,7 +18,8 @@ func newTestCarrier() (*Carrier, *outbox.Outbox, *membertest.Network) {
 	env, network := membertest.Env(), &membertest.Network{}
 	var c *Carrier
 	o := outbox.New(env, outbox.Config{Network: network, MaxFrame: 2 << 20,
-		Oversized: func(to paxos.NodeID, frame []byte) { c.Send(to, frame) }})
+		PingNumber: membertest.PingNumber,
+		Oversized:  func(to paxos.NodeID, frame []byte) { c.Send(to, frame) }})
 	c = New(env, o)
 	return c, o, network
 }

@@ -139,6 +139,10 @@ func readCondition(r *wire.Reader) Condition {
 	bits := r.Byte()
 	c.CanLead = bits&canLeadBit != 0
 	c.Quarantined = bits&quarantinedBit != 0
+	c.JudgesProgress = bits&judgesProgressBit != 0
+	c.Backlogged = bits&backloggedBit != 0
+	c.BulkSilent = bits&bulkSilentBit != 0
+	c.Ahead = bits&aheadBit != 0
 	c.Recoverable = paxos.Slot(r.Number())
 	return c
 }

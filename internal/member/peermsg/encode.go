@@ -35,6 +35,10 @@ const (
 const (
 	canLeadBit byte = 1 << iota
 	quarantinedBit
+	judgesProgressBit
+	backloggedBit
+	bulkSilentBit
+	aheadBit
 )
 
 // flexibleBit is a flag of an encoded offer.
@@ -110,7 +114,9 @@ func (m PongLatency) Append(frame []byte) []byte {
 func (m PongCondition) Append(frame []byte) []byte {
 	c := m.Condition
 	frame = wire.AppendNumber(wire.AppendNumber(append(frame, tagPongCondition), m.Number), uint64(c.Disk))
-	bits := bitsIf(c.CanLead, canLeadBit) | bitsIf(c.Quarantined, quarantinedBit)
+	bits := bitsIf(c.CanLead, canLeadBit) | bitsIf(c.Quarantined, quarantinedBit) |
+		bitsIf(c.JudgesProgress, judgesProgressBit) | bitsIf(c.Backlogged, backloggedBit) |
+		bitsIf(c.BulkSilent, bulkSilentBit) | bitsIf(c.Ahead, aheadBit)
 	frame = append(wire.AppendNumber(frame, c.Promised.N), byte(c.Promised.Leader), bits)
 	return wire.AppendNumber(frame, uint64(c.Recoverable))
 }

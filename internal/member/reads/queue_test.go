@@ -31,7 +31,7 @@ func (q readQueueTest) add(query string, age time.Duration) *call.Call {
 // startAfter lets time pass, and reports whether a quorum read starts then.
 func (q readQueueTest) startAfter(d time.Duration) bool {
 	q.env.Now = q.env.Now.Add(d)
-	return q.StartQuorumRead(func() bool { return true }, func(uint64) bool { return true })
+	return q.StartQuorumRead(func(overdue bool) bool { return overdue }, func(uint64) bool { return true })
 }
 
 // serve runs up to n ready queries, and returns those whose clients get a response.
@@ -56,7 +56,7 @@ func TestQuorumReadServesOnlyQueriesFromBeforeItsStart(t *testing.T) {
 	q.add("d", paxos.LeaderTimeout)
 	q.add("e", paxos.LeaderTimeout-1)
 	require.Equal(t, "a", q.serve(1))
-	require.Equal(t, "bd", q.serve(9))
+	require.Equal(t, "bd", q.serve(9)+q.serve(9))
 	require.True(t, q.startAfter(0))
 	q.CompleteQuorumRead(q.id)
 	require.Equal(t, "ce", q.serve(9))
@@ -71,7 +71,7 @@ func TestOverdueQuorumReadFallsBackToTheNextBatch(t *testing.T) {
 	require.False(t, q.startAfter(paxos.LeaderTimeout+1))
 	require.False(t, q.Stats().Reading)
 	q.add("c", 0)
-	require.False(t, q.StartQuorumRead(func() bool { return true }, func(uint64) bool { return false }))
+	require.False(t, q.StartQuorumRead(func(overdue bool) bool { return overdue }, func(uint64) bool { return false }))
 
 	for lane := range 2 {
 		require.True(t, q.NeedsBatch())
@@ -90,7 +90,7 @@ func TestCanceledReadersAreDroppedAtEveryStage(t *testing.T) {
 	q := newReadQueueTest(t)
 	var queries []*call.Call
 	var backups []*apply.BackupRequest
-	toFallback := func() { q.StartQuorumRead(func() bool { return false }, nil) }
+	toFallback := func() { q.StartQuorumRead(func(bool) bool { return true }, nil) }
 	for _, advance := range []func(){
 		func() { q.startAfter(0); q.CompleteQuorumRead(q.id) },
 		func() { toFallback(); q.AttachToBatch(3) },
@@ -102,7 +102,7 @@ func TestCanceledReadersAreDroppedAtEveryStage(t *testing.T) {
 		q.AddBackup(backups[len(backups)-1])
 		advance()
 	}
-	held := 0
+	held := q.ready.Len() + len(q.readyBackups)
 	q.forEachGroup(func(r *group) { held += len(r.queries) + len(r.backups) })
 	require.Equal(t, 10, held)
 	for i, c := range queries {
@@ -111,9 +111,7 @@ func TestCanceledReadersAreDroppedAtEveryStage(t *testing.T) {
 		require.Empty(t, c.Command.Input)
 	}
 	require.Zero(t, q.pending)
-	for _, r := range append(q.batches[:], q.ready, q.fallback, q.inFlight, q.waiting) {
-		require.True(t, r.isEmpty())
-	}
+	require.Zero(t, q.Len())
 }
 
 func TestDrainReturnsEachWantedQueryOnce(t *testing.T) {
@@ -135,4 +133,11 @@ func TestJobsTakeABoundedNumberOfQueries(t *testing.T) {
 	}
 	require.Len(t, q.serve(2*maxJobQueries), maxJobQueries)
 	require.Equal(t, "a", q.serve(9))
+}
+
+func TestOnlyTheFirstResponseOfADiskCounts(t *testing.T) {
+	r := &paxos.Replica{Reading: 7, Told: []paxos.Open{{From: 2, Slot: 10, Disk: 2}}}
+	require.True(t, IsRepeatedTold(r, 2, paxos.Told{Number: 7, Slot: 20, Disk: 2}))
+	require.False(t, IsRepeatedTold(r, 2, paxos.Told{Number: 7, Slot: 20, Disk: 9}))
+	require.False(t, IsRepeatedTold(r, 3, paxos.Told{Number: 7, Slot: 20, Disk: 3}))
 }

@@ -9,26 +9,33 @@ import (
 
 // Stats describe a Queue.
 type Stats struct {
-	Pending      base.Usage // the queries whose clients wait
-	Served       uint64     // queries since the process started
-	LastID       uint64     // of the current or last quorum read
-	Reading      bool       // a quorum read is in flight
-	WaitingSince time.Time  // as in router.Stats, for queries
-	FreshAsOf    time.Time  // the state includes all commands acknowledged before this time
+	Pending   base.Usage // the queries whose clients wait
+	Served    uint64     // queries since the process started
+	LastID    uint64     // of the current or last quorum read
+	Reading   bool       // a quorum read is in flight
+	FreshAsOf time.Time  // the state includes all commands acknowledged before this time
+
+	// These are as in router.Stats, for queries.
+	QueuedSince, WaitingSince time.Time
+	Canceled, Completed       uint64
 }
 
 // Stats returns the current statistics.
 func (q *Queue) Stats() Stats {
-	since := q.waitingSince
-	if len(q.arrivals) > 0 && (since.IsZero() || q.arrivals[0].ArrivedAt.Before(since)) {
-		since = q.arrivals[0].ArrivedAt
+	s := Stats{Pending: q.pending, Served: q.served, LastID: q.id, Reading: q.reading, FreshAsOf: q.freshAsOf,
+		Canceled: q.cancellations, Completed: q.completed}
+	if c := q.ready.Oldest(); c != nil {
+		s.QueuedSince = c.ArrivedAt
 	}
-	return Stats{q.pending, q.served, q.id, q.reading, since, q.freshAsOf}
+	if q.pending.Calls > 0 {
+		s.WaitingSince = q.waitingSince
+	}
+	return s
 }
 
 // Len counts the entries in the queue, including canceled ones that have not been swept yet.
 func (q *Queue) Len() int {
-	n := len(q.serving)
+	n := q.ready.Len() + len(q.readyBackups) + len(q.serving)
 	q.forEachGroup(func(r *group) { n += len(r.queries) + len(r.backups) })
 	return n
 }

@@ -21,7 +21,7 @@ func TestBatchEndsAtItsLimitOrALargeCommand(t *testing.T) {
 		{[]int{30_000, 30_000, 30_000, 30_000, 30_000}, 4, true},
 		{[]int{100, base.LargeMessage, 100}, 2, true},
 	} {
-		var r Router
+		r := newRouterTest(1, 5)
 		for _, size := range test.sizes {
 			r.queued = append(r.queued, &call.Call{Command: batch.Command{Input: strings.Repeat("x", size)}})
 		}

@@ -36,16 +36,15 @@ func TestLeaderHoldsEachPeersCommandsOnceAndUpToItsCredit(t *testing.T) {
 	require.False(t, r.HasQueued())
 }
 
-func TestCommandIsRepeatedOnlyOnceBothConnectionsHaveDrained(t *testing.T) {
+func TestCommandIsRepeatedOnlyIfALaterListLacksIt(t *testing.T) {
 	r := newRouterTest(2, 5)
 	held := peermsg.IDRanges{}.With(r.invoke("held").ID)
 	lost := r.invoke("lost")
 	r.forward(t)
-	r.env.Now = r.env.Now.Add(paxos.LeaderTimeout)
 	r.RepeatLost(2, r.env.Now, held)
 	require.Empty(t, r.forward(t))
 
-	r.peers.HandleLatency(2, peermsg.PongLatency{Number: peermsg.UrgentPing | r.peers.PingNumber()})
+	r.env.Now = r.env.Now.Add(paxos.LeaderTimeout)
 	r.RepeatLost(2, r.env.Now, held)
 	require.Equal(t, []batch.Command{lost.Command}, r.forward(t))
 	r.RepeatLost(2, r.env.Now, held)

@@ -98,18 +98,29 @@ func TestLeaderIsSuspectedOnceEveryRouteHasFailed(t *testing.T) {
 	require.False(t, r.SuspectsLeader())
 }
 
-func TestWaitDatesFromTheOldestCommand(t *testing.T) {
+func TestWaitDatesFromTheLastResponse(t *testing.T) {
 	r := newRouterTest(2, 5)
 	began := r.env.Now
 	first := r.invoke("anne")
 	r.env.Now = began.Add(time.Second)
 	r.HandleResponse(&peermsg.Response{ID: r.invoke("bob").ID})
-	require.Equal(t, began, r.Stats().WaitingSince, "another command's response is no progress")
+	require.Equal(t, r.env.Now, r.Stats().WaitingSince, "a member that serves its own calls is not stalled")
 
 	r.env.Now = began.Add(2 * time.Second)
 	third := r.invoke("carl")
 	r.Cancel(first)
-	require.Equal(t, began.Add(time.Second), r.Stats().WaitingSince, "a cancellation is none either")
+	require.Equal(t, began.Add(time.Second), r.Stats().WaitingSince, "a cancellation is no progress")
 	r.Cancel(third)
 	require.Zero(t, r.Stats().WaitingSince)
+}
+
+func TestHopThatGetsNoBulkDataIsLeft(t *testing.T) {
+	r := newRouteTest(paxos.AddressesOf(3), paxos.AddressesOf(3))
+	r.invoke("anne")
+	for range 16 {
+		r.peers.HandleCondition(2, peermsg.PongCondition{Number: peermsg.UrgentPing | r.peers.PingNumber(),
+			Condition: peermsg.Condition{BulkSilent: true}})
+		r.run(t, paxos.FollowInterval)
+	}
+	require.EqualValues(t, 3, r.route.hop)
 }

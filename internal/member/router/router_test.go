@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -29,11 +30,13 @@ type routerTest struct {
 
 func newRouterTest(leader paxos.NodeID, session uint64) *routerTest {
 	env, r := membertest.Env(), &routerTest{}
-	r.outbox = outbox.New(env, outbox.Config{Network: &r.network, MaxFrame: math.MaxInt})
+	r.outbox = outbox.New(env, outbox.Config{Network: &r.network, MaxFrame: math.MaxInt,
+		PingNumber: membertest.PingNumber})
 	responses := call.NewResponseQueue(func(_ *call.Call, response call.Response) {
 		r.delivered = append(r.delivered, response)
 	})
-	r.Router = New(env, r.outbox, peers.NewMonitor(env, r.outbox, 1000), responses, 99)
+	r.Router = New(env, Config{Outbox: r.outbox, Peers: peers.NewMonitor(env, r.outbox, 1000), Responses: responses,
+		LastID: 99, Admitted: func(*call.Call) {}})
 	r.session = session
 	r.Redirect(leader)
 	return r
@@ -195,4 +198,31 @@ func TestSessionIsRequestedAgainAfterFailure(t *testing.T) {
 	r.EnsureSession(nil)
 	require.Len(t, r.queued, 1)
 	require.Equal(t, batch.OpenMemberSession(), r.queued[0].Command)
+}
+
+func TestCanceledCommandKeepsItsCreditUntilItsFateIsKnown(t *testing.T) {
+	for name, settle := range map[string]func(r *routerTest, c *call.Call){
+		"it has a response":  func(r *routerTest, c *call.Call) { r.HandleResponse(&peermsg.Response{ID: c.ID}) },
+		"it is lost":         func(r *routerTest, _ *call.Call) { r.RepeatLost(2, r.env.Now.Add(1), nil) },
+		"the leader changes": func(r *routerTest, _ *call.Call) { r.Redirect(3) },
+	} {
+		r := newRouterTest(2, 5)
+		r.window.ObserveApplied(1, time.Hour)
+		first, second, free := r.invoke("a"), r.invoke("b"), r.invoke("c")
+		r.invoke("d")
+		require.Len(t, r.forward(t), 2)
+		for _, c := range []*call.Call{first, second, free} {
+			r.Cancel(c)
+		}
+		r.AdmitWaiting()
+		require.Empty(t, r.forward(t))
+		require.Equal(t, base.Usage{Calls: 1, Bytes: 1}, r.Stats().Pending)
+
+		settle(r, first)
+		r.AdmitWaiting()
+		sent := r.forward(t)
+		require.Len(t, sent, 1, name)
+		require.Equal(t, "d", sent[0].Input, name)
+		require.Zero(t, r.responses.Len(), name)
+	}
 }

@@ -25,7 +25,8 @@ type senderTest struct {
 
 func newSenderTest() *senderTest {
 	env, network := membertest.Env(), &membertest.Network{}
-	o := outbox.New(env, outbox.Config{Network: network, MaxFrame: math.MaxInt, Suppressed: func(paxos.NodeID) {}})
+	o := outbox.New(env, outbox.Config{Network: network, MaxFrame: math.MaxInt,
+		PingNumber: membertest.PingNumber})
 	s := &senderTest{sent: func(t *testing.T) []peermsg.Part { return network.Drain(t, o) }}
 	later := func(task func() (finish func())) { s.tasks = append(s.tasks, task) }
 	s.Sender = NewSender(env, SenderConfig{WAL: &disk.Log{}, Outbox: o, Background: later, ChunkIO: later})
@@ -98,7 +99,7 @@ func TestChunkIsNotSentAgainWhileItIsReadOrInFlight(t *testing.T) {
 	require.IsType(t, peermsg.Chunk{}, request())
 	s.env.Now = s.env.Now.Add(time.Hour)
 	require.Equal(t, peermsg.ChunkInFlight{Slot: 12}, request())
-	s.outbox.(*outbox.Outbox).MarkDrained(2, true, s.env.Now)
+	s.outbox.(*outbox.Outbox).MarkDrained(2, s.env.Now)
 	require.IsType(t, peermsg.Chunk{}, request())
 }
 
@@ -109,6 +110,7 @@ func TestOfferIsRepeatedAtMostOncePerLeaderTimeout(t *testing.T) {
 	s.finishTasks(t)
 	for _, want := range []int{0, 1, 0, 1} {
 		s.env.Now = s.env.Now.Add(s.env.Scaled(paxos.LeaderTimeout))
+		s.outbox.(*outbox.Outbox).MarkDrained(2, s.env.Now)
 		s.InterceptCatchUp(&paxos.Replica{First: 12}, 2, paxos.Join{})
 		require.Len(t, s.finishTasks(t), want)
 	}

@@ -53,6 +53,8 @@ type Probe interface {
 	Votes() transport.Votes
 	// AwaitsSync reports whether responses are waiting for an fsync.
 	AwaitsSync() bool
+	// Served counts the calls of the member and its clients that have finished, even canceled ones.
+	Served() (commands, queries uint64)
 	// FreshAsOf returns the time from which ReadWithin measures the age of the state, or zero.
 	FreshAsOf() time.Time
 	// Machine returns the application's state machine, or nil. atSlot reports whether it has

@@ -1,0 +1,33 @@
+package proposer
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/membertest"
+)
+
+func TestFsyncsStayShortUnlessOneCommandTakesLong(t *testing.T) {
+	const size, perCommand = 1000, time.Millisecond
+	for fixed, want := range map[time.Duration]time.Duration{
+		time.Millisecond:        paxos.LeaderTimeout / 4,
+		paxos.LeaderTimeout / 2: paxos.LeaderTimeout,
+	} {
+		b := syncBudget{env: membertest.Env()}
+		b.bytes, b.commands = size, 1
+		b.endTurn(perCommand) // the disk may have been faster once
+		var fsync time.Duration
+		for range 50 {
+			for !b.isSpent() && b.commands < 5000 {
+				b.bytes += size
+				b.commands++
+			}
+			fsync = fixed + time.Duration(b.commands)*perCommand
+			b.endTurn(fsync)
+		}
+		require.InEpsilon(t, want, fsync, 0.05, fixed)
+	}
+}
