@@ -51,7 +51,7 @@ func TestOne(t *testing.T) {
 	if testing.Verbose() {
 		o.Log = os.Stdout
 	}
-	result, err := Run(o)
+	result, err := run(o, printFrames)
 	t.Logf("%+v", result)
 	require.NoError(t, err)
 }
@@ -239,6 +239,11 @@ func TestOptionsRoundTrip(t *testing.T) {
 		`{"snapshots":"fast"}`:         `unknown mode "fast"`,
 		`{"faults":[{"kind":"rain"}]}`: `faults[0]: unknown kind "rain"`,
 		`{"faults":[{"kind":"kill","node":"N4"}]}`: "no node N4 in a cluster of 3",
+
+		`{"load":{}}`: "must give from 1 to",
+		`{"load":{"for":1000000000,"per_second":9,"nodes":["N4"]}}`: "load: no node N4",
+		`{"load":{"for":1000000000,"per_second":9,"reads":101}}`:    "from 0 to 100",
+		`{"load":{"for":1000000000,"per_second":9,"size":-1}}`:      "size and output",
 
 		`{"interruption":{"kind":"rain","when":"idle"}}`:              `interruption: unknown kind "rain"`,
 		`{"interruption":{"kind":"close"}}`:                           "when must name a situation",

@@ -37,6 +37,16 @@ var checkedBy = map[string][]string{
 	"WhileLeading":                 {"Leadership", "Quiescence"},
 	"Upgrade":                      {"Versions", "SameState", "Ended"},
 
+	// Load.
+	"leader and routes":           {"Load"},
+	"slots":                       {"Load"},
+	"traffic":                     {"Load"},
+	"goodput":                     {"Load"},
+	"shares":                      {"Load"},
+	"a caller without a deadline": {"Load"},
+	"recovery":                    {"Load"},
+	"readiness":                   {"Load"},
+
 	// Resources.
 	"votes that are not applied":                {"Memory"},
 	"decisions that are not applied":            {"Memory"},

@@ -12,6 +12,8 @@ import (
 type (
 	Options      = plan.Options      // the cluster, its clients and its faults
 	SnapshotMode = plan.SnapshotMode // how the state machine takes snapshots
+	Load         = plan.Load         // calls that arrive at a given rate
+	LoadResult   = plan.LoadResult   // the figures of a Load
 	Fault        = plan.Fault        // a failure, an operator's action or a mistake
 	Kind         = plan.Kind         // the kind of a Fault
 	Stage        = plan.Stage        // a part of a long operation at one member

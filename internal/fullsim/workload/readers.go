@@ -47,6 +47,11 @@ func (l *Load) read(n *env.Node, age, timeout time.Duration) error {
 	} else if l.OneIn(8) {
 		input = env.Input(name, env.Padding[:min(l.Largest, 40_000)])
 	}
+	return l.query(n, name, input, age, timeout)
+}
+
+// query calls Read or, with an age, ReadWithin.
+func (l *Load) query(n *env.Node, name, input string, age, timeout time.Duration) error {
 	method := "Read"
 	if age > 0 {
 		method = "ReadWithin"

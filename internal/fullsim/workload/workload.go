@@ -74,6 +74,9 @@ func Start(world *env.World, check *oracle.Set) *Workload {
 
 	w.operator.createCluster()
 	w.Load.start()
+	if load := w.Options.Load; load != nil {
+		w.beside((&arrivals{Load: w.Load, load: load}).run)
+	}
 	for _, f := range w.Faults {
 		w.schedule(f)
 	}

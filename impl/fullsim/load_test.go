@@ -1,0 +1,92 @@
+package fullsim
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/fullsim/plan"
+)
+
+var (
+	loaded = flag.Int("loaded", 0, "how many seeds TestLoadedSeeds runs")
+	faults = flag.Bool("faults", false, "add faults to the runs of TestLoadedSeeds")
+	frames = flag.Bool("frames", false, "print each frame of TestOne, or each frame and the log of TestLoadedSeeds")
+)
+
+// TestLoadedSeeds runs only loads, and lists the figures of each with all the clauses that it breaks.
+func TestLoadedSeeds(t *testing.T) {
+	if *loaded == 0 {
+		t.Skip("needs -loaded; TestSeeds has loads too")
+	}
+
+	failed, broken := 0, map[string]int{}
+	for i := range uint64(*loaded) {
+		o := plan.Loaded(*seed+i, *faults)
+		require.NoError(t, plan.Validate(o))
+		if *frames {
+			o.Log = os.Stdout
+		}
+		result, violations := runPastViolations(o)
+		t.Logf("seed %d: %d nodes, delay %v, link %.3g, disk %.3g, %+v\n%v", o.Seed, o.Nodes, o.Delay, o.Rate,
+			o.DiskRate, o.Load, result.Load)
+		for _, v := range violations {
+			broken[v.Clause]++
+			t.Errorf("seed %d: %s after %v: %.250s", o.Seed, v.Clause, v.At.Round(ms), v.Detail)
+		}
+		if len(violations) > 0 {
+			failed++
+			t.Log(violations[0].Again())
+		}
+	}
+	t.Logf("%d of %d runs fail: %v", failed, *loaded, broken)
+}
+
+// runPastViolations returns the first violation of each clause. It goes on for a while after a bound
+// is exceeded, because one symptom of a collapse would hide the others.
+func runPastViolations(o Options) (Result, []*Violation) {
+	world := env.New(o)
+	printFrames(world)
+	s := start(world)
+	s.Go(s.Finish)
+
+	var violations []*Violation
+	until := env.Never
+	for s.runUntil(until); s.Violation != nil; s.runUntil(until) {
+		v := s.Violation
+		if !slices.ContainsFunc(violations, func(seen *Violation) bool { return seen.Clause == v.Clause }) {
+			violations = append(violations, v)
+		}
+		if o.Load == nil || !slices.Contains(serverBounds, v.Property) || v.Clause == "Progress" {
+			break
+		}
+		until = min(until, s.Now+10*o.Load.For+50*s.Timeout())
+		s.Violation = nil
+	}
+	s.End()
+	return s.Stats, violations
+}
+
+func printFrames(w *env.World) {
+	if !*frames {
+		return
+	}
+	w.On.Sent.Do(func(f env.Frame) {
+		fmt.Printf("at=%v %v>%v bulk=%t bytes=%d takes=%v", w.Now, f.From.Node, f.To, f.Bulk, len(f.Bytes),
+			(f.Arrival() - w.Now).Round(time.Microsecond))
+		for _, part := range f.Parts {
+			var message any = part.Paxos
+			if part.Message != nil {
+				message = part.Message
+			}
+			fmt.Printf(" | %T%.40q", message, fmt.Sprint(message))
+		}
+		fmt.Println()
+	})
+}
