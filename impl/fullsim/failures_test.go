@@ -1,0 +1,44 @@
+package fullsim
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A knownFailure is a run that breaks a property, for a reason that is understood but not yet removed.
+// It is stored as options, because a seed names another run as soon as the draws change.
+type knownFailure struct {
+	Clause  string
+	Cause   string
+	Options json.RawMessage
+}
+
+// TestLongKnownFailures checks that each run in testdata/failures still fails as its file says.
+func TestLongKnownFailures(t *testing.T) {
+	paths, err := filepath.Glob("testdata/failures/*.json")
+	require.NoError(t, err)
+	if len(paths) == 0 {
+		t.Skip("no failure is known")
+	}
+
+	for _, path := range paths {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			text, err := os.ReadFile(path)
+			require.NoError(t, err)
+			var known knownFailure
+			require.NoError(t, json.Unmarshal(text, &known))
+			require.NotEmpty(t, known.Cause)
+			o, err := Parse(string(known.Options))
+			require.NoError(t, err)
+
+			_, err = Run(o)
+			var v *Violation
+			require.ErrorAs(t, err, &v, "delete the file if its cause is fixed; otherwise find options that still show it")
+			require.Equal(t, known.Clause, v.Clause, "%.500v\n%s", v, v.Again())
+		})
+	}
+}
