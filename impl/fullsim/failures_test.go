@@ -37,7 +37,7 @@ func TestLongKnownFailures(t *testing.T) {
 
 			_, err = Run(o)
 			var v *Violation
-			require.ErrorAs(t, err, &v, "delete the file if its cause is fixed; otherwise find options that still show it")
+			require.ErrorAs(t, err, &v, "delete the file if its cause is fixed; otherwise find new options")
 			require.Equal(t, known.Clause, v.Clause, "%.500v\n%s", v, v.Again())
 		})
 	}

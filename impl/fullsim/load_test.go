@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/fullsim/env"
@@ -89,4 +90,20 @@ func printFrames(w *env.World) {
 		}
 		fmt.Println()
 	})
+}
+
+// TestCapacityIsTight checks the computed capacity against a cluster that has a backlog of patient
+// callers. A capacity that was too low would let any server pass.
+func TestCapacityIsTight(t *testing.T) {
+	for name, bottleneck := range map[string]func(*Options){
+		"machine": func(o *Options) { o.Load.Cost = 20 * ms },
+		"link":    func(o *Options) { o.Rate = 500e3 },
+		"disk":    func(o *Options) { o.DiskRate = 500e3 },
+	} {
+		o := Options{Pause: time.Second, Load: &Load{For: 6 * time.Second, PerSecond: 65, Size: 10_000}}
+		bottleneck(&o)
+		result, err := Run(o)
+		assert.NoError(t, err, name)
+		assert.InDelta(t, 1, result.Load.Goodput, 0.2, name)
+	}
 }
