@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A knownFailure is a run that breaks a property, for a reason that is understood but not yet removed.
+// A knownFailure is a run that breaks a property, for a reason that is not yet removed.
 // It is stored as options, because a seed names another run as soon as the draws change.
 type knownFailure struct {
 	Clause  string

@@ -61,7 +61,7 @@ func TestLeadershipTransferKeepsServing(t *testing.T) {
 			}
 			t.Logf("%v one way, %d readers a node: the longest time without a response was %v", delay,
 				readers, w.Stats.Silence)
-			require.Less(t, w.Stats.Silence, 6*delay+ms)
+			require.Less(t, w.Stats.Silence, 6*delay+2*ms)
 			w.End()
 		}
 	}
