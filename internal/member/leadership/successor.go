@@ -75,10 +75,14 @@ func (t *Transferer) ObserveWaitingFollower(node *paxos.Node, from paxos.NodeID,
 		return
 	}
 
-	// A decision is stored only with the next vote, so Recoverable may omit the last one.
+	// A decision is stored only with the next vote, so Recoverable may omit the last one. It may also
+	// count slots that the leader has applied too, in a job that is still running.
 	applied := func(c peermsg.Condition) paxos.Slot {
 		if c.Ahead {
 			return max(c.Recoverable, node.Replica.Slot+1)
+		}
+		if c.JudgesProgress { // its release would report Ahead
+			return 0
 		}
 		return c.Recoverable
 	}
