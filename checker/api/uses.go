@@ -97,7 +97,7 @@ func (w *writer) useType(at string, t types.Type) {
 	if s, ok := t.Underlying().(*types.Struct); ok {
 		for f := range s.Fields() {
 			fields = append(fields, f)
-			if strings.HasPrefix(f.Type().String(), "sync.") {
+			if name := f.Type().String(); strings.HasPrefix(name, "sync.") || strings.HasPrefix(name, "sync/atomic.") {
 				holder = "*" + at // vet rejects passing a lock by value.
 			}
 		}
