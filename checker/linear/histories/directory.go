@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -31,7 +32,7 @@ func readDir(dir string, o Options) (*File, error) {
 	case isEtcdReport(dir):
 		return readEtcd(dir, o), nil
 	case o.Layout == layoutClients && !definesLayout(dir):
-		return readTree(dir, o)
+		return readClients(dir, o)
 	}
 
 	var f *File
@@ -82,6 +83,44 @@ func readTree(dir string, o Options) (f *File, err error) {
 	return readFiles(dir, files, o)
 }
 
+// readClients is like readTree, but accounts for the files without operations. One that is named
+// like another client's file is probably damaged or compressed, so it is read, and thereby
+// rejected.
+func readClients(dir string, o Options) (*File, error) {
+	files := filesBelow(dir)
+	if len(files) == 0 {
+		return nil, errNoHistory(dir)
+	}
+	clientNames := map[string]bool{}
+	for _, path := range files {
+		clientNames[commonName(path)] = true
+	}
+
+	var skipped []string
+	for _, below := range slices.DeleteFunc(dirsBelow(dir), definesLayout) {
+		_, others, err := historyformat.OperationFiles(below)
+		rescue.Check(err)
+		hasNoOperations := len(filesIn(below)) == 0
+		for _, name := range others {
+			path := filepath.Join(below, name)
+			if hasNoOperations && clientNames[commonName(path)] && rescue.Must(historyformat.Start(path)) != "" {
+				files = append(files, path)
+			} else {
+				skipped = append(skipped, path)
+			}
+		}
+	}
+
+	f := rescue.Must(readFiles(dir, files, o))
+	f.noteLeftOut(without(skipped, files), " without operations: ")
+	return f, nil
+}
+
+var numberOrGzip = regexp.MustCompile(`\d+|\.gz$`)
+
+// commonName returns what the names of several clients' files have in common.
+func commonName(path string) string { return numberOrGzip.ReplaceAllString(filepath.Base(path), "") }
+
 // together is the reading in which all files below a directory are of one run.
 func together(dir string, o Options) reading {
 	o.Order = "time"
@@ -101,8 +140,8 @@ func filesOfRun(dir string) (files, others []string) {
 	return files, others
 }
 
-// completeHistoryIn is historyIn, except that a file of operations may be one client's, whatever its
-// name.
+// completeHistoryIn is historyIn, except that a file of operations may be one client's, whatever
+// its name.
 func completeHistoryIn(dir string) string {
 	if path := historyIn(dir); path != "" && !holdsTimedOperations(path) {
 		return path
@@ -110,9 +149,17 @@ func completeHistoryIn(dir string) string {
 	return ""
 }
 
-// filesBelow returns the files with operations in and below a directory, except in hidden ones. It
-// follows links last, so that a link such as Jepsen's "latest" does not rename a directory.
+// filesBelow returns the files with operations in and below a directory.
 func filesBelow(root string) (files []string) {
+	for _, dir := range dirsBelow(root) {
+		files = append(files, filesIn(dir)...)
+	}
+	return files
+}
+
+// dirsBelow returns a directory and those below it, except hidden ones and the parts of a run. It
+// follows links last, so that a link such as Jepsen's "latest" does not rename a directory.
+func dirsBelow(root string) (dirs []string) {
 	visited, links := map[string]bool{}, []string{root}
 	var visit func(dir string)
 	visit = func(dir string) {
@@ -121,7 +168,7 @@ func filesBelow(root string) (files []string) {
 			return
 		}
 		visited[real] = true
-		files = append(files, filesIn(dir)...)
+		dirs = append(dirs, dir)
 		if definesLayout(dir) {
 			return
 		}
@@ -141,7 +188,7 @@ func filesBelow(root string) (files []string) {
 	for i := 0; i < len(links); i++ {
 		visit(links[i])
 	}
-	return files
+	return dirs
 }
 
 // filesIn returns the files with operations in one directory, without copies in other formats.
@@ -171,7 +218,8 @@ func without(paths, others []string) []string {
 	})
 }
 
-// definesLayout reports whether Jepsen, etcd or this project wrote a directory, which is one run then.
+// definesLayout reports whether Jepsen, etcd or this project wrote a directory, which is one run
+// then.
 func definesLayout(dir string) bool {
 	path := completeHistoryIn(dir)
 	if path == "" {
