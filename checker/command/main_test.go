@@ -235,3 +235,16 @@ func TestSoakCountPrintsJSON(t *testing.T) {
 	assert.Equal(t, 0, code, stderr)
 	assert.JSONEq(t, `{"runs":4,"failures":{},"first":0,"detail":""}`, stdout)
 }
+
+func TestFileNamedLikeHelpIsChecked(t *testing.T) {
+	t.Chdir(t.TempDir())
+	_, help, _ := check(t, "history", "--help")
+	for _, name := range []string{"h", "help"} {
+		_, stdout, _ := check(t, "history", name)
+		require.Equal(t, help, stdout)
+
+		require.NoError(t, os.WriteFile(name, []byte(`{"f": "read", "result": 7, "call": 1, "return": 2}`), 0o644))
+		code, stdout, _ := check(t, "history", name)
+		require.Equal(t, 1, code, stdout)
+	}
+}

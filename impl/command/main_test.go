@@ -94,3 +94,13 @@ func TestVersionFlag(t *testing.T) {
 	assert.Zero(t, code)
 	assert.Equal(t, "cluster version "+version.String()+" (release "+strconv.Itoa(version.Release)+")\n", stdout)
 }
+
+func TestArgumentNamedLikeHelp(t *testing.T) {
+	code, stdout, stderr := cluster(t, "sign", "h", "5")
+	require.Equal(t, 0, code, stderr)
+	require.Contains(t, stdout, "deposit h 5 ")
+
+	_, help, _ := cluster(t, "balance", "--help")
+	_, stdout, _ = cluster(t, "balance", "help")
+	require.Equal(t, help, stdout)
+}
