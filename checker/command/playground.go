@@ -168,7 +168,7 @@ func behaviorLink(path, bug string) (string, error) {
 		}
 	}
 	if bug != "" && run.Bug == "" {
-		return "", fmt.Errorf("playground: unknown bug %q; docs/bugs.md lists them", bug)
+		return "", fmt.Errorf("playground: unknown bug %q; fuzz/zoo/README.md lists them", bug)
 	}
 	if run.Moves, err = behavior.Moves(&h.Model, b); err != nil {
 		return "", fmt.Errorf("%s: cannot be played: %w; '%s replay %s' runs it against the code",

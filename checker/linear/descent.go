@@ -8,11 +8,11 @@ import (
 
 // A descent searches depth first for an order of a history with refusals. A refusal fits nearly
 // every state, so each open one doubles the work of the other searches. A descent places reads and
-// refusals as soon as they fit, and branches only on writes. It skips some uses of operations without
-// a response, so it can find an order, but never prove a violation.
+// refusals as soon as they fit, and branches only on writes. It skips some uses of operations
+// without a response, so it can find an order, but never prove a violation.
 type descent struct {
 	*frontier
-	answered []int // in order of response
+	answered []int // the operations with a response, sorted by its time
 	order    []int
 	placed   []bool
 
@@ -20,8 +20,8 @@ type descent struct {
 	// after the last operation.
 	before, after []int
 
-	tokens  []uint64 // by operation: random, or 0 if it has no response
-	hash    uint64   // of the tokens in order
+	tokens  []uint64 // a random number for each operation, or 0 if it has no response
+	hash    uint64   // identifies the set of placed operations: the XOR of their tokens
 	visited map[visit]bool
 }
 
@@ -93,7 +93,8 @@ func (d *descent) extend(state int32, due int) bool {
 		if d.operations[o].Pending() && (next == state || !slices.ContainsFunc(blocked, unblocks)) {
 			continue
 		}
-		if d.place(o); d.extend(next, due) {
+		d.place(o)
+		if d.extend(next, due) {
 			return true
 		}
 		d.truncate(length)
@@ -108,7 +109,8 @@ func (d *descent) fits(state int32, o int) bool {
 	return output == d.operations[o].Output
 }
 
-// place appends an operation to the order. It keeps its own links, so that truncate can put it back.
+// place appends an operation to the order. It keeps its own links, so that truncate can put it
+// back.
 func (d *descent) place(o int) {
 	d.after[d.before[o]], d.before[d.after[o]] = d.after[o], d.before[o]
 	d.order, d.placed[o] = append(d.order, o), true

@@ -28,7 +28,7 @@ type frontier struct {
 	progress   func(operations int) // called with the number read since the last call; may be nil
 	liveness   *keyLiveness         // may be nil
 	counter    *risingCounter       // may be nil
-	versions   []int64              // by operation; may be nil
+	versions   []int64              // the result of recordedVersions; may be nil
 
 	// An optimistic frontier applies operations without a response only when it has to, and then as
 	// few as possible. It can find an order quickly, but its Violation proves nothing.

@@ -19,7 +19,7 @@ const Mixed = "mixed"
 // A strategy is one kind of run of a mixed search.
 type strategy struct {
 	name  string
-	share int // of the steps
+	share int // its weight when the steps are divided
 	run   func() (*runs.Outcome, error)
 
 	runs, steps int

@@ -205,7 +205,7 @@ func (c conversion) dumpInterpretations(operations []operation, m *porcupineMode
 // mayShowInitialState reports whether some response may depend on the initial state, because its
 // operation began before its key was overwritten.
 func (c conversion) mayShowInitialState(operations []operation) bool {
-	overwritten := map[string]int{} // by key: the first acknowledgment
+	overwritten := map[string]int{} // when the first overwrite of each key was acknowledged
 	for i := range operations {
 		o := &operations[i]
 		if o.outcome == "fail" || o.outcome != "ok" && o.reads() {

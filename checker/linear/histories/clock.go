@@ -266,7 +266,8 @@ func (c *clockCheck) add(client uint64, isCall bool, at instant, line int) {
 	c.latestEnd, c.latestCallEnded = later(c.latestEnd, at), later(c.latestCallEnded, call.at)
 }
 
-// contradiction reports whether the contradiction is plain, and returns the line at which it begins.
+// contradiction reports whether the contradiction is plain, and returns the line at which it
+// begins.
 func (c *clockCheck) contradiction() (line int, plain bool) {
 	isFrequent := c.misplaced > c.events/5
 	return c.first, !c.unreliable && c.misplaced > 0 && (c.reversed || !c.overlaps || isFrequent)

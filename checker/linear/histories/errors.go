@@ -16,8 +16,8 @@ import (
 )
 
 // An error such as "the key does not exist" is a result: if it were left out like a timeout, lost
-// writes would pass. Only Maelstrom's definitions and Options.Errors give an error a meaning. A text
-// that merely sounds like a result can withhold a pass, but never makes a violation.
+// writes would pass. Only Maelstrom's definitions and Options.Errors give an error a meaning. A
+// text that merely sounds like a result can withhold a pass, but never makes a violation.
 
 // What an error can say about the state.
 const (
@@ -27,8 +27,8 @@ const (
 	saysNothing = "nothing"
 )
 
-// stateErrors has the name that Maelstrom's resources/errors.edn gives each meaning, and the phrases
-// of other systems. Early versions of Maelstrom record the code in place of the name.
+// stateErrors has the name that Maelstrom's resources/errors.edn gives each meaning, and the
+// phrases of other systems. Early versions of Maelstrom record the code in place of the name.
 var stateErrors = []struct {
 	meaning, maelstrom string
 	phrases            *regexp.Regexp
@@ -103,8 +103,8 @@ func plainError(text string) string {
 	return strings.Join(words, " ")
 }
 
-// canSay reports whether an error with that meaning is a response that the models can check. That of
-// a transaction is not, because it names no key.
+// canSay reports whether an error with that meaning is a response that the models can check. That
+// of a transaction is not, because it names no key.
 func (o *operation) canSay(meaning string) bool {
 	overwrites := o.overwrites() && o.verb != "delete" && o.ifVersion == ""
 	switch meaning {
@@ -123,11 +123,11 @@ type errorLog struct {
 	rules         []errorRule
 	trustsPhrases bool // errors that sound like results are read as such
 
-	leftOut   map[string]int // by text
-	phrases   map[string][]errorRule
-	suspects  []errorRule // the phrases of the errors that sound like results
-	suspectAt int         // the line of the first one
-	undecided bool        // no rule applies to some error that is left out
+	leftOut   map[string]int         // counts the unchecked errors with each text
+	phrases   map[string][]errorRule // the cache of phrasesIn
+	suspects  []errorRule            // the phrases of the errors that sound like results
+	suspectAt int                    // the line of the first such error
+	undecided bool                   // no rule applies to some error that is left out
 }
 
 // setError records the error with which an operation ended.
@@ -247,8 +247,8 @@ func (l *errorLog) doubt() string {
 		host.Quoted(strings.Join(results, ",")), host.Quoted(strings.Join(silences, ",")))
 }
 
-// missingValue returns what a read finds in a key that does not exist. A store whose keys start at a
-// zero value, and are never deleted, has no other way to show one.
+// missingValue returns what a read finds in a key that does not exist. A store whose keys start at
+// a zero value, and are never deleted, has no other way to show one.
 func (c conversion) missingValue(operations []operation, o Options) value {
 	initial := cmp.Or(o.Initial, emptyValues[c.name])
 	deletes := slices.ContainsFunc(operations, func(o operation) bool { return o.verb == "delete" })

@@ -13,8 +13,8 @@ import (
 
 // A system that loses every write has a linearizable history, as long as nobody looks. So a pass
 // needs evidence: a response that shows the state after a write that is known to have happened. If
-// failed operations have cost a history its evidence, it has not tested what it meant to, and gets no
-// verdict. If it never asked for any, it passes with a note.
+// failed operations have cost a history its evidence, it has not tested what it meant to, and gets
+// no verdict. If it never asked for any, it passes with a note.
 
 // A probe is an operation, as far as evidence is concerned.
 type probe struct {
@@ -31,7 +31,7 @@ type probe struct {
 // weighEvidence returns what a history lacks, or "", and whether failed operations are the cause.
 // The answered probes must be in the order of their calls.
 func weighEvidence(probes iter.Seq[probe]) (lack string, dueToFailures bool) {
-	acknowledged := map[string]int64{} // by key: the end of its first successful write
+	acknowledged := map[string]int64{} // when the first successful write of each key ended
 	firstFailedWrite, lastObservation := int64(math.MaxInt64), int64(math.MinInt64)
 	writes, observes, failedReads := false, false, 0
 	for p := range probes {
@@ -153,7 +153,8 @@ func showsOwnEffect(o *linear.Operation) bool {
 	return isSum || strings.HasPrefix(o.Input, "acquire") && o.Output != "false"
 }
 
-// fitsInitialState reports whether an operation would get the same response if it were the only one.
+// fitsInitialState reports whether an operation would get the same response if it were the only
+// one.
 func fitsInitialState(h *linear.History, o *linear.Operation) bool {
 	alone := linear.History{Header: h.Header, Events: []linear.Event{h.Events[o.Call], h.Events[o.Return]}}
 	return linear.BruteForce(&alone, linear.Options{}) != linear.Violation

@@ -10,9 +10,9 @@ import (
 	"multipaxos/internal/failure/rescue"
 )
 
-// A dump does not contain its model, and many harnesses keep the names of Porcupine's fields but give
-// them other meanings. This file checks that the values of a dump fit the model that its fields
-// suggest. One record rarely shows that, so the reader surveys them all.
+// A dump does not contain its model, and many harnesses keep the names of Porcupine's fields but
+// give them other meanings. This file checks that the values of a dump fit the model that its
+// fields suggest. One record rarely shows that, so the reader surveys them all.
 
 // A dump holds what the reader has learned of a dump's conventions.
 type dump struct {
@@ -29,7 +29,7 @@ type dump struct {
 
 // A usage describes the operations that have one value of Op.
 type usage struct {
-	line      int // of the first one
+	line      int // the line of the first such operation
 	arguments int // the most arguments that any of them sets
 }
 
@@ -134,7 +134,8 @@ func (t *timedReader) finishDump(o Options) {
 }
 
 // checkNumbering compares the arguments that each Op has with those that it should have. A put may
-// always write the zero value, as MIT 6.5840 does before it appends, unless another Op has its value.
+// always write the zero value, as MIT 6.5840 does before it appends, unless another Op has its
+// value.
 func (t *timedReader) checkNumbering() {
 	hasSurplus := false
 	for op, u := range t.presumed {

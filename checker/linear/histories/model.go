@@ -63,7 +63,7 @@ type conversion struct {
 	concatenates bool   // append joins strings, not list items
 	presumesNew  bool   // the responses of a counter are taken for new values, though no option says so
 	absent       string // a value that the history uses in place of nil, or ""
-	zeroIsNil    bool   // that value is also written as nil
+	zeroIsNil    bool   // a write of absent counts as a write of nil
 }
 
 // convert selects the model: the given one, or the strictest that has all operations. Responses

@@ -10,8 +10,8 @@ import (
 )
 
 // Encoders omit zero values, as Go's omitempty does, and clients return null for a refusal. So a
-// field that is absent may be nil or 0, and a cas without a result may have succeeded or not. A file
-// settles that if it spells out the zero value in the same field elsewhere.
+// field that is absent may be nil or 0, and a cas without a result may have succeeded or not. A
+// file settles that if it spells out the zero value in the same field elsewhere.
 
 // omissions holds Options.Omitted. An empty field is undecided.
 type omissions struct {
@@ -123,7 +123,7 @@ func (c conversion) findOmittedZeros(operations []operation, meanings meanings) 
 	}
 	var noArgument, noResult []*operation
 	var writesZero, returnsZero, falls bool
-	hasResults := map[string]bool{} // by verb
+	hasResults := map[string]bool{} // the verbs that have a result somewhere
 	for i := range operations {
 		o := &operations[i]
 		if c.keyed && !o.hasKey || o.failure != nil || o.verb == "drain" {

@@ -125,8 +125,8 @@ func (t *timedReader) readPorcupine(v value) {
 	t.add(o, call, end, failure)
 }
 
-// setValues sets the argument and the response of a read or a write. Unused fields hold zero values,
-// so any other value suggests that the operations are numbered differently.
+// setValues sets the argument and the response of a read or a write. Unused fields hold zero
+// values, so any other value suggests that the operations are numbered differently.
 func (t *timedReader) setValues(o *operation, argument, result value) {
 	if o.reads() {
 		if o.answer = result; !argument.isZero() {

@@ -80,7 +80,8 @@ func JudgeRuns(dir string, o Options, judge func(dir string, o Options) (*File, 
 	return nil
 }
 
-// otherRuns returns the directories with operations that Runs misses, because of their files' names.
+// otherRuns returns the directories with operations that Runs misses, because of their files'
+// names.
 func otherRuns(dir string, runs []string) (others []string) {
 	isRun := map[string]bool{}
 	for _, run := range runs {

@@ -14,7 +14,8 @@ import (
 //	{"process": 1, "f": "read", "key": "x", "result": 1, "call": 20, "return": 30}
 //
 // Only the times order them, so they may be in any order and in any number of files. Dumps of
-// porcupine.Operation have an input and an output in place of f, value and result: see porcupine.go.
+// porcupine.Operation have an input and an output in place of f, value and result: see
+// porcupine.go.
 
 var timedFields = []string{"process", "client", "f", "key", "value", "result", "call", "return", "type", "error",
 	"node", "index", "debug"}

@@ -18,8 +18,9 @@ import (
 
 // This file makes SQLite safe for a member.Store, and knows nothing of the bank. Copy it as it is.
 //
-// The open transaction holds the acknowledged commands of many clients, but each command must behave
-// as if it had a transaction of its own. docs/store.md lists the ways in which SQLite breaks that.
+// The open transaction holds the acknowledged commands of many clients, but each command must
+// behave as if it had a transaction of its own. docs/store.md lists the ways in which SQLite breaks
+// that.
 //
 // Invariants:
 //   - Between commands, the transaction holds exactly those in redo, and could be committed.
@@ -27,10 +28,10 @@ import (
 
 // A database has the methods Commit, Mark and Close of member.Store.
 type database struct {
-	pool    *sql.DB   // for views
+	pool    *sql.DB   // provides the connections of views
 	conn    *sql.Conn // has the open transaction; a sql.Tx would not notice its end
 	control map[string]*sql.Stmt
-	redo    []command // those that have succeeded since the last commit
+	redo    []command // the commands that have succeeded since the last commit
 
 	// These are shared with SQLite's callbacks.
 	inCommand     bool
@@ -283,7 +284,8 @@ var (
 )
 
 // authorize is called for each action that SQLite compiles, also in triggers and views. Whatever it
-// does not list is refused: transaction statements, temporary and virtual tables, ATTACH and ANALYZE.
+// does not list is refused: transaction statements, temporary and virtual tables, ATTACH and
+// ANALYZE.
 func (d *database) authorize(action sqlite.AuthorizerActionCode, a, b, schema, _ string) sqlite.AuthorizerReturnCode {
 	isShared := func(table string) bool { return !slices.Contains(localTables, strings.ToLower(table)) }
 	allowed := false

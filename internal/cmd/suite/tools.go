@@ -19,7 +19,7 @@ import (
 
 // A tool is a prerequisite of some parts.
 type tool struct {
-	programs []*program                  // are installed if they are missing
+	programs []*program                  // the programs to install if they are missing
 	find     func(context.Context) error // checks whatever else the tool needs; may be nil
 
 	// An optional tool is too large to install unasked, and a suite can pass without it. In CI, no

@@ -20,9 +20,9 @@ import (
 
 // A readFailure describes the failures of this instance's checksums since the last success.
 type readFailure struct {
-	err      error      // the last one, or nil
-	slot     paxos.Slot // of that checksum
-	repeated bool
+	err      error      // why the last checksum failed, or nil
+	slot     paxos.Slot // the slot of that checksum
+	repeated bool       // the checksum before it failed too
 }
 
 func (d *Detector) recordFailure(slot paxos.Slot, err error) {

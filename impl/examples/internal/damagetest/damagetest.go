@@ -80,8 +80,8 @@ type cluster struct {
 	members   [4]*member.Member
 
 	// These describe N1.
-	checksums    atomic.Int32 // that have ended
-	failed       atomic.Bool  // the last one has
+	checksums    atomic.Int32 // counts the checksums that have ended
+	failed       atomic.Bool  // the last checksum has failed
 	advisedAfter atomic.Int32 // the checksums before its log named the remedy
 }
 
