@@ -11,7 +11,7 @@ import (
 type Stats struct {
 	Pending   base.Usage // the queries whose clients wait
 	Served    uint64     // queries since the process started
-	LastID    uint64     // of the current or last quorum read
+	LastID    uint64     // the ID of the current or last quorum read
 	Reading   bool       // a quorum read is in flight
 	FreshAsOf time.Time  // the state includes all commands acknowledged before this time
 
