@@ -207,6 +207,13 @@ func TestEndpointWithoutASchemeIsRefusedAtOnce(t *testing.T) {
 	})
 }
 
+func TestClientPassesOverAnEndpointWithoutAScheme(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		_, err := e.client("localhost:1", e.serve(newBusy(0, serving))).Execute(e.within(time.Minute), "a")
+		assert.NoError(t, err)
+	})
+}
+
 // Callers offer twice what the client's sessions can carry, and every twentieth has no deadline.
 func TestOverloadedClientKeepsItsGoodput(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
