@@ -67,6 +67,9 @@ func (f *File) judgeReadings(options linear.Options) (*linear.Report, error) {
 	if gaveUp := report.Verdict == linear.Unknown && report.Counterexample == nil; gaveUp && f.withoutResults != nil {
 		if plain, other, err := f.withoutResults.judge(options); err == nil && other.Verdict == linear.Violation {
 			*f.History = *plain.History
+			if reason := f.doubt(other, options); reason != "" {
+				other.Verdict, other.Reason = linear.Unknown, reason
+			}
 			return other, nil
 		}
 	}
