@@ -29,12 +29,12 @@ func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
 
 func TestPassedSaysWhetherCodeDiffers(t *testing.T) {
 	o := search.Options{Method: search.Mixed}
-	report, err := Passed(t.Context(), o, search.Result{Runs: 3})
+	report, _, err := Passed(t.Context(), o, search.Result{Runs: 3})
 	require.NoError(t, err)
 	assert.Regexp(t, `(?s)no step of the first 3 runs differs.*only the proof`, report)
 
 	o.Roles = testkit.Plants["forgetful"]
-	report, err = Passed(t.Context(), o, search.Result{Runs: 3})
+	report, _, err = Passed(t.Context(), o, search.Result{Runs: 3})
 	require.NoError(t, err)
 	assert.Contains(t, report, "the code differs from it: event")
 }
