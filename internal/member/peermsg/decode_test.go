@@ -14,7 +14,7 @@ func TestMessagesRoundTripAndTruncatedOnesAreRejected(t *testing.T) {
 	for _, s := range samples {
 		t.Run(string(s.message.Kind()), func(t *testing.T) {
 			frame := s.frame(t)
-			for n := HeaderSize + 1; n < len(frame); n++ {
+			for n := len(AppendHeader(nil, Version)) + 1; n < len(frame); n++ {
 				_, err := Decode(2, frame[:n])
 				require.Error(t, err, "the first %d bytes", n)
 			}

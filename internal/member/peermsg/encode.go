@@ -10,9 +10,6 @@ import (
 // Version is the newest frame version that this binary understands.
 const Version = wire.Reads
 
-// HeaderSize is the size of a frame without parts.
-const HeaderSize = 1
-
 // AppendHeader begins a frame of Version or OldestVersion.
 func AppendHeader(buffer []byte, version uint64) []byte { return wire.AppendNumber(buffer, version) }
 
