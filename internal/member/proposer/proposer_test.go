@@ -39,6 +39,8 @@ func TestBatchesArePacedByTheRoundTrip(t *testing.T) {
 		require.True(t, completeAfter(p, roundTrip, startBatchOf(p, 1)))
 		require.True(t, p.CanPropose())
 		startBatchOf(p, 1)
+		require.Equal(t, gap > 0, p.CanPropose(), "the batches of one turn share its fsync")
+		p.EndTurn(0)
 		require.False(t, p.CanPropose())
 		if gap == 0 {
 			require.Equal(t, idle, p.NextDeadline(idle), "only a completion ends the wait")
@@ -49,6 +51,7 @@ func TestBatchesArePacedByTheRoundTrip(t *testing.T) {
 			p.env.Now = p.env.Now.Add(gap)
 			require.True(t, p.CanPropose())
 			startBatchOf(p, 1)
+			p.EndTurn(0)
 		}
 		require.False(t, p.CanProposeFull())
 	}
