@@ -117,6 +117,8 @@ func TestLongBottlenecksStayBusy(t *testing.T) {
 			Load: &Load{For: 12 * s, PerSecond: 60, Nodes: []paxos.Address{5}, Size: 2800}},
 		"a disk with a high latency": {Delay: ms / 2, SyncTime: 10 * ms, DiskRate: 1e6,
 			Load: &Load{For: 8 * s, PerSecond: 70, Nodes: []paxos.Address{2}, Size: 20_000}},
+		"commands and queries beside slow fsyncs": {Nodes: 2, SyncTime: 20 * ms,
+			Load: &Load{For: 5 * s, PerSecond: 320, Reads: 50, Cost: 12 * ms, Deadline: s}},
 	} {
 		o.Clients, o.Largest, o.Pause = 1, 20, s
 		result, err := Run(o)
