@@ -18,6 +18,8 @@ type World struct {
 	Flight  []paxos.Envelope // Flight holds the messages in flight, in the order in which they were sent.
 
 	config   paxos.Config
+	release  int                           // 7 selects that release's choice of slots
+	isRecent bool                          // the setup is one that release 7 did not have
 	sent     []paxos.Envelope              // all messages so far
 	states   map[paxos.Slot]string         // the first state machine seen before each slot
 	promises map[paxos.DiskID]paxos.Ballot // the promise of each disk after its last step

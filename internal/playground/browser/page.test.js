@@ -100,11 +100,29 @@ test('a challenge is not won by moves that also break the correct code', async t
   assert.match(await textOf(page, '#guide .finding, #guide .success'), /^That does not count/);
 });
 
-test('a link of release 7 keeps the slots that its leader picked', async t => {
-  const page = await openTab(t, linkTo(`${SETUP}invoke N2 c1#1 "add x 1"\ndeliver N2->N1 Propose slot=2\n` +
-    'invoke N1 c2#1 "add x 10"\ndeliver N1->N1 Propose slot=2'));
-  assert.match(await textOf(page, '#notice-text'), /played as it was/);
-  assert.match(await textOf(page, '#sentence'), /vote for add x 10 in slot 3/);
+test('links and files of release 7 keep the slots that their leader picked', async t => {
+  const runWith = slot => `${SETUP}invoke N2 c1#1 "add x 1"\ndeliver N2->N1 Propose slot=2\n` +
+    `invoke N1 c2#1 "add x 10"\ndeliver N1->N1 Propose slot=${slot}`;
+  const page = await openTab(t, '#sandbox');
+  const assertPlayed = async (notice = /^$/) => {
+    assert.match(await textOf(page, '#notice-text, #checks .failed'), notice);
+    assert.match(await textOf(page, '#sentence'), /vote for add x 10 in slot 3/);
+  };
+  for (const place of ['sandbox', 'sandbox&bug=S5', 'challenge=S5', 'challenge=S5&bug=none', 'lesson=command']) {
+    await visit(page, linkTo(runWith(2), place));
+    await assertPlayed();
+  }
+
+  // The page's own link to either file has the same run.
+  for (const [slot, notice] of [[2, /slots of release 7/], [3, /played as in release 8/]]) {
+    await visit(page, '#sandbox');
+    writeFileSync('moves.txt', runWith(slot));
+    await load(page, 'moves.txt');
+    await assertPlayed(notice);
+    await page.waitForURL(/release=8&run=/);
+    await visit(page, new URL(page.url()).hash);
+    await assertPlayed();
+  }
 });
 
 test('1,000 random moves give the states of check play, and survive a link and a file', async t => {
@@ -168,6 +186,7 @@ test('a malformed or huge link gets a clear message', async t => {
 
   for (const [fragment, message] of [
     ['#nonsense', /must name one lesson/],
+    ['#sandbox&release=9', /page of another release/],
     ['#lesson=<b>', /no lesson “<b>”/],
     ['#sandbox&bug=constructor', /no bug “constructor”/],
     [linkTo(SETUP).slice(0, -6), /damaged or cut off/],

@@ -41,6 +41,9 @@ func FromTrace(r *trace.Reader, history *linear.History) ([]string, error) {
 
 	c.add("cluster %d founders=%d checkpoint=%d window=%d alpha=%d sessions=%d catchup=%d", len(h.Nodes),
 		len(h.Founding()), cmp.Or(h.CheckpointEvery, paxos.DefaultWindow), h.Window, h.Alpha, h.Sessions, h.CatchupWindow)
+	if h.Before(10) {
+		c.moves[0] += " release=7"
+	}
 	c.add("machine %s %s", h.Machine, quote(history.Initial))
 	for i := range c.events {
 		if err := c.convert(&c.events[i]); err != nil {

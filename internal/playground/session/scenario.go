@@ -13,14 +13,13 @@ const maxLines = 40 * maxMoves
 
 // load plays a scenario, or only its commands. It skips and counts the commands that do not apply,
 // so that it can play the moves of one bug with another.
-func load(scenario string) (r *run, skipped int, err error) {
+func (r *run) load(scenario string) (skipped int, err error) {
 	lines := strings.Split(scenario, "\n")
 	commands, err := findCommands(lines)
 	if err != nil {
-		return nil, 0, err
+		return 0, err
 	}
 
-	r = newRun()
 	for n, i := range commands {
 		line := strings.TrimSpace(lines[i])
 		if n == len(commands)-1 && verbOf(line) == "leave" {
@@ -29,15 +28,15 @@ func load(scenario string) (r *run, skipped int, err error) {
 		before := len(r.moves)
 		switch err := r.command(line); {
 		case err != nil && play.Problem{Err: err}.Misread():
-			return nil, 0, fmt.Errorf("line %d: %w", i+1, err)
+			return 0, fmt.Errorf("line %d: %w", i+1, err)
 		case err != nil && len(r.moves) == before:
 			skipped++
 		}
 	}
 	if len(r.moves) == 0 {
-		return nil, 0, errors.New(`there is no cluster: a scenario begins with a command such as "cluster 3"`)
+		return 0, errors.New(`there is no cluster: a scenario begins with a command such as "cluster 3"`)
 	}
-	return r, skipped, nil
+	return skipped, nil
 }
 
 // findCommands returns the indices of the lines that are commands.

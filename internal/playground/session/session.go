@@ -9,6 +9,7 @@
 //	steps.go     what each move has done
 //	findings.go  the verdicts, in words
 //	scenario.go  reading and writing scenarios
+//	release.go   runs of earlier releases
 //	script.go    lessons and solutions
 //	guide.go     the reader's place in them
 //	compare.go   the same moves without the bug
@@ -29,6 +30,7 @@ type Request struct {
 	// Op is one of:
 	//
 	//	open     begin with Script, Run and Goal
+	//	import   return Run, which comes from Origin, as open needs it
 	//	command  play Line
 	//	message  apply Verb to the message ID
 	//	timer    fire the timer ID
@@ -44,6 +46,7 @@ type Request struct {
 	Script   string   `json:"script"` // the scenario of a lesson or a challenge, if any
 	Run      string   `json:"run"`    // a scenario, or only its commands; empty for the script's setup
 	Goal     string   `json:"goal"`   // the rule that a challenge is about
+	Origin   string   `json:"origin"` // "release 7", or "file" if the release is unknown
 	Line     string   `json:"line"`
 	Verb     string   `json:"verb"`
 	ID       uint64   `json:"id"`
@@ -60,7 +63,8 @@ type Response struct {
 	View     *View   `json:"view,omitempty"`
 	Script   *Script `json:"script,omitempty"`   // after open
 	Skipped  int     `json:"skipped,omitempty"`  // after open: the commands of Run that did not apply
-	Scenario string  `json:"scenario,omitempty"` // after save
+	Scenario string  `json:"scenario,omitempty"` // after save and import
+	Note     string  `json:"note,omitempty"`     // after import: what the reader should know
 
 	More       bool        `json:"more,omitempty"` // after follow: the action has further moves
 	Effects    []Effect    `json:"effects,omitempty"`
@@ -86,6 +90,8 @@ func (s *Session) Handle(q Request) Response {
 		if resp.Skipped, err = s.open(q); err == nil {
 			resp.Script = s.script
 		}
+	case q.Op == "import":
+		resp.Scenario, resp.Note, err = pinRelease(q.Run, q.Origin)
 	case q.Op == "compare":
 		resp.Comparison = compare(q.Effects, q.Position)
 	case s.run == nil:
@@ -123,7 +129,7 @@ func (s *Session) Handle(q Request) Response {
 
 // open replaces the session. After an error, the old one remains.
 func (s *Session) open(q Request) (skipped int, err error) {
-	next := Session{goal: q.Goal, network: network{deliversOwn: true}}
+	next := Session{run: newRun(), goal: q.Goal, network: network{deliversOwn: true}}
 	var setup []string
 	if q.Script != "" {
 		if next.script, err = readScript(q.Script); err != nil {
@@ -133,8 +139,8 @@ func (s *Session) open(q Request) (skipped int, err error) {
 	}
 
 	if q.Run == "" && next.script != nil {
-		next.run = replay(setup)
-	} else if next.run, skipped, err = load(q.Run); err != nil {
+		next.run.redo(setup)
+	} else if skipped, err = next.run.load(q.Run); err != nil {
 		return 0, err
 	}
 	next.start = next.run.base()

@@ -58,7 +58,8 @@ func TestScenariosLoad(t *testing.T) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			text, err := os.ReadFile(path)
 			require.NoError(t, err)
-			r, skipped, err := load(string(text))
+			r := newRun()
+			skipped, err := r.load(string(text))
 			require.NoError(t, err)
 			require.Zero(t, skipped)
 			require.Equal(t, finalStates(&r.world), finalStates(&replay(r.moves).world))

@@ -136,9 +136,11 @@ export function open(destination, failure = 'That cannot be opened') {
   interrupt();
   Promise.resolve(destination).catch(() => {}); // the task reports it, when its turn comes
   return enqueue(async () => {
-    const place = await destination;
+    const { origin, ...place } = await destination;
     const next = engine && !engine.stopped && engine.bug === place.bug ? engine : new Engine(place.bug);
-    const { error, view, script, skipped = 0 } = await next.ask(openRequest(place));
+    const imported = origin && await next.ask({ op: 'import', run: place.run, origin });
+    place.run = imported?.scenario ?? place.run;
+    const { error, view, script, skipped = 0 } = imported?.error ? imported : await next.ask(openRequest(place));
     if (error || !view) {
       if (next !== engine) next.stop();
       throw new Error(error);
@@ -155,7 +157,9 @@ export function open(destination, failure = 'That cannot be opened') {
     if (place.failure) await ask({ op: 'own', own: false }); // a recording has its own order for these
     if (place.at) await ask({ op: 'seek', position: positionOf(place.at) });
     const guideTells = place.failure || place.challenge && !place.bug;
-    notify(skipped && !guideTells ? `Skipped ${counted(skipped, 'command')} that did not apply to this run.` : '');
+    const skips = skipped && !guideTells
+      ? `Skipped ${counted(skipped, 'command')} that did not apply to this run.` : '';
+    notify(`${imported?.note ?? ''} ${skips}`.trim());
   }, failure);
 }
 

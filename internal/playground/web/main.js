@@ -48,32 +48,9 @@ async function updateAddress() {
   shownFragment = location.hash;
 }
 
-/**
- * Opens a link or a file. Up to release 7, a leader picked other slots for its own clients, and moves
- * name slots. That rule is now a known bug, so a run that needs it is played with it.
- * @param {Promise<Place>} place
- * @param {string} failure
- */
-async function openShared(place, failure) {
-  if (!await open(place, failure)) return false;
-  const { place: asked, replaced } = app;
-  const bug = content.bugs?.find(({ id }) => id === 'two-allocators');
-  const mayBeOld = !asked.bug && !asked.challenge && /^bootstrap$/m.test(app.view.whole);
-  if (app.skipped === 0 || !mayBeOld || !bug) return true;
-
-  if (await open({ bug, run: asked.run }) && app.skipped === 0) {
-    notify('This run needs the choice of slots of release 7. It is played as it was, with the bug two-allocators.');
-  } else {
-    await open(asked);
-  }
-  app.replaced = replaced;
-  app.draw();
-  return true;
-}
-
 async function openAddress() {
   const fragment = location.hash;
-  const opened = await openShared(placeOf(fragment || content.home), 'This link cannot be opened');
+  const opened = await open(placeOf(fragment || content.home), 'This link cannot be opened');
   shownFragment = fragment;
   if (opened && app.place.at === 'cause') showCode(true);
   if (!opened && app.visit === 0) {
@@ -113,12 +90,12 @@ async function placeInFile(file) {
   if (file.size > MAX_SCENARIO_BYTES) throw new Error(`it is larger than ${MAX_SCENARIO_BYTES / 1e6} MB`);
   const run = await file.text();
   if (/^-- meta\.json --|^\{/m.test(run)) throw new Error(`open a recording with “check playground ${file.name}”`);
-  return { run, bug: findBug(/^#.* check play --bug (\S+)/.exec(run)?.[1]) };
+  return { run, origin: 'file', bug: findBug(/^#.* check play --bug (\S+)/.exec(run)?.[1]) };
 }
 
 function loadFile() {
   const [file] = inputById('file').files ?? [];
-  if (file) void openShared(placeInFile(file), `${file.name} cannot be loaded`);
+  if (file) void open(placeInFile(file), `${file.name} cannot be loaded`);
   inputById('file').value = '';
 }
 

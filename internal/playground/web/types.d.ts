@@ -3,7 +3,9 @@
 // From package session.
 
 interface EngineRequest {
-  op: 'open' | 'command' | 'message' | 'timer' | 'follow' | 'seek' | 'redo' | 'save' | 'own' | 'outline' | 'compare';
+  op: 'open' | 'command' | 'message' | 'timer' | 'follow' | 'seek' | 'redo' | 'save' | 'own' | 'outline' | 'compare' |
+    'import';
+  origin?: Place['origin'];
   script?: string;
   run?: string;
   goal?: string;
@@ -23,6 +25,7 @@ interface EngineResponse {
   script?: Script;
   skipped?: number;
   scenario?: string;
+  note?: string;
   more?: boolean;
   effects?: unknown[];
   comparison?: Comparison;
@@ -165,6 +168,8 @@ interface Place {
   /** The bug that is on. A challenge without its bug shows the reader's moves on the correct code. */
   bug?: Bug;
   run?: string;
+  /** Set if the run may need the rules of an earlier release. */
+  origin?: 'release 7' | 'file';
   /** Where in the run to open it: see positionOf. */
   at?: string;
   failure?: Failure;

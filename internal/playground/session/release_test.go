@@ -1,0 +1,88 @@
+package session
+
+import (
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/mutation/playback"
+)
+
+// The session of release 7 has made these runs: random moves, after a part of the solution if the
+// bug has a challenge. Each takes other steps with today's choice of slots.
+//
+//go:embed testdata/release7.ndjson.gz
+var release7Runs []byte
+
+type releasedRun struct {
+	Bug   string
+	Seed  int
+	Moves string // as in its link
+	Saved string // the SHA-256 of its file, which has all effects and the final states
+	Wrong int    // the move that the validator rejected, or 0
+}
+
+func releasedRunsByBug(t *testing.T) map[string][]releasedRun {
+	text, err := gzip.NewReader(bytes.NewReader(release7Runs))
+	require.NoError(t, err)
+	byBug := map[string][]releasedRun{}
+	for d := json.NewDecoder(text); d.More(); {
+		var r releasedRun
+		require.NoError(t, d.Decode(&r))
+		byBug[r.Bug] = append(byBug[r.Bug], r)
+	}
+	return byBug
+}
+
+func TestReleasedRunsPlayAsBefore(t *testing.T) {
+	runs := releasedRunsByBug(t)[os.Getenv(withBug)]
+	require.NotEmpty(t, runs)
+	if testing.Short() {
+		runs = runs[:1]
+	}
+	for _, r := range runs {
+		t.Run(fmt.Sprint(r.Seed), func(t *testing.T) {
+			s := new(Session)
+			open := func(run, origin string) (saved string) {
+				imported := mustHandle(t, s, Request{Op: "import", Run: run, Origin: origin})
+				opened := mustHandle(t, s, Request{Op: "open", Run: imported.Scenario})
+				require.Zero(t, opened.Skipped, origin)
+				require.Equal(t, r.Wrong, opened.View.Spec.Position, opened.View.Spec.Text)
+				return strings.Replace(save(s.run.moves, r.Bug, ""), " release=7", "", 1)
+			}
+
+			file := open(r.Moves, "release 7")
+			require.Equal(t, r.Saved, fmt.Sprintf("%x", sha256.Sum256([]byte(file))))
+			require.Equal(t, file, open(file, "file"))
+			played := playback.Play(playback.Request{Scenario: file})
+			require.Equal(t, file, played.Output)
+		})
+	}
+}
+
+func TestMutantsPlayReleasedRunsAsBefore(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the tests with all bugs")
+	}
+	tests, err := zoo.BuildTestTogether(t.Context(), "../../..", t.TempDir(), "./internal/playground/session")
+	require.NoError(t, err)
+	byBug := releasedRunsByBug(t)
+	delete(byBug, "")
+	for bug := range byBug {
+		cmd, err := tests.Command(t.Context(), bug, "-test.run", "^TestReleasedRunsPlayAsBefore$")
+		require.NoError(t, err)
+		cmd.Env = append(cmd.Env, withBug+"="+bug)
+		output, err := cmd.CombinedOutput()
+		assert.NoError(t, err, "bug %s: %s", bug, output)
+	}
+}
