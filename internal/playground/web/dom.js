@@ -52,8 +52,10 @@ export function button(label, click, attributes = {}) {
  */
 export function fill(container, ...children) {
   const focused = container.contains(document.activeElement) ? document.activeElement : null;
-  const old = Map.groupBy(container.children, child => child.outerHTML);
-  const wanted = children.flatMap(child => child ? [old.get(child.outerHTML)?.shift() ?? child] : []);
+  const kept = new Set(/** @type {unknown[]} */ (children));
+  const old = Map.groupBy([...container.children].filter(child => !kept.has(child)), child => child.outerHTML);
+  const wanted = children.flatMap(child => child || [])
+    .map(child => child.parentNode === container ? child : old.get(child.outerHTML)?.shift() ?? child);
   for (const unused of old.values()) unused.forEach(child => child.remove());
   wanted.forEach((child, i) => {
     if (container.children[i] !== child) container.insertBefore(child, container.children[i] ?? null);
@@ -65,6 +67,27 @@ export function fill(container, ...children) {
     const same = controls.find(control => focused.dataset.key && control.dataset.key === focused.dataset.key);
     (same ?? controls[0] ?? container).focus({ preventScroll: true });
   }
+}
+
+/** @type {WeakMap<Element, string>} The item from which each element of elementsFor was made. */
+const madeFrom = new WeakMap();
+
+/**
+ * Returns an element for each item, to fill a container with. A move changes few items of a list,
+ * so only those that the container lacks are made.
+ * @template T
+ * @param {HTMLElement} container
+ * @param {T[]} items
+ * @param {(item: T) => HTMLElement} make its result may depend only on the item
+ */
+export function elementsFor(container, items, make) {
+  const present = Map.groupBy(container.children, child => madeFrom.get(child));
+  return items.map(item => {
+    const key = JSON.stringify(item);
+    const made = /** @type {HTMLElement} */ (present.get(key)?.shift() ?? make(item));
+    madeFrom.set(made, key);
+    return made;
+  });
 }
 
 /**

@@ -10,6 +10,17 @@ async function unpackModule() {
   return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream('gzip'))).arrayBuffer();
 }
 
+/**
+ * Go writes an empty list as null. A reviver could replace those, but makes JSON.parse slow.
+ * @param {Record<string, unknown>} parsed
+ */
+function replaceNulls(parsed) {
+  for (const key of Object.keys(parsed)) {
+    const value = parsed[key] ??= [];
+    if (typeof value === 'object') replaceNulls(/** @type {Record<string, unknown>} */ (value));
+  }
+}
+
 const wasmModule = unpackModule();
 const workerURL = URL.createObjectURL(new Blob([content.worker], { type: 'text/javascript' }));
 
@@ -58,7 +69,8 @@ export class Engine {
 
       this.#worker.onerror = event => fail(event.message ?? 'the browser cannot start the worker');
       this.#worker.onmessage = ({ data }) => {
-        const response = JSON.parse(data, (_, value) => value ?? []); // Go writes an empty list as null
+        const response = JSON.parse(data);
+        replaceNulls(response);
         clearTimeout(timeout);
         if (response.fatal) fail(response.fatal);
         else resolve(response);

@@ -31,11 +31,11 @@ function drawCatalog() {
       element('a', { href, 'aria-current': item === (lesson ?? challenge) && 'page', 'data-key': href },
         element('span', {}, item.title), element('small', {}, note)));
   };
-  const entries = [...Map.groupBy(items, item => item.group)].flatMap(([group, members]) =>
+  const entries = () => [...Map.groupBy(items, item => item.group)].flatMap(([group, members]) =>
     [element('h3', {}, group), element('ol', {}, ...members.map(entry))]);
   byId('catalog').hidden = !lesson && !challenge;
   byId('catalog-title').textContent = lesson ? 'Lessons' : 'Challenges';
-  fill(byId('catalog-list'), ...entries);
+  if (lesson || challenge) fill(byId('catalog-list'), ...entries());
 
   const unfinished = playableLessons.find(({ id }) => !completed.has(`#lesson=${id}`)) ?? playableLessons[0];
   byId('tab-lessons').setAttribute('href', `#lesson=${unfinished.id}`);

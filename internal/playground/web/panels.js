@@ -1,6 +1,6 @@
 // The panels around the picture: the last step, the messages, the checks, the clients and the steps.
 import { app, currentSteps, move, obstacleOf, seek, suggestedInput } from './app.js';
-import { button, byId, chip, colorOf, element, fill, inputById, withBallots } from './dom.js';
+import { button, byId, chip, colorOf, element, elementsFor, fill, inputById, withBallots } from './dom.js';
 
 const MAX_LISTED_MESSAGES = 60;
 const STATE_SIGNS = { passed: '✓', failed: '✗', unknown: '?' };
@@ -62,16 +62,15 @@ function drawMessageList() {
   const { messages } = app.view;
   const unlisted = messages.length - MAX_LISTED_MESSAGES;
   byId('settle').ariaDisabled = String(!messages.some(message => !obstacleOf(message).endsWith('down')));
+  const listed = messages.slice(0, MAX_LISTED_MESSAGES).map(message => ({ ...message, obstacle: obstacleOf(message) }));
   fill(byId('messages'),
-    ...messages.slice(0, MAX_LISTED_MESSAGES).map(messageRow),
+    ...elementsFor(byId('messages'), listed, messageRow),
     messages.length === 0 && element('li.dim', {}, app.guided ? 'None.' : 'None. Click a node to act.'),
     unlisted > 0 && element('li.dim', {}, `And ${unlisted} more.`));
 }
 
-/** @param {Message} message */
-function messageRow(message) {
-  const { id, type, from, to, contents } = message;
-  const obstacle = obstacleOf(message);
+/** @param {Message & {obstacle: string}} message */
+function messageRow({ id, type, from, to, contents, obstacle }) {
   const action = (/** @type {string} */ verb, /** @type {string} */ label, disabled = false) =>
     button(label, () => move({ op: 'message', verb, id }),
       { 'data-key': verb, 'aria-label': `${label} ${type} from ${from} to ${to}`, disabled });
@@ -99,7 +98,8 @@ function drawChecks() {
 }
 
 function drawCalls() {
-  const rows = app.view.calls.toReversed().map(({ client, node, input, output, ended, unexplained }) =>
+  const calls = app.view.calls.toReversed();
+  const rows = elementsFor(byId('calls'), calls, ({ client, node, input, output, ended, unexplained }) =>
     element(`li.${unexplained ? 'failed' : ended ? 'answered' : 'waiting'}`, {},
       element('span', {}, element('small', {}, `${client || 'read'} at ${node} `), chip(input)),
       element('b', {}, ended ? ` → ${output}${unexplained ? ' ✗' : ''}` : ' no response yet')));
@@ -114,7 +114,8 @@ function drawClientForm() {
 function drawLog() {
   const { steps, start } = app.view;
   const isListed = (/** @type {Step} */ step) => step.position > start && !(step.minor && step.idle);
-  fill(byId('log'), ...steps.filter(isListed).reverse().map(({ position, text, wrong }) =>
+  const listed = steps.filter(isListed).map(({ position, text, wrong }) => ({ position, text, wrong, start }));
+  fill(byId('log'), ...elementsFor(byId('log'), listed.reverse(), ({ position, text, wrong }) =>
     element(wrong ? 'li.failed' : 'li', {}, element('button', {
       type: 'button', title: 'Go back to this step', disabled: position < start, click: () => seek(() => position),
     }, element('span.number', {}, `${position - start}${wrong ? ' ✗' : ''} `),

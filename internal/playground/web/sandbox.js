@@ -1,7 +1,7 @@
 // The guide of the sandbox, and that of a failure which another tool has found.
 import { app, newCluster, open, positionOf, seek } from './app.js';
 import { bugDiff, showCode } from './code.js';
-import { button, content, counted, element, withBallots } from './dom.js';
+import { button, byId, content, counted, element, elementsFor, withBallots } from './dom.js';
 import { findBug } from './link.js';
 import { stepName } from './panels.js';
 import { findingCard, heading } from './sections.js';
@@ -17,13 +17,22 @@ function switchBug(bug) {
   return open({ bug, at, run: isUnchanged ? app.place.run : app.view.whole });
 }
 
+/** @param {string} chosen the ID of the bug that is on */
+function bugChooser(chosen) {
+  const valueOf = (/** @type {Event} */ event) => /** @type {HTMLSelectElement} */ (event.target).value;
+  const change = (/** @type {Event} */ event) => switchBug(findBug(valueOf(event) || null));
+  return element('label.field', {}, 'Switch on a bug. Your moves are replayed with it.',
+    element('select', { change, 'data-key': 'bug', id: 'bug' },
+      element('option', { value: '' }, 'None: the correct code'),
+      ...(content.bugs ?? []).filter(({ id }) => !content.lessons.some(lesson => lesson.bug === id)).map(other =>
+        element('option', { value: other.id, selected: other.id === chosen }, `${other.id}: ${other.title}`))));
+}
+
 /** @returns {Section[]} */
 export function sandboxGuide() {
   const { bug } = app.place;
   const size = app.view.nodes.length;
-  const valueOf = (/** @type {Event} */ event) => /** @type {HTMLSelectElement} */ (event.target).value;
   const restart = (/** @type {number} */ nodes) => open({ bug: app.place.bug, run: newCluster(nodes) });
-  const change = (/** @type {Event} */ event) => switchBug(findBug(valueOf(event) || null));
   return [
     heading('Sandbox', 'Your own cluster'),
     ...app.view.findings.map(findingCard),
@@ -32,11 +41,7 @@ export function sandboxGuide() {
       element('li', {}, 'Click a node to send it a command, crash it, make it lead, or fire a timer.'),
       element('li', {}, 'Click a message to deliver, drop or duplicate it.'),
       element('li', {}, size > 3 ? 'A node’s menu also cuts its links.' : 'Click ✂ to cut a link.')),
-    element('label.field', {}, 'Switch on a bug. Your moves are replayed with it.',
-      element('select', { change, 'data-key': 'bug', id: 'bug' },
-        element('option', { value: '' }, 'None: the correct code'),
-        ...(content.bugs ?? []).filter(({ id }) => !content.lessons.some(lesson => lesson.bug === id)).map(other =>
-          element('option', { value: other.id, selected: other === bug }, `${other.id}: ${other.title}`)))),
+    ...elementsFor(byId('guide'), [bug?.id ?? ''], bugChooser),
     bug && element('p', {}, element('b', {}, `With ${bug.id}, `), `${bug.title}.`),
     bug && bugDiff(bug),
     element('div.row', {},
