@@ -39,7 +39,7 @@ func TestErrorMessages(t *testing.T) {
 		{true, "found", `line 3: found: no cluster is defined: start with "cluster 3"`},
 		{true, "cluster 64", `invalid cluster size "64": must be 1 to 63`},
 		{true, "cluster 3\ncluster 3", "line 4: cluster 3: the cluster is already defined"},
-		{true, "cluster 3 size=2", `unknown key in "size=2": must be one of [checkpoint window alpha founders sessions catchup]`},
+		{true, "cluster 3 size=2", `unknown key in "size=2": must be one of [checkpoint window alpha founders sessions catchup release]`},
 		{true, "cluster 3 checkpoint=x", "checkpoint=x is not a number"},
 		{true, "cluster 3\nstart N4", `unknown node "N4": must be one of [N1 N2 N3]`},
 		{true, "cluster 3\nstart N1 sed", `unexpected "sed" after N1`},
