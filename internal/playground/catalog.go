@@ -57,7 +57,7 @@ var lessons = []lesson{
 	{ID: "mixed-ballots", Title: "Votes from different ballots", Group: oneSlot, Shows: []string{"promises"}},
 	{ID: "unpromised", Title: "An Accept without a Prepare", Group: oneSlot, Shows: []string{"promises"},
 		Challenge: "accept-no-promise"},
-	{ID: "duel", Title: "Duelling leaders", Group: oneSlot, Shows: []string{"promises"},
+	{ID: "duel", Title: "Dueling leaders", Group: oneSlot, Shows: []string{"promises"},
 		Challenge: "accept-below-promise"},
 	{ID: "crash", Title: "A crash", Group: oneSlot, Shows: []string{"promises"}, Challenge: "S2"},
 	{ID: "collision", Title: "Two commands at once", Group: manySlots, Shows: []string{"promises", "slots"}},
