@@ -146,6 +146,19 @@ func lostDeposit() *runs.Schedule {
 		Acts: append(make([]sim.Act, 12), sim.Act{Kind: sim.Kill})}
 }
 
+// An invariant can fail before the first call, and a history without calls has no report.
+func TestRunWithoutCallsGetsItsPages(t *testing.T) {
+	f, err := New("a lost deposit", "", "", runs.Repro{Schedule: lostDeposit()})
+	require.NoError(t, err)
+	f.recording.outcome.History.Events = nil
+	f.recording.outcome.Report = nil
+
+	path, err := f.Save(t.TempDir(), "early")
+	require.NoError(t, err)
+	_, history := Pages(path)
+	assert.FileExists(t, history)
+}
+
 // A later release may word its verdicts differently. The run is reproduced all the same.
 func TestReplayIgnoresWording(t *testing.T) {
 	f, err := New("a lost deposit", "", "", runs.Repro{Schedule: lostDeposit()})
