@@ -34,8 +34,10 @@ type pause struct {
 // pauseBackoff keeps the cost of a target that never takes over below a tenth of the time.
 const pauseBackoff = 20 * paxos.LeaderTimeout
 
-func (p *pause) canBegin(target paxos.NodeID) bool {
-	return p.request == nil && !p.env.Now.Before(p.retryAt[target])
+// canBegin is false if the Replica has turned away from its own Leader. update would end the pause
+// at once, and the event loop would spin.
+func (p *pause) canBegin(node *paxos.Node, target paxos.NodeID) bool {
+	return p.request == nil && node.Replica.Leader == p.env.Self && !p.env.Now.Before(p.retryAt[target])
 }
 
 // begin pauses the proposals of a node that leads. If drains is false, its slots cannot be decided.

@@ -246,7 +246,7 @@ func (t *Transferer) advanceAsLeader(node *paxos.Node, r *Request) {
 	if r.startedAt.IsZero() {
 		r.startedAt, r.askAt = t.env.Now, t.env.Now
 	}
-	if t.pause.canBegin(r.Target) && t.successorsSince(t.peers.Recent()).Has(r.Target) {
+	if t.pause.canBegin(node, r.Target) && t.successorsSince(t.peers.Recent()).Has(r.Target) {
 		t.pause.begin(node, r, t.peers.Health(r.Target).RoundTrip, !t.local().Quarantined)
 		r.askAt = t.env.Now
 	}
