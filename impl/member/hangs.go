@@ -45,7 +45,7 @@ func (m *Member) reportHangs(closed <-chan struct{}) {
 	period := hangTimeouts * m.core.options.leaderTimeout()
 	for !timer.Sleep(m.sched, closed, m.sched.Now().Add(period)) {
 		m.mu.Lock()
-		jobStart, turnStart, hasStopped := m.status.applyingSince, m.turnStart, m.err != nil
+		jobStart, turnStart, hasStopped := m.status.appliedAt, m.turnStart, m.err != nil
 		m.mu.Unlock()
 
 		if hasStopped && !m.runsJob.Load() {

@@ -12,6 +12,7 @@ type Stats struct {
 	LastHeld        paxos.Slot // the highest of their slots, or 0
 	DeferredTimers  int
 	BusySince       time.Time // when the running job started; zero if there is none
+	ProgressAt      time.Time // like BusySince, but each batch of the job renews it
 	SlowJobs        uint64    // jobs that took at least a leader timeout
 	Panics          uint64
 
@@ -28,6 +29,7 @@ func (a *Applier) Stats() Stats {
 	}
 	if a.job != nil {
 		s.BusySince = a.job.startedAt
+		s.ProgressAt = s.BusySince.Add(time.Duration(a.job.progress.Load()))
 	}
 	return s
 }
