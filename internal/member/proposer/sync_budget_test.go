@@ -13,7 +13,7 @@ import (
 func TestFsyncsStayShortUnlessOneCommandTakesLong(t *testing.T) {
 	const size, perCommand = 1000, time.Millisecond
 	for fixed, want := range map[time.Duration]time.Duration{
-		time.Millisecond:        paxos.LeaderTimeout * 2 / 5,
+		time.Millisecond:        paxos.LeaderTimeout / 4,
 		paxos.LeaderTimeout / 2: paxos.LeaderTimeout,
 	} {
 		b := syncBudget{env: membertest.Env()}
