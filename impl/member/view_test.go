@@ -167,7 +167,7 @@ func TestPassesOverTheStateCanBeInterrupted(t *testing.T) {
 	}
 }
 
-func TestComparisonsTakeATenthOfTheSlowestMembersTime(t *testing.T) {
+func TestComparisonsTakeATenthOfTheTimeDespiteACrashLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stats [4]databaseStats
 		c := ledBy(t, 1, func(o *Options) {
@@ -176,7 +176,9 @@ func TestComparisonsTakeATenthOfTheSlowestMembersTime(t *testing.T) {
 			o.CompareEvery = time.Second
 		})
 		time.Sleep(time.Second)
-		stats[3].passTime.Store(int64(time.Second))
+		for i := range stats {
+			stats[i].passTime.Store(int64(time.Second))
+		}
 
 		start := time.Now()
 		for range 20 {
@@ -186,7 +188,8 @@ func TestComparisonsTakeATenthOfTheSlowestMembersTime(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		reading := time.Duration(stats[3].reading.Load())
-		require.LessOrEqual(t, reading, time.Second+time.Since(start)/10)
+		const burst = 4 * time.Second
+		require.LessOrEqual(t, reading, burst+time.Since(start)/10)
 		require.GreaterOrEqual(t, reading, 3*time.Second)
 	})
 }
