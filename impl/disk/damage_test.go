@@ -104,6 +104,17 @@ func TestFlippedBitsAreDetected(t *testing.T) {
 	}
 }
 
+// One bad sector can hold the end of a record with zeros, and the record that vouches for it.
+func TestDamageToTheLastTwoRecordsIsDetected(t *testing.T) {
+	s := newStoreEndingIn(t, "page"+strings.Repeat("\x00", 2*sector))
+	end := len(strings.TrimRight(string(s.bytes), "\x00"))
+	for i := end - 100; i < end; i++ {
+		s.bytes[i] ^= 0x55
+	}
+	_, err := s.reopen(t, s.bytes)
+	require.ErrorContains(t, err, "corrupt record")
+}
+
 func testFlippedBits(t *testing.T, s store) {
 	refused := 0
 	for bit := range 8 * len(s.bytes) {

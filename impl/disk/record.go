@@ -100,13 +100,20 @@ func (s *segment) damage(at int) error {
 	const smallestRecord = headerSize + 2 // one byte of content, and the end mark
 	unwritten := len(s.bytes)-at < smallestRecord || isZero(s.bytes[at:][:headerSize])
 	switch {
-	case unwritten, known && s.torn(at, end):
+	case unwritten, known && s.torn(at, end) && !s.hasSuccessor(end):
 		return nil
 	case !known:
 		return fmt.Errorf("byte %d: invalid record header %x", at, s.bytes[at:][:headerSize])
 	}
 	return fmt.Errorf("byte %d: corrupt record: got checksum %08x, want %08x", at,
 		checksum(s.bytes[at+headerSize:end-1]), sum)
+}
+
+// hasSuccessor reports whether anything was written where the record after end would begin. Even a
+// damaged record there shows that the earlier one was synced.
+func (s *segment) hasSuccessor(end int) bool {
+	rest := s.bytes[min(aligned(end), len(s.bytes)):]
+	return !isZero(rest[:min(headerSize, len(rest))])
 }
 
 // torn reports whether the file ends within a record, or one of the record's sectors
