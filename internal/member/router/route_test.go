@@ -124,3 +124,14 @@ func TestHopThatGetsNoBulkDataIsLeft(t *testing.T) {
 	}
 	require.EqualValues(t, 3, r.route.hop)
 }
+
+func TestLateProbeGetsItsTime(t *testing.T) {
+	r := newRouteTest(paxos.AddressesOf(2, 3), paxos.AddressesOf(2, 3))
+	r.invoke("anne")
+	r.run(t, paxos.FollowInterval)
+
+	r.reachable = paxos.AddressesOf(3)
+	r.env.Now = r.env.Now.Add(2 * hopTimeout) // one long turn
+	require.Equal(t, []paxos.NodeID{2}, r.run(t, paxos.LeaderTimeout))
+	require.Equal(t, []paxos.NodeID{2, 3}, r.run(t, paxos.LeaderTimeout))
+}
