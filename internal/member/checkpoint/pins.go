@@ -55,6 +55,10 @@ func (p *Pins) ObserveRestore(slot paxos.Slot, took time.Duration) {
 // Tick sends a request if one is due. snapshot is the slot of the snapshot that is being fetched or
 // restored, or 0. r is nil until the node has joined.
 func (p *Pins) Tick(r *paxos.Replica, snapshot paxos.Slot, caughtUp func() bool, peers func() paxos.Addresses) {
+	if r != nil && snapshot < r.Slot {
+		snapshot = 0 // a late announcement; peers ignore a pin below their log
+	}
+
 	needed := snapshot
 	switch {
 	case snapshot != 0 && (snapshot != p.snapshot || !p.active):
