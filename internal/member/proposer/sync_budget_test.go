@@ -31,3 +31,10 @@ func TestFsyncsStayShortUnlessOneCommandTakesLong(t *testing.T) {
 		require.InEpsilon(t, want, fsync, 0.05, fixed)
 	}
 }
+
+func TestFirstTurnHasABudget(t *testing.T) {
+	b := syncBudget{env: membertest.Env()}
+	require.False(t, b.isSpent())
+	b.bytes = 256 << 10
+	require.True(t, b.isSpent())
+}
