@@ -216,6 +216,7 @@ func (o *operator) remove(n, first *env.Node) (removed bool) {
 		if err == nil {
 			n.Removed = true
 			n.MayBeOutdated = true
+			o.endDisguiseIfUnused()
 			return true
 		}
 
@@ -263,6 +264,15 @@ func (o *operator) rejoin(n *env.Node) {
 	n.Removed = false
 	n.StartsAsLearner = false
 	joinEmpty(n)
+}
+
+// endDisguiseIfUnused lets N1 and N2 return with today's binary if both have left. They only appear
+// to run release 2, so they would wait for quorum reads that nobody answers.
+func (o *operator) endDisguiseIfUnused() {
+	isDisguisedMember := func(n *env.Node) bool { return o.Now < o.OldReleaseUntil(n.ID) && !n.Removed }
+	if !o.AnyNode(isDisguisedMember) {
+		o.ConvertedAt = min(o.ConvertedAt, o.Now)
+	}
 }
 
 func (o *operator) rejoinInTurn(nodes []*env.Node) {
