@@ -50,8 +50,9 @@ type Disk struct {
 	Erased    bool                    // the directory was deleted
 	Damaged   bool                    // a fault has changed or removed synced data
 
-	WasOldFormat bool
-	HadStore     bool // a member has made a directory for one
+	WasOldFormat  bool
+	HasWrongStore bool // its store was overwritten, and the node has yet to try it
+	HadStore      bool // a member has made a directory for one
 
 	SnapshotErrors int // how many faults of that kind have struck its members
 
@@ -104,7 +105,7 @@ func (d *Disk) Copy() *Disk {
 func (d *Disk) Clone() *Disk {
 	c := &Disk{w: d.w, ID: d.ID, random: d.w.Random, Synced: d.Synced, OldFormat: d.OldFormat,
 		Returned: d.Returned, Renaming: d.Renaming, Reported: d.Reported, Damaged: d.Damaged, HadStore: d.HadStore,
-		SnapshotErrors: d.SnapshotErrors}
+		SnapshotErrors: d.SnapshotErrors, HasWrongStore: d.HasWrongStore}
 	for _, f := range d.files {
 		g := *f
 		g.disk = c

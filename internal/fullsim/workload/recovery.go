@@ -274,7 +274,7 @@ func (r *recovery) salvageCopies() *env.Backup {
 		ofLearner := r.AnyNode(func(n *env.Node) bool { return n.Learner && n.Disk.ID == d.ID })
 		isUnreadable := d.SyncedStore() != nil && d.SyncedStore().Unreadable ||
 			d.SnapshotErrors > 1 && d.StoresQuarantine()
-		if !d.Damaged && !isUnreadable && !ofLearner {
+		if !d.Damaged && !d.HasWrongStore && !isUnreadable && !ofLearner {
 			intact++
 		}
 	}

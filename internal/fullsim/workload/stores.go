@@ -73,7 +73,9 @@ func (o *operator) damageStore(n *env.Node, f plan.Fault) {
 	n.Crash(true)
 	undo := n.Disk.OverwriteStores(image)
 	tried := o.check.Stores.Overwritten(n, image)
+	n.Disk.HasWrongStore = true
 	started := o.tryStart(n)
+	n.Disk.HasWrongStore = false
 	tried()
 
 	switch {
