@@ -93,10 +93,11 @@ func (p *Pins) HandleRequest(from paxos.NodeID, slot paxos.Slot) {
 
 // ObserveWelcome pins the log until the receiver of a snapshot can ask for that itself.
 func (p *Pins) ObserveWelcome(to paxos.NodeID, slot paxos.Slot) {
-	// The peer's own request may name an earlier slot, so it must not be replaced.
-	if old := p.pins[to]; old.slot == 0 || !p.env.Now.Before(old.until) {
-		p.HandleRequest(to, slot)
+	// The peer's own request may name an earlier slot, so it is only renewed.
+	if old := p.pins[to]; old.slot != 0 && p.env.Now.Before(old.until) {
+		slot = old.slot
 	}
+	p.HandleRequest(to, slot)
 }
 
 // Lowest returns the first pinned slot of a log that begins at slot first, or base.NoSlot.
