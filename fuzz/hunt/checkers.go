@@ -193,23 +193,11 @@ func checkDeterminism(ctx context.Context, _ Options, f *findings) error {
 func longLife(ctx context.Context, _ Options, f *findings) error {
 	s, scheduler := runs.LongLife(runs.LongLifeCommands, paxos.Constructors{})
 	s.Unjudged, s.Unrefined, s.Watch.Hurry = true, true, ctx.Done()
-	o, err := s.RunWithin(math.MaxInt, cancelable{scheduler, ctx}, nil)
+	s.Until = func() bool { return ctx.Err() != nil } // a run goes on after the end of its schedule
+	o, err := s.RunWithin(math.MaxInt, scheduler, nil)
 	if err != nil {
 		return err
 	}
 	f.add("long life", o.Failure())
 	return nil
-}
-
-// cancelable is a Scheduler that has no more acts once ctx ends.
-type cancelable struct {
-	sim.Scheduler
-	ctx context.Context
-}
-
-func (l cancelable) Next(v sim.View) (sim.Act, bool) {
-	if l.ctx.Err() != nil {
-		return sim.Act{}, false
-	}
-	return l.Scheduler.Next(v)
 }

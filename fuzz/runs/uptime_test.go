@@ -52,3 +52,13 @@ func (w *crashWatcher) Next(v sim.View) (sim.Act, bool) {
 	}
 	return act, more
 }
+
+func TestUntilEndsASchedule(t *testing.T) {
+	s, scheduler := LongLife(10, paxos.Constructors{})
+	events := 0
+	s.Until = func() bool { events++; return events == 100 }
+	o, err := s.RunWithin(math.MaxInt, scheduler, nil)
+	require.NoError(t, err)
+	require.Empty(t, o.Failure())
+	require.Equal(t, 100, events)
+}
