@@ -77,8 +77,19 @@ func TestSeeds(t *testing.T) {
 	}
 	workers.Wait()
 	if *seeds >= 50 && !t.Failed() {
-		checkExcuses(t, runs)
+		checkExcuses(t, append(runs, requirePasses(t, slowRestore()).Excuses))
 	}
+}
+
+// slowRestore has a member restore a snapshot under load, after the last fault. Fifty seeds meet
+// CatchUp/one-snapshot about once, and then often beside a fault.
+func slowRestore() Options {
+	const s = time.Second
+	return Options{Nodes: 3, Clients: 3, Commands: 700, Largest: 500, Seldom: 1, Pause: 40 * ms, LowLimits: true,
+		CheckpointBytes: 10_000, Window: 10, Faults: []plan.Fault{
+			{At: 2 * s, Kind: plan.SlowRestore, Node: 3, For: 3 * s},
+			{At: 2 * s, Kind: plan.Kill, Node: 3, For: 1500 * ms},
+		}}
 }
 
 // checkExcuses logs how often each excuse applies, and fails if a clause is nearly always excused.
