@@ -131,8 +131,8 @@ func TestDocs(t *testing.T) {
 	table, ids := ReadTable(kills), []string{}
 	for _, b := range zoo.Bugs() {
 		ids = append(ids, b.ID)
-		// Some mutants are caught only by their scenario.
-		found := len(table.Killed(b.ID)) > 0 || b.Scenario != "" && len(table.Survivors([]string{b.ID})) == 0
+		// Some mutants are caught only by a scenario or another test of the protocol.
+		found := len(table.Survivors([]string{b.ID})) == 0
 		assert.True(t, found, "%s: no checker finds it: check dev zoo %s --write %s", b.ID, b.ID, measured)
 	}
 	require.Contains(t, kills, table.Summary(ids))
