@@ -266,8 +266,8 @@ func (o *operator) rejoin(n *env.Node) {
 	joinEmpty(n)
 }
 
-// endDisguiseIfUnused lets N1 and N2 return with today's binary if both have left. They only appear
-// to run release 2, so they would wait for quorum reads that nobody answers.
+// endDisguiseIfUnused stops reporting N1 and N2 as release 2 once both are removed. They run the
+// current code, which needs a quorum read to rejoin, but peers send no Told to a node of release 2.
 func (o *operator) endDisguiseIfUnused() {
 	isDisguisedMember := func(n *env.Node) bool { return o.Now < o.OldReleaseUntil(n.ID) && !n.Removed }
 	if !o.AnyNode(isDisguisedMember) {
