@@ -19,6 +19,10 @@ ReplicaSendAsk(x) ==
 \* Starts a read for all waiting clients. Later clients wait for the next read.
 ReplicaRead(x, number) == ReplicaSendAsk([x EXCEPT !.replica.reading = number, !.replica.told = Empty])
 
+\* Begins a read whose responses the Replica does not count yet: see ReadAhead.tla.
+ReplicaAskAhead(x, number) ==
+    SendAll(x, {[type |-> "Ask", from |-> x.self, to |-> a, number |-> number] : a \in Peers(x)})
+
 \* Reports the slot from which the Acceptor has accepted nothing. Compacted slots count as used,
 \* because they were decided.
 AcceptorHandleAsk(x, m) ==

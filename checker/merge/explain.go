@@ -112,6 +112,8 @@ func describeEvent(e *event) string {
 		return fmt.Sprintf("the command c%d#%d %s", e.Invoked.Client, e.Invoked.Seq, excerpt(e.Invoked.Input))
 	case e.Removed != 0:
 		return fmt.Sprintf("Remove %v", e.Removed)
+	case e.Ahead:
+		return fmt.Sprintf("AskAhead %d", e.Read)
 	case e.Read != 0:
 		return fmt.Sprintf("Read %d", e.Read)
 	case e.Written != 0:

@@ -38,6 +38,7 @@ var methods = map[string][]method{
 	"Remove":                 {{Replica, (*paxos.Replica).Remove}},
 	"Cancel":                 {{Requesters, (*paxos.Node).Cancel}},
 	"Read":                   {{Replica, (*paxos.Replica).Read}},
+	"AskAhead":               {{Replica, (*paxos.Replica).AskAhead}},
 	"ReplicaSendAsk":         {{Replica, (*paxos.Replica).SendAsk}},
 	"ReplicaFollowNext":      {{Replica, (*paxos.Replica).FollowNext}},
 	"ReplicaCampaign":        {{Leader, (*paxos.Replica).Campaign}},

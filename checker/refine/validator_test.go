@@ -64,7 +64,9 @@ func TestRunsAreAccepted(t *testing.T) {
 		require.Nil(t, v.End(), "seed %d", seed)
 	}
 	for action := range methods {
-		assert.Positive(t, events[action], action)
+		if action != trace.AskAhead { // only members take this step; see the tests of package merge
+			assert.Positive(t, events[action], action)
+		}
 	}
 	for action := range Stutters {
 		assert.Positive(t, stutters[action], action)

@@ -83,8 +83,9 @@ func (w *writer) event(e *trace.Event, before trace.State, changed bool) string 
 	w.cause(&r, e)
 	w.choices(&r, e)
 	if changed {
-		// This value equals no message.
-		r.add("message", "<<"+w.message(e.Message.Envelope)+", "+w.number(uint64(e.Message.Config))+">>")
+		// This value equals no message. The ID of a real cluster's configuration is too wide for TLC.
+		config := uint64(e.Message.Config) % math.MaxInt32
+		r.add("message", "<<"+w.message(e.Message.Envelope)+", "+w.number(config)+">>")
 	}
 	if len(e.Writes) > 0 {
 		r.add("writes", list("<<", texts(e.Writes, w.write), ">>"))

@@ -13,7 +13,7 @@
 // calls it like this:
 //
 //	for each input of a batch:     take the step, then call Started, Received, Fired, Invoked,
-//	                               Cancelled, BeganRead, Removed, Written or Compacted
+//	                               Cancelled, BeganRead, AskedAhead, Removed, Written or Compacted
 //	before its messages are sent:  Flush, then append to the log and fsync it, then Synced
 //
 // The exception is a vote for the node's own proposal. Later steps that do not depend on it may

@@ -114,7 +114,11 @@ func (m *model) add(t *testing.T, random *rand.Rand, r *Recorder, large bool) {
 		r.Written(at, want.Written, 7, out)
 	case read:
 		want.Read, want.Sum = number(), sum
-		r.BeganRead(at, want.Read, out)
+		if want.Ahead = random.IntN(2) == 0; want.Ahead {
+			r.AskedAhead(at, want.Read, out)
+		} else {
+			r.BeganRead(at, want.Read, out)
+		}
 	case called:
 		m.calls++
 		want.Call = &Call{Number: m.calls, RequestID: number(), Query: random.IntN(2) == 0, Input: text}

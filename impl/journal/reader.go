@@ -33,6 +33,7 @@ type Record struct {
 	Window    *paxos.Slot     // Window, with Written, is the retained log if the driver chose it.
 	DeferVote *bool           // DeferVote is a new value of paxos.Node.DeferVote.
 	Read      uint64          // Read is the number of a read that began.
+	Ahead     bool            // Ahead, with Read, marks a step of paxos.Node.AskAhead.
 	Call      *Call           // Call is a client's call.
 	Response  *Response       // Response is the response to a call.
 	Synced    bool            // Synced marks that the writes of all earlier steps are durable.
@@ -213,7 +214,7 @@ func (r *Reader) decodeRecord() (record Record, err error) {
 	body, r.rest = body[:size], body[size:]
 	r.last += step
 	record.At = time.Unix(0, r.last)
-	if started <= k && k <= invoked || k == removed || k == written || k == compacted || k == read {
+	if started <= k && k <= invoked || k == removed || k == written || k == compacted || k == read || k == askedAhead {
 		if len(body) < 4 {
 			return record, errors.New("record is too short for its checksum")
 		}
@@ -262,8 +263,8 @@ func (record *Record) decodeBody(k kind, body []byte) error {
 	case voteDeferred:
 		deferred := b.Byte() != 0
 		record.DeferVote = &deferred
-	case read:
-		record.Read = b.Number()
+	case read, askedAhead:
+		record.Read, record.Ahead = b.Number(), k == askedAhead
 	case called:
 		record.Call = &Call{Number: b.Number(), RequestID: b.Number(), Query: b.Byte() != 0, Input: b.Text()}
 	case responded:

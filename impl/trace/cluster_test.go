@@ -214,11 +214,13 @@ func (c *cluster) remove(a, member paxos.Address) {
 	}
 }
 
-// read starts a read at node a, unless one is in flight.
+// read starts a read at node a, or asks ahead if one is in flight.
 func (c *cluster) read(a paxos.Address) {
 	c.reads++
 	if c.nodes[a].Read(c.reads, &c.out) {
 		c.finish(c.nodes[a], Cause{Action: BeginRead, Read: c.reads}, len(c.out.Messages))
+	} else if c.nodes[a].AskAhead(c.reads, &c.out) {
+		c.finish(c.nodes[a], Cause{Action: AskAhead, Read: c.reads}, len(c.out.Messages))
 	}
 }
 

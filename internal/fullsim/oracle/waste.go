@@ -28,7 +28,7 @@ const maxTraffic = 1.3
 // The bytes of control messages that count as necessary, with their frames.
 const (
 	slotBytes    = 120 // for each follower: Accept, Accepted and the decision, without the batch
-	readBytes    = 60  // for each peer: a request and its response
+	readBytes    = 70  // for each peer: a request and its response
 	forwardBytes = 40  // for a forwarded command and its response
 	idleBytes    = 100 // for each link and leader timeout: heartbeats, pings and greetings
 )

@@ -50,15 +50,15 @@ func TestQuorumReadServesOnlyQueriesFromBeforeItsStart(t *testing.T) {
 	require.True(t, q.startAfter(0))
 	q.add("c", 0)
 	require.False(t, q.startAfter(paxos.LeaderTimeout), "one is in flight")
-	q.CompleteQuorumRead(q.id - 1)
+	q.CompleteQuorumRead(q.lastID - 1)
 	require.Empty(t, q.serve(9))
-	q.CompleteQuorumRead(q.id)
+	q.CompleteQuorumRead(q.lastID)
 	q.add("d", paxos.LeaderTimeout)
 	q.add("e", paxos.LeaderTimeout-1)
 	require.Equal(t, "a", q.serve(1))
 	require.Equal(t, "bd", q.serve(9)+q.serve(9))
 	require.True(t, q.startAfter(0))
-	q.CompleteQuorumRead(q.id)
+	q.CompleteQuorumRead(q.lastID)
 	require.Equal(t, "ce", q.serve(9))
 	require.Zero(t, q.pending)
 }
@@ -92,7 +92,7 @@ func TestCanceledReadersAreDroppedAtEveryStage(t *testing.T) {
 	var backups []*apply.BackupRequest
 	toFallback := func() { q.StartQuorumRead(func(bool) bool { return true }, nil) }
 	for _, advance := range []func(){
-		func() { q.startAfter(0); q.CompleteQuorumRead(q.id) },
+		func() { q.startAfter(0); q.CompleteQuorumRead(q.lastID) },
 		func() { toFallback(); q.AttachToBatch(3) },
 		toFallback,
 		func() { q.startAfter(0) },

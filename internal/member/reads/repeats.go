@@ -11,11 +11,15 @@ import (
 // because this member has slots to apply, and asking again only adds to those.
 
 // IsNeedlessAsk reports whether a peer has responded to the node's read, or cannot have done so yet.
-func (q *Queue) IsNeedlessAsk(r *paxos.Replica, to paxos.NodeID, roundTrip time.Duration) bool {
+func (q *Queue) IsNeedlessAsk(r *paxos.Replica, to paxos.NodeID, ask paxos.Ask, roundTrip time.Duration) bool {
+	if ask.Number != r.Reading {
+		return false // it is sent ahead, and only once
+	}
+
 	counts := func(o paxos.Open) bool { return o.From == to && o.Disk == r.Voters.DiskOf(to) }
-	age := q.env.Since(q.startedAt)
+	age := q.env.Since(q.current.askedAt)
 	isEarlyRepeat := 0 < age && age < min(roundTrip*5/4, q.env.Scaled(paxos.LeaderTimeout))
-	return isEarlyRepeat || slices.ContainsFunc(r.Told, counts)
+	return isEarlyRepeat || q.current.holdsResponseOf(to) || slices.ContainsFunc(r.Told, counts)
 }
 
 // IsRepeatedTold reports whether a message responds to the node's read for a second time, from the

@@ -11,7 +11,7 @@ import (
 type Stats struct {
 	Pending   base.Usage // the queries whose clients wait
 	Served    uint64     // queries since the process started
-	LastID    uint64     // the ID of the current or last quorum read
+	LastID    uint64     // the ID of the latest quorum read
 	Reading   bool       // a quorum read is in flight
 	FreshAsOf time.Time  // the state includes all commands acknowledged before this time
 
@@ -22,7 +22,7 @@ type Stats struct {
 
 // Stats returns the current statistics.
 func (q *Queue) Stats() Stats {
-	s := Stats{Pending: q.pending, Served: q.served, LastID: q.id, Reading: q.reading, FreshAsOf: q.freshAsOf,
+	s := Stats{Pending: q.pending, Served: q.served, LastID: q.lastID, Reading: q.reading, FreshAsOf: q.freshAsOf,
 		Canceled: q.cancellations, Completed: q.completed}
 	if c := q.ready.Oldest(); c != nil {
 		s.QueuedSince = c.ArrivedAt

@@ -97,6 +97,8 @@ func (c *converter) convert(e *trace.Event) error {
 		c.add("invoke %v c%d#%d %s", e.Node, e.Command.Client, e.Command.Seq, quote(e.Command.Input))
 	case e.Action == trace.Remove:
 		c.add("remove %v %v", e.Node, e.Member)
+	case e.Action == trace.AskAhead:
+		return errors.New("the reads of a node overlap, which the playground cannot play")
 	case e.Action == trace.BeginRead:
 		c.add("read %v %s", e.Node, quote(c.queryOf(e)))
 	}

@@ -71,6 +71,8 @@ func (n nodeStep) predicate() string {
 		return fmt.Sprintf("is told to remove %v from the cluster", e.Member)
 	case e.Action == trace.BeginRead:
 		return "begins a read, and asks all nodes how far they have voted"
+	case e.Action == trace.AskAhead:
+		return "asks all nodes how far they have voted, for a read that will follow the current one"
 	case e.Command == nil:
 		return "takes the step " + e.Action
 	}

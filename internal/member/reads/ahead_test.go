@@ -1,0 +1,82 @@
+package reads
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+)
+
+const testRoundTrip = 80 * time.Millisecond
+
+// newDistantQueue returns a queue with the query "a" in quorum read 1.
+func newDistantQueue(t *testing.T) readQueueTest {
+	q := newReadQueueTest(t)
+	q.SetPath(3, testRoundTrip)
+	q.add("a", 0)
+	require.True(t, q.startAfter(0))
+	return q
+}
+
+// askAhead adds a query, waits for the queue's deadline, and reports whether a round opens then.
+func (q readQueueTest) askAhead(query string) bool {
+	q.add(query, 0)
+	q.env.Now = q.NextDeadline(q.env.Now.Add(testRoundTrip))
+	_, ok := q.AskAhead()
+	return ok
+}
+
+func TestRoundAheadServesOnlyQueriesFromBeforeItsAsk(t *testing.T) {
+	q := newDistantQueue(t)
+	require.True(t, q.askAhead("b"))
+	askedAt := q.env.Now
+	q.add("c", 0)
+	_, asks := q.AskAhead()
+	require.False(t, asks, "rounds are spaced out")
+
+	told := paxos.Told{Number: 2, Slot: 5}
+	require.False(t, q.HoldResponse(2, paxos.Told{Number: 1}))
+	require.True(t, q.HoldResponse(2, told))
+	require.True(t, q.HoldResponse(2, paxos.Told{Number: 2, Slot: 9}))
+
+	q.CompleteQuorumRead(1)
+	require.Equal(t, "a", q.serve(9))
+	require.True(t, q.startAfter(testRoundTrip))
+	require.Equal(t, []Response{{2, told}}, q.TakeResponses())
+	q.CompleteQuorumRead(2)
+	require.Equal(t, "b", q.serve(9))
+	require.Equal(t, askedAt, q.Stats().FreshAsOf)
+}
+
+func TestOneRoundReplacesAllThatWereLost(t *testing.T) {
+	q := newDistantQueue(t)
+	for range maxAhead {
+		require.True(t, q.askAhead("b"))
+	}
+	require.False(t, q.askAhead("c"))
+
+	q.CompleteQuorumRead(1)
+	require.True(t, q.startAfter(0))
+	q.CompleteQuorumRead(maxAhead + 2)
+	require.Equal(t, "a"+strings.Repeat("b", maxAhead)+"c", q.serve(99))
+}
+
+func TestRoundsAheadFallBackToTheLog(t *testing.T) {
+	q := newDistantQueue(t)
+	require.True(t, q.askAhead("b"))
+	require.False(t, q.startAfter(paxos.LeaderTimeout))
+	q.AttachToBatch(0)
+	q.CompleteBatch(0, q.env.Now)
+	require.Equal(t, "ab", q.serve(9))
+}
+
+func TestShortLinksHaveNoRoundAhead(t *testing.T) {
+	q := newDistantQueue(t)
+	q.SetPath(3, minRoundTrip-1)
+	require.False(t, q.askAhead("b"))
+	q.SetPath(3, minRoundTrip)
+	require.True(t, q.askAhead("c"))
+}
