@@ -78,6 +78,22 @@ func (q *Queue) Pop(latency time.Duration) *call.Call {
 	}
 }
 
+// AppendNext pops up to n calls that will take no further time, and appends them to calls.
+func (q *Queue) AppendNext(calls []*call.Call, n int) []*call.Call {
+	// If all fit, and nobody has given up, there is nothing to choose. This also keeps the capacity.
+	if len(q.passed) == 0 && len(q.fresh) <= n && q.patience.longest(q.env) == 0 {
+		calls = append(calls, slices.DeleteFunc(q.fresh, isOver)...)
+		clear(q.fresh)
+		q.fresh = q.fresh[:0]
+		return calls
+	}
+
+	for ; n > 0 && q.Oldest() != nil; n-- {
+		calls = append(calls, q.Pop(0))
+	}
+	return calls
+}
+
 // Oldest returns the call that has waited longest, or nil.
 func (q *Queue) Oldest() *call.Call {
 	for _, calls := range []*[]*call.Call{&q.passed, &q.fresh} {
