@@ -91,3 +91,12 @@ func TestSilenceClosesTheWindow(t *testing.T) {
 	w.env.Now = w.env.Now.Add(2 * paxos.LeaderTimeout)
 	require.False(t, w.IsOpen())
 }
+
+func TestLongPauseLetsSingleCommandsThrough(t *testing.T) {
+	w := NewWindow(membertest.Env())
+	w.Take(&call.Call{})
+	w.pausedUntil = w.env.Now.Add(time.Hour)
+	require.Empty(t, fill(w))
+	w.env.Now = w.env.Now.Add(longestPause)
+	require.Len(t, fill(w), 1)
+}
