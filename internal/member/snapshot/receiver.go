@@ -35,11 +35,22 @@ type Receiver struct {
 	announced   paxos.Slot // of the snapshot that a peer is preparing for this node
 	announcedAt time.Time
 
+	source   source
 	incoming transfer.Receiver
 	// file is the incomplete snapshot, or nil. While a chunk is being written, only that task uses
 	// it.
 	file *disk.StateWriter
 }
+
+// A source is the sender of the last snapshot that was installed. It keeps the log from there on.
+type source struct {
+	peer        paxos.NodeID
+	slot        paxos.Slot
+	restoringAt time.Time // the last turn in which the node had not reached that slot
+}
+
+// sourceTimeout is long enough for a Replica to turn to two other members.
+const sourceTimeout = 5 * paxos.LeaderTimeout
 
 // ReceiverConfig is what a Receiver needs.
 type ReceiverConfig struct {
@@ -65,6 +76,11 @@ func (r *Receiver) IsFetching() bool { return !r.incoming.Idle() }
 
 // Slot returns the slot of the snapshot that is being fetched or prepared, or 0.
 func (r *Receiver) Slot() paxos.Slot { return cmp.Or(r.incoming.Slot(), r.announcedSlot()) }
+
+// ExpectsLogFromOther reports whether the node has just installed the snapshot of another peer.
+func (r *Receiver) ExpectsLogFromOther(peer paxos.NodeID) bool {
+	return peer != r.source.peer && r.env.Since(r.source.restoringAt) < r.env.Scaled(sourceTimeout)
+}
 
 // HandlePreparing takes a peer's word that it is going to offer a snapshot.
 func (r *Receiver) HandlePreparing(slot paxos.Slot) { r.announced, r.announcedAt = slot, r.env.Now }
@@ -164,7 +180,10 @@ func (r *Receiver) handleChunkWritten(snapshot string, err error) {
 			r.env.Log.Info("received snapshot", "from", from.String(), "slot", w.Slot,
 				"bytes", base.SnapshotSize(snapshot), "took", r.env.Since(r.offeredAt))
 			w.State.Machine = snapshot
-			if !r.install(from, w) {
+			if r.install(from, w) {
+				r.source = source{from, w.Slot, r.env.Now}
+				r.announced = 0
+			} else {
 				// No checkpoint will refer to the file, and it may be as large as the state.
 				r.wal.Discard(snapshot)
 				r.chunkIO(removeDiscarded(r.wal, r.env.Log))
@@ -225,6 +244,10 @@ func (r *Receiver) Tick(replica *paxos.Replica) {
 	if replica != nil {
 		r.incoming.Reached(replica.Slot)
 	}
+	if r.source.peer != 0 && (replica == nil || replica.Slot < r.source.slot) {
+		r.source.restoringAt = r.env.Now
+	}
+
 	if r.incoming.Idle() {
 		if r.file != nil {
 			r.DiscardFile()
