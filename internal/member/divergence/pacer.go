@@ -74,7 +74,16 @@ func (p *pacer) mayAsk(now time.Time) bool {
 }
 
 // isOverworked reports whether requests keep coming without a rest. A member in a crash loop sends
-// such requests, because it forgets the reports. Counting the shortest rest ignores suspensions.
+// such requests, because it forgets the reports. The longest checksum counts like the next one,
+// because the process may have been suspended during it.
 func (p *pacer) isOverworked(now time.Time) bool {
-	return now.Sub(p.burst[maxBurst-1]) < maxBurst*slices.Min(p.burstRests[:])
+	rests := p.burstRests
+	slices.Sort(rests[:])
+	rests[maxBurst-1] = rests[maxBurst-2]
+
+	var owed time.Duration
+	for _, rest := range rests {
+		owed += rest
+	}
+	return now.Sub(p.burst[maxBurst-1]) < owed
 }
