@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/member/base"
 )
 
 // Stats describe an Applier.
@@ -12,7 +13,7 @@ type Stats struct {
 	LastHeld        paxos.Slot // the highest of their slots, or 0
 	DeferredTimers  int
 	BusySince       time.Time // when the running job started; zero if there is none
-	ProgressAt      time.Time // like BusySince, but each batch of the job renews it
+	ProgressAt      time.Time // like BusySince, but renewed by each batch, and throughout a timely checkpoint
 	SlowJobs        uint64    // jobs that took at least a leader timeout
 	Panics          uint64
 
@@ -30,6 +31,9 @@ func (a *Applier) Stats() Stats {
 	if a.job != nil {
 		s.BusySince = a.job.startedAt
 		s.ProgressAt = s.BusySince.Add(time.Duration(a.job.progress.Load()))
+		if a.job.Checkpoints() && a.env.Since(s.BusySince) < a.env.Scaled(base.CheckpointTimeout) {
+			s.ProgressAt = a.env.Now
+		}
 	}
 	return s
 }

@@ -12,10 +12,6 @@ import (
 // This file finds a successor for a leader that has to go. Every choice follows the Chooser's
 // ranking.
 
-// checkpointTimeout is how long a checkpoint may occupy the state machine before that counts as
-// stuck.
-const checkpointTimeout = 50 * paxos.LeaderTimeout
-
 // chooseSuccessor picks a peer that has just confirmed that it could take over. It waits a little
 // for the best one.
 func (t *Transferer) chooseSuccessor(r *Request, members paxos.Addresses) {
@@ -91,7 +87,7 @@ func (t *Transferer) ObserveWaitingFollower(node *paxos.Node, from paxos.NodeID,
 		return c.CanLead && applied(c) >= t.followerSlot
 	})
 	isRefuted := ahead == 0 && applied(c) < t.followerSlot // Ahead referred to an older heartbeat
-	excused := !t.checkpointAt.IsZero() && t.env.Since(t.checkpointAt) < t.env.Scaled(checkpointTimeout)
+	excused := !t.checkpointAt.IsZero() && t.env.Since(t.checkpointAt) < t.env.Scaled(base.CheckpointTimeout)
 
 	switch {
 	case node.Replica.Slot >= t.followerSlot, isRefuted, excused:

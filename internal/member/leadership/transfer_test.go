@@ -266,7 +266,7 @@ func TestTransferToARemovedTargetHasNoPastDeadline(t *testing.T) {
 }
 
 func TestLeaderMakesWayForAStuckStateMachineButNotForACommit(t *testing.T) {
-	for committing, want := range map[bool]time.Duration{false: base.ContactTimeout, true: checkpointTimeout} {
+	for committing, want := range map[bool]time.Duration{false: base.ContactTimeout, true: base.CheckpointTimeout} {
 		a := newTransferTest(t, 1)
 		a.SetCheckpointing(committing)
 		ahead := peermsg.Condition{CanLead: true, Recoverable: a.node.Replica.Slot + 1}
