@@ -30,6 +30,9 @@ func (o *operator) createCluster() {
 		}
 		n.Start()
 	}
+	if o.OldFormat {
+		o.watchDisguise()
+	}
 	o.Go(o.finishMaintenance)
 }
 

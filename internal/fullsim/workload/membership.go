@@ -216,7 +216,6 @@ func (o *operator) remove(n, first *env.Node) (removed bool) {
 		if err == nil {
 			n.Removed = true
 			n.MayBeOutdated = true
-			o.endDisguiseIfUnused()
 			return true
 		}
 
@@ -264,15 +263,6 @@ func (o *operator) rejoin(n *env.Node) {
 	n.Removed = false
 	n.StartsAsLearner = false
 	joinEmpty(n)
-}
-
-// endDisguiseIfUnused stops reporting N1 and N2 as release 2 once both are removed. They run the
-// current code, which needs a quorum read to rejoin, but peers send no Told to a node of release 2.
-func (o *operator) endDisguiseIfUnused() {
-	isDisguisedMember := func(n *env.Node) bool { return o.Now < o.OldReleaseUntil(n.ID) && !n.Removed }
-	if !o.AnyNode(isDisguisedMember) {
-		o.ConvertedAt = min(o.ConvertedAt, o.Now)
-	}
 }
 
 func (o *operator) rejoinInTurn(nodes []*env.Node) {
