@@ -292,8 +292,8 @@ func (d dice) longLogs(o *Options) {
 	}
 }
 
-// damagedTransfer damages a snapshot file at either end of its transfer. A second transfer may
-// then meet a read error.
+// damagedTransfer damages a snapshot file at either end of its transfer. A second transfer then
+// meets a read error, at the receiver or at a member that keeps its log for it.
 func (d dice) damagedTransfer(o *Options) {
 	o.Nodes = 3
 	o.Clients = 1
@@ -311,10 +311,9 @@ func (d dice) damagedTransfer(o *Options) {
 	node := d.node(o)
 	o.inject(2*time.Second, Cut, node, 2*time.Second)
 	o.inject(3950*ms, oneOf(d, Flip, Flip, Truncate), oneOf(d, node, node, d.node(o)), time.Second)
-	if d.oneIn(2) {
-		o.inject(8*time.Second, Cut, node, 2*time.Second)
-		o.schedule(Fault{At: 9950 * ms, Kind: IOError, When: Fetching})
-	}
+
+	o.inject(8*time.Second, Cut, node, 2*time.Second)
+	o.schedule(Fault{At: 9950 * ms, Kind: IOError, When: oneOf(d, Fetching, Pinned, Pinned)})
 }
 
 // membership removes and adds members, often while another one is down or the leader changes.
@@ -324,6 +323,10 @@ func (d dice) membership(o *Options) {
 
 	if d.oneIn(4) {
 		d.removalsBesideOutage(o)
+		return
+	}
+	if o.Nodes == 5 { // a smaller cluster can seldom spare a member during the cut
+		d.removalsBesideCut(o)
 		return
 	}
 	for i := range time.Duration(2) {
@@ -349,6 +352,14 @@ func (d dice) removalsBesideOutage(o *Options) {
 		down := d.node(o)
 		o.inject(at, Kill, down, 4*time.Second)
 		o.inject(at+2500*ms, Leave, down%4+1, d.tenths(5))
+	}
+}
+
+// removalsBesideCut removes members while one needs a relay to reach the leader.
+func (d dice) removalsBesideCut(o *Options) {
+	o.schedule(Fault{At: time.Second, Kind: Sever, Node: 1, For: 20 * time.Second, When: Leading, Follow: true})
+	for i := range time.Duration(6) {
+		o.inject(2*time.Second*(1+i), Leave, oneOf[paxos.Address](d, 4, 5), 100*ms)
 	}
 }
 
@@ -741,11 +752,13 @@ func (d dice) deposedLeader(o *Options) {
 	o.CheckpointBytes = 1
 	o.Window = 1000
 
-	const at, lasts = 2 * time.Second, 3 * time.Second
+	const at, lasts = 2 * time.Second, 5 * time.Second
 	o.inject(at, Deaf, 1, lasts)
 	o.inject(at, Sever, 4, lasts)
 	o.inject(at, Kill, 5, time.Second)
-	o.inject(2*at, Kill, 5, ms)
+	// The old leader's last proposals lose their slots, and reach N5 only after its restart.
+	o.inject(at, Mute, 1, lasts-time.Second)
+	o.inject(at+3*time.Second, Kill, 5, ms)
 }
 
 // lighten makes the ordinary load cheap, in a cluster that tolerates a fault.

@@ -232,7 +232,7 @@ func (w *Workload) awaitedOperation(f plan.Fault) env.Operation {
 	switch {
 	case f.Then >= 3:
 		return env.AnyOperation
-	case f.When == plan.Fetching:
+	case f.When == plan.Fetching, f.When == plan.Pinned:
 		return env.FileRead
 	case f.When == plan.Comparing:
 		return env.SmallFileWrite
