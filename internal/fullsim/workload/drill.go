@@ -9,7 +9,7 @@ import (
 // must cost no time now. It ends with one operation or failure, whose duration is limited too.
 func (w *Workload) drill() {
 	w.check.Progress.Milestone()
-	w.WaitFor(w.check.Health.IsQuiet)
+	w.awaitPreferred()
 	w.Logf("the cluster is quiet: the final calls begin")
 
 	w.InParallel(2*len(w.Nodes), func(i int) {

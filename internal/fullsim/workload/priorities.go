@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"multipaxos/internal/fullsim/env"
 	"multipaxos/internal/fullsim/oracle"
 )
 
@@ -34,9 +33,10 @@ func (w *Workload) exercisePriorities() {
 // longer than Progress allows, so that limit applies only once theirs has passed.
 func (w *Workload) awaitPreferred() {
 	until := w.Now + 2*oracle.PreferredTimeouts*w.Timeout()
-	for w.check.Priorities.ExpectsTransfer() && w.Now < until {
-		w.Wait(env.TickEvery)
-		w.check.Progress.Milestone()
-	}
-	w.WaitFor(w.check.Health.IsQuiet)
+	w.WaitFor(func() bool {
+		if w.check.Priorities.ExpectsTransfer() && w.Now < until { // an echoed request can cause that at any time
+			w.check.Progress.Milestone()
+		}
+		return w.check.Health.IsQuiet()
+	})
 }
