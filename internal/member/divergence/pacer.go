@@ -56,7 +56,7 @@ func (p *pacer) observeChecksum(began, now time.Time) {
 	p.took[p.self] = took
 	copy(p.burst[1:], p.burst[:])
 	copy(p.burstRests[1:], p.burstRests[:])
-	p.burst[0], p.burstRests[0] = began, restFactor*min(took, p.typical())
+	p.burst[0], p.burstRests[0] = began, restFactor*min(took, 2*p.typical())
 
 	// The rests of a burst add up, but older debts lapse.
 	owed := min(max(p.selfRestedAt.Sub(now), 0), maxBurst*slices.Max(p.burstRests[:]))
