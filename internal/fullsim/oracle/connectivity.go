@@ -32,7 +32,9 @@ func (c checker) connectivity() (k connectivity) {
 			k.voters = k.voters.With(n.ID)
 		}
 		for _, peer := range c.Nodes {
-			if peer == n || n.IsLinkedTo(peer) {
+			// Each echo of an old greeting can bring back the address that the peer had then.
+			isMisled := c.Now < c.EchoesUntil && !n.Server.CanDial(peer)
+			if peer == n || n.IsLinkedTo(peer) && !isMisled {
 				k.linked[n.ID] = k.linked[n.ID].With(peer.ID)
 			}
 		}
