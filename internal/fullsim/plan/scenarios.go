@@ -193,6 +193,12 @@ func (d dice) outage(o *Options) {
 	for range 1 + d.Choose(2) {
 		o.schedule(Fault{At: d.tenths(30), Kind: oneOf(d, kinds...), Node: d.node(o), For: lasts, Repeat: lasts})
 	}
+
+	// A leader that is cut off presumes one successor after another, and probes each older one.
+	if lasts == 40*time.Second && d.oneIn(2) {
+		o.OldFormat = true
+		o.inject(time.Second, Cut, 1, 2*lasts)
+	}
 }
 
 // rollingOutage has one member after another down for long, so that no operation that needs all of
