@@ -14,7 +14,7 @@ import (
 const root = "../.."
 
 func read(t *testing.T) (*Spec, []Function) {
-	spec, err := ReadSpec(filepath.Join(root, "spec/MultiPaxos.tla"))
+	spec, err := ReadSpec(filepath.Join(root, outermostModule))
 	require.NoError(t, err)
 	methods, err := Functions(filepath.Join(root, "impl/paxos"))
 	require.NoError(t, err)

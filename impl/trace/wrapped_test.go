@@ -84,8 +84,9 @@ func TestDetectsAcceptorWithoutWrites(t *testing.T) {
 // Every timer of a role has an action, and finding it does not allocate.
 func TestTimerAction(t *testing.T) {
 	found := map[string]string{}
-	for _, roles := range []paxos.Constructors{paxos.DefaultRoles(), wrapped()} {
-		c := newCluster(&bytes.Buffer{}, 3, 5)
+	// Some timers are rare, so this takes several runs.
+	for seed, roles := range slices.Repeat([]paxos.Constructors{paxos.DefaultRoles(), wrapped()}, 4) {
+		c := newCluster(&bytes.Buffer{}, 3, uint64(seed))
 		c.cfg.Roles, c.faults = roles, true
 		c.onTimer = func(n *paxos.Node, timer paxos.Timer) {
 			require.Zero(t, testing.AllocsPerRun(2, func() { TimerAction(n, timer) }))

@@ -92,7 +92,7 @@ func TestSilenceClosesTheWindow(t *testing.T) {
 	require.False(t, w.IsOpen())
 }
 
-func TestLongPauseLetsSingleCommandsThrough(t *testing.T) {
+func TestPauseLetsSingleCommandsThrough(t *testing.T) {
 	w := NewWindow(membertest.Env())
 	w.Take(&call.Call{})
 	w.pausedUntil = w.env.Now.Add(time.Hour)

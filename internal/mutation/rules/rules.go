@@ -61,6 +61,7 @@ var All = []Rule{
 	rule("quorum-half", "flaw-half log-quorum", "QuorumsMayMiss"),
 	rule("quorum-of-now", "flaw-nextonly", "AdoptSlotOnly"),
 	rule("read-again", "reads-again", "ReuseReadID"),
+	rule("read-ahead-late", "reads-ahead-late", ""),
 	rule("read-anybody", "reads-anybody", ""),
 	rule("read-behind", "reads-behind", "ReadBeforeCatchUp"),
 	rule("read-disk", "reads-disk", ""),
