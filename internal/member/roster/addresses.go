@@ -29,7 +29,7 @@ type addressBook struct {
 	saved   string          // the lines of the file
 	members paxos.Addresses // at the last save
 	changed bool            // since the last save
-	retryAt time.Time
+	retryAt time.Time       // set while the last write has failed
 }
 
 // AddressNetwork is member.AddressNetwork.
@@ -106,7 +106,8 @@ func (b *addressBook) learn(a paxos.NodeID, address string) {
 
 // save writes the file if it is out of date. After an error the member goes on, and tries again.
 func (b *addressBook) save(members paxos.Addresses) {
-	unchanged := !b.changed && members == b.members
+	mayDiffer := !b.retryAt.IsZero() // a write can fail after it has replaced the file
+	unchanged := !b.changed && members == b.members && !mayDiffer
 	if unchanged || b.network == nil || b.env.Now.Before(b.retryAt) {
 		return
 	}
@@ -121,13 +122,13 @@ func (b *addressBook) save(members paxos.Addresses) {
 		}
 	}
 
-	if text := lines.String(); text != b.saved {
+	if text := lines.String(); text != b.saved || mayDiffer {
 		if err := b.writeFile(addressesFile, text+checksumLine(text)); err != nil {
 			b.env.Log.Warn("cannot save the addresses of peers", "reason", err)
 			b.retryAt = b.env.Now.Add(b.env.Scaled(greetingTimeout))
 			return
 		}
-		b.saved = text
+		b.saved, b.retryAt = text, time.Time{}
 	}
 	b.changed, b.members = false, members
 }
