@@ -14,7 +14,8 @@ const (
 	ContactTimeout = 5 * paxos.LeaderTimeout / 2
 	// GreetingInterval is how often nodes greet and ping each other in any case.
 	GreetingInterval = 5 * paxos.LeaderTimeout
-	// CheckpointTimeout is how long a checkpoint may occupy the state machine before it counts as stuck.
+	// CheckpointTimeout is how long a checkpoint may occupy the state machine before it counts as
+	// stuck.
 	CheckpointTimeout = 50 * paxos.LeaderTimeout
 )
 
