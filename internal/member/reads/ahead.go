@@ -39,7 +39,7 @@ const (
 	roundsPerTrip = 8
 	// maxAhead covers two round trips. A read that takes longer does not wait for the links.
 	maxAhead = 2 * roundsPerTrip
-	// minRoundTrip is the distance below which further rounds cost more than they save.
+	// minRoundTrip keeps the rounds ahead at least a millisecond apart.
 	minRoundTrip = roundsPerTrip * time.Millisecond
 )
 
@@ -104,7 +104,7 @@ func (q *Queue) TakeResponses() []Response {
 func (q *Queue) advance() {
 	// After a cut, the rounds ahead would each ask again in turn. One new round serves them all.
 	if len(q.ahead) > 0 && q.isLost(&q.ahead[0]) {
-		q.dropAhead(&q.waiting)
+		q.dropAhead()
 	}
 
 	if len(q.ahead) == 0 {
@@ -119,12 +119,12 @@ func (q *Queue) isLost(r *round) bool {
 	return len(r.held) <= q.members/2 && q.env.Since(r.askedAt) > 2*q.roundTrip
 }
 
-// dropAhead gives up the rounds ahead, and moves their readers to the front of another group.
-func (q *Queue) dropAhead(to *group) {
+// dropAhead gives up the rounds ahead, and puts their readers before those that wait.
+func (q *Queue) dropAhead() {
 	var all group
 	for i := range q.ahead {
 		all.moveFrom(&q.ahead[i].group)
 	}
-	all.moveFrom(to)
-	*to, q.ahead = all, nil
+	all.moveFrom(&q.waiting)
+	q.waiting, q.ahead = all, nil
 }
