@@ -41,13 +41,14 @@ func run(o Options, subscribe func(*env.World)) (Result, error) {
 
 // A simulation is a workload in an environment, under the eyes of the oracles.
 type simulation struct {
+	*env.World
 	*workload.Workload
 	*oracle.Verdict
 }
 
 func start(w *env.World) simulation {
 	oracles := oracle.New(w)
-	return simulation{workload.Start(w, oracles), oracles.Verdict}
+	return simulation{w, workload.Start(w, oracles), oracles.Verdict}
 }
 
 func (s simulation) runUntil(at time.Duration) {

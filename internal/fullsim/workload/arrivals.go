@@ -19,34 +19,34 @@ type arrivals struct {
 }
 
 func (a *arrivals) run() {
-	a.Hold(a.load.At)
-	a.WaitFor(a.check.Load.MayBegin)
+	a.world.Hold(a.load.At)
+	a.world.WaitFor(a.check.Load.MayBegin)
 
-	a.Logf("the load begins")
+	a.world.Logf("the load begins")
 	a.check.Load.Begin()
 	a.offer(a.load.PerSecond, a.load.For)
 
-	a.Logf("the peak of the load ends")
+	a.world.Logf("the peak of the load ends")
 	a.offer(a.load.Tail, a.check.Load.EndPeak())
-	a.WaitFor(func() bool { return a.waiting == 0 })
+	a.world.WaitFor(func() bool { return a.waiting == 0 })
 	a.check.Load.End()
 }
 
 // offer starts callers as a Poisson process.
 func (a *arrivals) offer(perSecond float64, d time.Duration) {
-	nodes := plan.LoadedNodes(&a.Options)
-	for until := a.Now + d; a.Now < until; {
-		gap := a.Random.ExpFloat64() / perSecond * 1e9
-		if gap >= float64(until-a.Now) {
-			a.Hold(until - a.Now)
+	nodes := plan.LoadedNodes(&a.world.Options)
+	for until := a.world.Now + d; a.world.Now < until; {
+		gap := a.world.Random.ExpFloat64() / perSecond * 1e9
+		if gap >= float64(until-a.world.Now) {
+			a.world.Hold(until - a.world.Now)
 			return
 		}
-		a.Hold(time.Duration(gap))
+		a.world.Hold(time.Duration(gap))
 
-		n := a.Node(nodes[a.made%len(nodes)])
+		n := a.world.Node(nodes[a.made%len(nodes)])
 		a.made++
 		a.waiting++
-		a.Go(func() {
+		a.world.Go(func() {
 			a.call(n)
 			a.waiting--
 		})
@@ -55,8 +55,8 @@ func (a *arrivals) offer(perSecond float64, d time.Duration) {
 
 // call makes one call. A patient caller repeats it for as long as the member is busy.
 func (a *arrivals) call(n *env.Node) {
-	isRead := a.Random.IntN(100) < a.load.Reads
-	isPatient := a.load.Deadline == 0 || a.Random.IntN(100) < a.load.Patient
+	isRead := a.world.Random.IntN(100) < a.load.Reads
+	isPatient := a.load.Deadline == 0 || a.world.Random.IntN(100) < a.load.Patient
 	timeout := a.load.Deadline
 	if isPatient {
 		timeout = env.Never
@@ -65,7 +65,7 @@ func (a *arrivals) call(n *env.Node) {
 	returned := a.check.Load.Arrived(n, isRead, isPatient)
 	err := a.try(n, isRead, timeout)
 	for isPatient && errors.Is(err, member.ErrBusy) {
-		a.Wait(a.Timeout())
+		a.world.Wait(a.world.Timeout())
 		err = a.try(n, isRead, timeout)
 	}
 	returned(err)

@@ -12,52 +12,52 @@ import (
 // This file has the bootstrap, and the mistakes that lead to a second cluster of the same name.
 
 func (o *operator) createCluster() {
-	for range o.Options.Nodes {
-		o.AddNode()
+	for range o.world.Options.Nodes {
+		o.world.AddNode()
 	}
-	o.NewCluster()
-	o.Maintenance = true
+	o.world.NewCluster()
+	o.world.Maintenance = true
 
-	if o.Init && !o.OldFormat {
-		o.Go(o.initCluster)
+	if o.world.Init && !o.world.OldFormat {
+		o.world.Go(o.initCluster)
 	} else {
-		o.Nodes[0].Mode = env.Bootstrap
+		o.world.Nodes[0].Mode = env.Bootstrap
 	}
-	for _, n := range o.Nodes {
-		if o.OldFormat {
-			o.ConvertedAt = env.Never
+	for _, n := range o.world.Nodes {
+		if o.world.OldFormat {
+			o.world.ConvertedAt = env.Never
 			n.PutOldLog()
 		}
 		n.Start()
 	}
-	if o.OldFormat {
+	if o.world.OldFormat {
 		o.watchDisguise()
 	}
-	o.Go(o.finishMaintenance)
+	o.world.Go(o.finishMaintenance)
 }
 
 // initCluster calls Member.Bootstrap until the cluster exists. Sometimes two operators do, at any
 // nodes.
 func (o *operator) initCluster() {
-	if o.Hasty && o.OneIn(4) {
+	if o.world.Hasty && o.world.OneIn(4) {
 		o.startLearnerEarly()
 	}
-	for !o.AnyNode((*env.Node).Initialized) {
-		o.InParallel(1+o.Random.IntN(2), func(int) {
-			o.Wait(o.UpTo(4 * o.Delay))
+	for !o.world.AnyNode((*env.Node).Initialized) {
+		o.world.InParallel(1+o.world.Random.IntN(2), func(int) {
+			o.world.Wait(o.world.UpTo(4 * o.world.Delay))
 			o.bootstrap(o.randomNode())
 		})
-		o.Wait(o.Timeout() / 10)
+		o.world.Wait(o.world.Timeout() / 10)
 	}
 }
 
 // startLearnerEarly starts a learner before the bootstrap, and stops it after a leader timeout.
 func (o *operator) startLearnerEarly() {
 	o.addNode(plan.Learn)
-	for _, n := range o.Learners() {
-		o.Wait(o.Timeout())
+	for _, n := range o.world.Learners() {
+		o.world.Wait(o.world.Timeout())
 		n.Crash(false)
-		n.HoldDown(o.UpTo(5 * o.Timeout()))
+		n.HoldDown(o.world.UpTo(5 * o.world.Timeout()))
 	}
 }
 
@@ -65,9 +65,9 @@ func (o *operator) startLearnerEarly() {
 // down.
 func (o *operator) bootstrap(n *env.Node) (succeeded bool) {
 	timeout := 2 * o.timeout()
-	down := o.Select(func(peer *env.Node) bool { return peer.Server == nil })
-	isNew := o.Cluster == 1 && o.Ballot == paxos.NullBallot
-	declaresAbsent := isNew && (len(down) > 1 || o.OneIn(2))
+	down := o.world.Select(func(peer *env.Node) bool { return peer.Server == nil })
+	isNew := o.world.Cluster == 1 && o.world.Ballot == paxos.NullBallot
+	declaresAbsent := isNew && (len(down) > 1 || o.world.OneIn(2))
 
 	err := n.Call("Bootstrap", timeout, func(c *env.Call) error {
 		for _, peer := range down {
@@ -89,8 +89,8 @@ func (o *operator) bootstrap(n *env.Node) (succeeded bool) {
 // bootstrapAgain tries to bootstrap the cluster at a node that has lost its data directory, in
 // either way. Options.Bootstrap would succeed if no other node responded for long enough.
 func (o *operator) bootstrapAgain(n *env.Node) {
-	n.Listed = env.AddressesOf(o.Nodes) // a sole initial member that lists nobody else cannot know
-	if o.OneIn(2) {
+	n.Listed = env.AddressesOf(o.world.Nodes) // a sole initial member that lists nobody else cannot know
+	if o.world.OneIn(2) {
 		n.ReplaceDisk(env.Join)
 		o.check.Identity.BootstrappedAgain(n, o.tryStart(n) && o.bootstrap(n))
 		return // the node is joining with this directory
@@ -104,56 +104,59 @@ func (o *operator) bootstrapAgain(n *env.Node) {
 // bootstrap a second cluster, and then return to their own directories one by one. From then on, a
 // node starts on its directory of that cluster for a while, as on a leftover volume.
 func (o *operator) meetForeignCluster(n *env.Node, d time.Duration) {
-	if o.BeganInOldFormat() {
+	if o.world.BeganInOldFormat() {
 		return // until session protocol 2, the cluster has no ID
 	}
-	o.Stats.Did[plan.Foreign]++
+	o.world.Stats.Did[plan.Foreign]++
 
-	o.ActiveFaults++
-	if o.Strangers == nil {
+	o.world.ActiveFaults++
+	if o.world.Strangers == nil {
 		o.bootstrapStrangers()
-		if len(o.Strangers) > 1 {
+		if len(o.world.Strangers) > 1 {
 			o.startBesideLeftover()
 		}
-		for _, i := range o.Random.Perm(len(o.Nodes)) {
-			o.switchBack(o.Nodes[i])
-			o.Wait(o.UpTo(d))
+		for _, i := range o.world.Random.Perm(len(o.world.Nodes)) {
+			o.switchBack(o.world.Nodes[i])
+			o.world.Wait(o.world.UpTo(d))
 		}
-	} else if o.Stranger(n.ID) != nil {
+	} else if o.world.Stranger(n.ID) != nil {
 		o.switchToStranger(n)
-		o.Wait(d)
+		o.world.Wait(d)
 		o.switchBack(n)
 	}
-	o.Wait(1500 * time.Millisecond) // for their last frames, which an empty node would believe
-	o.ActiveFaults--
+	o.world.Wait(1500 * time.Millisecond) // for their last frames, which an empty node would believe
+	o.world.ActiveFaults--
 
-	o.check.Identity.SalvagedBoth(o.Salvage(o.NewestBinary, n.Disk.Copy(), o.Strangers[0].Disk.Copy()))
+	o.check.Identity.SalvagedBoth(o.world.Salvage(o.world.NewestBinary, n.Disk.Copy(),
+		o.world.Strangers[0].Disk.Copy()))
 }
 
 // bootstrapStrangers stops all nodes, and runs a second cluster, often until it is ahead of the
 // first. Its own clients are not checked.
 func (o *operator) bootstrapStrangers() {
 	goal := paxos.Slot(5)
-	for _, n := range o.Nodes[:o.InitialMembers] {
-		o.AddStranger()
+	for _, n := range o.world.Nodes[:o.world.InitialMembers] {
+		o.world.AddStranger()
 		r := n.Replica()
 		withinReach := r != nil && r.Slot < 500
-		if withinReach && o.OneIn(2) {
+		if withinReach && o.world.OneIn(2) {
 			goal = max(goal, r.Slot+50)
 		}
 	}
 
-	first := o.Strangers[0]
+	first := o.world.Strangers[0]
 	first.Mode = env.Bootstrap
-	for _, n := range o.Nodes {
+	for _, n := range o.world.Nodes {
 		o.switchToStranger(n)
 	}
-	o.WaitFor(func() bool { return !slices.ContainsFunc(o.Strangers, func(s *env.Node) bool { return !s.Votes() }) })
+	o.world.WaitFor(func() bool {
+		return !slices.ContainsFunc(o.world.Strangers, func(s *env.Node) bool { return !s.Votes() })
+	})
 
 	for first.Disk.Synced.Slot < goal {
-		err := first.Call("", o.Patience, invoking("foreign"))
+		err := first.Call("", o.world.Patience, invoking("foreign"))
 		if err != nil || first.Replica().Slot > goal {
-			o.Wait(o.Timeout()) // for the checkpoint
+			o.world.Wait(o.world.Timeout()) // for the checkpoint
 		}
 	}
 }
@@ -161,18 +164,18 @@ func (o *operator) bootstrapStrangers() {
 // startBesideLeftover stops all strangers but one, as if their cluster had been deleted, and runs
 // another on an empty directory for a while. Then all return.
 func (o *operator) startBesideLeftover() {
-	leftover := pick(o.World, o.Strangers...)
-	stopped := slices.DeleteFunc(slices.Clone(o.Strangers), func(s *env.Node) bool { return s == leftover })
+	leftover := pick(o.world, o.world.Strangers...)
+	stopped := slices.DeleteFunc(slices.Clone(o.world.Strangers), func(s *env.Node) bool { return s == leftover })
 	for _, s := range stopped {
 		s.Crash(false)
 	}
-	o.Wait(3 * o.Timeout()) // until it knows that there is no leader
+	o.world.Wait(3 * o.world.Timeout()) // until it knows that there is no leader
 
 	empty := stopped[0]
 	disk := empty.Disk
 	empty.ReplaceDisk(env.Join)
 	empty.Start()
-	o.Wait(2 * o.Timeout())
+	o.world.Wait(2 * o.world.Timeout())
 	o.check.Identity.MetLeftover(empty)
 	empty.Crash(false)
 	empty.Disk = disk
@@ -180,22 +183,22 @@ func (o *operator) startBesideLeftover() {
 	for _, s := range stopped {
 		s.Start()
 	}
-	o.Wait(3 * o.Timeout()) // for an election
+	o.world.Wait(3 * o.world.Timeout()) // for an election
 }
 
 // switchToStranger stops a node, and starts its stranger if it has one.
 func (o *operator) switchToStranger(n *env.Node) {
 	n.Held++
 	n.Crash(false)
-	if s := o.Stranger(n.ID); s != nil {
+	if s := o.world.Stranger(n.ID); s != nil {
 		s.Address = n.Address
-		s.Listed = env.AddressesOf(o.Nodes[:len(o.Strangers)])
+		s.Listed = env.AddressesOf(o.world.Nodes[:len(o.world.Strangers)])
 		s.Start()
 	}
 }
 
 func (o *operator) switchBack(n *env.Node) {
-	if s := o.Stranger(n.ID); s != nil {
+	if s := o.world.Stranger(n.ID); s != nil {
 		s.Crash(false)
 	}
 	n.Release()

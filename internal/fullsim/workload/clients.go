@@ -24,23 +24,23 @@ type Load struct {
 }
 
 func (l *Load) start() {
-	nodes := l.Nodes
-	if l.ClientsAt != 0 {
-		nodes = []*env.Node{l.Node(l.ClientsAt)}
+	nodes := l.world.Nodes
+	if l.world.ClientsAt != 0 {
+		nodes = []*env.Node{l.world.Node(l.world.ClientsAt)}
 	}
-	for i := range l.Options.Clients {
-		l.addClient(nodes[i%len(nodes)], false, l.Pause)
+	for i := range l.world.Options.Clients {
+		l.addClient(nodes[i%len(nodes)], false, l.world.Pause)
 	}
 
-	invokePause := max(10*l.Pause, time.Second)
-	if l.BusyInvokers {
-		invokePause = l.Pause
+	invokePause := max(10*l.world.Pause, time.Second)
+	if l.world.BusyInvokers {
+		invokePause = l.world.Pause
 	}
 	for _, n := range nodes {
 		for range 3 {
 			l.addClient(n, true, invokePause)
 		}
-		if !l.Steady {
+		if !l.world.Steady {
 			l.AddReader(n)
 			l.AddReader(n)
 		}
@@ -50,32 +50,32 @@ func (l *Load) start() {
 // drained reports whether all commands have responses, and all faults have ended.
 func (l *Load) drained() bool {
 	isWaiting := func(c *env.Client) bool { return c.Waiting }
-	return l.commandsLeft+l.PendingFaults == 0 && !slices.ContainsFunc(l.Clients, isWaiting)
+	return l.commandsLeft+l.world.PendingFaults == 0 && !slices.ContainsFunc(l.world.Clients, isWaiting)
 }
 
 // addClient starts a client that submits one command after another. With a session, it calls
 // Execute, and repeats a command at the next node until it has a response. Without one, it calls
 // Invoke at one node; it cannot repeat a command safely, and goes on with a new one.
 func (l *Load) addClient(n *env.Node, invokes bool, pause time.Duration) {
-	c := &env.Client{ID: len(l.Clients), Node: n, Invokes: invokes}
-	l.Clients = append(l.Clients, c)
-	c.Process = l.Go(func() { l.runClient(c, pause) })
+	c := &env.Client{ID: len(l.world.Clients), Node: n, Invokes: invokes}
+	l.world.Clients = append(l.world.Clients, c)
+	c.Process = l.world.Go(func() { l.runClient(c, pause) })
 }
 
 func (l *Load) runClient(c *env.Client, usualPause time.Duration) {
-	l.Sleep(50*time.Millisecond + l.UpTo(100*time.Millisecond)) // until the members have started
-	for l.commandsLeft > 0 || l.Sustain > 0 && l.PendingFaults > 0 {
+	l.world.Sleep(50*time.Millisecond + l.world.UpTo(100*time.Millisecond)) // until the members have started
+	for l.commandsLeft > 0 || l.world.Sustain > 0 && l.world.PendingFaults > 0 {
 		size := l.nextSize()
 		pause := usualPause
 		if l.commandsLeft > 0 {
 			l.commandsLeft--
 		} else {
 			size = min(size, 5000)
-			pause = max(pause, l.UpTo(2*l.Sustain))
+			pause = max(pause, l.world.UpTo(2*l.world.Sustain))
 		}
 
 		c.Waiting = true
-		c.Since = l.Now
+		c.Since = l.world.Now
 		for !l.submit(c, size) {
 		}
 		c.Waiting = false
@@ -85,12 +85,12 @@ func (l *Load) runClient(c *env.Client, usualPause time.Duration) {
 			l.check.Progress.Milestone()
 		}
 
-		if l.OneIn(50) {
-			pause += l.Away
+		if l.world.OneIn(50) {
+			pause += l.world.Away
 		}
-		l.Sleep(pause + l.UpTo(200*time.Microsecond))
+		l.world.Sleep(pause + l.world.UpTo(200*time.Microsecond))
 		for c.Invokes && l.crowds > 0 {
-			l.Sleep(time.Second)
+			l.world.Sleep(time.Second)
 		}
 	}
 }
@@ -98,23 +98,23 @@ func (l *Load) runClient(c *env.Client, usualPause time.Duration) {
 // nextSize returns the size of the next command's payload. Most are small.
 func (l *Load) nextSize() int {
 	switch {
-	case l.Seldom > 0 && (l.Commands-l.commandsLeft+1)%l.Seldom == 0:
-		return l.Largest
-	case l.Seldom > 0 || l.OneIn(2):
-		return 1 + l.Random.IntN(min(l.Largest, 100))
+	case l.world.Seldom > 0 && (l.world.Commands-l.commandsLeft+1)%l.world.Seldom == 0:
+		return l.world.Largest
+	case l.world.Seldom > 0 || l.world.OneIn(2):
+		return 1 + l.world.Random.IntN(min(l.world.Largest, 100))
 	}
-	return 1 + l.Random.IntN(l.Largest)
+	return 1 + l.world.Random.IntN(l.world.Largest)
 }
 
 // nextPrefix returns the prefix of the next command's name, which determines its output.
 func (l *Load) nextPrefix(size int) string {
 	const largestEchoed = 5000 // the bounds on memory and time allow for no larger responses
 	switch {
-	case !l.VariedOutputs || !l.OneIn(4):
+	case !l.world.VariedOutputs || !l.world.OneIn(4):
 		return "c"
-	case l.OneIn(10):
+	case l.world.OneIn(10):
 		return env.Empty
-	case size <= largestEchoed && l.OneIn(2):
+	case size <= largestEchoed && l.world.OneIn(2):
 		return env.Echoed
 	}
 	return env.Blank
@@ -127,7 +127,7 @@ func (l *Load) submit(c *env.Client, size int) bool {
 			l.backOff(c, err)
 		}
 	}
-	c.Seq = max(c.Seq, l.FirstSeq)
+	c.Seq = max(c.Seq, l.world.FirstSeq)
 
 	cmd := l.newCommand(c, l.nextPrefix(size), size)
 	for {
@@ -141,8 +141,8 @@ func (l *Load) submit(c *env.Client, size int) bool {
 		}
 
 		l.backOff(c, err)
-		impatient := timeout < l.Patience
-		if c.Session == 0 || impatient && l.OneIn(2) {
+		impatient := timeout < l.world.Patience
+		if c.Session == 0 || impatient && l.world.OneIn(2) {
 			return false
 		}
 	}
@@ -154,10 +154,10 @@ func wasExecuted(err error) bool { return err == nil || errors.Is(err, member.Er
 // user's workload.
 func (l *Load) newCommand(c *env.Client, prefix string, size int) *oracle.Command {
 	payload := env.Padding[:size]
-	mayBeZeros := l.Zeros && size <= len(env.ZeroPadding)
-	if l.Workload != nil {
-		payload = l.Workload.Next(l.chooser, c.ID)
-	} else if mayBeZeros && l.OneIn(2) {
+	mayBeZeros := l.world.Zeros && size <= len(env.ZeroPadding)
+	if l.world.Workload != nil {
+		payload = l.world.Workload.Next(l.chooser, c.ID)
+	} else if mayBeZeros && l.world.OneIn(2) {
 		payload = env.ZeroPadding[:size]
 	}
 
@@ -200,8 +200,8 @@ func (l *Load) attempt(client *env.Client, cmd *oracle.Command, timeout time.Dur
 	if call != nil {
 		l.check.Commands.Returned(client, cmd, call, output)
 	}
-	if env.TimedOut(err) && timeout == l.Patience {
-		l.Stats.Retried++
+	if env.TimedOut(err) && timeout == l.world.Patience {
+		l.world.Stats.Retried++
 	}
 	return err
 }
@@ -218,11 +218,11 @@ func (l *Load) invoke(n *env.Node, prefix string, size int, timeout time.Duratio
 func (l *Load) backOff(c *env.Client, err error) {
 	c.LastErr = err
 	if !env.TimedOut(err) {
-		l.Stats.Refused++
-		l.Wait(l.Patience / 8)
+		l.world.Stats.Refused++
+		l.world.Wait(l.world.Patience / 8)
 	}
-	if !c.Invokes && l.ClientsAt == 0 {
-		c.Node = l.NodeAfter(c.Node)
+	if !c.Invokes && l.world.ClientsAt == 0 {
+		c.Node = l.world.NodeAfter(c.Node)
 	}
 }
 
@@ -230,7 +230,7 @@ func (l *Load) backOff(c *env.Client, err error) {
 func (l *Load) openSession(client *env.Client) error {
 	l.sessions++
 	l.check.Commands.Opening()
-	return client.Node.Call("Execute", l.Patience, func(c *env.Call) error {
+	return client.Node.Call("Execute", l.world.Patience, func(c *env.Call) error {
 		output, err := c.Member.Execute(c.Context, batch.Command{})
 		if err != nil {
 			return err
@@ -238,7 +238,7 @@ func (l *Load) openSession(client *env.Client) error {
 		client.Session, _ = strconv.ParseUint(output, 10, 64)
 		client.Seq = 0
 		client.Low = 1
-		client.Cluster = l.Cluster
+		client.Cluster = l.world.Cluster
 		l.check.Commands.Opened(c.Node, client.Session)
 		return nil
 	})

@@ -12,22 +12,22 @@ import (
 // while the other is a member that runs.
 func (o *operator) watchDisguise() {
 	var unblockedAt time.Duration
-	o.On.Tick.Do(func() {
-		if !o.AnyNode(o.isBlockedByDisguise) {
-			unblockedAt = o.Now
-		} else if o.Now-unblockedAt > 2*o.Timeout() {
-			o.ConvertedAt = min(o.ConvertedAt, o.Now)
+	o.world.On.Tick.Do(func() {
+		if !o.world.AnyNode(o.isBlockedByDisguise) {
+			unblockedAt = o.world.Now
+		} else if o.world.Now-unblockedAt > 2*o.world.Timeout() {
+			o.world.ConvertedAt = min(o.world.ConvertedAt, o.world.Now)
 		}
 	})
 }
 
 func (o *operator) isBlockedByDisguise(n *env.Node) bool {
-	isDisguised := func(n *env.Node) bool { return n.Up() && o.Now < o.OldReleaseUntil(n.ID) }
+	isDisguised := func(n *env.Node) bool { return n.Up() && o.world.Now < o.world.OldReleaseUntil(n.ID) }
 	r := n.Replica()
 	if r == nil || !isDisguised(n) || !n.Server.Stages.Has(plan.Reading) {
 		return false
 	}
-	return !o.AnyNode(func(other *env.Node) bool {
+	return !o.world.AnyNode(func(other *env.Node) bool {
 		return other != n && isDisguised(other) && r.Voters.Members(r.Slot).Has(other.ID)
 	})
 }

@@ -10,25 +10,25 @@ import (
 func (w *Workload) drill() {
 	w.check.Progress.Milestone()
 	w.awaitPreferred()
-	w.Logf("the cluster is quiet: the final calls begin")
+	w.world.Logf("the cluster is quiet: the final calls begin")
 
-	w.InParallel(2*len(w.Nodes), func(i int) {
-		n := w.Nodes[i/2]
+	w.world.InParallel(2*len(w.world.Nodes), func(i int) {
+		n := w.world.Nodes[i/2]
 		for range 3 {
-			w.Wait(w.UpTo(w.Delay + w.SyncTime))
-			if w.OneIn(2) {
-				w.Load.invoke(n, "c", 1+w.Random.IntN(min(w.Largest, 40_000)), w.Patience)
+			w.world.Wait(w.world.UpTo(w.world.Delay + w.world.SyncTime))
+			if w.world.OneIn(2) {
+				w.Load.invoke(n, "c", 1+w.world.Random.IntN(min(w.world.Largest, 40_000)), w.world.Patience)
 			} else {
-				_ = w.Load.read(n, 0, w.Patience)
+				_ = w.Load.read(n, 0, w.world.Patience)
 			}
 		}
 	})
 	w.check.Progress.Milestone()
 
-	n, leader := w.randomNode(), w.Node(w.Ballot.Leader)
-	switch w.Random.IntN(8) {
+	n, leader := w.randomNode(), w.world.Node(w.world.Ballot.Leader)
+	switch w.world.Random.IntN(8) {
 	case 0:
-		w.operator.transferLeadership(n, w.Patience)
+		w.operator.transferLeadership(n, w.world.Patience)
 	case 1:
 		w.operator.activateVersion(w.operator.adminNode())
 	case 2:
@@ -41,8 +41,8 @@ func (w *Workload) drill() {
 	case 5:
 		w.failOver(leader)
 	case 6: // the calls above have replaced any large output, which Quiescence is to look for
-		if w.Workload == nil && !w.LowLimits {
-			w.Load.invoke(n, env.Verbose, 10, w.Patience)
+		if w.world.Workload == nil && !w.world.LowLimits {
+			w.Load.invoke(n, env.Verbose, 10, w.world.Patience)
 		}
 	case 7:
 		w.Load.forgeKeys(n)
@@ -55,14 +55,15 @@ func (w *Workload) drill() {
 func (w *Workload) measureTraffic(n *env.Node) {
 	// Release 2 needs the command in the decision too. A slow fsync or link outlasts the
 	// first retransmissions.
-	repeatsCommands := w.OldReleaseUntil(1) > w.Now || w.Delay+w.SyncTime > w.ShortestTimeout()/25
-	if w.Workload != nil || repeatsCommands {
+	repeatsCommands := w.world.OldReleaseUntil(1) > w.world.Now ||
+		w.world.Delay+w.world.SyncTime > w.world.ShortestTimeout()/25
+	if w.world.Workload != nil || repeatsCommands {
 		return
 	}
 	const size = 5000
 	w.check.Quiet.Traffic(size, func() {
-		w.Load.invoke(n, "c", size, w.Patience)
-		w.Hold(w.Timeout()/2 + w.UpTo(w.Timeout()/2))
+		w.Load.invoke(n, "c", size, w.world.Patience)
+		w.world.Hold(w.world.Timeout()/2 + w.world.UpTo(w.world.Timeout()/2))
 	})
 }
 
@@ -73,22 +74,22 @@ func (w *Workload) failOver(victim *env.Node) {
 	}
 	use := func(n *env.Node) {
 		served := w.check.Quiet.Failover(victim, n)
-		w.Load.invoke(n, "c", 10, w.Patience)
-		_ = n.Call("Read", w.Patience, reading("q"))
+		w.Load.invoke(n, "c", 10, w.world.Patience)
+		_ = n.Call("Read", w.world.Patience, reading("q"))
 		served()
 	}
 
 	victim.Held++
-	victim.Crash(w.OneIn(2))
-	w.InParallel(len(w.Nodes), func(i int) {
-		if n := w.Nodes[i]; n != victim {
+	victim.Crash(w.world.OneIn(2))
+	w.world.InParallel(len(w.world.Nodes), func(i int) {
+		if n := w.world.Nodes[i]; n != victim {
 			use(n)
 		}
 	})
 
 	victim.Release()
-	w.WaitFor(victim.Up)
-	if victim.Server.Member.Err() == nil && w.State <= 1000 {
+	w.world.WaitFor(victim.Up)
+	if victim.Server.Member.Err() == nil && w.world.State <= 1000 {
 		use(victim)
 	}
 }

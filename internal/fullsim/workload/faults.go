@@ -16,29 +16,29 @@ type scheduledFault struct {
 
 // schedule starts a process for each node that a fault affects.
 func (w *Workload) schedule(f plan.Fault) {
-	for _, n := range w.Nodes {
+	for _, n := range w.world.Nodes {
 		if f.Node == 0 || f.Node == n.ID {
-			w.PendingFaults++
-			timer := w.At(f.At, func() { w.Go(func() { w.runFault(n, f) }) })
+			w.world.PendingFaults++
+			timer := w.world.At(f.At, func() { w.world.Go(func() { w.runFault(n, f) }) })
 			w.scheduled = append(w.scheduled, scheduledFault{f, timer})
 		}
 	}
 }
 
 func (w *Workload) runFault(n *env.Node, f plan.Fault) {
-	for target := w.Stats.Answers + f.Past; w.Stats.Answers < target && w.Load.commandsLeft > 0; {
-		w.Wait(10 * time.Millisecond)
+	for target := w.world.Stats.Answers + f.Past; w.world.Stats.Answers < target && w.Load.commandsLeft > 0; {
+		w.world.Wait(10 * time.Millisecond)
 	}
-	for w.Now < w.frozenUntil {
-		w.Hold(w.frozenUntil - w.Now + w.UpTo(time.Second))
+	for w.world.Now < w.frozenUntil {
+		w.world.Hold(w.frozenUntil - w.world.Now + w.world.UpTo(time.Second))
 	}
 	if f.When != "" {
 		found := w.awaitTurn(func(s *env.Server) bool { return s.Stages.Has(f.When) })
 		if found != nil && f.Follow {
 			n = found
 		}
-		if w.OneIn(2) { // a stage may have several round trips, with a different weakness after each
-			w.Hold(w.UpTo(6 * w.Delay))
+		if w.world.OneIn(2) { // a stage may have several round trips, with a different weakness after each
+			w.world.Hold(w.world.UpTo(6 * w.world.Delay))
 		}
 	}
 	w.strike(n, f, w.repeat)
@@ -46,14 +46,14 @@ func (w *Workload) runFault(n *env.Node, f plan.Fault) {
 
 // strike runs a pending fault with inject, and tells the oracles when it begins and ends.
 func (w *Workload) strike(n *env.Node, f plan.Fault, inject func(*env.Node, plan.Fault)) {
-	w.Logf("%v", f)
+	w.world.Logf("%v", f)
 	w.countOverlaps(f.Kind, n)
 	if !plan.MayNotOccur.Of(f.Kind) {
-		w.Stats.Did[f.Kind]++
+		w.world.Stats.Did[f.Kind]++
 	}
 	harmful := !plan.Harmless.Of(f.Kind)
 	if harmful {
-		w.Disruptions++
+		w.world.Disruptions++
 	}
 	w.check.Progress.Milestone()
 
@@ -62,27 +62,27 @@ func (w *Workload) strike(n *env.Node, f plan.Fault, inject func(*env.Node, plan
 	inject(active.node, f)
 	w.active = slices.DeleteFunc(w.active, func(other *activeFault) bool { return other == active })
 
-	w.PendingFaults--
+	w.world.PendingFaults--
 	w.check.Progress.Milestone()
 	if harmful {
-		w.DisturbedAt = w.Now
-		active.node.FaultEndedAt = w.Now
+		w.world.DisturbedAt = w.world.Now
+		active.node.FaultEndedAt = w.world.Now
 	}
 }
 
 // orLearner returns n or, for a fault of a process, link or disk, sometimes a learner.
 func (w *Workload) orLearner(n *env.Node, f plan.Fault) *env.Node {
-	learners := w.Learners()
+	learners := w.world.Learners()
 	eligible := len(learners) > 0 && f.Node != 0 && !f.Follow && plan.AnyLength.Of(f.Kind)
-	if eligible && w.OneIn(3) {
-		return pick(w.World, learners...)
+	if eligible && w.world.OneIn(3) {
+		return pick(w.world, learners...)
 	}
 	return n
 }
 
 // repeat runs a fault once, or as often as Fault.Repeat says.
 func (w *Workload) repeat(n *env.Node, f plan.Fault) {
-	until := w.Now + f.Repeat
+	until := w.world.Now + f.Repeat
 	w.inject(n, f)
 
 	// A link that flaps is no excuse for the node's other links.
@@ -90,10 +90,10 @@ func (w *Workload) repeat(n *env.Node, f plan.Fault) {
 		n.Repeating++
 		defer func() { n.Repeating-- }()
 	}
-	for w.Now < until {
-		w.ActiveFaults++
-		w.Wait(time.Millisecond + w.UpTo(f.Repeat/25))
-		w.ActiveFaults--
+	for w.world.Now < until {
+		w.world.ActiveFaults++
+		w.world.Wait(time.Millisecond + w.world.UpTo(f.Repeat/25))
+		w.world.ActiveFaults--
 		w.inject(n, f)
 	}
 }
@@ -110,7 +110,7 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 		n.Disk.RaceArmed = true
 	case plan.Pause:
 		n.Paused++
-		w.Disturb(f.For)
+		w.world.Disturb(f.For)
 		n.Unpause()
 	case plan.Freeze:
 		w.freeze(n, f.For)
@@ -123,7 +123,7 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 	case plan.Mute:
 		w.raise(&n.Mute, f.For)
 	case plan.Sever:
-		w.sever(n, w.NodeAfter(n), f.For)
+		w.sever(n, w.world.NodeAfter(n), f.For)
 	case plan.OneWay:
 		w.cutOneWay(n, f.For)
 	case plan.Partition:
@@ -145,8 +145,8 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 	case plan.Tight:
 		w.extend(&n.Disk.TightUntil, f.For)
 	case plan.IOError:
-		n.Disk.IOFault = &env.Trigger{Skip: f.Then, ByPlace: !w.OneIn(4), Awaits: w.awaitedOperation(f)}
-		if w.OneIn(3) {
+		n.Disk.IOFault = &env.Trigger{Skip: f.Then, ByPlace: !w.world.OneIn(4), Awaits: w.awaitedOperation(f)}
+		if w.world.OneIn(3) {
 			w.extend(&n.Disk.IOFault.RepeatsUntil, f.For)
 		}
 
@@ -189,41 +189,41 @@ func (w *Workload) inject(n *env.Node, f plan.Fault) {
 
 // beside runs a part of a fault in a process of its own, for which the run waits.
 func (a actor) beside(f func()) {
-	a.PendingFaults++
-	a.Go(func() {
+	a.world.PendingFaults++
+	a.world.Go(func() {
 		f()
-		a.PendingFaults--
+		a.world.PendingFaults--
 	})
 }
 
 // raise counts a fault as active for d.
 func (a actor) raise(active *int, d time.Duration) {
 	*active++
-	a.Disturb(d)
+	a.world.Disturb(d)
 	*active--
 }
 
 // extend makes a fault last for at least d.
 func (a actor) extend(until *time.Duration, d time.Duration) {
-	*until = max(*until, a.Now+d)
-	a.Disturb(d)
+	*until = max(*until, a.world.Now+d)
+	a.world.Disturb(d)
 }
 
 func (a actor) takeDown(n *env.Node, power bool, d time.Duration) {
 	n.Crash(power)
 	n.HoldDown(d)
-	a.Disturb(d)
+	a.world.Disturb(d)
 }
 
 func (w *Workload) cutPower(n *env.Node, f plan.Fault) {
 	if f.Then > 0 {
-		n.Disk.PowerFault = &env.Trigger{Skip: f.Then - 1, ByPlace: w.OneIn(2)}
+		n.Disk.PowerFault = &env.Trigger{Skip: f.Then - 1, ByPlace: w.world.OneIn(2)}
 		if f.When == plan.Learning { // peers are about to save its address
 			n.Disk.PowerFault.Awaits = env.SmallFileWrite
 		}
 		return
 	}
-	w.Stats.Did[plan.Power]++
+	w.world.Stats.Did[plan.Power]++
 	w.takeDown(n, true, f.For)
 }
 
@@ -237,15 +237,15 @@ func (w *Workload) awaitedOperation(f plan.Fault) env.Operation {
 	case f.When == plan.Comparing:
 		return env.SmallFileWrite
 	}
-	return pick(w.World, env.AnyOperation, env.AnyOperation, env.SmallFileWrite, env.SmallFileWrite, env.FileRead)
+	return pick(w.world, env.AnyOperation, env.AnyOperation, env.SmallFileWrite, env.SmallFileWrite, env.FileRead)
 }
 
 // fillDisk fills a disk when responses next wait for an fsync, or after 3 s.
 func (w *Workload) fillDisk(d *env.Disk, lasts time.Duration) {
 	d.FillsFor = max(lasts, 1)
-	for until := w.Now + 3*time.Second; d.FillsFor > 0 && w.Now < until; {
-		w.Disturb(100 * time.Millisecond)
+	for until := w.world.Now + 3*time.Second; d.FillsFor > 0 && w.world.Now < until; {
+		w.world.Disturb(100 * time.Millisecond)
 	}
 	d.Fill()
-	w.Disturb(d.FullUntil - w.Now)
+	w.world.Disturb(d.FullUntil - w.world.Now)
 }

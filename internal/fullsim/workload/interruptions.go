@@ -14,7 +14,7 @@ const commandsAfterInterruption = 30
 // survey records each interruption that is possible in the run.
 func (w *Workload) survey() {
 	missing := map[plan.Situation][]plan.InterruptionKind{}
-	w.On.TurnEnded.Do(func(s *env.Server) {
+	w.world.On.TurnEnded.Do(func(s *env.Server) {
 		if !w.isInterruptible(s) {
 			return
 		}
@@ -27,7 +27,8 @@ func (w *Workload) survey() {
 		var impossible []plan.InterruptionKind
 		for _, kind := range kinds {
 			if w.isPossible(kind, s.Node) {
-				w.Stats.Interruptions = append(w.Stats.Interruptions, plan.Interruption{Kind: kind, When: situation})
+				w.world.Stats.Interruptions = append(w.world.Stats.Interruptions,
+					plan.Interruption{Kind: kind, When: situation})
 			} else {
 				impossible = append(impossible, kind)
 			}
@@ -39,7 +40,8 @@ func (w *Workload) survey() {
 	w.onFileOperation(func(_ *env.FileOperation, path plan.Situation) {
 		if !seen[path] {
 			seen[path] = true
-			w.Stats.Interruptions = append(w.Stats.Interruptions, plan.Interruption{Kind: plan.ByFileError, When: path})
+			w.world.Stats.Interruptions = append(w.world.Stats.Interruptions,
+				plan.Interruption{Kind: plan.ByFileError, When: path})
 		}
 	})
 }
@@ -48,8 +50,8 @@ func (w *Workload) survey() {
 // among them, but not if the operator expects it to fail in another way.
 func (w *Workload) onFileOperation(f func(*env.FileOperation, plan.Situation)) {
 	paths := env.CallPaths{}
-	w.On.FileOperation.Do(func(op *env.FileOperation) {
-		if !w.Stats.Interrupted && w.mayStrike(op.Node) && op.Node.Mistake == nil {
+	w.world.On.FileOperation.Do(func(op *env.FileOperation) {
+		if !w.world.Stats.Interrupted && w.mayStrike(op.Node) && op.Node.Mistake == nil {
 			f(op, paths.Current())
 		}
 	})
@@ -68,8 +70,8 @@ func (w *Workload) awaitCallPath(i plan.Interruption) {
 // awaitSituation strikes at the turn at which a survey would record the interruption.
 func (w *Workload) awaitSituation(i plan.Interruption) {
 	stages := env.StagesOf(i.When)
-	w.On.TurnEnded.Do(func(s *env.Server) {
-		if w.Stats.Interrupted || s.Stages != stages { // most turns end here, which is cheap
+	w.world.On.TurnEnded.Do(func(s *env.Server) {
+		if w.world.Stats.Interrupted || s.Stages != stages { // most turns end here, which is cheap
 			return
 		}
 		if w.isInterruptible(s) && w.isPossible(i.Kind, s.Node) && s.Situation() == i.When {
@@ -80,15 +82,15 @@ func (w *Workload) awaitSituation(i plan.Interruption) {
 
 // mayStrike reports whether a fault may begin at a node.
 func (w *Workload) mayStrike(n *env.Node) bool {
-	isReplacedHost := w.Node(n.ID) != n
-	return !w.drained && w.Now >= w.frozenUntil && !isReplacedHost
+	isReplacedHost := w.world.Node(n.ID) != n
+	return !w.drained && w.world.Now >= w.frozenUntil && !isReplacedHost
 }
 
 func (w *Workload) isInterruptible(s *env.Server) bool { return w.mayStrike(s.Node) && s.Node.Up() }
 
 // isPossible reports whether an interruption of a node would begin at once.
 func (w *Workload) isPossible(kind plan.InterruptionKind, n *env.Node) bool {
-	leader := w.Node(w.Ballot.Leader)
+	leader := w.world.Node(w.world.Ballot.Leader)
 	hasLeader := leader != nil && leader.Up() && leader.Server.Status.Leads
 	switch kind {
 	case plan.ByRemoval:
@@ -101,15 +103,15 @@ func (w *Workload) isPossible(kind plan.InterruptionKind, n *env.Node) bool {
 	return true
 }
 
-func (w *Workload) voterCount() int { return len(w.Nodes) - len(w.Learners()) }
+func (w *Workload) voterCount() int { return len(w.world.Nodes) - len(w.world.Learners()) }
 
 // windDown drops the faults that are not due yet, and most of the remaining commands.
 func (w *Workload) windDown() {
 	for _, f := range w.scheduled {
 		// Priorities are drawn on the assumption that release 2 will be replaced.
-		if f.At > w.Now && f.Kind != plan.Convert {
-			w.Unschedule(f.timer)
-			w.PendingFaults--
+		if f.At > w.world.Now && f.Kind != plan.Convert {
+			w.world.Unschedule(f.timer)
+			w.world.PendingFaults--
 		}
 	}
 	w.Load.commandsLeft = min(w.Load.commandsLeft, commandsAfterInterruption)
@@ -117,13 +119,13 @@ func (w *Workload) windDown() {
 
 // interrupt begins the fault that stands for an interruption.
 func (w *Workload) interrupt(i plan.Interruption, n *env.Node) {
-	w.Stats.Interrupted = true
-	w.Logf("interrupting %v: %v", n, i)
+	w.world.Stats.Interrupted = true
+	w.world.Logf("interrupting %v: %v", n, i)
 	w.windDown()
 
-	f := plan.Fault{At: w.Now, Follow: true, For: w.UpTo(3 * w.Timeout())}
+	f := plan.Fault{At: w.world.Now, Follow: true, For: w.world.UpTo(3 * w.world.Timeout())}
 	inject := w.inject
-	switch leader := w.Node(w.Ballot.Leader); i.Kind {
+	switch leader := w.world.Node(w.world.Ballot.Leader); i.Kind {
 	case plan.ByClose:
 		f.Kind = plan.Stop
 		inject = func(n *env.Node, f plan.Fault) { w.operator.closeMember(n, f.For) }
@@ -136,18 +138,18 @@ func (w *Workload) interrupt(i plan.Interruption, n *env.Node) {
 	case plan.ByRemoval:
 		f.Kind = plan.Leave
 	case plan.ByTransfer:
-		f.Kind, f.For = plan.Transfer, w.Patience
+		f.Kind, f.For = plan.Transfer, w.world.Patience
 		successor := n.ID
 		if n == leader || n.Learner {
 			successor = 0 // the leader chooses
 		}
 		inject = func(_ *env.Node, f plan.Fault) { w.operator.transfer(leader, successor, f.For) }
 	case plan.ByFailover:
-		f.Kind, f.For = plan.Cut, f.For+3*w.Timeout()
+		f.Kind, f.For = plan.Cut, f.For+3*w.world.Timeout()
 		n = leader
 	}
 	f.Node = n.ID
 
-	w.PendingFaults++
-	w.Go(func() { w.strike(n, f, inject) })
+	w.world.PendingFaults++
+	w.world.Go(func() { w.strike(n, f, inject) })
 }

@@ -18,17 +18,17 @@ func (a actor) sever(n, peer *env.Node, d time.Duration) {
 
 // cutOneWay cuts links from a node, or links to it: one, and each other with a probability of a third.
 func (a actor) cutOneWay(n *env.Node, d time.Duration) {
-	cuts := pick(a.World, &n.CutFrom, &n.CutFrom, &n.CutTo) // a node that is heard, but does not hear, misleads more
-	peers := a.Select(func(peer *env.Node) bool { return peer != n })
+	cuts := pick(a.world, &n.CutFrom, &n.CutFrom, &n.CutTo) // a node that is heard, but does not hear, misleads more
+	peers := a.world.Select(func(peer *env.Node) bool { return peer != n })
 	if len(peers) > 0 {
-		first := pick(a.World, peers...)
-		peers = slices.DeleteFunc(peers, func(peer *env.Node) bool { return peer != first && !a.OneIn(3) })
+		first := pick(a.world, peers...)
+		peers = slices.DeleteFunc(peers, func(peer *env.Node) bool { return peer != first && !a.world.OneIn(3) })
 	}
 
 	for _, peer := range peers {
 		cuts[peer.ID]++
 	}
-	a.Disturb(d)
+	a.world.Disturb(d)
 	for _, peer := range peers {
 		cuts[peer.ID]--
 	}
@@ -36,21 +36,21 @@ func (a actor) cutOneWay(n *env.Node, d time.Duration) {
 
 // partition severs each link with a probability of one half.
 func (a actor) partition(d time.Duration) {
-	for i, n := range a.Nodes {
-		for _, peer := range a.Nodes[:i] {
-			if a.OneIn(2) {
+	for i, n := range a.world.Nodes {
+		for _, peer := range a.world.Nodes[:i] {
+			if a.world.OneIn(2) {
 				a.beside(func() { a.sever(n, peer, d) })
 			}
 		}
 	}
-	a.Disturb(d)
+	a.world.Disturb(d)
 }
 
 // filterLinks makes a node's links lose about a third of the types of messages. Random loss seldom
 // takes every Accept but spares the Decision, or lets an election pass and nothing else.
 func (a actor) filterLinks(n *env.Node, d time.Duration) {
-	filter := a.Random.Uint32()
+	filter := a.world.Random.Uint32()
 	n.Filters = append(n.Filters, filter)
-	a.Disturb(d)
+	a.world.Disturb(d)
 	n.Filters = slices.DeleteFunc(n.Filters, func(other uint32) bool { return other == filter })
 }

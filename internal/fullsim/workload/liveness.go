@@ -19,27 +19,27 @@ type activeFault struct {
 // other node gets calls without a deadline. If d exceeds the time that Progress allows them, it is
 // as good as forever.
 func (w *Workload) freeze(n *env.Node, d time.Duration) {
-	w.frozenUntil = w.Now + d
+	w.frozenUntil = w.world.Now + d
 	var minority []*env.Node
-	for _, f := range append([]*activeFault{{n, pick(w.World, plan.AnyLength.Kinds()...)}}, w.active...) {
+	for _, f := range append([]*activeFault{{n, pick(w.world, plan.AnyLength.Kinds()...)}}, w.active...) {
 		if !plan.AnyLength.Of(f.kind) {
 			continue
 		}
-		hasRoom := 2*(len(minority)+1) < len(w.Voters())
+		hasRoom := 2*(len(minority)+1) < len(w.world.Voters())
 		if hasRoom && !slices.Contains(minority, f.node) {
 			minority = append(minority, f.node)
 		}
 		if slices.Contains(minority, f.node) {
-			w.Logf("%s stays at %v", f.kind, f.node)
+			w.world.Logf("%s stays at %v", f.kind, f.node)
 			w.beside(func() { w.repeat(f.node, plan.Fault{Kind: f.kind, For: d, Repeat: d}) })
 		}
 	}
 
-	majority := w.Select(func(n *env.Node) bool { return !slices.Contains(minority, n) })
-	w.InParallel(len(majority), func(i int) {
-		w.Hold(w.UpTo(d / 8))
+	majority := w.world.Select(func(n *env.Node) bool { return !slices.Contains(minority, n) })
+	w.world.InParallel(len(majority), func(i int) {
+		w.world.Hold(w.world.UpTo(d / 8))
 		w.Load.invoke(majority[i], "c", w.Load.nextSize(), env.Never)
 		_ = w.Load.read(majority[i], 0, env.Never)
 	})
-	w.operator.transfer(pick(w.World, majority...), pick(w.World, majority...).ID, w.Patience)
+	w.operator.transfer(pick(w.world, majority...), pick(w.world, majority...).ID, w.world.Patience)
 }

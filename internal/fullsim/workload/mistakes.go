@@ -37,7 +37,7 @@ func promoting(c *env.Call) error { return c.Member.Promote(c.Context) }
 
 // mustFail makes an invalid call. If want is not nil, it is the documented error.
 func (a actor) mustFail(n *env.Node, what, method string, want error, r request) {
-	_ = n.Call(method, a.Patience, func(c *env.Call) error {
+	_ = n.Call(method, a.world.Patience, func(c *env.Call) error {
 		c.Invalid = true
 		err := r(c)
 		a.check.Rejects.InvalidCall(c, what, err, want)
@@ -55,14 +55,14 @@ func (l *Load) doomed(prefix string, size int) *oracle.Command {
 // forgeKeys submits commands in sessions that the cluster never gave to a client.
 func (l *Load) forgeKeys(n *env.Node) {
 	sessions := []uint64{math.MaxUint64, math.MaxUint64 - 1, math.MaxUint64 - 2, 1 << 63, 1 << 62, 1<<62 + 1, 1 << 32,
-		l.Random.Uint64()}
-	if !l.OldFormat { // release 2 numbers sessions from 1
+		l.world.Random.Uint64()}
+	if !l.world.OldFormat { // release 2 numbers sessions from 1
 		sessions = append(sessions, 1, 2, 3)
 	}
 
 	for range 4 {
-		cmd := batch.Command{Input: l.doomed("forged", 10).Input(), Session: pick(l.World, sessions...)}
-		cmd.Seq = pick[uint64](l.World, 1, 2, 3, 1_700_000_000_000, 1<<62+2)
+		cmd := batch.Command{Input: l.doomed("forged", 10).Input(), Session: pick(l.world, sessions...)}
+		cmd.Seq = pick[uint64](l.world, 1, 2, 3, 1_700_000_000_000, 1<<62+2)
 		cmd.Low = cmd.Seq
 		want := member.ErrForgotten
 		if cmd.Session >= 1<<62 {
@@ -82,7 +82,7 @@ func (l *Load) callUnavailable(n *env.Node, want error) {
 		if s.Dead || lifted {
 			return
 		}
-		_ = n.Call(method, l.Patience, func(c *env.Call) error {
+		_ = n.Call(method, l.world.Patience, func(c *env.Call) error {
 			err := r(c)
 			l.check.Membership.Unavailable(c, err, want)
 			return err
@@ -114,16 +114,16 @@ func (l *Load) reuseKey(n *env.Node) {
 	}
 	succeeds := func(cmd *oracle.Command) bool {
 		c.Node = l.randomNode()
-		return l.attempt(c, cmd, l.Patience-1) == nil
+		return l.attempt(c, cmd, l.world.Patience-1) == nil
 	}
 
-	first := l.newCommand(c, "c", pick(l.World, 0, 10, 100, 5000))
+	first := l.newCommand(c, "c", pick(l.world, 0, 10, 100, 5000))
 	for range 2 {
 		if !succeeds(first) {
 			return
 		}
 	}
-	if !l.OldFormat { // release 2 does not store a digest of the request
+	if !l.world.OldFormat { // release 2 does not store a digest of the request
 		other := l.doomed("reused", 10)
 		other.Session = first.Session
 		other.Seq = first.Seq
@@ -143,7 +143,7 @@ func (l *Load) reuseKey(n *env.Node) {
 // changeOneByte changes the first, a middle or the last byte of an input, or appends a zero.
 func (l *Load) changeOneByte(input string) string {
 	changed := []byte(input)
-	at := pick(l.World, 0, len(input)/2, len(input)-1, len(input))
+	at := pick(l.world, 0, len(input)/2, len(input)-1, len(input))
 	if at == len(input) {
 		return input + "\x00"
 	}
@@ -165,25 +165,25 @@ func (a actor) removeUnknown(n *env.Node) {
 func (l *Load) misuse(n *env.Node) {
 	l.beside(func() { l.callInvalidly(n) })
 
-	switch l.Random.IntN(8) {
+	switch l.world.Random.IntN(8) {
 	case 0: // exactly MaxCommand bytes
 		cmd := l.newCommand(invoker(n), "c", member.MaxCommand)
 		cmd.Payload = cmd.Payload[:min(len(cmd.Payload), member.MaxCommand-len(cmd.Name)-1)]
-		_ = l.attempt(invoker(n), cmd, l.Patience-1)
+		_ = l.attempt(invoker(n), cmd, l.world.Patience-1)
 	case 1, 2:
 		cmd := l.newCommand(invoker(n), env.Poison, 10)
 		l.mustFail(n, "a command that panics", "Invoke", member.ErrUnknown, invoking(cmd.Input()))
 	case 3:
 		want := member.ErrPanicked
-		if l.Minimal {
+		if l.world.Minimal {
 			want = member.ErrNoReader
 		}
 		l.mustFail(n, "a query that panics", "Read", want, reading(env.Poison))
 	case 4, 5:
 		l.overload(n)
 	case 6:
-		if l.Workload == nil {
-			l.invoke(n, env.Verbose, 10, l.Patience-1)
+		if l.world.Workload == nil {
+			l.invoke(n, env.Verbose, 10, l.world.Patience-1)
 		}
 	case 7:
 		l.mustFail(n, "a command over MaxCommand", "Invoke", member.ErrTooLarge, func(c *env.Call) error {
@@ -204,17 +204,17 @@ func (l *Load) callInvalidly(n *env.Node) {
 	})
 	l.mustFail(n, "a query over MaxCommand", "Read", member.ErrTooLarge, reading(largeQuery[:member.MaxCommand+1]))
 
-	l.invoke(n, env.Mimic, 10, l.Patience)
-	_ = n.Call("Read", l.Patience, reading(env.Mimic))
+	l.invoke(n, env.Mimic, 10, l.world.Patience)
+	_ = n.Call("Read", l.world.Patience, reading(env.Mimic))
 
 	// An administrative call ends the quiet of a cluster, so some runs do without.
-	if l.OneIn(2) {
+	if l.world.OneIn(2) {
 		return
 	}
 	l.removeUnknown(n)
 	l.mustFail(n, "a transfer to a node that is no member", "TransferLeadership", member.ErrNoMember,
 		func(c *env.Call) error { return c.Member.TransferLeadership(c.Context, unknownNode) })
 	if !n.Learner && !n.InMaintenance { // then it does nothing
-		_ = n.Call("Promote", l.Patience, promoting)
+		_ = n.Call("Promote", l.world.Patience, promoting)
 	}
 }

@@ -36,7 +36,7 @@ func (o *operator) perform(n *env.Node, f plan.Fault) {
 	case plan.Transfer:
 		o.transferLeadership(n, f.For)
 	case plan.Convert:
-		o.ConvertedAt = min(o.ConvertedAt, o.Now)
+		o.world.ConvertedAt = min(o.world.ConvertedAt, o.world.Now)
 	case plan.Upgrade:
 		o.upgrade(n, f.For)
 	case plan.Rollback:
@@ -65,15 +65,15 @@ func (o *operator) perform(n *env.Node, f plan.Fault) {
 // maintain runs a procedure that may change the membership or cost a data directory. The manual
 // allows one at a time: the next starts when all members vote, and each has stored that.
 func (o *operator) maintain(n *env.Node, f plan.Fault) {
-	o.WaitFor(func() bool { return o.mayBegin(n, f.Kind) })
-	if isReplacedHost := o.Node(n.ID) != n; isReplacedHost || n.Learner {
+	o.world.WaitFor(func() bool { return o.mayBegin(n, f.Kind) })
+	if isReplacedHost := o.world.Node(n.ID) != n; isReplacedHost || n.Learner {
 		return // the fault has followed a stage there
 	}
-	o.Maintenance = true
+	o.world.Maintenance = true
 	o.procedures = append(o.procedures, f.Kind)
 	o.running++
-	o.beganAt = o.Now
-	o.Logf("operator begins: %v", f)
+	o.beganAt = o.world.Now
+	o.world.Logf("operator begins: %v", f)
 
 	switch f.Kind {
 	case plan.Leave:
@@ -115,19 +115,19 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 
 // mayBegin reports whether maintain would begin a procedure now.
 func (o *operator) mayBegin(n *env.Node, kind plan.Kind) bool {
-	return !o.Maintenance || o.mayOverlap(n, kind)
+	return !o.world.Maintenance || o.mayOverlap(n, kind)
 }
 
 // mayOverlap reports whether a hasty operator begins a procedure beside the running ones. Adding
 // nodes is harmless. Two that each cost a vote would stop a cluster for good, unless it is large.
 func (o *operator) mayOverlap(n *env.Node, kind plan.Kind) bool {
-	mayBeUnmarked := o.Now == o.beganAt // the last one may have yet to put its nodes in maintenance
-	if !o.Hasty || o.running == 0 || n.InMaintenance || mayBeUnmarked {
+	mayBeUnmarked := o.world.Now == o.beganAt // the last one may have yet to put its nodes in maintenance
+	if !o.world.Hasty || o.running == 0 || n.InMaintenance || mayBeUnmarked {
 		return false
 	}
 	others := slices.DeleteFunc(append([]plan.Kind{kind}, o.procedures...), plan.Adds.Of)
 	if kind == plan.Lose && len(others) == 2 && slices.Contains([]plan.Kind{kind, plan.Unmount, plan.Leave}, others[1]) {
-		return 2*(len(o.settledVoters())-1) > len(o.Voters())
+		return 2*(len(o.settledVoters())-1) > len(o.world.Voters())
 	}
 	return len(others) == 0 || len(others) == 1 && plan.Shared.Of(others[0])
 }
@@ -137,32 +137,32 @@ func (a actor) canLoseNode() bool { return len(a.settledVoters()) >= 3 }
 
 // settledVoters returns the voters that no procedure is about.
 func (a actor) settledVoters() []*env.Node {
-	return a.Select(func(n *env.Node) bool { return !n.Learner && !n.InMaintenance })
+	return a.world.Select(func(n *env.Node) bool { return !n.Learner && !n.InMaintenance })
 }
 
 // finishMaintenance waits until the membership is stable.
 func (o *operator) finishMaintenance() {
-	o.WaitFor(func() bool {
-		for _, n := range o.Nodes {
+	o.world.WaitFor(func() bool {
+		for _, n := range o.world.Nodes {
 			if n.InMaintenance && isSuperseded(n) {
 				joinEmpty(n)
 			}
 		}
-		return o.Stable()
+		return o.world.Stable()
 	})
 
-	for _, n := range o.Nodes {
+	for _, n := range o.world.Nodes {
 		n.InMaintenance = false
-		if n.Server.Binary == o.NewestBinary && n.Binary == o.NewestBinary {
+		if n.Server.Binary == o.world.NewestBinary && n.Binary == o.world.NewestBinary {
 			n.MayBeOutdated = n.Learner
 		}
 		n.Backup = nil
 		if o.fewContacts.Has(n.ID) {
-			n.Listed = env.AddressesOf(o.Nodes)
+			n.Listed = env.AddressesOf(o.world.Nodes)
 		}
 	}
 	o.fewContacts = 0
-	o.Maintenance = false
+	o.world.Maintenance = false
 }
 
 // isSuperseded reports whether a node knows that its data directory has lost its vote for good.
@@ -183,11 +183,11 @@ func (a actor) tryStart(n *env.Node) bool { return a.tryRun(n, -1) }
 func (a actor) tryRun(n *env.Node, d time.Duration) bool {
 	n.MayRefuse = true
 	n.Start()
-	a.WaitFor(func() bool {
+	a.world.WaitFor(func() bool {
 		if n.Server == nil {
 			return n.Refused
 		}
-		return n.Up() && a.Now > n.Server.StartedAt+d
+		return n.Up() && a.world.Now > n.Server.StartedAt+d
 	})
 	n.MayRefuse = false
 	return !n.Refused
@@ -199,8 +199,8 @@ func (o *operator) repair(s *env.Server) {
 	case n.MayRefuse:
 		n.Refused = true
 	case s.MayStop: // the fault ends by itself
-	case n.MayBeOutdated && s.Binary < o.NewestBinary:
-		n.Binary = o.NewestBinary
+	case n.MayBeOutdated && s.Binary < o.world.NewestBinary:
+		n.Binary = o.world.NewestBinary
 		n.MayBeOutdated = n.Learner || n.InMaintenance
 	default:
 		n.Oldest = 0
@@ -210,15 +210,15 @@ func (o *operator) repair(s *env.Server) {
 // adminNode returns the node for an administrative call. It is often that of the last one, so that
 // whatever a call leaves behind meets the next, or one that lags or needs a relay.
 func (o *operator) adminNode() *env.Node {
-	if indirect := o.Select(o.needsRelay); len(indirect) > 0 && o.OneIn(2) {
-		return pick(o.World, indirect...)
+	if indirect := o.world.Select(o.needsRelay); len(indirect) > 0 && o.world.OneIn(2) {
+		return pick(o.world, indirect...)
 	}
-	lagging := o.Select(func(n *env.Node) bool { return n.Joined() && n.Replica().Slot+1 < o.Slot })
-	if len(lagging) > 0 && o.OneIn(2) {
-		return pick(o.World, lagging...)
+	lagging := o.world.Select(func(n *env.Node) bool { return n.Joined() && n.Replica().Slot+1 < o.world.Slot })
+	if len(lagging) > 0 && o.world.OneIn(2) {
+		return pick(o.world, lagging...)
 	}
 
-	if o.lastVia == nil || o.OneIn(2) {
+	if o.lastVia == nil || o.world.OneIn(2) {
 		o.lastVia = o.randomNode()
 	}
 	return o.lastVia
@@ -226,16 +226,16 @@ func (o *operator) adminNode() *env.Node {
 
 // needsRelay reports whether a node reaches the leader only through another.
 func (o *operator) needsRelay(n *env.Node) bool {
-	leader := o.Node(o.Ballot.Leader)
+	leader := o.world.Node(o.world.Ballot.Leader)
 	if leader == nil || n == leader || n.IsLinkedTo(leader) {
 		return false
 	}
-	return o.AnyNode(func(via *env.Node) bool { return n.IsLinkedTo(via) && via.IsLinkedTo(leader) })
+	return o.world.AnyNode(func(via *env.Node) bool { return n.IsLinkedTo(via) && via.IsLinkedTo(leader) })
 }
 
 // transferLeadership asks a random node to make n the leader, or n to pass the leadership on.
 func (o *operator) transferLeadership(n *env.Node, timeout time.Duration) {
-	if leads := n.ID == o.Ballot.Leader; o.OneIn(4) || leads && o.OneIn(2) {
+	if leads := n.ID == o.world.Ballot.Leader; o.world.OneIn(4) || leads && o.world.OneIn(2) {
 		o.transfer(n, 0, timeout)
 	} else {
 		o.transfer(o.adminNode(), n.ID, timeout)
@@ -244,21 +244,21 @@ func (o *operator) transferLeadership(n *env.Node, timeout time.Duration) {
 
 func (o *operator) transfer(via *env.Node, to paxos.Address, timeout time.Duration) {
 	name, method := "TransferLeadership", (*member.Member).TransferLeadership
-	if o.OneIn(4) {
+	if o.world.OneIn(4) {
 		// Released names must keep working.
 		name, method = "HandOver", (*member.Member).HandOver
 	}
-	_ = via.Call(name, min(timeout, o.Patience), func(c *env.Call) error {
+	_ = via.Call(name, min(timeout, o.world.Patience), func(c *env.Call) error {
 		c.Target = to
 		return method(c.Member, c.Context, to)
 	})
-	o.DisturbedAt = o.Now
+	o.world.DisturbedAt = o.world.Now
 }
 
 // shutDown stops a node for d, as the server does on SIGTERM, or without a leadership transfer.
 func (o *operator) shutDown(n *env.Node, d time.Duration) {
-	if o.OneIn(2) {
-		o.transfer(n, 0, 3*o.Timeout())
+	if o.world.OneIn(2) {
+		o.transfer(n, 0, 3*o.world.Timeout())
 	}
 	o.closeMember(n, d)
 }
@@ -272,15 +272,15 @@ func (o *operator) closeMember(n *env.Node, d time.Duration) {
 
 	n.Held++
 	s.Stop()
-	o.WaitFor(func() bool { return s.Dead })
-	o.Hold(d)
+	o.world.WaitFor(func() bool { return s.Dead })
+	o.world.Hold(d)
 	n.Release()
 }
 
 // misconfigure restarts a node with each kind of wrong options. It must refuse to start, and leave
 // the data directory intact for the next start.
 func (o *operator) misconfigure(n *env.Node) {
-	o.Stats.Did[plan.Misconfigure]++
+	o.world.Stats.Did[plan.Misconfigure]++
 	n.Crash(false)
 	for _, mistake := range wrongOptions {
 		n.Mistake = mistake.apply

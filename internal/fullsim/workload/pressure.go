@@ -19,19 +19,19 @@ import (
 // that evicts those sessions is in flight.
 func (l *Load) crowd(n *env.Node, d time.Duration) {
 	const waves, callers = 4, 200
-	expiry := l.sessions + batch.MaxSessions - l.Random.IntN(20)
+	expiry := l.sessions + batch.MaxSessions - l.world.Random.IntN(20)
 	l.crowds++
 	resume := sync.OnceFunc(func() {
 		l.crowds--
 		for range 100 {
-			l.Go(func() {
-				l.Wait(l.UpTo(4 * (l.Delay + l.SyncTime + time.Millisecond)))
-				l.invoke(l.randomNode(), "c", 10, l.Patience)
+			l.world.Go(func() {
+				l.world.Wait(l.world.UpTo(4 * (l.world.Delay + l.world.SyncTime + time.Millisecond)))
+				l.invoke(l.randomNode(), "c", 10, l.world.Patience)
 			})
 		}
-		for _, c := range l.Clients {
+		for _, c := range l.world.Clients {
 			if c.Invokes {
-				c.Process.Wake(l.UpTo(2*l.Delay + l.SyncTime))
+				c.Process.Wake(l.world.UpTo(2*l.world.Delay + l.world.SyncTime))
 			}
 		}
 	})
@@ -48,18 +48,18 @@ func (l *Load) crowd(n *env.Node, d time.Duration) {
 
 	for range waves {
 		for range callers {
-			l.Go(openSessions)
+			l.world.Go(openSessions)
 		}
-		l.Hold(d / waves)
+		l.world.Hold(d / waves)
 	}
-	l.At(l.Now+time.Second, resume) // if the crowd has failed
+	l.world.At(l.world.Now+time.Second, resume) // if the crowd has failed
 }
 
 // hoardResponses has clients leave more bytes of responses unacknowledged than the cluster caches.
 // Their retries must get the first response or ErrForgotten, and execute nothing. Then they go on
 // in the same sessions.
 func (l *Load) hoardResponses(n *env.Node) {
-	if l.OldFormat || l.Workload != nil {
+	if l.world.OldFormat || l.world.Workload != nil {
 		return // release 2 has no limit
 	}
 	var clients []*env.Client
@@ -74,11 +74,11 @@ func (l *Load) hoardResponses(n *env.Node) {
 	}
 
 	submitAll := func() (responses int) {
-		l.InParallel(len(clients), func(i int) {
-			if err := l.attempt(clients[i], commands[i], l.Patience-1); err == nil {
+		l.world.InParallel(len(clients), func(i int) {
+			if err := l.attempt(clients[i], commands[i], l.world.Patience-1); err == nil {
 				responses++
 			} else if errors.Is(err, member.ErrForgotten) {
-				l.Stats.Did[plan.Hoard]++
+				l.world.Stats.Did[plan.Hoard]++
 			}
 		})
 		return responses
@@ -89,10 +89,10 @@ func (l *Load) hoardResponses(n *env.Node) {
 		l.check.Commands.Cached(n, cached)
 	}
 
-	l.InParallel(len(clients), func(i int) {
+	l.world.InParallel(len(clients), func(i int) {
 		c := clients[i]
 		for cmd := l.newCommand(c, "c", 10); ; {
-			err := l.attempt(c, cmd, l.Patience-1)
+			err := l.attempt(c, cmd, l.world.Patience-1)
 			if wasExecuted(err) || errors.Is(err, member.ErrForgotten) {
 				return
 			}
@@ -104,21 +104,21 @@ func (l *Load) hoardResponses(n *env.Node) {
 // overload submits more bytes of commands or queries than a member holds, and cancels them. They
 // come at once, and fill its inbox, or one by one while it is cut off, and fill its other queues.
 func (l *Load) overload(n *env.Node) {
-	if l.Workload != nil {
+	if l.world.Workload != nil {
 		return // its inputs have no padding
 	}
 	const calls, size = 36, plan.MaxPayload
-	reads := !l.OneIn(4) || l.LowLimits // cheaper
-	timeout := l.TurnTime * 50
+	reads := !l.world.OneIn(4) || l.world.LowLimits // cheaper
+	timeout := l.world.TurnTime * 50
 	var gap time.Duration
-	if l.OneIn(2) {
+	if l.world.OneIn(2) {
 		timeout = 3 * env.TickEvery
 		gap = time.Millisecond
 	}
 
 	for i := range time.Duration(calls) {
-		l.Go(func() {
-			l.Wait(i * gap)
+		l.world.Go(func() {
+			l.world.Wait(i * gap)
 			if !reads {
 				l.invoke(n, "c", size, timeout)
 				return
@@ -132,7 +132,7 @@ func (l *Load) overload(n *env.Node) {
 	if gap > 0 {
 		l.raise(&n.Cut, 2*timeout)
 	} else {
-		l.Hold(time.Second)
+		l.world.Hold(time.Second)
 	}
 }
 
@@ -142,53 +142,53 @@ func (l *Load) overload(n *env.Node) {
 func (l *Load) flood(n *env.Node, d time.Duration) {
 	const callers, calls = 10, 100
 	timeout := max(min(d, 2*time.Second)/calls, time.Millisecond)
-	onlyReads := l.Seed%3 == 0
+	onlyReads := l.world.Seed%3 == 0
 	for i := range callers {
-		l.Go(func() {
+		l.world.Go(func() {
 			for range calls {
-				next := l.Now + timeout
+				next := l.world.Now + timeout
 				switch {
-				case i == 0 && l.State <= 1000:
+				case i == 0 && l.world.State <= 1000:
 					l.backUp(n, timeout)
 				case i%2 == 0 || onlyReads:
 					_ = l.read(n, 0, timeout)
 				default:
 					l.invoke(n, "c", 10, timeout)
 				}
-				l.Wait(next - l.Now)
+				l.world.Wait(next - l.world.Now)
 			}
 		})
 	}
-	l.Hold(timeout * calls)
+	l.world.Hold(timeout * calls)
 }
 
 // strand has a command executed whose member neither learns of that, nor can repeat it for d.
 func (l *Load) strand(n *env.Node, d time.Duration) {
 	c := invoker(n)
-	cmd := l.newCommand(c, "c", pick(l.World, 10, 5000))
-	l.Go(func() { _ = l.attempt(c, cmd, d+l.Patience) })
-	l.raise(&n.Deaf, 5*l.Delay+3*l.SyncTime+time.Millisecond)
+	cmd := l.newCommand(c, "c", pick(l.world, 10, 5000))
+	l.world.Go(func() { _ = l.attempt(c, cmd, d+l.world.Patience) })
+	l.raise(&n.Deaf, 5*l.world.Delay+3*l.world.SyncTime+time.Millisecond)
 	l.raise(&n.Mute, d)
 }
 
 // burst submits about as many commands or bytes at once as a member holds, and waits for them
 // without a deadline. Some bursts share one session.
 func (l *Load) burst(n *env.Node) {
-	limits := l.Limits()
+	limits := l.world.Limits()
 	calls := min(limits.Calls, 1000)
 	size := 10
 	prefix := "c"
-	if l.OneIn(2) {
+	if l.world.OneIn(2) {
 		size = min(plan.MaxPayload, limits.Frame/3) // a frame above the limit would travel alone
 		calls = limits.PendingBytes / size
-		prefix = pick(l.World, "c", env.Heavy)
+		prefix = pick(l.world, "c", env.Heavy)
 	}
 
-	c := &env.Client{Node: n, Invokes: l.OneIn(2), Pipelines: true}
+	c := &env.Client{Node: n, Invokes: l.world.OneIn(2), Pipelines: true}
 	if !c.Invokes && l.openSession(c) != nil {
 		return
 	}
-	l.InParallel(calls*(7+l.Random.IntN(3))/8, func(int) {
+	l.world.InParallel(calls*(7+l.world.Random.IntN(3))/8, func(int) {
 		_ = l.attempt(c, l.newCommand(c, prefix, size), env.Never)
 	})
 }
@@ -197,17 +197,17 @@ func (l *Load) burst(n *env.Node) {
 // commands occupy the state machine, or many with cheap ones.
 func (l *Load) saturate(n *env.Node, d time.Duration) {
 	clients, prefix := 8, env.Heavy
-	if l.OneIn(3) {
+	if l.world.OneIn(3) {
 		clients, prefix = 100, "c"
 	}
 
-	until := l.Now + d
+	until := l.world.Now + d
 	left := 3000 // bounds the cost of the run
-	l.InParallel(clients, func(int) {
-		l.Wait(l.UpTo(l.Timeout())) // or they would all share one batch, with a gap after it
-		for c := invoker(n); l.Now < until && left > 0; left-- {
+	l.world.InParallel(clients, func(int) {
+		l.world.Wait(l.world.UpTo(l.world.Timeout())) // or they would all share one batch, with a gap after it
+		for c := invoker(n); l.world.Now < until && left > 0; left-- {
 			if l.attempt(c, l.newCommand(c, prefix, 4), env.Never) != nil {
-				l.Wait(l.Timeout())
+				l.world.Wait(l.world.Timeout())
 			}
 		}
 	})

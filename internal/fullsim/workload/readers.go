@@ -13,21 +13,21 @@ import (
 
 // AddReader starts a client that reads at one node until the workload ends.
 func (l *Load) AddReader(n *env.Node) {
-	l.Go(func() {
+	l.world.Go(func() {
 		for !l.drained() {
 			// The next read often starts while the quorum round of another is in flight.
-			if l.OneIn(2) {
-				l.Wait(1 + l.UpTo(l.Delay))
+			if l.world.OneIn(2) {
+				l.world.Wait(1 + l.world.UpTo(l.world.Delay))
 			} else {
-				l.Wait(l.UpTo(250*time.Millisecond) + l.Pause + l.Sustain/2)
+				l.world.Wait(l.world.UpTo(250*time.Millisecond) + l.world.Pause + l.world.Sustain/2)
 			}
 
 			var age time.Duration
-			if l.OneIn(2) {
-				age = l.UpTo(l.Stale)
+			if l.world.OneIn(2) {
+				age = l.world.UpTo(l.world.Stale)
 			}
 			if err := l.read(n, age, l.timeoutOrNone()); err != nil && !env.TimedOut(err) {
-				l.Wait(100 * time.Millisecond)
+				l.world.Wait(100 * time.Millisecond)
 			}
 		}
 	})
@@ -42,10 +42,10 @@ func (l *Load) read(n *env.Node, age, timeout time.Duration) error {
 
 	name := "q" + strconv.Itoa(l.queries)
 	input := name
-	if l.Workload != nil {
-		input += " " + l.Workload.Read
-	} else if l.OneIn(8) {
-		input = env.Input(name, env.Padding[:min(l.Largest, 40_000)])
+	if l.world.Workload != nil {
+		input += " " + l.world.Workload.Read
+	} else if l.world.OneIn(8) {
+		input = env.Input(name, env.Padding[:min(l.world.Largest, 40_000)])
 	}
 	return l.query(n, name, input, age, timeout)
 }
@@ -90,13 +90,13 @@ func (l *Load) barrier(n *env.Node, timeout time.Duration) error {
 // addObservers calls Watch and WhileLeading at a server that has started. Their contexts end a few
 // times.
 func (l *Load) addObservers(s *env.Server) {
-	if !l.Watchers || s.Node.Foreign {
+	if !l.world.Watchers || s.Node.Foreign {
 		return
 	}
 	for _, observe := range []func(*env.Server, time.Duration) bool{l.watch, l.whileLeading} {
-		l.Go(func() {
-			for range l.Random.IntN(3) {
-				if s.Dead || !observe(s, 1+l.UpTo(3*time.Second)) {
+		l.world.Go(func() {
+			for range l.world.Random.IntN(3) {
+				if s.Dead || !observe(s, 1+l.world.UpTo(3*time.Second)) {
 					return
 				}
 			}
@@ -113,11 +113,11 @@ func (l *Load) watch(s *env.Server, timeout time.Duration) (timedOut bool) {
 	_ = s.Node.Call("Watch", timeout, func(c *env.Call) error {
 		for status := range c.Member.Watch(c.Context) {
 			var busy time.Duration
-			if l.OneIn(8) {
-				busy = l.UpTo(l.Timeout() / 4)
+			if l.world.OneIn(8) {
+				busy = l.world.UpTo(l.world.Timeout() / 4)
 			}
 			l.check.Watch.Yielded(s, status, busy)
-			l.Wait(busy)
+			l.world.Wait(busy)
 		}
 		l.check.Watch.Ended(c)
 		timedOut = c.Expired
@@ -130,18 +130,18 @@ func (l *Load) watch(s *env.Server, timeout time.Duration) (timedOut bool) {
 // some take a while to return then.
 func (l *Load) whileLeading(s *env.Server, timeout time.Duration) (timedOut bool) {
 	task := func(ctx context.Context, token paxos.Ballot) {
-		l.Stats.Calls["WhileLeading"]++
+		l.world.Stats.Calls["WhileLeading"]++
 		l.check.Tasks.Started(ctx, s, token)
 		defer l.check.Tasks.Returned(s)
 
 		canceled := func() bool { return ctx.Err() != nil }
-		if l.OneIn(4) {
-			s.Block(canceled, s.Now().Add(1+l.UpTo(3*time.Second)))
+		if l.world.OneIn(4) {
+			s.Block(canceled, s.Now().Add(1+l.world.UpTo(3*time.Second)))
 			return
 		}
 		s.Block(canceled, time.Time{})
-		if l.OneIn(2) {
-			s.Block(func() bool { return s.Member.Err() != nil }, s.Now().Add(1+l.UpTo(3*l.Timeout())))
+		if l.world.OneIn(2) {
+			s.Block(func() bool { return s.Member.Err() != nil }, s.Now().Add(1+l.world.UpTo(3*l.world.Timeout())))
 		}
 	}
 	return env.TimedOut(s.Node.Call("WhileLeading", timeout, func(c *env.Call) error {

@@ -19,9 +19,9 @@ type recovery struct {
 }
 
 func (a actor) backUp(n *env.Node, timeout time.Duration) {
-	method := pick(a.World, "Snapshot", "Stream", "Backup", "StreamBackup", "StreamLocalBackup")
+	method := pick(a.world, "Snapshot", "Stream", "Backup", "StreamBackup", "StreamLocalBackup")
 	if a.takeBackup(n, method, timeout) != nil {
-		a.Stats.Did[plan.Backup]++
+		a.world.Stats.Did[plan.Backup]++
 	}
 }
 
@@ -50,9 +50,9 @@ func (a actor) takeBackup(n *env.Node, method string, timeout time.Duration) *en
 			return err
 		}
 
-		a.Wait(a.UpTo(a.StateTime)) // the member goes on meanwhile
-		if a.OneIn(4) {             // write may be called again, also after an error
-			room := limitedWriter(a.Random.IntN(a.State + 5))
+		a.world.Wait(a.world.UpTo(a.world.StateTime)) // the member goes on meanwhile
+		if a.world.OneIn(4) {                         // write may be called again, also after an error
+			room := limitedWriter(a.world.Random.IntN(a.world.State + 5))
 			if err := write(&room); room < 0 {
 				a.check.Backups.WriterFailed(c, err)
 			}
@@ -78,10 +78,10 @@ type slowWriter struct {
 
 func (w *slowWriter) Write(b []byte) (int, error) {
 	if w.text.Len() < 200 {
-		if w.OneIn(8) {
+		if w.world.OneIn(8) {
 			w.call.Expire()
 		}
-		w.Wait(time.Millisecond + w.UpTo(w.StateTime/2))
+		w.world.Wait(time.Millisecond + w.world.UpTo(w.world.StateTime/2))
 	}
 	return w.text.Write(b)
 }
@@ -100,55 +100,55 @@ func (room *limitedWriter) Write(b []byte) (int, error) {
 // restore takes a backup, and within d replaces the cluster by one that is restored from it.
 func (r *recovery) restore(n *env.Node, d time.Duration) {
 	// Earlier releases made bare snapshots. Those of versions 2 and 3 look alike.
-	mayBeBare := r.Versions <= 2 && r.Workload == nil
-	for ; ; n = r.NodeAfter(n) {
+	mayBeBare := r.world.Versions <= 2 && r.world.Workload == nil
+	for ; ; n = r.world.NodeAfter(n) {
 		method := "Backup"
-		if mayBeBare && r.OneIn(2) {
+		if mayBeBare && r.world.OneIn(2) {
 			method = "Snapshot"
 		}
 		if b := r.takeBackup(n, method, r.timeout()); b != nil {
-			r.Hold(r.UpTo(d))
-			r.Stats.Did[plan.Restore]++
+			r.world.Hold(r.world.UpTo(d))
+			r.world.Stats.Did[plan.Restore]++
 			r.restoreCluster(b)
 			return
 		}
-		r.Wait(r.Patience / 8)
+		r.world.Wait(r.world.Patience / 8)
 	}
 }
 
 // rebuild replaces the cluster by one that is restored from a salvaged state.
 func (r *recovery) rebuild() {
 	if b := r.salvageCopies(); b != nil {
-		r.Stats.Did[plan.Rebuild]++
+		r.world.Stats.Did[plan.Rebuild]++
 		r.restoreCluster(b)
 	}
 }
 
 // restoreCluster destroys the cluster, and bootstraps a new one from a backup. The clients live on.
 func (r *recovery) restoreCluster(b *env.Backup) {
-	for _, n := range r.Nodes {
+	for _, n := range r.world.Nodes {
 		n.ReplaceDisk(env.Join)
-		n.Binary = r.NewestBinary
+		n.Binary = r.world.NewestBinary
 		n.Oldest = 0
 		n.Held++
 	}
 	r.check.History.Rewind(b)
-	r.NewCluster()
+	r.world.NewCluster()
 	r.check.Backups.Restoring(b)
 	r.oldCopies = nil
 
-	first := r.Nodes[0]
+	first := r.world.Nodes[0]
 	first.Held--
 	r.tryWrongRestores(first, b)
 	first.ReplaceDisk(env.Bootstrap)
-	if len(r.Nodes) > 1 && r.OneIn(4) {
+	if len(r.world.Nodes) > 1 && r.world.OneIn(4) {
 		r.interruptRestore(first, b)
 	}
 
 	first.Backup = b
 	first.Refused = false
 	first.Start()
-	for _, n := range r.Nodes[1:] {
+	for _, n := range r.world.Nodes[1:] {
 		n.Release()
 	}
 }
@@ -161,23 +161,23 @@ func (r *recovery) tryWrongRestore(n *env.Node, b *env.Backup, mistake string) {
 }
 
 func (r *recovery) tryWrongRestores(n *env.Node, b *env.Backup) {
-	if b.Sealed && r.OneIn(2) {
+	if b.Sealed && r.world.OneIn(2) {
 		for _, text := range r.damageBackup(b.Text) {
 			n.ReplaceDisk(env.Bootstrap)
 			r.tryWrongRestore(n, &env.Backup{Text: text, Sealed: true}, "a damaged backup")
 		}
 	}
 
-	if b.Sealed && r.OneIn(4) {
+	if b.Sealed && r.world.OneIn(4) {
 		n.ReplaceDisk(env.Bootstrap)
-		n.Mistake = pick(r.World,
+		n.Mistake = pick(r.world,
 			func(o *member.Options) { o.RestoreVersion = b.Version + 1 },
 			func(o *member.Options) { o.MachineName = "another" })
 		r.tryWrongRestore(n, b, "the backup of another state machine or version")
 		n.Mistake = nil
 	}
 
-	if b.Version > r.FirstVersion && r.OneIn(2) {
+	if b.Version > r.world.FirstVersion && r.world.OneIn(2) {
 		n.ReplaceDisk(env.Bootstrap)
 		n.Binary = 1
 		n.Oldest = 0
@@ -186,7 +186,7 @@ func (r *recovery) tryWrongRestores(n *env.Node, b *env.Backup) {
 		if n.Binary == 1 { // a rolling upgrade may have installed another one meanwhile
 			r.check.Backups.WrongRestore(n, "a binary that lacks the backup's version")
 		}
-		n.Binary = r.NewestBinary
+		n.Binary = r.world.NewestBinary
 	}
 }
 
@@ -211,11 +211,11 @@ func (r *recovery) interruptRestore(n *env.Node, b *env.Backup) {
 // bootstrapWithoutBackup starts the other nodes for a moment, and calls Bootstrap at the one that
 // has begun a restore, and at another. Both must refuse.
 func (r *recovery) bootstrapWithoutBackup(restoring *env.Node) {
-	others := r.Voters(restoring)
+	others := r.world.Voters(restoring)
 	for _, n := range others {
 		n.Release()
 	}
-	r.Hold(r.Timeout())
+	r.world.Hold(r.world.Timeout())
 
 	for _, n := range []*env.Node{restoring, others[0]} {
 		r.mustFail(n, "Bootstrap after an unfinished restore", "Bootstrap", nil,
@@ -230,11 +230,11 @@ func (r *recovery) bootstrapWithoutBackup(restoring *env.Node) {
 // damageBackup returns an empty backup, truncated ones, and some with a flipped bit.
 func (r *recovery) damageBackup(text string) []string {
 	damaged := []string{""}
-	anywhere := r.Random.IntN(len(text))
+	anywhere := r.world.Random.IntN(len(text))
 	inHeader, nearEnd := anywhere%100, len(text)-1-anywhere%20
 	for _, at := range []int{anywhere, inHeader, nearEnd} {
 		flipped := []byte(text)
-		flipped[at] ^= 1 << r.Random.IntN(8)
+		flipped[at] ^= 1 << r.world.Random.IntN(8)
 		damaged = append(damaged, text[:at], string(flipped))
 	}
 	return damaged
@@ -246,13 +246,13 @@ func hasData(n *env.Node) bool { return n.Initialized() && !n.Disk.Erased }
 func (r *recovery) inspectCopies(n *env.Node, d time.Duration) {
 	for range 4 {
 		if hasData(n) {
-			r.Stats.Did[plan.Inspect]++
+			r.world.Stats.Did[plan.Inspect]++
 			damaged := n.Disk.Copy()
-			pick(r.World, damaged.DamageAtRandom, damaged.DamageLastRecord)()
+			pick(r.world, damaged.DamageAtRandom, damaged.DamageLastRecord)()
 			r.check.Durability.Inspect(n, n.Disk.Copy())
 			r.check.Durability.Inspect(n, damaged)
 		}
-		r.Hold(d / 4)
+		r.world.Hold(d / 4)
 	}
 }
 
@@ -261,7 +261,7 @@ func (r *recovery) inspectCopies(n *env.Node, d time.Duration) {
 func (r *recovery) rehearseSalvage(d time.Duration) {
 	for range 3 {
 		r.salvageCopies()
-		r.Hold(d / 3)
+		r.world.Hold(d / 3)
 	}
 }
 
@@ -271,7 +271,7 @@ func (r *recovery) salvageCopies() *env.Backup {
 	current := r.copyDisks()
 	intact := 0
 	for _, d := range current {
-		ofLearner := r.AnyNode(func(n *env.Node) bool { return n.Learner && n.Disk.ID == d.ID })
+		ofLearner := r.world.AnyNode(func(n *env.Node) bool { return n.Learner && n.Disk.ID == d.ID })
 		isUnreadable := d.SyncedStore() != nil && d.SyncedStore().Unreadable ||
 			d.SnapshotErrors > 1 && d.StoresQuarantine()
 		if !d.Damaged && !d.HasWrongStore && !isUnreadable && !ofLearner {
@@ -280,20 +280,20 @@ func (r *recovery) salvageCopies() *env.Backup {
 	}
 
 	copies := current
-	if len(r.oldCopies) > 0 && r.OneIn(2) {
-		copies = append(copies, pick(r.World, r.oldCopies...))
+	if len(r.oldCopies) > 0 && r.world.OneIn(2) {
+		copies = append(copies, pick(r.world, r.oldCopies...))
 	}
-	if len(r.oldCopies) == 0 || r.OneIn(4) {
+	if len(r.oldCopies) == 0 || r.world.OneIn(4) {
 		r.oldCopies = current
 	}
-	binary := r.NewestBinary
-	if r.OneIn(4) {
+	binary := r.world.NewestBinary
+	if r.world.OneIn(4) {
 		binary = 1
 	}
 
-	s := r.Salvage(binary, copies...)
+	s := r.world.Salvage(binary, copies...)
 	if s.Err == nil {
-		r.Stats.Did[plan.Salvage]++
+		r.world.Stats.Did[plan.Salvage]++
 	}
 	return r.check.Salvage.Returned(s, intact)
 }
@@ -301,17 +301,17 @@ func (r *recovery) salvageCopies() *env.Backup {
 // copyDisks copies all data directories or some. It often damages one, preferably one that has
 // replaced a vote, or the one with the latest checkpoint, on which a salvage relies most.
 func (r *recovery) copyDisks() (copies []*env.Disk) {
-	all := r.OneIn(2)
-	for _, n := range r.Select(hasData) {
-		if all || r.OneIn(2) {
+	all := r.world.OneIn(2)
+	for _, n := range r.world.Select(hasData) {
+		if all || r.world.OneIn(2) {
 			copies = append(copies, n.Disk.Copy())
 		}
 	}
 
-	switch choice := r.Random.IntN(4); {
+	switch choice := r.world.Random.IntN(4); {
 	case choice == 0 || len(copies) == 0:
 	case choice == 1:
-		pick(r.World, copies...).DamageAtRandom()
+		pick(r.world, copies...).DamageAtRandom()
 	case slices.ContainsFunc(copies, (*env.Disk).DamageReplacement):
 	default:
 		byCheckpoint := func(a, b *env.Disk) int { return cmp.Compare(a.Synced.Slot, b.Synced.Slot) }

@@ -33,12 +33,12 @@ func (o *operator) breakDisk(n *env.Node, f plan.Fault) {
 // loseDisk replaces a data directory. With Misstart, the operator first starts the node without
 // Join, or even with Bootstrap, and that must fail.
 func (o *operator) loseDisk(n *env.Node, f plan.Fault) {
-	o.Stats.Did[f.Kind]++
+	o.world.Stats.Did[f.Kind]++
 	n.InMaintenance = true
 	n.Crash(true)
 	lost := n.Disk
 
-	switch rare := o.OneIn(3); {
+	switch rare := o.world.OneIn(3); {
 	case f.Kind == plan.Misstart && rare:
 		o.startWithoutJoin(n)
 	case f.Kind == plan.Misstart:
@@ -52,17 +52,17 @@ func (o *operator) loseDisk(n *env.Node, f plan.Fault) {
 		n.ReplaceDisk(env.Join)
 	}
 	n.HoldDown(f.For)
-	o.Hold(f.For)
+	o.world.Hold(f.For)
 
 	// Release 2 does not report its data directory, so Remove must assume that it votes.
-	if isAlone := len(o.procedures) == 1; isAlone && o.OneIn(4) && !o.OldFormat {
+	if isAlone := len(o.procedures) == 1; isAlone && o.world.OneIn(4) && !o.world.OldFormat {
 		o.removeBesideJoining(n)
 	}
 }
 
 func (o *operator) startWithoutJoin(n *env.Node) {
 	n.ReplaceDisk(env.Join)
-	if o.OneIn(2) { // it has a log, but never hears from the cluster
+	if o.world.OneIn(2) { // it has a log, but never hears from the cluster
 		n.Deaf++
 		o.tryStart(n)
 		n.Crash(false)
@@ -80,27 +80,27 @@ func (o *operator) startWithoutJoin(n *env.Node) {
 // replaceHost starts a node on a new host, while the old one is frozen or after its removal. The
 // old process wakes up within d, and is restarted once. Clients go on calling it.
 func (o *operator) replaceHost(n *env.Node, d time.Duration) {
-	if o.OneIn(3) {
+	if o.world.OneIn(3) {
 		o.remove(n, nil)
 	}
-	o.WaitFor(n.Joined)
-	o.Stats.Did[plan.Replace]++
+	o.world.WaitFor(n.Joined)
+	o.world.Stats.Did[plan.Replace]++
 	n.InMaintenance = true
 	old := n.ReplaceHost()
 	old.Paused++
 
 	o.changeAddress(n)
 	o.rejoin(n)
-	o.Disturb(o.UpTo(d))
+	o.world.Disturb(o.world.UpTo(d))
 	old.Unpause()
 
 	o.beside(func() {
 		for range 2 {
-			o.beside(func() { _ = o.load.read(old, 0, 3*o.Timeout()) })
-			o.load.invoke(old, "c", 10, 3*o.Timeout())
-			o.Hold(5 * o.Timeout())
+			o.beside(func() { _ = o.load.read(old, 0, 3*o.world.Timeout()) })
+			o.load.invoke(old, "c", 10, 3*o.world.Timeout())
+			o.world.Hold(5 * o.world.Timeout())
 			old.PowerCycle()
-			o.Hold(o.Timeout())
+			o.world.Hold(o.world.Timeout())
 		}
 		n.EndPredecessor()
 	})
@@ -109,27 +109,27 @@ func (o *operator) replaceHost(n *env.Node, d time.Duration) {
 // unmount starts a node on an empty directory, as if its volume were not mounted, and later on its
 // own directory again. Either may try to lead.
 func (o *operator) unmount(n *env.Node, d time.Duration) {
-	o.Stats.Did[plan.Unmount]++
+	o.world.Stats.Did[plan.Unmount]++
 	n.InMaintenance = true
 	other := n.Disk
 	n.ReplaceDisk(env.Join)
 
-	for round := range 2 + o.Random.IntN(2) {
-		if round > 0 && !o.OneIn(4) { // it hears nobody, and does not learn of its successor
-			o.beside(func() { o.raise(&n.Deaf, 8*o.Timeout()) })
+	for round := range 2 + o.world.Random.IntN(2) {
+		if round > 0 && !o.world.OneIn(4) { // it hears nobody, and does not learn of its successor
+			o.beside(func() { o.raise(&n.Deaf, 8*o.world.Timeout()) })
 		}
 		n.Start()
-		for until := o.Now + 3*time.Second; o.Now < until && !n.Votes(); {
-			o.Wait(50 * time.Millisecond)
+		for until := o.world.Now + 3*time.Second; o.world.Now < until && !n.Votes(); {
+			o.world.Wait(50 * time.Millisecond)
 		}
 
-		o.Hold(3 * o.Timeout())
-		if !o.OneIn(8) {
-			o.transfer(n, n.ID, 5*o.Timeout())
+		o.world.Hold(3 * o.world.Timeout())
+		if !o.world.OneIn(8) {
+			o.transfer(n, n.ID, 5*o.world.Timeout())
 		}
-		o.Hold(o.UpTo(d))
+		o.world.Hold(o.world.UpTo(d))
 
-		n.Crash(o.OneIn(2))
+		n.Crash(o.world.OneIn(2))
 		n.Disk, other = other, n.Disk
 	}
 	joinEmpty(n)
@@ -140,13 +140,13 @@ func (o *operator) unmount(n *env.Node, d time.Duration) {
 func (o *operator) damageDisk(n *env.Node, f plan.Fault) {
 	n.InMaintenance = true
 	n.MayRefuse = true
-	if o.State >= 1<<20 && !o.OneIn(3) { // just before the file is sent or restored
+	if o.world.State >= 1<<20 && !o.world.OneIn(3) { // just before the file is sent or restored
 		n.Disk.DamageOnOpen = f.Kind
 	} else if name := n.Disk.Damage(f.Kind); name != "" {
-		o.Logf("damaged %s of %v", name, n)
-		o.Stats.Did[f.Kind]++
+		o.world.Logf("damaged %s of %v", name, n)
+		o.world.Stats.Did[f.Kind]++
 	}
-	o.Hold(f.For / 2)
+	o.world.Hold(f.For / 2)
 
 	n.Crash(false)
 	n.Refused = false
@@ -157,7 +157,7 @@ func (o *operator) damageDisk(n *env.Node, f plan.Fault) {
 
 	// The member takes damage to its quarantine state for a quarantine. A comparison lifts that,
 	// but the next may be far off.
-	o.WaitFor(func() bool { return n.Up() && n.Server.Turns > 0 })
+	o.world.WaitFor(func() bool { return n.Up() && n.Server.Turns > 0 })
 	if n.Server.Status.Quarantined {
 		joinEmpty(n)
 	}
@@ -168,60 +168,60 @@ func (o *operator) eraseDisk(n *env.Node, d time.Duration) {
 	if !n.Up() {
 		return
 	}
-	o.Stats.Did[plan.Erase]++
+	o.world.Stats.Did[plan.Erase]++
 	s := n.Server
 	s.MayStop = true
 	n.InMaintenance = true
 	n.Held++
 	n.Disk.Erase()
 	for !s.Dead {
-		o.Wait(env.TickEvery)
+		o.world.Wait(env.TickEvery)
 	}
 
 	n.ReplaceDisk(env.Join)
 	n.Held--
 	n.HoldDown(d)
-	o.Hold(d)
+	o.world.Hold(d)
 }
 
 // diverge makes Apply skip a command on one node, with or without a panic. It waits for the cluster
 // to notice, and replaces the data directory some time later, unless a restart has repaired it.
 func (o *operator) diverge(n *env.Node, d time.Duration) {
-	if o.CompareEvery < 0 || o.check.Abandoned {
+	if o.world.CompareEvery < 0 || o.check.Abandoned {
 		return
 	}
-	if learners := o.Learners(); len(learners) > 0 && !o.OneIn(4) {
-		n = pick(o.World, learners...)
+	if learners := o.world.Learners(); len(learners) > 0 && !o.world.OneIn(4) {
+		n = pick(o.world, learners...)
 	}
 	n.InMaintenance = true
 	n.Diverge = true
-	n.Silently = o.OneIn(2)
-	o.DivergedDisk = n.Disk
+	n.Silently = o.world.OneIn(2)
+	o.world.DivergedDisk = n.Disk
 	o.check.Divergence.Injected()
 	parts := []func(){
-		func() { o.callDuringVerdicts(n, func() { _ = o.load.read(n, 0, o.Timeout()) }) },
+		func() { o.callDuringVerdicts(n, func() { _ = o.load.read(n, 0, o.world.Timeout()) }) },
 		func() { o.callDuringVerdicts(n, func() { o.removeUnknown(n) }) },
 		func() { o.awaitQuarantine(n) },
 	}
-	o.InParallel(len(parts), func(i int) { parts[i]() })
+	o.world.InParallel(len(parts), func(i int) { parts[i]() })
 
 	if o.check.Divergence.KnowsItDiffers(n) {
 		o.load.callUnavailable(n, member.ErrDiffers)
 		o.recovery.salvageCopies()
 	}
-	mayRemoveOthers := len(o.Voters()) == 3 && !o.OldFormat && !n.Learner
-	if mayRemoveOthers && o.OneIn(2) {
+	mayRemoveOthers := len(o.world.Voters()) == 3 && !o.world.OldFormat && !n.Learner
+	if mayRemoveOthers && o.world.OneIn(2) {
 		o.removeBesideQuarantined(n)
-		if n.Disk != o.DivergedDisk {
+		if n.Disk != o.world.DivergedDisk {
 			return
 		}
 		// A quarantined member postpones its checkpoints, so it is never stable.
 		isUnstable := func(other *env.Node) bool { return other != n && other.Unstable() }
-		o.WaitFor(func() bool { return !o.AnyNode(isUnstable) })
+		o.world.WaitFor(func() bool { return !o.world.AnyNode(isUnstable) })
 	}
 
-	o.Hold(d)
-	if o.OneIn(2) {
+	o.world.Hold(d)
+	if o.world.OneIn(2) {
 		o.restartQuarantined(n, d)
 	}
 	if !o.hasRecovered(n) {
@@ -232,8 +232,8 @@ func (o *operator) diverge(n *env.Node, d time.Duration) {
 // hasRecovered reports whether a node that has diverged has the right state again. If so, it waits
 // for the end of the quarantine, which may also begin only now, while the node replays its log.
 func (o *operator) hasRecovered(n *env.Node) bool {
-	slot := o.Slot
-	o.WaitFor(func() bool {
+	slot := o.world.Slot
+	o.world.WaitFor(func() bool {
 		return n.Joined() && (n.Machine().State.Diverged || n.Replica().Slot >= slot && !n.Server.Status.Quarantined)
 	})
 	return !n.Machine().State.Diverged
@@ -244,7 +244,7 @@ func (o *operator) hasRecovered(n *env.Node) bool {
 func (o *operator) callDuringVerdicts(n *env.Node, call func()) {
 	detected := o.check.Divergence.Detected
 	isDue := func(s *env.Server) bool { return s.Node == n && (s.Left().Has(plan.Comparing) || detected()) }
-	for until := o.Now + 5*time.Second; o.Now < until && !detected(); {
+	for until := o.world.Now + 5*time.Second; o.world.Now < until && !detected(); {
 		if o.awaitTurn(isDue) != nil {
 			for range 10 {
 				call()
@@ -256,8 +256,8 @@ func (o *operator) callDuringVerdicts(n *env.Node, call func()) {
 func (o *operator) awaitQuarantine(n *env.Node) {
 	defer func() { n.Diverge = false }()
 	for !o.check.Divergence.Detected() {
-		o.load.invoke(o.randomNode(), "c", 10, o.Patience-1) // replicas compare states only after commands
-		o.Hold(o.CompareInterval() / 4)
+		o.load.invoke(o.randomNode(), "c", 10, o.world.Patience-1) // replicas compare states only after commands
+		o.world.Hold(o.world.CompareInterval() / 4)
 
 		isRight := n.Machine() != nil && !n.Machine().State.Diverged
 		if isRight && !n.Diverge {
@@ -269,9 +269,9 @@ func (o *operator) awaitQuarantine(n *env.Node) {
 
 func (o *operator) restartQuarantined(n *env.Node, d time.Duration) {
 	n.PowerCycle()
-	o.WaitFor(n.Joined)
+	o.world.WaitFor(n.Joined)
 	if o.check.Divergence.KnowsItDiffers(n) {
 		o.load.callUnavailable(n, member.ErrDiffers)
 	}
-	o.Hold(d)
+	o.world.Hold(d)
 }

@@ -21,11 +21,11 @@ type turnWaiter struct {
 // awaitTurn waits until a condition holds after a member's turn, and returns that node, or nil if
 // it does not hold in time.
 func (a actor) awaitTurn(holds func(*env.Server) bool) *env.Node {
-	waiter := &turnWaiter{holds: holds, process: a.Running}
+	waiter := &turnWaiter{holds: holds, process: a.world.Running}
 	*a.waiters = append(*a.waiters, waiter)
-	a.Holds++
-	a.Sleep(stagePatience)
-	a.Holds--
+	a.world.Holds++
+	a.world.Sleep(stagePatience)
+	a.world.Holds--
 	*a.waiters = slices.DeleteFunc(*a.waiters, func(other *turnWaiter) bool { return other == waiter })
 	return waiter.found
 }
@@ -41,7 +41,7 @@ func (a actor) wakeWaiters(s *env.Server) {
 
 // eachStage visits the stages that are in progress at all nodes.
 func (w *Workload) eachStage(visit func(*env.Node, plan.Stage)) {
-	for _, n := range w.Nodes {
+	for _, n := range w.world.Nodes {
 		if n.Up() {
 			for stage := range n.Server.Stages.All {
 				visit(n, stage)
@@ -55,7 +55,8 @@ func (w *Workload) countPairs(s *env.Server) {
 	for begun := range s.Entered().All {
 		w.eachStage(func(n *env.Node, other plan.Stage) {
 			if n != s.Node || other != begun {
-				w.Stats.Pairs[plan.Pair{First: min(begun, other), Second: max(begun, other), SameNode: n == s.Node}]++
+				w.world.Stats.Pairs[plan.Pair{First: min(begun, other), Second: max(begun, other),
+					SameNode: n == s.Node}]++
 			}
 		})
 	}
@@ -63,6 +64,6 @@ func (w *Workload) countPairs(s *env.Server) {
 
 func (w *Workload) countOverlaps(kind plan.Kind, at *env.Node) {
 	w.eachStage(func(n *env.Node, stage plan.Stage) {
-		w.Stats.Overlaps[plan.Overlap{Kind: kind, Stage: stage, SameNode: n == at}]++
+		w.world.Stats.Overlaps[plan.Overlap{Kind: kind, Stage: stage, SameNode: n == at}]++
 	})
 }

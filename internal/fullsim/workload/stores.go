@@ -16,31 +16,31 @@ func (o *operator) strikePhase(n *env.Node, f plan.Fault) {
 		return
 	}
 	phases := []env.Phase{env.CommitPhase, env.CommitPhase, env.RestorePhase}
-	if o.State >= plan.LargeState {
+	if o.world.State >= plan.LargeState {
 		phases = []env.Phase{env.CommitPhase, env.ExportPhase, env.TransferPhase, env.RestorePhase}
 	}
-	fault := &env.PhaseFault{Kind: f.Kind, Phase: pick(o.World, phases...), For: f.For}
+	fault := &env.PhaseFault{Kind: f.Kind, Phase: pick(o.world, phases...), For: f.For}
 
 	switch fault.Phase {
 	case env.CommitPhase:
-		if f.Kind == plan.StoreCrash && o.OneIn(2) {
+		if f.Kind == plan.StoreCrash && o.world.OneIn(2) {
 			o.overtakeLog(n, fault)
 			return
 		}
-		o.load.invoke(n, "c", 10, o.Patience)
-		o.beside(func() { o.backUp(n, o.Patience) }) // a view needs a commit
+		o.load.invoke(n, "c", 10, o.world.Patience)
+		o.beside(func() { o.backUp(n, o.world.Patience) }) // a view needs a commit
 	case env.ExportPhase:
-		o.beside(func() { o.maintain(o.NodeAfter(n), plan.Fault{Kind: plan.Lose}) })
+		o.beside(func() { o.maintain(o.world.NodeAfter(n), plan.Fault{Kind: plan.Lose}) })
 	default:
 		o.beside(func() { o.maintain(n, plan.Fault{Kind: plan.Lose}) })
 	}
 
 	n.PhaseFault = fault
-	for until := o.Now + stagePatience; n.PhaseFault == fault && o.Now < until; {
-		o.Disturb(10 * time.Millisecond)
+	for until := o.world.Now + stagePatience; n.PhaseFault == fault && o.world.Now < until; {
+		o.world.Disturb(10 * time.Millisecond)
 	}
 	n.PhaseFault = nil
-	o.Disturb(n.Disk.FullUntil - o.Now)
+	o.world.Disturb(n.Disk.FullUntil - o.world.Now)
 }
 
 // overtakeLog has commands decided without a node, so that its log does not even have votes for
@@ -48,14 +48,14 @@ func (o *operator) strikePhase(n *env.Node, f plan.Fault) {
 func (o *operator) overtakeLog(n *env.Node, fault *env.PhaseFault) {
 	fault.Overtakes = true
 	for range 3 {
-		o.beside(func() { o.load.invoke(o.NodeAfter(n), "c", 10, o.Patience) })
-		o.raise(&n.Deaf, o.Timeout()/2)
+		o.beside(func() { o.load.invoke(o.world.NodeAfter(n), "c", 10, o.world.Patience) })
+		o.raise(&n.Deaf, o.world.Timeout()/2)
 
 		n.PhaseFault = fault
-		o.beside(func() { o.backUp(n, o.Patience) })
-		o.Disturb(o.Timeout())
+		o.beside(func() { o.backUp(n, o.world.Patience) })
+		o.world.Disturb(o.world.Timeout())
 		n.PhaseFault = nil
-		o.Disturb(o.Timeout())
+		o.world.Disturb(o.world.Timeout())
 	}
 }
 
@@ -66,7 +66,7 @@ func (o *operator) damageStore(n *env.Node, f plan.Fault) {
 	if !ok || !n.Disk.RefersToStore() {
 		return
 	}
-	o.Stats.Did[f.Kind]++
+	o.world.Stats.Did[f.Kind]++
 	mayLoseDisk := o.canLoseNode()
 	n.InMaintenance = true
 
@@ -80,7 +80,7 @@ func (o *operator) damageStore(n *env.Node, f plan.Fault) {
 
 	switch {
 	case started:
-	case mayLoseDisk && o.OneIn(2):
+	case mayLoseDisk && o.world.OneIn(2):
 		joinEmpty(n)
 	default:
 		undo()
@@ -92,12 +92,12 @@ func (o *operator) damageStore(n *env.Node, f plan.Fault) {
 // wrongImage returns what a fault puts in the place of a node's store, or nil for nothing.
 func (o *operator) wrongImage(n *env.Node, f plan.Fault) (_ *env.StoreImage, ok bool) {
 	if f.Kind == plan.EmptyStore {
-		return pick(o.World, &env.StoreImage{}, nil), true
+		return pick(o.world, &env.StoreImage{}, nil), true
 	}
 
 	source := n
 	if f.Kind == plan.SwapStore {
-		source = o.NodeAfter(n)
+		source = o.world.NodeAfter(n)
 	}
 	dir := source.Disk.SyncedStore()
 	if dir == nil {
@@ -106,8 +106,8 @@ func (o *operator) wrongImage(n *env.Node, f plan.Fault) (_ *env.StoreImage, ok 
 
 	image := dir.Durable
 	if f.Kind == plan.SetBack {
-		o.load.invoke(n, "c", 10, o.Patience)
-		o.Hold(f.For)
+		o.load.invoke(n, "c", 10, o.world.Patience)
+		o.world.Hold(f.For)
 	}
 	return &image, true
 }
@@ -117,16 +117,16 @@ func (o *operator) moveToStore(n *env.Node, d time.Duration) {
 	if n.HasStore {
 		return
 	}
-	o.Stats.Did[plan.MoveToStore]++
+	o.world.Stats.Did[plan.MoveToStore]++
 	n.HasStore = true
-	if o.OneIn(3) {
+	if o.world.OneIn(3) {
 		n.PhaseFault = &env.PhaseFault{
-			Kind:  pick(o.World, plan.StoreCrash, plan.StoreError),
-			Phase: pick(o.World, env.RestorePhase, env.CommitPhase),
+			Kind:  pick(o.world, plan.StoreCrash, plan.StoreError),
+			Phase: pick(o.world, env.RestorePhase, env.CommitPhase),
 		}
 	}
 
-	if o.OneIn(2) {
+	if o.world.OneIn(2) {
 		o.takeDown(n, true, d)
 	} else {
 		o.shutDown(n, d)
@@ -148,27 +148,27 @@ func (o *operator) abandonStore(n *env.Node) {
 // Then either the cause is repaired, or the node joins with an empty data directory.
 func (o *operator) makeUnreadable(n *env.Node, d time.Duration) {
 	dir := n.Disk.SyncedStore()
-	if dir == nil || o.CompareEvery < 0 || o.check.Abandoned {
+	if dir == nil || o.world.CompareEvery < 0 || o.check.Abandoned {
 		return
 	}
-	o.Stats.Did[plan.UnreadableStore]++
+	o.world.Stats.Did[plan.UnreadableStore]++
 	n.InMaintenance = true
 	dir.Unreadable = true
-	o.DivergedDisk = n.Disk
+	o.world.DivergedDisk = n.Disk
 	o.check.Divergence.Injected()
 
 	// A peer's snapshot may replace the store meanwhile.
 	for n.Disk.SyncedStore() == dir && !o.check.Divergence.LeftService(n) {
-		o.load.invoke(o.randomNode(), "c", 10, o.Patience-1) // replicas compare states only after commands
-		o.Hold(o.CompareInterval() / 4)
+		o.load.invoke(o.randomNode(), "c", 10, o.world.Patience-1) // replicas compare states only after commands
+		o.world.Hold(o.world.CompareInterval() / 4)
 	}
 	o.recovery.salvageCopies()
-	o.Hold(d)
+	o.world.Hold(d)
 
-	if o.OneIn(2) {
+	if o.world.OneIn(2) {
 		joinEmpty(n)
 		return
 	}
 	dir.Unreadable = false
-	o.WaitFor(func() bool { return n.Joined() && n.Server.Turns > 0 && !n.Server.Status.Quarantined })
+	o.world.WaitFor(func() bool { return n.Joined() && n.Server.Turns > 0 && !n.Server.Status.Quarantined })
 }

@@ -12,43 +12,43 @@ import (
 // upgrade restarts the nodes one by one with a binary that knows a later version of the state
 // machine, and calls Upgrade. The operator may forget a node, and Upgrade must then fail.
 func (o *operator) upgrade(forgettable *env.Node, d time.Duration) {
-	o.NewestBinary = min(o.NewestBinary+pick[uint64](o.World, 1, 1, 2), uint64(max(o.Versions, 1)))
-	forgets := o.OneIn(4)
-	for i := 0; i < len(o.Nodes); i++ { // nodes may join meanwhile
-		n := o.Nodes[i]
+	o.world.NewestBinary = min(o.world.NewestBinary+pick[uint64](o.world, 1, 1, 2), uint64(max(o.world.Versions, 1)))
+	forgets := o.world.OneIn(4)
+	for i := 0; i < len(o.world.Nodes); i++ { // nodes may join meanwhile
+		n := o.world.Nodes[i]
 		forgotten := forgets && n == forgettable
-		if n.Binary < o.NewestBinary && !forgotten {
-			n.Binary = o.NewestBinary
-			o.shutDown(n, o.UpTo(min(d, time.Second)/4))
+		if n.Binary < o.world.NewestBinary && !forgotten {
+			n.Binary = o.world.NewestBinary
+			o.shutDown(n, o.world.UpTo(min(d, time.Second)/4))
 		}
 	}
 
 	// Backups meet the change of version, and salvages the time until its checkpoints.
 	for range 6 {
 		o.beside(func() {
-			o.Hold(o.UpTo(10 * (o.Delay + o.SyncTime)))
-			if o.State <= 1000 {
-				o.backUp(o.randomNode(), o.Patience)
+			o.world.Hold(o.world.UpTo(10 * (o.world.Delay + o.world.SyncTime)))
+			if o.world.State <= 1000 {
+				o.backUp(o.randomNode(), o.world.Patience)
 			}
-			if o.OneIn(4) {
-				o.Hold(o.UpTo(10*o.Delay + o.StateTime))
+			if o.world.OneIn(4) {
+				o.world.Hold(o.world.UpTo(10*o.world.Delay + o.world.StateTime))
 				o.recovery.salvageCopies()
 			}
 		})
 	}
 	via := o.adminNode()
-	o.InParallel(1+o.Random.IntN(2), func(i int) {
+	o.world.InParallel(1+o.world.Random.IntN(2), func(i int) {
 		if i > 0 {
 			o.awaitVersionReports(via)
 		}
 		o.activateVersion(via)
 	})
 
-	if forgettable.Binary < o.NewestBinary && !o.OneIn(3) { // the operator reads the error
-		forgettable.Binary = o.NewestBinary
+	if forgettable.Binary < o.world.NewestBinary && !o.world.OneIn(3) { // the operator reads the error
+		forgettable.Binary = o.world.NewestBinary
 		o.shutDown(forgettable, 0)
-		o.WaitFor(forgettable.Up)
-		o.Hold(time.Millisecond)
+		o.world.WaitFor(forgettable.Up)
+		o.world.Hold(time.Millisecond)
 		o.activateVersion(via)
 	}
 }
@@ -57,7 +57,8 @@ func (o *operator) upgrade(forgettable *env.Node, d time.Duration) {
 // of all members. A second call then begins between the first one's proposal and its activation.
 func (o *operator) awaitVersionReports(via *env.Node) {
 	polling := false
-	for until := o.Now + time.Second; o.Now < until; o.Wait(max(o.SyncTime/2, o.Delay/2, time.Millisecond/10)) {
+	interval := max(o.world.SyncTime/2, o.world.Delay/2, time.Millisecond/10)
+	for until := o.world.Now + time.Second; o.world.Now < until; o.world.Wait(interval) {
 		incomplete := via.Up() && len(via.Server.Status.Unversioned) > 0
 		if polling && !incomplete {
 			return
@@ -73,7 +74,7 @@ func (o *operator) activateVersion(via *env.Node) {
 		err := via.Call("Upgrade", o.timeout(), func(c *env.Call) error {
 			version, err := c.Member.Upgrade(c.Context)
 			if err == nil {
-				o.Stats.Did[plan.Upgrade]++
+				o.world.Stats.Did[plan.Upgrade]++
 				upgraded(c, version)
 			}
 			return err
@@ -82,7 +83,7 @@ func (o *operator) activateVersion(via *env.Node) {
 			return
 		}
 
-		o.Wait(o.Patience / 8)
+		o.world.Wait(o.world.Patience / 8)
 		via = o.randomNode()
 	}
 }
@@ -92,7 +93,7 @@ func (o *operator) rollBack(n *env.Node) {
 	if n.Binary == 1 {
 		return
 	}
-	o.Stats.Did[plan.Rollback]++
+	o.world.Stats.Did[plan.Rollback]++
 	n.Binary = 1
 	n.Oldest = 0
 	n.MayBeOutdated = true
@@ -103,13 +104,13 @@ func (o *operator) rollBack(n *env.Node) {
 // frames of the node's old process were only held up, and arrive during that call.
 func (o *operator) abortUpgrade(n *env.Node) {
 	deliver := n.HoldUpFrames()
-	o.Disturb(2 * o.Timeout())
+	o.world.Disturb(2 * o.world.Timeout())
 
 	n.Held++
 	n.Crash(false)
 	o.rollBack(n)
 	o.beside(func() {
-		o.Disturb(o.UpTo(o.Timeout()))
+		o.world.Disturb(o.world.UpTo(o.world.Timeout()))
 		deliver()
 	})
 	o.activateVersion(o.adminNode())
@@ -121,13 +122,13 @@ func (o *operator) abortUpgrade(n *env.Node) {
 func (o *operator) retireVersions(n *env.Node, d time.Duration) {
 	version := o.check.History.MinVersion
 	upgraded := version >= 2 && n.Binary >= version
-	if o.Workload != nil || !upgraded {
+	if o.world.Workload != nil || !upgraded {
 		return
 	}
 
-	o.Stats.Did[plan.Retire]++
+	o.world.Stats.Did[plan.Retire]++
 	n.Oldest = version
-	if o.OneIn(2) {
+	if o.world.OneIn(2) {
 		o.takeDown(n, true, d)
 	} else {
 		o.shutDown(n, d)
