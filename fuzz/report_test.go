@@ -17,6 +17,7 @@ import (
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/failure/episode"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // fakeT records the failure message of Report.
@@ -43,6 +44,7 @@ func listTree(t *testing.T, root string) (list []string) {
 // Failures are saved below histories/out. Nothing is written elsewhere: not beside the tests, among
 // temporary files, or at home. A run that passes writes nothing.
 func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
+	testenv.Long(t)
 	root := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))
 	for _, dir := range []string{"fuzz", "tmp", "home"} {

@@ -8,10 +8,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestLongClusterKills kills nodes of a real cluster, and runs all checkers on what it recorded.
 func TestLongClusterKills(t *testing.T) {
+	testenv.Long(t)
 	dir := t.TempDir()
 	text, err := exec.Command("go", "build", "-o", dir, "multipaxos/impl/cmd/cluster").CombinedOutput()
 	require.NoError(t, err, "%s", text)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/play"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const lesson = "../../impl/paxos/testdata/command.txt"
@@ -92,9 +93,7 @@ func TestScenarioTemplateInDocsPlays(t *testing.T) {
 
 // TestMutantsPlayShowsBugS1 plays the first bug that the README shows.
 func TestMutantsPlayShowsBugS1(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the program with all bugs")
-	}
+	testenv.Long(t)
 	t.Chdir("../..")
 	code, stdout, stderr := check(t, "play", "--bug", "S1")
 	require.Contains(t, stderr, "\nPorcupine page: histories/out/S1.history.html\n")

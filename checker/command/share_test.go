@@ -4,9 +4,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 func TestLongShareCommand(t *testing.T) {
+	testenv.Long(t)
 	t.Chdir("../..")
 	code, stdout, stderr := check(t, "share", "--runs", "10", "alone")
 	assert.Equal(t, 0, code, stderr)

@@ -102,7 +102,10 @@ var withoutVerdict = []struct {
 // If TLC reaches no verdict, the command prints the cause in one line and exits with 2.
 func TestSpecWithoutVerdict(t *testing.T) { testSpecWithoutVerdict(t, false) }
 
-func TestLongSpecWithoutVerdict(t *testing.T) { testSpecWithoutVerdict(t, true) }
+func TestLongSpecWithoutVerdict(t *testing.T) {
+	testenv.Long(t)
+	testSpecWithoutVerdict(t, true)
+}
 
 func testSpecWithoutVerdict(t *testing.T, slow bool) {
 	testenv.NeedTLC(t)
@@ -127,6 +130,7 @@ func testSpecWithoutVerdict(t *testing.T, slow bool) {
 // A counterexample of TLC is saved as a schedule. The code can take all its steps, unless the model
 // has an injected flaw.
 func TestLongSpecWritesSchedules(t *testing.T) {
+	testenv.Long(t)
 	testenv.NeedTLC(t)
 	out := t.TempDir()
 	code, stdout, stderr := check(t, "spec", "--dir", "../../spec", "--out", out, "sometimes-nobodywelcomed", "flaw-l9",
@@ -166,6 +170,7 @@ func TestSpecFlags(t *testing.T) {
 }
 
 func TestLongSpecReplaysCounterexampleOfRelease3(t *testing.T) {
+	testenv.Long(t)
 	testenv.NeedTLC(t)
 	out := t.TempDir()
 	dir := t.TempDir()

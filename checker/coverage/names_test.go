@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 const root = "../.."
@@ -91,9 +93,7 @@ func TestStepsThatUseAnOperator(t *testing.T) {
 
 // The map must list, for some known methods, the steps that use them and their scenarios.
 func TestLongSpecMapListsHandlersAndScenarios(t *testing.T) {
-	if testing.Short() {
-		t.Skip("plays all scenarios")
-	}
+	testenv.Long(t)
 	scenarios, err := Scenarios(t.Context(), root)
 	require.NoError(t, err)
 	text, err := SpecMap(root, scenarios)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // fullCoverage returns profiles in which every source executed every reachable branch once.
@@ -35,9 +37,7 @@ func fullCoverage(t *testing.T) map[string]Profile {
 // With synthetic counts: every entry of unreachable.txt must exist in the code, and a branch is a
 // failure if it is unreached and unlisted, or reached and listed.
 func TestLongReportFlagsUnreachedBranches(t *testing.T) {
-	if testing.Short() {
-		t.Skip("plays all scenarios")
-	}
+	testenv.Long(t)
 	counts := fullCoverage(t)
 	report, err := NewReport(root, counts)
 	require.NoError(t, err)

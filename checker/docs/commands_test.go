@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 var (
@@ -63,9 +65,7 @@ var (
 // The guides run their blocks of commands. Any other command in the manual must at least exist,
 // with its flags.
 func TestLongCommandsAndFlagsExist(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds both programs")
-	}
+	testenv.Long(t)
 	output, err := exec.Command("make", "-C", root, "build").CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	makefile := read(t, filepath.Join(root, "Makefile"))

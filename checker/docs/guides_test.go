@@ -31,6 +31,7 @@ import (
 var full = flag.Bool("full", false, "also build the programs with the learner's edit, and again without it")
 
 func TestLongOperatorGuide(t *testing.T) {
+	testenv.Long(t)
 	testenv.NeedProgram(t, "curl")
 	r := newReader(t, root)
 	r.follow(guide(t, "running-a-cluster.md"))
@@ -39,10 +40,12 @@ func TestLongOperatorGuide(t *testing.T) {
 
 // This follows the tour up to its experiments, whose blocks are indented.
 func TestLongLearnerGuide(t *testing.T) {
+	testenv.Long(t)
 	newReader(t, root).follow(guide(t, "learning.md"))
 }
 
 func TestLongLearnerChangesProtocol(t *testing.T) {
+	testenv.Long(t)
 	r := newReaderOfCopy(t)
 	_, experiments := cutAt(t, guide(t, "learning.md"), "## Experiments")
 	experiments = strings.ReplaceAll(experiments, "\n   ", "\n")
@@ -57,6 +60,7 @@ func TestLongLearnerChangesProtocol(t *testing.T) {
 }
 
 func TestLongEmbedderGuide(t *testing.T) {
+	testenv.Long(t)
 	r := newReader(t, root)
 	programs, publishing := cutAt(t, guide(t, "library.md"), "## Depend on the module")
 	r.follow(programs)
@@ -79,9 +83,7 @@ func TestLongEmbedderGuide(t *testing.T) {
 
 // The command that starts the example service is not in a block, because it runs until Ctrl-C.
 func TestLongEmbedderRunsService(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the service")
-	}
+	testenv.Long(t)
 	command := regexp.MustCompile("`go (run ./impl/cmd/kvstore[^`]*)`").FindStringSubmatch(guide(t, "library.md"))
 	require.NotNil(t, command)
 	ports, err := freeport.Take(6)
@@ -121,6 +123,7 @@ func TestLongEmbedderRunsService(t *testing.T) {
 }
 
 func TestLongContributorGuide(t *testing.T) {
+	testenv.Long(t)
 	r := newReaderOfCopy(t)
 	r.follow(guide(t, "contributing.md"))
 	assert.Empty(t, r.mustRun("git status --porcelain"))
@@ -128,6 +131,7 @@ func TestLongContributorGuide(t *testing.T) {
 
 // This applies, tries and proves Flexible Paxos and the commit index.
 func TestLongProtocolChangesAreTriedAndProved(t *testing.T) {
+	testenv.Long(t)
 	testenv.NeedZ3(t)
 	r := newReaderOfCopy(t)
 	r.mustRun("export SEED=1 LIMIT=0 RUNS=4000") // so that the search does not depend on the machine's speed
@@ -195,9 +199,6 @@ while read -r; do
 done`
 
 func newReader(t *testing.T, clone string) *reader {
-	if testing.Short() {
-		t.Skip("the guides compile programs")
-	}
 	r := &reader{t: t, clone: clone, home: t.TempDir()}
 	var toFree, toGuide []string
 	rewritePorts := " | sed"

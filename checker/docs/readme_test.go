@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/overlay"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated part of README.md")
@@ -58,6 +59,7 @@ func TestReadmeExerciseNamesItsLine(t *testing.T) {
 // pages. Like go test -fuzz, the test stops at the first input that fails. It leaves out the
 // instrumentation and the mutated inputs, so it is cheaper and deterministic.
 func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
+	testenv.Long(t)
 	e := readExercise(t)
 	lines := strings.SplitAfter(read(t, root+"/"+e.file), "\n")
 	edited := strings.Join(slices.Delete(lines, e.line-1, e.line), "")
@@ -73,7 +75,8 @@ func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
 
 	// The pages are saved below the nearest directory with a go.mod.
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), nil, 0o644))
-	run := exec.CommandContext(t.Context(), binary, "-test.run", "^FuzzSchedule$", "-test.failfast")
+	run := exec.CommandContext(t.Context(), binary, "-test.run", "^FuzzSchedule$", "-test.failfast",
+		"-test.short=false")
 	run.Dir = dir
 	output, err = run.CombinedOutput()
 	require.EqualError(t, err, "exit status 1", "%s", output)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/model"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // exploreInPieces explores a model in pieces of the given number of states, each resumed from the
@@ -36,7 +37,7 @@ func searchCounts(o Outcome) []int {
 // A search that is repeatedly stopped and resumed must find what an uninterrupted one does: with
 // and without reductions, with several workers, and with the frontier on disk.
 func TestResumedSearchFindsSameStates(t *testing.T) {
-	if testing.Short() {
+	if testenv.Short() {
 		checkResume(t, Options{Model: findModel(t, "single"), Workers: 2, chunk: 16, Frontier: 64}, 4)
 		return
 	}
@@ -46,6 +47,7 @@ func TestResumedSearchFindsSameStates(t *testing.T) {
 }
 
 func TestLongResumedSearchFindsSameStates(t *testing.T) {
+	testenv.Long(t)
 	checkResume(t, Options{Model: findModel(t, "fill"), Workers: 2, chunk: 256}, 3)
 }
 

@@ -15,13 +15,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 var generated = flag.Int("histories", 600, "number of random histories per machine in the TestCheckersAgree tests")
 
 // shortened returns a third of a number of histories under -short.
 func shortened(histories int) int {
-	if testing.Short() {
+	if testenv.Short() {
 		return histories / 3
 	}
 	return histories

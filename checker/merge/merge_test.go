@@ -14,6 +14,7 @@ import (
 	"multipaxos/checker/refine"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // mergeAndValidate merges the journals of a cluster, and validates the trace.
@@ -43,7 +44,7 @@ func requireNoViolation(t *testing.T, merged Result, validated refine.Result, ab
 
 func TestMergedRunsPassTraceValidation(t *testing.T) {
 	total, copies, seeds := Result{}, 0, 40
-	if testing.Short() {
+	if testenv.Short() {
 		seeds = 10
 	}
 	for seed := range uint64(seeds) {
@@ -88,6 +89,7 @@ func TestOtherRolesOfEarlierReleaseAreNoViolation(t *testing.T) {
 // Each bug in the driver, the disk, the network or a role is reported with its cause, by the merge
 // or by trace validation.
 func TestMutantsOfDriverAreDetected(t *testing.T) {
+	testenv.Long(t)
 	for _, bug := range []struct{ name, says string }{
 		{"early", "sent before its step was durable"},
 		{"changed", "altered in transit|never sent this message"},

@@ -55,16 +55,19 @@ func graphFile(t *testing.T, name string) string {
 }
 
 func TestLongSmallStateGraphsEqualTLCs(t *testing.T) {
+	testenv.Long(t)
 	require.FileExists(t, graphFile(t, "alone"))
 }
 
 func TestLongStateGraphsEqualTLCs(t *testing.T) {
+	testenv.Long(t)
 	for _, e := range quickModels(t) {
 		t.Run(e.Name, func(t *testing.T) { require.FileExists(t, graphFile(t, e.Name)) })
 	}
 }
 
 func TestLongEqualComparesCountsOfLargeModels(t *testing.T) {
+	testenv.Long(t)
 	testenv.NeedTLC(t)
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"cancel"}, GraphUpTo: 1})
@@ -73,6 +76,7 @@ func TestLongEqualComparesCountsOfLargeModels(t *testing.T) {
 }
 
 func TestLongEqualComparesCounterexamples(t *testing.T) {
+	testenv.Long(t)
 	testenv.NeedTLC(t)
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"sometimes-nobodywelcomed"}})
@@ -91,12 +95,10 @@ func TestEqualRejectsUnknownModel(t *testing.T) {
 // Every configuration of the specification can be read, and the small ones have the state counts
 // and verdicts that TLC found. An unverified model has only a verdict.
 func TestLongSearchMatchesPinnedResults(t *testing.T) {
+	testenv.Long(t)
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
 	pinned, small := 0, int64(20_000)
-	if testing.Short() {
-		small = 5_000
-	}
 	for _, e := range entries {
 		if !Modelled(e) {
 			continue
@@ -130,7 +132,7 @@ func TestWorkersAgree(t *testing.T) {
 	require.NoError(t, err)
 	several, err := Search(t.Context(), c, 5)
 	require.NoError(t, err)
-	if testing.Short() {
+	if testenv.Short() {
 		require.Empty(t, several.Violated)
 		return // the race detector has nothing to find in a single worker
 	}
@@ -144,7 +146,7 @@ func TestWorkersShareGraph(t *testing.T) {
 	g := newGraph(1)
 	root, _ := g.add(code{0}, noParent)
 	states := 1 << 19
-	if testing.Short() {
+	if testenv.Short() {
 		states = 1 << 14
 	}
 	var added [2]int

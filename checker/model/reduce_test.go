@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // A reduced model has fewer states than the full one, but the same states apart from messages.
 func TestLongReductionPreservesNodeStates(t *testing.T) {
+	testenv.Long(t)
 	for _, test := range []struct{ full, reduced string }{{"LearnFull", "LearnReduced"}, {"JoinedFull", "Joined"}} {
 		in := newInterner()
 		full, states := rolesOf(t, in, test.full)

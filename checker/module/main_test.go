@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // library depends on the copy. Its user needs no replace directive, and does not name the copy.
@@ -40,9 +42,7 @@ func main() { pair.Check() }
 // module proxy. A program fetches the library with go get, and runs. Dependencies come from the
 // module cache, so the network is not used.
 func TestLongPublishedCopyInstalls(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles for some seconds")
-	}
+	testenv.Long(t)
 	const path, version = "example.org/team/consensus", "v1.0.0"
 	dir := t.TempDir()
 	copied, proxy := filepath.Join(dir, "copy"), filepath.Join(dir, "proxy")

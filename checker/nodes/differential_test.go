@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/space"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var (
@@ -22,7 +23,7 @@ var (
 
 // protocolCount returns the number of protocols to generate.
 func protocolCount() int {
-	if testing.Short() {
+	if testenv.Short() {
 		return cmp.Or(*protocols, 100)
 	}
 	return cmp.Or(*protocols, 1000)

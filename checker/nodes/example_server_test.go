@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"multipaxos/checker/nodes"
+	"multipaxos/internal/testutil/testenv"
 )
 
 type elector struct {
@@ -49,6 +50,7 @@ var election = nodes.Model{
 
 // TestLongManualServer checks what docs/your-protocol.md says of the code above.
 func TestLongManualServer(t *testing.T) {
+	testenv.Long(t)
 	nodes.Test(t, election)
 
 	forgetful := election

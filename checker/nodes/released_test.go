@@ -11,11 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/nodes"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestLongReleasedPrograms runs what users wrote for releases 4 and 5, and expects the results that
 // those gave. Each checkpoint was written by its release, with -states 2.
 func TestLongReleasedPrograms(t *testing.T) {
+	testenv.Long(t)
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	dir := t.TempDir()

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 const childArg = "-as-node"
@@ -165,6 +167,7 @@ func TestSubprocessVerdicts(t *testing.T) {
 }
 
 func TestLongBrokenChildIsNoViolation(t *testing.T) {
+	testenv.Long(t)
 	for fault, want := range map[string]string{
 		"exits":                           "(exit status 1); its standard error ends with:\nlast words",
 		"floods":                          "bytes in one response",
@@ -270,6 +273,7 @@ func TestInvalidModelFiles(t *testing.T) {
 }
 
 func TestLongTimeLimitEndsHangingChild(t *testing.T) {
+	testenv.Long(t)
 	path := writeModels(t, `[{"name": "mute", "size": 1, "command": ["sleep", "600"], "may": ["N1 go"]}]`)
 	var stderr strings.Builder
 	require.Equal(t, 2, CheckFile(t.Context(), io.Discard, &stderr, "test", []string{path, "-time", "1ms"}))

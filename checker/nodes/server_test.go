@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // An elector campaigns after a random timeout, and asks its peers in parallel.
@@ -121,6 +123,7 @@ func TestServers(t *testing.T) {
 }
 
 func TestLongServerErrors(t *testing.T) {
+	testenv.Long(t)
 	for order, want := range map[string]string{
 		"exit":       "ended unexpectedly (exit status 7)",
 		"binary":     "a string is not valid UTF-8",

@@ -22,7 +22,10 @@ import (
 func TestProof(t *testing.T) { checkRealProof(t, Init, Step, Goal, Can) }
 
 // Omitting any conjunct, axiom or guard, or injecting any listed bug, must give a counterexample.
-func TestMutantsOfProof(t *testing.T) { checkRealProof(t, Drop, Mistake) }
+func TestMutantsOfProof(t *testing.T) {
+	testenv.Long(t)
+	checkRealProof(t, Drop, Mistake)
+}
 
 func checkRealProof(t *testing.T, kinds ...Kind) {
 	testenv.NeedZ3(t)
@@ -49,6 +52,7 @@ func TestReportMatchesGolden(t *testing.T) {
 
 // A false claim is refuted with a counterexample.
 func TestMutantsOfAClaimAreRefuted(t *testing.T) {
+	testenv.Long(t)
 	testenv.NeedZ3(t)
 	for _, c := range []struct{ old, new, want string }{
 		{"guard Free free", "guard Free true", "FAIL step Acquire OneHolds: got sat, want unsat\n    boss"},
@@ -82,6 +86,7 @@ func fakeZ3(t *testing.T, script string) {
 
 // A solver that gives up, crashes or prints garbage never yields a pass.
 func TestMutantsOfTheSolverNeverPass(t *testing.T) {
+	testenv.Long(t)
 	for _, c := range []struct {
 		name, script, want string
 		outcome            Outcome

@@ -25,6 +25,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
 	"multipaxos/internal/testutil/freeport"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // binary returns the path of a link through which the test binary acts as the named program.
@@ -65,7 +66,7 @@ type sample struct {
 func TestReleasedData(t *testing.T) {
 	banks := []string{"02fc80b/small"}
 	samples := []string{"ec2802d/bank", "efd68b9/bank"}
-	if !testing.Short() {
+	if !testenv.Short() {
 		banks = append(banks, "02fc80b/large")
 		samples = append(samples, "ec2802d/kv", "cb8ad01/bank", "cb8ad01/kv", "d858aef/bank", "d858aef/kv",
 			"ad86d73/bank", "ad86d73/kv", "efd68b9/kv")

@@ -16,11 +16,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestLongReleasedStore runs today's SQLite bank on the data directories and the backup of an
 // earlier one.
 func TestLongReleasedStore(t *testing.T) {
+	testenv.Long(t)
 	bank := filepath.Join(t.TempDir(), "bank")
 	output, err := exec.Command("go", "-C", "../../impl/examples", "build", "-o", bank, "./bank").CombinedOutput()
 	require.NoError(t, err, "%s", output)

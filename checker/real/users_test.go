@@ -15,6 +15,7 @@ import (
 
 	"multipaxos/internal/testutil/await"
 	"multipaxos/internal/testutil/freeport"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // There is no -update, because only the release itself may write the expected results.
@@ -35,6 +36,7 @@ func requireReleasedResult(t *testing.T, path, got string) {
 
 // TestLongReleasedPrograms runs programs that were written for a release's library.
 func TestLongReleasedPrograms(t *testing.T) {
+	testenv.Long(t)
 	for _, release := range releasesWithPrograms {
 		t.Run(release, func(t *testing.T) {
 			source, err := filepath.Abs(filepath.Join("testdata", release, "program.go"))
@@ -60,6 +62,7 @@ func TestLongReleasedPrograms(t *testing.T) {
 // TestLongReleasedConfigurations runs a release's commands on its cluster.toml. In commands.txt,
 // each line with "$ " is followed by its standard output, and by its exit code unless that is 0.
 func TestLongReleasedConfigurations(t *testing.T) {
+	testenv.Long(t)
 	for _, release := range releasesWithPrograms {
 		t.Run(release, func(t *testing.T) {
 			s := &sample{t: t, Cluster: &Cluster{Dir: t.TempDir(), Program: binary(t, "cluster")}}

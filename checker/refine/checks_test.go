@@ -19,6 +19,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestMain fails if some check never rejected anything in the tests, since it may be unable to.
@@ -31,7 +32,7 @@ func TestMain(m *testing.M) {
 	}
 	code := m.Run()
 	value := func(name string) string { return flag.Lookup("test." + name).Value.String() }
-	if code != 0 || testing.Short() || value("run")+value("list") != "" || skipsAnyTest(value("skip")) {
+	if code != 0 || testenv.Short() || value("run")+value("list") != "" || skipsAnyTest(value("skip")) {
 		os.Exit(code)
 	}
 	all, err := failsCalls()

@@ -30,6 +30,7 @@ func flawFile(id string) string { return filepath.Join(flawsDir, id+".ndjson") }
 
 // TLC must find the stored counterexamples again. With -update they are rewritten.
 func TestLongCounterexamplesAreCurrent(t *testing.T) {
+	testenv.Long(t)
 	testenv.NeedTLC(t)
 	if !*full && !*update {
 		t.Skip("takes minutes: make check-long runs it")
@@ -55,9 +56,7 @@ func TestLongCounterexamplesAreCurrent(t *testing.T) {
 // Each counterexample is replayed twice. The mutant that lacks the rule must reach the same
 // violation, and the unmodified code must not.
 func TestMutantsReachCounterexamples(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles mutants")
-	}
+	testenv.Long(t)
 	player := buildPlayer(t)
 	for _, id := range flaws {
 		t.Run(id, func(t *testing.T) {

@@ -31,6 +31,7 @@ func modelEntry(t *testing.T, name string) tlc.Entry {
 }
 
 func TestLongReplayAllModels(t *testing.T) {
+	testenv.Long(t)
 	testenv.NeedTLC(t)
 	if !*full {
 		t.Skip("takes minutes: make check-long runs it")
@@ -48,14 +49,19 @@ func TestReplayEveryEdge(t *testing.T) {
 	require.Equal(t, []string{"ReceivePreempted"}, c.NeverReplayed(nil), "there is one ballot only")
 }
 
-func TestLongReplayEveryEdgeOfBootstrap(t *testing.T) { replayJoins(t, "found", "ReceiveJoin") }
+func TestLongReplayEveryEdgeOfBootstrap(t *testing.T) {
+	testenv.Long(t)
+	replayJoins(t, "found", "ReceiveJoin")
+}
 
 func TestLongReplayEveryEdgeOfJoins(t *testing.T) {
+	testenv.Long(t)
 	replayJoins(t, "wiped", "WipeRestart")
 	replayJoins(t, "read-joined", "ReceiveTold")
 }
 
 func TestLongReplayEveryEdgeOfLearner(t *testing.T) {
+	testenv.Long(t)
 	testenv.NeedTLC(t)
 	e := tlc.Entry{Name: "learner", Module: "MC.tla", Cfg: "../checker/model/testdata/learner.cfg",
 		Cover: []string{"ReceiveDecision", "FireReplicaAskMissing", "CrashRestart"}}

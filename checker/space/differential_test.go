@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 var (
@@ -467,7 +469,7 @@ func compareWithReference(t *testing.T, seed uint64, dir string) string {
 func TestDifferentialAgainstReferenceSearch(t *testing.T) {
 	kinds, dir := map[string]int{}, t.TempDir()
 	seed, count := *firstSeed, cmp.Or(*protocols, 600)
-	if testing.Short() {
+	if testenv.Short() {
 		count = cmp.Or(*protocols, 150)
 	}
 	defer func() {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // register is the single-decree Paxos of Stateright's examples/paxos.rs with its clients
@@ -52,6 +54,7 @@ type rclient struct{ id, awaiting, count int }
 func (s *rserver) Key() string {
 	return fmt.Sprint(s.ballot, s.proposal, s.prepares, s.accepts, s.accepted, s.decided)
 }
+
 func (c *rclient) Key() string { return fmt.Sprint(c.awaiting, c.count) }
 
 func (r *register) Nodes() int                  { return servers + r.clients }
@@ -206,7 +209,10 @@ func TestStateCountsMatchStateright(t *testing.T) {
 	requireRegisterStates(t, 2, 16_668)
 }
 
-func TestLongStateCountsMatchStateright(t *testing.T) { requireRegisterStates(t, 3, 1_194_428) }
+func TestLongStateCountsMatchStateright(t *testing.T) {
+	testenv.Long(t)
+	requireRegisterStates(t, 3, 1_194_428)
+}
 
 func requireRegisterStates(t *testing.T, clients, states int) {
 	t.Helper()

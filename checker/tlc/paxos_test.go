@@ -13,6 +13,7 @@ import (
 
 // Each rule of Paxos.tla that docs/paxos.md argues from must be needed for Agreement.
 func TestMutantsOfPaxos(t *testing.T) {
+	testenv.Long(t)
 	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, results)
 	text, err := os.ReadFile(filepath.Join(protocolSpec, "Paxos.tla"))

@@ -16,6 +16,7 @@ import (
 	"multipaxos/fuzz/testkit"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // Different failures get different file names, and the same failure gets the same name.
@@ -188,6 +189,7 @@ const replayEnv = "FUZZ_REPLAY"
 // With its mutant, each run of the gallery is reproduced byte for byte. A file of version 1 can
 // still be run.
 func TestMutantsReproduceGallery(t *testing.T) {
+	testenv.Long(t)
 	if paths := strings.Fields(os.Getenv(replayEnv)); len(paths) > 0 {
 		requireExactReplay(t, paths)
 		return

@@ -20,6 +20,7 @@ import (
 	"multipaxos/checker/docs"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
 )
 
@@ -83,6 +84,7 @@ func runHunt(t *testing.T, program *zoo.Together, id, name string, limit time.Du
 // Only the probe finds these mutants: simulated nodes share one configuration, and no state machine
 // panics.
 func TestMutantsFoundByProbe(t *testing.T) {
+	testenv.Long(t)
 	program := buildMutants(t)
 	for id, want := range map[string]string{
 		"L16": "Refused", "L18": "NoPanic", "L19": "Refused", "S6": "Refused", "ballot-overflow": "Refused",
@@ -104,6 +106,7 @@ const canaryRuns = 2000
 // TestMutantsAreFoundQuickly detects a search that has become much less effective. It counts
 // schedules, because seconds depend on the machine.
 func TestMutantsAreFoundQuickly(t *testing.T) {
+	testenv.Long(t)
 	program, total := buildMutants(t), 0
 	for _, id := range canaries {
 		cmd, err := program.Command(t.Context(), id, "search", "--method", "guided", "--refine=false", "--limit",

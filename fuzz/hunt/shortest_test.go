@@ -11,10 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // The program is built once, with all mutants.
 func TestMutantsShrinkToShortest(t *testing.T) {
+	testenv.Long(t)
 	program := buildMutants(t)
 
 	// Shrinking a random failure ends at most one move above the shortest run.

@@ -16,12 +16,13 @@ import (
 
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // All runs pass, and together they cover disk loss, torn steps, no-ops and snapshot transfers.
 func TestSoakPasses(t *testing.T) {
 	seeds := 60
-	if testing.Short() {
+	if testenv.Short() {
 		seeds = 10 // a run takes fourteen times as long under the race detector
 	}
 	result, err := Soak(context.Background(),
@@ -31,7 +32,7 @@ func TestSoakPasses(t *testing.T) {
 		require.Fail(t, result.Failure.Failure(), result.Failure.Command())
 	}
 	assert.Equal(t, seeds, result.Runs)
-	if testing.Short() {
+	if testenv.Short() {
 		return
 	}
 	total := result.Total
@@ -180,7 +181,7 @@ func TestFailureStartsWithWrongStep(t *testing.T) {
 // of it at random.
 func TestSavedRunsAreDeterministic(t *testing.T) {
 	s := Scenario{Machine: "bank", Nodes: 5, Clients: 10, Operations: 200, Faults: sim.AllFaults(), Seed: 3}
-	if testing.Short() {
+	if testenv.Short() {
 		s.Operations = 32 // the part "determinism" runs this twice under the race detector
 	}
 	sum := func() map[string][32]byte {

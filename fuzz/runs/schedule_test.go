@@ -17,6 +17,7 @@ import (
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func mustPass(t *testing.T, s Schedule) *Outcome {
@@ -101,7 +102,7 @@ func TestRandomSchedulesPass(t *testing.T) {
 // A schedule always gives the same run, with or without tracing.
 func TestSchedulesAreDeterministic(t *testing.T) {
 	seeds := uint64(20)
-	if testing.Short() {
+	if testenv.Short() {
 		seeds = 5 // the part "determinism" runs this twice under the race detector
 	}
 	for seed := range seeds {

@@ -12,6 +12,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var updateStrength = flag.Bool("update", false, "write testdata/strength.golden")
@@ -52,6 +53,7 @@ func strengthScenario(faults sim.Faults, seed uint64) Scenario {
 // TestLongFaultStrength pins the statistics of runs under each class of faults. Without it, a fault
 // could lose its effect unnoticed, because all runs would still pass.
 func TestLongFaultStrength(t *testing.T) {
+	testenv.Long(t)
 	var b strings.Builder
 	b.WriteString(
 		"fault      |answers elections messages   lost doubled crashes undone wiped removed lasting welcomes silence  time\n")

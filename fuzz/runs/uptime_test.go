@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var commands = flag.Int("life", LongLifeCommands,
@@ -17,7 +18,10 @@ var commands = flag.Int("life", LongLifeCommands,
 
 func TestCrashesAfterUptime(t *testing.T) { testUptime(t, 500) }
 
-func TestLongUptime(t *testing.T) { testUptime(t, *commands) }
+func TestLongUptime(t *testing.T) {
+	testenv.Long(t)
+	testUptime(t, *commands)
+}
 
 // testUptime crashes each node after the given number of commands. All must recover.
 func testUptime(t *testing.T, commands int) {

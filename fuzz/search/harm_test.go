@@ -11,6 +11,7 @@ import (
 	"multipaxos/fuzz/shrink"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // An Acceptor that writes nothing to disk takes a wrong step in a run without faults. It takes a
@@ -48,7 +49,7 @@ func TestHarmFindsLostWrite(t *testing.T) {
 // Every run of the search is also a test of the protocol, under schedules that no other test draws.
 func TestHarmFindsNothingInCorrectProtocol(t *testing.T) {
 	budget := 600_000
-	if testing.Short() {
+	if testenv.Short() {
 		budget = 100_000
 	}
 	for _, reads := range []bool{false, true} {

@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/checker/explore"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func testOptions(runs int, names ...string) Options {
@@ -42,6 +43,7 @@ func TestMeasureStateCoverage(t *testing.T) {
 
 // With a mutant, the simulator reaches states that the explorer has not visited.
 func TestMutantsLeaveTheModel(t *testing.T) {
+	testenv.Long(t)
 	for _, p := range []struct {
 		bug, model, shows string
 		plant             func(c *paxos.Constructors)

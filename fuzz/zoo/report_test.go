@@ -11,11 +11,13 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/fuzz/filed"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // With a bug in the protocol, many seeds of the fuzz targets fail. The test binary prints one
 // report and saves one run, whose short history is not linearizable.
 func TestMutantsGiveOneReport(t *testing.T) {
+	testenv.Long(t)
 	binary, err := BuildTestTogether(t.Context(), "../..", t.TempDir(), "./fuzz")
 	require.NoError(t, err)
 	root := t.TempDir()

@@ -13,11 +13,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestMutantsCompile type-checks the protocol with each mutant. One that does not compile would
 // test nothing.
 func TestMutantsCompile(t *testing.T) {
+	testenv.Long(t)
 	const pkg = "impl/paxos"
 	goroot, err := exec.Command("go", "env", "GOROOT").Output()
 	require.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const moduleRoot = "../.."
@@ -18,6 +19,7 @@ const moduleRoot = "../.."
 // Each mutant that has a scenario must fail it, with the message that its header names.
 // README.md lists the checkers that find the other mutants.
 func TestMutantsFailTheirScenarios(t *testing.T) {
+	testenv.Long(t)
 	test, err := BuildTestTogether(t.Context(), moduleRoot, t.TempDir(), "./impl/paxos")
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(test.binary.Merged), 70, "most bugs should share one build")

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/docs"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/clidoc"
 )
 
@@ -36,6 +37,7 @@ func TestManualListsEveryConfigKey(t *testing.T) {
 }
 
 func TestLongServerInLibraryManual(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	source := regexp.MustCompile("(?s)```go\n([^`]*command\\.Main\\(\\)[^`]*)```").FindStringSubmatch(
 		readFile(t, "../../docs/library.md"))

@@ -7,13 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestMutants checks that this package's other tests detect each mutant of the write-ahead log.
 func TestMutants(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the tests with all mutants")
-	}
+	testenv.Long(t)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
 	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/disk", Test: true}

@@ -16,6 +16,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // A wallet holds money in version 1. Version 2 adds coupons.
@@ -90,6 +91,7 @@ func ExampleCheck() {
 }
 
 func TestMutantsOfTheStateMachineAreFound(t *testing.T) {
+	testenv.Long(t)
 	for _, bug := range []string{"Restore loses coupons", "Stream writes version 1", "Stream does not copy"} {
 		v := new(fullsim.Violation)
 		require.ErrorAs(t, fullsim.Check(wallets(bug), 10), &v, bug)
@@ -198,6 +200,7 @@ func (d *diary) Restore(snapshot string) error {
 }
 
 func TestLongCheckAllowsForTheSizeOfTheState(t *testing.T) {
+	testenv.Long(t)
 	require.NoError(t, fullsim.Check(workload.Workload{
 		NewMachine: func() paxos.StateMachine { return &diary{} },
 		Next:       func(sim.Chooser, int) string { return strings.Repeat("x", 2001) },

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 func TestUnreadableStoreLeavesService(t *testing.T) {
@@ -16,6 +18,7 @@ func TestUnreadableStoreLeavesService(t *testing.T) {
 
 // In this run, the leader and another member have slow checksums, and a verdict needs one of them.
 func TestLongStaggeredRestsDoNotPreventAVerdict(t *testing.T) {
+	testenv.Long(t)
 	text, err := os.ReadFile("testdata/staggered-rests.json")
 	require.NoError(t, err)
 	o, err := Parse(string(text))

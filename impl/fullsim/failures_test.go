@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // A knownFailure is a run that breaks a property, for a reason that is not yet removed.
@@ -19,6 +21,7 @@ type knownFailure struct {
 
 // TestLongKnownFailures checks that each run in testdata/failures still fails as its file says.
 func TestLongKnownFailures(t *testing.T) {
+	testenv.Long(t)
 	paths, err := filepath.Glob("testdata/failures/*.json")
 	require.NoError(t, err)
 	if len(paths) == 0 {
@@ -45,6 +48,7 @@ func TestLongKnownFailures(t *testing.T) {
 
 // TestLongRegressions repeats runs that have shown a fault of the server, and that few seeds draw.
 func TestLongRegressions(t *testing.T) {
+	testenv.Long(t)
 	paths, err := filepath.Glob("testdata/regressions/*.json")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)

@@ -21,6 +21,7 @@ import (
 
 	"multipaxos/impl/member"
 	"multipaxos/internal/fullsim/plan"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const ms = time.Millisecond
@@ -62,7 +63,7 @@ func TestSeeds(t *testing.T) {
 	var next atomic.Uint64
 	var mu sync.Mutex
 	var runs []map[Excuse]int
-	if testing.Short() {
+	if testenv.Short() {
 		*seeds = min(*seeds, 15)
 	}
 	for range runtime.GOMAXPROCS(0) {
@@ -180,6 +181,7 @@ func FuzzCluster(f *testing.F) {
 // TestLongWorkloadIsComplete checks that the default workload calls every public method of a member
 // with success, and that each kind of fault has an effect. It skips the seeds that add neither.
 func TestLongWorkloadIsComplete(t *testing.T) {
+	testenv.Long(t)
 	kinds, methods := map[Kind]bool{}, map[string]bool{}
 	for _, kind := range plan.Kinds() {
 		kinds[kind] = true
@@ -209,7 +211,7 @@ func TestLongWorkloadIsComplete(t *testing.T) {
 func TestSeedsAreDeterministic(t *testing.T) {
 	for seed := range uint64(11) {
 		variants := []Options{Random(seed), Random(seed)}
-		if variants[0].State > 1000 || variants[0].Sustain > time.Second || testing.Short() && seed > 2 {
+		if variants[0].State > 1000 || variants[0].Sustain > time.Second || testenv.Short() && seed > 2 {
 			continue // expensive
 		}
 		if variants[1].Traceable() {

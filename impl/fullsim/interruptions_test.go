@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/fullsim/plan"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // interruptedRuns surveys runs, and returns their repetitions with an interruption.
@@ -88,6 +89,7 @@ func TestShrinkDropsAnIrrelevantInterruption(t *testing.T) {
 // TestLongInterruptions interrupts the default workload. Each interruption that a survey has listed
 // must strike.
 func TestLongInterruptions(t *testing.T) {
+	testenv.Long(t)
 	var surveyed []Options
 	for seed := range uint64(15) {
 		surveyed = append(surveyed, Random(seed))

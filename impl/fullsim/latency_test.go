@@ -9,11 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestLongCommandTakesOneRoundTrip checks that a client of the leader waits for one round trip,
 // whatever the number of clients, and that the throughput is as high as that allows.
 func TestLongCommandTakesOneRoundTrip(t *testing.T) {
+	testenv.Long(t)
 	for _, delay := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond} {
 		for _, clients := range []int{1, 16, 64} {
 			t.Run(fmt.Sprintf("%v one way, %d clients", delay, clients), func(t *testing.T) {

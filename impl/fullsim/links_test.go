@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/member"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestLargeCommandsOnSlowLinks checks that a command of any size takes at most three times as long
@@ -50,6 +51,7 @@ func TestBusyClientsOnSlowLinks(t *testing.T) {
 
 // A node that waits for minutes to join does not spin, although its timers add up to many turns.
 func TestLongNodeJoinsAfterLongCut(t *testing.T) {
+	testenv.Long(t)
 	result := requirePasses(t, Options{Seed: 20069, Nodes: 3, Clients: 1, Commands: 1, MixedTimeouts: true,
 		Faults: []Fault{{Kind: Cut, Node: 2, For: 6 * time.Minute}}})
 	require.Greater(t, result.Time, 6*time.Minute)

@@ -14,6 +14,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/fullsim/env"
 	"multipaxos/internal/fullsim/plan"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var (
@@ -111,6 +112,7 @@ func TestCapacityIsTight(t *testing.T) {
 
 // TestLongBottlenecksStayBusy has loads at which the window or the fsyncs can waste the capacity.
 func TestLongBottlenecksStayBusy(t *testing.T) {
+	testenv.Long(t)
 	const s = time.Second
 	for name, o := range map[string]Options{
 		"a lone follower behind a long, slow link": {Nodes: 5, Delay: 80 * ms, Late: true, Rate: 112e3,

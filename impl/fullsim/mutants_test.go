@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // quickMutants are the mutants that TestMutants runs without -full.
@@ -27,6 +28,7 @@ const mutantSeeds = 1600
 // one of the properties or clauses that its killed-by header names. Seeds that violate another are
 // passed over, so it does not matter which seed a change of the server makes the first to fail.
 func TestMutants(t *testing.T) {
+	testenv.Long(t)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
 	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/fullsim", Test: true}

@@ -8,6 +8,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/fullsim/env"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // startWithPriorities returns a lightly loaded cluster in which N1, of the highest priority, leads.
@@ -144,6 +145,7 @@ func (w simulation) leaveOneLink(n *env.Node, d time.Duration) {
 // looks healthy as a follower, and fails as soon as it leads. The first minute, which this test
 // measures, has the shortest probations. Once the member stops failing, it must lead again.
 func TestLongFailingPreferredMemberCostsLittle(t *testing.T) {
+	testenv.Long(t)
 	for _, f := range failures {
 		t.Run(f.name, func(t *testing.T) {
 			w := startWithPriorities(t, []int{2, 1, 0, 0, 0}[:f.nodes]...)

@@ -7,12 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/fullsim/plan"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestLongStagesMeetFaults checks that the default workload or its interruptions end a process in
 // every stage, and disturb another node in each. It runs only the seeds that aim at a missing
 // combination, and then interrupts others for the rest.
 func TestLongStagesMeetFaults(t *testing.T) {
+	testenv.Long(t)
 	type pair struct {
 		stage    Stage
 		sameNode bool
@@ -54,6 +56,7 @@ func TestLongStagesMeetFaults(t *testing.T) {
 
 // TestLongStagesMeetEachOther checks that the default workload has the pairs of stages that matter.
 func TestLongStagesMeetEachOther(t *testing.T) {
+	testenv.Long(t)
 	missing := map[Pair]bool{}
 	want := func(a, b Stage, sameNode bool) {
 		missing[Pair{First: min(a, b), Second: max(a, b), SameNode: sameNode}] = true

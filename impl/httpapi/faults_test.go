@@ -25,6 +25,7 @@ import (
 	"multipaxos/impl/transport"
 	"multipaxos/internal/testutil/memnet"
 	"multipaxos/internal/testutil/seeded"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var (
@@ -42,7 +43,7 @@ var (
 // Go runtime schedules goroutines. Reproducing a failure may therefore take a few attempts.
 func TestRandomFaults(t *testing.T) {
 	count := *seeds
-	if testing.Short() {
+	if testenv.Short() {
 		count = min(count, 1)
 	}
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
@@ -54,7 +55,10 @@ func TestRandomFaults(t *testing.T) {
 	}
 }
 
-func TestMutants(t *testing.T) { seeded.KillMutants(t, "impl/httpapi") }
+func TestMutants(t *testing.T) {
+	testenv.Long(t)
+	seeded.KillMutants(t, "impl/httpapi")
+}
 
 func runRandomFaults(t *testing.T, seed uint64) {
 	c := startFaultCluster(t, seed)

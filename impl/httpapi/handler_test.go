@@ -23,6 +23,7 @@ import (
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const transferRequest = `POST /transfers {"from": "alice", "to": "bob", "amount": 5}`
@@ -198,7 +199,7 @@ func TestArbitraryBytesSurvive(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		url := e.serve(newFake(&echo{}))
 		c, longest := e.client(url), member.MaxCommand
-		if testing.Short() {
+		if testenv.Short() {
 			longest = 100_000 // The race detector is too slow for more.
 		}
 		for _, text := range []string{

@@ -9,11 +9,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestLongRecipesInLibraryManual compiles and runs the code blocks of package recipes in
 // docs/library.md.
 func TestLongRecipesInLibraryManual(t *testing.T) {
+	testenv.Long(t)
 	page, err := os.ReadFile("../../docs/library.md")
 	require.NoError(t, err)
 	dir, args := t.TempDir(), []string{"test", "-count=1", "-v"}

@@ -15,6 +15,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/wire"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var errInjected = errors.New("injected failure")
@@ -170,7 +171,7 @@ func (m *model) requirePrefix(t *testing.T, path string, data []byte, calls bool
 // limit. A journal must keep everything that was flushed, and may stop only for a cause.
 func TestRandomRecordsReadBackAsPrefix(t *testing.T) {
 	seeds := 4000
-	if testing.Short() {
+	if testenv.Short() {
 		seeds = 400
 	}
 	path := filepath.Join(t.TempDir(), "random"+Suffix)

@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/play"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // The recorded output below is not that of the roles, so they count as the faulty ones.
@@ -78,6 +79,7 @@ const storyOf = "PLAY_STORY_OF"
 // The story of every bug that has a scenario shows where the bug strikes, ends in a violation, and
 // has no complaint about a command that does not apply.
 func TestMutantsStoriesEndInViolation(t *testing.T) {
+	testenv.Long(t)
 	if id := os.Getenv(storyOf); id != "" {
 		printStory(t, id)
 		return

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // To try 2,000 random ways to cut the links of five nodes, which takes a minute:
@@ -33,7 +34,7 @@ func runWithCutLinks(t *testing.T, nodes int, bound time.Duration, cut []Link,
 func TestLinksCutOneWay(t *testing.T) {
 	var longest3, longest5 time.Duration
 	stride, samples := 1, *cutCount
-	if testing.Short() {
+	if testenv.Short() {
 		stride, samples = 5, 3
 	}
 	for set := 0; set < 1<<6; set += stride {
@@ -65,7 +66,10 @@ func someLinks(nodes, set int) (some []Link) {
 // The first leader's links flap: they are cut for a tenth, half or nine tenths of each period. No
 // period may resonate with a timeout so that the other nodes, which stay connected, get no
 // responses.
-func TestLongLeaderFlaps(t *testing.T) { testLeaderFlaps(t, 1) }
+func TestLongLeaderFlaps(t *testing.T) {
+	testenv.Long(t)
+	testLeaderFlaps(t, 1)
+}
 
 // TestLeaderFlaps is TestLongLeaderFlaps for every seventh period.
 func TestLeaderFlaps(t *testing.T) { testLeaderFlaps(t, 7) }

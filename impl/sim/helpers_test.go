@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var scale = flag.Int("scale", 1, "factor for the number of seeds in the randomized tests")
@@ -25,7 +26,7 @@ func subtest(t *testing.T, name string, f func(t *testing.T)) {
 	})
 }
 
-// ownFlags returns the flags of this package that the user set.
+// ownFlags returns the flags that decide what a test runs.
 func ownFlags() (text string) {
 	flag.Visit(func(f *flag.Flag) {
 		if !strings.HasPrefix(f.Name, "test.") {
@@ -34,6 +35,9 @@ func ownFlags() (text string) {
 	})
 	if text != "" {
 		text = " -args" + text
+	}
+	if !testenv.Short() {
+		text = " -short=false" + text
 	}
 	return text
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
 )
 
@@ -118,7 +119,7 @@ func BenchmarkPatterns(b *testing.B) {
 // In each pattern, some client gets a response again within 2.5 s.
 func TestAvailabilityUnderFaultPatterns(t *testing.T) {
 	for i, p := range patterns() {
-		if testing.Short() && i%3 != 0 {
+		if testenv.Short() && i%3 != 0 {
 			continue
 		}
 		require.LessOrEqual(t, p.run(t, 1).silence, 2500*time.Millisecond, "%d nodes, %s", p.nodes, p.name)

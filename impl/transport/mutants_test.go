@@ -4,6 +4,10 @@ import (
 	"testing"
 
 	"multipaxos/internal/testutil/seeded"
+	"multipaxos/internal/testutil/testenv"
 )
 
-func TestMutants(t *testing.T) { seeded.KillMutants(t, "impl/transport") }
+func TestMutants(t *testing.T) {
+	testenv.Long(t)
+	seeded.KillMutants(t, "impl/transport")
+}

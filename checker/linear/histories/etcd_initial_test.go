@@ -12,15 +12,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestLongGeneratedEtcdWithInitialState compares verdicts with the oracle's on reports that begin
 // with one key. Every fourth report omits the revisions of the store, or the results of
 // transactions.
 func TestLongGeneratedEtcdWithInitialState(t *testing.T) {
+	testenv.Long(t)
 	random, dir := rand.New(rand.NewPCG(*seed, 6)), t.TempDir()
 	verdicts := map[linear.Verdict]int{}
-	for i := range shortened(*generated) {
+	for i := range *generated {
 		key, value, first := keys[0], []string{"old", "repeated"}[random.IntN(2)], 1+random.IntN(3)
 		version := etcdVersion{etcdText{value}, 1 + random.IntN(first), 1 + random.IntN(2)}
 		start := usedEtcd(first, map[string]etcdVersion{key: version})

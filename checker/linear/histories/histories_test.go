@@ -15,6 +15,7 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/internal/failure/rescue"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var (
@@ -24,7 +25,7 @@ var (
 
 // shortened returns half of a number of histories under -short.
 func shortened(histories int) int {
-	if testing.Short() {
+	if testenv.Short() {
 		return histories / 2
 	}
 	return histories
@@ -466,6 +467,7 @@ func TestReportNamesFailedWrite(t *testing.T) {
 }
 
 func TestLongReportShowsShortestCycle(t *testing.T) {
+	testenv.Long(t)
 	var s script
 	items := ""
 	for i := range 40 { // The last two transactions depend on all of these.

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func TestMutationOperators(t *testing.T) {
@@ -83,6 +84,7 @@ func TestSampleOfTheServerCode(t *testing.T) {
 
 // TestMutantsOfASmallModule has mutants that fail a test, hang, survive, and are not reached.
 func TestMutantsOfASmallModule(t *testing.T) {
+	testenv.Long(t)
 	defer func(d time.Duration) { minTimeout = d }(minTimeout)
 	minTimeout = time.Second
 	root := t.TempDir()

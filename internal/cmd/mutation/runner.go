@@ -117,7 +117,7 @@ func (r *runner) runMutant(ctx context.Context, pkg, test, id string,
 }
 
 func (r *runner) testFlags(pkg, test string) []string {
-	flags := []string{"-test.run", "^" + test + "$", "-test.failfast"}
+	flags := []string{"-test.run", "^" + test + "$", "-test.failfast", "-test.short=false"}
 	if pkg == simulator {
 		flags = append(flags, "-seeds", fmt.Sprint(r.seeds), "-shrink", "0")
 	}

@@ -13,6 +13,7 @@ import (
 
 	"multipaxos/internal/fullsim/plan"
 	"multipaxos/internal/mutation/toggle"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // toggledProgram has each operator and each comparison, and mutants within mutants.
@@ -46,6 +47,7 @@ func main() {
 
 // TestMutantsEqualTheirToggles compares each toggle with the mutant that is printed for it.
 func TestMutantsEqualTheirToggles(t *testing.T) {
+	testenv.Long(t)
 	root := t.TempDir()
 	write := func(name, text string) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))

@@ -11,6 +11,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func randomPlan(seed uint64) Plan { return Decode(testkit.RandomBytes(seed, 4*16)) }
@@ -25,7 +26,7 @@ func adversarialPlan(seed uint64) Plan {
 
 func TestAdversaryCannotHarmCorrectProtocol(t *testing.T) {
 	plans := 800
-	if testing.Short() {
+	if testenv.Short() {
 		plans = 200
 	}
 	for seed := range uint64(plans) {
@@ -62,7 +63,7 @@ func TestAdversaryShowsLostWritesToClients(t *testing.T) {
 // The correct protocol passes these plans without seeming unsafe, and they use each fault.
 func TestPlansPass(t *testing.T) {
 	plans := 600
-	if testing.Short() {
+	if testenv.Short() {
 		plans = 100
 	}
 	used := map[sim.ActKind]bool{}

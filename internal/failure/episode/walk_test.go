@@ -12,6 +12,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func runWalk(t *testing.T, w Walk) *runs.Outcome {
@@ -22,7 +23,7 @@ func runWalk(t *testing.T, w Walk) *runs.Outcome {
 
 func TestWalksPassAndUseEachFault(t *testing.T) {
 	walks := uint64(200)
-	if testing.Short() {
+	if testenv.Short() {
 		walks = 20
 	}
 	totals := map[string]int{}

@@ -98,6 +98,10 @@ func (b *Binary) Command(ctx context.Context, id string, args ...string) (*exec.
 			return nil, err
 		}
 	}
+	if b.target.Test {
+		// Tests are short by default, and would then miss rare bugs.
+		args = append([]string{"-test.short=false"}, args...)
+	}
 	cmd := exec.CommandContext(ctx, executable, args...)
 	cmd.Env = append(os.Environ(), overlay.Switch+"="+id)
 	return cmd, nil

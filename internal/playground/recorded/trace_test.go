@@ -15,6 +15,7 @@ import (
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/playground/recorded"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/narrate"
 )
 
@@ -53,7 +54,7 @@ func simulate(t *testing.T, seed uint64, traceTo io.Writer) *runs.Outcome {
 // Whatever faults a simulated run has, its moves make the nodes take the same steps.
 func TestMovesRepeatSimulatedRun(t *testing.T) {
 	seeds := 60
-	if testing.Short() {
+	if testenv.Short() {
 		seeds = 1
 	}
 	played, verbs := 0, map[string]int{}

@@ -16,6 +16,7 @@ import (
 
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/mutation/playback"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // The session of release 7 has made these runs: random moves, after a part of the solution if the
@@ -47,7 +48,7 @@ func releasedRunsByBug(t *testing.T) map[string][]releasedRun {
 func TestReleasedRunsPlayAsBefore(t *testing.T) {
 	runs := releasedRunsByBug(t)[os.Getenv(withBug)]
 	require.NotEmpty(t, runs)
-	if testing.Short() {
+	if testenv.Short() {
 		runs = runs[:1]
 	}
 	for _, r := range runs {
@@ -71,9 +72,7 @@ func TestReleasedRunsPlayAsBefore(t *testing.T) {
 }
 
 func TestMutantsPlayReleasedRunsAsBefore(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the tests with all bugs")
-	}
+	testenv.Long(t)
 	tests, err := zoo.BuildTestTogether(t.Context(), "../../..", t.TempDir(), "./internal/playground/session")
 	require.NoError(t, err)
 	byBug := releasedRunsByBug(t)

@@ -14,6 +14,7 @@ import (
 
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/play"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const sandbox = "cluster 3 alpha=4\nbootstrap"
@@ -121,7 +122,7 @@ func randomSession(t testing.TB, seed uint64, moves int) (*Session, *View) {
 // loading lead to the same views.
 func TestRandomMoves(t *testing.T) {
 	seeds := uint64(20)
-	if testing.Short() {
+	if testenv.Short() {
 		seeds = 2
 	}
 	for seed := range seeds {
@@ -154,6 +155,7 @@ const withBug = "SESSION_WITH_BUG"
 
 // With any bug, the session survives random moves, and the validator notices many of them.
 func TestMutantsDoNotCrashSession(t *testing.T) {
+	testenv.Long(t)
 	if os.Getenv(withBug) != "" {
 		s, random := new(Session), rand.New(rand.NewPCG(1, 0))
 		v := mustHandle(t, s, Request{Op: "open", Run: sandbox}).View
@@ -162,9 +164,6 @@ func TestMutantsDoNotCrashSession(t *testing.T) {
 		}
 		fmt.Println("validator:", v.Spec.State)
 		return
-	}
-	if testing.Short() {
-		t.Skip("compiles the tests with all bugs")
 	}
 
 	tests, err := zoo.BuildTestTogether(t.Context(), "../../..", t.TempDir(), "./internal/playground/session")

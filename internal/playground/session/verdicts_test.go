@@ -15,6 +15,7 @@ import (
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/play"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // continueAtRandom makes moves that the page offers, and also retries calls at other nodes.
@@ -34,7 +35,7 @@ func continueAtRandom(s *Session, seed uint64, moves int) *View {
 
 func TestCorrectCodePassesEveryVerdict(t *testing.T) {
 	seeds := uint64(1000)
-	if testing.Short() {
+	if testenv.Short() {
 		seeds = 10
 	}
 	for seed := range seeds {
@@ -91,12 +92,10 @@ func firstConflict(moves []string) int {
 // With each challenge's bug, the finding and the table agree with an independent count of the votes.
 // The runs begin with a part of the solution, because random moves alone seldom break Agreement.
 func TestLongVerdictsAgreeWithVotes(t *testing.T) {
+	testenv.Long(t)
 	if path := os.Getenv(withBug); path != "" {
 		requireVerdictsAgree(t, path)
 		return
-	}
-	if testing.Short() {
-		t.Skip("compiles the tests with all bugs")
 	}
 
 	paths, err := filepath.Glob("../challenges/*.txt")

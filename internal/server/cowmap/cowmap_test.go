@@ -14,13 +14,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 func pick[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }
 
 // forSeeds runs a test with each seed, and with a tenth of them under -short.
 func forSeeds(t *testing.T, seeds int, test func(t *testing.T, random *rand.Rand)) {
-	if testing.Short() {
+	if testenv.Short() {
 		seeds /= 10
 	}
 	for seed := range seeds {

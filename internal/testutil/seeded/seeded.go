@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // A Test describes a random test. Its package must define the flag -first-seed, and pass it as
@@ -45,7 +47,7 @@ func (r *Run) Count(situation string) int {
 // Run calls f in a subtest for each seed, and stops at the first that fails.
 func (test Test) Run(t *testing.T, f func(*testing.T, *Run)) {
 	count := test.Seeds
-	if testing.Short() {
+	if testenv.Short() {
 		count = test.Short
 	}
 	reached, ran := map[string]int{}, uint64(0)

@@ -35,6 +35,7 @@ func TestProof(t *testing.T) {
 
 // TestContracts executes the contracts that the proof trusts, and the rules of progress.
 func TestContracts(t *testing.T) {
+	testenv.Long(t)
 	const batch = "impl/batch"
 	temp, added := t.TempDir(), map[string]string{}
 	for _, name := range sharedFiles {
@@ -115,6 +116,7 @@ func findModel(t *testing.T, c *checker, r *run, o *obligation, limit, attempt i
 // must a path to each action of the core. The end of a case must at least not be provably
 // unreachable.
 func TestLongNotVacuous(t *testing.T) {
+	testenv.Long(t)
 	for _, dir := range packages {
 		t.Run(path.Base(dir), func(t *testing.T) { checkNotVacuous(t, realProgram(t, dir), realRuns(t, dir)) })
 	}

@@ -4,19 +4,20 @@ import (
 	"flag"
 	"testing"
 
-	_ "multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var _ = flag.Int("seeds", 0, "a flag of this package")
 
-func TestQuick(t *testing.T) { logSize(t) }
-
-func TestLongRun(t *testing.T) { logSize(t) }
-
-func logSize(t *testing.T) {
-	size := "full"
-	if testing.Short() {
-		size = "short"
+func TestQuick(t *testing.T) {
+	if testenv.Short() {
+		t.Log("ran:short")
+	} else {
+		t.Log("ran:full")
 	}
-	t.Log(t.Name() + ":" + size)
+}
+
+func TestLongRun(t *testing.T) {
+	testenv.Long(t)
+	t.Log("ran:long")
 }

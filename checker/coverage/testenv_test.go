@@ -1,3 +1,0 @@
-package coverage
-
-import _ "multipaxos/internal/testutil/testenv" // keeps a plain go test short

@@ -1,3 +1,0 @@
-package histories
-
-import _ "multipaxos/internal/testutil/testenv" // keeps a plain go test short

@@ -1,3 +1,0 @@
-package space
-
-import _ "multipaxos/internal/testutil/testenv" // keeps a plain go test short

@@ -1,3 +1,0 @@
-package filed
-
-import _ "multipaxos/internal/testutil/testenv" // keeps a plain go test short

@@ -1,3 +1,0 @@
-package shrink
-
-import _ "multipaxos/internal/testutil/testenv" // keeps a plain go test short

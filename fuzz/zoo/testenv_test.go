@@ -1,3 +1,0 @@
-package zoo
-
-import _ "multipaxos/internal/testutil/testenv" // keeps a plain go test short
