@@ -13,6 +13,7 @@ import (
 	"multipaxos/checker/space"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/verify/frozen"
 )
 
 // ErrUnreached reports that a run reached a state that the exploration did not find.
@@ -56,9 +57,9 @@ func (m *Model) checkMatchesRuns() error {
 	if !m.Follow || !m.Heartbeats || m.Founder == 0 {
 		return fmt.Errorf("explore: model %s needs Follow, Heartbeats and a Founder to match simulated runs", m.Name)
 	}
-	for _, a := range model.Actions {
-		if !a.Crash && !m.enables(a.Name) {
-			return fmt.Errorf("explore: model %s needs action %s to match simulated runs", m.Name, a.Name)
+	for _, action := range frozen.Actions {
+		if !model.Crashes(action) && !m.enables(action) {
+			return fmt.Errorf("explore: model %s needs action %s to match simulated runs", m.Name, action)
 		}
 	}
 	return nil

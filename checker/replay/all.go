@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/verify/frozen"
 )
 
 // These models are only for random walks: nothing in them is bounded or disabled.
@@ -43,7 +43,7 @@ func All(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation)
 		switch {
 		case !ours:
 			continue // a violation is replayed by its counterexample, and other modules are not MultiPaxos
-		case e.Tier == tlc.Quick && e.Distinct > 0 && e.Distinct <= maxGraph:
+		case e.Tier == tlc.Quick && e.Distinct > 0 && e.Distinct <= maxGraph && hasOnlyKnownActions(specDir, e):
 			c, err = Graph(ctx, specDir, e)
 			graphs = append(graphs, c)
 		default:
@@ -63,13 +63,20 @@ func All(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation)
 	return checkEveryActionReplayed(slices.Concat(graphs, walked))
 }
 
+// hasOnlyKnownActions reports whether every edge of a model's graph can be replayed. Walks can leave
+// out the other actions, and report a model that cannot be read.
+func hasOnlyKnownActions(specDir string, e tlc.Entry) bool {
+	c, _, err := readModel(specDir, e)
+	return err == nil && frozen.KnowsAll(c.Next)
+}
+
 // checkEveryActionReplayed returns a *CoverageError if no model replayed some action. Whether the
 // walks through a particular model take a rare action depends on the seed.
 func checkEveryActionReplayed(all []*Coverage) error {
 	var never []string
-	for _, a := range model.Actions {
-		if !slices.ContainsFunc(all, func(c *Coverage) bool { return c.Steps[a.Name] > 0 }) {
-			never = append(never, a.Name)
+	for _, action := range frozen.Actions {
+		if !slices.ContainsFunc(all, func(c *Coverage) bool { return c.Steps[action] > 0 }) {
+			never = append(never, action)
 		}
 	}
 	if never != nil {

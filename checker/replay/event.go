@@ -3,12 +3,12 @@ package replay
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"multipaxos/checker/model"
 	"multipaxos/checker/refine"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/verify/frozen"
 )
 
 // Event is one step of a behavior: an action of the specification, and its parameters.
@@ -66,7 +66,7 @@ func formatMessageText(text string) string {
 
 // isReplayable reports whether an action can be replayed.
 func isReplayable(action string) bool {
-	return action == lose || slices.ContainsFunc(model.Actions, func(a model.Action) bool { return a.Name == action })
+	return action == lose || frozen.Knows(action)
 }
 
 // matches reports whether e matches want, whose zero fields match anything.

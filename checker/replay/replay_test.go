@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/verify/frozen"
 )
 
 // These tests run TLC. Without Java or Maven they fail with a line that says what to install.
@@ -89,16 +89,16 @@ func TestReplayRandomWalks(t *testing.T) {
 	c, err := Simulate(t.Context(), specDir, e, tlc.Simulation{Traces: 4, Depth: 60, Seed: 1}, nil)
 	require.Equal(t, &CoverageError{e.Name, []string{"Remove"}}, err, "the model has no removable member")
 	require.Equal(t, 4, c.Walks)
-	require.Len(t, c.Actions, len(model.Actions))
+	require.ElementsMatch(t, frozen.Actions, c.Actions)
 }
 
 func TestEveryActionMustBeReplayedInSomeModel(t *testing.T) {
 	first, second := newCoverage("first", nil), newCoverage("second", nil)
-	for _, a := range model.Actions[1:] {
-		first.count(a.Name, true)
+	for _, action := range frozen.Actions[1:] {
+		first.count(action, true)
 	}
 	both := []*Coverage{first, second}
-	require.Equal(t, &CoverageError{"all models", []string{model.Actions[0].Name}}, checkEveryActionReplayed(both))
-	second.count(model.Actions[0].Name, false)
+	require.Equal(t, &CoverageError{"all models", []string{frozen.Actions[0]}}, checkEveryActionReplayed(both))
+	second.count(frozen.Actions[0], false)
 	require.NoError(t, checkEveryActionReplayed(both))
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/verify/frozen"
 	"multipaxos/internal/verify/tlamodule"
 )
 
@@ -147,7 +147,7 @@ func TestEveryActionHasGoMethods(t *testing.T) {
 	p, err := prepare(specDir, Everything, true)
 	require.NoError(t, err)
 	defer p.remove()
-	require.Len(t, p.actions, len(model.Actions))
+	require.ElementsMatch(t, frozen.Actions, p.actions)
 	for _, action := range p.actions {
 		require.Regexp(t, `^[(*\w).]+ \(impl/paxos/\w+\.go:\d+\)$`, methodsOf(action)[0])
 	}

@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/system/glob"
+	"multipaxos/internal/verify/frozen"
 )
 
 // This file prepares models that generate behaviors: temporary copies of the specification,
@@ -23,7 +24,7 @@ var droppedKeywords = []string{"SYMMETRY", "INVARIANT", "INVARIANTS", "PROPERTY"
 type prepared struct {
 	dir     string
 	model   Model
-	actions []string // the actions of its Next, in the specification's order
+	actions []string // the actions of its Next that can be replayed, in the specification's order
 	run     tlc.Model
 }
 
@@ -35,7 +36,7 @@ func prepare(specDir string, e tlc.Entry, walk bool) (*prepared, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &prepared{model: m, actions: c.Next}
+	p := &prepared{model: m, actions: frozen.Known(c.Next)}
 	if p.dir, err = os.MkdirTemp("", "replay-"); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/model"
+	"multipaxos/internal/verify/frozen"
 )
 
 // invariants are the properties of package model that a schedule may name.
@@ -53,12 +54,12 @@ var optionalTimers = []string{
 // isQuiescent reports whether no message and no timer can change the state. Clients are not part of
 // the system, so their actions do not count.
 func (w *world) isQuiescent(c *cluster) bool {
-	for _, a := range model.Actions {
-		if a.Crash || a.Name == "Invoke" || a.Name == "Cancel" || a.Name == "FireReplicaWriteCheckpoint" ||
-			slices.Contains(optionalTimers, a.Name) && !slices.Contains(c.Steps, a.Name) {
+	for _, action := range frozen.Actions {
+		if model.Crashes(action) || action == "Invoke" || action == "Cancel" || action == "FireReplicaWriteCheckpoint" ||
+			slices.Contains(optionalTimers, action) && !slices.Contains(c.Steps, action) {
 			continue
 		}
-		if !w.isIdle(c, Event{Action: a.Name}) {
+		if !w.isIdle(c, Event{Action: action}) {
 			return false
 		}
 	}
