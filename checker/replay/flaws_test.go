@@ -5,6 +5,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +29,10 @@ var onlyFlaws = flag.String("only", "", "with -update: these counterexamples, se
 
 func flawFile(id string) string { return filepath.Join(flawsDir, id+".ndjson") }
 
-// TLC must find the stored counterexamples again. With -update they are rewritten.
+var formatName = regexp.MustCompile(`multipaxos replay \d+`)
+
+// TLC must find the stored counterexamples again. -update rewrites those that differ in more than
+// the version of their format.
 func TestLongCounterexamplesAreCurrent(t *testing.T) {
 	testenv.Long(t)
 	testenv.NeedTLC(t)
@@ -43,13 +47,14 @@ func TestLongCounterexamplesAreCurrent(t *testing.T) {
 		require.NoError(t, err)
 		var text bytes.Buffer
 		require.NoError(t, WriteSchedule(&text, h, b))
-		if *update {
+		stored, _ := os.ReadFile(flawFile(id)) // a missing file is out of date
+		want, found := text.String(), formatName.ReplaceAllString(string(stored), Format)
+		if *update && want != found {
 			require.NoError(t, os.MkdirAll(flawsDir, 0o755))
 			require.NoError(t, os.WriteFile(flawFile(id), text.Bytes(), 0o644))
+			continue
 		}
-		found, err := os.ReadFile(flawFile(id))
-		require.NoError(t, err)
-		require.Equal(t, text.String(), string(found), "%s is out of date: run go test with -update", flawFile(id))
+		require.Equal(t, want, found, "%s is out of date: run go test with -update", flawFile(id))
 	}
 }
 

@@ -108,6 +108,27 @@ func TestGalleryHasNonLinearizableHistories(t *testing.T) {
 	assert.Contains(t, anomalies, showcase)
 }
 
+func TestGalleryKeepsTheVersionOfAnUnchangedRun(t *testing.T) {
+	dir := t.TempDir()
+	f, err := New("a lost deposit", "", "", runs.Repro{Schedule: lostDeposit()})
+	require.NoError(t, err)
+	for _, isChanged := range []bool{false, true} {
+		earlier := f.withTraceVersion(f.TraceVersion - 1)
+		want := earlier.String()
+		if isChanged {
+			earlier.setTrace([]byte(earlier.Trace[:strings.LastIndex(earlier.Trace, `{"seq"`)]))
+			want = f.String()
+		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "lost.txtar"), []byte(earlier.String()), 0o644))
+
+		path, err := f.SaveToGallery(dir, "lost")
+		require.NoError(t, err)
+		found, err := os.ReadFile(path)
+		require.NoError(t, err)
+		assert.Equal(t, want, string(found))
+	}
+}
+
 // Generating the trace page of a gallery run leaves its Porcupine page, which is under version
 // control, as it is.
 func TestDrawKeepsStandalonePage(t *testing.T) {

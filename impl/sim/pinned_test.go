@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/trace"
 )
 
 var (
@@ -26,6 +28,7 @@ func checkPinned(t *testing.T, name, text string) {
 		require.NoError(t, os.MkdirAll(*keep, 0o755))
 		require.NoError(t, os.WriteFile(filepath.Join(*keep, name+".ndjson"), []byte(text), 0o644))
 	}
+	text = strings.Replace(text, fmt.Sprintf(`"version":%d,`, trace.Version), "", 1) // only the events count
 	path := filepath.Join("testdata", name)
 	hash, lines := fmt.Sprintf("%x", sha256.Sum256([]byte(text))), hashes(text)
 	if *update {

@@ -111,9 +111,10 @@ var corruptions = []struct {
 	{"binary event", edit(5, `{"seq"`, "\x00{\"seq\""), "bad:5: byte 1: expected `{`"},
 	{"byte order mark", rewrite(func(s string) string { return "\ufeff" + s }), "bad:1: not a trace header"},
 	{"other format", edit(1, Format, "other"),
-		`bad:1: unsupported format "other", version 10: this release reads "multipaxos-trace", versions 1 to 10`},
-	{"other version", edit(1, `"version":10`, `"version":11`),
-		`bad:1: unsupported format "multipaxos-trace", version 11`},
+		fmt.Sprintf(`bad:1: unsupported format "other", version %d: this release reads "multipaxos-trace", `+
+			"versions 1 to %[1]d", Version)},
+	{"other version", edit(1, fmt.Sprint(`"version":`, Version), fmt.Sprint(`"version":`, Version+1)),
+		fmt.Sprint(`bad:1: unsupported format "multipaxos-trace", version `, Version+1)},
 	{"unknown field of the header", edit(1, `"quorum"`, `"x":1,"quorum"`),
 		"bad:1: byte 67: expected `,\"quorum\":`"},
 	{"unsorted keys in run", edit(1, `"0.05"}`, `"0.05","a":""}`),
