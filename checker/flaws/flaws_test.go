@@ -2,7 +2,6 @@ package flaws
 
 import (
 	"flag"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,8 +24,7 @@ const (
 	document = root + "/spec/flaws/README.md"
 )
 
-// TestDocs does not run TLC. `check spec --tier flaws` verifies the counterexamples' properties and
-// lengths.
+// TestDocs does not run TLC. `check spec --tier flaws` verifies the counterexamples' properties.
 func TestDocs(t *testing.T) {
 	if *ladders {
 		writeDiagrams(t)
@@ -67,13 +65,12 @@ func writeDiagrams(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// Each saved counterexample must have the length and property that models.json pins.
+// Each saved counterexample must end with the property that models.json pins.
 func TestCounterexamplesMatchPins(t *testing.T) {
 	list, err := Read(root)
 	require.NoError(t, err)
 	for _, f := range list {
-		require.Contains(t, f.Diagram, fmt.Sprintf("\n%3d ", f.Entry.Trace-1), f.ID)
-		require.NotContains(t, f.Diagram, fmt.Sprintf("\n%3d ", f.Entry.Trace), f.ID)
+		require.Positive(t, f.steps(), f.ID)
 		require.True(t, strings.HasSuffix(f.Diagram, "✗ "+f.Entry.Property+"\n"), f.ID)
 		require.NotEmpty(t, explanations[f.ID], f.ID)
 		for line := range strings.Lines(f.Diagram) {

@@ -92,8 +92,19 @@ func TestEqualRejectsUnknownModel(t *testing.T) {
 	require.Contains(t, out.String(), `no model "nope"`)
 }
 
+// Exact counts must be renewed after each change of the protocol. That pays only where CI runs the
+// model, and compares the Go specification with them.
+func TestCountsAreExactWhereTheyAreCompared(t *testing.T) {
+	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
+	require.NoError(t, err)
+	for _, e := range entries {
+		isCompared := e.Tier == tlc.Quick && (Modelled(e) || isSmallReadModel(e))
+		require.Equal(t, !isCompared, e.Approximate, `"approximate" of the model %s`, e.Name)
+	}
+}
+
 // Every configuration of the specification can be read, and the small ones have the state counts
-// and verdicts that TLC found. An unverified model has only a verdict.
+// and verdicts that TLC found. A model without exact counts has only a verdict.
 func TestLongSearchMatchesPinnedResults(t *testing.T) {
 	testenv.Long(t)
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
@@ -110,14 +121,14 @@ func TestLongSearchMatchesPinnedResults(t *testing.T) {
 			r, err := Search(t.Context(), c, 1)
 			require.NoError(t, err)
 			require.Equal(t, e.Property, r.Violated, e.Name)
-			if !e.Unverified {
+			if e.HasExactCounts() {
 				require.Len(t, r.Trace, e.Trace, e.Name)
 			}
 		case e.Distinct > 0 && e.Distinct < small:
 			r, err := Search(t.Context(), c, 2)
 			require.NoError(t, err)
 			require.Empty(t, r.Violated, "%s\n%s", e.Name, c.FormatTrace(r.Trace))
-			if !e.Unverified {
+			if e.HasExactCounts() {
 				require.Equal(t, []int64{e.Distinct, e.Generated}, []int64{r.Distinct, r.Generated}, e.Name)
 			}
 			pinned++

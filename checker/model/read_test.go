@@ -193,19 +193,23 @@ func (s *readSearch) after(from *readState, n int, m *move, to code) readState {
 	return next
 }
 
+func isSmallReadModel(e tlc.Entry) bool {
+	return e.Module == "MCReads.tla" && e.Expect == tlc.ExpectPass && e.Distinct <= 10_000
+}
+
 // In the small models of MCReads.tla no read is stale, and the state counts equal TLC's.
 func TestReadsAreNeverStale(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
 	searched := 0
 	for _, e := range entries {
-		if e.Module != "MCReads.tla" || e.Expect != tlc.ExpectPass || e.Distinct > 10_000 {
+		if !isSmallReadModel(e) {
 			continue
 		}
 		s, cells := newReadSearch(t, e.Cfg)
 		s.run(cells)
 		require.False(t, s.stale, e.Name)
-		if !e.Unverified {
+		if e.HasExactCounts() {
 			require.Equal(t, Result{Distinct: e.Distinct, Generated: e.Generated, Depth: e.Depth}, s.result, e.Name)
 		}
 		searched++

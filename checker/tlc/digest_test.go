@@ -9,20 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPinsAreCurrent fails as soon as a pin of any tier is older than the specification.
-func TestPinsAreCurrent(t *testing.T) {
-	entries, err := ReadModels(filepath.Join(protocolSpec, ModelsFile))
-	require.NoError(t, err)
-	stale, err := Stale(protocolSpec, entries)
-	require.NoError(t, err)
-	require.Empty(t, stale, "TLC has not run these models since their inputs changed:\n"+
-		"go run ./checker/cmd/check spec --repin %s\n"+
-		"To put that off: go run ./checker/cmd/check spec --mark-stale", strings.Join(stale, " "))
-	if names := unverified(entries, nil); len(names) > 0 {
-		t.Logf("unverified models: %s", strings.Join(names, " "))
-	}
-}
-
 func TestInputsDigest(t *testing.T) {
 	files := map[string]string{
 		"M.cfg":    "\\* a model\nINIT Init\nNEXT Next\nCONSTANT N = 2\n",
@@ -92,4 +78,17 @@ func TestUnverifiedModelNeedsItsVerdictButNotItsCounts(t *testing.T) {
 
 	e.Expect = ExpectViolates
 	require.NotEmpty(t, compare(e, 1, r).Failures)
+}
+
+func TestApproximateModelNeedsItsVerdictAndCoverage(t *testing.T) {
+	entries := []Entry{{Expect: ExpectPass, Distinct: 5, Approximate: true}}
+	r := Result{Verdict: Passed, Distinct: 6, Coverage: []ActionCoverage{{Generated: 1}}}
+	c := compare(entries[0], 1, r)
+	require.Equal(t, "ok", c.summary(false))
+	require.Empty(t, Repin(entries, []Check{c}, Reached{}))
+	require.EqualValues(t, 6, entries[0].Distinct)
+
+	r.Coverage[0].Generated = 0
+	require.Len(t, compare(entries[0], 1, r).Failures, 1)
+	require.Len(t, compare(entries[0], 1, Result{Verdict: InvariantViolated}).Failures, 1)
 }

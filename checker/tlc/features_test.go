@@ -37,7 +37,7 @@ func TestEveryPairOfFeaturesMeets(t *testing.T) {
 		settings, err := ReadConfig(filepath.Join(protocolSpec, e.Cfg))
 		require.NoError(t, err)
 		i := slices.IndexFunc(settings, func(s Setting) bool { return strings.HasPrefix(s.Text, "Features =") })
-		if i < 0 || e.Module != "MCLog.tla" || e.Expect != ExpectPass || e.Unverified {
+		if i < 0 || e.Module != "MCLog.tla" || e.Expect != ExpectPass || e.Tier == Full {
 			continue
 		}
 		require.Empty(t, e.Cover, e.Name)
@@ -51,7 +51,7 @@ func TestEveryPairOfFeaturesMeets(t *testing.T) {
 		cells := make([]string, len(features)-1)
 		for j, b := range features[:i+1] {
 			both := slices.IndexFunc(models[a], func(name string) bool { return slices.Contains(models[b], name) })
-			require.NotEqual(t, -1, both, "%s and %s meet in no verified model", a, b)
+			require.NotEqual(t, -1, both, "%s and %s meet in no model that CI runs", a, b)
 			cells[j] = strings.TrimPrefix(models[a][both], "pair-")
 		}
 		table += markdown.Row(a, cells)
