@@ -1,63 +1,86 @@
 // Package progress shows the progress of long work: as a bar on a terminal, elsewhere as a line
 // every few seconds.
+//
+// It draws the bar itself, because the usual library imports net/http, which takes longer to
+// compile than the programs that show a bar first.
 package progress
 
 import (
-	"cmp"
 	"fmt"
 	"os"
+	"strings"
+	"sync"
 	"time"
 
 	"multipaxos/internal/text/terminal"
-
-	"github.com/schollz/progressbar/v3"
 )
 
-// Bar shows how much of some work is done.
+// Bar shows how much of some work is done. It is safe for concurrent use.
 type Bar struct {
-	name   string
-	total  int
-	drawn  *progressbar.ProgressBar // nil without a terminal
+	name    string
+	total   int
+	drawn   bool // false without a terminal
+	started time.Time
+
+	mu     sync.Mutex
 	last   time.Time
 	atLast int
+	ended  bool
 }
 
 var pause = 5 * time.Second // between lines; shorter in tests
 
+const (
+	redraw = 100 * time.Millisecond
+	width  = 20
+)
+
 // New starts a bar. A total of 0 means that it is unknown.
 func New(name string, total int) *Bar {
-	b := &Bar{name: name, total: total, last: time.Now()}
-	if terminal.Is(os.Stderr) {
-		b.drawn = progressbar.NewOptions(cmp.Or(total, -1), progressbar.OptionSetDescription(name),
-			progressbar.OptionSetWriter(os.Stderr), progressbar.OptionClearOnFinish(), progressbar.OptionShowCount(),
-			progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionSetPredictTime(true))
-	}
-	return b
+	now := time.Now()
+	return &Bar{name: name, total: total, drawn: terminal.Is(os.Stderr), started: now, last: now}
 }
 
 // Set records how much is done.
 func (b *Bar) Set(done int) {
-	switch {
-	case b.drawn != nil:
-		_ = b.drawn.Set(done)
-	case done > b.atLast && time.Since(b.last) >= pause:
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch since := time.Since(b.last); {
+	case b.ended:
+	case b.drawn && since >= redraw:
+		b.last = time.Now()
+		fmt.Fprint(os.Stderr, terminal.EraseLine+b.count(done)+picture(done, b.total, time.Since(b.started)))
+	case !b.drawn && done > b.atLast && since >= pause:
 		b.last, b.atLast = time.Now(), done
-		fmt.Fprintf(os.Stderr, "%s: %d%s\n", b.name, done, b.of())
+		fmt.Fprintln(os.Stderr, b.count(done))
 	}
 }
 
-func (b *Bar) of() string {
+func (b *Bar) count(done int) string {
 	if b.total == 0 {
+		return fmt.Sprintf("%s: %d", b.name, done)
+	}
+	return fmt.Sprintf("%s: %d of %d", b.name, done, b.total)
+}
+
+// picture returns the bar and an estimate of the time left, or "" if there is nothing to go by.
+func picture(done, total int, elapsed time.Duration) string {
+	if done <= 0 || total <= 0 {
 		return ""
 	}
-	return fmt.Sprintf(" of %d", b.total)
+	share := min(float64(done)/float64(total), 1)
+	return fmt.Sprintf(" [%-*s] %.0f s left", width, strings.Repeat("#", int(share*width)),
+		elapsed.Seconds()*(1-share)/share)
 }
 
 // End removes the bar.
 func (b *Bar) End() {
-	if b.drawn != nil {
-		_ = b.drawn.Finish()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.drawn && !b.ended {
+		fmt.Fprint(os.Stderr, terminal.EraseLine)
 	}
+	b.ended = true
 }
 
 // During runs do, and periodically reports that it is still running. It is for work of unknown

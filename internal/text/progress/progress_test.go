@@ -31,3 +31,10 @@ func TestDuringReportsProgress(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, rest)
 }
+
+func TestPicture(t *testing.T) {
+	require.Equal(t, " [#####               ] 30 s left", picture(25, 100, 10*time.Second))
+	require.Equal(t, " [####################] 0 s left", picture(101, 100, time.Second))
+	require.Empty(t, picture(0, 100, time.Second))
+	require.Empty(t, picture(5, 0, time.Second))
+}
