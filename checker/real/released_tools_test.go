@@ -20,18 +20,26 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// TestLongReleasedStore runs today's SQLite bank on the data directories and the backup of an
-// earlier one.
+// releasesWithTools have the samples store and tools in testdata.
+var releasesWithTools = []string{"efd68b9", "5bd2f91"}
+
+// TestLongReleasedStore runs today's SQLite bank on the data directories and backups of earlier
+// ones.
 func TestLongReleasedStore(t *testing.T) {
 	testenv.Long(t)
 	bank := filepath.Join(t.TempDir(), "bank")
 	output, err := exec.Command("go", "-C", "../../impl/examples", "build", "-o", bank, "./bank").CombinedOutput()
 	require.NoError(t, err, "%s", output)
+	for _, release := range releasesWithTools {
+		t.Run(release, func(t *testing.T) { checkReleasedStore(t, bank, release+"/store") })
+	}
+}
 
+func checkReleasedStore(t *testing.T, bank, name string) {
 	// Two nodes are a majority only if both open their directories.
 	for _, other := range []int{2, 3} {
 		t.Run(fmt.Sprint("N1 and N", other), func(t *testing.T) {
-			s := unpack(t, "efd68b9/store")
+			s := unpack(t, name)
 			s.startBank(bank, []int{1, other}, "-dir=data")
 			s.checkRetry()
 			s.checkQueries(s.expected.Queries)
@@ -40,7 +48,7 @@ func TestLongReleasedStore(t *testing.T) {
 		})
 	}
 	t.Run("backup", func(t *testing.T) {
-		s := unpack(t, "efd68b9/store")
+		s := unpack(t, name)
 		backup, err := gzip.NewReader(strings.NewReader(s.readFile("state.backup")))
 		require.NoError(t, err)
 		s.writeFile("plain.backup", backup)
@@ -64,9 +72,14 @@ func (s *sample) startBank(program string, nodes []int, args ...string) {
 	}
 }
 
-// TestReleasedToolFiles reads what the playground and the fuzzer of an earlier release have saved.
+// TestReleasedToolFiles reads what the playground and the fuzzer of earlier releases have saved.
 func TestReleasedToolFiles(t *testing.T) {
-	s := extract(t, "efd68b9/tools")
+	for _, release := range releasesWithTools {
+		t.Run(release, func(t *testing.T) { checkToolFiles(t, extract(t, release+"/tools")) })
+	}
+}
+
+func checkToolFiles(t *testing.T, s *sample) {
 	effects := regexp.MustCompile(`(?m)^  (write|answer) .*`)
 	for _, name := range []string{"sandbox", "lesson"} {
 		saved := s.readFile(name + ".txt")

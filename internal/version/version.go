@@ -10,7 +10,7 @@ import (
 )
 
 // Release is the number of this release in docs/upgrading.md.
-const Release = 8
+const Release = 9
 
 // Long returns what the programs print for --version, such as "0123456 (release 5)".
 func Long() string { return fmt.Sprintf("%s (release %d)", String(), Release) }
