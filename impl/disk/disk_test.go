@@ -197,7 +197,7 @@ func TestOpenRemovesLeftoverSegments(t *testing.T) {
 			names, err := files.List()
 			require.NoError(t, err)
 			names = slices.DeleteFunc(names, func(name string) bool { return name == "lock" })
-			require.ElementsMatch(t, []string{"head-2", "log-2", "log-old", "log-01", "notes"}, names)
+			require.ElementsMatch(t, []string{"head-2", "log-2", "closed-2-48", "log-old", "log-01", "notes"}, names)
 		})
 	}
 }

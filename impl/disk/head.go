@@ -1,7 +1,6 @@
 package disk
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 )
@@ -16,10 +15,11 @@ func headName(number uint64) string { return headPrefix + strconv.FormatUint(num
 func (l *Log) checkHead() error {
 	// The head moves only after its segment is durable, so a crash can leave it behind but never
 	// ahead.
-	if l.head <= l.number {
+	newest := max(l.head, l.closedAt.number)
+	if newest <= l.number {
 		return nil
 	}
-	return damaged(fmt.Errorf("%s: the newest segment is missing", segmentName(l.head)))
+	return damaged(fmt.Errorf("%s: the newest segment is missing", segmentName(newest)))
 }
 
 // advanceHead records the current segment, which must be durable.
@@ -27,11 +27,7 @@ func (l *Log) advanceHead() error {
 	from := headName(l.head)
 	if l.head == 0 {
 		from = headName(l.number) + unfinished
-		f, err := l.files.Create(from)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		if err := l.createEmpty(from); err != nil {
 			return err
 		}
 	}

@@ -286,7 +286,7 @@ func (s *sequence) step() {
 	default:
 		s.readState(s.log.Durable().State.Machine)
 		s.continueReading(true)
-		s.damageCopy()
+		s.damageCopy(false)
 	}
 	require.Equal(s, fmt.Sprint(s.dirty, s.aged, s.latest, s.segment, s.files.appended),
 		fmt.Sprint(s.log.Unsynced() > 0, s.log.Aged(), s.log.Latest(), s.log.Segment(), s.log.Size()))
@@ -679,6 +679,8 @@ func (s *sequence) restart() {
 	s.markSynced()
 	s.files.frozen = true
 	require.Error(s, s.log.Store(s.decided, strings.Repeat("s", large)))
+	_ = s.log.Close() // it no longer has the lock, and must write nothing
+	s.damageCopy(true)
 	s.reopen(true, false)
 }
 
@@ -761,8 +763,8 @@ func (s *sequence) copyFiles(edit func(name string, contents []byte) []byte) *Me
 
 // damageCopy damages a file in a copy of the directory. Open must reject the copy or lose nothing,
 // and Inspect must agree with it, confirm no vote that was replaced, and doubt none after the
-// damage.
-func (s *sequence) damageCopy() {
+// damage. Unless the log is closed, the loss of its end looks like a torn write, and is left out.
+func (s *sequence) damageCopy(closed bool) {
 	names := must(s.files.Files.List())
 	victim, want := names[s.IntN(len(names))], recoverable(s.synced, s.syncedAged)
 	intactTail := 0 // the bytes of the victim that follow a flipped bit
@@ -772,7 +774,7 @@ func (s *sequence) damageCopy() {
 		case name != victim || used == 0:
 		case choice == 0:
 			return nil
-		case choice == 1 && name != segmentName(s.segment): // in the newest segment, this would look like a torn write
+		case choice == 1 && (closed || name != segmentName(s.segment)):
 			return contents[:s.IntN(used)]
 		case choice == 2 && bytes.Contains(contents, []byte{0, 1, 0, 0, 0}):
 			contents[bytes.LastIndex(contents, []byte{0, 1, 0, 0, 0})+1] = 0

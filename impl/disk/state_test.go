@@ -31,13 +31,14 @@ func vote(slot paxos.Slot) []paxos.Write {
 	return []paxos.Write{paxos.Voted{Slot: slot, Vote: paxos.Vote{BallotNum: paxos.Ballot{N: 1, Leader: 1}}}}
 }
 
-// requireFiles compares the names of all files but the lock.
+// requireFiles compares the names of all files that have contents, except the lock.
 func requireFiles(t *testing.T, files Files, want ...string) {
 	t.Helper()
 	names, err := files.List()
 	require.NoError(t, err)
 	require.ElementsMatch(t, want, slices.DeleteFunc(names, func(name string) bool {
-		return name == "lock" || strings.HasPrefix(name, headPrefix)
+		_, isClosed := parseClosed(name)
+		return name == "lock" || strings.HasPrefix(name, headPrefix) || isClosed
 	}))
 }
 

@@ -50,6 +50,9 @@ type Disk struct {
 	Erased    bool                    // the directory was deleted
 	Damaged   bool                    // a fault has changed or removed synced data
 
+	MayBeTorn bool // a power failure or a full disk has ever left a part of a write
+	isClosed  bool // Close has succeeded, and no member has started since
+
 	WasOldFormat  bool
 	HasWrongStore bool // its store was overwritten, and the node has yet to try it
 	HadStore      bool // a member has made a directory for one
@@ -105,7 +108,8 @@ func (d *Disk) Copy() *Disk {
 func (d *Disk) Clone() *Disk {
 	c := &Disk{w: d.w, ID: d.ID, random: d.w.Random, Synced: d.Synced, OldFormat: d.OldFormat,
 		Returned: d.Returned, Renaming: d.Renaming, Reported: d.Reported, Damaged: d.Damaged, HadStore: d.HadStore,
-		SnapshotErrors: d.SnapshotErrors, HasWrongStore: d.HasWrongStore}
+		SnapshotErrors: d.SnapshotErrors, HasWrongStore: d.HasWrongStore, MayBeTorn: d.MayBeTorn,
+		isClosed: d.isClosed}
 	for _, f := range d.files {
 		g := *f
 		g.disk = c
@@ -463,6 +467,7 @@ func (f *file) Write(b []byte) (int, error) {
 	if s.w.Now < s.FullUntil || s.w.Now < s.TightUntil && strings.HasPrefix(f.name, "state-") {
 		n := s.random.IntN(len(b)+1) / 2 // a part may fit
 		f.append(b[:n])
+		s.MayBeTorn = true
 		return n, s.fail(errFull)
 	}
 

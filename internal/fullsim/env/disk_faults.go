@@ -104,6 +104,7 @@ func (d *Disk) losePower() {
 			f.removed = false
 		}
 		if !f.removed && f.durable < f.size {
+			d.MayBeTorn = true
 			f.rewrite(f.durable, func(b []byte) []byte { return d.tear(b, f.durable) })
 		}
 		f.durable = f.size
@@ -137,7 +138,7 @@ func (d *Disk) Damage(kind plan.Kind) string {
 	files := slices.DeleteFunc(slices.Clone(d.files), func(f *file) bool {
 		return f.removed || f.durable == 0 || strings.HasSuffix(f.name, ".new")
 	})
-	if kind == plan.Truncate {
+	if kind == plan.Truncate && !d.isClosed {
 		// A missing end of the newest segment looks like a torn write. So it does in the one
 		// before, while a power failure may undo the rename of the newest.
 		for i, f := range slices.Backward(files) {

@@ -88,7 +88,7 @@ const (
 	Lose          Kind = "lose"           // the data directory is lost, and the node joins with an empty one
 	Flip          Kind = "flip"           // a bit of a file flips
 	Unlink        Kind = "unlink"         // a file disappears
-	Truncate      Kind = "truncate"       // a file other than the newest segment loses its end
+	Truncate      Kind = "truncate"       // a file loses its end; the newest segment only after a clean shutdown
 	Diverge       Kind = "diverge"        // Apply skips a command or panics, once, on this node only
 	Halt          Kind = "halt"           // Apply halts the member
 	Stall         Kind = "stall"          // Apply and Read do not return, or slowly

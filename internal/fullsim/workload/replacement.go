@@ -135,12 +135,18 @@ func (o *operator) unmount(n *env.Node, d time.Duration) {
 	joinEmpty(n)
 }
 
-// damageDisk damages a file while the node runs. At its next start, the node must either refuse the
-// data directory or recover all that it had synced.
+// damageDisk damages a file while the node runs, or after it has been closed. At its next start, the
+// node must either refuse the data directory or recover all that it had synced.
 func (o *operator) damageDisk(n *env.Node, f plan.Fault) {
 	n.InMaintenance = true
 	n.MayRefuse = true
-	if o.world.State >= 1<<20 && !o.world.OneIn(3) { // just before the file is sent or restored
+	closes := n.Up() && o.world.OneIn(2)
+	if s := n.Server; closes {
+		n.Held++
+		s.Stop()
+		o.world.WaitFor(func() bool { return s.Dead })
+	}
+	if !closes && o.world.State >= 1<<20 && !o.world.OneIn(3) { // just before the file is sent or restored
 		n.Disk.DamageOnOpen = f.Kind
 	} else if name := n.Disk.Damage(f.Kind); name != "" {
 		o.world.Logf("damaged %s of %v", name, n)
@@ -148,6 +154,9 @@ func (o *operator) damageDisk(n *env.Node, f plan.Fault) {
 	}
 	o.world.Hold(f.For / 2)
 
+	if closes {
+		n.Held--
+	}
 	n.Crash(false)
 	n.Refused = false
 	n.Disk.DamageOnOpen = ""

@@ -114,7 +114,7 @@ func (s *Dir) NewMachine() paxos.StateMachine {
 // openWAL creates a log only if the operator asked for a new node: an empty directory may belong to
 // a node that has lost its data.
 func (s *Dir) openWAL(c *Config, open func(disk.Files, disk.Identity) (*disk.Log, error)) (*disk.Log, error) {
-	wal, err := open(s.files, c.Identity)
+	wal, err := open(tailLogger{s.files, s.log}, c.Identity)
 	isEmpty := errors.Is(err, fs.ErrNotExist)
 	if isEmpty && s.stores != nil {
 		if err := s.stores.CheckEmpty(); err != nil {
