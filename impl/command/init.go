@@ -77,7 +77,7 @@ func awaitMembers(ctx context.Context, config *config, client *httpapi.Client, a
 
 	isExpected := func(m member.UncountedMember) bool { return !slices.Contains(absent, m.Node) }
 	for ctx.Err() == nil {
-		t := tolerance(fetchReports(ctx, config, client, absent...))
+		t := toleranceOf(fetchReports(ctx, config, client, absent...))
 		if t == nil || !slices.ContainsFunc(t.Uncounted, isExpected) {
 			return
 		}

@@ -19,6 +19,7 @@ import (
 	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/server/tolerance"
 )
 
 const statusTimeout = 2 * time.Second
@@ -135,7 +136,7 @@ func printStatus(out io.Writer, reports []report) error {
 	if timeouts := leaderTimeouts(own); len(timeouts) > 1 {
 		lines = append(lines, fmt.Sprint("leader timeouts differ: ", timeouts))
 	}
-	t := tolerance(own)
+	t := toleranceOf(own)
 	if t != nil {
 		lines = append(lines, fmt.Sprint("failures tolerated: ", t.Failures))
 	}
@@ -188,20 +189,15 @@ func printStatus(out io.Writer, reports []report) error {
 	return err
 }
 
-// tolerance returns the view of the leader or, without one, of the latest member. It returns nil if
-// a node runs an earlier release, which does not tell its peers enough.
-func tolerance(reports []report) *member.Tolerance {
-	var best member.Status
+// toleranceOf combines the views of the nodes that have responded. It may return nil.
+func toleranceOf(reports []report) *member.Tolerance {
+	var statuses []member.Status
 	for _, r := range reports {
-		switch s := r.Status; {
-		case s == nil || !s.Joined || s.Removed || s.Superseded:
-		case s.Tolerance == nil:
-			return nil
-		case s.Leads, !best.Leads && s.Slot > best.Slot:
-			best = s.Status
+		if r.Status != nil {
+			statuses = append(statuses, r.Status.Status)
 		}
 	}
-	return best.Tolerance
+	return tolerance.Of(statuses)
 }
 
 // overloadLines names the nodes that serve calls, but get more than the cluster can take.

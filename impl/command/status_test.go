@@ -1,6 +1,7 @@
 package command
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -110,20 +111,36 @@ func TestStatusWithLearnersAndAForeignNode(t *testing.T) {
 	assert.NotContains(t, out.String(), "N5 is unreachable", "a stopped learner is no problem")
 }
 
-func TestStatusShowsTheToleranceOfTheLeader(t *testing.T) {
-	follower := member.Status{Joined: true, Votes: true, Slot: 31, Known: 31, Leader: 2, Members: threeMembers,
+func TestStatusShowsTheTolerance(t *testing.T) {
+	follower := member.Status{Self: 1, Joined: true, Votes: true, Slot: 31, Known: 31, Leader: 2, Members: threeMembers,
 		LeaderTimeout: time.Second, Tolerance: &member.Tolerance{Failures: 1}}
 	leader, superseded := follower, follower
-	leader.Leads, leader.Slot = true, 30
+	leader.Self, leader.Leads, leader.Slot = 2, true, 30
 	leader.Tolerance = &member.Tolerance{Uncounted: []member.UncountedMember{{Node: 3, Reason: "why"}}}
-	superseded.Superseded, superseded.LeaderTimeout = true, 2*time.Second
+	superseded.Self, superseded.Superseded, superseded.LeaderTimeout = 3, true, 2*time.Second
 	var out strings.Builder
 	require.NoError(t, printStatus(&out, reportsOf(follower, leader, superseded)))
 	assert.Regexp(t, `N3 +superseded .*\nleader timeouts differ: \[1s 2s\]\nfailures tolerated: 0\nmembers: .*\n`+
 		`N3 does not count: why\nN3 is not ready: .*later data directory`, out.String())
+}
 
-	follower.Tolerance = nil
-	assert.Nil(t, tolerance(reportsOf(follower, leader)), "an earlier release")
+// The leader reaches both followers, but N3 has a wrong address for N2.
+func TestStatusNamesALinkBetweenFollowers(t *testing.T) {
+	t.Parallel()
+	path := configure(t, 3, "fixed_addresses = true\n"+twoAccounts)
+	c, err := readConfig(path)
+	require.NoError(t, err)
+	stale, wrong := filepath.Join(filepath.Dir(path), "stale.toml"), "127.0.0.1:"+freePorts(t, 1)[0]
+	writeFile(t, stale, strings.Replace(readFile(t, path), c.Nodes[2].Address, wrong, 1))
+	startNode(t, path, "N1", true)
+	startNode(t, path, "N2", false)
+	stop := startNode(t, stale, "N3", false)
+	awaitStatus(t, path, `^failures tolerated: 0\n.*\nmembers: .*\n`+
+		`N[23] does not count: its link with N[23] does not work: N3 cannot connect to N2 at `+wrong+`: .*\n\z`)
+
+	stop()
+	startNode(t, path, "N3", false)
+	awaitStatus(t, path, `^failures tolerated: 1\n.*\nmembers: .*\n\z`)
 }
 
 func TestStatusTellsOverloadFromFailure(t *testing.T) {

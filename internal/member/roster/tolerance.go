@@ -34,14 +34,19 @@ func (r *Roster) Tolerance(voters paxos.Voters, slot paxos.Slot) (failures int, 
 	return failures, uncounted
 }
 
+// Unheard returns the reason that a node gives for a member to which it has no working link. Package
+// tolerance recognizes the text, also in the statuses of earlier releases.
+func Unheard(by paxos.NodeID) string {
+	return fmt.Sprintf("%v does not hear from it: start it on its latest data directory, replace it, or remove it", by)
+}
+
 // whyUncounted returns "" for a member that counts.
 func (r *Roster) whyUncounted(a paxos.NodeID, voters paxos.Voters, slot paxos.Slot) string {
 	g := &r.peers[a].Greeting
 	if a == r.env.Self {
 		g = &r.own
 	} else if !r.heard.Has(a) || r.IsDisconnected(a) {
-		return fmt.Sprintf("%v does not hear from it: start it on its latest data directory, replace it, or remove it",
-			r.env.Self)
+		return Unheard(r.env.Self)
 	}
 
 	switch {
