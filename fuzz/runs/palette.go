@@ -76,7 +76,8 @@ func (p Palette) Schedule(b []byte) Schedule {
 // Bytes encodes the schedule. It returns nil if the palette lacks an act, or the header cannot
 // describe the cluster.
 func (p Palette) Bytes(s Schedule) []byte {
-	if s.Operations > fuzzedOperations || s.Alpha != 0 || s.Joiners != 0 || s.Sessions != 0 || s.Learners {
+	isSet := func(f field) bool { return *f.value != 0 }
+	if s.Operations > fuzzedOperations || slices.ContainsFunc(s.optionalFields(), isSet) || s.Learners {
 		return nil
 	}
 	machine := slices.Index(workload.Machines, s.Machine)

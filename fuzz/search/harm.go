@@ -129,7 +129,9 @@ func (h *harmSearch) newPlan(prefixes []runs.Schedule) episode.Plan {
 		// One or two nodes take few steps, and often suffice if a node is its own adversary.
 		p.Cluster = episode.Resize(p.Cluster, 1+h.r.IntN(2))
 	}
-	p.Cluster.Learners = h.origin.Cluster().Learners
+	origin := h.origin.Cluster()
+	p.Cluster.Learners = origin.Learners
+	p.Cluster.CheckpointBytes, p.Cluster.CatchupWindow = origin.CheckpointBytes, origin.CatchupWindow
 	p.Cluster = h.adapt(p.Cluster)
 	return p
 }
