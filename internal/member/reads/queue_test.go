@@ -42,6 +42,17 @@ func (q readQueueTest) serve(n int) (queries string) {
 	return queries
 }
 
+// The test plays a bug that lets a query join the read in flight, within the same instant.
+func TestQuorumReadRefusesToServeALaterQuery(t *testing.T) {
+	q := newReadQueueTest(t)
+	q.add("a", 0)
+	require.True(t, q.startAfter(0))
+	q.add("b", 0)
+	q.current.moveFrom(&q.waiting)
+	require.EqualError(t, q.CompleteQuorumRead(q.lastID), "read 1 would serve a query that arrived after it began")
+	require.Empty(t, q.serve(9))
+}
+
 func TestQuorumReadServesOnlyQueriesFromBeforeItsStart(t *testing.T) {
 	q := newReadQueueTest(t)
 	require.False(t, q.startAfter(0))
