@@ -1,0 +1,36 @@
+// Demo is 'check demo' without the rest of that program, which has the server, the prover and every
+// checker. make demo runs it, and then builds check.
+//
+// It exits with code 1 if the run fails, and 2 after an error.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"os"
+
+	"multipaxos/internal/failure/demo"
+)
+
+func main() {
+	seed := flag.Uint64("seed", 1, "seed of the run")
+	dir := flag.String("out", "histories/out/demo", "directory for the files")
+	flag.Parse()
+
+	fmt.Fprint(os.Stderr, demo.Introduction)
+	outcome, files, err := demo.Run(os.Stdout, demo.Scenario(*seed), *dir)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "demo:", err)
+		os.Exit(2)
+	}
+	if outcome.Failure() == "" {
+		fmt.Println(files.Table(".bin/check"))
+		return
+	}
+
+	// make stops here, so .bin/check may be missing or stale.
+	fmt.Println(files.Table("go run ./checker/cmd/check"))
+	fmt.Fprintf(os.Stderr, "seed %d FAILED: %s\nto repeat this run, shrink it and explain it:\n  %s\n",
+		*seed, outcome.Failure(), outcome.Command())
+	os.Exit(1)
+}

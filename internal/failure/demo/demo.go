@@ -1,0 +1,41 @@
+// Package demo runs one simulated cluster, and explains the run.
+package demo
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/sim"
+	"multipaxos/internal/text/progress"
+)
+
+// Introduction explains the words in the summary of [Scenario].
+const Introduction = `A simulated bank runs under faults. Messages are lost, duplicated or delayed (straggle), and
+links are cut (partition, oneway). Nodes crash, also within a step (torn), lose their disks (wipe),
+lag (slow) or have drifting clocks (skew). Clients retry at another node (elsewhere) or give up
+(abandon). A step is one node handling one input. The trace's events also include the faults.
+
+`
+
+// Scenario returns the run of make demo.
+func Scenario(seed uint64) runs.Scenario {
+	return runs.Scenario{Machine: "bank", Nodes: 5, Clients: 10, Operations: 2000, Faults: sim.AllFaults(), Seed: seed}
+}
+
+// Run runs a scenario with a progress bar, saves its files in dir, and prints its summary and
+// verdicts.
+func Run(out io.Writer, s runs.Scenario, dir string) (*runs.Outcome, runs.Files, error) {
+	bar := progress.New("simulating", 1000)
+	start := time.Now()
+	outcome, files, err := runs.RunAndSave(s, dir, func(done float64) { bar.Set(int(done * 1000)) })
+	bar.End()
+	if err != nil {
+		return nil, files, err
+	}
+	fmt.Fprint(out, outcome.Summary())
+	fmt.Fprintf(out, "  %-12s %.1f s to run, record, check and draw\n\n", "wall time", time.Since(start).Seconds())
+	fmt.Fprintln(out, outcome.Verdict())
+	return outcome, files, nil
+}
