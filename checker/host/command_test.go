@@ -12,6 +12,8 @@ import (
 // machine returns a Machine whose PATH holds only an apt-get, which runs the given shell script.
 func machine(t *testing.T, release string, uid int, aptGet string) (Machine, *bytes.Buffer) {
 	dir := t.TempDir()
+	require.NoError(t, os.Symlink("/usr/bin/env", filepath.Join(dir, "env")))
+	t.Setenv("CI", "true") // Nobody answers a question.
 	t.Setenv("PATH", dir)
 	t.Setenv("FAKE", dir)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "apt-get"), []byte("#!/bin/sh\n"+aptGet), 0o755))
@@ -21,7 +23,7 @@ func machine(t *testing.T, release string, uid int, aptGet string) (Machine, *by
 	return Machine{For: "test", Log: &log, OSRelease: path, UID: uid}, &log
 }
 
-const installs = `if [ "$1" = install ]; then echo '#!/bin/sh' >"$FAKE/tool"; /bin/chmod +x "$FAKE/tool"; fi`
+const installs = `case "$*" in *" install "*) echo '#!/bin/sh' >"$FAKE/tool"; /bin/chmod +x "$FAKE/tool";; esac`
 
 func TestCommandInstallsOnce(t *testing.T) {
 	h, log := machine(t, "ID=ubuntu\n", 0, installs)
@@ -30,14 +32,27 @@ func TestCommandInstallsOnce(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "tool", filepath.Base(path))
 	}
-	require.Equal(t, "test: installing tool-package with apt-get\n", log.String())
+	require.Regexp(t, `^test: .* update\ntest: .* install .* tool-package\n$`, log.String())
 }
 
 // An unreachable source fails the update, but the package may still be available.
 func TestCommandInstallsWithoutUpdate(t *testing.T) {
-	h, _ := machine(t, "ID=debian\n", 0, `[ "$1" = update ] && exit 100; `+installs)
+	h, _ := machine(t, "ID=debian\n", 0, `case "$*" in *update) exit 100;; esac; `+installs)
 	_, err := h.Command(t.Context(), "tool", "tool-package", "the tool")
 	require.NoError(t, err)
+}
+
+// Without privileges and without Debian, make proof gets z3 as make check does.
+func TestCommandInstallsInCache(t *testing.T) {
+	h, _ := machine(t, "ID=fedora\n", 1000, "")
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("XDG_CACHE_HOME", "")
+	const pip = `#!/bin/sh
+		/bin/mkdir -p "$5/bin"; printf '#!/bin/sh\necho Z3 version 4' >"$5/bin/z3"; /bin/chmod +x "$5/bin/z3"`
+	require.NoError(t, os.WriteFile(filepath.Join(os.Getenv("FAKE"), "pip3"), []byte(pip), 0o755))
+	path, err := h.Command(t.Context(), "z3", "z3", "z3")
+	require.NoError(t, err)
+	require.Contains(t, path, os.Getenv("HOME"))
 }
 
 func TestCommandObeysNoInstall(t *testing.T) {
@@ -60,8 +75,9 @@ func TestCommandMissing(t *testing.T) {
 		{"not root", "ID=debian\n", 1000, installs,
 			"tool: not found: install the tool (as root: apt-get install tool-package)"},
 		{"apt-get fails", "ID_LIKE=debian\n", 0, "echo no network; exit 100",
-			"tool: not found, and apt-get install tool-package failed: apt-get update: exit status 100 no network"},
-		{"apt-get lies", "ID=debian\n", 0, "exit 0", "tool: not found: install the tool and put it on PATH"},
+			"tool: not found: install the tool (as root: apt-get install tool-package)"},
+		{"apt-get lies", "ID=debian\n", 0, "exit 0",
+			"tool: not found: install the tool (as root: apt-get install tool-package)"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h, _ := machine(t, c.release, c.uid, c.aptGet)

@@ -20,6 +20,8 @@ func fakeMachine(t *testing.T, osRelease string, uid int, programs map[string]st
 	for name, script := range programs {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script), 0o755))
 	}
+	require.NoError(t, os.Symlink("/usr/bin/env", filepath.Join(dir, "env")))
+	t.Setenv("CI", "true") // Nobody answers a question.
 	t.Setenv("PATH", dir)
 	t.Setenv("FAKE", dir)
 	t.Setenv(JarVariable, "")
@@ -53,7 +55,7 @@ func TestFindErrors(t *testing.T) {
 		{"no Java, Debian user", debianRelease, 1000, nil,
 			"java: not found: install Java 11 or newer (as root: apt-get install default-jre-headless)"},
 		{"no Java, apt-get fails", debianRelease, 0, map[string]string{"apt-get": "echo no network; exit 100"},
-			"java: not found, and apt-get install default-jre-headless failed: apt-get update: exit status 100 no network"},
+			"java: not found: install Java 11 or newer (as root: apt-get install default-jre-headless)"},
 		{"old Java", otherRelease, 0, map[string]string{"java": `echo 'java version "1.8.0_392"' >&2`},
 			"Java 8 is too old: version 11 or newer is required"},
 		{"Java fails", otherRelease, 0, map[string]string{"java": "echo broken >&2; exit 1"},
@@ -107,12 +109,12 @@ func TestFindFetchesWithoutHomeDirectory(t *testing.T) {
 
 func TestFindInstallsOnDebian(t *testing.T) {
 	h, log := fakeMachine(t, debianRelease, 0, map[string]string{
-		"apt-get": `if [ "$1" = install ]; then printf '#!/bin/sh\n%s\n' "echo 'version \"17\"'" >"$FAKE/java"; /bin/chmod +x "$FAKE/java"; fi`,
+		"apt-get": `if [ "$4" = install ]; then printf '#!/bin/sh\n%s\n' "echo 'version \"17\"'" >"$FAKE/java"; /bin/chmod +x "$FAKE/java"; fi`,
 		"mvn":     mavenWorks,
 	})
 	_, err := h.find(t.Context())
 	require.NoError(t, err)
-	require.Contains(t, log.String(), "tlc: installing default-jre-headless with apt-get\n")
+	require.Regexp(t, `tlc: .*apt-get .* install .* default-jre-headless\n`, log.String())
 }
 
 func TestJarVariable(t *testing.T) {
