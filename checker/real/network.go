@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -43,8 +44,15 @@ func NewIsolated(ctx context.Context, program, dir string, cut Cut) (*Cluster, e
 	if err != nil {
 		return nil, err
 	}
+	dial := func(ctx context.Context, protocol, address string) (conn net.Conn, err error) {
+		err = network.Hub.Do(func() (err error) {
+			conn, err = new(net.Dialer).DialContext(ctx, protocol, address)
+			return err
+		})
+		return conn, err
+	}
 	c := &Cluster{Dir: dir, Program: program, network: network,
-		http: &http.Client{Transport: &http.Transport{DialContext: network.Hub.DialContext}}}
+		http: &http.Client{Transport: &http.Transport{DialContext: dial}}}
 
 	config := fmt.Sprintf("cluster = \"bank\"\nopen = true\nleader_timeout = \"%v\"\ncheckpoint_bytes = %d\n",
 		isolatedLeaderTimeout, checkpointBytes)

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"os/signal"
@@ -14,9 +15,17 @@ import (
 	"multipaxos/internal/verify/codeproof"
 )
 
-func main() { os.Exit(int(prove())) }
+func main() {
+	mutants := flag.Bool("mutants", true, "also show that the proof of the core fails with each of its mutants")
+	flag.Parse()
+	core := proof.Options{Cache: os.Getenv(tlc.ResultsVariable)}
+	if !*mutants {
+		core.Only = []string{string(proof.Init), string(proof.Step), string(proof.Goal), string(proof.Can)}
+	}
+	os.Exit(int(prove(core)))
+}
 
-func prove() proof.Outcome {
+func prove(core proof.Options) proof.Outcome {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	for _, dir := range append([]string{codeproof.Protocol}, codeproof.Server...) {
@@ -25,5 +34,5 @@ func prove() proof.Outcome {
 		}
 		fmt.Println()
 	}
-	return proof.Check(ctx, os.Stdout, proof.Options{Cache: os.Getenv(tlc.ResultsVariable)})
+	return proof.Check(ctx, os.Stdout, core)
 }

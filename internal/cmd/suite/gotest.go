@@ -17,78 +17,95 @@ const slowTest = 10
 // A testLog condenses the events of go test -json. It prints what plain go test would, and also
 // records skipped tests, which plain go test hides.
 type testLog struct {
+	flags       string       // those that repeat a test at the same size
+	note, alert func(string) // print a line about a success, and about a failure
+
 	passed          int      // top-level tests
 	failed, skipped []string // lines for the summary
 	empty           []string // packages in which -run matched nothing
+	ended, packages int      // packages is 0 unless the script has announced it
 
-	output map[testID][]string // the output of running tests
+	output map[testID][]string // the output of running tests and packages
 }
 
 type testID struct{ Package, Test string }
 
 // add handles one line, and reports whether it was an event.
-func (l *testLog) add(line string, emit func(string)) bool {
+func (l *testLog) add(line string) bool {
 	var e struct {
 		testID
 		Action, Output string
 		Elapsed        float64
+		Packages       int
 	}
 	if json.Unmarshal([]byte(line), &e) != nil || e.Action == "" {
 		return false
 	}
-	if e.Test == "" {
-		l.addPackageEvent(e.Package, e.Action, e.Output, emit)
-		return true
+	switch {
+	case e.Action == "plan": // printed by testPackages
+		l.packages = e.Packages
+	case e.Action == "build-output":
+		l.alert(e.Output)
+	case e.Action == "output":
+		l.addOutput(e.testID, e.Output)
+	case e.Action != "pass" && e.Action != "fail" && e.Action != "skip":
+	case e.Test == "":
+		l.endPackage(e.Package, e.Action)
+	default:
+		l.endTest(e.testID, e.Action, e.Elapsed)
 	}
-	topLevel := !strings.Contains(e.Test, "/")
-	switch e.Action {
-	case "output":
-		if l.output == nil {
-			l.output = map[testID][]string{}
-		}
-		if !strings.HasPrefix(e.Output, "=== ") {
-			l.output[e.testID] = append(l.output[e.testID], e.Output)
-		}
-		return true
+	return true
+}
+
+func (l *testLog) addOutput(id testID, output string) {
+	if output == "testing: warning: no tests to run\n" {
+		l.empty = append(l.empty, id.Package)
+	}
+	if strings.HasPrefix(output, "=== ") || output == "PASS\n" || strings.HasSuffix(output, "[no test files]\n") {
+		return
+	}
+	if l.output == nil {
+		l.output = map[testID][]string{}
+	}
+	l.output[id] = append(l.output[id], output)
+}
+
+func (l *testLog) endTest(id testID, action string, seconds float64) {
+	topLevel := !strings.Contains(id.Test, "/")
+	switch action {
 	case "pass":
 		if topLevel {
 			l.passed++
 		}
-		if topLevel && e.Elapsed >= slowTest {
-			emit(fmt.Sprintf("%s %s took %.0f s", e.Package, e.Test, e.Elapsed))
+		if topLevel && seconds >= slowTest {
+			l.note(fmt.Sprintf("%s %s took %.0f s", id.Package, id.Test, seconds))
 		}
 	case "fail":
-		l.flush(e.testID, emit)
+		l.flush(id, l.alert)
 		if topLevel {
-			l.failed = append(l.failed, fmt.Sprintf("FAIL go test -run '^%s$' %s", e.Test, e.Package))
-			emit(l.failed[len(l.failed)-1])
+			l.failed = append(l.failed, fmt.Sprintf("FAIL go test %s-run '^%s$' %s", l.flags, id.Test, id.Package))
+			l.alert(l.failed[len(l.failed)-1])
 		}
 	case "skip":
-		l.skipped = append(l.skipped, fmt.Sprintf("SKIP %s %s: %s", e.Package, e.Test, skipReason(l.output[e.testID])))
-	default:
-		return true
+		l.skipped = append(l.skipped, fmt.Sprintf("SKIP %s %s: %s", id.Package, id.Test, skipReason(l.output[id])))
 	}
-	delete(l.output, e.testID)
-	return true
+	delete(l.output, id)
 }
 
-func (l *testLog) addPackageEvent(pkg, action, output string, emit func(string)) {
-	if action == "fail" {
-		// A panic or timeout ends the package while tests are still running.
-		for _, id := range slices.SortedFunc(maps.Keys(l.output), func(a, b testID) int {
-			return strings.Compare(a.Test, b.Test)
-		}) {
-			if id.Package == pkg {
-				l.flush(id, emit)
-			}
+func (l *testLog) endPackage(pkg, action string) {
+	l.ended++
+	if action != "fail" {
+		l.flush(testID{Package: pkg}, l.note)
+		return
+	}
+	// A panic or timeout ends the package while tests are still running. Its own lines come last.
+	byName := func(a, b testID) int { return strings.Compare(a.Test, b.Test) }
+	for _, id := range slices.SortedFunc(maps.Keys(l.output), byName) {
+		if id.Package == pkg && id.Test != "" {
+			l.flush(id, l.alert)
 		}
 	}
-	if output == "testing: warning: no tests to run\n" {
-		l.empty = append(l.empty, pkg)
-	}
-	if output != "" && output != "PASS\n" && !strings.HasSuffix(output, "[no test files]\n") {
-		emit(output)
-	}
+	l.flush(testID{Package: pkg}, l.alert)
 }
 
 func (l *testLog) flush(id testID, emit func(string)) {
@@ -96,6 +113,14 @@ func (l *testLog) flush(id testID, emit func(string)) {
 		emit(line)
 	}
 	delete(l.output, id)
+}
+
+// progress says how far the tests have come.
+func (l *testLog) progress() string {
+	if l.packages == 0 {
+		return fmt.Sprintf("(%d passed)", l.passed)
+	}
+	return fmt.Sprintf("(%d of %d packages left)", l.packages-l.ended, l.packages)
 }
 
 // checkRan returns an error if a successful go test checked nothing, as happens after a test that

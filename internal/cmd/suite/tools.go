@@ -10,16 +10,14 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/system/install"
 	"multipaxos/internal/system/netns"
-	"multipaxos/internal/system/toolcache"
-	smt "multipaxos/internal/verify/z3"
 )
 
 // A tool is a prerequisite of some parts.
 type tool struct {
-	programs []*program                  // the programs to install if they are missing
+	programs []*install.Program          // the programs to install if they are missing
 	find     func(context.Context) error // checks whatever else the tool needs; may be nil
 
 	// An optional tool is too large to install unasked, and a suite can pass without it. In CI, no
@@ -28,29 +26,12 @@ type tool struct {
 }
 
 var (
-	// Java 8, which is too old, lacks the flag --version.
-	javaProgram = &program{name: "java", apt: "default-jre-headless", brew: "openjdk", conda: "openjdk=17",
-		works: func(ctx context.Context) bool { return exec.CommandContext(ctx, "java", "--version").Run() == nil }}
-
-	// Maven only fetches TLC.
-	mavenProgram = &program{name: "mvn", apt: "maven", brew: "maven", conda: "maven",
-		works: func(context.Context) bool { return toolcache.HasJar() || onPath("mvn") }}
-
-	// This is z3's own wheel. The latest need a newer C library.
-	z3Program = &program{name: "z3", apt: "z3", brew: "z3", pip: "z3-solver==4.13.3.0",
-		works: func(ctx context.Context) bool {
-			_, _, err := smt.Find(ctx, host.Machine{}) // This machine installs nothing.
-			return err == nil
-		}}
-)
-
-var (
-	java = &tool{programs: []*program{javaProgram, mavenProgram}, find: func(ctx context.Context) error {
+	java = &tool{programs: []*install.Program{install.Java, install.Maven}, find: func(ctx context.Context) error {
 		_, err := tlc.Find(ctx, os.Stderr)
 		return err
 	}}
 
-	z3 = &tool{programs: []*program{z3Program}}
+	z3 = &tool{programs: []*install.Program{install.Z3}}
 
 	python = &tool{optional: true, find: func(ctx context.Context) error {
 		if exec.CommandContext(ctx, "python3", "-c", "import ensurepip").Run() != nil {
@@ -59,7 +40,7 @@ var (
 		return nil
 	}}
 
-	node = &tool{optional: true, programs: []*program{{name: "npm", apt: "npm", brew: "node"}},
+	node = &tool{optional: true, programs: []*install.Program{{Name: "npm", Apt: "npm", Brew: "node"}},
 		find: func(ctx context.Context) error {
 			const failIfOld = "process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)"
 			if exec.CommandContext(ctx, "node", "-e", failIfOld).Run() != nil {
@@ -73,7 +54,7 @@ var (
 	cargo    = optionalProgram("cargo", "rust")
 	cvc5     = optionalProgram("cvc5", "")
 
-	systemd = &tool{optional: true, programs: []*program{{name: "systemd-analyze", apt: "systemd"}}}
+	systemd = &tool{optional: true, programs: []*install.Program{{Name: "systemd-analyze", Apt: "systemd"}}}
 
 	namespaces = &tool{optional: true, find: netns.Available}
 
@@ -88,13 +69,13 @@ var (
 
 // optionalProgram returns a program whose Debian package has the same name.
 func optionalProgram(name, formula string) *tool {
-	return &tool{optional: true, programs: []*program{{name: name, apt: name, brew: formula}}}
+	return &tool{optional: true, programs: []*install.Program{{Name: name, Apt: name, Brew: formula}}}
 }
 
 // check returns why the tool cannot be used, or nil.
 func (t *tool) check(ctx context.Context) error {
-	if missing := absent(ctx, t.programs); len(missing) > 0 {
-		return fmt.Errorf("%s not found", strings.Join(namesOf(missing), ", "))
+	if missing := install.Absent(ctx, t.programs...); len(missing) > 0 {
+		return fmt.Errorf("%s not found", strings.Join(install.Names(missing), ", "))
 	}
 	if t.find == nil {
 		return nil
@@ -106,7 +87,7 @@ func (r *runner) requires(t *tool) bool { return !t.optional || r.requireAll }
 
 // provideTools installs what the parts require, all at once, and marks those that lack a tool. It
 // returns the required programs that could not be installed.
-func (r *runner) provideTools(ctx context.Context, results []result) (missing []*program) {
+func (r *runner) provideTools(ctx context.Context, results []result) (missing []*install.Program) {
 	var tools []*tool
 	for _, res := range results {
 		for _, t := range slices.Concat(res.part.needs, res.part.uses) {
@@ -117,12 +98,12 @@ func (r *runner) provideTools(ctx context.Context, results []result) (missing []
 	}
 	for _, t := range tools {
 		if r.requires(t) {
-			missing = append(missing, absent(ctx, t.programs)...)
+			missing = append(missing, install.Absent(ctx, t.programs...)...)
 		}
 	}
 	if len(missing) > 0 && r.installer != nil {
-		r.printf("check: missing tools: %s", strings.Join(namesOf(missing), ", "))
-		missing = r.installer.provide(ctx, missing)
+		r.printf("check: missing tools: %s", strings.Join(install.Names(missing), ", "))
+		missing = r.installer.Provide(ctx, missing...)
 	}
 
 	for _, t := range tools {

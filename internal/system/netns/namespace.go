@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"runtime"
@@ -65,8 +64,9 @@ func (ns *Namespace) serve(entered chan<- error) {
 	}
 }
 
-// do calls f in the namespace. Goroutines that f starts are outside of it.
-func (ns *Namespace) do(f func() error) error {
+// Do calls f in the namespace. Goroutines that f starts are outside of it, and other uses of the
+// namespace wait meanwhile.
+func (ns *Namespace) Do(f func() error) error {
 	result := make(chan error, 1)
 	select {
 	case ns.calls <- func() { result <- f() }:
@@ -77,17 +77,7 @@ func (ns *Namespace) do(f func() error) error {
 }
 
 // Start starts a command in the namespace.
-func (ns *Namespace) Start(cmd *exec.Cmd) error { return ns.do(cmd.Start) }
-
-// DialContext connects from the namespace to an IP address and port. Other uses of the namespace
-// wait meanwhile.
-func (ns *Namespace) DialContext(ctx context.Context, network, address string) (conn net.Conn, err error) {
-	err = ns.do(func() (err error) {
-		conn, err = new(net.Dialer).DialContext(ctx, network, address)
-		return err
-	})
-	return conn, err
-}
+func (ns *Namespace) Start(cmd *exec.Cmd) error { return ns.Do(cmd.Start) }
 
 // run runs a program in the namespace, and returns its output.
 func (ns *Namespace) run(ctx context.Context, input, program string, args ...string) ([]byte, error) {

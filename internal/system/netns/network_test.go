@@ -32,7 +32,7 @@ func newNetwork(t *testing.T, hosts int) *Network {
 // listen opens a port of a host, and returns its address. The kernel completes the handshakes.
 func listen(t *testing.T, n *Network, host, port int) (address string) {
 	address = fmt.Sprintf("%s:%d", Address(host), port)
-	require.NoError(t, n.Hosts[host].do(func() error {
+	require.NoError(t, n.Hosts[host].Do(func() error {
 		listener, err := net.Listen("tcp", address)
 		if err == nil {
 			t.Cleanup(func() { _ = listener.Close() })
@@ -44,8 +44,11 @@ func listen(t *testing.T, n *Network, host, port int) (address string) {
 
 func connect(t *testing.T, from *Namespace, address string) net.Conn {
 	t.Helper()
-	conn, err := from.DialContext(await.Context(t), "tcp", address)
-	require.NoError(t, err)
+	var conn net.Conn
+	require.NoError(t, from.Do(func() (err error) {
+		conn, err = new(net.Dialer).DialContext(await.Context(t), "tcp", address)
+		return err
+	}))
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }

@@ -1,0 +1,152 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"multipaxos/internal/text/terminal"
+)
+
+const (
+	// heartbeat is how long the output may be silent before a line says how much is left. A terminal
+	// instead has one such line, which is redrawn.
+	heartbeat = time.Minute
+	redraw    = time.Second
+
+	// columns is the width to which sentences are wrapped and the line of progress is cut. A longer
+	// line could not be redrawn on a terminal of 80 columns.
+	columns = 79
+)
+
+// A display divides the output between the screen and a log, and shows the progress.
+type display struct {
+	out io.Writer
+	log io.Writer // if nil, everything goes to out
+
+	mu          sync.Mutex // guards the writers too
+	drawn       bool       // the cursor is on the line of progress
+	lastLine    time.Time
+	done, total int // parts
+	running     []activity
+}
+
+// An activity is a running part, and how far it has come.
+type activity struct{ part, detail string }
+
+// printf writes a line to the screen and the log.
+func (d *display) printf(format string, args ...any) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.show(fmt.Sprintf(format, args...))
+	if d.log != nil {
+		fmt.Fprintf(d.log, format+"\n", args...)
+	}
+}
+
+// logf writes a line to the log or, without one, to the screen.
+func (d *display) logf(format string, args ...any) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.log == nil {
+		d.show(fmt.Sprintf(format, args...))
+	} else {
+		fmt.Fprintf(d.log, format+"\n", args...)
+	}
+}
+
+// recall shows lines that went only to the log.
+func (d *display) recall(part string, lines []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.log != nil {
+		for _, line := range lines {
+			d.show(part + ": " + line)
+		}
+	}
+}
+
+func (d *display) show(line string) {
+	if d.drawn {
+		line = terminal.EraseLine + line
+	}
+	fmt.Fprintln(d.out, line)
+	d.drawn, d.lastLine = false, time.Now()
+}
+
+// working records that a part runs.
+func (d *display) working(part, detail string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if i := slices.IndexFunc(d.running, func(a activity) bool { return a.part == part }); i >= 0 {
+		d.running[i].detail = detail
+	} else {
+		d.running = append(d.running, activity{part, detail})
+	}
+}
+
+// finished records that a part has ended, or will not run.
+func (d *display) finished(part string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.done++
+	d.running = slices.DeleteFunc(d.running, func(a activity) bool { return a.part == part })
+}
+
+// showProgress says how much of the parts is left, until stop is called.
+func (d *display) showProgress(parts int) (stop func()) {
+	start, stopped := time.Now(), make(chan struct{})
+	d.total, d.lastLine = parts, start
+	var drawing sync.WaitGroup
+	drawing.Go(func() {
+		for {
+			select {
+			case <-stopped:
+				return
+			case <-time.After(redraw):
+				d.drawProgress(time.Since(start))
+			}
+		}
+	})
+	return func() {
+		close(stopped)
+		drawing.Wait()
+	}
+}
+
+func (d *display) drawProgress(elapsed time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var running []string
+	for _, a := range d.running {
+		running = append(running, strings.TrimSpace(a.part+" "+a.detail))
+	}
+	line := fmt.Sprintf("%v: %d of %d parts left; running %s", elapsed.Truncate(time.Second), d.total-d.done, d.total,
+		cmp.Or(strings.Join(running, ", "), "none"))
+	if terminal.Is(d.out) {
+		fmt.Fprintf(d.out, "%s%.*s", terminal.EraseLine, columns, line)
+		d.drawn = true
+	} else if time.Since(d.lastLine) >= heartbeat {
+		d.show(line)
+	}
+}
+
+// wrap breaks a sentence into lines, and indents all but the first.
+func wrap(sentence string) string {
+	var lines []string
+	for _, word := range strings.Fields(sentence) {
+		switch last := len(lines) - 1; {
+		case last < 0:
+			lines = append(lines, word)
+		case len(lines[last])+1+len(word) <= columns:
+			lines[last] += " " + word
+		default:
+			lines = append(lines, "  "+word)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
