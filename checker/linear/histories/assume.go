@@ -34,8 +34,6 @@ func (f *File) judgeInterpretations(options linear.Options) (*linear.Report, err
 		h := *f.History
 		if h.Search == nil {
 			h.Machine, h.Initial = i.model.machine, i.initial
-			h.Notes = append(slices.Clip(h.Notes),
-				"initial state "+cmp.Or(i.initial, "(empty)")+" (--initial sets another)")
 		}
 		if i.flags != "" && limit > 0 { // The assumptions share one limit.
 			options.Limit = max(1, limit/time.Duration(len(f.interpretations)))
@@ -63,11 +61,22 @@ func (f *File) judgeInterpretations(options linear.Options) (*linear.Report, err
 			best.Counterexample, best.Smallest = prescribed.Counterexample, prescribed.Smallest
 		}
 	}
-	if f.assumesInitial {
-		best.Assumptions = []string{
-			"the initial state is " + cmp.Or(chosen.initial, "empty") + " (--initial sets another)"}
+	if f.History.Search == nil {
+		f.stateInitial(best, chosen.initial)
 	}
 	return best, nil
+}
+
+// stateInitial adds the initial state to a report: as an assumption if the verdict may rest on it,
+// and otherwise as a note.
+func (f *File) stateInitial(report *linear.Report, initial string) {
+	bad := report.Counterexample
+	isStale := bad != nil && bad.Operation != nil && f.isStale != nil && f.isStale(bad.Operation)
+	if f.assumesInitial && report.Verdict != linear.Unknown && !isStale {
+		report.Assumptions = []string{"the initial state is " + cmp.Or(initial, "empty") + " (--initial sets another)"}
+	} else {
+		report.Notes = append(report.Notes, "initial state "+cmp.Or(initial, "(empty)")+" (--initial sets another)")
+	}
 }
 
 // explainsMore prefers a pass, then no verdict, then the later violation.
@@ -222,6 +231,36 @@ func (c conversion) mayShowInitialState(operations []operation) bool {
 		}
 	}
 	return false
+}
+
+// isStale reports whether an invalid read is wrong from every initial state: a write had replaced
+// its key's value before it began, and nothing can have brought back the value that it returns.
+func (c conversion) isStale(operations []operation, invalid *linear.Operation) bool {
+	read := find(operations, invalid)
+	if !read.reads() || !slices.Contains(c.verbs, "write") {
+		return false
+	}
+	seen := slices.Collect(c.accesses(read))[0]
+	replaced, restored := -1, -1 // the latest call of such a write, and the latest end of such a source
+	for i := range operations {
+		o := &operations[i]
+		if o.outcome == "fail" || o.call > read.end {
+			continue
+		}
+		for a := range c.accesses(o) {
+			maySupply := a.verb == "append" || o.ifVersion != "" || c.observed(a.value) == c.observed(seen.value)
+			switch {
+			case a.key != seen.key || a.verb == "read":
+			case maySupply && o.outcome != "ok":
+				return false
+			case maySupply:
+				restored = max(restored, o.end)
+			case o.overwrites() && o.outcome == "ok" && o.end < read.call:
+				replaced = max(replaced, o.call)
+			}
+		}
+	}
+	return replaced > restored
 }
 
 func initialFlag(value string) string {

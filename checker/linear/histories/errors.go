@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -45,6 +46,11 @@ var stateErrors = []struct {
 // aboutCluster matches errors such as "leader not found", which only sound like results.
 var aboutCluster = regexp.MustCompile(`(leader|node|host|route|peer|member|session|lease|region|shard|quorum|` +
 	`term).?(is )?(not.?found|mismatch)|no.?node.?available|(missing|empty) (leader|quorum|reply|response)`)
+
+// aboutNetwork matches the errors of a request that was lost or late. Nobody needs a warning that
+// they say nothing about the state.
+var aboutNetwork = regexp.MustCompile(`timed?.?out|deadline.?exceeded|context.?canceled|` +
+	`connection.?(refused|reset)|broken.?pipe|\beof\b`)
 
 // An errorRule gives a meaning to the errors that contain a phrase, in any case.
 type errorRule struct{ phrase, meaning string }
@@ -165,12 +171,13 @@ func (l *errorLog) statedMeaning(o *operation, text string) string {
 	return ""
 }
 
-// suspect notes an error that sounds like a result. It returns its meaning if phrases are trusted.
+// suspect notes an error that sounds like a result. It returns its meaning if phrases are trusted,
+// or if it is an error of the network.
 func (l *errorLog) suspect(o *operation, text string, line int) (meaning string) {
 	for _, rule := range l.phrasesIn(text) {
 		switch {
 		case !o.canSay(rule.meaning):
-		case l.trustsPhrases:
+		case l.trustsPhrases || rule.meaning == saysNothing:
 			return rule.meaning
 		default:
 			if len(l.suspects) < maxListedErrors && !slices.Contains(l.suspects, rule) {
@@ -183,8 +190,37 @@ func (l *errorLog) suspect(o *operation, text string, line int) (meaning string)
 	return ""
 }
 
-// phrasesIn caches its results, because most errors repeat.
+// minIDLength is the length from which a number is taken for a port, a time or an ID. The codes in
+// stateErrors are shorter.
+const minIDLength = 4
+
+// maskIDs makes errors equal that differ only in long numbers, or in hexadecimal words.
+func maskIDs(text string) string {
+	const digits, hex, mask = "0123456789", "0123456789abcdefABCDEF", "0000"
+	isLetter := func(i int) bool { return i >= 0 && i < len(text) && unicode.IsLetter(rune(text[i])) }
+	var b strings.Builder
+	for i := 0; i < len(text); {
+		run := func(set string) int { return len(text[i:]) - len(strings.TrimLeft(text[i:], set)) }
+		length := run(digits)
+		if !isLetter(i - 1) {
+			if n := run(hex); !isLetter(i+n) && strings.ContainsAny(text[i:i+n], digits) {
+				length = n
+			}
+		}
+		if length >= minIDLength {
+			b.WriteString(mask)
+			i += length
+		} else {
+			b.WriteByte(text[i])
+			i++
+		}
+	}
+	return b.String()
+}
+
+// phrasesIn caches its results, because matching is slow and most errors repeat but for their IDs.
 func (l *errorLog) phrasesIn(text string) []errorRule {
+	text = maskIDs(text)
 	found, known := l.phrases[text]
 	if known {
 		return found
@@ -194,6 +230,9 @@ func (l *errorLog) phrasesIn(text string) []errorRule {
 		if phrase := e.phrases.FindString(lower); phrase != "" {
 			found = append(found, errorRule{phrase, e.meaning})
 		}
+	}
+	if aboutNetwork.MatchString(strings.ToLower(text)) {
+		found = append(found, errorRule{meaning: saysNothing})
 	}
 	if l.phrases == nil {
 		l.phrases = map[string][]errorRule{}
@@ -217,16 +256,30 @@ func (l *errorLog) note() []string {
 	if len(l.leftOut) == 0 {
 		return nil
 	}
-	texts := slices.SortedFunc(maps.Keys(l.leftOut), func(a, b string) int {
-		return cmp.Or(cmp.Compare(l.leftOut[b], l.leftOut[a]), strings.Compare(a, b))
+	counts, hasSimilar := l.leftOut, map[string]bool{}
+	if len(counts) > maxListedErrors { // A few texts stay apart, because their numbers may be codes.
+		counts = map[string]int{}
+		examples := map[string]string{}
+		for _, text := range slices.Sorted(maps.Keys(l.leftOut)) {
+			masked := maskIDs(text)
+			example := cmp.Or(examples[masked], text)
+			examples[masked], hasSimilar[example] = example, example != text
+			counts[example] += l.leftOut[text]
+		}
+	}
+	texts := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), strings.Compare(a, b))
 	})
 	var listed []string
 	others := 0
 	for i, text := range texts {
-		if i < maxListedErrors {
-			listed = append(listed, fmt.Sprintf("%q (%d)", abbrev.Truncate(text, 80), l.leftOut[text]))
-		} else {
-			others += l.leftOut[text]
+		switch quoted := strconv.Quote(abbrev.Truncate(text, 80)); {
+		case i >= maxListedErrors:
+			others += counts[text]
+		case hasSimilar[text]:
+			listed = append(listed, fmt.Sprintf("%s and similar (%d)", quoted, counts[text]))
+		default:
+			listed = append(listed, fmt.Sprintf("%s (%d)", quoted, counts[text]))
 		}
 	}
 	if others > 0 {

@@ -79,7 +79,7 @@ func (t *timedReader) verbOf(input jsonObject) string {
 // ignoreInDump is like ignore, for a value that suggests another numbering.
 func (t *timedReader) ignoreInDump(line int, what string) {
 	t.noteIgnored(what)
-	t.preventVerdict(line, what, "--ops if Op has another meaning, or --partial to ignore it")
+	t.preventVerdict(line, what, "--partial to ignore it; if Op has another meaning, pass --ops")
 }
 
 func (t *timedReader) surveyCASOutput(o *operation, output jsonObject) {
@@ -112,13 +112,17 @@ func (t *timedReader) finishDump(o Options) {
 		}
 	}
 
-	description := t.porcupine.description
-	if o.Ops != "" {
-		description = "--ops " + o.Ops
+	// If the numbering is presumed, the report states it as an assumption.
+	switch note := "a dump of porcupine.Operation"; {
+	case o.Ops != "":
+		t.notes = append(t.notes, note+": --ops "+o.Ops)
+	case t.porcupine == porcupineVersionedStore:
+		t.notes = append(t.notes, note+": values are [version value]")
+	default:
+		t.notes = append(t.notes, note)
 	}
-	t.notes = append(t.notes, "a dump of porcupine.Operation: "+description)
-	if t.obstacle != "" {
-		t.obstacle += "; for another model, " + writeOperations
+	if t.obstacle.problem != "" {
+		t.obstacle.remedy += "; for another model, " + writeOperations
 	}
 
 	var meanings []string

@@ -259,7 +259,7 @@ func TestInvalidInput(t *testing.T) {
 		{invoke + strings.Replace(ok, ":value 1", ":value 2", 1),
 			"f:2: response 2 must be nil or repeat the invocation's 1"},
 		{strings.Replace(invoke, ":process 0", ":process -1", 1), "f:1: invalid process number -1"},
-		{`{"process": "c1", "type": "invoke", "f": "read"}`, "the process of a client must be a number, not c1"},
+		{`{"process": "c1", "type": "invoke", "f": "kill"}`, "process c1 invokes none that a model has"},
 		{"{:process :nemesis, :type :info, :f :start}", "f:1: the history has no client operations"},
 		{strings.Replace(invoke, ":write", ":push", 1),
 			"f:1: no model supports the operations push; the models are register (read write"},

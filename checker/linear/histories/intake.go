@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/host"
+	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/word"
 )
 
@@ -15,11 +16,15 @@ type intake struct {
 	memory   int64    // the estimated bytes that checking the history needs
 	ignored  []string // descriptions such as "the field :fee", each once
 	harmless []string // the fields of Options.Ignore
-	obstacle string   // describes the first ignored thing that prevents a verdict
+	obstacle obstacle // the first ignored thing that prevents a verdict
 	notes    []string // how the files were read
 	errors   errorLog
 	hasJSON  bool
-	clients  map[uint64]bool // the numbers that the files give their clients
+	clients  clientTable
+
+	clientRecords  int                   // the operations or events that were read as maps
+	zeroFields     map[string]*zeroField // by name
+	presumedUnused []string              // descriptions of the fields that count as absent
 
 	assumptions  []string
 	alternatives []alternativeReading
@@ -28,6 +33,7 @@ type intake struct {
 
 func newIntake(o Options) *intake {
 	in := &intake{errors: errorLog{rules: parseErrorRules(o.Errors), trustsPhrases: o.trustsPhrases}}
+	in.zeroFields = map[string]*zeroField{}
 	for field := range strings.SplitSeq(o.Ignore, ",") {
 		in.harmless = append(in.harmless, strings.TrimPrefix(strings.TrimSpace(field), ":"))
 	}
@@ -57,13 +63,6 @@ func (r *reader) failTooMuchMemory(line int) {
 	r.fail(line, "the history would need more than the limit of %d GiB of memory: split it by key", maxMemory>>30)
 }
 
-func (in *intake) addClient(client uint64) {
-	if in.clients == nil {
-		in.clients = map[uint64]bool{}
-	}
-	in.clients[client] = true
-}
-
 // maxIgnored is the number of ignored things that a report names.
 const maxIgnored = 10
 
@@ -90,18 +89,32 @@ func (in *intake) noteIgnored(what string) {
 	}
 }
 
+// An obstacle is the reason why a history can have no verdict, if problem is set.
+type obstacle struct{ problem, remedy string }
+
 func (r *reader) preventVerdict(line int, what, remedy string) {
-	if r.obstacle == "" {
-		r.obstacle = fmt.Sprintf("%s: the checker does not understand %s, which may change what a response "+
-			"means; pass %.200s", r.where(line), what, remedy)
+	if r.obstacle.problem == "" {
+		r.obstacle = obstacle{
+			fmt.Sprintf("%s: the checker does not understand %s, which may change what a response means",
+				r.where(line), what),
+			fmt.Sprintf("pass %.200s", remedy),
+		}
 	}
+}
+
+// reason describes an obstacle, given the verdict that ignoring it would lead to.
+func (o obstacle) reason(ignored linear.Verdict) string {
+	if ignored == linear.Violation {
+		return o.problem + "; without it the history is a violation, so only if it means nothing, " + o.remedy
+	}
+	return o.problem + "; " + o.remedy
 }
 
 // applyTo notes in a file what was ignored or assumed.
 func (in *intake) applyTo(f *File, o Options) *File {
-	f.History.Notes = slices.Concat(f.History.Notes, in.notes, in.errors.note())
+	f.History.Notes = slices.Concat(f.History.Notes, in.notes, in.clients.note(), in.errors.note())
 	f.assumptions, f.alternatives = in.assumptions, in.alternatives
-	f.clients = in.clients
+	f.clients = in.clients.numbers
 	f.partial, f.hasUncheckedErrors = o.Partial, in.errors.undecided
 	if len(in.ignored) == 0 {
 		return f

@@ -39,7 +39,7 @@ func TestIgnoredPartsPreventAVerdict(t *testing.T) {
 		{pair(":f :read", ":f :read :value {a 5}") +
 			pair(":f :transfer :value {:from a :to b :amount 1 :fee 1}", ":f :transfer"),
 			"f:3: the field :fee of a transfer"},
-		{write + `{:process "c1" :type :invoke :f :read}`, "f:3: the operations of process :c1, which is not a number"},
+		{write + `{:process "c1" :type :invoke :f :kill}`, "f:3: the operations of process :c1, which is not a client"},
 	} {
 		report := checkText(t, test.text, Options{})
 		if test.ignored == "" {

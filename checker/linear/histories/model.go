@@ -107,8 +107,21 @@ func (r *reader) convert(operations []operation, asked string) conversion {
 // unknownOperation returns the first operation that no model supports, or else the first one.
 func unknownOperation(operations []operation) operation {
 	return operations[max(0, slices.IndexFunc(operations, func(o operation) bool {
-		return !slices.ContainsFunc(models, func(m model) bool { return slices.Contains(m.verbs, o.verb) })
+		return !isKnownVerb(o.verb)
 	}))]
+}
+
+// verbNamed returns the verb for a name in any case. It leaves an unknown name as it is.
+func verbNamed(f string) string {
+	if lower := strings.ToLower(f); lower != f && isKnownVerb(f) {
+		return lower
+	}
+	return f
+}
+
+func isKnownVerb(verb string) bool {
+	verb = strings.ToLower(verb)
+	return slices.ContainsFunc(models, func(m model) bool { return slices.Contains(m.verbs, verb) })
 }
 
 func describeModels() string {
@@ -295,6 +308,19 @@ func isPair(v value) bool { return v.kind == list && len(v.items) == 2 }
 // isTriple recognizes [key old new], a variant of [key [old new]].
 func isTriple(v value) bool { return v.kind == list && len(v.items) == 3 }
 
+// lowerSteps lets the steps of transactions have any case, as other operations do.
+func lowerSteps(operations []operation) {
+	for i := range operations {
+		if o := &operations[i]; o.verb == "txn" {
+			for _, step := range slices.Concat(o.value.items, o.answer.items) {
+				if isTriple(step) {
+					step.items[0].text = strings.ToLower(step.items[0].text)
+				}
+			}
+		}
+	}
+}
+
 // isTransaction recognizes a list of steps, such as [[:r x nil] [:w y 1]].
 func isTransaction(v value) bool {
 	return v.kind == list && len(v.items) > 0 && !slices.ContainsFunc(v.items, func(s value) bool {
@@ -400,9 +426,6 @@ func (c conversion) output(o *operation) string {
 			v.kind = set
 		}
 		return c.observed(v)
-	case v.kind != nothing && v.word() != o.value.word():
-		c.fail(o.endLine, "response %v must be nil or repeat the invocation's %v%s", v, o.value,
-			c.returnsAdvice(o))
 	}
 	return "ok"
 }

@@ -53,7 +53,7 @@ var (
 		read:        (*timedReader).readStore,
 	}
 	porcupineVersionedStore = &porcupineModel{
-		description: "Op 0 is get, 1 is a put if the version matches; values are [version value]",
+		description: "Op 0 is get, 1 is a put if the version matches",
 		supported:   []string{"get", "put"},
 		initial:     `[0 ""]`,
 		input:       []string{"Op", "Key", "Value", "Version"},
@@ -125,22 +125,21 @@ func (t *timedReader) readPorcupine(v value) {
 	t.add(o, call, end, failure)
 }
 
-// setValues sets the argument and the response of a read or a write. Unused fields hold zero
-// values, so any other value suggests that the operations are numbered differently.
+// setValues sets the argument and the response of a read or a write. Zero values in unused fields
+// are left to dropUnusedFields. Any other value suggests that the operations are numbered
+// differently.
 func (t *timedReader) setValues(o *operation, argument, result value) {
-	if o.reads() {
-		if o.answer = result; !argument.isZero() {
-			t.ignoreInDump(o.line, "the argument of "+o.verb)
-		}
-		return
-	}
-	o.value = argument
+	o.value, o.answer = argument, result
 	switch {
-	case o.outcome != "ok":
-	case o.returns != "" || t.meanings.of(o.verb) != "":
-		o.answer = result
-	case !result.isZero() && result.word() != argument.word():
-		t.ignoreInDump(o.line, "the Output of "+o.verb+", unless --returns says what it is")
+	case o.reads() && !argument.isZero():
+		t.ignoreInDump(o.line, "the argument of "+o.verb)
+		o.value = value{}
+	case o.reads() || o.returns != "" || t.meanings.of(o.verb) != "" || result.isZero():
+	default:
+		if o.outcome == "ok" && result.word() != argument.word() {
+			t.ignoreInDump(o.line, "the Output of "+o.verb+", unless --returns says what it is")
+		}
+		o.answer = value{}
 	}
 }
 

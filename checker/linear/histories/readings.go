@@ -52,6 +52,10 @@ func (f *File) Judge(options linear.Options) (*linear.Report, error) {
 	}
 	f.requireEvidence(report)
 	if report.Verdict == linear.Unknown {
+		// No verdict rests on them, but they still say how the file was read.
+		for _, assumption := range report.Assumptions {
+			report.Notes = append(report.Notes, "assumed: "+assumption)
+		}
 		report.Assumptions = nil
 	}
 	return report, nil
@@ -96,8 +100,8 @@ func (f *File) doubt(report *linear.Report, options linear.Options) string {
 	switch {
 	case report.Disagreement != "":
 		return ""
-	case f.incomplete != "":
-		return f.incomplete
+	case f.incomplete.problem != "":
+		return f.incomplete.reason(report.Verdict)
 	case report.Verdict == linear.Unknown:
 		return ""
 	}

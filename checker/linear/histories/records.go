@@ -23,9 +23,12 @@ type record struct {
 	failure string // the text of the error
 
 	omitsValue bool
+	isNamed    bool // process is the name of a client
 }
 
-func (c *record) ofClient() bool { return !strings.HasPrefix(c.process, ":") }
+func (c *record) ofClient() bool { return c.isNamed || !strings.HasPrefix(c.process, ":") }
+
+func isNemesis(process string) bool { return strings.EqualFold(process, "nemesis") }
 
 // operation is an invocation with its completion.
 type operation struct {
@@ -111,6 +114,9 @@ var recordFields = []string{
 }
 
 func (r *reader) record(v value) record {
+	if !v.has("type") { // A struct without tags has capital letters.
+		normalizeFields(v, recordFields)
+	}
 	record := record{line: v.line, node: v.path("node").text, time: v.path("time")}
 	for _, field := range []struct {
 		name string
@@ -121,8 +127,10 @@ func (r *reader) record(v value) record {
 			r.fail(v.line, "operation has no %s", field.name)
 		}
 		*field.to = member.text
-		if _, isNumber := numeral(member.text); field.name == "process" && !isNumber {
-			record.process = ":" + member.text // It is not a client.
+	}
+	if _, isNumber := numeral(record.process); !isNumber {
+		if record.isNamed = r.isNamedClient(&record); !record.isNamed {
+			record.process = ":" + record.process
 		}
 	}
 	record.value, _ = v.get("value")
@@ -132,15 +140,27 @@ func (r *reader) record(v value) record {
 	}
 	record.failure = errorText(v.path("error"))
 	record.omitsValue = r.json && !v.has("value") // In EDN, an absent field is nil by definition.
+	r.clientRecords++
 	r.checkFields(v, recordFields, func(field, member value) {
-		if member.kind != nothing && record.kind != "info" { // Nothing can make an outcome less certain than info.
-			r.ignoreField(field.line, field.text, field.String())
-		}
+		r.unknownField(field, member, record.kind != "info") // Nothing can make an outcome less certain than info.
 	})
-	if record.kind == "ok" && (v.path("error").kind != nothing || v.path("exception").kind != nothing) {
+	if record.kind == "ok" && (!v.path("error").isZero() || !v.path("exception").isZero()) {
 		r.ignore(v.line, "the error of an operation that is ok")
 	}
 	return record
+}
+
+// isNamedClient reports whether a process without a number is a client. Others, such as the
+// nemesis, invoke no operation of any model.
+func (r *reader) isNamedClient(c *record) bool {
+	if _, isKnown := r.clients.numbers[c.process]; isKnown {
+		return true
+	}
+	if c.kind != "invoke" || c.process == "" || isNemesis(c.process) || !isKnownVerb(c.verb) {
+		return false
+	}
+	r.clients.number(c.process)
+	return true
 }
 
 // A pairing finds the completion of each invocation.
@@ -168,7 +188,7 @@ func (r *reader) pair(read func(add func(record))) *pairing {
 func (p *pairing) add(c record) {
 	if !c.ofClient() {
 		if c.kind != "info" && c.process != ":nemesis" {
-			p.ignore(c.line, "the operations of process %.60s, which is not a number", c.process)
+			p.ignore(c.line, "the operations of process %.60s, which is not a client", c.process)
 			if p.stranger.line == 0 {
 				p.stranger = c
 			}
@@ -176,10 +196,8 @@ func (p *pairing) add(c record) {
 		p.addFault(c)
 		return
 	}
-	client, err := strconv.ParseUint(c.process, 10, 64)
-	if err != nil {
-		p.fail(c.line, "invalid process number %s", c.process)
-	}
+	client := p.client(&c)
+	c.verb = verbNamed(c.verb)
 	if v, is := c.value.unclear(); is {
 		p.fail(v.line, "ambiguous or invalid number %.60q", v.text)
 	}
@@ -200,7 +218,6 @@ func (p *pairing) add(c record) {
 		p.fail(c.line, "process %s invokes %s, but its %s of %s is still open", c.process, c.verb,
 			p.operations[last].verb, p.lineName(p.operations[last].line))
 	case c.kind == "invoke":
-		p.addClient(client)
 		p.open[client] = len(p.operations)
 		p.operations = append(p.operations, operation{client: client, verb: c.verb, value: c.value, key: c.key,
 			hasKey: c.hasKey, outcome: "info", call: event, end: -1, line: c.line, node: c.node,
@@ -232,6 +249,17 @@ func (p *pairing) add(c record) {
 		p.errors.setError(o, c.failure, c.line)
 	}
 	delete(p.open, client)
+}
+
+func (p *pairing) client(c *record) uint64 {
+	if c.isNamed {
+		return p.clients.number(c.process)
+	}
+	number, err := strconv.ParseUint(c.process, 10, 64)
+	if err != nil {
+		p.fail(c.line, "invalid process number %s", c.process)
+	}
+	return p.clients.number(strconv.FormatUint(number, 10))
 }
 
 // maxFaultText is the number of characters of a fault's value that the page shows.

@@ -6,7 +6,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"multipaxos/checker/host"
+	"multipaxos/checker/linear"
 	"multipaxos/internal/failure/rescue"
 )
 
@@ -40,7 +43,7 @@ func parseReturns(asked string) meanings {
 			rescue.Fail(fmt.Errorf("invalid --returns %.60q: must be new, old or version, or a list such as "+
 				"append=old,put=version", asked))
 		}
-		m[strings.TrimPrefix(verb, ":")] = meaning
+		m[strings.ToLower(strings.TrimPrefix(verb, ":"))] = meaning
 	}
 	return m
 }
@@ -51,12 +54,61 @@ func (c conversion) mayReturnValue(verb string) bool {
 	return holdsValues && slices.Contains(c.verbs, verb) && verb != "read" && verb != "get"
 }
 
-// returnsAdvice completes the message about a response that has no known meaning.
-func (c conversion) returnsAdvice(o *operation) string {
-	if !c.mayReturnValue(o.verb) {
-		return ""
+// rejectUnknownResults fails if a write has a response that has no meaning yet. If results have a
+// field of their own, Options.Ignore can leave those out.
+func (c conversion) rejectUnknownResults(operations []operation, options Options, explicit bool) {
+	for i := range operations {
+		o := &operations[i]
+		isUnknown := o.outcome == "ok" && o.returns == "" && !o.observes() && o.verb != "txn" &&
+			o.answer.kind != nothing && !o.repeatsInvocation()
+		switch {
+		case !isUnknown:
+		case options.isTrial || explicit && slices.Contains(c.harmless, "result"):
+			c.noteIgnored("the result of " + o.verb)
+			o.answer = value{}
+		default:
+			c.input(o) // An invalid invocation is the likelier mistake.
+			c.fail(o.endLine, "response %v must be nil or repeat the invocation's %v%s", o.answer, o.value,
+				c.returnsAdvice(o, options, explicit))
+		}
 	}
-	return fmt.Sprintf("; if it is a result, pass --returns %[1]s=old, %[1]s=new or %[1]s=version", o.verb)
+}
+
+// trialLimit bounds each phase of the check that tries out a piece of advice, since the user is
+// waiting for an error message.
+const trialLimit = time.Second
+
+// returnsAdvice completes the message about a response that has no known meaning. A wrong meaning
+// would make a correct system look broken, so it offers only flags that lead to no violation.
+func (c conversion) returnsAdvice(o *operation, options Options, explicit bool) string {
+	fits := func(returns string) bool {
+		trial := options
+		trial.Returns, trial.Partial, trial.isTrial = returns, true, true
+		f, err := c.reread(trial)
+		if err != nil {
+			return false
+		}
+		report, err := f.judgeReadings(linear.Options{Limit: trialLimit})
+		return err == nil && report.Verdict != linear.Violation
+	}
+
+	var flags []string
+	for _, meaning := range []string{returnsOld, returnsNew, returnsVersion} {
+		returns := strings.TrimPrefix(options.Returns+","+o.verb+"="+meaning, ",")
+		if c.mayReturnValue(o.verb) && fits(returns) {
+			flags = append(flags, "--returns "+host.Quoted(returns))
+		}
+	}
+	switch {
+	case flags != nil:
+		return "; if it is a result, pass " + strings.Join(flags, " or ")
+	case explicit && fits(options.Returns):
+		return "; as an old value, a new value or a version (see --returns) it would be wrong, so if it is " +
+			"none of these, pass --ignore " + host.Quoted(strings.TrimPrefix(options.Ignore+",result", ","))
+	case c.mayReturnValue(o.verb):
+		return "; as an old value, a new value or a version (see --returns) the history would be a violation"
+	}
+	return ""
 }
 
 func (o *operation) isConditional() bool {
@@ -82,7 +134,6 @@ func (c *conversion) chooseResults(operations []operation, asked string, explici
 	}
 	if c.name == "counter" && asked == "" && slices.ContainsFunc(operations, showsSum) {
 		meanings[""], c.presumesNew = returnsNew, true
-		c.notes = append(c.notes, "additions return the new value (--returns sets another meaning)")
 	}
 
 	for i := range operations {

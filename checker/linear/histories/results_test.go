@@ -58,7 +58,7 @@ func TestResultsOfWrites(t *testing.T) {
 		{"write true; cas [false true] -> true; cas [true false] -> true", "cas=old,write=new", "LINEARIZABLE"},
 		{"acquire -> true; acquire -> false; release; acquire -> false", "", "f:8: no order"},
 
-		{"write 1; write 2 -> 1", "", "pass --returns write=old, write=new or write=version"},
+		{"write 1; write 2 -> 1", "", "pass --returns write=old or --returns write=version"},
 		{"write 1; write 2 -> 1", "old", "LINEARIZABLE"},
 		{"write 1; write 2 -> nil", "old", "VIOLATION"},
 		{`put [k "a"]; append [k "b"] -> "a"; get [k nil] -> [k "ab"]`, "append=old", "LINEARIZABLE"},

@@ -51,7 +51,7 @@ func JudgeRuns(dir string, o Options, judge func(dir string, o Options) (*File, 
 	mayBeClients = mayBeClients && len(runs) > 1
 
 	var results []RunResult
-	survey := runSurvey{verdict: linear.Linearizable, clients: map[uint64]bool{}}
+	survey := runSurvey{verdict: linear.Linearizable, clients: map[string]bool{}}
 	for _, run := range runs {
 		options := o
 		if run == filepath.Clean(dir) { // The directories below it are checked here.
@@ -103,10 +103,10 @@ func otherRuns(dir string, runs []string) (others []string) {
 // A runSurvey sums up directories that were checked one by one.
 type runSurvey struct {
 	verdict linear.Verdict
-	clients map[uint64]bool
+	clients map[string]bool
 
 	numbered      int  // the directories whose clients are known
-	repeats       bool // two of them give a client the same number
+	repeats       bool // two of them give a client the same name or number
 	hasLoneClient bool // one of them has only one client
 	hasUnreadable bool // a directory with times could not be read
 }

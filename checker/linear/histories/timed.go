@@ -2,7 +2,6 @@ package histories
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"multipaxos/checker/linear/word"
@@ -95,20 +94,17 @@ func (t *timedReader) readOperation(v value) {
 	if _, hasCall := v.get("call"); !hasCall {
 		t.fail(v.line, "operation has no call time")
 	}
-	if process.text == "nemesis" {
+	if isNemesis(process.text) {
 		t.instant(v.path("call"), "call")
 		t.addFault(record{line: v.line, process: ":nemesis", verb: v.path("f").text, value: v.path("value"),
 			node: v.path("node").text, time: v.path("call")})
 		return
 	}
-	t.checkFields(v, timedFields, func(field, member value) {
-		if member.kind != nothing {
-			t.ignoreField(field.line, field.text, field.String())
-		}
-	})
+	t.clientRecords++
+	t.checkFields(v, timedFields, func(field, member value) { t.unknownField(field, member, true) })
 
-	o := operation{client: t.client(process), verb: v.path("f").text, value: v.path("value"), key: v.path("key"),
-		answer: v.path("result"), node: v.path("node").text, line: v.line}
+	o := operation{client: t.client(process), verb: verbNamed(v.path("f").text), value: v.path("value"),
+		key: v.path("key"), answer: v.path("result"), node: v.path("node").text, line: v.line}
 	o.hasKey = o.key.kind != nothing
 	call, end := t.instant(v.path("call"), "call"), never
 	if returned := v.path("return"); returned.kind != nothing {
@@ -118,12 +114,7 @@ func (t *timedReader) readOperation(v value) {
 	o.omitsValue, o.omitsResult = !v.has("value"), !v.has("result")
 
 	isAcknowledgment := strings.EqualFold(o.answer.text, "ok") || o.answer.text == "true" && !o.isConditional()
-	switch {
-	case o.observes() && o.answer.kind == nothing && o.outcome == "ok": // As in Jepsen, the value is the result.
-		o.value, o.answer = value{}, o.value
-	case o.verb == "txn" && o.answer.kind == nothing:
-		o.answer = o.value
-	case !o.observes() && isAcknowledgment && t.meanings.of(o.verb) == "":
+	if !o.observes() && isAcknowledgment && t.meanings.of(o.verb) == "" {
 		o.answer, o.saidOK = value{}, true
 	}
 	t.add(o, call, end, errorText(v.path("error")))
@@ -148,13 +139,15 @@ func (t *timedReader) outcome(v value, returned bool) string {
 	return "ok"
 }
 
-// client converts the number of a client. Operations need none.
+// client returns the number of a client. Operations need none.
 func (t *timedReader) client(v value) uint64 {
-	client, err := strconv.ParseUint(v.text, 10, 63)
-	if err != nil && v.kind != nothing {
-		t.fail(v.line, "the process of a client must be a number that is not negative, not %v", v)
+	switch {
+	case v.kind == nothing:
+		return t.clients.number("0")
+	case v.kind != text && v.kind != name && (v.kind != number || !isDigits(v.text)):
+		t.fail(v.line, "the process of a client must be a name, or a number that is not negative, not %v", v)
 	}
-	return client
+	return t.clients.number(v.text)
 }
 
 func (t *timedReader) add(o operation, call, end instant, failure string) {
@@ -171,7 +164,6 @@ func (t *timedReader) add(o operation, call, end instant, failure string) {
 		t.fail(o.line, "the operation returns at %v, before its call at %v", end, call)
 	}
 	t.reserve(o.line, 2, o.value.nested()+o.answer.nested()+o.key.nested(), 0)
-	t.addClient(o.client)
 	o.endLine = o.line
 	t.operations, t.intervals = append(t.operations, o), append(t.intervals, interval{o.client, call, end})
 }

@@ -75,7 +75,7 @@ func TestTimedOperations(t *testing.T) {
 		write + `{"f":"read","return":3}`:                 "f:2: operation has no call time",
 		write + `{"f":"read","call":3.5,"return":3}`:      "f:2: the operation returns at 3, before its call at 3.5",
 		write + `{"f":"read","call":"noon"}`:              "f:2: call must be a number or a time",
-		write + `{"f":"read","call":3,"process":"c1"}`:    "f:2: the process of a client must be a number",
+		write + `{"f":"read","call":3,"process":-1}`:      "f:2: the process of a client must be a name, or",
 		write + `{"f":"read","call":3,"type":"invoke"}`:   "f:2: unknown type invoke",
 		write + `{"value":1,"call":3}`:                    "f:2: operation has no f",
 		write + `{"f":"read","call":3,"Call":4}`:          "f:2: duplicate field call",
