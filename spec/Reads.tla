@@ -19,7 +19,7 @@ ReplicaSendAsk(x) ==
 \* Starts a read for all waiting clients. Later clients wait for the next read.
 ReplicaRead(x, number) == ReplicaSendAsk([x EXCEPT !.replica.reading = number, !.replica.told = Empty])
 
-\* Begins a read whose responses the Replica does not count yet: see ReadAhead.tla.
+\* Begins a read whose responses the Replica does not count yet.
 ReplicaAskAhead(x, number) ==
     SendAll(x, {[type |-> "Ask", from |-> x.self, to |-> a, number |-> number] : a \in Peers(x)})
 
@@ -44,10 +44,15 @@ ReplicaAnswerRead(x) ==
 \* A response to an earlier read says nothing about this one.
 Awaits(r, m) == r.reading # 0 /\ r.reading = m.number
 
+\* The disk that sent m has responded to this read before. While writes go on, each response names
+\* a later slot, so a Replica that lags would never reach the latest.
+ToldBefore(r, m) == m.from \in DOMAIN r.told /\ r.told[m.from].disk = m.disk
+
 \* Records an Acceptor's first unused slot. The lower slots are in use, so the Replica will ask for
 \* those that it lacks.
 ReplicaHandleTold(x, m) ==
-    IF ~Awaits(x.replica, m) THEN x
-    ELSE ReplicaAnswerRead([x EXCEPT !.replica.told = Put(@, m.from, [slot |-> m.slot, disk |-> m.disk]),
-                                     !.replica.nextSlot = Max(@, m.slot)])
+    LET r == x.replica
+        told == IF ToldBefore(r, m) THEN r.told ELSE Put(r.told, m.from, [slot |-> m.slot, disk |-> m.disk])
+    IN  IF ~Awaits(r, m) THEN x
+        ELSE ReplicaAnswerRead([x EXCEPT !.replica.told = told, !.replica.nextSlot = Max(@, m.slot)])
 =============================================================================

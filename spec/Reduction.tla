@@ -7,7 +7,7 @@
 (* with equal effects, so that states with the same future become one      *)
 (* state. The roles reach the same states with and without it: compare the *)
 (* models learnfull and learnreduced, and joinedfull and joined. In models *)
-(* with checkpoints MayWelcome must hold.                                  *)
+(* with checkpoints MayWelcome must hold. For AskAhead, see ToldCounts.    *)
 (*                                                                         *)
 (* It relies on BallotsNeverFall, OneLeaderPerBallot and                   *)
 (* OneValuePerBallot. Nothing is lost up to the first violation of one of  *)
@@ -61,10 +61,12 @@ DecisionCounts(m) ==
     \/ leader'[m.to] # None /\ m.slot \in DOMAIN leader'[m.to].proposals
     \/ m.slot \in DOMAIN commanders'[m.to]
 
-\* The Replica waits for it, and does not know it.
+\* The Replica waits for it, and does not know it. The responses to a read ahead count only later,
+\* so a model that takes AskAhead needs `ToldCounts <- EveryAnswerKept`.
 ToldCounts(m) ==
     LET r == replica'[m.to] IN
     r # None /\ Awaits(r, m) /\ ~(m.from \in DOMAIN r.told /\ r.told[m.from] = [slot |-> m.slot, disk |-> m.disk])
+EveryAnswerKept(m) == TRUE
 
 Counts(m, ms) ==
     CASE m.type = "Prepare"   -> MayWelcome \/ PrepareCounts(m, ms)

@@ -24,22 +24,29 @@ ReplicaFreeSlot(x) ==
     IF x.leader # None /\ x.leader.active THEN Max(x.replica.nextSlot, Last(x.leader.proposals) + 1)
     ELSE x.replica.nextSlot
 
-\* The same request already has a slot, possibly through another node.
+\* A slot of the table has the same request as p, possibly through another node.
+ContainsRequest(table, p) ==
+    \E s \in DOMAIN table : (IF p.clientID = 0 THEN table[s] ELSE [table[s] EXCEPT !.caller = p.caller]) = p
+
+\* The same request already has a slot that is not executed.
 LeaderCommands(x, p) ==
-    LET decided == From(x.replica.decisions, x.replica.slot)
-        Has(table) == \E s \in DOMAIN table : (IF p.clientID = 0 THEN table[s] ELSE [table[s] EXCEPT !.caller = p.caller]) = p
-    IN  Has(x.leader.proposals) \/ Has(decided)
+    ContainsRequest(x.leader.proposals, p) \/ ContainsRequest(From(x.replica.decisions, x.replica.slot), p)
+
+\* The command is decided behind a gap, and gets its response once that is filled.
+ReplicaAwaitsExecution(x, p) == p.clientID # 0 /\ ContainsRequest(From(x.replica.decisions, x.replica.slot), p)
 
 \* The slot for a new proposal. A request that the Leader already has skips no slots, because the
 \* Leader recognizes a copy only if its slot is taken.
 ReplicaSlotFor(x, p) ==
     IF ReplicaFreeSlot(x) > x.replica.nextSlot /\ LeaderCommands(x, p) THEN x.replica.nextSlot ELSE ReplicaFreeSlot(x)
 
-\* Proposes p to the leader, for the slot that it was last proposed for, or else for a new one.
+\* Proposes p to the leader, for the slot that it was last proposed for, or else for a new one if
+\* it needs one.
 ReplicaPropose(x, p) ==
     LET mine == {s \in DOMAIN x.replica.proposals : x.replica.proposals[s] = p} IN
     IF mine # {}
     THEN ReplicaSendPropose(x, Lowest(mine), p)
+    ELSE IF ReplicaAwaitsExecution(x, p) THEN x
     ELSE LET slot == ReplicaSlotFor(x, p) IN
          ReplicaSendPropose([x EXCEPT !.replica.proposals = Put(@, slot, p), !.replica.nextSlot = slot + 1], slot, p)
 

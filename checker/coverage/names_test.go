@@ -16,7 +16,7 @@ import (
 const root = "../.."
 
 func read(t *testing.T) (*Spec, []Function) {
-	spec, err := ReadSpec(filepath.Join(root, outermostModule))
+	spec, err := ReadSpec(filepath.Join(root, "spec/MultiPaxos.tla"))
 	require.NoError(t, err)
 	methods, err := Functions(filepath.Join(root, "impl/paxos"))
 	require.NoError(t, err)

@@ -168,7 +168,8 @@ func (r *Report) addActions(root string, functions []Function, counted map[strin
 				}
 			}
 		}
-		if slices.Max(action.Counts[:len(Sources)-1]) == 0 {
+		isServersOnly := a.Name == "AskAhead" // see unreachable.txt
+		if slices.Max(action.Counts[:len(Sources)-1]) == 0 && !isServersOnly {
 			r.fail("%s: nothing takes this action", a.Name)
 		}
 		if len(action.Models) == 0 {
@@ -187,8 +188,11 @@ func isEntry(action string, f *Function) bool {
 		return f.Action && strings.HasSuffix(f.Name, ".Handle"+kind)
 	case strings.HasPrefix(action, "Fire"):
 		return f.Operator() == strings.TrimPrefix(action, "Fire")
-	case action == "Invoke" || action == "Cancel" || action == "Remove":
+	case action == "Invoke" || action == "Cancel" || action == "Remove" || action == "Read" ||
+		action == "AskAhead":
 		return f.Name == "Node."+action
+	case action == "ResumeRead":
+		return f.Name == "Node.Read"
 	}
 	return f.Name == "NewNode" // The other actions are restarts.
 }

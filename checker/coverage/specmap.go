@@ -99,9 +99,6 @@ func describeScenarios(f *Function, scenarios []Scenario) string {
 	return strings.Join(names, ", ")
 }
 
-// outermostModule extends MultiPaxos.tla, and so has all steps.
-const outermostModule = "spec/ReadAhead.tla"
-
 const mapHead = `# From the specification to the code
 
 Delete the dot in a method's name, and it is an operator of spec/MultiPaxos.tla and a function of checker/model. The steps are the actions
@@ -112,7 +109,7 @@ that use the operator. The scenarios, in impl/paxos/testdata, are the three that
 // SpecMap returns a table of the specified methods, with the steps that use each and the scenarios
 // that execute it. root is the directory of go.mod.
 func SpecMap(root string, scenarios []Scenario) (string, error) {
-	spec, err := ReadSpec(filepath.Join(root, outermostModule))
+	spec, err := ReadSpec(filepath.Join(root, "spec/MultiPaxos.tla"))
 	if err != nil {
 		return "", err
 	}

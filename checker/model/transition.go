@@ -47,8 +47,13 @@ func (w *worker) transitions(node, message uint32) []transition {
 func (w *worker) transition(action int, node uint32, messages []uint32, answers uint32) transition {
 	a, x := w.actions[action], w.in.nodeAt[node]
 	t := transition{node: node, move: move{action: uint16(action), crash: a.Crash, answers: answers}}
-	if a.Name == "Read" {
-		t.reads = x.Replica.Reading
+	switch a.Name {
+	case "Read", "ResumeRead":
+		t.reads, t.resumes = x.Replica.Reading, a.Name == "ResumeRead"
+	case "AskAhead":
+		if len(messages) > 0 { // all are its Asks
+			t.reads = w.in.messageAt[messages[0]].Number
+		}
 	}
 	for i, n := range w.c.Nodes {
 		var set []uint32

@@ -30,7 +30,8 @@ type move struct {
 	action   uint16
 	violated int8 // the index plus 1 of the step invariant that it violates, or 0
 	crash    bool
-	reads    int // the number of the read that it begins, or 0
+	resumes  bool // the read has begun before
+	reads    int  // the number of the read that it begins or resumes, or 0
 	raw      uint32
 	answers  uint32
 	sent     []outgoing

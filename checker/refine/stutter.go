@@ -17,6 +17,6 @@ var Stutters = map[string]string{
 	trace.ReceiveStalled:     "it only affects when an election starts, which the specification allows at any time",
 	"ReplicaWriteCheckpoint": "until CheckpointEvery slots were executed since the last checkpoint",
 	"ReplicaSendAsk":         "if the read completed after the timer was set",
-	"LeaderSendActive":       "while the Leader is not active",
+	"LeaderSendActive":       "while the Leader is not active, or withholds its heartbeats",
 	"LeaderRepeatDecisions":  "the specification keeps every message that was ever sent",
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"os"
+	"reflect"
 	"regexp"
 	"slices"
 	"testing"
@@ -99,7 +100,7 @@ func (c *watchedCluster) takeStep(number uint64) {
 		return
 	}
 	c.carryOut(n, &out)
-	n.checkDuty(duty, &out, func() { testSubject = c.randomSubject(before, timer, number, &out) })
+	n.checkDuty(before, duty, &out, func() { testSubject = c.randomSubject(before, timer, number, &out) })
 }
 
 func (c *watchedCluster) takeMessage() Envelope {
@@ -110,14 +111,22 @@ func (c *watchedCluster) takeMessage() Envelope {
 }
 
 // checkDuty checks the step that has produced out, for several subjects.
-func (n *watchedNode) checkDuty(duty func() milestones, out *Out, drawSubject func()) {
+func (n *watchedNode) checkDuty(before *Node, duty func() milestones, out *Out, drawSubject func()) {
 	me = nodeID{n.Self, n.Disk}
+	var decided []Slot // for hasCommand
+	if r := before.Replica; r != nil {
+		for slot := range r.Decisions.All() {
+			decided = append(decided, slot)
+		}
+	}
+	samples = map[reflect.Type]any{reflect.TypeFor[Slot](): decided}
 	for range 20 {
 		drawSubject()
 		messageSent, responded = false, false
-		due := duty()
+		due, wasTold := duty(), reached(before).told
 		n.observe(out)
 		fulfilled(due, reached(n.Node))
+		keepsMilestones(milestones{told: wasTold}, reached(n.Node))
 		awake(n.Node)
 	}
 }
@@ -154,6 +163,8 @@ func (c *watchedCluster) randomSubject(n *Node, timer Timer, number uint64, out 
 		w.client, w.seq = q.ClientID, q.Seq
 	} else if timer.Role > n.lastID {
 		w.client, w.seq = ClientID(number), 1
+	} else if r := n.Replica; r != nil && r.Reading != 0 {
+		w.seq = r.Reading
 	}
 	if len(out.Messages) > 0 {
 		e := out.Messages[c.rand.IntN(len(out.Messages))]
@@ -163,6 +174,7 @@ func (c *watchedCluster) randomSubject(n *Node, timer Timer, number uint64, out 
 		w.slot = []Slot{r.Slot, r.Slot + 1, r.NextSlot}[c.rand.IntN(3)]
 		w.index = slices.Index(r.members, w.peer)
 	}
+	w.disk = DiskID(w.peer)
 	if n.Leader != nil {
 		w.ballot = n.Leader.BallotNum
 	}

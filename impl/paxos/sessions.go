@@ -66,6 +66,13 @@ func (r *Replica) withdraw(slot Slot) (mine Proposal, ok bool) {
 	return mine, ok
 }
 
+// awaitsExecution reports whether p is a command that is decided in an unexecuted slot.
+//
+// Spec: ReplicaAwaitsExecution.
+func (r *Replica) awaitsExecution(p Proposal) bool {
+	return p.isCommand() && containsRequest(&r.Decisions, r.Slot, p)
+}
+
 // hasRequest reports whether the request in p already has an unexecuted slot, from any caller. This
 // only saves slots: a duplicate that it misses is skipped at execution.
 func (l *Leader) hasRequest(p Proposal) bool {

@@ -28,7 +28,7 @@ func Verbs() []Verb {
 			"define a cluster, with all nodes down; options: checkpoint=2 window=1 (log compaction), " +
 				"alpha=2 (delay of membership changes), founders=2 (initial members), " +
 				"sessions=2 (clients remembered), catchup=512 (bytes of missed decisions in a response), " +
-				"release=7 (pick slots as that release did)",
+				"release=8 (follow the rules of that release)",
 			1, 8, (*World).doCluster},
 		{"machine", `machine registers ""`, "select registers, bank or kv, and the snapshot of its first state",
 			2, more, (*World).doMachine},

@@ -42,28 +42,30 @@ func TestSlowFaultDelaysMessages(t *testing.T) {
 	assert.Greater(t, late, 100)
 }
 
-// Timers fire according to their node's clock rate, and the run has both fast and slow clocks.
+// Timers fire according to their node's clock rate, and the runs have both fast and slow clocks.
 func TestClockSkewScalesTimers(t *testing.T) {
-	rate := [6]time.Duration{0, 1000, 1000, 1000, 1000, 1000} // in thousandths
-	var due [6]time.Duration
 	early, late := 0, 0
-	observed(t, Faults{Skew: true}, 2, func(e *trace.Event) {
-		if e.Change.Rate != 0 {
-			rate[e.Node] = time.Duration(e.Change.Rate)
-		}
-		if e.Timer == nil || e.Timer.Kind != paxos.CheckpointTimeout {
-			return
-		}
-		if due[e.Node] != 0 {
-			require.Equal(t, due[e.Node], e.Time, "%v", e.Node)
-		}
-		due[e.Node] = e.Time + paxos.CatchupInterval*rate[e.Node]/1000
-		if rate[e.Node] < 1000 {
-			early++
-		} else if rate[e.Node] > 1000 {
-			late++
-		}
-	})
+	for seed := range uint64(4) {
+		rate := [6]time.Duration{0, 1000, 1000, 1000, 1000, 1000} // in thousandths
+		var due [6]time.Duration
+		observed(t, Faults{Skew: true}, seed, func(e *trace.Event) {
+			if e.Change.Rate != 0 {
+				rate[e.Node] = time.Duration(e.Change.Rate)
+			}
+			if e.Timer == nil || e.Timer.Kind != paxos.CheckpointTimeout {
+				return
+			}
+			if due[e.Node] != 0 {
+				require.Equal(t, due[e.Node], e.Time, "%v", e.Node)
+			}
+			due[e.Node] = e.Time + paxos.CatchupInterval*rate[e.Node]/1000
+			if rate[e.Node] < 1000 {
+				early++
+			} else if rate[e.Node] > 1000 {
+				late++
+			}
+		})
+	}
 	assert.Positive(t, early)
 	assert.Positive(t, late)
 }

@@ -40,24 +40,3 @@ func (f *ProposeFilter) Admit(p paxos.Proposal) bool {
 	f.passed = append(f.passed, p)
 	return true
 }
-
-// RetriesDecidedBatch reports whether a leader's timer would repeat a batch that is decided behind a
-// gap. The Replica neither proposes such a batch nor has executed it, and would give it a second slot.
-func RetriesDecidedBatch(node *paxos.Node, t paxos.Timer) bool {
-	r := node.Replica
-	if !base.IsLeading(node) || r.Decisions.Last() < r.Slot {
-		return false
-	}
-
-	gapped := r.Decisions.From(r.Slot)
-	for _, role := range node.Roles() {
-		if q, ok := role.(*paxos.Requester); ok && q.ID() == t.Role {
-			for _, p := range gapped.All() {
-				if q.Requests(p.ClientID, p.Seq) {
-					return true
-				}
-			}
-		}
-	}
-	return false
-}

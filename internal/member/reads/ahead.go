@@ -93,6 +93,18 @@ func (q *Queue) HoldResponse(from paxos.NodeID, message paxos.Message) bool {
 	return i >= 0
 }
 
+// IsNeedlessAsk reports whether the peer's response to the current read is held here, or cannot
+// have arrived yet. The node repeats its Ask without regard to the length of the link.
+func (q *Queue) IsNeedlessAsk(to paxos.NodeID, ask paxos.Ask, roundTrip time.Duration) bool {
+	if !q.reading || ask.Number != q.current.id {
+		return false // it is sent ahead, and only once
+	}
+
+	age := q.env.Since(q.current.askedAt)
+	isEarlyRepeat := 0 < age && age < min(roundTrip*5/4, q.env.Scaled(paxos.LeaderTimeout))
+	return isEarlyRepeat || q.current.holdsResponseOf(to)
+}
+
 // TakeResponses returns what was held for the quorum read that has just started.
 func (q *Queue) TakeResponses() []Response {
 	held := q.current.held

@@ -145,10 +145,3 @@ func TestJobsTakeABoundedNumberOfQueries(t *testing.T) {
 	require.Len(t, q.serve(2*maxJobQueries), maxJobQueries)
 	require.Equal(t, "a", q.serve(9))
 }
-
-func TestOnlyTheFirstResponseOfADiskCounts(t *testing.T) {
-	r := &paxos.Replica{Reading: 7, Told: []paxos.Open{{From: 2, Slot: 10, Disk: 2}}}
-	require.True(t, IsRepeatedTold(r, 2, paxos.Told{Number: 7, Slot: 20, Disk: 2}))
-	require.False(t, IsRepeatedTold(r, 2, paxos.Told{Number: 7, Slot: 20, Disk: 9}))
-	require.False(t, IsRepeatedTold(r, 3, paxos.Told{Number: 7, Slot: 20, Disk: 3}))
-}

@@ -12,6 +12,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/oldrules"
 )
 
 // The playground's limits.
@@ -47,6 +49,7 @@ func (r *Run) Fragment() string {
 	_ = w.Close()
 
 	fields := url.Values{"failure": {r.Name}, "run": {base64.RawURLEncoding.EncodeToString(packed.Bytes())}}
+	fields.Set("release", fmt.Sprint(oldrules.Current)) // the moves name an earlier one
 	for _, property := range r.Properties {
 		if rule, ok := rules[property]; ok {
 			fields.Add("breaks", rule)

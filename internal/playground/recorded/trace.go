@@ -11,6 +11,7 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/oldrules"
 )
 
 // maxLingering is the number of messages that may stay in flight although they never arrive. The
@@ -41,8 +42,8 @@ func FromTrace(r *trace.Reader, history *linear.History) ([]string, error) {
 
 	c.add("cluster %d founders=%d checkpoint=%d window=%d alpha=%d sessions=%d catchup=%d", len(h.Nodes),
 		len(h.Founding()), cmp.Or(h.CheckpointEvery, paxos.DefaultWindow), h.Window, h.Alpha, h.Sessions, h.CatchupWindow)
-	if h.Before(10) {
-		c.moves[0] += " release=7"
+	if release := oldrules.OfTrace(h); release != oldrules.Current {
+		c.moves[0] += fmt.Sprint(" release=", release)
 	}
 	c.add("machine %s %s", h.Machine, quote(history.Initial))
 	for i := range c.events {

@@ -6,10 +6,11 @@ import (
 	"strings"
 
 	"multipaxos/impl/play"
+	"multipaxos/internal/oldrules"
 )
 
-// pinRelease returns a run from outside the page, with release=7 in its first command if it needs
-// that. The option then stays with the moves: in undo, links and files, and with another bug.
+// pinRelease returns a run from outside the page, with the option release in its first command if it
+// needs that. The option then stays with the moves: in undo, links and files, and with another bug.
 func pinRelease(run, origin string) (pinned, note string, err error) {
 	lines := strings.Split(run, "\n")
 	commands, err := findCommands(lines)
@@ -17,30 +18,56 @@ func pinRelease(run, origin string) (pinned, note string, err error) {
 		return run, "", err
 	}
 	first := strings.TrimSpace(lines[commands[0]])
-	isRecent := slices.Contains(lines, "bootstrap clean")
-	if isRecent || strings.Contains(first, "release=") || !strings.Contains(first, "cluster") {
+	if strings.Contains(first, "release=") || !strings.Contains(first, "cluster") {
 		return run, "", nil
 	}
-	lines[commands[0]] = first + " release=7"
-	pinned = strings.Join(lines, "\n")
-	if origin == "release 7" {
-		return pinned, "", nil
+	pin := func(release int) string {
+		lines[commands[0]] = fmt.Sprint(first, " release=", release)
+		return strings.Join(lines, "\n")
+	}
+
+	switch {
+	case origin == "release 7" && !slices.Contains(lines, "bootstrap clean"): // which that release lacked
+		return pin(7), "", nil
+	case origin != "file" && playsAlike(run, pin(8)):
+		return run, "", nil // with the option, it would no longer have the setup of its lesson
+	case origin != "file":
+		return pin(8), "", nil
 	}
 
 	// InferRelease knows nothing of the page's limits.
 	if _, err := newDraft().load(run); err != nil {
-		if _, err7 := newDraft().load(pinned); err7 != nil {
+		loads := func(old oldrules.Release) bool {
+			_, err := newDraft().load(pin(old.Number))
+			return err == nil
+		}
+		if !slices.ContainsFunc(oldrules.Releases, loads) {
 			return "", "", err
 		}
 	}
-	switch release, problem := play.InferRelease(run); {
+	release, problem := play.InferRelease(run)
+	old, isOld := oldrules.Find(release)
+	switch {
 	case problem == nil:
 		return run, "", nil
 	case problem.Misread():
 		return "", "", problem
-	case release == 7:
-		return pinned, "This file needs the choice of slots of release 7, and is played with it.", nil
+	case isOld && (release == oldrules.Releases[0].Number || !playsAlike(run, pin(release))):
+		note = fmt.Sprintf("This file needs %s of release %d, and is played with it.", old.Change, release)
+		return pin(release), note, nil
 	default:
 		return run, fmt.Sprintf("Line %d: %s.", problem.Line, problem.Text()), nil
 	}
+}
+
+// playsAlike reports whether two runs have the same moves and effects after their first command.
+func playsAlike(a, b string) bool {
+	effects := func(text string) string {
+		r := newDraft()
+		if _, err := r.load(text); err != nil || len(r.moves) == 0 {
+			return fmt.Sprint(err)
+		}
+		return strings.Replace(save(r.moves, "", ""), r.moves[0], "", 1)
+	}
+	return effects(a) == effects(b)
 }

@@ -71,6 +71,20 @@ func TestReleasedRunsPlayAsBefore(t *testing.T) {
 	}
 }
 
+// A link of release 8 gets the rules of that release only if they matter, so that a lesson still
+// recognizes its setup.
+func TestLinkOfRelease8KeepsItsRules(t *testing.T) {
+	const gap = "cluster 3\nbootstrap clean\ninvoke N1 c1#1 \"add x 1\"\ninvoke N1 c2#1 \"add x 2\"\n" +
+		"drop Propose slot=1\ndeliver Propose\ndeliver Prepare\ndeliver Promise\ndrop Accept slot=1\nsettle"
+	for run, needsThem := range map[string]bool{gap: false, gap + "\nfire N1 Requester c2#1": true} {
+		imported := mustHandle(t, new(Session), Request{Op: "import", Run: run, Origin: "release 8"})
+		require.Equal(t, needsThem, strings.Contains(imported.Scenario, "release=8"), run)
+		opened := mustHandle(t, new(Session), Request{Op: "open", Run: imported.Scenario})
+		require.Zero(t, opened.Skipped)
+		require.Zero(t, opened.View.Spec.Position, opened.View.Spec.Text)
+	}
+}
+
 func TestMutantsPlayReleasedRunsAsBefore(t *testing.T) {
 	testenv.Long(t)
 	tests, err := zoo.BuildTestTogether(t.Context(), "../../..", t.TempDir(), "./internal/playground/session")

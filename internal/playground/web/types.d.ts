@@ -169,7 +169,7 @@ interface Place {
   bug?: Bug;
   run?: string;
   /** Set if the run may need the rules of an earlier release. */
-  origin?: 'release 7' | 'file';
+  origin?: 'release 7' | 'release 8' | 'file';
   /** Where in the run to open it: see positionOf. */
   at?: string;
   failure?: Failure;

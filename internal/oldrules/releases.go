@@ -1,0 +1,132 @@
+// Package oldrules makes today's roles follow the rules of an earlier release. Scenarios and links
+// name slots and messages, so they need the rules under which they were written.
+//
+// An old rule wraps today's handlers, and hides from them what the new rule looks at. A bug that is
+// injected into a handler therefore stays in effect.
+package oldrules
+
+import (
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
+)
+
+// Current is the latest release that has changed a rule.
+const Current = 9
+
+// A Release has the rules that the next one has changed. The earlier ones had them too.
+type Release struct {
+	Number int
+	Trace  int    // the version of the traces in which validators expect these rules
+	Change string // what the next release has changed, for messages
+
+	replica []deliveryRule
+	leader  func(n *paxos.Node) (restore func()) // runs before the Leader may send a heartbeat
+}
+
+// A deliveryRule passes a message to the node's Replica by calling deliver.
+type deliveryRule func(n *paxos.Node, from paxos.Address, m paxos.Message, deliver func(paxos.Message))
+
+// Releases lists the releases before Current, oldest first. The first stands for all earlier ones.
+var Releases = []Release{
+	{Number: 7, Trace: 9, Change: "the choice of slots", replica: []deliveryRule{ignoreLeaderSlots}},
+	{Number: 8, Trace: 10, Change: "the handling of retries and heartbeats",
+		replica: []deliveryRule{replaceTold, proposeBehindGap}, leader: hideSilence},
+}
+
+// Find returns the entry of a release before Current.
+func Find(number int) (r Release, ok bool) {
+	for _, r := range Releases {
+		if r.Number == number {
+			return r, true
+		}
+	}
+	return r, false
+}
+
+// OfTrace returns the release whose rules a trace needs.
+func OfTrace(h trace.Header) int {
+	for _, r := range Releases {
+		if h.Before(r.Trace + 1) {
+			return r.Number
+		}
+	}
+	return Current
+}
+
+// Roles returns the roles of the release.
+func (r Release) Roles() paxos.Constructors {
+	roles := paxos.DefaultRoles()
+	roles.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
+		return replica{paxos.NewReplica(n, d), n, r.Number}
+	}
+	roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
+		return leader{paxos.NewLeader(n, d), n, r.Number}
+	}
+	return roles
+}
+
+// Remove is Node.Remove in a release. That step bypasses the roles' wrappers.
+func Remove(release int, n *paxos.Node, a paxos.Address, out *paxos.Out) {
+	deliverAs(release, n, n.Self, nil, func(paxos.Message) { n.Remove(a, out) })
+}
+
+// Unwrap returns the role of package paxos that r is or contains.
+func Unwrap(r paxos.Role) paxos.Role {
+	switch r := r.(type) {
+	case replica:
+		return r.Replica
+	case leader:
+		return r.Leader
+	}
+	return r
+}
+
+// deliverAs calls deliver within the rules of a release and of all later ones, the oldest innermost.
+func deliverAs(release int, n *paxos.Node, from paxos.Address, m paxos.Message, deliver func(paxos.Message)) {
+	for r, ok := Find(release); ok; r, ok = Find(r.Number + 1) {
+		for _, rule := range r.replica {
+			inner := deliver
+			deliver = func(m paxos.Message) { rule(n, from, m, inner) }
+		}
+	}
+	deliver(m)
+}
+
+// A replica needs no Fire: in a timer, only a learner proposes anew, and never a command.
+type replica struct {
+	*paxos.Replica
+	node    *paxos.Node
+	release int
+}
+
+func (r replica) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
+	deliverAs(r.release, r.node, from, m, func(m paxos.Message) { r.Replica.Deliver(out, from, m) })
+}
+
+type leader struct {
+	*paxos.Leader
+	node    *paxos.Node
+	release int
+}
+
+func (l leader) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
+	deliver := func() { l.Leader.Deliver(out, from, m) }
+	if _, sendsHeartbeat := m.(paxos.Adopted); sendsHeartbeat {
+		l.run(deliver)
+	} else {
+		deliver()
+	}
+}
+
+func (l leader) Fire(out *paxos.Out, kind paxos.TimerKind) {
+	l.run(func() { l.Leader.Fire(out, kind) })
+}
+
+func (l leader) run(handler func()) {
+	for r, ok := Find(l.release); ok; r, ok = Find(r.Number + 1) {
+		if r.leader != nil {
+			defer r.leader(l.node)()
+		}
+	}
+	handler()
+}

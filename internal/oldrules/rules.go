@@ -1,0 +1,137 @@
+package oldrules
+
+import (
+	"math"
+	"slices"
+
+	"multipaxos/impl/paxos"
+)
+
+// Up to release 7.
+
+// ignoreLeaderSlots lets a Replica propose for a slot that its own Leader has given away.
+func ignoreLeaderSlots(n *paxos.Node, _ paxos.Address, m paxos.Message, deliver func(paxos.Message)) {
+	if l := n.Leader; l != nil {
+		defer swap(&l.Proposals, paxos.Slots[paxos.Proposal]{})()
+	}
+	deliver(m)
+}
+
+// Up to release 8.
+
+// noDisk is the disk of no Told and of no command.
+const noDisk = paxos.DiskID(math.MaxUint64)
+
+// hideSilence lets every active Leader send heartbeats.
+func hideSilence(n *paxos.Node) (restore func()) {
+	restoreRoute := swap(&n.Replica.Leader, n.Self)
+	restorePromise := swap(&n.Acceptor.BallotNum, n.Leader.BallotNum)
+	return func() {
+		restoreRoute()
+		restorePromise()
+	}
+}
+
+// replaceTold lets a repeated Told replace the first, which seems to be from another disk.
+func replaceTold(n *paxos.Node, from paxos.Address, m paxos.Message, deliver func(paxos.Message)) {
+	if _, ok := m.(paxos.Told); !ok {
+		deliver(m)
+		return
+	}
+
+	r := n.Replica
+	i := slices.IndexFunc(r.Told, func(o paxos.Open) bool { return o.From == from })
+	if i >= 0 {
+		disk := r.Told[i].Disk
+		r.Told[i].Disk = noDisk
+		defer func() {
+			if i < len(r.Told) && r.Told[i].Disk == noDisk { // the handler has ignored the message
+				r.Told[i].Disk = disk
+			}
+		}()
+	}
+	deliver(m)
+}
+
+// proposeBehindGap lets a Replica propose a command that is decided behind a gap. During the step,
+// such a decision seems to be of another command.
+func proposeBehindGap(n *paxos.Node, from paxos.Address, m paxos.Message, deliver func(paxos.Message)) {
+	r := n.Replica
+	known, gap := r.Decisions.From(r.Slot), r.Slot
+	var requested []paxos.Proposal // what the handler may propose
+	switch m := m.(type) {
+	case paxos.Invoke:
+		requested = append(requested, paxos.Proposal{ClientID: m.ClientID, Seq: m.Seq})
+	case paxos.Decision:
+		if mine, ok := r.Proposals.Get(m.Slot); ok && mine != m.Proposal && !r.Decided(m.Slot) {
+			requested = append(requested, mine)
+			known.Put(m.Slot, m.Proposal)
+		}
+	case paxos.Welcome:
+		if m.Decisions.Len() > 0 && (decidesAny(&known, &r.Proposals) || decidesAny(&m.Decisions, &r.Proposals)) {
+			// The gap moves within this step, so its parts are taken one by one.
+			proposeBehindGap(n, from, paxos.Welcome{State: m.State, Slot: m.Slot}, deliver)
+			for slot, p := range m.Decisions.All() {
+				proposeBehindGap(n, from, paxos.Decision{Slot: slot, Proposal: p}, deliver)
+			}
+			return
+		}
+		gap = max(gap, m.Slot)
+		overtaken := r.Proposals.Below(m.Slot)
+		for _, mine := range overtaken.All() {
+			requested = append(requested, mine)
+		}
+	}
+	for known.Has(gap) {
+		gap++
+	}
+
+	for slot, p := range known.All() {
+		if slot < gap || !slices.ContainsFunc(requested, func(q paxos.Proposal) bool { return isSameCommand(p, q) }) {
+			continue
+		}
+		disguised := p
+		disguised.Disk = noDisk
+		if r.Decisions.Has(slot) {
+			r.Decisions.Put(slot, disguised)
+		} else {
+			m = paxos.Decision{Slot: slot, Proposal: disguised}
+		}
+		defer func() {
+			if r.Decisions.Has(slot) {
+				r.Decisions.Put(slot, p)
+			}
+		}()
+
+		// The choice of the slot must still see that the command has one.
+		if l := n.Leader; l != nil {
+			proposals := l.Proposals.Clone()
+			proposals.Put(slot, p)
+			defer swap(&l.Proposals, proposals)()
+		}
+	}
+	deliver(m)
+}
+
+// decidesAny reports whether one of the decisions is for a command among the proposals.
+func decidesAny(decisions, proposals *paxos.Slots[paxos.Proposal]) bool {
+	for _, p := range proposals.All() {
+		for _, q := range decisions.All() {
+			if isSameCommand(p, q) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func isSameCommand(p, q paxos.Proposal) bool {
+	return p.ClientID != 0 && p.ClientID == q.ClientID && p.Seq == q.Seq
+}
+
+// swap sets a variable until restore is called.
+func swap[T any](variable *T, value T) (restore func()) {
+	was := *variable
+	*variable = value
+	return func() { *variable = was }
+}
