@@ -52,7 +52,7 @@ func investigate(failure triage.Failure) string {
 	if err != nil {
 		return unsaved(err)
 	}
-	return triage.Report(file, path, "go run ./checker/cmd/check")
+	return triage.Report(file, path, triage.WithoutCheck)
 }
 
 // outDir returns histories/out in the nearest directory with a go.mod, from the working directory

@@ -17,6 +17,7 @@ import (
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/failure/episode"
+	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -72,13 +73,16 @@ func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	wantMatch(t, first.text, `(?s)^FAILED Refinement: .*\nthen Linearizability: client \d got the response`)
 	files, err := filepath.Glob(filepath.Join(root, "histories", "out", "*"))
 	must(t, err)
-	if len(files) != 4 {
-		t.Fatalf("saved %v, want four files", files)
+	if len(files) != 5 {
+		t.Fatalf("saved %v, want five files", files)
 	}
 	wantText(t, first.text, "\nPorcupine page: "+files[0]+"\n")
 	wantMatch(t, first.text, `\ncode: +\(\*Acceptor\)\.HandlePrepare \(impl/paxos/acceptor\.go:\d+\)\n`)
 	wantText(t, first.text, "\ntrace page:     "+files[1]+"\n")
-	wantText(t, first.text, "\n  go run ./checker/cmd/check replay "+host.Quoted(files[2])+"\n")
+	wantText(t, first.text, " "+host.Quoted(files[2])+"\nreproduce it with\n  "+rerun.Replay(files[3])+"\n")
+	if strings.Contains(first.text, "cmd/check") {
+		t.Errorf("the report needs the program check, which takes minutes to compile:\n%s", first.text)
+	}
 	elsewhere := slices.DeleteFunc(listTree(t, root), func(path string) bool {
 		return strings.HasPrefix(path, "/histories")
 	})
@@ -123,7 +127,7 @@ func TestFirstReportSavesTheRun(t *testing.T) {
 	if err != nil || len(files) != 1 {
 		t.Fatalf("saved %v (error: %v), want one file", files, err)
 	}
-	wantText(t, report, " replay "+host.Quoted(files[0])+"\n")
+	wantText(t, report, rerun.Replay(files[0])+"\n")
 
 	s, err := runs.ReadSchedule(files[0])
 	must(t, err)

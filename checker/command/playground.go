@@ -17,6 +17,7 @@ import (
 	"multipaxos/checker/sniff"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/playground/behavior"
 	"multipaxos/internal/playground/recorded"
 )
@@ -33,7 +34,7 @@ func playgroundCommand() *cli.Command {
 		Description: "The page is one file, which works offline and on any static host. It is compiled from the\n" +
 			"checkout, with your edits, so run this in the project's root directory.\n" +
 			"RUN is a saved run, or a counterexample that 'check spec' has written. The page then opens on that failure.\n" +
-			"Without -o, it is written beside RUN, where the links of the Porcupine pages expect it.",
+			"Without -o, it is written beside RUN.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "o", Value: ".bin/playground.html", Usage: "write the page to this `FILE`"},
 			&cli.StringFlag{Name: "bug", Usage: "play a counterexample with the known bug of this `ID`"},
@@ -75,7 +76,7 @@ func playgroundArgs(ctx context.Context, c *cli.Command, dir string) ([]string, 
 	case c.NArg() == 0:
 		return []string{page}, nil
 	case !c.IsSet("o"):
-		page = filepath.Join(filepath.Dir(path), recorded.PageName)
+		page = filepath.Join(filepath.Dir(path), rerun.PlaygroundPage)
 	}
 	if sameFile(page, path) {
 		return nil, fmt.Errorf("playground: -o %s would overwrite the input", page)

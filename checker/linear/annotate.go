@@ -2,15 +2,17 @@ package linear
 
 import (
 	"fmt"
-	"html"
+	"slices"
 	"strings"
 
 	"github.com/anishathalye/porcupine"
 
+	"multipaxos/internal/failure/figure"
 	"multipaxos/internal/text/abbrev"
 )
 
-// The rows of annotations. Porcupine sorts rows by name, so each starts with a number.
+// The rows of annotations. Porcupine sorts rows by name, so each starts with a number. It
+// shows their details as plain text, unlike those of operations, so they must not be escaped.
 const (
 	rowWrong     = "0 wrong response"
 	rowLeader    = "1 leader"
@@ -19,6 +21,11 @@ const (
 	rowFault     = "3 latest fault"
 	rowDecided   = "4 decided slot"
 	rowNote      = "5 "
+)
+
+const (
+	leaderColor   = "#d1c4e9"
+	conflictColor = "#ffcdd2"
 )
 
 // violationMarker marks the response that no order explains.
@@ -35,7 +42,7 @@ func violationMarker(report *Report, first, last int64) []porcupine.Annotation {
 		description = "not linearizable"
 	}
 	return []porcupine.Annotation{{Tag: rowWrong, Start: bad.Event, BackgroundColor: "#ef9a9a",
-		Description: description, Details: html.EscapeString(bad.String())}}
+		Description: description, Details: bad.String()}}
 }
 
 // annotations returns the notes and decisions between two positions, clipped to that range.
@@ -58,7 +65,7 @@ func (h *History) annotations(first, last int64) []porcupine.Annotation {
 		}
 		bar := annotation(e, at)
 		if e.Note == NoteFault {
-			bar.Details = html.EscapeString(fmt.Sprintf("%s: %s %s", h.Where(i), e.Text, e.Node))
+			bar.Details = fmt.Sprintf("%s: %s %s", h.Where(i), e.Text, e.Node)
 			// Jepsen reports each fault twice: when it begins to inject it, and when it has done so.
 			if begun := open[rowFault]; i == lastFault+1 && begun.Description == bar.Description {
 				bar.Start = begun.Start
@@ -80,6 +87,29 @@ func (h *History) annotations(first, last int64) []porcupine.Annotation {
 	return clip(all, first, last)
 }
 
+// withFigure replaces the rows that a history knows only in part. It notes elections, but not when
+// a leader steps down, and only one decision of each slot.
+func withFigure(all []porcupine.Annotation, f *figure.Figure, first, last int64) []porcupine.Annotation {
+	all = slices.DeleteFunc(all, func(a porcupine.Annotation) bool {
+		return a.Tag == rowLeader || a.Tag == rowDecided && len(f.Decisions) > 0
+	})
+	var leaders []porcupine.Annotation
+	for _, bar := range f.Leaders {
+		leaders = append(leaders, porcupine.Annotation{Tag: rowLeader + " " + bar.Row, Start: bar.Start, End: bar.End,
+			Description: bar.Text, Details: bar.Details, BackgroundColor: leaderColor})
+	}
+	all = append(all, clip(leaders, first, last)...)
+
+	// All decisions of the slot are drawn, side by side, even if they lie outside the window.
+	at := first - 1
+	for _, bar := range f.Decisions {
+		at = max(at+1, min(bar.Start, last))
+		all = append(all, porcupine.Annotation{Tag: rowDecided + " " + bar.Row, Start: at, End: at,
+			Description: bar.Text, Details: bar.Details, BackgroundColor: conflictColor})
+	}
+	return all
+}
+
 func clip(all []porcupine.Annotation, first, last int64) []porcupine.Annotation {
 	var inside []porcupine.Annotation
 	for _, bar := range all {
@@ -95,17 +125,17 @@ func clip(all []porcupine.Annotation, first, last int64) []porcupine.Annotation 
 // annotation turns a note or a decision into a point.
 func annotation(e *Event, at int64) porcupine.Annotation {
 	a := porcupine.Annotation{Start: at, Description: e.Node,
-		Details: html.EscapeString(fmt.Sprintf("%s %s at %v: %s", e.Note, e.Node, e.Time, e.Text))}
+		Details: fmt.Sprintf("%s %s at %v: %s", e.Note, e.Node, e.Time, e.Text)}
 	switch {
 	case e.Kind == Decided:
 		a.Tag, a.Description, a.BackgroundColor = rowDecided, fmt.Sprint(e.Slot), "#e1f5fe"
-		a.Details = html.EscapeString(fmt.Sprintf("slot %d decided at %v: %v", e.Slot, e.Time,
-			command{e.Client, e.Seq, e.Input}))
+		a.Details = fmt.Sprintf("slot %d decided at %v: %v", e.Slot, e.Time,
+			command{e.Client, e.Seq, e.Input})
 	case e.Note == NoteFault:
 		name, _, _ := strings.Cut(e.Text, " ")
 		a.Tag, a.Description, a.BackgroundColor = rowFault, abbrev.Truncate(name, 40), "#ffe0b2"
 	case e.Note == NoteLeader:
-		a.Tag, a.BackgroundColor = rowLeader, "#d1c4e9"
+		a.Tag, a.BackgroundColor = rowLeader, leaderColor
 	case e.Note == NoteCrash:
 		a.Tag, a.Description, a.BackgroundColor = rowCrash+e.Node, "down", "#cfd8dc"
 	case e.Note == NoteRestart:

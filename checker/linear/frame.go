@@ -42,6 +42,9 @@ func (b banner) Names() []string {
 
 // Shown says which part of the history is drawn.
 func (b banner) Shown() string {
+	if len(b.Window.operations) == 1 && b.Window.last == 0 {
+		return "1 operation is drawn"
+	}
 	if b.Window.last == 0 {
 		return fmt.Sprintf("%d operations are drawn", len(b.Window.operations))
 	}
@@ -81,6 +84,13 @@ func frame(w io.Writer, drawing string, b banner) error {
 	return nil
 }
 
+// factsText is in the banner or, if a Figure needs that room, at the end of the page.
+const factsText = `{{define "facts"}}<p>{{if .Event}}The failure is event {{.Event}} of the trace. {{end}}The history alone: {{.Report.Verdict}}, {{.Report.Reason}}. {{.Shown}}.
+{{if .Page}}<a href="{{.Page}}">The run, event by event</a>{{end}}</p>
+{{with .Initial}}<p>State before these operations: <code>{{.}}</code></p>{{end}}
+{{if .Command}}<p>Reproduce it with <code>{{.Command}}</code></p>{{end}}
+{{end}}`
+
 var (
 	frameHead = template.Must(template.New("head").Parse(`<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'">
 <style>
@@ -96,12 +106,9 @@ details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { 
 <header id="story" class="{{.Class}}">
 <h1>{{if .Failure}}FAILED {{.Failure}}{{else if eq .Class "good"}}passed{{else if eq .Class "bad"}}FAILED Linearizability{{else}}no verdict{{end}}</h1>
 {{.Explanation}}{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
-<p>{{if .Event}}The failure is event {{.Event}} of the trace. {{end}}The history alone: {{.Report.Verdict}}, {{.Report.Reason}}. {{.Shown}}.
-{{if .Page}}<a href="{{.Page}}">The run, event by event</a>{{end}}</p>
-{{with .Initial}}<p>State before these operations: <code>{{.}}</code></p>{{end}}
-{{if .Command}}<p>Reproduce it with <code>{{.Command}}</code></p>{{end}}
-</header>`))
-	frameEnd = template.Must(template.New("end").Parse(`<script>
+{{if not .Figure}}{{template "facts" .}}{{end}}</header>{{with .Figure}}<main id="figure">{{.Beside}}<div id="drawing">{{end}}` + factsText))
+	frameEnd = template.Must(template.New("end").Parse(`{{with .Figure}}</div></main>
+{{.Below}}<footer id="facts">{{template "facts" $}}</footer>{{end}}<script>
 // Rows have the clients' names, and no numbers that only order them. A text begins where its box does, so that wide ones are read.
 const names = {{.Names}}
 document.querySelectorAll('#canvas svg > g:first-child > text').forEach((row, i) => {
@@ -111,7 +118,16 @@ document.querySelectorAll('#canvas .history-text').forEach((text) => {
   text.setAttribute('x', 8 + Number(text.previousElementSibling.getAttribute('x')))
   text.setAttribute('text-anchor', 'start')
 })
+// A drawing that shares the first screen is smaller.
+document.querySelectorAll('#drawing #canvas > svg').forEach((svg) => {
+  const [width, height] = ['width', 'height'].map((name) => Number(svg.getAttribute(name)))
+  svg.setAttribute('viewBox', [0, 0, width, height].join(' '))
+  svg.style.maxWidth = 0.75 * width + 'px'
+  svg.style.minWidth = 0.6 * width + 'px'
+  svg.style.width = '100%'
+  svg.style.height = 'auto'
+})
 </script>
 <details><summary>The drawing is Porcupine's: its license</summary><pre>` + license.Porcupine + `</pre></details>
-`))
+` + factsText))
 )

@@ -10,6 +10,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"multipaxos/checker/host"
+	"multipaxos/internal/failure/figure"
 )
 
 // drawn is the number of executed slots in a visualization, which fills a few screens.
@@ -29,6 +30,9 @@ type Story struct {
 
 	// Explanation follows the headline as it is, so its writer must have escaped all text in it.
 	Explanation template.HTML
+
+	// Figure is what only the trace of a simulated run can add to the page. It may be nil.
+	Figure *figure.Figure
 }
 
 // Visualize is Draw without a Story.
@@ -49,7 +53,11 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	}
 	info, clients := h.search(m, w, last, report)
 	info.AddAnnotations(violationMarker(report, first, last))
-	info.AddAnnotations(h.annotations(first, last))
+	annotations := h.annotations(first, last)
+	if story.Figure != nil {
+		annotations = withFigure(annotations, story.Figure, first, last)
+	}
+	info.AddAnnotations(annotations)
 	var drawing bytes.Buffer
 	if err := porcupine.Visualize(m, info, &drawing); err != nil {
 		return err

@@ -72,7 +72,7 @@ func TestVisualizeShowsTheCounterexample(t *testing.T) {
 		for _, tag := range []string{rowWrong, rowLeader, rowCrash, rowDecided} {
 			require.Positive(t, tags[tag], "%q: %v", tag, tags)
 		}
-		require.Contains(t, drawing.Annotations[0].Details, `found      &#34;ok 987654321&#34;`)
+		require.Contains(t, drawing.Annotations[0].Details, `found      "ok 987654321"`, "Porcupine shows it as plain text")
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"multipaxos/checker/refine"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/failure/blame"
 )
 
 // AllWell is the title of a run that passed every check.
@@ -45,10 +46,15 @@ func Judge(path, history string) (Verdict, error) {
 	return v.With(report, func() (*trace.Reader, error) { return trace.Open(path) })
 }
 
-// WrongStep returns the finding for a step that the specification forbids.
+// WrongStep returns the finding for a step that the specification forbids. Its Code comes from the
+// protocol's source or, if that is not at hand, lists only the handlers of the action.
 func WrongStep(v *refine.Verdict) Finding {
 	f := Finding{Property: Refinement, Event: v.Seq, Time: v.Time, Text: v.Event, Field: v.Field, Expected: v.Expected,
 		Found: v.Found, Code: v.Methods}
+	step := blame.Step{Action: v.Action, Conjunct: v.Conjunct, Field: v.Field, Expected: v.Expected, Found: v.Found}
+	if f.Suspects = blame.Compiled().Suspects(step); f.Suspects != nil {
+		f.Code = blame.Code(f.Suspects)
+	}
 	if v.Node != 0 {
 		f.Node = v.Node.String()
 	}

@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
+	"multipaxos/internal/failure/blame"
 	"multipaxos/internal/text/abbrev"
 )
 
@@ -50,7 +51,10 @@ type Finding struct {
 	Field    string        `json:"field,omitempty"` // Field names the wrong field; its values follow.
 	Expected string        `json:"expected,omitempty"`
 	Found    string        `json:"found,omitempty"`
-	Code     []string      `json:"code,omitempty"` // Code names the methods that took the step.
+	Code     []string      `json:"code,omitempty"` // Code names the functions that may be at fault.
+
+	// Suspects has the source of those functions, for Porcupine's page.
+	Suspects []blame.Suspect `json:"-"`
 }
 
 // Refinement is the property that each step is one of the specification.

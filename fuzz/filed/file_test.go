@@ -16,6 +16,7 @@ import (
 	"multipaxos/fuzz/testkit"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -144,7 +145,9 @@ func TestDrawKeepsStandalonePage(t *testing.T) {
 	require.NoError(t, err)
 	assert.NotContains(t, string(before), `href="lost.html`)
 	assert.Contains(t, string(before), "It is as if “deposit alice 10” had never happened")
-	assert.Contains(t, string(before), `href="playground.html#sandbox`)
+	assert.Contains(t, string(before), "go run ./internal/playground ")
+	assert.NotRegexp(t, `<a href="[^h]`, string(before), "no other page exists")
+	assert.FileExists(t, rerun.LinkFile(path))
 	require.NoError(t, f.Draw(trace, path))
 	assert.FileExists(t, trace)
 	after, err := os.ReadFile(history)
@@ -204,17 +207,44 @@ func TestParseArchiveAllocatesLittle(t *testing.T) {
 	assert.True(t, slices.Equal([]section{{"a", lines, 100_002}, {"b", "", 200_003}}, sections))
 }
 
-// replayEnv names the files that a child process of TestMutantsReproduceGallery replays.
-const replayEnv = "FUZZ_REPLAY"
+// A child process of TestMutants has one of these variables.
+const (
+	replayEnv = "FUZZ_REPLAY" // the files to replay
+	blameEnv  = "FUZZ_BLAME"  // the ID of the bug to find
+)
 
-// With its mutant, each run of the gallery is reproduced byte for byte. A file of version 1 can
-// still be run.
-func TestMutantsReproduceGallery(t *testing.T) {
+// Both subtests need this test binary with all mutants, which is compiled once.
+func TestMutants(t *testing.T) {
 	testenv.Long(t)
 	if paths := strings.Fields(os.Getenv(replayEnv)); len(paths) > 0 {
 		requireExactReplay(t, paths)
 		return
 	}
+	if id := os.Getenv(blameEnv); id != "" {
+		printBlame(t, id)
+		return
+	}
+
+	binary, err := zoo.BuildTestTogether(t.Context(), "../..", t.TempDir(), "./fuzz/filed")
+	require.NoError(t, err)
+	run := func(t *testing.T, id, variable string) string {
+		child, err := binary.Command(t.Context(), id, "-test.run", "^TestMutants$", "-test.v")
+		require.NoError(t, err)
+		child.Env = append(child.Env, variable)
+		output, err := child.CombinedOutput()
+		require.NoError(t, err, "%s", output)
+		return string(output)
+	}
+	t.Run("gallery", func(t *testing.T) { testGallery(t, run) })
+	t.Run("blame", func(t *testing.T) { testBlame(t, run) })
+}
+
+// A childRunner runs TestMutants with a mutant and an environment variable, and returns its output.
+type childRunner func(t *testing.T, id, variable string) string
+
+// With its mutant, each run of the gallery is reproduced byte for byte. A file of version 1 can
+// still be run.
+func testGallery(t *testing.T, run childRunner) {
 	files, names, err := ReadGallery(gallery)
 	require.NoError(t, err)
 	byBug := map[string][]string{}
@@ -222,16 +252,10 @@ func TestMutantsReproduceGallery(t *testing.T) {
 		byBug[f.Bug] = append(byBug[f.Bug], filepath.Join(gallery, names[i]+".txtar"))
 	}
 	byBug["S3"] = append(byBug["S3"], "testdata/S3.v1.txtar")
-	test, err := zoo.BuildTestTogether(t.Context(), "../..", t.TempDir(), "./fuzz/filed")
-	require.NoError(t, err)
 	for id, paths := range byBug {
 		t.Run(id, func(t *testing.T) {
-			again, err := test.Command(t.Context(), id, "-test.run", "^TestMutantsReproduceGallery$", "-test.v")
-			require.NoError(t, err)
-			again.Env = append(again.Env, replayEnv+"="+strings.Join(paths, " "))
-			output, err := again.CombinedOutput()
-			assert.NoError(t, err, "%s", output)
-			assert.Equal(t, len(paths), strings.Count(string(output), "byte for byte"), "%s", output)
+			output := run(t, id, replayEnv+"="+strings.Join(paths, " "))
+			assert.Equal(t, len(paths), strings.Count(output, "byte for byte"), "%s", output)
 		})
 	}
 }

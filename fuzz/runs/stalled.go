@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"multipaxos/impl/sim"
+	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/failure/stall"
 )
 
@@ -39,14 +40,14 @@ func (s *Stalled) saveSchedule(of Schedule, by sim.Scheduler) error {
 	return s.save("a schedule", of.String())
 }
 
-// save writes a temporary file for 'check replay', and makes s name it.
+// save writes a temporary file for a replay, and makes s name it.
 func (s *Stalled) save(run, text string) error {
 	f, err := os.CreateTemp("", "endless-*.txt")
 	if err != nil {
 		return errors.Join(s, err)
 	}
 	_, err = f.WriteString(text)
-	s.Run, s.Command = run, ReplayPrefix+f.Name()
+	s.Run, s.Command = run, rerun.Replay(f.Name())
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(s, err)
 	}

@@ -61,7 +61,7 @@ func TestHangingScheduleIsSaved(t *testing.T) {
 func requireSavedHang(t *testing.T, err error, s Schedule) uint64 {
 	var stalled, again *Stalled
 	require.ErrorAs(t, err, &stalled)
-	file, ok := strings.CutPrefix(stalled.Command, ReplayPrefix)
+	file, ok := strings.CutPrefix(stalled.Command, "make try REPLAY=")
 	require.True(t, ok, stalled.Command)
 	r, err := ReadRepro(file)
 	require.NoError(t, err)

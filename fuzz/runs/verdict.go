@@ -1,8 +1,11 @@
 package runs
 
 import (
+	"slices"
+
 	"multipaxos/checker/page"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/verify/ballots"
 )
 
 // Judged returns the verdict in the form that programs and the trace page read. open opens the
@@ -12,12 +15,18 @@ func (o *Outcome) Judged(open func() (*trace.Reader, error)) (page.Verdict, erro
 	if o.Refinement != nil {
 		v.Findings = append(v.Findings, page.WrongStep(o.Refinement))
 	}
-	if x := o.Violation; x != nil {
+	for x := o.Violation; x != nil; x = x.Next {
 		f := page.Finding{Property: x.Property, Event: x.Event, Text: x.Detail}
 		if !o.keepGoing {
 			f.Time = o.Virtual // the violation ended the run
 		}
 		v.Findings = append(v.Findings, f)
+	}
+	if o.Failure() != "" {
+		var err error
+		if v.Findings, err = withConflict(v.Findings, open); err != nil {
+			return v, err
+		}
 	}
 	if x := o.Anomaly; x != nil {
 		v.Findings = append(v.Findings, page.Finding{Property: x.Property, Event: x.Event, Time: o.Virtual,
@@ -25,4 +34,31 @@ func (o *Outcome) Judged(open func() (*trace.Reader, error)) (page.Verdict, erro
 		return v.With(nil, open)
 	}
 	return v.With(o.Report, open)
+}
+
+// withConflict adds the step in which a slot is first decided twice, if there is one. The simulator
+// notices that only when a node executes the second value, which may be much later, or never.
+func withConflict(findings []page.Finding, open func() (*trace.Reader, error)) ([]page.Finding, error) {
+	r, err := open()
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+
+	var run ballots.Run
+	for run.Conflict == nil {
+		e, err := r.Next()
+		if err != nil { // a bug can make the trace contradict itself, which must not cost the report
+			return findings, nil
+		}
+		run.Follow(&e)
+	}
+	c := run.Conflict
+	findings = slices.DeleteFunc(findings, func(f page.Finding) bool {
+		return f.Property == ballots.Agreement && (f.Event == 0 || f.Event >= c.Event)
+	})
+	if slices.ContainsFunc(findings, func(f page.Finding) bool { return f.Property == ballots.Agreement }) {
+		return findings, nil // a node has executed a value that was never decided
+	}
+	return append(findings, page.Finding{Property: ballots.Agreement, Event: c.Event, Time: c.Time, Text: c.Text}), nil
 }

@@ -22,7 +22,7 @@ func TestSearchSavesHangingSchedule(t *testing.T) {
 			_, err := Search(t.Context(), Options{Method: method, Seed: 1, Roles: roles, Watch: watch})
 			var stalled, again *runs.Stalled
 			require.ErrorAs(t, err, &stalled)
-			s, err := runs.ReadRepro(strings.TrimPrefix(stalled.Command, runs.ReplayPrefix))
+			s, err := runs.ReadRepro(strings.TrimPrefix(stalled.Command, "make try REPLAY="))
 			require.NoError(t, err)
 			s.Schedule.Roles, s.Schedule.Watch = roles, watch
 			_, err = s.Run(nil)

@@ -30,7 +30,7 @@ func TestMutantsGiveOneReport(t *testing.T) {
 	require.Error(t, err)
 	assert.Greater(t, strings.Count(string(output), "    --- FAIL: "), 1, "%s", output)
 	assert.Equal(t, 1, strings.Count(string(output), "Porcupine page: "), "%s", output)
-	assert.Regexp(t, `(?s)\nFAILED Refinement: .* replay \S+unshrunk-\w+\.txt\nfuzz: shrinking`, string(output),
+	assert.Regexp(t, `(?s)\nFAILED Refinement: .*REPLAY=\S+unshrunk-\w+\.txt\nfuzz: shrinking`, string(output),
 		"the failure is reported before it is shrunk")
 
 	saved, _, err := filed.ReadGallery(filepath.Join(root, "histories", "out"))

@@ -50,8 +50,8 @@ func (w *World) doExpect(words []string) error {
 }
 
 func (w *World) expectChosen(words []string) error {
-	for slot, rounds := range w.rounds {
-		for _, r := range rounds {
+	for _, slot := range w.ballots.Slots() {
+		for _, r := range w.ballots.Rounds(slot) {
 			if r.Chosen && hasAll(fmt.Sprintf("slot=%d bal=%v %v", slot, r.Ballot, r.Value), words) {
 				return nil
 			}

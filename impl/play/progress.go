@@ -73,7 +73,7 @@ func (w *World) waitingCall() *Call {
 	for _, c := range w.calls {
 		latest[c.Request.Client] = max(latest[c.Request.Client], c.Request.Seq)
 	}
-	members := w.voters.Members(w.reached)
+	members := w.ballots.Voters.Members(w.reached)
 	for _, c := range w.calls {
 		isCurrent := c.IsRead() || c.Request.Seq == latest[c.Request.Client]
 		if isCurrent && c.waitsAt&members != 0 {
@@ -86,9 +86,9 @@ func (w *World) waitingCall() *Call {
 func (w *World) hasVotingMajority() bool {
 	var intact paxos.Addresses
 	for _, m := range w.Members {
-		if w.voters.DiskOf(m.Address) == m.Disk.Disk {
+		if w.ballots.Voters.DiskOf(m.Address) == m.Disk.Disk {
 			intact = intact.With(m.Address)
 		}
 	}
-	return w.voters.IsQuorumFrom(intact, w.reached)
+	return w.ballots.Voters.IsQuorumFrom(intact, w.reached)
 }

@@ -10,6 +10,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/verify/ballots"
 )
 
 // World is the cluster of a scenario: nodes, their disks and timers, and the messages in flight.
@@ -33,7 +34,7 @@ type World struct {
 	reached    paxos.Slot   // some node has executed all slots below this one
 	watch      stall.Watch  // how long a step may take
 	cuts       []trace.Link // the links that are cut, each from its lower node
-	ballotRecord
+	ballots    ballots.Record
 	history
 	observation
 }
@@ -72,7 +73,7 @@ func (w *World) Output() string {
 // createCluster sets up n nodes with empty disks. The first founders nodes are the initial members,
 // or all nodes if founders is 0.
 func (w *World) createCluster(n, founders int) error {
-	w.ballotRecord = newBallotRecord()
+	w.ballots = ballots.Record{}
 	for a := paxos.Address(1); a <= paxos.Address(n); a++ {
 		w.config.Contacts = append(w.config.Contacts, a)
 		m := &Member{Address: a}
@@ -171,7 +172,7 @@ func (w *World) noteExecuted(m *Member) {
 		p, _ := r.Decisions.Get(slot)
 		w.witnessDecision(slot, p)
 	}
-	w.reached, w.voters = r.Slot, slices.Clone(r.Voters)
+	w.reached, w.ballots.Voters = r.Slot, slices.Clone(r.Voters)
 }
 
 // respond notes the responses of a step. It fails if a read misses a slot that was executed before.

@@ -1,5 +1,6 @@
-// Package explain writes the banner of Porcupine's page for a simulated run. It leads from what a
-// client lost, by way of the step that gave the response, to the first wrong step and its handler.
+// Package explain writes what surrounds Porcupine's drawing of a simulated run. The banner lists the
+// rules that broke, in their order. Beside the drawing is the table of a slot that was decided
+// twice, and below it the code of the first wrong step.
 package explain
 
 import (
@@ -13,6 +14,8 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/checker/page"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/failure/blame"
+	"multipaxos/internal/failure/figure"
 	"multipaxos/internal/text/narrate"
 )
 
@@ -26,19 +29,19 @@ type Run struct {
 
 	TracePage string // TracePage is the name of the trace page, if there is one.
 
-	Playground  string // Playground is the link that opens the run there, if it can be played.
+	// PlayCommand opens the run in the playground, if that can play it. The page has no link there,
+	// because the playground does not exist until it is compiled.
+	PlayCommand string
 	Unplayable  string // Unplayable otherwise says why not.
-	PlayCommand string // PlayCommand writes the playground.
 }
 
-// maxListed is the number of events up to which the banner lists them all.
+// maxListed is the number of events up to which the page lists them all.
 const maxListed = 400
 
 // A stage is a finding, as a link of the chain from the cause to the response.
 type stage struct {
 	page.Finding
 	Title, Sentence string
-	Handlers        []string
 	Place           string // its name in a link to the playground
 }
 
@@ -47,19 +50,27 @@ type event struct {
 	IsMarked bool
 }
 
-type banner struct {
+// content has the fields of the templates.
+type content struct {
 	Run
 	Loss   string
 	Stages []stage
 	Events []event
+	Slot   *slotTable
+
+	Suspects []blame.Suspect
+	Marked   string // what the marked lines do
 }
 
-//go:embed banner.html
-var bannerText string
+//go:embed page.html
+var pageText string
 
-var bannerTemplate = template.Must(template.New("banner").Parse(bannerText))
+var templates = template.Must(template.New("page").Funcs(template.FuncMap{"isComment": isComment}).Parse(pageText))
 
-// Story returns the banner.
+// isComment reports whether a line is part of the comment above an operator.
+func isComment(line string) bool { return strings.HasPrefix(line, `\*`) }
+
+// Story returns the parts of the page.
 func (r Run) Story() (linear.Story, error) {
 	story := r.Verdict.Story(r.TracePage)
 	story.Page = r.TracePage
@@ -68,36 +79,71 @@ func (r Run) Story() (linear.Story, error) {
 		return story, nil
 	}
 
-	b := banner{Run: r}
+	c := content{Run: r}
 	if bad := r.Report.Counterexample; r.Report.Verdict == linear.Violation && bad != nil && bad.Operation != nil {
 		story.Failure = "Linearizability: " + describeResponse(bad)
-		b.Loss = describeLoss(r.History, bad.Operation)
+		c.Loss = describeLoss(r.History, bad.Operation)
 	}
 	for _, f := range r.Verdict.Findings {
-		s := stage{Finding: f, Title: f.Property + " is broken"}
-		s.Text = narrate.Plain(f.Text) + "."
-		switch f.Property {
-		case page.Refinement:
-			s.Title, s.Place = "First wrong step", "cause"
-			s.Text = narrate.Difference(f.Field, f.Expected, f.Found)
-		case "Linearizability":
-			s.Title, s.Place = "Wrong response", "response"
-		}
-		b.Stages = append(b.Stages, s)
+		c.addStage(f)
 	}
-	if err := b.narrate(); err != nil {
+	t := timeline{history: r.History.Events}
+	if err := c.follow(&t); err != nil {
 		return story, err
 	}
 
-	var html strings.Builder
-	err := bannerTemplate.Execute(&html, b)
-	story.Cause, story.Event, story.Explanation = "", 0, template.HTML(html.String())
-	return story, err
+	story.Cause, story.Event, story.Figure = "", 0, &figure.Figure{Leaders: t.leaders, Decisions: t.decisions()}
+	for name, part := range map[string]*template.HTML{
+		"banner": &story.Explanation, "beside": &story.Figure.Beside, "below": &story.Figure.Below,
+	} {
+		var html strings.Builder
+		if err := templates.ExecuteTemplate(&html, name, c); err != nil {
+			return story, err
+		}
+		*part = template.HTML(html.String())
+	}
+	return story, nil
 }
 
-// narrate describes the events of the findings, and all events of a short run.
-func (b *banner) narrate() error {
-	r, err := b.Trace()
+func (c *content) addStage(f page.Finding) {
+	s := stage{Finding: f, Title: f.Property + " is broken"}
+	s.Text = narrate.Plain(f.Text) + "."
+	switch f.Property {
+	case page.Refinement:
+		s.Title, s.Place = "First wrong step", "cause"
+		s.Text = narrate.Difference(f.Field, f.Expected, f.Found)
+		c.Suspects = slices.DeleteFunc(slices.Clone(f.Suspects), func(s blame.Suspect) bool { return s.IsBystander })
+		c.Marked = describeMarks(f.Field)
+	case "Linearizability":
+		s.Place = "response"
+	}
+	c.Stages = append(c.Stages, s)
+}
+
+// describeMarks says what the lines do that package blame marks for a field.
+func describeMarks(field string) string {
+	switch name, _, _ := strings.Cut(field, "["); name {
+	case "sent":
+		return "send the message"
+	case "answers":
+		return "respond"
+	default:
+		return "set " + name
+	}
+}
+
+// HasMarks reports whether any line of the suspects assigns the field.
+func (c content) HasMarks() bool {
+	return slices.ContainsFunc(c.Suspects, func(s blame.Suspect) bool {
+		return slices.ContainsFunc(slices.Concat(s.Go, s.Spec), func(e blame.Excerpt) bool {
+			return slices.ContainsFunc(e.Lines, func(l blame.Line) bool { return l.Assigns })
+		})
+	})
+}
+
+// follow reads the trace into t. It describes the events of the findings, and all of a short run.
+func (c *content) follow(t *timeline) error {
+	r, err := c.Trace()
 	if err != nil {
 		return err
 	}
@@ -106,24 +152,24 @@ func (b *banner) narrate() error {
 	var narrator narrate.Narrator
 	for {
 		e, err := r.Next()
-		if errors.Is(err, io.EOF) {
+		if err != nil {
+			// A bug can make the trace contradict itself, which must not cost the page.
+			if !errors.Is(err, io.EOF) {
+				c.Events = nil
+			}
+			c.Slot = tableOf(&t.run, r.Header().Nodes)
 			return nil
-		} else if err != nil {
-			b.Events = nil
-			return nil // a bug can make the trace contradict itself, which must not cost the page
 		}
+		t.follow(&e)
 
 		listed := event{Text: narrator.Describe(&e)}
-		for i := range b.Stages {
-			if s := &b.Stages[i]; s.Event == e.Seq {
-				s.Sentence, s.Handlers, listed.IsMarked = listed.Text, narrator.Handlers(), true
+		for i := range c.Stages {
+			if s := &c.Stages[i]; s.Event == e.Seq {
+				s.Sentence, listed.IsMarked = listed.Text, true
 			}
 		}
-		if b.Events = append(b.Events, listed); e.Seq > maxListed {
-			b.Events = nil
-			if !slices.ContainsFunc(b.Stages, func(s stage) bool { return s.Event > e.Seq }) {
-				return nil
-			}
+		if c.Events = append(c.Events, listed); e.Seq > maxListed {
+			c.Events = nil
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package triage
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -17,13 +18,16 @@ func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
 	refinement := func(conjunct string) string {
 		return runs.Refinement + ": " + (&refine.Verdict{Action: "ReceiveAccept", Conjunct: conjunct}).Error()
 	}
-	for _, c := range []struct{ failure, then, want string }{
-		{refinement(refine.Messages), "", `the code differs.*\nharm: +none in this run\nnext: .*make try`},
-		{refinement(refine.Messages), "Agreement: x", `the code differs.*\nharm: +found: Agreement\nnext: +fix`},
-		{refinement("DecidedChosen"), "", `no step .*\nharm: +found: DecidedChosen\nnext: .*same mistake`},
-		{"Agreement: x", "", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
+	for _, c := range []struct{ conjunct, broken, want string }{
+		{refine.Messages, "Refinement", `the code differs.*\nharm: +none in this run\nnext: .*make try`},
+		{refine.Messages, "Refinement Agreement", `the code differs.*\nharm: +found: Agreement\nnext: +fix`},
+		{refine.Messages, "Refinement ReadsSeeAll", `\ninvariants: +broken: ReadsSeeAll\nharm: +none.*\nnext: +today's`},
+		{refine.Messages, "Refinement ReadsSeeAll Linearizability", `broken: ReadsSeeAll\nharm: +found: Linearizability\n`},
+		{"DecidedChosen", "Refinement", `no step .*\ninvariants: +broken: DecidedChosen\nharm: +none`},
+		{"Agreement", "Refinement Agreement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
 	} {
-		assert.Regexp(t, c.want, verdicts(&filed.File{Meta: filed.Meta{Failure: c.failure, Then: c.then}}))
+		f := &filed.File{Meta: filed.Meta{Failure: refinement(c.conjunct)}, Broken: strings.Fields(c.broken)}
+		assert.Regexp(t, c.want, verdicts(f))
 	}
 }
 

@@ -5,19 +5,35 @@ import { browser, chooseInMenu, click, idle, openTab, pageURL, textOf, visit } f
 
 after(() => browser.close());
 
-/** Returns the links of a Porcupine page to steps of the playground, with the steps' sentences. */
+/** Returns the steps that a Porcupine page describes, each with a link to it in the playground. */
 function stagesOf(page, name) {
-  return page.evaluate(html => {
-    const links = new DOMParser().parseFromString(html, 'text/html').querySelectorAll('#stages a[href^=playground]');
-    return Array.from(links, link => ({ fragment: link.hash, sentence: link.closest('li').children[1].textContent }));
-  }, /<ol id="stages">.*?<\/ol>/s.exec(readFileSync(name, 'utf8'))[0]);
+  const link = readFileSync(name.replace('.history.html', '.link'), 'utf8');
+  return page.evaluate(([html, link]) => {
+    const rows = new DOMParser().parseFromString(html, 'text/html').querySelectorAll('tr:has(.sentence)');
+    return Array.from(rows, row => ({
+      fragment: `${link}&at=${row.dataset.place}`,
+      event: /\d+/.exec(row.querySelector('.event').textContent)[0],
+      sentence: row.querySelector('.sentence').textContent,
+    }));
+  }, [/<table id="stages">.*?<\/table>/s.exec(readFileSync(name, 'utf8'))[0], link]);
 }
+
+test('Porcupine’s drawing is on the first screen of every page of the gallery', async t => {
+  const page = await openTab(t, '');
+  await page.setViewportSize({ width: 1280, height: 720 });
+  for (const name of readdirSync('.').filter(name => name.endsWith('.history.html'))) {
+    await page.goto(new URL(name, pageURL).href);
+    const { y, height } = await page.locator('#canvas > svg').boundingBox();
+    assert.ok(y + height <= 720, `${name}: the drawing ends at ${y + height}`);
+  }
+});
 
 test('a reader gets from Porcupine’s page to the faulty handler, and tries another move', async t => {
   const page = await openTab(t, '');
   await page.goto(new URL('lowest-vote.history.html', pageURL).href);
   assert.match(await textOf(page, '#story .loss'), /^It is as if “.*” had never happened/);
-  await page.click('#stages li:has-text("First wrong step") a');
+  const [{ fragment }] = await stagesOf(page, 'lowest-vote.history.html');
+  await page.goto(new URL(fragment, pageURL).href);
   await idle(page);
   assert.equal(await textOf(page, '#verdict'), '✗ not allowed by the specification');
   assert.match(await textOf(page, '#sources figcaption'), /^Go: Scout\.HandlePromise/);
@@ -39,12 +55,13 @@ test('every history of the gallery has the same wrong step and the same wrong re
   assert.ok(names.length >= 21);
   for (const name of names) {
     await t.test(name, async () => {
-      for (const { fragment, sentence } of await stagesOf(page, name)) {
+      for (const { fragment, event, sentence } of await stagesOf(page, name)) {
         await visit(page, fragment);
         assert.equal(await textOf(page, '#notice-text'), '');
         assert.equal(await textOf(page, '.mismatch'), '');
         const plain = text => text.replace(/^Step \d+ |[“”]|the reading client.*/g, '');
         assert.equal(plain(await textOf(page, '#sentence')), plain(sentence));
+        assert.match(await textOf(page, '#sentence'), new RegExp(`^Step ${event} `));
       }
       const [, output, input] = /<h1>.*? got “(.*?)” for “(.*?)”/.exec(readFileSync(name, 'utf8'));
       assert.match(await textOf(page, '#calls .failed'), new RegExp(`${input} → ${output} ✗`));

@@ -22,12 +22,10 @@ const (
 	MaxMoves = 5000
 )
 
-// PageName is the name of the playground beside a saved run. Porcupine's pages link to it.
-const PageName = "playground.html"
-
 // A Run is a failure in the scenario language.
 type Run struct {
 	Moves      []string
+	Events     []uint64 // the event of each move, if the run has a trace; the page shows these numbers
 	Bug        string   // the known bug that must be on, if any
 	Properties []string // what the run violates, by the names of the tool that found it
 	Name       string   // the name of its file
@@ -37,7 +35,7 @@ type Run struct {
 // rules has the playground's name for each property that it checks.
 var rules = map[string]string{
 	"Refinement": "Refinement", "Agreement": "Agreement", "Linearizability": "Linearizability",
-	"ReadsSeeAll": "FreshReads", "NoCallStuck": "Progress",
+	"ReadsSeeAll": "ReadsSeeAll", "NoCallStuck": "Progress",
 }
 
 // Fragment returns the part of a link, from the # on, that opens the run.
@@ -56,6 +54,9 @@ func (r *Run) Fragment() string {
 		} else {
 			fields.Add("unchecked", property)
 		}
+	}
+	if r.Events != nil {
+		fields.Set("events", strings.ReplaceAll(strings.Trim(fmt.Sprint(r.Events), "[]"), " ", "."))
 	}
 	if r.Bug != "" {
 		fields.Set("bug", r.Bug)

@@ -18,12 +18,13 @@ import (
 // reader can deliver the latest ones instead, but all of them would hide the nodes.
 const maxLingering = 4
 
-// FromTrace returns the moves of a simulated run. The history supplies what a trace lacks: the
-// first state and the queries of reads. An error says why the playground cannot play the run.
-func FromTrace(r *trace.Reader, history *linear.History) ([]string, error) {
+// FromTrace returns the moves of a simulated run, and the event that each belongs to. The history
+// supplies what a trace lacks: the first state and the queries of reads. An error says why the
+// playground cannot play the run.
+func FromTrace(r *trace.Reader, history *linear.History) (moves []string, events []uint64, err error) {
 	h := r.Header()
 	if h.Machine != "bank" && h.Machine != "kv" {
-		return nil, fmt.Errorf("the playground does not have its state machine, %s", h.Machine)
+		return nil, nil, fmt.Errorf("the playground does not have its state machine, %s", h.Machine)
 	}
 	c := converter{history: history, lastUse: map[uint64]uint64{}, nodes: map[paxos.Address]*node{}}
 	for {
@@ -32,7 +33,7 @@ func FromTrace(r *trace.Reader, history *linear.History) ([]string, error) {
 			break
 		}
 		if err := cmp.Or(err, checkLimits(len(h.Nodes), len(c.events))); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		c.events = append(c.events, e)
 		if c.lastUse[e.ID] = e.Seq; e.Message != nil {
@@ -46,12 +47,16 @@ func FromTrace(r *trace.Reader, history *linear.History) ([]string, error) {
 		c.moves[0] += fmt.Sprint(" release=", release)
 	}
 	c.add("machine %s %s", h.Machine, quote(history.Initial))
+	events = make([]uint64, len(c.moves))
 	for i := range c.events {
 		if err := c.convert(&c.events[i]); err != nil {
-			return nil, fmt.Errorf("event %d: %w", i+1, err)
+			return nil, nil, fmt.Errorf("event %d: %w", i+1, err)
+		}
+		for len(events) < len(c.moves) {
+			events = append(events, c.events[i].Seq)
 		}
 	}
-	return c.moves, checkLimits(len(h.Nodes), len(c.moves))
+	return c.moves, events, checkLimits(len(h.Nodes), len(c.moves))
 }
 
 type converter struct {

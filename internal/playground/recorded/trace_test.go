@@ -23,6 +23,7 @@ import (
 type transcript struct {
 	narrator  narrate.Narrator
 	sentences []string
+	number    uint64 // that of the current event in the simulated run
 }
 
 func (*transcript) Begin(trace.Header)    {}
@@ -31,7 +32,7 @@ func (*transcript) Violation(_, _ string) {}
 
 func (t *transcript) Event(e *trace.Event, _ []paxos.Alarm) {
 	if text := t.narrator.Describe(e); len(e.Sent)+len(e.Writes)+len(e.Answers) > 0 {
-		t.sentences = append(t.sentences, fmt.Sprint(text, len(e.Sent), len(e.Writes)))
+		t.sentences = append(t.sentences, fmt.Sprint(t.number, text, len(e.Sent), len(e.Writes)))
 	}
 }
 
@@ -51,7 +52,8 @@ func simulate(t *testing.T, seed uint64, traceTo io.Writer) *runs.Outcome {
 	return o
 }
 
-// Whatever faults a simulated run has, its moves make the nodes take the same steps.
+// Whatever faults a simulated run has, its moves make the nodes take the same steps, under the
+// same numbers.
 func TestMovesRepeatSimulatedRun(t *testing.T) {
 	seeds := 60
 	if testenv.Short() {
@@ -66,7 +68,7 @@ func TestMovesRepeatSimulatedRun(t *testing.T) {
 			require.NoError(t, err)
 			return r
 		}
-		moves, err := recorded.FromTrace(open(), o.History)
+		moves, events, err := recorded.FromTrace(open(), o.History)
 		if err != nil {
 			require.Regexp(t, "more than 5000 steps|a learner gets a copy|draws at most", err.Error())
 			continue
@@ -78,11 +80,13 @@ func TestMovesRepeatSimulatedRun(t *testing.T) {
 			if err != nil {
 				break
 			}
+			want.number = e.Seq
 			want.Event(&e, nil)
 		}
 		var w play.World
 		w.Observe(&got)
-		for _, move := range moves {
+		for i, move := range moves {
+			got.number = events[i]
 			require.NoError(t, w.Command("quietly "+move), "seed %d: %s", seed, move)
 			verbs[strings.Fields(move)[0]]++
 		}

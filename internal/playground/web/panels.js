@@ -5,9 +5,18 @@ import { button, byId, chip, colorOf, element, elementsFor, fill, inputById, wit
 const MAX_LISTED_MESSAGES = 60;
 const STATE_SIGNS = { passed: '✓', failed: '✗', unknown: '?' };
 
+/**
+ * Returns the number of a step. A recording has those of its trace, as on the other pages.
+ * @param {number} position
+ */
+export function stepNumber(position) {
+  const events = app.view.whole === app.opened.whole ? app.place.failure?.events : undefined;
+  return events?.[position - 1] ?? position - app.view.start;
+}
+
 /** @param {number} position */
 export function stepName(position) {
-  return position > app.view.start ? `step ${position - app.view.start}` : 'the setup';
+  return position > app.view.start ? `step ${stepNumber(position)}` : 'the setup';
 }
 
 export function drawPanels() {
@@ -23,7 +32,7 @@ export function drawPanels() {
 function drawStep() {
   const [step, ...following] = currentSteps();
   const { spec, start, position } = app.view;
-  const [first, last] = [Math.max(1, step.position - start), (app.running ? step.position : position) - start];
+  const [first, last] = [Math.max(start + 1, step.position), app.running ? step.position : position].map(stepNumber);
   const continued = following.map(({ text, node }) => node === step.node ? text.replace(node, 'It') : text);
   const hasBegun = position > start;
   byId('sentence').ariaLive = app.running ? 'off' : 'polite';
@@ -114,10 +123,11 @@ function drawClientForm() {
 function drawLog() {
   const { steps, start } = app.view;
   const isListed = (/** @type {Step} */ step) => step.position > start && !(step.minor && step.idle);
-  const listed = steps.filter(isListed).map(({ position, text, wrong }) => ({ position, text, wrong, start }));
-  fill(byId('log'), ...elementsFor(byId('log'), listed.reverse(), ({ position, text, wrong }) =>
+  const listed = steps.filter(isListed).map(({ position, text, wrong }) =>
+    ({ position, text, wrong, start, number: stepNumber(position) }));
+  fill(byId('log'), ...elementsFor(byId('log'), listed.reverse(), ({ position, text, wrong, number }) =>
     element(wrong ? 'li.failed' : 'li', {}, element('button', {
       type: 'button', title: 'Go back to this step', disabled: position < start, click: () => seek(() => position),
-    }, element('span.number', {}, `${position - start}${wrong ? ' ✗' : ''} `),
+    }, element('span.number', {}, `${number}${wrong ? ' ✗' : ''} `),
     element('span', {}, ...withBallots(text))))));
 }

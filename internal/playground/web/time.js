@@ -2,6 +2,7 @@
 // the reader, with those that the network then made by itself.
 import { app, seek } from './app.js';
 import { byId, chip } from './dom.js';
+import { stepNumber } from './panels.js';
 
 const COLUMN_PIXELS = 48;
 const MIN_COLUMNS = 6;
@@ -107,7 +108,7 @@ function paintTime() {
     nodes: Object.keys(row), row, first: 0, decided: [], cuts: [],
     node: padded.map(step => row[step?.node ?? ''] ?? -1),
     action: padded.map(step => step?.action ?? ''),
-    number: padded.map(step => step && step.position > start && !app.place.lesson ? step.position - start : ''),
+    number: padded.map(step => step && step.position > start && !app.place.lesson ? stepNumber(step.position) : ''),
     bands: nodes.map((_, i) => bandsOf(i, columns.length - 0.4)),
     copies: [
       ...steps.flatMap(({ message, at, fate, minor }) => message && !minor ? copyOf(message, at, fate) : []),

@@ -178,7 +178,7 @@ interface Place {
 }
 
 /** A run that another tool has recorded: its file, its trace page, and the rules that it breaks. */
-interface Failure { name: string; trace: string; breaks: string[]; unchecked: string[] }
+interface Failure { name: string; trace: string; breaks: string[]; unchecked: string[]; events: number[] }
 
 type Section = HTMLElement | false | undefined;
 

@@ -1,0 +1,254 @@
+// Package blame finds the code that may be at fault for a wrong step, by reading the source of
+// impl/paxos and of the specification.
+//
+// The validator reports an action, and a field that differs after it. The suspects are the
+// functions that the action can reach and that assign the field, with the calls that lead there.
+// A bug may have deleted an assignment or a call, so those of the specification count too: a
+// function names its operator in a line "Spec: Name" of its comment.
+//
+// The analysis is static. It does not know which branch the step took, and it cannot see an earlier
+// step that has damaged state that no trace records.
+//
+// The package does not import the protocol, so an edit of that does not compile it again.
+package blame
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A Step is the validator's verdict on a wrong step; see refine.Verdict.
+type Step struct {
+	Action, Conjunct, Field string
+	Expected, Found         string
+}
+
+// A Suspect is a function of the step, beside the operator that it implements.
+type Suspect struct {
+	Go   []Excerpt // the function, and those of its helpers that matter
+	Spec []Excerpt // likewise its operator; empty if it has none
+
+	// IsBystander is set for a handler of the step that does not lead to the field.
+	IsBystander bool
+
+	// LacksAssignment is set if the operator assigns the field, but neither the function nor any
+	// that it calls.
+	LacksAssignment bool
+}
+
+// An Excerpt is the text of a function or an operator.
+type Excerpt struct {
+	Name, File string
+	Line       int // the line of its name
+	Lines      []Line
+}
+
+func (e Excerpt) String() string { return fmt.Sprintf("%s (%s:%d)", e.Name, e.File, e.Line) }
+
+// A Line is a line of source.
+type Line struct {
+	Number  int
+	Text    string
+	Assigns bool // it assigns the field
+	Leads   bool // it calls another excerpt
+}
+
+// maxSuspects limits the functions that lead to the field. A list that is much longer names half of
+// the protocol, and is no help.
+const maxSuspects = 6
+
+// Code names the functions of the suspects, each with file and line.
+func Code(suspects []Suspect) (names []string) {
+	for _, s := range suspects {
+		for _, e := range s.Go {
+			if !slices.Contains(names, e.String()) {
+				names = append(names, e.String())
+			}
+		}
+	}
+	return names
+}
+
+// Suspects returns the suspects of a step, the likeliest first. It returns nil if s is nil, or if no
+// code takes the step.
+func (s *Source) Suspects(step Step) (suspects []Suspect) {
+	if s == nil {
+		return nil
+	}
+	a := analysis{Source: s, target: targetOf(step), caller: map[*function]*function{}}
+	handlers := s.handlers(step)
+	a.visit(handlers)
+	if slices.ContainsFunc(a.reached, s.executesSlots) {
+		a.visit(s.named(finishStep))
+	}
+
+	chosen := a.choose()
+	for _, f := range chosen {
+		if !a.isHelper(f, chosen) {
+			suspects = append(suspects, a.suspect(f, chosen))
+		}
+	}
+	for _, f := range handlers {
+		if !slices.Contains(chosen, f) {
+			bystander := a.suspect(f, nil)
+			bystander.IsBystander = len(chosen) > 0
+			suspects = append(suspects, bystander)
+		}
+	}
+	for _, f := range s.fireOf(step, handlers) {
+		if !slices.Contains(chosen, f) {
+			suspects = append(suspects, a.suspect(f, handlers))
+		}
+	}
+	return suspects
+}
+
+// An analysis is the search for the suspects of one step.
+type analysis struct {
+	*Source
+	target  target
+	reached []*function             // in breadth-first order
+	caller  map[*function]*function // on a shortest path from a handler, which has none
+}
+
+// visit adds the functions that roots can reach in the code or in the specification.
+func (a *analysis) visit(roots []*function) {
+	add := func(caller *function, callees []*function) {
+		for _, f := range callees {
+			if _, seen := a.caller[f]; !seen {
+				a.caller[f], a.reached = caller, append(a.reached, f)
+			}
+		}
+	}
+	next := len(a.reached)
+	for add(nil, roots); next < len(a.reached); next++ {
+		f := a.reached[next]
+		add(f, f.callees())
+		add(f, a.calleesInSpec(f))
+	}
+}
+
+// choose returns the functions that assign the field or should, with their callers, and with the
+// functions that decide whether and what they assign.
+func (a *analysis) choose() (chosen []*function) {
+	add := func(list ...*function) {
+		for _, f := range list {
+			if len(chosen) < maxSuspects && !slices.Contains(chosen, f) && f.name != finishStep {
+				chosen = append(chosen, f)
+			}
+		}
+	}
+	var assigners []*function
+	for _, f := range a.reached {
+		switch {
+		case a.lacksAssignment(f):
+			add(f)
+			add(a.helpersOfRole(f)...)
+			fallthrough
+		case len(a.assignments(f)) > 0 || a.assignsInSpec(f):
+			assigners = append(assigners, f)
+		}
+	}
+	for _, f := range assigners {
+		add(a.path(f)...)
+	}
+	for _, f := range assigners {
+		add(a.inputs(f, a.assignments(f))...)
+	}
+	return chosen
+}
+
+// path returns the calls from a handler down to f.
+func (a *analysis) path(f *function) []*function {
+	if f == nil {
+		return nil
+	}
+	return append(a.path(a.caller[f]), f)
+}
+
+func (a *analysis) assignments(f *function) []int { return a.assignmentsIn(f, a.target) }
+
+func (a *analysis) assignsInSpec(f *function) bool {
+	return slices.ContainsFunc(a.operatorsOf(f), func(o *operator) bool { return len(a.target.linesOf(o)) > 0 })
+}
+
+func (a *analysis) lacksAssignment(f *function) bool {
+	t := a.target
+	t.isUnset = true // a literal that omits the field assigns it, too
+	return a.assignsInSpec(f) && !slices.ContainsFunc(closure(f, (*function).callees), func(g *function) bool {
+		return len(a.assignmentsIn(g, t)) > 0
+	})
+}
+
+// helpersOfRole returns the helpers of f that modify other fields of the role. A missing assignment
+// may belong there.
+func (a *analysis) helpersOfRole(f *function) []*function {
+	role := target{role: a.target.role, field: anyField}
+	return slices.DeleteFunc(f.callees(), func(g *function) bool {
+		return g.operator != "" || len(a.assignmentsIn(g, role)) == 0
+	})
+}
+
+// isHelper reports whether f is shown with its caller, because it has no operator of its own.
+func (a *analysis) isHelper(f *function, chosen []*function) bool {
+	return f.operator == "" && slices.ContainsFunc(a.path(a.caller[f]), func(g *function) bool {
+		return g.operator != "" && slices.Contains(chosen, g)
+	})
+}
+
+// owner returns the last function on the path to f that has an operator.
+func (a *analysis) owner(f *function) *function {
+	for f != nil && f.operator == "" {
+		f = a.caller[f]
+	}
+	return f
+}
+
+func (a *analysis) suspect(f *function, chosen []*function) Suspect {
+	s := Suspect{Go: []Excerpt{a.goExcerpt(f, chosen)}, LacksAssignment: a.lacksAssignment(f)}
+	for _, g := range chosen {
+		if a.isHelper(g, chosen) && a.owner(g) == f {
+			s.Go = append(s.Go, a.goExcerpt(g, chosen))
+		}
+	}
+	for i, o := range a.operatorsOf(f) {
+		if assigning := a.target.linesOf(o); i == 0 || len(assigning) > 0 {
+			s.Spec = append(s.Spec, o.marked(assigning, o.linesThatCall(chosen)))
+		}
+	}
+	return s
+}
+
+func (a *analysis) goExcerpt(f *function, chosen []*function) Excerpt {
+	var leading []int
+	for _, c := range f.calls {
+		if slices.Contains(chosen, c.callee) {
+			leading = append(leading, c.line)
+		}
+	}
+	return f.marked(a.assignments(f), leading)
+}
+
+// marked returns a copy of e with marks on the lines of these numbers.
+func (e Excerpt) marked(assigning, leading []int) Excerpt {
+	e.Lines = slices.Clone(e.Lines)
+	for i := range e.Lines {
+		l := &e.Lines[i]
+		l.Assigns = slices.Contains(assigning, l.Number)
+		l.Leads = slices.Contains(leading, l.Number) && !l.Assigns
+	}
+	return e
+}
+
+// closure returns first and all that next leads to from there, in breadth-first order.
+func closure[T comparable](first T, next func(T) []T) []T {
+	all := []T{first}
+	for i := 0; i < len(all); i++ {
+		for _, x := range next(all[i]) {
+			if !slices.Contains(all, x) {
+				all = append(all, x)
+			}
+		}
+	}
+	return all
+}

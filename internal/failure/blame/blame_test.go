@@ -1,0 +1,85 @@
+package blame
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// TestMutants in fuzz/filed judges the suspects of all known bugs.
+
+func read(t *testing.T, bug string) *Source {
+	s, err := Read("../../..", bug)
+	require.NoError(t, err)
+	return s
+}
+
+func assigning(e Excerpt) (lines []string) {
+	for _, l := range e.Lines {
+		if l.Assigns {
+			lines = append(lines, strings.TrimSpace(l.Text))
+		}
+	}
+	return lines
+}
+
+func TestMarksAssignmentInBothLanguages(t *testing.T) {
+	suspects := read(t, "").Suspects(Step{"ReceivePrepare", "acceptor", "acceptor.ballot_num", "(2,N1)", "(1,N1)"})
+	require.Len(t, suspects, 2)
+	s := suspects[0]
+	assert.Equal(t, "(*Acceptor).HandlePrepare", s.Go[0].Name)
+	assert.Equal(t, []string{"a.BallotNum = m.BallotNum"}, assigning(s.Go[0]))
+	assert.Equal(t, "AcceptorHandlePrepare", s.Spec[0].Name)
+	require.Len(t, assigning(s.Spec[0]), 1)
+	assert.Contains(t, assigning(s.Spec[0])[0], "!.acceptor.ballotNum = m.ballotNum")
+	assert.False(t, s.LacksAssignment)
+	assert.True(t, suspects[1].IsBystander)
+}
+
+// No handler of a Decision calls stepDown: the node does, after them. And without the deleted line,
+// only the specification says where the field should be assigned.
+func TestFindsDeletedAssignmentAfterTheHandlers(t *testing.T) {
+	suspects := read(t, "still-active").Suspects(Step{"ReceiveDecision", "leader", "leader.active", "false", "true"})
+	assert.True(t, suspects[0].LacksAssignment)
+	assert.Regexp(t, `^\(\*Leader\).restartPhase1 \S+ \(\*Leader\).stepDown `, strings.Join(Code(suspects), " "))
+}
+
+// The page says in red that an assignment is missing, which must never be said of the right code.
+func TestRightCodeLacksNoAssignment(t *testing.T) {
+	s := read(t, "")
+	var steps []Step
+	for _, field := range strings.Fields(`acceptor.ballot_num acceptor.accepted[1] acceptor.first acceptor.decided
+		replica.slot replica.next_slot replica.proposals[1] replica.decisions[1] replica.leader replica.first
+		replica.sessions[1] replica.voters[1] replica.reading replica.told leader.ballot_num leader.active
+		leader.proposals[1] scout.ballot_num scout.promised scout.accepted_proposals[1] commanders[1] requesters[1]
+		bootstrap.peer bootstrap.decisions[1] seed.disks[1]`) {
+		steps = append(steps, Step{Field: field}, Step{Field: field, Found: "none"})
+		if strings.HasPrefix(field, "acceptor.") {
+			steps = append(steps, Step{Conjunct: "disk", Field: field})
+		}
+	}
+	for _, field := range []string{"scouted", "slot", "state", "first"} {
+		steps = append(steps, Step{Conjunct: "disk", Field: field})
+	}
+	for _, message := range strings.Fields("Propose Prepare Promise Accept Accepted Preempted Decision Active Join Welcome Ask Told") {
+		steps = append(steps, Step{Conjunct: "msgs", Expected: "N1->N2 " + message})
+	}
+
+	for _, step := range append(steps, Step{Conjunct: "answers"}) {
+		a := analysis{Source: s, target: targetOf(step)}
+		assert.True(t, slices.ContainsFunc(s.functions, func(f *function) bool { return len(a.assignments(f)) > 0 }),
+			"nothing assigns %v", step)
+		for _, f := range s.functions {
+			assert.False(t, a.lacksAssignment(f), "%s, for %v", f.name, step)
+		}
+	}
+}
+
+func TestNoSuspectsWithoutSource(t *testing.T) {
+	s, err := Read(t.TempDir(), "")
+	require.Error(t, err)
+	assert.Nil(t, s.Suspects(Step{Action: "ReceivePrepare"}))
+}

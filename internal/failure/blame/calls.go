@@ -1,0 +1,151 @@
+package blame
+
+import (
+	"go/ast"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// This file says which functions a step runs. The node calls its roles through an interface, which
+// would lead from each step to all handlers. So the graph leaves out those calls, and has an edge
+// from a message within the node to its handlers, and from the start of a role to its constructor
+// and its method Fire.
+
+// finishStep runs after the handlers of each step, and acts only if they have executed a slot.
+const finishStep = "Node.finishStep"
+
+// A call is an edge of the call graph.
+type call struct {
+	callee *function
+	line   int
+}
+
+// Callees returns the names of the functions that the named one can call, directly or not. Names
+// look like "Leader.stepDown". Tests use it to judge the suspects.
+func (s *Source) Callees(name string) (names []string) {
+	for _, f := range s.named(name) {
+		for _, g := range closure(f, (*function).callees)[1:] {
+			names = append(names, g.name)
+		}
+	}
+	return names
+}
+
+func (f *function) callees() (list []*function) {
+	for _, c := range f.calls {
+		list = append(list, c.callee)
+	}
+	return list
+}
+
+func (s *Source) filter(keep func(*function) bool) []*function {
+	return slices.DeleteFunc(slices.Clone(s.functions), func(f *function) bool { return !keep(f) })
+}
+
+// named returns the function with a name, or none.
+func (s *Source) named(name string) []*function {
+	return s.filter(func(f *function) bool { return f.name == name })
+}
+
+// handlersOf returns the methods that handle a type of message.
+func (s *Source) handlersOf(message string) []*function {
+	return s.filter(func(f *function) bool { return strings.HasSuffix(f.name, ".Handle"+message) })
+}
+
+// handlers returns the functions with which a step begins. The specification names its actions
+// after them.
+func (s *Source) handlers(step Step) []*function {
+	if message, ok := strings.CutPrefix(step.Action, "Receive"); ok {
+		return s.handlersOf(message)
+	}
+	if timer, ok := strings.CutPrefix(step.Action, "Fire"); ok {
+		return s.filter(func(f *function) bool { return strings.Replace(f.name, ".", "", 1) == timer })
+	}
+	switch {
+	case step.Action == "Init": // a constant of the run is wrong, such as the size of a quorum
+		return s.filter(func(f *function) bool { return strings.Contains(strings.ToLower(f.name), step.Field) })
+	case strings.HasSuffix(strings.ToLower(step.Action), "start"):
+		return s.named("NewNode")
+	}
+	return s.named("Node." + step.Action)
+}
+
+// fireOf returns the method that decides whether a timer's handler runs, if a timer caused the step.
+func (s *Source) fireOf(step Step, handlers []*function) []*function {
+	if !strings.HasPrefix(step.Action, "Fire") || len(handlers) == 0 {
+		return nil
+	}
+	role, _, _ := strings.Cut(handlers[0].name, ".")
+	return s.named(role + ".Fire")
+}
+
+func (s *Source) executesSlots(f *function) bool {
+	return len(s.assignmentsIn(f, target{role: "replica", field: "slot"})) > 0
+}
+
+// callsIn returns the calls below a node of the syntax tree.
+func (s *Source) callsIn(syntax ast.Node) (calls []call) {
+	for n := range ast.Preorder(syntax) {
+		if c, ok := n.(*ast.CallExpr); ok {
+			for _, callee := range s.calleesOf(c) {
+				calls = append(calls, call{callee, s.line(c.Pos())})
+			}
+		}
+	}
+	return calls
+}
+
+func (s *Source) calleesOf(c *ast.CallExpr) []*function {
+	name, _ := c.Fun.(*ast.Ident)
+	if selector, ok := c.Fun.(*ast.SelectorExpr); ok {
+		if name = selector.Sel; s.typeName(selector.X) == "Constructors" {
+			return s.startOf(name.Name)
+		}
+	}
+	object, ok := s.info.Uses[name].(*types.Func)
+	if !ok {
+		return nil
+	}
+	switch f := s.byObject[object.Origin()]; {
+	case f == nil || f.name == finishStep:
+		return nil
+	case f.name == "Out.Local" || f.name == "deliverTo":
+		return s.handlersOf(s.typeName(c.Args[len(c.Args)-1]))
+	default:
+		return []*function{f}
+	}
+}
+
+// startOf returns the functions that start a role. If Fire has a case for the start, its other
+// cases do not run.
+func (s *Source) startOf(role string) []*function {
+	list := s.named("New" + role)
+	for _, fire := range s.named(role + ".Fire") {
+		for n := range ast.Preorder(fire.syntax) {
+			if c, ok := n.(*ast.CaseClause); ok && len(c.List) == 1 && types.ExprString(c.List[0]) == "Started" {
+				return append(list, (&function{calls: s.callsIn(c)}).callees()...)
+			}
+		}
+		list = append(list, fire)
+	}
+	return list
+}
+
+// inputs returns the functions that compute the values on these lines of f, and the conditions
+// around them. It leaves out those without an operator, which are mostly methods of containers.
+func (s *Source) inputs(f *function, lines []int) (list []*function) {
+	calls := slices.DeleteFunc(slices.Clone(f.calls), func(c call) bool { return !slices.Contains(lines, c.line) })
+	for n := range ast.Preorder(f.syntax) {
+		encloses := func(line int) bool { return s.line(n.Pos()) <= line && line <= s.line(n.End()) }
+		if branch, ok := n.(*ast.IfStmt); ok && slices.ContainsFunc(lines, encloses) {
+			calls = append(calls, s.callsIn(branch.Cond)...)
+		}
+	}
+	for _, c := range calls {
+		if c.callee.operator != "" {
+			list = append(list, c.callee)
+		}
+	}
+	return list
+}

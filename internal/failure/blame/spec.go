@@ -1,0 +1,98 @@
+package blame
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"multipaxos/internal/verify/tlamodule"
+)
+
+// An operator is a definition of the specification.
+type operator struct {
+	Excerpt
+	implementations []*function
+}
+
+var (
+	definition = regexp.MustCompile(`^(\w+)\(.*?\) ==`)
+	identifier = regexp.MustCompile(`\w+`)
+)
+
+// readOperators returns the operators with parameters of a module and of those that it extends.
+// Each has its first line, the indented ones after it, and the comment before it.
+func readOperators(file string) (map[string]*operator, error) {
+	modules, err := tlamodule.Read(file)
+	operators := map[string]*operator{}
+	for _, module := range modules {
+		lines := strings.Split(module.Text, "\n")
+		for i, line := range lines {
+			m := definition.FindStringSubmatch(line)
+			if m == nil {
+				continue
+			}
+			first, end := i, i+1
+			for first > 0 && strings.HasPrefix(lines[first-1], `\*`) {
+				first--
+			}
+			for end < len(lines) && strings.HasPrefix(lines[end], " ") {
+				end++
+			}
+			operators[m[1]] = &operator{Excerpt: Excerpt{
+				Name: m[1], File: path.Join(path.Dir(specFile), module.File), Line: i + 1, Lines: numbered(lines, first+1, end),
+			}}
+		}
+	}
+	return operators, err
+}
+
+// withoutComment returns the part of a line of TLA+ before its comment.
+func withoutComment(l Line) string {
+	code, _, _ := strings.Cut(l.Text, `\*`)
+	return code
+}
+
+// uses returns the operators that o refers to.
+func (s *Source) uses(o *operator) (list []*operator) {
+	for _, l := range o.Lines {
+		for _, name := range identifier.FindAllString(withoutComment(l), -1) {
+			if used := s.operators[name]; used != nil {
+				list = append(list, used)
+			}
+		}
+	}
+	return list
+}
+
+// operatorsOf returns the operator of f, and then those that it uses and that no function claims.
+func (s *Source) operatorsOf(f *function) []*operator {
+	if f.operator == "" {
+		return nil
+	}
+	return closure(s.operators[f.operator], func(o *operator) []*operator {
+		return slices.DeleteFunc(s.uses(o), func(used *operator) bool { return used.implementations != nil })
+	})
+}
+
+// calleesInSpec returns the functions that f calls according to the specification.
+func (s *Source) calleesInSpec(f *function) (list []*function) {
+	for _, o := range s.operatorsOf(f) {
+		for _, used := range s.uses(o) {
+			list = append(list, used.implementations...)
+		}
+	}
+	return list
+}
+
+// linesThatCall returns the lines of o that use the operator of one of the functions.
+func (o *operator) linesThatCall(functions []*function) (lines []int) {
+	for _, l := range o.Lines {
+		names := identifier.FindAllString(withoutComment(l), -1)
+		isUsed := func(f *function) bool { return f.operator != o.Name && slices.Contains(names, f.operator) }
+		if slices.ContainsFunc(functions, isUsed) {
+			lines = append(lines, l.Number)
+		}
+	}
+	return lines
+}

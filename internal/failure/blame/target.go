@@ -1,0 +1,172 @@
+package blame
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file finds the lines that assign what differs. A trace spells a field acceptor.ballot_num,
+// the code Acceptor.BallotNum, and the specification acceptor.ballotNum, so names are compared in
+// lower case and without underscores.
+
+// A target is what differs after a wrong step: a field of a role, or an effect.
+type target struct {
+	role, field string // field is empty for a table of roles, such as the Commanders
+	mayBeAbsent bool   // the role itself may be missing, or too much
+	isUnset     bool   // the code has left the zero value
+	isOnDisk    bool
+	effects     []string // the types of the messages or responses
+}
+
+// anyField matches all fields of a role.
+const anyField = "*"
+
+var (
+	fieldPath   = regexp.MustCompile(`^(\w+)(?:\.(\w+))?`)
+	messageType = regexp.MustCompile(`^N\d+->N\d+ (\w+)`)
+)
+
+func targetOf(step Step) (t target) {
+	switch step.Conjunct {
+	case "msgs":
+		for _, text := range []string{step.Expected, step.Found} {
+			if m := messageType.FindStringSubmatch(text); m != nil {
+				t.effects = append(t.effects, m[1])
+			}
+		}
+		return t
+	case "answers":
+		return target{effects: []string{"Answer", "Invoked"}}
+	}
+	if m := fieldPath.FindStringSubmatch(step.Field); m != nil {
+		t.role, t.field = m[1], fold(m[2])
+	}
+	// The validator reports a missing role as its first field.
+	isFirst := slices.Contains([]string{"ballotnum", "slot", "peer"}, t.field)
+	t.mayBeAbsent = isFirst && (step.Expected == "none" || step.Found == "none")
+	t.isUnset = slices.Contains([]string{"none", "(-)", "0", "false"}, step.Found)
+	if t.isOnDisk = step.Conjunct == "disk"; t.isOnDisk && t.role != "acceptor" {
+		t.role, t.field = "disk", t.role
+	}
+	return t
+}
+
+func fold(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
+
+// isField reports whether a field of a struct holds the target.
+func (t target) isField(structure, field string) bool {
+	holdsRole := fold(field) == t.role && (structure == "Node" || structure == "Leader")
+	switch {
+	case t.isOnDisk:
+		return false
+	case t.field == "":
+		return holdsRole || fold(structure)+"s" == t.role && ast.IsExported(field)
+	}
+	return holdsRole && t.mayBeAbsent || fold(structure) == t.role && (fold(field) == t.field || t.field == anyField)
+}
+
+// assignmentsIn returns the lines of f that assign t.
+func (s *Source) assignmentsIn(f *function, t target) (lines []int) {
+	for n := range ast.Preorder(f.syntax.Body) {
+		if literal, ok := n.(*ast.CompositeLit); ok {
+			lines = append(lines, s.initializations(literal, t)...)
+		}
+		call, isCall := n.(*ast.CallExpr)
+		writes := isCall && t.isOnDisk && slices.Equal(s.calleesOf(call), s.named("Out.Write"))
+		converts := isCall && s.info.Types[call.Fun].IsType() && slices.Contains(t.effects, s.typeName(call))
+		if writes || converts || slices.ContainsFunc(modifiedBy(n), func(x ast.Expr) bool { return s.isPartOf(x, t) }) {
+			lines = append(lines, s.line(n.Pos()))
+		}
+	}
+	return lines
+}
+
+// modifiedBy returns the expressions that a node of the syntax tree modifies.
+func modifiedBy(n ast.Node) []ast.Expr {
+	switch n := n.(type) {
+	case *ast.AssignStmt:
+		return n.Lhs
+	case *ast.IncDecStmt:
+		return []ast.Expr{n.X}
+	case *ast.ExprStmt:
+		if call, ok := n.X.(*ast.CallExpr); ok {
+			return modifiedByCall(call)
+		}
+	case *ast.SelectorExpr: // this method of a table has both a result and an effect
+		if n.Sel.Name == "Take" {
+			return []ast.Expr{n.X}
+		}
+	}
+	return nil
+}
+
+// modifiedByCall returns the receiver and the pointers of a call that is made for its effect.
+func modifiedByCall(call *ast.CallExpr) (list []ast.Expr) {
+	if method, ok := call.Fun.(*ast.SelectorExpr); ok {
+		list = append(list, method.X)
+	}
+	for _, argument := range call.Args {
+		if pointer, ok := argument.(*ast.UnaryExpr); ok && pointer.Op == token.AND {
+			list = append(list, pointer.X)
+		}
+	}
+	return list
+}
+
+// isPartOf reports whether x is the target, or one of its elements.
+func (s *Source) isPartOf(x ast.Expr, t target) bool {
+	switch x := x.(type) {
+	case *ast.IndexExpr:
+		return s.isPartOf(x.X, t)
+	case *ast.SelectorExpr:
+		return t.isField(s.typeName(x.X), x.Sel.Name)
+	}
+	return false
+}
+
+// initializations returns the lines of a literal that create the target.
+func (s *Source) initializations(literal *ast.CompositeLit, t target) []int {
+	structure := s.typeName(literal)
+	for _, element := range literal.Elts {
+		if pair, ok := element.(*ast.KeyValueExpr); ok && t.isField(structure, types.ExprString(pair.Key)) {
+			return []int{s.line(pair.Pos())}
+		}
+	}
+	omitsField := t.isUnset && t.field != "" && fold(structure) == t.role && !t.isOnDisk
+	if omitsField || slices.Contains(t.effects, structure) {
+		return []int{s.line(literal.Pos())}
+	}
+	return nil
+}
+
+// linesOf returns the lines of an operator that assign t.
+func (t target) linesOf(o *operator) (lines []int) {
+	replacesRole := false
+	for _, l := range o.Lines {
+		code := strings.ToLower(withoutComment(l))
+		has := func(text string) bool { return strings.Contains(code, text) }
+		sends := func(effect string) bool {
+			return has(`type |-> "`+fold(effect)+`"`) || effect == "Answer" && has("!.answers =")
+		}
+
+		role := "!." + t.role
+		replacesRole = replacesRole || has(role+" = [")
+		var assigns bool
+		switch {
+		case t.role == "":
+			assigns = slices.ContainsFunc(t.effects, sends)
+		case t.field == "":
+			assigns = has(role+" =") || has(role+"[")
+		default:
+			assigns = has(role+"."+t.field+" =") || replacesRole && has(t.field+" |->") || t.mayBeAbsent && has(role+" =")
+		}
+		if assigns {
+			lines = append(lines, l.Number)
+		}
+	}
+	return lines
+}

@@ -1,0 +1,60 @@
+package explain
+
+import (
+	"fmt"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/text/narrate"
+	"multipaxos/internal/verify/ballots"
+)
+
+// A slotTable shows what each acceptor did in each ballot of a slot, as the playground does.
+type slotTable struct {
+	Number   paxos.Slot
+	Majority int
+	Nodes    []paxos.Address
+	Rounds   []round
+	Omitted  int // the number of ballots that decided nothing, and have no row
+}
+
+type round struct {
+	ballots.Round
+	Value string
+	Cells []cell // one for each node
+}
+
+type cell struct {
+	Promised, Voted, Refused bool
+	Reported                 string // the vote that came with the promise, if any
+	Uncounted                bool   // it has voted with a disk that has no vote
+}
+
+// maxRounds is the number of ballots for which there is room beside the drawing.
+const maxRounds = 4
+
+// tableOf returns the table of the slot that was first decided twice, or nil.
+func tableOf(run *ballots.Run, nodes []paxos.Address) *slotTable {
+	if run.Conflict == nil {
+		return nil
+	}
+	slot := run.Conflict.Slot
+	t := &slotTable{Number: slot, Majority: run.Majority(slot), Nodes: nodes}
+	rounds := run.Rounds(slot)
+	for _, r := range rounds {
+		if len(rounds)-t.Omitted > maxRounds && !r.Chosen && !r.Announced {
+			t.Omitted++
+			continue
+		}
+		row := round{Round: r, Value: narrate.Label(r.Value)}
+		for _, a := range nodes {
+			c := cell{Voted: r.Voted.Has(a), Refused: r.Refused.Has(a), Uncounted: r.Voted.Has(a) && !r.Counted.Has(a)}
+			var vote paxos.Vote
+			if vote, c.Promised = r.Reports[a]; vote.BallotNum != paxos.NullBallot {
+				c.Reported = fmt.Sprintf("%s from %v", narrate.Value(vote.Proposal), vote.BallotNum)
+			}
+			row.Cells = append(row.Cells, c)
+		}
+		t.Rounds = append(t.Rounds, row)
+	}
+	return t
+}

@@ -1,0 +1,116 @@
+package explain
+
+import (
+	"fmt"
+
+	"multipaxos/checker/linear"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
+	"multipaxos/internal/failure/figure"
+	"multipaxos/internal/text/narrate"
+	"multipaxos/internal/verify/ballots"
+)
+
+// A timeline places the leaders and decisions of a trace among the events of its history, whose
+// positions are the time of Porcupine's drawing.
+type timeline struct {
+	history  []linear.Event
+	position int // that of the first event of the history that has not happened yet
+	run      ballots.Run
+
+	leaders []figure.Bar
+	leading [paxos.MaxAddress + 1]term
+	decided map[paxos.Slot][]figure.Bar
+}
+
+// A term is the time for which a node leads in one ballot.
+type term struct {
+	ballot paxos.Ballot // NullBallot if the node does not lead
+	bar    int          // its index in leaders
+}
+
+func (t *timeline) follow(e *trace.Event) {
+	var ballot paxos.Ballot
+	if l := e.State.Leader; l != nil && l.Active {
+		ballot = l.BallotNum
+	}
+	changes := ballot != t.leading[e.Node].ballot && (e.IsStep() || e.Action == trace.Crash)
+	at := t.advance(e, changes && ballot != paxos.NullBallot)
+	if changes {
+		t.lead(e, ballot, at)
+	}
+
+	t.run.Follow(e)
+	if e.Message != nil {
+		if m, ok := e.Message.Message.(paxos.Accept); ok {
+			t.noteDecisions(e, m.Slot, at)
+		}
+	}
+	for _, sent := range e.Sent {
+		if m, ok := sent.Message.(paxos.Decision); ok {
+			t.noteDecisions(e, m.Slot, at)
+		}
+	}
+}
+
+// advance returns the position of an event. Many events have the same time, so it also looks for
+// what the event has added to the history.
+func (t *timeline) advance(e *trace.Event, isElection bool) int64 {
+	for t.position < len(t.history) && t.history[t.position].Time < e.Time {
+		t.position++
+	}
+	for i := t.position; i < len(t.history) && t.history[i].Time == e.Time; i++ {
+		if h := &t.history[i]; h.Node == e.Node.String() && (causes(e, h) || isElection && h.Note == linear.NoteLeader) {
+			t.position = i + 1
+			return int64(i)
+		}
+	}
+	return int64(t.position)
+}
+
+// causes reports whether h records an event of its node.
+func causes(e *trace.Event, h *linear.Event) bool {
+	switch h.Kind {
+	case linear.Call:
+		return e.Command != nil && uint64(e.Command.Client) == h.Client && e.Command.Seq == h.Seq
+	case linear.Return:
+		return len(e.Answers) > 0
+	}
+	return e.Action == trace.Crash && h.Note == linear.NoteCrash
+}
+
+// lead ends the node's term, and begins one in the ballot unless that is the NullBallot.
+func (t *timeline) lead(e *trace.Event, ballot paxos.Ballot, at int64) {
+	if was := t.leading[e.Node]; was.ballot != paxos.NullBallot {
+		t.leaders[was.bar].End = at
+		t.leaders[was.bar].Details += fmt.Sprintf(" to event %d", e.Seq)
+	}
+	t.leading[e.Node] = term{ballot, len(t.leaders)}
+	if ballot != paxos.NullBallot {
+		t.leaders = append(t.leaders, figure.Bar{
+			Row: e.Node.String(), Text: ballot.String(), Start: at, End: int64(len(t.history)),
+			Details: fmt.Sprintf("%v leads in ballot %v, from event %d", e.Node, ballot, e.Seq),
+		})
+	}
+}
+
+// noteDecisions adds a bar for each value that the slot has got in this event.
+func (t *timeline) noteDecisions(e *trace.Event, slot paxos.Slot, at int64) {
+	if t.decided == nil {
+		t.decided = map[paxos.Slot][]figure.Bar{}
+	}
+	for _, p := range t.run.Decided(slot)[len(t.decided[slot]):] {
+		t.decided[slot] = append(t.decided[slot], figure.Bar{
+			Row: fmt.Sprint(slot), Text: narrate.Label(p), Start: at,
+			Details: fmt.Sprintf("slot %d is decided as %s in event %d", slot, narrate.Value(p), e.Seq),
+		})
+	}
+}
+
+// decisions returns the decisions of the slot that was first decided twice, if any.
+func (t *timeline) decisions() []figure.Bar {
+	if t.run.Conflict == nil {
+		return nil
+	}
+	return t.decided[t.run.Conflict.Slot]
+}

@@ -1,0 +1,19 @@
+// Package figure carries what package explain adds to Porcupine's drawing of a failed run. Package
+// linear, which writes that page, knows only histories, and nothing of the protocol.
+package figure
+
+import "html/template"
+
+// A Figure surrounds the drawing. Its writer must have escaped all text in the HTML.
+type Figure struct {
+	Beside, Below template.HTML
+
+	Leaders   []Bar // one for each time that a node leads, in a row for that node
+	Decisions []Bar // those of a slot that has several, in their order
+}
+
+// A Bar lasts from one position in the history to another. Its texts are plain.
+type Bar struct {
+	Row, Text, Details string
+	Start, End         int64
+}

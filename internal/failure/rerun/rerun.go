@@ -1,0 +1,34 @@
+// Package rerun has the commands that the report of a failure prints. The reader has just edited
+// the protocol, and the program check would take minutes to compile again, so they do without it.
+package rerun
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"multipaxos/checker/host"
+)
+
+// safeForMake matches the paths that make and its shell leave as they are.
+var safeForMake = regexp.MustCompile(`^[\w./+-]+$`)
+
+// Replay returns the command that replays a saved run or a schedule.
+func Replay(path string) string {
+	if path = filepath.ToSlash(path); safeForMake.MatchString(path) {
+		return "make try REPLAY=" + path
+	}
+	return "go run ./internal/cmd/try -replay " + host.Quoted(path)
+}
+
+// PlaygroundPage is the name of the playground beside a saved run.
+const PlaygroundPage = "playground.html"
+
+// LinkFile returns the path of the playground's link that belongs to a saved run or its trace page.
+func LinkFile(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) + ".link" }
+
+// Playground returns the command that writes a playground that opens at that link.
+func Playground(path string) string {
+	page, link := filepath.Join(filepath.Dir(path), PlaygroundPage), LinkFile(path)
+	return "go run ./internal/playground " + host.Quoted(filepath.ToSlash(page)) + " " + host.Quoted(filepath.ToSlash(link))
+}

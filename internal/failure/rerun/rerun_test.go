@@ -1,0 +1,13 @@
+package rerun
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// make would expand a dollar sign, even within quotes.
+func TestOnlyPlainPathsGoThroughMake(t *testing.T) {
+	assert.Equal(t, "make try REPLAY=out/a-1.txtar", Replay("out/a-1.txtar"))
+	assert.Equal(t, "go run ./internal/cmd/try -replay 'my $(runs)/a.txtar'", Replay("my $(runs)/a.txtar"))
+}

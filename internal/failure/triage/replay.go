@@ -1,0 +1,83 @@
+package triage
+
+import (
+	"fmt"
+	"math"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/sim"
+)
+
+// Replay runs a saved run or a schedule on the protocol of this program, and reports whether that
+// fails. It is meant for a reader who tries a fix, and for regression tests.
+//
+// A schedule selects events by their position, so after a change of the protocol it may pass only
+// because it no longer reaches the bug. A saved run also has the events, and that is an error.
+func Replay(path string) (report string, failed bool, err error) {
+	saved := &filed.File{}
+	if filepath.Ext(path) == ".txtar" {
+		saved, err = filed.Read(path)
+	} else {
+		saved.Repro, err = runs.ReadRepro(path)
+	}
+	if err != nil {
+		return "", false, err
+	}
+	again, err := filed.New(saved.Title, "", saved.Found, saved.Repro)
+	if err != nil {
+		return "", false, err
+	}
+	if again.Failure != "" {
+		return again.Verdicts + Code(again) + verdicts(again), true, nil
+	}
+
+	if differs, wrong := firstOtherEvent(saved.Trace, again.Trace), firstWrongStep(saved); differs < wrong {
+		return "", false, fmt.Errorf("%s: no verdict: the run passes, but already event %d differs from the saved one, "+
+			"and the first wrong step was event %d; search again", path, differs, wrong)
+	}
+	return again.Verdicts, false, nil
+}
+
+// wrongStep matches the failure of a run that has a wrong step.
+var wrongStep = regexp.MustCompile(`^` + runs.Refinement + `: event (\d+),`)
+
+// firstWrongStep returns the event of the first wrong step, or 0 if there is none.
+func firstWrongStep(f *filed.File) (event int) {
+	if m := wrongStep.FindStringSubmatch(f.Failure); m != nil {
+		event, _ = strconv.Atoi(m[1])
+	}
+	return event
+}
+
+// firstOtherEvent returns the first event in which two traces differ. A long trace is truncated, so
+// if one ends before that, the result is above all events.
+func firstOtherEvent(a, b string) int {
+	was, is := strings.Split(strings.TrimSpace(a), "\n"), strings.Split(strings.TrimSpace(b), "\n")
+	for event := 1; event < min(len(was), len(is)); event++ { // the header is line 0
+		if was[event] != is[event] {
+			return event
+		}
+	}
+	return math.MaxInt
+}
+
+// Unshrunk returns a text from which Replay repeats a run.
+func Unshrunk(o *runs.Outcome) (string, error) {
+	if o.Schedule != nil {
+		return o.Schedule.String(), nil
+	}
+	s, seeded := o.Scenario, sim.Seeded(o.Seed)
+	if s.Swarm {
+		s.Faults, s.Swarm = sim.Swarm(seeded), false
+	}
+	choices := &sim.Recording{Chooser: seeded}
+	if _, err := s.RunWith(choices, nil, nil); err != nil {
+		return "", err
+	}
+	return runs.Repro{Scenario: s, Choices: choices.Choices}.Text()
+}

@@ -1,0 +1,51 @@
+package triage
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/runs"
+)
+
+func write(t *testing.T, name, text string) string {
+	path := filepath.Join(t.TempDir(), name)
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
+	return path
+}
+
+// This program lacks the bug of the saved run, as after a fix. The pass counts only if the run has
+// come as far as the wrong step.
+func TestReplayPassesOnlyWithTheSavedSteps(t *testing.T) {
+	f, err := filed.Read("../../../histories/lowest-vote.txtar")
+	require.NoError(t, err)
+	report, failed, err := Replay(write(t, "fixed.txtar", f.String()))
+	require.NoError(t, err)
+	assert.False(t, failed)
+	assert.Contains(t, report, "passed: ")
+
+	f.Trace = strings.Replace(f.Trace, `"seq":5,`, `"seq":5, `, 1)
+	_, _, err = Replay(write(t, "shifted.txtar", f.String()))
+	assert.ErrorContains(t, err, "no verdict: the run passes, but already event 5 differs")
+}
+
+func TestUnshrunkRepeatsSeededRun(t *testing.T) {
+	for seed := range uint64(12) {
+		s := runs.SoakScenario(seed)
+		s.Operations = 10
+		o, err := s.Run(nil, nil)
+		require.NoError(t, err)
+		text, err := Unshrunk(o)
+		require.NoError(t, err)
+		r, err := runs.ReadRepro(write(t, "unshrunk.txt", text))
+		require.NoError(t, err)
+		again, err := r.Run(nil)
+		require.NoError(t, err)
+		assert.Equal(t, o.Stats, again.Stats, "seed %d", seed)
+	}
+}

@@ -1,0 +1,51 @@
+package ballots
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
+)
+
+// A Run is the Record of a trace. The zero value is ready for use.
+type Run struct {
+	Record
+	Conflict *Conflict // nil as long as Agreement holds
+
+	reached paxos.Slot // some node has executed all slots below this one
+	disks   [paxos.MaxAddress + 1]paxos.DiskID
+}
+
+// A Conflict is the first breach of Agreement.
+type Conflict struct {
+	Breach
+	Event uint64
+	Time  time.Duration
+}
+
+// Follow adds the next event.
+func (r *Run) Follow(e *trace.Event) {
+	if !e.IsStep() {
+		return
+	}
+	if e.Durable != nil {
+		r.disks[e.Node] = e.Durable.Disk
+	}
+	if replica := e.State.Replica; replica != nil && replica.Slot > r.reached {
+		r.reached, r.Voters = replica.Slot, slices.Clone(replica.Voters)
+	}
+
+	s := Step{Node: e.Node, Disk: r.disks[e.Node], Acceptor: e.State.Acceptor, Leader: e.State.Leader}
+	if e.Message != nil {
+		s.Received = e.Message.Message
+	}
+	for _, m := range e.Sent {
+		s.Sent = append(s.Sent, m.Envelope)
+	}
+	for _, b := range r.Add(s) {
+		if b.Rule == Agreement && r.Conflict == nil {
+			r.Conflict = &Conflict{b, e.Seq, e.Time}
+		}
+	}
+}
