@@ -1,9 +1,31 @@
 // Package admission keeps the work that a cluster cannot do yet at the member that was called, where
-// a cancellation is free. A [Window] decides how many commands may be out, and a [Queue] which
-// command or query goes next. Neither knows a deadline, because HTTP clients just hang up.
+// giving up is free. Its aims are, in this order: to serve a load that the cluster can bear as well
+// as without any control, to stay simple, and to keep serving under overload.
 //
-// Guarantees: the commands that the members let out wait for about one and a half leader timeouts in
-// all later queues together, whether links, disks or the state machine are the bottleneck. Members
-// with a surplus get about equal numbers of commands through. Calls leave in the order of their
-// arrival unless callers give up, and a call that has outlasted those callers goes first.
+// A [Queue] decides which call goes next. Commands, queries and httpapi.Client each have one.
+//
+//  1. Calls go in the order of their arrival.
+//  2. A call is passed over if it may miss its deadline, and the queue is so long that a like call
+//     would miss it even if it arrived now. It may miss it if less time remains than the mean latency
+//     plus safetyDeviations. Without the second condition, that margin would fail the calls of a
+//     pool of workers, whose queue is long but does not grow.
+//  3. Some callers state no deadline, and just hang up. If one does so after its call has left, its
+//     wait is presumed to be the timeout of all such callers, for as long again. Only a call that
+//     leaves after that can renew the presumption, so passing over never keeps itself going.
+//
+// A [Window] decides how many commands a member may have out: enough for the path through an idle
+// cluster, and for a delay in queues that keeps the bottleneck busy.
+//
+//  4. The path is that to the farthest member, so a dead peer does not change it. Its round trips
+//     count jitterFactor times, and it has fsyncsOnPath.
+//  5. The delay is minDelay. It grows, up to maxDelay, by the time that calls wait beyond half of
+//     their timeouts. The members thereby divide the capacity by need, as one queue would.
+//  6. A member may have out as many commands as Apply takes in the path and its part of the delay,
+//     and always minCommands.
+//  7. It may have out Limits.MinWindow bytes, or what it has completed in a period of the path and
+//     the delay. If all responses of two periods in a row were later than a period, only the latter
+//     counts, until commands no longer wait. A pause spoils just one period. To that comes the
+//     member's part of slowestLink, with which a small window gains on large ones.
+//
+// The reason for each constant stands beside it. None depends on the leader timeout.
 package admission

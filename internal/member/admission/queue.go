@@ -5,33 +5,47 @@ import (
 	"sort"
 	"time"
 
-	"multipaxos/impl/paxos"
 	"multipaxos/internal/member/base"
 	"multipaxos/internal/member/call"
 )
 
-// A Queue holds calls until there is capacity for them.
-//
-// Under overload, the oldest call is the one that is about to be canceled. A queue that always
-// served it would work at full speed, and satisfy nobody. So a Queue learns from cancellations how
-// long callers wait, and passes over the calls that are unlikely to finish in that time. A call that
-// gets older than all canceled ones has shown that its caller is patient.
+const (
+	// safetyDeviations is the margin that TCP gives a round trip. Under overload each call leaves at
+	// the last moment, so without a margin half of them would be late.
+	safetyDeviations = 4
+	// latencySamples is the memory of the mean latency. It spans several batches, because the
+	// responses of one are all alike.
+	latencySamples = 64
+)
+
+// A Queue holds calls until there is capacity for them, by rules 1 to 3.
 //
 // Invariants:
 //   - passed and then fresh list the calls in the order of their arrival.
-//   - An entry counts while Call.Pending is set. The others are swept before they are half of all.
+//   - An entry counts while Call.Waiting is set. A cancellation leaves no more others than those.
 type Queue struct {
 	env           *base.Env
 	passed, fresh []*call.Call
-	canceled      int // since the last sweep
-	patience      patience
+	waiting       int
+
+	responses uint64
+	latency   time.Duration // a moving average of the time from leaving to the response
+	deviation time.Duration // likewise, of the differences from it
+
+	presumed      time.Duration // the timeout of callers that state none, or 0
+	presumedUntil time.Time
 }
 
-// NewQueue returns an empty Queue.
+// NewQueue returns an empty Queue. It needs only the clock of env.
 func NewQueue(env *base.Env) *Queue { return &Queue{env: env} }
 
-// Push adds a pending call, at the place that its arrival gives it.
+// ObserveArrival dates a new call, whether or not it has to wait.
+func (q *Queue) ObserveArrival(c *call.Call) { c.ArrivedAt, c.ResponsesBefore = q.env.Now, q.responses }
+
+// Push adds a call, at the place that its arrival gives it.
 func (q *Queue) Push(c *call.Call) {
+	c.Waiting, c.AdmittedAt = true, time.Time{}
+	q.waiting++
 	if n := len(q.passed); n > 0 && c.ArrivedAt.Before(q.passed[n-1].ArrivedAt) {
 		q.passed = insertByArrival(q.passed, c)
 	} else {
@@ -47,49 +61,80 @@ func insertByArrival(calls []*call.Call, c *call.Call) []*call.Call {
 	return slices.Insert(calls, sort.Search(len(calls), isLater), c)
 }
 
-// Pop removes and returns the call that should go next, or nil. latency is how long it will then
-// take.
-func (q *Queue) Pop(latency time.Duration) *call.Call {
-	oldest := q.Oldest()
-	if oldest == nil {
+// Pop removes and returns the call that should go next, or nil.
+func (q *Queue) Pop() *call.Call {
+	if q.waiting == 0 {
 		return nil
 	}
-
-	// The margin is for deadlines that are equal, but reach the member with different delays.
-	longest := q.patience.longest(q.env)
-	if longest == 0 || q.env.Since(oldest.ArrivedAt) > longest+longest/8 {
-		if len(q.passed) > 0 {
-			return popFirst(&q.passed)
-		}
-		return popFirst(&q.fresh)
-	}
-
-	for len(q.fresh) > 0 {
-		c := popFirst(&q.fresh)
-		if c.Pending && q.env.Since(c.ArrivedAt)+latency <= q.patience.typical/2 {
-			return c
-		}
-		q.passed = append(q.passed, c)
-	}
-	for { // the newest has the best chance
-		if c := popLast(&q.passed); c.Pending {
-			return c
-		}
-	}
+	c := q.next()
+	q.admit(c)
+	return c
 }
 
-// AppendNext pops up to n calls that will take no further time, and appends them to calls.
-func (q *Queue) AppendNext(calls []*call.Call, n int) []*call.Call {
-	// If all fit, and nobody has given up, there is nothing to choose. This also keeps the capacity.
-	if len(q.passed) == 0 && len(q.fresh) <= n && q.patience.longest(q.env) == 0 {
-		calls = append(calls, slices.DeleteFunc(q.fresh, isOver)...)
-		clear(q.fresh)
-		q.fresh = q.fresh[:0]
-		return calls
+func (q *Queue) admit(c *call.Call) {
+	c.Waiting, c.AdmittedAt = false, q.env.Now
+	q.waiting--
+}
+
+func (q *Queue) next() *call.Call {
+	if q.presumed > 0 && q.env.Now.After(q.presumedUntil) {
+		q.presumed = 0
+		if len(q.passed) > 0 {
+			q.passed, q.fresh = nil, append(q.passed, q.fresh...)
+		}
 	}
 
-	for ; n > 0 && q.Oldest() != nil; n-- {
-		calls = append(calls, q.Pop(0))
+	// The latency or the queue may have shrunk since these were passed over.
+	for n := len(q.passed); n > 0 && (isOver(q.passed[n-1]) || !q.isTooLate(q.passed[n-1])); n-- {
+		if c := popLast(&q.passed); c.Waiting {
+			return c
+		}
+	}
+	for len(q.fresh) > 0 {
+		switch c := popFirst(&q.fresh); {
+		case isOver(c):
+		case q.isTooLate(c):
+			q.passed = append(q.passed, c)
+		default:
+			return c
+		}
+	}
+	return popLast(&q.passed) // the newest has the best chance
+}
+
+// isTooLate reports whether a call should be passed over.
+func (q *Queue) isTooLate(c *call.Call) bool {
+	timeout, isStated := c.Timeout()
+	if !isStated {
+		timeout = q.presumed
+	}
+	if q.env.NoLoadControl || !isStated && q.presumed == 0 {
+		return false
+	}
+
+	waited, mayWait := q.env.Since(c.ArrivedAt), timeout-q.latency
+	mayMiss := waited+safetyDeviations*q.deviation > mayWait
+	// The responses during its wait show how fast the queue moves.
+	wouldWait := float64(waited) * float64(q.waiting) / float64(1+q.responses-c.ResponsesBefore)
+	return mayMiss && wouldWait > float64(mayWait)
+}
+
+// AppendNext pops up to n calls, and appends them to calls.
+func (q *Queue) AppendNext(calls []*call.Call, n int) []*call.Call {
+	// If all fit, there is nothing to choose. This also keeps the capacity.
+	if len(q.passed) == 0 && len(q.fresh) <= n {
+		for _, c := range q.fresh {
+			if c.Waiting {
+				q.admit(c)
+				calls = append(calls, c)
+			}
+		}
+		clear(q.fresh)
+		q.fresh = q.fresh[:0]
+	}
+
+	for ; n > 0 && q.waiting > 0; n-- {
+		calls = append(calls, q.Pop())
 	}
 	return calls
 }
@@ -98,7 +143,7 @@ func (q *Queue) AppendNext(calls []*call.Call, n int) []*call.Call {
 func (q *Queue) Oldest() *call.Call {
 	for _, calls := range []*[]*call.Call{&q.passed, &q.fresh} {
 		for len(*calls) > 0 {
-			if c := (*calls)[0]; c.Pending {
+			if c := (*calls)[0]; c.Waiting {
 				return c
 			}
 			popFirst(calls)
@@ -107,13 +152,26 @@ func (q *Queue) Oldest() *call.Call {
 	return nil
 }
 
-// ObserveCancel takes a call whose caller has given up, whether or not it is in the queue.
-func (q *Queue) ObserveCancel(c *call.Call) {
-	q.patience.add(q.env, q.env.Since(c.ArrivedAt))
+// ObserveResponse takes a call that had left, and no longer uses capacity.
+func (q *Queue) ObserveResponse(c *call.Call) {
+	q.responses++
+	difference := q.env.Since(c.AdmittedAt) - q.latency
+	q.latency += difference / latencySamples
+	q.deviation += (difference.Abs() - q.deviation) / latencySamples
+}
 
-	q.canceled++
-	if 2*q.canceled > q.Len() {
-		q.canceled = 0
+// Cancel takes a call whose caller has given up, whether or not it is in the queue.
+func (q *Queue) Cancel(c *call.Call) {
+	if c.Deadline.IsZero() && c.AdmittedAt.After(q.presumedUntil) {
+		q.presumed = q.env.Since(c.ArrivedAt)
+		q.presumedUntil = q.env.Now.Add(q.presumed)
+	}
+
+	if c.Waiting {
+		c.Waiting = false
+		q.waiting--
+	}
+	if q.Len() > 2*q.waiting {
 		q.passed = slices.DeleteFunc(q.passed, isOver)
 		q.fresh = slices.DeleteFunc(q.fresh, isOver)
 	}
@@ -125,11 +183,14 @@ func (q *Queue) Len() int { return len(q.passed) + len(q.fresh) }
 // Drain removes and returns all calls.
 func (q *Queue) Drain() []*call.Call {
 	calls := slices.DeleteFunc(append(q.passed, q.fresh...), isOver)
-	q.passed, q.fresh = nil, nil
+	for _, c := range calls {
+		c.Waiting = false
+	}
+	q.passed, q.fresh, q.waiting = nil, nil, 0
 	return calls
 }
 
-func isOver(c *call.Call) bool { return !c.Pending }
+func isOver(c *call.Call) bool { return !c.Waiting }
 
 func popFirst(calls *[]*call.Call) *call.Call {
 	if len(*calls) == 1 {
@@ -146,32 +207,4 @@ func popLast(calls *[]*call.Call) *call.Call {
 	c := (*calls)[last]
 	*calls = slices.Delete(*calls, last, last+1)
 	return c
-}
-
-// patience has the ages at which calls were recently canceled. Each counts for one to two periods,
-// and a period is as long as the longest of them: by then, the next caller like it has given up.
-type patience struct {
-	typical           time.Duration // a moving average
-	current, previous time.Duration // the maximum of each period
-	periodStart       time.Time
-}
-
-func (p *patience) add(env *base.Env, age time.Duration) {
-	if p.longest(env) == 0 {
-		*p = patience{typical: age, periodStart: env.Now}
-	}
-	p.typical += (age - p.typical) / 8
-	p.current = max(p.current, age)
-}
-
-// longest returns the highest of the ages, or 0 if nobody has given up.
-func (p *patience) longest(env *base.Env) time.Duration {
-	for p.current != 0 || p.previous != 0 {
-		end := p.periodStart.Add(max(p.current, p.previous, env.Scaled(paxos.LeaderTimeout)))
-		if env.Now.Before(end) {
-			break
-		}
-		p.periodStart, p.current, p.previous = end, 0, p.current
-	}
-	return max(p.current, p.previous)
 }

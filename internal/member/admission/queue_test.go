@@ -13,42 +13,67 @@ import (
 
 const ms = time.Millisecond
 
-func pushAged(q *Queue, age time.Duration) *call.Call {
-	c := &call.Call{Pending: true, ArrivedAt: q.env.Now.Add(-age)}
+// push adds a call that arrived some time ago. A timeout of 0 states no deadline.
+func push(q *Queue, age, timeout time.Duration) *call.Call {
+	c := new(call.Call)
+	q.ObserveArrival(c)
+	c.ArrivedAt = c.ArrivedAt.Add(-age)
+	if timeout > 0 {
+		c.Deadline = c.ArrivedAt.Add(timeout)
+	}
 	q.Push(c)
 	return c
 }
 
-func cancel(q *Queue, c *call.Call) {
-	c.Pending = false
-	q.ObserveCancel(c)
+// popAges empties the queue, and returns the ages of its calls in milliseconds.
+func popAges(q *Queue) (ages []int) {
+	for c := q.Pop(); c != nil; c = q.Pop() {
+		ages = append(ages, int(q.env.Since(c.ArrivedAt)/ms))
+	}
+	return ages
 }
 
-func TestOrderFollowsThePatienceOfCallers(t *testing.T) {
+func TestOnlyACallThatMayMissItsDeadlineIsPassedOver(t *testing.T) {
 	for name, test := range map[string]struct {
-		canceledAt, ago time.Duration
-		want            []time.Duration
+		timeout, hungUpAfter, ago time.Duration
+		responses                 uint64 // while the calls have waited
+		want                      []int
 	}{
-		"nobody has given up":      {0, 0, []time.Duration{2000, 900, 450, 300, 100}},
-		"one has at once":          {5 * ms, 0, []time.Duration{2000, 900, 450, 300, 100}},
-		"one has after a second":   {time.Second, 0, []time.Duration{2000, 300, 100, 450, 900}},
-		"that was two periods ago": {time.Second, 2 * time.Second, []time.Duration{2000, 900, 450, 300, 100}},
+		"no deadlines":                {want: []int{900, 850, 450, 100}},
+		"ample deadlines":             {timeout: 2000 * ms, want: []int{900, 850, 450, 100}},
+		"tight deadlines":             {timeout: 1000 * ms, want: []int{450, 100, 850, 900}},
+		"the queue moves fast enough": {timeout: 1000 * ms, responses: 4, want: []int{900, 850, 450, 100}},
+		"a caller has hung up":        {hungUpAfter: 1000 * ms, want: []int{450, 100, 850, 900}},
+		"that was long ago":           {hungUpAfter: 1000 * ms, ago: 1001 * ms, want: []int{900, 850, 450, 100}},
+		"the others state deadlines":  {hungUpAfter: 200 * ms, timeout: time.Hour, want: []int{900, 850, 450, 100}},
 	} {
 		q := NewQueue(membertest.Env())
-		if test.canceledAt != 0 {
-			cancel(q, pushAged(q, test.canceledAt))
+		q.latency, q.deviation = 160*ms, 10*ms
+		if test.hungUpAfter != 0 {
+			push(q, test.hungUpAfter, 0)
+			q.Cancel(q.Pop())
 		}
 		q.env.Now = q.env.Now.Add(test.ago)
-		for _, age := range []time.Duration{900, 100, 2000, 300, 450} {
-			pushAged(q, age*ms)
+		for _, age := range []time.Duration{850, 100, 900, 450} {
+			push(q, age*ms, test.timeout)
 		}
-
-		var got []time.Duration
-		for c := q.Pop(100 * ms); c != nil; c = q.Pop(100 * ms) {
-			got = append(got, q.env.Since(c.ArrivedAt)/ms)
-		}
-		require.Equal(t, test.want, got, name)
+		q.responses += test.responses
+		require.Equal(t, test.want, popAges(q), name)
 	}
+}
+
+func TestOnlyAHangUpAfterLeavingIsPresumedOfOthers(t *testing.T) {
+	q := NewQueue(membertest.Env())
+	q.Cancel(push(q, 200*ms, 0))
+	push(q, 200*ms, time.Hour)
+	q.Cancel(q.Pop())
+	require.Zero(t, q.presumed)
+
+	push(q, 200*ms, 0)
+	q.Cancel(q.Pop())
+	push(q, 900*ms, 0)
+	q.Cancel(q.Pop())
+	require.Equal(t, 200*ms, q.presumed, "a call that leaves under a presumption does not renew it")
 }
 
 func TestEachCallLeavesOnceUnlessItIsCanceled(t *testing.T) {
@@ -58,16 +83,18 @@ func TestEachCallLeavesOnceUnlessItIsCanceled(t *testing.T) {
 	waiting := map[*call.Call]bool{}
 	for range 5000 {
 		q.env.Now = q.env.Now.Add(10 * ms)
-		c := pushAged(q, time.Duration(random.IntN(100))*ms)
+		c := push(q, time.Duration(random.IntN(100))*ms, time.Duration(random.IntN(3))*100*ms)
 		all, waiting[c] = append(all, c), true
 
-		if c := all[max(0, len(all)-1-random.IntN(50))]; waiting[c] {
-			cancel(q, c)
-			delete(waiting, c)
-			require.LessOrEqual(t, q.Len(), 2*len(waiting))
-		}
-		if len(waiting) > 0 && random.IntN(2) == 0 {
-			c := q.Pop(50 * ms)
+		c = all[max(0, len(all)-1-random.IntN(50))]
+		q.Cancel(c)
+		delete(waiting, c)
+		require.LessOrEqual(t, q.Len(), 2*len(waiting))
+
+		n := random.IntN(4) / 2
+		next := q.AppendNext(nil, n)
+		require.Len(t, next, min(n, len(waiting)))
+		for _, c := range next {
 			require.True(t, waiting[c])
 			delete(waiting, c)
 		}

@@ -18,6 +18,8 @@ type Env struct {
 	Limits Limits
 	Scale  float64   // ratio of the leader timeout in use to paxos.LeaderTimeout
 	Now    time.Time // start of the current turn
+
+	NoLoadControl bool // see simhook.Env
 }
 
 // Scaled converts one of the protocol's delays to this member's time scale.

@@ -13,7 +13,7 @@ import (
 func TestFsyncsStayShortUnlessOneCommandTakesLong(t *testing.T) {
 	const size, perCommand = 1000, time.Millisecond
 	for fixed, want := range map[time.Duration]time.Duration{
-		time.Millisecond:        paxos.LeaderTimeout / 4,
+		time.Millisecond:        usualFsync,
 		paxos.LeaderTimeout / 2: paxos.LeaderTimeout,
 	} {
 		b := syncBudget{env: membertest.Env()}
@@ -30,6 +30,14 @@ func TestFsyncsStayShortUnlessOneCommandTakesLong(t *testing.T) {
 		}
 		require.InEpsilon(t, want, fsync, 0.05, fixed)
 	}
+}
+
+func TestSmallWriteDoesNotHoldBackTheNextBurst(t *testing.T) {
+	b := syncBudget{env: membertest.Env()}
+	before := b.room(1 << 20)
+	b.bytes, b.commands = 100, 1
+	b.endTurn(30 * time.Millisecond)
+	require.Equal(t, before, b.room(1<<20))
 }
 
 func TestFirstTurnHasABudget(t *testing.T) {

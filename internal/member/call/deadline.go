@@ -1,0 +1,30 @@
+package call
+
+import (
+	"context"
+	"time"
+)
+
+type safetyNetKey struct{}
+
+// WithSafetyNet marks the deadline of ctx as a limit of the server. It does not tell how long the
+// caller waits, who may hang up much earlier.
+func WithSafetyNet(ctx context.Context) context.Context {
+	return context.WithValue(ctx, safetyNetKey{}, true)
+}
+
+// DeadlineOf returns the deadline that a caller has stated, or zero.
+func DeadlineOf(ctx context.Context) time.Time {
+	if deadline, ok := ctx.Deadline(); ok && ctx.Value(safetyNetKey{}) == nil {
+		return deadline
+	}
+	return time.Time{}
+}
+
+// Timeout returns the time from the call's arrival to its deadline, if its caller has stated one.
+func (c *Call) Timeout() (timeout time.Duration, isStated bool) {
+	if c.Deadline.IsZero() {
+		return 0, false
+	}
+	return c.Deadline.Sub(c.ArrivedAt), true
+}
