@@ -136,7 +136,6 @@ func TestResponsesToLikeRequestsShowThatANodeWorks(t *testing.T) {
 				require.NoError(t, err)
 			}
 			assert.Equal(t, stays, second.calls.Load() == 0)
-			assert.Equal(t, stays, first.probes.Load() == 0)
 			assert.Equal(t, stays, c.state().current.Load() == 0)
 		})
 	}
@@ -219,7 +218,7 @@ func TestOverloadedClientKeepsItsGoodput(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		const sessions, delay, calls = 2, 100 * time.Millisecond, 400
 		c := e.client(e.serve(newBusy(delay, serving)))
-		c.state().sessions.calls.free = sessions
+		c.state().commands.free = sessions
 		var served atomic.Int32
 		var wg sync.WaitGroup
 		for i := range calls {

@@ -20,9 +20,6 @@ import (
 	"multipaxos/internal/server/fdlimit"
 )
 
-// requestTimeout is how long a request waits for the cluster.
-const requestTimeout = 10 * time.Second
-
 // Member is the part of a *member.Member that every server needs. A server also uses the methods
 // ReadWithin, Stream, StreamBackup, HandOver, Upgrade, Bootstrap and Promote if they exist, so a
 // wrapper should embed the *member.Member.

@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"context"
-	"fmt"
 	"sync"
 	"time"
 )
@@ -25,25 +23,16 @@ type session struct {
 
 // A sessionPool lends each call of Client.Execute a session.
 type sessionPool struct {
-	calls callLimiter
-
 	mu   sync.Mutex
 	idle []*session // in the order of their release
 }
 
-func newSessionPool() *sessionPool { return &sessionPool{calls: callLimiter{free: maxSessions}} }
-
 // acquire returns the most recently used idle session, or one that is yet to be opened.
-func (p *sessionPool) acquire(ctx context.Context) (*session, error) {
-	if !p.calls.enter(ctx) {
-		waiting := fmt.Errorf("the client already has %d commands in flight", maxSessions)
-		return nil, &clientError{last: waiting, ctxErr: ctx.Err()}
-	}
-
+func (p *sessionPool) acquire() *session {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.idle) == 0 {
-		return new(session), nil
+		return new(session)
 	}
 	last := len(p.idle) - 1
 	s := p.idle[last]
@@ -51,7 +40,7 @@ func (p *sessionPool) acquire(ctx context.Context) (*session, error) {
 	for len(p.idle) > 0 && time.Since(p.idle[0].released) > spareSessionAge {
 		p.idle = p.idle[1:]
 	}
-	return s, nil
+	return s
 }
 
 // release returns a session to the pool.
@@ -62,7 +51,6 @@ func (p *sessionPool) release(s *session) {
 		s.released = time.Now()
 		p.idle = append(p.idle, s)
 	}
-	p.calls.leave()
 }
 
 // expire discards a session that the cluster has forgotten. It also discards the idle ones, which

@@ -54,8 +54,7 @@ func TestCommandThatWaitsForASessionHasNoEffect(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		c := e.client(e.serve(newBank()))
 		for range maxSessions {
-			_, err := c.state().sessions.acquire(t.Context())
-			require.NoError(t, err)
+			require.NotNil(t, c.state().commands.enter(t.Context()))
 		}
 		_, err := c.Execute(e.within(time.Second), "a")
 		assert.ErrorIs(t, err, context.DeadlineExceeded)

@@ -51,6 +51,7 @@ var (
 
 	chromium = optionalProgram("chromium", "chromium")
 	curl     = optionalProgram("curl", "curl")
+	haproxy  = optionalProgram("haproxy", "haproxy")
 	cargo    = optionalProgram("cargo", "rust")
 	cvc5     = optionalProgram("cvc5", "")
 
