@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"math"
 	"net/url"
 	"slices"
 	"strings"
@@ -38,6 +39,7 @@ type database struct {
 	committing    bool
 	rolledBack    bool
 	tablesChanged bool
+	tookLastRowid bool
 }
 
 // A command runs SQL through exec and query. An error refuses it, and undoes all its statements. It
@@ -61,7 +63,11 @@ const metaSchema = `
 		parent REFERENCES meta_probe DEFERRABLE INITIALLY DEFERRED
 	);`
 
-var errRolledBack = errors.New("the transaction was rolled back")
+var (
+	errRolledBack = errors.New("the transaction was rolled back")
+	// Once a table has that rowid, SQLite picks those of new rows at random.
+	errLastRowid = errors.New("a rowid must be below 9223372036854775807")
+)
 
 // openDatabase runs schema at each start, so that must change only a new database.
 func openDatabase(path, schema string) (*database, error) {
@@ -89,6 +95,9 @@ func openDatabase(path, schema string) (*database, error) {
 func (d *database) registerCallbacks(conn any) error {
 	hooks := conn.(sqlite.HookRegisterer)
 	hooks.RegisterRollbackHook(func() { d.rolledBack = true })
+	hooks.RegisterPreUpdateHook(func(row sqlite.SQLitePreUpdateData) {
+		d.tookLastRowid = d.tookLastRowid || row.Op != sqlite3.SQLITE_DELETE && row.NewRowID == math.MaxInt64
+	})
 	hooks.RegisterCommitHook(func() (veto int32) {
 		if d.committing {
 			return 0
@@ -202,9 +211,12 @@ func (d *database) read(c command) (output string, refusal error) {
 }
 
 func (d *database) run(c command) (output string, err error) {
-	d.inCommand, d.tablesChanged = true, false
+	d.inCommand, d.tablesChanged, d.tookLastRowid = true, false, false
 	defer func() { d.inCommand = false }()
-	if output, err = c(); err == nil && d.rolledBack { // The command has ignored an error.
+	switch output, err = c(); {
+	case d.tookLastRowid: // Even its error may depend on a random rowid.
+		return "", errLastRowid
+	case err == nil && d.rolledBack: // The command has ignored an error.
 		return "", errRolledBack
 	}
 	return output, err

@@ -228,7 +228,7 @@ func TestRareFailuresKeepEarlierCommands(t *testing.T) {
 	for want, commands := range map[string][]string{
 		"database or disk is full": {
 			"CREATE TABLE t1 (id INTEGER PRIMARY KEY AUTOINCREMENT, a, b)",
-			"INSERT INTO t1 (id) VALUES (9223372036854775807)",
+			"INSERT INTO t1 (id) VALUES (1)\nUPDATE sqlite_sequence SET seq = 9223372036854775807",
 			"INSERT INTO t1 (a) VALUES (1)",
 		},
 		"deferred FOREIGN KEY": { // The count of violations becomes negative.
@@ -248,6 +248,28 @@ func TestRareFailuresKeepEarlierCommands(t *testing.T) {
 		s.restart()
 		s.compareRows()
 	}
+}
+
+func TestRowidsNeverBecomeRandom(t *testing.T) {
+	const last = "9223372036854775807"
+	s := newSQLTest(t)
+	s.apply("CREATE TABLE t1 (id INTEGER PRIMARY KEY, a, b)\nCREATE TABLE t2 (id, a, b)")
+	s.apply("CREATE TABLE t3 (id INTEGER PRIMARY KEY, a, b) WITHOUT ROWID\nINSERT INTO t3 (id) VALUES (" + last + ")")
+	s.apply("CREATE TRIGGER g AFTER DELETE ON t3 BEGIN INSERT INTO t2 (rowid) VALUES (old.id); END")
+	s.apply("INSERT INTO t1 (id) VALUES (" + last + " - 1)")
+	for _, text := range []string{
+		"INSERT INTO t1 (a) VALUES (1)",
+		"UPDATE t1 SET id = id + 1",
+		"DELETE FROM t3",
+		"INSERT INTO t2 (rowid) VALUES (" + last + "), (NULL) RETURNING rowid\nDELETE FROM t2",
+		"INSERT INTO t2 (rowid) VALUES (" + last + ")\nINSERT OR ROLLBACK INTO t1 SELECT * FROM t1",
+	} {
+		_, err := s.store.read(s.command(text))
+		require.ErrorIs(t, err, errLastRowid, text)
+		require.Contains(t, s.apply("/*forbidden*/ "+text), errLastRowid.Error())
+		s.compareRows()
+	}
+	require.Equal(t, "1\n", s.apply("INSERT INTO t2 (a) VALUES (1) RETURNING rowid"))
 }
 
 func TestCarelessCommandHasNoEffect(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"multipaxos/impl/member"
 )
@@ -25,8 +26,13 @@ const (
 	markKey    = "m"
 )
 
-func openStore(dir string) (member.Store, error) {
+func openStore(dir string) (member.Store, error) { return openOn(nil, dir) }
+
+// openOn lets tests replace the file system.
+func openOn(fs vfs.FS, dir string) (member.Store, error) {
 	db, err := pebble.Open(dir, &pebble.Options{
+		FS:     fs,
+		Logger: logger{pebble.DefaultLogger},
 		// A batch of over half a memtable forces a flush, and the member's batches reach 8 MiB.
 		MemTableSize:                64 << 20,
 		MemTableStopWritesThreshold: 4,
@@ -100,7 +106,7 @@ func (s *store) Commit(mark string) error {
 
 func (s *store) commitAndBegin() error {
 	size := s.tx.Len()
-	err := errors.Join(s.tx.Commit(pebble.Sync), s.tx.Close())
+	err := errors.Join(commit(s.tx), s.tx.Close())
 	s.tx = s.db.NewIndexedBatchWithSize(size) // A growing batch is copied again and again.
 	return err
 }
