@@ -13,8 +13,8 @@ import (
 	"multipaxos/impl/disk"
 )
 
-// TestTruncatedLogOfAStoppedNode cuts the newest segment of a cleanly stopped node at random lengths.
-// The node must refuse to start, or have every acknowledged write.
+// TestTruncatedLogOfAStoppedNode cuts the newest segment of a cleanly stopped node at random
+// lengths. The node must refuse to start, or have every acknowledged write.
 func TestTruncatedLogOfAStoppedNode(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {

@@ -12,7 +12,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// withSegment returns the store's directory with other bytes in its segment, and further empty files.
+// withSegment returns the store's directory with other bytes in its segment, and further empty
+// files.
 func (s *store) withSegment(b []byte, empty ...string) *Memory {
 	files := &Memory{files: []*memoryFile{{name: "log-2", bytes: b}, {name: "state-1", bytes: s.state}}}
 	for _, name := range empty {
@@ -88,7 +89,8 @@ func TestDroppedTailIsReported(t *testing.T) {
 	}
 }
 
-// Whenever the power fails within Close, the log opens. Once Close has returned, its mark is durable.
+// Whenever the power fails within Close, the log opens. Once Close has returned, its mark is
+// durable.
 func TestPowerLossWithinClose(t *testing.T) {
 	for seed := range uint64(20) {
 		for operations, closed := 0, false; !closed; operations++ {

@@ -13,8 +13,8 @@ import (
 // number, a connected majority remains. Progress demands that such a majority serves.
 type failuresTolerated struct{ checker }
 
-// noticeTimeouts is how many leader timeouts a silent link may go unnoticed: 16 until a member gives
-// up on its peer, 5 for which a blocked member's status is trusted, and one to spare.
+// noticeTimeouts is how many leader timeouts a silent link may go unnoticed: 16 until a member
+// gives up on its peer, 5 for which a blocked member's status is trusted, and one to spare.
 const noticeTimeouts = 22
 
 func newFailuresTolerated(c checker) { c.world.On.Tick.Do(failuresTolerated{c}.check) }

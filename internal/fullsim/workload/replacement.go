@@ -135,8 +135,8 @@ func (o *operator) unmount(n *env.Node, d time.Duration) {
 	joinEmpty(n)
 }
 
-// damageDisk damages a file while the node runs, or after it has been closed. At its next start, the
-// node must either refuse the data directory or recover all that it had synced.
+// damageDisk damages a file while the node runs, or after it has been closed. At its next start,
+// the node must either refuse the data directory or recover all that it had synced.
 func (o *operator) damageDisk(n *env.Node, f plan.Fault) {
 	n.InMaintenance = true
 	n.MayRefuse = true

@@ -34,8 +34,8 @@ func (r *Roster) Tolerance(voters paxos.Voters, slot paxos.Slot) (failures int, 
 	return failures, uncounted
 }
 
-// Unheard returns the reason that a node gives for a member to which it has no working link. Package
-// tolerance recognizes the text, also in the statuses of earlier releases.
+// Unheard returns the reason that a node gives for a member to which it has no working link.
+// Package tolerance recognizes the text, also in the statuses of earlier releases.
 func Unheard(by paxos.NodeID) string {
 	return fmt.Sprintf("%v does not hear from it: start it on its latest data directory, replace it, or remove it", by)
 }

@@ -1,9 +1,9 @@
-// Package tolerance works out how many failures a cluster tolerates, from the statuses of its nodes.
-// 'cluster status' prints the result, and the full-node simulator checks it.
+// Package tolerance works out how many failures a cluster tolerates, from the statuses of its
+// nodes. 'cluster status' prints the result, and the full-node simulator checks it.
 //
-// No member's own view is enough: a leader may reach two followers that do not reach each other, and
-// then the cluster ends with it. Nor is the least of the views: of five members in a ring of broken
-// links, each hears from four, although no three are connected.
+// No member's own view is enough: a leader may reach two followers that do not reach each other,
+// and then the cluster ends with it. Nor is the least of the views: of five members in a ring of
+// broken links, each hears from four, although no three are connected.
 //
 // Invariant: the members that count have all reported their status, and each of them counts all the
 // others. So whichever of them fail, the rest is connected.
@@ -23,12 +23,12 @@ import (
 // unready. Its status is then stale, and its peers go on counting it for much longer.
 const blockedTimeouts = 5
 
-// Of takes the statuses of those nodes of one cluster that have responded. The result is at most what
-// any member reports. If it is less than the membership allows, Uncounted says why, perhaps with
-// several reasons for one member.
+// Of takes the statuses of those nodes of one cluster that have responded. The result is at most
+// what any member reports. If it is less than the membership allows, Uncounted says why, perhaps
+// with several reasons for one member.
 //
-// Of returns nil if no member has responded, or if one runs release 5 or earlier, which does not tell
-// its peers enough.
+// Of returns nil if no member has responded, or if one runs release 5 or earlier, which does not
+// tell its peers enough.
 func Of(statuses []member.Status) *member.Tolerance {
 	c := cluster{statuses: statuses}
 	memberships := latestMemberships(statuses)
@@ -58,8 +58,8 @@ func Of(statuses []member.Status) *member.Tolerance {
 	return &member.Tolerance{Failures: min(failures, least.Tolerance.Failures), Uncounted: c.uncounted}
 }
 
-// latestMemberships returns the current and the pending sets of members, as the node that has applied
-// the most slots knows them.
+// latestMemberships returns the current and the pending sets of members, as the node that has
+// applied the most slots knows them.
 func latestMemberships(statuses []member.Status) []paxos.Addresses {
 	var latest member.Status
 	for _, s := range statuses {
@@ -151,8 +151,8 @@ func (c *cluster) whyUnfit(a paxos.NodeID) string {
 	return reason
 }
 
-// excludeBadlyLinked excludes members until the rest all count each other. It takes the one with the
-// most faulty links first, which need not leave the largest such set, and so may understate.
+// excludeBadlyLinked excludes members until the rest all count each other. It takes the one with
+// the most faulty links first, which need not leave the largest such set, and so may understate.
 func (c *cluster) excludeBadlyLinked() {
 	for {
 		var worst paxos.NodeID
@@ -177,9 +177,12 @@ func (c *cluster) faultyLinks(s *member.Status) (faults []string) {
 		if !c.counted.Has(s.Self) || !c.counted.Has(peer.Self) {
 			continue
 		}
-		problem := cmp.Or(dialFailure(s, peer), dialFailure(peer, s), distrust(peer, s), distrust(s, peer))
+		problem := cmp.Or(dialFailure(s, peer), dialFailure(peer, s), silence(peer, s), silence(s, peer))
 		if problem != "" {
 			faults = append(faults, fmt.Sprintf("its link with %v does not work: %s", peer.Self, problem))
+		} else if !counts(s, peer.Self) || !counts(peer, s.Self) {
+			// Both count themselves, so one has old news of the other, or of the membership.
+			faults = append(faults, fmt.Sprintf("it and %v do not count each other yet: wait", peer.Self))
 		}
 	}
 	return faults
@@ -196,16 +199,17 @@ func dialFailure(from, to *member.Status) string {
 	return ""
 }
 
-// distrust describes why a member does not count a peer that counts itself, or returns "".
-func distrust(view, of *member.Status) string {
-	isKnown := slices.Contains(view.Members, of.Self) || view.Voters.MembersFrom(view.Slot).Has(of.Self)
-	switch reason := objection(view, of.Self); {
-	case !isKnown:
-		return fmt.Sprintf("%v does not know yet that %v is a member", view.Self, of.Self)
-	case reason == roster.Unheard(view.Self): // whose remedy is for a node that is down
-		return fmt.Sprintf("%v does not hear from %v", view.Self, of.Self)
-	case reason != "":
-		return fmt.Sprintf("%v says of %v: %s", view.Self, of.Self, reason)
+// silence returns "" unless a member does not hear from a peer. It leaves out the member's own
+// remedy, which is for a peer that is down.
+func silence(view, of *member.Status) string {
+	if objection(view, of.Self) != roster.Unheard(view.Self) {
+		return ""
 	}
-	return ""
+	return fmt.Sprintf("%v does not hear from %v", view.Self, of.Self)
+}
+
+// counts reports whether a view knows a member, and has no objection to it.
+func counts(view *member.Status, a paxos.NodeID) bool {
+	isKnown := slices.Contains(view.Members, a) || view.Voters.MembersFrom(view.Slot).Has(a)
+	return isKnown && objection(view, a) == ""
 }

@@ -67,6 +67,8 @@ func TestReasons(t *testing.T) {
 			"{0 [{N3 its data directory has no vote}]}"},
 		"lagging": {with(statusesOf(3), func(s *member.Status) { s.Slot, s.Tolerance.Failures = 5, 0 }),
 			"{0 [{N3 it has yet to apply the last membership change: wait}]}"},
+		"unaware of a member": {with(statusesOf(3), func(s *member.Status) { s.Slot, s.Members = 5, s.Members[1:] }),
+			"{0 [{N3 it and N1 do not count each other yet: wait}]}"},
 		"learner without links": {append(statusesOf(3), member.Status{Self: 4, Joined: true, Learner: true,
 			Tolerance: &member.Tolerance{Failures: -2}}), "{1 []}"},
 		"a member leaves": {with(statusesOf(3), func(s *member.Status) {
