@@ -22,7 +22,7 @@ func TestScheduleRoundTrip(t *testing.T) {
 	require.NoError(t, err)
 	var again bytes.Buffer
 	require.NoError(t, WriteSchedule(&again, h, b))
-	require.Equal(t, string(text), again.String())
+	require.Equal(t, formatName.ReplaceAllString(string(text), Format), again.String())
 }
 
 // These schedules predate disk replacement. In one a cluster is bootstrapped and a disk is lost,
@@ -103,7 +103,7 @@ func sentOf(t *testing.T, line string) string {
 func TestEditedScheduleIsMismatch(t *testing.T) {
 	good, err := os.ReadFile(flawFile("L9"))
 	require.NoError(t, err)
-	lines := strings.SplitAfter(string(good), "\n")
+	lines := strings.SplitAfter(formatName.ReplaceAllString(string(good), Format), "\n")
 	for name, c := range map[string]struct{ line, old, new, want string }{
 		"field":  {lines[2], `nextSlot |-> 2`, `nextSlot |-> 7`, "step 1: Invoke: code and spec differ"},
 		"client": {lines[2], `"node":1`, `"node":1,"client":2`, "step 1: Invoke: code and spec differ"},

@@ -60,7 +60,13 @@ func TestLeaderTaskIsCanceledWithinThreeTimeouts(t *testing.T) {
 func TestWhileLeadingReturnsWhenTheMemberStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newCluster(t, 1, nil).start(1)
-		time.AfterFunc(time.Minute, func() { m.Close() })
+		closed := make(chan struct{})
+		time.AfterFunc(time.Minute, func() {
+			m.Close()
+			close(closed)
+		})
+		// The cleanup's Close would wait for a mutex, and so stop the clock that the first one needs.
+		defer func() { <-closed }()
 		runs := 0
 		require.ErrorIs(t, m.WhileLeading(t.Context(), func(context.Context, paxos.Ballot) { runs++ }), ErrClosed)
 		require.Equal(t, 1, runs, "a task that returns is not restarted in the same term")
