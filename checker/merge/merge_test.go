@@ -2,6 +2,7 @@ package merge
 
 import (
 	"bytes"
+	"encoding/binary"
 	"io"
 	"os"
 	"path/filepath"
@@ -220,7 +221,13 @@ func TestDamagedJournalIsError(t *testing.T) {
 	require.Len(t, files, 1)
 	data, err := os.ReadFile(files[0])
 	require.NoError(t, err)
-	data[len(data)/2] ^= 0xff
+	// Damage the contents of a block in the middle. A damaged length may look like a torn end.
+	const blockHead = 8
+	block := bytes.IndexByte(data, '\n') + 1
+	for block < len(data)/2 {
+		block += blockHead + int(binary.LittleEndian.Uint32(data[block:]))
+	}
+	data[block+blockHead] ^= 0xff
 	require.NoError(t, os.WriteFile(files[0], data, 0o644))
 
 	_, err = Dir(c.dir, io.Discard, Options{})
