@@ -11,7 +11,7 @@ import (
 	"multipaxos/checker/refine"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/failure/blame"
+	"multipaxos/internal/failure/suspect"
 )
 
 // AllWell is the title of a run that passed every check.
@@ -51,9 +51,9 @@ func Judge(path, history string) (Verdict, error) {
 func WrongStep(v *refine.Verdict) Finding {
 	f := Finding{Property: Refinement, Event: v.Seq, Time: v.Time, Text: v.Event, Field: v.Field, Expected: v.Expected,
 		Found: v.Found, Code: v.Methods}
-	step := blame.Step{Action: v.Action, Conjunct: v.Conjunct, Field: v.Field, Expected: v.Expected, Found: v.Found}
-	if f.Suspects = blame.Compiled().Suspects(step); f.Suspects != nil {
-		f.Code = blame.Code(f.Suspects)
+	step := suspect.Step{Action: v.Action, Conjunct: v.Conjunct, Field: v.Field, Expected: v.Expected, Found: v.Found}
+	if f.Suspects = suspect.Find(step); f.Suspects != nil {
+		f.Code = suspect.Code(f.Suspects)
 	}
 	if v.Node != 0 {
 		f.Node = v.Node.String()

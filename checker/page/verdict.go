@@ -10,7 +10,7 @@ import (
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
-	"multipaxos/internal/failure/blame"
+	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/text/abbrev"
 )
 
@@ -54,7 +54,7 @@ type Finding struct {
 	Code     []string      `json:"code,omitempty"` // Code names the functions that may be at fault.
 
 	// Suspects has the source of those functions, for Porcupine's page.
-	Suspects []blame.Suspect `json:"-"`
+	Suspects []suspect.Suspect `json:"-"`
 }
 
 // Refinement is the property that each step is one of the specification.

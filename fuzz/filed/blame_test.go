@@ -79,7 +79,8 @@ func foundByValidator(t *testing.T) (bugs []zoo.Bug) {
 	column := slices.Index(rows[0], "trace validator")
 	for _, row := range rows[1:] {
 		isFound := row[column] != "–" && !strings.Contains(row[column], "Termination")
-		if f, err := Read(filepath.Join(gallery, row[0]+".txtar")); isFound || err == nil && f.Property() == runs.Refinement {
+		f, err := Read(filepath.Join(gallery, row[0]+".txtar"))
+		if isFound || err == nil && f.Property() == runs.Refinement {
 			bug, err := zoo.Find(row[0])
 			require.NoError(t, err)
 			bugs = append(bugs, bug)

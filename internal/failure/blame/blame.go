@@ -10,68 +10,26 @@
 // step that has damaged state that no trace records.
 //
 // The package does not import the protocol, so an edit of that does not compile it again.
+// Importing it sets suspect.Find.
 package blame
 
 import (
-	"fmt"
 	"slices"
+
+	"multipaxos/internal/failure/suspect"
 )
-
-// A Step is the validator's verdict on a wrong step; see refine.Verdict.
-type Step struct {
-	Action, Conjunct, Field string
-	Expected, Found         string
-}
-
-// A Suspect is a function of the step, beside the operator that it implements.
-type Suspect struct {
-	Go   []Excerpt // the function, and those of its helpers that matter
-	Spec []Excerpt // likewise its operator; empty if it has none
-
-	// IsBystander is set for a handler of the step that does not lead to the field.
-	IsBystander bool
-
-	// LacksAssignment is set if the operator assigns the field, but neither the function nor any
-	// that it calls.
-	LacksAssignment bool
-}
-
-// An Excerpt is the text of a function or an operator.
-type Excerpt struct {
-	Name, File string
-	Line       int // the line of its name
-	Lines      []Line
-}
-
-func (e Excerpt) String() string { return fmt.Sprintf("%s (%s:%d)", e.Name, e.File, e.Line) }
-
-// A Line is a line of source.
-type Line struct {
-	Number  int
-	Text    string
-	Assigns bool // it assigns the field
-	Leads   bool // it calls another excerpt
-}
 
 // maxSuspects limits the functions that lead to the field. A list that is much longer names half of
 // the protocol, and is no help.
 const maxSuspects = 6
 
-// Code names the functions of the suspects, each with file and line.
-func Code(suspects []Suspect) (names []string) {
-	for _, s := range suspects {
-		for _, e := range s.Go {
-			if !slices.Contains(names, e.String()) {
-				names = append(names, e.String())
-			}
-		}
-	}
-	return names
+func init() {
+	suspect.Find = func(step suspect.Step) []suspect.Suspect { return compiled().Suspects(step) }
 }
 
 // Suspects returns the suspects of a step, the likeliest first. It returns nil if s is nil, or if no
 // code takes the step.
-func (s *Source) Suspects(step Step) (suspects []Suspect) {
+func (s *Source) Suspects(step suspect.Step) (suspects []suspect.Suspect) {
 	if s == nil {
 		return nil
 	}
@@ -85,19 +43,19 @@ func (s *Source) Suspects(step Step) (suspects []Suspect) {
 	chosen := a.choose()
 	for _, f := range chosen {
 		if !a.isHelper(f, chosen) {
-			suspects = append(suspects, a.suspect(f, chosen))
+			suspects = append(suspects, a.describe(f, chosen))
 		}
 	}
 	for _, f := range handlers {
 		if !slices.Contains(chosen, f) {
-			bystander := a.suspect(f, nil)
+			bystander := a.describe(f, nil)
 			bystander.IsBystander = len(chosen) > 0
 			suspects = append(suspects, bystander)
 		}
 	}
 	for _, f := range s.fireOf(step, handlers) {
 		if !slices.Contains(chosen, f) {
-			suspects = append(suspects, a.suspect(f, handlers))
+			suspects = append(suspects, a.describe(f, handlers))
 		}
 	}
 	return suspects
@@ -204,8 +162,8 @@ func (a *analysis) owner(f *function) *function {
 	return f
 }
 
-func (a *analysis) suspect(f *function, chosen []*function) Suspect {
-	s := Suspect{Go: []Excerpt{a.goExcerpt(f, chosen)}, LacksAssignment: a.lacksAssignment(f)}
+func (a *analysis) describe(f *function, chosen []*function) suspect.Suspect {
+	s := suspect.Suspect{Go: []suspect.Excerpt{a.goExcerpt(f, chosen)}, LacksAssignment: a.lacksAssignment(f)}
 	for _, g := range chosen {
 		if a.isHelper(g, chosen) && a.owner(g) == f {
 			s.Go = append(s.Go, a.goExcerpt(g, chosen))
@@ -213,24 +171,24 @@ func (a *analysis) suspect(f *function, chosen []*function) Suspect {
 	}
 	for i, o := range a.operatorsOf(f) {
 		if assigning := a.target.linesOf(o); i == 0 || len(assigning) > 0 {
-			s.Spec = append(s.Spec, o.marked(assigning, o.linesThatCall(chosen)))
+			s.Spec = append(s.Spec, marked(o.Excerpt, assigning, o.linesThatCall(chosen)))
 		}
 	}
 	return s
 }
 
-func (a *analysis) goExcerpt(f *function, chosen []*function) Excerpt {
+func (a *analysis) goExcerpt(f *function, chosen []*function) suspect.Excerpt {
 	var leading []int
 	for _, c := range f.calls {
 		if slices.Contains(chosen, c.callee) {
 			leading = append(leading, c.line)
 		}
 	}
-	return f.marked(a.assignments(f), leading)
+	return marked(f.Excerpt, a.assignments(f), leading)
 }
 
 // marked returns a copy of e with marks on the lines of these numbers.
-func (e Excerpt) marked(assigning, leading []int) Excerpt {
+func marked(e suspect.Excerpt, assigning, leading []int) suspect.Excerpt {
 	e.Lines = slices.Clone(e.Lines)
 	for i := range e.Lines {
 		l := &e.Lines[i]

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/failure/suspect"
 )
 
 // TestMutants in fuzz/filed judges the suspects of all known bugs.
@@ -17,7 +19,7 @@ func read(t *testing.T, bug string) *Source {
 	return s
 }
 
-func assigning(e Excerpt) (lines []string) {
+func assigning(e suspect.Excerpt) (lines []string) {
 	for _, l := range e.Lines {
 		if l.Assigns {
 			lines = append(lines, strings.TrimSpace(l.Text))
@@ -27,7 +29,9 @@ func assigning(e Excerpt) (lines []string) {
 }
 
 func TestMarksAssignmentInBothLanguages(t *testing.T) {
-	suspects := read(t, "").Suspects(Step{"ReceivePrepare", "acceptor", "acceptor.ballot_num", "(2,N1)", "(1,N1)"})
+	suspects := read(t, "").Suspects(suspect.Step{
+		Action: "ReceivePrepare", Conjunct: "acceptor", Field: "acceptor.ballot_num", Expected: "(2,N1)", Found: "(1,N1)",
+	})
 	require.Len(t, suspects, 2)
 	s := suspects[0]
 	assert.Equal(t, "(*Acceptor).HandlePrepare", s.Go[0].Name)
@@ -42,33 +46,36 @@ func TestMarksAssignmentInBothLanguages(t *testing.T) {
 // No handler of a Decision calls stepDown: the node does, after them. And without the deleted line,
 // only the specification says where the field should be assigned.
 func TestFindsDeletedAssignmentAfterTheHandlers(t *testing.T) {
-	suspects := read(t, "still-active").Suspects(Step{"ReceiveDecision", "leader", "leader.active", "false", "true"})
+	suspects := read(t, "still-active").Suspects(suspect.Step{
+		Action: "ReceiveDecision", Conjunct: "leader", Field: "leader.active", Expected: "false", Found: "true",
+	})
 	assert.True(t, suspects[0].LacksAssignment)
-	assert.Regexp(t, `^\(\*Leader\).restartPhase1 \S+ \(\*Leader\).stepDown `, strings.Join(Code(suspects), " "))
+	assert.Regexp(t, `^\(\*Leader\).restartPhase1 \S+ \(\*Leader\).stepDown `, strings.Join(suspect.Code(suspects), " "))
 }
 
 // The page says in red that an assignment is missing, which must never be said of the right code.
 func TestRightCodeLacksNoAssignment(t *testing.T) {
 	s := read(t, "")
-	var steps []Step
+	var steps []suspect.Step
 	for _, field := range strings.Fields(`acceptor.ballot_num acceptor.accepted[1] acceptor.first acceptor.decided
 		replica.slot replica.next_slot replica.proposals[1] replica.decisions[1] replica.leader replica.first
 		replica.sessions[1] replica.voters[1] replica.reading replica.told leader.ballot_num leader.active
 		leader.proposals[1] scout.ballot_num scout.promised scout.accepted_proposals[1] commanders[1] requesters[1]
 		bootstrap.peer bootstrap.decisions[1] seed.disks[1]`) {
-		steps = append(steps, Step{Field: field}, Step{Field: field, Found: "none"})
+		steps = append(steps, suspect.Step{Field: field}, suspect.Step{Field: field, Found: "none"})
 		if strings.HasPrefix(field, "acceptor.") {
-			steps = append(steps, Step{Conjunct: "disk", Field: field})
+			steps = append(steps, suspect.Step{Conjunct: "disk", Field: field})
 		}
 	}
 	for _, field := range []string{"scouted", "slot", "state", "first"} {
-		steps = append(steps, Step{Conjunct: "disk", Field: field})
+		steps = append(steps, suspect.Step{Conjunct: "disk", Field: field})
 	}
-	for _, message := range strings.Fields("Propose Prepare Promise Accept Accepted Preempted Decision Active Join Welcome Ask Told") {
-		steps = append(steps, Step{Conjunct: "msgs", Expected: "N1->N2 " + message})
+	for _, message := range strings.Fields(`Propose Prepare Promise Accept Accepted Preempted Decision Active Join
+		Welcome Ask Told`) {
+		steps = append(steps, suspect.Step{Conjunct: "msgs", Expected: "N1->N2 " + message})
 	}
 
-	for _, step := range append(steps, Step{Conjunct: "answers"}) {
+	for _, step := range append(steps, suspect.Step{Conjunct: "answers"}) {
 		a := analysis{Source: s, target: targetOf(step)}
 		assert.True(t, slices.ContainsFunc(s.functions, func(f *function) bool { return len(a.assignments(f)) > 0 }),
 			"nothing assigns %v", step)
@@ -81,5 +88,5 @@ func TestRightCodeLacksNoAssignment(t *testing.T) {
 func TestNoSuspectsWithoutSource(t *testing.T) {
 	s, err := Read(t.TempDir(), "")
 	require.Error(t, err)
-	assert.Nil(t, s.Suspects(Step{Action: "ReceivePrepare"}))
+	assert.Nil(t, s.Suspects(suspect.Step{Action: "ReceivePrepare"}))
 }

@@ -5,6 +5,8 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/failure/suspect"
 )
 
 // This file says which functions a step runs. The node calls its roles through an interface, which
@@ -55,7 +57,7 @@ func (s *Source) handlersOf(message string) []*function {
 
 // handlers returns the functions with which a step begins. The specification names its actions
 // after them.
-func (s *Source) handlers(step Step) []*function {
+func (s *Source) handlers(step suspect.Step) []*function {
 	if message, ok := strings.CutPrefix(step.Action, "Receive"); ok {
 		return s.handlersOf(message)
 	}
@@ -72,7 +74,7 @@ func (s *Source) handlers(step Step) []*function {
 }
 
 // fireOf returns the method that decides whether a timer's handler runs, if a timer caused the step.
-func (s *Source) fireOf(step Step, handlers []*function) []*function {
+func (s *Source) fireOf(step suspect.Step, handlers []*function) []*function {
 	if !strings.HasPrefix(step.Action, "Fire") || len(handlers) == 0 {
 		return nil
 	}

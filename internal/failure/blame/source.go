@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"multipaxos/checker/overlay"
+	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/mutation/mutant"
 	"multipaxos/internal/system/glob"
 )
@@ -38,16 +39,16 @@ type Source struct {
 
 // A function is a function or method of the protocol.
 type function struct {
-	Excerpt
+	suspect.Excerpt
 	name     string // such as "Acceptor.HandlePrepare"
 	operator string // its counterpart in the specification, if any
 	syntax   *ast.FuncDecl
 	calls    []call
 }
 
-// Compiled returns the source from which this program was built, with the known bug that it runs
+// compiled returns the source from which this program was built, with the known bug that it runs
 // with. It returns nil if that source cannot be found or read.
-var Compiled = sync.OnceValue(func() *Source {
+var compiled = sync.OnceValue(func() *Source {
 	root := findRoot()
 	if root == "" {
 		return nil
@@ -183,9 +184,9 @@ func (s *Source) resolve(files []*ast.File) {
 func (s *Source) line(p token.Pos) int { return s.positions.Position(p).Line }
 
 // numbered returns the lines from first to last, counted from 1.
-func numbered(text []string, first, last int) (lines []Line) {
+func numbered(text []string, first, last int) (lines []suspect.Line) {
 	for n := first; n <= last; n++ {
-		lines = append(lines, Line{Number: n, Text: text[n-1]})
+		lines = append(lines, suspect.Line{Number: n, Text: text[n-1]})
 	}
 	return lines
 }

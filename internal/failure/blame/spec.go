@@ -6,12 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/verify/tlamodule"
 )
 
 // An operator is a definition of the specification.
 type operator struct {
-	Excerpt
+	suspect.Excerpt
 	implementations []*function
 }
 
@@ -39,7 +40,7 @@ func readOperators(file string) (map[string]*operator, error) {
 			for end < len(lines) && strings.HasPrefix(lines[end], " ") {
 				end++
 			}
-			operators[m[1]] = &operator{Excerpt: Excerpt{
+			operators[m[1]] = &operator{Excerpt: suspect.Excerpt{
 				Name: m[1], File: path.Join(path.Dir(specFile), module.File), Line: i + 1, Lines: numbered(lines, first+1, end),
 			}}
 		}
@@ -48,7 +49,7 @@ func readOperators(file string) (map[string]*operator, error) {
 }
 
 // withoutComment returns the part of a line of TLA+ before its comment.
-func withoutComment(l Line) string {
+func withoutComment(l suspect.Line) string {
 	code, _, _ := strings.Cut(l.Text, `\*`)
 	return code
 }

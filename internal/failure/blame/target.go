@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/failure/suspect"
 )
 
 // This file finds the lines that assign what differs. A trace spells a field acceptor.ballot_num,
@@ -30,7 +32,7 @@ var (
 	messageType = regexp.MustCompile(`^N\d+->N\d+ (\w+)`)
 )
 
-func targetOf(step Step) (t target) {
+func targetOf(step suspect.Step) (t target) {
 	switch step.Conjunct {
 	case "msgs":
 		for _, text := range []string{step.Expected, step.Found} {

@@ -14,8 +14,8 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/checker/page"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/failure/blame"
 	"multipaxos/internal/failure/figure"
+	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/text/narrate"
 )
 
@@ -58,7 +58,7 @@ type content struct {
 	Events []event
 	Slot   *slotTable
 
-	Suspects []blame.Suspect
+	Suspects []suspect.Suspect
 	Marked   string // what the marked lines do
 }
 
@@ -112,7 +112,7 @@ func (c *content) addStage(f page.Finding) {
 	case page.Refinement:
 		s.Title, s.Place = "First wrong step", "cause"
 		s.Text = narrate.Difference(f.Field, f.Expected, f.Found)
-		c.Suspects = slices.DeleteFunc(slices.Clone(f.Suspects), func(s blame.Suspect) bool { return s.IsBystander })
+		c.Suspects = slices.DeleteFunc(slices.Clone(f.Suspects), func(s suspect.Suspect) bool { return s.IsBystander })
 		c.Marked = describeMarks(f.Field)
 	case "Linearizability":
 		s.Place = "response"
@@ -134,9 +134,9 @@ func describeMarks(field string) string {
 
 // HasMarks reports whether any line of the suspects assigns the field.
 func (c content) HasMarks() bool {
-	return slices.ContainsFunc(c.Suspects, func(s blame.Suspect) bool {
-		return slices.ContainsFunc(slices.Concat(s.Go, s.Spec), func(e blame.Excerpt) bool {
-			return slices.ContainsFunc(e.Lines, func(l blame.Line) bool { return l.Assigns })
+	return slices.ContainsFunc(c.Suspects, func(s suspect.Suspect) bool {
+		return slices.ContainsFunc(slices.Concat(s.Go, s.Spec), func(e suspect.Excerpt) bool {
+			return slices.ContainsFunc(e.Lines, func(l suspect.Line) bool { return l.Assigns })
 		})
 	})
 }
