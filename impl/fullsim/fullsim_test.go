@@ -258,6 +258,15 @@ func TestOptionsRoundTrip(t *testing.T) {
 		`{"load":{"for":1000000000,"per_second":9,"reads":101}}`:    "from 0 to 100",
 		`{"load":{"for":1000000000,"per_second":9,"size":-1}}`:      "size and output",
 
+		`{"places":[0,101]}`:      "places must be from 0 to 100",
+		`{"known_deadlines":101}`: "from 0 to 100, not 101",
+		`{"users":{}}`:            "users: for must be positive",
+		`{"users":{"for":9}}`:     "from 1 to 10 groups",
+
+		`{"users":{"for":9,"groups":[{"workers":1,"burst":1}]}}`:  "groups[0]: one of workers",
+		`{"users":{"for":9,"groups":[{"workers":1}]}}`:            "deadline must be positive",
+		`{"users":{"for":9,"groups":[{"burst":1,"deadline":9}]}}`: "burst needs every",
+
 		`{"interruption":{"kind":"rain","when":"idle"}}`:              `interruption: unknown kind "rain"`,
 		`{"interruption":{"kind":"close"}}`:                           "when must name a situation",
 		`{"interruption":{"kind":"close","when":"leading,flushing"}}`: `write when as "flushing, leading"`,

@@ -38,11 +38,12 @@ var checkedBy = map[string][]string{
 	"Upgrade":                      {"Versions", "SameState", "Ended"},
 
 	// Load.
+	"no harm":                     {"NoHarm"},
 	"leader and routes":           {"Load"},
 	"slots":                       {"Load"},
 	"traffic":                     {"Load"},
 	"goodput":                     {"Load"},
-	"shares":                      {"Load"},
+	"no starvation":               {"Load"},
 	"a caller without a deadline": {"Load"},
 	"recovery":                    {"Load"},
 	"readiness":                   {"Load"},

@@ -128,3 +128,17 @@ func TestLongBottlenecksStayBusy(t *testing.T) {
 		assert.Greater(t, result.Load.Goodput, 0.78, name)
 	}
 }
+
+// TestLongOutputsCrowdOutAFollower shows a defect that docs/defects.md lists, and that the clauses of
+// Load excuse. If it is gone, delete the entry, the excuse and this test.
+func TestLongOutputsCrowdOutAFollower(t *testing.T) {
+	testenv.Long(t)
+	text, err := os.ReadFile("testdata/outputs-fill-the-link.json")
+	require.NoError(t, err)
+	o, err := Parse(string(text))
+	require.NoError(t, err)
+
+	shares := requirePasses(t, o).Load.Shares
+	t.Logf("%v serve %v calls", o.Load.Nodes, shares)
+	assert.Less(t, 10*slices.Min(shares), slices.Max(shares))
+}

@@ -14,6 +14,9 @@ type (
 	SnapshotMode = plan.SnapshotMode // how the state machine takes snapshots
 	Load         = plan.Load         // calls that arrive at a given rate
 	LoadResult   = plan.LoadResult   // the figures of a Load
+	Users        = plan.Users        // the callers of an ordinary service
+	UserGroup    = plan.UserGroup    // some of them, with calls of one kind
+	UsersResult  = plan.UsersResult  // the figures of Users
 	Fault        = plan.Fault        // a failure, an operator's action or a mistake
 	Kind         = plan.Kind         // the kind of a Fault
 	Stage        = plan.Stage        // a part of a long operation at one member

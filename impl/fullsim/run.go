@@ -2,6 +2,7 @@ package fullsim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"multipaxos/internal/fullsim/env"
@@ -26,6 +27,13 @@ func run(o Options, subscribe func(*env.World)) (Result, error) {
 	}
 
 	world := env.New(o)
+	if o.Users != nil {
+		uncontrolled, err := runUncontrolled(o)
+		if err != nil {
+			return Result{}, err
+		}
+		world.Stats.Uncontrolled = uncontrolled
+	}
 	subscribe(world)
 	s := start(world)
 	s.Go(s.Finish)
@@ -37,6 +45,29 @@ func run(o Options, subscribe func(*env.World)) (Result, error) {
 		return s.Stats, s.Violation
 	}
 	return s.Stats, s.WriteJournals()
+}
+
+// runUncontrolled returns what the users get from members that serve all calls in order. Such members
+// are not held to the bounds on resources and delays, unless the users' calls never return.
+func runUncontrolled(o Options) (UsersResult, error) {
+	world := env.New(o)
+	world.Log = nil
+	world.NoLoadControl = true
+	oracles := oracle.New(world)
+	workload.Start(world, oracles)
+	defer world.End()
+
+	for !oracles.NoHarm.HasEnded && !oracles.Final(world.Now) {
+		world.Step()
+		if v := oracles.Violation; v != nil && v.Property != "Progress" && slices.Contains(serverBounds, v.Property) {
+			oracles.Violation = nil
+		}
+	}
+	if v := oracles.Violation; v != nil {
+		v.Detail = "without the load control, " + v.Detail
+		return UsersResult{}, v
+	}
+	return world.Stats.Users, nil
 }
 
 // A simulation is a workload in an environment, under the eyes of the oracles.

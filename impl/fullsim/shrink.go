@@ -58,18 +58,14 @@ func simplifications(o *Options) []func() bool {
 		o.Nodes = 3
 		return true
 	}
-	noStores := func() bool {
-		changed := len(o.Stores) > 0
-		o.Stores = nil
-		return changed
-	}
 	return []func() bool{
-		reset(&o.Interruption), reset(&o.Load), reset(&o.VariedOutputs), reset(&o.FirstSeq),
+		reset(&o.Interruption), reset(&o.Load), reset(&o.Users), reset(&o.VariedOutputs), reset(&o.FirstSeq),
 		reset(&o.State), reset(&o.Echo), reset(&o.Late), reset(&o.LowLimits), reset(&o.Zeros),
 		reset(&o.OldFormat), reset(&o.Versions), reset(&o.Snapshots), reset(&o.Minimal), reset(&o.Cancel),
 		reset(&o.Stale), reset(&o.Patient), reset(&o.MixedTimeouts), reset(&o.Watchers), reset(&o.Away),
 		reset(&o.StateTime), reset(&o.ApplyTime), reset(&o.Sustain), reset(&o.Drill), reset(&o.Hasty),
-		reset(&o.ClientsAt), reset(&o.Unversioned), reset(&o.CommitTime), noStores,
+		reset(&o.ClientsAt), reset(&o.Unversioned), reset(&o.CommitTime), reset(&o.KnownDeadlines),
+		empty(&o.Stores), empty(&o.Places),
 		halve(&o.Largest, 10), halve(&o.Commands, 1), halve(&o.Clients, 1), halve(&o.Pause, 0), threeNodes,
 	}
 }
@@ -79,6 +75,14 @@ func reset[T comparable](value *T) func() bool {
 		var zero T
 		changed := *value != zero
 		*value = zero
+		return changed
+	}
+}
+
+func empty[T any](values *[]T) func() bool {
+	return func() bool {
+		changed := len(*values) > 0
+		*values = nil
 		return changed
 	}
 }

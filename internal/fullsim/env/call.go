@@ -68,6 +68,9 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 	c := &Call{Server: s, Method: method, CalledAt: w.Now, TurnsBefore: s.Turns}
 	c.deadline = w.Now + min(timeout, Never-w.Now)
 	c.Context, c.cancel = context.WithCancelCause(context.Background())
+	if timeout != Never && w.knowsDeadline() {
+		c.Context = deadlineContext{c.Context, epoch.Add(c.deadline)}
+	}
 	w.Running.Call = c
 	s.inputs++
 	s.PendingCalls++
@@ -90,6 +93,24 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 		w.Stats.Calls[method]++
 	}
 	return c.Err
+}
+
+// A deadlineContext has a deadline in virtual time, at which Call.Expire ends it.
+type deadlineContext struct {
+	context.Context
+	deadline time.Time
+}
+
+func (c deadlineContext) Deadline() (time.Time, bool) { return c.deadline, true }
+
+func (c deadlineContext) Err() error { return context.Cause(c.Context) }
+
+// knowsDeadline reports whether the next call reveals its timeout. It leaves World.Random alone, so
+// that a run depends on Options.KnownDeadlines only through its members.
+func (w *World) knowsDeadline() bool {
+	const scatter = 0x9e3779b97f4a7c15 // 2^64 divided by the golden ratio
+	w.timedCalls++
+	return int(w.timedCalls*scatter>>32%100) < w.KnownDeadlines
 }
 
 // Expire ends the context of the running process's call.

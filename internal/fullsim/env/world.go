@@ -25,6 +25,8 @@ type World struct {
 	Stats  plan.Result
 	Steady bool // for measurements: links have no jitter, and there are no readers
 
+	NoLoadControl bool // for the run with which the property NoHarm compares
+
 	Nodes            []*Node
 	Clients          []*Client
 	Calls, PeakCalls int // in flight
@@ -51,6 +53,7 @@ type World struct {
 
 	processes    []*Process // the running clients and operators
 	lastDisk     paxos.DiskID
+	timedCalls   uint64 // see knowsDeadline
 	servers      int    // how many were ever started
 	tickSequence uint64 // Clock.sequence at the last tick
 }

@@ -13,6 +13,13 @@ import (
 // CommandOverhead is what a command or a response needs besides its padding: name, key and lengths.
 const CommandOverhead = 32
 
+// The slowest links and disks, in bytes a second, and the shortest deadline with guaranteed goodput.
+const (
+	PromisedRate     = 10e6 / 8
+	PromisedDiskRate = 10e6
+	promisedDeadline = 250 * ms
+)
+
 // A Demand counts calls of a Load, by node.
 type Demand [MaxNodes + 1]struct{ Commands, Reads float64 }
 
@@ -89,6 +96,20 @@ func IdleCall(o *Options) time.Duration {
 }
 
 // ShortestDeadline returns the lowest Load.Deadline for which goodput is guaranteed.
-func ShortestDeadline(o *Options) time.Duration { return max(5*o.timeout(), 20*IdleCall(o)) }
+func ShortestDeadline(o *Options) time.Duration {
+	if isBoundByBytes(o) {
+		return max(time.Second, 20*IdleCall(o))
+	}
+	return max(promisedDeadline, 20*IdleCall(o))
+}
+
+// isBoundByBytes reports whether the links or the disks limit the capacity.
+func isBoundByBytes(o *Options) bool {
+	faster := *o
+	faster.Rate *= 2
+	faster.DiskRate *= 2
+	demand := MeanDemand(o, 1000)
+	return demand.Work(&faster, 0) < demand.Work(o, 0)
+}
 
 func seconds(s float64) time.Duration { return time.Duration(s * 1e9) }

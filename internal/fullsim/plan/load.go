@@ -25,7 +25,7 @@ type Load struct {
 	Output int           `json:"output,omitzero"` // Output is the bytes of padding in its output.
 	Cost   time.Duration `json:"cost,omitzero"`   // Cost is the time of each Apply and Read.
 
-	// Callers give up after Deadline, unless it is 0. Their contexts do not reveal it.
+	// Callers give up after Deadline, unless it is 0. See also Options.KnownDeadlines.
 	Deadline time.Duration `json:"deadline,omitzero"`
 	Patient  int           `json:"patient,omitzero"` // Patient is the percentage of callers without a deadline.
 }
@@ -74,21 +74,30 @@ func (l *Load) validate(o *Options) error {
 		return errors.New("load: reads cannot be combined with minimal")
 	}
 
-	for i, id := range l.Nodes {
+	if err := o.validateNodes(l.Nodes); err != nil {
+		return fmt.Errorf("load: %w", err)
+	}
+	return nil
+}
+
+func (o *Options) validateNodes(nodes []paxos.Address) error {
+	for i, id := range nodes {
 		if id == 0 || int(id) > o.Nodes {
-			return fmt.Errorf("load: no node %v in a cluster of %d", id, o.Nodes)
+			return fmt.Errorf("no node %v in a cluster of %d", id, o.Nodes)
 		}
-		if slices.Contains(l.Nodes[:i], id) {
-			return fmt.Errorf("load: %v is listed twice", id)
+		if slices.Contains(nodes[:i], id) {
+			return fmt.Errorf("%v is listed twice", id)
 		}
 	}
 	return nil
 }
 
 // LoadedNodes returns the nodes that get the calls of the load.
-func LoadedNodes(o *Options) (nodes []paxos.Address) {
-	if len(o.Load.Nodes) > 0 {
-		return o.Load.Nodes
+func LoadedNodes(o *Options) []paxos.Address { return o.orAllNodes(o.Load.Nodes) }
+
+func (o *Options) orAllNodes(nodes []paxos.Address) []paxos.Address {
+	if len(nodes) > 0 {
+		return nodes
 	}
 	for i := range o.Nodes {
 		nodes = append(nodes, paxos.Address(i+1))

@@ -77,6 +77,9 @@ func Start(world *env.World, check *oracle.Set) *Workload {
 	if load := w.world.Options.Load; load != nil {
 		w.beside((&arrivals{Load: w.Load, load: load}).run)
 	}
+	if w.world.Users != nil {
+		w.beside(w.Load.runUsers)
+	}
 	for _, f := range w.world.Faults {
 		w.schedule(f)
 	}

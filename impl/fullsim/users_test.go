@@ -1,0 +1,47 @@
+package fullsim
+
+import (
+	"errors"
+	"flag"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/fullsim/plan"
+	"multipaxos/internal/testutil/testenv"
+)
+
+var workloads = flag.Int("workloads", 0, "how many seeds TestNoHarm runs, if not its fixed sample")
+
+// TestNoHarm runs only workloads of ordinary users, and lists the figures of each.
+func TestNoHarm(t *testing.T) {
+	count := *workloads
+	if count == 0 && testenv.Short() {
+		count = 6
+	} else if count == 0 {
+		count = 30
+	}
+
+	broken, checked := map[string]int{}, map[string]int{}
+	for i := range uint64(count) {
+		o := plan.WithUsers(*seed + i)
+		result, err := Run(o)
+		t.Logf("seed %d: %d nodes, %v\nwith the control: %v\nwithout it:       %v", o.Seed, o.Nodes, o.Faults,
+			result.Users, result.Uncontrolled)
+		for _, clause := range []string{"NoHarm/no-failure", "NoHarm/latency"} {
+			checked[clause] += result.Excuses[Excuse{Clause: clause}]
+		}
+		if v, ok := errors.AsType[*Violation](err); ok {
+			broken[v.Clause]++
+			t.Errorf("seed %d: %s: %.300s\n%s", o.Seed, v.Clause, v.Detail, v.Again())
+		} else {
+			require.NoError(t, err)
+		}
+	}
+
+	t.Logf("of %d workloads, the clauses apply to %v, and are broken by %v", count, checked, broken)
+	for clause, runs := range checked {
+		assert.True(t, runs > 0 || *workloads > 0, "no workload of the sample checks %s", clause)
+	}
+}
