@@ -39,7 +39,7 @@ func TestClientLeavesAHungNodeBehindABalancer(t *testing.T) {
 	for _, keepsConnections := range []bool{true, false} {
 		withEnv(t, func(t *testing.T, e *env) {
 			c := e.balancedClient(keepsConnections, e.silentURL(), e.serve(busyNode(2, 0)), e.serve(busyNode(3, 0)))
-			var longest atomic.Int64
+			var first time.Duration
 			var wg sync.WaitGroup
 			for i := range 20 {
 				wg.Go(func() {
@@ -47,15 +47,15 @@ func TestClientLeavesAHungNodeBehindABalancer(t *testing.T) {
 					_, err := c.Read(t.Context(), "")
 					assert.NoError(t, err)
 					if i == 0 {
-						longest.Store(int64(time.Since(start)))
+						first = time.Since(start)
 					}
 				})
 				time.Sleep(130 * time.Millisecond)
 			}
 			wg.Wait()
 			// The retry may meet the hung node again.
-			assert.Contains(t, []time.Duration{initialAttemptTimeout + retryDelay, 3*initialAttemptTimeout + 2*retryDelay},
-				time.Duration(longest.Load()))
+			once, twice := initialAttemptTimeout+retryDelay, 3*initialAttemptTimeout+2*retryDelay
+			assert.Contains(t, []time.Duration{once, twice}, first)
 		})
 	}
 }

@@ -29,11 +29,12 @@ func TestTimeoutHeaderStatesTheDeadline(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		url := e.serve(deadlineMember{newFake(&echo{})})
 		e.do(url, "POST /read {}").expect(t, http.StatusOK, `"none"`)
-		for value, want := range map[string]string{"250": "250ms", "0": "0s", "10001": "10s", strings.Repeat("9", 30): "10s"} {
+		huge := strings.Repeat("9", 30)
+		for value, want := range map[string]string{"250": "250ms", "0": "0s", "10001": "10s", huge: "10s"} {
 			e.do(url, "POST /read {}", timeoutHeader, value).expect(t, http.StatusOK, `"`+want+`"`)
 		}
 
-		for _, value := range []string{"", "2s", "-1", "1.5", "1, 2", strings.Repeat("9", 30) + "x"} {
+		for _, value := range []string{"", "2s", "-1", "1.5", "1, 2", huge + "x"} {
 			r := e.do(url, "POST /read {}", timeoutHeader, value)
 			r.expect(t, http.StatusBadRequest, "use a whole number of milliseconds")
 			assert.Equal(t, "no", r.header.Get(executedHeader))

@@ -22,10 +22,10 @@
 //     their timeouts. The members thereby divide the capacity by need, as one queue would.
 //  6. A member may have out as many commands as Apply takes in the path and its part of the delay,
 //     and always minCommands.
-//  7. It may have out Limits.MinWindow bytes, or what it has completed in a period of the path and
-//     the delay. If all responses of two periods in a row were later than a period, only the latter
-//     counts, until commands no longer wait. A pause spoils just one period. To that comes the
-//     member's part of slowestLink, with which a small window gains on large ones.
+//  7. It may have out Limits.MinWindow bytes, or what it completes in a period of the path and the
+//     delay, plus spareBytes. If all responses of two periods in a row were later than a period, only
+//     the latter counts, until commands no longer wait. A pause spoils just one period. A member
+//     always keeps its part of what slowestLink carries in minDelay.
 //
 // The reason for each constant stands beside it. None depends on the leader timeout.
 package admission

@@ -102,9 +102,14 @@ func (q *Queue) next() *call.Call {
 	return popLast(&q.passed) // the newest has the best chance
 }
 
+// statedTimeout returns the time from a call's arrival to its deadline, if its caller has stated one.
+func statedTimeout(c *call.Call) (timeout time.Duration, isStated bool) {
+	return c.Deadline.Sub(c.ArrivedAt), !c.Deadline.IsZero()
+}
+
 // isTooLate reports whether a call should be passed over.
 func (q *Queue) isTooLate(c *call.Call) bool {
-	timeout, isStated := c.Timeout()
+	timeout, isStated := statedTimeout(c)
 	if !isStated {
 		timeout = q.presumed
 	}

@@ -20,11 +20,3 @@ func DeadlineOf(ctx context.Context) time.Time {
 	}
 	return time.Time{}
 }
-
-// Timeout returns the time from the call's arrival to its deadline, if its caller has stated one.
-func (c *Call) Timeout() (timeout time.Duration, isStated bool) {
-	if c.Deadline.IsZero() {
-		return 0, false
-	}
-	return c.Deadline.Sub(c.ArrivedAt), true
-}
