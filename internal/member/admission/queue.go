@@ -118,10 +118,10 @@ func (q *Queue) isTooLate(c *call.Call) bool {
 	}
 
 	waited, mayWait := q.env.Since(c.ArrivedAt), timeout-q.latency
-	mayMiss := waited+safetyDeviations*q.deviation > mayWait
+	isAtRisk := waited+safetyDeviations*q.deviation > mayWait
 	// The responses during its wait show how fast the queue moves.
 	wouldWait := float64(waited) * float64(q.waiting) / float64(1+q.responses-c.ResponsesBefore)
-	return mayMiss && wouldWait > float64(mayWait)
+	return waited > mayWait || isAtRisk && wouldWait > float64(mayWait)
 }
 
 // AppendNext pops up to n calls, and appends them to calls.

@@ -39,13 +39,13 @@ func TestOnlyACallThatMayMissItsDeadlineIsPassedOver(t *testing.T) {
 		responses                 uint64 // while the calls have waited
 		want                      []int
 	}{
-		"no deadlines":                {want: []int{900, 850, 450, 100}},
-		"ample deadlines":             {timeout: 2000 * ms, want: []int{900, 850, 450, 100}},
-		"tight deadlines":             {timeout: 1000 * ms, want: []int{450, 100, 850, 900}},
-		"the queue moves fast enough": {timeout: 1000 * ms, responses: 4, want: []int{900, 850, 450, 100}},
-		"a caller has hung up":        {hungUpAfter: 1000 * ms, want: []int{450, 100, 850, 900}},
-		"that was long ago":           {hungUpAfter: 1000 * ms, ago: 1001 * ms, want: []int{900, 850, 450, 100}},
-		"the others state deadlines":  {hungUpAfter: 200 * ms, timeout: time.Hour, want: []int{900, 850, 450, 100}},
+		"no deadlines":                {want: []int{900, 820, 450, 100}},
+		"ample deadlines":             {timeout: 2000 * ms, want: []int{900, 820, 450, 100}},
+		"tight deadlines":             {timeout: 1000 * ms, want: []int{450, 100, 820, 900}},
+		"the queue moves fast enough": {timeout: 1000 * ms, responses: 4, want: []int{820, 450, 100, 900}},
+		"a caller has hung up":        {hungUpAfter: 1000 * ms, want: []int{450, 100, 820, 900}},
+		"that was long ago":           {hungUpAfter: 1000 * ms, ago: 1001 * ms, want: []int{900, 820, 450, 100}},
+		"the others state deadlines":  {hungUpAfter: 200 * ms, timeout: time.Hour, want: []int{900, 820, 450, 100}},
 	} {
 		q := NewQueue(membertest.Env())
 		q.latency, q.deviation = 160*ms, 10*ms
@@ -54,7 +54,7 @@ func TestOnlyACallThatMayMissItsDeadlineIsPassedOver(t *testing.T) {
 			q.Cancel(q.Pop())
 		}
 		q.env.Now = q.env.Now.Add(test.ago)
-		for _, age := range []time.Duration{850, 100, 900, 450} {
+		for _, age := range []time.Duration{820, 100, 900, 450} {
 			push(q, age*ms, test.timeout)
 		}
 		q.responses += test.responses
