@@ -78,7 +78,7 @@ func TestSeeds(t *testing.T) {
 	}
 	workers.Wait()
 	if *seeds >= 50 && !t.Failed() {
-		checkExcuses(t, append(runs, requirePasses(t, slowRestore()).Excuses))
+		checkExcuses(t, append(runs, requirePasses(t, slowRestore()).Excuses, requirePasses(t, overload()).Excuses))
 	}
 }
 
@@ -91,6 +91,12 @@ func slowRestore() Options {
 			{At: 2 * s, Kind: plan.SlowRestore, Node: 3, For: 3 * s},
 			{At: 2 * s, Kind: plan.Kill, Node: 3, For: 1500 * ms},
 		}}
+}
+
+// overload meets all conditions of the clauses of Load. Fifty seeds have only three loads.
+func overload() Options {
+	return Options{Pause: time.Second, KnownDeadlines: 100,
+		Load: &Load{For: 4 * time.Second, PerSecond: 200, Tail: 30, Cost: 10 * ms, Deadline: 500 * ms, Patient: 2}}
 }
 
 // checkExcuses logs how often each excuse applies, and fails if a clause is nearly always excused.
