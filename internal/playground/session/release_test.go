@@ -75,7 +75,7 @@ func TestReleasedRunsPlayAsBefore(t *testing.T) {
 // recognizes its setup.
 func TestLinkOfRelease8KeepsItsRules(t *testing.T) {
 	const gap = "cluster 3\nbootstrap clean\ninvoke N1 c1#1 \"add x 1\"\ninvoke N1 c2#1 \"add x 2\"\n" +
-		"drop Propose slot=1\ndeliver Propose\ndeliver Prepare\ndeliver Promise\ndrop Accept slot=1\nsettle"
+		"drop Propose slot=1\ndeliver Propose\ndeliver Prepare\ndeliver Promise\nsettle"
 	for run, needsThem := range map[string]bool{gap: false, gap + "\nfire N1 Requester c2#1": true} {
 		imported := mustHandle(t, new(Session), Request{Op: "import", Run: run, Origin: "release 8"})
 		require.Equal(t, needsThem, strings.Contains(imported.Scenario, "release=8"), run)
