@@ -5,9 +5,9 @@
 // A [Queue] decides which call goes next. Commands, queries and httpapi.Client each have one.
 //
 //  1. Calls go in the order of their arrival.
-//  2. A call is passed over if less time remains than the mean latency. To that come safetyDeviations
-//     if the queue is so long that a like call would be late even if it arrived now. The margin would
-//     otherwise fail the calls of a pool of workers, whose queue is long but does not grow.
+//  2. A call is passed over if less time remains than the mean latency. If the queue is so long that
+//     a like call would be late even if it arrived now, it also needs a margin: safetyDeviations and
+//     transitTime. That would otherwise fail a pool of workers, whose queue is long but does not grow.
 //  3. Some callers state no deadline, and just hang up. If one does so after its call has left, its
 //     wait is presumed to be the timeout of all such callers, for as long again. Only a call that
 //     leaves after that can renew the presumption, so passing over never keeps itself going.

@@ -13,6 +13,8 @@ const (
 	// safetyDeviations is the margin that TCP gives a round trip. Under overload each call leaves at
 	// the last moment, so without a margin half of them would be late.
 	safetyDeviations = 4
+	// transitTime is for the way from a remote caller and back, which no latency here includes.
+	transitTime = 100 * time.Millisecond
 	// latencySamples is the memory of the mean latency. It spans several batches, because the
 	// responses of one are all alike.
 	latencySamples = 64
@@ -118,7 +120,7 @@ func (q *Queue) isTooLate(c *call.Call) bool {
 	}
 
 	waited, mayWait := q.env.Since(c.ArrivedAt), timeout-q.latency
-	isAtRisk := waited+safetyDeviations*q.deviation > mayWait
+	isAtRisk := waited+safetyDeviations*q.deviation+transitTime > mayWait
 	// The responses during its wait show how fast the queue moves.
 	wouldWait := float64(waited) * float64(q.waiting) / float64(1+q.responses-c.ResponsesBefore)
 	return waited > mayWait || isAtRisk && wouldWait > float64(mayWait)

@@ -42,6 +42,7 @@ func TestOnlyACallThatMayMissItsDeadlineIsPassedOver(t *testing.T) {
 		"no deadlines":                {want: []int{900, 820, 450, 100}},
 		"ample deadlines":             {timeout: 2000 * ms, want: []int{900, 820, 450, 100}},
 		"tight deadlines":             {timeout: 1000 * ms, want: []int{450, 100, 820, 900}},
+		"no time for the way back":    {timeout: 1110 * ms, want: []int{450, 100, 820, 900}},
 		"the queue moves fast enough": {timeout: 1000 * ms, responses: 4, want: []int{820, 450, 100, 900}},
 		"a caller has hung up":        {hungUpAfter: 1000 * ms, want: []int{450, 100, 820, 900}},
 		"that was long ago":           {hungUpAfter: 1000 * ms, ago: 1001 * ms, want: []int{900, 820, 450, 100}},
