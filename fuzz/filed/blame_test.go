@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -40,9 +41,11 @@ const maxBlamed = 9
 // For each known bug that the validator finds, the report names an edited function, or one that
 // calls it. The node's dispatch of messages and timers counts as no call.
 func testBlame(t *testing.T, run childRunner) {
-	bugs, direct := foundByValidator(t), 0
-	for _, bug := range bugs {
+	var tried, direct atomic.Int32
+	t.Cleanup(func() { t.Logf("for %d of %d bugs, the report names an edited function", direct.Load(), tried.Load()) })
+	for _, bug := range foundByValidator(t) {
 		t.Run(bug.ID, func(t *testing.T) {
+			t.Parallel()
 			edited, isMerged := editedFunctions(t, bug)
 			if !isMerged && !*unmerged {
 				t.Skip("it changes a type, and needs a build of its own; run it with -unmerged")
@@ -58,15 +61,15 @@ func testBlame(t *testing.T, run childRunner) {
 			require.NoError(t, err)
 			isEdited := func(name string) bool { return slices.Contains(edited, name) }
 			callsEdited := func(name string) bool { return slices.ContainsFunc(source.Callees(name), isEdited) }
+			tried.Add(1)
 			if slices.ContainsFunc(named, isEdited) {
-				direct++
+				direct.Add(1)
 			}
 			isNamed := slices.ContainsFunc(named, isEdited) || slices.ContainsFunc(named, callsEdited)
 			assert.Equal(t, misses[bug.ID] == "", isNamed, "it edits %v; see misses\n%s", edited, output)
 			t.Logf("edits %v, named %v", edited, named)
 		})
 	}
-	t.Logf("for %d of %d bugs, the report names an edited function itself", direct, len(bugs))
 }
 
 // foundByValidator returns the bugs for which the table of measurements, or the gallery, has a wrong step.

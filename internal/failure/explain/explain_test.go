@@ -19,7 +19,7 @@ import (
 func TestStoryHasBothLeadersAndBothDecisions(t *testing.T) {
 	f, err := filed.Read("../../../histories/lowest-vote.txtar")
 	require.NoError(t, err)
-	hostile := strings.NewReplacer("deposit alice 30", "deposit <dave> 30")
+	hostile := strings.NewReplacer("deposit alice 30", `deposit \u003cdave\u003e 30`)
 	history, err := linear.Read(strings.NewReader(hostile.Replace(f.History)), "history")
 	require.NoError(t, err)
 	story, err := explain.Run{
