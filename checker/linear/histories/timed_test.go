@@ -222,6 +222,8 @@ func TestPageShowsFaultsAndNodes(t *testing.T) {
 		require.Equal(t, 1, strings.Count(page, `"Description":"pause"`))
 		require.Contains(t, page, `"n1: enqueue 1`)
 		require.Contains(t, page, `"n2: dequeue`)
-		require.Contains(t, page, `pause \u0026lt;b\u0026gt;all`)
+		// Porcupine shows the details as text, so they need only the escapes of JSON.
+		require.Contains(t, page, `pause \u003cb\u003eall`)
+		require.NotContains(t, page, "<b>all")
 	}
 }
