@@ -68,6 +68,7 @@ var All = []Rule{
 	rule("read-earlier", "reads-earlier", ""),
 	rule("read-forgotten", "reads-forgotten", "ToldIgnoresDiscarded"),
 	rule("read-nobody", "reads-nobody log-stale", ""),
+	rule("read-recedes", "live-read-recedes", ""),
 	rule("remembers", "flaw-remembers", ""),
 	rule("sessions-run-again", "", "ReopenSession"),
 	rule("too-few-votes", "flaw-nobodyleft", ""),
@@ -77,6 +78,7 @@ var All = []Rule{
 	rule("votes-of-lost-disk", "flaw-anydisk", ""),
 
 	// These have no mutant.
+	rule("asks-once", "live-read-once", ""),
 	rule("decides-early", "paxos-minority", "DecideWithoutMajority"),
 	rule("own-membership", "flaw-view", ""),
 	rule("proposal-replaced", "", "TwoValuesPerBallot"),
