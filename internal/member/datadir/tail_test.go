@@ -20,7 +20,7 @@ func TestDroppedTailIsLogged(t *testing.T) {
 
 	whole, err := c.Files.Read("log-1")
 	require.NoError(t, err)
-	torn := strings.TrimRight(string(whole), "\x00\xff") // without the record's end mark
+	torn := strings.TrimSuffix(strings.TrimRight(string(whole), "\x00"), "\xff") // without the end mark
 	var messages strings.Builder
 	s := &Dir{files: c.Files, log: slog.New(slog.NewTextHandler(&messages, nil))}
 	require.NoError(t, s.ReplaceFile("log-1", torn))
