@@ -25,13 +25,13 @@ func TestLongDistributedComparesStateCount(t *testing.T) {
 	testenv.NeedTLC(t)
 	t.Parallel()
 	e := Entry{Name: "alone", Module: "MCLogAlone.tla", Cfg: "models/MCLogAlone.cfg", Expect: ExpectPass, HeapMB: 256,
-		Distinct: 2369}
+		Distinct: 2292}
 	var told int
 	checks, err := CheckDistributed(t.Context(), "../../spec", []Entry{e}, 1, Reporter{Done: func(Check) { told++ }})
 	require.NoError(t, err)
 	require.Len(t, checks, 1)
 	require.Equal(t, 1, told)
-	require.Equal(t, []string{"distinct: pinned 2369, found 2368"}, checks[0].Failures)
+	require.Equal(t, []string{"distinct: pinned 2292, found 2291"}, checks[0].Failures)
 }
 
 // The server listens only on the loopback interface. The worker waits until the test has seen that.
