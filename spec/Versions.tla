@@ -1,7 +1,7 @@
 ------------------------------ MODULE Versions ------------------------------
 (***************************************************************************)
 (* Upgrades of the state machine's version while nodes change their        *)
-(* binaries one by one: the protocol of internal/member/upgrade. Paxos is  *)
+(* binaries one by one: see impl/internal/member/upgrade. Paxos is         *)
 (* abstracted to an append-only log, which each node executes in order.    *)
 (*                                                                         *)
 (* One member asks all others which versions their binaries support. Once  *)

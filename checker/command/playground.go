@@ -13,12 +13,12 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/host"
+	"multipaxos/checker/internal/behavior"
 	"multipaxos/checker/replay"
 	"multipaxos/checker/sniff"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/failure/rerun"
-	"multipaxos/internal/playground/behavior"
 	"multipaxos/internal/playground/recorded"
 )
 

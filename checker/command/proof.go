@@ -9,10 +9,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"multipaxos/checker/internal/codeproof"
+	"multipaxos/checker/internal/rules"
 	"multipaxos/checker/proof"
 	"multipaxos/impl/cmd/flags"
-	"multipaxos/internal/mutation/rules"
-	"multipaxos/internal/verify/codeproof"
 )
 
 func proofCommand() *cli.Command {

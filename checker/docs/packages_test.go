@@ -12,12 +12,13 @@ import (
 )
 
 // The README of a top-level directory lists every package below it. A directory of examples, or a
-// nested module, has one entry for everything below it.
+// nested module, has one entry for everything below it. Internal packages are listed in groups, by
+// the last element of their path.
 func TestReadmesListAllPackages(t *testing.T) {
 	tree := os.DirFS(root)
 	isListed := func(dir string) bool {
 		top, rest, _ := strings.Cut(dir, "/")
-		if top == "internal" { // Its table has a row for each group.
+		if strings.Contains("/"+dir, "/internal/") {
 			rest = path.Base(dir)
 		}
 		return rest == "" || strings.Contains(read(t, path.Join(root, top, "README.md")), "`"+rest+"`")

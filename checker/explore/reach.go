@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"multipaxos/checker/conform"
+	"multipaxos/checker/internal/frozen"
 	"multipaxos/checker/model"
 	"multipaxos/checker/space"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/verify/frozen"
 )
 
 // ErrUnreached reports that a run reached a state that the exploration did not find.

@@ -15,7 +15,7 @@ import (
 	"unicode/utf8"
 
 	"multipaxos/checker/host"
-	"multipaxos/internal/failure/rescue"
+	"multipaxos/checker/internal/rescue"
 )
 
 // The header of a history file names Format and one of these versions.

@@ -24,7 +24,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"multipaxos/internal/system/subprocess"
+	"multipaxos/checker/internal/subprocess"
 	"multipaxos/internal/text/abbrev"
 )
 

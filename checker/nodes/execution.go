@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/space"
-	"multipaxos/internal/failure/rescue"
 	"multipaxos/internal/failure/stall"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"multipaxos/checker/host"
+	"multipaxos/checker/internal/subprocess"
 	"multipaxos/internal/system/bounded"
-	"multipaxos/internal/system/subprocess"
 )
 
 // CheckFile implements "check nodes". It checks nodes in any language, which run as subprocesses

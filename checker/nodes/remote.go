@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/internal/system/subprocess"
+	"multipaxos/checker/internal/subprocess"
 	"multipaxos/internal/text/abbrev"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/subprocess"
 	"multipaxos/internal/failure/stall"
-	"multipaxos/internal/system/subprocess"
 )
 
 // A Run is a counterexample, or the steps that led to an error.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/failure/rescue"
+	"multipaxos/checker/internal/rescue"
 )
 
 // modelTerms returns the terms whose values describe a counterexample in a bounded scope: elements,

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/internal/failure/rescue"
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/internal/system/bounded"
 )
 

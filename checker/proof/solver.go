@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/internal/verify/z3"
+	"multipaxos/checker/internal/z3"
 )
 
 // solver is a working z3, with the resource limit for each of its queries.

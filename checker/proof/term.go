@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"multipaxos/internal/failure/rescue"
+	"multipaxos/checker/internal/rescue"
 )
 
 // Term is an SMT-LIB term: a symbol, or a list of terms.

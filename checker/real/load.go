@@ -18,7 +18,7 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/impl/bank"
 	"multipaxos/impl/httpapi"
-	"multipaxos/internal/server/pki"
+	"multipaxos/internal/system/pki"
 )
 
 // A load is a set of clients and their history. Each client has one operation in flight.

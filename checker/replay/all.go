@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"multipaxos/checker/internal/frozen"
 	"multipaxos/checker/tlc"
-	"multipaxos/internal/verify/frozen"
 )
 
 // These models are only for random walks: nothing in them is bounded or disabled.

@@ -5,10 +5,10 @@ import (
 	"regexp"
 	"strings"
 
+	"multipaxos/checker/internal/frozen"
 	"multipaxos/checker/model"
 	"multipaxos/checker/refine"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/verify/frozen"
 )
 
 // Event is one step of a behavior: an action of the specification, and its parameters.

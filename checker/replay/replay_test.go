@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/frozen"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/frozen"
 )
 
 // These tests run TLC. Without Java or Maven they fail with a line that says what to install.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/frozen"
 	"multipaxos/checker/tlc"
-	"multipaxos/internal/verify/frozen"
 	"multipaxos/internal/verify/tlamodule"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/frozen"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/system/glob"
-	"multipaxos/internal/verify/frozen"
 )
 
 // This file prepares models that generate behaviors: temporary copies of the specification,

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/frozen"
 	"multipaxos/checker/model"
-	"multipaxos/internal/verify/frozen"
 )
 
 // invariants are the properties of package model that a schedule may name.

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"sync/atomic"
 
-	"multipaxos/internal/failure/rescue"
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/internal/failure/stall"
 )
 

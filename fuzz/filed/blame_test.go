@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/overlay"
+	"multipaxos/fuzz/internal/blame"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/failure/blame"
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/mutation/mutant"
 	"multipaxos/internal/text/markdown"

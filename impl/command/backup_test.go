@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/server/backup"
+	"multipaxos/impl/internal/server/backup"
 )
 
 func TestRestoreFromBackupAndFromPrintedAccounts(t *testing.T) {

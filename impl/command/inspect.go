@@ -9,8 +9,8 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/httpapi"
-	"multipaxos/internal/member/store"
-	"multipaxos/internal/server/storedirs"
+	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 )
 
 func inspectCommand() *cli.Command {

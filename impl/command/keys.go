@@ -21,9 +21,9 @@ import (
 	"multipaxos/impl/cmd/flags"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
-	"multipaxos/internal/server/pki"
 	"multipaxos/internal/system/atomicfile"
 	"multipaxos/internal/system/ospath"
+	"multipaxos/internal/system/pki"
 )
 
 const (

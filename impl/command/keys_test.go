@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/transport"
-	"multipaxos/internal/server/pki"
+	"multipaxos/internal/system/pki"
 )
 
 func tlsConfig(t *testing.T) (path string, c *config) {

@@ -14,8 +14,8 @@ import (
 
 	"multipaxos/impl/bank"
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/server/backup"
 	"multipaxos/impl/member"
-	"multipaxos/internal/server/backup"
 )
 
 func gzipped(t *testing.T, text string) string {

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/server/pki"
 	"multipaxos/internal/system/atomicfile"
 	"multipaxos/internal/system/ospath"
+	"multipaxos/internal/system/pki"
 )
 
 // revoke adds certificates and their predecessors to the revocation list in ca.pem. A client that

@@ -17,9 +17,9 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/impl/httpapi"
+	"multipaxos/impl/internal/server/tolerance"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/server/tolerance"
 )
 
 const statusTimeout = 2 * time.Second

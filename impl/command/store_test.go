@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/member"
-	"multipaxos/internal/member/membertest"
 )
 
 func TestRegisteredStoreIsServedRestoredAndInspected(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"os"
 
-	"multipaxos/internal/server/pki"
 	"multipaxos/internal/system/ospath"
+	"multipaxos/internal/system/pki"
 )
 
 func (c *config) tellerKey() string    { return ospath.Join(c.Keys, "teller.key") }

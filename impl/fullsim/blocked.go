@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"multipaxos/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/env"
 )
 
 // The simulator runs one goroutine at a time, so a call to a user's state machine that blocks stops

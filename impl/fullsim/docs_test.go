@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/member"
-	"multipaxos/internal/fullsim/plan"
 )
 
 // matches returns the first group of each match of a pattern.
@@ -50,7 +50,7 @@ func TestGuaranteesPage(t *testing.T) {
 	require.NoError(t, err)
 	_, definitions, _ := strings.Cut(string(readme), "\n## Properties\n")
 
-	code := source(t, "../../internal/fullsim/oracle")
+	code := source(t, "../../impl/internal/fullsim/oracle")
 	properties := matches(`\t(?:property|clause)\w+ += "(\w+)`, code)
 	slices.Sort(properties)
 	properties = slices.Compact(properties)
@@ -84,6 +84,6 @@ func TestGuaranteesPage(t *testing.T) {
 
 // TestOraclesOnlyObserve checks that an oracle cannot change a run by a random draw or a delay.
 func TestOraclesOnlyObserve(t *testing.T) {
-	code := source(t, "../../internal/fullsim/oracle")
+	code := source(t, "../../impl/internal/fullsim/oracle")
 	assert.Empty(t, matches(`\.(Random\.|(OneIn|UpTo|Wait|WaitFor|Sleep|Hold|Go|At|Call|Copy)\()`, code))
 }

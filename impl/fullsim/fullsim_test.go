@@ -19,8 +19,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/member"
-	"multipaxos/internal/fullsim/plan"
 	"multipaxos/internal/testutil/testenv"
 )
 

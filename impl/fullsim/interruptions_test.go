@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/fullsim/plan"
+	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/fullsim/env"
-	"multipaxos/internal/fullsim/plan"
+	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -89,7 +89,7 @@ func TestEachClauseHasAMutant(t *testing.T) {
 		}
 	}
 
-	oracles := source(t, "../../internal/fullsim/oracle")
+	oracles := source(t, "../../impl/internal/fullsim/oracle")
 	require.Subset(t, violated, matches(`\t(?:property|clause)\w+ += "(.*?)"`, oracles),
 		"each property and clause needs a mutant in testdata/mutants whose killed-by header names only it")
 }

@@ -1,13 +1,13 @@
 package fullsim
 
 import (
+	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/fullsim/env"
-	"multipaxos/internal/fullsim/plan"
 )
 
-// These types describe a run. `go doc -all ./internal/fullsim/plan` explains their fields and
+// These types describe a run. `go doc -all ./impl/internal/fullsim/plan` explains their fields and
 // values.
 type (
 	Options      = plan.Options      // the cluster, its clients and its faults
@@ -26,6 +26,7 @@ type (
 	Pair         = plan.Pair         // two stages that were in progress at once
 	Excuse       = plan.Excuse       // a reason not to check a clause of a property
 	Violation    = plan.Violation    // a property that a run has broken
+	Enumeration  = plan.Enumeration  // the interruptions that runs offer, in order
 )
 
 // Random returns the options that a seed names. Those of every tenth seed are small and traceable.

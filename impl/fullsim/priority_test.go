@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/fullsim/env"
 	"multipaxos/internal/testutil/testenv"
 )
 

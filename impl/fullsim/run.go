@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"multipaxos/internal/fullsim/env"
-	"multipaxos/internal/fullsim/oracle"
-	"multipaxos/internal/fullsim/plan"
-	"multipaxos/internal/fullsim/workload"
+	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/oracle"
+	"multipaxos/impl/internal/fullsim/plan"
+	"multipaxos/impl/internal/fullsim/workload"
 )
 
 // Run runs a cluster until all commands have responses, all faults have ended and the nodes have

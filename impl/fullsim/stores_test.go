@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/fullsim/env"
-	"multipaxos/internal/fullsim/plan"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/fullsim/env"
 )
 
 // On full links, decisions wait behind proposals, so no follower catches up until the leader pauses.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"multipaxos/impl/transport"
-	"multipaxos/internal/server/pki"
+	"multipaxos/internal/system/pki"
 )
 
 // An accessLevel says who may call a route.

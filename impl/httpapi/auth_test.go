@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/transport"
-	"multipaxos/internal/server/pki"
 	"multipaxos/internal/system/atomicfile"
+	"multipaxos/internal/system/pki"
 )
 
 // A testCA keeps an authority's certificate in one file, which servers and clients share.

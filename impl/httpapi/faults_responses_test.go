@@ -19,7 +19,7 @@ import (
 
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/server/pki"
+	"multipaxos/internal/system/pki"
 )
 
 // This file checks each response against what the test has done to the cluster. A refusal needs a

@@ -17,10 +17,10 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"multipaxos/impl/bank"
+	"multipaxos/impl/internal/server/backup"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
-	"multipaxos/internal/server/backup"
 )
 
 // workload has the operations of the random clients, with the route that each one tests.

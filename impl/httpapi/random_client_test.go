@@ -20,9 +20,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/testutil/seeded"
 )
 
 // TestRandomClient takes the place of a Client's network and servers, and ends each attempt in a

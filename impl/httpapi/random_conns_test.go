@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/impl/member"
-	"multipaxos/internal/testutil/seeded"
 )
 
 // The limits of docs/http.md.

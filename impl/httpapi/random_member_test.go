@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
-	"multipaxos/internal/testutil/seeded"
 )
 
 // This file has the member of the random tests that run a server without a cluster. It can be in

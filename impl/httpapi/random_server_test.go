@@ -24,10 +24,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/impl/member"
 	"multipaxos/impl/transport"
-	"multipaxos/internal/server/pki"
-	"multipaxos/internal/testutil/seeded"
+	"multipaxos/internal/system/pki"
 )
 
 // TestRandomRequests sends valid and invalid requests from all kinds of callers to one server,

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/server/fdlimit"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
-	"multipaxos/internal/server/fdlimit"
 )
 
 // Member is the part of a *member.Member that every server needs. A server also uses the methods

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/internal/member/call"
+	"multipaxos/impl/internal/member/call"
 )
 
 // requestTimeout is the longest that a request waits for the cluster.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/member/call"
+	"multipaxos/impl/internal/member/call"
 )
 
 // A deadlineMember answers a query with the time that its caller has stated.

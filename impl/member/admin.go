@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 
+	"multipaxos/impl/internal/member/bootstrap"
+	"multipaxos/impl/internal/member/leadership"
+	"multipaxos/impl/internal/member/membership"
+	"multipaxos/impl/internal/member/upgrade"
+	"multipaxos/impl/internal/server/sched"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/bootstrap"
-	"multipaxos/internal/member/leadership"
-	"multipaxos/internal/member/membership"
-	"multipaxos/internal/member/upgrade"
-	"multipaxos/internal/server/sched"
 )
 
 // Bootstrap creates the cluster. Start all nodes with Options.Join, and call it once, at one of the

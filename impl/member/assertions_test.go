@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/peermsg"
 )
 
 func TestAssertionsRejectWhatContradictsTheLog(t *testing.T) {

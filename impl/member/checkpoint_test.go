@@ -12,12 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/apply"
+	"multipaxos/impl/internal/member/checkpoint"
+	"multipaxos/impl/internal/member/divergence"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/timers"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/apply"
-	"multipaxos/internal/member/checkpoint"
-	"multipaxos/internal/member/divergence"
-	"multipaxos/internal/member/membertest"
-	"multipaxos/internal/member/timers"
 	"multipaxos/internal/testutil/await"
 )
 

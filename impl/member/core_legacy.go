@@ -3,8 +3,8 @@ package member
 import (
 	"slices"
 
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
 )
 
 // This file is needed only for the sake of older releases.

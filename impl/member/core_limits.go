@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/proposer"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/call"
-	"multipaxos/internal/member/proposer"
 )
 
 // This file connects the node to the components that bound the log, the sessions and the IDs.

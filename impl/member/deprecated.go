@@ -5,13 +5,13 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/leadership"
+	"multipaxos/impl/internal/member/membership"
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/call"
-	"multipaxos/internal/member/leadership"
-	"multipaxos/internal/member/membership"
-	"multipaxos/internal/member/peermsg"
 )
 
 // This file has the simulator hooks of earlier releases. Nothing in this module uses them: package

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/divergence"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/divergence"
 	"multipaxos/internal/testutil/await"
 )
 

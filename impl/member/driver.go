@@ -3,9 +3,9 @@ package member
 import (
 	"time"
 
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/journal"
-	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/call"
 )
 
 // A driver connects a core to a real machine or to a simulator. The network and the file system

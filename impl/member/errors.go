@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"multipaxos/internal/member/base"
+	"multipaxos/impl/internal/member/base"
 )
 
 // Errors of commands and queries.

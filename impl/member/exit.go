@@ -1,9 +1,9 @@
 package member
 
 import (
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/call"
 )
 
 // All output of the core leaves through this file: frames, responses to clients, and the results

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/call"
-	"multipaxos/internal/member/peermsg"
 )
 
 func TestOutputBeforeTheSyncStopsTheMember(t *testing.T) {

@@ -18,13 +18,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/divergence"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
-	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/divergence"
-	"multipaxos/internal/member/membertest"
-	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/internal/member/apply"
-	"multipaxos/internal/server/sched"
+	"multipaxos/impl/internal/member/apply"
+	"multipaxos/impl/internal/server/sched"
 )
 
 // A call that never returns writes no log message of its own. The usual cause is a deadlock: the

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/identity"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/identity"
 	"multipaxos/internal/testutil/await"
 )
 

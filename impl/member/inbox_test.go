@@ -5,10 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/call"
-	"multipaxos/internal/member/peermsg"
 )
 
 // Any other input wakes the event loop.

@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
 	"multipaxos/impl/wire"
-	"multipaxos/internal/member/peermsg"
 )
 
 func frameOf(part []byte) []byte { return append(peermsg.AppendHeader(nil, peermsg.Version), part...) }

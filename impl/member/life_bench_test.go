@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/membertest"
 	"multipaxos/internal/testutil/await"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/testutil/memnet"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
-	"multipaxos/internal/testutil/memnet"
 )
 
 func TestToleranceCountsDisksAndNotNodes(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
 )
 
 var defaultLimits = base.Limits{

@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
-	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/call"
-	"multipaxos/internal/member/membertest"
-	"multipaxos/internal/member/reads"
-	"multipaxos/internal/member/router"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/reads"
+	"multipaxos/impl/internal/member/router"
 	"multipaxos/internal/testutil/await"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
 	"multipaxos/internal/testutil/await"
 )
 

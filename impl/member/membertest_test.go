@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/member/membertest"
+	"multipaxos/impl/internal/member/membertest"
 )
 
 func TestComponentsAreTestedWithTheRealLimits(t *testing.T) {

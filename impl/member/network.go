@@ -3,9 +3,9 @@ package member
 import (
 	"log/slog"
 
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
-	"multipaxos/internal/member/peermsg"
 )
 
 // Network carries frames between members. It may lose, duplicate, delay and reorder them, but must

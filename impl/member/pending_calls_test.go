@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
-	"multipaxos/internal/member/call"
-	"multipaxos/internal/member/peermsg"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 

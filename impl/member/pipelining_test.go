@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
 )
 
 // On a fast network, small commands wait for the batch in flight, but full batches do not.

@@ -9,12 +9,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/apply"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/leader"
+	"multipaxos/impl/internal/member/membership"
+	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/apply"
-	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/leader"
-	"multipaxos/internal/member/membership"
-	"multipaxos/internal/member/membertest"
 )
 
 func TestPinLastsUntilTheWindowCoversTheLag(t *testing.T) {

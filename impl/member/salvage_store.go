@@ -10,11 +10,11 @@ import (
 	"slices"
 
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/divergence"
+	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/divergence"
-	"multipaxos/internal/member/store"
-	"multipaxos/internal/server/storedirs"
 )
 
 // To a salvage, a store is a snapshot whose slot, sessions and voters are in its mark.

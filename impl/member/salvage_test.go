@@ -16,9 +16,9 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/divergence"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
-	"multipaxos/internal/member/divergence"
 	"multipaxos/internal/testutil/await"
 )
 

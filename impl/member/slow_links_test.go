@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/base"
 )
 
 // A slowLink describes how a node is connected to each of the others.

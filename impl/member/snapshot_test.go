@@ -19,10 +19,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
-	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 

@@ -10,12 +10,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/proposer"
+	"multipaxos/impl/internal/member/reads"
+	"multipaxos/impl/internal/member/router"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/call"
-	"multipaxos/internal/member/membertest"
-	"multipaxos/internal/member/proposer"
-	"multipaxos/internal/member/reads"
-	"multipaxos/internal/member/router"
 	"multipaxos/internal/testutil/await"
 )
 

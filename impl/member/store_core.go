@@ -3,10 +3,10 @@ package member
 import (
 	"errors"
 
+	"multipaxos/impl/internal/member/apply"
+	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/apply"
-	"multipaxos/internal/member/store"
-	"multipaxos/internal/server/storedirs"
 )
 
 // This file gives the rest of the core what it needs of a Store. Package apply commits the store,

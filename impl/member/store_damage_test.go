@@ -17,10 +17,10 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/membertest"
-	"multipaxos/internal/member/store"
-	"multipaxos/internal/server/storedirs"
 	"multipaxos/internal/testutil/await"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/member/peermsg"
 	"multipaxos/internal/testutil/await"
 )
 

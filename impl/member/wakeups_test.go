@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/server/sched"
+	"multipaxos/impl/internal/server/sched"
 	"multipaxos/internal/testutil/await"
 )
 

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"multipaxos/internal/server/sched"
+	"multipaxos/impl/internal/server/sched"
 )
 
 // Watch yields the member's status at once, and again whenever the leader, the ballot, the

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"multipaxos/impl/internal/server/sched"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/server/sched"
 )
 
 // WhileLeading runs task each time this member becomes the leader, and cancels the task's context

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/server/pki"
+	"multipaxos/internal/system/pki"
 )
 
 func TestCertificatesAllowOnlyTheirPurpose(t *testing.T) {

@@ -3,7 +3,7 @@ package transport
 import (
 	"testing"
 
-	"multipaxos/internal/testutil/seeded"
+	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/server/pki"
-	"multipaxos/internal/testutil/seeded"
+	"multipaxos/internal/system/pki"
 )
 
 // TestRandomAuthorities issues, revokes and renews with two authorities that share a file, and

@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/server/fdlimit"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/server/fdlimit"
 )
 
 // This file has the properties that TestRandomOperations checks whenever the transports are idle.

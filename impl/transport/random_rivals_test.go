@@ -14,8 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/testutil/seeded"
 )
 
 // TestRandomRivals runs up to three processes as N2, on new disks and on copies, while they vote,

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/testutil/seeded"
+	"multipaxos/impl/internal/testutil/seeded"
 )
 
 // TestRandomSocketWrites covers what an in-memory connection cannot: Send writes to a socket

@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/testutil/seeded"
 )
 
 var firstSeed = flag.Uint64("first-seed", 0, "first seed of each random test")

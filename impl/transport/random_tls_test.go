@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/testutil/seeded"
 )
 
 // TestRandomCertificates issues, revokes, renews, distributes and damages the TLS files of two

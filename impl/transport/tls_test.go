@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/server/pki"
+	"multipaxos/internal/system/pki"
 )
 
 const day = 24 * time.Hour

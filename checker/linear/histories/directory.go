@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/historyformat"
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear/word"
-	"multipaxos/internal/failure/rescue"
 	"multipaxos/internal/text/abbrev"
-	"multipaxos/internal/verify/historyformat"
 )
 
 // This file decides which files form a history. Jepsen and etcd define that for their directories.

@@ -11,8 +11,8 @@ import (
 	"unicode"
 
 	"multipaxos/checker/host"
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear/word"
-	"multipaxos/internal/failure/rescue"
 	"multipaxos/internal/text/abbrev"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/failure/rescue"
+	"multipaxos/checker/internal/rescue"
 )
 
 // A dump does not contain its model, and many harnesses keep the names of Porcupine's fields but

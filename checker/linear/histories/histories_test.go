@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear"
-	"multipaxos/internal/failure/rescue"
 	"multipaxos/internal/testutil/testenv"
 )
 

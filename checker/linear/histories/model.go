@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear/word"
-	"multipaxos/internal/failure/rescue"
 )
 
 // A model is a machine of package linear under the name that users know.

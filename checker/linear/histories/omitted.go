@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/failure/rescue"
+	"multipaxos/checker/internal/rescue"
 )
 
 // Encoders omit zero values, as Go's omitempty does, and clients return null for a refusal. So a

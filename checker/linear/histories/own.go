@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear"
-	"multipaxos/internal/failure/rescue"
 )
 
 // ownFile applies the options to a history in this project's format. If the history names slots,

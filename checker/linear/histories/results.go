@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"multipaxos/checker/host"
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear"
-	"multipaxos/internal/failure/rescue"
 )
 
 // What the response of a write can mean. These are also the words of package linear.

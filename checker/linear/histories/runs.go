@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/historyformat"
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear"
-	"multipaxos/internal/failure/rescue"
-	"multipaxos/internal/verify/historyformat"
 )
 
 // Runs lists the directories under dir that hold a history of another system, as in a Jepsen store.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"multipaxos/checker/internal/historyformat"
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear/word"
-	"multipaxos/internal/failure/rescue"
-	"multipaxos/internal/verify/historyformat"
 )
 
 // kind is the kind of a value.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"multipaxos/internal/failure/rescue"
+	"multipaxos/checker/internal/rescue"
 )
 
 // A writer writes a generated history in one format, and reads it back.

@@ -57,9 +57,9 @@ func TestEachComponentIsASubject(t *testing.T) {
 	}
 	memberTests := testedBy["impl/member"]
 	require.NotEmpty(t, memberTests)
-	require.Equal(t, append([]string{"internal/member/tested"}, memberTests...), testedBy["internal/member/tested"])
-	require.Equal(t, memberTests, testedBy["internal/member/untested"])
-	require.NotContains(t, testedBy, "internal/member/membertest")
+	require.Equal(t, append([]string{"impl/internal/member/tested"}, memberTests...), testedBy["impl/internal/member/tested"])
+	require.Equal(t, memberTests, testedBy["impl/internal/member/untested"])
+	require.NotContains(t, testedBy, "impl/internal/member/membertest")
 }
 
 func TestSampleOfTheServerCode(t *testing.T) {

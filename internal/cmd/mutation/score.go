@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"multipaxos/internal/fullsim/plan"
+	"multipaxos/impl/fullsim"
 	"multipaxos/internal/system/parallel"
 	"multipaxos/internal/text/progress"
 )
@@ -21,12 +21,12 @@ type scorer struct {
 	out io.Writer
 
 	// simulate is toggledSimulator.run.
-	simulate func(ctx context.Context, o plan.Options, id string, cpu time.Duration) (outcome, error)
+	simulate func(ctx context.Context, o fullsim.Options, id string, cpu time.Duration) (outcome, error)
 }
 
 // A trial is a run of the budget, with its outcome without a mutant.
 type trial struct {
-	options plan.Options
+	options fullsim.Options
 	outcome
 }
 
@@ -109,18 +109,18 @@ func (s scorer) score(ctx context.Context, chosen []mutation) error {
 // budget makes the runs without a mutant, and returns those that pass. The seeds come before the
 // interruptions, so that a score with interruptions reuses the outcomes of one without.
 func (s scorer) budget(ctx context.Context) ([]trial, error) {
-	var runs []plan.Options
+	var runs []fullsim.Options
 	for seed := range uint64(s.seeds) {
-		runs = append(runs, plan.Random(seed))
+		runs = append(runs, fullsim.Random(seed))
 	}
 	seeds, err := s.measure(ctx, "seeds", runs)
 	if err != nil || s.interruptions == 0 {
 		return seeds, err
 	}
 
-	var all plan.Enumeration
+	var all fullsim.Enumeration
 	for _, t := range seeds {
-		all.Add(t.options, plan.Result{Turns: t.Work, Interruptions: t.Interruptions})
+		all.Add(t.options, fullsim.Result{Turns: t.Work, Interruptions: t.Interruptions})
 	}
 	runs = all.Runs()
 	interrupted, err := s.measure(ctx, "interruptions", runs[:min(s.interruptions, len(runs))])
@@ -128,7 +128,7 @@ func (s scorer) budget(ctx context.Context) ([]trial, error) {
 }
 
 // measure makes runs without a mutant, and returns those that pass, the shortest first.
-func (s scorer) measure(ctx context.Context, name string, runs []plan.Options) ([]trial, error) {
+func (s scorer) measure(ctx context.Context, name string, runs []fullsim.Options) ([]trial, error) {
 	trials := make([]trial, len(runs))
 	bar := progress.New(name, len(runs))
 	var mu sync.Mutex

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/fullsim/plan"
+	"multipaxos/impl/fullsim"
 	"multipaxos/internal/mutation/toggle"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -97,10 +97,10 @@ func TestScoreBySimulator(t *testing.T) {
 
 	// Later seeds are shorter, seed 2 fails by itself, and no run reaches the fourth mutant.
 	runs := map[string]int{}
-	simulate := func(_ context.Context, o plan.Options, id string, _ time.Duration) (outcome, error) {
+	simulate := func(_ context.Context, o fullsim.Options, id string, _ time.Duration) (outcome, error) {
 		runs[id]++
 		result := outcome{Work: 100 - int(o.Seed), Reached: []string{easy, subtle, harmless},
-			Interruptions: []plan.Interruption{{Kind: plan.ByClose, When: plan.Idle}}}
+			Interruptions: []fullsim.Interruption{{Kind: "close", When: "idle"}}}
 		if o.Seed == 2 || id == easy || id == subtle && o.Interruption.Kind != "" {
 			result.Failure = "Shutdown"
 		}

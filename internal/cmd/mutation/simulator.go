@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"multipaxos/checker/overlay"
-	"multipaxos/internal/fullsim/plan"
+	"multipaxos/impl/fullsim"
 	"multipaxos/internal/mutation/mutant"
 	"multipaxos/internal/mutation/toggle"
 	"multipaxos/internal/system/atomicfile"
@@ -30,12 +30,12 @@ const unmutatedCPU = 10 * time.Minute
 // An outcome is the result of one run of the simulator.
 type outcome struct {
 	Failure string // the violated property, or how the process has ended; "" if the run has passed
-	Work    int    // see plan.Result.Work
+	Work    int    // see fullsim.Result.Work
 	CPU     time.Duration
 
 	// These are known only for a run without a mutant.
-	Reached       []string            `json:",omitempty"` // the mutants that would change it
-	Interruptions []plan.Interruption `json:",omitempty"`
+	Reached       []string               `json:",omitempty"` // the mutants that would change it
+	Interruptions []fullsim.Interruption `json:",omitempty"`
 }
 
 // A toggledSimulator is an executable of the simulator that has all mutants of a sample.
@@ -74,7 +74,7 @@ func buildSimulator(ctx context.Context, c config, mutations []mutation, scratch
 
 // run returns the outcome of a run with a mutant, or with none if id is "". It makes each run only
 // once, and saves the outcome.
-func (s *toggledSimulator) run(ctx context.Context, o plan.Options, id string, cpu time.Duration) (outcome, error) {
+func (s *toggledSimulator) run(ctx context.Context, o fullsim.Options, id string, cpu time.Duration) (outcome, error) {
 	name := digest(id + " " + o.String())[:24] + ".json"
 	saved := filepath.Join(s.outcomes, name)
 	if result, err := readOutcome(saved); !errors.Is(err, fs.ErrNotExist) {
@@ -93,7 +93,7 @@ func (s *toggledSimulator) run(ctx context.Context, o plan.Options, id string, c
 }
 
 // execute makes a run in a process of its own, since a mutant may crash it or never return.
-func (s *toggledSimulator) execute(ctx context.Context, o plan.Options, id string, cpu time.Duration,
+func (s *toggledSimulator) execute(ctx context.Context, o fullsim.Options, id string, cpu time.Duration,
 	report string) (outcome, error) {
 	script := fmt.Sprintf(`ulimit -t %.0f; exec "$@"`, cpu.Seconds())
 	cmd := exec.Command("sh", "-c", script, "sh", s.executable, o.String(), report)

@@ -15,7 +15,7 @@ type subject struct {
 
 const (
 	simulator  = "impl/fullsim"
-	components = "internal/member" // each package below it is a part of impl/member
+	components = "impl/internal/member" // each package below it is a part of impl/member
 )
 
 // findSubjects returns the packages of the server in the module at root.
@@ -28,7 +28,7 @@ func findSubjects(root string) ([]subject, error) {
 		{"impl/transfer", []string{"impl/transfer", "impl/member", simulator}},
 		{"impl/transport", []string{"impl/transport", "impl/member", "impl/httpapi"}},
 		{"impl/httpapi", []string{"impl/httpapi"}},
-		{"internal/server/cowmap", []string{"internal/server/cowmap", "impl/kv", "impl/bank"}},
+		{"impl/internal/server/cowmap", []string{"impl/internal/server/cowmap", "impl/kv", "impl/bank"}},
 	}
 
 	entries, err := os.ReadDir(filepath.Join(root, components))

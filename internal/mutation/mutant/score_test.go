@@ -38,7 +38,7 @@ var workloads = []workload{
 	{"impl/transport", []string{"-test.run=^TestRandom", "-test.failfast"}, []string{"impl/transport"}, 1},
 	{"impl/transfer", []string{"-test.run=UnderFaults$"}, []string{"impl/transfer"}, 0.125},
 	{"impl/fullsim", []string{"-test.run=^TestSeeds$", "-seeds=1000000", "-shrink=0"},
-		[]string{"impl/member", "internal/member/*", "impl/batch", "impl/disk", "impl/transfer"}, 0.875},
+		[]string{"impl/member", "impl/internal/member/*", "impl/batch", "impl/disk", "impl/transfer"}, 0.875},
 }
 
 // gets reports whether m is in a package that the workload covers.

@@ -102,7 +102,7 @@ func TestServerDoesNotCleanPathsAsText(t *testing.T) {
 	textual := regexp.MustCompile(`filepath\.(Abs|Clean|Dir|Join)\(.*`)
 	for _, dir := range []string{
 		"impl/cmd/*", "impl/command", "impl/disk", "impl/httpapi", "impl/journal", "impl/member", "impl/transport",
-		"internal/member/*", "internal/server/*",
+		"impl/internal/member/*", "impl/internal/server/*",
 	} {
 		files, _ := filepath.Glob("../../../" + dir + "/*.go")
 		require.NotEmpty(t, files, dir)

@@ -1,0 +1,48 @@
+package codeproof
+
+import (
+	"context"
+
+	"multipaxos/checker/internal/z3"
+	"multipaxos/checker/proof"
+)
+
+// firstUnproved returns the first of the obligations that z3 does not prove, or nil. script has
+// their queries.
+func (s *solver) firstUnproved(ctx context.Context, r *run, list []*obligation, script string) (*obligation, error) {
+	for {
+		answers, err := s.answers(ctx, script, len(list), proof.Unsat)
+		if err != nil {
+			return nil, err
+		}
+		last := len(answers) - 1
+		answer := answers[last]
+		if answer == proof.Unknown {
+			if answer, err = s.retry(ctx, r, list[last]); err != nil {
+				return nil, err
+			}
+		}
+		if answer != proof.Unsat {
+			return list[last], nil
+		}
+
+		if list = list[last+1:]; len(list) == 0 {
+			return nil, nil
+		}
+		script = r.script(list, resourceLimit)
+	}
+}
+
+// retry asks for one obligation alone, with one seed after another, until z3 has an answer.
+func (s *solver) retry(ctx context.Context, r *run, o *obligation) (proof.Answer, error) {
+	for _, a := range z3.Attempts(resourceLimit) {
+		answers, err := s.answers(ctx, a.SeedOption()+r.script([]*obligation{o}, a.Limit), 1, proof.Unsat)
+		if err != nil {
+			return "", err
+		}
+		if answers[0] != proof.Unknown {
+			return answers[0], nil
+		}
+	}
+	return proof.Unknown, nil
+}

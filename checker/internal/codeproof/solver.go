@@ -1,0 +1,118 @@
+package codeproof
+
+import (
+	"bufio"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"multipaxos/checker/host"
+	"multipaxos/checker/internal/z3"
+	"multipaxos/checker/proof"
+)
+
+// cacheVariable names the directory in which answers are cached. It is the one for TLC's results.
+const cacheVariable = "TLC_RESULTS"
+
+// A solver is a working z3.
+type solver struct {
+	path, version string
+	cache         string        // a directory, or "" for no cache
+	timeout       time.Duration // ends a z3 that ignores its resource limit
+	cached        atomic.Int64  // scripts that were answered from the cache
+}
+
+// findSolver locates z3, and installs it if that is possible.
+func findSolver(ctx context.Context, log io.Writer) (*solver, error) {
+	path, version, err := z3.Find(ctx, host.ThisMachine("proof", log))
+	return &solver{path: path, version: version, cache: os.Getenv(cacheVariable), timeout: proof.DefaultTimeout}, err
+}
+
+// run returns the lines that z3 prints for a script, up to the first for which stop is true.
+func (s *solver) run(ctx context.Context, script string, stop func(line string) bool) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, s.path, "-in")
+	cmd.Stdin = strings.NewReader(script)
+	host.EndWithUs(cmd)
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	var lines []string
+	var rejected string
+	stopped := false
+	scanner := bufio.NewScanner(out)
+	scanner.Buffer(nil, 16<<20)
+	for !stopped && scanner.Scan() {
+		line := scanner.Text()
+		if strings.HasPrefix(line, "(error") && !strings.Contains(line, "is not available") {
+			rejected = line
+		}
+		lines = append(lines, line)
+		stopped = rejected != "" || stop(line)
+	}
+	if stopped || scanner.Err() != nil {
+		_ = cmd.Process.Kill() // It may have exited.
+	}
+	err = cmd.Wait()
+	switch {
+	case rejected != "":
+		return nil, fmt.Errorf("z3 rejected a query: %s", rejected)
+	case stopped:
+		return lines, nil
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case err != nil && cmd.ProcessState.ExitCode() != 1: // 1 follows a request for a model that it lacks
+		return nil, fmt.Errorf("z3: %w", err)
+	}
+	return lines, nil
+}
+
+// answers has one process answer a script with n queries. It stops after the first answer that is
+// not the wanted one.
+//
+// The cache records only that a script got the wanted answer throughout. Any other result is
+// computed again, because a z3 that is interrupted answers unknown.
+func (s *solver) answers(ctx context.Context, script string, n int, want proof.Answer) ([]proof.Answer, error) {
+	entry := filepath.Join(s.cache, fmt.Sprintf("%x.%s", sha256.Sum256([]byte(s.version+"\n"+script)), want))
+	if _, err := os.Stat(entry); s.cache != "" && err == nil {
+		s.cached.Add(1)
+		return slices.Repeat([]proof.Answer{want}, n), nil
+	}
+
+	lines, err := s.run(ctx, script, func(line string) bool { return line != string(want) })
+	if err != nil {
+		return nil, err
+	}
+	var list []proof.Answer
+	for _, line := range lines {
+		answer := proof.Answer(line)
+		if answer != proof.Sat && answer != proof.Unsat && answer != proof.Unknown {
+			return nil, fmt.Errorf("z3: unexpected output %q", line)
+		}
+		list = append(list, answer)
+		if answer != want && len(list) <= n {
+			return list, nil
+		}
+	}
+	if len(list) != n {
+		return nil, fmt.Errorf("z3 gave %d answers to %d queries", len(list), n)
+	}
+
+	if s.cache != "" && os.MkdirAll(s.cache, 0o755) == nil {
+		_ = os.WriteFile(entry, nil, 0o644) // The cache only saves time.
+	}
+	return list, nil
+}

@@ -1,0 +1,48 @@
+package explain_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/linear"
+	"multipaxos/checker/page"
+	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/internal/explain"
+	"multipaxos/impl/trace"
+)
+
+// In this run, two nodes lead at once, and each gets another deposit decided in slot 2. A client's
+// text stays text.
+func TestStoryHasBothLeadersAndBothDecisions(t *testing.T) {
+	f, err := filed.Read("../../../histories/lowest-vote.txtar")
+	require.NoError(t, err)
+	hostile := strings.NewReplacer("deposit alice 30", `deposit \u003cdave\u003e 30`)
+	history, err := linear.Read(strings.NewReader(hostile.Replace(f.History)), "history")
+	require.NoError(t, err)
+	story, err := explain.Run{
+		Verdict: page.Verdict{Findings: []page.Finding{{Property: "Agreement", Text: "<dave>"}}},
+		History: history, Report: &linear.Report{}, Notes: []string{"<dave>"},
+		Trace: func() (*trace.Reader, error) {
+			return trace.Read(strings.NewReader(hostile.Replace(f.Trace)), "trace")
+		},
+	}.Story()
+	require.NoError(t, err)
+
+	decisions, leaders := story.Figure.Decisions, story.Figure.Leaders
+	require.Len(t, decisions, 2)
+	assert.Equal(t, "deposit <dave> 30", decisions[0].Text)
+	assert.Equal(t, "deposit alice 10", decisions[1].Text)
+	assert.Less(t, decisions[0].Start, decisions[1].Start)
+	last, before := leaders[len(leaders)-1], leaders[len(leaders)-2]
+	assert.NotEqual(t, before.Row, last.Row)
+	assert.Less(t, last.Start, before.End, "the terms overlap")
+
+	assert.Equal(t, 2, strings.Count(string(story.Figure.Beside), "<b>chosen</b>"))
+	for _, part := range []string{string(story.Explanation), string(story.Figure.Beside), string(story.Figure.Below)} {
+		assert.Contains(t, part, "&lt;dave&gt;")
+		assert.NotContains(t, part, "<dave>")
+	}
+}

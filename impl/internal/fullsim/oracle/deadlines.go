@@ -1,0 +1,296 @@
+package oracle
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+)
+
+// deadlines checks that each call at a node of a majority whose links all work ends in time,
+// whatever the other nodes and links do. Its time begins with the call, or when a fault last began
+// or ended. It consists of a number of leader timeouts, and of the work that was ahead of it then.
+// Faults outside the majority cannot restart that time for ever: see checkSteady.
+type deadlines struct {
+	checker
+	history *History
+	ledger  *ledger
+
+	current     connectivity
+	disruptions int
+	changedAt   time.Duration // when either of them last changed
+	healthy     paxos.Addresses
+	served      paxos.Addresses // the healthy voters, and the other nodes that are linked to a majority
+
+	abandonedUntil time.Duration           // when the work of the calls with an unknown outcome can be done
+	calls          map[*env.Call]*deadline // those that have lasted through a tick
+
+	overtakers perServer[overtaker]
+
+	// repeatedBelow bounds the slots with commands that a node has repeated during its last fault.
+	repeatedBelow [paxos.MaxAddress + 1]paxos.Slot
+}
+
+// An overtaker is the newest call that a member has served under a load, since the last tick. Such
+// a member need not serve in order, so the time of older calls starts again. Load limits their wait.
+type overtaker struct{ calledAt time.Duration }
+
+type deadline struct {
+	since  time.Duration
+	work   time.Duration // ahead of the call then
+	joined bool          // its node had; until then, the lag with which it joins is unknown
+
+	steady      connectivity // what has worked at each tick since steadySince
+	steadySince time.Duration
+	mostWork    time.Duration // the highest value of work since then
+}
+
+// How many leader timeouts a call may take besides its work.
+const (
+	callTimeouts      = 5
+	faultTimeouts     = 12 // while a minority is broken, or soon after a fault
+	successorTimeouts = 8  // likewise for a leader that chooses its successor, which needs no failover
+	steadyTimeouts    = 30 // while faults keep beginning and ending outside its majority
+)
+
+func newDeadlines(c checker, history *History, ledger *ledger) {
+	o := &deadlines{checker: c, history: history, ledger: ledger, calls: map[*env.Call]*deadline{}}
+	c.world.On.Tick.Do(o.tick)
+	c.world.On.CallEnded.Do(func(call *env.Call) {
+		delete(o.calls, call)
+		if call.Err == nil && strings.HasPrefix(call.Name, env.Loaded) {
+			newest := o.overtakers.of(call.Server)
+			newest.calledAt = max(newest.calledAt, call.CalledAt)
+		}
+		if errors.Is(call.Err, member.ErrUnknown) {
+			o.abandonedUntil = max(o.abandonedUntil, c.world.Now) + o.cost(call.Name, call.Size)
+		}
+	})
+}
+
+func (o *deadlines) tick() {
+	o.observeConnectivity()
+	if o.world.Disruptions != o.disruptions {
+		o.disruptions = o.world.Disruptions
+		o.changedAt = o.world.Now
+	}
+	o.changedAt = max(o.changedAt, o.world.DisturbedAt)
+	if o.world.Now < o.world.EchoesUntil && o.hasBrokenVoter() { // they may be the heartbeats of a dead leader
+		o.changedAt = o.world.Now
+	}
+
+	for _, n := range o.world.Nodes {
+		if n.FaultEndedAt > 0 && o.world.Now < n.FaultEndedAt+faultTimeouts*o.world.Timeout() {
+			o.repeatedBelow[n.ID] = o.ledger.firstOpen()
+		}
+		if !n.Up() {
+			continue
+		}
+		workAhead := sync.OnceValue(func() time.Duration { return o.workAhead(n) })
+		newest := o.overtakers.of(n.Server)
+		for _, p := range n.Server.Callers {
+			isOvertaken := p.Call.CalledAt < newest.calledAt && !isAdministrative(p.Call)
+			if !isOvertaken && o.mustEnd(p.Call) {
+				o.check(p.Call, workAhead)
+			} else {
+				delete(o.calls, p.Call)
+			}
+		}
+		*newest = overtaker{}
+	}
+}
+
+func (o *deadlines) observeConnectivity() {
+	current := o.connectivity()
+	if current == o.current {
+		return
+	}
+
+	o.current = current
+	o.changedAt = o.world.Now
+	o.healthy = current.healthy()
+	o.served = 0
+	for _, n := range o.world.Nodes {
+		if current.connects(paxos.AddressesOf(n.ID)) {
+			o.served = o.served.With(n.ID)
+		}
+	}
+}
+
+// mustEnd reports whether all nodes and links that a call needs work.
+func (o *deadlines) mustEnd(c *env.Call) bool {
+	switch c.Method {
+	case "Watch", "WhileLeading", "Bootstrap":
+		return false
+	}
+	if !o.served.Has(c.Node.ID) {
+		return false
+	}
+
+	hasTarget := o.healthy.Has(c.Target) && o.current.connects(paxos.AddressesOf(c.Node.ID, c.Target))
+	lacksTarget := c.IsTransfer() && c.Target != 0 && !hasTarget
+	mayNeedAll := c.Method == "Upgrade" || !c.Status.Joined // a new node may have only one contact
+	isOnlyQuarantined := c.Status.Quarantined && c.Status.Votes && !c.Node.Removed
+	return o.enforced(clauseOf(c),
+		unless{c.Node.InMaintenance && c.Target != c.Node.ID && !isOnlyQuarantined,
+			"its member is being added, replaced or removed"},
+		unless{lacksTarget || mayNeedAll && o.isBrokenAt(c.Node), "it needs a broken member"})
+}
+
+func clauseOf(c *env.Call) string {
+	if isAdministrative(c) {
+		return clauseAdminCall
+	}
+	return clauseClientCall
+}
+
+// hasBrokenVoter reports whether a voter, or a link between two, does not work.
+func (o *deadlines) hasBrokenVoter() bool {
+	isBroken := func(n *env.Node) bool { return !n.Learner && !o.healthy.Has(n.ID) }
+	return o.world.AnyNode(isBroken) || !o.current.isClique(o.healthy)
+}
+
+// isBrokenAt is like hasBrokenVoter, but also counts the links of a node that has no vote.
+func (o *deadlines) isBrokenAt(n *env.Node) bool {
+	return o.hasBrokenVoter() || !o.current.isClique(o.healthy.With(n.ID))
+}
+
+func (o *deadlines) check(c *env.Call, workAhead func() time.Duration) {
+	d := o.calls[c]
+	if joined := c.Node.Joined(); d == nil || d.joined != joined {
+		d = &deadline{since: o.world.Now, work: workAhead(), joined: joined}
+		o.calls[c] = d
+	} else if d.since < o.changedAt {
+		d.since = o.world.Now
+		d.work = workAhead()
+	}
+	if !isAdministrative(c) {
+		o.checkSteady(c, d)
+	}
+
+	allowed := callTimeouts * o.world.Timeout()
+	recovery := faultTimeouts * o.world.Timeout()
+	if c.IsTransfer() && c.Target == 0 && c.Status.Leads {
+		recovery = successorTimeouts * o.world.Timeout()
+	}
+	if o.isBrokenAt(c.Node) {
+		allowed = recovery
+	} else {
+		allowed = max(allowed, o.changedAt+recovery-d.since)
+	}
+	allowed += 2 * d.work
+	if c.Method == "Promote" {
+		allowed += 6 * d.work // it waits for up to six read barriers first, to see whether its lag shrinks
+	}
+
+	if waited := o.world.Now - d.since; waited > allowed {
+		o.violate(clauseOf(c), "%s(%s) at %v has not returned for %v, although %v were healthy, and only %v of "+
+			"work was ahead of it. %s", c.Method, c.Name, c.Node, waited, o.healthy, d.work, o.world.Describe())
+	}
+}
+
+// checkSteady limits how long a call waits while one majority with its node keeps working. The
+// leader may be outside that majority, so each fault there may cost another failover.
+func (o *deadlines) checkSteady(c *env.Call, d *deadline) {
+	d.steady.intersect(&o.current)
+	if !d.steady.connects(paxos.AddressesOf(c.Node.ID)) {
+		d.steady = o.current
+		d.steadySince = o.world.Now
+		d.mostWork = 0
+	}
+	d.mostWork = max(d.mostWork, d.work)
+
+	if waited := o.world.Now - d.steadySince; waited > steadyTimeouts*o.world.Timeout()+2*d.mostWork {
+		o.violate(clauseClientCall, "%s(%s) at %v has not returned for %v, although all faults were outside a "+
+			"majority of %v, and only %v of work was ahead of it. %s", c.Method, c.Name, c.Node, waited,
+			d.steady.healthy(), d.mostWork, o.world.Describe())
+	}
+}
+
+// cost estimates the time that the cluster needs for an input, if none of its steps overlap. The
+// input travels to the leader, from there to each follower, and to the disks. A member refuses
+// votes beyond its limit, so each time that inputs fill a lowered one may cost a retransmission and
+// a checkpoint.
+func (o *deadlines) cost(name string, size int) time.Duration {
+	apply := o.world.InputTime + o.world.ApplyTime/8 + o.commitCost(size)
+	switch {
+	case strings.HasPrefix(name, env.Heavy):
+		apply += env.HeavyTime
+	case strings.HasPrefix(name, env.Loaded):
+		apply += o.world.Load.Cost + o.world.TimeOnLink(o.world.Load.Output)
+	case strings.HasPrefix(name, env.User):
+		apply += o.world.UserCost(name)
+	case strings.HasPrefix(name, env.Verbose):
+		size += env.VerboseOutput
+	}
+	perByte := 2e9/o.world.Rate + 1e9/o.world.DiskRate + float64(len(o.world.Nodes)+2)*o.world.ByteTime
+	if o.world.LowLimits {
+		perByte += float64(o.world.Timeout()/2+o.world.StateTime) / float64(o.world.Limits().Backlog)
+	}
+	if name != "" && o.mayWithholdCopies() {
+		perByte += float64(o.world.Timeout()) / assumedBytesPerTimeout
+	}
+	return apply + time.Duration(float64(size)*perByte)
+}
+
+// assumedBytesPerTimeout is the rate that a member assumes of a link to release 2.
+const assumedBytesPerTimeout = 50 << 10
+
+// mayWithholdCopies reports whether a lost command may be repeated only after its time on the slowest
+// link. Release 2 answers no pings, so nothing shows that it is not still arriving.
+func (o *deadlines) mayWithholdCopies() bool {
+	recently := max(0, o.world.Now-faultTimeouts*o.world.Timeout())
+	return o.world.OldReleaseUntil(1) > recently && !o.world.CalmSince(0)
+}
+
+// maxCopiedLog is the size below which a checkpoint copies the log that it retains.
+const maxCopiedLog = 1 << 20
+
+// travelTime is what four round trips take, beyond those of a local network.
+func (c checker) travelTime() time.Duration { return 8 * max(0, c.world.Delay-5*time.Millisecond) }
+
+// workAhead estimates the work that may precede a call at a node: one snapshot, all calls in
+// flight, and the commands that it or a healthy member has yet to apply.
+func (o *deadlines) workAhead(at *env.Node) time.Duration {
+	work := o.world.StateTime + o.cost("", o.world.State+o.history.load.verboseBytes) +
+		max(0, o.abandonedUntil-o.world.Now)
+	work += o.world.CommitTime + o.travelTime()
+	if o.world.Load != nil { // its disks may be so slow that the log which a checkpoint copies matters
+		work += time.Duration(maxCopiedLog / o.world.DiskRate * 1e9)
+	}
+	// Echoes of old requests for decisions can put the whole log on a link.
+	if o.world.EchoesUntil > 0 {
+		work += max(0, min(o.world.EchoesUntil-o.world.Now, 0)+o.world.TimeOnLink(o.ledger.bytesFrom(1)))
+	}
+	applied := uint64(len(o.history.log) - 1)
+	for _, n := range o.world.Nodes {
+		if n.Disk.RaceArmed {
+			work += env.RaceDelay
+		}
+		if !n.Joined() {
+			continue
+		}
+		for _, p := range n.Server.Callers {
+			work += o.cost(p.Call.Name, p.Call.Size)
+		}
+		if n == at || o.healthy.Has(n.ID) {
+			applied = min(applied, n.Machine().Count)
+		}
+	}
+
+	var unapplied time.Duration
+	for _, s := range o.history.log[applied+1:] {
+		unapplied += o.cost(s.Name, len(o.history.commands[s.Name].Payload))
+	}
+
+	// A member that heard nothing has repeated its commands, so the log that it lacks may be much
+	// larger than they are. That takes noticeable time only at a lowered limit.
+	if o.world.LowLimits && at.Joined() && at.Replica().Slot < o.repeatedBelow[at.ID] {
+		unapplied = max(unapplied, o.cost("", o.ledger.bytesFrom(at.Replica().Slot)))
+	}
+	return work + unapplied
+}

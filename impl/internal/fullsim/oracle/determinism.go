@@ -1,0 +1,82 @@
+package oracle
+
+import (
+	"fmt"
+	"hash/crc32"
+
+	"multipaxos/impl/internal/fullsim/env"
+)
+
+// determinism checks that all instances of the user's state machine return the same outputs and
+// snapshots after the same commands.
+type determinism struct {
+	checker
+	outputs   map[*env.State]string
+	snapshots map[versionedState]fingerprint
+	load      *load
+}
+
+// A versionedState includes the version, since Begin may migrate the state.
+type versionedState struct {
+	*env.State
+	version uint64
+}
+
+type fingerprint struct {
+	sum     uint32
+	excerpt string
+	after   string // the method that had just been called
+}
+
+func newDeterminism(c checker, load *load) {
+	o := determinism{c, map[*env.State]string{}, map[versionedState]fingerprint{}, load}
+	c.world.On.InnerReturned.Do(o.checkOutput, o.checkSnapshot)
+}
+
+func (o determinism) checkOutput(m env.MachineCall) {
+	if m.Method != "Apply" {
+		return
+	}
+	if want, seen := o.outputs[m.State]; seen && m.Output != want {
+		o.violate(propertyMachine, "after the same %d commands, Apply(%.80q) returns %.80q on one replica and %.80q "+
+			"on another: %s", m.Count-1, m.Input, want, m.Output, notDeterministic)
+	}
+	o.outputs[m.State] = m.Output
+}
+
+func (o determinism) checkSnapshot(m env.MachineCall) {
+	snapshot := m.Inner.Snapshot()
+	o.load.largestInnerState = max(o.load.largestInnerState, len(snapshot))
+	key := versionedState{m.State, m.Version}
+	got := fingerprint{crc32.ChecksumIEEE([]byte(snapshot)), fmt.Sprintf("%.200q", snapshot), m.Method}
+	if want, seen := o.snapshots[key]; !seen {
+		o.snapshots[key] = got
+	} else if got.sum != want.sum {
+		o.violate(propertyMachine, "after the same %d commands, in version %d, Snapshot returns %s after %s, but %s "+
+			"after %s on another replica: %s", m.Count, m.Version, got.excerpt, got.after, want.excerpt, want.after,
+			o.causeOfMismatch(m, snapshot))
+	}
+}
+
+// causeOfMismatch names the mistake that explains why a snapshot differs from another replica's.
+func (o determinism) causeOfMismatch(m env.MachineCall, snapshot string) string {
+	for range 100 {
+		if m.Inner.Snapshot() != snapshot {
+			return "Snapshot returns different bytes for one state; write maps in the order of their keys, " +
+				"which encoding/gob does not"
+		}
+	}
+
+	switch {
+	case m.Method == "Read":
+		return "Read must not change the state"
+	case m.Method == "Restore" && o.world.SharedState:
+		return "Restore must discard the old state and read every field, and a fork or a view must not see later commands"
+	case m.Method == "Restore":
+		return "Restore must read every field, and a fork or a view must not see later commands"
+	}
+	return notDeterministic
+}
+
+const notDeterministic = "Apply must depend only on the command and on what Snapshot writes, " +
+	"and not on a clock, random numbers or the order of a map"

@@ -1,0 +1,133 @@
+package oracle
+
+import (
+	"strings"
+
+	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/plan"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+)
+
+// waste checks that lateness creates no work: a load alone causes no election, no detour, no second
+// slot for a batch, and few needless bytes.
+type waste struct {
+	checker
+	load   *Load
+	ledger *ledger
+
+	campaign  paxos.Ballot // the highest since the load began
+	firstSlot paxos.Slot
+	sent      int              // bytes
+	reads     int              // calls
+	needs     map[*Command]int // the bytes that each command must put on the links if it is chosen
+}
+
+const maxTraffic = 1.3
+
+// The bytes of control messages that count as necessary, with their frames.
+const (
+	slotBytes    = 120 // for each follower: Accept, Accepted and the decision, without the batch
+	readBytes    = 70  // for each peer: a request and its response
+	forwardBytes = 40  // for a forwarded command and its response
+	idleBytes    = 100 // for each link and leader timeout: heartbeats, pings and greetings
+)
+
+func newWaste(c checker, load *Load, ledger *ledger) *waste {
+	o := &waste{checker: c, load: load, ledger: ledger, needs: map[*Command]int{}}
+	c.world.On.Sent.Do(o.checkFrame)
+	c.world.On.CallEnded.Do(o.countCall)
+	ledger.onRepeat = o.checkRepeat
+	return o
+}
+
+func (o *waste) begin() { o.firstSlot = o.ledger.firstOpen() }
+
+func (o *waste) checkFrame(f env.Frame) {
+	if !o.load.isActive {
+		return
+	}
+	o.sent += len(f.Bytes)
+
+	for i := range f.Parts {
+		if m, ok := f.Parts[i].Paxos.(paxos.Prepare); ok && o.campaign.Less(m.BallotNum) {
+			o.campaign = m.BallotNum
+			o.world.Stats.Load.Campaigns++
+			if o.load.holds(clauseNoElection) {
+				o.violate(clauseNoElection, "%v campaigns with ballot %v, without a fault", f.From.Node, m.BallotNum)
+			}
+		}
+		if _, ok := f.Parts[i].Message.(*peermsg.Command); ok && f.To != o.world.Ballot.Leader {
+			o.world.Stats.Load.Detours++
+			if o.load.holds(clauseNoDetour) {
+				o.violate(clauseNoDetour, "%v sends a command to %v, although its link to the leader %v works",
+					f.From.Node, f.To, o.world.Ballot.Leader)
+			}
+		}
+	}
+}
+
+func (o *waste) checkRepeat(slot paxos.Slot, p paxos.Proposal) {
+	if !o.load.isActive {
+		return
+	}
+	o.world.Stats.Load.RepeatedSlots++
+	if o.load.holds(clauseOneSlot) {
+		o.violate(clauseOneSlot, "a batch of %v with %d bytes is chosen again, in slot %d", p.Caller, len(p.Input), slot)
+	}
+}
+
+// countCall notes what a call needs. An input goes to the leader and to each follower, and an output
+// back to the caller's member.
+func (o *waste) countCall(c *env.Call) {
+	if !o.load.isActive {
+		return
+	}
+	if !c.IsCommand() {
+		o.reads++
+		return
+	}
+	cmd := o.ledger.history.commands[c.Name]
+	if cmd == nil { // it opens a session
+		return
+	}
+
+	input, output := len(cmd.Payload)+plan.CommandOverhead, plan.CommandOverhead
+	switch {
+	case strings.HasPrefix(c.Name, env.Loaded):
+		output += o.world.Load.Output
+	case strings.HasPrefix(c.Name, env.Echoed):
+		output += c.Size
+	case strings.HasPrefix(c.Name, env.Verbose):
+		output += env.VerboseOutput
+	}
+	o.needs[cmd] += (len(o.world.Nodes) - 1) * input
+	if c.Node.ID != o.world.Ballot.Leader {
+		o.needs[cmd] += input + output + forwardBytes
+	}
+}
+
+func (o *waste) end() {
+	peers := len(o.world.Nodes) - 1
+	if peers == 0 {
+		return
+	}
+	for _, clause := range []string{clauseNoElection, clauseNoDetour, clauseOneSlot} {
+		o.load.holds(clause) // counts the runs in which there was nothing to report
+	}
+
+	slots := max(0, int(o.ledger.firstOpen())-int(o.firstSlot)) // a restored cluster starts over
+	timeouts := 1 + int((o.world.Now-o.load.beganAt)/o.world.ShortestTimeout())
+	necessary := peers * (slots*slotBytes + o.reads*readBytes + timeouts*len(o.world.Nodes)*idleBytes)
+	for cmd, size := range o.needs {
+		if o.ledger.commands[cmd] {
+			necessary += size
+		}
+	}
+
+	o.world.Stats.Load.Traffic = float64(o.sent) / float64(necessary)
+	if o.load.holds(clauseBytes) && o.world.Stats.Load.Traffic > maxTraffic {
+		o.violate(clauseBytes, "the members have sent %d bytes, which is %.2f times the necessary %d", o.sent,
+			o.world.Stats.Load.Traffic, necessary)
+	}
+}

@@ -1,0 +1,186 @@
+package admission
+
+import (
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+)
+
+const (
+	// minDelay bridges the hiccups of a busy machine, and leaves room for deadlines of 250 ms.
+	minDelay = 100 * time.Millisecond
+	// maxDelay bounds how long a member under overload delays the others, and the operator.
+	maxDelay = 500 * time.Millisecond
+	// batchTime bounds the Apply of a batch, whose responses leave only at its end. Several batches
+	// fit in a member's part of the delay.
+	batchTime = minDelay / 8
+
+	// jitterFactor is needed because only the shortest of the recent round trips is known.
+	jitterFactor = 2
+	// fsyncsOnPath counts the vote, and an fsync in progress at each of a forwarded command's stops.
+	fsyncsOnPath = 4
+
+	// minCommands lets one command travel while another is applied, so that no member starves.
+	minCommands = 2
+	// costSamples is the memory of the cost of Apply. It is long, so that one costly command does not
+	// close the window. It ends earlier if those commands have taken maxDelay.
+	costSamples = 256
+	// initialCost stands in until Apply has been measured, and lets about 16 commands out.
+	initialCost = 2 * time.Millisecond
+
+	// slowestLink is 10 Mbit/s in bytes per second, the least for which goodput is promised.
+	slowestLink = 1.25e6
+	// spareBytes lets a small window gain on large ones. The slowest link needs only 3 ms for it.
+	spareBytes = 4 << 10
+	// commandOverhead is about the bytes that a command takes on a link, besides its input.
+	commandOverhead = 32
+)
+
+// A Window limits the commands that a member has out, in number and in bytes, by rules 4 to 7.
+//
+// Invariant: a command counts from Take to Release, even if it is canceled. It still costs the cluster.
+type Window struct {
+	env     *base.Env
+	members int
+	path    time.Duration
+	delay   time.Duration
+	out     base.Usage
+
+	// Recent commands of all members in the local state machine. These are halved together.
+	applied   float64
+	applyTime time.Duration
+
+	bytes         int // the limit
+	last, current period
+	busyAt        time.Time // when a command last waited here, or was late
+}
+
+// A period sums up responses. Only a response ends it, so a pause falls into a single one.
+type period struct {
+	startedAt      time.Time
+	bytes, outputs int
+	wasTimely      bool // some command took less than a period
+}
+
+// NewWindow returns a Window without commands.
+func NewWindow(env *base.Env) *Window {
+	return &Window{env: env, members: 1, delay: minDelay, bytes: env.Limits.MinWindow}
+}
+
+// SetPath takes the number of members, the round trips that a command needs at most, and the
+// duration of an fsync.
+func (w *Window) SetPath(members int, roundTrips, fsync time.Duration) {
+	w.members, w.path = max(members, 1), jitterFactor*roundTrips+fsyncsOnPath*fsync
+}
+
+// quota returns how much of the bottleneck's time this member may have out.
+func (w *Window) quota() time.Duration { return w.path + w.delay/time.Duration(w.members) }
+
+// periodLength returns the time whose completed bytes may be out. A window that grows by a factor in
+// each period needs only its part of a longer delay to gain on the others.
+func (w *Window) periodLength() time.Duration {
+	return w.path + minDelay + (w.delay-minDelay)/time.Duration(w.members)
+}
+
+// commandsIn returns how many commands the state machine applies in some time.
+func (w *Window) commandsIn(d time.Duration) float64 {
+	if w.applied == 0 {
+		return float64(d) / float64(initialCost)
+	}
+	return w.applied * float64(d) / float64(max(w.applyTime, 1))
+}
+
+// BatchCommands returns how many commands fill a batch. On a long path, the batches in flight must
+// last until more are decided.
+func (w *Window) BatchCommands() int {
+	limits := &w.env.Limits
+	d := max(batchTime, w.path/time.Duration(limits.Proposals))
+	return 1 + int(min(w.commandsIn(d), float64(limits.Queue.Calls)))
+}
+
+// IsOpen reports whether another command may leave.
+func (w *Window) IsOpen() bool {
+	if w.out.Calls < minCommands || w.env.NoLoadControl {
+		return true
+	}
+	return w.out.Bytes < w.bytes && float64(w.out.Calls) < w.commandsIn(w.quota())
+}
+
+// Take counts a command that leaves.
+func (w *Window) Take(c *call.Call) {
+	c.Credit = commandOverhead + c.Size()
+	w.out.Add(c.Credit)
+}
+
+// Release stops counting a command, which has its response or is known to get none.
+func (w *Window) Release(c *call.Call) { w.out.Remove(c.Credit) }
+
+// ObserveWait takes a command that leaves after it has waited for the window.
+func (w *Window) ObserveWait(c *call.Call) {
+	w.delay = minDelay
+	if timeout, isStated := statedTimeout(c); isStated {
+		w.delay = min(minDelay+max(w.env.Since(c.ArrivedAt)-timeout/2, 0), maxDelay)
+	}
+}
+
+// ObserveBacklog takes whether commands still wait for the window.
+func (w *Window) ObserveBacklog(waiting bool) {
+	if waiting {
+		w.busyAt = w.env.Now
+		return
+	}
+	w.delay = minDelay
+	if w.bytes < w.env.Limits.MinWindow && w.env.Since(w.busyAt) > w.periodLength() {
+		w.bytes = w.env.Limits.MinWindow
+	}
+}
+
+// ObserveResponse takes the response to a command. output is its size, if it had to cross a link.
+func (w *Window) ObserveResponse(c *call.Call, output int) {
+	p, length := &w.current, w.periodLength()
+	if w.env.Since(p.startedAt) > length {
+		w.endPeriod(length)
+	}
+
+	p.bytes += c.Credit
+	p.outputs += output
+	if w.env.Since(c.AdmittedAt) <= length {
+		p.wasTimely, w.bytes = true, max(w.bytes, p.bytes)
+	} else {
+		w.busyAt = w.env.Now
+	}
+}
+
+// endPeriod sets the limit from the last two periods. One would mislead, because the responses of
+// each member tend to come in a row.
+func (w *Window) endPeriod(length time.Duration) {
+	if a, b := w.last, w.current; a.bytes > 0 {
+		completed := float64(a.bytes + b.bytes)
+		perPeriod := completed * float64(length) / float64(w.env.Since(a.startedAt))
+		// The window counts only inputs, so it gets only their fraction of the link.
+		inputs := completed / (completed + float64(a.outputs+b.outputs))
+		least := slowestLink * minDelay.Seconds() / float64(w.members)
+		bytes := int(max(inputs*least, perPeriod+inputs*spareBytes))
+		if bytes > w.bytes || !a.wasTimely && !b.wasTimely {
+			w.bytes = bytes
+		}
+	}
+	w.last, w.current = w.current, period{startedAt: w.env.Now}
+}
+
+// ObserveApplied takes a number of commands, from any member, that the local state machine has
+// applied in the given time.
+func (w *Window) ObserveApplied(commands uint64, took time.Duration) {
+	if commands == 0 {
+		return
+	}
+	if w.applied > costSamples || w.applyTime > maxDelay {
+		w.applied, w.applyTime = w.applied/2, w.applyTime/2
+	}
+	w.applied += float64(commands)
+	w.applyTime += took
+}
+
+// ObserveQueries takes time that the state machine has spent on queries while commands waited for it.
+func (w *Window) ObserveQueries(took time.Duration) { w.applyTime += took }

@@ -1,0 +1,140 @@
+package admission
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/membertest"
+)
+
+var input = strings.Repeat("x", 1000-commandOverhead)
+
+// newWindow returns the window of one of three members, whose Apply has a known cost.
+func newWindow(env *base.Env, roundTrips, cost time.Duration) *Window {
+	env.Limits.MinWindow = 1 << 20
+	w := NewWindow(env)
+	w.SetPath(3, roundTrips, 0)
+	w.applied, w.applyTime = 1, cost
+	return w
+}
+
+// fill lets out as many commands as the window allows now.
+func fill(w *Window) (calls []*call.Call) {
+	for w.ObserveBacklog(true); w.IsOpen(); {
+		c := &call.Call{Command: batch.Command{Input: input}, AdmittedAt: w.env.Now}
+		w.Take(c)
+		calls = append(calls, c)
+	}
+	return calls
+}
+
+// respond completes some commands after a time.
+func respond(w *Window, calls []*call.Call, after time.Duration) {
+	w.env.Now = w.env.Now.Add(after)
+	for _, c := range calls {
+		w.Release(c)
+		w.ObserveResponse(c, 0)
+	}
+}
+
+// The members have a surplus, begin one after another, and see nothing of a link but its delay.
+func TestWindowsKeepALinkBusyAndItsQueueShort(t *testing.T) {
+	const members, measured, roundTrip = 3, 20 * time.Second, 10 * ms
+	type flight struct {
+		member int
+		call   *call.Call
+		doneAt time.Time
+	}
+
+	for _, test := range []struct{ rate, output int }{{slowestLink, 0}, {5 * slowestLink, 0}, {slowestLink, 9000}} {
+		env, cost := membertest.Env(), time.Duration(1000+test.output)*time.Second/time.Duration(test.rate)
+		start, idleAt := env.Now, env.Now
+		var windows []*Window
+		var flights []flight
+		var longest time.Duration
+		served := make([]int, members)
+		for ; env.Since(start) < 4*measured; env.Now = env.Now.Add(5 * ms) {
+			if len(windows) < min(members, 1+int(env.Since(start)/measured)) {
+				windows = append(windows, newWindow(env, roundTrip, 0))
+			}
+			for ; len(flights) > 0 && flights[0].doneAt.Before(env.Now); flights = flights[1:] {
+				f := flights[0]
+				windows[f.member].Release(f.call)
+				windows[f.member].ObserveResponse(f.call, test.output)
+				if env.Since(start) > 3*measured {
+					served[f.member]++
+					longest = max(longest, env.Since(f.call.AdmittedAt))
+				}
+			}
+			for i, w := range windows {
+				for _, c := range fill(w) {
+					idleAt = base.Latest(idleAt, env.Now).Add(cost)
+					flights = append(flights, flight{i, c, idleAt.Add(roundTrip)})
+				}
+			}
+		}
+		require.Less(t, longest, maxDelay, test)
+		require.Greater(t, served[0]+served[1]+served[2], int(measured/cost)*95/100, test)
+		require.Greater(t, slices.Min(served), int(measured/cost)/10, "%v: %v", test, served)
+	}
+}
+
+func TestBurstLeavesAtOnceUnlessApplyIsSlow(t *testing.T) {
+	burst := func(roundTrips, cost time.Duration) int {
+		env := membertest.Env()
+		env.Scale = 25 // the leader timeout does not matter
+		return len(fill(newWindow(env, roundTrips, cost)))
+	}
+	require.Greater(t, burst(0, time.Microsecond), 1000)
+	require.Equal(t, 34, burst(0, ms))
+	require.Equal(t, 34+jitterFactor*80, burst(80*ms, ms))
+	require.Equal(t, minCommands, burst(0, time.Hour))
+}
+
+func TestPauseDoesNotShrinkTheWindow(t *testing.T) {
+	w := newWindow(membertest.Env(), ms, 0)
+	size := len(fill(w))
+	w.out = base.Usage{}
+	for _, latency := range []time.Duration{ms, time.Minute, ms, minDelay, ms, time.Second, ms, minDelay} {
+		calls := fill(w)
+		require.GreaterOrEqual(t, len(calls), size)
+		respond(w, calls, latency)
+	}
+}
+
+func TestWindowShrinksWhileAllAreLateAndOpensAfterwards(t *testing.T) {
+	w := newWindow(membertest.Env(), ms, 0)
+	for range 6 {
+		respond(w, fill(w), time.Second)
+	}
+	calls := fill(w)
+	require.Less(t, len(calls), 100)
+
+	respond(w, calls, time.Second)
+	w.env.Now = w.env.Now.Add(2 * minDelay)
+	w.ObserveBacklog(false)
+	require.Greater(t, len(fill(w)), 1000)
+}
+
+func TestWindowGrowsForCallsThatRunOutOfTime(t *testing.T) {
+	size := func(waited, timeout time.Duration) int {
+		w := newWindow(membertest.Env(), 0, ms)
+		c := &call.Call{ArrivedAt: w.env.Now.Add(-waited)}
+		if timeout > 0 {
+			c.Deadline = c.ArrivedAt.Add(timeout)
+		}
+		w.ObserveWait(c)
+		return len(fill(w))
+	}
+	require.Equal(t, 34, size(time.Hour, 0))
+	require.Equal(t, 34, size(500*ms, time.Second))
+	require.Equal(t, 100, size(700*ms, time.Second))
+	require.Equal(t, 167, size(9*time.Second, 10*time.Second))
+}

@@ -1,0 +1,114 @@
+package backlog
+
+import (
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/paxos"
+)
+
+// A member votes without waiting for its state machine, and the roles keep each vote and decision
+// until its slot is applied. This file bounds both by dropping Accept and Decision messages, which
+// is safe because the network may drop them too.
+//
+// A slow minority therefore stops voting, and later catches up from the log or from a snapshot. If
+// the slow members are needed for a quorum, the leader's proposals wait for them, and so do its
+// clients. Messages for the first unapplied slot are never dropped, so a member whose state machine
+// runs always makes room again.
+
+// A backlog admits entries to a table of slots while those that are not applied cost less than a
+// limit. It counts the table once per sixteenth of the limit at most, so the cost for each entry is
+// constant.
+//
+// Invariant: each entry that admit could have refused reduces room, and only a count raises it.
+// Such entries therefore exceed the limit by the last of them at most.
+type backlog[T any] struct {
+	proposal func(T) paxos.Proposal
+
+	room     int        // what may be admitted before the table is counted again
+	resumeAt paxos.Slot // nothing is admitted until the slots below it are applied
+}
+
+// admit reports whether p may be added to the table at slot. next is the first unapplied slot.
+func (b *backlog[T]) admit(table *paxos.Slots[T], next, slot paxos.Slot, p paxos.Proposal, limit int) bool {
+	if slot <= next {
+		return true
+	}
+	if old, ok := table.Get(slot); ok && len(p.Input) <= len(b.proposal(old).Input) {
+		// A new leader proposes the reported votes again. Refusing them would gain nothing.
+		return true
+	}
+
+	if b.room <= 0 && next >= b.resumeAt {
+		b.count(table.From(next), limit)
+	}
+	if b.room <= 0 {
+		return false
+	}
+	b.room -= base.CostOf(p)
+	return true
+}
+
+// count sets room if enough of the limit is free, and otherwise resumeAt.
+func (b *backlog[T]) count(unapplied paxos.Slots[T], limit int) {
+	used := 0
+	for _, entry := range unapplied.All() {
+		used += base.CostOf(b.proposal(entry))
+	}
+
+	threshold := limit - limit/16
+	if used <= threshold {
+		b.room = limit - used
+		return
+	}
+
+	for slot, entry := range unapplied.All() {
+		used -= base.CostOf(b.proposal(entry))
+		if used <= threshold {
+			b.resumeAt = slot + 1
+			return
+		}
+	}
+}
+
+// Admission decides which votes and decisions the node may store.
+type Admission struct {
+	env       *base.Env
+	votes     backlog[paxos.Vote]
+	decisions backlog[paxos.Proposal]
+}
+
+// NewAdmission returns an Admission for a node without a backlog.
+func NewAdmission(env *base.Env) *Admission {
+	a := &Admission{env: env}
+	a.votes.proposal = func(v paxos.Vote) paxos.Proposal { return v.Proposal }
+	a.decisions.proposal = func(p paxos.Proposal) paxos.Proposal { return p }
+	return a
+}
+
+// AdmitVote reports whether the node may handle an Accept.
+func (a *Admission) AdmitVote(node *paxos.Node, m paxos.Accept) bool {
+	if node.Acceptor == nil {
+		return true
+	}
+
+	// Later votes must not crowd out those that they wait for, or the log would advance by one slot
+	// for each retransmission. These exceed the limit by what a leader has in flight.
+	votes, next := &node.Acceptor.Accepted, node.Replica.Slot
+	fillsGap := m.Slot < min(votes.Last(), next+paxos.DefaultWindow)
+	if a.votes.admit(votes, next, m.Slot, m.Proposal, a.env.Limits.BacklogBytes) || fillsGap {
+		return true
+	}
+	a.env.Log.Warn("not voting until the state machine catches up", "slot", next, "refused", m.Slot)
+	return false
+}
+
+// AdmitDecision reports whether the node may handle a Decision that it cannot apply yet.
+func (a *Admission) AdmitDecision(r *paxos.Replica, from paxos.NodeID, m paxos.Decision) bool {
+	// Nobody would repeat the node's own decision. There are at most paxos.Config.Alpha of those.
+	if r == nil || from == a.env.Self {
+		return true
+	}
+	return a.decisions.admit(&r.Decisions, r.Slot, m.Slot, m.Proposal, a.env.Limits.BacklogBytes)
+}
+
+// RefusesVotes reports whether the node must apply more slots before it may vote again.
+func (a *Admission) RefusesVotes(r *paxos.Replica) bool { return r.Slot < a.votes.resumeAt }

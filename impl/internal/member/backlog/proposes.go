@@ -1,0 +1,42 @@
+package backlog
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/paxos"
+)
+
+// ProposeFilter thins out the Propose messages for slots whose decisions wait for the state
+// machine. The Replica does not know those decisions. It proposes for one used slot after another,
+// and each such Propose fetches CatchupBatch decisions again.
+//
+// Invariant: the loss is fair. A busy member may never run out of waiting decisions, so each
+// proposal passes once per InvokeRetransmit, and the leader finds a free slot for it.
+type ProposeFilter struct {
+	env    *base.Env
+	since  time.Time
+	passed []paxos.Proposal // since then, without their inputs
+
+	asked    paxos.NodeID // the last request for missing decisions; see legacy.go
+	askedFor paxos.Slot
+	askedAt  time.Time
+}
+
+// NewProposeFilter returns a filter that has passed nothing yet.
+func NewProposeFilter(env *base.Env) *ProposeFilter { return &ProposeFilter{env: env} }
+
+// Admit reports whether to send a proposal for a slot whose decision waits.
+func (f *ProposeFilter) Admit(p paxos.Proposal) bool {
+	if f.env.Since(f.since) >= f.env.Scaled(paxos.InvokeRetransmit) {
+		f.since, f.passed = f.env.Now, nil
+	}
+
+	p.Input = ""
+	if p == paxos.NoopProposal || slices.Contains(f.passed, p) {
+		return false // a no-op only asks for the decision
+	}
+	f.passed = append(f.passed, p)
+	return true
+}

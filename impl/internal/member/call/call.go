@@ -1,0 +1,78 @@
+package call
+
+import (
+	"sync/atomic"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/paxos"
+)
+
+// A Call is a command or query that awaits its response. It is a record that travels with the
+// request: the client's goroutine fills it in, and from then on only the event loop uses its
+// fields. Done is reused, so a second response would reach another call.
+type Call struct {
+	Command batch.Command // for a query, only Input is set
+	ID      uint64        // request ID, assigned by the member that the client called
+	Relays  *Call         // the forwarded command that this one passes on, or nil
+	From    paxos.NodeID  // the follower that forwarded the command, or 0 for a local client
+
+	Internal      bool          // issued by the member itself; nobody awaits the response
+	MemberSession bool          // uses the member's session, and joins it when first sent
+	Query         bool          // read-only
+	Barrier       bool          // a query that only waits until the state is recent enough
+	MaxStaleness  time.Duration // how old a state the query accepts
+	LastRead      uint64        // the latest quorum read that began before the query arrived
+
+	Deadline        time.Time // zero unless the caller has stated one
+	ArrivedAt       time.Time // when the event loop took it
+	ResponsesBefore uint64    // how many its admission queue had seen by then
+	AdmittedAt      time.Time // when the command got its request ID, or the query went to the applier
+	ForwardedAt     time.Time // when it was last proposed or forwarded; zero while it is queued
+	Credit          int       // its bytes in the admission window; 0 unless it has passed that
+
+	Done       chan Response // buffered, so that the event loop never blocks on a client
+	RecordedAs uint64        // its number in the journal, or 0
+	Pending    bool          // a Table or a queue holds it, and a response is still wanted
+	Waiting    bool          // an admission queue holds it
+	Abandoned  bool          // it was canceled after it was sent, and stays pending for its credit
+	responded  bool          // Done may already belong to another call
+	settled    atomic.Bool
+}
+
+// Size returns the bytes that a call counts for in a queue.
+func (c *Call) Size() int { return len(c.Command.Input) }
+
+// Settle reports whether the caller is the first to end the client's wait: either the event loop,
+// which must then send a response, or the client, which gives up.
+func (c *Call) Settle() bool { return c.settled.CompareAndSwap(false, true) }
+
+// A Response is the outcome of a call.
+type Response struct {
+	Answer batch.Answer
+	Err    error
+}
+
+// Result converts r to the results of Member.Invoke.
+func (r *Response) Result() (output string, err error) {
+	switch {
+	case r.Err != nil:
+		return "", r.Err
+	case r.Answer.Status == batch.Forgotten:
+		return "", base.OutcomeUnknown(base.ErrForgotten)
+	case r.Answer.Status == batch.Withdrawn:
+		return "", base.OutcomeUnknown(base.ErrWithdrawn)
+	case r.Answer.Status == batch.KeyReused:
+		return "", base.ErrKeyReused
+	case r.Answer.Status != batch.Literal && r.Answer.Output == paxos.MachineFailed:
+		return "", base.OutcomeUnknown(base.ErrPanicked)
+	}
+	return r.Answer.Output, nil
+}
+
+// IDBase returns where the IDs of a data directory's commands, reads and pings start. A new
+// directory counts its log segments from the beginning again, so it needs a range of its own. Disk
+// IDs are random; the multiplier also separates the simulator's consecutive ones, and the shift
+// leaves room to count.
+func IDBase(disk paxos.DiskID) uint64 { return uint64(disk) * 0x9e3779b97f4a7c15 >> 2 }

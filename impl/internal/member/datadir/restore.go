@@ -1,0 +1,126 @@
+package datadir
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/identity"
+	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/backup"
+	"multipaxos/impl/paxos"
+)
+
+// restoreBackup returns a machine with the state of a backup, ready to bootstrap a cluster.
+func (s *Dir) restoreBackup(c *Config, newMachine func() paxos.StateMachine) (*batch.Machine, error) {
+	r, err := backup.NewReader(c.Backup)
+	if err == nil {
+		err = r.CheckMachine(c.MachineName)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if r.Version != 0 && c.BackupVersion != 0 && r.Version != c.BackupVersion {
+		return nil, fmt.Errorf("version of the backup: got %d, want %d", r.Version, c.BackupVersion)
+	}
+	if r.Local {
+		s.log.Warn("the backup was taken without a quorum, and may lack acknowledged writes")
+	}
+
+	s.seed = identity.RestoredSeed(s.seed, r.Generation)
+	machine := newMachine().(*batch.Machine)
+	version := cmp.Or(r.Version, c.BackupVersion)
+	if lowest, highest := batch.VersionsOf(machine.Inner()); version == 0 && lowest < highest {
+		if s.stores != nil { // trying each version would restore the whole state each time
+			return nil, errors.New("the backup has no version: set RestoreVersion (--machine-version)")
+		}
+		return s.restoreUnversioned(r, machine, newMachine)
+	}
+	err = machine.Bootstrap(s.seed, cmp.Or(version, machine.Version()), r)
+	// The checksum is at the end, where a state machine need not look. Corruption also explains
+	// whatever error the state machine had.
+	if _, corrupt := io.Copy(io.Discard, r); corrupt != nil {
+		return nil, corrupt
+	}
+	if m := store.Of(machine.Inner()); m != nil && m.Rejection() != nil {
+		if r.Bare {
+			return nil, fmt.Errorf("the input has no backup header, and may not be a snapshot of this store: %w",
+				m.Rejection())
+		}
+		return nil, fmt.Errorf("the store cannot load the backup: %w", m.Rejection())
+	}
+	return machine, err
+}
+
+// restoreUnversioned restores a snapshot of unknown version under the lowest version that
+// reproduces it. Under a lower one, the cluster's first snapshot would drop the data of later
+// versions.
+func (s *Dir) restoreUnversioned(r io.Reader, machine *batch.Machine,
+	newMachine func() paxos.StateMachine) (*batch.Machine, error) {
+	var text strings.Builder
+	if _, err := io.Copy(&text, r); err != nil {
+		return nil, err
+	}
+
+	lowest, highest := batch.VersionsOf(machine.Inner())
+	var err error
+	for version := lowest; version <= highest; version++ {
+		if version > lowest {
+			machine = newMachine().(*batch.Machine)
+		}
+		err = machine.Bootstrap(s.seed, version, strings.NewReader(text.String()))
+		if err == nil && machine.Inner().Snapshot() == text.String() {
+			s.log.Warn("the backup has no version: assuming the lowest that reproduces it", "version", version)
+			return machine, nil
+		}
+	}
+
+	if err == nil {
+		err = errors.New("set RestoreVersion (--machine-version)")
+	}
+	return nil, fmt.Errorf("the backup has no version, and none from %d to %d reproduces it: %w", lowest, highest, err)
+}
+
+// restoringFile marks a data directory whose node has begun to restore a backup, but has not yet
+// bootstrapped the cluster. The backup is only in memory until then, so a restart without it would
+// bootstrap a cluster with the state machine's initial state.
+const restoringFile = "restoring"
+
+// guardRestore creates restoringFile if the node is about to restore a backup. It returns an error
+// if the node is about to bootstrap a cluster without the backup of an earlier start.
+func (s *Dir) guardRestore(bootstraps, hasBackup bool) error {
+	names, err := s.files.List()
+	s.restoring = slices.Contains(names, restoringFile)
+	switch {
+	case err != nil || !bootstraps || s.restoring == hasBackup:
+		return err
+	case s.restoring:
+		return UnfinishedRestore(s.files)
+	}
+	s.restoring = true
+	return s.ReplaceFile(restoringFile, "")
+}
+
+// UnfinishedRestore returns the error for a node or a directory that has restoringFile.
+func UnfinishedRestore(where any) error {
+	return fmt.Errorf("%v: an earlier restore did not finish: restore the backup again, "+
+		"or empty the data directory to bootstrap without it", where)
+}
+
+// IsRestoring reports whether the node has begun to restore a backup, and has not yet bootstrapped
+// the cluster.
+func (s *Dir) IsRestoring() bool { return s.restoring }
+
+// finishRestore removes restoringFile once the cluster's first checkpoint is durable.
+func (s *Dir) finishRestore() {
+	if s.restoring && s.wal.Durable().Slot != 0 {
+		s.restoring = false
+		if err := s.files.Remove(restoringFile); err != nil {
+			s.log.Warn("cannot remove a file that has no effect any more", "file", restoringFile, "reason", err)
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package divergence
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/paxos"
+)
+
+const (
+	// restFactor keeps comparisons below a tenth of a member's time.
+	restFactor = 10
+	// maxBurst is how many checksums a member computes without a rest, if others ask for them.
+	maxBurst = 4
+)
+
+// A pacer spaces comparisons out. The member that asks for one observes the rest, and the others
+// take part. If each rested by its own clock, they could take turns in skipping comparisons, and
+// none would have a majority. Releases up to 7 do rest that way, so the pacer also waits for the
+// rests that the others' reports call for.
+type pacer struct {
+	self     paxos.NodeID
+	members  paxos.Addresses
+	interval time.Duration
+
+	selfRestedAt time.Time
+	allRestedAt  time.Time // as far as the reports tell
+
+	took       [paxos.MaxAddress + 1]time.Duration // each node's last checksum, or 0 if it is unknown
+	burst      [maxBurst]time.Time                 // when this member began its last checksums, the latest first
+	burstRests [maxBurst]time.Duration             // the rests that those would typically call for
+}
+
+// typical returns the time within which half of the members compute a checksum. Those that have not
+// reported count as being like this one.
+func (p *pacer) typical() time.Duration {
+	var all []time.Duration
+	for _, a := range cmp.Or(p.members, paxos.AddressesOf(p.self)).List() {
+		all = append(all, cmp.Or(p.took[a], p.took[p.self]))
+	}
+	slices.Sort(all)
+	return all[(len(all)-1)/2]
+}
+
+// restAfter returns the rest that a checksum calls for. A minority that is much slower, or was
+// suspended meanwhile, delays comparisons by one interval at most, even if it includes the leader.
+func (p *pacer) restAfter(took time.Duration) time.Duration {
+	return min(restFactor*took, max(2*restFactor*p.typical(), p.interval))
+}
+
+// observeChecksum takes the times of this member's checksum.
+func (p *pacer) observeChecksum(began, now time.Time) {
+	took := now.Sub(began)
+	p.took[p.self] = took
+	copy(p.burst[1:], p.burst[:])
+	copy(p.burstRests[1:], p.burstRests[:])
+	p.burst[0], p.burstRests[0] = began, restFactor*min(took, 2*p.typical())
+
+	// The rests of a burst add up, but older debts lapse.
+	owed := min(max(p.selfRestedAt.Sub(now), 0), maxBurst*slices.Max(p.burstRests[:]))
+	p.selfRestedAt = now.Add(owed + p.restAfter(took))
+}
+
+// observeReport takes the duration of any node's checksum.
+func (p *pacer) observeReport(from paxos.NodeID, took time.Duration, now time.Time) {
+	p.took[from] = took
+	p.allRestedAt = base.Latest(p.allRestedAt, now.Add(p.restAfter(took)))
+}
+
+func (p *pacer) mayAsk(now time.Time) bool {
+	return !now.Before(base.Latest(p.selfRestedAt, p.allRestedAt))
+}
+
+// isOverworked reports whether requests keep coming without a rest. A member in a crash loop sends
+// such requests, because it forgets the reports. The longest checksum counts like the next one,
+// because the process may have been suspended during it.
+func (p *pacer) isOverworked(now time.Time) bool {
+	rests := p.burstRests
+	slices.Sort(rests[:])
+	rests[maxBurst-1] = rests[maxBurst-2]
+
+	var owed time.Duration
+	for _, rest := range rests {
+		owed += rest
+	}
+	return now.Sub(p.burst[maxBurst-1]) < owed
+}

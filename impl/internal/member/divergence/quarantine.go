@@ -1,0 +1,51 @@
+package divergence
+
+import (
+	"fmt"
+	"hash/crc32"
+
+	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/datadir"
+	"multipaxos/impl/paxos"
+)
+
+// QuarantineState is what a member remembers across restarts about whether its state is right.
+type QuarantineState struct {
+	Quarantined bool
+	source      paxos.NodeID // see checksumReport
+	slot        paxos.Slot   // comparisons of earlier states do not change the quarantine state
+}
+
+// QuarantineStateFile holds the quarantine state, the disk ID and a checksum, in one line. Its
+// name is part of the released format.
+const QuarantineStateFile = "standing"
+
+func (s QuarantineState) encode(disk paxos.DiskID) string {
+	text := fmt.Sprintf("disk %x quarantined %t source %d slot %d", uint64(disk), s.Quarantined, uint8(s.source),
+		uint64(s.slot))
+	return fmt.Sprintf("%s crc %08x\n", text, crc32.Checksum([]byte(text), base.Castagnoli))
+}
+
+// decodeQuarantineState treats a damaged file as a quarantine, which the next comparison can lift.
+func decodeQuarantineState(text string, disk paxos.DiskID) (s QuarantineState) {
+	var of paxos.DiskID
+	_, err := fmt.Sscanf(text, "disk %x quarantined %t source %d slot %d", &of, &s.Quarantined, &s.source, &s.slot)
+	switch {
+	case err != nil || text != s.encode(of):
+		return QuarantineState{Quarantined: true}
+	// The quarantine state of another data directory says nothing about this state.
+	case of != disk:
+		return QuarantineState{}
+	}
+	return s
+}
+
+// ReadQuarantineState returns what is saved in the data directory with the given ID.
+func ReadQuarantineState(files disk.Files, id paxos.DiskID) (QuarantineState, error) {
+	text, exists, err := datadir.ReadFile(files, QuarantineStateFile)
+	if !exists {
+		return QuarantineState{}, err
+	}
+	return decodeQuarantineState(text, id), err
+}

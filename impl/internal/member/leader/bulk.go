@@ -1,0 +1,139 @@
+package leader
+
+import (
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+)
+
+// BulkMonitor suspends the leader timeout while the next decision waits for data in transit.
+//
+// A slow link needs seconds for a large command, and nothing is decided meanwhile. The roles know
+// nothing of sizes or links, so they would replace a healthy leader, and its successor would send
+// the same command from the start.
+//
+// Invariant: the timeout is suspended for a bounded time per leader and slot. Each suspension adds
+// at least minBulkProgress to credited, so a leader that sends data but decides nothing is still
+// replaced.
+type BulkMonitor struct {
+	env    *base.Env
+	outbox Outbox
+	peers  Peers
+
+	leader    paxos.NodeID
+	slot      paxos.Slot // first unapplied slot at the last check
+	received  uint64     // bytes received from the leader at the last check
+	overtaken bool       // since then, the leader has sent the decision of a later slot
+	credited  int        // bytes for which the timeout has been suspended in this slot
+
+	activeAt [paxos.MaxAddress + 1]time.Time // when each peer last acted as a leader or candidate
+}
+
+// Outbox knows what is in flight to and from the peers.
+type Outbox interface {
+	AcceptSentAt(to paxos.NodeID, slot paxos.Slot, b paxos.Ballot) (sentAt time.Time, ok bool)
+	RequestSentAt(to paxos.NodeID) (sentAt time.Time, ok bool)
+	BulkReceived(from paxos.NodeID) (bytes uint64, known bool)
+	SuspectLoss(to paxos.NodeID)
+}
+
+// Peers knows whether they are receiving it.
+type Peers interface {
+	IsReceiving(peer paxos.NodeID, sentAt time.Time) bool
+	ConditionOf(peer paxos.NodeID) (c peermsg.Condition, ok bool)
+}
+
+// NewBulkMonitor returns a BulkMonitor.
+func NewBulkMonitor(env *base.Env, outbox Outbox, peers Peers) *BulkMonitor {
+	return &BulkMonitor{env: env, outbox: outbox, peers: peers}
+}
+
+const (
+	minBulkProgress  = 4 << 10 // bytes per FollowInterval that indicate a busy link
+	maxCreditedBytes = 4 << 20 // per slot; several times MaxCommand
+)
+
+// ObserveMessage is called after the node has handled a message.
+func (b *BulkMonitor) ObserveMessage(r *paxos.Replica, from paxos.NodeID, message paxos.Message) {
+	switch message := message.(type) {
+	case paxos.Active, paxos.Prepare:
+		b.activeAt[from] = b.env.Now
+	case paxos.Decision:
+		b.overtaken = b.overtaken || r != nil && from == b.leader && message.Slot > r.Slot
+	case paxos.Stalled:
+		// A follower that sees bytes arrive does not stall.
+		if _, seesBytes := b.outbox.BulkReceived(from); seesBytes && b.leader == b.env.Self {
+			b.outbox.SuspectLoss(from)
+		}
+	}
+}
+
+// InTransit reports whether the next decision may be waiting for data on a link.
+func (b *BulkMonitor) InTransit(node *paxos.Node) bool {
+	r := node.Replica
+	if r == nil {
+		return false
+	}
+
+	// Data arrives in order. After a later decision, further bytes do not bring the missing one.
+	received, _ := b.outbox.BulkReceived(r.Leader)
+	progress := int(received - b.received)
+	if r.Leader != b.leader || b.overtaken {
+		progress = 0
+	}
+	b.received, b.overtaken = received, false
+	if r.Leader != b.leader || r.Slot != b.slot {
+		b.leader, b.slot, b.credited = r.Leader, r.Slot, 0
+	}
+
+	moves := progress >= minBulkProgress || b.awaitsSlowQuorum(node) || b.isSendingToLeader()
+	if !moves || b.credited >= maxCreditedBytes {
+		return false
+	}
+	b.credited += max(progress, minBulkProgress)
+	return true
+}
+
+// Ignores reports whether to drop a report of a stall, because the leader or candidate is waiting for
+// this member's data. The Replica forgets such reports only by the timeout that is suspended then.
+// With those from before the election they would be a majority, and each candidate would be
+// preempted while its Promise is on the link.
+func (b *BulkMonitor) Ignores(r *paxos.Replica, message paxos.Message) bool {
+	_, isStall := message.(paxos.Stalled)
+	return isStall && r != nil && r.Leader == b.leader && b.credited < maxCreditedBytes && b.isSendingToLeader()
+}
+
+// awaitsSlowQuorum reports whether this node leads, and will have a quorum for its oldest slot once
+// links and state machines have worked off their queues.
+func (b *BulkMonitor) awaitsSlowQuorum(node *paxos.Node) bool {
+	if b.leader != b.env.Self || node.Leader == nil {
+		return false
+	}
+	c, ok := node.Leader.Commanders.Get(b.slot)
+	if !ok {
+		return false
+	}
+
+	expected := c.Accepted.With(b.env.Self)
+	for _, a := range (base.CurrentMembers(node) &^ expected).List() {
+		sentAt, inFlight := b.outbox.AcceptSentAt(a, c.Slot, c.BallotNum)
+		condition, responds := b.peers.ConditionOf(a)
+		if inFlight && b.peers.IsReceiving(a, sentAt) || responds && condition.Backlogged {
+			expected = expected.With(a)
+		}
+	}
+	return node.Replica.Voters.IsQuorum(expected, c.Slot)
+}
+
+// isSendingToLeader reports whether another member that leads or campaigns may be waiting for data
+// from this one. A slow link still carries its heartbeats. Without them, it is suspended or leads no
+// more, and retransmissions to it must not keep it in office.
+func (b *BulkMonitor) isSendingToLeader() bool {
+	if b.env.Since(b.activeAt[b.leader]) > b.env.Scaled(2*paxos.LeaderTimeout) {
+		return false
+	}
+	sentAt, inFlight := b.outbox.RequestSentAt(b.leader)
+	return inFlight && b.peers.IsReceiving(b.leader, sentAt)
+}

@@ -1,0 +1,145 @@
+package leader
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/peers"
+	"multipaxos/impl/paxos"
+)
+
+// newTestTracker returns the Tracker of a node whose probes nobody has answered.
+func newTestTracker() *Tracker {
+	env := membertest.Env()
+	return NewTracker(env, peers.NewMonitor(env, nil, 0).LastQuorum)
+}
+
+// A slow election ends long after its first promises, which therefore prove no recent contact.
+func TestEvidenceOfAnElectionDatesFromItsStart(t *testing.T) {
+	node, out := membertest.Node(), paxos.Out{}
+	tracker := newTestTracker()
+	receive := func(from paxos.NodeID, m paxos.Message) {
+		membertest.Deliver(t, node, from, m)
+		tracker.CheckQuorum(node, true)
+	}
+
+	require.True(t, node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}, &out))
+	began, ballot := tracker.env.Now, node.Leader.BallotNum
+	receive(1, paxos.Prepare{BallotNum: ballot, Slot: 1})
+	receive(2, paxos.Promise{BallotNum: ballot, Disk: 2})
+	tracker.env.Now = began.Add(paxos.LeaderTimeout)
+	receive(1, paxos.Promise{BallotNum: ballot, Disk: 1})
+	require.True(t, tracker.Leads())
+	require.Equal(t, began.Add(base.ContactTimeout), tracker.leadsUntil)
+}
+
+// The node's own Acceptor ignores a Prepare for a slot that has been executed meanwhile. In an idle
+// cluster no Accept follows, so its ballot stays below the leader's.
+func TestLeaderThatWonWithoutItsOwnPromiseLeads(t *testing.T) {
+	node, tracker := membertest.Node(), newTestTracker()
+	require.True(t, node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}, &paxos.Out{}))
+	ballot := node.Leader.BallotNum
+	membertest.Deliver(t, node, 2, paxos.Promise{BallotNum: ballot, Disk: 2})
+	membertest.Deliver(t, node, 3, paxos.Promise{BallotNum: ballot, Disk: 3})
+	tracker.CheckQuorum(node, true)
+	require.True(t, tracker.Leads())
+
+	node.Acceptor.BallotNum = paxos.Ballot{N: ballot.N + 1, Leader: 2}
+	tracker.CheckQuorum(node, true)
+	require.False(t, tracker.Leads())
+}
+
+func TestLossOfTheLeaderNamesItsCause(t *testing.T) {
+	tracker := newTestTracker()
+	tracker.confirmed = 1
+	require.Equal(t, "no contact with a majority", tracker.describeLoss())
+	tracker.confirmed = 2
+	require.Equal(t, "no heartbeat from N2", tracker.describeLoss())
+}
+
+func hearHeartbeat(t *testing.T, tracker *Tracker, node *paxos.Node, b paxos.Ballot) {
+	m := paxos.Active{BallotNum: b, Slot: node.Replica.Slot}
+	membertest.Deliver(t, node, b.Leader, m)
+	tracker.ObserveMessage(node, b.Leader, m)
+	tracker.CheckQuorum(node, true)
+}
+
+func TestLeaderChangesAndLossesAreCountedAndLoggedOnce(t *testing.T) {
+	var log strings.Builder
+	node, tracker := membertest.Node(), newTestTracker()
+	tracker.env.Log = slog.New(slog.NewTextHandler(&log, nil))
+	for i, leader := range []paxos.NodeID{2, 2, 3} {
+		for range 2 {
+			hearHeartbeat(t, tracker, node, paxos.Ballot{N: uint64(1 + i), Leader: leader})
+		}
+		require.True(t, tracker.IsCaughtUp())
+		for _, want := range []paxos.NodeID{leader, 0, 0} {
+			tracker.env.Now = tracker.env.Now.Add(base.ContactTimeout / 2)
+			tracker.CheckQuorum(node, true)
+			require.Equal(t, want, tracker.Confirmed())
+		}
+	}
+	require.EqualValues(t, 1, tracker.Stats().Changes)
+	require.Equal(t, 3, strings.Count(log.String(), "leader changed"))
+	require.Equal(t, 3, strings.Count(log.String(), "no leader"))
+}
+
+func TestCommandsAreResentWhenAPresumedLeaderBeginsToLead(t *testing.T) {
+	node, tracker := membertest.Node(), newTestTracker()
+	node.Replica.Leader = 2
+	require.True(t, tracker.Update(node))
+	require.False(t, tracker.Update(node))
+	membertest.Deliver(t, node, 2, paxos.Prepare{BallotNum: paxos.Ballot{N: 1, Leader: 2}, Slot: 1})
+	require.True(t, tracker.Update(node))
+	require.False(t, tracker.Update(node))
+
+	hearHeartbeat(t, tracker, node, paxos.Ballot{N: 2, Leader: 3})
+	require.True(t, tracker.Update(node))
+	hearHeartbeat(t, tracker, node, paxos.Ballot{N: 3, Leader: 3})
+	require.False(t, tracker.Update(node), "a leader that it has heard from keeps its commands")
+}
+
+func TestRouteOfTheReplicaDoesNotSayWhoLeads(t *testing.T) {
+	node, tracker := membertest.Node(), newTestTracker()
+	hearHeartbeat(t, tracker, node, paxos.Ballot{N: 1, Leader: 2})
+	require.True(t, tracker.Update(node))
+
+	node.Replica.Leader = 3
+	require.False(t, tracker.Update(node))
+	require.EqualValues(t, 2, tracker.Presumed())
+}
+
+func TestMemberIsCaughtUpIfNobodyHasLedForAWhile(t *testing.T) {
+	node, tracker := membertest.Node(), newTestTracker()
+	require.False(t, tracker.IsCaughtUp())
+	for _, want := range []bool{false, false, true} {
+		tracker.CheckQuorum(node, true)
+		require.Equal(t, want, tracker.IsCaughtUp())
+		tracker.env.Now = tracker.env.Now.Add(base.ContactTimeout)
+	}
+}
+
+func TestLagIsTheTimeToReachAHeartbeatsSlot(t *testing.T) {
+	var l lagTracker
+	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }
+	const limit = 5 * time.Second
+	l.observeHeartbeat(at(0), 10)
+	require.False(t, l.isSmall(at(0), limit), "nothing is measured yet")
+	l.observeHeartbeat(at(4), 20)
+	l.observeApplied(at(5), 10)
+	require.False(t, l.isSmall(at(5), limit))
+	l.observeHeartbeat(at(6), 30)
+	l.observeApplied(at(7), 29)
+	require.False(t, l.isSmall(at(7), limit))
+	l.observeApplied(at(8), 30)
+	require.True(t, l.isSmall(at(100), limit))
+	l.observeHeartbeat(at(100), 40)
+	require.True(t, l.isSmall(at(104), limit))
+	require.False(t, l.isSmall(at(105), limit))
+}

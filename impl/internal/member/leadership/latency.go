@@ -1,0 +1,125 @@
+package leadership
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/internal/member/peers"
+	"multipaxos/impl/paxos"
+)
+
+// LatencyTracker compares the members' disks and links, as the probes report them, so that a much
+// slower member does not remain the leader.
+//
+// Gain: beside a leader whose fsync takes 20 ms, a write takes 1 ms instead of 20 in virtual time;
+// see TestLeaderWithASlowDiskOrLinkMakesWay.
+type LatencyTracker struct {
+	env    *base.Env
+	health func(paxos.NodeID) peers.Health
+
+	fsync      base.WindowedMin
+	meanFsync  time.Duration
+	comparedAt time.Time
+	slowRounds int // consecutive comparisons in which this leader was much slower than a peer
+}
+
+const (
+	// A leader steps aside if its commit latency is at least slowLeaderFloor, and slowLeaderFactor
+	// times a peer's, for slowLeaderRounds comparisons in a row.
+	slowLeaderFloor  = paxos.LeaderTimeout / 20
+	slowLeaderFactor = 4
+	slowLeaderRounds = 5
+
+	// responseTimeout is how long a follower relies on a response. One lost ping is excused.
+	responseTimeout = 2 * base.GreetingInterval
+)
+
+// NewLatencyTracker returns a LatencyTracker. health returns what is known of a peer.
+func NewLatencyTracker(env *base.Env, health func(paxos.NodeID) peers.Health) *LatencyTracker {
+	return &LatencyTracker{env: env, health: health}
+}
+
+// RecordFsync takes the duration of an fsync of the log.
+func (t *LatencyTracker) RecordFsync(d time.Duration) {
+	t.fsync.Add(d, 16)
+	// One fsync that hangs says nothing about the next.
+	t.meanFsync += (min(d, t.env.Scaled(paxos.LeaderTimeout/2)) - t.meanFsync) / 8
+}
+
+// MeanFsync returns a moving average of those durations.
+func (t *LatencyTracker) MeanFsync() time.Duration { return t.meanFsync }
+
+// LocalLatency estimates this member's latency in a cluster of the given members. It assumes that
+// each ping has waited for so many fsyncs at each end.
+func (t *LatencyTracker) LocalLatency(members paxos.Addresses, waits time.Duration) peermsg.Latency {
+	l := peermsg.Latency{Fsync: t.fsync.Get()}
+	var acks []time.Duration
+	for _, a := range members.List() {
+		switch p := t.health(a); {
+		case a == t.env.Self:
+			acks = append(acks, l.Fsync)
+		case !t.isResponsive(a):
+		case p.Latency.Fsync == 0:
+			return l // an earlier release, which may be as fast or as slow as any
+		default:
+			link := max(0, p.LinkDelay-waits*(l.Fsync+p.Latency.Fsync))
+			acks = append(acks, link+p.Latency.Fsync)
+		}
+	}
+
+	if majority := members.Len()/2 + 1; len(acks) >= majority {
+		slices.Sort(acks)
+		l.Commit = max(l.Fsync, acks[majority-1])
+	}
+	return l
+}
+
+// isComparisonDue reports whether the followers' estimates may have changed since the last round.
+func (t *LatencyTracker) isComparisonDue() bool {
+	return t.env.Since(t.comparedAt) >= t.env.Scaled(base.GreetingInterval)
+}
+
+// compare runs one round. It returns a candidate that has been much faster than this leader for
+// several rounds, or 0.
+func (t *LatencyTracker) compare(members, candidates paxos.Addresses, leading bool) (faster paxos.NodeID) {
+	t.comparedAt = t.env.Now
+
+	// The leader is busiest, so it compares its best case with the worst case that peers report.
+	best := t.fastestPeer(candidates)
+	local, remote := t.LocalLatency(members, 2).Commit, t.commitLatency(best)
+	muchSlower := remote > 0 && local >= max(t.env.Scaled(slowLeaderFloor), slowLeaderFactor*remote)
+	t.slowRounds++
+	if !leading || !muchSlower {
+		t.slowRounds = 0
+	}
+	if t.slowRounds < slowLeaderRounds {
+		return 0
+	}
+
+	t.slowRounds = 0
+	t.env.Log.Info("transferring leadership to a faster member", "to", best.String(), "here", local, "there", remote)
+	return best
+}
+
+func (t *LatencyTracker) commitLatency(peer paxos.NodeID) time.Duration {
+	return t.health(peer).Latency.Commit
+}
+
+// fastestPeer returns the responsive candidate with the lowest known commit latency, or 0.
+func (t *LatencyTracker) fastestPeer(candidates paxos.Addresses) (best paxos.NodeID) {
+	for _, a := range candidates.List() {
+		commit, bestCommit := t.commitLatency(a), t.commitLatency(best)
+		faster := commit > 0 && (bestCommit == 0 || commit < bestCommit)
+		if t.isResponsive(a) && (best == 0 || faster) {
+			best = a
+		}
+	}
+	return best
+}
+
+// isResponsive reports whether a peer's figures are recent.
+func (t *LatencyTracker) isResponsive(peer paxos.NodeID) bool {
+	return t.env.Since(t.health(peer).AliveAt) < t.env.Scaled(responseTimeout)
+}

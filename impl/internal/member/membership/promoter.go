@@ -1,0 +1,116 @@
+package membership
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/reads"
+	"multipaxos/impl/paxos"
+)
+
+// Promoter decides when a node without a vote asks for one. Quorums count a new voter at once, so
+// the cluster may have to wait for as long as it lags. The node therefore passes one read barrier
+// after another, and asks when one has taken no longer than a leader timeout. Meanwhile the leader
+// sends it a copy of each decision and heartbeat.
+//
+// On a slow link, or in an overloaded cluster, no barrier is that fast. So the limit grows with
+// each barrier that is hardly faster than the one before, which shows that waiting gains nothing.
+// It reaches a steady lag within five barriers, but not one that keeps growing fast.
+//
+// Invariants:
+//   - Only the promoter clears Node.DeferVote, and only right after a barrier. The node thus knows
+//     the current members.
+//   - A node whose ID is a member wants its vote whatever its options say: the quorums count it.
+type Promoter struct {
+	env      *base.Env
+	catchUp  func(*reads.Barrier) bool
+	learner  bool // Options.Learner
+	requests []*Promotion
+
+	barrier   reads.Barrier
+	startedAt time.Time     // of the barrier; zero if there is none
+	lag       time.Duration // how long the last one took
+	slack     time.Duration // what the limit has grown by
+}
+
+// A Promotion asks that this node get a vote.
+type Promotion struct {
+	Done    func(err error)
+	barrier reads.Barrier
+}
+
+// NewPromoter returns a Promoter. learner is Options.Learner, and catchUp is reads.Queue.CatchUp.
+func NewPromoter(env *base.Env, learner bool, catchUp func(*reads.Barrier) bool) *Promoter {
+	return &Promoter{env: env, learner: learner, catchUp: catchUp}
+}
+
+// Add starts a promotion.
+func (p *Promoter) Add(r *Promotion) { p.requests = append(p.requests, r) }
+
+// Cancel forgets a request whose caller has given up.
+func (p *Promoter) Cancel(r *Promotion) { p.requests = base.Without(p.requests, r) }
+
+// Pending returns the number of requests in progress.
+func (p *Promoter) Pending() int { return len(p.requests) }
+
+// IsLearner reports whether the node is out of the membership by choice.
+func (p *Promoter) IsLearner(node *paxos.Node) bool {
+	if !p.learner || !node.DeferVote || node.Acceptor != nil {
+		return false
+	}
+	r := node.Replica
+	return r == nil || !r.Voters.MembersFrom(r.Slot).Has(p.env.Self)
+}
+
+// ShouldAsk reports whether the time has come to clear Node.DeferVote.
+func (p *Promoter) ShouldAsk(node *paxos.Node) bool {
+	waits := node.DeferVote && node.Stage() == paxos.StageLearner
+	if !waits || p.IsLearner(node) && len(p.requests) == 0 {
+		p.startedAt = time.Time{}
+		return false
+	}
+
+	if p.startedAt.IsZero() {
+		p.barrier, p.startedAt = reads.Barrier{}, p.env.Now
+	}
+	if !p.catchUp(&p.barrier) {
+		return false
+	}
+
+	lag, timeout := p.env.Since(p.startedAt), p.env.Scaled(paxos.LeaderTimeout)
+	if p.lag != 0 && lag > p.lag-timeout {
+		p.slack += max(timeout, p.lag/4)
+	}
+	p.lag, p.startedAt = lag, time.Time{}
+	if lag > timeout+p.slack {
+		return false
+	}
+	p.env.Log.Info("caught up: requesting a vote", "lag", lag)
+	return true
+}
+
+// CompleteRequests ends the calls of Promote that have succeeded, or cannot. unavailable is why the
+// member serves no requests, or nil.
+func (p *Promoter) CompleteRequests(node *paxos.Node, unavailable error) {
+	p.requests = slices.DeleteFunc(p.requests, func(r *Promotion) bool {
+		switch {
+		case unavailable != nil && r.barrier.Passed():
+			r.Done(base.OutcomeUnknown(unavailable))
+		case unavailable != nil:
+			r.Done(unavailable)
+		case p.catchUp(&r.barrier) && node.Replica.Voters.Votes(p.env.Self, node.Disk, node.Replica.Slot):
+			r.Done(nil)
+		default:
+			return false
+		}
+		return true
+	})
+}
+
+// Ignores reports whether a learner drops a message. It has no Leader role to pass a proposal on.
+// If it responded with decisions, the sender would take them for progress, and stay with it.
+func (p *Promoter) Ignores(node *paxos.Node, message paxos.Message) bool {
+	propose, ok := message.(paxos.Propose)
+	return ok && propose.Proposal != paxos.NoopProposal && p.IsLearner(node)
+}

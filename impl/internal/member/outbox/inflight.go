@@ -1,0 +1,238 @@
+package outbox
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+)
+
+// The roles retransmit by timers, and would fill a slow link with copies. So the outbox keeps a
+// record of the data that it has sent to each peer, and drops the copies. Each drop causes a ping
+// behind the original. The response shows that the original has arrived or is lost, and the next
+// copy passes. No speed of the link is assumed.
+//
+// Invariants:
+//   - Data leaves the record when a later ping is answered, and no sooner.
+//   - A peer whose record is full is told of no new slots. It catches up later.
+
+// A dataID is equal for a message and its copies, in whichever form they travel.
+type dataID struct {
+	kind   dataKind
+	series uint64 // such as a ballot or a snapshot
+	index  uint64 // such as a slot or an offset
+}
+
+type dataKind byte
+
+const (
+	kindAccept dataKind = iota
+	kindDecision
+	kindPromise
+	kindPropose
+	kindWelcome // or its offer; all are copies of each other, although each has the latest decision
+	kindSnapshotChunk
+	kindFrameChunk
+)
+
+// A flight is data with successive indexes that may not have reached its peer yet. A stream of
+// slots thus takes two flights for each ping, whatever its rate.
+type flight struct {
+	first dataID
+	count uint64
+	size  int
+
+	frame    int       // while it is queued, the index of its bulk frame
+	sentAt   time.Time // zero while it is queued
+	pingedAt time.Time // when the first ping behind it was sent, or zero
+	deadline time.Time // see legacy.go
+}
+
+func (f *flight) has(id dataID) bool {
+	return f.first.kind == id.kind && f.first.series == id.series && id.index-f.first.index < f.count
+}
+
+// absorb extends f by next if that continues it, and reports whether it did.
+func (f *flight) absorb(next flight) bool {
+	if next.first != (dataID{f.first.kind, f.first.series, f.first.index + f.count}) {
+		return false
+	}
+	f.count += next.count
+	f.size += next.size
+	return true
+}
+
+// A record has all data that may be in flight to one peer, in the order in which it was sent.
+type record struct {
+	queued  []flight // these wait for the next flush
+	flights []flight
+	bytes   int // the total size of flights
+
+	unpingedBytes, unpingedFlights int // added to flights since the last ping
+	pingedAt                       time.Time
+	roundTrip                      time.Duration // how long the last answered ping took
+	wantsPing                      bool
+}
+
+const (
+	maxFlights = 1024
+	// pingInterval is the shortest timeout after which a role repeats data.
+	pingInterval = paxos.AcceptRetransmit / 8
+)
+
+// find returns the flight that has id, or nil.
+func (r *record) find(id dataID) *flight {
+	for _, flights := range [][]flight{r.queued, r.flights} {
+		for i := range flights {
+			if flights[i].has(id) {
+				return &flights[i]
+			}
+		}
+	}
+	return nil
+}
+
+// enqueue adds data that waits for the next flush.
+func (r *record) enqueue(f flight) {
+	if last := len(r.queued) - 1; last < 0 || r.queued[last].frame != f.frame || !r.queued[last].absorb(f) {
+		r.queued = append(r.queued, f)
+	}
+}
+
+// add adds data that has left.
+func (r *record) add(f flight) {
+	r.bytes += f.size
+	r.unpingedBytes += f.size
+	for i := len(r.flights) - 1; i >= 0 && r.flights[i].pingedAt.IsZero(); i-- {
+		if r.flights[i].deadline.Equal(f.deadline) && r.flights[i].absorb(f) {
+			return
+		}
+	}
+	r.flights = append(r.flights, f)
+	r.unpingedFlights++
+}
+
+// forget removes the flights that have ended.
+func (r *record) forget(ended func(flight) bool) {
+	r.flights = slices.DeleteFunc(r.flights, ended)
+	r.bytes = 0
+	for i := range r.flights {
+		r.bytes += r.flights[i].size
+	}
+}
+
+// maxBytesInFlight is what a peer would store at most, and room to find out that it has done so.
+func (o *Outbox) maxBytesInFlight() int { return o.env.Limits.BacklogBytes + 2*o.env.Limits.MaxWindow }
+
+// isFull reports whether a peer's record is full, and if so starts to find out what has arrived.
+func (o *Outbox) isFull(to paxos.NodeID) bool {
+	p := &o.peers[to]
+	full := (p.bytes >= o.maxBytesInFlight() || len(p.flights) >= maxFlights) && o.SupportsCurrentVersion(to)
+	if full {
+		o.PingBulk(to)
+	}
+	return full
+}
+
+// inFlight returns the flight that has id, and starts to find out if it was lost. It may return nil.
+func (o *Outbox) inFlight(to paxos.NodeID, id dataID) *flight {
+	o.expireEstimates(to)
+	f := o.peers[to].find(id)
+	if f != nil {
+		o.PingBulk(to)
+	}
+	return f
+}
+
+// oldestInFlight is like inFlight, for the first flight of some kinds that has left.
+func (o *Outbox) oldestInFlight(to paxos.NodeID, kinds ...dataKind) *flight {
+	o.expireEstimates(to)
+	for i := range o.peers[to].flights {
+		if f := &o.peers[to].flights[i]; slices.Contains(kinds, f.first.kind) {
+			o.PingBulk(to)
+			return f
+		}
+	}
+	return nil
+}
+
+// depart records data that the network has taken.
+func (o *Outbox) depart(to paxos.NodeID, f flight) {
+	f.sentAt = o.env.Now
+	if !o.SupportsCurrentVersion(to) {
+		o.estimateFlight(to, f)
+		return
+	}
+
+	p := &o.peers[to]
+	p.add(f)
+	if p.unpingedBytes >= o.maxBytesInFlight()/4 || p.unpingedFlights >= maxFlights/4 {
+		p.wantsPing = true // early enough that a peer which keeps up never fills its record
+	}
+}
+
+// PingBulk pings a peer behind all data of the next flush, unless it has just done so.
+func (o *Outbox) PingBulk(to paxos.NodeID) {
+	p := &o.peers[to]
+	interval := max(o.env.Scaled(pingInterval), min(2*p.roundTrip, o.env.Scaled(paxos.LeaderTimeout)))
+	if o.env.Since(p.pingedAt) >= interval {
+		p.wantsPing = true
+	}
+}
+
+// PingInFlight is PingBulk, if any data may be in flight to the peer.
+func (o *Outbox) PingInFlight(to paxos.NodeID) {
+	if len(o.peers[to].flights) > 0 {
+		o.PingBulk(to)
+	}
+}
+
+// flushPing sends a ping in a frame of its own, which is not lost with the data before it.
+func (o *Outbox) flushPing(to paxos.NodeID) {
+	p := &o.peers[to]
+	if p.pingedAt.Equal(o.env.Now) {
+		return // it would have the number of the last one, whose response must not count for it
+	}
+	p.wantsPing = false
+	if !o.SupportsCurrentVersion(to) {
+		return
+	}
+
+	p.pingedAt = o.env.Now
+	p.unpingedBytes, p.unpingedFlights = 0, 0
+	for i := len(p.flights) - 1; i >= 0 && p.flights[i].pingedAt.IsZero(); i-- {
+		p.flights[i].pingedAt = o.env.Now
+	}
+	ping := peermsg.Ping{Number: o.pingNumber()}
+	o.transmit(to, o.seal(ping.Append(peermsg.AppendHeader(nil, peermsg.Version))), true)
+}
+
+// MarkDrained takes the response to a bulk ping. All data before that ping has arrived or is lost,
+// and may be sent again.
+func (o *Outbox) MarkDrained(to paxos.NodeID, pingedAt time.Time) {
+	o.peers[to].roundTrip = o.env.Since(pingedAt)
+	o.peers[to].forget(func(f flight) bool { return !f.pingedAt.IsZero() && !f.pingedAt.After(pingedAt) })
+}
+
+// IsSendingWelcome reports whether a Welcome or an offer may be in flight to a peer.
+func (o *Outbox) IsSendingWelcome(to paxos.NodeID) bool {
+	return o.inFlight(to, dataID{kind: kindWelcome}) != nil
+}
+
+// AcceptSentAt returns about when an Accept left for a peer, if it may still be in flight.
+func (o *Outbox) AcceptSentAt(to paxos.NodeID, slot paxos.Slot, b paxos.Ballot) (sentAt time.Time, ok bool) {
+	return departureOf(o.inFlight(to, idOfAccept(slot, b)))
+}
+
+// RequestSentAt is like AcceptSentAt for a Promise or a Propose, for which a leader may be waiting.
+func (o *Outbox) RequestSentAt(to paxos.NodeID) (sentAt time.Time, ok bool) {
+	return departureOf(o.oldestInFlight(to, kindPromise, kindPropose))
+}
+
+func departureOf(f *flight) (sentAt time.Time, ok bool) {
+	if f == nil {
+		return sentAt, false
+	}
+	return f.sentAt, !f.sentAt.IsZero()
+}

@@ -1,0 +1,341 @@
+package outbox
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/wire"
+)
+
+// Outbox collects messages into frames, which leave when it is flushed.
+//
+// Control messages go into urgent frames, and data of any size into bulk frames. Data is not sent
+// again while it may still be in flight; see inflight.go.
+//
+// Invariants:
+//   - A queued part leaves only in Flush, which the core calls only if no part depends on an
+//     unsynced write. A whole frame from SendBulkNow waits for Flush too, if it must.
+//   - Every frame consists of whole parts and ends with the stamp.
+type Outbox struct {
+	env      *base.Env
+	network  Network
+	reporter any
+	maySend  func() bool
+	deferred []deferredFrame
+	stamp    []byte // the last part of every frame
+	peers    [paxos.MaxAddress + 1]peerOutbox
+	proposes []queuedPropose // held until the end of the turn
+
+	maxFrame   int
+	oversized  func(to paxos.NodeID, frame []byte)
+	pingNumber func() uint64
+
+	bulkQueued, decisionQueued bool // since the last flush
+}
+
+// Network is the part of member.Network that sends.
+type Network interface {
+	Send(to paxos.NodeID, frame []byte, bulk bool) bool
+}
+
+// Config is what an Outbox needs.
+type Config struct {
+	Network  Network
+	MaxFrame int // the network's limit
+
+	// Reporter may have the methods of member.VersionedNetwork and member.Links. It defaults to
+	// Network.
+	Reporter any
+	// MaySend reports whether a frame may leave now. Nil means always.
+	MaySend func() bool
+
+	// Oversized takes a frame above that limit.
+	Oversized func(to paxos.NodeID, frame []byte)
+	// PingNumber returns the number for a ping that is sent now. Whoever gets the response must
+	// call MarkDrained.
+	PingNumber func() uint64
+}
+
+// New returns an empty Outbox.
+func New(env *base.Env, c Config) *Outbox {
+	if c.Reporter == nil {
+		c.Reporter = c.Network
+	}
+	return &Outbox{env: env, network: c.Network, reporter: c.Reporter, maySend: c.MaySend, maxFrame: c.MaxFrame,
+		oversized: c.Oversized, pingNumber: c.PingNumber}
+}
+
+type peerOutbox struct {
+	frame []byte
+	bulk  []byte
+	full  [][]byte // the bulk frames before that one
+
+	version      int  // from the peer's last greeting
+	knowsVersion bool // it has greeted, or shown that it never will
+
+	record
+	accepts   *sentAccepts // nil until the first Accept
+	window    catchUpWindow
+	expiredAt time.Time // see expireEstimates
+}
+
+// A deferredFrame is a whole frame that waits for the next Flush.
+type deferredFrame struct {
+	to    paxos.NodeID
+	frame []byte
+}
+
+type queuedPropose struct {
+	to      paxos.NodeID
+	message paxos.Propose
+}
+
+// SetStamp sets the last part of every frame from now on.
+func (o *Outbox) SetStamp(s peermsg.Stamp) { o.stamp = s.Append(nil) }
+
+// SendMessage queues a protocol message, unless the peer's binary cannot decode it. The local
+// acceptor may be nil.
+func (o *Outbox) SendMessage(to paxos.NodeID, message paxos.Message, local *paxos.Acceptor) {
+	switch m := message.(type) {
+	case paxos.Propose:
+		o.proposes = append(o.proposes, queuedPropose{to, m})
+	case paxos.Accept:
+		o.sendAccept(to, m)
+	case paxos.Decision:
+		o.sendDecision(to, m, local)
+	case paxos.Promise:
+		o.sendOnce(to, dataID{kind: kindPromise, series: m.BallotNum.N}, message)
+	case paxos.Welcome:
+		o.sendOnce(to, dataID{kind: kindWelcome}, message)
+	default:
+		o.sendControl(to, message)
+	}
+}
+
+func (o *Outbox) sendControl(to paxos.NodeID, message paxos.Message) {
+	// A peer that cannot decode one part rejects the whole frame, with the messages that it knows.
+	if frame := o.openFrame(to); wire.MessageVersion(message) <= uint64(frame[0]) {
+		o.peers[to].frame = wire.AppendMessage(frame, message)
+	}
+}
+
+// sendOnce queues data unless a copy is in flight. A ping follows at once, so that the first
+// retransmission passes if it is lost.
+func (o *Outbox) sendOnce(to paxos.NodeID, id dataID, message paxos.Message) {
+	if o.inFlight(to, id) == nil {
+		o.commitData(to, id, wire.AppendMessage(o.openBulk(to), message))
+		o.peers[to].wantsPing = true
+	}
+}
+
+var emptyBatch = batch.Encode(nil)
+
+// hasCommands reports whether a proposal is more than a request for a slot or a vote.
+func hasCommands(p paxos.Proposal) bool { return p.Input != "" && p.Input != emptyBatch }
+
+// ReleaseProposes queues the turn's Propose messages, except those that are redundant by now.
+//
+// A Replica that loses a slot proposes the same batch for the next one. That counts as a duplicate,
+// because the leader finds a free slot for the first copy.
+func (o *Outbox) ReleaseProposes(redundant func(paxos.Propose) bool) {
+	for _, p := range o.proposes {
+		switch proposal := p.message.Proposal; {
+		case redundant(p.message):
+		case hasCommands(proposal):
+			o.sendOnce(p.to, dataID{kindPropose, uint64(proposal.ClientID), proposal.Seq}, p.message)
+		default:
+			o.sendControl(p.to, p.message)
+		}
+	}
+	clear(o.proposes)
+	o.proposes = o.proposes[:0]
+}
+
+// SendCommand queues a command for the leader.
+func (o *Outbox) SendCommand(to paxos.NodeID, m peermsg.Command) {
+	// A frame is delivered whole. A member repeats all its commands to a candidate, which would time
+	// out if the Promise had to wait for them.
+	p := &o.peers[to]
+	isOpenPromise := func(f flight) bool { return f.first.kind == kindPromise && f.frame == len(p.full) }
+	if len(p.bulk)+len(m.Command.Input) > catchUpFrame && slices.ContainsFunc(p.queued, isOpenPromise) {
+		p.closeBulk()
+	}
+	o.commitBulk(to, m.Append(o.openBulk(to)))
+}
+
+// SendResponse queues the response to a forwarded command.
+func (o *Outbox) SendResponse(to paxos.NodeID, m peermsg.Response) {
+	o.commitBulk(to, m.Append(o.openBulk(to)))
+}
+
+// SendUrgent queues a control message.
+func (o *Outbox) SendUrgent(to paxos.NodeID, m peermsg.Message) {
+	o.peers[to].frame = m.Append(o.openFrame(to))
+}
+
+// SendOffer queues the offer of a snapshot, unless another is in flight.
+func (o *Outbox) SendOffer(to paxos.NodeID, m peermsg.SnapshotOffer) {
+	if !o.IsSendingWelcome(to) {
+		o.commitData(to, dataID{kind: kindWelcome}, m.Append(o.openBulk(to)))
+		o.peers[to].wantsPing = true
+	}
+}
+
+// SendBulk queues a message behind the data.
+func (o *Outbox) SendBulk(to paxos.NodeID, m peermsg.Message) {
+	o.commitBulk(to, m.Append(o.openBulk(to)))
+}
+
+// SendIfSupported queues a message that requires peermsg.Version. It reports whether the
+// peer supports that version.
+func (o *Outbox) SendIfSupported(to paxos.NodeID, m peermsg.Message) bool {
+	frame := o.openFrame(to)
+	if frame[0] < peermsg.Version {
+		return false
+	}
+	o.peers[to].frame = m.Append(frame)
+	return true
+}
+
+// SendBulkNow sends a whole frame ahead of the queued parts: at once if output may leave, and
+// otherwise with the next Flush.
+func (o *Outbox) SendBulkNow(to paxos.NodeID, frame []byte) { o.sendWhole(to, frame) }
+
+// sendWhole returns false if the network has refused the frame.
+func (o *Outbox) sendWhole(to paxos.NodeID, frame []byte) bool {
+	frame = o.seal(frame)
+	if len(o.deferred) > 0 || o.maySend != nil && !o.maySend() {
+		o.deferred = append(o.deferred, deferredFrame{to, slices.Clone(frame)})
+		return true
+	}
+	return o.network.Send(to, frame, true)
+}
+
+// openFrame returns the urgent frame under construction for a peer.
+func (o *Outbox) openFrame(to paxos.NodeID) []byte {
+	frame := o.peers[to].frame
+	if len(frame) > 0 {
+		return frame
+	}
+	if o.SupportsCurrentVersion(to) {
+		return peermsg.AppendHeader(frame, peermsg.Version)
+	}
+	return peermsg.AppendHeader(frame, peermsg.OldestVersion)
+}
+
+// openBulk returns the bulk frame under construction for a peer.
+func (o *Outbox) openBulk(to paxos.NodeID) []byte {
+	frame := o.peers[to].bulk
+	if len(frame) > 0 {
+		return frame
+	}
+	return peermsg.AppendHeader(frame, peermsg.OldestVersion)
+}
+
+// commitBulk takes back the result of openBulk with one part appended.
+func (o *Outbox) commitBulk(to paxos.NodeID, frame []byte) {
+	p := &o.peers[to]
+	// Parts that fit the network's limit one by one must not add up to a frame that exceeds it.
+	if start := len(p.bulk); start > 0 && len(frame)+len(o.stamp) > o.maxFrame {
+		p.closeBulk()
+		frame = append(o.openBulk(to), frame[start:]...)
+	}
+	p.bulk = frame
+	o.bulkQueued = o.bulkQueued || len(frame) > base.LargeMessage
+}
+
+// commitData is commitBulk for a part that a role may repeat.
+func (o *Outbox) commitData(to paxos.NodeID, id dataID, frame []byte) {
+	p := &o.peers[to]
+	size := len(frame) - len(p.bulk)
+	o.commitBulk(to, frame)
+	p.enqueue(flight{first: id, count: 1, size: size, frame: len(p.full)})
+}
+
+// closeBulk makes the next part begin a new bulk frame.
+func (p *peerOutbox) closeBulk() {
+	if len(p.bulk) > 0 {
+		p.full = append(p.full, p.bulk)
+		p.bulk = nil
+	}
+}
+
+// HasBulk reports whether a large frame is queued.
+func (o *Outbox) HasBulk() bool { return o.bulkQueued }
+
+// HasDecision reports whether a Decision is queued.
+func (o *Outbox) HasDecision() bool { return o.decisionQueued }
+
+// Flush hands all frames to the network.
+func (o *Outbox) Flush() {
+	o.bulkQueued, o.decisionQueued = false, false
+	for _, d := range o.deferred {
+		o.network.Send(d.to, d.frame, true)
+	}
+	o.deferred = nil
+
+	for to := range o.peers {
+		p := &o.peers[to]
+		if len(p.frame) > 0 { // most IDs are unused
+			p.frame = o.seal(p.frame)
+			o.transmit(paxos.NodeID(to), p.frame, false)
+			p.frame = recycle(p.frame)
+		}
+		if len(p.bulk) > 0 {
+			o.flushBulk(paxos.NodeID(to))
+		}
+		if p.wantsPing {
+			o.flushPing(paxos.NodeID(to))
+		}
+		p.window.next = 0
+	}
+}
+
+// flushBulk sends a peer's bulk frames up to the first that the network refuses. The peer could not
+// apply the decisions behind that one.
+func (o *Outbox) flushBulk(to paxos.NodeID) {
+	p := &o.peers[to]
+	p.bulk = o.seal(p.bulk)
+	sent := 0
+	for sent < len(p.full) && o.transmit(to, o.seal(p.full[sent]), true) {
+		sent++
+	}
+	if sent == len(p.full) && o.transmit(to, p.bulk, true) {
+		sent++
+	}
+
+	for _, f := range p.queued {
+		if f.frame < sent {
+			o.depart(to, f)
+		}
+	}
+	p.full, p.bulk, p.queued = nil, recycle(p.bulk), p.queued[:0]
+}
+
+// seal ends a frame with the stamp.
+func (o *Outbox) seal(frame []byte) []byte { return append(frame, o.stamp...) }
+
+// transmit sends a frame. It returns false if the network has refused it.
+func (o *Outbox) transmit(to paxos.NodeID, frame []byte, bulk bool) bool {
+	if len(frame) > o.maxFrame {
+		o.oversized(to, frame)
+	} else if !o.network.Send(to, frame, bulk) {
+		o.SuspectLoss(to)
+		return false
+	}
+	return true
+}
+
+// recycle returns the buffer of a frame for reuse, unless it is large.
+func recycle(frame []byte) []byte {
+	// Otherwise one huge message would pin its memory for as long as the member runs.
+	const maxBuffer = 4 << 20
+	if cap(frame) > maxBuffer {
+		return nil
+	}
+	return frame[:0]
+}

@@ -1,0 +1,225 @@
+package peers
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+)
+
+// Monitor finds out which members are alive, and in what condition. The protocol does not tell:
+// heartbeats are not acknowledged, and an idle leader hears from nobody.
+//
+// Each greeting of a member comes with an urgent ping. The leader needs fresher responses, and so
+// does a member while a request depends on them or its log grows fast. They probe: they ping all
+// members in between. Peers that do not support pings are assumed alive while they are connected.
+//
+// Invariants:
+//   - A response dates from when its probe was sent, so a delayed one never passes for recent.
+//   - A response to an older probe never replaces that to a newer one.
+//   - quorumAt never decreases.
+type Monitor struct {
+	env    *base.Env
+	outbox Outbox
+
+	firstPing uint64    // the number of the first ping; it differs between processes
+	epoch     time.Time // when that was sent
+	arrivals  [paxos.MaxAddress + 1]bulkArrival
+
+	probedAt time.Time
+	wanted   bool // a request depends on the next probe
+	logSize  int  // see ObserveLogSize; in units of probeBytes
+	peers    [paxos.MaxAddress + 1]peerHealth
+
+	quorumAt time.Time // see LastQuorum
+	stale    bool      // quorumAt must be computed again
+}
+
+// peerHealth is the state behind a peer's Health.
+type peerHealth struct {
+	aliveAt   time.Time
+	roundTrip time.Duration
+	linkDelay base.WindowedMin
+	latency   peermsg.Latency
+	detailed  bool // condition is known
+	condition peermsg.Condition
+}
+
+// Outbox sends the pings, and knows what the peers understand.
+type Outbox interface {
+	SendIfSupported(to paxos.NodeID, m peermsg.Message) bool
+	PingInFlight(to paxos.NodeID)
+	MarkDrained(to paxos.NodeID, pingedAt time.Time)
+	BulkReceived(from paxos.NodeID) (bytes uint64, known bool)
+	IsDisconnected(peer paxos.NodeID) bool
+	SupportsCurrentVersion(peer paxos.NodeID) bool
+	MayRunOlderBinary(peer paxos.NodeID) bool
+	KnowsVersion(peer paxos.NodeID) bool
+}
+
+// NewMonitor returns a Monitor that has heard from nobody. Its pings are numbered from firstPing,
+// which must be below 1<<62, and far from the numbers of earlier processes.
+func NewMonitor(env *base.Env, outbox Outbox, firstPing uint64) *Monitor {
+	return &Monitor{env: env, outbox: outbox, firstPing: firstPing}
+}
+
+// Health is what the responses of a peer have shown. Zero means unknown.
+type Health struct {
+	AliveAt   time.Time     // when the latest probe that the peer has answered was sent
+	RoundTrip time.Duration // how long that probe took, with the waits for both event loops
+	LinkDelay time.Duration // the shortest recent round trip
+	Latency   peermsg.Latency
+	Detailed  bool // it has reported its condition
+}
+
+// Health returns what is known of a peer.
+func (p *Monitor) Health(a paxos.NodeID) Health {
+	peer := &p.peers[a]
+	return Health{peer.aliveAt, peer.roundTrip, peer.linkDelay.Get(), peer.latency, peer.detailed}
+}
+
+// ProbeNow makes the next tick send a probe, and returns the time from which responses are fresh.
+func (p *Monitor) ProbeNow() time.Time {
+	p.wanted, p.probedAt = true, time.Time{}
+	return p.env.Now
+}
+
+// KeepProbing makes the next tick send a probe if one is due, even if this node does not lead.
+func (p *Monitor) KeepProbing() { p.wanted = true }
+
+// probeBytes is about as much of the log as a checkpoint retains in any case.
+const probeBytes = 2 << 20
+
+// ObserveLogSize probes each time that the log has grown by probeBytes. A checkpoint retains the
+// log from the lowest slot that a peer has reported as stored. Under load, a report that is one
+// second old would retain tens of megabytes.
+func (p *Monitor) ObserveLogSize(bytes int) {
+	size := bytes / probeBytes
+	if size > p.logSize {
+		p.ProbeNow()
+	}
+	p.logSize = size
+}
+
+// Tick sends a probe if one is due.
+func (p *Monitor) Tick(members paxos.Addresses, leading bool) {
+	due := (leading || p.wanted) && p.env.Since(p.probedAt) >= p.env.Scaled(base.ProbeInterval)
+	p.wanted = false
+	if !due {
+		return
+	}
+
+	p.probedAt, p.stale = p.env.Now, true
+	for _, a := range (members &^ paxos.AddressesOf(p.env.Self)).List() {
+		// A peer that has never been heard must not pass for an older binary. A leader would keep a
+		// majority that it does not have, and a removal could leave too few members that run.
+		if !p.PingUrgent(a) && p.outbox.MayRunOlderBinary(a) && p.outbox.KnowsVersion(a) {
+			p.peers[a] = peerHealth{aliveAt: p.env.Now}
+		}
+	}
+}
+
+// Recent returns the time from which a sign of life is recent.
+func (p *Monitor) Recent() time.Time { return p.env.Now.Add(-p.env.Scaled(base.ContactTimeout)) }
+
+// AliveSince returns the peers that have answered a probe sent at or after t, and that either meet
+// the requirement or did not report their condition.
+func (p *Monitor) AliveSince(t time.Time, requirement func(paxos.NodeID, peermsg.Condition) bool) paxos.Addresses {
+	var set paxos.Addresses
+	for i := range p.peers {
+		a, peer := paxos.NodeID(i), &p.peers[i]
+		alive := !peer.aliveAt.IsZero() && !peer.aliveAt.Before(t)
+		if alive && (!peer.detailed || requirement(a, peer.condition)) {
+			set = set.With(a)
+		}
+	}
+	return set
+}
+
+// OlderBinariesSince returns the peers that are alive, as in AliveSince, but report no condition.
+func (p *Monitor) OlderBinariesSince(t time.Time) paxos.Addresses {
+	return p.AliveSince(t, func(paxos.NodeID, peermsg.Condition) bool { return false })
+}
+
+// VotersSince returns the members that are alive, as in AliveSince, and run on the data directory
+// that has their vote. That includes this node.
+func (p *Monitor) VotersSince(t time.Time, node *paxos.Node) paxos.Addresses {
+	voters := node.Replica.Voters
+	// A member that has lost its data directory answers probes, but cannot help to form a quorum.
+	set := p.AliveSince(t, func(a paxos.NodeID, c peermsg.Condition) bool { return c.Disk == voters.DiskOf(a) })
+	if node.Disk == voters.DiskOf(p.env.Self) {
+		set = set.With(p.env.Self)
+	}
+	return set
+}
+
+// SuccessorsSince returns the peers that are alive, as in AliveSince, and can lead.
+func (p *Monitor) SuccessorsSince(t time.Time) (set paxos.Addresses) {
+	for _, a := range p.AliveSince(t, func(_ paxos.NodeID, c peermsg.Condition) bool { return c.CanLead }).List() {
+		if p.outbox.SupportsCurrentVersion(a) {
+			set = set.With(a)
+		}
+	}
+	return set
+}
+
+// ConditionOf returns the condition that a peer has recently reported, if any.
+func (p *Monitor) ConditionOf(a paxos.NodeID) (c peermsg.Condition, ok bool) {
+	peer := &p.peers[a]
+	return peer.condition, peer.detailed && !peer.aliveAt.Before(p.Recent())
+}
+
+// JudgesProgress reports whether a peer's last response, however old, has said that it stops its
+// heartbeats if it gets nothing decided.
+func (p *Monitor) JudgesProgress(a paxos.NodeID) bool {
+	return p.peers[a].detailed && p.peers[a].condition.JudgesProgress
+}
+
+// LowestRecoverable returns the first slot that a peer may lack after a restart, or
+// base.NoSlot. It considers the expected peers, and all that have ever responded.
+func (p *Monitor) LowestRecoverable(expected paxos.Addresses) paxos.Slot {
+	lowest := base.NoSlot
+	for i := range p.peers {
+		a, peer := paxos.NodeID(i), &p.peers[i]
+		if a != p.env.Self && (expected.Has(a) || peer.detailed) {
+			lowest = min(lowest, peer.condition.Recoverable)
+		}
+	}
+	return lowest
+}
+
+// LastQuorum returns the latest time at which a majority was alive and had promised no ballot above
+// that of the node's Leader.
+func (p *Monitor) LastQuorum(node *paxos.Node) time.Time {
+	if !p.stale {
+		return p.quorumAt
+	}
+
+	p.stale = false
+	r := node.Replica
+	times := []time.Time{p.env.Now}
+	for _, a := range base.CurrentMembers(node).List() {
+		times = append(times, p.peers[a].aliveAt)
+	}
+
+	slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })
+	follows := func(_ paxos.NodeID, c peermsg.Condition) bool { return !node.Leader.BallotNum.Less(c.Promised) }
+	for _, t := range times {
+		loyal := p.AliveSince(t, follows)
+		if r.Voters.IsQuorum(loyal.With(p.env.Self)&p.VotersSince(t, node), r.Slot) {
+			p.quorumAt = base.Latest(p.quorumAt, t)
+			break
+		}
+	}
+	return p.quorumAt
+}
+
+// LongestDelay returns the highest LinkDelay of some peers.
+func (p *Monitor) LongestDelay(of paxos.Addresses) (longest time.Duration) {
+	for _, peer := range of.List() {
+		longest = max(longest, p.Health(peer).LinkDelay)
+	}
+	return longest
+}

@@ -1,0 +1,92 @@
+package peers
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/outbox"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+)
+
+func newTestMonitor() (*Monitor, *outbox.Outbox, *membertest.Network) {
+	env, network := membertest.Env(), &membertest.Network{}
+	o := outbox.New(env, outbox.Config{Network: network, MaxFrame: math.MaxInt})
+	return NewMonitor(env, o, 1000), o, network
+}
+
+func TestPeersAreProbedOnlyByTheLeaderOrOnRequest(t *testing.T) {
+	p, o, network := newTestMonitor()
+	probes := func(leading bool) int {
+		p.Tick(membertest.ThreeMembers, leading)
+		return len(network.Drain(t, o))
+	}
+	require.Zero(t, probes(false))
+	require.Equal(t, 2, probes(true))
+	p.KeepProbing()
+	require.Zero(t, probes(true), "none is due")
+	p.ProbeNow()
+	require.Equal(t, 2, probes(false))
+	p.env.Now = p.env.Now.Add(base.ProbeInterval)
+	require.Zero(t, probes(false))
+	p.KeepProbing()
+	require.Equal(t, 2, probes(false))
+}
+
+func TestUnheardPeerDoesNotPassForAnOlderBinary(t *testing.T) {
+	env := membertest.Env()
+	withoutVersions := struct{ outbox.Network }{&membertest.Network{}}
+	o := outbox.New(env, outbox.Config{Network: withoutVersions, MaxFrame: math.MaxInt})
+	p := NewMonitor(env, o, 1000)
+	o.ObserveVersion(&peermsg.Part{From: 2, Message: &peermsg.Greeting{}})
+
+	since := p.ProbeNow()
+	p.Tick(membertest.ThreeMembers, false)
+	require.Equal(t, paxos.AddressesOf(2), p.OlderBinariesSince(since))
+}
+
+func TestResponsesToProbesDateFromWhenTheProbeWasSent(t *testing.T) {
+	p, _, _ := newTestMonitor()
+	first, start := peermsg.UrgentPing|p.PingNumber(), p.env.Now
+	p.env.Now = start.Add(10)
+	second := peermsg.UrgentPing | p.PingNumber()
+	p.HandleCondition(2, peermsg.PongCondition{Number: second, Condition: peermsg.Condition{CanLead: true}})
+	p.HandleCondition(2, peermsg.PongCondition{Number: first})
+	p.HandleLatency(3, peermsg.PongLatency{Number: first})
+	for _, foreign := range []uint64{first - 1, second + 1} {
+		p.HandleLatency(4, peermsg.PongLatency{Number: foreign})
+		require.False(t, p.HandleCondition(4, peermsg.PongCondition{Number: foreign}))
+	}
+	require.Equal(t, paxos.AddressesOf(2, 3), p.SuccessorsSince(start))
+	require.Equal(t, paxos.AddressesOf(2), p.SuccessorsSince(start.Add(1)))
+	require.Equal(t, paxos.AddressesOf(3), p.OlderBinariesSince(start))
+
+	p.env.Now = p.env.Now.Add(base.ContactTimeout)
+	_, known := p.ConditionOf(2)
+	require.True(t, known)
+	p.env.Now = p.env.Now.Add(1)
+	_, known = p.ConditionOf(2)
+	require.False(t, known)
+}
+
+func TestLastQuorumIsTheLatestTimeOfAMajority(t *testing.T) {
+	p, _, _ := newTestMonitor()
+	node := membertest.Node()
+	membertest.Elect(t, node)
+	first, start := peermsg.UrgentPing|p.PingNumber(), p.env.Now
+	p.env.Now = start.Add(100)
+	for _, test := range []struct {
+		from     paxos.NodeID
+		disk     paxos.DiskID
+		at, want time.Duration
+	}{{2, 2, 10, 10}, {3, 3, 20, 20}, {2, 9, 30, 20}, {2, 2, 40, 40}} {
+		p.HandleCondition(test.from,
+			peermsg.PongCondition{Number: first + uint64(test.at), Condition: peermsg.Condition{Disk: test.disk}})
+		require.Equal(t, start.Add(test.want), p.LastQuorum(node), test)
+	}
+}

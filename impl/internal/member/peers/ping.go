@@ -1,0 +1,113 @@
+package peers
+
+import (
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+)
+
+// A ping is numbered by the time at which it is sent, so a pong dates itself however late it is.
+
+// PingNumber returns the number for a ping that is sent now.
+func (p *Monitor) PingNumber() uint64 {
+	if p.epoch.IsZero() {
+		p.epoch = p.env.Now
+	}
+	return p.firstPing + uint64(p.env.Since(p.epoch))
+}
+
+// SentAt returns when a ping was sent. ok is false if this process cannot have sent it.
+func (p *Monitor) SentAt(number uint64) (t time.Time, ok bool) {
+	elapsed := number&^peermsg.UrgentPing - p.firstPing
+	if p.epoch.IsZero() || elapsed > uint64(p.env.Since(p.epoch)) {
+		return t, false
+	}
+	return p.epoch.Add(time.Duration(elapsed)), true
+}
+
+// PingUrgent pings a peer, and reports whether the peer supports that.
+func (p *Monitor) PingUrgent(to paxos.NodeID) bool {
+	return p.outbox.SendIfSupported(to, peermsg.Ping{Number: peermsg.UrgentPing | p.PingNumber()})
+}
+
+// IsReceiving reports whether data that was sent to a peer at some time may still be moving. Each
+// call keeps asking the peer about that.
+func (p *Monitor) IsReceiving(a paxos.NodeID, sentAt time.Time) bool {
+	if p.outbox.IsDisconnected(a) {
+		return false
+	}
+	if !p.outbox.SupportsCurrentVersion(a) {
+		return true
+	}
+
+	p.KeepProbing()
+	awaitsFirstResponse := p.env.Since(sentAt) < p.env.Scaled(paxos.LeaderTimeout)
+	isAlive := awaitsFirstResponse || !p.peers[a].aliveAt.Before(p.Recent())
+	return isAlive && !p.HasLostBulk(a, sentAt)
+}
+
+// HasLostBulk reports whether a peer gets nothing on the bulk connection, although that has had data
+// since some time. Only the receiver can tell a broken connection from a slow one.
+func (p *Monitor) HasLostBulk(a paxos.NodeID, busySince time.Time) bool {
+	peer := &p.peers[a]
+	return peer.detailed && peer.condition.BulkSilent && peer.aliveAt.Sub(busySince) > p.env.Scaled(base.ContactTimeout)
+}
+
+// A bulkArrival says since when the count of bytes from a peer is known to have had its value.
+type bulkArrival struct {
+	bytes uint64
+	since time.Time
+}
+
+// IsBulkSilent returns Condition.BulkSilent for a peer that has sent a ping.
+func (p *Monitor) IsBulkSilent(from paxos.NodeID) bool {
+	bytes, known := p.outbox.BulkReceived(from)
+	last := &p.arrivals[from]
+	if bytes != last.bytes || last.since.IsZero() {
+		*last = bulkArrival{bytes, p.env.Now}
+	}
+	return known && last.since.Before(p.Recent())
+}
+
+// HandleLatency takes the first part of the response to a ping.
+func (p *Monitor) HandleLatency(from paxos.NodeID, m peermsg.PongLatency) {
+	switch sentAt, ok := p.SentAt(m.Number); {
+	case !ok:
+	case m.Number&peermsg.UrgentPing == 0:
+		p.outbox.MarkDrained(from, sentAt)
+	case p.recordResponse(from, sentAt):
+		p.peers[from].detailed = false
+		p.peers[from].latency = m.Latency
+	}
+}
+
+// HandleCondition takes the second part of the response to an urgent ping. It reports whether this
+// process has sent that ping.
+func (p *Monitor) HandleCondition(from paxos.NodeID, m peermsg.PongCondition) (ok bool) {
+	sentAt, ok := p.SentAt(m.Number)
+	if ok && p.recordResponse(from, sentAt) {
+		p.peers[from].detailed = true
+		p.peers[from].condition = m.Condition
+	}
+	return ok
+}
+
+// recordResponse notes that a peer has responded to the probe that was sent at sentAt. It returns
+// false if the peer has already responded to a later one.
+func (p *Monitor) recordResponse(from paxos.NodeID, sentAt time.Time) bool {
+	peer := &p.peers[from]
+	if sentAt.Before(peer.aliveAt) {
+		return false
+	}
+
+	p.stale = true
+	peer.aliveAt = sentAt
+	peer.roundTrip = p.env.Since(sentAt)
+	peer.linkDelay.Add(peer.roundTrip, 8)
+
+	// Otherwise data that has long arrived would hold up a later copy for a round trip.
+	p.outbox.PingInFlight(from)
+	return true
+}

@@ -1,0 +1,60 @@
+package proposer
+
+import (
+	"math"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/paxos"
+)
+
+func TestLaneIDsNeverRepeatAcrossRestarts(t *testing.T) {
+	const disk = math.MaxUint64 - 5
+	client, seq := firstLaneID(disk, 3, 7)
+	require.Equal(t, []uint64{3<<32 - 6, 7 << 32}, []uint64{uint64(client), seq}, "those of earlier releases")
+	require.True(t, isLaneOf(client, disk))
+	require.False(t, isLaneOf(client, disk-1))
+
+	lastSeq := map[paxos.ClientID]uint64{}
+	for _, boot := range []uint64{1, 2, 1<<31 - 1, 1 << 31, 1<<32 - 1, 1 << 32, 1<<32 + 1, 1 << 40} {
+		for lane := range base.MaxProposals {
+			client, seq := firstLaneID(disk, lane, boot)
+			if last, used := lastSeq[client]; used {
+				require.Greater(t, seq, last, "boot %d", boot)
+			}
+			lastSeq[client] = seq
+		}
+	}
+}
+
+func TestRenewedLaneIDsAreAcceptedAndDistinct(t *testing.T) {
+	sessions, seen := paxos.Sessions{{ClientID: math.MaxUint64 - 1<<50}}, map[paxos.ClientID]bool{}
+	for _, self := range []paxos.NodeID{1, paxos.MaxAddress} {
+		for disk := range paxos.DiskID(3) {
+			for lane := range base.MaxProposals {
+				client, err := renewedLaneID(sessions, self, disk, lane)
+				require.NoError(t, err)
+				require.False(t, sessions.Forgot(client))
+				require.False(t, seen[client])
+				seen[client] = true
+			}
+		}
+	}
+	_, err := renewedLaneID(paxos.Sessions{{ClientID: math.MaxUint64 - 1}}, 1, 1, 0)
+	require.ErrorIs(t, err, errNoClientIDs)
+}
+
+func TestBatchOvertakenByItsReplacementIsRetried(t *testing.T) {
+	p := New(membertest.Env(), 7, 0)
+	b, retried := startBatchOf(p, 2), 0
+	retry := func(_ Batch, calls []*call.Call) { retried += len(calls) }
+	p.TakeStranded(paxos.Sessions{{ClientID: b.Client, Seq: b.Seq, Slot: 1}}, retry)
+	require.Zero(t, retried, "the session still has its output")
+	p.TakeStranded(paxos.Sessions{{ClientID: b.Client, Seq: b.Seq + 1, Slot: 2}}, retry)
+	require.Equal(t, 2, retried)
+	require.Greater(t, startBatchOf(p, 1).Seq, b.Seq+1)
+}

@@ -1,0 +1,66 @@
+package proposer
+
+import (
+	"cmp"
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+)
+
+// A syncBudget limits what a leader proposes in one turn to what its disk syncs in maxFsync. No
+// heartbeat or pong leaves during an fsync, so a whole window in a single one would make a busy disk
+// look like a dead member.
+//
+// Invariant: each turn may propose one command.
+type syncBudget struct {
+	env             *base.Env
+	roundTrip       time.Duration
+	limit           int           // in bytes; 0 until the first fsync
+	single          time.Duration // the last fsync of a single command, which no limit would shorten
+	bytes, commands int           // proposed in this turn
+	wasSpent        bool          // the last turn has reached the limit
+}
+
+const (
+	// usualFsync is long enough for most disks. A command waits for several, under any leader timeout.
+	usualFsync = 50 * time.Millisecond
+	// singlesPerFsync lets a disk with a high latency spend most of an fsync on writing.
+	singlesPerFsync = 8
+)
+
+// maxFsync returns how long an fsync may take. Each pong must arrive before the previous one
+// expires, and the two event loops delay it by about five fsyncs in all. The result is less than
+// half a timeout, which is how late a heartbeat may be.
+func (b *syncBudget) maxFsync() time.Duration {
+	return (b.env.Scaled(base.ContactTimeout-base.ProbeInterval) - b.roundTrip) / 5
+}
+
+// bytesPerTurn returns the limit. A new leader knows nothing of its disk yet, and gets the windows of
+// all members at once.
+func (b *syncBudget) bytesPerTurn() int { return cmp.Or(b.limit, base.LargeMessage) }
+
+// room returns how many of the wanted bytes this turn may still propose.
+func (b *syncBudget) room(wanted int) int { return min(wanted, b.bytesPerTurn()-b.bytes) }
+
+func (b *syncBudget) isSpent() bool { return b.room(1) <= 0 }
+
+// endTurn takes the duration of the turn's fsync, or 0.
+func (b *syncBudget) endTurn(fsync time.Duration) {
+	b.wasSpent = b.isSpent()
+	if b.commands == 1 {
+		b.single = fsync
+	}
+	if b.commands > 0 {
+		target := max(min(max(usualFsync, singlesPerFsync*b.single), b.maxFsync()), 2*b.single)
+		limit := float64(b.bytes) * float64(target) / float64(max(fsync, 1))
+		if fsync > target {
+			// The last command may exceed the limit, which must still be able to fall to a single one.
+			limit -= float64(b.bytes / b.commands)
+		} else {
+			// A small write mostly measures the disk's latency, and must not hold back the next burst.
+			limit = max(limit, float64(b.bytesPerTurn()))
+		}
+		b.limit = int(max(1, min(limit, float64(b.env.Limits.Queue.Bytes))))
+	}
+	b.bytes, b.commands = 0, 0
+}

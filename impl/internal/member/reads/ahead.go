@@ -1,0 +1,142 @@
+package reads
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/paxos"
+)
+
+// The node completes one quorum read at a time. On long links, a reader that waited for the current
+// one to end would lose over half a round trip. So the Queue sends the Ask of the next reads ahead
+// (paxos.Node.AskAhead), and holds their responses until the node turns to them. To the protocol,
+// those are delayed messages.
+//
+// Invariants:
+//   - The readers of a round are fixed when its first Ask is sent.
+//   - Queue.ahead is in the order of the IDs, and has at most maxAhead rounds.
+
+// A round is a quorum read.
+type round struct {
+	group
+	id      uint64
+	askedAt time.Time
+	held    []Response // those that arrived before the node had turned to it; one for each sender
+}
+
+// A Response is what an Acceptor has told a quorum read.
+type Response struct {
+	From paxos.NodeID
+	Told paxos.Told
+}
+
+func (r *round) holdsResponseOf(peer paxos.NodeID) bool {
+	return slices.ContainsFunc(r.held, func(h Response) bool { return h.From == peer })
+}
+
+const (
+	roundsPerTrip = 8
+	// maxAhead covers two round trips. A read that takes longer does not wait for the links.
+	maxAhead = 2 * roundsPerTrip
+	// minRoundTrip keeps the rounds ahead at least a millisecond apart.
+	minRoundTrip = roundsPerTrip * time.Millisecond
+)
+
+// SetPath takes the number of members, and the round trip to the farthest.
+func (q *Queue) SetPath(members int, roundTrip time.Duration) {
+	q.members, q.roundTrip = members, roundTrip
+}
+
+// nextAsk returns when the waiting readers should get a round ahead of the current one.
+func (q *Queue) nextAsk() (at time.Time, ok bool) {
+	if !q.reading || q.roundTrip < minRoundTrip || q.waiting.isEmpty() || len(q.ahead) >= maxAhead {
+		return time.Time{}, false
+	}
+
+	last := &q.current
+	if len(q.ahead) > 0 {
+		last = &q.ahead[len(q.ahead)-1]
+	}
+	return last.askedAt.Add(q.roundTrip / roundsPerTrip), true
+}
+
+// NextDeadline returns when AskAhead must be called, if that is before next.
+func (q *Queue) NextDeadline(next time.Time) time.Time {
+	if at, ok := q.nextAsk(); ok {
+		return base.Earliest(next, at)
+	}
+	return next
+}
+
+// AskAhead opens a round for the waiting readers, if one is due. The caller must send its Ask.
+func (q *Queue) AskAhead() (id uint64, ok bool) {
+	if at, ok := q.nextAsk(); !ok || at.After(q.env.Now) {
+		return 0, false
+	}
+	q.ahead = append(q.ahead, round{})
+	q.open(&q.ahead[len(q.ahead)-1])
+	return q.lastID, true
+}
+
+// HoldResponse reports whether a message responds to a round that is ahead, and keeps it if so.
+func (q *Queue) HoldResponse(from paxos.NodeID, message paxos.Message) bool {
+	told, ok := message.(paxos.Told)
+	if !ok {
+		return false
+	}
+
+	i := slices.IndexFunc(q.ahead, func(r round) bool { return r.id == told.Number })
+	if i >= 0 && !q.ahead[i].holdsResponseOf(from) {
+		q.ahead[i].held = append(q.ahead[i].held, Response{from, told})
+	}
+	return i >= 0
+}
+
+// IsNeedlessAsk reports whether the peer's response to the current read is held here, or cannot
+// have arrived yet. The node repeats its Ask without regard to the length of the link.
+func (q *Queue) IsNeedlessAsk(to paxos.NodeID, ask paxos.Ask, roundTrip time.Duration) bool {
+	if !q.reading || ask.Number != q.current.id {
+		return false // it is sent ahead, and only once
+	}
+
+	age := q.env.Since(q.current.askedAt)
+	isEarlyRepeat := 0 < age && age < min(roundTrip*5/4, q.env.Scaled(paxos.LeaderTimeout))
+	return isEarlyRepeat || q.current.holdsResponseOf(to)
+}
+
+// TakeResponses returns what was held for the quorum read that has just started.
+func (q *Queue) TakeResponses() []Response {
+	held := q.current.held
+	q.current.held = nil
+	return held
+}
+
+// advance makes the next round the current one.
+func (q *Queue) advance() {
+	// After a cut, the rounds ahead would each ask again in turn. One new round serves them all.
+	if len(q.ahead) > 0 && q.isLost(&q.ahead[0]) {
+		q.dropAhead()
+	}
+
+	if len(q.ahead) == 0 {
+		q.open(&q.current)
+		return
+	}
+	q.current = q.ahead[0]
+	q.ahead = slices.Delete(q.ahead, 0, 1)
+}
+
+func (q *Queue) isLost(r *round) bool {
+	return len(r.held) <= q.members/2 && q.env.Since(r.askedAt) > 2*q.roundTrip
+}
+
+// dropAhead gives up the rounds ahead, and puts their readers before those that wait.
+func (q *Queue) dropAhead() {
+	var all group
+	for i := range q.ahead {
+		all.moveFrom(&q.ahead[i].group)
+	}
+	all.moveFrom(&q.waiting)
+	q.waiting, q.ahead = all, nil
+}

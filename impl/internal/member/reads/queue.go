@@ -1,0 +1,342 @@
+package reads
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"multipaxos/impl/internal/member/admission"
+	"multipaxos/impl/internal/member/apply"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/paxos"
+)
+
+// Queue holds queries and backup requests until the local state is recent enough for them.
+//
+// It normally uses a quorum read (paxos.Node.Read), which writes no log entry. It is shared by all
+// readers that were waiting when it began, so a thousand clients cause no more messages than one.
+// As a fallback, readers wait for a batch to pass through the log.
+//
+// Invariants:
+//   - A reader or barrier is released only by a quorum read or batch that began after it arrived,
+//     or by freshAsOf if it accepts a stale state.
+//   - A query is in exactly one place, and counts in pending exactly while Call.Pending is set.
+//   - A barrier that has not been passed, or a later one, is in some group.
+type Queue struct {
+	env      *base.Env
+	waiting  group                    // queries that await the next quorum read
+	current  round                    // the node's current or last quorum read
+	ahead    []round                  // see ahead.go
+	fallback group                    // queries that await the next batch
+	batches  [base.MaxProposals]group // queries that await the batch in flight, by lane
+
+	// The state is recent enough for these.
+	ready        *admission.Queue // queries that await the applier
+	readyBackups []*apply.BackupRequest
+	serving      []*call.Call // queries that the applier is running
+	jobQueries   int          // how many the next job gets
+
+	served, completed, cancellations uint64 // served omits barriers
+
+	barriers, passedBarrier uint64 // the numbers of the last barrier, and of the last one that was passed
+
+	pending  base.Usage // queries in all groups
+	canceled int        // cancellations since the last sweep
+
+	members   int
+	roundTrip time.Duration
+
+	reading      bool      // the node has a quorum read in flight, whose readers may all be gone
+	lastID       uint64    // the ID of the latest round
+	waitingSince time.Time // since when queries have waited and none was served
+	checkedAt    time.Time // when the fallback was last considered
+	reportedAt   time.Time // when TakeOverdue last returned true
+	freshAsOf    time.Time // the state includes all commands acknowledged before this time
+}
+
+// NewQueue returns an empty Queue. The IDs of its quorum reads are above lastID.
+func NewQueue(env *base.Env, lastID uint64) *Queue {
+	return &Queue{env: env, lastID: lastID, ready: admission.NewQueue(env), jobQueries: maxJobQueries}
+}
+
+// A group has readers that wait for the same state.
+type group struct {
+	queries []*call.Call
+	backups []*apply.BackupRequest
+	barrier uint64 // the latest barrier that waits with them, or 0
+}
+
+func (r *group) isEmpty() bool { return len(r.queries)+len(r.backups) == 0 && r.barrier == 0 }
+
+// moveFrom appends the readers of other, and empties it.
+func (r *group) moveFrom(other *group) {
+	r.queries = append(r.queries, other.queries...)
+	r.backups = append(r.backups, other.backups...)
+	r.barrier = max(r.barrier, other.barrier)
+	other.reset()
+}
+
+func (r *group) reset() {
+	clear(r.queries)
+	clear(r.backups)
+	r.queries = r.queries[:0]
+	r.backups = r.backups[:0]
+	r.barrier = 0
+}
+
+// A Barrier lets an administrative request wait for the current state, as a query does. The zero
+// value is ready for CatchUp.
+type Barrier struct {
+	number uint64
+	passed bool
+}
+
+// Passed returns the last result of CatchUp.
+func (b *Barrier) Passed() bool { return b.passed }
+
+// CatchUp reports whether the local state includes all that was decided and acknowledged before the
+// first call with this barrier.
+func (q *Queue) CatchUp(b *Barrier) bool {
+	if b.number == 0 {
+		q.barriers++
+		b.number, q.waiting.barrier = q.barriers, q.barriers
+	}
+	b.passed = b.number <= q.passedBarrier
+	return b.passed
+}
+
+// isFreshEnough reports whether the local state already satisfies a bounded-staleness query.
+func (q *Queue) isFreshEnough(c *call.Call) bool {
+	return c.MaxStaleness > 0 && !q.freshAsOf.IsZero() && q.env.Since(q.freshAsOf) <= c.MaxStaleness
+}
+
+// AddQuery queues a query, or returns ErrBusy.
+func (q *Queue) AddQuery(c *call.Call) error {
+	if !q.pending.Fits(c.Size(), q.env.Limits.Queue) {
+		return base.ErrBusy
+	}
+	if q.pending.Calls == 0 {
+		q.waitingSince = q.env.Now
+	}
+	q.pending.Add(c.Size())
+	c.Pending, c.LastRead = true, q.lastID
+	q.ready.ObserveArrival(c)
+	if q.isFreshEnough(c) {
+		q.ready.Push(c)
+	} else {
+		q.waiting.queries = append(q.waiting.queries, c)
+	}
+	return nil
+}
+
+// Cancel drops a query whose client has given up. Its input is released at once, and its entry by a
+// sweep whose cost is amortized over the cancellations.
+func (q *Queue) Cancel(c *call.Call) {
+	if !q.dequeue(c) {
+		return
+	}
+	c.Command.Input = ""
+	q.cancellations++
+	q.ready.Cancel(c)
+
+	q.canceled++
+	if q.canceled > q.pending.Calls {
+		q.canceled = 0
+		q.forEachGroup(func(r *group) {
+			r.queries = slices.DeleteFunc(r.queries, func(c *call.Call) bool { return !c.Pending })
+		})
+	}
+}
+
+// dequeue stops counting a query, and reports whether it was still wanted.
+func (q *Queue) dequeue(c *call.Call) bool {
+	if !c.Pending {
+		return false
+	}
+	c.Pending = false
+	q.pending.Remove(c.Size())
+	return true
+}
+
+func (q *Queue) forEachGroup(f func(*group)) {
+	f(&q.current.group)
+	for i := range q.ahead {
+		f(&q.ahead[i].group)
+	}
+	f(&q.waiting)
+	f(&q.fallback)
+	for i := range q.batches {
+		f(&q.batches[i])
+	}
+}
+
+// AddBackup queues the request for a backup.
+func (q *Queue) AddBackup(b *apply.BackupRequest) {
+	if b.Local {
+		q.readyBackups = append(q.readyBackups, b)
+	} else {
+		q.waiting.backups = append(q.waiting.backups, b)
+	}
+}
+
+// CancelBackup drops a request whose caller has given up.
+func (q *Queue) CancelBackup(b *apply.BackupRequest) {
+	q.readyBackups = base.Without(q.readyBackups, b)
+	q.forEachGroup(func(r *group) { r.backups = base.Without(r.backups, b) })
+}
+
+// StartQuorumRead calls begin with the ID of the next round if readers wait and the node has no
+// read, and reports whether one began. Readers fall back to the log if needsLog says so, which is
+// told whether the current read is overdue.
+func (q *Queue) StartQuorumRead(needsLog func(overdue bool) bool, begin func(id uint64) bool) bool {
+	busy := q.reading
+	idle := !busy && q.waiting.isEmpty() && len(q.ahead) == 0
+	justChecked := busy && q.env.Since(q.checkedAt) < q.env.Scaled(paxos.AskRetransmit)
+	if idle || justChecked {
+		return false
+	}
+
+	q.checkedAt = q.env.Now
+	if needsLog(q.isOverdue()) {
+		q.fallBack()
+		return false
+	}
+	if busy {
+		return false
+	}
+
+	q.advance()
+	q.reading = begin(q.current.id)
+	if !q.reading { // the node is still waiting for an earlier read
+		q.fallBack()
+	}
+	return q.reading
+}
+
+// open gives an empty round the waiting readers. Those that arrive later need the next one, because
+// this one may miss a command that is acknowledged before they arrive.
+func (q *Queue) open(r *round) {
+	q.lastID = max(q.lastID+1, 1) // the node does not accept the ID 0
+	r.id, r.askedAt, r.held = q.lastID, q.env.Now, nil
+	r.group, q.waiting = q.waiting, r.group
+}
+
+// fallBack makes the readers of all rounds, and those without one, wait for the next batch.
+func (q *Queue) fallBack() {
+	q.reading = false
+	q.dropAhead()
+	q.fallback.moveFrom(&q.current.group)
+	q.fallback.moveFrom(&q.waiting)
+}
+
+func (q *Queue) isOverdue() bool {
+	return q.reading && q.env.Since(q.current.askedAt) > q.env.Scaled(paxos.LeaderTimeout)
+}
+
+// TakeOverdue reports that the quorum read is late, once for each leader timeout.
+func (q *Queue) TakeOverdue() bool {
+	if !q.isOverdue() || q.env.Since(q.reportedAt) <= q.env.Scaled(paxos.LeaderTimeout) {
+		return false
+	}
+	q.reportedAt = q.env.Now
+	return true
+}
+
+// CompleteQuorumRead marks the readers of a finished quorum read as ready. An error means a bug, and
+// must stop the member: the proof of package paxos assumes, as NewReadNumber, that a read serves no
+// call that arrived after its first Ask.
+func (q *Queue) CompleteQuorumRead(id uint64) error {
+	if id != q.current.id {
+		return nil
+	}
+	arrivedLater := func(c *call.Call) bool { return c.Pending && int64(id-c.LastRead) <= 0 }
+	if slices.ContainsFunc(q.current.queries, arrivedLater) {
+		return fmt.Errorf("read %d would serve a query that arrived after it began", id)
+	}
+
+	q.reading = false
+	// The state is as fresh as the start of the read, not its end: it may lack commands that were
+	// acknowledged in between.
+	q.release(&q.current.group, q.current.askedAt)
+	return nil
+}
+
+// NeedsBatch reports whether readers wait for a batch to be proposed.
+func (q *Queue) NeedsBatch() bool { return !q.fallback.isEmpty() }
+
+// AttachToBatch makes those readers wait for the batch that has just been put in a lane.
+func (q *Queue) AttachToBatch(lane int) { q.batches[lane].moveFrom(&q.fallback) }
+
+// DetachFromBatch undoes that, because the batch was abandoned.
+func (q *Queue) DetachFromBatch(lane int) { q.fallback.moveFrom(&q.batches[lane]) }
+
+// CompleteBatch marks the readers of an applied batch as ready.
+func (q *Queue) CompleteBatch(lane int, proposedAt time.Time) {
+	q.release(&q.batches[lane], proposedAt)
+}
+
+func (q *Queue) release(r *group, freshAsOf time.Time) {
+	q.freshAsOf = base.Latest(q.freshAsOf, freshAsOf)
+	q.passedBarrier = max(q.passedBarrier, r.barrier)
+	q.markReady(r.queries)
+	q.readyBackups = append(q.readyBackups, r.backups...)
+	r.reset()
+}
+
+func (q *Queue) markReady(queries []*call.Call) {
+	for _, c := range queries {
+		if c.Pending {
+			q.ready.Push(c)
+		}
+	}
+}
+
+// maxJobQueries bounds the work of preparing a job that may get through only a few of them.
+const maxJobQueries = 1024
+
+// TakeReady returns the next readers for the applier. It must be followed by FinishServing.
+func (q *Queue) TakeReady() apply.Readers {
+	q.serving = q.ready.AppendNext(q.serving, q.jobQueries)
+	r := apply.Readers{Queries: q.serving, Backups: q.readyBackups}
+	q.readyBackups = nil
+	return r
+}
+
+// FinishServing passes on the responses to the first queries of TakeReady. The others stay ready.
+func (q *Queue) FinishServing(results []call.Response, responses *call.ResponseQueue) {
+	for i, r := range results {
+		if !q.serving[i].Barrier {
+			q.served++
+		}
+		q.completed++
+		q.waitingSince = q.env.Now
+		q.ready.ObserveResponse(q.serving[i])
+		// A query may have been canceled or failed while the job ran.
+		if q.dequeue(q.serving[i]) {
+			responses.Add(q.serving[i], r)
+		}
+	}
+
+	// Returning a query to the queue is costly, so a job gets about as many as it can run.
+	if len(results) < len(q.serving) {
+		q.jobQueries = max(len(results), 1)
+	} else if len(results) == q.jobQueries {
+		q.jobQueries = min(2*q.jobQueries, maxJobQueries)
+	}
+	q.markReady(q.serving[len(results):])
+	clear(q.serving)
+	q.serving = q.serving[:0]
+}
+
+// Drain removes and returns all queries and backup requests.
+func (q *Queue) Drain() apply.Readers {
+	all := group{queries: q.ready.Drain(), backups: q.readyBackups}
+	q.readyBackups = nil
+	q.forEachGroup(all.moveFrom)
+	// CatchUp registers a barrier only once. If it were dropped, its request would wait in vain.
+	q.waiting.barrier = all.barrier
+	all.queries = append(all.queries, q.serving...)
+	all.queries = slices.DeleteFunc(all.queries, func(c *call.Call) bool { return !q.dequeue(c) })
+	return apply.Readers{Queries: all.queries, Backups: all.backups}
+}

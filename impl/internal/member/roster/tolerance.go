@@ -1,0 +1,63 @@
+package roster
+
+import (
+	"fmt"
+
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+)
+
+// An Uncounted is a member on which the cluster cannot rely.
+type Uncounted struct {
+	Node   paxos.NodeID
+	Reason string
+}
+
+// Tolerance compares the voters in the log with what the running nodes say of themselves. It
+// returns the fields of member.Tolerance.
+func (r *Roster) Tolerance(voters paxos.Voters, slot paxos.Slot) (failures int, uncounted []Uncounted) {
+	failures = int(paxos.MaxAddress)
+	var counted paxos.Addresses
+	for _, a := range voters.MembersFrom(slot).List() {
+		if reason := r.whyUncounted(a, voters, slot); reason != "" {
+			uncounted = append(uncounted, Uncounted{a, reason})
+		} else {
+			counted = counted.With(a)
+		}
+	}
+
+	for _, v := range voters {
+		members := voters.Members(max(slot, v.From))
+		majority := members.Len()/2 + 1
+		failures = min(failures, (members&counted).Len()-majority)
+	}
+	return failures, uncounted
+}
+
+// Unheard returns the reason that a node gives for a member to which it has no working link.
+// Package tolerance recognizes the text, also in the statuses of earlier releases.
+func Unheard(by paxos.NodeID) string {
+	return fmt.Sprintf("%v does not hear from it: start it on its latest data directory, replace it, or remove it", by)
+}
+
+// whyUncounted returns "" for a member that counts.
+func (r *Roster) whyUncounted(a paxos.NodeID, voters paxos.Voters, slot paxos.Slot) string {
+	g := &r.peers[a].Greeting
+	if a == r.env.Self {
+		g = &r.own
+	} else if !r.heard.Has(a) || r.IsDisconnected(a) {
+		return Unheard(r.env.Self)
+	}
+
+	switch {
+	case voters.Stage(a, g.Disk, slot) == paxos.StageSuperseded:
+		return "its vote was given to a later data directory: start it on that one, or on an empty one"
+	case !voters.Votes(a, g.Disk, slot):
+		return "its data directory has no vote yet: wait, and keep the other members running"
+	case g.Has(peermsg.Quarantined):
+		return "it is quarantined: restart it with the others' binary, or remove it"
+	case g.Has(peermsg.Behind):
+		return "it is catching up: wait"
+	}
+	return ""
+}

@@ -1,0 +1,78 @@
+package router
+
+import (
+	"multipaxos/impl/internal/member/admission"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+)
+
+// A client's command waits at its member until the window lets it out; see package admission. Only
+// then does it get a request ID, so however long it waits, it does not hold back the session's Low.
+//
+// Invariants:
+//   - A pending command of a client is in waiting if its AdmittedAt is zero, and otherwise in calls.
+//   - A command that is canceled after it has left stays in calls, without its input, until it has
+//     its response or would be sent again. Otherwise impatient callers could fill all later queues.
+
+// Submit accepts the command of a local client.
+func (r *Router) Submit(c *call.Call) {
+	if !r.local().Fits(c.Size(), r.env.Limits.Queue) {
+		r.responses.Add(c, call.Response{Err: base.ErrBusy})
+		return
+	}
+
+	r.beginWait()
+	c.Pending = true
+	r.waiting.ObserveArrival(c)
+	if r.unadmitted.Calls == 0 && r.window.IsOpen() {
+		r.admit(c)
+	} else {
+		r.unadmitted.Add(c.Size())
+		r.waiting.Push(c)
+	}
+}
+
+// AdmitWaiting queues as many of the waiting commands as the window allows.
+func (r *Router) AdmitWaiting() {
+	for r.unadmitted.Calls > 0 && r.window.IsOpen() {
+		c := r.waiting.Pop()
+		r.unadmitted.Remove(c.Size())
+		r.window.ObserveWait(c)
+		r.admit(c)
+	}
+
+	r.window.ObserveBacklog(r.unadmitted.Calls > 0)
+	if r.unadmitted.Calls > 0 {
+		r.peers.KeepProbing() // the window may be full because the path has grown
+	}
+}
+
+func (r *Router) admit(c *call.Call) {
+	r.window.Take(c)
+	r.add(c)
+	r.admitted(c)
+}
+
+// Window returns the window, which needs to know the path and the commands that are applied.
+func (r *Router) Window() *admission.Window { return r.window }
+
+// Cancel forgets a command whose client has given up. Its input is released at once.
+func (r *Router) Cancel(c *call.Call) {
+	switch {
+	case !c.Pending:
+		return
+	case c.AdmittedAt.IsZero():
+		c.Pending = false
+		r.unadmitted.Remove(c.Size())
+	case c.ForwardedAt.IsZero():
+		r.remove(c)
+		r.sweepQueues()
+	default:
+		r.calls.DropInput(c)
+		c.Abandoned = true
+		r.abandoned++
+	}
+	c.Command.Input = ""
+	r.cancellations++
+	r.waiting.Cancel(c)
+}

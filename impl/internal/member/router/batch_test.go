@@ -1,0 +1,31 @@
+package router
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+)
+
+func TestBatchEndsAtItsLimitOrALargeCommand(t *testing.T) {
+	for _, test := range []struct {
+		sizes []int
+		n     int
+		full  bool
+	}{
+		{[]int{30_000, 30_000, 30_000}, 3, false},
+		{[]int{30_000, 30_000, 30_000, 30_000, 30_000}, 4, true},
+		{[]int{100, base.LargeMessage, 100}, 2, true},
+	} {
+		r := newRouterTest(1, 5)
+		for _, size := range test.sizes {
+			r.queued = append(r.queued, &call.Call{Command: batch.Command{Input: strings.Repeat("x", size)}})
+		}
+		n, full := r.NextBatch(100_000)
+		require.Equal(t, []any{test.n, test.full}, []any{n, full}, test.sizes)
+	}
+}

@@ -1,0 +1,154 @@
+package router
+
+import (
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+)
+
+// A command has one route: a follower forwards it to the leader, which proposes it and responds. A
+// follower that cannot reach the leader turns to another member, which relays the command; see
+// route.go.
+//
+// Invariants:
+//   - A member holds for each peer as many commands as that peer may have pending. The peer's
+//     window keeps it far below that, and overload shows at the caller's own member.
+//   - A member never loses a command in silence: its response to a bulk ping lists all that it
+//     holds for the peer. A command that was refused, or dropped at a change of leader, is missing
+//     there, like one whose frame or response was lost.
+//   - A command is repeated only to a new next hop, or if it is missing from such a list. For a
+//     leader that sends no list, see legacy.go.
+
+// Accept takes a command that a peer has forwarded. confirmed is the member that has recently shown
+// that it leads, or 0.
+func (r *Router) Accept(from paxos.NodeID, m *peermsg.Command, confirmed paxos.NodeID) {
+	c := &call.Call{From: from, ID: m.ID, Command: m.Command}
+	table := &r.forwarded[from]
+	if table.Get(c.ID) != nil || !table.Usage().Fits(c.Size(), r.env.Limits.Queue) {
+		return
+	}
+
+	// Members that only guess who leads could pass a command around in a circle.
+	knowsLeader := confirmed != 0 && confirmed == r.route.hop && confirmed != c.From
+	switch {
+	case r.route.hop == r.env.Self:
+		table.Add(c)
+		r.enqueue(c)
+	case knowsLeader && r.calls.Usage().Fits(c.Size(), r.env.Limits.Queue):
+		table.Add(c)
+		r.relayed.Add(c.Size())
+		r.add(&call.Call{Command: c.Command, Internal: true, Relays: c})
+	}
+}
+
+// HoldsForwarded reports whether a peer waits for a response from this member.
+func (r *Router) HoldsForwarded(peer paxos.NodeID) bool { return r.forwarded[peer].Usage().Calls > 0 }
+
+// HeldFor returns the commands of a peer to which this member is going to respond.
+func (r *Router) HeldFor(peer paxos.NodeID) (held peermsg.IDRanges) {
+	for _, c := range r.forwarded[peer].All() {
+		held = held.With(c.ID)
+	}
+	return held
+}
+
+// ForwardQueued sends the queued commands to the next hop.
+func (r *Router) ForwardQueued() {
+	for _, c := range r.queued {
+		if !r.isObsolete(c) {
+			r.assignSequence(c)
+			c.ForwardedAt = r.env.Now
+			r.outbox.SendCommand(r.route.hop, peermsg.Command{ID: c.ID, Command: c.Command})
+		}
+	}
+	r.queued = dropFirst(r.queued, len(r.queued))
+}
+
+// HandleResponse takes the leader's response to a forwarded command.
+func (r *Router) HandleResponse(m *peermsg.Response) {
+	if c := r.calls.Get(m.ID); c != nil {
+		r.respondedAt, r.passedAt = r.env.Now, c.ForwardedAt
+		if c.ID == r.calls.LowestID() {
+			r.route.losesOldest, r.route.rounds, r.route.suspicion = false, 0, false
+		}
+		r.Complete(c, m.Answer)
+	} else if m.IsToMarker() {
+		r.handleMarker(m.ID)
+	}
+}
+
+// WatchForwarded asks the next hop about the commands that are overdue, and turns to another of the
+// members if that one has failed. It reports whether no command has had a response for so long that
+// the leader may be stalled. applyTime is how long a batch takes to apply here, and presumably at
+// the leader.
+func (r *Router) WatchForwarded(members func() paxos.Addresses, applyTime time.Duration) (stalled bool) {
+	timeout := r.env.Scaled(paxos.InvokeRetransmit)
+	if r.env.Since(r.watchedAt) < timeout/4 {
+		return false
+	}
+	r.watchedAt = r.env.Now
+
+	admittedAt, sentAt := time.Time{}, r.env.Now
+	for _, c := range r.calls.All() {
+		if c.ForwardedAt.IsZero() {
+			continue
+		}
+		if admittedAt.IsZero() {
+			admittedAt = c.AdmittedAt
+		}
+		sentAt = base.Earliest(sentAt, c.ForwardedAt)
+	}
+	r.checkRoute(members(), admittedAt)
+
+	// A command that waits its turn while earlier ones get their responses needs no attention. And a
+	// vain search for another hop restarts waited, which must not keep a loss from being found.
+	timeout += r.hopDistance()
+	waitsItsTurn := r.env.Since(r.respondedAt) <= timeout && !r.passedAt.After(sentAt)
+	overdue := max(r.waited(), r.env.Since(sentAt)) > timeout && !waitsItsTurn
+	if overdue || r.route.hop != r.route.leader {
+		r.probeHop()
+	}
+	if !overdue {
+		return false
+	}
+	r.outbox.PingBulk(r.route.hop)
+
+	timeout += 3 * applyTime
+	r.sendMarkerIfUnlisted(sentAt, timeout)
+
+	if r.env.Since(base.Latest(sentAt, base.Latest(r.respondedAt, r.stalledAt))) <= timeout {
+		return false
+	}
+	r.stalledAt = r.env.Now // one report for each timeout
+	return true
+}
+
+// RepeatLost takes the list of commands that a peer held when it received a bulk ping.
+func (r *Router) RepeatLost(from paxos.NodeID, pingedAt time.Time, held peermsg.IDRanges) {
+	if from == r.route.hop {
+		r.listedAt = r.env.Now
+		r.repeatExcept(held, pingedAt)
+	}
+}
+
+// repeatExcept queues the commands again that were forwarded before a time, and are not in held.
+func (r *Router) repeatExcept(held peermsg.IDRanges, before time.Time) {
+	isOldest := true
+	for _, c := range r.calls.All() {
+		if c.ForwardedAt.IsZero() {
+			continue
+		}
+		isDue, isHeld := c.ForwardedAt.Before(before), held.Has(c.ID)
+		if isOldest && (isDue || isHeld) {
+			r.route.losesOldest = !isHeld
+		}
+		isOldest = false
+
+		if isDue && !isHeld {
+			r.enqueue(c)
+		}
+	}
+}

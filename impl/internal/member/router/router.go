@@ -1,0 +1,343 @@
+package router
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/admission"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/internal/member/peers"
+	"multipaxos/impl/paxos"
+)
+
+// Router takes commands to the leader, and their results back to the clients. It also maintains
+// the member's own session, which Invoke uses.
+//
+// Invariants:
+//   - queued and held may still list a command that has left calls, so it is checked again before it
+//     is sent.
+//   - A command keeps the session and sequence number with which it was first sent. It may be
+//     decided any number of times, and only these let the state machine recognize a retry.
+//   - The Low of a command in the member's session is not above any pending command, which it would
+//     withdraw.
+//   - A command joins the member's session only within Limits.Queue of the oldest pending one,
+//     because the session rejects a sequence number that is too far above its Low.
+type Router struct {
+	env       *base.Env
+	outbox    Outbox
+	peers     *peers.Monitor
+	responses *call.ResponseQueue
+
+	// See admission.go.
+	waiting       *admission.Queue
+	unadmitted    base.Usage // the commands in waiting
+	window        *admission.Window
+	admitted      func(*call.Call)
+	abandoned     int // the canceled commands in calls
+	cancellations uint64
+
+	calls    call.Table // the commands that this member retries
+	nextID   uint64
+	queued   []*call.Call // commands to be proposed or forwarded
+	held     []*call.Call // commands that cannot join the member's session yet
+	canceled int          // cancellations since queued and held were last swept
+
+	completedAt   time.Time
+	completed     uint64
+	unservedSince time.Time // since when local commands have been pending, and none was completed
+
+	route route
+
+	// See forwarding.go.
+	forwarded   [paxos.MaxAddress + 1]call.Table // the commands of each peer, under its IDs
+	relayed     base.Usage                       // those of them that are also in calls
+	watchedAt   time.Time                        // when overdue commands were last looked for
+	listedAt    time.Time                        // when the next hop last said which commands it holds
+	markedAt    time.Time                        // when it was last sent a marker
+	respondedAt time.Time                        // when it last responded to a command
+	passedAt    time.Time                        // when the last command that has its response was sent
+	stalledAt   time.Time                        // when it was last reported as stalled
+
+	session      uint64     // 0 while the member has none
+	openSession  *call.Call // the command that opens one, while it is pending
+	sessionTaken bool       // a client has used the session, which session protocol 1 cannot prevent
+}
+
+// Outbox sends commands and responses to the peers.
+type Outbox interface {
+	SendCommand(to paxos.NodeID, m peermsg.Command)
+	SendResponse(to paxos.NodeID, m peermsg.Response)
+	SendBulk(to paxos.NodeID, m peermsg.Message)
+	PingBulk(to paxos.NodeID)
+}
+
+// Config is what a Router needs.
+type Config struct {
+	Outbox    Outbox
+	Peers     *peers.Monitor
+	Responses *call.ResponseQueue // takes the results for local clients
+	LastID    uint64              // the request IDs are above it
+	Admitted  func(*call.Call)    // is told when a client's command gets its request ID
+}
+
+// New returns a Router that knows no leader.
+func New(env *base.Env, c Config) *Router {
+	return &Router{env: env, outbox: c.Outbox, peers: c.Peers, responses: c.Responses, nextID: c.LastID + 1,
+		admitted: c.Admitted, waiting: admission.NewQueue(env), window: admission.NewWindow(env)}
+}
+
+// local returns the commands for which this member or its clients wait. Those of peers must not use
+// up the clients' limit.
+func (r *Router) local() base.Usage {
+	all := r.calls.Usage()
+	return base.Usage{
+		Calls: r.unadmitted.Calls + all.Calls - r.relayed.Calls - r.abandoned,
+		Bytes: r.unadmitted.Bytes + all.Bytes - r.relayed.Bytes,
+	}
+}
+
+// beginWait must be called before a local command becomes pending.
+func (r *Router) beginWait() {
+	if r.local().Calls == 0 {
+		r.unservedSince = r.env.Now
+	}
+}
+
+// add gives a command the next request ID, and queues it.
+func (r *Router) add(c *call.Call) {
+	c.ID, c.AdmittedAt = r.nextID, r.env.Now
+	r.nextID++
+	r.calls.Add(c)
+	r.enqueue(c)
+}
+
+// remove takes a command out of calls, and reports whether it was there.
+func (r *Router) remove(c *call.Call) bool {
+	if !r.calls.Remove(c) {
+		return false
+	}
+	if c.Credit > 0 {
+		r.window.Release(c)
+	}
+	if c.Abandoned {
+		r.abandoned--
+	}
+	return true
+}
+
+// SubmitInternal proposes a command of the member itself, unless the same one is still pending.
+// These are small and have a higher limit, so that clients cannot crowd them out.
+func (r *Router) SubmitInternal(command batch.Command) {
+	duplicate := func(c *call.Call) bool { return c.Internal && c.Relays == nil && c.Command == command }
+	if r.local().Calls < 2*r.env.Limits.Queue.Calls && !slices.ContainsFunc(r.calls.All(), duplicate) {
+		r.beginWait()
+		r.add(&call.Call{Command: command, Internal: true})
+	}
+}
+
+// sweepQueues follows the cancellation of a queued command. Its cost is amortized over those.
+func (r *Router) sweepQueues() {
+	r.canceled++
+	if 2*r.canceled > len(r.queued)+len(r.held) {
+		r.queued = slices.DeleteFunc(r.queued, r.isObsolete)
+		r.held = slices.DeleteFunc(r.held, r.isObsolete)
+		r.canceled = 0
+	}
+}
+
+// isObsolete reports whether a queued command has been canceled or completed.
+func (r *Router) isObsolete(c *call.Call) bool { return !c.Pending || c.Abandoned }
+
+// HasQueued reports whether a command waits to be proposed or forwarded.
+func (r *Router) HasQueued() bool { return len(r.queued) > 0 }
+
+func (r *Router) enqueue(c *call.Call) {
+	c.ForwardedAt = time.Time{} // so that it is not queued again while it waits
+	switch {
+	case c.Abandoned:
+		r.remove(c)
+	case r.isObsolete(c):
+	case r.awaitsSession(c):
+		r.held = append(r.held, c)
+	default:
+		r.queued = append(r.queued, c)
+	}
+}
+
+// awaitsSession reports whether a pending command needs the member's session, but cannot join it.
+func (r *Router) awaitsSession(c *call.Call) bool {
+	if !c.MemberSession || c.Command.Session != 0 {
+		return false
+	}
+	// Without a session, the state machine would take the command for a request to open one.
+	return r.session == 0 || c.ID-r.calls.LowestID() >= uint64(r.env.Limits.Queue.Calls)
+}
+
+// requeueAll queues all local commands again, and drops those of peers.
+func (r *Router) requeueAll() {
+	r.queued, r.held = nil, nil
+	r.relayed = base.Usage{}
+	for peer := range r.forwarded {
+		for _, c := range r.forwarded[peer].All() {
+			r.forwarded[peer].Remove(c)
+		}
+	}
+
+	for _, c := range r.calls.All() {
+		if c.Relays != nil {
+			r.calls.Remove(c)
+		}
+		r.enqueue(c)
+	}
+}
+
+// Requeue queues those of calls again that are still pending. They have had their turn, so they go
+// ahead of the others. Otherwise each retry would wait for the whole queue again.
+func (r *Router) Requeue(calls []*call.Call) {
+	later := r.queued
+	r.queued = nil
+	for _, c := range calls {
+		r.enqueue(c)
+	}
+	r.queued = append(r.queued, later...)
+}
+
+// NextBatch returns how many of the queued commands form a batch that ends at limit bytes, and
+// whether they fill it.
+func (r *Router) NextBatch(limit int) (n int, full bool) {
+	const minOverhead = 2 // bytes of a command in a batch, besides its input
+	maxCommands := r.window.BatchCommands()
+	for size := 0; n < len(r.queued) && !full; n++ {
+		input := r.queued[n].Command.Input
+		size += minOverhead + len(input)
+		// A large command that makes up most of its batch needs no copy of its own when it is
+		// applied.
+		full = size >= limit || n+1 >= maxCommands || len(input) >= base.LargeMessage
+	}
+	return n, full
+}
+
+// TakeBatch moves the commands of the next batch to the empty slice calls.
+func (r *Router) TakeBatch(calls []*call.Call, limit int) []*call.Call {
+	n, _ := r.NextBatch(limit)
+	for _, c := range r.queued[:n] {
+		if !r.isObsolete(c) {
+			r.assignSequence(c)
+			c.ForwardedAt = r.env.Now
+			calls = append(calls, c)
+		}
+	}
+	r.queued = dropFirst(r.queued, n)
+	return calls
+}
+
+// dropFirst removes the first n calls, in time proportional to n.
+func dropFirst(calls []*call.Call, n int) []*call.Call {
+	if n < len(calls)-n {
+		clear(calls[:n])
+		return calls[n:]
+	}
+	return slices.Delete(calls, 0, n) // keeps the capacity
+}
+
+// assignSequence places a command in the member's session, if it uses that session.
+func (r *Router) assignSequence(c *call.Call) {
+	if !c.MemberSession {
+		return
+	}
+	// A retry stays in its session even if that has expired. In the new one, it could be executed a
+	// second time.
+	if c.Command.Session == 0 {
+		c.Command.Session, c.Command.Seq = r.session, c.ID
+	}
+	c.Command.Low = r.calls.LowestID()
+}
+
+// Complete sends a command's result to its client, or to the follower that forwarded it.
+func (r *Router) Complete(c *call.Call, a batch.Answer) {
+	if c.Pending && c.From == 0 && c.Relays == nil {
+		r.completed++
+		r.completedAt, r.unservedSince = r.env.Now, r.env.Now
+	}
+
+	switch {
+	case c.From != 0:
+		r.forwarded[c.From].Remove(c)
+		r.outbox.SendResponse(c.From, peermsg.Response{ID: c.ID, Answer: a})
+	case !r.remove(c): // already completed or canceled
+	case c.Relays != nil:
+		r.relayed.Remove(c.Size())
+		r.Complete(c.Relays, a)
+	case c == r.openSession:
+		r.openSession = nil
+		r.session, _ = strconv.ParseUint(a.Output, 10, 64)
+		held := r.held
+		r.held = nil
+		r.Requeue(held)
+	case c.Credit > 0:
+		r.respond(c, a)
+	}
+}
+
+func (r *Router) respond(c *call.Call, a batch.Answer) {
+	onLink := len(a.Output)
+	if r.route.hop == r.env.Self {
+		onLink = 0
+	}
+	r.window.ObserveResponse(c, onLink)
+	r.waiting.ObserveResponse(c)
+
+	if a.Status == batch.Withdrawn && c.MemberSession && c.Command.Session == r.session {
+		// The member never withdraws a pending command, so somebody else has raised the session's
+		// Low. Later commands could be withdrawn as well.
+		r.sessionTaken = true
+	}
+	if !c.Abandoned {
+		r.responses.Add(c, call.Response{Answer: a})
+	}
+}
+
+// EnsureSession opens a session if the member has none, or if its session has expired. Commands
+// without a sequence number wait for the new session; otherwise each would open one itself.
+func (r *Router) EnsureSession(expired func(session uint64) bool) {
+	if r.sessionTaken || r.session != 0 && expired(r.session) {
+		r.session, r.sessionTaken = 0, false
+		queued := r.queued
+		r.queued = nil
+		r.Requeue(queued)
+	}
+	if r.session == 0 && r.openSession == nil {
+		r.openSession = &call.Call{Command: batch.OpenMemberSession(), Internal: true}
+		r.beginWait()
+		r.add(r.openSession)
+	}
+
+	// Commands that were too far ahead follow as the older ones complete.
+	for len(r.held) > 0 && (r.isObsolete(r.held[0]) || !r.awaitsSession(r.held[0])) {
+		r.enqueue(r.held[0])
+		r.held = dropFirst(r.held, 1)
+	}
+}
+
+// FailAll fails all pending commands. They may still be applied.
+func (r *Router) FailAll(cause error) {
+	failed := call.Response{Err: base.OutcomeUnknown(cause)}
+	r.openSession = nil
+	for _, c := range r.calls.All() {
+		r.remove(c)
+		if !c.Abandoned {
+			r.responses.SendNow(c, failed)
+		}
+	}
+	r.requeueAll()
+
+	r.unadmitted = base.Usage{}
+	for _, c := range r.waiting.Drain() {
+		c.Pending = false
+		r.responses.SendNow(c, failed)
+	}
+}

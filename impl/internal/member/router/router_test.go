@@ -1,0 +1,228 @@
+package router
+
+import (
+	"errors"
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/outbox"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/internal/member/peers"
+	"multipaxos/impl/internal/member/reads"
+	"multipaxos/impl/paxos"
+)
+
+// A routerTest has the router of N1.
+type routerTest struct {
+	*Router
+	outbox    *outbox.Outbox
+	network   membertest.Network
+	delivered []call.Response
+}
+
+func newRouterTest(leader paxos.NodeID, session uint64) *routerTest {
+	env, r := membertest.Env(), &routerTest{}
+	r.outbox = outbox.New(env, outbox.Config{Network: &r.network, MaxFrame: math.MaxInt,
+		PingNumber: membertest.PingNumber})
+	responses := call.NewResponseQueue(func(_ *call.Call, response call.Response) {
+		r.delivered = append(r.delivered, response)
+	})
+	r.Router = New(env, Config{Outbox: r.outbox, Peers: peers.NewMonitor(env, r.outbox, 1000), Responses: responses,
+		LastID: 99, Admitted: func(*call.Call) {}})
+	r.session = session
+	r.Redirect(leader)
+	return r
+}
+
+func (r *routerTest) invoke(input string) *call.Call {
+	c := &call.Call{Command: batch.Command{Input: input}, MemberSession: true}
+	r.Submit(c)
+	return c
+}
+
+func (r *routerTest) batch() (commands []batch.Command) {
+	for _, c := range r.TakeBatch(nil, base.LargeMessage) {
+		commands = append(commands, c.Command)
+	}
+	return commands
+}
+
+func (r *routerTest) forward(t *testing.T) (commands []batch.Command) {
+	r.ForwardQueued()
+	for _, part := range r.network.Drain(t, r.outbox) {
+		if m, ok := part.Message.(*peermsg.Command); ok {
+			commands = append(commands, m.Command)
+		}
+	}
+	return commands
+}
+
+func TestRequeuedCommandsGoFirst(t *testing.T) {
+	r := newRouterTest(1, 5)
+	r.invoke("refused")
+	refused := r.TakeBatch(nil, base.LargeMessage)
+	r.invoke("later")
+
+	r.Requeue(refused)
+	commands := r.batch()
+	require.Len(t, commands, 2)
+	require.Equal(t, "refused", commands[0].Input)
+}
+
+func TestCommandsKeepTheirKeyWhenSentAgain(t *testing.T) {
+	r := newRouterTest(2, 5)
+	first, _, canceled := r.invoke("a"), r.invoke("b"), r.invoke("c")
+	r.Cancel(canceled)
+	require.Equal(t, []batch.Command{{Session: 5, Seq: 100, Low: 100, Input: "a"},
+		{Session: 5, Seq: 101, Low: 100, Input: "b"}}, r.forward(t))
+	r.HandleResponse(&peermsg.Response{ID: first.ID})
+	r.EnsureSession(func(uint64) bool { return true })
+	r.Redirect(3)
+	require.Equal(t, []batch.Command{{Session: 5, Seq: 101, Low: 101, Input: "b"}, batch.OpenMemberSession()},
+		r.forward(t), "in a new session, b could be executed twice")
+}
+
+func TestNewCommandsWaitForASessionThatNoClientHasUsed(t *testing.T) {
+	r := newRouterTest(1, 5)
+	withdrawn := r.invoke("a")
+	r.batch()
+	r.Complete(withdrawn, batch.Answer{Status: batch.Withdrawn})
+	r.invoke("b")
+	for range 2 {
+		r.EnsureSession(func(uint64) bool { return false })
+	}
+	require.Equal(t, []batch.Command{batch.OpenMemberSession()}, r.batch())
+	r.Complete(r.openSession, batch.Answer{Output: "6"})
+	r.EnsureSession(func(uint64) bool { return false })
+	require.Equal(t, []batch.Command{{Session: 6, Seq: 101, Low: 101, Input: "b"}}, r.batch())
+	require.Empty(t, r.held)
+	require.Nil(t, r.openSession)
+}
+
+func TestCanceledCommandsAreReleasedAndSwept(t *testing.T) {
+	r := newRouterTest(1, 0)
+	var calls []*call.Call
+	for range 8 {
+		calls = append(calls, r.invoke("a"))
+	}
+	var held []int
+	for _, c := range calls {
+		r.Cancel(c)
+		require.Empty(t, c.Command.Input)
+		held = append(held, len(r.held))
+	}
+	require.Equal(t, []int{8, 8, 8, 8, 3, 3, 1, 0}, held)
+}
+
+func TestPendingCallsAreLimitedInNumberAndSize(t *testing.T) {
+	queue := membertest.Env().Limits.Queue
+	for size, limit := range map[int]int{1: queue.Calls, membertest.MaxCommand: queue.Bytes / membertest.MaxCommand} {
+		r, q, input := newRouterTest(1, 5), reads.NewQueue(membertest.Env(), 0), strings.Repeat("x", size)
+		for range limit {
+			r.invoke(input)
+			require.NoError(t, q.AddQuery(&call.Call{Command: batch.Command{Input: input}, Query: true}))
+		}
+		r.invoke(input)
+		r.responses.Flush()
+		require.Equal(t, []call.Response{{Err: base.ErrBusy}}, r.delivered)
+		require.Equal(t, base.ErrBusy, q.AddQuery(&call.Call{Command: batch.Command{Input: input}}))
+		r.SubmitInternal(batch.Mark("a"))
+		require.Equal(t, limit+1, r.Stats().Pending.Calls, "clients do not crowd out the member's own")
+	}
+}
+
+func TestLargeCommandIsSentAgainToANewLeader(t *testing.T) {
+	r := newRouterTest(2, 5)
+	r.invoke(strings.Repeat("x", membertest.MaxCommand))
+	for range 2 {
+		require.Len(t, r.forward(t), 1)
+		r.Redirect(2)
+	}
+}
+
+func TestOneWaitingCommandDoesNotMakeTheMemberBusy(t *testing.T) {
+	r := newRouterTest(1, 5)
+	oldest := r.invoke("a")
+	r.batch()
+	for range batch.MaxAhead {
+		r.Cancel(r.invoke("b"))
+	}
+	r.invoke("c")
+	require.Zero(t, r.responses.Len())
+	require.Empty(t, r.batch(), "the session would reject it")
+
+	r.Complete(oldest, batch.Answer{})
+	r.EnsureSession(func(uint64) bool { return false })
+	commands := r.batch()
+	require.Len(t, commands, 1)
+	require.NoError(t, commands[0].Validate())
+}
+
+func TestPendingControlEntryIsNotProposedAgain(t *testing.T) {
+	r := newRouterTest(1, 5)
+	for _, text := range []string{"a", "b", "a"} {
+		r.SubmitInternal(batch.Mark(text))
+	}
+	require.Equal(t, []batch.Command{batch.Mark("a"), batch.Mark("b")}, r.batch())
+}
+
+func TestFailedMemberRespondsOnceAndWithoutUnsyncedResults(t *testing.T) {
+	r := newRouterTest(1, 5)
+	completed, busy := r.invoke("a"), &call.Call{}
+	r.invoke("b")
+	r.SubmitInternal(batch.Mark("c"))
+	r.Complete(completed, batch.Answer{Output: "1"})
+	r.responses.Add(busy, call.Response{Err: base.ErrBusy})
+	r.responses.FailAll(base.ErrDisk)
+	r.FailAll(base.ErrDisk)
+	r.responses.SendNow(busy, call.Response{Err: base.ErrDisk})
+	failed := call.Response{Err: base.OutcomeUnknown(base.ErrDisk)}
+	require.Equal(t, []call.Response{failed, {Err: base.ErrBusy}, failed}, r.delivered)
+}
+
+// A quarantine fails all commands, and may be lifted later.
+func TestSessionIsRequestedAgainAfterFailure(t *testing.T) {
+	r := newRouterTest(1, 0)
+	r.EnsureSession(nil)
+	r.FailAll(errors.New("quarantined"))
+	require.False(t, r.HasQueued())
+
+	r.EnsureSession(nil)
+	require.Len(t, r.queued, 1)
+	require.Equal(t, batch.OpenMemberSession(), r.queued[0].Command)
+}
+
+func TestCanceledCommandKeepsItsCreditUntilItsFateIsKnown(t *testing.T) {
+	for name, settle := range map[string]func(r *routerTest, c *call.Call){
+		"it has a response":  func(r *routerTest, c *call.Call) { r.HandleResponse(&peermsg.Response{ID: c.ID}) },
+		"it is lost":         func(r *routerTest, _ *call.Call) { r.RepeatLost(2, r.env.Now.Add(1), nil) },
+		"the leader changes": func(r *routerTest, _ *call.Call) { r.Redirect(3) },
+	} {
+		r := newRouterTest(2, 5)
+		r.window.ObserveApplied(1, time.Hour)
+		first, second, free := r.invoke("a"), r.invoke("b"), r.invoke("c")
+		r.invoke("d")
+		require.Len(t, r.forward(t), 2)
+		for _, c := range []*call.Call{first, second, free} {
+			r.Cancel(c)
+		}
+		r.AdmitWaiting()
+		require.Empty(t, r.forward(t))
+		require.Equal(t, base.Usage{Calls: 1, Bytes: 1}, r.Stats().Pending)
+
+		settle(r, first)
+		r.AdmitWaiting()
+		sent := r.forward(t)
+		require.Len(t, sent, 1, name)
+		require.Equal(t, "d", sent[0].Input, name)
+		require.Zero(t, r.responses.Len(), name)
+	}
+}

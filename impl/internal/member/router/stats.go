@@ -1,0 +1,42 @@
+package router
+
+import (
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/paxos"
+)
+
+// Stats describe a Router.
+type Stats struct {
+	Pending base.Usage // the commands of this member and its clients
+	Queued  int        // entries that wait to be sent, including canceled ones and those of peers
+	NextID  uint64     // the next request ID
+	Session uint64     // the member's session, or 0
+
+	QueuedSince  time.Time // when the oldest command that waits for the window arrived, or zero
+	Canceled     uint64    // commands since the process started
+	Completed    uint64    // likewise
+	CompletedAt  time.Time
+	WaitingSince time.Time // since when commands have been pending and none was completed, or zero
+}
+
+// Stats returns the current statistics.
+func (r *Router) Stats() Stats {
+	s := Stats{Pending: r.local(), Queued: r.waiting.Len() + len(r.queued) + len(r.held), NextID: r.nextID,
+		Session: r.session, Canceled: r.cancellations, Completed: r.completed, CompletedAt: r.completedAt}
+	if c := r.waiting.Oldest(); c != nil {
+		s.QueuedSince = c.ArrivedAt
+	}
+	if s.Pending.Calls > 0 {
+		s.WaitingSince = r.unservedSince
+	}
+	return s
+}
+
+// ForwardedBy returns the number and size of the commands that this member holds for a peer.
+func (r *Router) ForwardedBy(peer paxos.NodeID) base.Usage { return r.forwarded[peer].Usage() }
+
+// Calls returns the commands that this member retries, by ascending request ID.
+func (r *Router) Calls() []*call.Call { return r.calls.All() }

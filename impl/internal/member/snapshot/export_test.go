@@ -1,0 +1,162 @@
+package snapshot
+
+import (
+	"bytes"
+	"io"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
+)
+
+const exportSize = 3 << 20
+
+// A smallDisk is a directory in memory that reports its free space.
+type smallDisk struct {
+	disk.Memory
+	capacity uint64
+}
+
+func (d *smallDisk) FreeSpace() (uint64, error) {
+	names, err := d.List()
+	free := d.capacity
+	for _, name := range names {
+		data, _ := d.Read(name)
+		free -= min(uint64(len(data)), free)
+	}
+	return free, err
+}
+
+// An exportTest plays the node and the store of N1, to which N2 has sent a Join.
+type exportTest struct {
+	*senderTest
+	disk      smallDisk
+	log       bytes.Buffer
+	replica   paxos.Replica // its Slot is that of the checkpoint
+	committed func(paxos.Slot, View)
+	released  int
+}
+
+func newExportTest(t *testing.T, capacity uint64) *exportTest {
+	e := &exportTest{senderTest: newSenderTest(), replica: paxos.Replica{Slot: 10, First: 10}}
+	e.disk.capacity = capacity
+	e.env.Log = slog.New(slog.NewTextHandler(&e.log, nil))
+
+	var err error
+	e.wal, err = disk.Create(&e.disk, disk.Identity{Cluster: "test", Address: 1, Disk: 1})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, e.wal.Close()) })
+
+	e.store = Store{
+		ViewCheckpoint: func(done func(paxos.Slot, View)) { e.committed = done },
+		Repeat:         e.handle,
+		Pin:            func(paxos.NodeID, paxos.Slot) {},
+	}
+	e.handle(2, paxos.Join{})
+	return e
+}
+
+func (e *exportTest) handle(from paxos.NodeID, request paxos.Message) {
+	if !e.InterceptCatchUp(&e.replica, from, request) {
+		e.Export(from, paxos.Welcome{Slot: e.replica.Slot})
+	}
+}
+
+func (e *exportTest) commit() {
+	e.replica.Slot++
+	e.committed(e.replica.Slot, e)
+}
+
+func (e *exportTest) Release() { e.released++ }
+
+func (e *exportTest) WriteSnapshot(w io.Writer) (err error) {
+	for i := 0; i < 48 && err == nil; i++ {
+		_, err = w.Write(make([]byte, exportSize/48))
+	}
+	return err
+}
+
+// tickAfter returns what a later turn sends.
+func (e *exportTest) tickAfter(t *testing.T, d time.Duration) []peermsg.Part {
+	e.env.Now = e.env.Now.Add(d)
+	e.Tick()
+	return e.sent(t)
+}
+
+// requireNothingLeft checks that no view is open, and no snapshot has a file.
+func (e *exportTest) requireNothingLeft(t *testing.T, views int) {
+	require.Equal(t, views, e.released)
+	names, err := e.disk.List()
+	require.NoError(t, err)
+	require.NotContains(t, strings.Join(names, " "), "state")
+}
+
+func TestStoreIsExportedFromItsNextCommit(t *testing.T) {
+	e := newExportTest(t, 1<<30)
+	require.Equal(t, peermsg.SnapshotPreparing{Slot: 10}, e.tickAfter(t, 0)[0].Message)
+	e.commit()
+	require.Equal(t, peermsg.SnapshotPreparing{Slot: 11}, e.tickAfter(t, 0)[0].Message)
+	e.replica.First = 20
+	require.True(t, e.InterceptCatchUp(&e.replica, 2, paxos.Join{}), "an export is not started over")
+
+	offer := e.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
+	require.EqualValues(t, 11, offer.Welcome.Slot)
+	require.EqualValues(t, exportSize, offer.Size)
+	e.requireNothingLeft(t, 1)
+
+	e.ObserveStored(2, 11)
+	e.HandleChunkRequest(2, transfer.Want{Name: offer.Name(), Offset: exportSize - 5})
+	require.Len(t, e.finishTasks(t)[0].Message.(peermsg.Chunk).Piece.Text, 5)
+	e.ObserveStored(2, 10)
+	require.NotNil(t, e.offers[2])
+	e.ObserveStored(2, 11)
+	require.Nil(t, e.offers[2])
+}
+
+func TestWithdrawnExportLeavesNothing(t *testing.T) {
+	for name, steps := range map[string]func(e *exportTest){
+		"reserved":  func(e *exportTest) { e.WithdrawAll(); e.commit() },
+		"exporting": func(e *exportTest) { e.commit(); e.WithdrawAll() },
+	} {
+		e := newExportTest(t, 1<<30)
+		steps(e)
+		require.Empty(t, e.finishTasks(t), name)
+		require.NotContains(t, e.log.String(), "WARN")
+		e.requireNothingLeft(t, 1)
+	}
+}
+
+func TestExportThatHangsIsNotAnnounced(t *testing.T) {
+	e := newExportTest(t, 1<<30)
+	e.commit()
+	require.Len(t, e.tickAfter(t, e.env.Limits.FetchTimeout), 1)
+	require.Empty(t, e.tickAfter(t, time.Hour))
+	e.offers[2].export.written.Add(1)
+	require.Len(t, e.tickAfter(t, time.Hour), 1)
+}
+
+func TestExportDoesNotFillTheDisk(t *testing.T) {
+	for name, capacity := range map[string]uint64{"no reserve": exportSize, "no room": exportSize / 2} {
+		e := newExportTest(t, capacity)
+		e.commit()
+		require.Empty(t, e.finishTasks(t), name)
+		require.Regexp(t, `cannot export snapshot.*not enough free space.*: \d+ bytes are needed`, e.log.String())
+		e.requireNothingLeft(t, 1)
+
+		e.handle(2, paxos.Join{})
+		require.Empty(t, e.tickAfter(t, time.Second), "the peer is to ask another member")
+
+		e.disk.capacity = 3 * exportSize
+		e.tickAfter(t, time.Second)
+		e.handle(2, paxos.Join{})
+		e.commit()
+		require.IsType(t, peermsg.SnapshotOffer{}, e.finishTasks(t)[0].Message)
+	}
+}

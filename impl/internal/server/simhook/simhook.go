@@ -1,0 +1,87 @@
+// Package simhook lets the full-node simulator (package fullsim) run members on simulated files and
+// goroutines, without exporting that ability from package member.
+package simhook
+
+import (
+	"time"
+
+	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/sched"
+	"multipaxos/impl/journal"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport"
+)
+
+// Env replaces the operating system for one member.
+type Env struct {
+	Simulator sched.Simulator
+	Files     disk.Files
+	Stores    store.Dirs   // the directories for Options.Store
+	Disk      paxos.DiskID // the ID that a new data directory gets
+	// LowLimits lowers the member's limits, so that a short run crosses them: see member's
+	// lowLimits.
+	LowLimits bool
+	// ManyCalls keeps the default number of request IDs in a segment, half of which must last for
+	// the calls of one turn.
+	ManyCalls bool
+	// NoLoadControl lets all calls leave at once and in order, as a baseline for package admission.
+	NoLoadControl bool
+
+	// Decode replaces peermsg.Decode. It lets the simulator reuse the parts that it decoded when
+	// the frame was sent.
+	Decode func(from paxos.NodeID, frame []byte) ([]peermsg.Part, error)
+
+	// Record starts a journal.
+	Record func(journal.Header) (*journal.Recorder, error)
+	// AfterStep runs after each step of the Paxos node.
+	AfterStep func()
+	// AfterTurn runs in the event loop after each iteration.
+	AfterTurn func()
+	// BeforeSnapshotTask runs at the start of each goroutine that reads a whole snapshot.
+	BeforeSnapshotTask func()
+}
+
+// A Probe exposes the internal state of a member to the simulator's properties.
+type Probe interface {
+	// Node returns the protocol state, or nil before the event loop has started.
+	Node() *paxos.Node
+	// Durable returns the state of the write-ahead log, including writes that are not synced yet.
+	Durable() paxos.Durable
+	// OldFormat reports whether the write-ahead log still has the format of release 2.
+	OldFormat() bool
+	// Votes returns what the transport reports to peers about the write-ahead log.
+	Votes() transport.Votes
+	// AwaitsSync reports whether responses are waiting for an fsync.
+	AwaitsSync() bool
+	// Served counts the calls of the member and its clients that have finished, even canceled ones.
+	Served() (commands, queries uint64)
+	// FreshAsOf returns the time from which ReadWithin measures the age of the state, or zero.
+	FreshAsOf() time.Time
+	// Machine returns the application's state machine, or nil. atSlot reports whether it has
+	// executed exactly the slots that the Replica has.
+	Machine() (machine paxos.Machine, atSlot bool)
+	// Backlog reports the length of each queue and the value of each counter of work in flight. All
+	// are 0 at rest. Unless its name ends in "bytes", each is in proportion to the number of
+	// callers.
+	Backlog(report func(name string, value int))
+	// HasTimer reports whether a timer of the kind is set, or waits to be handled.
+	HasTimer(kind paxos.TimerKind) bool
+	// OffersSnapshot reports whether some peer may fetch the chunks of a snapshot.
+	OffersSnapshot() bool
+	// Root returns a pointer from which everything that the member retains can be reached.
+	Root() any
+	// Stages reports the long operations that are in progress.
+	Stages(report func(stage string))
+}
+
+// Package member sets these when it is initialized. Their types mention its own, so callers assert
+// them.
+var (
+	Start    any // func(member.Options, *Env) (*member.Member, Probe, error)
+	Salvage  any // func(_ []disk.Files, _ func() paxos.Machine, lowLimits bool) (*member.Salvaged, error)
+	ConfigID any // func(member.Options) paxos.ConfigID
+
+	SalvageStores any // like Salvage, with []store.Source and member.SalvageOptions for the machine
+)
