@@ -1,4 +1,4 @@
-# What OSS-Fuzz and ClusterFuzzLite ask of a project; see docs/exploring.md.
+# What OSS-Fuzz and ClusterFuzzLite ask of a project; see docs/verify/fuzzing.md.
 language: go
 fuzzing_engines:
   - libfuzzer

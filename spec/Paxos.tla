@@ -1,6 +1,6 @@
 -------------------------------- MODULE Paxos --------------------------------
 (***************************************************************************)
-(* Why Multi-Paxos is safe, in three actions; docs/paxos.md explains them. *)
+(* Why Multi-Paxos is safe, in three actions; see docs/learn/paxos.md.     *)
 (* The membership is fixed, and there are no messages, timers or crashes.  *)
 (* MultiPaxos.tla adds those, and MCPaxos.tla checks that it refines this  *)
 (* module. To check a small instance, run `tlc Paxos`.                     *)

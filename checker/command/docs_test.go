@@ -13,7 +13,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the generated parts of docs/")
 
-// TestDocs checks docs/cli.md against the help texts.
+// TestDocs checks docs/reference/cli.md against the help texts.
 func TestDocs(t *testing.T) {
 	var commands []*cli.Command
 	for _, g := range commandGroups() {
@@ -21,5 +21,5 @@ func TestDocs(t *testing.T) {
 	}
 	text, err := clidoc.Reference("check", commands)
 	require.NoError(t, err)
-	require.NoError(t, docs.Check("../../docs/cli.md", "check commands", text, *update))
+	require.NoError(t, docs.Check("../../docs/reference/cli.md", "check commands", text, *update))
 }

@@ -26,7 +26,7 @@ var (
 	guideReference = regexp.MustCompile("`go (doc [^`]+)`")
 )
 
-// TestHistoryGuide follows docs/histories.md. Each block of commands must print the block after it.
+// TestHistoryGuide follows docs/other-systems/histories.md. Each block of commands must print the block after it.
 func TestHistoryGuide(t *testing.T) {
 	root, err := filepath.Abs(filepath.Join("..", ".."))
 	require.NoError(t, err)
@@ -35,7 +35,7 @@ func TestHistoryGuide(t *testing.T) {
 		require.NoError(t, err)
 		return string(content)
 	}
-	guide := read("docs/histories.md")
+	guide := read("docs/other-systems/histories.md")
 	require.Contains(t, guide, "```go\n"+read("checker/linear/examples/counter/main.go")+"```")
 	require.Contains(t, guide, "```python\n"+read("checker/linear/examples/python/store.py")+"```")
 	examples := guideExample.FindAllStringSubmatch(guide, -1)

@@ -62,14 +62,14 @@ func TestPlayExitCodes(t *testing.T) {
 func TestIntroductoryScenariosMatchDocs(t *testing.T) {
 	code, stdout, _ := check(t, "play")
 	require.Equal(t, 0, code)
-	page, err := os.ReadFile("../../docs/learning.md")
+	page, err := os.ReadFile("../../docs/learn/tour.md")
 	require.NoError(t, err)
 	rest := string(page)
 	for _, l := range lessons {
 		require.FileExists(t, "../../"+scenarioDir+l.file)
 		require.Contains(t, stdout, " play "+scenarioDir+l.file+" ")
 		_, after, found := strings.Cut(rest, "(../"+scenarioDir+l.file+")")
-		require.True(t, found, "docs/learning.md does not link to %s in this order", l.file)
+		require.True(t, found, "docs/learn/tour.md does not link to %s in this order", l.file)
 		rest = after
 	}
 }
@@ -77,11 +77,11 @@ func TestIntroductoryScenariosMatchDocs(t *testing.T) {
 // TestScenarioTemplateInDocsPlays plays the scenario that the guided tour offers as a template,
 // with the indentation that it has there.
 func TestScenarioTemplateInDocsPlays(t *testing.T) {
-	page, err := os.ReadFile("../../docs/learning.md")
+	page, err := os.ReadFile("../../docs/learn/tour.md")
 	require.NoError(t, err)
 	_, rest, _ := strings.Cut(string(page), "   ```\n   # ")
 	scenario, _, found := strings.Cut(rest, "   ```\n")
-	require.True(t, found, "docs/learning.md has no scenario")
+	require.True(t, found, "docs/learn/tour.md has no scenario")
 	path := filepath.Join(t.TempDir(), "mine.txt")
 	require.NoError(t, os.WriteFile(path, []byte("   # "+scenario), 0o644))
 

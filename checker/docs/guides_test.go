@@ -34,20 +34,20 @@ func TestLongOperatorGuide(t *testing.T) {
 	testenv.Long(t)
 	testenv.NeedProgram(t, "curl")
 	r := newReader(t, root)
-	r.follow(guide(t, "running-a-cluster.md"))
-	r.follow(guide(t, "security.md"))
+	r.follow(guide(t, "operate/guide.md"))
+	r.follow(guide(t, "operate/security.md"))
 }
 
 // This follows the tour up to its experiments, whose blocks are indented.
 func TestLongLearnerGuide(t *testing.T) {
 	testenv.Long(t)
-	newReader(t, root).follow(guide(t, "learning.md"))
+	newReader(t, root).follow(guide(t, "learn/tour.md"))
 }
 
 func TestLongLearnerChangesProtocol(t *testing.T) {
 	testenv.Long(t)
 	r := newReaderOfCopy(t)
-	_, experiments := cutAt(t, guide(t, "learning.md"), "## Experiments")
+	_, experiments := cutAt(t, guide(t, "learn/tour.md"), "## Experiments")
 	experiments = strings.ReplaceAll(experiments, "\n   ", "\n")
 	if !*full {
 		soak := regexp.MustCompile("(?s)```sh\nmake build && check soak.*?```text.*?```\n")
@@ -62,7 +62,7 @@ func TestLongLearnerChangesProtocol(t *testing.T) {
 func TestLongEmbedderGuide(t *testing.T) {
 	testenv.Long(t)
 	r := newReader(t, root)
-	programs, publishing := cutAt(t, guide(t, "library.md"), "## Depend on the module")
+	programs, publishing := cutAt(t, guide(t, "library/guide.md"), "## Depend on the module")
 	r.follow(programs)
 	for _, reference := range regexp.MustCompile("`(go doc [^`]+)`").FindAllStringSubmatch(programs, -1) {
 		assert.Regexp(t, `^package \w+ // import`, r.mustRun(reference[1]))
@@ -84,7 +84,7 @@ func TestLongEmbedderGuide(t *testing.T) {
 // The command that starts the example service is not in a block, because it runs until Ctrl-C.
 func TestLongEmbedderRunsService(t *testing.T) {
 	testenv.Long(t)
-	command := regexp.MustCompile("`go (run ./impl/cmd/kvstore[^`]*)`").FindStringSubmatch(guide(t, "library.md"))
+	command := regexp.MustCompile("`go (run ./impl/cmd/kvstore[^`]*)`").FindStringSubmatch(guide(t, "library/guide.md"))
 	require.NotNil(t, command)
 	ports, err := freeport.Take(6)
 	require.NoError(t, err)
@@ -125,7 +125,7 @@ func TestLongEmbedderRunsService(t *testing.T) {
 func TestLongContributorGuide(t *testing.T) {
 	testenv.Long(t)
 	r := newReaderOfCopy(t)
-	r.follow(guide(t, "contributing.md"))
+	r.follow(guide(t, "contribute/README.md"))
 	assert.Empty(t, r.mustRun("git status --porcelain"))
 }
 
@@ -135,7 +135,7 @@ func TestLongProtocolChangesAreTriedAndProved(t *testing.T) {
 	testenv.NeedZ3(t)
 	r := newReaderOfCopy(t)
 	r.mustRun("export SEED=1 LIMIT=0 RUNS=4000") // so that the search does not depend on the machine's speed
-	examples, _ := cutAt(t, guide(t, "changing-the-protocol.md"), "## Merge")
+	examples, _ := cutAt(t, guide(t, "verify/changing-the-protocol.md"), "## Merge")
 	r.follow(examples)
 	assert.Empty(t, r.mustRun("git status --porcelain"))
 }

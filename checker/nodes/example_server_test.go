@@ -48,7 +48,7 @@ var election = nodes.Model{
 	May: []string{"N1 tick", "N2 tick", "N3 crash"},
 }
 
-// TestLongManualServer checks what docs/your-protocol.md says of the code above.
+// TestLongManualServer checks what docs/other-systems/nodes.md says of the code above.
 func TestLongManualServer(t *testing.T) {
 	testenv.Long(t)
 	nodes.Test(t, election)

@@ -15,12 +15,12 @@ import (
 )
 
 func readManual(t *testing.T) string {
-	page, err := os.ReadFile("../../docs/your-protocol.md")
+	page, err := os.ReadFile("../../docs/other-systems/nodes.md")
 	require.NoError(t, err)
 	return string(page)
 }
 
-// codeBlocks returns the code blocks in a section of docs/your-protocol.md.
+// codeBlocks returns the code blocks in a section of docs/other-systems/nodes.md.
 func codeBlocks(t *testing.T, section string) (blocks []string) {
 	_, text, _ := strings.Cut(readManual(t), "\n## "+section+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")

@@ -11,7 +11,7 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// Each rule of Paxos.tla that docs/paxos.md argues from must be needed for Agreement.
+// Each rule of Paxos.tla that docs/learn/paxos.md argues from must be needed for Agreement.
 func TestMutantsOfPaxos(t *testing.T) {
 	testenv.Long(t)
 	testenv.NeedTLC(t)

@@ -22,11 +22,11 @@ var update = flag.Bool("update", false, "rewrite the generated parts of docs/")
 func TestDocs(t *testing.T) {
 	text, err := clidoc.Reference("cluster", program(io.Discard).Commands)
 	require.NoError(t, err)
-	require.NoError(t, docs.Check("../../docs/cli.md", "commands", text, *update))
+	require.NoError(t, docs.Check("../../docs/reference/cli.md", "commands", text, *update))
 }
 
 func TestManualListsEveryConfigKey(t *testing.T) {
-	page := readFile(t, "../../docs/running-a-cluster.md")
+	page := readFile(t, "../../docs/operate/guide.md")
 	for _, typ := range []reflect.Type{reflect.TypeFor[config](), reflect.TypeFor[node]()} {
 		for field := range typ.Fields() {
 			if key := field.Tag.Get("toml"); key != "" && key != "-" {
@@ -40,7 +40,7 @@ func TestLongServerInLibraryManual(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	source := regexp.MustCompile("(?s)```go\n([^`]*command\\.Main\\(\\)[^`]*)```").FindStringSubmatch(
-		readFile(t, "../../docs/library.md"))
+		readFile(t, "../../docs/library/guide.md"))
 	require.NotNil(t, source)
 	path := filepath.Join(t.TempDir(), "main.go")
 	writeFile(t, path, source[1])

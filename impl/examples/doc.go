@@ -1,4 +1,4 @@
 // Package examples holds complete services whose state lives in a database: bank on SQLite,
-// documents on bbolt, and pebblekv on Pebble. docs/store.md explains them. This directory is a
+// documents on bbolt, and pebblekv on Pebble. docs/library/store.md explains them. This directory is a
 // separate Go module, so that users of the library do not download those databases.
 package examples

@@ -28,9 +28,9 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-// codeBlocks returns the blocks of a language in one section of docs/store.md, or in all of it.
+// codeBlocks returns the blocks of a language in one section of docs/library/store.md, or in all of it.
 func codeBlocks(t *testing.T, section, language string) (blocks []string) {
-	page := readFile(t, "../../docs/store.md")
+	page := readFile(t, "../../docs/library/store.md")
 	if section != "" {
 		_, page, _ = strings.Cut(page, "\n## "+section+"\n")
 		page, _, _ = strings.Cut(page, "\n## ")

@@ -40,10 +40,10 @@ func source(t *testing.T, dir string) string {
 	return all.String()
 }
 
-// TestGuaranteesPage holds docs/guarantees.md and README.md to the simulator's properties and the
+// TestGuaranteesPage holds docs/library/guarantees.md and README.md to the simulator's properties and the
 // member's API.
 func TestGuaranteesPage(t *testing.T) {
-	text, err := os.ReadFile("../../docs/guarantees.md")
+	text, err := os.ReadFile("../../docs/library/guarantees.md")
 	require.NoError(t, err)
 	model, guarantees, _ := strings.Cut(string(text), "\n## Commands\n")
 	readme, err := os.ReadFile("README.md")

@@ -209,7 +209,7 @@ func TestLongWorkloadIsComplete(t *testing.T) {
 		maps.DeleteFunc(methods, func(m string, _ bool) bool { return result.Calls[m] > 0 })
 	}
 	assert.Empty(t, kinds, "these faults never have an effect")
-	assert.Empty(t, methods, "add these methods to the workload and to docs/guarantees.md")
+	assert.Empty(t, methods, "add these methods to the workload and to docs/library/guarantees.md")
 }
 
 // TestSeedsAreDeterministic checks that a seed names one run: also beside other runs, and with a

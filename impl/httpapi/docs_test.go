@@ -37,11 +37,11 @@ func TestDocs(t *testing.T) {
 				strings.Join(labels, ", "), f.GetHelp())
 		}
 	}
-	require.NoError(t, docs.Check("../../docs/metrics.md", "metrics", table, *update))
+	require.NoError(t, docs.Check("../../docs/reference/metrics.md", "metrics", table, *update))
 }
 
 func TestHTTPReferenceMatchesCode(t *testing.T) {
-	page, err := os.ReadFile("../../docs/http.md")
+	page, err := os.ReadFile("../../docs/reference/http.md")
 	require.NoError(t, err)
 	var routes []string
 	for _, r := range newHandler(Options{}, newBank()).routes() {

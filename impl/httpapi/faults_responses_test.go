@@ -75,7 +75,7 @@ type exchange struct {
 	target  paxos.Address // the member in the path, if any
 }
 
-// accessOf repeats docs/http.md, so that the oracle does not trust the table of routes.
+// accessOf repeats docs/reference/http.md, so that the oracle does not trust the table of routes.
 func accessOf(route string) accessLevel {
 	switch route {
 	case "GET /healthz", "GET /healthz/live", "GET /metrics":
@@ -189,7 +189,7 @@ func (e *exchange) session() uint64 {
 
 func (e *exchange) hasReservedSession() bool { return e.session() >= 1<<62 }
 
-// hasForgedSession relies on docs/formats.md for the range of the sessions that clients are given.
+// hasForgedSession relies on docs/reference/files.md for the range of the sessions that clients are given.
 func (e *exchange) hasForgedSession() bool { return e.key() != "" && e.session()>>52 != 1 }
 
 func (e *exchange) namesNoMember() bool {

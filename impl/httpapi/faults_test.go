@@ -35,7 +35,7 @@ var (
 
 // TestRandomFaults runs real members, transports, servers and clients on an in-memory network and a
 // virtual clock, under random faults. It requests every route, and checks the guarantees in
-// docs/http.md: linearizability, and that what the test has done justifies each status code.
+// docs/reference/http.md: linearizability, and that what the test has done justifies each status code.
 // TestRandomRequests, TestRandomConnections and TestRandomClient compare a server and a client with
 // a model of that page, under scripted members, callers and failures.
 //

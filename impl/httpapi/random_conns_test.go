@@ -21,7 +21,7 @@ import (
 	"multipaxos/impl/member"
 )
 
-// The limits of docs/http.md.
+// The limits of docs/reference/http.md.
 const (
 	documentedBodyLimit = 6<<20 + 4<<10
 	documentedBudget    = 24 << 20

@@ -93,7 +93,7 @@ func (m *scriptedMember) Bootstrap(ctx context.Context, absent ...paxos.Address)
 	return m.do(ctx, "Bootstrap", absent)
 }
 
-// An outcome is a response as docs/http.md classifies it.
+// An outcome is a response as docs/reference/http.md classifies it.
 type outcome struct {
 	code   int
 	effect effect
@@ -106,7 +106,7 @@ type memberError struct {
 
 func unknownBecause(err error) error { return fmt.Errorf("%w: %w", member.ErrUnknown, err) }
 
-// memberErrors repeats docs/http.md, so that the oracle does not trust the table of status codes.
+// memberErrors repeats docs/reference/http.md, so that the oracle does not trust the table of status codes.
 var memberErrors = []memberError{
 	{member.ErrNoReader, outcome{400, noEffect}},
 	{member.ErrReservedSession, outcome{400, noEffect}},
@@ -230,7 +230,7 @@ func livenessCode(s member.Status) int {
 	return http.StatusOK
 }
 
-// statusMetrics repeats docs/metrics.md.
+// statusMetrics repeats docs/reference/metrics.md.
 func statusMetrics(s member.Status) map[string]any {
 	values := map[string]any{
 		"votes": s.Votes, "learner": s.Learner, "leads": s.Leads, "quarantined": s.Quarantined,

@@ -31,7 +31,7 @@ import (
 )
 
 // TestRandomRequests sends valid and invalid requests from all kinds of callers to one server,
-// whose member is scripted. A model of docs/http.md and docs/security.md predicts each call of the
+// whose member is scripted. A model of docs/reference/http.md and docs/operate/security.md predicts each call of the
 // member, and each response, audit record and metric. TestRandomFaults has real members, but cannot
 // predict them, and reaches few of their states.
 func TestRandomRequests(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 )
 
 // TestLongRecipesInLibraryManual compiles and runs the code blocks of package recipes in
-// docs/library.md.
+// docs/library/guide.md.
 func TestLongRecipesInLibraryManual(t *testing.T) {
 	testenv.Long(t)
-	page, err := os.ReadFile("../../docs/library.md")
+	page, err := os.ReadFile("../../docs/library/guide.md")
 	require.NoError(t, err)
 	dir, args := t.TempDir(), []string{"test", "-count=1", "-v"}
 	for i, part := range regexp.MustCompile("(?s)```go\n(package recipes\n.*?)```").FindAllSubmatch(page, -1) {

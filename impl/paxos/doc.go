@@ -15,7 +15,7 @@
 //
 // # Reading order
 //
-// docs/paxos.md explains the algorithm, and types.go and message.go define its vocabulary. Five
+// docs/learn/paxos.md explains the algorithm, and types.go and message.go define its vocabulary. Five
 // files hold plain Multi-Paxos. Each opens with its invariants:
 //
 //	acceptor.go    promises and votes (phases 1b and 2b)

@@ -12,5 +12,5 @@
 // and decodes each type, and any other byte is an error. The Reader checks that every message is
 // accounted for, and that nodes start and crash in a possible order. [Validate] also checks durable
 // state, and the properties of each step that do not depend on the specification.
-// docs/trace-format.md describes the format, and README.md has the schema.
+// docs/reference/trace-format.md describes the format, and README.md has the schema.
 package trace

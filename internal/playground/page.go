@@ -36,7 +36,7 @@ type page struct {
 	Script   template.JS
 	Module   template.HTML // the WebAssembly
 	Content  content
-	Article  template.HTML // docs/paxos.md
+	Article  template.HTML // docs/learn/paxos.md
 	Licenses map[string]string
 }
 
@@ -73,7 +73,7 @@ func buildPage(ctx context.Context, root string, log io.Writer) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	article, err := renderArticle(filepath.Join(root, "docs", "paxos.md"))
+	article, err := renderArticle(filepath.Join(root, "docs", "learn", "paxos.md"))
 	if err != nil {
 		return nil, err
 	}

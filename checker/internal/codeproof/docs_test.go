@@ -16,7 +16,7 @@ import (
 
 // The manual must name everything that the proof takes for granted, and no assumption that is gone.
 func TestManualListsAssumptions(t *testing.T) {
-	data, err := os.ReadFile(root + "/docs/proof.md")
+	data, err := os.ReadFile(root + "/docs/verify/proof.md")
 	require.NoError(t, err)
 	manual := string(data)
 
@@ -26,7 +26,7 @@ func TestManualListsAssumptions(t *testing.T) {
 		assumptions, hypotheses := assumptionsOf(p)
 		assumed = append(assumed, assumptions...)
 		for _, name := range slices.Concat(hypotheses, exemptionsOf(p)) {
-			assert.True(t, strings.Contains(manual, "`"+name+"`"), "docs/proof.md does not mention %s of %s", name, dir)
+			assert.True(t, strings.Contains(manual, "`"+name+"`"), "docs/verify/proof.md does not mention %s of %s", name, dir)
 		}
 		assert.NotContains(t, hypotheses, "holds", "a hypothesis that is no invariant must be a named assumption")
 	}

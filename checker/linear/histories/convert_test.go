@@ -51,7 +51,7 @@ func writeHistory(w io.Writer, history []porcupine.Operation) error {
 
 // Errors about a dump lead to this loop in the guide.
 func TestGuideConvertsOtherTypes(t *testing.T) {
-	guide, err := os.ReadFile("../../../docs/histories.md")
+	guide, err := os.ReadFile("../../../docs/other-systems/histories.md")
 	require.NoError(t, err)
 	source, err := os.ReadFile("convert_test.go")
 	require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 	"multipaxos/checker/linear/histories"
 )
 
-// docs/histories.md prints this function.
+// docs/other-systems/histories.md prints this function.
 func requireLinearizable(t require.TestingT, operations []porcupine.Operation) {
 	dump, err := json.Marshal(operations)
 	require.NoError(t, err)

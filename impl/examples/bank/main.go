@@ -1,10 +1,10 @@
-// Command bank is a replicated bank whose accounts live in SQLite. docs/store.md explains it. This
+// Command bank is a replicated bank whose accounts live in SQLite. docs/library/store.md explains it. This
 // starts three processes on this machine, and creates their cluster with two accounts:
 //
 //	cd impl/examples
 //	go run ./bank -init
 //
-// Any node serves the HTTP API of docs/http.md, as long as two of them run:
+// Any node serves the HTTP API of docs/reference/http.md, as long as two of them run:
 //
 //	curl localhost:8001/transfers -d '{"from": "alice", "to": "bob", "amount": 5}'
 //	curl localhost:8002/accounts/bob

@@ -51,7 +51,7 @@ func importsOf(t *testing.T, files []*ast.File) (paths []string) {
 
 // The picture in the manual is the rule for imports, so the two cannot drift apart.
 func TestImportsMatchThePicture(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/architecture.md")
+	page, err := os.ReadFile("../../../docs/contribute/architecture.md")
 	require.NoError(t, err)
 	picture, err := docs.Section(string(page), "imports")
 	require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 	"multipaxos/internal/text/narrate"
 )
 
-// A Script is a lesson, or the solution of a challenge. docs/playground.md has its notation.
+// A Script is a lesson, or the solution of a challenge. docs/learn/playground.md has its notation.
 type Script struct {
 	Intro string `json:"intro"` // the prose before the first block
 	Parts []Part `json:"parts"` // the blocks after the first

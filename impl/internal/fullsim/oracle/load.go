@@ -42,7 +42,7 @@ type arrival struct {
 	isRead, isPatient, returned bool
 }
 
-// The figures of docs/guarantees.md.
+// The figures of docs/library/guarantees.md.
 const (
 	minGoodput        = 0.8
 	recoveryTime      = 2 * time.Second

@@ -16,7 +16,7 @@ type NoHarm struct {
 	HasEnded  bool // all calls of the users have returned
 }
 
-// The figures of docs/guarantees.md.
+// The figures of docs/library/guarantees.md.
 const (
 	lightLoad   = 0.5 // of the capacity
 	maxSlowdown = 1.5

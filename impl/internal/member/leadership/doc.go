@@ -1,6 +1,6 @@
 // Package leadership decides who should lead, and moves leadership there: on request, to a member
 // of higher priority, or away from a leader whose disk, link or state machine is much slower than a
-// follower's. docs/leadership.md describes the rule.
+// follower's. docs/operate/leadership.md describes the rule.
 //
 // Guarantees: a transfer only delays proposals and starts elections, so no outcome affects safety.
 // A member that is known to lag, to have no vote or to be quarantined is not asked to lead. Once

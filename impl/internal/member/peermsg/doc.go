@@ -1,5 +1,5 @@
 // Package peermsg declares everything that members send each other besides the messages of package
-// paxos, and encodes it. docs/peer-protocol.md says who sends each message, and when.
+// paxos, and encodes it. docs/reference/peer-protocol.md says who sends each message, and when.
 //
 // Members exchange frames. A frame is a version number followed by any number of parts, the last of
 // which is the sender's [Stamp]. A part is a Paxos message as package wire encodes it, or a

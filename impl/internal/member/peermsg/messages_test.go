@@ -32,7 +32,7 @@ func messageTypes(t *testing.T) (names []string) {
 }
 
 func TestEveryMessageHasASampleAndARowInTheManual(t *testing.T) {
-	manual, err := os.ReadFile("../../../../docs/peer-protocol.md")
+	manual, err := os.ReadFile("../../../../docs/reference/peer-protocol.md")
 	require.NoError(t, err)
 
 	kinds := map[string]Kind{} // by the name of the type
@@ -49,6 +49,6 @@ func TestEveryMessageHasASampleAndARowInTheManual(t *testing.T) {
 		seen[kind] = true
 
 		hasRow := strings.Contains(string(manual), "\n| `"+string(kind)+"` |")
-		assert.True(t, hasRow, "%s has no row in docs/peer-protocol.md", kind)
+		assert.True(t, hasRow, "%s has no row in docs/reference/peer-protocol.md", kind)
 	}
 }

@@ -1,5 +1,5 @@
 // Package backup reads and writes the backup format: a state machine's snapshot with the machine's
-// name and version, the snapshot's length, and a checksum. docs/formats.md specifies it.
+// name and version, the snapshot's length, and a checksum. docs/reference/files.md specifies it.
 package backup
 
 import (
