@@ -12,7 +12,7 @@ import (
 
 // bootstrap serves POST /init. Each parameter absent names a node that need not respond.
 func (h *handler) bootstrap(r *http.Request) (any, error) {
-	var absent []paxos.Address
+	var absent []paxos.NodeID
 	for _, name := range r.URL.Query()["absent"] {
 		id, err := parseMember(name)
 		if err != nil {
@@ -50,7 +50,7 @@ func (h *handler) promote(r *http.Request) (any, error) {
 	if !ok {
 		return nil, errorf(http.StatusNotImplemented, "this member does not support promotion")
 	}
-	return map[string]paxos.Address{"voter": id}, m.Promote(r.Context())
+	return map[string]paxos.NodeID{"voter": id}, m.Promote(r.Context())
 }
 
 func (h *handler) removeMember(r *http.Request) (any, error) {
@@ -58,7 +58,7 @@ func (h *handler) removeMember(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return map[string]paxos.Address{"left": id}, h.member.Remove(r.Context(), id)
+	return map[string]paxos.NodeID{"left": id}, h.member.Remove(r.Context(), id)
 }
 
 func (h *handler) transferLeadership(r *http.Request) (any, error) {
@@ -70,7 +70,7 @@ func (h *handler) transferLeadership(r *http.Request) (any, error) {
 	if !ok {
 		return nil, errorf(http.StatusNotImplemented, "this member does not support leadership transfer")
 	}
-	return map[string]paxos.Address{"leader": id}, m.HandOver(r.Context(), id)
+	return map[string]paxos.NodeID{"leader": id}, m.HandOver(r.Context(), id)
 }
 
 func (h *handler) upgrade(r *http.Request) (any, error) {
@@ -82,7 +82,7 @@ func (h *handler) upgrade(r *http.Request) (any, error) {
 	return map[string]uint64{"version": version}, err
 }
 
-func parseMember(name string) (id paxos.Address, err error) {
+func parseMember(name string) (id paxos.NodeID, err error) {
 	if id.UnmarshalText([]byte(name)) != nil {
 		return 0, errorf(http.StatusBadRequest, "invalid member %.80q: use N1 to N%d", name, paxos.MaxAddress)
 	}

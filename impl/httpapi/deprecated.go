@@ -9,7 +9,7 @@ import (
 // HandOver is the earlier name of TransferLeadership.
 //
 // Deprecated: Use TransferLeadership.
-func (c *Client) HandOver(ctx context.Context, to paxos.Address) error {
+func (c *Client) HandOver(ctx context.Context, to paxos.NodeID) error {
 	return c.TransferLeadership(ctx, to)
 }
 

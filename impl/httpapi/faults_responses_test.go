@@ -29,11 +29,11 @@ import (
 type facts struct {
 	mu        sync.Mutex
 	created   bool                       // the cluster has been bootstrapped
-	learner   paxos.Address              // until its promotion is complete
+	learner   paxos.NodeID               // until its promotion is complete
 	disturbed period                     // faults are injected, or the cluster recovers from them
-	down      map[paxos.Address]period   // the node's last stop
-	isolated  map[paxos.Address]period   // the last time for which all of its links to peers were cut
-	removing  map[paxos.Address]bool     // the operator has asked for its removal
+	down      map[paxos.NodeID]period    // the node's last stop
+	isolated  map[paxos.NodeID]period    // the last time for which all of its links to peers were cut
+	removing  map[paxos.NodeID]bool      // the operator has asked for its removal
 	revokedAt map[int]time.Time          // by client
 	sent      map[string][]*exchange     // by route, for the routes whose requests affect each other
 	bodies    map[string]map[string]bool // the bodies sent under each idempotency key
@@ -41,8 +41,8 @@ type facts struct {
 }
 
 func newFacts() *facts {
-	return &facts{down: map[paxos.Address]period{}, isolated: map[paxos.Address]period{},
-		removing: map[paxos.Address]bool{}, revokedAt: map[int]time.Time{},
+	return &facts{down: map[paxos.NodeID]period{}, isolated: map[paxos.NodeID]period{},
+		removing: map[paxos.NodeID]bool{}, revokedAt: map[int]time.Time{},
 		sent: map[string][]*exchange{}, bodies: map[string]map[string]bool{}, audited: map[string]int{}}
 }
 
@@ -71,8 +71,8 @@ type exchange struct {
 	body    string
 	route   string // the pattern, which lacks the method if that is wrong
 	access  accessLevel
-	node    paxos.Address // the server
-	target  paxos.Address // the member in the path, if any
+	node    paxos.NodeID // the server
+	target  paxos.NodeID // the member in the path, if any
 }
 
 // accessOf repeats docs/reference/http.md, so that the oracle does not trust the table of routes.

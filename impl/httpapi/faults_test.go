@@ -149,7 +149,7 @@ type faultCluster struct {
 }
 
 type faultNode struct {
-	id     paxos.Address
+	id     paxos.NodeID
 	dir    string
 	tls    *transport.Files
 	member *member.Member // nil while the node is down
@@ -168,7 +168,7 @@ func startFaultCluster(t *testing.T, seed uint64) *faultCluster {
 		mux: newHandler(Options{}, newBank()).ServeMux}
 	random, dir := c.newRandom(0), t.TempDir()
 	c.options = member.Options{
-		Cluster: "test", Members: map[paxos.Address]string{}, MachineName: "ledger",
+		Cluster: "test", Members: map[paxos.NodeID]string{}, MachineName: "ledger",
 		Machine:         func() paxos.Machine { return &ledger{version: 1} },
 		CheckpointBytes: []int{0, 300_000}[random.IntN(2)], Window: []paxos.Slot{0, 4}[random.IntN(2)],
 		CompareEvery: 3 * time.Second,
@@ -178,7 +178,7 @@ func startFaultCluster(t *testing.T, seed uint64) *faultCluster {
 	}
 	size, learners := []int{3, 3, 4, 3, 5, 2, 3, 1}[seed%8], int(seed%2)
 	for i := range size + learners {
-		n := &faultNode{id: paxos.Address(i + 1), dir: filepath.Join(dir, fmt.Sprint(i+1))}
+		n := &faultNode{id: paxos.NodeID(i + 1), dir: filepath.Join(dir, fmt.Sprint(i+1))}
 		if c.ca != nil {
 			n.tls = c.ca.write(c.ca.Issue(transport.MemberName("test", n.id), n.host()))
 		}

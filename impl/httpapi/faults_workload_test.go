@@ -353,7 +353,7 @@ func (c *testClient) downloadBackup(ctx context.Context) (string, error) {
 }
 
 func (c *testClient) transferLeadership(ctx context.Context) error {
-	err := c.retried(ctx, c.TransferLeadership(ctx, paxos.Address(1+c.random.IntN(len(c.Endpoints)))))
+	err := c.retried(ctx, c.TransferLeadership(ctx, paxos.NodeID(1+c.random.IntN(len(c.Endpoints)))))
 	if c.restricted {
 		return c.expectRefusal(err, http.StatusForbidden)
 	}
@@ -395,7 +395,7 @@ func (c *testClient) status(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	assert.Equal(c.t, paxos.Address(i+1), s.Self)
+	assert.Equal(c.t, paxos.NodeID(i+1), s.Self)
 	assert.Equal(c.t, Unready(s.Status), s.Unready)
 	assert.Equal(c.t, fmt.Sprintf("%x", uint64(s.Disk)), s.DiskHex)
 	assert.Len(c.t, s.VotersHex, len(s.Voters))

@@ -31,7 +31,7 @@ const transferRequest = `POST /transfers {"from": "alice", "to": "bob", "amount"
 func TestResponsesOfEveryRoute(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		m := newBank()
-		m.status.Members = []paxos.Address{1, 2}
+		m.status.Members = []paxos.NodeID{1, 2}
 		url := e.serve(m)
 		signature := strings.Fields(bank.Deposit(teller, "carol", 9))[3]
 		for _, test := range []struct {
@@ -307,11 +307,11 @@ func TestHealthChecks(t *testing.T) {
 		},
 		"receiving the cluster's state": func(s *member.Status) { s.Joined, s.ClusterID = false, "12ab" },
 		"rejects N2: it is foreign": func(s *member.Status) {
-			s.Members, s.Foreign = []paxos.Address{1, 2}, []member.ForeignPeer{{Node: 2, Reason: "it is foreign"}}
+			s.Members, s.Foreign = []paxos.NodeID{1, 2}, []member.ForeignPeer{{Node: 2, Reason: "it is foreign"}}
 		},
 		"no leader": func(s *member.Status) { s.Leader = 0 },
 		"reaches 1 of 3 members": func(s *member.Status) {
-			s.Members, s.Peers = []paxos.Address{1, 2, 3}, []transport.Peer{{Address: 2}, {Address: 4, Connected: true}}
+			s.Members, s.Peers = []paxos.NodeID{1, 2, 3}, []transport.Peer{{Address: 2}, {Address: 4, Connected: true}}
 		},
 		"no progress for 6s":      func(s *member.Status) { s.Stalled = 6 * time.Second },
 		"blocked for 6s":          func(s *member.Status) { s.Stalled, s.Turn = 6*time.Second, 6*time.Second },
@@ -345,7 +345,7 @@ func TestFillingReaderJoinsShortReads(t *testing.T) {
 func TestHealthAtTheLimits(t *testing.T) {
 	s := newBank().status
 	s.Stalled, s.Turn = readinessTimeouts*s.LeaderTimeout, readinessTimeouts*s.LeaderTimeout
-	s.Members, s.Peers = []paxos.Address{1, 2, 3}, []transport.Peer{{Address: 2}, {Address: 3, Connected: true}}
+	s.Members, s.Peers = []paxos.NodeID{1, 2, 3}, []transport.Peer{{Address: 2}, {Address: 3, Connected: true}}
 	assert.Empty(t, Unready(s))
 	s.Joined, s.Peers = false, nil // The network does not report its peers.
 	assert.Contains(t, Unready(s), "it waits for a cluster")

@@ -30,9 +30,9 @@ type Status struct {
 }
 
 type voter struct {
-	Address paxos.Address `json:"address"`
-	Disk    string        `json:"disk_hex"`
-	From    paxos.Slot    `json:"from"`
+	Address paxos.NodeID `json:"address"`
+	Disk    string       `json:"disk_hex"`
+	From    paxos.Slot   `json:"from"`
 }
 
 // StatusOf returns a member's status with the fields of Status that derive from it.

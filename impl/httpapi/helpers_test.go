@@ -44,7 +44,7 @@ type fakeMember struct {
 func newFake(machine paxos.Machine) *fakeMember {
 	const disk = 11518217994753517257
 	return &fakeMember{machine: batch.New(machine), status: member.Status{
-		Self: 1, Members: []paxos.Address{1}, Joined: true, Leader: 1, Leads: true, Slot: 7, LeaderTimeout: time.Second,
+		Self: 1, Members: []paxos.NodeID{1}, Joined: true, Leader: 1, Leads: true, Slot: 7, LeaderTimeout: time.Second,
 		Disk: disk, Voters: paxos.Voters{{Address: 1, Disk: disk, From: 3}}}}
 }
 
@@ -64,14 +64,14 @@ func (f *fakeMember) Status() (s member.Status) {
 	return s
 }
 
-func (f *fakeMember) Remove(ctx context.Context, a paxos.Address) error {
+func (f *fakeMember) Remove(ctx context.Context, a paxos.NodeID) error {
 	if a == f.Status().Self {
 		return member.ErrLastMember
 	}
 	return f.HandOver(ctx, a)
 }
 
-func (f *fakeMember) HandOver(_ context.Context, to paxos.Address) error {
+func (f *fakeMember) HandOver(_ context.Context, to paxos.NodeID) error {
 	if !slices.Contains(f.Status().Members, to) {
 		return member.ErrNoMember
 	}

@@ -104,7 +104,7 @@ func (s *clientTest) step() {
 	ctx, cancel := context.WithTimeout(s.t.Context(), timeout+min(timeout, time.Microsecond))
 	defer cancel()
 	s.ctx, s.failures = ctx, pick(s, 0, 50, 80, 95)
-	c, id := s.client, pick[paxos.Address](s, 1, 2, 63)
+	c, id := s.client, pick[paxos.NodeID](s, 1, 2, 63)
 	input, output := pick(s, "", "put <x>", "é\ufffd", "a\xff"), pick(s, "", "ok", "\xff")
 	if s.IntN(500) == 0 {
 		output = strings.Repeat("x", 2<<20)
@@ -148,7 +148,7 @@ func (s *clientTest) step() {
 		*call = expectedCall{request: "POST /init" + []string{"", "?absent=N2", "?absent=N2&absent=N3"}[count],
 			minTimeout: 20 * time.Second, response: `{"cluster_id": "id"}`}
 		s.bootstrapping = true
-		got, err = c.Bootstrap(ctx, []paxos.Address{2, 3}[:count]...)
+		got, err = c.Bootstrap(ctx, []paxos.NodeID{2, 3}[:count]...)
 		s.bootstrapping = false
 		want = "id"
 	case 7:

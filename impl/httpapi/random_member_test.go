@@ -79,17 +79,17 @@ func (m *scriptedMember) do(ctx context.Context, description ...any) error {
 	return err
 }
 
-func (m *scriptedMember) Remove(ctx context.Context, a paxos.Address) error {
+func (m *scriptedMember) Remove(ctx context.Context, a paxos.NodeID) error {
 	return m.do(ctx, "Remove", a)
 }
 func (m *scriptedMember) Promote(ctx context.Context) error           { return m.do(ctx, "Promote") }
 func (m *scriptedMember) Upgrade(ctx context.Context) (uint64, error) { return 7, m.do(ctx, "Upgrade") }
 
-func (m *scriptedMember) HandOver(ctx context.Context, a paxos.Address) error {
+func (m *scriptedMember) HandOver(ctx context.Context, a paxos.NodeID) error {
 	return m.do(ctx, "HandOver", a)
 }
 
-func (m *scriptedMember) Bootstrap(ctx context.Context, absent ...paxos.Address) error {
+func (m *scriptedMember) Bootstrap(ctx context.Context, absent ...paxos.NodeID) error {
 	return m.do(ctx, "Bootstrap", absent)
 }
 
@@ -140,13 +140,13 @@ var memberErrors = []memberError{
 func randomStatus(r *seeded.Run) member.Status {
 	n := func() uint64 { return r.Uint64N(1000) }
 	s := member.Status{Self: 1, ClusterID: "id", Disk: paxos.DiskID(r.Uint64()), Joined: true,
-		Leader: pick[paxos.Address](r, 1, 2), LeaderTimeout: pick(r, 300*time.Millisecond, time.Second, time.Hour),
+		Leader: pick[paxos.NodeID](r, 1, 2), LeaderTimeout: pick(r, 300*time.Millisecond, time.Second, time.Hour),
 		Votes: r.IntN(2) == 0, Learner: r.IntN(2) == 0, Leads: r.IntN(2) == 0, Slot: paxos.Slot(n()),
 		Known: paxos.Slot(n()), Checkpoint: paxos.Slot(n()), Voted: paxos.Slot(n()), Waiting: int(n()),
 		LogBytes: int(n()), SlowCalls: n(), LeaderChanges: n(), Panics: n(), Proposals: n(), Commands: n(), Reads: n(),
-		Syncs: n(), Differ: pick(r, nil, []paxos.Address{2}, []paxos.Address{2, 3})}
+		Syncs: n(), Differ: pick(r, nil, []paxos.NodeID{2}, []paxos.NodeID{2, 3})}
 	s.Ballot.N = n()
-	for a := range paxos.Address(1 + r.IntN(6)) {
+	for a := range paxos.NodeID(1 + r.IntN(6)) {
 		if a == 0 && r.IntN(5) > 0 || a > 0 && r.IntN(8) > 0 {
 			s.Members = append(s.Members, a+1)
 			s.Voters = append(s.Voters,

@@ -28,7 +28,7 @@ type Member interface {
 	Execute(ctx context.Context, command batch.Command) (output string, err error)
 	Snapshot(ctx context.Context) (state string, err error)
 	Status() member.Status
-	Remove(ctx context.Context, a paxos.Address) error
+	Remove(ctx context.Context, a paxos.NodeID) error
 }
 
 // The optional methods of a Member.
@@ -46,10 +46,10 @@ type (
 		StreamLocalBackup(ctx context.Context) (write func(io.Writer) error, size int64, err error)
 	}
 	leadershipTransferer interface {
-		HandOver(ctx context.Context, to paxos.Address) error
+		HandOver(ctx context.Context, to paxos.NodeID) error
 	}
 	bootstrapper interface {
-		Bootstrap(ctx context.Context, absent ...paxos.Address) error
+		Bootstrap(ctx context.Context, absent ...paxos.NodeID) error
 	}
 	promoter interface {
 		Promote(ctx context.Context) error

@@ -56,10 +56,10 @@ func TestEveryCallEndsDuringSteadyWrites(t *testing.T) {
 				}
 				return "w"
 			}
-			for a := range paxos.Address(nodes) {
+			for a := range paxos.NodeID(nodes) {
 				by := maxDistance * time.Duration(c.Choose(5)) / 4
 				o.Lasting = append(o.Lasting, Lasting{From: 2 * time.Second, Until: duration,
-					Far: []paxos.Address{a + 1}, By: by})
+					Far: []paxos.NodeID{a + 1}, By: by})
 			}
 
 			r, err := Run(o, c)
@@ -78,13 +78,13 @@ type latencies struct {
 	took   [][]time.Duration
 }
 
-func (w *latencies) Call(at time.Duration, _ paxos.Address, c paxos.ClientID, _ uint64, _ string) {
+func (w *latencies) Call(at time.Duration, _ paxos.NodeID, c paxos.ClientID, _ uint64, _ string) {
 	if int(c) < len(w.called) {
 		w.called[c] = at
 	}
 }
 
-func (w *latencies) Return(at time.Duration, _ paxos.Address, a paxos.Answer) {
+func (w *latencies) Return(at time.Duration, _ paxos.NodeID, a paxos.Answer) {
 	if c := a.ClientID; int(c) < len(w.called) {
 		w.took[c] = append(w.took[c], at-w.called[c])
 	}

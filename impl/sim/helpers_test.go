@@ -45,9 +45,9 @@ func ownFlags() (text string) {
 // nopObserver is an Observer that ignores everything. Other observers embed it.
 type nopObserver struct{}
 
-func (nopObserver) Call(time.Duration, paxos.Address, paxos.ClientID, uint64, string) {}
-func (nopObserver) Retry(time.Duration, paxos.Address, paxos.ClientID, uint64)        {}
-func (nopObserver) Return(time.Duration, paxos.Address, paxos.Answer)                 {}
-func (nopObserver) Abandon(time.Duration, paxos.ClientID, uint64)                     {}
-func (nopObserver) Decided(time.Duration, paxos.Slot, paxos.Proposal)                 {}
-func (nopObserver) Note(time.Duration, paxos.Address, string, string)                 {}
+func (nopObserver) Call(time.Duration, paxos.NodeID, paxos.ClientID, uint64, string) {}
+func (nopObserver) Retry(time.Duration, paxos.NodeID, paxos.ClientID, uint64)        {}
+func (nopObserver) Return(time.Duration, paxos.NodeID, paxos.Answer)                 {}
+func (nopObserver) Abandon(time.Duration, paxos.ClientID, uint64)                    {}
+func (nopObserver) Decided(time.Duration, paxos.Slot, paxos.Proposal)                {}
+func (nopObserver) Note(time.Duration, paxos.NodeID, string, string)                 {}

@@ -15,14 +15,14 @@ type Lasting struct {
 	Cut         []Link        // Cut lists the links that drop all messages.
 	Period, For time.Duration // If Period is set, the links are cut only for the first For of each Period.
 
-	Down []paxos.Address // Down lists the nodes that crash at From, and restart soon after Until.
+	Down []paxos.NodeID // Down lists the nodes that crash at From, and restart soon after Until.
 
-	Far []paxos.Address // Far lists the nodes whose messages, in both directions, are delayed.
-	By  time.Duration   // By is that delay.
+	Far []paxos.NodeID // Far lists the nodes whose messages, in both directions, are delayed.
+	By  time.Duration  // By is that delay.
 }
 
 // Link is one direction of a connection between two nodes.
-type Link struct{ From, To paxos.Address }
+type Link struct{ From, To paxos.NodeID }
 
 func (l *Lasting) validate() error {
 	switch {
@@ -112,7 +112,7 @@ func (w *world) takeDown(l *longFault) {
 // The classes of long faults follow. Each fault lasts from one second to a minute.
 
 // pickVictim chooses the leader, which matters most, or a random node, with equal probability.
-func (w *world) pickVictim() paxos.Address {
+func (w *world) pickVictim() paxos.NodeID {
 	if n := w.pickNode(); w.progress.leader == 0 || w.choose(2) == 0 {
 		return n.address
 	}
@@ -158,7 +158,7 @@ func (w *world) injectFar() {
 	n := w.pickNode()
 	by := time.Duration(1+w.choose(10)) * 10 * time.Millisecond
 	if n.extraDelay == 0 {
-		w.startLongFault(Lasting{Far: []paxos.Address{n.address}, By: by},
+		w.startLongFault(Lasting{Far: []paxos.NodeID{n.address}, By: by},
 			"messages from and to %v take %v longer", n.address, by)
 	}
 }
@@ -201,7 +201,7 @@ func (w *world) leavesQuorum(links []Link) bool {
 	for a := range w.members() {
 		var connected paxos.Addresses
 		for _, b := range w.members() {
-			if a := paxos.Address(a + 1); !cut[a].Has(b) && !cut[b].Has(a) && w.nodes[b].votes() {
+			if a := paxos.NodeID(a + 1); !cut[a].Has(b) && !cut[b].Has(a) && w.nodes[b].votes() {
 				connected = connected.With(b)
 			}
 		}

@@ -43,7 +43,7 @@ func TestScheduledFaultsFollowTheirTimes(t *testing.T) {
 	o.Lasting = []Lasting{
 		{From: 5 * time.Second, Until: 15 * time.Second, Cut: []Link{{1, 2}}, Period: time.Second,
 			For: 300 * time.Millisecond},
-		{From: 5 * time.Second, Until: 15 * time.Second, Down: []paxos.Address{3}},
+		{From: 5 * time.Second, Until: 15 * time.Second, Down: []paxos.NodeID{3}},
 	}
 	require.NoError(t, o.Validate())
 	lost, crossed := 0, 0

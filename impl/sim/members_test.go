@@ -59,7 +59,7 @@ type reconfigured struct {
 	answered []string // commands that got a response
 }
 
-func (r *reconfigured) Return(_ time.Duration, _ paxos.Address, a paxos.Answer) {
+func (r *reconfigured) Return(_ time.Duration, _ paxos.NodeID, a paxos.Answer) {
 	r.answered = append(r.answered, a.Output)
 }
 

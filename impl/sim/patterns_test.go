@@ -40,12 +40,12 @@ func patterns() (list []pattern) {
 	}
 	for _, n := range []int{3, 5} {
 		all := set((&Options{Nodes: n}).members()...)
-		without := func(a ...paxos.Address) paxos.Addresses { return all &^ set(a...) }
-		alone := func(a ...paxos.Address) []Link {
+		without := func(a ...paxos.NodeID) paxos.Addresses { return all &^ set(a...) }
+		alone := func(a ...paxos.NodeID) []Link {
 			return append(linksBetween(set(a...), all), linksBetween(all, set(a...))...)
 		}
 		add(n, "no fault")
-		add(n, "leader crash", Lasting{Down: []paxos.Address{1}})
+		add(n, "leader crash", Lasting{Down: []paxos.NodeID{1}})
 		add(n, "leader hears nobody", Lasting{Cut: linksBetween(without(1), set(1))})
 		add(n, "one follower hears nobody", Lasting{Cut: linksBetween(without(2), set(2))})
 		for _, period := range []time.Duration{350, 500, 700, 1000, 1400, 2000} {
@@ -63,7 +63,7 @@ func patterns() (list []pattern) {
 				Lasting{Cut: alone(2), From: patternStart - 300*time.Millisecond, Until: patternStart})
 		}
 		var far []Link
-		for a := paxos.Address(1); int(a) <= n; a++ {
+		for a := paxos.NodeID(1); int(a) <= n; a++ {
 			far = append(far, linksBetween(set(a), without(a-1, a, a+1))...)
 		}
 		add(n, "chain, 1 leads", Lasting{Cut: far})
@@ -79,7 +79,7 @@ type availability struct {
 	answers       []int
 }
 
-func (s *availability) Return(at time.Duration, n paxos.Address, _ paxos.Answer) {
+func (s *availability) Return(at time.Duration, n paxos.NodeID, _ paxos.Answer) {
 	if at < patternStart {
 		return
 	}

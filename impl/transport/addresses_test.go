@@ -89,11 +89,11 @@ func TestConnectionEndsWhenThePeerJoinsAnotherCluster(t *testing.T) {
 
 func TestNoFlippedBitChangesASavedReport(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
-		path, want := filepath.Join(t.TempDir(), "peers"), map[paxos.Address]record{2: {Votes: Votes{5, 111}},
+		path, want := filepath.Join(t.TempDir(), "peers"), map[paxos.NodeID]record{2: {Votes: Votes{5, 111}},
 			3: {Votes: Votes{6, 112}}}
 		m := n.start(1, 1, func(o *Options) { o.VotesFile = path })
 		require.NoError(t, m.Close())
-		load := func(data []byte) map[paxos.Address]record {
+		load := func(data []byte) map[paxos.NodeID]record {
 			require.NoError(t, os.WriteFile(path, data, 0o600))
 			return m.loadVotes()
 		}

@@ -20,12 +20,12 @@ func BenchmarkRoundTrip(b *testing.B) {
 		back := make(chan struct{}, 1)
 		var two *Transport
 		o := Options{Cluster: "test", Self: 1, Members: at, Listener: all[1], Log: slog.New(slog.DiscardHandler)}
-		one, err := Start(o, func(paxos.Address, []byte) { back <- struct{}{} })
+		one, err := Start(o, func(paxos.NodeID, []byte) { back <- struct{}{} })
 		require.NoError(b, err)
 		defer one.Close()
 		o.Self, o.Listener = 2, all[2]
 		ready := make(chan struct{})
-		two, err = Start(o, func(from paxos.Address, frame []byte) { <-ready; two.Send(from, frame, false) })
+		two, err = Start(o, func(from paxos.NodeID, frame []byte) { <-ready; two.Send(from, frame, false) })
 		require.NoError(b, err)
 		defer two.Close()
 		close(ready)

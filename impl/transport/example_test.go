@@ -12,8 +12,8 @@ import (
 )
 
 func Example() {
-	members, listeners := map[paxos.Address]string{}, map[paxos.Address]net.Listener{}
-	for _, id := range []paxos.Address{1, 2} {
+	members, listeners := map[paxos.NodeID]string{}, map[paxos.NodeID]net.Listener{}
+	for _, id := range []paxos.NodeID{1, 2} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			log.Fatal(err)
@@ -21,10 +21,10 @@ func Example() {
 		members[id], listeners[id] = l.Addr().String(), l
 	}
 	received := make(chan string, 1)
-	start := func(id paxos.Address) *transport.Transport {
+	start := func(id paxos.NodeID) *transport.Transport {
 		t, err := transport.Start(transport.Options{
 			Cluster: "example", Self: id, Members: members, Listener: listeners[id], Log: slog.New(slog.DiscardHandler),
-		}, func(from paxos.Address, frame []byte) {
+		}, func(from paxos.NodeID, frame []byte) {
 			select {
 			case received <- fmt.Sprintf("%v received %q from %v", id, frame, from):
 			default:

@@ -28,8 +28,8 @@ func withNet(t *testing.T, test func(t *testing.T, n testNet)) {
 	synctest.Test(t, func(t *testing.T) { test(t, testNet{memnet.New(), t}) })
 }
 
-func host(a paxos.Address) string    { return fmt.Sprintf("127.0.0.%d", a) }
-func address(a paxos.Address) string { return host(a) + ":7000" }
+func host(a paxos.NodeID) string    { return fmt.Sprintf("127.0.0.%d", a) }
+func address(a paxos.NodeID) string { return host(a) + ":7000" }
 
 // settle lets every pending backoff and heartbeat happen.
 func settle() {
@@ -68,7 +68,7 @@ func startNode(t *testing.T, o Options) *node {
 		o.Log = slog.New(slog.NewTextHandler(&m.log, nil))
 	}
 	var err error
-	m.Transport, err = Start(o, func(from paxos.Address, frame []byte) {
+	m.Transport, err = Start(o, func(from paxos.NodeID, frame []byte) {
 		select {
 		case m.received <- fmt.Sprint(from, " ", string(frame)):
 		case <-t.Context().Done():
@@ -80,15 +80,15 @@ func startNode(t *testing.T, o Options) *node {
 }
 
 // options returns those of member self in a cluster of the given size.
-func (n testNet) options(self, size paxos.Address) Options {
-	o := Options{Cluster: "test", Config: 7, Self: self, Members: map[paxos.Address]string{}, Dial: n.Dialer(host(self))}
+func (n testNet) options(self, size paxos.NodeID) Options {
+	o := Options{Cluster: "test", Config: 7, Self: self, Members: map[paxos.NodeID]string{}, Dial: n.Dialer(host(self))}
 	for a := range size {
 		o.Members[a+1] = address(a + 1)
 	}
 	return o
 }
 
-func (n testNet) start(self, size paxos.Address, changes ...func(*Options)) *node {
+func (n testNet) start(self, size paxos.NodeID, changes ...func(*Options)) *node {
 	n.t.Helper()
 	o := n.options(self, size)
 	for _, change := range changes {
@@ -98,7 +98,7 @@ func (n testNet) start(self, size paxos.Address, changes ...func(*Options)) *nod
 	return startNode(n.t, o)
 }
 
-func (n testNet) startAll(size paxos.Address, changes ...func(*Options)) (nodes []*node) {
+func (n testNet) startAll(size paxos.NodeID, changes ...func(*Options)) (nodes []*node) {
 	for a := range size {
 		nodes = append(nodes, n.start(a+1, size, changes...))
 	}

@@ -43,7 +43,7 @@ func (t *Transport) Address() string {
 
 // SetAddress gives a peer another address to try, besides the one in the options. It returns false
 // if the options would not allow the address.
-func (t *Transport) SetAddress(a paxos.Address, address string) bool {
+func (t *Transport) SetAddress(a paxos.NodeID, address string) bool {
 	isPeer := a != 0 && a <= paxos.MaxAddress && a != t.options.Self
 	isFixed := t.options.FixedAddresses && t.isConfigured(a)
 	if !isPeer || isFixed || t.ctx.Err() != nil {
@@ -65,12 +65,12 @@ func (t *Transport) SetAddress(a paxos.Address, address string) bool {
 	return true
 }
 
-func (t *Transport) isMember(a paxos.Address) bool { return paxos.Addresses(t.members.Load()).Has(a) }
+func (t *Transport) isMember(a paxos.NodeID) bool { return paxos.Addresses(t.members.Load()).Has(a) }
 
-func (t *Transport) isConfigured(a paxos.Address) bool { return t.options.Members[a] != "" }
+func (t *Transport) isConfigured(a paxos.NodeID) bool { return t.options.Members[a] != "" }
 
 // peer returns nil for an unknown node.
-func (t *Transport) peer(a paxos.Address) *peer {
+func (t *Transport) peer(a paxos.NodeID) *peer {
 	if a > paxos.MaxAddress {
 		return nil
 	}
@@ -79,7 +79,7 @@ func (t *Transport) peer(a paxos.Address) *peer {
 
 // Understands returns the Options.Frames that a peer sent in its latest handshake. It returns 0
 // before the first handshake and for releases that do not send the value.
-func (t *Transport) Understands(a paxos.Address) int {
+func (t *Transport) Understands(a paxos.NodeID) int {
 	p := t.peer(a)
 	if p == nil {
 		return 0
@@ -90,7 +90,7 @@ func (t *Transport) Understands(a paxos.Address) int {
 }
 
 // Connected reports whether frames can be sent to a peer.
-func (t *Transport) Connected(to paxos.Address) bool {
+func (t *Transport) Connected(to paxos.NodeID) bool {
 	p := t.peer(to)
 	if p == nil {
 		return false
@@ -101,7 +101,7 @@ func (t *Transport) Connected(to paxos.Address) bool {
 }
 
 // Received returns the number of bulk bytes received from a peer, including incomplete frames.
-func (t *Transport) Received(from paxos.Address) uint64 {
+func (t *Transport) Received(from paxos.NodeID) uint64 {
 	p := t.peer(from)
 	if p == nil {
 		return 0
@@ -110,7 +110,7 @@ func (t *Transport) Received(from paxos.Address) uint64 {
 }
 
 // addPeer returns a node's peer. If the node is new, it starts dialing it at address.
-func (t *Transport) addPeer(a paxos.Address, address string) *peer {
+func (t *Transport) addPeer(a paxos.NodeID, address string) *peer {
 	if p := t.peer(a); p != nil {
 		return p
 	}

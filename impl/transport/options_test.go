@@ -28,9 +28,9 @@ func TestNonLoopbackAddressRequiresTLSOrOpen(t *testing.T) {
 		for _, tls := range []*Files{nil, {}} {
 			for _, open := range []bool{false, true} {
 				for _, o := range []Options{
-					{Members: map[paxos.Address]string{1: address}},
-					{Members: map[paxos.Address]string{1: "127.0.0.1:7000", 2: address}},
-					{Members: map[paxos.Address]string{1: "127.0.0.1:7000"}, Listen: address},
+					{Members: map[paxos.NodeID]string{1: address}},
+					{Members: map[paxos.NodeID]string{1: "127.0.0.1:7000", 2: address}},
+					{Members: map[paxos.NodeID]string{1: "127.0.0.1:7000"}, Listen: address},
 				} {
 					o.Cluster, o.Self, o.TLS, o.Open = "test", 1, tls, open
 					if err := o.Validate(); len(o.Members) > 1 && (tls != nil || open) && !dialable(address) {
@@ -81,7 +81,7 @@ func TestOptionsValidate(t *testing.T) {
 		},
 	} {
 		o := Options{Cluster: "bank-2", Self: 1,
-			Members: map[paxos.Address]string{1: "127.0.0.1:7001", 2: "127.0.0.1:7002"}}
+			Members: map[paxos.NodeID]string{1: "127.0.0.1:7001", 2: "127.0.0.1:7002"}}
 		assert.NoError(t, o.Validate())
 		change(&o)
 		assert.ErrorContains(t, o.Validate(), want)
@@ -112,7 +112,7 @@ func TestListenOnNameThatResolvesToLoopback(t *testing.T) {
 }
 
 func TestLimitsAreInclusive(t *testing.T) {
-	o := Options{Cluster: "test", Self: 1, Members: map[paxos.Address]string{1: address(1)},
+	o := Options{Cluster: "test", Self: 1, Members: map[paxos.NodeID]string{1: address(1)},
 		Silence: time.Millisecond, MaxFrame: math.MaxInt32}
 	assert.NoError(t, o.Validate())
 	name := strings.Repeat("x", 253)
@@ -127,7 +127,7 @@ func TestLimitsAreInclusive(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		const last = paxos.MaxAddress
 		limits := func(o *Options) {
-			o.Members, o.MaxFrame = map[paxos.Address]string{1: address(1), last: address(last)}, 100
+			o.Members, o.MaxFrame = map[paxos.NodeID]string{1: address(1), last: address(last)}, 100
 		}
 		first, second := n.start(1, 0, limits), n.start(last, 0, limits)
 		settle()

@@ -27,7 +27,7 @@ func TestRandomAuthorities(t *testing.T) {
 			s, dir := newAuthorities(t, r, r.IntN(3) == 0), t.TempDir()
 			lifetime := func() time.Duration { return pick(r, 24*time.Minute, 2*day, 40*day, Lifetime, 2*Lifetime) }
 			for range 20 {
-				s.issue(r.IntN(2), pick[paxos.Address](r, 0, 1), lifetime())
+				s.issue(r.IntN(2), pick[paxos.NodeID](r, 0, 1), lifetime())
 				switch r.IntN(4) {
 				case 0:
 					s.renew(r.IntN(2), lifetime())
@@ -66,7 +66,7 @@ type certificate struct {
 	pem, key  []byte
 	leaf      *x509.Certificate
 	authority int
-	member    paxos.Address // 0 for a client
+	member    paxos.NodeID // 0 for a client
 	end       time.Time
 }
 
@@ -139,7 +139,7 @@ func (s *authorities) open(index int) *Authority {
 	return s.authority
 }
 
-func (s *authorities) issue(index int, member paxos.Address, lifetime time.Duration) *certificate {
+func (s *authorities) issue(index int, member paxos.NodeID, lifetime time.Duration) *certificate {
 	c, role := &certificate{authority: index, member: member}, Admin
 	var err error
 	if member == 0 { // A client may have any name, even a member's.

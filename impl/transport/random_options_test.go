@@ -21,16 +21,16 @@ func TestRandomOptions(t *testing.T) {
 	seeded.Test{First: *firstSeed, Seeds: 4, Short: 1}.Run(t, func(t *testing.T, r *seeded.Run) {
 		for range 1000 {
 			d := &optionDraw{Run: r, valid: true}
-			o := Options{Open: r.IntN(3) == 0, TLS: pick(r, nil, nil, &Files{}), Members: map[paxos.Address]string{}}
+			o := Options{Open: r.IntN(3) == 0, TLS: pick(r, nil, nil, &Files{}), Members: map[paxos.NodeID]string{}}
 			o.Cluster = draw(d, []string{"a", "0-a", strings.Repeat("a", 63)},
 				"", "-a", "a-", "A", "a.b", "a\n", strings.Repeat("a", 64))
 			o.Silence = draw(d, []time.Duration{0, time.Millisecond, time.Hour}, -1, time.Millisecond-1)
 			o.MaxFrame = draw(d, []int{0, 1, math.MaxInt32}, -1)
 			o.MaxQueue = draw(d, []int{0, 1, math.MaxInt}, -1)
-			o.Self = draw(d, []paxos.Address{1}, 0, 5)
+			o.Self = draw(d, []paxos.NodeID{1}, 0, 5)
 			protected := o.Open || o.TLS != nil
 			o.Members[1], o.Members[2] = d.address(protected, true, "1"), d.address(protected, false, "2")
-			o.Members[draw(d, []paxos.Address{3, paxos.MaxAddress}, 0, paxos.MaxAddress+1)] =
+			o.Members[draw(d, []paxos.NodeID{3, paxos.MaxAddress}, 0, paxos.MaxAddress+1)] =
 				draw(d, []string{"127.0.0.1:3"}, o.Members[1], o.Members[2])
 			if r.IntN(2) == 0 {
 				o.Listen = d.address(protected, true, "65535")
@@ -50,7 +50,7 @@ func (d *optionDraw) start(t *testing.T, o Options) {
 	listener, err := network.Listen(map[bool]string{false: "127.0.0.1:1", true: "192.0.2.1:1"}[exposed])
 	require.NoError(t, err)
 	o.Listen, o.Listener, o.Dial, o.Log = "", listener, network.Dialer(host(1)), slog.New(slog.DiscardHandler)
-	o.Members = map[paxos.Address]string{1: "127.0.0.1:1"}
+	o.Members = map[paxos.NodeID]string{1: "127.0.0.1:1"}
 	*d = optionDraw{Run: d.Run, valid: o.Validate() == nil}
 	require.False(t, d.valid && exposed && !o.Open, "an unprotected listener is not on loopback")
 	if o.Open {

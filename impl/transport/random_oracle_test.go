@@ -77,14 +77,14 @@ func (v *view) addInbound(h *harness, l *link) {
 }
 
 // wants reports whether p expects a connection to b. It also dials the other configured nodes.
-func (p *process) wants(b paxos.Address) bool {
+func (p *process) wants(b paxos.NodeID) bool {
 	v := &p.views[b]
 	return !v.known.IsZero() && (p.members.Has(b) || slices.ContainsFunc(v.in, (*link).receiving))
 }
 
 // beginAttempt checks that p dials neither too often nor without a reason. The tap cannot tell
 // which of the two streams dials, and each of them may try two addresses.
-func (p *process) beginAttempt(b paxos.Address) *attempt {
+func (p *process) beginAttempt(b paxos.NodeID) *attempt {
 	const dialsPerRound, roundsInWindow, window = 4, 16, 3 * time.Second
 	v, a := &p.views[b], &attempt{start: time.Now()}
 	if v.unwanted++; p.wants(b) || b <= configured {
@@ -122,7 +122,7 @@ func (h *harness) verify() {
 		h.verifyAccepted(p)
 		h.verifyLog(p)
 		status := p.Status()
-		for b := paxos.Address(1); b <= lastNode; b++ {
+		for b := paxos.NodeID(1); b <= lastNode; b++ {
 			if b == p.id {
 				continue
 			}
@@ -167,7 +167,7 @@ func (h *harness) verifyAccepted(p *process) {
 		"%v has %d connections in their handshake, and %d wait", p.id, handshakes, waiting)
 }
 
-func (h *harness) verifyInbound(p *process, b paxos.Address) {
+func (h *harness) verifyInbound(p *process, b paxos.NodeID) {
 	v := &p.views[b]
 	received, understands := 0, 0
 	for _, l := range v.in {
@@ -186,7 +186,7 @@ func (h *harness) verifyInbound(p *process, b paxos.Address) {
 		p.id, b, p.Understands(b), understands)
 }
 
-func (h *harness) verifyOutbound(p *process, b paxos.Address) {
+func (h *harness) verifyOutbound(p *process, b paxos.NodeID) {
 	v := &p.views[b]
 	connected := h.only(v.out, false, (*link).sending) != nil
 	h.check(p.Connected(b) == connected, "%v: Connected(%v) is not %v", p.id, b, connected)
@@ -216,7 +216,7 @@ func (h *harness) verifyOutbound(p *process, b paxos.Address) {
 	h.check(active >= 2 || !p.wants(b) && b > configured, "%v has not dialed %v for %v", p.id, b, time.Since(since))
 }
 
-func (h *harness) verifyStatus(p *process, b paxos.Address, got Peer) {
+func (h *harness) verifyStatus(p *process, b paxos.NodeID, got Peer) {
 	v := &p.views[b]
 	want := got // The fields that may have several values are checked below.
 	want.Address, want.Since, want.Voted, want.Sent, want.Dropped = b, v.known, v.latest().Last, 0, v.refused
@@ -325,7 +325,7 @@ type processLog struct {
 
 type warning struct {
 	at   time.Time
-	peer paxos.Address
+	peer paxos.NodeID
 	text string
 }
 
@@ -334,14 +334,14 @@ var networkError = regexp.MustCompile(`^(connection (refused|reset by peer|close
 
 type logHandler struct {
 	log  *processLog
-	peer paxos.Address
+	peer paxos.NodeID
 }
 
 func (h logHandler) Enabled(context.Context, slog.Level) bool { return true }
 func (h logHandler) WithGroup(string) slog.Handler            { return h }
 
 func (h logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	if a, _ := attrs[0].Value.Any().(paxos.Address); a <= lastNode {
+	if a, _ := attrs[0].Value.Any().(paxos.NodeID); a <= lastNode {
 		h.peer = a
 	}
 	return h

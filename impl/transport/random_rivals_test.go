@@ -54,7 +54,7 @@ type rivalry struct {
 
 type rival struct {
 	*node
-	host   paxos.Address
+	host   paxos.NodeID
 	votes  Votes // guarded by the rivalry's mutex
 	frozen bool
 }
@@ -74,7 +74,7 @@ func (h *rivalry) restartObserver() {
 	})
 }
 
-func (h *rivalry) startRival(place paxos.Address, votes Votes) *rival {
+func (h *rivalry) startRival(place paxos.NodeID, votes Votes) *rival {
 	r := &rival{host: place, votes: votes}
 	r.node = h.start(2, 2, func(o *Options) {
 		o.Members[2], o.Dial = address(place), h.Dialer(host(place))
@@ -98,7 +98,7 @@ func (h *rivalry) step() {
 	switch r, n := h.rivals[i], h.IntN(8); {
 	case r == nil:
 		fresh := Votes{Disk: paxos.DiskID(len(h.copies) + 1)}
-		h.rivals[i] = h.startRival(paxos.Address(2+i), pick(h, fresh, pick(h, h.copies...), h.copies[len(h.copies)-1]))
+		h.rivals[i] = h.startRival(paxos.NodeID(2+i), pick(h, fresh, pick(h, h.copies...), h.copies[len(h.copies)-1]))
 		h.copies = append(h.copies, h.rivals[i].votes)
 	case n == 0:
 		h.restartObserver()

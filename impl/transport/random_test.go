@@ -46,7 +46,7 @@ func TestRandomOperations(t *testing.T) {
 	}}.Run(t, func(t *testing.T, r *seeded.Run) {
 		withNet(t, func(t *testing.T, n testNet) {
 			h := &harness{testNet: n, Run: r, dir: t.TempDir(), links: map[string]*link{},
-				owners: map[string]paxos.Address{}, largeFrames: r.IntN(15) == 0}
+				owners: map[string]paxos.NodeID{}, largeFrames: r.IntN(15) == 0}
 			h.run(150)
 		})
 	})
@@ -56,7 +56,7 @@ type harness struct {
 	testNet
 	*seeded.Run
 	dir         string
-	owners      map[string]paxos.Address
+	owners      map[string]paxos.NodeID
 	nodes       [lastNode + 1]*process
 	strangers   []net.Conn
 	largeFrames bool // They are costly, so few seeds have them.
@@ -76,7 +76,7 @@ type sentFrame struct {
 type process struct {
 	*Transport
 	h          *harness
-	id         paxos.Address
+	id         paxos.NodeID
 	at         string
 	advertised string // at, as its options spell it
 	silence    time.Duration
@@ -114,7 +114,7 @@ func (h *harness) locked(f func()) {
 func pick[T any](r interface{ IntN(int) int }, choices ...T) T { return choices[r.IntN(len(choices))] }
 
 // movedAddress returns one of a node's three addresses. N3's last one is on N1's host.
-func movedAddress(a paxos.Address, move int) string {
+func movedAddress(a paxos.NodeID, move int) string {
 	if a == lastNode && move == 2 {
 		return host(1) + ":7003"
 	}
@@ -131,7 +131,7 @@ func (h *harness) anySpelling(address string) string {
 }
 
 func (h *harness) run(steps int) {
-	for a := paxos.Address(1); a <= lastNode; a++ {
+	for a := paxos.NodeID(1); a <= lastNode; a++ {
 		for move := range 3 {
 			h.owners[movedAddress(a, move)] = a
 		}
@@ -143,7 +143,7 @@ func (h *harness) run(steps int) {
 		h.closeStrangers()
 		assert.Zero(h.t, h.OpenConns(), "connections remain after Close")
 	}()
-	for a := paxos.Address(1); a <= lastNode; a++ {
+	for a := paxos.NodeID(1); a <= lastNode; a++ {
 		h.restart(a)
 	}
 	for range steps {
@@ -155,8 +155,8 @@ func (h *harness) run(steps int) {
 }
 
 func (h *harness) step() {
-	a := paxos.Address(1 + h.IntN(lastNode))
-	b := 1 + (a+paxos.Address(h.IntN(lastNode-1)))%lastNode
+	a := paxos.NodeID(1 + h.IntN(lastNode))
+	b := 1 + (a+paxos.NodeID(h.IntN(lastNode-1)))%lastNode
 	p, bulk := h.nodes[a], pick(h, false, true)
 	switch n := h.IntN(120); {
 	case n < 25:
@@ -197,7 +197,7 @@ func (h *harness) step() {
 		h.SetLatency(0)
 		h.restart(a)
 	case n < 88:
-		h.setMembers(p, pick(h, []paxos.Address{a}, []paxos.Address{a, b}, []paxos.Address{1, 2, 3})...)
+		h.setMembers(p, pick(h, []paxos.NodeID{a}, []paxos.NodeID{a, b}, []paxos.NodeID{1, 2, 3})...)
 	case n < 96:
 		h.setAddress(p, b, pick(h, h.nodes[b].at, h.nodes[b].at, movedAddress(b, h.IntN(3))))
 	case n < 104:
@@ -253,7 +253,7 @@ func (p *process) stop() {
 
 // restart starts a node again, possibly at another address, with other options, in another release
 // or cluster, or on another data directory.
-func (h *harness) restart(a paxos.Address) {
+func (h *harness) restart(a paxos.NodeID) {
 	h.nodes[a].stop()
 	h.changeDirectory(a)
 	p := &process{h: h, id: a, at: movedAddress(a, pick(h, 0, 0, 0, 1, 2)), members: paxos.AddressesOf(1, 2, a),
@@ -270,8 +270,8 @@ func (h *harness) restart(a paxos.Address) {
 		v.owner = p
 		v.foreign, v.failures = map[string]bool{}, map[int64]bool{}
 		v.timeouts = [2]durationRange{exactly(p.silence), exactly(p.silence)}
-		if v.listed = o.Members[paxos.Address(b)]; v.listed != "" {
-			v.known, o.Members[paxos.Address(b)] = time.Now(), h.anySpelling(v.listed)
+		if v.listed = o.Members[paxos.NodeID(b)]; v.listed != "" {
+			v.known, o.Members[paxos.NodeID(b)] = time.Now(), h.anySpelling(v.listed)
 		}
 	}
 	p.advertised = h.anySpelling(p.at)
@@ -301,7 +301,7 @@ func (h *harness) restart(a paxos.Address) {
 	assert.Equal(h.t, p.advertised, p.Address())
 }
 
-func (h *harness) setMembers(p *process, list ...paxos.Address) {
+func (h *harness) setMembers(p *process, list ...paxos.NodeID) {
 	members := paxos.AddressesOf(list...)
 	h.locked(func() {
 		for _, b := range list {
@@ -314,7 +314,7 @@ func (h *harness) setMembers(p *process, list ...paxos.Address) {
 	p.SetMembers(members)
 }
 
-func (h *harness) setAddress(p *process, b paxos.Address, address string) {
+func (h *harness) setAddress(p *process, b paxos.NodeID, address string) {
 	h.locked(func() {
 		v := &p.views[b]
 		if v.learned, v.learnedAt = address, time.Now(); v.known.IsZero() {
@@ -329,7 +329,7 @@ func (h *harness) setAddress(p *process, b paxos.Address, address string) {
 var unusableAddresses = []string{"", "127.0.0.9", "127.0.0.9:0", "127.0.0.9:65536", "0.0.0.0:7000", ":7000",
 	"192.0.2.1:7000", "node.invalid:7000", "127.0.0.9:" + strings.Repeat("0", 300) + "1"}
 
-func (h *harness) passInvalidArguments(p *process, b paxos.Address) {
+func (h *harness) passInvalidArguments(p *process, b paxos.NodeID) {
 	address, nobody := pick(h, unusableAddresses...), pick(h, 0, p.id, paxos.MaxAddress+1)
 	assert.False(h.t, p.SetAddress(b, address), "SetAddress(%q)", address)
 	assert.False(h.t, p.SetAddress(nobody, h.nodes[b].at), "SetAddress(%v)", nobody)
@@ -352,7 +352,7 @@ func (h *harness) dialAsStranger(p *process) {
 	case 3:
 		greeting.From = pick(h, 0, p.id)
 	case 4, 5:
-		greeting.From, greeting.At = pick[paxos.Address](h, lastNode, 9), pick(h, unusableAddresses...)
+		greeting.From, greeting.At = pick[paxos.NodeID](h, lastNode, 9), pick(h, unusableAddresses...)
 	case 6:
 		greeting.From, greeting.At = 1+p.id%configured, strings.Repeat("x", 4<<10)
 	case 7, 8: // The magic, the version, the frame's header or its payload.
@@ -381,7 +381,7 @@ func (h *harness) closeStrangers() {
 }
 
 // send sends a frame, which must be accepted unless there is a cause to refuse it.
-func (h *harness) send(p *process, to paxos.Address, bulk bool, size int) {
+func (h *harness) send(p *process, to paxos.NodeID, bulk bool, size int) {
 	synctest.Wait()
 	h.mu.Lock()
 	frame := bytes.Repeat([]byte{byte(len(h.sent)), 1, 2, 3, 4, 5, 6}, size/7+1)[:size]
@@ -422,7 +422,7 @@ func (h *harness) send(p *process, to paxos.Address, bulk bool, size int) {
 }
 
 // pendingHeartbeat reports whether a heartbeat is queued, which cannot be seen on the connection.
-func (p *process) pendingHeartbeat(to paxos.Address, bulk bool, l *link) bool {
+func (p *process) pendingHeartbeat(to paxos.NodeID, bulk bool, l *link) bool {
 	q := p.peer(to).streams[streamIndex(bulk)].sendQueue
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -430,7 +430,7 @@ func (p *process) pendingHeartbeat(to paxos.Address, bulk bool, l *link) bool {
 }
 
 // receive checks that a frame is whole, and the next one of its connection.
-func (p *process) receive(from paxos.Address, frame []byte) {
+func (p *process) receive(from paxos.NodeID, frame []byte) {
 	h := p.h
 	h.mu.Lock()
 	defer h.mu.Unlock()

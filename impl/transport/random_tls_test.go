@@ -54,7 +54,7 @@ type tlsTest struct {
 
 type tlsMember struct {
 	*node
-	id      paxos.Address
+	id      paxos.NodeID
 	files   Files
 	trust   trust
 	cert    *certificate
@@ -70,7 +70,7 @@ func newTLSTest(n testNet, r *seeded.Run) *tlsTest {
 	s := &tlsTest{testNet: n, authorities: newAuthorities(n.t, r, false), t: n.t}
 	for i := range s.members {
 		dir := n.t.TempDir()
-		m := &tlsMember{id: paxos.Address(i + 1), trust: s.first,
+		m := &tlsMember{id: paxos.NodeID(i + 1), trust: s.first,
 			files: Files{filepath.Join(dir, "ca"), filepath.Join(dir, "cert"), filepath.Join(dir, "key")}}
 		s.members[i], m.cert = m, s.issue(0, m.id, Lifetime)
 		s.install(m)

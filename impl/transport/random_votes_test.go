@@ -38,7 +38,7 @@ func (d *directory) catchUp() {
 	}
 }
 
-func (h *harness) vote(a paxos.Address) {
+func (h *harness) vote(a paxos.NodeID) {
 	synctest.Wait()
 	h.locked(func() {
 		if h.disks[a].Disk != 0 {
@@ -48,7 +48,7 @@ func (h *harness) vote(a paxos.Address) {
 }
 
 // changeDirectory sometimes gives a stopped node an old copy, a new directory, or none.
-func (h *harness) changeDirectory(a paxos.Address) {
+func (h *harness) changeDirectory(a paxos.NodeID) {
 	d := &h.disks[a]
 	next := d.Votes
 	d.copies = append(d.copies, d.Votes)
@@ -71,7 +71,7 @@ func (h *harness) changeDirectory(a paxos.Address) {
 
 // overtakeHandshake makes p dial b again, and lets a later report arrive on the other connection
 // before the reply does.
-func (h *harness) overtakeHandshake(p *process, b paxos.Address, bulk bool) {
+func (h *harness) overtakeHandshake(p *process, b paxos.NodeID, bulk bool) {
 	h.locked(func() {
 		if l := h.only(p.views[b].out, bulk, (*link).sending); l != nil {
 			p.views[b].replyDelay = 800 * time.Millisecond
@@ -143,10 +143,10 @@ func (v *view) hasRivalSince(q *process, since time.Time) bool {
 	})
 }
 
-func (h *harness) votesFile(a paxos.Address) string { return filepath.Join(h.dir, a.String()) }
+func (h *harness) votesFile(a paxos.NodeID) string { return filepath.Join(h.dir, a.String()) }
 
 // obstructSaving makes the file unwritable while a report of b changes.
-func (h *harness) obstructSaving(a, b paxos.Address) {
+func (h *harness) obstructSaving(a, b paxos.NodeID) {
 	require.NoError(h.t, os.Mkdir(h.votesFile(a)+".tmp", 0o700))
 	h.vote(b)
 	time.Sleep(2 * time.Second)
@@ -181,7 +181,7 @@ var (
 
 // disturbReports sometimes damages a stopped node's file, or rewrites it as release 4 would. It
 // reports whether the file is damaged, now or from before.
-func (h *harness) disturbReports(a paxos.Address) bool {
+func (h *harness) disturbReports(a paxos.NodeID) bool {
 	d := &h.disks[a]
 	data := d.saved
 	if !d.crashed {
@@ -219,7 +219,7 @@ func (h *harness) disturbReports(a paxos.Address) bool {
 // lose reports, but must not change one.
 func (p *process) checkLoadedReports(previous *process, damaged bool) {
 	for b := range p.views {
-		got := p.savedVotes[paxos.Address(b)].Votes
+		got := p.savedVotes[paxos.NodeID(b)].Votes
 		allowed := []timedReport{{}}
 		if previous != nil {
 			allowed = previous.views[b].history[previous.views[b].kept:]

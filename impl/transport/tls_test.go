@@ -142,7 +142,7 @@ func TestCertificateMustNameTheDialer(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		ca := newCA(t)
 		one := n.start(1, 3, ca.secure)
-		dialAs := func(from paxos.Address, f *Files) error {
+		dialAs := func(from paxos.NodeID, f *Files) error {
 			c := dialTLS(t, n.dial(one), f)
 			require.NoError(t, writeMessage(c, hello{Cluster: "test", Config: 7, From: from, To: 1}))
 			return replyError(c)
@@ -214,7 +214,7 @@ func TestRenewedAuthorityWorksWithOldFiles(t *testing.T) {
 		ca := newCA(t)
 		var old [2]Options
 		for i := range old {
-			old[i].Self = paxos.Address(i + 1)
+			old[i].Self = paxos.NodeID(i + 1)
 			ca.secure(&old[i])
 		}
 		time.Sleep(Lifetime - 10*day)

@@ -63,8 +63,8 @@ func TestFramesArriveInOrder(t *testing.T) {
 }
 
 // tcpListeners listens on a loopback port for each of n members.
-func tcpListeners(t testing.TB, n paxos.Address) (map[paxos.Address]net.Listener, map[paxos.Address]string) {
-	listeners, addresses := map[paxos.Address]net.Listener{}, map[paxos.Address]string{}
+func tcpListeners(t testing.TB, n paxos.NodeID) (map[paxos.NodeID]net.Listener, map[paxos.NodeID]string) {
+	listeners, addresses := map[paxos.NodeID]net.Listener{}, map[paxos.NodeID]string{}
 	for a := range n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)

@@ -16,8 +16,8 @@ import (
 
 func TestDialerLimitsUnacknowledgedData(t *testing.T) {
 	const silence = time.Minute
-	members, listeners := map[paxos.Address]string{}, map[paxos.Address]net.Listener{}
-	for _, a := range []paxos.Address{1, 2} {
+	members, listeners := map[paxos.NodeID]string{}, map[paxos.NodeID]net.Listener{}
+	for _, a := range []paxos.NodeID{1, 2} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
 		members[a], listeners[a] = l.Addr().String(), l

@@ -58,13 +58,13 @@ func TestSavedReportsSurviveAPowerFailure(t *testing.T) {
 	for operations := 3; operations < 10; operations++ {
 		files := &volatileFiles{left: operations}
 		var saved paxos.Slot
-		for writeVotes(files, "peers", map[paxos.Address]record{2: {Votes: Votes{5, saved + 1}}}) == nil {
+		for writeVotes(files, "peers", map[paxos.NodeID]record{2: {Votes: Votes{5, saved + 1}}}) == nil {
 			saved++
 		}
 
 		data, err := files.Read("peers")
 		require.NoError(t, err)
-		var reports map[paxos.Address]savedReport
+		var reports map[paxos.NodeID]savedReport
 		require.NoError(t, json.Unmarshal(data, &reports))
 		require.Equal(t, saved, reports[2].Last)
 	}
