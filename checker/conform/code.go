@@ -1,6 +1,9 @@
-// Package conform checks that the role code conforms to the specification: in every state of a
-// small model, both have the same steps. Package explore runs the code. It is an implementation
-// detail. See checker/README.md.
+// Package conform is an implementation detail that checks that the role code conforms to the
+// specification: in every state of a small model, both have the same steps. Package explore runs
+// the code.
+//
+// Deprecated: This check is frozen; see checker/README.md. Package runs checks that simulated runs
+// conform to the specification.
 package conform
 
 import (

@@ -1,5 +1,5 @@
-// Package host finds installed programs, measures CPU time and memory, and reads and writes text
-// files. It is an implementation detail.
+// Package host is an implementation detail that finds installed programs, measures CPU time and
+// memory, and reads and writes text files.
 package host
 
 import (

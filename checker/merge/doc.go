@@ -1,5 +1,5 @@
-// Package merge combines the journals of a real cluster's nodes into one trace, so that a real run
-// can be checked like a simulated one. It is an implementation detail.
+// Package merge is an implementation detail that combines the journals of a real cluster's nodes
+// into one trace, so that a real run can be checked like a simulated one.
 //
 // # Method
 //

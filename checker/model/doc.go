@@ -1,6 +1,6 @@
-// Package model is the specification, spec/MultiPaxos.tla, as a state machine in Go: it defines the
-// steps that a node may take. Checkers compare code and traces with it. It is an implementation
-// detail.
+// Package model is an implementation detail that holds the specification, spec/MultiPaxos.tla, as a
+// state machine in Go. It defines the steps that a node may take. Checkers compare code and traces
+// with it.
 //
 // It is written from the specification alone, and has the same roles, actions and invariants under
 // the same names.

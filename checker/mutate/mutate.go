@@ -1,8 +1,10 @@
-// Package mutate runs mutation tests on the specification: it changes one operator at a time, and
-// some model must detect the change. It is an implementation detail.
+// Package mutate is an implementation detail that runs mutation tests on the specification: it
+// changes one operator at a time, and some model must detect the change.
 //
 // [All] lists the mutants of the protocol, its invariants and its properties. [Run] samples them at
 // random and, for each, runs the models of a tier until a result differs from its pin.
+//
+// Deprecated: This check is frozen; see checker/README.md. Use "check spec --mutants".
 package mutate
 
 import (

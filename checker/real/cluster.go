@@ -1,6 +1,6 @@
-// Package real is an implementation detail of "check cluster". It runs clusters of real processes
-// on this machine under load, kills and upgrades their nodes, cuts their links, and records the
-// clients' history and the nodes' journals for the checkers.
+// Package real is an implementation detail that runs clusters of real processes for "check
+// cluster". It puts them under load on this machine, kills and upgrades their nodes, cuts their
+// links, and records the clients' history and the nodes' journals for the checkers.
 package real
 
 import (

@@ -1,5 +1,5 @@
-// Package replay replays behaviors of the specification against the role code. It is an
-// implementation detail.
+// Package replay is an implementation detail that replays behaviors of the specification against
+// the role code.
 //
 // TLC generates the behaviors: random walks ([Simulate]), every edge of a state graph ([Graph]), or
 // the error trace of a flawed model that has a matching mutant of the code ([Counterexample]). Real
@@ -12,6 +12,8 @@
 // Random walks reach states that no exhaustively checked model does. On small models, "check dev
 // model" compares package model with TLC, and "check explore --equal" compares the code with
 // package model.
+//
+// Deprecated: This check is frozen; see checker/README.md. Use "check replay".
 package replay
 
 // Abstraction is a permitted difference between the states of the code and the specification.

@@ -1,5 +1,5 @@
-// Package table provides the compact data structures of explicit-state model checking. It is an
-// implementation detail.
+// Package table is an implementation detail that provides the compact data structures of
+// explicit-state model checking.
 //
 // A search interns the parts of its states as small numbers, so that a state is a few words:
 // [Sets] interns lists of any length, such as sets of messages, and [Codes] lists of one length.

@@ -1,5 +1,5 @@
-// Package hunt does mutation testing: it measures which checkers find which mutants, and how soon.
-// It is an implementation detail.
+// Package hunt is an implementation detail that does mutation testing: it measures which checkers
+// find which mutants, and how soon.
 //
 // A [Hunt] runs checkers on the protocol that this program was built with. [Kills], [Methods] and
 // [Shortest] build the program with each mutant of package zoo, and produce the tables of

@@ -1,11 +1,13 @@
-// Package share measures what fraction of a small model's reachable states the simulator visits:
-// with random simulation, random schedules, the corpus of the fuzz targets, and mutations of that
-// corpus. Random walks of the explorer serve as a baseline. It is an implementation detail.
+// Package share is an implementation detail that measures what fraction of a small model's
+// reachable states the simulator visits: with random simulation, random schedules, the corpus of
+// the fuzz targets, and mutations of that corpus. Random walks of the explorer serve as a baseline.
 //
 // Models and runs use the same cluster, from bootstrap on, with heartbeats, timers, calls and
 // crashes. The clients of a run call the model's commands. Each state of the run within the model's
 // bounds is looked up among the states that the explorer has visited. A missing state is an error:
 // the explorer is incomplete, or its nodes behave differently.
+//
+// Deprecated: This check is frozen; see checker/README.md. Use "check dev share".
 package share
 
 import (

@@ -1,5 +1,7 @@
-// Package testkit has test helpers for the packages below fuzz: faulty roles, and random input. It
-// is an implementation detail.
+// Package testkit is an implementation detail that has test helpers for the packages below fuzz:
+// faulty roles, and random input.
+//
+// Deprecated: It serves only this module's tests, and has no replacement.
 package testkit
 
 import (

@@ -21,6 +21,8 @@ const (
 	CheckpointTimeout
 	Heartbeat
 	ElectionTimeout
+
+	// Deprecated: Use [EarlyRetransmit].
 	AskTimeout
 )
 

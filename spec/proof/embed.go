@@ -1,4 +1,4 @@
-// Package proof embeds the text of the proved transition system. It is an implementation detail.
+// Package proof is an implementation detail that embeds the text of the proved transition system.
 package proof
 
 import _ "embed" // for go:embed

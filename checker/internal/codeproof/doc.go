@@ -1,6 +1,6 @@
 // Package codeproof proves with z3 that the code in impl/paxos refines the core that package proof
-// proves safe, and proves theorems about parts of the server. It is an implementation detail;
-// docs/verify/proof.md says what is proved.
+// proves safe, and proves theorems about parts of the server. docs/verify/proof.md says what is
+// proved.
 //
 // It executes the Go source symbolically: it inlines calls, executes both arms of each branch, and
 // joins them. A construct that it does not model is an error, and is never skipped.

@@ -1,5 +1,5 @@
 // Package rescue turns panics into errors: those of code under test, with a short stack trace, and
-// those of [Fail], with which a parser aborts. It is an implementation detail.
+// those of [Fail], with which a parser aborts.
 package rescue
 
 import (

@@ -1,9 +1,11 @@
-// Package corrupt corrupts valid traces, to test trace validators. It is an implementation detail.
+// Package corrupt is an implementation detail that corrupts valid traces, to test trace validators.
 //
 // A corruption changes a trace at one random place, and names the event that a validator must
 // reject. Some changes leave a possible run: two independent events are swapped, or a timer without
 // an effect fires again. Such cases are Equivalent, and a validator must accept them. The package
 // decides that from the trace alone, without a model.
+//
+// Deprecated: It serves only this module's tests, and has no replacement.
 package corrupt
 
 import (

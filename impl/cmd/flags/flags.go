@@ -1,5 +1,5 @@
-// Package flags provides command-line flags for numbers and durations in common notations. It is an
-// implementation detail.
+// Package flags is an implementation detail that provides command-line flags for numbers and
+// durations in common notations.
 package flags
 
 import (

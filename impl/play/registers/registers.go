@@ -1,5 +1,5 @@
-// Package registers is the state machine of scenarios, small enough to follow by eye. It is an
-// implementation detail.
+// Package registers is an implementation detail that holds the state machine of scenarios, which is
+// small enough to follow by eye.
 package registers
 
 import (

@@ -1,5 +1,5 @@
 // Package ddmin shortens a failing list by delta debugging (Zeller and Hildebrandt, Simplifying and
-// Isolating Failure-Inducing Input, 2002). It is an implementation detail.
+// Isolating Failure-Inducing Input, 2002).
 package ddmin
 
 import "slices"

@@ -103,7 +103,7 @@ func (p *player) work() {
 }
 
 func (p *player) isScoutAsk(t sim.Pending) bool {
-	return t.Node == p.leader && t.Timer.Kind == paxos.AskTimeout && t.Timer.Role == p.leaderRole(t.Node).Scout.ID()
+	return t.Node == p.leader && t.Timer.Kind == paxos.EarlyRetransmit && t.Timer.Role == p.leaderRole(t.Node).Scout.ID()
 }
 
 // ranks returns the number of pending events that an act can select.

@@ -1,5 +1,5 @@
 // Package atomicfile replaces files so that readers, and a restart after a crash, see either the
-// old content or the complete new one. It is an implementation detail.
+// old content or the complete new one.
 package atomicfile
 
 import (

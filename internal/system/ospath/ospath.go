@@ -1,5 +1,4 @@
-// Package ospath builds paths that mean what they mean to the kernel. It is an implementation
-// detail.
+// Package ospath builds paths that mean what they mean to the kernel.
 //
 // Package filepath removes ".." from the text of a path, which names another file if a symbolic
 // link precedes it. If current links to releases/1, the kernel takes current/../data to be

@@ -177,7 +177,7 @@ func (v *Remover) finishIfDurable(node *paxos.Node, r *Removal) (finished bool) 
 		}
 	}
 
-	// Unlike in Voters.Decide, members without a vote count: they too can pass decisions on.
+	// Unlike in Voters.IsQuorum, members without a vote count: they too can pass decisions on.
 	finished = 2*(durable&members).Len() > members.Len()
 	if finished {
 		r.Done(nil)
