@@ -28,7 +28,8 @@ func historyCommand() *cli.Command {
 		ArgsUsage: "FILE...|DIR",
 		Description: "Reads operations with a call time and a return time, from any number of files; dumps of porcupine.Operation;\n" +
 			"Jepsen and Knossos histories (EDN, JSON, lines or logs); reports of etcd's robustness tests; this project's histories\n" +
-			"and saved runs; and the directory of a run or of a whole Jepsen store. See docs/other-systems/histories.md.\n" +
+			"and saved runs; and the directory of a run or of a whole Jepsen store. " +
+			"See docs/other-systems/histories.md.\n" +
 			"Exit codes: 0 linearizable, 1 violation, 2 no verdict: invalid input, an unknown field, an unstated assumption,\n" +
 			"no successful read after a write, or the search gave up.",
 		Flags: historyFlags(),

@@ -26,7 +26,8 @@ var (
 	guideReference = regexp.MustCompile("`go (doc [^`]+)`")
 )
 
-// TestHistoryGuide follows docs/other-systems/histories.md. Each block of commands must print the block after it.
+// TestHistoryGuide follows docs/other-systems/histories.md. Each block of commands must print the
+// block after it.
 func TestHistoryGuide(t *testing.T) {
 	root, err := filepath.Abs(filepath.Join("..", ".."))
 	require.NoError(t, err)

@@ -19,7 +19,8 @@ func nodesCommand() *cli.Command {
 		Name:      "nodes",
 		Usage:     "model-check your own protocol, with nodes in any language",
 		ArgsUsage: "FILE [MODEL ...]",
-		Description: "FILE lists the models as JSON. Each node runs as a subprocess; see docs/other-systems/nodes.md.\n" +
+		Description: "FILE lists the models as JSON. Each node runs as a subprocess; " +
+			"see docs/other-systems/nodes.md.\n" +
 			"'check nodes --help' lists the flags.",
 		// The flags are those of a Go program that calls nodes.Main, so that package parses them.
 		SkipFlagParsing: true,

@@ -21,8 +21,8 @@ import (
 // CheckFile implements "check nodes". It checks nodes in any language, which run as subprocesses
 // and exchange JSON lines with the checker. args holds a model file, the names of models, and the
 // flags of [Main]. The result is an exit code as for Main; a child that crashes, hangs or breaks
-// the protocol gives 2. All children have ended when CheckFile returns. See docs/other-systems/nodes.md
-// for the file and the protocol.
+// the protocol gives 2. All children have ended when CheckFile returns. See
+// docs/other-systems/nodes.md for the file and the protocol.
 func CheckFile(ctx context.Context, stdout, stderr io.Writer, program string, args []string) int {
 	c := &command{stdout: stdout, stderr: stderr, program: program, usage: "[flags] FILE [MODEL ...]\n\n" +
 		"Use it to model-check your own protocol, with nodes in any language.\n" +

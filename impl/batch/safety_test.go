@@ -8,7 +8,8 @@ import (
 	"multipaxos/impl/batch"
 )
 
-// Each test shows the damage of a mutant in checker/internal/codeproof/testdata/blind, which names it.
+// Each test shows the damage of a mutant in checker/internal/codeproof/testdata/blind, which names
+// it.
 
 // A tallyMachine counts its commands. Each output fills a quarter of the response cache.
 type tallyMachine struct{ applied int }

@@ -28,7 +28,8 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-// codeBlocks returns the blocks of a language in one section of docs/library/store.md, or in all of it.
+// codeBlocks returns the blocks of a language in one section of docs/library/store.md, or in all of
+// it.
 func codeBlocks(t *testing.T, section, language string) (blocks []string) {
 	page := readFile(t, "../../docs/library/store.md")
 	if section != "" {

@@ -40,8 +40,8 @@ func source(t *testing.T, dir string) string {
 	return all.String()
 }
 
-// TestGuaranteesPage holds docs/library/guarantees.md and README.md to the simulator's properties and the
-// member's API.
+// TestGuaranteesPage holds docs/library/guarantees.md and README.md to the simulator's properties
+// and the member's API.
 func TestGuaranteesPage(t *testing.T) {
 	text, err := os.ReadFile("../../docs/library/guarantees.md")
 	require.NoError(t, err)

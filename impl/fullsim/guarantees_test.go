@@ -1,7 +1,7 @@
 package fullsim
 
-// checkedBy names the properties that check each row of the tables in docs/library/guarantees.md. A key is
-// the row's first cell, without backquotes. README.md defines the properties.
+// checkedBy names the properties that check each row of the tables in docs/library/guarantees.md. A
+// key is the row's first cell, without backquotes. README.md defines the properties.
 var checkedBy = map[string][]string{
 	// Commands.
 	"success":                                    {"Linearizable", "ExactlyOnce", "Chosen", "DiskFirst", "Durability"},

@@ -129,8 +129,8 @@ func TestLongBottlenecksStayBusy(t *testing.T) {
 	}
 }
 
-// TestLongOutputsCrowdOutAFollower shows a defect that docs/reference/defects.md lists, and that the clauses of
-// Load excuse. If it is gone, delete the entry, the excuse and this test.
+// TestLongOutputsCrowdOutAFollower shows a defect that docs/reference/defects.md lists, and that
+// the clauses of Load excuse. If it is gone, delete the entry, the excuse and this test.
 func TestLongOutputsCrowdOutAFollower(t *testing.T) {
 	testenv.Long(t)
 	text, err := os.ReadFile("testdata/outputs-fill-the-link.json")

@@ -13,8 +13,9 @@
 //	POST   /upgrade        activate a new state machine version (administrators)
 //	GET    /status, /metrics, /healthz, /healthz/live
 //
-// Any node serves every route, except that only a learner can promote itself. docs/reference/http.md is the
-// reference: it specifies the bodies, access control, and what each status code guarantees.
+// Any node serves every route, except that only a learner can promote itself.
+// docs/reference/http.md is the reference: it specifies the bodies, access control, and what each
+// status code guarantees.
 //
 // # Retries
 //

@@ -35,9 +35,9 @@ var (
 
 // TestRandomFaults runs real members, transports, servers and clients on an in-memory network and a
 // virtual clock, under random faults. It requests every route, and checks the guarantees in
-// docs/reference/http.md: linearizability, and that what the test has done justifies each status code.
-// TestRandomRequests, TestRandomConnections and TestRandomClient compare a server and a client with
-// a model of that page, under scripted members, callers and failures.
+// docs/reference/http.md: linearizability, and that what the test has done justifies each status
+// code. TestRandomRequests, TestRandomConnections and TestRandomClient compare a server and a
+// client with a model of that page, under scripted members, callers and failures.
 //
 // A seed fixes the configuration and all random choices of the test, but not the order in which the
 // Go runtime schedules goroutines. Reproducing a failure may therefore take a few attempts.

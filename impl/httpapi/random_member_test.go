@@ -106,7 +106,8 @@ type memberError struct {
 
 func unknownBecause(err error) error { return fmt.Errorf("%w: %w", member.ErrUnknown, err) }
 
-// memberErrors repeats docs/reference/http.md, so that the oracle does not trust the table of status codes.
+// memberErrors repeats docs/reference/http.md, so that the oracle does not trust the table of
+// status codes.
 var memberErrors = []memberError{
 	{member.ErrNoReader, outcome{400, noEffect}},
 	{member.ErrReservedSession, outcome{400, noEffect}},

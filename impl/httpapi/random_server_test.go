@@ -31,9 +31,9 @@ import (
 )
 
 // TestRandomRequests sends valid and invalid requests from all kinds of callers to one server,
-// whose member is scripted. A model of docs/reference/http.md and docs/operate/security.md predicts each call of the
-// member, and each response, audit record and metric. TestRandomFaults has real members, but cannot
-// predict them, and reaches few of their states.
+// whose member is scripted. A model of docs/reference/http.md and docs/operate/security.md predicts
+// each call of the member, and each response, audit record and metric. TestRandomFaults has real
+// members, but cannot predict them, and reaches few of their states.
 func TestRandomRequests(t *testing.T) {
 	seeded.Test{First: *firstSeed, Seeds: 20, Short: 4, Situations: []string{
 		"200", "400", "403", "404", "405", "406", "409", "410", "413", "421", "422", "500", "501", "503", "504",

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRecipeForHashicorpRaft runs the code of docs/library/from-hashicorp-raft.md with the tests in testdata. It
-// is here because only this module depends on hashicorp/raft.
+// TestRecipeForHashicorpRaft runs the code of docs/library/from-hashicorp-raft.md with the tests in
+// testdata. It is here because only this module depends on hashicorp/raft.
 func TestRecipeForHashicorpRaft(t *testing.T) {
 	page, err := os.ReadFile("../../docs/library/from-hashicorp-raft.md")
 	require.NoError(t, err)

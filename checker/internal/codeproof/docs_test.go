@@ -26,7 +26,8 @@ func TestManualListsAssumptions(t *testing.T) {
 		assumptions, hypotheses := assumptionsOf(p)
 		assumed = append(assumed, assumptions...)
 		for _, name := range slices.Concat(hypotheses, exemptionsOf(p)) {
-			assert.True(t, strings.Contains(manual, "`"+name+"`"), "docs/verify/proof.md does not mention %s of %s", name, dir)
+			assert.True(t, strings.Contains(manual, "`"+name+"`"),
+				"docs/verify/proof.md does not mention %s of %s", name, dir)
 		}
 		assert.NotContains(t, hypotheses, "holds", "a hypothesis that is no invariant must be a named assumption")
 	}

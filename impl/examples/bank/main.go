@@ -1,5 +1,5 @@
-// Command bank is a replicated bank whose accounts live in SQLite. docs/library/store.md explains it. This
-// starts three processes on this machine, and creates their cluster with two accounts:
+// Command bank is a replicated bank whose accounts live in SQLite. docs/library/store.md explains
+// it. This starts three processes on this machine, and creates their cluster with two accounts:
 //
 //	cd impl/examples
 //	go run ./bank -init

@@ -20,8 +20,8 @@ import (
 // This file makes SQLite safe for a member.Store, and knows nothing of the bank. Copy it as it is.
 //
 // The open transaction holds the acknowledged commands of many clients, but each command must
-// behave as if it had a transaction of its own. docs/library/store.md lists the ways in which SQLite breaks
-// that.
+// behave as if it had a transaction of its own. docs/library/store.md lists the ways in which
+// SQLite breaks that.
 //
 // Invariants:
 //   - Between commands, the transaction holds exactly those in redo, and could be committed.

@@ -57,7 +57,8 @@ func TestEachComponentIsASubject(t *testing.T) {
 	}
 	memberTests := testedBy["impl/member"]
 	require.NotEmpty(t, memberTests)
-	require.Equal(t, append([]string{"impl/internal/member/tested"}, memberTests...), testedBy["impl/internal/member/tested"])
+	const tested = "impl/internal/member/tested"
+	require.Equal(t, append([]string{tested}, memberTests...), testedBy[tested])
 	require.Equal(t, memberTests, testedBy["impl/internal/member/untested"])
 	require.NotContains(t, testedBy, "impl/internal/member/membertest")
 }

@@ -29,8 +29,8 @@ var (
 func describeProof(f *figures) (brief, sentence string) {
 	code, core := f.sum(`^(\d+) obligations of the code proved`), f.sum(`^(\d+) of \d+ obligations proved`)
 	sentence = fmt.Sprintf("every history of impl/paxos is linearizable, for any number of nodes, under the "+
-		"assumptions of docs/verify/proof.md; z3 proved %v obligations about the Go code and %v about its abstract core",
-		code, core)
+		"assumptions of docs/verify/proof.md; z3 proved %v obligations about the Go code and %v about its "+
+		"abstract core", code, core)
 	if f.optional(`answers from earlier runs: (\d+)`) > 0 {
 		sentence += ", reusing its answers to unchanged ones"
 	}

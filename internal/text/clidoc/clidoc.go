@@ -1,4 +1,5 @@
-// Package clidoc renders the help texts of a program's commands as Markdown, for docs/reference/cli.md.
+// Package clidoc renders the help texts of a program's commands as Markdown, for
+// docs/reference/cli.md.
 package clidoc
 
 import (

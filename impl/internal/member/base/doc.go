@@ -3,5 +3,6 @@
 //
 // A component is a package beside this one. It is deterministic: it has no goroutine, lock, clock
 // or socket, and reads the time from [Env]. Package member creates the components, and calls them
-// from its event loop, one call at a time. docs/contribute/architecture.md shows how they fit together.
+// from its event loop, one call at a time. docs/contribute/architecture.md shows how they fit
+// together.
 package base

@@ -7,7 +7,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Each test shows the damage of a mutant in checker/internal/codeproof/testdata/blind, which names it.
+// Each test shows the damage of a mutant in checker/internal/codeproof/testdata/blind, which names
+// it.
 
 func TestSafetyOutputWaitsForEarlierWrite(t *testing.T) {
 	var gate outputgate.Gate

@@ -1,5 +1,6 @@
 // Package storedirs keeps the directories of a member's stores in the file system. Its methods are
-// documented at the interface Dirs of impl/internal/member/store, which the simulator implements too.
+// documented at the interface Dirs of impl/internal/member/store, which the simulator implements
+// too.
 package storedirs
 
 import (
