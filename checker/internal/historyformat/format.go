@@ -8,6 +8,11 @@ import (
 )
 
 // A Format is the syntax of a file.
+//
+// A new format is recognized by [Detect], and read by parse, reader.shape and historyIn of package
+// histories. Give TestGeneratedAgainstBruteForce there a writer for it, put a sample in
+// testdata/violation, and describe it in the manual. Those tests take -histories and -seed for more
+// and other cases.
 type Format int
 
 // The formats. No reader accepts the last three, but messages name them.

@@ -1,5 +1,15 @@
 package oracle
 
+// Each guarantee of a member is checked by one or more properties, which checkedBy in
+// impl/fullsim/guarantees_test.go names. A new property is a type in this package. List it here, in
+// oracle.go and in impl/fullsim/README.md.
+//
+// Then show that it can fail. Save a mutant that breaks it as
+// impl/fullsim/testdata/mutants/ID.diff, and name only the new property in its header killed-by.
+// Without -full, the test runs just a fixed sample of the mutants:
+//
+//	go test ./impl/fullsim -run Mutants/ID -args -full
+
 // The properties that a run checks. impl/fullsim/README.md defines them. CatchUp, Load and NoHarm
 // have only clauses.
 const (

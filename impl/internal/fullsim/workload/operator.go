@@ -12,6 +12,10 @@ import (
 )
 
 // An operator follows the procedures of the manual, and sometimes makes a mistake.
+//
+// A new method of Member is called from here. The simulator schedules an operator's calls as it
+// does faults, so add it as plan/faults.go describes, and list the causes of its errors in
+// oracle/refusals.go. What it promises needs a property: see oracle/properties.go.
 type operator struct {
 	actor
 	load     *Load
