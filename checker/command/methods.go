@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -25,7 +26,7 @@ func methodsCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "method", Value: search.Methods, Usage: "method to compare, may be repeated"},
 			&cli.BoolFlag{Name: "refine", Usage: "also validate each step against the specification"},
 			&flags.Int{Name: "workers", Value: 2, Usage: "number of concurrent searches"},
-			writeFlag(),
+			writeFlag("methods"),
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			bugs, err := zoo.Select(c.Args().Slice())
@@ -39,7 +40,9 @@ func methodsCommand() *cli.Command {
 	}
 }
 
-func writeFlag() cli.Flag {
+// writeFlag names the document whose section a command keeps up to date.
+func writeFlag(section string) cli.Flag {
 	return &cli.StringFlag{Name: "write",
-		Usage: "update the rows of these mutants in this document, such as fuzz/zoo/measured.md"}
+		Usage: fmt.Sprintf("update the rows of these mutants in this Markdown file, "+
+			"between the lines <!-- %s --> and <!-- end of %[1]s -->", section)}
 }

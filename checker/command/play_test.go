@@ -68,7 +68,7 @@ func TestIntroductoryScenariosMatchDocs(t *testing.T) {
 	for _, l := range lessons {
 		require.FileExists(t, "../../"+scenarioDir+l.file)
 		require.Contains(t, stdout, " play "+scenarioDir+l.file+" ")
-		_, after, found := strings.Cut(rest, "(../"+scenarioDir+l.file+")")
+		_, after, found := strings.Cut(rest, "(../../"+scenarioDir+l.file+")")
 		require.True(t, found, "docs/learn/tour.md does not link to %s in this order", l.file)
 		rest = after
 	}

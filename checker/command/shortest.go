@@ -19,7 +19,8 @@ func shortestCommand() *cli.Command {
 		ArgsUsage: "[BUG…]",
 		Description: "Builds this program with each mutant. Breadth-first search of small models finds the shortest path from\n" +
 			"bootstrap to a wrong step. Random searches find other paths, which are shrunk. Both are measured in moves: steps\n" +
-			"that change a node or send a new message.",
+			"that change a node or send a new message. Parentheses give the model, and the number of nodes in the shrunk run.\n" +
+			"The models have one or two nodes and are bounded, so a shrunk run is sometimes shorter.",
 		Flags: []cli.Flag{
 			&flags.Int{Name: "runs", Value: 2, Usage: "number of random failures to shrink"},
 			&flags.Int{Name: "states", Value: 100_000,
@@ -29,7 +30,7 @@ func shortestCommand() *cli.Command {
 			&cli.BoolFlag{Name: "refine", Value: true,
 				Usage: "look for wrong steps; if false, look for other failures, without breadth-first search"},
 			&cli.StringFlag{Name: "method", Value: "pos", Usage: "method of the random searches"},
-			writeFlag(),
+			writeFlag("shortest"),
 			mutantFlag("here"),
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {

@@ -13,7 +13,9 @@ import (
 
 // Mixed is the method for a search without trace validation. A wrong step then goes unnoticed, so a
 // run must take it all the way to harm. No one kind of run does that for all mistakes, so this
-// method takes turns among several. It is not one of Methods, which schedule single events.
+// method takes turns among plans, split plans, walks, schedules of pos, and adversarial plans. It
+// also varies the adversarial plans that have reached a rare state of a slot. It is not one of
+// Methods, which schedule single events.
 const Mixed = "mixed"
 
 // A strategy is one kind of run of a mixed search.

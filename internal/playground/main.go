@@ -14,8 +14,23 @@
 //	lessons     the lessons, as scripts
 //	challenges  the challenges, as scripts
 //	recorded    saved runs, as moves for the page
-//	behavior    counterexamples of TLC, as moves for the page
 //	browser     tests that click through the page; the script "check" runs them and the linters
+//
+// The rules of safety and progress are those of package play, so check play gives a saved run the
+// same verdicts. Only the trace validator is the page's own.
+//
+// # Adding a lesson or a challenge
+//
+// Write a script, and list it in catalog.go. Script in package session describes the notation. A
+// lesson is lessons/ID.txt. A challenge is challenges/ID.txt, for the known bug ID; the reader wins
+// it only if the correct code survives the same moves.
+//
+// The tests of package session play the lessons on the correct code. The first of these commands
+// clicks through all lessons and solutions in Chromium, and the second times the moves of a long
+// run:
+//
+//	make check PARTS=playground
+//	internal/playground/check --test-name-pattern=benchmark
 package main
 
 import (

@@ -14,7 +14,9 @@
 // see. Split plans have the same aim, with partitions in which both sides go on working.
 //
 // A plan plays one episode after another, so a read, a snapshot, a membership change and an
-// election seldom overlap. A [Walk] has no episodes, and makes them overlap all the time.
+// election seldom overlap. Some bugs need that: a node may mishandle a late Promise only while it
+// serves a read during a membership change. A [Walk] has no episodes, and makes such things overlap
+// all the time.
 package episode
 
 import (

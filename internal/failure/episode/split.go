@@ -12,8 +12,9 @@ import (
 //
 // Elsewhere, nodes that are cut off do nothing. Here both sides of a partition go on working, each
 // under a leader of its own, and single kinds of messages leak across. A node thus learns one fact
-// of the other side without the rest, which is when a rule that infers too much does harm. The
-// sides have any size, so no quorum is assumed.
+// of the other side without the rest: a deposed leader may learn a decision, but not the ballot
+// that made it. That is when a rule that infers too much does harm, even if the specification has
+// the same rule. The sides have any size, so no quorum is assumed.
 
 // NewSplit returns a split plan with this many partitions, one after another.
 func NewSplit(seed uint64, partitions int) Plan {

@@ -32,7 +32,8 @@ type Run struct {
 	TracePage  string   // the name of its trace page, if it can have one
 }
 
-// rules has the playground's name for each property that it checks.
+// rules has the playground's name for each property that it checks. Of those that TLC reports,
+// these are only Agreement and NoCallStuck.
 var rules = map[string]string{
 	"Refinement": "Refinement", "Agreement": "Agreement", "Linearizability": "Linearizability",
 	"ReadsSeeAll": "ReadsSeeAll", "NoCallStuck": "Progress",

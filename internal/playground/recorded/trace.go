@@ -21,6 +21,9 @@ const maxLingering = 4
 // FromTrace returns the moves of a simulated run, and the event that each belongs to. The history
 // supplies what a trace lacks: the first state and the queries of reads. An error says why the
 // playground cannot play the run.
+//
+// A message that never arrives is dropped by a move that has the number of the next event. Clients
+// that share a read appear as one.
 func FromTrace(r *trace.Reader, history *linear.History) (moves []string, events []uint64, err error) {
 	h := r.Header()
 	if h.Machine != "bank" && h.Machine != "kv" {

@@ -6,7 +6,8 @@ import (
 	"multipaxos/internal/text/narrate"
 )
 
-// A Slot has the table of ballots by acceptors for one place of the log.
+// A Slot has the table of ballots by acceptors for one place of the log. A vote stays in it after
+// its node has replaced or lost it, because it may still have chosen a command.
 type Slot struct {
 	Number   uint64   `json:"number"`
 	Majority int      `json:"majority"`

@@ -12,7 +12,22 @@ import (
 	"multipaxos/internal/text/narrate"
 )
 
-// A Script is a lesson, or the solution of a challenge. docs/learn/playground.md has its notation.
+// A Script is a lesson, or the solution of a challenge. Its text has blocks of scenario commands,
+// each ended by "----". The first block sets up the run. In the others, each command is one click,
+// and the comments are the prose. Some comments have a mark:
+//
+//	#? TEXT               a question, asked before the block's commands
+//	#+ TEXT, #- TEXT      its right answer, and a wrong one; the comment below each explains it
+//	#= TEXT               what the block has shown, once its goal holds
+//	#! drop heartbeats    every Active is lost
+//	#! hold own messages  a node's messages to itself wait like any other
+//
+// In a lesson, the expect commands of a block are its goal. Prefer those that stay true, such as
+// "expect sent" and "expect chosen", so that the reader can reach them in any order. Deliveries
+// after the goal holds are suggested only if earlier ones no longer apply.
+//
+// In a challenge, the first comment describes the bug, and ends with a sentence that states the
+// goal. Each later block is a hint and its part of the solution.
 type Script struct {
 	Intro string `json:"intro"` // the prose before the first block
 	Parts []Part `json:"parts"` // the blocks after the first
