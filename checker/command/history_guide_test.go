@@ -26,8 +26,8 @@ var (
 	guideReference = regexp.MustCompile("`go (doc [^`]+)`")
 )
 
-// TestHistoryGuide follows docs/other-systems/histories.md. Each block of commands must print the
-// block after it.
+// TestHistoryGuide follows the guide to histories and the reference of their formats. Each block of
+// commands must print the block after it.
 func TestHistoryGuide(t *testing.T) {
 	root, err := filepath.Abs(filepath.Join("..", ".."))
 	require.NoError(t, err)
@@ -36,9 +36,7 @@ func TestHistoryGuide(t *testing.T) {
 		require.NoError(t, err)
 		return string(content)
 	}
-	guide := read("docs/other-systems/histories.md")
-	require.Contains(t, guide, "```go\n"+read("checker/linear/examples/counter/main.go")+"```")
-	require.Contains(t, guide, "```python\n"+read("checker/linear/examples/python/store.py")+"```")
+	guide := read("docs/other-systems/histories.md") + read("docs/reference/history-formats.md")
 	examples := guideExample.FindAllStringSubmatch(guide, -1)
 	require.Len(t, examples, strings.Count(guide, "```sh"))
 

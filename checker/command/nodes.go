@@ -20,7 +20,7 @@ func nodesCommand() *cli.Command {
 		Usage:     "model-check your own protocol, with nodes in any language",
 		ArgsUsage: "FILE [MODEL ...]",
 		Description: "FILE lists the models as JSON. Each node runs as a subprocess; " +
-			"see docs/other-systems/nodes.md.\n" +
+			"see docs/reference/node-protocol.md.\n" +
 			"'check nodes --help' lists the flags.",
 		// The flags are those of a Go program that calls nodes.Main, so that package parses them.
 		SkipFlagParsing: true,

@@ -12,9 +12,17 @@
 //     up.
 //   - [BruteForce] tries all orders of a tiny history.
 //
-// A history without slots is partitioned by key, and first given to faster methods: rules that find
-// impossible responses, inference from unique values, and a just-in-time search. The package
-// imports the state machines (packages bank and kv), but not the protocol.
+// A history without slots is partitioned by key. The problem is NP-complete, so cheap methods come
+// first:
+//
+//  1. One pass finds responses that are wrong in every order: a bank whose total has changed, a
+//     counter outside what its additions allow, or a value that nobody wrote.
+//  2. If unique values or the results of increments determine the order, that order is built and
+//     verified, in linear time.
+//  3. Otherwise searches of rising cost follow. Writes that return versions are tried only in the
+//     order of those.
+//
+// The package imports the state machines (packages bank and kv), but not the protocol.
 package linear
 
 import (

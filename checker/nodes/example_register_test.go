@@ -11,6 +11,7 @@ import (
 	"multipaxos/checker/space"
 )
 
+// The primary, N1, acknowledges a write before its backup has it, and the backup serves reads.
 type register struct{ value string }
 
 func (r *register) Do(order string, out *nodes.Out) bool {

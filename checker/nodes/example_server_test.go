@@ -11,6 +11,7 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
+// An elector votes once, and campaigns after a second if it has not.
 type elector struct {
 	host  *nodes.Host
 	voted *atomic.Bool // on disk
@@ -48,7 +49,7 @@ var election = nodes.Model{
 	May: []string{"N1 tick", "N2 tick", "N3 crash"},
 }
 
-// TestLongManualServer checks what docs/other-systems/nodes.md says of the code above.
+// The election is safe. If each start replaces the disk, the checker finds two leaders.
 func TestLongManualServer(t *testing.T) {
 	testenv.Long(t)
 	nodes.Test(t, election)

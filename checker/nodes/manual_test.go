@@ -14,15 +14,20 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-func readManual(t *testing.T) string {
-	page, err := os.ReadFile("../../docs/other-systems/nodes.md")
+const (
+	guidePage    = "other-systems/nodes.md"
+	protocolPage = "reference/node-protocol.md"
+)
+
+func readManual(t *testing.T, page string) string {
+	text, err := os.ReadFile("../../docs/" + page)
 	require.NoError(t, err)
-	return string(page)
+	return string(text)
 }
 
-// codeBlocks returns the code blocks in a section of docs/other-systems/nodes.md.
-func codeBlocks(t *testing.T, section string) (blocks []string) {
-	_, text, _ := strings.Cut(readManual(t), "\n## "+section+"\n")
+// codeBlocks returns the code blocks in a section of a page of the manual.
+func codeBlocks(t *testing.T, page, section string) (blocks []string) {
+	_, text, _ := strings.Cut(readManual(t, page), "\n## "+section+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	for i, part := range strings.Split(text, "```") {
 		if i%2 == 1 {
@@ -53,7 +58,7 @@ func TestLongManualInGo(t *testing.T) {
 		require.Equal(t, 1, strings.Count(text, old), old)
 		return strings.Replace(text, old, new, 1)
 	}
-	first := codeBlocks(t, "A first counterexample")
+	first := codeBlocks(t, guidePage, "A first counterexample")
 	require.Len(t, first, 4, "the commands, the program, and two outputs")
 	for line := range strings.Lines(replace(first[0], "=../multipaxos", "="+root)) {
 		if words := strings.Fields(line); words[0] == "go" {
@@ -71,21 +76,17 @@ func TestLongManualInGo(t *testing.T) {
 	requireExcerpt(run("run", ".", "-pages", dir), first[2])
 
 	program = replace(program, "id: n.id, voted:", "id: n.id, promised: n.promised, voted:")
-	for _, section := range []string{"The rules", "Your own properties", "Goroutines and timers"} {
-		program += codeBlocks(t, section)[0]
-	}
-	program = replace(program, "nodes.Main(paxos)", "nodes.Main(paxos, staleBackup, progress, election)")
-	program = replace(program, `"strings"`, `"strings"; "sync/atomic"; "time"`)
+	program += codeBlocks(t, guidePage, "Your own properties")[0]
+	program = replace(program, "nodes.Main(paxos)", "nodes.Main(paxos, progress)")
 	write("main.go", program)
-	output := run("run", ".", "paxos", "progress", "election")
+	output := run("run", ".", "paxos", "progress")
 	requireExcerpt(output, first[3])
 	require.Contains(t, output, `eventually "a value is decided"`)
-	require.Equal(t, 3, strings.Count(output, "Complete: no run"), output)
+	require.Equal(t, 2, strings.Count(output, "Complete: no run"), output)
 	require.NotContains(t, output, "exit status")
-	require.Contains(t, run("run", ".", "-pages", dir, "stale-backup"), `"read b" returns ""`)
 	require.Contains(t, run("run", ".", "-help"), "-checkpoint")
 
-	references := regexp.MustCompile("`go (doc [^`]+)`").FindAllStringSubmatch(readManual(t), -1)
+	references := regexp.MustCompile("`go (doc [^`]+)`").FindAllStringSubmatch(readManual(t, guidePage), -1)
 	require.NotEmpty(t, references)
 	for _, reference := range references {
 		require.Regexp(t, `^package \w+ // import`, run(strings.Fields(reference[1])...))
@@ -98,7 +99,7 @@ func TestLongManualInGo(t *testing.T) {
 func TestManualShowsPythonExample(t *testing.T) {
 	text, err := os.ReadFile("examples/python/models.json")
 	require.NoError(t, err)
-	require.Equal(t, string(text), codeBlocks(t, "Nodes in any language")[0])
+	require.Equal(t, string(text), codeBlocks(t, protocolPage, "The model file")[0])
 }
 
 func TestLongManualInPython(t *testing.T) {

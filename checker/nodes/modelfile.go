@@ -22,11 +22,11 @@ import (
 // and exchange JSON lines with the checker. args holds a model file, the names of models, and the
 // flags of [Main]. The result is an exit code as for Main; a child that crashes, hangs or breaks
 // the protocol gives 2. All children have ended when CheckFile returns. See
-// docs/other-systems/nodes.md for the file and the protocol.
+// docs/reference/node-protocol.md for the file and the protocol.
 func CheckFile(ctx context.Context, stdout, stderr io.Writer, program string, args []string) int {
 	c := &command{stdout: stdout, stderr: stderr, program: program, usage: "[flags] FILE [MODEL ...]\n\n" +
 		"Use it to model-check your own protocol, with nodes in any language.\n" +
-		"FILE lists the models as JSON; see docs/other-systems/nodes.md."}
+		"FILE lists the models as JSON; see docs/reference/node-protocol.md."}
 	args, code, ok := c.parse(args, nil)
 	if !ok {
 		return code

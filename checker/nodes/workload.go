@@ -20,8 +20,9 @@ import (
 //	delete NAME KEY     OK or Failed
 //	cas NAME KEY OLD    OK if the value was OLD and is now NAME; otherwise Mismatch or Failed
 //
-// Without OLD, cas expects no value. In Model.Often, the OLD "?" stands for a recent value. An
-// update without a response may take effect at any later time, or never.
+// Without OLD, cas expects no value. In Model.Often, the OLD "?" stands for a value that a client
+// has recently tried to write to the key, or for none: "cas * k ?". An update without a response
+// may take effect at any later time, or never.
 type Workload string
 
 // These are the workloads.

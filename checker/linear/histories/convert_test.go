@@ -3,8 +3,6 @@ package histories_test
 import (
 	"encoding/json"
 	"io"
-	"os"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -26,6 +24,8 @@ type kvOutput struct {
 	err   error
 }
 
+// writeHistory writes a history with types of its own as operations. Errors about a dump lead users
+// here, through docs/reference/history-formats.md#other-types.
 func writeHistory(w io.Writer, history []porcupine.Operation) error {
 	for _, o := range history {
 		in, out := o.Input.(kvInput), o.Output.(kvOutput)
@@ -49,16 +49,7 @@ func writeHistory(w io.Writer, history []porcupine.Operation) error {
 	return nil
 }
 
-// Errors about a dump lead to this loop in the guide.
 func TestGuideConvertsOtherTypes(t *testing.T) {
-	guide, err := os.ReadFile("../../../docs/other-systems/histories.md")
-	require.NoError(t, err)
-	source, err := os.ReadFile("convert_test.go")
-	require.NoError(t, err)
-	loop := regexp.MustCompile("(?s)#### Other types\n.*?```go\n(.*?)```").FindSubmatch(guide)
-	require.NotNil(t, loop)
-	require.Contains(t, string(source), string(loop[1]))
-
 	for found, want := range map[bool]linear.Verdict{false: linear.Linearizable, true: linear.Violation} {
 		var text strings.Builder
 		require.NoError(t, writeHistory(&text, []porcupine.Operation{

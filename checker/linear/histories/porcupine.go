@@ -22,7 +22,7 @@ type porcupineModel struct {
 const appendReturningOld = "append-old"
 
 // writeOperations is the remedy for a dump of an unknown model.
-const writeOperations = "write f, value and result with the loop in docs/other-systems/histories.md#other-types"
+const writeOperations = "write f, value and result with the loop in docs/reference/history-formats.md#other-types"
 
 var (
 	porcupineRegister = &porcupineModel{

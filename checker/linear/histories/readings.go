@@ -9,8 +9,8 @@ import (
 
 // A file does not state all that its verdict depends on. Where it suggests a second reading, that
 // one is checked too, and the verdict stands only if both agree. Where no file could show the
-// difference, the report states the assumption beside its verdict. docs/other-systems/histories.md
-// lists all cases.
+// difference, the report states the assumption beside its verdict. All cases are in
+// docs/reference/history-formats.md#assumptions.
 
 // A reading parses the same files with other options.
 type reading func() (*File, error)

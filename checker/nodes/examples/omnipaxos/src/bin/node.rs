@@ -1,4 +1,4 @@
-//! One OmniPaxos server as a node for `check nodes`. The protocol is in docs/other-systems/nodes.md.
+//! One OmniPaxos server as a node for `check nodes`. The protocol is in docs/reference/node-protocol.md.
 //!
 //! The orders are `campaign`, `write VALUE` and `stop`. With `--snapshots`, the library may catch
 //! up a follower with a snapshot. The library's state is private, so the node reports no `state`.
