@@ -1,5 +1,5 @@
 // Program pebble measures overwrites with this project's member, whose state is a member.Store on
-// Pebble.
+// Pebble. Each commit syncs Pebble's write-ahead log.
 package main
 
 import (

@@ -1,4 +1,5 @@
-// Program store measures overwrites with this project's member, whose state is a member.Store.
+// Program store measures overwrites with this project's member, whose state is a member.Store on
+// bbolt. It uses sessions, and the member sizes the transactions.
 package main
 
 import (

@@ -1,4 +1,5 @@
-// Program tls measures this project's member with mutual TLS between the nodes.
+// Program tls measures this project's member with mutual TLS between the nodes. No other system
+// encrypts.
 package main
 
 import (
