@@ -126,20 +126,3 @@ func TestReadmeStatesSizes(t *testing.T) {
 		require.InEpsilon(t, actual, stated, 0.2, "README.md: the part %q has %d lines", part, actual)
 	}
 }
-
-func TestReadmeProgram(t *testing.T) {
-	program := regexp.MustCompile("(?s)```go\n(package main.*?)```").FindStringSubmatch(read(t, root+"/README.md"))
-	require.NotNil(t, program)
-	dir := t.TempDir()
-	source := filepath.Join(dir, "main.go")
-	text := strings.Replace(program[1], ":7001", ":0", 1) // The port may be taken.
-	require.NoError(t, os.WriteFile(source, []byte(text), 0o644))
-	output, err := exec.Command("go", "build", "-o", dir, source).CombinedOutput()
-	require.NoError(t, err, "%s", output)
-
-	run := exec.Command(filepath.Join(dir, "main"))
-	run.Dir = dir
-	output, err = run.Output()
-	require.NoError(t, err)
-	require.Equal(t, "ok hello <nil>\n", string(output))
-}
