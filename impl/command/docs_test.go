@@ -26,7 +26,7 @@ func TestDocs(t *testing.T) {
 }
 
 func TestManualListsEveryConfigKey(t *testing.T) {
-	page := readFile(t, "../../docs/operate/guide.md")
+	page := readFile(t, "../../docs/operate/configuration.md")
 	for _, typ := range []reflect.Type{reflect.TypeFor[config](), reflect.TypeFor[node]()} {
 		for field := range typ.Fields() {
 			if key := field.Tag.Get("toml"); key != "" && key != "-" {

@@ -10,7 +10,7 @@ import (
 // hints explains the error codes of the built-in state machines.
 var hints = map[string]string{
 	"wrong-field-count":     "quote each operation, and give it one word for each field",
-	"unknown-verb":          "the bank knows deposit, transfer and get-balance; the store put, get, cas and delete",
+	"unknown-verb":          "the bank knows deposit, transfer and get-balance; kv knows put, get, cas and delete",
 	"unprintable-character": "only printable ASCII is allowed",
 	"bad-account":           "an account name has up to 64 characters of A-Z, a-z, 0-9, _, . and -",
 	"bad-amount":            "an amount is a positive integer in plain digits, such as 1000",

@@ -189,8 +189,7 @@ func (e *exchange) session() uint64 {
 
 func (e *exchange) hasReservedSession() bool { return e.session() >= 1<<62 }
 
-// hasForgedSession relies on docs/reference/files.md for the range of the sessions that clients are
-// given.
+// hasForgedSession relies on the range of the sessions that package batch gives to clients.
 func (e *exchange) hasForgedSession() bool { return e.key() != "" && e.session()>>52 != 1 }
 
 func (e *exchange) namesNoMember() bool {

@@ -13,10 +13,11 @@ import (
 
 // NewCollector returns a member's metrics for the application's own registry. It needs no Server.
 // The metrics have the labels cluster and node, so one registry can hold those of several members.
-// Unregister the collector before you register that of a restarted member.
+// Unregister the collector before you register that of a restarted member. It leaves out the go_*
+// and process_* metrics.
 //
 // It knows no server, so unlike /healthz, its multipaxos_ready ignores an expired certificate of
-// the HTTP API. [Server.Collector] reports that expiry.
+// the HTTP API. [Server.Collector] reports that expiry, so alert on that too.
 func NewCollector(m Member) prometheus.Collector {
 	return withMemberLabels(m, statusCollector(func() Status { return StatusOf(m.Status()) }))
 }

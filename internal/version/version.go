@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// Release is the number of this release in docs/operate/upgrading.md.
+// Release is the number of this release in docs/reference/releases.md.
 const Release = 9
 
 // Long returns what the programs print for --version, such as "0123456 (release 5)".

@@ -30,7 +30,7 @@ type override struct {
 	disruptions int
 }
 
-// The figures of docs/operate/leadership.md. Times are in leader timeouts.
+// The bounds that leadership.Chooser states. Times are in leader timeouts.
 const (
 	overrideTimeouts = 300
 	// PreferredTimeouts is how soon a member of the highest priority must lead.

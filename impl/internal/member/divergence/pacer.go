@@ -46,6 +46,8 @@ func (p *pacer) typical() time.Duration {
 
 // restAfter returns the rest that a checksum calls for. A minority that is much slower, or was
 // suspended meanwhile, delays comparisons by one interval at most, even if it includes the leader.
+// Such a member can spend more than a tenth of its time on checksums, unless Options.CompareEvery
+// is ten times the duration of one.
 func (p *pacer) restAfter(took time.Duration) time.Duration {
 	return min(restFactor*took, max(2*restFactor*p.typical(), p.interval))
 }

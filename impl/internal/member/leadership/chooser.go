@@ -12,6 +12,27 @@ import (
 // Chooser decides who should lead. It ranks the members by priority, and those of equal priority by
 // latency. Only the leader acts on the ranking, by a transfer; nobody campaigns because of it.
 //
+// A peer is eligible if it votes, keeps up, is not quarantined, responds to the leader, and reaches
+// a majority itself. The best one takes over after a probation, for all of which it must stay
+// eligible. Only a lag is excused, for up to minProbation at a time.
+//
+// A member may look healthy as a follower, and fail whenever it leads. Its probation therefore
+// doubles each time that it does not take over when asked, or loses leadership within maxDelay.
+// Making way for a higher priority is no failure, and neither is a graceful shutdown.
+//
+// Once faults and requests have ended and all members are eligible, these bounds hold, in leader
+// timeouts. The simulator's property Priority checks the first and the third, and
+// TestLongFailingPreferredMemberCostsLittle measures the second.
+//  1. A member of the highest priority leads within 320, after at most two changes of the leader.
+//     It stays the leader unless a member of equal priority is much faster. Without an earlier
+//     failure or transfer, that takes about 25 and one change. If the member has resigned, the time
+//     starts when it has its priority back.
+//  2. A preferred member that keeps failing costs the cluster less than a tenth of its time, unless
+//     it wins ordinary elections, which it would also do without a priority.
+//  3. Priorities do not undo a requested transfer for 300, unless the target loses leadership. That
+//     concerns the members that the target could reach when it was asked to lead, until they
+//     restart. There may be no such override if the target has led already.
+//
 // Invariants:
 //   - The Chooser names only a member that ranks above the leader, so it cannot pass leadership in
 //     a circle. In particular, a slow leader never makes way for a member of lower priority.
@@ -306,4 +327,5 @@ func (c *Chooser) observeRequestToLead() {
 }
 
 // resign gives up this member's priority for a while, because it is probably about to shut down.
+// A follower resigns too, so that it is not made the leader while it finishes its requests.
 func (c *Chooser) resign() { c.resignedUntil = c.env.Now.Add(c.env.Scaled(maxDelay)) }

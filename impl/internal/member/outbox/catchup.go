@@ -16,7 +16,7 @@ const catchUpFrame = 16 << 10
 
 // A catchUpWindow cuts a response short, unless the peer has shown that it takes its decisions from
 // this member. A peer that has been cut off asks several members before the first has responded,
-// and a full response from each would waste its link.
+// and a full response from each would waste its link. It still gets minCatchUpWindow from each.
 type catchUpWindow struct {
 	first, end paxos.Slot // of what the window has admitted of the last response
 	next       paxos.Slot // the slot that would continue that response; 0 after a flush

@@ -11,7 +11,8 @@ import (
 // The roles retransmit by timers, and would fill a slow link with copies. So the outbox keeps a
 // record of the data that it has sent to each peer, and drops the copies. Each drop causes a ping
 // behind the original. The response shows that the original has arrived or is lost, and the next
-// copy passes. No speed of the link is assumed.
+// copy passes. No speed of the link is assumed, since a timer cannot tell a lost message from a
+// slow link. A network that reorders frames can cause needless copies.
 //
 // Invariants:
 //   - Data leaves the record when a later ping is answered, and no sooner.

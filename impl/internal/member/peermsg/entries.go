@@ -2,7 +2,8 @@ package peermsg
 
 // Some exchanges need all members to see the same messages at the same slot. These travel through
 // the replicated log, as control entries (batch.Mark). A control entry is a line of text that
-// changes no state, and a member ignores one that it does not know.
+// changes no state, and a member ignores one that it does not know. Those below exist since
+// release 3; legacy.go has two more.
 const (
 	// CompareEntry asks each member for a checksum of its state after the entry's slot.
 	CompareEntry = "compare"

@@ -26,7 +26,7 @@ import (
 const OldestVersion = wire.Messages
 
 // An extension is a Response with extensionID. Its status is one of these kinds, and its output is
-// the body. Later releases may add kinds, and may append fields to a body.
+// the body. A new message takes the next kind, and a later release may append fields to a body.
 const (
 	extensionID = 0
 
@@ -124,7 +124,7 @@ func (m *Response) IsToMarker() bool { return m.ID&markerID != 0 }
 func (g *Greeting) MayBeRelease5() bool { return g.LeaderTimeout == 0 }
 
 // These control entries find out whether all members of a cluster that release 3 or older has
-// bootstrapped support session protocol 2.
+// bootstrapped support session protocol 2. They exist since release 4.
 const (
 	// PollEntry is followed by a name for the poll.
 	PollEntry = "sessions-poll "

@@ -11,7 +11,7 @@ import (
 
 // A Message is a part of a frame that is not a Paxos message.
 type Message interface {
-	// Kind returns the name under which the manual lists the message. It never changes.
+	// Kind returns the name of the message. It never changes.
 	Kind() Kind
 	// Append appends the encoded message to a frame.
 	Append(frame []byte) []byte
@@ -22,7 +22,8 @@ type Kind string
 
 // Commands and decisions.
 type (
-	// A Command is a client's command, which a follower forwards to the leader.
+	// A Command is a client's command, which a follower forwards to the leader. A follower that
+	// cannot reach the leader sends it to another member, which relays it.
 	Command struct {
 		ID      uint64 // the follower's request ID
 		Command batch.Command
@@ -42,13 +43,15 @@ type (
 	}
 
 	// A LeadRequest asks the leader to transfer leadership, or the target itself to campaign.
+	// Target 0 leaves the choice to the leader.
 	LeadRequest struct{ Target paxos.NodeID }
 )
 
 // Snapshots that are too large for a paxos.Welcome. See package transfer.
 type (
 	// SnapshotPreparing says that the receiver should wait for an offer, because a store is being
-	// exported or the offer is large. It will be of Slot or a later one.
+	// exported or the offer is large. It will be of Slot or a later one. The message is repeated
+	// twice in each leader timeout, and the receiver asks no other member meanwhile.
 	SnapshotPreparing struct{ Slot paxos.Slot }
 
 	// A SnapshotOffer replaces a large Welcome. The receiver then requests the snapshot in chunks.
@@ -64,11 +67,13 @@ type (
 	// link. Slot is that of the snapshot, or 0 for an oversized frame.
 	ChunkInFlight struct{ Slot paxos.Slot }
 
-	// SnapshotWithdrawn is the response to a request for a snapshot that is no longer on offer.
+	// SnapshotWithdrawn is the response to a request for a snapshot that is no longer on offer,
+	// as after a restart. The receiver asks for another at once.
 	SnapshotWithdrawn struct{ Slot paxos.Slot }
 
 	// A LogRequest asks the receiver to keep its log from a slot on, because the sender is
-	// installing a snapshot and will need the decisions after it. Slot 0 withdraws the request.
+	// installing a snapshot and will need the decisions after it. It goes to all peers, once in
+	// each leader timeout, until the sender has caught up. Slot 0 withdraws the request.
 	LogRequest struct{ Slot paxos.Slot }
 )
 
@@ -89,6 +94,9 @@ type (
 //
 //	urgent  PongLatency and PongCondition: the peer was alive after the ping was sent
 //	bulk    PongLatency and PongHeld: all earlier data has arrived or is lost
+//
+// An urgent ping follows each Greeting, and the leader sends one every base.ProbeInterval. A bulk
+// ping follows data; see package outbox.
 type (
 	// A Ping has a number that the response repeats.
 	Ping struct{ Number uint64 }
@@ -106,7 +114,8 @@ type (
 		Condition Condition
 	}
 
-	// PongHeld lists the receiver's Commands to which the sender is going to respond.
+	// PongHeld lists the receiver's Commands to which the sender is going to respond. The receiver
+	// repeats only the others.
 	PongHeld struct {
 		Number uint64
 		Held   IDRanges
@@ -155,7 +164,8 @@ func (s IDRanges) Has(id uint64) bool {
 	return boundsUpToID%2 == 1
 }
 
-// A Greeting is what a node says about itself, and about the addresses of the members.
+// A Greeting is what a node says about itself, and about the addresses of the members. A node
+// greets all that it knows every base.GreetingInterval, and at once when something is new.
 type Greeting struct {
 	Nonce         uint64 // changes when the sender restarts, or wants a new response
 	Echo          uint64 // the receiver's nonce, as far as the sender knows
@@ -195,7 +205,8 @@ type AddressHint struct {
 	Address string
 }
 
-// A Stamp says to which cluster the sender of a frame belongs.
+// A Stamp says to which cluster the sender of a frame belongs, so that the frames of another
+// cluster are rejected.
 type Stamp struct {
 	State  StampState
 	Config paxos.ConfigID

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -31,8 +32,8 @@ func messageTypes(t *testing.T) (names []string) {
 	return names
 }
 
-func TestEveryMessageHasASampleAndARowInTheManual(t *testing.T) {
-	manual, err := os.ReadFile("../../../../docs/reference/peer-protocol.md")
+func TestEveryMessageHasASampleAndARelease(t *testing.T) {
+	doc, err := os.ReadFile("doc.go")
 	require.NoError(t, err)
 
 	kinds := map[string]Kind{} // by the name of the type
@@ -48,7 +49,7 @@ func TestEveryMessageHasASampleAndARowInTheManual(t *testing.T) {
 		assert.False(t, seen[kind], "two types have the kind %s", kind)
 		seen[kind] = true
 
-		hasRow := strings.Contains(string(manual), "\n| `"+string(kind)+"` |")
-		assert.True(t, hasRow, "%s has no row in docs/reference/peer-protocol.md", kind)
+		hasRow := regexp.MustCompile(`(?m)^//\t\d+ +\d+ .* ` + string(kind) + `\b`).Match(doc)
+		assert.True(t, hasRow, "%s is not in the table of releases in doc.go", kind)
 	}
 }

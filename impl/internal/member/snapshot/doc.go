@@ -6,6 +6,9 @@
 // Neither side holds more than a few chunks of a snapshot file in memory, or reads or writes one in
 // the event loop. Neither begins a file for which the disk is known to lack the space.
 //
+// TestSnapshotMovesAtTheSpeedOfTheLink in package member prints how long a transfer takes on links
+// of several speeds, in virtual time.
+//
 // The caller must pass each large Welcome to [Sender.Offer] instead of sending it, and each one
 // that refers to a store to [Sender.Export].
 package snapshot

@@ -48,7 +48,12 @@ const (
 	markChecksumSize = 4
 )
 
-// Encode returns the argument of Store.Commit.
+// Encode returns the argument of Store.Commit:
+//
+//	4 bytes    the CRC-32C of the rest, little-endian
+//	1 byte     markFormat
+//	4 varints  Disk, Number, Commits and Slot
+//	the rest   State, as package wire encodes it; the mark of a bootstrap has no voters
 func (m *Mark) Encode() string {
 	b := append(make([]byte, markChecksumSize, 256+len(m.State.Machine)), markFormat)
 	for _, n := range []uint64{uint64(m.Disk), m.Number, m.Commits, uint64(m.Slot)} {

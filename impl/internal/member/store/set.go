@@ -96,7 +96,9 @@ func (s *Set) Open(log *paxos.Durable) (err error) {
 	return s.first.err
 }
 
-// reopen opens the store of the log's checkpoint, and checks its mark.
+// reopen opens the store of the log's checkpoint, and checks its mark. A store commits before
+// each checkpoint and also in between, so the mark may be later than the checkpoint, but never
+// earlier. See Resume.
 func (s *Set) reopen(checkpoint paxos.Slot) error {
 	m := s.machineFor(s.referred)
 	s.first = m
