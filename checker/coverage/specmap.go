@@ -131,9 +131,9 @@ func SpecMap(root string, scenarios []Scenario) (string, error) {
 	return b.String() + "\nNot in the specification:\n\n" + markdown.Header("method", "why") + absent.String(), nil
 }
 
-// mirrors reports whether package model has a function for an operator.
+// mirrors reports whether package model has a function, exported or not, for an operator.
 func mirrors(name string, mirrored []Function) bool {
-	return slices.ContainsFunc(mirrored, func(f Function) bool { return f.Name == "Config."+name })
+	return slices.ContainsFunc(mirrored, func(f Function) bool { return strings.EqualFold(f.Name, "Config."+name) })
 }
 
 // stepsOf lists the functions of package model that are actions.

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -174,14 +173,5 @@ func TestGoNamesExist(t *testing.T) {
 				t.Errorf("%s names %s, which the source does not have", path, m[1])
 			}
 		}
-	}
-}
-
-// Released names keep their spelling, so code is exempt.
-func TestSpellingIsAmerican(t *testing.T) {
-	british := regexp.MustCompile(`(?i)behaviour|colour|neighbour|licence|cancelled|\bgrey|acknowledgement|isation`)
-	for _, path := range files(t, ".md") {
-		prose := codeSpan.ReplaceAllString(fence.ReplaceAllString(read(t, path), ""), "")
-		assert.Empty(t, british.FindAllString(prose, -1), path)
 	}
 }

@@ -1,6 +1,9 @@
 package docs
 
 import (
+	"go/doc"
+	"go/parser"
+	"go/token"
 	"io/fs"
 	"os"
 	"path"
@@ -45,4 +48,34 @@ func TestReadmesListAllPackages(t *testing.T) {
 	})
 	require.NoError(t, err)
 	assert.Empty(t, missing, "add these packages to the README.md of their top-level directory")
+}
+
+// An index of packages shows only the first sentence of each, so that sentence must tell the API,
+// which the READMEs print in bold, from the other packages that a program can import.
+func TestFirstSentenceMarksImplementationDetails(t *testing.T) {
+	synopses := map[string]string{}
+	for _, source := range files(t, ".go") {
+		dir := strings.TrimPrefix(path.Dir(source), root+"/")
+		isPrivate := strings.Contains("/"+dir+"/", "/internal/") || strings.Contains(dir, "/testdata")
+		if isPrivate || strings.HasSuffix(source, "_test.go") {
+			continue
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), source, nil, parser.PackageClauseOnly|parser.ParseComments)
+		require.NoError(t, err)
+		if file.Name.Name != "main" {
+			synopses[dir] += new(doc.Package).Synopsis(file.Doc.Text())
+		}
+	}
+	require.NotEmpty(t, synopses)
+
+	for dir, synopsis := range synopses {
+		top, rest, _ := strings.Cut(dir, "/")
+		isAPI := strings.Contains(read(t, path.Join(root, top, "README.md")), "**`"+rest+"`**")
+		if isAPI {
+			assert.NotContains(t, synopsis, "implementation detail", "%s is bold in %s/README.md", dir, top)
+		} else {
+			assert.Regexp(t, `^Package \w+ is an implementation detail that `, synopsis,
+				"%s is not bold in %s/README.md, so its comment must begin like this", dir, top)
+		}
+	}
 }

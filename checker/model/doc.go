@@ -3,7 +3,7 @@
 // with it.
 //
 // It is written from the specification alone, and has the same roles, actions and invariants under
-// the same names.
+// the same names. Only the released names are exported, so a new one begins in lower case.
 //
 // # How to read it
 //

@@ -121,14 +121,14 @@ func TestLongSearchMatchesPinnedResults(t *testing.T) {
 			r, err := Search(t.Context(), c, 1)
 			require.NoError(t, err)
 			require.Equal(t, e.Property, r.Violated, e.Name)
-			if e.HasExactCounts() {
+			if !e.Approximate && !e.Unverified {
 				require.Len(t, r.Trace, e.Trace, e.Name)
 			}
 		case e.Distinct > 0 && e.Distinct < small:
 			r, err := Search(t.Context(), c, 2)
 			require.NoError(t, err)
 			require.Empty(t, r.Violated, "%s\n%s", e.Name, c.FormatTrace(r.Trace))
-			if e.HasExactCounts() {
+			if !e.Approximate && !e.Unverified {
 				require.Equal(t, []int64{e.Distinct, e.Generated}, []int64{r.Distinct, r.Generated}, e.Name)
 			}
 			pinned++
@@ -256,7 +256,8 @@ func TestEveryOperatorHasGoFunction(t *testing.T) {
 	}
 	functions := map[string]bool{}
 	for _, m := range regexp.MustCompile(`(?m)^func (?:\([^)]*\) )?(\w+)`).FindAllSubmatch(code, -1) {
-		functions[string(m[1])] = true
+		name := string(m[1])
+		functions[strings.ToUpper(name[:1])+name[1:]] = true // new functions are not exported
 	}
 	for name := range definitions {
 		require.True(t, functions[name] || notFunctions[name] != "", "operator %s has no Go function", name)

@@ -209,7 +209,7 @@ func TestReadsAreNeverStale(t *testing.T) {
 		s, cells := newReadSearch(t, e.Cfg)
 		s.run(cells)
 		require.False(t, s.stale, e.Name)
-		if e.HasExactCounts() {
+		if !e.Approximate && !e.Unverified {
 			require.Equal(t, Result{Distinct: e.Distinct, Generated: e.Generated, Depth: e.Depth}, s.result, e.Name)
 		}
 		searched++

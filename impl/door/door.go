@@ -1,4 +1,4 @@
-// Package door is the former name of package httpapi, to which it forwards.
+// Package door is an implementation detail that forwards to package httpapi, which had this name.
 //
 // Deprecated: Use multipaxos/impl/httpapi.
 package door

@@ -1,4 +1,4 @@
-// Package whole is the former name of package fullsim, to which it forwards.
+// Package whole is an implementation detail that forwards to package fullsim, which had this name.
 //
 // Deprecated: Use multipaxos/impl/fullsim.
 package whole
