@@ -126,11 +126,8 @@ func (l *testLog) progress() string {
 // checkRan returns an error if a successful go test checked nothing, as happens after a test that
 // -run selects is renamed.
 func (l *testLog) checkRan() error {
-	empty := slices.DeleteFunc(l.empty, func(pkg string) bool {
-		return strings.HasSuffix(pkg, "/checker/api") // The compiler is its only test.
-	})
-	if len(empty) > 0 {
-		return fmt.Errorf("no test was selected in %s", strings.Join(empty, ", "))
+	if len(l.empty) > 0 {
+		return fmt.Errorf("no test was selected in %s", strings.Join(l.empty, ", "))
 	}
 	if l.passed == 0 {
 		return errors.New("no test ran")
