@@ -85,8 +85,9 @@ func (o *Load) MayBegin() bool {
 	return hasSettled || slices.ContainsFunc(o.world.Faults, isDue)
 }
 
-// hasHadFault reports whether there has been a fault since shortly before the load.
-func (o *Load) hasHadFault() bool {
+// observeFault records any fault since the last tick, and reports whether there has been one since
+// shortly before the load.
+func (o *Load) observeFault() bool {
 	o.observe()
 	return o.faultAt >= o.beganAt-faultTimeouts*o.world.Timeout()
 }
@@ -95,10 +96,11 @@ func (o *Load) hasHadTransfer() bool {
 	return max(o.transferAt, o.health.madeWayAt) >= o.beganAt-faultTimeouts*o.world.Timeout()
 }
 
-// holds is like enforced, for a clause that needs a cluster whose only trouble is the load.
-func (o *Load) holds(clause string, exceptions ...unless) bool {
+// enforcedWhenCalm is like enforced, for a clause that needs a cluster whose only trouble is the
+// load. It too counts the check.
+func (o *Load) enforcedWhenCalm(clause string, exceptions ...unless) bool {
 	return o.enforced(clause, append([]unless{
-		{o.hasHadFault(), "a fault or an operation"},
+		{o.observeFault(), "a fault or an operation"},
 		{o.hasHadTransfer(), "priorities or places move the leadership"},
 		{o.world.OldFormat || o.world.LowLimits, "release 2, or lowered limits"},
 	}, exceptions...)...)
@@ -151,7 +153,7 @@ func (o *Load) returned(a *arrival, err error) {
 	if a.isPatient {
 		o.patient.Add(n.ID, a.isRead, -1)
 		stats.PatientWait = max(stats.PatientWait, o.world.Now-a.at)
-		if o.holds(clausePatient) && err != nil {
+		if o.enforcedWhenCalm(clausePatient) && err != nil {
 			o.violate(clausePatient, "a call without a deadline fails at %v: %v", n, err)
 		}
 	}
@@ -176,18 +178,19 @@ func (o *Load) normalCall() time.Duration {
 	return o.world.Timeout() + 2*plan.IdleCall(&o.world.Options) + others + 2*(o.world.CommitTime+o.world.StateTime)
 }
 
-func (o *Load) hasShortDeadline() unless {
+func (o *Load) unlessShortDeadline() unless {
 	return unless{o.world.Load.Deadline != 0 && o.world.Load.Deadline < plan.ShortestDeadline(&o.world.Options),
 		"a short deadline"}
 }
 
-func (o *Load) hasSlowHardware() unless {
+func (o *Load) unlessSlowHardware() unless {
 	return unless{o.world.Rate < plan.PromisedRate || o.world.DiskRate < plan.PromisedDiskRate, "slow links or disks"}
 }
 
-// outputsFillLinks applies if a command takes a tenth more of the bottleneck at a follower than at the
-// leader, whose outputs cross no link. The leader's own commands then crowd out the follower's.
-func (o *Load) outputsFillLinks() unless {
+// unlessOutputsFillLinks applies if a command takes a tenth more of the bottleneck at a follower
+// than at the leader, whose outputs cross no link. The leader's own commands then crowd out the
+// follower's.
+func (o *Load) unlessOutputsFillLinks() unless {
 	var one plan.Demand
 	one.Add(1, false, 1)
 	atLeader, atFollower := one.Work(&o.world.Options, 1), one.Work(&o.world.Options, 2)
@@ -199,7 +202,7 @@ func (o *Load) checkRecovered(a *arrival, err error) {
 	if isSlow {
 		o.world.Stats.Load.Recovery = max(o.world.Stats.Load.Recovery, a.at-o.peakEnd)
 	}
-	if a.at >= o.normalAt && o.holds(clauseRecovery, o.hasShortDeadline()) && isSlow {
+	if a.at >= o.normalAt && o.enforcedWhenCalm(clauseRecovery, o.unlessShortDeadline()) && isSlow {
 		o.violate(clauseRecovery, "%v after the peak, a call at %v still takes %v (error: %v); up to %v is normal",
 			a.at-o.peakEnd, a.node, o.world.Now-a.at, err, o.normalCall())
 	}
@@ -219,7 +222,8 @@ func (o *Load) checkPatient() {
 	oldest := o.patientCalls[0]
 	queue := time.Duration(float64(2*o.patientWork) / minGoodput)
 	allowed := callTimeouts*o.world.Timeout() + o.normalCall() + 2*o.world.Load.Deadline + queue
-	if waited := o.world.Now - oldest.at; waited > allowed && o.holds(clausePatient, o.outputsFillLinks()) {
+	waited := o.world.Now - oldest.at
+	if waited > allowed && o.enforcedWhenCalm(clausePatient, o.unlessOutputsFillLinks()) {
 		o.violate(clausePatient, "a call without a deadline has waited at %v for %v, although such calls never "+
 			"had over %v of work", oldest.node, waited, o.patientWork)
 	}
@@ -237,16 +241,16 @@ func (o *Load) checkReady(s *env.Server) {
 	wasDelayed := s.Node.HasHostFault() || o.world.Now-s.Node.FaultEndedAt <= 2*o.world.Timeout()
 	isStalled := status.Stalled > readinessTimeouts*status.LeaderTimeout
 	servesCommands := o.world.Now-last.command <= o.world.Timeout()
-	enforced := o.enforced(clauseReady, o.hasSlowHardware(), o.outputsFillLinks(),
+	enforced := o.enforced(clauseReady, o.unlessSlowHardware(), o.unlessOutputsFillLinks(),
 		unless{o.world.Rate < readinessRate, "the first windows may fill the links for too long"},
 		unless{wasDelayed, "a fault may have delayed the response"},
-		unless{!servesCommands && (o.hasHadFault() || o.hasHadTransfer()),
+		unless{!servesCommands && (o.observeFault() || o.hasHadTransfer()),
 			"a fault or a transfer may hold up only commands"})
 	if enforced && isStalled {
 		o.violate(clauseReady, "%v has served a call %v ago, but reports a stall of %v", s.Node, o.world.Now-servedAt,
 			status.Stalled)
 	}
-	if status.Leader == 0 && o.holds(clauseReady, o.hasSlowHardware()) {
+	if status.Leader == 0 && o.enforcedWhenCalm(clauseReady, o.unlessSlowHardware()) {
 		o.violate(clauseReady, "%v has served a call %v ago, but reports no leader", s.Node, o.world.Now-servedAt)
 	}
 }
@@ -261,7 +265,7 @@ func (o *Load) EndPeak() (tail time.Duration) {
 
 	observed := 10 * o.world.Timeout()
 	spare := minGoodput*o.usableCapacity() - o.work(plan.MeanDemand(&o.world.Options, o.world.Load.Tail)).Seconds()
-	if !o.holds(clauseRecovery, o.hasSlowHardware(), unless{spare < minGoodput/4, "a heavy tail"}) {
+	if !o.enforcedWhenCalm(clauseRecovery, o.unlessSlowHardware(), unless{spare < minGoodput/4, "a heavy tail"}) {
 		return observed
 	}
 
@@ -282,14 +286,15 @@ func (o *Load) checkGoodput() {
 	// Below the capacity, chance decides how many calls are in flight when the measurement ends.
 	inFlight := o.normalCall().Seconds() / measured
 	possible := min(o.usableCapacity(), stats.Offered*(1-inFlight))
-	isPromised := o.holds(clauseGoodput, o.hasSlowHardware(), o.outputsFillLinks(), o.hasShortDeadline(), o.hasShortPeak())
+	isPromised := o.enforcedWhenCalm(clauseGoodput, o.unlessSlowHardware(), o.unlessOutputsFillLinks(),
+		o.unlessShortDeadline(), o.unlessShortPeak())
 	if isPromised && stats.Goodput < minGoodput*possible {
 		o.violate(clauseGoodput, "callers offer %.0f %% of the capacity, and get %.0f %%", 100*stats.Offered,
 			100*stats.Goodput)
 	}
 }
 
-func (o *Load) hasShortPeak() unless {
+func (o *Load) unlessShortPeak() unless {
 	return unless{o.world.Load.For < 4*o.normalCall() || o.world.Stats.Load.Calls < 2*minSample, "a short peak"}
 }
 
@@ -308,7 +313,8 @@ func (o *Load) checkNoStarvation() {
 	}
 
 	starves := func(shares []int) bool { return slices.Min(shares) == 0 && slices.Max(shares) >= minSample }
-	enforced := o.holds(clauseNoStarvation, o.outputsFillLinks(), o.hasShortDeadline(), o.hasShortPeak())
+	enforced := o.enforcedWhenCalm(clauseNoStarvation, o.unlessOutputsFillLinks(), o.unlessShortDeadline(),
+		o.unlessShortPeak())
 	if enforced && (starves(calls) || starves(commands)) {
 		o.violate(clauseNoStarvation, "%v are equally loaded, but serve %v calls, of which %v are commands; %v leads",
 			nodes, calls, commands, o.world.Ballot.Leader)

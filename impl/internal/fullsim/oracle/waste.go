@@ -53,13 +53,13 @@ func (o *waste) checkFrame(f env.Frame) {
 		if m, ok := f.Parts[i].Paxos.(paxos.Prepare); ok && o.campaign.Less(m.BallotNum) {
 			o.campaign = m.BallotNum
 			o.world.Stats.Load.Campaigns++
-			if o.load.holds(clauseNoElection) {
+			if o.load.enforcedWhenCalm(clauseNoElection) {
 				o.violate(clauseNoElection, "%v campaigns with ballot %v, without a fault", f.From.Node, m.BallotNum)
 			}
 		}
 		if _, ok := f.Parts[i].Message.(*peermsg.Command); ok && f.To != o.world.Ballot.Leader {
 			o.world.Stats.Load.Detours++
-			if o.load.holds(clauseNoDetour) {
+			if o.load.enforcedWhenCalm(clauseNoDetour) {
 				o.violate(clauseNoDetour, "%v sends a command to %v, although its link to the leader %v works",
 					f.From.Node, f.To, o.world.Ballot.Leader)
 			}
@@ -72,7 +72,7 @@ func (o *waste) checkRepeat(slot paxos.Slot, p paxos.Proposal) {
 		return
 	}
 	o.world.Stats.Load.RepeatedSlots++
-	if o.load.holds(clauseOneSlot) {
+	if o.load.enforcedWhenCalm(clauseOneSlot) {
 		o.violate(clauseOneSlot, "a batch of %v with %d bytes is chosen again, in slot %d", p.Caller, len(p.Input), slot)
 	}
 }
@@ -113,7 +113,7 @@ func (o *waste) end() {
 		return
 	}
 	for _, clause := range []string{clauseNoElection, clauseNoDetour, clauseOneSlot} {
-		o.load.holds(clause) // counts the runs in which there was nothing to report
+		o.load.enforcedWhenCalm(clause) // counts the runs in which there was nothing to report
 	}
 
 	slots := max(0, int(o.ledger.firstOpen())-int(o.firstSlot)) // a restored cluster starts over
@@ -126,7 +126,7 @@ func (o *waste) end() {
 	}
 
 	o.world.Stats.Load.Traffic = float64(o.sent) / float64(necessary)
-	if o.load.holds(clauseBytes) && o.world.Stats.Load.Traffic > maxTraffic {
+	if o.load.enforcedWhenCalm(clauseBytes) && o.world.Stats.Load.Traffic > maxTraffic {
 		o.violate(clauseBytes, "the members have sent %d bytes, which is %.2f times the necessary %d", o.sent,
 			o.world.Stats.Load.Traffic, necessary)
 	}

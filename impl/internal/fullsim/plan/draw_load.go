@@ -73,43 +73,76 @@ func (d dice) addDistance(o *Options) {
 	o.Silence = 50*o.timeout() + 100*o.Delay
 }
 
+// These shape a load. Timeouts are leader timeouts, and delays are those of a link.
+const (
+	// The peak begins after settleTimeouts and settleDelays, so that a new cluster has a leader. If
+	// priorities are to move the leadership first, it waits for transferTimeouts more.
+	settleTimeouts   = 20
+	settleDelays     = 40
+	transferTimeouts = 40
+
+	// A queue that is served in order needs a few deadlines to collapse. A deadline counts as at
+	// least deadlineTimeouts, so that even short ones give a peak of many timeouts.
+	deadlinesInPeak  = 5
+	deadlineTimeouts = 5
+
+	// A peak is extended for its queue to grow if the callers offer minSurplus of the capacity more
+	// than can be served, but not beyond longestPeakTimeouts, which bounds the cost.
+	minSurplus          = 0.1
+	longestPeakTimeouts = 50
+
+	// Without deadlines all calls are executed, so a shorter peak will do.
+	patientPeakTimeouts = 20
+	patientPeakDelays   = 40
+
+	// The bottleneck serves at least minCallsPerTimeout, so that one call cannot use up a timeout.
+	minCallsPerTimeout = 8
+	// tailLevel is the share of the capacity that the tail takes. The rest drains the backlog.
+	tailLevel = 0.3
+	// sampleCalls is enough calls for their mean work not to depend on rounding.
+	sampleCalls = 1000
+)
+
 func (d dice) addLoad(o *Options) {
-	l := &Load{At: 20*o.timeout() + 40*o.Delay, Reads: oneOf(d, 0, 0, 0, 20, 50)}
+	readPercent := oneOf(d, 0, 0, 0, 20, 50)
+	l := &Load{At: settleTimeouts*o.timeout() + settleDelays*o.Delay, Reads: readPercent}
 	o.Load = l
 	if len(o.Priorities) > 0 && d.oneIn(2) { // otherwise the leadership may move during the peak
-		l.At += 40 * o.timeout()
+		l.At += transferTimeouts * o.timeout()
 	}
 	if d.oneIn(2) {
 		l.Nodes = slices.Compact([]paxos.Address{d.node(o), d.node(o)})
 	}
 
-	// A queue that is served in order needs a few deadlines to collapse.
-	const deadlinesInPeak = 5
-	peak := func(deadline time.Duration) time.Duration { return deadlinesInPeak * max(deadline, 5*o.timeout()) }
-	level := oneOf(d, 0.4, 0.7, 0.9, 1.3, 2, 2, 3, 4)
-	slack := oneOf[time.Duration](d, 1, 1, 2, 4)
+	level := oneOf(d, 0.4, 0.7, 0.9, 1.3, 2, 2, 3, 4) // the offered load, in units of the capacity
+	slack := oneOf[time.Duration](d, 1, 1, 2, 4)      // the deadline, in units of the shortest
 	if o.isDistant() {
 		slack = 1
 	}
-	budget := oneOf(d, 1, 1, 1, 1, 1, 1, 1, 3.0)
+	budget := oneOf(d, 1, 1, 1, 1, 1, 1, 1, 3.0) // the cost, in units of peakCalls and peakBytes
+	callsPerTimeout := oneOf[time.Duration](d, 10, 20, 50, 200)
+
+	peak := func(deadline time.Duration) time.Duration {
+		return deadlinesInPeak * max(deadline, deadlineTimeouts*o.timeout())
+	}
 	work := max(1, level) * peak(slack*ShortestDeadline(o)).Seconds() / budget
-	perCall := max(o.timeout()/oneOf[time.Duration](d, 10, 20, 50, 200), seconds(work/peakCalls))
-	perCall = min(perCall, o.timeout()/8)
+	perCall := max(o.timeout()/callsPerTimeout, seconds(work/peakCalls))
+	perCall = min(perCall, o.timeout()/minCallsPerTimeout)
 	d.addBottleneck(o, perCall, work)
 
-	capacity := 1000 / MeanDemand(o, 1000).Work(o, 1).Seconds()
+	capacity := sampleCalls / MeanDemand(o, sampleCalls).Work(o, 1).Seconds()
 	l.PerSecond = math.Ceil(level * capacity)
-	l.Tail = math.Ceil(0.3 * capacity)
+	l.Tail = math.Ceil(tailLevel * capacity)
 	l.Deadline = slack * (ShortestDeadline(o) + ms - 1).Truncate(ms)
 	l.For = min(peak(l.Deadline), seconds(max(2, budget)*peakCalls/l.PerSecond).Truncate(ms))
-	if surplus := level - UsableCapacity(o, 1); surplus > 0.1 {
+	if surplus := level - UsableCapacity(o, 1); surplus > minSurplus {
 		// The queue must outgrow the deadline before the measured half, or any order would do.
 		firstCancel := seconds(l.Deadline.Seconds() * level / surplus)
-		l.For = max(l.For, min(2*firstCancel+l.Deadline, 50*o.timeout()).Truncate(ms))
+		l.For = max(l.For, min(2*firstCancel+l.Deadline, longestPeakTimeouts*o.timeout()).Truncate(ms))
 	}
 	l.Patient = oneOf(d, 0, 2, 2, 10)
-	if d.oneIn(5) { // all calls are executed, so fewer will do
-		l.For = min(l.For, 20*o.timeout()+40*o.Delay)
+	if d.oneIn(5) {
+		l.For = min(l.For, patientPeakTimeouts*o.timeout()+patientPeakDelays*o.Delay)
 		l.Deadline = 0
 		l.Patient = 0
 	}
@@ -157,7 +190,7 @@ func (d dice) addBottleneck(o *Options, perCall time.Duration, work float64) {
 		l.Cost = perCall
 		if d.oneIn(8) {
 			l.Reads = 100
-			l.Cost = min(perCall*time.Duration(len(LoadedNodes(o))), o.timeout()/8)
+			l.Cost = min(perCall*time.Duration(len(LoadedNodes(o))), o.timeout()/minCallsPerTimeout)
 		}
 	}
 }
