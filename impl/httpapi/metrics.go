@@ -14,7 +14,7 @@ import (
 // NewCollector returns a member's metrics for the application's own registry. It needs no Server.
 // The metrics have the labels cluster and node, so one registry can hold those of several members.
 // Unregister the collector before you register that of a restarted member. It leaves out the go_*
-// and process_* metrics.
+// and process_* metrics. Package member itself does not depend on Prometheus.
 //
 // It knows no server, so unlike /healthz, its multipaxos_ready ignores an expired certificate of
 // the HTTP API. [Server.Collector] reports that expiry, so alert on that too.
