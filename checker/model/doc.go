@@ -7,10 +7,12 @@
 //
 // # How to read it
 //
-// A handler changes a [Node] in place, but never a [Table] or a list in it. What it sends collects
-// in Node.Out, as x.out in the specification. An action, such as ReceivePropose, calls a function
-// for every step that it allows at a node. A [Cell] is a node and the messages sent to it. A
-// [State] has a cell for each node, the answers to clients, and the number of crashes.
+// A handler changes a [Node] in place, but never a [Table] or a list in it. TLA+ has a new value
+// for each step, but a copy for each operator would slow down every simulated run. What a handler
+// sends collects in Node.Out, as x.out in the specification. An action, such as ReceivePropose,
+// calls a function for every step that it allows at a node. A [Cell] is a node and the messages
+// sent to it. A [State] has a cell for each node, the answers to clients, and the number of
+// crashes.
 //
 // Handlers know only today's protocol. Those that were different in an earlier trace version have
 // the receiver current, and earlier.go overrides them.

@@ -1,6 +1,14 @@
 // Package real is an implementation detail that runs clusters of real processes for "check
 // cluster". It puts them under load on this machine, kills and upgrades their nodes, cuts their
 // links, and records the clients' history and the nodes' journals for the checkers.
+//
+// # Network faults
+//
+// Each node runs in a network namespace of its own, and nftables drops packets between them, so
+// that no sender gets an error. [Cuts] lists the faults, and [Cluster.RunCut] the bounds that the
+// nodes must keep. The run is then verified like any other, and Porcupine checks its history too. A
+// failure prints the command that repeats its cut. Without the privileges or the tools, the command
+// says that it was skipped, and exits with 2.
 package real
 
 import (

@@ -13,6 +13,9 @@
 // next one starts. One run of TLC checks many segments of many traces. There is no verdict unless
 // it visited exactly one state for each place in each segment.
 //
+// TLC does not read the trace file itself, because that would need a Java compiler on every
+// machine.
+//
 // # Verdicts
 //
 // A verdict names the first wrong event, and the first conjunct that fails, in this order: fate,

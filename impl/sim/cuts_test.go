@@ -31,6 +31,9 @@ func runWithCutLinks(t *testing.T, nodes int, bound time.Duration, cut []Link,
 
 // Whichever directions of the links are cut, the cluster makes progress if some node keeps links
 // both ways to a majority. The number of a subtest has a bit for each direction of each link.
+//
+// Five nodes get a longer bound than three: nodes that cannot lead try to, and depose a leader that
+// can.
 func TestLinksCutOneWay(t *testing.T) {
 	var longest3, longest5 time.Duration
 	stride, samples := 1, *cutCount

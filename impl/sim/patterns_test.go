@@ -100,7 +100,10 @@ func (p pattern) run(t testing.TB, seed uint64) availability {
 	return s
 }
 
-// BenchmarkPatterns prints the longest time without a response for each pattern.
+// BenchmarkPatterns prints the longest time without a response, and the responses at each node, for
+// each pattern:
+//
+//	go test ./impl/sim -run '^$' -bench Patterns -benchtime 1x
 func BenchmarkPatterns(b *testing.B) {
 	const runs = 10
 	fmt.Fprint(os.Stderr, "\n", markdown.Header("nodes", "pattern", "silence", "answers"))

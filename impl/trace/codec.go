@@ -16,7 +16,8 @@ import (
 // directions: it appends a value to the line, or it reads the value and fails at the first byte
 // that encoding would not have produced. So every value has exactly one encoding. An unknown,
 // missing, misplaced or repeated field is an error at its position, and the encoder and decoder
-// cannot diverge.
+// cannot diverge. It is also several times faster than encoding/json, with which the tests compare
+// it.
 type codec struct {
 	header   Header
 	states   [paxos.MaxAddress + 1]State // the nodes' states after the last line

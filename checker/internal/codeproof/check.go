@@ -247,7 +247,8 @@ func (c *checker) reportFailure(ctx context.Context, j *job) (proof.Outcome, err
 	if c.Package == Protocol {
 		command = "code " + j.run.theorem.name
 	}
-	c.printf("\n%s\nIf the change is safe, the proof needs an update: see docs/verify/proof.md.\n", text)
+	c.printf("\n%s\nIf the change is safe, the proof needs an update: see %s.\n", text,
+		"docs/verify/changing-the-protocol.md#when-the-proof-fails")
 	c.printf("To run this theorem again: .bin/check proof %s\n", command)
 	if refuted && len(gaps) == 0 {
 		return proof.Violation, nil

@@ -19,7 +19,8 @@ var withCVC5 = flag.Bool("cvc5", false, "give all obligations to cvc5")
 var z3Options = regexp.MustCompile(`\(set-(option|logic) [^()]*\)`)
 
 // A second solver guards against a bug in z3. The proof's hints are written for z3, so cvc5 may
-// give up on a few obligations, but it must refute none.
+// give up on a few obligations, but it must refute none. At commit ff00a658, cvc5 1.0.3 proved over
+// 99 % of them, in about 6 minutes of CPU.
 func TestSecondSolver(t *testing.T) {
 	if !*withCVC5 {
 		t.Skip("this needs the flag -cvc5, as in make check-long")

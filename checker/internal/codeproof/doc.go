@@ -58,4 +58,32 @@
 //   - theorems, panics, progress, classify, boundary: what must be proved, and that this covers
 //     the package
 //   - check, solver, explain, gaps: running z3, and describing a failure
+//
+// # Tests
+//
+// A prover that accepts everything would print the same result, so the tests check that:
+//
+//   - The formulas agree with the compiler, on states of real nodes and on random programs
+//     (TestHandlersAgreeWithCompiledCode, TestGeneratedPrograms).
+//   - Unsupported code, wrong proofs, hidden assumptions and endless loops are rejected
+//     (TestFailsClosed, TestProofLanguage, TestBoundaries, TestLoopsEnd, TestFlagsOfLoops).
+//   - The hypotheses of every theorem have a model, and the code takes each action of the core
+//     (TestLongNotVacuous).
+//   - The trusted contracts hold on random values, and each kind of duty for progress comes due in
+//     runs of real nodes (TestContracts).
+//   - A second solver refutes no obligation (TestSecondSolver, with -cvc5).
+//   - Bugs that were written with the proof in view are rejected (TestMutantsAtLargeSizes,
+//     TestMutantsThatAreUnsafe, TestMutantsThatStall).
+//   - So are model-labelled bugs that were written without sight of it (TestMutantsWrittenBlind,
+//     with -blind). Two of them have rules of their own, and so are no independent evidence.
+//   - The known bugs of safety, durability and responses fail a theorem or change trusted code,
+//     unless provedSafe has the reason (TestMutantsOfZoo, with -zoo 1).
+//   - The known bugs of liveness in stallsOfZoo fail a rule of progress that names what is missing
+//     (TestMutantsOfZooThatStall, with -zoo 1). The others mostly concern elections, bootstrapping
+//     and the voters.
+//   - A harmless refactoring is accepted, or gets advice (TestMutantsThatAreHarmless).
+//
+// For example:
+//
+//	go test ./checker/internal/codeproof -v -timeout 0 -run 'TestMutantsOfZoo$' -args -zoo 1
 package codeproof

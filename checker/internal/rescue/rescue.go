@@ -1,5 +1,8 @@
 // Package rescue turns panics into errors: those of code under test, with a short stack trace, and
 // those of [Fail], with which a parser aborts.
+//
+// Functions of this module return errors. Only a recursive parser aborts with Fail, and its
+// exported function turns the panic into an error, so that no such panic leaves a package.
 package rescue
 
 import (

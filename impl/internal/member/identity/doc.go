@@ -9,4 +9,6 @@
 //
 // The caller must put the stamp in every frame, and must handle nothing before [Guard.Admit] has
 // seen it. A check of connections would not do: a node joins a cluster while it is connected.
+//
+// To the roles, a rejected frame is just a lost one.
 package identity

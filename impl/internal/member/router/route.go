@@ -10,7 +10,8 @@ import (
 
 // Who leads and where commands go are two questions. A leader may serve the others, and still be
 // out of this member's reach. But it reaches a majority, so in any majority whose links all work,
-// some member can relay commands to it. The router looks for that member.
+// some member can relay commands to it. The router looks for that member. One whose own next hop is
+// not the leader drops the commands, and the router moves on.
 //
 // Invariants:
 //   - Only what happens to this member's commands and pings moves its next hop. Heartbeats, and
