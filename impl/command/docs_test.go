@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -36,15 +37,14 @@ func TestManualListsEveryConfigKey(t *testing.T) {
 	}
 }
 
+// The library's guide offers the package's example as a complete server.
 func TestLongServerInLibraryManual(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	source := regexp.MustCompile("(?s)```go\n([^`]*command\\.Main\\(\\)[^`]*)```").FindStringSubmatch(
-		readFile(t, "../../docs/library/guide.md"))
-	require.NotNil(t, source)
+	asProgram := strings.NewReplacer("package command_test", "package main", "func Example()", "func main()")
 	path := filepath.Join(t.TempDir(), "main.go")
-	writeFile(t, path, source[1])
-	output, err := exec.Command("go", "run", path, "call", "--machine", "tickets", "take", "take").CombinedOutput()
+	writeFile(t, path, asProgram.Replace(readFile(t, "example_test.go")))
+	output, err := exec.Command("go", "run", path, "call", "--machine", "counter", "take", "take").CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	assert.Regexp(t, `(?s)take  →  1\n.*take  →  2\n`, string(output))
 

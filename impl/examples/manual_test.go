@@ -76,10 +76,10 @@ func newTerminal(t *testing.T, example string) *terminal {
 	return term
 }
 
-// runSection runs each command, and compares its output with the comment below it, if there is one.
-func (t *terminal) runSection(section string, run func(words []string) (output string)) {
+// runScript runs each command, and compares its output with the comment below it, if there is one.
+func (t *terminal) runScript(script string, run func(words []string) (output string)) {
 	var output string
-	for line := range strings.Lines(strings.Join(codeBlocks(t.T, section, "sh"), "")) {
+	for line := range strings.Lines(script) {
 		t.Log(strings.TrimSpace(line))
 		if want, isOutput := strings.CutPrefix(line, "# "); isOutput {
 			require.Equal(t, want, output)
@@ -210,7 +210,7 @@ func (t *terminal) kill(node int) {
 
 func TestManualRunsTheBank(t *testing.T) {
 	term := newTerminal(t, "bank")
-	term.runSection("Run the bank", func(words []string) (output string) {
+	term.runScript(strings.Join(codeBlocks(t, "Run the bank", "sh"), ""), func(words []string) (output string) {
 		switch line := strings.Join(words, " "); {
 		case strings.HasPrefix(line, "go run ./bank"):
 			term.startBank(words[3:]...)
@@ -230,21 +230,28 @@ func TestManualRunsTheBank(t *testing.T) {
 }
 
 func TestManualRunsTheDocumentStore(t *testing.T) {
-	dir := runClusterCommand(t, "documents", "A store in the `cluster` command")
+	dir := runClusterCommand(t, "documents")
 	require.FileExists(t, filepath.Join(dir, "documents.backup"))
 }
 
-func TestManualRunsThePebbleStore(t *testing.T) { runClusterCommand(t, "pebblekv", "Heavy writing") }
+func TestManualRunsThePebbleStore(t *testing.T) { runClusterCommand(t, "pebblekv") }
 
-// runClusterCommand runs a section of the manual about an example that is the cluster command.
-func runClusterCommand(t *testing.T, example, section string) (dir string) {
+// runClusterCommand runs the session in the comment of an example that is the cluster command.
+func runClusterCommand(t *testing.T, example string) (dir string) {
 	term := newTerminal(t, example)
 	peer, client := term.ports[0], term.ports[1]
 	freePorts := strings.NewReplacer("7011", peer, "8011", client, "7021", peer, "8021", client)
 	config := freePorts.Replace(readFile(t, example+"/cluster.toml"))
 	require.NoError(t, os.WriteFile(filepath.Join(term.dir, "cluster.toml"), []byte(config), 0o600))
 
-	term.runSection(section, func(words []string) string {
+	var script strings.Builder
+	for line := range strings.Lines(readFile(t, example+"/main.go")) {
+		if code, isCode := strings.CutPrefix(line, "//\t"); isCode {
+			script.WriteString(code)
+		}
+	}
+	require.NotZero(t, script.Len())
+	term.runScript(script.String(), func(words []string) string {
 		require.Equal(t, []string{"go", "run", "."}, words[:3])
 		if words[3] == "serve" {
 			term.serve(words[3:]...)

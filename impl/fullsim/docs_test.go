@@ -40,41 +40,52 @@ func source(t *testing.T, dir string) string {
 	return all.String()
 }
 
-// TestGuaranteesPage holds docs/library/guarantees.md and README.md to the simulator's properties
-// and the member's API.
+// TestGuaranteesPage holds docs/library/guarantees.md, the comments of package member and README.md
+// to the simulator's properties and the member's API.
 func TestGuaranteesPage(t *testing.T) {
 	text, err := os.ReadFile("../../docs/library/guarantees.md")
 	require.NoError(t, err)
-	model, guarantees, _ := strings.Cut(string(text), "\n## Commands\n")
+	_, guarantees, _ := strings.Cut(string(text), "\n## Commands\n")
 	readme, err := os.ReadFile("README.md")
 	require.NoError(t, err)
-	_, definitions, _ := strings.Cut(string(readme), "\n## Properties\n")
+	_, listed, _ := strings.Cut(string(readme), "\n## Properties\n")
+	listed, _, _ = strings.Cut(listed, "\n#")
 
 	code := source(t, "../../impl/internal/fullsim/oracle")
 	properties := matches(`\t(?:property|clause)\w+ += "(\w+)`, code)
 	slices.Sort(properties)
 	properties = slices.Compact(properties)
 	require.NotEmpty(t, properties)
-	assert.ElementsMatch(t, properties, matches(`(?m)^\| ([A-Z]\w+) \|`, definitions), "the table of properties")
+	assert.ElementsMatch(t, properties, matches("`([A-Z]\\w+)`", listed), "the table of properties")
+	assert.Subset(t, matches(`(?m)^\t?// (\w+): `, code), properties, "a comment must define each property")
 
 	tableHeader := regexp.MustCompile(`(?m)^\|.*\n\|-.*\n`)
 	bodies := strings.ReplaceAll(tableHeader.ReplaceAllString(guarantees, ""), "`", "")
 	rows := matches(`(?m)^\| (.*?) \|`, bodies)
 	require.NotEmpty(t, rows)
-	assert.ElementsMatch(t, rows, slices.Collect(maps.Keys(checkedBy)), "checkedBy must have one entry for each guarantee")
-	for guarantee, cited := range checkedBy {
-		assert.NotEmpty(t, cited, "no property checks %q", guarantee)
-		assert.Subset(t, properties, cited, "%q names an unknown property", guarantee)
+	promises := append(matches(`(?m)^- \*\*(.*?)[.,]\*\*`, bodies), rows...)
+	assert.ElementsMatch(t, promises, slices.Collect(maps.Keys(checkedBy)), "checkedBy must have each guarantee")
+	for _, table := range []map[string][]string{checkedBy, commentCheckedBy} {
+		for guarantee, cited := range table {
+			assert.NotEmpty(t, cited, "no property checks %q", guarantee)
+			assert.Subset(t, properties, cited, "%q names an unknown property", guarantee)
+		}
 	}
 
+	api, stated := source(t, "../member"), string(text)
+	for name := range commentCheckedBy {
+		comments := matches(`(?m)((?:^\t?//.*\n)+)(?:func |func \(m \*Member\) |\t)`+name+`[( ]`, api)
+		assert.NotEmpty(t, comments, "package member has no comment on %s", name)
+		stated += strings.Join(comments, "")
+	}
 	for m := range reflect.TypeFor[*member.Member]().Methods() {
-		assert.True(t, strings.Contains(guarantees, "`"+m.Name+"`"), "no guarantee for Member.%s", m.Name)
+		isGuaranteed := commentCheckedBy[m.Name] != nil || strings.Contains(guarantees, "`"+m.Name+"`")
+		assert.True(t, isGuaranteed, "no guarantee for Member.%s", m.Name)
 	}
-	errs := matches(`(?m)^(?:var |\t)(Err[A-Z]\w+) += `, source(t, "../member"))
+	errs := matches(`(?m)^(?:var |\t)(Err[A-Z]\w+) += `, api)
 	require.NotEmpty(t, errs)
-	for _, name := range errs {
-		assert.True(t, strings.Contains(model+guarantees, "`"+name+"`"), "no guarantee for member.%s", name)
-	}
+	assert.Subset(t, matches(`\b(Err[A-Z]\w+)`, stated), errs, "each error needs a guarantee")
+
 	_, faults, _ := strings.Cut(string(readme), "\n## Faults\n")
 	faults, _, _ = strings.Cut(faults, "\n## ")
 	for _, kind := range plan.Kinds() {

@@ -1,7 +1,8 @@
 package fullsim
 
-// checkedBy names the properties that check each row of the tables in docs/library/guarantees.md. A
-// key is the row's first cell, without backquotes. README.md defines the properties.
+// checkedBy names the properties that check each guarantee in docs/library/guarantees.md. A key is
+// the first cell of a row without its backquotes, or the promise that begins an item of a list. The
+// oracle's properties.go defines the properties.
 var checkedBy = map[string][]string{
 	// Commands.
 	"success":                                    {"Linearizable", "ExactlyOnce", "Chosen", "DiskFirst", "Durability"},
@@ -26,45 +27,44 @@ var checkedBy = map[string][]string{
 	"Snapshot, Stream, Backup, StreamBackup": {"Backups"},
 	"StreamLocalBackup":                      {"Backups"},
 	"Start with Restore":                     {"Backups", "SameState", "Sessions", "Versions"},
-	"SalvageDisks":                           {"Salvage", "Identity"},
-
-	// Administration.
-	"Bootstrap":                    {"Identity"},
-	"Remove":                       {"Members", "Rejects", "Progress"},
-	"Promote":                      {"Members", "Progress"},
-	"TransferLeadership, HandOver": {"Leadership", "Rejects"},
-	"Options.Priority":             {"Priority", "Quiet"},
-	"WhileLeading":                 {"Leadership", "Quiescence"},
-	"Upgrade":                      {"Versions", "SameState", "Ended"},
 
 	// Load.
-	"no harm":                     {"NoHarm"},
-	"leader and routes":           {"Load"},
-	"slots":                       {"Load"},
-	"traffic":                     {"Load"},
-	"goodput":                     {"Load"},
-	"no starvation":               {"Load"},
-	"a caller without a deadline": {"Load"},
-	"recovery":                    {"Load"},
-	"readiness":                   {"Load"},
+	"A load that the cluster can bear is not harmed":                           {"NoHarm"},
+	"Under overload, at least 80 % of the capacity goes to calls that succeed": {"Load"},
+	"Service is normal again 2 s after the backlog is gone":                    {"Load"},
+	"Every member gets some of its commands through":                           {"Load"},
+	"A call without a deadline is served too":                                  {"Load"},
+	"Load alone causes no election":                                            {"Load"},
+	"A member that serves its calls stays ready":                               {"Load"},
 
 	// Resources.
-	"votes that are not applied":                {"Memory"},
-	"decisions that are not applied":            {"Memory"},
-	"log kept before a checkpoint":              {"CatchUp"},
-	"log kept while a peer restores a snapshot": {"CatchUp"},
-	"log while a snapshot is slow or fails":     {"Memory", "Files"},
-	"pending commands, and queries":             {"Bounded", "Refusals"},
-	"cached responses":                          {"Bounded", "Quiescence"},
-	"the open transaction of a store":           {"Stores"},
-	"a frame":                                   {"Frames"},
+	"pending commands, and queries":                {"Bounded", "Refusals"},
+	"cached responses":                             {"Bounded", "Quiescence"},
+	"commands that wait for the state machine":     {"Memory"},
+	"log kept for a peer that restores a snapshot": {"CatchUp"},
+	"log while a snapshot is slow or fails":        {"Memory", "Files"},
+}
+
+// commentCheckedBy is like checkedBy, for the methods, functions and options of package member that
+// state their guarantees in their comments.
+var commentCheckedBy = map[string][]string{
+	// Administration.
+	"Bootstrap":          {"Identity"},
+	"Remove":             {"Members", "Rejects", "Progress"},
+	"Promote":            {"Members", "Progress"},
+	"TransferLeadership": {"Leadership", "Rejects"},
+	"HandOver":           {"Leadership", "Rejects"},
+	"Priority":           {"Priority", "Quiet"},
+	"WhileLeading":       {"Leadership", "Quiescence"},
+	"Upgrade":            {"Versions", "SameState", "Ended"},
+	"SalvageDisks":       {"Salvage", "Identity"},
 
 	// Life cycle and status.
-	"Start":                  {"Durability", "Rejects", "Shutdown"},
-	"Start with a Store":     {"Stores", "ExactlyOnce", "SameState", "CatchUp"},
-	"Start at a new address": {"Addresses", "Progress"},
-	"Close":                  {"Shutdown", "Answers"},
-	"Done, Err":              {"Shutdown", "Ended", "Panic"},
-	"Status":                 {"Status", "DiskFirst", "Leadership", "Divergence"},
-	"Watch":                  {"Status", "Quiescence"},
+	"Start":  {"Durability", "Rejects", "Shutdown", "Stores", "ExactlyOnce", "SameState", "CatchUp", "Addresses"},
+	"Close":  {"Shutdown", "Answers"},
+	"Done":   {"Shutdown", "Ended", "Panic"},
+	"Err":    {"Shutdown", "Ended", "Panic"},
+	"Status": {"Status", "DiskFirst", "Leadership", "Divergence"},
+	"Watch":  {"Status", "Quiescence"},
+	"Window": {"CatchUp"},
 }

@@ -14,10 +14,10 @@ import (
 )
 
 // TestLongRecipesInLibraryManual compiles and runs the code blocks of package recipes in
-// docs/library/guide.md.
+// docs/library/state-machines.md.
 func TestLongRecipesInLibraryManual(t *testing.T) {
 	testenv.Long(t)
-	page, err := os.ReadFile("../../docs/library/guide.md")
+	page, err := os.ReadFile("../../docs/library/state-machines.md")
 	require.NoError(t, err)
 	dir, args := t.TempDir(), []string{"test", "-count=1", "-v"}
 	for i, part := range regexp.MustCompile("(?s)```go\n(package recipes\n.*?)```").FindAllSubmatch(page, -1) {
@@ -31,7 +31,7 @@ func TestLongRecipesInLibraryManual(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte(more), 0o600))
 	output, err := exec.Command("go", append(args, path)...).CombinedOutput()
 	require.NoError(t, err, "%s", output)
-	for _, name := range []string{"TestLocks", "TestBackup", "TestClockIsDetected", "TestSecondVersion"} {
+	for _, name := range []string{"TestLocks", "TestClockIsDetected", "TestSecondVersion"} {
 		require.Contains(t, string(output), "--- PASS: "+name+" ")
 	}
 }

@@ -21,6 +21,10 @@ import (
 // and with ErrNoResponse if one is silent for four seconds, or for ten leader timeouts if that is
 // longer. List the nodes that are known not to run yet as absent. A majority of the initial members
 // must run. After an error the member keeps running, and joins a cluster if there is one.
+//
+// On success, every node that was asked, and not named as absent, has answered that it is empty.
+// ErrClusterExists and ErrNoResponse have no effect. Bootstrap fails at a node that was given a
+// backup, which only Options.Bootstrap restores.
 func (m *Member) Bootstrap(ctx context.Context, absent ...paxos.NodeID) error {
 	r := &bootstrap.Request{}
 	for _, a := range absent {
@@ -44,6 +48,10 @@ func (m *Member) Bootstrap(ctx context.Context, absent ...paxos.NodeID) error {
 // A transfer overrides the priorities for 300 leader timeouts. The target does not hand leadership
 // to a member of higher priority during that time, unless that member restarts. If to is 0, this
 // member counts as having priority 0 for as long, whether or not it has led.
+//
+// On success the target has led. ErrNoSuccessor means that it cannot be asked, and ErrNotYet that
+// the call ended first, so that it may still take over. Full links do not prevent a transfer. A
+// target that fails to take over pauses writes for at most two leader timeouts in twenty.
 func (m *Member) TransferLeadership(ctx context.Context, to paxos.NodeID) error {
 	r := &leadership.Request{Target: to}
 	err := request(ctx, m, r, &r.Done, m.core.requestTransfer, m.core.transfers.Cancel, ErrNotYet)
@@ -63,6 +71,9 @@ func (m *Member) HandOver(ctx context.Context, to paxos.NodeID) error {
 // Promote makes this node, a learner, a voting member. It catches up first, and returns once its
 // vote counts; at a node that votes it does nothing. After an error that wraps ErrUnknown, the node
 // may still become a member.
+//
+// Like a joining node, it asks for its vote once it lags by less than a leader timeout, or its lag
+// has stopped shrinking. Until then it is in no quorum.
 func (m *Member) Promote(ctx context.Context) error {
 	r := &membership.Promotion{}
 	return request(ctx, m, r, &r.Done, m.core.promoter.Add, m.core.promoter.Cancel, ErrUnknown)
@@ -79,6 +90,10 @@ func (m *Member) Promote(ctx context.Context) error {
 // If this member cannot reach the leader, another one relays the removal. Leadership is then not
 // transferred, so the removal of the leader costs a timeout.
 //
+// On success a majority of the others has stored the removal. After ErrUnknown, call Remove again.
+// It refuses a node that is no member with ErrNoMember, and the only one with ErrLastMember.
+// Removals at different members do not see each other, so remove one at a time.
+//
 // A member that runs release 2 counts as having a vote. Remove none while such a member joins.
 func (m *Member) Remove(ctx context.Context, a paxos.NodeID) error {
 	r := &membership.Removal{Member: a}
@@ -89,6 +104,10 @@ func (m *Member) Remove(ctx context.Context, a paxos.NodeID) error {
 // and returns it. It waits for members that are down, or whose binary predates versions. Each
 // member then writes a checkpoint, after which it no longer needs the older versions; Upgrade
 // returns once this member has.
+//
+// All replicas switch at one slot, and every later command runs under the returned version or a
+// higher one. A node with an older binary then stops. ErrNoUpgrade means that the binaries share no
+// later version. After ErrUnknown, the version may still begin.
 func (m *Member) Upgrade(ctx context.Context) (version uint64, err error) {
 	r := &upgrade.Request{}
 	if err = request(ctx, m, r, &r.Done, m.core.upgrader.Add, m.core.upgrader.Cancel, ErrUnknown); err == nil {

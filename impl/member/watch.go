@@ -12,6 +12,8 @@ import (
 // membership or the quarantine changes, more slots are applied, or the member stops. The last
 // status has Status.Error set. A slow caller skips intermediate statuses and delays nobody. Watch
 // also ends when ctx is done.
+//
+// The slots that it reports never decrease, and it always reports the latest change.
 func (m *Member) Watch(ctx context.Context) iter.Seq[Status] {
 	return func(yield func(Status) bool) {
 		for last, first := (Status{}), true; ctx.Err() == nil; first = false {

@@ -9,9 +9,10 @@ import (
 )
 
 // WhileLeading runs task each time this member becomes the leader, and cancels the task's context
-// when Status.Leads becomes false or the ballot changes. A leader that loses contact with its
-// majority notices within three leader timeouts. WhileLeading waits for the task to return before
-// it starts another, and does not restart a task that returns while the member still leads.
+// with ErrLeadershipLost when Status.Leads becomes false or the ballot changes. A leader that loses
+// contact with its majority notices within three leader timeouts. WhileLeading waits for the task
+// to return before it starts another, and does not restart a task that returns while the member
+// still leads.
 //
 // The tasks of an old and a new leader can overlap. A later leader has a higher fencing token
 // (paxos.Ballot.Less), so a resource that the task writes to should reject any token lower than the

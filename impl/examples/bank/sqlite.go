@@ -20,8 +20,42 @@ import (
 // This file makes SQLite safe for a member.Store, and knows nothing of the bank. Copy it as it is.
 //
 // The open transaction holds the acknowledged commands of many clients, but each command must
-// behave as if it had a transaction of its own. docs/library/store.md lists the ways in which
-// SQLite breaks that.
+// behave as if it had a transaction of its own. These are the ways in which SQLite lets a command
+// end the transaction or make its commit fail, each with the page of
+// https://www.sqlite.org/docs.html, and with what this file does about it:
+//
+//   - COMMIT, END, ROLLBACK, and RELEASE or ROLLBACK TO of an outer savepoint (lang_transaction,
+//     lang_savepoint). All transaction statements are refused.
+//   - ON CONFLICT ROLLBACK in a table, or OR ROLLBACK in a statement (lang_conflict). The command
+//     is refused, and the earlier ones are repeated in a new transaction. Those may be some
+//     thousand, so prefer ABORT, the default, which has the same result.
+//   - RAISE(ROLLBACK, ...) in a trigger (lang_createtrigger). It is handled in the same way.
+//   - SQLITE_FULL, because AUTOINCREMENT has no number left (autoinc). So is this.
+//   - A full disk, SQLITE_IOERR, SQLITE_NOMEM, SQLITE_BUSY or SQLITE_INTERRUPT
+//     (c3ref/get_autocommit). This node stops. It always holds the write lock, and interrupts
+//     nothing.
+//   - A deferred foreign key is violated at the commit, also by DROP TABLE (foreignkeys). Those
+//     keys are checked after each command, which is refused if it has violated one.
+//   - PRAGMA defer_foreign_keys, query_only or max_page_count (pragma). Pragmas are refused.
+//   - A writing statement is unfinished at the commit (lang_transaction). This file closes all rows
+//     itself.
+//   - A reader holds a lock at the commit (lang_transaction). WAL mode prevents that, and ATTACH is
+//     refused.
+//   - A virtual table fails to sync (vtab). None may be created, not even for FTS5.
+//   - A commit hook objects (c3ref/commit_hook). This file has its own, which objects to every
+//     commit but the store's.
+//   - The mark's table is changed, or gets a trigger or an invalid foreign key. Commands are kept
+//     away from the table meta.
+//
+// If the transaction is lost in any other way, Commit fails before it writes the mark. The open
+// transaction must fit in memory. "go test ./bank -run RandomSQL" compares the store with plain
+// SQLite on random schemas and statements.
+//
+// This file also refuses what could differ between nodes: temporary tables, ANALYZE, and functions
+// such as random() and last_insert_rowid(); use RETURNING for that. It refuses a command that gives
+// a row the highest rowid, 2^63-1, because SQLite would pick that table's next ones at random. It
+// is no sandbox, and does not catch date('now'), a column's random default, a row that your schema
+// or RestoreFrom gives that rowid, or a query that never ends.
 //
 // Invariants:
 //   - Between commands, the transaction holds exactly those in redo, and could be committed.

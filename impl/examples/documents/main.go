@@ -1,6 +1,17 @@
 // Command documents is a replicated document store on bbolt. It is the whole cluster command, with
-// one more state machine: set machine = "documents" in cluster.toml. docs/library/store.md shows a
-// session.
+// one more state machine. The cluster.toml in this directory selects that, and has one node. Start
+// the node here:
+//
+//	go run . serve --node N1 --join
+//
+// In another terminal:
+//
+//	go run . init
+//	go run . execute 'put greeting hello, world'
+//	# ok
+//	go run . execute --read 'get greeting'
+//	# ok hello, world
+//	go run . backup --to documents.backup
 package main
 
 import "multipaxos/impl/command"

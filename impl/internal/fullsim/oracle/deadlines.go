@@ -15,6 +15,10 @@ import (
 // whatever the other nodes and links do. Its time begins with the call, or when a fault last began
 // or ended. It consists of a number of leader timeouts, and of the work that was ahead of it then.
 // Faults outside the majority cannot restart that time for ever: see checkSteady.
+//
+// The work counts twice, and Promote gets eight times that. Its estimate includes retransmissions
+// at lowered limits, and four round trips on long links. While a member is a legacy peer, it
+// includes the wait before a lost command is repeated: its time at 50 KiB per leader timeout.
 type deadlines struct {
 	checker
 	history *History

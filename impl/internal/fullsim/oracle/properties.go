@@ -1,8 +1,8 @@
 package oracle
 
-// Each guarantee of a member is checked by one or more properties, which checkedBy in
-// impl/fullsim/guarantees_test.go names. A new property is a type in this package. List it here, in
-// oracle.go and in impl/fullsim/README.md.
+// Each guarantee of a member is checked by one or more properties, which the tables in
+// impl/fullsim/guarantees_test.go name. A new property is checked by a type in this package. Define
+// it here, and list it in oracle.go and in impl/fullsim/README.md.
 //
 // Then show that it can fail. Save a mutant that breaks it as
 // impl/fullsim/testdata/mutants/ID.diff, and name only the new property in its header killed-by.
@@ -10,46 +10,179 @@ package oracle
 //
 //	go test ./impl/fullsim -run Mutants/ID -args -full
 
-// The properties that a run checks. impl/fullsim/README.md defines them. CatchUp, Load and NoHarm
-// have only clauses.
+// The properties that a run checks. A violation names one, and several oracles may check parts of
+// it. CatchUp, Load and NoHarm have only clauses, and are defined with those.
 const (
+	// Linearizable: Each response names the caller's command and its position in the one order of
+	// execution. Commands, reads and direct reads after Barrier respect real time.
 	propertyLinearizable = "Linearizable"
-	propertyExactlyOnce  = "ExactlyOnce"
-	propertyNoEffect     = "NoEffect"
-	propertyStaleness    = "Staleness"
-	propertySessions     = "Sessions"
-	propertyRejects      = "Rejects"
-	propertyResponses    = "Answers"
-	propertyProgress     = "Progress"
-	propertySameState    = "SameState"
-	propertyDiskFirst    = "DiskFirst"
-	propertyDurability   = "Durability"
-	propertyUniqueIDs    = "UniqueIDs"
-	propertyVersions     = "Versions"
-	propertyBackups      = "Backups"
-	propertySalvage      = "Salvage"
-	propertyDivergence   = "Divergence"
-	propertyMembers      = "Members"
-	propertyIdentity     = "Identity"
-	propertyAddresses    = "Addresses"
-	propertyLeadership   = "Leadership"
-	propertyPriority     = "Priority"
-	propertyStatus       = "Status"
-	propertyBounded      = "Bounded"
-	propertyMemory       = "Memory"
-	propertyQuiescence   = "Quiescence"
-	propertyShutdown     = "Shutdown"
-	propertyEnded        = "Ended"
-	propertyPanic        = "Panic"
-	propertyFrames       = "Frames"
-	propertyMachine      = "Machine"
-	propertyContract     = "Contract"
-	propertyRefusals     = "Refusals"
-	propertyChosen       = "Chosen"
-	propertyQuiet        = "Quiet"
-	propertyWarnings     = "Warnings"
-	propertyFiles        = "Files"
-	propertyStores       = "Stores"
+
+	// ExactlyOnce: Each executed command was submitted by a client, with the same bytes, and is
+	// executed once.
+	propertyExactlyOnce = "ExactlyOnce"
+
+	// NoEffect: A command that got a definite error, or has an invalid key, is never executed.
+	propertyNoEffect = "NoEffect"
+
+	// Staleness: ReadWithin sees all that was acknowledged more than its age earlier, and waits for
+	// no majority after a recent enough read.
+	propertyStaleness = "Staleness"
+
+	// Sessions: No withdrawn command is executed or answered later, and no session survives a
+	// restore.
+	propertySessions = "Sessions"
+
+	// Rejects: Invalid calls and starts fail, with the documented error.
+	propertyRejects = "Rejects"
+
+	// Answers: A member that is removed, superseded or quarantined leaves no command waiting, and a
+	// closed one no call. A call returns when its context ends.
+	propertyResponses = "Answers"
+
+	// Progress: A call ends in bounded time (see deadlines.go) at each node of a majority whose
+	// links all work. No periodic timer is lost. After the last fault, all members converge, with
+	// the checkpoints and comparisons that are due.
+	propertyProgress = "Progress"
+
+	// SameState: All replicas execute the same commands under the same versions, and have the same
+	// state after the same slot. A checkpoint has the state of its slot.
+	propertySameState = "SameState"
+
+	// DiskFirst: A promise, ballot or vote is synced before a peer hears of it, also when the
+	// member fails.
+	propertyDiskFirst = "DiskFirst"
+
+	// Durability: A member that starts has everything that it had synced or reported. A checkpoint
+	// refers to the snapshot file of its own state. A learner stores what it applies. disk.Inspect
+	// reports damage exactly if a start would find it.
+	propertyDurability = "Durability"
+
+	// UniqueIDs: No two clients get the same session, no two data directories campaign with the
+	// same ballot, and no two processes use the same read ID.
+	propertyUniqueIDs = "UniqueIDs"
+
+	// Versions: Versions only rise, and only by an Upgrade that has not failed. It returns the
+	// highest that all members support. The old formats stay while a member is a legacy peer.
+	propertyVersions = "Versions"
+
+	// Backups: A backup holds a recent state of the cluster, and that state's version. A damaged
+	// one does not restore.
+	propertyBackups = "Backups"
+
+	// Salvage: The given directories prove each slot that is called certain, and the state agrees
+	// with all that the cluster executes. No decision or vote of an intact directory is left out.
+	propertySalvage = "Salvage"
+
+	// Divergence: A member whose state differs finds out, and from then on exposes it to no client
+	// or peer, keeps its checkpoint unless it has a store, and does not lead. A member whose store
+	// stays unreadable is quarantined too. No other member is, unless two of its snapshots have
+	// failed. If the others have restarted or copied snapshots since, there may be no evidence of
+	// who is wrong: then all report Differ, and all go on serving.
+	propertyDivergence = "Divergence"
+
+	// Members: A member is removed only on request, and not if too few others respond or only a
+	// quarantined one would remain. A removal is reported only once a majority has stored it. A
+	// lagging member reports no removal that has not happened. A learner stays out of the
+	// membership until it is promoted and has caught up, and an ID in Options.Removed does not
+	// return.
+	propertyMembers = "Members"
+
+	// Identity: All nodes report one cluster ID. Bootstrap succeeds once, and never beside an
+	// existing cluster. A second cluster takes no ballot or snapshot from the first, and a salvage
+	// of both fails. A leftover directory captures nobody.
+	propertyIdentity = "Identity"
+
+	// Addresses: A restarted node remembers the addresses that it had learned.
+	propertyAddresses = "Addresses"
+
+	// Leadership: A successful transfer's target has led. A member that hears no quorum stops
+	// claiming to lead, stops its heartbeats, and cancels its task.
+	propertyLeadership = "Leadership"
+
+	// Priority: Once all members are eligible and left alone, one of the highest priority leads
+	// within the bounds of leadership.Chooser. Priorities do not undo a transfer too soon.
+	propertyPriority = "Priority"
+
+	// Status: After each iteration of the event loop, a status agrees with the node, its disk, its
+	// state machine and its callers. It shows the effect of a call that has returned. Stalled, on
+	// which readiness rests, is at least the time for which commands or reads have waited while
+	// none was served. Whichever members stop, up to the number that "cluster status" would
+	// tolerate, a connected majority remains; a fault counts once it has silenced a link for 22
+	// leader timeouts. Watch yields each change once and in order, also to a slow caller, and ends
+	// with the member.
+	propertyStatus = "Status"
+
+	// Bounded: Each queue is in proportion to the number of callers, canceled queries are not
+	// executed, cached responses are limited, and comparisons take a tenth of the time at most,
+	// apart from a burst of four.
+	propertyBounded = "Bounded"
+
+	// Memory: All that can be reached from a member, measured by following its pointers, is bounded
+	// by the options and the sizes of commands: resources.go has the sum. At its limit, it stores
+	// only the next few decisions.
+	propertyMemory = "Memory"
+
+	// Quiescence: At rest, no long operation is in progress, every queue is empty, every counter of
+	// work in flight is 0, and the replicated state holds no large output of a batch. A member with
+	// a store has only that one, and no file of a snapshot. The cluster also becomes idle: for ten
+	// leader timeouts it decides no slot, and a link carries at most six messages in each (twelve
+	// with a legacy peer).
+	propertyQuiescence = "Quiescence"
+
+	// Shutdown: A member that is closed, or fails to start, leaves nothing behind.
+	propertyShutdown = "Shutdown"
+
+	// Ended: No member stops without an injected cause.
+	propertyEnded = "Ended"
+
+	// Panic: No goroutine panics.
+	propertyPanic = "Panic"
+
+	// Frames: No frame exceeds the limit or its receiver's version, and large messages go in bulk
+	// frames. Commands and outputs never make a heartbeat wait behind over 8 KiB. Each frame can be
+	// decoded. Without faults, no chunk, decision or Accept with data is sent again while it is on
+	// a link that takes over a tenth of a leader timeout, except to a legacy peer or during an
+	// election.
+	propertyFrames = "Frames"
+
+	// Machine: All instances of the user's state machine return the same outputs and snapshots.
+	propertyMachine = "Machine"
+
+	// Contract: Calls to a state machine never overlap, versions begin in order, a fork is used
+	// once, a view is closed once and before its machine, and a machine whose RestoreFrom failed is
+	// not used again. Snapshot is not called if the machine can fork or stream. The event loop
+	// waits at most 5 ms for a call, and writes no snapshot. The network is told of each
+	// membership.
+	propertyContract = "Contract"
+
+	// Refusals: Each error of a valid call has a cause that the simulator knows of: refusals.go
+	// lists them.
+	propertyRefusals = "Refusals"
+
+	// Chosen: A state machine executes a command, and a replica a slot, only when a majority has
+	// synced its votes for it in one ballot. The simulator counts the votes on its disks.
+	propertyChosen = "Chosen"
+
+	// Quiet: In a cluster that nothing has troubled for five leader timeouts, no call waits for a
+	// timer, nobody suspects the leader, and all agree who that is. Administrative calls and a
+	// failover take a few timeouts at most. A removed process is no trouble. No event loop spins.
+	propertyQuiet = "Quiet"
+
+	// Warnings: Each warning in a member's log has a cause: warnings.go lists them. After a file
+	// operation has failed, the member stops, returns an error from Start or Close, or logs a
+	// warning, though the simulator accepts any warning.
+	propertyWarnings = "Warnings"
+
+	// Files: A data directory is bounded by the options, a full log stops the state machine, and
+	// each checkpoint has a reason.
+	propertyFiles = "Files"
+
+	// Stores: No synced checkpoint refers to a slot that its store has not committed, and a store
+	// is removed only when nothing refers to it. Each commit is the state of its mark's slot. A
+	// view is opened only on a committed state, a full transaction is committed before the next
+	// job, and a store that has failed or halted is only closed. A member refuses a store that is
+	// empty, foreign or behind its log, and names the remedy.
+	propertyStores = "Stores"
 )
 
 // The clauses of properties that have excuses: see checker.enforced.
@@ -57,10 +190,6 @@ const (
 	clauseClientCall      = "Progress/client-call"   // a client's call ends in time
 	clauseAdminCall       = "Progress/admin-call"    // an administrative call ends in time
 	clauseNoTimer         = "Quiet/no-timer"         // a call waits for no timer
-	clauseRetention       = "CatchUp/retention"      // a short absence needs no snapshot
-	clauseOneSnapshot     = "CatchUp/one-snapshot"   // a long one needs only one
-	clauseLinkSpeed       = "CatchUp/link-speed"     // which takes the time and the bytes that its size needs
-	clauseResponse        = "CatchUp/response"       // missed decisions are limited by their bytes alone
 	clauseNoCopies        = "Frames/no-copies"       // nothing is sent again while it is on the link
 	clauseInterval        = "Files/interval"         // a checkpoint waits for CheckpointBytes
 	clausePeerQueues      = "Bounded/peer-queues"    // what peers send does not pile up
@@ -76,19 +205,67 @@ const (
 	clauseCause           = "Refusals/cause"         // an error has its cause
 	clauseSalvageSucceeds = "Salvage/succeeds"       // an intact copy is enough
 	clauseSalvageComplete = "Salvage/complete"       // nothing in an intact copy is left out
+)
 
-	clauseNoElection   = "Load/no-election"   // a load causes no election
-	clauseNoDetour     = "Load/no-detour"     // commands go straight to the leader
-	clauseOneSlot      = "Load/one-slot"      // a batch is chosen once
-	clauseBytes        = "Load/bytes"         // the links carry little more than they must
-	clauseGoodput      = "Load/goodput"       // most of the capacity goes to calls that succeed
-	clauseNoStarvation = "Load/no-starvation" // each member serves some of its callers
-	clausePatient      = "Load/patient"       // a caller without a deadline is served
-	clauseRecovery     = "Load/recovery"      // an overload does not outlast its cause
-	clauseReady        = "Load/ready"         // a member that serves its calls is ready
+// CatchUp: Each log, also after a restart unless a store is then ahead of the log, has Window slots
+// before its checkpoint, and what a member lacks if that is under half of CheckpointBytes. The
+// leader keeps the log that follows a snapshot which a member restores, within its limit. A
+// response with missed decisions is bounded in bytes, not in slots. Without faults, a snapshot
+// takes at most 1.2 times its bytes, and 1.3 times its time on the link plus five leader timeouts,
+// the disks' time and that of other traffic.
+const (
+	clauseRetention   = "CatchUp/retention"    // a short absence needs no snapshot
+	clauseOneSnapshot = "CatchUp/one-snapshot" // a long one needs only one
+	clauseLinkSpeed   = "CatchUp/link-speed"   // which takes the time and the bytes that its size needs
+	clauseResponse    = "CatchUp/response"     // missed decisions are limited by their bytes alone
+)
 
-	clauseNoFailure = "NoHarm/no-failure" // users that could be served in order are served
-	clauseLatency   = "NoHarm/latency"    // a light load is not delayed
+// Load: A load alone causes no election, detour or second slot, and few needless bytes. Its callers
+// get most of the capacity, and their members stay ready.
+//
+// These clauses are checked however late the cluster is, but not after a fault, an operator's
+// action, or a transfer to a preferred or nearer member. Only the limit on Stalled applies even
+// then, at a member that serves commands and has no fault of its own. The other conditions in
+// docs/library/guarantees.md#load are excuses too.
+const (
+	// No member sends Prepare.
+	clauseNoElection = "Load/no-election"
+	// No command is sent to a follower.
+	clauseNoDetour = "Load/no-detour"
+	// No batch is chosen twice.
+	clauseOneSlot = "Load/one-slot"
+	// All frames together have at most 1.3 times the bytes that the chosen commands need: each
+	// command once to the leader and once to each follower, and its output once. waste.go has the
+	// allowances for control messages.
+	clauseBytes = "Load/bytes"
+	// In the second half of the peak, the calls that succeed use 80 % of the capacity, or of a
+	// lower offer. The latency of fsyncs is deducted: see plan.UsableCapacity.
+	clauseGoodput = "Load/goodput"
+	// In that time, if one member serves twenty calls, or twenty commands, each equally loaded one
+	// serves some.
+	clauseNoStarvation = "Load/no-starvation"
+	// A call without a deadline succeeds within five leader timeouts, a normal call, two of the
+	// others' deadlines, and 2.5 times the longest queue of such calls.
+	clausePatient = "Load/patient"
+	// From 2 s after the backlog, or one deadline's worth of it, could have been served beside the
+	// tail at 80 % of the capacity, each call is normal: it succeeds within a leader timeout, two
+	// idle calls, and the time for ten others, two commits and two snapshots.
+	clauseRecovery = "Load/recovery"
+	// A member that has served a call within a leader timeout knows a leader, and its Stalled is at
+	// most five.
+	clauseReady = "Load/ready"
+)
+
+// NoHarm: Ordinary users are served as well as without the load control, if all their deadlines are
+// known.
+const (
+	// If no call fails without the control from three of the longest deadlines after the last fault
+	// on, then none fails with it.
+	clauseNoFailure = "NoHarm/no-failure"
+	// If the calls need less than half of the capacity, the 90th percentile of all calls is at most
+	// 1.5 times that without the control, plus the longest round trip. A failed call counts with
+	// its deadline.
+	clauseLatency = "NoHarm/latency"
 )
 
 // stateless lists the properties that hold even after a wrong state has spread.

@@ -227,7 +227,7 @@ func (o *resources) logBytes() int {
 }
 func (o *resources) backlogBytes() int { return 2*o.world.Limits().Backlog + o.world.Limits().Held }
 
-// memoryBound adds up what docs/library/guarantees.md allows a member to hold.
+// memoryBound adds up what base.Limits and the options allow a member to hold.
 func (o *resources) memoryBound(s *env.Server, u *usage) int {
 	const (
 		fixed     = 256 << 10

@@ -44,6 +44,18 @@ func (d dice) around(threshold, margin int) int { return threshold - margin + d.
 // Draw draws the options of a run. Most runs are swarm tests: they enable a random subset of the
 // features and kinds of faults, since faults that are always on mask each other. The others aim
 // at a situation that independent faults seldom produce.
+//
+// Sizes lie around each threshold in the code, and the limits are often lowered, but at least a
+// fifth of the seeds use the default options. In a third, all instances of the state machine in a
+// process share one state. At most a twentieth start on the oldest formats; some of their members
+// then act as legacy peers, which take only frames of version 3 and answer no pings. Links carry
+// from 100 kB/s to 125 MB/s, and may join two or three sites.
+//
+// Faults last from a millisecond to six minutes, and may wait for a stage of a long operation or a
+// place in the code. Some seeds restart no process through dozens of operations, because a restart
+// forgets what has accumulated. Changing faults, and clients at other nodes, can rescue a cluster
+// that is stuck. Many seeds therefore add a one-way or partial cut that outlasts every deadline,
+// and some of those put all clients at one node.
 func Draw(c sim.Chooser, seed uint64) Options {
 	d := dice{c}
 	return d.draw(seed, oneOf(d, scenarios...))

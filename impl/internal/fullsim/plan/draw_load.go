@@ -20,6 +20,9 @@ const (
 )
 
 // Loaded returns the options of a run with a Load, or now and then only with distance and faults.
+//
+// If the disk is the bottleneck, the run starts without stores and has few checkpoints, because
+// each would have the slow disk to itself for seconds.
 func Loaded(seed uint64, hasFaults bool) Options {
 	return dice{sim.Seeded(seed)}.drawLoaded(seed, hasFaults)
 }

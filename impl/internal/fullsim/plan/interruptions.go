@@ -43,6 +43,9 @@ func (s Situation) Names() []string {
 // An Interruption strikes the first member that is in exactly the given situation, at a moment when
 // its kind is possible. It names no turn, so it keeps its aim while a failure is shrunk.
 //
+// A removal or a change of leader only begins in the situation, and takes effect some round trips
+// or timeouts later. Nothing is interrupted during a freeze or the drill.
+//
 // The run then winds down: the faults that are not due yet are dropped, and the clients submit only
 // a few more commands. That is cheaper, and a later restart would hide what the interruption leaks.
 type Interruption struct {

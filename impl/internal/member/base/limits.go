@@ -19,14 +19,19 @@ const (
 // Limits bound what a member retains while it, or a peer, is slow. They are fields and not
 // constants so that the simulator can lower them, and cross each in a short run.
 type Limits struct {
-	// Queue bounds each queue of calls.
+	// Queue bounds each queue of calls. The leader holds as many commands again for each peer.
 	Queue Usage
 	// BacklogBytes bounds the votes for slots that are not applied here, and so the size of a
-	// Promise. It also bounds the decisions that wait behind a missing one.
+	// Promise. Beyond it, the member votes only to fill gaps among the next 64 slots. It also
+	// bounds the decisions that wait behind a missing one, apart from one catch-up response.
 	BacklogBytes int
-	// HeldBytes bounds the decisions that wait for the state machine.
+	// HeldBytes bounds the decisions that wait for the state machine. Further ones are dropped, and
+	// fetched again.
 	HeldBytes int
 	// PinnedLogBytes is how far the log may grow beyond its usual size for a peer that catches up.
+	// In all, a checkpoint keeps at most twice CheckpointBytes, plus the size of the last snapshot,
+	// plus this. A quarantined member sends no snapshot, so it keeps that much for a peer that
+	// lags.
 	PinnedLogBytes int
 	// FetchTimeout is how long after a request for a chunk a snapshot counts as being fetched.
 	FetchTimeout time.Duration

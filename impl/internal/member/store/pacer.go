@@ -36,7 +36,8 @@ const (
 // NewPacer returns a Pacer whose budget never exceeds limit.
 func NewPacer(limit int) *Pacer { return &Pacer{limit: limit, budget: min(initialBudget, limit)} }
 
-// Budget returns the Machine.Cost at which the open transaction is to be committed.
+// Budget returns the Machine.Cost at which the open transaction is to be committed, also while the
+// log is replayed. The rest of a batch, and decisions that have waited behind a gap, may exceed it.
 func (p *Pacer) Budget() int { return p.budget }
 
 // A Commit is the measurement of one commit.

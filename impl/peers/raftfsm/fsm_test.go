@@ -1,4 +1,4 @@
-package recipes
+package raftfsm
 
 import (
 	"encoding/json"

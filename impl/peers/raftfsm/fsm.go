@@ -1,0 +1,206 @@
+// Package raftfsm is an implementation detail that tests a file for users to copy. The file runs an
+// FSM of hashicorp/raft on a member: see docs/library/from-hashicorp-raft.md. It is in the module
+// of the benchmarks, which already depends on hashicorp/raft.
+package raftfsm
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"reflect"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+)
+
+// fsmMachine is the state machine that runs an FSM.
+type fsmMachine struct{ fsm raft.FSM }
+
+// sentinels are the FSM's errors for which callers use errors.Is. All nodes need the same list.
+var sentinels = []error{}
+
+// A result is what the FSM's Apply has returned. It travels between nodes, so it is encoded.
+type result struct {
+	Value any     `json:",omitempty"`
+	Error *string `json:",omitempty"`
+	Is    []int   `json:",omitempty"` // indexes in sentinels
+}
+
+func (m fsmMachine) Apply(input string) string {
+	var r result
+	response := m.applyLog(&raft.Log{Type: raft.LogCommand, Data: []byte(input)})
+	switch err, failed := response.(error); {
+	case failed:
+		r.Error = new(err.Error())
+		for i, sentinel := range sentinels {
+			if errors.Is(err, sentinel) {
+				r.Is = append(r.Is, i)
+			}
+		}
+	case response == nil || survivesJSON(response):
+		r.Value = response
+	default:
+		r.Error = new(fmt.Sprintf("the command was executed, but JSON cannot carry its response of type %T", response))
+	}
+	output, _ := json.Marshal(r) // The value has been encoded before.
+	return string(output)
+}
+
+func (m fsmMachine) applyLog(entry *raft.Log) any {
+	defer func() {
+		if reason := recover(); reason != nil { // An FSM has no other way to say that it cannot go on.
+			member.Halt(fmt.Errorf("the FSM panicked: %v\n%s", reason, debug.Stack()))
+		}
+	}()
+	batching, ok := m.fsm.(raft.BatchingFSM)
+	if !ok {
+		return m.fsm.Apply(entry)
+	}
+	responses := batching.ApplyBatch([]*raft.Log{entry})
+	if len(responses) != 1 {
+		panic("ApplyBatch must return one response for each command")
+	}
+	return responses[0]
+}
+
+// survivesJSON is false for a value that would lose something, such as an unexported field.
+func survivesJSON(value any) bool {
+	text, err := json.Marshal(value)
+	decoded := reflect.New(reflect.TypeOf(value))
+	return err == nil && json.Unmarshal(text, decoded.Interface()) == nil &&
+		reflect.DeepEqual(decoded.Elem().Interface(), value)
+}
+
+func (m fsmMachine) View() (batch.View, error) {
+	snapshot, err := m.fsm.Snapshot()
+	return fsmView{snapshot}, err
+}
+
+func (m fsmMachine) RestoreFrom(r io.Reader) error { return m.fsm.Restore(io.NopCloser(r)) }
+func (m fsmMachine) Restore(snapshot string) error { return m.RestoreFrom(strings.NewReader(snapshot)) }
+
+// Snapshot is for tests and tools. A member uses View.
+func (m fsmMachine) Snapshot() string {
+	view, err := m.View()
+	if err != nil {
+		panic(err)
+	}
+	defer view.Close()
+	var text strings.Builder
+	if err := view.WriteSnapshot(&text); err != nil {
+		panic(err)
+	}
+	return text.String()
+}
+
+type fsmView struct{ snapshot raft.FSMSnapshot }
+
+func (v fsmView) Close() error { v.snapshot.Release(); return nil }
+
+func (v fsmView) WriteSnapshot(w io.Writer) error {
+	s := &sink{w: w}
+	if err := v.snapshot.Persist(s); err != nil {
+		return err
+	}
+	return s.Close()
+}
+
+// sink is the raft.SnapshotSink of a writer.
+type sink struct {
+	w      io.Writer
+	err    error // why the snapshot is incomplete
+	closed bool
+}
+
+func (s *sink) ID() string   { return "" }
+func (s *sink) Close() error { s.closed = true; return s.err }
+
+func (s *sink) Write(p []byte) (n int, err error) {
+	if s.err == nil {
+		n, s.err = s.w.Write(p)
+	}
+	return n, s.err
+}
+
+// Cancel does nothing after Close, so that Persist may defer it.
+func (s *sink) Cancel() error {
+	if !s.closed && s.err == nil {
+		s.err = errors.New("the FSM has canceled its snapshot")
+	}
+	return nil
+}
+
+// start starts a node of a cluster that node 1 creates alone, and that the others join. addresses
+// must have this node, and at its first start one that is already a member.
+func start(fsm raft.FSM, self paxos.NodeID, addresses map[paxos.NodeID]string, dir string) (*member.Member, error) {
+	if _, ok := fsm.(raft.ConfigurationStore); ok {
+		return nil, errors.New("StoreConfiguration would never be called: remove it, and use Member.Watch")
+	}
+	return member.Start(member.Options{
+		Cluster: "store", Self: self, Members: addresses, InitialMembers: []paxos.NodeID{1},
+		Dir: dir, Join: true, Log: slog.Default(),
+		Machine: func() paxos.StateMachine { return fsmMachine{fsm} },
+	})
+}
+
+// apply executes a command, and decodes the FSM's response into value, which is a pointer or nil.
+func apply(ctx context.Context, m *member.Member, command []byte, value any) error {
+	output, err := m.Invoke(ctx, string(command))
+	if err != nil {
+		return err // if it is member.ErrUnknown, the command may yet be executed
+	}
+	r := result{Value: value}
+	decoder := json.NewDecoder(strings.NewReader(output))
+	decoder.DisallowUnknownFields() // A response of another type must not pass for an empty one.
+	if err := decoder.Decode(&r); err != nil {
+		return err
+	}
+	if r.Error != nil {
+		return &fsmError{*r.Error, r.Is}
+	}
+	return nil
+}
+
+// An fsmError is an error that the FSM has returned, perhaps on another node.
+type fsmError struct {
+	text string
+	is   []int
+}
+
+func (e *fsmError) Error() string { return e.text }
+
+func (e *fsmError) Is(target error) bool {
+	return slices.Contains(e.is, slices.Index(sentinels, target))
+}
+
+// read calls get, which reads the FSM under its lock, once that has every acknowledged command.
+func read(ctx context.Context, m *member.Member, get func()) error {
+	if err := m.Barrier(ctx); err != nil {
+		return err
+	}
+	get()
+	return nil
+}
+
+// checkUsesOnlyData returns an error if an FSM depends on a field of raft.Log that stays zero here.
+func checkUsesOnlyData(newFSM func() raft.FSM, commands ...string) error {
+	here, there := fsmMachine{newFSM()}, fsmMachine{newFSM()}
+	for i, command := range commands {
+		got := here.applyLog(&raft.Log{Data: []byte(command)})
+		want := there.applyLog(&raft.Log{Data: []byte(command), Index: uint64(i + 1), Term: 1, AppendedAt: time.Now()})
+		if !reflect.DeepEqual(got, want) || here.Snapshot() != there.Snapshot() {
+			return fmt.Errorf("the FSM uses Index, Term or AppendedAt for the command %q", command)
+		}
+	}
+	return nil
+}
