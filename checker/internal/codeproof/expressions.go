@@ -29,7 +29,8 @@ func (x *executor) operand(p place) value {
 }
 
 // checkOrder runs after a call. Go does not specify whether the other operands of the statement are
-// read before or after it, so the call must not have changed them.
+// read before or after it, so the call must not have changed those to its left. Those to its right
+// are read after it, as the standard compiler does.
 func (x *executor) checkOrder() {
 	if x.ghost || x.st.dead {
 		return

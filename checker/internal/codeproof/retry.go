@@ -33,7 +33,8 @@ func (s *solver) firstUnproved(ctx context.Context, r *run, list []*obligation, 
 	}
 }
 
-// retry asks for one obligation alone, with one seed after another, until z3 has an answer.
+// retry asks for one obligation alone, with one seed after another, until z3 has an answer. The
+// seeds are fixed, and z3 runs under a resource limit, so load does not change a verdict.
 func (s *solver) retry(ctx context.Context, r *run, o *obligation) (proof.Answer, error) {
 	for _, a := range z3.Attempts(resourceLimit) {
 		answers, err := s.answers(ctx, a.SeedOption()+r.script([]*obligation{o}, a.Limit), 1, proof.Unsat)
