@@ -75,8 +75,7 @@
 //   - Bugs that were written with the proof in view are rejected (TestMutantsAtLargeSizes,
 //     TestMutantsThatAreUnsafe, TestMutantsThatStall).
 //   - So are model-labelled bugs that were written without sight of it (TestMutantsWrittenBlind,
-//     with -blind). package codeproof
-
+//     with -blind). Two of them have rules of their own, and so are no independent evidence.
 //   - The known bugs of safety, durability and responses fail a theorem or change trusted code,
 //     unless provedSafe has the reason (TestMutantsOfZoo, with -zoo 1).
 //   - The known bugs of liveness in stallsOfZoo fail a rule of progress that names what is missing
