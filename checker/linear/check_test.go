@@ -23,7 +23,7 @@ func check(t *testing.T, h *History, options Options) *Report {
 	return report
 }
 
-// checkerVerdicts lists a report's verdicts as "checker/scope: verdict".
+// checkerVerdicts lists a report's verdicts as "CHECKER/SCOPE: VERDICT".
 func checkerVerdicts(r *Report) []string {
 	var all []string
 	for _, j := range r.Judgements {
