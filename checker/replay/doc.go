@@ -7,10 +7,10 @@
 //
 // TLC does not say which message a step delivered. The action and the two states leave few
 // candidates. Each is tried, and one must lead to the specification's next state. Otherwise that is
-// a [Mismatch].
+// a [Mismatch]. [Abstractions] lists the differences that are allowed.
 //
 // Random walks reach states that no exhaustively checked model does. On small models, "check dev
-// model" compares package model with TLC, and "check explore --equal" compares the code with
+// model" compares package model with TLC, and "check dev explore --equal" compares the code with
 // package model.
 //
 // Deprecated: This check is frozen; see checker/README.md. Use "check replay".
