@@ -18,8 +18,9 @@ import (
 )
 
 var (
-	// mention matches a path, a pattern or an import path that begins with a top-level directory.
-	mention = regexp.MustCompile(`(?:^|[^\w./-])(?:\./|(?:\.\./)+|multipaxos/)?` +
+	// mention matches a path, a pattern or an import path that begins with a top-level directory,
+	// or with ../ and the name of one.
+	mention = regexp.MustCompile(`(?:^|[^\w./-])(?:\./|((?:\.\./)+)|multipaxos/)?` +
 		`((?:impl|internal|checker|fuzz|spec|docs|histories)/[\w./*-]*)`)
 	// qualified splits a mention such as impl/member.Options.Dir into its package and its name.
 	qualified = regexp.MustCompile(`^([\w/]+)\.([A-Z]\w*(?:\.[A-Z]\w*)?)$`)
@@ -52,6 +53,7 @@ func TestMissingPlaceIsDetected(t *testing.T) {
 	for text, want := range map[string][]string{
 		"impl/paxos/*.go, ./impl/kv/... and docs/.": nil,
 		"internal/frozen/frozen.go":                 nil, // from checker
+		"../impl/kv":                                nil,
 		"impl/none impl/neither":                    {"impl/none", "impl/neither"},
 		"(../impl/paxos/none.go)":                   {"impl/paxos/none.go"},
 		"impl/kv.Start":                             {"impl/kv.Start"},
@@ -101,9 +103,9 @@ func missingPlaces(t *testing.T, dir, text string) (missing []string) {
 		}
 	}
 	for _, m := range mention.FindAllStringSubmatch(text, -1) {
-		place := strings.TrimRight(m[1], "./")
+		up, place := m[1], strings.TrimRight(m[2], "./")
 		isExempt := isGenerated(place) || placeholder.MatchString(place) || slices.Contains(absentPlaces, place)
-		if isExempt || hasFiles(filepath.Join(root, place)) || hasFiles(filepath.Join(dir, place)) {
+		if isExempt || hasFiles(filepath.Join(root, place)) || hasFiles(filepath.Join(dir, up, place)) {
 			continue
 		}
 		if q := qualified.FindStringSubmatch(place); q == nil || !packageDeclares(t, q[1], q[2]) {
