@@ -8,6 +8,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/call"
 )
 
 // silentURL returns the URL of a server that accepts connections and never responds.
@@ -66,4 +69,59 @@ func TestServerThatKeepsRefusingADownloadMakesNoProgress(t *testing.T) {
 		assert.ErrorContains(t, err, "the node knows no leader")
 		assert.InDelta(t, maxUnreadyTicks*progressInterval, lastProgress, float64(initialAttemptTimeout))
 	})
+}
+
+// lateTimer is a context whose timer fires a little after its deadline, as on a busy machine.
+type lateTimer struct{ context.Context }
+
+const timerLag = 5 * time.Millisecond
+
+func (c lateTimer) Deadline() (time.Time, bool) {
+	deadline, ok := c.Context.Deadline()
+	return deadline.Add(-timerLag), ok
+}
+
+// overloadedMember serves all commands but "late", which waits for as long as it may.
+type overloadedMember struct{ *fakeMember }
+
+func (m overloadedMember) Execute(ctx context.Context, c batch.Command) (string, error) {
+	if c.Input == "late" {
+		<-ctx.Done()
+		return "", ctx.Err()
+	}
+	return m.fakeMember.Execute(ctx, c)
+}
+
+// A client that went from one overloaded node to the next would leave a queue of doomed calls at each.
+func TestCallThatRunsOutOfTimeDoesNotLeaveAServerThatServes(t *testing.T) {
+	const timeout = initialAttemptTimeout / 4
+	for name, lateCall := range map[string]func(*env, *Client) error{
+		"the server gives up first": func(e *env, c *Client) error {
+			_, err := c.Execute(lateTimer{e.within(timeout)}, "late")
+			return err
+		},
+		"the call leaves the client at the last moment": func(e *env, c *Client) error {
+			limiter := c.state().commands
+			var places []*call.Call
+			for range maxSessions {
+				places = append(places, limiter.enter(e.t.Context()))
+			}
+			time.AfterFunc(timeout-time.Millisecond, func() { limiter.leave(e.t.Context(), places[0]) })
+			_, err := c.Execute(e.within(timeout), "late")
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withEnv(t, func(t *testing.T, e *env) {
+				m := overloadedMember{newFake(&echo{})}
+				c := e.client(e.serve(m), e.serve(m))
+				_, err := c.Execute(t.Context(), "opens a session")
+				require.NoError(t, err)
+
+				time.AfterFunc(timeout/2, func() { c.state().evidence.recordSuccess(c.Endpoints[0], commandRequest) })
+				assert.ErrorIs(t, lateCall(e, c), context.DeadlineExceeded)
+				assert.Zero(t, c.state().current.Load())
+			})
+		})
+	}
 }

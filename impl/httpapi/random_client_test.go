@@ -90,6 +90,7 @@ type expectedCall struct {
 	unknown   bool   // an attempt may have taken effect
 	reason    string // of the last failure that explains something, if it has a text
 	finalCode int
+	openedBy  string // the server that has opened its session while the caller waited
 }
 
 func (s *clientTest) update(change func()) {
@@ -123,9 +124,14 @@ func (s *clientTest) step() {
 		*call = expectedCall{request: "POST /execute?output=base64", input: &input, keyed: true,
 			response: string(encoded)}
 		if s.seq++; s.session == 0 {
-			session := 1<<52 + s.Uint64N(1<<52)
+			session, calledAt := 1<<52+s.Uint64N(1<<52), time.Now()
+			opened := func() {
+				if s.session, s.seq = session, 1; time.Now().After(calledAt) {
+					call.openedBy = s.endpoints[s.next]
+				}
+			}
 			open := &expectedCall{request: "POST /sessions", harmless: true,
-				response: fmt.Sprintf(`{"session": %d}`, session), succeeded: func() { s.session, s.seq = session, 1 }}
+				response: fmt.Sprintf(`{"session": %d}`, session), succeeded: opened}
 			s.calls = []*expectedCall{open, call}
 		}
 		got, err = c.Execute(ctx, input)
@@ -266,7 +272,8 @@ func (s *clientTest) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	response, err := s.fail(call, r)
-	if call.finalCode == 0 {
+	isOnlyTooSlow := s.ctx.Err() != nil && s.endpoints[s.next] == call.openedBy
+	if call.finalCode == 0 && !isOnlyTooSlow {
 		s.next = (s.next + 1) % len(s.endpoints)
 	}
 	return response, err
