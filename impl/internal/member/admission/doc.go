@@ -9,18 +9,19 @@
 //     a like call would be late even if it arrived now, it also needs a margin: safetyDeviations and
 //     transitTime. That would otherwise fail a pool of workers, whose queue is long but does not grow.
 //  3. Some callers state no deadline, and just hang up. If one does so after its call has left, its
-//     wait is presumed to be the timeout of all such callers, for as long again. Only a call that
-//     leaves after that can renew the presumption, so passing over never keeps itself going.
+//     wait is presumed to be the timeout of all such callers, for as long again. Until then, the
+//     presumption can only get shorter, so passing over never keeps itself going.
 //
 // A [Window] decides how many commands a member may have out: enough for the path through an idle
 // cluster, and for a delay in queues that keeps the bottleneck busy.
 //
 //  4. The path is that to the farthest member, so a dead peer does not change it. Its round trips
 //     count jitterFactor times, and it has fsyncsOnPath.
-//  5. The delay is minDelay. It grows, up to maxDelay, by the time that calls wait beyond half of
-//     their timeouts. The members thereby divide the capacity by need, as one queue would.
+//  5. The delay is minDelay plus the time that calls with a deadline wait here, up to half of their
+//     timeout and to maxDelay. So the member whose calls wait longest gains on the others.
 //  6. A member may have out as many commands as Apply takes in the path and its part of the delay,
-//     and always minCommands.
+//     and always minCommands. That is an equal part of minDelay, and of the rest the fraction that
+//     its commands have of those recently applied.
 //  7. It may have out Limits.MinWindow bytes, or what it completes in a period of the path and the
 //     delay, plus spareBytes. If all responses of two periods in a row were later than a period, only
 //     the latter counts, until commands no longer wait. A pause spoils just one period. A member

@@ -18,6 +18,9 @@ const (
 	// latencySamples is the memory of the mean latency. It spans several batches, because the
 	// responses of one are all alike.
 	latencySamples = 64
+	// latencyMemory ends that memory earlier if responses are rare. The mean would otherwise lag behind
+	// a growing queue for many deadlines.
+	latencyMemory = 2 * maxDelay
 )
 
 // A Queue holds calls until there is capacity for them, by rules 1 to 3.
@@ -30,9 +33,10 @@ type Queue struct {
 	passed, fresh []*call.Call
 	waiting       int
 
-	responses uint64
-	latency   time.Duration // a moving average of the time from leaving to the response
-	deviation time.Duration // likewise, of the differences from it
+	responses   uint64
+	respondedAt time.Time
+	latency     time.Duration // a moving average of the time from leaving to the response
+	deviation   time.Duration // likewise, of the differences from it
 
 	presumed      time.Duration // the timeout of callers that state none, or 0
 	presumedUntil time.Time
@@ -48,19 +52,21 @@ func (q *Queue) ObserveArrival(c *call.Call) { c.ArrivedAt, c.ResponsesBefore = 
 func (q *Queue) Push(c *call.Call) {
 	c.Waiting, c.AdmittedAt = true, time.Time{}
 	q.waiting++
-	if n := len(q.passed); n > 0 && c.ArrivedAt.Before(q.passed[n-1].ArrivedAt) {
-		q.passed = insertByArrival(q.passed, c)
-	} else {
-		q.fresh = insertByArrival(q.fresh, c)
+	// Only the last of passed is ever looked at again, so c must not get behind it.
+	if i := placeOf(c, q.passed); i < len(q.passed) {
+		q.fresh = slices.Insert(q.fresh, 0, q.passed[i:]...)
+		q.passed = slices.Delete(q.passed, i, len(q.passed))
 	}
+	q.fresh = slices.Insert(q.fresh, placeOf(c, q.fresh), c)
 }
 
-func insertByArrival(calls []*call.Call, c *call.Call) []*call.Call {
+// placeOf returns the index of the first of calls that has arrived after c.
+func placeOf(c *call.Call, calls []*call.Call) int {
 	isLater := func(i int) bool { return calls[i].ArrivedAt.After(c.ArrivedAt) }
 	if len(calls) == 0 || !isLater(len(calls)-1) {
-		return append(calls, c)
+		return len(calls)
 	}
-	return slices.Insert(calls, sort.Search(len(calls), isLater), c)
+	return sort.Search(len(calls), isLater)
 }
 
 // Pop removes and returns the call that should go next, or nil.
@@ -104,14 +110,9 @@ func (q *Queue) next() *call.Call {
 	return popLast(&q.passed) // the newest has the best chance
 }
 
-// statedTimeout returns the time from a call's arrival to its deadline, if its caller has stated one.
-func statedTimeout(c *call.Call) (timeout time.Duration, isStated bool) {
-	return c.Deadline.Sub(c.ArrivedAt), !c.Deadline.IsZero()
-}
-
 // isTooLate reports whether a call should be passed over.
 func (q *Queue) isTooLate(c *call.Call) bool {
-	timeout, isStated := statedTimeout(c)
+	timeout, isStated := c.Deadline.Sub(c.ArrivedAt), !c.Deadline.IsZero()
 	if !isStated {
 		timeout = q.presumed
 	}
@@ -163,15 +164,20 @@ func (q *Queue) Oldest() *call.Call {
 func (q *Queue) ObserveResponse(c *call.Call) {
 	q.responses++
 	difference := q.env.Since(c.AdmittedAt) - q.latency
-	q.latency += difference / latencySamples
-	q.deviation += (difference.Abs() - q.deviation) / latencySamples
+	weight := min(max(1.0/latencySamples, float64(q.env.Since(q.respondedAt))/float64(latencyMemory)), 1)
+	q.latency += time.Duration(weight * float64(difference))
+	q.deviation += time.Duration(weight * float64(difference.Abs()-q.deviation))
+	q.respondedAt = q.env.Now
 }
 
 // Cancel takes a call whose caller has given up, whether or not it is in the queue.
 func (q *Queue) Cancel(c *call.Call) {
-	if c.Deadline.IsZero() && c.AdmittedAt.After(q.presumedUntil) {
-		q.presumed = q.env.Since(c.ArrivedAt)
-		q.presumedUntil = q.env.Now.Add(q.presumed)
+	timeout := q.env.Since(c.ArrivedAt)
+	renews := c.AdmittedAt.After(q.presumedUntil)
+	// One patient caller must not leave the others unprotected for as long as it has waited.
+	shortens := !c.AdmittedAt.IsZero() && timeout < q.presumed
+	if c.Deadline.IsZero() && (renews || shortens) {
+		q.presumed, q.presumedUntil = timeout, q.env.Now.Add(timeout)
 	}
 
 	if c.Waiting {

@@ -75,6 +75,27 @@ func TestOnlyAHangUpAfterLeavingIsPresumedOfOthers(t *testing.T) {
 	push(q, 900*ms, 0)
 	q.Cancel(q.Pop())
 	require.Equal(t, 200*ms, q.presumed, "a call that leaves under a presumption does not renew it")
+
+	q = NewQueue(membertest.Env())
+	for _, waited := range []time.Duration{900 * ms, 200 * ms} {
+		push(q, waited, 0)
+		q.Cancel(q.Pop())
+		require.Equal(t, waited, q.presumed, "but it shortens it")
+	}
+}
+
+// A query returns to its queue if the applier has had no time for it.
+func TestReturnedCallIsNotHiddenBehindLateOnes(t *testing.T) {
+	q := NewQueue(membertest.Env())
+	q.latency = 500 * ms
+	patient := push(q, 900*ms, 0)
+	push(q, 800*ms, time.Second)
+	push(q, 100*ms, time.Second)
+	push(q, 0, time.Second)
+	require.Same(t, patient, q.AppendNext(nil, 2)[0])
+
+	q.Push(patient)
+	require.Same(t, patient, q.Pop())
 }
 
 func TestEachCallLeavesOnceUnlessItIsCanceled(t *testing.T) {
@@ -106,4 +127,17 @@ func TestEachCallLeavesOnceUnlessItIsCanceled(t *testing.T) {
 	for i := 1; i < len(rest); i++ {
 		require.False(t, rest[i].ArrivedAt.Before(rest[i-1].ArrivedAt))
 	}
+}
+
+func TestLatencyFollowsRareResponsesQuickly(t *testing.T) {
+	q := NewQueue(membertest.Env())
+	respond := func(count int, latency time.Duration) {
+		for range count {
+			q.env.Now = q.env.Now.Add(100 * ms)
+			q.ObserveResponse(&call.Call{AdmittedAt: q.env.Now.Add(-latency)})
+		}
+	}
+	respond(latencySamples, ms)
+	respond(20, 400*ms)
+	require.Greater(t, q.latency, 300*ms)
 }

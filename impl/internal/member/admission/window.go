@@ -49,6 +49,7 @@ type Window struct {
 
 	// Recent commands of all members in the local state machine. These are halved together.
 	applied   float64
+	own       float64 // those that were this member's
 	applyTime time.Duration
 
 	bytes         int // the limit
@@ -74,14 +75,15 @@ func (w *Window) SetPath(members int, roundTrips, fsync time.Duration) {
 	w.members, w.path = max(members, 1), jitterFactor*roundTrips+fsyncsOnPath*fsync
 }
 
-// quota returns how much of the bottleneck's time this member may have out.
-func (w *Window) quota() time.Duration { return w.path + w.delay/time.Duration(w.members) }
-
-// periodLength returns the time whose completed bytes may be out. A window that grows by a factor in
-// each period needs only its part of a longer delay to gain on the others.
-func (w *Window) periodLength() time.Duration {
-	return w.path + minDelay + (w.delay-minDelay)/time.Duration(w.members)
+// quota returns how much of the state machine's time this member may have out. The fractions of all
+// members add up to 1, so a member can use the delay that idle ones leave.
+func (w *Window) quota() time.Duration {
+	fraction := min(w.own/max(w.applied, 1), 1)
+	return w.path + minDelay/time.Duration(w.members) + time.Duration(fraction*float64(w.delay-minDelay))
 }
+
+// periodLength returns the time whose completed bytes may be out.
+func (w *Window) periodLength() time.Duration { return w.path + w.delay }
 
 // commandsIn returns how many commands the state machine applies in some time.
 func (w *Window) commandsIn(d time.Duration) float64 {
@@ -119,8 +121,10 @@ func (w *Window) Release(c *call.Call) { w.out.Remove(c.Credit) }
 // ObserveWait takes a command that leaves after it has waited for the window.
 func (w *Window) ObserveWait(c *call.Call) {
 	w.delay = minDelay
-	if timeout, isStated := statedTimeout(c); isStated {
-		w.delay = min(minDelay+max(w.env.Since(c.ArrivedAt)-timeout/2, 0), maxDelay)
+	// A caller that states no deadline may be about to hang up.
+	if !c.Deadline.IsZero() {
+		waited, timeout := w.env.Since(c.ArrivedAt), c.Deadline.Sub(c.ArrivedAt)
+		w.delay = max(minDelay, min(minDelay+waited, timeout/2, maxDelay))
 	}
 }
 
@@ -143,6 +147,7 @@ func (w *Window) ObserveResponse(c *call.Call, output int) {
 		w.endPeriod(length)
 	}
 
+	w.own++
 	p.bytes += c.Credit
 	p.outputs += output
 	if w.env.Since(c.AdmittedAt) <= length {
@@ -176,7 +181,7 @@ func (w *Window) ObserveApplied(commands uint64, took time.Duration) {
 		return
 	}
 	if w.applied > costSamples || w.applyTime > maxDelay {
-		w.applied, w.applyTime = w.applied/2, w.applyTime/2
+		w.applied, w.own, w.applyTime = w.applied/2, w.own/2, w.applyTime/2
 	}
 	w.applied += float64(commands)
 	w.applyTime += took

@@ -123,18 +123,27 @@ func TestWindowShrinksWhileAllAreLateAndOpensAfterwards(t *testing.T) {
 	require.Greater(t, len(fill(w)), 1000)
 }
 
-func TestWindowGrowsForCallsThatRunOutOfTime(t *testing.T) {
-	size := func(waited, timeout time.Duration) int {
+func TestWindowGrowsWithTheWaitAndTheFractionOfTheWork(t *testing.T) {
+	for _, test := range []struct {
+		waited, timeout time.Duration
+		fraction        float64 // of the applied commands that were the member's own
+		want            int
+	}{
+		{waited: 0, timeout: time.Second, fraction: 1, want: 34},
+		{waited: 200 * ms, timeout: time.Second, fraction: 0, want: 34},
+		{waited: 200 * ms, timeout: time.Second, fraction: 0.5, want: 134},
+		{waited: 200 * ms, timeout: time.Second, fraction: 1, want: 234},
+		{waited: 200 * ms, timeout: 300 * ms, fraction: 1, want: 84},
+		{waited: 9 * time.Second, timeout: 10 * time.Second, fraction: 1, want: 434},
+		{waited: time.Hour, fraction: 1, want: 34},
+	} {
 		w := newWindow(membertest.Env(), 0, ms)
-		c := &call.Call{ArrivedAt: w.env.Now.Add(-waited)}
-		if timeout > 0 {
-			c.Deadline = c.ArrivedAt.Add(timeout)
+		w.own = test.fraction
+		c := &call.Call{ArrivedAt: w.env.Now.Add(-test.waited)}
+		if test.timeout > 0 {
+			c.Deadline = c.ArrivedAt.Add(test.timeout)
 		}
 		w.ObserveWait(c)
-		return len(fill(w))
+		require.Len(t, fill(w), test.want, "%+v", test)
 	}
-	require.Equal(t, 34, size(time.Hour, 0))
-	require.Equal(t, 34, size(500*ms, time.Second))
-	require.Equal(t, 100, size(700*ms, time.Second))
-	require.Equal(t, 167, size(9*time.Second, 10*time.Second))
 }
