@@ -15,8 +15,8 @@
 //
 // # Reading order
 //
-// docs/learn/paxos.md explains the algorithm, and types.go and message.go define its vocabulary. Five
-// files hold plain Multi-Paxos. Each opens with its invariants:
+// docs/learn/paxos.md explains the algorithm, and types.go and message.go define its vocabulary.
+// Five files hold plain Multi-Paxos. Each opens with its invariants:
 //
 //	acceptor.go    promises and votes (phases 1b and 2b)
 //	scout.go       phase 1: collects promises, and the highest vote in each slot

@@ -8,7 +8,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Each test shows the damage of a mutant in checker/internal/codeproof/testdata/blind, which names it.
+// Each test shows the damage of a mutant in checker/internal/codeproof/testdata/blind, which
+// names it.
 
 func TestSafetyLearnerFollowsNewLeader(t *testing.T) {
 	s := newDirectedRun(t, directedConfig(1, 2, 3))

@@ -26,13 +26,16 @@ const (
 	usualFsync = 50 * time.Millisecond
 	// singlesPerFsync lets a disk with a high latency spend most of an fsync on writing.
 	singlesPerFsync = 8
+	// minSinglesPerFsync lets a disk that is too slow for maxFsync still batch its commands.
+	minSinglesPerFsync = 2
+	// fsyncsPerPong is about how many fsyncs of the two event loops delay a ping and its pong.
+	fsyncsPerPong = 5
 )
 
 // maxFsync returns how long an fsync may take. Each pong must arrive before the previous one
-// expires, and the two event loops delay it by about five fsyncs in all. The result is less than
-// half a timeout, which is how late a heartbeat may be.
+// expires. The result is less than half a timeout, which is how late a heartbeat may be.
 func (b *syncBudget) maxFsync() time.Duration {
-	return (b.env.Scaled(base.ContactTimeout-base.ProbeInterval) - b.roundTrip) / 5
+	return (b.env.Scaled(base.ContactTimeout-base.ProbeInterval) - b.roundTrip) / fsyncsPerPong
 }
 
 // bytesPerTurn returns the limit. A new leader knows nothing of its disk yet, and gets the windows of
@@ -51,7 +54,7 @@ func (b *syncBudget) endTurn(fsync time.Duration) {
 		b.single = fsync
 	}
 	if b.commands > 0 {
-		target := max(min(max(usualFsync, singlesPerFsync*b.single), b.maxFsync()), 2*b.single)
+		target := max(min(max(usualFsync, singlesPerFsync*b.single), b.maxFsync()), minSinglesPerFsync*b.single)
 		limit := float64(b.bytes) * float64(target) / float64(max(fsync, 1))
 		if fsync > target {
 			// The last command may exceed the limit, which must still be able to fall to a single one.
