@@ -2,8 +2,9 @@
 // rewrites a page for each key that a commit has changed, while commands wait. Pebble appends the
 // commit to its own log, and sorts in the background. It also has checksums.
 //
-// The open transaction is an indexed batch, which can be read before it is committed. A view is a
-// Pebble snapshot, and leaves out the mark's key.
+// The open transaction is an indexed batch, which can be read before it is committed. Read and
+// iterate through that batch, never through the database, which lacks the latest commands. A view
+// is a Pebble snapshot, and leaves out the mark's key.
 //
 // By default, Pebble ends the process if a commit fails. Copy fatal.go with the store, so that a
 // full disk stops only the member. Pebble still ends the process if it cannot write its manifest,
