@@ -44,8 +44,10 @@ type Window struct {
 	env     *base.Env
 	members int
 	path    time.Duration
-	delay   time.Duration
 	out     base.Usage
+
+	delay      time.Duration
+	delayUntil time.Time // the deadline of the call that has set delay
 
 	// Recent commands of all members in the local state machine. These are halved together.
 	applied   float64
@@ -120,11 +122,13 @@ func (w *Window) Release(c *call.Call) { w.out.Remove(c.Credit) }
 
 // ObserveWait takes a command that leaves after it has waited for the window.
 func (w *Window) ObserveWait(c *call.Call) {
-	w.delay = minDelay
-	// A caller that states no deadline may be about to hang up.
+	// A caller that states no deadline may be about to hang up, so it adds no delay. But if it took
+	// back that of the others, nothing would leave until most of the window had drained.
 	if !c.Deadline.IsZero() {
 		waited, timeout := w.env.Since(c.ArrivedAt), c.Deadline.Sub(c.ArrivedAt)
-		w.delay = max(minDelay, min(minDelay+waited, timeout/2, maxDelay))
+		w.delay, w.delayUntil = max(minDelay, min(minDelay+waited, timeout/2, maxDelay)), c.Deadline
+	} else if w.env.Now.After(w.delayUntil) {
+		w.delay = minDelay
 	}
 }
 

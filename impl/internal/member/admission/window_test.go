@@ -147,3 +147,14 @@ func TestWindowGrowsWithTheWaitAndTheFractionOfTheWork(t *testing.T) {
 		require.Len(t, fill(w), test.want, "%+v", test)
 	}
 }
+
+func TestCallWithoutDeadlineDoesNotShutTheWindowOfOthers(t *testing.T) {
+	w := newWindow(membertest.Env(), 0, ms)
+	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now.Add(-200 * ms), Deadline: w.env.Now.Add(time.Second)})
+	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now})
+	require.Equal(t, minDelay+200*ms, w.delay)
+
+	w.env.Now = w.env.Now.Add(2 * time.Second)
+	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now})
+	require.Equal(t, minDelay, w.delay)
+}
