@@ -53,6 +53,7 @@ var keptIn = []struct{ prefix, pattern, meaning string }{
 	{"checker/command/spec_test.go", `"NAME"`, "a cache directory"},
 	{"Makefile", `GOCACHE .*/NAME$`, "a cache directory"},
 	{"internal/cmd/fuzzall/", `"fuzz/NAME/fuzz"`, "a cache directory"},
+	{"checker/docs/places_test.go", `"fuzz/NAME/fuzz"`, "that directory"},
 	{"Makefile", `example\.org/NAME`, "an example of a new path"},
 	{"impl/httpapi/download.go", `"NAME"`, "the User-Agent"},
 	{"impl/peers/", `NAME`, "a system in the benchmark"},
