@@ -45,7 +45,9 @@ func callPathOf(frames *runtime.Frames) plan.Situation {
 			if len(functions) == 0 {
 				operation = nameOf(frame)
 			}
-		case strings.Contains(file, "/impl/") || strings.Contains(file, "/impl/internal/member/"):
+		case strings.Contains(file, "/impl/internal/server/"):
+			// The paths of saved interruptions do not have these helpers.
+		case strings.Contains(file, "/impl/"):
 			functions = append(functions, nameOf(frame))
 		}
 	}
