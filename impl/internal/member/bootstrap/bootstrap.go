@@ -8,6 +8,7 @@ import (
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/datadir"
 	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/internal/member/roster"
 	"multipaxos/impl/paxos"
 )
 
@@ -23,7 +24,7 @@ import (
 //   - Of two nodes that try at the same time and hear each other, the higher one gives up.
 type Bootstrapper struct {
 	env        *base.Env
-	roster     Roster
+	roster     *roster.Roster
 	initial    paxos.Addresses
 	configured paxos.Addresses
 
@@ -32,20 +33,8 @@ type Bootstrapper struct {
 	awaited *Request                           // has succeeded, and waits for the fsync
 }
 
-// Roster is how a Bootstrapper reaches the other nodes.
-type Roster interface {
-	// Heard returns the nodes that have recently greeted this one.
-	Heard() paxos.Addresses
-	// IsDisconnected reports whether a node is known to be unreachable.
-	IsDisconnected(paxos.NodeID) bool
-	// GreetNow greets a node, which then responds.
-	GreetNow(paxos.NodeID)
-	// RenewNonce greets all nodes, and makes their earlier responses stale.
-	RenewNonce()
-}
-
 // New returns the Bootstrapper of a node whose options list the given nodes.
-func New(env *base.Env, roster Roster, initial, configured paxos.Addresses) *Bootstrapper {
+func New(env *base.Env, roster *roster.Roster, initial, configured paxos.Addresses) *Bootstrapper {
 	return &Bootstrapper{env: env, roster: roster, initial: initial, configured: configured}
 }
 

@@ -4,7 +4,8 @@ import (
 	"time"
 
 	"multipaxos/impl/internal/member/base"
-	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/internal/member/outbox"
+	"multipaxos/impl/internal/member/peers"
 	"multipaxos/impl/paxos"
 )
 
@@ -19,8 +20,8 @@ import (
 // replaced.
 type BulkMonitor struct {
 	env    *base.Env
-	outbox Outbox
-	peers  Peers
+	outbox *outbox.Outbox
+	peers  *peers.Monitor
 
 	leader    paxos.NodeID
 	slot      paxos.Slot // first unapplied slot at the last check
@@ -31,22 +32,8 @@ type BulkMonitor struct {
 	activeAt [paxos.MaxAddress + 1]time.Time // when each peer last acted as a leader or candidate
 }
 
-// Outbox knows what is in flight to and from the peers.
-type Outbox interface {
-	AcceptSentAt(to paxos.NodeID, slot paxos.Slot, b paxos.Ballot) (sentAt time.Time, ok bool)
-	RequestSentAt(to paxos.NodeID) (sentAt time.Time, ok bool)
-	BulkReceived(from paxos.NodeID) (bytes uint64, known bool)
-	SuspectLoss(to paxos.NodeID)
-}
-
-// Peers knows whether they are receiving it.
-type Peers interface {
-	IsReceiving(peer paxos.NodeID, sentAt time.Time) bool
-	ConditionOf(peer paxos.NodeID) (c peermsg.Condition, ok bool)
-}
-
 // NewBulkMonitor returns a BulkMonitor.
-func NewBulkMonitor(env *base.Env, outbox Outbox, peers Peers) *BulkMonitor {
+func NewBulkMonitor(env *base.Env, outbox *outbox.Outbox, peers *peers.Monitor) *BulkMonitor {
 	return &BulkMonitor{env: env, outbox: outbox, peers: peers}
 }
 

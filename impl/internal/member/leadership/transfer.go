@@ -8,6 +8,7 @@ import (
 
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/leader"
+	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/internal/member/peers"
 	"multipaxos/impl/internal/member/reads"
@@ -31,7 +32,7 @@ type Transferer struct {
 	pause   pause
 
 	env      *base.Env
-	outbox   Outbox
+	outbox   *outbox.Outbox
 	leader   *leader.Tracker
 	peers    *peers.Monitor
 	catchUp  func(*reads.Barrier) bool
@@ -46,16 +47,9 @@ type Transferer struct {
 	checkpointAt time.Time // when the running Snapshot or Commit began, or zero
 }
 
-// Outbox sends the messages that not all releases understand.
-type Outbox interface {
-	SupportsCurrentVersion(paxos.NodeID) bool
-	SendIfSupported(paxos.NodeID, peermsg.Message) bool
-	SendBulk(paxos.NodeID, peermsg.Message)
-}
-
 // Config is what a Transferer needs.
 type Config struct {
-	Outbox  Outbox
+	Outbox  *outbox.Outbox
 	Latency *LatencyTracker
 	Leader  *leader.Tracker
 	Peers   *peers.Monitor

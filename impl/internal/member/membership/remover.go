@@ -32,7 +32,7 @@ type Remover struct {
 	env      *base.Env
 	peers    *peers.Monitor
 	leader   func() paxos.NodeID
-	transfer Transferer
+	transfer *leadership.Transferer
 	catchUp  func(*reads.Barrier) bool
 	propose  func(paxos.NodeID)
 	local    func() peermsg.Condition
@@ -56,17 +56,10 @@ type Removal struct {
 	reachedAt     time.Time
 }
 
-// A Transferer moves leadership; see package leadership.
-type Transferer interface {
-	AddUnattended(target paxos.NodeID)
-	AskToStepDown(leader paxos.NodeID) bool
-	ReplaceLeader(*paxos.Node) bool
-}
-
 // RemoverConfig is what a Remover needs.
 type RemoverConfig struct {
 	Peers      *peers.Monitor
-	Transferer Transferer
+	Transferer *leadership.Transferer
 
 	// Leader returns the member that has recently shown that it leads, or 0.
 	Leader func() paxos.NodeID

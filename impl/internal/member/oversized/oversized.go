@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
@@ -24,7 +25,7 @@ import (
 //     pins no memory.
 type Carrier struct {
 	env    *base.Env
-	outbox Outbox
+	outbox *outbox.Outbox
 
 	outgoing [paxos.MaxAddress + 1]*outgoingFrame
 	incoming [paxos.MaxAddress + 1]*incomingFrame
@@ -34,18 +35,8 @@ type Carrier struct {
 // maxFrame bounds a frame, which is assembled in memory.
 const maxFrame uint64 = 16 << 30
 
-// Outbox sends the messages of a transfer.
-type Outbox interface {
-	SendUrgent(to paxos.NodeID, m peermsg.Message)
-	SendBulkNow(to paxos.NodeID, frame []byte)
-	SendChunk(to paxos.NodeID, w transfer.Want, frame []byte)
-	InterceptChunkRequest(from paxos.NodeID, w transfer.Want) bool
-	IsSendingFrameChunks(to paxos.NodeID) bool
-	SupportsCurrentVersion(peer paxos.NodeID) bool
-}
-
 // New returns a Carrier without frames.
-func New(env *base.Env, outbox Outbox) *Carrier { return &Carrier{env: env, outbox: outbox} }
+func New(env *base.Env, outbox *outbox.Outbox) *Carrier { return &Carrier{env: env, outbox: outbox} }
 
 type incomingFrame struct {
 	transfer.Receiver

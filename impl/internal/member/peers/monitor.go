@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 )
@@ -22,7 +23,7 @@ import (
 //   - quorumAt never decreases.
 type Monitor struct {
 	env    *base.Env
-	outbox Outbox
+	outbox *outbox.Outbox
 
 	firstPing uint64    // the number of the first ping; it differs between processes
 	epoch     time.Time // when that was sent
@@ -47,21 +48,9 @@ type peerHealth struct {
 	condition peermsg.Condition
 }
 
-// Outbox sends the pings, and knows what the peers understand.
-type Outbox interface {
-	SendIfSupported(to paxos.NodeID, m peermsg.Message) bool
-	PingInFlight(to paxos.NodeID)
-	MarkDrained(to paxos.NodeID, pingedAt time.Time)
-	BulkReceived(from paxos.NodeID) (bytes uint64, known bool)
-	IsDisconnected(peer paxos.NodeID) bool
-	SupportsCurrentVersion(peer paxos.NodeID) bool
-	MayRunOlderBinary(peer paxos.NodeID) bool
-	KnowsVersion(peer paxos.NodeID) bool
-}
-
 // NewMonitor returns a Monitor that has heard from nobody. Its pings are numbered from firstPing,
 // which must be below 1<<62, and far from the numbers of earlier processes.
-func NewMonitor(env *base.Env, outbox Outbox, firstPing uint64) *Monitor {
+func NewMonitor(env *base.Env, outbox *outbox.Outbox, firstPing uint64) *Monitor {
 	return &Monitor{env: env, outbox: outbox, firstPing: firstPing}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 )
@@ -19,7 +20,7 @@ import (
 //     it.
 type Roster struct {
 	env       *base.Env
-	outbox    Outbox
+	outbox    *outbox.Outbox
 	ping      func(paxos.NodeID) bool
 	addresses *addressBook
 	barred    []paxos.NodeID // Options.Removed
@@ -41,15 +42,9 @@ type rosterEntry struct {
 
 const greetingTimeout = 3 * base.GreetingInterval // after which a node no longer counts as running
 
-// Outbox sends the greetings.
-type Outbox interface {
-	SendUrgent(to paxos.NodeID, m peermsg.Message)
-	IsDisconnected(peer paxos.NodeID) bool
-}
-
 // Config is what a Roster needs.
 type Config struct {
-	Outbox Outbox
+	Outbox *outbox.Outbox
 	// Ping is called for each node that is greeted.
 	Ping func(paxos.NodeID) bool
 
@@ -148,7 +143,7 @@ func (r *Roster) greetingFor(to paxos.NodeID) *peermsg.Greeting {
 // GreetNow makes the next tick greet a peer.
 func (r *Roster) GreetNow(a paxos.NodeID) { r.peers[a].greetedAt, r.urgent = time.Time{}, true }
 
-// RenewNonce makes all peers respond again.
+// RenewNonce makes all peers respond again, and their earlier responses stale.
 func (r *Roster) RenewNonce() {
 	r.own.Nonce++
 	r.greetAll()

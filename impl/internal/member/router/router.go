@@ -9,6 +9,7 @@ import (
 	"multipaxos/impl/internal/member/admission"
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/internal/member/peers"
 	"multipaxos/impl/paxos"
@@ -28,7 +29,7 @@ import (
 //     because the session rejects a sequence number that is too far above its Low.
 type Router struct {
 	env       *base.Env
-	outbox    Outbox
+	outbox    *outbox.Outbox
 	peers     *peers.Monitor
 	responses *call.ResponseQueue
 
@@ -67,17 +68,9 @@ type Router struct {
 	sessionTaken bool       // a client has used the session, which session protocol 1 cannot prevent
 }
 
-// Outbox sends commands and responses to the peers.
-type Outbox interface {
-	SendCommand(to paxos.NodeID, m peermsg.Command)
-	SendResponse(to paxos.NodeID, m peermsg.Response)
-	SendBulk(to paxos.NodeID, m peermsg.Message)
-	PingBulk(to paxos.NodeID)
-}
-
 // Config is what a Router needs.
 type Config struct {
-	Outbox    Outbox
+	Outbox    *outbox.Outbox
 	Peers     *peers.Monitor
 	Responses *call.ResponseQueue // takes the results for local clients
 	LastID    uint64              // the request IDs are above it

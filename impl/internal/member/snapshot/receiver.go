@@ -7,6 +7,7 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
@@ -21,7 +22,7 @@ import (
 type Receiver struct {
 	env     *base.Env
 	wal     *disk.Log
-	outbox  Outbox
+	outbox  *outbox.Outbox
 	ping    func(paxos.NodeID) bool
 	install func(paxos.NodeID, paxos.Welcome) bool
 	chunkIO base.TaskRunner
@@ -55,7 +56,7 @@ const sourceTimeout = 5 * paxos.LeaderTimeout
 // ReceiverConfig is what a Receiver needs.
 type ReceiverConfig struct {
 	WAL    *disk.Log
-	Outbox Outbox
+	Outbox *outbox.Outbox
 
 	// ChunkIO writes the chunks.
 	ChunkIO base.TaskRunner

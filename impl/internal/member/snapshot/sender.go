@@ -7,6 +7,7 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
@@ -29,7 +30,7 @@ const (
 type Sender struct {
 	env        *base.Env
 	wal        *disk.Log
-	outbox     Outbox
+	outbox     *outbox.Outbox
 	background base.TaskRunner
 	chunkIO    base.TaskRunner
 	store      Store
@@ -38,22 +39,10 @@ type Sender struct {
 	request request // the latest of this turn
 }
 
-// Outbox sends the messages of a transfer.
-type Outbox interface {
-	SendUrgent(to paxos.NodeID, m peermsg.Message)
-	SendOffer(to paxos.NodeID, m peermsg.SnapshotOffer)
-	IsSendingWelcome(to paxos.NodeID) bool
-	SendChunk(to paxos.NodeID, w transfer.Want, frame []byte)
-	InterceptChunkRequest(from paxos.NodeID, w transfer.Want) bool
-	BulkReceived(from paxos.NodeID) (bytes uint64, known bool)
-	SupportsCurrentVersion(peer paxos.NodeID) bool
-	MayRunOlderBinary(peer paxos.NodeID) bool
-}
-
 // SenderConfig is what a Sender needs.
 type SenderConfig struct {
 	WAL    *disk.Log
-	Outbox Outbox
+	Outbox *outbox.Outbox
 	Store  Store // only for Export
 
 	// Background checksums and exports snapshots.

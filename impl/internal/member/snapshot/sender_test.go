@@ -99,7 +99,7 @@ func TestChunkIsNotSentAgainWhileItIsReadOrInFlight(t *testing.T) {
 	require.IsType(t, peermsg.Chunk{}, request())
 	s.env.Now = s.env.Now.Add(time.Hour)
 	require.Equal(t, peermsg.ChunkInFlight{Slot: 12}, request())
-	s.outbox.(*outbox.Outbox).MarkDrained(2, s.env.Now)
+	s.outbox.MarkDrained(2, s.env.Now)
 	require.IsType(t, peermsg.Chunk{}, request())
 }
 
@@ -110,7 +110,7 @@ func TestOfferIsRepeatedAtMostOncePerLeaderTimeout(t *testing.T) {
 	s.finishTasks(t)
 	for _, want := range []int{0, 1, 0, 1} {
 		s.env.Now = s.env.Now.Add(s.env.Scaled(paxos.LeaderTimeout))
-		s.outbox.(*outbox.Outbox).MarkDrained(2, s.env.Now)
+		s.outbox.MarkDrained(2, s.env.Now)
 		s.InterceptCatchUp(&paxos.Replica{First: 12}, 2, paxos.Join{})
 		require.Len(t, s.finishTasks(t), want)
 	}
