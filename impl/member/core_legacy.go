@@ -47,13 +47,9 @@ func (m *core) hasOlderMember() bool {
 }
 
 // upgradedMembers returns those of members that support the current frame version.
-func (m *core) upgradedMembers(members paxos.Addresses) (upgraded paxos.Addresses) {
-	for _, a := range members.List() {
-		if a == m.env.Self || m.outbox.SupportsCurrentVersion(a) {
-			upgraded = upgraded.With(a)
-		}
-	}
-	return upgraded
+func (m *core) upgradedMembers(members paxos.Addresses) paxos.Addresses {
+	isUpgraded := func(a paxos.NodeID) bool { return a == m.env.Self || m.outbox.SupportsCurrentVersion(a) }
+	return base.Filter(members, isUpgraded)
 }
 
 // allPeersUpgraded reports whether no member runs release 2. After a restart the node has the

@@ -156,7 +156,7 @@ func MessageOf(i *Input) paxos.Message { return i.part.Paxos }
 // Deprecated: Use [Member.Execute] or [Member.Invoke].
 func NewCall(c batch.Command, own bool) (*Call, Input) {
 	call := &call.Call{Command: c, MemberSession: own}
-	return call, input{event: commandRequest{call}}
+	return call, input{event: callRequest{call}}
 }
 
 // NewQuery is the simulator hook for Member.ReadWithin.
@@ -164,7 +164,7 @@ func NewCall(c batch.Command, own bool) (*Call, Input) {
 // Deprecated: Use [Member.ReadWithin].
 func NewQuery(query string, age time.Duration) (*Call, Input) {
 	call := &call.Call{Command: batch.Command{Input: query}, Query: true, MaxStaleness: age}
-	return call, input{event: queryRequest{call}}
+	return call, input{event: callRequest{call}}
 }
 
 // Leave is the simulator hook for Member.Remove.

@@ -20,30 +20,15 @@ import (
 // hangTimeouts is how many leader timeouts lie between two looks at the status.
 const hangTimeouts = 5
 
-type hangReporter struct {
-	closed  chan struct{}
-	running sched.Group
-}
-
-func (h *hangReporter) start(m *Member) {
-	h.closed = make(chan struct{})
-	h.running.Go(m.sched, func() { m.reportHangs(h.closed) })
-}
-
-func (h *hangReporter) stop(m *Member) {
-	close(h.closed)
-	h.running.Wait(m.sched)
-}
-
 // reportHangs warns once of each call to the state machine, and of each turn, that it sees twice. A
 // process that was suspended therefore gets the time to finish them. A restore that has read more
 // of its snapshot counts as a new call.
-func (m *Member) reportHangs(closed <-chan struct{}) {
+func (m *Member) reportHangs() {
 	var timer sched.Timer
 	var job, turn sighting
 	var restored uint64
 	period := hangTimeouts * m.core.options.leaderTimeout()
-	for !timer.Sleep(m.sched, closed, m.sched.Now().Add(period)) {
+	for !timer.Sleep(m.sched, m.closed, m.sched.Now().Add(period)) {
 		m.mu.Lock()
 		jobStart, turnStart, hasStopped := m.status.appliedAt, m.turnStart, m.err != nil
 		m.mu.Unlock()

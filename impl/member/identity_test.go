@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/identity"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
@@ -60,7 +61,7 @@ func TestClustersOfDifferentBootstrapsRejectEachOther(t *testing.T) {
 		require.Len(t, c.nodes[3].Status().Foreign, 2)
 		require.Contains(t, log.String(), identity.OtherCluster(newID, oldID))
 		require.Equal(t, before, c.filesOf(3))
-		_, err := salvage([]disk.Files{c.disks[1], c.disks[3]}, newLedger)
+		_, err := salvage([]disk.Files{c.disks[1], c.disks[3]}, newLedger, base.DefaultLimits)
 		require.ErrorContains(t, err, "different clusters")
 
 		c.wipe(3)

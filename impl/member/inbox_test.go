@@ -13,7 +13,7 @@ import (
 
 // Any other input wakes the event loop.
 func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
-	b := inbox{limit: defaultLimits.Queue, wake: make(chan struct{}, 1)}
+	b := inbox{limit: base.DefaultLimits.Queue, wake: make(chan struct{}, 1)}
 	woken := func() bool {
 		defer func() { _, _ = b.takeAll(nil) }()
 		select {
@@ -43,7 +43,7 @@ func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
 }
 
 func TestInboxLimitCountsOnlyQueuedFrames(t *testing.T) {
-	b := inbox{limit: defaultLimits.Queue, wake: make(chan struct{}, 1)}
+	b := inbox{limit: base.DefaultLimits.Queue, wake: make(chan struct{}, 1)}
 	frame := []peermsg.Part{{From: 2, Paxos: paxos.Stalled{}}}
 	for range 4 {
 		for range 3 {

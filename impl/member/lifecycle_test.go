@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/testutil/memnet"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
@@ -48,7 +49,7 @@ func TestToleranceCountsDisksAndNotNodes(t *testing.T) {
 		for _, a := range c.first {
 			c.kill(a)
 		}
-		s, err := salvage([]disk.Files{c.disks[1], c.disks[2], c.disks[3]}, newLedger)
+		s, err := salvage([]disk.Files{c.disks[1], c.disks[2], c.disks[3]}, newLedger, base.DefaultLimits)
 		require.NoError(t, err)
 		require.Equal(t, []paxos.NodeID{2, 3}, s.Lost)
 	})
@@ -201,7 +202,7 @@ func TestFencingTokensGrowAcrossRestores(t *testing.T) {
 			}
 
 			c.finish()
-			s, err := salvage([]disk.Files{c.disks[1]}, newLedger)
+			s, err := salvage([]disk.Files{c.disks[1]}, newLedger, base.DefaultLimits)
 			require.NoError(t, err)
 			require.Equal(t, generation, s.Generation)
 		}

@@ -52,7 +52,7 @@ func TestPendingBytesAreBounded(t *testing.T) {
 			}
 			clients.Wait()
 			cancel()
-			assert.InDelta(t, maxPendingBytes/MaxCommand, accepted.Load(), 1)
+			assert.InDelta(t, base.DefaultLimits.Queue.Bytes/MaxCommand, accepted.Load(), 1)
 		}
 	})
 }
@@ -99,9 +99,9 @@ func TestProposalsDoNotAccumulateWithoutQuorum(t *testing.T) {
 }
 
 func TestInboxBoundsCallsWhileTheLoopIsBlocked(t *testing.T) {
-	b := inbox{limit: defaultLimits.Queue, wake: make(chan struct{}, 1)}
+	b := inbox{limit: base.DefaultLimits.Queue, wake: make(chan struct{}, 1)}
 	for range 2 {
-		for range maxCalls {
+		for range base.DefaultLimits.Queue.Calls {
 			require.NoError(t, b.postCall(&call.Call{}))
 		}
 		require.ErrorIs(t, b.postCall(&call.Call{Query: true}), ErrBusy)

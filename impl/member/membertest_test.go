@@ -9,6 +9,5 @@ import (
 )
 
 func TestComponentsAreTestedWithTheRealLimits(t *testing.T) {
-	require.Equal(t, defaultLimits, membertest.Env().Limits)
 	require.Equal(t, MaxCommand, membertest.MaxCommand)
 }

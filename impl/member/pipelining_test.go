@@ -20,7 +20,7 @@ func TestOnlyFullBatchesArePipelined(t *testing.T) {
 		{100, 64, 1},
 		{base.LargeMessage / 4, 1 + 3*4, 1 + 3},
 		{base.LargeMessage, 3, 3},
-		{defaultLimits.MinWindow / 4, 8, 4}, // the others wait for admission
+		{base.DefaultLimits.MinWindow / 4, 8, 4}, // the others wait for admission
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, 3, nil)

@@ -45,7 +45,7 @@ func SalvageStores(folders []string, o SalvageOptions) (*Salvaged, error) {
 		files = append(files, disk.Dir(f))
 		sources = append(sources, storeSource{storedirs.In(f), &o})
 	}
-	return salvageStores(files, sources, o, defaultLimits)
+	return salvageStores(files, sources, o, base.DefaultLimits)
 }
 
 // storeSource implements store.Source.

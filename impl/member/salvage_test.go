@@ -67,7 +67,7 @@ func TestSalvageFromMinority(t *testing.T) {
 			for _, i := range random.Perm(size)[:size/2] {
 				left = append(left, &c.disks[paxos.NodeID(i+1)].Memory)
 			}
-			s, err := salvage(left, newTape)
+			s, err := salvage(left, newTape, base.DefaultLimits)
 			require.NoError(t, err)
 			assert.True(t, strings.HasPrefix(longest, s.State),
 				"seed %d: salvaged state is not a prefix of what was executed:\n%s\n%s", seed, longest, s.State)
@@ -124,7 +124,7 @@ func TestSalvageDoesNotTrustSingleVote(t *testing.T) {
 		4: {voted(1, 1, "a", 1), voted(2, 3, "b", 2)},
 		5: {voted(2, 3, "b", 2)},
 	})
-	left, err := salvage(all[:2], newTape)
+	left, err := salvage(all[:2], newTape, base.DefaultLimits)
 	require.NoError(t, err)
 	assert.Equal(t, paxos.Slot(2), left.Slot)
 	assert.Equal(t, "a", left.State)
@@ -133,7 +133,7 @@ func TestSalvageDoesNotTrustSingleVote(t *testing.T) {
 	assert.Equal(t, []paxos.NodeID{2}, left.Perhaps[0].Votes)
 	assert.Equal(t, "c", left.Perhaps[0].Commands[0].Input)
 
-	whole, err := salvage(all, newTape)
+	whole, err := salvage(all, newTape, base.DefaultLimits)
 	require.NoError(t, err)
 	assert.Equal(t, "ab", whole.State, "a majority accepted it in one ballot")
 	assert.Empty(t, whole.Perhaps)
@@ -152,7 +152,7 @@ func TestSalvageFromPromotedLearner(t *testing.T) {
 	all := disks(t, map[paxos.NodeID][]paxos.Write{
 		1: append(log, voted(last, 1, "b", last)), 2: {joined, voted(last, 1, "b", 1)}})
 
-	s, err := salvage(all[:2], newTape)
+	s, err := salvage(all[:2], newTape, base.DefaultLimits)
 	require.NoError(t, err)
 	assert.Equal(t, "ab", s.State)
 	assert.Equal(t, []paxos.NodeID{3}, s.Lost)
@@ -166,7 +166,7 @@ func TestSalvageUsesOnlyRetainedDecisions(t *testing.T) {
 			unusable.State.Voters.Put(a+1, paxos.DiskID(a+11))
 		}
 		all := disks(t, map[paxos.NodeID][]paxos.Write{1: {voted(1, 1, "a", 1), unusable}})
-		s, err := salvage(all[:2], newTape)
+		s, err := salvage(all[:2], newTape, base.DefaultLimits)
 		require.NoError(t, err)
 		assert.Equal(t, want, s.State)
 	}
@@ -179,11 +179,11 @@ func TestSalvageErrors(t *testing.T) {
 	log, err := disk.Create(other, disk.Identity{Cluster: "other", Config: 2, Address: 1, Disk: 5})
 	require.NoError(t, err)
 	require.NoError(t, log.Close())
-	_, err = salvage([]disk.Files{other}, newTape)
+	_, err = salvage([]disk.Files{other}, newTape, base.DefaultLimits)
 	assert.ErrorContains(t, err, "no data directory has an intact snapshot")
-	_, err = salvage(append(disks(t, nil), other), newTape)
+	_, err = salvage(append(disks(t, nil), other), newTape, base.DefaultLimits)
 	assert.ErrorContains(t, err, "belong to different clusters")
-	_, err = salvage(disks(t, nil), func() paxos.StateMachine { return broken{} })
+	_, err = salvage(disks(t, nil), func() paxos.StateMachine { return broken{} }, base.DefaultLimits)
 	assert.ErrorContains(t, err, "cannot restore the snapshot: another format")
 }
 
@@ -202,7 +202,7 @@ func TestSalvageCombinesCorruptLogs(t *testing.T) {
 	corrupt(t, all[0], "log-2", "bbbb")
 	corrupt(t, all[1], "log-2", "dddd")
 	corrupt(t, all[2], "log-2", "test") // the cluster's name, in the first record
-	s, err := salvage([]disk.Files{all[2], all[0], all[1]}, newTape)
+	s, err := salvage([]disk.Files{all[2], all[0], all[1]}, newTape, base.DefaultLimits)
 	require.NoError(t, err)
 	assert.Equal(t, "aaaabbbbccccddddeeee", s.State)
 	assert.Equal(t, s.State+"ffff", s.Likely)
@@ -213,7 +213,7 @@ func TestSalvageDoesNotTrustReplacedVote(t *testing.T) {
 	all := disks(t, map[paxos.NodeID][]paxos.Write{
 		1: {voted(1, 1, "aaaa", 1), voted(1, 2, "bbbb", 1), voted(2, 2, "cccc", 2)}})
 	corrupt(t, all[0], "log-2", "bbbb")
-	s, err := salvage(all[:1], newTape)
+	s, err := salvage(all[:1], newTape, base.DefaultLimits)
 	require.NoError(t, err)
 	assert.Empty(t, s.State)
 	assert.Len(t, s.Perhaps, 2)
@@ -226,10 +226,10 @@ func TestSalvageSkipsCorruptSnapshot(t *testing.T) {
 		Voters: paxos.Voters{{Address: 1, Disk: 11}, {Address: 2, Disk: 12}}}}
 	all := disks(t, map[paxos.NodeID][]paxos.Write{1: {large}, 2: {large}})
 	corrupt(t, all[0], "state-1", "tape")
-	s, err := salvage(all[:2], newTape)
+	s, err := salvage(all[:2], newTape, base.DefaultLimits)
 	require.NoError(t, err)
 	assert.True(t, s.State == want)
-	_, err = salvage(all[:1], newTape)
+	_, err = salvage(all[:1], newTape, base.DefaultLimits)
 	assert.ErrorContains(t, err, "corrupt snapshot")
 }
 
@@ -247,10 +247,10 @@ func TestSalvageSkipsSnapshotOfQuarantinedMember(t *testing.T) {
 	const quarantine = "disk b quarantined true source 0 slot 0"
 	_, err = fmt.Fprintf(f, "%s crc %08x\n", quarantine, crc32.Checksum([]byte(quarantine), base.Castagnoli))
 	require.NoError(t, err)
-	s, err := salvage(all[:2], newTape)
+	s, err := salvage(all[:2], newTape, base.DefaultLimits)
 	require.NoError(t, err)
 	assert.Equal(t, "ab", s.State)
-	_, err = salvage(all[:1], newTape)
+	_, err = salvage(all[:1], newTape, base.DefaultLimits)
 	assert.ErrorContains(t, err, "quarantined")
 }
 
@@ -261,14 +261,14 @@ func TestSalvageStopsAtUnsupportedVersion(t *testing.T) {
 	upgrade.Vote.Proposal.Input = batch.Encode([]batch.Command{batch.Upgrade(2)})
 	all := disks(t, map[paxos.NodeID][]paxos.Write{
 		1: {voted(1, 1, "a", 1), upgrade, voted(3, 1, "c", 3), voted(4, 1, "d", 4)}})
-	s, err := salvage(all[:1], newTape)
+	s, err := salvage(all[:1], newTape, base.DefaultLimits)
 	require.ErrorAs(t, err, new(*batch.ErrVersion))
 	assert.Equal(t, []any{paxos.Slot(3), "a", "a", uint64(1)}, []any{s.Slot, s.State, s.Likely, s.Version})
 }
 
 func TestSalvageRejectsContradictingDecisions(t *testing.T) {
 	all := disks(t, map[paxos.NodeID][]paxos.Write{1: {voted(1, 1, "a", 2)}, 2: {voted(1, 1, "b", 2)}})
-	_, err := salvage(all[:2], newTape)
+	_, err := salvage(all[:2], newTape, base.DefaultLimits)
 	assert.ErrorContains(t, err, "contradicts another data directory in slot 1")
 }
 
@@ -286,7 +286,7 @@ func TestSalvageFailsIfTheStateMachineHalts(t *testing.T) {
 		return &hookedLedger{newTape(), func(method, _ string) error {
 			return map[string]error{"Apply": io.ErrShortWrite}[method]
 		}}
-	})
+	}, base.DefaultLimits)
 	require.ErrorIs(t, err, io.ErrShortWrite)
 	require.Nil(t, s)
 }

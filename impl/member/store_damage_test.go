@@ -17,6 +17,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/store"
 	"multipaxos/impl/internal/server/storedirs"
@@ -168,7 +169,7 @@ func TestSalvageReadsStores(t *testing.T) {
 				files = append(files, logs[a])
 				sources = append(sources, storeSource{storedirs.In(filepath.Join(c.root, a.String())), &o})
 			}
-			s, err = salvageStores(files, sources, o, defaultLimits)
+			s, err = salvageStores(files, sources, o, base.DefaultLimits)
 			require.NoError(t, os.Remove(o.TempDir), "no copy is left")
 			return strings.Count(likely.String(), "\n"), s, err
 		}

@@ -445,12 +445,12 @@ func (a *Applier) dropKnown(r *paxos.Replica) {
 }
 
 func (a *Applier) recordDuration(j *Job) {
-	a.lastFinished, a.lastDuration = a.env.Now, j.duration
-	if j.duration < a.env.Scaled(paxos.LeaderTimeout) {
+	a.lastFinished, a.lastDuration = a.env.Now, j.result.Duration
+	if j.result.Duration < a.env.Scaled(paxos.LeaderTimeout) {
 		return
 	}
 	a.slowJobs++
-	a.env.Log.Warn("the state machine is slow", "method", j.method(), "took", j.duration, "slow_calls", a.slowJobs)
+	a.env.Log.Warn("the state machine is slow", "method", j.method(), "took", a.lastDuration, "slow_calls", a.slowJobs)
 }
 
 // RecentDelay estimates how long the state machine currently takes for a batch.
@@ -479,7 +479,7 @@ func (a *Applier) TakeRecovered() (entries []string) {
 func (a *Applier) Close() error {
 	// If the member stopped before it took the result of a job, nobody else knows what that opened.
 	if j := a.job; j != nil {
-		j.captured.View.Release()
+		j.result.Capture.View.Release()
 		a.live = j.instance
 	}
 	return closeMachine(a.live.Inner())

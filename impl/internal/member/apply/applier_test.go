@@ -95,7 +95,7 @@ func TestSlowJobsAreCountedAndLogged(t *testing.T) {
 	a := newTestApplier()
 	a.env.Log = slog.New(slog.NewTextHandler(&log, nil))
 	for _, took := range []time.Duration{paxos.LeaderTimeout - 1, paxos.LeaderTimeout, time.Second, 2 * time.Second} {
-		a.recordDuration(&Job{duration: took})
+		a.recordDuration(&Job{result: Result{Duration: took}})
 	}
 	require.EqualValues(t, 3, a.slowJobs)
 	require.Equal(t, 3, strings.Count(log.String(), "the state machine is slow"))

@@ -100,14 +100,10 @@ func (a *Applier) commitDuringReplay(config *paxos.Config) {
 }
 
 // PendingCheckpoint returns the record that the log needs before the node starts, because its store
-// is new or ahead of it.
-func (a *Applier) PendingCheckpoint() (_ paxos.Checkpointed, ok bool) {
-	c := a.pending
-	if c == nil {
-		return paxos.Checkpointed{}, false
-	}
-	a.pending = nil
-	return *c, true
+// is new or ahead of it. Otherwise it returns nil.
+func (a *Applier) PendingCheckpoint() (c *paxos.Checkpointed) {
+	c, a.pending = a.pending, nil
+	return c
 }
 
 // planCommit returns a job that commits a store, if one is due.
@@ -156,7 +152,7 @@ func (j *Job) runCommit(clock func() time.Time) {
 	}
 	if j.captures {
 		view := i.freeze(i.machine)
-		j.captured = Capture{j.commit.slot, view, clock().Sub(start)}
+		j.result.Capture = Capture{j.commit.slot, view, clock().Sub(start)}
 	}
 }
 

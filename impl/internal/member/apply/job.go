@@ -42,17 +42,10 @@ type Job struct {
 	readers Readers
 	queries []string // inputs of readers.Queries, which the event loop may clear meanwhile
 
-	// Results.
-	duration    time.Duration
-	applyTime   time.Duration // the part of duration that the steps took
-	commands    uint64        // executed by the steps
-	commandTime time.Duration
-	responses   []call.Response // the responses to a prefix of the queries
-	entries     []string        // control entries, in log order
-	panics      []machinePanic
-	captured    Capture
-	compareAt   paxos.Slot   // a comparison has asked for the state of a store below this slot
-	measured    store.Commit // zero unless the job has committed commands
+	result    Result // except the fields that the method Result adds
+	panics    []machinePanic
+	compareAt paxos.Slot   // a comparison has asked for the state of a store below this slot
+	measured  store.Commit // zero unless the job has committed commands
 }
 
 // An applyStep is one slot of a job.
@@ -96,8 +89,8 @@ type Capture struct {
 func (j *Job) reset() {
 	clear(j.steps)
 	clear(j.queries)
-	clear(j.responses)
-	*j = Job{steps: j.steps[:0], queries: j.queries[:0], responses: j.responses[:0]}
+	clear(j.result.Responses)
+	*j = Job{steps: j.steps[:0], queries: j.queries[:0], result: Result{Responses: j.result.Responses[:0]}}
 }
 
 func (j *Job) setReaders(r Readers) {
@@ -121,8 +114,7 @@ func (j *Job) Err() error { return j.instance.err() }
 
 // Result may be called once Run has returned.
 func (j *Job) Result() Result {
-	r := Result{Duration: j.duration, ApplyTime: j.applyTime, Responses: j.responses, Entries: j.entries,
-		Capture: j.captured, Commands: j.commands, CommandTime: j.commandTime}
+	r := j.result
 	if w := j.welcome; w != nil {
 		r.RestoredFrom, r.RestoredSlot = w.from, w.message.Slot
 	}
@@ -157,7 +149,7 @@ func (j *Job) Run(clock func() time.Time) {
 		j.instance.release()
 		j.instance = j.newInstance()
 	}
-	defer func() { j.duration = clock().Sub(start) }()
+	defer func() { j.result.Duration = clock().Sub(start) }()
 	defer j.instance.recoverFailure(j.method())
 	expired := func() bool { return clock().Sub(start) >= max(jobTimeSlice, j.timeSlice) }
 
@@ -185,7 +177,7 @@ func (j *Job) Run(clock func() time.Time) {
 		if j.instance.failure != nil || checksClock && expired() {
 			break
 		}
-		j.responses = append(j.responses, j.executeQuery(reader, query, j.readers.Queries[n].Barrier))
+		j.result.Responses = append(j.result.Responses, j.executeQuery(reader, query, j.readers.Queries[n].Barrier))
 	}
 }
 
@@ -212,26 +204,26 @@ func (j *Job) applySteps(clock func() time.Time, expired func() bool) {
 			j.applyBatch(step, clock)
 		}
 	}
-	j.applyTime = clock().Sub(start)
+	j.result.ApplyTime = clock().Sub(start)
 }
 
 func (j *Job) applyBatch(step applyStep, clock func() time.Time) {
 	i := j.instance
 	began, executed := clock(), i.executed()
 	i.ahead = append(i.ahead, appliedBatch{step.input, i.machine.Apply(step.input)})
-	j.commands += i.executed() - executed
+	j.result.Commands += i.executed() - executed
 	ended := clock()
-	j.commandTime += ended.Sub(began)
+	j.result.CommandTime += ended.Sub(began)
 	j.progress.Store(int64(ended.Sub(j.startedAt)))
 
 	i.checkFirstBatches()
-	compares := j.checksums && j.captured.View == nil && slices.Contains(i.entries, peermsg.CompareEntry)
+	compares := j.checksums && j.result.Capture.View == nil && slices.Contains(i.entries, peermsg.CompareEntry)
 	if compares && i.store != nil {
 		j.compareAt = step.slot + 1 // a view needs a commit, and its mark the Replica's state
 	} else if compares {
 		start := clock()
 		view := i.freeze(i.machine)
-		j.captured = Capture{step.slot + 1, view, clock().Sub(start)}
+		j.result.Capture = Capture{step.slot + 1, view, clock().Sub(start)}
 	}
 
 	for _, p := range i.panics {
@@ -239,7 +231,7 @@ func (j *Job) applyBatch(step applyStep, clock func() time.Time) {
 		j.panics = append(j.panics, p)
 	}
 
-	j.entries = append(j.entries, i.entries...)
+	j.result.Entries = append(j.result.Entries, i.entries...)
 	i.entries = nil
 	i.panics = nil
 }

@@ -30,7 +30,7 @@ func TestJobStopsAfterItsTimeSlice(t *testing.T) {
 		steps:   []applyStep{{applies: true, held: true}, {applies: true}, {applies: true, held: true}}}
 	j.Run(func() time.Time { return now })
 	require.Len(t, j.steps, 2)
-	require.Len(t, j.responses, 1)
+	require.Len(t, j.result.Responses, 1)
 	require.Equal(t, 3*jobTimeSlice, j.Result().Duration)
 	require.Equal(t, 2*jobTimeSlice, j.Result().ApplyTime, "a restart repeats the batches, but not the query")
 }

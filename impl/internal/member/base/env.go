@@ -34,6 +34,12 @@ func (e *Env) Since(t time.Time) time.Duration { return e.Now.Sub(t) }
 // the event loop, in a later turn, unless the member stops first.
 type TaskRunner func(task func() (finish func()))
 
+// A View is a frozen state of the state machine. Both methods may take long.
+type View interface {
+	WriteSnapshot(w io.Writer) error
+	Release()
+}
+
 // Interruptible returns a function like write that fails at its next write once ctx has ended.
 func Interruptible(ctx context.Context, write func(io.Writer) error) func(io.Writer) error {
 	return func(w io.Writer) error { return write(contextWriter{ctx, w}) }

@@ -3,6 +3,7 @@ package base
 import (
 	"time"
 
+	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
 )
 
@@ -46,6 +47,21 @@ type Limits struct {
 	// Sessions is paxos.Config.Sessions. Unlike the others, it must be equal on all members. Each
 	// batch in flight has a session, so below Proposals a leader's batches would evict each other's.
 	Sessions int
+}
+
+// DefaultLimits are those of a real member.
+var DefaultLimits = Limits{
+	Queue:          Usage{Calls: batch.MaxAhead / 2, Bytes: 32 << 20},
+	BacklogBytes:   32 << 20,
+	HeldBytes:      64 << 20,
+	PinnedLogBytes: 128 << 20,
+	FetchTimeout:   10 * time.Second,
+	IDsPerSegment:  1 << 32,
+	MinWindow:      MaxProposals * LargeMessage,
+	MaxWindow:      4 << 20,
+	CatchupWindow:  4 << 20,
+	Proposals:      MaxProposals,
+	Sessions:       paxos.DefaultSessions,
 }
 
 // FullBatchBytes is the size from which a batch gains nothing from waiting for more commands. Its

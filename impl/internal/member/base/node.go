@@ -22,6 +22,16 @@ func CurrentMembers(node *paxos.Node) paxos.Addresses {
 	return 0
 }
 
+// Filter returns the nodes of a set that meet a condition.
+func Filter(set paxos.Addresses, condition func(paxos.NodeID) bool) (subset paxos.Addresses) {
+	for _, a := range set.List() {
+		if condition(a) {
+			subset = subset.With(a)
+		}
+	}
+	return subset
+}
+
 // IsLeading reports whether the node has won an election and does not know of a later one.
 func IsLeading(node *paxos.Node) bool { return node.Leader != nil && node.Leader.Leads() }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 )
@@ -80,8 +81,6 @@ func (c *comparison) add(from paxos.NodeID, r checksumReport) {
 	c.changed = true
 }
 
-func (c *comparison) reportOf(a paxos.NodeID) checksumReport { return c.reports[a] }
-
 // evaluate returns the verdict, unless nothing has changed since the last call.
 //
 // A state is right if all members have it, or if a majority has computed it independently. Then all
@@ -136,13 +135,8 @@ func (c *comparison) evaluate(members paxos.Addresses, timedOut bool) (v verdict
 }
 
 // agreeWith returns the members among candidates that have the same checksum as a.
-func (c *comparison) agreeWith(a paxos.NodeID, candidates paxos.Addresses) (group paxos.Addresses) {
-	for _, b := range candidates.List() {
-		if c.reports[b].sum == c.reports[a].sum {
-			group = group.With(b)
-		}
-	}
-	return group
+func (c *comparison) agreeWith(a paxos.NodeID, candidates paxos.Addresses) paxos.Addresses {
+	return base.Filter(candidates, func(b paxos.NodeID) bool { return c.reports[b].sum == c.reports[a].sum })
 }
 
 func (c *comparison) allConvicted(group paxos.Addresses) bool {

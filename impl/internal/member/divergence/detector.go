@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"hash/crc32"
-	"io"
 	"slices"
 	"time"
 
@@ -63,13 +62,6 @@ type Detector struct {
 	judgedAt    [paxos.MaxAddress + 1]paxos.Slot
 	divergent   paxos.Addresses
 	disputed    paxos.Addresses // disagree, and nobody can tell who is right
-}
-
-// stateChecksum is the result of checksumming a state.
-type stateChecksum struct {
-	slot   paxos.Slot
-	report checksumReport
-	err    error
 }
 
 // DefaultInterval is the default of Config.Interval.
@@ -171,15 +163,9 @@ func (d *Detector) WantsState(r *paxos.Replica) bool {
 	return caughtUp && !d.checksumming && !d.pacer.isOverworked(d.env.Now)
 }
 
-// A View is the frozen state of the state machine.
-type View interface {
-	WriteSnapshot(io.Writer) error
-	Release()
-}
-
 // StartChecksum checksums the state after the slots below slot in the background, and releases its
 // view. cost is how long opening that took.
-func (d *Detector) StartChecksum(slot paxos.Slot, view View, cost time.Duration) {
+func (d *Detector) StartChecksum(slot paxos.Slot, view base.View, cost time.Duration) {
 	d.checksumming = true
 	d.startedAt = d.env.Now.Add(-cost)
 	d.lastApplied = d.applied
@@ -195,7 +181,7 @@ func (d *Detector) StartChecksum(slot paxos.Slot, view View, cost time.Duration)
 		sum := crc32.New(base.Castagnoli)
 		err := base.Interruptible(ctx, view.WriteSnapshot)(sum)
 		report.sum = sum.Sum32()
-		return func() { d.publishChecksum(stateChecksum{slot, report, err}) }
+		return func() { d.publishChecksum(slot, report, err) }
 	})
 }
 
@@ -203,17 +189,17 @@ func (d *Detector) StartChecksum(slot paxos.Slot, view View, cost time.Duration)
 func (d *Detector) Stop() { d.interrupt() }
 
 // publishChecksum proposes this member's report.
-func (d *Detector) publishChecksum(c stateChecksum) {
+func (d *Detector) publishChecksum(slot paxos.Slot, report checksumReport, err error) {
 	d.checksumming = false
-	c.report.took = d.env.Since(d.startedAt)
+	report.took = d.env.Since(d.startedAt)
 	d.pacer.observeChecksum(d.startedAt, d.env.Now)
-	if c.err != nil {
-		d.recordFailure(c.slot, c.err)
+	if err != nil {
+		d.recordFailure(slot, err)
 		return
 	}
 	d.failure = readFailure{}
-	c.report.quarantined = d.quarantine.Quarantined
-	d.propose(batch.Mark(formatReport(c.slot, d.env.Self, c.report)))
+	report.quarantined = d.quarantine.Quarantined
+	d.propose(batch.Mark(formatReport(slot, d.env.Self, report)))
 }
 
 // HandleControlEntry records a report, and ignores all other entries.
@@ -310,7 +296,7 @@ func (d *Detector) applyVerdict(c *comparison, v verdict, members paxos.Addresse
 		}
 	}
 
-	tookPart := c.reportOf(d.env.Self).disk == d.disk && c.slot >= d.doubtSlot
+	tookPart := c.reports[d.env.Self].disk == d.disk && c.slot >= d.doubtSlot
 	// The doubt remains until a majority has compared a state that is recent enough, and until a
 	// state from a peer's snapshot is confirmed. Until then the member keeps asking.
 	if tookPart && 2*(c.reported&members).Len() > members.Len() && d.quarantine.source == 0 {
@@ -325,7 +311,7 @@ func (d *Detector) applyVerdict(c *comparison, v verdict, members paxos.Addresse
 // Slots alone do not tell: a member that has restarted can install a snapshot from before its
 // reports, and then finds them in the log.
 func (d *Detector) isAboutFormerState(c *comparison) bool {
-	report := c.reportOf(d.env.Self)
+	report := c.reports[d.env.Self]
 	predatesSnapshot := d.quarantine.source != 0 && report.source != d.quarantine.source
 	return report.disk != d.disk || c.slot < d.quarantine.slot || predatesSnapshot
 }

@@ -58,7 +58,7 @@ func (d *Detector) failsAlone(members paxos.Addresses) bool {
 	}
 
 	return slices.ContainsFunc(d.comparisons, func(c *comparison) bool {
-		isInService := func(a paxos.NodeID) bool { return !c.reportOf(a).quarantined }
+		isInService := func(a paxos.NodeID) bool { return !c.reports[a].quarantined }
 		return c.slot == d.failure.slot && slices.ContainsFunc((c.reported&others).List(), isInService)
 	})
 }

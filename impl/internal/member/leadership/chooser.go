@@ -137,7 +137,7 @@ func (c *Chooser) choose(members paxos.Addresses, leading bool) (successor paxos
 
 	ranksFirst := leading && c.preferred == 0
 	if c.latency.isComparisonDue() {
-		equals := c.withPriority(members, c.priorityOf(c.env.Self))
+		equals := base.Filter(members, func(a paxos.NodeID) bool { return c.priorityOf(a) == c.priorityOf(c.env.Self) })
 		if faster := c.latency.compare(members, equals, ranksFirst); faster != 0 {
 			return faster, false
 		}
@@ -246,15 +246,6 @@ func highest(members paxos.Addresses, rank func(paxos.NodeID) int) (top paxos.Ad
 		}
 	}
 	return top
-}
-
-func (c *Chooser) withPriority(members paxos.Addresses, priority int) (equals paxos.Addresses) {
-	for _, a := range members.List() {
-		if c.priorityOf(a) == priority {
-			equals = equals.With(a)
-		}
-	}
-	return equals
 }
 
 func (c *Chooser) priorityOf(a paxos.NodeID) int {

@@ -35,13 +35,8 @@ func (t *Transferer) chooseSuccessor(r *Request, members paxos.Addresses) {
 
 // successorsSince returns the peers that have answered a probe sent at or after since, and that
 // could lead after a pause.
-func (t *Transferer) successorsSince(since time.Time) (set paxos.Addresses) {
-	for _, a := range t.peers.AliveSince(since, t.chooser.keepsUp).List() {
-		if t.outbox.SupportsCurrentVersion(a) {
-			set = set.With(a)
-		}
-	}
-	return set
+func (t *Transferer) successorsSince(since time.Time) paxos.Addresses {
+	return base.Filter(t.peers.AliveSince(since, t.chooser.keepsUp), t.outbox.SupportsCurrentVersion)
 }
 
 // AskToStepDown asks the leader to transfer leadership to a successor of its choice. It returns

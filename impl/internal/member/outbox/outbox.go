@@ -202,11 +202,8 @@ func (o *Outbox) SendIfSupported(to paxos.NodeID, m peermsg.Message) bool {
 }
 
 // SendBulkNow sends a whole frame ahead of the queued parts: at once if output may leave, and
-// otherwise with the next Flush.
-func (o *Outbox) SendBulkNow(to paxos.NodeID, frame []byte) { o.sendWhole(to, frame) }
-
-// sendWhole returns false if the network has refused the frame.
-func (o *Outbox) sendWhole(to paxos.NodeID, frame []byte) bool {
+// otherwise with the next Flush. It returns false if the network has refused the frame.
+func (o *Outbox) SendBulkNow(to paxos.NodeID, frame []byte) bool {
 	frame = o.seal(frame)
 	if len(o.deferred) > 0 || o.maySend != nil && !o.maySend() {
 		o.deferred = append(o.deferred, deferredFrame{to, slices.Clone(frame)})

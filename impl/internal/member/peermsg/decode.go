@@ -22,21 +22,16 @@ type Part struct {
 
 // Welcome returns the snapshot that a part holds or offers, or nil.
 func (p *Part) Welcome() *paxos.Welcome {
-	var w paxos.Welcome
 	switch m := p.Message.(type) {
-	case nil:
-		var isWelcome bool
-		if w, isWelcome = p.Paxos.(paxos.Welcome); !isWelcome {
-			return nil
-		}
 	case SnapshotOffer:
-		w = m.Offer.Welcome
+		return new(m.Offer.Welcome)
 	case FrameOffer: // the frame may hold one
-		w = m.Offer.Welcome
-	default:
-		return nil
+		return new(m.Offer.Welcome)
 	}
-	return new(w)
+	if w, ok := p.Paxos.(paxos.Welcome); ok {
+		return new(w)
+	}
+	return nil
 }
 
 // Decode returns the parts of a frame, each with the frame's stamp.

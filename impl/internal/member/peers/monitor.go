@@ -40,12 +40,9 @@ type Monitor struct {
 
 // peerHealth is the state behind a peer's Health.
 type peerHealth struct {
-	aliveAt   time.Time
-	roundTrip time.Duration
-	linkDelay base.WindowedMin
-	latency   peermsg.Latency
-	detailed  bool // condition is known
-	condition peermsg.Condition
+	Health
+	roundTrips base.WindowedMin
+	condition  peermsg.Condition // valid if Detailed is set
 }
 
 // NewMonitor returns a Monitor that has heard from nobody. Its pings are numbered from firstPing,
@@ -64,10 +61,7 @@ type Health struct {
 }
 
 // Health returns what is known of a peer.
-func (p *Monitor) Health(a paxos.NodeID) Health {
-	peer := &p.peers[a]
-	return Health{peer.aliveAt, peer.roundTrip, peer.linkDelay.Get(), peer.latency, peer.detailed}
-}
+func (p *Monitor) Health(a paxos.NodeID) Health { return p.peers[a].Health }
 
 // ProbeNow makes the next tick send a probe, and returns the time from which responses are fresh.
 func (p *Monitor) ProbeNow() time.Time {
@@ -105,7 +99,7 @@ func (p *Monitor) Tick(members paxos.Addresses, leading bool) {
 		// A peer that has never been heard must not pass for an older binary. A leader would keep a
 		// majority that it does not have, and a removal could leave too few members that run.
 		if !p.PingUrgent(a) && p.outbox.MayRunOlderBinary(a) && p.outbox.KnowsVersion(a) {
-			p.peers[a] = peerHealth{aliveAt: p.env.Now}
+			p.peers[a] = peerHealth{Health: Health{AliveAt: p.env.Now}}
 		}
 	}
 }
@@ -119,8 +113,8 @@ func (p *Monitor) AliveSince(t time.Time, requirement func(paxos.NodeID, peermsg
 	var set paxos.Addresses
 	for i := range p.peers {
 		a, peer := paxos.NodeID(i), &p.peers[i]
-		alive := !peer.aliveAt.IsZero() && !peer.aliveAt.Before(t)
-		if alive && (!peer.detailed || requirement(a, peer.condition)) {
+		alive := !peer.AliveAt.IsZero() && !peer.AliveAt.Before(t)
+		if alive && (!peer.Detailed || requirement(a, peer.condition)) {
 			set = set.With(a)
 		}
 	}
@@ -145,25 +139,21 @@ func (p *Monitor) VotersSince(t time.Time, node *paxos.Node) paxos.Addresses {
 }
 
 // SuccessorsSince returns the peers that are alive, as in AliveSince, and can lead.
-func (p *Monitor) SuccessorsSince(t time.Time) (set paxos.Addresses) {
-	for _, a := range p.AliveSince(t, func(_ paxos.NodeID, c peermsg.Condition) bool { return c.CanLead }).List() {
-		if p.outbox.SupportsCurrentVersion(a) {
-			set = set.With(a)
-		}
-	}
-	return set
+func (p *Monitor) SuccessorsSince(t time.Time) paxos.Addresses {
+	canLead := func(_ paxos.NodeID, c peermsg.Condition) bool { return c.CanLead }
+	return base.Filter(p.AliveSince(t, canLead), p.outbox.SupportsCurrentVersion)
 }
 
 // ConditionOf returns the condition that a peer has recently reported, if any.
 func (p *Monitor) ConditionOf(a paxos.NodeID) (c peermsg.Condition, ok bool) {
 	peer := &p.peers[a]
-	return peer.condition, peer.detailed && !peer.aliveAt.Before(p.Recent())
+	return peer.condition, peer.Detailed && !peer.AliveAt.Before(p.Recent())
 }
 
 // JudgesProgress reports whether a peer's last response, however old, has said that it stops its
 // heartbeats if it gets nothing decided.
 func (p *Monitor) JudgesProgress(a paxos.NodeID) bool {
-	return p.peers[a].detailed && p.peers[a].condition.JudgesProgress
+	return p.peers[a].Detailed && p.peers[a].condition.JudgesProgress
 }
 
 // LowestRecoverable returns the first slot that a peer may lack after a restart, or
@@ -172,7 +162,7 @@ func (p *Monitor) LowestRecoverable(expected paxos.Addresses) paxos.Slot {
 	lowest := base.NoSlot
 	for i := range p.peers {
 		a, peer := paxos.NodeID(i), &p.peers[i]
-		if a != p.env.Self && (expected.Has(a) || peer.detailed) {
+		if a != p.env.Self && (expected.Has(a) || peer.Detailed) {
 			lowest = min(lowest, peer.condition.Recoverable)
 		}
 	}
@@ -190,7 +180,7 @@ func (p *Monitor) LastQuorum(node *paxos.Node) time.Time {
 	r := node.Replica
 	times := []time.Time{p.env.Now}
 	for _, a := range base.CurrentMembers(node).List() {
-		times = append(times, p.peers[a].aliveAt)
+		times = append(times, p.peers[a].AliveAt)
 	}
 
 	slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })

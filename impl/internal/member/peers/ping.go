@@ -44,7 +44,7 @@ func (p *Monitor) IsReceiving(a paxos.NodeID, sentAt time.Time) bool {
 
 	p.KeepProbing()
 	awaitsFirstResponse := p.env.Since(sentAt) < p.env.Scaled(paxos.LeaderTimeout)
-	isAlive := awaitsFirstResponse || !p.peers[a].aliveAt.Before(p.Recent())
+	isAlive := awaitsFirstResponse || !p.peers[a].AliveAt.Before(p.Recent())
 	return isAlive && !p.HasLostBulk(a, sentAt)
 }
 
@@ -52,7 +52,7 @@ func (p *Monitor) IsReceiving(a paxos.NodeID, sentAt time.Time) bool {
 // since some time. Only the receiver can tell a broken connection from a slow one.
 func (p *Monitor) HasLostBulk(a paxos.NodeID, busySince time.Time) bool {
 	peer := &p.peers[a]
-	return peer.detailed && peer.condition.BulkSilent && peer.aliveAt.Sub(busySince) > p.env.Scaled(base.ContactTimeout)
+	return peer.Detailed && peer.condition.BulkSilent && peer.AliveAt.Sub(busySince) > p.env.Scaled(base.ContactTimeout)
 }
 
 // A bulkArrival says since when the count of bytes from a peer is known to have had its value.
@@ -78,8 +78,8 @@ func (p *Monitor) HandleLatency(from paxos.NodeID, m peermsg.PongLatency) {
 	case m.Number&peermsg.UrgentPing == 0:
 		p.outbox.MarkDrained(from, sentAt)
 	case p.recordResponse(from, sentAt):
-		p.peers[from].detailed = false
-		p.peers[from].latency = m.Latency
+		p.peers[from].Detailed = false
+		p.peers[from].Latency = m.Latency
 	}
 }
 
@@ -88,7 +88,7 @@ func (p *Monitor) HandleLatency(from paxos.NodeID, m peermsg.PongLatency) {
 func (p *Monitor) HandleCondition(from paxos.NodeID, m peermsg.PongCondition) (ok bool) {
 	sentAt, ok := p.SentAt(m.Number)
 	if ok && p.recordResponse(from, sentAt) {
-		p.peers[from].detailed = true
+		p.peers[from].Detailed = true
 		p.peers[from].condition = m.Condition
 	}
 	return ok
@@ -98,14 +98,15 @@ func (p *Monitor) HandleCondition(from paxos.NodeID, m peermsg.PongCondition) (o
 // false if the peer has already responded to a later one.
 func (p *Monitor) recordResponse(from paxos.NodeID, sentAt time.Time) bool {
 	peer := &p.peers[from]
-	if sentAt.Before(peer.aliveAt) {
+	if sentAt.Before(peer.AliveAt) {
 		return false
 	}
 
 	p.stale = true
-	peer.aliveAt = sentAt
-	peer.roundTrip = p.env.Since(sentAt)
-	peer.linkDelay.Add(peer.roundTrip, 8)
+	peer.AliveAt = sentAt
+	peer.RoundTrip = p.env.Since(sentAt)
+	peer.roundTrips.Add(peer.RoundTrip, 8)
+	peer.LinkDelay = peer.roundTrips.Get()
 
 	// Otherwise data that has long arrived would hold up a later copy for a round trip.
 	p.outbox.PingInFlight(from)

@@ -104,13 +104,8 @@ func (r *Roster) HandleGreeting(from paxos.NodeID, g *peermsg.Greeting) (fresh b
 }
 
 // Saying returns the running nodes whose latest greeting has a flag.
-func (r *Roster) Saying(flag peermsg.Flags) (nodes paxos.Addresses) {
-	for _, a := range r.heard.List() {
-		if r.peers[a].Has(flag) {
-			nodes = nodes.With(a)
-		}
-	}
-	return nodes
+func (r *Roster) Saying(flag peermsg.Flags) paxos.Addresses {
+	return base.Filter(r.heard, func(a paxos.NodeID) bool { return r.peers[a].Has(flag) })
 }
 
 // ScaleOf returns the Env.Scale for the longer of a peer's leader timeout and this node's.

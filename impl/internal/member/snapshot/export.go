@@ -30,17 +30,11 @@ import (
 type Store struct {
 	// ViewCheckpoint calls done between two steps, once the store is in the state of the
 	// checkpoint.
-	ViewCheckpoint func(done func(slot paxos.Slot, view View))
+	ViewCheckpoint func(done func(slot paxos.Slot, view base.View))
 	// Repeat handles a peer's message again.
 	Repeat func(from paxos.NodeID, request paxos.Message)
 	// Pin keeps the log from a slot on, for a while.
 	Pin func(peer paxos.NodeID, slot paxos.Slot)
-}
-
-// A View is a frozen state. Both methods may take long.
-type View interface {
-	WriteSnapshot(w io.Writer) error
-	Release()
 }
 
 // An export is a snapshot that cannot be offered yet.
@@ -60,7 +54,7 @@ type request struct {
 
 	// While the message is being repeated, these are the checkpoint and its unused view.
 	slot paxos.Slot
-	view View
+	view base.View
 }
 
 // Export offers a Welcome that refers to the store, or a later one in its place.
@@ -84,7 +78,7 @@ func (s *Sender) beginPreparing(to paxos.NodeID, slot paxos.Slot) *outgoingSnaps
 
 func (s *Sender) reserve(to paxos.NodeID, slot paxos.Slot, message paxos.Message) {
 	o := s.beginPreparing(to, slot)
-	s.store.ViewCheckpoint(func(slot paxos.Slot, view View) {
+	s.store.ViewCheckpoint(func(slot paxos.Slot, view base.View) {
 		if s.offers[to] == o {
 			s.withdrawSnapshot(to)
 			s.request = request{to, message, slot, view}
@@ -97,7 +91,7 @@ func (s *Sender) reserve(to paxos.NodeID, slot paxos.Slot, message paxos.Message
 	})
 }
 
-func (s *Sender) startExport(to paxos.NodeID, w paxos.Welcome, view View) {
+func (s *Sender) startExport(to paxos.NodeID, w paxos.Welcome, view base.View) {
 	s.env.Log.Info("exporting snapshot", "to", to.String(), "slot", w.Slot)
 	o, start := s.beginPreparing(to, w.Slot), s.env.Now
 	ctx, interrupt := context.WithCancel(context.Background())
@@ -119,7 +113,7 @@ func (s *Sender) startExport(to paxos.NodeID, w paxos.Welcome, view View) {
 
 // writeExport returns the snapshot of a view, or a reference to its file. It runs in the
 // background.
-func (s *Sender) writeExport(ctx context.Context, view View, written *atomic.Uint64) (string, error) {
+func (s *Sender) writeExport(ctx context.Context, view base.View, written *atomic.Uint64) (string, error) {
 	file := s.wal.NewState()
 	err := base.Interruptible(ctx, view.WriteSnapshot)(&exportWriter{file, s.wal, written})
 	return file.Keep(err), err

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
@@ -40,7 +41,7 @@ type exportTest struct {
 	disk      smallDisk
 	log       bytes.Buffer
 	replica   paxos.Replica // its Slot is that of the checkpoint
-	committed func(paxos.Slot, View)
+	committed func(paxos.Slot, base.View)
 	released  int
 }
 
@@ -55,7 +56,7 @@ func newExportTest(t *testing.T, capacity uint64) *exportTest {
 	t.Cleanup(func() { require.NoError(t, e.wal.Close()) })
 
 	e.store = Store{
-		ViewCheckpoint: func(done func(paxos.Slot, View)) { e.committed = done },
+		ViewCheckpoint: func(done func(paxos.Slot, base.View)) { e.committed = done },
 		Repeat:         e.handle,
 		Pin:            func(paxos.NodeID, paxos.Slot) {},
 	}

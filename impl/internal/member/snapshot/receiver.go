@@ -68,8 +68,7 @@ type ReceiverConfig struct {
 
 // NewReceiver returns an idle Receiver.
 func NewReceiver(env *base.Env, c ReceiverConfig) *Receiver {
-	r := &Receiver{env: env, wal: c.WAL, outbox: c.Outbox, chunkIO: c.ChunkIO, ping: c.Ping, install: c.Install}
-	return r
+	return &Receiver{env: env, wal: c.WAL, outbox: c.Outbox, chunkIO: c.ChunkIO, ping: c.Ping, install: c.Install}
 }
 
 // IsFetching reports whether a transfer is in progress.

@@ -243,7 +243,7 @@ func (m *Machine) Close() (err error) {
 	if m.store != nil {
 		err = protect(m.store.Close)
 	}
-	if m.slot == 0 && m.set != nil && !m.set.wasReferred(m.number) {
+	if m.slot == 0 && m.set != nil && m.number != m.set.referred {
 		err = errors.Join(err, m.set.dirs.Remove(m.number))
 	}
 	return err

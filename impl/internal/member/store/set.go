@@ -147,8 +147,6 @@ func (s *Set) machineFor(number uint64) *Machine {
 	return &Machine{set: s, disk: s.disk, number: number, path: s.dirs.Path(number)}
 }
 
-func (s *Set) wasReferred(number uint64) bool { return number == s.referred }
-
 // NewMachine takes the place of Options.Machine. The first call returns the store of Open, and each
 // later one a new store. Machine.Err reports a failure. Calls must not overlap.
 func (s *Set) NewMachine() paxos.StateMachine {
