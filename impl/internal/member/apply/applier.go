@@ -24,8 +24,7 @@ import (
 //	event loop   step the node with the message; the Replica gets the recorded outputs
 //
 // To the protocol this is a delayed message, which it tolerates anyway. The roles, the
-// specification and recorded traces know nothing of it. Only decided batches are applied, in slot
-// order.
+// specification and recorded traces know nothing of it.
 //
 // One job runs at a time, and the event loop leaves the state machine alone meanwhile. With a fast
 // state machine all three stages happen in one turn; see Member.runJob.

@@ -17,9 +17,6 @@ import (
 // An instance is one instance of the state machine, as the Replica sees it. The applier applies
 // batches to it ahead of the Replica, whose Apply then returns the recorded output.
 //
-// Only one goroutine uses an instance at a time: the applier's during a job, otherwise the event
-// loop.
-//
 // Invariants:
 //   - machine has applied what the Replica has, followed by ahead. Snapshot fails unless ahead is
 //     empty, because the checkpoint would hold commands beyond its slot.

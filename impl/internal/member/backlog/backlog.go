@@ -6,13 +6,11 @@ import (
 )
 
 // A member votes without waiting for its state machine, and the roles keep each vote and decision
-// until its slot is applied. This file bounds both by dropping Accept and Decision messages, which
-// is safe because the network may drop them too.
+// until its slot is applied. This file bounds both by dropping Accept and Decision messages.
 //
 // A slow minority therefore stops voting, and later catches up from the log or from a snapshot. If
 // the slow members are needed for a quorum, the leader's proposals wait for them, and so do its
-// clients. Messages for the first unapplied slot are never dropped, so a member whose state machine
-// runs always makes room again.
+// clients.
 
 // A backlog admits entries to a table of slots while those that are not applied cost less than a
 // limit. It counts the table once per sixteenth of the limit at most, so the cost for each entry is

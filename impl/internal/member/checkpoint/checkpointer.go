@@ -24,7 +24,6 @@ import (
 // Invariants:
 //   - Every CheckpointTimeout that StartIfDue takes is set again, by the last step or after a
 //     failure. Otherwise the node would never write another checkpoint.
-//   - The record is written after the snapshot was stored, so it never refers to a missing file.
 //   - The background task uses only the forked state and Log.Store, which is safe for concurrent
 //     use.
 type Checkpointer struct {

@@ -20,9 +20,6 @@ const (
 )
 
 // Pins sends this member's LogRequests, and holds those of its peers.
-//
-// Invariant: every pin expires unless its peer renews it, so a peer that has died cannot keep the
-// log from being truncated.
 type Pins struct {
 	env  *base.Env
 	send func(paxos.NodeID, peermsg.Message)

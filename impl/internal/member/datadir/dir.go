@@ -21,7 +21,6 @@ import (
 // Dir is a member's open data directory.
 //
 // Invariants:
-//   - A log is created only if the options ask for a bootstrap or a join.
 //   - byReference does not change once the directory is open. If it is false, the roles never see a
 //     reference to a snapshot file.
 //   - recoverable counts only what has been synced, because peers rely on it.

@@ -24,11 +24,8 @@ import (
 // when it has a reason to doubt its own state: after a restart, a panic in Apply or a failed
 // checksum, until a snapshot that it has installed is confirmed, and while it is quarantined.
 //
-// Control entries (batch.Mark) change no state, and older binaries ignore them.
-//
 // Invariants:
 //   - A verdict on an earlier state or data directory never overrides one on a later state.
-//   - Only a verdict that this member's state is right lifts its quarantine.
 //   - Only members count toward a majority. Learners are judged by it.
 //   - A member asks for no comparison during a rest, but takes part in those of others; see pacer.
 type Detector struct {

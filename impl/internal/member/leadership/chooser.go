@@ -36,8 +36,6 @@ import (
 // Invariants:
 //   - The Chooser names only a member that ranks above the leader, so it cannot pass leadership in
 //     a circle. In particular, a slow leader never makes way for a member of lower priority.
-//   - A member is named for its priority only after it has been eligible for its whole probation.
-//     That doubles with each failure, so the cost of a member that keeps failing stays small.
 //   - Every reason to pass over a member expires within maxDelay.
 type Chooser struct {
 	env     *base.Env

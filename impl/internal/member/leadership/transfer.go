@@ -22,8 +22,6 @@ import (
 // members pass their requests to the leader, and ask the target themselves if that has no effect.
 //
 // Invariants:
-//   - A transfer only delays proposals and starts elections, so no outcome affects safety.
-//   - A target that is known to lag, to have no vote or to be quarantined is not asked.
 //   - Proposals are paused only for a target that responds and keeps up.
 //   - A request without a caller has a deadline, and there is at most one for each target.
 //   - A transfer for the sake of a priority gives way to any other request.

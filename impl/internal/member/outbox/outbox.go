@@ -11,10 +11,8 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// Outbox collects messages into frames, which leave when it is flushed.
-//
-// Control messages go into urgent frames, and data of any size into bulk frames. Data is not sent
-// again while it may still be in flight; see inflight.go.
+// Outbox collects messages into frames, which leave when it is flushed. Control messages go into
+// urgent frames, and data of any size into bulk frames.
 //
 // Invariants:
 //   - A queued part leaves only in Flush, which the core calls only if no part depends on an

@@ -19,10 +19,8 @@ import (
 // The frame travels in chunks, like a snapshot, so to the roles it is merely late. A member holds
 // one such frame for each peer and direction; it drops others, as a full queue would.
 //
-// Invariants:
-//   - A frame is decoded only when it is complete and has passed its checksum.
-//   - A frame is released when its transfer has been silent for 2*transfer.Patience, so a dead peer
-//     pins no memory.
+// Invariant: a frame is released when its transfer has been silent for 2*transfer.Patience, so a
+// dead peer pins no memory.
 type Carrier struct {
 	env    *base.Env
 	outbox *outbox.Outbox

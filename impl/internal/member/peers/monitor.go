@@ -18,7 +18,6 @@ import (
 // members in between. Peers that do not support pings are assumed alive while they are connected.
 //
 // Invariants:
-//   - A response dates from when its probe was sent, so a delayed one never passes for recent.
 //   - A response to an older probe never replaces that to a newer one.
 //   - quorumAt never decreases.
 type Monitor struct {

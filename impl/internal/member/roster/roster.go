@@ -14,9 +14,8 @@ import (
 // and at once when one of them is new.
 //
 // Invariants:
-//   - Greetings are not part of the protocol: no vote or decision depends on them.
 //   - A greeting that echoes this node's nonce was sent after that nonce was chosen.
-//   - What a node says of its own address overrides what others say, for as long as it keeps Saying
+//   - What a node says of its own address overrides what others say, for as long as it keeps saying
 //     it.
 type Roster struct {
 	env       *base.Env

@@ -9,9 +9,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A command has one route: a follower forwards it to the leader, which proposes it and responds. A
-// follower that cannot reach the leader turns to another member, which relays the command; see
-// route.go.
+// A follower forwards a command to its next hop (route.go), which proposes or relays it.
 //
 // Invariants:
 //   - A member holds for each peer as many commands as that peer may have pending. The peer's

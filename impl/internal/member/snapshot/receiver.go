@@ -15,10 +15,7 @@ import (
 
 // Receiver fetches a large snapshot in chunks, and writes it to a file.
 //
-// Invariants:
-//   - One chunk is written at a time, in the order of the snapshot.
-//   - The node sees the Welcome only after the whole snapshot has passed its checksum and is
-//     stored.
+// Invariant: one chunk is written at a time, in the order of the snapshot.
 type Receiver struct {
 	env     *base.Env
 	wal     *disk.Log

@@ -25,9 +25,7 @@ import (
 // A member whose binary does not support that version stops there. spec/Versions.tla shows that no
 // slot is applied under two versions.
 //
-// Invariants:
-//   - supported holds only answers that were given after a request had caught up.
-//   - A version is proposed only if every current member has answered with it or a higher one.
+// Invariant: supported holds only answers that were given after a request had caught up.
 type Upgrader struct {
 	env            *base.Env
 	propose        func(batch.Command)
