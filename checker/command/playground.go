@@ -19,6 +19,7 @@ import (
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/failure/rerun"
+	"multipaxos/internal/playground/limits"
 	"multipaxos/internal/playground/recorded"
 )
 
@@ -114,8 +115,8 @@ func savedRunLink(ctx context.Context, path, dir string) (string, error) {
 		return fmt.Errorf("%s: cannot be played: %w; '%s page %s' writes its trace page, %s",
 			path, reason, program(), host.Quoted(path), tracePage)
 	}
-	if f.TraceLines > recorded.MaxMoves {
-		return "", unplayable(fmt.Errorf("it has more than %d steps", recorded.MaxMoves))
+	if f.TraceLines > limits.Moves {
+		return "", unplayable(fmt.Errorf("it has more than %d steps", limits.Moves))
 	}
 	if strings.Count(f.Trace, "\n") < f.TraceLines {
 		if f.Trace, err = recordWholeTrace(ctx, f, path, dir); err != nil {

@@ -1,8 +1,8 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -61,11 +61,13 @@ func compile(ctx context.Context, root string, log io.Writer) (module []byte, bu
 	}
 	defer os.RemoveAll(dir)
 
-	// The go command inherits the target platform from this process.
-	if err := errors.Join(os.Setenv("GOOS", "js"), os.Setenv("GOARCH", "wasm")); err != nil {
-		return nil, nil, err
+	// No other build leaves packages for WebAssembly in the cache, so the first one compiles even
+	// the standard library. Debugging information and the compiler's own garbage collection would
+	// take much of that time.
+	target := mutant.Target{Root: root, Dir: dir, Package: "./internal/playground/wasm",
+		Flags: []string{"-gcflags=all=-dwarf=false"},
+		Env:   []string{"GOOS=js", "GOARCH=wasm", "GOGC=" + cmp.Or(os.Getenv("GOGC"), "400")},
 	}
-	target := mutant.Target{Root: root, Dir: dir, Package: "./internal/playground/wasm"}
 	binary, err := target.BuildAll(ctx, mutants)
 	if err != nil {
 		if binary, err = target.BuildAll(ctx, nil); err != nil {

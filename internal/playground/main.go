@@ -14,6 +14,7 @@
 //	lessons     the lessons, as scripts
 //	challenges  the challenges, as scripts
 //	recorded    saved runs, as moves for the page
+//	limits      the size of the largest run
 //	browser     tests that click through the page; the script "check" runs them and the linters
 //
 // The rules of safety and progress are those of package play, so check play gives a saved run the

@@ -28,6 +28,9 @@ type Target struct {
 	Dir     string // directory for binaries and edited copies
 	Package string // such as "./impl/fullsim"
 	Test    bool   // compile the package's tests
+
+	Flags []string // further flags of go build
+	Env   []string // further variables of its environment, as NAME=VALUE
 }
 
 // Build compiles the target with one mutant to the file output.
@@ -48,9 +51,11 @@ func (t Target) compile(ctx context.Context, id, description string, edited map[
 	if t.Test {
 		args = []string{"test", "-c", "-vet=off"}
 	}
+	args = append(args, t.Flags...)
 	args = append(args, "-ldflags=-s -w", "-overlay", overlayFile, "-o", output, t.Package)
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = t.Root
+	cmd.Env = append(cmd.Environ(), t.Env...)
 	log, err := cmd.CombinedOutput()
 	if _, exited := errors.AsType[*exec.ExitError](err); exited && ctx.Err() == nil {
 		return fmt.Errorf("%s does not compile: %w\n%s", description, err, bytes.TrimSpace(log))

@@ -14,12 +14,7 @@ import (
 	"strings"
 
 	"multipaxos/internal/oldrules"
-)
-
-// The playground's limits.
-const (
-	MaxNodes = 7
-	MaxMoves = 5000
+	"multipaxos/internal/playground/limits"
 )
 
 // A Run is a failure in the scenario language.
@@ -75,10 +70,10 @@ func (m *moves) add(format string, args ...any) { *m = append(*m, fmt.Sprintf(fo
 
 func checkLimits(nodes, moves int) error {
 	switch {
-	case nodes > MaxNodes:
-		return fmt.Errorf("it has %d nodes, and the playground draws at most %d", nodes, MaxNodes)
-	case moves > MaxMoves:
-		return fmt.Errorf("it has more than %d steps", MaxMoves)
+	case nodes > limits.Nodes:
+		return fmt.Errorf("it has %d nodes, and the playground draws at most %d", nodes, limits.Nodes)
+	case moves > limits.Moves:
+		return fmt.Errorf("it has more than %d steps", limits.Moves)
 	}
 	return nil
 }

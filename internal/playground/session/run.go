@@ -11,15 +11,15 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/play"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/playground/recorded"
+	"multipaxos/internal/playground/limits"
 	"multipaxos/internal/text/narrate"
 )
 
 // The limits keep the page responsive, and its picture legible.
 const (
-	maxMoves  = recorded.MaxMoves
+	maxMoves  = limits.Moves
 	maxFlight = 200 // with this many messages in flight, the only moves are to deliver and to drop them
-	maxNodes  = recorded.MaxNodes
+	maxNodes  = limits.Nodes
 )
 
 // A limitError ends a command that would exceed a limit.
