@@ -93,6 +93,7 @@ func proveCode(ctx context.Context, c *cli.Command, theorems []string, packages 
 		}
 		outcome := codeproof.Check(ctx, stdout, codeproof.Options{
 			Root: ".", Package: dir, Only: theorems, Keep: c.String("keep"), Timeout: c.Duration("timeout"),
+			Program: program(),
 		})
 		if outcome != proof.OK {
 			return outcomeError("proof", outcome)

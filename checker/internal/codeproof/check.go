@@ -24,6 +24,7 @@ type Options struct {
 	Only    []string      // Only selects theorems by name.
 	Keep    string        // Keep, if set, is a directory in which the SMT-LIB files are left.
 	Timeout time.Duration // Timeout ends a solver that hangs. The default is proof.DefaultTimeout.
+	Program string        // Program is how the user runs check. It is empty under make proof.
 
 	edited map[string]string // replaces the text of files, by their path below Root
 }
@@ -243,15 +244,23 @@ func (c *checker) reportFailure(ctx context.Context, j *job) (proof.Outcome, err
 	for _, gap := range gaps {
 		text += "\n" + gap + "\n"
 	}
-	command := "server"
-	if c.Package == Protocol {
-		command = "code " + j.run.theorem.name
-	}
 	c.printf("\n%s\nIf the change is safe, the proof needs an update: see %s.\n", text,
 		"docs/verify/changing-the-protocol.md#when-the-proof-fails")
-	c.printf("To run this theorem again: .bin/check proof %s\n", command)
+	c.printf("To run this theorem again: %s\n", c.command(j.run.theorem.name))
 	if refuted && len(gaps) == 0 {
 		return proof.Violation, nil
 	}
 	return proof.BadInput, nil
+}
+
+// command returns a command that proves a theorem again. Whoever runs make proof may not have the
+// program check, and needs none: the answers for the other theorems are cached.
+func (o Options) command(theorem string) string {
+	switch {
+	case o.Program == "":
+		return "make proof"
+	case o.Package == Protocol:
+		return o.Program + " proof code " + theorem
+	}
+	return o.Program + " proof server"
 }
