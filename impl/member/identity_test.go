@@ -61,7 +61,11 @@ func TestClustersOfDifferentBootstrapsRejectEachOther(t *testing.T) {
 		require.Len(t, c.nodes[3].Status().Foreign, 2)
 		require.Contains(t, log.String(), identity.OtherCluster(newID, oldID))
 		require.Equal(t, before, c.filesOf(3))
-		_, err := salvage([]disk.Files{c.disks[1], c.disks[3]}, newLedger, base.DefaultLimits)
+
+		// Only stopped nodes can be salvaged. N1 keeps running, so that it has a foreign peer to forget.
+		c.kill(2)
+		c.kill(3)
+		_, err := salvage([]disk.Files{c.disks[2], c.disks[3]}, newLedger, base.DefaultLimits)
 		require.ErrorContains(t, err, "different clusters")
 
 		c.wipe(3)
