@@ -73,6 +73,7 @@ func TestFileErrorsStrikeTheirCallPaths(t *testing.T) {
 		require.True(t, result.Interrupted, o.Interruption)
 		require.Equal(t, map[Kind]int{IOError: 1}, result.Did)
 		operations[path.Ext(string(o.Interruption.When))] = true
+		require.NotRegexp(t, `\b(sched|smallfile)[./]`, o.Interruption.When, "saved call paths lack the server's helpers")
 	}
 	require.Subset(t, slices.Collect(maps.Keys(operations)), []string{".Lock", ".Create", ".Write", ".Sync", ".Close"})
 }
