@@ -16,7 +16,7 @@
 // cluster, and for a delay in queues that keeps the bottleneck busy.
 //
 //  4. The path is that to the farthest member, so a dead peer does not change it. Its round trips
-//     count jitterFactor times, and it has fsyncsOnPath.
+//     count jitterFactor times, and it has fsyncsOnPath. What load adds to an fsync does not count.
 //  5. The delay is minDelay plus the time that calls with a deadline wait here, up to half of their
 //     timeout and to maxDelay. So the member whose calls wait longest gains on the others.
 //  6. A member may have out as many commands as Apply takes in the path and its part of the delay,

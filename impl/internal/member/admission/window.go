@@ -72,9 +72,12 @@ func NewWindow(env *base.Env) *Window {
 }
 
 // SetPath takes the number of members, the round trips that a command needs at most, and the
-// duration of an fsync.
-func (w *Window) SetPath(members int, roundTrips, fsync time.Duration) {
-	w.members, w.path = max(members, 1), jitterFactor*roundTrips+fsyncsOnPath*fsync
+// duration of an fsync, without load and at present.
+func (w *Window) SetPath(members int, roundTrips, idleFsync, fsync time.Duration) {
+	// Pings wait for fsyncs, as commands do, and a larger window makes those longer. If that time
+	// counted as path, the window would keep growing with its own queue.
+	roundTrips = max(0, roundTrips-fsyncsOnPath*(fsync-idleFsync))
+	w.members, w.path = max(members, 1), jitterFactor*roundTrips+fsyncsOnPath*idleFsync
 }
 
 // quota returns how much of the state machine's time this member may have out. The fractions of all

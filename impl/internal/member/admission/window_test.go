@@ -20,7 +20,7 @@ var input = strings.Repeat("x", 1000-commandOverhead)
 func newWindow(env *base.Env, roundTrips, cost time.Duration) *Window {
 	env.Limits.MinWindow = 1 << 20
 	w := NewWindow(env)
-	w.SetPath(3, roundTrips, 0)
+	w.SetPath(3, roundTrips, 0, 0)
 	w.applied, w.applyTime = 1, cost
 	return w
 }
@@ -42,6 +42,19 @@ func respond(w *Window, calls []*call.Call, after time.Duration) {
 		w.Release(c)
 		w.ObserveResponse(c, 0)
 	}
+}
+
+func TestBusyDisksDoNotLengthenThePath(t *testing.T) {
+	const roundTrips, fsync, writing = 80 * ms, 10 * ms, 50 * ms
+	w := NewWindow(membertest.Env())
+	w.SetPath(3, roundTrips, fsync, fsync)
+	idle := w.path
+
+	w.SetPath(3, roundTrips+fsyncsOnPath*writing, fsync, fsync+writing)
+	require.Equal(t, idle, w.path)
+
+	w.SetPath(3, roundTrips, fsync+writing, fsync+writing)
+	require.Greater(t, w.path, idle, "a disk that is slower without load does")
 }
 
 // The members have a surplus, begin one after another, and see nothing of a link but its delay.

@@ -21,6 +21,7 @@ type LatencyTracker struct {
 
 	fsync      base.WindowedMin
 	meanFsync  time.Duration
+	smallFsync time.Duration // the mean of those that had little to write
 	comparedAt time.Time
 	slowRounds int // consecutive comparisons in which this leader was much slower than a peer
 }
@@ -41,15 +42,21 @@ func NewLatencyTracker(env *base.Env, health func(paxos.NodeID) peers.Health) *L
 	return &LatencyTracker{env: env, health: health}
 }
 
-// RecordFsync takes the duration of an fsync of the log.
-func (t *LatencyTracker) RecordFsync(d time.Duration) {
+// RecordFsync takes the duration of an fsync of the log, and whether it had little to write.
+func (t *LatencyTracker) RecordFsync(d time.Duration, isSmall bool) {
 	t.fsync.Add(d, 16)
-	// One fsync that hangs says nothing about the next.
-	t.meanFsync += (min(d, t.env.Scaled(paxos.LeaderTimeout/2)) - t.meanFsync) / 8
+	d = min(d, t.env.Scaled(paxos.LeaderTimeout/2)) // one fsync that hangs says nothing about the next
+	t.meanFsync += (d - t.meanFsync) / 8
+	if isSmall {
+		t.smallFsync += (d - t.smallFsync) / 8
+	}
 }
 
 // MeanFsync returns a moving average of those durations.
 func (t *LatencyTracker) MeanFsync() time.Duration { return t.meanFsync }
+
+// IdleFsync returns the part of MeanFsync that the disk would also need without load.
+func (t *LatencyTracker) IdleFsync() time.Duration { return min(t.smallFsync, t.meanFsync) }
 
 // LocalLatency estimates this member's latency in a cluster of the given members. It assumes that
 // each ping has waited for so many fsyncs at each end.

@@ -33,7 +33,7 @@ func newLatencyTest(fsync time.Duration) latencyTest {
 	out := outbox.New(env, outbox.Config{Network: new(membertest.Network), MaxFrame: math.MaxInt})
 	monitor := peers.NewMonitor(env, out, 1000)
 	l := latencyTest{NewLatencyTracker(env, monitor.Health), monitor}
-	l.RecordFsync(fsync)
+	l.RecordFsync(fsync, true)
 	return l
 }
 
