@@ -105,6 +105,12 @@ func (d *Divergence) turnEnded(s *env.Server) {
 	n, m := s.Node, settledMachine(s)
 	switch {
 	case m == nil:
+		// A busy member may be quarantined for its copy of a wrong state before it has ever settled.
+		busy, _ := s.Probe.Machine()
+		mayBeCopy := s.Status.Quarantined && n.Disk != d.world.DivergedDisk
+		if mayBeCopy && busy != nil && env.Unwrap(busy).State.Diverged {
+			d.copied(n, env.Unwrap(busy))
+		}
 	case !m.State.Diverged:
 		d.checkNotOutvoted(n)
 	case n.Disk != d.world.DivergedDisk:
