@@ -108,6 +108,9 @@ func (w *Window) BatchCommands() int {
 
 // IsOpen reports whether another command may leave.
 func (w *Window) IsOpen() bool {
+	if !w.out.Fits(0, w.env.Limits.Queue) {
+		return false // canceled commands count against no other limit
+	}
 	if w.out.Calls < minCommands || w.env.NoLoadControl {
 		return true
 	}

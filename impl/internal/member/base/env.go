@@ -19,7 +19,7 @@ type Env struct {
 	Scale  float64   // ratio of the leader timeout in use to paxos.LeaderTimeout
 	Now    time.Time // start of the current turn
 
-	NoLoadControl bool // see simhook.Env
+	NoLoadControl bool // see member.Options
 }
 
 // Scaled converts one of the protocol's delays to this member's time scale.
