@@ -17,11 +17,13 @@ import (
 
 var (
 	testFunc = regexp.MustCompile(`(?m)^func ((?:Test|Benchmark|Fuzz|Example)\w*)\(`)
-	selector = regexp.MustCompile(`[ \x60]-(?:run|bench|fuzz) (?:'([^']+)'|(\w+))`)
+	selector = regexp.MustCompile(`[ \x60]-(run|bench|fuzz) (?:'([^'\n]+)'|(\w+))`)
+	// goTestCommand matches a command in Go source that names its package, up to any placeholder.
+	goTestCommand = regexp.MustCompile(`go test \./\S+ [^"%\n]*`)
 )
 
 // go test passes if a pattern selects nothing, so a renamed test would silently drop out of a part
-// of make check, or of a command in the manual.
+// of make check, or of a command in the manual, in a comment or in a report.
 func TestPatternsSelectTests(t *testing.T) {
 	var names []string
 	for _, path := range files(t, "_test.go") {
@@ -42,14 +44,20 @@ func TestPatternsSelectTests(t *testing.T) {
 	for _, path := range files(t, ".md") {
 		texts[path] = strings.ReplaceAll(read(t, path), `\|`, "|")
 	}
+	for _, path := range files(t, ".go") {
+		texts[path] = strings.Join(goTestCommand.FindAllString(read(t, path), -1), "\n")
+	}
 	for place, text := range texts {
 		for _, m := range selector.FindAllStringSubmatch(text, -1) {
-			pattern, _, _ := strings.Cut(m[1]+m[2], "/")
+			pattern, _, _ := strings.Cut(m[2]+m[3], "/")
 			if pattern == "^$" || strings.HasPrefix(pattern, "$(") {
 				continue
 			}
 			for _, alternative := range alternatives(pattern) {
-				matches := regexp.MustCompile(alternative).MatchString
+				selects := regexp.MustCompile(alternative).MatchString
+				matches := func(name string) bool {
+					return strings.HasPrefix(name, "Benchmark") == (m[1] == "bench") && selects(name)
+				}
 				assert.True(t, slices.ContainsFunc(names, matches), "%s: %s selects no test", place, alternative)
 			}
 		}

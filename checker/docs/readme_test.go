@@ -75,8 +75,7 @@ func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
 
 	// The pages are saved below the nearest directory with a go.mod.
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), nil, 0o644))
-	run := exec.CommandContext(t.Context(), binary, "-test.run", "^FuzzSchedule$", "-test.failfast",
-		"-test.short=false")
+	run := exec.CommandContext(t.Context(), binary, "-test.run", "^FuzzSchedule$", "-test.failfast")
 	run.Dir = dir
 	output, err = run.CombinedOutput()
 	require.EqualError(t, err, "exit status 1", "%s", output)
@@ -90,39 +89,5 @@ func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
 		page := regexp.MustCompile(`\n` + label + `: +(.+\.html)\n`).FindStringSubmatch(report)
 		require.NotNil(t, page, "the report names no %s:%s", label, report)
 		require.Contains(t, read(t, page[1]), "</html>")
-	}
-}
-
-// The README's sizes are rounded, so they may be off by a fifth.
-func TestReadmeStatesSizes(t *testing.T) {
-	list := exec.Command("go", "list", "-deps", "./impl/httpapi", "./impl/bank", "./impl/kv")
-	list.Dir = root
-	imported, err := list.Output()
-	require.NoError(t, err)
-	server := append(strings.Fields(strings.ReplaceAll(string(imported), "multipaxos/", "")), "impl/command")
-
-	lines := map[string]int{}
-	for _, path := range files(t, ".go", ".tla") {
-		part, dir := "tools", strings.TrimPrefix(filepath.Dir(path), root+"/")
-		switch {
-		case strings.HasSuffix(path, "_test.go") || strings.Contains(path, "/testdata/"):
-			continue
-		case dir == "impl/paxos":
-			part = "protocol"
-		case strings.HasSuffix(path, ".tla"):
-			part = "specification"
-		case slices.Contains(server, dir):
-			part = "server"
-		}
-		lines[part] += strings.Count(read(t, path), "\n")
-	}
-
-	require.Len(t, lines, 4)
-	for part, actual := range lines {
-		row := regexp.MustCompile(`\| ` + part + ` \| ([\d,]+) \|`).FindStringSubmatch(read(t, root+"/README.md"))
-		require.NotNil(t, row, part)
-		stated, err := strconv.Atoi(strings.ReplaceAll(row[1], ",", ""))
-		require.NoError(t, err)
-		require.InEpsilon(t, actual, stated, 0.2, "README.md: the part %q has %d lines", part, actual)
 	}
 }

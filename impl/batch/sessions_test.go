@@ -15,14 +15,13 @@ import (
 // Sessions are evicted, so 60,000 short-lived clients cost no more memory than the session limit
 // allows.
 func TestAbandonedSessionsCostNothing(t *testing.T) {
-	const again = "run it again: go test ./impl/batch -run ClientsThatLeft"
 	s := newService(t)
 	s.serve(t, 2*paxos.DefaultSessions)
 	memory, checkpoint := s.cost()
 	s.serve(t, 60_000-2*paxos.DefaultSessions)
 	laterMemory, laterCheckpoint := s.cost()
-	require.Less(t, laterCheckpoint, checkpoint*5/4, "bytes of a checkpoint; %s", again)
-	require.Less(t, laterMemory, memory*5/4, "bytes of memory; %s", again)
+	require.Less(t, laterCheckpoint, checkpoint*5/4, "bytes of a checkpoint")
+	require.Less(t, laterMemory, memory*5/4, "bytes of memory")
 }
 
 // A command takes as long after a million short-lived clients as it does at the session limit.
