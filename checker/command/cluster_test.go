@@ -24,7 +24,7 @@ func TestLongClusterKills(t *testing.T) {
 	require.Equal(t, 0, code, stdout+stderr)
 	assert.Regexp(t,
 		`(?s)4 kills, \d+ operations answered.*\nreplicas: 3 have the same state after slot \d+\n`+
-			`trace: each .*\nhistory: one order `, stdout)
+			`checksums: .*\ntrace: each .*\nhistory: one order `, stdout)
 
 	t.Setenv("PATH", filepath.Join(dir, "none"))
 	code, _, stderr = check(t, "cluster")

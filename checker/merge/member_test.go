@@ -84,6 +84,8 @@ func TestMergeJournalsOfRealMembers(t *testing.T) {
 	assert.True(t, compared)
 	result, validated := mergeAndValidate(t, dir)
 	requireNoViolation(t, result, validated)
+	_, _, err := result.CompareChecksums()
+	assert.NoError(t, err)
 	assert.Equal(t, "batch kv", result.Header.Machine)
 	assert.Equal(t, 3, result.Crashes)
 	assert.Empty(t, result.Partial)

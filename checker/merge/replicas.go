@@ -9,7 +9,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Replica is the state of a node at the end of its journals.
+// Replica is the state to which a replay of its journals leads a node.
 type Replica struct {
 	Node  paxos.Address
 	Slot  paxos.Slot // the first slot that it had not executed
