@@ -131,11 +131,15 @@ func newFrontier(machine string, initial state, operations []Operation, left *ef
 	numbers := make(map[string]int32)
 	for i := range operations {
 		input := operations[i].Input
-		number, known := numbers[input]
+		key := input
+		if t.hasOwnQueries() && t.readOnly(input) { // respond also looks at the output
+			key += "\x00" + operations[i].Output
+		}
+		number, known := numbers[key]
 		if !known {
 			number = int32(len(numbers))
-			numbers[input] = number
-			f.machine.inputs = append(f.machine.inputs, input)
+			numbers[key] = number
+			f.machine.inputs = append(f.machine.inputs, &operations[i])
 			f.machine.reads = append(f.machine.reads, t.readOnly(input))
 			if t.tied {
 				f.keys = append(f.keys, t.keys(input))
@@ -352,8 +356,8 @@ func (f *frontier) related(o int32) []int32 {
 
 // An automaton interns the states of a machine, and caches its transitions.
 type automaton struct {
-	inputs []string
-	reads  []bool // by input: whether it is read-only
+	inputs []*Operation // the first with each input
+	reads  []bool       // by input: whether it is read-only
 	states []state
 	known  map[uint64][]int32 // states by hash
 	steps  map[transition]result
@@ -400,7 +404,7 @@ func (a *automaton) step(from, input int32) (to int32, output string) {
 		if !a.reads[input] {
 			s = s.clone()
 		}
-		r = result{from, s.Apply(a.inputs[input])}
+		r = result{from, respond(s, a.inputs[input], a.reads[input])}
 		if !a.reads[input] {
 			r.state = a.number(s)
 		}

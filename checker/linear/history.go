@@ -89,7 +89,7 @@ type Header struct {
 	Initial string            // Initial is the machine's snapshot before the first operation.
 	Nodes   []string          // Nodes, if not empty, lists the only nodes that events may name.
 	Seed    uint64            // Seed is the seed of a simulated run.
-	Run     map[string]string // Run holds other metadata: commit, configuration, replay command.
+	Run     map[string]string // Run holds other metadata: commit, replay command, machine_version.
 }
 
 // History is a header and events in real-time order.

@@ -2,7 +2,6 @@ package linear
 
 import (
 	"fmt"
-	"hash/fnv"
 	"maps"
 	"reflect"
 	"slices"
@@ -14,7 +13,9 @@ import (
 )
 
 // A Machine is a sequential model: it executes operations one at a time, as a correct system would.
-// A replicated state machine is its own model.
+// A replicated state machine is its own model. If it has a method Read(query string) string, that
+// answers the operations that bypassed the log. In a history without slots, either Read or Apply may
+// answer an operation that is ReadOnly.
 //
 // These optional methods make searches faster:
 //
@@ -39,11 +40,11 @@ func Define(name string, machine func() Machine) {
 		panic(fmt.Sprintf("linear: machine %q is already defined", name))
 	}
 	_, hasKeys := machine().(interface{ Key(string) string })
+	_, hasRead := unwrap(machine()).(reader)
 	t := traits{
-		kind: kind,
+		kind: kind, create: machine, hasRead: hasRead,
 		restore: func(snapshot string, _ *bank.Verifier) (state, error) {
-			s := &definedState{machine(), machine}
-			return s, s.Restore(snapshot)
+			return restoreDefined(machine, 0, snapshot)
 		},
 		readOnly: func(input string) bool {
 			m, ok := machine().(interface{ ReadOnly(string) bool })
@@ -60,7 +61,9 @@ var defined sync.RWMutex // guards machines
 
 // traits describe a machine to the checkers.
 type traits struct {
-	kind     reflect.Type // set for a machine of Define
+	kind     reflect.Type   // set for a machine of Define
+	create   func() Machine // likewise
+	hasRead  bool           // it is a reader
 	restore  func(snapshot string, verifier *bank.Verifier) (state, error)
 	readOnly func(input string) bool
 	// keys returns the parts of the state that an operation uses. It is nil if the state is one
@@ -79,8 +82,9 @@ type traits struct {
 }
 
 var machines = map[string]traits{
-	"bank": {restore: restoreBank, readOnly: bank.ReadOnly, keys: bankKeys, tied: true},
-	"kv":   {restore: restoreKV, readOnly: kv.ReadOnly, keys: kvKeys, traces: kvTraces, infer: orderFamilies},
+	"bank": {restore: restoreBank, readOnly: bank.ReadOnly, keys: bankKeys, tied: true, hasRead: true},
+	"kv": {restore: restoreKV, readOnly: kv.ReadOnly, keys: kvKeys, traces: kvTraces, infer: orderFamilies,
+		hasRead: true},
 
 	"register":        storeTraits(oneValue),
 	"cas-register":    storeTraits(oneValue),
@@ -195,27 +199,4 @@ func kvTraces(input, output string, answered bool) []trace {
 		all = append(all, trace{saw, op.Key, value})
 	}
 	return all
-}
-
-// definedState wraps a machine of Define, and copies it through snapshots.
-type definedState struct {
-	Machine
-	machine func() Machine
-}
-
-func (s *definedState) clone() state {
-	c := &definedState{s.machine(), s.machine}
-	if err := c.Restore(s.Snapshot()); err != nil {
-		panic(fmt.Sprintf("linear: machine cannot restore its own snapshot: %v", err))
-	}
-	return c
-}
-
-func (s *definedState) equal(other state) bool { return s.Snapshot() == other.Snapshot() }
-func (s *definedState) only(string) state      { return s.clone() } // Keys are checked concurrently.
-
-func (s *definedState) hash() uint64 {
-	h := fnv.New64a()
-	_, _ = h.Write([]byte(s.Snapshot()))
-	return h.Sum64()
 }

@@ -78,7 +78,7 @@ type session struct {
 // A slot with two different decisions is well-formed. It is a bug of the cluster, which
 // [Certificate] reports.
 func Validate(h *History) error {
-	if _, err := newState(h.Machine, h.Initial, nil); err != nil && h.Search == nil {
+	if _, err := h.restore(nil); err != nil && h.Search == nil {
 		return fmt.Errorf("%s: %w", h.Where(-1), err)
 	}
 	clients, knows := map[uint64]*session{}, traitsOf(h.Machine).knows
@@ -156,7 +156,8 @@ func (h *History) validateAfterCall(i int, s *session) error {
 	case e.Kind == Return && e.Slot != 0 && e.Before != 0:
 		return fmt.Errorf("return of client %d seq %d has both slot %d and before %d",
 			e.Client, e.Seq, e.Slot, e.Before)
-	case e.Kind == Return && e.Before != 0 && !readOnly(h.Machine, h.Events[s.where].Input):
+	case e.Kind == Return && e.Before != 0 && !traitsOf(h.Machine).hasRead &&
+		!readOnly(h.Machine, h.Events[s.where].Input):
 		return fmt.Errorf("%q bypassed the log, but is not read-only", h.Events[s.where].Input)
 	case e.Kind == Return:
 		s.state, s.where = "answered", i

@@ -59,7 +59,8 @@ func (p *parsed) completeFromLog(operations []Operation, options Options) []Oper
 	for _, s := range p.executed() {
 		output := machine.Apply(s.input)
 		// A pending read stays pending, so that the search leaves it out.
-		if o := sessions[s.client].find(operations, s.seq); o != nil && o.Pending() && !readOnly(p.Machine, o.Input) {
+		if o := sessions[s.client].find(operations, s.seq); o != nil && o.Pending() && !o.readOnly(p.Machine) {
+			o.Slot = s.number
 			o.Output = output
 			o.Return = int64(len(p.Events))
 		}
@@ -117,7 +118,7 @@ func porcupineOperations(machine string, operations []Operation) []porcupine.Ope
 	var converted []porcupine.Operation
 	for i := range operations {
 		o := &operations[i]
-		c := &call{Operation: o, key: partitionKey(machine, o.Input), readOnly: readOnly(machine, o.Input)}
+		c := &call{Operation: o, key: partitionKey(machine, o.Input), readOnly: o.readOnly(machine)}
 		if o.Pending() && c.readOnly {
 			continue
 		}
@@ -198,7 +199,7 @@ func step(initial, s state, c *call) (bool, any) {
 	if !c.readOnly {
 		s = s.clone()
 	}
-	output := s.Apply(c.Input)
+	output := respond(s, c.Operation, c.readOnly)
 	return c.Pending() || output == c.Output, s
 }
 
@@ -251,7 +252,7 @@ func (p *parsed) bruteForce(options Options) Verdict {
 	}
 	reads := make([]bool, len(operations))
 	for i := range operations {
-		reads[i] = readOnly(p.Machine, operations[i].Input)
+		reads[i] = operations[i].readOnly(p.Machine)
 	}
 	switch {
 	case someOrder(p.initial(options.Verifier), operations, reads, make([]bool, len(operations)), options.budget):
@@ -282,7 +283,7 @@ func someOrder(s state, operations []Operation, reads, placed []bool, b *budget)
 		if !reads[i] {
 			next = s.clone()
 		}
-		if output := next.Apply(o.Input); !o.Pending() && output != o.Output {
+		if output := respond(next, o, reads[i]); !o.Pending() && output != o.Output {
 			continue
 		}
 		placed[i] = true

@@ -2,6 +2,7 @@ package linear
 
 import (
 	"fmt"
+	"strconv"
 
 	"multipaxos/impl/bank"
 	"multipaxos/impl/kv"
@@ -52,9 +53,22 @@ func (s kvState) equal(other state) bool { return s.Equal(other.(kvState).Store)
 func (s kvState) hash() uint64           { return s.Hash() }
 func (s kvState) only(key string) state  { return kvState{s.Only(key)} }
 
-// initial is newState for a history that Validate accepted.
+// restore returns the state before the first operation.
+func (h *History) restore(verifier *bank.Verifier) (state, error) {
+	text, create := h.Run["machine_version"], traitsOf(h.Machine).create
+	if text == "" || create == nil {
+		return newState(h.Machine, h.Initial, verifier)
+	}
+	version, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return nil, fmt.Errorf("machine_version %.40q is not a number", text)
+	}
+	return restoreDefined(create, version, h.Initial)
+}
+
+// initial is restore for a history that Validate accepted.
 func (h *History) initial(verifier *bank.Verifier) state {
-	s, err := newState(h.Machine, h.Initial, verifier)
+	s, err := h.restore(verifier)
 	if err != nil {
 		panic(fmt.Sprintf("%s: Validate was not called: %v", h.Where(-1), err))
 	}

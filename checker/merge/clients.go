@@ -156,6 +156,9 @@ func (c *clients) history(machine string, newMachine func() paxos.Machine) (*lin
 	if m.Version() != version {
 		return nil, errors.New("the state machine changed its version, which a history cannot express")
 	}
+	if _, ok := m.Inner().(batch.Versioned); ok {
+		header.Run = map[string]string{"machine_version": fmt.Sprint(version)}
+	}
 	return &linear.History{Header: header, Events: historyEvents(c.operations(log, reads))}, nil
 }
 

@@ -63,8 +63,18 @@ func (x *execution) execute(p paxos.Proposal) {
 	x.sessions.Keep(x.maxSessions)
 	x.commands = append(x.commands, trace.Request{Client: p.ClientID, Seq: p.Seq})
 	if x.machine != nil {
-		x.outputs[x.slot] = x.machine.Apply(p.Input)
+		x.outputs[x.slot] = x.apply(p.Input)
 	}
+}
+
+// apply executes input as the Replica does: a panic is an output.
+func (x *execution) apply(input string) (output string) {
+	defer func() {
+		if recover() != nil {
+			output = paxos.MachineFailed
+		}
+	}()
+	return x.machine.Apply(input)
 }
 
 // commandsBelow returns how many commands are executed below a slot, if that is known.

@@ -40,6 +40,9 @@ type readOnlyModel struct {
 
 func (m readOnlyModel) ReadOnly(input string) bool { return m.readOnly(input) }
 
+// UnwrapMachine lets the checker find the machine's other optional methods.
+func (m readOnlyModel) UnwrapMachine() linear.Machine { return m.Machine }
+
 type keyedModel struct {
 	readOnlyModel
 	keyer

@@ -7,6 +7,7 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/checker/refine"
+	"multipaxos/impl/paxos"
 	"multipaxos/internal/text/narrate"
 )
 
@@ -42,7 +43,8 @@ func describeLoss(h *linear.History, wrong *linear.Operation) string {
 		for _, op := range slices.Concat(before...) {
 			m.Apply(op.Input)
 		}
-		return m.Apply(wrong.Input) == wrong.Output
+		answer, isReader := paxos.Query(m, wrong.Input)
+		return isReader && answer == wrong.Output || m.Apply(wrong.Input) == wrong.Output
 	}
 	if explains(acknowledged) {
 		return ""
@@ -77,7 +79,7 @@ func acknowledgedBefore(h *linear.History, wrong *linear.Operation) (ops []linea
 			inputs[request] = e.Input
 		case e.Kind == linear.Return && request == [2]uint64{wrong.Client, wrong.Seq}:
 			return ops
-		case e.Kind == linear.Return:
+		case e.Kind == linear.Return && e.Before == 0:
 			ops = append(ops, linear.Operation{Client: e.Client, Input: inputs[request], Output: e.Output})
 		}
 	}

@@ -1,0 +1,120 @@
+package linear
+
+import (
+	"fmt"
+	"hash/fnv"
+	"sync/atomic"
+)
+
+// This file makes an application's state machine a model. It may assume only the rules of a state
+// machine: Apply need not know the queries, Read need not know the commands, and either may panic.
+
+// A reader is a state machine that answers queries.
+type reader interface{ Read(query string) string }
+
+// panicked is the response to an operation on which a machine panics. It equals paxos.MachineFailed.
+const panicked = "error the state machine panicked"
+
+// definedState wraps a machine of Define, and copies it through snapshots.
+type definedState struct {
+	machine Machine
+	create  func() Machine
+	version uint64 // passed to Begin, unless it is 0
+
+	// A search hashes, compares and copies each state many times. Keys are checked concurrently.
+	snapshot atomic.Pointer[string]
+}
+
+// unwrap returns the machine that executes the operations.
+func unwrap(m Machine) Machine {
+	if wrapper, ok := m.(interface{ UnwrapMachine() Machine }); ok {
+		return wrapper.UnwrapMachine()
+	}
+	return m
+}
+
+func restoreDefined(create func() Machine, version uint64, snapshot string) (*definedState, error) {
+	s := &definedState{machine: unwrap(create()), create: create, version: version}
+	if versioned, ok := s.machine.(interface{ Begin(uint64) }); ok && version != 0 {
+		versioned.Begin(version)
+	}
+	return s, s.machine.Restore(snapshot)
+}
+
+func (s *definedState) Apply(input string) string {
+	s.snapshot.Store(nil)
+	return outputOf(s.machine.Apply, input)
+}
+
+func outputOf(method func(string) string, input string) (output string) {
+	defer func() {
+		if recover() != nil {
+			output = panicked
+		}
+	}()
+	return method(input)
+}
+
+func (s *definedState) Snapshot() string {
+	if cached := s.snapshot.Load(); cached != nil {
+		return *cached
+	}
+	snapshot := s.machine.Snapshot()
+	s.snapshot.Store(&snapshot)
+	return snapshot
+}
+
+func (s *definedState) clone() state {
+	c, err := restoreDefined(s.create, s.version, s.Snapshot())
+	if err != nil {
+		panic(fmt.Sprintf("linear: machine cannot restore its own snapshot: %v", err))
+	}
+	return c
+}
+
+func (s *definedState) equal(other state) bool { return s.Snapshot() == other.Snapshot() }
+func (s *definedState) only(string) state      { return s.clone() } // Keys are checked concurrently.
+
+func (s *definedState) hash() uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(s.Snapshot()))
+	return h.Sum64()
+}
+
+// respond executes an operation as a cluster does: with Read if it bypassed the log, and otherwise
+// with Apply. readOnly is the result of o.readOnly.
+func respond(s state, o *Operation, readOnly bool) string {
+	r, _ := s.(reader)
+	d, isDefined := s.(*definedState)
+	if isDefined {
+		r, _ = d.machine.(reader)
+	}
+
+	switch {
+	case r != nil && o.Before != 0:
+		return outputOf(r.Read, o.Input)
+	case r != nil && isDefined && readOnly:
+		// A history without slots does not say which method the client has called.
+		output := outputOf(r.Read, o.Input)
+		if output != o.Output && s.clone().Apply(o.Input) == o.Output {
+			return o.Output
+		}
+		return output
+	}
+	return s.Apply(o.Input)
+}
+
+// readOnly reports whether the operation leaves the state as it is.
+func (o *Operation) readOnly(machine string) bool {
+	switch t := traitsOf(machine); {
+	case o.Before != 0:
+		return true
+	case t.hasOwnQueries() && (o.Slot != 0 || o.Pending()):
+		return false // to Apply, a query in the log is a command like any other
+	default:
+		return t.readOnly != nil && t.readOnly(o.Input)
+	}
+}
+
+// hasOwnQueries reports whether Read and Apply may treat a read-only operation differently.
+func (t *traits) hasOwnQueries() bool { return t.hasRead && t.create != nil }
