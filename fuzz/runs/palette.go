@@ -77,7 +77,8 @@ func (p Palette) Schedule(b []byte) Schedule {
 // describe the cluster.
 func (p Palette) Bytes(s Schedule) []byte {
 	isSet := func(f field) bool { return *f.value != 0 }
-	if s.Operations > fuzzedOperations || slices.ContainsFunc(s.optionalFields(), isSet) || s.Learners {
+	needsText := slices.ContainsFunc(s.optionalFields(), isSet) || s.Learners || s.AskAhead || s.Probe != nil
+	if s.Operations > fuzzedOperations || needsText {
 		return nil
 	}
 	machine := slices.Index(workload.Machines, s.Machine)

@@ -10,6 +10,11 @@ import (
 // repeats the run. The faults end after MaxActs at the latest.
 func (s Schedule) Record(scheduler sim.Scheduler) (*Outcome, error) {
 	r := &recorder{Scheduler: scheduler}
+	// Other roles cannot be copied. And with a window of a few decisions, a node that is behind
+	// cannot keep up with a probe's steady writes.
+	if s.ProbeEvery > 0 && s.Roles.Acceptor == nil && s.CatchupWindow == 0 {
+		return s.recordWithProbes(r)
+	}
 	o, err := s.RunBy(r, nil)
 	if err != nil {
 		return nil, err

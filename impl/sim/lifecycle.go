@@ -16,7 +16,7 @@ func (w *world) checkStage(n *node) {
 	hasVote := n.paxos.Acceptor != nil
 	stored := max(n.disk.Slot, n.disk.Decided)
 	switch {
-	case r == nil, hasVote && n.store.hadVote:
+	case r == nil, w.isCopy, hasVote && n.store.hadVote:
 	case hasVote:
 		n.store.hadVote = true
 		w.noteVoters(n, slices.Clone(r.Voters), r.Slot)

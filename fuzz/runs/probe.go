@@ -1,0 +1,75 @@
+package runs
+
+import (
+	"fmt"
+	"slices"
+
+	"multipaxos/impl/sim"
+	"multipaxos/impl/workload"
+	"multipaxos/internal/failure/probe"
+)
+
+// probeWrite returns the command with which a probe writes: the first of a new workload that is not
+// read-only.
+func probeWrite(machine string) (input string, err error) {
+	w, err := workload.New(machine)
+	if err != nil {
+		return "", err
+	}
+	const draws = 100 // a workload may only read
+	c := sim.Seeded(1)
+	for range draws {
+		if input = w.Next(c, 0); w.ReadOnly == nil || !w.ReadOnly(input) {
+			break
+		}
+	}
+	return input, nil
+}
+
+// A prober is a recorder that also probes copies of the run, until one fails.
+type prober struct {
+	*recorder
+	every  int
+	digest Digest // of the acts so far; it seeds the probes
+	tally  probe.Tally
+
+	failed *probe.Result
+	prefix []sim.Act // leads to the state in which that probe began
+}
+
+func (p *prober) Next(v sim.View) (sim.Act, bool) {
+	if p.failed == nil && len(p.acts)%p.every == p.every-1 {
+		if r := v.Probe(uint64(p.digest)); r.Failure == "" {
+			p.tally.Count(r)
+		} else {
+			p.failed, p.prefix = &r, slices.Clone(p.Acts())
+		}
+	}
+	a, ok := p.recorder.Next(v)
+	p.digest.Add(uint64(a.Kind), uint64(a.Which), uint64(a.How))
+	return a, ok
+}
+
+// recordWithProbes is Record for a schedule with ProbeEvery. If only a probe fails, the outcome is
+// that of a schedule that ends with it.
+func (s Schedule) recordWithProbes(r *recorder) (*Outcome, error) {
+	p := &prober{recorder: r, every: s.ProbeEvery}
+	o, err := s.RunBy(p, nil)
+	if err != nil {
+		return nil, err
+	}
+	o.Schedule.Acts, o.Schedule.ProbeEvery = r.Acts(), 0
+
+	if p.failed != nil && o.Failure() == "" {
+		s.Acts, s.Probe, s.ProbeEvery = p.prefix, &p.failed.Plan, 0
+		if o, err = s.Run(nil); err != nil {
+			return nil, err
+		}
+		if o.Failure() == "" {
+			return nil, fmt.Errorf("a probe passes, but failed in a copy of the run (%s); "+
+				"does paxos.Node.Clone copy every field?\n%v", p.failed.Failure, s)
+		}
+	}
+	o.Probes = p.tally
+	return o, nil
+}

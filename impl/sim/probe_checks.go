@@ -1,0 +1,116 @@
+package sim
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/failure/probe"
+)
+
+// This file has the three rules of a probe: its call ends, the cluster then falls quiet, and a
+// leader that serves sends heartbeats. Each is a part of the property Progress.
+
+// awaitCall runs until the call of the last stage has ended, or has no majority.
+func (w *world) awaitCall() {
+	p, r := w.prober, w.probed
+	r.Call = probe.NewCall(w.cluster(), &p.stage)
+	start := max(w.now, p.arrival-p.stage.Delay) // earlier messages may be slower
+	for r.Majority != 0 && p.caller.open && !w.halted {
+		deadline := start + r.Limit()
+		if w.now >= deadline {
+			call := "write"
+			if p.caller.isRead {
+				call = "read"
+			}
+			w.failProbe("the %s of client %d at %v has no response after %.1f leader timeouts, "+
+				"although the majority %v is connected", call, p.caller.id, p.stage.Caller(),
+				probe.Timeouts(r.Took), w.cluster().Voters(r.Majority))
+			if r.Report != nil {
+				r.Report.Client = p.caller.id
+			}
+			return
+		}
+		w.runUntil(min(deadline, w.now+paxos.LeaderTimeout), p.caller)
+		r.Took = w.now - p.began
+		r.Update(w.cluster())
+	}
+}
+
+// awaitQuiet runs without clients until no node has written a vote or a ballot for as long as the
+// last stage asks. Nodes first finish what they have proposed, which has no bound outside the
+// majority.
+func (w *world) awaitQuiet() {
+	p, call := w.prober, w.probed.Call
+	if w.halted || p.stage.For == 0 {
+		return
+	}
+	w.dismissClients(0)
+	p.stage.Writer, p.lastWork = 0, w.now
+	for start := w.now; !w.halted && w.now < p.lastWork+p.stage.For; {
+		if call.Update(w.cluster()); call.Majority == 0 || !w.cluster().OnlyVotersRun() {
+			return
+		}
+		if p.lastWork-start > call.Patience() {
+			w.failProbe("the cluster still votes or campaigns %.1f leader timeouts after the last call has ended",
+				probe.Timeouts(p.lastWork-start))
+			return
+		}
+		w.runUntil(p.lastWork+p.stage.For, nil)
+	}
+}
+
+const (
+	heartbeatInterval = paxos.LeaderTimeout / 2
+
+	// maxUnannounced is how long a leader may serve without a heartbeat: for an interval until its
+	// timer fires, and then until idle nodes would give up on it.
+	maxUnannounced = heartbeatInterval + paxos.LeaderTimeout
+)
+
+// A leaderWatch tracks how long a node has served as leader without a heartbeat. It serves while it
+// executes a slot in every heartbeat interval.
+type leaderWatch struct {
+	slot     paxos.Slot    // its first unexecuted slot
+	executed time.Duration // when that last changed
+	since    time.Duration
+}
+
+// watchStep applies the rules of a probe to the step that n has just taken.
+func (w *world) watchStep(n *node) {
+	p := w.prober
+	l := &p.leaders[n.address]
+	for _, write := range w.out.Writes {
+		if _, ok := write.(paxos.Checkpointed); !ok {
+			p.lastWork = w.now
+		}
+	}
+	for i := range w.out.Messages {
+		if _, ok := w.out.Messages[i].Message.(paxos.Active); ok {
+			l.since = w.now
+		}
+		if !w.isCopy {
+			p.sent = append(p.sent, probe.Sent{Envelope: w.out.Messages[i], At: w.now, Event: View{w}.Events()})
+		}
+	}
+
+	if n.paxos.Leader == nil || n.paxos.Replica.Slot == l.slot {
+		return
+	}
+	if !n.paxos.Leader.Leads() || w.now-l.executed > heartbeatInterval {
+		l.since = w.now
+	}
+	l.slot, l.executed = n.paxos.Replica.Slot, w.now
+	if w.now-l.since > maxUnannounced {
+		w.failProbe("%v has led and executed slots for %.1f leader timeouts without a heartbeat",
+			n.address, probe.Timeouts(w.now-l.since))
+	}
+}
+
+// failProbe ends the run, and describes its state.
+func (w *world) failProbe(format string, args ...any) {
+	w.violate(Progress, format, args...)
+	w.halted = true
+	if p := w.prober; !w.isCopy {
+		w.probed.Report = probe.NewReport(w.cluster(), &p.stage, p.sent, p.began, w.now)
+	}
+}

@@ -1,0 +1,70 @@
+package probe
+
+import (
+	"cmp"
+
+	"multipaxos/impl/paxos"
+)
+
+// A Call is the call of a last stage, while it is open.
+type Call struct {
+	Situation
+	Majority paxos.Addresses // empty if the caller has no connected majority, or has lost it
+
+	caller paxos.NodeID
+	lowest paxos.Slot // the first slot that some node of the majority had not executed at the call
+}
+
+// NewCall describes the call that the stage s has just made in c.
+func NewCall(c Cluster, s *Stage) Call {
+	call := Call{Situation: Situation{Delay: s.Delay, Nodes: len(c) - 1}, Majority: c.Majority(s), caller: s.Caller()}
+	if call.Majority == 0 {
+		return call
+	}
+
+	executed, voters := c.furthest(call.Majority).Slot, c.Voters(call.Majority)
+	call.lowest = executed
+	used, proposals := executed, 0
+	for _, n := range c {
+		if n == nil {
+			continue
+		}
+		slot := paxos.Slot(0)
+		if r := n.Replica; r != nil {
+			slot, used = r.Slot, max(used, r.NextSlot)
+			proposals += r.Proposals.Len() // each may lose its slot, and need another
+		}
+		if n.Acceptor != nil {
+			used = max(used, n.Acceptor.Accepted.Last()+1, n.Leader.Proposals.Last()+1)
+		}
+		if voters.Has(n.Self) {
+			call.lowest = min(call.lowest, slot)
+		}
+	}
+	if s.Writer != 0 {
+		proposals += Writers
+	}
+
+	// A round trip decides Alpha slots, or fetches a batch of decisions.
+	alpha := cmp.Or(c[call.caller].Config.Alpha, paxos.DefaultWindow)
+	used += paxos.Slot(proposals)
+	call.Rounds = int((used-executed)/alpha + (used-call.lowest)/paxos.CatchupBatch)
+	call.Update(c)
+	return call
+}
+
+// Update accounts for the membership changes that the log has decided since the call. They may take
+// away the caller's vote, or its majority.
+func (call *Call) Update(c Cluster) {
+	voters := c.Voters(call.Majority)
+	if !voters.Has(call.caller) {
+		call.Majority = 0
+		return
+	}
+	call.Outside, call.Changes = max(call.Outside, call.Nodes-voters.Len()), 0
+	for _, v := range c.furthest(call.Majority).Voters {
+		if v.From > call.lowest {
+			call.Changes++
+		}
+	}
+}

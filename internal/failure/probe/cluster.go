@@ -1,0 +1,81 @@
+package probe
+
+import (
+	"slices"
+
+	"multipaxos/impl/paxos"
+)
+
+// A Cluster has the nodes of a run by their IDs. Element 0 is nil, and so is a node that is down.
+type Cluster []*paxos.Node
+
+func (c Cluster) all() paxos.Addresses { return 1<<len(c) - 2 }
+
+func (c Cluster) running() (set paxos.Addresses) {
+	for _, n := range c {
+		if n != nil {
+			set = set.With(n.Self)
+		}
+	}
+	return set
+}
+
+// furthest returns the Replica of a set that has executed most, or nil if the set has none.
+func (c Cluster) furthest(set paxos.Addresses) (r *paxos.Replica) {
+	for _, n := range c {
+		if n != nil && n.Replica != nil && set.Has(n.Self) && (r == nil || r.Slot < n.Replica.Slot) {
+			r = n.Replica
+		}
+	}
+	return r
+}
+
+// leader returns the node that leads in the highest ballot, or 0.
+func (c Cluster) leader() paxos.NodeID {
+	var highest paxos.Ballot
+	for _, n := range c {
+		if n != nil && n.Leader != nil && n.Leader.Active && highest.Less(n.Leader.BallotNum) {
+			highest = n.Leader.BallotNum
+		}
+	}
+	return highest.Leader
+}
+
+// Voters returns the members in a set that run on their latest disks, if they are a quorum of every
+// slot that none of them has executed. Otherwise it returns the empty set.
+//
+// It goes by what these members know. Other nodes may have executed more, but if they cannot be
+// reached, their slots must be decided again, each by the voters that it had.
+func (c Cluster) Voters(set paxos.Addresses) (voters paxos.Addresses) {
+	r := c.furthest(set)
+	if r == nil {
+		return 0
+	}
+	members := set & r.Voters.MembersFrom(r.Slot)
+	for _, n := range c {
+		if n != nil && members.Has(n.Self) && r.Voters.DiskOf(n.Self) == n.Disk {
+			voters = voters.With(n.Self)
+		}
+	}
+	if !r.Voters.IsQuorumFrom(voters, r.Slot) {
+		return 0
+	}
+	return voters
+}
+
+// Majority returns the largest set of running nodes that all reach each other in a last stage, and
+// whose Voters include its caller. It returns the empty set if there is none.
+func (c Cluster) Majority(s *Stage) (largest paxos.Addresses) {
+	running := c.running()
+	for set := running; set != 0; set = (set - 1) & running {
+		isInside := func(l Link) bool { return set.Has(l.From) && set.Has(l.To) }
+		if set.Len() > largest.Len() && !slices.ContainsFunc(s.Cut, isInside) && c.Voters(set).Has(s.Caller()) {
+			largest = set
+		}
+	}
+	return largest
+}
+
+// OnlyVotersRun reports whether every running node is a voter. Others get no heartbeats, and so keep
+// asking for no-ops.
+func (c Cluster) OnlyVotersRun() bool { return c.Voters(c.running()) == c.running() }

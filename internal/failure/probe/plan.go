@@ -1,0 +1,118 @@
+// Package probe defines the check of progress: from any state, a call at a member of a connected
+// majority ends.
+//
+// The recovery at the end of a simulated run cannot show that. It repairs every node and link, and
+// then calls at every node, and each of these can rescue a cluster that is stuck. A probe instead
+// goes on from a copy of some state of the run. It keeps one majority connected, leaves the other
+// nodes healthy, dead or partly cut off for good, and makes a single call. [Situation.Limit] says
+// how long that call may take.
+//
+// A [Planner] draws the [Plan] of a probe, and package sim carries it out. Copies are not traced,
+// so that they are cheap. If one fails, its plan is run again at the end of a schedule, with all
+// checks, and is shrunk and saved with it.
+package probe
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// A Plan continues a run. Its last stage makes the call that must end, and lasts until then.
+type Plan struct {
+	Seed   uint16 // draws the phases of the timers and the delays of the links; 0 draws nothing
+	Stages []Stage
+}
+
+// A Stage is a period in which the faults stay the same. When it begins, the clients of earlier
+// calls give up, since their retries could rescue the cluster. Only steady writers go on.
+type Stage struct {
+	Delay  time.Duration   // the longest one-way delay
+	Down   paxos.Addresses // these nodes crash or stay down, and all others run
+	Cut    []Link          // these links lose every message
+	Writer paxos.NodeID    // clients of this node write steadily, unless it is 0
+
+	// These happen at the beginning of the stage, each at the given node unless that is 0.
+	Campaign, Write, Read paxos.NodeID
+
+	Burst int // this many more clients call at Write, and give up at once
+
+	// For is the length of the stage. In the last one, it is how long the cluster must then be
+	// quiet, without a decision or a new ballot.
+	For time.Duration
+}
+
+// A Link is one direction of a connection.
+type Link struct{ From, To paxos.NodeID }
+
+func (l Link) String() string { return fmt.Sprintf("%v->%v", l.From, l.To) }
+
+// Writers is the number of clients at Stage.Writer. Each has at most one call open.
+const Writers = 5
+
+// The limits of a plan.
+const (
+	MinDelay, MaxDelay = time.Millisecond, paxos.LeaderTimeout
+
+	maxStages = 16
+	maxBurst  = 256
+	maxLength = 60 * paxos.LeaderTimeout
+)
+
+// Pace returns the time between two steady writes. It is shorter than the delay, so that the log
+// moves on while any message travels. On short links that would take too many steps.
+func (s *Stage) Pace() time.Duration { return max(s.Delay*7/8, paxos.LeaderTimeout/20) }
+
+// Caller returns the node at which a last stage calls.
+func (s *Stage) Caller() paxos.NodeID { return max(s.Write, s.Read) }
+
+// cutsBothWays reports whether each link that is cut is also cut in the other direction.
+func (s *Stage) cutsBothWays() bool {
+	return !slices.ContainsFunc(s.Cut, func(l Link) bool { return !slices.Contains(s.Cut, Link{l.To, l.From}) })
+}
+
+// Validate returns an error unless the plan suits a cluster of this many nodes.
+func (p *Plan) Validate(nodes int) error {
+	if len(p.Stages) == 0 || len(p.Stages) > maxStages {
+		return fmt.Errorf("a probe must have between 1 and %d stages, not %d", maxStages, len(p.Stages))
+	}
+	for _, s := range p.Stages {
+		if err := s.validate(nodes); err != nil {
+			return err
+		}
+	}
+	switch last := p.Stages[len(p.Stages)-1]; {
+	case (last.Write == 0) == (last.Read == 0):
+		return errors.New("the last stage of a probe must have either write or read")
+	case last.For > 0 && !last.cutsBothWays():
+		// A node that reaches the leader without hearing it keeps asking for no-ops.
+		return errors.New("the last stage of a probe can only have for if it cuts links in both directions")
+	}
+	return nil
+}
+
+func (s *Stage) validate(nodes int) error {
+	named := append(s.Down.List(), s.Writer, s.Campaign, s.Write, s.Read)
+	for _, l := range s.Cut {
+		if l.From == l.To {
+			return fmt.Errorf("cut must name two different nodes, not %v", l)
+		}
+		named = append(named, l.From, l.To)
+	}
+	switch {
+	case int(slices.Max(named)) > nodes:
+		return fmt.Errorf("a cluster of %d nodes has no %v", nodes, slices.Max(named))
+	case s.Delay < MinDelay || s.Delay > MaxDelay:
+		return fmt.Errorf("delay must be between %v and %v, not %v", MinDelay, MaxDelay, s.Delay)
+	case s.For < 0 || s.For > maxLength:
+		return fmt.Errorf("for must be between 0s and %v, not %v", maxLength, s.For)
+	case s.Burst < 0 || s.Burst > maxBurst:
+		return fmt.Errorf("burst must be between 0 and %d, not %d", maxBurst, s.Burst)
+	case s.Burst > 0 && s.Write == 0:
+		return errors.New("burst needs write")
+	}
+	return nil
+}
