@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -31,6 +32,25 @@ func TestFullNodeSimulationCommands(t *testing.T) {
 		assert.Equal(t, 2, code, args)
 		assert.Regexp(t, "faults|seeds|nodes", stderr, args)
 	}
+}
+
+func TestMembersSoakKeepsGoing(t *testing.T) {
+	t.Cleanup(func() { drawMembers = fullsim.Random })
+	drawMembers = func(seed uint64) fullsim.Options {
+		if seed%2 == 1 {
+			return fullsim.Options{Commands: 20, Silence: 1} // no cluster is that fast
+		}
+		return fullsim.Options{Commands: 50, Pause: time.Second}
+	}
+	code, stdout, _ := check(t, "soak", "--members", "--seeds", "4", "--keep-going")
+	assert.Equal(t, 1, code)
+	assert.Contains(t, stdout, "sampled calls were held to a bound")
+	assert.Contains(t, stdout, "2 of 4 seeds failed\n\nProgress: 1 3\n")
+	assert.Contains(t, stdout, "soak --members --first 1 --seeds 1\n")
+
+	code, _, stderr := check(t, "soak", "--keep-going")
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stderr, "--keep-going needs --members")
 }
 
 func TestMembersInterruptions(t *testing.T) {

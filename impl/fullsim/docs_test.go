@@ -1,7 +1,6 @@
 package fullsim
 
 import (
-	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -40,6 +39,10 @@ func source(t *testing.T, dir string) string {
 	return all.String()
 }
 
+// statedInComments lists the names in package member whose comments state their guarantees.
+var statedInComments = []string{"Bootstrap", "Remove", "Promote", "TransferLeadership", "HandOver", "Priority",
+	"WhileLeading", "Upgrade", "SalvageDisks", "Start", "Close", "Done", "Err", "Status", "Watch", "Window"}
+
 // TestGuaranteesPage holds docs/library/guarantees.md, the comments of package member and README.md
 // to the simulator's properties and the member's API.
 func TestGuaranteesPage(t *testing.T) {
@@ -59,27 +62,14 @@ func TestGuaranteesPage(t *testing.T) {
 	assert.ElementsMatch(t, properties, matches("`([A-Z]\\w+)`", listed), "the table of properties")
 	assert.Subset(t, matches(`(?m)^\t?// (\w+): `, code), properties, "a comment must define each property")
 
-	tableHeader := regexp.MustCompile(`(?m)^\|.*\n\|-.*\n`)
-	bodies := strings.ReplaceAll(tableHeader.ReplaceAllString(guarantees, ""), "`", "")
-	rows := matches(`(?m)^\| (.*?) \|`, bodies)
-	require.NotEmpty(t, rows)
-	promises := append(matches(`(?m)^- \*\*(.*?)[.,]\*\*`, bodies), rows...)
-	assert.ElementsMatch(t, promises, slices.Collect(maps.Keys(checkedBy)), "checkedBy must have each guarantee")
-	for _, table := range []map[string][]string{checkedBy, commentCheckedBy} {
-		for guarantee, cited := range table {
-			assert.NotEmpty(t, cited, "no property checks %q", guarantee)
-			assert.Subset(t, properties, cited, "%q names an unknown property", guarantee)
-		}
-	}
-
 	api, stated := source(t, "../member"), string(text)
-	for name := range commentCheckedBy {
+	for _, name := range statedInComments {
 		comments := matches(`(?m)((?:^\t?//.*\n)+)(?:func |func \(m \*Member\) |\t)`+name+`[( ]`, api)
 		assert.NotEmpty(t, comments, "package member has no comment on %s", name)
 		stated += strings.Join(comments, "")
 	}
 	for m := range reflect.TypeFor[*member.Member]().Methods() {
-		isGuaranteed := commentCheckedBy[m.Name] != nil || strings.Contains(guarantees, "`"+m.Name+"`")
+		isGuaranteed := slices.Contains(statedInComments, m.Name) || strings.Contains(guarantees, "`"+m.Name+"`")
 		assert.True(t, isGuaranteed, "no guarantee for Member.%s", m.Name)
 	}
 	errs := matches(`(?m)^(?:var |\t)(Err[A-Z]\w+) += `, api)

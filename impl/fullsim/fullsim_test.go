@@ -63,6 +63,7 @@ func TestSeeds(t *testing.T) {
 	var next atomic.Uint64
 	var mu sync.Mutex
 	var runs []map[Excuse]int
+	var judged, unjudged int
 	if testenv.Short() {
 		*seeds = min(*seeds, 15)
 	}
@@ -72,12 +73,15 @@ func TestSeeds(t *testing.T) {
 				result := requirePasses(t, Random(*seed+i))
 				mu.Lock()
 				runs = append(runs, result.Excuses)
+				judged, unjudged = judged+result.Judged, unjudged+result.Unjudged
 				mu.Unlock()
 			}
 		})
 	}
 	workers.Wait()
 	if *seeds >= 50 && !t.Failed() {
+		t.Logf("if they had hung, %d sampled calls would have been reported, and %d not", judged, unjudged)
+		assert.Greater(t, judged, unjudged, "most callers give up before their calls are overdue")
 		checkExcuses(t, append(runs, requirePasses(t, slowRestore()).Excuses, requirePasses(t, overload()).Excuses))
 	}
 }
@@ -154,6 +158,19 @@ func requirePasses(t *testing.T, o Options) Result {
 		t.Error(err)
 	}
 	return result
+}
+
+// A hung call is reported only if its caller stays for longer than the bound.
+func TestCallsAreJudgedIfCallersStay(t *testing.T) {
+	o := Options{Commands: 100, Pause: 200 * ms, Patience: 500 * ms}
+	leave := requirePasses(t, o)
+	assert.Zero(t, leave.Judged)
+	assert.Positive(t, leave.Unjudged)
+
+	o.Linger = time.Minute
+	stay := requirePasses(t, o)
+	assert.Positive(t, stay.Judged)
+	assert.Zero(t, stay.Unjudged)
 }
 
 // fuzzChooser makes each choice from one byte of a fuzzer's input, or two if there are many
@@ -270,7 +287,7 @@ func TestOptionsRoundTrip(t *testing.T) {
 		`{"users":{"for":9}}`:     "from 1 to 10 groups",
 
 		`{"users":{"for":9,"groups":[{"workers":1,"burst":1}]}}`:  "groups[0]: one of workers",
-		`{"users":{"for":9,"groups":[{"workers":1}]}}`:            "deadline must be positive",
+		`{"users":{"for":9,"groups":[{"workers":1,"cost":-1}]}}`:  "must not be negative",
 		`{"users":{"for":9,"groups":[{"burst":1,"deadline":9}]}}`: "burst needs every",
 
 		`{"interruption":{"kind":"rain","when":"idle"}}`:              `interruption: unknown kind "rain"`,

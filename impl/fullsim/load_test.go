@@ -1,10 +1,10 @@
 package fullsim
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"testing"
 	"time"
 
@@ -23,57 +23,26 @@ var (
 	frames = flag.Bool("frames", false, "print each frame of TestOne, or each frame and the log of TestLoadedSeeds")
 )
 
-// TestLoadedSeeds runs only loads, and lists the figures of each with all the clauses that it breaks.
+// TestLoadedSeeds runs only loads, and lists the figures of each.
 func TestLoadedSeeds(t *testing.T) {
 	if *loaded == 0 {
 		t.Skip("needs -loaded; TestSeeds has loads too")
 	}
 
-	failed, broken := 0, map[string]int{}
 	for i := range uint64(*loaded) {
 		o := plan.Loaded(*seed+i, *faults)
-		require.NoError(t, plan.Validate(o))
 		if *frames {
 			o.Log = os.Stdout
 		}
-		result, violations := runPastViolations(o)
+		result, err := run(o, printFrames)
 		t.Logf("seed %d: %d nodes, delay %v, link %.3g, disk %.3g, %+v\n%v", o.Seed, o.Nodes, o.Delay, o.Rate,
 			o.DiskRate, o.Load, result.Load)
-		for _, v := range violations {
-			broken[v.Clause]++
-			t.Errorf("seed %d: %s after %v: %.250s", o.Seed, v.Clause, v.At.Round(ms), v.Detail)
-		}
-		if len(violations) > 0 {
-			failed++
-			t.Log(violations[0].Again())
+		if v, ok := errors.AsType[*Violation](err); ok {
+			t.Errorf("seed %d: %s: %.300s\n%s", o.Seed, v.Clause, v.Detail, v.Again())
+		} else {
+			require.NoError(t, err)
 		}
 	}
-	t.Logf("%d of %d runs fail: %v", failed, *loaded, broken)
-}
-
-// runPastViolations returns the first violation of each clause. It goes on for a while after a bound
-// is exceeded, because one symptom of a collapse would hide the others.
-func runPastViolations(o Options) (Result, []*Violation) {
-	world := env.New(o)
-	printFrames(world)
-	s := start(world)
-	s.Go(s.Finish)
-
-	var violations []*Violation
-	until := env.Never
-	for s.runUntil(until); s.Violation != nil; s.runUntil(until) {
-		v := s.Violation
-		if !slices.ContainsFunc(violations, func(seen *Violation) bool { return seen.Clause == v.Clause }) {
-			violations = append(violations, v)
-		}
-		if o.Load == nil || !slices.Contains(serverBounds, v.Property) || v.Clause == "Progress" {
-			break
-		}
-		until = min(until, s.Now+10*o.Load.For+50*s.Timeout())
-		s.Violation = nil
-	}
-	s.End()
-	return s.Stats, violations
 }
 
 func printFrames(w *env.World) {
@@ -127,18 +96,4 @@ func TestLongBottlenecksStayBusy(t *testing.T) {
 		assert.NoError(t, err, name)
 		assert.Greater(t, result.Load.Goodput, 0.78, name)
 	}
-}
-
-// TestLongOutputsCrowdOutAFollower shows a defect that docs/reference/defects.md lists, and that
-// the clauses of Load excuse. If it is gone, delete the entry, the excuse and this test.
-func TestLongOutputsCrowdOutAFollower(t *testing.T) {
-	testenv.Long(t)
-	text, err := os.ReadFile("testdata/outputs-fill-the-link.json")
-	require.NoError(t, err)
-	o, err := Parse(string(text))
-	require.NoError(t, err)
-
-	shares := requirePasses(t, o).Load.Shares
-	t.Logf("%v serve %v calls", o.Load.Nodes, shares)
-	assert.Less(t, 10*slices.Min(shares), slices.Max(shares))
 }

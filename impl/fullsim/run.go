@@ -27,7 +27,7 @@ func run(o Options, subscribe func(*env.World)) (Result, error) {
 	}
 
 	world := env.New(o)
-	if o.Users != nil {
+	if o.Users != nil && !o.NoLoadControl {
 		uncontrolled, err := runUncontrolled(o)
 		if err != nil {
 			return Result{}, err

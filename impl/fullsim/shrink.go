@@ -65,6 +65,7 @@ func simplifications(o *Options) []func() bool {
 		reset(&o.Stale), reset(&o.Patient), reset(&o.MixedTimeouts), reset(&o.Watchers), reset(&o.Away),
 		reset(&o.StateTime), reset(&o.ApplyTime), reset(&o.Sustain), reset(&o.Drill), reset(&o.Hasty),
 		reset(&o.ClientsAt), reset(&o.Unversioned), reset(&o.CommitTime), reset(&o.KnownDeadlines),
+		reset(&o.Pool), reset(&o.Linger), reset(&o.HandlerTimeout), reset(&o.NoLoadControl),
 		empty(&o.Stores), empty(&o.Places),
 		halve(&o.Largest, 10), halve(&o.Commands, 1), halve(&o.Clients, 1), halve(&o.Pause, 0), threeNodes,
 	}

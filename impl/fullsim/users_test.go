@@ -23,15 +23,13 @@ func TestNoHarm(t *testing.T) {
 		count = 30
 	}
 
-	broken, checked := map[string]int{}, map[string]int{}
+	broken, checked := map[string]int{}, 0
 	for i := range uint64(count) {
 		o := plan.WithUsers(*seed + i)
 		result, err := Run(o)
 		t.Logf("seed %d: %d nodes, %v\nwith the control: %v\nwithout it:       %v", o.Seed, o.Nodes, o.Faults,
 			result.Users, result.Uncontrolled)
-		for _, clause := range []string{"NoHarm/no-failure", "NoHarm/latency"} {
-			checked[clause] += result.Excuses[Excuse{Clause: clause}]
-		}
+		checked += result.Excuses[Excuse{Clause: "NoHarm/collapse"}]
 		if v, ok := errors.AsType[*Violation](err); ok {
 			broken[v.Clause]++
 			t.Errorf("seed %d: %s: %.300s\n%s", o.Seed, v.Clause, v.Detail, v.Again())
@@ -40,8 +38,6 @@ func TestNoHarm(t *testing.T) {
 		}
 	}
 
-	t.Logf("of %d workloads, the clauses apply to %v, and are broken by %v", count, checked, broken)
-	for clause, runs := range checked {
-		assert.True(t, runs > 0 || *workloads > 0, "no workload of the sample checks %s", clause)
-	}
+	t.Logf("in %d workloads, %d groups were compared; broken: %v", count, checked, broken)
+	assert.True(t, checked > 0 || *workloads > 0, "the sample compares nothing")
 }

@@ -48,6 +48,7 @@ type Call struct {
 	Expired     bool          // its context has ended
 
 	deadline time.Duration
+	linger   time.Duration // see Options.Linger
 	cancel   context.CancelCauseFunc
 }
 
@@ -68,8 +69,13 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 	c := &Call{Server: s, Method: method, CalledAt: w.Now, TurnsBefore: s.Turns}
 	c.deadline = w.Now + min(timeout, Never-w.Now)
 	c.Context, c.cancel = context.WithCancelCause(context.Background())
+	if timeout == w.Patience || timeout == w.Patience-1 { // the latter is not counted in Result.Retried
+		c.linger = w.Linger
+	}
 	if timeout != Never && w.knowsDeadline() {
-		c.Context = deadlineContext{c.Context, epoch.Add(c.deadline)}
+		c.Context = deadlineContext{c.Context, w, c.deadline + c.linger}
+	} else if timeout < w.HandlerTimeout-c.linger {
+		c.Context = deadlineContext{c.Context, w, w.Now + w.HandlerTimeout}
 	}
 	w.Running.Call = c
 	s.inputs++
@@ -95,15 +101,21 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 	return c.Err
 }
 
-// A deadlineContext has a deadline in virtual time, at which Call.Expire ends it.
+// A deadlineContext has a deadline in virtual time, by which Call.Expire ends it.
 type deadlineContext struct {
 	context.Context
-	deadline time.Time
+	w        *World
+	deadline time.Duration
 }
 
-func (c deadlineContext) Deadline() (time.Time, bool) { return c.deadline, true }
+func (c deadlineContext) Deadline() (time.Time, bool) { return epoch.Add(c.deadline), true }
 
-func (c deadlineContext) Err() error { return context.Cause(c.Context) }
+func (c deadlineContext) Err() error {
+	if c.w.Now < c.deadline {
+		return c.Context.Err()
+	}
+	return context.Cause(c.Context)
+}
 
 // knowsDeadline reports whether the next call reveals its timeout. It leaves World.Random alone, so
 // that a run depends on Options.KnownDeadlines only through its members.
@@ -113,9 +125,25 @@ func (w *World) knowsDeadline() bool {
 	return int(w.timedCalls*scatter>>32%100) < w.KnownDeadlines
 }
 
+// GivesUp reports whether the caller would leave now, if the call had not returned.
+func (c *Call) GivesUp() bool {
+	overdue := c.w.Now - c.deadline
+	return overdue >= c.linger || overdue >= 0 && !c.w.MustServe(c)
+}
+
+// reconsidersAt returns when a caller that stays should next ask GivesUp.
+func (c *Call) reconsidersAt() time.Duration {
+	switch {
+	case c.Expired:
+		return Never
+	case c.w.Now < c.deadline:
+		return c.deadline
+	}
+	return min(c.w.Now+TickEvery, c.deadline+c.linger)
+}
+
 // Expire ends the context of the running process's call.
 func (c *Call) Expire() {
-	c.deadline = Never
 	c.Expired = true
 	c.cancel(context.DeadlineExceeded)
 }

@@ -127,7 +127,7 @@ func (s *Server) await(ready func() bool, until time.Duration) {
 	}
 
 	for c := p.Call; !s.Dead && !ready(); {
-		if c != nil && c.deadline <= w.Now {
+		if c != nil && !c.Expired && c.GivesUp() {
 			c.Expire()
 			continue
 		}
@@ -138,7 +138,7 @@ func (s *Server) await(ready func() bool, until time.Duration) {
 
 		wakeAt := until
 		if c != nil {
-			wakeAt = min(until, c.deadline)
+			wakeAt = min(until, c.reconsidersAt())
 			w.On.CallBlocked.emit(c)
 		}
 		p.ready = ready

@@ -25,7 +25,7 @@ type World struct {
 	Stats  plan.Result
 	Steady bool // for measurements: links have no jitter, and there are no readers
 
-	NoLoadControl bool // for the run with which the property NoHarm compares
+	MustServe func(*Call) bool // see Options.Linger
 
 	Nodes            []*Node
 	Clients          []*Client

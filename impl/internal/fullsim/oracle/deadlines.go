@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -11,15 +12,15 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// deadlines checks that each call at a node of a majority whose links all work ends in time,
+// Deadlines checks that each call at a node of a majority whose links all work ends in time,
 // whatever the other nodes and links do. Its time begins with the call, or when a fault last began
 // or ended. It consists of a number of leader timeouts, and of the work that was ahead of it then.
-// Faults outside the majority cannot restart that time for ever: see checkSteady.
+// Faults outside the majority cannot restart that time for ever: see outlastsSteadyMajority.
 //
 // The work counts twice, and Promote gets eight times that. Its estimate includes retransmissions
 // at lowered limits, and four round trips on long links. While a member is a legacy peer, it
 // includes the wait before a lost command is repeated: its time at 50 KiB per leader timeout.
-type deadlines struct {
+type Deadlines struct {
 	checker
 	history *History
 	ledger  *ledger
@@ -34,6 +35,8 @@ type deadlines struct {
 	calls          map[*env.Call]*deadline // those that have lasted through a tick
 
 	overtakers perServer[overtaker]
+	streaks    map[*env.Process]streak
+	sample     hangSample
 
 	// repeatedBelow bounds the slots with commands that a node has repeated during its last fault.
 	repeatedBelow [paxos.MaxAddress + 1]paxos.Slot
@@ -42,6 +45,9 @@ type deadlines struct {
 // An overtaker is the newest call that a member has served under a load, since the last tick. Such
 // a member need not serve in order, so the time of older calls starts again. Load limits their wait.
 type overtaker struct{ calledAt time.Duration }
+
+// A streak is the time that a caller has spent in attempts that all timed out.
+type streak struct{ waited, until time.Duration }
 
 type deadline struct {
 	since  time.Duration
@@ -56,15 +62,19 @@ type deadline struct {
 // How many leader timeouts a call may take besides its work.
 const (
 	callTimeouts      = 5
-	faultTimeouts     = 12 // while a minority is broken, or soon after a fault
-	successorTimeouts = 8  // likewise for a leader that chooses its successor, which needs no failover
-	steadyTimeouts    = 30 // while faults keep beginning and ending outside its majority
+	faultTimeouts     = 12                // while a minority is broken, or soon after a fault
+	successorTimeouts = 8                 // likewise for a leader that chooses its successor, which needs no failover
+	streakTimeouts    = 2 * faultTimeouts // for all attempts of a caller together
+	steadyTimeouts    = 30                // while faults keep beginning and ending outside its majority
 )
 
-func newDeadlines(c checker, history *History, ledger *ledger) {
-	o := &deadlines{checker: c, history: history, ledger: ledger, calls: map[*env.Call]*deadline{}}
+func newDeadlines(c checker, history *History, ledger *ledger) *Deadlines {
+	o := &Deadlines{checker: c, history: history, ledger: ledger, calls: map[*env.Call]*deadline{},
+		streaks: map[*env.Process]streak{}}
+	c.world.On.CallBegan.Do(o.sample.offer)
 	c.world.On.Tick.Do(o.tick)
 	c.world.On.CallEnded.Do(func(call *env.Call) {
+		o.checkStreak(call)
 		delete(o.calls, call)
 		if call.Err == nil && strings.HasPrefix(call.Name, env.Loaded) {
 			newest := o.overtakers.of(call.Server)
@@ -74,9 +84,10 @@ func newDeadlines(c checker, history *History, ledger *ledger) {
 			o.abandonedUntil = max(o.abandonedUntil, c.world.Now) + o.cost(call.Name, call.Size)
 		}
 	})
+	return o
 }
 
-func (o *deadlines) tick() {
+func (o *Deadlines) tick() {
 	o.observeConnectivity()
 	if o.world.Disruptions != o.disruptions {
 		o.disruptions = o.world.Disruptions
@@ -87,6 +98,7 @@ func (o *deadlines) tick() {
 		o.changedAt = o.world.Now
 	}
 
+	var workAhead [paxos.MaxAddress + 1]func() time.Duration
 	for _, n := range o.world.Nodes {
 		if n.FaultEndedAt > 0 && o.world.Now < n.FaultEndedAt+faultTimeouts*o.world.Timeout() {
 			o.repeatedBelow[n.ID] = o.ledger.firstOpen()
@@ -94,21 +106,26 @@ func (o *deadlines) tick() {
 		if !n.Up() {
 			continue
 		}
-		workAhead := sync.OnceValue(func() time.Duration { return o.workAhead(n) })
-		newest := o.overtakers.of(n.Server)
+		workAhead[n.ID] = sync.OnceValue(func() time.Duration { return o.workAhead(n) })
 		for _, p := range n.Server.Callers {
-			isOvertaken := p.Call.CalledAt < newest.calledAt && !isAdministrative(p.Call)
-			if !isOvertaken && o.mustEnd(p.Call) {
-				o.check(p.Call, workAhead)
+			if c := p.Call; !o.isOvertaken(c) && o.hasMajority(c) && o.enforced(clauseOf(c), o.excuses(c)...) {
+				o.check(c, workAhead[n.ID])
 			} else {
-				delete(o.calls, p.Call)
+				delete(o.calls, c)
 			}
 		}
+	}
+	o.judgeSample(workAhead[:])
+	for _, newest := range o.overtakers {
 		*newest = overtaker{}
 	}
 }
 
-func (o *deadlines) observeConnectivity() {
+func (o *Deadlines) isOvertaken(c *env.Call) bool {
+	return c.CalledAt < o.overtakers.of(c.Server).calledAt && !isAdministrative(c)
+}
+
+func (o *Deadlines) observeConnectivity() {
 	current := o.connectivity()
 	if current == o.current {
 		return
@@ -125,24 +142,31 @@ func (o *deadlines) observeConnectivity() {
 	}
 }
 
-// mustEnd reports whether all nodes and links that a call needs work.
-func (o *deadlines) mustEnd(c *env.Call) bool {
+// MustServe reports whether a call is a client's, and all nodes and links that it needs work.
+func (o *Deadlines) MustServe(c *env.Call) bool {
+	applies := func(u unless) bool { return u.applies }
+	return !isAdministrative(c) && o.hasMajority(c) && !slices.ContainsFunc(o.excuses(c), applies)
+}
+
+// hasMajority reports whether a call needs a connected majority to end, and its member has one.
+func (o *Deadlines) hasMajority(c *env.Call) bool {
 	switch c.Method {
 	case "Watch", "WhileLeading", "Bootstrap":
 		return false
 	}
-	if !o.served.Has(c.Node.ID) {
-		return false
-	}
+	return o.served.Has(c.Node.ID) && !c.Node.Foreign
+}
 
+func (o *Deadlines) excuses(c *env.Call) []unless {
 	hasTarget := o.healthy.Has(c.Target) && o.current.connects(paxos.AddressesOf(c.Node.ID, c.Target))
 	lacksTarget := c.IsTransfer() && c.Target != 0 && !hasTarget
 	mayNeedAll := c.Method == "Upgrade" || !c.Status.Joined // a new node may have only one contact
 	isOnlyQuarantined := c.Status.Quarantined && c.Status.Votes && !c.Node.Removed
-	return o.enforced(clauseOf(c),
-		unless{c.Node.InMaintenance && c.Target != c.Node.ID && !isOnlyQuarantined,
+	return []unless{
+		{c.Node.InMaintenance && c.Target != c.Node.ID && !isOnlyQuarantined,
 			"its member is being added, replaced or removed"},
-		unless{lacksTarget || mayNeedAll && o.isBrokenAt(c.Node), "it needs a broken member"})
+		{lacksTarget || mayNeedAll && o.isBrokenAt(c.Node), "it needs a broken member"},
+	}
 }
 
 func clauseOf(c *env.Call) string {
@@ -153,27 +177,37 @@ func clauseOf(c *env.Call) string {
 }
 
 // hasBrokenVoter reports whether a voter, or a link between two, does not work.
-func (o *deadlines) hasBrokenVoter() bool {
+func (o *Deadlines) hasBrokenVoter() bool {
 	isBroken := func(n *env.Node) bool { return !n.Learner && !o.healthy.Has(n.ID) }
 	return o.world.AnyNode(isBroken) || !o.current.isClique(o.healthy)
 }
 
 // isBrokenAt is like hasBrokenVoter, but also counts the links of a node that has no vote.
-func (o *deadlines) isBrokenAt(n *env.Node) bool {
+func (o *Deadlines) isBrokenAt(n *env.Node) bool {
 	return o.hasBrokenVoter() || !o.current.isClique(o.healthy.With(n.ID))
 }
 
-func (o *deadlines) check(c *env.Call, workAhead func() time.Duration) {
-	d := o.calls[c]
-	if joined := c.Node.Joined(); d == nil || d.joined != joined {
-		d = &deadline{since: o.world.Now, work: workAhead(), joined: joined}
-		o.calls[c] = d
+func (o *Deadlines) check(c *env.Call, workAhead func() time.Duration) {
+	if o.calls[c] == nil {
+		o.calls[c] = new(deadline)
+	}
+	if d := o.calls[c]; o.isOverdue(c, d, workAhead) {
+		o.violate(clauseOf(c), "%s(%s) at %v has not returned for %v, although %v were healthy, the faults have not "+
+			"changed for %v, and only %v of work was ahead of it. %s", c.Method, c.Name, c.Node,
+			o.world.Now-c.CalledAt, o.healthy, o.world.Now-o.changedAt, d.work, o.world.Describe())
+	}
+}
+
+// isOverdue brings the deadline of a call up to date, and reports whether it has passed.
+func (o *Deadlines) isOverdue(c *env.Call, d *deadline, workAhead func() time.Duration) bool {
+	if joined := c.Node.Joined(); d.since == 0 || d.joined != joined {
+		*d = deadline{since: o.world.Now, work: workAhead(), joined: joined}
 	} else if d.since < o.changedAt {
 		d.since = o.world.Now
 		d.work = workAhead()
 	}
-	if !isAdministrative(c) {
-		o.checkSteady(c, d)
+	if !isAdministrative(c) && o.outlastsSteadyMajority(c, d) {
+		return true
 	}
 
 	allowed := callTimeouts * o.world.Timeout()
@@ -190,16 +224,12 @@ func (o *deadlines) check(c *env.Call, workAhead func() time.Duration) {
 	if c.Method == "Promote" {
 		allowed += 6 * d.work // it waits for up to six read barriers first, to see whether its lag shrinks
 	}
-
-	if waited := o.world.Now - d.since; waited > allowed {
-		o.violate(clauseOf(c), "%s(%s) at %v has not returned for %v, although %v were healthy, and only %v of "+
-			"work was ahead of it. %s", c.Method, c.Name, c.Node, waited, o.healthy, d.work, o.world.Describe())
-	}
+	return o.world.Now-d.since > allowed
 }
 
-// checkSteady limits how long a call waits while one majority with its node keeps working. The
-// leader may be outside that majority, so each fault there may cost another failover.
-func (o *deadlines) checkSteady(c *env.Call, d *deadline) {
+// outlastsSteadyMajority limits how long a call waits while one majority with its node keeps working.
+// The leader may be outside that majority, so each fault there may cost another failover.
+func (o *Deadlines) outlastsSteadyMajority(c *env.Call, d *deadline) bool {
 	d.steady.intersect(&o.current)
 	if !d.steady.connects(paxos.AddressesOf(c.Node.ID)) {
 		d.steady = o.current
@@ -207,11 +237,28 @@ func (o *deadlines) checkSteady(c *env.Call, d *deadline) {
 		d.mostWork = 0
 	}
 	d.mostWork = max(d.mostWork, d.work)
+	return o.world.Now-d.steadySince > steadyTimeouts*o.world.Timeout()+2*d.mostWork
+}
 
-	if waited := o.world.Now - d.steadySince; waited > steadyTimeouts*o.world.Timeout()+2*d.mostWork {
-		o.violate(clauseClientCall, "%s(%s) at %v has not returned for %v, although all faults were outside a "+
-			"majority of %v, and only %v of work was ahead of it. %s", c.Method, c.Name, c.Node, waited,
-			d.steady.healthy(), d.mostWork, o.world.Describe())
+// checkStreak checks that the attempts of a caller do not all time out. None of them may last long
+// enough to be overdue, but the caller is stuck all the same.
+func (o *Deadlines) checkStreak(c *env.Call) {
+	const attemptTimeouts = 2 // a shorter attempt may not see a single retransmission
+	caller, d := o.world.Running, o.calls[c]
+	if d == nil || !env.TimedOut(c.Err) || isAdministrative(c) ||
+		o.world.Now-c.CalledAt < attemptTimeouts*o.world.Timeout()+2*d.work {
+		delete(o.streaks, caller)
+		return
+	}
+
+	waited := o.world.Now - d.since
+	if earlier := o.streaks[caller]; earlier.until > o.changedAt {
+		waited += earlier.waited
+	}
+	o.streaks[caller] = streak{waited, o.world.Now}
+	if waited > streakTimeouts*o.world.Timeout()+2*d.work {
+		o.violate(clauseAttempts, "all attempts of a caller have timed out for %v, lastly %s(%s) at %v, although %v "+
+			"were healthy. %s", waited, c.Method, c.Name, c.Node, o.healthy, o.world.Describe())
 	}
 }
 
@@ -219,7 +266,7 @@ func (o *deadlines) checkSteady(c *env.Call, d *deadline) {
 // input travels to the leader, from there to each follower, and to the disks. A member refuses
 // votes beyond its limit, so each time that inputs fill a lowered one may cost a retransmission and
 // a checkpoint.
-func (o *deadlines) cost(name string, size int) time.Duration {
+func (o *Deadlines) cost(name string, size int) time.Duration {
 	apply := o.world.InputTime + o.world.ApplyTime/8 + o.commitCost(size)
 	switch {
 	case strings.HasPrefix(name, env.Heavy):
@@ -246,7 +293,7 @@ const assumedBytesPerTimeout = 50 << 10
 
 // mayWithholdCopies reports whether a lost command may be repeated only after its time on the slowest
 // link. Release 2 answers no pings, so nothing shows that it is not still arriving.
-func (o *deadlines) mayWithholdCopies() bool {
+func (o *Deadlines) mayWithholdCopies() bool {
 	recently := max(0, o.world.Now-faultTimeouts*o.world.Timeout())
 	return o.world.OldReleaseUntil(1) > recently && !o.world.CalmSince(0)
 }
@@ -259,7 +306,7 @@ func (c checker) travelTime() time.Duration { return 8 * max(0, c.world.Delay-5*
 
 // workAhead estimates the work that may precede a call at a node: one snapshot, all calls in
 // flight, and the commands that it or a healthy member has yet to apply.
-func (o *deadlines) workAhead(at *env.Node) time.Duration {
+func (o *Deadlines) workAhead(at *env.Node) time.Duration {
 	work := o.world.StateTime + o.cost("", o.world.State+o.history.load.verboseBytes) +
 		max(0, o.abandonedUntil-o.world.Now)
 	work += o.world.CommitTime + o.travelTime()

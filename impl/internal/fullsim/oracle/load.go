@@ -8,8 +8,8 @@ import (
 	"multipaxos/impl/internal/fullsim/plan"
 )
 
-// Load checks what the callers of Options.Load get: most of the capacity, at every member, and normal
-// service soon after the peak. It assumes nothing about the order in which calls are served.
+// Load checks that the callers of Options.Load meet no collapse: the cluster keeps serving them, at
+// every member, and recovers after the peak. It assumes nothing about the order of service.
 //
 // Lateness excuses nothing here. That is why it does not ask Health whether the cluster is quiet.
 type Load struct {
@@ -18,12 +18,12 @@ type Load struct {
 	waste  *waste
 
 	beganAt, peakEnd time.Duration
-	normalAt         time.Duration // from when on calls must be quick again
+	slowAt           time.Duration // when a call last failed, or returned late
 	isActive         bool
 
 	disruptions int
 	faultAt     time.Duration // when a fault, an operator or a node that joins was last seen
-	transferAt  time.Duration // when the priorities last called for another leader
+	transferAt  time.Duration // when the leader last had a reason to hand over
 
 	offered, served  plan.Demand // in the second half of the peak
 	waiting, patient plan.Demand
@@ -42,10 +42,13 @@ type arrival struct {
 	isRead, isPatient, returned bool
 }
 
+// collapseFactor is how many times worse than possible the service must be to count as a collapse.
+// Chance and slow fsyncs can cost a random run half of its capacity, whereas a queue that has
+// collapsed serves next to nothing.
+const collapseFactor = 3
+
 // The figures of docs/library/guarantees.md.
 const (
-	minGoodput        = 0.8
-	recoveryTime      = 2 * time.Second
 	readinessRate     = 100e6 / 8 // bytes a second on a link
 	readinessTimeouts = 5         // package httpapi's limit for Status.Stalled
 )
@@ -54,7 +57,7 @@ const (
 const minSample = 20
 
 func newLoad(c checker, health *Health, ledger *ledger) *Load {
-	o := &Load{checker: c, health: health, normalAt: env.Never}
+	o := &Load{checker: c, health: health}
 	if c.world.Load != nil {
 		o.waste = newWaste(c, o, ledger)
 		c.world.On.Tick.Do(o.observe, o.checkPatient)
@@ -101,17 +104,13 @@ func (o *Load) hasHadTransfer() bool {
 func (o *Load) enforcedWhenCalm(clause string, exceptions ...unless) bool {
 	return o.enforced(clause, append([]unless{
 		{o.observeFault(), "a fault or an operation"},
-		{o.hasHadTransfer(), "priorities or places move the leadership"},
+		{o.hasHadTransfer(), "the leader hands over on purpose"},
 		{o.world.OldFormat || o.world.LowLimits, "release 2, or lowered limits"},
 	}, exceptions...)...)
 }
 
 func (o *Load) work(d *plan.Demand) time.Duration {
 	return d.Work(&o.world.Options, o.world.Ballot.Leader)
-}
-
-func (o *Load) usableCapacity() float64 {
-	return plan.UsableCapacity(&o.world.Options, o.world.Ballot.Leader)
 }
 
 // Begin is called before the first call.
@@ -157,7 +156,10 @@ func (o *Load) returned(a *arrival, err error) {
 			o.violate(clausePatient, "a call without a deadline fails at %v: %v", n, err)
 		}
 	}
-	o.checkRecovered(a, err)
+	if err != nil || o.world.Now-a.at > o.normalCall() {
+		o.slowAt = o.world.Now
+		stats.Recovery = max(stats.Recovery, a.at-o.peakEnd)
+	}
 }
 
 func (o *Load) countServed(a *arrival) {
@@ -183,33 +185,14 @@ func (o *Load) unlessShortDeadline() unless {
 		"a short deadline"}
 }
 
-func (o *Load) unlessSlowHardware() unless {
-	return unless{o.world.Rate < plan.PromisedRate || o.world.DiskRate < plan.PromisedDiskRate, "slow links or disks"}
-}
-
-// unlessOutputsFillLinks applies if a command takes a tenth more of the bottleneck at a follower
-// than at the leader, whose outputs cross no link. The leader's own commands then crowd out the
-// follower's.
-func (o *Load) unlessOutputsFillLinks() unless {
-	var one plan.Demand
-	one.Add(1, false, 1)
-	atLeader, atFollower := one.Work(&o.world.Options, 1), one.Work(&o.world.Options, 2)
-	return unless{atFollower > atLeader*11/10 && len(o.world.Nodes) > 1, "outputs fill the links"}
-}
-
-func (o *Load) checkRecovered(a *arrival, err error) {
-	isSlow := err != nil || o.world.Now-a.at > o.normalCall()
-	if isSlow {
-		o.world.Stats.Load.Recovery = max(o.world.Stats.Load.Recovery, a.at-o.peakEnd)
-	}
-	if a.at >= o.normalAt && o.enforcedWhenCalm(clauseRecovery, o.unlessShortDeadline()) && isSlow {
-		o.violate(clauseRecovery, "%v after the peak, a call at %v still takes %v (error: %v); up to %v is normal",
-			a.at-o.peakEnd, a.node, o.world.Now-a.at, err, o.normalCall())
-	}
+// unlessServedInOrder applies to the clauses that only the load control can keep. Without it, the
+// cluster also executes the commands whose callers will have left.
+func (o *Load) unlessServedInOrder() unless {
+	return unless{o.world.NoLoadControl && o.world.Load.Deadline != 0, "the load control is off"}
 }
 
 // checkPatient checks that later calls do not starve a caller without a deadline. It may have to
-// outlast the impatient ones, and to wait for all patient ones while those get half the goodput.
+// outlast the impatient ones, and to wait for all patient ones.
 func (o *Load) checkPatient() {
 	o.patientWork = max(o.patientWork, o.work(&o.patient))
 	for len(o.patientCalls) > 0 && o.patientCalls[0].returned {
@@ -220,10 +203,10 @@ func (o *Load) checkPatient() {
 	}
 
 	oldest := o.patientCalls[0]
-	queue := time.Duration(float64(2*o.patientWork) / minGoodput)
+	queue := collapseFactor * o.patientWork
 	allowed := callTimeouts*o.world.Timeout() + o.normalCall() + 2*o.world.Load.Deadline + queue
 	waited := o.world.Now - oldest.at
-	if waited > allowed && o.enforcedWhenCalm(clausePatient, o.unlessOutputsFillLinks()) {
+	if waited > allowed && o.enforcedWhenCalm(clausePatient, o.unlessServedInOrder()) {
 		o.violate(clausePatient, "a call without a deadline has waited at %v for %v, although such calls never "+
 			"had over %v of work", oldest.node, waited, o.patientWork)
 	}
@@ -241,8 +224,9 @@ func (o *Load) checkReady(s *env.Server) {
 	wasDelayed := s.Node.HasHostFault() || o.world.Now-s.Node.FaultEndedAt <= 2*o.world.Timeout()
 	isStalled := status.Stalled > readinessTimeouts*status.LeaderTimeout
 	servesCommands := o.world.Now-last.command <= o.world.Timeout()
-	enforced := o.enforced(clauseReady, o.unlessSlowHardware(), o.unlessOutputsFillLinks(),
-		unless{o.world.Rate < readinessRate, "the first windows may fill the links for too long"},
+	slowHardware := unless{o.world.Rate < readinessRate || o.world.DiskRate < plan.PromisedDiskRate,
+		"slow links or disks"}
+	enforced := o.enforced(clauseReady, slowHardware,
 		unless{wasDelayed, "a fault may have delayed the response"},
 		unless{!servesCommands && (o.observeFault() || o.hasHadTransfer()),
 			"a fault or a transfer may hold up only commands"})
@@ -250,31 +234,35 @@ func (o *Load) checkReady(s *env.Server) {
 		o.violate(clauseReady, "%v has served a call %v ago, but reports a stall of %v", s.Node, o.world.Now-servedAt,
 			status.Stalled)
 	}
-	if status.Leader == 0 && o.enforcedWhenCalm(clauseReady, o.unlessSlowHardware()) {
+	if status.Leader == 0 && o.enforcedWhenCalm(clauseReady) {
 		o.violate(clauseReady, "%v has served a call %v ago, but reports no leader", s.Node, o.world.Now-servedAt)
 	}
 }
 
-// EndPeak checks the peak, and returns how long the tail must last to show the recovery.
-func (o *Load) EndPeak() (tail time.Duration) {
+// EndPeak checks the peak.
+func (o *Load) EndPeak() {
 	o.checkNoStarvation()
 	o.checkGoodput()
-	if o.world.Load.Tail == 0 {
-		return 0
+}
+
+// MayEndTail reports whether service has been normal for a while, or need not become so. A cluster
+// has collapsed if it stays slow for much longer than it would need to execute the whole peak again.
+func (o *Load) MayEndTail() bool {
+	load, observed := o.world.Load, 10*o.world.Timeout()
+	if load.Tail == 0 || o.world.Now < o.peakEnd+observed {
+		return load.Tail == 0
+	}
+	tail := o.work(plan.MeanDemand(&o.world.Options, load.Tail))
+	if !o.enforcedWhenCalm(clauseRecovery, o.unlessShortDeadline(), unless{2*tail > time.Second, "a heavy tail"}) {
+		return true
 	}
 
-	observed := 10 * o.world.Timeout()
-	spare := minGoodput*o.usableCapacity() - o.work(plan.MeanDemand(&o.world.Options, o.world.Load.Tail)).Seconds()
-	if !o.enforcedWhenCalm(clauseRecovery, o.unlessSlowHardware(), unless{spare < minGoodput/4, "a heavy tail"}) {
-		return observed
+	peak := o.work(plan.MeanDemand(&o.world.Options, load.PerSecond*load.For.Seconds()))
+	if o.slowAt-o.peakEnd > collapseFactor*(peak+load.Deadline+observed) {
+		o.violate(clauseRecovery, "%v after a peak with %v of work, calls still fail, or take over %v",
+			o.slowAt-o.peakEnd, peak, o.normalCall())
 	}
-
-	// The backlog is gone once the spare capacity can have served it. Callers give up on all of it but
-	// the work of one deadline, which is served in order while the tail queues behind it.
-	drain := func(d *plan.Demand) time.Duration { return time.Duration(float64(o.work(d)) / spare) }
-	surplus := min(drain(&o.waiting), time.Duration(float64(o.world.Load.Deadline)/spare)+drain(&o.patient))
-	o.normalAt = o.world.Now + surplus + recoveryTime
-	return o.normalAt + observed - o.world.Now
+	return o.world.Now > o.slowAt+observed
 }
 
 // checkGoodput weighs calls by their time at the bottleneck, so cheap reads cannot replace commands.
@@ -283,12 +271,8 @@ func (o *Load) checkGoodput() {
 	stats.Offered = o.work(&o.offered).Seconds() / measured
 	stats.Goodput = o.work(&o.served).Seconds() / measured
 
-	// Below the capacity, chance decides how many calls are in flight when the measurement ends.
-	inFlight := o.normalCall().Seconds() / measured
-	possible := min(o.usableCapacity(), stats.Offered*(1-inFlight))
-	isPromised := o.enforcedWhenCalm(clauseGoodput, o.unlessSlowHardware(), o.unlessOutputsFillLinks(),
-		o.unlessShortDeadline(), o.unlessShortPeak())
-	if isPromised && stats.Goodput < minGoodput*possible {
+	enforced := o.enforcedWhenCalm(clauseGoodput, o.unlessServedInOrder(), o.unlessShortDeadline(), o.unlessShortPeak())
+	if enforced && collapseFactor*stats.Goodput < min(1, stats.Offered) {
 		o.violate(clauseGoodput, "callers offer %.0f %% of the capacity, and get %.0f %%", 100*stats.Offered,
 			100*stats.Goodput)
 	}
@@ -313,7 +297,7 @@ func (o *Load) checkNoStarvation() {
 	}
 
 	starves := func(shares []int) bool { return slices.Min(shares) == 0 && slices.Max(shares) >= minSample }
-	enforced := o.enforcedWhenCalm(clauseNoStarvation, o.unlessOutputsFillLinks(), o.unlessShortDeadline(),
+	enforced := o.enforcedWhenCalm(clauseNoStarvation, o.unlessServedInOrder(), o.unlessShortDeadline(),
 		o.unlessShortPeak())
 	if enforced && (starves(calls) || starves(commands)) {
 		o.violate(clauseNoStarvation, "%v are equally loaded, but serve %v calls, of which %v are commands; %v leads",

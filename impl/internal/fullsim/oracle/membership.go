@@ -81,7 +81,9 @@ func (o *Membership) checkRemoval(c *env.Call, removed *env.Node) {
 		unless{!o.health.wasUndisturbed(c), "not quiet"},
 		unless{o.allLaggedAt >= c.CalledAt-o.world.Timeout(), "every follower lags"},
 		unless{o.world.ConvertedAt != 0, "release 2"})
-	if couldTransfer && o.world.Ballot.Leader == removed.ID {
+	// On long links, the old leader may win another election before its removal is decided.
+	tookOver := func(n *env.Node) bool { return n != removed && n.LedAt >= c.CalledAt }
+	if couldTransfer && o.world.Ballot.Leader == removed.ID && !o.world.AnyNode(tookOver) {
 		o.violate(clauseLeaderRemoval, "%v has removed the leader %v without a leadership transfer", via, removed)
 	}
 	o.reflects(c, "Members", func(s member.Status) bool { return !slices.Contains(s.Members, removed.ID) })

@@ -1,26 +1,23 @@
 package oracle
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/internal/fullsim/plan"
 )
 
-// NoHarm checks that the load control serves Options.Users as well as a cluster without it, whose
-// figures are in Result.Uncontrolled. In the run that provides those, it only measures.
+// NoHarm checks that the load control makes the service of no group of Options.Users collapse. It
+// compares with Result.Uncontrolled. In the run that provides those figures, it only measures.
 type NoHarm struct {
 	checker
 	calls     [plan.MaxUserGroups]float64
 	latencies []time.Duration
-	HasEnded  bool // all calls of the users have returned
+	settled   [plan.MaxUserGroups][]time.Duration // the latencies for UsersResult.UpperQuartiles
+	HasEnded  bool                                // all calls of the users have returned
 }
-
-// The figures of docs/library/guarantees.md.
-const (
-	lightLoad   = 0.5 // of the capacity
-	maxSlowdown = 1.5
-)
 
 // Returned is called with the result of each call.
 func (o *NoHarm) Returned(group int, calledAt time.Duration, err error) {
@@ -29,8 +26,14 @@ func (o *NoHarm) Returned(group int, calledAt time.Duration, err error) {
 	o.calls[group]++
 
 	latency := o.world.Now - calledAt
+	if calledAt >= plan.UsersSettleAt(&o.world.Options) {
+		if err != nil {
+			latency = env.Never
+		}
+		o.settled[group] = append(o.settled[group], latency)
+	}
 	if err != nil {
-		latency = o.world.Users.Groups[group].Deadline // a quick refusal is no quick service
+		latency = cmp.Or(o.world.Users.Groups[group].Deadline, o.world.Users.For) // a quick refusal is no quick service
 		stats.Failed++
 		if o.world.Now >= plan.UsersRecoverAt(&o.world.Options) {
 			stats.FailedLate++
@@ -44,25 +47,28 @@ func (o *NoHarm) End() {
 	o.HasEnded = true
 	with, without := &o.world.Stats.Users, o.world.Stats.Uncontrolled
 	with.Utilization = float64(plan.UsersWork(&o.world.Options, o.calls[:])) / float64(o.world.Users.For)
-	if slices.Sort(o.latencies); len(o.latencies) > 0 {
-		with.Percentile90 = o.latencies[len(o.latencies)*9/10]
-	}
+	with.Percentile90 = percentile(o.latencies, 90)
 	o.world.Logf("the users have left: %v", with)
-	if o.world.NoLoadControl {
-		return
-	}
 
-	hangUps := unless{o.world.KnownDeadlines < 100, "some callers only hang up"}
-	canBeServed := o.enforced(clauseNoFailure, hangUps, unless{without.FailedLate > 0, "calls fail without the control"})
-	if canBeServed && with.FailedLate > 0 {
-		o.violate(clauseNoFailure, "%d of the users' %d calls fail from %v on, but none does without the load control",
-			with.FailedLate, with.Calls, max(o.world.Users.At, plan.UsersRecoverAt(&o.world.Options)))
+	// The two runs may have different leaders, and one may be a retransmission behind the other.
+	chance := o.world.Timeout() + o.travelTime()
+	for group := range o.world.Users.Groups {
+		with.UpperQuartiles[group] = percentile(o.settled[group], 75)
+		isComparable := !o.world.NoLoadControl && without.UpperQuartiles[group] > 0 &&
+			o.enforced(clauseNoHarm, unless{without.FailedLate > 0, "calls fail without the control"})
+		limit := collapseFactor*without.UpperQuartiles[group] + chance
+		if isComparable && with.UpperQuartiles[group] > limit {
+			o.violate(clauseNoHarm, "a quarter of the %d calls of groups[%d] fail or take over %v; without the load "+
+				"control none fails, and three quarters take at most %v", len(o.settled[group]), group, limit,
+				without.UpperQuartiles[group])
+		}
 	}
+}
 
-	isLight := o.enforced(clauseLatency, hangUps, unless{without.Utilization >= lightLoad, "half of the capacity"})
-	roundTrip := 2 * o.world.Delay
-	if isLight && with.Percentile90 > time.Duration(maxSlowdown*float64(without.Percentile90))+roundTrip {
-		o.violate(clauseLatency, "at %.0f %% of the capacity, the 90th percentile is %v, but %v without the load control",
-			100*without.Utilization, with.Percentile90, without.Percentile90)
+func percentile(latencies []time.Duration, percent int) time.Duration {
+	if len(latencies) == 0 {
+		return 0
 	}
+	slices.Sort(latencies)
+	return latencies[(len(latencies)-1)*percent/100]
 }

@@ -25,6 +25,7 @@ type Set struct {
 	Addresses  *Addresses
 	Backups    *Backups
 	Commands   *Commands
+	Deadlines  *Deadlines
 	Divergence *Divergence
 	Durability *Durability
 	Health     *Health
@@ -105,7 +106,7 @@ func New(w *env.World) *Set {
 	newMissedDecisions(c, chosen)
 	newTransfers(c)
 	s.Progress = newProgress(c)
-	newDeadlines(c, s.History, chosen)
+	s.Deadlines = newDeadlines(c, s.History, chosen)
 	s.Quiet = newQuiet(c, s.Health, chosen)
 	s.Idle = newIdle(c)
 	s.Quiescence = newQuiescence(c, states, s.Watch, s.Tasks)

@@ -1,8 +1,7 @@
 package oracle
 
-// Each guarantee of a member is checked by one or more properties, which the tables in
-// impl/fullsim/guarantees_test.go name. A new property is checked by a type in this package. Define
-// it here, and list it in oracle.go and in impl/fullsim/README.md.
+// Each guarantee of a member is checked by one or more properties. A new property is checked by a type
+// in this package. Define it here, and list it in oracle.go and in impl/fullsim/README.md.
 //
 // Then show that it can fail. Save a mutant that breaks it as
 // impl/fullsim/testdata/mutants/ID.diff, and name only the new property in its header killed-by.
@@ -188,6 +187,7 @@ const (
 // The clauses of properties that have excuses: see checker.enforced.
 const (
 	clauseClientCall      = "Progress/client-call"   // a client's call ends in time
+	clauseAttempts        = "Progress/attempts"      // a caller's attempts do not all time out
 	clauseAdminCall       = "Progress/admin-call"    // an administrative call ends in time
 	clauseNoTimer         = "Quiet/no-timer"         // a call waits for no timer
 	clauseNoCopies        = "Frames/no-copies"       // nothing is sent again while it is on the link
@@ -221,12 +221,11 @@ const (
 )
 
 // Load: A load alone causes no election, detour or second slot, and few needless bytes. Its callers
-// get most of the capacity, and their members stay ready.
+// meet no collapse, and their members stay ready.
 //
 // These clauses are checked however late the cluster is, but not after a fault, an operator's
-// action, or a transfer to a preferred or nearer member. Only the limit on Stalled applies even
-// then, at a member that serves commands and has no fault of its own. The other conditions in
-// docs/library/guarantees.md#load are excuses too.
+// action, or a transfer to a preferred, nearer or faster member. Only the limit on Stalled applies
+// even then, at a member that serves commands and has no fault of its own.
 const (
 	// No member sends Prepare.
 	clauseNoElection = "Load/no-election"
@@ -238,34 +237,29 @@ const (
 	// command once to the leader and once to each follower, and its output once. waste.go has the
 	// allowances for control messages.
 	clauseBytes = "Load/bytes"
-	// In the second half of the peak, the calls that succeed use 80 % of the capacity, or of a
-	// lower offer. The latency of fsyncs is deducted: see plan.UsableCapacity.
+	// In the second half of the peak, the calls that succeed use a third of the capacity, or of a
+	// lower offer.
 	clauseGoodput = "Load/goodput"
 	// In that time, if one member serves twenty calls, or twenty commands, each equally loaded one
 	// serves some.
 	clauseNoStarvation = "Load/no-starvation"
 	// A call without a deadline succeeds within five leader timeouts, a normal call, two of the
-	// others' deadlines, and 2.5 times the longest queue of such calls.
+	// others' deadlines, and three times the longest queue of such calls.
 	clausePatient = "Load/patient"
-	// From 2 s after the backlog, or one deadline's worth of it, could have been served beside the
-	// tail at 80 % of the capacity, each call is normal: it succeeds within a leader timeout, two
-	// idle calls, and the time for ten others, two commits and two snapshots.
+	// After the peak, calls become normal again: for ten leader timeouts, each succeeds within one,
+	// two idle calls, and the time for ten others, two commits and two snapshots.
 	clauseRecovery = "Load/recovery"
 	// A member that has served a call within a leader timeout knows a leader, and its Stalled is at
 	// most five.
 	clauseReady = "Load/ready"
 )
 
-// NoHarm: Ordinary users are served as well as without the load control, if all their deadlines are
-// known.
+// NoHarm: The load control makes the service of no group of ordinary users collapse.
 const (
-	// If no call fails without the control from three of the longest deadlines after the last fault
-	// on, then none fails with it.
-	clauseNoFailure = "NoHarm/no-failure"
-	// If the calls need less than half of the capacity, the 90th percentile of all calls is at most
-	// 1.5 times that without the control, plus the longest round trip. A failed call counts with
-	// its deadline.
-	clauseLatency = "NoHarm/latency"
+	// If no call fails without the control once the last fault is over, then with it three quarters of
+	// each group's calls succeed within three times their latency without it, a leader timeout and four
+	// round trips.
+	clauseNoHarm = "NoHarm/collapse"
 )
 
 // stateless lists the properties that hold even after a wrong state has spread.

@@ -50,6 +50,9 @@ func (o *waste) checkFrame(f env.Frame) {
 	o.sent += len(f.Bytes)
 
 	for i := range f.Parts {
+		if _, ok := f.Parts[i].Message.(peermsg.LeadRequest); ok && o.lagsBehindQueries(f.From) {
+			o.load.transferAt = o.world.Now
+		}
 		if m, ok := f.Parts[i].Paxos.(paxos.Prepare); ok && o.campaign.Less(m.BallotNum) {
 			o.campaign = m.BallotNum
 			o.world.Stats.Load.Campaigns++
@@ -65,6 +68,13 @@ func (o *waste) checkFrame(f env.Frame) {
 			}
 		}
 	}
+}
+
+// lagsBehindQueries reports whether a leader that serves queries has applied less than a follower.
+// It then hands over, because only the leader responds to commands.
+func (o *waste) lagsBehindQueries(s *env.Server) bool {
+	isAhead := func(n *env.Node) bool { return n.Joined() && n.Machine().Count > s.Node.Machine().Count }
+	return s.Status.Leads && o.world.Load.Reads > 0 && s.Node.Joined() && o.world.AnyNode(isAhead)
 }
 
 func (o *waste) checkRepeat(slot paxos.Slot, p paxos.Proposal) {

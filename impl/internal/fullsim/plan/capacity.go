@@ -73,24 +73,6 @@ func (d *Demand) Work(o *Options, leader paxos.Address) time.Duration {
 	return seconds(busiest)
 }
 
-// UsableCapacity returns the part of the capacity that the latency of the disks leaves. Heartbeats and
-// probes wait for fsyncs, so a log must be flushed several times in a leader timeout. Commands wait
-// for them too, so under any timeout an fsync takes only a few times its latency.
-func UsableCapacity(o *Options, leader paxos.Address) float64 {
-	const flushesPerTimeout, latenciesPerFlush, usualFlush = 3, 8, 50 * time.Millisecond
-	latency := o.SyncTime
-	if o.Zeros { // such a record takes a second fsync
-		latency *= 2
-	}
-
-	flush := min(o.timeout()/flushesPerTimeout, max(usualFlush, latenciesPerFlush*latency))
-
-	reduced := *o
-	reduced.DiskRate *= max(0.5, 1-latency.Seconds()/flush.Seconds())
-	demand := MeanDemand(o, 1000)
-	return float64(demand.Work(o, leader)+1) / float64(demand.Work(&reduced, leader)+1)
-}
-
 // IdleCall returns how long a command of the load takes at a follower of an idle cluster.
 func IdleCall(o *Options) time.Duration {
 	size := float64(o.Load.Size + CommandOverhead)

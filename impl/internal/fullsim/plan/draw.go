@@ -24,6 +24,7 @@ func Random(seed uint64) Options {
 	if seed%10 == 0 {
 		o = MakeTraceable(o)
 		o.Commands = min(o.Commands, 100)
+		o.Pool = 0
 		o.Largest = min(o.Largest, 1000)
 		o.limitState()
 		o.Faults = slices.DeleteFunc(o.Faults, func(f Fault) bool { return f.Kind == Crowd || f.For > 10*time.Second })
@@ -86,9 +87,7 @@ func (d dice) draw(seed uint64, s scenario) Options {
 	case seed%loadedEvery == 7 && !isTraced:
 		return d.drawLoaded(seed, seed/loadedEvery%5 >= 3)
 	case seed%(2*loadedEvery) == 3:
-		o := d.drawUsers(seed)
-		o.KnownDeadlines = oneOf(d, 100, 100, 100, 50)
-		return o
+		return d.drawUsers(seed)
 	}
 
 	o := d.environment(seed)
@@ -116,8 +115,24 @@ func (d dice) draw(seed uint64, s scenario) Options {
 		o.ApplyTime = min(o.ApplyTime, ms)
 	}
 	o.drawPlacesAndDeadlines()
+	o.drawCallers()
+	o.NoLoadControl = o.NoLoadControl && !keepsDefaults
 	d.addStores(&o)
 	return o
+}
+
+// drawCallers draws when callers give up, and whether the members heed that. It has its own source of
+// choices, like drawPlacesAndDeadlines.
+func (o *Options) drawCallers() {
+	const stream = 1 << 61
+	const lingerTimeouts = 300 // far more than Progress allows a call
+	d := dice{sim.Seeded(o.Seed ^ stream)}
+	if !d.oneIn(10) {
+		o.Linger = lingerTimeouts * o.timeout()
+	}
+	o.HandlerTimeout = oneOf(d, 0, 50*o.timeout())
+	o.Pool = oneOf(d, 0, 2, 6)
+	o.NoLoadControl = d.oneIn(8)
 }
 
 // environment draws everything but the faults.

@@ -47,6 +47,7 @@ func (d dice) drawLoaded(seed uint64, hasFaults bool) Options {
 	o.drawPriorities()
 	d.addDistance(&o)
 	o.drawPlacesAndDeadlines()
+	o.drawCallers()
 
 	// The usual clients go on beside the load, but take next to nothing of the capacity.
 	o.steadyLoad(2, 20, 20, o.timeout())
@@ -138,7 +139,7 @@ func (d dice) addLoad(o *Options) {
 	l.Tail = math.Ceil(tailLevel * capacity)
 	l.Deadline = slack * (ShortestDeadline(o) + ms - 1).Truncate(ms)
 	l.For = min(peak(l.Deadline), seconds(max(2, budget)*peakCalls/l.PerSecond).Truncate(ms))
-	if surplus := level - UsableCapacity(o, 1); surplus > minSurplus {
+	if surplus := level - 1; surplus > minSurplus {
 		// The queue must outgrow the deadline before the measured half, or any order would do.
 		firstCancel := seconds(l.Deadline.Seconds() * level / surplus)
 		l.For = max(l.For, min(2*firstCancel+l.Deadline, longestPeakTimeouts*o.timeout()).Truncate(ms))

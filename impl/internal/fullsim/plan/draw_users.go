@@ -10,11 +10,14 @@ import (
 )
 
 // The users stay for so many of their longest deadlines: one before the fault, at most one during
-// it, three to recover, and two in which no call may fail.
+// it, three to recover, and two that are judged.
 const usersDeadlines = 1 + 1 + recoveryDeadlines + 2
 
-// WithUsers returns the options of a run with Users, whose deadlines are all known. Most such users
-// can be served in order, and most meet one pause or failure.
+// costRatio is how many times cheaper than the others the calls of some groups are.
+const costRatio = 1000
+
+// WithUsers returns the options of a run with Users. Most such users can be served in order, and most
+// meet one pause or failure.
 func WithUsers(seed uint64) Options { return dice{sim.Seeded(seed)}.drawUsers(seed) }
 
 func (d dice) drawUsers(seed uint64) Options {
@@ -23,7 +26,7 @@ func (d dice) drawUsers(seed uint64) Options {
 	o.limitState()
 	o.limitStateTime()
 	o.Echo = false // it would repeat a fault for seconds
-	o.KnownDeadlines = 100
+	o.KnownDeadlines = oneOf(d, 100, 100, 100, 50, 0)
 	o.Nodes = oneOf(d, 3, 3, 3, 5, 5, 1)
 	o.LeaderTimeout = oneOf(d, 0, 0, 0, time.Second)
 	o.Delay = oneOf(d, ms/20, ms/2, 5*ms, 20*ms, 40*ms)
@@ -44,6 +47,15 @@ func (d dice) drawUsers(seed uint64) Options {
 	if !d.oneIn(10) {
 		d.addOutage(&o, o.Users.At+deadline*time.Duration(50+d.Choose(50))/100, deadline)
 	}
+
+	patience := oneOf(d, 1, 2, 2, 10) // one group in so many has no deadline
+	for i := range o.Users.Groups {
+		if d.oneIn(patience) {
+			o.Users.Groups[i].Deadline = 0
+		}
+	}
+	o.drawCallers()
+	o.NoLoadControl = false // the run is made both ways
 	return o
 }
 
@@ -58,7 +70,7 @@ func (d dice) addGroups(o *Options) {
 		groups[i].Deadline = max(promisedDeadline, seconds(slack*(idle+queue).Seconds()).Truncate(ms))
 	}
 	o.Users.Groups = groups
-	o.Users.For = usersDeadlines * o.Users.longestDeadline()
+	o.Users.For = usersDeadlines*o.Users.longestDeadline() + failoverTimeouts*o.timeout()
 
 	// Pools use whatever the others leave, unless their workers pause.
 	utilization := oneOf(d, 0.05, 0.2, 0.4, 0.4, 0.7)
@@ -71,6 +83,15 @@ func (d dice) addGroups(o *Options) {
 			g.Nodes = slices.Compact([]paxos.Address{d.node(o), d.node(o)})
 		}
 		d.addCallers(o, g, share, work, oneOf(d, 1000, 1000, 1000, 3000)/len(groups))
+	}
+
+	if job := &groups[0]; len(groups) > 1 && d.oneIn(3) { // a background job, beside cheap calls
+		workers := oneOf(d, 1, 4)
+		cost := min(work/time.Duration(workers), o.timeout()/2)
+		*job = UserGroup{Workers: workers, Nodes: job.Nodes, Reads: job.Reads, Cost: cost, Deadline: job.Deadline}
+		cheap := &groups[1]
+		*cheap = UserGroup{PerSecond: math.Ceil(1000 / o.Users.For.Seconds()), Nodes: cheap.Nodes, Reads: cheap.Reads,
+			Cost: cost / costRatio, Deadline: cheap.Deadline}
 	}
 }
 

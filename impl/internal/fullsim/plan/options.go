@@ -43,6 +43,11 @@ type Options struct {
 	Watchers bool          `json:"watchers,omitzero"` // Watchers calls Watch and WhileLeading at each node.
 	// Patient takes the deadline from the calls that need only a majority.
 	Patient bool `json:"patient,omitzero"`
+	// Linger is how much longer than its Patience a caller stays, as long as its member must serve it.
+	// A caller that left would hide that its call hangs. A stated deadline includes this time.
+	Linger time.Duration `json:"linger,omitzero"`
+	// Pool is the number of workers that keep calling at one node each during a lasting fault.
+	Pool int `json:"pool,omitzero"`
 	// BusyInvokers gives the clients that call Invoke the same Pause. Otherwise theirs is ten times
 	// as long, and at least a second.
 	BusyInvokers bool `json:"busy_invokers,omitzero"`
@@ -60,6 +65,8 @@ type Options struct {
 	// KnownDeadlines is the percentage of the calls with a timeout whose context has it as a deadline.
 	// The other callers only hang up.
 	KnownDeadlines int `json:"known_deadlines,omitzero"`
+	// HandlerTimeout is the deadline in the context of a caller that hangs up before it, unless it is 0.
+	HandlerTimeout time.Duration `json:"handler_timeout,omitzero"`
 
 	Rate  float64       `json:"rate"`          // Rate is a link's bandwidth, in bytes a second.
 	Delay time.Duration `json:"delay"`         // Delay is a link's latency.
@@ -126,6 +133,7 @@ type Options struct {
 	CheckpointBytes int           `json:"checkpoint_bytes"`
 	Window          paxos.Slot    `json:"window"`
 	CompareEvery    time.Duration `json:"compare_every,omitzero"`
+	NoLoadControl   bool          `json:"no_load_control,omitzero"`
 	// MixedTimeouts gives the nodes with even IDs half the LeaderTimeout.
 	MixedTimeouts bool `json:"mixed_timeouts,omitzero"`
 	// Priorities has the Priority of N1, N2 and so on. Further nodes have 0.
@@ -201,7 +209,7 @@ func MakeTraceable(o Options) Options {
 // HasDefaults reports whether the members run as they do for a user who tunes nothing.
 func (o Options) HasDefaults() bool {
 	tuned := o.LeaderTimeout != 0 || o.CheckpointBytes != 0 || o.Window != 0 || o.CompareEvery != 0 ||
-		o.MixedTimeouts || len(o.Priorities) > 0
+		o.MixedTimeouts || len(o.Priorities) > 0 || o.NoLoadControl
 	return !tuned && !o.LowLimits && !o.OldFormat && !o.Unversioned
 }
 
@@ -239,6 +247,8 @@ func Validate(o Options) error {
 		return fmt.Errorf("nodes must be from 1 to %d, not %d", MaxNodes, o.Nodes)
 	case o.Clients < 1 || o.Clients > 10_000:
 		return fmt.Errorf("clients must be from 1 to 10000, not %d", o.Clients)
+	case o.Pool < 0 || o.Pool > 10_000:
+		return fmt.Errorf("pool must be from 0 to 10000, not %d", o.Pool)
 	case int(o.ClientsAt) > o.Nodes:
 		return fmt.Errorf("clients_at: no node %v in a cluster of %d", o.ClientsAt, o.Nodes)
 	case o.Largest < 1 || o.Largest > MaxPayload:
@@ -258,7 +268,7 @@ func Validate(o Options) error {
 	case o.Rate <= 0 || o.DiskRate <= 0 || o.ByteTime < 0:
 		return errors.New("rate, disk_rate and byte_time must be positive")
 	case min(o.Pause, o.Away, o.Patience, o.Sustain, o.Stale, o.Delay, o.SyncTime, o.TurnTime, o.InputTime, o.StateTime,
-		o.ApplyTime, o.CommitTime, o.Silence) < 0:
+		o.ApplyTime, o.CommitTime, o.Silence, o.Linger, o.HandlerTimeout) < 0:
 		return errors.New("durations must not be negative")
 	case !slices.Contains([]SnapshotMode{Forked, Streamed, Viewed, Blocking}, o.Snapshots):
 		return fmt.Errorf("snapshots: unknown mode %q; use %q, %q, %q or none", o.Snapshots, Streamed, Viewed,

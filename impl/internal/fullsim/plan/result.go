@@ -47,6 +47,11 @@ type Result struct {
 	// Excuses counts how often each clause that has exceptions was checked or excused.
 	Excuses map[Excuse]int
 
+	// These describe a sample of the clients' calls, supposing that each had hung. Progress would have
+	// reported the Judged ones. The callers of the Unjudged ones would have given up first. The Exempt
+	// ones would have lost their process, or ended at a member without a connected majority.
+	Judged, Unjudged, Exempt int
+
 	// Abandoned reports that the run ended early, because a Diverge fault spread to another node
 	// before it could be detected, or no evidence was left of which node has it. No guarantee holds
 	// after that.

@@ -33,7 +33,7 @@ type UserGroup struct {
 
 	Size     int           `json:"size,omitzero"` // Size is the bytes of a command's payload.
 	Cost     time.Duration `json:"cost,omitzero"` // Cost is the time of each Apply or Read.
-	Deadline time.Duration `json:"deadline"`
+	Deadline time.Duration `json:"deadline"`      // Deadline is when a caller gives up. With 0, none does.
 }
 
 // A UsersResult has the figures of Users.
@@ -42,6 +42,10 @@ type UsersResult struct {
 	FailedLate    int           // FailedLate counts the failures from three deadlines after the last fault on.
 	Percentile90  time.Duration // Percentile90 is that of all calls. One that fails counts with its deadline.
 	Utilization   float64       // Utilization is the work of the calls, in units of the capacity.
+
+	// UpperQuartiles has the 75th percentile of each group's latency, once the cluster has settled
+	// after the last fault. A call that fails counts as endless.
+	UpperQuartiles [MaxUserGroups]time.Duration
 }
 
 func (r UsersResult) String() string {
@@ -75,6 +79,12 @@ func UsersRecoverAt(o *Options) (at time.Duration) {
 	}
 	return at
 }
+
+// failoverTimeouts is enough leader timeouts for a failover, however short the deadlines are.
+const failoverTimeouts = 5
+
+// UsersSettleAt returns the time from which the property NoHarm judges the users' calls.
+func UsersSettleAt(o *Options) time.Duration { return UsersRecoverAt(o) + failoverTimeouts*o.timeout() }
 
 // NodesOf returns the nodes that get the calls of a group.
 func NodesOf(o *Options, g UserGroup) []paxos.Address { return o.orAllNodes(g.Nodes) }
@@ -130,8 +140,8 @@ func (g UserGroup) validate(o *Options) error {
 	switch {
 	case kinds[0] != 0 || kinds[1] != 0 || kinds[2] == 0:
 		return errors.New("one of workers, per_second and burst must be positive, and the others 0")
-	case g.Deadline <= 0 || min(g.Cost, g.Every) < 0:
-		return errors.New("deadline must be positive, and cost and every must not be negative")
+	case min(g.Deadline, g.Cost, g.Every) < 0:
+		return errors.New("deadline, cost and every must not be negative")
 	case g.Burst > 0 && g.Every == 0:
 		return errors.New("burst needs every")
 	case g.Workers > maxWorkers || g.rate()*o.Users.For.Seconds() > maxLoadCalls || g.Burst > maxLoadCalls:

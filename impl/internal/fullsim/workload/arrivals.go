@@ -27,7 +27,10 @@ func (a *arrivals) run() {
 	a.offer(a.load.PerSecond, a.load.For)
 
 	a.world.Logf("the peak of the load ends")
-	a.offer(a.load.Tail, a.check.Load.EndPeak())
+	a.check.Load.EndPeak()
+	for !a.check.Load.MayEndTail() {
+		a.offer(a.load.Tail, a.world.Timeout())
+	}
 	a.world.WaitFor(func() bool { return a.waiting == 0 })
 	a.check.Load.End()
 }

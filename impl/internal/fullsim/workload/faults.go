@@ -59,6 +59,7 @@ func (w *Workload) strike(n *env.Node, f plan.Fault, inject func(*env.Node, plan
 
 	active := &activeFault{w.orLearner(n, f), f.Kind}
 	w.active = append(w.active, active)
+	w.startPool(f)
 	inject(active.node, f)
 	w.active = slices.DeleteFunc(w.active, func(other *activeFault) bool { return other == active })
 

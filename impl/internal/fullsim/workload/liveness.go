@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -42,4 +43,37 @@ func (w *Workload) freeze(n *env.Node, d time.Duration) {
 		_ = w.Load.read(majority[i], 0, env.Never)
 	})
 	w.operator.transfer(pick(w.world, majority...), pick(w.world, majority...).ID, w.world.Patience)
+}
+
+// A fault is lasting if a stuck call would be overdue before its end. A pool works for long enough
+// that a caller whose attempts time out would be too. Both are in leader timeouts.
+const (
+	lastingTimeouts = 20
+	poolTimeouts    = 50
+)
+
+// startPool keeps the workers of Options.Pool busy during a lasting fault. Each stays with one node,
+// one timeout and one kind of call, because another could rescue it.
+func (w *Workload) startPool(f plan.Fault) {
+	lasts, leaderTimeout := max(f.For, f.Repeat), w.world.Timeout()
+	breaks := plan.AnyLength.Of(f.Kind) || plan.Link.Of(f.Kind) || f.Kind == plan.Freeze
+	if !breaks || lasts < lastingTimeouts*leaderTimeout || w.world.Now < w.poolUntil {
+		return
+	}
+
+	until := w.world.Now + min(lasts, poolTimeouts*leaderTimeout)
+	w.poolUntil = until
+	for range w.world.Pool {
+		n, reads := cmp.Or(w.world.Node(w.world.ClientsAt), w.randomNode()), w.world.OneIn(2)
+		timeout := pick(w.world, env.Never, env.Never, w.world.Patience, w.world.Patience, 4*leaderTimeout)
+		w.beside(func() {
+			for ; w.world.Now < until; w.world.Wait(w.world.UpTo(leaderTimeout)) {
+				if reads {
+					_ = w.Load.read(n, 0, timeout)
+				} else {
+					w.Load.invoke(n, "c", 10, timeout)
+				}
+			}
+		})
+	}
 }

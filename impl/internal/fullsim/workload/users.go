@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"strconv"
 	"time"
@@ -94,15 +95,15 @@ func (g *userGroup) call(turn int) (err error) {
 		n = g.world.NodeAfter(n)
 	}
 
-	calledAt := g.world.Now
+	calledAt, timeout := g.world.Now, cmp.Or(g.Deadline, env.Never)
 	prefix := env.User + strconv.Itoa(g.index) + "-"
 	if g.Reads {
 		g.queries++
 		name := prefix + "q" + strconv.Itoa(g.queries)
-		err = g.query(n, name, name, 0, g.Deadline)
+		err = g.query(n, name, name, 0, timeout)
 	} else {
 		c := invoker(n)
-		err = g.attempt(c, g.newCommand(c, prefix, g.Size), g.Deadline)
+		err = g.attempt(c, g.newCommand(c, prefix, g.Size), timeout)
 	}
 	g.check.NoHarm.Returned(g.index, calledAt, err)
 	g.check.Progress.Milestone()

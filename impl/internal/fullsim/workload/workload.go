@@ -51,6 +51,7 @@ type Workload struct {
 	scheduled   []scheduledFault
 	active      []*activeFault
 	frozenUntil time.Duration
+	poolUntil   time.Duration
 	drained     bool // the load and the faults are over
 }
 
@@ -60,6 +61,7 @@ func Start(world *env.World, check *oracle.Set) *Workload {
 	w := &Workload{actor: a, recovery: &recovery{actor: a}}
 	w.Load = &Load{actor: a, chooser: sim.Seeded(w.world.Seed), commandsLeft: w.world.Commands}
 	w.operator = &operator{actor: a, load: w.Load, recovery: w.recovery}
+	w.world.MustServe = check.Deadlines.MustServe
 	w.world.On.Started.Do(w.Load.addObservers)
 	w.world.On.Exited.Do(w.operator.repair)
 	w.world.On.TurnEnded.Do(w.wakeWaiters, w.countPairs)

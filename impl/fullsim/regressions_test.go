@@ -1,0 +1,29 @@
+package fullsim
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
+)
+
+// TestLongRegressions repeats runs that have shown a fault of the server, and that few seeds draw.
+func TestLongRegressions(t *testing.T) {
+	testenv.Long(t)
+	paths, err := filepath.Glob("testdata/regressions/*.json")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+
+	for _, path := range paths {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			text, err := os.ReadFile(path)
+			require.NoError(t, err)
+			o, err := Parse(string(text))
+			require.NoError(t, err)
+			requirePasses(t, o)
+		})
+	}
+}
