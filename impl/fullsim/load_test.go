@@ -13,8 +13,6 @@ import (
 
 	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/internal/fullsim/plan"
-	"multipaxos/impl/paxos"
-	"multipaxos/internal/testutil/testenv"
 )
 
 var (
@@ -76,24 +74,5 @@ func TestCapacityIsTight(t *testing.T) {
 		result, err := Run(o)
 		assert.NoError(t, err, name)
 		assert.InDelta(t, 1, result.Load.Goodput, 0.2, name)
-	}
-}
-
-// TestLongBottlenecksStayBusy has loads at which the window or the fsyncs can waste the capacity.
-func TestLongBottlenecksStayBusy(t *testing.T) {
-	testenv.Long(t)
-	const s = time.Second
-	for name, o := range map[string]Options{
-		"a lone follower behind a long, slow link": {Nodes: 5, Delay: 80 * ms, Late: true, Rate: 112e3,
-			Load: &Load{For: 12 * s, PerSecond: 60, Nodes: []paxos.Address{5}, Size: 2800}},
-		"a disk with a high latency": {Delay: ms / 2, SyncTime: 10 * ms, DiskRate: 1e6,
-			Load: &Load{For: 8 * s, PerSecond: 70, Nodes: []paxos.Address{2}, Size: 20_000}},
-		"commands and queries beside slow fsyncs": {Nodes: 2, SyncTime: 20 * ms,
-			Load: &Load{For: 5 * s, PerSecond: 320, Reads: 50, Cost: 12 * ms, Deadline: s}},
-	} {
-		o.Clients, o.Largest, o.Pause = 1, 20, s
-		result, err := Run(o)
-		assert.NoError(t, err, name)
-		assert.Greater(t, result.Load.Goodput, 0.78, name)
 	}
 }

@@ -2,7 +2,6 @@ package fullsim
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"multipaxos/impl/internal/fullsim/env"
@@ -47,8 +46,7 @@ func run(o Options, subscribe func(*env.World)) (Result, error) {
 	return s.Stats, s.WriteJournals()
 }
 
-// runUncontrolled returns what the users get from members that serve all calls in order. Such members
-// are not held to the bounds on resources and delays, unless the users' calls never return.
+// runUncontrolled returns what the users get from members that serve all calls in order.
 func runUncontrolled(o Options) (UsersResult, error) {
 	world := env.New(o)
 	world.Log = nil
@@ -59,9 +57,6 @@ func runUncontrolled(o Options) (UsersResult, error) {
 
 	for !oracles.NoHarm.HasEnded && !oracles.Final(world.Now) {
 		world.Step()
-		if v := oracles.Violation; v != nil && v.Property != "Progress" && slices.Contains(serverBounds, v.Property) {
-			oracles.Violation = nil
-		}
 	}
 	if v := oracles.Violation; v != nil {
 		v.Detail = "without the load control, " + v.Detail

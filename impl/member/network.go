@@ -37,7 +37,8 @@ type VersionedNetwork interface {
 }
 
 // Links is an optional interface of a [Network]. It lets a member tell a slow link from a failed
-// leader.
+// leader. Without it, an election with megabytes of undecided commands can outlast the leader timeout,
+// and then begins again.
 type Links interface {
 	// Connected reports whether frames can be sent to a member.
 	Connected(to paxos.NodeID) bool

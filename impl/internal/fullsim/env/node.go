@@ -266,7 +266,7 @@ func (n *Node) Options() member.Options {
 		Cluster: fmt.Sprint("simulated-", w.Cluster), Self: n.ID, Dir: "simulated", MachineName: MachineName,
 		Members: maps.Clone(n.Listed), LeaderTimeout: w.LeaderTimeout, CheckpointBytes: w.CheckpointBytes,
 		Window: w.Window, CompareEvery: w.CompareEvery, Journal: w.Journal, Learner: n.StartsAsLearner,
-		Priority: w.PriorityOf(n.ID),
+		Priority: w.PriorityOf(n.ID), NoLoadControl: w.NoLoadControl,
 	}
 	for _, peer := range w.Nodes[:w.InitialMembers] {
 		o.InitialMembers = append(o.InitialMembers, peer.ID)

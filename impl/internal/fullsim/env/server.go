@@ -263,9 +263,8 @@ func (s *Server) start() error {
 		return f.Kind == plan.Burst || f.Kind == plan.Saturate || f.Kind == plan.Crowd
 	}
 	m, probe, err := startMember(o, &simhook.Env{
-		ManyCalls:     w.Load != nil || w.Users != nil || slices.ContainsFunc(w.Faults, manyCalls),
-		NoLoadControl: w.NoLoadControl,
-		Simulator:     s, Files: d, Disk: d.ID, LowLimits: w.LowLimits, Record: s.record, AfterStep: s.afterStep,
+		ManyCalls: w.Load != nil || w.Users != nil || slices.ContainsFunc(w.Faults, manyCalls),
+		Simulator: s, Files: d, Disk: d.ID, LowLimits: w.LowLimits, Record: s.record, AfterStep: s.afterStep,
 		AfterTurn: s.afterTurn, BeforeSnapshotTask: s.beforeSnapshotTask, Decode: s.decode, Stores: storeDirs{d},
 	})
 	if err != nil {

@@ -105,10 +105,10 @@ const (
 	// Status: After each iteration of the event loop, a status agrees with the node, its disk, its
 	// state machine and its callers. It shows the effect of a call that has returned. Stalled, on
 	// which readiness rests, is at least the time for which commands or reads have waited while
-	// none was served. Whichever members stop, up to the number that "cluster status" would
-	// tolerate, a connected majority remains; a fault counts once it has silenced a link for 22
-	// leader timeouts. Watch yields each change once and in order, also to a slow caller, and ends
-	// with the member.
+	// none was served or moved up in the leader's queue. Whichever members stop, up to the number
+	// that "cluster status" would tolerate, a connected majority remains; a fault counts once it has
+	// silenced a link for 22 leader timeouts. Watch yields each change once and in order, also to a
+	// slow caller, and ends with the member.
 	propertyStatus = "Status"
 
 	// Bounded: Each queue is in proportion to the number of callers, canceled queries are not

@@ -127,11 +127,11 @@ func (o *Options) drawCallers() {
 	const stream = 1 << 61
 	const lingerTimeouts = 300 // far more than Progress allows a call
 	d := dice{sim.Seeded(o.Seed ^ stream)}
-	if !d.oneIn(10) {
+	if !d.oneIn(20) {
 		o.Linger = lingerTimeouts * o.timeout()
 	}
 	o.HandlerTimeout = oneOf(d, 0, 50*o.timeout())
-	o.Pool = oneOf(d, 0, 2, 6)
+	o.Pool = oneOf(d, 0, 2, 8, 12)
 	o.NoLoadControl = d.oneIn(8)
 }
 

@@ -26,8 +26,6 @@ type Env struct {
 	// ManyCalls keeps the default number of request IDs in a segment, half of which must last for
 	// the calls of one turn.
 	ManyCalls bool
-	// NoLoadControl lets all calls leave at once and in order, as a baseline for package admission.
-	NoLoadControl bool
 
 	// Decode replaces peermsg.Decode. It lets the simulator reuse the parts that it decoded when
 	// the frame was sent.
