@@ -22,7 +22,9 @@ func (v View) Probe(seed uint64) probe.Result {
 	r.Plan, r.Steps = planner.Complete(), c.stats.Steps
 	if c.violation != nil {
 		r.Failure = c.violation.Error()
+		c = nil // a step may be incomplete
 	}
+	v.w.lastCopy = c
 	return r
 }
 
@@ -35,6 +37,10 @@ func (w *world) copy() *world {
 		lastRead: w.lastRead, session: w.session, nodes: make([]*node, 1, len(w.nodes)),
 	}
 	c.Trace, c.Observer, c.Until = nil, nil, nil
+	if last := w.lastCopy; last != nil {
+		c.queue, c.out = last.queue, last.out
+		c.queue.resetAsHeap()
+	}
 	for _, n := range w.nodes[1:] {
 		copied := &node{
 			address: n.address, up: n.up, boots: n.boots, wiped: n.wiped, executed: n.executed,

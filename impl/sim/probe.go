@@ -63,6 +63,7 @@ func (w *world) runFinalProbe() {
 	if !w.halted {
 		w.dismissClients(0)
 		w.prober = nil
+		w.queue.sortHeap()
 		w.queue.remove(func(e *event) bool { return e.kind == clientEvent })
 		w.heal()
 	}
@@ -111,11 +112,7 @@ func (w *world) cluster() probe.Cluster {
 // drawPhases gives the events new times. Under a Scheduler, most are overdue.
 func (w *world) drawPhases(pending []timedEvent) {
 	p := w.prober
-	room := 2*len(pending) + 32
-	w.queue = queue{
-		sorted: w.queue.sorted, now: w.now, count: w.queue.count,
-		events: make([]event, 0, room), keys: make([]key, 0, room),
-	}
+	w.queue.resetAsHeap()
 	phases := Seeded(uint64(p.seed))
 	for _, e := range pending {
 		period := paxos.FollowInterval
@@ -241,15 +238,11 @@ func (w *world) linkDelay(e *paxos.Envelope) time.Duration {
 func (w *world) runUntil(end time.Duration, c *client) {
 	p := w.prober
 	p.pauses++
+	w.iterations.Add(1)
 	*w.queue.push(end) = event{kind: pauseEvent, id: p.pauses}
 	var e event
 	for !w.interrupted() && (c == nil || c.open) {
-		if w.isCopy {
-			w.now = w.queue.pop(&e)
-		} else {
-			w.now, e = w.queue.take(0)
-			w.iterations.Add(1)
-		}
+		w.now = w.queue.popHeap(&e)
 		switch {
 		case e.kind == pauseEvent && e.id == p.pauses:
 			return
