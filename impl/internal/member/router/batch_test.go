@@ -11,7 +11,7 @@ import (
 	"multipaxos/impl/internal/member/call"
 )
 
-func TestBatchEndsAtItsLimitOrALargeCommand(t *testing.T) {
+func TestBatchEndsAtItsLimit(t *testing.T) {
 	for _, test := range []struct {
 		sizes []int
 		n     int
@@ -19,7 +19,7 @@ func TestBatchEndsAtItsLimitOrALargeCommand(t *testing.T) {
 	}{
 		{[]int{30_000, 30_000, 30_000}, 3, false},
 		{[]int{30_000, 30_000, 30_000, 30_000, 30_000}, 4, true},
-		{[]int{100, base.LargeMessage, 100}, 2, true},
+		{[]int{100, base.LargeMessage, 100}, 3, false},
 	} {
 		r := newRouterTest(1, 5)
 		for _, size := range test.sizes {
