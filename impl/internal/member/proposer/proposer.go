@@ -11,9 +11,9 @@ import (
 
 // Proposer tracks the batches that this node has in flight, and paces new ones.
 //
-// A batch costs every member a slot, a write and a few messages, regardless of its size. On a fast
-// network one batch is therefore in flight at a time, and the commands that arrive meanwhile form
-// the next. On a slow network batches are pipelined, up to pipelineDepth per round trip. Clients
+// A batch costs every member a slot, a write and a few messages, regardless of its size. One batch is
+// therefore in flight at a time, and the commands that arrive meanwhile form the next. Only where a
+// batch takes much longer than its fsync are they pipelined, up to pipelineDepth at a time. Clients
 // that got their responses together tend to send their next commands together, so the next batch
 // waits for the next turn; otherwise the first of those commands would leave alone.
 //
@@ -35,9 +35,10 @@ type Proposer struct {
 	window        proposalWindow
 	budget        syncBudget
 	lastProposed  time.Time
-	lastCompleted time.Time // when a batch of several commands last completed
-	pausedUntil   time.Time // no batch leaves before then; see package leadership
-	roundTrip     base.WindowedMin
+	lastCompleted time.Time        // when a batch of several commands last completed
+	pausedUntil   time.Time        // no batch leaves before then; see package leadership
+	roundTrip     base.WindowedMin // of a batch, with its fsync
+	fsync         time.Duration    // a moving average; see EndTurn
 
 	totalBatches, totalCommands uint64
 
@@ -70,9 +71,15 @@ type Batch struct {
 }
 
 const (
-	slowRoundTrip  = 4 * time.Millisecond // from here on, the network dominates the latency
-	pipelineDepth  = 16
-	minProposalGap = slowRoundTrip / 8
+	pipelineDepth = 16
+	// minProposalGap bounds the processor time that a pipeline of tiny batches takes.
+	minProposalGap = 500 * time.Microsecond
+
+	// pipelinedFsyncs is the round trip, in fsyncs, at which a pipeline begins to pay. It saves the
+	// wait for the batch in flight. But the event loops then sync without pause, so that each hop
+	// waits for an fsync in progress. A pipelined batch takes two fsyncs even without any distance,
+	// so at a value up to 2 a pipeline would keep itself going.
+	pipelinedFsyncs = 2.5
 )
 
 // New returns the proposer of a process that started with log segment boot.
@@ -87,14 +94,15 @@ func New(env *base.Env, disk paxos.DiskID, boot uint64) *Proposer {
 // nextOpening returns when the next batch may leave. If ok is false, one must complete first.
 func (p *Proposer) nextOpening() (at time.Time, ok bool) {
 	roundTrip := p.roundTrip.Get()
-	awaitsBatch := roundTrip < slowRoundTrip && p.inFlight > 0
-	if awaitsBatch || !p.hasRoom() {
+	// This turn has a batch already. If the rest waited, it would need an fsync of its own.
+	sharesFsync := p.budget.commands > 0 && p.inFlight > 0
+	isPaced := p.inFlight > 0 && !sharesFsync
+	isNear := roundTrip < max(2*minProposalGap, time.Duration(pipelinedFsyncs*float64(p.fsync)))
+	if isPaced && isNear || !p.hasRoom() {
 		return time.Time{}, false
 	}
 
-	// This turn has a batch already. If the rest waited, it would need an fsync of its own.
-	sharesFsync := p.budget.commands > 0 && p.inFlight > 0
-	if p.inFlight > 0 && !sharesFsync {
+	if isPaced {
 		// Without a gap, a burst of commands would fill all lanes with tiny batches, and the rest
 		// would wait for a whole round trip.
 		at = p.lastProposed.Add(max(roundTrip/pipelineDepth, minProposalGap))
@@ -113,7 +121,13 @@ func (p *Proposer) hasRoom() bool {
 func (p *Proposer) SetDistance(roundTrip time.Duration) { p.budget.roundTrip = max(roundTrip, 0) }
 
 // EndTurn takes the duration of the turn's fsync, or 0 if it had none.
-func (p *Proposer) EndTurn(fsync time.Duration) { p.budget.endTurn(fsync) }
+func (p *Proposer) EndTurn(fsync time.Duration) {
+	p.budget.endTurn(fsync)
+	if fsync > 0 {
+		// The sample is capped, because one hiccup of the disk must not stop a long link's pipeline.
+		p.fsync += (min(fsync, 2*p.fsync+time.Millisecond) - p.fsync) / 8
+	}
+}
 
 // CanProposeFull reports whether a full batch may leave now.
 func (p *Proposer) CanProposeFull() bool {

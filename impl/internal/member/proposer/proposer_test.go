@@ -33,13 +33,13 @@ func completeAfter(p *Proposer, d time.Duration, b Batch) bool {
 func TestBatchesArePacedByTheRoundTrip(t *testing.T) {
 	idle := membertest.Env().Now.Add(time.Hour)
 	for roundTrip, gap := range map[time.Duration]time.Duration{
-		slowRoundTrip - 1: 0, slowRoundTrip: minProposalGap, pipelineDepth * time.Second: time.Second,
+		2*minProposalGap - 1: 0, 2 * minProposalGap: minProposalGap, pipelineDepth * time.Second: time.Second,
 	} {
 		p := New(membertest.Env(), 7, 0)
 		require.True(t, completeAfter(p, roundTrip, startBatchOf(p, 1)))
 		require.True(t, p.CanPropose())
 		startBatchOf(p, 1)
-		require.Equal(t, gap > 0, p.CanPropose(), "the batches of one turn share its fsync")
+		require.True(t, p.CanPropose(), "the batches of one turn share its fsync")
 		p.EndTurn(0)
 		require.False(t, p.CanPropose())
 		if gap == 0 {
@@ -55,6 +55,25 @@ func TestBatchesArePacedByTheRoundTrip(t *testing.T) {
 		}
 		require.False(t, p.CanProposeFull())
 	}
+}
+
+func TestSlowDiskEndsThePipelineButAHiccupDoesNot(t *testing.T) {
+	const roundTrip = 20 * time.Millisecond
+	p := New(membertest.Env(), 7, 0)
+	completeAfter(p, roundTrip, startBatchOf(p, 1))
+	startBatchOf(p, 1)
+	isPipelinedAfter := func(turns int, fsync time.Duration) bool {
+		for range turns {
+			p.EndTurn(fsync)
+		}
+		_, ok := p.nextOpening()
+		return ok
+	}
+
+	require.True(t, isPipelinedAfter(50, roundTrip/4))
+	require.True(t, isPipelinedAfter(1, time.Second))
+	require.False(t, isPipelinedAfter(20, roundTrip/2))
+	require.True(t, isPipelinedAfter(20, roundTrip/4))
 }
 
 func TestNextBatchWaitsForTheClientsOfTheLastAndForPauses(t *testing.T) {

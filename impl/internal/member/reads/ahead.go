@@ -39,8 +39,8 @@ const (
 	roundsPerTrip = 8
 	// maxAhead covers two round trips. A read that takes longer does not wait for the links.
 	maxAhead = 2 * roundsPerTrip
-	// minRoundTrip keeps the rounds ahead at least a millisecond apart.
-	minRoundTrip = roundsPerTrip * time.Millisecond
+	// minRoundGap bounds the processor time that rounds ahead take. A shorter link has none.
+	minRoundGap = time.Millisecond
 )
 
 // SetPath takes the number of members, and the round trip to the farthest.
@@ -50,7 +50,7 @@ func (q *Queue) SetPath(members int, roundTrip time.Duration) {
 
 // nextAsk returns when the waiting readers should get a round ahead of the current one.
 func (q *Queue) nextAsk() (at time.Time, ok bool) {
-	if !q.reading || q.roundTrip < minRoundTrip || q.waiting.isEmpty() || len(q.ahead) >= maxAhead {
+	if !q.reading || q.roundTrip <= minRoundGap || q.waiting.isEmpty() || len(q.ahead) >= maxAhead {
 		return time.Time{}, false
 	}
 
@@ -58,7 +58,7 @@ func (q *Queue) nextAsk() (at time.Time, ok bool) {
 	if len(q.ahead) > 0 {
 		last = &q.ahead[len(q.ahead)-1]
 	}
-	return last.askedAt.Add(q.roundTrip / roundsPerTrip), true
+	return last.askedAt.Add(max(q.roundTrip/roundsPerTrip, minRoundGap)), true
 }
 
 // NextDeadline returns when AskAhead must be called, if that is before next.

@@ -75,8 +75,8 @@ func TestRoundsAheadFallBackToTheLog(t *testing.T) {
 
 func TestShortLinksHaveNoRoundAhead(t *testing.T) {
 	q := newDistantQueue(t)
-	q.SetPath(3, minRoundTrip-1)
+	q.SetPath(3, minRoundGap)
 	require.False(t, q.askAhead("b"))
-	q.SetPath(3, minRoundTrip)
+	q.SetPath(3, 2*minRoundGap)
 	require.True(t, q.askAhead("c"))
 }
