@@ -68,6 +68,7 @@ func Open(o Options, w World) (*Core, error) {
 	}
 
 	d := driver{createJournal: w.Record, clock: w.Clock, background: taskRunner(w.Beside), chunkIO: taskRunner(w.Soon)}
+	d.deliver = func() {} // respond holds nothing back
 	if w.Soon == nil {
 		d.chunkIO = d.background
 	}

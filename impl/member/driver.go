@@ -12,7 +12,8 @@ import (
 // are supplied separately.
 type driver struct {
 	createJournal func(h journal.Header) (*journal.Recorder, error)
-	respond       func(*call.Call, call.Response) // delivers a response to a local client
+	respond       func(*call.Call, call.Response) // takes a response for a local client
+	deliver       func()                          // delivers those responses before the turn ends
 	clock         func() time.Time                // measures durations within a turn
 	background    base.TaskRunner                 // for tasks whose duration grows with the state
 	chunkIO       base.TaskRunner                 // for reading or writing one chunk of a snapshot
@@ -28,6 +29,7 @@ func (m *Member) realDriver(journalDir string) driver {
 	return driver{
 		createJournal: func(h journal.Header) (*journal.Recorder, error) { return journal.Create(journalDir, h, 0) },
 		respond:       m.holdResponse,
+		deliver:       m.deliverEarly,
 		clock:         m.sched.Now,
 		background:    background,
 		chunkIO:       background,
