@@ -233,9 +233,9 @@ const (
 	clauseNoDetour = "Load/no-detour"
 	// No batch is chosen twice.
 	clauseOneSlot = "Load/one-slot"
-	// All frames together have at most 1.3 times the bytes that the chosen commands need: each
-	// command once to the leader and once to each follower, and its output once. waste.go has the
-	// allowances for control messages.
+	// All frames together have at most 1.3 times the bytes that the commands need: each command
+	// once to the leader and, if it is chosen, once to each follower, and its output once. waste.go
+	// has the allowances for control messages.
 	clauseBytes = "Load/bytes"
 	// In the second half of the peak, the calls that succeed use a third of the capacity, or of a
 	// lower offer.

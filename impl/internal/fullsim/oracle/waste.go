@@ -20,6 +20,7 @@ type waste struct {
 	firstSlot paxos.Slot
 	sent      int              // bytes
 	reads     int              // calls
+	forwarded int              // the bytes that commands must put on the links even if they are canceled
 	needs     map[*Command]int // the bytes that each command must put on the links if it is chosen
 }
 
@@ -29,7 +30,7 @@ const maxTraffic = 1.3
 const (
 	slotBytes    = 120 // for each follower: Accept, Accepted and the decision, without the batch
 	readBytes    = 70  // for each peer: a request and its response
-	forwardBytes = 40  // for a forwarded command and its response
+	forwardBytes = 80  // for a forwarded command, its deadline, its cancellation and its response
 	idleBytes    = 100 // for each link and leader timeout: heartbeats, pings and greetings
 )
 
@@ -113,7 +114,8 @@ func (o *waste) countCall(c *env.Call) {
 	}
 	o.needs[cmd] += (len(o.world.Nodes) - 1) * input
 	if c.Node.ID != o.world.Ballot.Leader {
-		o.needs[cmd] += input + output + forwardBytes
+		o.forwarded += input + forwardBytes
+		o.needs[cmd] += output
 	}
 }
 
@@ -128,7 +130,7 @@ func (o *waste) end() {
 
 	slots := max(0, int(o.ledger.firstOpen())-int(o.firstSlot)) // a restored cluster starts over
 	timeouts := 1 + int((o.world.Now-o.load.beganAt)/o.world.ShortestTimeout())
-	necessary := peers * (slots*slotBytes + o.reads*readBytes + timeouts*len(o.world.Nodes)*idleBytes)
+	necessary := o.forwarded + peers*(slots*slotBytes+o.reads*readBytes+timeouts*len(o.world.Nodes)*idleBytes)
 	for cmd, size := range o.needs {
 		if o.ledger.commands[cmd] {
 			necessary += size

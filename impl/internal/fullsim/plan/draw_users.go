@@ -85,13 +85,13 @@ func (d dice) addGroups(o *Options) {
 		d.addCallers(o, g, share, work, oneOf(d, 1000, 1000, 1000, 3000)/len(groups))
 	}
 
-	if job := &groups[0]; len(groups) > 1 && d.oneIn(3) { // a background job, beside cheap calls
-		workers := oneOf(d, 1, 4)
-		cost := min(work/time.Duration(workers), o.timeout()/2)
-		*job = UserGroup{Workers: workers, Nodes: job.Nodes, Reads: job.Reads, Cost: cost, Deadline: job.Deadline}
-		cheap := &groups[1]
-		*cheap = UserGroup{PerSecond: math.Ceil(1000 / o.Users.For.Seconds()), Nodes: cheap.Nodes, Reads: cheap.Reads,
-			Cost: cost / costRatio, Deadline: cheap.Deadline}
+	if len(groups) > 1 && d.oneIn(2) { // a background job at one member, and cheap calls at one
+		const cheapCalls = 1500
+		job, cheap, workers := &groups[0], &groups[1], oneOf(d, 1, 4)
+		*job = UserGroup{Workers: workers, Nodes: []paxos.Address{d.node(o)}, Reads: job.Reads,
+			Cost: min(work/time.Duration(workers), o.timeout()/2), Deadline: job.Deadline}
+		*cheap = UserGroup{PerSecond: math.Ceil(cheapCalls / o.Users.For.Seconds()), Nodes: []paxos.Address{d.node(o)},
+			Reads: cheap.Reads, Cost: job.Cost / costRatio, Deadline: cheap.Deadline}
 	}
 }
 

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -73,7 +74,7 @@ func UsersRecoverAt(o *Options) (at time.Duration) {
 	for _, f := range o.Faults {
 		for _, change := range []time.Duration{f.At, f.At + f.Repeat + f.For} {
 			if change < end {
-				at = max(at, change+recoveryDeadlines*o.Users.longestDeadline())
+				at = max(at, change+recoveryDeadlines*cmp.Or(o.Users.longestDeadline(), o.timeout()))
 			}
 		}
 	}
