@@ -81,8 +81,8 @@ func runCut(ctx context.Context, c *cli.Command, clusterBinary string, cut real.
 	})
 }
 
-// verifyWithPorcupine gets a second opinion on a history. 'check verify' turns to Porcupine only if
-// its own search gives up, but the history of one cut is short enough for both.
+// verifyWithPorcupine insists on Porcupine's verdict. 'check verify' goes on without one, but the
+// history of one cut is short enough.
 func verifyWithPorcupine(path string, timeout time.Duration) error {
 	h, err := linear.ReadFile(path)
 	if err == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/impl/fullsim"
+	"multipaxos/internal/verify/linearize"
 )
 
 // Soak validates the traces of the seeds that are multiples of tracedEvery, for which fullsim.Random
@@ -38,6 +39,9 @@ func soakMembers(ctx context.Context, c *cli.Command) error {
 		o := drawMembers(seed)
 		o.Survey = limit > 0
 		result, err := run(o)
+		if err == nil {
+			err = judgeResponses(o, result, &tally.porcupine)
+		}
 		switch {
 		case err == nil:
 			tally.addPass(seed, result)
@@ -88,6 +92,7 @@ type membersTally struct {
 	traced, abandoned, failed int
 	judged, unjudged, exempt  int                         // see fullsim.Result
 	failures                  map[string]map[uint64]error // by clause and seed
+	porcupine                 linearize.Count
 }
 
 func (t *membersTally) addPass(seed uint64, result fullsim.Result) {
@@ -117,6 +122,7 @@ func (t *membersTally) addFailure(seed uint64, err error) {
 
 // printCoverage says what the runs that passed have left unchecked.
 func (t *membersTally) printCoverage() {
+	fmt.Fprintln(stdout, &t.porcupine)
 	if t.abandoned > 0 {
 		fmt.Fprintf(stdout, "%d ended early, because a diverged state could not be attributed to one node\n", t.abandoned)
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/verify/linearize"
 )
 
 func check(t *testing.T, h *History, options Options) *Report {
@@ -43,39 +45,65 @@ func corruptRead(h *History) *History {
 	}
 }
 
-func TestCheckSelectsCheckersBySize(t *testing.T) {
+func TestPorcupineSeesWholeHistory(t *testing.T) {
 	random := rand.New(rand.NewPCG(9, 9))
+	options := Options{Timeout: 300 * time.Millisecond}
 	for _, test := range []struct {
 		machine              string
 		calls, clients, keys int
-		judges               []string
+		comment              string
 	}{
-		{"kv", 6, 3, 2, []string{"certificate/whole history", "porcupine/whole history", "brute force/whole history"}},
-		{"bank", 300, 4, 5, []string{"certificate/whole history", "porcupine/whole history"}},
-		{"bank", 4000, 4, 5, []string{"certificate/whole history", "porcupine/windows of 40 slots"}},
-		{"bank", 500, 30, 5, []string{"certificate/whole history", "porcupine/windows of 14 slots"}},
-		{"kv", 20_000, 20, 100, []string{"certificate/whole history", "porcupine/whole history"}},
-		{"kv", 6000, 5, 1, []string{"certificate/whole history", "porcupine/windows of 40 slots"}},
+		{"kv", 6, 3, 2, "found an order"},
+		{"bank", 300, 4, 5, "found an order"},
+		{"bank", 6000, 4, 5, "found an order"},
+		{"bank", 500, 60, 30, linearize.Confirmed},
+		{"kv", 20_000, 20, 100, "found an order"},
+		{"kv", 6000, 50, 1, linearize.Confirmed},
 	} {
 		t.Run(fmt.Sprint(test.machine, test.calls, test.clients), func(t *testing.T) {
 			h := generate(random, test.machine, test.calls, test.clients, test.keys, true)
-			report := check(t, h, Options{})
+			report := check(t, h, options)
 			require.True(t, report.Passed(), "%v", report)
-			var want []string
-			for _, j := range test.judges {
-				want = append(want, j+": linearizable")
-			}
-			require.Equal(t, regexp.MustCompile(`windows of \d+`).ReplaceAllString(strings.Join(want, "\n"),
-				"windows of N"), regexp.MustCompile(`windows of \d+`).ReplaceAllString(
-				strings.Join(checkerVerdicts(report), "\n"), "windows of N"))
+			require.Contains(t, checkerVerdicts(report), "porcupine/whole history: linearizable")
+			require.Equal(t, test.comment, report.Porcupine().Comment)
 
-			report = check(t, corruptRead(h), Options{})
+			report = check(t, corruptRead(h), options)
 			require.Equal(t, Violation, report.Verdict, "%v", report)
-			require.False(t, report.Passed())
 			require.Equal(t, RuleOutput, report.Counterexample.Rule)
 			require.Equal(t, `"ok 987654321"`, report.Counterexample.Found)
-			require.Equal(t, Violation, report.Judgements[1].Verdict, "%v", report)
+
+			// A certificate that passes everything does not sway Porcupine.
+			alone := describe(parse(h))
+			alone.checkWhole(parse(h), options.withDefaults(), Linearizable)
+			require.Equal(t, Violation, alone.Porcupine().Verdict)
 		})
+	}
+}
+
+func TestPorcupineConfirmsReadsThatBypassTheLog(t *testing.T) {
+	for read, want := range map[string]bool{"2 ok 1": true, "2 ok 2": false, "1 refused unknown-key a": false} {
+		h := script(t, "kv 1", `
+call 1 1 put a 1
+decided 1 1 1 put a 1
+return 1 1 1 ok 1
+call 1 2 put a 2
+decided 2 1 2 put a 2
+call 2 1 get a
+read 2 1 `+read)
+		require.Equal(t, want, parse(h).confirm(Options{}), read)
+	}
+}
+
+func TestCrossCheckSaysWhatPorcupineLeftOut(t *testing.T) {
+	for calls, want := range map[int]string{300: "^no order exists$", 12_000: `^gave up, and left out 8\d{3} of`} {
+		h := generate(rand.New(rand.NewPCG(1, 1)), "bank", calls, 3, 5, false)
+		h.Events = slices.DeleteFunc(h.Events, func(e Event) bool { return e.Kind == Decided })
+		forgetSlots(h)
+		require.Equal(t, Linearizable, check(t, h, Options{CrossCheck: true}).Porcupine().Verdict)
+
+		report := check(t, corruptRead(h), Options{CrossCheck: true})
+		require.Equal(t, Violation, report.Verdict)
+		require.Regexp(t, want, report.Porcupine().Comment)
 	}
 }
 
@@ -148,22 +176,6 @@ func TestDisagreementIsViolation(t *testing.T) {
 	r := &Report{Answered: 1, Judgements: []Judgement{{Judge: "porcupine", Verdict: Linearizable}}}
 	r.decide(Linearizable, Linearizable, Linearizable)
 	require.True(t, r.Passed())
-}
-
-// Every window of a correct history is linearizable from its replayed state, and the windows cover
-// every executed call.
-func TestWindowsCoverTheHistory(t *testing.T) {
-	for _, machine := range []string{"bank", "kv"} {
-		h := generate(rand.New(rand.NewPCG(8, 8)), machine, 2000, 8, 6, true)
-		options, operations, windows := Options{Verifier: verifier}, 0, 0
-		parse(h).replay(options, 40, func(int) bool { return true }, func(w window) {
-			require.Equal(t, Linearizable, search(machine, w.initial, w.operations, 10*time.Minute, nil))
-			operations += len(w.operations)
-			windows++
-		})
-		require.Equal(t, len(execution(h.decidedLog())), operations)
-		require.Greater(t, windows, 40)
-	}
 }
 
 // The window around any slot starts from the replayed state, and contains the requested operation.

@@ -9,7 +9,7 @@
 //
 //   - [Certificate] replays the decided slots. The order is given, so it takes linear time.
 //   - [Porcupine] searches for an order and ignores slots. It is exponential at worst, and may give
-//     up.
+//     up. Check then has it confirm the order of the slots.
 //   - [BruteForce] tries all orders of a tiny history.
 //
 // A history without slots is partitioned by key. The problem is NP-complete, so cheap methods come

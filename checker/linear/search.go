@@ -333,20 +333,6 @@ func (p *parsed) window(initial state, slots []slot, sessions sessions, must *Op
 	return w
 }
 
-// replay cuts the executed slots into windows, and visits the chosen windows.
-func (p *parsed) replay(options Options, size int, choose func(i int) bool, visit func(window)) {
-	sessions, machine, i := newSessions(p.operations), p.initial(options.Verifier), 0
-	for part := range slices.Chunk(p.executed(), size) {
-		if choose(i) {
-			visit(p.window(machine.clone(), part, sessions, nil))
-		}
-		for _, s := range part {
-			machine.Apply(s.input)
-		}
-		i++
-	}
-}
-
 // around returns the window of up to before+after slots around a slot. It always includes the given
 // operation.
 func (p *parsed) around(options Options, number uint64, before, after int, must *Operation) window {

@@ -13,6 +13,7 @@ import (
 
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/verify/linearize"
 )
 
 // Summary describes a soak.
@@ -27,12 +28,12 @@ func (r SoakResult) Summary(took time.Duration) string {
 			"latency (p50, p99, maximum, in s): %v;\n"+
 			"unavailable for at most %.1f s while a client's node could reach a majority;\n"+
 			"recovery after the faults ended: p50 %.1f s, p99 %.1f s, maximum %.1f s (virtual time);\n"+
-			"%.0f s of wall time\n",
+			"%.0f s of wall time\n%v\n",
 		Thousands(r.Runs), Thousands(t.Steps), Thousands(t.Calls), Thousands(t.Answered),
 		Thousands(t.Reads), Thousands(t.Slots), Thousands(t.Noops), Thousands(t.Elections), Thousands(t.Sent),
 		Thousands(t.Crashes), Thousands(t.TornSteps), Thousands(t.Wiped), Thousands(t.Removed), Thousands(t.Partitions),
 		Thousands(t.Welcomes), Thousands(t.Lasting), Thousands(t.Replaced), r.waits, t.Silence.Seconds(),
-		r.recoveryPercentile(50), r.recoveryPercentile(99), t.Healing.Seconds(), took.Seconds())
+		r.recoveryPercentile(50), r.recoveryPercentile(99), t.Healing.Seconds(), took.Seconds(), r.judged)
 }
 
 // recoveryPercentile returns the given percentile of the recovery times, in seconds.
@@ -118,6 +119,7 @@ type SoakResult struct {
 
 	healing []time.Duration // recovery time of each run
 	waits   Waits           // latencies of all runs
+	judged  *linearize.Count
 }
 
 // SoakOptions selects the runs of a soak.
@@ -152,7 +154,7 @@ func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 	}()
 	var (
 		mutex   sync.Mutex
-		total   = SoakResult{Failures: map[string]int{}}
+		total   = SoakResult{Failures: map[string]int{}, judged: new(linearize.Count)}
 		problem error
 		group   sync.WaitGroup
 	)
@@ -227,6 +229,9 @@ func (r *SoakResult) add(o *Outcome) {
 		r.waits = Waits{}
 	}
 	r.waits.add(o.History)
+	if o.Report != nil && o.Report.Passed() {
+		r.judged.Add(o.Report.Operations, o.Report.Porcupine().Comment)
+	}
 }
 
 // addFailure counts a run of the seed if it failed, and reports whether it did.

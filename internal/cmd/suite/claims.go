@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -60,8 +59,12 @@ func describeSimulation(f *figures) (brief, sentence string) {
 	operations := f.sum(`^ +operations +([\d,]+) called`)
 	brief = fmt.Sprintf("%v operations are linearizable", operations)
 	porcupine := "Porcupine reached no verdict of its own"
-	if checked := f.find(`^ +porcupine .*: ([\d,]+) operations, linearizable `); len(checked) > 0 {
-		porcupine = fmt.Sprintf("Porcupine confirmed that for %v of them", slices.Max(checked))
+	const passed = `^ +porcupine +whole history: ([\d,]+) operations, linearizable .*: `
+	if f.optional(passed+"found an order") == operations {
+		porcupine = "Porcupine found an order of them all"
+		brief += "; Porcupine agrees"
+	} else if f.optional(passed+"confirmed") == operations {
+		porcupine = "Porcupine confirmed the slots' order for them all"
 		brief += "; Porcupine agrees"
 	}
 	return brief, fmt.Sprintf("%v nodes took %v steps amid %v crashes and %v partitions; the specification allows "+
@@ -79,7 +82,11 @@ func describeCluster(f *figures) (brief, sentence string) {
 	if events := f.optional(`: TLC: each of (\d+) events`); events > 0 {
 		sentence += fmt.Sprintf(", and TLC confirmed the first %v", events)
 	}
-	return fmt.Sprintf("%v operations are linearizable", operations), sentence
+	brief = fmt.Sprintf("%v operations are linearizable", operations)
+	if f.optional(`^Porcupine: all (\d+) operations are linearizable`) != operations {
+		return brief + "; Porcupine gave up", sentence
+	}
+	return brief + "; Porcupine agrees", sentence
 }
 
 // brief describes the output of a part that has passed.

@@ -14,7 +14,7 @@ const (
   operations   2,005 called, 1,999 answered, 6 abandoned, 163 retried
   faults       27 crashes (5 within a step, 8 with disk loss); 19 partitions; 0 long faults
   ok      refinement     the specification allows each of 85,259 steps, and the state after it
-          porcupine      windows of 20 slots: 680 operations, linearizable (24ms): 34 windows linearizable`
+          porcupine      whole history: 2,005 operations, linearizable (24ms): found an order`
 
 	proofOutput = `3000 obligations of the code proved, 60.1 s
 42 obligations of the code proved, 1.0 s; answers from earlier runs: 3
@@ -31,6 +31,7 @@ forget  violates          500          900      9      2.0  ok: Agreement violat
 	clusterOutput = `out/trace.ndjson: 16104 steps of 5 nodes in 14.061s, with 4 crashes, which undid 2 steps
 trace: each of 16966 events is a step of the specification
 history: one order of the 2199 operations explains every response
+Porcupine: all 2199 operations are linearizable: it found an order
 out/trace.ndjson: TLC: each of 2000 events is a step of the specification`
 )
 
@@ -55,8 +56,11 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 				"and the expected counterexample in 1 model made to have one.", forbid: "Not "},
 		"simulation": {parts: []part{printing("simulation", simulated, simulationOutput)},
 			want: "Simulated: 5 nodes took 85,259 steps amid 27 crashes and 19 partitions; the specification allows " +
-				"each step, the 2,005 operations are linearizable, and Porcupine confirmed that for 680 of them.",
+				"each step, the 2,005 operations are linearizable, and Porcupine found an order of them all.",
 			forbid: "Not "},
+		"Porcupine needs the slots": {
+			parts: []part{printing("simulation", simulated, strings.Replace(simulationOutput, "found an", "confirmed", 1))},
+			want:  "Porcupine confirmed the slots' order", forbid: "found"},
 		"Porcupine gives up": {
 			parts: []part{printing("simulation", simulated, strings.Replace(simulationOutput, "linearizable", "unknown", 1))},
 			want:  "Porcupine reached no verdict", forbid: "agrees"},

@@ -35,6 +35,9 @@ func (o *Commands) Invoking(cmd *Command, c *env.Call) {
 
 // Returned checks the result of one call with a command.
 func (o *Commands) Returned(client *env.Client, cmd *Command, c *env.Call, output string) {
+	if c.Err == nil {
+		o.history.recorder.commandReturned(c, cmd, output)
+	}
 	o.checkCause(client, cmd, c)
 	definite := c.Err != nil && !errors.Is(c.Err, member.ErrUnknown)
 	cmd.uncertain = cmd.uncertain || !definite
@@ -149,13 +152,7 @@ func (o *Commands) Cached(n *env.Node, responses int) {
 // parseOutput parses the output of a command or a query, and checks that it belongs to the caller.
 // It returns false if the output has no place in the log.
 func parseOutput(d *Divergence, c *env.Call, name, output string) (count uint64, ok bool) {
-	if strings.HasPrefix(name, env.Verbose) {
-		output = strings.TrimPrefix(output, env.Padding[:env.VerboseOutput])
-	}
-	if strings.HasPrefix(name, env.Loaded) {
-		output = strings.TrimPrefix(output, env.Padding[:d.world.Load.Output])
-	}
-	output, diverged := strings.CutSuffix(output, env.DivergedSuffix)
+	output, diverged := strings.CutSuffix(withoutPadding(d.world, name, output), env.DivergedSuffix)
 	number, got, _ := strings.Cut(output, " ")
 	count, err := strconv.ParseUint(number, 10, 64)
 	if err != nil || got != name {
@@ -171,4 +168,14 @@ func parseOutput(d *Divergence, c *env.Call, name, output string) (count uint64,
 		d.checkContained(answeredAt, "a response to "+name)
 	}
 	return count, !diverged
+}
+
+func withoutPadding(w *env.World, name, output string) string {
+	switch {
+	case strings.HasPrefix(name, env.Verbose):
+		return strings.TrimPrefix(output, env.Padding[:env.VerboseOutput])
+	case strings.HasPrefix(name, env.Loaded):
+		return strings.TrimPrefix(output, env.Padding[:w.Load.Output])
+	}
+	return output
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/internal/verify/tally"
 )
 
 // History checks that there is one order of execution: all states that a replica, a response, a
@@ -19,6 +20,7 @@ type History struct {
 	lows     map[uint64]uint64 // the highest Low of an executed command, by session
 	acks     []ack             // ascending
 	load     load
+	recorder *responseRecorder
 
 	MinVersion      uint64 // the highest that Upgrade has returned, or a backup has brought
 	allowedVersions uint64 // how many versions an operator may have begun
@@ -34,6 +36,7 @@ type Command struct {
 	cluster    int
 	minCount   uint64
 	minVersion uint64
+	begin      tally.Moment
 
 	sessions      int        // load.sessions then
 	sessionUsedAt int        // see Commands.memberSessions
@@ -65,7 +68,7 @@ type ack struct {
 func newHistory(c checker) *History {
 	h := &History{
 		checker: c, log: []*env.State{c.world.Root}, commands: map[string]*Command{}, lows: map[uint64]uint64{},
-		acks: []ack{{}}, allowedVersions: 1,
+		acks: []ack{{}}, allowedVersions: 1, recorder: newResponseRecorder(c.world),
 	}
 	c.world.On.Executed.Do(func(s *env.State) {
 		if cmd := h.commands[s.Name]; cmd != nil && !s.Diverged {
@@ -88,7 +91,7 @@ func (h *History) NewCommand(prefix, payload string) *Command {
 		name, payload = "", ""
 	}
 	c := &Command{
-		Name: name, Payload: payload,
+		Name: name, Payload: payload, begin: h.recorder.now(0),
 		cluster: h.world.Cluster, minCount: h.acknowledged() + 1, minVersion: h.MinVersion, sessions: h.load.sessions,
 	}
 	h.commands[c.Name] = c
@@ -119,6 +122,7 @@ func (h *History) Rewind(b *env.Backup) {
 	h.acks = []ack{{0, count}}
 	h.MinVersion = b.Version
 	clear(h.lows)
+	h.recorder.beginCluster(count)
 }
 
 // acknowledged returns the highest count that a client knows of.
@@ -199,6 +203,7 @@ func (h *History) checkExecution(s *env.State) {
 		h.violate(propertyVersions, "%s was executed under version %d, which no operator began", c.Name, s.Version)
 	}
 	c.committed = true
+	h.recorder.executed(c)
 	if c.Session != 0 {
 		h.lows[c.Session] = max(h.lows[c.Session], c.Low)
 	}

@@ -6,6 +6,7 @@ import (
 	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/member"
+	"multipaxos/internal/verify/tally"
 )
 
 // Reads checks that a read sees all that was acknowledged before it, or before the age that it
@@ -31,6 +32,7 @@ type Query struct {
 	minCount uint64
 	freshAt  time.Duration
 	reads    uint64
+	begin    tally.Moment
 
 	canceledAt time.Duration // when its caller gave up, or 0
 	turns      int           // the server's turns until then
@@ -66,7 +68,7 @@ func (o *Reads) checkFreshness(s *env.Server) {
 // Begin is called before Read or, with an age, ReadWithin.
 func (o *Reads) Begin(c *env.Call, name string, age time.Duration) *Query {
 	q := &Query{
-		call: c, name: name, age: age,
+		call: c, name: name, age: age, begin: o.history.recorder.now(age),
 		minCount: o.history.acknowledged(), freshAt: *o.freshAt.of(c.Server), reads: c.Member.Status().Reads,
 	}
 	if age > 0 {
@@ -109,6 +111,7 @@ func (o *Reads) Returned(q *Query, output string, err error) {
 	}
 
 	o.world.Stats.Reads++
+	o.history.recorder.queryReturned(q, output)
 	o.reflects(c, "Reads", func(s member.Status) bool { return s.Reads > q.reads })
 	property := propertyStaleness
 	if q.age == 0 {

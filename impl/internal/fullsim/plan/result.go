@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/verify/tally"
 )
 
 // Result has the statistics of a run.
@@ -33,6 +34,9 @@ type Result struct {
 	Load LoadResult
 	// Users has the figures of Options.Users, and Uncontrolled those without the load control.
 	Users, Uncontrolled UsersResult
+
+	// Responses is what the clients saw. The program check hands it to Porcupine.
+	Responses *tally.Run
 
 	// Overlaps counts the faults that began during a stage of a long operation.
 	Overlaps map[Overlap]int

@@ -1,0 +1,162 @@
+package linear
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"multipaxos/internal/verify/linearize"
+)
+
+// Porcupine is the only checker here that others have written, so it sees all of a cluster's
+// history. It searches by itself first. If that takes too many steps, it checks the slots' order.
+
+// Porcupine returns Porcupine's judgement of the whole history. Its Comment says whether Porcupine
+// found an order by itself. The verdict is Unknown if Porcupine gave up, or did not run.
+func (r *Report) Porcupine() Judgement {
+	for _, j := range r.Judgements {
+		if j.Judge == "porcupine" && j.Scope == "whole history" {
+			return j
+		}
+	}
+	return Judgement{Judge: "porcupine", Comment: "did not see the whole history"}
+}
+
+// stepsPerOperation bounds a search for an order that is known to exist. Most take far fewer steps,
+// and the rest must not dominate the cost of a simulated run.
+const stepsPerOperation = 100
+
+// checkWhole adds Porcupine's judgement of a history with slots. It returns Unknown if Porcupine has
+// only rejected the slots' order, since another order may exist.
+func (r *Report) checkWhole(p *parsed, options Options, certificate Verdict) Verdict {
+	start := time.Now()
+	if v := r.searchWhole(p, options, certificate); v != Unknown {
+		r.add("porcupine", "whole history", r.Operations, start, v, searchComments[v])
+		return v
+	}
+	switch {
+	case p.confirm(options):
+		r.add("porcupine", "whole history", r.Operations, start, Linearizable, linearize.Confirmed)
+		return Linearizable
+	case certificate == Unknown:
+		r.add("porcupine", "whole history", r.Operations, start, Unknown, searchComments[Unknown])
+	default:
+		r.add("porcupine", "whole history", r.Operations, start, Violation,
+			"rejected the slots' order, after its own search gave up")
+	}
+	return Unknown
+}
+
+func (r *Report) searchWhole(p *parsed, options Options, certificate Verdict) Verdict {
+	exceeds := func(size, limit int) bool { return limit != 0 && size > limit }
+	tooLarge := exceeds(r.Operations, options.MaxPartitioned)
+	if p.Machine == "bank" {
+		tooLarge = exceeds(r.Operations, options.MaxSearch) || exceeds(r.Width, options.MaxWidth) ||
+			exceeds(r.open, options.MaxOpen)
+	}
+	if tooLarge {
+		return Unknown
+	}
+
+	steps := stepsIn(options.Timeout) / stepCost
+	const leastOperations = 200 // A short history may be as wide as a long one.
+	few := min(steps, stepsPerOperation*max(r.Operations, leastOperations))
+	operations := p.operationsToOrder(options)
+	if completed := p.completeFromLog(operations, options); completed != nil {
+		if v, _ := p.searchAll(completed, few, options); v == Linearizable || certificate == Linearizable {
+			return v
+		}
+	}
+	if certificate == Linearizable {
+		steps = few
+	}
+	v, _ := p.searchAll(operations, steps, options)
+	return v
+}
+
+// searchAll has Porcupine search each partition, with its share of the steps. It also returns the
+// number of operations that Porcupine has not put in order.
+func (p *parsed) searchAll(operations []Operation, steps int, options Options) (v Verdict, unordered int) {
+	m := model(p.initial(options.Verifier))
+	for _, part := range partition(porcupineOperations(p.Machine, operations)) {
+		left := limit(part, math.MaxInt64, options.budget)
+		result, ordered := linearize.Search(m, part, linearize.Limits{
+			Steps:      int(float64(steps) * float64(len(part)) / float64(len(operations))),
+			StateBytes: stateBytes,
+		})
+		if result == porcupine.Illegal && !left.exhausted() {
+			return Violation, 0
+		}
+		unordered += len(part) - ordered
+	}
+	if unordered > 0 {
+		return Unknown, unordered
+	}
+	return Linearizable, 0
+}
+
+// stateBytes estimates the memory of a state, whose pointers and tables its snapshot lacks.
+func stateBytes(s any) int {
+	const overhead = 3
+	return overhead * len(s.(state).Snapshot())
+}
+
+// confirm reports whether Porcupine accepts the operations in the order of their slots.
+func (p *parsed) confirm(options Options) bool {
+	sessions, slots := newSessions(p.operations), map[*Operation]uint64{}
+	for _, s := range p.executed() {
+		if o := sessions[s.client].find(p.operations, s.seq); o != nil && o.Pending() {
+			slots[o] = s.number
+		}
+	}
+	slotOf := func(o *Operation) uint64 { return cmp.Or(o.Before, o.Slot, slots[o]) }
+
+	order := make([]porcupine.Operation, 0, len(p.operations))
+	for i := range p.operations {
+		if o := &p.operations[i]; !o.Pending() || slots[o] != 0 {
+			order = append(order, porcupine.Operation{Input: o, Call: o.Call, Return: o.Return})
+		}
+	}
+	slices.SortFunc(order, func(x, y porcupine.Operation) int { // Reads precede the command of their slot.
+		a, b := x.Input.(*Operation), y.Input.(*Operation)
+		return cmp.Or(cmp.Compare(slotOf(a), slotOf(b)), cmp.Compare(b.Before, a.Before), cmp.Compare(a.Call, b.Call))
+	})
+
+	return len(order) == linearize.Confirm(porcupine.Model{
+		Init: func() any { return p.initial(options.Verifier) },
+		Step: func(s, input, _ any) (bool, any) {
+			o := input.(*Operation)
+			return respond(s.(state), o, false) == o.Output || o.Pending(), s
+		},
+	}, order)
+}
+
+// crossCheck adds Porcupine's judgement of a history without slots, which other methods have judged.
+func (r *Report) crossCheck(p *parsed, options Options) {
+	if r.Answered == 0 || r.Porcupine().Verdict != Unknown {
+		return
+	}
+	start := time.Now()
+	options.budget = newBudget(r.limit, p.operations)
+	operations, _ := relevant(p.Machine, p.operations, options.budget)
+	steps := max(stepsIn(options.Timeout)/stepCost, stepsPerOperation*len(operations))
+	v, unordered := p.searchAll(operations, steps, options)
+	comment := searchComments[v]
+	switch {
+	case v == Unknown:
+		comment += fmt.Sprintf(", and left out %d of the operations", unordered)
+	case r.Verdict == Unknown:
+		r.Verdict, r.Reason = v, searchReasons[v]
+	case r.Verdict != v:
+		r.Disagreement = fmt.Sprintf("the search says %v, porcupine says %v", r.Verdict, v)
+	}
+	r.Judgements = slices.DeleteFunc(r.Judgements, func(j Judgement) bool {
+		return j.Judge == "porcupine" && j.Scope == "whole history"
+	})
+	r.add("porcupine", "whole history", r.Operations, start, v, comment)
+	r.finish()
+}

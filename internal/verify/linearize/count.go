@@ -1,0 +1,41 @@
+package linearize
+
+import (
+	"fmt"
+	"sync/atomic"
+)
+
+// Confirmed is the comment on a history that has passed Confirm, and not Search.
+const Confirmed = "confirmed the slots' order, after its own search gave up"
+
+// A Count adds up the histories that Porcupine has passed. It is safe for concurrent use.
+type Count struct{ operations, searched, confirmed atomic.Int64 }
+
+// Add counts a history, given the comment on it. A nil Count does nothing.
+func (c *Count) Add(operations int, comment string) {
+	if c == nil {
+		return
+	}
+	c.operations.Add(int64(operations))
+	if comment == Confirmed {
+		c.confirmed.Add(1)
+	} else {
+		c.searched.Add(1)
+	}
+}
+
+func (c *Count) String() string {
+	if c == nil {
+		c = new(Count)
+	}
+	searched, confirmed := c.searched.Load(), c.confirmed.Load()
+	if searched+confirmed == 0 {
+		return "Porcupine: no history was checked"
+	}
+	text := fmt.Sprintf("Porcupine: %d operations are linearizable; it found an order for %d of %d histories",
+		c.operations.Load(), searched, searched+confirmed)
+	if confirmed > 0 {
+		text += ", and confirmed the slots' order for the rest"
+	}
+	return text
+}

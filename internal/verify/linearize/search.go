@@ -1,0 +1,167 @@
+// Package linearize runs Porcupine on histories of any length, in bounded time and memory.
+//
+// Porcupine stores the set of linearized operations after each step, so its memory grows with the
+// square of a history's length, and its only limit is a timeout. This package hands it a history in
+// pieces, and counts steps, so that a result does not depend on the machine's load. It ignores
+// Model.Partition: the caller passes one partition at a time.
+package linearize
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/anishathalye/porcupine"
+)
+
+// Limits bound a search.
+type Limits struct {
+	// Steps is the number of times that the search may call the model with a small state.
+	Steps int
+	// StateBytes estimates the size of a state. If it is nil, all states count as small.
+	StateBytes func(state any) int
+}
+
+const (
+	// Window is the most operations that Porcupine searches at once.
+	Window = 5000
+
+	maxBytes    = 256 << 20 // of the states and sets that Porcupine holds
+	entryBytes  = 200       // what Porcupine and this package add to each of those
+	smallState  = 1 << 10   // a step counts once more for each such part of its state
+	sampleEvery = 64        // measuring a state may cost as much as a step
+)
+
+// Search has Porcupine look for an order of the operations. It also returns how many of them are in
+// the order so far, which is all if the result is Ok.
+//
+// In a history longer than Window, Search keeps the first three quarters of each window's order,
+// and goes on from there. The parts join into one linearization. But a later window may fail only
+// because of what was kept, so its failure is Unknown.
+func Search(model porcupine.Model, operations []porcupine.Operation, limits Limits) (porcupine.CheckResult, int) {
+	return searchWindows(model, operations, limits, Window)
+}
+
+func searchWindows(model porcupine.Model, operations []porcupine.Operation, limits Limits, size int) (
+	result porcupine.CheckResult, ordered int) {
+	rest := make([]*porcupine.Operation, len(operations))
+	for i := range operations {
+		rest[i] = &operations[i]
+	}
+	slices.SortStableFunc(rest, func(a, b *porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })
+
+	s, state := &searcher{model: model, Limits: limits}, model.Init()
+	for {
+		window, later := rest[:min(size, len(rest))], rest[min(size, len(rest)):]
+		found, ok := s.search(state, window, later)
+		switch {
+		case ok && len(later) == 0:
+			return porcupine.Ok, len(operations)
+		case !ok && !s.exhausted() && ordered == 0:
+			return porcupine.Illegal, 0
+		case !ok || found.length < size/4: // Most operations are open at once.
+			return porcupine.Unknown, ordered
+		}
+
+		for range found.length / 4 {
+			found = found.before
+		}
+		state = found.state
+		ordered += found.length
+
+		kept := map[*porcupine.Operation]bool{}
+		for p := found; p.length > 0; p = p.before {
+			kept[p.last] = true
+		}
+		rest = rest[len(kept):]
+		copy(rest, slices.DeleteFunc(slices.Clone(window), func(o *porcupine.Operation) bool { return kept[o] }))
+	}
+}
+
+// A prefix is the beginning of an order, with the model's state after it.
+type prefix struct {
+	before *prefix
+	last   *porcupine.Operation
+	length int
+	state  any
+}
+
+type searcher struct {
+	model porcupine.Model
+	Limits
+	calls      int
+	stateBytes int // the largest sample
+	setBytes   int
+	held       int // the states that Porcupine has stored for this window
+}
+
+func (s *searcher) exhausted() bool {
+	return s.Steps < 0 || s.held*(entryBytes+s.setBytes+s.stateBytes) > maxBytes
+}
+
+// search runs Porcupine on a window. If operations follow, only those that return before the next
+// call need a place. An operation without input marks that time, and the order up to it is returned.
+func (s *searcher) search(initial any, window, later []*porcupine.Operation) (found *prefix, ok bool) {
+	history := make([]porcupine.Operation, 0, len(window)+1)
+	for _, o := range window {
+		history = append(history, porcupine.Operation{Input: o, Call: o.Call, Return: o.Return})
+	}
+	if len(later) > 0 {
+		history = append(history, porcupine.Operation{Call: later[0].Call, Return: later[0].Call})
+	}
+	s.held, s.setBytes = 0, len(history)/8
+
+	ok = porcupine.CheckOperations(porcupine.Model{
+		Init: func() any { return &prefix{state: initial} },
+		Step: func(current, input, _ any) (bool, any) {
+			if input == nil {
+				found = current.(*prefix)
+			}
+			if found != nil {
+				return true, found
+			}
+			return s.step(current.(*prefix), input.(*porcupine.Operation))
+		},
+		Equal: func(a, b any) bool { return found == nil && s.isKnown(a.(*prefix).state, b.(*prefix).state) },
+		Hash: func(p any) uint64 {
+			if found != nil || s.model.Hash == nil {
+				return 0
+			}
+			return s.model.Hash(p.(*prefix).state)
+		},
+	}, history)
+	return found, ok
+}
+
+// step rejects everything once a limit is reached, so Porcupine backtracks to the start and returns.
+func (s *searcher) step(p *prefix, o *porcupine.Operation) (bool, any) {
+	if s.Steps -= 1 + s.stateBytes/smallState; s.exhausted() {
+		return false, nil
+	}
+	ok, state := step(&s.model, p.state, o)
+	if !ok {
+		return false, nil
+	}
+	if s.StateBytes != nil && s.calls%sampleEvery == 0 {
+		s.stateBytes = max(s.stateBytes, s.StateBytes(state))
+	}
+	s.calls++
+	s.held++
+	return true, &prefix{p, o, p.length + 1, state}
+}
+
+// isKnown compares a new state with a stored one. If they are equal, Porcupine drops the new one.
+func (s *searcher) isKnown(state, stored any) bool {
+	equal := s.model.Equal == nil && state == stored || s.model.Equal != nil && s.model.Equal(state, stored)
+	if equal {
+		s.held--
+	}
+	return equal
+}
+
+func step(model *porcupine.Model, state any, o *porcupine.Operation) (bool, any) {
+	if model.Step == nil {
+		return model.StepContext(context.Background(), state, o.Input, o.Output)
+	}
+	return model.Step(state, o.Input, o.Output)
+}
