@@ -67,3 +67,47 @@ func testTruncatedLog(t *testing.T, size int) {
 	}
 	require.Equal(t, fmt.Sprintln("bob", 100+writes), succeed(t, path, "balance", "bob"))
 }
+
+// TestInterruptedCopyOfAStoppedNode copies the files in a random order, and stops at a random byte.
+// The node must refuse to start on the copy, or have every acknowledged write.
+func TestInterruptedCopyOfAStoppedNode(t *testing.T) {
+	t.Parallel()
+	const copies, writes = 200, 20
+	path := configure(t, 1, twoAccounts)
+	stop := startNode(t, path, "N1", true)
+	for range writes {
+		succeed(t, path, "transfer", "alice", "bob", "1")
+	}
+	stop()
+
+	dir := dataDir(path, "N1")
+	original := dir + ".original"
+	require.NoError(t, os.Rename(dir, original))
+	names, err := disk.Dir(original).List()
+	require.NoError(t, err)
+	random, served := rand.New(rand.NewPCG(1, 0)), 0
+	for range copies {
+		require.NoError(t, os.RemoveAll(dir))
+		require.NoError(t, os.Mkdir(dir, 0o700))
+		random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+		copied := names[:1+random.IntN(len(names))]
+		for i, name := range copied {
+			text := readFile(t, filepath.Join(original, name))
+			if i == len(copied)-1 { // A cut within the unused zeros would lose nothing.
+				text = text[:random.IntN(len(strings.TrimRight(text, "\x00"))+1)]
+			}
+			writeFile(t, filepath.Join(dir, name), text)
+		}
+
+		if found, err := disk.Inspect(disk.Dir(dir)); err != nil || len(found.Damage) > 0 {
+			require.Regexp(t, "synced data is lost|is not initialized", fail(t, path, "serve", "--node", "N1"))
+			continue
+		}
+		served++
+		stop := startServer(t, path, "serve", "--node", "N1")
+		require.Equal(t, fmt.Sprintln("bob", 100+writes), succeed(t, path, "balance", "bob"), copied)
+		stop()
+	}
+	t.Logf("%d of %d copies had the whole log", served, copies)
+	require.True(t, 0 < served && served < copies)
+}

@@ -99,6 +99,14 @@ func (f *fragile) crash(random *rand.Rand) *fragile {
 			after.files[name] = &fragileFile{after, left, left}
 		}
 	}
+	// A rename is atomic, so the file does not lose both of its names.
+	for to, file := range f.files {
+		for from, old := range f.durable {
+			if old == file && after.files[from] == nil && after.files[to] == nil {
+				after.files[from] = &fragileFile{after, file.synced, slices.Clone(file.synced)}
+			}
+		}
+	}
 	after.durable = maps.Clone(after.files)
 	return after
 }
@@ -193,6 +201,7 @@ func crashOnce(t *testing.T, disk *fragile, seed int64, random *rand.Rand) bool 
 	after = after.crash(random)
 	recovered, err := Open(after, node)
 	if log == nil {
+		require.True(t, err == nil || errors.Is(err, fs.ErrNotExist), "seed %d: %v", seed, err)
 		return true // it may not have been created at all
 	}
 	require.NoError(t, err, "seed %d", seed)

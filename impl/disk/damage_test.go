@@ -65,10 +65,10 @@ func newStoreEndingIn(t *testing.T, command string) store {
 
 // reopen opens a log with these bytes, and returns the index of the recovered state, or -1.
 func (s *store) reopen(t *testing.T, b []byte) (int, error) {
-	files := &Memory{files: []*memoryFile{{name: "log-2", bytes: b}, {name: "state-1", bytes: s.state}}}
+	files := s.withSegment(b, "head-2")
 	log, err := Open(files, node)
 	if err != nil {
-		require.Len(t, files.files, 2, "what is refused stays as it is")
+		require.Len(t, files.files, 3, "what is refused stays as it is")
 		return -1, err
 	}
 	d := log.Durable()
@@ -156,7 +156,7 @@ func TestCorruptSnapshotIsDetected(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, len(s.states)-1, state)
 
-	_, err = Open(&Memory{files: []*memoryFile{{name: "log-2", bytes: s.bytes}}}, node)
+	_, err = Open(&Memory{files: []*memoryFile{{name: "log-2", bytes: s.bytes}, {name: "head-2"}}}, node)
 	require.ErrorContains(t, err, "memory: state-1: the snapshot file is missing (12 bytes); synced data is lost")
 	require.NotErrorIs(t, err, fs.ErrNotExist, "this would mean that there is no log")
 }

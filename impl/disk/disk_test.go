@@ -197,7 +197,7 @@ func TestOpenRemovesLeftoverSegments(t *testing.T) {
 			names, err := files.List()
 			require.NoError(t, err)
 			names = slices.DeleteFunc(names, func(name string) bool { return name == "lock" })
-			require.ElementsMatch(t, []string{"head-2", "log-2", "closed-2-48", "log-old", "log-01", "notes"}, names)
+			require.ElementsMatch(t, []string{"log-2", "closed-2-48", "log-old", "log-01", "notes"}, names)
 		})
 	}
 }
@@ -262,4 +262,9 @@ func TestSizeCountsFromTheLastCheckpoint(t *testing.T) {
 	log.Append([]paxos.Write{paxos.Checkpointed{Slot: 1, First: 1}})
 	require.NoError(t, log.Sync())
 	require.Zero(t, log.Size())
+}
+
+func TestNewDisksDiffer(t *testing.T) {
+	draw := func() paxos.DiskID { return must(Create(&Memory{}, Identity{Address: 1})).Durable().Disk }
+	require.NotEqual(t, draw(), draw())
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -49,10 +50,10 @@ func TestGolden(t *testing.T) {
 		version int
 		stored  bool // the snapshot has its own file
 	}{{"v1", 1, false}, {"v2", 2, false}, {"v3", 3, false}, {"v4", 4, false}, {"v4-state", 4, true}, {"v5", 5, false},
-		{"v5-state", 5, true}} {
+		{"v5-state", 5, true}, {"v5-head", 5, false}, {"v5-state-head", 5, true}} {
 		t.Run(golden.folder, func(t *testing.T) {
 			folder := filepath.Join("testdata", golden.folder)
-			if golden.version == Version {
+			if golden.version == Version && strings.HasSuffix(folder, "-head") { // the others lack flagHasHead
 				compareGolden(t, folder, golden.stored)
 			}
 			old := &Memory{}
@@ -96,7 +97,6 @@ func compareGolden(t *testing.T, folder string, stored bool) {
 	if *update {
 		require.NoError(t, os.MkdirAll(folder, 0o755))
 	}
-	require.NoError(t, files.Remove(headName(log.number))) // empty, and optional for readers
 	for _, f := range files.files {
 		name := filepath.Join(folder, f.name)
 		if *update {
@@ -104,7 +104,7 @@ func compareGolden(t *testing.T, folder string, stored bool) {
 		}
 		want, err := os.ReadFile(name)
 		require.NoError(t, err)
-		require.Equal(t, want, f.bytes, f.name)
+		require.Equal(t, string(want), string(f.bytes), f.name)
 	}
 }
 

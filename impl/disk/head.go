@@ -1,13 +1,20 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 )
 
-// The empty file head-N records that segment N exists. Without it, a directory that has lost its
-// newest segment would pass for an intact one that ends with the previous segment. Earlier releases
-// ignore the file, so N may be lower than the newest segment.
+// The head is an empty file whose name says where the log ends. While the log is open, it is
+// head-N: segment N exists. Close renames it to closed-N-SIZE; see tail.go. Without it, a directory
+// that has lost its newest segment would pass for an intact one that ends with the previous
+// segment. Earlier releases may ignore the file, so N may be lower than the newest segment.
+//
+// Invariant: a directory has a head before it has a segment with flagHasHead. From then on the head
+// is only renamed, and a crash leaves a renamed file at least one of its names. So an interrupted
+// copy of a closed log is refused, whatever the order of its files: either it lacks the head, or
+// the head says what else it lacks.
 
 func headName(number uint64) string { return headPrefix + strconv.FormatUint(number, 10) }
 
@@ -22,15 +29,30 @@ func (l *Log) checkHead() error {
 	return damaged(fmt.Errorf("%s: the newest segment is missing", segmentName(newest)))
 }
 
-// advanceHead records the current segment, which must be durable.
-func (l *Log) advanceHead() error {
-	from := headName(l.head)
-	if l.head == 0 {
-		from = headName(l.number) + unfinished
-		if err := l.createEmpty(from); err != nil {
-			return err
-		}
+var errNoHead = errors.New("the file head-N or closed-N-SIZE is missing, as in an incomplete copy")
+
+// ensureHead gives the directory a head that claims nothing, unless it has one.
+func (l *Log) ensureHead() error {
+	l.hasHead = true
+	// A start that has left head-0 behind may have failed before that name was durable.
+	if l.headFile != "" && l.headFile != headName(0) {
+		return nil
 	}
-	l.head = l.number
-	return l.files.Rename(from, headName(l.head))
+
+	l.headFile = headName(0) + unfinished
+	f, err := l.files.Create(l.headFile)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return l.renameHead(headName(0))
+}
+
+// renameHead gives the head a name, which must be true of the synced log.
+func (l *Log) renameHead(to string) error {
+	from := l.headFile
+	l.headFile = to
+	return l.files.Rename(from, to)
 }

@@ -18,7 +18,7 @@ func TestInspectReportsDamage(t *testing.T) {
 	s := newStore(t)
 	files := func(log, state []byte) *Memory {
 		m := &Memory{}
-		for name, bytes := range map[string][]byte{"log-2": log, "state-1": state} {
+		for name, bytes := range map[string][]byte{"log-2": log, "state-1": state, "head-2": nil} {
 			f, err := m.Create(name)
 			require.NoError(t, err)
 			_, err = f.Write(bytes)
@@ -35,7 +35,7 @@ func TestInspectReportsDamage(t *testing.T) {
 	require.Equal(t, s.states[len(s.states)-1], wire.AppendDurable(nil, &r.Durable))
 	names, err := whole.List()
 	require.NoError(t, err)
-	require.Len(t, names, 2)
+	require.Len(t, names, 3)
 
 	flip := func(b []byte, at int) []byte {
 		b = slices.Clone(b)

@@ -681,6 +681,7 @@ func (s *sequence) restart() {
 	require.Error(s, s.log.Store(s.decided, strings.Repeat("s", large)))
 	_ = s.log.Close() // it no longer has the lock, and must write nothing
 	s.damageCopy(true)
+	s.interruptCopy()
 	s.reopen(true, false)
 }
 
@@ -809,4 +810,27 @@ func (s *sequence) damageCopy(closed bool) {
 	require.Empty(s, report.Damage)
 	require.True(s, isSame(want, *found), "Inspect overlooks damage in %s", victim)
 	require.True(s, isSame(want, must(Open(copied, node)).Durable()), "Open overlooks damage in %s", victim)
+}
+
+// interruptCopy copies the files of a closed log in a random order, and stops at a random byte.
+// Open must reject the copy or lose nothing, and Inspect must agree with it.
+func (s *sequence) interruptCopy() {
+	names := must(s.files.Files.List())
+	s.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	names = names[:1+s.IntN(len(names))]
+	copied := s.copyFiles(func(name string, contents []byte) []byte {
+		if !slices.Contains(names, name) {
+			return nil
+		} else if name == names[len(names)-1] {
+			return contents[:s.IntN(len(bytes.TrimRight(contents, "\x00"))+1)]
+		}
+		return contents
+	})
+
+	report, inspectErr := Inspect(copied)
+	log, err := Open(copied, node)
+	require.Equal(s, err == nil, inspectErr == nil && len(report.Damage) == 0, "%v: Open returns %v", names, err)
+	if err == nil {
+		require.True(s, isSame(recoverable(s.synced, s.syncedAged), log.Durable()), "a copy of %v has lost data", names)
+	}
 }

@@ -12,16 +12,18 @@ import (
 type contents struct {
 	identity Identity
 	aged     bool // see CreateAged
+	hasHead  bool // see flagHasHead
 	durable  paxos.Durable
 	state    *stateFile // holds the state machine's snapshot, if that is large
 	earlier  []part     // hold votes that the segment lacks
 }
 
-// Flags end a segment's first record, unless all are 0. Releases up to 5 ignore them. Each start
-// writes a new first record before anything else, so no flag survives a run of such a release.
+// Flags end a segment's first record. A release ignores those that it does not know. Each start
+// writes a new first record before anything else, so they do not survive its run.
 const (
 	flagRetained = 1 << iota // Durable.Retained
-	flagAged                 // the log is aged, although the segment has the current format
+	flagAged                 // the log is aged, even if the segment has the current format
+	flagHasHead              // the directory is incomplete without a head; see head.go
 )
 
 // appendStart appends the content of a segment's first record.
@@ -49,17 +51,17 @@ func appendStart(b []byte, c *contents) []byte {
 	}
 
 	var flags uint64
-	if c.durable.Retained {
+	// The old format drops decisions, which leaves holes in the retained log.
+	if c.durable.Retained && !c.hasOldFormat() {
 		flags |= flagRetained
 	}
 	if c.aged {
 		flags |= flagAged
 	}
-	// The old format drops decisions, which leaves holes in the retained log.
-	if flags == 0 || c.hasOldFormat() {
+	if !c.hasHead { // only in LastRelease, and release 2 has no flags
 		return b
 	}
-	return wire.AppendNumber(b, flags)
+	return wire.AppendNumber(b, flags|flagHasHead)
 }
 
 // readStart reads the content of a segment's first record.
@@ -89,6 +91,7 @@ func readStart(content []byte) (c contents, err error) {
 		flags := r.Number()
 		c.durable.Retained = flags&flagRetained != 0
 		c.aged = flags&flagAged != 0
+		c.hasHead = flags&flagHasHead != 0
 	}
 	return c, r.Err()
 }

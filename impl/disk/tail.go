@@ -2,15 +2,14 @@ package disk
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 )
 
 // A segment that has lost its end looks like one whose last write a crash has torn. To tell them
-// apart, Close creates the empty file closed-N-SIZE, whose name says that segment N ends after SIZE
+// apart, Close renames the head to closed-N-SIZE, which says that segment N ends after SIZE
 // bytes of records.
 //
-// Invariant: the file is created only after those bytes are synced, and segment N is never written
+// Invariant: it gets that name only after those bytes are synced, and segment N is never written
 // again, because each start begins a new one. So the file stays true, even if an earlier release,
 // which ignores it, runs on the directory.
 
@@ -30,16 +29,21 @@ func (l *Log) markClosed() error {
 		return nil // the path may now lead to a directory whose files are not this log's to change
 	}
 
-	name := closedName(l.part)
-	if err := l.createEmpty(name + unfinished); err != nil {
-		return err
+	err := l.renameHead(closedName(l.part))
+	if err != nil && l.observer != nil {
+		// A full disk may refuse even a rename. Nothing is lost: the directory is as after a crash.
+		l.observer.CannotMarkClosed(err)
+		return nil
 	}
-	return l.files.Rename(name+unfinished, name)
+	return err
 }
 
-// checkEnd takes the offset at which the intact records of the newest segment end, and returns an
-// error if the segment had more when it was closed.
-func (l *Log) checkEnd(end int) error {
+// checkEnd takes the newest segment and the offset at which its intact records end. It returns an
+// error if the segment had more when it was closed, or if the file that would say so is missing.
+func (l *Log) checkEnd(newest *contents, end int) error {
+	if newest.hasHead && l.headFile == "" {
+		return damaged(errNoHead)
+	}
 	if l.closedAt.number != l.number || end >= l.closedAt.size {
 		return nil
 	}
@@ -51,16 +55,9 @@ func tornBytes(segment []byte, end int) int {
 	return max(0, len(bytes.TrimRight(segment, "\x00"))-end)
 }
 
-// observedFiles is a directory whose owner wants to know when Open drops a torn record.
+// observedFiles is a directory whose owner takes the warnings of the log.
 type observedFiles interface {
 	Unwrap() Files
 	DroppingTail(segment string, offset, size int)
-}
-
-func (l *Log) createEmpty(name string) error {
-	f, err := l.files.Create(name)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	CannotMarkClosed(err error)
 }

@@ -74,7 +74,8 @@ type tailRecorder struct {
 	tails [][2]int
 }
 
-func (r *tailRecorder) Unwrap() Files { return r.Files }
+func (r *tailRecorder) Unwrap() Files          { return r.Files }
+func (r *tailRecorder) CannotMarkClosed(error) {}
 func (r *tailRecorder) DroppingTail(_ string, offset, size int) {
 	r.tails = append(r.tails, [2]int{offset, size})
 }
@@ -83,7 +84,7 @@ func TestDroppedTailIsReported(t *testing.T) {
 	s := newStore(t)
 	last := s.ends[len(s.ends)-2]
 	for size, want := range map[int][][2]int{len(s.bytes): nil, last: nil, last + 100: {{last, 100}}} {
-		files := &tailRecorder{Files: s.withSegment(s.bytes[:size])}
+		files := &tailRecorder{Files: s.withSegment(s.bytes[:size], "head-2")}
 		must(Open(files, node))
 		require.Equal(t, want, files.tails, "cut to %d bytes", size)
 	}

@@ -175,11 +175,13 @@ func (d *Disk) Damage(kind plan.Kind) string {
 func (d *Disk) isUnrecorded(f *file) bool {
 	number := func(name string) (n int) {
 		_, digits, _ := strings.Cut(name, "-")
+		digits, _, _ = strings.Cut(digits, "-")
 		n, _ = strconv.Atoi(digits) // 0 for an unfinished file
 		return n
 	}
 	return f.isSegment() && slices.ContainsFunc(d.files, func(head *file) bool {
-		return strings.HasPrefix(head.name, "head-") && number(cmp.Or(head.oldName, head.name)) < number(f.name)
+		isHead := strings.HasPrefix(head.name, "head-") || strings.HasPrefix(head.name, "closed-")
+		return isHead && number(cmp.Or(head.oldName, head.name)) < number(f.name)
 	})
 }
 

@@ -113,7 +113,8 @@ func (s *Dir) NewMachine() paxos.StateMachine {
 // openWAL creates a log only if the operator asked for a new node: an empty directory may belong to
 // a node that has lost its data.
 func (s *Dir) openWAL(c *Config, open func(disk.Files, disk.Identity) (*disk.Log, error)) (*disk.Log, error) {
-	wal, err := open(tailLogger{s.files, s.log}, c.Identity)
+	files := tailLogger{s.files, s.log}
+	wal, err := open(files, c.Identity)
 	isEmpty := errors.Is(err, fs.ErrNotExist)
 	if isEmpty && s.stores != nil {
 		if err := s.stores.CheckEmpty(); err != nil {
@@ -126,9 +127,9 @@ func (s *Dir) openWAL(c *Config, open func(disk.Files, disk.Identity) (*disk.Log
 	case (isEmpty || neverJoined) && c.Bootstrap && c.CannotBootstrap != nil:
 		err = c.CannotBootstrap
 	case isEmpty && c.Bootstrap:
-		return disk.Create(s.files, c.Identity)
+		return disk.Create(files, c.Identity)
 	case isEmpty && c.Join:
-		return disk.CreateAged(s.files, c.Identity) // the other members may not be upgraded
+		return disk.CreateAged(files, c.Identity) // the other members may not be upgraded
 	case isEmpty || neverJoined && !c.Bootstrap && !c.Join:
 		err = fmt.Errorf("%v: data directory is not initialized: bootstrap the cluster on one member, once, "+
 			"and let the others join; a member that has lost its data joins", s.files)
