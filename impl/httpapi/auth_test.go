@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"crypto/tls"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -144,6 +145,47 @@ func TestHealthChecksWhileCertificatesChange(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(files.Cert, cert, 0o600)) // The key is still the old one.
 		probe("GET /healthz/live").expect(t, 200, "")
+		assert.Contains(t, e.log.String(), "using the previous ones")
+	})
+}
+
+func TestServerPresentsOnlyUsableRenewals(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		ours, foreign, m := newCA(t), newCA(t), newBank()
+		m.status.Cluster = "test"
+		const host, name = "127.0.0.1", "n1.test"
+		for title, test := range map[string]struct {
+			first   string
+			renewed *transport.Files
+			usable  bool
+		}{
+			"renewed":                     {name, ours.write(ours.Issue(name, host)), true},
+			"another node's":              {name, ours.write(ours.Issue("n2.test", host)), false},
+			"another authority's":         {name, foreign.write(foreign.Issue(name, host)), false},
+			"for HTTP, another authority": {"api", foreign.write(foreign.Issue(host)), true},
+			"for HTTP, expired":           {"api", ours.write(ours.IssueFor(time.Minute, host)), false},
+		} {
+			files := ours.write(ours.IssueFor(time.Hour, test.first, host))
+			url := "https://" + e.open(Options{TLS: files}, m).Addr().String()
+			want := files
+			if test.usable {
+				want = test.renewed
+			}
+			chain, err := pki.Read(want.Cert)
+			require.NoError(t, err)
+			client := e.tlsClient(want, true)
+			time.Sleep(time.Minute)
+			require.NoError(t, os.Rename(test.renewed.Cert, files.Cert))
+			require.NoError(t, os.Rename(test.renewed.Key, files.Key))
+
+			response, err := client.Get(url + "/healthz")
+			require.NoError(t, err, title)
+			require.NoError(t, response.Body.Close())
+			assert.Equal(t, http.StatusOK, response.StatusCode, title)
+			assert.True(t, chain.Certs[0].Equal(response.TLS.PeerCertificates[0]), title)
+			send(t, client, url, "GET /metrics").
+				expect(t, 200, fmt.Sprintln("_end_timestamp_seconds", float64(chain.Certs[0].NotAfter.Unix())))
+		}
 		assert.Contains(t, e.log.String(), "using the previous ones")
 	})
 }

@@ -87,8 +87,8 @@ func (h *handler) readiness(*http.Request) (any, error) {
 // unready extends Unready by the server's own certificate, which clients reject once it has
 // expired. Health checks seldom verify it.
 func (h *handler) unready(s member.Status) string {
-	if files := h.options.TLS; files != nil {
-		if end, file, err := files.Ends(); err == nil && time.Now().After(end) {
+	if h.keyPair != nil {
+		if end, file, err := h.keyPair.Ends(); err == nil && time.Now().After(end) {
 			return fmt.Sprintf("the certificate in %s expired on %s", filepath.Base(file), end.Format(time.DateOnly))
 		}
 	}

@@ -52,12 +52,12 @@ func newMetrics(h *handler) *metrics {
 		Name: "multipaxos_request_body_bytes",
 		Help: "Total size of the request bodies above 4 KiB that are in flight. The limit is 24 MiB.",
 	}, func() float64 { return float64(h.bodyBytes.Load()) }))
-	if files := h.options.TLS; files != nil {
+	if h.keyPair != nil {
 		m.server.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "multipaxos_certificate_end_timestamp_seconds",
 			Help: "Earliest expiry in the node's certificate chain, in Unix time; 0 if unreadable. Only with TLS.",
 		}, func() float64 {
-			end, _, err := files.Ends()
+			end, _, err := h.keyPair.Ends()
 			if err != nil {
 				return 0
 			}

@@ -18,6 +18,7 @@ import (
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/system/pki"
 )
 
 // Member is the part of a *member.Member that every server needs. A server also uses the methods
@@ -106,7 +107,7 @@ type Server struct {
 func Open(o Options, m Member) (*Server, error) {
 	o.Log = cmp.Or(o.Log, slog.Default())
 	h := newHandler(o, m)
-	listener, err := o.listen(h.log)
+	listener, err := o.listen(h.keyPair, h.log)
 	if err != nil {
 		return nil, fmt.Errorf("httpapi: %w", err)
 	}
@@ -132,7 +133,7 @@ func Open(o Options, m Member) (*Server, error) {
 	return s, nil
 }
 
-func (o *Options) listen(log *slog.Logger) (l net.Listener, err error) {
+func (o *Options) listen(keyPair *pki.KeyPair, log *slog.Logger) (l net.Listener, err error) {
 	if l = o.Listener; l != nil {
 		o.Address = l.Addr().String()
 	}
@@ -142,7 +143,7 @@ func (o *Options) listen(log *slog.Logger) (l net.Listener, err error) {
 	if o.MaxConnections < 0 {
 		return nil, fmt.Errorf("connection limit %d is negative", o.MaxConnections)
 	}
-	config, err := o.tlsConfig(log)
+	config, err := o.tlsConfig(keyPair, log)
 	if err == nil && l == nil {
 		l, err = transport.Listen(o.Address, o.Log)
 	}
@@ -157,7 +158,7 @@ func (o *Options) listen(log *slog.Logger) (l net.Listener, err error) {
 //
 // While the files are unusable, as when a certificate has been copied and its key has not, the
 // server keeps the last usable ones. Otherwise a liveness probe would restart a healthy node.
-func (o *Options) tlsConfig(log *slog.Logger) (*tls.Config, error) {
+func (o *Options) tlsConfig(keyPair *pki.KeyPair, log *slog.Logger) (*tls.Config, error) {
 	if o.TLS == nil {
 		return nil, nil
 	}
@@ -169,16 +170,21 @@ func (o *Options) tlsConfig(log *slog.Logger) (*tls.Config, error) {
 	load := config.GetConfigForClient
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		c, err := load(hello)
-		switch {
-		case err != nil && last.Load() != nil:
-			log.Warn("cannot load the certificates; using the previous ones", "error", err)
-			return last.Load(), nil
-		case err != nil:
+		if err == nil {
+			last.Store(c)
+		}
+		cert, unusable := keyPair.Load()
+		if err = cmp.Or(err, unusable); cert == nil || last.Load() == nil {
 			return nil, err
-		case !o.Open:
+		} else if err != nil {
+			log.Warn("cannot load the certificates; using the previous ones", "error", err)
+		}
+
+		c = last.Load().Clone()
+		c.Certificates = []tls.Certificate{*cert}
+		if !o.Open {
 			c.ClientAuth, c.VerifyConnection = tls.VerifyClientCertIfGiven, nil
 		}
-		last.Store(c)
 		return c, nil
 	}
 	_, err = config.GetConfigForClient(nil)

@@ -32,7 +32,7 @@ import (
 func TestRandomCertificates(t *testing.T) {
 	seeded.Test{First: *firstSeed, Seeds: 8, Short: 1, Situations: []string{
 		"connected", "revoked while connected", "revoked", "expired", "unknown authority", "wrong identity",
-		"unreadable", "expiry warning",
+		"unreadable", "expiry warning", "unusable renewal",
 	}}.Run(t, func(t *testing.T, r *seeded.Run) {
 		withNet(t, func(t *testing.T, n testNet) {
 			s := newTLSTest(n, r)
@@ -57,7 +57,8 @@ type tlsMember struct {
 	id      paxos.NodeID
 	files   Files
 	trust   trust
-	cert    *certificate
+	cert    *certificate // in its files
+	inUse   *certificate
 	damaged bool // any of its files
 	lacksCA bool // of these, only the authority's is needed for a connection
 
@@ -86,6 +87,28 @@ func (s *tlsTest) install(m *tlsMember) {
 	writeFile(s.t, m.files.Cert, m.cert.pem)
 	writeFile(s.t, m.files.Key, m.cert.key)
 	m.damaged, m.lacksCA = false, false
+	if m.node == nil {
+		return
+	}
+
+	// Otherwise the result would depend on whether a connection is made before the next change.
+	_, err := m.keyPair.Load()
+	if m.objectionTo(m.cert, m.id) != "" && m.objectionTo(m.inUse, m.id) == "" {
+		s.Reach("unusable renewal")
+		require.Error(s.t, err)
+	} else {
+		require.NoError(s.t, err)
+		m.inUse = m.cert
+	}
+}
+
+// impose makes m present the certificate in its files. While it trusts none, it takes any.
+func (s *tlsTest) impose(m *tlsMember) {
+	writeFile(s.t, m.files.CA, newCA(s.t).cert)
+	_, err := m.keyPair.Load()
+	require.NoError(s.t, err)
+	m.inUse = m.cert
+	s.install(m)
 }
 
 func (s *tlsTest) step() {
@@ -100,6 +123,7 @@ func (s *tlsTest) step() {
 	case n < 6:
 		m.cert = s.issue(0, pick(s, 0, other.id, 3), Lifetime)
 		s.install(m)
+		s.impose(m)
 		s.disconnect()
 	case n < 9:
 		s.revoke(pick(s, other.cert, other.cert, pick(s, s.issued...)), pick(s, s.issued...))
@@ -110,7 +134,7 @@ func (s *tlsTest) step() {
 	case n < 13:
 		s.renew(s.IntN(2), pick(s, Lifetime, Lifetime, 20*day)-2*time.Hour)
 	case n < 14:
-		s.dialAsStranger(m) // so that the certificate that it has read last is m.cert
+		s.dialAsStranger(m)
 		path := pick(s, m.files.CA, m.files.Cert, m.files.Key)
 		m.damaged, m.lacksCA = true, m.lacksCA || path == m.files.CA
 		if s.IntN(2) == 0 {
@@ -153,6 +177,7 @@ func (s *tlsTest) restart(m *tlsMember) {
 		m.cert = s.issue(0, m.id, Lifetime)
 		s.install(m)
 	}
+	m.inUse = m.cert
 	m.node = s.start(m.id, 2, func(o *Options) { o.TLS = &m.files })
 	synctest.Wait()
 }
@@ -218,8 +243,10 @@ func (m *tlsMember) ends() (time.Time, string) {
 }
 
 // objection returns why m must not complete a handshake with its peer, or "".
-func (m *tlsMember) objection(peer *tlsMember) string {
-	switch c := peer.cert; {
+func (m *tlsMember) objection(peer *tlsMember) string { return m.objectionTo(peer.inUse, peer.id) }
+
+func (m *tlsMember) objectionTo(c *certificate, of paxos.NodeID) string {
+	switch {
 	case m.lacksCA:
 		return "unreadable"
 	case m.trust.ends[c.authority].IsZero():
@@ -228,7 +255,7 @@ func (m *tlsMember) objection(peer *tlsMember) string {
 		return "expired"
 	case m.trust.revoked[c]:
 		return "revoked"
-	case c.member != peer.id:
+	case c.member != of:
 		return "wrong identity"
 	}
 	return ""
@@ -251,7 +278,7 @@ func (s *tlsTest) verify() {
 		status, objection := m.Status()[0], cmp.Or(m.objection(other), other.objection(m))
 		if m.own == nil && objection == "" {
 			s.Reach("connected")
-			m.own, m.peer, m.since = m.cert, other.cert, status.Since
+			m.own, m.peer, m.since = m.inUse, other.inUse, status.Since
 		} else if m.own == nil {
 			s.Reach(objection)
 		}

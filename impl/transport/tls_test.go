@@ -1,6 +1,8 @@
 package transport
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"net"
@@ -107,19 +109,36 @@ func TestUntrustedCertificatesAreRejected(t *testing.T) {
 	}
 }
 
-func TestHalfCopiedCertificateKeepsThePreviousOne(t *testing.T) {
-	withNet(t, func(t *testing.T, n testNet) {
-		ca := newCA(t)
-		one := n.start(1, 2, ca.secure)
-		renewed := ca.write(ca.Issue("n1.test"))
-		writeFile(t, one.options.TLS.Cert, readFile(t, renewed.Cert))
+func TestUnusableRenewalKeepsThePreviousCertificate(t *testing.T) {
+	only := func(usage ...x509.ExtKeyUsage) func(*x509.Certificate) {
+		return func(c *x509.Certificate) { c.ExtKeyUsage = usage }
+	}
+	for reason, edit := range map[string]func(c *x509.Certificate){
+		"does not match":         func(c *x509.Certificate) { c.PublicKey, _, _ = ed25519.GenerateKey(nil) },
+		"not n1.test":            func(c *x509.Certificate) { c.DNSNames = []string{"n2.test"} },
+		"valid for clients":      only(x509.ExtKeyUsageServerAuth),
+		"incompatible key usage": only(x509.ExtKeyUsageClientAuth),
+		"valid only from":        func(c *x509.Certificate) { c.NotBefore = time.Now().Add(2 * day) },
+	} {
+		withNet(t, func(t *testing.T, n testNet) {
+			ca := newCA(t)
+			one := n.start(1, 2, ca.secure)
+			synctest.Wait()
+			renewed := leaf(t, one.options.TLS)
+			edit(renewed)
+			issuer, err := tls.X509KeyPair(ca.cert, ca.key)
+			require.NoError(t, err)
+			renewed.Raw, err = x509.CreateCertificate(rand.Reader, renewed, issuer.Leaf, renewed.PublicKey, issuer.PrivateKey)
+			require.NoError(t, err)
+			writeFile(t, one.options.TLS.Cert, (&pki.Bundle{Certs: []*x509.Certificate{renewed}}).PEM())
 
-		two := n.start(2, 2, ca.secure)
-		settle()
-		requireDelivery(t, one, two, "ping", false)
-		requireDelivery(t, two, one, "pong", false)
-		assert.Contains(t, one.log.String(), "using the previous one")
-	})
+			two := n.start(2, 2, ca.secure)
+			settle()
+			requireDelivery(t, one, two, "ping", false)
+			requireDelivery(t, two, one, "pong", false)
+			assert.Regexp(t, "using the previous one.*"+reason, one.log.String())
+		})
+	}
 }
 
 // Without the authority's file, a revocation could be missed.
