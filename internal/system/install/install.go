@@ -29,6 +29,8 @@ type Installer struct {
 	NoApt  bool
 
 	terminal func() io.ReadWriteCloser // replaces openTerminal in tests
+
+	env []string // further variables for the commands
 }
 
 // mu keeps two goroutines from installing, or asking, at once.
@@ -190,7 +192,13 @@ func (in *Installer) runPip(ctx context.Context, command string, programs []*Pro
 	if err := cmp.Or(err, file.Close()); err != nil {
 		return err
 	}
-	return in.installInCache(ctx, programs, []string{"--require-hashes", "--requirement", file.Name()},
+
+	// The user's settings for mirrors apply, but not those for where packages go. Only the
+	// environment can override require-virtualenv, which has two names.
+	inCache := *in
+	inCache.env = []string{"PIP_REQUIRE_VIRTUALENV=0", "PIP_REQUIRE_VENV=0"}
+	args := []string{"--require-hashes", "--requirement", file.Name(), "--no-user", "--prefix=", "--root=/"}
+	return inCache.installInCache(ctx, programs, args,
 		command, "install", "--no-deps", "--only-binary=:all:", "--target")
 }
 
@@ -250,7 +258,9 @@ func (in *Installer) run(ctx context.Context, command []string, args ...string) 
 	command = slices.Concat(command, args)
 	fmt.Fprintf(in.Log, "%s: %s\n", in.For, strings.Join(command, " "))
 	return progress.During("installing", func() error {
-		if output, err := exec.CommandContext(ctx, command[0], command[1:]...).CombinedOutput(); err != nil {
+		cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+		cmd.Env = append(cmd.Environ(), in.env...)
+		if output, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("%w: %s", err, lastLine(output))
 		}
 		return nil

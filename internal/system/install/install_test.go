@@ -16,10 +16,11 @@ import (
 
 // fakes are scripts that stand for package clients. "put DIR NAME..." creates programs.
 var fakes = map[string]string{
-	"apt-get":    `case "$*" in *"install "*" default-jre-headless maven z3") put "$HOME" java mvn z3;; esac`,
-	"sudo":       `exec "$@"`,
-	"brew":       `if [ "$1" = install ]; then put "$HOME" mvn z3; put "$HOME/openjdk" java; else echo "$HOME/$2"; fi`,
-	"pip3":       `read -r line <"$8"; case "$6 $line" in "--require-hashes z3-solver=="*" --hash="*) put "$5" z3;; esac`,
+	"apt-get": `case "$*" in *"install "*" default-jre-headless maven z3") put "$HOME" java mvn z3;; esac`,
+	"sudo":    `exec "$@"`,
+	"brew":    `if [ "$1" = install ]; then put "$HOME" mvn z3; put "$HOME/openjdk" java; else echo "$HOME/$2"; fi`,
+	"pip3": `case "$PIP_REQUIRE_VIRTUALENV $*" in "0 "*" --no-user"*) ;; *) exit 3;; esac # as if configured so
+		read -r line <"$8"; case "$6 $line" in "--require-hashes z3-solver=="*" --hash="*) put "$5" z3;; esac`,
 	"micromamba": `put "$7" java mvn`,
 	"java":       `echo Unable to locate a Java Runtime; exit 1`,
 	"conda":      `echo no network; exit 1`,
