@@ -179,6 +179,7 @@ func main() {
 		os.Exit(2)
 	}
 
+	signal.Ignore(syscall.SIGHUP) // Scripts that rotate logs send it.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var err error

@@ -62,6 +62,7 @@ func main() {
 		exitWithUsage(err.Error())
 	}
 
+	signal.Ignore(syscall.SIGHUP) // Scripts that rotate logs send it.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var err error
