@@ -4,8 +4,8 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -35,39 +35,43 @@ func busyNode(id paxos.NodeID, delay time.Duration) *busyMember {
 	return m
 }
 
-func TestClientLeavesAHungNodeBehindABalancer(t *testing.T) {
-	for _, keepsConnections := range []bool{true, false} {
-		withEnv(t, func(t *testing.T, e *env) {
-			c := e.balancedClient(keepsConnections, e.silentURL(), e.serve(busyNode(2, 0)), e.serve(busyNode(3, 0)))
-			var first time.Duration
-			var wg sync.WaitGroup
-			for i := range 20 {
-				wg.Go(func() {
-					start := time.Now()
-					_, err := c.Read(t.Context(), "")
-					assert.NoError(t, err)
-					if i == 0 {
-						first = time.Since(start)
-					}
-				})
-				time.Sleep(130 * time.Millisecond)
-			}
-			wg.Wait()
-			// The retry may meet the hung node again.
-			once, twice := initialAttemptTimeout+retryDelay, 3*initialAttemptTimeout+2*retryDelay
-			assert.Contains(t, []time.Duration{once, twice}, first)
-		})
+// The first connection leads to the slow node. The probes reach one or two idle ones.
+func TestSlowCallBehindABalancerRunsOnce(t *testing.T) {
+	const takes = requestTimeout / 2
+	for name, call := range map[string]func(context.Context, *Client) (string, error){
+		"query":    func(ctx context.Context, c *Client) (string, error) { return c.Read(ctx, "") },
+		"snapshot": func(ctx context.Context, c *Client) (string, error) { return c.Snapshot(ctx) },
+	} {
+		for _, others := range [][]paxos.NodeID{{2}, {2, 3}} {
+			withEnv(t, func(t *testing.T, e *env) {
+				var idle []string
+				for _, id := range others {
+					m := newFake(&echo{})
+					m.status.Self, m.status.Members = id, []paxos.NodeID{id}
+					idle = append(idle, e.serve(m))
+				}
+				slow := busyNode(1, takes)
+				c := e.balancedClient(false, append([]string{e.serve(slow)}, slices.Repeat(idle, 100)...)...)
+
+				start := time.Now()
+				_, err := call(e.within(takes+time.Second), c)
+				require.NoError(t, err, name)
+				assert.Equal(t, takes, time.Since(start), "%s, beside %v", name, others)
+				assert.EqualValues(t, 1, slow.calls.Load())
+			})
+		}
 	}
 }
 
-func TestDownloadLeavesAHungNodeBehindABalancer(t *testing.T) {
+// This balancer does not cut off the node.
+func TestHungNodeBehindABalancerCostsOneAttempt(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
-		hung := busyNode(1, time.Hour)
-		second, third := e.serve(busyNode(2, 0)), e.serve(busyNode(3, 0))
-		c := e.balancedClient(false, e.serve(hung), second, third, second, third, second, third, second, third)
-		_, err := c.Snapshot(e.within(3 * time.Second))
+		working := []string{e.serve(busyNode(2, 0)), e.serve(busyNode(3, 0))}
+		c := e.balancedClient(true, append([]string{e.silentURL()}, slices.Repeat(working, 100)...)...)
+		start := time.Now()
+		_, err := c.Read(t.Context(), "")
 		require.NoError(t, err)
-		assert.EqualValues(t, 1, hung.calls.Load())
+		assert.Equal(t, requestTimeout+retryDelay, time.Since(start))
 	})
 }
 

@@ -2,130 +2,145 @@ package httpapi
 
 import (
 	"context"
-	"net"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/testutil/await"
 	"multipaxos/internal/testutil/testenv"
 )
-
-// A holdingMember hands over the context of each command, and responds only when that ends.
-type holdingMember struct {
-	*fakeMember
-	calls chan context.Context
-}
-
-func (m holdingMember) Invoke(ctx context.Context, _ string) (string, error) {
-	m.calls <- ctx
-	<-ctx.Done()
-	return "", ctx.Err()
-}
-
-// startHAProxy runs the manual's configuration with some replacements, and returns its address.
-func startHAProxy(t *testing.T, program string, replacements ...string) string {
-	text, err := os.ReadFile("../../docs/recipes/haproxy.cfg")
-	require.NoError(t, err)
-	replacements = append(replacements, "bind :8001", "bind fd@3")
-	for i := 0; i < len(replacements); i += 2 {
-		require.Contains(t, string(text), replacements[i])
-	}
-	path := filepath.Join(t.TempDir(), "haproxy.cfg")
-	require.NoError(t, os.WriteFile(path, []byte(strings.NewReplacer(replacements...).Replace(string(text))), 0o600))
-
-	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	require.NoError(t, err)
-	defer listener.Close()
-	socket, err := listener.File()
-	require.NoError(t, err)
-	defer socket.Close()
-
-	command := func(flag string) *exec.Cmd {
-		cmd := exec.CommandContext(t.Context(), program, flag, "-n", "100", "-f", path)
-		cmd.ExtraFiles = []*os.File{socket}
-		return cmd
-	}
-	output, err := command("-c").CombinedOutput() // only checks the file
-	require.NoError(t, err, "%s", output)
-
-	running := command("-db")
-	require.NoError(t, running.Start())
-	t.Cleanup(func() { _ = running.Wait() }) // The context has killed it.
-	return listener.Addr().String()
-}
 
 // On a busy machine a health check may fail at any time, so each step repeats until it succeeds.
 func TestHAProxyRecipe(t *testing.T) {
 	program := testenv.NeedProgram(t, "haproxy")
 	for _, scheme := range []string{"https", "http"} {
 		t.Run(scheme, func(t *testing.T) {
-			options, web := Options{Address: "127.0.0.1:0", Log: discardLog}, &http.Transport{DisableKeepAlives: true}
-			replacements := []string{"mode tcp", "mode http", " check-ssl verify none", ""}
-			if scheme == "https" {
-				ca := newCA(t)
-				config, err := ca.write(ca.IssueClient(time.Hour, "shop", transport.Application)).Client("")
-				require.NoError(t, err)
-				options.TLS, web.TLSClientConfig, replacements = ca.write(ca.Issue("127.0.0.1")), config, nil
+			t.Parallel()
+			l := newHAProxyLab(t, program, scheme)
+			l.start(l.nodes[0], "127.0.0.1")
+			l.start(l.nodes[1], "127.0.0.1")
+			l.awaitNodes(1, 2) // The third name is missing.
+			l.start(l.nodes[2], "127.0.0.1")
+
+			l.repeat("a hang-up to reach the node", func() bool {
+				return l.withCall(func(call heldCall, hangUp func()) bool { hangUp(); return call.isCut() })
+			})
+			require.True(t, l.client.state().evidence.isBalancer(l.url))
+			l.repeat("a slow command to keep its connection", func() bool { return l.withCall(l.survivesStall) })
+			if !testenv.Short() {
+				l.checkFailedNodes()
+				l.checkRollingRestart()
 			}
-
-			calls := make(chan context.Context, 1)
-			var last holdingMember
-			for id := paxos.NodeID(1); id <= 3; id++ {
-				last = holdingMember{newFake(&echo{}), calls}
-				last.status.Self, last.status.Members = id, []paxos.NodeID{id}
-				server, err := Open(options, last)
-				require.NoError(t, err)
-				t.Cleanup(func() { assert.NoError(t, server.Close(context.Background())) })
-				replacements = append(replacements, strings.ToLower(id.String())+":8001", server.Addr().String())
-			}
-			url := scheme + "://" + startHAProxy(t, program, replacements...)
-			c := &Client{Endpoints: []string{url}, HTTP: &http.Client{Transport: web}}
-
-			awaitNodes := func(want paxos.Addresses) {
-				require.Eventually(t, func() bool {
-					var got paxos.Addresses
-					for range 6 {
-						var s Status
-						if c.Send(t.Context(), url, http.MethodGet, "/status", "", nil, &s) != nil {
-							return false
-						}
-						got = got.With(s.Self)
-					}
-					return got == want
-				}, 5*time.Minute, 100*time.Millisecond)
-			}
-			awaitNodes(paxos.AddressesOf(1, 2, 3))
-			require.True(t, c.state().evidence.isBalancer(url))
-
-			// Without the hang-up, the call would end at the server's limit.
-			require.Eventually(t, func() bool {
-				ctx, hangUp := context.WithCancel(t.Context())
-				defer hangUp()
-				go func() {
-					defer hangUp()
-					_ = c.Send(ctx, url, http.MethodPost, "/execute", "", newTextRequest("a"), nil)
-				}()
-				select {
-				case call := <-calls:
-					hangUp()
-					<-call.Done()
-					return call.Err() == context.Canceled
-				case <-ctx.Done():
-					return false
-				}
-			}, time.Minute, 10*time.Millisecond)
-
-			last.update(func() { last.status.Leader = 0 })
-			awaitNodes(paxos.AddressesOf(1, 2))
 		})
+	}
+}
+
+// survivesStall makes all nodes unready, as a slow command does. They must all get requests then.
+func (l *haproxyLab) survivesStall(call heldCall, _ func()) bool {
+	stall := func(s *member.Status) { s.Stalled = time.Minute }
+	defer l.nodes[0].describe(stall)()
+	defer l.nodes[1].describe(stall)()
+	l.awaitNodes(3)
+	defer l.nodes[2].describe(stall)()
+	l.awaitNodes(1, 2, 3)
+	return call.Err() == nil
+}
+
+// checkFailedNodes matters because the client stays with a balancer.
+func (l *haproxyLab) checkFailedNodes() {
+	for name, fail := range map[string]func(*holdingMember) (undo func()){
+		"silent":  func(m *holdingMember) func() { m.mu.Lock(); return m.mu.Unlock },
+		"blocked": func(m *holdingMember) func() { return m.describe(func(s *member.Status) { s.Turn = time.Minute }) },
+		"cut off": func(m *holdingMember) func() {
+			return m.describe(func(s *member.Status) { s.Members, s.Peers = []paxos.NodeID{1, 2, 3}, []transport.Peer{{}} })
+		},
+	} {
+		l.repeat("a node that is "+name+" to lose its connections", func() bool {
+			return l.withCall(func(call heldCall, _ func()) bool {
+				defer fail(call.node)()
+				return call.isCut()
+			})
+		})
+	}
+}
+
+// checkRollingRestart also gives each node a new address.
+func (l *haproxyLab) checkRollingRestart() {
+	address := "127.0.0.2"
+	if runtime.GOOS != "linux" { // Elsewhere, loopback has only one.
+		address = "127.0.0.1"
+	}
+	for _, m := range l.nodes {
+		l.repeat("all requests to succeed right after a node has stopped", func() bool {
+			require.NoError(l.t, m.server.Close(context.Background()))
+			defer l.start(m, address)
+			_, err := l.respondingNodes()
+			return err == nil
+		})
+	}
+	l.awaitNodes(1, 2, 3)
+}
+
+// repeat tries a step until it succeeds, each time with all nodes in service.
+func (l *haproxyLab) repeat(what string, step func() bool) {
+	await.Until(l.t, what, func() bool {
+		l.awaitNodes(1, 2, 3)
+		return step()
+	})
+}
+
+// respondingNodes sends two requests for each node, without retries.
+func (l *haproxyLab) respondingNodes() (nodes paxos.Addresses, err error) {
+	for range 2 * len(l.nodes) {
+		var s Status
+		if err := l.client.Send(l.t.Context(), l.url, http.MethodGet, "/status", "", nil, &s); err != nil {
+			return nodes, err
+		}
+		nodes = nodes.With(s.Self)
+	}
+	return nodes, nil
+}
+
+func (l *haproxyLab) awaitNodes(want ...paxos.NodeID) {
+	require.Eventually(l.t, func() bool {
+		got, err := l.respondingNodes()
+		return err == nil && got == paxos.AddressesOf(want...)
+	}, await.Limit, 200*time.Millisecond, "requests do not go to exactly %v", want)
+}
+
+// withCall runs a step while a command waits at some node.
+func (l *haproxyLab) withCall(step func(call heldCall, hangUp func()) bool) bool {
+	ctx, hangUp := context.WithCancel(l.t.Context())
+	defer hangUp()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, l.url+"/execute", strings.NewReader(`{"input": "a"}`))
+	require.NoError(l.t, err)
+	go func() {
+		defer hangUp()
+		if response, err := l.client.HTTP.Do(request); err == nil {
+			response.Body.Close()
+		}
+	}()
+	select {
+	case call := <-l.calls:
+		return step(call, hangUp)
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// isCut reports whether the call's connection is closed well before the server would give up.
+func (c heldCall) isCut() bool {
+	select {
+	case <-c.Done():
+		return c.Err() == context.Canceled
+	case <-time.After(requestTimeout * 3 / 4):
+		return false
 	}
 }

@@ -55,7 +55,7 @@ func TestClientStatesHowLongItWillWait(t *testing.T) {
 		assert.Equal(t, "3.001s", stated(e.within(3*time.Second)))
 
 		c.state().evidence.recordNode(url, "N2")
-		assert.Equal(t, "1.001s", stated(e.within(3*time.Second)), "it leaves a balancer earlier")
+		assert.Equal(t, "3.001s", stated(e.within(3*time.Second)), "behind a balancer")
 	})
 }
 
