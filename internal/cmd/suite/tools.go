@@ -52,6 +52,7 @@ var (
 	chromium = optionalProgram("chromium", "chromium")
 	curl     = optionalProgram("curl", "curl")
 	haproxy  = optionalProgram("haproxy", "haproxy")
+	strace   = optionalProgram("strace", "")
 	cargo    = optionalProgram("cargo", "rust")
 	cvc5     = optionalProgram("cvc5", "")
 

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/synctrace"
 )
 
 func requireContent(t *testing.T, path, want string) {
@@ -86,4 +88,13 @@ func TestFilePermissions(t *testing.T) {
 	requirePerm(0o640, "Write sets the exact permissions")
 	require.NoError(t, Replace("file", 0o644, empty))
 	requirePerm(0o640, "Replace keeps the permissions of an existing file")
+}
+
+func TestFileAndNameAreSynced(t *testing.T) {
+	synctrace.Run(t, func(dir string) {
+		for _, word := range []string{"created", "replaced"} {
+			require.NoError(t, WriteFile(dir+"/backup", []byte(word), 0o600))
+			synctrace.Durable(word, 1)
+		}
+	})
 }
