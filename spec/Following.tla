@@ -12,6 +12,12 @@ ReplicaFollow(x, node) == IF Follow THEN [x EXCEPT !.replica.leader = node] ELSE
 \* Follows its own node's Leader, which has just completed phase 1.
 ReplicaHandleAdopted(x, m) == ReplicaFollow(x, x.self)
 
+\* The node leads as far as it knows: it is active, and has promised no higher ballot.
+LeaderLeads(x) == x.leader.active /\ ~Less(x.leader.ballotNum, x.acceptor.ballotNum)
+
+\* Returns to its own node's Leader, which has just shown that it has a quorum.
+ReplicaHandleDecided(x, m) == IF LeaderLeads(x) THEN ReplicaFollow(x, x.self) ELSE x
+
 \* Follows the owner of a ballot that was promised here, or that preempted this node's Leader.
 ReplicaHandleAccepting(x, m) == ReplicaFollow(x, m.leader)
 
@@ -20,6 +26,9 @@ ReplicaHandleAccepting(x, m) == ReplicaFollow(x, m.leader)
 ReplicaHandleActive(x, m) ==
     LET y == [x EXCEPT !.replica.nextSlot = Max(@, m.slot)] IN
     IF x.acceptor # None /\ Less(m.ballotNum, x.acceptor.ballotNum) THEN y ELSE ReplicaFollow(y, m.from)
+
+\* A relay waits for the slots below a proposal: its sender needs them, and may not reach the leader.
+ReplicaAwaitBelow(x, slot) == [x EXCEPT !.replica.nextSlot = Max(@, slot)]
 
 \* The node has a Replica that lacks a decision.
 ReplicaWaits(x) == x.replica # None /\ x.replica.slot < x.replica.nextSlot

@@ -143,10 +143,6 @@ func (x *replay) takeChoice(l *member, action string, out *paxos.Out) {
 		return
 	}
 	if r := l.node.Replica; action == "FireReplicaCampaign" {
-		var stalled paxos.Out
-		if err := x.protocol.deliverStalled(l, &stalled); err != nil {
-			panic(err)
-		}
 		x.fireTimer(l, paxos.Timer{Role: r.ID(), Kind: paxos.ElectionTimeout}, 1, out)
 		return
 	}

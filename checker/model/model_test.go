@@ -230,6 +230,7 @@ var notFunctions = map[string]string{
 	"Step": "worker.step", "ReplicaState": "Replica.MachineState", "Next": "Actions", "Spec": "Search",
 	"FormattedAcceptor": "FormattedAcceptor", "BatchChoices": "catchupEnd", "OneCommand": "Config.Commands",
 	"BallotStride": "BallotStride", "LongestAnswer": "CatchupBatch",
+	"GapBatch": "gapBatch", "ProposalFor": "Table.Get",
 	"SessionsUsed": "used", "Seated": "tally",
 	"Become": "worker.step", "Restart": "Action.Crash", "Members": "Replica.Running",
 	"Outside": "Config.initSent",

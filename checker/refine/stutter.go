@@ -16,6 +16,7 @@ var Stutters = map[string]string{
 	"ReplicaCampaign":        "if this node leads, or another has taken over since the timer was set",
 	trace.ReceiveStalled:     "it only affects when an election starts, which the specification allows at any time",
 	"ReplicaWriteCheckpoint": "until CheckpointEvery slots were executed since the last checkpoint",
+	"ReplicaFillGap":         "if the gap was filled after the timer was set",
 	"ReplicaSendAsk":         "if the read completed after the timer was set",
 	"LeaderSendActive":       "while the Leader is not active, or withholds its heartbeats",
 	"LeaderRepeatDecisions":  "the specification keeps every message that was ever sent",

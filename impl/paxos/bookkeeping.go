@@ -10,6 +10,9 @@ type bookkeeping struct {
 	retransmitPending bool // an EarlyRetransmit timer is set
 	readTimerSet      bool // a Retransmit timer is set for reads
 
+	dueSlot    Slot // the first free slot at the last CatchupTimeout, or 0; see gap.go
+	gapPending bool // a GapTimeout is set
+
 	checkpoint Slot // Slot at the last checkpoint
 	inputBytes int  // bytes executed since then
 }

@@ -69,6 +69,8 @@ func (r *Replica) Deliver(out *Out, from Address, m Message) {
 		r.HandleWelcome(from, m, out)
 	case Adopted:
 		r.HandleAdopted(from, m, out)
+	case Decided:
+		r.HandleDecided(from, m, out)
 	case Accepting:
 		r.HandleAccepting(from, m, out)
 	case Active:

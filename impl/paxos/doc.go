@@ -29,8 +29,10 @@
 // are true, and fenced is false. Each extension solves one problem:
 //
 //	follow.go                  the leader fails: heartbeats and elections
+//	trial.go                   candidates preempt each other: growing timeouts
 //	sessions.go, requester.go  a response is lost: retries that take effect once
-//	catchup.go                 a decision is lost: filling gaps, and snapshot transfer
+//	catchup.go                 a decision is lost: asking for it, and snapshot transfer
+//	gap.go                     many slots have no proposal: filling them at once
 //	checkpoint.go              the log grows: checkpoints, and recovery from them
 //	membership.go, voters.go   nodes and disks are replaced; ballot.go keeps their ballots apart
 //	seed.go, bootstrap.go      a cluster starts, and a node joins it

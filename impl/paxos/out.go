@@ -24,11 +24,13 @@ const (
 
 	// Deprecated: Use [EarlyRetransmit].
 	AskTimeout
+
+	GapTimeout
 )
 
 func (k TimerKind) String() string {
 	return [...]string{"Started", "Retransmit", "FollowTimeout", "CatchupTimeout", "CheckpointTimeout", "Heartbeat",
-		"ElectionTimeout", "AskTimeout"}[k]
+		"ElectionTimeout", "AskTimeout", "GapTimeout"}[k]
 }
 
 // An Alarm asks the driver to fire Timer once, after the given time on the node's clock.

@@ -12,6 +12,7 @@ package paxos
 //	EarlyRetransmit     Scout       repeat Prepare once, before the periodic timer would
 //	                    Replica     the same for the request of a missing decision
 //	CatchupTimeout      Replica     request a missing decision
+//	GapTimeout          Replica     get the slots of a gap decided
 //	CheckpointTimeout   Replica     write a checkpoint if one is due
 //	FollowTimeout       Replica     check that the leader makes progress
 //	ElectionTimeout     Replica     try to lead
@@ -83,6 +84,10 @@ func (r *Replica) Fire(out *Out, kind TimerKind) {
 	case CatchupTimeout:
 		r.AskMissing(out)
 		out.After(CatchupInterval, CatchupTimeout)
+		r.watchGap(out)
+	case GapTimeout:
+		r.gapPending = false
+		r.FillGap(out)
 	case EarlyRetransmit:
 		r.retransmitPending = false
 		r.AskMissing(out)

@@ -109,6 +109,7 @@ func TestTimerAction(t *testing.T) {
 		"*paxos.Replica CatchupTimeout":    "ReplicaAskMissing",
 		"*paxos.Replica AskTimeout":        "ReplicaAskMissing",
 		"*paxos.Replica CheckpointTimeout": "ReplicaWriteCheckpoint",
+		"*paxos.Replica GapTimeout":        "ReplicaFillGap",
 		"*paxos.Replica Retransmit":        "ReplicaSendAsk",
 		"*paxos.Leader Heartbeat":          "LeaderSendActive",
 		"*paxos.Leader Retransmit":         "LeaderRepeatDecisions",

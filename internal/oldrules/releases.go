@@ -11,7 +11,7 @@ import (
 )
 
 // Current is the latest release that has changed a rule.
-const Current = 9
+const Current = 10
 
 // A Release has the rules that the next one has changed. The earlier ones had them too.
 type Release struct {
@@ -31,6 +31,8 @@ var Releases = []Release{
 	{Number: 7, Trace: 9, Change: "the choice of slots", replica: []deliveryRule{ignoreLeaderSlots}},
 	{Number: 8, Trace: 10, Change: "the handling of retries and heartbeats",
 		replica: []deliveryRule{replaceTold, proposeBehindGap}, leader: hideSilence},
+	{Number: 9, Trace: 11, Change: "the handling of elections and gaps",
+		replica: []deliveryRule{skipTrial, trustCandidate, followEveryLeader, ignoreDecided}},
 }
 
 // Find returns the entry of a release before Current.
@@ -92,7 +94,6 @@ func deliverAs(release int, n *paxos.Node, from paxos.Address, m paxos.Message, 
 	deliver(m)
 }
 
-// A replica needs no Fire: in a timer, only a learner proposes anew, and never a command.
 type replica struct {
 	*paxos.Replica
 	node    *paxos.Node
@@ -101,6 +102,13 @@ type replica struct {
 
 func (r replica) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
 	deliverAs(r.release, r.node, from, m, func(m paxos.Message) { r.Replica.Deliver(out, from, m) })
+	r.dropGapTimeout(out)
+}
+
+// Fire needs no deliveryRule: in a timer, only a learner proposes anew, and never a command.
+func (r replica) Fire(out *paxos.Out, kind paxos.TimerKind) {
+	r.Replica.Fire(out, kind)
+	r.dropGapTimeout(out)
 }
 
 type leader struct {
@@ -110,6 +118,7 @@ type leader struct {
 }
 
 func (l leader) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
+	defer l.relayWithoutWaiting(from, m)()
 	deliver := func() { l.Leader.Deliver(out, from, m) }
 	if _, sendsHeartbeat := m.(paxos.Adopted); sendsHeartbeat {
 		l.run(deliver)

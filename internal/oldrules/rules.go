@@ -129,6 +129,64 @@ func isSameCommand(p, q paxos.Proposal) bool {
 	return p.ClientID != 0 && p.ClientID == q.ClientID && p.Seq == q.Seq
 }
 
+// Up to release 9.
+
+const lastWithoutFillGap = 9
+
+// highestBallot is above every ballot of a run.
+var highestBallot = paxos.Ballot{N: math.MaxUint64}
+
+// skipTrial ends the trial of a new ballot at once, with a heartbeat at a Replica that seems idle.
+func skipTrial(n *paxos.Node, _ paxos.Address, m paxos.Message, deliver func(paxos.Message)) {
+	deliver(m)
+	if _, ok := m.(paxos.Accepting); ok {
+		r := n.Replica
+		defer swap(&r.NextSlot, r.Slot)()
+		defer swap(&n.Leader, nil)()
+		r.HandleActive(r.Leader, paxos.Active{BallotNum: highestBallot}, new(paxos.Out))
+	}
+}
+
+// trustCandidate lets decisions keep a Replica with its own inactive Leader, which seems to lead.
+func trustCandidate(n *paxos.Node, _ paxos.Address, m paxos.Message, deliver func(paxos.Message)) {
+	if l := n.Leader; l != nil && !l.Active {
+		defer swap(&l.Active, true)()
+		defer swap(&l.Proposals, paxos.Slots[paxos.Proposal]{})() // they would count as slots in use
+	}
+	deliver(m)
+}
+
+// followEveryLeader lets a Replica alternate between two leaders, whose ballots seem to be equal.
+func followEveryLeader(n *paxos.Node, _ paxos.Address, m paxos.Message, deliver func(paxos.Message)) {
+	if a, ok := m.(paxos.Active); ok && (n.Acceptor == nil || !a.BallotNum.Less(n.Acceptor.BallotNum)) {
+		m = paxos.Active{BallotNum: highestBallot, Slot: a.Slot}
+	}
+	deliver(m)
+}
+
+// ignoreDecided lets a Leader stay silent although it gets slots decided.
+func ignoreDecided(_ *paxos.Node, _ paxos.Address, m paxos.Message, deliver func(paxos.Message)) {
+	if _, ok := m.(paxos.Decided); !ok {
+		deliver(m)
+	}
+}
+
+// dropGapTimeout leaves gaps to AskMissing.
+func (r replica) dropGapTimeout(out *paxos.Out) {
+	if r.release <= lastWithoutFillGap {
+		out.Alarms = slices.DeleteFunc(out.Alarms, func(a paxos.Alarm) bool { return a.Timer.Kind == paxos.GapTimeout })
+	}
+}
+
+// relayWithoutWaiting undoes the wait for the slots below a proposal that a relay does not forward.
+func (l leader) relayWithoutWaiting(from paxos.Address, m paxos.Message) (restore func()) {
+	if p, ok := m.(paxos.Propose); ok && from != p.Proposal.Caller && l.release <= lastWithoutFillGap {
+		r := l.node.Replica
+		return swap(&r.NextSlot, r.NextSlot)
+	}
+	return func() {}
+}
+
 // swap sets a variable until restore is called.
 func swap[T any](variable *T, value T) (restore func()) {
 	was := *variable

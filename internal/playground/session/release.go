@@ -26,13 +26,17 @@ func pinRelease(run, origin string) (pinned, note string, err error) {
 		return strings.Join(lines, "\n")
 	}
 
+	linked := 8
+	if origin == "release 9" {
+		linked = 9
+	}
 	switch {
 	case origin == "release 7" && !slices.Contains(lines, "bootstrap clean"): // which that release lacked
 		return pin(7), "", nil
-	case origin != "file" && playsAlike(run, pin(8)):
+	case origin != "file" && playsAlike(run, pin(linked)):
 		return run, "", nil // with the option, it would no longer have the setup of its lesson
 	case origin != "file":
-		return pin(8), "", nil
+		return pin(linked), "", nil
 	}
 
 	// InferRelease knows nothing of the page's limits.

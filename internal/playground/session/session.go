@@ -46,7 +46,7 @@ type Request struct {
 	Script   string   `json:"script"` // the scenario of a lesson or a challenge, if any
 	Run      string   `json:"run"`    // a scenario, or only its commands; empty for the script's setup
 	Goal     string   `json:"goal"`   // the rule that a challenge is about
-	Origin   string   `json:"origin"` // "release 7", "release 8", or "file" if the release is unknown
+	Origin   string   `json:"origin"` // such as "release 8", or "file" if the release is unknown
 	Line     string   `json:"line"`
 	Verb     string   `json:"verb"`
 	ID       uint64   `json:"id"`

@@ -254,6 +254,7 @@ var timerLabels = map[string]string{
 	"LeaderSendActive":       "Send a heartbeat, if leading",
 	"ReplicaAskMissing":      "Ask for a missed decision",
 	"ReplicaCampaign":        "Start an election",
+	"ReplicaFillGap":         "Fill a gap in the log",
 	"ReplicaFollowNext":      "Check on the leader",
 	"ReplicaSendAsk":         "Repeat the read’s question",
 	"ReplicaWriteCheckpoint": "Write a checkpoint",

@@ -39,6 +39,7 @@ type Tracker struct {
 	confirmedUntil time.Time
 	changes        uint64
 	lossLogged     bool
+	timeoutFactor  int // the Replica's at the end of the last turn
 }
 
 // NewTracker returns a Tracker that knows no leader. lastQuorum returns the latest time at which a
@@ -168,6 +169,17 @@ func (t *Tracker) CheckQuorum(node *paxos.Node, mayLead bool) {
 		t.lossLogged = true
 		t.env.Log.Warn("no leader", "before", t.confirmed.String(), "reason", t.describeLoss())
 	}
+	t.logSlowElection(node.Replica.TimeoutFactor())
+}
+
+// logSlowElection warns whenever the node has given a ballot more time than the one before.
+func (t *Tracker) logSlowElection(factor int) {
+	if factor > max(t.timeoutFactor, 1) {
+		timeout := t.env.Scaled(paxos.LeaderTimeout)
+		t.env.Log.Warn("election timed out", "leader_timeout", timeout, "next_timeout", time.Duration(factor)*timeout,
+			"remedy", "if links or disks are slow, raise leader_timeout (Options.LeaderTimeout) on all members")
+	}
+	t.timeoutFactor = factor
 }
 
 func (t *Tracker) describeLoss() string {

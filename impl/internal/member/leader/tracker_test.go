@@ -55,6 +55,20 @@ func TestLeaderThatWonWithoutItsOwnPromiseLeads(t *testing.T) {
 	require.False(t, tracker.Leads())
 }
 
+func TestSlowElectionNamesTheSettingToRaise(t *testing.T) {
+	node, tracker := membertest.Node(), newTestTracker()
+	var log strings.Builder
+	tracker.env.Log = slog.New(slog.NewTextHandler(&log, nil))
+	for failed := range 2 {
+		membertest.Deliver(t, node, 2, paxos.Prepare{BallotNum: paxos.Ballot{N: uint64(failed + 1), Leader: 2}, Slot: 1})
+		for range paxos.LeaderTimeout / paxos.FollowInterval {
+			node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.FollowTimeout}, &paxos.Out{})
+			tracker.CheckQuorum(node, true)
+		}
+		require.Equal(t, failed, strings.Count(log.String(), "raise leader_timeout"))
+	}
+}
+
 func TestLossOfTheLeaderNamesItsCause(t *testing.T) {
 	tracker := newTestTracker()
 	tracker.confirmed = 1

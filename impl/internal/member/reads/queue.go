@@ -51,7 +51,6 @@ type Queue struct {
 	lastID       uint64    // the ID of the latest round
 	waitingSince time.Time // since when queries have waited and none was served
 	checkedAt    time.Time // when the fallback was last considered
-	reportedAt   time.Time // when TakeOverdue last returned true
 	freshAsOf    time.Time // the state includes all commands acknowledged before this time
 }
 
@@ -232,15 +231,6 @@ func (q *Queue) fallBack() {
 
 func (q *Queue) isOverdue() bool {
 	return q.reading && q.env.Since(q.current.askedAt) > q.env.Scaled(paxos.LeaderTimeout)
-}
-
-// TakeOverdue reports that the quorum read is late, once for each leader timeout.
-func (q *Queue) TakeOverdue() bool {
-	if !q.isOverdue() || q.env.Since(q.reportedAt) <= q.env.Scaled(paxos.LeaderTimeout) {
-		return false
-	}
-	q.reportedAt = q.env.Now
-	return true
 }
 
 // CompleteQuorumRead marks the readers of a finished quorum read as ready. An error means a bug, and

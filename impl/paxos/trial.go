@@ -1,0 +1,60 @@
+package paxos
+
+// This file keeps candidates from preempting each other forever. Like the rest of the failure
+// detector, it only decides when a timer acts, and so is not in the specification.
+//
+// A new ballot is on trial until the first sign of progress. There are three rules:
+//
+//   - Stalled does not count during a trial. It may be about the previous leader.
+//   - If a trial runs out, the next one is twice as long. The links may be slower than the leader
+//     timeout assumes.
+//   - A candidate that got no quorum of promises lets the others go first. It has heard a majority,
+//     but may not reach one, and would keep preempting the nodes that do.
+
+// A trial is the time that a new ballot gets. It is zero after any sign of progress.
+type trial struct {
+	factor     int // its length in leader timeouts
+	extraTicks int // FollowTimeouts that must pass before the usual timeouts begin
+	yields     int // for how many more trials this node lets the others campaign first
+}
+
+// maxTrialFactor bounds the wait for a candidate that has died. A ballot needs four message delays
+// for its first decision, and as many again for a command that has lost its slot. So this allows
+// for delays of one leader timeout.
+const maxTrialFactor = 8
+
+// trialTicks is the value of silentTicks at which a trial runs out. That is a tick before this
+// Replica stalls, because the others' timers may be that much earlier.
+const trialTicks = stallTicks - 1
+
+// TimeoutFactor returns how many leader timeouts the current ballot gets to show progress. It is
+// above 1 only if an earlier ballot has run out of time, and there has been no progress since.
+func (r *Replica) TimeoutFactor() int { return min(max(r.trial.factor, 1), maxTrialFactor) }
+
+// nextTrial returns the trial of a new ballot. Candidates that start together count as one attempt.
+func (r *Replica) nextTrial() trial {
+	next := trial{factor: r.TimeoutFactor(), yields: r.trial.yields}
+	if r.trial.factor > 0 && r.silentTicks >= trialTicks {
+		next.factor = min(2*next.factor, maxTrialFactor)
+		next.yields = max(next.yields-1, 0)
+	}
+	next.extraTicks = (next.factor - 1) * stallTicks
+	return next
+}
+
+// ignoresStalled reports whether it is too early for this node to replace the ballot on trial. One
+// that yields waits twice as long.
+func (r *Replica) ignoresStalled() bool {
+	if r.trial.yields > 0 {
+		return r.silentTicks < trialTicks+r.TimeoutFactor()*stallTicks
+	}
+	return r.trial.factor > 0 && r.silentTicks < trialTicks
+}
+
+// watchScout makes the node yield, for one trial of each member, if its own phase 1 has not ended in
+// time. It looks a tick before the trial runs out, when no other node has replaced the ballot yet.
+func (r *Replica) watchScout() {
+	if l := r.node.Leader; l != nil && l.Scout != nil && r.trial.factor > 0 && r.silentTicks == trialTicks-1 {
+		r.trial.yields = len(r.peers())
+	}
+}
