@@ -17,9 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/httpapi"
-	"multipaxos/impl/internal/testutil/memnet"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/memnet"
 )
 
 // silentNodeSteps has every command that sends requests, in an order in which each can succeed. N1

@@ -20,11 +20,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/internal/testutil/memnet"
 	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/testutil/memnet"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -22,9 +22,9 @@ import (
 
 	"multipaxos/impl/bank"
 	"multipaxos/impl/batch"
-	"multipaxos/impl/internal/testutil/memnet"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/memnet"
 )
 
 var (

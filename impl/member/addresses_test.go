@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/member/identity"
-	"multipaxos/impl/internal/testutil/memnet"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
 	"multipaxos/internal/testutil/await"
+	"multipaxos/internal/testutil/memnet"
 )
 
 // A hostedCluster runs members with the real transport, on a network in memory.

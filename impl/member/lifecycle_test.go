@@ -13,9 +13,9 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/internal/member/base"
-	"multipaxos/impl/internal/testutil/memnet"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
+	"multipaxos/internal/testutil/memnet"
 )
 
 func TestToleranceCountsDisksAndNotNodes(t *testing.T) {

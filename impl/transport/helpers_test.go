@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/internal/testutil/memnet"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/memnet"
 )
 
 // A testNet runs transports on an in-memory network and a virtual clock.

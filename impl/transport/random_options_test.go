@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/internal/testutil/memnet"
 	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/memnet"
 )
 
 // TestRandomOptions draws each option from values on both sides of its limits. Validate must accept
