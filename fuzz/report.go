@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"multipaxos/fuzz/runs"
+	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/failure/triage"
 )
 
@@ -17,13 +18,18 @@ const quickBudget = 400_000
 
 // Report fails a test because the schedule s had the outcome o. It shrinks the schedule, searches
 // briefly for a non-linearizable history, and saves the result in histories/out. The failure
-// message names the trace page, the Porcupine page, and the command that reproduces the run.
+// message names the trace page, the Porcupine page, and the command that reproduces the run. If the
+// state machine breaks a rule by itself, the message names that rule instead.
 func Report(t interface {
 	Helper()
 	Fatalf(format string, args ...any)
 }, o *runs.Outcome, s runs.Schedule) {
 	t.Helper()
-	t.Fatalf("%s", investigateQuickly(&s, o))
+	report := investigateQuickly(&s, o)
+	if test, ok := t.(interface{ Name() string }); ok {
+		report += "run the test again with\n  " + rerun.Test(test.Name())
+	}
+	t.Fatalf("%s", report)
 }
 
 func investigateQuickly(s *runs.Schedule, o *runs.Outcome) string {
@@ -45,6 +51,9 @@ func investigate(failure triage.Failure) string {
 	}
 	failure.Origin = "found by a fuzzer"
 	file, err := failure.Investigate(context.Background())
+	if broken, ok := errors.AsType[*triage.MachineError](err); ok {
+		return broken.Error() + "\n"
+	}
 	if err != nil {
 		return unsaved(err)
 	}

@@ -33,6 +33,11 @@ func Replay(path string) (report string, failed bool, err error) {
 		return "", false, err
 	}
 	if again.Failure != "" {
+		if o, err := saved.Repro.Run(nil); err != nil {
+			return "", false, err
+		} else if broken := CheckMachine(o); broken != nil {
+			return broken.Error() + "\n", true, nil
+		}
 		return again.Verdicts + Code(again) + verdicts(again), true, nil
 	}
 

@@ -11,7 +11,7 @@ import (
 // snapshots after the same commands.
 type determinism struct {
 	checker
-	outputs   map[*env.State]string
+	outputs   map[innerCall]string
 	snapshots map[versionedState]fingerprint
 	load      *load
 }
@@ -22,6 +22,12 @@ type versionedState struct {
 	version uint64
 }
 
+// An innerCall is a call of Apply that led to a state, or one of Read in it.
+type innerCall struct {
+	versionedState
+	method, input string
+}
+
 type fingerprint struct {
 	sum     uint32
 	excerpt string
@@ -29,31 +35,33 @@ type fingerprint struct {
 }
 
 func newDeterminism(c checker, load *load) {
-	o := determinism{c, map[*env.State]string{}, map[versionedState]fingerprint{}, load}
+	o := determinism{c, map[innerCall]string{}, map[versionedState]fingerprint{}, load}
 	c.world.On.InnerReturned.Do(o.checkOutput, o.checkSnapshot)
 }
 
 func (o determinism) checkOutput(m env.MachineCall) {
-	if m.Method != "Apply" {
+	if m.Method == "Restore" {
 		return
 	}
-	if want, seen := o.outputs[m.State]; seen && m.Output != want {
-		o.violate(propertyMachine, "after the same %d commands, Apply(%.80q) returns %.80q on one replica and %.80q "+
-			"on another: %s", m.Count-1, m.Input, want, m.Output, notDeterministic)
+	key := innerCall{versionedState{m.State, m.Version}, m.Method, m.Input}
+	if want, seen := o.outputs[key]; seen && m.Output != want {
+		o.violate(propertyMachine, "after the same commands, %s(%.80q) returns %.80q on one replica and %.80q "+
+			"on another: %[1]s %[5]s", m.Method, m.Input, want, m.Output, notDeterministic)
 	}
-	o.outputs[m.State] = m.Output
+	o.outputs[key] = m.Output
 }
 
 func (o determinism) checkSnapshot(m env.MachineCall) {
 	snapshot := m.Inner.Snapshot()
 	o.load.largestInnerState = max(o.load.largestInnerState, len(snapshot))
 	key := versionedState{m.State, m.Version}
-	got := fingerprint{crc32.ChecksumIEEE([]byte(snapshot)), fmt.Sprintf("%.200q", snapshot), m.Method}
+	sum := crc32.ChecksumIEEE([]byte(snapshot))
+	describe := func() string { return fmt.Sprintf("%.200q (%d bytes, checksum %08x)", snapshot, len(snapshot), sum) }
 	if want, seen := o.snapshots[key]; !seen {
-		o.snapshots[key] = got
-	} else if got.sum != want.sum {
+		o.snapshots[key] = fingerprint{sum, describe(), m.Method}
+	} else if sum != want.sum {
 		o.violate(propertyMachine, "after the same %d commands, in version %d, Snapshot returns %s after %s, but %s "+
-			"after %s on another replica: %s", m.Count, m.Version, got.excerpt, got.after, want.excerpt, want.after,
+			"after %s on another replica: %s", m.Count, m.Version, describe(), m.Method, want.excerpt, want.after,
 			o.causeOfMismatch(m, snapshot))
 	}
 }
@@ -75,8 +83,8 @@ func (o determinism) causeOfMismatch(m env.MachineCall, snapshot string) string 
 	case m.Method == "Restore":
 		return "Restore must read every field, and a fork or a view must not see later commands"
 	}
-	return notDeterministic
+	return "Apply " + notDeterministic
 }
 
-const notDeterministic = "Apply must depend only on the command and on what Snapshot writes, " +
+const notDeterministic = "must depend only on its input and on what Snapshot writes, " +
 	"and not on a clock, random numbers or the order of a map"

@@ -364,6 +364,14 @@ func DrawFor(w *workload.Workload, c sim.Chooser, seed uint64) Options {
 	return o
 }
 
+// DrawQuery draws a query for a user's state machine, or returns "" if it has none.
+func DrawQuery(w *workload.Workload, c sim.Chooser) string {
+	if w.Query != nil {
+		return w.Query(c)
+	}
+	return w.Read
+}
+
 // VersionsOf returns the lowest version of the workload's machine, and how many it has.
 func VersionsOf(w *workload.Workload) (first uint64, count int) {
 	m := w.NewMachine()

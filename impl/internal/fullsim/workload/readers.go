@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
@@ -43,7 +44,7 @@ func (l *Load) read(n *env.Node, age, timeout time.Duration) error {
 	name := "q" + strconv.Itoa(l.queries)
 	input := name
 	if l.world.Workload != nil {
-		input += " " + l.world.Workload.Read
+		input += " " + plan.DrawQuery(l.world.Workload, l.chooser)
 	} else if l.world.OneIn(8) {
 		input = env.Input(name, env.Padding[:min(l.world.Largest, 40_000)])
 	}

@@ -1,0 +1,78 @@
+package runs
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"multipaxos/checker/linear"
+	"multipaxos/impl/sim"
+	"multipaxos/impl/workload"
+	"multipaxos/internal/verify/machinecheck"
+)
+
+// CheckMachine checks the rules of a state machine and the workload's invariant on the operations
+// of the run, without a cluster. The error names the rule, with a few commands that break it.
+//
+// The other checkers trust the state machine, so they take its mistakes for those of the protocol.
+// Call CheckMachine before you act on their verdict.
+func (o *Outcome) CheckMachine() error {
+	w, err := workload.New(o.Machine)
+	if err != nil || o.History == nil {
+		return nil // no run has made this Outcome
+	}
+	c := machinecheck.Checker{New: w.NewMachine, Invariant: w.Invariant, Reused: w.SharedState,
+		WaitForClock: !slices.Contains(workload.Machines, o.Machine)}
+	return c.Check(o.machineSteps())
+}
+
+// checkInvariant returns the first violation of the workload's invariant, or nil.
+func (o *Outcome) checkInvariant(w workload.Workload) *sim.Violation {
+	if w.Invariant == nil {
+		return nil
+	}
+	v := machinecheck.Checker{New: w.NewMachine, Invariant: w.Invariant}.CheckInvariant(o.machineSteps())
+	if v == nil {
+		return nil
+	}
+	reason, _, _ := strings.Cut(v.Detail, "\n")
+	if len(v.Steps) > 0 {
+		reason = v.Describe(v.Steps[len(v.Steps)-1]) + ": " + reason
+	}
+	return &sim.Violation{Property: "Invariant", Detail: reason}
+}
+
+// machineSteps returns the commands in the order of their slots, and each query where it was answered.
+// The inputs are those of the clients, so that a bug of the protocol cannot invent or repeat one.
+func (o *Outcome) machineSteps() []machinecheck.Step {
+	type placed struct {
+		position uint64 // twice the slot, less one for a query
+		kind     machinecheck.Kind
+		input    string
+	}
+	var all []placed
+	inputs := map[[2]uint64]string{} // by client and sequence number
+	executed := map[uint64]uint64{}  // the last sequence number of each client
+	for i := range o.History.Events {
+		e := &o.History.Events[i]
+		switch call := [2]uint64{e.Client, e.Seq}; {
+		case e.Kind == linear.Call:
+			inputs[call] = e.Input
+		case e.Kind == linear.Return && e.Before != 0:
+			all = append(all, placed{2*e.Before - 1, machinecheck.Read, inputs[call]})
+		case e.Kind == linear.Decided && e.Seq > executed[e.Client]:
+			if input, called := inputs[call]; called {
+				all = append(all, placed{2 * e.Slot, machinecheck.Apply, input})
+				executed[e.Client] = e.Seq
+				delete(inputs, call)
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b placed) int { return cmp.Compare(a.position, b.position) })
+
+	steps := make([]machinecheck.Step, len(all))
+	for i, p := range all {
+		steps[i] = machinecheck.Step{Kind: p.kind, Input: p.input}
+	}
+	return steps
+}

@@ -1,0 +1,33 @@
+package triage
+
+import (
+	"fmt"
+	"slices"
+
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/workload"
+)
+
+// A MachineError says that the state machine of a failing run is wrong by itself. The run is then
+// neither shrunk nor drawn, because its checkers trust that machine, and would blame the protocol.
+type MachineError struct{ cause error }
+
+func (e *MachineError) Error() string {
+	return fmt.Sprintf("FAILED the state machine: %v\n"+
+		"Fix that first. Until then, a failing run says nothing about the protocol.", e.cause)
+}
+
+func isBuiltIn(r runs.Repro) bool {
+	if r.Schedule != nil {
+		return slices.Contains(workload.Machines, r.Schedule.Machine)
+	}
+	return slices.Contains(workload.Machines, r.Scenario.Machine)
+}
+
+// CheckMachine returns a *MachineError, or nil if the state machine keeps its rules in the run.
+func CheckMachine(o *runs.Outcome) error {
+	if err := o.CheckMachine(); err != nil {
+		return &MachineError{err}
+	}
+	return nil
+}

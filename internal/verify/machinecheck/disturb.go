@@ -1,0 +1,194 @@
+package machinecheck
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
+)
+
+// sample returns a closed machine, whose type says which methods there are.
+func (s *session) sample() (m paxos.Machine) {
+	s.run(func(t *trial) { m = t.create().Machine })
+	return m
+}
+
+// stride is the number of steps between disturbances whose effects need some steps to show.
+const stride = 11
+
+// disturb returns the steps as they are, and then with each kind of disturbance.
+func (s *session) disturb(steps []Step) [][]Step {
+	m := s.sample()
+	all := [][]Step{steps, withExtraReads(steps), slices.Concat([]Step{{Kind: skipSnapshots}}, steps),
+		every(1, steps, restore), every(stride, steps, restore)}
+	if _, ok := m.(streamRestorer); ok {
+		all = append(all, every(1, steps, restoreFrom))
+	}
+	if s.Reused {
+		all = append(all, withLags(steps), every(stride, steps, rewind))
+	}
+	if freezerOf(m) != "" {
+		all = append(all, every(1, steps, freeze), every(stride, steps, freeze))
+	}
+	return all
+}
+
+// every inserts a disturbance before every nth step, and at the end.
+func every(n int, steps []Step, kind Kind) (disturbed []Step) {
+	for part := range slices.Chunk(steps, n) {
+		disturbed = append(append(disturbed, Step{Kind: kind}), part...)
+	}
+	return append(disturbed, Step{Kind: kind})
+}
+
+// withLags makes one machine miss half of the steps. The queries around each gap find a cache that
+// Restore has kept.
+func withLags(steps []Step) (disturbed []Step) {
+	for part := range slices.Chunk(steps, stride) {
+		queries := slices.DeleteFunc(slices.Clone(part), func(s Step) bool { return s.Kind != Read })
+		half := len(part) / 2
+		disturbed = append(disturbed,
+			slices.Concat(part[:half], queries, []Step{{Kind: pause}}, part[half:], []Step{{Kind: catchUp}}, queries)...)
+	}
+	return disturbed
+}
+
+// withExtraReads asks each query before each of the commands that lead up to it. A cache then has the
+// oldest response that no command has invalidated.
+func withExtraReads(steps []Step) (disturbed []Step) {
+	for i, step := range steps {
+		for _, later := range steps[i:min(i+stride, len(steps))] {
+			if later.Kind == Read && step.Kind != Read {
+				disturbed = append(disturbed, Step{Kind: extraRead, Input: later.Input})
+			}
+		}
+		disturbed = append(disturbed, step)
+	}
+	return disturbed
+}
+
+// A pair is two machines that must stay equal, although the subject is disturbed.
+type pair struct {
+	*trial
+	control, subject *machine
+
+	state, firstState string // the control's snapshot now, and when its version began
+	suspect           *rule  // the rule that the last disturbance tests
+	paused, unwatched bool
+}
+
+// sideBySide is the experiment that runs a pair.
+func (s *session) sideBySide(steps []Step) *Violation {
+	return s.run(func(t *trial) {
+		p := &pair{trial: t, control: t.start(), subject: t.start()}
+		p.state = t.snapshot(p.control)
+		p.firstState = p.state
+		for _, step := range steps {
+			switch {
+			case !p.control.can(step):
+			case step.Kind <= Upgrade:
+				p.stepBoth(step)
+			default:
+				p.disturbSubject(step)
+			}
+		}
+		if p.suspect != nil && !p.paused {
+			p.compareStates(*p.suspect)
+		}
+		p.thaw(0)
+	})
+}
+
+func (p *pair) stepBoth(step Step) {
+	want := p.step(p.control, step)
+	if step.Kind != Read {
+		p.state = p.snapshot(p.control)
+	}
+	p.last().State = p.state
+	if step.Kind == Upgrade {
+		p.firstState = p.state
+	}
+	if p.paused {
+		return
+	}
+
+	r := deterministic(step.method())
+	if p.suspect != nil {
+		r = *p.suspect
+	}
+	if got := p.execute(p.subject, step); got != want {
+		p.report.WrongResponse, p.report.Want = true, want
+		p.expect(r, "outputs", want, got)
+	}
+	if step.Kind != Read && !p.unwatched {
+		p.compareStates(r)
+	}
+}
+
+func (p *pair) compareStates(r rule) { p.expectState(r, p.subject, p.state, p.snapshot(p.subject)) }
+
+func (p *pair) disturbSubject(step Step) {
+	step.State = p.state
+	p.record(step)
+	switch step.Kind {
+	case extraRead:
+		p.suspect = &forgottenRead
+		p.execute(p.subject, step)
+	case skipSnapshots:
+		p.suspect, p.unwatched = &pureSnapshot, true
+	case restore, restoreFrom:
+		p.close(p.subject)
+		p.subject = p.create()
+		p.restore(p.subject, step.Kind, p.control.version, p.state)
+		p.suspect = new(completeSnapshot(p.method))
+		p.compareStates(*p.suspect)
+	case pause:
+		p.paused = true
+	case rewind:
+		p.replaceState(p.firstState)
+		p.replaceState(p.state)
+	case catchUp:
+		p.replaceState(p.state)
+	case freeze:
+		p.suspect = new(pureFreeze(p.report.freezer))
+		p.thaw(openViews - 1)
+		p.calling(p.report.freezer, "")
+		if view := batch.Freeze(p.subject.Machine); view != nil {
+			p.views = append(p.views, frozen{view, p.state})
+		}
+	}
+}
+
+func (p *pair) replaceState(snapshot string) {
+	p.suspect, p.paused = &replacedState, false
+	p.restore(p.subject, restore, p.control.version, snapshot)
+	p.expectState(replacedState, p.subject, snapshot, p.snapshot(p.subject))
+}
+
+// openViews is how many frozen states a member may need at once: for a checkpoint, a comparison and
+// a backup.
+const openViews = 3
+
+// A frozen is a frozen state, and the snapshot that it must write.
+type frozen struct {
+	batch.View
+	want string
+}
+
+// thaw checks and closes the oldest frozen states, until so many are left.
+func (p *pair) thaw(left int) {
+	for len(p.views) > left {
+		f, r := p.views[0], frozenState(p.report.freezer)
+		p.views = p.views[1:]
+		p.calling("the result of "+p.report.freezer, "")
+		var first, second strings.Builder
+		if err := errors.Join(f.WriteSnapshot(&first), f.WriteSnapshot(&second), f.Close()); err != nil {
+			reason, _, _ := strings.Cut(err.Error(), "\n")
+			p.fail(r, "error: "+reason)
+		}
+		p.expect(r, "snapshots", f.want, first.String())
+		p.expect(r, "snapshots of a second write", f.want, second.String())
+	}
+}

@@ -1,0 +1,55 @@
+package machinecheck
+
+// The rules are those of docs/library/state-machines.md.
+var (
+	separateStates = rule{"Apply must change only the state of its own machine",
+		"a global variable, or a constructor that returns one state. All nodes of a test run in one process, so " +
+			"give each machine a new state, even if the application has only one",
+		[2]string{"an unused machine before", "and after"}}
+	stableSnapshot = rule{"Snapshot must return the same bytes for the same state",
+		"a clock, or a loop over a map: sort its keys, which encoding/gob does not",
+		[2]string{"one call", "another"}}
+	stableOutput = rule{"a string that Apply or Read has returned must not change",
+		"unsafe.String on a buffer that is reused",
+		[2]string{"as returned", "a call later"}}
+	pureRead = rule{"Read must not change the state",
+		"work that belongs in Apply, such as an expiry, or a sort in place",
+		[2]string{"before Read", "after Read"}}
+	forgottenRead = rule{"Read must not affect later results",
+		"a cache that Apply does not invalidate, or another field that Read changes",
+		[2]string{"without the earlier Read", "with it"}}
+	pureSnapshot = rule{"Snapshot must not change the state",
+		"a sort in place, or a cached snapshot that is out of date",
+		[2]string{"with a Snapshot after each step", "without"}}
+	replacedState = rule{"Restore must discard the old state",
+		"a map, slice or cache that it does not reset: json.Unmarshal keeps what the snapshot does not mention",
+		[2]string{"original", "restored"}}
+)
+
+func deterministic(method string) rule {
+	return rule{method + " must depend only on the state and its input",
+		"the order of a map, random numbers, a clock, a goroutine or a global variable",
+		[2]string{"one machine", "another"}}
+}
+
+func clockless(method string) rule {
+	return rule{method + " must not read the clock", "time.Now, time.Since or a timer: put the time in the command",
+		[2]string{"at one time", "at a later time"}}
+}
+
+func completeSnapshot(restorer string) rule {
+	return rule{"Snapshot and " + restorer + " must carry over the whole state",
+		"a field that Snapshot omits, or that " + restorer + " does not read or rebuild",
+		[2]string{"original", "restored"}}
+}
+
+func frozenState(freezer string) rule {
+	return rule{"the state that " + freezer + " freezes must keep the Snapshot of that moment",
+		"a difference between the encodings, or a map, slice or pointer shared with the live state: it must be a copy",
+		[2]string{"Snapshot then", "frozen state"}}
+}
+
+func pureFreeze(freezer string) rule {
+	return rule{freezer + " must not change the state", "a mistake in copying on write",
+		[2]string{"without " + freezer, "with it"}}
+}

@@ -1,0 +1,57 @@
+package machinecheck
+
+import (
+	"iter"
+	"slices"
+
+	"multipaxos/internal/failure/ddmin"
+)
+
+// shrinkBudget limits the cost of shrinking. It is about a second for a small state in JSON.
+const shrinkBudget = 300_000
+
+// shrink removes steps until each is needed to break the rule, or the budget is spent.
+func (s *session) shrink(try experiment, v *Violation) *Violation {
+	limit := s.cost + shrinkBudget
+	more := func() bool { return s.cost < limit }
+	keep := func(steps []Step) ([]Step, bool) {
+		shorter := try(steps)
+		if shorter == nil || shorter.Rule != v.Rule || len(shorter.Steps) >= len(v.Steps) {
+			return nil, false
+		}
+		v = shorter
+		return v.Steps, true
+	}
+
+	for before := -1; before != len(v.Steps); {
+		before = len(v.Steps)
+		ddmin.Reduce(v.Steps, more, keep)
+		for candidate := range s.shortcuts(v.Steps) {
+			if len(v.Steps) < before || !more() {
+				break
+			}
+			keep(candidate)
+		}
+	}
+	return v
+}
+
+// substitutes is how many of the original steps shortcuts tries in each place.
+const substitutes = 20
+
+// shortcuts yields the steps without two of them, and then with another in place of the second. Some
+// steps can only go in pairs, as when one releases a lock and a later one takes it again.
+func (s *session) shortcuts(steps []Step) iter.Seq[[]Step] {
+	return func(yield func([]Step) bool) {
+		for n := range min(len(s.original), substitutes) + 1 {
+			substitute := s.original[max(0, n-1):n]
+			for j := range steps {
+				for i := range j {
+					if !yield(slices.Concat(steps[:i], steps[i+1:j], substitute, steps[j+1:])) {
+						return
+					}
+				}
+			}
+		}
+	}
+}

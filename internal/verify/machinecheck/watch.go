@@ -1,0 +1,78 @@
+package machinecheck
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// A simulator runs one goroutine at a time, so a call to a user's state machine that blocks stops
+// the virtual clock too. Only the real clock can tell.
+
+// A run counts as blocked after this many looks without progress. One long wait would also end
+// while the process is suspended.
+const (
+	blockedLooks = 30
+	lookPeriod   = time.Second
+)
+
+// ErrBlocked reports a call that does not return.
+var ErrBlocked = errors.New("a state machine must not loop, or wait for a lock, a channel or a member")
+
+// A Progress is what work that calls a state machine has done so far.
+type Progress struct {
+	steps     atomic.Uint64
+	abandoned atomic.Bool // nobody waits for the work any more
+
+	mu            sync.Mutex
+	method, input string // of the last call
+}
+
+// Call is told of each call to the state machine.
+func (p *Progress) Call(method, input string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.method, p.input = method, input
+	p.Step()
+}
+
+// Step is told of any other progress.
+func (p *Progress) Step() { p.steps.Add(1) }
+
+// Watch returns the result of work, or ErrBlocked once that makes no progress. Go cannot end a
+// blocked call, so its goroutine then stays behind.
+func Watch(work func(*Progress) error) error {
+	p := Progress{method: "the constructor"}
+	result := make(chan error, 1)
+	go func() {
+		err := errors.New("the state machine has ended its goroutine, as t.Fatal does")
+		defer func() { result <- err }()
+		err = work(&p)
+	}()
+
+	looks := time.NewTicker(lookPeriod)
+	defer looks.Stop()
+	var seen uint64
+	for still := 0; still < blockedLooks; still++ {
+		select {
+		case err := <-result:
+			return err
+		case <-looks.C:
+		}
+		if steps := p.steps.Load(); steps != seen {
+			seen, still = steps, -1
+		}
+	}
+
+	p.abandoned.Store(true)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	err := fmt.Errorf("the run has stood still for %v since %s was called: %w", blockedLooks*lookPeriod, p.method,
+		ErrBlocked)
+	if p.input != "" {
+		err = fmt.Errorf("%w\nits input was %s", err, excerpt(p.input, 0))
+	}
+	return err
+}
