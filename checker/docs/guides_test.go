@@ -65,6 +65,7 @@ func TestLongEmbedderGuide(t *testing.T) {
 	programs, publishing := cutAt(t, guide(t, "library/guide.md"), "## Depend on the module")
 	r.follow(programs)
 	r.follow(guide(t, "library/state-machines.md"))
+	r.follow(guide(t, "library/testing.md"))
 	for _, reference := range regexp.MustCompile("`(go doc [^`]+)`").FindAllStringSubmatch(programs, -1) {
 		assert.Regexp(t, `^package \w+ // import`, r.mustRun(reference[1]))
 	}

@@ -1,0 +1,86 @@
+package servicetest
+
+import (
+	"flag"
+	"math/rand/v2"
+	"os"
+	"testing"
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// Fuzz is like [Test], with seeds from go test -fuzz. Without that flag it runs one seed, and those
+// that the fuzzer has saved in testdata. If SERVICETEST_SEEDS is set, it first runs those seeds.
+func Fuzz[M paxos.StateMachine](f *testing.F, s Service[M]) {
+	f.Helper()
+	tester, err := s.tester()
+	if err != nil {
+		f.Fatalf("servicetest: %v", err)
+	}
+
+	w := &worker{run: func(seed uint64) (report string) {
+		if _, err := tester.run(seed); err != nil {
+			return tester.report(f.Name(), seed, err)
+		}
+		return ""
+	}}
+	if flagValue("test.fuzzworker") == "true" {
+		w.patience = workerPatience
+	} else if flagValue("test.fuzz") != "" || os.Getenv(seedsVariable) != "" {
+		// Fuzzing may end before a worker has finished a slow seed, which must not count as a pass.
+		s.Seeds = 1
+		Test(f, s)
+	}
+
+	// Go would spend most of its time minimizing bytes, since nearly each run covers something new.
+	// It changes a number only by a little, so one number would give the same few seeds again.
+	f.Add(uint64(1<<32), uint64(1<<32), uint64(1<<32))
+	f.Fuzz(func(t *testing.T, a, b, c uint64) {
+		if report := w.try(mix(mix(a, b), c)); report != "" {
+			t.Fatal(report)
+		}
+	})
+}
+
+func mix(a, b uint64) uint64 { return rand.NewPCG(a, b).Uint64() }
+
+func flagValue(name string) string {
+	if f := flag.Lookup(name); f != nil {
+		return f.Value.String()
+	}
+	return ""
+}
+
+// Go kills a worker process if one input takes 10 seconds by the clock, and then says only that it hung.
+const workerPatience = 5 * time.Second
+
+// A worker runs one seed at a time. If that outlasts its patience, as with a slow machine or a busy
+// host, it goes on during the next inputs, in place of their own seeds.
+type worker struct {
+	run      func(seed uint64) (report string)
+	patience time.Duration // 0 means no limit
+	running  chan string   // nil between seeds
+}
+
+// try returns the report of a failure, or "".
+func (w *worker) try(seed uint64) string {
+	if w.patience == 0 {
+		return w.run(seed)
+	}
+	note := "\nThis seed belongs to an earlier input, so use that command, and delete the input that Go has saved."
+	if w.running == nil {
+		result := make(chan string, 1)
+		go func() { result <- w.run(seed) }()
+		w.running, note = result, ""
+	}
+
+	select {
+	case report := <-w.running:
+		if w.running = nil; report != "" {
+			return report + note
+		}
+	case <-time.After(w.patience):
+	}
+	return ""
+}

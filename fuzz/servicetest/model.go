@@ -1,0 +1,48 @@
+package servicetest
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/anishathalye/porcupine"
+
+	"multipaxos/internal/verify/machinecheck"
+)
+
+// runModel returns the index of the first call that the model rejects, or -1. It passes the model's
+// state after each accepted one to visit. The calls do not overlap, so there is no order to search for.
+func (t *tester) runModel(steps []machinecheck.Step, visit func(step int, state any)) (wrong int) {
+	var all []porcupine.Operation
+	for i, s := range steps {
+		if s.IsCall() {
+			all = append(all, porcupine.Operation{Input: s.Input, Output: s.Output, Call: int64(i), Return: int64(i)})
+		}
+	}
+	parts := [][]porcupine.Operation{all}
+	if t.model.Partition != nil {
+		parts = t.model.Partition(all)
+	}
+
+	wrong = -1
+	for _, part := range parts {
+		slices.SortFunc(part, func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })
+		state, ok := t.model.Init(), true
+		for i := 0; i < len(part) && ok; i++ {
+			step := int(part[i].Call)
+			if ok, state = t.stepModel(state, &part[i]); ok {
+				visit(step, state)
+			} else if wrong < 0 || step < wrong {
+				wrong = step
+			}
+		}
+	}
+	return wrong
+}
+
+func (t *tester) stepModel(state any, o *porcupine.Operation) (bool, any) {
+	if t.model.StepContext != nil {
+		return t.model.StepContext(context.Background(), state, o.Input, o.Output)
+	}
+	return t.model.Step(state, o.Input, o.Output)
+}

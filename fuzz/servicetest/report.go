@@ -1,0 +1,102 @@
+package servicetest
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"multipaxos/checker/linear"
+	"multipaxos/internal/failure/rerun"
+	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/verify/machinecheck"
+)
+
+// A serverFailure is a failed run of the servers that no broken rule explains.
+type serverFailure struct {
+	violation error // nil if only Porcupine objects
+
+	// These are nil unless a client got a wrong response.
+	history *linear.History
+	report  *linear.Report
+}
+
+func (f *serverFailure) Error() string {
+	var cause any = f.violation
+	if f.violation == nil {
+		cause = f.report
+	}
+	return fmt.Sprintf("the simulated servers have failed: %v\n"+
+		"Without a cluster, the state machine keeps its rules on the same commands, so suspect the library.", cause)
+}
+
+// report describes the failure of a seed, and draws it if a response was wrong.
+func (t *tester) report(test string, seed uint64, failure error) string {
+	text := fmt.Sprintf("seed %d: %v\n", seed, failure)
+	story := linear.Story{Command: fmt.Sprintf("%s=%d %s", seedsVariable, seed, rerun.Test(test))}
+	story.Failure, story.Cause, _ = strings.Cut(failure.Error(), "\n")
+
+	var page string
+	var err error
+	if v, ok := errors.AsType[*machinecheck.Violation](failure); ok && v.WrongResponse {
+		story.Cause = "The calls ran one after another on a new state machine, without a cluster."
+		page, err = t.drawViolation(v, story)
+	} else if f, ok := errors.AsType[*serverFailure](failure); ok && f.report != nil {
+		page, err = drawPage(f.history, f.report, story)
+	}
+	if err != nil {
+		text += fmt.Sprintf("no Porcupine page: %v\n", err)
+	} else if page != "" {
+		text += fmt.Sprintf("Porcupine page: %s\n", page)
+	}
+	return text + "reproduce it with\n  " + story.Command
+}
+
+// drawViolation draws the steps of a violation as the history of one client.
+func (t *tester) drawViolation(v *machinecheck.Violation, story linear.Story) (path string, err error) {
+	want := v.Want
+	if v.Rule == machinecheck.RuleModel {
+		want = "a response that the Model accepts"
+		t.runModel(v.Steps, func(step int, state any) {
+			v.Steps[step].State = fmt.Sprint(state)
+			if t.model.DescribeState != nil {
+				v.Steps[step].State = t.model.DescribeState(state)
+			}
+		})
+	}
+
+	const shownState = 1000 // bytes
+	recorder := linear.NewRecorder(linear.Header{Machine: v.Machine})
+	var order []linear.Placement
+	for _, step := range v.Steps {
+		if !step.IsCall() {
+			recorder.Note(0, "", "machine", v.Describe(step))
+			continue
+		}
+		order = append(order, linear.Placement{Call: int64(recorder.Len()), State: abbrev.Truncate(step.State, shownState)})
+		recorder.Call(0, 1, uint64(len(order)), "", step.Input)
+		recorder.Return(0, 1, uint64(len(order)), "", step.Output, 0)
+	}
+
+	h := recorder.History()
+	wrong := &h.Operations()[len(order)-1]
+	h.Search = func(int) linear.SearchResult {
+		return linear.SearchResult{Verdict: linear.Violation, Order: order[:len(order)-1],
+			Counterexample: &linear.Counterexample{Rule: linear.RuleOrder, Operation: wrong, Want: want,
+				Found: wrong.Output, Where: fmt.Sprint("call ", len(order)), Event: wrong.Return}}
+	}
+	report, err := linear.Check(h, linear.Options{})
+	if err != nil {
+		return "", err
+	}
+	return drawPage(h, report, story)
+}
+
+// drawPage writes a page that outlasts the test.
+func drawPage(h *linear.History, report *linear.Report, story linear.Story) (path string, err error) {
+	file, err := os.CreateTemp("", "servicetest-*.html")
+	if err != nil {
+		return "", err
+	}
+	return file.Name(), errors.Join(file.Close(), linear.Draw(h, report, story, file.Name()))
+}

@@ -1,0 +1,159 @@
+// Package servicetest tests a replicated service: its state machine, and the handlers around it.
+//
+// Describe the state machine and its commands in a [Service], and pass that to [Test] and [Fuzz]:
+//
+//	var service = servicetest.Service[*counter]{
+//		New:     func() *counter { return new(counter) },
+//		Command: func(s *servicetest.Source, _ *counter) string { return strconv.Itoa(s.IntN(10)) },
+//		Query:   func(*servicetest.Source, *counter) string { return "sum" },
+//	}
+//
+//	func TestCounter(t *testing.T) { servicetest.Test(t, service) }
+//	func FuzzCounter(f *testing.F) { servicetest.Fuzz(f, service) }
+//
+// [StartCluster] starts real members for the tests of your handlers. The guide is
+// docs/library/testing.md.
+package servicetest
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/verify/machinecheck"
+)
+
+// A Service describes a state machine of type M, and what its clients send. Its functions must be
+// deterministic, keep no state between calls, and neither change nor retain the machines they get.
+type Service[M paxos.StateMachine] struct {
+	// New returns a machine in its initial state. All nodes of a test run in one process, so it must
+	// return a new state each time, even if the application has only one.
+	New func() M
+
+	// Command draws an input for Apply. It may look at the state, for example for a token to
+	// release. As with real clients, the command may then be lost, repeated, or applied to
+	// another state.
+	Command func(s *Source, state M) string
+
+	// Query draws an input for Read. It is required if, and only if, M is a paxos.Reader.
+	Query func(s *Source, state M) string
+
+	// Invariant, if not nil, judges each command by its output, and by the states before and after it.
+	Invariant func(before, after M, command, output string) error
+
+	// Model, if set, judges the output of each command and query, in the order of their execution.
+	// Its inputs and outputs are strings. If M has versions, it describes the highest.
+	Model porcupine.Model
+
+	// Seeds is the number of seeds that Test runs. Zero means 10.
+	Seeds int
+}
+
+// A Source has the random numbers and the time from which a command or a query is drawn.
+type Source struct {
+	*rand.Rand
+
+	// Now is the client's clock. It begins in the year 2050, and moves before each draw: by
+	// milliseconds in some runs and by days in others, and sometimes backward, as clocks differ.
+	Now time.Time
+}
+
+// Pick returns one of the values at random.
+func (s *Source) Pick(values ...string) string { return values[s.IntN(len(values))] }
+
+// epoch lies between the two fake clocks of package machinecheck, so that a machine which compares
+// the time in a command with its own clock gives two results.
+var epoch = time.Date(2050, time.January, 1, 0, 0, 0, 0, time.UTC)
+
+// paces are the longest steps of Source.Now. Leases may last for any time, and must sometimes expire.
+var paces = []time.Duration{2 * time.Second, 20 * time.Second, 50 * time.Millisecond, 5 * time.Second,
+	3 * time.Minute, time.Hour, 48 * time.Hour}
+
+// A tester is a Service without its type parameter.
+type tester struct {
+	checker        machinecheck.Checker
+	command, query func(*Source, paxos.Machine) string // query may be nil
+	model          porcupine.Model
+}
+
+func (s Service[M]) tester() (*tester, error) {
+	if s.New == nil || s.Command == nil {
+		return nil, errors.New("the Service needs New and Command")
+	}
+	var sample any = s.New()
+	closer, isCloser := sample.(io.Closer)
+	if isCloser {
+		defer closer.Close()
+	}
+
+	hasStep := s.Model.Step != nil || s.Model.StepContext != nil
+	switch _, isReader := sample.(paxos.Reader); {
+	case isReader && s.Query == nil:
+		return nil, fmt.Errorf("%T has a method Read, so the Service needs Query", sample)
+	case !isReader && s.Query != nil:
+		return nil, fmt.Errorf("the Service has Query, but %T has no method Read(string) string", sample)
+	case hasStep != (s.Model.Init != nil):
+		return nil, errors.New("the Model needs Init and Step")
+	case s.Model.PartitionEvent != nil && s.Model.Partition == nil:
+		return nil, errors.New("the Model needs Partition in place of PartitionEvent")
+	case s.Seeds < 0:
+		return nil, fmt.Errorf("the Service has %d Seeds: the number must not be negative", s.Seeds)
+	}
+
+	t := &tester{
+		checker: machinecheck.Checker{
+			New:      func() paxos.Machine { return s.New() },
+			Reused:   !isCloser, // a member never uses a machine again that it has closed
+			NoPanics: true,
+			Bubble:   bubble,
+		},
+		command: func(source *Source, m paxos.Machine) string { return s.Command(source, m.(M)) },
+		model:   s.Model,
+	}
+	if s.Query != nil {
+		t.query = func(source *Source, m paxos.Machine) string { return s.Query(source, m.(M)) }
+	}
+	if s.Invariant != nil {
+		t.checker.Invariant = func(before, after paxos.Machine, command, output string) error {
+			return s.Invariant(before.(M), after.(M), command, output)
+		}
+	}
+	if hasStep {
+		t.checker.Model = func(steps []machinecheck.Step) int { return t.runModel(steps, func(int, any) {}) }
+	}
+	return t, nil
+}
+
+// lengths are those of the sequences of one seed. The first is also run on servers. The others are
+// for the mistakes that show only while the state is nearly empty.
+var lengths = []int{250, 25, 25}
+
+// maxInput leaves room for the name that the simulator adds to a command.
+const maxInput = member.MaxCommand - 64
+
+// draw returns one of the sequences of a seed.
+func (t *tester) draw(seed uint64, sequence int) ([]machinecheck.Step, error) {
+	source := &Source{Rand: rand.New(rand.NewPCG(seed, uint64(sequence))), Now: epoch}
+	pace := paces[(seed+uint64(sequence))%uint64(len(paces))]
+	commands := 0
+	steps, err := t.checker.Draw(lengths[sequence], func(m paxos.Machine) machinecheck.Step {
+		source.Now = source.Now.Add(time.Duration(source.Int64N(int64(pace))) - pace/8)
+		if t.query != nil && commands > 0 && source.IntN(3) == 0 {
+			return machinecheck.Step{Kind: machinecheck.Read, Input: t.query(source, m)}
+		}
+		commands++
+		return machinecheck.Step{Kind: machinecheck.Apply, Input: t.command(source, m)}
+	})
+	for _, step := range steps {
+		if len(step.Input) > maxInput {
+			return nil, fmt.Errorf("the generator has drawn an input of %d bytes; the limit is %d", len(step.Input), maxInput)
+		}
+	}
+	return steps, err
+}

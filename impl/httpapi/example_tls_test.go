@@ -1,0 +1,26 @@
+package httpapi_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"net/http"
+
+	"multipaxos/impl/httpapi"
+	"multipaxos/impl/transport"
+)
+
+// The files are those of "cluster keys --client shop".
+func ExampleClient_tls() {
+	files := transport.Files{CA: "keys/ca.pem", Cert: "keys/clients/shop.pem", Key: "keys/clients/shop.key"}
+	config, err := files.Client("")
+	if err != nil {
+		log.Fatal(err)
+	}
+	client := &httpapi.Client{
+		Endpoints: []string{"https://127.0.0.1:8001", "https://127.0.0.1:8002", "https://127.0.0.1:8003"},
+		HTTP:      &http.Client{Transport: &http.Transport{TLSClientConfig: config, MaxIdleConnsPerHost: 100}},
+	}
+
+	fmt.Println(client.Execute(context.Background(), "transfer alice bob 5"))
+}
