@@ -13,24 +13,18 @@ import (
 // its state below a slot.
 const checksumReport = "state %d N%d %x"
 
-// CompareChecksums compares the checksums of their states that the members have put in the log.
-// Those are the only evidence of their real states: the Replicas are replayed with the checker's own
-// state machine. It returns the last slot that was compared and the members that took part, which
-// are none if no two have reported on the same slot. An error describes the first difference.
-func (r Result) CompareChecksums() (last paxos.Slot, members paxos.Addresses, err error) {
-	if r.recorded == nil {
-		return 0, 0, nil
-	}
-	reports := r.recorded.checksums()
+// compareChecksums returns the fields of a Result that are about the members' checksums.
+func (c *clients) compareChecksums() (last paxos.Slot, members paxos.Addresses, diverged error) {
+	reports := c.checksums()
 	for _, slot := range slices.Sorted(maps.Keys(reports)) {
 		var agree paxos.Addresses
 		first := reports[slot][0]
-		for _, c := range reports[slot] {
-			if c.sum != first.sum {
+		for _, r := range reports[slot] {
+			if r.sum != first.sum {
 				return 0, 0, fmt.Errorf("%v and %v had different states after slot %d: their checksums are %08x and %08x",
-					first.node, c.node, slot-1, first.sum, c.sum)
+					first.node, r.node, slot-1, first.sum, r.sum)
 			}
-			agree = agree.With(c.node)
+			agree = agree.With(r.node)
 		}
 		if agree.Len() > 1 {
 			last, members = slot-1, agree

@@ -38,6 +38,12 @@ type Result struct {
 	Partial string     // why the trace ends before the run did, or empty
 	Wrong   *Violation // the first violation, or nil
 
+	// The Replicas are replayed with the checker's own state machine. The only evidence of the real
+	// states is the checksums that the members have put in the log.
+	ComparedSlot paxos.Slot      // the last slot after which several members reported theirs
+	Compared     paxos.Addresses // those members, or none
+	Diverged     error           // the first difference, or nil
+
 	recorded *recorded
 }
 
@@ -384,4 +390,5 @@ func (m *merger) finish() {
 		}
 	}
 	m.result.Replicas = m.result.Replicas.onlyMembers()
+	m.result.ComparedSlot, m.result.Compared, m.result.Diverged = m.clients.compareChecksums()
 }

@@ -104,9 +104,8 @@ func TestRecordingsOfAnyMachine(t *testing.T) {
 		result := record(t, "versioned", lasts, func(paxos.NodeID) paxos.Machine {
 			return &versioned{labeled: newLabeled("")}
 		})
-		_, members, err := result.CompareChecksums()
-		require.NoError(t, err)
-		require.Equal(t, compared, members.Len())
+		require.NoError(t, result.Diverged)
+		require.Equal(t, compared, result.Compared.Len())
 		h, err := result.History()
 		require.NoError(t, err)
 		requireVerdicts(t, h)
@@ -118,8 +117,7 @@ func TestRecordingOfDivergedCluster(t *testing.T) {
 		return newRegistry(map[paxos.NodeID]string{3: "old token"}[id])
 	})
 	require.NoError(t, result.Replicas.Check(), "a replay cannot know")
-	_, _, err := result.CompareChecksums()
-	require.Regexp(t, `N3.* had different states after slot`, fmt.Sprint(err))
+	require.Regexp(t, `N3.* had different states after slot`, fmt.Sprint(result.Diverged))
 }
 
 func TestShrinkingChecksTheMachineFirst(t *testing.T) {
