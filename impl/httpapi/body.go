@@ -125,7 +125,12 @@ func (r fillingReader) Read(p []byte) (int, error) {
 // is a valid body for the error message.
 func decodeBody(r *http.Request, example string, fields map[string]any) error {
 	body := r.Body.(*requestBody)
-	err := decodeObject(json.NewDecoder(fillingReader{body}), fields)
+	var err error
+	if body.declared > smallBodySize {
+		err = decodeLarge(body, body.declared, fields)
+	} else {
+		err = decodeObject(json.NewDecoder(fillingReader{body}), fields)
+	}
 	if _, ok := errors.AsType[*http.MaxBytesError](body.err); ok {
 		return errBodyTooLarge
 	}
