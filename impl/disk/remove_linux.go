@@ -1,0 +1,60 @@
+package disk
+
+import (
+	"os"
+	"syscall"
+)
+
+// While a file system frees a large file, the fsyncs of other files may wait. On ext4 with discard,
+// removing a snapshot of 1 GB holds up the log for longer than the default leader timeout. Such a
+// file therefore loses its name at once, and its blocks in steps.
+//
+// Invariant: only a file that nobody else can read is shortened. It has no name, and no other open
+// descriptor in any process. After a crash, the file system frees the rest.
+
+const (
+	freeStep = 8 << 20
+	// freeAtOnce spares the usual segments of the log the further fsyncs.
+	freeAtOnce = 4 * freeStep
+)
+
+// remove is os.Remove, but a large file's space may become free only after it has returned.
+func remove(path string) error {
+	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() || info.Size() <= freeAtOnce {
+		return os.Remove(path)
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return os.Remove(path)
+	}
+
+	err = os.Remove(path)
+	go func() {
+		defer f.Close() // frees whatever is left
+		shrink(f)
+	}()
+	return err
+}
+
+// shrink frees a file's blocks down to the last step, unless somebody else can read them.
+func shrink(f *os.File) {
+	var stat syscall.Stat_t
+	if syscall.Fstat(int(f.Fd()), &stat) != nil || stat.Nlink > 0 || !isSoleDescriptor(f) {
+		return
+	}
+	for size := stat.Size - freeStep; size > 0; size -= freeStep {
+		// Without the sync, the file system could put many steps into one commit.
+		if f.Truncate(size) != nil || f.Sync() != nil {
+			return
+		}
+	}
+}
+
+// isSoleDescriptor asks for a write lease, which Linux grants only if nobody else has the file open.
+func isSoleDescriptor(f *os.File) bool {
+	setLease := func(kind uintptr) bool {
+		_, _, errno := syscall.Syscall(syscall.SYS_FCNTL, f.Fd(), syscall.F_SETLEASE, kind)
+		return errno == 0
+	}
+	return setLease(syscall.F_WRLCK) && setLease(syscall.F_UNLCK)
+}
