@@ -117,6 +117,10 @@ func (p *Proposer) hasRoom() bool {
 	return p.inFlight < p.env.Limits.Proposals && p.inFlightBytes < p.window.bytes() && !p.budget.isSpent()
 }
 
+// SpareLanes returns how many more batches may be smaller than necessary. Half of the lanes are kept
+// for later commands, which would otherwise wait for a round trip.
+func (p *Proposer) SpareLanes() int { return p.env.Limits.Proposals/2 - p.inFlight }
+
 // SetDistance takes the round trip between the leader and a majority.
 func (p *Proposer) SetDistance(roundTrip time.Duration) { p.budget.roundTrip = max(roundTrip, 0) }
 

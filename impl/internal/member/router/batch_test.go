@@ -29,3 +29,16 @@ func TestBatchEndsAtItsLimit(t *testing.T) {
 		require.Equal(t, []any{test.n, test.full}, []any{n, full}, test.sizes)
 	}
 }
+
+func TestLargeCommandTravelsAloneUnlessLanesAreScarce(t *testing.T) {
+	for _, test := range []struct{ size, spareLanes, n int }{
+		{base.LargeMessage, 3, 1}, {base.LargeMessage, 2, 3}, {base.LargeMessage / 2, 3, 3},
+	} {
+		r := newRouterTest(1, 5)
+		for range 3 {
+			r.queued = append(r.queued, &call.Call{Command: batch.Command{Input: strings.Repeat("x", test.size)}})
+		}
+		n, _ := r.NextBatch(r.BatchLimit(1<<20, test.spareLanes))
+		require.Equal(t, test.n, n, "%+v", test)
+	}
+}
