@@ -24,11 +24,16 @@ func (c *Config) replicaMayHaveGap(x *Node) bool {
 	return r.Slot+1 < c.ReplicaFreeSlot(x)
 }
 
-// replicaFillGap proposes for the vacant slots at a leader, and elsewhere for the slot after the gap.
+// replicaFillGap proposes for the vacant slots at a leader, and elsewhere for the end of the gap.
 func (c *Config) replicaFillGap(x *Node) {
 	r := &x.Replica
 	if !x.Leader.Active {
-		c.ReplicaSendPropose(x, r.NextSlot, NoopProposal)
+		last := r.NextSlot - 1
+		for _, e := range r.Told {
+			last = max(last, e.Value.Slot)
+		}
+		p, _ := r.Proposals.Get(last) // or NoopProposal
+		c.ReplicaSendPropose(x, last, p)
 		return
 	}
 	for slot := r.Slot; slot < min(c.ReplicaFreeSlot(x), r.Slot+gapBatch); slot++ {

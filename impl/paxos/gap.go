@@ -8,11 +8,12 @@ package paxos
 // out to be decided gets a whole batch of decisions in response.
 //
 // Only the leader knows which slots have no proposal. So its own Replica fills them, CatchupBatch
-// at a time however long the gap is. Any other Replica just shows where the gap ends, with a no-op
-// for the slot after it. A relay that gets this no-op waits for the gap too.
+// at a time however long the gap is. Any other Replica just shows where the gap ends, by
+// proposing there. A relay that gets this proposal waits for the slots below it too.
 
-// FillGap proposes for the vacant slots if the local Leader is active, and otherwise for the slot
-// after all that the Replica waits for.
+// FillGap proposes for the vacant slots if the local Leader is active, and otherwise for the last
+// slot that the Replica waits for. If a read needs that slot, it names the next one, so that a
+// relay waits for all that the read needs.
 //
 // Spec: ReplicaFillGap.
 func (r *Replica) FillGap(out *Out) {
@@ -20,16 +21,21 @@ func (r *Replica) FillGap(out *Out) {
 		return
 	}
 	if !r.hasActiveLeader() {
-		out.Send(r.Leader, Propose{Slot: r.NextSlot})
+		r.proposeAgain(out, r.Leader, max(r.NextSlot-1, r.highestTold()))
 		return
 	}
 	end := min(r.freeSlot(), r.Slot+CatchupBatch)
 	for slot := r.Slot; slot < end; slot++ {
 		if r.isVacant(slot) {
-			p, _ := r.Proposals.Get(slot) // or NoopProposal
-			out.Send(r.node.Self, Propose{Slot: slot, Proposal: p})
+			r.proposeAgain(out, r.node.Self, slot)
 		}
 	}
+}
+
+// proposeAgain sends the Replica's earlier proposal for slot, or a no-op.
+func (r *Replica) proposeAgain(out *Out, to Address, slot Slot) {
+	p, _ := r.Proposals.Get(slot)
+	out.Send(to, Propose{Slot: slot, Proposal: p})
 }
 
 // mayHaveGap reports whether AskMissing may not be enough. It is for a single slot, unless a read
@@ -40,12 +46,15 @@ func (r *Replica) mayHaveGap() bool {
 	if !r.hasActiveLeader() && r.Decided(r.NextSlot-1) {
 		return false // the leader knows of that slot, and fills any gap below it
 	}
+	return r.Slot+1 < r.freeSlot() || r.Slot < r.highestTold()
+}
+
+// highestTold returns the slot after all that the current read may have to wait for, or 0.
+func (r *Replica) highestTold() (slot Slot) {
 	for _, t := range r.Told {
-		if r.Slot < t.Slot {
-			return true
-		}
+		slot = max(slot, t.Slot)
 	}
-	return r.Slot+1 < r.freeSlot()
+	return slot
 }
 
 func (r *Replica) hasActiveLeader() bool { return r.node.Leader != nil && r.node.Leader.Active }

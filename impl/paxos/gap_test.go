@@ -71,5 +71,6 @@ func TestRelayWaitsOnlyBelowANoop(t *testing.T) {
 	receive(t, relay, 2, Propose{Slot: 1})
 	require.False(t, relay.Replica.awaitsDecision())
 	receive(t, relay, 2, Propose{Slot: 40})
-	require.Equal(t, Slot(40), relay.Replica.NextSlot)
+	require.Empty(t, fillAfterCatchupTimeout(relay))
+	require.Equal(t, []Envelope{{1, 3, 1, Propose{Slot: 39}}}, fillAfterCatchupTimeout(relay))
 }
