@@ -176,6 +176,7 @@ func randomStatus(r *seeded.Run) member.Status {
 		func() { s.Turn = duration() },
 		func() { s.Stalled = duration() },
 		func() { s.Applying, s.Queued, s.Canceled = duration(), 3*time.Second, 17 },
+		func() { s.Holds, s.Held, s.NoLoadControl = 19, 7*time.Second, true },
 	}
 	for range r.IntN(4) {
 		pick(r, changes...)()
@@ -238,6 +239,8 @@ func statusMetrics(s member.Status) map[string]any {
 		"foreign_peers": len(s.Foreign), "states_differing": len(s.Differ), "ballot": s.Ballot.N,
 		"slot": uint64(s.Slot), "known_slot": uint64(s.Known), "waiting_commands": s.Waiting, "log_bytes": s.LogBytes,
 		"queued_seconds": s.Queued.Seconds(), "canceled_calls_total": float64(s.Canceled),
+		"holds_total": float64(s.Holds), "held_seconds_total": s.Held.Seconds(),
+		"load_control":    boolValue(!s.NoLoadControl),
 		"stalled_seconds": s.Stalled.Seconds(), "turn_seconds": s.Turn.Seconds(),
 		"machine_call_seconds": s.Applying.Seconds(), "machine_slow_calls_total": s.SlowCalls,
 		"leader_changes_total": s.LeaderChanges, "machine_panics_total": s.Panics, "proposals_total": s.Proposals,

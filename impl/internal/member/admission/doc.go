@@ -1,31 +1,33 @@
-// Package admission keeps the work that a cluster cannot do yet at the member that was called, where
-// giving up is free. Its aims are, in this order: to serve a load that the cluster can bear as well
-// as without any control, to stay simple, and to keep serving under overload.
+// Package admission keeps a cluster from working for callers who give up. It holds a command back
+// only if work would be wasted: while nobody gives up and no deadline is near, all calls are served
+// in order, within the bounds on bytes.
 //
-// A [Queue] decides which call goes next. Commands, queries and httpapi.Client each have one.
+// Giving up is free until a command is proposed, or a query runs. Until then a call waits in a
+// [Queue] (queries, commands for the Window, and calls of httpapi.Client), or in the leader's queue,
+// which a [Scheduler] orders. That one has the commands of all members, so no member needs a quota.
 //
 //  1. Calls go in the order of their arrival.
 //  2. A call is passed over if less time remains than the mean latency. If the queue is so long that
 //     a like call would be late even if it arrived now, it also needs a margin: safetyDeviations and
 //     transitTime. That would otherwise fail a pool of workers, whose queue is long but does not grow.
-//  3. Some callers state no deadline, and just hang up. If one does so after its call has left, its
-//     wait is presumed to be the timeout of all such callers, for as long again. Until then, the
-//     presumption can only get shorter, so passing over never keeps itself going.
+//     The leader passes over commands only while callers give up.
+//  3. A deadline is an upper bound. If many callers hang up earlier, or without one, their wait is
+//     presumed of all calls at that member. A call that outlasts them is exempt, so a wrong
+//     presumption delays it once, and cannot keep itself going.
+//  4. At the leader, a command whose deadline is near takes turns with older ones that can wait.
+//  5. While its state machine has a backlog, or callers give up, the leader proposes only as many
+//     commands as Apply takes in the path and backlogTime. More would not be served any sooner.
 //
-// A [Window] decides how many commands a member may have out: enough for the path through an idle
-// cluster, and for a delay in queues that keeps the bottleneck busy.
+// Nothing can be reordered on a link, so a [Window] bounds the bytes that each member has out.
 //
-//  4. The path is that to the farthest member, so a dead peer does not change it. Its round trips
+//  6. The path is that to the farthest member, so a dead peer does not change it. Its round trips
 //     count jitterFactor times, and it has fsyncsOnPath. What load adds to an fsync does not count.
-//  5. The delay is minDelay plus the time that calls with a deadline wait here, up to half of their
+//  7. The delay is minDelay plus the time that calls with a deadline wait here, up to half of their
 //     timeout and to maxDelay. So the member whose calls wait longest gains on the others.
-//  6. A member may have out as many commands as Apply takes in the path and its part of the delay,
-//     and always minCommands. That is an equal part of minDelay, and of the rest the fraction that
-//     its commands have of those recently applied.
-//  7. It may have out Limits.MinWindow bytes, or what it completes in a period of the path and the
-//     delay, plus spareBytes. If all responses of two periods in a row were later than a period, only
-//     the latter counts, until commands no longer wait. A pause spoils just one period. A member
-//     always keeps its part of what slowestLink carries in minDelay.
+//  8. A member may have out Limits.MinWindow bytes, or what it completes in a period of the path and
+//     the delay, plus spareBytes. If links have made all responses of two periods in a row later than
+//     a period, only the latter counts, until the links are clear or commands no longer wait. A
+//     member always keeps its part of what slowestLink carries in minDelay.
 //
-// The reason for each constant stands beside it. None depends on the leader timeout.
+// The reason for each constant stands beside it.
 package admission

@@ -9,20 +9,6 @@ import (
 	"multipaxos/impl/internal/member/call"
 )
 
-const (
-	// safetyDeviations is the margin that TCP gives a round trip. Under overload each call leaves at
-	// the last moment, so without a margin half of them would be late.
-	safetyDeviations = 4
-	// transitTime is for the way from a remote caller and back, which no latency here includes.
-	transitTime = 100 * time.Millisecond
-	// latencySamples is the memory of the mean latency. It spans several batches, because the
-	// responses of one are all alike.
-	latencySamples = 64
-	// latencyMemory ends that memory earlier if responses are rare. The mean would otherwise lag behind
-	// a growing queue for many deadlines.
-	latencyMemory = 2 * maxDelay
-)
-
 // A Queue holds calls until there is capacity for them, by rules 1 to 3.
 //
 // Invariants:
@@ -33,20 +19,18 @@ type Queue struct {
 	passed, fresh []*call.Call
 	waiting       int
 
-	responses   uint64
-	respondedAt time.Time
-	latency     time.Duration // a moving average of the time from leaving to the response
-	deviation   time.Duration // likewise, of the differences from it
-
-	presumed      time.Duration // the timeout of callers that state none, or 0
-	presumedUntil time.Time
+	forecast forecast
+	patience patience
+	reviewAt time.Time // when passed must be looked at again, or zero
 }
 
 // NewQueue returns an empty Queue. It needs only the clock of env.
 func NewQueue(env *base.Env) *Queue { return &Queue{env: env} }
 
 // ObserveArrival dates a new call, whether or not it has to wait.
-func (q *Queue) ObserveArrival(c *call.Call) { c.ArrivedAt, c.ResponsesBefore = q.env.Now, q.responses }
+func (q *Queue) ObserveArrival(c *call.Call) {
+	c.ArrivedAt, c.ResponsesBefore = q.env.Now, q.forecast.responses
+}
 
 // Push adds a call, at the place that its arrival gives it.
 func (q *Queue) Push(c *call.Call) {
@@ -85,11 +69,15 @@ func (q *Queue) admit(c *call.Call) {
 }
 
 func (q *Queue) next() *call.Call {
-	if q.presumed > 0 && q.env.Now.After(q.presumedUntil) {
-		q.presumed = 0
+	// A call that was passed over may have outlasted the presumption, or that may have ended.
+	if !q.reviewAt.IsZero() && q.env.Now.After(q.reviewAt) {
+		q.reviewAt = time.Time{}
 		if len(q.passed) > 0 {
 			q.passed, q.fresh = nil, append(q.passed, q.fresh...)
 		}
+	}
+	if q.reviewAt.IsZero() && q.patience.isPresumed(q.env.Now) {
+		q.reviewAt = q.env.Now.Add(transitTime)
 	}
 
 	// The latency or the queue may have shrunk since these were passed over.
@@ -112,20 +100,24 @@ func (q *Queue) next() *call.Call {
 
 // isTooLate reports whether a call should be passed over.
 func (q *Queue) isTooLate(c *call.Call) bool {
-	timeout, isStated := c.Deadline.Sub(c.ArrivedAt), !c.Deadline.IsZero()
-	if !isStated {
-		timeout = q.presumed
-	}
-	if q.env.NoLoadControl || !isStated && q.presumed == 0 {
-		return false
-	}
-
-	waited, mayWait := q.env.Since(c.ArrivedAt), timeout-q.latency
-	isAtRisk := waited+safetyDeviations*q.deviation+transitTime > mayWait
-	// The responses during its wait show how fast the queue moves.
-	wouldWait := float64(waited) * float64(q.waiting) / float64(1+q.responses-c.ResponsesBefore)
-	return waited > mayWait || isAtRisk && wouldWait > float64(mayWait)
+	timeout, ok := q.TimeoutOf(c)
+	return ok && !q.env.NoLoadControl && q.forecast.isTooLate(c, q.env.Since(c.ArrivedAt), timeout, q.waiting)
 }
+
+// TimeoutOf returns how long after its arrival a caller is expected to give up, if at all.
+func (q *Queue) TimeoutOf(c *call.Call) (timeout time.Duration, ok bool) {
+	if !c.Deadline.IsZero() {
+		timeout, ok = c.Deadline.Sub(c.ArrivedAt), true
+	}
+	p := &q.patience
+	if p.isPresumed(q.env.Now) && q.env.Since(c.ArrivedAt) <= p.longest() && (!ok || p.timeout() < timeout) {
+		return p.timeout(), true
+	}
+	return timeout, ok
+}
+
+// AreCallersHangingUp reports whether rule 3 applies.
+func (q *Queue) AreCallersHangingUp() bool { return q.patience.isPresumed(q.env.Now) }
 
 // AppendNext pops up to n calls, and appends them to calls.
 func (q *Queue) AppendNext(calls []*call.Call, n int) []*call.Call {
@@ -162,22 +154,17 @@ func (q *Queue) Oldest() *call.Call {
 
 // ObserveResponse takes a call that had left, and no longer uses capacity.
 func (q *Queue) ObserveResponse(c *call.Call) {
-	q.responses++
-	difference := q.env.Since(c.AdmittedAt) - q.latency
-	weight := min(max(1.0/latencySamples, float64(q.env.Since(q.respondedAt))/float64(latencyMemory)), 1)
-	q.latency += time.Duration(weight * float64(difference))
-	q.deviation += time.Duration(weight * float64(difference.Abs()-q.deviation))
-	q.respondedAt = q.env.Now
+	q.forecast.observeResponse(c.AdmittedAt, q.env.Now)
+	if !c.Abandoned {
+		q.patience.observeServed(q.env.Since(c.ArrivedAt))
+	}
 }
 
 // Cancel takes a call whose caller has given up, whether or not it is in the queue.
 func (q *Queue) Cancel(c *call.Call) {
-	timeout := q.env.Since(c.ArrivedAt)
-	renews := c.AdmittedAt.After(q.presumedUntil)
-	// One patient caller must not leave the others unprotected for as long as it has waited.
-	shortens := !c.AdmittedAt.IsZero() && timeout < q.presumed
-	if c.Deadline.IsZero() && (renews || shortens) {
-		q.presumed, q.presumedUntil = timeout, q.env.Now.Add(timeout)
+	c.Abandoned = true
+	if c.Deadline.IsZero() || c.Deadline.Sub(q.env.Now) > transitTime {
+		q.patience.observeHangUp(q.env.Since(c.ArrivedAt), q.env.Now)
 	}
 
 	if c.Waiting {

@@ -39,55 +39,69 @@ func TestOnlyACallThatMayMissItsDeadlineIsPassedOver(t *testing.T) {
 		responses                 uint64 // while the calls have waited
 		want                      []int
 	}{
-		"no deadlines":                {want: []int{900, 820, 450, 100}},
-		"ample deadlines":             {timeout: 2000 * ms, want: []int{900, 820, 450, 100}},
-		"tight deadlines":             {timeout: 1000 * ms, want: []int{450, 100, 820, 900}},
-		"no time for the way back":    {timeout: 1110 * ms, want: []int{450, 100, 820, 900}},
-		"the queue moves fast enough": {timeout: 1000 * ms, responses: 4, want: []int{820, 450, 100, 900}},
-		"a caller has hung up":        {hungUpAfter: 1000 * ms, want: []int{450, 100, 820, 900}},
-		"that was long ago":           {hungUpAfter: 1000 * ms, ago: 1001 * ms, want: []int{900, 820, 450, 100}},
-		"the others state deadlines":  {hungUpAfter: 200 * ms, timeout: time.Hour, want: []int{900, 820, 450, 100}},
+		"no deadlines":                 {want: []int{900, 820, 450, 100}},
+		"ample deadlines":              {timeout: 2000 * ms, want: []int{900, 820, 450, 100}},
+		"tight deadlines":              {timeout: 1000 * ms, want: []int{450, 100, 820, 900}},
+		"no time for the way back":     {timeout: 1110 * ms, want: []int{450, 100, 820, 900}},
+		"the queue moves fast enough":  {timeout: 1000 * ms, responses: 4, want: []int{820, 450, 100, 900}},
+		"callers hang up":              {hungUpAfter: 1000 * ms, want: []int{450, 100, 820, 900}},
+		"that was long ago":            {hungUpAfter: 1000 * ms, ago: 2 * hangUpMemory, want: []int{900, 820, 450, 100}},
+		"they do so before a deadline": {hungUpAfter: 1000 * ms, timeout: time.Hour, want: []int{450, 100, 820, 900}},
+		"some calls outlast them":      {hungUpAfter: 500 * ms, want: []int{900, 820, 100, 450}},
 	} {
 		q := NewQueue(membertest.Env())
-		q.latency, q.deviation = 160*ms, 10*ms
+		q.forecast.latency = average{160 * ms, 10 * ms}
 		if test.hungUpAfter != 0 {
-			push(q, test.hungUpAfter, 0)
-			q.Cancel(q.Pop())
+			hangUp(q, minHangUps, test.hungUpAfter, test.timeout)
 		}
 		q.env.Now = q.env.Now.Add(test.ago)
 		for _, age := range []time.Duration{820, 100, 900, 450} {
 			push(q, age*ms, test.timeout)
 		}
-		q.responses += test.responses
+		q.forecast.responses += test.responses
 		require.Equal(t, test.want, popAges(q), name)
 	}
 }
 
-func TestOnlyAHangUpAfterLeavingIsPresumedOfOthers(t *testing.T) {
-	q := NewQueue(membertest.Env())
-	q.Cancel(push(q, 200*ms, 0))
-	push(q, 200*ms, time.Hour)
-	q.Cancel(q.Pop())
-	require.Zero(t, q.presumed)
-
-	push(q, 200*ms, 0)
-	q.Cancel(q.Pop())
-	push(q, 900*ms, 0)
-	q.Cancel(q.Pop())
-	require.Equal(t, 200*ms, q.presumed, "a call that leaves under a presumption does not renew it")
-
-	q = NewQueue(membertest.Env())
-	for _, waited := range []time.Duration{900 * ms, 200 * ms} {
-		push(q, waited, 0)
-		q.Cancel(q.Pop())
-		require.Equal(t, waited, q.presumed, "but it shortens it")
+func hangUp(q *Queue, callers int, after, timeout time.Duration) {
+	for range callers {
+		q.Cancel(push(q, after, timeout))
 	}
+}
+
+func TestOnlyCommonHangUpsArePresumedOfOthers(t *testing.T) {
+	q := NewQueue(membertest.Env())
+	hangUp(q, 100, 990*ms, time.Second)
+	require.False(t, q.AreCallersHangingUp(), "they have left at their deadline")
+	hangUp(q, minHangUps-1, 200*ms, 0)
+	require.False(t, q.AreCallersHangingUp())
+	hangUp(q, 1, 200*ms, 0)
+	require.True(t, q.AreCallersHangingUp())
+
+	for _, waited := range []time.Duration{100 * ms, 300 * ms} {
+		push(q, waited, 0)
+		q.ObserveResponse(q.Pop())
+		require.Equal(t, waited < 200*ms, q.AreCallersHangingUp())
+	}
+}
+
+func TestPassedCallReturnsWhenItOutlastsTheHangUps(t *testing.T) {
+	q := NewQueue(membertest.Env())
+	q.forecast.latency.mean = 500 * ms
+	hangUp(q, minHangUps, time.Second, 0)
+	patient := push(q, 900*ms, 0)
+	push(q, 600*ms, 0)
+	require.Same(t, push(q, 0, 0), q.Pop())
+
+	q.env.Now = q.env.Now.Add(200 * ms)
+	push(q, 0, 0)
+	require.Same(t, patient, q.Pop())
 }
 
 // A query returns to its queue if the applier has had no time for it.
 func TestReturnedCallIsNotHiddenBehindLateOnes(t *testing.T) {
 	q := NewQueue(membertest.Env())
-	q.latency = 500 * ms
+	q.forecast.latency.mean = 500 * ms
 	patient := push(q, 900*ms, 0)
 	push(q, 800*ms, time.Second)
 	push(q, 100*ms, time.Second)
@@ -139,5 +153,5 @@ func TestLatencyFollowsRareResponsesQuickly(t *testing.T) {
 	}
 	respond(latencySamples, ms)
 	respond(20, 400*ms)
-	require.Greater(t, q.latency, 300*ms)
+	require.Greater(t, q.forecast.latency.mean, 300*ms)
 }

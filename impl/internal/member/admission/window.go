@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"math"
 	"time"
 
 	"multipaxos/impl/internal/member/base"
@@ -13,20 +14,22 @@ const (
 	// maxDelay bounds how long a member under overload delays the others, and the operator.
 	maxDelay = 500 * time.Millisecond
 	// batchTime bounds the Apply of a batch, whose responses leave only at its end. Several batches
-	// fit in a member's part of the delay.
-	batchTime = minDelay / 8
+	// fit in backlogTime.
+	batchTime = backlogTime / 4
+	// backlogTime is the proposed work that bridges a late vote. Each read has to wait for it.
+	backlogTime = minDelay / 2
 
 	// jitterFactor is needed because only the shortest of the recent round trips is known.
 	jitterFactor = 2
 	// fsyncsOnPath counts the vote, and an fsync in progress at each of a forwarded command's stops.
 	fsyncsOnPath = 4
 
-	// minCommands lets one command travel while another is applied, so that no member starves.
+	// minCommands lets one command travel while another is applied.
 	minCommands = 2
 	// costSamples is the memory of the cost of Apply. It is long, so that one costly command does not
-	// close the window. It ends earlier if those commands have taken maxDelay.
+	// shrink the batches. It ends earlier if those commands have taken maxDelay.
 	costSamples = 256
-	// initialCost stands in until Apply has been measured, and lets about 16 commands out.
+	// initialCost stands in until Apply has been measured.
 	initialCost = 2 * time.Millisecond
 
 	// slowestLink is 10 Mbit/s in bytes per second, the least for which goodput is promised.
@@ -37,21 +40,25 @@ const (
 	commandOverhead = 32
 )
 
-// A Window limits the commands that a member has out, in number and in bytes, by rules 4 to 7.
+// A Window limits the bytes that a member has out, by rules 6 to 8. It also knows the path and the
+// cost of Apply, and so how many commands keep the state machine busy.
 //
 // Invariant: a command counts from Take to Release, even if it is canceled. It still costs the cluster.
 type Window struct {
-	env     *base.Env
-	members int
-	path    time.Duration
-	out     base.Usage
+	env      *base.Env
+	members  int
+	path     time.Duration
+	out      base.Usage
+	hasQuota bool
+
+	links    time.Duration // the round trip behind the data on the commands' links
+	pingedAt time.Time
 
 	delay      time.Duration
-	delayUntil time.Time // the deadline of the call that has set delay
+	delayUntil time.Time // until then, calls without a deadline leave it alone
 
 	// Recent commands of all members in the local state machine. These are halved together.
 	applied   float64
-	own       float64 // those that were this member's
 	applyTime time.Duration
 
 	bytes         int // the limit
@@ -63,7 +70,8 @@ type Window struct {
 type period struct {
 	startedAt      time.Time
 	bytes, outputs int
-	wasTimely      bool // some command took less than a period
+	wasTimely      bool // some command took less than a period, or did not wait for links
+	wasWide        bool // some command may have waited for links, or has left in vain
 }
 
 // NewWindow returns a Window without commands.
@@ -80,11 +88,33 @@ func (w *Window) SetPath(members int, roundTrips, idleFsync, fsync time.Duration
 	w.members, w.path = max(members, 1), jitterFactor*roundTrips+fsyncsOnPath*idleFsync
 }
 
-// quota returns how much of the state machine's time this member may have out. The fractions of all
-// members add up to 1, so a member can use the delay that idle ones leave.
-func (w *Window) quota() time.Duration {
-	fraction := min(w.own/max(w.applied, 1), 1)
-	return w.path + minDelay/time.Duration(w.members) + time.Duration(fraction*float64(w.delay-minDelay))
+// SetQuota says whether the leader cannot pass over commands, because its release is older. The
+// member must then keep its surplus, and gets an equal part of minDelay.
+func (w *Window) SetQuota(hasQuota bool) { w.hasQuota = hasQuota }
+
+// ObserveLinks takes a ping that has waited behind the data, on the links that this member's
+// commands need.
+func (w *Window) ObserveLinks(pingedAt time.Time, roundTrip time.Duration) {
+	w.pingedAt, w.links = pingedAt, roundTrip
+}
+
+// Links returns the last such round trip, or 0 if it is outdated.
+func (w *Window) Links() time.Duration {
+	if w.env.Since(w.pingedAt) > jitterFactor*w.links+maxDelay {
+		return 0
+	}
+	return w.links
+}
+
+// MayBeLate reports whether a command has been out for so long that ObserveLinks will matter.
+func (w *Window) MayBeLate(out time.Duration) bool { return out > w.path+minDelay/2 }
+
+// timeOnLinks returns how much of a command's latency links can have caused. A narrower window
+// would not shorten a wait for the state machine, and would only starve this member.
+func (w *Window) timeOnLinks(c *call.Call) time.Duration {
+	// A probe is sent in one interval, and noted in the next. After that, the next ping is overdue.
+	overdue := w.env.Since(w.pingedAt) - 2*w.env.Scaled(base.ProbeInterval)
+	return min(w.env.Since(c.AdmittedAt), jitterFactor*min(max(w.links, overdue), time.Hour))
 }
 
 // periodLength returns the time whose completed bytes may be out.
@@ -106,6 +136,11 @@ func (w *Window) BatchCommands() int {
 	return 1 + int(min(w.commandsIn(d), float64(limits.Queue.Calls)))
 }
 
+// BusyCommands returns how many proposed commands keep the state machine busy.
+func (w *Window) BusyCommands() int {
+	return minCommands + int(min(w.commandsIn(w.path+backlogTime), math.MaxInt32-minCommands))
+}
+
 // IsOpen reports whether another command may leave.
 func (w *Window) IsOpen() bool {
 	if !w.out.Fits(0, w.env.Limits.Queue) {
@@ -114,7 +149,10 @@ func (w *Window) IsOpen() bool {
 	if w.out.Calls < minCommands || w.env.NoLoadControl {
 		return true
 	}
-	return w.out.Bytes < w.bytes && float64(w.out.Calls) < w.commandsIn(w.quota())
+	if w.hasQuota && float64(w.out.Calls) >= w.commandsIn(w.path+minDelay/time.Duration(w.members)) {
+		return false
+	}
+	return w.out.Bytes < w.bytes
 }
 
 // Take counts a command that leaves.
@@ -124,15 +162,18 @@ func (w *Window) Take(c *call.Call) {
 }
 
 // Release stops counting a command, which has its response or is known to get none.
-func (w *Window) Release(c *call.Call) { w.out.Remove(c.Credit) }
+func (w *Window) Release(c *call.Call) {
+	w.out.Remove(c.Credit)
+	w.current.wasWide = w.current.wasWide || c.Abandoned
+}
 
 // ObserveWait takes a command that leaves after it has waited for the window.
-func (w *Window) ObserveWait(c *call.Call) {
+func (w *Window) ObserveWait(c *call.Call, mayHangUp bool) {
 	// A caller that states no deadline may be about to hang up, so it adds no delay. But if it took
 	// back that of the others, nothing would leave until most of the window had drained.
-	if !c.Deadline.IsZero() {
+	if !c.Deadline.IsZero() && !mayHangUp {
 		waited, timeout := w.env.Since(c.ArrivedAt), c.Deadline.Sub(c.ArrivedAt)
-		w.delay, w.delayUntil = max(minDelay, min(minDelay+waited, timeout/2, maxDelay)), c.Deadline
+		w.delay, w.delayUntil = max(minDelay, min(minDelay+waited, timeout/2, maxDelay)), w.env.Now.Add(maxDelay)
 	} else if w.env.Now.After(w.delayUntil) {
 		w.delay = minDelay
 	}
@@ -157,10 +198,11 @@ func (w *Window) ObserveResponse(c *call.Call, output int) {
 		w.endPeriod(length)
 	}
 
-	w.own++
 	p.bytes += c.Credit
 	p.outputs += output
-	if w.env.Since(c.AdmittedAt) <= length {
+	onLinks := w.timeOnLinks(c)
+	p.wasWide = p.wasWide || w.MayBeLate(onLinks)
+	if onLinks <= length {
 		p.wasTimely, w.bytes = true, max(w.bytes, p.bytes)
 	} else {
 		w.busyAt = w.env.Now
@@ -180,6 +222,9 @@ func (w *Window) endPeriod(length time.Duration) {
 		if bytes > w.bytes || !a.wasTimely && !b.wasTimely {
 			w.bytes = bytes
 		}
+		if !a.wasWide && !b.wasWide {
+			w.bytes = max(w.bytes, min(2*w.bytes, w.env.Limits.MinWindow))
+		}
 	}
 	w.last, w.current = w.current, period{startedAt: w.env.Now}
 }
@@ -191,11 +236,8 @@ func (w *Window) ObserveApplied(commands uint64, took time.Duration) {
 		return
 	}
 	if w.applied > costSamples || w.applyTime > maxDelay {
-		w.applied, w.own, w.applyTime = w.applied/2, w.own/2, w.applyTime/2
+		w.applied, w.applyTime = w.applied/2, w.applyTime/2
 	}
 	w.applied += float64(commands)
 	w.applyTime += took
 }
-
-// ObserveQueries takes time that the state machine has spent on queries while commands waited for it.
-func (w *Window) ObserveQueries(took time.Duration) { w.applyTime += took }

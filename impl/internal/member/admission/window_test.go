@@ -99,11 +99,15 @@ func TestWindowsKeepALinkBusyAndItsQueueShort(t *testing.T) {
 	}
 }
 
-func TestBurstLeavesAtOnceUnlessApplyIsSlow(t *testing.T) {
+func TestOnlyAQuotaLimitsTheNumberOfCommands(t *testing.T) {
+	require.Greater(t, len(fill(newWindow(membertest.Env(), 0, time.Hour))), 1000)
+
 	burst := func(roundTrips, cost time.Duration) int {
 		env := membertest.Env()
 		env.Scale = 25 // the leader timeout does not matter
-		return len(fill(newWindow(env, roundTrips, cost)))
+		w := newWindow(env, roundTrips, cost)
+		w.SetQuota(true)
+		return len(fill(w))
 	}
 	require.Greater(t, burst(0, time.Microsecond), 1000)
 	require.Equal(t, 34, burst(0, ms))
@@ -136,38 +140,51 @@ func TestWindowShrinksWhileAllAreLateAndOpensAfterwards(t *testing.T) {
 	require.Greater(t, len(fill(w)), 1000)
 }
 
-func TestWindowGrowsWithTheWaitAndTheFractionOfTheWork(t *testing.T) {
+func TestNarrowWindowOpensWhenTheLinksAreClear(t *testing.T) {
+	w := newWindow(membertest.Env(), ms, 0)
+	w.bytes = 50_000
+	for range 8 {
+		w.ObserveLinks(w.env.Now.Add(time.Second-ms), ms)
+		respond(w, fill(w), time.Second)
+	}
+	require.Greater(t, len(fill(w)), 1000)
+}
+
+func TestMemoryIsBoundedWithoutLoadControl(t *testing.T) {
+	w := newWindow(membertest.Env(), ms, 0)
+	w.env.NoLoadControl, w.env.Limits.Queue = true, base.Usage{Calls: 3000, Bytes: 32 << 20}
+	for range 3000 {
+		require.True(t, w.IsOpen())
+		w.Take(&call.Call{Command: batch.Command{Input: input}})
+	}
+	require.False(t, w.IsOpen())
+}
+
+func TestDelayGrowsWithTheWait(t *testing.T) {
 	for _, test := range []struct {
-		waited, timeout time.Duration
-		fraction        float64 // of the applied commands that were the member's own
-		want            int
+		waited, timeout, want time.Duration
+		mayHangUp             bool
 	}{
-		{waited: 0, timeout: time.Second, fraction: 1, want: 34},
-		{waited: 200 * ms, timeout: time.Second, fraction: 0, want: 34},
-		{waited: 200 * ms, timeout: time.Second, fraction: 0.5, want: 134},
-		{waited: 200 * ms, timeout: time.Second, fraction: 1, want: 234},
-		{waited: 200 * ms, timeout: 300 * ms, fraction: 1, want: 84},
-		{waited: 9 * time.Second, timeout: 10 * time.Second, fraction: 1, want: 434},
-		{waited: time.Hour, fraction: 1, want: 34},
+		{waited: 0, timeout: time.Second, want: minDelay},
+		{waited: 200 * ms, timeout: time.Second, want: 300 * ms},
+		{waited: 200 * ms, timeout: 300 * ms, want: 150 * ms},
+		{waited: 9 * time.Second, timeout: 10 * time.Second, want: maxDelay},
+		{waited: 9 * time.Second, timeout: 10 * time.Second, mayHangUp: true, want: minDelay},
 	} {
 		w := newWindow(membertest.Env(), 0, ms)
-		w.own = test.fraction
-		c := &call.Call{ArrivedAt: w.env.Now.Add(-test.waited)}
-		if test.timeout > 0 {
-			c.Deadline = c.ArrivedAt.Add(test.timeout)
-		}
-		w.ObserveWait(c)
-		require.Len(t, fill(w), test.want, "%+v", test)
+		arrivedAt := w.env.Now.Add(-test.waited)
+		w.ObserveWait(&call.Call{ArrivedAt: arrivedAt, Deadline: arrivedAt.Add(test.timeout)}, test.mayHangUp)
+		require.Equal(t, test.want, w.delay, "%+v", test)
 	}
 }
 
 func TestCallWithoutDeadlineDoesNotShutTheWindowOfOthers(t *testing.T) {
 	w := newWindow(membertest.Env(), 0, ms)
-	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now.Add(-200 * ms), Deadline: w.env.Now.Add(time.Second)})
-	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now})
+	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now.Add(-200 * ms), Deadline: w.env.Now.Add(time.Second)}, false)
+	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now}, false)
 	require.Equal(t, minDelay+200*ms, w.delay)
 
 	w.env.Now = w.env.Now.Add(2 * time.Second)
-	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now})
+	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now}, false)
 	require.Equal(t, minDelay, w.delay)
 }

@@ -52,9 +52,11 @@ type Applier struct {
 	heldBytes int
 	welcome   *heldWelcome // waits for a job
 	applyJobs int          // since the last job for readers; see areReadersDue
-	timers    []paxos.Timer
-	suspended bool // no decision is applied until a checkpoint has truncated the log
-	paused    bool // no decision is applied until a checkpoint is written
+
+	proposalDelay time.Duration
+	timers        []paxos.Timer
+	suspended     bool // no decision is applied until a checkpoint has truncated the log
+	paused        bool // no decision is applied until a checkpoint is written
 
 	// These are for a store; see commit.go.
 	pacer     *store.Pacer
@@ -302,6 +304,10 @@ func (a *Applier) PlanJob(r *paxos.Replica, takeReaders func() Readers) *Job {
 	return j
 }
 
+// SetProposalDelay takes how long commands wait before this member proposes them. That is part of
+// their lag, because a leader proposes little while its state machine is behind.
+func (a *Applier) SetProposalDelay(d time.Duration) { a.proposalDelay = d }
+
 // areReadersDue reports whether the next job should serve queries. Jobs alternate between queries
 // and decisions, so that neither starves. Decisions get priority once they lag, or the lag would
 // grow until queries become ready only at their deadlines.
@@ -310,7 +316,7 @@ func (a *Applier) areReadersDue(r *paxos.Replica) bool {
 	if !a.CanApply(r) {
 		return true
 	}
-	if next, _ := a.held.Get(r.Slot); a.env.Since(next.arrivedAt) > a.env.Scaled(maxLag) {
+	if next, _ := a.held.Get(r.Slot); a.proposalDelay+a.env.Since(next.arrivedAt) > a.env.Scaled(maxLag) {
 		return a.applyJobs >= jobsWhileLagging
 	}
 	return a.applyJobs > 0

@@ -13,10 +13,11 @@ import (
 // request: the client's goroutine fills it in, and from then on only the event loop uses its
 // fields. Done is reused, so a second response would reach another call.
 type Call struct {
-	Command batch.Command // for a query, only Input is set
-	ID      uint64        // request ID, assigned by the member that the client called
-	Relays  *Call         // the forwarded command that this one passes on, or nil
-	From    paxos.NodeID  // the follower that forwarded the command, or 0 for a local client
+	Command   batch.Command // for a query, only Input is set
+	ID        uint64        // request ID, assigned by the member that the client called
+	Relays    *Call         // the forwarded command that this one passes on, or nil
+	RelayedAs uint64        // the ID of the command that passes this one on, or 0
+	From      paxos.NodeID  // the follower that forwarded the command, or 0 for a local client
 
 	Internal      bool          // issued by the member itself; nobody awaits the response
 	MemberSession bool          // uses the member's session, and joins it when first sent
@@ -26,9 +27,10 @@ type Call struct {
 	LastRead      uint64        // the latest quorum read that began before the query arrived
 
 	Deadline        time.Time // zero unless the caller has stated one
+	DueAt           time.Time // when the leader expects the caller to give up; zero until that is reported
 	ArrivedAt       time.Time // when the event loop took it
 	ResponsesBefore uint64    // how many its admission queue had seen by then
-	AdmittedAt      time.Time // when the command got its request ID, or the query went to the applier
+	AdmittedAt      time.Time // when the command was queued for the leader, or the query went to the applier
 	ForwardedAt     time.Time // when it was last proposed or forwarded; zero while it is queued
 	Credit          int       // its bytes in the admission window; 0 unless it has passed that
 
@@ -36,7 +38,7 @@ type Call struct {
 	RecordedAs uint64        // its number in the journal, or 0
 	Pending    bool          // a Table or a queue holds it, and a response is still wanted
 	Waiting    bool          // an admission queue holds it
-	Abandoned  bool          // it was canceled after it was sent, and stays pending for its credit
+	Abandoned  bool          // it was canceled; a command that was sent stays pending for its credit
 	responded  bool          // Done may already belong to another call
 	settled    atomic.Bool
 }

@@ -35,6 +35,7 @@ const (
 	kindWelcome // or its offer; all are copies of each other, although each has the latest decision
 	kindSnapshotChunk
 	kindFrameChunk
+	kindOutput // never repeated, and recorded only for its size
 )
 
 // A flight is data with successive indexes that may not have reached its peer yet. A stream of
@@ -70,9 +71,13 @@ type record struct {
 	flights []flight
 	bytes   int // the total size of flights
 
+	outputs     uint64 // the index of the last output
+	outputBytes int    // those queued or in flight, and those refused since the last call of forget
+
 	unpingedBytes, unpingedFlights int // added to flights since the last ping
 	pingedAt                       time.Time
 	roundTrip                      time.Duration // how long the last answered ping took
+	drainedAt                      time.Time     // when that was sent
 	wantsPing                      bool
 }
 
@@ -121,6 +126,16 @@ func (r *record) forget(ended func(flight) bool) {
 	for i := range r.flights {
 		r.bytes += r.flights[i].size
 	}
+	r.outputBytes = sizeOfOutputs(r.queued) + sizeOfOutputs(r.flights)
+}
+
+func sizeOfOutputs(flights []flight) (size int) {
+	for i := range flights {
+		if flights[i].first.kind == kindOutput {
+			size += flights[i].size
+		}
+	}
+	return size
 }
 
 // maxBytesInFlight is what a peer would store at most, and room to find out that it has done so.
@@ -134,6 +149,16 @@ func (o *Outbox) isFull(to paxos.NodeID) bool {
 		o.PingBulk(to)
 	}
 	return full
+}
+
+// HasRoomForOutputs reports whether a response would leave the log its room in a peer's record. If
+// not, it starts to find out what has arrived.
+func (o *Outbox) HasRoomForOutputs(to paxos.NodeID) bool {
+	if o.peers[to].outputBytes < o.maxBytesInFlight()/2 || !o.SupportsCurrentVersion(to) {
+		return true
+	}
+	o.PingBulk(to)
+	return false
 }
 
 // inFlight returns the flight that has id, and starts to find out if it was lost. It may return nil.
@@ -213,7 +238,19 @@ func (o *Outbox) flushPing(to paxos.NodeID) {
 // and may be sent again.
 func (o *Outbox) MarkDrained(to paxos.NodeID, pingedAt time.Time) {
 	o.peers[to].roundTrip = o.env.Since(pingedAt)
+	o.peers[to].drainedAt = pingedAt
 	o.peers[to].forget(func(f flight) bool { return !f.pingedAt.IsZero() && !f.pingedAt.After(pingedAt) })
+}
+
+// BulkRoundTrip returns how long the last answered ping behind a peer's data took.
+func (o *Outbox) BulkRoundTrip(to paxos.NodeID) time.Duration { return o.peers[to].roundTrip }
+
+// DrainedAt returns the time before which all data for a peer is known to have left the link.
+func (o *Outbox) DrainedAt(to paxos.NodeID) time.Time {
+	if p := &o.peers[to]; len(p.flights) > 0 || !o.SupportsCurrentVersion(to) {
+		return p.drainedAt
+	}
+	return o.env.Now
 }
 
 // IsSendingWelcome reports whether a Welcome or an offer may be in flight to a peer.

@@ -162,12 +162,26 @@ func (o *Outbox) SendCommand(to paxos.NodeID, m peermsg.Command) {
 	if len(p.bulk)+len(m.Command.Input) > catchUpFrame && slices.ContainsFunc(p.queued, isOpenPromise) {
 		p.closeBulk()
 	}
+	// If a whole window crossed a slow link as one frame, the leader's links would be idle meanwhile.
+	const slowRoundTrip = 25 * time.Millisecond
+	if len(p.bulk) >= base.LargeMessage/2 && p.roundTrip > slowRoundTrip {
+		p.closeBulk()
+	}
 	o.commitBulk(to, m.Append(o.openBulk(to)))
 }
 
 // SendResponse queues the response to a forwarded command.
 func (o *Outbox) SendResponse(to paxos.NodeID, m peermsg.Response) {
-	o.commitBulk(to, m.Append(o.openBulk(to)))
+	// Even a full queue of commands with smaller outputs fits in the network's queue.
+	const minRecorded = 512
+	p, frame := &o.peers[to], m.Append(o.openBulk(to))
+	if len(m.Answer.Output) < minRecorded || !o.SupportsCurrentVersion(to) {
+		o.commitBulk(to, frame)
+		return
+	}
+	p.outputs++
+	p.outputBytes += len(frame) - len(p.bulk)
+	o.commitData(to, dataID{kind: kindOutput, index: p.outputs}, frame)
 }
 
 // SendUrgent queues a control message.

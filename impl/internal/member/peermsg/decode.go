@@ -138,6 +138,7 @@ func readCondition(r *wire.Reader) Condition {
 	c.Backlogged = bits&backloggedBit != 0
 	c.BulkSilent = bits&bulkSilentBit != 0
 	c.Ahead = bits&aheadBit != 0
+	c.KnowsDeadlines = bits&knowsDeadlinesBit != 0
 	c.Recoverable = paxos.Slot(r.Number())
 	return c
 }
@@ -146,6 +147,18 @@ func decodeSlot(body string) (paxos.Slot, error) {
 	r := wire.NewReader([]byte(body))
 	slot := paxos.Slot(r.Number())
 	return slot, r.Err()
+}
+
+func decodeDeadline(body string) (Deadline, error) {
+	r := wire.NewReader([]byte(body))
+	m := Deadline{ID: r.Number(), Remaining: time.Duration(r.Number())}
+	return m, r.Err()
+}
+
+func decodeCancel(body string) (Cancel, error) {
+	r := wire.NewReader([]byte(body))
+	m := Cancel{ID: r.Number()}
+	return m, r.Err()
 }
 
 func decodePongHeld(body string) (PongHeld, error) {

@@ -30,4 +30,5 @@
 //	5        3        Greeting Stamp LogRequest FrameOffer FrameChunkRequest FrameChunk
 //	6        3        PongHeld
 //	7        3        SnapshotPreparing ChunkInFlight SnapshotWithdrawn
+//	10       3        Deadline Cancel
 package peermsg

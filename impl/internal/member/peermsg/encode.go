@@ -36,6 +36,7 @@ const (
 	backloggedBit
 	bulkSilentBit
 	aheadBit
+	knowsDeadlinesBit
 )
 
 // flexibleBit is a flag of an encoded offer.
@@ -91,6 +92,15 @@ func appendChunkID(frame []byte, w transfer.Want) []byte {
 	return wire.AppendNumber(appendSum(frame, w.Sum, w.Length), w.Offset)
 }
 
+func (m Deadline) Append(frame []byte) []byte {
+	body := wire.AppendNumber(wire.AppendNumber(nil, m.ID), uint64(m.Remaining))
+	return appendExtension(frame, extensionDeadline, body)
+}
+
+func (m Cancel) Append(frame []byte) []byte {
+	return appendExtension(frame, extensionCancel, wire.AppendNumber(nil, m.ID))
+}
+
 func (m ChunkInFlight) Append(frame []byte) []byte {
 	return appendExtension(frame, extensionChunkInFlight, wire.AppendNumber(nil, uint64(m.Slot)))
 }
@@ -113,7 +123,7 @@ func (m PongCondition) Append(frame []byte) []byte {
 	frame = wire.AppendNumber(wire.AppendNumber(append(frame, tagPongCondition), m.Number), uint64(c.Disk))
 	bits := bitsIf(c.CanLead, canLeadBit) | bitsIf(c.Quarantined, quarantinedBit) |
 		bitsIf(c.JudgesProgress, judgesProgressBit) | bitsIf(c.Backlogged, backloggedBit) |
-		bitsIf(c.BulkSilent, bulkSilentBit) | bitsIf(c.Ahead, aheadBit)
+		bitsIf(c.BulkSilent, bulkSilentBit) | bitsIf(c.Ahead, aheadBit) | bitsIf(c.KnowsDeadlines, knowsDeadlinesBit)
 	frame = append(wire.AppendNumber(frame, c.Promised.N), byte(c.Promised.Leader), bits)
 	return wire.AppendNumber(frame, uint64(c.Recoverable))
 }

@@ -36,6 +36,8 @@ const (
 	extensionChunkInFlight     batch.Status = 3
 	extensionSnapshotPreparing batch.Status = 4
 	extensionSnapshotWithdrawn batch.Status = 5
+	extensionDeadline          batch.Status = 6
+	extensionCancel            batch.Status = 7
 )
 
 func appendExtension(frame []byte, kind batch.Status, body []byte) []byte {
@@ -51,6 +53,10 @@ func (d *decoder) decodeExtension(kind batch.Status, body string) (m Message, er
 		m, err = decodeGreeting(body)
 	case extensionPongHeld:
 		m, err = decodePongHeld(body)
+	case extensionDeadline:
+		m, err = decodeDeadline(body)
+	case extensionCancel:
+		m, err = decodeCancel(body)
 	case extensionChunkInFlight:
 		slot, err := decodeSlot(body)
 		return ChunkInFlight{slot}, err

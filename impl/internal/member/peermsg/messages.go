@@ -35,6 +35,15 @@ type (
 		Answer batch.Answer
 	}
 
+	// A Deadline says how much longer the caller of a Command is expected to wait.
+	Deadline struct {
+		ID        uint64
+		Remaining time.Duration
+	}
+
+	// A Cancel says that the caller of a Command has given up. The Command still gets a Response.
+	Cancel struct{ ID uint64 }
+
 	// VoteDecided replaces a paxos.Decision whose proposal the receiver has from an Accept. There
 	// is only one proposal for each slot and ballot.
 	VoteDecided struct {
@@ -144,6 +153,8 @@ type Condition struct {
 	Backlogged     bool // it refuses votes until its state machine has caught up
 	Ahead          bool // it has applied all its decisions, and more than the leader has announced
 	BulkSilent     bool // no bulk data of the receiver has reached it for base.ContactTimeout
+
+	KnowsDeadlines bool // it sends and handles Deadline and Cancel, as release 10 does
 }
 
 // IDRanges is a set of request IDs, as the ascending bounds of half-open ranges.
@@ -229,6 +240,8 @@ func (s Stamp) Belongs() bool { return s.State == StampWithID || s.State == Stam
 
 func (Command) Kind() Kind           { return "Command" }
 func (Response) Kind() Kind          { return "Response" }
+func (Deadline) Kind() Kind          { return "Deadline" }
+func (Cancel) Kind() Kind            { return "Cancel" }
 func (VoteDecided) Kind() Kind       { return "VoteDecided" }
 func (LeadRequest) Kind() Kind       { return "LeadRequest" }
 func (SnapshotPreparing) Kind() Kind { return "SnapshotPreparing" }

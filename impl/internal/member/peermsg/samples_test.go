@@ -32,6 +32,8 @@ var samples = []sample{
 	{&Command{9, batch.Command{Session: 7, Seq: 6, Low: 5, Input: "anne"}}, "800907060504616e6e65"},
 	{new(Marker(9)), "8089808080808080808001ffffffffffffffffff010101066d61726b6572"},
 	{&Response{9, batch.Answer{Status: batch.Literal, Output: "1"}}, "8109040131"},
+	{Deadline{9, 5}, "810006020905"},
+	{Cancel{9}, "8100070109"},
 	{VoteDecided{5, ballot}, "88050403"},
 	{LeadRequest{3}, "8503"},
 
@@ -57,6 +59,7 @@ var samples = []sample{
 	{PongCondition{UrgentPing | 9, Condition{Disk: 8, Promised: ballot, CanLead: true}},
 		"89898080808080808080010804030100"},
 	{PongCondition{UrgentPing | 9, Condition{Quarantined: true, Recoverable: 6}}, "89898080808080808080010000000206"},
+	{PongCondition{UrgentPing | 9, Condition{KnowsDeadlines: true}}, "89898080808080808080010000004000"},
 	{PongHeld{9, nil}, "810002020900"},
 	{PongHeld{9, IDRanges{3, 5, 700, 701}}, "8100020709040302b70501"},
 

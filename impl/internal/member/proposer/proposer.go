@@ -240,6 +240,14 @@ func (p *Proposer) freeLane(l *proposalLane) {
 	p.inFlight, p.inFlightBytes = p.inFlight-1, p.inFlightBytes-l.size
 }
 
+// CommandsInFlight counts the commands in the batches that await their answers.
+func (p *Proposer) CommandsInFlight() (n int) {
+	for i := range p.lanes {
+		n += len(p.lanes[i].calls)
+	}
+	return n
+}
+
 // Stats describe a Proposer.
 type Stats struct {
 	InFlight, InFlightBytes int    // the batches that await their answers

@@ -1,9 +1,12 @@
 package router
 
 import (
+	"time"
+
 	"multipaxos/impl/internal/member/admission"
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/peermsg"
 )
 
 // A client's command waits at its member until the window lets it out; see package admission. Only
@@ -32,18 +35,30 @@ func (r *Router) Submit(c *call.Call) {
 	}
 }
 
-// AdmitWaiting queues as many of the waiting commands as the window allows.
+// AdmitWaiting queues as many of the waiting commands as the window and the links allow, and puts
+// the queue in order.
 func (r *Router) AdmitWaiting() {
+	r.sendUnsent()
 	for r.unadmitted.Calls > 0 && r.window.IsOpen() {
 		c := r.waiting.Pop()
 		r.unadmitted.Remove(c.Size())
-		r.window.ObserveWait(c)
+		r.window.ObserveWait(c, r.waiting.AreCallersHangingUp())
+		r.countHold(c.ArrivedAt)
 		r.admit(c)
 	}
 
 	r.window.ObserveBacklog(r.unadmitted.Calls > 0)
 	if r.unadmitted.Calls > 0 {
 		r.peers.KeepProbing() // the window may be full because the path has grown
+	}
+	r.review()
+}
+
+// countHold takes the end of a command's wait. A short one was only for the next batch.
+func (r *Router) countHold(since time.Time) {
+	if waited := r.env.Since(since); waited > admission.ReviewInterval {
+		r.holds++
+		r.heldFor += waited
 	}
 }
 
@@ -63,15 +78,20 @@ func (r *Router) Cancel(c *call.Call) {
 		return
 	case c.AdmittedAt.IsZero():
 		c.Pending = false
+		r.countHold(c.ArrivedAt)
 		r.unadmitted.Remove(c.Size())
 	case c.ForwardedAt.IsZero():
+		r.countHold(c.AdmittedAt)
 		r.remove(c)
 		r.sweepQueues()
 	default:
 		r.calls.DropInput(c)
-		c.Abandoned = true
 		r.abandoned++
+		if r.forwards() {
+			r.outbox.SendBulk(r.route.hop, peermsg.Cancel{ID: c.ID})
+		}
 	}
+	r.scheduler.ObserveCancel(c)
 	c.Command.Input = ""
 	r.cancellations++
 	r.waiting.Cancel(c)

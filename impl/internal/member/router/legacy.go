@@ -8,7 +8,16 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file is needed only if the leader runs release 5 or older, or the Network reports no
+// observeOlderPeers finds the peers of release 9 or older, which neither report deadlines nor act on
+// them.
+func (r *Router) observeOlderPeers() {
+	isOlder := func(_ paxos.NodeID, c peermsg.Condition) bool { return !c.KnowsDeadlines }
+	older := r.peers.AliveSince(time.Time{}, isOlder)
+	r.scheduler.SetOlderPeers(older)
+	r.window.SetQuota(r.forwards() && (older.Has(r.route.hop) || older.Has(r.route.leader)))
+}
+
+// The rest is needed only if the leader runs release 5 or older, or the Network reports no
 // versions. Such a leader does not list the commands that it holds. The follower then sends a
 // peermsg.Marker behind its commands, and the response to that stands for an empty list.
 

@@ -207,6 +207,7 @@ func TestCanceledCommandKeepsItsCreditUntilItsFateIsKnown(t *testing.T) {
 		"the leader changes": func(r *routerTest, _ *call.Call) { r.Redirect(3) },
 	} {
 		r := newRouterTest(2, 5)
+		r.window.SetQuota(true)
 		r.window.ObserveApplied(1, time.Hour)
 		first, second, free := r.invoke("a"), r.invoke("b"), r.invoke("c")
 		r.invoke("d")

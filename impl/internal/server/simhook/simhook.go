@@ -79,6 +79,7 @@ type Probe interface {
 var (
 	Start    any // func(member.Options, *Env) (*member.Member, Probe, error)
 	Salvage  any // func(_ []disk.Files, _ func() paxos.Machine, lowLimits bool) (*member.Salvaged, error)
+	SetFiles any // func(*member.Options, disk.Files), for a member that is otherwise real
 	ConfigID any // func(member.Options) paxos.ConfigID
 
 	SalvageStores any // like Salvage, with []store.Source and member.SalvageOptions for the machine

@@ -1,0 +1,57 @@
+package admission
+
+import (
+	"time"
+
+	"multipaxos/impl/internal/member/call"
+)
+
+const (
+	// safetyDeviations is the margin that TCP gives a round trip. Under overload each call leaves at
+	// the last moment, so without a margin half of them would be late.
+	safetyDeviations = 4
+	// transitTime is for the way from a remote caller and back, which no latency here includes.
+	transitTime = 100 * time.Millisecond
+	// latencySamples is the memory of the mean latency. It spans several batches, because the
+	// responses of one are all alike.
+	latencySamples = 64
+	// latencyMemory ends that memory earlier if responses are rare. The mean would otherwise lag behind
+	// a growing queue for many deadlines.
+	latencyMemory = 2 * maxDelay
+)
+
+// An average is a moving mean of durations, and of their differences from it.
+type average struct{ mean, deviation time.Duration }
+
+func (a *average) add(sample time.Duration, weight float64) {
+	difference := sample - a.mean
+	a.mean += time.Duration(weight * float64(difference))
+	a.deviation += time.Duration(weight * float64(difference.Abs()-a.deviation))
+}
+
+// A forecast tells whether a call that leaves its queue now gets its response in time, by rule 2.
+type forecast struct {
+	responses   uint64
+	respondedAt time.Time
+	latency     average // from leaving to the response
+}
+
+func (f *forecast) observeResponse(leftAt, now time.Time) {
+	weight := min(max(1.0/latencySamples, float64(now.Sub(f.respondedAt))/float64(latencyMemory)), 1)
+	f.latency.add(now.Sub(leftAt), weight)
+	f.responses++
+	f.respondedAt = now
+}
+
+// safeLatency returns the time that is almost always enough.
+func (f *forecast) safeLatency() time.Duration {
+	return f.latency.mean + safetyDeviations*f.latency.deviation + transitTime
+}
+
+// isTooLate reports whether to pass over a call in a queue of the given length.
+func (f *forecast) isTooLate(c *call.Call, waited, timeout time.Duration, length int) bool {
+	mayWait, isAtRisk := timeout-f.latency.mean, waited+f.safeLatency() > timeout
+	// The responses during its wait show how fast the queue moves.
+	wouldWait := float64(waited) * float64(length) / float64(1+f.responses-c.ResponsesBefore)
+	return waited > mayWait || isAtRisk && wouldWait > float64(mayWait)
+}

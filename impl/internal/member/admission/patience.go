@@ -1,0 +1,51 @@
+package admission
+
+import "time"
+
+const (
+	// hangUpWeight is how many callers must outlast the hang-ups to outweigh one. Holding calls back
+	// for a smaller minority would save little.
+	hangUpWeight = 4
+	// minHangUps keeps a stray cancellation from changing anything.
+	minHangUps = 4
+	// hangUpSamples is the memory of the waits, and of the evidence.
+	hangUpSamples = 16
+	// hangUpMemory lets a presumption last from one peak of a load to the next.
+	hangUpMemory = time.Minute
+)
+
+// A patience learns how long callers really wait, by rule 3. A handler's timeout of 10 s says
+// nothing about a client that hangs up after one.
+type patience struct {
+	wait     average
+	samples  int
+	evidence int // weighted hang-ups, less the callers that have waited longer for a response
+	hungUpAt time.Time
+}
+
+func (p *patience) observeHangUp(waited time.Duration, now time.Time) {
+	if p.evidence == 0 || now.Sub(p.hungUpAt) > hangUpMemory {
+		*p = patience{wait: average{mean: waited}}
+	}
+	p.samples = min(p.samples+1, hangUpSamples)
+	p.wait.add(waited, 1/float64(p.samples))
+	p.evidence, p.hungUpAt = min(p.evidence+hangUpWeight, hangUpSamples*hangUpWeight), now
+}
+
+func (p *patience) observeServed(waited time.Duration) {
+	if p.evidence > 0 && waited > p.wait.mean {
+		p.evidence--
+	}
+}
+
+func (p *patience) isPresumed(now time.Time) bool {
+	return p.evidence >= minHangUps*hangUpWeight && now.Sub(p.hungUpAt) <= hangUpMemory
+}
+
+// timeout returns a time for which most callers wait.
+func (p *patience) timeout() time.Duration { return max(p.wait.mean-p.wait.deviation, p.wait.mean/2) }
+
+// longest returns a time after which a caller is evidently of another kind.
+func (p *patience) longest() time.Duration {
+	return p.wait.mean + safetyDeviations*p.wait.deviation + ReviewInterval
+}

@@ -1,0 +1,135 @@
+package admission
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/paxos"
+)
+
+const (
+	// ReviewInterval is how often the waiting calls are compared with their deadlines. A review visits
+	// them all, and must fit several times in transitTime.
+	ReviewInterval = transitTime / 4
+	// leadTime is how long a deadline is near before its command may be passed over. The command has
+	// several reviews and batches in which to get its turn.
+	leadTime = 2 * minDelay
+	// outdatedTimeouts is long enough after a presumed deadline for most callers to have left.
+	outdatedTimeouts = 4
+)
+
+// A Scheduler orders the commands that the leader has yet to propose, by rules 1, 2 and 4. It
+// knows a deadline from Call.DueAt, which is set only once the command has had to wait.
+type Scheduler struct {
+	env      *base.Env
+	forecast forecast
+
+	givingUpUntil time.Time
+	wasUrgent     bool // the last proposed command was, so an older one has the next turn
+
+	// The commands of these members state no deadlines, but are few: see Window.SetQuota.
+	olderPeers paxos.Addresses
+}
+
+// NewScheduler returns a Scheduler that knows of no deadline.
+func NewScheduler(env *base.Env) *Scheduler { return &Scheduler{env: env} }
+
+// SetOlderPeers takes the peers whose release reports no deadlines. All of theirs count as near.
+func (s *Scheduler) SetOlderPeers(peers paxos.Addresses) { s.olderPeers = peers }
+
+// ObserveArrival takes a command that enters the queue.
+func (s *Scheduler) ObserveArrival(c *call.Call) {
+	c.AdmittedAt, c.ResponsesBefore = s.env.Now, s.forecast.responses
+}
+
+// ObserveProposal takes a command that leaves the queue.
+func (s *Scheduler) ObserveProposal(c *call.Call) { s.wasUrgent = s.isUrgent(c) }
+
+// ObserveResponse takes a command that was proposed, and has been applied.
+func (s *Scheduler) ObserveResponse(c *call.Call) {
+	if !c.ForwardedAt.IsZero() {
+		s.forecast.observeResponse(c.ForwardedAt, s.env.Now)
+	}
+}
+
+// ObserveCancel takes a command whose caller has given up.
+func (s *Scheduler) ObserveCancel(c *call.Call) {
+	if !c.DueAt.IsZero() {
+		s.givingUpUntil = base.Latest(s.givingUpUntil, s.env.Now.Add(max(latencyMemory, s.env.Since(c.AdmittedAt))))
+	}
+}
+
+// AreCallersGivingUp reports whether a caller has recently given up after its deadline was reported.
+func (s *Scheduler) AreCallersGivingUp() bool { return s.env.Now.Before(s.givingUpUntil) }
+
+func (s *Scheduler) isUrgent(c *call.Call) bool {
+	if c.DueAt.IsZero() {
+		return c.From != 0 && s.olderPeers.Has(c.From)
+	}
+	needs := s.forecast.latency.mean + s.forecast.latency.deviation // the mean lags behind a growing queue
+	if s.AreCallersGivingUp() {
+		needs = s.forecast.safeLatency()
+	}
+	return c.DueAt.Sub(s.env.Now) < needs+leadTime
+}
+
+func (s *Scheduler) isTooLate(c *call.Call, length int) bool {
+	if c.DueAt.IsZero() || !s.AreCallersGivingUp() {
+		return false
+	}
+	// A presumed deadline may be wrong, and its correction lost. That must not starve the command.
+	waited, timeout := s.env.Since(c.AdmittedAt), c.DueAt.Sub(c.AdmittedAt)
+	isOutdated := s.env.Since(c.DueAt) > outdatedTimeouts*max(timeout, maxDelay)
+	return !isOutdated && s.forecast.isTooLate(c, waited, timeout, length)
+}
+
+// Reorder puts the commands in the order in which they should be proposed.
+func (s *Scheduler) Reorder(queue []*call.Call) {
+	// Once the last urgent command has left, those that it has overtaken are still in order.
+	if s.env.NoLoadControl || !s.AreCallersGivingUp() && !slices.ContainsFunc(queue, s.isUrgent) {
+		return
+	}
+
+	urgent, others, late := s.classify(queue)
+	wasUrgent, timely := s.wasUrgent, len(urgent)+len(others)
+	for i := range timely {
+		if len(urgent) == 0 || wasUrgent && len(others) > 0 && byArrival(others[0], urgent[0]) < 0 {
+			queue[i], others, wasUrgent = others[0], others[1:], false
+		} else {
+			queue[i], urgent, wasUrgent = urgent[0], urgent[1:], true
+		}
+	}
+	copy(queue[timely:], late)
+}
+
+// classify returns the commands whose deadline is near, those that can wait, and those to pass over,
+// each in the order in which they should go.
+func (s *Scheduler) classify(queue []*call.Call) (urgent, others, late []*call.Call) {
+	for _, c := range queue {
+		if s.isUrgent(c) {
+			urgent = append(urgent, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	slices.SortFunc(others, byArrival)
+
+	urgent = slices.DeleteFunc(urgent, func(c *call.Call) bool {
+		overtaken, _ := slices.BinarySearchFunc(others, c, byArrival)
+		isLate := s.isTooLate(c, len(queue)-overtaken)
+		if isLate {
+			late = append(late, c)
+		}
+		return isLate
+	})
+	slices.SortFunc(urgent, byArrival)
+	slices.SortFunc(late, func(a, b *call.Call) int { return byArrival(b, a) }) // the newest has the best chance
+	return urgent, others, late
+}
+
+func byArrival(a, b *call.Call) int {
+	return cmp.Or(a.AdmittedAt.Compare(b.AdmittedAt), cmp.Compare(a.ID, b.ID))
+}

@@ -1,0 +1,51 @@
+package admission
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/paxos"
+)
+
+func TestLeaderReordersOnlyForANearDeadline(t *testing.T) {
+	for name, test := range map[string]struct {
+		remaining       [4]time.Duration // of commands 0 to 3, from the oldest; 0 if unknown
+		givingUp, isOff bool
+		older           paxos.Addresses // command i is from node i
+		want            []uint64
+	}{
+		"no deadlines":           {givingUp: true, want: []uint64{0, 1, 2, 3}},
+		"distant deadlines":      {remaining: [4]time.Duration{3: time.Second}, want: []uint64{0, 1, 2, 3}},
+		"near ones take turns":   {remaining: [4]time.Duration{2: 250 * ms, 250 * ms}, want: []uint64{2, 0, 3, 1}},
+		"but not with new ones":  {remaining: [4]time.Duration{250 * ms, 250 * ms}, want: []uint64{0, 1, 2, 3}},
+		"nobody has given up":    {remaining: [4]time.Duration{ms, ms}, want: []uint64{0, 1, 2, 3}},
+		"callers give up":        {remaining: [4]time.Duration{ms, ms}, givingUp: true, want: []uint64{2, 3, 1, 0}},
+		"a deadline is outdated": {remaining: [4]time.Duration{-time.Minute}, givingUp: true, want: []uint64{0, 1, 2, 3}},
+		"an older release":       {older: paxos.AddressesOf(3), want: []uint64{3, 0, 1, 2}},
+		"no control":             {remaining: [4]time.Duration{3: ms}, isOff: true, want: []uint64{0, 1, 2, 3}},
+	} {
+		env := membertest.Env()
+		env.NoLoadControl = test.isOff
+		s := NewScheduler(env)
+		s.forecast.latency.mean = 100 * ms
+		s.SetOlderPeers(test.older)
+		if test.givingUp {
+			s.ObserveCancel(&call.Call{AdmittedAt: env.Now, DueAt: env.Now})
+		}
+
+		var queue []*call.Call
+		for i, remaining := range test.remaining {
+			c := &call.Call{ID: uint64(i), From: paxos.NodeID(i), AdmittedAt: env.Now.Add(time.Duration(i-700) * ms)}
+			if remaining != 0 {
+				c.DueAt = env.Now.Add(remaining)
+			}
+			queue = append(queue, c)
+		}
+		s.Reorder(queue)
+		require.Equal(t, test.want, []uint64{queue[0].ID, queue[1].ID, queue[2].ID, queue[3].ID}, name)
+	}
+}
