@@ -1,0 +1,150 @@
+package loadtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"multipaxos/impl/httpapi"
+	"multipaxos/impl/paxos"
+)
+
+type method func(ctx context.Context, input string) (string, error)
+
+// An endpoint is what some callers of a class use.
+type endpoint struct{ write, read method }
+
+// endpointsOf returns one endpoint for each node of a class, or one client for all.
+func (c *cluster) endpointsOf(class *class) (endpoints []endpoint) {
+	client := &httpapi.Client{HTTP: c.http}
+	for _, digit := range class.at {
+		id := paxos.NodeID(digit - '0')
+		switch url := "http://" + addressOf(id); class.via {
+		case "member":
+			endpoints = append(endpoints, endpoint{c.members[id].Invoke, c.members[id].Read})
+		case "http":
+			endpoints = append(endpoints, endpoint{c.post(url + "/execute"), c.post(url + "/read")})
+		case "client":
+			client.Endpoints = append(client.Endpoints, url)
+			endpoints = []endpoint{{client.Execute, client.Read}}
+		}
+	}
+	return endpoints
+}
+
+// post sends plain requests, which state no deadline.
+func (c *cluster) post(url string) method {
+	return func(ctx context.Context, input string) (string, error) {
+		request, err := http.NewRequestWithContext(ctx, "POST", url, strings.NewReader(`{"input":"`+input+`"}`))
+		if err != nil {
+			return "", err
+		}
+		response, err := c.http.Do(request)
+		if err != nil {
+			return "", err
+		}
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		if err == nil && response.StatusCode != http.StatusOK {
+			err = errors.New(response.Status)
+		}
+		return string(body), err
+	}
+}
+
+// An outcome is what a class has got.
+type outcome struct {
+	mu       sync.Mutex
+	served   int   // the successes from workload.skip to the end of the run
+	bySecond []int // all successes until then
+
+	// These are of the calls that began after workload.skip.
+	latencies []time.Duration
+	failed    int
+	lastError error
+}
+
+// offer runs the callers of a class, and returns when all their calls have ended.
+func (c *cluster) offer(ctx context.Context, index int, o *outcome) {
+	class := c.classes[index]
+	input := fmt.Sprint(index, " ", strings.Repeat("x", class.size))
+	o.bySecond = make([]int, (c.length-1)/time.Second+1)
+	c.sleepUntil(class.from)
+
+	var callers sync.WaitGroup
+	for i, e := range c.endpointsOf(class) {
+		random := rand.New(rand.NewPCG(uint64(index), uint64(i)))
+		choose := func(random *rand.Rand) method {
+			if random.Float64() < class.reads {
+				return e.read
+			}
+			return e.write
+		}
+		start := func(m method) { callers.Go(func() { c.call(ctx, class, m, input, o) }) }
+
+		for range class.workers {
+			own := rand.New(rand.NewPCG(random.Uint64(), 0))
+			callers.Go(func() {
+				for ; c.elapsed() < class.to; time.Sleep(class.think) {
+					c.call(ctx, class, choose(own), input, o)
+				}
+			})
+		}
+		for range class.burst {
+			start(choose(random))
+		}
+		callers.Go(func() {
+			for class.rate > 0 && c.elapsed() < class.to {
+				start(choose(random))
+				time.Sleep(time.Duration(random.ExpFloat64() / class.rate * float64(time.Second)))
+			}
+		})
+	}
+	callers.Wait()
+}
+
+func (c *cluster) call(ctx context.Context, class *class, m method, input string, o *outcome) {
+	var cancel context.CancelFunc
+	if class.deadline > 0 {
+		ctx, cancel = context.WithTimeout(ctx, class.deadline)
+		defer cancel()
+	}
+	if class.hangUp > 0 {
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
+		defer time.AfterFunc(class.hangUp, cancel).Stop()
+	}
+
+	began := c.elapsed()
+	_, err := m(ctx, input)
+	o.record(c.workload, began, c.elapsed(), err)
+	if err != nil && ctx.Err() == nil {
+		time.Sleep(10 * time.Millisecond) // a worker that is refused at once would stop the clock
+	}
+}
+
+func (o *outcome) record(w *workload, began, ended time.Duration, err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err == nil && ended < w.length {
+		o.bySecond[ended/time.Second]++
+		if ended >= w.skip {
+			o.served++
+		}
+	}
+
+	switch {
+	case began < w.skip:
+	case err == nil:
+		o.latencies = append(o.latencies, ended-began)
+	default:
+		o.failed++
+		o.lastError = err
+	}
+}
