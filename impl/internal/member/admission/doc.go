@@ -16,7 +16,8 @@
 //     presumption delays it once, and cannot keep itself going.
 //  4. At the leader, a command whose deadline is near takes turns with older ones that can wait.
 //  5. While its state machine has a backlog, or callers give up, the leader proposes only as many
-//     commands as Apply takes in the path and backlogTime. More would not be served any sooner.
+//     commands as Apply takes in the path, the current call and backlogTime. More would not be
+//     served any sooner.
 //
 // Nothing can be reordered on a link, so a [Window] bounds the bytes that each member has out.
 //
@@ -26,8 +27,9 @@
 //     timeout and to maxDelay. So the member whose calls wait longest gains on the others.
 //  8. A member may have out Limits.MinWindow bytes, or what it completes in a period of the path and
 //     the delay, plus spareBytes. If links have made all responses of two periods in a row later than
-//     a period, only the latter counts, until the links are clear or commands no longer wait. A
-//     member always keeps its part of what slowestLink carries in minDelay.
+//     a period, only the latter counts, besides what waits for the state machine. That lasts until
+//     the links are clear, or commands no longer wait. A member always keeps its part of what
+//     slowestLink carries in minDelay.
 //
 // The reason for each constant stands beside it.
 package admission

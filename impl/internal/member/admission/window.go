@@ -70,8 +70,9 @@ type Window struct {
 type period struct {
 	startedAt      time.Time
 	bytes, outputs int
-	wasTimely      bool // some command took less than a period, or did not wait for links
-	wasWide        bool // some command may have waited for links, or has left in vain
+	offLinks       time.Duration // how long the last command has waited elsewhere
+	wasTimely      bool          // some command took less than a period, or did not wait for links
+	wasWide        bool          // some command may have waited for links, or has left in vain
 }
 
 // NewWindow returns a Window without commands.
@@ -136,9 +137,10 @@ func (w *Window) BatchCommands() int {
 	return 1 + int(min(w.commandsIn(d), float64(limits.Queue.Calls)))
 }
 
-// BusyCommands returns how many proposed commands keep the state machine busy.
-func (w *Window) BusyCommands() int {
-	return minCommands + int(min(w.commandsIn(w.path+backlogTime), math.MaxInt32-minCommands))
+// BusyCommands returns how many proposed commands keep the state machine busy. applying is the length
+// of its current call. The commands that arrive during a long one must be decided when it ends.
+func (w *Window) BusyCommands(applying time.Duration) int {
+	return minCommands + int(min(w.commandsIn(w.path+backlogTime+applying), math.MaxInt32-minCommands))
 }
 
 // IsOpen reports whether another command may leave.
@@ -201,6 +203,7 @@ func (w *Window) ObserveResponse(c *call.Call, output int) {
 	p.bytes += c.Credit
 	p.outputs += output
 	onLinks := w.timeOnLinks(c)
+	p.offLinks = w.env.Since(c.AdmittedAt) - onLinks
 	p.wasWide = p.wasWide || w.MayBeLate(onLinks)
 	if onLinks <= length {
 		p.wasTimely, w.bytes = true, max(w.bytes, p.bytes)
@@ -219,6 +222,9 @@ func (w *Window) endPeriod(length time.Duration) {
 		inputs := completed / (completed + float64(a.outputs+b.outputs))
 		least := slowestLink * minDelay.Seconds() / float64(w.members)
 		bytes := int(max(inputs*least, perPeriod+inputs*spareBytes))
+		// The commands that wait for the state machine take no room on a link.
+		parked := int(perPeriod * float64(b.offLinks) / float64(length))
+		bytes = max(bytes, min(bytes+parked, w.bytes))
 		if bytes > w.bytes || !a.wasTimely && !b.wasTimely {
 			w.bytes = bytes
 		}

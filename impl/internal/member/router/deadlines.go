@@ -107,13 +107,13 @@ func (r *Router) HandleCancel(from paxos.NodeID, m peermsg.Cancel) {
 }
 
 // MayPropose reports whether queued commands may follow those that the leader has in flight.
-// hasBacklog says whether decisions wait for the state machine.
-func (r *Router) MayPropose(hasBacklog bool, inFlight func() int) bool {
-	if !r.HasQueued() || r.env.Now.Before(r.pausedUntil) {
+// hasBacklog says whether decisions wait for the state machine, and applying how long its call lasts.
+func (r *Router) MayPropose(hasBacklog bool, applying time.Duration, inFlight func() int) bool {
+	if r.env.Now.Before(r.pausedUntil) {
 		return false
 	}
 	isLimited := !r.env.NoLoadControl && (hasBacklog || r.scheduler.AreCallersGivingUp())
-	return !isLimited || inFlight() < r.window.BusyCommands()
+	return !isLimited || inFlight() < r.window.BusyCommands(applying)
 }
 
 // ProposalDelay returns how long the leader's next command has waited.
