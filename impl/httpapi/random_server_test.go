@@ -74,9 +74,9 @@ type serverTest struct {
 	records   []auditRecord
 	unblocked time.Time // the log accepts no record before this time
 
-	certificate, loaded *serverCertificate   // in the files, and as of the last handshake
-	damaged             map[string]bool      // by file
-	warnedAt            map[string]time.Time // keyed by the message, without its numbers
+	certificate *serverCertificate   // the last one that was installed
+	damaged     map[string]bool      // by file
+	warnedAt    map[string]time.Time // keyed by the message, without its numbers
 }
 
 type serverCertificate struct {
@@ -114,7 +114,7 @@ func newServerTest(e *env, r *seeded.Run) *serverTest {
 		s.ca, s.url = new(newCA(e.t)), "https://"+s.options.Listener.Addr().String()
 		s.options.TLS = s.ca.write(nil, nil, nil)
 		s.renewServerCertificate(transport.Lifetime)
-		s.loaded, s.callers = s.certificate, nil
+		s.callers = nil
 		for range 5 {
 			s.callers = append(s.callers, s.newCaller())
 		}
@@ -192,6 +192,10 @@ func (s *serverTest) renewServerCertificate(lifetime time.Duration) {
 	require.NoError(s.t, err)
 	require.NoError(s.t, os.WriteFile(s.options.TLS.Cert, cert, 0o600))
 	require.NoError(s.t, os.WriteFile(s.options.TLS.Key, key, 0o600))
+	if s.server != nil { // The files may be damaged or expired before the next request looks at them.
+		_, err := s.server.handler.keyPair.Load()
+		require.NoError(s.t, err)
+	}
 	bundle, err := pki.Parse(cert)
 	require.NoError(s.t, err)
 	leaf := bundle.Certs[0]
@@ -223,10 +227,8 @@ func (s *serverTest) newCaller() *caller {
 		defer s.mu.Unlock()
 		if len(s.damaged) > 0 {
 			s.Reach("previous certificate")
-		} else {
-			s.loaded = s.certificate
 		}
-		assert.Equal(s.t, s.loaded.serial, state.PeerCertificates[0].SerialNumber.String(), "the server's certificate")
+		assert.Equal(s.t, s.certificate.serial, state.PeerCertificates[0].SerialNumber.String(), "the server's certificate")
 		return nil
 	}
 	httpTransport := s.HTTPTransport("127.0.0.2")
@@ -286,6 +288,9 @@ func (s *serverTest) denies(p *scenario) bool {
 func (s *serverTest) memberStatus() member.Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.scenario == nil { // A renewal precedes the first request.
+		return member.Status{}
+	}
 	return s.scenario.statusAt(time.Since(s.scenario.start))
 }
 
