@@ -5,6 +5,7 @@ import (
 	"flag"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -26,8 +27,10 @@ const grace = 12 * time.Second
 
 func TestLongWorkloads(t *testing.T) {
 	testenv.Long(t)
-	// In virtual time, a second processor only spins.
+	// In virtual time, a second processor only spins. Large outputs make much garbage.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(2 << 30))
 	text, err := os.ReadFile(*table)
 	require.NoError(t, err)
 

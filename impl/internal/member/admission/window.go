@@ -36,6 +36,8 @@ const (
 	slowestLink = 1.25e6
 	// spareBytes lets a small window gain on large ones. The slowest link needs only 3 ms for it.
 	spareBytes = 4 << 10
+	// reopenFactor widens a window gently, because a sudden burst would fill the links again.
+	reopenFactor = 1.25
 	// commandOverhead is about the bytes that a command takes on a link, besides its input.
 	commandOverhead = 32
 )
@@ -72,7 +74,8 @@ type period struct {
 	bytes, outputs int
 	offLinks       time.Duration // how long the last command has waited elsewhere
 	wasTimely      bool          // some command took less than a period, or did not wait for links
-	wasWide        bool          // some command may have waited for links, or has left in vain
+	wasQueued      bool          // some command may have waited for links
+	wasWasted      bool          // some command has left in vain
 }
 
 // NewWindow returns a Window without commands.
@@ -143,6 +146,9 @@ func (w *Window) BusyCommands(applying time.Duration) int {
 	return minCommands + int(min(w.commandsIn(w.path+backlogTime+applying), math.MaxInt32-minCommands))
 }
 
+// IsNarrow reports whether full links have made the window shrink.
+func (w *Window) IsNarrow() bool { return w.bytes < w.env.Limits.MinWindow }
+
 // IsOpen reports whether another command may leave.
 func (w *Window) IsOpen() bool {
 	if !w.out.Fits(0, w.env.Limits.Queue) {
@@ -166,7 +172,7 @@ func (w *Window) Take(c *call.Call) {
 // Release stops counting a command, which has its response or is known to get none.
 func (w *Window) Release(c *call.Call) {
 	w.out.Remove(c.Credit)
-	w.current.wasWide = w.current.wasWide || c.Abandoned
+	w.current.wasWasted = w.current.wasWasted || c.Abandoned
 }
 
 // ObserveWait takes a command that leaves after it has waited for the window.
@@ -188,7 +194,7 @@ func (w *Window) ObserveBacklog(waiting bool) {
 		return
 	}
 	w.delay = minDelay
-	if w.bytes < w.env.Limits.MinWindow && w.env.Since(w.busyAt) > w.periodLength() {
+	if w.IsNarrow() && w.env.Since(w.busyAt) > w.periodLength() {
 		w.bytes = w.env.Limits.MinWindow
 	}
 }
@@ -204,7 +210,7 @@ func (w *Window) ObserveResponse(c *call.Call, output int) {
 	p.outputs += output
 	onLinks := w.timeOnLinks(c)
 	p.offLinks = w.env.Since(c.AdmittedAt) - onLinks
-	p.wasWide = p.wasWide || w.MayBeLate(onLinks)
+	p.wasQueued = p.wasQueued || w.MayBeLate(onLinks)
 	if onLinks <= length {
 		p.wasTimely, w.bytes = true, max(w.bytes, p.bytes)
 	} else {
@@ -222,14 +228,16 @@ func (w *Window) endPeriod(length time.Duration) {
 		inputs := completed / (completed + float64(a.outputs+b.outputs))
 		least := slowestLink * minDelay.Seconds() / float64(w.members)
 		bytes := int(max(inputs*least, perPeriod+inputs*spareBytes))
-		// The commands that wait for the state machine take no room on a link.
-		parked := int(perPeriod * float64(b.offLinks) / float64(length))
-		bytes = max(bytes, min(bytes+parked, w.bytes))
+		wasWasted := a.wasWasted || b.wasWasted
+		if !wasWasted { // the commands that wait for the state machine take no room on a link
+			parked := int(perPeriod * float64(b.offLinks) / float64(length))
+			bytes = max(bytes, min(bytes+parked, w.bytes))
+		}
 		if bytes > w.bytes || !a.wasTimely && !b.wasTimely {
 			w.bytes = bytes
 		}
-		if !a.wasWide && !b.wasWide {
-			w.bytes = max(w.bytes, min(2*w.bytes, w.env.Limits.MinWindow))
+		if !a.wasQueued && !b.wasQueued && !wasWasted {
+			w.bytes = max(w.bytes, min(int(reopenFactor*float64(w.bytes)), w.env.Limits.MinWindow))
 		}
 	}
 	w.last, w.current = w.current, period{startedAt: w.env.Now}

@@ -143,7 +143,7 @@ func TestWindowShrinksWhileAllAreLateAndOpensAfterwards(t *testing.T) {
 func TestNarrowWindowOpensWhenTheLinksAreClear(t *testing.T) {
 	w := newWindow(membertest.Env(), ms, 0)
 	w.bytes = 50_000
-	for range 8 {
+	for range 20 {
 		w.ObserveLinks(w.env.Now.Add(time.Second-ms), ms)
 		respond(w, fill(w), time.Second)
 	}

@@ -162,12 +162,14 @@ func (o *Outbox) SendCommand(to paxos.NodeID, m peermsg.Command) {
 	if len(p.bulk)+len(m.Command.Input) > catchUpFrame && slices.ContainsFunc(p.queued, isOpenPromise) {
 		p.closeBulk()
 	}
-	// If a whole window crossed a slow link as one frame, the leader's links would be idle meanwhile.
-	const slowRoundTrip = 25 * time.Millisecond
-	if len(p.bulk) >= base.LargeMessage/2 && p.roundTrip > slowRoundTrip {
+	o.commitBulk(to, m.Append(o.openBulk(to)))
+}
+
+// KeepFrameSmall makes the next part for a peer begin a new frame, unless the current one is small.
+func (o *Outbox) KeepFrameSmall(to paxos.NodeID) {
+	if p := &o.peers[to]; len(p.bulk) >= catchUpFrame/2 {
 		p.closeBulk()
 	}
-	o.commitBulk(to, m.Append(o.openBulk(to)))
 }
 
 // SendResponse queues the response to a forwarded command.
