@@ -26,10 +26,10 @@
 //  7. The delay is minDelay plus the time that calls with a deadline wait here, up to half of their
 //     timeout and to maxDelay. So the member whose calls wait longest gains on the others.
 //  8. A member may have out Limits.MinWindow bytes, or what it completes in a period of the path and
-//     the delay, plus spareBytes. If links have made all responses of two periods in a row later than
-//     a period, only the latter counts, besides what waits for the state machine. That lasts until
-//     the links are clear, or commands no longer wait. A member always keeps its part of what
-//     slowestLink carries in minDelay.
+//     the delay, plus spareBytes. Only the latter counts if links have made all responses of two
+//     periods late, or queue up commands whose callers give up. Without such waste, the commands that
+//     wait for the state machine are added, and the window reopens when the links are clear. A member
+//     always keeps its part of what slowestLink carries in minDelay.
 //
 // The reason for each constant stands beside it.
 package admission

@@ -75,7 +75,13 @@ type period struct {
 	offLinks       time.Duration // how long the last command has waited elsewhere
 	wasTimely      bool          // some command took less than a period, or did not wait for links
 	wasQueued      bool          // some command may have waited for links
-	wasWasted      bool          // some command has left in vain
+	abandoned      int           // the bytes that have left in vain
+}
+
+// wasWasted reports whether more than a stray caller has given up.
+func (p *period) wasWasted() bool {
+	const strayPercent = 10
+	return p.abandoned > p.bytes*strayPercent/100
 }
 
 // NewWindow returns a Window without commands.
@@ -102,12 +108,12 @@ func (w *Window) ObserveLinks(pingedAt time.Time, roundTrip time.Duration) {
 	w.pingedAt, w.links = pingedAt, roundTrip
 }
 
-// Links returns the last such round trip, or 0 if it is outdated.
+// Links returns how long such a round trip may take now, or 0 if that is unknown.
 func (w *Window) Links() time.Duration {
 	if w.env.Since(w.pingedAt) > jitterFactor*w.links+maxDelay {
 		return 0
 	}
-	return w.links
+	return jitterFactor * w.links
 }
 
 // MayBeLate reports whether a command has been out for so long that ObserveLinks will matter.
@@ -172,7 +178,9 @@ func (w *Window) Take(c *call.Call) {
 // Release stops counting a command, which has its response or is known to get none.
 func (w *Window) Release(c *call.Call) {
 	w.out.Remove(c.Credit)
-	w.current.wasWasted = w.current.wasWasted || c.Abandoned
+	if c.Abandoned {
+		w.current.abandoned += c.Credit
+	}
 }
 
 // ObserveWait takes a command that leaves after it has waited for the window.
@@ -228,12 +236,12 @@ func (w *Window) endPeriod(length time.Duration) {
 		inputs := completed / (completed + float64(a.outputs+b.outputs))
 		least := slowestLink * minDelay.Seconds() / float64(w.members)
 		bytes := int(max(inputs*least, perPeriod+inputs*spareBytes))
-		wasWasted := a.wasWasted || b.wasWasted
+		wasWasted := a.wasWasted() || b.wasWasted()
 		if !wasWasted { // the commands that wait for the state machine take no room on a link
 			parked := int(perPeriod * float64(b.offLinks) / float64(length))
 			bytes = max(bytes, min(bytes+parked, w.bytes))
 		}
-		if bytes > w.bytes || !a.wasTimely && !b.wasTimely {
+		if bytes > w.bytes || !a.wasTimely && !b.wasTimely || b.wasQueued && b.wasWasted() {
 			w.bytes = bytes
 		}
 		if !a.wasQueued && !b.wasQueued && !wasWasted {
