@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -26,7 +27,7 @@ type Cluster struct {
 	dir       string
 	configure func(*member.Options)
 	network   *memnet.Network
-	isolated  paxos.Addresses
+	learners  paxos.Addresses
 
 	mu      sync.Mutex
 	members []*member.Member
@@ -72,7 +73,7 @@ func StartCluster(t testing.TB, size int, configure func(*member.Options)) *Clus
 		if err := c.Member(id).Barrier(ctx); err != nil {
 			t.Fatalf("servicetest: %v does not serve: %v", id, err)
 		}
-		c.await(fmt.Sprint(id, " has no vote"), func() bool { return c.Member(id).Status().Votes })
+		c.await(fmt.Sprint(id, " has no vote"), func() bool { return c.learners.Has(id) || c.Member(id).Status().Votes })
 	}
 	return c
 }
@@ -97,7 +98,9 @@ func (c *Cluster) start(id paxos.NodeID, bootstrap bool) {
 	for _, peer := range c.ids() {
 		o.Members[peer] = host(peer) + ":1"
 	}
-	c.configure(&o)
+	if c.configure(&o); o.Learner {
+		c.learners = c.learners.With(id)
+	}
 
 	listener, err := c.network.Listen(o.Members[id])
 	if err != nil {
@@ -133,23 +136,22 @@ func (c *Cluster) Member(id paxos.NodeID) *member.Member {
 	return c.members[id-1]
 }
 
-// Leader waits until a member leads that runs, is not isolated, and is followed by a majority.
+// Leader waits until a member leads that reaches a majority, and returns its ID.
 func (c *Cluster) Leader() (leader paxos.NodeID) {
 	c.t.Helper()
 	c.await("no majority has a leader", func() bool {
-		followers := map[paxos.NodeID]paxos.Addresses{}
-		for _, id := range c.ids() {
-			if m := c.Member(id); m.Err() == nil && !c.isolated.Has(id) {
-				leader = m.Status().Leader
-				followers[leader] = followers[leader].With(id)
-				if followers[leader].Has(leader) && 2*followers[leader].Len() > len(c.members) {
-					return true
-				}
-			}
-		}
-		return false
+		leader = paxos.NodeID(1 + slices.IndexFunc(c.ids(), c.leads))
+		return leader != 0
 	})
 	return leader
+}
+
+// leads does not trust the status alone, because a leader that is cut off needs a while to notice.
+func (c *Cluster) leads(id paxos.NodeID) bool {
+	m := c.Member(id)
+	ctx, cancel := context.WithTimeout(c.t.Context(), m.Status().LeaderTimeout)
+	defer cancel()
+	return m.Status().Leader == id && m.Barrier(ctx) == nil && m.Status().Leader == id
 }
 
 // Isolate cuts a member off from all others until Heal, even if it restarts. Its own callers still
@@ -157,7 +159,6 @@ func (c *Cluster) Leader() (leader paxos.NodeID) {
 func (c *Cluster) Isolate(id paxos.NodeID) {
 	c.t.Helper()
 	c.Member(id) // checks the ID
-	c.isolated = c.isolated.With(id)
 	for _, peer := range c.ids() {
 		c.network.Block(host(id), host(peer))
 		c.network.Block(host(peer), host(id))
@@ -165,10 +166,7 @@ func (c *Cluster) Isolate(id paxos.NodeID) {
 }
 
 // Heal ends all isolation. As with TCP, what was sent meanwhile may still arrive.
-func (c *Cluster) Heal() {
-	c.isolated = 0
-	c.network.Heal()
-}
+func (c *Cluster) Heal() { c.network.Heal() }
 
 // Stop closes a member, if it runs. Its data directory remains.
 func (c *Cluster) Stop(id paxos.NodeID) {

@@ -49,6 +49,18 @@ func TestClusterUnderFaults(t *testing.T) {
 	})
 }
 
+func TestClusterWithLearners(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := StartCluster(t, 3, func(o *member.Options) {
+			withRegistry(o)
+			o.InitialMembers, o.Learner = []paxos.NodeID{1}, o.Self > 1
+		})
+		c.Stop(2)
+		c.Stop(3)
+		require.EqualValues(t, 1, c.Leader())
+	})
+}
+
 func TestClusterInRealTime(t *testing.T) {
 	for _, size := range []int{1, 5} {
 		output, err := StartCluster(t, size, withRegistry).Member(paxos.NodeID(size)).Invoke(t.Context(), "take a 0")

@@ -139,7 +139,36 @@ func (r *registry) Restore(snapshot string) error {
 	if r.mistake == "Restore fails" && strings.Contains(snapshot, "Token") {
 		return io.ErrUnexpectedEOF
 	}
-	return json.Unmarshal([]byte(snapshot), r)
+	err := json.Unmarshal([]byte(snapshot), r)
+	if r.mistake == "Restore expires" {
+		maps.DeleteFunc(r.Leases, func(_ string, l *lease) bool { return l.Until < time.Now().Unix() })
+	}
+	return err
+}
+
+func (r *registry) RestoreFrom(from io.Reader) error {
+	if r.mistake == "one read" {
+		buffer := make([]byte, 4096)
+		n, _ := from.Read(buffer)
+		return r.Restore(string(buffer[:n]))
+	}
+	snapshot, _ := io.ReadAll(from)
+	if r.mistake == "RestoreFrom merges" {
+		return json.Unmarshal(snapshot, r)
+	}
+	return r.Restore(string(snapshot))
+}
+
+// A pooled registry has another goroutine apply its commands.
+type pooled struct {
+	*registry
+	pool chan<- func()
+}
+
+func (p pooled) Apply(input string) string {
+	output := make(chan string)
+	p.pool <- func() { output <- p.registry.Apply(input) }
+	return <-output
 }
 
 // serviceOf returns the Service of a machine that has the commands of a registry.

@@ -39,7 +39,8 @@ func (t *tester) report(test string, seed uint64, failure error) string {
 	var page string
 	var err error
 	if v, ok := errors.AsType[*machinecheck.Violation](failure); ok && v.WrongResponse {
-		story.Cause = "The calls ran one after another on a new state machine, without a cluster."
+		story.Cause = fmt.Sprintf("These calls ran one after another, without a cluster. The last was %s, and %s",
+			v.Describe(v.Steps[len(v.Steps)-1]), v.Detail)
 		page, err = t.drawViolation(v, story)
 	} else if f, ok := errors.AsType[*serverFailure](failure); ok && f.report != nil {
 		page, err = drawPage(f.history, f.report, story)

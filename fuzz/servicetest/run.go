@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	_ "multipaxos/impl/fullsim" // sets machinecheck.OnServers
 	"multipaxos/impl/paxos"
@@ -59,8 +58,11 @@ func Test[M paxos.StateMachine](t testing.TB, s Service[M]) {
 			t.Logf("%d seeds have passed", finished)
 		}
 	}
+	if tester.background != "" {
+		t.Logf("a goroutine of %s has ruled out fake clocks, so some uses of the clock may be missed", tester.background)
+	}
 	if finished == 0 {
-		t.Skipf("no verdict: the simulated servers finished none of the seeds %s", seeds)
+		t.Fatalf("no verdict: the simulated servers finished none of the seeds %s", seeds)
 	}
 }
 
@@ -83,6 +85,9 @@ func (t *tester) run(seed uint64) (finished bool, err error) {
 	var longest []machinecheck.Step
 	for sequence := range lengths {
 		steps, err := t.draw(seed, sequence)
+		if creator := backgroundGoroutine(); creator != "" { // the draw has started any lazy pool
+			checker.Bubble, t.background = nil, creator
+		}
 		if err == nil {
 			err = checker.Check(steps)
 		}
@@ -103,19 +108,4 @@ func (t *tester) run(seed uint64) (finished bool, err error) {
 		return false, &serverFailure{run.Failure, history, report}
 	}
 	return run.Finished, err
-}
-
-// bubble runs f on a fake clock. It does not use the user's test, which may be a testing.F, or may
-// have ended: see worker.
-func bubble(f func()) {
-	returned := false
-	defer func() {
-		if returned {
-			_ = recover() // synctest objects to a goroutine that a machine leaves behind, but no rule does
-		}
-	}()
-	synctest.Test(new(testing.T), func(*testing.T) {
-		f()
-		returned = true
-	})
 }

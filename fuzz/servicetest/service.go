@@ -80,6 +80,7 @@ type tester struct {
 	checker        machinecheck.Checker
 	command, query func(*Source, paxos.Machine) string // query may be nil
 	model          porcupine.Model
+	background     string // the last result of backgroundGoroutine, other than ""
 }
 
 func (s Service[M]) tester() (*tester, error) {

@@ -73,6 +73,9 @@ func TestReportNamesTheRule(t *testing.T) {
 		{"Restore fails", "Restore must accept", 1},
 		{"Restore merges", "Restore must discard", 2},
 		{"Restore keeps the cache", "Restore must discard", 2},
+		{"Restore expires", "Restore must not read the clock", 1},
+		{"RestoreFrom merges", "RestoreFrom must discard", 2},
+		{"one read", "RestoreFrom must accept", 0},
 		{"shallow Fork", "the state that Fork freezes", 2},
 	} {
 		t.Run(c.mistake, func(t *testing.T) {
@@ -92,6 +95,18 @@ func TestLawfulMachinesPass(t *testing.T) {
 	t.Run("cache", func(t *testing.T) { Test(t, registries("")) })
 	t.Run("random initial state", func(t *testing.T) {
 		Test(t, serviceOf(func() *labeled { return newLabeled(rand.Text()) }))
+	})
+	t.Run("pool", func(t *testing.T) {
+		pool := make(chan func())
+		time.AfterFunc(0, func() { // a go statement here would count as this module's own
+			for work := range pool {
+				work()
+			}
+		})
+		Test(t, serviceOf(func() pooled { return pooled{newRegistry(""), pool} }))
+		for close(pool); backgroundGoroutine() == "time.goFunc"; {
+			runtime.Gosched()
+		}
 	})
 	t.Run("large", func(t *testing.T) {
 		label := strings.Repeat("x", 300_000)

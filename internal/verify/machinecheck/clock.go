@@ -78,11 +78,17 @@ func (s *session) replay(steps []Step, pause time.Duration, earlier []observatio
 
 		observe("Snapshot and Restore", "")
 		for _, step := range steps {
-			if m.can(step) {
+			if step.Kind <= Upgrade && m.can(step) {
 				time.Sleep(pause)
 				observe(step.method(), t.step(m, step))
 			}
 		}
+
+		t.record(Step{Kind: restore})
+		version := m.version
+		m = t.create()
+		t.restore(m, restore, version, all[len(all)-1].snapshot)
+		observe("Restore", "")
 	})
 	return all, v
 }

@@ -23,11 +23,15 @@ func (s *session) disturb(steps []Step) [][]Step {
 	m := s.sample()
 	all := [][]Step{steps, withExtraReads(steps), slices.Concat([]Step{{Kind: skipSnapshots}}, steps),
 		every(1, steps, restore), every(stride, steps, restore)}
-	if _, ok := m.(streamRestorer); ok {
+	_, streams := m.(streamRestorer)
+	if streams {
 		all = append(all, every(1, steps, restoreFrom))
 	}
 	if s.Reused {
-		all = append(all, withLags(steps), every(stride, steps, rewind))
+		all = append(all, withLags(steps, catchUp), every(stride, steps, rewind))
+	}
+	if s.Reused && streams {
+		all = append(all, withLags(steps, catchUpFrom))
 	}
 	if freezerOf(m) != "" {
 		all = append(all, every(1, steps, freeze), every(stride, steps, freeze))
@@ -45,12 +49,12 @@ func every(n int, steps []Step, kind Kind) (disturbed []Step) {
 
 // withLags makes one machine miss half of the steps. The queries around each gap find a cache that
 // Restore has kept.
-func withLags(steps []Step) (disturbed []Step) {
+func withLags(steps []Step, end Kind) (disturbed []Step) {
 	for part := range slices.Chunk(steps, stride) {
 		queries := slices.DeleteFunc(slices.Clone(part), func(s Step) bool { return s.Kind != Read })
 		half := len(part) / 2
 		disturbed = append(disturbed,
-			slices.Concat(part[:half], queries, []Step{{Kind: pause}}, part[half:], []Step{{Kind: catchUp}}, queries)...)
+			slices.Concat(part[:half], queries, []Step{{Kind: pause}}, part[half:], []Step{{Kind: end}}, queries)...)
 	}
 	return disturbed
 }
@@ -147,10 +151,12 @@ func (p *pair) disturbSubject(step Step) {
 	case pause:
 		p.paused = true
 	case rewind:
-		p.replaceState(p.firstState)
-		p.replaceState(p.state)
+		p.replaceState(restore, p.firstState)
+		p.replaceState(restore, p.state)
 	case catchUp:
-		p.replaceState(p.state)
+		p.replaceState(restore, p.state)
+	case catchUpFrom:
+		p.replaceState(restoreFrom, p.state)
 	case freeze:
 		p.suspect = new(pureFreeze(p.report.freezer))
 		p.thaw(openViews - 1)
@@ -161,10 +167,10 @@ func (p *pair) disturbSubject(step Step) {
 	}
 }
 
-func (p *pair) replaceState(snapshot string) {
-	p.suspect, p.paused = &replacedState, false
-	p.restore(p.subject, restore, p.control.version, snapshot)
-	p.expectState(replacedState, p.subject, snapshot, p.snapshot(p.subject))
+func (p *pair) replaceState(kind Kind, snapshot string) {
+	p.restore(p.subject, kind, p.control.version, snapshot)
+	p.suspect, p.paused = new(replacedState(p.method)), false
+	p.expectState(*p.suspect, p.subject, snapshot, p.snapshot(p.subject))
 }
 
 // openViews is how many frozen states a member may need at once: for a checkpoint, a comparison and

@@ -56,6 +56,7 @@ const (
 	restoreFrom   // the same, from a reader
 	pause         // it misses the steps until the next catchUp
 	catchUp       // it restores the other's snapshot
+	catchUpFrom   // the same, from a reader
 	rewind        // it restores the first snapshot of this version, and then catches up
 	freeze
 )

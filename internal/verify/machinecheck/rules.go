@@ -21,10 +21,13 @@ var (
 	pureSnapshot = rule{"Snapshot must not change the state",
 		"a sort in place, or a cached snapshot that is out of date",
 		[2]string{"with a Snapshot after each step", "without"}}
-	replacedState = rule{"Restore must discard the old state",
+)
+
+func replacedState(restorer string) rule {
+	return rule{restorer + " must discard the old state",
 		"a map, slice or cache that it does not reset: json.Unmarshal keeps what the snapshot does not mention",
 		[2]string{"original", "restored"}}
-)
+}
 
 func deterministic(method string) rule {
 	return rule{method + " must depend only on the state and its input",

@@ -167,6 +167,13 @@ func (t *trial) snapshot(m *machine) string {
 	return snapshot
 }
 
+// A shortReader returns less than it is asked for, as a connection may.
+type shortReader struct{ rest *strings.Reader }
+
+func (r shortReader) Read(p []byte) (int, error) {
+	return r.rest.Read(p[:(min(len(p), r.rest.Len())+1)/2])
+}
+
 type streamRestorer interface{ RestoreFrom(io.Reader) error }
 
 func (t *trial) restore(m *machine, kind Kind, version uint64, snapshot string) {
@@ -174,7 +181,7 @@ func (t *trial) restore(m *machine, kind Kind, version uint64, snapshot string) 
 	var err error
 	if r, ok := m.Machine.(streamRestorer); ok && kind == restoreFrom {
 		t.calling("RestoreFrom", "")
-		err = r.RestoreFrom(strings.NewReader(snapshot))
+		err = r.RestoreFrom(shortReader{strings.NewReader(snapshot)})
 	} else {
 		t.calling("Restore", "")
 		err = m.Restore(snapshot)

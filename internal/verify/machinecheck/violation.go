@@ -71,11 +71,13 @@ func (v *Violation) Describe(s Step) string {
 	case restore:
 		return "Snapshot, and Restore into a new machine"
 	case restoreFrom:
-		return "Snapshot, and RestoreFrom into a new machine"
+		return "Snapshot, and RestoreFrom into a new machine, with short reads"
 	case pause:
 		return "a second machine stays in this state"
 	case catchUp:
 		return "Snapshot, and Restore into a machine that is in use"
+	case catchUpFrom:
+		return "Snapshot, and RestoreFrom into a machine that is in use"
 	case rewind:
 		return "Restore of an earlier snapshot into this machine"
 	case freeze:

@@ -26,15 +26,18 @@ type Progress struct {
 	steps     atomic.Uint64
 	abandoned atomic.Bool // nobody waits for the work any more
 
-	mu            sync.Mutex
-	method, input string // of the last call
+	mu                 sync.Mutex
+	method             string // of the last call
+	inputMethod, input string // of the last call with an input, which may have kept a lock
 }
 
 // Call is told of each call to the state machine.
 func (p *Progress) Call(method, input string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.method, p.input = method, input
+	if p.method = method; input != "" {
+		p.inputMethod, p.input = method, input
+	}
 	p.Step()
 }
 
@@ -72,7 +75,7 @@ func Watch(work func(*Progress) error) error {
 	err := fmt.Errorf("the run has stood still for %v since %s was called: %w", blockedLooks*lookPeriod, p.method,
 		ErrBlocked)
 	if p.input != "" {
-		err = fmt.Errorf("%w\nits input was %s", err, excerpt(p.input, 0))
+		err = fmt.Errorf("%w\nthe last input went to %s: %s", err, p.inputMethod, excerpt(p.input, 0))
 	}
 	return err
 }
