@@ -3,6 +3,7 @@ package runs
 import (
 	"multipaxos/checker/linear"
 	"multipaxos/checker/refine"
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/workload"
 )
 
@@ -15,6 +16,20 @@ func Register(machine string, create func() workload.Workload) {
 	linear.Define(machine, func() linear.Machine { return modelOf(w) })
 	refine.Register(machine, w.NewMachine)
 	workload.Register(machine, create)
+}
+
+// withOneInitialState returns a constructor whose machines begin alike. New machines may differ, as by
+// a random ID, but a history must name the state with which its cluster was bootstrapped.
+func withOneInitialState(create func() paxos.Machine) func() paxos.Machine {
+	initial := create().Snapshot()
+	if create().Snapshot() == initial {
+		return create
+	}
+	return func() paxos.Machine {
+		m := create()
+		_ = m.Restore(initial) // the nodes restore it too, and then report the error
+		return m
+	}
 }
 
 type keyer interface{ Key(input string) string }

@@ -3,6 +3,7 @@ package servicetest
 import (
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -60,7 +61,11 @@ func requireVerdicts(t *testing.T, h *linear.History) {
 }
 
 func TestSimulatedRunsOfAnyMachine(t *testing.T) {
-	register("registry", func() paxos.Machine { return newRegistry("") })
+	register("registry", func() paxos.Machine {
+		r := newRegistry("")
+		r.Issued = rand.IntN(1 << 30) // a cluster starts from the state of one machine
+		return r
+	})
 	for seed := range uint64(8) {
 		s := runs.Scenario{Machine: "registry", Nodes: 3, Clients: 3, Operations: 4 + 4*int(seed), Reads: seed%2 == 0,
 			Faults: sim.AllFaults(), Checkpoint: 2, Seed: seed}
