@@ -44,6 +44,9 @@ func renderChart(s summary) []byte {
 			writePanel(&b, s, w, clients, margin+labelWidth+column*panelWidth, top)
 		}
 	}
+	if note := s.footnote(); note != "" {
+		writeText(&b, margin, height-4, `fill="#555"`, note)
+	}
 	fmt.Fprintln(&b, "</svg>")
 	return b.Bytes()
 }
@@ -72,7 +75,7 @@ func writePanel(b *bytes.Buffer, s summary, w workload, clients, left, top int) 
 		fmt.Fprintf(b, `<rect x="%d" y="%d" width="%d" height="%d" fill="%s"/>`+"\n", left, y, length(c.Rate),
 			barPitch-3, barColor(system))
 		fmt.Fprintf(b, `<path d="M%d %dH%d" stroke="#222"/>`+"\n", left+length(c.minRate), y+7, left+length(c.maxRate))
-		writeText(b, left+length(c.maxRate)+5, y+11, "", formatNumber(c.Rate))
+		writeText(b, left+length(c.maxRate)+5, y+11, "", formatNumber(c.Rate)+c.caveat())
 	}
 }
 

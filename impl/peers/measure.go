@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"multipaxos/impl/peers/cluster"
+	"multipaxos/impl/peers/internal/certificates"
 )
 
 // A trial is one run of a system's program: a new cluster, measured with each number of clients.
@@ -32,6 +33,9 @@ const overwriteSize = 1000
 // program returns the name by which buildSystem knows the trial's program, or "" if the system
 // does not have the operation.
 func (t trial) program() string {
+	if t.TLS && !takesTLS(t.system) {
+		return ""
+	}
 	if t.database != "" && t.system == withWAL {
 		return "dragonboat"
 	}
@@ -52,6 +56,7 @@ func (t trial) program() string {
 func planTrials(o options) (trials []trial) {
 	for round := range o.rounds {
 		for _, w := range planWorkloads(o) {
+			w.Conditions = o.Conditions
 			var turns []trial
 			for _, system := range o.systems {
 				if t := (trial{round + 1, system, w}); t.program() != "" {
@@ -122,9 +127,11 @@ func runTrials(ctx context.Context, o options, programs map[string]string, dir s
 	for i, t := range trials {
 		fmt.Fprintf(os.Stderr, "[%d/%d, %v] %s: %v\n", i+1, len(trials), time.Since(start).Round(time.Second), t.system,
 			t.workload)
+		o := o
+		o.commit = cmp.Or(o.commit, libraryInterval(results.rows, t.workload))
 		rows, err := runTrial(ctx, o, t, programs[t.program()], dir)
 		for i := range rows {
-			rows[i].Round = earlierRounds + t.round
+			rows[i].Round, rows[i].Conditions = earlierRounds+t.round, t.Conditions
 		}
 		if err := errors.Join(results.add(rows), ctx.Err()); err != nil {
 			return errors.Join(failures, err)
@@ -150,7 +157,7 @@ func runTrials(ctx context.Context, o options, programs map[string]string, dir s
 func (t trial) command(o options) string {
 	amount := fmt.Sprint("-sizes ", t.size)
 	if t.op == "overwrite" {
-		amount = fmt.Sprint("-keys ", t.keys)
+		amount = fmt.Sprintf("-keys %d -commit %d", t.keys, o.commit)
 	}
 	if t.database != "" {
 		amount += " -database " + t.database
@@ -158,17 +165,25 @@ func (t trial) command(o options) string {
 	if t.op == "overload" {
 		amount += fmt.Sprintf(" -apply %v -offer %s", t.apply, o.offers)
 	}
+	_, conditions := describeConditions(t.Conditions)
 	return fmt.Sprintf("go run . -rounds 1 -over %s -ops %s %s -clients %s %s",
-		t.over, t.op, amount, o.clients, t.system)
+		t.over, t.op, amount+conditions, o.clients, t.system)
 }
 
 // runTrial returns the measurements that succeeded, and leaves no processes, and no files in dir.
 func runTrial(ctx context.Context, o options, t trial, program, dir string) ([]cluster.Row, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.trialTimeout(t))
 	defer cancel()
-	c := exec.CommandContext(ctx, program, "-dir", dir, "-over", t.over, "-ops", t.op, "-size", strconv.Itoa(t.size),
+	if t.TLS {
+		if err := certificates.Write(dir); err != nil {
+			return nil, err
+		}
+	}
+	line := withSlowDisk(t.Fsync, program, "-dir", dir, "-over", t.over, "-ops", t.op, "-size", strconv.Itoa(t.size),
 		"-keys", strconv.Itoa(t.keys), "-clients", o.clients, "-for", o.window.String(), "-limit", o.limit.String(),
-		"-database", t.database, "-apply", t.apply.String(), "-offer", o.offers)
+		"-database", t.database, "-apply", t.apply.String(), "-offer", o.offers,
+		"-pause", t.Pause.String(), "-commit", strconv.Itoa(o.commit), fmt.Sprint("-tls=", t.TLS))
+	c := exec.CommandContext(ctx, line[0], line[1:]...)
 	if t.system == withWAL {
 		c.Env = append(os.Environ(), "PEERS_PEBBLE_WAL=1") // The nodes inherit it.
 	}

@@ -176,6 +176,29 @@ func TestOneCrashOfAnotherSystemCostsOnlyItsRound(t *testing.T) {
 	require.Contains(t, b.String(), "| reads | 1 |  | 2.50 (1.00 to 4.00) |\n")
 }
 
+func TestOthersGetTheConditionsAndTheCommitInterval(t *testing.T) {
+	r, err := runScripts(t, "-rounds 1 -ops overwrite -keys 9 -tls -pause 5ms multipaxos etcd", map[string]string{
+		"store": `echo '{"System": "multipaxos", "Over": "leader", "Op": "overwrite", "Size": 1000, "Keys": 9,
+			"PerCommit": 1500}'`,
+		"etcd": `test -s "$2/ca.pem" && printf '{"System": "%s"}' "$*"`,
+	})
+	require.NoError(t, err)
+	require.Contains(t, workloadOf(r.rows[0]).String(), ", pauses of 5ms, TLS")
+	require.Contains(t, r.rows[1].System, "-pause 5ms -commit 1500 -tls=true")
+}
+
+func TestWeakerReadIsMarked(t *testing.T) {
+	for op, isMarked := range map[string]bool{"read": true, "write": false} {
+		s := summarize([]cluster.Row{{System: "hashicorp/raft", Op: op, Rate: 7}})
+		var tables strings.Builder
+		printTables(&tables, s)
+		for _, text := range []string{tables.String(), string(renderChart(s))} {
+			require.Equal(t, isMarked, strings.Contains(text, "7‡"))
+			require.Equal(t, isMarked, strings.Contains(text, "not linearizable"))
+		}
+	}
+}
+
 func TestOwnCrashesAndMissingResultsAreErrors(t *testing.T) {
 	r, err := runScripts(t, "multipaxos etcd", map[string]string{
 		library: scriptWithRates(library, "0 100 100"),
@@ -212,6 +235,11 @@ func TestInvalidOptions(t *testing.T) {
 		"-offer 1,NaN":            `offered load "NaN"`,
 		"-ops overload,read":      "pass only -ops overload",
 		"-ops overload -over tcp": "have no deadlines",
+		"-fsync 1s":               "-fsync 1s is not between",
+		"-pause -1s":              "-pause -1s is not between",
+		"-ops overload -pause 1s": "do not pause",
+		"-commit -1":              "is negative",
+		"-tls bare":               "needs a system other than",
 		"-rounds 0":               "-rounds must be positive",
 	} {
 		_, err := parseOptions(strings.Fields(args))

@@ -20,15 +20,17 @@ type workload struct {
 
 	database string        // for overwrites: "pebble", or empty for bbolt
 	apply    time.Duration // for overload
+	cluster.Conditions
 }
 
 func workloadOf(r cluster.Row) workload {
-	return workload{r.Op, r.Size, r.Keys, r.Over, r.Database, r.Apply}
+	return workload{r.Op, r.Size, r.Keys, r.Over, r.Database, r.Apply, r.Conditions}
 }
 
 func (w workload) String() string {
+	conditions, _ := describeConditions(w.Conditions)
 	if w.op == "overload" {
-		return fmt.Sprintf("%v with an Apply of %v", workload{op: "write", size: w.size, over: w.over}, w.apply)
+		return fmt.Sprintf("%v with an Apply of %v", workload{op: "write", size: w.size, over: w.over}, w.apply) + conditions
 	}
 
 	text := "reads"
@@ -49,7 +51,7 @@ func (w workload) String() string {
 	case "follower":
 		text += " at a follower"
 	}
-	return text
+	return text + conditions
 }
 
 // A cellKey identifies the measurements that are rounds of one another.
@@ -69,6 +71,24 @@ type cell struct {
 	// ratios has this library's rate divided by this system's, for each round in which both have a
 	// result. Only the measurements of one round met the same conditions.
 	ratios []float64
+}
+
+// caveat returns the mark of a cell that does less work than those beside it, or "".
+func (c cell) caveat() string {
+	if c.Op == "read" && c.System == "hashicorp/raft" {
+		return "‡"
+	}
+	return ""
+}
+
+// footnote explains that mark if a cell has it.
+func (s summary) footnote() string {
+	for _, c := range s.cells {
+		if c.caveat() != "" {
+			return c.caveat() + " This read is not linearizable."
+		}
+	}
+	return ""
 }
 
 // summary holds the cells, and the values of each dimension in the order of their first appearance.
@@ -141,6 +161,7 @@ func newCell(rounds []cluster.Row) cell {
 	c.Median = median(rounds, func(r cluster.Row) float64 { return r.Median })
 	c.P99 = median(rounds, func(r cluster.Row) float64 { return r.P99 })
 	c.Longest = median(rounds, func(r cluster.Row) float64 { return r.Longest })
+	c.PerCommit = median(rounds, func(r cluster.Row) float64 { return r.PerCommit })
 	c.CPU = median(rounds, func(r cluster.Row) float64 { return r.CPU })
 	c.Disk = median(rounds, func(r cluster.Row) float64 { return r.Disk })
 	c.Memory = median(rounds, func(r cluster.Row) float64 { return r.Memory })

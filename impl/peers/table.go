@@ -35,6 +35,12 @@ var tables = []table{
 		}
 		return formatNumber(c.Longest)
 	}},
+	{"Commands per commit of the database.", func(c cell) string {
+		if c.PerCommit == 0 {
+			return ""
+		}
+		return formatNumber(c.PerCommit)
+	}},
 	{"CPU time of all processes per operation, in µs.", func(c cell) string { return formatNumber(c.CPU) }},
 	{"Bytes that a node writes to disk per byte of commands.", func(c cell) string {
 		if c.Disk == 0 {
@@ -78,6 +84,9 @@ func printTables(w io.Writer, s summary) {
 			fmt.Fprintf(w, "\n%s\n\n%s%s", t.title, markdown.Header("", columns), lines)
 		}
 	}
+	if note := s.footnote(); note != "" {
+		fmt.Fprintf(w, "\n%s\n", note)
+	}
 	for _, system := range s.systems {
 		printMeanRatio(w, s, system)
 	}
@@ -107,8 +116,8 @@ func (t table) lines(s summary) string {
 		for _, clients := range s.clients {
 			texts := make([]string, len(s.systems))
 			for i, system := range s.systems {
-				if c, ok := s.cells[cellKey{w, clients, system}]; ok {
-					texts[i] = t.format(c)
+				if c, ok := s.cells[cellKey{w, clients, system}]; ok && t.format(c) != "" {
+					texts[i] = t.format(c) + c.caveat()
 				}
 			}
 			if strings.Join(texts, "") != "" {

@@ -19,9 +19,12 @@ type Load struct {
 	For     time.Duration // minimum length
 	Limit   time.Duration // how long it may go on until the log is compacted
 
-	Database  string        // see Options
-	Apply     time.Duration // see Options
-	PerSecond float64       // the arrivals under overload
+	Database    string        // see Options
+	Apply       time.Duration // see Options
+	CommitEvery int           // see Options
+	TLS         bool          // see Conditions
+	Pause       time.Duration // see Conditions
+	PerSecond   float64       // the arrivals under overload
 }
 
 const (
@@ -75,7 +78,7 @@ func startGenerator(l Load, clients []Client) *generator {
 		case l.Op == "overwrite":
 			request = newWriter(c, l.Size, func() int { return rand.IntN(l.Keys) })
 		}
-		g.running.Go(func() { g.runClient(&g.clients[i], request) })
+		g.running.Go(func() { g.runClient(&g.clients[i], l.Pause, request) })
 	}
 	return g
 }
@@ -95,8 +98,11 @@ func newWriter(c Client, size int, nextKey func() int) func() error {
 	}
 }
 
-func (g *generator) runClient(c *clientState, request func() error) {
+func (g *generator) runClient(c *clientState, pause time.Duration, request func() error) {
 	for !g.stopped.Load() {
+		if pause > 0 {
+			time.Sleep(time.Duration(rand.ExpFloat64() * float64(pause)))
+		}
 		start := time.Now()
 		if err := request(); err != nil {
 			g.recordError(err)

@@ -11,8 +11,7 @@ import (
 	"multipaxos/impl/peers/systems/internal/table"
 )
 
-// onDisk is the state machine for overwrites. It commits only in Sync, which dragonboat calls for
-// each snapshot. That is the fastest way that its interface allows.
+// onDisk is the state machine for overwrites. It commits only in Sync.
 type onDisk struct {
 	dir     string
 	table   *table.Table

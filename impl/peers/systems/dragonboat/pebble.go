@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/lni/dragonboat/v4/statemachine"
 
+	"multipaxos/impl/peers/cluster"
 	"multipaxos/impl/peers/systems/internal/lsm"
 )
 
@@ -16,8 +17,7 @@ import (
 var withWAL = os.Getenv("PEERS_PEBBLE_WAL") != ""
 
 // onPebble is the state machine for overwrites in Pebble. Each update is one batch with its index,
-// so a crash leaves a prefix of the log. Nothing is synced but in Sync, which dragonboat calls for
-// each snapshot.
+// so a crash leaves a prefix of the log. Nothing is synced but in Sync.
 type onPebble struct {
 	dir string
 	db  *pebble.DB
@@ -46,6 +46,7 @@ func (m *onPebble) Lookup(any) (any, error) { return nil, errors.ErrUnsupported 
 func (m *onPebble) Close() error            { return m.db.Close() }
 
 func (m *onPebble) Sync() error {
+	cluster.Commits.Add(1)
 	if withWAL {
 		return m.db.LogData(nil, pebble.Sync)
 	}

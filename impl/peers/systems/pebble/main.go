@@ -45,6 +45,7 @@ func (s *store) Apply(command string) string {
 }
 
 func (s *store) Commit(mark string) error {
+	cluster.Commits.Add(1)
 	if err := s.tx.Set(lsm.MarkKey, []byte(mark), nil); err != nil {
 		return err
 	}

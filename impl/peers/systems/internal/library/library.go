@@ -13,9 +13,6 @@ import (
 	"multipaxos/impl/transport"
 )
 
-// ClusterName is the name that the members' certificates must contain.
-const ClusterName = "peers"
-
 // work is the cost of this process's state machine.
 var work cluster.Work
 
@@ -54,12 +51,8 @@ func (n node) Read() error {
 	return err
 }
 
-// Start starts a member with default options. If tls is nil, its connections are not encrypted.
-func Start(o cluster.Options, tls *transport.Files) (cluster.Node, error) {
-	options := CounterOptions(o)
-	options.Transport.TLS = tls
-	return StartMember(options)
-}
+// Start starts a member with default options.
+func Start(o cluster.Options) (cluster.Node, error) { return StartMember(CounterOptions(o)) }
 
 // CounterOptions returns the options of a member whose state machine counts commands.
 func CounterOptions(o cluster.Options) member.Options {
@@ -76,8 +69,12 @@ func Options(o cluster.Options) member.Options {
 		members[paxos.Address(i+1)] = address
 	}
 	// The old names let this file compile with earlier releases, for multipaxos@COMMIT.
-	return member.Options{Cluster: ClusterName, Self: paxos.Address(o.ID), Members: members, Dir: o.Dir,
+	options := member.Options{Cluster: cluster.Name, Self: paxos.Address(o.ID), Members: members, Dir: o.Dir,
 		Found: o.ID == 1, Join: o.ID != 1}
+	if o.TLS != nil {
+		options.Transport.TLS = &transport.Files{CA: o.TLS.CA, Cert: o.TLS.Cert, Key: o.TLS.Key}
+	}
+	return options
 }
 
 // StartMember starts a member as a node.

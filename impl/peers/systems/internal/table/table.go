@@ -40,6 +40,7 @@ func (t *Table) Put(command []byte) error {
 
 // Commit makes the commands so far durable, together with a mark.
 func (t *Table) Commit(mark string) (err error) {
+	cluster.Commits.Add(1)
 	if err = t.tx.Bucket(bucket).Put(markKey, []byte(mark)); err != nil {
 		return err
 	}
