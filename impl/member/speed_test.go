@@ -105,6 +105,10 @@ func axes() (all []axis) {
 }
 
 // A step of a tenth in one parameter should change neither the rate nor the median by over a quarter.
+// The whole sweep only reports such steps, because callers that hardly pause have some:
+//   - They move in groups, so a call takes a whole number of fsyncs, round trips, or gaps between
+//     batches. A step from two to three is steep.
+//   - A full batch leaves at once, even on a slow disk. Chance then decides how many groups form.
 func TestNoCliffs(t *testing.T) {
 	const step, steepest = 1.1, 1.25
 	for _, a := range axes() {
