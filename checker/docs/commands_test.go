@@ -26,7 +26,7 @@ var (
 // of make check, or of a command in the manual, in a comment or in a report.
 func TestPatternsSelectTests(t *testing.T) {
 	var names []string
-	for _, path := range files(t, "_test.go") {
+	for _, path := range append(files(t, "_test.go"), files(t, ".md")...) { // a guide may define tests
 		for _, m := range testFunc.FindAllStringSubmatch(read(t, path), -1) {
 			names = append(names, m[1])
 		}
