@@ -65,7 +65,8 @@ func (o *missedDecisions) sent(f env.Frame) {
 	}
 	for i := range f.Parts {
 		if _, ok := f.Parts[i].Message.(peermsg.PongHeld); ok {
-			o.drainedAt[link{l.to, l.from}] = f.Arrival() + 2*o.world.SyncTime // its turn may have begun earlier
+			// Jitter may delay the answer, and the turn that responds may have begun before it.
+			o.drainedAt[link{l.to, l.from}] = f.Arrival() + o.world.Delay/4 + 2*o.world.SyncTime
 		}
 		if a, ok := f.Parts[i].Paxos.(paxos.Accept); ok && o.inFlight[l] == 0 {
 			o.inFlight[l] = a.Slot

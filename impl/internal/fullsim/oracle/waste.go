@@ -30,7 +30,7 @@ const maxTraffic = 1.3
 const (
 	slotBytes    = 120 // for each follower: Accept, Accepted and the decision, without the batch
 	readBytes    = 70  // for each peer: a request and its response
-	forwardBytes = 80  // for a forwarded command, its deadline, its cancellation and its response
+	forwardBytes = 160 // for a forwarded command, its deadline, its cancellation and its response
 	idleBytes    = 100 // for each link and leader timeout: heartbeats, pings and greetings
 )
 
