@@ -56,6 +56,7 @@ func historyFlags() []cli.Flag {
 			Usage: "what errors say about the state: missing, exists, refused or nothing, as in 'not found=missing'"},
 		&cli.StringFlag{Name: "omitted",
 			Usage: "what an absent field means: true or false for a conditional write, nil or zero for a value"},
+		&cli.StringFlag{Name: "unused", Usage: "which fields mean nothing if always zero: value, result, value,result or none"},
 		&cli.StringFlag{Name: "layout", Usage: "clients or runs: what the subdirectories of a directory hold"},
 		&cli.StringSliceFlag{Name: "ignore", Usage: "a `FIELD` that does not change what an operation means"},
 		&cli.BoolFlag{Name: "partial",
@@ -190,7 +191,8 @@ func verifyRuns(c *cli.Command, store string) error {
 func historyOptions(c *cli.Command) histories.Options {
 	return histories.Options{Model: c.String("model"), Initial: c.String("initial"), Partial: c.Bool("partial"),
 		Ignore: strings.Join(c.StringSlice("ignore"), ","), Order: c.String("order"), Returns: c.String("returns"),
-		Ops: c.String("ops"), Errors: c.String("errors"), Omitted: c.String("omitted"), Layout: c.String("layout")}
+		Ops: c.String("ops"), Errors: c.String("errors"), Omitted: c.String("omitted"), Layout: c.String("layout"),
+		Unused: c.String("unused")}
 }
 
 // checkHistory reads and checks one history within --timeout. Its searches end with the context.
@@ -241,7 +243,7 @@ func verifyWithProgress(file *histories.File, budget linear.Options) (*linear.Re
 // inputFlags returns the flags on which the verdict depends, as they were given.
 func inputFlags(c *cli.Command) string {
 	flags := ""
-	for _, name := range []string{"model", "initial", "returns", "order", "ops", "errors", "omitted", "layout"} {
+	for _, name := range []string{"model", "initial", "returns", "order", "ops", "errors", "omitted", "unused", "layout"} {
 		if value := c.String(name); value != "" {
 			flags += " --" + name + " " + host.Quoted(value)
 		}

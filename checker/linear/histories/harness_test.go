@@ -128,7 +128,7 @@ func (h goHarness) write(random *rand.Rand, stale bool) string {
 	return strings.Join(lines, "\n")
 }
 
-var offeredFlag = regexp.MustCompile(`--(partial)|--(returns|omitted|initial|ignore) ('[^']*'|[^ ;]+)`)
+var offeredFlag = regexp.MustCompile(`--(partial)|--(returns|omitted|initial|ignore|unused) ('[^']*'|[^ ;]+)`)
 
 // hints returns the options that the first line of a report leads to. A user takes any flag that it
 // offers, unless the flag has a condition that is not true of the harness.
@@ -149,6 +149,10 @@ func (h goHarness) hints(output string, o Options) (next []Options) {
 			o.Initial = argument
 		case "ignore":
 			o.Ignore += "," + argument
+		case "unused":
+			if o.Unused = argument; argument == "none" {
+				continue
+			}
 		case "omitted":
 			if o.Omitted = argument; (argument == "nil") != (h.Missing == nil) {
 				continue
@@ -216,7 +220,7 @@ func TestUnusedFields(t *testing.T) {
 		jsonInTurn(`"f":"put","value":1`, `"f":"get","value":1,"result":false`):          "^LINEARIZABLE",
 		jsonInTurn(`"f":"put","value":1`, `"f":"get","value":0`, `"f":"get","result":1`): "^VIOLATION(?s).*get -> 0",
 		jsonInTurn(`"f":"cas","value":[null,1],"result":false`):                          "^VIOLATION",
-		jsonInTurn(`"f":"incr","value":0,"result":0`, `"f":"incr","value":0,"result":0`): "^VIOLATION",
+		jsonInTurn(`"f":"incr","value":0,"result":0`, `"f":"incr","value":0,"result":0`): "^UNKNOWN.*--unused value ",
 		jsonInTurn(`"f":"acquire","key":"","value":0,"result":true`):                     "^LINEARIZABLE",
 		jsonInTurn(`"f":"TXN","value":[["W","x",1],["R","x",1]]`):                        "^LINEARIZABLE",
 		jsonInTurn(put+`,"retries":0`, get+`,"retries":0`):                               "^LINEARIZABLE.*\n.*the field retries",
@@ -226,6 +230,35 @@ func TestUnusedFields(t *testing.T) {
 	} {
 		assert.Regexp(t, want, outcomeOf(text, Options{}), text)
 	}
+}
+
+// An operation that is completely broken always gives the same response, as an unused field does.
+func TestZeroThatCouldBeAnAnswer(t *testing.T) {
+	const write, read1, read2 = `"f":"write","value":1`, `"f":"read","result":1`, `"f":"read","result":2`
+	const cas, incr, pass, fail = `"f":"cas","value":[1,2]`, `"f":"incr","result":1`, "^LINEARIZABLE", "^VIOLATION"
+	for text, want := range map[string]struct{ counts, unused string }{
+		jsonInTurn(write, cas+`,"result":0`, read2):                               {fail, pass},
+		jsonInTurn(write, `"f":"cas","value":[5,2],"result":0`, read1):            {pass, fail},
+		jsonInTurn(write+`,"result":false`, read1):                                {fail, pass},
+		jsonInTurn(write+`,"result":false`, `"f":"read","result":null`):           {pass, fail},
+		jsonInTurn(write+`,"result":true`, `"f":"read","value":1,"result":false`): {fail, pass},
+		jsonInTurn(incr, `"f":"incr","result":2`, `"f":"decr","result":0`, read1): {fail, pass},
+		jsonInTurn(`"f":"add","value":1`, incr+`,"value":0`, read1):               {pass, fail},
+		jsonInTurn(incr, `"f":"decr","result":0`, incr, read1):                    {pass, pass},
+		jsonInTurn(write, cas+`,"result":0`, `"f":"read","result":3`):             {fail, fail},
+	} {
+		assert.Regexp(t, want.counts, outcomeOf(text, Options{Unused: "none", Partial: true}), text)
+		assert.Regexp(t, want.unused, outcomeOf(text, Options{Unused: "value,result"}), text)
+		if want.counts != want.unused {
+			want.counts = "^UNKNOWN.*pass --unused"
+		}
+		assert.Regexp(t, want.counts, outcomeOf(text, Options{}), text)
+	}
+
+	const flag = `,"swapped":false`
+	assert.Regexp(t, "^UNKNOWN.*--ignore swapped", outcomeOf(jsonInTurn(write+flag, cas+flag, read2+flag), Options{}))
+	assert.Regexp(t, pass, outcomeOf(jsonInTurn(write+flag, cas+`,"result":true`+flag, read2+flag), Options{}))
+	assert.Contains(t, outcomeOf(jsonInTurn(write, read1), Options{Unused: "key"}), "invalid --unused")
 }
 
 // Clients with different names are not the clients 0 and 1 of two runs.

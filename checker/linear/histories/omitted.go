@@ -207,3 +207,44 @@ func (c *conversion) equateWithNil(operations []operation, zero value) {
 		}
 	}
 }
+
+// readZeroAsMissing handles a harness that returns a zero value if a key is missing, or a queue is
+// empty. An initial state can say that only for keys that were never written.
+func (c *conversion) readZeroAsMissing(operations []operation, options Options) {
+	var first *operation // the first that returns a zero value
+	deletes, enqueuesZero := false, false
+	for i := range operations {
+		o := &operations[i]
+		deletes = deletes || o.verb == "delete"
+		enqueuesZero = enqueuesZero || o.verb == "enqueue" && o.value.isZero()
+		switch {
+		case !o.observes() || o.verb == "drain" || o.outcome != "ok":
+		case o.answer.kind == nothing || c.keyed && !o.hasKey:
+			return
+		case o.answer.isZero() && first == nil:
+			first = o
+		}
+	}
+	if first == nil || !c.hasJSON || options.dump != nil || c.zeroIsNil || enqueuesZero || !deletes && !c.isQueue() {
+		return
+	}
+
+	switch asked := parseOmissions(options.Omitted).value; {
+	case asked == "":
+		options.Omitted += ",zero"
+		c.doubt(onlyViolation, options, c.where(first.endLine)+": the "+first.verb+" returns "+first.answer.String()+
+			", and the verdict depends on it; pass --omitted zero if that stands for no value, and otherwise "+
+			"--omitted nil")
+	case asked == "zero" && !c.isQueue():
+		c.equateWithNil(operations, first.answer)
+	case asked == "zero":
+		for i := range operations {
+			if o := &operations[i]; o.verb == "dequeue" && o.answer.isZero() {
+				o.answer = value{}
+			}
+		}
+		if c.machine == "unordered-queue" {
+			c.machine = "bag"
+		}
+	}
+}

@@ -16,8 +16,8 @@ func ownFile(h *linear.History, o Options) *File {
 	switch {
 	case o.Returns != "":
 		rescue.Fail(fmt.Errorf("%s: --returns does not apply: the header names the machine", h.Where(-1)))
-	case o.Ops+o.Errors+o.Omitted != "":
-		rescue.Fail(fmt.Errorf("%s: --ops, --errors and --omitted do not apply to this format", h.Where(-1)))
+	case o.Ops+o.Errors+o.Omitted+o.Unused != "":
+		rescue.Fail(fmt.Errorf("%s: --unused, --ops, --errors and --omitted do not apply to this format", h.Where(-1)))
 	case hasSlots && o.Order == "time":
 		rescue.Fail(fmt.Errorf("%s: --order time does not apply to a history with slots", h.Where(-1)))
 	case hasSlots:
