@@ -431,6 +431,7 @@ func TestOtherAnswersProveNothing(t *testing.T) {
 
 		c.z3.path = z3
 		for cached := range int64(2) {
+			c.z3.asked.Clear() // as in a new run
 			failed, err = c.solve(t.Context(), runs[0], safety)
 			require.True(t, failed == nil && err == nil, script)
 			require.Equal(t, cached, c.z3.cached.Load(), script)

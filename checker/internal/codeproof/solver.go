@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,7 +28,8 @@ type solver struct {
 	path, version string
 	cache         string        // a directory, or "" for no cache
 	timeout       time.Duration // ends a z3 that ignores its resource limit
-	cached        atomic.Int64  // scripts that were answered from the cache
+	cached        atomic.Int64  // scripts that were answered by an earlier run
+	asked         sync.Map      // the entries of this run, which may have a script twice
 }
 
 // findSolver locates z3, and installs it if that is possible.
@@ -87,8 +89,11 @@ func (s *solver) run(ctx context.Context, script string, stop func(line string) 
 // computed again, because a z3 that is interrupted answers unknown.
 func (s *solver) answers(ctx context.Context, script string, n int, want proof.Answer) ([]proof.Answer, error) {
 	entry := filepath.Join(s.cache, fmt.Sprintf("%x.%s", sha256.Sum256([]byte(s.version+"\n"+script)), want))
+	_, isRepeated := s.asked.LoadOrStore(entry, true)
 	if _, err := os.Stat(entry); s.cache != "" && err == nil {
-		s.cached.Add(1)
+		if !isRepeated {
+			s.cached.Add(1)
+		}
 		return slices.Repeat([]proof.Answer{want}, n), nil
 	}
 
