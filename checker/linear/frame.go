@@ -14,9 +14,10 @@ import (
 // A banner is the text above Porcupine's visualization.
 type banner struct {
 	Story
-	Report  *Report
-	Window  window
-	Clients []uint64 // by row
+	Report   *Report
+	Window   window
+	Clients  []uint64 // by row
+	WrongBox int      // the index of the wrong response among the drawn operations, or -1
 }
 
 // Class returns the banner's CSS class. A failed run is "bad" even if its clients saw nothing
@@ -38,6 +39,24 @@ func (b banner) Names() []string {
 		names = append(names, fmt.Sprintf("c%d", client))
 	}
 	return names
+}
+
+// Wrong describes the wrong response, unless the page has an explanation of its own.
+func (b banner) Wrong() string {
+	bad := b.Report.Counterexample
+	if b.Figure != nil || b.Report.Verdict != Violation || bad == nil || bad.Operation == nil || bad.Operation.Pending() {
+		return ""
+	}
+	const length = 120
+	o := bad.Operation
+	input := abbrev.Truncate(describeInput(o.Input), length)
+	want, _, _ := strings.Cut(bad.Want, ", from the state")
+	found, want := abbrev.Contrast(bad.Found, want, length)
+	if bad.Rule == RuleOrder || bad.Rule == RuleOutput {
+		return fmt.Sprintf("Client %d got %s for “%s”; expected %s.", o.Client, found, input, want)
+	}
+	return fmt.Sprintf("Client %d got %s for “%s”, which breaks the rule %s: expected %s, found %s.", o.Client,
+		abbrev.Truncate(o.Output, length), input, bad.Rule, want, found)
 }
 
 // Shown says which part of the history is drawn.
@@ -98,14 +117,15 @@ var (
 #story { position: sticky; left: 0; max-width: 100vw; box-sizing: border-box; padding: 8px 14px; border-left: 6px solid; line-height: 1.5; overflow-wrap: anywhere }
 #story h1 { font-size: 16px; margin: 0 } #story p { font-size: 13px; margin: 0 } #story code { user-select: all } #story .cause { white-space: pre-line }
 #story.bad { background: #fdeeec; border-color: #b3201c } #story.good { background: #e7f5ea; border-color: #12692e } #story.unknown { background: #fff9e0; border-color: #7a5c00 }
-#legend { position: static; padding: 10px 14px 0 } #legend svg { overflow: visible } #canvas { margin-top: 0 }
+#legend { position: static; padding: 10px 14px 0 } #legend svg { overflow: visible } #canvas { margin-top: 0; overflow-x: auto }
+#story .wrong { font-size: 15px; font-weight: 700 } #canvas .wrong { stroke: #b3201c; stroke-width: 3 }
 details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { white-space: pre-wrap; max-width: 90ch }
 </style>
 `))
 	frameTop = template.Must(template.New("top").Parse(`
 <header id="story" class="{{.Class}}">
 <h1>{{if .Failure}}FAILED {{.Failure}}{{else if eq .Class "good"}}passed{{else if eq .Class "bad"}}FAILED Linearizability{{else}}no verdict{{end}}</h1>
-{{.Explanation}}{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
+{{with .Wrong}}<p class="wrong">{{.}}</p>{{end}}{{.Explanation}}{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
 {{if not .Figure}}{{template "facts" .}}{{end}}</header>{{with .Figure}}<main id="figure">{{.Beside}}<div id="drawing">{{end}}` + factsText))
 	frameEnd = template.Must(template.New("end").Parse(`{{with .Figure}}</div></main>
 {{.Below}}<footer id="facts">{{template "facts" $}}</footer>{{end}}<script>
@@ -127,6 +147,14 @@ document.querySelectorAll('#drawing #canvas > svg').forEach((svg) => {
   svg.style.width = '100%'
   svg.style.height = 'auto'
 })
+// The page opens on the wrong response. Porcupine draws one box for each operation, in the order of its data.
+const wrong = document.querySelectorAll('#canvas .history-rect')[{{.WrongBox}}]
+if (wrong) {
+  wrong.classList.add('wrong')
+  const canvas = document.querySelector('#canvas'), view = canvas.getBoundingClientRect()
+  const label = wrong.nextElementSibling.getBoundingClientRect()
+  if (label.right > view.right) canvas.scrollLeft = label.left - view.left - Math.max(8, (view.width - label.width) / 2)
+}
 </script>
 <details><summary>The drawing is Porcupine's: its license</summary><pre>` + license.Porcupine + `</pre></details>
 ` + factsText))

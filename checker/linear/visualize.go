@@ -51,7 +51,9 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	if len(h.Nodes) == 0 { // The pages of runs that list their nodes have rows for them.
 		m = withNodeNames(m)
 	}
-	info, clients := h.search(m, w, last, report)
+	operations, clients := h.rows(w, last, report)
+	parts := partition(operations)
+	info := searchToDraw(m, w, parts, report)
 	info.AddAnnotations(violationMarker(report, first, last))
 	annotations := h.annotations(first, last)
 	if story.Figure != nil {
@@ -63,7 +65,8 @@ func Draw(h *History, report *Report, story Story, path string) error {
 		return err
 	}
 	return host.WriteFile(path, func(out io.Writer) error {
-		return frame(out, drawing.String(), banner{Story: story, Report: report, Window: w, Clients: clients})
+		return frame(out, drawing.String(), banner{Story: story, Report: report, Window: w, Clients: clients,
+			WrongBox: slices.IndexFunc(slices.Concat(parts...), report.blames)})
 	})
 }
 
@@ -79,8 +82,11 @@ func withNodeNames(m porcupine.Model) porcupine.Model {
 	return m
 }
 
-// search runs Porcupine on the window's operations, and also returns the client of each row.
-func (h *History) search(m porcupine.Model, w window, end int64, r *Report) (porcupine.LinearizationInfo, []uint64) {
+// visibleRows is the number of clients that fit on the first screen, below the banner.
+const visibleRows = 8
+
+// rows returns the window's operations, and the client of each row.
+func (h *History) rows(w window, end int64, r *Report) ([]porcupine.Operation, []uint64) {
 	operations := porcupineOperations(h.Machine, slices.Clone(w.operations))
 	var clients []uint64
 	for i := range operations {
@@ -90,26 +96,39 @@ func (h *History) search(m porcupine.Model, w window, end int64, r *Report) (por
 		}
 	}
 
-	parts := partition(operations)
+	if i := slices.IndexFunc(operations, r.blames); i >= 0 && operations[i].ClientId >= visibleRows {
+		row := operations[i].ClientId
+		clients[0], clients[row] = clients[row], clients[0]
+		for i := range operations {
+			if o := &operations[i]; o.ClientId == 0 || o.ClientId == row {
+				o.ClientId = row - o.ClientId
+			}
+		}
+	}
+	return operations, clients
+}
+
+// searchToDraw runs Porcupine on the partitions of a window.
+func searchToDraw(m porcupine.Model, w window, parts [][]porcupine.Operation, r *Report) porcupine.LinearizationInfo {
 	b := newBudget(r.limit, w.operations)
 	for _, part := range parts {
 		limit(part, drawnTimeout, b)
 	}
 	m.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return parts }
-	_, info := porcupine.CheckOperationsVerbose(m, operations, 0)
+	_, info := porcupine.CheckOperationsVerbose(m, slices.Concat(parts...), 0)
 
 	orders := info.PartialLinearizations() // shares its memory with info
 	for i, part := range parts {
-		blamed := slices.IndexFunc(part, func(o porcupine.Operation) bool { return r.blames(o.Call) })
+		blamed := slices.IndexFunc(part, r.blames)
 		orders[i] = blameFirst(orders[i], blamed, len(part))
 	}
-	return info, clients
+	return info
 }
 
-// blames reports whether the counterexample is the operation that was called at this position.
-func (r *Report) blames(call int64) bool {
+// blames reports whether an operation is the counterexample.
+func (r *Report) blames(o porcupine.Operation) bool {
 	bad := r.Counterexample
-	return bad != nil && bad.Operation != nil && bad.Operation.Call == call
+	return bad != nil && bad.Operation != nil && bad.Operation.Call == o.Call
 }
 
 // blameFirst arranges the partial linearizations of n operations so that the page opens on one that

@@ -76,6 +76,20 @@ func TestVisualizeShowsTheCounterexample(t *testing.T) {
 	}
 }
 
+func TestPageOpensOnTheWrongResponse(t *testing.T) {
+	var lines strings.Builder
+	for client := 1; client <= 15; client++ {
+		fmt.Fprintf(&lines, "call %d 1 put k%d 1\nreturn %[1]d 1 %[1]d ok 1\n", client, client%2)
+	}
+	html := draw(t, script(t, "kv 1", lines.String()+"call 16 1 get k1\nreturn 16 1 16 ok 2"))
+	for _, want := range []string{
+		"Client 16 got &#34;ok 2&#34; for “get k1”; expected &#34;ok 1&#34;.", `names = ["c16",`, ".history-rect')[ 8 ]",
+	} {
+		require.True(t, strings.Contains(html, want), want)
+	}
+	require.Contains(t, drawingData(t, html).Partitions[0].History[8].Description, "get k1")
+}
+
 func TestVisualizeShowsTheBeginningOfAGoodHistory(t *testing.T) {
 	h := generate(rand.New(rand.NewPCG(3, 3)), "bank", 1000, 5, 6, true)
 	html := draw(t, h)

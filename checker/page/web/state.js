@@ -37,8 +37,8 @@ function drawState() {
 }
 
 function reasons(f) {
-  const rows = [];
-  if (f.field) rows.push(['expected', `<code>${escaped(f.field)} = ${rich(f.expected)}</code>`], ['found', `<code>${escaped(f.field)} = ${rich(f.found)}</code>`]);
+  const rows = [], value = brief(f.expected) === brief(f.found) ? escaped : rich; // they differ in what brief omits
+  if (f.field) rows.push(['expected', `<code>${escaped(f.field)} = ${value(f.expected)}</code>`], ['found', `<code>${escaped(f.field)} = ${value(f.found)}</code>`]);
   if (f.code) rows.push(['code', f.code.map(place => `<code>${escaped(place)}</code>`).join('<br>')]);
   const later = consequences();
   if (later) rows.push(['and then', later]);

@@ -8,7 +8,7 @@ const some = (number, one, more = one + 's') => `${count(number)} ${number === 1
 function proposal(p, brief) {
   if (!p) return '';
   if (p.client_id) return brief ? request(p) : `${request(p)}@${p.caller} "${p.input}"`;
-  return p.disk ? `admits disk ${p.disk} of ${p.caller}` : 'no-op';
+  return p.disk ? `admits disk ${p.disk} of ${p.caller}` : p.caller ? `removes ${p.caller}` : 'no-op';
 }
 
 // ranges writes 1–4,7 for the slots 1, 2, 3, 4 and 7.

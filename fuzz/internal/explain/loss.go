@@ -18,12 +18,13 @@ const maxOperations = 100
 // describeResponse says which response no order explains.
 func describeResponse(bad *linear.Counterexample) string {
 	op := bad.Operation
-	text := fmt.Sprintf("Client %d got %s for %s", op.Client, narrate.Quote(op.Output), narrate.Quote(op.Input))
+	want, _, _ := strings.Cut(bad.Want, ", from the state")
+	got, want := narrate.QuoteBoth(op.Output, want)
+	text := fmt.Sprintf("Client %d got %s for %s", op.Client, got, narrate.Quote(op.Input))
 	if bad.Rule != linear.RuleOrder {
 		return text + ", which contradicts the log."
 	}
-	want, _, _ := strings.Cut(bad.Want, ", from the state")
-	return fmt.Sprintf("%s, but should have got %s.", text, narrate.Quote(want))
+	return fmt.Sprintf("%s, but should have got %s.", text, want)
 }
 
 // describeLoss looks for a simple mistake of a single machine that would give the wrong response:

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/text/narrate"
@@ -40,17 +41,21 @@ func tableOf(run *ballots.Run, nodes []paxos.Address) *slotTable {
 	slot := run.Conflict.Slot
 	t := &slotTable{Number: slot, Majority: run.Majority(slot), Nodes: nodes}
 	rounds := run.Rounds(slot)
+	rivals := narrate.Rivals(slices.Clone(run.Decided(slot)))
+	for _, r := range rounds {
+		rivals = append(rivals, r.Value)
+	}
 	for _, r := range rounds {
 		if len(rounds)-t.Omitted > maxRounds && !r.Chosen && !r.Announced {
 			t.Omitted++
 			continue
 		}
-		row := round{Round: r, Value: narrate.Label(r.Value)}
+		row := round{Round: r, Value: rivals.Label(r.Value)}
 		for _, a := range nodes {
 			c := cell{Voted: r.Voted.Has(a), Refused: r.Refused.Has(a), Uncounted: r.Voted.Has(a) && !r.Counted.Has(a)}
 			var vote paxos.Vote
 			if vote, c.Promised = r.Reports[a]; vote.BallotNum != paxos.NullBallot {
-				c.Reported = fmt.Sprintf("%s from %v", narrate.Value(vote.Proposal), vote.BallotNum)
+				c.Reported = fmt.Sprintf("%s from %v", rivals.Value(vote.Proposal), vote.BallotNum)
 			}
 			row.Cells = append(row.Cells, c)
 		}

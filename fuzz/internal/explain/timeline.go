@@ -99,10 +99,11 @@ func (t *timeline) noteDecisions(e *trace.Event, slot paxos.Slot, at int64) {
 	if t.decided == nil {
 		t.decided = map[paxos.Slot][]figure.Bar{}
 	}
-	for _, p := range t.run.Decided(slot)[len(t.decided[slot]):] {
+	rivals := narrate.Rivals(t.run.Decided(slot))
+	for _, p := range rivals[len(t.decided[slot]):] {
 		t.decided[slot] = append(t.decided[slot], figure.Bar{
-			Row: fmt.Sprint(slot), Text: narrate.Label(p), Start: at,
-			Details: fmt.Sprintf("slot %d is decided as %s in event %d", slot, narrate.Value(p), e.Seq),
+			Row: fmt.Sprint(slot), Start: at,
+			Details: fmt.Sprintf("slot %d is decided as %s in event %d", slot, rivals.Value(p), e.Seq),
 		})
 	}
 }
@@ -112,5 +113,10 @@ func (t *timeline) decisions() []figure.Bar {
 	if t.run.Conflict == nil {
 		return nil
 	}
-	return t.decided[t.run.Conflict.Slot]
+	slot := t.run.Conflict.Slot
+	bars, rivals := t.decided[slot], narrate.Rivals(t.run.Decided(slot))
+	for i := range bars {
+		bars[i].Text = rivals.Label(rivals[i])
+	}
+	return bars
 }

@@ -50,11 +50,11 @@ type Known struct {
 	Executed bool   `json:"executed"`
 }
 
-func voteOf(slot paxos.Slot, v paxos.Vote) Vote {
+func voteOf(slot paxos.Slot, v paxos.Vote, rivals narrate.Rivals) Vote {
 	if v.BallotNum == paxos.NullBallot {
 		return Vote{}
 	}
-	return Vote{uint64(slot), narrate.Label(v.Proposal), v.BallotNum.String()}
+	return Vote{uint64(slot), rivals.Label(v.Proposal), v.BallotNum.String()}
 }
 
 // slots returns the latest slots that are in use, or the first one if none is. A slot with two
@@ -73,47 +73,51 @@ func (r *run) slots() (slots []Slot) {
 
 func (r *run) slot(slot paxos.Slot) Slot {
 	s := Slot{Number: uint64(slot), Majority: r.world.Majority(slot)}
-	for _, p := range r.world.Decided(slot) {
-		s.Decided = append(s.Decided, narrate.Label(p))
-	}
 	rounds := r.world.Rounds(slot)
+	rivals := append(narrate.Rivals{}, r.world.Decided(slot)...)
+	for _, round := range rounds {
+		rivals = append(rivals, round.Value)
+	}
+	for _, p := range r.world.Decided(slot) {
+		s.Decided = append(s.Decided, rivals.Label(p))
+	}
 	for i, round := range rounds {
 		if i >= len(rounds)-shownRounds || round.Chosen || round.Announced {
-			s.Rounds = append(s.Rounds, r.round(slot, round))
+			s.Rounds = append(s.Rounds, r.round(slot, round, rivals))
 		}
 	}
 	s.Omitted = len(rounds) - len(s.Rounds)
 	for _, m := range r.world.Members {
-		s.Nodes = append(s.Nodes, knownBy(m, slot))
+		s.Nodes = append(s.Nodes, knownBy(m, slot, rivals))
 	}
 	return s
 }
 
-func (r *run) round(slot paxos.Slot, p play.Round) Round {
+func (r *run) round(slot paxos.Slot, p play.Round, rivals narrate.Rivals) Round {
 	round := Round{Ballot: p.Ballot.String(), Votes: p.Counted.Len(), Chosen: p.Chosen, Announced: p.Announced}
 	if p.Proposed {
-		round.Value = narrate.Label(p.Value)
+		round.Value = rivals.Label(p.Value)
 	}
 	for _, m := range r.world.Members {
 		a := m.Address
 		reported, promised := p.Reports[a]
-		round.Cells = append(round.Cells, Cell{Promised: promised, Reported: voteOf(slot, reported),
+		round.Cells = append(round.Cells, Cell{Promised: promised, Reported: voteOf(slot, reported, rivals),
 			Voted: p.Voted.Has(a), Uncounted: p.Voted.Has(a) && !p.Counted.Has(a), Refused: p.Refused.Has(a)})
 	}
 	return round
 }
 
-func knownBy(m *play.Member, slot paxos.Slot) (k Known) {
+func knownBy(m *play.Member, slot paxos.Slot, rivals narrate.Rivals) (k Known) {
 	vote, _ := m.Disk.Accepted.Get(slot)
 	if m.Node != nil && m.Node.Acceptor != nil {
 		vote, _ = m.Node.Acceptor.Accepted.Get(slot) // with a bug, it may differ from the disk
 	}
-	k.Vote = voteOf(slot, vote)
+	k.Vote = voteOf(slot, vote, rivals)
 
 	if m.Node != nil && m.Node.Replica != nil {
 		k.Executed = slot < m.Node.Replica.Slot
 		if p, ok := m.Node.Replica.Decisions.Get(slot); ok {
-			k.Decision = narrate.Label(p)
+			k.Decision = rivals.Label(p)
 		}
 	}
 	return k

@@ -161,7 +161,7 @@ func (r *run) message(id uint64, e paxos.Envelope) Message {
 	case paxos.Promise:
 		v.Ballot = ballotText(m.BallotNum)
 		for slot, vote := range m.AcceptedProposals.All() {
-			v.Votes = append(v.Votes, voteOf(slot, vote))
+			v.Votes = append(v.Votes, voteOf(slot, vote, nil))
 		}
 	case paxos.Accept:
 		v.Ballot, v.Value = ballotText(m.BallotNum), narrate.Label(m.Proposal)

@@ -29,13 +29,32 @@ func Shorten(text string) string {
 // Quote returns a client's text for a sentence.
 func Quote(text string) string { return "“" + Shorten(text) + "”" }
 
-// printedCommand matches a command as the tools print it, with or without its request.
-var printedCommand = regexp.MustCompile(`(?:c\d+#\d+@N\d+ )?"([^"]*)"`)
+// QuoteBoth quotes two texts so that their difference shows.
+func QuoteBoth(a, b string) (string, string) {
+	a, b = abbrev.Contrast(a, b, maxLabel)
+	return "“" + a + "”", "“" + b + "”"
+}
 
-// Plain rewrites a checker's text in the notation of the sentences.
+// printedCommand matches a command as the tools print it, with or without its request.
+var printedCommand = regexp.MustCompile(`(?:(c\d+#\d+@N\d+) )?"([^"]*)"`)
+
+// Plain rewrites a checker's text in the notation of the sentences. Commands that would then read the
+// same keep what tells them apart.
 func Plain(text string) string {
+	all := printedCommand.FindAllStringSubmatch(text, -1)
 	text = printedCommand.ReplaceAllStringFunc(text, func(command string) string {
-		return Quote(printedCommand.FindStringSubmatch(command)[1])
+		match := printedCommand.FindStringSubmatch(command)
+		label, suffix := Shorten(match[2]), ""
+		for _, other := range all {
+			switch {
+			case other[0] == command || Shorten(other[2]) != Shorten(match[2]):
+			case other[1] != match[1] && match[1] != "":
+				suffix = " (" + match[1] + ")"
+			case other[2] != match[2]:
+				label, _ = abbrev.Contrast(match[2], other[2], maxLabel)
+			}
+		}
+		return "“" + label + "”" + suffix
 	})
 	return abbrev.Tokens(strings.ReplaceAll(text, "(-)", "no ballot"))
 }
@@ -67,6 +86,32 @@ func Value(p paxos.Proposal) string {
 		return "a no-op"
 	}
 	return Quote(Label(p))
+}
+
+// Rivals are the proposals for one slot. Two requests may have the same command, so their names need
+// more than that.
+type Rivals []paxos.Proposal
+
+// Label is like the function Label, but differs from that of every rival.
+func (r Rivals) Label(p paxos.Proposal) string { return Label(p) + r.distinction(p) }
+
+// Value is like the function Value, but differs from that of every rival.
+func (r Rivals) Value(p paxos.Proposal) string { return Value(p) + r.distinction(p) }
+
+func (r Rivals) distinction(p paxos.Proposal) (text string) {
+	for _, other := range r {
+		switch {
+		case other == p || Label(other) != Label(p):
+		case p.ClientID == 0:
+			text = fmt.Sprintf(" (disk %x)", uint64(p.Disk))
+		case other.ClientID == p.ClientID && other.Seq == p.Seq && other.Caller == p.Caller:
+			input, _ := abbrev.Contrast(p.Input, other.Input, maxLabel/4)
+			return " (" + input + ")"
+		default:
+			text = fmt.Sprintf(" (c%d#%d@%v)", p.ClientID, p.Seq, p.Caller)
+		}
+	}
+	return text
 }
 
 func votesIn(m paxos.Promise) string {
