@@ -37,8 +37,8 @@ func searchCounts(o Outcome) []int {
 // A search that is repeatedly stopped and resumed must find what an uninterrupted one does: with
 // and without reductions, with several workers, and with the frontier on disk.
 func TestResumedSearchFindsSameStates(t *testing.T) {
+	checkResume(t, Options{Model: findModel(t, "single"), Workers: 2, chunk: 16, Frontier: 64}, 4)
 	if testenv.Short() {
-		checkResume(t, Options{Model: findModel(t, "single"), Workers: 2, chunk: 16, Frontier: 64}, 4)
 		return
 	}
 	checkResume(t, Options{Model: findModel(t, "checkpoint")}, 20)

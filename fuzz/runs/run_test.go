@@ -180,10 +180,14 @@ func TestFailureStartsWithWrongStep(t *testing.T) {
 // The same scenario writes the same files. The HTML is not compared, because Porcupine orders parts
 // of it at random.
 func TestSavedRunsAreDeterministic(t *testing.T) {
-	s := Scenario{Machine: "bank", Nodes: 5, Clients: 10, Operations: 200, Faults: sim.AllFaults(), Seed: 3}
-	if testenv.Short() {
-		s.Operations = 32 // the part "determinism" runs this twice under the race detector
+	t.Run("small", func(t *testing.T) { checkSavedTwice(t, 32) })
+	if !testenv.Short() { // the part "determinism" runs this test twice under the race detector
+		t.Run("large", func(t *testing.T) { checkSavedTwice(t, 200) })
 	}
+}
+
+func checkSavedTwice(t *testing.T, operations int) {
+	s := Scenario{Machine: "bank", Nodes: 5, Clients: 10, Operations: operations, Faults: sim.AllFaults(), Seed: 3}
 	sum := func() map[string][32]byte {
 		progress := 0.0
 		outcome, files, err := RunAndSave(s, filepath.Join(t.TempDir(), "run"), func(done float64) { progress = done })

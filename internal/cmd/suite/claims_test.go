@@ -71,6 +71,8 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 		"cluster without TLC": {
 			parts: []part{printing("cluster", runForReal, clusterOutput[:strings.LastIndex(clusterOutput, "\n")])},
 			want:  "16,966 events.", forbid: "TLC"},
+		"packages left out": {parts: []part{{name: "test", script: "true", omits: "./a ./b"}},
+			want: "Left to make check-deep: the long tests, and all tests of ./a ./b", forbid: "Not "},
 		"one of two fails": {parts: []part{spec, failing}, code: 1,
 			want: "Not model-checked: the part service failed.", forbid: "Model-checked"},
 		"blocked": {parts: []part{{name: "build", script: "false", exclusive: true}, spec}, code: 1,

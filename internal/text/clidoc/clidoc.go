@@ -35,6 +35,7 @@ func Reference(prefix string, commands []*cli.Command) (string, error) {
 		}
 	}
 	common := commonRows(slices.Concat(flags...))
+	tables := map[string]string{} // the first command with each table
 
 	var b strings.Builder
 	if len(common) > 0 {
@@ -55,7 +56,11 @@ func Reference(prefix string, commands []*cli.Command) (string, error) {
 		if len(shared) > 0 {
 			fmt.Fprintf(&b, "\nCommon flags: %s.\n", strings.Join(shared, ", "))
 		}
-		if len(own) > 0 {
+		table := fmt.Sprint(own)
+		if first, isRepeated := tables[table]; isRepeated && len(own) > 1 {
+			fmt.Fprintf(&b, "\nIt also takes the flags in the table of `%s`.\n", first)
+		} else if len(own) > 0 {
+			tables[table] = prefix + " " + c.Name
 			writeTable(&b, own)
 		}
 	}
