@@ -255,6 +255,8 @@ func TestZeroThatCouldBeAnAnswer(t *testing.T) {
 		assert.Regexp(t, want.counts, outcomeOf(text, Options{}), text)
 	}
 
+	assert.Regexp(t, pass+".*\n.*the value of incr", outcomeOf(jsonInTurn(incr+`,"value":0`, read1+`,"value":0`), Options{}))
+
 	const flag = `,"swapped":false`
 	assert.Regexp(t, "^UNKNOWN.*--ignore swapped", outcomeOf(jsonInTurn(write+flag, cas+flag, read2+flag), Options{}))
 	assert.Regexp(t, pass, outcomeOf(jsonInTurn(write+flag, cas+`,"result":true`+flag, read2+flag), Options{}))

@@ -54,8 +54,8 @@ type verbUse struct {
 
 // A survey describes the fields of all operations.
 type survey struct {
-	verbs map[string]*verbUse
-	keys  fieldUse
+	verbs           map[string]*verbUse
+	keys, arguments fieldUse
 
 	hasTwoFields    bool // a read may have its result in either field
 	hasKeylessModel bool
@@ -78,6 +78,7 @@ func (p *pairing) survey(options Options) *survey {
 		use.argument.add(o.value)
 		use.refusesByError = use.refusesByError || o.failure != nil
 		s.keys.add(o.key)
+		s.arguments.add(o.value)
 		switch {
 		case o.saidOK:
 			use.result.others++
@@ -196,7 +197,7 @@ func (p *pairing) dropUnusedFields(options Options) {
 		s.rewrite(&p.operations[i])
 	}
 	if options.Unused == "" {
-		p.doubtZeros(ambiguous, options)
+		p.doubtZeros(s, ambiguous, options)
 	}
 	p.ignoreZeroFields(s)
 	if p.presumedUnused != nil {
@@ -230,7 +231,7 @@ func (s *survey) rewrite(o *operation) {
 }
 
 // doubtZeros records the readings in which ambiguous zeros count.
-func (p *pairing) doubtZeros(ambiguous map[string]*operation, options Options) {
+func (p *pairing) doubtZeros(s *survey, ambiguous map[string]*operation, options Options) {
 	argument, result := ambiguous["value"], ambiguous["result"]
 	const one = "%s: the %s of %s is always %s, and the verdict depends on it; pass --unused %[2]s if the harness " +
 		"never sets it, and otherwise --unused none"
@@ -249,8 +250,19 @@ func (p *pairing) doubtZeros(ambiguous map[string]*operation, options Options) {
 	default:
 		return
 	}
+
+	// An argument is the harness's choice, and no test only ever adds 0 to a counter. So if even the
+	// reads have the argument 0, and nothing has another, a counter that moves is not in doubt.
+	isNeverSet := argument != nil && s.hasRead && s.arguments.zeros == len(p.operations)
+	if isNeverSet {
+		p.presumedUnused = append(p.presumedUnused, "the value of "+argument.verb)
+	}
 	for _, options.Unused = range others {
-		p.doubt(anyVerdict, options, reason).mayNotFit = true
+		overturns := anyVerdict
+		if isNeverSet && options.Unused != "value" {
+			overturns = onlyViolation
+		}
+		p.doubt(overturns, options, reason).mayNotFit = true
 	}
 }
 
