@@ -37,7 +37,8 @@ func firstWrongHistory(result fullsim.Result, count *linearize.Count) (*linear.H
 func drawWrongResponse(w io.Writer, v *fullsim.Violation, result fullsim.Result, dir string) {
 	if h, report, _ := firstWrongHistory(result, nil); report != nil {
 		failure, _, _ := strings.Cut(v.Error(), "\n")
-		drawHistory(w, h, report, linear.Story{Failure: failure, Command: repeatMembers(v.Options)}, dir)
+		const legend = "The state machine counts commands. A response has that count, and the name of the call."
+		drawHistory(w, h, report, linear.Story{Failure: failure, Cause: legend, Command: repeatMembers(v.Options)}, dir)
 	}
 }
 

@@ -131,12 +131,27 @@ details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { 
 {{.Below}}<footer id="facts">{{template "facts" $}}</footer>{{end}}<script>
 // Rows have the clients' names, and no numbers that only order them. A text begins where its box does, so that wide ones are read.
 const names = {{.Names}}
-document.querySelectorAll('#canvas svg > g:first-child > text').forEach((row, i) => {
+const rows = [...document.querySelectorAll('#canvas svg > g:first-child > text')]
+rows.forEach((row, i) => {
   row.textContent = i < names.length ? names[i] : row.textContent.replace(/^\d /, '')
 })
-document.querySelectorAll('#canvas .history-text').forEach((text) => {
-  text.setAttribute('x', 8 + Number(text.previousElementSibling.getAttribute('x')))
+const labels = [...document.querySelectorAll('#canvas .history-text')].map((text) => {
+  const box = text.previousElementSibling.getBBox()
+  text.setAttribute('x', box.x + 8)
   text.setAttribute('text-anchor', 'start')
+  return { text, first: box.x + 8, last: box.x + box.width - text.getComputedTextLength() - 8 }
+})
+// The names and the texts stay in view while the drawing scrolls.
+const canvas = document.querySelector('#canvas'), picture = canvas.querySelector('svg')
+const [margin, paper] = ['g', 'rect'].map((name) => document.createElementNS(picture.namespaceURI, name))
+const marginWidth = 4 + Number(rows[0]?.getAttribute('x') ?? 0)
+Object.entries({ width: marginWidth, height: '100%', fill: 'white' }).forEach((pair) => paper.setAttribute(...pair))
+margin.append(paper, ...rows)
+picture.append(margin)
+canvas.addEventListener('scroll', () => {
+  const left = canvas.scrollLeft / picture.getScreenCTM().a
+  margin.setAttribute('transform', 'translate(' + left + ')')
+  labels.forEach(({ text, first, last }) => text.setAttribute('x', Math.max(first, Math.min(last, left + marginWidth + 8))))
 })
 // A drawing that shares the first screen is smaller.
 document.querySelectorAll('#drawing #canvas > svg').forEach((svg) => {
@@ -151,9 +166,9 @@ document.querySelectorAll('#drawing #canvas > svg').forEach((svg) => {
 const wrong = document.querySelectorAll('#canvas .history-rect')[{{.WrongBox}}]
 if (wrong) {
   wrong.classList.add('wrong')
-  const canvas = document.querySelector('#canvas'), view = canvas.getBoundingClientRect()
+  const view = canvas.getBoundingClientRect()
   const label = wrong.nextElementSibling.getBoundingClientRect()
-  if (label.right > view.right) canvas.scrollLeft = label.left - view.left - Math.max(8, (view.width - label.width) / 2)
+  if (label.right > view.right) canvas.scrollLeft = label.left - view.left - Math.max(marginWidth, (view.width - label.width) / 2)
 }
 </script>
 <details><summary>The drawing is Porcupine's: its license</summary><pre>` + license.Porcupine + `</pre></details>
