@@ -49,9 +49,9 @@ func importsOf(t *testing.T, files []*ast.File) (paths []string) {
 	return slices.Compact(paths)
 }
 
-// The picture in the manual is the rule for imports, so the two cannot drift apart.
+// The picture in the README is the rule for imports, so the two cannot drift apart.
 func TestImportsMatchThePicture(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/contribute/architecture.md")
+	page, err := os.ReadFile("README.md")
 	require.NoError(t, err)
 	picture, err := docs.Section(string(page), "imports")
 	require.NoError(t, err)
