@@ -37,5 +37,5 @@ const brief = text => String(text).replace(/[\w-]{50,}/g, long => long.slice(0, 
 const colourOf = n => `n${n === undefined || n < 0 ? 0 : 1 + n % 7}`;
 
 // rich escapes a text, and colours the ballots in it by their owners.
-const rich = text => escaped(brief(text)).replace(/\(\d+,(N\d+)\)/g, (b, owner) => `<span class="ballot" style="color:var(--${colourOf(run.row[owner])})">${b.replace(',', ',<wbr>')}</span>`);
+const rich = text => escaped(brief(text)).replace(/\(\d+,(N\d+)\)/g, (b, owner) => `<span class="ballot" style="color:var(--${colourOf(run.row[owner])})">${b}</span>`);
 const eventLink = at => `<button class="link" data-event="${at}">event ${count(at + run.first)}</button>`;

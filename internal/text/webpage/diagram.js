@@ -97,6 +97,7 @@ function newDiagram(canvas, run, marks, isSmall = false) {
 
   // tag draws a label unless it would overlap another, and returns whether it did.
   let taken = [];
+  let takenByLanes = []; // the selection is drawn later, and must avoid these too
   function tag(text, left, middle, c, room = Infinity) {
     const width = pen.measureText(text).width;
     if (width > room) return false;
@@ -139,7 +140,7 @@ function newDiagram(canvas, run, marks, isSmall = false) {
   function inside(paint) {
     pen.save();
     pen.beginPath(); pen.rect(LEFT, 0, size.width - LEFT - RIGHT + 6, size.height); pen.clip();
-    pen.textBaseline = 'middle'; pen.font = '11px system-ui'; taken = [];
+    pen.textBaseline = 'middle'; pen.font = '11px system-ui'; taken = [...takenByLanes];
     paint();
     pen.restore();
   }
@@ -234,7 +235,9 @@ function newDiagram(canvas, run, marks, isSmall = false) {
       ink(colour.cut, 3); pen.setLineDash(cut.slow ? [3, 3] : []); line(left, y(cut.node) - half + 1, left + Math.max(1, width), y(cut.node) - half + 1); pen.setLineDash([]);
       if (size.lane > 30) labels.push([cut.text, left + 3, y(cut.node) - half + 9, colour.cut, width]);
     });
+    taken = [];
     for (const label of labels) tag(...label);
+    takenByLanes = [...taken];
   }
 
   // drawCopy draws a message. If it did not arrive, its line ends early, with a symbol for the
