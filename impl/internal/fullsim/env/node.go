@@ -47,6 +47,7 @@ type Node struct {
 	Removed       bool // Remove has succeeded, and it has not started to join again
 	InMaintenance bool // it is being replaced or removed, so Progress does not count on it
 	MayBeOutdated bool // Upgrade cannot know that its binary is too old
+	Removals      int  // those of the node whose outcome the operator does not know yet
 
 	// AddedAt is World.Slot when it was told to become a member, or 0 once it has got that far.
 	AddedAt paxos.Slot
@@ -241,6 +242,10 @@ func (n *Node) Unstable() bool {
 		return !peer.Learner && !peer.Removed && !known
 	})
 }
+
+// MayMissUpgrade reports whether a version may begin that the node's binary lacks. Upgrade asks only
+// members, and a removal takes effect before the operator learns of it.
+func (n *Node) MayMissUpgrade() bool { return n.MayBeOutdated || n.Removals > 0 }
 
 // KnowsDisk reports whether the node, which must have a Replica, knows that a data directory got a
 // vote.

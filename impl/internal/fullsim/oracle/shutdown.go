@@ -53,7 +53,7 @@ func (o shutdown) checkError(s *env.Server) {
 
 func (o shutdown) checkCause(s *env.Server) {
 	n := s.Node
-	tooOld := n.MayBeOutdated && s.Binary < o.history.allowedVersions
+	tooOld := n.MayMissUpgrade() && s.Binary < o.history.allowedVersions
 	tooNew := s.Oldest > o.states.slots[n.Disk.Synced.Slot].version // its checkpoint predates the upgrade
 	explained := n.MayRefuse || s.MayStop || tooOld || tooNew
 	if !explained {

@@ -209,6 +209,8 @@ func (o *operator) remove(n, first *env.Node) (removed bool) {
 	wasInMaintenance := n.InMaintenance
 	n.InMaintenance = true
 	o.removalRepeated = false
+	n.Removals++
+	defer func() { n.Removals-- }()
 
 	for uncertain := false; ; o.world.Wait(o.world.Patience / 8) {
 		err := o.callRemove(cmp.Or(first, o.adminNode()), n, uncertain)

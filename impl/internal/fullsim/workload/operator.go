@@ -203,7 +203,7 @@ func (o *operator) repair(s *env.Server) {
 	case n.MayRefuse:
 		n.Refused = true
 	case s.MayStop: // the fault ends by itself
-	case n.MayBeOutdated && s.Binary < o.world.NewestBinary:
+	case n.MayMissUpgrade() && s.Binary < o.world.NewestBinary:
 		n.Binary = o.world.NewestBinary
 		n.MayBeOutdated = n.Learner || n.InMaintenance
 	default:
