@@ -1,12 +1,18 @@
 package command
 
 import (
+	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/servicetest"
+	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
@@ -41,4 +47,37 @@ func TestRegisteredMachine(t *testing.T) {
 	code, _, stderr := check(t, "soak", "--machine", "cards")
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, `unknown state machine "cards"`)
+}
+
+// swapper responds with the previous command.
+type swapper struct{ last string }
+
+func (s *swapper) Apply(input string) (output string) { output, s.last = s.last, input; return output }
+func (s *swapper) Snapshot() string                   { return s.last }
+func (s *swapper) Restore(snapshot string) error      { s.last = snapshot; return nil }
+
+func TestVerifiesHistoryThatNoFileCanHold(t *testing.T) {
+	for name, c := range map[string]struct{ initial, command string }{
+		"binary command": {"a", "\xff"},
+		"binary state":   {"\xff", ""},
+		"long command":   {"a", strings.Repeat("x", member.MaxCommand)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			create, dir := func() paxos.Machine { return &swapper{c.initial} }, t.TempDir()
+			runs.Register("swapper", func() workload.Workload { return workload.Workload{NewMachine: create} })
+			synctest.Test(t, func(t *testing.T) {
+				cluster := servicetest.StartCluster(t, 1, func(o *member.Options) {
+					o.Machine, o.MachineName, o.Journal = create, "swapper", dir
+				})
+				_, err := cluster.Member(1).Invoke(t.Context(), c.command)
+				require.NoError(t, err)
+			})
+
+			code, stdout, stderr := check(t, "verify", dir)
+			require.Zero(t, code, stdout+stderr)
+			assert.Regexp(t, `is not written: .*\nhistory: one order of the 1 `, stdout)
+			assert.Equal(t, name == "binary state", strings.Contains(stdout, "initial state"))
+			assert.NoFileExists(t, filepath.Join(dir, "recorded-history.ndjson"))
+		})
+	}
 }

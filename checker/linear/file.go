@@ -145,7 +145,7 @@ func appendEvent(line []byte, e *Event) ([]byte, error) {
 		}
 		text := *e.text(f)
 		if !utf8.ValidString(text) {
-			return nil, fmt.Errorf("%s %q is not UTF-8", fieldNames[f], text)
+			return nil, fmt.Errorf("%s %.60q is not UTF-8", fieldNames[f], text)
 		}
 		line = appendText(line, text)
 	}
