@@ -3,19 +3,22 @@ package paxos
 // This file keeps candidates from preempting each other forever. Like the rest of the failure
 // detector, it only decides when a timer acts, and so is not in the specification.
 //
-// A new ballot is on trial until the first sign of progress. There are three rules:
+// A new ballot is on trial until the first sign of progress. There are four rules:
 //
 //   - Stalled does not count during a trial. It may be about the previous leader.
 //   - If a trial runs out, the next one is twice as long. The links may be slower than the leader
 //     timeout assumes.
+//   - A leader that needs the longer time keeps it. Otherwise an election would follow each round of
+//     decisions, and drop the commands that wait for the next.
 //   - A candidate that got no quorum of promises lets the others go first. It has heard a majority,
 //     but may not reach one, and would keep preempting the nodes that do.
 
-// A trial is the time that a new ballot gets. It is zero after any sign of progress.
+// A trial is the time that a new ballot gets. It is zero while progress is prompt.
 type trial struct {
 	factor     int // its length in leader timeouts
 	extraTicks int // FollowTimeouts that must pass before the usual timeouts begin
 	yields     int // for how many more trials this node lets the others campaign first
+	keptTicks  int // for how many more FollowTimeouts progress renews the trial, and does not end it
 }
 
 // maxTrialFactor bounds the wait for a candidate that has died. A ballot needs four message delays
@@ -27,9 +30,16 @@ const maxTrialFactor = 8
 // Replica stalls, because the others' timers may be that much earlier.
 const trialTicks = stallTicks - 1
 
+// keepTicks is how long a trial outlasts the last progress that needed it. Decisions come in bursts,
+// so a prompt one says nothing; this covers a command's four messages at the longest delay.
+const keepTicks = 4 * stallTicks
+
 // TimeoutFactor returns how many leader timeouts the current ballot gets to show progress. It is
-// above 1 only if an earlier ballot has run out of time, and there has been no progress since.
+// above 1 only if an earlier ballot has run out of time, and progress has not been prompt since.
 func (r *Replica) TimeoutFactor() int { return min(max(r.trial.factor, 1), maxTrialFactor) }
+
+// addedTicks returns by how many FollowTimeouts the trial exceeds the leader timeout.
+func (r *Replica) addedTicks() int { return (r.TimeoutFactor() - 1) * stallTicks }
 
 // nextTrial returns the trial of a new ballot. Candidates that start together count as one attempt.
 func (r *Replica) nextTrial() trial {
@@ -42,9 +52,34 @@ func (r *Replica) nextTrial() trial {
 	return next
 }
 
+// trialAfterProgress returns what a sign of progress leaves of the trial.
+func (r *Replica) trialAfterProgress() trial {
+	t := r.trial
+	if r.isCandidate() {
+		return t // the progress is that of an earlier ballot
+	}
+	wasLate := r.silentTicks+r.addedTicks() >= t.extraTicks+stallTicks // by the usual timeout
+	if t.factor > 1 && wasLate {
+		t.keptTicks = keepTicks
+	}
+	if t.keptTicks == 0 {
+		return trial{}
+	}
+	return trial{factor: t.factor, keptTicks: t.keptTicks}
+}
+
+// isCandidate reports whether this node runs phase 1, and has promised no higher ballot.
+func (r *Replica) isCandidate() bool {
+	l := r.node.Leader
+	return l != nil && l.Scout != nil && !l.BallotNum.Less(r.node.Acceptor.BallotNum)
+}
+
 // ignoresStalled reports whether it is too early for this node to replace the ballot on trial. One
 // that yields waits twice as long.
 func (r *Replica) ignoresStalled() bool {
+	if r.isCandidate() {
+		return true // to campaign again would only take its route back from a relay
+	}
 	if r.trial.yields > 0 {
 		return r.silentTicks < trialTicks+r.TimeoutFactor()*stallTicks
 	}

@@ -20,7 +20,7 @@ func ticksUntilElection(t *testing.T, n *Node) (ticks int) {
 }
 
 func TestTrialsGrowUntilThereIsProgress(t *testing.T) {
-	for name, progress := range map[string]Message{"decision": Decision{1, red}, "heartbeat": Active{Ballot{5, 3}, 1}} {
+	for name, progress := range map[string]Message{"decision": Decision{1, red}, "heartbeat": Active{Ballot{6, 3}, 1}} {
 		n := voter(config(3), 1, Durable{})
 		for i, factor := range []int{1, 2, 4, 8, 8} {
 			// Two candidates that start together count once.
@@ -31,11 +31,39 @@ func TestTrialsGrowUntilThereIsProgress(t *testing.T) {
 			require.Equal(t, Address(3), n.Replica.Leader, "the route gets as much time")
 		}
 
+		receive(t, n, 3, Prepare{Ballot{6, 3}, 1})
 		receive(t, n, 3, progress)
 		require.Zero(t, ticksUntilElection(t, n), name)
-		receive(t, n, 2, Prepare{Ballot{6, 2}, 2})
+		receive(t, n, 2, Prepare{Ballot{7, 2}, 2})
 		require.Equal(t, trialTicks, ticksUntilElection(t, n), name)
 	}
+}
+
+func TestSlowLeaderKeepsItsTime(t *testing.T) {
+	n := voter(config(3), 1, Durable{})
+	receive(t, n, 2, Prepare{Ballot{1, 2}, 1})
+	ticksUntilElection(t, n)
+	receive(t, n, 3, Prepare{Ballot{1, 3}, 1})
+	decideEvery := func(ticks int) {
+		for range keepTicks {
+			for range ticks {
+				require.Empty(t, tick(t, n))
+			}
+			receive(t, n, 3, Decision{Slot: n.Replica.Slot})
+		}
+	}
+
+	decideEvery(stallTicks + 1)
+	require.Equal(t, 2, n.Replica.TimeoutFactor())
+	decideEvery(1)
+	require.Equal(t, 1, n.Replica.TimeoutFactor())
+}
+
+func TestCandidateDoesNotCampaignAgain(t *testing.T) {
+	n := voter(config(3), 1, Durable{})
+	n.Campaign(&Out{})
+	receive(t, n, 2, Stalled{})
+	require.Empty(t, receive(t, n, 3, Stalled{}).Alarms)
 }
 
 func TestUnansweredCandidateYields(t *testing.T) {

@@ -148,10 +148,16 @@ func skipTrial(n *paxos.Node, _ paxos.Address, m paxos.Message, deliver func(pax
 }
 
 // trustCandidate lets decisions keep a Replica with its own inactive Leader, which seems to lead.
+// It also lets a candidate campaign again.
 func trustCandidate(n *paxos.Node, _ paxos.Address, m paxos.Message, deliver func(paxos.Message)) {
 	if l := n.Leader; l != nil && !l.Active {
-		defer swap(&l.Active, true)()
-		defer swap(&l.Proposals, paxos.Slots[paxos.Proposal]{})() // they would count as slots in use
+		switch m.(type) {
+		case paxos.Decision, paxos.Welcome:
+			defer swap(&l.Active, true)()
+			defer swap(&l.Proposals, paxos.Slots[paxos.Proposal]{})() // they would count as slots in use
+		case paxos.Stalled:
+			defer swap(&l.Scout, nil)()
+		}
 	}
 	deliver(m)
 }

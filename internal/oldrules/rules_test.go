@@ -1,0 +1,74 @@
+package oldrules
+
+import (
+	"fmt"
+	"hash/fnv"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+)
+
+// Traces do not show when a timer acts, so their validators cannot check the old failure detector.
+// The digest is that of the same runs with the roles of commit 325d321.
+func TestRolesOfRelease9HaveItsEffects(t *testing.T) {
+	old, _ := Find(9)
+	require.Equal(t, "8dd8269095ab3c83", digestOfRuns(old.Roles()))
+}
+
+type emptyMachine struct{}
+
+func (emptyMachine) Apply(string) string  { return "" }
+func (emptyMachine) Snapshot() string     { return "" }
+func (emptyMachine) Restore(string) error { return nil }
+
+// digestOfRuns digests the messages and alarms of random runs, in which links keep breaking.
+func digestOfRuns(roles paxos.Constructors) string {
+	digest := fnv.New64a()
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		config := &paxos.Config{ID: 1, Members: []paxos.Address{1, 2, 3, 4, 5}[:3+seed%3], Roles: roles,
+			CheckpointEvery: 8, Window: 4, NewMachine: func() paxos.Machine { return emptyMachine{} }}
+		nodes := map[paxos.Address]*paxos.Node{}
+		var out paxos.Out
+		var steps []func() paxos.Address
+		var broken uint64 // a bit for each link
+		carryOut := func(a paxos.Address) {
+			fmt.Fprint(digest, out.Messages, out.Alarms)
+			for _, e := range out.Messages {
+				if e.To == a || broken>>(8*a+e.To)&1 == 0 {
+					steps = append(steps, func() paxos.Address { _ = nodes[e.To].Receive(e, &out); return e.To })
+				}
+			}
+			for _, alarm := range out.Alarms {
+				steps = append(steps, func() paxos.Address { nodes[a].Fire(alarm.Timer, &out); return a })
+			}
+			out.Reset()
+		}
+		for _, a := range config.Members {
+			nodes[a] = paxos.NewNode(config, a, paxos.Durable{Disk: paxos.DiskID(a)}, a == 1, &out)
+			carryOut(a)
+		}
+
+		for i := uint64(1); i <= 10_000; i++ {
+			a := config.Members[random.IntN(len(nodes))]
+			switch random.IntN(600) {
+			case 0:
+				broken = random.Uint64() & random.Uint64()
+			case 1:
+				nodes[a].Invoke(paxos.ClientID(i), 1, "x", &out)
+			case 2:
+				nodes[a].Read(i, &out)
+			default:
+				k := random.IntN(len(steps))
+				a = steps[k]()
+				steps = slices.Delete(steps, k, k+1)
+			}
+			carryOut(a)
+		}
+	}
+	return fmt.Sprintf("%x", digest.Sum64())
+}
