@@ -74,7 +74,8 @@ func (p perLink[T]) setter(parse func(string) (T, error)) func(string) error {
 func parseWorkload(line string) (*workload, error) {
 	parts := strings.Split(line, "|")
 	name, settings, _ := strings.Cut(parts[0], " ")
-	w := &workload{name: name, roundTrips: perLink[time.Duration]{"": time.Millisecond}, rates: perLink[float64]{"": 1000}}
+	w := &workload{name: name, roundTrips: perLink[time.Duration]{"": time.Millisecond},
+		rates: perLink[float64]{"": 1000}}
 
 	var f flag.FlagSet
 	f.IntVar(&w.nodes, "nodes", 3, "")

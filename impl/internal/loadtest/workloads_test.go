@@ -113,7 +113,7 @@ func need(t *testing.T, isMet bool, what string) {
 	}
 }
 
-// TestMutants undoes each rule of the load control. The header killed-by names a workload that needs it.
+// TestMutants undoes rules of the load control. The header killed-by names a workload that fails.
 func TestMutants(t *testing.T) {
 	testenv.Long(t)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")

@@ -23,13 +23,11 @@
 //
 //  6. The path is that to the farthest member, so a dead peer does not change it. Its round trips
 //     count jitterFactor times, and it has fsyncsOnPath. What load adds to an fsync does not count.
-//  7. The delay is minDelay plus the time that calls with a deadline wait here, up to half of their
-//     timeout and to maxDelay. So the member whose calls wait longest gains on the others.
-//  8. A member may have out Limits.MinWindow bytes, or what it completes in a period of the path and
-//     the delay, plus spareBytes. Only the latter counts if links have made all responses of two
+//  7. A member may have out Limits.MinWindow bytes, or what it completes in a period of the path and
+//     targetDelay, plus spareBytes. Only the latter counts if links have made all responses of two
 //     periods late, or queue up commands whose callers give up. Without such waste, the commands that
 //     wait for the state machine are added, and the window reopens when the links are clear. A member
-//     always keeps its part of what slowestLink carries in minDelay.
+//     always keeps a share of what is on the links.
 //
 // The reason for each constant stands beside it.
 package admission

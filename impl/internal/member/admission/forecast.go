@@ -17,7 +17,7 @@ const (
 	latencySamples = 64
 	// latencyMemory ends that memory earlier if responses are rare. The mean would otherwise lag behind
 	// a growing queue for many deadlines.
-	latencyMemory = 2 * maxDelay
+	latencyMemory = 2 * recentTime
 )
 
 // An average is a moving mean of durations, and of their differences from it.

@@ -116,9 +116,6 @@ func (q *Queue) TimeoutOf(c *call.Call) (timeout time.Duration, ok bool) {
 	return timeout, ok
 }
 
-// AreCallersHangingUp reports whether rule 3 applies.
-func (q *Queue) AreCallersHangingUp() bool { return q.patience.isPresumed(q.env.Now) }
-
 // AppendNext pops up to n calls, and appends them to calls.
 func (q *Queue) AppendNext(calls []*call.Call, n int) []*call.Call {
 	// If all fit, there is nothing to choose. This also keeps the capacity.

@@ -72,16 +72,16 @@ func hangUp(q *Queue, callers int, after, timeout time.Duration) {
 func TestOnlyCommonHangUpsArePresumedOfOthers(t *testing.T) {
 	q := NewQueue(membertest.Env())
 	hangUp(q, 100, 990*ms, time.Second)
-	require.False(t, q.AreCallersHangingUp(), "they have left at their deadline")
+	require.False(t, q.patience.isPresumed(q.env.Now), "they have left at their deadline")
 	hangUp(q, minHangUps-1, 200*ms, 0)
-	require.False(t, q.AreCallersHangingUp())
+	require.False(t, q.patience.isPresumed(q.env.Now))
 	hangUp(q, 1, 200*ms, 0)
-	require.True(t, q.AreCallersHangingUp())
+	require.True(t, q.patience.isPresumed(q.env.Now))
 
 	for _, waited := range []time.Duration{100 * ms, 300 * ms} {
 		push(q, waited, 0)
 		q.ObserveResponse(q.Pop())
-		require.Equal(t, waited < 200*ms, q.AreCallersHangingUp())
+		require.Equal(t, waited < 200*ms, q.patience.isPresumed(q.env.Now))
 	}
 }
 

@@ -16,7 +16,7 @@ const (
 	ReviewInterval = transitTime / 4
 	// leadTime is how long a deadline is near before its command may be passed over. The command has
 	// several reviews and batches in which to get its turn.
-	leadTime = 2 * minDelay
+	leadTime = 2 * targetDelay
 	// outdatedTimeouts is long enough after a presumed deadline for most callers to have left.
 	outdatedTimeouts = 4
 )
@@ -82,7 +82,7 @@ func (s *Scheduler) isTooLate(c *call.Call, length int) bool {
 	}
 	// A presumed deadline may be wrong, and its correction lost. That must not starve the command.
 	waited, timeout := s.env.Since(c.AdmittedAt), c.DueAt.Sub(c.AdmittedAt)
-	isOutdated := s.env.Since(c.DueAt) > outdatedTimeouts*max(timeout, maxDelay)
+	isOutdated := s.env.Since(c.DueAt) > outdatedTimeouts*max(timeout, recentTime)
 	return !isOutdated && s.forecast.isTooLate(c, waited, timeout, length)
 }
 

@@ -18,15 +18,15 @@ func TestLeaderReordersOnlyForANearDeadline(t *testing.T) {
 		older           paxos.Addresses // command i is from node i
 		want            []uint64
 	}{
-		"no deadlines":           {givingUp: true, want: []uint64{0, 1, 2, 3}},
-		"distant deadlines":      {remaining: [4]time.Duration{3: time.Second}, want: []uint64{0, 1, 2, 3}},
-		"near ones take turns":   {remaining: [4]time.Duration{2: 250 * ms, 250 * ms}, want: []uint64{2, 0, 3, 1}},
-		"but not with new ones":  {remaining: [4]time.Duration{250 * ms, 250 * ms}, want: []uint64{0, 1, 2, 3}},
-		"nobody has given up":    {remaining: [4]time.Duration{ms, ms}, want: []uint64{0, 1, 2, 3}},
-		"callers give up":        {remaining: [4]time.Duration{ms, ms}, givingUp: true, want: []uint64{2, 3, 1, 0}},
-		"a deadline is outdated": {remaining: [4]time.Duration{-time.Minute}, givingUp: true, want: []uint64{0, 1, 2, 3}},
-		"an older release":       {older: paxos.AddressesOf(3), want: []uint64{3, 0, 1, 2}},
-		"no control":             {remaining: [4]time.Duration{3: ms}, isOff: true, want: []uint64{0, 1, 2, 3}},
+		"no deadlines":          {givingUp: true, want: []uint64{0, 1, 2, 3}},
+		"distant deadlines":     {remaining: [4]time.Duration{3: time.Second}, want: []uint64{0, 1, 2, 3}},
+		"near ones take turns":  {remaining: [4]time.Duration{2: 250 * ms, 250 * ms}, want: []uint64{2, 0, 3, 1}},
+		"but not with new ones": {remaining: [4]time.Duration{250 * ms, 250 * ms}, want: []uint64{0, 1, 2, 3}},
+		"nobody has given up":   {remaining: [4]time.Duration{ms, ms}, want: []uint64{0, 1, 2, 3}},
+		"callers give up":       {remaining: [4]time.Duration{ms, ms}, givingUp: true, want: []uint64{2, 3, 1, 0}},
+		"an outdated deadline":  {remaining: [4]time.Duration{-time.Hour}, givingUp: true, want: []uint64{0, 1, 2, 3}},
+		"an older release":      {older: paxos.AddressesOf(3), want: []uint64{3, 0, 1, 2}},
+		"no control":            {remaining: [4]time.Duration{3: ms}, isOff: true, want: []uint64{0, 1, 2, 3}},
 	} {
 		env := membertest.Env()
 		env.NoLoadControl = test.isOff

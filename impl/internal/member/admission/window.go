@@ -9,15 +9,16 @@ import (
 )
 
 const (
-	// minDelay bridges the hiccups of a busy machine, and leaves room for deadlines of 250 ms.
-	minDelay = 100 * time.Millisecond
-	// maxDelay bounds how long a member under overload delays the others, and the operator.
-	maxDelay = 500 * time.Millisecond
+	// targetDelay is the queue that a full link should have. It bridges the hiccups of a busy machine,
+	// and leaves room for deadlines of 250 ms.
+	targetDelay = 100 * time.Millisecond
+	// recentTime is how long a measurement counts as recent. It spans several periods.
+	recentTime = 500 * time.Millisecond
 	// batchTime bounds the Apply of a batch, whose responses leave only at its end. Several batches
 	// fit in backlogTime.
 	batchTime = backlogTime / 4
 	// backlogTime is the proposed work that bridges a late vote. Each read has to wait for it.
-	backlogTime = minDelay / 2
+	backlogTime = targetDelay / 2
 
 	// jitterFactor is needed because only the shortest of the recent round trips is known.
 	jitterFactor = 2
@@ -27,7 +28,7 @@ const (
 	// minCommands lets one command travel while another is applied.
 	minCommands = 2
 	// costSamples is the memory of the cost of Apply. It is long, so that one costly command does not
-	// shrink the batches. It ends earlier if those commands have taken maxDelay.
+	// shrink the batches. It ends earlier if those commands have taken recentTime.
 	costSamples = 256
 	// initialCost stands in until Apply has been measured.
 	initialCost = 2 * time.Millisecond
@@ -42,7 +43,7 @@ const (
 	commandOverhead = 32
 )
 
-// A Window limits the bytes that a member has out, by rules 6 to 8. It also knows the path and the
+// A Window limits the bytes that a member has out, by rules 6 and 7. It also knows the path and the
 // cost of Apply, and so how many commands keep the state machine busy.
 //
 // Invariant: a command counts from Take to Release, even if it is canceled. It still costs the cluster.
@@ -56,9 +57,6 @@ type Window struct {
 	links    time.Duration // the round trip behind the data on the commands' links
 	pingedAt time.Time
 
-	delay      time.Duration
-	delayUntil time.Time // until then, calls without a deadline leave it alone
-
 	// Recent commands of all members in the local state machine. These are halved together.
 	applied   float64
 	applyTime time.Duration
@@ -70,12 +68,13 @@ type Window struct {
 
 // A period sums up responses. Only a response ends it, so a pause falls into a single one.
 type period struct {
-	startedAt      time.Time
-	bytes, outputs int
-	offLinks       time.Duration // how long the last command has waited elsewhere
-	wasTimely      bool          // some command took less than a period, or did not wait for links
-	wasQueued      bool          // some command may have waited for links
-	abandoned      int           // the bytes that have left in vain
+	startedAt         time.Time
+	bytes, outputs    int
+	logged            int           // the bytes of all members
+	onLinks, offLinks time.Duration // where the last command has spent its time
+	wasTimely         bool          // some command took less than a period, or did not wait for links
+	wasQueued         bool          // some command may have waited for links
+	abandoned         int           // the bytes that have left in vain
 }
 
 // wasWasted reports whether more than a stray caller has given up.
@@ -86,7 +85,7 @@ func (p *period) wasWasted() bool {
 
 // NewWindow returns a Window without commands.
 func NewWindow(env *base.Env) *Window {
-	return &Window{env: env, members: 1, delay: minDelay, bytes: env.Limits.MinWindow}
+	return &Window{env: env, members: 1, bytes: env.Limits.MinWindow}
 }
 
 // SetPath takes the number of members, the round trips that a command needs at most, and the
@@ -99,7 +98,7 @@ func (w *Window) SetPath(members int, roundTrips, idleFsync, fsync time.Duration
 }
 
 // SetQuota says whether the leader cannot pass over commands, because its release is older. The
-// member must then keep its surplus, and gets an equal part of minDelay.
+// member must then keep its surplus, and gets an equal part of targetDelay.
 func (w *Window) SetQuota(hasQuota bool) { w.hasQuota = hasQuota }
 
 // ObserveLinks takes a ping that has waited behind the data, on the links that this member's
@@ -110,14 +109,14 @@ func (w *Window) ObserveLinks(pingedAt time.Time, roundTrip time.Duration) {
 
 // Links returns how long such a round trip may take now, or 0 if that is unknown.
 func (w *Window) Links() time.Duration {
-	if w.env.Since(w.pingedAt) > jitterFactor*w.links+maxDelay {
+	if w.env.Since(w.pingedAt) > jitterFactor*w.links+recentTime {
 		return 0
 	}
 	return jitterFactor * w.links
 }
 
 // MayBeLate reports whether a command has been out for so long that ObserveLinks will matter.
-func (w *Window) MayBeLate(out time.Duration) bool { return out > w.path+minDelay/2 }
+func (w *Window) MayBeLate(out time.Duration) bool { return out > w.path+targetDelay/2 }
 
 // timeOnLinks returns how much of a command's latency links can have caused. A narrower window
 // would not shorten a wait for the state machine, and would only starve this member.
@@ -128,7 +127,7 @@ func (w *Window) timeOnLinks(c *call.Call) time.Duration {
 }
 
 // periodLength returns the time whose completed bytes may be out.
-func (w *Window) periodLength() time.Duration { return w.path + w.delay }
+func (w *Window) periodLength() time.Duration { return w.path + targetDelay }
 
 // commandsIn returns how many commands the state machine applies in some time.
 func (w *Window) commandsIn(d time.Duration) float64 {
@@ -163,7 +162,7 @@ func (w *Window) IsOpen() bool {
 	if w.out.Calls < minCommands || w.env.NoLoadControl {
 		return true
 	}
-	if w.hasQuota && float64(w.out.Calls) >= w.commandsIn(w.path+minDelay/time.Duration(w.members)) {
+	if w.hasQuota && float64(w.out.Calls) >= w.commandsIn(w.path+targetDelay/time.Duration(w.members)) {
 		return false
 	}
 	return w.out.Bytes < w.bytes
@@ -183,25 +182,12 @@ func (w *Window) Release(c *call.Call) {
 	}
 }
 
-// ObserveWait takes a command that leaves after it has waited for the window.
-func (w *Window) ObserveWait(c *call.Call, mayHangUp bool) {
-	// A caller that states no deadline may be about to hang up, so it adds no delay. But if it took
-	// back that of the others, nothing would leave until most of the window had drained.
-	if !c.Deadline.IsZero() && !mayHangUp {
-		waited, timeout := w.env.Since(c.ArrivedAt), c.Deadline.Sub(c.ArrivedAt)
-		w.delay, w.delayUntil = max(minDelay, min(minDelay+waited, timeout/2, maxDelay)), w.env.Now.Add(maxDelay)
-	} else if w.env.Now.After(w.delayUntil) {
-		w.delay = minDelay
-	}
-}
-
 // ObserveBacklog takes whether commands still wait for the window.
 func (w *Window) ObserveBacklog(waiting bool) {
 	if waiting {
 		w.busyAt = w.env.Now
 		return
 	}
-	w.delay = minDelay
 	if w.IsNarrow() && w.env.Since(w.busyAt) > w.periodLength() {
 		w.bytes = w.env.Limits.MinWindow
 	}
@@ -217,7 +203,7 @@ func (w *Window) ObserveResponse(c *call.Call, output int) {
 	p.bytes += c.Credit
 	p.outputs += output
 	onLinks := w.timeOnLinks(c)
-	p.offLinks = w.env.Since(c.AdmittedAt) - onLinks
+	p.onLinks, p.offLinks = onLinks, w.env.Since(c.AdmittedAt)-onLinks
 	p.wasQueued = p.wasQueued || w.MayBeLate(onLinks)
 	if onLinks <= length {
 		p.wasTimely, w.bytes = true, max(w.bytes, p.bytes)
@@ -234,8 +220,7 @@ func (w *Window) endPeriod(length time.Duration) {
 		perPeriod := completed * float64(length) / float64(w.env.Since(a.startedAt))
 		// The window counts only inputs, so it gets only their fraction of the link.
 		inputs := completed / (completed + float64(a.outputs+b.outputs))
-		least := slowestLink * minDelay.Seconds() / float64(w.members)
-		bytes := int(max(inputs*least, perPeriod+inputs*spareBytes))
+		bytes := int(max(inputs*w.fairShare(), perPeriod+inputs*spareBytes))
 		wasWasted := a.wasWasted() || b.wasWasted()
 		if !wasWasted { // the commands that wait for the state machine take no room on a link
 			parked := int(perPeriod * float64(b.offLinks) / float64(length))
@@ -251,13 +236,25 @@ func (w *Window) endPeriod(length time.Duration) {
 	w.last, w.current = w.current, period{startedAt: w.env.Now}
 }
 
+// fairShare returns the bytes on links to which this member is entitled. It must not pay for a queue
+// that others have made. One share stays unused, so the queue shrinks even if all take theirs.
+func (w *Window) fairShare() float64 {
+	a, b := &w.last, &w.current
+	rate := float64(a.logged+b.logged+a.outputs+b.outputs) / w.env.Since(a.startedAt).Seconds()
+	share := rate * min(b.onLinks, recentTime).Seconds() / float64(w.members+1)
+	return max(min(share, float64(w.env.Limits.MinWindow)), slowestLink*targetDelay.Seconds()/float64(w.members))
+}
+
+// ObserveLogged takes the size of some batches that have reached the local state machine.
+func (w *Window) ObserveLogged(bytes int) { w.current.logged += bytes }
+
 // ObserveApplied takes a number of commands, from any member, that the local state machine has
 // applied in the given time.
 func (w *Window) ObserveApplied(commands uint64, took time.Duration) {
 	if commands == 0 {
 		return
 	}
-	if w.applied > costSamples || w.applyTime > maxDelay {
+	if w.applied > costSamples || w.applyTime > recentTime {
 		w.applied, w.applyTime = w.applied/2, w.applyTime/2
 	}
 	w.applied += float64(commands)

@@ -93,7 +93,7 @@ func TestWindowsKeepALinkBusyAndItsQueueShort(t *testing.T) {
 				}
 			}
 		}
-		require.Less(t, longest, maxDelay, test)
+		require.Less(t, longest, 5*targetDelay, test)
 		require.Greater(t, served[0]+served[1]+served[2], int(measured/cost)*95/100, test)
 		require.Greater(t, slices.Min(served), int(measured/cost)/10, "%v: %v", test, served)
 	}
@@ -119,7 +119,7 @@ func TestPauseDoesNotShrinkTheWindow(t *testing.T) {
 	w := newWindow(membertest.Env(), ms, 0)
 	size := len(fill(w))
 	w.out = base.Usage{}
-	for _, latency := range []time.Duration{ms, time.Minute, ms, minDelay, ms, time.Second, ms, minDelay} {
+	for _, latency := range []time.Duration{ms, time.Minute, ms, targetDelay, ms, time.Second, ms, targetDelay} {
 		calls := fill(w)
 		require.GreaterOrEqual(t, len(calls), size)
 		respond(w, calls, latency)
@@ -135,7 +135,7 @@ func TestWindowShrinksWhileAllAreLateAndOpensAfterwards(t *testing.T) {
 	require.Less(t, len(calls), 100)
 
 	respond(w, calls, time.Second)
-	w.env.Now = w.env.Now.Add(2 * minDelay)
+	w.env.Now = w.env.Now.Add(2 * targetDelay)
 	w.ObserveBacklog(false)
 	require.Greater(t, len(fill(w)), 1000)
 }
@@ -158,33 +158,4 @@ func TestMemoryIsBoundedWithoutLoadControl(t *testing.T) {
 		w.Take(&call.Call{Command: batch.Command{Input: input}})
 	}
 	require.False(t, w.IsOpen())
-}
-
-func TestDelayGrowsWithTheWait(t *testing.T) {
-	for _, test := range []struct {
-		waited, timeout, want time.Duration
-		mayHangUp             bool
-	}{
-		{waited: 0, timeout: time.Second, want: minDelay},
-		{waited: 200 * ms, timeout: time.Second, want: 300 * ms},
-		{waited: 200 * ms, timeout: 300 * ms, want: 150 * ms},
-		{waited: 9 * time.Second, timeout: 10 * time.Second, want: maxDelay},
-		{waited: 9 * time.Second, timeout: 10 * time.Second, mayHangUp: true, want: minDelay},
-	} {
-		w := newWindow(membertest.Env(), 0, ms)
-		arrivedAt := w.env.Now.Add(-test.waited)
-		w.ObserveWait(&call.Call{ArrivedAt: arrivedAt, Deadline: arrivedAt.Add(test.timeout)}, test.mayHangUp)
-		require.Equal(t, test.want, w.delay, "%+v", test)
-	}
-}
-
-func TestCallWithoutDeadlineDoesNotShutTheWindowOfOthers(t *testing.T) {
-	w := newWindow(membertest.Env(), 0, ms)
-	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now.Add(-200 * ms), Deadline: w.env.Now.Add(time.Second)}, false)
-	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now}, false)
-	require.Equal(t, minDelay+200*ms, w.delay)
-
-	w.env.Now = w.env.Now.Add(2 * time.Second)
-	w.ObserveWait(&call.Call{ArrivedAt: w.env.Now}, false)
-	require.Equal(t, minDelay, w.delay)
 }

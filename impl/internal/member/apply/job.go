@@ -70,6 +70,7 @@ type Result struct {
 	ApplyTime    time.Duration // the part of Duration that a restart would spend again on its batches
 	Commands     uint64        // the commands of clients that it has executed
 	CommandTime  time.Duration // how long their batches took, without checks and views
+	BatchBytes   int           // the size of those batches
 	RestoredFrom paxos.NodeID  // the sender of the snapshot that it has restored, or 0
 	RestoredSlot paxos.Slot
 	Responses    []call.Response // the responses to a prefix of the queries
@@ -212,6 +213,7 @@ func (j *Job) applyBatch(step applyStep, clock func() time.Time) {
 	began, executed := clock(), i.executed()
 	i.ahead = append(i.ahead, appliedBatch{step.input, i.machine.Apply(step.input)})
 	j.result.Commands += i.executed() - executed
+	j.result.BatchBytes += len(step.input)
 	ended := clock()
 	j.result.CommandTime += ended.Sub(began)
 	j.progress.Store(int64(ended.Sub(j.startedAt)))

@@ -42,7 +42,6 @@ func (r *Router) AdmitWaiting() {
 	for r.unadmitted.Calls > 0 && r.window.IsOpen() {
 		c := r.waiting.Pop()
 		r.unadmitted.Remove(c.Size())
-		r.window.ObserveWait(c, r.waiting.AreCallersHangingUp())
 		r.countHold(c.ArrivedAt)
 		r.admit(c)
 	}

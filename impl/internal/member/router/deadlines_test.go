@@ -55,7 +55,8 @@ func TestRelayPassesOnDeadlinesAndCancellations(t *testing.T) {
 	r.HandleCancel(3, peermsg.Cancel{ID: 7})
 
 	id := r.Calls()[0].ID
-	require.Equal(t, []peermsg.Message{peermsg.Deadline{ID: id, Remaining: time.Second}, peermsg.Cancel{ID: id}}, r.sent(t))
+	want := []peermsg.Message{peermsg.Deadline{ID: id, Remaining: time.Second}, peermsg.Cancel{ID: id}}
+	require.Equal(t, want, r.sent(t))
 }
 
 func TestUnsentOutputsHoldBackOnlyTheirPeerUntilItIsGone(t *testing.T) {

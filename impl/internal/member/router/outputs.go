@@ -39,7 +39,7 @@ const (
 	peakProbes = 8
 	// catchUpFactor lets a follower gain on its lag, although the queue is only an estimate.
 	catchUpFactor = 4
-	// unsentTimeout is how long responses wait for a silent peer. Learners are pinged only in greetings.
+	// unsentTimeout is how long responses wait for a silent peer. Learners are rarely pinged.
 	unsentTimeout = 3 * base.GreetingInterval
 )
 
