@@ -70,7 +70,11 @@ func TestSeeds(t *testing.T) {
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
 			for i := next.Add(1) - 1; i < uint64(*seeds) && !t.Failed(); i = next.Add(1) - 1 {
-				result := requirePasses(t, Random(*seed+i))
+				o := Random(*seed + i)
+				if !canViolate(o, *only) {
+					continue
+				}
+				result := requirePasses(t, o)
 				mu.Lock()
 				runs = append(runs, result.Excuses)
 				judged, unjudged = judged+result.Judged, unjudged+result.Unjudged
@@ -79,11 +83,18 @@ func TestSeeds(t *testing.T) {
 		})
 	}
 	workers.Wait()
-	if *seeds >= 50 && !t.Failed() {
+	if *seeds >= 50 && *only == "" && !t.Failed() {
 		t.Logf("if they had hung, %d sampled calls would have been reported, and %d not", judged, unjudged)
 		assert.Greater(t, judged, unjudged, "most callers give up before their calls are overdue")
 		checkExcuses(t, append(runs, requirePasses(t, slowRestore()).Excuses, requirePasses(t, overload()).Excuses))
 	}
+}
+
+// canViolate reports false if clauses names only one, for which a run lacks the callers.
+func canViolate(o Options, clauses string) bool {
+	property, _, _ := strings.Cut(clauses, "/")
+	lacksCallers := property == "Load" && o.Load == nil || property == "NoHarm" && o.Users == nil
+	return !lacksCallers || strings.Contains(clauses, " ")
 }
 
 // slowRestore has a member restore a snapshot under load, after the last fault. Fifty seeds meet

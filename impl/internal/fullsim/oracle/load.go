@@ -6,6 +6,7 @@ import (
 
 	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/internal/fullsim/plan"
+	"multipaxos/impl/internal/member/base"
 )
 
 // Load checks that the callers of Options.Load meet no collapse: the cluster keeps serving them, at
@@ -271,7 +272,12 @@ func (o *Load) checkGoodput() {
 	stats.Offered = o.work(&o.offered).Seconds() / measured
 	stats.Goodput = o.work(&o.served).Seconds() / measured
 
-	enforced := o.enforcedWhenCalm(clauseGoodput, o.unlessServedInOrder(), o.unlessShortDeadline(), o.unlessShortPeak())
+	// Members learn that the hardware is slow only from what they have sent, and that must drain first.
+	firstWindows := float64(len(plan.LoadedNodes(&o.world.Options)) * base.DefaultLimits.MinWindow)
+	isDraining := firstWindows/min(o.world.Rate, o.world.DiskRate) > measured
+	isSlow := o.world.Rate < plan.PromisedRate || o.world.DiskRate < plan.PromisedDiskRate
+	enforced := o.enforcedWhenCalm(clauseGoodput, o.unlessServedInOrder(), o.unlessShortDeadline(), o.unlessShortPeak(),
+		unless{isSlow && isDraining, "slow links or disks"})
 	if enforced && collapseFactor*stats.Goodput < min(1, stats.Offered) {
 		o.violate(clauseGoodput, "callers offer %.0f %% of the capacity, and get %.0f %%", 100*stats.Offered,
 			100*stats.Goodput)
