@@ -53,7 +53,7 @@ func (p *prober) Next(v sim.View) (sim.Act, bool) {
 // recordWithProbes is Record for a schedule with ProbeEvery. If only a probe fails, the outcome is
 // that of a schedule that ends with it.
 func (s Schedule) recordWithProbes(r *recorder) (*Outcome, error) {
-	p := &prober{recorder: r, every: s.ProbeEvery}
+	p := &prober{recorder: r, every: s.ProbeEvery, digest: Digest(s.Seed)}
 	o, err := s.RunBy(p, nil)
 	if err != nil {
 		return nil, err

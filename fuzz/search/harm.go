@@ -58,7 +58,10 @@ func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error
 			return h.result, nil // it already shows the harm, with operations that are easy to read
 		}
 	}
-	prefixes, err := h.prefixes(from)
+	var prefixes []runs.Schedule
+	if origin.Probed == nil { // acts cannot repeat the steps of a probe
+		prefixes, err = h.prefixes(from)
+	}
 	for err == nil && h.spent < h.options.Budget && ctx.Err() == nil {
 		// A population can get stuck on plans that lead nowhere, so it starts over now and then.
 		if h.spent >= h.restartAt && len(h.populations[wrongResponse].niches) == 0 {
@@ -131,6 +134,7 @@ func (h *harmSearch) newPlan(prefixes []runs.Schedule) episode.Plan {
 	}
 	origin := h.origin.Cluster()
 	p.Cluster.Learners = origin.Learners
+	p.Cluster.AskAhead = h.origin.Schedule != nil && h.origin.Schedule.AskAhead
 	p.Cluster.CheckpointBytes, p.Cluster.CatchupWindow = origin.CheckpointBytes, origin.CatchupWindow
 	p.Cluster = h.adapt(p.Cluster)
 	return p

@@ -32,6 +32,7 @@ type mixed struct {
 	options    Options
 	r          *rand.Rand
 	strategies []*strategy
+	probed     uint64 // walks with probes so far
 
 	// The adversarial plans that have reached each state of a slot, and each that seems unsafe.
 	// That guess assumes majorities, but only guides the search, and fails no run.
@@ -48,6 +49,7 @@ func newMixed(o Options, r *rand.Rand) *mixed {
 		{name: "split plans", share: 4, run: m.splitPlan},
 		{name: "walks", share: 3, run: m.walk},
 		{name: "random schedules", share: 1, run: func() (*runs.Outcome, error) { return o.runNext(sampler) }},
+		{name: "walks with probes", share: 16, run: m.probedWalk, steps: probesWait},
 	}
 	return m
 }
@@ -60,7 +62,7 @@ func (m *mixed) runNext() (*runs.Outcome, error) {
 		return nil, err
 	}
 	s.runs++
-	s.steps += o.Steps
+	s.steps += o.Steps + o.Probes.Steps
 	return o, nil
 }
 
@@ -75,6 +77,16 @@ func (m *mixed) String() string {
 
 func (m *mixed) walk() (*runs.Outcome, error) {
 	return episode.Walk{Seed: uint64(m.r.Uint32()), Adapt: m.adapt}.Run()
+}
+
+// probesWait holds back the first walk with probes by its own usual number of steps. It takes as long
+// as hundreds of other runs, which find most mistakes.
+const probesWait = 200_000
+
+// probedWalk has its own seeds, so that it does not change the other runs of a search.
+func (m *mixed) probedWalk() (*runs.Outcome, error) {
+	m.probed++
+	return episode.Walk{Seed: m.options.Seed<<32 + m.probed, Adapt: m.adapt}.WithProbes().Run()
 }
 
 func (m *mixed) plan() (*runs.Outcome, error) { return m.runToEnd(m.newPlan(4 + m.r.IntN(12))) }

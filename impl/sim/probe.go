@@ -75,7 +75,7 @@ func (w *world) runProbe(seed uint16, pending []timedEvent, next func(probe.Clus
 		seed: seed, delays: make([]time.Duration, len(w.nodes)*len(w.nodes)), cluster: make(probe.Cluster, len(w.nodes)),
 		leaders: make([]leaderWatch, len(w.nodes)), maxSteps: w.stats.Steps + maxProbeSteps,
 	}
-	w.probed, w.Learners, w.longFaults = &probe.Result{}, false, nil
+	w.probed, w.Learners, w.longFaults = &probe.Result{Event: View{w}.Events()}, false, nil
 	for _, n := range w.nodes[1:] {
 		w.clearNodeFaults(n)
 		if n.snapshot = nil; n.up {

@@ -15,6 +15,7 @@ import (
 	"multipaxos/checker/page"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/figure"
+	"multipaxos/internal/failure/probe"
 	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/text/narrate"
 )
@@ -26,6 +27,7 @@ type Run struct {
 	Report  *linear.Report
 	Trace   func() (*trace.Reader, error)
 	Notes   []string
+	Probe   *probe.Result // nil unless the run ends with a probe
 
 	TracePage string // TracePage is the name of the trace page, if there is one.
 

@@ -20,9 +20,10 @@ var (
 	proved       = &claim{"proved", describeProof}
 	modelChecked = &claim{"model-checked", describeModels}
 	simulated    = &claim{"simulated", describeSimulation}
+	probed       = &claim{"probed", describeProgress}
 	runForReal   = &claim{"run for real", describeCluster}
 
-	claims = []*claim{proved, modelChecked, simulated, runForReal}
+	claims = []*claim{proved, modelChecked, simulated, probed, runForReal}
 )
 
 func describeProof(f *figures) (brief, sentence string) {
@@ -71,6 +72,13 @@ func describeSimulation(f *figures) (brief, sentence string) {
 		"each step, the %v operations are linearizable, and %s",
 		f.sum(`^(\d+) nodes, \d+ clients`), f.sum(`^ +ok +refinement .* each of ([\d,]+) steps`),
 		f.sum(`^ +faults +(\d+) crashes`), f.sum(`^ +faults .* (\d+) partitions`), operations, porcupine)
+}
+
+func describeProgress(f *figures) (brief, sentence string) {
+	calls := f.sum(`^progress: (\d+) calls ended`)
+	return fmt.Sprintf("none of %v calls is stuck", calls), fmt.Sprintf("%v simulated calls, each from another state, "+
+		"ended at a connected majority although no fault was repaired; the %v on short links kept the bound that "+
+		"follows from the timers", calls, f.sum(`^progress: .* the (\d+) on short links`))
 }
 
 func describeCluster(f *figures) (brief, sentence string) {

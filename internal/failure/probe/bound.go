@@ -6,21 +6,60 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file derives how long a call may take from the timers in follow.go, trial.go and gap.go of
+// package paxos. It is an argument that the probes test, not a proof. T is the leader timeout, and
+// d the longest one-way delay. A call waits for these things, at worst one after another:
+//
+//  1. The ballot on trial. It gets TimeoutFactor times T, and twice that from a node that yields.
+//  2. Routes. A node that is not served tries the next one every 2T. If all links work, only the
+//     current route and the nodes outside the majority can fail it. Otherwise it may have to go
+//     around twice. A leader that hears nobody keeps idle nodes content until the first round has
+//     made them all wait. And its successor may be out of reach too, but has a quorum, and so
+//     reaches some node of the majority, which the second round finds.
+//  3. Rivals. A node outside the majority may campaign without reaching a quorum. It then yields,
+//     so each costs one election and one trial, which is twice as long as the one before.
+//  4. An election. Nodes stall after T, and repeat that every T/4. A candidate waits up to T/20 for
+//     each node. Stalled takes d, catching up 2d, and phase 1 another 2d.
+//  5. A gap. The caller, a relay and the leader each notice it at their second CatchupTimeout. That
+//     also covers a lost Accept or Propose, which is repeated sooner.
+//  6. Rounds of work, its own included. Each takes a Propose, an Accept, an Accepted and a Decision,
+//     and 2d more through a relay.
+//
+// A change of the voters may depose the leader, and so repeats 1 to 4.
+//
+// Step 4 assumes that the first ballot of a connected node succeeds. Its acceptors stall 3T/4 after
+// their promise at the earliest, and see a decision after 5d: Promise, Active, and the last three
+// messages of a round. BoundedDelay leaves 2d more, for a command that has lost its slot. On slower
+// links, trials must first grow, and every decision resets them. Calls still end up to MaxDelay,
+// where eight delays fill the longest trial, but who wins an election depends on the timers' phases.
+
 // BoundedDelay is the longest one-way delay at which calls have a bound.
 const BoundedDelay = paxos.LeaderTimeout / 10
 
+// These repeat the protocol's constants, so that a change there does not move the bound unnoticed.
 const (
-	routeTimeout = 2 * paxos.LeaderTimeout
-	stuckAfter   = 120 * paxos.LeaderTimeout
+	timeout      = paxos.LeaderTimeout
+	tick         = timeout / 4
+	rankDelay    = timeout / 20
+	routeTimeout = 2 * timeout
+	gapTimeout   = 2 * (timeout * 6 / 10)
+	longestTrial = 8 * timeout
 )
+
+// patientTrials is how many of the longest trials a call without a bound may take. It is not
+// derived, and only tells slow from stuck.
+const patientTrials = 20
 
 // A Situation has all that the time of a call may depend on.
 type Situation struct {
 	Delay   time.Duration // the longest one-way delay
+	Trial   time.Duration // the longest trial at any node when the call is made
+	Cut     bool          // some link is cut
 	Nodes   int
 	Outside int // nodes that are no voters of the connected majority
+	Rivals  int // running nodes that lack a link to that majority
 	Changes int // changes of the voters that some member of the majority has yet to complete
-	Rounds  int // round trips for the work ahead of the call
+	Rounds  int // rounds of work ahead of the call
 }
 
 // IsBounded reports whether Limit is a bound that follows from the timers.
@@ -28,12 +67,26 @@ func (s Situation) IsBounded() bool { return s.Delay <= BoundedDelay }
 
 // Limit returns the time within which the call must end.
 func (s Situation) Limit() time.Duration {
-	work := time.Duration(s.Rounds) * 2 * s.Delay
 	if !s.IsBounded() {
-		return stuckAfter + work
+		return s.Patience()
 	}
-	return time.Duration(12+2*s.Outside+4*s.Changes)*paxos.LeaderTimeout + work
+	routes := 1 + s.Outside
+	if s.Cut || s.Changes > 0 {
+		routes = 2 * s.Nodes
+	}
+	election := timeout + tick + times(s.Nodes, rankDelay) + 5*s.Delay
+
+	trial := min(s.Trial, longestTrial)
+	leader := 2*trial + times(routes, routeTimeout) + election
+	for range s.Rivals {
+		trial = min(2*trial, longestTrial)
+		leader += election + trial
+	}
+	return times(1+s.Changes, leader) + 3*gapTimeout + times(1+s.Rounds, 6*s.Delay)
 }
 
-// Patience returns the time after which something without a bound counts as stuck.
-func (s Situation) Patience() time.Duration { return stuckAfter + time.Duration(s.Rounds)*2*s.Delay }
+// Patience returns the time after which something without a bound counts as stuck. On slow links,
+// each round may need an election of its own.
+func (s Situation) Patience() time.Duration { return times(patientTrials+s.Rounds, longestTrial) }
+
+func times(n int, d time.Duration) time.Duration { return time.Duration(n) * d }

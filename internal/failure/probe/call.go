@@ -11,8 +11,9 @@ type Call struct {
 	Situation
 	Majority paxos.Addresses // empty if the caller has no connected majority, or has lost it
 
-	caller paxos.NodeID
-	lowest paxos.Slot // the first slot that some node of the majority had not executed at the call
+	caller  paxos.NodeID
+	lowest  paxos.Slot // the first slot that some node of the majority had not executed at the call
+	joining int        // voters of the majority that did not know of their vote then
 }
 
 // NewCall describes the call that the stage s has just made in c.
@@ -23,7 +24,7 @@ func NewCall(c Cluster, s *Stage) Call {
 	}
 
 	executed, voters := c.furthest(call.Majority).Slot, c.Voters(call.Majority)
-	call.lowest = executed
+	call.lowest, call.Cut, call.Rivals = executed, len(s.Cut) > 0, (c.running() &^ call.Majority).Len()
 	used, proposals := executed, 0
 	for _, n := range c {
 		if n == nil {
@@ -32,6 +33,7 @@ func NewCall(c Cluster, s *Stage) Call {
 		slot := paxos.Slot(0)
 		if r := n.Replica; r != nil {
 			slot, used = r.Slot, max(used, r.NextSlot)
+			call.Trial = max(call.Trial, times(r.TimeoutFactor(), timeout))
 			proposals += r.Proposals.Len() // each may lose its slot, and need another
 		}
 		if n.Acceptor != nil {
@@ -39,13 +41,16 @@ func NewCall(c Cluster, s *Stage) Call {
 		}
 		if voters.Has(n.Self) {
 			call.lowest = min(call.lowest, slot)
+			if n.Acceptor == nil {
+				call.joining++
+			}
 		}
 	}
 	if s.Writer != 0 {
 		proposals += Writers
 	}
 
-	// A round trip decides Alpha slots, or fetches a batch of decisions.
+	// A round decides Alpha slots, or fetches a batch of decisions.
 	alpha := cmp.Or(c[call.caller].Config.Alpha, paxos.DefaultWindow)
 	used += paxos.Slot(proposals)
 	call.Rounds = int((used-executed)/alpha + (used-call.lowest)/paxos.CatchupBatch)
@@ -61,7 +66,7 @@ func (call *Call) Update(c Cluster) {
 		call.Majority = 0
 		return
 	}
-	call.Outside, call.Changes = max(call.Outside, call.Nodes-voters.Len()), 0
+	call.Outside, call.Changes = max(call.Outside, call.Nodes-voters.Len()), call.joining
 	for _, v := range c.furthest(call.Majority).Voters {
 		if v.From > call.lowest {
 			call.Changes++

@@ -159,7 +159,7 @@ func (p *Planner) drawCuts(nodes []paxos.NodeID) (cut []Link) {
 func (p *Planner) drawEvents(c Cluster, s *Stage) {
 	if p.oneIn(2) {
 		s.Write = p.drawNode(c)
-		if len(s.Cut) > 0 && p.oneIn(12) {
+		if len(s.Cut) > 0 && p.delay <= BoundedDelay && p.oneIn(10) {
 			s.Burst = p.random.IntN(maxBurst / 2) // proposals that are lost leave a gap
 		}
 	}

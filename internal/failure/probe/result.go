@@ -14,25 +14,36 @@ import (
 type Result struct {
 	Call
 	Plan    Plan
+	Event   uint64        // the last event of the trace before the probe
 	Took    time.Duration // until the call ended, or the probe did
 	Steps   int
 	Failure string  // the violation, or ""
 	Report  *Report // nil unless progress has failed in a run itself, rather than in a copy
 }
 
+// Summary describes a probe that has not failed.
+func (r *Result) Summary() string {
+	if r.Majority == 0 {
+		return "the probe's caller has no connected majority"
+	}
+	return fmt.Sprintf("the probe's call ended after %.1f of at most %.1f leader timeouts",
+		Timeouts(r.Took), Timeouts(r.Limit()))
+}
+
 // A Tally counts the probes that have passed.
 type Tally struct {
-	Ended   int // calls that ended at a member of a connected majority
-	Bounded int // those of them that had a bound
-	Excused int // probes that had no such majority, and show nothing
-	Steps   int
+	Ended    int // calls that ended at a member of a connected majority
+	Bounded  int // those of them that had a bound
+	Changing int // those that met a change of the voters
+	Excused  int // probes that had no such majority, and show nothing
+	Steps    int
 
 	Longest, LongestBounded time.Duration
 }
 
 // Count adds a probe that has passed.
 func (t *Tally) Count(r Result) {
-	one := Tally{Ended: 1, Steps: r.Steps, Longest: r.Took}
+	one := Tally{Ended: 1, Changing: min(r.Changes, 1), Steps: r.Steps, Longest: r.Took}
 	if r.Majority == 0 {
 		one = Tally{Excused: 1, Steps: r.Steps}
 	} else if r.IsBounded() {
@@ -45,6 +56,7 @@ func (t *Tally) Count(r Result) {
 func (t *Tally) Add(u Tally) {
 	t.Ended += u.Ended
 	t.Bounded += u.Bounded
+	t.Changing += u.Changing
 	t.Excused += u.Excused
 	t.Steps += u.Steps
 	t.Longest, t.LongestBounded = max(t.Longest, u.Longest), max(t.LongestBounded, u.LongestBounded)
@@ -80,6 +92,16 @@ type Repeat struct {
 	Sent              // the last of them
 	Count         int // the steps that sent them
 	Reached, Lost paxos.Addresses
+}
+
+// Text returns the last message, cut to fit a line.
+func (r Repeat) Text() string {
+	const width = 80
+	text := []rune(fmt.Sprint(r.Message))
+	if len(text) > width {
+		return string(text[:width]) + "…"
+	}
+	return string(text)
 }
 
 // Receivers names the nodes for which the messages were meant.
@@ -156,7 +178,7 @@ func (r *Report) String() string {
 	fmt.Fprintf(&b, "faults: %s\nin the end:\n  %s\n", r.Faults, strings.Join(r.Nodes, "\n  "))
 	fmt.Fprintf(&b, "steps that keep repeating in the last %v, each with its last message:\n", r.Span)
 	for _, x := range r.Repeats {
-		fmt.Fprintf(&b, "  %4d times %v to %s: %.100s\n", x.Count, x.From, x.Receivers(), fmt.Sprint(x.Message))
+		fmt.Fprintf(&b, "  %4d times %v to %s: %s\n", x.Count, x.From, x.Receivers(), x.Text())
 	}
 	return b.String()
 }

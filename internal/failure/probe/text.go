@@ -122,3 +122,26 @@ func (s *Stage) Describe() string {
 	}
 	return strings.Join(parts, "; ")
 }
+
+// Narrate returns a sentence for each stage.
+func (p *Plan) Narrate() (sentences []string) {
+	for i, s := range p.Stages {
+		text := fmt.Sprintf("For %v, %s", s.For, s.Describe())
+		if i == len(p.Stages)-1 {
+			text = "From then on, " + s.Describe()
+		}
+		if s.Campaign != 0 {
+			text += fmt.Sprintf(". %v is asked to lead", s.Campaign)
+		}
+		if s.Burst > 0 {
+			text += fmt.Sprintf(". %d clients write at %v", 1+s.Burst, s.Write)
+		} else if s.Write != 0 {
+			text += fmt.Sprintf(". A client writes at %v", s.Write)
+		}
+		if s.Read != 0 {
+			text += fmt.Sprintf(". A client reads at %v", s.Read)
+		}
+		sentences = append(sentences, text)
+	}
+	return sentences
+}

@@ -41,6 +41,15 @@ func Replay(path string) (report string, failed bool, err error) {
 		return again.Verdicts + Code(again) + verdicts(again), true, nil
 	}
 
+	if s := saved.Repro.Schedule; s != nil && s.Probe != nil {
+		o, err := s.Run(nil)
+		if err != nil {
+			return "", false, err
+		}
+		if o.Probed == nil || o.Probed.Majority == 0 {
+			return "", false, fmt.Errorf("%s: no verdict: the probe's caller has no connected majority; search again", path)
+		}
+	}
 	if differs, wrong := firstOtherEvent(saved.Trace, again.Trace), firstWrongStep(saved); differs < wrong {
 		return "", false, fmt.Errorf("%s: no verdict: the run passes, but already event %d differs from the saved one, "+
 			"and the first wrong step was event %d; search again", path, differs, wrong)

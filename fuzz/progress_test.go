@@ -1,0 +1,50 @@
+package fuzz
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+
+	"multipaxos/fuzz/runs"
+	"multipaxos/internal/failure/episode"
+	"multipaxos/internal/failure/probe"
+)
+
+var (
+	progressCalls = flag.Int("calls", 4000, "number of calls for TestProgress")
+	progressFirst = flag.Uint64("first-walk", 1000, "seed of its first walk")
+)
+
+// TestProgress probes the states of walks, and leaves their other checks to FuzzSchedule. The summary
+// of make check quotes its last line. For a million calls:
+//
+//	go test ./fuzz -v -timeout 0 -run '^TestProgress$' -args -calls 1000000
+func TestProgress(t *testing.T) {
+	const callsPerLine = 20_000
+	var total probe.Tally
+	byNodes, wiped := map[int]int{}, 0
+	for seed := *progressFirst; total.Ended < *progressCalls; seed++ {
+		o, err := episode.Walk{Seed: seed, Machine: "kv", Adapt: func(s runs.Schedule) runs.Schedule {
+			s.Unrefined, s.Unjudged, s.ProbeEvery = true, true, s.ProbeEvery/2
+			return s
+		}}.WithProbes().Run()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if o.Failure() != "" {
+			t.Logf("walk %d fails, after %v", seed, total)
+			reportFailure(t, o)
+		}
+		total.Add(o.Probes)
+		byNodes[o.Nodes] += o.Probes.Ended
+		wiped += o.Wiped
+		if total.Excused > total.Ended+*progressCalls {
+			t.Fatalf("most probes show nothing: %v", total)
+		}
+		if total.Ended%callsPerLine < o.Probes.Ended && total.Ended >= callsPerLine {
+			t.Logf("up to walk %d: %v", seed, total)
+		}
+	}
+	t.Logf("calls by the number of nodes: %v; %d during a membership change; %d disks lost", byNodes, total.Changing, wiped)
+	fmt.Println("progress:", total)
+}

@@ -1,0 +1,89 @@
+package shrink
+
+import (
+	"slices"
+
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+)
+
+// minimizeProbe shrinks a schedule that ends with a probe. Most probes need little of the state
+// that thousands of acts have led to, so it first tries to do without these.
+func (m *minimizer) minimizeProbe() {
+	m.offerProbe(m.Outcome, *m.Repro.Schedule)
+	if !m.dropActs() && m.probeNewClusters() {
+		m.dropActs()
+	}
+	m.simplifyProbe()
+	if len(m.Repro.Schedule.Acts) > 0 {
+		m.minimizeScript()
+	}
+}
+
+// newCluster returns a cluster like that of s, with the default settings and no acts.
+func newCluster(s runs.Schedule) runs.Schedule {
+	return runs.Schedule{
+		Machine: s.Machine, Nodes: s.Nodes, Clients: 1, Operations: 1, Reads: s.Reads, AskAhead: s.AskAhead,
+		Roles: s.Roles, Unrefined: s.Unrefined, Watch: s.Watch,
+	}
+}
+
+// dropActs tries the plan on a new cluster, under each leader and with a few phases of the timers.
+func (m *minimizer) dropActs() bool {
+	const phases = 8
+	s, plan := newCluster(*m.Repro.Schedule), m.Repro.Schedule.Probe
+	for i := range phases * s.Nodes {
+		s.Probe = plan.AfterBootstrap(paxos.NodeID(1 + i%s.Nodes))
+		s.Probe.Seed += uint16(i / s.Nodes)
+		if m.tryProbe(s) {
+			return true
+		}
+	}
+	return false
+}
+
+// probeNewClusters tries other plans on clusters that have had no faults, with up to a third of the
+// budget.
+func (m *minimizer) probeNewClusters() bool {
+	const acts, every = 200, 4
+	s := newCluster(*m.Repro.Schedule)
+	for nodes := s.Nodes; m.Spent < m.Budget/3; s.Seed++ {
+		s.Nodes = []int{min(nodes, 3), nodes}[s.Seed%2]
+		probed := s
+		probed.ProbeEvery, probed.Unjudged, probed.Unrefined = every, true, m.skipsValidation(s.Unrefined)
+		o, err := probed.Record(runs.Follow(make([]sim.Act, acts)))
+		if err != nil {
+			return false
+		}
+		m.Spent += Cost(0, o.Probes.Steps, false)
+
+		found := s
+		found.Acts, found.Probe = o.Schedule.Acts, o.Schedule.Probe
+		if found.Probe == nil {
+			m.Spent += Cost(1, o.Steps, false)
+		} else if m.offerProbe(o, found) {
+			return true
+		}
+	}
+	return false
+}
+
+// simplifyProbe simplifies the plan and the cluster until nothing helps.
+func (m *minimizer) simplifyProbe() {
+	for slices.ContainsFunc(simplerClusters(*m.Repro.Schedule), m.tryProbe) {
+	}
+}
+
+func (m *minimizer) tryProbe(s runs.Schedule) bool {
+	if !m.more() || s.Validate() != nil {
+		return false
+	}
+	o, err := m.attempt(s, runs.Follow(s.Acts))
+	return err == nil && m.offerProbe(o, s)
+}
+
+func (m *minimizer) offerProbe(o *runs.Outcome, s runs.Schedule) bool {
+	r := runs.Repro{Schedule: &s}
+	return m.offer(o, r, m.overallSize(o, r))
+}

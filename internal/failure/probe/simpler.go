@@ -1,0 +1,76 @@
+package probe
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// Size estimates how much there is to read of a plan and its run, in steps. A nil plan has size 0.
+func (p *Plan) Size() (size int) {
+	if p == nil {
+		return 0
+	}
+	const steadyWrites = 200
+	for _, s := range p.Stages {
+		size += 10*s.Burst + int(s.For/(timeout/20))
+		if s.Writer != 0 {
+			size += steadyWrites
+		}
+	}
+	return size + len(p.String())
+}
+
+// Simpler returns copies of the plan that are simpler in one respect. Some may be invalid.
+func (p *Plan) Simpler() (list []*Plan) {
+	if p == nil {
+		return nil
+	}
+	add := func(change func(*Plan)) {
+		q := &Plan{Seed: p.Seed, Stages: slices.Clone(p.Stages)}
+		if change(q); q.Size() < p.Size() {
+			list = append(list, q)
+		}
+	}
+	for i := range p.Stages {
+		add(func(q *Plan) { q.Stages = slices.Delete(q.Stages, i, i+1) })
+	}
+	add(func(q *Plan) { q.Seed = 0 })
+	for i, s := range p.Stages {
+		for _, simplify := range s.simplifications() {
+			add(func(q *Plan) { simplify(&q.Stages[i]) })
+		}
+	}
+	return list
+}
+
+func (s Stage) simplifications() []func(*Stage) {
+	list := []func(*Stage){
+		func(s *Stage) { s.Writer = 0 },
+		func(s *Stage) { s.Cut = nil },
+		func(s *Stage) { s.Campaign = 0 },
+		func(s *Stage) { s.Write, s.Burst = 0, 0 },
+		func(s *Stage) { s.Read = 0 },
+		func(s *Stage) { s.Burst = 0 },
+		func(s *Stage) { s.Burst = s.Burst * 3 / 4 },
+		func(s *Stage) { s.For = 0 },
+		func(s *Stage) { s.For = (s.For / 2).Truncate(100 * time.Millisecond) },
+		func(s *Stage) { s.For = s.For.Truncate(100 * time.Millisecond) },
+	}
+	for _, a := range s.Down.List() {
+		list = append(list, func(s *Stage) { s.Down &^= paxos.AddressesOf(a) })
+	}
+	for i := range s.Cut {
+		list = append(list, func(s *Stage) { s.Cut = slices.Concat(s.Cut[:i], s.Cut[i+1:]) })
+	}
+	return list
+}
+
+// AfterBootstrap returns the plan for a run without acts. Its first stages let the cluster form, and
+// then ask the given node to lead.
+func (p *Plan) AfterBootstrap(leader paxos.NodeID) *Plan {
+	const delay = BoundedDelay / 10
+	first := []Stage{{Delay: delay, For: 3 * timeout}, {Delay: delay, Campaign: leader, For: timeout}}
+	return &Plan{Seed: p.Seed, Stages: append(first, p.Stages...)}
+}
