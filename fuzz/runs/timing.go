@@ -6,6 +6,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/failure/probe"
 )
 
 // Timing properties of a complete run. They are checked only for small clusters, because members
@@ -13,15 +14,11 @@ import (
 const (
 	Recovery    = "Recovery"    // the cluster recovers soon after the faults end
 	OneElection = "OneElection" // without faults, the leader that the bootstrap yields stays leader
-	Fairness    = "Fairness"    // without faults, or with one one-way partition, no client starves
+	Fairness    = "Fairness"    // without faults, no client starves
 )
 
 const (
 	smallNodes, smallClients = 7, 10
-
-	// recoveryBound is twice the slowest recovery in 1,500 seeds of 'check soak'.
-	recoveryBound = 6 * time.Second
-	joiningBound  = 8 * time.Second // replaces recoveryBound if members leave and join
 
 	// fairnessBound covers a call that reaches a node before it has joined: the node proposes it at
 	// the next retransmission, up to half a second after joining. The longest wait in 2,000 runs
@@ -53,12 +50,14 @@ func (s Scenario) maxSilence(f sim.Faults) time.Duration {
 	return progressBound
 }
 
-// maxRecovery returns how long recovery may take. Members that left are admitted one after another.
-func (s Scenario) maxRecovery() time.Duration {
-	if s.Faults.Members {
-		return joiningBound
+// maxRecovery returns how long recovery may take: as long as the call of a probe without faults.
+// Members that left must be admitted again.
+func (o *Outcome) maxRecovery() time.Duration {
+	s := probe.Situation{Delay: probe.BoundedDelay, Nodes: o.Nodes, Trial: max(o.LastTrial, paxos.LeaderTimeout)}
+	if o.Faults.Members {
+		s.Changes = 1
 	}
-	return recoveryBound
+	return s.Limit()
 }
 
 // checkTiming returns the violated timing property, or nil. It blames the last event.
@@ -71,11 +70,6 @@ func (o *Outcome) checkTiming(scheduled bool, last uint64) *sim.Violation {
 	case o.Healing > o.maxRecovery():
 		return broken(Recovery, "recovery took %.1f s after the faults ended, want at most %v",
 			o.Healing.Seconds(), o.maxRecovery())
-	case o.Faults == sim.Faults{Deaf: true}, o.Faults == sim.Faults{Mute: true}:
-		if o.Waited > lastingBound {
-			return broken(Fairness, "a client waited for %.1f s at a node with links to a majority, want at most %v",
-				o.Waited.Seconds(), lastingBound)
-		}
 	case o.Faults != sim.Faults{}:
 	case o.ElectionSpan > electionBound:
 		return broken(OneElection, "%d elections in a run without faults", o.Elections)

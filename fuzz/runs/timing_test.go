@@ -164,7 +164,7 @@ func (u *unfairLeader) Deliver(out *paxos.Out, from paxos.Address, m paxos.Messa
 // A large cluster, or one with many clients, may take longer.
 func TestTimingIsCheckedInSmallClustersOnly(t *testing.T) {
 	for nodes, want := range map[int]bool{smallNodes: true, smallNodes + 1: false} {
-		o := Outcome{Scenario: Scenario{Nodes: nodes}, Result: sim.Result{Stats: sim.Stats{Healing: recoveryBound + 1}}}
+		o := Outcome{Scenario: Scenario{Nodes: nodes}, Result: sim.Result{Stats: sim.Stats{Healing: sim.HealBound}}}
 		assert.Equal(t, want, o.checkTiming(false, 9) != nil)
 	}
 }

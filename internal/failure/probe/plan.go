@@ -89,7 +89,7 @@ func (p *Plan) Validate(nodes int) error {
 		return errors.New("the last stage of a probe must have either write or read")
 	case last.For > 0 && !last.cutsBothWays():
 		// A node that reaches the leader without hearing it keeps asking for no-ops.
-		return errors.New("the last stage of a probe can only have for if it cuts links in both directions")
+		return errors.New("the last stage of a probe may set for= only if it cuts links in both directions")
 	}
 	return nil
 }
