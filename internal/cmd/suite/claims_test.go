@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"multipaxos/internal/failure/probe"
 )
 
 // These have the forms of the real parts' output.
@@ -64,6 +66,9 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 		"Porcupine gives up": {
 			parts: []part{printing("simulation", simulated, strings.Replace(simulationOutput, "linearizable", "unknown", 1))},
 			want:  "Porcupine reached no verdict", forbid: "agrees"},
+		"progress": {parts: []part{printing("progress", probed, "progress: "+probe.Tally{Ended: 4100, Bounded: 7}.String())},
+			want: "Probed: 4,100 simulated calls, each from another state, ended at a connected majority although no " +
+				"fault was repaired; the 7 on short links", forbid: "Not "},
 		"cluster": {parts: []part{printing("cluster", runForReal, clusterOutput)},
 			want: "Run for real: 5 nodes, each a process with its own files, served 2,199 linearizable operations amid " +
 				"4 crashes; the specification allows each of their 16,966 events, and TLC confirmed the first 2,000.",
