@@ -30,11 +30,16 @@ func (c Cluster) furthest(set paxos.Addresses) (r *paxos.Replica) {
 	return r
 }
 
+// isActive reports whether a node takes itself for the leader.
+func (c Cluster) isActive(a paxos.NodeID) bool {
+	return c[a] != nil && c[a].Leader != nil && c[a].Leader.Active
+}
+
 // leader returns the node that leads in the highest ballot, or 0.
 func (c Cluster) leader() paxos.NodeID {
 	var highest paxos.Ballot
 	for _, n := range c {
-		if n != nil && n.Leader != nil && n.Leader.Active && highest.Less(n.Leader.BallotNum) {
+		if n != nil && c.isActive(n.Self) && highest.Less(n.Leader.BallotNum) {
 			highest = n.Leader.BallotNum
 		}
 	}

@@ -3,6 +3,7 @@ package probe
 import (
 	"cmp"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"multipaxos/impl/paxos"
@@ -11,45 +12,58 @@ import (
 // A Planner draws a plan stage by stage, because each depends on who leads and votes by then.
 //
 // A scheduler ignores the clock, so its states seldom have a leader that all trust, or a timeout
-// that is half over. The first stages let such things develop, each under other faults. The
-// remaining ones have the faults of the last, so the call may come at any time after these began.
+// that is half over. An opening of a few stages lets such things develop. Then the last faults
+// begin, and the call comes at once or up to two stages later.
 type Planner struct {
 	Plan // the stages so far
 
-	random   *rand.Rand
-	changing int // stages before the last faults begin
-	lasting  int // stages with the last faults, before the one that calls
-	delay    time.Duration
-	busy     bool
-	reads    bool
-	majority paxos.Addresses // stays connected under the current faults
-	focus    paxos.NodeID    // most things happen here, so that they meet
+	random  *rand.Rand
+	opening []func(Cluster, *Stage) // each completes a stage
+	waits   int                     // stages with the last faults, before the one that calls
+	delay   time.Duration
+	busy    bool
+	reads   bool
+	spared  paxos.Addresses // these nodes stay connected under the current faults
+	focus   paxos.NodeID    // most things happen here, so that they meet
 }
 
 // NewPlanner returns the Planner of a seed. reads says whether the cluster serves quorum reads.
 func NewPlanner(seed uint64, reads bool) *Planner {
 	p := &Planner{random: rand.New(rand.NewPCG(seed, 0)), reads: reads}
 	p.Seed = uint16(p.random.Uint32())
-	p.changing, p.lasting = oneOf(p, 0, 1, 1, 1, 2, 3), oneOf(p, 0, 1, 1, 2)
-	p.delay, p.busy = p.drawDelay(), p.oneIn(4)
+	p.delay, p.busy, p.waits = p.drawDelay(), p.oneIn(4), oneOf(p, 0, 0, 1, 1, 2)
+	p.opening = oneOf(p, [][]func(Cluster, *Stage){
+		{}, {}, {p.calm}, {p.calm}, {p.calm},
+		{p.disturb}, {p.calm, p.disturb}, {p.disturb, p.disturb, p.disturb},
+		{p.calm, p.isolate}, {p.calm, p.isolate, p.crash, p.restart},
+	}...)
 	return p
 }
 
 // Next adds a stage to the plan, and returns it.
 func (p *Planner) Next(c Cluster) (s Stage, isLast bool) {
 	i := len(p.Stages)
+	s.Delay = p.delay
 	if i == 0 {
 		p.focus = p.anyNode(c)
-	}
-	if i <= p.changing {
-		s = p.drawFaults(c, i == p.changing)
 	} else {
-		prev := p.Stages[i-1]
-		s = Stage{Delay: prev.Delay, Down: prev.Down, Cut: prev.Cut, Writer: prev.Writer}
+		s.Writer = p.previous().Writer
 	}
-	if isLast = i == p.changing+p.lasting; isLast {
+	if p.busy && (i == 0 || p.oneIn(8)) {
+		s.Writer = p.anyNode(c)
+	}
+
+	switch {
+	case i < len(p.opening):
+		p.opening[i](c, &s)
+	case i == len(p.opening):
+		p.drawFaults(c, &s, true)
+	default:
+		s.Down, s.Cut = p.previous().Down, p.previous().Cut
+	}
+	if isLast = i == len(p.opening)+p.waits; isLast {
 		p.drawCall(c, &s)
-	} else {
+	} else if i >= len(p.opening) {
 		p.drawEvents(c, &s)
 	}
 	p.Stages = append(p.Stages, s)
@@ -59,11 +73,13 @@ func (p *Planner) Next(c Cluster) (s Stage, isLast bool) {
 // Complete returns the plan so far. If the probe has failed before its last stage, it adds one.
 func (p *Planner) Complete() Plan {
 	plan := p.Plan
-	if len(plan.Stages) <= p.changing+p.lasting {
+	if len(plan.Stages) <= len(p.opening)+p.waits {
 		plan.Stages = append(plan.Stages, Stage{Delay: p.delay, Write: 1})
 	}
 	return plan
 }
+
+func (p *Planner) previous() *Stage { return &p.Stages[len(p.Stages)-1] }
 
 func (p *Planner) oneIn(n int) bool { return p.random.IntN(n) == 0 }
 
@@ -75,7 +91,7 @@ func (p *Planner) upTo(d time.Duration) time.Duration {
 }
 
 func (p *Planner) drawDelay() time.Duration {
-	d := oneOf(p, BoundedDelay/10, BoundedDelay, BoundedDelay, BoundedDelay, MaxDelay/2, MaxDelay)
+	d := oneOf(p, BoundedDelay/10, BoundedDelay, BoundedDelay, BoundedDelay, BoundedDelay, MaxDelay/2, MaxDelay)
 	return d - oneOf(p, 0, p.upTo(d*4/5))
 }
 
@@ -86,82 +102,58 @@ func (p *Planner) drawNode(c Cluster) paxos.NodeID {
 	return cmp.Or(oneOf(p, p.focus, c.leader(), 0), p.anyNode(c))
 }
 
-// drawMajority returns a majority that can spare no node, or all that run if they are none.
-func (p *Planner) drawMajority(c Cluster) paxos.Addresses {
-	set := c.running()
-	for _, a := range append([]int{int(oneOf(p, 0, c.leader(), c.leader()))}, p.random.Perm(len(c))...) {
-		if rest := set &^ paxos.AddressesOf(paxos.NodeID(a)); rest != set && c.Voters(rest) != 0 {
-			set = rest
-		}
-	}
-	return set
+// calm lets the nodes agree on a leader, over links that may be shorter than later.
+func (p *Planner) calm(c Cluster, s *Stage) {
+	s.Delay = min(s.Delay, BoundedDelay)
+	s.Write, s.For = p.drawNode(c), timeout+p.upTo(timeout)
 }
 
-// drawFaults returns a stage in which nothing happens yet. Only the last faults must spare a
-// majority.
-func (p *Planner) drawFaults(c Cluster, areLast bool) Stage {
-	s := Stage{Delay: p.delay}
-	if !areLast && p.oneIn(8) {
+// disturb draws any faults and events.
+func (p *Planner) disturb(c Cluster, s *Stage) {
+	if p.oneIn(8) {
 		s.Delay = p.drawDelay()
 	}
-	if i := len(p.Stages); p.busy && i > 0 && !p.oneIn(4) {
-		s.Writer = p.Stages[i-1].Writer
-	} else if p.busy {
-		s.Writer = p.anyNode(c)
-	}
-
-	switch {
-	case p.oneIn(6), !areLast && len(p.Stages) == 0 && p.oneIn(2):
-		p.majority = c.all()
-		return s
-	case !areLast && p.oneIn(4):
-		p.majority = paxos.Addresses(p.random.Uint32()) & c.all()
-	default:
-		p.majority = p.drawMajority(c)
-	}
-	if voters := c.Voters(p.majority); areLast && voters != 0 && !voters.Has(p.focus) {
-		p.focus = oneOf(p, voters.List()...)
-	}
-	deadPercent := oneOf(p, 0, 0, 0, 50, 100)
-	for _, a := range (c.all() &^ p.majority).List() {
-		if p.random.IntN(100) < deadPercent {
-			s.Down = s.Down.With(a)
-		}
-	}
-	s.Cut = p.drawCuts((c.all() &^ s.Down).List())
-	return s
+	p.drawFaults(c, s, false)
+	p.drawEvents(c, s)
 }
 
-// drawCuts returns some links between the nodes, but none within the majority.
-func (p *Planner) drawCuts(nodes []paxos.NodeID) (cut []Link) {
-	percent, bothWays, onlyFocus := oneOf(p, 30, 50, 100), p.oneIn(2), p.oneIn(3)
-	if onlyFocus {
-		percent = 85 // the others keep their leader, and the focus needs a relay
+// isolate cuts off the leader, the focus or both, for about as long as a failover takes. What they
+// propose meanwhile leaves votes and gaps that the others do not know.
+func (p *Planner) isolate(c Cluster, s *Stage) {
+	leader := cmp.Or(c.leader(), p.focus)
+	nodes := oneOf(p, []paxos.NodeID{leader}, []paxos.NodeID{p.focus})
+	if c.Voters(c.running()&^paxos.AddressesOf(leader, p.focus)) != 0 && !p.oneIn(3) {
+		nodes = []paxos.NodeID{leader, p.focus}
 	}
-	for i, a := range nodes {
-		for _, b := range nodes[i+1:] {
-			if p.majority.Has(a) && p.majority.Has(b) || onlyFocus && a != p.focus && b != p.focus {
-				continue
-			}
-			isCut := p.random.IntN(100) < percent
-			if isCut {
-				cut = append(cut, Link{a, b})
-			}
-			if bothWays && isCut || !bothWays && p.random.IntN(100) < percent {
-				cut = append(cut, Link{b, a})
-			}
-		}
+	for _, a := range nodes {
+		s.cut(a, c.all(), c.all())
 	}
-	return cut
+	s.For = timeout + p.upTo(2*timeout)
+	if !slices.Contains(nodes, p.focus) && p.oneIn(2) {
+		p.focus = leader
+	}
+	if p.oneIn(3) {
+		return
+	}
+	s.Write, s.Burst = oneOf(p, nodes...), p.random.IntN(8)
+	if s.Delay == BoundedDelay && p.oneIn(4) { // where round trips count most against the bound
+		s.Burst = p.random.IntN(maxBurst)
+	}
 }
+
+// crash stops the node of the previous write. It keeps its votes, and forgets what it has proposed.
+func (p *Planner) crash(c Cluster, s *Stage) {
+	s.Down, s.Cut = paxos.AddressesOf(cmp.Or(p.previous().Write, p.focus)), p.previous().Cut
+	s.For = p.upTo(timeout)
+}
+
+// restart starts all nodes, so that the last faults can spare any of them.
+func (p *Planner) restart(_ Cluster, s *Stage) { s.For = p.upTo(timeout) }
 
 // drawEvents completes a stage other than the last.
 func (p *Planner) drawEvents(c Cluster, s *Stage) {
-	if p.oneIn(2) {
+	if p.oneIn(3) {
 		s.Write = p.drawNode(c)
-		if len(s.Cut) > 0 && p.delay <= BoundedDelay && p.oneIn(10) {
-			s.Burst = p.random.IntN(maxBurst / 2) // proposals that are lost leave a gap
-		}
 	}
 	if p.reads && p.oneIn(6) {
 		s.Read = p.drawNode(c)
@@ -171,9 +163,8 @@ func (p *Planner) drawEvents(c Cluster, s *Stage) {
 	}
 
 	// The stage ends within an exchange of messages or within a failover, or else outlasts both.
-	const failover = 4 * paxos.LeaderTimeout
-	s.For = p.upTo(oneOf(p, 6*s.Delay, failover, failover))
-	if p.oneIn(32) {
+	s.For = p.upTo(oneOf(p, 6*s.Delay, 2*routeTimeout))
+	if p.oneIn(64) {
 		s.For = p.upTo(maxLength / 2)
 	}
 }
@@ -181,13 +172,16 @@ func (p *Planner) drawEvents(c Cluster, s *Stage) {
 // drawCall completes the last stage.
 func (p *Planner) drawCall(c Cluster, s *Stage) {
 	s.Write = p.focus
-	if voters := c.Voters(p.majority); voters != 0 && (!voters.Has(p.focus) || p.oneIn(4)) {
+	if voters := c.Voters(p.spared); voters != 0 && (!voters.Has(p.focus) || p.oneIn(4)) {
 		s.Write = oneOf(p, voters.List()...)
+	}
+	if p.busy && p.oneIn(3) {
+		s.Campaign = s.Write // a transfer to a node that may be behind
 	}
 	if p.reads && p.oneIn(2) {
 		s.Write, s.Read = 0, s.Write
 	}
 	if s.Delay <= BoundedDelay && s.cutsBothWays() && p.oneIn(16) {
-		s.For = time.Duration(len(c)) * routeTimeout // every node can try every route
+		s.For = times(len(c), routeTimeout) // every node can try every route
 	}
 }

@@ -1,0 +1,101 @@
+package probe
+
+import (
+	"slices"
+
+	"multipaxos/impl/paxos"
+)
+
+// This file draws the faults of a stage. Nodes that are simply dead are the easy case. The hard one
+// is a leader that works for some nodes and not for others, or that seems alive and does not work.
+
+// drawFaults breaks the nodes outside some set. The last faults spare a majority, with the focus.
+func (p *Planner) drawFaults(c Cluster, s *Stage, areLast bool) {
+	switch {
+	case p.oneIn(6):
+		p.spared = c.all()
+	case !areLast && p.oneIn(4):
+		p.spared = paxos.Addresses(p.random.Uint32()) & c.all()
+	default:
+		p.spared = p.drawMajority(c)
+	}
+	if voters := c.Voters(p.spared); areLast && voters != 0 && !voters.Has(p.focus) {
+		p.focus = oneOf(p, voters.List()...)
+	}
+
+	focus, fate := paxos.AddressesOf(p.focus), p.drawFate()
+	aimsAtLeader := areLast && p.oneIn(2)
+	for _, a := range (c.all() &^ p.spared).List() {
+		switch {
+		case aimsAtLeader && a == c.leader(): // the others keep their leader, and the focus needs a relay
+			s.cut(a, oneOf(p, focus, 0), oneOf(p, focus, focus, focus, 0))
+		case aimsAtLeader && c.isActive(a): // it never learns that it is deposed
+			s.cut(a, 0, c.all())
+		default:
+			p.apply(oneOf(p, fate, fate, p.drawFate()), c, s, a)
+		}
+	}
+	s.Cut = slices.DeleteFunc(s.Cut, func(l Link) bool { return s.Down.Has(l.From) || s.Down.Has(l.To) })
+}
+
+// A fate is what becomes of a node that is not spared.
+type fate int
+
+const (
+	dead     fate = iota
+	deaf          // it hears one node at most
+	mute          // one node at most hears it
+	severed       // some of its links are cut both ways
+	lopsided      // some directions of its links are cut
+	fates
+)
+
+func (p *Planner) drawFate() fate { return fate(p.random.IntN(int(fates))) }
+
+func (p *Planner) apply(f fate, c Cluster, s *Stage, a paxos.NodeID) {
+	some := func() paxos.Addresses { return paxos.Addresses(p.random.Uint32()) & c.all() }
+	most := c.all() &^ paxos.AddressesOf(p.anyNode(c))
+	switch f {
+	case dead:
+		s.Down = s.Down.With(a)
+	case deaf:
+		s.cut(a, 0, most)
+	case mute:
+		s.cut(a, most, 0)
+	case severed:
+		peers := some() | some()
+		s.cut(a, peers, peers)
+	case lopsided:
+		s.cut(a, some(), some())
+	}
+}
+
+// cut cuts the links that lead from a to some nodes, and from others to a.
+func (s *Stage) cut(a paxos.NodeID, to, from paxos.Addresses) {
+	for _, b := range (to | from).List() {
+		for _, l := range []Link{{a, b}, {b, a}} {
+			isNamed := l.From == a && to.Has(b) || l.To == a && from.Has(b)
+			if isNamed && a != b && !slices.Contains(s.Cut, l) {
+				s.Cut = append(s.Cut, l)
+			}
+		}
+	}
+}
+
+// drawMajority returns a majority that can spare no node, or all that run if they are none. Most
+// have no leader.
+func (p *Planner) drawMajority(c Cluster) paxos.Addresses {
+	set := c.running()
+	order := set.List()
+	p.random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	if !p.oneIn(4) {
+		active := slices.DeleteFunc(slices.Clone(order), func(a paxos.NodeID) bool { return !c.isActive(a) })
+		order = slices.Concat([]paxos.NodeID{c.leader()}, active, order)
+	}
+	for _, a := range order {
+		if rest := set &^ paxos.AddressesOf(a); rest != set && c.Voters(rest) != 0 {
+			set = rest
+		}
+	}
+	return set
+}
