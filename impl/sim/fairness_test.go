@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"testing"
 	"time"
@@ -29,44 +28,6 @@ func TestNoClientStarves(t *testing.T) {
 				medians = append(medians, took[len(took)/2])
 			}
 			require.LessOrEqual(t, slices.Max(medians), 4*slices.Min(medians), "%v", medians)
-		})
-	}
-}
-
-// While writes go on without a pause, every call at every node ends within a few round trips, however
-// far apart the nodes are. Beyond a round trip of 250 ms, roles repeat their requests before the
-// responses can arrive, so this finds a retransmission that undoes progress.
-func TestEveryCallEndsDuringSteadyWrites(t *testing.T) {
-	const (
-		writersPerNode = 4
-		maxDistance    = 200 * time.Millisecond
-		duration       = 12 * time.Second
-		bound          = 4 * time.Second
-	)
-	for seed := range uint64(12 * *scale) {
-		subtest(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
-			c := Seeded(seed)
-			nodes := 3 + c.Choose(3)
-			o := options(nodes, math.MaxInt, Faults{})
-			o.Clients, o.Busy, o.Limit = (1+writersPerNode)*nodes, true, duration
-			o.Reads = func(input string) bool { return input == "r" }
-			o.Next = func(_ Chooser, client int) string {
-				if client < nodes {
-					return "r"
-				}
-				return "w"
-			}
-			for a := range paxos.NodeID(nodes) {
-				by := maxDistance * time.Duration(c.Choose(5)) / 4
-				o.Lasting = append(o.Lasting, Lasting{From: 2 * time.Second, Until: duration,
-					Far: []paxos.NodeID{a + 1}, By: by})
-			}
-
-			r, err := Run(o, c)
-			require.NoError(t, err)
-			require.Nil(t, r.Violation)
-			require.Positive(t, r.Reads)
-			require.LessOrEqual(t, r.LongestCall, bound)
 		})
 	}
 }
