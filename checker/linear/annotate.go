@@ -99,6 +99,10 @@ func withFigure(all []porcupine.Annotation, f *figure.Figure, first, last int64)
 			Description: bar.Text, Details: bar.Details, BackgroundColor: leaderColor})
 	}
 	all = append(all, clip(leaders, first, last)...)
+	if bar := f.Stuck; bar != nil {
+		all = append(all, porcupine.Annotation{Tag: bar.Row, Start: max(bar.Start, first), End: last,
+			Description: bar.Text, Details: bar.Details, BackgroundColor: conflictColor})
+	}
 
 	// All decisions of the slot are drawn, side by side, even if they lie outside the window.
 	at := first - 1

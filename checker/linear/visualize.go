@@ -44,6 +44,9 @@ func Visualize(h *History, report *Report, path string) error { return Draw(h, r
 func Draw(h *History, report *Report, story Story, path string) error {
 	w := h.windowToDraw(report, story.At)
 	first, last := w.bounds()
+	if f := story.Figure; f != nil && f.Stuck != nil {
+		last = max(last, f.Stuck.Start+1)
+	}
 	m := model(w.initial)
 	if w.initial == nil {
 		m = orderModel(report.placed)

@@ -49,6 +49,7 @@ var Hunts = []Hunt{
 	{"probe", []string{"probe"}, probe},
 	{"repeat", []string{"repeat"}, checkDeterminism},
 	{"life", []string{"long life"}, longLife},
+	{"progress", []string{"progress"}, checkProgress},
 }
 
 // Find returns the hunt of that name.

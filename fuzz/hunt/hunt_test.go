@@ -97,6 +97,52 @@ func TestMutantsFoundByProbe(t *testing.T) {
 	}
 }
 
+// Each saved probe still shows its bug. TestHuntsFindNothingInCorrectProtocol runs them without.
+func TestMutantsFailTheirSavedProbes(t *testing.T) {
+	testenv.Long(t)
+	program := buildMutants(t)
+	files, err := savedProbes.ReadDir("probes")
+	require.NoError(t, err)
+	for _, file := range files {
+		found := runHunt(t, program, strings.TrimSuffix(file.Name(), ".txt"), "progress", time.Millisecond)
+		if assert.Len(t, found, 1, file.Name()) {
+			assert.Regexp(t, "^Progress: .*/probes/", found[0].Found)
+		}
+	}
+}
+
+// A search finds a call that needs a second route. Its report is short, and can be replayed.
+func TestMutantsGetAReportOfTheStuckCall(t *testing.T) {
+	testenv.Long(t)
+	program, dir := buildMutants(t), t.TempDir()
+	run := func(id string, args ...string) (output string, code int) {
+		cmd, err := program.Command(t.Context(), id, args...)
+		require.NoError(t, err)
+		cmd.Dir = dir
+		text, _ := cmd.CombinedOutput()
+		return string(text), cmd.ProcessState.ExitCode()
+	}
+	output, code := run("turns-once", "search", "--refine=false", "--limit", "0", "--runs", "20000")
+	require.Equal(t, 1, code, output)
+	require.Contains(t, output, "steps that keep repeating")
+
+	saved, names, err := filed.ReadGallery(dir + "/histories/out")
+	require.NoError(t, err)
+	require.Len(t, saved, 1)
+	assert.Less(t, saved[0].Repro.Size(), 10, saved[0].Schedule)
+	page, err := os.ReadFile(dir + "/histories/out/" + names[0] + ".history.html")
+	require.NoError(t, err)
+	for _, want := range []string{`"open call"`, "Until the end:", "The steps that keep repeating"} {
+		assert.True(t, bytes.Contains(page, []byte(want)), "the page lacks %s", want)
+	}
+
+	require.NoError(t, os.WriteFile(dir+"/probe.txt", []byte(saved[0].Schedule), 0o644))
+	for id, want := range map[string]int{"turns-once": 1, "none": 0} {
+		output, code := run(id, "replay", "probe.txt")
+		assert.Equal(t, want, code, output)
+	}
+}
+
 // canaries are ten mutants that are easy to find, according to fuzz/zoo/measured.md.
 var canaries = []string{"C", "D", "L5", "L10", "S2", "S3", "S5", "accept-strict", "promise-falls", "local-read"}
 

@@ -4,26 +4,35 @@ import (
 	"fmt"
 	"slices"
 
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
 	"multipaxos/internal/failure/probe"
 )
 
-// probeWrite returns the command with which a probe writes: the first of a new workload that is not
-// read-only.
+// probeWrite returns the command with which a probe writes: the first of a new workload that changes
+// the initial state.
 func probeWrite(machine string) (input string, err error) {
 	w, err := workload.New(machine)
 	if err != nil {
 		return "", err
 	}
 	const draws = 100 // a workload may only read
-	c := sim.Seeded(1)
+	c, m := sim.Seeded(1), w.NewMachine()
+	initial := m.Snapshot()
 	for range draws {
-		if input = w.Next(c, 0); w.ReadOnly == nil || !w.ReadOnly(input) {
+		if input = w.Next(c, 0); changes(m, initial, input) {
 			break
 		}
 	}
 	return input, nil
+}
+
+// changes reports whether an input takes m away from the initial state.
+func changes(m paxos.Machine, initial, input string) bool {
+	defer func() { _ = recover() }() // nodes tolerate a machine that panics
+	m.Apply(input)
+	return m.Snapshot() != initial
 }
 
 // A prober is a recorder that also probes copies of the run, until one fails.
@@ -66,8 +75,7 @@ func (s Schedule) recordWithProbes(r *recorder) (*Outcome, error) {
 			return nil, err
 		}
 		if o.Failure() == "" {
-			return nil, fmt.Errorf("a probe passes, but failed in a copy of the run (%s); "+
-				"does paxos.Node.Clone copy every field?\n%v", p.failed.Failure, s)
+			return nil, fmt.Errorf("%w\n%s\n%v", probe.ErrDiverged, p.failed.Failure, s)
 		}
 	}
 	o.Probes = p.tally

@@ -71,8 +71,20 @@ func (m *minimizer) probeNewClusters() bool {
 
 // simplifyProbe simplifies the plan and the cluster until nothing helps.
 func (m *minimizer) simplifyProbe() {
-	for slices.ContainsFunc(simplerClusters(*m.Repro.Schedule), m.tryProbe) {
+	for slices.ContainsFunc(simplerClusters(*m.Repro.Schedule), m.tryProbe) || m.dropNode() {
 	}
+}
+
+// dropNode tries the plan without each node in turn.
+func (m *minimizer) dropNode() bool {
+	for i := range m.Repro.Schedule.Nodes {
+		s := *m.Repro.Schedule
+		s.Nodes, s.Probe = s.Nodes-1, s.Probe.Without(paxos.NodeID(1+i))
+		if m.tryProbe(s) {
+			return true
+		}
+	}
+	return false
 }
 
 func (m *minimizer) tryProbe(s runs.Schedule) bool {

@@ -6,6 +6,7 @@ package explain
 import (
 	_ "embed"
 	"errors"
+	"fmt"
 	"html/template"
 	"io"
 	"slices"
@@ -95,6 +96,7 @@ func (r Run) Story() (linear.Story, error) {
 	}
 
 	story.Cause, story.Event, story.Figure = "", 0, &figure.Figure{Leaders: t.leaders, Decisions: t.decisions()}
+	story.Figure.Stuck = r.stuckCall()
 	for name, part := range map[string]*template.HTML{
 		"banner": &story.Explanation, "beside": &story.Figure.Beside, "below": &story.Figure.Below,
 	} {
@@ -105,6 +107,22 @@ func (r Run) Story() (linear.Story, error) {
 		*part = template.HTML(html.String())
 	}
 	return story, nil
+}
+
+// stuckCall returns the bar of the call that a probe has waited for in vain, or nil.
+func (r Run) stuckCall() *figure.Bar {
+	if r.Probe == nil || r.Probe.Report == nil {
+		return nil
+	}
+	for i, e := range slices.Backward(r.History.Events) {
+		if e.Kind == linear.Call && e.Client == uint64(r.Probe.Report.Client) {
+			return &figure.Bar{
+				Row: "open call", Start: int64(i), Details: fmt.Sprintf("called at %v", e.Time),
+				Text: fmt.Sprintf("c%d at %s: %.40s -> no response", e.Client, e.Node, e.Input),
+			}
+		}
+	}
+	return nil
 }
 
 func (c *content) addStage(f page.Finding) {

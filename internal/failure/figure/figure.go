@@ -10,6 +10,7 @@ type Figure struct {
 
 	Leaders   []Bar // one for each time that a node leads, in a row for that node
 	Decisions []Bar // those of a slot that has several, in their order
+	Stuck     *Bar  // a call that never ends, or nil; it reaches the right edge
 }
 
 // A Bar lasts from one position in the history to another. Its texts are plain.

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -9,6 +10,9 @@ import (
 
 	"multipaxos/impl/paxos"
 )
+
+// ErrDiverged reports that a probe has failed in a copy of a run, but passes in the run itself.
+var ErrDiverged = errors.New("a probe fails only in a copy of the run; does paxos.Node.Clone copy every field?")
 
 // A Result is the outcome of a probe.
 type Result struct {

@@ -12,9 +12,12 @@ func (p *Plan) Size() (size int) {
 	if p == nil {
 		return 0
 	}
-	const steadyWrites = 200
+	const steadyWrites, slowLinks = 200, 500
 	for _, s := range p.Stages {
 		size += 10*s.Burst + int(s.For/(timeout/20))
+		if s.Delay > BoundedDelay {
+			size += slowLinks // it takes far longer to tell that a call is stuck
+		}
 		if s.Writer != 0 {
 			size += steadyWrites
 		}
@@ -47,6 +50,7 @@ func (p *Plan) Simpler() (list []*Plan) {
 
 func (s Stage) simplifications() []func(*Stage) {
 	list := []func(*Stage){
+		func(s *Stage) { s.Delay = BoundedDelay },
 		func(s *Stage) { s.Writer = 0 },
 		func(s *Stage) { s.Cut = nil },
 		func(s *Stage) { s.Campaign = 0 },
@@ -73,4 +77,34 @@ func (p *Plan) AfterBootstrap(leader paxos.NodeID) *Plan {
 	const delay = BoundedDelay / 10
 	first := []Stage{{Delay: delay, For: 3 * timeout}, {Delay: delay, Campaign: leader, For: timeout}}
 	return &Plan{Seed: p.Seed, Stages: append(first, p.Stages...)}
+}
+
+// Without returns the plan for a cluster that lacks a node. Those after it move up.
+func (p *Plan) Without(gone paxos.NodeID) *Plan {
+	rename := func(a paxos.NodeID) paxos.NodeID {
+		switch {
+		case a == gone:
+			return 0
+		case a > gone:
+			return a - 1
+		}
+		return a
+	}
+	q := &Plan{Seed: p.Seed}
+	for _, s := range p.Stages {
+		t := Stage{
+			Delay: s.Delay, Burst: s.Burst, For: s.For,
+			Writer: rename(s.Writer), Campaign: rename(s.Campaign), Write: rename(s.Write), Read: rename(s.Read),
+		}
+		for _, a := range (s.Down &^ paxos.AddressesOf(gone)).List() {
+			t.Down = t.Down.With(rename(a))
+		}
+		for _, l := range s.Cut {
+			if l.From != gone && l.To != gone {
+				t.Cut = append(t.Cut, Link{rename(l.From), rename(l.To)})
+			}
+		}
+		q.Stages = append(q.Stages, t)
+	}
+	return q
 }
