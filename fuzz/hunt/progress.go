@@ -8,7 +8,7 @@ import (
 
 	"multipaxos/fuzz/runs"
 	"multipaxos/internal/failure/episode"
-	probes "multipaxos/internal/failure/probe"
+	probing "multipaxos/internal/failure/probe"
 )
 
 // savedProbes has schedules that fail with the mutant of the same name. Random probes take thousands
@@ -45,7 +45,7 @@ func checkProgress(ctx context.Context, _ Options, f *findings) error {
 
 	for seed := uint64(1); !f.done(ctx); seed++ {
 		o, err := episode.Walk{Seed: seed, Machine: "kv", Adapt: unchecked}.WithProbes().Run()
-		if errors.Is(err, probes.ErrDiverged) {
+		if errors.Is(err, probing.ErrDiverged) {
 			continue // the mutant makes runs non-deterministic, or its disk differs from its memory
 		} else if err != nil {
 			return err
