@@ -16,11 +16,20 @@ const (
 	freeStep = 8 << 20
 	// freeAtOnce spares the usual segments of the log the further fsyncs.
 	freeAtOnce = 4 * freeStep
+	// spareFactor is the free space, in sizes of the file, from which nobody waits for its blocks. It
+	// covers the next snapshot, which may be larger, and the log.
+	spareFactor = 2
 )
 
 // remove is os.Remove, but a large file's space may become free only after it has returned.
-func remove(path string) error {
-	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() || info.Size() <= freeAtOnce {
+func (d Dir) remove(name string) error {
+	path := d.path(name)
+	info, err := os.Lstat(path)
+	if err != nil || !info.Mode().IsRegular() || info.Size() <= freeAtOnce {
+		return os.Remove(path)
+	}
+	// The caller may be making room. A write to the log that finds none stops the node.
+	if free, err := d.FreeSpace(); err != nil || free/spareFactor < uint64(info.Size()) {
 		return os.Remove(path)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)

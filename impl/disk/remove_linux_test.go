@@ -8,9 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+const pathOnly = 0x200000 // O_PATH, which allows Stat, but does not count as an open descriptor
+
 func TestLargeFileIsFreedInStepsOnlyIfNobodyCanReadIt(t *testing.T) {
 	const size = 2 * freeAtOnce
-	const pathOnly = 0x200000 // O_PATH, which allows Stat, but does not count as an open descriptor
 	for holder, want := range map[string]int64{"nobody": freeStep, "reader": size, "link": size} {
 		t.Run(holder, func(t *testing.T) {
 			d := Dir(t.TempDir())
@@ -44,4 +45,27 @@ func TestLargeFileIsFreedInStepsOnlyIfNobodyCanReadIt(t *testing.T) {
 			require.Equal(t, want, info.Size())
 		})
 	}
+}
+
+func TestLargeFileIsFreedAtOnceIfSpaceIsScarce(t *testing.T) {
+	d := Dir(t.TempDir())
+	free, err := d.FreeSpace()
+	require.NoError(t, err)
+	path, size := d.path("large"), int64(free)+2*freeAtOnce
+	require.NoError(t, os.WriteFile(path, nil, 0o600))
+	if err := os.Truncate(path, size); err != nil {
+		t.Skipf("cannot make a sparse file that exceeds the free space: %v", err)
+	}
+	f, err := os.OpenFile(path, pathOnly, 0)
+	require.NoError(t, err)
+	defer f.Close()
+
+	synctest.Test(t, func(t *testing.T) {
+		require.NoError(t, d.Remove("large"))
+		synctest.Wait()
+	})
+	require.NoFileExists(t, path)
+	info, err := f.Stat()
+	require.NoError(t, err)
+	require.Equal(t, size, info.Size(), "the file was freed in steps")
 }

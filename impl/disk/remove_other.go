@@ -4,4 +4,4 @@ package disk
 
 import "os"
 
-func remove(path string) error { return os.Remove(path) }
+func (d Dir) remove(name string) error { return os.Remove(d.path(name)) }
