@@ -67,27 +67,30 @@ func (r *Report) searchWhole(p *parsed, options Options, certificate Verdict) Ve
 	few := min(steps, stepsPerOperation*max(r.Operations, leastOperations))
 	operations := p.operationsToOrder(options)
 	if completed := p.completeFromLog(operations, options); completed != nil {
-		if v, _ := p.searchAll(completed, few, options); v == Linearizable || certificate == Linearizable {
+		if v, _ := p.searchAll(completed, few, 0, options); v == Linearizable || certificate == Linearizable {
 			return v
 		}
 	}
+	perKey := steps // The verdict depends on the search, and one hot key may hold all its difficulty.
 	if certificate == Linearizable {
-		steps = few
+		steps, perKey = few, 0
 	}
-	v, _ := p.searchAll(operations, steps, options)
+	v, _ := p.searchAll(operations, steps, perKey, options)
 	return v
 }
 
-// searchAll has Porcupine search each partition, with its share of the steps. It also returns the
-// number of operations that Porcupine has not put in order.
-func (p *parsed) searchAll(operations []Operation, steps int, options Options) (v Verdict, unordered int) {
+// searchAll has Porcupine search each partition, with its share of the steps. Until one search has
+// given up, each may take perKey steps if that is more. It also returns the number of operations
+// that Porcupine has not put in order.
+func (p *parsed) searchAll(operations []Operation, steps, perKey int, options Options) (v Verdict, unordered int) {
 	m := model(p.initial(options.Verifier))
 	for _, part := range partition(porcupineOperations(p.Machine, operations)) {
 		left := limit(part, math.MaxInt64, options.budget)
-		result, ordered := linearize.Search(m, part, linearize.Limits{
-			Steps:      int(float64(steps) * float64(len(part)) / float64(len(operations))),
-			StateBytes: stateBytes,
-		})
+		share := int(float64(steps) * float64(len(part)) / float64(len(operations)))
+		if unordered == 0 {
+			share = max(share, perKey)
+		}
+		result, ordered := linearize.Search(m, part, linearize.Limits{Steps: share, StateBytes: stateBytes})
 		if result == porcupine.Illegal && !left.exhausted() {
 			return Violation, 0
 		}
@@ -144,7 +147,7 @@ func (r *Report) crossCheck(p *parsed, options Options) {
 	options.budget = newBudget(r.limit, p.operations)
 	operations, _ := relevant(p.Machine, p.operations, options.budget)
 	steps := max(stepsIn(options.Timeout)/stepCost, stepsPerOperation*len(operations))
-	v, unordered := p.searchAll(operations, steps, options)
+	v, unordered := p.searchAll(operations, steps, 0, options)
 	comment := searchComments[v]
 	switch {
 	case v == Unknown:
