@@ -263,6 +263,23 @@ func TestZeroThatCouldBeAnAnswer(t *testing.T) {
 	assert.Contains(t, outcomeOf(jsonInTurn(write, read1), Options{Unused: "key"}), "invalid --unused")
 }
 
+func TestZeroThatCannotBeAnAnswer(t *testing.T) {
+	const add, incr, pass, fail = `"f":"add","value":1`, `"f":"incr","value":0`, "^LINEARIZABLE", "^VIOLATION"
+	const read1, read2, retries = `"f":"read","value":1`, `"f":"read","value":2`, `,"retries":0`
+	for text, want := range map[string]string{
+		jsonInTurn(incr, read1):                                                        pass + ".*\n.*the value of incr",
+		jsonInTurn(incr, read2):                                                        fail,
+		jsonInTurn(add, incr, read2):                                                   "^UNKNOWN.*--unused value",
+		jsonInTurn(add+retries, read1+retries):                                         pass + ".*\n.*the field retries",
+		jsonInTurn(add+retries, read2+retries):                                         fail,
+		jsonInTurn(add+`,"sum":0`, read1+`,"sum":0`):                                   "^UNKNOWN.*--ignore sum",
+		jsonInTurn(add+`,"shard":0`, `"f":"read","value":[1],"shard":0`):               pass,
+		jsonInTurn(`"f":"acquire","TimedOut":false`, `"f":"acquire","TimedOut":false`): fail,
+	} {
+		assert.Regexp(t, want, outcomeOf(text, Options{}), text)
+	}
+}
+
 // Clients with different names are not the clients 0 and 1 of two runs.
 func TestNamedClientsInDirectories(t *testing.T) {
 	dir := t.TempDir()

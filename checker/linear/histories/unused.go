@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -78,7 +79,11 @@ func (p *pairing) survey(options Options) *survey {
 		use.argument.add(o.value)
 		use.refusesByError = use.refusesByError || o.failure != nil
 		s.keys.add(o.key)
-		s.arguments.add(o.value)
+		if s.hasTwoFields && o.reads() && o.value.kind == number {
+			s.arguments.zeros++ // The field holds the result, so the read had no argument.
+		} else {
+			s.arguments.add(o.value)
+		}
 		switch {
 		case o.saidOK:
 			use.result.others++
@@ -88,7 +93,8 @@ func (p *pairing) survey(options Options) *survey {
 			s.hasRead = s.hasRead || o.reads()
 		}
 		if o.observes() && o.outcome == "ok" || o.verb == "txn" {
-			s.readsList = s.readsList || len(o.answer.items) > 0 && o.value.isZero()
+			s.readsList = s.readsList || len(o.answer.items) > 0 && o.value.isZero() ||
+				s.hasTwoFields && o.reads() && len(o.value.items) > 0 && o.answer.isZero()
 			s.readsSomething = s.readsSomething || !o.answer.isZero() || !o.value.isZero()
 			s.readsHaveFlag = s.readsHaveFlag || o.answer.kind == boolean
 		}
@@ -135,9 +141,15 @@ func (s *survey) meaningOfResult(use *verbUse) zeroMeaning {
 	return zeroIsUnused
 }
 
+// mishapField matches the names of fields whose zero says only that a call went smoothly.
+var mishapField = regexp.MustCompile(`(?i)^(retry|retries|retried|attempts?|redirects?|timed?[-_]?outs?|unknown)$`)
+
 // mayHideAnswer reports whether an unknown field that always has this zero value could be the
 // response of some operations, because they show none elsewhere.
-func (s *survey) mayHideAnswer(zero value) bool {
+func (s *survey) mayHideAnswer(name string, zero value) bool {
+	if mishapField.MatchString(name) {
+		return false
+	}
 	for _, use := range s.verbs {
 		switch o := use.first; {
 		case o.observes(), use.result.others > 0 && (s.hasTwoFields || use.result.isFlag()), use.refusesByError:
@@ -252,7 +264,7 @@ func (p *pairing) doubtZeros(s *survey, ambiguous map[string]*operation, options
 	}
 
 	// An argument is the harness's choice, and no test only ever adds 0 to a counter. So if even the
-	// reads have the argument 0, and nothing has another, a counter that moves is not in doubt.
+	// reads have the field, and no argument is other than 0, a counter that moves is not in doubt.
 	isNeverSet := argument != nil && s.hasRead && s.arguments.zeros == len(p.operations)
 	if isNeverSet {
 		p.presumedUnused = append(p.presumedUnused, "the value of "+argument.verb)
@@ -311,7 +323,8 @@ func (p *pairing) ignoreZeroFields(s *survey) {
 	for _, field := range slices.SortedFunc(maps.Values(p.zeroFields), byLine) {
 		switch name := field.name; {
 		case name.line == 0:
-		case field.records != p.clientRecords || slices.Contains(p.harmless, name.text) || s.mayHideAnswer(field.zero):
+		case field.records != p.clientRecords || slices.Contains(p.harmless, name.text),
+			s.mayHideAnswer(name.text, field.zero):
 			p.ignoreField(name.line, name.text, name.String())
 		case len(p.presumedUnused) < maxIgnored:
 			p.presumedUnused = append(p.presumedUnused, "the field "+name.String())
