@@ -129,6 +129,13 @@ func (r *Router) linkQueue(peer paxos.NodeID) time.Duration {
 	return max(r.outbox.BulkRoundTrip(peer)-r.peers.Health(peer).RoundTrip, 0)
 }
 
+// isLinkQueueCurrent reports whether linkQueue describes the data that is in flight now. An idle link
+// is not pinged, so its last round trip may be that of a hiccup long ago.
+func (r *Router) isLinkQueueCurrent(peer paxos.NodeID) bool {
+	age := r.env.Since(r.outbox.DrainedAt(peer))
+	return age > 0 && age < r.outbox.BulkRoundTrip(peer)+maxLinkQueue
+}
+
 // pauseForOutputs begins a pause if a follower needs one. queue is that of the majority's links,
 // which must drain before the pause gains anything.
 func (r *Router) pauseForOutputs(queue time.Duration) {
@@ -139,6 +146,9 @@ func (r *Router) pauseForOutputs(queue time.Duration) {
 
 	var idle time.Duration
 	for peer := range paxos.MaxAddress + 1 {
+		if !r.isLinkQueueCurrent(peer) {
+			continue
+		}
 		lag := r.linkQueue(peer) - queue
 		share := min(catchUpFactor*float64(r.outputs[peer].bytes)/float64(max(r.loggedBytes, 1)), 1)
 		if wanted := min(lag, 2*queue, maxIdle); lag > maxLag && share*float64(elapsed) >= float64(wanted) {
