@@ -67,6 +67,9 @@ func TestSeeds(t *testing.T) {
 	if testenv.Short() {
 		*seeds = min(*seeds, 15)
 	}
+	if *only == "" || *only == "Progress/attempts" {
+		requirePasses(t, poolBehindACut())
+	}
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
 			for i := next.Add(1) - 1; i < uint64(*seeds) && !t.Failed(); i = next.Add(1) - 1 {
@@ -106,6 +109,13 @@ func slowRestore() Options {
 			{At: 2 * s, Kind: plan.SlowRestore, Node: 3, For: 3 * s},
 			{At: 2 * s, Kind: plan.Kill, Node: 3, For: 1500 * ms},
 		}}
+}
+
+// poolBehindACut has workers with short timeouts at a member that needs a relay. Few seeds keep such a
+// worker there for long enough to break Progress/attempts.
+func poolBehindACut() Options {
+	return Options{Commands: 5, Pool: 30, KnownDeadlines: 100, ClientsAt: 2,
+		Faults: []Fault{{At: 2 * time.Second, Kind: Sever, Node: 1, For: 12 * time.Second}}}
 }
 
 // overload meets all conditions of the clauses of Load. Fifty seeds have only three loads.
