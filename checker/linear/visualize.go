@@ -45,7 +45,7 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	w := h.windowToDraw(report, story.At)
 	first, last := w.bounds()
 	if f := story.Figure; f != nil && f.Stuck != nil {
-		last = max(last, f.Stuck.Start+1)
+		last = max(last, min(f.Stuck.Start+drawn, int64(len(h.Events))))
 	}
 	m := model(w.initial)
 	if w.initial == nil {

@@ -18,6 +18,7 @@ import (
 	"multipaxos/internal/failure/figure"
 	"multipaxos/internal/failure/probe"
 	"multipaxos/internal/failure/suspect"
+	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/narrate"
 )
 
@@ -118,7 +119,7 @@ func (r Run) stuckCall() *figure.Bar {
 		if e.Kind == linear.Call && e.Client == uint64(r.Probe.Report.Client) {
 			return &figure.Bar{
 				Row: "open call", Start: int64(i), Details: fmt.Sprintf("called at %v", e.Time),
-				Text: fmt.Sprintf("c%d at %s: %.40s -> no response", e.Client, e.Node, e.Input),
+				Text: fmt.Sprintf("c%d at %s: %.40s -> no response", e.Client, e.Node, abbrev.Tokens(e.Input)),
 			}
 		}
 	}
