@@ -118,7 +118,7 @@ type leader struct {
 }
 
 func (l leader) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
-	defer l.relayWithoutWaiting(from, m)()
+	defer l.onlyForward(from, m)()
 	deliver := func() { l.Leader.Deliver(out, from, m) }
 	if _, sendsHeartbeat := m.(paxos.Adopted); sendsHeartbeat {
 		l.run(deliver)

@@ -184,13 +184,20 @@ func (r replica) dropGapTimeout(out *paxos.Out) {
 	}
 }
 
-// relayWithoutWaiting undoes the wait for the slots below a proposal that a relay does not forward.
-func (l leader) relayWithoutWaiting(from paxos.Address, m paxos.Message) (restore func()) {
-	if p, ok := m.(paxos.Propose); ok && from != p.Proposal.Caller && l.release <= lastWithoutFillGap {
-		r := l.node.Replica
-		return swap(&r.NextSlot, r.NextSlot)
+// onlyForward lets a relay remember nothing of a proposal but the slot of a command that it forwards.
+func (l leader) onlyForward(from paxos.Address, m paxos.Message) (restore func()) {
+	p, isPropose := m.(paxos.Propose)
+	if !isPropose || l.Active || l.release > lastWithoutFillGap {
+		return func() {}
 	}
-	return func() {}
+	r := l.node.Replica
+	was := *r
+	return func() {
+		if from == p.Proposal.Caller {
+			was.NextSlot = r.NextSlot
+		}
+		*r = was
+	}
 }
 
 // swap sets a variable until restore is called.
