@@ -60,6 +60,7 @@ type Window struct {
 	// Recent commands of all members in the local state machine. These are halved together.
 	applied   float64
 	applyTime time.Duration
+	wasRising bool // the last sample took longer than all those before it
 
 	bytes         int // the limit
 	last, current period
@@ -254,6 +255,15 @@ func (w *Window) ObserveApplied(commands uint64, took time.Duration) {
 	if commands == 0 {
 		return
 	}
+
+	// If commands have become costlier, the earlier ones make each batch longer than the last, until
+	// all responses are late. One long sample may be only a slow job among cheap commands.
+	isRising := took > max(w.applyTime, batchTime)
+	if isRising && w.wasRising {
+		w.applied, w.applyTime = w.applied/2, w.applyTime/2
+	}
+	w.wasRising = isRising
+
 	if w.applied > costSamples || w.applyTime > recentTime {
 		w.applied, w.applyTime = w.applied/2, w.applyTime/2
 	}
