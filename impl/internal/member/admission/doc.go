@@ -15,9 +15,10 @@
 //     presumed of all calls at that member. A call that outlasts them is exempt, so a wrong
 //     presumption delays it once, and cannot keep itself going.
 //  4. At the leader, a command whose deadline is near takes turns with older ones that can wait.
+//     While callers give up, those must be older than its timeout, and the members take turns too.
 //  5. While its state machine has a backlog, or callers give up, the leader proposes only as many
 //     commands as Apply takes in the path, the current call and backlogTime. More would not be
-//     served any sooner.
+//     served any sooner. Until callers give up, it counts each at the lowest recent cost.
 //
 // Nothing can be reordered on a link, so a [Window] bounds the bytes that each member has out.
 //

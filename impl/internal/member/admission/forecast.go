@@ -29,6 +29,25 @@ func (a *average) add(sample time.Duration, weight float64) {
 	a.deviation += time.Duration(weight * float64(difference.Abs()-a.deviation))
 }
 
+// A recentMinimum is the least duration in this period of latencyMemory and the one before.
+type recentMinimum struct {
+	last, current time.Duration
+	startedAt     time.Time
+}
+
+func (m *recentMinimum) add(sample time.Duration, now time.Time) {
+	switch age := now.Sub(m.startedAt); {
+	case age > 2*latencyMemory:
+		*m = recentMinimum{sample, sample, now}
+	case age > latencyMemory:
+		*m = recentMinimum{m.current, sample, now}
+	default:
+		m.current = min(m.current, sample)
+	}
+}
+
+func (m *recentMinimum) value() time.Duration { return min(m.last, m.current) }
+
 // A forecast tells whether a call that leaves its queue now gets its response in time, by rule 2.
 type forecast struct {
 	responses   uint64

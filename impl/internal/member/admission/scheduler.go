@@ -27,8 +27,9 @@ type Scheduler struct {
 	env      *base.Env
 	forecast forecast
 
-	givingUpUntil time.Time
-	wasUrgent     bool // the last proposed command was, so an older one has the next turn
+	givingUpUntil  time.Time
+	wasUrgent      bool // the last proposed command was, so an older one has the next turn
+	lastUrgentFrom paxos.NodeID
 
 	// The commands of these members state no deadlines, but are few: see Window.SetQuota.
 	olderPeers paxos.Addresses
@@ -46,7 +47,11 @@ func (s *Scheduler) ObserveArrival(c *call.Call) {
 }
 
 // ObserveProposal takes a command that leaves the queue.
-func (s *Scheduler) ObserveProposal(c *call.Call) { s.wasUrgent = s.isUrgent(c) }
+func (s *Scheduler) ObserveProposal(c *call.Call) {
+	if s.wasUrgent = s.isUrgent(c); s.wasUrgent {
+		s.lastUrgentFrom = c.From
+	}
+}
 
 // ObserveResponse takes a command that was proposed, and has been applied.
 func (s *Scheduler) ObserveResponse(c *call.Call) {
@@ -96,13 +101,23 @@ func (s *Scheduler) Reorder(queue []*call.Call) {
 	urgent, others, late := s.classify(queue)
 	wasUrgent, timely := s.wasUrgent, len(urgent)+len(others)
 	for i := range timely {
-		if len(urgent) == 0 || wasUrgent && len(others) > 0 && byArrival(others[0], urgent[0]) < 0 {
+		if len(urgent) == 0 || wasUrgent && len(others) > 0 && s.getsTurn(others[0], urgent[0]) {
 			queue[i], others, wasUrgent = others[0], others[1:], false
 		} else {
 			queue[i], urgent, wasUrgent = urgent[0], urgent[1:], true
 		}
 	}
 	copy(queue[timely:], late)
+}
+
+// getsTurn reports whether a command that can wait takes turns with an urgent one.
+func (s *Scheduler) getsTurn(other, urgent *call.Call) bool {
+	if !s.AreCallersGivingUp() || urgent.DueAt.IsZero() {
+		return byArrival(other, urgent) < 0
+	}
+	// The urgent one is passed over some time before its deadline. Without a head start, it could fail
+	// in a queue that is shorter than its timeout, and so keep the leader passing over commands.
+	return s.env.Since(other.AdmittedAt) >= urgent.DueAt.Sub(urgent.AdmittedAt)
 }
 
 // classify returns the commands whose deadline is near, those that can wait, and those to pass over,
@@ -126,8 +141,36 @@ func (s *Scheduler) classify(queue []*call.Call) (urgent, others, late []*call.C
 		return isLate
 	})
 	slices.SortFunc(urgent, byArrival)
+	if s.AreCallersGivingUp() {
+		s.alternateMembers(urgent)
+	}
 	slices.SortFunc(late, func(a, b *call.Call) int { return byArrival(b, a) }) // the newest has the best chance
+
+	// A command that lacks only the margin yields to safer ones, but not to those that can wait.
+	late = slices.DeleteFunc(late, func(c *call.Call) bool {
+		hasChance := !s.isTooLate(c, 0)
+		if hasChance {
+			urgent = append(urgent, c)
+		}
+		return hasChance
+	})
 	return urgent, others, late
+}
+
+// alternateMembers lets the members take turns, so that the one with the surplus has the failures.
+func (s *Scheduler) alternateMembers(calls []*call.Call) {
+	var byMember [paxos.MaxAddress + 1][]*call.Call
+	for _, c := range calls {
+		byMember[c.From] = append(byMember[c.From], c)
+	}
+	next := int(s.lastUrgentFrom) + 1
+	turns := slices.Concat(byMember[next:], byMember[:next])
+	for n := 0; n < len(calls); n += len(turns) {
+		turns = slices.DeleteFunc(turns, func(own []*call.Call) bool { return len(own) == 0 })
+		for i := range turns {
+			calls[n+i] = popFirst(&turns[i])
+		}
+	}
 }
 
 func byArrival(a, b *call.Call) int {

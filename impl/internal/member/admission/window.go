@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -61,6 +62,8 @@ type Window struct {
 	applied   float64
 	applyTime time.Duration
 	wasRising bool // the last sample took longer than all those before it
+
+	cheapest recentMinimum // the cost of a command, in the sample where that was least
 
 	bytes         int // the limit
 	last, current period
@@ -150,6 +153,13 @@ func (w *Window) BatchCommands() int {
 // of its current call. The commands that arrive during a long one must be decided when it ends.
 func (w *Window) BusyCommands(applying time.Duration) int {
 	return minCommands + int(min(w.commandsIn(w.path+backlogTime+applying), math.MaxInt32-minCommands))
+}
+
+// SurelyBusyCommands is like BusyCommands, but holds even if all are as cheap as the cheapest recent
+// ones. At the mean cost, a row of cheap commands would leave the state machine and the links idle.
+func (w *Window) SurelyBusyCommands(applying time.Duration) int {
+	commands := (w.path + backlogTime + applying) / cmp.Or(w.cheapest.value(), initialCost)
+	return max(w.BusyCommands(applying), int(min(commands, math.MaxInt32)))
 }
 
 // IsNarrow reports whether full links have made the window shrink.
@@ -261,6 +271,7 @@ func (w *Window) ObserveApplied(commands uint64, took time.Duration) {
 	isRising := took > max(w.applyTime, batchTime)
 	if isRising && w.wasRising {
 		w.applied, w.applyTime = w.applied/2, w.applyTime/2
+		w.cheapest = recentMinimum{}
 	}
 	w.wasRising = isRising
 
@@ -269,4 +280,5 @@ func (w *Window) ObserveApplied(commands uint64, took time.Duration) {
 	}
 	w.applied += float64(commands)
 	w.applyTime += took
+	w.cheapest.add(max(took/time.Duration(commands), 1), w.env.Now)
 }

@@ -112,8 +112,13 @@ func (r *Router) MayPropose(hasBacklog bool, applying time.Duration, inFlight fu
 	if r.env.Now.Before(r.pausedUntil) {
 		return false
 	}
-	isLimited := !r.env.NoLoadControl && (hasBacklog || r.scheduler.AreCallersGivingUp())
-	return !isLimited || inFlight() < r.window.BusyCommands(applying)
+	if r.env.NoLoadControl {
+		return true
+	}
+	if r.scheduler.AreCallersGivingUp() {
+		return inFlight() < r.window.BusyCommands(applying)
+	}
+	return !hasBacklog || inFlight() < r.window.SurelyBusyCommands(applying)
 }
 
 // ProposalDelay returns how long the leader's next command has waited.
