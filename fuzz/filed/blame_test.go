@@ -81,7 +81,8 @@ func foundByValidator(t *testing.T) (bugs []zoo.Bug) {
 	rows := markdown.Rows(table)
 	column := slices.Index(rows[0], "trace validator")
 	for _, row := range rows[1:] {
-		isFound := row[column] != "–" && !strings.Contains(row[column], "Termination")
+		// An empty cell was not measured.
+		isFound := row[column] != "" && row[column] != "–" && !strings.Contains(row[column], "Termination")
 		f, err := Read(filepath.Join(gallery, row[0]+".txtar"))
 		if isFound || err == nil && f.Property() == runs.Refinement {
 			bug, err := zoo.Find(row[0])

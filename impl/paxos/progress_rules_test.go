@@ -44,6 +44,9 @@ func runWatched(t *testing.T, seed uint64) {
 	}
 	for i := range uint64(10_000) {
 		c.takeStep(i + 1)
+		if n := c.nodes[i/100%4]; i%100 == 0 && n.Replica != nil { // lost messages seldom leave a long gap
+			c.messages = append(c.messages, Envelope{cfg.ID, n.Self, n.Self, Propose{Slot: n.Replica.NextSlot + 2}})
+		}
 	}
 }
 
