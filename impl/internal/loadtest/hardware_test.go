@@ -198,7 +198,7 @@ type machine struct {
 
 func (m *machine) Apply(input string) string {
 	// A sleep takes more real time than anything else, so cheap commands share one.
-	const minSleep = time.Millisecond
+	const minSleep = 200 * time.Microsecond
 	index, _, _ := strings.Cut(input, " ")
 	i, err := strconv.Atoi(index)
 	if err != nil {
