@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"multipaxos/checker/internal/frozen"
 	"multipaxos/checker/model"
 	"multipaxos/checker/table"
 )
@@ -55,10 +56,12 @@ func New(code States, c *model.Config) *Comparison {
 	return r
 }
 
-// unreduced returns the configuration without reductions.
+// unreduced returns the configuration without reductions, and without the actions that the explorer
+// cannot take.
 func unreduced(c *model.Config) *model.Config {
 	all := *c
 	all.Reduced, all.Symmetry, all.Invariants, all.Properties = false, false, nil, nil
+	all.Next = frozen.Known(c.Next)
 	return &all
 }
 

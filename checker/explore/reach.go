@@ -38,10 +38,8 @@ func Reach(ctx context.Context, name string, c *model.Config, workers int) (*Rea
 	if err := m.checkMatchesRuns(); err != nil {
 		return nil, err
 	}
-	known := *c
-	known.Next = frozen.Known(c.Next)
 	var report strings.Builder
-	v, compare, err := Options{Model: m, Workers: workers, Equal: &known}.visit(ctx, &report,
+	v, compare, err := Options{Model: m, Workers: workers, Equal: c}.visit(ctx, &report,
 		newProtocol(m, paxos.Constructors{}))
 	if err != nil {
 		return nil, err
