@@ -168,8 +168,8 @@ interface Place {
   /** The bug that is on. A challenge without its bug shows the reader's moves on the correct code. */
   bug?: Bug;
   run?: string;
-  /** Set if the run may need the rules of an earlier release: 'file', or such as 'release 8'. */
-  origin?: string;
+  /** Set if the run may need the rules of an earlier release. */
+  origin?: `release ${string}` | 'file';
   /** Where in the run to open it: see positionOf. */
   at?: string;
   failure?: Failure;
