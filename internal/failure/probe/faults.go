@@ -63,7 +63,8 @@ func (p *Planner) apply(f fate, c Cluster, s *Stage, a paxos.NodeID) {
 	case mute:
 		s.cut(a, most, 0)
 	case severed:
-		peers := some() | some()
+		peers := some()
+		peers |= some()
 		s.cut(a, peers, peers)
 	case lopsided:
 		s.cut(a, some(), some())
