@@ -168,8 +168,7 @@ func (r *Report) addActions(root string, functions []Function, counted map[strin
 				}
 			}
 		}
-		isServersOnly := a.Name == "AskAhead" // see unreachable.txt
-		if slices.Max(action.Counts[:len(Sources)-1]) == 0 && !isServersOnly {
+		if slices.Max(action.Counts[:len(Sources)-1]) == 0 {
 			r.fail("%s: nothing takes this action", a.Name)
 		}
 		if len(action.Models) == 0 {

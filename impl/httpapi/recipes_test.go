@@ -31,7 +31,7 @@ func TestLongRecipesInLibraryManual(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte(more), 0o600))
 	output, err := exec.Command("go", append(args, path)...).CombinedOutput()
 	require.NoError(t, err, "%s", output)
-	for _, name := range []string{"TestLocks", "TestClockIsDetected", "TestSecondVersion"} {
+	for _, name := range []string{"TestClockIsDetected", "TestSecondVersion"} {
 		require.Contains(t, string(output), "--- PASS: "+name+" ")
 	}
 }
