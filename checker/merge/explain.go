@@ -39,6 +39,11 @@ func (m *merger) explainStall() error {
 			continue
 		}
 		evidence := m.explainUnsent(e)
+		if m.unsent[e.key] {
+			// This is certain. Other nodes may wait only for this one, and their causes are guesses.
+			m.reportViolation(n.self, e, evidence)
+			return nil
+		}
 		if first == nil || why == nil && (evidence != nil || m.eventTime(n, e) < m.eventTime(first, &first.next[0])) {
 			first, why = n, evidence
 		}
