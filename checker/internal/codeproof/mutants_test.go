@@ -187,7 +187,7 @@ var stallsOfZoo = map[string]string{
 	"L1":                "run a Commander for each proposal",
 	"L4":                "start with the decision that was requested",
 	"L5":                "give each command a slot",
-	"L6":                "repeat its request",
+	"L6":                "propose for each vacant slot",
 	"L7":                "periodic timer",
 	"L10":               "respond once its command is executed",
 	"accept-once":       "timer pending",
