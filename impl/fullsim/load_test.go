@@ -74,5 +74,6 @@ func TestCapacityIsTight(t *testing.T) {
 		result, err := Run(o)
 		assert.NoError(t, err, name)
 		assert.InDelta(t, 1, result.Load.Goodput, 0.2, name)
+		assert.Less(t, result.Load.Traffic, 1.3, "%s: the members send needless bytes", name)
 	}
 }

@@ -27,6 +27,8 @@ const mutantSeeds = 1600
 // TestMutants checks that the default random workload detects each mutant of the server code, by
 // one of the properties or clauses that its killed-by header names. Seeds that violate another are
 // passed over, so it does not matter which seed a change of the server makes the first to fail.
+//
+// No seed fails for a mutant that only costs speed. Its header names a package and a test instead.
 func TestMutants(t *testing.T) {
 	testenv.Long(t)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
@@ -41,6 +43,10 @@ func TestMutants(t *testing.T) {
 		}
 		t.Run(m.ID, func(t *testing.T) {
 			require.NotEmpty(t, m.Header["killed-by"])
+			if pkg, test, _ := strings.Cut(m.Header["killed-by"], " "); strings.HasPrefix(pkg, "./") {
+				requireTestFinds(t, m, pkg, test)
+				return
+			}
 			for first := 0; ; {
 				seed, violation := findViolation(t, binary, m.ID, m.Header["killed-by"], first, mutantSeeds-first)
 				require.NotEmpty(t, violation, "%s survived", m.Path)
@@ -53,6 +59,18 @@ func TestMutants(t *testing.T) {
 				first = seed + 1
 			}
 		})
+	}
+}
+
+func requireTestFinds(t *testing.T, m mutant.Mutant, pkg, test string) {
+	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: pkg, Test: true}
+	binary, err := target.BuildAll(t.Context(), []mutant.Mutant{m})
+	require.NoError(t, err)
+	for id, want := range map[string]string{mutant.None: "--- PASS: ", m.ID: "--- FAIL: "} {
+		cmd, err := binary.Command(t.Context(), id, "-test.v", "-test.run=^"+test+"$")
+		require.NoError(t, err)
+		output, _ := cmd.CombinedOutput()
+		require.Contains(t, string(output), want+test+" ")
 	}
 }
 

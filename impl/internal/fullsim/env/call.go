@@ -69,7 +69,7 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 	c := &Call{Server: s, Method: method, CalledAt: w.Now, TurnsBefore: s.Turns}
 	c.deadline = w.Now + min(timeout, Never-w.Now)
 	c.Context, c.cancel = context.WithCancelCause(context.Background())
-	if timeout == w.Patience || timeout == w.Patience-1 { // the latter is not counted in Result.Retried
+	if timeout == w.Patience || timeout == w.Patience-1 || w.Running.Lingers { // Result.Retried omits Patience-1
 		c.linger = w.Linger
 	}
 	if timeout != Never && w.knowsDeadline() {
@@ -124,6 +124,9 @@ func (w *World) knowsDeadline() bool {
 	w.timedCalls++
 	return int(w.timedCalls*scatter>>32%100) < w.KnownDeadlines
 }
+
+// Timeout returns how long the caller waits at least.
+func (c *Call) Timeout() time.Duration { return c.deadline - c.CalledAt }
 
 // GivesUp reports whether the caller would leave now, if the call had not returned.
 func (c *Call) GivesUp() bool {

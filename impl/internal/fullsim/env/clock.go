@@ -109,6 +109,7 @@ type Process struct {
 	asleep bool // wake can end its wait
 	Dead   bool
 
+	Lingers      bool // Options.Linger applies to all of its calls
 	SnapshotTask bool // it is a member's goroutine for a whole snapshot
 	owesPassTime bool // see Server.beforeSnapshotTask
 

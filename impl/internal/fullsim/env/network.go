@@ -66,11 +66,6 @@ func (w *World) TimeOnLink(size int) time.Duration {
 	return time.Duration(float64(size) / w.Rate * 1e9)
 }
 
-// BulkDelay returns how long a bulk frame to a peer would wait for the earlier ones.
-func (n *Node) BulkDelay(to paxos.Address) time.Duration {
-	return max(0, n.laneTo(to, true).idleAt-n.w.Now)
-}
-
 // Arrival returns the earliest time at which all of the frame can have arrived.
 func (f Frame) Arrival() time.Duration {
 	w := f.From.w

@@ -23,6 +23,7 @@ import (
 type Deadlines struct {
 	checker
 	history *History
+	health  *Health
 	ledger  *ledger
 
 	current     connectivity
@@ -31,12 +32,14 @@ type Deadlines struct {
 	healthy     paxos.Addresses
 	served      paxos.Addresses // the healthy voters, and the other nodes that are linked to a majority
 
-	abandonedUntil time.Duration           // when the work of the calls with an unknown outcome can be done
+	abandonedAt    time.Duration           // when a call last ended with an unknown outcome
+	abandonedUntil time.Duration           // when the work of such calls can be done
 	calls          map[*env.Call]*deadline // those that have lasted through a tick
 
 	overtakers perServer[overtaker]
 	streaks    map[*env.Process]streak
 	sample     hangSample
+	backlogs   []time.Duration // by tick: the most work ahead at any node, or Never soon after any trouble
 
 	// repeatedBelow bounds the slots with commands that a node has repeated during its last fault.
 	repeatedBelow [paxos.MaxAddress + 1]paxos.Slot
@@ -68,19 +71,21 @@ const (
 	steadyTimeouts    = 30                // while faults keep beginning and ending outside its majority
 )
 
-func newDeadlines(c checker, history *History, ledger *ledger) *Deadlines {
-	o := &Deadlines{checker: c, history: history, ledger: ledger, calls: map[*env.Call]*deadline{},
+func newDeadlines(c checker, history *History, health *Health, ledger *ledger) *Deadlines {
+	o := &Deadlines{checker: c, history: history, health: health, ledger: ledger, calls: map[*env.Call]*deadline{},
 		streaks: map[*env.Process]streak{}}
 	c.world.On.CallBegan.Do(o.sample.offer)
 	c.world.On.Tick.Do(o.tick)
 	c.world.On.CallEnded.Do(func(call *env.Call) {
 		o.checkStreak(call)
+		o.checkLost(call)
 		delete(o.calls, call)
 		if call.Err == nil && strings.HasPrefix(call.Name, env.Loaded) {
 			newest := o.overtakers.of(call.Server)
 			newest.calledAt = max(newest.calledAt, call.CalledAt)
 		}
 		if errors.Is(call.Err, member.ErrUnknown) {
+			o.abandonedAt = c.world.Now
 			o.abandonedUntil = max(o.abandonedUntil, c.world.Now) + o.cost(call.Name, call.Size)
 		}
 	})
@@ -115,6 +120,7 @@ func (o *Deadlines) tick() {
 			}
 		}
 	}
+	o.backlogs = append(o.backlogs, o.backlog(workAhead[:]))
 	o.judgeSample(workAhead[:])
 	for _, newest := range o.overtakers {
 		*newest = overtaker{}

@@ -42,6 +42,8 @@ func (o *Deadlines) judgeSample(workAhead []func() time.Duration) {
 		switch {
 		case c.Node.Server != c.Server || !c.Node.Up(), c.GivesUp() && h.wasExempt:
 			stats.Exempt++
+		case c.GivesUp() && o.isLost(c):
+			stats.Judged++
 		case c.GivesUp():
 			stats.Unjudged++
 		case !mustServe || o.isOvertaken(c):

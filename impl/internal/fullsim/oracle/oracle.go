@@ -38,7 +38,6 @@ type Set struct {
 	Priorities *Priorities
 	Progress   *Progress
 	Quiescence *Quiescence
-	Quiet      *Quiet
 	Reads      *Reads
 	Rejects    *Rejects
 	Salvage    *Salvage
@@ -103,11 +102,10 @@ func New(w *env.World) *Set {
 	newCheckpoints(c, chosen)
 	newCatchUp(c, chosen)
 	newRetention(c, chosen)
-	newMissedDecisions(c, chosen)
-	newTransfers(c)
+	newCopies(c)
 	s.Progress = newProgress(c)
-	s.Deadlines = newDeadlines(c, s.History, chosen)
-	s.Quiet = newQuiet(c, s.Health, chosen)
+	s.Deadlines = newDeadlines(c, s.History, s.Health, chosen)
+	newQuiet(c, s.Health, chosen)
 	s.Idle = newIdle(c)
 	s.Quiescence = newQuiescence(c, states, s.Watch, s.Tasks)
 
@@ -174,6 +172,8 @@ func (c checker) reflects(call *env.Call, field string, right func(member.Status
 			call.Node, field, status)
 	}
 }
+
+type link struct{ from, to paxos.Address }
 
 // A perServer holds an oracle's state for each server, without keeping dead servers in memory.
 type perServer[T any] []*T

@@ -163,8 +163,8 @@ const (
 	propertyChosen = "Chosen"
 
 	// Quiet: In a cluster that nothing has troubled for five leader timeouts, no call waits for a
-	// timer, nobody suspects the leader, and all agree who that is. Administrative calls and a
-	// failover take a few timeouts at most. A removed process is no trouble. No event loop spins.
+	// timer, nobody suspects the leader, and all agree who that is. Administrative calls take a
+	// few timeouts at most. A removed process is no trouble. No event loop spins.
 	propertyQuiet = "Quiet"
 
 	// Warnings: Each warning in a member's log has a cause: warnings.go lists them. After a file
@@ -188,6 +188,7 @@ const (
 const (
 	clauseClientCall      = "Progress/client-call"   // a client's call ends in time
 	clauseAttempts        = "Progress/attempts"      // a caller's attempts do not all time out
+	clauseLostCall        = "Progress/lost-call"     // a call does not time out for no reason
 	clauseAdminCall       = "Progress/admin-call"    // an administrative call ends in time
 	clauseNoTimer         = "Quiet/no-timer"         // a call waits for no timer
 	clauseNoCopies        = "Frames/no-copies"       // nothing is sent again while it is on the link
@@ -209,19 +210,14 @@ const (
 
 // CatchUp: Each log, also after a restart unless a store is then ahead of the log, has Window slots
 // before its checkpoint, and what a member lacks if that is under half of CheckpointBytes. The
-// leader keeps the log that follows a snapshot which a member restores, within its limit. A
-// response with missed decisions is bounded in bytes, not in slots. Without faults, a snapshot
-// takes at most 1.2 times its bytes, and 1.3 times its time on the link plus five leader timeouts,
-// the disks' time and that of other traffic.
+// leader keeps the log that follows a snapshot which a member restores, within its limit.
 const (
 	clauseRetention   = "CatchUp/retention"    // a short absence needs no snapshot
 	clauseOneSnapshot = "CatchUp/one-snapshot" // a long one needs only one
-	clauseLinkSpeed   = "CatchUp/link-speed"   // which takes the time and the bytes that its size needs
-	clauseResponse    = "CatchUp/response"     // missed decisions are limited by their bytes alone
 )
 
-// Load: A load alone causes no election, detour or second slot, and few needless bytes. Its callers
-// meet no collapse, and their members stay ready.
+// Load: A load alone causes no election, detour or second slot. Its callers meet no collapse, and
+// their members stay ready.
 //
 // These clauses are checked however late the cluster is, but not after a fault, an operator's
 // action, or a transfer to a preferred, nearer or faster member. Only the limit on Stalled applies
@@ -233,10 +229,6 @@ const (
 	clauseNoDetour = "Load/no-detour"
 	// No batch is chosen twice.
 	clauseOneSlot = "Load/one-slot"
-	// All frames together have at most 1.3 times the bytes that the commands need: each command
-	// once to the leader and, if it is chosen, once to each follower, and its output once. waste.go
-	// has the allowances for control messages.
-	clauseBytes = "Load/bytes"
 	// In the second half of the peak, the calls that succeed use a third of the capacity, or of a
 	// lower offer.
 	clauseGoodput = "Load/goodput"

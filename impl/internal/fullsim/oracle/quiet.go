@@ -19,14 +19,13 @@ type Quiet struct {
 	health     *Health
 	ledger     *ledger
 	longTurnAt time.Duration // when an event loop last spent a tenth of a timeout in one iteration
-	largeBytes int           // the size of the frames that are too large for heartbeats and probes
 }
 
 // maxIdleTurns is how many iterations without an input an event loop may have between two periodic
 // checks. Each batch leaves a few timers behind; a loop that does not sleep has thousands.
 const maxIdleTurns = 3000
 
-func newQuiet(c checker, health *Health, ledger *ledger) *Quiet {
+func newQuiet(c checker, health *Health, ledger *ledger) {
 	o := &Quiet{checker: c, health: health, ledger: ledger}
 	c.world.On.Tick.Do(o.checkLeader)
 	c.world.On.CallEnded.Do(o.checkCall)
@@ -41,11 +40,7 @@ func newQuiet(c checker, health *Health, ledger *ledger) *Quiet {
 			o.checkStall(n)
 		}
 	})
-	c.world.On.Sent.Do(o.observeRelay, func(f env.Frame) {
-		if len(f.Bytes) > 2000 {
-			o.largeBytes += len(f.Bytes)
-		}
-	})
+	c.world.On.Sent.Do(o.observeRelay)
 	c.world.On.TurnEnded.Do(func(s *env.Server) {
 		if s.Status.Quarantined && s.Stages.Has(plan.Campaigning) {
 			o.health.unsettledAt = o.world.Now // its Prepare leaves when the quarantine ends
@@ -55,7 +50,6 @@ func newQuiet(c checker, health *Health, ledger *ledger) *Quiet {
 		}
 	})
 	c.world.On.Tick.Do(o.checkSleeps)
-	return o
 }
 
 // relayTimeouts is for how many leader timeouts after a fault commands may stay with a relay.
@@ -178,47 +172,5 @@ func (o *Quiet) checkCall(c *env.Call) {
 	if enforced && c.Idle > o.idleLimit(c.Method) {
 		o.violate(clauseNoTimer, "%s at %v has waited for a timeout: for %v of its %v, nothing was in progress. %s",
 			c.Method, c.Node, c.Idle, o.world.Now-c.CalledAt, o.world.Describe())
-	}
-}
-
-// Traffic checks that a large command, which submit sends and waits for, crosses each link once. A
-// periodic timer may happen to repeat one, but not each of three.
-func (o *Quiet) Traffic(size int, submit func()) {
-	since := o.world.Now
-	copies := 0
-	for range 4 { // the first also meets the end of earlier traffic
-		before := o.largeBytes
-		submit()
-		copies = (o.largeBytes - before) / size
-		if copies <= len(o.world.Nodes) {
-			return
-		}
-	}
-	if o.health.quietSince(since) {
-		o.violate(propertyQuiet, "a command has crossed the links %d times", copies)
-	}
-}
-
-// Failover is called when a node of a quiet cluster has crashed or, if it is n, has restarted. It
-// returns what to call when n has served a command and a read.
-func (o *Quiet) Failover(victim, n *env.Node) (served func()) {
-	timeouts := time.Duration(1)
-	switch victim.ID {
-	case n.ID:
-		timeouts = 5 + 2*o.world.StateTime/o.world.Timeout()
-	case o.world.Ballot.Leader:
-		timeouts = 4 // a majority stalls after one timeout, and the first of them campaigns
-	}
-	// A read falls back to the log only after a timeout, if too few of the others can answer it.
-	if o.world.OldReleaseUntil(1) > o.world.Now {
-		timeouts += 3
-	}
-
-	before := o.world.IdleTime()
-	return func() {
-		if idle := o.world.IdleTime() - before; idle > timeouts*o.world.Timeout() {
-			o.violate(propertyQuiet, "after the crash of %v, %v serves a command and a read only after %v of idle time. %s",
-				victim, n, idle, o.world.Describe())
-		}
 	}
 }

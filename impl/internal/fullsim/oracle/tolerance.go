@@ -23,7 +23,7 @@ func (o failuresTolerated) check() {
 	responding := o.world.Select(func(n *env.Node) bool {
 		return n.Joined() && n.Server.Turns > 0 && n.Paused == 0 && n.ResumedAt < o.world.Now
 	})
-	var statuses []member.Status
+	statuses := make([]member.Status, 0, len(responding))
 	for _, n := range responding {
 		statuses = append(statuses, n.Server.Member.Status())
 	}

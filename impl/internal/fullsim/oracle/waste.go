@@ -9,8 +9,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// waste checks that lateness creates no work: a load alone causes no election, no detour, no second
-// slot for a batch, and few needless bytes.
+// waste checks that lateness creates no work: a load alone causes no election, no detour, and no
+// second slot for a batch. It also measures LoadResult.Traffic, which only fixed runs judge.
 type waste struct {
 	checker
 	load   *Load
@@ -23,8 +23,6 @@ type waste struct {
 	forwarded int              // the bytes that commands must put on the links even if they are canceled
 	needs     map[*Command]int // the bytes that each command must put on the links if it is chosen
 }
-
-const maxTraffic = 1.3
 
 // The bytes of control messages that count as necessary, with their frames.
 const (
@@ -138,8 +136,4 @@ func (o *waste) end() {
 	}
 
 	o.world.Stats.Load.Traffic = float64(o.sent) / float64(necessary)
-	if o.load.enforcedWhenCalm(clauseBytes) && o.world.Stats.Load.Traffic > maxTraffic {
-		o.violate(clauseBytes, "the members have sent %d bytes, which is %.2f times the necessary %d", o.sent,
-			o.world.Stats.Load.Traffic, necessary)
-	}
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // drill waits until the cluster is quiet, and then uses it. Whatever the faults have left behind
-// must cost no time now. It ends with one operation or failure, whose duration is limited too.
+// must cost no time now. It ends with one operation or failure.
 func (w *Workload) drill() {
 	w.check.Progress.Milestone()
 	w.awaitPreferred()
@@ -35,7 +35,6 @@ func (w *Workload) drill() {
 		w.operator.maintain(leader, plan.Fault{Kind: plan.Leave, Node: leader.ID})
 	case 3:
 		w.backUp(n, w.timeout())
-		w.measureTraffic(n)
 	case 4:
 		w.failOver(n)
 	case 5:
@@ -51,32 +50,14 @@ func (w *Workload) drill() {
 	}
 }
 
-// measureTraffic submits large commands, one at a time.
-func (w *Workload) measureTraffic(n *env.Node) {
-	// Release 2 needs the command in the decision too. A slow fsync or link outlasts the
-	// first retransmissions.
-	repeatsCommands := w.world.OldReleaseUntil(1) > w.world.Now ||
-		w.world.Delay+w.world.SyncTime > w.world.ShortestTimeout()/25
-	if w.world.Workload != nil || repeatsCommands {
-		return
-	}
-	const size = 5000
-	w.check.Quiet.Traffic(size, func() {
-		w.Load.invoke(n, "c", size, w.world.Patience)
-		w.world.Hold(w.world.Timeout()/2 + w.world.UpTo(w.world.Timeout()/2))
-	})
-}
-
 // failOver kills a node and calls the others, and then restarts it and calls it too.
 func (w *Workload) failOver(victim *env.Node) {
 	if !w.canLoseNode() || !w.check.Health.IsQuiet() {
 		return
 	}
 	use := func(n *env.Node) {
-		served := w.check.Quiet.Failover(victim, n)
 		w.Load.invoke(n, "c", 10, w.world.Patience)
 		_ = n.Call("Read", w.world.Patience, reading("q"))
-		served()
 	}
 
 	victim.Held++

@@ -139,13 +139,17 @@ func (l *Load) overload(n *env.Node) {
 // flood makes a thousand calls of all kinds at a node, which are canceled almost at once. If the
 // node has no quorum, a queue that keeps them outgrows the number of callers. In some runs, floods
 // have no commands, which would also renew the request IDs that reads use up.
+//
+// If the timeout is long enough for a healthy member, most callers linger while theirs is one.
 func (l *Load) flood(n *env.Node, d time.Duration) {
-	const callers, calls = 10, 100
+	const callers, impatient, calls = 10, 2, 100
 	timeout := max(min(d, 2*time.Second)/calls, time.Millisecond)
 	onlyReads := l.world.Seed%3 == 0
+	until := l.world.Now + timeout*calls
 	for i := range callers {
 		l.world.Go(func() {
-			for range calls {
+			l.world.Running.Lingers = i >= impatient && timeout > l.usualCall()
+			for l.world.Now < until {
 				next := l.world.Now + timeout
 				switch {
 				case i == 0 && l.world.State <= 1000:

@@ -23,10 +23,13 @@ func pick[T any](w *env.World, values ...T) T { return values[w.Random.IntN(len(
 
 func (a actor) randomNode() *env.Node { return pick(a.world, a.world.Nodes...) }
 
+// usualCall returns about how long a call takes at a follower.
+func (a actor) usualCall() time.Duration { return 4*a.world.Delay + 2*a.world.SyncTime }
+
 // timeout returns the timeout of a call. Some end at about the time of the response.
 func (a actor) timeout() time.Duration {
 	if a.world.Cancel > 0 && a.world.OneIn(a.world.Cancel) {
-		return 1 + a.world.UpTo(4*a.world.Delay+2*a.world.SyncTime)
+		return 1 + a.world.UpTo(a.usualCall())
 	}
 	return a.world.Patience
 }
