@@ -209,16 +209,25 @@ func TestNewConnectionClosesThePreviousOne(t *testing.T) {
 
 // Nothing takes frames from this queue, so put must have written them.
 func TestSmallFramesAreWrittenDirectly(t *testing.T) {
-	_, addresses := tcpListeners(t, 1)
-	c, err := net.Dial("tcp", addresses[1])
-	require.NoError(t, err)
-	defer c.Close()
-	q := newSendQueue(DefaultMaxQueue)
-	q.setConn(c)
-	for _, size := range []int{10, 10, maxDirectWrite + 1, 10} {
-		require.True(t, q.put(make([]byte, size)))
+	listeners, addresses := tcpListeners(t, 1)
+	for _, secure := range []bool{false, true} {
+		c, err := net.Dial("tcp", addresses[1])
+		require.NoError(t, err)
+		defer c.Close()
+		peer, err := listeners[1].Accept()
+		require.NoError(t, err)
+		defer peer.Close()
+		if secure {
+			c, _ = secureBothEnds(t, c, peer)
+		}
+
+		q := newSendQueue(DefaultMaxQueue)
+		q.setConn(c)
+		for _, size := range []int{10, 10, maxDirectWrite + 1, 10} {
+			require.True(t, q.put(make([]byte, size)))
+		}
+		sent, _ := q.counts()
+		assert.EqualValues(t, 2, sent)
+		assert.Len(t, q.take(sendBatch{}).bytes, 2*frameHeaderSize+maxDirectWrite+11)
 	}
-	sent, _ := q.counts()
-	assert.EqualValues(t, 2, sent)
-	assert.Len(t, q.take(nil), 2*frameHeaderSize+maxDirectWrite+11)
 }

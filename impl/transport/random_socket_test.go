@@ -25,8 +25,8 @@ func TestRandomSocketWrites(t *testing.T) {
 		defer listener.Close()
 		require.Regexp(t, `^127\.0\.0\.1:`, listener.Addr())
 		s := &socketTest{t: t, Run: r, q: newSendQueue(pick(r, 1000, 100<<10, 1<<20))}
-		for range 3 {
-			s.useConnection(listener)
+		for _, secure := range []bool{false, true, true, false} {
+			s.useConnection(listener, secure)
 		}
 	})
 }
@@ -37,7 +37,7 @@ type socketTest struct {
 	q *sendQueue
 
 	offered uint64 // frames passed to put
-	batch   []byte
+	batch   sendBatch
 	taken   bool // batch has not been written yet
 }
 
@@ -48,7 +48,7 @@ func (s *socketTest) dial(listener net.Listener) net.Conn {
 	return c
 }
 
-func (s *socketTest) useConnection(listener net.Listener) {
+func (s *socketTest) useConnection(listener net.Listener, secure bool) {
 	t, q := s.t, s.q
 	c := s.dial(listener)
 	defer c.Close()
@@ -56,6 +56,10 @@ func (s *socketTest) useConnection(listener net.Listener) {
 	require.NoError(t, err)
 	defer peer.Close()
 	require.NoError(t, c.(*net.TCPConn).SetWriteBuffer(128<<10))
+	dialed := c
+	if secure {
+		dialed, peer = secureBothEnds(t, c, peer)
+	}
 
 	// The peer starts to read only when a write would otherwise block for good.
 	var received []byte
@@ -64,7 +68,7 @@ func (s *socketTest) useConnection(listener net.Listener) {
 	advanceStream := func() bool {
 		if s.taken {
 			startReading()
-			require.NoError(t, writeAll(c, s.batch))
+			require.NoError(t, q.write(c, s.batch))
 			q.finishWrite()
 			s.taken = false
 			return true
@@ -78,7 +82,7 @@ func (s *socketTest) useConnection(listener net.Listener) {
 	}
 
 	sentBefore, _ := q.counts()
-	q.setConn(c)
+	q.setConn(dialed)
 	var frames [][]byte
 	for i, idle := 0, s.IntN(40); i < 60; i++ {
 		switch n := s.IntN(10); {
@@ -128,7 +132,7 @@ func (s *socketTest) put() []byte {
 	frame := bytes.Repeat([]byte{byte(s.offered), 1, 2, 3, 4, 5, 6}, size/7+1)[:size]
 	queued := len(s.q.pending)
 	if s.taken {
-		queued += len(s.batch)
+		queued += len(s.batch.bytes)
 	}
 	fits := queued == 0 || queued+frameHeaderSize+size <= s.q.limit
 	require.Equal(s.t, fits, s.q.put(frame), "%d bytes with %d of %d queued", size, queued, s.q.limit)

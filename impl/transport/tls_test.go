@@ -71,6 +71,21 @@ func dialTLS(t *testing.T, c net.Conn, f *Files) net.Conn {
 	return tls.Client(c, config)
 }
 
+// secureBothEnds completes a TLS handshake between the two ends of a connection.
+func secureBothEnds(t *testing.T, dialed, accepted net.Conn) (client, server *tls.Conn) {
+	ca := newCA(t)
+	config, err := ca.write(ca.Issue("n1.test")).Client("n1.test")
+	require.NoError(t, err)
+	config.SessionTicketsDisabled = true // closing a socket with unread data would reset it
+	client, server = newTLSClient(dialed, config), tls.Server(accepted, config)
+
+	served := make(chan error, 1)
+	go func() { served <- server.Handshake() }()
+	require.NoError(t, client.Handshake())
+	require.NoError(t, <-served)
+	return client, server
+}
+
 func TestFramesAreDeliveredOverTLS(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		nodes := n.startAll(2, newCA(t).secure)
