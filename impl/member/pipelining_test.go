@@ -10,11 +10,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/disk"
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/paxos"
 )
 
-// On a fast network, small commands wait for the batch in flight, but full batches do not.
+// With a fast network and disk, small commands wait for the batch in flight, but full batches do not.
 func TestOnlyFullBatchesArePipelined(t *testing.T) {
 	for _, test := range []struct{ size, clients, inFlight int }{
 		{100, 64, 1},
@@ -23,7 +24,7 @@ func TestOnlyFullBatchesArePipelined(t *testing.T) {
 		{base.DefaultLimits.MinWindow / 4, 8, 4}, // the others wait for admission
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t, 3, nil)
+			c := newCluster(t, 3, func(o *Options) { o.files = new(disk.Memory) })
 			c.joined()
 			leader := c.nodes[c.leader()]
 			_, err := leader.Invoke(t.Context(), "open the session")

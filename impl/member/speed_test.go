@@ -37,6 +37,11 @@ func TestMedianLatency(t *testing.T) {
 	manyWriters := pausingWriters
 	manyWriters.callers = 128
 	largeWriters := crowd{at: 1, call: (*Member).Invoke, size: 40_000, callers: 16, pause: 1}
+	tirelessOf := func(size int) []crowd {
+		w := tirelessWriters
+		w.size = size
+		return []crowd{w}
+	}
 
 	for name, test := range map[string]struct {
 		site    site
@@ -44,6 +49,8 @@ func TestMedianLatency(t *testing.T) {
 		commits float64 // the bound for the first crowd
 	}{
 		"a slow disk is no long link":          {siteOf(5, 0.5), []crowd{pausingWriters}, 1.7},
+		"full batches share a slow fsync":      {siteOf(5, 0.5), tirelessOf(4000), 1.2},
+		"large commands share a slow fsync":    {siteOf(5, 0.5), tirelessOf(40_000), 1.2},
 		"a long link keeps its pipeline":       {siteOf(5, 20), []crowd{pausingWriters}, 1.3},
 		"responses do not wait for votes":      {siteOf(5, 20), []crowd{followerWriters, pausingWriters}, 2.35},
 		"local reads do not wait for votes":    {siteOf(5, 20), []crowd{staleReaders, manyWriters}, 0.15},
@@ -107,8 +114,8 @@ func axes() (all []axis) {
 // A step of a tenth in one parameter should change neither the rate nor the median by over a quarter.
 // The whole sweep only reports such steps, because callers that hardly pause have some:
 //   - They move in groups, so a call takes a whole number of fsyncs, round trips, or gaps between
-//     batches. A step from two to three is steep.
-//   - A full batch leaves at once, even on a slow disk. Chance then decides how many groups form.
+//     batches. A step from three to four is steep, and so is the one at which batches overlap.
+//   - Commands beyond the window wait for a second round trip. The median jumps when half of them do.
 func TestNoCliffs(t *testing.T) {
 	const step, steepest = 1.1, 1.25
 	for _, a := range axes() {
@@ -123,7 +130,7 @@ func TestNoCliffs(t *testing.T) {
 				next := a.measure(t, min(value*step, a.to))
 				rate, median := next.rate/last.rate, float64(next.median)/float64(last.median)
 				if min(rate, 1/rate) < 2-steepest || max(median, 1/median) > steepest {
-					t.Logf("after %.4g: rate × %.2f, median × %.2f", value, rate, median)
+					t.Logf("after %.4g: rate × %.2f, median × %.2f (%v to %v)", value, rate, median, last.median, next.median)
 					assert.True(t, *sweep, "the step is too steep")
 				}
 				last = next

@@ -20,10 +20,23 @@ type LatencyTracker struct {
 	health func(paxos.NodeID) peers.Health
 
 	fsync      base.WindowedMin
-	meanFsync  time.Duration
-	smallFsync time.Duration // the mean of those that had little to write
+	meanFsync  movingAverage
+	smallFsync movingAverage // the mean of those that had little to write
 	comparedAt time.Time
 	slowRounds int // consecutive comparisons in which this leader was much slower than a peer
+}
+
+// A movingAverage starts as the plain mean of its samples. If it started at zero, that of small
+// fsyncs would stay too low under a load that has only large ones.
+type movingAverage struct {
+	value   time.Duration
+	samples int
+}
+
+func (a *movingAverage) add(d time.Duration) {
+	const span = 8 // samples
+	a.samples = min(a.samples+1, span)
+	a.value += (d - a.value) / time.Duration(a.samples)
 }
 
 const (
@@ -46,17 +59,17 @@ func NewLatencyTracker(env *base.Env, health func(paxos.NodeID) peers.Health) *L
 func (t *LatencyTracker) RecordFsync(d time.Duration, isSmall bool) {
 	t.fsync.Add(d, 16)
 	d = min(d, t.env.Scaled(paxos.LeaderTimeout/2)) // one fsync that hangs says nothing about the next
-	t.meanFsync += (d - t.meanFsync) / 8
+	t.meanFsync.add(d)
 	if isSmall {
-		t.smallFsync += (d - t.smallFsync) / 8
+		t.smallFsync.add(d)
 	}
 }
 
 // MeanFsync returns a moving average of those durations.
-func (t *LatencyTracker) MeanFsync() time.Duration { return t.meanFsync }
+func (t *LatencyTracker) MeanFsync() time.Duration { return t.meanFsync.value }
 
 // IdleFsync returns the part of MeanFsync that the disk would also need without load.
-func (t *LatencyTracker) IdleFsync() time.Duration { return min(t.smallFsync, t.meanFsync) }
+func (t *LatencyTracker) IdleFsync() time.Duration { return min(t.smallFsync.value, t.meanFsync.value) }
 
 // LocalLatency estimates this member's latency in a cluster of the given members. It assumes that
 // each ping has waited for so many fsyncs at each end.

@@ -1,6 +1,7 @@
 package proposer
 
 import (
+	"math"
 	"time"
 
 	"multipaxos/impl/batch"
@@ -17,8 +18,9 @@ import (
 // that got their responses together tend to send their next commands together, so the next batch
 // waits for the next turn; otherwise the first of those commands would leave alone.
 //
-// A full batch waits for none of this. Many of them can be in flight, and share an fsync. Under
-// heavy load the window grows, and with it the size to which a batch may grow.
+// A full batch waits for none of this, so that processors, links and disks work at the same time.
+// The exception is a disk whose latency outweighs all that work. Many full batches can be in flight,
+// and share an fsync. Under heavy load the window grows, and with it the size of a batch.
 //
 // Invariants:
 //   - inFlight and inFlightBytes are the number and the size of the batches in busy lanes.
@@ -34,11 +36,11 @@ type Proposer struct {
 	inFlightBytes int
 	window        proposalWindow
 	budget        syncBudget
+	bottleneck    bottleneck
 	lastProposed  time.Time
-	lastCompleted time.Time        // when a batch of several commands last completed
-	pausedUntil   time.Time        // no batch leaves before then; see package leadership
-	roundTrip     base.WindowedMin // of a batch, with its fsync
-	fsync         time.Duration    // a moving average; see EndTurn
+	lastCompleted time.Time // the last turn that answered several commands
+	answered      int       // commands in this turn
+	pausedUntil   time.Time // no batch leaves before then; see package leadership
 
 	totalBatches, totalCommands uint64
 
@@ -74,12 +76,6 @@ const (
 	pipelineDepth = 16
 	// minProposalGap bounds the processor time that a pipeline of tiny batches takes.
 	minProposalGap = 500 * time.Microsecond
-
-	// pipelinedFsyncs is the round trip, in fsyncs, at which a pipeline begins to pay. It saves the
-	// wait for the batch in flight. But the event loops then sync without pause, so that each hop
-	// waits for an fsync in progress. A pipelined batch takes two fsyncs even without any distance,
-	// so at a value up to 2 a pipeline would keep itself going.
-	pipelinedFsyncs = 2.5
 )
 
 // New returns the proposer of a process that started with log segment boot.
@@ -93,19 +89,17 @@ func New(env *base.Env, disk paxos.DiskID, boot uint64) *Proposer {
 
 // nextOpening returns when the next batch may leave. If ok is false, one must complete first.
 func (p *Proposer) nextOpening() (at time.Time, ok bool) {
-	roundTrip := p.roundTrip.Get()
 	// This turn has a batch already. If the rest waited, it would need an fsync of its own.
 	sharesFsync := p.budget.commands > 0 && p.inFlight > 0
 	isPaced := p.inFlight > 0 && !sharesFsync
-	isNear := roundTrip < max(2*minProposalGap, time.Duration(pipelinedFsyncs*float64(p.fsync)))
-	if isPaced && isNear || !p.hasRoom() {
+	if isPaced && !p.bottleneck.isDistance() || !p.hasRoom() {
 		return time.Time{}, false
 	}
 
 	if isPaced {
 		// Without a gap, a burst of commands would fill all lanes with tiny batches, and the rest
 		// would wait for a whole round trip.
-		at = p.lastProposed.Add(max(roundTrip/pipelineDepth, minProposalGap))
+		at = p.lastProposed.Add(max(p.bottleneck.roundTrip.Get()/pipelineDepth, minProposalGap))
 	}
 	if !sharesFsync {
 		at = base.Latest(at, p.lastCompleted.Add(1)) // a nanosecond later means the next turn
@@ -118,23 +112,46 @@ func (p *Proposer) hasRoom() bool {
 }
 
 // SpareLanes returns how many more batches may be smaller than necessary. Half of the lanes are kept
-// for later commands, which would otherwise wait for a round trip.
-func (p *Proposer) SpareLanes() int { return p.env.Limits.Proposals/2 - p.inFlight }
+// for later commands, which would otherwise wait for a round trip. Behind a saturated disk those wait
+// anyway, and there is no limit.
+func (p *Proposer) SpareLanes() int {
+	if p.bottleneck.isDiskBandwidth() {
+		return math.MaxInt
+	}
+	return p.env.Limits.Proposals/2 - p.inFlight
+}
 
-// SetDistance takes the round trip between the leader and a majority.
-func (p *Proposer) SetDistance(roundTrip time.Duration) { p.budget.roundTrip = max(roundTrip, 0) }
+// SetPath takes the round trip between the leader and a majority, and the duration of an fsync that
+// has little to write.
+func (p *Proposer) SetPath(roundTrip, idleFsync time.Duration) {
+	p.budget.roundTrip = max(roundTrip, 0)
+	p.bottleneck.setPath(p.budget.roundTrip, idleFsync)
+}
 
 // EndTurn takes the duration of the turn's fsync, or 0 if it had none.
 func (p *Proposer) EndTurn(fsync time.Duration) {
 	p.budget.endTurn(fsync)
+	p.answered = 0
 	if fsync > 0 {
-		// The sample is capped, because one hiccup of the disk must not stop a long link's pipeline.
-		p.fsync += (min(fsync, 2*p.fsync+time.Millisecond) - p.fsync) / 8
+		p.bottleneck.recordFsync(fsync)
 	}
+}
+
+// WantsOneFrame reports whether the turn's batches so far should wait for its further ones. A
+// follower syncs as soon as it has a frame, so a second frame would wait for a second fsync.
+func (p *Proposer) WantsOneFrame() bool {
+	// A frame is delivered whole, and small batches do not show that a link is slow. So the frame
+	// stays within what the cluster is known to decide in this part of a leader timeout.
+	const framesPerTimeout = 4
+	return p.budget.commands > 0 && p.bottleneck.isDiskLatency() &&
+		p.budget.bytes < p.window.completed()/framesPerTimeout
 }
 
 // CanProposeFull reports whether a full batch may leave now.
 func (p *Proposer) CanProposeFull() bool {
+	if p.bottleneck.isDiskLatency() {
+		return p.CanPropose()
+	}
 	return p.hasRoom() && !p.env.Now.Before(p.pausedUntil)
 }
 
@@ -205,10 +222,10 @@ func (p *Proposer) CompleteBatch(a paxos.Answer, finish func(*call.Call, batch.A
 			finish(c, answers[j])
 		}
 		// A single client has nobody to wait for, and an extra turn would only add to its latency.
-		if len(l.calls) > 1 {
+		if p.answered += len(l.calls); p.answered > 1 {
 			p.lastCompleted = p.env.Now
 		}
-		p.roundTrip.Add(p.env.Since(l.proposedAt), 64)
+		p.bottleneck.recordBatch(p.env.Since(l.proposedAt))
 		p.window.recordCompleted(l.size)
 		p.freeLane(l)
 		return i, l.proposedAt, true

@@ -76,6 +76,49 @@ func TestSlowDiskEndsThePipelineButAHiccupDoesNot(t *testing.T) {
 	require.True(t, isPipelinedAfter(20, roundTrip/4))
 }
 
+func TestFullBatchWaitsOnlyWhileFsyncsTakeMostOfTheTime(t *testing.T) {
+	const fsync = 5 * time.Millisecond
+	for roundTrip, waits := range map[time.Duration]bool{0: false, 2 * fsync: true, 3 * fsync: false} {
+		p := New(membertest.Env(), 7, 0)
+		p.SetPath(0, fsync)
+		if roundTrip > 0 {
+			completeAfter(p, roundTrip, startBatchOf(p, 100))
+			p.EndTurn(fsync)
+		}
+		startBatchOf(p, 1)
+		require.Equal(t, waits, p.WantsOneFrame(), roundTrip)
+		startBatchOf(p, 100)
+		require.False(t, p.WantsOneFrame(), "the link may be too slow for such a frame")
+		for range 50 {
+			p.EndTurn(fsync)
+		}
+		require.Equal(t, waits, !p.CanProposeFull(), roundTrip)
+	}
+}
+
+func TestLanesAreKeptUnlessTheDiskIsSaturated(t *testing.T) {
+	const ms = time.Millisecond
+	p := New(membertest.Env(), 7, 0)
+	for _, step := range []struct {
+		name                       string
+		distance, fsync, roundTrip time.Duration
+		kept                       bool
+	}{
+		{"an idle disk", 0, ms, ms, true},
+		{"a busy disk at some distance", 5 * ms, 10 * ms, 15 * ms, true},
+		{"a saturated disk", 0, 10 * ms, 15 * ms, false},
+		{"probes wait for it", 10 * ms, 10 * ms, 15 * ms, false},
+		{"the near follower fails", 40 * ms, 10 * ms, 50 * ms, true},
+	} {
+		for range 128 {
+			p.SetPath(step.distance, ms)
+			completeAfter(p, step.roundTrip, startBatchOf(p, 1))
+			p.EndTurn(step.fsync)
+		}
+		require.Equal(t, step.kept, p.SpareLanes() == base.MaxProposals/2, step.name)
+	}
+}
+
 func TestNextBatchWaitsForTheClientsOfTheLastAndForPauses(t *testing.T) {
 	p := New(membertest.Env(), 7, 0)
 	completeAfter(p, time.Millisecond, startBatchOf(p, 2))

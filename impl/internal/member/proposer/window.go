@@ -24,10 +24,15 @@ func (w *proposalWindow) recordCompleted(size int) {
 	w.current += size
 }
 
+// completed returns the bytes that the cluster has recently decided within one leader timeout.
+func (w *proposalWindow) completed() int {
+	w.advance()
+	return max(w.current, w.previous)
+}
+
 // bytes returns the size of the window. The last batch may exceed it.
 func (w *proposalWindow) bytes() int {
-	w.advance()
-	return min(max(w.env.Limits.MinWindow, w.current, w.previous), w.env.Limits.MaxWindow)
+	return min(max(w.env.Limits.MinWindow, w.completed()), w.env.Limits.MaxWindow)
 }
 
 // batchBytes returns the size at which a batch ends, so that the lanes can fill the window.

@@ -1,0 +1,61 @@
+package proposer
+
+import (
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+)
+
+// A bottleneck tells what the leader's batches spend their time on: the distance, the latency of the
+// disk, or its bandwidth. It compares measured times, so it assumes nothing about the hardware.
+type bottleneck struct {
+	roundTrip     base.WindowedMin // of a batch, with its fsync
+	lastRoundTrip time.Duration    // unlike the minimum, it includes the time that the load takes
+	fsync         time.Duration    // a moving average
+	idleFsync     time.Duration    // an fsync that has little to write
+	distance      time.Duration    // the round trip between the leader and a majority
+}
+
+const (
+	// pipelinedFsyncs is the round trip, in fsyncs, at which a pipeline begins to pay. It saves the
+	// wait for the batch in flight. But the event loops then sync without pause, so that each hop
+	// waits for an fsync in progress. A pipelined batch takes two fsyncs even without any distance,
+	// so at a value up to 2 a pipeline would keep itself going.
+	pipelinedFsyncs = 2.5
+	// saturatedCommits is the length of an fsync, in commits of an idle cluster, from which the disk
+	// writes nearly all the time.
+	saturatedCommits = 4
+)
+
+func (b *bottleneck) recordBatch(roundTrip time.Duration) {
+	b.lastRoundTrip = roundTrip
+	b.roundTrip.Add(roundTrip, 64)
+}
+
+func (b *bottleneck) recordFsync(fsync time.Duration) {
+	// The sample is capped, because one hiccup of the disk must not stop a long link's pipeline.
+	b.fsync += (min(fsync, 2*b.fsync+time.Millisecond) - b.fsync) / 8
+}
+
+func (b *bottleneck) setPath(distance, idleFsync time.Duration) {
+	// Probes wait for the fsyncs of a saturated disk, which would make it look like a distance.
+	if !b.isDiskBandwidth() {
+		b.distance = distance
+	}
+	b.idleFsync = idleFsync
+}
+
+// isDistance reports whether even the fastest batches take long enough for a pipeline to pay.
+func (b *bottleneck) isDistance() bool {
+	return b.roundTrip.Get() >= max(2*minProposalGap, time.Duration(pipelinedFsyncs*float64(b.fsync)))
+}
+
+// isDiskLatency reports whether saving an fsync gains more than starting early, even for full batches.
+func (b *bottleneck) isDiskLatency() bool {
+	return b.lastRoundTrip > 0 && b.lastRoundTrip < time.Duration(pipelinedFsyncs*float64(b.idleFsync))
+}
+
+// isDiskBandwidth reports whether more bytes in flight would only wait longer for the disk.
+func (b *bottleneck) isDiskBandwidth() bool {
+	return b.fsync > saturatedCommits*(b.distance+b.idleFsync) && !b.isDistance()
+}
