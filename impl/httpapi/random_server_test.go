@@ -423,7 +423,14 @@ func (s *serverTest) abandon(p *scenario, request *http.Request) {
 	s.Reach("abandoned request")
 	ctx, cancel := context.WithTimeout(request.Context(), time.Second)
 	defer cancel()
-	_, err := p.caller.client.Do(request.WithContext(ctx))
+	response, err := p.caller.client.Do(request.WithContext(ctx))
+	// TLS announces the end of a connection before it closes it. The server's response to that may
+	// still arrive, and net/http prefers a response to an error.
+	if err == nil && s.ca != nil {
+		response.Body.Close()
+		require.NotEqual(s.t, http.StatusOK, response.StatusCode)
+		err = ctx.Err()
+	}
 	require.ErrorIs(s.t, err, context.DeadlineExceeded)
 	synctest.Wait()
 	require.Error(s.t, p.ctx.Err(), "the member's call outlives its client")
