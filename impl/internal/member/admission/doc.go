@@ -1,6 +1,6 @@
 // Package admission keeps a cluster from working for callers who give up. It holds a command back
 // only if work would be wasted: while nobody gives up and no deadline is near, all calls are served
-// in order, within the bounds on bytes.
+// at the full rate, within the bounds on bytes.
 //
 // Giving up is free until a command is proposed, or a query runs. Until then a call waits in a
 // [Queue] (queries, commands for the Window, and calls of httpapi.Client), or in the leader's queue,
@@ -10,21 +10,22 @@
 //  2. A call is passed over if less time remains than the mean latency. If the queue is so long that
 //     a like call would be late even if it arrived now, it also needs a margin: safetyDeviations and
 //     transitTime. That would otherwise fail a pool of workers, whose queue is long but does not grow.
-//     The leader passes over commands only while callers give up.
+//     The leader passes over commands only while callers give up, and goes by the least latency.
 //  3. A deadline is an upper bound. If many callers hang up earlier, or without one, their wait is
 //     presumed of all calls at that member. A call that outlasts them is exempt, so a wrong
 //     presumption delays it once, and cannot keep itself going.
-//  4. At the leader, a command whose deadline is near takes turns with older ones that can wait.
-//     While callers give up, those must be older than its timeout, and the members take turns too.
-//  5. While its state machine has a backlog, or callers give up, the leader proposes only as many
-//     commands as Apply takes in the path, the current call and backlogTime. More would not be
-//     served any sooner. Until callers give up, it counts each at the lowest recent cost.
+//  4. At the leader, commands whose deadline is near share the time with older ones that can wait.
+//     While callers give up, those must be older than the timeout, and the members take turns too.
+//  5. A member with few commands may overtake a longQueue of others, for a small share of the time.
+//  6. While its state machine has a backlog, or callers give up, the leader proposes only as many
+//     commands as keep Apply busy at the lowest recent cost. If a call is at risk, the proposed work
+//     is at most a part of its timeout. A sudden burst, whose cost is unknown, goes in growing rounds.
 //
 // Nothing can be reordered on a link, so a [Window] bounds the bytes that each member has out.
 //
-//  6. The path is that to the farthest member, so a dead peer does not change it. Its round trips
+//  7. The path is that to the farthest member, so a dead peer does not change it. Its round trips
 //     count jitterFactor times, and it has fsyncsOnPath. What load adds to an fsync does not count.
-//  7. A member may have out Limits.MinWindow bytes, or what it completes in a period of the path and
+//  8. A member may have out Limits.MinWindow bytes, or what it completes in a period of the path and
 //     targetDelay, plus spareBytes. Only the latter counts if links have made all responses of two
 //     periods late, or queue up commands whose callers give up. Without such waste, the commands that
 //     wait for the state machine are added, and the window reopens when the links are clear. A member

@@ -53,10 +53,12 @@ type forecast struct {
 	responses   uint64
 	respondedAt time.Time
 	latency     average // from leaving to the response
+	least       recentMinimum
 }
 
 func (f *forecast) observeResponse(leftAt, now time.Time) {
 	weight := min(max(1.0/latencySamples, float64(now.Sub(f.respondedAt))/float64(latencyMemory)), 1)
+	f.least.add(now.Sub(leftAt), now)
 	f.latency.add(now.Sub(leftAt), weight)
 	f.responses++
 	f.respondedAt = now
@@ -67,9 +69,9 @@ func (f *forecast) safeLatency() time.Duration {
 	return f.latency.mean + safetyDeviations*f.latency.deviation + transitTime
 }
 
-// isTooLate reports whether to pass over a call in a queue of the given length.
-func (f *forecast) isTooLate(c *call.Call, waited, timeout time.Duration, length int) bool {
-	mayWait, isAtRisk := timeout-f.latency.mean, waited+f.safeLatency() > timeout
+// isTooLate reports whether to pass over a call that needs latency, in a queue of the given length.
+func (f *forecast) isTooLate(c *call.Call, waited, timeout, latency time.Duration, length int) bool {
+	mayWait, isAtRisk := timeout-latency, waited+f.safeLatency() > timeout
 	// The responses during its wait show how fast the queue moves.
 	wouldWait := float64(waited) * float64(length) / float64(1+f.responses-c.ResponsesBefore)
 	return waited > mayWait || isAtRisk && wouldWait > float64(mayWait)

@@ -101,7 +101,8 @@ func (q *Queue) next() *call.Call {
 // isTooLate reports whether a call should be passed over.
 func (q *Queue) isTooLate(c *call.Call) bool {
 	timeout, ok := q.TimeoutOf(c)
-	return ok && !q.env.NoLoadControl && q.forecast.isTooLate(c, q.env.Since(c.ArrivedAt), timeout, q.waiting)
+	waited, latency := q.env.Since(c.ArrivedAt), q.forecast.latency.mean
+	return ok && !q.env.NoLoadControl && q.forecast.isTooLate(c, waited, timeout, latency, q.waiting)
 }
 
 // TimeoutOf returns how long after its arrival a caller is expected to give up, if at all.

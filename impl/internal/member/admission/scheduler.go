@@ -21,14 +21,25 @@ const (
 	outdatedTimeouts = 4
 )
 
-// A Scheduler orders the commands that the leader has yet to propose, by rules 1, 2 and 4. It
+// A Scheduler orders the commands that the leader has yet to propose, by rules 1, 2, 4 and 5. It
 // knows a deadline from Call.DueAt, which is set only once the command has had to wait.
 type Scheduler struct {
 	env      *base.Env
+	window   *Window // knows the cost of Apply
 	forecast forecast
+	express  expressLane
+
+	// See lookahead.go.
+	timeouts Timeouts
+	burst    int // the commands proposed since burstAt
+	burstAt  time.Time
+
+	costs         [call.NumTracks]cost
+	answered      int // the commands of the batch that is being answered
+	answeredTrack call.Track
 
 	givingUpUntil  time.Time
-	wasUrgent      bool // the last proposed command was, so an older one has the next turn
+	turn           turn // of the last proposed command
 	lastUrgentFrom paxos.NodeID
 
 	// The commands of these members state no deadlines, but are few: see Window.SetQuota.
@@ -36,7 +47,9 @@ type Scheduler struct {
 }
 
 // NewScheduler returns a Scheduler that knows of no deadline.
-func NewScheduler(env *base.Env) *Scheduler { return &Scheduler{env: env} }
+func NewScheduler(env *base.Env, window *Window) *Scheduler {
+	return &Scheduler{env: env, window: window}
+}
 
 // SetOlderPeers takes the peers whose release reports no deadlines. All of theirs count as near.
 func (s *Scheduler) SetOlderPeers(peers paxos.Addresses) { s.olderPeers = peers }
@@ -48,7 +61,9 @@ func (s *Scheduler) ObserveArrival(c *call.Call) {
 
 // ObserveProposal takes a command that leaves the queue.
 func (s *Scheduler) ObserveProposal(c *call.Call) {
-	if s.wasUrgent = s.isUrgent(c); s.wasUrgent {
+	s.countBurst()
+	s.charge(&s.turn, c)
+	if c.Track == call.Urgent {
 		s.lastUrgentFrom = c.From
 	}
 }
@@ -57,6 +72,19 @@ func (s *Scheduler) ObserveProposal(c *call.Call) {
 func (s *Scheduler) ObserveResponse(c *call.Call) {
 	if !c.ForwardedAt.IsZero() {
 		s.forecast.observeResponse(c.ForwardedAt, s.env.Now)
+		s.answered, s.answeredTrack = s.answered+1, c.Track
+	}
+}
+
+// EndBatch takes the time of Apply for the commands of ObserveResponse since its last call.
+func (s *Scheduler) EndBatch(took time.Duration) {
+	if s.answered == 0 {
+		return
+	}
+	s.costs[s.answeredTrack].add(s.answered, took)
+	s.answered = 0
+	if s.answeredTrack == call.Express {
+		s.express.took += took
 	}
 }
 
@@ -64,6 +92,7 @@ func (s *Scheduler) ObserveResponse(c *call.Call) {
 func (s *Scheduler) ObserveCancel(c *call.Call) {
 	if !c.DueAt.IsZero() {
 		s.givingUpUntil = base.Latest(s.givingUpUntil, s.env.Now.Add(max(latencyMemory, s.env.Since(c.AdmittedAt))))
+		s.ObserveTimeout(c.DueAt.Sub(c.AdmittedAt))
 	}
 }
 
@@ -88,24 +117,39 @@ func (s *Scheduler) isTooLate(c *call.Call, length int) bool {
 	// A presumed deadline may be wrong, and its correction lost. That must not starve the command.
 	waited, timeout := s.env.Since(c.AdmittedAt), c.DueAt.Sub(c.AdmittedAt)
 	isOutdated := s.env.Since(c.DueAt) > outdatedTimeouts*max(timeout, recentTime)
-	return !isOutdated && s.forecast.isTooLate(c, waited, timeout, length)
+	// With mixed costs, many commands beat the mean. Failing them would keep callers giving up.
+	return !isOutdated && s.forecast.isTooLate(c, waited, timeout, s.forecast.least.value(), length)
 }
 
 // Reorder puts the commands in the order in which they should be proposed.
 func (s *Scheduler) Reorder(queue []*call.Call) {
-	// Once the last urgent command has left, those that it has overtaken are still in order.
-	if s.env.NoLoadControl || !s.AreCallersGivingUp() && !slices.ContainsFunc(queue, s.isUrgent) {
+	if s.env.NoLoadControl {
 		return
 	}
+	// Once the last urgent command has left, those that it has overtaken are still in order.
+	if s.AreCallersGivingUp() || slices.ContainsFunc(queue, s.isUrgent) {
+		s.orderByDeadlines(queue)
+	}
+	s.express.dropAnswered()
+	if s.mayOvertake(queue) {
+		s.express.choose(queue, s.env.Now)
+	}
+	s.express.advance(queue)
+}
 
+func (s *Scheduler) orderByDeadlines(queue []*call.Call) {
 	urgent, others, late := s.classify(queue)
-	wasUrgent, timely := s.wasUrgent, len(urgent)+len(others)
+	if len(others) > 0 {
+		s.observeOvertaking(urgent, others[0])
+	}
+	turn, timely := s.turn, len(urgent)+len(others)
 	for i := range timely {
-		if len(urgent) == 0 || wasUrgent && len(others) > 0 && s.getsTurn(others[0], urgent[0]) {
-			queue[i], others, wasUrgent = others[0], others[1:], false
+		if len(urgent) == 0 || len(others) > 0 && !s.isUrgentNext(turn) && s.getsTurn(others[0], urgent[0]) {
+			queue[i], others = others[0], others[1:]
 		} else {
-			queue[i], urgent, wasUrgent = urgent[0], urgent[1:], true
+			queue[i], urgent = urgent[0], urgent[1:]
 		}
+		s.charge(&turn, queue[i])
 	}
 	copy(queue[timely:], late)
 }
@@ -124,10 +168,13 @@ func (s *Scheduler) getsTurn(other, urgent *call.Call) bool {
 // each in the order in which they should go.
 func (s *Scheduler) classify(queue []*call.Call) (urgent, others, late []*call.Call) {
 	for _, c := range queue {
-		if s.isUrgent(c) {
-			urgent = append(urgent, c)
-		} else {
+		switch {
+		case c.Track == call.Express:
 			others = append(others, c)
+		case s.isUrgent(c):
+			c.Track, urgent = call.Urgent, append(urgent, c)
+		default:
+			c.Track, others = call.InOrder, append(others, c)
 		}
 	}
 	slices.SortFunc(others, byArrival)

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -14,24 +15,31 @@ import (
 func TestLeaderReordersOnlyForANearDeadline(t *testing.T) {
 	for name, test := range map[string]struct {
 		remaining       [4]time.Duration // of commands 0 to 3, from the oldest; 0 if unknown
+		urgentCost      time.Duration
 		givingUp, isOff bool
 		older           paxos.Addresses // command i is from node i
 		want            []uint64
 	}{
-		"no deadlines":          {givingUp: true, want: []uint64{0, 1, 2, 3}},
-		"distant deadlines":     {remaining: [4]time.Duration{3: time.Second}, want: []uint64{0, 1, 2, 3}},
-		"near ones take turns":  {remaining: [4]time.Duration{2: 250 * ms, 250 * ms}, want: []uint64{2, 0, 3, 1}},
-		"but not with new ones": {remaining: [4]time.Duration{250 * ms, 250 * ms}, want: []uint64{0, 1, 2, 3}},
-		"nobody has given up":   {remaining: [4]time.Duration{ms, ms}, want: []uint64{0, 1, 2, 3}},
-		"callers give up":       {remaining: [4]time.Duration{ms, ms}, givingUp: true, want: []uint64{2, 3, 1, 0}},
-		"an outdated deadline":  {remaining: [4]time.Duration{-time.Hour}, givingUp: true, want: []uint64{0, 1, 2, 3}},
-		"an older release":      {older: paxos.AddressesOf(3), want: []uint64{3, 0, 1, 2}},
-		"no control":            {remaining: [4]time.Duration{3: ms}, isOff: true, want: []uint64{0, 1, 2, 3}},
+		"no deadlines":         {givingUp: true, want: []uint64{0, 1, 2, 3}},
+		"distant deadlines":    {remaining: [4]time.Duration{3: time.Second}, want: []uint64{0, 1, 2, 3}},
+		"near ones take turns": {remaining: [4]time.Duration{2: 250 * ms, 250 * ms}, want: []uint64{2, 0, 3, 1}},
+		"cheap ones go together": {remaining: [4]time.Duration{2: 250 * ms, 250 * ms}, urgentCost: ms,
+			want: []uint64{2, 3, 0, 1}},
+		"new ones get no turn": {remaining: [4]time.Duration{250 * ms, 250 * ms}, want: []uint64{0, 1, 2, 3}},
+		"nobody has given up":  {remaining: [4]time.Duration{ms, ms}, want: []uint64{0, 1, 2, 3}},
+		"callers give up":      {remaining: [4]time.Duration{ms, ms}, givingUp: true, want: []uint64{2, 3, 1, 0}},
+		"an outdated deadline": {remaining: [4]time.Duration{-time.Hour}, givingUp: true, want: []uint64{0, 1, 2, 3}},
+		"an older release":     {older: paxos.AddressesOf(3), want: []uint64{3, 0, 1, 2}},
+		"no control":           {remaining: [4]time.Duration{3: ms}, isOff: true, want: []uint64{0, 1, 2, 3}},
 	} {
 		env := membertest.Env()
 		env.NoLoadControl = test.isOff
-		s := NewScheduler(env)
+		s := NewScheduler(env, NewWindow(env))
 		s.forecast.latency.mean = 100 * ms
+		s.forecast.least.add(100*ms, env.Now)
+		s.costs[call.InOrder].add(1, 20*ms)
+		s.costs[call.Urgent].add(1, cmp.Or(test.urgentCost, 20*ms))
+		s.turn.spent = 20 * ms
 		s.SetOlderPeers(test.older)
 		if test.givingUp {
 			s.ObserveCancel(&call.Call{AdmittedAt: env.Now, DueAt: env.Now})

@@ -1,8 +1,6 @@
 package admission
 
 import (
-	"cmp"
-	"math"
 	"time"
 
 	"multipaxos/impl/internal/member/base"
@@ -44,7 +42,7 @@ const (
 	commandOverhead = 32
 )
 
-// A Window limits the bytes that a member has out, by rules 6 and 7. It also knows the path and the
+// A Window limits the bytes that a member has out, by rules 7 and 8. It also knows the path and the
 // cost of Apply, and so how many commands keep the state machine busy.
 //
 // Invariant: a command counts from Take to Release, even if it is canceled. It still costs the cluster.
@@ -64,6 +62,9 @@ type Window struct {
 	wasRising bool // the last sample took longer than all those before it
 
 	cheapest recentMinimum // the cost of a command, in the sample where that was least
+
+	justApplied float64 // about the commands of one path and backlogTime, up to appliedAt
+	appliedAt   time.Time
 
 	bytes         int // the limit
 	last, current period
@@ -146,20 +147,7 @@ func (w *Window) commandsIn(d time.Duration) float64 {
 func (w *Window) BatchCommands() int {
 	limits := &w.env.Limits
 	d := max(batchTime, w.path/time.Duration(limits.Proposals))
-	return 1 + int(min(w.commandsIn(d), float64(limits.Queue.Calls)))
-}
-
-// BusyCommands returns how many proposed commands keep the state machine busy. applying is the length
-// of its current call. The commands that arrive during a long one must be decided when it ends.
-func (w *Window) BusyCommands(applying time.Duration) int {
-	return minCommands + int(min(w.commandsIn(w.path+backlogTime+applying), math.MaxInt32-minCommands))
-}
-
-// SurelyBusyCommands is like BusyCommands, but holds even if all are as cheap as the cheapest recent
-// ones. At the mean cost, a row of cheap commands would leave the state machine and the links idle.
-func (w *Window) SurelyBusyCommands(applying time.Duration) int {
-	commands := (w.path + backlogTime + applying) / cmp.Or(w.cheapest.value(), initialCost)
-	return max(w.BusyCommands(applying), int(min(commands, math.MaxInt32)))
+	return 1 + int(min(w.commandsIn(d), float64(min(w.burstCommands(), limits.Queue.Calls))))
 }
 
 // IsNarrow reports whether full links have made the window shrink.
@@ -278,6 +266,7 @@ func (w *Window) ObserveApplied(commands uint64, took time.Duration) {
 	if w.applied > costSamples || w.applyTime > recentTime {
 		w.applied, w.applyTime = w.applied/2, w.applyTime/2
 	}
+	w.countApplied(commands)
 	w.applied += float64(commands)
 	w.applyTime += took
 	w.cheapest.add(max(took/time.Duration(commands), 1), w.env.Now)

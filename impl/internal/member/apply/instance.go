@@ -25,6 +25,7 @@ type instance struct {
 	machine  paxos.StateMachine // a *batch.Machine, except in tests
 	store    *store.Machine     // the inner machine, if that is a store
 	ahead    []appliedBatch     // applied, but not yet by the Replica
+	lastTook time.Duration      // of the batch that has last left ahead
 	restored bool               // it already has the state that the Replica is going to restore
 	failure  error
 	log      *slog.Logger
@@ -39,7 +40,10 @@ type instance struct {
 	panics  []machinePanic
 }
 
-type appliedBatch struct{ input, output string }
+type appliedBatch struct {
+	input, output string
+	took          time.Duration
+}
 
 // A pendingSnapshot stands in for the fork of a state machine that cannot be frozen. The next job
 // takes the snapshot, or commits the store, before anything else is applied.
@@ -79,6 +83,7 @@ func (i *instance) Apply(input string) (output string) {
 	if next.input != input {
 		i.failure = errOutOfStep
 	}
+	i.lastTook = next.took
 	return next.output
 }
 

@@ -211,10 +211,11 @@ func (j *Job) applySteps(clock func() time.Time, expired func() bool) {
 func (j *Job) applyBatch(step applyStep, clock func() time.Time) {
 	i := j.instance
 	began, executed := clock(), i.executed()
-	i.ahead = append(i.ahead, appliedBatch{step.input, i.machine.Apply(step.input)})
+	output := i.machine.Apply(step.input)
 	j.result.Commands += i.executed() - executed
 	j.result.BatchBytes += len(step.input)
 	ended := clock()
+	i.ahead = append(i.ahead, appliedBatch{step.input, output, ended.Sub(began)})
 	j.result.CommandTime += ended.Sub(began)
 	j.progress.Store(int64(ended.Sub(j.startedAt)))
 

@@ -47,5 +47,8 @@ func (a *Applier) LastCommit() (slot paxos.Slot, markSize int) { return a.commit
 // LastDuration returns how long the last job took.
 func (a *Applier) LastDuration() time.Duration { return a.lastDuration }
 
+// LastBatchTime returns how long the state machine took for the batch that the node has last applied.
+func (a *Applier) LastBatchTime() time.Duration { return a.live.lastTook }
+
 // Machine returns the application's state machine, which a job may be using.
 func (a *Applier) Machine() paxos.StateMachine { return a.live.Inner() }

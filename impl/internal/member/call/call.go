@@ -33,6 +33,7 @@ type Call struct {
 	AdmittedAt      time.Time // when the command was queued for the leader, or the query went to the applier
 	ForwardedAt     time.Time // when it was last proposed or forwarded; zero while it is queued
 	Credit          int       // its bytes in the admission window; 0 unless it has passed that
+	Track           Track
 
 	Done       chan Response // buffered, so that the event loop never blocks on a client
 	RecordedAs uint64        // its number in the journal, or 0
@@ -42,6 +43,17 @@ type Call struct {
 	responded  bool          // Done may already belong to another call
 	settled    atomic.Bool
 }
+
+// A Track is the reason for a command's place in the leader's queue. A batch has commands of one
+// track, so the time of its Apply tells what those cost.
+type Track uint8
+
+const (
+	InOrder Track = iota
+	Urgent        // its deadline is near
+	Express       // it overtakes the backlog of another member
+	NumTracks
+)
 
 // Size returns the bytes that a call counts for in a queue.
 func (c *Call) Size() int { return len(c.Command.Input) }

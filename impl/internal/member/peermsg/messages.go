@@ -157,6 +157,9 @@ type Condition struct {
 	KnowsDeadlines bool // it sends and handles Deadline and Cancel, as release 10 does
 }
 
+// QueriesID is the ID of no Command. Its Deadline has the timeout of the sender's waiting queries.
+const QueriesID = 0
+
 // IDRanges is a set of request IDs, as the ascending bounds of half-open ranges.
 type IDRanges []uint64
 

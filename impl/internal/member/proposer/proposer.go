@@ -257,10 +257,12 @@ func (p *Proposer) freeLane(l *proposalLane) {
 	p.inFlight, p.inFlightBytes = p.inFlight-1, p.inFlightBytes-l.size
 }
 
-// CommandsInFlight counts the commands in the batches that await their answers.
-func (p *Proposer) CommandsInFlight() (n int) {
+// CommandsInFlight counts the commands in the batches that await their answers, by their track.
+func (p *Proposer) CommandsInFlight() (n [call.NumTracks]int) {
 	for i := range p.lanes {
-		n += len(p.lanes[i].calls)
+		if calls := p.lanes[i].calls; len(calls) > 0 {
+			n[calls[0].Track] += len(calls)
+		}
 	}
 	return n
 }

@@ -44,6 +44,8 @@ type Queue struct {
 	pending  base.Usage // queries in all groups
 	canceled int        // cancellations since the last sweep
 
+	timeouts admission.Timeouts // of the queries that have waited long for the state
+
 	members   int
 	roundTrip time.Duration
 
@@ -137,7 +139,11 @@ func (q *Queue) Cancel(c *call.Call) {
 	}
 	c.Command.Input = ""
 	q.cancellations++
+	isHeldByState := !c.Waiting && c.AdmittedAt.IsZero()
 	q.ready.Cancel(c)
+	if isHeldByState {
+		q.observeWaits([]*call.Call{c})
+	}
 
 	q.canceled++
 	if q.canceled > q.pending.Calls {
@@ -269,10 +275,27 @@ func (q *Queue) CompleteBatch(lane int, proposedAt time.Time) {
 func (q *Queue) release(r *group, freshAsOf time.Time) {
 	q.freshAsOf = base.Latest(q.freshAsOf, freshAsOf)
 	q.passedBarrier = max(q.passedBarrier, r.barrier)
+	q.observeWaits(r.queries)
 	q.markReady(r.queries)
 	q.readyBackups = append(q.readyBackups, r.backups...)
 	r.reset()
 }
+
+// observeWaits takes queries whose wait for the state is over, from the oldest.
+func (q *Queue) observeWaits(queries []*call.Call) {
+	for _, c := range queries {
+		waited := q.env.Since(c.ArrivedAt)
+		if waited < admission.ReviewInterval {
+			return
+		}
+		if timeout, ok := q.ready.TimeoutOf(c); ok && waited >= timeout/admission.ReportAfter {
+			q.timeouts.Add(timeout, q.env.Now)
+		}
+	}
+}
+
+// ShortestTimeout returns that of the queries that have recently waited long for the state, or 0.
+func (q *Queue) ShortestTimeout() time.Duration { return q.timeouts.Shortest(q.env.Now) }
 
 func (q *Queue) markReady(queries []*call.Call) {
 	for _, c := range queries {

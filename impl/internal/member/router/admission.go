@@ -65,6 +65,9 @@ func (r *Router) admit(c *call.Call) {
 	r.window.Take(c)
 	r.add(c)
 	r.admitted(c)
+	if r.leads() {
+		r.reportShortDeadline(c)
+	}
 }
 
 // Window returns the window, which needs to know the path and the commands that are applied.

@@ -7,6 +7,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/internal/member/admission"
 	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 )
@@ -21,9 +22,8 @@ import (
 //     A copy of it may still be applied, so no caller ever sees that response.
 
 const (
-	// reportAfter is the part of its timeout after which a command's deadline is reported, and by
-	// which that must change to be reported again.
-	reportAfter = 8
+	// reportMemory is how long a wait lets later calls expect one too.
+	reportMemory = time.Second
 	// distantDeadline takes back a presumed deadline that the caller has outlasted.
 	distantDeadline = 24 * time.Hour
 )
@@ -40,7 +40,10 @@ func (r *Router) review() {
 		waited = r.env.Since(r.calls.Get(r.calls.LowestID()).AdmittedAt)
 	}
 	if waited >= admission.ReviewInterval && !r.env.NoLoadControl {
+		r.slowAt = r.env.Now
 		r.reportDeadlines()
+	} else if r.env.Since(r.slowAt) > reportMemory {
+		r.slowAt = time.Time{}
 	}
 	// The window must know whether the link is the cause. If no responses come, WatchForwarded pings.
 	isServed := r.forwards() && r.env.Since(r.respondedAt) <= r.env.Scaled(paxos.InvokeRetransmit)+r.hopDistance()
@@ -63,24 +66,58 @@ func (r *Router) reportDeadlines() {
 			timeout = distantDeadline
 		}
 
-		due, news := c.ArrivedAt.Add(timeout), r.env.Since(c.ArrivedAt)
+		news := r.env.Since(c.ArrivedAt)
 		if !c.DueAt.IsZero() {
-			news = due.Sub(c.DueAt).Abs()
+			news = c.ArrivedAt.Add(timeout).Sub(c.DueAt).Abs()
 		}
-		if news < timeout/reportAfter {
-			continue
-		}
-		c.DueAt = due
-		if r.forwards() {
-			remaining := max(due.Sub(r.env.Now)-max(r.hopDistance(), r.window.Links()), 0)
-			r.outbox.SendBulk(r.route.hop, peermsg.Deadline{ID: c.ID, Remaining: remaining})
+		if news >= timeout/admission.ReportAfter {
+			r.reportDeadline(c, timeout)
 		}
 	}
 }
 
-// HandleDeadline takes the deadline of a command that a peer has forwarded.
+// reportShortDeadline takes a command that sets out. If others have had to wait, and its timeout is
+// short, the next review would be too late for it.
+func (r *Router) reportShortDeadline(c *call.Call) {
+	if c.Credit == 0 || r.slowAt.IsZero() {
+		return
+	}
+	if timeout, ok := r.waiting.TimeoutOf(c); ok && timeout/admission.ReportAfter < admission.ReviewInterval {
+		r.reportDeadline(c, timeout)
+	}
+}
+
+func (r *Router) reportDeadline(c *call.Call, timeout time.Duration) {
+	c.DueAt = c.ArrivedAt.Add(timeout)
+	if r.forwards() {
+		r.sendDeadline(c.ID, c.DueAt.Sub(r.env.Now))
+	}
+}
+
+func (r *Router) sendDeadline(id uint64, remaining time.Duration) {
+	remaining = max(remaining-max(r.hopDistance(), r.window.Links()), 0)
+	r.outbox.SendBulk(r.route.hop, peermsg.Deadline{ID: id, Remaining: remaining})
+}
+
+// ReportQueryTimeout takes the shortest timeout of the queries that have had to wait, or 0. A query
+// waits for all that is proposed, so only the leader can help it.
+func (r *Router) ReportQueryTimeout(timeout time.Duration) {
+	if timeout == 0 || r.env.NoLoadControl || r.env.Since(r.queriesReportedAt) < reportMemory/2 {
+		return
+	}
+	r.queriesReportedAt = r.env.Now
+	if r.forwards() {
+		r.sendDeadline(peermsg.QueriesID, timeout)
+	} else {
+		r.scheduler.ObserveTimeout(timeout)
+	}
+}
+
+// HandleDeadline takes the deadline of a command that a peer has forwarded, or the timeout of its queries.
 func (r *Router) HandleDeadline(from paxos.NodeID, m peermsg.Deadline) {
 	switch c := r.forwarded[from].Get(m.ID); {
+	case m.ID == peermsg.QueriesID:
+		r.scheduler.ObserveTimeout(m.Remaining)
 	case c == nil:
 	case c.RelayedAs != 0:
 		r.outbox.SendBulk(r.route.hop, peermsg.Deadline{ID: c.RelayedAs, Remaining: m.Remaining})
@@ -108,17 +145,8 @@ func (r *Router) HandleCancel(from paxos.NodeID, m peermsg.Cancel) {
 
 // MayPropose reports whether queued commands may follow those that the leader has in flight.
 // hasBacklog says whether decisions wait for the state machine, and applying how long its call lasts.
-func (r *Router) MayPropose(hasBacklog bool, applying time.Duration, inFlight func() int) bool {
-	if r.env.Now.Before(r.pausedUntil) {
-		return false
-	}
-	if r.env.NoLoadControl {
-		return true
-	}
-	if r.scheduler.AreCallersGivingUp() {
-		return inFlight() < r.window.BusyCommands(applying)
-	}
-	return !hasBacklog || inFlight() < r.window.SurelyBusyCommands(applying)
+func (r *Router) MayPropose(hasBacklog bool, applying time.Duration, inFlight [call.NumTracks]int) bool {
+	return !r.env.Now.Before(r.pausedUntil) && r.scheduler.HasRoom(inFlight, hasBacklog, applying)
 }
 
 // ProposalDelay returns how long the leader's next command has waited.

@@ -1,0 +1,98 @@
+package admission
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"multipaxos/impl/internal/member/call"
+)
+
+// A proposed command cannot be taken back, and every later call waits for it. This file limits how far
+// the leader proposes ahead of its state machine, by rule 6.
+
+const (
+	// backlogsPerTimeout leaves a call time to spare if the proposed work costs more than the mean.
+	backlogsPerTimeout = 3
+
+	// firstBurst is how many commands may be proposed at once without any sign of their cost.
+	firstBurst = 64
+	// pathPerCommand adds to that on a long path, where a further round trip would be noticed.
+	pathPerCommand = 100 * time.Microsecond
+	// burstGrowth is how many more may follow each applied command. A cheap burst needs few rounds.
+	burstGrowth = 3
+)
+
+// HasRoom reports whether more commands may follow those in flight. hasBacklog says whether decisions
+// wait for the state machine. applying is the length of its current call: what arrives during a long
+// one must be decided when it ends.
+func (s *Scheduler) HasRoom(inFlight [call.NumTracks]int, hasBacklog bool, applying time.Duration) bool {
+	commands := inFlight[call.InOrder] + inFlight[call.Urgent] + inFlight[call.Express]
+	if commands < minCommands || s.env.NoLoadControl {
+		return true
+	}
+
+	ahead := s.window.path + applying
+	if timeout := s.timeouts.Shortest(s.env.Now); timeout > 0 {
+		if s.workOf(inFlight) > ahead+max((timeout-transitTime)/backlogsPerTimeout, batchTime) {
+			return false
+		}
+	}
+	if (hasBacklog || s.AreCallersGivingUp()) && commands >= s.window.busyCommands(ahead+backlogTime) {
+		return false
+	}
+	return min(commands, s.burst) < s.window.burstCommands()
+}
+
+// countBurst takes a proposed command. Commands that pile up slowly behind a costly one are no burst.
+func (s *Scheduler) countBurst() {
+	if s.env.Since(s.burstAt) > backlogTime {
+		s.burst, s.burstAt = 0, s.env.Now
+	}
+	s.burst++
+}
+
+// observeOvertaking notes the timeouts of the urgent commands that would fail in order. If all can be
+// served in order, a shorter lookahead would only cost capacity.
+func (s *Scheduler) observeOvertaking(urgent []*call.Call, oldest *call.Call) {
+	inOrder := s.env.Since(oldest.AdmittedAt) + s.forecast.least.value()
+	for _, c := range urgent {
+		if timeout := c.DueAt.Sub(c.AdmittedAt); !c.DueAt.IsZero() && timeout < inOrder {
+			s.ObserveTimeout(timeout)
+		}
+	}
+}
+
+// ObserveTimeout takes the timeout of a call, at any member, that the proposed work puts at risk.
+func (s *Scheduler) ObserveTimeout(timeout time.Duration) { s.timeouts.Add(timeout, s.env.Now) }
+
+func (s *Scheduler) workOf(commands [call.NumTracks]int) (work time.Duration) {
+	for track, n := range commands {
+		work += time.Duration(n) * s.costOf(call.Track(track))
+	}
+	return work
+}
+
+// busyCommands returns how many proposed commands keep the state machine busy for some time, even if
+// all are as cheap as the cheapest recent ones. At the mean cost, a row of cheap commands would leave
+// the state machine and the links idle.
+func (w *Window) busyCommands(d time.Duration) int {
+	cheap := float64(d / cmp.Or(w.cheapest.value(), initialCost))
+	return int(min(max(cheap, minCommands+w.commandsIn(d)), math.MaxInt32))
+}
+
+// burstCommands returns how many commands the recent ones vouch for. A thousand that arrive at once
+// may cost far more than the few before them.
+func (w *Window) burstCommands() int {
+	if w.env.NoLoadControl {
+		return math.MaxInt32
+	}
+	return firstBurst + int(w.path/pathPerCommand) + int(burstGrowth*w.justApplied)
+}
+
+// countApplied updates justApplied. That fades only here, so it outlasts a pause or a slow command.
+func (w *Window) countApplied(commands uint64) {
+	memory := float64(w.path + backlogTime)
+	w.justApplied = w.justApplied*memory/(memory+float64(w.env.Since(w.appliedAt))) + float64(commands)
+	w.appliedAt = w.env.Now
+}

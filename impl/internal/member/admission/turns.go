@@ -1,0 +1,49 @@
+package admission
+
+import (
+	"time"
+
+	"multipaxos/impl/internal/member/call"
+)
+
+// minCharge ends a turn of the cheapest commands after a batch of a useful size.
+const minCharge = batchTime / 64
+
+// A cost is the recent time of Apply for each command of a track.
+type cost struct{ commands, took float64 }
+
+func (c *cost) add(commands int, took time.Duration) {
+	kept := max(1-float64(commands)/costSamples-float64(took)/float64(recentTime), 0)
+	c.commands, c.took = kept*c.commands+float64(commands), kept*c.took+float64(took)
+}
+
+// A turn is a row of urgent commands, or of others. Turns take similar times, because a cheap command
+// that alternated with costly ones would get only their low rate.
+type turn struct {
+	isUrgent bool
+	spent    time.Duration
+}
+
+// costOf returns the expected time of Apply for a command.
+func (s *Scheduler) costOf(track call.Track) time.Duration {
+	if c := s.costs[track]; c.commands > 0 {
+		return time.Duration(c.took / c.commands)
+	}
+	return time.Duration(float64(time.Second) / s.window.commandsIn(time.Second))
+}
+
+// charge adds a command to a turn, or begins the next one with it.
+func (s *Scheduler) charge(t *turn, c *call.Call) {
+	if isUrgent := c.Track == call.Urgent; isUrgent != t.isUrgent {
+		*t = turn{isUrgent: isUrgent}
+	}
+	onLink := time.Duration(c.Size()) * time.Second / slowestLink
+	t.spent = min(t.spent+max(s.costOf(c.Track), onLink, minCharge), time.Hour)
+}
+
+// isUrgentNext reports whether an urgent command should follow if commands of both kinds wait.
+func (s *Scheduler) isUrgentNext(t turn) bool {
+	// A turn ends after its last command, so one costly command always fills it.
+	isOver := t.spent >= max(batchTime, s.costOf(call.Urgent)/2, s.costOf(call.InOrder)/2)
+	return t.isUrgent != isOver
+}
