@@ -139,8 +139,13 @@ func (r *Router) isLinkQueueCurrent(peer paxos.NodeID) bool {
 // pauseForOutputs begins a pause if a follower needs one. queue is that of the majority's links,
 // which must drain before the pause gains anything.
 func (r *Router) pauseForOutputs(queue time.Duration) {
-	elapsed := r.env.Since(r.pausedUntil)
-	if r.env.NoLoadControl || elapsed <= queue {
+	// Idle time must not count, or after a night the smallest output would seem to deserve a pause.
+	if r.loggedBytes != r.probedBytes {
+		r.loggedFor += r.env.Since(base.Latest(r.probedAt, r.env.Now.Add(-maxLinkQueue)))
+	}
+	r.probedBytes, r.probedAt = r.loggedBytes, r.env.Now
+	elapsed := r.loggedFor
+	if r.env.NoLoadControl || r.env.Since(r.pausedUntil) <= queue {
 		return
 	}
 
@@ -156,7 +161,8 @@ func (r *Router) pauseForOutputs(queue time.Duration) {
 		}
 	}
 	if idle > 0 {
-		r.pausedUntil, r.loggedBytes = r.env.Now.Add(queue+idle), 0
+		r.pausedUntil = r.env.Now.Add(queue + idle)
+		r.loggedBytes, r.probedBytes, r.loggedFor = 0, 0, 0
 		for peer := range r.outputs {
 			r.outputs[peer].bytes = 0
 		}
