@@ -15,7 +15,7 @@
 //     presumed of all calls at that member. A call that outlasts them is exempt, so a wrong
 //     presumption delays it once, and cannot keep itself going.
 //  4. At the leader, commands whose deadline is near share the time with older ones that can wait.
-//     While callers give up, those must be older than the timeout, and the members take turns too.
+//     While callers give up, the members take turns too.
 //  5. A member with few commands may overtake a longQueue of others, for a small share of the time.
 //  6. While its state machine has a backlog, or callers give up, the leader proposes only as many
 //     commands as keep Apply busy at the lowest recent cost. If a call is at risk, the proposed work

@@ -58,13 +58,16 @@ func (s *Scheduler) observeOvertaking(urgent []*call.Call, oldest *call.Call) {
 	inOrder := s.env.Since(oldest.AdmittedAt) + s.forecast.least.value()
 	for _, c := range urgent {
 		if timeout := c.DueAt.Sub(c.AdmittedAt); !c.DueAt.IsZero() && timeout < inOrder {
-			s.ObserveTimeout(timeout)
+			s.timeouts.Add(timeout, s.env.Now)
 		}
 	}
 }
 
-// ObserveTimeout takes the timeout of a call, at any member, that the proposed work puts at risk.
-func (s *Scheduler) ObserveTimeout(timeout time.Duration) { s.timeouts.Add(timeout, s.env.Now) }
+// ObserveQueryTimeout takes the timeout of a query, at any member, that has had to wait. It bears
+// twice as much proposed work as a command, because it spends no time in the leader's queue.
+func (s *Scheduler) ObserveQueryTimeout(timeout time.Duration) {
+	s.timeouts.Add(2*min(timeout, time.Hour)-transitTime, s.env.Now)
+}
 
 func (s *Scheduler) workOf(commands [call.NumTracks]int) (work time.Duration) {
 	for track, n := range commands {

@@ -92,7 +92,7 @@ func (s *Scheduler) EndBatch(took time.Duration) {
 func (s *Scheduler) ObserveCancel(c *call.Call) {
 	if !c.DueAt.IsZero() {
 		s.givingUpUntil = base.Latest(s.givingUpUntil, s.env.Now.Add(max(latencyMemory, s.env.Since(c.AdmittedAt))))
-		s.ObserveTimeout(c.DueAt.Sub(c.AdmittedAt))
+		s.timeouts.Add(c.DueAt.Sub(c.AdmittedAt), s.env.Now)
 	}
 }
 
@@ -144,7 +144,7 @@ func (s *Scheduler) orderByDeadlines(queue []*call.Call) {
 	}
 	turn, timely := s.turn, len(urgent)+len(others)
 	for i := range timely {
-		if len(urgent) == 0 || len(others) > 0 && !s.isUrgentNext(turn) && s.getsTurn(others[0], urgent[0]) {
+		if len(urgent) == 0 || len(others) > 0 && !s.isUrgentNext(turn) && byArrival(others[0], urgent[0]) < 0 {
 			queue[i], others = others[0], others[1:]
 		} else {
 			queue[i], urgent = urgent[0], urgent[1:]
@@ -152,16 +152,6 @@ func (s *Scheduler) orderByDeadlines(queue []*call.Call) {
 		s.charge(&turn, queue[i])
 	}
 	copy(queue[timely:], late)
-}
-
-// getsTurn reports whether a command that can wait takes turns with an urgent one.
-func (s *Scheduler) getsTurn(other, urgent *call.Call) bool {
-	if !s.AreCallersGivingUp() || urgent.DueAt.IsZero() {
-		return byArrival(other, urgent) < 0
-	}
-	// The urgent one is passed over some time before its deadline. Without a head start, it could fail
-	// in a queue that is shorter than its timeout, and so keep the leader passing over commands.
-	return s.env.Since(other.AdmittedAt) >= urgent.DueAt.Sub(urgent.AdmittedAt)
 }
 
 // classify returns the commands whose deadline is near, those that can wait, and those to pass over,

@@ -109,7 +109,7 @@ func (r *Router) ReportQueryTimeout(timeout time.Duration) {
 	if r.forwards() {
 		r.sendDeadline(peermsg.QueriesID, timeout)
 	} else {
-		r.scheduler.ObserveTimeout(timeout)
+		r.scheduler.ObserveQueryTimeout(timeout)
 	}
 }
 
@@ -117,7 +117,7 @@ func (r *Router) ReportQueryTimeout(timeout time.Duration) {
 func (r *Router) HandleDeadline(from paxos.NodeID, m peermsg.Deadline) {
 	switch c := r.forwarded[from].Get(m.ID); {
 	case m.ID == peermsg.QueriesID:
-		r.scheduler.ObserveTimeout(m.Remaining)
+		r.scheduler.ObserveQueryTimeout(m.Remaining)
 	case c == nil:
 	case c.RelayedAs != 0:
 		r.outbox.SendBulk(r.route.hop, peermsg.Deadline{ID: c.RelayedAs, Remaining: m.Remaining})

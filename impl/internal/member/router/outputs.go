@@ -144,7 +144,6 @@ func (r *Router) pauseForOutputs(queue time.Duration) {
 		r.loggedFor += r.env.Since(base.Latest(r.probedAt, r.env.Now.Add(-maxLinkQueue)))
 	}
 	r.probedBytes, r.probedAt = r.loggedBytes, r.env.Now
-	elapsed := r.loggedFor
 	if r.env.NoLoadControl || r.env.Since(r.pausedUntil) <= queue {
 		return
 	}
@@ -156,7 +155,7 @@ func (r *Router) pauseForOutputs(queue time.Duration) {
 		}
 		lag := r.linkQueue(peer) - queue
 		share := min(catchUpFactor*float64(r.outputs[peer].bytes)/float64(max(r.loggedBytes, 1)), 1)
-		if wanted := min(lag, 2*queue, maxIdle); lag > maxLag && share*float64(elapsed) >= float64(wanted) {
+		if wanted := min(lag, 2*queue, maxIdle); lag > maxLag && share*float64(r.loggedFor) >= float64(wanted) {
 			idle = max(idle, wanted)
 		}
 	}
