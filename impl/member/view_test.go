@@ -20,6 +20,7 @@ import (
 // databaseStats are shared by all instances of a database.
 type databaseStats struct {
 	open     atomic.Int32 // instances
+	viewTime atomic.Int64 // how long it takes to open a view
 	passTime atomic.Int64 // how long a pass takes
 	reading  atomic.Int64 // how long all passes have taken
 }
@@ -39,6 +40,7 @@ func (s *databaseStats) newDatabase(t *testing.T) *database {
 
 func (d *database) View() (batch.View, error) {
 	d.views.Add(1)
+	time.Sleep(time.Duration(d.viewTime.Load()))
 	return &transaction{database: d, state: d.Snapshot()}, nil
 }
 
@@ -135,6 +137,26 @@ func TestViewsAreClosedOnceAndBeforeTheirStateMachine(t *testing.T) {
 		}
 		require.Zero(t, stats.open.Load())
 		calls.Wait()
+	})
+}
+
+func TestViewIsClosedIfItsCallerHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stats databaseStats
+		var d *database
+		c := newCluster(t, 1, func(o *Options) {
+			o.Machine = func() paxos.StateMachine { d = stats.newDatabase(t); return d }
+			o.CompareEvery = -1
+		})
+		m := c.start(1)
+		c.invoke(1, "anne")
+		time.Sleep(time.Second)
+
+		stats.viewTime.Store(int64(time.Second))
+		require.ErrorIs(t, m.Backup(withinTimeouts(t, 1), io.Discard), context.DeadlineExceeded)
+		require.EqualValues(t, 1, d.views.Load())
+		time.Sleep(2 * time.Second)
+		require.Zero(t, d.views.Load())
 	})
 }
 
