@@ -49,6 +49,30 @@ func TestRegisteredMachine(t *testing.T) {
 	assert.Contains(t, stderr, `unknown state machine "cards"`)
 }
 
+// byteCounter has a snapshot that is not UTF-8.
+type byteCounter struct{ count byte }
+
+func (c *byteCounter) Apply(string) string           { c.count++; return strconv.Itoa(int(c.count)) }
+func (c *byteCounter) Snapshot() string              { return string([]byte{c.count}) }
+func (c *byteCounter) Restore(snapshot string) error { c.count = snapshot[0]; return nil }
+
+func TestSavedHistoryOfBinaryStatePasses(t *testing.T) {
+	runs.Register("byte-counter", func() workload.Workload {
+		return workload.Workload{
+			NewMachine: func() paxos.Machine { return &byteCounter{0x80} },
+			Next:       func(sim.Chooser, int) string { return "take" },
+			Read:       "take",
+		}
+	})
+	t.Chdir(t.TempDir())
+	for _, args := range [][]string{
+		{"run", "--machine", "byte-counter", "--ops", "10"}, {"history", outDir + "/run/history.ndjson"},
+	} {
+		code, stdout, stderr := check(t, args...)
+		assert.Zero(t, code, "%v: %s%s", args, stdout, stderr)
+	}
+}
+
 // swapper responds with the previous command.
 type swapper struct{ last string }
 
@@ -58,9 +82,9 @@ func (s *swapper) Restore(snapshot string) error      { s.last = snapshot; retur
 
 func TestVerifiesHistoryThatNoFileCanHold(t *testing.T) {
 	for name, c := range map[string]struct{ initial, command string }{
-		"binary command": {"a", "\xff"},
-		"binary state":   {"\xff", ""},
-		"long command":   {"a", strings.Repeat("x", member.MaxCommand)},
+		"binary command":  {"a", "\xff"},
+		"binary response": {"\xff", ""},
+		"long command":    {"a", strings.Repeat("x", member.MaxCommand)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			create, dir := func() paxos.Machine { return &swapper{c.initial} }, t.TempDir()
@@ -76,7 +100,6 @@ func TestVerifiesHistoryThatNoFileCanHold(t *testing.T) {
 			code, stdout, stderr := check(t, "verify", dir)
 			require.Zero(t, code, stdout+stderr)
 			assert.Regexp(t, `is not written: .*\nhistory: one order of the 1 `, stdout)
-			assert.Equal(t, name == "binary state", strings.Contains(stdout, "initial state"))
 			assert.NoFileExists(t, filepath.Join(dir, "recorded-history.ndjson"))
 		})
 	}

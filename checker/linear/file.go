@@ -4,10 +4,12 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -77,6 +79,38 @@ type header struct {
 	Run     map[string]string `json:"run,omitempty"`
 }
 
+// A JSON string holds only UTF-8, but a snapshot may have any bytes. Such an initial state goes into
+// the header's "run", where every version of the format allows any key.
+const (
+	binaryInitialKey = "initial_base64"
+	binaryInitial    = "see run." + binaryInitialKey // stands in for the state
+)
+
+func (h *header) encodeInitial() {
+	if utf8.ValidString(h.Initial) {
+		return
+	}
+	run := map[string]string{}
+	maps.Copy(run, h.Run)
+	run[binaryInitialKey] = base64.StdEncoding.EncodeToString([]byte(h.Initial))
+	h.Initial, h.Run = binaryInitial, run
+}
+
+func (h *header) decodeInitial() {
+	encoded, ok := h.Run[binaryInitialKey]
+	if !ok || h.Initial != binaryInitial {
+		return
+	}
+	state, err := base64.StdEncoding.DecodeString(encoded)
+	if err != nil {
+		fail("field %q: %w", binaryInitialKey, err)
+	}
+	h.Initial = string(state)
+	if delete(h.Run, binaryInitialKey); len(h.Run) == 0 {
+		h.Run = nil
+	}
+}
+
 // Write writes a history as NDJSON, with times in nanoseconds. It rejects a history that would not
 // survive a round trip through Read.
 func Write(w io.Writer, h *History) error {
@@ -88,7 +122,9 @@ func Write(w io.Writer, h *History) error {
 	case slices.ContainsFunc(h.Events, withoutSlot):
 		version = VersionWithoutSlots
 	}
-	line, err := json.Marshal(header{Format, version, h.Machine, h.Initial, h.Nodes, h.Seed, h.Run})
+	head := header{Format, version, h.Machine, h.Initial, h.Nodes, h.Seed, h.Run}
+	head.encodeInitial()
+	line, err := json.Marshal(head)
 	if err == nil {
 		err = writeLine(buffered, line)
 	}
@@ -226,6 +262,9 @@ func ReadFile(path string) (*History, error) {
 //   - Version 3 is version 1 with reads that bypass the log. Their return has "before" in place of
 //     "slot": the read saw the state before that slot.
 //
+// If the initial state is not UTF-8, the header's "initial" is "see run.initial_base64", and its
+// "run" has the state under the key "initial_base64".
+//
 // The machines are this project's bank and kv, those of [Define], and the models of `check
 // history`. Of these, kv, bank and bank-with-debts are called store, accounts and accounts-debts
 // here, and a set has insert in place of add.
@@ -334,6 +373,7 @@ func (h *History) readHeader(line []byte) (version int, err error) {
 		fail("unsupported format %.60q version %d: this program reads %q versions %d to %d", head.Format,
 			head.Version, Format, Version, VersionWithReads)
 	}
+	head.decodeInitial()
 	h.Header = Header{head.Machine, head.Initial, head.Nodes, head.Seed, head.Run}
 	return head.Version, nil
 }

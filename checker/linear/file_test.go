@@ -77,6 +77,19 @@ func TestFastParserAgreesWithTheStrictOne(t *testing.T) {
 	require.Positive(t, changed)
 }
 
+func TestBinaryInitialStateSurvives(t *testing.T) {
+	for _, initial := range []string{"\xff", "\x08\x96\x01é\x00", "\ufffd", "see run.initial_base64"} {
+		for _, run := range []map[string]string{nil, {"commit": "abc"}} {
+			h := &History{Header: Header{Machine: "mine", Initial: initial, Run: run}}
+			var file bytes.Buffer
+			require.NoError(t, Write(&file, h))
+			read, err := Read(&file, "f")
+			require.NoError(t, err)
+			require.Equal(t, h.Header, read.Header)
+		}
+	}
+}
+
 func TestWriteRejectsLossyHistory(t *testing.T) {
 	for _, e := range []Event{
 		{Kind: Note, Note: "x", Text: "\xff"},
@@ -126,6 +139,8 @@ func TestReadRejectsInvalidInput(t *testing.T) {
 		{"header other case", strings.Replace(goodHeader, `"seed"`, `"Seed"`, 1) + "\n", `field "Seed"`},
 		{"header without a field", strings.Replace(goodHeader, `"seed":7,`, ``, 1) + "\n", `missing field "seed"`},
 		{"header null", strings.Replace(goodHeader, `"seed":7`, `"seed":null`, 1) + "\n", "must not be null"},
+		{"header with bad base64", strings.NewReplacer("kv 1", "see run.initial_base64", "commit", "initial_base64").
+			Replace(goodHeader) + "\n", `f:1: header: field "initial_base64": illegal base64`},
 		{"header and more", goodHeader + "{}\n", "after the JSON object"},
 		{"header is a list", "[]\n", "is not a JSON object"},
 		{"blank line", goodHeader + "\n\r\n\n" + call + "\n", "f:2: blank line: only the last lines may be blank"},
