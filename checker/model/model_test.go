@@ -154,12 +154,15 @@ func TestWorkersAgree(t *testing.T) {
 
 // Two workers add the same states, and read those that the other added first.
 func TestWorkersShareGraph(t *testing.T) {
+	t.Run("small", func(t *testing.T) { checkSharedGraph(t, 1<<14) })
+	if !testenv.Short() {
+		t.Run("large", func(t *testing.T) { checkSharedGraph(t, 1<<19) })
+	}
+}
+
+func checkSharedGraph(t *testing.T, states int) {
 	g := newGraph(1)
 	root, _ := g.add(code{0}, noParent)
-	states := 1 << 19
-	if testenv.Short() {
-		states = 1 << 14
-	}
 	var added [2]int
 	var group sync.WaitGroup
 	for i := range added {

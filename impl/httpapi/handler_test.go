@@ -196,12 +196,16 @@ func TestResponsesSayWhetherTheRequestMayHaveExecuted(t *testing.T) {
 }
 
 func TestArbitraryBytesSurvive(t *testing.T) {
+	t.Run("small", func(t *testing.T) { checkBytesSurvive(t, 100_000) })
+	if !testenv.Short() { // The race detector is too slow for this.
+		t.Run("largest", func(t *testing.T) { checkBytesSurvive(t, member.MaxCommand) })
+	}
+}
+
+func checkBytesSurvive(t *testing.T, longest int) {
 	withEnv(t, func(t *testing.T, e *env) {
 		url := e.serve(newFake(&echo{}))
-		c, longest := e.client(url), member.MaxCommand
-		if testenv.Short() {
-			longest = 100_000 // The race detector is too slow for more.
-		}
+		c := e.client(url)
 		for _, text := range []string{
 			"", "plain", "Zürich", "\x08\x96\x01\xff\xfe", "\xff", "\ufffd", "a\xed\xa0\x80", "\x00\x01\x7f",
 			strings.Repeat("<", 200_000), strings.Repeat("\x00", longest), strings.Repeat("\xff", longest),
