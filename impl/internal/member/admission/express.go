@@ -23,19 +23,33 @@ const (
 // An expressLane lets the commands of light members overtake a long queue, by rule 5. Otherwise an
 // import at one member would stop every other caller who states no deadline.
 //
-// Invariant: one group overtakes at a time, and the next waits until its cost has been paid for.
+// Invariant: one group of one member overtakes at a time. That member's next group waits until the
+// cost has been paid for.
 type expressLane struct {
-	group    []*call.Call // the last one, until it has its responses
+	group   []*call.Call // until they have their responses
+	from    paxos.NodeID
+	members [paxos.MaxAddress + 1]lastGroup
+}
+
+type lastGroup struct {
 	size     int
 	chosenAt time.Time
 	took     time.Duration // its Apply
 }
 
-// mayOvertake reports whether a queue is long, and can wait. Its length alone would mislead after a
-// costly command.
+// nextSize lets a member's groups grow as long as they take less than a batch.
+func (g lastGroup) nextSize() int {
+	return max(1, int(time.Duration(g.size)*batchTime/max(g.took, batchTime/groupGrowth)))
+}
+
+// mayOvertake reports whether a queue is long, and its oldest command can wait. The length alone
+// would mislead after a costly command.
 func (s *Scheduler) mayOvertake(queue []*call.Call) bool {
-	return float64(len(queue)) > s.window.commandsIn(longQueue) && queue[0].Track == call.InOrder &&
-		s.env.Since(queue[0].AdmittedAt) > longQueue/2
+	if float64(len(queue)) <= s.window.commandsIn(longQueue) {
+		return false
+	}
+	oldest := slices.MinFunc(queue, byArrival)
+	return oldest.Track == call.InOrder && s.env.Since(oldest.AdmittedAt) > longQueue/2
 }
 
 // dropAnswered forgets the commands that have ended.
@@ -43,27 +57,30 @@ func (e *expressLane) dropAnswered() {
 	e.group = slices.DeleteFunc(e.group, func(c *call.Call) bool { return !c.Pending })
 }
 
-// choose begins the next group if it is due.
+// choose begins the next group if one is due.
 func (e *expressLane) choose(queue []*call.Call, now time.Time) {
-	if len(e.group) > 0 || now.Sub(e.chosenAt) < expressShare*e.took {
+	if len(e.group) > 0 {
 		return
 	}
 	var queued [paxos.MaxAddress + 1]int
+	others := -1 // the members besides the heaviest, who divide the share
 	for _, c := range queue {
-		queued[c.From]++
+		if queued[c.From]++; queued[c.From] == 1 {
+			others++
+		}
 	}
 	light := slices.Max(queued[:]) / lightFactor
 
-	// A group grows as long as it takes less than a batch.
-	limit := max(1, int(float64(e.size)*float64(batchTime)/float64(max(e.took, batchTime/groupGrowth))))
 	for _, c := range queue {
-		if len(e.group) < limit && queued[c.From] <= light && c.Track == call.InOrder {
-			c.Track = call.Express
-			e.group = append(e.group, c)
+		last := e.members[c.From]
+		isDue := queued[c.From] <= light && now.Sub(last.chosenAt) >= time.Duration(others)*expressShare*last.took
+		fits := len(e.group) == 0 || c.From == e.from && len(e.group) < last.nextSize()
+		if isDue && fits && c.Track == call.InOrder {
+			c.Track, e.from, e.group = call.Express, c.From, append(e.group, c)
 		}
 	}
 	if len(e.group) > 0 {
-		e.size, e.took, e.chosenAt = len(e.group), 0, now
+		e.members[e.from] = lastGroup{size: len(e.group), chosenAt: now}
 	}
 }
 

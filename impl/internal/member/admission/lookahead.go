@@ -17,8 +17,9 @@ const (
 
 	// firstBurst is how many commands may be proposed at once without any sign of their cost.
 	firstBurst = 64
-	// pathPerCommand adds to that on a long path, where a further round trip would be noticed.
-	pathPerCommand = 100 * time.Microsecond
+	// localPath is the path at which that doubles. It grows with the square, because on long links
+	// a further round trip would itself make callers late.
+	localPath = 6 * time.Millisecond
 	// burstGrowth is how many more may follow each applied command. A cheap burst needs few rounds.
 	burstGrowth = 3
 )
@@ -28,6 +29,7 @@ const (
 // one must be decided when it ends.
 func (s *Scheduler) HasRoom(inFlight [call.NumTracks]int, hasBacklog bool, applying time.Duration) bool {
 	commands := inFlight[call.InOrder] + inFlight[call.Urgent] + inFlight[call.Express]
+	s.burst = min(s.burst, commands)
 	if commands < minCommands || s.env.NoLoadControl {
 		return true
 	}
@@ -41,13 +43,18 @@ func (s *Scheduler) HasRoom(inFlight [call.NumTracks]int, hasBacklog bool, apply
 	if (hasBacklog || s.AreCallersGivingUp()) && commands >= s.window.busyCommands(ahead+backlogTime) {
 		return false
 	}
-	return min(commands, s.burst) < s.window.burstCommands()
+	return s.burst < s.window.burstCommands()
+}
+
+// BatchCommands returns how many commands fill the next batch. It must follow HasRoom.
+func (s *Scheduler) BatchCommands() int {
+	return min(s.window.BatchCommands(), max(s.window.burstCommands()-s.burst, 1))
 }
 
 // countBurst takes a proposed command. Commands that pile up slowly behind a costly one are no burst.
-func (s *Scheduler) countBurst() {
-	if s.env.Since(s.burstAt) > backlogTime {
-		s.burst, s.burstAt = 0, s.env.Now
+func (s *Scheduler) countBurst(c *call.Call) {
+	if c.AdmittedAt.Sub(s.burstAt) > backlogTime {
+		s.burst, s.burstAt = 0, c.AdmittedAt
 	}
 	s.burst++
 }
@@ -66,7 +73,9 @@ func (s *Scheduler) observeOvertaking(urgent []*call.Call, oldest *call.Call) {
 // ObserveQueryTimeout takes the timeout of a query, at any member, that has had to wait. It bears
 // twice as much proposed work as a command, because it spends no time in the leader's queue.
 func (s *Scheduler) ObserveQueryTimeout(timeout time.Duration) {
-	s.timeouts.Add(2*min(timeout, time.Hour)-transitTime, s.env.Now)
+	if timeout > s.window.path { // otherwise others would pay for a query that is late anyway
+		s.timeouts.Add(2*min(timeout, time.Hour)-transitTime, s.env.Now)
+	}
 }
 
 func (s *Scheduler) workOf(commands [call.NumTracks]int) (work time.Duration) {
@@ -90,7 +99,8 @@ func (w *Window) burstCommands() int {
 	if w.env.NoLoadControl {
 		return math.MaxInt32
 	}
-	return firstBurst + int(w.path/pathPerCommand) + int(burstGrowth*w.justApplied)
+	distance := float64(w.path) / float64(localPath)
+	return int(min(firstBurst*(1+distance*distance)+burstGrowth*w.justApplied, math.MaxInt32))
 }
 
 // countApplied updates justApplied. That fades only here, so it outlasts a pause or a slow command.

@@ -31,7 +31,7 @@ type Scheduler struct {
 
 	// See lookahead.go.
 	timeouts Timeouts
-	burst    int // the commands proposed since burstAt
+	burst    int // the commands in flight that have arrived since burstAt
 	burstAt  time.Time
 
 	costs         [call.NumTracks]cost
@@ -61,7 +61,7 @@ func (s *Scheduler) ObserveArrival(c *call.Call) {
 
 // ObserveProposal takes a command that leaves the queue.
 func (s *Scheduler) ObserveProposal(c *call.Call) {
-	s.countBurst()
+	s.countBurst(c)
 	s.charge(&s.turn, c)
 	if c.Track == call.Urgent {
 		s.lastUrgentFrom = c.From
@@ -84,7 +84,7 @@ func (s *Scheduler) EndBatch(took time.Duration) {
 	s.costs[s.answeredTrack].add(s.answered, took)
 	s.answered = 0
 	if s.answeredTrack == call.Express {
-		s.express.took += took
+		s.express.members[s.express.from].took += took
 	}
 }
 

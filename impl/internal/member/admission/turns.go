@@ -9,6 +9,9 @@ import (
 // minCharge ends a turn of the cheapest commands after a batch of a useful size.
 const minCharge = batchTime / 64
 
+// maxLinkCharge lets a turn have several large commands while the links show no queue.
+const maxLinkCharge = batchTime / 5
+
 // A cost is the recent time of Apply for each command of a track.
 type cost struct{ commands, took float64 }
 
@@ -38,6 +41,9 @@ func (s *Scheduler) charge(t *turn, c *call.Call) {
 		*t = turn{isUrgent: isUrgent}
 	}
 	onLink := time.Duration(c.Size()) * time.Second / slowestLink
+	if !s.window.MayBeLate(s.window.Links()) {
+		onLink = min(onLink, maxLinkCharge)
+	}
 	t.spent = min(t.spent+max(s.costOf(c.Track), onLink, minCharge), time.Hour)
 }
 

@@ -36,6 +36,8 @@ const (
 	slowestLink = 1.25e6
 	// spareBytes lets a small window gain on large ones. The slowest link needs only 3 ms for it.
 	spareBytes = 4 << 10
+	// smallShare is the part of a window in which small commands pass large ones. Those keep the rest.
+	smallShare = 8
 	// reopenFactor widens a window gently, because a sudden burst would fill the links again.
 	reopenFactor = 1.25
 	// commandOverhead is about the bytes that a command takes on a link, besides its input.
@@ -51,6 +53,7 @@ type Window struct {
 	members  int
 	path     time.Duration
 	out      base.Usage
+	small    int // the bytes of out in commands of up to spareBytes
 	hasQuota bool
 
 	links    time.Duration // the round trip behind the data on the commands' links
@@ -147,7 +150,7 @@ func (w *Window) commandsIn(d time.Duration) float64 {
 func (w *Window) BatchCommands() int {
 	limits := &w.env.Limits
 	d := max(batchTime, w.path/time.Duration(limits.Proposals))
-	return 1 + int(min(w.commandsIn(d), float64(min(w.burstCommands(), limits.Queue.Calls))))
+	return 1 + int(min(w.commandsIn(d), float64(limits.Queue.Calls)))
 }
 
 // IsNarrow reports whether full links have made the window shrink.
@@ -167,15 +170,27 @@ func (w *Window) IsOpen() bool {
 	return w.out.Bytes < w.bytes
 }
 
+// FitsBeside reports whether a command is so small that it need not wait for a window of large ones.
+func (w *Window) FitsBeside(c *call.Call) bool {
+	isSmall := commandOverhead+c.Size() <= spareBytes
+	return isSmall && w.small < w.bytes/smallShare && !w.hasQuota && w.out.Fits(0, w.env.Limits.Queue)
+}
+
 // Take counts a command that leaves.
 func (w *Window) Take(c *call.Call) {
 	c.Credit = commandOverhead + c.Size()
 	w.out.Add(c.Credit)
+	if c.Credit <= spareBytes {
+		w.small += c.Credit
+	}
 }
 
 // Release stops counting a command, which has its response or is known to get none.
 func (w *Window) Release(c *call.Call) {
 	w.out.Remove(c.Credit)
+	if c.Credit <= spareBytes {
+		w.small -= c.Credit
+	}
 	if c.Abandoned {
 		w.current.abandoned += c.Credit
 	}

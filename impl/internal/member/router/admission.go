@@ -27,7 +27,7 @@ func (r *Router) Submit(c *call.Call) {
 	r.beginWait()
 	c.Pending = true
 	r.waiting.ObserveArrival(c)
-	if r.unadmitted.Calls == 0 && r.window.IsOpen() {
+	if r.unadmitted.Calls == 0 && r.window.IsOpen() || r.window.FitsBeside(c) {
 		r.admit(c)
 	} else {
 		r.unadmitted.Add(c.Size())
