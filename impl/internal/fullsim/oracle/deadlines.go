@@ -36,7 +36,7 @@ type Deadlines struct {
 	abandonedUntil time.Duration           // when the work of such calls can be done
 	calls          map[*env.Call]*deadline // those that have lasted through a tick
 
-	overtakers perServer[overtaker]
+	servesLoad paxos.Addresses // the members that have served a call of the load since the last tick
 	streaks    map[*env.Process]streak
 	sample     hangSample
 	backlogs   []time.Duration // by tick: the most work ahead at any node, or Never soon after any trouble
@@ -44,10 +44,6 @@ type Deadlines struct {
 	// repeatedBelow bounds the slots with commands that a node has repeated during its last fault.
 	repeatedBelow [paxos.MaxAddress + 1]paxos.Slot
 }
-
-// An overtaker is the newest call that a member has served under a load, since the last tick. Such
-// a member need not serve in order, so the time of older calls starts again. Load limits their wait.
-type overtaker struct{ calledAt time.Duration }
 
 // A streak is the time that a caller has spent in attempts that all timed out.
 type streak struct{ waited, until time.Duration }
@@ -81,8 +77,7 @@ func newDeadlines(c checker, history *History, health *Health, ledger *ledger) *
 		o.checkLost(call)
 		delete(o.calls, call)
 		if call.Err == nil && strings.HasPrefix(call.Name, env.Loaded) {
-			newest := o.overtakers.of(call.Server)
-			newest.calledAt = max(newest.calledAt, call.CalledAt)
+			o.servesLoad = o.servesLoad.With(call.Node.ID)
 		}
 		if errors.Is(call.Err, member.ErrUnknown) {
 			o.abandonedAt = c.world.Now
@@ -113,7 +108,7 @@ func (o *Deadlines) tick() {
 		}
 		workAhead[n.ID] = sync.OnceValue(func() time.Duration { return o.workAhead(n) })
 		for _, p := range n.Server.Callers {
-			if c := p.Call; !o.isOvertaken(c) && o.hasMajority(c) && o.enforced(clauseOf(c), o.excuses(c)...) {
+			if c := p.Call; !o.isInMovingQueue(c) && o.hasMajority(c) && o.enforced(clauseOf(c), o.excuses(c)...) {
 				o.check(c, workAhead[n.ID])
 			} else {
 				delete(o.calls, c)
@@ -122,13 +117,13 @@ func (o *Deadlines) tick() {
 	}
 	o.backlogs = append(o.backlogs, o.backlog(workAhead[:]))
 	o.judgeSample(workAhead[:])
-	for _, newest := range o.overtakers {
-		*newest = overtaker{}
-	}
+	o.servesLoad = 0
 }
 
-func (o *Deadlines) isOvertaken(c *env.Call) bool {
-	return c.CalledAt < o.overtakers.of(c.Server).calledAt && !isAdministrative(c)
+// isInMovingQueue reports whether the time of a call starts again. Under a load, a member need not
+// serve in order, nor get an equal share of the capacity. Load limits the wait instead.
+func (o *Deadlines) isInMovingQueue(c *env.Call) bool {
+	return o.servesLoad.Has(c.Node.ID) && !isAdministrative(c)
 }
 
 func (o *Deadlines) observeConnectivity() {

@@ -46,7 +46,7 @@ func (o *Deadlines) judgeSample(workAhead []func() time.Duration) {
 			stats.Judged++
 		case c.GivesUp():
 			stats.Unjudged++
-		case !mustServe || o.isOvertaken(c):
+		case !mustServe || o.isInMovingQueue(c):
 			h.deadline = deadline{}
 			return false
 		case o.isOverdue(c, &h.deadline, workAhead[c.Node.ID]):
