@@ -16,6 +16,8 @@ const (
 	longQueue = 500 * time.Millisecond
 	// lightFactor is how many times fewer commands a light member has in the queue than the heaviest.
 	lightFactor = 4
+	// expressTimeout stands in for a deadline, because no command overtakes the proposed work.
+	expressTimeout = 2 * longQueue
 	// groupGrowth lets a group of cheap commands catch up with their arrivals in a few rounds.
 	groupGrowth = 8
 )

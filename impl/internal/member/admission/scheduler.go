@@ -133,6 +133,9 @@ func (s *Scheduler) Reorder(queue []*call.Call) {
 	s.express.dropAnswered()
 	if s.mayOvertake(queue) {
 		s.express.choose(queue, s.env.Now)
+		if len(s.express.group) > 0 {
+			s.timeouts.Add(expressTimeout, s.env.Now)
+		}
 	}
 	s.express.advance(queue)
 }

@@ -236,8 +236,11 @@ func (w *Window) endPeriod(length time.Duration) {
 		inputs := completed / (completed + float64(a.outputs+b.outputs))
 		bytes := int(max(inputs*w.fairShare(), perPeriod+inputs*spareBytes))
 		wasWasted := a.wasWasted() || b.wasWasted()
-		if !wasWasted { // the commands that wait for the state machine take no room on a link
-			parked := int(perPeriod * float64(b.offLinks) / float64(length))
+		// The commands that wait for the state machine take no room on a link.
+		parked := int(perPeriod * float64(b.offLinks) / float64(length))
+		if !a.wasQueued && !b.wasQueued {
+			bytes = max(bytes, min(bytes+parked, int(reopenFactor*float64(w.bytes))))
+		} else if !wasWasted {
 			bytes = max(bytes, min(bytes+parked, w.bytes))
 		}
 		if bytes > w.bytes || !a.wasTimely && !b.wasTimely || b.wasQueued && b.wasWasted() {
