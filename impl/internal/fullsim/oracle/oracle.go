@@ -38,6 +38,7 @@ type Set struct {
 	Priorities *Priorities
 	Progress   *Progress
 	Quiescence *Quiescence
+	Quiet      *Quiet
 	Reads      *Reads
 	Rejects    *Rejects
 	Salvage    *Salvage
@@ -105,7 +106,7 @@ func New(w *env.World) *Set {
 	newCopies(c)
 	s.Progress = newProgress(c)
 	s.Deadlines = newDeadlines(c, s.History, s.Health, chosen)
-	newQuiet(c, s.Health, chosen)
+	s.Quiet = newQuiet(c, s.Health, chosen)
 	s.Idle = newIdle(c)
 	s.Quiescence = newQuiescence(c, states, s.Watch, s.Tasks)
 

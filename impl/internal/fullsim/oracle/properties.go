@@ -163,8 +163,8 @@ const (
 	propertyChosen = "Chosen"
 
 	// Quiet: In a cluster that nothing has troubled for five leader timeouts, no call waits for a
-	// timer, nobody suspects the leader, and all agree who that is. Administrative calls take a
-	// few timeouts at most. A removed process is no trouble. No event loop spins.
+	// timer, nobody suspects the leader, and all agree who that is. Administrative calls and a
+	// failover take a few timeouts at most. A removed process is no trouble. No event loop spins.
 	propertyQuiet = "Quiet"
 
 	// Warnings: Each warning in a member's log has a cause: warnings.go lists them. After a file

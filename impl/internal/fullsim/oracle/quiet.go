@@ -25,7 +25,7 @@ type Quiet struct {
 // checks. Each batch leaves a few timers behind; a loop that does not sleep has thousands.
 const maxIdleTurns = 3000
 
-func newQuiet(c checker, health *Health, ledger *ledger) {
+func newQuiet(c checker, health *Health, ledger *ledger) *Quiet {
 	o := &Quiet{checker: c, health: health, ledger: ledger}
 	c.world.On.Tick.Do(o.checkLeader)
 	c.world.On.CallEnded.Do(o.checkCall)
@@ -50,6 +50,7 @@ func newQuiet(c checker, health *Health, ledger *ledger) {
 		}
 	})
 	c.world.On.Tick.Do(o.checkSleeps)
+	return o
 }
 
 // relayTimeouts is for how many leader timeouts after a fault commands may stay with a relay.
@@ -172,5 +173,29 @@ func (o *Quiet) checkCall(c *env.Call) {
 	if enforced && c.Idle > o.idleLimit(c.Method) {
 		o.violate(clauseNoTimer, "%s at %v has waited for a timeout: for %v of its %v, nothing was in progress. %s",
 			c.Method, c.Node, c.Idle, o.world.Now-c.CalledAt, o.world.Describe())
+	}
+}
+
+// Failover is called when a node of a quiet cluster has crashed or, if it is n, has restarted. It
+// returns what to call when n has served a command and a read.
+func (o *Quiet) Failover(victim, n *env.Node) (served func()) {
+	timeouts := time.Duration(1)
+	switch victim.ID {
+	case n.ID:
+		timeouts = 5 + 2*o.world.StateTime/o.world.Timeout()
+	case o.world.Ballot.Leader:
+		timeouts = 4 // a majority stalls after one timeout, and the first of them campaigns
+	}
+	// A read falls back to the log only after a timeout, if too few of the others can answer it.
+	if o.world.OldReleaseUntil(1) > o.world.Now {
+		timeouts += 3
+	}
+
+	before := o.world.IdleTime()
+	return func() {
+		if idle := o.world.IdleTime() - before; idle > timeouts*o.world.Timeout() {
+			o.violate(propertyQuiet, "after the crash of %v, %v serves a command and a read only after %v of idle time. %s",
+				victim, n, idle, o.world.Describe())
+		}
 	}
 }
