@@ -36,6 +36,11 @@ func newWaste(c checker, load *Load, ledger *ledger) *waste {
 	o := &waste{checker: c, load: load, ledger: ledger, needs: map[*Command]int{}}
 	c.world.On.Sent.Do(o.checkFrame)
 	c.world.On.CallEnded.Do(o.countCall)
+	c.world.On.TurnEnded.Do(func(s *env.Server) { // it may have caught up when it asks its successor
+		if load.isActive && s.Stages.Has(plan.Transferring) && o.lagsBehindQueries(s) {
+			load.transferAt = c.world.Now
+		}
+	})
 	ledger.onRepeat = o.checkRepeat
 	return o
 }
@@ -49,9 +54,6 @@ func (o *waste) checkFrame(f env.Frame) {
 	o.sent += len(f.Bytes)
 
 	for i := range f.Parts {
-		if _, ok := f.Parts[i].Message.(peermsg.LeadRequest); ok && o.lagsBehindQueries(f.From) {
-			o.load.transferAt = o.world.Now
-		}
 		if m, ok := f.Parts[i].Paxos.(paxos.Prepare); ok && o.campaign.Less(m.BallotNum) {
 			o.campaign = m.BallotNum
 			o.world.Stats.Load.Campaigns++
