@@ -127,10 +127,14 @@ func (t *Tracker) Update(node *paxos.Node) (resend bool) {
 		highest = a.BallotNum
 	}
 
+	// On slow links, a leader's Replica tries another route during each round. To follow it would
+	// drop the peers' commands each time, just before they are decided.
+	leadsSlowly := base.IsLeading(node) && node.Replica.TimeoutFactor() > 1
+
 	leader, isGuess := highest.Leader, false
 	if route := node.Replica.Leader; route == t.env.Self {
 		leader = route
-	} else if leader == 0 || leader == t.env.Self {
+	} else if leader == 0 || leader == t.env.Self && !leadsSlowly {
 		leader, isGuess = route, true
 	}
 

@@ -129,6 +129,25 @@ func TestRouteOfTheReplicaDoesNotSayWhoLeads(t *testing.T) {
 	require.EqualValues(t, 2, tracker.Presumed())
 }
 
+func TestSlowLeaderKeepsItsCommands(t *testing.T) {
+	node, tracker := membertest.Node(), newTestTracker()
+	membertest.Deliver(t, node, 2, paxos.Prepare{BallotNum: paxos.Ballot{N: 1, Leader: 2}, Slot: 1})
+	for range paxos.LeaderTimeout / paxos.FollowInterval {
+		node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.FollowTimeout}, &paxos.Out{})
+	}
+	membertest.Elect(t, node)
+	require.Equal(t, 2, node.Replica.TimeoutFactor())
+	require.True(t, tracker.Update(node))
+
+	node.Replica.Leader = 2
+	require.False(t, tracker.Update(node))
+	require.True(t, tracker.IsSelf())
+
+	membertest.Deliver(t, node, 3, paxos.Preempted{PreemptedBy: paxos.Ballot{N: 9, Leader: 3}})
+	require.True(t, tracker.Update(node))
+	require.EqualValues(t, 3, tracker.Presumed())
+}
+
 func TestMemberIsCaughtUpIfNobodyHasLedForAWhile(t *testing.T) {
 	node, tracker := membertest.Node(), newTestTracker()
 	require.False(t, tracker.IsCaughtUp())
