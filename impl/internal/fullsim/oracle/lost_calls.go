@@ -1,7 +1,6 @@
 package oracle
 
 import (
-	"slices"
 	"time"
 
 	"multipaxos/impl/internal/fullsim/env"
@@ -31,18 +30,30 @@ func (o *Deadlines) backlog(workAhead []func() time.Duration) (most time.Duratio
 	return most
 }
 
-// isLost reports whether nothing would explain that a call has timed out.
+// isLost reports whether a call that times out has waited through a lull: a time without trouble that
+// is longer than a leader timeout, and far longer than any backlog in it.
 func (o *Deadlines) isLost(c *env.Call) bool {
-	if c.Timeout() <= o.world.Timeout() || !o.MustServe(c) || !o.world.CalmSince(c.CalledAt) {
+	if !o.MustServe(c) || !o.world.CalmSince(o.world.Now-env.TickEvery) {
 		return false
 	}
-	during := o.backlogs[min(int(c.CalledAt/env.TickEvery), len(o.backlogs)-1):]
-	return slices.Max(during) < c.Timeout()/collapseFactor
+	timeOf := func(tick int) time.Duration {
+		return min(max(time.Duration(tick)*env.TickEvery, c.CalledAt), c.CalledAt+c.Timeout())
+	}
+	for first := int(c.CalledAt / env.TickEvery); first < len(o.backlogs); first++ {
+		most := o.backlogs[first]
+		for next := first + 1; next <= len(o.backlogs) && most < c.Timeout()/collapseFactor; next++ {
+			most = max(most, o.backlogs[min(next, len(o.backlogs)-1)])
+			if lull := timeOf(next) - timeOf(first); lull > o.world.Timeout() && most < lull/collapseFactor {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (o *Deadlines) checkLost(c *env.Call) {
 	if env.TimedOut(c.Err) && o.isLost(c) {
-		o.violate(clauseLostCall, "%s(%s) at %v has timed out after %v, without a fault or a backlog. %s", c.Method,
-			c.Name, c.Node, o.world.Now-c.CalledAt, o.world.Describe())
+		o.violate(clauseLostCall, "%s(%s) at %v has timed out after %v, despite a time without faults or backlog. %s",
+			c.Method, c.Name, c.Node, o.world.Now-c.CalledAt, o.world.Describe())
 	}
 }

@@ -127,7 +127,7 @@ func (o *Options) drawCallers() {
 	const stream = 1 << 61
 	const lingerTimeouts = 300 // far more than Progress allows a call
 	d := dice{sim.Seeded(o.Seed ^ stream)}
-	if !d.oneIn(20) {
+	if !d.oneIn(40) {
 		o.Linger = lingerTimeouts * o.timeout()
 	}
 	o.HandlerTimeout = oneOf(d, 0, 50*o.timeout())

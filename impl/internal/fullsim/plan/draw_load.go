@@ -144,7 +144,7 @@ func (d dice) addLoad(o *Options) {
 		firstCancel := seconds(l.Deadline.Seconds() * level / surplus)
 		l.For = max(l.For, min(2*firstCancel+l.Deadline, longestPeakTimeouts*o.timeout()).Truncate(ms))
 	}
-	l.Patient = oneOf(d, 0, 2, 2, 10)
+	l.Patient = oneOf(d, 0, 2, 10, 30)
 	if d.oneIn(5) {
 		l.For = min(l.For, patientPeakTimeouts*o.timeout()+patientPeakDelays*o.Delay)
 		l.Deadline = 0

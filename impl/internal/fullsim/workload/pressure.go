@@ -140,7 +140,8 @@ func (l *Load) overload(n *env.Node) {
 // node has no quorum, a queue that keeps them outgrows the number of callers. In some runs, floods
 // have no commands, which would also renew the request IDs that reads use up.
 //
-// If the timeout is long enough for a healthy member, most callers linger while theirs is one.
+// Most callers linger while their member must serve them. If even a healthy member would miss the
+// timeout, they do so only in half of the runs.
 func (l *Load) flood(n *env.Node, d time.Duration) {
 	const callers, impatient, calls = 10, 2, 100
 	timeout := max(min(d, 2*time.Second)/calls, time.Millisecond)
@@ -148,7 +149,7 @@ func (l *Load) flood(n *env.Node, d time.Duration) {
 	until := l.world.Now + timeout*calls
 	for i := range callers {
 		l.world.Go(func() {
-			l.world.Running.Lingers = i >= impatient && timeout > l.usualCall()
+			l.world.Running.Lingers = i >= impatient && (timeout > l.usualCall() || l.world.Seed%2 == 0)
 			for l.world.Now < until {
 				next := l.world.Now + timeout
 				switch {
