@@ -124,7 +124,8 @@ func TestMutants(t *testing.T) {
 
 	for _, m := range mutants {
 		t.Run(m.ID, func(t *testing.T) {
-			cmd, err := binary.Command(t.Context(), m.ID, "-test.short=false",
+			// Some mutants do their harm only in some orders of the goroutines.
+			cmd, err := binary.Command(t.Context(), m.ID, "-test.short=false", "-test.count=20", "-test.failfast",
 				"-test.run=^TestLongWorkloads$/^"+m.Header["killed-by"]+"$")
 			require.NoError(t, err)
 			outcome, err := mutant.RunTest(t.Context(), cmd, ".", 0)
