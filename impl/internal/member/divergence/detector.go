@@ -57,6 +57,7 @@ type Detector struct {
 
 	comparisons []*comparison // the most recent ones, by ascending slot
 	judgedAt    [paxos.MaxAddress + 1]paxos.Slot
+	decidedAt   [paxos.MaxAddress + 1]paxos.Slot // likewise, for the verdicts right and wrong
 	divergent   paxos.Addresses
 	disputed    paxos.Addresses // disagree, and nobody can tell who is right
 }
@@ -96,6 +97,7 @@ func New(env *base.Env, c Config) *Detector {
 	d.since = 1 // the node that bootstraps the cluster applies all slots itself
 	// A restart replays old reports from the log. They must not undo the saved quarantine state.
 	d.judgedAt[d.env.Self] = s.slot
+	d.decidedAt[d.env.Self] = s.slot
 	if s.Quarantined {
 		d.divergent = paxos.AddressesOf(d.env.Self)
 	}
@@ -133,6 +135,7 @@ func (d *Detector) ObserveSnapshot(from paxos.NodeID, slot paxos.Slot) {
 		// After a restart, the snapshot may be older than the last verdict.
 		d.quarantine.slot = max(d.quarantine.slot, slot)
 		d.judgedAt[d.env.Self] = d.quarantine.slot
+		d.decidedAt[d.env.Self] = d.quarantine.slot
 		d.unsaved = true
 		d.doubt(slot)
 	}
@@ -279,13 +282,17 @@ const usualCauses = "Snapshot writes a map in random order, as encoding/gob does
 
 func (d *Detector) applyVerdict(c *comparison, v verdict, members paxos.Addresses) {
 	for _, a := range (v.right | v.wrong | v.undecided).List() {
-		if c.slot < d.judgedAt[a] || a == d.env.Self && d.isAboutFormerState(c) {
+		if c.slot < d.decidedAt[a] || a == d.env.Self && d.isAboutFormerState(c) {
 			continue
 		}
 		one := paxos.AddressesOf(a)
-		d.judgedAt[a] = c.slot
-		d.disputed = d.disputed&^one | v.undecided&one
+		if c.slot >= d.judgedAt[a] {
+			d.judgedAt[a] = c.slot
+			d.disputed = d.disputed&^one | v.undecided&one
+		}
+		// A slow member's report may decide a comparison after later ones have ended undecided.
 		if !v.undecided.Has(a) {
+			d.decidedAt[a] = c.slot
 			d.divergent = d.divergent&^one | v.wrong&one
 		}
 		if a == d.env.Self && !v.undecided.Has(a) {
