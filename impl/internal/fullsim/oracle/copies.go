@@ -24,8 +24,8 @@ type copies struct {
 type cargo struct {
 	from, to *env.Server
 	slot     paxos.Slot
-	ballot   paxos.Ballot // of an Accept
-	chunkEnd uint64       // of a chunk
+	ballot   paxos.Ballot // set only for an Accept
+	chunkEnd uint64       // set only for a chunk
 }
 
 func (c cargo) String() string {
@@ -99,7 +99,7 @@ func (o *copies) checkCopy(c cargo, size int, arrival time.Duration) {
 		return
 	}
 
-	const maxDuplicateDelay = time.Second // of a request, on a lossy link
+	const maxDuplicateDelay = time.Second // how late a lossy link may duplicate a request
 	if !o.enforced(clauseNoCopies,
 		unless{o.world.OldReleaseUntil(1) > t.sentAt, "release 2"}, // it cannot say what has arrived
 		unless{!o.undisturbedSince(t.sentAt - maxDuplicateDelay), "the first copy may be lost"},

@@ -39,7 +39,7 @@ type Deadlines struct {
 	servesLoad paxos.Addresses // the members that have served a call of the load since the last tick
 	streaks    map[*env.Process]streak
 	sample     hangSample
-	backlogs   []time.Duration // by tick: the most work ahead at any node, or Never soon after any trouble
+	backlogs   []time.Duration // largest backlog at each tick, or Never during and soon after a fault
 
 	// repeatedBelow bounds the slots with commands that a node has repeated during its last fault.
 	repeatedBelow [paxos.MaxAddress + 1]paxos.Slot

@@ -24,9 +24,9 @@ const (
 	burstGrowth = 3
 )
 
-// HasRoom reports whether more commands may follow those in flight. hasBacklog says whether decisions
-// wait for the state machine. applying is the length of its current call: what arrives during a long
-// one must be decided when it ends.
+// HasRoom reports whether the leader may propose another batch. hasBacklog is true if decisions are
+// waiting for the state machine. applying is the duration of its current call, which raises the
+// limit so that the commands arriving during a long call are decided when it ends.
 func (s *Scheduler) HasRoom(inFlight [call.NumTracks]int, hasBacklog bool, applying time.Duration) bool {
 	commands := inFlight[call.InOrder] + inFlight[call.Urgent] + inFlight[call.Express]
 	s.burst = min(s.burst, commands)

@@ -39,7 +39,7 @@ type Scheduler struct {
 	answeredTrack call.Track
 
 	givingUpUntil  time.Time
-	turn           turn // of the last proposed command
+	turn           turn // the turn in which the last command was proposed
 	lastUrgentFrom paxos.NodeID
 
 	// The commands of these members state no deadlines, but are few: see Window.SetQuota.

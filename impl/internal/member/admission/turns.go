@@ -20,8 +20,8 @@ func (c *cost) add(commands int, took time.Duration) {
 	c.commands, c.took = kept*c.commands+float64(commands), kept*c.took+float64(took)
 }
 
-// A turn is a row of urgent commands, or of others. Turns take similar times, because a cheap command
-// that alternated with costly ones would get only their low rate.
+// A turn is a run of consecutive commands that are all urgent, or all not. Turns are measured in
+// time, because alternating by count would limit cheap commands to the rate of costly ones.
 type turn struct {
 	isUrgent bool
 	spent    time.Duration
@@ -41,8 +41,8 @@ func (s *Scheduler) charge(t *turn, c *call.Call) {
 		*t = turn{isUrgent: isUrgent}
 	}
 	onLink := time.Duration(c.Size()) * time.Second / slowestLink
-	if !s.window.MayBeLate(s.window.Links()) {
-		onLink = min(onLink, maxLinkCharge)
+	if onLink > maxLinkCharge && !s.window.MayBeLate(s.window.Links()) {
+		onLink = maxLinkCharge
 	}
 	t.spent = min(t.spent+max(s.costOf(c.Track), onLink, minCharge), time.Hour)
 }

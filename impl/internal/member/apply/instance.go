@@ -25,7 +25,7 @@ type instance struct {
 	machine  paxos.StateMachine // a *batch.Machine, except in tests
 	store    *store.Machine     // the inner machine, if that is a store
 	ahead    []appliedBatch     // applied, but not yet by the Replica
-	lastTook time.Duration      // of the batch that has last left ahead
+	lastTook time.Duration      // execution time of the last batch returned by Apply
 	restored bool               // it already has the state that the Replica is going to restore
 	failure  error
 	log      *slog.Logger

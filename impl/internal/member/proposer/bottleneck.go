@@ -9,7 +9,7 @@ import (
 // A bottleneck tells what the leader's batches spend their time on: the distance, the latency of the
 // disk, or its bandwidth. It compares measured times, so it assumes nothing about the hardware.
 type bottleneck struct {
-	roundTrip     base.WindowedMin // of a batch, with its fsync
+	roundTrip     base.WindowedMin // shortest recent batch latency, including the fsync
 	lastRoundTrip time.Duration    // unlike the minimum, it includes the time that the load takes
 	fsync         time.Duration    // a moving average
 	idleFsync     time.Duration    // an fsync that has little to write

@@ -44,7 +44,7 @@ type Queue struct {
 	pending  base.Usage // queries in all groups
 	canceled int        // cancellations since the last sweep
 
-	timeouts admission.Timeouts // of the queries that have waited long for the state
+	timeouts admission.Timeouts // timeouts of queries that waited for commands to be applied
 
 	members   int
 	roundTrip time.Duration
