@@ -12,8 +12,9 @@ type bottleneck struct {
 	roundTrip     base.WindowedMin // shortest recent batch latency, including the fsync
 	lastRoundTrip time.Duration    // unlike the minimum, it includes the time that the load takes
 	fsync         time.Duration    // a moving average
-	idleFsync     time.Duration    // an fsync that has little to write
-	distance      time.Duration    // the round trip between the leader and a majority
+	lastFsyncs    [2]time.Duration
+	idleFsync     time.Duration // an fsync that has little to write
+	distance      time.Duration // the round trip between the leader and a majority
 }
 
 const (
@@ -35,19 +36,29 @@ func (b *bottleneck) recordBatch(roundTrip time.Duration) {
 func (b *bottleneck) recordFsync(fsync time.Duration) {
 	// The sample is capped, because one hiccup of the disk must not stop a long link's pipeline.
 	b.fsync += (min(fsync, 2*b.fsync+time.Millisecond) - b.fsync) / 8
+	b.lastFsyncs = [2]time.Duration{fsync, b.lastFsyncs[0]}
 }
 
+// busyFsync is the duration of an fsync under the current load. The average alone would notice a
+// burst only after that has filled the window. Two samples count, as large and small turns alternate.
+func (b *bottleneck) busyFsync() time.Duration { return max(b.fsync, b.lastFsyncs[0], b.lastFsyncs[1]) }
+
 func (b *bottleneck) setPath(distance, idleFsync time.Duration) {
-	// Probes wait for the fsyncs of a saturated disk, which would make it look like a distance.
-	if !b.isDiskBandwidth() {
+	// Probes wait for the fsyncs of a busy disk. If that passed for a distance, more bytes would be
+	// in flight, and the probes would wait longer still.
+	rise := distance - b.distance
+	isDueToLoad := rise > 0 && rise < fsyncsPerPong*(b.busyFsync()-idleFsync)
+	if !isDueToLoad && !b.isDiskBandwidth() {
 		b.distance = distance
 	}
 	b.idleFsync = idleFsync
 }
 
 // isDistance reports whether even the fastest batches take long enough for a pipeline to pay.
-func (b *bottleneck) isDistance() bool {
-	return b.roundTrip.Get() >= max(2*minProposalGap, time.Duration(pipelinedFsyncs*float64(b.fsync)))
+func (b *bottleneck) isDistance() bool { return b.roundTripOutweighs(b.fsync) }
+
+func (b *bottleneck) roundTripOutweighs(fsync time.Duration) bool {
+	return b.roundTrip.Get() >= max(2*minProposalGap, time.Duration(pipelinedFsyncs*float64(fsync)))
 }
 
 // isDiskLatency reports whether saving an fsync gains more than starting early, even for full batches.
@@ -57,5 +68,6 @@ func (b *bottleneck) isDiskLatency() bool {
 
 // isDiskBandwidth reports whether more bytes in flight would only wait longer for the disk.
 func (b *bottleneck) isDiskBandwidth() bool {
-	return b.fsync > saturatedCommits*(b.distance+b.idleFsync) && !b.isDistance()
+	fsync := b.busyFsync()
+	return fsync > saturatedCommits*(b.distance+b.idleFsync) && !b.roundTripOutweighs(fsync)
 }

@@ -107,6 +107,7 @@ func TestLanesAreKeptUnlessTheDiskIsSaturated(t *testing.T) {
 		{"an idle disk", 0, ms, ms, true},
 		{"a busy disk at some distance", 5 * ms, 10 * ms, 15 * ms, true},
 		{"a saturated disk", 0, 10 * ms, 15 * ms, false},
+		{"its queue looks like a distance", 10 * ms, 4 * ms, 15 * ms, true},
 		{"probes wait for it", 10 * ms, 10 * ms, 15 * ms, false},
 		{"the near follower fails", 40 * ms, 10 * ms, 50 * ms, true},
 	} {
@@ -117,6 +118,17 @@ func TestLanesAreKeptUnlessTheDiskIsSaturated(t *testing.T) {
 		}
 		require.Equal(t, step.kept, p.SpareLanes() == base.MaxProposals/2, step.name)
 	}
+}
+
+func TestSaturationIsNoticedAtOnceAndAHiccupIsForgotten(t *testing.T) {
+	const ms = time.Millisecond
+	var b bottleneck
+	b.setPath(0, ms)
+	b.recordFsync(100 * ms)
+	require.True(t, b.isDiskBandwidth())
+	b.recordFsync(ms)
+	b.recordFsync(ms)
+	require.False(t, b.isDiskBandwidth())
 }
 
 func TestNextBatchWaitsForTheClientsOfTheLastAndForPauses(t *testing.T) {
