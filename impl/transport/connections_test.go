@@ -228,6 +228,6 @@ func TestSmallFramesAreWrittenDirectly(t *testing.T) {
 		}
 		sent, _ := q.counts()
 		assert.EqualValues(t, 2, sent)
-		assert.Len(t, q.take(sendBatch{}).bytes, 2*frameHeaderSize+maxDirectWrite+11)
+		assert.Len(t, q.take(sendBatch{}).bytes.head, 2*frameHeaderSize+maxDirectWrite+11)
 	}
 }

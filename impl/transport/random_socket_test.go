@@ -130,9 +130,9 @@ func (s *socketTest) put() []byte {
 	}
 	s.offered++
 	frame := bytes.Repeat([]byte{byte(s.offered), 1, 2, 3, 4, 5, 6}, size/7+1)[:size]
-	queued := len(s.q.pending)
+	queued := s.q.pending.len()
 	if s.taken {
-		queued += len(s.batch.bytes)
+		queued += s.batch.bytes.len()
 	}
 	fits := queued == 0 || queued+frameHeaderSize+size <= s.q.limit
 	require.Equal(s.t, fits, s.q.put(frame), "%d bytes with %d of %d queued", size, queued, s.q.limit)

@@ -426,7 +426,7 @@ func (p *process) pendingHeartbeat(to paxos.NodeID, bulk bool, l *link) bool {
 	q := p.peer(to).streams[streamIndex(bulk)].sendQueue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.pending) == l.queued()-l.inFlight+frameHeaderSize
+	return q.pending.len() == l.queued()-l.inFlight+frameHeaderSize
 }
 
 // receive checks that a frame is whole, and the next one of its connection.

@@ -68,9 +68,10 @@ func New(env *base.Env, c Config) *Outbox {
 }
 
 type peerOutbox struct {
-	frame []byte
-	bulk  []byte
-	full  [][]byte // the bulk frames before that one
+	frame     []byte
+	bulk      []byte
+	full      [][]byte // the bulk frames before that one
+	underused int      // consecutive flushes that have needed little of the memory of bulk
 
 	version      int  // from the peer's last greeting
 	knowsVersion bool // it has greeted, or shown that it never will
@@ -324,7 +325,7 @@ func (o *Outbox) flushBulk(to paxos.NodeID) {
 			o.depart(to, f)
 		}
 	}
-	p.full, p.bulk, p.queued = nil, recycle(p.bulk), p.queued[:0]
+	p.full, p.bulk, p.queued = nil, p.recycleBulk(), p.queued[:0]
 }
 
 // seal ends a frame with the stamp.
@@ -339,6 +340,22 @@ func (o *Outbox) transmit(to paxos.NodeID, frame []byte, bulk bool) bool {
 		return false
 	}
 	return true
+}
+
+// recycleBulk is recycle for the bulk frame. Batches that wait for the fsync of a checkpoint share a
+// frame, whose memory the usual ones do not need.
+func (p *peerOutbox) recycleBulk() []byte {
+	const (
+		maxSlack = 256 << 10
+		// Between two large frames, each batch in flight may have a small one for its decision.
+		maxUnderused = base.MaxProposals
+	)
+	if cap(p.bulk) <= 2*len(p.bulk)+maxSlack {
+		p.underused = 0
+	} else if p.underused++; p.underused > maxUnderused {
+		return nil
+	}
+	return recycle(p.bulk)
 }
 
 // recycle returns the buffer of a frame for reuse, unless it is large.
