@@ -50,18 +50,26 @@ func (m *recentMinimum) value() time.Duration { return min(m.last, m.current) }
 
 // A forecast tells whether a call that leaves its queue now gets its response in time, by rule 2.
 type forecast struct {
-	responses   uint64
-	respondedAt time.Time
-	latency     average // from leaving to the response
-	least       recentMinimum
+	responses uint64
+	latency   average // from leaving to the response
+	least     recentMinimum
+
+	// These describe the last response.
+	leftAt, respondedAt time.Time
+	lastLatency         time.Duration
 }
 
 func (f *forecast) observeResponse(leftAt, now time.Time) {
-	weight := min(max(1.0/latencySamples, float64(now.Sub(f.respondedAt))/float64(latencyMemory)), 1)
-	f.least.add(now.Sub(leftAt), now)
-	f.latency.add(now.Sub(leftAt), weight)
 	f.responses++
-	f.respondedAt = now
+	// The calls of a batch share their times. Unlike Equal, == is cheap, and a miss does no harm.
+	if f.responses > 1 && leftAt == f.leftAt && now == f.respondedAt {
+		f.latency.add(f.lastLatency, 1.0/latencySamples)
+		return
+	}
+	weight := min(max(1.0/latencySamples, float64(now.Sub(f.respondedAt))/float64(latencyMemory)), 1)
+	f.leftAt, f.respondedAt, f.lastLatency = leftAt, now, now.Sub(leftAt)
+	f.least.add(f.lastLatency, now)
+	f.latency.add(f.lastLatency, weight)
 }
 
 // safeLatency returns the time that is almost always enough.

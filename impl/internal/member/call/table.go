@@ -22,6 +22,13 @@ type callEntry struct {
 }
 
 func (t *Table) search(id uint64) (i int, found bool) {
+	// Commands mostly come and go in the order of their IDs.
+	switch n := len(t.entries); {
+	case n == 0 || id > t.entries[n-1].id:
+		return n, false
+	case id == t.entries[0].id:
+		return 0, true
+	}
 	return slices.BinarySearchFunc(t.entries, id, func(e callEntry, id uint64) int { return cmp.Compare(e.id, id) })
 }
 
