@@ -60,6 +60,7 @@ func parseReport(text string) (slot paxos.Slot, from paxos.NodeID, r checksumRep
 // verdict, because a missing report could still change any other.
 type comparison struct {
 	slot     paxos.Slot
+	number   int // see window.opened
 	openedAt time.Time
 	reported paxos.Addresses
 	reports  map[paxos.NodeID]checksumReport

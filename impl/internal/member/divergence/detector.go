@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"hash/crc32"
-	"slices"
 	"time"
 
 	"multipaxos/impl/batch"
@@ -55,23 +54,18 @@ type Detector struct {
 	applied      uint64    // commands that the state machine has applied
 	lastApplied  uint64    // at the last checksum
 
-	comparisons []*comparison // the most recent ones, by ascending slot
-	judgedAt    [paxos.MaxAddress + 1]paxos.Slot
-	decidedAt   [paxos.MaxAddress + 1]paxos.Slot // likewise, for the verdicts right and wrong
-	divergent   paxos.Addresses
-	disputed    paxos.Addresses // disagree, and nobody can tell who is right
+	window
+	judgedAt  [paxos.MaxAddress + 1]paxos.Slot
+	decidedAt [paxos.MaxAddress + 1]paxos.Slot // likewise, for the verdicts right and wrong
+	divergent paxos.Addresses
+	disputed  paxos.Addresses // disagree, and nobody can tell who is right
 }
 
 // DefaultInterval is the default of Config.Interval.
 const DefaultInterval = 30 * time.Second
 
-const (
-	// maxComparisons is how many comparisons stay open for late reports. A member that is still
-	// checksumming skips a request, so the latest comparison need not be the most complete.
-	maxComparisons = 4
-	// minRequestPeriod limits how often one member asks for a comparison.
-	minRequestPeriod = 5 * paxos.LeaderTimeout
-)
+// minRequestPeriod limits how often one member asks for a comparison.
+const minRequestPeriod = 5 * paxos.LeaderTimeout
 
 // Config is what a Detector needs.
 type Config struct {
@@ -209,17 +203,7 @@ func (d *Detector) HandleControlEntry(text string) {
 		return
 	}
 	d.pacer.observeReport(from, report.took, d.env.Now)
-
-	i, found := slices.BinarySearchFunc(d.comparisons, slot, func(c *comparison, slot paxos.Slot) int {
-		return cmp.Compare(c.slot, slot)
-	})
-	if !found {
-		d.comparisons = slices.Insert(d.comparisons, i, &comparison{slot: slot, openedAt: d.env.Now})
-	}
-	d.comparisons[i].add(from, report)
-	if len(d.comparisons) > maxComparisons {
-		d.comparisons = slices.Delete(d.comparisons, 0, 1)
-	}
+	d.addReport(slot, from, report, d.env.Now)
 }
 
 // RequestComparison asks for a comparison if one is due.
@@ -261,6 +245,7 @@ func (d *Detector) Evaluate(members paxos.Addresses) {
 		}
 	}
 	d.quarantineIfUnreadable(members)
+	d.trim()
 
 	// A removed member reports no more, and would otherwise be listed for ever.
 	d.divergent &= members.With(d.env.Self)

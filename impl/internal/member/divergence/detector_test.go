@@ -207,16 +207,29 @@ func TestDisputeIsReportedAfterAWaitForTheLastMember(t *testing.T) {
 	require.Equal(t, []paxos.NodeID{1}, d.status().Differ)
 }
 
-func TestOnlyRecentComparisonsTakeLateReports(t *testing.T) {
-	for later, want := range map[paxos.Slot][]paxos.NodeID{maxComparisons - 1: {2}, maxComparisons: nil} {
-		d := newDetectorTest(0, QuarantineState{})
-		for slot := range 1 + later {
-			d.report(5+slot, 0)
+func TestSlowChecksumDecidesAfterManyComparisons(t *testing.T) {
+	for wrong, sums := range map[paxos.NodeID][2]uint32{1: {1, 1}, 2: {1, 0}, 3: {0, 1}} {
+		// N3 reports on slot 20. It begins its next checksum just before that is in the log, or after it.
+		for _, next := range []paxos.Slot{50, 51, 53} {
+			d := newDetectorTest(0, QuarantineState{})
+			reportOfN3 := func(slot paxos.Slot, sum uint32) {
+				d.HandleControlEntry(formatReport(slot, 3, checksumReport{sum: sum}))
+				d.Evaluate(membertest.ThreeMembers)
+			}
+			for slot := paxos.Slot(1); slot < 200; slot++ {
+				d.report(slot, 0)
+				d.peersReport(slot, sums[0])
+				if slot == 50 {
+					reportOfN3(20, sums[1])
+				}
+				require.LessOrEqual(t, len(d.comparisons), 5*reach)
+			}
+			reportOfN3(next, sums[1])
+			require.Equal(t, []paxos.NodeID{wrong}, d.status().Differ)
+			require.Equal(t, wrong == 1, d.IsQuarantined())
+			d.Evaluate(paxos.AddressesOf(1))
+			require.Subset(t, []paxos.NodeID{1}, d.status().Differ, "the others have been removed")
 		}
-		d.peersReport(5, 1, 0)
-		require.Equal(t, want, d.status().Differ)
-		d.Evaluate(paxos.AddressesOf(1, 3))
-		require.Empty(t, d.status().Differ, "N2 has been removed")
 	}
 }
 
