@@ -16,9 +16,10 @@ import (
 // lasts through it has waited for a timeout.
 type Quiet struct {
 	checker
-	health     *Health
-	ledger     *ledger
-	longTurnAt time.Duration // when an event loop last spent a tenth of a timeout in one iteration
+	health      *Health
+	ledger      *ledger
+	longTurnAt  time.Duration // when an event loop last spent a tenth of a timeout in one iteration
+	queuedUntil time.Duration // when the last frame arrives that has had a long wait for its link
 }
 
 // maxIdleTurns is how many iterations without an input an event loop may have between two periodic
@@ -40,7 +41,7 @@ func newQuiet(c checker, health *Health, ledger *ledger) *Quiet {
 			o.checkStall(n)
 		}
 	})
-	c.world.On.Sent.Do(o.observeRelay)
+	c.world.On.Sent.Do(o.observeRelay, o.observeQueue)
 	c.world.On.TurnEnded.Do(func(s *env.Server) {
 		if s.Status.Quarantined && s.Stages.Has(plan.Campaigning) {
 			o.health.unsettledAt = o.world.Now // its Prepare leaves when the quarantine ends
@@ -67,6 +68,15 @@ func (o *Quiet) observeRelay(f env.Frame) {
 		if _, ok := f.Parts[i].Message.(*peermsg.Command); ok {
 			o.health.unsettledAt = o.world.Now
 		}
+	}
+}
+
+// observeQueue notes a link that lags so much that the leader may pause for it. That does not depend
+// on the leader timeout, so Health may still call the cluster quiet.
+func (o *Quiet) observeQueue(f env.Frame) {
+	const maxLag = 50 * time.Millisecond
+	if o.world.Node(f.To) != nil && f.Arrival()-o.world.Now > o.world.Delay+maxLag {
+		o.queuedUntil = max(o.queuedUntil, f.Arrival())
 	}
 }
 
@@ -169,6 +179,7 @@ func (o *Quiet) checkCall(c *env.Call) {
 	needsOldNode := o.world.OldReleaseUntil(1) > c.CalledAt && isAdministrative(c)
 	enforced := o.enforced(clauseNoTimer,
 		unless{atOldNode || needsOldNode, "release 2"},
+		unless{c.IsCommand() && o.queuedUntil > c.CalledAt-o.world.Timeout(), "the leader may pause for a full link"},
 		unless{o.dropsDecisions(), "a few commands exceed the lowered limit of held decisions"})
 	if enforced && c.Idle > o.idleLimit(c.Method) {
 		o.violate(clauseNoTimer, "%s at %v has waited for a timeout: for %v of its %v, nothing was in progress. %s",

@@ -162,7 +162,9 @@ func (o *refusals) lacksSuccessor(c *env.Call) bool {
 		return !o.health.wasTroubled(n, c) && o.world.OldReleaseUntil(n.ID) < c.CalledAt
 	}
 	if c.Target != 0 {
-		return !fit(o.world.Node(c.Target))
+		// Only a greeting tells the target's version then, and the member may have had none since its start.
+		mayLackGreeting := o.world.Unversioned && o.health.wasTroubled(c.Node, c)
+		return !fit(o.world.Node(c.Target)) || mayLackGreeting
 	}
 
 	// The chosen successor may be quarantined meanwhile, and a slow one does not count as caught
