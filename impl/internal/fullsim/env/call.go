@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"multipaxos/impl/member"
@@ -41,6 +42,7 @@ type Call struct {
 	Absent  paxos.Addresses // the argument of Bootstrap
 
 	CalledAt    time.Duration
+	EndedAt     time.Duration // or 0
 	TakenAt     time.Duration // when the iteration of the event loop began that has taken it, or 0
 	TurnsBefore int           // iterations before the call
 	Queued      Usage         // see noteQueues
@@ -50,6 +52,8 @@ type Call struct {
 	deadline time.Duration
 	linger   time.Duration // see Options.Linger
 	cancel   context.CancelCauseFunc
+
+	statesTimeout bool
 }
 
 // These errors stand for the connection between a caller and a member's process.
@@ -74,6 +78,7 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 	}
 	if timeout != Never && w.knowsDeadline() {
 		c.Context = deadlineContext{c.Context, w, c.deadline + c.linger}
+		c.statesTimeout = true
 	} else if timeout < w.HandlerTimeout-c.linger {
 		c.Context = deadlineContext{c.Context, w, w.Now + w.HandlerTimeout}
 	}
@@ -87,6 +92,7 @@ func (n *Node) Call(method string, timeout time.Duration, f func(*Call) error) e
 
 	w.On.CallBegan.emit(c)
 	c.runConnected(f)
+	c.EndedAt = w.Now
 	w.On.CallEnded.emit(c)
 
 	s.PendingCalls--
@@ -127,6 +133,14 @@ func (w *World) knowsDeadline() bool {
 
 // Timeout returns how long the caller waits at least.
 func (c *Call) Timeout() time.Duration { return c.deadline - c.CalledAt }
+
+// IsLike reports whether a member has no reason to serve c before an earlier call.
+func (c *Call) IsLike(earlier *Call) bool {
+	kind := func(c *Call) string { return c.Method + strings.TrimRight(c.Name, "0123456789") }
+	mayBeEasier := c.Size < earlier.Size || c.Method == "ReadWithin"
+	return c.Timeout() == earlier.Timeout() && c.statesTimeout == earlier.statesTimeout && !mayBeEasier &&
+		kind(c) == kind(earlier)
+}
 
 // GivesUp reports whether the caller would leave now, if the call had not returned.
 func (c *Call) GivesUp() bool {

@@ -39,7 +39,9 @@ type Deadlines struct {
 	servesLoad paxos.Addresses // the members that have served a call of the load since the last tick
 	streaks    map[*env.Process]streak
 	sample     hangSample
-	backlogs   []time.Duration // largest backlog at each tick, or Never during and soon after a fault
+	arrivals   perServer[[]*env.Call] // all calls, in the order in which they began
+	timedOutAt time.Duration          // when one last did
+	backlogs   []time.Duration        // largest backlog at each tick, or Never during and soon after a fault
 
 	// repeatedBelow bounds the slots with commands that a node has repeated during its last fault.
 	repeatedBelow [paxos.MaxAddress + 1]paxos.Slot
@@ -70,7 +72,7 @@ const (
 func newDeadlines(c checker, history *History, health *Health, ledger *ledger) *Deadlines {
 	o := &Deadlines{checker: c, history: history, health: health, ledger: ledger, calls: map[*env.Call]*deadline{},
 		streaks: map[*env.Process]streak{}}
-	c.world.On.CallBegan.Do(o.sample.offer)
+	c.world.On.CallBegan.Do(o.sample.offer, o.observeArrival)
 	c.world.On.Tick.Do(o.tick)
 	c.world.On.CallEnded.Do(func(call *env.Call) {
 		o.checkStreak(call)

@@ -1,6 +1,8 @@
 package oracle
 
 import (
+	"slices"
+	"sort"
 	"time"
 
 	"multipaxos/impl/internal/fullsim/env"
@@ -30,10 +32,45 @@ func (o *Deadlines) backlog(workAhead []func() time.Duration) (most time.Duratio
 	return most
 }
 
-// isLost reports whether a call that times out has waited through a lull: a time without trouble that
-// is longer than a leader timeout, and far longer than any backlog in it.
+// isLost reports whether nothing explains that a call times out.
 func (o *Deadlines) isLost(c *env.Call) bool {
-	if !o.MustServe(c) || !o.world.CalmSince(o.world.Now-env.TickEvery) {
+	return o.MustServe(c) && (o.hasOutlastedLull(c) || o.wasSkipped(c))
+}
+
+func (o *Deadlines) observeArrival(c *env.Call) {
+	calls := o.arrivals.of(c.Server)
+	*calls = append(*calls, c)
+}
+
+// wasSkipped reports whether the next calls that are like c were served while it had a third of its
+// time left. No backlog explains that, unless others time out too, or a fault has changed the order.
+func (o *Deadlines) wasSkipped(c *env.Call) bool {
+	const witnesses = 3 // as an overload begins, the members pass over some calls and serve others
+	changedAt := max(o.changedAt, o.world.ChangedAt, o.world.EchoesUntil, o.timedOutAt)
+	isFaulty := func(n *env.Node) bool { return n.Up() && n.Faulty() }
+	if c.Timeout() < plan.PromisedDeadline || changedAt >= c.CalledAt || o.world.AnyNode(isFaulty) {
+		return false
+	}
+	calls, servedBy, served := *o.arrivals.of(c.Server), c.CalledAt+c.Timeout()*2/3, 0
+	calls = calls[sort.Search(len(calls), func(i int) bool { return calls[i].CalledAt >= c.CalledAt }):]
+	for _, next := range calls[slices.Index(calls, c)+1:] {
+		if !next.IsLike(c) {
+			continue
+		}
+		if next.EndedAt == 0 || next.EndedAt > servedBy || next.Err != nil {
+			return false
+		}
+		if served++; served == witnesses {
+			return true
+		}
+	}
+	return false
+}
+
+// hasOutlastedLull reports whether a call has waited through a time without trouble that is longer
+// than a leader timeout, and far longer than any backlog in it.
+func (o *Deadlines) hasOutlastedLull(c *env.Call) bool {
+	if !o.world.CalmSince(o.world.Now - env.TickEvery) {
 		return false
 	}
 	timeOf := func(tick int) time.Duration {
@@ -52,8 +89,12 @@ func (o *Deadlines) isLost(c *env.Call) bool {
 }
 
 func (o *Deadlines) checkLost(c *env.Call) {
-	if env.TimedOut(c.Err) && o.isLost(c) {
-		o.violate(clauseLostCall, "%s(%s) at %v has timed out after %v, despite a time without faults or backlog. %s",
+	if !env.TimedOut(c.Err) {
+		return
+	}
+	if o.isLost(c) {
+		o.violate(clauseLostCall, "%s(%s) at %v has timed out after %v, which no fault or backlog explains. %s",
 			c.Method, c.Name, c.Node, o.world.Now-c.CalledAt, o.world.Describe())
 	}
+	o.timedOutAt = o.world.Now
 }

@@ -17,7 +17,7 @@ const CommandOverhead = 32
 const (
 	PromisedRate     = 10e6 / 8
 	PromisedDiskRate = 10e6
-	promisedDeadline = 250 * ms
+	PromisedDeadline = 250 * ms
 )
 
 // A Demand counts calls of a Load, by node.
@@ -85,7 +85,7 @@ func ShortestDeadline(o *Options) time.Duration {
 	if isBoundByBytes(o) {
 		return max(time.Second, 20*IdleCall(o))
 	}
-	return max(promisedDeadline, 20*IdleCall(o))
+	return max(PromisedDeadline, 20*IdleCall(o))
 }
 
 // isBoundByBytes reports whether the links or the disks limit the capacity.

@@ -67,7 +67,7 @@ func (d dice) addGroups(o *Options) {
 	groups := make([]UserGroup, oneOf(d, 1, 2, 2, 3))
 	for i := range groups {
 		slack := oneOf(d, 1.25, 1.5, 1.8, 2.5, 4)
-		groups[i].Deadline = max(promisedDeadline, seconds(slack*(idle+queue).Seconds()).Truncate(ms))
+		groups[i].Deadline = max(PromisedDeadline, seconds(slack*(idle+queue).Seconds()).Truncate(ms))
 	}
 	o.Users.Groups = groups
 	o.Users.For = usersDeadlines*o.Users.longestDeadline() + failoverTimeouts*o.timeout()
