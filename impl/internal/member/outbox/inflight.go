@@ -240,6 +240,9 @@ func (o *Outbox) MarkDrained(to paxos.NodeID, pingedAt time.Time) {
 	o.peers[to].roundTrip = o.env.Since(pingedAt)
 	o.peers[to].drainedAt = pingedAt
 	o.peers[to].forget(func(f flight) bool { return !f.pingedAt.IsZero() && !f.pingedAt.After(pingedAt) })
+	if !o.peers[to].leftovers.leftAt.After(pingedAt) {
+		o.peers[to].leftovers = leftovers{}
+	}
 }
 
 // BulkRoundTrip returns how long the last answered ping behind a peer's data took.

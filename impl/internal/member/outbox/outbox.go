@@ -79,6 +79,7 @@ type peerOutbox struct {
 	record
 	accepts   *sentAccepts // nil until the first Accept
 	window    catchUpWindow
+	leftovers leftovers
 	expiredAt time.Time // see expireEstimates
 }
 

@@ -28,6 +28,7 @@ type route struct {
 	waitingSince time.Time // since when it has owed a response; zero if it owes none
 	probedAt     time.Time // when it was first probed after it was last heard
 	losesOldest  bool      // its last list lacked the oldest command
+	withholds    bool      // the commands count as forwarded, but wait for room on its link
 	rounds       uint      // how often all hops have failed in turn, since the last response
 	suspicion    bool      // see SuspectsLeader
 }
@@ -43,15 +44,23 @@ const (
 
 // Redirect queues all pending commands again, for the given leader.
 func (r *Router) Redirect(leader paxos.NodeID) {
-	r.route = route{leader: leader}
 	r.switchHop(leader)
+	r.route = route{leader: leader, hop: leader, chosenAt: r.env.Now}
 }
 
 // switchHop queues all pending commands again. The earlier hop may already have had some of them
 // applied; sessions filter the duplicates. The commands of peers are dropped: each peer finds a
 // route itself.
 func (r *Router) switchHop(hop paxos.NodeID) {
-	r.route.hop, r.route.chosenAt = hop, r.env.Now
+	if r.forwards() && !r.route.withholds {
+		size := 0
+		for _, c := range r.forwardedCalls() {
+			size += c.Size()
+		}
+		r.outbox.LeaveCommands(r.route.hop, size)
+	}
+
+	r.route.hop, r.route.chosenAt, r.route.withholds = hop, r.env.Now, false
 	r.route.waitingSince, r.route.losesOldest = time.Time{}, false
 	r.requeueAll()
 }

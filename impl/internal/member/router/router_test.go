@@ -142,10 +142,23 @@ func TestPendingCallsAreLimitedInNumberAndSize(t *testing.T) {
 func TestLargeCommandIsSentAgainToANewLeader(t *testing.T) {
 	r := newRouterTest(2, 5)
 	r.invoke(strings.Repeat("x", membertest.MaxCommand))
-	for range 2 {
+	for _, next := range []paxos.NodeID{3, 2} {
 		require.Len(t, r.forward(t), 1)
-		r.Redirect(2)
+		r.Redirect(next)
 	}
+	leftAt := r.env.Now
+
+	r.env.Now = leftAt.Add(time.Minute)
+	r.outbox.MarkDrained(2, leftAt.Add(-1))
+	require.Empty(t, r.forward(t), "the first copy may still be on the link")
+	r.RepeatLost(2, r.env.Now.Add(1), nil)
+	require.False(t, r.route.losesOldest)
+
+	r.Redirect(2)
+	r.forward(t)
+	r.outbox.MarkDrained(2, leftAt)
+	require.Len(t, r.forward(t), 1)
+	require.Empty(t, r.forward(t))
 }
 
 func TestOneWaitingCommandDoesNotMakeTheMemberBusy(t *testing.T) {
