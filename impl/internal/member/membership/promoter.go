@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -13,6 +14,9 @@ import (
 // the cluster may have to wait for as long as it lags. The node therefore passes one read barrier
 // after another, and asks when one has taken no longer than a leader timeout. Meanwhile the leader
 // sends it a copy of each decision and heartbeat.
+//
+// The node may have caught up through one member while the link from another still has a queue. An
+// Accept would wait behind that, so a barrier lasts while duplicates of earlier decisions arrive.
 //
 // On a slow link, or in an overloaded cluster, no barrier is that fast. So the limit grows with
 // each barrier that is hardly faster than the one before, which shows that waiting gains nothing.
@@ -32,6 +36,15 @@ type Promoter struct {
 	startedAt time.Time     // of the barrier; zero if there is none
 	lag       time.Duration // how long the last one took
 	slack     time.Duration // what the limit has grown by
+
+	reached    paxos.Slot                      // the first unapplied slot when the barrier's read was done; 0 until then
+	duplicates [paxos.MaxAddress + 1]duplicate // the last from each peer
+}
+
+// A duplicate is a decision that had been applied when it arrived.
+type duplicate struct {
+	slot paxos.Slot
+	at   time.Time
 }
 
 // A Promotion asks that this node get a vote.
@@ -63,6 +76,13 @@ func (p *Promoter) IsLearner(node *paxos.Node) bool {
 	return r == nil || !r.Voters.MembersFrom(r.Slot).Has(p.env.Self)
 }
 
+// ObserveMessage is called before the node handles a message. r may be nil.
+func (p *Promoter) ObserveMessage(r *paxos.Replica, from paxos.NodeID, message paxos.Message) {
+	if d, ok := message.(paxos.Decision); ok && r != nil && d.Slot < r.Slot {
+		p.duplicates[from] = duplicate{d.Slot, p.env.Now}
+	}
+}
+
 // ShouldAsk reports whether the time has come to clear Node.DeferVote.
 func (p *Promoter) ShouldAsk(node *paxos.Node) bool {
 	waits := node.DeferVote && node.Stage() == paxos.StageLearner
@@ -72,13 +92,19 @@ func (p *Promoter) ShouldAsk(node *paxos.Node) bool {
 	}
 
 	if p.startedAt.IsZero() {
-		p.barrier, p.startedAt = reads.Barrier{}, p.env.Now
+		p.barrier, p.startedAt, p.reached = reads.Barrier{}, p.env.Now, 0
 	}
 	if !p.catchUp(&p.barrier) {
 		return false
 	}
+	p.reached = cmp.Or(p.reached, node.Replica.Slot)
+	timeout := p.env.Scaled(paxos.LeaderTimeout)
+	showsQueue := func(d duplicate) bool { return d.slot+1 < p.reached && p.env.Since(d.at) < timeout }
+	if slices.ContainsFunc(p.duplicates[:], showsQueue) {
+		return false
+	}
 
-	lag, timeout := p.env.Since(p.startedAt), p.env.Scaled(paxos.LeaderTimeout)
+	lag := p.env.Since(p.startedAt)
 	if p.lag != 0 && lag > p.lag-timeout {
 		p.slack += max(timeout, p.lag/4)
 	}
