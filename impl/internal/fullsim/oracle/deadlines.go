@@ -39,9 +39,9 @@ type Deadlines struct {
 	servesLoad paxos.Addresses // the members that have served a call of the load since the last tick
 	streaks    map[*env.Process]streak
 	sample     hangSample
-	arrivals   perServer[[]*env.Call] // all calls, in the order in which they began
-	timedOutAt time.Duration          // when one last did
-	backlogs   []time.Duration        // largest backlog at each tick, or Never during and soon after a fault
+	arrivals   map[*env.Node][]*env.Call // all calls at its last process, in order
+	timedOutAt time.Duration             // when one last did
+	backlogs   []time.Duration           // largest backlog at each tick, or Never during and soon after a fault
 
 	// repeatedBelow bounds the slots with commands that a node has repeated during its last fault.
 	repeatedBelow [paxos.MaxAddress + 1]paxos.Slot
@@ -71,7 +71,7 @@ const (
 
 func newDeadlines(c checker, history *History, health *Health, ledger *ledger) *Deadlines {
 	o := &Deadlines{checker: c, history: history, health: health, ledger: ledger, calls: map[*env.Call]*deadline{},
-		streaks: map[*env.Process]streak{}}
+		streaks: map[*env.Process]streak{}, arrivals: map[*env.Node][]*env.Call{}}
 	c.world.On.CallBegan.Do(o.sample.offer, o.observeArrival)
 	c.world.On.Tick.Do(o.tick)
 	c.world.On.CallEnded.Do(func(call *env.Call) {

@@ -38,8 +38,11 @@ func (o *Deadlines) isLost(c *env.Call) bool {
 }
 
 func (o *Deadlines) observeArrival(c *env.Call) {
-	calls := o.arrivals.of(c.Server)
-	*calls = append(*calls, c)
+	calls := o.arrivals[c.Node]
+	if len(calls) > 0 && calls[0].Server != c.Server {
+		calls = nil // they would keep a dead server in memory
+	}
+	o.arrivals[c.Node] = append(calls, c)
 }
 
 // wasSkipped reports whether the next calls that are like c were served while it had a third of its
@@ -51,7 +54,7 @@ func (o *Deadlines) wasSkipped(c *env.Call) bool {
 	if c.Timeout() < plan.PromisedDeadline || changedAt >= c.CalledAt || o.world.AnyNode(isFaulty) {
 		return false
 	}
-	calls, servedBy, served := *o.arrivals.of(c.Server), c.CalledAt+c.Timeout()*2/3, 0
+	calls, servedBy, served := o.arrivals[c.Node], c.CalledAt+c.Timeout()*2/3, 0
 	calls = calls[sort.Search(len(calls), func(i int) bool { return calls[i].CalledAt >= c.CalledAt }):]
 	for _, next := range calls[slices.Index(calls, c)+1:] {
 		if !next.IsLike(c) {
