@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 }
 
 var (
-	options = flag.String("options", "", "what TestOne runs, in JSON")
+	options = flag.String("options", "", "what TestOne runs, and TestSeeds with each seed, in JSON")
 	seed    = flag.Uint64("seed", 0, "what TestOne runs otherwise, and the first seed of TestSeeds")
 	seeds   = flag.Int("seeds", 50, "how many seeds TestSeeds runs")
 	full    = flag.Bool("full", false, "run all mutants")
@@ -67,13 +67,23 @@ func TestSeeds(t *testing.T) {
 	if testenv.Short() {
 		*seeds = min(*seeds, 15)
 	}
+	draw := Random
+	if *options != "" {
+		fixed, err := Parse(*options)
+		require.NoError(t, err)
+		draw = func(seed uint64) Options {
+			o := fixed
+			o.Seed = seed
+			return o
+		}
+	}
 	if *only == "" || *only == "Progress/attempts" {
 		requirePasses(t, poolBehindACut())
 	}
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
 			for i := next.Add(1) - 1; i < uint64(*seeds) && !t.Failed(); i = next.Add(1) - 1 {
-				o := Random(*seed + i)
+				o := draw(*seed + i)
 				if !canViolate(o, *only) {
 					continue
 				}
@@ -86,7 +96,7 @@ func TestSeeds(t *testing.T) {
 		})
 	}
 	workers.Wait()
-	if *seeds >= 50 && *only == "" && !t.Failed() {
+	if *seeds >= 50 && *only == "" && *options == "" && !t.Failed() {
 		t.Logf("if they had hung, %d sampled calls would have been reported, and %d not", judged, unjudged)
 		assert.Greater(t, judged, unjudged, "most callers give up before their calls are overdue")
 		checkExcuses(t, append(runs, requirePasses(t, slowRestore()).Excuses, requirePasses(t, overload()).Excuses))

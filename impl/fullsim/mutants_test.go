@@ -28,6 +28,7 @@ const mutantSeeds = 1600
 // one of the properties or clauses that its killed-by header names. Seeds that violate another are
 // passed over, so it does not matter which seed a change of the server makes the first to fail.
 //
+// If few seeds draw the situation that a mutant needs, its options header has one for all seeds.
 // No seed fails for a mutant that only costs speed. Its header names a package and a test instead.
 func TestMutants(t *testing.T) {
 	testenv.Long(t)
@@ -48,11 +49,11 @@ func TestMutants(t *testing.T) {
 				return
 			}
 			for first := 0; ; {
-				seed, violation := findViolation(t, binary, m.ID, m.Header["killed-by"], first, mutantSeeds-first)
+				seed, violation := findViolation(t, binary, m.ID, m.Header, first, mutantSeeds-first)
 				require.NotEmpty(t, violation, "%s survived", m.Path)
 
 				// A seed that also fails without the mutant says nothing about it.
-				if _, control := findViolation(t, binary, mutant.None, m.Header["killed-by"], seed, 1); control == "" {
+				if _, control := findViolation(t, binary, mutant.None, m.Header, seed, 1); control == "" {
 					t.Logf("%.400s", violation)
 					return
 				}
@@ -76,11 +77,13 @@ func requireTestFinds(t *testing.T, m mutant.Mutant, pkg, test string) {
 
 var violationLine = regexp.MustCompile(`seed (\d+): \w+ is broken.*`)
 
-// findViolation runs count seeds with a mutant, and returns one that violates one of the properties.
+// findViolation runs count seeds with a mutant, and returns one that violates the killed-by header.
 // The violation is "" if all pass.
-func findViolation(t *testing.T, binary *mutant.Binary, id, properties string, first, count int) (int, string) {
+func findViolation(t *testing.T, binary *mutant.Binary, id string, header map[string]string,
+	first, count int) (int, string) {
 	cmd, err := binary.Command(t.Context(), id, "-test.run", "^TestSeeds$", "-test.timeout", "20m",
-		"-seed", strconv.Itoa(first), "-seeds", strconv.Itoa(count), "-only", properties)
+		"-seed", strconv.Itoa(first), "-seeds", strconv.Itoa(count), "-only", header["killed-by"],
+		"-options", header["options"])
 	require.NoError(t, err)
 	output, err := cmd.CombinedOutput()
 	if err == nil {

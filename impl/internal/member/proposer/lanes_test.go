@@ -58,3 +58,15 @@ func TestBatchOvertakenByItsReplacementIsRetried(t *testing.T) {
 	require.Equal(t, 2, retried)
 	require.Greater(t, startBatchOf(p, 1).Seq, b.Seq+1)
 }
+
+func TestRefusedBatchIsRetriedUnderANewID(t *testing.T) {
+	p := New(membertest.Env(), 7, 0)
+	b, retried := startBatchOf(p, 2), 0
+	expired := paxos.Sessions{{ClientID: b.Client}}
+	require.True(t, expired.Forgot(b.Client))
+
+	retry := func(_ Batch, calls []*call.Call) { retried += len(calls) }
+	require.NoError(t, p.TakeRefused(paxos.Answer{ClientID: b.Client, Seq: b.Seq}, expired, retry))
+	require.Equal(t, 2, retried)
+	require.False(t, expired.Forgot(startBatchOf(p, 2).Client))
+}
