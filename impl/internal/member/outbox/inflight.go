@@ -209,7 +209,7 @@ func (o *Outbox) PingBulk(to paxos.NodeID) {
 
 // PingInFlight is PingBulk, if any data may be in flight to the peer.
 func (o *Outbox) PingInFlight(to paxos.NodeID) {
-	if len(o.peers[to].flights) > 0 {
+	if p := &o.peers[to]; len(p.flights) > 0 || p.leftovers.areLarge() {
 		o.PingBulk(to)
 	}
 }

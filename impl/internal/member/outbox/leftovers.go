@@ -15,18 +15,20 @@ type leftovers struct {
 	leftAt time.Time // the response to a ping from then on shows that they are gone
 }
 
+func (l leftovers) areLarge() bool { return l.bytes > base.LargeMessage }
+
 // LeaveCommands notes that commands of some total size no longer await a peer's response.
 func (o *Outbox) LeaveCommands(to paxos.NodeID, size int) {
 	if p := &o.peers[to]; size > 0 {
 		p.leftovers = leftovers{bytes: p.leftovers.bytes + size, leftAt: o.env.Now}
-		p.wantsPing = p.wantsPing || p.leftovers.bytes > base.LargeMessage
+		p.wantsPing = p.wantsPing || p.leftovers.areLarge()
 	}
 }
 
 // HasRoomForCommands reports whether the leftovers on a peer's link are too small to matter. If not,
 // it starts to find out what has arrived.
 func (o *Outbox) HasRoomForCommands(to paxos.NodeID) bool {
-	if o.peers[to].leftovers.bytes <= base.LargeMessage || !o.SupportsCurrentVersion(to) {
+	if !o.peers[to].leftovers.areLarge() || !o.SupportsCurrentVersion(to) {
 		return true
 	}
 	o.PingBulk(to)
