@@ -222,10 +222,8 @@ func (o *Membership) checkVoteRequest(s *env.Server) {
 }
 
 // Barred checks a node that has tried to join, although all others have it in Options.Removed.
-// Its removed process may need a snapshot to learn of the removal. That can reach the new process
-// if it was on offer, or if an echo asks for it again.
-func (o *Membership) Barred(n *env.Node, wasOnOffer bool) {
-	if n.Votes() || n.Initialized() && !o.world.Echo && !wasOnOffer {
+func (o *Membership) Barred(n *env.Node) {
+	if n.Votes() || n.Initialized() && !o.world.Echo { // an echo of its removed process may get a Welcome
 		o.violate(propertyMembers, "%v is barred, but has got a vote or the cluster's state", n)
 	}
 	mustKnow := o.health.IsQuiet() && n.Up() && o.world.ConvertedAt == 0

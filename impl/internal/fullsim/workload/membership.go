@@ -70,15 +70,14 @@ func (o *operator) decommission(n *env.Node, d time.Duration) {
 	o.bar(n.ID)
 	o.world.Hold(d + 8*o.world.Timeout())
 
-	// No frame that was meant for an earlier process may reach the empty node.
-	wasOnOffer := o.world.AnyNode(func(n *env.Node) bool { return n.Up() && n.Server.Probe.OffersSnapshot() })
+	// No snapshot that was meant for an earlier process may reach the empty node.
 	n.StartsAsLearner = false
 	n.ReplaceDisk(env.Join)
 	n.Echoes = nil
 	down := max(o.world.Timeout(), o.world.EchoesUntil-o.world.Now)
 	n.HoldDown(down)
 	o.world.Hold(down + d + 8*o.world.Timeout())
-	o.check.Membership.Barred(n, wasOnOffer)
+	o.check.Membership.Barred(n)
 
 	// It keeps that directory, which may have asked for a vote.
 	n.Listed = env.AddressesOf(o.world.Nodes)

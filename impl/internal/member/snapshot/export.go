@@ -71,7 +71,7 @@ func (s *Sender) Export(to paxos.NodeID, w paxos.Welcome) {
 }
 
 func (s *Sender) beginPreparing(to paxos.NodeID, slot paxos.Slot) *outgoingSnapshot {
-	s.withdrawSnapshot(to)
+	s.Withdraw(to)
 	s.offers[to] = &outgoingSnapshot{slot: slot, export: &export{progressAt: s.env.Now}}
 	return s.offers[to]
 }
@@ -80,7 +80,7 @@ func (s *Sender) reserve(to paxos.NodeID, slot paxos.Slot, message paxos.Message
 	o := s.beginPreparing(to, slot)
 	s.store.ViewCheckpoint(func(slot paxos.Slot, view base.View) {
 		if s.offers[to] == o {
-			s.withdrawSnapshot(to)
+			s.Withdraw(to)
 			s.request = request{to, message, slot, view}
 			s.store.Repeat(to, message)
 			view, s.request = s.request.view, request{}
@@ -136,7 +136,7 @@ func (s *Sender) tickExport(to paxos.NodeID, o *outgoingSnapshot) {
 	e := o.export
 	if failed := !e.retryAt.IsZero(); failed {
 		if s.env.Now.After(e.retryAt) {
-			s.withdrawSnapshot(to)
+			s.Withdraw(to)
 		}
 		return
 	}

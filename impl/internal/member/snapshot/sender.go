@@ -95,7 +95,7 @@ func (s *Sender) offer(to paxos.NodeID, w paxos.Welcome) error {
 		return err
 	}
 
-	s.withdrawSnapshot(to)
+	s.Withdraw(to)
 	o := &outgoingSnapshot{slot: w.Slot, createdAt: s.env.Now, offeredAt: s.env.Now}
 	s.offers[to] = o
 	prepare := func() *transfer.State { return transfer.NewState(w) }
@@ -127,7 +127,8 @@ func (s *Sender) sendOffer(to paxos.NodeID) {
 	s.outbox.SendOffer(to, peermsg.SnapshotOffer{Offer: offer})
 }
 
-func (s *Sender) withdrawSnapshot(peer paxos.NodeID) {
+// Withdraw ends the offer to a peer, if there is one.
+func (s *Sender) Withdraw(peer paxos.NodeID) {
 	switch o := s.offers[peer]; {
 	case o == nil:
 	case o.export != nil && o.export.interrupt != nil:
@@ -142,7 +143,7 @@ func (s *Sender) withdrawSnapshot(peer paxos.NodeID) {
 // WithdrawAll ends all offers, and closes their files.
 func (s *Sender) WithdrawAll() {
 	for peer := range s.offers {
-		s.withdrawSnapshot(paxos.NodeID(peer))
+		s.Withdraw(paxos.NodeID(peer))
 	}
 }
 
@@ -156,7 +157,7 @@ func (s *Sender) Tick() {
 		case o.export != nil:
 			s.tickExport(paxos.NodeID(peer), o)
 		case s.env.Since(base.Latest(o.offeredAt, o.requestedAt)) > offerTimeout:
-			s.withdrawSnapshot(paxos.NodeID(peer))
+			s.Withdraw(paxos.NodeID(peer))
 		case s.isOfferOnItsWay(paxos.NodeID(peer), o):
 			s.announce(paxos.NodeID(peer), o)
 		}
@@ -182,7 +183,7 @@ func (s *Sender) announce(to paxos.NodeID, o *outgoingSnapshot) {
 // thus installed the snapshot that it fetched, the space of the file need not stay in use.
 func (s *Sender) ObserveStored(peer paxos.NodeID, slot paxos.Slot) {
 	if o := s.offers[peer]; o != nil && o.sentAll && slot >= o.slot {
-		s.withdrawSnapshot(peer)
+		s.Withdraw(peer)
 	}
 }
 
