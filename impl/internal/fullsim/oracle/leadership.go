@@ -85,8 +85,8 @@ func (o leadership) checkTransfer(c *env.Call) {
 		shown = !status.Leads
 	}
 	// The status dates from the end of the turn, and the leadership may have moved or expired by
-	// then.
-	outdated := unless{o.world.ElectedAt >= c.TurnAt && c.Target == 0 || c.Node.Faulty(),
+	// then. If the member stops in that turn, its status stays that of the one before.
+	outdated := unless{o.world.ElectedAt >= c.TurnAt && c.Target == 0 || c.Node.Faulty() || status.Error != "",
 		"its member is faulty, or elected"}
 	if !c.Expired && o.enforced(clauseTransfer, outdated) && !shown {
 		o.violate(clauseTransfer, "%s at %v has succeeded, but Status.Leader is %v", c.Method, c.Node, status.Leader)

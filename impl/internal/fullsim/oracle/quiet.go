@@ -71,11 +71,11 @@ func (o *Quiet) observeRelay(f env.Frame) {
 	}
 }
 
-// observeQueue notes a link that lags so much that the leader may pause for it. That does not depend
+// observeQueue notes a link from the leader that lags enough to cause a pause. That does not depend
 // on the leader timeout, so Health may still call the cluster quiet.
 func (o *Quiet) observeQueue(f env.Frame) {
 	const maxLag = 50 * time.Millisecond
-	if o.world.Node(f.To) != nil && f.Arrival()-o.world.Now > o.world.Delay+maxLag {
+	if f.From.Status.Leads && o.world.Node(f.To) != nil && f.Arrival()-o.world.Now > o.world.Delay+maxLag {
 		o.queuedUntil = max(o.queuedUntil, f.Arrival())
 	}
 }
