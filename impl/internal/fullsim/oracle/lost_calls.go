@@ -48,8 +48,9 @@ func (o *Deadlines) observeArrival(c *env.Call) {
 // wasSkipped reports whether the next calls that are like c were served while it had a third of its
 // time left. No backlog explains that, unless others time out too, or a fault has changed the order.
 func (o *Deadlines) wasSkipped(c *env.Call) bool {
-	const witnesses = 3 // as an overload begins, the members pass over some calls and serve others
-	changedAt := max(o.changedAt, o.world.ChangedAt, o.world.EchoesUntil, o.timedOutAt)
+	const witnesses = 3        // as an overload begins, the members pass over some calls and serve others
+	const memory = time.Second // for so long, they expect the latency that a fault has caused
+	changedAt := max(o.changedAt, o.world.DisturbedAt+memory, o.world.ChangedAt, o.world.EchoesUntil, o.timedOutAt)
 	isFaulty := func(n *env.Node) bool { return n.Up() && n.Faulty() }
 	if c.Timeout() < plan.PromisedDeadline || changedAt >= c.CalledAt || o.world.AnyNode(isFaulty) {
 		return false
