@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/paxos"
 )
 
@@ -66,7 +67,11 @@ func (o *Progress) checkServed() {
 	}
 	o.silentSince = max(o.silentSince, oldest)
 
-	if o.world.Now-max(o.silentSince, o.respondedAt) > o.world.Silence {
+	allowed := o.world.Silence
+	if l := o.world.Load; l != nil && o.world.NoLoadControl { // the whole peak may be ahead of all who still wait
+		allowed += plan.MeanDemand(&o.world.Options, l.PerSecond*l.For.Seconds()).Work(&o.world.Options, 0)
+	}
+	if o.world.Now-max(o.silentSince, o.respondedAt) > allowed {
 		o.violate(propertyProgress, "no client got a response for %v, although %v were healthy. %s",
 			o.world.Now-o.silentSince, healthy, o.world.Describe())
 	}
