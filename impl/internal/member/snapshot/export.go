@@ -45,6 +45,7 @@ type export struct {
 	observed   uint64 // written, as of progressAt
 	progressAt time.Time
 	retryAt    time.Time // set if it has failed
+	isRevoked  bool
 }
 
 // A request is a peer's message to which the node may respond with a Welcome.
@@ -71,7 +72,7 @@ func (s *Sender) Export(to paxos.NodeID, w paxos.Welcome) {
 }
 
 func (s *Sender) beginPreparing(to paxos.NodeID, slot paxos.Slot) *outgoingSnapshot {
-	s.Withdraw(to)
+	s.withdrawSnapshot(to)
 	s.offers[to] = &outgoingSnapshot{slot: slot, export: &export{progressAt: s.env.Now}}
 	return s.offers[to]
 }
@@ -80,9 +81,11 @@ func (s *Sender) reserve(to paxos.NodeID, slot paxos.Slot, message paxos.Message
 	o := s.beginPreparing(to, slot)
 	s.store.ViewCheckpoint(func(slot paxos.Slot, view base.View) {
 		if s.offers[to] == o {
-			s.Withdraw(to)
+			s.withdrawSnapshot(to)
 			s.request = request{to, message, slot, view}
-			s.store.Repeat(to, message)
+			if !o.export.isRevoked {
+				s.store.Repeat(to, message)
+			}
 			view, s.request = s.request.view, request{}
 		}
 		if view != nil { // the reservation was withdrawn, or the node has sent no Welcome
@@ -122,6 +125,10 @@ func (s *Sender) writeExport(ctx context.Context, view base.View, written *atomi
 // finishExport offers the snapshot. After a failure it ignores the peer for a while instead, so
 // that the peer asks another member, and failed attempts take at most half of the time.
 func (s *Sender) finishExport(to paxos.NodeID, w paxos.Welcome, err error, took time.Duration) {
+	if err == nil && s.offers[to].export.isRevoked {
+		s.withdrawSnapshot(to)
+		return
+	}
 	if err == nil {
 		err = s.offer(to, w)
 	}
@@ -136,7 +143,7 @@ func (s *Sender) tickExport(to paxos.NodeID, o *outgoingSnapshot) {
 	e := o.export
 	if failed := !e.retryAt.IsZero(); failed {
 		if s.env.Now.After(e.retryAt) {
-			s.Withdraw(to)
+			s.withdrawSnapshot(to)
 		}
 		return
 	}

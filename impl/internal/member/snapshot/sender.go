@@ -95,7 +95,7 @@ func (s *Sender) offer(to paxos.NodeID, w paxos.Welcome) error {
 		return err
 	}
 
-	s.Withdraw(to)
+	s.withdrawSnapshot(to)
 	o := &outgoingSnapshot{slot: w.Slot, createdAt: s.env.Now, offeredAt: s.env.Now}
 	s.offers[to] = o
 	prepare := func() *transfer.State { return transfer.NewState(w) }
@@ -127,8 +127,7 @@ func (s *Sender) sendOffer(to paxos.NodeID) {
 	s.outbox.SendOffer(to, peermsg.SnapshotOffer{Offer: offer})
 }
 
-// Withdraw ends the offer to a peer, if there is one.
-func (s *Sender) Withdraw(peer paxos.NodeID) {
+func (s *Sender) withdrawSnapshot(peer paxos.NodeID) {
 	switch o := s.offers[peer]; {
 	case o == nil:
 	case o.export != nil && o.export.interrupt != nil:
@@ -140,10 +139,20 @@ func (s *Sender) Withdraw(peer paxos.NodeID) {
 	s.offers[peer] = nil
 }
 
+// Revoke keeps a peer from getting the snapshot that it has asked for. An export stays in its place
+// until it ends, or each new request could open another view.
+func (s *Sender) Revoke(peer paxos.NodeID) {
+	if o := s.offers[peer]; o != nil && o.export != nil {
+		o.export.isRevoked = true
+	} else {
+		s.withdrawSnapshot(peer)
+	}
+}
+
 // WithdrawAll ends all offers, and closes their files.
 func (s *Sender) WithdrawAll() {
 	for peer := range s.offers {
-		s.Withdraw(paxos.NodeID(peer))
+		s.withdrawSnapshot(paxos.NodeID(peer))
 	}
 }
 
@@ -157,7 +166,7 @@ func (s *Sender) Tick() {
 		case o.export != nil:
 			s.tickExport(paxos.NodeID(peer), o)
 		case s.env.Since(base.Latest(o.offeredAt, o.requestedAt)) > offerTimeout:
-			s.Withdraw(paxos.NodeID(peer))
+			s.withdrawSnapshot(paxos.NodeID(peer))
 		case s.isOfferOnItsWay(paxos.NodeID(peer), o):
 			s.announce(paxos.NodeID(peer), o)
 		}
@@ -183,7 +192,7 @@ func (s *Sender) announce(to paxos.NodeID, o *outgoingSnapshot) {
 // thus installed the snapshot that it fetched, the space of the file need not stay in use.
 func (s *Sender) ObserveStored(peer paxos.NodeID, slot paxos.Slot) {
 	if o := s.offers[peer]; o != nil && o.sentAll && slot >= o.slot {
-		s.Withdraw(peer)
+		s.withdrawSnapshot(peer)
 	}
 }
 
