@@ -277,11 +277,20 @@ func (o *Load) checkGoodput() {
 	isDraining := firstWindows/min(o.world.Rate, o.world.DiskRate) > measured
 	isSlow := o.world.Rate < plan.PromisedRate || o.world.DiskRate < plan.PromisedDiskRate
 	enforced := o.enforcedWhenCalm(clauseGoodput, o.unlessServedInOrder(), o.unlessShortDeadline(), o.unlessShortPeak(),
-		unless{isSlow && isDraining, "slow links or disks"})
+		o.unlessSlowHardware(isSlow && isDraining))
 	if enforced && collapseFactor*stats.Goodput < min(1, stats.Offered) {
 		o.violate(clauseGoodput, "callers offer %.0f %% of the capacity, and get %.0f %%", 100*stats.Offered,
 			100*stats.Goodput)
 	}
+}
+
+// unlessSlowHardware applies if even the narrowest windows, which suit the promised hardware, take half
+// of the deadline. A command may wait for them twice: at the leader, and at a follower.
+func (o *Load) unlessSlowHardware(isDraining bool) unless {
+	const narrowest = plan.PromisedRate / 10 // bytes, of all members together
+	deadline := o.world.Load.Deadline.Seconds()
+	isTooSlow := deadline > 0 && 2*narrowest/min(o.world.Rate, o.world.DiskRate) > deadline
+	return unless{isDraining || isTooSlow, "slow links or disks"}
 }
 
 func (o *Load) unlessShortPeak() unless {
@@ -304,7 +313,7 @@ func (o *Load) checkNoStarvation() {
 
 	starves := func(shares []int) bool { return slices.Min(shares) == 0 && slices.Max(shares) >= minSample }
 	enforced := o.enforcedWhenCalm(clauseNoStarvation, o.unlessServedInOrder(), o.unlessShortDeadline(),
-		o.unlessShortPeak())
+		o.unlessShortPeak(), o.unlessSlowHardware(false))
 	if enforced && (starves(calls) || starves(commands)) {
 		o.violate(clauseNoStarvation, "%v are equally loaded, but serve %v calls, of which %v are commands; %v leads",
 			nodes, calls, commands, o.world.Ballot.Leader)
