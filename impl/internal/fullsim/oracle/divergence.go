@@ -28,6 +28,12 @@ func newDivergence(c checker) *Divergence {
 	d := &Divergence{checker: c}
 	c.world.On.TurnEnded.Do(d.checkStored, d.turnEnded, d.checkKeepsCheckpoint)
 	c.world.On.Sampled.Do(d.checkStatus)
+	c.world.On.MachineCalled.Do(func(m env.MachineCall) { // a busy member may use its copy before it settles
+		isUsed := m.Server != nil && (m.Method == "Apply" || m.Method == "Read")
+		if isUsed && d.copies == 0 && m.State.Diverged && m.Server.Node.Disk != d.world.DivergedDisk && m.Serves() {
+			d.copied(m.Server.Node, m.Machine)
+		}
+	})
 	c.onMessage(func(n *env.Node, m paxos.Message) {
 		if _, ok := m.(paxos.Welcome); ok && d.KnowsItDiffers(n) {
 			d.checkContained(c.world.Now, "a snapshot that is sent")
