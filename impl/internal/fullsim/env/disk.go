@@ -24,11 +24,12 @@ type Disk struct {
 	files  []*file
 	stores []*StoreDir
 
-	idleAt    time.Duration // when it has finished all operations
-	BusyUntil time.Duration // likewise, with those that only read
-	SlowUntil time.Duration
-	HungUntil time.Duration
-	FullUntil time.Duration
+	idleAt      time.Duration // when it has finished all operations
+	slowedUntil time.Duration // when the last operation ends that a Slow fault has met
+	BusyUntil   time.Duration // likewise, with those that only read
+	SlowUntil   time.Duration
+	HungUntil   time.Duration
+	FullUntil   time.Duration
 	// Until TightUntil there is room for the write-ahead log, but not for snapshots.
 	TightUntil time.Duration
 	// If FillsFor is not 0, the disk becomes full for that long once responses wait for an fsync.
@@ -163,6 +164,9 @@ func (d *Disk) operate(took time.Duration) error {
 		took *= slowdown
 	}
 	d.idleAt = max(d.idleAt, w.Now, d.HungUntil) + took
+	if w.Now < d.SlowUntil {
+		d.slowedUntil = d.idleAt
+	}
 	d.suspend(d.idleAt - w.Now)
 	return nil
 }

@@ -222,7 +222,7 @@ func (n *Node) Faulty() bool { return n.hasLinkFault() || n.HasHostFault() }
 // HasHostFault reports whether a fault affects the node itself, and not only its links.
 func (n *Node) HasHostFault() bool {
 	delayed := n.Paused > 0 || n.ExtraDelay > 0 || n.heldUp != nil
-	diskUntil := max(n.Disk.SlowUntil, n.Disk.HungUntil, n.Disk.FullUntil)
+	diskUntil := max(n.Disk.SlowUntil, n.Disk.slowedUntil, n.Disk.HungUntil, n.Disk.FullUntil)
 	machineUntil := max(n.StalledUntil, n.RestoringUntil, n.SnapshotsStalledUntil)
 	return delayed || n.Repeating > 0 || n.w.Now < max(diskUntil, machineUntil)
 }
