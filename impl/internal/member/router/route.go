@@ -28,6 +28,7 @@ type route struct {
 	waitingSince time.Time // since when it has owed a response; zero if it owes none
 	probedAt     time.Time // when it was first probed after it was last heard
 	losesOldest  bool      // its last list lacked the oldest command
+	losses       int       // how many of its lists have, since the oldest command last had a response
 	withholds    bool      // the commands count as forwarded, but wait for room on its link
 	rounds       uint      // how often all hops have failed in turn, since the last response
 	suspicion    bool      // see SuspectsLeader
@@ -62,6 +63,7 @@ func (r *Router) switchHop(hop paxos.NodeID) {
 
 	r.route.hop, r.route.chosenAt, r.route.withholds = hop, r.env.Now, false
 	r.route.waitingSince, r.route.losesOldest = time.Time{}, false
+	r.route.losses = 0
 	r.requeueAll()
 }
 
@@ -140,7 +142,10 @@ func (r *Router) hopHasFailed() bool {
 		r.env.Since(r.respondedAt) > timeout
 	// It has been sent bulk pings ever since the command became overdue.
 	getsNoData := r.peers.HasLostBulk(r.route.hop, base.Latest(r.route.waitingSince, r.respondedAt))
-	return isUnreachable || getsNoData || r.route.losesOldest || mustHaveLost
+	// A new leader drops the commands that arrive before it leads. On a long link the timeout ends
+	// before the copy is listed, and each leader would be replaced for that one loss.
+	keepsLosing := r.route.losesOldest && r.route.losses > 1
+	return isUnreachable || getsNoData || keepsLosing || mustHaveLost
 }
 
 // advance moves on to the next member that has recently answered a ping, if there is one.
