@@ -16,8 +16,9 @@ const (
 	minArriving = 4 << 10
 	// maxBlindWait is how long a sender is believed if the network does not count bytes.
 	maxBlindWait = time.Minute
-	// maxWaitedBytes bounds the bytes that watchOlderSender takes for parts of one chunk.
-	maxWaitedBytes = 4 * transfer.PieceSize
+	// maxWaitedChunks bounds the bytes that watchOlderSender takes for parts of one chunk, in units of
+	// its size. They may be only the log, and the request lost.
+	maxWaitedChunks = 4
 )
 
 // A linkWatch follows the bulk connection from the sender since the last chunk, or the offer.
@@ -56,9 +57,11 @@ func (r *Receiver) HandleChunkInFlight(from paxos.NodeID, slot paxos.Slot) {
 // watchOlderSender is for a sender of release 6 or older, which would respond to each repeated
 // request with another copy. Requests are therefore not repeated while bytes arrive.
 func (r *Receiver) watchOlderSender() {
-	if offer, _ := r.incoming.Progress(); offer.Flexible {
+	offer, written := r.incoming.Progress()
+	if offer.Flexible {
 		return
 	}
+	maxWaitedBytes := maxWaitedChunks * min(offer.Size-written, transfer.PieceSize)
 	if arriving, _ := r.areBytesArriving(); arriving && r.link.received-r.link.first < maxWaitedBytes {
 		r.incoming.KeepWaiting(r.env.Now)
 	}
