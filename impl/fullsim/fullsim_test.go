@@ -191,9 +191,9 @@ func requirePasses(t *testing.T, o Options) Result {
 	return result
 }
 
-// A hung call is reported only if its caller stays for longer than the bound.
+// A hung call is reported if its caller stays for longer than the bound.
 func TestCallsAreJudgedIfCallersStay(t *testing.T) {
-	o := Options{Commands: 100, Pause: 200 * ms, Patience: 500 * ms}
+	o := Options{Commands: 100, Pause: 200 * ms, Patience: 200 * ms}
 	leave := requirePasses(t, o)
 	assert.Zero(t, leave.Judged)
 	assert.Positive(t, leave.Unjudged)
@@ -202,6 +202,13 @@ func TestCallsAreJudgedIfCallersStay(t *testing.T) {
 	stay := requirePasses(t, o)
 	assert.Positive(t, stay.Judged)
 	assert.Zero(t, stay.Unjudged)
+}
+
+// These deadlines are too short for a lull, so only the order of service can show a lost call.
+func TestCallsAreJudgedIfLaterOnesAreServed(t *testing.T) {
+	users := &Users{At: 5 * time.Second, For: 5 * time.Second, Groups: []UserGroup{{PerSecond: 200, Deadline: 500 * ms}}}
+	result := requirePasses(t, Options{Pause: time.Second, LeaderTimeout: time.Second, Users: users})
+	assert.Greater(t, result.Judged, 4*result.Unjudged)
 }
 
 // fuzzChooser makes each choice from one byte of a fuzzer's input, or two if there are many
