@@ -46,6 +46,9 @@ func newQuiet(c checker, health *Health, ledger *ledger) *Quiet {
 		if s.Status.Quarantined && s.Stages.Has(plan.Campaigning) {
 			o.health.unsettledAt = o.world.Now // its Prepare leaves when the quarantine ends
 		}
+		if o.world.Load != nil && o.world.Now-s.TurnAt > maxLag { // to a ping, a long fsync looks like a queue
+			o.queuedUntil = max(o.queuedUntil, o.world.Now)
+		}
 		if o.world.Now-s.TurnAt > o.world.ShortestTimeout()/10 {
 			o.longTurnAt = o.world.Now
 		}
@@ -71,10 +74,12 @@ func (o *Quiet) observeRelay(f env.Frame) {
 	}
 }
 
+// maxLag is the delay of a ping from which the leader may pause for a follower.
+const maxLag = 50 * time.Millisecond
+
 // observeQueue notes a link from the leader that lags enough to cause a pause. That does not depend
 // on the leader timeout, so Health may still call the cluster quiet.
 func (o *Quiet) observeQueue(f env.Frame) {
-	const maxLag = 50 * time.Millisecond
 	if f.From.Status.Leads && o.world.Node(f.To) != nil && f.Arrival()-o.world.Now > o.world.Delay+maxLag {
 		o.queuedUntil = max(o.queuedUntil, f.Arrival())
 	}
@@ -179,7 +184,7 @@ func (o *Quiet) checkCall(c *env.Call) {
 	needsOldNode := o.world.OldReleaseUntil(1) > c.CalledAt && isAdministrative(c)
 	enforced := o.enforced(clauseNoTimer,
 		unless{atOldNode || needsOldNode, "release 2"},
-		unless{c.IsCommand() && o.queuedUntil > c.CalledAt-o.world.Timeout(), "the leader may pause for a full link"},
+		unless{c.IsCommand() && o.queuedUntil > c.CalledAt-o.world.Timeout(), "the leader may pause for a full link or disk"},
 		unless{o.dropsDecisions(), "a few commands exceed the lowered limit of held decisions"})
 	if enforced && c.Idle > o.idleLimit(c.Method) {
 		o.violate(clauseNoTimer, "%s at %v has waited for a timeout: for %v of its %v, nothing was in progress. %s",
