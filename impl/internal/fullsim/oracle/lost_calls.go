@@ -24,12 +24,24 @@ func (o *Deadlines) backlog(workAhead []func() time.Duration) (most time.Duratio
 		if !n.Joined() || o.isBrokenAt(n) || n.Server.Stages.Has(plan.Transferring) {
 			return env.Never
 		}
-		most = max(most, workAhead[n.ID]())
+		most = max(most, workAhead[n.ID]()+o.queriesBetweenSlots(n))
 	}
 	if !o.world.NoLoadControl && o.abandonedAt < recently { // the members have dropped or done that work
 		most -= max(0, o.abandonedUntil-o.world.Now)
 	}
 	return most
+}
+
+// queriesBetweenSlots returns the time of the queries that may take turns with a node's open slots.
+// Most of them have yet to arrive.
+func (o *Deadlines) queriesBetweenSlots(n *env.Node) (longest time.Duration) {
+	for _, p := range n.Server.Callers {
+		if p.Call.Method == "Read" {
+			longest = max(longest, o.cost(p.Call.Name, 0))
+		}
+	}
+	r := n.Replica()
+	return longest * time.Duration(max(r.NextSlot, r.Slot)-r.Slot)
 }
 
 // isLost reports whether nothing explains that a call times out.
