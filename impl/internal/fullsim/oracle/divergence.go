@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -14,19 +15,22 @@ import (
 // nobody, and that no other member is quarantined.
 type Divergence struct {
 	checker
+	firstSlot perServer[paxos.Slot] // to which it has recovered
 
 	// These describe the latest Diverge fault.
-	injectedAt time.Duration
-	peerStarts int             // how often the other nodes had started then
-	knownAt    time.Duration   // when its member learned that it differs, or 0
-	count      uint64          // the number of commands that it had executed then
-	copies     paxos.Addresses // the other nodes that have had its state
-	checkpoint paxos.Slot      // the slot of its latest synced checkpoint
+	injectedAt    time.Duration
+	peerStarts    int             // how often the other nodes had started then
+	isUnwitnessed bool            // its member had yet to apply commands from before the start of each peer
+	knownAt       time.Duration   // when its member learned that it differs, or 0
+	count         uint64          // the number of commands that it had executed then
+	copies        paxos.Addresses // the other nodes that have had its state
+	checkpoint    paxos.Slot      // the slot of its latest synced checkpoint
 }
 
 func newDivergence(c checker) *Divergence {
 	d := &Divergence{checker: c}
 	c.world.On.TurnEnded.Do(d.checkStored, d.turnEnded, d.checkKeepsCheckpoint)
+	c.onReplica(func(s *env.Server, r *paxos.Replica) { *d.firstSlot.of(s) = cmp.Or(*d.firstSlot.of(s), r.Slot) })
 	c.world.On.Sampled.Do(d.checkStatus)
 	c.world.On.MachineCalled.Do(func(m env.MachineCall) { // a busy member may use its copy before it settles
 		isUsed := m.Server != nil && (m.Method == "Apply" || m.Method == "Read")
@@ -44,7 +48,11 @@ func newDivergence(c checker) *Divergence {
 
 // Injected is called when World.DivergedDisk has been set.
 func (d *Divergence) Injected() {
-	*d = Divergence{checker: d.checker, injectedAt: d.world.Now, peerStarts: d.countPeerStarts()}
+	*d = Divergence{checker: d.checker, firstSlot: d.firstSlot, injectedAt: d.world.Now, peerStarts: d.countPeerStarts()}
+	n := d.world.DivergedDisk.Node
+	d.isUnwitnessed = n.Joined() && !d.world.AnyNode(func(peer *env.Node) bool {
+		return peer != n && peer.Server != nil && *d.firstSlot.of(peer.Server) <= n.Replica().Slot
+	})
 }
 
 func (d *Divergence) countPeerStarts() (starts int) {
@@ -83,7 +91,7 @@ func (d *Divergence) Awaited() {
 	// state. The members then report the disagreement, but cannot tell who is wrong. Without a
 	// panic that the member remembers, a single unconfirmed copy has the same effect.
 	n := d.world.DivergedDisk.Node
-	knowsNoPanic := n.Silently || n.DownAt > d.injectedAt
+	knowsNoPanic := n.Silently || n.DownAt > d.injectedAt || d.isUnwitnessed
 	lacksEvidence := d.countPeerStarts() > d.peerStarts || knowsNoPanic && d.world.AnyNode(holdsCopy)
 	disputed := n.Up() && len(n.Server.Member.Status().Differ) > 1
 	if lacksEvidence && disputed {
