@@ -76,7 +76,11 @@ func (d *Divergence) KnowsItDiffers(n *env.Node) bool {
 
 func (d *Divergence) detectionTime() time.Duration {
 	// Comparisons take a tenth of the time at most. With a store, each begins with a commit.
-	interval := max(d.world.CompareInterval(), 10*(d.world.StateTime+d.world.CommitTime))
+	checksum := d.world.StateTime + d.world.CommitTime
+	if slices.ContainsFunc(d.world.Faults, func(f plan.Fault) bool { return f.Kind == plan.Race }) {
+		checksum += env.RaceDelay
+	}
+	interval := max(d.world.CompareInterval(), 10*checksum)
 	return 3*interval + d.world.Silence
 }
 
