@@ -67,7 +67,7 @@ func (o *Commands) hasOldSession(client *env.Client) bool {
 }
 
 func (o *Commands) checkResponse(c *env.Call, cmd *Command, output string) {
-	if strings.HasPrefix(cmd.Name, env.Mimic) {
+	if strings.HasPrefix(cmd.Name, env.Mimic) && !strings.HasSuffix(output, env.DivergedSuffix) {
 		if output != paxos.MachineFailed {
 			o.violate(propertyResponses, "%v responds %.40q instead of %q", c.Node, output, paxos.MachineFailed)
 		}

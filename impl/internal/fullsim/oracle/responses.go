@@ -47,6 +47,7 @@ func (r *responseRecorder) executed(cmd *Command) {
 func (r *responseRecorder) commandReturned(c *env.Call, cmd *Command, output string) {
 	o := tally.Operation{Kind: tally.Command, Name: cmd.Name, Begin: cmd.begin}
 	switch {
+	case strings.HasSuffix(output, env.DivergedSuffix): // the fault may have skipped a command of any kind
 	case strings.HasPrefix(cmd.Name, env.Mimic), strings.HasPrefix(cmd.Name, env.Blank) && output == "":
 		o.Kind, output = tally.Silent, ""
 	case strings.HasPrefix(cmd.Name, env.Echoed):
