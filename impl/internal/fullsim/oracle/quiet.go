@@ -184,7 +184,8 @@ func (o *Quiet) checkCall(c *env.Call) {
 	needsOldNode := o.world.OldReleaseUntil(1) > c.CalledAt && isAdministrative(c)
 	enforced := o.enforced(clauseNoTimer,
 		unless{atOldNode || needsOldNode, "release 2"},
-		unless{c.IsCommand() && o.queuedUntil > c.CalledAt-o.world.Timeout(), "the leader may pause for a full link or disk"},
+		unless{c.IsCommand() && o.queuedUntil > c.CalledAt-o.world.Timeout(),
+			"the leader may pause for a full link or disk"},
 		unless{o.dropsDecisions(), "a few commands exceed the lowered limit of held decisions"})
 	if enforced && c.Idle > o.idleLimit(c.Method) {
 		o.violate(clauseNoTimer, "%s at %v has waited for a timeout: for %v of its %v, nothing was in progress. %s",
