@@ -26,6 +26,7 @@ type linkWatch struct {
 	since    time.Time
 	first    uint64 // the bytes received by then
 	received uint64 // the bytes received when they were last seen to arrive
+	repeated uint64 // the bytes since first when watchOlderSender last repeated the requests
 }
 
 func (r *Receiver) resetLinkWatch() {
@@ -61,8 +62,16 @@ func (r *Receiver) watchOlderSender() {
 	if offer.Flexible {
 		return
 	}
-	maxWaitedBytes := maxWaitedChunks * min(offer.Size-written, transfer.PieceSize)
-	if arriving, _ := r.areBytesArriving(); arriving && r.link.received-r.link.first < maxWaitedBytes {
-		r.incoming.KeepWaiting(r.env.Now)
+	arriving, _ := r.areBytesArriving()
+	waited := r.link.received - r.link.first
+	if !arriving || waited >= maxWaitedChunks*transfer.PieceSize {
+		return
+	}
+	r.incoming.KeepWaiting(r.env.Now)
+
+	// A short chunk may be lost, or only behind the log. Giving up the sender would waste the rest.
+	if waited >= 2*r.link.repeated+maxWaitedChunks*min(offer.Size-written, transfer.PieceSize) {
+		r.link.repeated = waited
+		r.incoming.RepeatRequests()
 	}
 }
