@@ -29,6 +29,7 @@ type route struct {
 	probedAt     time.Time // when it was first probed after it was last heard
 	losesOldest  bool      // its last list lacked the oldest command
 	losses       int       // how many of its lists have, since the oldest command last had a response
+	lostSentAt   time.Time // when the command that it last lacked was forwarded
 	withholds    bool      // the commands count as forwarded, but wait for room on its link
 	rounds       uint      // how often all hops have failed in turn, since the last response
 	suspicion    bool      // see SuspectsLeader
@@ -144,7 +145,8 @@ func (r *Router) hopHasFailed() bool {
 	getsNoData := r.peers.HasLostBulk(r.route.hop, base.Latest(r.route.waitingSince, r.respondedAt))
 	// A new leader drops the commands that arrive before it leads. On a long link the timeout ends
 	// before the copy is listed, and each leader would be replaced for that one loss.
-	keepsLosing := r.route.losesOldest && r.route.losses > 1
+	wasNew := r.route.lostSentAt.Sub(r.route.chosenAt) <= timeout
+	keepsLosing := r.route.losesOldest && (r.route.losses > 1 || !wasNew)
 	return isUnreachable || getsNoData || keepsLosing || mustHaveLost
 }
 
