@@ -54,7 +54,7 @@ type Detector struct {
 	applied      uint64    // commands that the state machine has applied
 	lastApplied  uint64    // at the last checksum
 
-	window
+	window    window
 	judgedAt  [paxos.MaxAddress + 1]paxos.Slot
 	decidedAt [paxos.MaxAddress + 1]paxos.Slot // likewise, for the verdicts right and wrong
 	divergent paxos.Addresses
@@ -203,7 +203,7 @@ func (d *Detector) HandleControlEntry(text string) {
 		return
 	}
 	d.pacer.observeReport(from, report.took, d.env.Now)
-	d.addReport(slot, from, report, d.env.Now)
+	d.window.addReport(slot, from, report, d.env.Now)
 }
 
 // RequestComparison asks for a comparison if one is due.
@@ -239,13 +239,13 @@ func (d *Detector) longestWait() time.Duration {
 func (d *Detector) Evaluate(members paxos.Addresses) {
 	d.pacer.members = members
 	wasDivergent, wasListed := d.divergent, d.divergent|d.disputed
-	for _, c := range d.comparisons {
+	for _, c := range d.window.comparisons {
 		if v, ok := c.evaluate(members, d.env.Since(c.openedAt) > d.longestWait()/3); ok {
 			d.applyVerdict(c, v, members)
 		}
 	}
 	d.quarantineIfUnreadable(members)
-	d.trim()
+	d.window.trim()
 
 	// A removed member reports no more, and would otherwise be listed for ever.
 	d.divergent &= members.With(d.env.Self)
@@ -337,8 +337,8 @@ func (d *Detector) setQuarantineState(slot paxos.Slot, wrong bool) {
 
 // comparedSlot returns the last slot that the latest comparison covers, or 0.
 func (d *Detector) comparedSlot() paxos.Slot {
-	if n := len(d.comparisons); n > 0 {
-		return d.comparisons[n-1].slot - 1
+	if n := len(d.window.comparisons); n > 0 {
+		return d.window.comparisons[n-1].slot - 1
 	}
 	return 0
 }

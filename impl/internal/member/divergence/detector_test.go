@@ -222,7 +222,7 @@ func TestSlowChecksumDecidesAfterManyComparisons(t *testing.T) {
 				if slot == 50 {
 					reportOfN3(20, sums[1])
 				}
-				require.LessOrEqual(t, len(d.comparisons), 5*reach)
+				require.LessOrEqual(t, len(d.window.comparisons), 5*reach)
 			}
 			reportOfN3(next, sums[1])
 			require.Equal(t, []paxos.NodeID{wrong}, d.status().Differ)

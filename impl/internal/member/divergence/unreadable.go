@@ -57,7 +57,7 @@ func (d *Detector) failsAlone(members paxos.Addresses) bool {
 		return isHalt(d.failure.err) || d.hasStore && !isEncodingError(d.failure.err)
 	}
 
-	return slices.ContainsFunc(d.comparisons, func(c *comparison) bool {
+	return slices.ContainsFunc(d.window.comparisons, func(c *comparison) bool {
 		isInService := func(a paxos.NodeID) bool { return !c.reports[a].quarantined }
 		return c.slot == d.failure.slot && slices.ContainsFunc((c.reported&others).List(), isInService)
 	})
