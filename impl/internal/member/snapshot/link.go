@@ -67,11 +67,13 @@ func (r *Receiver) watchOlderSender() {
 	if !arriving || waited >= maxWaitedChunks*transfer.PieceSize {
 		return
 	}
-	r.incoming.KeepWaiting(r.env.Now)
 
-	// A short chunk may be lost, or only behind the log. Giving up the sender would waste the rest.
+	// A short chunk may be lost, or only behind the log. Another sender would start over, so the same
+	// offer is accepted again, which repeats the requests.
 	if waited >= 2*r.link.repeated+maxWaitedChunks*min(offer.Size-written, transfer.PieceSize) {
 		r.link.repeated = waited
-		r.incoming.RepeatRequests()
+		r.incoming.GiveUpSender(r.env.Now)
+		_ = r.incoming.Offered(r.incoming.Sender(), offer, r.env.Now) // it was valid before
 	}
+	r.incoming.KeepWaiting(r.env.Now)
 }
