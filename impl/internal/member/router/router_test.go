@@ -240,3 +240,18 @@ func TestCanceledCommandKeepsItsCreditUntilItsFateIsKnown(t *testing.T) {
 		require.Zero(t, r.responses.Len(), name)
 	}
 }
+
+func TestOnlyANewLeaderMayLoseACommandOnce(t *testing.T) {
+	for age, allowed := range map[time.Duration]int{0: 1, time.Minute: 0} {
+		r := newRouterTest(2, 5)
+		r.env.Now = r.env.Now.Add(age)
+		r.invoke("a")
+		r.route.waitingSince = r.env.Now
+		for losses := 1; losses <= allowed+1; losses++ {
+			r.forward(t)
+			r.env.Now = r.env.Now.Add(r.hopTimeout() + 1)
+			r.RepeatLost(2, r.env.Now, nil)
+			require.Equal(t, losses > allowed, r.hopHasFailed(), "loss %d of a leader of age %v", losses, age)
+		}
+	}
+}

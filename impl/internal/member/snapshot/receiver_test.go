@@ -94,6 +94,19 @@ func TestRequestToAnOlderSenderIsNotRepeatedWhileBytesArrive(t *testing.T) {
 	require.Positive(t, requestsIn(10, transfer.PieceSize), "these bytes are not the chunk")
 }
 
+func TestShortChunkIsRequestedAgainFromTheSameOlderSender(t *testing.T) {
+	network := &countingNetwork{}
+	r := newReceiverTest(network)
+	r.HandleOffer(2, transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 5000})
+	for range 20 {
+		network.received += 10_000
+		r.passSecond()
+		r.HandleOffer(3, transfer.Offer{Welcome: paxos.Welcome{Slot: 13}, Size: 5000})
+	}
+	require.EqualValues(t, 12, r.Slot())
+	require.Len(t, network.Drain(t, r.outbox), 4, "at first, and after 20, 60 and 140 kB")
+}
+
 func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
 	r := newReceiverTest(&membertest.Network{})
 	require.False(t, r.Covers(paxos.Join{}))
