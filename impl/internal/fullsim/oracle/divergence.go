@@ -15,7 +15,7 @@ import (
 // nobody, and that no other member is quarantined.
 type Divergence struct {
 	checker
-	firstSlot perServer[paxos.Slot] // to which it has recovered
+	firstSlot perServer[paxos.Slot] // each server's first unapplied slot after recovery
 
 	// These describe the latest Diverge fault.
 	injectedAt    time.Duration

@@ -285,7 +285,7 @@ func (o *Load) checkGoodput() {
 }
 
 // unlessSlowHardware applies if even the narrowest windows, which suit the promised hardware, take half
-// of the deadline. A command may wait for them twice: at the leader, and at a follower.
+// of the deadline. A command may queue behind a full window at both the leader and a follower.
 func (o *Load) unlessSlowHardware(isDraining bool) unless {
 	const narrowest = plan.PromisedRate / 10 // bytes, of all members together
 	deadline := o.world.Load.Deadline.Seconds()

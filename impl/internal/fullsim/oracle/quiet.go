@@ -46,7 +46,7 @@ func newQuiet(c checker, health *Health, ledger *ledger) *Quiet {
 		if s.Status.Quarantined && s.Stages.Has(plan.Campaigning) {
 			o.health.unsettledAt = o.world.Now // its Prepare leaves when the quarantine ends
 		}
-		if o.world.Load != nil && o.world.Now-s.TurnAt > maxLag { // to a ping, a long fsync looks like a queue
+		if o.world.Load != nil && o.world.Now-s.TurnAt > maxLag { // a long fsync also delays pings
 			o.queuedUntil = max(o.queuedUntil, o.world.Now)
 		}
 		if o.world.Now-s.TurnAt > o.world.ShortestTimeout()/10 {

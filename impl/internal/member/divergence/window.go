@@ -19,8 +19,8 @@ const reach = 4
 // report. The comparisons of that time are kept for it. If it has begun later, as after a restart, one
 // report may be lost, and the next one counts.
 type window struct {
-	comparisons []*comparison             // by ascending slot
-	opened      int                       // how many there have been
+	comparisons []*comparison             // sorted by slot
+	opened      int                       // total number of comparisons opened
 	reportedAt  [paxos.MaxAddress + 1]int // the value of opened at each node's last report
 
 	hasNewReports bool // since trim

@@ -37,7 +37,7 @@ type Promoter struct {
 	lag       time.Duration // how long the last one took
 	slack     time.Duration // what the limit has grown by
 
-	reached    paxos.Slot                      // the first unapplied slot when the barrier's read was done; 0 until then
+	reached    paxos.Slot                      // Replica.Slot after the barrier's read, or 0
 	duplicates [paxos.MaxAddress + 1]duplicate // the last from each peer
 }
 

@@ -28,7 +28,7 @@ type route struct {
 	waitingSince time.Time // since when it has owed a response; zero if it owes none
 	probedAt     time.Time // when it was first probed after it was last heard
 	losesOldest  bool      // its last list lacked the oldest command
-	losses       int       // how many of its lists have, since the oldest command last had a response
+	losses       int       // number of such lists since the oldest command last had a response
 	lostSentAt   time.Time // when the command that it last lacked was forwarded
 	withholds    bool      // the commands count as forwarded, but wait for room on its link
 	rounds       uint      // how often all hops have failed in turn, since the last response
