@@ -197,17 +197,10 @@ func (w *World) UpTo(d time.Duration) time.Duration {
 }
 
 // Node returns the node with an ID, or nil.
-func (w *World) Node(id paxos.Address) *Node { return lookUp(w.Nodes, id) }
+func (w *World) Node(id paxos.Address) *Node { return plan.ByID(w.Nodes, id) }
 
 // Stranger returns the stranger with an ID, or nil.
-func (w *World) Stranger(id paxos.Address) *Node { return lookUp(w.Strangers, id) }
-
-func lookUp(nodes []*Node, id paxos.Address) *Node {
-	if id == 0 || int(id) > len(nodes) {
-		return nil
-	}
-	return nodes[id-1]
-}
+func (w *World) Stranger(id paxos.Address) *Node { return plan.ByID(w.Strangers, id) }
 
 // NodeAfter returns the next node in a cycle of all.
 func (w *World) NodeAfter(n *Node) *Node { return w.Nodes[int(n.ID)%len(w.Nodes)] }

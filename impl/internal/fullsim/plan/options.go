@@ -177,6 +177,14 @@ const (
 	MaxPayload = member.MaxCommand - 100
 )
 
+// ByID returns a node's entry in a list for N1, N2 and so on, or the zero value if it has none.
+func ByID[T any](list []T, id paxos.Address) (entry T) {
+	if id == 0 || int(id) > len(list) {
+		return entry
+	}
+	return list[id-1]
+}
+
 // maxFirstSeq leaves room for the commands of a session.
 const maxFirstSeq uint64 = math.MaxUint64 - 1_000_000
 

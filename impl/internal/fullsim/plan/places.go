@@ -17,21 +17,14 @@ func (o *Options) DelayBetween(a, b paxos.Address) time.Duration {
 	if len(o.Places) == 0 {
 		return o.Delay
 	}
-	distance := max(o.placeOf(a)-o.placeOf(b), o.placeOf(b)-o.placeOf(a))
+	offset := ByID(o.Places, a) - ByID(o.Places, b)
+	distance := max(offset, -offset)
 	return max(min(o.Delay, localDelay), o.Delay*time.Duration(distance)/farthestPlace)
-}
-
-func (o *Options) placeOf(id paxos.Address) int {
-	if id == 0 || int(id) > len(o.Places) {
-		return 0
-	}
-	return o.Places[id-1]
 }
 
 // drawPlaces puts the nodes at two or three sites, including two nodes that may join later.
 func (d dice) drawPlaces(o *Options) {
 	middle := oneOf(d, 0, 0, 20, 50)
-	o.Places = nil
 	for range o.Nodes + 2 {
 		o.Places = append(o.Places, oneOf(d, 0, 0, middle, farthestPlace, farthestPlace))
 	}

@@ -8,12 +8,7 @@ import (
 )
 
 // PriorityOf returns the member.Options.Priority of a node.
-func (o *Options) PriorityOf(id paxos.Address) int {
-	if id == 0 || int(id) > len(o.Priorities) {
-		return 0
-	}
-	return o.Priorities[id-1]
-}
+func (o *Options) PriorityOf(id paxos.Address) int { return ByID(o.Priorities, id) }
 
 // drawPriorities gives priorities to the nodes of some runs, including two that may join later. It
 // has its own source of choices, so that the rest of a run does not depend on it.

@@ -56,7 +56,12 @@ func (d dice) faultless(o *Options) {
 
 // quarantine has a member whose state diverges, and operations that meet its quarantine.
 func (d dice) quarantine(o *Options) {
-	d.diverge(o)
+	d.lighten(o)
+	o.Sustain = 500 * ms
+	o.CompareEvery = time.Second
+	at, node := time.Second+d.tenths(10), d.node(o)
+	o.inject(at, Diverge, node, d.tenths(20))
+
 	if d.oneIn(3) { // another member needs a snapshot meanwhile, and may get the wrong state
 		o.Nodes = 3
 		o.CheckpointBytes = 1
@@ -65,11 +70,12 @@ func (d dice) quarantine(o *Options) {
 		o.Sustain = 100 * ms
 		o.limitStateTime()
 		o.Faults[0].Node = 1
-		o.inject(o.Faults[0].At-100*ms, Cut, 2+d.node(o)%2, 600*ms)
+		o.inject(at-100*ms, Cut, 2+d.node(o)%2, 600*ms)
 		return
 	}
-	if d.oneIn(3) {
-		d.loseQuarantine(o)
+	if d.oneIn(3) { // the member fails to store its quarantine
+		o.schedule(Fault{At: at, Kind: IOError, Node: node, Then: d.Choose(3), When: Comparing})
+		o.Faults[0].For += 3 * time.Second
 		return
 	}
 	if d.oneIn(3) { // the member has offered a large snapshot to a peer before
@@ -77,7 +83,7 @@ func (d dice) quarantine(o *Options) {
 		o.State = 1_100_000
 		o.limitStateTime()
 		o.Faults[0].Node = 1
-		o.inject(o.Faults[0].At-100*ms, Lose, 3, 100*ms)
+		o.inject(at-100*ms, Lose, 3, 100*ms)
 		return
 	}
 	fallsBehind := d.oneIn(2)
@@ -95,19 +101,6 @@ func (d dice) quarantine(o *Options) {
 		o.StateTime = 1500 * ms
 	}
 	d.addStagedFaults(o, []Stage{Quarantined}, 2*time.Second, d.Choose(3))
-}
-
-// diverge makes a divergence the first fault.
-func (d dice) diverge(o *Options) {
-	d.lighten(o)
-	o.Sustain = 500 * ms
-	o.CompareEvery = time.Second
-	o.inject(time.Second+d.tenths(10), Diverge, d.node(o), d.tenths(20))
-}
-
-func (d dice) loseQuarantine(o *Options) {
-	o.schedule(Fault{At: o.Faults[0].At, Kind: IOError, Node: o.Faults[0].Node, Then: d.Choose(3), When: Comparing})
-	o.Faults[0].For += 3 * time.Second
 }
 
 // failingSnapshots has the checkpoints of a large state fail that cannot fork, and is replayed for
