@@ -13,36 +13,25 @@ const commandsAfterInterruption = 30
 
 // survey records each interruption that is possible in the run.
 func (w *Workload) survey() {
-	missing := map[plan.Situation][]plan.InterruptionKind{}
+	seen := map[plan.Interruption]bool{}
+	record := func(i plan.Interruption, n *env.Node) {
+		if !seen[i] && w.isPossible(i.Kind, n) {
+			seen[i] = true
+			w.world.Stats.Interruptions = append(w.world.Stats.Interruptions, i)
+		}
+	}
+
 	w.world.On.TurnEnded.Do(func(s *env.Server) {
 		if !w.isInterruptible(s) {
 			return
 		}
 		situation := s.Situation()
-		kinds, seen := missing[situation]
-		if !seen {
-			kinds = plan.TurnInterruptions
+		for _, kind := range plan.TurnInterruptions {
+			record(plan.Interruption{Kind: kind, When: situation}, s.Node)
 		}
-
-		var impossible []plan.InterruptionKind
-		for _, kind := range kinds {
-			if w.isPossible(kind, s.Node) {
-				w.world.Stats.Interruptions = append(w.world.Stats.Interruptions,
-					plan.Interruption{Kind: kind, When: situation})
-			} else {
-				impossible = append(impossible, kind)
-			}
-		}
-		missing[situation] = impossible
 	})
-
-	seen := map[plan.Situation]bool{}
-	w.onFileOperation(func(_ *env.FileOperation, path plan.Situation) {
-		if !seen[path] {
-			seen[path] = true
-			w.world.Stats.Interruptions = append(w.world.Stats.Interruptions,
-				plan.Interruption{Kind: plan.ByFileError, When: path})
-		}
+	w.onFileOperation(func(op *env.FileOperation, path plan.Situation) {
+		record(plan.Interruption{Kind: plan.ByFileError, When: path}, op.Node)
 	})
 }
 
@@ -94,16 +83,14 @@ func (w *Workload) isPossible(kind plan.InterruptionKind, n *env.Node) bool {
 	hasLeader := leader != nil && leader.Up() && leader.Server.Status.Leads
 	switch kind {
 	case plan.ByRemoval:
-		return w.operator.mayBegin(n, plan.Leave) && !n.Learner && w.voterCount() >= 2
+		return w.operator.mayBegin(n, plan.Leave) && !n.Learner && len(w.world.Voters()) >= 2
 	case plan.ByTransfer:
-		return hasLeader && w.voterCount() >= 2
+		return hasLeader && len(w.world.Voters()) >= 2
 	case plan.ByFailover:
-		return hasLeader && w.voterCount() >= 3
+		return hasLeader && len(w.world.Voters()) >= 3
 	}
 	return true
 }
-
-func (w *Workload) voterCount() int { return len(w.world.Nodes) - len(w.world.Learners()) }
 
 // windDown drops the faults that are not due yet, and most of the remaining commands.
 func (w *Workload) windDown() {
