@@ -2,7 +2,6 @@ package workload
 
 import (
 	"errors"
-	"strconv"
 	"time"
 
 	"multipaxos/impl/internal/fullsim/env"
@@ -66,21 +65,11 @@ func (a *arrivals) call(n *env.Node) {
 	}
 
 	returned := a.check.Load.Arrived(n, isRead, isPatient)
-	err := a.try(n, isRead, timeout)
+	err := a.readOrInvoke(n, isRead, env.Loaded, a.load.Size, timeout)
 	for isPatient && errors.Is(err, member.ErrBusy) {
 		a.world.Wait(a.world.Timeout())
-		err = a.try(n, isRead, timeout)
+		err = a.readOrInvoke(n, isRead, env.Loaded, a.load.Size, timeout)
 	}
 	returned(err)
 	a.check.Progress.Milestone()
-}
-
-func (a *arrivals) try(n *env.Node, isRead bool, timeout time.Duration) error {
-	if isRead {
-		a.queries++
-		name := env.Loaded + "q" + strconv.Itoa(a.queries)
-		return a.query(n, name, name, 0, timeout)
-	}
-	c := invoker(n)
-	return a.attempt(c, a.newCommand(c, env.Loaded, a.load.Size), timeout)
 }

@@ -214,6 +214,17 @@ func (l *Load) invoke(n *env.Node, prefix string, size int, timeout time.Duratio
 	_ = l.attempt(c, l.newCommand(c, prefix, size), timeout)
 }
 
+// readOrInvoke makes one call of Options.Load or Options.Users. The prefix determines its cost.
+func (l *Load) readOrInvoke(n *env.Node, isRead bool, prefix string, size int, timeout time.Duration) error {
+	if isRead {
+		l.queries++
+		name := prefix + "q" + strconv.Itoa(l.queries)
+		return l.query(n, name, name, 0, timeout)
+	}
+	c := invoker(n)
+	return l.attempt(c, l.newCommand(c, prefix, size), timeout)
+}
+
 // backOff prepares a client for another attempt.
 func (l *Load) backOff(c *env.Client, err error) {
 	c.LastErr = err

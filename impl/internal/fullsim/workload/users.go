@@ -88,7 +88,7 @@ func (g *userGroup) arrive() {
 }
 
 // call makes one call, at the node whose turn it is.
-func (g *userGroup) call(turn int) (err error) {
+func (g *userGroup) call(turn int) error {
 	nodes := plan.NodesOf(&g.world.Options, g.UserGroup)
 	n := g.world.Node(nodes[turn%len(nodes)])
 	for tried := 1; !n.Up() && tried < len(g.world.Nodes); tried++ {
@@ -97,14 +97,7 @@ func (g *userGroup) call(turn int) (err error) {
 
 	calledAt, timeout := g.world.Now, cmp.Or(g.Deadline, env.Never)
 	prefix := env.User + strconv.Itoa(g.index) + "-"
-	if g.Reads {
-		g.queries++
-		name := prefix + "q" + strconv.Itoa(g.queries)
-		err = g.query(n, name, name, 0, timeout)
-	} else {
-		c := invoker(n)
-		err = g.attempt(c, g.newCommand(c, prefix, g.Size), timeout)
-	}
+	err := g.readOrInvoke(n, g.Reads, prefix, g.Size, timeout)
 	g.check.NoHarm.Returned(g.index, calledAt, err)
 	g.check.Progress.Milestone()
 	return err
