@@ -46,7 +46,7 @@ func (w *Workload) drill() {
 	case 7:
 		w.Load.forgeKeys(n)
 		w.Load.reuseKey(n)
-		w.recovery.salvageCopies()
+		w.operator.salvageCopies()
 	}
 }
 

@@ -18,8 +18,7 @@ import (
 // oracle/refusals.go. What it promises needs a property: see oracle/properties.go.
 type operator struct {
 	actor
-	load     *Load
-	recovery *recovery
+	load *Load
 
 	procedures      []plan.Kind     // those that have begun since the membership was last stable
 	running         int             // how many of them have not returned
@@ -29,7 +28,8 @@ type operator struct {
 	fewContacts     paxos.Addresses // see listOnly
 	moves           [paxos.MaxAddress + 1]int
 
-	founders paxos.Addresses // the nodes that have created a cluster, perhaps not durably
+	founders  paxos.Addresses // the nodes that have created a cluster, perhaps not durably
+	oldCopies []*env.Disk     // data directories copied for an earlier salvage
 }
 
 // perform runs a procedure until it ends.
@@ -54,9 +54,9 @@ func (o *operator) perform(n *env.Node, f plan.Fault) {
 	case plan.Backup:
 		o.backUp(n, o.timeout())
 	case plan.Salvage:
-		o.recovery.rehearseSalvage(f.For)
+		o.rehearseSalvage(f.For)
 	case plan.Inspect:
-		o.recovery.inspectCopies(n, f.For)
+		o.inspectCopies(n, f.For)
 	case plan.StoreCrash, plan.StoreError, plan.StoreFull:
 		o.strikePhase(n, f)
 	case plan.MoveToStore:
@@ -99,9 +99,9 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 	case plan.Foreign:
 		o.meetForeignCluster(n, f.For)
 	case plan.Restore:
-		o.recovery.restore(n, f.For)
+		o.restore(n, f.For)
 	case plan.Rebuild:
-		o.recovery.rebuild()
+		o.rebuild()
 	case plan.SetBack, plan.EmptyStore, plan.SwapStore:
 		o.damageStore(n, f)
 	default:
@@ -259,6 +259,15 @@ func (o *operator) transfer(via *env.Node, to paxos.Address, timeout time.Durati
 	o.world.DisturbedAt = o.world.Now
 }
 
+// restart stops a node for d, by a power failure or a shutdown.
+func (o *operator) restart(n *env.Node, d time.Duration) {
+	if o.world.OneIn(2) {
+		o.takeDown(n, true, d)
+	} else {
+		o.shutDown(n, d)
+	}
+}
+
 // shutDown stops a node for d, as the server does on SIGTERM, or without a leadership transfer.
 func (o *operator) shutDown(n *env.Node, d time.Duration) {
 	if o.world.OneIn(2) {
@@ -284,15 +293,22 @@ func (o *operator) closeMember(n *env.Node, d time.Duration) {
 // misconfigure restarts a node with each kind of wrong options. It must refuse to start, and leave
 // the data directory intact for the next start.
 func (o *operator) misconfigure(n *env.Node) {
+	try := func(name string, mistake func(*member.Options)) {
+		n.Mistake = mistake
+		o.tryStart(n)
+		o.check.Rejects.InvalidStart(n, name)
+		n.Refused = false
+	}
+
 	o.world.Stats.Did[plan.Misconfigure]++
 	n.Crash(false)
 	for _, mistake := range wrongOptions {
-		n.Mistake = mistake.apply
-		o.tryStart(n)
-		o.check.Rejects.InvalidStart(n, mistake.name)
-		n.Refused = false
+		try(mistake.name, mistake.apply)
 	}
-	o.abandonStore(n)
+	if n.Disk.RefersToStore() {
+		try("Options.Machine, although its state is in a store",
+			func(options *member.Options) { options.Store, options.Machine = nil, env.DetachedMachine })
+	}
 
 	n.Mistake = nil
 	n.Start()

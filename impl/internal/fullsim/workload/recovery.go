@@ -12,11 +12,7 @@ import (
 	"multipaxos/impl/member"
 )
 
-// recovery has the procedures for disaster recovery: backup, restore and salvage.
-type recovery struct {
-	actor
-	oldCopies []*env.Disk // data directories copied for an earlier salvage
-}
+// This file has the procedures for disaster recovery: backup, restore and salvage.
 
 func (a actor) backUp(n *env.Node, timeout time.Duration) {
 	method := pick(a.world, "Snapshot", "Stream", "Backup", "StreamBackup", "StreamLocalBackup")
@@ -98,111 +94,111 @@ func (room *limitedWriter) Write(b []byte) (int, error) {
 }
 
 // restore takes a backup, and within d replaces the cluster by one that is restored from it.
-func (r *recovery) restore(n *env.Node, d time.Duration) {
+func (o *operator) restore(n *env.Node, d time.Duration) {
 	// Earlier releases made bare snapshots. Those of versions 2 and 3 look alike.
-	mayBeBare := r.world.Versions <= 2 && r.world.Workload == nil
-	for ; ; n = r.world.NodeAfter(n) {
+	mayBeBare := o.world.Versions <= 2 && o.world.Workload == nil
+	for ; ; n = o.world.NodeAfter(n) {
 		method := "Backup"
-		if mayBeBare && r.world.OneIn(2) {
+		if mayBeBare && o.world.OneIn(2) {
 			method = "Snapshot"
 		}
-		if b := r.takeBackup(n, method, r.timeout()); b != nil {
-			r.world.Hold(r.world.UpTo(d))
-			r.world.Stats.Did[plan.Restore]++
-			r.restoreCluster(b)
+		if b := o.takeBackup(n, method, o.timeout()); b != nil {
+			o.world.Hold(o.world.UpTo(d))
+			o.world.Stats.Did[plan.Restore]++
+			o.restoreCluster(b)
 			return
 		}
-		r.world.Wait(r.world.Patience / 8)
+		o.world.Wait(o.world.Patience / 8)
 	}
 }
 
 // rebuild replaces the cluster by one that is restored from a salvaged state.
-func (r *recovery) rebuild() {
-	if b := r.salvageCopies(); b != nil {
-		r.world.Stats.Did[plan.Rebuild]++
-		r.restoreCluster(b)
+func (o *operator) rebuild() {
+	if b := o.salvageCopies(); b != nil {
+		o.world.Stats.Did[plan.Rebuild]++
+		o.restoreCluster(b)
 	}
 }
 
 // restoreCluster destroys the cluster, and bootstraps a new one from a backup. The clients live on.
-func (r *recovery) restoreCluster(b *env.Backup) {
-	for _, n := range r.world.Nodes {
+func (o *operator) restoreCluster(b *env.Backup) {
+	for _, n := range o.world.Nodes {
 		n.ReplaceDisk(env.Join)
-		n.Binary = r.world.NewestBinary
+		n.Binary = o.world.NewestBinary
 		n.Oldest = 0
 		n.Held++
 	}
-	r.check.History.Rewind(b)
-	r.world.NewCluster()
-	r.check.Backups.Restoring(b)
-	r.oldCopies = nil
+	o.check.History.Rewind(b)
+	o.world.NewCluster()
+	o.check.Backups.Restoring(b)
+	o.oldCopies = nil
 
-	first := r.world.Nodes[0]
+	first := o.world.Nodes[0]
 	first.Held--
-	r.tryWrongRestores(first, b)
+	o.tryWrongRestores(first, b)
 	first.ReplaceDisk(env.Bootstrap)
-	if len(r.world.Nodes) > 1 && r.world.OneIn(4) {
-		r.interruptRestore(first, b)
+	if len(o.world.Nodes) > 1 && o.world.OneIn(4) {
+		o.interruptRestore(first, b)
 	}
 
 	first.Backup = b
 	first.Refused = false
 	first.Start()
-	for _, n := range r.world.Nodes[1:] {
+	for _, n := range o.world.Nodes[1:] {
 		n.Release()
 	}
 }
 
-func (r *recovery) tryWrongRestore(n *env.Node, b *env.Backup, mistake string) {
+func (o *operator) tryWrongRestore(n *env.Node, b *env.Backup, mistake string) {
 	n.Mode = env.Bootstrap
 	n.Backup = b
-	r.tryStart(n)
-	r.check.Backups.WrongRestore(n, mistake)
+	o.tryStart(n)
+	o.check.Backups.WrongRestore(n, mistake)
 }
 
-func (r *recovery) tryWrongRestores(n *env.Node, b *env.Backup) {
-	if b.Sealed && r.world.OneIn(2) {
-		for _, text := range r.damageBackup(b.Text) {
+func (o *operator) tryWrongRestores(n *env.Node, b *env.Backup) {
+	if b.Sealed && o.world.OneIn(2) {
+		for _, text := range o.damageBackup(b.Text) {
 			n.ReplaceDisk(env.Bootstrap)
-			r.tryWrongRestore(n, &env.Backup{Text: text, Sealed: true}, "a damaged backup")
+			o.tryWrongRestore(n, &env.Backup{Text: text, Sealed: true}, "a damaged backup")
 		}
 	}
 
-	if b.Sealed && r.world.OneIn(4) {
+	if b.Sealed && o.world.OneIn(4) {
 		n.ReplaceDisk(env.Bootstrap)
-		n.Mistake = pick(r.world,
-			func(o *member.Options) { o.RestoreVersion = b.Version + 1 },
-			func(o *member.Options) { o.MachineName = "another" })
-		r.tryWrongRestore(n, b, "the backup of another state machine or version")
+		n.Mistake = pick(o.world,
+			func(options *member.Options) { options.RestoreVersion = b.Version + 1 },
+			func(options *member.Options) { options.MachineName = "another" })
+		o.tryWrongRestore(n, b, "the backup of another state machine or version")
 		n.Mistake = nil
 	}
 
-	if b.Version > r.world.FirstVersion && r.world.OneIn(2) {
+	if b.Version > o.world.FirstVersion && o.world.OneIn(2) {
 		n.ReplaceDisk(env.Bootstrap)
 		n.Binary = 1
 		n.Oldest = 0
 		n.Backup = b
-		r.tryStart(n)
+		o.tryStart(n)
 		if n.Binary == 1 { // a rolling upgrade may have installed another one meanwhile
-			r.check.Backups.WrongRestore(n, "a binary that lacks the backup's version")
+			o.check.Backups.WrongRestore(n, "a binary that lacks the backup's version")
 		}
-		n.Binary = r.world.NewestBinary
+		n.Binary = o.world.NewestBinary
 	}
 }
 
 // interruptRestore cuts the power during a restore, after which the operator forgets the backup.
-func (r *recovery) interruptRestore(n *env.Node, b *env.Backup) {
+func (o *operator) interruptRestore(n *env.Node, b *env.Backup) {
 	n.Backup = b
-	if !r.tryStart(n) {
+	if !o.tryStart(n) {
 		return
 	}
 	n.Crash(true)
-	r.tryWrongRestore(n, nil, "no backup, although it had begun to restore one")
+	o.tryWrongRestore(n, nil, "no backup, although it had begun to restore one")
 
 	n.Mode = env.Join
 	n.Refused = false
-	if r.tryStart(n) {
-		r.bootstrapWithoutBackup(n)
+	if o.tryStart(n) {
+		o.bootstrapWithoutBackup(n)
 		n.Crash(false)
 	}
 	n.Mode = env.Bootstrap
@@ -210,15 +206,15 @@ func (r *recovery) interruptRestore(n *env.Node, b *env.Backup) {
 
 // bootstrapWithoutBackup starts the other nodes for a moment, and calls Bootstrap at the one that
 // has begun a restore, and at another. Both must refuse.
-func (r *recovery) bootstrapWithoutBackup(restoring *env.Node) {
-	others := r.world.Voters(restoring)
+func (o *operator) bootstrapWithoutBackup(restoring *env.Node) {
+	others := o.world.Voters(restoring)
 	for _, n := range others {
 		n.Release()
 	}
-	r.world.Hold(r.world.Timeout())
+	o.world.Hold(o.world.Timeout())
 
 	for _, n := range []*env.Node{restoring, others[0]} {
-		r.mustFail(n, "Bootstrap after an unfinished restore", "Bootstrap", nil,
+		o.mustFail(n, "Bootstrap after an unfinished restore", "Bootstrap", nil,
 			func(c *env.Call) error { return c.Member.Bootstrap(c.Context) })
 	}
 	for _, n := range others {
@@ -228,13 +224,13 @@ func (r *recovery) bootstrapWithoutBackup(restoring *env.Node) {
 }
 
 // damageBackup returns an empty backup, truncated ones, and some with a flipped bit.
-func (r *recovery) damageBackup(text string) []string {
+func (o *operator) damageBackup(text string) []string {
 	damaged := []string{""}
-	anywhere := r.world.Random.IntN(len(text))
+	anywhere := o.world.Random.IntN(len(text))
 	inHeader, nearEnd := anywhere%100, len(text)-1-anywhere%20
 	for _, at := range []int{anywhere, inHeader, nearEnd} {
 		flipped := []byte(text)
-		flipped[at] ^= 1 << r.world.Random.IntN(8)
+		flipped[at] ^= 1 << o.world.Random.IntN(8)
 		damaged = append(damaged, text[:at], string(flipped))
 	}
 	return damaged
@@ -243,35 +239,35 @@ func (r *recovery) damageBackup(text string) []string {
 func hasData(n *env.Node) bool { return n.Initialized() && !n.Disk.Erased }
 
 // inspectCopies copies a data directory as a power failure would leave it, with and without damage.
-func (r *recovery) inspectCopies(n *env.Node, d time.Duration) {
+func (o *operator) inspectCopies(n *env.Node, d time.Duration) {
 	for range 4 {
 		if hasData(n) {
-			r.world.Stats.Did[plan.Inspect]++
+			o.world.Stats.Did[plan.Inspect]++
 			damaged := n.Disk.Copy()
-			pick(r.world, damaged.DamageAtRandom, damaged.DamageLastRecord)()
-			r.check.Durability.Inspect(n, n.Disk.Copy())
-			r.check.Durability.Inspect(n, damaged)
+			pick(o.world, damaged.DamageAtRandom, damaged.DamageLastRecord)()
+			o.check.Durability.Inspect(n, n.Disk.Copy())
+			o.check.Durability.Inspect(n, damaged)
 		}
-		r.world.Hold(d / 4)
+		o.world.Hold(d / 4)
 	}
 }
 
 // rehearseSalvage salvages while the cluster goes on, so that it would contradict a state that was
 // wrongly called certain.
-func (r *recovery) rehearseSalvage(d time.Duration) {
+func (o *operator) rehearseSalvage(d time.Duration) {
 	for range 3 {
-		r.salvageCopies()
-		r.world.Hold(d / 3)
+		o.salvageCopies()
+		o.world.Hold(d / 3)
 	}
 }
 
 // salvageCopies salvages copies of some data directories, as a power failure would leave them now.
 // The operator may also find an older copy, and use a binary that is too old.
-func (r *recovery) salvageCopies() *env.Backup {
-	current := r.copyDisks()
+func (o *operator) salvageCopies() *env.Backup {
+	current := o.copyDisks()
 	intact := 0
 	for _, d := range current {
-		ofLearner := r.world.AnyNode(func(n *env.Node) bool { return n.Learner && n.Disk.ID == d.ID })
+		ofLearner := o.world.AnyNode(func(n *env.Node) bool { return n.Learner && n.Disk.ID == d.ID })
 		isUnreadable := d.SyncedStore() != nil && d.SyncedStore().Unreadable ||
 			d.SnapshotErrors > 1 && d.StoresQuarantine()
 		if !d.Damaged && !d.HasWrongStore && !isUnreadable && !ofLearner {
@@ -280,38 +276,38 @@ func (r *recovery) salvageCopies() *env.Backup {
 	}
 
 	copies := current
-	if len(r.oldCopies) > 0 && r.world.OneIn(2) {
-		copies = append(copies, pick(r.world, r.oldCopies...))
+	if len(o.oldCopies) > 0 && o.world.OneIn(2) {
+		copies = append(copies, pick(o.world, o.oldCopies...))
 	}
-	if len(r.oldCopies) == 0 || r.world.OneIn(4) {
-		r.oldCopies = current
+	if len(o.oldCopies) == 0 || o.world.OneIn(4) {
+		o.oldCopies = current
 	}
-	binary := r.world.NewestBinary
-	if r.world.OneIn(4) {
+	binary := o.world.NewestBinary
+	if o.world.OneIn(4) {
 		binary = 1
 	}
 
-	s := r.world.Salvage(binary, copies...)
+	s := o.world.Salvage(binary, copies...)
 	if s.Err == nil {
-		r.world.Stats.Did[plan.Salvage]++
+		o.world.Stats.Did[plan.Salvage]++
 	}
-	return r.check.Salvage.Returned(s, intact)
+	return o.check.Salvage.Returned(s, intact)
 }
 
 // copyDisks copies all data directories or some. It often damages one, preferably one that has
 // replaced a vote, or the one with the latest checkpoint, on which a salvage relies most.
-func (r *recovery) copyDisks() (copies []*env.Disk) {
-	all := r.world.OneIn(2)
-	for _, n := range r.world.Select(hasData) {
-		if all || r.world.OneIn(2) {
+func (o *operator) copyDisks() (copies []*env.Disk) {
+	all := o.world.OneIn(2)
+	for _, n := range o.world.Select(hasData) {
+		if all || o.world.OneIn(2) {
 			copies = append(copies, n.Disk.Copy())
 		}
 	}
 
-	switch choice := r.world.Random.IntN(4); {
+	switch choice := o.world.Random.IntN(4); {
 	case choice == 0 || len(copies) == 0:
 	case choice == 1:
-		pick(r.world, copies...).DamageAtRandom()
+		pick(o.world, copies...).DamageAtRandom()
 	case slices.ContainsFunc(copies, (*env.Disk).DamageReplacement):
 	default:
 		byCheckpoint := func(a, b *env.Disk) int { return cmp.Compare(a.Synced.Slot, b.Synced.Slot) }

@@ -216,7 +216,7 @@ func (o *operator) diverge(n *env.Node, d time.Duration) {
 
 	if o.check.Divergence.KnowsItDiffers(n) {
 		o.load.callUnavailable(n, member.ErrDiffers)
-		o.recovery.salvageCopies()
+		o.salvageCopies()
 	}
 	mayRemoveOthers := len(o.world.Voters()) == 3 && !o.world.OldFormat && !n.Learner
 	if mayRemoveOthers && o.world.OneIn(2) {

@@ -5,7 +5,6 @@ import (
 
 	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/internal/fullsim/plan"
-	"multipaxos/impl/member"
 )
 
 // This file has the faults of stores, and the operator's work with them.
@@ -126,22 +125,7 @@ func (o *operator) moveToStore(n *env.Node, d time.Duration) {
 		}
 	}
 
-	if o.world.OneIn(2) {
-		o.takeDown(n, true, d)
-	} else {
-		o.shutDown(n, d)
-	}
-}
-
-// abandonStore starts a node that has a store with Options.Machine again. It must refuse.
-func (o *operator) abandonStore(n *env.Node) {
-	if !n.Disk.RefersToStore() {
-		return
-	}
-	n.Mistake = func(options *member.Options) { options.Store, options.Machine = nil, env.DetachedMachine }
-	o.tryStart(n)
-	o.check.Rejects.InvalidStart(n, "Options.Machine, although its state is in a store")
-	n.Refused = false
+	o.restart(n, d)
 }
 
 // makeUnreadable lets all views of a node's store fail, and waits until the node leaves service.
@@ -162,7 +146,7 @@ func (o *operator) makeUnreadable(n *env.Node, d time.Duration) {
 		o.load.invoke(o.randomNode(), "c", 10, o.world.Patience-1) // replicas compare states only after commands
 		o.world.Hold(o.world.CompareInterval() / 4)
 	}
-	o.recovery.salvageCopies()
+	o.salvageCopies()
 	o.world.Hold(d)
 
 	if o.world.OneIn(2) {

@@ -32,7 +32,7 @@ func (o *operator) upgrade(forgettable *env.Node, d time.Duration) {
 			}
 			if o.world.OneIn(4) {
 				o.world.Hold(o.world.UpTo(10*o.world.Delay + o.world.StateTime))
-				o.recovery.salvageCopies()
+				o.salvageCopies()
 			}
 		})
 	}
@@ -128,9 +128,5 @@ func (o *operator) retireVersions(n *env.Node, d time.Duration) {
 
 	o.world.Stats.Did[plan.Retire]++
 	n.Oldest = version
-	if o.world.OneIn(2) {
-		o.takeDown(n, true, d)
-	} else {
-		o.shutDown(n, d)
-	}
+	o.restart(n, d)
 }

@@ -50,7 +50,6 @@ type Workload struct {
 	Finished bool
 
 	operator    *operator
-	recovery    *recovery
 	scheduled   []scheduledFault
 	active      []*activeFault
 	frozenUntil time.Duration
@@ -61,9 +60,9 @@ type Workload struct {
 // Start bootstraps the cluster, and starts the clients and the faults.
 func Start(world *env.World, check *oracle.Set) *Workload {
 	a := actor{world, check, new([]*turnWaiter)}
-	w := &Workload{actor: a, recovery: &recovery{actor: a}}
+	w := &Workload{actor: a}
 	w.Load = &Load{actor: a, chooser: sim.Seeded(w.world.Seed), commandsLeft: w.world.Commands}
-	w.operator = &operator{actor: a, load: w.Load, recovery: w.recovery}
+	w.operator = &operator{actor: a, load: w.Load}
 	w.world.MustServe = check.Deadlines.MustServe
 	w.world.On.Started.Do(w.Load.addObservers)
 	w.world.On.Exited.Do(w.operator.repair)
