@@ -96,6 +96,17 @@ func (t *LatencyTracker) LocalLatency(members paxos.Addresses, waits time.Durati
 	return l
 }
 
+// Report returns the latency to tell the peers. A follower claims no less than the load adds to its
+// fsyncs. Otherwise one small write would make it seem faster than a leader with the same disk.
+// The leader leaves the load out, because its figure sizes the windows.
+func (t *LatencyTracker) Report(members paxos.Addresses, leading bool) peermsg.Latency {
+	l := t.LocalLatency(members, 0)
+	if !leading && l.Commit > 0 {
+		l.Commit = max(l.Commit, t.MeanFsync()-t.IdleFsync())
+	}
+	return l
+}
+
 // isComparisonDue reports whether the followers' estimates may have changed since the last round.
 func (t *LatencyTracker) isComparisonDue() bool {
 	return t.env.Since(t.comparedAt) >= t.env.Scaled(base.GreetingInterval)

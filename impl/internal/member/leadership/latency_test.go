@@ -94,3 +94,14 @@ func TestOnlyAPersistentlySlowLeaderStepsAside(t *testing.T) {
 		require.Equal(t, test.want, got, test)
 	}
 }
+
+func TestFollowerReportsTheLoadOnItsDisk(t *testing.T) {
+	const ms = time.Millisecond
+	l := newLatencyTest(ms)
+	l.round(t, false, latencies{3: latency(ms, 2*ms)})
+	require.Equal(t, latency(ms, 2*ms), l.Report(membertest.ThreeMembers, false))
+
+	l.RecordFsync(41*ms, false)
+	require.Equal(t, latency(ms, 20*ms), l.Report(membertest.ThreeMembers, false))
+	require.Equal(t, latency(ms, 2*ms), l.Report(membertest.ThreeMembers, true))
+}
