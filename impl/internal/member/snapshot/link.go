@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
 )
 
 // A requested chunk may wait for long behind other bulk frames. The receiver must not turn to
@@ -16,9 +15,6 @@ const (
 	minArriving = 4 << 10
 	// maxBlindWait is how long a sender is believed if the network does not count bytes.
 	maxBlindWait = time.Minute
-	// maxWaitedChunks bounds the bytes that watchOlderSender takes for parts of one chunk, in units of
-	// its size. They may be only the log, and the request lost.
-	maxWaitedChunks = 4
 )
 
 // A linkWatch follows the bulk connection from the sender since the last chunk, or the offer.
@@ -26,7 +22,6 @@ type linkWatch struct {
 	since    time.Time
 	first    uint64 // the bytes received by then
 	received uint64 // the bytes received when they were last seen to arrive
-	repeated uint64 // the bytes since first when watchOlderSender last repeated the requests
 }
 
 func (r *Receiver) resetLinkWatch() {
@@ -53,27 +48,4 @@ func (r *Receiver) HandleChunkInFlight(from paxos.NodeID, slot paxos.Slot) {
 	if arriving, known := r.areBytesArriving(); arriving || !known && r.env.Since(r.link.since) < maxBlindWait {
 		r.incoming.KeepWaiting(r.env.Now)
 	}
-}
-
-// watchOlderSender is for a sender of release 6 or older, which would respond to each repeated
-// request with another copy. Requests are therefore not repeated while bytes arrive.
-func (r *Receiver) watchOlderSender() {
-	offer, written := r.incoming.Progress()
-	if offer.Flexible {
-		return
-	}
-	arriving, _ := r.areBytesArriving()
-	waited := r.link.received - r.link.first
-	if !arriving || waited >= maxWaitedChunks*transfer.PieceSize {
-		return
-	}
-
-	// A short chunk may be lost, or only behind the log. Another sender would start over, so the same
-	// offer is accepted again, which repeats the requests.
-	if waited >= 2*r.link.repeated+maxWaitedChunks*min(offer.Size-written, transfer.PieceSize) {
-		r.link.repeated = waited
-		r.incoming.GiveUpSender(r.env.Now)
-		_ = r.incoming.Offered(r.incoming.Sender(), offer, r.env.Now) // it was valid before
-	}
-	r.incoming.KeepWaiting(r.env.Now)
 }

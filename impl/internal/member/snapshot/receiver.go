@@ -29,6 +29,7 @@ type Receiver struct {
 	offeredAt         time.Time // when the snapshot was first offered
 	loggedAt          time.Time // when the transfer was last reported
 	link              linkWatch
+	round             requestRound
 
 	announced   paxos.Slot // of the snapshot that a peer is preparing for this node
 	announcedAt time.Time
@@ -165,6 +166,7 @@ func (r *Receiver) HandleChunk(piece transfer.Piece) {
 	}
 	if offer, _ := r.incoming.Progress(); piece.Name == offer.Name() {
 		r.resetLinkWatch()
+		r.round.hasDrained = r.round.hasDrained || piece.Want == r.marker()
 	}
 	r.writeNextChunk()
 }
@@ -260,6 +262,9 @@ func (r *Receiver) Tick(replica *paxos.Replica) {
 	}
 
 	to, wants := r.incoming.Wants(r.env.Now)
+	if len(wants) > 0 {
+		r.round = requestRound{number: r.round.number + 1, askedAt: r.env.Now}
+	}
 	for _, w := range wants {
 		r.outbox.SendUrgent(to, peermsg.ChunkRequest{Want: w})
 	}

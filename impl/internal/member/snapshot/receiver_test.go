@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"multipaxos/impl/disk"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/outbox"
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
 )
@@ -76,35 +78,36 @@ func TestWithdrawnSnapshotIsNotAwaited(t *testing.T) {
 	require.EqualValues(t, 13, r.Slot())
 }
 
-func TestRequestToAnOlderSenderIsNotRepeatedWhileBytesArrive(t *testing.T) {
+func TestRequestToAnOlderSenderIsRepeatedOnlyIfItIsLost(t *testing.T) {
 	network := &countingNetwork{}
 	r := newReceiverTest(network)
 	r.HandleOffer(2, transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: transfer.PieceSize})
-	requestsIn := func(seconds int, rate uint64) int {
+	var marker transfer.Piece
+	requestsIn := func(seconds int, rate uint64) (chunks int) {
 		for range seconds {
 			network.received += rate
 			r.passSecond()
 		}
-		return len(network.Drain(t, r.outbox))
+		for _, part := range network.Drain(t, r.outbox) {
+			if w := part.Message.(peermsg.ChunkRequest).Want; w.Offset == 0 {
+				chunks++
+			} else {
+				marker = transfer.Piece{Want: w, Text: strings.Repeat("x", int(w.Answer()))}
+			}
+		}
+		return chunks
 	}
 
 	require.Equal(t, 1, requestsIn(10, 100_000))
 	require.True(t, r.Covers(paxos.Join{}))
-	require.Equal(t, 1, requestsIn(2, 0))
-	require.Positive(t, requestsIn(10, transfer.PieceSize), "these bytes are not the chunk")
-}
 
-func TestShortChunkIsRequestedAgainFromTheSameOlderSender(t *testing.T) {
-	network := &countingNetwork{}
-	r := newReceiverTest(network)
-	r.HandleOffer(2, transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 5000})
-	for range 20 {
-		network.received += 10_000
-		r.passSecond()
-		r.HandleOffer(3, transfer.Offer{Welcome: paxos.Welcome{Slot: 13}, Size: 5000})
-	}
-	require.EqualValues(t, 12, r.Slot())
-	require.Len(t, network.Drain(t, r.outbox), 4, "at first, and after 20, 60 and 140 kB")
+	r.HandleChunk(marker)
+	require.Equal(t, 1, requestsIn(2, 100_000), "the marker has arrived without the chunk")
+	r.HandleChunk(marker)
+	require.Zero(t, requestsIn(10, 100_000), "that marker is older than the last request")
+
+	require.Equal(t, 1, requestsIn(2, 0), "nothing arrives")
+	require.Positive(t, requestsIn(10, transfer.PieceSize), "the sender ignores the markers too")
 }
 
 func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
