@@ -26,11 +26,11 @@ type Load struct {
 	faultAt     time.Duration // when a fault, an operator or a node that joins was last seen
 	transferAt  time.Duration // when the leader last had a reason to hand over
 
-	offered, served  plan.Demand // in the second half of the peak
-	waiting, patient plan.Demand
-	patientWork      time.Duration // the most that patient callers have waited for at one time
-	patientCalls     []*arrival    // from the oldest that waits
-	servedAt         perServer[lastServed]
+	offered, served plan.Demand // in the second half of the peak
+	patient         plan.Demand
+	patientWork     time.Duration // the most that patient callers have waited for at one time
+	patientCalls    []*arrival    // from the oldest that waits
+	servedAt        perServer[lastServed]
 }
 
 // lastServed has the times at which a member last served a call of the load, or 0.
@@ -131,7 +131,6 @@ func (o *Load) isMeasuring() bool {
 func (o *Load) Arrived(n *env.Node, isRead, isPatient bool) (returned func(error)) {
 	a := &arrival{node: n, at: o.world.Now, isRead: isRead, isPatient: isPatient}
 	o.world.Stats.Load.Calls++
-	o.waiting.Add(n.ID, isRead, 1)
 	if o.isMeasuring() {
 		o.offered.Add(n.ID, isRead, 1)
 	}
@@ -145,7 +144,6 @@ func (o *Load) Arrived(n *env.Node, isRead, isPatient bool) (returned func(error
 func (o *Load) returned(a *arrival, err error) {
 	n, stats := a.node, &o.world.Stats.Load
 	a.returned = true
-	o.waiting.Add(n.ID, a.isRead, -1)
 	if err == nil {
 		o.countServed(a)
 	}

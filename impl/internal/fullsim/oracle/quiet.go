@@ -46,9 +46,6 @@ func newQuiet(c checker, health *Health, ledger *ledger) *Quiet {
 		if s.Status.Quarantined && s.Stages.Has(plan.Campaigning) {
 			o.health.unsettledAt = o.world.Now // its Prepare leaves when the quarantine ends
 		}
-		if o.world.Load != nil && o.world.Now-s.TurnAt > maxLag { // a long fsync also delays pings
-			o.queuedUntil = max(o.queuedUntil, o.world.Now)
-		}
 		if o.world.Now-s.TurnAt > o.world.ShortestTimeout()/10 {
 			o.longTurnAt = o.world.Now
 		}
@@ -184,8 +181,7 @@ func (o *Quiet) checkCall(c *env.Call) {
 	needsOldNode := o.world.OldReleaseUntil(1) > c.CalledAt && isAdministrative(c)
 	enforced := o.enforced(clauseNoTimer,
 		unless{atOldNode || needsOldNode, "release 2"},
-		unless{c.IsCommand() && o.queuedUntil > c.CalledAt-o.world.Timeout(),
-			"the leader may pause for a full link or disk"},
+		unless{c.IsCommand() && o.queuedUntil > c.CalledAt-o.world.Timeout(), "the leader may pause for a full link"},
 		unless{o.dropsDecisions(), "a few commands exceed the lowered limit of held decisions"})
 	if enforced && c.Idle > o.idleLimit(c.Method) {
 		o.violate(clauseNoTimer, "%s at %v has waited for a timeout: for %v of its %v, nothing was in progress. %s",

@@ -31,6 +31,8 @@ import (
 const (
 	// maxLag is how far a follower may be behind the majority. Less is within the noise of pings.
 	maxLag = 50 * time.Millisecond
+	// fsyncsPerPing is how many fsyncs may delay a ping on an empty link. A checkpoint has several.
+	fsyncsPerPing = 4
 	// maxIdle keeps a pause from looking like a stall.
 	maxIdle = 200 * time.Millisecond
 	// maxLinkQueue is more than the windows allow. A longer round trip is left from a fault.
@@ -100,8 +102,8 @@ func (r *Router) sendUnsent() {
 	}
 }
 
-// ObservePeers takes the members, about once for each probe.
-func (r *Router) ObservePeers(members paxos.Addresses) {
+// ObservePeers takes the members and the mean duration of an fsync, about once for each probe.
+func (r *Router) ObservePeers(members paxos.Addresses, fsync time.Duration) {
 	r.observeOlderPeers()
 	if !r.leads() {
 		return
@@ -120,7 +122,7 @@ func (r *Router) ObservePeers(members paxos.Addresses) {
 		last := followers[needed-1]
 		r.window.ObserveLinks(r.outbox.DrainedAt(last), r.outbox.BulkRoundTrip(last))
 		r.peakQueue = max(min(r.linkQueue(last), maxLinkQueue), r.peakQueue-r.peakQueue/peakProbes)
-		r.pauseForOutputs(r.peakQueue)
+		r.pauseForOutputs(r.peakQueue, fsync)
 	}
 }
 
@@ -138,7 +140,7 @@ func (r *Router) isLinkQueueCurrent(peer paxos.NodeID) bool {
 
 // pauseForOutputs begins a pause if a follower needs one. queue is that of the majority's links,
 // which must drain before the pause gains anything.
-func (r *Router) pauseForOutputs(queue time.Duration) {
+func (r *Router) pauseForOutputs(queue, fsync time.Duration) {
 	// Idle time must not count, or after a night the smallest output would seem to deserve a pause.
 	if r.loggedBytes != r.probedBytes {
 		r.loggedFor += r.env.Since(base.Latest(r.probedAt, r.env.Now.Add(-maxLinkQueue)))
@@ -153,7 +155,7 @@ func (r *Router) pauseForOutputs(queue time.Duration) {
 		if !r.isLinkQueueCurrent(peer) {
 			continue
 		}
-		lag := r.linkQueue(peer) - queue
+		lag := r.linkQueue(peer) - queue - fsyncsPerPing*fsync
 		share := min(catchUpFactor*float64(r.outputs[peer].bytes)/float64(max(r.loggedBytes, 1)), 1)
 		if wanted := min(lag, 2*queue, maxIdle); lag > maxLag && share*float64(r.loggedFor) >= float64(wanted) {
 			idle = max(idle, wanted)
