@@ -11,6 +11,7 @@
 //     a like call would be late even if it arrived now, it also needs a margin: safetyDeviations and
 //     transitTime. That would otherwise fail a pool of workers, whose queue is long but does not grow.
 //     The leader passes over commands only while callers give up, and goes by the least latency.
+//     It asks for the margin only if more commands have been arriving than it serves.
 //  3. A deadline is an upper bound. If many callers hang up earlier, or without one, their wait is
 //     presumed of all calls at that member. A call that outlasts them is exempt, so a wrong
 //     presumption delays it once, and cannot keep itself going.

@@ -27,6 +27,7 @@ type Scheduler struct {
 	env      *base.Env
 	window   *Window // knows the cost of Apply
 	forecast forecast
+	demand   demand
 	express  expressLane
 
 	// See lookahead.go.
@@ -56,6 +57,7 @@ func (s *Scheduler) SetOlderPeers(peers paxos.Addresses) { s.olderPeers = peers 
 
 // ObserveArrival takes a command that enters the queue.
 func (s *Scheduler) ObserveArrival(c *call.Call) {
+	s.demand.arrivals++
 	c.AdmittedAt, c.ResponsesBefore = s.env.Now, s.forecast.responses
 }
 
@@ -72,6 +74,7 @@ func (s *Scheduler) ObserveProposal(c *call.Call) {
 func (s *Scheduler) ObserveResponse(c *call.Call) {
 	if !c.ForwardedAt.IsZero() {
 		s.forecast.observeResponse(c.ForwardedAt, s.env.Now)
+		s.demand.responses++
 		s.answered, s.answeredTrack = s.answered+1, c.Track
 	}
 }
@@ -117,6 +120,10 @@ func (s *Scheduler) isTooLate(c *call.Call, length int) bool {
 	// A presumed deadline may be wrong, and its correction lost. That must not starve the command.
 	waited, timeout := s.env.Since(c.AdmittedAt), c.DueAt.Sub(c.AdmittedAt)
 	isOutdated := s.env.Since(c.DueAt) > outdatedTimeouts*max(timeout, recentTime)
+	// Only a lasting surplus needs the margin. A crowd of cheap commands also makes the queue long, and
+	// to pass over those would gain nothing.
+	length = min(length, s.demand.arrivalsDuring(1+s.forecast.responses-c.ResponsesBefore))
+
 	// With mixed costs, many commands beat the mean. Failing them would keep callers giving up.
 	return !isOutdated && s.forecast.isTooLate(c, waited, timeout, s.forecast.least.value(), length)
 }
@@ -126,6 +133,8 @@ func (s *Scheduler) Reorder(queue []*call.Call) {
 	if s.env.NoLoadControl {
 		return
 	}
+	s.demand.fade(s.timeouts.Shortest(s.env.Now), s.env.Now)
+
 	// Once the last urgent command has left, those that it has overtaken are still in order.
 	if s.AreCallersGivingUp() || slices.ContainsFunc(queue, s.isUrgent) {
 		s.orderByDeadlines(queue)
