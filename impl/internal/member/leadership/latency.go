@@ -96,13 +96,16 @@ func (t *LatencyTracker) LocalLatency(members paxos.Addresses, waits time.Durati
 	return l
 }
 
-// Report returns the latency to tell the peers. A follower claims no less than the load adds to its
-// fsyncs. Otherwise one small write would make it seem faster than a leader with the same disk.
+// diskWait returns the mean wait for the load on the disk: half of the fsync that is in progress.
+func (t *LatencyTracker) diskWait() time.Duration { return (t.MeanFsync() - t.IdleFsync()) / 2 }
+
+// Report returns the latency to tell the peers. A follower claims no less than its diskWait.
+// Otherwise one small write would make it seem faster than a leader with the same disk.
 // The leader leaves the load out, because its figure sizes the windows.
 func (t *LatencyTracker) Report(members paxos.Addresses, leading bool) peermsg.Latency {
 	l := t.LocalLatency(members, 0)
 	if !leading && l.Commit > 0 {
-		l.Commit = max(l.Commit, t.MeanFsync()-t.IdleFsync())
+		l.Commit = max(l.Commit, t.diskWait())
 	}
 	return l
 }
@@ -120,7 +123,8 @@ func (t *LatencyTracker) compare(members, candidates paxos.Addresses, leading bo
 	// The leader is busiest, so it compares its best case with the worst case that peers report.
 	best := t.fastestPeer(candidates)
 	local, remote := t.LocalLatency(members, 2).Commit, t.commitLatency(best)
-	muchSlower := remote > 0 && local >= max(t.env.Scaled(slowLeaderFloor), slowLeaderFactor*remote)
+	isSlow := local >= max(t.env.Scaled(slowLeaderFloor), slowLeaderFactor*t.health(best).Latency.Fsync)
+	muchSlower := isSlow && remote > 0 && max(local, t.diskWait()) >= slowLeaderFactor*remote
 	t.slowRounds++
 	if !leading || !muchSlower {
 		t.slowRounds = 0

@@ -102,6 +102,18 @@ func TestFollowerReportsTheLoadOnItsDisk(t *testing.T) {
 	require.Equal(t, latency(ms, 2*ms), l.Report(membertest.ThreeMembers, false))
 
 	l.RecordFsync(41*ms, false)
-	require.Equal(t, latency(ms, 20*ms), l.Report(membertest.ThreeMembers, false))
+	require.Equal(t, latency(ms, 10*ms), l.Report(membertest.ThreeMembers, false))
 	require.Equal(t, latency(ms, 2*ms), l.Report(membertest.ThreeMembers, true))
+}
+
+func TestLoadedLeaderStepsAsideOnlyForAFasterDisk(t *testing.T) {
+	const ms = time.Millisecond
+	for remoteWait, want := range map[time.Duration]paxos.NodeID{20 * ms: 0, 4 * ms: 3} {
+		l := newLatencyTest(slowLeaderFloor)
+		l.RecordFsync(slowLeaderFloor+80*ms, false)
+		for range slowLeaderRounds {
+			l.round(t, true, latencies{3: latency(ms, remoteWait)})
+		}
+		require.Equal(t, want, l.round(t, true, nil), remoteWait)
+	}
 }
