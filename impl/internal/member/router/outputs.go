@@ -155,7 +155,7 @@ func (r *Router) pauseForOutputs(queue, fsync time.Duration) {
 		if !r.isLinkQueueCurrent(peer) {
 			continue
 		}
-		lag := r.linkQueue(peer) - queue - fsyncsPerPing*fsync
+		lag := r.linkQueue(peer) - max(queue, fsyncsPerPing*fsync) // the majority has waited for fsyncs too
 		share := min(catchUpFactor*float64(r.outputs[peer].bytes)/float64(max(r.loggedBytes, 1)), 1)
 		if wanted := min(lag, 2*queue, maxIdle); lag > maxLag && share*float64(r.loggedFor) >= float64(wanted) {
 			idle = max(idle, wanted)
