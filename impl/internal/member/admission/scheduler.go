@@ -137,6 +137,7 @@ func (s *Scheduler) Reorder(queue []*call.Call) {
 
 	// Once the last urgent command has left, those that it has overtaken are still in order.
 	if s.AreCallersGivingUp() || slices.ContainsFunc(queue, s.isUrgent) {
+		s.demand.urgentAt = s.env.Now
 		s.orderByDeadlines(queue)
 	}
 	s.express.dropAnswered()

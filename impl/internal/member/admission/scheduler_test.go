@@ -57,3 +57,35 @@ func TestLeaderReordersOnlyForANearDeadline(t *testing.T) {
 		require.Equal(t, test.want, []uint64{queue[0].ID, queue[1].ID, queue[2].ID, queue[3].ID}, name)
 	}
 }
+
+func TestOnlyALastingSurplusNeedsTheMargin(t *testing.T) {
+	env := membertest.Env()
+	s := NewScheduler(env, NewWindow(env))
+	// pass lets two seconds go by. The counts are for each tenth of a second.
+	pass := func(arrivals, responses int, givingUp bool) {
+		for range 20 {
+			env.Now = env.Now.Add(100 * ms)
+			for range arrivals {
+				s.ObserveArrival(new(call.Call))
+			}
+			for range responses {
+				s.ObserveResponse(&call.Call{ForwardedAt: env.Now.Add(-100 * ms)})
+			}
+			if givingUp {
+				s.ObserveCancel(&call.Call{AdmittedAt: env.Now.Add(-time.Second), DueAt: env.Now})
+			}
+			s.Reorder(nil)
+		}
+	}
+	isPassedOver := func() bool {
+		c := &call.Call{AdmittedAt: env.Now.Add(-820 * ms), DueAt: env.Now.Add(180 * ms),
+			ResponsesBefore: s.forecast.responses - 50}
+		return s.isTooLate(c, 200)
+	}
+
+	pass(10, 10, true)
+	require.False(t, isPassedOver(), "the queue is long, but does not grow")
+	pass(5000, 5000, false)
+	pass(20, 10, true)
+	require.True(t, isPassedOver())
+}
