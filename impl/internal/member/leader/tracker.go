@@ -21,8 +21,9 @@ type Tracker struct {
 	env        *base.Env
 	lastQuorum func(*paxos.Node) time.Time
 
-	leader  paxos.NodeID // see Presumed
-	isGuess bool         // no ballot shows that it leads or campaigns
+	leader   paxos.NodeID // see Presumed
+	isGuess  bool         // no ballot shows that it leads or campaigns
+	acceptAt time.Time    // when it last asked this node for a vote
 
 	heartbeat       paxos.Ballot // the ballot of the last accepted heartbeat, perhaps this node's
 	heartbeatAt     time.Time
@@ -81,6 +82,12 @@ func (t *Tracker) Confirmed() paxos.NodeID {
 	return 0
 }
 
+// IsInOffice reports whether the presumed leader has recently acted as one. If only its heartbeats
+// are lost, its decisions still keep the others from electing another.
+func (t *Tracker) IsInOffice() bool {
+	return t.Confirmed() == t.leader || t.env.Since(t.acceptAt) < t.env.Scaled(base.ContactTimeout)
+}
+
 // LastConfirmed returns the last member that has shown that it leads, however long ago, or 0.
 func (t *Tracker) LastConfirmed() paxos.NodeID { return t.confirmed }
 
@@ -106,6 +113,10 @@ func (t *Tracker) IsCaughtUp() bool {
 
 // ObserveMessage is called after the node has handled a message.
 func (t *Tracker) ObserveMessage(node *paxos.Node, from paxos.NodeID, message paxos.Message) {
+	if _, ok := message.(paxos.Accept); ok && from == t.leader {
+		t.acceptAt = t.env.Now
+	}
+
 	a, ok := message.(paxos.Active)
 	// A deposed leader may still send heartbeats. They are no evidence that it leads.
 	deposed := node.Acceptor != nil && a.BallotNum.Less(node.Acceptor.BallotNum)
@@ -140,6 +151,9 @@ func (t *Tracker) Update(node *paxos.Node) (resend bool) {
 
 	// A member that was only a guess may have ignored the commands, because it did not lead yet.
 	resend = leader != t.leader || t.isGuess && !isGuess
+	if resend {
+		t.acceptAt = time.Time{}
+	}
 	t.leader, t.isGuess = leader, isGuess
 	return resend
 }

@@ -47,8 +47,8 @@ func (t *Transferer) AskToStepDown(leader paxos.NodeID) bool {
 
 // ReplaceLeader chooses the successor of a leader that does not seem to hear this member. Among
 // equals it prefers a third member, since the fault may be its own. It reports whether any can lead.
-func (t *Transferer) ReplaceLeader(node *paxos.Node) bool {
-	others := base.CurrentMembers(node) &^ paxos.AddressesOf(t.leader.LastConfirmed())
+func (t *Transferer) ReplaceLeader(node *paxos.Node, leader paxos.NodeID) bool {
+	others := base.CurrentMembers(node) &^ paxos.AddressesOf(leader)
 	best := t.chooser.bestOf(t.peers.SuccessorsSince(t.peers.Recent()) & others)
 	if t.local().CanLead && (best == 0 || t.chooser.Claim(node) > t.chooser.priorityOf(best)) {
 		best = t.env.Self

@@ -213,7 +213,7 @@ func (v *Remover) advance(node *paxos.Node, r *Removal) error {
 	}
 	if v.leader() == r.Member && !r.replaceAt.IsZero() && !v.env.Now.Before(r.replaceAt) {
 		r.replaceAt = time.Time{}
-		if v.transfer.ReplaceLeader(node) {
+		if v.transfer.ReplaceLeader(node, r.Member) {
 			r.transferUntil = v.env.Now.Add(v.env.Scaled(leadership.UnattendedTimeout))
 		}
 	}
