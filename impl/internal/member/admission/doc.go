@@ -30,7 +30,8 @@
 //     targetDelay, plus spareBytes. Only the latter counts if links have made all responses of two
 //     periods late, or queue up commands whose callers give up. Without such waste, the commands that
 //     wait for the state machine are added, and the window reopens when the links are clear. A member
-//     always keeps a share of what is on the links, and its small commands a share of its window.
+//     keeps a share of what is on the links or waits at the leader, and its small commands a share
+//     of its window.
 //
 // The reason for each constant stands beside it.
 package admission

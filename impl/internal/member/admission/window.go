@@ -241,7 +241,9 @@ func (w *Window) endPeriod(length time.Duration) {
 		if !a.wasQueued && !b.wasQueued {
 			bytes = max(bytes, min(bytes+parked, int(reopenFactor*float64(w.bytes))))
 		} else if !wasWasted {
-			bytes = max(bytes, min(bytes+parked, w.bytes))
+			// The others may lengthen the leader's queue, and a fixed window would serve ever less.
+			share := int(inputs * w.fairRate() * b.offLinks.Seconds())
+			bytes = max(bytes, min(bytes+parked, w.bytes), min(share, int(reopenFactor*float64(w.bytes))))
 		}
 		if bytes > w.bytes || !a.wasTimely && !b.wasTimely || b.wasQueued && b.wasWasted() {
 			w.bytes = bytes
@@ -253,12 +255,17 @@ func (w *Window) endPeriod(length time.Duration) {
 	w.last, w.current = w.current, period{startedAt: w.env.Now}
 }
 
-// fairShare returns the bytes on links to which this member is entitled. It must not pay for a queue
+// fairRate returns the bytes per second to which this member is entitled. It must not pay for a queue
 // that others have made. One share stays unused, so the queue shrinks even if all take theirs.
-func (w *Window) fairShare() float64 {
+func (w *Window) fairRate() float64 {
 	a, b := &w.last, &w.current
 	rate := float64(a.logged+b.logged+a.outputs+b.outputs) / w.env.Since(a.startedAt).Seconds()
-	share := rate * min(b.onLinks, recentTime).Seconds() / float64(w.members+1)
+	return rate / float64(w.members+1)
+}
+
+// fairShare returns the bytes that this member may have on links for its fairRate.
+func (w *Window) fairShare() float64 {
+	share := w.fairRate() * min(w.current.onLinks, recentTime).Seconds()
 	return max(min(share, float64(w.env.Limits.MinWindow)), slowestLink*targetDelay.Seconds()/float64(w.members))
 }
 
