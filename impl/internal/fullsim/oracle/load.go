@@ -23,6 +23,7 @@ type Load struct {
 	isActive         bool
 
 	disruptions int
+	longestTurn time.Duration
 	faultAt     time.Duration // when a fault, an operator or a node that joins was last seen
 	transferAt  time.Duration // when the leader last had a reason to hand over
 
@@ -63,6 +64,7 @@ func newLoad(c checker, health *Health, ledger *ledger) *Load {
 		o.waste = newWaste(c, o, ledger)
 		c.world.On.Tick.Do(o.observe, o.checkPatient)
 		c.world.On.Sampled.Do(o.checkReady)
+		c.world.On.TurnEnded.Do(func(s *env.Server) { o.longestTurn = max(o.longestTurn, c.world.Now-s.TurnAt) })
 	}
 	return o
 }
@@ -233,7 +235,7 @@ func (o *Load) checkReady(s *env.Server) {
 		o.violate(clauseReady, "%v has served a call %v ago, but reports a stall of %v", s.Node, o.world.Now-servedAt,
 			status.Stalled)
 	}
-	if status.Leader == 0 && o.enforcedWhenCalm(clauseReady) {
+	if status.Leader == 0 && o.enforcedWhenCalm(clauseReady, o.unlessDiskBlocks()) {
 		o.violate(clauseReady, "%v has served a call %v ago, but reports no leader", s.Node, o.world.Now-servedAt)
 	}
 }
@@ -289,6 +291,12 @@ func (o *Load) unlessSlowHardware(isDraining bool) unless {
 	deadline := o.world.Load.Deadline.Seconds()
 	isTooSlow := deadline > 0 && 2*narrowest/min(o.world.Rate, o.world.DiskRate) > deadline
 	return unless{isDraining || isTooSlow, "slow links or disks"}
+}
+
+// unlessDiskBlocks applies once a disk that is slower than promised has blocked a member for longer
+// than a heartbeat may be late. Its peers cannot tell that from a fault.
+func (o *Load) unlessDiskBlocks() unless {
+	return unless{o.world.DiskRate < plan.PromisedDiskRate && 2*o.longestTurn > o.world.Timeout(), "slow links or disks"}
 }
 
 func (o *Load) unlessShortPeak() unless {

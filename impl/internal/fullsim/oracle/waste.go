@@ -47,6 +47,11 @@ func newWaste(c checker, load *Load, ledger *ledger) *waste {
 
 func (o *waste) begin() { o.firstSlot = o.ledger.firstOpen() }
 
+// isWaste reports whether a clause has to hold.
+func (o *waste) isWaste(clause string) bool {
+	return o.load.enforcedWhenCalm(clause, o.load.unlessDiskBlocks())
+}
+
 func (o *waste) checkFrame(f env.Frame) {
 	if !o.load.isActive {
 		return
@@ -57,13 +62,13 @@ func (o *waste) checkFrame(f env.Frame) {
 		if m, ok := f.Parts[i].Paxos.(paxos.Prepare); ok && o.campaign.Less(m.BallotNum) {
 			o.campaign = m.BallotNum
 			o.world.Stats.Load.Campaigns++
-			if o.load.enforcedWhenCalm(clauseNoElection) {
+			if o.isWaste(clauseNoElection) {
 				o.violate(clauseNoElection, "%v campaigns with ballot %v, without a fault", f.From.Node, m.BallotNum)
 			}
 		}
 		if _, ok := f.Parts[i].Message.(*peermsg.Command); ok && f.To != o.world.Ballot.Leader {
 			o.world.Stats.Load.Detours++
-			if o.load.enforcedWhenCalm(clauseNoDetour) {
+			if o.isWaste(clauseNoDetour) {
 				o.violate(clauseNoDetour, "%v sends a command to %v, although its link to the leader %v works",
 					f.From.Node, f.To, o.world.Ballot.Leader)
 			}
@@ -83,7 +88,7 @@ func (o *waste) checkRepeat(slot paxos.Slot, p paxos.Proposal) {
 		return
 	}
 	o.world.Stats.Load.RepeatedSlots++
-	if o.load.enforcedWhenCalm(clauseOneSlot) {
+	if o.isWaste(clauseOneSlot) {
 		o.violate(clauseOneSlot, "a batch of %v with %d bytes is chosen again, in slot %d", p.Caller, len(p.Input), slot)
 	}
 }
@@ -125,7 +130,7 @@ func (o *waste) end() {
 		return
 	}
 	for _, clause := range []string{clauseNoElection, clauseNoDetour, clauseOneSlot} {
-		o.load.enforcedWhenCalm(clause) // counts the runs in which there was nothing to report
+		o.isWaste(clause) // counts the runs in which there was nothing to report
 	}
 
 	slots := max(0, int(o.ledger.firstOpen())-int(o.firstSlot)) // a restored cluster starts over
