@@ -301,7 +301,7 @@ func (m *Machine) decode(r *bufio.Reader) (intact bool, err error) {
 // time of a SlowRestore fault.
 func (s *Server) beginRestore() {
 	w, n := s.w, s.Node
-	if r := n.Replica(); r != nil && r.Machine == nil {
+	if r := n.Replica(); r != nil && r.Machine == nil || !w.AnyNode((*Node).Initialized) {
 		return // it is bootstrapping, and restores its own initial state
 	}
 	s.Restores++
