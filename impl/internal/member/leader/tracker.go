@@ -85,7 +85,10 @@ func (t *Tracker) Confirmed() paxos.NodeID {
 // IsInOffice reports whether the presumed leader has recently acted as one. If only its heartbeats
 // are lost, its decisions still keep the others from electing another.
 func (t *Tracker) IsInOffice() bool {
-	return t.Confirmed() == t.leader || t.env.Since(t.acceptAt) < t.env.Scaled(base.ContactTimeout)
+	timeout := t.env.Scaled(base.ContactTimeout)
+	// A leader that is merely blocked sends its last Accept soon after its last heartbeat.
+	losesHeartbeats := t.acceptAt.Sub(t.heartbeatAt) >= timeout
+	return t.Confirmed() == t.leader || losesHeartbeats && t.env.Since(t.acceptAt) < timeout
 }
 
 // LastConfirmed returns the last member that has shown that it leads, however long ago, or 0.

@@ -176,3 +176,17 @@ func TestLagIsTheTimeToReachAHeartbeatsSlot(t *testing.T) {
 	require.True(t, l.isSmall(at(104), limit))
 	require.False(t, l.isSmall(at(105), limit))
 }
+
+func TestLeaderWithoutHeartbeatsIsInOfficeWhileItProposes(t *testing.T) {
+	node, tracker := membertest.Node(), newTestTracker()
+	hearHeartbeat(t, tracker, node, paxos.Ballot{N: 1, Leader: 2})
+	tracker.Update(node)
+	for i, step := range []struct {
+		acceptFrom paxos.NodeID
+		want       bool
+	}{{2, true}, {3, false}, {2, true}, {3, true}, {3, false}} {
+		tracker.env.Now = tracker.env.Now.Add(base.ContactTimeout / 2)
+		tracker.ObserveMessage(node, step.acceptFrom, paxos.Accept{})
+		require.Equal(t, step.want, tracker.IsInOffice(), "step %d", i)
+	}
+}

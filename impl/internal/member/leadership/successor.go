@@ -50,6 +50,9 @@ func (t *Transferer) AskToStepDown(leader paxos.NodeID) bool {
 func (t *Transferer) ReplaceLeader(node *paxos.Node, leader paxos.NodeID) bool {
 	others := base.CurrentMembers(node) &^ paxos.AddressesOf(leader)
 	best := t.chooser.bestOf(t.peers.SuccessorsSince(t.peers.Recent()) & others)
+	if best == 0 && t.leader.Confirmed() != leader {
+		return false // this member hears neither leader nor successor, so the fault is probably its own
+	}
 	if t.local().CanLead && (best == 0 || t.chooser.Claim(node) > t.chooser.priorityOf(best)) {
 		best = t.env.Self
 	}

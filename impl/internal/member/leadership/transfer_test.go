@@ -279,3 +279,12 @@ func TestLeaderMakesWayForAStuckStateMachineButNotForACommit(t *testing.T) {
 		require.Greater(t, a.env.Since(start), want)
 	}
 }
+
+func TestMemberThatHearsNobodyDoesNotReplaceTheLeader(t *testing.T) {
+	a := newTransferTest(t, 2)
+	a.env.Now = a.env.Now.Add(time.Minute)
+	require.False(t, a.ReplaceLeader(a.node, 2))
+
+	a.hear(3, peermsg.Condition{CanLead: true})
+	require.True(t, a.ReplaceLeader(a.node, 2))
+}
