@@ -208,6 +208,8 @@ func (o *Deadlines) isOverdue(c *env.Call, d *deadline, workAhead func() time.Du
 	} else if d.since < o.changedAt {
 		d.since = o.world.Now
 		d.work = workAhead()
+	} else if isAdministrative(c) && !c.IsTransfer() {
+		d.work = max(d.work, workAhead()) // each step waits for the backlog of its time, which may grow
 	}
 	if !isAdministrative(c) && o.outlastsSteadyMajority(c, d) {
 		return true
