@@ -16,6 +16,7 @@ import (
 type Health struct {
 	checker
 	troubledAt     time.Duration // when a member was last unhealthy, without a vote, or behind
+	noMajorityAt   time.Duration // when there was last no connected majority
 	unsettledAt    time.Duration // when the cluster was last seen to recover from something
 	oversizedUntil time.Duration // an oversized frame may be in transit, and others are dropped meanwhile
 	refusingUntil  time.Duration // a member is at its lowered limit of votes, or of the log
@@ -68,8 +69,12 @@ func (h *Health) tick() {
 	for _, n := range h.world.Nodes {
 		h.observe(n)
 	}
-	if h.hasTrouble() {
-		h.troubledAt = h.world.Now
+	if !h.hasTrouble() {
+		return
+	}
+	h.troubledAt = h.world.Now
+	if k := h.connectivity(); !k.connects(0) {
+		h.noMajorityAt = h.world.Now
 	}
 }
 
@@ -174,11 +179,12 @@ func (h *Health) observe(n *env.Node) nodeHealth {
 // wasFaulty reports whether a node was down or faulty during a call.
 func (h *Health) wasFaulty(n *env.Node, c *env.Call) bool { return h.observe(n).faultyAt >= c.CalledAt }
 
-// faultySince reports whether a node, or the leader on which it depends, has been down or faulty
-// since a time.
+// faultySince reports whether a node, or the leader or majority on which it depends, has been down
+// or faulty since a time.
 func (h *Health) faultySince(n *env.Node, at time.Duration) bool {
 	leader := h.world.Node(h.world.Ballot.Leader)
-	return leader == nil || max(h.observe(n).faultyAt, h.observe(leader).faultyAt, h.world.ElectedAt) >= at
+	return leader == nil || h.noMajorityAt >= at ||
+		max(h.observe(n).faultyAt, h.observe(leader).faultyAt, h.world.ElectedAt) >= at
 }
 
 // wasTroubled reports whether a node was in trouble during a call, or so shortly before that others

@@ -134,7 +134,7 @@ func (o *resources) checkQueues(s *env.Server) {
 	// clients have given up. The member has fixed limits for these.
 	since := o.world.Now - time.Second
 	limitsPeers := o.enforced(clausePeerQueues,
-		unless{o.health.faultySince(s.Node, since), "it or the leader is faulty or new"},
+		unless{o.health.faultySince(s.Node, since), "it, the leader or the majority is faulty or new"},
 		unless{s.RestoredAt > max(0, since), "it has just restored a snapshot"},
 		unless{s.ApplyingAt != 0 || s.WaitedAt > max(0, since), "slow state machine"})
 
