@@ -23,7 +23,7 @@ type Load struct {
 	isActive         bool
 
 	disruptions int
-	longestTurn time.Duration
+	blockedAt   time.Duration // the end of the last turn that took longer than a heartbeat may be late
 	faultAt     time.Duration // when a fault, an operator or a node that joins was last seen
 	transferAt  time.Duration // when the leader last had a reason to hand over
 
@@ -64,7 +64,11 @@ func newLoad(c checker, health *Health, ledger *ledger) *Load {
 		o.waste = newWaste(c, o, ledger)
 		c.world.On.Tick.Do(o.observe, o.checkPatient)
 		c.world.On.Sampled.Do(o.checkReady)
-		c.world.On.TurnEnded.Do(func(s *env.Server) { o.longestTurn = max(o.longestTurn, c.world.Now-s.TurnAt) })
+		c.world.On.TurnEnded.Do(func(s *env.Server) {
+			if c.world.Now-s.TurnAt > c.world.Timeout()/2 {
+				o.blockedAt = c.world.Now
+			}
+		})
 	}
 	return o
 }
@@ -222,7 +226,9 @@ func (o *Load) checkReady(s *env.Server) {
 	}
 
 	status := s.Member.Status()
-	wasDelayed := s.Node.HasHostFault() || o.world.Now-s.Node.FaultEndedAt <= 2*o.world.Timeout()
+	recently := o.world.Now - 2*o.world.Timeout()
+	catchesUp := o.blockedAt >= recently && o.observeFault() // one fsync may write all that it has missed
+	wasDelayed := s.Node.HasHostFault() || s.Node.FaultEndedAt >= recently || catchesUp
 	isStalled := status.Stalled > readinessTimeouts*status.LeaderTimeout
 	servesCommands := o.world.Now-last.command <= o.world.Timeout()
 	slowHardware := unless{o.world.Rate < readinessRate || o.world.DiskRate < plan.PromisedDiskRate,
@@ -293,10 +299,10 @@ func (o *Load) unlessSlowHardware(isDraining bool) unless {
 	return unless{isDraining || isTooSlow, "slow links or disks"}
 }
 
-// unlessDiskBlocks applies once a disk that is slower than promised has blocked a member for longer
-// than a heartbeat may be late. Its peers cannot tell that from a fault.
+// unlessDiskBlocks applies once a disk that is slower than promised has blocked a member. Its peers
+// cannot tell that from a fault.
 func (o *Load) unlessDiskBlocks() unless {
-	return unless{o.world.DiskRate < plan.PromisedDiskRate && 2*o.longestTurn > o.world.Timeout(), "slow links or disks"}
+	return unless{o.world.DiskRate < plan.PromisedDiskRate && o.blockedAt > o.beganAt, "slow links or disks"}
 }
 
 func (o *Load) unlessShortPeak() unless {
