@@ -309,8 +309,8 @@ const maxCopiedLog = 1 << 20
 // travelTime is what four round trips take, beyond those of a local network.
 func (c checker) travelTime() time.Duration { return 8 * max(0, c.world.Delay-5*time.Millisecond) }
 
-// workAhead estimates the work that may precede a call at a node: one snapshot, all calls in
-// flight, and the commands that it or a healthy member has yet to apply.
+// workAhead estimates the work that may precede a call at a node: one snapshot, all calls and
+// batches in flight, and the commands that it or a healthy member has yet to apply.
 func (o *Deadlines) workAhead(at *env.Node) time.Duration {
 	work := o.world.StateTime + o.cost("", o.world.State+o.history.load.verboseBytes) +
 		max(0, o.abandonedUntil-o.world.Now)
@@ -332,6 +332,11 @@ func (o *Deadlines) workAhead(at *env.Node) time.Duration {
 		}
 		for _, p := range n.Server.Callers {
 			work += o.cost(p.Call.Name, p.Call.Size)
+		}
+		for _, p := range n.Replica().Proposals.All() {
+			if n.ID != o.world.Ballot.Leader { // a former leader still proposes its batches
+				work += 2 * o.world.TimeOnLink(len(p.Input))
+			}
 		}
 		if n == at || o.healthy.Has(n.ID) {
 			applied = min(applied, n.Machine().Count)
