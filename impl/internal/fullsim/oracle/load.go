@@ -278,12 +278,8 @@ func (o *Load) checkGoodput() {
 	stats.Offered = o.work(&o.offered).Seconds() / measured
 	stats.Goodput = o.work(&o.served).Seconds() / measured
 
-	// Members learn that the hardware is slow only from what they have sent, and that must drain first.
-	firstWindows := float64(len(plan.LoadedNodes(&o.world.Options)) * base.DefaultLimits.MinWindow)
-	isDraining := firstWindows/min(o.world.Rate, o.world.DiskRate) > measured
-	isSlow := o.world.Rate < plan.PromisedRate || o.world.DiskRate < plan.PromisedDiskRate
 	enforced := o.enforcedWhenCalm(clauseGoodput, o.unlessServedInOrder(), o.unlessShortDeadline(), o.unlessShortPeak(),
-		o.unlessSlowHardware(isSlow && isDraining))
+		o.unlessSlowHardware())
 	if enforced && collapseFactor*stats.Goodput < min(1, stats.Offered) {
 		o.violate(clauseGoodput, "callers offer %.0f %% of the capacity, and get %.0f %%", 100*stats.Offered,
 			100*stats.Goodput)
@@ -292,11 +288,16 @@ func (o *Load) checkGoodput() {
 
 // unlessSlowHardware applies if even the narrowest windows, which suit the promised hardware, take half
 // of the deadline. A command may queue behind a full window at both the leader and a follower.
-func (o *Load) unlessSlowHardware(isDraining bool) unless {
+func (o *Load) unlessSlowHardware() unless {
 	const narrowest = plan.PromisedRate / 10 // bytes, of all members together
 	deadline := o.world.Load.Deadline.Seconds()
 	isTooSlow := deadline > 0 && 2*narrowest/min(o.world.Rate, o.world.DiskRate) > deadline
-	return unless{isDraining || isTooSlow, "slow links or disks"}
+
+	// Members learn that the hardware is slow only from what they have sent, and that must drain first.
+	firstWindows := float64(len(plan.LoadedNodes(&o.world.Options)) * base.DefaultLimits.MinWindow)
+	isDraining := firstWindows/min(o.world.Rate, o.world.DiskRate) > o.world.Load.For.Seconds()/2
+	isSlow := o.world.Rate < plan.PromisedRate || o.world.DiskRate < plan.PromisedDiskRate
+	return unless{isSlow && isDraining || isTooSlow, "slow links or disks"}
 }
 
 // unlessDiskBlocks applies once a disk that is slower than promised has blocked a member. Its peers
@@ -325,7 +326,7 @@ func (o *Load) checkNoStarvation() {
 
 	starves := func(shares []int) bool { return slices.Min(shares) == 0 && slices.Max(shares) >= minSample }
 	enforced := o.enforcedWhenCalm(clauseNoStarvation, o.unlessServedInOrder(), o.unlessShortDeadline(),
-		o.unlessShortPeak(), o.unlessSlowHardware(false))
+		o.unlessShortPeak(), o.unlessSlowHardware())
 	if enforced && (starves(calls) || starves(commands)) {
 		o.violate(clauseNoStarvation, "%v are equally loaded, but serve %v calls, of which %v are commands; %v leads",
 			nodes, calls, commands, o.world.Ballot.Leader)
