@@ -3,6 +3,7 @@ package oracle
 import (
 	"math/bits"
 
+	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/paxos"
 )
 
@@ -28,7 +29,7 @@ func (c checker) connectivity() (k connectivity) {
 			continue
 		}
 
-		if n.Votes() && !n.InMaintenance {
+		if n.Votes() && !n.InMaintenance && !hasLeftForErrors(n) {
 			k.voters = k.voters.With(n.ID)
 		}
 		for _, peer := range c.world.Nodes {
@@ -40,6 +41,11 @@ func (c checker) connectivity() (k connectivity) {
 		}
 	}
 	return k
+}
+
+// hasLeftForErrors reports whether injected failures of its checksums have taken a node out of service.
+func hasLeftForErrors(n *env.Node) bool {
+	return n.Disk.SnapshotErrors > 1 && n.Server.Status.Quarantined
 }
 
 // connects reports whether some nodes and a majority all have working links to each other.

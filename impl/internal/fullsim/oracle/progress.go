@@ -61,7 +61,7 @@ func (o *Progress) checkServed() {
 
 	oldest := o.world.Now
 	for _, c := range o.world.Clients {
-		if c.Waiting && healthy.Has(c.Node.ID) && !hasLeftForErrors(c.Node) {
+		if c.Waiting && healthy.Has(c.Node.ID) {
 			oldest = min(oldest, c.Since)
 		}
 	}
@@ -75,11 +75,6 @@ func (o *Progress) checkServed() {
 		o.violate(propertyProgress, "no client got a response for %v, although %v were healthy. %s",
 			o.world.Now-o.silentSince, healthy, o.world.Describe())
 	}
-}
-
-// hasLeftForErrors reports whether injected failures of its checksums have taken a node out of service.
-func hasLeftForErrors(n *env.Node) bool {
-	return n.Disk.SnapshotErrors > 1 && n.Server.Status.Quarantined
 }
 
 // checkTimers checks that a member has lost none of its periodic timers. The damage may show only
