@@ -393,6 +393,7 @@ func (m *Machine) stall() {
 func (s *Server) occupyMachine(d time.Duration) {
 	if s.Probe == nil || s.Probe.Node() == nil { // the work of a start is no job
 		s.w.work(d)
+		s.TotalWait += d
 		return
 	}
 	s.ApplyingAt = s.w.Now
