@@ -40,7 +40,7 @@ type Deadlines struct {
 	streaks    map[*env.Process]streak
 	sample     hangSample
 	arrivals   map[*env.Node][]*env.Call // all calls at its last process, in order
-	timedOutAt time.Duration             // when a call last timed out
+	lateAt     time.Duration             // when a call last timed out, or nearly so
 	backlogs   []time.Duration           // largest backlog at each tick, or Never during and soon after a fault
 
 	// repeatedBelow bounds the slots with commands that a node has repeated during its last fault.

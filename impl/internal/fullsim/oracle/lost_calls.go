@@ -57,17 +57,20 @@ func (o *Deadlines) observeArrival(c *env.Call) {
 	o.arrivals[c.Node] = append(calls, c)
 }
 
+// timelyWait returns the wait that leaves a call a third of its time.
+func timelyWait(c *env.Call) time.Duration { return c.Timeout() / 3 * 2 }
+
 // wasSkipped reports whether the next calls that are like c were served while it had a third of its
-// time left. No backlog explains that, unless others time out too, or a fault has changed the order.
+// time left. No backlog explains that, unless others are late too, or a fault has changed the order.
 func (o *Deadlines) wasSkipped(c *env.Call) bool {
 	const witnesses = 3        // as an overload begins, the members pass over some calls and serve others
 	const memory = time.Second // for so long, they expect the latency that a fault has caused
-	changedAt := max(o.changedAt, o.world.DisturbedAt+memory, o.world.ChangedAt, o.world.EchoesUntil, o.timedOutAt)
+	changedAt := max(o.changedAt, o.world.DisturbedAt+memory, o.world.ChangedAt, o.world.EchoesUntil, o.lateAt)
 	isFaulty := func(n *env.Node) bool { return n.Up() && n.Faulty() }
 	if c.Timeout() < plan.PromisedDeadline || changedAt >= c.CalledAt || o.world.AnyNode(isFaulty) {
 		return false
 	}
-	calls, servedBy, served := o.arrivals[c.Node], c.CalledAt+c.Timeout()*2/3, 0
+	calls, servedBy, served := o.arrivals[c.Node], c.CalledAt+timelyWait(c), 0
 	calls = calls[sort.Search(len(calls), func(i int) bool { return calls[i].CalledAt >= c.CalledAt }):]
 	for _, next := range calls[slices.Index(calls, c)+1:] {
 		if !next.IsLike(c) {
@@ -105,12 +108,11 @@ func (o *Deadlines) hasOutlastedLull(c *env.Call) bool {
 }
 
 func (o *Deadlines) checkLost(c *env.Call) {
-	if !env.TimedOut(c.Err) {
-		return
-	}
-	if o.isLost(c) {
+	if env.TimedOut(c.Err) && o.isLost(c) {
 		o.violate(clauseLostCall, "%s(%s) at %v has timed out after %v, which no fault or backlog explains. %s",
 			c.Method, c.Name, c.Node, o.world.Now-c.CalledAt, o.world.Describe())
 	}
-	o.timedOutAt = o.world.Now
+	if env.TimedOut(c.Err) || c.Timeout() >= plan.PromisedDeadline && o.world.Now-c.CalledAt > timelyWait(c) {
+		o.lateAt = o.world.Now
+	}
 }
