@@ -37,6 +37,7 @@ type Deadlines struct {
 	calls          map[*env.Call]*deadline // those that have lasted through a tick
 
 	servesLoad paxos.Addresses // the members that have served a call of the load since the last tick
+	servesRead paxos.Addresses // likewise for a user's query
 	streaks    map[*env.Process]streak
 	sample     hangSample
 	arrivals   map[*env.Node][]*env.Call // all calls at its last process, in order
@@ -81,6 +82,9 @@ func newDeadlines(c checker, history *History, health *Health, ledger *ledger) *
 		if call.Err == nil && strings.HasPrefix(call.Name, env.Loaded) {
 			o.servesLoad = o.servesLoad.With(call.Node.ID)
 		}
+		if call.Err == nil && !call.IsCommand() && strings.HasPrefix(call.Name, env.User) {
+			o.servesRead = o.servesRead.With(call.Node.ID)
+		}
 		if errors.Is(call.Err, member.ErrUnknown) {
 			o.abandonedAt = c.world.Now
 			o.abandonedUntil = max(o.abandonedUntil, c.world.Now) + o.cost(call.Name, call.Size)
@@ -119,13 +123,14 @@ func (o *Deadlines) tick() {
 	}
 	o.backlogs = append(o.backlogs, o.backlog(workAhead[:]))
 	o.judgeSample(workAhead[:])
-	o.servesLoad = 0
+	o.servesLoad, o.servesRead = 0, 0
 }
 
 // isInMovingQueue reports whether the time of a call starts again. Under a load, a member need not
-// serve in order, nor get an equal share of the capacity. Load limits the wait instead.
+// serve in order, nor get an equal share of the capacity. Load limits the wait instead. Likewise,
+// queries get only the time that commands leave, also those that arrive later.
 func (o *Deadlines) isInMovingQueue(c *env.Call) bool {
-	return o.servesLoad.Has(c.Node.ID) && !isAdministrative(c)
+	return (o.servesLoad.Has(c.Node.ID) || o.servesRead.Has(c.Node.ID) && !c.IsCommand()) && !isAdministrative(c)
 }
 
 func (o *Deadlines) observeConnectivity() {
