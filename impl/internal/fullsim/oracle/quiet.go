@@ -77,7 +77,7 @@ const maxLag = 50 * time.Millisecond
 // observeQueue notes a link from the leader that lags enough to cause a pause. That does not depend
 // on the leader timeout, so Health may still call the cluster quiet.
 func (o *Quiet) observeQueue(f env.Frame) {
-	if f.From.Status.Leads && o.world.Node(f.To) != nil && f.Arrival()-o.world.Now > o.world.Delay+maxLag {
+	if f.From.Status.Leads && o.world.Node(f.To) != nil && f.Arrival()-o.world.Now > f.Delay()+maxLag {
 		o.queuedUntil = max(o.queuedUntil, f.Arrival())
 	}
 }
