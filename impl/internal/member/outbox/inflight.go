@@ -237,8 +237,10 @@ func (o *Outbox) flushPing(to paxos.NodeID) {
 // MarkDrained takes the response to a bulk ping. All data before that ping has arrived or is lost,
 // and may be sent again.
 func (o *Outbox) MarkDrained(to paxos.NodeID, pingedAt time.Time) {
-	o.peers[to].roundTrip = o.env.Since(pingedAt)
-	o.peers[to].drainedAt = pingedAt
+	// A late duplicate would pass for a long queue on the link, and the leader would pause for that.
+	if p := &o.peers[to]; pingedAt.After(p.drainedAt) {
+		p.roundTrip, p.drainedAt = o.env.Since(pingedAt), pingedAt
+	}
 	o.peers[to].forget(func(f flight) bool { return !f.pingedAt.IsZero() && !f.pingedAt.After(pingedAt) })
 	if !o.peers[to].leftovers.leftAt.After(pingedAt) {
 		o.peers[to].leftovers = leftovers{}

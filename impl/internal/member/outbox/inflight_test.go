@@ -142,3 +142,13 @@ func TestGreetingTellsTheVersionUnlessTheNetworkDoes(t *testing.T) {
 	o.ObserveVersion(&current)
 	require.False(t, o.SupportsCurrentVersion(2))
 }
+
+func TestDuplicateResponseDoesNotLengthenTheRoundTrip(t *testing.T) {
+	o, _ := newTestOutbox()
+	pingedAt := o.env.Now
+	for _, delay := range []time.Duration{time.Millisecond, time.Second} {
+		o.env.Now = pingedAt.Add(delay)
+		o.MarkDrained(2, pingedAt)
+		require.Equal(t, time.Millisecond, o.BulkRoundTrip(2))
+	}
+}
