@@ -70,7 +70,7 @@ func (o *checkpoints) turnEnded(s *env.Server, r *paxos.Replica) {
 		// An upgrade in the same turn may have followed the fork, and needs another checkpoint.
 		last.next = fork{s.TurnAt, s.TotalWait, s.Restores, formatOf(s, &s.PreviousStatus), last.isAhead, last.wasAsked}
 		last.wasAsked = false
-		if s.RestoredAt >= s.TurnAt { // so may a restore
+		if s.RestoredAt >= s.TurnAt { // this restore began after the fork
 			last.next.restores--
 		}
 	}

@@ -338,8 +338,8 @@ func (o *Deadlines) workAhead(at *env.Node) time.Duration {
 		for _, p := range n.Server.Callers {
 			work += o.cost(p.Call.Name, p.Call.Size)
 		}
-		for _, p := range n.Replica().Proposals.All() {
-			if n.ID != o.world.Ballot.Leader { // a former leader still proposes its batches
+		if n.ID != o.world.Ballot.Leader { // a former leader still proposes its batches
+			for _, p := range n.Replica().Proposals.All() {
 				work += 2 * o.world.TimeOnLink(len(p.Input))
 			}
 		}

@@ -286,8 +286,8 @@ func (o *Load) checkGoodput() {
 	}
 }
 
-// unlessSlowHardware applies if even the narrowest windows, which suit the promised hardware, take half
-// of the deadline. A command may queue behind a full window at both the leader and a follower.
+// unlessSlowHardware applies if the initial windows take half of the peak to drain, or the smallest
+// windows take half of the deadline. A command can queue twice: at the leader and at a follower.
 func (o *Load) unlessSlowHardware() unless {
 	const narrowest = plan.PromisedRate / 10 // bytes, of all members together
 	deadline := o.world.Load.Deadline.Seconds()

@@ -221,7 +221,8 @@ const (
 //
 // These clauses are checked however late the cluster is, but not after a fault, an operator's
 // action, or a transfer to a preferred, nearer or faster member. Only the limit on Stalled applies
-// even then, at a member that serves commands and has no fault of its own.
+// even then, at a member that serves commands and has no fault of its own, unless an event loop has
+// just been blocked. A disk below the promised rate that blocks a member excuses the first three.
 const (
 	// No member sends Prepare.
 	clauseNoElection = "Load/no-election"

@@ -120,8 +120,8 @@ func (s *Scheduler) isTooLate(c *call.Call, length int) bool {
 	// A presumed deadline may be wrong, and its correction lost. That must not starve the command.
 	waited, timeout := s.env.Since(c.AdmittedAt), c.DueAt.Sub(c.AdmittedAt)
 	isOutdated := s.env.Since(c.DueAt) > outdatedTimeouts*max(timeout, recentTime)
-	// Only a lasting surplus needs the margin. A crowd of cheap commands also makes the queue long, and
-	// to pass over those would gain nothing.
+	// The margin is for sustained overload. A burst of cheap commands also lengthens the queue, but
+	// skipping them frees no capacity.
 	length = min(length, s.demand.arrivalsDuring(1+s.forecast.responses-c.ResponsesBefore))
 
 	// With mixed costs, many commands beat the mean. Failing them would keep callers giving up.

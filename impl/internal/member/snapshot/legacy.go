@@ -9,8 +9,9 @@ import (
 
 // This file is needed only for a sender of release 6 or older, which responds to each repeated
 // request with another copy. While bytes arrive, a request is therefore repeated only if it is known
-// to be lost. The bytes may be just the log, so the receiver asks for a marker: the last few bytes of
-// the snapshot. Those travel behind the chunks that were requested earlier.
+// to be lost. The log shares the connection, so traffic does not prove that a chunk is in flight. To
+// detect a loss, the receiver requests the last few bytes of the snapshot as a marker. The sender
+// responds in order, so a chunk that is still missing when the marker arrives is lost.
 
 const (
 	// markerInterval gives the sender time to read a chunk, which a marker could otherwise overtake.
