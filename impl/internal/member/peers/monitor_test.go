@@ -90,3 +90,13 @@ func TestLastQuorumIsTheLatestTimeOfAMajority(t *testing.T) {
 		require.Equal(t, start.Add(test.want), p.LastQuorum(node), test)
 	}
 }
+
+func TestDuplicateResponseDoesNotLengthenTheRoundTrip(t *testing.T) {
+	p, _, _ := newTestMonitor()
+	number, sentAt := peermsg.UrgentPing|p.PingNumber(), p.env.Now
+	for _, delay := range []time.Duration{time.Millisecond, time.Second} {
+		p.env.Now = sentAt.Add(delay)
+		p.HandleLatency(2, peermsg.PongLatency{Number: number})
+		require.Equal(t, time.Millisecond, p.Health(2).RoundTrip)
+	}
+}

@@ -103,8 +103,9 @@ func (p *Monitor) recordResponse(from paxos.NodeID, sentAt time.Time) bool {
 	}
 
 	p.stale = true
-	peer.AliveAt = sentAt
-	peer.RoundTrip = p.env.Since(sentAt)
+	if sentAt.After(peer.AliveAt) { // a late duplicate would pass for a slow link
+		peer.AliveAt, peer.RoundTrip = sentAt, p.env.Since(sentAt)
+	}
 	peer.roundTrips.Add(peer.RoundTrip, 8)
 	peer.LinkDelay = peer.roundTrips.Get()
 
