@@ -2,12 +2,17 @@ package fullsim
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -47,6 +52,49 @@ func TestBusyClientsOnSlowLinks(t *testing.T) {
 		float64(result.Answers)/result.Time.Seconds(), result.Silence)
 	require.Less(t, result.Silence, 2*time.Second)
 	require.Equal(t, 1, result.Leaders)
+}
+
+// On a slow link, timers fire before the data has arrived, and each copy would cause the next.
+func TestSlowLinksCarryNoCopies(t *testing.T) {
+	absent := []Fault{{Past: 1, Kind: Kill, Node: 3, For: 30 * time.Second}}
+	for kind, o := range map[string]Options{
+		"chunk":    {State: 2_000_000, Commands: 1},
+		"Accept":   {Largest: 100_000, Commands: 20},
+		"Decision": {Largest: 100_000, Commands: 20, Faults: absent},
+	} {
+		for _, o.Rate = range []float64{100e3, 500e3, 2e6} {
+			o.Seldom, o.Patience, o.Silence = 1, time.Minute, time.Minute
+			arrivals := map[string]time.Duration{}
+			_, err := run(o, func(w *env.World) {
+				w.On.Sent.Do(func(f env.Frame) {
+					for _, part := range f.Parts {
+						if cargo := describeCargo(part); strings.HasPrefix(cargo, kind) && w.Node(f.To).Up() {
+							cargo = fmt.Sprintf("%s from %v to %v", cargo, f.From.Node, f.To)
+							assert.Less(t, arrivals[cargo], w.Now, "%s is still on the link: %v", cargo, o)
+							arrivals[cargo] = f.Arrival()
+						}
+					}
+				})
+			})
+			require.NoError(t, err)
+			assert.Greater(t, len(arrivals), 5, "too few of the kind %s: %v", kind, o)
+		}
+	}
+}
+
+// describeCargo identifies the data in a large message, or returns "".
+func describeCargo(part peermsg.Part) string {
+	const large = 10_000
+	if m, ok := part.Message.(peermsg.Chunk); ok {
+		return fmt.Sprint("chunk ", m.Piece.Slot, m.Piece.Offset)
+	}
+	if m, ok := part.Paxos.(paxos.Accept); ok && len(m.Proposal.Input) > large {
+		return fmt.Sprint("Accept ", m.Slot, m.BallotNum)
+	}
+	if m, ok := part.Paxos.(paxos.Decision); ok && len(m.Proposal.Input) > large {
+		return fmt.Sprint("Decision ", m.Slot)
+	}
+	return ""
 }
 
 // A node that waits for minutes to join does not spin, although its timers add up to many turns.

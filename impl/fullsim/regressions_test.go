@@ -13,7 +13,12 @@ import (
 // TestLongRegressions repeats runs that have shown a fault of the server, and that few seeds draw.
 func TestLongRegressions(t *testing.T) {
 	testenv.Long(t)
-	paths, err := filepath.Glob("testdata/regressions/*.json")
+	forEachRun(t, "testdata/regressions", func(t *testing.T, o Options) { requirePasses(t, o) })
+}
+
+// forEachRun runs a subtest with each file of options in a directory.
+func forEachRun(t *testing.T, dir string, test func(*testing.T, Options)) {
+	paths, err := filepath.Glob(filepath.Join(dir, "*.json"))
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 
@@ -23,7 +28,7 @@ func TestLongRegressions(t *testing.T) {
 			require.NoError(t, err)
 			o, err := Parse(string(text))
 			require.NoError(t, err)
-			requirePasses(t, o)
+			test(t, o)
 		})
 	}
 }

@@ -393,14 +393,11 @@ func (m *Machine) stall() {
 func (s *Server) occupyMachine(d time.Duration) {
 	if s.Probe == nil || s.Probe.Node() == nil { // the work of a start is no job
 		s.w.work(d)
-		s.TotalWait += d
 		return
 	}
 	s.ApplyingAt = s.w.Now
 	s.w.work(d)
 	s.ApplyingAt = 0
-	s.WaitedAt = s.w.Now
-	s.TotalWait += d
 	s.LongestWait = max(s.LongestWait, d)
 }
 

@@ -76,8 +76,6 @@ type Server struct {
 	RestoredAt    time.Duration // when the last of these began
 	isCold        bool          // the next call is as slow as the restore before it
 	ApplyingAt    time.Duration // when the running call began to wait, or 0
-	WaitedAt      time.Duration // when the last such wait ended
-	TotalWait     time.Duration // the sum of all
 	LongestWait   time.Duration // the longest such call that has ended
 	SlowWaits     int           // those that a fault has delayed
 	SlowSlot      paxos.Slot    // the last slot that a fault has delayed by over a second

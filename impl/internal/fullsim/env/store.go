@@ -141,8 +141,6 @@ func (s *Server) occupyStore(wait func()) {
 	s.ApplyingAt = began
 	wait()
 	s.ApplyingAt = 0
-	s.WaitedAt = w.Now
-	s.TotalWait += w.Now - began
 	if w.Now-began > w.ShortestTimeout()/4 {
 		s.SlowWaits++
 	}

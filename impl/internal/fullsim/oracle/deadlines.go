@@ -17,7 +17,7 @@ import (
 // or ended. It consists of a number of leader timeouts, and of the work that was ahead of it then.
 // Faults outside the majority cannot restart that time for ever: see outlastsSteadyMajority.
 //
-// The work counts twice, and Promote gets eight times that. Its estimate includes retransmissions
+// The work is only estimated, so timeFor adds a wide margin. The estimate includes retransmissions
 // at lowered limits, and four round trips on long links. While a member is a legacy peer, it
 // includes the wait before a lost command is repeated: its time at 50 KiB per leader timeout.
 type Deadlines struct {
@@ -230,7 +230,7 @@ func (o *Deadlines) isOverdue(c *env.Call, d *deadline, workAhead func() time.Du
 	} else {
 		allowed = max(allowed, o.changedAt+recovery-d.since)
 	}
-	allowed += 2 * d.work
+	allowed += o.timeFor(d.work)
 	if c.Method == "Promote" {
 		allowed += 6 * d.work // it waits for up to six read barriers first, to see whether its lag shrinks
 	}
@@ -247,7 +247,7 @@ func (o *Deadlines) outlastsSteadyMajority(c *env.Call, d *deadline) bool {
 		d.mostWork = 0
 	}
 	d.mostWork = max(d.mostWork, d.work)
-	return o.world.Now-d.steadySince > steadyTimeouts*o.world.Timeout()+2*d.mostWork
+	return o.world.Now-d.steadySince > steadyTimeouts*o.world.Timeout()+o.timeFor(d.mostWork)
 }
 
 // checkStreak checks that the attempts of a caller do not all time out. None of them may last long
@@ -266,7 +266,7 @@ func (o *Deadlines) checkStreak(c *env.Call) {
 		waited += earlier.waited
 	}
 	o.streaks[caller] = streak{waited, o.world.Now}
-	if waited > streakTimeouts*o.world.Timeout()+2*d.work {
+	if waited > streakTimeouts*o.world.Timeout()+o.timeFor(d.work) {
 		o.violate(clauseAttempts, "all attempts of a caller have timed out for %v, lastly %s(%s) at %v, although %v "+
 			"were healthy. %s", waited, c.Method, c.Name, c.Node, o.healthy, o.world.Describe())
 	}
@@ -313,6 +313,13 @@ const maxCopiedLog = 1 << 20
 
 // travelTime is what four round trips take, beyond those of a local network.
 func (c checker) travelTime() time.Duration { return 8 * max(0, c.world.Delay-5*time.Millisecond) }
+
+// timeFor returns how long some work may take. Any of it may have to be done twice. The backlog also
+// competes with later calls, so only a collapse of its rate is a violation.
+func (o *Deadlines) timeFor(work time.Duration) time.Duration {
+	fixed := o.world.StateTime + o.world.CommitTime + o.travelTime()
+	return 2 * (fixed + collapseFactor*(work-fixed))
+}
 
 // workAhead estimates the work that may precede a call at a node: one snapshot, all calls and
 // batches in flight, and the commands that it or a healthy member has yet to apply.

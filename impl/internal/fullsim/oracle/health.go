@@ -16,7 +16,6 @@ import (
 type Health struct {
 	checker
 	troubledAt     time.Duration // when a member was last unhealthy, without a vote, or behind
-	noMajorityAt   time.Duration // when there was last no connected majority
 	unsettledAt    time.Duration // when the cluster was last seen to recover from something
 	oversizedUntil time.Duration // an oversized frame may be in transit, and others are dropped meanwhile
 	refusingUntil  time.Duration // a member is at its lowered limit of votes, or of the log
@@ -69,12 +68,8 @@ func (h *Health) tick() {
 	for _, n := range h.world.Nodes {
 		h.observe(n)
 	}
-	if !h.hasTrouble() {
-		return
-	}
-	h.troubledAt = h.world.Now
-	if k := h.connectivity(); !k.connects(0) {
-		h.noMajorityAt = h.world.Now
+	if h.hasTrouble() {
+		h.troubledAt = h.world.Now
 	}
 }
 
@@ -145,6 +140,11 @@ func (h *Health) quietSince(at time.Duration) bool {
 // IsQuiet reports whether the cluster has had time to recover from all trouble.
 func (h *Health) IsQuiet() bool { return h.quietSince(h.world.Now) }
 
+// WasQuietDuring reports whether nothing but itself has disturbed a call that is ending.
+func (h *Health) WasQuietDuring(c *env.Call) bool {
+	return h.wasUndisturbed(c) || h.quietSince(c.CalledAt)
+}
+
 // hasTrouble reports whether a member is unhealthy, lacks a vote or lags. A removed node is no
 // trouble, whatever it does.
 func (h *Health) hasTrouble() bool {
@@ -178,14 +178,6 @@ func (h *Health) observe(n *env.Node) nodeHealth {
 
 // wasFaulty reports whether a node was down or faulty during a call.
 func (h *Health) wasFaulty(n *env.Node, c *env.Call) bool { return h.observe(n).faultyAt >= c.CalledAt }
-
-// faultySince reports whether a node, or the leader or majority on which it depends, has been down
-// or faulty since a time.
-func (h *Health) faultySince(n *env.Node, at time.Duration) bool {
-	leader := h.world.Node(h.world.Ballot.Leader)
-	return leader == nil || h.noMajorityAt >= at ||
-		max(h.observe(n).faultyAt, h.observe(leader).faultyAt, h.world.ElectedAt) >= at
-}
 
 // wasTroubled reports whether a node was in trouble during a call, or so shortly before that others
 // still remember it.

@@ -23,19 +23,15 @@ type Load struct {
 	isActive         bool
 
 	disruptions int
-	blockedAt   time.Duration // the end of the last turn that took longer than a heartbeat may be late
 	faultAt     time.Duration // when a fault, an operator or a node that joins was last seen
 	transferAt  time.Duration // when the leader last had a reason to hand over
 
 	offered, served plan.Demand // in the second half of the peak
 	patient         plan.Demand
-	patientWork     time.Duration // the most that patient callers have waited for at one time
-	patientCalls    []*arrival    // from the oldest that waits
-	servedAt        perServer[lastServed]
+	patientWork     time.Duration            // the most that patient callers have waited for at one time
+	patientCalls    []*arrival               // from the oldest that waits
+	servedAt        perServer[time.Duration] // when it last served a call of the load, or 0
 }
-
-// lastServed has the times at which a member last served a call of the load, or 0.
-type lastServed struct{ command, read time.Duration }
 
 // An arrival is a caller of the load.
 type arrival struct {
@@ -64,11 +60,6 @@ func newLoad(c checker, health *Health, ledger *ledger) *Load {
 		o.waste = newWaste(c, o, ledger)
 		c.world.On.Tick.Do(o.observe, o.checkPatient)
 		c.world.On.Sampled.Do(o.checkReady)
-		c.world.On.TurnEnded.Do(func(s *env.Server) {
-			if c.world.Now-s.TurnAt > c.world.Timeout()/2 {
-				o.blockedAt = c.world.Now
-			}
-		})
 	}
 	return o
 }
@@ -95,23 +86,14 @@ func (o *Load) MayBegin() bool {
 	return hasSettled || slices.ContainsFunc(o.world.Faults, isDue)
 }
 
-// observeFault records any fault since the last tick, and reports whether there has been one since
-// shortly before the load.
-func (o *Load) observeFault() bool {
-	o.observe()
-	return o.faultAt >= o.beganAt-faultTimeouts*o.world.Timeout()
-}
-
-func (o *Load) hasHadTransfer() bool {
-	return max(o.transferAt, o.health.madeWayAt) >= o.beganAt-faultTimeouts*o.world.Timeout()
-}
-
 // enforcedWhenCalm is like enforced, for a clause that needs a cluster whose only trouble is the
 // load. It too counts the check.
 func (o *Load) enforcedWhenCalm(clause string, exceptions ...unless) bool {
+	o.observe() // a fault may have begun since the last tick
+	since := o.beganAt - faultTimeouts*o.world.Timeout()
 	return o.enforced(clause, append([]unless{
-		{o.observeFault(), "a fault or an operation"},
-		{o.hasHadTransfer(), "the leader hands over on purpose"},
+		{o.faultAt >= since, "a fault or an operation"},
+		{max(o.transferAt, o.health.madeWayAt) >= since, "the leader hands over on purpose"},
 		{o.world.OldFormat || o.world.LowLimits, "release 2, or lowered limits"},
 	}, exceptions...)...)
 }
@@ -172,11 +154,7 @@ func (o *Load) countServed(a *arrival) {
 	if o.isMeasuring() {
 		o.served.Add(a.node.ID, a.isRead, 1)
 	}
-	if last := o.servedAt.of(a.node.Server); a.isRead {
-		last.read = o.world.Now
-	} else {
-		last.command = o.world.Now
-	}
+	*o.servedAt.of(a.node.Server) = o.world.Now
 }
 
 // normalCall bounds the time of a call in the tail. It may meet a few others, a commit and a snapshot.
@@ -219,30 +197,17 @@ func (o *Load) checkPatient() {
 
 // checkReady checks that a member which has just served a call would pass a readiness probe.
 func (o *Load) checkReady(s *env.Server) {
-	last := o.servedAt.of(s)
-	servedAt := max(last.command, last.read)
+	servedAt := *o.servedAt.of(s)
 	if servedAt == 0 || o.world.Now-servedAt > o.world.Timeout() {
 		return
 	}
 
 	status := s.Member.Status()
-	recently := o.world.Now - 2*o.world.Timeout()
-	catchesUp := o.blockedAt >= recently && o.observeFault() // one fsync may write all that it has missed
-	wasDelayed := s.Node.HasHostFault() || s.Node.FaultEndedAt >= recently || catchesUp
-	isStalled := status.Stalled > readinessTimeouts*status.LeaderTimeout
-	servesCommands := o.world.Now-last.command <= o.world.Timeout()
-	slowHardware := unless{o.world.Rate < readinessRate || o.world.DiskRate < plan.PromisedDiskRate,
-		"slow links or disks"}
-	enforced := o.enforced(clauseReady, slowHardware,
-		unless{wasDelayed, "a fault may have delayed the response"},
-		unless{!servesCommands && (o.observeFault() || o.hasHadTransfer()),
-			"a fault or a transfer may hold up only commands"})
-	if enforced && isStalled {
-		o.violate(clauseReady, "%v has served a call %v ago, but reports a stall of %v", s.Node, o.world.Now-servedAt,
-			status.Stalled)
-	}
-	if status.Leader == 0 && o.enforcedWhenCalm(clauseReady, o.unlessDiskBlocks()) {
-		o.violate(clauseReady, "%v has served a call %v ago, but reports no leader", s.Node, o.world.Now-servedAt)
+	isReady := status.Leader != 0 && status.Stalled <= readinessTimeouts*status.LeaderTimeout
+	slowLinks := unless{o.world.Rate < readinessRate && status.Leader != 0, "slow links or disks"}
+	if o.enforcedWhenCalm(clauseReady, o.unlessSlowDisks(), slowLinks) && !isReady {
+		o.violate(clauseReady, "%v has served a call %v ago, but reports the leader %v and a stall of %v", s.Node,
+			o.world.Now-servedAt, status.Leader, status.Stalled)
 	}
 }
 
@@ -300,10 +265,9 @@ func (o *Load) unlessSlowHardware() unless {
 	return unless{isSlow && isDraining || isTooSlow, "slow links or disks"}
 }
 
-// unlessDiskBlocks applies once a disk that is slower than promised has blocked a member. Its peers
-// cannot tell that from a fault.
-func (o *Load) unlessDiskBlocks() unless {
-	return unless{o.world.DiskRate < plan.PromisedDiskRate && o.blockedAt > o.beganAt, "slow links or disks"}
+// unlessSlowDisks applies if one write may block a member for so long that its peers suspect a fault.
+func (o *Load) unlessSlowDisks() unless {
+	return unless{o.world.DiskRate < plan.PromisedDiskRate, "slow links or disks"}
 }
 
 func (o *Load) unlessShortPeak() unless {

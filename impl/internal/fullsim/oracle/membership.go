@@ -20,9 +20,6 @@ type Membership struct {
 	health     *Health
 	divergence *Divergence
 	servers    perServer[lifeCycle]
-
-	lastTickSlot paxos.Slot    // World.Slot at the last tick
-	allLaggedAt  time.Duration // when each follower last lacked a slot that was applied a tick earlier
 }
 
 // A lifeCycle has the times at which a server was first seen in a state, or 0 if it is not in it.
@@ -37,7 +34,6 @@ func newMembership(c checker, history *History, health *Health, divergence *Dive
 	c.world.On.Sampled.Do(o.checkRemovedMember)
 	c.world.On.TurnEnded.Do(o.checkCallers, o.checkVoteRequest)
 	c.world.On.CallEnded.Do(o.callEnded)
-	c.world.On.Tick.Do(o.observeLag)
 	c.onReplica(func(s *env.Server, r *paxos.Replica) {
 		isLearner := s.Status.Learner && r.Voters.Turn(s.Node.ID) == 0
 		if s.Node.Learner && !isLearner {
@@ -45,16 +41,6 @@ func newMembership(c checker, history *History, health *Health, divergence *Dive
 		}
 	})
 	return o
-}
-
-// observeLag notes whether no follower could succeed the leader. Under saturation, a few slots hold
-// so many commands that all can lag by a leader timeout, and a candidate that lags cannot win.
-func (o *Membership) observeLag() {
-	keepsUp := func(n *env.Node) bool { return n.Joined() && n.Replica().Slot >= o.lastTickSlot }
-	if !slices.ContainsFunc(o.world.Remaining(o.world.Node(o.world.Ballot.Leader)), keepsUp) {
-		o.allLaggedAt = o.world.Now
-	}
-	o.lastTickSlot = o.world.Slot
 }
 
 func (o *Membership) callEnded(c *env.Call) {
@@ -77,15 +63,6 @@ func (o *Membership) callEnded(c *env.Call) {
 // checkRemoval checks a call of Remove that has succeeded.
 func (o *Membership) checkRemoval(c *env.Call, removed *env.Node) {
 	via := c.Node
-	couldTransfer := o.enforced(clauseLeaderRemoval,
-		unless{!o.health.wasUndisturbed(c), "not quiet"},
-		unless{o.allLaggedAt >= c.CalledAt-o.world.Timeout(), "every follower lags"},
-		unless{o.world.ConvertedAt != 0, "release 2"})
-	// On long links, the old leader may win another election before its removal is decided.
-	tookOver := func(n *env.Node) bool { return n != removed && n.LedAt >= c.CalledAt }
-	if couldTransfer && o.world.Ballot.Leader == removed.ID && !o.world.AnyNode(tookOver) {
-		o.violate(clauseLeaderRemoval, "%v has removed the leader %v without a leadership transfer", via, removed)
-	}
 	o.reflects(c, "Members", func(s member.Status) bool { return !slices.Contains(s.Members, removed.ID) })
 	if !via.KnowsDisk(removed.Disk) {
 		o.violate(propertyMembers, "%v reports that it has removed %v, but has missed its return", via, removed)

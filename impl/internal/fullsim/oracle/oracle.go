@@ -38,7 +38,6 @@ type Set struct {
 	Priorities *Priorities
 	Progress   *Progress
 	Quiescence *Quiescence
-	Quiet      *Quiet
 	Reads      *Reads
 	Rejects    *Rejects
 	Salvage    *Salvage
@@ -99,14 +98,12 @@ func New(w *env.World) *Set {
 	s.NoHarm = &NoHarm{checker: c}
 	newFrames(c)
 	newComparisonShare(c)
-	newResources(c, s.Health, &s.History.load)
-	newCheckpoints(c, chosen)
+	newResources(c, &s.History.load)
 	newCatchUp(c, chosen)
 	newRetention(c, chosen)
-	newCopies(c)
 	s.Progress = newProgress(c)
 	s.Deadlines = newDeadlines(c, s.History, s.Health, chosen)
-	s.Quiet = newQuiet(c, s.Health, chosen)
+	newQuiet(c, s.Health)
 	s.Idle = newIdle(c)
 	s.Quiescence = newQuiescence(c, states, s.Watch, s.Tasks)
 

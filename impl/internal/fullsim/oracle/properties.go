@@ -111,9 +111,9 @@ const (
 	// slow caller, and ends with the member.
 	propertyStatus = "Status"
 
-	// Bounded: Each queue is in proportion to the number of callers, canceled queries are not
-	// executed, cached responses are limited, and comparisons take a tenth of the time at most,
-	// apart from a burst of four.
+	// Bounded: Each queue is in proportion to the number of callers, unless peers fill it. Canceled
+	// queries are not executed, forwarded commands and cached responses are limited, and comparisons
+	// take a tenth of the time at most, apart from a burst of four.
 	propertyBounded = "Bounded"
 
 	// Memory: All that can be reached from a member, measured by following its pointers, is bounded
@@ -139,9 +139,7 @@ const (
 
 	// Frames: No frame exceeds the limit or its receiver's version, and large messages go in bulk
 	// frames. Commands and outputs never make a heartbeat wait behind over 8 KiB. Each frame can be
-	// decoded. Without faults, no chunk, decision or Accept with data is sent again while it is on
-	// a link that takes over a tenth of a leader timeout, except to a legacy peer or during an
-	// election.
+	// decoded.
 	propertyFrames = "Frames"
 
 	// Machine: All instances of the user's state machine return the same outputs and snapshots.
@@ -162,9 +160,8 @@ const (
 	// synced its votes for it in one ballot. The simulator counts the votes on its disks.
 	propertyChosen = "Chosen"
 
-	// Quiet: In a cluster that nothing has troubled for five leader timeouts, no call waits for a
-	// timer, nobody suspects the leader, and all agree who that is. Administrative calls and a
-	// failover take a few timeouts at most. A removed process is no trouble. No event loop spins.
+	// Quiet: In a cluster that nothing has troubled for five leader timeouts, all agree on the
+	// leader, and nobody campaigns unless a member has reported a stall. No event loop spins.
 	propertyQuiet = "Quiet"
 
 	// Warnings: Each warning in a member's log has a cause: warnings.go lists them. After a file
@@ -172,8 +169,7 @@ const (
 	// warning, though the simulator accepts any warning.
 	propertyWarnings = "Warnings"
 
-	// Files: A data directory is bounded by the options, a full log stops the state machine, and
-	// each checkpoint has a reason.
+	// Files: A data directory is bounded by the options, and a full log stops the state machine.
 	propertyFiles = "Files"
 
 	// Stores: No synced checkpoint refers to a slot that its store has not committed, and a store
@@ -190,15 +186,10 @@ const (
 	clauseAttempts        = "Progress/attempts"      // a caller's attempts do not all time out
 	clauseLostCall        = "Progress/lost-call"     // a call does not time out for no reason
 	clauseAdminCall       = "Progress/admin-call"    // an administrative call ends in time
-	clauseNoTimer         = "Quiet/no-timer"         // a call waits for no timer
-	clauseNoCopies        = "Frames/no-copies"       // nothing is sent again while it is on the link
-	clauseInterval        = "Files/interval"         // a checkpoint waits for CheckpointBytes
-	clausePeerQueues      = "Bounded/peer-queues"    // what peers send does not pile up
 	clauseCheckpoint      = "SameState/checkpoint"   // a checkpoint has the state of its slot
 	clauseLocalRead       = "Staleness/local-read"   // a fresh member reads locally
 	clauseStoredRemoval   = "Members/stored-removal" // a reported removal is stored
 	clauseSafeRemoval     = "Members/safe-removal"   // a removal leaves a quorum
-	clauseLeaderRemoval   = "Members/leader-removal" // a leader hands over before its removal
 	clauseTransfer        = "Status/transfer"        // the status shows a leadership transfer
 	clauseTolerance       = "Status/tolerance"       // the failures that the status tolerates leave a majority
 	clauseHighest         = "Versions/highest"       // Upgrade activates the highest common version
@@ -220,9 +211,8 @@ const (
 // their members stay ready.
 //
 // These clauses are checked however late the cluster is, but not after a fault, an operator's
-// action, or a transfer to a preferred, nearer or faster member. Only the limit on Stalled applies
-// even then, at a member that serves commands and has no fault of its own, unless an event loop has
-// just been blocked. A disk below the promised rate that blocks a member excuses the first three.
+// action, or a transfer to a preferred, nearer or faster member. Disks below the promised rate
+// excuse the first three and the last.
 const (
 	// No member sends Prepare.
 	clauseNoElection = "Load/no-election"

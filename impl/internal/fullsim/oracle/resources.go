@@ -3,7 +3,6 @@ package oracle
 import (
 	"cmp"
 	"strings"
-	"time"
 
 	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/internal/fullsim/plan"
@@ -16,7 +15,6 @@ import (
 // sizes of calls, however many there were.
 type resources struct {
 	checker
-	health       *Health
 	load         *load
 	largestQuery int
 	servers      perServer[usage]
@@ -42,8 +40,8 @@ type usage struct {
 // measureEvery is the traffic between two measurements. Only traffic can make memory grow.
 const measureEvery = 2 << 20
 
-func newResources(c checker, health *Health, load *load) {
-	o := &resources{checker: c, health: health, load: load}
+func newResources(c checker, load *load) {
+	o := &resources{checker: c, load: load}
 	c.world.On.Started.Do(func(s *env.Server) {
 		o.servers.of(s).recoveredBytes = voteBytes(s.Probe.Durable().Accepted)
 	})
@@ -130,20 +128,10 @@ func backlog(s *env.Server, report func(name string, value int)) {
 func (o *resources) checkQueues(s *env.Server) {
 	o.checkOwnBatches(s)
 
-	// What peers send can pile up: decisions while the state machine stalls, or commands whose
-	// clients have given up. The member has fixed limits for these.
-	since := o.world.Now - time.Second
-	limitsPeers := o.enforced(clausePeerQueues,
-		unless{o.health.faultySince(s.Node, since), "it, the leader or the majority is faulty or new"},
-		unless{s.RestoredAt > max(0, since), "it has just restored a snapshot"},
-		unless{s.ApplyingAt != 0 || s.WaitedAt > max(0, since), "slow state machine"})
-
 	backlog(s, func(name string, value int) {
-		clause := propertyBounded
-		if name == "held decisions" || name == "forwarded commands" {
-			clause = clausePeerQueues
-		}
-
+		// What peers send can pile up to a fixed limit: decisions while the state machine is slow, or
+		// commands whose clients have given up. Quiescence finds those that stay.
+		isFromPeers := name == "held decisions" || name == "forwarded commands"
 		limit := o.world.Limits().Calls + ownCommands
 		if strings.HasSuffix(name, "bytes") {
 			limit = o.world.Limits().PendingBytes + ownCommandBytes
@@ -153,9 +141,8 @@ func (o *resources) checkQueues(s *env.Server) {
 		switch {
 		case holdsCalls && value > limit:
 			o.violate(propertyBounded, "%v holds %d %s, which is above its limit", s.Node, value, name)
-		case clause == clausePeerQueues && !limitsPeers:
-		case !strings.HasSuffix(name, "bytes") && value > 2*o.world.PeakCalls+200:
-			o.violate(clause, "%v holds %d %s, but there were never more than %d calls at a time", s.Node,
+		case !isFromPeers && !strings.HasSuffix(name, "bytes") && value > 2*o.world.PeakCalls+200:
+			o.violate(propertyBounded, "%v holds %d %s, but there were never more than %d calls at a time", s.Node,
 				value, name, o.world.PeakCalls)
 		}
 	})

@@ -49,7 +49,7 @@ func (o *waste) begin() { o.firstSlot = o.ledger.firstOpen() }
 
 // isWaste reports whether a clause has to hold.
 func (o *waste) isWaste(clause string) bool {
-	return o.load.enforcedWhenCalm(clause, o.load.unlessDiskBlocks())
+	return o.load.enforcedWhenCalm(clause, o.load.unlessSlowDisks())
 }
 
 func (o *waste) checkFrame(f env.Frame) {

@@ -146,8 +146,7 @@ type Options struct {
 	Survey bool `json:"-"`
 	// Hasty lets the operator add or replace nodes during other changes of the membership.
 	Hasty bool `json:"hasty,omitzero"`
-	// Drill ends the run with calls and an operation in the quiet cluster, whose delays are
-	// limited.
+	// Drill ends the run with calls and an operation in the quiet cluster.
 	Drill bool `json:"drill,omitzero"`
 
 	// Silence is the longest time without a response that Progress allows a healthy majority.

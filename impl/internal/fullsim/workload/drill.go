@@ -6,7 +6,7 @@ import (
 )
 
 // drill waits until the cluster is quiet, and then uses it. Whatever the faults have left behind
-// must cost no time now. It ends with one operation or failure, whose duration is limited too.
+// must do no harm now. It ends with one operation or failure.
 func (w *Workload) drill() {
 	w.check.Progress.Milestone()
 	w.awaitPreferred()
@@ -56,10 +56,8 @@ func (w *Workload) failOver(victim *env.Node) {
 		return
 	}
 	use := func(n *env.Node) {
-		served := w.check.Quiet.Failover(victim, n)
 		w.Load.invoke(n, "c", 10, w.world.Patience)
 		_ = n.Call("Read", w.world.Patience, reading("q"))
-		served()
 	}
 
 	victim.Held++

@@ -1,0 +1,41 @@
+package fullsim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/paxos"
+)
+
+// Some events need a checkpoint at once. Afterwards, checkpoints must wait for their interval again.
+func TestCheckpointsWaitForTheirInterval(t *testing.T) {
+	const size, interval, settled = 1000, 50_000, 10 * time.Second
+	for _, kind := range []Kind{Kill, Lose, Leave, Upgrade, Stall, SnapshotError, Convert, MoveToStore} {
+		o := Options{Commands: 400, Largest: size, Seldom: 1, Pause: 100 * ms, CheckpointBytes: interval, Window: 1,
+			Versions: 2, OldFormat: kind == Convert,
+			Faults: []Fault{{At: time.Second, Kind: kind, Node: 3, For: 2 * time.Second}}}
+		var commands int
+		checkpoints := map[paxos.Address]int{}
+		_, err := run(o, func(w *env.World) {
+			w.On.CallEnded.Do(func(c *env.Call) {
+				if w.Now > settled && c.IsCommand() {
+					commands++
+				}
+			})
+			w.On.TurnEnded.Do(func(s *env.Server) {
+				if w.Now > settled && s.Status.Checkpoint != s.PreviousStatus.Checkpoint {
+					checkpoints[s.Node.ID]++
+				}
+			})
+		})
+		require.NoError(t, err, kind)
+		require.Len(t, checkpoints, 3, kind)
+		for id, count := range checkpoints {
+			assert.InDelta(t, float64(commands*size)/interval, count, 1.5, "%v after %s", id, kind)
+		}
+	}
+}
