@@ -39,3 +39,15 @@ func TestCheckpointsWaitForTheirInterval(t *testing.T) {
 		}
 	}
 }
+
+func TestFewMegabytesCauseNoCheckpointByDefault(t *testing.T) {
+	const settled = 2 * time.Second // the first members need checkpoints
+	_, err := run(Options{Commands: 200, Largest: 20_000, Seldom: 1, Pause: 100 * ms}, func(w *env.World) {
+		w.On.TurnEnded.Do(func(s *env.Server) {
+			if w.Now > settled {
+				assert.Equal(t, s.PreviousStatus.Checkpoint, s.Status.Checkpoint, "%v after %v", s.Node, w.Now)
+			}
+		})
+	})
+	require.NoError(t, err)
+}

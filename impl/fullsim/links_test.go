@@ -57,11 +57,16 @@ func TestBusyClientsOnSlowLinks(t *testing.T) {
 // On a slow link, timers fire before the data has arrived, and each copy would cause the next.
 func TestSlowLinksCarryNoCopies(t *testing.T) {
 	absent := []Fault{{Past: 1, Kind: Kill, Node: 3, For: 30 * time.Second}}
-	for kind, o := range map[string]Options{
-		"chunk":    {State: 2_000_000, Commands: 1},
-		"Accept":   {Largest: 100_000, Commands: 20},
-		"Decision": {Largest: 100_000, Commands: 20, Faults: absent},
+	for _, test := range []struct {
+		kind    string
+		options Options
+	}{
+		{"chunk", Options{State: 2_000_000, Commands: 1}},
+		{"Accept", Options{Largest: 100_000, Commands: 20}},
+		{"Accept", Options{Largest: 6000, Commands: 200, Clients: 20}},
+		{"Decision", Options{Largest: 100_000, Commands: 20, Faults: absent}},
 	} {
+		kind, o := test.kind, test.options
 		for _, o.Rate = range []float64{100e3, 500e3, 2e6} {
 			o.Seldom, o.Patience, o.Silence = 1, time.Minute, time.Minute
 			arrivals := map[string]time.Duration{}
@@ -84,7 +89,7 @@ func TestSlowLinksCarryNoCopies(t *testing.T) {
 
 // describeCargo identifies the data in a large message, or returns "".
 func describeCargo(part peermsg.Part) string {
-	const large = 10_000
+	const large = 1000
 	if m, ok := part.Message.(peermsg.Chunk); ok {
 		return fmt.Sprint("chunk ", m.Piece.Slot, m.Piece.Offset)
 	}

@@ -2,8 +2,10 @@ package fullsim
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,28 +24,37 @@ import (
 // limit the idle time of calls instead, which unlike their latency depends on no size or rate. A
 // correct server does wait for a timer in rare runs, so the sample is fixed.
 
-// TestQuietClusterWaitsForNoTimer runs the seeds from -seed on. With lowered limits or legacy peers,
+// TestQuietClusterWaitsForNoTimer runs the seeds from -seed on. It leaves out those in which
 // members rely on timers by design.
 func TestQuietClusterWaitsForNoTimer(t *testing.T) {
 	count := *seeds
 	if testenv.Short() {
 		count = min(count, 8)
 	}
+	var failovers atomic.Int64
+	if count >= 50 && !strings.Contains(flag.Lookup("test.run").Value.String(), "/") {
+		t.Cleanup(func() { assert.Positive(t, failovers.Load(), "no failover was judged") })
+	}
 	for seed := *seed; count > 0; seed++ {
-		if o := Random(seed); !o.LowLimits && !o.OldFormat {
+		if o := Random(seed); !o.OldFormat && !dropsDecisions(o) {
 			count--
 			t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 				t.Parallel()
-				requireNoTimer(t, o)
+				if requireNoTimer(t, o).victim != nil {
+					failovers.Add(1)
+				}
 			})
 		}
 	}
 }
 
+// dropsDecisions reports whether a few commands exceed a lowered limit of held decisions.
+func dropsDecisions(o Options) bool { return o.LowLimits && o.Largest > 4000 }
+
 // TestLongLeaderDoesNotPauseNeedlessly repeats runs in which it has.
 func TestLongLeaderDoesNotPauseNeedlessly(t *testing.T) {
 	testenv.Long(t)
-	forEachRun(t, "testdata/pauses", requireNoTimer)
+	forEachRun(t, "testdata/pauses", func(t *testing.T, o Options) { requireNoTimer(t, o) })
 }
 
 // Without a transfer, the others would have to wait for their leader timeout.
@@ -54,7 +65,7 @@ func TestLeaderHandsOverBeforeItsRemoval(t *testing.T) {
 	}
 }
 
-func requireNoTimer(t *testing.T, o Options) {
+func requireNoTimer(t *testing.T, o Options) timerWatch {
 	w := env.New(plan.WithDefaults(o))
 	watch := timerWatch{t: t, world: w}
 	w.On.Sent.Do(watch.checkNoSuspicion) // before Health takes that for trouble
@@ -69,6 +80,7 @@ func requireNoTimer(t *testing.T, o Options) {
 	s.End()
 	require.Nil(t, s.Violation)
 	assert.True(t, watch.judged > 0 || s.Abandoned, "no call has met a quiet cluster")
+	return watch
 }
 
 // A timerWatch fails a test if the members of a quiet cluster rely on a timer.
