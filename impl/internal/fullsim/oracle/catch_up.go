@@ -50,7 +50,7 @@ func (o *catchUp) check(s *env.Server, r *paxos.Replica) {
 	}
 	last.slot = cmp.Or(last.slot, r.First)
 	const near = 32 // slots; the decisions of some are in flight
-	if r.Slot+near >= o.world.Slot || s.Status.Removed {
+	if r.Slot+near >= o.world.Slot || isRemoved(&s.Status) { // it needs no log
 		*last = restore{}
 		return
 	}

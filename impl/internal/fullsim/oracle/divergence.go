@@ -211,7 +211,7 @@ func (d *Divergence) checkStatus(s *env.Server) {
 		// A member updates the list at the start of a turn, so it may lag the voters by one.
 		voters := slices.Concat(status.Voters, s.PreviousStatus.Voters)
 		isListed := slices.ContainsFunc(voters, func(v paxos.Voter) bool { return v.Address == id })
-		mayStay := id == n.ID || d.world.Node(id).WasLearner || status.Removed // a removed node compares no more
+		mayStay := id == n.ID || d.world.Node(id).WasLearner || isRemoved(&status) // it compares no more
 		if !isListed && !mayStay {
 			d.violate(propertyDivergence, "%v reports that %v differs, which has left", n, id)
 		}

@@ -108,6 +108,8 @@ func (o *Membership) checkStored(c *env.Call, removed *env.Node) {
 	}
 }
 
+func isRemoved(s *member.Status) bool { return s.Removed || s.Superseded }
+
 func isMajority(nodes, of paxos.Addresses) bool { return 2*(nodes&of).Len() > of.Len() }
 
 // Removing checks that the first call of Remove for a node has not started a removal which leaves
