@@ -143,6 +143,17 @@ func TestExportThatHangsIsNotAnnounced(t *testing.T) {
 	require.Len(t, e.tickAfter(t, time.Hour), 1)
 }
 
+func TestExportIsAnnouncedOnlyWhileThePeerResponds(t *testing.T) {
+	e := newExportTest(t, 1<<30)
+	for range 2 {
+		for range base.ContactTimeout / base.ProbeInterval {
+			require.Len(t, e.tickAfter(t, e.env.Scaled(base.ProbeInterval)), 1)
+		}
+		require.Empty(t, e.tickAfter(t, e.env.Scaled(base.ProbeInterval)))
+		e.ObserveResponse(2)
+	}
+}
+
 func TestExportDoesNotFillTheDisk(t *testing.T) {
 	for name, capacity := range map[string]uint64{"no reserve": exportSize, "no room": exportSize / 2} {
 		e := newExportTest(t, capacity)

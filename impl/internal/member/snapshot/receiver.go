@@ -25,7 +25,7 @@ type Receiver struct {
 	chunkIO base.TaskRunner
 
 	startedAt         time.Time // when the first chunk was written, or else offered
-	heardAt, pingedAt time.Time // when the sender last sent anything, and was last pinged
+	heardAt, pingedAt time.Time // when the sender last responded, and was last pinged
 	offeredAt         time.Time // when the snapshot was first offered
 	loggedAt          time.Time // when the transfer was last reported
 	link              linkWatch
@@ -102,7 +102,7 @@ func (r *Receiver) HandleOffer(from paxos.NodeID, offer transfer.Offer) {
 	if err := r.incoming.Offered(from, offer, r.env.Now); err != nil {
 		r.env.Log.Warn("snapshot rejected", "from", from.String(), "reason", err)
 	}
-	r.ObserveInput(from)
+	r.ObserveResponse(from)
 
 	current, _ := r.incoming.Progress()
 	isNew := current.Name() != previous.Name()
@@ -125,8 +125,9 @@ func (r *Receiver) logProgress() {
 		"bytes", offer.Size, "received", written)
 }
 
-// ObserveInput is called for all that a peer sends, which shows that it is alive.
-func (r *Receiver) ObserveInput(from paxos.NodeID) {
+// ObserveResponse is called when a peer has responded to a request. Its other messages, such as
+// heartbeats, do not show that requests reach it.
+func (r *Receiver) ObserveResponse(from paxos.NodeID) {
 	if from == r.incoming.Sender() {
 		r.heardAt = r.env.Now
 	}
@@ -146,7 +147,7 @@ func (r *Receiver) HandleWithdrawn(from paxos.NodeID, slot paxos.Slot) {
 	}
 }
 
-// watchSender gives up a sender that has been silent for as long as starting over would take.
+// watchSender gives up a sender that has not responded for as long as starting over would take.
 func (r *Receiver) watchSender() {
 	sender, silence := r.incoming.Sender(), r.env.Since(r.heardAt)
 	if r.env.Since(base.Latest(r.heardAt, r.pingedAt)) < r.env.Scaled(base.ProbeInterval) {
@@ -165,6 +166,7 @@ func (r *Receiver) HandleChunk(piece transfer.Piece) {
 		r.env.Log.Warn("snapshot rejected", "reason", err)
 	}
 	if offer, _ := r.incoming.Progress(); piece.Name == offer.Name() {
+		r.heardAt = r.env.Now
 		r.resetLinkWatch()
 		r.round.hasDrained = r.round.hasDrained || piece.Want == r.marker()
 	}

@@ -32,7 +32,7 @@ func newReceiverTest(network outbox.Network) *receiverTest {
 // passSecond lets a second pass in which N2 is alive.
 func (r *receiverTest) passSecond() {
 	r.env.Now = r.env.Now.Add(time.Second)
-	r.ObserveInput(2)
+	r.ObserveResponse(2)
 	r.Tick(nil)
 }
 

@@ -33,6 +33,7 @@ type Sender struct {
 	outbox     *outbox.Outbox
 	background base.TaskRunner
 	chunkIO    base.TaskRunner
+	ping       func(paxos.NodeID) bool
 	store      Store
 
 	offers  [paxos.MaxAddress + 1]*outgoingSnapshot
@@ -49,11 +50,14 @@ type SenderConfig struct {
 	Background base.TaskRunner
 	// ChunkIO reads the chunks.
 	ChunkIO base.TaskRunner
+	// Ping asks a peer for a sign of life, and reports whether the peer supports that.
+	Ping func(paxos.NodeID) bool
 }
 
 // NewSender returns a Sender without offers.
 func NewSender(env *base.Env, c SenderConfig) *Sender {
-	return &Sender{env: env, wal: c.WAL, outbox: c.Outbox, store: c.Store, background: c.Background, chunkIO: c.ChunkIO}
+	return &Sender{env: env, wal: c.WAL, outbox: c.Outbox, store: c.Store, background: c.Background,
+		chunkIO: c.ChunkIO, ping: c.Ping}
 }
 
 func (s *Sender) inBackground(task func()) {
@@ -75,6 +79,8 @@ type outgoingSnapshot struct {
 	offeredAt   time.Time
 	startedAt   time.Time // when the first chunk was requested
 	requestedAt time.Time // when the last one was
+
+	unanswered int // pings since the peer last responded to one
 
 	sentAll bool            // the last chunk has been sent
 	reading []transfer.Want // chunks being read
@@ -180,11 +186,25 @@ func (s *Sender) isOfferOnItsWay(to paxos.NodeID, o *outgoingSnapshot) bool {
 	return isNew && s.outbox.IsSendingWelcome(to)
 }
 
-// announce tells a peer, at intervals, to wait for an offer and to ask no other member.
+// announce tells a peer, at intervals, to wait for an offer and to ask no other member. That needs
+// responses from the peer. Without them, a lost offer is never repeated, and no chunk is requested.
 func (s *Sender) announce(to paxos.NodeID, o *outgoingSnapshot) {
-	if s.env.Since(o.announcedAt) >= s.env.Scaled(base.ProbeInterval) {
-		o.announcedAt = s.env.Now
+	if s.env.Since(o.announcedAt) < s.env.Scaled(base.ProbeInterval) {
+		return
+	}
+	o.announcedAt = s.env.Now
+	if s.ping(to) {
+		o.unanswered++
+	}
+	if o.unanswered <= int(base.ContactTimeout/base.ProbeInterval) {
 		s.outbox.SendUrgent(to, peermsg.SnapshotPreparing{Slot: o.slot})
+	}
+}
+
+// ObserveResponse is called when a peer has responded to a ping.
+func (s *Sender) ObserveResponse(peer paxos.NodeID) {
+	if o := s.offers[peer]; o != nil {
+		o.unanswered = 0
 	}
 }
 
