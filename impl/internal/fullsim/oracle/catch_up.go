@@ -15,7 +15,8 @@ type catchUp struct {
 	checker
 	ledger *ledger
 
-	restores perServer[restore] // zero once the member has caught up
+	restores perServer[restore]    // zero once the member has caught up
+	offered  perServer[paxos.Slot] // the latest snapshot that a peer has sent or announced to it
 }
 
 // A restore is the installation of a peer's snapshot.
@@ -24,10 +25,6 @@ type restore struct {
 	first  paxos.Slot // where the leader's log began then
 	before paxos.Slot // where the member's own log began then
 	slot   paxos.Slot // the snapshot's slot, once it is installed
-
-	// crossing is the highest slot of a snapshot sent within half a timeout after the restore
-	// began.
-	crossing paxos.Slot
 }
 
 func newCatchUp(c checker, ledger *ledger) {
@@ -49,7 +46,7 @@ func (o *catchUp) check(s *env.Server, r *paxos.Replica) {
 		return
 	}
 	last.slot = cmp.Or(last.slot, r.First)
-	const near = 32 // slots; the decisions of some are in flight
+	const near = 32                                          // slots; the decisions of some are in flight
 	if r.Slot+near >= o.world.Slot || isRemoved(&s.Status) { // it needs no log
 		*last = restore{}
 		return
@@ -64,7 +61,7 @@ func (o *catchUp) check(s *env.Server, r *paxos.Replica) {
 		unless{2*written > o.world.Limits().PinnedLog, "long log"},
 		unless{max(o.world.ElectedAt, o.world.EchoesUntil) >= last.at || !o.world.CalmSince(last.at),
 			"fault or new leader"},
-		unless{last.crossing >= leader.Replica().First, "a later snapshot was already in flight"})
+		unless{*o.offered.of(s) >= leader.Replica().First, "a later snapshot was already in flight"})
 	if enforced && r.Slot < leader.Replica().First {
 		o.violate(clauseOneSnapshot, "%v needs a second snapshot %v after the first, although only %d bytes were "+
 			"written meanwhile. %s", s.Node, o.world.Now-last.at, written, o.world.Describe())
@@ -77,17 +74,12 @@ func (o *catchUp) sent(f env.Frame) {
 		return
 	}
 
-	last := o.restores.of(to.Server)
-	if last.at == 0 || o.world.Now > last.at+o.world.Timeout()/2 {
-		return
-	}
+	latest := o.offered.of(to.Server)
 	for i := range f.Parts {
-		if w, ok := f.Parts[i].Paxos.(paxos.Welcome); ok {
-			last.crossing = max(last.crossing, w.Slot)
-		}
-		if m, ok := f.Parts[i].Message.(peermsg.SnapshotOffer); ok {
-			last.crossing = max(last.crossing, m.Offer.Welcome.Slot)
-		}
+		welcome, _ := f.Parts[i].Paxos.(paxos.Welcome)
+		offer, _ := f.Parts[i].Message.(peermsg.SnapshotOffer)
+		announced, _ := f.Parts[i].Message.(peermsg.SnapshotPreparing)
+		*latest = max(*latest, welcome.Slot, offer.Offer.Welcome.Slot, announced.Slot)
 	}
 }
 
