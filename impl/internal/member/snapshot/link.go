@@ -45,6 +45,7 @@ func (r *Receiver) HandleChunkInFlight(from paxos.NodeID, slot paxos.Slot) {
 	if from != r.incoming.Sender() || slot != r.incoming.Slot() {
 		return
 	}
+	r.ObserveResponse(from)
 	if arriving, known := r.areBytesArriving(); arriving || !known && r.env.Since(r.link.since) < maxBlindWait {
 		r.incoming.KeepWaiting(r.env.Now)
 	}
