@@ -71,10 +71,12 @@ func TestLeaderThatAnswersPingsLateKeepsItsCommands(t *testing.T) {
 	r := newRouteTest(paxos.AddressesOf(3), paxos.AddressesOf(2))
 	r.invoke("anne")
 	var pings []uint64
-	for i := range 20 {
+	for i := range 40 {
 		pings = append(pings, peermsg.UrgentPing|r.peers.PingNumber())
-		r.peers.HandleCondition(2, peermsg.PongCondition{Number: pings[max(0, i-3)]})
-		require.Equal(t, []paxos.NodeID{2}, r.run(t, paxos.LeaderTimeout))
+		if i%2 == 0 { // it falls ever further behind
+			r.peers.HandleCondition(2, peermsg.PongCondition{Number: pings[i/2]})
+		}
+		require.Equal(t, []paxos.NodeID{2}, r.run(t, paxos.LeaderTimeout/2))
 	}
 }
 
