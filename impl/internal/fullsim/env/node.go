@@ -311,7 +311,7 @@ func (n *Node) Options() member.Options {
 		if !b.Sealed {
 			o.RestoreVersion = b.Version
 		}
-		if !b.Sealed && n.HasStore { // a member does not try each version on a store
+		if !b.Sealed && (n.HasStore || n.Binary < b.SnapshotVersion) { // the member cannot find the version by trial
 			o.RestoreVersion = cmp.Or(b.Version, b.SnapshotVersion)
 		}
 	}
