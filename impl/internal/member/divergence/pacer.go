@@ -67,8 +67,24 @@ func (p *pacer) observeChecksum(began, now time.Time) {
 
 // observeReport takes the duration of any node's checksum.
 func (p *pacer) observeReport(from paxos.NodeID, took time.Duration, now time.Time) {
+	wasUnknown := p.took[from] == 0
 	p.took[from] = took
+	if wasUnknown {
+		p.reviseRests(now)
+	}
 	p.allRestedAt = base.Latest(p.allRestedAt, now.Add(p.restAfter(took)))
+}
+
+// reviseRests shortens the rests that assumed a peer to be like this member. If that was suspended
+// during its first checksum, they would last ten times as long as the suspension.
+func (p *pacer) reviseRests(now time.Time) {
+	longest := 2 * restFactor * p.typical()
+	for i, rest := range p.burstRests {
+		p.burstRests[i] = min(rest, longest)
+	}
+	latest := now.Add(max(longest, p.interval))
+	p.allRestedAt = base.Earliest(p.allRestedAt, latest)
+	p.selfRestedAt = base.Earliest(p.selfRestedAt, latest.Add(maxBurst*longest))
 }
 
 func (p *pacer) mayAsk(now time.Time) bool {

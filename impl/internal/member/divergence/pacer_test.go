@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
 )
 
 func TestRestingMemberTakesPart(t *testing.T) {
@@ -49,4 +51,16 @@ func TestRequestsWithoutARestTakeATenthOfTheTime(t *testing.T) {
 		}
 	}
 	require.InDelta(t, 100, checksums, maxBurst)
+}
+
+func TestSuspensionDuringTheFirstChecksumDoesNotStopComparisons(t *testing.T) {
+	p := pacer{self: 1, members: paxos.AddressesOf(1, 2, 3), interval: time.Second}
+	now := time.Unix(1e9, 0)
+	p.observeChecksum(now.Add(-time.Hour), now)
+	p.observeReport(1, time.Hour, now)
+	require.False(t, p.mayAsk(now.Add(p.interval)), "nothing shows yet that the others are faster")
+
+	p.observeReport(2, time.Millisecond, now)
+	p.observeReport(3, time.Millisecond, now)
+	require.True(t, p.mayAsk(now.Add(2*p.interval)))
 }
