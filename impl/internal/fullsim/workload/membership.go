@@ -49,7 +49,10 @@ func (o *operator) rotate(absent *env.Node) {
 	absent.Crash(false)
 	absent.InMaintenance = true // so that it is no contact
 	o.addNode(plan.Grow)
-	o.remove(known[0], nil)
+	// Beside a quarantined member, the removal needs the absent one, which returns only afterwards.
+	if !slices.ContainsFunc(known[1:], func(n *env.Node) bool { return n.Disk.StoresQuarantine() }) {
+		o.remove(known[0], nil)
+	}
 
 	added := o.world.Nodes[len(o.world.Nodes)-1]
 	added.PowerCycle() // or it might lead, and no election would be needed
