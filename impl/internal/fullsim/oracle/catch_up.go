@@ -61,7 +61,7 @@ func (o *catchUp) check(s *env.Server, r *paxos.Replica) {
 		unless{2*written > o.world.Limits().PinnedLog, "long log"},
 		unless{max(o.world.ElectedAt, o.world.EchoesUntil) >= last.at || !o.world.CalmSince(last.at),
 			"fault or new leader"},
-		unless{*o.offered.of(s) >= leader.Replica().First, "a later snapshot was already in flight"})
+		unless{*o.offered.of(s) >= max(leader.Replica().First, r.Slot+1), "a later snapshot was already in flight"})
 	if enforced && r.Slot < leader.Replica().First {
 		o.violate(clauseOneSnapshot, "%v needs a second snapshot %v after the first, although only %d bytes were "+
 			"written meanwhile. %s", s.Node, o.world.Now-last.at, written, o.world.Describe())
