@@ -32,3 +32,15 @@ func forEachRun(t *testing.T, dir string, test func(*testing.T, Options)) {
 		})
 	}
 }
+
+// The page of defects must not show a command that passes.
+func TestLongKnownDefectStillShows(t *testing.T) {
+	testenv.Long(t)
+	text, err := os.ReadFile("testdata/starved-follower.json")
+	require.NoError(t, err)
+	o, err := Parse(string(text))
+	require.NoError(t, err)
+	_, err = Run(o)
+	require.ErrorContains(t, err, "are equally loaded",
+		"few seeds show it: find one with TestSeeds and -options, or update docs/reference/defects.md")
+}
