@@ -92,6 +92,7 @@ type timerWatch struct {
 
 	victim    *env.Node // the node that the drill has killed
 	victimLed bool
+	totalIdle [paxos.MaxAddress + 1]time.Duration // of each node's calls since then
 }
 
 func (w *timerWatch) fail(format string, args ...any) {
@@ -127,7 +128,7 @@ func (w *timerWatch) checkCall(c *env.Call) {
 		limit = 5*timeout + 2*w.world.StateTime // they wait for probes or a checkpoint, perhaps behind another
 	}
 	w.judged++
-	w.checkIdle(c, limit)
+	w.checkIdle(c, c.Idle, limit)
 	if c.Method == "Remove" && c.Err == nil && c.Target == w.world.Ballot.Leader {
 		w.fail("%v has removed the leader without a transfer", c.Node)
 	}
@@ -142,20 +143,24 @@ func (w *timerWatch) observeCrash(*env.Call) {
 	}
 }
 
+// checkFailover limits the idle time of a node's command and read together.
 func (w *timerWatch) checkFailover(c *env.Call) {
-	switch timeout := w.world.Timeout(); {
-	case w.victim == nil, c.Method != "Invoke" && c.Method != "Read":
+	if w.victim == nil || c.Method != "Invoke" && c.Method != "Read" {
+		return
+	}
+	w.totalIdle[c.Node.ID] += c.Idle
+	switch idle, timeout := w.totalIdle[c.Node.ID], w.world.Timeout(); {
 	case c.Node == w.victim:
-		w.checkIdle(c, 5*timeout+2*w.world.StateTime)
+		w.checkIdle(c, idle, 5*timeout+2*w.world.StateTime)
 	case w.victimLed:
-		w.checkIdle(c, 4*timeout) // a majority stalls after one timeout, and the first of them campaigns
+		w.checkIdle(c, idle, 4*timeout) // a majority stalls after one timeout, and the first of them campaigns
 	default:
-		w.checkIdle(c, timeout)
+		w.checkIdle(c, idle, timeout)
 	}
 }
 
-func (w *timerWatch) checkIdle(c *env.Call, limit time.Duration) {
-	if c.Idle > limit {
-		w.fail("%s at %v has waited for a timer: for %v, nothing was in progress", c.Method, c.Node, c.Idle)
+func (w *timerWatch) checkIdle(c *env.Call, idle, limit time.Duration) {
+	if idle > limit {
+		w.fail("%s at %v has waited for a timer: for %v, nothing was in progress", c.Method, c.Node, idle)
 	}
 }
