@@ -23,24 +23,22 @@ func forEachRun(t *testing.T, dir string, test func(*testing.T, Options)) {
 	require.NotEmpty(t, paths)
 
 	for _, path := range paths {
-		t.Run(filepath.Base(path), func(t *testing.T) {
-			text, err := os.ReadFile(path)
-			require.NoError(t, err)
-			o, err := Parse(string(text))
-			require.NoError(t, err)
-			test(t, o)
-		})
+		t.Run(filepath.Base(path), func(t *testing.T) { test(t, readOptions(t, path)) })
 	}
+}
+
+func readOptions(t *testing.T, path string) Options {
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	o, err := Parse(string(text))
+	require.NoError(t, err)
+	return o
 }
 
 // The page of defects must not show a command that passes.
 func TestLongKnownDefectStillShows(t *testing.T) {
 	testenv.Long(t)
-	text, err := os.ReadFile("testdata/starved-follower.json")
-	require.NoError(t, err)
-	o, err := Parse(string(text))
-	require.NoError(t, err)
-	_, err = Run(o)
+	_, err := Run(readOptions(t, "testdata/starved-follower.json"))
 	require.ErrorContains(t, err, "are equally loaded",
 		"few seeds show it: find one with TestSeeds and -options, or update docs/reference/defects.md")
 }
