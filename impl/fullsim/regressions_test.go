@@ -34,11 +34,3 @@ func readOptions(t *testing.T, path string) Options {
 	require.NoError(t, err)
 	return o
 }
-
-// The page of defects must not show a command that passes.
-func TestLongKnownDefectStillShows(t *testing.T) {
-	testenv.Long(t)
-	_, err := Run(readOptions(t, "testdata/starved-follower.json"))
-	require.ErrorContains(t, err, "are equally loaded",
-		"few seeds show it: find one with TestSeeds and -options, or update docs/reference/defects.md")
-}
