@@ -9,8 +9,14 @@ import (
 	"multipaxos/impl/internal/fullsim/plan"
 )
 
-// The callers of loads and users leave before their calls are overdue, and may be passed over. But
-// only a backlog or some trouble explains that a call times out. Without those, it was lost.
+// The callers of Options.Load and Options.Users leave before their calls are overdue, and a member
+// may serve later calls first. But only a backlog or a fault explains that a call times out. So a
+// call that times out counts as lost in two cases:
+//
+//   - With one of those options, it has waited through a lull: a time without faults that exceeds
+//     both a leader timeout and three times any backlog in it.
+//   - In any run, the next three calls of its kind were served while it had a third of its time
+//     left, no other call was late, and no fault was recent.
 
 // backlog returns the entry of Deadlines.backlogs for this tick. workAhead is indexed by node.
 func (o *Deadlines) backlog(workAhead []func() time.Duration) (most time.Duration) {
