@@ -84,14 +84,16 @@ func (in *Installer) Provide(ctx context.Context, programs ...*Program) (missing
 	return missing
 }
 
-// Command returns a command with which an administrator can install the programs.
-func Command(programs []*Program) string {
-	c, command := brew, "brew install " // Homebrew runs on any Linux too.
-	if onPath("apt-get") {
-		c, command = apt, "sudo apt-get install "
+// Advice tells an administrator how to install the programs on the operating system goos. It is a
+// command if the machine's package manager is known to have them all.
+func Advice(goos string, programs []*Program) string {
+	if _, packages := apt.offers(programs); len(packages) == len(programs) && onPath("apt-get") {
+		return "sudo apt-get install " + strings.Join(packages, " ")
 	}
-	_, packages := c.offers(programs)
-	return command + strings.Join(packages, " ")
+	if _, packages := brew.offers(programs); len(packages) == len(programs) && (goos == "darwin" || onPath("brew")) {
+		return "brew install " + strings.Join(packages, " ")
+	}
+	return "use your system's package manager to put these on PATH: " + strings.Join(Names(programs), ", ")
 }
 
 func (in *Installer) runApt(ctx context.Context, command string, _ []*Program, packages []string) error {

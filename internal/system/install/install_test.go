@@ -87,3 +87,23 @@ func TestInstallerUsesAvailableClients(t *testing.T) {
 		})
 	}
 }
+
+func TestAdviceFitsPlatform(t *testing.T) {
+	const general = "use your system's package manager to put these on PATH: "
+	for name, c := range map[string]struct {
+		goos, clients string
+		program       *Program
+		want          string
+	}{
+		"Debian":              {"linux", "apt-get brew", Maven, "sudo apt-get install z3 maven"},
+		"other Linux":         {"linux", "", Maven, general + "z3, mvn"},
+		"Linux with Homebrew": {"linux", "brew", Maven, "brew install z3 maven"},
+		"Mac":                 {"darwin", "", Maven, "brew install z3 maven"},
+		"no formula":          {"darwin", "brew", Lookup("cvc5", "cvc5"), general + "z3, cvc5"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fakeMachine(t, strings.Fields(c.clients)...)
+			assert.Equal(t, c.want, Advice(c.goos, []*Program{Z3, c.program}))
+		})
+	}
+}
