@@ -17,9 +17,10 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-var update = flag.Bool("update", false, "rewrite the generated part of README.md")
+var update = flag.Bool("update", false, "rewrite the generated parts of README.md")
 
-// TestDocs checks that the README quotes the current handler and TLA+ operator.
+// TestDocs checks that the README quotes the current handler and TLA+ operator, and that its counts
+// agree with their sources.
 func TestDocs(t *testing.T) {
 	handler := regexp.MustCompile(`(?ms)^func \(a \*Acceptor\) HandlePrepare\(.*?^}\n`).
 		FindString(read(t, root+"/impl/paxos/acceptor.go"))
@@ -29,6 +30,8 @@ func TestDocs(t *testing.T) {
 	require.NotEmpty(t, operator)
 	quote := "```go\n" + handler + "```\n\n```tla\n" + operator + "```\n"
 	require.NoError(t, Check(root+"/README.md", "handler", quote, *update))
+	require.NoError(t, Check(root+"/README.md", "bugs", bugCounts(t), *update))
+	require.NoError(t, Check(root+"/README.md", "sizes", sizes(t), *update))
 }
 
 // An exercise is the README's instruction to delete a line of the protocol.

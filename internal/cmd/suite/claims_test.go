@@ -2,10 +2,13 @@ package main
 
 import (
 	"io"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/failure/probe"
 )
@@ -92,5 +95,20 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 			assert.Contains(t, unwrapped, c.want)
 			assert.NotContains(t, unwrapped, c.forbid)
 		})
+	}
+}
+
+// The README quotes each sentence of the summary, with … for what it leaves out.
+func TestReadmeQuotesSummary(t *testing.T) {
+	readme, err := os.ReadFile("../../../README.md")
+	require.NoError(t, err)
+	outputs := map[*claim]string{proved: proofOutput, modelChecked: specOutput, simulated: simulationOutput,
+		probed: "progress: " + probe.Tally{}.String(), runForReal: clusterOutput}
+	for _, c := range claims {
+		quote := regexp.MustCompile(`(?mi)^` + c.label + `: (.*)`).FindStringSubmatch(string(readme))
+		require.NotNil(t, quote, "README.md does not say what make check has %s", c.label)
+		pattern := regexp.MustCompile(` ?… ?`).ReplaceAllString(regexp.QuoteMeta(quote[1]), ".+")
+		_, sentence := c.describe(&figures{lines: strings.Split(outputs[c], "\n")})
+		assert.Regexp(t, "^"+pattern+"$", sentence, "update README.md")
 	}
 }
