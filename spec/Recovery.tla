@@ -23,6 +23,13 @@ StartedReplica(d, a) ==
 \* executed since.
 AcceptorDecisions(a, slot) == [s \in {s \in DOMAIN a.accepted : s < Max(slot, a.decided)} |-> a.accepted[s].proposal]
 
+\* A restart is no reason to campaign. A node that follows itself starts a ballot for any proposal, so
+\* a former leader or candidate follows a peer instead, if it has one.
+ReplicaResign(x, d) ==
+    IF x.replica.leader = x.self /\ d.scouted # NullBallot
+    THEN ReplicaFollow(x, NextPeer(Peers(x) \cup {x.self}, x.self, x.self))
+    ELSE x
+
 \* Starts the roles of a node that has joined. It begins as a learner, and replays the decisions
 \* since its checkpoint, which leaves its log as it is. They tell whether its disk has a vote.
 NodePlay(x, d, a) ==
@@ -31,7 +38,8 @@ NodePlay(x, d, a) ==
                                             !.decisions = AcceptorDecisions(log, d.slot),
                                             !.nextSlot = Max(@, log.decided)]
         replayed == ReplicaExecuteAll([x EXCEPT !.replica = r, !.disk.log = log])
-    IN  Once(NodePromote, [replayed EXCEPT !.disk.log = log])
+        start(y) == NodePromote(ReplicaResign(y, d))
+    IN  Once(start, [replayed EXCEPT !.disk.log = log])
 
 \* An empty disk.
 FormattedAcceptor == [ballotNum |-> NullBallot, accepted |-> Empty, first |-> 1, decided |-> 0]

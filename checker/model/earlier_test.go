@@ -17,7 +17,7 @@ import (
 // Only earlier.go reads the flags for earlier versions, and no rule bypasses its overrides.
 func TestHandlersKnowNoEarlierVersion(t *testing.T) {
 	flags := []string{"Earlier", "FixedVoters", "Version4", "Version5", "Version6", "Version7", "Version9",
-		"Version10", "Version11"}
+		"Version10", "Version11", "Version12"}
 	names, err := filepath.Glob("*.go")
 	require.NoError(t, err)
 	var functions []*ast.FuncDecl

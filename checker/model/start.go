@@ -38,7 +38,15 @@ func (c current) NodePlay(x *Node, d *Disk, a *Acceptor) {
 	c.ReplicaExecuteAll(x)
 
 	x.Disk.Log = log
+	c.Config.replicaResign(x, d)
 	c.NodePromote(x)
+}
+
+// replicaResign makes a former leader or candidate follow a peer, if it has one.
+func (c current) replicaResign(x *Node, d *Disk) {
+	if x.Replica.Leader == x.Self && d.Scouted != NullBallot {
+		c.ReplicaFollow(x, NextPeer(c.Peers(x).With(x.Self), x.Self, x.Self))
+	}
 }
 
 // FormattedAcceptor is an Acceptor that has promised and accepted nothing.

@@ -48,6 +48,7 @@ func firstBallot(age uint64) uint64 {
 // with age subtracted from all numbers.
 func runAged(t *testing.T, age uint64) []string {
 	w := newAgedCluster(t, age)
+	w.campaign("N1")
 	w.call("N1", 9)
 	w.do("crash N1")
 	w.campaign("N2")
@@ -59,7 +60,8 @@ func runAged(t *testing.T, age uint64) []string {
 	w.do("fire N2 CheckpointTimeout")
 	w.do("drop *->N1")
 	w.start(w.Members[0])
-	w.call("N1", 1) // N1 campaigns with a ballot that is too low
+	w.campaign("N1") // with a ballot that is too low
+	w.call("N1", 1)
 	w.call("N2", 9)
 	w.do("fire N1 CatchupTimeout")
 	w.do("settle")
@@ -119,7 +121,8 @@ func (w *agedCluster) call(at string, times int) {
 		w.seq++
 		w.do(`invoke %s c1#%d "add x 1"`, at, w.seq)
 		w.do("settle")
-		for w.Command("fire "+at+" Requester") == nil {
+		for retries := 0; w.Command("fire "+at+" Requester") == nil; retries++ {
+			require.Less(w.t, retries, 100, "command %d at %s is stuck", w.seq, at)
 			w.do("settle")
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // Current is the latest release that has changed a rule.
-const Current = 10
+const Current = 11
 
 // A Release has the rules that the next one has changed. The earlier ones had them too.
 type Release struct {
@@ -33,6 +33,7 @@ var Releases = []Release{
 		replica: []deliveryRule{replaceTold, proposeBehindGap}, leader: hideSilence},
 	{Number: 9, Trace: 11, Change: "the handling of elections and gaps",
 		replica: []deliveryRule{skipTrial, trustCandidate, followEveryLeader, ignoreDecided}},
+	{Number: 10, Trace: 12, Change: "the handling of a leader's restart"},
 }
 
 // Find returns the entry of a release before Current.
@@ -58,8 +59,13 @@ func OfTrace(h trace.Header) int {
 // Roles returns the roles of the release.
 func (r Release) Roles() paxos.Constructors {
 	roles := paxos.DefaultRoles()
+	if HasTrials(r.Number) {
+		// Its handlers are today's. Without wrappers, its nodes can be cloned.
+		roles.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return newUnresignedReplica(n, d) }
+		return roles
+	}
 	roles.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
-		return replica{paxos.NewReplica(n, d), n, r.Number}
+		return replica{newUnresignedReplica(n, d), n, r.Number}
 	}
 	roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
 		return leader{paxos.NewLeader(n, d), n, r.Number}

@@ -133,6 +133,9 @@ func isSameCommand(p, q paxos.Proposal) bool {
 
 const lastWithoutFillGap = 9
 
+// HasTrials reports whether a release ignores Stalled while a ballot is new. 0 stands for Current.
+func HasTrials(release int) bool { return release == 0 || release > lastWithoutFillGap }
+
 // highestBallot is above every ballot of a run.
 var highestBallot = paxos.Ballot{N: math.MaxUint64}
 
@@ -198,6 +201,14 @@ func (l leader) onlyForward(from paxos.Address, m paxos.Message) (restore func()
 		}
 		*r = was
 	}
+}
+
+// Up to release 10.
+
+// newUnresignedReplica lets a restarted leader follow itself. It seems never to have campaigned.
+func newUnresignedReplica(n *paxos.Node, d *paxos.Durable) *paxos.Replica {
+	defer swap(&d.Scouted, paxos.NullBallot)()
+	return paxos.NewReplica(n, d)
 }
 
 // swap sets a variable until restore is called.

@@ -16,7 +16,13 @@ import (
 // The digest is that of the same runs with the roles of commit 325d321.
 func TestRolesOfRelease9HaveItsEffects(t *testing.T) {
 	old, _ := Find(9)
-	require.Equal(t, "8dd8269095ab3c83", digestOfRuns(old.Roles()))
+	require.Equal(t, "8dd8269095ab3c83", digestOfRuns(old.Roles(), false))
+}
+
+// The digest is that of the same runs with the roles of commit 6034a82.
+func TestRolesOfRelease10HaveItsEffects(t *testing.T) {
+	old, _ := Find(10)
+	require.Equal(t, "eda1d86c08c227f2", digestOfRuns(old.Roles(), true))
 }
 
 type emptyMachine struct{}
@@ -26,7 +32,7 @@ func (emptyMachine) Snapshot() string     { return "" }
 func (emptyMachine) Restore(string) error { return nil }
 
 // digestOfRuns digests the messages and alarms of random runs, in which links keep breaking.
-func digestOfRuns(roles paxos.Constructors) string {
+func digestOfRuns(roles paxos.Constructors, restarts bool) string {
 	digest := fnv.New64a()
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -43,8 +49,14 @@ func digestOfRuns(roles paxos.Constructors) string {
 					steps = append(steps, func() paxos.Address { _ = nodes[e.To].Receive(e, &out); return e.To })
 				}
 			}
+			owner := nodes[a]
 			for _, alarm := range out.Alarms {
-				steps = append(steps, func() paxos.Address { nodes[a].Fire(alarm.Timer, &out); return a })
+				steps = append(steps, func() paxos.Address {
+					if nodes[a] == owner {
+						owner.Fire(alarm.Timer, &out)
+					}
+					return a
+				})
 			}
 			out.Reset()
 		}
@@ -55,13 +67,15 @@ func digestOfRuns(roles paxos.Constructors) string {
 
 		for i := uint64(1); i <= 10_000; i++ {
 			a := config.Members[random.IntN(len(nodes))]
-			switch random.IntN(600) {
-			case 0:
+			switch choice := random.IntN(600); {
+			case choice == 0:
 				broken = random.Uint64() & random.Uint64()
-			case 1:
+			case choice == 1:
 				nodes[a].Invoke(paxos.ClientID(i), 1, "x", &out)
-			case 2:
+			case choice == 2:
 				nodes[a].Read(i, &out)
+			case choice == 3 && restarts:
+				nodes[a] = paxos.NewNode(config, a, nodes[a].Durable(), a == 1, &out)
 			default:
 				k := random.IntN(len(steps))
 				a = steps[k]()

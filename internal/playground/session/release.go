@@ -3,6 +3,7 @@ package session
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"multipaxos/impl/play"
@@ -26,10 +27,8 @@ func pinRelease(run, origin string) (pinned, note string, err error) {
 		return strings.Join(lines, "\n")
 	}
 
-	linked := 8
-	if origin == "release 9" {
-		linked = 9
-	}
+	linked, _ := strconv.Atoi(strings.TrimPrefix(origin, "release "))
+	linked = max(linked, 8)
 	switch {
 	case origin == "release 7" && !slices.Contains(lines, "bootstrap clean"): // which that release lacked
 		return pin(7), "", nil
