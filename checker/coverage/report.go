@@ -18,7 +18,8 @@ import (
 // files are the files of impl/paxos whose branches are measured. The others define data structures.
 var files = []string{"acceptor.go", "replica.go", "leader.go", "scout.go", "commander.go", "bootstrap.go", "seed.go",
 	"requester.go", "follow.go", "sessions.go", "catchup.go", "checkpoint.go", "membership.go", "read.go", "deliver.go",
-	"timers.go", "node.go", "dispatch.go", "voters.go", "config.go", "refuse.go", "lifecycle.go", "trial.go", "gap.go"}
+	"timers.go", "node.go", "dispatch.go", "voters.go", "config.go", "refuse.go", "lifecycle.go", "trial.go", "gap.go",
+	"election.go", "route.go"}
 
 // Branch is a basic block of the role code, and how often each source reached it.
 type Branch struct {

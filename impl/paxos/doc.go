@@ -28,8 +28,9 @@
 // every node, each quorum in quorum.go is a majority of them, knowsVoters, voteCounts and hasVote
 // are true, and fenced is false. Each extension solves one problem:
 //
-//	follow.go                  the leader fails: heartbeats and elections
+//	follow.go, election.go     the leader fails: heartbeats and elections
 //	trial.go                   candidates preempt each other: growing timeouts
+//	route.go                   the leader is out of reach: relays
 //	sessions.go, requester.go  a response is lost: retries that take effect once
 //	catchup.go                 a decision is lost: asking for it, and snapshot transfer
 //	gap.go                     many slots have no proposal: filling them at once

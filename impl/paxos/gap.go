@@ -10,6 +10,15 @@ package paxos
 // Only the leader knows which slots have no proposal. So its own Replica fills them, CatchupBatch
 // at a time however long the gap is. Any other Replica just shows where the gap ends, by
 // proposing there. A relay that gets this proposal waits for the slots below it too.
+//
+//	state    event                                           next state
+//	any      CatchupTimeout                                  watching the slots in use   watchGap
+//	watching another node has executed them all              idle                        ruleOutGap
+//	watching CatchupTimeout, and one is still not executed   filling                     watchGap
+//	any      a leader's execution reaches two vacant slots   filling                     noticeGap
+//	filling  GapTimeout                                      proposes, and is as before  FillGap
+//
+// A Replica is watching while Slot is below dueSlot, and filling while gapPending is set.
 
 // FillGap proposes for the vacant slots if the local Leader is active, and otherwise for the last
 // slot that the Replica waits for. If a read needs that slot, it names the next one, so that a

@@ -1,24 +1,30 @@
 package paxos
 
-// This file keeps candidates from preempting each other forever. Like the rest of the failure
-// detector, it only decides when a timer acts, and so is not in the specification.
+// This file keeps candidates from preempting each other forever. A new ballot is on trial, and
+// Stalled does not count meanwhile, because it may be about the previous leader.
 //
-// A new ballot is on trial until the first sign of progress. There are four rules:
+//	state     event                              next state
+//	none      a new ballot                       running                   nextTrial
+//	running   a new ballot                       running again, as long    nextTrial
+//	running   trialTicks silent ticks            run out                   ignoresStalled
+//	run out   a new ballot                       running, twice as long    nextTrial
+//	any       late progress in a longer trial    kept                      trialAfterProgress
+//	any       other progress, unless it is kept  none                      trialAfterProgress
+//	kept      keepTicks ticks                    running                   watchTrial
 //
-//   - Stalled does not count during a trial. It may be about the previous leader.
-//   - If a trial runs out, the next one is twice as long. The links may be slower than the leader
-//     timeout assumes.
-//   - A leader that needs the longer time keeps it. Otherwise an election would follow each round of
-//     decisions, and drop the commands that wait for the next.
-//   - A candidate that got no quorum of promises lets the others go first. It has heard a majority,
-//     but may not reach one, and would keep preempting the nodes that do.
+// Trials grow because the links may be slower than the leader timeout assumes. A leader that needs
+// the longer time keeps it. Otherwise an election would follow each round of decisions, and drop
+// the commands that wait for the next.
+//
+// A candidate that got no quorum of promises yields: in the next trials, it lets the others go
+// first. It has heard a majority, but may not reach one, and would keep preempting those that do.
 
 // A trial is the time that a new ballot gets. It is zero while progress is prompt.
 type trial struct {
 	factor     int // its length in leader timeouts
-	extraTicks int // FollowTimeouts that must pass before the usual timeouts begin
+	extraTicks int // ticks that must pass before the usual timeouts begin
 	yields     int // for how many more trials this node lets the others campaign first
-	keptTicks  int // for how many more FollowTimeouts progress renews the trial, and does not end it
+	keptTicks  int // for how many more ticks progress renews the trial, and does not end it
 }
 
 // maxTrialFactor bounds the wait for a candidate that has died. A ballot needs four message delays
@@ -38,13 +44,13 @@ const keepTicks = 4 * stallTicks
 // above 1 only if an earlier ballot has run out of time, and progress has not been prompt since.
 func (r *Replica) TimeoutFactor() int { return min(max(r.trial.factor, 1), maxTrialFactor) }
 
-// addedTicks returns by how many FollowTimeouts the trial exceeds the leader timeout.
+// addedTicks returns by how many ticks the trial exceeds the leader timeout.
 func (r *Replica) addedTicks() int { return (r.TimeoutFactor() - 1) * stallTicks }
 
 // nextTrial returns the trial of a new ballot. Candidates that start together count as one attempt.
 func (r *Replica) nextTrial() trial {
 	next := trial{factor: r.TimeoutFactor(), yields: r.trial.yields}
-	if r.trial.factor > 0 && r.silentTicks >= trialTicks {
+	if r.trial.factor > 0 && r.election.silentTicks >= trialTicks {
 		next.factor = min(2*next.factor, maxTrialFactor)
 		next.yields = max(next.yields-1, 0)
 	}
@@ -58,7 +64,7 @@ func (r *Replica) trialAfterProgress() trial {
 	if r.isCandidate() {
 		return t // the progress is that of an earlier ballot
 	}
-	wasLate := r.silentTicks+r.addedTicks() >= t.extraTicks+stallTicks // by the usual timeout
+	wasLate := r.election.silentTicks+r.addedTicks() >= t.extraTicks+stallTicks // by the usual timeout
 	if t.factor > 1 && wasLate {
 		t.keptTicks = keepTicks
 	}
@@ -81,15 +87,16 @@ func (r *Replica) ignoresStalled() bool {
 		return true // to campaign again would only take its route back from a relay
 	}
 	if r.trial.yields > 0 {
-		return r.silentTicks < trialTicks+r.TimeoutFactor()*stallTicks
+		return r.election.silentTicks < trialTicks+r.TimeoutFactor()*stallTicks
 	}
-	return r.trial.factor > 0 && r.silentTicks < trialTicks
+	return r.trial.factor > 0 && r.election.silentTicks < trialTicks
 }
 
-// watchScout makes the node yield, for one trial of each member, if its own phase 1 has not ended in
-// time. It looks a tick before the trial runs out, when no other node has replaced the ballot yet.
-func (r *Replica) watchScout() {
-	if l := r.node.Leader; l != nil && l.Scout != nil && r.trial.factor > 0 && r.silentTicks == trialTicks-1 {
+// watchTrial counts a tick. If the node's own phase 1 has not ended in time, it yields for one trial
+// of each member. It looks a tick before the trial runs out, when nobody has replaced the ballot yet.
+func (r *Replica) watchTrial() {
+	r.trial.keptTicks = max(r.trial.keptTicks-1, 0)
+	if l := r.node.Leader; l != nil && l.Scout != nil && r.trial.factor > 0 && r.election.silentTicks == trialTicks-1 {
 		r.trial.yields = len(r.peers())
 	}
 }

@@ -12,7 +12,7 @@ func ticksUntilElection(t *testing.T, n *Node) (ticks int) {
 		require.Less(t, ticks, 100)
 		receive(t, n, 2, Stalled{})
 		receive(t, n, 3, Stalled{})
-		if n.Replica.electionNeeded {
+		if n.Replica.election.plan == planned {
 			return ticks
 		}
 		tick(t, n)

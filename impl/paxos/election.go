@@ -1,0 +1,124 @@
+package paxos
+
+import "time"
+
+// This file elects a leader. Any node could safely try to lead at any time, but competing leaders
+// preempt each other. So a node campaigns when a quorum is stalled, and one that is partitioned,
+// rejoins or restarts disrupts nobody.
+//
+// Each Replica judges the leader by the signs in follow.go:
+//
+//	state      event                            next state
+//	trusting   stallTicks ticks without a sign  stalled                    watchSilence
+//	stalled    tick                             stalled, and says so       watchSilence
+//	any        progress, or a new ballot        trusting                   trustLeader
+//
+// And each voter that does not lead counts those reports, unless a ballot is on trial (trial.go):
+//
+//	any        Stalled from a quorum            planned                    HandleStalled
+//	planned    a decision, or a new ballot      calledOff                  trustLeader
+//	planned    ElectionTimeout                  unplanned, and campaigns   campaignIfWanted
+//	calledOff  ElectionTimeout                  unplanned                  campaignIfWanted
+//
+// A ballot starts in only three other ways, as proof_trusted_elections_test.go proves:
+//
+//   - The driver calls Node.Campaign, as in a leadership transfer.
+//   - A leader or candidate repeats phase 1, because the voters have changed.
+//   - A node that follows itself gets a proposal. So a new cluster and a single node need not wait
+//     for a timeout. route.go says when a node follows itself.
+
+// An election is what a Replica knows of the need for another leader.
+type election struct {
+	silentTicks int       // ticks since the last sign of progress
+	stalled     Addresses // nodes that have sent Stalled since the last tick
+	prevStalled Addresses // the same for the interval before
+	heard       Addresses // the same since the last decision or new ballot
+	plan        campaignPlan
+}
+
+// A campaignPlan says whether an ElectionTimeout is pending, and what it is to do. Timers cannot be
+// canceled.
+type campaignPlan uint8
+
+const (
+	unplanned campaignPlan = iota // none is pending
+	planned                       // it starts a campaign
+	calledOff                     // it does nothing
+)
+
+// stallTicks is the number of ticks in a leader timeout.
+const stallTicks = 4
+
+// campaignSpacing separates the candidates. On short links, the Prepare of one then calls off the
+// campaign of the next.
+const campaignSpacing = LeaderTimeout / 20
+
+func (r *Replica) isStalled() bool { return r.election.silentTicks >= stallTicks }
+
+// watchSilence counts a tick, and reports a stall.
+func (r *Replica) watchSilence(out *Out) {
+	r.election.silentTicks++
+	if r.isStalled() {
+		for _, a := range r.peers() {
+			out.Send(a, Stalled{})
+		}
+	}
+}
+
+// trustLeader restarts the leader's timeout with the given trial, and calls off a planned campaign.
+func (r *Replica) trustLeader(next trial) {
+	r.trial = next
+	r.election.silentTicks = 0
+	if next.keptTicks > 0 {
+		r.election.silentTicks = -r.addedTicks() // unlike extraTicks, this lets the route time out
+	}
+	r.election.heard = 0
+	if r.election.plan == planned {
+		r.election.plan = calledOff
+	}
+}
+
+// HandleStalled counts the stalled members. Once they are a quorum, this node campaigns after a
+// delay, unless another one does first.
+func (r *Replica) HandleStalled(from Address, m Stalled, out *Out) {
+	r.election.heard = r.election.heard.With(from)
+	if r.ignoresStalled() {
+		return
+	}
+	r.election.stalled = r.election.stalled.With(from)
+
+	// The members' timers are not aligned, so reports count for two intervals.
+	if !r.canCampaign() || !r.Voters.IsQuorum(r.election.stalled|r.election.prevStalled, r.Slot) {
+		return
+	}
+	r.election.stalled, r.election.prevStalled = 0, 0
+	if r.election.plan == unplanned {
+		// The order rotates with the ballot, so that candidates do not preempt each other forever.
+		rank := (uint64(r.node.Self) + r.node.Acceptor.BallotNum.round()) % max(uint64(len(r.peers())), 1)
+		out.After(campaignSpacing*time.Duration(rank), ElectionTimeout)
+	}
+	r.election.plan = planned
+}
+
+// canCampaign reports whether the node could lead, but does not.
+func (r *Replica) canCampaign() bool {
+	l := r.node.Leader
+	return l != nil && !l.Leads() && l.hasVote()
+}
+
+// campaignIfWanted handles an ElectionTimeout. An unplanned one is the request of the driver.
+func (r *Replica) campaignIfWanted(out *Out) {
+	if r.election.plan != calledOff && r.canCampaign() {
+		r.Campaign(out)
+	}
+	r.election.plan = unplanned
+}
+
+// Campaign makes this node try to lead, in a ballot above the one that it promised.
+//
+// Spec: ReplicaCampaign.
+func (r *Replica) Campaign(out *Out) {
+	r.follow(out, r.node.Self)
+	r.node.Leader.HandlePreempted(r.node.Self, Preempted{PreemptedBy: r.node.Acceptor.BallotNum}, out)
+	r.node.Leader.startScout(out)
+}

@@ -1,0 +1,140 @@
+package paxos
+
+// This file chooses a Replica's route, Replica.Leader: the node that gets its proposals.
+//
+// A leader that works for others may still be out of this node's reach, and no election helps then.
+// So a Replica judges its route by its own requests alone. If they are not served, it tries one
+// node after another, each of which relays commands and knows decisions.
+//
+//	state      event                               next state
+//	following  a heartbeat while it waits          awaiting its sender       followHeartbeat
+//	following  the route times out                 following the next node   watchRoute
+//	awaiting   it is served                        following                 trustRoute
+//	awaiting   the route times out                 bypassing                 watchRoute
+//	bypassing  the route times out                 tries the next node       watchRoute
+//	bypassing  it is served, and is a relay too    following                 trustRoute
+//	any        a higher leader's heartbeat         as in the first row       followHeartbeat
+//	any        a heartbeat while it does not wait  following its sender      followHeartbeat
+//	any        a new ballot                        following its owner       HandleAccepting
+//
+// The field awaited is 0 in the first state, the route in the second, and another node in the third.
+//
+// A node follows itself when it campaigns, when a message shows a ballot of its own, and when it
+// knows no other node. It starts that way only if it is the only member, or if its disk has never
+// campaigned; see NewReplica.
+
+// A route is what a Replica knows of its way to the leader.
+type route struct {
+	unservedTicks int     // ticks since the last sign that the route works
+	awaited       Address // the leader whose heartbeat it has followed while waiting, or 0
+	awaitedBallot Ballot  // the ballot of that heartbeat
+	hasDetoured   bool    // it has forwarded a command to another node than that leader
+}
+
+// routeTicks is the timeout of a route. It exceeds the leader's, so that an election comes first.
+const routeTicks = 2 * stallTicks
+
+// follow records the presumed leader. Undecided proposals are soon resent to a new one.
+func (r *Replica) follow(out *Out, leader Address) {
+	r.route.awaited, r.route.hasDetoured = 0, false
+	if r.Leader != leader {
+		r.Leader = leader
+		r.askSoon(out, CatchupInterval/10)
+	}
+}
+
+// followHeartbeat follows the sender of a heartbeat, unless the Replica has already waited for it.
+func (r *Replica) followHeartbeat(out *Out, from Address, ballot Ballot) {
+	waits := r.Slot < r.NextSlot
+	if waits && from == r.route.awaited {
+		return // the sender reaches this node, which does not show the reverse
+	}
+	if waits && r.route.awaited != 0 && ballot.Less(r.route.awaitedBallot) {
+		return // two leaders' heartbeats would take turns at restarting the route's timeout
+	}
+
+	if r.Leader != from || !r.awaitsDecision() {
+		r.route.unservedTicks = 0
+	}
+	r.follow(out, from)
+	if waits && from != r.node.Self {
+		r.route.awaited, r.route.awaitedBallot = from, ballot
+	}
+}
+
+// HandleAdopted follows the local Leader, which has just become active.
+//
+// Spec: ReplicaHandleAdopted.
+func (r *Replica) HandleAdopted(from Address, m Adopted, out *Out) { r.follow(out, from) }
+
+// HandleDecided returns to the local Leader, which has just shown that it has a quorum. A busy
+// Leader would otherwise stay silent forever, because only its heartbeat brings the Replica back.
+//
+// Spec: ReplicaHandleDecided.
+func (r *Replica) HandleDecided(from Address, m Decided, out *Out) {
+	if l := r.node.Leader; l != nil && l.Leads() {
+		r.follow(out, from)
+	}
+}
+
+// isServedBy reports whether the execution of p shows that the route works.
+func (r *Replica) isServedBy(p Proposal) bool {
+	if r.Leader == r.node.Self {
+		// A candidate learns decisions from those who refuse it a promise. While another leader keeps
+		// deciding, it may never catch up with them, and its proposals need a relay.
+		return r.node.Leader == nil || r.node.Leader.Active
+	}
+
+	// Another node's command says nothing about the route. But if the Replica's proposals are far
+	// ahead, it is catching up through its route, and they are not due yet.
+	pending := Slot(r.Proposals.Len())
+	return p.Caller == r.node.Self || pending == 0 || r.Proposals.Last() >= r.Slot+pending+CatchupBatch
+}
+
+// trustRoute restarts the route's timeout.
+func (r *Replica) trustRoute() {
+	r.route.unservedTicks = 0
+
+	// A forwarded command gets one hop, so a relay is useless while it uses a relay itself. Now that
+	// its own needs are met, it tries the leader again.
+	if r.Leader == r.route.awaited || r.route.hasDetoured {
+		r.route.awaited = 0
+	}
+}
+
+// watchRoute counts a tick, and leaves a route that has timed out.
+func (r *Replica) watchRoute(out *Out) {
+	r.route.unservedTicks++
+
+	// An idle Replica has heard no heartbeat, and looks elsewhere at once. One that waits for a
+	// decision may have a leader that is merely slow, and stays for longer.
+	if r.isStalled() && !r.awaitsDecision() || r.route.unservedTicks%routeTicks == 0 {
+		r.FollowNext(out)
+	}
+}
+
+// FollowNext turns to the next node, which may lead or know who does, and waits for a decision from
+// it. All members that the Replica knows may have left, so it also tries its contacts, and the
+// nodes that have sent it Stalled: a member that joined meanwhile may need it for an election.
+//
+// Spec: ReplicaFollowNext.
+func (r *Replica) FollowNext(out *Out) {
+	known := AddressesOf(r.node.Config.contacts()...) | AddressesOf(r.peers()...) | r.election.heard
+	r.Leader = nextPeer(known.List(), r.node.Self, r.Leader)
+	r.NextSlot = max(r.NextSlot, r.Slot+1)
+}
+
+// forward passes a client's command on to the presumed leader, so that a client is served if its
+// node reaches any node that reaches the leader.
+func (r *Replica) forward(out *Out, from Address, m Propose) {
+	// The sender needs the slots below its proposal, and may not reach the leader; see gap.go. The
+	// slot of a no-op is left out: an idle node that hears no leader keeps proposing those.
+	r.NextSlot = max(r.NextSlot, m.Slot)
+
+	// One hop only: two nodes that each follow the other would pass it back and forth forever.
+	if from == m.Proposal.Caller {
+		r.NextSlot = max(r.NextSlot, m.Slot+1) // wait for the decision too, to notice a dead leader
+		out.Send(r.Leader, m)
+		r.route.hasDetoured = r.Leader != r.route.awaited
+	}
+}
