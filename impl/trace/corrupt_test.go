@@ -279,10 +279,10 @@ var corruptions = []struct {
 	{"delivery of what did not leave", alter(9, func(e *Event) {
 		e.Message.ID = 0
 	}), "bad:9: message 0 was never sent"},
-	{"in flight too few", edit(41, "[22,24,25,26]", "[22,24,25]"),
+	{"in flight too few", edit(41, "[22,24]", "[22,24,25]"),
 		"bad:41: messages in flight at the end: got [22 24 25], want [22 24 25 26]"},
 	{"in flight too many", edit(41, "[22,", "[22,22,"), "bad:41: messages in flight at the end: got [22 22 24 25 26]"},
-	{"in flight missing", edit(41, `,"in_flight":[22,24,25,26]`, ""),
+	{"in flight missing", edit(41, `,"in_flight":[22,24]`, ""),
 		"bad:41: byte 42: expected `,\"in_flight\":`"},
 
 	// durable state and decisions
