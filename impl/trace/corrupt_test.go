@@ -154,7 +154,7 @@ var corruptions = []struct {
 	{"unknown role", edit(8, `"state":{`, `"state":{"x":{},`), "bad:8: byte"},
 	{"duplicate key", edit(8, `"seq":7`, `"seq":7,"seq":7`), "bad:8: byte"},
 	{"key in other case", edit(8, `"action"`, `"Action"`), "bad:8: byte"},
-	{"missing field", edit(40, `,"slot":1}}]`, `}}]`), "bad:40: byte"},
+	{"missing field", edit(9, `,"slot":1}}]`, `}}]`), "bad:9: byte"},
 	{"NaN", edit(8, `"seq":7`, `"seq":NaN`), "bad:8: byte 8: expected a non-negative integer"},
 	{"fraction", edit(8, `"seq":7`, `"seq":7.0`), "bad:8: byte 9: expected `,\"time\":`"},
 	{"huge number", edit(8, `"seq":7`, `"seq":18446744073709551616`), "bad:8: byte 8: expected a smaller integer"},
@@ -279,9 +279,9 @@ var corruptions = []struct {
 	{"delivery of what did not leave", alter(9, func(e *Event) {
 		e.Message.ID = 0
 	}), "bad:9: message 0 was never sent"},
-	{"in flight too few", edit(41, "[22,24]", "[22,24,25]"),
-		"bad:41: messages in flight at the end: got [22 24 25], want [22 24 25 26]"},
-	{"in flight too many", edit(41, "[22,", "[22,22,"), "bad:41: messages in flight at the end: got [22 22 24 25 26]"},
+	{"in flight too few", edit(41, "[22,24]", "[22]"),
+		"bad:41: messages in flight at the end: got [22], want [22 24]"},
+	{"in flight too many", edit(41, "[22,", "[22,22,"), "bad:41: messages in flight at the end: got [22 22 24]"},
 	{"in flight missing", edit(41, `,"in_flight":[22,24]`, ""),
 		"bad:41: byte 42: expected `,\"in_flight\":`"},
 
