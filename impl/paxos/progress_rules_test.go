@@ -24,12 +24,14 @@ func TestContractsOfProgress(t *testing.T) {
 		runWatched(t, seed)
 	}
 
-	source, err := os.ReadFile("proof_trusted_progress_test.go")
-	require.NoError(t, err)
-	names := regexp.MustCompile(`example\("(.*?)"`).FindAllStringSubmatch(string(source), -1)
-	require.NotEmpty(t, names)
-	for _, name := range names {
-		assert.True(t, examples[name[1]], "no step in which %s", name[1])
+	for _, file := range []string{"proof_trusted_progress_test.go", "proof_trusted_elections_test.go"} {
+		source, err := os.ReadFile(file)
+		require.NoError(t, err)
+		names := regexp.MustCompile(`example\("(.*?)"`).FindAllStringSubmatch(string(source), -1)
+		require.NotEmpty(t, names)
+		for _, name := range names {
+			assert.True(t, examples[name[1]], "no step in which %s", name[1])
+		}
 	}
 }
 
@@ -104,6 +106,20 @@ func (c *watchedCluster) takeStep(number uint64) {
 	}
 	c.carryOut(n, &out)
 	n.checkDuty(before, duty, &out, func() { testSubject = c.randomSubject(before, timer, number, &out) })
+	checkElection(before.Replica, n.Replica, e, timer)
+}
+
+// checkElection runs the hooks of the duties of elections around a step.
+func checkElection(before, after *Replica, e Envelope, timer Timer) {
+	switch _, isReport := e.Message.(Stalled); {
+	case before == nil:
+	case isReport:
+		beforeStalled(before, e.From)
+		afterStalled(after, e.From)
+	case timer.Role == before.id:
+		beforeTimer(nil, nil, before, timer.Kind)
+		afterTimer(nil, nil, after)
+	}
 }
 
 func (c *watchedCluster) takeMessage() Envelope {

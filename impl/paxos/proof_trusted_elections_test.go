@@ -1,0 +1,218 @@
+//go:build proof
+
+package paxos
+
+// This file states when a node must start a ballot, and when it may. Each rule is about one step of
+// one node. spec/proof/README.md says what they add up to.
+//
+// The flags below are arbitrary when a step begins. So a rule that needs one is proved only if the
+// step itself has set it.
+
+//proof:progress
+
+// A stalled quorum leads to an election.
+
+// These bounds are generous, so that the timeouts can be tuned.
+const (
+	longestSilence = 2 * stallTicks                        // after which a Replica must report a stall
+	longestTrial   = 2 * (1 + maxTrialFactor) * stallTicks // after which it must heed such reports
+)
+
+// silence returns the ticks since the last sign of progress, less those that a trial adds.
+func silence(r *Replica) int { return r.election.silentTicks - max(r.trial.extraTicks, 0) }
+
+// owesStalled reports whether the watched message is due at a FollowTimeout.
+func owesStalled(r *Replica) bool {
+	owes := r.trial.extraTicks <= 0 && silence(r) >= longestSilence && peerAwaits(r, Stalled{})
+	example("Stalled is due", owes)
+	return owes
+}
+
+// couldLead reports whether the node has a vote in its next slot, and does not lead.
+func couldLead(n *Node) bool {
+	r, l := n.Replica, n.Leader
+	return l != nil && r.Voters.Votes(n.Self, n.Disk, r.Slot) &&
+		(!l.Active || coreLt(l.BallotNum, n.Acceptor.BallotNum))
+}
+
+// runsPhase1 reports whether the node has a Scout, and has promised no higher ballot.
+func runsPhase1(n *Node) bool {
+	l := n.Leader
+	return l != nil && l.Scout != nil && !coreLt(l.BallotNum, n.Acceptor.BallotNum)
+}
+
+// completesQuorum reports whether a quorum is stalled, once the Replica counts the report of from.
+func completesQuorum(r *Replica, from Address) bool {
+	return r.Voters.IsQuorum(r.election.stalled.With(from)|r.election.prevStalled, r.Slot)
+}
+
+// What the running handler has found when it began.
+var (
+	lastSilence  int
+	lastElection election
+	countDue     bool
+	planDue      bool
+	campaignDue  bool
+)
+
+//proof:before Node.fire
+func beforeTimer(_ *Node, _ *Out, owner Role, kind TimerKind) {
+	r, isReplica := owner.(*Replica)
+	if !isReplica {
+		return
+	}
+	lastSilence, lastElection = silence(r), r.election
+	isTick, isElection = kind == FollowTimeout, kind == ElectionTimeout
+	mayStart = isElection && r.election.plan != calledOff && couldLead(r.node)
+	mayFollowSelf = mayStart
+	campaignDue = mayStart && !r.node.Leader.fenced()
+	example("a campaign is due", campaignDue && r.election.plan == planned)
+}
+
+//proof:after Node.fire
+func afterTimer(_ *Node, _ *Out, owner Role) {
+	r, isReplica := owner.(*Replica)
+	if !isReplica {
+		return
+	}
+	holds("Each FollowTimeout must bring a Replica closer to reporting a stall.", !isTick || silence(r) > lastSilence)
+	holds("A report of a stall must count until the second FollowTimeout, and no longer.",
+		!isTick || r.election.prevStalled == lastElection.stalled && r.election.stalled == 0)
+	holds("A planned campaign must start.", !campaignDue || runsPhase1(r.node))
+	isTick, isElection, mayStart, mayFollowSelf = false, false, false, false
+}
+
+//proof:before Replica.HandleStalled
+func beforeStalled(r *Replica, from Address) {
+	isOnTrial := r.trial.factor > 0 || r.trial.yields > 0
+	reporter, mayPlan = from, completesQuorum(r, from)
+	countDue = (!isOnTrial || r.election.silentTicks >= longestTrial) && !runsPhase1(r.node) && couldLead(r.node)
+	planDue = countDue && mayPlan
+	example("a report is due to be counted", countDue && !planDue)
+	example("a campaign is due to be planned", planDue)
+}
+
+//proof:after Replica.HandleStalled
+func afterStalled(r *Replica, from Address) {
+	holds("A Replica must count each report of a stall.", !countDue || planDue || r.election.stalled.Has(from))
+	holds("A stalled quorum must lead to a campaign.", !planDue || r.election.plan == planned)
+	reporter, mayPlan = 0, false
+}
+
+// Only signs of progress put an election off.
+
+var isSign bool
+
+//proof:before Replica.noteProgress
+func beforeProgress() { isSign = true }
+
+//proof:after Replica.noteProgress
+func afterProgress() { isSign = false }
+
+//proof:before Replica.HandleAccepting
+func beforeAccepting(_ *Replica, _ Address, m Accepting) {
+	isSign, mayFollowSelf = true, m.Leader == me.member
+}
+
+//proof:before Replica.HandleActive
+func beforeHeartbeat(r *Replica, from Address) {
+	isSign, mayFollowSelf = r.NextSlot <= r.Slot, from == me.member
+}
+
+//proof:after Replica.HandleAccepting
+//proof:after Replica.HandleActive
+func afterSign() { isSign, mayFollowSelf = false, false }
+
+const signRule = "An election must be put off only by a decision, a new ballot, or a heartbeat at an idle node."
+
+//proof:assign Replica.trial
+func onTrialChanged(_ *Replica, before, after trial) {
+	holds(signRule, isSign || after.extraTicks <= before.extraTicks)
+}
+
+// A ballot starts only in the listed ways.
+
+var (
+	isTick, isElection bool    // the Replica handles that timer
+	reporter           Address // the sender of the Stalled that it handles
+	mayPlan            bool    // that report completes a quorum
+	mayStart           bool    // the node has a reason for a ballot
+	mayFollowSelf      bool
+)
+
+const planRule = "A Replica must plan a campaign only when a quorum has reported a stall."
+
+//proof:assign Replica.election
+func onElectionChanged(_ *Replica, before, after election) {
+	a := watch().peer
+	holds(signRule, isSign || after.silentTicks >= before.silentTicks &&
+		(isElection || before.plan != planned || after.plan == planned))
+	holds("A Replica must keep the reports of a stall until they expire, or are a quorum.",
+		isTick || mayPlan || isSign ||
+			after.prevStalled == before.prevStalled && (!before.stalled.Has(a) || after.stalled.Has(a)))
+
+	holds(planRule, mayPlan || after.plan == before.plan || after.plan == calledOff ||
+		isElection && after.plan == unplanned)
+	holds("A Replica must count only the reports that it has received.",
+		(!after.stalled.Has(a) || before.stalled.Has(a) || a == reporter) &&
+			(!after.prevStalled.Has(a) || before.prevStalled.Has(a) || before.stalled.Has(a)))
+}
+
+//proof:assign Out.Alarms
+func onElectionAlarm(_ *Out, before, after []Alarm) {
+	holds(planRule, mayPlan || after[len(before)].Timer.Kind != ElectionTimeout)
+}
+
+//proof:assign Out.Messages
+func onReport(_ *Out, before, after []Envelope) {
+	_, isReport := after[len(before)].Message.(Stalled)
+	holds("A Replica must report a stall only after a silence that is longer than that between two heartbeats.",
+		!isReport || isTick && lastSilence >= stallTicks/2)
+}
+
+//proof:before Node.reconfigure
+func beforeNewVoters(n *Node) {
+	r, l := n.Replica, n.Leader
+	mayStart = r.epoch != r.Voters.epoch(r.Slot) && l != nil && (l.Active || l.Scout != nil)
+}
+
+//proof:before Leader.HandlePropose
+func beforeProposal(l *Leader) { mayStart = l.node.Replica.Leader == me.member }
+
+//proof:after Node.reconfigure
+//proof:after Leader.HandlePropose
+func afterReason() { mayStart = false }
+
+//proof:before NewScout
+func onBallot() {
+	holds("A ballot must start only in one of the ways that election.go lists.", mayStart)
+}
+
+//proof:assign Replica.Leader
+func onRouteChanged(r *Replica, before, after Address) {
+	holds("A voter must turn to itself only for a ballot of its own, or if it knows no other node.",
+		mayFollowSelf || after != me.member || after == before || !r.Voters.everHadVote(me.member, me.disk))
+}
+
+//proof:before Replica.HandleAdopted
+//proof:before Replica.HandleDecided
+//proof:before NewReplica
+func allowFollowingSelf() { mayFollowSelf = true }
+
+//proof:after Replica.HandleAdopted
+//proof:after Replica.HandleDecided
+func afterOwnQuorum() { mayFollowSelf = false }
+
+// That nextPeer returns self only if the list has no other node is tested, and not proved.
+//
+//proof:after nextPeer
+func onNextPeer(_ []Address, self, _, next Address) {
+	mayFollowSelf = self == me.member && next == self
+}
+
+//proof:after NewReplica
+func afterRestart(_ *Node, d *Durable, r *Replica) {
+	holds("A node that has campaigned before must not follow itself after a restart, unless it has no peer.",
+		r.Leader != me.member || d.Scouted == Ballot{} || nextPeer(r.members, me.member, me.member) == me.member)
+	mayFollowSelf = false
+}
