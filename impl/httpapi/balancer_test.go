@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
 
@@ -94,4 +96,59 @@ func TestEndpointThatHasMovedIsTrustedAgain(t *testing.T) {
 		time.Sleep(balancerMemory)
 		require.False(t, evidence.isBalancer("url"))
 	})
+}
+
+func TestOnlyAFailureAtAnUnreadyNodeEndsTheConnection(t *testing.T) {
+	for name, test := range map[string]struct {
+		stalled time.Duration
+		err     error
+		closes  bool
+	}{
+		"refusal at an unready node":       {time.Minute, member.ErrRemoved, true},
+		"timeout at an unready node":       {time.Minute, member.ErrUnknown, true},
+		"timeout under overload":           {0, member.ErrUnknown, false},
+		"success after a slow command":     {time.Minute, nil, false},
+		"full queue behind a slow command": {time.Minute, member.ErrBusy, false},
+		"too many bodies":                  {time.Minute, errOverloaded, false},
+		"the caller's mistake":             {time.Minute, member.ErrKeyReused, false},
+	} {
+		m, w := newFake(&echo{}), httptest.NewRecorder()
+		m.status.Stalled, m.failNext = test.stalled, test.err
+		Handler(m, discardLog).ServeHTTP(w, httptest.NewRequest("POST", "/execute", strings.NewReader(`{"input": "a"}`)))
+		assert.Equal(t, test.err == nil, w.Code == http.StatusOK, name)
+		assert.Equal(t, test.closes, w.Header().Get("Connection") == "close", name)
+	}
+}
+
+// The second endpoint would respond at once.
+func TestClientLeavesABalancerOnlyIfThatIsSilent(t *testing.T) {
+	const takes = requestTimeout / 2
+	for isSilent, want := range map[bool]time.Duration{true: initialAttemptTimeout + retryDelay, false: takes} {
+		withEnv(t, func(t *testing.T, e *env) {
+			removed := busyNode(2, 0)
+			removed.status.Removed = true
+			slow, other := Handler(busyNode(1, takes), discardLog), Handler(removed, discardLog)
+			var isDown atomic.Bool
+			c := e.client(e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+				switch {
+				case isDown.Load():
+					<-t.Context().Done()
+				case r.URL.Path == "/read":
+					slow.ServeHTTP(w, r)
+				default:
+					other.ServeHTTP(w, r)
+				}
+			}), e.serve(busyNode(3, 0)))
+			_, err := c.Read(t.Context(), "quick")
+			require.NoError(t, err)
+			_, err = c.Execute(t.Context(), "reaches the other node")
+			require.NoError(t, err)
+
+			isDown.Store(isSilent)
+			start := time.Now()
+			_, err = c.Read(t.Context(), "")
+			require.NoError(t, err)
+			assert.Equal(t, want, time.Since(start), "silent: %v", isSilent)
+		})
+	}
 }

@@ -69,5 +69,11 @@ func (h *handler) writeError(w http.ResponseWriter, err error) {
 	if code == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")
 	}
+	// A balancer takes only a new connection to another node. Under overload, the handshakes would
+	// just add to the load.
+	isOverloaded := errors.Is(err, errOverloaded) || errors.Is(err, member.ErrBusy)
+	if code >= http.StatusServiceUnavailable && !isOverloaded && Unready(h.member.Status()) != "" {
+		w.Header().Set("Connection", "close")
+	}
 	h.writeJSON(w, code, map[string]string{"error": err.Error()})
 }
