@@ -118,15 +118,16 @@ func (l *haproxyLab) serveNames() string {
 	return conn.LocalAddr().String()
 }
 
-// resolve answers a DNS query for a name of two letters.
+// resolve answers a DNS query for a name without dots.
 func (l *haproxyLab) resolve(query []byte) []byte {
 	const typeA, noSuchName = 1, 3
-	id, question := query[:2], query[12:20]
+	name := query[13 : 13+query[12]]
+	id, question := query[:2], query[12:18+len(name)]
 	header := func(code, answers byte) []byte { return []byte{0x81, 0x80 | code, 0, 1, 0, answers, 0, 0, 0, 0} }
-	switch ip, ok := l.names.Load(string(question[1:3])); {
+	switch ip, ok := l.names.Load(string(name)); {
 	case !ok:
 		return slices.Concat(id, header(noSuchName, 0), question)
-	case question[5] != typeA:
+	case question[len(name)+3] != typeA:
 		return slices.Concat(id, header(0, 0), question)
 	default:
 		lifetimeAndLength := []byte{0, 0, 0, 1, 0, net.IPv4len}

@@ -96,9 +96,9 @@ func (l *haproxyLab) repeat(what string, step func() bool) {
 	})
 }
 
-// respondingNodes sends two requests for each node, without retries.
+// respondingNodes sends two requests for each of the three nodes, without retries.
 func (l *haproxyLab) respondingNodes() (nodes paxos.Addresses, err error) {
-	for range 2 * len(l.nodes) {
+	for range 2 * 3 {
 		var s Status
 		if err := l.client.Send(l.t.Context(), l.url, http.MethodGet, "/status", "", nil, &s); err != nil {
 			return nodes, err
