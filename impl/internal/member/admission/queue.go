@@ -111,6 +111,9 @@ func (q *Queue) TimeoutOf(c *call.Call) (timeout time.Duration, ok bool) {
 		timeout, ok = c.Deadline.Sub(c.ArrivedAt), true
 	}
 	p := &q.patience
+	if ok && q.env.Since(c.ArrivedAt) > p.longestWithin(timeout) {
+		return timeout, true
+	}
 	if p.isPresumed(q.env.Now) && q.env.Since(c.ArrivedAt) <= p.longest() && (!ok || p.timeout() < timeout) {
 		return p.timeout(), true
 	}

@@ -85,6 +85,27 @@ func TestOnlyCommonHangUpsArePresumedOfOthers(t *testing.T) {
 	}
 }
 
+// The canceled copies of hedged calls look like hang-ups, and some of them come late.
+func TestPresumptionEndsInTimeForAStatedDeadline(t *testing.T) {
+	isPresumed := func(q *Queue, age, stated time.Duration) bool {
+		timeout, _ := q.TimeoutOf(push(q, age, stated))
+		return timeout != stated
+	}
+	q := NewQueue(membertest.Env())
+	for range 4 {
+		hangUp(q, 1, 500*ms, 0)
+		hangUp(q, 3, 20*ms, 0)
+	}
+	require.True(t, isPresumed(q, 100*ms, 500*ms))
+	require.False(t, isPresumed(q, 350*ms, 500*ms))
+	require.True(t, isPresumed(q, 350*ms, time.Minute))
+	require.True(t, isPresumed(q, 350*ms, 0))
+
+	q = NewQueue(membertest.Env())
+	hangUp(q, minHangUps, 2000*ms, 3000*ms)
+	require.True(t, isPresumed(q, 1900*ms, 3000*ms), "this caller is about to hang up like the others")
+}
+
 func TestPassedCallReturnsWhenItOutlastsTheHangUps(t *testing.T) {
 	q := NewQueue(membertest.Env())
 	q.forecast.latency.mean = 500 * ms
