@@ -23,6 +23,13 @@ var (
 	pausingReaders  = crowd{at: 2, call: (*Member).Read, callers: 32, pause: 4}
 )
 
+// fewWriters are too few to fill a batch while another is in flight.
+func fewWriters(callers int) crowd {
+	w := hastyWriters
+	w.callers = callers
+	return w
+}
+
 // siteOf takes milliseconds.
 func siteOf(fsync, roundTrip float64) site {
 	const unit = float64(time.Millisecond)
@@ -57,6 +64,9 @@ func TestMedianLatency(t *testing.T) {
 		"small commands keep pace with large":  {siteOf(1, 40), []crowd{pausingWriters, largeWriters}, 1.15},
 		"writes overlap between nearby zones":  {siteOf(0.1, 3), []crowd{pausingWriters}, 1.25},
 		"reads overlap between nearby regions": {siteOf(0.1, 7), []crowd{pausingReaders}, 1.25},
+		"two callers do not take turns":        {siteOf(8, 10), []crowd{fewWriters(2)}, 1.2},
+		"three callers":                        {siteOf(8, 10), []crowd{fewWriters(3)}, 1.8},
+		"four callers":                         {siteOf(8, 10), []crowd{fewWriters(4)}, 2.1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			median := test.site.measure(t, 60, test.crowds...)[0].median
@@ -82,6 +92,7 @@ func axes() (all []axis) {
 	}{
 		{"pausing", pausingWriters}, {"hasty", hastyWriters}, {"tireless", tirelessWriters},
 		{"follower", followerWriters}, {"reads", pausingReaders},
+		{"two", fewWriters(2)}, {"three", fewWriters(3)}, {"four", fewWriters(4)},
 	} {
 		for _, roundTrip := range []float64{0, 0.5, 10} {
 			all = append(all, axis{name: fmt.Sprintf("fsync/%s/link=%vms", load.name, roundTrip), from: 0.1, to: 20,

@@ -23,6 +23,9 @@ const (
 	// waits for an fsync in progress. A pipelined batch takes two fsyncs even without any distance,
 	// so at a value up to 2 a pipeline would keep itself going.
 	pipelinedFsyncs = 2.5
+	// overlappedFsyncs is the round trip, in fsyncs, at which a second batch begins to pay: the disks
+	// idle for half an fsync, which is about what that batch waits for the one in progress.
+	overlappedFsyncs = 1.5
 	// saturatedCommits is the length of an fsync, in commits of an idle cluster, from which the disk
 	// writes nearly all the time.
 	saturatedCommits = 4
@@ -59,6 +62,12 @@ func (b *bottleneck) isDistance() bool { return b.roundTripOutweighs(b.fsync) }
 
 func (b *bottleneck) roundTripOutweighs(fsync time.Duration) bool {
 	return b.roundTrip.Get() >= max(2*minProposalGap, time.Duration(pipelinedFsyncs*float64(fsync)))
+}
+
+// leavesDisksIdle reports whether even the fastest batches leave the disks time for a second one. The
+// distance would mislead, because pings wait for fsyncs.
+func (b *bottleneck) leavesDisksIdle() bool {
+	return b.roundTrip.Get() >= max(2*minProposalGap, time.Duration(overlappedFsyncs*float64(b.fsync)))
 }
 
 // isDiskLatency reports whether saving an fsync gains more than starting early, even for full batches.

@@ -92,7 +92,7 @@ func (p *Proposer) nextOpening() (at time.Time, ok bool) {
 	// This turn has a batch already. If the rest waited, it would need an fsync of its own.
 	sharesFsync := p.budget.commands > 0 && p.inFlight > 0
 	isPaced := p.inFlight > 0 && !sharesFsync
-	if isPaced && !p.bottleneck.isDistance() || !p.hasRoom() {
+	if isPaced && !p.bottleneck.isDistance() && !p.fitsSecondBatch() || !p.hasRoom() {
 		return time.Time{}, false
 	}
 
@@ -105,6 +105,12 @@ func (p *Proposer) nextOpening() (at time.Time, ok bool) {
 		at = base.Latest(at, p.lastCompleted.Add(1)) // a nanosecond later means the next turn
 	}
 	return base.Latest(base.Latest(p.env.Now, at), p.pausedUntil), true
+}
+
+// fitsSecondBatch reports whether a lone command is in flight, and leaves the disks idle. Two callers
+// would otherwise take turns. Under load batches are larger, so this cannot keep a pipeline going.
+func (p *Proposer) fitsSecondBatch() bool {
+	return p.inFlight == 1 && p.bottleneck.leavesDisksIdle() && p.CommandsInFlight()[call.InOrder] == 1
 }
 
 func (p *Proposer) hasRoom() bool {

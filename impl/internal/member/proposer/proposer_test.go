@@ -61,7 +61,7 @@ func TestSlowDiskEndsThePipelineButAHiccupDoesNot(t *testing.T) {
 	const roundTrip = 20 * time.Millisecond
 	p := New(membertest.Env(), 7, 0)
 	completeAfter(p, roundTrip, startBatchOf(p, 1))
-	startBatchOf(p, 1)
+	startBatchOf(p, 2)
 	isPipelinedAfter := func(turns int, fsync time.Duration) bool {
 		for range turns {
 			p.EndTurn(fsync)
@@ -74,6 +74,31 @@ func TestSlowDiskEndsThePipelineButAHiccupDoesNot(t *testing.T) {
 	require.True(t, isPipelinedAfter(1, time.Second))
 	require.False(t, isPipelinedAfter(20, roundTrip/2))
 	require.True(t, isPipelinedAfter(20, roundTrip/4))
+}
+
+func TestSecondBatchFollowsALoneCommandIfTheDisksWouldIdle(t *testing.T) {
+	const fsync = 8 * time.Millisecond
+	for name, test := range map[string]struct {
+		roundTrip time.Duration
+		inFlight  []int
+		follows   bool
+	}{
+		"a second caller": {2 * fsync, []int{1}, true},
+		"a short link":    {fsync + fsync/8, []int{1}, false},
+		"a load":          {2 * fsync, []int{2}, false},
+		"a third batch":   {2 * fsync, []int{1, 1}, false},
+	} {
+		p := New(membertest.Env(), 7, 0)
+		completeAfter(p, test.roundTrip, startBatchOf(p, 1))
+		for _, commands := range test.inFlight {
+			startBatchOf(p, commands)
+		}
+		for range 50 {
+			p.EndTurn(fsync)
+		}
+		p.env.Now = p.env.Now.Add(fsync)
+		require.Equal(t, test.follows, p.CanPropose(), name)
+	}
 }
 
 func TestFullBatchWaitsOnlyWhileFsyncsTakeMostOfTheTime(t *testing.T) {
