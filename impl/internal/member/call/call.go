@@ -1,6 +1,7 @@
 package call
 
 import (
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -34,6 +35,7 @@ type Call struct {
 	ForwardedAt     time.Time // when it was last proposed or forwarded; zero while it is queued
 	Credit          int       // its bytes in the admission window; 0 unless it has passed that
 	Track           Track
+	SharesOutput    bool // its output is the lesser part of a string with all those of its batch
 
 	Done       chan Response // buffered, so that the event loop never blocks on a client
 	RecordedAs uint64        // its number in the journal, or 0
@@ -64,8 +66,9 @@ func (c *Call) Settle() bool { return c.settled.CompareAndSwap(false, true) }
 
 // A Response is the outcome of a call.
 type Response struct {
-	Answer batch.Answer
-	Err    error
+	Answer   batch.Answer
+	Err      error
+	IsShared bool // see Call.SharesOutput
 }
 
 // Result converts r to the results of Member.Invoke.
@@ -81,6 +84,9 @@ func (r *Response) Result() (output string, err error) {
 		return "", base.ErrKeyReused
 	case r.Answer.Status != batch.Literal && r.Answer.Output == paxos.MachineFailed:
 		return "", base.OutcomeUnknown(base.ErrPanicked)
+	case r.IsShared:
+		// A caller that kept the substring would keep the batch. The event loop has no time to copy it.
+		return strings.Clone(r.Answer.Output), nil
 	}
 	return r.Answer.Output, nil
 }

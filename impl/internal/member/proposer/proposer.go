@@ -225,6 +225,7 @@ func (p *Proposer) CompleteBatch(a paxos.Answer, finish func(*call.Call, batch.A
 			panic(err) // batch.Machine answers every valid batch
 		}
 		for j, c := range l.calls {
+			c.SharesOutput = 2*len(answers[j].Output) < len(a.Output)
 			finish(c, answers[j])
 		}
 		// A single client has nobody to wait for, and an extra turn would only add to its latency.
