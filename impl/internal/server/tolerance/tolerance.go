@@ -13,6 +13,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"multipaxos/impl/internal/member/roster"
 	"multipaxos/impl/member"
@@ -139,13 +140,25 @@ func (c *cluster) whyUnfit(a paxos.NodeID) string {
 	} else if s.Turn > blockedTimeouts*s.LeaderTimeout {
 		reason = "its event loop is blocked: check its disk"
 	} else {
-		return objection(s, a)
+		return c.ownObjection(s)
 	}
 
 	// The member has no view of itself, or a stale one. Its peers may know more.
 	for _, view := range c.views {
 		if known := objection(view, a); known != "" {
 			return known
+		}
+	}
+	return reason
+}
+
+// ownObjection returns why a member does not count itself, or "". Nothing else will examine its links,
+// and waiting does not help a member that cannot ask for what it lacks.
+func (c *cluster) ownObjection(s *member.Status) string {
+	reason := objection(s, s.Self)
+	for _, peer := range c.views {
+		if failure := dialFailure(s, peer); reason != "" && failure != "" {
+			return strings.TrimSuffix(reason, ": wait") + "; but " + failure
 		}
 	}
 	return reason

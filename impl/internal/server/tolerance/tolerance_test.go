@@ -43,6 +43,7 @@ func TestReasons(t *testing.T) {
 		change(&statuses[len(statuses)-1])
 		return statuses
 	}
+	behind := &member.Tolerance{Uncounted: []member.UncountedMember{{Node: 3, Reason: "it is catching up: wait"}}}
 	const silent = "it has not reported its status: check that it runs, and that the configuration has its http address"
 	for name, test := range map[string]struct {
 		statuses []member.Status
@@ -59,6 +60,11 @@ func TestReasons(t *testing.T) {
 		"wrong address": {with(statusesOf(3, link{2, 3}, link{3, 2}), func(s *member.Status) {
 			s.Peers = []transport.Peer{{Address: 1, Connected: true}, {Address: 2, At: "n2:1", LastError: "refused"}}
 		}), "{0 [{N3 its link with N2 does not work: N3 cannot connect to N2 at n2:1: refused}]}"},
+		"behind": {with(statusesOf(3), func(s *member.Status) { s.Tolerance = behind }),
+			"{0 [{N3 it is catching up: wait}]}"},
+		"behind, and cannot dial": {with(statusesOf(3), func(s *member.Status) {
+			s.Tolerance, s.Peers = behind, []transport.Peer{{Address: 2, At: "n2:1", LastError: "bad certificate"}}
+		}), "{0 [{N3 it is catching up; but N3 cannot connect to N2 at n2:1: bad certificate}]}"},
 		"stopped": {with(statusesOf(3), func(s *member.Status) { s.Error = "disk" }),
 			"{0 [{N3 it has stopped: restart it}]}"},
 		"hung": {with(statusesOf(3), func(s *member.Status) { s.Turn = time.Minute }),
