@@ -263,6 +263,21 @@ func TestZeroThatCouldBeAnAnswer(t *testing.T) {
 	assert.Contains(t, outcomeOf(jsonInTurn(write, read1), Options{Unused: "key"}), "invalid --unused")
 }
 
+func TestUnusedResultOfALock(t *testing.T) {
+	const granted, refused = `"f":"acquire","result":true`, `"f":"acquire","result":false`
+	const release, pass, fail = `"f":"release","result":false`, "^LINEARIZABLE", "^VIOLATION"
+	correct, unused := jsonInTurn(granted, refused, release, granted), Options{Unused: "result"}
+	assert.Regexp(t, pass, outcomeOf(correct, unused))
+	assert.Regexp(t, fail, outcomeOf(correct, Options{}))
+	assert.Regexp(t, fail, outcomeOf(correct, Options{Unused: "value"}))
+	assert.Regexp(t, fail, outcomeOf(jsonInTurn(granted, granted, release, granted), unused))
+	assert.Regexp(t, pass, outcomeOf(jsonInTurn(refused, release, refused), unused), "acquire blocks, and sets no result")
+
+	// Here the flag is meant for the write. A correct cas may well be refused every time.
+	assert.Regexp(t, pass, outcomeOf(jsonInTurn(`"f":"write","value":1,"result":false`,
+		`"f":"cas","value":[5,2],"result":false`, `"f":"read","result":1`), unused))
+}
+
 func TestZeroThatCannotBeAnAnswer(t *testing.T) {
 	const add, incr, pass, fail = `"f":"add","value":1`, `"f":"incr","value":0`, "^LINEARIZABLE", "^VIOLATION"
 	const read1, read2, retries = `"f":"read","value":1`, `"f":"read","value":2`, `,"retries":0`
