@@ -3,10 +3,13 @@ package command
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/linear"
 )
 
 // Journals of an earlier release cannot be merged. The trace that that release merged must survive
@@ -28,4 +31,20 @@ func TestOutdatedJournalsKeepTheirTrace(t *testing.T) {
 		require.NoError(t, err, verb)
 		assert.Equal(t, string(before), string(after), verb)
 	}
+}
+
+// One large value makes Porcupine expect that of all its states.
+func TestVerifyAdvisesNoTimeoutIfMemoryWasTheLimit(t *testing.T) {
+	h := &linear.History{Header: linear.Header{Machine: "register", Initial: "0"}}
+	for seq, value := uint64(1), strings.Repeat("x", 50_000); seq <= 3000; seq, value = seq+1, "1" {
+		h.Events = append(h.Events, linear.Event{Kind: linear.Call, Client: 1, Seq: seq, Input: "write " + value},
+			linear.Event{Kind: linear.Return, Client: 1, Seq: seq, Output: "ok"})
+	}
+	dir := recordRun(t)
+	require.NoError(t, linear.WriteFile(filepath.Join(dir, "history.ndjson"), h))
+
+	code, stdout, stderr := check(t, "verify", dir)
+	require.Equal(t, 0, code, stderr)
+	assert.Contains(t, stdout, "at its memory limit; use fewer clients for each key")
+	assert.NotContains(t, stdout, "--timeout")
 }

@@ -67,7 +67,7 @@ func (r *Report) searchWhole(p *parsed, options Options, certificate Verdict) Ve
 	few := min(steps, stepsPerOperation*max(r.Operations, leastOperations))
 	operations := p.operationsToOrder(options)
 	if completed := p.completeFromLog(operations, options); completed != nil {
-		if v, _ := p.searchAll(completed, few, 0, options); v == Linearizable || certificate == Linearizable {
+		if v, _, _ := p.searchAll(completed, few, 0, options); v == Linearizable || certificate == Linearizable {
 			return v
 		}
 	}
@@ -75,14 +75,15 @@ func (r *Report) searchWhole(p *parsed, options Options, certificate Verdict) Ve
 	if certificate == Linearizable {
 		steps, perKey = few, 0
 	}
-	v, _ := p.searchAll(operations, steps, perKey, options)
+	v, _, _ := p.searchAll(operations, steps, perKey, options)
 	return v
 }
 
 // searchAll has Porcupine search each partition, with its share of the steps. Until one search has
 // given up, each may take perKey steps if that is more. It also returns the number of operations
 // that Porcupine has not put in order.
-func (p *parsed) searchAll(operations []Operation, steps, perKey int, options Options) (v Verdict, unordered int) {
+func (p *parsed) searchAll(operations []Operation, steps, perKey int, options Options) (
+	v Verdict, unordered int, outOfMemory bool) {
 	m := model(p.initial(options.Verifier))
 	for _, part := range partition(porcupineOperations(p.Machine, operations)) {
 		left := limit(part, math.MaxInt64, options.budget)
@@ -90,16 +91,17 @@ func (p *parsed) searchAll(operations []Operation, steps, perKey int, options Op
 		if unordered == 0 {
 			share = max(share, perKey)
 		}
-		result, ordered := linearize.Search(m, part, linearize.Limits{Steps: share, StateBytes: stateBytes})
+		result, ordered := linearize.Search(m, part, linearize.Limits{Steps: share, StateBytes: stateBytes,
+			OutOfMemory: func() { outOfMemory = true }})
 		if result == porcupine.Illegal && !left.exhausted() {
-			return Violation, 0
+			return Violation, 0, false
 		}
 		unordered += len(part) - ordered
 	}
 	if unordered > 0 {
-		return Unknown, unordered
+		return Unknown, unordered, outOfMemory
 	}
-	return Linearizable, 0
+	return Linearizable, 0, false
 }
 
 // stateBytes estimates the memory of a state, whose pointers and tables its snapshot lacks.
@@ -147,11 +149,14 @@ func (r *Report) crossCheck(p *parsed, options Options) {
 	options.budget = newBudget(r.limit, p.operations)
 	operations, _ := relevant(p.Machine, p.operations, options.budget)
 	steps := max(stepsIn(options.Timeout)/stepCost, stepsPerOperation*len(operations))
-	v, unordered := p.searchAll(operations, steps, 0, options)
+	v, unordered, outOfMemory := p.searchAll(operations, steps, 0, options)
 	comment := searchComments[v]
 	switch {
 	case v == Unknown:
 		comment += fmt.Sprintf(", and left out %d of the operations", unordered)
+		if outOfMemory {
+			comment += linearize.AtMemoryLimit
+		}
 	case r.Verdict == Unknown:
 		r.Verdict, r.Reason = v, searchReasons[v]
 	case r.Verdict != v:

@@ -20,7 +20,12 @@ type Limits struct {
 	Steps int
 	// StateBytes estimates the size of a state. If it is nil, all states count as small.
 	StateBytes func(state any) int
+	// OutOfMemory, if not nil, is called if the search gives up because it cannot hold more.
+	OutOfMemory func()
 }
+
+// AtMemoryLimit ends the description of such a search.
+const AtMemoryLimit = " at its memory limit"
 
 const (
 	// Window is the most operations that Porcupine searches at once.
@@ -60,6 +65,9 @@ func searchWindows(model porcupine.Model, operations []porcupine.Operation, limi
 		case !ok && !s.exhausted() && ordered == 0:
 			return porcupine.Illegal, 0
 		case !ok || found.length < size/4: // Most operations are open at once.
+			if s.OutOfMemory != nil && s.Steps >= 0 && (ok || s.exhausted()) {
+				s.OutOfMemory()
+			}
 			return porcupine.Unknown, ordered
 		}
 
