@@ -18,7 +18,8 @@ const tracedCalls = "openat|mkdirat|renameat2?|p?write(v|64)?|ftruncate|f(data)?
 
 var (
 	descriptor = regexp.MustCompile(`^\d+<(.*?)>`)
-	quoted     = regexp.MustCompile(`"(.*?)"`)
+	quoted     = regexp.MustCompile(`"((?:\\.|[^"\\])*)"`)
+	escape     = regexp.MustCompile(`\\([0-7]{1,3}|.)`)
 	succeeded  = regexp.MustCompile(`\) += \d+(<.*>)?$`)
 )
 
@@ -79,11 +80,11 @@ func (t *tree) apply(text string, begin, end int) error {
 	if paths == nil {
 		paths = quoted.FindAllStringSubmatch(args, 2)
 	}
-	if paths == nil || !strings.HasPrefix(paths[0][1]+"/", t.root+"/") {
+	if paths == nil || !strings.HasPrefix(unescape(paths[0][1])+"/", t.root+"/") {
 		return nil
 	}
 
-	name := path.Clean(paths[0][1])
+	name := path.Clean(unescape(paths[0][1]))
 	claim, isClaim := strings.CutPrefix(name, t.root+"/claim ")
 	switch f := t.files[name]; {
 	case isClaim:
@@ -102,11 +103,22 @@ func (t *tree) apply(text string, begin, end int) error {
 			return fmt.Errorf("%s is renamed before it is synced", name)
 		}
 		delete(t.files, name)
-		t.files[path.Clean(paths[1][1])], f.namedAt = f, end
+		t.files[path.Clean(unescape(paths[1][1]))], f.namedAt = f, end
 	default:
 		f.writes = append(f.writes, write{end, args})
 	}
 	return nil
+}
+
+// unescape undoes the escapes of strace. Unlike in Go, an octal one may have fewer than three digits.
+func unescape(text string) string {
+	return escape.ReplaceAllStringFunc(text, func(sequence string) string {
+		if code, err := strconv.ParseUint(sequence[1:], 8, 8); err == nil {
+			return string([]byte{byte(code)})
+		}
+		char, _, _, _ := strconv.UnquoteChar(sequence, '"')
+		return string(char)
+	})
 }
 
 func (t *tree) hasDurableName(name string) bool {

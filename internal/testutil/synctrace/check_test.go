@@ -1,6 +1,7 @@
 package synctrace
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -21,6 +22,8 @@ func TestCheck(t *testing.T) {
 	for _, claim := range []string{"0 ", "1 vote"} {
 		claim = "1 readlinkat(AT_FDCWD</>, \"/d/claim " + claim + "\",  <unfinished ...>\n"
 		assert.NoError(t, check("/d", create+write+sync+rename+syncDir+claim))
+		escaped := strings.ReplaceAll(create+write+sync+rename+syncDir+claim, "/d", `/caf\303\251 \"\\\t\76`)
+		assert.NoError(t, check("/café \"\\\t>", escaped))
 		for name, trace := range map[string]string{
 			"no file":         claim,
 			"unsynced name":   create + write + sync + claim,
