@@ -66,7 +66,8 @@ func (f *forecast) observeResponse(leftAt, now time.Time) {
 		f.latency.add(f.lastLatency, 1.0/latencySamples)
 		return
 	}
-	weight := min(max(1.0/latencySamples, float64(now.Sub(f.respondedAt))/float64(latencyMemory)), 1)
+	byCount, byAge := 1.0/latencySamples, float64(now.Sub(f.respondedAt))/float64(latencyMemory)
+	weight := min(max(byCount, byAge), 1)
 	f.leftAt, f.respondedAt, f.lastLatency = leftAt, now, now.Sub(leftAt)
 	f.least.add(f.lastLatency, now)
 	f.latency.add(f.lastLatency, weight)

@@ -36,7 +36,8 @@ func (s *Scheduler) HasRoom(inFlight [call.NumTracks]int, hasBacklog bool, apply
 
 	ahead := s.window.path + applying
 	if timeout := s.timeouts.Shortest(s.env.Now); timeout > 0 {
-		if s.workOf(inFlight) > ahead+max((timeout-transitTime)/backlogsPerTimeout, batchTime) {
+		bearable := max((timeout-transitTime)/backlogsPerTimeout, batchTime)
+		if s.workOf(inFlight) > ahead+bearable {
 			return false
 		}
 	}

@@ -157,7 +157,8 @@ func (s *Scheduler) orderByDeadlines(queue []*call.Call) {
 	}
 	turn, timely := s.turn, len(urgent)+len(others)
 	for i := range timely {
-		if len(urgent) == 0 || len(others) > 0 && !s.isUrgentNext(turn) && byArrival(others[0], urgent[0]) < 0 {
+		wouldOvertake := len(urgent) > 0 && len(others) > 0 && byArrival(others[0], urgent[0]) < 0
+		if len(urgent) == 0 || wouldOvertake && !s.isUrgentNext(turn) {
 			queue[i], others = others[0], others[1:]
 		} else {
 			queue[i], urgent = urgent[0], urgent[1:]

@@ -229,31 +229,47 @@ func (w *Window) ObserveResponse(c *call.Call, output int) {
 // endPeriod sets the limit from the last two periods. One would mislead, because the responses of
 // each member tend to come in a row.
 func (w *Window) endPeriod(length time.Duration) {
-	if a, b := w.last, w.current; a.bytes > 0 {
-		completed := float64(a.bytes + b.bytes)
-		perPeriod := completed * float64(length) / float64(w.env.Since(a.startedAt))
-		// The window counts only inputs, so it gets only their fraction of the link.
-		inputs := completed / (completed + float64(a.outputs+b.outputs))
-		bytes := int(max(inputs*w.fairShare(), perPeriod+inputs*spareBytes))
-		wasWasted := a.wasWasted() || b.wasWasted()
-		// The commands that wait for the state machine take no room on a link.
-		parked := int(perPeriod * float64(b.offLinks) / float64(length))
-		if !a.wasQueued && !b.wasQueued {
-			bytes = max(bytes, min(bytes+parked, int(reopenFactor*float64(w.bytes))))
-		} else if !wasWasted {
-			// The others may lengthen the leader's queue, and a fixed window would serve ever less.
-			share := int(inputs * w.fairRate() * b.offLinks.Seconds())
-			bytes = max(bytes, min(bytes+parked, w.bytes), min(share, int(reopenFactor*float64(w.bytes))))
-		}
-		if bytes > w.bytes || !a.wasTimely && !b.wasTimely || b.wasQueued && b.wasWasted() {
+	if a, b := &w.last, &w.current; a.bytes > 0 {
+		linksAreClear, wasWasted := !a.wasQueued && !b.wasQueued, a.wasWasted() || b.wasWasted()
+		bytes := w.neededBytes(length, linksAreClear, wasWasted)
+
+		grows := bytes > w.bytes
+		lateForTwoPeriods := !a.wasTimely && !b.wasTimely
+		linkCarriesCanceledWork := b.wasQueued && b.wasWasted()
+		if grows || lateForTwoPeriods || linkCarriesCanceledWork {
 			w.bytes = bytes
 		}
-		if !a.wasQueued && !b.wasQueued && !wasWasted {
-			w.bytes = max(w.bytes, min(int(reopenFactor*float64(w.bytes)), w.env.Limits.MinWindow))
+		if linksAreClear && !wasWasted {
+			w.bytes = max(w.bytes, min(w.reopened(), w.env.Limits.MinWindow))
 		}
 	}
 	w.last, w.current = w.current, period{startedAt: w.env.Now}
 }
+
+// neededBytes returns the limit that sustains the rate of the last two periods.
+func (w *Window) neededBytes(length time.Duration, linksAreClear, wasWasted bool) int {
+	a, b := &w.last, &w.current
+	completed := float64(a.bytes + b.bytes)
+	perPeriod := completed * float64(length) / float64(w.env.Since(a.startedAt))
+	// The window counts only inputs, so it gets only their fraction of the link.
+	inputs := completed / (completed + float64(a.outputs+b.outputs))
+	bytes := int(max(inputs*w.fairShare(), perPeriod+inputs*spareBytes))
+
+	// The commands that wait for the state machine take no room on a link.
+	withParked := bytes + int(perPeriod*float64(b.offLinks)/float64(length))
+	switch {
+	case linksAreClear:
+		return max(bytes, min(withParked, w.reopened()))
+	case wasWasted:
+		return bytes
+	}
+	// The others may lengthen the leader's queue, and a fixed window would serve ever less.
+	shareOfQueue := int(inputs * w.fairRate() * b.offLinks.Seconds())
+	return max(bytes, min(withParked, w.bytes), min(shareOfQueue, w.reopened()))
+}
+
+// reopened returns the limit after one gentle step of growth.
+func (w *Window) reopened() int { return int(reopenFactor * float64(w.bytes)) }
 
 // fairRate returns the bytes per second to which this member is entitled. It must not pay for a queue
 // that others have made. One share stays unused, so the queue shrinks even if all take theirs.

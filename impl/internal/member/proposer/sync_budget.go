@@ -38,6 +38,14 @@ func (b *syncBudget) maxFsync() time.Duration {
 	return (b.env.Scaled(base.ContactTimeout-base.ProbeInterval) - b.roundTrip) / fsyncsPerPong
 }
 
+// targetFsync returns how long the fsync of a full turn should take.
+func (b *syncBudget) targetFsync() time.Duration {
+	efficient := max(usualFsync, singlesPerFsync*b.single) // amortizes the disk's latency
+	safe := min(efficient, b.maxFsync())                   // keeps heartbeats on time
+	floor := minSinglesPerFsync * b.single                 // still batches
+	return max(safe, floor)
+}
+
 // bytesPerTurn returns the limit. A new leader knows nothing of its disk yet, and gets the windows of
 // all members at once.
 func (b *syncBudget) bytesPerTurn() int { return cmp.Or(b.limit, base.LargeMessage) }
@@ -54,7 +62,7 @@ func (b *syncBudget) endTurn(fsync time.Duration) {
 		b.single = fsync
 	}
 	if b.commands > 0 {
-		target := max(min(max(usualFsync, singlesPerFsync*b.single), b.maxFsync()), minSinglesPerFsync*b.single)
+		target := b.targetFsync()
 		limit := float64(b.bytes) * float64(target) / float64(max(fsync, 1))
 		if fsync > target {
 			// The last command may exceed the limit, which must still be able to fall to a single one.
