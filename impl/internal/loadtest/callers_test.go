@@ -27,7 +27,7 @@ func (c *cluster) endpointsOf(class *class) (endpoints []endpoint) {
 		id := paxos.NodeID(digit - '0')
 		switch url := "http://" + addressOf(id); class.via {
 		case "member":
-			endpoints = append(endpoints, endpoint{c.members[id].Invoke, c.members[id].Read})
+			endpoints = append(endpoints, endpoint{c.member(id).Invoke, c.member(id).Read})
 		case "http":
 			endpoints = append(endpoints, endpoint{c.post(url + "/execute"), c.post(url + "/read")})
 		case "client":
@@ -58,6 +58,22 @@ func (c *cluster) post(url string) method {
 	}
 }
 
+// hedged repeats a slow call by a second method, and cancels the loser.
+func hedged(first, second method, after time.Duration) method {
+	return func(ctx context.Context, input string) (string, error) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		results := make(chan error, 2)
+		send := func(m method) {
+			_, err := m(ctx, input)
+			results <- err
+		}
+		go send(first)
+		defer time.AfterFunc(after, func() { send(second) }).Stop()
+		return "", <-results
+	}
+}
+
 // An outcome is what a class has got.
 type outcome struct {
 	mu       sync.Mutex
@@ -78,7 +94,11 @@ func (c *cluster) offer(ctx context.Context, index int, o *outcome) {
 	c.sleepUntil(class.from)
 
 	var callers sync.WaitGroup
-	for i, e := range c.endpointsOf(class) {
+	endpoints := c.endpointsOf(class)
+	for i, e := range endpoints {
+		if next := endpoints[(i+1)%len(endpoints)]; class.hedge > 0 {
+			e = endpoint{hedged(e.write, next.write, class.hedge), hedged(e.read, next.read, class.hedge)}
+		}
 		random := rand.New(rand.NewPCG(uint64(index), uint64(i)))
 		choose := func(random *rand.Rand) method {
 			if random.Float64() < class.reads {
@@ -110,23 +130,33 @@ func (c *cluster) offer(ctx context.Context, index int, o *outcome) {
 }
 
 func (c *cluster) call(ctx context.Context, class *class, m method, input string, o *outcome) {
+	const firstBackoff = 50 * time.Millisecond
+	began := c.elapsed()
+	err := class.try(ctx, m, input)
+	for retries := 0; err != nil && retries < class.tries-1; retries++ {
+		time.Sleep(firstBackoff << retries)
+		err = class.try(ctx, m, input)
+	}
+	o.record(c.workload, began, c.elapsed(), err)
+}
+
+func (c *class) try(ctx context.Context, m method, input string) error {
 	var cancel context.CancelFunc
-	if class.deadline > 0 {
-		ctx, cancel = context.WithTimeout(ctx, class.deadline)
+	if c.deadline > 0 {
+		ctx, cancel = context.WithTimeout(ctx, c.deadline)
 		defer cancel()
 	}
-	if class.hangUp > 0 {
+	if c.hangUp > 0 {
 		ctx, cancel = context.WithCancel(ctx)
 		defer cancel()
-		defer time.AfterFunc(class.hangUp, cancel).Stop()
+		defer time.AfterFunc(c.hangUp, cancel).Stop()
 	}
 
-	began := c.elapsed()
 	_, err := m(ctx, input)
-	o.record(c.workload, began, c.elapsed(), err)
 	if err != nil && ctx.Err() == nil {
 		time.Sleep(10 * time.Millisecond) // a worker that is refused at once would stop the clock
 	}
+	return err
 }
 
 func (o *outcome) record(w *workload, began, ended time.Duration, err error) {

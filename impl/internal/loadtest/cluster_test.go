@@ -2,9 +2,11 @@ package loadtest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,9 +23,39 @@ import (
 type cluster struct {
 	*workload
 	network *network
-	members map[paxos.NodeID]*member.Member
+	clients *memnet.Network
+	hosts   map[paxos.NodeID]*host
 	http    *http.Client
 	began   time.Time
+}
+
+// A host runs a member and its HTTP server, and may restart them.
+type host struct {
+	options member.Options
+	member  atomic.Pointer[member.Member]
+	server  *httpapi.Server
+}
+
+func (c *cluster) member(id paxos.NodeID) *member.Member { return c.hosts[id].member.Load() }
+
+func (c *cluster) start(h *host) error {
+	m, err := member.Start(h.options)
+	if err != nil {
+		return err
+	}
+	h.member.Store(m)
+	listener, err := c.clients.Listen(addressOf(h.options.Self))
+	if err != nil {
+		return err
+	}
+	h.server, err = httpapi.Open(httpapi.Options{Listener: listener, Log: h.options.Log, Machine: "load",
+		MaxConnections: 1 << 16}, m)
+	return err
+}
+
+func (h *host) stop() {
+	_ = h.member.Load().Close()
+	_ = h.server.Close(context.Background())
 }
 
 func (w *workload) ids() (ids []paxos.NodeID) {
@@ -40,7 +72,7 @@ func startCluster(t *testing.T, w *workload) *cluster {
 	clients, quiet, done := memnet.New(), slog.New(slog.DiscardHandler), make(chan struct{})
 	transport := clients.HTTPTransport("127.0.0.100")
 	transport.MaxIdleConnsPerHost = 4096
-	c := &cluster{workload: w, network: newNetwork(w, done), members: map[paxos.NodeID]*member.Member{},
+	c := &cluster{workload: w, network: newNetwork(w, done), clients: clients, hosts: map[paxos.NodeID]*host{},
 		http: &http.Client{Transport: transport}}
 	t.Cleanup(func() {
 		close(done)
@@ -57,30 +89,22 @@ func startCluster(t *testing.T, w *workload) *cluster {
 			LeaderTimeout: w.timeout, NoLoadControl: !w.control, Connect: port{c.network, id}.connect,
 			Machine: func() paxos.StateMachine { return &machine{classes: w.classes} }}
 		simhook.SetFiles.(func(*member.Options, disk.Files))(&o, slowDisk{new(disk.Memory), w})
-		m, err := member.Start(o)
-		require.NoError(t, err)
-		t.Cleanup(func() { _ = m.Close() })
-		c.members[id] = m
-
-		listener, err := clients.Listen(addressOf(id))
-		require.NoError(t, err)
-		server, err := httpapi.Open(httpapi.Options{Listener: listener, Log: quiet, Machine: "load",
-			MaxConnections: 1 << 16}, m)
-		require.NoError(t, err)
-		t.Cleanup(func() { _ = server.Close(context.Background()) })
+		c.hosts[id] = &host{options: o}
+		require.NoError(t, c.start(c.hosts[id]))
+		t.Cleanup(c.hosts[id].stop)
 	}
 	t.Cleanup(transport.CloseIdleConnections)
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	require.NoError(t, c.members[1].Bootstrap(ctx))
+	require.NoError(t, c.member(1).Bootstrap(ctx))
 	for _, id := range w.ids() {
-		_, err := c.members[id].Invoke(ctx, "open the session")
+		_, err := c.member(id).Invoke(ctx, "open the session")
 		require.NoError(t, err)
 	}
-	for settled := false; !settled; settled = c.members[1].Status().Leads {
+	for settled := false; !settled; settled = c.member(1).Status().Leads {
 		time.Sleep(2 * time.Second)
-		require.NoError(t, c.members[1].TransferLeadership(ctx, 1))
+		require.NoError(t, c.member(1).TransferLeadership(ctx, 1))
 		time.Sleep(time.Second)
 	}
 	c.network.locked(func() { c.network.bytes = 0 })
@@ -91,26 +115,49 @@ func startCluster(t *testing.T, w *workload) *cluster {
 func (c *cluster) elapsed() time.Duration      { return time.Since(c.began) }
 func (c *cluster) sleepUntil(at time.Duration) { time.Sleep(at - c.elapsed()) }
 
-func (c *cluster) cause(ctx context.Context, e event) {
+func (c *cluster) cause(ctx context.Context, e event) error {
 	c.sleepUntil(e.at)
 	switch n := c.network; e.kind {
 	case "cut":
 		n.locked(func() { n.cutUntil[e.node] = time.Now().Add(e.length) })
 	case "mute":
 		n.locked(func() { n.mutedUntil[e.node] = time.Now().Add(e.length) })
-	case "stop":
-		_ = c.members[e.node].Close()
+	case "stop", "roll":
+		for ; e.node == 0 && ctx.Err() == nil; time.Sleep(time.Millisecond) {
+			e.node = c.leader()
+		}
+		if ctx.Err() != nil {
+			return errors.New("there is no leader to stop")
+		}
+		if e.kind == "roll" {
+			_ = c.member(e.node).TransferLeadership(ctx, 0) // if this fails, the callers notice
+		}
+		if c.hosts[e.node].stop(); e.length > 0 {
+			time.Sleep(e.length)
+			return c.start(c.hosts[e.node])
+		}
 	case "lead":
-		_ = c.members[1].TransferLeadership(ctx, e.node) // the table says who must lead in the end
+		_ = c.member(1).TransferLeadership(ctx, e.node) // the table says who must lead in the end
 	}
+	return nil
+}
+
+// leader returns a running member that leads, or 0.
+func (c *cluster) leader() paxos.NodeID {
+	for _, id := range c.ids() {
+		if s := c.member(id).Status(); s.Leads && s.Error == "" {
+			return id
+		}
+	}
+	return 0
 }
 
 // watch checks the health of the running members ten times a second, and counts the elections.
 func (c *cluster) watch() (unready, elections int) {
 	ballots := map[paxos.Ballot]bool{}
 	for c.sleepUntil(c.skip); c.elapsed() < c.length; time.Sleep(100 * time.Millisecond) {
-		for _, m := range c.members {
-			s := m.Status()
+		for id := range c.hosts {
+			s := c.member(id).Status()
 			if s.Leads {
 				ballots[s.Ballot] = true
 			}

@@ -34,9 +34,10 @@ type workload struct {
 // A class is a group of like callers.
 type class struct {
 	at, via                                 string
-	workers, burst, size, output            int
+	workers, burst, size, output, tries     int
 	rate, reads                             float64
 	cost, deadline, hangUp, from, to, think time.Duration
+	hedge                                   time.Duration
 
 	minServed, maxServed, maxFailed float64
 	maxMedian, maxLatency           time.Duration
@@ -88,7 +89,7 @@ func parseWorkload(line string) (*workload, error) {
 	f.BoolVar(&w.control, "control", true, "")
 	f.Func("rtt", "", w.roundTrips.setter(time.ParseDuration))
 	f.Func("mbit", "", w.rates.setter(func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }))
-	for _, kind := range []string{"cut", "mute", "stop", "lead"} {
+	for _, kind := range []string{"cut", "mute", "stop", "roll", "lead"} {
 		f.Func(kind, "", func(text string) error { return w.addEvent(kind, text) })
 	}
 	f.IntVar(&w.maxElections, "elections<", 0, "")
@@ -122,6 +123,8 @@ func (w *workload) addClass(settings string) error {
 	f.DurationVar(&c.cost, "cost", 0, "")
 	f.DurationVar(&c.deadline, "deadline", 0, "")
 	f.DurationVar(&c.hangUp, "hangup", 0, "")
+	f.DurationVar(&c.hedge, "hedge", 0, "")
+	f.IntVar(&c.tries, "tries", 1, "")
 	f.DurationVar(&c.from, "from", 0, "")
 	f.DurationVar(&c.to, "to", w.length, "")
 	f.DurationVar(&c.think, "think", 0, "")

@@ -1,9 +1,14 @@
 package loadtest
 
 import (
+	"cmp"
 	"context"
 	"flag"
+	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -13,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
@@ -43,12 +49,31 @@ func TestLongWorkloads(t *testing.T) {
 		t.Run(w.name, func(t *testing.T) {
 			defer func() {
 				if t.Failed() {
-					t.Logf("%s\nto reproduce: go test ./impl/internal/loadtest -short=false -run '%s$'", line, t.Name())
+					t.Logf("%s\nto reproduce: %s", line, commandFor(w.name, *table))
 				}
 			}()
 			synctest.Test(t, w.check)
 		})
 	}
+}
+
+// commandFor repeats a row until it fails, because it may do so only in some orders of the goroutines.
+func commandFor(row, table string) string {
+	quote := func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
+	return fmt.Sprintf("go test ./impl/internal/loadtest -count 300 -failfast -timeout 0 -run %s -table %s",
+		quote("Workloads/^"+regexp.QuoteMeta(row)+"$"), quote(table))
+}
+
+func TestLongFailedRowPrintsACommandThatFails(t *testing.T) {
+	testenv.Long(t)
+	path := filepath.Join(t.TempDir(), "another's table")
+	require.NoError(t, os.WriteFile(path, []byte("1+1 for=1s | rate=10 served>=1000\n"), 0o600))
+	output, _ := exec.CommandContext(t.Context(), os.Args[0], "-test.run=Workloads", "-table", path).Output()
+	_, command, _ := strings.Cut(string(output), "to reproduce: ")
+	command, _, _ = strings.Cut(command, "\n")
+
+	output, _ = exec.CommandContext(t.Context(), "sh", "-c", "cd ../../.. && "+command+" -vet=off").CombinedOutput()
+	require.Contains(t, string(output), unmetNeed, command)
 }
 
 func (w *workload) check(t *testing.T) {
@@ -63,33 +88,35 @@ func (w *workload) check(t *testing.T) {
 		running.Go(func() { c.offer(ctx, i, &outcomes[i]) })
 	}
 	for _, e := range w.events {
-		running.Go(func() { c.cause(ctx, e) })
+		running.Go(func() { assert.NoError(t, c.cause(ctx, e)) })
 	}
 	unready, elections := c.watch()
-	need(t, w.leader == 0 || c.members[paxos.NodeID(w.leader)].Status().Leads, "another leader")
+	if w.leader != 0 && !c.member(paxos.NodeID(w.leader)).Status().Leads {
+		t.Errorf("%s: leader=%d, want %d", unmetNeed, int(c.leader()), w.leader)
+	}
 	running.Wait()
 
 	calls, traffic, held := 0, 0.0, c.held()-heldBefore
 	for i, class := range w.classes {
-		class.check(t, &outcomes[i], w.length-w.skip)
+		class.check(t, fmt.Sprintf("callers %d: ", i+1), &outcomes[i], w.length-w.skip)
 		calls += len(outcomes[i].latencies)
 	}
 	c.network.locked(func() { traffic = float64(c.network.bytes) / float64(max(calls, 1)) })
 	t.Logf("unready=%d elections=%d traffic=%.0f held=%v", unready, elections, traffic, held.Round(time.Millisecond))
-	need(t, w.minUnready <= unready && unready <= w.maxUnready, "other results of the health checks")
-	need(t, elections <= w.maxElections, "fewer elections")
-	need(t, traffic <= w.maxTraffic, "less traffic")
-	need(t, w.minHeld <= held && held <= w.maxHeld, "another time for which calls are held")
+	need(t, "unready", unready, w.minUnready, w.maxUnready)
+	need(t, "elections", max(elections, 0), 0, w.maxElections)
+	need(t, "traffic", traffic, 0, w.maxTraffic)
+	need(t, "held", max(held, 0), w.minHeld, w.maxHeld) // a restart resets the counter
 }
 
 func (c *cluster) held() (sum time.Duration) {
-	for _, m := range c.members {
-		sum += m.Status().Held
+	for id := range c.hosts {
+		sum += c.member(id).Status().Held
 	}
 	return sum
 }
 
-func (c *class) check(t *testing.T, o *outcome, measured time.Duration) {
+func (c *class) check(t *testing.T, who string, o *outcome, measured time.Duration) {
 	var median, slowest time.Duration
 	if slices.Sort(o.latencies); len(o.latencies) > 0 {
 		median, slowest = o.latencies[len(o.latencies)/2], slices.Max(o.latencies)
@@ -99,17 +126,23 @@ func (c *class) check(t *testing.T, o *outcome, measured time.Duration) {
 	t.Logf("served=%.2f failed=%.2f%% median=%v slowest=%v by second %v; last error: %v", served, failed,
 		median.Round(100*time.Microsecond), slowest.Round(time.Millisecond), o.bySecond, o.lastError)
 
-	need(t, calls > 0 || slices.Max(o.bySecond) > 0, "callers that call")
-	need(t, c.minServed <= served && served <= c.maxServed, "another rate of successes")
-	need(t, failed <= c.maxFailed, "fewer failures")
-	need(t, median <= c.maxMedian && slowest <= c.maxLatency, "a lower latency")
+	if calls == 0 && slices.Max(o.bySecond) == 0 {
+		t.Errorf("%s: %sno calls", unmetNeed, who)
+	}
+	need(t, who+"served", served, c.minServed, c.maxServed)
+	need(t, who+"failed", failed, 0, c.maxFailed)
+	need(t, who+"median", median, 0, c.maxMedian)
+	need(t, who+"slowest", slowest, 0, c.maxLatency)
 }
 
-const unmetNeed = "the workload needs"
+const unmetNeed = "unmet need"
 
-func need(t *testing.T, isMet bool, what string) {
-	if t.Helper(); !isMet {
-		t.Error(unmetNeed, what)
+func need[T cmp.Ordered](t *testing.T, figure string, got, least, most T) {
+	t.Helper()
+	if cmp.Less(got, least) {
+		t.Errorf("%s: %s=%v, want at least %v", unmetNeed, figure, got, least)
+	} else if got > most {
+		t.Errorf("%s: %s=%v, want at most %v", unmetNeed, figure, got, most)
 	}
 }
 
