@@ -42,7 +42,7 @@ func TestLongHAProxyLeavesAnUnreadyNode(t *testing.T) {
 		cause  func(*realNode)
 	}{
 		"stopped":     {member.ErrClosed.Error(), func(n *realNode) { _ = n.Close() }},
-		"removed":     {member.ErrRemoved.Error(), func(n *realNode) { _ = n.Remove(await.Context(n.t), 3) }},
+		"removed":     {member.ErrRemoved.Error(), (*realNode).remove},
 		"quarantined": {member.ErrDiffers.Error(), func(n *realNode) { n.diverges.Store(true) }},
 		"cut off":     {"no quorum", func(n *realNode) { n.cutOff() }},
 		"hung disk":   {"event loop", func(n *realNode) { n.diskHangs.Store(true) }},
@@ -133,7 +133,7 @@ func startRealNodes(t *testing.T, program string) (*haproxyLab, []*realNode) {
 		replacements = append(replacements, fmt.Sprintf("n%d:8001", i+1),
 			fmt.Sprint("ipv4@localhost:", n.server.Addr().(*net.TCPAddr).Port))
 	}
-	require.NoError(t, nodes[0].Bootstrap(await.Context(t)))
+	createCluster(t, nodes[0].Member)
 	await.Until(t, "all nodes to be ready", func() bool {
 		return !slices.ContainsFunc(nodes, func(n *realNode) bool { return Unready(n.Status()) != "" })
 	})
@@ -141,6 +141,15 @@ func startRealNodes(t *testing.T, program string) (*haproxyLab, []*realNode) {
 	l.url = "https://" + startHAProxy(t, program, replacements...)
 	l.client = &Client{Endpoints: []string{l.url}, HTTP: &http.Client{Transport: web}}
 	return l, nodes
+}
+
+func createCluster(t *testing.T, m *member.Member) {
+	var err error
+	await.Until(t, "all nodes to respond", func() bool {
+		err = m.Bootstrap(await.Context(t))
+		return !errors.Is(err, member.ErrNoResponse)
+	})
+	require.NoError(t, err)
 }
 
 func (n *realNode) start(id paxos.NodeID, addresses map[paxos.NodeID]string) {
@@ -173,6 +182,10 @@ func (n *realNode) hangIf(fault *atomic.Bool) {
 	if fault.Load() {
 		<-n.t.Context().Done()
 	}
+}
+
+func (n *realNode) remove() {
+	await.Until(n.t, "the removal", func() bool { return n.Remove(await.Context(n.t), 3) == nil || n.Status().Removed })
 }
 
 // letCertificateExpire may need several tries, because a node ignores one that has already expired.
