@@ -17,6 +17,12 @@ import (
 func TestBank(t *testing.T) { servicetest.Test(t, bankService(t)) }
 func FuzzBank(f *testing.F) { servicetest.Fuzz(f, bankService(f)) }
 
+func FuzzBankCommands(f *testing.F) {
+	s := bankService(f)
+	s.Model = porcupine.Model{} // it does not verify signatures
+	servicetest.FuzzCommands(f, s)
+}
+
 // bankService shares its commands, and its invariant that money is conserved, with the protocol's
 // fuzzer.
 func bankService(t testing.TB) servicetest.Service[paxos.StateMachine] {

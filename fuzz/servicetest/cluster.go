@@ -38,6 +38,10 @@ const (
 
 	// patience ends a wait that cannot succeed, as without a majority. It allows for a busy host.
 	patience = 2 * time.Minute
+
+	// With the sizes of production, no test would be long enough to meet Snapshot and Restore.
+	checkpointBytes = 256
+	window          = 16
 )
 
 // StartCluster starts a cluster of the given size, and returns once all members serve. They are
@@ -45,7 +49,10 @@ const (
 //
 // configure is called before each start of a member, and must set Machine or Store. It may read Self,
 // and change any option but the member's identity, directory and network. By default, the members'
-// errors go to the test's log.
+// errors go to the test's log, and CheckpointBytes and Window are so low that a member which misses
+// a hundred commands needs a snapshot. Set both to zero for the defaults of production.
+//
+// Like any new cluster, it runs the machine's lowest version until Member.Upgrade.
 func StartCluster(t testing.TB, size int, configure func(*member.Options)) *Cluster {
 	t.Helper()
 	if size < 1 || size > int(paxos.MaxAddress) || configure == nil {
@@ -85,18 +92,19 @@ func (c *Cluster) ids() (all []paxos.NodeID) {
 	return all
 }
 
-// host returns a member's address in the network. A loopback address needs no certificates.
-func host(id paxos.NodeID) string { return fmt.Sprintf("127.0.0.%d", int(id)) }
+// hostOf returns a member's address in the network. A loopback address needs no certificates.
+func hostOf(id paxos.NodeID) string { return fmt.Sprintf("127.0.0.%d", int(id)) }
 
 func (c *Cluster) start(id paxos.NodeID, bootstrap bool) {
 	c.t.Helper()
 	o := member.Options{
 		Cluster: "test", Self: id, Members: map[paxos.NodeID]string{}, Dir: filepath.Join(c.dir, id.String()),
 		Bootstrap: bootstrap, Join: !bootstrap,
+		CheckpointBytes: checkpointBytes, Window: window,
 		Log: slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelError})),
 	}
 	for _, peer := range c.ids() {
-		o.Members[peer] = host(peer) + ":1"
+		o.Members[peer] = hostOf(peer) + ":1"
 	}
 	if c.configure(&o); o.Learner {
 		c.learners = c.learners.With(id)
@@ -106,7 +114,7 @@ func (c *Cluster) start(id paxos.NodeID, bootstrap bool) {
 	if err != nil {
 		c.t.Fatalf("servicetest: %v cannot listen: %v", id, err)
 	}
-	o.Transport.Listener, o.Transport.Dial = listener, c.network.Dialer(host(id))
+	o.Transport.Listener, o.Transport.Dial = listener, c.network.Dialer(hostOf(id))
 	m, err := member.Start(o)
 	if err != nil {
 		c.t.Fatalf("servicetest: %v does not start: %v", id, err)
@@ -160,8 +168,8 @@ func (c *Cluster) Isolate(id paxos.NodeID) {
 	c.t.Helper()
 	c.Member(id) // checks the ID
 	for _, peer := range c.ids() {
-		c.network.Block(host(id), host(peer))
-		c.network.Block(host(peer), host(id))
+		c.network.Block(hostOf(id), hostOf(peer))
+		c.network.Block(hostOf(peer), hostOf(id))
 	}
 }
 

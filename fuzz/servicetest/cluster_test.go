@@ -2,6 +2,7 @@ package servicetest
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,6 +47,31 @@ func TestClusterUnderFaults(t *testing.T) {
 		c.Restart(3)
 		require.Equal(t, "&{1 10}", read(3))
 		c.Isolate(1) // must not keep the test from ending
+	})
+}
+
+func TestClusterTransfersSnapshots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var machines [4]atomic.Int64
+		c := StartCluster(t, 3, func(o *member.Options) {
+			o.Machine = func() paxos.StateMachine {
+				machines[o.Self].Add(1)
+				return newTable(nil)
+			}
+		})
+		leader := c.Leader()
+		follower := leader%3 + 1
+		c.Isolate(follower)
+		before := machines[follower].Load()
+		time.Sleep(time.Minute)
+		for range 100 {
+			_, err := c.Member(leader).Invoke(t.Context(), "a=1")
+			require.NoError(t, err)
+		}
+		time.Sleep(time.Minute)
+		c.Heal()
+		require.NoError(t, c.Member(follower).Barrier(t.Context()))
+		require.Greater(t, machines[follower].Load(), before)
 	})
 }
 

@@ -12,15 +12,17 @@ import (
 
 // Fuzz is like [Test], with seeds from go test -fuzz. Without that flag it runs one seed, and those
 // that the fuzzer has saved in testdata. If SERVICETEST_SEEDS is set, it first runs those seeds.
+// It leaves the large state and the previous release to Test.
 func Fuzz[M paxos.StateMachine](f *testing.F, s Service[M]) {
 	f.Helper()
-	tester, err := s.tester()
-	if err != nil {
-		f.Fatalf("servicetest: %v", err)
+	tester := s.open(f)
+	if tester == nil {
+		return
 	}
+	defer tester.close(f)
 
 	w := &worker{run: func(seed uint64) (report string) {
-		if _, err := tester.run(seed); err != nil {
+		if _, err := tester.run(seed, false); err != nil {
 			return tester.report(f.Name(), seed, err)
 		}
 		return ""
@@ -29,8 +31,8 @@ func Fuzz[M paxos.StateMachine](f *testing.F, s Service[M]) {
 		w.patience = workerPatience
 	} else if flagValue("test.fuzz") != "" || os.Getenv(seedsVariable) != "" {
 		// Fuzzing may end before a worker has finished a slow seed, which must not count as a pass.
-		s.Seeds = 1
-		Test(f, s)
+		first, last := chooseSeeds(f, 1)
+		tester.runSeeds(f, first, last)
 	}
 
 	// Go would spend most of its time minimizing bytes, since nearly each run covers something new.

@@ -159,18 +159,6 @@ func (r *registry) RestoreFrom(from io.Reader) error {
 	return r.Restore(string(snapshot))
 }
 
-// A pooled registry has another goroutine apply its commands.
-type pooled struct {
-	*registry
-	pool chan<- func()
-}
-
-func (p pooled) Apply(input string) string {
-	output := make(chan string)
-	p.pool <- func() { output <- p.registry.Apply(input) }
-	return <-output
-}
-
 // serviceOf returns the Service of a machine that has the commands of a registry.
 func serviceOf[M paxos.StateMachine](create func() M) Service[M] {
 	return Service[M]{

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 
+	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/text/abbrev"
@@ -34,6 +35,9 @@ func (f *serverFailure) Error() string {
 func (t *tester) report(test string, seed uint64, failure error) string {
 	text := fmt.Sprintf("seed %d: %v\n", seed, failure)
 	story := linear.Story{Command: fmt.Sprintf("%s=%d %s", seedsVariable, seed, rerun.Test(test))}
+	if t.previous != "" {
+		story.Command = fmt.Sprintf("%s=%s %s", previousVariable, host.Quoted(t.previous), story.Command)
+	}
 	story.Failure, story.Cause, _ = strings.Cut(failure.Error(), "\n")
 
 	var page string

@@ -2,21 +2,26 @@ package servicetest
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	_ "multipaxos/impl/fullsim" // sets machinecheck.OnServers
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/system/ospath"
+	"multipaxos/internal/system/usage"
 	"multipaxos/internal/verify/machinecheck"
 	"multipaxos/internal/verify/tallycheck"
 )
 
 const (
-	seedsVariable = "SERVICETEST_SEEDS"
-	defaultSeeds  = 10
+	seedsVariable    = "SERVICETEST_SEEDS"
+	previousVariable = "SERVICETEST_PREVIOUS"
+	defaultSeeds     = 10
 )
 
 // Test tests a state machine with each of the seeds from 0 on, and stops at the first failure.
@@ -27,43 +32,106 @@ const (
 // is shrunk, and a wrong response gets a Porcupine page in the temporary directory. Speed is not
 // judged, but a call that does not return is reported after 30 seconds.
 //
+// Some checks need child processes, which run the same test up to this call; see [Service.Strict]. If
+// a check cannot run, the test's log has a line that begins with "not checked".
+//
 // The environment variable SERVICETEST_SEEDS selects other seeds: one, as in 17, or a range, as in
-// 0-199. Test must not be called within testing/synctest.
+// 0-199. SERVICETEST_PREVIOUS names the test binary of your last release, from go test -c. Both
+// releases must then have the same outputs of Apply and the same snapshots, in each version that they
+// share. The test fails if that binary cannot be used.
+//
+// Test must not be called within testing/synctest.
 func Test[M paxos.StateMachine](t testing.TB, s Service[M]) {
 	t.Helper()
-	tester, err := s.tester()
-	if err != nil {
-		t.Fatalf("servicetest: %v", err)
+	tester := s.open(t)
+	if tester == nil {
+		return
 	}
-	seeds := cmp.Or(os.Getenv(seedsVariable), fmt.Sprint("0-", cmp.Or(s.Seeds, defaultSeeds)-1))
-	first, last, err := parseSeeds(seeds)
-	if err != nil {
-		t.Fatalf("servicetest: %v", err)
+	defer tester.close(t)
+	first, last := chooseSeeds(t, cmp.Or(s.Seeds, defaultSeeds))
+	if previous, ok := os.LookupEnv(previousVariable); ok {
+		if err := tester.startPrevious(previous); err != nil {
+			t.Fatalf("servicetest: %s=%s: %v", previousVariable, previous, err)
+		}
 	}
 
+	tester.runSeeds(t, first, last)
+	if s.Strict {
+		tester.runLarge(t, first)
+	} else {
+		t.Logf("not checked: other processes, a large state, the Invariant after Restore: Strict is not set")
+	}
+	if tester.previous == "" {
+		t.Logf("not checked: the upgrade from your last release: %s is not set", previousVariable)
+	}
+}
+
+func (t *tester) startPrevious(path string) (err error) {
+	if path == "" {
+		return errors.New("it must be the path of a test binary")
+	}
+	if t.previous, err = ospath.Abs(path); err != nil {
+		return err
+	}
+	return t.replicas.StartPrevious(t.previous)
+}
+
+func (t *tester) runSeeds(test testing.TB, first, last uint64) {
+	test.Helper()
 	const logEvery = 50 // seeds
 	finished := 0
 	for i := uint64(0); i <= last-first; i++ {
 		seed := first + i
-		tester.checker.WaitForClock = i == 0
-		switch ended, err := tester.run(seed); {
+		switch ended, err := t.run(seed, i == 0); {
 		case err != nil:
-			t.Fatalf("%s", tester.report(t.Name(), seed, err))
+			test.Fatalf("%s", t.report(test.Name(), seed, err))
 		case ended:
 			finished++
 		default:
-			t.Logf("seed %d: the rules hold, but the simulated servers did not finish in time", seed)
+			test.Logf("seed %d: the rules hold, but the simulated servers did not finish in time", seed)
 		}
 		if (i+1)%logEvery == 0 {
-			t.Logf("%d seeds have passed", finished)
+			test.Logf("%d seeds have passed", finished)
 		}
 	}
-	if tester.background != "" {
-		t.Logf("a goroutine of %s has ruled out fake clocks, so some uses of the clock may be missed", tester.background)
-	}
 	if finished == 0 {
-		t.Fatalf("no verdict: the simulated servers finished none of the seeds %s", seeds)
+		test.Fatalf("no verdict: the simulated servers finished none of the seeds %d-%d", first, last)
 	}
+}
+
+// The filling of a large state has a budget of processor time, so that it gets as far on a busy host.
+// The other limit is for a machine that waits for a disk.
+const (
+	fillCPU  = time.Second
+	fillTime = 20 * time.Second
+)
+
+func (t *tester) runLarge(test testing.TB, seed uint64) {
+	test.Helper()
+	start, used := time.Now(), usage.Self().CPU
+	size, err := t.checker.CheckLarge(t.generator(seed, largeSequence), func() bool {
+		return usage.Self().CPU-used > fillCPU || time.Since(start) > fillTime
+	})
+	if err != nil {
+		test.Fatalf("%s", t.report(test.Name(), seed, err))
+	}
+	const large = 64 << 10 // bytes, a common size of buffers
+	if size.SnapshotBytes < large {
+		test.Logf("not checked: a large state: %d steps leave a snapshot of only %d bytes; let Command draw new keys",
+			size.Steps, size.SnapshotBytes)
+	} else {
+		test.Logf("restored a snapshot of %d bytes, in a run of %d steps", size.SnapshotBytes, size.Steps)
+	}
+}
+
+// chooseSeeds returns the seeds of the environment, or else the first few.
+func chooseSeeds(t testing.TB, count int) (first, last uint64) {
+	t.Helper()
+	first, last, err := parseSeeds(cmp.Or(os.Getenv(seedsVariable), fmt.Sprint("0-", count-1)))
+	if err != nil {
+		t.Fatalf("servicetest: %v", err)
+	}
+	return first, last
 }
 
 func parseSeeds(text string) (first, last uint64, err error) {
@@ -79,27 +147,44 @@ func parseSeeds(text string) (first, last uint64, err error) {
 	return first, last, nil
 }
 
-// run makes all checks of a seed, and reports whether the servers' run has reached its end.
-func (t *tester) run(seed uint64) (finished bool, err error) {
+// check makes the checks of one sequence that need no servers. mayWait allows it a second on the real
+// clock, if there are no fake ones.
+func (t *tester) check(steps []machinecheck.Step, mayWait bool) error {
+	// Clocks come first, since any other check would blame them on something else.
+	checked, err := t.replicas.CheckClocks(steps)
+	if err != nil {
+		return err
+	}
 	checker := t.checker
+	checker.WaitForClock = mayWait && !checked
+	if err := checker.Check(steps); err != nil || !t.replicas.Strict {
+		return err
+	}
+	return t.replicas.CheckProcesses(steps)
+}
+
+// run makes all checks of a seed, and reports whether the servers' run has reached its end.
+func (t *tester) run(seed uint64, mayWait bool) (finished bool, err error) {
 	var longest []machinecheck.Step
 	for sequence := range lengths {
 		steps, err := t.draw(seed, sequence)
-		if creator := backgroundGoroutine(); creator != "" { // the draw has started any lazy pool
-			checker.Bubble, t.background = nil, creator
-		}
 		if err == nil {
-			err = checker.Check(steps)
+			err = t.check(steps, mayWait && sequence == 0)
 		}
 		if err != nil {
 			return false, err
 		}
 		if sequence == 0 {
-			longest, checker.WaitForClock = steps, false
+			longest = steps
+		}
+	}
+	if t.previous != "" {
+		if err := t.replicas.CheckUpgrade(seed); err != nil {
+			return false, err
 		}
 	}
 
-	run, err := machinecheck.OnServers(checker, longest, seed)
+	run, err := machinecheck.OnServers(t.checker, longest, seed)
 	if err != nil {
 		return false, err
 	}

@@ -1,11 +1,13 @@
 // Package servicetest tests a replicated service: its state machine, and the handlers around it.
 //
-// Describe the state machine and its commands in a [Service], and pass that to [Test] and [Fuzz]:
+// Describe the state machine and its commands in a [Service], and pass that to [Test], [Fuzz] and
+// [FuzzCommands]:
 //
 //	var service = servicetest.Service[*counter]{
 //		New:     func() *counter { return new(counter) },
 //		Command: func(s *servicetest.Source, _ *counter) string { return strconv.Itoa(s.IntN(10)) },
 //		Query:   func(*servicetest.Source, *counter) string { return "sum" },
+//		Strict:  true,
 //	}
 //
 //	func TestCounter(t *testing.T) { servicetest.Test(t, service) }
@@ -20,6 +22,8 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
+	"testing"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -27,12 +31,13 @@ import (
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/verify/machinecheck"
+	"multipaxos/internal/verify/replicas"
 )
 
 // A Service describes a state machine of type M, and what its clients send. Its functions must be
 // deterministic, keep no state between calls, and neither change nor retain the machines they get.
 type Service[M paxos.StateMachine] struct {
-	// New returns a machine in its initial state. All nodes of a test run in one process, so it must
+	// New returns a machine in its initial state. Many nodes of a test share a process, so it must
 	// return a new state each time, even if the application has only one.
 	New func() M
 
@@ -53,6 +58,19 @@ type Service[M paxos.StateMachine] struct {
 
 	// Seeds is the number of seeds that Test runs. Zero means 10.
 	Seeds int
+
+	// Strict adds three checks. New tests should set it, and must then keep these conditions:
+	//
+	//   - Child processes repeat the steps in another time zone and with another past. Each runs
+	//     TestMain, and the test up to this call, and is killed later. That setup must give the same
+	//     machine each time, and must not disturb the parent, as by deleting its files.
+	//   - The Invariant also sees restored machines, so it must read only what is replicated, and
+	//     what Restore derives from that.
+	//   - One run of Test has up to 2^18 steps, to fill a large state and restore it.
+	//
+	// Fake clocks need such children too. Without Strict, they are used only if the package has no
+	// TestMain, and M has no Close method.
+	Strict bool
 }
 
 // A Source has the random numbers and the time from which a command or a query is drawn.
@@ -67,7 +85,7 @@ type Source struct {
 // Pick returns one of the values at random.
 func (s *Source) Pick(values ...string) string { return values[s.IntN(len(values))] }
 
-// epoch lies between the two fake clocks of package machinecheck, so that a machine which compares
+// epoch lies between the two fake clocks of package replicas, so that a machine which compares
 // the time in a command with its own clock gives two results.
 var epoch = time.Date(2050, time.January, 1, 0, 0, 0, 0, time.UTC)
 
@@ -80,12 +98,42 @@ type tester struct {
 	checker        machinecheck.Checker
 	command, query func(*Source, paxos.Machine) string // query may be nil
 	model          porcupine.Model
-	background     string // the last result of backgroundGoroutine, other than ""
+	replicas       *replicas.Set
+	previous       string // the test binary of the last release, or ""
 }
 
-func (s Service[M]) tester() (*tester, error) {
+// open returns a tester with its replicas, which the caller must close. It returns nil in a child
+// process that is meant for another call.
+func (s Service[M]) open(test testing.TB) *tester {
+	test.Helper()
+	t := s.tester()
+	t.replicas = replicas.Open(test, replicas.Config{Checker: t.checker, Strict: s.Strict,
+		Draw: func(seed uint64) ([]machinecheck.Step, error) { return t.draw(seed, 0) }})
+	if t.replicas == nil {
+		return nil
+	}
+	isCloser, err := s.validate()
+	if err != nil {
+		test.Fatalf("servicetest: %v", err)
+	}
+	t.checker.Reused = !isCloser // a member never uses a machine again that it has closed
+	if isCloser && !s.Strict {
+		t.replicas.Forbid(errors.New("the machine has Close; set Strict if it may run in a child process"))
+	}
+	return t
+}
+
+func (t *tester) close(test testing.TB) {
+	test.Helper()
+	for _, gap := range t.replicas.Close() {
+		test.Logf("%s", gap)
+	}
+}
+
+// validate also reports whether the machine has a Close method.
+func (s Service[M]) validate() (isCloser bool, err error) {
 	if s.New == nil || s.Command == nil {
-		return nil, errors.New("the Service needs New and Command")
+		return false, errors.New("the Service needs New and Command")
 	}
 	var sample any = s.New()
 	closer, isCloser := sample.(io.Closer)
@@ -96,23 +144,26 @@ func (s Service[M]) tester() (*tester, error) {
 	hasStep := s.Model.Step != nil || s.Model.StepContext != nil
 	switch _, isReader := sample.(paxos.Reader); {
 	case isReader && s.Query == nil:
-		return nil, fmt.Errorf("%T has a method Read, so the Service needs Query", sample)
+		return false, fmt.Errorf("%T has a method Read, so the Service needs Query", sample)
 	case !isReader && s.Query != nil:
-		return nil, fmt.Errorf("the Service has Query, but %T has no method Read(string) string", sample)
+		return false, fmt.Errorf("the Service has Query, but %T has no method Read(string) string", sample)
 	case hasStep != (s.Model.Init != nil):
-		return nil, errors.New("the Model needs Init and Step")
+		return false, errors.New("the Model needs Init and Step")
 	case s.Model.PartitionEvent != nil && s.Model.Partition == nil:
-		return nil, errors.New("the Model needs Partition in place of PartitionEvent")
+		return false, errors.New("the Model needs Partition in place of PartitionEvent")
 	case s.Seeds < 0:
-		return nil, fmt.Errorf("the Service has %d Seeds: the number must not be negative", s.Seeds)
+		return false, fmt.Errorf("the Service has %d Seeds: the number must not be negative", s.Seeds)
 	}
+	return isCloser, nil
+}
 
+// tester creates no machine; see replicas.Open.
+func (s Service[M]) tester() *tester {
 	t := &tester{
 		checker: machinecheck.Checker{
-			New:      func() paxos.Machine { return s.New() },
-			Reused:   !isCloser, // a member never uses a machine again that it has closed
-			NoPanics: true,
-			Bubble:   bubble,
+			New:               func() paxos.Machine { return s.New() },
+			NoPanics:          true,
+			RestoredInvariant: s.Strict,
 		},
 		command: func(source *Source, m paxos.Machine) string { return s.Command(source, m.(M)) },
 		model:   s.Model,
@@ -125,32 +176,43 @@ func (s Service[M]) tester() (*tester, error) {
 			return s.Invariant(before.(M), after.(M), command, output)
 		}
 	}
-	if hasStep {
+	if s.Model.Init != nil {
 		t.checker.Model = func(steps []machinecheck.Step) int { return t.runModel(steps, func(int, any) {}) }
 	}
-	return t, nil
+	return t
 }
 
 // lengths are those of the sequences of one seed. The first is also run on servers. The others are
 // for the mistakes that show only while the state is nearly empty.
 var lengths = []int{250, 25, 25}
 
+// largeSequence is the one that fills a large state.
+var largeSequence = len(lengths)
+
 // maxInput leaves room for the name that the simulator adds to a command.
 const maxInput = member.MaxCommand - 64
 
-// draw returns one of the sequences of a seed.
-func (t *tester) draw(seed uint64, sequence int) ([]machinecheck.Step, error) {
+// generator returns a function that draws the steps of one sequence of a seed.
+func (t *tester) generator(seed uint64, sequence int) func(paxos.Machine) machinecheck.Step {
 	source := &Source{Rand: rand.New(rand.NewPCG(seed, uint64(sequence))), Now: epoch}
 	pace := paces[(seed+uint64(sequence))%uint64(len(paces))]
+	if sequence == largeSequence {
+		pace = slices.Min(paces) // so that few entries expire, and the run does not last for centuries
+	}
 	commands := 0
-	steps, err := t.checker.Draw(lengths[sequence], func(m paxos.Machine) machinecheck.Step {
+	return func(m paxos.Machine) machinecheck.Step {
 		source.Now = source.Now.Add(time.Duration(source.Int64N(int64(pace))) - pace/8)
 		if t.query != nil && commands > 0 && source.IntN(3) == 0 {
 			return machinecheck.Step{Kind: machinecheck.Read, Input: t.query(source, m)}
 		}
 		commands++
 		return machinecheck.Step{Kind: machinecheck.Apply, Input: t.command(source, m)}
-	})
+	}
+}
+
+// draw returns one of the sequences of a seed.
+func (t *tester) draw(seed uint64, sequence int) ([]machinecheck.Step, error) {
+	steps, err := t.checker.Draw(lengths[sequence], t.generator(seed, sequence))
 	for _, step := range steps {
 		if len(step.Input) > maxInput {
 			return nil, fmt.Errorf("the generator has drawn an input of %d bytes; the limit is %d", len(step.Input), maxInput)

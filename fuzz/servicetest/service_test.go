@@ -22,23 +22,27 @@ import (
 // A failing test records its failure.
 type failing struct {
 	testing.TB
-	report string
+	report, log string
 }
+
+func (f *failing) Logf(format string, args ...any) { f.log += fmt.Sprintf(format+"\n", args...) }
 
 func (f *failing) Fatalf(format string, args ...any) {
 	f.report = fmt.Sprintf(format, args...)
 	runtime.Goexit()
 }
 
-func failureOf(t *testing.T, test func(testing.TB)) string {
+func failureOf(t *testing.T, test func(testing.TB)) string { return outcomeOf(t, test).report }
+
+func outcomeOf(t *testing.T, test func(testing.TB)) *failing {
 	f, done := &failing{TB: t}, make(chan struct{})
 	go func() {
 		defer close(done)
 		test(f)
 	}()
 	<-done
-	t.Log(f.report)
-	return f.report
+	t.Log(f.log, f.report)
+	return f
 }
 
 func reportOf[M paxos.StateMachine](t *testing.T, s Service[M]) string {
@@ -95,18 +99,6 @@ func TestLawfulMachinesPass(t *testing.T) {
 	t.Run("cache", func(t *testing.T) { Test(t, registries("")) })
 	t.Run("random initial state", func(t *testing.T) {
 		Test(t, serviceOf(func() *labeled { return newLabeled(rand.Text()) }))
-	})
-	t.Run("pool", func(t *testing.T) {
-		pool := make(chan func())
-		time.AfterFunc(0, func() { // a go statement here would count as this module's own
-			for work := range pool {
-				work()
-			}
-		})
-		Test(t, serviceOf(func() pooled { return pooled{newRegistry(""), pool} }))
-		for close(pool); backgroundGoroutine() == "time.goFunc"; {
-			runtime.Gosched()
-		}
 	})
 	t.Run("large", func(t *testing.T) {
 		label := strings.Repeat("x", 300_000)
@@ -189,11 +181,10 @@ func TestOrderOfTheServersIsChecked(t *testing.T) {
 		}
 		return nil
 	}
-	tester, err := s.tester()
-	require.NoError(t, err)
+	tester := s.tester()
 	steps := []machinecheck.Step{{Input: "take a 1"}}
 	require.NoError(t, tester.checker.Check(steps))
-	_, err = machinecheck.OnServers(tester.checker, steps, 0)
+	_, err := machinecheck.OnServers(tester.checker, steps, 0)
 	require.ErrorContains(t, err, "keep the Invariant")
 
 	tester.checker.New = func() paxos.Machine { return newRegistry("global") }
@@ -234,11 +225,28 @@ func TestSlowSeedOutlastsItsInput(t *testing.T) {
 	})
 }
 
-func TestBubbleAllowsLeftoverGoroutine(t *testing.T) {
-	var year int
-	bubble(func() {
-		go func() { select {} }()
-		year = time.Now().Year()
-	})
-	require.Equal(t, 2000, year)
+// A migrating registry gets a random label in version 2.
+type migrating struct{ *labeled }
+
+func (m migrating) Versions() (lowest, highest uint64) { return 1, 2 }
+func (m migrating) Read(string) string                 { return m.label }
+
+func (m migrating) Begin(version uint64) {
+	if version == 2 {
+		m.label = rand.Text()
+	}
+}
+
+// The servers may notice that in a query, before any command of the new version.
+func TestServersBlameBegin(t *testing.T) {
+	checker := serviceOf(func() migrating { return migrating{newLabeled("")} }).tester().checker
+	steps := []machinecheck.Step{{Input: "take a 1"}, {Kind: machinecheck.Read, Input: "?a"}}
+	noticed := 0
+	for seed := range uint64(6) {
+		if _, err := machinecheck.OnServers(checker, steps, seed); err != nil {
+			require.ErrorContains(t, err, "Begin must depend only", "seed %d", seed)
+			noticed++
+		}
+	}
+	require.NotZero(t, noticed)
 }

@@ -12,6 +12,7 @@ import (
 // be checked without a cluster.
 type executions struct {
 	firstVersion uint64
+	lastVersion  uint64                  // the highest that any machine has begun
 	commands     map[string]string       // the user's input, by the name of the command
 	queries      map[*env.State][]string // by the state that answered them
 	ends         []*env.State            // the furthest state of each cluster
@@ -22,7 +23,8 @@ const queriesPerState = 2
 
 // follow subscribes to the events of a run, and reports them as progress.
 func (e *executions) follow(w *env.World, p *machinecheck.Progress) {
-	*e = executions{w.FirstVersion, map[string]string{}, map[*env.State][]string{}, []*env.State{w.Root}}
+	*e = executions{w.FirstVersion, w.FirstVersion, map[string]string{}, map[*env.State][]string{},
+		[]*env.State{w.Root}}
 	w.On.TurnBegan.Do(func(*env.Server) { p.Step() })
 	w.On.NewCluster.Do(func() { e.ends = append(e.ends, w.Root) })
 	w.On.Executed.Do(func(s *env.State) {
@@ -31,6 +33,7 @@ func (e *executions) follow(w *env.World, p *machinecheck.Progress) {
 		}
 	})
 	w.On.MachineCalled.Do(func(c env.MachineCall) {
+		e.lastVersion = max(e.lastVersion, c.Version)
 		name, input, _ := strings.Cut(c.Input, " ")
 		switch {
 		case c.Method == "Apply" && !strings.HasPrefix(name, env.Poison):
@@ -52,12 +55,26 @@ func (e *executions) check(rules func([]machinecheck.Step) error) error {
 		if len(steps) <= len(next) && slices.Equal(steps, next[:len(steps)]) {
 			continue
 		}
-		if err := rules(steps); err != nil {
+		if err := rules(e.withLastUpgrades(steps)); err != nil {
 			return err
 		}
 		next = steps
 	}
 	return nil
+}
+
+// withLastUpgrades adds the upgrades that follow the last command, which no state records.
+func (e *executions) withLastUpgrades(steps []machinecheck.Step) []machinecheck.Step {
+	upgrade, version := machinecheck.Step{Kind: machinecheck.Upgrade}, e.firstVersion
+	for _, step := range steps {
+		if step == upgrade {
+			version++
+		}
+	}
+	for steps = slices.Clip(steps); version < e.lastVersion; version++ {
+		steps = append(steps, upgrade)
+	}
+	return steps
 }
 
 func (e *executions) stepsTo(end *env.State) (steps []machinecheck.Step) {

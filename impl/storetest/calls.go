@@ -30,6 +30,22 @@ type reader interface {
 	Read(query string) (output string)
 }
 
+// openNew opens a store in an empty directory, in its lowest version or a later one.
+func openNew(open func(string) (member.Store, error), dir string, version uint64) (member.Store, error) {
+	s, err := open(dir)
+	if err != nil {
+		return nil, fmt.Errorf("opening the store: %w", err)
+	}
+	if v, ok := s.(versioned); ok {
+		lowest, _ := v.Versions()
+		v.Begin(lowest)
+		if version > lowest {
+			v.Begin(version)
+		}
+	}
+	return s, nil
+}
+
 // reopen opens a store whose data has reached a version.
 func reopen(open func(string) (member.Store, error), dir string, version uint64) (member.Store, error) {
 	s, err := open(dir)

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"multipaxos/internal/verify/replicas"
 )
 
 const (
@@ -190,7 +192,7 @@ func startChild(root string, s script) (*child, error) {
 	overrides := []string{scriptVariable + "=" + scriptPath, "TMPDIR=" + root, "GOTMPDIR=" + root}
 	attributes := &os.ProcAttr{Env: append(overrides, os.Environ()...), Files: []*os.File{nil, output, output}}
 	p.pauser.configure(attributes)
-	p.process, err = os.StartProcess(program, []string{program, "-test.run=" + runPattern(s.Test)}, attributes)
+	p.process, err = os.StartProcess(program, []string{program, "-test.run=" + replicas.RunPattern(s.Test)}, attributes)
 	if err != nil {
 		p.pauser.close()
 		return nil, err

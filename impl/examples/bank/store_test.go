@@ -24,6 +24,7 @@ func TestStore(t *testing.T) {
 
 	storetest.Check(t, storetest.Options{
 		Open:    openStore,
+		Strict:  true,
 		Machine: newBank,
 		Restore: newBank().Snapshot(),
 		Query:   func(r *rand.Rand) string { return bank.GetBalance(account(r)) },

@@ -1,9 +1,6 @@
 package machinecheck
 
-import (
-	"fmt"
-	"slices"
-)
+import "slices"
 
 // This file has the experiments that need no disturbance.
 
@@ -36,41 +33,6 @@ func (s *session) checkPanics(steps []Step) *Violation {
 			}
 		}
 	})
-}
-
-// CheckInvariant checks only the Invariant, and does not shrink. It takes no snapshot of each state,
-// so it is cheap enough for every simulated run.
-func (c Checker) CheckInvariant(steps []Step) *Violation {
-	return (&session{Checker: c, progress: new(Progress)}).checkInvariant(steps)
-}
-
-func (s *session) checkInvariant(steps []Step) *Violation {
-	if s.Invariant == nil {
-		return nil
-	}
-	return s.run(func(t *trial) {
-		before, after := t.start(), t.start()
-		for _, step := range steps {
-			if step.Kind == Read || !after.can(step) {
-				continue
-			}
-			if output := t.step(after, step); step.Kind == Apply {
-				t.calling("the Invariant", step.Input)
-				if err := t.Invariant(before.Machine, after.Machine, step.Input, output); err != nil {
-					t.fail(rule{text: "Apply must keep the Invariant"},
-						fmt.Sprintf("%v\n%s", err, change(t.snapshot(before), t.snapshot(after))))
-				}
-			}
-			t.execute(before, step)
-		}
-	})
-}
-
-func change(before, after string) string {
-	if before == after {
-		return "the state remains " + excerpt(after, 0)
-	}
-	return difference("states around the last command", [2]string{"before", "after"}, before, after)
 }
 
 func (s *session) checkModel(steps []Step) *Violation {

@@ -22,7 +22,7 @@ const stride = 11
 func (s *session) disturb(steps []Step) [][]Step {
 	m := s.sample()
 	all := [][]Step{steps, withExtraReads(steps), slices.Concat([]Step{{Kind: skipSnapshots}}, steps),
-		every(1, steps, restore), every(stride, steps, restore)}
+		every(1, steps, Restore), WithRestores(steps)}
 	_, streams := m.(streamRestorer)
 	if streams {
 		all = append(all, every(1, steps, restoreFrom))
@@ -45,6 +45,14 @@ func every(n int, steps []Step, kind Kind) (disturbed []Step) {
 		disturbed = append(append(disturbed, Step{Kind: kind}), part...)
 	}
 	return append(disturbed, Step{Kind: kind})
+}
+
+// WithRestores returns the steps with a Restore after every few.
+func WithRestores(steps []Step) []Step { return every(stride, steps, Restore) }
+
+// ThenRestore returns the steps, a Restore, and the last few steps again.
+func ThenRestore(steps []Step) []Step {
+	return slices.Concat(steps, []Step{{Kind: Restore}}, steps[max(0, len(steps)-stride):])
 }
 
 // withLags makes one machine miss half of the steps. The queries around each gap find a cache that
@@ -142,28 +150,31 @@ func (p *pair) disturbSubject(step Step) {
 		p.execute(p.subject, step)
 	case skipSnapshots:
 		p.suspect, p.unwatched = &pureSnapshot, true
-	case restore, restoreFrom:
+	case Restore, restoreFrom:
 		p.close(p.subject)
-		p.subject = p.create()
-		p.restore(p.subject, step.Kind, p.control.version, p.state)
+		p.subject = p.restored(step.Kind, p.control.version, p.state)
 		p.suspect = new(completeSnapshot(p.method))
 		p.compareStates(*p.suspect)
 	case pause:
 		p.paused = true
 	case rewind:
-		p.replaceState(restore, p.firstState)
-		p.replaceState(restore, p.state)
+		p.replaceState(Restore, p.firstState)
+		p.replaceState(Restore, p.state)
 	case catchUp:
-		p.replaceState(restore, p.state)
+		p.replaceState(Restore, p.state)
 	case catchUpFrom:
 		p.replaceState(restoreFrom, p.state)
 	case freeze:
 		p.suspect = new(pureFreeze(p.report.freezer))
 		p.thaw(openViews - 1)
-		p.calling(p.report.freezer, "")
-		if view := batch.Freeze(p.subject.Machine); view != nil {
-			p.views = append(p.views, frozen{view, p.state})
-		}
+		p.freezeSubject()
+	}
+}
+
+func (p *pair) freezeSubject() {
+	p.calling(p.report.freezer, "")
+	if view := batch.Freeze(p.subject.Machine); view != nil {
+		p.views = append(p.views, frozen{view, p.state})
 	}
 }
 

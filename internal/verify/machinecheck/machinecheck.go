@@ -5,8 +5,8 @@
 // must make no difference: it answers more queries, say, or is restored from its snapshot. If the
 // two differ, the steps are shrunk, and the disturbance that remains names the rule.
 //
-// Only snapshots and outputs are compared, so a machine may keep caches. Nothing is timed, apart
-// from a call that does not return.
+// Only snapshots and outputs are compared, so a machine may keep caches. No verdict depends on
+// speed, apart from that on a call that does not return.
 package machinecheck
 
 import (
@@ -26,10 +26,19 @@ type Checker struct {
 	Reused   bool // Restore is also called on a state that is in use
 	NoPanics bool // a panic in Apply or Read is a violation, and not an output
 
-	// Bubble runs a function on the fake clock of testing/synctest. Without one, clocks of seconds
-	// are only found with WaitForClock, which lets Check sleep for up to a second.
-	Bubble       func(func())
+	// RestoredInvariant also shows restored machines to the Invariant, which must then read only what
+	// is replicated. Reopen, if not nil, restarts a machine whose state is on disk, to the same end.
+	RestoredInvariant bool
+	Reopen            func(paxos.Machine)
+
+	// WaitForClock lets Check sleep for up to a second, to find a clock of seconds. Package replicas
+	// finds more, on fake clocks.
 	WaitForClock bool
+
+	Name string // of the machine in a report, in place of its type
+
+	// SnapshotCost is how many calls a Snapshot is worth beside its size, if it writes to a disk.
+	SnapshotCost int
 }
 
 // A Step is something that happens to a state machine.
@@ -52,13 +61,14 @@ const (
 	// The disturbances, which only one of the two machines sees.
 	extraRead
 	skipSnapshots // from here on, only its last state is looked at
-	restore       // it is replaced by a new machine with its snapshot
+	Restore       // it is replaced by a new machine with its snapshot
 	restoreFrom   // the same, from a reader
 	pause         // it misses the steps until the next catchUp
 	catchUp       // it restores the other's snapshot
 	catchUpFrom   // the same, from a reader
 	rewind        // it restores the first snapshot of this version, and then catches up
 	freeze
+	reopen // see Checker.Reopen
 )
 
 // Check checks all rules on a sequence of steps. It returns a *Violation, or the error of [Watch].
@@ -110,7 +120,7 @@ func (s *session) checkResults(steps []Step) *Violation {
 			return v
 		}
 	}
-	return nil
+	return s.checkRestoredInvariant(steps)
 }
 
 // Go iterates over a small map in the same order up to seven times in eight. These are the numbers

@@ -35,14 +35,10 @@ func deterministic(method string) rule {
 		[2]string{"one machine", "another"}}
 }
 
-func clockless(method string) rule {
-	return rule{method + " must not read the clock", "time.Now, time.Since or a timer: put the time in the command",
-		[2]string{"at one time", "at a later time"}}
-}
-
 func completeSnapshot(restorer string) rule {
 	return rule{"Snapshot and " + restorer + " must carry over the whole state",
-		"a field that Snapshot omits, or that " + restorer + " does not read or rebuild",
+		"a field that Snapshot omits, or that " + restorer + " does not read or rebuild,\n" +
+			"or an index or a cache that Apply has left wrong, as after a command that failed",
 		[2]string{"original", "restored"}}
 }
 

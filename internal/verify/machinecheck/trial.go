@@ -1,6 +1,7 @@
 package machinecheck
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"runtime"
@@ -125,7 +126,7 @@ func (t *trial) create() *machine {
 	m := &machine{Machine: t.New()}
 	t.machines = append(t.machines, m)
 	if len(t.machines) == 1 {
-		t.report.Machine, t.report.freezer = fmt.Sprintf("%T", m.Machine), freezerOf(m.Machine)
+		t.report.Machine, t.report.freezer = cmp.Or(t.Name, fmt.Sprintf("%T", m.Machine)), freezerOf(m.Machine)
 	}
 	lowest, _ := batch.VersionsOf(m.Machine)
 	t.begin(m, lowest)
@@ -139,7 +140,7 @@ func (t *trial) start() *machine {
 	if snapshot := t.snapshot(m); t.initial == nil {
 		t.initial = &snapshot
 	} else if snapshot != *t.initial {
-		t.restore(m, restore, m.version, *t.initial)
+		t.restore(m, Restore, m.version, *t.initial)
 	}
 	return m
 }
@@ -163,9 +164,11 @@ func (t *trial) begin(m *machine, version uint64) {
 func (t *trial) snapshot(m *machine) string {
 	t.calling("Snapshot", "")
 	snapshot := m.Snapshot()
-	t.cost += len(snapshot) / 1000
+	t.cost += t.costOf(snapshot)
 	return snapshot
 }
+
+func (c Checker) costOf(snapshot string) int { return c.SnapshotCost + len(snapshot)/1000 }
 
 // A shortReader returns less than it is asked for, as a connection may.
 type shortReader struct{ rest *strings.Reader }
@@ -179,7 +182,7 @@ type streamRestorer interface{ RestoreFrom(io.Reader) error }
 func (t *trial) restore(m *machine, kind Kind, version uint64, snapshot string) {
 	t.begin(m, version)
 	var err error
-	if r, ok := m.Machine.(streamRestorer); ok && kind == restoreFrom {
+	if r, ok := m.Machine.(streamRestorer); ok && (kind == restoreFrom || kind == catchUpFrom) {
 		t.calling("RestoreFrom", "")
 		err = r.RestoreFrom(shortReader{strings.NewReader(snapshot)})
 	} else {
@@ -190,6 +193,13 @@ func (t *trial) restore(m *machine, kind Kind, version uint64, snapshot string) 
 		t.fail(rule{text: t.method + " must accept what Snapshot returns"},
 			fmt.Sprintf("error: %v\nsnapshot: %s", err, excerpt(snapshot, 0)))
 	}
+}
+
+// restored returns a new machine that has read a snapshot.
+func (t *trial) restored(kind Kind, version uint64, snapshot string) *machine {
+	m := t.create()
+	t.restore(m, kind, version, snapshot)
+	return m
 }
 
 // can reports whether a step means anything to the machine.

@@ -57,6 +57,8 @@ func (s Step) method() string {
 		return "Apply"
 	case Upgrade:
 		return "Begin"
+	case Restore:
+		return "Restore"
 	}
 	return "Read"
 }
@@ -68,7 +70,7 @@ func (v *Violation) Describe(s Step) string {
 		return "Begin(" + s.Output + ")"
 	case skipSnapshots:
 		return "a second machine takes no snapshots from here on"
-	case restore:
+	case Restore:
 		return "Snapshot, and Restore into a new machine"
 	case restoreFrom:
 		return "Snapshot, and RestoreFrom into a new machine, with short reads"
@@ -80,6 +82,8 @@ func (v *Violation) Describe(s Step) string {
 		return "Snapshot, and RestoreFrom into a machine that is in use"
 	case rewind:
 		return "Restore of an earlier snapshot into this machine"
+	case reopen:
+		return "Commit, Close and Open"
 	case freeze:
 		return v.freezer + "()"
 	}

@@ -44,6 +44,9 @@ func (p *Progress) Call(method, input string) {
 // Step is told of any other progress.
 func (p *Progress) Step() { p.steps.Add(1) }
 
+// Steps returns a number that rises with each progress.
+func (p *Progress) Steps() uint64 { return p.steps.Load() }
+
 // Watch returns the result of work, or ErrBlocked once that makes no progress. Go cannot end a
 // blocked call, so its goroutine then stays behind.
 func Watch(work func(*Progress) error) error {

@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 
 	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/internal/text/abbrev"
 )
 
 // determinism checks that all instances of the user's state machine return the same outputs and
@@ -45,8 +46,9 @@ func (o determinism) checkOutput(m env.MachineCall) {
 	}
 	key := innerCall{versionedState{m.State, m.Version}, m.Method, m.Input}
 	if want, seen := o.outputs[key]; seen && m.Output != want {
-		o.violate(propertyMachine, "after the same commands, %s(%.80q) returns %.80q on one replica and %.80q "+
-			"on another: %[1]s %[5]s", m.Method, m.Input, want, m.Output, notDeterministic)
+		want, got := abbrev.Contrast(want, m.Output, 80)
+		o.violate(propertyMachine, "after the same commands, %s(%.80q) returns %q on one replica and %q "+
+			"on another: %[1]s %[5]s", m.Method, m.Input, want, got, notDeterministic)
 	}
 	o.outputs[key] = m.Output
 }

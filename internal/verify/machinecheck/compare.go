@@ -1,0 +1,173 @@
+package machinecheck
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"multipaxos/impl/batch"
+)
+
+// This file compares machines that cannot run side by side, because they are in different processes
+// or at different times. Each replays a whole script, and the transcripts must be equal.
+
+// A Script is the life of one machine.
+type Script struct {
+	Version uint64  // in which it begins; 0 means the lowest
+	Initial *string // the snapshot from which it begins; nil means that of a new machine
+	Steps   []Step  // of the kinds Apply, Read, Upgrade and Restore
+}
+
+// A Transcript is what a machine has made of a Script.
+type Transcript struct {
+	Machine string   // its type
+	Results []Result // at the beginning, and after each step
+	Failure string   // why the results end early, or ""
+}
+
+// A Result is the output of a step, and the snapshot after it.
+type Result struct{ Output, State string }
+
+// A Replica replays a script. An error means that it could not try.
+type Replica func(Script) (Transcript, error)
+
+// Replay is the Replica in this process.
+func (c Checker) Replay(script Script) (Transcript, error) {
+	var transcript Transcript
+	if err := Watch(func(p *Progress) error {
+		transcript = c.ReplayUnwatched(script, p, func() {})
+		return nil
+	}); err != nil {
+		return Transcript{}, err
+	}
+	return transcript, nil
+}
+
+// ReplayUnwatched is like Replay, for a caller that watches the progress itself. It calls pause
+// before each step.
+func (c Checker) ReplayUnwatched(script Script, p *Progress, pause func()) Transcript {
+	return (&session{Checker: c, progress: p}).replay(script, pause)
+}
+
+func (s *session) replay(script Script, pause func()) (transcript Transcript) {
+	v := s.run(func(t *trial) {
+		m := t.create()
+		transcript.Machine = t.report.Machine
+		for m.version < script.Version {
+			t.begin(m, m.version+1)
+		}
+		if script.Initial != nil && *script.Initial != t.snapshot(m) {
+			t.restore(m, Restore, m.version, *script.Initial)
+		}
+		state := t.snapshot(m)
+		transcript.Results = append(transcript.Results, Result{State: state})
+
+		for _, step := range script.Steps {
+			var output string
+			if pause(); step.Kind == Restore {
+				t.close(m)
+				m = t.restored(Restore, m.version, state)
+			} else if m.can(step) {
+				t.step(m, step)
+				output = t.last().Output
+			}
+			state = t.snapshot(m)
+			transcript.Results = append(transcript.Results, Result{output, state})
+		}
+	})
+	if v != nil {
+		transcript.Failure = v.Rule + ": " + v.Detail
+	}
+	return transcript
+}
+
+// Versions returns those that the machine supports.
+func (c Checker) Versions() (lowest, highest uint64) {
+	(&session{Checker: c, progress: new(Progress)}).run(func(t *trial) {
+		lowest, highest = batch.VersionsOf(t.create().Machine)
+	})
+	return lowest, highest
+}
+
+// A Cause has the words for what sets two replicas apart.
+type Cause struct {
+	Rule   string // follows the name of a method
+	Hint   string
+	Labels [2]string
+}
+
+// A Comparison is two replicas that must agree. Both begin with the initial state of the first.
+type Comparison struct {
+	Cause
+	First, Second Replica
+	Version       uint64 // see Script
+}
+
+// ErrNoReference says that the first replica of a comparison has broken a rule by itself.
+var ErrNoReference = errors.New("the state machine fails there")
+
+// Compare returns the first difference between two replicas, or nil.
+func (c Comparison) Compare(steps []Step) (*Violation, error) {
+	first, err := c.First(Script{Version: c.Version, Steps: steps})
+	if err != nil {
+		return nil, err
+	}
+	if first.Failure != "" {
+		reason, _, _ := strings.Cut(first.Failure, "\n")
+		return nil, fmt.Errorf("%w: %s", ErrNoReference, reason)
+	}
+	second, err := c.Second(Script{c.Version, &first.Results[0].State, steps})
+	if err != nil {
+		return nil, err
+	}
+	return c.firstDifference(steps, first, second), nil
+}
+
+// Shrink shrinks a result of Compare.
+func (c Checker) Shrink(comparison Comparison, v *Violation) *Violation {
+	const roundTrip, callsPerStep = 100, 4 // in calls, for both replicas
+	s, first := &session{Checker: c, original: v.Steps}, comparison.First
+	comparison.First = func(script Script) (Transcript, error) {
+		transcript, err := first(script)
+		s.cost += roundTrip
+		for _, r := range transcript.Results {
+			s.cost += callsPerStep + 2*c.costOf(r.State)
+		}
+		return transcript, err
+	}
+	return s.shrink(func(steps []Step) *Violation {
+		shorter, err := comparison.Compare(steps)
+		if err != nil && !errors.Is(err, ErrNoReference) {
+			s.cost += shrinkBudget // a replica is gone
+		}
+		return shorter
+	}, v)
+}
+
+func (c Cause) firstDifference(steps []Step, first, second Transcript) *Violation {
+	v := &Violation{Machine: first.Machine, Hint: c.Hint}
+	method := "Snapshot and Restore"
+	for i, want := range first.Results {
+		if i > 0 {
+			step := steps[i-1]
+			step.Output, method = want.Output, step.method()
+			v.Steps = append(v.Steps, step)
+		}
+		switch {
+		case i == len(second.Results):
+			v.Detail = fmt.Sprintf("it fails only %s: %s", c.Labels[1], second.Failure)
+		case want.Output != second.Results[i].Output:
+			v.Detail = difference("outputs", c.Labels, want.Output, second.Results[i].Output)
+		case want.State != second.Results[i].State:
+			v.Detail = difference("snapshots", c.Labels, want.State, second.Results[i].State)
+			if c != Clock && i > 0 { // a Snapshot that reads the clock differs from the beginning
+				method += " and Snapshot"
+			}
+		default:
+			continue
+		}
+		v.Rule = method + " " + c.Rule
+		return v
+	}
+	return nil
+}

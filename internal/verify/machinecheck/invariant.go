@@ -1,0 +1,102 @@
+package machinecheck
+
+import "fmt"
+
+var (
+	applyKeepsInvariant   = rule{text: "Apply must keep the Invariant"}
+	restoreKeepsInvariant = rule{text: "a restored machine must keep the Invariant",
+		hint: "an index or a field that Restore does not reset and rebuild, or an Invariant that reads what is " +
+			"not replicated"}
+	reopenKeepsInvariant = rule{text: "a reopened store must keep the Invariant",
+		hint: "an index or a field that Open does not rebuild"}
+)
+
+// CheckInvariant checks only the Invariant, and does not shrink. It takes no snapshot of each state,
+// so it is cheap enough for every simulated run.
+func (c Checker) CheckInvariant(steps []Step) *Violation {
+	return (&session{Checker: c, progress: new(Progress)}).checkInvariant(steps)
+}
+
+// checkRestoredInvariant finds what neither outputs nor snapshots show, such as a lost index that
+// only the application's handlers read.
+func (s *session) checkRestoredInvariant(steps []Step) *Violation {
+	if !s.RestoredInvariant || s.Invariant == nil {
+		return nil
+	}
+	kinds := []Kind{Restore}
+	_, streams := s.sample().(streamRestorer)
+	if streams {
+		kinds = append(kinds, restoreFrom)
+	}
+	if s.Reused {
+		kinds = append(kinds, catchUp)
+	}
+	if s.Reused && streams {
+		kinds = append(kinds, catchUpFrom)
+	}
+	if s.Reopen != nil {
+		kinds = append(kinds, reopen)
+	}
+	for _, kind := range kinds {
+		if v := s.shrunk(s.checkInvariant, every(stride, steps, kind)); v != nil {
+			return v
+		}
+	}
+	return nil
+}
+
+func (s *session) checkInvariant(steps []Step) *Violation {
+	if s.Invariant == nil {
+		return nil
+	}
+	return s.run(func(t *trial) {
+		before, after := t.start(), t.start()
+		var laggards []*machine // the two that were in use until the last catchUp
+		suspect := applyKeepsInvariant
+		for _, step := range steps {
+			switch {
+			case step.Kind == Read || !after.can(step):
+			case step.Kind <= Upgrade:
+				if output := t.step(after, step); step.Kind == Apply {
+					t.expectInvariant(suspect, before, after, step.Input, output)
+				}
+				t.execute(before, step)
+			case step.Kind == reopen:
+				t.record(step)
+				t.calling("Open", "")
+				t.Reopen(before.Machine)
+				t.Reopen(after.Machine)
+				suspect = reopenKeepsInvariant
+			default:
+				t.record(step)
+				state, version, next := t.snapshot(after), after.version, laggards
+				if step.Kind == catchUp || step.Kind == catchUpFrom {
+					laggards = []*machine{before, after}
+				} else {
+					t.close(before)
+					t.close(after)
+				}
+				if next == nil {
+					next = []*machine{t.create(), t.create()}
+				}
+				before, after, suspect = next[0], next[1], restoreKeepsInvariant
+				t.restore(before, step.Kind, version, state)
+				t.restore(after, step.Kind, version, state)
+			}
+		}
+	})
+}
+
+func (t *trial) expectInvariant(r rule, before, after *machine, command, output string) {
+	t.calling("the Invariant", command)
+	if err := t.Invariant(before.Machine, after.Machine, command, output); err != nil {
+		t.fail(r, fmt.Sprintf("%v\n%s", err, change(t.snapshot(before), t.snapshot(after))))
+	}
+}
+
+func change(before, after string) string {
+	if before == after {
+		return "the state remains " + excerpt(after, 0)
+	}
+	return difference("states around the last command", [2]string{"before", "after"}, before, after)
+}

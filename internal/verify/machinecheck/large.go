@@ -1,0 +1,158 @@
+package machinecheck
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"multipaxos/impl/paxos"
+)
+
+// The other experiments take a snapshot after each step, so their states stay small. This one finds
+// the limits of buffers, chunks and counters. It runs many steps, and restores only a few states.
+const (
+	minLargeSteps = 1 << 10
+	maxLargeSteps = 1 << 18
+	maxLargeBytes = 8 << 20 // of all inputs, and of a snapshot
+
+	// largeGrowth is the ratio between the numbers of steps at two restores. The early ones give a
+	// short report, and together cost little.
+	largeGrowth = 8
+	// After a restore, so many steps are compared. The Invariant may read the whole state, so it judges
+	// only the first command.
+	followedSteps = 200
+)
+
+// A Size says how far CheckLarge has come.
+type Size struct{ Steps, SnapshotBytes int }
+
+// CheckLarge fills a state in the highest version, and checks that it can be restored. next is as for
+// Draw. The filling ends early if spent returns true.
+func (c Checker) CheckLarge(next func(paxos.Machine) Step, spent func() bool) (Size, error) {
+	var size Size
+	err := c.watch(func(s *session, _ []Step) *Violation {
+		steps, broken := s.drawLarge(next, spent)
+		try := func(steps []Step) *Violation { return s.restoreLarge(steps, &size) }
+		if v := s.shrunk(try, steps); v != nil {
+			return v
+		}
+		return broken
+	}, nil)
+	if err != nil {
+		return Size{}, err
+	}
+	return size, nil
+}
+
+func (s *session) drawLarge(next func(paxos.Machine) Step, spent func() bool) (steps []Step, v *Violation) {
+	const lookEvery = 64 // steps; spent may make a system call
+	v = s.run(func(t *trial) {
+		m := t.start()
+		for upgrade := (Step{Kind: Upgrade}); m.can(upgrade); {
+			t.step(m, upgrade)
+		}
+		for n, bytes, due := 1, 0, minLargeSteps; n <= maxLargeSteps && bytes < maxLargeBytes; n++ {
+			step, ok := t.tryToDraw(next, m)
+			if !ok {
+				break
+			}
+			bytes += len(step.Input)
+			t.step(m, step)
+			t.last().Output = "" // all of them might not fit in memory
+			if n >= minLargeSteps && n%lookEvery == 0 && spent() {
+				break
+			}
+			if n == due {
+				if due *= largeGrowth; len(t.snapshot(m)) > maxLargeBytes {
+					break
+				}
+				t.record(Step{Kind: Restore})
+			}
+		}
+		steps = t.report.Steps
+		steps = slices.Insert(steps, max(len(steps)/2, len(steps)-followedSteps), Step{Kind: Restore})
+	})
+	if v != nil {
+		return v.Steps, v
+	}
+	return steps, nil
+}
+
+// tryToDraw allows for a generator that was written for short runs, and has run out of names.
+func (t *trial) tryToDraw(next func(paxos.Machine) Step, m *machine) (step Step, ok bool) {
+	defer func() { _ = recover() }()
+	t.calling("the generator", "")
+	return next(m.Machine), true
+}
+
+// restoreLarge restores two machines at each Restore, one of them from a reader if it can. If those
+// two disagree, the snapshot is not to blame.
+func (s *session) restoreLarge(steps []Step, size *Size) *Violation {
+	const limits = "a limit that only a large state or a long value reaches: a buffer, a chunk, or a narrow integer"
+	complete := completeSnapshot("Restore")
+	complete.hint = limits
+	v := s.run(func(t *trial) {
+		t.report.Steps = make([]Step, 0, len(steps))
+		p := &pair{trial: t, control: t.start()}
+		var twin *machine
+		left, judged := 0, false
+		finish := func() {
+			if twin == nil {
+				return
+			}
+			if want, got := t.snapshot(p.control), t.snapshot(p.subject); want != got {
+				t.expect(deterministic("Apply"), "snapshots", t.snapshot(twin), got)
+				t.expect(complete, "snapshots", want, got)
+			}
+			p.thaw(0)
+			t.close(p.subject)
+			t.close(twin)
+			twin = nil
+		}
+
+		for _, step := range steps {
+			if step.Kind == Restore {
+				finish()
+				t.record(step)
+				p.state, left, judged = t.snapshot(p.control), followedSteps, !t.RestoredInvariant || t.Invariant == nil
+				*size = Size{len(steps), len(p.state)}
+				twin = t.restored(Restore, p.control.version, p.state)
+				p.subject = t.restored(restoreFrom, p.control.version, p.state)
+				if got := t.snapshot(p.subject); got != p.state {
+					t.expectStable(p.control, 1)
+					t.expect(complete, "snapshots", p.state, got)
+				}
+				p.freezeSubject()
+				continue
+			}
+
+			want := t.step(p.control, step)
+			if twin == nil {
+				if len(want) > excerptBytes { // the report shows no more
+					t.last().Output = strings.Clone(want[:excerptBytes+1])
+				}
+				continue
+			}
+			got := t.execute(p.subject, step)
+			if step.Kind == Apply && !judged && got == want {
+				t.expectInvariant(rule{text: "a large state must keep the Invariant, also once it is restored"},
+					twin, p.subject, step.Input, got)
+				judged = true
+			}
+			t.expect(deterministic(step.method()), "outputs", t.execute(twin, step), got)
+			t.expect(complete, "outputs", want, got)
+			if left--; left == 0 {
+				finish()
+			}
+		}
+		finish()
+	})
+	if v != nil {
+		v.Detail += fmt.Sprintf("\nthis run fills a large state; the last snapshot that it restored has %d bytes",
+			size.SnapshotBytes)
+		if v.Hint == "" {
+			v.Hint = limits
+		}
+	}
+	return v
+}

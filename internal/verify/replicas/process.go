@@ -1,0 +1,124 @@
+package replicas
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"time"
+
+	"multipaxos/internal/verify/machinecheck"
+)
+
+type otherProcess struct {
+	child  *child
+	failed bool
+}
+
+var (
+	anyProcess = machinecheck.Cause{Rule: "must give the same results in each process",
+		Hint: "a seed of the process, as in hash/maphash; a global variable; a process ID, an address or a path;\n" +
+			"encoding/gob, which numbers types in the order of their first use; or a test whose setup is random",
+		Labels: [2]string{"in this process", "in another"}}
+	timeZone = machinecheck.Cause{Rule: "must not depend on the local time zone",
+		Hint:   "time.Unix, time.Local or a decoder that returns local times: call UTC",
+		Labels: [2]string{"in this time zone", "in another"}}
+	gobNumbers = machinecheck.Cause{Rule: "must not depend on what the process has encoded before",
+		Hint:   "encoding/gob, which numbers types in the order in which a process first uses them: use another encoding",
+		Labels: [2]string{"in one process", "in one that has used gob"}}
+	processors = machinecheck.Cause{Rule: "must not depend on the number of processors",
+		Hint:   "runtime.GOMAXPROCS, as in a number of shards or workers",
+		Labels: [2]string{"with this GOMAXPROCS", "with another"}}
+)
+
+// otherZone returns a zone that has other minutes than ours, and another date at midnight UTC.
+func otherZone() string {
+	if _, offset := time.Now().Zone(); offset < 0 {
+		return "TZ=Asia/Kathmandu"
+	}
+	return "TZ=Pacific/Marquesas"
+}
+
+func otherProcessors() string { return fmt.Sprint("GOMAXPROCS=", runtime.GOMAXPROCS(0)+1) }
+
+// CheckProcesses checks that the steps have the same results in a process with another time zone and
+// another past. It needs Strict, and a machine that is deterministic within this process.
+func (s *Set) CheckProcesses(steps []machinecheck.Step) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.other.failed {
+		return nil
+	}
+	switch v, err := s.compareProcesses(machinecheck.ThenRestore(steps)); {
+	case v != nil:
+		return v
+	case errors.Is(err, machinecheck.ErrBlocked), errors.Is(err, machinecheck.ErrNoReference):
+		return err // these are from this process
+	case err != nil:
+		s.notChecked("other processes", err)
+		s.other.failed = true
+	}
+	return nil
+}
+
+func (s *Set) compareProcesses(steps []machinecheck.Step) (v *machinecheck.Violation, err error) {
+	if s.other.child == nil {
+		s.other.child, err = s.start(launch{job: job{OtherPast: true}, env: []string{otherZone(), otherProcessors()}})
+		if err != nil {
+			return nil, err
+		}
+		if _, offset := time.Now().Zone(); s.other.child.ZoneOffset == offset {
+			s.notChecked("another time zone", otherZone()+" has no effect")
+		}
+	}
+	processes := machinecheck.Comparison{Cause: anyProcess, First: s.Checker.Replay, Second: s.other.child.replay}
+	if v, err = processes.Compare(steps); v == nil {
+		return nil, err
+	}
+	if named := s.nameDifference(steps); named != nil {
+		return named, nil
+	}
+	return s.Checker.Shrink(processes, v), nil
+}
+
+// nameDifference compares new children that differ in only one respect. It returns nil if none of
+// those is the cause.
+func (s *Set) nameDifference(steps []machinecheck.Step) *machinecheck.Violation {
+	plain, err := s.start(launch{})
+	if err != nil {
+		return nil
+	}
+	defer plain.close()
+	compare := func(cause machinecheck.Cause, l launch) (*machinecheck.Violation, error) {
+		c, err := s.start(l)
+		if err != nil {
+			return nil, err
+		}
+		defer c.close()
+		comparison := machinecheck.Comparison{Cause: cause, First: plain.replay, Second: c.replay}
+		v, err := comparison.Compare(steps)
+		if v != nil && cause != anyProcess {
+			v = s.Checker.Shrink(comparison, v)
+		}
+		return v, err
+	}
+
+	const controls = 4 // two processes with random seeds may agree by chance
+	for range controls {
+		if v, err := compare(anyProcess, launch{}); v != nil || err != nil {
+			return nil
+		}
+	}
+	for _, variant := range []struct {
+		cause  machinecheck.Cause
+		launch launch
+	}{
+		{timeZone, launch{env: []string{otherZone()}}},
+		{gobNumbers, launch{job: job{OtherPast: true}}},
+		{processors, launch{env: []string{otherProcessors()}}},
+	} {
+		if v, _ := compare(variant.cause, variant.launch); v != nil {
+			return v
+		}
+	}
+	return nil
+}
