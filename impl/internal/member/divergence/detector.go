@@ -261,7 +261,9 @@ func (d *Detector) Evaluate(members paxos.Addresses) {
 
 // usualCauses lists the mistakes in a state machine that a comparison cannot tell apart.
 const usualCauses = "Snapshot writes a map in random order, as encoding/gob does; " +
+	"Snapshot uses encoding/gob, whose type numbers differ between processes; " +
 	"Restore keeps old entries or loses a field; Apply depends on a clock, random numbers or the order of a map; " +
+	"the nodes differ in a time zone or a setting that Apply uses; " +
 	"Read or the application changes the state; a fork or a view sees later commands; " +
 	"a store reads outside its open transaction, or has its mark in its snapshot"
 
