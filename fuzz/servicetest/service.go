@@ -66,7 +66,7 @@ type Service[M paxos.StateMachine] struct {
 	//     machine each time, and must not disturb the parent, as by deleting its files.
 	//   - The Invariant also sees restored machines, so it must read only what is replicated, and
 	//     what Restore derives from that.
-	//   - One run of Test has up to 2^18 steps, to fill a large state and restore it.
+	//   - One run of Test has up to 2^17 steps, to fill a large state and restore it.
 	//
 	// Fake clocks need such children too. Without Strict, they are used only if the package has no
 	// TestMain, and M has no Close method.

@@ -12,7 +12,7 @@ import (
 // the limits of buffers, chunks and counters. It runs many steps, and restores only a few states.
 const (
 	minLargeSteps = 1 << 10
-	maxLargeSteps = 1 << 18
+	maxLargeSteps = 1 << 17
 	maxLargeBytes = 8 << 20 // of all inputs, and of a snapshot
 
 	// largeGrowth is the ratio between the numbers of steps at two restores. The early ones give a

@@ -31,7 +31,7 @@ func replacedState(restorer string) rule {
 
 func deterministic(method string) rule {
 	return rule{method + " must depend only on the state and its input",
-		"the order of a map, random numbers, a clock, a goroutine or a global variable",
+		"the order of a map, random numbers, a clock, a goroutine, a global variable or a setting of the node",
 		[2]string{"one machine", "another"}}
 }
 
