@@ -293,3 +293,19 @@ func TestOldReportsDoNotJudgeAnInstalledSnapshot(t *testing.T) {
 		require.Equal(t, QuarantineState{slot: 80}, d.quarantine)
 	}
 }
+
+// Otherwise a member with a wrong state would keep serving beside a peer whose checksums are slow.
+func TestLateReportQuarantinesAfterALaterComparisonWasUndecided(t *testing.T) {
+	d := newDetectorTest(0, QuarantineState{})
+	for _, slot := range []paxos.Slot{10, 20} {
+		d.report(slot, 0)
+		d.env.Now = d.env.Now.Add(DefaultInterval)
+		d.peersReport(slot, 1)
+	}
+	require.Equal(t, []paxos.NodeID{1, 2}, d.status().Differ)
+	require.False(t, d.IsQuarantined())
+
+	d.HandleControlEntry(formatReport(10, 3, checksumReport{sum: 1}))
+	d.Evaluate(membertest.ThreeMembers)
+	require.True(t, d.IsQuarantined())
+}

@@ -39,18 +39,31 @@ func TestSlowLeaderDoesNotStopComparisons(t *testing.T) {
 	require.Equal(t, 1, d.requests(true)[0])
 }
 
+// A peer in a crash loop keeps asking for comparisons. They must leave the member time for its calls.
 func TestRequestsWithoutARestTakeATenthOfTheTime(t *testing.T) {
-	d := newDetectorTest(0, QuarantineState{})
-	checksums := 0
-	for range 1000 {
-		if d.WantsState(nil) {
-			d.report(5, time.Second)
-			checksums++
-		} else {
-			d.env.Now = d.env.Now.Add(time.Second)
+	const atPeers, total = time.Second, time.Hour
+	for name, checksums := range map[string][]time.Duration{
+		"like its peers":        {atPeers},
+		"slower than its peers": {2 * atPeers},
+		"some are cheap":        {atPeers, atPeers, atPeers / 100},
+	} {
+		d := newDetectorTest(0, QuarantineState{})
+		d.peersReport(5)
+		d.HandleControlEntry(formatReport(5, 2, checksumReport{took: atPeers}))
+		d.HandleControlEntry(formatReport(5, 3, checksumReport{took: atPeers}))
+
+		var busy time.Duration
+		for start := d.env.Now; d.env.Since(start) < total; {
+			for _, took := range checksums {
+				for !d.WantsState(nil) && d.env.Since(start) < total {
+					d.env.Now = d.env.Now.Add(atPeers)
+				}
+				d.report(5, took)
+				busy += took
+			}
 		}
+		require.InDelta(t, 0.1, busy.Seconds()/total.Seconds(), 0.01, name)
 	}
-	require.InDelta(t, 100, checksums, maxBurst)
 }
 
 func TestSuspensionDuringTheFirstChecksumDoesNotStopComparisons(t *testing.T) {

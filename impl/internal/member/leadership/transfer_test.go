@@ -288,3 +288,24 @@ func TestMemberThatHearsNobodyDoesNotReplaceTheLeader(t *testing.T) {
 	a.hear(3, peermsg.Condition{CanLead: true})
 	require.True(t, a.ReplaceLeader(a.node, 2))
 }
+
+// The Replica of a leader that has lost its majority turns to another member. If each turn then
+// began the transfer anew, the event loop would spin and flood the target.
+func TestIsolatedLeaderDoesNotAskItsTargetInEveryTurn(t *testing.T) {
+	a := newTransferTest(t, 1)
+	a.hear(2, peermsg.Condition{CanLead: true})
+	a.AddUnattended(2)
+	a.node.Replica.Leader = 3
+
+	requests := 0
+	for range 100 {
+		a.Tick(a.node)
+		for _, part := range a.network.Drain(t, a.outbox) {
+			if _, ok := part.Message.(peermsg.LeadRequest); ok {
+				requests++
+			}
+		}
+	}
+	require.Equal(t, 1, a.Pending())
+	require.LessOrEqual(t, requests, 1)
+}

@@ -30,6 +30,7 @@ type removalTest struct {
 	transfers *leadership.Transferer
 	remover   *Remover
 	own       peermsg.Condition
+	isBehind  bool    // no barrier is passed
 	removals  int     // counts the proposed removals
 	results   []error // holds the result of each finished request
 }
@@ -74,8 +75,11 @@ func newRemovalTest(t *testing.T, leaderID paxos.NodeID) *removalTest {
 	return a
 }
 
-// catchUpAtOnce passes a barrier with a quorum read that takes no time.
+// catchUpAtOnce passes a barrier with a quorum read that takes no time, unless N1 is behind.
 func (a *removalTest) catchUpAtOnce(b *reads.Barrier) bool {
+	if a.isBehind {
+		return false
+	}
 	if !a.reads.CatchUp(b) {
 		a.reads.StartQuorumRead(func(overdue bool) bool { return overdue }, func(uint64) bool { return true })
 		a.reads.CompleteQuorumRead(a.reads.Stats().LastID)
@@ -166,4 +170,20 @@ func TestRemovalEndsWhenAMajorityWouldRecoverIt(t *testing.T) {
 		require.True(t, a.wantsProbe())
 	}
 	require.Equal(t, []error{nil}, a.results)
+}
+
+// A member that has caught up through a relay loses that route while it waits for new probes. But an
+// old response does not show that the remaining members are still a quorum.
+func TestRemovalFollowsItsCatchUpAtOnceIfAQuorumHasJustResponded(t *testing.T) {
+	for age, removals := range map[time.Duration]int{base.ProbeInterval: 1, time.Minute: 0} {
+		a := newRemovalTest(t, 2)
+		a.isBehind = true
+		a.remover.Add(&Removal{Member: 3, Done: a.done})
+		a.after(0)
+		a.hear(2, peermsg.Condition{})
+
+		a.isBehind = false
+		a.after(age)
+		require.Equal(t, removals, a.removals, "after %v", age)
+	}
 }

@@ -172,3 +172,24 @@ func TestExportDoesNotFillTheDisk(t *testing.T) {
 		require.IsType(t, peermsg.SnapshotOffer{}, e.finishTasks(t)[0].Message)
 	}
 }
+
+// Late frames of a barred node's old process alternate with those of its new one. If each of them
+// began an export, the views of the store would pile up.
+func TestRevokedPeerCostsOneViewAndGetsNoSnapshot(t *testing.T) {
+	for _, isExporting := range []bool{false, true} {
+		e := newExportTest(t, 1<<30)
+		if isExporting {
+			e.commit()
+		}
+		e.store.ViewCheckpoint = func(func(paxos.Slot, base.View)) { t.Fatal("another view is requested") }
+		for range 3 {
+			e.Revoke(2)
+			e.handle(2, paxos.Join{})
+		}
+		if !isExporting {
+			e.commit()
+		}
+		require.Empty(t, e.finishTasks(t))
+		e.requireNothingLeft(t, 1)
+	}
+}
