@@ -1,0 +1,98 @@
+package oracle
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/plan"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+)
+
+func TestPeakMayGoUnservedOnlyOnSlowHardware(t *testing.T) {
+	for name, test := range map[string]struct {
+		rate           float64
+		peak, deadline time.Duration
+		isExcused      bool
+	}{
+		"promised links":                   {plan.PromisedRate, 2 * time.Second, time.Second, false},
+		"slow links with time to adapt":    {200e3, time.Hour, time.Minute, false},
+		"first windows outlast the peak":   {200e3, 2 * time.Second, time.Minute, true},
+		"any window outlasts the deadline": {200e3, time.Hour, time.Second, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for clause, leaderServes := range map[string]bool{clauseGoodput: false, clauseNoStarvation: true} {
+				load := &plan.Load{For: test.peak, Size: 1000, Deadline: test.deadline}
+				s := newScene(t, plan.Options{Rate: test.rate, Load: load})
+				o := newLoad(s.checker, s.health, s.ledger)
+				o.Begin()
+				s.world.Now += test.peak * 3 / 4
+				for range 100 {
+					o.Arrived(s.follower, false, false)(context.DeadlineExceeded)
+					if leaderServes {
+						o.Arrived(s.head, false, false)(nil)
+					}
+				}
+				o.EndPeak()
+				s.expect(clause, test.isExcused)
+			}
+		})
+	}
+}
+
+func TestLoadMayCauseADetourOnlyOnSlowDisks(t *testing.T) {
+	for rate, isExcused := range map[float64]bool{plan.PromisedDiskRate: false, plan.PromisedDiskRate / 10: true} {
+		s := newScene(t, plan.Options{DiskRate: rate, Load: &plan.Load{}})
+		newLoad(s.checker, s.health, s.ledger).Begin()
+		s.send(s.follower, s.world.NodeAfter(s.follower), peermsg.Part{Message: &peermsg.Command{}})
+		s.expect(clauseNoDetour, isExcused)
+	}
+}
+
+func TestLeaderMayHandOverIfItLaggedBehindQueriesWhenItBegan(t *testing.T) {
+	testExcuse(t, clauseNoElection, plan.Options{Load: &plan.Load{Reads: 50}}, func(s *scene, lags bool) {
+		newLoad(s.checker, s.health, s.ledger).Begin()
+		if lags {
+			s.follower.Machine().Count++
+		}
+		s.head.Server.Stages |= 1 << slices.Index(plan.Stages, plan.Transferring)
+		s.endTurn(s.head)
+
+		s.head.Machine().Count = s.follower.Machine().Count
+		s.send(s.head, s.follower, peermsg.Part{Message: peermsg.LeadRequest{Target: s.follower.ID}})
+		ballot := paxos.Ballot{N: s.world.Ballot.N + 1, Leader: s.follower.ID}
+		s.send(s.follower, s.head, peermsg.Part{Paxos: paxos.Prepare{BallotNum: ballot}})
+	})
+}
+
+func TestClientMayWaitForTheWholePeakOnlyWithoutLoadControl(t *testing.T) {
+	load := &plan.Load{For: time.Second, PerSecond: 20, Cost: time.Second}
+	testExcuse(t, propertyProgress, plan.Options{Load: load, Silence: 10 * time.Second}, func(s *scene, isOff bool) {
+		s.world.NoLoadControl = isOff
+		newProgress(s.checker)
+		s.world.Clients = []*env.Client{{Node: s.head, Waiting: true, Since: s.world.Now}}
+		s.pass(20 * time.Second)
+	})
+}
+
+// After a fault, a member may be blocked for long while it syncs all that it has missed.
+func TestServingMemberMayBeUnreadyOnlyAfterAFault(t *testing.T) {
+	testExcuse(t, clauseReady, plan.Options{Load: &plan.Load{}}, func(s *scene, hadFault bool) {
+		o := newLoad(s.checker, s.health, s.ledger)
+		o.Begin()
+		if hadFault {
+			s.world.DisturbedAt = s.world.Now
+		}
+		n := s.follower
+		n.Cut++
+		s.invoke(n)
+		s.runUntil(func() bool { return n.Server.Status.Stalled > readinessTimeouts*s.world.Timeout() })
+		n.Cut--
+
+		o.Arrived(n, true, false)(nil)
+		emit(s.world.On.Sampled, n.Server)
+	})
+}
