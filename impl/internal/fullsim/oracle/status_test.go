@@ -9,7 +9,7 @@ import (
 	"multipaxos/impl/internal/fullsim/plan"
 )
 
-// A command has waited for a second, and its member executes a slot. That is progress for the command
+// A command has waited for a second, and its member executes a slot. That counts as progress
 // only if the member has led in that turn, whichever route its Replica is trying.
 func TestOnlyALeadersMovingQueueIsNoStall(t *testing.T) {
 	for name, test := range map[string]struct{ ledBefore, leads, isExcused bool }{

@@ -11,7 +11,7 @@ import (
 	"multipaxos/impl/internal/fullsim/plan"
 )
 
-// These tests check that the workload does not block its own run, which would be blamed on the server.
+// The workload must not block its own run, because that would be blamed on the server.
 
 // play runs a script in a new cluster, and requires it to end. It ignores the oracles, which know
 // nothing of the script's faults.

@@ -39,7 +39,7 @@ func TestSlowLeaderDoesNotStopComparisons(t *testing.T) {
 	require.Equal(t, 1, d.requests(true)[0])
 }
 
-// A peer in a crash loop keeps asking for comparisons. They must leave the member time for its calls.
+// A peer in a crash loop keeps asking for comparisons. They must leave time for calls.
 func TestRequestsWithoutARestTakeATenthOfTheTime(t *testing.T) {
 	const atPeers, total = time.Second, time.Hour
 	for name, checksums := range map[string][]time.Duration{

@@ -172,7 +172,7 @@ func TestRemovalEndsWhenAMajorityWouldRecoverIt(t *testing.T) {
 	require.Equal(t, []error{nil}, a.results)
 }
 
-// A member that has caught up through a relay loses that route while it waits for new probes. But an
+// A member that has caught up through a relay loses that route while it waits for probes. But an
 // old response does not show that the remaining members are still a quorum.
 func TestRemovalFollowsItsCatchUpAtOnceIfAQuorumHasJustResponded(t *testing.T) {
 	for age, removals := range map[time.Duration]int{base.ProbeInterval: 1, time.Minute: 0} {
