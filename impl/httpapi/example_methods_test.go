@@ -21,7 +21,8 @@ import (
 
 // Goroutines share one client.
 func ExampleClient() {
-	ctx := context.Background()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
 
@@ -55,7 +56,8 @@ func (n *lossyNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
 // The client repeats a command at the next node if it gets no response. The cluster applies the
 // command once: a second compare-and-swap would have failed.
 func ExampleClient_Execute() {
-	ctx := context.Background()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
 	_, err := c.members[0].Invoke(ctx, "put x 1")
@@ -78,7 +80,8 @@ func ExampleClient_Execute() {
 
 // A read sees every acknowledged command, whichever node serves it.
 func ExampleClient_Read() {
-	ctx := context.Background()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
 
@@ -93,7 +96,8 @@ func ExampleClient_Read() {
 
 // This example replaces N3 by a new node, which catches up as a learner before it gets a vote.
 func ExampleClient_Promote() {
-	ctx := context.Background()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
 
@@ -122,7 +126,8 @@ func isConflict(err error) bool {
 
 // This example saves a backup in a file, and makes it the initial state of a new cluster.
 func ExampleClient_OpenBackup() {
-	ctx := context.Background()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
 	client := &httpapi.Client{Endpoints: c.urls}

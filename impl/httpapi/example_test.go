@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"time"
 
 	"multipaxos/impl/httpapi"
 	"multipaxos/impl/kv"
@@ -17,7 +18,9 @@ import (
 
 // This example serves a key-value store on three members, and calls it over HTTP.
 func Example() {
-	ctx := context.Background()
+	// This deadline includes the start. A service gives each call its own, such as a second.
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	c := startCluster(ctx)
 	defer c.close()
 

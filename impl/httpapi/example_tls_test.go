@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log"
 	"net/http"
+	"time"
 
 	"multipaxos/impl/httpapi"
 	"multipaxos/impl/transport"
@@ -22,5 +23,7 @@ func ExampleClient_tls() {
 		HTTP:      &http.Client{Transport: &http.Transport{TLSClientConfig: config, MaxIdleConnsPerHost: 100}},
 	}
 
-	fmt.Println(client.Execute(context.Background(), "transfer alice bob 5"))
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	fmt.Println(client.Execute(ctx, "transfer alice bob 5"))
 }

@@ -18,7 +18,8 @@ import (
 // A client that gets no response cannot know whether its command was applied. In a session, it can
 // repeat the command at any member, and the cluster still applies it once.
 func ExampleMember_Execute() {
-	ctx := context.Background()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
 
@@ -44,7 +45,8 @@ func ExampleMember_Execute() {
 // A member may lag behind the others, so its own copy of the state can be out of date. Read waits
 // until that copy has every acknowledged command.
 func ExampleMember_Read() {
-	ctx := context.Background()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
 
@@ -56,7 +58,8 @@ func ExampleMember_Read() {
 
 // This example replaces N3 by a new node. There is no call that adds a member: the new node asks.
 func ExampleMember_Remove() {
-	ctx := context.Background()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
 	_, err := c.members[1].Invoke(ctx, "42")
@@ -105,7 +108,8 @@ func ExampleMember_Remove() {
 
 // A backup has every acknowledged command. It becomes the initial state of a new cluster.
 func ExampleMember_Backup() {
-	ctx := context.Background()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
 	_, err := c.members[1].Invoke(ctx, "42")

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"time"
 
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
@@ -41,7 +42,9 @@ func (c *counter) Restore(snapshot string) (err error) {
 // This example runs a cluster of three members in one process. A real service runs one member in
 // each, as impl/cmd/kvstore does.
 func Example() {
-	ctx := context.Background()
+	// This deadline includes the start. A service gives each call its own, such as a second.
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	c := startCluster(ctx)
 	defer c.close()
 
