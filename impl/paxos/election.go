@@ -11,9 +11,11 @@ import "time"
 //	state      event                            next state
 //	trusting   stallTicks ticks without a sign  stalled                    watchSilence
 //	stalled    tick                             stalled, and says so       watchSilence
-//	any        progress, or a new ballot        trusting                   trustLeader
+//	any        a decision, or a new ballot      trusting                   trustLeader
+//	any        a heartbeat while it is idle     trusting                   HandleActive
 //
-// And each voter that does not lead counts those reports, unless a ballot is on trial (trial.go):
+// A decision counts when it is executed. A trial may add ticks, and makes a node ignore Stalled for
+// a while (trial.go). Otherwise each voter that neither leads nor campaigns counts those reports:
 //
 //	any        Stalled from a quorum            planned                    HandleStalled
 //	planned    a decision, or a new ballot      calledOff                  trustLeader

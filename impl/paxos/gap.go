@@ -13,12 +13,13 @@ package paxos
 //
 //	state    event                                           next state
 //	any      CatchupTimeout                                  watching the slots in use   watchGap
-//	watching another node has executed them all              idle                        ruleOutGap
+//	watching a heartbeat shows them all executed             idle                        ruleOutGap
 //	watching CatchupTimeout, and one is still not executed   filling                     watchGap
 //	any      a leader's execution reaches two vacant slots   filling                     noticeGap
 //	filling  GapTimeout                                      proposes, and is as before  FillGap
 //
-// A Replica is watching while Slot is below dueSlot, and filling while gapPending is set.
+// A Replica is watching while Slot is below dueSlot, and filling while gapPending is set. It begins
+// to fill, and proposes, only if mayHaveGap.
 
 // FillGap proposes for the vacant slots if the local Leader is active, and otherwise for the last
 // slot that the Replica waits for. If a read needs that slot, it names the next one, so that a

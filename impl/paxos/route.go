@@ -11,17 +11,20 @@ package paxos
 //	following  the route times out                 following the next node   watchRoute
 //	awaiting   it is served                        following                 trustRoute
 //	awaiting   the route times out                 bypassing                 watchRoute
-//	bypassing  the route times out                 tries the next node       watchRoute
+//	bypassing  the route times out                 bypassing, or awaiting    watchRoute
 //	bypassing  it is served, and is a relay too    following                 trustRoute
-//	any        a higher leader's heartbeat         as in the first row       followHeartbeat
+//	any        another, higher leader's heartbeat  as in the first row       followHeartbeat
 //	any        a heartbeat while it does not wait  following its sender      followHeartbeat
 //	any        a new ballot                        following its owner       HandleAccepting
+//	any        it campaigns, wins, or decides      following itself          follow
 //
-// The field awaited is 0 in the first state, the route in the second, and another node in the third.
+// route.awaited is 0 in the first state, the route in the second, and another node in the third.
+// Each timeout turns to the next node, which may be the awaited one again. A route times out after
+// routeTicks, or when an idle Replica stalls. A Replica never awaits its own node.
 //
-// A node follows itself when it campaigns, when a message shows a ballot of its own, and when it
-// knows no other node. It starts that way only if it is the only member, or if its disk has never
-// campaigned; see NewReplica.
+// A node also follows itself when a message shows a ballot of its own, and when it knows no other
+// node. It starts that way only if it is the only member, or if its disk has never campaigned; see
+// NewReplica.
 
 // A route is what a Replica knows of its way to the leader.
 type route struct {

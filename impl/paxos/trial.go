@@ -6,11 +6,15 @@ package paxos
 //	state     event                              next state
 //	none      a new ballot                       running                   nextTrial
 //	running   a new ballot                       running again, as long    nextTrial
-//	running   trialTicks silent ticks            run out                   ignoresStalled
+//	running   extraTicks, then trialTicks ticks  run out                   ignoresStalled
 //	run out   a new ballot                       running, twice as long    nextTrial
 //	any       late progress in a longer trial    kept                      trialAfterProgress
 //	any       other progress, unless it is kept  none                      trialAfterProgress
 //	kept      keepTicks ticks                    running                   watchTrial
+//	any       a heartbeat while it is idle       none                      HandleActive
+//
+// Progress here is an executed slot, and leaves a candidate's trial in force. A kept trial is a
+// running one that progress restarts. None is longer than maxTrialFactor leader timeouts.
 //
 // Trials grow because the links may be slower than the leader timeout assumes. A leader that needs
 // the longer time keeps it. Otherwise an election would follow each round of decisions, and drop
